@@ -40,7 +40,8 @@ func (m *MemoryLog) Replay(ctx context.Context, history string, after int64, app
 		if err := apply(Record{r.Position, r.Clock, bytes.Clone(r.Effects)}); err != nil {
 			return found, err
 		}
-		found.Position, found.Records = r.Position, found.Records+1
+		found.Position = r.Position
+		found.Records++
 	}
 	return found, ctx.Err()
 }
@@ -69,7 +70,10 @@ func (m *MemoryLog) Begin(history string, position int64) error {
 		return errOrder
 	}
 	if history != m.history || position != m.last() {
-		m.history, m.base, m.records, m.size = history, position, nil, 0
+		m.history = history
+		m.base = position
+		m.records = nil
+		m.size = 0
 	}
 	m.begun = true
 	return nil

@@ -74,7 +74,9 @@ func Far(far command.Remote, copies *engine.Engine, db int) *Store {
 //
 // Deprecated: It is for Reside's own packages, not for programs.
 func InMemory(d Durability) Durability {
-	d.Snapshots, d.Log, d.NoLog = new(persist.MemorySnapshots), new(persist.MemoryLog), true
+	d.Snapshots = new(persist.MemorySnapshots)
+	d.Log = new(persist.MemoryLog)
+	d.NoLog = true
 	if d.Save == nil {
 		d.Save = []SaveRule{}
 	}
@@ -86,7 +88,8 @@ func InMemory(d Durability) Durability {
 //
 // Deprecated: It is for Reside's own packages, not for programs.
 func Small(o Options) Options {
-	o.stripes, o.punctual = 4, true
+	o.stripes = 4
+	o.punctual = true
 	return o
 }
 

@@ -69,9 +69,11 @@ func (s *Store) Events(ctx context.Context, pattern string) (*Events, error) {
 
 // EventsWith is like Events but takes options.
 func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) (*Events, error) {
-	own, sources := s.eng, []*engine.Engine{s.eng}
+	own := s.eng
+	sources := []*engine.Engine{s.eng}
 	if c, ok := s.tgt.Remote.(*command.Copies); ok {
-		own, sources = s.tgt.Engine, c.Engines()
+		own = s.tgt.Engine
+		sources = c.Engines()
 	}
 	if err := runner.Check(ctx, own); err != nil {
 		return nil, err

@@ -130,7 +130,8 @@ const progressInterval = 64
 func (t *drainEvents) Next() (persist.Chunk, error) { return t.NextInto(nil) }
 
 func (t *drainEvents) NextInto(scratch []byte) (persist.Chunk, error) {
-	if t.chunks++; t.chunks%progressInterval == 0 {
+	t.chunks++
+	if t.chunks%progressInterval == 0 {
 		t.progress(t.Report())
 	}
 	return t.Reader.NextInto(scratch)

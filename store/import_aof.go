@@ -126,7 +126,9 @@ func (i *aofImport) run(e *engine.Engine) error {
 			i.reportProgress(n)
 		}
 	}
-	i.report.Report, i.report.Skipped, i.report.FailedScripts = i.in.Report(), r.skipped, r.failedScripts
+	i.report.Report = i.in.Report()
+	i.report.Skipped = r.skipped
+	i.report.FailedScripts = r.failedScripts
 	if err != io.EOF {
 		return err
 	}

@@ -24,7 +24,8 @@ func (k keyspace) MemoryUsage(ctx context.Context, key string) (bytes int64, ok 
 func (k keyspace) Encoding(ctx context.Context, key string) (name string, ok bool, err error) {
 	a := command.KeyArgs{Key: k.key(key)}
 	err = command.Do(ctx, k.tgt, command.ObjectEncoding, a.Key, a, func(b []byte) error {
-		name, ok = string(b), b != nil
+		name = string(b)
+		ok = b != nil
 		return nil
 	})
 	return name, ok, err

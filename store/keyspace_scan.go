@@ -103,7 +103,8 @@ func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, yield 
 				return false
 			}
 		}
-		if a.Cursor = page.Cursor; a.Cursor == 0 {
+		a.Cursor = page.Cursor
+		if a.Cursor == 0 {
 			return true
 		}
 	}
@@ -118,7 +119,8 @@ func (k keyspace) RandomKey(ctx context.Context) (key string, ok bool, err error
 		return localShards(shards).randomKey(ctx)
 	}
 	err = command.DoKeys(ctx, k.tgt, command.RandomKey, nil, command.DBArgs{DB: k.tgt.DB}, func(b []byte) error {
-		key, ok = string(b), b != nil
+		key = string(b)
+		ok = b != nil
 		return nil
 	})
 	return key, ok, err

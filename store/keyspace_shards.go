@@ -35,7 +35,8 @@ func (shards localShards) keys(ctx context.Context, pattern string) (all []strin
 func (shards localShards) randomKey(ctx context.Context) (key string, ok bool, err error) {
 	r := rand.New(rand.NewPCG(uint64(shards[0].Engine.Wall().UnixNano()), 0))
 	for _, i := range r.Perm(len(shards)) {
-		if key, ok, err = (keyspace{shards[i]}).RandomKey(ctx); ok || err != nil {
+		key, ok, err = (keyspace{shards[i]}).RandomKey(ctx)
+		if ok || err != nil {
 			break
 		}
 	}

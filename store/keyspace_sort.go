@@ -51,7 +51,8 @@ func (k keyspace) Sort(ctx context.Context, key string, o SortOptions) ([][]byte
 // Redis: SORT STORE
 func (k keyspace) SortTo(ctx context.Context, dst, key string, o SortOptions) (n int64, err error) {
 	a := o.args(k.key(key))
-	a.Dst, a.HasDst = k.key(dst), true
+	a.Dst = k.key(dst)
+	a.HasDst = true
 	err = command.DoKeys(ctx, k.tgt, command.Sort, []engine.Key{a.Key, a.Dst}, a, func(items [][]byte) error {
 		n = int64(len(items))
 		return nil

@@ -143,7 +143,8 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	case err != nil:
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
 	}
-	s.persistence.manager.Dir, s.persistence.manager.NoMappedTail = dir, o.Durability.NoMappedTail
+	s.persistence.manager.Dir = dir
+	s.persistence.manager.NoMappedTail = o.Durability.NoMappedTail
 	return s, nil
 }
 
@@ -172,7 +173,8 @@ func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	e, d := newEngine(o), &o.Durability
+	e := newEngine(o)
+	d := &o.Durability
 	inDir := d.Snapshots == nil && d.Log == nil
 	if d.Snapshots == nil {
 		d.Snapshots = snapshot.Dir(fs, snapshot.Options{Keep: d.KeepSnapshots})
@@ -183,7 +185,8 @@ func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
 		})
 	}
 	backends := d.managerOptions()
-	backends.Dir, backends.InDir = fs, inDir
+	backends.Dir = fs
+	backends.InDir = inDir
 	backends.Retention = durable.Retention{Snapshots: d.KeepSnapshots, Archive: d.Archive != nil}
 	s, err := open(ctx, e, o, backends, lock)
 	if err != nil {

@@ -71,9 +71,11 @@ func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ..
 		e.Close()
 		return nil, err
 	}
-	level, message := slog.LevelInfo, "past state loaded"
+	level := slog.LevelInfo
+	message := "past state loaded"
 	if !reached {
-		level, message = slog.LevelWarn, "log ends before the requested time: the store was idle, or later segments are missing"
+		level = slog.LevelWarn
+		message = "log ends before the requested time: the store was idle, or later segments are missing"
 	}
 	e.Log().Emit("recovery", level, message, "position", from.Position, "as_of", time.UnixMilli(from.Clock).UTC())
 	s := newStore(e, nil, o.Backlog)
@@ -93,7 +95,8 @@ func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Re
 	var saved, newest []persist.Snapshot
 	for _, dir := range logs { // before the log, because the store may be running
 		if all := snapshotsIn(dir); len(all) > 0 {
-			saved, newest = append(saved, all...), append(newest, all[len(all)-1])
+			saved = append(saved, all...)
+			newest = append(newest, all[len(all)-1])
 		}
 	}
 	until := want.Until

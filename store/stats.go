@@ -38,7 +38,8 @@ func (s *Store) Stats() Stats {
 	if s.tgt.Remote != nil {
 		stats.Remote = RemoteStats(s.tgt.Remote.Stats())
 		hits, misses := s.tgt.Remote.NearStats()
-		stats.Hits, stats.Misses = t.Hits+t.Misses+hits, misses // a key that is known to be missing is a hit
+		stats.Hits = t.Hits + t.Misses + hits
+		stats.Misses = misses // a key that is known to be missing is a hit
 		stats.Panics += s.tgt.Engine.Panics()
 	}
 	return stats
@@ -49,5 +50,8 @@ func (s *Store) Stats() Stats {
 //
 // Redis: CONFIG SET maxmemory, maxmemory-policy
 func (s *Store) SetMaxMemory(bytes int64, eviction Policy) {
-	s.eng.Configure(func(c *engine.Config) { c.MaxMemory, c.Policy = bytes, eviction })
+	s.eng.Configure(func(c *engine.Config) {
+		c.MaxMemory = bytes
+		c.Policy = eviction
+	})
 }

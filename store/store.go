@@ -136,9 +136,11 @@ type Store struct {
 // backlog.
 func newStore(e *engine.Engine, k *persistence, b replicate.Backlog) *Store {
 	s := &Store{keyspace: keyspace{&command.Target{Engine: e}}, eng: e, persistence: k}
-	history, known := replicate.NewHistory(), false
+	history := replicate.NewHistory()
+	known := false
 	if k != nil && replicate.IsHistory(k.manager.History()) {
-		history, known = k.manager.History(), true
+		history = k.manager.History()
+		known = true
 	}
 	s.feed = changefeed.New(e, history, b)
 	s.sink = changefeed.NewSink(e, k.managerOrNil(), s.feed, known)

@@ -84,7 +84,10 @@ func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runne
 		if !all.IsFirst(in) {
 			run = new(txRun)
 		}
-		run.tgt.Engine, run.tgt.Tx, run.tgt.DB, run.tx.tgt = s.eng, in, s.tgt.DB, &run.tgt
+		run.tgt.Engine = s.eng
+		run.tgt.Tx = in
+		run.tgt.DB = s.tgt.DB
+		run.tx.tgt = &run.tgt
 		return fn(ctx, &run.tx)
 	})
 }

@@ -10,13 +10,15 @@ import (
 func (s *Store) traceTx(ctx context.Context, t tracing.Tracer, method string, fn TxFunc,
 	transact func(context.Context, TxFunc) error) error {
 	ctx, span := t.StartTx(ctx, method, s.tgt.DB)
-	runs, err := 0, tracing.ErrPanic
+	runs := 0
+	err := tracing.ErrPanic
 	defer func() {
 		span.SetRuns(runs)
 		span.End(err)
 	}()
 	err = transact(ctx, func(ctx context.Context, tx *Tx) error {
-		if runs++; s.tgt.Remote != nil {
+		runs++
+		if s.tgt.Remote != nil {
 			tx.tgt.Engine.SetTracer(t) // each run of a remote transaction has its own engine
 		}
 		return fn(ctx, tx)

@@ -66,7 +66,8 @@ func (v *Verification) verifySnapshots(ctx context.Context, dir *snapshot.Direct
 			return newest, ctx.Err()
 		}
 		v.Snapshots = append(v.Snapshots, s)
-		newest, err = s.About, s.Err
+		newest = s.About
+		err = s.Err
 	}
 	if err != nil {
 		err = fmt.Errorf("reside: cannot read the newest snapshot: %w", err)

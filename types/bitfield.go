@@ -89,7 +89,8 @@ func runBitField(
 	k := f.bitmap.raw.key()
 	op := command.IntOp{Kind: do, Signed: f.signed, Overflow: f.rule, Width: uint8(f.width), Offset: f.offset, Value: n}
 	err = command.Do(ctx, f.bitmap.raw.tgt, def, k, command.BitFieldArgs{Key: k, Ops: []command.IntOp{op}}, func(replies []command.MaybeInt) error {
-		r, ok = replies[0].N, replies[0].OK
+		r = replies[0].N
+		ok = replies[0].OK
 		return nil
 	})
 	return r, ok, err

@@ -74,7 +74,8 @@ func (b Bitmap) NextSet(ctx context.Context, i int64) (at int64, ok bool, err er
 // Redis: BITPOS
 func (b Bitmap) NextClear(ctx context.Context, i int64) (at int64, ok bool, err error) {
 	at, err = b.next(ctx, i, 0)
-	if at = max(at, i); err != nil || at > command.MaxBit {
+	at = max(at, i)
+	if err != nil || at > command.MaxBit {
 		return 0, false, err
 	}
 	return at, true, nil

@@ -84,7 +84,8 @@ func (p *cachePeers[K]) listen(messages *subscriber) {
 		if !p.pause() {
 			return
 		}
-		if messages = subscribe(p.local.Context(), &p.topic, pubsub.Channel); messages.err == nil {
+		messages = subscribe(p.local.Context(), &p.topic, pubsub.Channel)
+		if messages.err == nil {
 			p.local.Clear()
 		}
 	}
@@ -164,7 +165,8 @@ func (p *cachePeers[K]) publish(ctx context.Context, message []byte) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.unsent = append(p.unsent, message); len(p.unsent) > maxUnsent {
+	p.unsent = append(p.unsent, message)
+	if len(p.unsent) > maxUnsent {
 		p.unsent = [][]byte{p.id[:]}
 		p.local.Warn("too many invalidations are unpublished; the other caches will be cleared")
 	}
@@ -219,7 +221,9 @@ func (p *cachePeers[K]) retry() {
 func (p *cachePeers[K]) takeUnsent() (batch [][]byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if batch, p.unsent = p.unsent, nil; len(batch) == 0 {
+	batch = p.unsent
+	p.unsent = nil
+	if len(batch) == 0 {
 		close(p.retried)
 		p.retried = nil
 	}

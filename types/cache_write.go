@@ -40,7 +40,8 @@ func (c *Cache[K, V]) SetIfAbsent(ctx context.Context, key K, v V, ttl time.Dura
 		return actual, false, err
 	}
 	e, err := c.c.Compute(ctx, key, ttl, func(old *cache.Entry[K, V]) (V, cache.Action) {
-		if set = old == nil; set {
+		set = old == nil
+		if set {
 			return v, cache.Store
 		}
 		return v, cache.Keep
@@ -114,7 +115,8 @@ func (c *Cache[K, V]) Delete(ctx context.Context, key K) (deleted bool, err erro
 	if err := c.c.Err(); err != nil {
 		return false, err
 	}
-	if deleted = c.c.Delete(key); c.peers != nil {
+	deleted = c.c.Delete(key)
+	if c.peers != nil {
 		err = c.peers.invalidate(ctx, key)
 	}
 	return deleted, err
@@ -125,7 +127,8 @@ func (c *Cache[K, V]) Clear(ctx context.Context) error {
 	if err := c.c.Err(); err != nil {
 		return err
 	}
-	if c.c.Clear(); c.peers != nil {
+	c.c.Clear()
+	if c.peers != nil {
 		return c.peers.clear(ctx)
 	}
 	return nil

@@ -135,7 +135,9 @@ type jsonCommand = *command.Def[command.JSONArgs, command.JSONResult]
 func (p *documentPath) run(
 	ctx context.Context, h *rawHandle, c jsonCommand, a command.JSONArgs,
 ) (command.JSONResult, error) {
-	if a.Key, a.Path = h.key(), p.text; p.err != nil {
+	a.Key = h.key()
+	a.Path = p.text
+	if p.err != nil {
 		return command.JSONResult{}, command.WithKeys(p.err, a.Key)
 	}
 	return command.Value(ctx, h.tgt, c, a.Key, a)
@@ -200,9 +202,11 @@ func (p *documentPath) append(ctx context.Context, h *rawHandle, more any) (leng
 	if err != nil {
 		return 0, errUnencodable(h, more, err)
 	}
-	c, a := command.JSONArrLen, command.JSONArgs{HasPath: true}
+	c := command.JSONArrLen
+	a := command.JSONArgs{HasPath: true}
 	for _, e := range elements {
-		c, a.Values = command.JSONArrAppend, append(a.Values, e)
+		c = command.JSONArrAppend
+		a.Values = append(a.Values, e)
 	}
 	n, err := p.first(ctx, h, c, a, "array")
 	return n.Int(), err

@@ -98,7 +98,8 @@ func encodeAll[T any](c codec, vs ...T) *operands {
 // encodePairs encodes the fields and values of a hash as alternating parts.
 func encodePairs[F, V any](h *rawHandle, pairs ...Pair[F, V]) *operands {
 	o := newOperands()
-	fields, values := codecOf[F](h), valueCodecOf[V](h)
+	fields := codecOf[F](h)
+	values := valueCodecOf[V](h)
 	for i := range pairs {
 		addValue(o, fields, pairs[i].Key)
 		addValue(o, values, pairs[i].Value)

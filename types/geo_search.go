@@ -63,7 +63,8 @@ func (a Area) withOrder(order command.GeoOrder, n int64) Area {
 func (a Area) args(key engine.Key) (command.GeoSearchArgs, error) {
 	args := command.GeoSearchArgs{Key: key, Unit: command.Meters, InBox: a.box, InCircle: !a.box, Order: a.order, HasCount: a.limited, Any: a.any, Count: a.limit}
 	if a.box {
-		args.Width, args.Height = a.width, a.height
+		args.Width = a.width
+		args.Height = a.height
 	} else {
 		args.Radius = a.width
 	}
@@ -79,7 +80,9 @@ func (a Area) args(key engine.Key) (command.GeoSearchArgs, error) {
 // argsAround validates the area and center, and returns the GEOSEARCH arguments for a search of key around center.
 func (a Area) argsAround(center Point, key engine.Key) (command.GeoSearchArgs, error) {
 	args, err := a.args(key)
-	if args.Center, args.FromPoint = command.Point(center), true; err == nil && !args.Center.Valid() {
+	args.Center = command.Point(center)
+	args.FromPoint = true
+	if err == nil && !args.Center.Valid() {
 		err = store.ErrInvalidLocation
 	}
 	return args, err
@@ -152,7 +155,8 @@ func geosearchstore(ctx context.Context, h *rawHandle, src *rawHandle, center Po
 	if err != nil {
 		return 0, err
 	}
-	a.Dst, a.Stores = h.key(), true
+	a.Dst = h.key()
+	a.Stores = true
 	return command.ValueKeys(ctx, h.tgt, command.GeoSearchStore, []engine.Key{a.Dst, a.Key}, a)
 }
 

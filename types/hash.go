@@ -27,7 +27,8 @@ func openHash(db store.DB, key string, fields, values descriptor) handle {
 // NewHashCodec is like NewHash, but uses custom codecs; nil selects the built-in one. Fields are compared by their
 // encodings, so the field codec must be deterministic.
 func NewHashCodec[F, V any](db store.DB, key string, f Codec[F], v Codec[V]) Hash[F, V] {
-	fields, values := customDescriptor, customDescriptor
+	fields := customDescriptor
+	values := customDescriptor
 	if f == nil {
 		fields = describe[F]()
 	}

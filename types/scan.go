@@ -84,7 +84,8 @@ func copyAll(parts [][]byte) [][]byte {
 	for _, b := range parts {
 		n += len(b)
 	}
-	block, copies := make([]byte, 0, n), make([][]byte, len(parts))
+	block := make([]byte, 0, n)
+	copies := make([][]byte, len(parts))
 	for i, b := range parts {
 		at := len(block)
 		block = append(block, b...)

@@ -200,7 +200,8 @@ func xtrimMaxLen(ctx context.Context, h *rawHandle, maxLen int64) (removed int64
 		return 0, store.ErrCount
 	}
 	a := command.XTrimArgs{Key: h.key()}
-	a.ByLen, a.MaxLen = true, maxLen
+	a.ByLen = true
+	a.MaxLen = maxLen
 	return command.Value(ctx, h.tgt, command.XTrim, h.key(), a)
 }
 

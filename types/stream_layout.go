@@ -54,14 +54,16 @@ func newLayout(t reflect.Type, text bool) *layout {
 		l.element = l.formatOf(t.Elem())
 	case composite && t.Kind() == reflect.Struct:
 		written, accepted := l.structFields(t, nil, nil)
-		l.fields, l.written = written, len(written)
+		l.fields = written
+		l.written = len(written)
 		for _, f := range accepted {
 			if !hasName(l.fields, f.name) {
 				l.fields = append(l.fields, f)
 			}
 		}
 	default:
-		l.fields, l.written = []entryField{{name: valueField, form: l.formatOf(t)}}, 1
+		l.fields = []entryField{{name: valueField, form: l.formatOf(t)}}
+		l.written = 1
 	}
 	return l
 }
@@ -103,9 +105,11 @@ func (l *layout) structFields(t reflect.Type, path []int, outer []reflect.Type) 
 		inlined, more := l.structFields(inner, f.path, outer)
 		clashes := slices.ContainsFunc(inlined, func(in entryField) bool { return hasName(own, in.name) || hasName(written, in.name) })
 		if clashes || m.IsExported() && !l.text {
-			written, accepted = append(written, f), slices.Concat(accepted, inlined, more)
+			written = append(written, f)
+			accepted = slices.Concat(accepted, inlined, more)
 		} else {
-			written, accepted = append(written, inlined...), append(append(accepted, f), more...)
+			written = append(written, inlined...)
+			accepted = append(append(accepted, f), more...)
 		}
 	}
 	return written, accepted

@@ -128,7 +128,8 @@ func (r *receiver) firstReleased(ctx context.Context) (id command.EntryID, ok bo
 	a.Key = r.claims.Key
 	a.SetRange(command.EntryID{}, command.EntryID(LastID), 1)
 	err = command.Do(ctx, r.group.stream.tgt, command.XPending, a.Key, a, func(i command.PendingInfo) error {
-		if ok = len(i.List) > 0; ok {
+		ok = len(i.List) > 0
+		if ok {
 			id = i.List[0].ID
 		}
 		return nil
@@ -141,10 +142,14 @@ func (r *receiver) firstReleased(ctx context.Context) (id command.EntryID, ok bo
 // new message, or until there may be a released one.
 func (r *receiver) read(ctx context.Context, after string, got *delivery) error {
 	a := command.XReadGroupArgs{Group: r.claims.Group, Consumer: r.claims.Consumer, MaxDeliveries: r.group.tries, Redeliver: true}
-	a.Keys, a.IDs, a.Count, a.HasBlock = []engine.Key{r.claims.Key}, [][]byte{[]byte(after)}, 1, true
+	a.Keys = []engine.Key{r.claims.Key}
+	a.IDs = [][]byte{[]byte(after)}
+	a.Count = 1
+	a.HasBlock = true
 	return command.DoWait(ctx, r.group.stream.tgt, command.XReadGroup, a, func(all []command.StreamRead) error {
 		got.take(all[0].Entries)
-		if got.tries = all[0].Deliveries; after == ">" && len(got.ids) == 0 {
+		got.tries = all[0].Deliveries
+		if after == ">" && len(got.ids) == 0 {
 			r.released.Store(true)
 		}
 		return nil

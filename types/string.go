@@ -111,7 +111,8 @@ type SetOptions struct {
 }
 
 func (o SetOptions) args(s command.SetArgs) command.SetArgs {
-	s.Cond, s.TTL = command.Cond(o.If), o.Expiry.ttl
+	s.Cond = command.Cond(o.If)
+	s.TTL = o.Expiry.ttl
 	return s
 }
 

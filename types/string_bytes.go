@@ -29,7 +29,8 @@ func appendTo(ctx context.Context, h rawHandle, dst []byte) (b []byte, ok bool, 
 	if engine.OptimisticReads && h.tgt.Tx == nil {
 		if value, at, version, seen := h.tgt.Engine.ReadOptimistic(ctx, h.tgt.DB, h.name(), h.hash); seen != engine.NeedsLock {
 			to := append(dst, value...) //nolint:gocritic // dst must stay unchanged for the slow path
-			if ok, err = h.validateRead(ctx, at, version, seen); ok {
+			ok, err = h.validateRead(ctx, at, version, seen)
+			if ok {
 				return to, seen == engine.Present && err == nil, err
 			}
 		}
@@ -47,7 +48,8 @@ func appendToLocked(ctx context.Context, h *rawHandle, dst []byte) (b []byte, ok
 	}
 	b = dst
 	err = command.Do(ctx, h.tgt, command.Get, h.key(), command.KeyArgs{Key: h.key()}, func(value []byte) error {
-		b, ok = append(b, value...), value != nil
+		b = append(b, value...)
+		ok = value != nil
 		return nil
 	})
 	return b, ok, err

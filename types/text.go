@@ -66,12 +66,14 @@ func appendText(dst []byte, v reflect.Value) (_ []byte, err error) {
 		}
 		v = v.Elem()
 	}
-	form, ownText := describeKind(v.Type()).format(), marshalsText(v.Type())
+	form := describeKind(v.Type()).format()
+	ownText := marshalsText(v.Type())
 	if form != formatMsgpack && !ownText {
 		return appendField(dst, v, form)
 	}
 	p := reflect.New(v.Type())
-	if p.Elem().Set(v); !ownText {
+	p.Elem().Set(v)
+	if !ownText {
 		return appendJSON(dst, p.Interface())
 	}
 	b, err := msgpack.Text(p.Interface().(encoding.TextMarshaler))

@@ -171,7 +171,8 @@ type subscriber struct {
 func subscribe(ctx context.Context, h *rawHandle, k pubsub.Kind) *subscriber {
 	eng, _ := h.tgt.Client()
 	r := &subscriber{ctx: ctx, eng: eng, queue: pubsub.NewQueue[queuedMessage](maxQueuedMessages, maxQueuedBytes), end: func() {}}
-	if r.err = ctx.Err(); r.err == nil {
+	r.err = ctx.Err()
+	if r.err == nil {
 		r.err = r.eng.CheckBegin(ctx)
 	}
 	if h.tgt.Tx != nil {

@@ -41,7 +41,8 @@ func (o *CombineOptions) args(dst engine.Key, keys []engine.Key) (command.ZAlgeb
 	if len(keys) == 0 {
 		return a, store.ErrNoKeys
 	}
-	if a.Weights = o.Weights; len(a.Weights) > 0 {
+	a.Weights = o.Weights
+	if len(a.Weights) > 0 {
 		a.HasWeights = true
 		switch {
 		case len(a.Weights) != len(keys):

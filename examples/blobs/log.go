@@ -122,7 +122,9 @@ func (l *Log) Begin(history string, position int64) error {
 			return err
 		}
 	}
-	l.history, l.last, l.begun = history, position, true
+	l.history = history
+	l.last = position
+	l.begun = true
 	return nil
 }
 
@@ -151,7 +153,8 @@ func (l *Log) Append(records []persist.Record) error {
 	}
 	l.parts = append(l.parts, p)
 	l.size.Add(int64(len(b)))
-	l.last, l.begun = p.last, true
+	l.last = p.last
+	l.begun = true
 	return nil
 }
 

@@ -38,7 +38,8 @@ func runInstance(ctx context.Context, httpAddr, nodeAddr string, peers []string)
 	}
 	defer func() { err = errors.Join(err, stopNode(node)) }() // after the HTTP server, whose requests need the node
 
-	server, failed := &http.Server{Handler: routes(node), ReadHeaderTimeout: 10 * time.Second}, make(chan error, 1)
+	server := &http.Server{Handler: routes(node), ReadHeaderTimeout: 10 * time.Second}
+	failed := make(chan error, 1)
 	go func() { failed <- server.Serve(listener) }()
 	fmt.Printf("process %d serves http://%s\n", os.Getpid(), listener.Addr())
 	select {

@@ -66,9 +66,13 @@ func run(web, nodes []string) error {
 func supervise(ctx context.Context, program string, i int, secret string) {
 	for {
 		cmd := exec.CommandContext(ctx, program, "-http", *httpAddrs, "-nodes", *nodeAddrs, "-instance", strconv.Itoa(i))
-		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "RESIDE_SECRET="+secret), os.Stdout, os.Stderr
-		cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, gracePeriod
-		if err := cmd.Run(); ctx.Err() == nil {
+		cmd.Env = append(os.Environ(), "RESIDE_SECRET="+secret)
+		cmd.Stdout = os.Stdout
+		cmd.Stderr = os.Stderr
+		cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+		cmd.WaitDelay = gracePeriod
+		err := cmd.Run()
+		if ctx.Err() == nil {
 			log.Printf("instance %d has ended (%v); restarting it", i, err)
 		} else if state := cmd.ProcessState; state != nil && !state.Success() {
 			log.Printf("instance %d did not stop cleanly: %v", i, state)

@@ -28,7 +28,8 @@ func NewLimiter(c redis.UniversalClient, limit int, window time.Duration) *Limit
 // Allow records a visit by user and returns 0 if the user is within the rate limit. Otherwise it returns how long
 // the user must wait.
 func (l *Limiter) Allow(ctx context.Context, user string) (wait time.Duration, err error) {
-	key, visit := "limit:"+user, rand.Text()
+	key := "limit:" + user
+	visit := rand.Text()
 	err = atomically(ctx, l.client, func(tx *redis.Tx) error {
 		now, err := tx.Time(ctx).Result()
 		if err != nil {
@@ -39,7 +40,8 @@ func (l *Limiter) Allow(ctx context.Context, user string) (wait time.Duration, e
 		if err != nil {
 			return err
 		}
-		if wait = l.wait(visits, visit, now); wait > 0 {
+		wait = l.wait(visits, visit, now)
+		if wait > 0 {
 			return nil
 		}
 		_, err = tx.TxPipelined(ctx, func(p redis.Pipeliner) error {

@@ -114,7 +114,8 @@ func queue(ctx context.Context, client redis.UniversalClient, out io.Writer) err
 	left := 2
 	q.Work(work, func(_ context.Context, body string) error {
 		logf("another worker does %q", body)
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			finished()
 		}
 		return nil

@@ -20,7 +20,8 @@ func atomically(ctx context.Context, c redis.UniversalClient, f func(tx *redis.T
 		case err == nil || errors.As(err, &reply): // the server replied
 			return err
 		default:
-			if lost++; lost == maxAttempts || ctx.Err() != nil {
+			lost++
+			if lost == maxAttempts || ctx.Err() != nil {
 				return err
 			}
 		}

@@ -54,7 +54,10 @@ func run(ctx context.Context, addr, password, key string, out io.Writer) error {
 	}
 	client := redis.NewClient(&redis.Options{Addr: addr, Password: password})
 	defer func() { _ = client.Close() }()
-	if err := measure(out, "the copy", func() error { _, _, err := board.Score(ctx, best[0].Member); return err }); err != nil {
+	if err := measure(out, "the copy", func() error {
+		_, _, err := board.Score(ctx, best[0].Member)
+		return err
+	}); err != nil {
 		return err
 	}
 	return measure(out, "the server", func() error { return client.ZScore(ctx, key, best[0].Member).Err() })

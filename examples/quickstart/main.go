@@ -31,7 +31,8 @@ func main() {
 
 // run reads the log file named in args, or the embedded log if there is none, and prints the answers to out.
 func run(ctx context.Context, out io.Writer, args []string) error {
-	name, text := "dpkg.log", io.Reader(strings.NewReader(shipped))
+	name := "dpkg.log"
+	text := io.Reader(strings.NewReader(shipped))
 	if len(args) > 0 {
 		name = args[0]
 		f, err := open(name)

@@ -120,7 +120,8 @@ func (w *linkWriter) Abort() error {
 // Serve applies the requests of a Link to the follower f until the connection is closed.
 func Serve(ctx context.Context, conn net.Conn, f replicate.Follower) error {
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	in, out := gob.NewDecoder(conn), gob.NewEncoder(conn)
+	in := gob.NewDecoder(conn)
+	out := gob.NewEncoder(conn)
 	var w persist.SnapshotWriter
 	for {
 		var r request

@@ -33,7 +33,8 @@ func main() {
 }
 
 func run(ctx context.Context, out io.Writer) error {
-	primary, follower := store.New(store.Options{}), store.New(store.Options{Follower: true})
+	primary := store.New(store.Options{})
+	follower := store.New(store.Options{Follower: true})
 	err := demo(ctx, out, primary, follower)
 	return errors.Join(err, primary.Close(), follower.Close())
 }

@@ -59,7 +59,8 @@ func (r *Rules) Check(c Call) (reason Reason, at int) {
 			return Allowed, 0
 		}
 		if why > reason || why == reason && where > at {
-			reason, at = why, where
+			reason = why
+			at = where
 		}
 	}
 	return reason, at

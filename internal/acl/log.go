@@ -50,7 +50,9 @@ func (l *Log) Add(d Denial, client string, now, maxLen int64) {
 	} else {
 		l.nextID++
 	}
-	e.Count, e.Client, e.Updated = e.Count+1, client, now
+	e.Count++
+	e.Client = client
+	e.Updated = now
 	l.entries = append(l.entries, e)
 	if extra := int64(len(l.entries)) - maxLen; extra > 0 {
 		clear(l.entries[:extra])

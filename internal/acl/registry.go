@@ -66,7 +66,8 @@ func NewRegistry(t *command.Table) *Registry {
 
 // Init initializes a zero Registry as NewRegistry does.
 func (g *Registry) Init(t *command.Table) {
-	g.table, g.defaultUser.name = t, DefaultName
+	g.table = t
+	g.defaultUser.name = DefaultName
 	g.defaultUser.rules.Store(defaultRules)
 }
 
@@ -155,7 +156,9 @@ func (g *Registry) SetPassword(password string) {
 
 func (r *Rules) withPassword(password string) *Rules {
 	next := *r
-	if next.noPassword, next.hashes = password == "", nil; password != "" {
+	next.noPassword = password == ""
+	next.hashes = nil
+	if password != "" {
 		next.hashes = []string{hashOf([]byte(password))}
 	}
 	return &next

@@ -77,7 +77,8 @@ func (r *Rules) with(t *command.Table, words []string, allChannels bool) (*Rules
 		return nil, err
 	}
 	next := *r
-	next.hashes, next.selectors = slices.Clone(r.hashes), slices.Clone(r.selectors)
+	next.hashes = slices.Clone(r.hashes)
+	next.selectors = slices.Clone(r.selectors)
 	next.selectors[0] = r.selectors[0].clone()
 	for i, rule := range rules {
 		if err := next.apply(t, rule, allChannels); err != nil {
@@ -94,11 +95,13 @@ func joinSelectors(words []string) (rules []string, err error) {
 	for len(words) > 0 {
 		n := 1
 		if strings.HasPrefix(words[0], "(") {
-			if n = 1 + slices.IndexFunc(words, func(w string) bool { return strings.HasSuffix(w, ")") }); n == 0 {
+			n = 1 + slices.IndexFunc(words, func(w string) bool { return strings.HasSuffix(w, ")") })
+			if n == 0 {
 				return nil, &RuleError{Rule: words[0], Index: len(rules), Err: ErrUnmatched}
 			}
 		}
-		rules, words = append(rules, strings.Join(words[:n], " ")), words[n:]
+		rules = append(rules, strings.Join(words[:n], " "))
+		words = words[n:]
 	}
 	return rules, nil
 }
@@ -109,7 +112,8 @@ func (r *Rules) apply(t *command.Table, rule string, allChannels bool) error {
 	case "on", "off":
 		r.enabled = word == "on"
 	case "nopass", "resetpass":
-		r.noPassword, r.hashes = word == "nopass", nil
+		r.noPassword = word == "nopass"
+		r.hashes = nil
 	case "skip-sanitize-payload", "sanitize-payload":
 		r.skipSanitize = word == "skip-sanitize-payload"
 	case "clearselectors":
@@ -135,9 +139,12 @@ func (r *Rules) changePassword(prefix byte, hash string) error {
 	} else if len(hash) != 2*sha256.Size || strings.Trim(hash, "0123456789abcdef") != "" {
 		return errBadHash
 	}
-	switch at, add := slices.Index(r.hashes, hash), prefix == '>' || prefix == '#'; {
+	at := slices.Index(r.hashes, hash)
+	add := prefix == '>' || prefix == '#'
+	switch {
 	case add && at < 0:
-		r.noPassword, r.hashes = false, append(r.hashes, hash)
+		r.noPassword = false
+		r.hashes = append(r.hashes, hash)
 	case !add && at < 0:
 		return errNoSuchPassword
 	case !add:
@@ -177,7 +184,8 @@ func (r *Rules) NoPassword() bool { return r.noPassword }
 
 // Accepts reports whether the user is enabled and has the given password. It compares passwords in constant time.
 func (r *Rules) Accepts(password []byte) bool {
-	given, matches := []byte(hashOf(password)), 0
+	given := []byte(hashOf(password))
+	matches := 0
 	for _, hash := range r.hashes {
 		matches |= subtle.ConstantTimeCompare(given, []byte(hash))
 	}

@@ -51,8 +51,11 @@ const (
 // clone returns a copy of s that can be changed without affecting s.
 func (s *Selector) clone() Selector {
 	c := *s
-	c.keys, c.channels, c.rules = slices.Clone(s.keys), slices.Clone(s.channels), slices.Clone(s.rules)
-	c.commands, c.firstArgs = maps.Clone(s.commands), maps.Clone(s.firstArgs)
+	c.keys = slices.Clone(s.keys)
+	c.channels = slices.Clone(s.channels)
+	c.rules = slices.Clone(s.rules)
+	c.commands = maps.Clone(s.commands)
+	c.firstArgs = maps.Clone(s.firstArgs)
 	return c
 }
 
@@ -60,17 +63,27 @@ func (s *Selector) clone() Selector {
 func (s *Selector) apply(t *command.Table, rule string) error {
 	switch lower(rule) {
 	case "allkeys", "~*":
-		s.allKeys, s.keys = true, nil
+		s.allKeys = true
+		s.keys = nil
 	case "resetkeys":
-		s.allKeys, s.keys = false, nil
+		s.allKeys = false
+		s.keys = nil
 	case "allchannels", "&*":
-		s.allChannels, s.channels = true, nil
+		s.allChannels = true
+		s.channels = nil
 	case "resetchannels":
-		s.allChannels, s.channels = false, nil
+		s.allChannels = false
+		s.channels = nil
 	case "allcommands", "+@all":
-		s.allCommands, s.commands, s.firstArgs, s.rules = true, nil, nil, nil
+		s.allCommands = true
+		s.commands = nil
+		s.firstArgs = nil
+		s.rules = nil
 	case "nocommands", "-@all":
-		s.allCommands, s.commands, s.firstArgs, s.rules = false, nil, nil, nil
+		s.allCommands = false
+		s.commands = nil
+		s.firstArgs = nil
+		s.rules = nil
 	case "":
 		return errSyntax
 	default:
@@ -155,7 +168,8 @@ func Category(t *command.Table, name string) (commands []*command.Named, ok bool
 // setCommand applies a lower-case rule such as "+get", "-config|set" or "+select|0". The last form allows a command
 // that has no subcommands only with the given first argument.
 func (s *Selector) setCommand(t *command.Table, rule string) error {
-	name, allow := rule[1:], rule[0] == '+'
+	name := rule[1:]
+	allow := rule[0] == '+'
 	if at := strings.LastIndexByte(name, '|'); at >= 0 && allow {
 		switch parent := t.Find(name[:at]); {
 		case parent == nil:

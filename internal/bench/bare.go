@@ -15,7 +15,8 @@ func serveBare(l net.Listener) error {
 		}
 		go func() {
 			defer func() { _ = c.Close() }()
-			r, w := bufio.NewReaderSize(c, 16<<10), bufio.NewWriterSize(c, 16<<10)
+			r := bufio.NewReaderSize(c, 16<<10)
+			w := bufio.NewWriterSize(c, 16<<10)
 			for skipCommand(r) == nil {
 				_, _ = w.WriteString("$3\r\nxxx\r\n")
 				if r.Buffered() == 0 && w.Flush() != nil {

@@ -74,7 +74,8 @@ func resideCollectionSteps(s *store.Store, d data, size int) []step {
 			lists = append(lists, types.NewList[string](s, key))
 		}
 	}
-	zset, set := types.NewZSet[string](s, "zset"), types.NewSet[string](s, "set")
+	zset := types.NewZSet[string](s, "zset")
+	set := types.NewSet[string](s, "set")
 	hash := types.NewHash[string, string](s, "hash")
 	return collectionReads{
 		score: func(member string) (float64, bool) { return checked(zset.Score(background, member)) },
@@ -127,8 +128,10 @@ type lockedDeque struct {
 
 func (q *lockedDeque) popFront() (v string, ok bool) {
 	q.Lock()
-	if ok = len(q.values) > 0; ok {
-		v, q.values[0] = q.values[0], ""
+	ok = len(q.values) > 0
+	if ok {
+		v = q.values[0]
+		q.values[0] = ""
 		q.values = q.values[1:]
 	}
 	q.Unlock()

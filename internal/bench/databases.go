@@ -45,7 +45,8 @@ func (r resideDatabase) setFor(key, value string, d time.Duration) {
 
 func (r resideDatabase) update(a, b, value string) {
 	check(r.Update(background, func(ctx context.Context, tx *store.Tx) error {
-		x, y := types.NewString[string](tx, a), types.NewString[string](tx, b)
+		x := types.NewString[string](tx, a)
+		y := types.NewString[string](tx, b)
 		for _, s := range []types.String[string]{x, y} {
 			if _, ok, err := s.Get(ctx); err != nil || !ok {
 				return store.ErrNoSuchKey

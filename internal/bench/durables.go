@@ -234,7 +234,8 @@ func durableTable(r results) string {
 // operation named work with n keys. For a database other than Reside, it adds in parentheses the factor by which
 // Reside is better.
 func durableCell(r results, work string, n int, peer, unit string) string {
-	all, own := r.pick(unit, durableKeys(work, n, peer)...), r.pick(unit, durableKeys(work, n, reside)...)
+	all := r.pick(unit, durableKeys(work, n, peer)...)
+	own := r.pick(unit, durableKeys(work, n, reside)...)
 	if len(all) == 0 {
 		return ""
 	}

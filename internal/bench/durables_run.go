@@ -80,7 +80,8 @@ func (k durableData) saveUnderLoad(r resideDB) (took, speed float64) {
 		})
 	}
 	rate := func(f func()) float64 {
-		before, took := writes.Load(), ms(f)
+		before := writes.Load()
+		took := ms(f)
 		return float64(writes.Load()-before) / took
 	}
 	alone := rate(func() { time.Sleep(500 * time.Millisecond) })

@@ -39,7 +39,8 @@ type everydayData struct {
 }
 
 func newEverydayData(n int) everydayData {
-	d, random := everydayData{n, make([]string, 10*n), make([][]byte, 10*n)}, rand.New(rand.NewPCG(1, 0))
+	d := everydayData{n, make([]string, 10*n), make([][]byte, 10*n)}
+	random := rand.New(rand.NewPCG(1, 0))
 	for i := range d.keys {
 		d.keys[i] = fmt.Sprintf("session:%016x", random.Uint64())
 		d.raw[i] = []byte(d.keys[i])
@@ -91,7 +92,8 @@ func (op everydayOp) measure(d everydayData, cpuTime func() time.Duration) (all 
 		}
 	}()
 	ours, theirs := op.setup(e)
-	order, workers := make([]int32, d.n), 1
+	order := make([]int32, d.n)
+	workers := 1
 	if op.parallel {
 		workers = 4
 	}
@@ -128,7 +130,8 @@ func (op everydayOp) figures(r results) (ours, theirs, ratio float64) {
 	if op.parallel {
 		unit = wallUnit
 	}
-	own, peer := everydayKeys(op.name, reside), everydayKeys(op.name, op.peer)
+	own := everydayKeys(op.name, reside)
+	peer := everydayKeys(op.name, op.peer)
 	return median(r.pick(unit, own...)), median(r.pick(unit, peer...)), r.ratio(unit, peer, own)
 }
 

@@ -133,8 +133,10 @@ func (e *everydayRun) filledStore(n int) *store.Store {
 
 func bufferedGet(size int) everydaySetup {
 	return func(e *everydayRun) (ours, theirs func(int)) {
-		s, c := e.largeStore(), e.newFastcache(1<<30)
-		v, buf := make([]byte, size), make([]byte, 0, size+100)
+		s := e.largeStore()
+		c := e.newFastcache(1 << 30)
+		v := make([]byte, size)
+		buf := make([]byte, 0, size+100)
 		set := e.bytesWriter(s, v)
 		for i := range e.n {
 			set(i)
@@ -149,13 +151,16 @@ func bufferedGet(size int) everydaySetup {
 
 func evictingSet(size int, p store.Policy) everydaySetup {
 	return func(e *everydayRun) (ours, theirs func(int)) {
-		c, v := e.fullFastcache(), make([]byte, size)
+		c := e.fullFastcache()
+		v := make([]byte, size)
 		return e.bytesWriter(e.fullStore(p), v), func(i int) { c.Set(e.raw[i], v) }
 	}
 }
 
 func mixedEvictingSet(e *everydayRun) (ours, theirs func(int)) {
-	s, c, v := e.fullStore(store.AllKeysLRU), e.fullFastcache(), make([]byte, 3000)
+	s := e.fullStore(store.AllKeysLRU)
+	c := e.fullFastcache()
+	v := make([]byte, 3000)
 	ours = func(i int) {
 		ttl := time.Hour + time.Duration(e.pick(i))*time.Second
 		check(types.NewString[[]byte](s, e.keys[i]).SetFor(e.ctx, v[:1000+e.pick(i)%2000], ttl))
@@ -171,7 +176,9 @@ func parallelEvictingSet(p store.Policy) everydaySetup {
 }
 
 func structSet(e *everydayRun) (ours, theirs func(int)) {
-	s, u, text := e.newStore(store.Options{}), newUser(), userText()
+	s := e.newStore(store.Options{})
+	u := newUser()
+	text := userText()
 	return func(i int) { check(types.NewString[user](s, e.keys[e.pick(i)]).SetFor(e.ctx, u, time.Hour)) },
 		func(i int) { check(types.NewString[string](s, e.keys[e.n+e.pick(i)]).SetFor(e.ctx, text, time.Hour)) }
 }
@@ -184,15 +191,18 @@ func pushPop[T any](ctx context.Context, l types.List[T], length int64, v T) {
 
 func intPushPop(e *everydayRun) (ours, theirs func(int)) {
 	s := e.newStore(store.Options{})
-	x, y := types.NewList[int](s, "x"), types.NewList[string](s, "y")
+	x := types.NewList[int](s, "x")
+	y := types.NewList[string](s, "y")
 	noError(x.PushBack(e.ctx, 1))
 	noError(y.PushBack(e.ctx, "1"))
 	return func(i int) { pushPop(e.ctx, x, 1, i) }, func(int) { pushPop(e.ctx, y, 1, "123456") }
 }
 
 func emptyPushPop(e *everydayRun) (ours, theirs func(int)) {
-	s, text := e.filledStore(hotKeys), userText()
-	x, y := types.NewList[string](s, "x"), types.NewList[string](s, "y")
+	s := e.filledStore(hotKeys)
+	text := userText()
+	x := types.NewList[string](s, "x")
+	y := types.NewList[string](s, "y")
 	noError(y.PushBack(e.ctx, "1"))
 	return func(int) { pushPop(e.ctx, x, 0, text) }, func(int) { pushPop(e.ctx, y, 1, text) }
 }
@@ -210,7 +220,8 @@ func limitedHashGet(e *everydayRun) (ours, theirs func(int)) {
 
 func setBesideBlockedPops(e *everydayRun) (ours, theirs func(int)) {
 	const pops = 200
-	s, text := e.newStore(store.Options{}), userText()
+	s := e.newStore(store.Options{})
+	text := userText()
 	var waiters sync.WaitGroup
 	for i := range pops {
 		waiters.Go(func() {
@@ -230,7 +241,8 @@ func setBesideBlockedPops(e *everydayRun) (ours, theirs func(int)) {
 }
 
 func getAndExtend(e *everydayRun) (ours, theirs func(int)) {
-	s, text := e.filledStore(hotKeys), userText()
+	s := e.filledStore(hotKeys)
+	text := userText()
 	ours = func(i int) {
 		mustFind(types.NewString[string](s, e.keys[i%hotKeys]).GetExpire(e.ctx, types.After(time.Hour)))
 	}
@@ -242,7 +254,9 @@ func getAndExtend(e *everydayRun) (ours, theirs func(int)) {
 }
 
 func updateTwoKeys(e *everydayRun) (ours, theirs func(int)) {
-	s, db, text := e.filledStore(hotKeys+1), noError(buntdb.Open(":memory:")), userText()
+	s := e.filledStore(hotKeys + 1)
+	db := noError(buntdb.Open(":memory:"))
+	text := userText()
 	e.cleanups = append(e.cleanups, func() { check(db.Close()) })
 	for _, key := range e.keys[:hotKeys+1] {
 		check(db.Update(func(tx *buntdb.Tx) error {
@@ -287,7 +301,8 @@ func limiterAllow(e *everydayRun) (ours, theirs func(int)) {
 }
 
 func loadingGet(e *everydayRun) (ours, theirs func(int)) {
-	u, entries := newUser(), int(e.scaled(10_000))
+	u := newUser()
+	entries := int(e.scaled(10_000))
 	c := noError(types.NewCache(e.newStore(store.Options{}), types.CacheOptions[string, *user]{
 		MaxEntries: entries,
 		Load:       func(context.Context, string) (*user, bool, error) { return &u, true, nil },

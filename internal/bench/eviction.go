@@ -74,7 +74,8 @@ const batch = 50
 // hitRatio replays the trace on c and returns the fraction of hits. It does not count scans or the first quarter of
 // the trace, which warms the cache.
 func (t trace) hitRatio(c cache) float64 {
-	asked, had := 0, 0
+	asked := 0
+	had := 0
 	for at := 0; at < len(t.keys); at += batch {
 		end := min(at+batch, len(t.keys))
 		for i, hit := range c.hits(t.keys[at:end]) {

@@ -72,7 +72,8 @@ func (p page) headlineTable() string {
 	var dates, machines []string
 	for _, name := range []string{ofHandles, ofMemory, ofGC, ofServers, ofEveryday} {
 		date, machine, _ := strings.Cut(p[name].machine(), ": ")
-		dates, machines = append(dates, date), append(machines, machine)
+		dates = append(dates, date)
+		machines = append(machines, machine)
 	}
 	slices.Sort(dates)
 	slices.Sort(machines)

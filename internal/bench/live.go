@@ -41,7 +41,9 @@ func liveWorkloads() []workload {
 }
 
 func liveSteps(m liveMap, d data) []step {
-	often, kept, p := zipf(d.n), textsOf("key", d.n), &profile{"Ada", 36}
+	often := zipf(d.n)
+	kept := textsOf("key", d.n)
+	p := &profile{"Ada", 36}
 	return []step{
 		{name: "set new", do: func(i int) { m.set(kept.at(i), p) }},
 		{name: "get, hit", do: func(i int) { must(m.get(d.keys.at(i))) }},
@@ -80,7 +82,8 @@ type liveOtter struct{ *otter.Cache[string, *profile] }
 func newLiveOtter(n int, ttl time.Duration) liveOtter {
 	o := otter.Options[string, *profile]{MaximumSize: n}
 	if ttl > 0 {
-		o.ExpiryCalculator, o.StatsRecorder = otter.ExpiryWriting[string, *profile](ttl), stats.NewCounter()
+		o.ExpiryCalculator = otter.ExpiryWriting[string, *profile](ttl)
+		o.StatsRecorder = stats.NewCounter()
 	}
 	return liveOtter{otter.Must(&o)}
 }

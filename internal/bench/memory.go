@@ -122,7 +122,8 @@ const memorySamples = 8
 func (w memoryWorkload) maxBytesPerKey(s memoryMeter, d data) (worst float64) {
 	fill, weigh, end := s.open(d)
 	defer end()
-	n, filled := d.n/2, 0
+	n := d.n / 2
+	filled := 0
 	for part := range memorySamples + 1 {
 		for ; filled < n+n*part/memorySamples; filled++ {
 			fill(filled)

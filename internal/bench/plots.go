@@ -142,7 +142,9 @@ func (b bars) plot(on theme) (p *plot.Plot, height vg.Length, err error) {
 		if err != nil {
 			return nil, 0, err
 		}
-		chart.Horizontal, chart.Color, chart.LineStyle.Width = true, peerColor(peer), 0
+		chart.Horizontal = true
+		chart.Color = peerColor(peer)
+		chart.LineStyle.Width = 0
 		chart.Offset = barWidth * (vg.Length(len(b.peers)-1)/2 - vg.Length(i))
 		p.Add(chart)
 		p.Legend.Add(peer, chart)
@@ -158,8 +160,10 @@ func (b bars) plot(on theme) (p *plot.Plot, height vg.Length, err error) {
 // style sets the labels, fonts and colors of p. The background is transparent.
 func (b bars) style(p *plot.Plot, ink color.Color) {
 	p.BackgroundColor = nil
-	p.Title.Text, p.X.Label.Text = b.title, b.axis
-	p.Title.Padding, p.Legend.Padding = vg.Points(6), vg.Points(2)
+	p.Title.Text = b.title
+	p.X.Label.Text = b.axis
+	p.Title.Padding = vg.Points(6)
+	p.Legend.Padding = vg.Points(2)
 	texts := []*text.Style{&p.Title.TextStyle, &p.X.Label.TextStyle, &p.X.Tick.Label, &p.Y.Tick.Label, &p.Legend.TextStyle}
 	for _, t := range texts {
 		t.Color = ink
@@ -167,7 +171,8 @@ func (b bars) style(p *plot.Plot, ink color.Color) {
 	}
 	p.Title.TextStyle.Font.Size = 13
 	for _, a := range []*plot.Axis{&p.X, &p.Y} {
-		a.Color, a.Tick.Color = ink, ink
+		a.Color = ink
+		a.Tick.Color = ink
 	}
 }
 

@@ -96,7 +96,8 @@ func (r results) scale(name string) string {
 	if r.config("turns") == "1" {
 		turns = "one run"
 	}
-	switch n := r.elements(); name {
+	n := r.elements()
+	switch name {
 	case ofHandles, ofConfigurations, ofPauses:
 		return fmt.Sprintf("%d elements, %s", n, turns)
 	case ofEveryday:
@@ -153,7 +154,8 @@ func (p page) parts(document string) map[string]string {
 // its content, which is placed between that section's begin and end markers.
 func fill(text string, parts map[string]string) (string, error) {
 	for name, part := range parts {
-		begin, end := mark(name), mark("end of "+name)
+		begin := mark(name)
+		end := mark("end of " + name)
 		before, rest, ok := strings.Cut(text, begin)
 		_, after, also := strings.Cut(rest, end)
 		if !ok || !also {

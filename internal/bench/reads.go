@@ -47,7 +47,8 @@ func readSteps(m readMap, d data) []step {
 		{name: "get, one key", do: func(int) { get(0) }},
 		{name: "get, Zipf", do: func(i int) { get(int(often[i])) }},
 		{name: "9 gets and a set, Zipf", do: func(i int) {
-			if k := int(often[i]); i%10 == 0 {
+			k := int(often[i])
+			if i%10 == 0 {
 				m.set(d.keys.at(k), d.others.at(k))
 			} else {
 				get(k)
@@ -62,7 +63,8 @@ func readSteps(m readMap, d data) []step {
 func zipf(n int) []int32 {
 	r := rand.New(rand.NewPCG(1, 1))
 	z := rand.NewZipf(r, 1.1, 1, uint64(n-1))
-	place, list := r.Perm(n), make([]int32, n)
+	place := r.Perm(n)
+	list := make([]int32, n)
 	for i := range list {
 		list[i] = int32(place[z.Uint64()])
 	}
@@ -114,7 +116,8 @@ func oneByOne(m readMap, keys []string) (n int) {
 	values := make([]string, len(keys))
 	for i, k := range keys {
 		v, ok := m.get(k)
-		if values[i] = v; ok {
+		values[i] = v
+		if ok {
 			n++
 		}
 	}

@@ -90,7 +90,8 @@ const hotKey = ", hot key"
 // that the tests with random members have filled.
 func withHotKey(builtIn []request) (all []request) {
 	for _, q := range builtIn {
-		q.name, q.hot = q.name+hotKey, true
+		q.name += hotKey
+		q.hot = true
 		q.before = func() [][]string { return [][]string{strings.Fields("DEL myset myhash myzset")} }
 		if q.needs != "" {
 			q.needs += hotKey
@@ -106,7 +107,8 @@ func selectRequests(only *regexp.Regexp, pipeline int) (selected []request) {
 	needed := map[string]bool{}
 	for _, q := range slices.Backward(requests()) {
 		if (selects(only, q.name) || needed[q.name]) && (pipeline > 1 || !q.hot) {
-			selected, needed[q.needs] = append(selected, q), true
+			selected = append(selected, q)
+			needed[q.needs] = true
 		}
 	}
 	slices.Reverse(selected)

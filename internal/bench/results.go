@@ -126,7 +126,8 @@ func (r results) pick(unit string, keys ...keyValue) (found []float64) {
 // ratio returns the median over all runs of the sample that matches keys divided by the sample that matches base. It
 // returns NaN if either was not measured.
 func (r results) ratio(unit string, keys, base []keyValue) float64 {
-	dividends, divisors := r.pick(unit, keys...), r.pick(unit, base...)
+	dividends := r.pick(unit, keys...)
+	divisors := r.pick(unit, base...)
 	var all []float64
 	for turn := range min(len(dividends), len(divisors)) {
 		all = append(all, dividends[turn]/divisors[turn])
@@ -186,7 +187,8 @@ func sampleOf(rec *benchfmt.Result) sample {
 	}
 	for _, v := range rec.Values {
 		if v.OrigUnit != "" { // benchfmt has converted nanoseconds to seconds
-			v.Value, v.Unit = v.OrigValue, v.OrigUnit
+			v.Value = v.OrigValue
+			v.Unit = v.OrigUnit
 		}
 		s.values = append(s.values, value{v.Value, v.Unit})
 	}

@@ -63,7 +63,8 @@ func newServerComparison(r serverRun, of []request) serverComparison {
 		d.tests = append(d.tests, q.name)
 	}
 	for i := range d.speed {
-		d.speed[i], d.spent[i] = map[string][]float64{}, map[string][]float64{}
+		d.speed[i] = map[string][]float64{}
+		d.spent[i] = map[string][]float64{}
 	}
 	return d
 }

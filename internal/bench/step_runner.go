@@ -18,7 +18,9 @@ func (c *stepRunner) close() {
 	if c.end != nil {
 		c.end()
 	}
-	c.end, c.steps, c.left = nil, nil, nil
+	c.end = nil
+	c.steps = nil
+	c.left = nil
 }
 
 // open creates an empty instance of the implementation that is being benchmarked, and rewinds to the workload's
@@ -30,7 +32,8 @@ func (c *stepRunner) open() {
 }
 
 func (c *stepRunner) startStep(step int) {
-	c.at, c.left = step, c.order(uint64(step))
+	c.at = step
+	c.left = c.order(uint64(step))
 	if c.steps[step].all {
 		c.left = c.left[:1]
 	}

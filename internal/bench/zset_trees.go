@@ -116,7 +116,9 @@ func (t treeBoards) rank(key, member string) (int, bool) {
 	if !ok {
 		return 0, false
 	}
-	lo, hi, want := 0, b.order.Len(), scored{score, member}
+	lo := 0
+	hi := b.order.Len()
+	want := scored{score, member}
 	for lo < hi {
 		mid := (lo + hi) / 2
 		if at, _ := b.order.GetAt(mid); at.less(want) {

@@ -96,7 +96,8 @@ const (
 
 // New returns an empty cache. It starts no goroutines.
 func New[K comparable, V any](e *engine.Engine, o Options[K, V]) *Cache[K, V] {
-	shards, policies := maxShards, 1
+	shards := maxShards
+	policies := 1
 	if o.MaxEntries > 0 {
 		shards = parts(o.MaxEntries, minShardSize)
 	}
@@ -104,9 +105,11 @@ func New[K comparable, V any](e *engine.Engine, o Options[K, V]) *Cache[K, V] {
 		policies = parts(o.MaxEntries, minPolicySize)
 	}
 	c := &Cache[K, V]{eng: e, seed: maphash.MakeSeed(), lookups: newLookups(), o: o}
-	c.shards, c.policies = make([]shard[K, V], shards), make([]policy, policies)
+	c.shards = make([]shard[K, V], shards)
+	c.policies = make([]policy, policies)
 	for i := range c.policies {
-		c.policies[i].firstShard, c.policies[i].shards = i*shards/policies, shards/policies
+		c.policies[i].firstShard = i * shards / policies
+		c.policies[i].shards = shards / policies
 	}
 	for i := range c.shards {
 		c.shards[i].table.Store(newTable[K, V](1))
@@ -212,11 +215,13 @@ func (c *Cache[K, V]) access(hash uint64, key K) (*Entry[K, V], Origin) {
 	e, _ := p.table.Load().find(hash, &key)
 	from := Fresh
 	if e == nil {
-		if from = Miss; sampled(hash, p.policy) {
+		from = Miss
+		if sampled(hash, p.policy) {
 			c.recordMiss(p.policy, hash)
 		}
 	} else if p.touch(e); e.freshUntil != never || c.o.IdleTTL > 0 {
-		if from = c.use(e); from == Miss {
+		from = c.use(e)
+		if from == Miss {
 			e = nil
 		}
 	}

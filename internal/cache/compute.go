@@ -40,17 +40,22 @@ func (c *Cache[K, V]) Compute(
 	}
 	action := Keep
 	defer func() { err = c.endCompute(running, hash, key, action, e) }() // also if f or Options.Weigh panics
-	if e, _ = c.access(hash, key); e != nil && e.Absent {
+	e, _ = c.access(hash, key)
+	if e != nil && e.Absent {
 		e = nil
 	}
 	switch v, chosen := f(e); chosen {
 	case Store:
 		old := e
-		if e, action = c.newEntry(hash, key, v, ttl), Store; old != nil && ttl == 0 {
-			e.freshUntil, e.staleCut = old.freshUntil, old.staleCut
+		e = c.newEntry(hash, key, v, ttl)
+		action = Store
+		if old != nil && ttl == 0 {
+			e.freshUntil = old.freshUntil
+			e.staleCut = old.staleCut
 		}
 	case Remove:
-		e, action = nil, Remove
+		e = nil
+		action = Remove
 	}
 	return e, nil
 }

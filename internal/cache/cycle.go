@@ -60,13 +60,16 @@ func (t *task) beginWait(ctx context.Context) (end func(), err error) {
 
 // reaches reports whether the graph has a path from t to target. The caller must hold graphLock.
 func (t *task) reaches(target *task) bool {
-	seen, next := map[*task]bool{}, []*task{t}
+	seen := map[*task]bool{}
+	next := []*task{t}
 	for len(next) > 0 {
-		if t, next = next[len(next)-1], next[:len(next)-1]; t == target {
+		t, next = next[len(next)-1], next[:len(next)-1]
+		if t == target {
 			return true
 		}
 		if !seen[t] {
-			seen[t], next = true, append(next, t.waits...)
+			seen[t] = true
+			next = append(next, t.waits...)
 		}
 	}
 	return false

@@ -68,7 +68,8 @@ func (c *Cache[K, V]) admit(w *write[K, V]) {
 	var candidate *Entry[K, V]
 	limit, heavy := c.windowLimit(w, p)
 	if w.added {
-		if c.recordInsertion(p, e); heavy {
+		c.recordInsertion(p, e)
+		if heavy {
 			candidate = e
 		} else {
 			p.window.push(e.hash, e.weight)
@@ -82,7 +83,8 @@ func (c *Cache[K, V]) admit(w *write[K, V]) {
 		victim := c.victim(p, e.hash, search)
 		if candidate != nil && (victim == nil || !c.displaces(p, candidate, victim, candidate == e)) {
 			c.evict(w, p, candidate, true)
-			candidate, p.rejections = nil, p.rejections+1
+			candidate = nil
+			p.rejections++
 		} else if p.rejections = 0; !c.evict(w, p, victim, false) {
 			break
 		} else if victim == candidate {
@@ -101,7 +103,8 @@ func (c *Cache[K, V]) windowLimit(w *write[K, V], p *policy) (limit int64, heavy
 		return int64(p.window.length), false
 	}
 	// The entry is left out of the average, so that an outlier does not raise its own threshold.
-	others, weight := c.entries.Load()+w.entries-1, w.stored.weight
+	others := c.entries.Load() + w.entries - 1
+	weight := w.stored.weight
 	if others <= 0 {
 		return 0, false
 	}
@@ -114,7 +117,8 @@ func (c *Cache[K, V]) windowLimit(w *write[K, V], p *policy) (limit int64, heavy
 // key's access frequency back.
 func (c *Cache[K, V]) recordInsertion(p *policy, e *Entry[K, V]) {
 	was := p.freq.Now()
-	if p.freq.Added(p.size); p.freq.Now() != was {
+	p.freq.Added(p.size)
+	if p.freq.Now() != was {
 		for i := range p.shards {
 			c.shards[p.firstShard+i].moment.Store(uint32(p.freq.Now()))
 		}
@@ -152,7 +156,9 @@ func (c *Cache[K, V]) score(p *policy, e *Entry[K, V]) int64 {
 // ahead, so a victim that is used repeatedly tolerates that lead too. Recently means within graceTurnovers turnovers,
 // where a turnover is as many insertions as the policy has entries.
 func (c *Cache[K, V]) displaces(p *policy, candidate, victim *Entry[K, V], heavy bool) bool {
-	u, ours, theirs := &p.freq, candidate.access.Load(), victim.access.Load()
+	u := &p.freq
+	ours := candidate.access.Load()
+	theirs := victim.access.Load()
 	tie := u.Count(theirs)
 	if heavy {
 		return u.Count(ours) >= tie
@@ -173,19 +179,23 @@ func (c *Cache[K, V]) displaces(p *policy, candidate, victim *Entry[K, V], heavy
 // cache, victim saves work by comparing only that entry with the next few, or with none unless search is set.
 // Sampling stops early at an entry that scores higher than a new key that was used once.
 func (c *Cache[K, V]) victim(p *policy, spareHash uint64, search bool) *Entry[K, V] {
-	worst, left := c.byHash(p.victim, spareHash), 1
+	worst := c.byHash(p.victim, spareHash)
+	left := 1
 	if worst == nil {
 		left = sampleSize
 	} else if !search {
 		return worst
 	}
-	highest, once := c.score(p, worst), p.freq.Score(p.freq.Stamp(1))
+	highest := c.score(p, worst)
+	once := p.freq.Score(p.freq.Stamp(1))
 	for first := p.handShard; left > 0 && highest <= once && p.handShard-first <= p.shards; {
 		g := c.nextGroup(p)
 		for m := g.tags.Load() & highs; m != 0; m &= m - 1 {
 			if e := g.slots[firstSlot(m)].Load(); e != nil && e.hash != spareHash {
-				if left--; c.score(p, e) > highest {
-					worst, highest = e, c.score(p, e)
+				left--
+				if c.score(p, e) > highest {
+					worst = e
+					highest = c.score(p, e)
 				}
 			}
 		}
@@ -217,7 +227,8 @@ func (c *Cache[K, V]) evict(w *write[K, V], p *policy, e *Entry[K, V], rejected 
 		return true
 	}
 	access := e.access.Load()
-	if p.addGhost(e.hash, access); sampled(e.hash, p) {
+	p.addGhost(e.hash, access)
+	if sampled(e.hash, p) {
 		ghosts := p.window.displaced
 		if rejected || p.freq.Age(access) < tinylfu.Ticks(1, 1) { // a window as long as the cache would have retained it
 			ghosts = p.window.rejected

@@ -48,7 +48,8 @@ func (c *Cache[K, V]) staleUntil(e *Entry[K, V]) int64 {
 // period down to 255ths of Options.Stale, which fit the padding of an Entry.
 func (c *Cache[K, V]) limitExpiry(e *Entry[K, V], freshUntil, limit int64) {
 	e.freshUntil = min(freshUntil, limit)
-	if stale := c.o.Stale.Milliseconds(); c.staleUntil(e) > limit {
+	stale := c.o.Stale.Milliseconds()
+	if c.staleUntil(e) > limit {
 		e.staleCut = ^uint8((limit - e.freshUntil) * math.MaxUint8 / stale)
 	}
 }
@@ -104,7 +105,8 @@ const sweepGap = 1000
 // sweepAt schedules a sweep for time at, in Unix milliseconds, unless an earlier sweep is already scheduled.
 func (c *Cache[K, V]) sweepAt(at int64) {
 	s := &c.sweeper
-	if lower(&s.due, at); at >= s.soonest.Load() {
+	lower(&s.due, at)
+	if at >= s.soonest.Load() {
 		return
 	}
 	s.Lock()
@@ -129,7 +131,8 @@ func (s *sweeper) stop() {
 
 // onTimer sweeps all shards if a sweep is due, and schedules the next sweep.
 func (c *Cache[K, V]) onTimer() {
-	s, now := &c.sweeper, c.eng.Now()
+	s := &c.sweeper
+	now := c.eng.Now()
 	s.Lock()
 	next := s.soonest.Swap(never)
 	if next <= now {
@@ -154,10 +157,12 @@ func (c *Cache[K, V]) removeExpired(w *write[K, V]) {
 	if at := due.Load(); at == never || !c.overLimit(w) || !c.eng.Reached(at) {
 		return
 	}
-	now, first := c.eng.Now(), rand.IntN(len(c.shards)) // concurrent writers start at different shards
+	now := c.eng.Now()
+	first := rand.IntN(len(c.shards)) // concurrent writers start at different shards
 	for i := range c.shards {
 		if p := &c.shards[(first+i)%len(c.shards)]; p.table.Load().soonest.Load() <= now {
-			if c.sweep(w, p, now, false); !c.overLimit(w) {
+			c.sweep(w, p, now, false)
+			if !c.overLimit(w) {
 				return
 			}
 		}
@@ -181,7 +186,8 @@ func (c *Cache[K, V]) sweep(w *write[K, V], p *shard[K, V], now int64, all bool)
 	defer p.policy.Unlock()
 	p.Lock()
 	defer p.Unlock()
-	t, next := p.table.Load(), int64(never)
+	t := p.table.Load()
+	next := int64(never)
 	for i, due := range t.minOfSpan {
 		if due <= now && (all || c.overLimit(w)) {
 			span := t.minExpiry[i*spanGroups : min((i+1)*spanGroups, len(t.groups))]
@@ -202,7 +208,9 @@ func (c *Cache[K, V]) sweepGroup(w *write[K, V], p *shard[K, V], group int, now 
 	t := p.table.Load()
 	t.minExpiry[group] = never
 	for slot := range slots {
-		switch e, at := t.groups[group].slots[slot].Load(), (slotPos{group, slot}); {
+		e := t.groups[group].slots[slot].Load()
+		at := (slotPos{group, slot})
+		switch {
 		case e == nil:
 		case c.expiresAt(e) > now:
 			t.noteExpiry(at, c.expiresAt(e))

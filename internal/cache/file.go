@@ -148,7 +148,8 @@ func (r *blockReader) checked(n int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.sum = crc32.Update(r.sum, castagnoli, b[:n]); r.sum != binary.LittleEndian.Uint32(b[n:]) {
+	r.sum = crc32.Update(r.sum, castagnoli, b[:n])
+	if r.sum != binary.LittleEndian.Uint32(b[n:]) {
 		return nil, errCorrupt
 	}
 	return b[:n], nil

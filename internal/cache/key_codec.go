@@ -68,9 +68,11 @@ func walkParts(v reflect.Value, visit func(reflect.Value) bool) bool {
 	var part func(int) reflect.Value
 	switch {
 	case v.Kind() == reflect.Array:
-		n, part = v.Len(), v.Index
+		n = v.Len()
+		part = v.Index
 	case v.Kind() == reflect.Struct && !marshals(v.Type()):
-		n, part = v.NumField(), v.Field
+		n = v.NumField()
+		part = v.Field
 	default:
 		return visit(v)
 	}
@@ -98,7 +100,8 @@ func (c KeyCodec[K]) Append(b []byte, key K) (_ []byte, ok bool) {
 		case v.CanFloat():
 			bits = math.Float64bits(v.Float())
 		case v.Kind() == reflect.String:
-			bits, text = uint64(v.Len()), []byte(v.String())
+			bits = uint64(v.Len())
+			text = []byte(v.String())
 		case v.Kind() == reflect.Struct:
 			text, err = v.Addr().Interface().(marshaler).MarshalBinary()
 			bits = uint64(len(text))
@@ -119,7 +122,8 @@ func (KeyCodec[K]) Decode(b []byte) (key K, ok bool) {
 		if n <= 0 {
 			return false
 		}
-		switch b = b[n:]; {
+		b = b[n:]
+		switch {
 		case v.CanInt():
 			v.SetInt(int64(bits))
 		case v.CanUint():

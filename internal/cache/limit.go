@@ -31,7 +31,8 @@ func (c *Cache[K, V]) shrink(w *write[K, V]) {
 	for i, empty := int(spared>>8), 0; empty < len(c.policies) && c.overLimit(w); i++ {
 		p := &c.policies[i&(len(c.policies)-1)]
 		p.Lock()
-		if empty++; c.evict(w, p, c.victim(p, spared, true), false) {
+		empty++
+		if c.evict(w, p, c.victim(p, spared, true), false) {
 			empty = 0
 		}
 		p.Unlock()

@@ -127,7 +127,8 @@ func (p *shard[K, V]) addToLoad(l *load[K, V], key K) loadRef[K, V] {
 		p.loads = map[K]loadRef[K, V]{}
 	}
 	ref := loadRef[K, V]{l, len(l.keys)}
-	p.loads[key], l.keys = ref, append(l.keys, key)
+	p.loads[key] = ref
+	l.keys = append(l.keys, key)
 	return ref
 }
 
@@ -184,7 +185,8 @@ func (c *Cache[K, V]) begin(ctx context.Context, l *load[K, V]) {
 		ctx, l.span = t.StartLoad(ctx, tracing.Load{Cache: c.o.Name, Keys: len(l.keys), Refresh: l.refresh})
 	}
 	l.ctx, l.cancel = context.WithTimeout(l.context(context.WithoutCancel(ctx)), c.loadTimeout())
-	l.began, l.entries = c.eng.Clock().Now(), slices.Grow(l.oneEntry[:0], len(l.keys))[:len(l.keys)]
+	l.began = c.eng.Clock().Now()
+	l.entries = slices.Grow(l.oneEntry[:0], len(l.keys))[:len(l.keys)]
 	l.call = ctxcall.Go(func() error {
 		defer c.logPanic()
 		return c.callLoader(l.ctx, l, l.entries)
@@ -215,7 +217,8 @@ func (c *Cache[K, V]) complete(l *load[K, V]) write[K, V] {
 		l.span.End(l.err)
 	}
 	c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(l.began), 0)))
-	if c.loads.Add(1); l.err != nil {
+	c.loads.Add(1)
+	if l.err != nil {
 		c.loadErrors.Add(1)
 		c.logFailure(l)
 	}
@@ -262,7 +265,8 @@ func (c *Cache[K, V]) callLoader(ctx context.Context, l *load[K, V], entries []*
 	}
 	for i, key := range l.keys {
 		if entries[i] == nil && c.o.NegativeTTL > 0 {
-			hash, until := maphash.Comparable(c.seed, key), c.expiryFor(c.o.NegativeTTL)
+			hash := maphash.Comparable(c.seed, key)
+			until := c.expiryFor(c.o.NegativeTTL)
 			entries[i] = &Entry[K, V]{Key: key, Absent: true, hash: hash, freshUntil: until, weight: 1}
 		}
 	}
@@ -311,7 +315,8 @@ func (c *Cache[K, V]) storeLoaded(w *write[K, V], ref loadRef[K, V]) {
 		c.drop(w, p, hash, &key, Deleted) // the old value is known to be outdated
 		c.release(w, e, Expired)
 	case c.put(w, p, e) != nil:
-		if c.release(w, e, Evicted); c.Err() == nil {
+		c.release(w, e, Evicted)
+		if c.Err() == nil {
 			c.Warn("a loaded value is not cached, because its weight exceeds MaxWeight", "weight", e.weight)
 		}
 	}

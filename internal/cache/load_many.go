@@ -24,7 +24,8 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
 	for _, key := range keys {
 		e, from := c.access(maphash.Comparable(c.seed, key), key)
 		countLookup(c.lookups, from)
-		switch e.addTo(values); {
+		e.addTo(values)
+		switch {
 		case !c.HasLoader():
 		case from == Miss:
 			missing = append(missing, key)
@@ -59,10 +60,12 @@ func (e *Entry[K, V]) addTo(values map[K]V) {
 // loadKeys loads keys, sharing the loads that are already running, and adds the results to values. It returns the
 // first error.
 func (c *Cache[K, V]) loadKeys(ctx context.Context, keys []K, values map[K]V) (first error) {
-	refs, l := make([]loadRef[K, V], 0, len(keys)), c.newLoad(ctx, nil)
+	refs := make([]loadRef[K, V], 0, len(keys))
+	l := c.newLoad(ctx, nil)
 	for _, key := range keys {
 		ref, e := c.claim(ctx, l, key, false)
-		if e.addTo(values); e == nil {
+		e.addTo(values)
+		if e == nil {
 			refs = append(refs, ref)
 		}
 		if ref.load == l && c.o.LoadMany == nil {
@@ -75,7 +78,8 @@ func (c *Cache[K, V]) loadKeys(ctx context.Context, keys []K, values map[K]V) (f
 	}
 	for _, ref := range refs {
 		e, err := ref.await(ctx)
-		if e.addTo(values); first == nil {
+		e.addTo(values)
+		if first == nil {
 			first = err
 		}
 	}

@@ -36,7 +36,8 @@ func (c *Cache[K, V]) queueRefresh(ctx context.Context, stale []*Entry[K, V], lo
 		p := c.shardFor(e.hash)
 		p.Lock()
 		if !e.queued && c.needsRefresh(p, e) {
-			e.queued, due = true, append(due, e)
+			e.queued = true
+			due = append(due, e)
 		}
 		p.Unlock()
 	}
@@ -63,7 +64,8 @@ func (c *Cache[K, V]) enqueue(job refresh[K, V]) bool {
 	if r.queued >= maxQueuedRefreshes {
 		return false
 	}
-	r.queue, r.queued = append(r.queue, job), r.queued+len(job.entries)
+	r.queue = append(r.queue, job)
+	r.queued += len(job.entries)
 	if r.workers < cmp.Or(c.o.MaxRefreshes, defaultMaxRefreshes) {
 		r.workers++
 		go c.Contain("refreshing a cache", c.runRefreshes)
@@ -81,14 +83,16 @@ func (r *refresher[K, V]) next() (job refresh[K, V], ok bool) {
 		return job, false
 	}
 	job, r.queue[0] = r.queue[0], job
-	r.queue, r.queued = r.queue[1:], r.queued-len(job.entries)
+	r.queue = r.queue[1:]
+	r.queued -= len(job.entries)
 	return job, true
 }
 
 func (c *Cache[K, V]) runRefreshes() {
 	for job, ok := c.refresher.next(); ok; job, ok = c.refresher.next() {
 		l := c.newLoad(job.ctx, job.loader)
-		if c.dequeued(job.entries, l); len(l.keys) > 0 {
+		c.dequeued(job.entries, l)
+		if len(l.keys) > 0 {
 			l.refresh = true
 			c.begin(job.ctx, l)
 			c.superviseToEnd(l)
@@ -101,7 +105,8 @@ func (c *Cache[K, V]) dequeued(entries []*Entry[K, V], l *load[K, V]) {
 	for _, e := range entries {
 		p := c.shardFor(e.hash)
 		p.Lock()
-		if e.queued = false; l != nil && c.needsRefresh(p, e) {
+		e.queued = false
+		if l != nil && c.needsRefresh(p, e) {
 			p.addToLoad(l, e.Key)
 		}
 		p.Unlock()

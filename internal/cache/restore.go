@@ -21,7 +21,8 @@ func (c *Cache[K, V]) rememberRemoval(p *shard[K, V], hash uint64) {
 	switch n := len(p.removed); {
 	case p.allRemoved:
 	case n >= maxRemovedInRestore || n >= maxRemoved && c.restores.Load() == 0:
-		p.removed, p.allRemoved = nil, true
+		p.removed = nil
+		p.allRemoved = true
 	case n == 0:
 		p.removed = map[uint64]struct{}{hash: {}}
 	default:
@@ -47,17 +48,20 @@ func (c *Cache[K, V]) Restore(
 ) (int, error) {
 	c.restores.Add(1)
 	defer c.restores.Add(-1)
-	in, staged := &blockReader{r: r}, &restore[K, V]{cache: c, enc: enc, limit: never}
+	in := &blockReader{r: r}
+	staged := &restore[K, V]{cache: c, enc: enc, limit: never}
 	if err := staged.readHeader(in, maxStale); err != nil {
 		return 0, err
 	}
 	for more := true; more; {
 		block, err := in.next()
-		if more = len(block) > 0; err == nil {
+		more = len(block) > 0
+		if err == nil {
 			err = c.Check(ctx)
 		}
 		for p := (parser{rest: block}); err == nil && len(p.rest) > 0; {
-			if rec := p.record(); p.failed {
+			rec := p.record()
+			if p.failed {
 				err = errCorrupt
 			} else {
 				err = staged.add(&rec)
@@ -85,7 +89,8 @@ func (s *restore[K, V]) readHeader(in *blockReader, maxStale time.Duration) erro
 		return err
 	}
 	p := parser{rest: block}
-	savedAt, saved := p.number(), string(p.field())
+	savedAt := p.number()
+	saved := string(p.field())
 	if p.failed {
 		return errCorrupt
 	}
@@ -93,7 +98,8 @@ func (s *restore[K, V]) readHeader(in *blockReader, maxStale time.Duration) erro
 		return FormatError(fmt.Sprintf("a key or value type has changed: saved as %.200q, now %q", saved, want))
 	}
 	s.savedAt = min(savedAt, s.cache.eng.Now()) // a clock that is behind must not extend TTLs
-	if s.ahead = savedAt - s.savedAt; maxStale > 0 {
+	s.ahead = savedAt - s.savedAt
+	if maxStale > 0 {
 		s.limit = s.savedAt + maxStale.Milliseconds()
 	}
 	return nil
@@ -123,17 +129,20 @@ func (s *restore[K, V]) add(rec *record) error {
 		return nil
 	}
 	var ok bool
-	if e.Key, ok = s.enc.Keys.Decode(rec.key); !ok || isNaN(e.Key) {
+	e.Key, ok = s.enc.Keys.Decode(rec.key)
+	if !ok || isNaN(e.Key) {
 		return FormatError("the input has a key that cannot be decoded")
 	}
 	var err error
 	if e.V, err = s.enc.Decode(rec.value); err != nil {
 		return err
 	}
-	e.hash, e.weight = maphash.Comparable(c.seed, e.Key), c.weigh(e.Key, e.V)
+	e.hash = maphash.Comparable(c.seed, e.Key)
+	e.weight = c.weigh(e.Key, e.V)
 	e.access.Store(min(uint32(rec.count), maxFrequency))
 	if e.weight <= room {
-		s.entries, s.weight = append(s.entries, e), s.weight+e.weight
+		s.entries = append(s.entries, e)
+		s.weight += e.weight
 	}
 	return nil
 }
@@ -145,7 +154,8 @@ func (c *Cache[K, V]) putRestored(e *Entry[K, V]) (stored bool) {
 		return false
 	}
 	var w write[K, V]
-	p, count := c.shardFor(e.hash), e.access.Load()
+	p := c.shardFor(e.hash)
+	count := e.access.Load()
 	p.Lock()
 	old, _ := p.table.Load().find(e.hash, &e.Key)
 	_, removed := p.removed[e.hash]

@@ -27,7 +27,8 @@ type ranked[K comparable, V any] struct {
 func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer, enc Encoding[K, V]) (saved int, err error) {
 	header := binary.AppendUvarint(nil, uint64(c.eng.Now())) // no entry was read earlier
 	header = appendField(header, []byte(describeTypes(reflect.TypeFor[K](), reflect.TypeFor[V]())))
-	entries, out := c.rank(), newBlockWriter(w)
+	entries := c.rank()
+	out := newBlockWriter(w)
 	if err := c.Check(ctx); err != nil { // a concurrent Close may have removed entries
 		return 0, err
 	}
@@ -44,8 +45,11 @@ func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer, enc Encoding[K, V])
 		if r.value, err = enc.Append(value, e.V); err != nil {
 			break
 		}
-		if block, saved = r.append(block), saved+1; len(block) >= blockSize {
-			err, block = cmp.Or(out.write(block), ctx.Err()), block[:0]
+		block = r.append(block)
+		saved++
+		if len(block) >= blockSize {
+			err = cmp.Or(out.write(block), ctx.Err())
+			block = block[:0]
 		}
 	}
 	if err == nil && len(block) > 0 {

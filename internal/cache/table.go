@@ -73,7 +73,8 @@ type slotPos struct{ group, slot int }
 
 // find returns the entry for key and its position, or nil. If key is nil, it returns any entry with the given hash.
 func (t *table[K, V]) find(hash uint64, key *K) (*Entry[K, V], slotPos) {
-	tag, mask := tagOf(hash), len(t.groups)-1
+	tag := tagOf(hash)
+	mask := len(t.groups) - 1
 	for n := range t.groups {
 		at := (int(hash) + n) & mask
 		g := &t.groups[at]
@@ -109,7 +110,8 @@ func (t *table[K, V]) add(e *Entry[K, V]) slotPos {
 }
 
 func (t *table[K, V]) remove(hash uint64, p slotPos) {
-	g, mask := &t.groups[p.group], len(t.groups)-1
+	g := &t.groups[p.group]
+	mask := len(t.groups) - 1
 	g.tags.Store(g.tags.Load() &^ (0xff << (8 * p.slot)))
 	g.slots[p.slot].Store(nil)
 	for at := int(hash) & mask; at != p.group; at = (at + 1) & mask {
@@ -131,7 +133,8 @@ func (t *table[K, V]) noteExpiry(p slotPos, at int64) {
 	}
 	if at < t.minExpiry[p.group] {
 		span := &t.minOfSpan[p.group/spanGroups]
-		t.minExpiry[p.group], *span = at, min(*span, at)
+		t.minExpiry[p.group] = at
+		*span = min(*span, at)
 		lower(&t.soonest, at)
 	}
 }

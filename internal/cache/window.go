@@ -31,7 +31,8 @@ type windowKey struct {
 
 func (w *window) push(hash uint64, weight int64) {
 	if len(w.keys) == cap(w.keys) && w.head > len(w.keys)/2 {
-		w.keys, w.head = w.keys[:copy(w.keys, w.keys[w.head:])], 0
+		w.keys = w.keys[:copy(w.keys, w.keys[w.head:])]
+		w.head = 0
 	}
 	w.keys = append(w.keys, windowKey{hash, weight})
 	w.weight += weight
@@ -75,7 +76,8 @@ func (s ghostSet) add(hash uint64, access uint32) {
 
 func (s ghostSet) take(hash uint64) (access uint32, ok bool) {
 	slot, mark := s.at(hash)
-	if ok = slot.mark == mark; ok {
+	ok = slot.mark == mark
+	if ok {
 		slot.mark = 0
 	}
 	return slot.access, ok
@@ -98,7 +100,8 @@ func (p *policy) resize(entries int) {
 	p.setWindow(w.length)
 	sampling := min(parts(entries, minSampledKeys), maxSampling)
 	if want := entries/sampling/ghostShare + 1; len(w.rejected) <= want/4 || len(w.rejected) > want*4 {
-		w.rejected, w.displaced = make(ghostSet, want), make(ghostSet, want)
+		w.rejected = make(ghostSet, want)
+		w.displaced = make(ghostSet, want)
 		p.sampling.Store(uint32(sampling))
 	}
 }
@@ -132,7 +135,8 @@ func (c *Cache[K, V]) recordMiss(p *policy, hash uint64) {
 // holdsOlder reports whether a sample of the entries of p has one that was last used before the given access. If
 // there is none, not even LRU would have retained a key with that access, as in a loop over more keys than fit.
 func (c *Cache[K, V]) holdsOlder(p *policy, hash uint64, access uint32) bool {
-	t, age := c.shardFor(hash).table.Load(), p.freq.Age(access)
+	t := c.shardFor(hash).table.Load()
+	age := p.freq.Age(access)
 	for i := range min(len(t.groups), groupsCompared) {
 		g := &t.groups[(int(hash)+i)&(len(t.groups)-1)]
 		for slot := range slots {

@@ -45,7 +45,8 @@ func (c *Cache[K, V]) Set(key K, v V, ttl time.Duration) error {
 	var w write[K, V]
 	hash := maphash.Comparable(c.seed, key)
 	c.prefetch(hash) // the miss overlaps with the allocation
-	e, p := c.newEntry(hash, key, v, ttl), c.shardFor(hash)
+	e := c.newEntry(hash, key, v, ttl)
+	p := c.shardFor(hash)
 	p.Lock()
 	p.supersede(key)
 	err := c.put(&w, p, e)
@@ -109,7 +110,8 @@ func (c *Cache[K, V]) put(w *write[K, V], p *shard[K, V], e *Entry[K, V]) error 
 		c.rehash(p)
 	}
 	w.count(1, e)
-	w.stored, w.added = e, old == nil
+	w.stored = e
+	w.added = old == nil
 	c.notify(Set, e)
 	return nil
 }
@@ -141,7 +143,8 @@ func (c *Cache[K, V]) commit(w *write[K, V]) (changed bool) {
 		c.extra.Add(w.extra)
 	}
 	changed = w.entries != 0 || w.extra != 0
-	w.entries, w.extra = 0, 0
+	w.entries = 0
+	w.extra = 0
 	if len(w.removed) > 0 && !w.holdRemoved {
 		for _, r := range w.removed {
 			c.callOnRemove(r)
@@ -199,8 +202,10 @@ func (c *Cache[K, V]) Clear() {
 		var w write[K, V]
 		p := &c.shards[i]
 		p.Lock()
-		p.loads, p.n = nil, 0
-		p.removed, p.allRemoved = nil, true
+		p.loads = nil
+		p.n = 0
+		p.removed = nil
+		p.allRemoved = true
 		for _, running := range p.computes {
 			running.superseded = true
 		}

@@ -24,7 +24,8 @@ var tags = sync.OnceValue(func() *[Count]int32 {
 // Sibling returns a name in the same slot as key that begins with key+suffix. suffix must not contain braces. The
 // names are stored, so the result must never change.
 func Sibling(key, suffix string) string {
-	name, slot := key+suffix, KeySlot([]byte(key))
+	name := key + suffix
+	slot := KeySlot([]byte(key))
 	_, afterBrace, hasBrace := strings.Cut(key, "{")
 	switch {
 	case !hasBrace:

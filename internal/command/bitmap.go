@@ -55,7 +55,8 @@ func setBit(tx *engine.Tx, a SetBitArgs) (was bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	at, shift := int(a.Offset/8), 7-a.Offset%8
+	at := int(a.Offset / 8)
+	shift := 7 - a.Offset%8
 	var have byte
 	exists := e != nil && at < len(e.Bytes())
 	if exists {
@@ -71,7 +72,8 @@ func setBit(tx *engine.Tx, a SetBitArgs) (was bool, err error) {
 
 // setBitFast is the fast path of SETBIT, for an offset within the existing string.
 func setBitFast(ctx context.Context, e *engine.Engine, a SetBitArgs, accessTime uint32) (_ bool, m engine.CommitPoint, ok bool) {
-	at, bit := a.Offset/8, byte(0x80)>>(a.Offset%8)
+	at := a.Offset / 8
+	bit := byte(0x80) >> (a.Offset % 8)
 	c, b := e.AcquireBytes(ctx, &a.Key, event.SetBit, accessTime, func(b []byte) bool { return at < int64(len(b)) })
 	if b == nil {
 		return false, m, false

@@ -85,7 +85,8 @@ type fieldWriter struct {
 }
 
 func (w *fieldWriter) grow(end int) error {
-	w.grown, w.wrote = true, true
+	w.grown = true
+	w.wrote = true
 	_, err := w.tx.As(event.Silent).WriteString(w.key, end-1, []byte{0})
 	return err
 }
@@ -112,7 +113,9 @@ func (w *fieldWriter) apply(o *IntOp) (r MaybeInt, err error) {
 		if _, err := w.tx.As(w.name).WriteString(w.key, int(o.Offset/8), o.patch(v, is, &scratch)); err != nil {
 			return r, err
 		}
-		w.name, w.grown, w.wrote = event.Silent, false, true
+		w.name = event.Silent
+		w.grown = false
+		w.wrote = true
 	}
 	if o.Kind == SetInt {
 		return MaybeInt{was, true}, nil

@@ -69,10 +69,12 @@ func (o *IntOp) truncate(n int64) int64 {
 // patch returns the bytes of b that contain o's bit field, with the field set to n. It builds them in scratch and
 // does not modify b.
 func (o *IntOp) patch(b []byte, n int64, scratch *[9]byte) []byte {
-	at, shift := int(o.Offset/8), o.Offset%8
+	at := int(o.Offset / 8)
+	shift := o.Offset % 8
 	size := (int(shift) + int(o.Width) + 7) / 8
 	copy(scratch[:size], b[at:])
-	mask, value := ^uint64(0)<<(64-o.Width), uint64(n)<<(64-o.Width)
+	mask := ^uint64(0) << (64 - o.Width)
+	value := uint64(n) << (64 - o.Width)
 	high := binary.BigEndian.Uint64(scratch[:])
 	binary.BigEndian.PutUint64(scratch[:], high&^(mask>>shift)|value>>shift)
 	scratch[8] = scratch[8]&^byte(mask<<(8-shift)) | byte(value<<(8-shift))
@@ -82,13 +84,16 @@ func (o *IntOp) patch(b []byte, n int64, scratch *[9]byte) []byte {
 // result returns the field's value after applying the operation to old. ok is false if it overflows under OVERFLOW
 // FAIL.
 func (o *IntOp) result(old int64) (n int64, ok bool) {
-	from, by := old, o.Value
+	from := old
+	by := o.Value
 	if o.Kind == SetInt {
-		from, by = o.Value, 0
+		from = o.Value
+		by = 0
 	}
 	lo, hi := int64(0), int64(uint64(1)<<o.Width-1)
 	if o.Signed {
-		lo, hi = int64(^uint64(0)<<(o.Width-1)), int64(uint64(1)<<(o.Width-1)-1)
+		lo = int64(^uint64(0) << (o.Width - 1))
+		hi = int64(uint64(1)<<(o.Width-1) - 1)
 	}
 	sum := from + by
 	above := by > 0 && sum < from || by >= 0 && sum > hi || !o.Signed && from < 0
@@ -138,7 +143,8 @@ func (a *BitFieldArgs) ro(w *arg.Walker) {
 }
 
 func (a *BitFieldArgs) fields(w *arg.Walker) {
-	rule, ruled := Wrap, false
+	rule := Wrap
+	ruled := false
 	if !w.Decoding() {
 		for i := range a.Ops {
 			a.Ops[i].encode(w, &rule)
@@ -225,7 +231,8 @@ func (o *IntOp) offset(w *arg.Walker) {
 	w.Bytes("offset", &text)
 	unit := int64(1)
 	if len(text) > 0 && text[0] == '#' {
-		text, unit = text[1:], int64(o.Width)
+		text = text[1:]
+		unit = int64(o.Width)
 	}
 	n, ok := arg.ParseInt(text)
 	if !ok || n < 0 || n > MaxBit/unit {

@@ -54,13 +54,15 @@ var BitOp = define(Info{Name: "bitop", Group: "bitmap", Since: "2.6.0", Flags: W
 
 // bitOp implements BITOP and returns the length of the result. An empty result deletes the destination.
 func bitOp(tx *engine.Tx, a BitOpArgs) (int64, error) {
-	values, longest := make([][]byte, len(a.Keys)), 0
+	values := make([][]byte, len(a.Keys))
+	longest := 0
 	for i, k := range a.Keys {
 		v, err := get(tx, KeyArgs{k})
 		if err != nil {
 			return 0, err
 		}
-		values[i], longest = v, max(longest, len(v))
+		values[i] = v
+		longest = max(longest, len(v))
 	}
 	if longest == 0 {
 		_, err := tx.Delete(a.Dst)
@@ -73,7 +75,8 @@ func bitOp(tx *engine.Tx, a BitOpArgs) (int64, error) {
 			And.reduce(piece, values, at)
 			bitmap.Invert(piece)
 		case Diff, AndOr:
-			if Or.reduce(piece, values[1:], at); a.Op == Diff {
+			Or.reduce(piece, values[1:], at)
+			if a.Op == Diff {
 				bitmap.Invert(piece)
 			}
 			And.apply(piece, suffix(values[0], at))

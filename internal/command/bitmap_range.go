@@ -79,7 +79,8 @@ func bitCount(tx *engine.Tx, a BitCountArgs) (int64, error) {
 		return bitmap.Count(v[first : last+1]), nil
 	}
 	// Count whole bytes, then subtract the bits before first and after last.
-	before, after := v[first/8]>>(8-first%8), v[last/8]<<(last%8+1)
+	before := v[first/8] >> (8 - first%8)
+	after := v[last/8] << (last%8 + 1)
 	return bitmap.Count(v[first/8:last/8+1]) - int64(bits.OnesCount8(before)+bits.OnesCount8(after)), nil
 }
 
@@ -155,7 +156,9 @@ func bitPos(tx *engine.Tx, a BitPosArgs) (int64, error) {
 	case a.argErr != nil:
 		return 0, a.argErr
 	}
-	n, start, stop := int64(len(v)), a.Start, int64(-1)
+	n := int64(len(v))
+	start := a.Start
+	stop := int64(-1)
 	if a.Ended {
 		stop = a.Stop
 	}
@@ -184,12 +187,14 @@ func firstBit(b []byte, set bool, first, last int64) int64 {
 		flip = 0
 	}
 	at := first / 8
-	rest, skip := b[at:last/8+1], first%8
+	rest := b[at : last/8+1]
+	skip := first % 8
 	found := int64(bits.LeadingZeros8((rest[0] ^ byte(flip)) << skip))
 	if found == 8 {
 		found = (8 - skip) + leadingBits(rest[1:], flip)
 	}
-	if found += first; found > last {
+	found += first
+	if found > last {
 		return -1
 	}
 	return found
@@ -209,7 +214,8 @@ func leadingBits(b []byte, flip uint64) int64 {
 		}
 	}
 	for i, c := range b {
-		if c ^= byte(flip); c != 0 {
+		c ^= byte(flip)
+		if c != 0 {
 			return int64(n-len(b)+i)*8 + int64(bits.LeadingZeros8(c))
 		}
 	}

@@ -164,13 +164,15 @@ var (
 )
 
 func (a *BloomArgs) errorRate(w *arg.Walker, name string, malformed, outOfRange error) {
-	if w.FloatOr(name, &a.ErrorRate, malformed); w.Decoding() && !(a.ErrorRate > 0 && a.ErrorRate < 1) {
+	w.FloatOr(name, &a.ErrorRate, malformed)
+	if w.Decoding() && !(a.ErrorRate > 0 && a.ErrorRate < 1) {
 		w.Fail(outOfRange)
 	}
 }
 
 func boundedInt(w *arg.Walker, name string, n *int64, lowest, highest int64, malformed, outOfRange error) {
-	if w.IntOr(name, n, malformed); w.Decoding() && (*n < lowest || *n > highest) {
+	w.IntOr(name, n, malformed)
+	if w.Decoding() && (*n < lowest || *n > highest) {
 		w.Fail(outOfRange)
 	}
 }
@@ -264,7 +266,8 @@ func bfInsert(tx *engine.Tx, a BloomArgs) (r BloomResult, err error) {
 			return r, err
 		}
 	}
-	switch r.Each, r.Full, err = tx.BloomAdd(a.Key, a.Items...); r.Full {
+	r.Each, r.Full, err = tx.BloomAdd(a.Key, a.Items...)
+	switch r.Full {
 	case bloom.ErrFull:
 		r.Full = ErrFilterFull
 	case bloom.ErrTooLarge:

@@ -69,9 +69,12 @@ func bfInfo(tx *engine.Tx, a BloomArgs) (r BloomResult, err error) {
 
 func putBloomInfo(w *wire.Writer, r BloomResult) {
 	const filterSize, layerSize = 32, 64 // in RedisBloom
-	h, layers := r.header, int64(len(r.header.Layers))
+	h := r.header
+	layers := int64(len(r.header.Layers))
 	values := [...]int64{h.Capacity(), filterSize + layerSize*layers + h.BitBytes(), layers, h.Items(), int64(h.Expansion)}
-	from, to, labeled := 0, len(values), r.field == 0 || w.Proto >= 3
+	from := 0
+	to := len(values)
+	labeled := r.field == 0 || w.Proto >= 3
 	if r.field != 0 {
 		from, to = r.field-1, r.field
 	}
@@ -122,7 +125,8 @@ func bfScanDump(tx *engine.Tx, a BloomArgs) (r BloomResult, err error) {
 	switch {
 	case err != nil:
 	case a.Iterator == 0:
-		r.N, r.data = headerIterator, f.Append(nil)
+		r.N = headerIterator
+		r.data = f.Append(nil)
 	case a.Iterator > 0 && f.Rest(a.Iterator-1) > 0:
 		r.data = make([]byte, min(f.Rest(a.Iterator-1), maxScanDump))
 		f.ReadAt(r.data, a.Iterator-1)

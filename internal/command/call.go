@@ -72,7 +72,8 @@ type untypedDef struct {
 //go:noinline
 func (r *untypedDef) init(i *Info, t argsType, run func(*engine.Tx, anyArgs, *wire.Writer) error) {
 	r.Base = Base{*i, r.newCall, i.needs()}
-	r.argsType, r.run = t, run
+	r.argsType = t
+	r.run = run
 }
 
 func (r *untypedDef) newCall() Call { return &keyedCall{call{&r.argsType, r.argsType.alloc()}, r} }

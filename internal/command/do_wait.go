@@ -46,12 +46,14 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 		}
 		return result
 	}}
-	w.WakeOnRedelivery, w.RetryAfter = spec.WakeOnRedelivery, spec.RetryAfter
+	w.WakeOnRedelivery = spec.WakeOnRedelivery
+	w.RetryAfter = spec.RetryAfter
 	var demoted <-chan struct{} // nil for a read-only call
 	m, err := runner.Run(ctx, t.Engine, def.needs, keys, func(tx *engine.Tx) error {
 		err := work(tx)
 		if err == engine.ErrEmpty && def.needs.Has(runner.Writes) {
-			if demoted = t.Engine.Demotion(); tx.Demoted() {
+			demoted = t.Engine.Demotion()
+			if tx.Demoted() {
 				return engine.ErrReplica
 			}
 		}
@@ -65,10 +67,12 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 		return err
 	})
 	if err == runner.ErrParked {
-		if call.Exclude(func() { err = wait(ctx, t.Engine, w, demoted) }); err != nil {
+		call.Exclude(func() { err = wait(ctx, t.Engine, w, demoted) })
+		if err != nil {
 			return err
 		}
-		m, err = w.CommitPoint(), result
+		m = w.CommitPoint()
+		err = result
 	}
 	return WithKeys(runner.AwaitCommit(ctx, t.Engine, m, err), keys...)
 }

@@ -47,7 +47,8 @@ func dump(tx *engine.Tx, a KeyArgs) ([]byte, error) {
 // DumpWithTTL returns the DUMP payload of k and its TTL in milliseconds (0 for none), as RESTORE takes them. The
 // payload is nil if the key does not exist.
 func DumpWithTTL(tx *engine.Tx, k engine.Key) (payload []byte, ttl int64, err error) {
-	if payload, err = dump(tx, KeyArgs{Key: k}); payload == nil {
+	payload, err = dump(tx, KeyArgs{Key: k})
+	if payload == nil {
 		return nil, 0, err
 	}
 	e, err := tx.LookupNoEffects(k)
@@ -172,7 +173,8 @@ func orNone(has bool, n int64) int64 {
 
 // decodePayload parses a DUMP payload and builds its collection. obj is nil for a string.
 func decodePayload(tx *engine.Tx, payload []byte) (v rdb.Value, obj engine.Collection, err error) {
-	if v, err = rdb.ReadPayload(payload); v.Newer {
+	v, err = rdb.ReadPayload(payload)
+	if v.Newer {
 		tx.Engine().Log().Emit("payload", slog.LevelWarn, "DUMP payload has a newer RDB version than Reside knows")
 	}
 	switch {

@@ -44,7 +44,12 @@ func expireWalk(name string) func(*ExpireArgs, *arg.Walker) {
 }
 
 // SetConditions sets the NX, XX, GT and LT options.
-func (a *ExpireArgs) SetConditions(nx, xx, gt, lt bool) { a.NX, a.XX, a.GT, a.LT = nx, xx, gt, lt }
+func (a *ExpireArgs) SetConditions(nx, xx, gt, lt bool) {
+	a.NX = nx
+	a.XX = xx
+	a.GT = gt
+	a.LT = lt
+}
 
 func expireDef(name, since, timeArg, summary string, unit Unit) *Def[ExpireArgs, bool] {
 	return withFastPath(define(Info{Name: name, Group: "generic", Since: since, Flags: Write | Fast, ACL: "keyspace",

@@ -25,7 +25,8 @@ type fastOp[A, R any] func(ctx context.Context, e *engine.Engine, a A, accessTim
 func withFastPath[A, R any](r *Def[A, R], op fastOp[A, R]) *Def[A, R] {
 	r.fast = op
 	r.untyped.fast = func(ctx context.Context, e *engine.Engine, args anyArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-		a, codec := args.(*A), r.reply
+		a := args.(*A)
+		codec := r.reply
 		res, m, ok := op(ctx, e, *a, accessTime)
 		if ok {
 			if codec == nil {

@@ -77,7 +77,8 @@ func (f *finder) trim() {
 		return
 	}
 	f.list = f.list[:f.limit]
-	f.trimmed, f.cutoff = true, f.list[f.limit-1].Meters
+	f.trimmed = true
+	f.cutoff = f.list[f.limit-1].Meters
 	if f.order == NearestFirst {
 		f.area.Narrow(f.cutoff)
 	}

@@ -16,7 +16,8 @@ func (a *GeoSearchArgs) radiusRO(w *arg.Walker) { a.walkRadius(w, false) }
 
 func (a *GeoSearchArgs) walkRadius(w *arg.Walker, mayStore bool) {
 	w.Key(&a.Key, arg.RO|arg.Access)
-	a.FromPoint, a.InCircle = true, true
+	a.FromPoint = true
+	a.InCircle = true
 	w.Defer(&a.argErr, func() {
 		walkPoint(w, &a.Center)
 		a.circle(w)
@@ -29,7 +30,8 @@ func (a *GeoSearchArgs) byMemberRO(w *arg.Walker) { a.walkByMember(w, false) }
 
 func (a *GeoSearchArgs) walkByMember(w *arg.Walker, mayStore bool) {
 	w.Key(&a.Key, arg.RO|arg.Access)
-	a.FromMember, a.InCircle = true, true
+	a.FromMember = true
+	a.InCircle = true
 	w.Bytes("member", &a.Member)
 	var bad error
 	w.DeferN(2, &bad, func() { a.circle(w) })
@@ -60,7 +62,8 @@ func (a *GeoSearchArgs) store(w *arg.Walker) {
 	for i, word := range [...]string{"STORE", "STOREDIST"} {
 		byDistance := i == 1
 		if w.KeyOption(word, &a.Dst, arg.OW|arg.Update, a.Stores && a.ByDistance == byDistance) {
-			a.Stores, a.ByDistance = true, byDistance
+			a.Stores = true
+			a.ByDistance = byDistance
 		}
 	}
 }

@@ -49,7 +49,8 @@ type GeoSearchArgs struct {
 // center decodes or encodes the FROMMEMBER and FROMLONLAT options.
 func (a *GeoSearchArgs) center(w *arg.Walker) {
 	w.Begin("from", "oneof")
-	before, again := a.Member, w.Decoding() && a.FromMember
+	before := a.Member
+	again := w.Decoding() && a.FromMember
 	if !w.Decoding() {
 		for i := range a.prevMembers {
 			w.Token("FROMMEMBER")
@@ -111,7 +112,8 @@ func (a *GeoSearchArgs) circle(w *arg.Walker) {
 }
 
 func (a *GeoSearchArgs) order(w *arg.Walker) {
-	near, far := a.Order == NearestFirst && !w.Decoding(), a.Order == FarthestFirst && !w.Decoding()
+	near := a.Order == NearestFirst && !w.Decoding()
+	far := a.Order == FarthestFirst && !w.Decoding()
 	w.Begin("order", "oneof")
 	w.Flag("ASC", &near)
 	w.Flag("DESC", &far)

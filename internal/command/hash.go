@@ -102,7 +102,8 @@ func HSetFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 		return 0, m, false
 	}
 	defer c.Guard()
-	h, lim := obj.(*hash.Hash), e.Config().Limits.Hash
+	h := obj.(*hash.Hash)
+	lim := e.Config().Limits.Hash
 	for i := 0; i < len(pairs); i += 2 {
 		if h.Put(pairs[i], pairs[i+1], lim) {
 			added++

@@ -83,7 +83,8 @@ func hgetEx(tx *engine.Tx, a HGetExArgs) ([][]byte, error) {
 		return nil, err
 	}
 	at, err := a.TTL.fieldDeadline(tx, "hgetex")
-	if err = cmp.Or(err, a.argErr); err != nil || a.TTL.Unit == NoTTL {
+	err = cmp.Or(err, a.argErr)
+	if err != nil || a.TTL.Unit == NoTTL {
 		return values, err
 	}
 	if at != 0 && at <= tx.Now() {

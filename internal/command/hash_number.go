@@ -61,7 +61,8 @@ func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTim
 	defer c.Guard()
 	h := obj.(*hash.Hash)
 	if old, is := h.Get(f); is {
-		if n, ok = arg.ParseInt(old); !ok || overflows(n, by) {
+		n, ok = arg.ParseInt(old)
+		if !ok || overflows(n, by) {
 			c.Cancel()
 			return 0, m, false
 		}

@@ -54,11 +54,14 @@ var (
 // firstOccurrences returns, for each field that repeats an earlier one, the index of its first occurrence, and -1
 // for all other fields.
 func firstOccurrences(fields [][]byte) []int {
-	at, first := make([]int, len(fields)), make(map[string]int, len(fields))
+	at := make([]int, len(fields))
+	first := make(map[string]int, len(fields))
 	for i, f := range fields {
 		j, again := first[string(f)]
-		if at[i] = j; !again {
-			at[i], first[string(f)] = -1, i
+		at[i] = j
+		if !again {
+			at[i] = -1
+			first[string(f)] = i
 		}
 	}
 	return at
@@ -127,11 +130,13 @@ var whenTokens = [...]string{"NX", "XX", "GT", "LT"}
 // decodeRest decodes the condition and the fields, which may be in either order.
 func (a *HExpireArgs) decodeRest(w *arg.Walker) {
 	for w.Decoding() && w.Rest() > 0 {
-		switch before := a.When; {
+		before := a.When
+		switch {
 		case w.At("FIELDS") && a.Fields == nil && w.Rest() < 3:
 			w.Fail(arg.Errf("FIELDS requires at least numfields and one field argument"))
 		case w.At(whenTokens[:]...):
-			if w.Word("condition", (*uint8)(&a.When), whenTokens[:]...); before != WhenAny && before != a.When {
+			w.Word("condition", (*uint8)(&a.When), whenTokens[:]...)
+			if before != WhenAny && before != a.When {
 				w.Late(arg.Errf("Multiple condition flags specified"))
 			}
 		default:
@@ -158,7 +163,8 @@ func decodeFields(w *arg.Walker, name string, fields *[][]byte, width int64, bad
 		w.Fail(arg.ErrArity(name))
 	}
 	var n int64
-	switch w.IntOr("numfields", &n, badCount); {
+	w.IntOr("numfields", &n, badCount)
+	switch {
 	case n < 1 || n > math.MaxInt32:
 		w.Fail(badCount)
 	case n*width > int64(w.Rest()):

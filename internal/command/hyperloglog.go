@@ -44,7 +44,8 @@ type PFAddArgs struct {
 
 func (a *PFAddArgs) walk(w *arg.Walker) {
 	w.Key(&a.Key, arg.RW|arg.Insert)
-	if a.has = len(a.Elements) > 0; w.Maybe(&a.has) {
+	a.has = len(a.Elements) > 0
+	if w.Maybe(&a.has) {
 		w.List("element", &a.Elements)
 	}
 }
@@ -63,7 +64,8 @@ func pfAdd(tx *engine.Tx, a PFAddArgs) (changed bool, err error) {
 	case e != nil && !s.IsSparse():
 		return addDense(tx, a, e)
 	case e == nil:
-		s, changed = hyperloglog.New(), true
+		s = hyperloglog.New()
+		changed = true
 	default:
 		s = bytes.Clone(s)
 	}
@@ -91,7 +93,8 @@ func pfAddFast(ctx context.Context, e *engine.Engine, a PFAddArgs, accessTime ui
 		return false, m, false
 	}
 	defer c.Guard()
-	s, changed := hyperloglog.Sketch(b), false
+	s := hyperloglog.Sketch(b)
+	changed := false
 	for _, element := range a.Elements {
 		var scratch [2]byte
 		if at, raised := s.DensePatch(element, &scratch); len(raised) > 0 {
@@ -142,7 +145,9 @@ func putSketch(tx *engine.Tx, ev event.Name, k engine.Key, e *engine.Entry, s hy
 	if e == nil {
 		return tx.As(ev).PutRaw(k, s, 0)
 	}
-	old, first, last := e.Bytes(), 0, len(s)
+	old := e.Bytes()
+	first := 0
+	last := len(s)
 	if last < len(old) {
 		return tx.As(ev).PutRaw(k, s, e.Deadline())
 	}
@@ -176,7 +181,8 @@ func pfCount(tx *engine.Tx, a KeysArgs) (int64, error) {
 	if e == nil || err != nil {
 		return 0, err
 	}
-	n, amend := s.Estimate(), tx.CanWriteBack()
+	n := s.Estimate()
+	amend := tx.CanWriteBack()
 	tx.ForEdit()
 	if n&hyperloglog.Stale == 0 {
 		if amend {
@@ -217,7 +223,8 @@ type PFMergeArgs struct {
 
 func (a *PFMergeArgs) walk(w *arg.Walker) {
 	w.Key(&a.Dst, arg.RW|arg.Access|arg.Insert)
-	if a.has = len(a.Keys) > 0; w.Maybe(&a.has) {
+	a.has = len(a.Keys) > 0
+	if w.Maybe(&a.has) {
 		w.KeyList(&a.Keys, arg.RO|arg.Access, 0)
 	}
 }

@@ -97,7 +97,8 @@ func jsonError(err error) error {
 		return errJSONWork
 	}
 	e := bareError(err.Error())
-	if e.Message = err.Error(); errors.As(err, new(*jsonpath.SyntaxError)) {
+	e.Message = err.Error()
+	if errors.As(err, new(*jsonpath.SyntaxError)) {
 		e.Kind = ErrJSONPath
 	}
 	return e

@@ -189,17 +189,20 @@ func jsonArrInsert(tx *engine.Tx, a JSONArgs) (JSONResult, error) {
 
 // insert implements JSON.ARRAPPEND or JSON.ARRINSERT, according to the event name.
 func (a *JSONArgs) insert(tx *engine.Tx, name event.Name) (r JSONResult, err error) {
-	values, size := make([]jsondoc.Value, len(a.Values)), int64(0)
+	values := make([]jsondoc.Value, len(a.Values))
+	var size int64
 	for i, text := range a.Values {
 		if values[i], err = parseJSON(tx, text); err != nil {
 			return r, err
 		}
-		if size += values[i].Size(); size > jsondoc.MaxSize {
+		size += values[i].Size()
+		if size > jsondoc.MaxSize {
 			return r, errJSONSize
 		}
 	}
 	return a.changeArrays(tx, name, func(p *jsonPlan, m jsonpath.Match) (item JSONItem, err error) {
-		at, n := a.Start, int64(m.Len())
+		at := a.Start
+		n := int64(m.Len())
 		if name == event.JSONArrAppend || at < 0 {
 			at += n
 		}
@@ -215,7 +218,8 @@ func (a *JSONArgs) arrPop(w *arg.Walker) {
 	if w.Decoding() && w.Rest() > 1 && w.Skip("FORMAT") {
 		a.readFormat(w, formatStrings, formatExpand1, formatExpand)
 	}
-	if a.optionalPath(w); w.Maybe(&a.HasStart) {
+	a.optionalPath(w)
+	if w.Maybe(&a.HasStart) {
 		w.Int("index", &a.Start)
 	}
 }
@@ -262,7 +266,8 @@ func jsonArrTrim(tx *engine.Tx, a JSONArgs) (JSONResult, error) {
 		if n == 0 {
 			return intItem(0), nil
 		}
-		from, to := clampIndex(a.Start, n), clampIndex(a.Stop, n)+1
+		from := clampIndex(a.Start, n)
+		to := clampIndex(a.Stop, n) + 1
 		if a.Start >= int64(n) || from >= to {
 			return intItem(0), p.put(m.At, jsondoc.Empty(jsondoc.Array))
 		}

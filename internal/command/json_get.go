@@ -60,7 +60,8 @@ func (a *JSONArgs) format() uint8 {
 func (a *JSONArgs) readFormat(w *arg.Walker, allowed ...uint8) {
 	var name []byte
 	w.Bytes("format", &name)
-	if a.ensureOptions().format = uint8(slices.Index(jsonFormats, string(name))); !slices.Contains(allowed, a.options.format) {
+	a.ensureOptions().format = uint8(slices.Index(jsonFormats, string(name)))
+	if !slices.Contains(allowed, a.options.format) {
 		w.Fail(errJSONFormat)
 	}
 }
@@ -185,7 +186,9 @@ func jsonGet(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
 	if len(paths) == 0 {
 		paths = [][]byte{legacyRoot}
 	}
-	r.Exists, r.format, r.Items = true, a.format(), make([]JSONItem, len(paths))
+	r.Exists = true
+	r.format = a.format()
+	r.Items = make([]JSONItem, len(paths))
 	legacy := r.format == formatString && !slices.ContainsFunc(paths, func(p []byte) bool { return !jsonpath.IsLegacy(p) })
 	var budget jsonpath.Budget
 	for i, path := range paths {
@@ -195,14 +198,17 @@ func jsonGet(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
 	}
 	result := r.Items[0].Value
 	if len(paths) > 1 {
-		names, values := make([]string, len(paths)), make([]jsondoc.Value, len(paths))
+		names := make([]string, len(paths))
+		values := make([]jsondoc.Value, len(paths))
 		for i, path := range paths {
-			names[i], values[i] = string(path), r.Items[i].Value
+			names[i] = string(path)
+			values[i] = r.Items[i].Value
 		}
 		result = jsondoc.ObjectOf(names, values)
 	}
 	limit := max(tx.Engine().DefaultBudget(), 2*doc.Bytes()) // the matches may overlap
-	if r.Text, r.Exists = a.options.orDefault().Append(make([]byte, 0, min(result.Size()/3, 1<<20)), result, limit); !r.Exists {
+	r.Text, r.Exists = a.options.orDefault().Append(make([]byte, 0, min(result.Size()/3, 1<<20)), result, limit)
+	if !r.Exists {
 		return r, errJSONReply
 	}
 	return r, nil
@@ -233,8 +239,10 @@ func (a *JSONArgs) mget(w *arg.Walker) {
 
 // jsonMGet returns null for a key of another type, and for one in which a legacy path has no match.
 func jsonMGet(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
-	r.Exists, r.Items = true, make([]JSONItem, len(a.Keys))
-	found, size := map[*engine.Entry]JSONItem{}, int64(0) // a key may be repeated
+	r.Exists = true
+	r.Items = make([]JSONItem, len(a.Keys))
+	found := map[*engine.Entry]JSONItem{}
+	var size int64 // a key may be repeated
 	for i, k := range a.Keys {
 		e, err := tx.Lookup(k)
 		if err != nil {

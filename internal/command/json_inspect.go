@@ -129,7 +129,9 @@ func jsonArrLen(tx *engine.Tx, a JSONArgs) (JSONResult, error) {
 func jsonMemory(tx *engine.Tx, a JSONArgs) (JSONResult, error) {
 	r, err := jsonQuery{}.run(tx, a)
 	if !r.Exists && err == nil {
-		if r.Exists, r.legacy = true, jsonpath.IsLegacy(a.Path); r.legacy {
+		r.Exists = true
+		r.legacy = jsonpath.IsLegacy(a.Path)
+		if r.legacy {
 			r.Items = []JSONItem{intItem(0)}
 		}
 		return r, nil
@@ -141,8 +143,10 @@ func jsonMemory(tx *engine.Tx, a JSONArgs) (JSONResult, error) {
 }
 
 func (a *JSONArgs) arrIndex(w *arg.Walker) {
-	if a.pathAndValue(w); w.Maybe(&a.HasStart) {
-		if w.Int("start", &a.Start); w.Maybe(&a.HasStop) {
+	a.pathAndValue(w)
+	if w.Maybe(&a.HasStart) {
+		w.Int("start", &a.Start)
+		if w.Maybe(&a.HasStop) {
 			w.Int("stop", &a.Stop)
 		}
 	}
@@ -153,7 +157,8 @@ func jsonArrIndex(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
 	if err != nil {
 		return r, err
 	}
-	if r, err = (jsonQuery{kind: jsondoc.Array}).run(tx, a); err == errNoDocument || err == nil && !r.Exists {
+	r, err = (jsonQuery{kind: jsondoc.Array}).run(tx, a)
+	if err == errNoDocument || err == nil && !r.Exists {
 		return r, errNoPath(string(a.Path), "")
 	}
 	for i, array := range r.Items {

@@ -41,7 +41,8 @@ func (p *jsonPlan) current() jsondoc.Value {
 			p.draft = jsondoc.New(p.root)
 		}
 		p.draft.Apply(p.edits[p.shown])
-		p.root, p.growth = p.draft.Root(), 0
+		p.root = p.draft.Root()
+		p.growth = 0
 	}
 	return p.root
 }
@@ -64,7 +65,8 @@ func (p *jsonPlan) add(edits ...jsondoc.Edit) error {
 		p.growth += max(growth, 0)
 		p.logged += int64(len(e.At))
 		for _, v := range e.Values {
-			if p.logged += v.Size(); p.logged > 2*jsondoc.MaxSize {
+			p.logged += v.Size()
+			if p.logged > 2*jsondoc.MaxSize {
 				return errJSONSize
 			}
 			if v.Kind() >= jsondoc.Array && depth+v.Depth() > p.maxDepth {
@@ -75,7 +77,8 @@ func (p *jsonPlan) add(edits ...jsondoc.Edit) error {
 	if p.growth > 0 && p.root.Size()+p.growth > jsondoc.MaxSize {
 		return errJSONSize
 	}
-	p.edits, p.exists = append(p.edits, edits...), true
+	p.edits = append(p.edits, edits...)
+	p.exists = true
 	return nil
 }
 
@@ -125,9 +128,12 @@ func (a *JSONArgs) change(tx *engine.Tx, c jsonChange) (r JSONResult, err error)
 		return r, err
 	}
 	matches, err := p.locate(&path)
-	r.Exists, r.legacy = true, path.Legacy
+	r.Exists = true
+	r.legacy = path.Legacy
 	for i := 0; i < len(matches) && err == nil; i++ {
-		m, item, exists := matches[i], JSONItem{}, true
+		m := matches[i]
+		item := JSONItem{}
+		exists := true
 		if i > 0 {
 			m.Value, exists = p.current().Get(m.At)
 		}

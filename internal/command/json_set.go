@@ -166,7 +166,8 @@ func jsonMSet(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
 			if err != nil {
 				return r, err
 			}
-			plans, byKey[string(k.B)] = append(plans, &p), &p
+			plans = append(plans, &p)
+			byKey[string(k.B)] = &p
 		}
 		ok, err := byKey[string(k.B)].store(tx, a.Values[2*i], a.Values[2*i+1], 0, false)
 		if err != nil {
@@ -225,11 +226,13 @@ func jsonDel(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
 	remaining := p.root.Len()
 	for _, m := range outermost(matches) {
 		parent, step, _ := m.At.Split()
-		if all = append(all, removal{parent, parent.Depth(), step}); len(parent) == 0 {
+		all = append(all, removal{parent, parent.Depth(), step})
+		if len(parent) == 0 {
 			remaining--
 		}
 	}
-	if r.N = int64(len(all)); path.IsRoot() || remaining == 0 { // Redis 8 also deletes a document that becomes empty
+	r.N = int64(len(all))
+	if path.IsRoot() || remaining == 0 { // Redis 8 also deletes a document that becomes empty
 		return r, tx.JSONDelete(a.Key)
 	}
 	for slices.SortFunc(all, compareRemovals); len(all) > 0; {
@@ -283,9 +286,11 @@ func jsonClear(tx *engine.Tx, a JSONArgs) (JSONResult, error) {
 		plan: func(p *jsonPlan, m jsonpath.Match) (item JSONItem, err error) {
 			switch {
 			case m.Len() > 0:
-				cleared, err = cleared+1, p.put(m.At, jsondoc.Empty(m.Kind()))
+				cleared++
+				err = p.put(m.At, jsondoc.Empty(m.Kind()))
 			case m.Kind().IsNumber() && m.Float() != 0:
-				cleared, err = cleared+1, p.put(m.At, jsondoc.IntValue(0))
+				cleared++
+				err = p.put(m.At, jsondoc.IntValue(0))
 			}
 			return item, err
 		}})

@@ -60,7 +60,8 @@ func flush(tx *engine.Tx, a FlushArgs, db int) error {
 type SwapArgs struct{ A, B int64 }
 
 func (a *SwapArgs) walk(w *arg.Walker) {
-	errFirst, errSecond := arg.Errf("invalid first DB index"), arg.Errf("invalid second DB index")
+	errFirst := arg.Errf("invalid first DB index")
+	errSecond := arg.Errf("invalid second DB index")
 	w.Int32("index1", &a.A, errFirst, errFirst)
 	w.Int32("index2", &a.B, errSecond, errSecond)
 }

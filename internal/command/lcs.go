@@ -137,7 +137,8 @@ func newLCSTable(x, y []byte) *lcsTable {
 				t.bits[at/64] |= 1 << (at % 64)
 				left = above
 			}
-			row[j], diagonal = left, above
+			row[j] = left
+			diagonal = above
 		}
 	}
 	t.len = int(row[len(y)-1])
@@ -175,9 +176,11 @@ func (t *lcsTable) trace(r *LCSResult, minLen int) {
 		i, j = i-1, j-1
 		r.Text = append(r.Text, t.x[i])
 		if !open {
-			run, open = Match{[2]int{i, i}, [2]int{j, j}}, true
+			run = Match{[2]int{i, i}, [2]int{j, j}}
+			open = true
 		}
-		run.A[0], run.B[0] = i, j
+		run.A[0] = i
+		run.B[0] = j
 	}
 	end()
 	slices.Reverse(r.Text)

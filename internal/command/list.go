@@ -69,9 +69,11 @@ func push(back, ifPresent bool) func(*engine.Tx, PushArgs) (int64, error) {
 // PushFast is the fast path of LPUSH or, if back is true, RPUSH. It returns the new length. If ok is false, the
 // caller must run the command in a transaction instead.
 func PushFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, back bool, elements ...[]byte) (length int64, m engine.CommitPoint, ok bool) {
-	name, side := event.LPush, int64(0)
+	name := event.LPush
+	var side int64
 	if back {
-		name, side = event.RPush, 1
+		name = event.RPush
+		side = 1
 	}
 	c, obj := e.AcquireWrite(ctx, k, engine.List, name, true, accessTime)
 	if obj == nil {
@@ -160,9 +162,11 @@ func pop(back bool) func(*engine.Tx, PopArgs) ([][]byte, error) {
 // PopFast is the fast path of LPOP or, if back is true, RPOP without a count. It passes the element to use, which
 // must not retain it. If ok is false, the caller must run the command in a transaction instead.
 func PopFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, back bool, use func([]byte)) (m engine.CommitPoint, ok bool) {
-	name, side := event.LPop, int64(0)
+	name := event.LPop
+	var side int64
 	if back {
-		name, side = event.RPop, 1
+		name = event.RPop
+		side = 1
 	}
 	c, obj := e.AcquireWrite(ctx, k, engine.List, name, false, accessTime)
 	if obj == nil {
@@ -313,7 +317,8 @@ func AcquireRange(ctx context.Context, e *engine.Engine, k *engine.Key, first, l
 		return s, l, ok
 	}
 	a := RangeArgs{Start: first, Stop: last}
-	if s = a.span(obj.(*list.List)); engine.IsLargeRead(obj, s.n) {
+	s = a.span(obj.(*list.List))
+	if engine.IsLargeRead(obj, s.n) {
 		l.Cancel()
 		return Span{}, l, false
 	}

@@ -74,7 +74,8 @@ func linsert(tx *engine.Tx, a LInsertArgs) (int64, error) {
 	if l == nil {
 		return 0, err
 	}
-	at, found := 0, false
+	at := 0
+	found := false
 	l.Each(0, true, func(v []byte) bool {
 		found = string(v) == string(a.Pivot)
 		if !found {
@@ -189,9 +190,13 @@ func lpos(tx *engine.Tx, a LPosArgs) ([]int64, error) {
 	if a.HasCount {
 		want = a.Count
 	}
-	i, step, skip := int64(0), int64(1), a.Rank-1
+	var i int64
+	step := int64(1)
+	skip := a.Rank - 1
 	if a.Rank < 0 {
-		i, step, skip = int64(l.Len()-1), -1, -a.Rank-1
+		i = int64(l.Len() - 1)
+		step = -1
+		skip = -a.Rank - 1
 	}
 	var found []int64
 	left := a.MaxLen

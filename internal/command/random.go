@@ -88,7 +88,8 @@ func streamingPicks[R any](r *Def[SampleArgs, R], open func(*engine.Tx, engine.K
 
 // putPicks writes -a.Count random elements of c, with repetition. c is nil for a missing key.
 func (a *SampleArgs) putPicks(tx *engine.Tx, out *wire.Writer, c slotted, put putFunc) {
-	n, nested := int(-a.Count), a.With && out.Proto >= 3
+	n := int(-a.Count)
+	nested := a.With && out.Proto >= 3
 	if c == nil {
 		n = 0
 	}
@@ -121,7 +122,8 @@ func openHash(tx *engine.Tx, k engine.Key) (slotted, putFunc, error) {
 	}
 	return h, func(out *wire.Writer, i int, with bool) {
 		f, v := h.At(i)
-		if out.Bulk(f); with {
+		out.Bulk(f)
+		if with {
 			out.Bulk(v)
 		}
 	}, nil
@@ -134,7 +136,8 @@ func openZSet(tx *engine.Tx, k engine.Key) (slotted, putFunc, error) {
 	}
 	return z, func(out *wire.Writer, i int, with bool) {
 		e := z.At(i)
-		if out.Bulk(e.Member); with {
+		out.Bulk(e.Member)
+		if with {
 			out.Double(e.Score)
 		}
 	}, nil
@@ -200,7 +203,8 @@ func sampleDistinct(tx *engine.Tx, c slotted, k int) []int {
 // rejectionSample returns the slots (indexes in c's storage) of k distinct random elements of c, chosen by
 // rejection sampling. k should be much smaller than c.Len().
 func rejectionSample(tx *engine.Tx, c slotted, k int) []int {
-	list, seen := make([]int, 0, k), make(map[int]bool, k)
+	list := make([]int, 0, k)
+	seen := make(map[int]bool, k)
 	for len(list) < k {
 		if i := pick(tx, c); !seen[i] {
 			seen[i] = true

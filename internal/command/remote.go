@@ -118,7 +118,10 @@ var remoteCalls = sync.Pool{New: func() any { return new(remoteCall) }}
 
 func newRemoteCall(ctx context.Context, t *Target, info *Info, keys []engine.Key) *remoteCall {
 	c := remoteCalls.Get().(*remoteCall)
-	c.ctx, c.remote, c.tracer, c.argv = ctx, t.Remote, t.Tracer(), c.argv[:0]
+	c.ctx = ctx
+	c.remote = t.Remote
+	c.tracer = t.Tracer()
+	c.argv = c.argv[:0]
 	c.Request = Request{Info: info, DB: t.DB, Keys: append(c.Keys[:0], keys...), Commands: c.Commands[:0]}
 	return c
 }
@@ -165,7 +168,8 @@ func doRemote[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []eng
 	if !ok {
 		a = new(A)
 	}
-	*a, c.args = given, a
+	*a = given
+	c.args = a
 	res, err := callRemote(c, r, a)
 	remoteCalls.Put(c)
 	if err == nil {
@@ -237,7 +241,8 @@ func (i *Info) nearCacheable() bool {
 //go:noinline
 func (r *untypedDef) newRemoteCall(ctx context.Context, t *Target, keys []engine.Key) *remoteCall {
 	c := newRemoteCall(ctx, t, &r.Info, keys)
-	c.argsType, c.Blocking = &r.argsType, r.wait != nil
+	c.argsType = &r.argsType
+	c.Blocking = r.wait != nil
 	return c
 }
 

@@ -62,15 +62,18 @@ func ParseError(text string) error {
 		return ErrNoMember
 	}
 	var e arg.Error
-	switch e.Code, e.Text, _ = strings.Cut(text, " "); {
+	e.Code, e.Text, _ = strings.Cut(text, " ")
+	switch {
 	case e.Code == "BEHIND": // its text differs between versions
 		return engine.ErrBehind
 	case e.Code == "NOGROUP":
-		e.Kind, e.Message = ErrNoGroup, noGroupMessage
+		e.Kind = ErrNoGroup
+		e.Message = noGroupMessage
 	case e.Code == "MISCONF":
 		e.Kind = engine.ErrDisk
 	case strings.HasPrefix(e.Text, ErrExpiry.Text):
-		e.Kind, e.Message = ErrExpiry, ErrExpiry.Message
+		e.Kind = ErrExpiry
+		e.Message = ErrExpiry.Message
 	case strings.HasPrefix(e.Text, "unknown command"), strings.Contains(e.Text, "in cluster mode"):
 		e.Kind = errors.ErrUnsupported
 	}

@@ -60,7 +60,8 @@ func (c *remoteCall) eval(s *Lua, args ...[]byte) (reply.Value, error) {
 	for _, k := range c.Keys {
 		argv = append(argv, k.B)
 	}
-	c.Script, c.Blocking = s, false
+	c.Script = s
+	c.Blocking = false
 	return c.add("evalsha", append(argv, args...)...).do()
 }
 

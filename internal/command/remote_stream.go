@@ -27,7 +27,8 @@ func singleStreamReply(v reply.Value, err error) ([]StreamRead, error) {
 }
 
 func (a *XRangeArgs) remote(c *remoteCall) (Entries, error) {
-	a.Start, a.End = a.first.Append(nil), a.last.Append(nil)
+	a.Start = a.first.Append(nil)
+	a.End = a.last.Append(nil)
 	v, err := c.addSelf(a).do()
 	return getEntries(v), err
 }
@@ -36,7 +37,8 @@ func (a *XPendingArgs) remote(c *remoteCall) (i PendingInfo, err error) {
 	if string(a.Consumer) == ReleasedConsumer { // a replica may list messages that have been claimed
 		c.Info = &pendingOnPrimary
 	}
-	a.Start, a.End = a.first.Append(nil), a.last.Append(nil)
+	a.Start = a.first.Append(nil)
+	a.End = a.last.Append(nil)
 	v, err := c.addSelf(a).do()
 	i.List = reply.Each(func(v reply.Value) PendingEntry {
 		return PendingEntry{getID(v.At(0)), string(v.At(1).Text), v.At(2).N, v.At(3).N}
@@ -50,7 +52,8 @@ func NewestRemoteID(ctx context.Context, t *Target, k engine.Key) (EntryID, erro
 	if client, _ := t.Client(); client.InTx(ctx) {
 		return EntryID{}, engine.ErrInTx
 	}
-	info, keys := &XRead.Base().Info, []engine.Key{k}
+	info := &XRead.Base().Info
+	keys := []engine.Key{k}
 	c := newRemoteCall(ctx, t, info, keys)
 	v, err := c.add("xrevrange", k.B, bytesOf("+"), bytesOf("-"), bytesOf("COUNT"), formatInt(1)).do()
 	if err != nil {
@@ -69,8 +72,10 @@ func (a *XReadArgs) remote(c *remoteCall) ([]StreamRead, error) {
 func getDeliveries(v reply.Value) int64 { return v.At(0).At(2).N }
 
 func (a *XReadGroupArgs) remote(c *remoteCall) ([]StreamRead, error) {
-	a.HasGroup, a.HasCount = true, a.Count > 0
-	c.Blocking, c.ReturnsOnTimeout = string(a.IDs[0]) == ">", a.Redeliver
+	a.HasGroup = true
+	a.HasCount = a.Count > 0
+	c.Blocking = string(a.IDs[0]) == ">"
+	c.ReturnsOnTimeout = a.Redeliver
 	var v reply.Value
 	var err error
 	if !c.Blocking && a.MaxDeliveries > 0 {
@@ -83,7 +88,8 @@ func (a *XReadGroupArgs) remote(c *remoteCall) ([]StreamRead, error) {
 	case c.Blocking:
 		r.Deliveries = 1
 	case len(r.Entries) > 0:
-		if r.Deliveries = getDeliveries(v.At(0).At(1)); r.Deliveries == 0 {
+		r.Deliveries = getDeliveries(v.At(0).At(1))
+		if r.Deliveries == 0 {
 			r.Deliveries = a.askDeliveries(c, r.Entries[0].ID)
 		}
 	}
@@ -96,7 +102,9 @@ var pendingOnPrimary = Info{Name: "xpending", Group: "stream"}
 // askDeliveries returns the delivery count of the entry id, which the call c has just delivered again. The entry must
 // reach the caller even if XPENDING fails, so the result is then the lowest possible count.
 func (a *XReadGroupArgs) askDeliveries(c *remoteCall, id stream.ID) int64 {
-	c.Info, c.Commands, c.Script = &pendingOnPrimary, c.Commands[:0], nil
+	c.Info = &pendingOnPrimary
+	c.Commands = c.Commands[:0]
+	c.Script = nil
 	v, _ := c.add("xpending", a.Keys[0].B, a.Group, id.Append(nil), id.Append(nil), formatInt(1)).do()
 	return cmp.Or(v.At(0).At(3).N, 2)
 }

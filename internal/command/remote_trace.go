@@ -19,7 +19,8 @@ func (t *Target) Tracer() tracing.Tracer {
 
 // doTraced is like do for a store that has a tracer.
 func (c *remoteCall) doTraced() (reply.Value, error) {
-	if c.Span = tracing.StartCall(c.ctx, c.tracer, c.Info.Name, c.DB); c.Span == nil {
+	c.Span = tracing.StartCall(c.ctx, c.tracer, c.Info.Name, c.DB)
+	if c.Span == nil {
 		return c.remote.Do(c.ctx, &c.Request)
 	}
 	v, err := c.remote.Do(c.ctx, &c.Request)

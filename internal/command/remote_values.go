@@ -106,7 +106,9 @@ func (a *LCSArgs) remote(c *remoteCall) (LCSResult, error) {
 func (a *BitPosArgs) remote(c *remoteCall) (int64, error) {
 	open := !a.Ended
 	if open {
-		a.Ranged, a.Ended, a.Stop = true, true, -1
+		a.Ranged = true
+		a.Ended = true
+		a.Stop = -1
 	}
 	v, err := c.addSelf(a).add("strlen", a.Key.B).do()
 	if open && a.Bit == 0 && v.At(0).N < 0 {
@@ -127,7 +129,8 @@ func getSpan(v reply.Value) Span {
 // 7.4 lack that option.
 func (a *ScanArgs) remote(c *remoteCall) (p Page, err error) {
 	halved := a.NoValues || c.Info.Name == "zscan"
-	a.NoValues, c.Scan = false, a.Remote
+	a.NoValues = false
+	c.Scan = a.Remote
 	if c.tracer == nil && c.Scan != nil {
 		c.tracer = c.Scan.Tracer
 	}

@@ -111,7 +111,8 @@ return redis.call(back and 'ZREVRANGE' or 'ZRANGE', key, low, low + n - 1, 'WITH
 func (a *MembersArgs) remote(c *remoteCall) ([]MaybePoint, error) {
 	v, err := c.add("zmscore", append([][]byte{a.Key.B}, a.Members...)...).do()
 	return reply.Each(func(score reply.Value) (p MaybePoint) {
-		if p.OK = score.NotNull(); p.OK {
+		p.OK = score.NotNull()
+		if p.OK {
 			p.At = geohash.At(score.Float())
 		}
 		return p
@@ -120,7 +121,8 @@ func (a *MembersArgs) remote(c *remoteCall) ([]MaybePoint, error) {
 
 func (a *GeoDistArgs) remote(c *remoteCall) (r reply.MaybeDouble, err error) {
 	v, err := c.add("zmscore", a.Key.B, a.A, a.B).do()
-	if r.OK = v.At(0).NotNull() && v.At(1).NotNull(); r.OK {
+	r.OK = v.At(0).NotNull() && v.At(1).NotNull()
+	if r.OK {
 		r.F = geohash.Distance(geohash.At(v.At(0).Float()), geohash.At(v.At(1).Float())) / a.Unit.Meters()
 	}
 	return r, err
@@ -128,7 +130,8 @@ func (a *GeoDistArgs) remote(c *remoteCall) (r reply.MaybeDouble, err error) {
 
 func (a *GeoSearchArgs) remote(c *remoteCall) (r GeoResult, err error) {
 	a.WithHash = true
-	if c.addSelf(a); a.FromMember {
+	c.addSelf(a)
+	if a.FromMember {
 		c.add("zscore", a.Key.B, a.Member)
 	}
 	v, err := c.do()

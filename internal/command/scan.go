@@ -90,7 +90,8 @@ func (a *ScanArgs) parseCursor(w *arg.Walker) {
 	if err != nil {
 		w.Fail(arg.Errf("invalid cursor"))
 	}
-	if a.Cursor = n; neg {
+	a.Cursor = n
+	if neg {
 		a.Cursor = -n
 	}
 }
@@ -146,10 +147,12 @@ func (p *Page) score(f float64) []byte {
 // the scan is complete. It returns the next cursor. step returns the next cursor and the number of elements in its
 // bucket.
 func (a *ScanArgs) scanBuckets(step func(cursor uint64) (next uint64, seen int)) uint64 {
-	cursor, seen := a.Cursor, int64(0)
+	cursor := a.Cursor
+	var seen int64
 	for tries := a.count() * 10; ; tries-- {
 		next, n := step(cursor)
-		cursor, seen = next, seen+int64(n)
+		cursor = next
+		seen += int64(n)
 		if cursor == 0 || seen >= a.count() || tries <= 1 {
 			return cursor
 		}
@@ -162,7 +165,8 @@ var Scan = define(Info{Name: "scan", Group: "generic", Since: "2.8.0", Flags: Re
 	(*ScanArgs).keys, scan, &page)
 
 func scan(tx *engine.Tx, a ScanArgs) (p Page, err error) {
-	p.Cursor, p.Items = a.Cursor, [][]byte{}
+	p.Cursor = a.Cursor
+	p.Items = [][]byte{}
 	for seen, tries := int64(0), a.count()*10; ; tries-- {
 		p.Cursor, err = tx.Scan(a.DB, p.Cursor, func(key []byte) bool {
 			seen++

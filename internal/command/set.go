@@ -65,7 +65,8 @@ func SAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 		return 0, m, false
 	}
 	defer c.Guard()
-	s, lim := obj.(*set.Set), e.Config().Limits.Set
+	s := obj.(*set.Set)
+	lim := e.Config().Limits.Set
 	if s.Len() == 0 {
 		*s = *set.New(members[0], lim)
 	}
@@ -234,7 +235,8 @@ func srandMember(tx *engine.Tx, a SampleArgs) ([][]byte, error) {
 		return [][]byte{}, err
 	}
 	picks, err := a.picks(tx, s)
-	list, text := tx.MakeSlices(len(picks)), make([]byte, 0, 20)
+	list := tx.MakeSlices(len(picks))
+	text := make([]byte, 0, 20)
 	for _, i := range picks {
 		list = append(list, tx.Copy(s.At(i, text)))
 	}

@@ -231,7 +231,8 @@ func subtract(sets []*set.Set) [][]byte {
 	if sets[0] == nil {
 		return [][]byte{}
 	}
-	others, total := distinctSets(sets[1:]), 0
+	others := distinctSets(sets[1:])
+	total := 0
 	for _, s := range others {
 		total += s.Len()
 	}

@@ -71,7 +71,8 @@ func (a *SortArgs) gets(w *arg.Walker) {
 }
 
 func (a *SortArgs) order(w *arg.Walker) {
-	up, down := false, a.Desc && !w.Decoding()
+	up := false
+	down := a.Desc && !w.Decoding()
 	w.Begin("order", "oneof")
 	w.Flag("ASC", &up)
 	w.Flag("DESC", &down)
@@ -179,9 +180,11 @@ func (a *SortArgs) elements(e *engine.Entry) (items []sortItem, err error) {
 		return nil, engine.WrongType(e, engine.List, engine.Set, engine.ZSet)
 	}
 	if kind == engine.Set && !a.sorts() && (a.HasDst || a.inScript) {
-		a.HasBy, a.Alpha = false, true
+		a.HasBy = false
+		a.Alpha = true
 	}
-	skip, n := 0, e.Collection().Len()
+	skip := 0
+	n := e.Collection().Len()
 	if !a.sorts() {
 		skip, n = a.window(n)
 	}
@@ -285,7 +288,8 @@ func (a *SortArgs) window(total int) (skip, n int) {
 		return 0, total
 	}
 	skip = int(min(max(a.Offset, 0), int64(total)))
-	if n = total - skip; a.Count >= 0 {
+	n = total - skip
+	if a.Count >= 0 {
 		n = int(min(a.Count, int64(n)))
 	}
 	return skip, n
@@ -325,7 +329,8 @@ func lookupPattern(tx *engine.Tx, db int, pattern, v []byte) ([]byte, error) {
 	if star < 0 {
 		return nil, nil
 	}
-	name, f := pattern, []byte(nil)
+	name := pattern
+	var f []byte
 	if at := bytes.Index(pattern[star:], []byte("->")); at >= 0 && star+at+2 < len(pattern) {
 		name, f = pattern[:star+at], pattern[star+at+2:]
 	}

@@ -78,7 +78,8 @@ func (a *XAddArgs) walk(w *arg.Walker) {
 		a.idempotenceOption(w)
 		a.option(w)
 	}
-	if w.Bytes("id", &a.ID); w.Decoding() {
+	w.Bytes("id", &a.ID)
+	if w.Decoding() {
 		if err := a.parseID(); err != nil {
 			w.Fail(err)
 		}
@@ -130,7 +131,8 @@ func (a *XAddArgs) parseID() error {
 	if !ok {
 		return errStreamID
 	}
-	if a.id = id; auto {
+	a.id = id
+	if auto {
 		a.auto = autoSeq
 	}
 	return nil
@@ -164,7 +166,8 @@ func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
 		return r, err
 	}
 	if a.idempotent() {
-		if r.ID, r.OK, err = a.findRetry(tx, s); r.OK || err != nil {
+		r.ID, r.OK, err = a.findRetry(tx, s)
+		if r.OK || err != nil {
 			return r, err
 		}
 	}
@@ -181,7 +184,8 @@ func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
 	if err := tx.StreamAdd(a.Key, r.ID, a.Pairs...); err != nil {
 		return r, err
 	}
-	if r.OK = true; a.idempotent() {
+	r.OK = true
+	if a.idempotent() {
 		err = remember(tx, a.Key, a.Producer, a.IID, r.ID)
 	}
 	if err == nil && (a.ByLen || a.ByID) {
@@ -235,11 +239,13 @@ func (a *XAddArgs) nextID(now func() int64, last stream.ID) (id stream.ID, err e
 	id = a.id
 	switch {
 	case a.auto == autoAll:
-		if id = (stream.ID{Ms: uint64(now())}); id.Ms <= last.Ms {
+		id = (stream.ID{Ms: uint64(now())})
+		if id.Ms <= last.Ms {
 			id = next
 		}
 	case a.auto == autoSeq && id.Ms == last.Ms:
-		if id = next; id.Ms != last.Ms {
+		id = next
+		if id.Ms != last.Ms {
 			return id, errIDSmall
 		}
 	}

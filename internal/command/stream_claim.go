@@ -35,12 +35,14 @@ type Claimed struct {
 // a.JustID is set.
 func (a *ClaimArgs) claim(r *Claimed, s *stream.Stream, p stream.Pending) {
 	e, _ := s.Find(p.ID)
-	if r.justID = a.JustID; r.justID {
+	r.justID = a.JustID
+	if r.justID {
 		e = stream.Entry{ID: p.ID}
 	} else {
 		countDelivery(&p)
 	}
-	r.Entries, r.Deliveries = append(r.Entries, e), p.Count
+	r.Entries = append(r.Entries, e)
+	r.Deliveries = p.Count
 	r.delivered = append(r.delivered, p)
 }
 
@@ -138,11 +140,13 @@ func (a *XClaimArgs) rest(w *arg.Walker) {
 		return arg.Errf("Unrecognized XCLAIM option '%s'", arg.CString(word, len(word)))
 	}) {
 		if a.number(w, "IDLE", "ms", &a.HasIdle, &a.Idle) {
-			a.HasTime, a.Time = false, 0 // the last of IDLE and TIME wins
+			a.HasTime = false
+			a.Time = 0 // the last of IDLE and TIME wins
 		}
 		w.As("unix-time")
 		if a.number(w, "TIME", "unix-time-milliseconds", &a.HasTime, &a.Time) {
-			a.HasIdle, a.Idle = false, 0
+			a.HasIdle = false
+			a.Idle = 0
 		}
 		a.number(w, "RETRYCOUNT", "count", &a.HasCount, &a.Count)
 		w.Flag("FORCE", &a.Force)
@@ -231,7 +235,8 @@ func xclaim(tx *engine.Tx, a XClaimArgs) (r Claimed, err error) {
 		}
 		taken[id] = *given
 	}
-	last, read := g.Last, g.Read
+	last := g.Last
+	read := g.Read
 	if err := a.apply(tx, g, &r); err != nil || !last.Before(a.last) {
 		return r, err
 	}

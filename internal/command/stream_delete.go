@@ -31,14 +31,16 @@ type idsErrors struct {
 
 // idsOption decodes, encodes or describes IDS, which is followed by a count and that many entry IDs.
 func idsOption(w *arg.Walker, ids *[][]byte, errs *idsErrors) {
-	has, n := len(*ids) > 0, int64(len(*ids))
+	has := len(*ids) > 0
+	n := int64(len(*ids))
 	if !w.OptionN("IDS", 1, &has) {
 		return
 	}
 	w.Begin("ids", "block")
 	defer w.End()
 	decoding := w.Decoding()
-	switch w.IntOr("numids", &n, errs.count); {
+	w.IntOr("numids", &n, errs.count)
+	switch {
 	case !decoding:
 		w.List("id", ids)
 	case n < 1 || n > errs.max:
@@ -134,7 +136,9 @@ func xdelex(tx *engine.Tx, a XDelExArgs) ([]int64, error) {
 		if a.Refs == refsAcked && s.Referenced(id, nil) {
 			results[i] = entryReferenced
 		} else if !seen[id] && hasEntry(s, id) {
-			results[i], seen[id], deleted = entryDeleted, true, append(deleted, id)
+			results[i] = entryDeleted
+			seen[id] = true
+			deleted = append(deleted, id)
 		}
 	}
 	if a.Refs == refsDelete {
@@ -161,14 +165,16 @@ func xackdel(tx *engine.Tx, a XDelExArgs) ([]int64, error) {
 		return nil, err
 	}
 	var deleted []stream.ID
-	g, seen := s.Group(a.Group), make(map[stream.ID]bool, len(ids))
+	g := s.Group(a.Group)
+	seen := make(map[stream.ID]bool, len(ids))
 	for i, id := range ids {
 		switch _, pending := g.Find(id); {
 		case !pending || seen[id]:
 		case a.Refs == refsAcked && s.Referenced(id, g):
 			results[i] = entryReferenced
 		default:
-			results[i], deleted = entryDeleted, append(deleted, id)
+			results[i] = entryDeleted
+			deleted = append(deleted, id)
 		}
 		seen[id] = true
 	}

@@ -54,9 +54,11 @@ func (a *XGroupArgs) walk(w *arg.Walker, f arg.KeyFlags, create bool) {
 	} else {
 		w.Bytes("id", &a.From)
 	}
-	name, limit := "SETID", 2
+	name := "SETID"
+	limit := 2
 	if create {
-		name, limit = "CREATE", 3
+		name = "CREATE"
+		limit = 3
 	}
 	bad := arg.ErrSubcommand("XGROUP", name)
 	if w.Decoding() && w.Rest() > limit {
@@ -306,7 +308,8 @@ func xackFast(ctx context.Context, e *engine.Engine, a XAckArgs, accessTime uint
 		return 0, m, false
 	}
 	defer c.Guard()
-	s, n := obj.(*stream.Stream), int64(0)
+	s := obj.(*stream.Stream)
+	var n int64
 	if g := s.Group(a.Group); g != nil && s.Acknowledge(g, id) {
 		n = 1
 		c.Record(&a.Key, effect.StreamAcknowledge, []int64{int64(id.Ms), int64(id.Seq)}, a.Group)

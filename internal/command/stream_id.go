@@ -23,7 +23,8 @@ func (t idText) parse(seq uint64) (id stream.ID, auto, ok bool) {
 		return id, false, false
 	}
 	ms, rest, has := bytes.Cut(t, []byte("-"))
-	if id.Ms, ok = parseUint(ms); !ok || !has {
+	id.Ms, ok = parseUint(ms)
+	if !ok || !has {
 		id.Seq = seq
 		return id, false, ok
 	}
@@ -55,7 +56,8 @@ func parseUint(b []byte) (uint64, bool) {
 // bound parses the start of an ID range or, if end is true, its end. It accepts "-", "+" and a "(" prefix for an
 // exclusive bound, and returns the inclusive ID.
 func (t idText) bound(end bool) (id stream.ID, err error) {
-	seq, open := uint64(0), len(t) > 1 && t[0] == '('
+	var seq uint64
+	open := len(t) > 1 && t[0] == '('
 	if end {
 		seq = math.MaxUint64
 	}

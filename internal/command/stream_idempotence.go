@@ -34,7 +34,8 @@ func (a *IdempotenceArgs) idempotent() bool { return a.HasIID || a.AutoIID }
 // idempotenceOption decodes, encodes or describes IDMPAUTO and IDMP.
 func (a *IdempotenceArgs) idempotenceOption(w *arg.Walker) {
 	name := func(name string, b *[]byte, repeated bool, errEmpty error) {
-		switch w.Bytes(name, b); {
+		w.Bytes(name, b)
+		switch {
 		case !w.Decoding():
 		case repeated:
 			w.Fail(errIdempotentTwice)
@@ -43,7 +44,8 @@ func (a *IdempotenceArgs) idempotenceOption(w *arg.Walker) {
 		}
 	}
 	w.Begin("idmp", "oneof")
-	if had := a.idempotent(); w.OptionN("IDMPAUTO", 1, &a.AutoIID) {
+	had := a.idempotent()
+	if w.OptionN("IDMPAUTO", 1, &a.AutoIID) {
 		name("pid", &a.Producer, had, errAutoProducer)
 	}
 	if had := a.idempotent(); w.OptionN("IDMP", 2, &a.HasIID) {
@@ -64,7 +66,10 @@ func hashFields(pairs [][]byte) []byte {
 		pair = binary.LittleEndian.AppendUint64(append(pair[:0], pairs[0]...), uint64(len(pairs[0])))
 		pair = append(pair, pairs[1]...)
 		low, high := xxh3.Sum128(pair)
-		sumLow, sumHigh, xorLow, xorHigh = sumLow+low, sumHigh+high, xorLow^low, xorHigh^high
+		sumLow += low
+		sumHigh += high
+		xorLow ^= low
+		xorHigh ^= high
 	}
 	iid := binary.LittleEndian.AppendUint64(make([]byte, 0, 16), sumLow^bits.RotateLeft64(xorHigh, 1))
 	return binary.LittleEndian.AppendUint64(iid, sumHigh^bits.RotateLeft64(xorLow, 1))
@@ -189,7 +194,8 @@ func (a *XCfgSetArgs) walk(w *arg.Walker) {
 		if w.Decoding() && repeated {
 			w.Fail(arg.Errf("%s specified multiple times", token))
 		}
-		if w.Int(name, n); w.Decoding() && (*n < 1 || *n > limit) {
+		w.Int(name, n)
+		if w.Decoding() && (*n < 1 || *n > limit) {
 			w.Fail(arg.Errf("%s must be between 1 and %d %s", token, limit, unit))
 		}
 	}

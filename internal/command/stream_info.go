@@ -54,7 +54,8 @@ func (a *XInfoStreamArgs) full(w *arg.Walker) {
 		w.Fail(errInfoStream)
 		return
 	}
-	if w.Flag("FULL", &a.Full); w.Decoding() && !a.Full && w.Rest() > 0 {
+	w.Flag("FULL", &a.Full)
+	if w.Decoding() && !a.Full && w.Rest() > 0 {
 		w.Fail(errInfoStream)
 	}
 	a.count(w)
@@ -82,7 +83,8 @@ type StreamInfo struct {
 var XInfoStream = defineBy(Info{Name: "xinfo|stream", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
 	Summary: "Describes a stream."},
 	(*XInfoStreamArgs).walk, func(tx *engine.Tx, a XInfoStreamArgs) (i StreamInfo, err error) {
-		i.limit, i.now = a.limit(), tx.Wall()
+		i.limit = a.limit()
+		i.now = tx.Wall()
 		if i.Stream, err = needStream(tx, a.Key); err == nil {
 			err = a.argErr
 		}
@@ -223,7 +225,8 @@ func putProgress(w *wire.Writer, s *stream.Stream, g *stream.Group) {
 }
 
 func putKnown(w *wire.Writer, name string, n int64, known bool) {
-	if w.BulkString(name); known {
+	w.BulkString(name)
+	if known {
 		w.Int(n)
 	} else {
 		w.Null()

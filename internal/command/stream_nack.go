@@ -64,7 +64,8 @@ func (a *XNackArgs) option(w *arg.Walker) {
 		idsOption(w, &a.IDs, &nackErrors)
 	}
 	if w.OptionN("RETRYCOUNT", 1, &a.HasCount) {
-		if w.Int("count", &a.Count); w.Decoding() && a.Count < 0 {
+		w.Int("count", &a.Count)
+		if w.Decoding() && a.Count < 0 {
 			w.Fail(errNackCount)
 		}
 	}

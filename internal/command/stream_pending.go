@@ -99,7 +99,8 @@ var XPending = defineBy(Info{Name: "xpending", Group: "stream", Since: "5.0.0", 
 	})
 
 func xpending(tx *engine.Tx, a XPendingArgs) (i PendingInfo, err error) {
-	if _, i.Group, err = findReadGroup(tx, a.Key, a.Group, ""); err != nil || !a.HasCount || a.Count <= 0 {
+	_, i.Group, err = findReadGroup(tx, a.Key, a.Group, "")
+	if err != nil || !a.HasCount || a.Count <= 0 {
 		return i, err
 	}
 	each := i.Each

@@ -48,7 +48,10 @@ func (a *XRangeArgs) parse() (err error) {
 
 // SetRange sets the inclusive ID range and the maximum number of entries. A count of 0 means no limit.
 func (a *XRangeArgs) SetRange(first, last stream.ID, count int64) {
-	a.first, a.last, a.HasCount, a.Count = first, last, count > 0, count
+	a.first = first
+	a.last = last
+	a.HasCount = count > 0
+	a.Count = count
 }
 
 // Entries is a list of stream entries, valid until the transaction ends. It is nil, which encodes as a null reply,

@@ -164,7 +164,8 @@ func (a *XReadArgs) checkRepeats(tx *engine.Tx) error {
 	if len(a.Keys) <= few || tx.Replaying() {
 		return nil
 	}
-	seen, repeated := map[*engine.Entry]bool{}, int64(0)
+	seen := map[*engine.Entry]bool{}
+	var repeated int64
 	for _, k := range a.Keys {
 		e, err := tx.LookupNoEffects(k)
 		if err != nil {

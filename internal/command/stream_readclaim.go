@@ -22,7 +22,8 @@ func (a *XReadGroupArgs) claimIdle(tx *engine.Tx, k engine.Key, s *stream.Stream
 			return false
 		}
 		if e, ok := s.Find(p.ID); ok {
-			found, was = append(found, e), append(was, PendingEntry{Idle: max(tx.Wall()-p.Delivered(), 0), Count: p.Count})
+			found = append(found, e)
+			was = append(was, PendingEntry{Idle: max(tx.Wall()-p.Delivered(), 0), Count: p.Count})
 			p.Time = tx.Wall()
 			countDelivery(&p)
 			given = append(given, p)
@@ -48,7 +49,8 @@ func (a *XReadGroupArgs) untilIdle(tx *engine.Tx) int64 {
 	delay := int64(math.MaxInt64)
 	for _, k := range a.Keys {
 		e, _ := tx.LookupNoEffects(k) // the op has just found the stream and indexed its group
-		s, next := e.Stream(), max(a.MinIdle, minClaimRetry)
+		s := e.Stream()
+		next := max(a.MinIdle, minClaimRetry)
 		s.Group(a.Group).EachIdle(func(p stream.Pending) bool {
 			if !hasEntry(s, p.ID) {
 				return true

@@ -71,7 +71,8 @@ func (a *XReadGroupArgs) describe(w *arg.Walker) {
 func (a *XReadGroupArgs) groupOption(w *arg.Walker) {
 	a.option(w)
 	if w.OptionN("CLAIM", 1, &a.HasClaim) {
-		if w.IntOr("min-idle-time", &a.MinIdle, errMinIdle); w.Decoding() && a.MinIdle < 0 {
+		w.IntOr("min-idle-time", &a.MinIdle, errMinIdle)
+		if w.Decoding() && a.MinIdle < 0 {
 			w.Fail(errMinIdleSign)
 		}
 	}
@@ -196,7 +197,8 @@ func (a *XReadGroupArgs) readNew(tx *engine.Tx, k engine.Key, s *stream.Stream, 
 			return Entries{}, nil
 		}
 	}
-	last, read := g.Last, g.Read
+	last := g.Last
+	read := g.Read
 	if first, ok := last.Next(); ok {
 		found = entriesFrom(s, first, limit)
 	}
@@ -222,7 +224,9 @@ func (a *XReadGroupArgs) readNew(tx *engine.Tx, k engine.Key, s *stream.Stream, 
 // readPending redelivers the consumer's pending entries with IDs greater than the given one, and returns them.
 // Entries that were deleted from the stream have no fields.
 func (a *XReadGroupArgs) readPending(tx *engine.Tx, k engine.Key, s *stream.Stream, from stream.ID) (Entries, error) {
-	g, found, given := s.Group(a.Group), Entries{}, []stream.Pending(nil)
+	g := s.Group(a.Group)
+	found := Entries{}
+	var given []stream.Pending
 	if c := g.Consumer(a.Consumer); c != nil {
 		first, _ := from.Next()
 		g.EachOf(c, first, func(p stream.Pending) bool {

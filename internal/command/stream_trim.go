@@ -37,7 +37,8 @@ var (
 
 // option decodes or encodes the MAXLEN, MINID and LIMIT options.
 func (t *TrimArgs) option(w *arg.Walker) {
-	if had := t.ByLen || t.ByID; !w.Describing() && w.OptionN("MAXLEN", 1, &t.ByLen) {
+	had := t.ByLen || t.ByID
+	if !w.Describing() && w.OptionN("MAXLEN", 1, &t.ByLen) {
 		t.operator(w, had)
 		w.Int("threshold", &t.MaxLen)
 		if w.Decoding() && t.MaxLen < 0 {
@@ -69,7 +70,8 @@ func (t *TrimArgs) operator(w *arg.Walker, repeated bool) {
 		if repeated {
 			w.Fail(errTrimTwice)
 		}
-		if t.Operator = 0; w.Rest() < 2 {
+		t.Operator = 0
+		if w.Rest() < 2 {
 			return
 		}
 		if w.Skip("=") {
@@ -152,7 +154,8 @@ func (t *TrimArgs) runWithRefs(tx *engine.Tx, k engine.Key, s *stream.Stream, ho
 	}
 	name := event.XTrim
 	if err == nil && c.Leading > 0 {
-		name, err = event.Silent, tx.StreamTrim(k, c.Last)
+		name = event.Silent
+		err = tx.StreamTrim(k, c.Last)
 	}
 	if err == nil && len(c.Later) > 0 {
 		_, err = tx.As(name).StreamDelete(k, c.Later...)
@@ -191,4 +194,8 @@ var XTrim = define(Info{Name: "xtrim", Group: "stream", Since: "5.0.0", Flags: W
 	}, &reply.Int)
 
 // SetMinID sets the options to remove the entries before id.
-func (t *TrimArgs) SetMinID(id EntryID) { t.ByID, t.id, t.MinID = true, id, id.Append(nil) }
+func (t *TrimArgs) SetMinID(id EntryID) {
+	t.ByID = true
+	t.id = id
+	t.MinID = id.Append(nil)
+}

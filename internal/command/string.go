@@ -95,7 +95,8 @@ func (c *Cond) walkComparison(w *arg.Walker, match *[]byte) {
 			if w.Decoding() && *c != Always && *c != this {
 				w.Fail(arg.ErrSyntax)
 			}
-			if *c = this; this >= IfDigestEqual {
+			*c = this
+			if this >= IfDigestEqual {
 				w.As("integer") // as Redis documents it
 			}
 			w.Bytes(comparisons[i].name, match)
@@ -133,7 +134,8 @@ func (a *SetArgs) condition(w *arg.Walker) {
 		a.Cond.walkComparison(w, &a.Match)
 		w.End()
 	case w.Decoding():
-		if w.Choice("condition", (*uint8)(&a.Cond), "NX", "XX"); w.AtPrefix("IF") {
+		w.Choice("condition", (*uint8)(&a.Cond), "NX", "XX")
+		if w.AtPrefix("IF") {
 			a.Cond.walkComparison(w, &a.Match)
 		}
 	case a.Cond < IfEqual:

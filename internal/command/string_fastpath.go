@@ -67,7 +67,8 @@ func SetIfFast(ctx context.Context, e *engine.Engine, a *SetArgs, accessTime uin
 	if a.TTL.Unit == Keep && old != nil {
 		deadline = old.Deadline()
 	}
-	if written, _ = a.Cond.holds(old, a.Match); written { // it fails only for another type
+	written, _ = a.Cond.holds(old, a.Match)
+	if written { // it fails only for another type
 		c.PutString(&a.Key, old, a.Value, deadline)
 	} else {
 		c.Touch(old)
@@ -99,7 +100,8 @@ func GetInTx(ctx context.Context, t *Target, k *engine.Key, onResult func([]byte
 	return withKey(t.Tx.RunKey(ctx, Get.untyped.needs, k, func(tx *engine.Tx) error {
 		changes := Get.untyped.beforeOp(tx)
 		b, err := get(tx, KeyArgs{Key: *k})
-		if Get.untyped.afterOp(tx, changes, err); err != nil {
+		Get.untyped.afterOp(tx, changes, err)
+		if err != nil {
 			return err
 		}
 		return onResult(b)

@@ -62,7 +62,8 @@ func (a *IncrExArgs) increment(w *arg.Walker) {
 	}
 	if w.Once("BYFLOAT", &a.ByFloat) {
 		w.As("double")
-		if w.Bytes("float", &a.By); w.Decoding() {
+		w.Bytes("float", &a.By)
+		if w.Decoding() {
 			w.Fail(checkFloatIncrement(a.By))
 		}
 	}
@@ -71,7 +72,8 @@ func (a *IncrExArgs) increment(w *arg.Walker) {
 	}
 	if w.Once("BYINT", &a.ByInt) {
 		w.As("integer")
-		if w.Bytes("integer", &a.By); w.Decoding() {
+		w.Bytes("integer", &a.By)
+		if w.Decoding() {
 			_, err := intOption("Increment", true, a.By, 1)
 			w.Fail(err)
 		}
@@ -131,9 +133,11 @@ func incrEx(tx *engine.Tx, a IncrExArgs) (IncrExResult, error) {
 	if err != nil {
 		return IncrExResult{}, err
 	}
-	old, oldDeadline := []byte("0"), int64(0)
+	old := []byte("0")
+	var oldDeadline int64
 	if e != nil {
-		old, oldDeadline = e.Bytes(), e.Deadline()
+		old = e.Bytes()
+		oldDeadline = e.Deadline()
 	}
 	r, ok, err := add(old)
 	if !ok {
@@ -247,7 +251,8 @@ func (a *IncrExArgs) floatAdd() (boundedAdd, error) {
 			return r, false, errValueInfinite
 		}
 		sum := addLongDoubles(f, by)
-		below, above := sum.Cmp(lower) < 0, sum.Cmp(upper) > 0
+		below := sum.Cmp(lower) < 0
+		above := sum.Cmp(upper) > 0
 		switch {
 		case !a.Saturate && (below || above || sum.IsInf()):
 			return IncrExResult{appendLongDouble(nil, f), formatInt(0)}, false, nil

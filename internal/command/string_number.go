@@ -96,9 +96,11 @@ func incrByFloat(tx *engine.Tx, a AddFloatArgs) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	old, deadline := []byte("0"), int64(0)
+	old := []byte("0")
+	var deadline int64
 	if e != nil {
-		old, deadline = e.Bytes(), e.Deadline()
+		old = e.Bytes()
+		deadline = e.Deadline()
 	}
 	sum, err := addFloat(old, a.By)
 	if err != nil {

@@ -75,7 +75,8 @@ func (t *Table) Renamed(renames map[string]string) (*Table, error) {
 		return t, nil
 	}
 	disabled := map[string]bool{}
-	called, old := maps.Clone(t.names), slices.Sorted(maps.Keys(renames))
+	called := maps.Clone(t.names)
+	old := slices.Sorted(maps.Keys(renames))
 	for _, name := range old {
 		if called[lowerString(name)] == nil {
 			return nil, fmt.Errorf("cannot rename %q: no such command", name)

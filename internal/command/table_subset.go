@@ -13,8 +13,10 @@ func (t *Table) Subset(keep func(*Named) bool) *Table {
 	s := &Table{names: map[string]*Named{}, called: map[string]*Named{}, disabled: map[string]bool{}, list: slices.Clone(t.list)}
 	maps.Copy(s.disabled, t.disabled)
 	for id, old := range t.list {
-		n, spec := *old, *old.Spec
-		n.Spec, s.list[id] = &spec, &n
+		n := *old
+		spec := *old.Spec
+		n.Spec = &spec
+		s.list[id] = &n
 		if old.Subs != nil {
 			n.Subs = map[string]*Named{}
 		}

@@ -50,8 +50,10 @@ func (t *TTL) walk(w *arg.Walker, keepToken string) {
 	if keepToken == "" {
 		return
 	}
-	set, before := t.Unit == Keep, t.Unit
-	if w.Flag(keepToken, &set); set && w.Decoding() && before != Keep {
+	set := t.Unit == Keep
+	before := t.Unit
+	w.Flag(keepToken, &set)
+	if set && w.Decoding() && before != Keep {
 		t.setUnit(w, before, Keep)
 	}
 }

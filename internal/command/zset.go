@@ -176,11 +176,13 @@ func ZAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 		return r, m, false
 	}
 	defer c.Guard()
-	z, lim := obj.(*zset.ZSet), e.Config().Limits.ZSet
+	z := obj.(*zset.ZSet)
+	lim := e.Config().Limits.ZSet
 	for i := range members {
 		p := &members[i]
 		old, had := z.Put(p.Member, p.Score, lim)
-		if r.count(had, old, p.Score); !had || old != p.Score {
+		r.count(had, old, p.Score)
+		if !had || old != p.Score {
 			c.Record(k, effect.ZSetPut, []int64{int64(math.Float64bits(p.Score))}, p.Member)
 		}
 	}
@@ -211,7 +213,8 @@ func (a *ZAddArgs) newScore(z *zset.ZSet, m Scored, r *ZAddResult) (score float6
 	if had && (a.GT && score <= old || a.LT && score >= old) {
 		return 0, false, nil
 	}
-	r.Done, r.Score = true, score
+	r.Done = true
+	r.Score = score
 	r.count(had, old, score)
 	return score, !had || score != old, nil
 }
@@ -255,7 +258,8 @@ func ZIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTim
 	defer c.Guard()
 	z := obj.(*zset.ZSet)
 	old, had := z.Score(member)
-	if score = by; had {
+	score = by
+	if had {
 		score += old
 	}
 	if math.IsNaN(score) {

@@ -104,7 +104,8 @@ func (a *ZAlgebraArgs) sources(tx *engine.Tx) ([]source, error) {
 
 // ignoreScores makes s report a score of 1 for every member.
 func (s *source) ignoreScores() {
-	each, score := s.each, s.score
+	each := s.each
+	score := s.score
 	s.each = func(fn func([]byte, float64) bool) {
 		each(func(m []byte, _ float64) bool { return fn(m, 1) })
 	}
@@ -125,7 +126,8 @@ func findSources(tx *engine.Tx, keys []engine.Key) ([]source, error) {
 		if list[i], err = newSource(e); err != nil {
 			return nil, err
 		}
-		if list[i].weight = 1; e != nil && (largest == nil || list[i].n > largest.Len()) {
+		list[i].weight = 1
+		if e != nil && (largest == nil || list[i].n > largest.Len()) {
 			largest = e.Collection()
 		}
 	}
@@ -204,7 +206,8 @@ func zunion(a *ZAlgebraArgs, list []source) *zset.ZSet {
 		list[i].each(func(m []byte, score float64) bool {
 			score = list[i].weighted(score)
 			if old, ok := all.Score(m); ok {
-				if score = a.aggregate(old, score); score == 0 {
+				score = a.aggregate(old, score)
+				if score == 0 {
 					all.Remove(m) // so that Put stores the sign of the zero
 				}
 			}
@@ -238,7 +241,9 @@ func zinterN(a *ZAlgebraArgs, list []source, n int64) *zset.ZSet {
 }
 
 func zdiff(a *ZAlgebraArgs, list []source) *zset.ZSet {
-	rest, others, total := new(zset.ZSet), list[1:], 0
+	rest := new(zset.ZSet)
+	others := list[1:]
+	total := 0
 	for i := range others {
 		total += others[i].n
 	}

@@ -24,24 +24,33 @@ type LexBound struct {
 
 // SetRanks selects the members with ranks from first to last, inclusive.
 func (a *ZRangeArgs) SetRanks(first, last int64) {
-	a.By, a.parsed, a.r.first, a.r.last = ByRank, true, first, last
+	a.By = ByRank
+	a.parsed = true
+	a.r.first = first
+	a.r.last = last
 }
 
 // SetScores selects a range of scores. lo is the lower bound even if a.Rev is set.
 func (a *ZRangeArgs) SetScores(lo, hi ScoreBound) {
-	a.By, a.parsed, a.r.score = ByScore, true, [2]ScoreBound{lo, hi}
+	a.By = ByScore
+	a.parsed = true
+	a.r.score = [2]ScoreBound{lo, hi}
 }
 
 // SetLex selects a lexicographical range. lo is the lower bound even if a.Rev is set.
 func (a *ZRangeArgs) SetLex(lo, hi LexBound) {
-	a.By, a.parsed, a.r.lex = ByLex, true, [2]LexBound{lo, hi}
+	a.By = ByLex
+	a.parsed = true
+	a.r.lex = [2]LexBound{lo, hi}
 }
 
 // SetAfter selects the n members that sort after (score, member), or before it if a.Rev is set. Iterators use it to
 // resume regardless of concurrent insertions and removals. It has no equivalent in Redis's syntax.
 func (a *ZRangeArgs) SetAfter(score float64, member []byte, n int64) {
-	a.By, a.r.cursor = byCursor, Scored{score, member}
-	a.HasLimit, a.Count = true, n
+	a.By = byCursor
+	a.r.cursor = Scored{score, member}
+	a.HasLimit = true
+	a.Count = n
 }
 
 // parseBounds parses a.Start and a.Stop into a.r. Reversed score and lexicographical ranges give the upper bound
@@ -80,11 +89,14 @@ func (a *ZRangeArgs) formatBounds() {
 	var lo, hi []byte
 	switch a.By {
 	case ByRank:
-		lo, hi = strconv.AppendInt(nil, a.r.first, 10), strconv.AppendInt(nil, a.r.last, 10)
+		lo = strconv.AppendInt(nil, a.r.first, 10)
+		hi = strconv.AppendInt(nil, a.r.last, 10)
 	case ByScore:
-		lo, hi = a.r.score[0].text(), a.r.score[1].text()
+		lo = a.r.score[0].text()
+		hi = a.r.score[1].text()
 	default:
-		lo, hi = a.r.lex[0].text(), a.r.lex[1].text()
+		lo = a.r.lex[0].text()
+		hi = a.r.lex[1].text()
 	}
 	if a.Rev && a.By != ByRank {
 		lo, hi = hi, lo
@@ -94,7 +106,8 @@ func (a *ZRangeArgs) formatBounds() {
 
 func parseScore(b []byte) (s ScoreBound, ok bool) {
 	if len(b) > 0 && b[0] == '(' {
-		s.Open, b = true, b[1:]
+		s.Open = true
+		b = b[1:]
 	}
 	s.F, ok = arg.ParseLoose(b)
 	return s, ok

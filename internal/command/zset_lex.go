@@ -11,7 +11,9 @@ import (
 // range is empty, first > last. Such a range is well defined only if all scores are equal. If they are not, Redis
 // still returns some members instead of an error, and byLex imitates its choice.
 func (a *ZRangeArgs) byLex(z *zset.ZSet) (first, last int) {
-	lo, hi, n := a.r.lex[0], a.r.lex[1], z.Len()
+	lo := a.r.lex[0]
+	hi := a.r.lex[1]
+	n := z.Len()
 	switch {
 	case n == 0 || lo.Inf == 0 && hi.Inf == 0 && crossed(lo, hi):
 		return 0, -1
@@ -41,7 +43,8 @@ func (a *ZRangeArgs) walkLex(z *zset.ZSet) (first, last int) {
 	if before(n-1) || after(0) {
 		return 0, -1
 	}
-	from, step := 0, 1
+	from := 0
+	step := 1
 	if a.Rev {
 		from, step, before, after = n-1, -1, after, before
 	}

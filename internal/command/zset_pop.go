@@ -23,9 +23,13 @@ func zpopN(tx *engine.Tx, k engine.Key, z *zset.ZSet, high bool, n int64) ([]zse
 	if count == 0 {
 		return nil, nil
 	}
-	ev, first, from := event.ZPopMin, 0, 0
+	ev := event.ZPopMin
+	first := 0
+	from := 0
 	if high {
-		ev, first, from = event.ZPopMax, z.Len()-count, z.Len()-1
+		ev = event.ZPopMax
+		first = z.Len() - count
+		from = z.Len() - 1
 	}
 	list := entriesByRank(tx, z, from, count, !high)
 	for i := range list {

@@ -77,7 +77,8 @@ func (a *ZRangeArgs) walkAs(w *arg.Walker, f arg.KeyFlags, form zrangeForm, by R
 	}
 	a.form = form
 	if form > formStore && w.Decoding() {
-		a.By, a.Rev = by, rev
+		a.By = by
+		a.Rev = rev
 	}
 	if form != formBounds {
 		for w.Options() {
@@ -138,7 +139,9 @@ func (a *ZRangeArgs) by(w *arg.Walker) {
 func (a *ZRangeArgs) check(w *arg.Walker) {
 	switch {
 	case a.HasLimit && a.By == ByRank && a.Count == -1:
-		a.HasLimit, a.Offset, a.Count = false, 0, 0 // Redis treats this as no LIMIT
+		a.HasLimit = false
+		a.Offset = 0
+		a.Count = 0 // Redis treats this as no LIMIT
 	case a.HasLimit && a.By == ByRank:
 		w.Fail(arg.Errf("syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX"))
 	case a.WithScores && a.By == ByLex:
@@ -175,7 +178,8 @@ func zrangeOp(tx *engine.Tx, a ZRangeArgs) (r Scores, err error) {
 		return r, err
 	}
 	from, n := a.window(z)
-	if err = tx.BeginRead(z, n); err == nil && n > 0 {
+	err = tx.BeginRead(z, n)
+	if err == nil && n > 0 {
 		r.Entries = entriesByRank(tx, z, from, n, !a.Rev)
 	}
 	return r, err
@@ -185,7 +189,8 @@ func zrangeOp(tx *engine.Tx, a ZRangeArgs) (r Scores, err error) {
 // rank if a.Rev is set, and the number of members.
 func (a *ZRangeArgs) window(z *zset.ZSet) (from, n int) {
 	first, last := a.ranks(z)
-	n, skip := last-first+1, 0
+	n = last - first + 1
+	skip := 0
 	if a.HasLimit {
 		if a.Offset < 0 || a.Offset >= int64(n) {
 			return 0, 0
@@ -327,7 +332,8 @@ func AcquireZRange(ctx context.Context, e *engine.Engine, a *ZRangeArgs, list []
 	if obj == nil {
 		return nil, l, ok
 	}
-	z, free := obj.(*zset.ZSet), cap(list)-len(list)
+	z := obj.(*zset.ZSet)
+	free := cap(list) - len(list)
 	if a.By == ByScore && a.HasLimit && a.Offset == 0 && 0 <= a.Count && a.Count <= int64(free) {
 		return a.fromScore(z, list), l, true
 	}
@@ -365,7 +371,8 @@ var scores = reply.Codec[Scores]{Get: getScores, Put: putScores}
 // putScores writes the members and, if r.With is set, their scores: as pairs in RESP3, and as a flat array in
 // RESP2.
 func putScores(w *wire.Writer, r Scores) {
-	switch n := len(r.Entries); {
+	n := len(r.Entries)
+	switch {
 	case !r.With:
 		w.Array(n)
 	case w.Proto >= 3:

@@ -46,7 +46,8 @@ func (j *journal) awaitLog(ctx context.Context, m engine.CommitPoint) error {
 	case policy == Never:
 		return j.checkLogged(m)
 	case policy == EverySecond:
-		if mode = waitOS; j.handedOff.Load() >= m.Position {
+		mode = waitOS
+		if j.handedOff.Load() >= m.Position {
 			return nil
 		}
 	}

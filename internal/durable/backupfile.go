@@ -136,7 +136,8 @@ func listBackups(dir vfs.FS) (files []backupFile, err error) {
 // becomes the candidate if it is less than half the size of the current candidate. The last candidate is the
 // result.
 func expendable(files []backupFile) int {
-	largest, victim := 0, -1
+	largest := 0
+	victim := -1
 	for i, f := range files {
 		if f.size >= files[largest].size {
 			largest = i

@@ -67,13 +67,17 @@ func (u diskUsage) budget(pending int64, replica bool) budget {
 	case !u.full() && u.writes() > pending:
 		return budget{check: min(checkBytes, u.writes()/4), soft: u.writes(), hard: u.ceiling()}
 	case u.removals() > pending:
-		b.soft, b.hard = u.removals(), u.ceiling()
+		b.soft = u.removals()
+		b.hard = u.ceiling()
 	case rest > pending && !replica: // the reserve is lost, for example to other files
-		b.soft, b.hard = rest, rest
+		b.soft = rest
+		b.hard = rest
 	case u.free >= minFree:
-		b.soft, b.full = noLimit, &engine.FullError{Err: u.rejection()}
+		b.soft = noLimit
+		b.full = &engine.FullError{Err: u.rejection()}
 	default:
-		b.soft, b.full = noLimit, u.rejection()
+		b.soft = noLimit
+		b.full = u.rejection()
 	}
 	return b
 }

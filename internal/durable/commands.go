@@ -37,7 +37,10 @@ func (m *Manager) RewriteNext() { m.schedule(rewriting) }
 
 func (m *Manager) schedule(why reason) {
 	already := false
-	m.withStatus(func(s *status) { already, s.scheduled[why] = s.scheduled[why], true })
+	m.withStatus(func(s *status) {
+		already = s.scheduled[why]
+		s.scheduled[why] = true
+	})
 	if already {
 		return
 	}
@@ -53,7 +56,10 @@ func (m *Manager) schedule(why reason) {
 // Scheduled reports whether a background snapshot (saving) and a log rewrite (rewritten) are scheduled to start
 // when the current snapshot has finished.
 func (m *Manager) Scheduled() (saving, rewritten bool) {
-	m.withStatus(func(s *status) { saving, rewritten = s.scheduled[manual], s.scheduled[rewriting] })
+	m.withStatus(func(s *status) {
+		saving = s.scheduled[manual]
+		rewritten = s.scheduled[rewriting]
+	})
 	return saving, rewritten
 }
 

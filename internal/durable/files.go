@@ -72,7 +72,10 @@ func (m *Manager) checkFiles() error {
 	default:
 		known := m.health.failing.Load()
 		m.health.record(err)
-		m.withStatus(func(s *status) { s.save.Err, s.lost = err, true })
+		m.withStatus(func(s *status) {
+			s.save.Err = err
+			s.lost = true
+		})
 		if !known && m.Persists() {
 			m.SaveNext()
 		}

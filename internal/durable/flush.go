@@ -36,7 +36,8 @@ func (j *journal) acquire() {
 
 // release releases the flush lock and wakes the goroutines that wait for it. j.mu must be held.
 func (j *journal) release() {
-	if j.busy = false; j.releaseCh != nil {
+	j.busy = false
+	if j.releaseCh != nil {
 		close(j.releaseCh)
 		j.releaseCh = nil
 	}
@@ -64,7 +65,10 @@ func (j *journal) flush(sync bool) {
 		runtime.Gosched() // let runnable writers join this group commit
 	}
 	j.mu.Lock()
-	b, begins, log, history := j.swap(), j.segmentStarts, j.log, j.history
+	b := j.swap()
+	begins := j.segmentStarts
+	log := j.log
+	history := j.history
 	j.segmentStarts = nil
 	j.mu.Unlock()
 	err := appendTo(log, history, b.logRecords(), begins)
@@ -82,7 +86,8 @@ func (j *journal) flush(sync bool) {
 // swap returns the buffer and replaces it with an empty one. j.mu must be held.
 func (j *journal) swap() batch {
 	b := j.buffer
-	j.buffer, j.spare = j.spare, batch{}
+	j.buffer = j.spare
+	j.spare = batch{}
 	j.meter.swapped = j.meter.recorded
 	if j.mapped != nil && j.state == running {
 		j.mapped.Turn()
@@ -100,7 +105,8 @@ func (j *journal) finishFlush(b *batch, sync bool, err error) {
 		j.setDurable(j.written.Load())
 	}
 	b.clear()
-	j.spare, j.meter.flushed = *b, j.meter.swapped
+	j.spare = *b
+	j.meter.flushed = j.meter.swapped
 	if err != nil {
 		j.fail(err)
 	}
@@ -118,7 +124,11 @@ func (j *journal) setDurable(position int64) {
 // fail records a log failure. It drops the buffered records and makes the journal reject writes. j.mu must be held.
 func (j *journal) fail(err error) {
 	j.health.record(err)
-	j.state, j.err, j.overdue, j.rebasing, j.meter.overflowed = broken, err, 0, false, false
+	j.state = broken
+	j.err = err
+	j.overdue = 0
+	j.rebasing = false
+	j.meter.overflowed = false
 	j.buffer.clear()
 	j.segmentStarts = nil
 	j.blocked.Store(true)
@@ -188,7 +198,9 @@ func (j *journal) start(log persist.Log, history string, position int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.setLog(log, history)
-	j.state, j.err, j.seq = running, nil, position
+	j.state = running
+	j.err = nil
+	j.seq = position
 	j.setWritten(position)
 	j.durable.Store(position)
 }
@@ -239,7 +251,9 @@ func (j *journal) repair(position int64) (mended bool, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if err == nil {
-		j.state, j.err, j.rebasing = running, nil, false
+		j.state = running
+		j.err = nil
+		j.rebasing = false
 		j.endOverflow(free)
 		j.setWritten(position)
 	}
@@ -262,7 +276,8 @@ func (j *journal) abortRepair(err error) (detach bool) {
 		j.fail(err)
 		j.broadcast()
 	case opening:
-		j.state, j.err = off, err
+		j.state = off
+		j.err = err
 		j.buffer.clear()
 		j.broadcast()
 		return true
@@ -276,7 +291,9 @@ func (j *journal) open(log persist.Log, history string, position int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.setLog(log, history)
-	j.state, j.err, j.seq = opening, nil, position
+	j.state = opening
+	j.err = nil
+	j.seq = position
 }
 
 // rebase tells the journal that the store's data is being replaced by data with the given history ID and position.
@@ -292,11 +309,13 @@ func (j *journal) rebase(history string, position int64) bool {
 		return false
 	}
 	if j.state == running { // in the other states the log already waits for a snapshot
-		j.state, j.rebasing = broken, true
+		j.state = broken
+		j.rebasing = true
 	}
 	j.handedOff.Store(min(j.handedOff.Load(), j.seq))
 	if j.history != history { // nothing of the new history is persisted yet
-		j.history, j.missed = history, 0
+		j.history = history
+		j.missed = 0
 		j.setWritten(0)
 		j.durable.Store(0)
 	}
@@ -347,11 +366,17 @@ func (j *journal) stop() (log persist.Log, err error) {
 	j.flushIf(func() bool { return true }, true)
 	j.acquire()
 	j.mu.Lock()
-	if log, err = j.log.Log, j.err; vfs.IsFull(err) && j.durable.Load() >= j.seq {
+	log = j.log.Log
+	err = j.err
+	if vfs.IsFull(err) && j.durable.Load() >= j.seq {
 		err = nil // no change is lost
 	}
 	j.buffer.clear()
-	j.segmentStarts, j.state, j.overdue, j.rebasing, j.meter.overflowed = nil, off, 0, false, false
+	j.segmentStarts = nil
+	j.state = off
+	j.overdue = 0
+	j.rebasing = false
+	j.meter.overflowed = false
 	j.blocked.Store(false)
 	j.release()
 	j.mu.Unlock()

@@ -141,7 +141,8 @@ func (b *batch) clear() {
 		return
 	}
 	clear(b.list)
-	b.bytes, b.records = b.bytes[:0], b.records[:0]
+	b.bytes = b.bytes[:0]
+	b.records = b.records[:0]
 }
 
 // lockSpins is the number of times that Lock tries the mutex before it sleeps. It covers about a microsecond.
@@ -196,7 +197,12 @@ func (j *journal) Record(r engine.Record) {
 func (j *journal) schedule() {
 	if !j.writeScheduled {
 		j.writeScheduled = true
-		j.after(writeDelay, func() { j.flushIf(func() bool { j.writeScheduled = false; return len(j.buffer.records) > 0 }, false) })
+		j.after(writeDelay, func() {
+			j.flushIf(func() bool {
+				j.writeScheduled = false
+				return len(j.buffer.records) > 0
+			}, false)
+		})
 	}
 	if !j.syncScheduled && Policy(j.policy.Load()) == EverySecond {
 		j.syncScheduled = true

@@ -30,7 +30,8 @@ func (j *journal) charge(size int) bool {
 		j.overflow()
 		return false
 	}
-	if j.meter.recorded = n; n >= j.meter.limit.soft {
+	j.meter.recorded = n
+	if n >= j.meter.limit.soft {
 		j.blocked.Store(true)
 	}
 	return true
@@ -40,7 +41,8 @@ func (j *journal) charge(size int) bool {
 // Their writers wait until a snapshot has made them durable instead. j.mu must be held.
 func (j *journal) overflow() {
 	if !j.meter.overflowed {
-		j.meter.overflowed, j.err = true, errOverflow
+		j.meter.overflowed = true
+		j.err = errOverflow
 		j.blocked.Store(true)
 		go j.eng.Contained(logTask, func() { j.space.request() })()
 	}
@@ -56,7 +58,8 @@ func (j *journal) suspendIfOverflowed() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.meter.overflowed && j.state == running && !j.hasPending() {
-		j.state, j.overdue = broken, 0
+		j.state = broken
+		j.overdue = 0
 	}
 	return j.meter.overflowed
 }
@@ -69,7 +72,8 @@ func (j *journal) skipOverflow(position int64) {
 	}
 	_ = j.withLog(func(log persist.Log) error { // the next snapshot calls Begin again
 		j.mu.Lock()
-		skip, history := j.state == broken && j.written.Load() < position, j.history
+		skip := j.state == broken && j.written.Load() < position
+		history := j.history
 		j.mu.Unlock()
 		if !skip {
 			return nil
@@ -86,7 +90,8 @@ func (j *journal) endOverflow(free int64) {
 	if !m.overflowed {
 		return
 	}
-	m.overflowed, m.limit.hard = false, m.swapped+free/4
+	m.overflowed = false
+	m.limit.hard = m.swapped + free/4
 	if m.recorded > m.limit.hard {
 		j.buffer.clear()
 		m.recorded = m.swapped

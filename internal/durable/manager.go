@@ -133,11 +133,14 @@ func newManager(e *engine.Engine, o Options) *Manager {
 	m.config.Store(&o.Config)
 	m.journal.policy.Store(uint32(o.Policy))
 	m.journal.onFlush = m.onFlush
-	m.health, m.journal.health = health{log: e.Log(), component: "snapshot"}, health{log: e.Log(), component: "append-only log"}
+	m.health = health{log: e.Log(), component: "snapshot"}
+	m.journal.health = health{log: e.Log(), component: "append-only log"}
 	if dir, ok := o.Snapshots.(*snapshot.Directory); ok && o.InDir {
 		m.space = newSpaceMonitor(m, dir, o.Retention)
 	}
-	m.files.fs, m.journal.files, m.journal.space = o.Dir, &m.files, m.space
+	m.files.fs = o.Dir
+	m.journal.files = &m.files
+	m.journal.space = m.space
 	return m
 }
 
@@ -146,7 +149,8 @@ func newManager(e *engine.Engine, o Options) *Manager {
 func Open(ctx context.Context, e *engine.Engine, o Options) (*Manager, error) {
 	m := newManager(e, o)
 	m.logUnfinished()
-	began, r := time.Now(), e.Recover()
+	began := time.Now()
+	r := e.Recover()
 	err := m.recover(ctx, r, o.Progress)
 	if err == nil && m.log != nil && !o.LogOff {
 		err = m.startLog()
@@ -259,7 +263,8 @@ func (m *Manager) close() error {
 	if err := m.journal.failure(); errors.Is(err, vfs.ErrReplaced) {
 		replaced = err
 	}
-	if m.journal.suspendIfOverflowed(); m.journal.failed() && m.snaps != nil {
+	m.journal.suspendIfOverflowed()
+	if m.journal.failed() && m.snaps != nil {
 		_ = m.save(context.Background(), fullSpeed, repairingLog) // journal.stop reports whether the repair succeeded
 	}
 	log, err := m.journal.stop()

@@ -20,7 +20,8 @@ type mappedLog interface {
 
 // setLog makes log the destination of the journal's records. j.mu must be held.
 func (j *journal) setLog(log persist.Log, history string) {
-	j.log, j.history = &guardedLog{log, j.eng}, history
+	j.log = &guardedLog{log, j.eng}
+	j.history = history
 	j.mapped, _ = log.(mappedLog)
 }
 
@@ -39,7 +40,8 @@ func (j *journal) keep(r *engine.Record) bool {
 // miss records that the record at position is not in the memory-mapped tail. Callers that need it or a later record
 // have to wait for the next flush. j.mu must be held.
 func (j *journal) miss(position int64) {
-	if j.missed = position; j.handedOff.Load() >= position {
+	j.missed = position
+	if j.handedOff.Load() >= position {
 		j.handedOff.Store(position - 1)
 	}
 }
@@ -59,7 +61,9 @@ func (j *journal) syncConcurrently() {
 	var err error
 	j.acquire()
 	j.mu.Lock()
-	on, history, upTo := j.state == running, j.history, j.written.Load()
+	on := j.state == running
+	history := j.history
+	upTo := j.written.Load()
 	if on {
 		j.activeSyncs.Add(1) // stop waits for this after it has taken the flush lock
 		defer j.activeSyncs.Done()

@@ -64,7 +64,8 @@ func (m *Manager) retryIn(d time.Duration) {
 		if refused() && m.tryAcquire() == nil {
 			_ = m.saveAndRelease(ctx, manual) // Status has the error
 		}
-		if m.retrying.Store(false); refused() && !m.retrying.Swap(true) {
+		m.retrying.Store(false)
+		if refused() && !m.retrying.Swap(true) {
 			m.retryIn(min(2*d, maxRepairDelay))
 		}
 	})
@@ -75,11 +76,15 @@ func (m *Manager) retryIn(d time.Duration) {
 // delay doubles if that restart panics too. f itself is not run again, because it may expect to hold the save lock
 // and have released it already.
 func (m *Manager) runContained(f func(context.Context), delay time.Duration) {
-	if m.eng.Contain("persistence", func() error { f(m.ctx); return nil }) == nil || m.eng.Closed() {
+	if m.eng.Contain("persistence", func() error {
+		f(m.ctx)
+		return nil
+	}) == nil || m.eng.Closed() {
 		return
 	}
 	restart := func(context.Context) {
-		if m.withStatus(func(*status) { m.repairScheduled = false }); m.journal.failed() {
+		m.withStatus(func(*status) { m.repairScheduled = false })
+		if m.journal.failed() {
 			m.scheduleRepair()
 		}
 		m.retryIn(delay)

@@ -163,7 +163,8 @@ func dispatchChunks(ctx context.Context, next func() (persist.Chunk, error), lan
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if keys += int64(c.Keys); keys-reported >= progressInterval {
+		keys += int64(c.Keys)
+		if keys-reported >= progressInterval {
 			progress(keys)
 			reported = keys
 		}
@@ -177,13 +178,15 @@ const progressInterval = 1 << 16
 func (m *Manager) replay(ctx context.Context, r *engine.Recovery, after int64, progress func(Progress)) (position int64, err error) {
 	var n int64
 	m.found.Log, err = m.log.Replay(ctx, m.History(), after, func(rec persist.Record) error {
-		if n++; n%progressInterval == 0 {
+		n++
+		if n%progressInterval == 0 {
 			progress(Progress{"log", n, 0})
 		}
 		return r.Replay(engine.Record{Seq: rec.Position, Clock: rec.Clock, Effects: rec.Effects})
 	})
 	if errors.Is(err, persist.ErrHistory) && n == 0 && supersedes(m.History()) {
-		m.found.Log, err = persist.Recovery{Position: after}, nil
+		m.found.Log = persist.Recovery{Position: after}
+		err = nil
 	}
 	if err != nil {
 		return 0, err

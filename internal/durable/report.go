@@ -69,7 +69,8 @@ func (m *Manager) logUnfinished() {
 
 // logRecovery logs what Open loaded, and any repair or truncation of the log.
 func (m *Manager) logRecovery(took time.Duration) {
-	to, log := m.eng.Log(), m.found.Log
+	to := m.eng.Log()
+	log := m.found.Log
 	if to == nil {
 		return
 	}

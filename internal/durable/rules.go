@@ -127,7 +127,10 @@ const (
 // scheduleRepair schedules the repair of a failed log, unless one is already scheduled.
 func (m *Manager) scheduleRepair() {
 	already := false
-	m.withStatus(func(*status) { already, m.repairScheduled = m.repairScheduled, true })
+	m.withStatus(func(*status) {
+		already = m.repairScheduled
+		m.repairScheduled = true
+	})
 	if m.snaps != nil && !already {
 		m.repairAfter(minRepairDelay)
 	}
@@ -145,7 +148,8 @@ func (m *Manager) repairAfter(d time.Duration) {
 			return
 		}
 		m.withStatus(func(*status) { m.repairScheduled = false })
-		if m.clearLogError(); m.journal.failed() { // it failed again while repairScheduled was still set
+		m.clearLogError()
+		if m.journal.failed() { // it failed again while repairScheduled was still set
 			m.scheduleRepair()
 		}
 	})

@@ -63,7 +63,8 @@ func (t *snapshotJob) run(ctx context.Context, backend Backend) (about persist.S
 	var history string
 	var replInfo []byte
 	snap, cutErr := t.eng.SnapshotWith(ctx, func(tx *engine.Tx) {
-		if history = t.onSnapshot(tx); t.withReplInfo {
+		history = t.onSnapshot(tx)
+		if t.withReplInfo {
 			replInfo = tx.ReplInfo()
 		}
 	})

@@ -51,7 +51,8 @@ type spaceMonitor struct {
 
 func newSpaceMonitor(m *Manager, snaps *snapshot.Directory, r Retention) *spaceMonitor {
 	s := &spaceMonitor{m: m, snaps: snaps, Retention: r, saving: make(chan struct{})}
-	s.health.log, s.health.component = m.eng.Log(), "log"
+	s.health.log = m.eng.Log()
+	s.health.component = "log"
 	close(s.saving)
 	return s
 }
@@ -118,13 +119,17 @@ func (s *spaceMonitor) serve(ctx context.Context) {
 	for ctx.Err() == nil {
 		s.mu.Lock()
 		done := s.next
-		s.next, s.running = nil, done != nil
+		s.next = nil
+		s.running = done != nil
 		s.mu.Unlock()
 		if done == nil {
 			return
 		}
 		release := sync.OnceFunc(func() { close(done) })
-		if err := s.m.eng.Contain("persistence", func() error { s.check(ctx, release); return nil }); err != nil {
+		if err := s.m.eng.Contain("persistence", func() error {
+			s.check(ctx, release)
+			return nil
+		}); err != nil {
 			s.m.failLog(err)
 		}
 		release()
@@ -158,7 +163,9 @@ func (s *spaceMonitor) measure(ctx context.Context) (u measurement, ok bool) {
 			}
 			s.sizedAfter = saving
 		}
-		if u.snapshot, u.log = s.snapshotSize, s.m.logSize(); latest() == saving {
+		u.snapshot = s.snapshotSize
+		u.log = s.m.logSize()
+		if latest() == saving {
 			return u, true
 		}
 	}
@@ -202,7 +209,8 @@ func (s *spaceMonitor) apply(u measurement, b budget) {
 		b.hard = max(b.hard, u.free-minFree)
 	}
 	s.m.journal.setBudget(u.flushed, b)
-	if s.health.record(b.full); b.full != nil {
+	s.health.record(b.full)
+	if b.full != nil {
 		s.poll()
 	}
 }

@@ -41,7 +41,8 @@ func (s *spaceMonitor) sweep(ctx context.Context) {
 // makeRoom handles a disk that has no room for more writes. Writers wait while a rewrite may help. Otherwise they are
 // rejected.
 func (s *spaceMonitor) makeRoom(ctx context.Context, u measurement) {
-	j, ok := s.m.journal, true
+	j := s.m.journal
+	ok := true
 	for ok && !u.overflowed && !j.failed() {
 		b := u.budget(u.pending(), s.m.eng.Replica())
 		switch {
@@ -97,10 +98,12 @@ func (s *spaceMonitor) rewrite(ctx context.Context, u measurement, why reason) {
 	}
 	s.rewriting.Store(true)
 	defer s.rewriting.Store(false)
-	if a.err = s.m.acquire(ctx); a.err == nil {
+	a.err = s.m.acquire(ctx)
+	if a.err == nil {
 		a.err = s.m.saveAndRelease(ctx, why)
 	}
-	switch a.ended = time.Now(); {
+	a.ended = time.Now()
+	switch {
 	case a.err == nil:
 		a.pause = max(spaceInterval, 10*a.ended.Sub(began))
 	case vfs.IsFull(a.err):
@@ -119,7 +122,8 @@ func (s *spaceMonitor) restartLog(ctx context.Context, u measurement, overflowed
 		m.eng.Log().Emit("archive", slog.LevelError, "disk is full: archived log will have a gap, take a new backup")
 	}
 	if overflowed || u.free >= minFree && (s.last.err == nil || s.worthwhile(u)) {
-		if s.rewrite(ctx, u, repairingLog); s.last.err != nil && ctx.Err() == nil {
+		s.rewrite(ctx, u, repairingLog)
+		if s.last.err != nil && ctx.Err() == nil {
 			m.failLog(s.last.err)
 		}
 	}

@@ -79,11 +79,13 @@ func (m *Manager) describe(position int64) Status {
 func (j *journal) describe(s *Status) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if s.LogOn = j.state != off; s.LogOn && !j.meter.overflowed {
+	s.LogOn = j.state != off
+	if s.LogOn && !j.meter.overflowed {
 		s.LogErr = cmp.Or(j.err, j.fullError())
 	}
 	s.Waiting = len(j.buffer.bytes)
-	s.Written, s.Durable = j.written.Load(), j.durable.Load()
+	s.Written = j.written.Load()
+	s.Durable = j.durable.Load()
 }
 
 // status holds the snapshot statistics of a Manager. It is guarded by Manager.mu.
@@ -110,25 +112,37 @@ type status struct {
 }
 
 func (s *status) init(snapshot, position, now int64) {
-	s.opened, s.position, s.lastSave, s.since, s.lastClock = position, snapshot, now, now, now
-	s.save.Took, s.rewrite.Took = -time.Millisecond, -time.Millisecond
+	s.opened = position
+	s.position = snapshot
+	s.lastSave = now
+	s.since = now
+	s.lastClock = now
+	s.save.Took = -time.Millisecond
+	s.rewrite.Took = -time.Millisecond
 }
 
 func (s *status) describe(to *Status, now int64) {
-	to.LastSave, to.Changes = s.lastSave, to.Position-s.position
-	to.Saving, to.Rewriting = s.inProgress, s.inProgress && s.why == rewriting
+	to.LastSave = s.lastSave
+	to.Changes = to.Position - s.position
+	to.Saving = s.inProgress
+	to.Rewriting = s.inProgress && s.why == rewriting
 	if s.inProgress {
 		to.Begun = milliseconds(now - s.began)
 	}
-	to.Keys, to.Total = s.counts.keys.Load(), s.counts.total.Load()
-	to.Save, to.Rewrite, to.LogBase = s.save, s.rewrite, s.base
+	to.Keys = s.counts.keys.Load()
+	to.Total = s.counts.total.Load()
+	to.Save = s.save
+	to.Rewrite = s.rewrite
+	to.LogBase = s.base
 }
 
 func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 
 // begin records the start of a snapshot.
 func (s *status) begin(why reason, now int64) {
-	s.inProgress, s.why, s.began = true, why, now
+	s.inProgress = true
+	s.why = why
+	s.began = now
 	s.counts.keys.Store(0)
 	s.counts.total.Store(0)
 	s.counts.bytes.Store(0)
@@ -142,14 +156,19 @@ func (s *status) end(position, now int64, err error) {
 	if s.why == rewriting {
 		o = &s.rewrite
 	}
-	o.Err, o.Took = err, milliseconds(now-s.began)
+	o.Err = err
+	o.Took = milliseconds(now - s.began)
 	if err != nil {
 		s.failed = now
 		return
 	}
 	o.Count++
-	s.failed, s.lost = 0, false
-	s.position, s.lastSave, s.since, s.base = position, now, now, s.counts.bytes.Load()
+	s.failed = 0
+	s.lost = false
+	s.position = position
+	s.lastSave = now
+	s.since = now
+	s.base = s.counts.bytes.Load()
 }
 
 // observeClock records a clock reading. If the clock was set back, it moves the start times of the save rules and

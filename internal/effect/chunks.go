@@ -57,7 +57,11 @@ type Chunks struct {
 func (c *Chunks) Key(m KeyInfo) {
 	c.end()
 	c.key = append(c.key[:0], m.Key...)
-	c.info, c.info.Key, c.begun, c.spans, c.done = m, c.key, false, false, 0
+	c.info = m
+	c.info.Key = c.key
+	c.begun = false
+	c.spans = false
+	c.done = 0
 }
 
 // Element adds one element to the key last passed to c.Key. parts holds the element's byte strings, such as a hash
@@ -117,7 +121,8 @@ func isZero(b []byte) bool {
 // writes the header and reserves space for the count of blobs (byte strings). The parameter each is the number of
 // blobs in the first element.
 func (c *Chunks) begin(each int) {
-	c.open, c.blobs = true, 0
+	c.open = true
+	c.blobs = 0
 	c.width = maxWidth
 	if c.info.Len != Open {
 		c.width = min(width(uint64(each)*uint64(c.info.Len-c.done)), maxWidth)
@@ -181,8 +186,10 @@ func (c *Chunks) Flush() error {
 		return nil
 	}
 	c.end()
-	keys, buf := c.keys, c.buf
-	c.keys, c.buf = 0, c.buf[:0]
+	keys := c.keys
+	buf := c.buf
+	c.keys = 0
+	c.buf = c.buf[:0]
 	if cap(c.buf) > MaxReuse {
 		c.buf = nil
 	}

@@ -58,8 +58,10 @@ func Append(dst []byte, sameKey bool, op Op, db int, key []byte, ints []int64, b
 		dst = slices.Grow(dst, size)
 	}
 	dst = dst[:at+size]
-	if dst[at] = byte(op); sameKey {
-		dst[at+1], at = flagSameKey, at+2
+	dst[at] = byte(op)
+	if sameKey {
+		dst[at+1] = flagSameKey
+		at += 2
 	} else {
 		dst[at+1] = 0
 		at = putUvarint(dst, putUvarint(dst, at+2, uint64(db)), uint64(len(key)))
@@ -108,7 +110,11 @@ type Reader struct {
 func NewReader(b []byte) *Reader { return &Reader{rest: b} }
 
 // Reset makes r read from b, reusing its internal buffers.
-func (r *Reader) Reset(b []byte) { r.rest, r.begun, r.err = b, false, nil }
+func (r *Reader) Reset(b []byte) {
+	r.rest = b
+	r.begun = false
+	r.err = nil
+}
 
 // Next decodes the next effect, which is valid until the next call. It reports false at the end of the input or on
 // malformed input; use Err to distinguish the two.
@@ -121,7 +127,8 @@ func (r *Reader) Next() (*Effect, bool) {
 		r.err = ErrMalformed
 		return nil, false
 	}
-	r.rest, r.begun = r.rest[at:], true
+	r.rest = r.rest[at:]
+	r.begun = true
 	return &r.cur, true
 }
 
@@ -140,11 +147,13 @@ func (e *Effect) decode(b []byte, begun bool) (at int) {
 	if len(b) < 2 {
 		return -1
 	}
-	e.Op, at = Op(b[0]), 2
+	e.Op = Op(b[0])
+	at = 2
 	switch flags := b[1]; {
 	case flags == 0:
 		var db uint64
-		if db, at = uvarint(b, at); db > math.MaxInt32 {
+		db, at = uvarint(b, at)
+		if db > math.MaxInt32 {
 			return -1
 		}
 		e.DB = int(db)
@@ -156,7 +165,8 @@ func (e *Effect) decode(b []byte, begun bool) (at int) {
 	ints := e.Ints[:0]
 	for range n {
 		var v uint64
-		if v, at = uvarint(b, at); at < 0 {
+		v, at = uvarint(b, at)
+		if at < 0 {
 			return -1
 		}
 		ints = append(ints, int64(v>>1)^-int64(v&1))
@@ -165,12 +175,14 @@ func (e *Effect) decode(b []byte, begun bool) (at int) {
 	blobs := e.Blobs[:0]
 	for range n {
 		var v []byte
-		if v, at = blob(b, at); at < 0 {
+		v, at = blob(b, at)
+		if at < 0 {
 			return -1
 		}
 		blobs = append(blobs, v)
 	}
-	e.Ints, e.Blobs = ints, blobs
+	e.Ints = ints
+	e.Blobs = blobs
 	return at
 }
 

@@ -16,9 +16,11 @@ func KeyHash(key []byte) uint64 {
 	case n > 16:
 		return xxhash.Sum64(key)
 	case n >= 8:
-		a, b = binary.LittleEndian.Uint64(key), binary.LittleEndian.Uint64(key[n-8:])
+		a = binary.LittleEndian.Uint64(key)
+		b = binary.LittleEndian.Uint64(key[n-8:])
 	case n >= 4:
-		a, b = uint64(binary.LittleEndian.Uint32(key)), uint64(binary.LittleEndian.Uint32(key[n-4:]))
+		a = uint64(binary.LittleEndian.Uint32(key))
+		b = uint64(binary.LittleEndian.Uint32(key[n-4:]))
 	case n > 0:
 		a, b = uint64(key[0])|uint64(key[n/2])<<8, uint64(key[n-1])
 	}

@@ -56,7 +56,8 @@ func AnyAbove(level int) bool {
 // for tests, which must call it before they create engines, and must not be parallel. ListInsert (LINSERT) and Stream
 // behave as features of a later version do. The code of other operations and kinds may not check their level.
 func OverrideLevel(op Op, kind, level int) (restore func()) {
-	opLevel, kindLevel := atomic.SwapInt32(&opLevels[op], int32(level)), atomic.SwapInt32(&kindLevels[kind], int32(level))
+	opLevel := atomic.SwapInt32(&opLevels[op], int32(level))
+	kindLevel := atomic.SwapInt32(&kindLevels[kind], int32(level))
 	return func() {
 		atomic.StoreInt32(&opLevels[op], opLevel)
 		atomic.StoreInt32(&kindLevels[kind], kindLevel)

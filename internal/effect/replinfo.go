@@ -29,10 +29,13 @@ func (p *ReplInfo) Update(ef *Effect) bool {
 	if ef.Op != SetReplInfo || len(ef.Ints) != 2 || ef.Ints[0] < 0 || ef.Ints[1] < 0 {
 		return false
 	}
-	p.Offset, p.DB = ef.Ints[0], int(ef.Ints[1])
+	p.Offset = ef.Ints[0]
+	p.DB = int(ef.Ints[1])
 	if len(ef.Blobs) == 2 {
-		p.ID, p.IDState = string(ef.Blobs[0]), append([]byte(nil), ef.Blobs[1]...)
-		p.Wrote, p.Outdated = 0, false
+		p.ID = string(ef.Blobs[0])
+		p.IDState = append([]byte(nil), ef.Blobs[1]...)
+		p.Wrote = 0
+		p.Outdated = false
 	}
 	return true
 }

@@ -76,7 +76,8 @@ func (e *Engine) Configure(change func(*Config)) {
 	c := *e.config.Load()
 	was := c.Notify
 	change(&c)
-	if c.ceiling = c.MaxMemory; c.MaxMemory < minEntrySize {
+	c.ceiling = c.MaxMemory
+	if c.MaxMemory < minEntrySize {
 		c.ceiling = -1 // even an empty store is full, as in Redis, whose used memory is never zero
 	}
 	c.small = c.MaxMemory != 0 && c.MaxMemory < smallStripe*int64(len(e.stripes))

@@ -155,7 +155,9 @@ func New(o Options) *Engine {
 	e.timer.init(e)
 	for i := range e.stripes {
 		s := &e.stripes[i]
-		s.index, s.eng, s.tx.eng = int32(i), e, e
+		s.index = int32(i)
+		s.eng = e
+		s.tx.eng = e
 		e.all = append(e.all, s)
 	}
 	return e

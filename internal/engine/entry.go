@@ -231,7 +231,8 @@ func (n *embeddedObject[T]) init(coll Collection) *object {
 // init sets the key, kind and access field (eviction metadata) of a new object. It copies the key, into the
 // object's embedded buffer if it fits.
 func (b *object) init(k Key, kind Kind, access uint32) {
-	b.Entry, b.hash = Entry{flags: entryFlags(kind), access: access}, k.Hash
+	b.Entry = Entry{flags: entryFlags(kind), access: access}
+	b.hash = k.Hash
 	if n := len(k.B); 0 < n && n <= len(b.key) {
 		buf := unsafe.Slice(unsafe.StringData(b.key), n)
 		copy(buf, k.B)

@@ -131,7 +131,8 @@ func (tx *Tx) SetAccess(k Key, idle, freq int64) {
 
 // initialAccess returns the access field (eviction metadata) for the new key k.
 func (tx *Tx) initialAccess(k Key) uint32 {
-	c, second := tx.eng.config.Load(), tx.stamp
+	c := tx.eng.config.Load()
+	second := tx.stamp
 	if c.Policy.lfu() {
 		second = uint32(tx.Now() / 1000)
 	}
@@ -158,7 +159,8 @@ func (c *Config) initialAccess(s *stripe, hash uint64, second uint32) uint32 {
 // Otherwise the result is that parameter, the Unix time of the access in seconds. If it is 0 and e exists, the
 // result is e's current field instead.
 func (s *stripe) accessFast(k *Key, e *Entry, second uint32) uint32 {
-	c, chance := s.eng.config.Load(), 0.0
+	c := s.eng.config.Load()
+	chance := 0.0
 	switch {
 	case !c.Policy.TracksUse():
 		if e != nil && second == 0 {
@@ -247,7 +249,8 @@ func (tx *Tx) Freq(e *Entry) uint8 {
 
 // recordAccess updates the access field of the entry. Other readers may share the lock.
 func (l *ReadGuard) recordAccess() {
-	c, chance := l.s.eng.config.Load(), 0.0
+	c := l.s.eng.config.Load()
+	chance := 0.0
 	switch {
 	case c.Policy.lrm():
 		return

@@ -55,7 +55,8 @@ func (v *evictor) evictBatch(e *Engine, c *Config) bool {
 		return false
 	}
 	s := &e.stripes[v.turn.Add(1)&uint32(len(e.stripes)-1)]
-	if s.lock(); s.wholeHolder() != nil {
+	s.lock()
+	if s.wholeHolder() != nil {
 		h := holdOf(scope{s: s, whole: true})
 		s.unlock()
 		return v.postponeBatch(c, h)
@@ -215,7 +216,8 @@ func (s *stripe) sweep(sp *space, p Policy, share float64, items []dict.Item) []
 	want := len(items) + s.round(share*float64(sp.keys.len()))
 	groups.n = groups.limit
 	for i := range groups.all {
-		if sp.cursor = i; len(items) >= want {
+		sp.cursor = i
+		if len(items) >= want {
 			break
 		}
 		items = sp.keys.words.AppendGroup(items, i)
@@ -278,7 +280,8 @@ func (b *batch) highest(n int) []sampled {
 	for i, found := 0, 0; found < n; i++ {
 		all[found] = all[i]
 		tie := oneIf(all[i].score == least) & oneIf(ties > 0)
-		found, ties = found+oneIf(all[i].score > least)+tie, ties-tie
+		found = found + oneIf(all[i].score > least) + tie
+		ties -= tie
 	}
 	return all[:n]
 }
@@ -287,10 +290,14 @@ func (b *batch) highest(n int) []sampled {
 // and scratch, which must have the same length. It is a quickselect whose partitioning has no branches.
 func nthHighest(scores, scratch []int64, n int) (score int64, ties int) {
 	for {
-		pivot, above, below := scores[len(scores)/2], 0, 0
+		pivot := scores[len(scores)/2]
+		above := 0
+		below := 0
 		for _, x := range scores {
-			scores[above], scratch[below] = x, x
-			above, below = above+oneIf(x > pivot), below+oneIf(x < pivot)
+			scores[above] = x
+			scratch[below] = x
+			above += oneIf(x > pivot)
+			below += oneIf(x < pivot)
 		}
 		switch rest := len(scores) - below; {
 		case n <= above:
@@ -332,7 +339,9 @@ func (tx *Tx) evictAll(s *stripe, c *Config, victims []sampled) {
 	s.beginWrite()
 	excess := s.eng.Memory() - (c.ceiling - c.ceiling/headroomDivisor)
 	for len(victims) > 0 && excess > 0 {
-		sp, n, size := s.spaces[victims[0].db], 0, int64(0)
+		sp := s.spaces[victims[0].db]
+		n := 0
+		var size int64
 		for ; n < len(victims) && victims[n].db == sp.db && size < excess; n++ {
 			x := &victims[n]
 			tx.recordEviction(s, sp, c, x.item.Hash(), x.entry)
@@ -341,6 +350,7 @@ func (tx *Tx) evictAll(s *stripe, c *Config, victims []sampled) {
 		}
 		sp.keys.words.ExpectChurn()
 		s.countRemoved(sp, size)
-		victims, excess = victims[n:], excess-size
+		victims = victims[n:]
+		excess -= size
 	}
 }

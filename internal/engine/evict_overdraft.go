@@ -107,10 +107,13 @@ func (o *overdraft) dropEnded() {
 // largestDebtor finds the lease that keeps the most bytes from being evicted, and returns one of its holds. It
 // returns nil if no lease is holding up eviction.
 func (o *overdraft) largestDebtor() (h *hold) {
-	sums, largest := map[*Lease]int64{}, int64(-1)
+	sums := map[*Lease]int64{}
+	largest := int64(-1)
 	for _, d := range o.debts {
-		if sums[d.lease] += d.bytes; sums[d.lease] > largest {
-			h, largest = &d.hold, sums[d.lease]
+		sums[d.lease] += d.bytes
+		if sums[d.lease] > largest {
+			h = &d.hold
+			largest = sums[d.lease]
 		}
 	}
 	return h

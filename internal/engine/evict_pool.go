@@ -24,7 +24,8 @@ type candidate struct {
 // instead, and still reports true.
 func (v *evictor) evict(e *Engine, c *Config) bool {
 	if v.policy != c.Policy {
-		v.policy, v.pool = c.Policy, nil
+		v.policy = c.Policy
+		v.pool = nil
 	}
 	defer func() { v.skipped = hold{} }()
 	for v.sample(e, c) > 0 {
@@ -45,7 +46,8 @@ func (v *evictor) evict(e *Engine, c *Config) bool {
 func (v *evictor) sample(e *Engine, c *Config) (seen int) {
 	want := c.samplesPerKey()
 	for i := range e.stripes {
-		if seen += v.sampleStripe(c, v.shuffledStripe(e, i), want-seen); seen >= want {
+		seen += v.sampleStripe(c, v.shuffledStripe(e, i), want-seen)
+		if seen >= want {
 			break
 		}
 	}
@@ -70,7 +72,8 @@ func (v *evictor) sampleStripe(c *Config, s *stripe, n int) (seen int) {
 		}
 		return seen < n
 	}
-	if s.sample(c, n, offer); seen == 0 && s.reserved != nil {
+	s.sample(c, n, offer)
+	if seen == 0 && s.reserved != nil {
 		s.allCandidates(c, offer)
 	}
 	return seen
@@ -135,17 +138,21 @@ func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 // sample calls fn with up to n random entries of the stripe that may be evicted. It calls fn at least once if there is
 // such an entry.
 func (s *stripe) sample(c *Config, n int, fn func(*space, *Entry) (more bool)) {
-	total, protected := s.candidates(c), 0
+	total := s.candidates(c)
+	protected := 0
 	for total > n {
 		sp, e := s.candidate(c, s.random().IntN(total))
 		if !c.Protects(e.Key()) {
 			fn(sp, e)
-			if n, protected = n-1, 0; n == 0 {
+			n--
+			protected = 0
+			if n == 0 {
 				return
 			}
 		} else if protected++; protected == maxProtectedSamples {
 			sp.buildEvictable(c)
-			total, protected = s.candidates(c), 0
+			total = s.candidates(c)
+			protected = 0
 		}
 	}
 	s.allCandidates(c, fn)
@@ -175,7 +182,8 @@ func (sp *space) allCandidates(c *Config, fn func(*space, *Entry) (more bool)) b
 		if c.Protects(e.Key()) {
 			continue
 		}
-		if found = true; !fn(sp, e) {
+		found = true
+		if !fn(sp, e) {
 			return false
 		}
 	}

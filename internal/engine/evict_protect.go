@@ -111,12 +111,14 @@ func (sp *space) noteRemoval(e *Entry) {
 }
 
 func (sp *space) updateEvictable(e *Entry, exists bool) {
-	set, hash := sp.evictable, HashOf(e.Key())
+	set := sp.evictable
+	hash := HashOf(e.Key())
 	if !exists || !set.config.mayEvict(e) {
 		set.remove(hash)
 		return
 	}
-	if set.add(hash); len(set.hashes) > minEvictableSet+sp.numEligible(set.config.Policy)/evictableSetDivisor {
+	set.add(hash)
+	if len(set.hashes) > minEvictableSet+sp.numEligible(set.config.Policy)/evictableSetDivisor {
 		sp.evictable = nil
 	}
 }
@@ -141,7 +143,8 @@ func (set *evictableSet) remove(hash uint64) {
 
 // evictableAt returns member i of the evictableSet of sp, and its item in the hash table.
 func (sp *space) evictableAt(i int) (*Entry, dict.Item) {
-	set, words := sp.evictable, &sp.keys.words
+	set := sp.evictable
+	words := &sp.keys.words
 	hash := set.hashes[i]
 	for at := words.First(hash); at.Found(); at = words.Next(at, hash) {
 		if e := sp.keys.entry(at.Ref()); HashOf(e.Key()) == hash && set.config.mayEvict(e) {

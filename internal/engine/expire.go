@@ -29,7 +29,8 @@ func (s *stripe) schedule(b *object) {
 	}
 	d, ok := b.coll.(hasFieldTTL)
 	b.countFieldTTL(ok && d.NextDeadline() != 0)
-	at, was := b.dueAt(), b.space.expiryOf(&b.Entry)
+	at := b.dueAt()
+	was := b.space.expiryOf(&b.Entry)
 	if at == was || was != 0 && at > was {
 		return
 	}
@@ -93,7 +94,9 @@ func (s *stripe) expire() (next int64, more bool) {
 			continue
 		}
 		at, done := tx.expireSpace(s, sp, left)
-		if next, left = min(next, at), left-done; left <= 0 {
+		next = min(next, at)
+		left -= done
+		if left <= 0 {
 			return next, true
 		}
 	}

@@ -78,7 +78,8 @@ func (sp *space) expiryOf(e *Entry) int64 {
 // setExpiry schedules e, whose reference is r, in the expiry heap for the given time in Unix milliseconds. A time
 // of 0 removes e from the heap.
 func (sp *space) setExpiry(e *Entry, r slab.Ref, at int64) {
-	h, pos := &sp.expiries, e.heapPos()
+	h := &sp.expiries
+	pos := e.heapPos()
 	switch {
 	case at == 0:
 		sp.removeExpiry(e)
@@ -90,7 +91,8 @@ func (sp *space) setExpiry(e *Entry, r slab.Ref, at int64) {
 	case len(h.holes) > 0:
 		sp.fillHole(pos, r, at)
 	default:
-		h.times, h.refs = append(h.times, at), append(h.refs, r)
+		h.times = append(h.times, at)
+		h.refs = append(h.refs, r)
 		*pos = int32(len(h.refs))
 		sp.up(len(h.refs) - 1)
 	}
@@ -102,7 +104,9 @@ func (sp *space) fillHole(pos *int32, r slab.Ref, at int64) {
 	h := &sp.expiries
 	last := len(h.holes) - 1
 	i := int(h.holes[last])
-	h.holes, h.refs[i], *pos = h.holes[:last], r, int32(i+1)
+	h.holes = h.holes[:last]
+	h.refs[i] = r
+	*pos = int32(i + 1)
 	if at < h.times[i] {
 		h.times[i] = at
 		sp.up(i)
@@ -132,7 +136,9 @@ func (sp *space) removeExpiry(e *Entry) {
 	if pos == nil || *pos == 0 {
 		return
 	}
-	if h, i := &sp.expiries, *pos-1; i > 0 && len(h.holes) < h.holeLimit() {
+	h := &sp.expiries
+	i := *pos - 1
+	if i > 0 && len(h.holes) < h.holeLimit() {
 		h.refs[i] = holeRef + slab.Ref(len(h.holes))
 		h.holes = append(h.holes, i)
 	} else {
@@ -148,8 +154,10 @@ func (sp *space) trimHoles() {
 		last := len(h.holes) - 1
 		if top := h.refs[0]; top >= holeRef { // make it the last hole
 			other := h.holes[last]
-			h.refs[0], h.refs[other] = h.refs[other], top
-			h.holes[top-holeRef], h.holes[last] = other, 0
+			h.refs[0] = h.refs[other]
+			h.refs[other] = top
+			h.holes[top-holeRef] = other
+			h.holes[last] = 0
 		} else if len(h.holes) <= h.holeLimit() {
 			return
 		}
@@ -163,12 +171,14 @@ func (sp *space) removeItem(i int) {
 	h := &sp.expiries
 	last := len(h.refs) - 1
 	sp.swapHeap(i, last)
-	h.times, h.refs = h.times[:last], h.refs[:last]
+	h.times = h.times[:last]
+	h.refs = h.refs[:last]
 	if i < last {
 		sp.down(sp.up(i))
 	}
 	if capacity := cap(h.refs); last < max(capacity/4, capacity/2-32) {
-		h.times, h.refs = append([]int64(nil), h.times...), append([]slab.Ref(nil), h.refs...)
+		h.times = append([]int64(nil), h.times...)
+		h.refs = append([]slab.Ref(nil), h.refs...)
 	}
 }
 

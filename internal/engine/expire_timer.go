@@ -56,7 +56,8 @@ func (t *expiryTimer) set(at int64) {
 	}
 	t.at.Store(at)
 	t.generation++
-	now, gen := t.eng.Now(), t.generation
+	now := t.eng.Now()
+	gen := t.generation
 	rest := min(t.last+expiryGap-now, expiryGap) // capped in case the clock jumped back
 	delay := min(max(at+1-t.eng.expiryOffset-now, rest, 0), t.maxDelay)
 	t.timer = t.eng.clock.AfterFunc(time.Duration(delay)*time.Millisecond, t.eng.Contained("expiration", func() { t.fire(gen) }))
@@ -94,7 +95,8 @@ func (t *expiryTimer) start(gen int) bool {
 		return false
 	}
 	t.running++
-	t.last, t.timer = now, nil
+	t.last = now
+	t.timer = nil
 	return true
 }
 
@@ -104,7 +106,10 @@ const maxBackoff = 60_000
 // expire deletes the expired keys, and returns the Unix millisecond at which it should run next. If the deletion
 // panics, expire recovers and returns a time for a retry, doubling the delay with each consecutive panic.
 func (t *expiryTimer) expire() (next int64) {
-	if t.eng.Contain("expiration", func() error { next = t.eng.expire(); return nil }) == nil {
+	if t.eng.Contain("expiration", func() error {
+		next = t.eng.expire()
+		return nil
+	}) == nil {
 		t.backoff.Store(0)
 		return next
 	}

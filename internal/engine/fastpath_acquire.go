@@ -102,13 +102,17 @@ func (l *ReadGuard) Cancel() {
 // number of a commit that may not be durable yet, and the caller must wait for it with [Engine.AwaitCommit] before
 // it exposes the value that it read.
 func (l *ReadGuard) Release() (position int64) {
-	s, hits, misses := l.s, int64(1), int64(0)
+	s := l.s
+	hits := int64(1)
+	var misses int64
 	if l.entry == nil {
-		hits, misses = 0, 1
+		hits = 0
+		misses = 1
 	} else if l.second != 0 && l.second != l.entry.loadAccess() { // they are equal for a hot key under LRU
 		l.recordAccess()
 	}
-	position, l.s = s.seq, nil
+	position = s.seq
+	l.s = nil
 	if l.readers != nil {
 		l.readers.RUnlock(&s.gate, hits, misses)
 		return position

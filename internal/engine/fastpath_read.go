@@ -89,7 +89,8 @@ func (s *stripe) endWrite() {
 		return // the stripe may have uncommitted changes
 	}
 	l := s.seqlock()
-	l.position, s.writing = s.seq, false
+	l.position = s.seq
+	s.writing = false
 	l.advance()
 }
 
@@ -104,7 +105,8 @@ func (s *stripe) updateView() {
 	if s.viewStale {
 		s.seqlock().view.Store(s.view())
 	}
-	s.moving, s.viewStale = false, false
+	s.moving = false
+	s.viewStale = false
 }
 
 // viewCurrent reports whether lock-free readers still have valid pointers to the index's hash table and slab heap.
@@ -181,7 +183,8 @@ func (e *Engine) valueAt(b []byte, key string) (value string, access uint32, see
 	}
 	head := *(*Entry)(unsafe.Pointer(unsafe.SliceData(b)))
 	if head.flags&expiryBit != 0 {
-		if b = e.skipExpiry(b); len(b) < n {
+		b = e.skipExpiry(b)
+		if len(b) < n {
 			return "", 0, NeedsLock
 		}
 	}
@@ -271,7 +274,8 @@ func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, reads []Opt
 	}
 	for i := range keys {
 		l := &reads[i]
-		if l.lock, l.version, l.view = e.beginRead(keys[i].DB, keys[i].Hash); l.view == nil {
+		l.lock, l.version, l.view = e.beginRead(keys[i].DB, keys[i].Hash)
+		if l.view == nil {
 			return false
 		}
 		r, certain := l.view.words.First(keys[i].Hash)
@@ -284,7 +288,9 @@ func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, reads []Opt
 	tracksReads := c.Policy.tracksReads()
 	for i := range keys {
 		l := &reads[i]
-		if l.Value, l.Result = "", Missing; l.ref == 0 {
+		l.Value = ""
+		l.Result = Missing
+		if l.ref == 0 {
 			continue
 		}
 		k := &keys[i]
@@ -293,7 +299,8 @@ func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, reads []Opt
 		if seen == NeedsLock {
 			return false
 		}
-		l.Value, l.Result = value, seen
+		l.Value = value
+		l.Result = seen
 		if tracksReads {
 			e.touchOptimistic(c, k.DB, key, k.Hash, access)
 		}
@@ -347,7 +354,8 @@ func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, old
 
 // accessAfterRead returns the new access field of an entry in s after a lock-free read.
 func (e *Engine) accessAfterRead(c *Config, s *stripe, old uint32) uint32 {
-	second, chance := uint32(0), 0.0
+	var second uint32
+	chance := 0.0
 	if !c.Policy.tinyLFU() { // TinyLFU uses a logical clock
 		second = uint32(e.coarseNow() / 1000)
 	}

@@ -20,7 +20,8 @@ func (s *stripe) checkSeqlock() {
 	if s.seqlock().fingerprint != 0 && s.seqlock().fingerprint != now && s.seqlock().checkedVersion == s.seqlock().version.Load() {
 		panic("engine: packed strings were modified without a call to beginWrite")
 	}
-	s.seqlock().fingerprint, s.seqlock().checkedVersion = now, s.seqlock().version.Load()
+	s.seqlock().fingerprint = now
+	s.seqlock().checkedVersion = s.seqlock().version.Load()
 }
 
 // fingerprint returns a hash of the stripe's packed strings and their locations, excluding their access fields.

@@ -42,7 +42,9 @@ func (e *Engine) AcquireWrite(ctx context.Context, k *Key, kind Kind, name event
 	if c.s == nil {
 		return c, nil
 	}
-	if c.second, c.existed = second, ent != nil; !c.existed {
+	c.second = second
+	c.existed = ent != nil
+	if !c.existed {
 		ent = c.s.linkEmpty(k, kind, second)
 	}
 	c.b = ent.asObject()
@@ -55,9 +57,12 @@ func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
 	c := WriteGuard{s: s}
 	defer c.Guard()
 	sp := s.spaces[k.DB]
-	b, access := sp.spare, s.accessFast(k, nil, second)
+	b := sp.spare
+	access := s.accessFast(k, nil, second)
 	if b != nil && kind == List && b.key == string(k.B) {
-		sp.spare, b.access, b.deadline = nil, access, 0
+		sp.spare = nil
+		b.access = access
+		b.deadline = 0
 	} else {
 		b = kind.collectionType().empty()
 		b.init(*k, kind, access)
@@ -92,7 +97,8 @@ func (c *WriteGuard) CountLookup(found bool) {
 
 // Record records that the caller has changed k. The effect must be the one that the corresponding mutator records.
 func (c *WriteGuard) Record(k *Key, op effect.Op, ints []int64, blobs ...[]byte) {
-	if c.changed = true; c.logging {
+	c.changed = true
+	if c.logging {
 		c.s.tx.appendEffect(k, op, ints, blobs)
 	}
 }
@@ -113,7 +119,8 @@ func (c *WriteGuard) Release() (m CommitPoint) {
 		s.account(b, b.collectionOverhead()+b.coll.Bytes())
 	}
 	if c.changed {
-		if m.Wrote = c.logging; c.logging {
+		m.Wrote = c.logging
+		if c.logging {
 			s.commitLog()
 		} else {
 			s.commits++
@@ -123,7 +130,8 @@ func (c *WriteGuard) Release() (m CommitPoint) {
 	if s.needsCompaction {
 		s.compact()
 	}
-	m.Position, c.s = s.seq, nil
+	m.Position = s.seq
+	c.s = nil
 	s.unlock()
 	return m
 }
@@ -142,7 +150,8 @@ func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Nam
 	if ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) || !s.gate.TryLockRaw() {
 		return WriteGuard{}, nil
 	}
-	sp, logging := s.fastSpace(k.DB), e.Logging()
+	sp := s.fastSpace(k.DB)
+	logging := e.Logging()
 	if sp == nil || s.isReserved(k.Hash, false) || s.observed(k) || e.blocksWrites() || !e.withinLimit() || logging && !e.journalAdmits() {
 		return s.decline()
 	}

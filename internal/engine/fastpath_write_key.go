@@ -26,7 +26,8 @@ func (e *Engine) DeleteFast(ctx context.Context, k *Key) (was bool, m CommitPoin
 // ExpireFast is the fast path of PEXPIRE. It reports whether the key exists. If read is not nil, it is the fast path of
 // GETEX instead, and passes the value of an existing key to read, which must not retain it.
 func (e *Engine) ExpireFast(ctx context.Context, k *Key, ttl int64, second uint32, read func([]byte)) (found bool, m CommitPoint, ok bool) {
-	now, kind := e.Now(), anyValue
+	now := e.Now()
+	kind := anyValue
 	if !validTTL(now, ttl) {
 		return false, m, false
 	}

@@ -21,7 +21,8 @@ func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, ttl int64, s
 	}
 	var now int64
 	if ttl != 0 {
-		if now = e.Now(); !validTTL(now, ttl) {
+		now = e.Now()
+		if !validTTL(now, ttl) {
 			return m, false
 		}
 	}
@@ -78,7 +79,8 @@ func (s *stripe) put(k *Key, old *Entry, value []byte, deadline int64, second ui
 	case !old.fits(len(value), deadline):
 		s.replace(*k, packedSpec{k.B, len(value), deadline, formAuto, old.access}, value)
 	default:
-		if s.overwrite(old, value, len(value), formAuto); deadline != 0 {
+		s.overwrite(old, value, len(value), formAuto)
+		if deadline != 0 {
 			s.moveDeadline(k.DB, old, deadline)
 		}
 	}
@@ -93,11 +95,13 @@ func (e *Engine) IncrByFast(ctx context.Context, k *Key, delta int64, second uin
 	}
 	defer c.Guard()
 	var deadline int64
-	if ok = old == nil; !ok {
+	ok = old == nil
+	if !ok {
 		n, ok = ParseShortInt(old.Bytes())
 		deadline = old.Deadline()
 	}
-	if ok = ok && -maxFastIncr < delta && delta < maxFastIncr; ok {
+	ok = ok && -maxFastIncr < delta && delta < maxFastIncr
+	if ok {
 		n += delta
 		text := strconv.AppendInt(make([]byte, 0, 20), n, 10)
 		c.s.put(k, old, text, deadline, second)
@@ -140,7 +144,8 @@ func (e *Engine) AcquireBytes(ctx context.Context, k *Key, name event.Name, seco
 	if ent == nil {
 		return c, nil
 	}
-	if b = ent.Bytes(); len(b) == 0 || !usable(b) {
+	b = ent.Bytes()
+	if len(b) == 0 || !usable(b) {
 		c.Cancel()
 		return c, nil
 	}
@@ -179,7 +184,8 @@ func (e *Engine) SetManyFast(ctx context.Context, pairs []Pair, second uint32) (
 			s.unlock()
 		}
 	}()
-	if ok = ok && !e.blocksWrites() && e.withinLimit() && e.journalAdmits() && e.canSetMany(pairs); ok {
+	ok = ok && !e.blocksWrites() && e.withinLimit() && e.journalAdmits() && e.canSetMany(pairs)
+	if ok {
 		m = e.setMany(held, pairs, second)
 	}
 	returned = true
@@ -217,7 +223,9 @@ func (e *Engine) canSetMany(pairs []Pair) bool {
 		slots[i] = e.stripe(k.Hash).spaces[k.DB].keys.words.First(k.Hash)
 	}
 	for i := range pairs {
-		if at, k := slots[i], &pairs[i].Key; at.Found() {
+		at := slots[i]
+		k := &pairs[i].Key
+		if at.Found() {
 			ent := e.stripe(k.Hash).spaces[k.DB].keys.entry(at.Ref())
 			if string(ent.Key()) != string(k.B) || !e.fastWritable(ent, String, 0) {
 				return false
@@ -231,14 +239,16 @@ func (e *Engine) canSetMany(pairs []Pair) bool {
 func (e *Engine) setMany(held []*stripe, pairs []Pair, second uint32) CommitPoint {
 	c := WriteGuard{s: held[0], guardFlags: guardFlags{logging: e.Logging()}}
 	for i := range pairs {
-		k, value := &pairs[i].Key, pairs[i].Value
+		k := &pairs[i].Key
+		value := pairs[i].Value
 		s := e.stripe(k.Hash)
 		_, old := s.spaces[k.DB].keys.find(k.B, k.Hash) // again, because earlier writes may have moved it
 		s.put(k, old, value, 0, second)
 		c.Record(k, effect.StringPut, []int64{0, int64(formAuto)}, value)
 	}
 	c.s.tx.commitCounts(held)
-	if e.fireOnChange(); !c.logging {
+	e.fireOnChange()
+	if !c.logging {
 		c.s.commits++
 		return CommitPoint{}
 	}

@@ -163,7 +163,8 @@ func (x *index) compactHeap(due *expiryHeap) {
 func (x *index) compactObjects(due *expiryHeap) {
 	spare := x.free // oldest first: keys deleted in order leave the lowest slots there
 	for budget := compactBudget; budget > 0 && len(spare) > 0; budget -= slotCost {
-		last, free := len(x.objects)-1, spare[0]
+		last := len(x.objects) - 1
+		free := spare[0]
 		switch {
 		case int(free) > last:
 			spare = spare[1:]
@@ -173,7 +174,9 @@ func (x *index) compactObjects(due *expiryHeap) {
 			b := x.objects[last]
 			x.redirect(b.hash, objectRef+slab.Ref(b.slot), objectRef+slab.Ref(free))
 			due.moved(&b.Entry, objectRef+slab.Ref(free))
-			b.slot, x.objects[free], x.objects[last] = free, b, nil
+			b.slot = free
+			x.objects[free] = b
+			x.objects[last] = nil
 			spare = spare[1:]
 			budget -= entryCost
 		}

@@ -39,7 +39,8 @@ func HashString(name string) uint64 { return HashOf(unsafe.Slice(unsafe.StringDa
 // half locates the key in the stripe's table, and is seeded per process to prevent hash flooding.
 func HashOf(b []byte) uint64 {
 	if n := len(b); 8 <= n && n <= 16 {
-		first, last := binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[n-8:])
+		first := binary.LittleEndian.Uint64(b)
+		last := binary.LittleEndian.Uint64(b[n-8:])
 		return effect.KeyHashWords(first, last, n)&^tagBits | dict.HashWords(first, last, n)&tagBits
 	}
 	return effect.KeyHash(b)&^tagBits | dict.Hash(b)&tagBits

@@ -120,7 +120,8 @@ func (tx *Tx) Rename(src, dst Key) (bool, error) {
 func (tx *Tx) move(s *stripe, src Key, e *Entry, d *stripe, dst Key) {
 	if !e.packed() {
 		was := e.asObject()
-		b, needed := was.renamed(dst), tx.needsUndo(src)
+		b := was.renamed(dst)
+		needed := tx.needsUndo(src)
 		tx.unlink(s, src, e)
 		tx.clearPreimage(was)
 		tx.link(d, dst, b)
@@ -164,7 +165,11 @@ func (b *object) renamed(k Key) *object {
 	n := new(object)
 	n.init(k, b.Kind(), b.access)
 	n.setForm(b.form())
-	n.coll, n.str, n.deadline, n.shared, n.preimage = b.coll, b.str, b.deadline, b.shared, b.preimage
+	n.coll = b.coll
+	n.str = b.str
+	n.deadline = b.deadline
+	n.shared = b.shared
+	n.preimage = b.preimage
 	n.movedOut = b.coll != nil && b.Kind().collectionType().embeds()
 	return n
 }
@@ -252,7 +257,8 @@ func (tx *Tx) SwapDB(a, b int) error {
 
 func (tx *Tx) swapDB(a, b int) {
 	for _, s := range tx.eng.all {
-		x, y := s.space(a), s.space(b)
+		x := s.space(a)
+		y := s.space(b)
 		tx.setSpace(s, a, y)
 		tx.setSpace(s, b, x)
 	}
@@ -272,7 +278,8 @@ func (tx *Tx) signalDB(s *stripe, db int) {
 // that a client watches or is blocked on, provided that the key exists in either database.
 func (tx *Tx) signalSwapped(s *stripe, db, other int) {
 	s.eachInterest(db, func(k Key, id keyID) {
-		is, was := s.lookup(k), s.lookup(k.In(other))
+		is := s.lookup(k)
+		was := s.lookup(k.In(other))
 		if is != nil || was != nil {
 			tx.modified = append(tx.modified, touch{s: s, hash: k.Hash, id: id, expired: was == nil && !tx.visible(is)})
 		}

@@ -156,7 +156,8 @@ func (tx *Tx) RandomEntry(db int) (*Entry, error) {
 func (tx *Tx) randomLive(db int) (found *Entry, err error) {
 	n := 0
 	err = tx.EachEntry(db, func(e *Entry) error {
-		if n++; tx.IntN(n) == 0 {
+		n++
+		if tx.IntN(n) == 0 {
 			found = e
 		}
 		return nil

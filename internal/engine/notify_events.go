@@ -85,7 +85,8 @@ func (tx *Tx) notifyOverwrite(k Key, kind Kind) {
 func (tx *Tx) notifyRemoval(name event.Name, e *Entry, k Key) {
 	ev := tx.notify(name, e.Kind(), k)
 	if ev != nil && (name == event.Expired || name == event.Evicted) {
-		ev.Old, ev.Memory = e.detach(), e.Memory()
+		ev.Old = e.detach()
+		ev.Memory = e.Memory()
 	}
 }
 
@@ -97,10 +98,12 @@ func (tx *Tx) notifyRename(src, dst Key, kind Kind) {
 	}
 	tx.notify(event.New, kind, dst) // even if dst existed, because it was deleted first
 	if ev := tx.notify(from, kind, src); ev != nil {
-		ev.Other, ev.InDB = string(dst.B), dst.DB
+		ev.Other = string(dst.B)
+		ev.InDB = dst.DB
 	}
 	if ev := tx.notify(to, kind, dst); ev != nil {
-		ev.Other, ev.InDB = string(src.B), src.DB
+		ev.Other = string(src.B)
+		ev.InDB = src.DB
 	}
 	tx.notifyOverwrite(dst, kind)
 }

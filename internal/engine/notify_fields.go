@@ -31,7 +31,8 @@ func existingFields(h *hash.Hash, fields [][]byte) (found [][]byte) {
 	seen := map[string]bool{}
 	for _, f := range fields {
 		if _, ok := h.Get(f); ok && !seen[string(f)] {
-			seen[string(f)], found = true, append(found, f)
+			seen[string(f)] = true
+			found = append(found, f)
 		}
 	}
 	return found
@@ -39,7 +40,8 @@ func existingFields(h *hash.Hash, fields [][]byte) (found [][]byte) {
 
 // publishFields publishes ev on the channels for hash fields that classes enables.
 func (e *Engine) publishFields(ev *Event, classes event.Classes) {
-	name, list := ev.Name.String(), lengthPrefixed(ev.fields...)
+	name := ev.Name.String()
+	list := lengthPrefixed(ev.fields...)
 	if classes.Has(event.SubkeyspaceChannel) {
 		e.publishEvent("__subkeyspace@", ev.DB, ev.Key, name+"|"+list)
 	}

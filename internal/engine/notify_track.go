@@ -74,7 +74,8 @@ func (e *Engine) RemoveTracker(t *Tracker) {
 	tx := e.LockAll()
 	tr := &e.tracking
 	tx.replacePrefixes(t, nil)
-	t.mode, t.removed = TrackMode{}, true
+	t.mode = TrackMode{}
+	t.removed = true
 	delete(tr.known, t)
 	tooMany := 2*tr.stale.Add(t.items.Load()) > tr.items.Load()
 	tx.Commit()
@@ -88,13 +89,16 @@ func (e *Engine) RemoveTracker(t *Tracker) {
 func (tx *Tx) replacePrefixes(t *Tracker, prefixes []string) {
 	tr := &tx.eng.tracking
 	if tr.prefixes == nil {
-		tr.prefixes, tr.byLength = map[string][]*Tracker{}, map[int]int{}
+		tr.prefixes = map[string][]*Tracker{}
+		tr.byLength = map[int]int{}
 	}
 	for _, p := range t.mode.Prefixes {
-		if tr.prefixes[p] = slices.DeleteFunc(tr.prefixes[p], func(x *Tracker) bool { return x == t }); len(tr.prefixes[p]) == 0 {
+		tr.prefixes[p] = slices.DeleteFunc(tr.prefixes[p], func(x *Tracker) bool { return x == t })
+		if len(tr.prefixes[p]) == 0 {
 			delete(tr.prefixes, p)
 		}
-		if tr.byLength[len(p)]--; tr.byLength[len(p)] == 0 {
+		tr.byLength[len(p)]--
+		if tr.byLength[len(p)] == 0 {
 			delete(tr.byLength, len(p))
 		}
 	}

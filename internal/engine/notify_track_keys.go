@@ -59,7 +59,8 @@ func (s *stripe) track(t *Tracker, key []byte) {
 	if t.removed { // a lease is rolling back
 		return
 	}
-	in, tr := s.ensureInterest(), &s.eng.tracking
+	in := s.ensureInterest()
+	tr := &s.eng.tracking
 	x := in.tracked[string(key)]
 	if x == nil {
 		if in.tracked == nil {
@@ -192,9 +193,11 @@ func (e *Engine) sweepTracked() {
 
 func (s *stripe) sweepTracked() {
 	for key, x := range s.interest.tracked {
-		gone, left := false, []*Tracker(nil)
+		gone := false
+		var left []*Tracker
 		x.each(func(t *Tracker) {
-			if gone = gone || t.removed; !t.removed {
+			gone = gone || t.removed
+			if !t.removed {
 				left = append(left, t)
 			}
 		})

@@ -32,7 +32,8 @@ func (tx *Tx) broadcast(self *Tracker) {
 	if len(keys) == 0 {
 		return
 	}
-	tr, notified := &tx.eng.tracking, map[string]bool{}
+	tr := &tx.eng.tracking
+	notified := map[string]bool{}
 	for i, k := range keys {
 		for _, n := range tr.lengths {
 			if n > len(k.name) {

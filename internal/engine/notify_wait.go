@@ -45,7 +45,8 @@ func (tx *Tx) Park(w *Waiter) {
 	w.stripes = sortStripes(tx.eng.stripesOf(tx.eng.stripesOf(nil, w.Keys), w.ExtraKeys))
 	w.nodes = make([]waitNode, 0, len(w.Keys))
 	for _, k := range w.Keys {
-		s, id := tx.eng.stripe(k.Hash), idOf(k)
+		s := tx.eng.stripe(k.Hash)
+		id := idOf(k)
 		q := s.queue(id)
 		if q == nil {
 			q = new(waitQueue)
@@ -140,7 +141,8 @@ func (w *Waiter) retire(e *Engine, withLock func(s *stripe, dequeue func())) {
 		n := &w.nodes[i]
 		withLock(n.stripe, func() {
 			q := n.stripe.queue(n.id)
-			if q.remove(n); q.len == 0 {
+			q.remove(n)
+			if q.len == 0 {
 				delete(n.stripe.interest.waiters, n.id)
 				*n.stripe.interest.count(HashString(n.id.key))--
 				n.stripe.dropIdleInterest()
@@ -176,7 +178,8 @@ func (tx *Tx) serveKey(t touch, q *waitQueue) {
 	tx.serving = true
 	k := Key{B: []byte(t.id.key), Hash: t.hash, DB: t.id.db}
 	for n := q.first; n != nil; n = n.next {
-		w, e := n.w, t.s.lookup(k)
+		w := n.w
+		e := t.s.lookup(k)
 		switch {
 		case e == nil && q.wakeOnDelete == 0:
 			return
@@ -198,7 +201,8 @@ func (tx *Tx) serveKey(t touch, q *waitQueue) {
 func (tx *Tx) attempt(w *Waiter) {
 	w.deferred.Store(false)
 	tx.reset()
-	tx.tracker, tx.now = nil, 0 // use the current time, however long this transaction took
+	tx.tracker = nil
+	tx.now = 0 // use the current time, however long this transaction took
 	err := w.Try(tx)
 	if err == ErrEmpty {
 		tx.scheduleRetry(w)

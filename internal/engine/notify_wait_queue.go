@@ -35,25 +35,29 @@ func (n *waitNeeds) count(e *Engine, w *Waiter, delta int) {
 		n.stripes[s.index] += int32(delta)
 	}
 	for _, k := range w.ExtraKeys {
-		i, id := e.stripe(k.Hash).index, idOf(k)
+		i := e.stripe(k.Hash).index
+		id := idOf(k)
 		if n.extra[i] == nil {
 			n.extra[i] = map[keyID]int{}
 		}
-		if n.extra[i][id] += delta; n.extra[i][id] == 0 {
+		n.extra[i][id] += delta
+		if n.extra[i][id] == 0 {
 			delete(n.extra[i], id)
 		}
 	}
 }
 
 func (q *waitQueue) push(n *waitNode) {
-	if n.prev = q.last; q.last == nil {
+	n.prev = q.last
+	if q.last == nil {
 		q.first = n
 	} else {
 		q.last.next = n
 	}
 	q.last = n
 	q.count(n, 1)
-	if e := n.stripe.eng; q.needs == nil && q.len > shortQueue {
+	e := n.stripe.eng
+	if q.needs == nil && q.len > shortQueue {
 		q.needs = &waitNeeds{make([]int32, len(e.stripes)), make([]map[keyID]int, len(e.stripes))}
 		for n := q.first; n != nil; n = n.next {
 			q.needs.count(e, n.w, 1)

@@ -38,10 +38,12 @@ func (e *Engine) Watch(ctx context.Context, w *Watch, keys ...Key) error {
 		if err != nil {
 			return err
 		}
-		s, id := tx.held[0], idOf(k)
+		s := tx.held[0]
+		id := idOf(k)
 		in := s.ensureInterest()
 		x := &watchItem{w, len(in.watches[id]), tx.isExpired(s, k)}
-		if in.watches[id] = append(in.watches[id], x); x.at == 0 {
+		in.watches[id] = append(in.watches[id], x)
+		if x.at == 0 {
 			*in.count(k.Hash)++
 		}
 		k.B = []byte(id.key)
@@ -53,7 +55,8 @@ func (e *Engine) Watch(ctx context.Context, w *Watch, keys ...Key) error {
 
 func (w *Watch) add(k Key, x *watchItem) {
 	const few = 16
-	w.keys, w.items = append(w.keys, k), append(w.items, x)
+	w.keys = append(w.keys, k)
+	w.items = append(w.items, x)
 	if len(w.keys) <= few {
 		return
 	}
@@ -89,7 +92,9 @@ func (e *Engine) Unwatch(w *Watch) {
 		s.dropIdleInterest()
 		s.unlock()
 	}
-	w.keys, w.items, w.ids = nil, nil, nil
+	w.keys = nil
+	w.items = nil
+	w.ids = nil
 	w.dirty.Store(false)
 }
 
@@ -117,8 +122,10 @@ func (i *interest) unwatch(id keyID, x *watchItem) {
 	last := len(list) - 1
 	list[last].at = x.at
 	list[x.at] = list[last]
-	list[last], x.at = nil, -1
-	if i.watches[id] = list[:last]; last == 0 {
+	list[last] = nil
+	x.at = -1
+	i.watches[id] = list[:last]
+	if last == 0 {
 		delete(i.watches, id)
 		*i.count(HashString(id.key))--
 	}

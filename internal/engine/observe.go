@@ -61,7 +61,8 @@ func (e *Engine) ObserveCalls(threshold time.Duration, report func(SlowCall)) *C
 	if old := e.observers.Load(); old != nil {
 		next = *old
 	} else {
-		next.counts, next.epoch = newReadCounters(), time.Now().Add(-time.Second)
+		next.counts = newReadCounters()
+		next.epoch = time.Now().Add(-time.Second)
 	}
 	o := &CallObserver{eng: e, threshold: threshold, report: report, counts: next.counts}
 	e.setObservers(next, append(slices.Clone(next.all), o))
@@ -84,7 +85,8 @@ func (e *Engine) setObservers(next observers, all []*CallObserver) {
 		e.observers.Store(nil)
 		return
 	}
-	next.all, next.threshold = all, all[0].threshold
+	next.all = all
+	next.threshold = all[0].threshold
 	for _, o := range all {
 		next.threshold = min(next.threshold, o.threshold)
 	}
@@ -179,7 +181,9 @@ func (o *observers) reportSlow(d time.Duration, k *Key) {
 	c := SlowCall{Time: time.Now(), Duration: d, KeyLen: -1, Stack: make([]uintptr, maxSlowStack)}
 	c.Stack = c.Stack[:runtime.Callers(2, c.Stack)]
 	if k != nil {
-		c.DB, c.Key, c.KeyLen = k.DB, bytes.Clone(k.B[:min(len(k.B), MaxSlowKey)]), len(k.B)
+		c.DB = k.DB
+		c.Key = bytes.Clone(k.B[:min(len(k.B), MaxSlowKey)])
+		c.KeyLen = len(k.B)
 	}
 	for _, x := range o.all {
 		if d >= x.threshold {
@@ -213,7 +217,8 @@ func (e *Engine) Observed() bool { return e.observers.Load() != nil }
 // FinishFastRead is AwaitCommit for a typed call that has read k on a fast path. It also counts the call, and times
 // the wait.
 func (e *Engine) FinishFastRead(ctx context.Context, k *Key, position int64) error {
-	m, t := CommitPoint{Position: position}, CallTimer{o: e.observers.Load()}
+	m := CommitPoint{Position: position}
+	t := CallTimer{o: e.observers.Load()}
 	if t.o != nil && position != 0 && e.MustWait(m) {
 		t.start = t.o.now()
 	}

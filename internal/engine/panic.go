@@ -20,7 +20,12 @@ func (e *Engine) Contain(task string, f func() error) (err error) {
 
 // Contained returns a function that calls f under Contain, for a go statement or a timer.
 func (e *Engine) Contained(task string, f func()) func() {
-	return func() { _ = e.Contain(task, func() error { f(); return nil }) }
+	return func() {
+		_ = e.Contain(task, func() error {
+			f()
+			return nil
+		})
+	}
 }
 
 // Recovered logs and counts a panic, and returns an *asynclog.PanicError. It must be called by the deferred

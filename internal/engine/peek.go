@@ -32,7 +32,8 @@ func (c scope) peek(db int, f func(*index)) error {
 	if err := s.eng.Err(); err != nil {
 		return err
 	}
-	if s.lock(); c.conflict(nil) != nil {
+	s.lock()
+	if c.conflict(nil) != nil {
 		s.unlock()
 		ctx, cancel := context.WithTimeout(context.Background(), peekTimeout)
 		defer cancel()
@@ -77,14 +78,16 @@ func (e *Engine) Peek(db int, hash uint64, fn func(*Entry)) error {
 // cursors and guarantees of Tx.Scan. fn also receives a cursor from which a scan visits its entry again. With
 // ErrLeased, next skips the rest of the stripe.
 func (e *Engine) PeekScan(db int, cursor uint64, fn func(at uint64, ent *Entry)) (next uint64, err error) {
-	n, cutoff := uint64(len(e.stripes)), e.ExpiryCutoff()
+	n := uint64(len(e.stripes))
+	cutoff := e.ExpiryCutoff()
 	i, inner := cursor%n, cursor/n
 	next = (i + 1) % n
 	err = e.stripes[i].peek(db, func(x *index) {
 		for work := 0; work < peekBatch; work++ {
 			at := inner*n + i
 			inner = x.scan(inner, func(ent *Entry) {
-				if work++; ent.liveAt(cutoff) {
+				work++
+				if ent.liveAt(cutoff) {
 					fn(at, ent)
 				}
 			})
@@ -105,7 +108,8 @@ func (e *Engine) PeekScan(db int, cursor uint64, fn func(at uint64, ent *Entry))
 // memory, and with weight 0 for smaller ones that are not in the sample. Sample skips the stripes that may have
 // uncommitted changes, and returns the fraction of stripes that it has read.
 func (e *Engine) Sample(ctx context.Context, db, limit int, fn func(ent *Entry, weight float64)) (read float64, err error) {
-	quota, large := min(max(limit/len(e.stripes), 1), sampleBatch), e.Memory()/int64(limit)
+	quota := min(max(limit/len(e.stripes), 1), sampleBatch)
+	large := e.Memory() / int64(limit)
 	for _, s := range e.all {
 		objects := 0
 		err := s.peek(db, func(x *index) {
@@ -134,7 +138,8 @@ func (x *index) samplePacked(quota int, fn func(*Entry, float64)) {
 		if ent.packed() {
 			fn(ent, weight)
 		}
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			return
 		}
 	}

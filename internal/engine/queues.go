@@ -39,7 +39,8 @@ func (e *Engine) AddQueue(name QueueName) *QueueCounts {
 	if e.queues.counts == nil {
 		e.queues.counts = map[QueueName]*QueueCounts{}
 	}
-	if counts = new(QueueCounts); len(e.queues.counts) < maxQueues {
+	counts = new(QueueCounts)
+	if len(e.queues.counts) < maxQueues {
 		e.queues.counts[name] = counts
 	}
 	return counts

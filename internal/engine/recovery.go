@@ -72,7 +72,9 @@ func (r *Recovery) lockAll() {
 		return
 	}
 	r.tx = r.eng.beginAll(false)
-	r.tx.replaying, r.tx.logging, r.tx.listeners = true, false, nil
+	r.tx.replaying = true
+	r.tx.logging = false
+	r.tx.listeners = nil
 	r.tx.setPosition(r.tx.Position())
 }
 
@@ -80,7 +82,8 @@ func (r *Recovery) lockAll() {
 func (tx *Tx) setPosition(p int64) {
 	for _, s := range tx.held {
 		s.beginWrite()
-		s.commits, s.seq = 0, tx.eng.journal.floor
+		s.commits = 0
+		s.seq = tx.eng.journal.floor
 	}
 	j := &tx.eng.journal
 	j.epoch.Add(1)
@@ -126,13 +129,15 @@ func (r *Recovery) Replay(rec Record) error {
 }
 
 func (r *Recovery) run(rec Record) error {
-	j, tx := &r.eng.journal, r.tx
+	j := &r.eng.journal
+	tx := r.tx
 	if rec.Seq != j.seq+1 {
 		return fmt.Errorf("log record is out of order: its sequence number must directly follow %d: %w", j.seq, ErrMalformed)
 	}
 	tx.SetNow(rec.Clock)
 	r.in.Reset(rec.Effects)
-	placed, changes := false, tx.changes
+	placed := false
+	changes := tx.changes
 	for ef, ok := r.in.Next(); ok; ef, ok = r.in.Next() {
 		if err := tx.Apply(ef); err != nil {
 			return err
@@ -151,7 +156,8 @@ func (r *Recovery) run(rec Record) error {
 	tx.commitLibraries()
 	tx.reset()
 	tx.ResetArena()
-	if r.records++; r.records%compactEvery == 0 {
+	r.records++
+	if r.records%compactEvery == 0 {
 		tx.compact()
 	}
 	return nil

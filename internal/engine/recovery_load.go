@@ -73,7 +73,8 @@ func (l *loader) lockStripe(k Key) {
 	if s := l.eng.stripe(k.Hash); s != l.s {
 		l.unlockStripe()
 		s.lock()
-		l.s, l.tx = s, s.beginAs(options{replaying: true})
+		l.s = s
+		l.tx = s.beginAs(options{replaying: true})
 	}
 }
 
@@ -82,7 +83,9 @@ func (l *loader) unlockStripe() {
 	if l.s != nil {
 		l.eng.addMemory(l.mem)
 		l.tx.Commit()
-		l.s, l.tx, l.mem = nil, nil, 0
+		l.s = nil
+		l.tx = nil
+		l.mem = 0
 	}
 }
 
@@ -116,7 +119,10 @@ func isForm(as int64) bool { return as >= int64(formAuto) && as <= int64(formRaw
 
 // build creates k from an effect.Build, which carries the first elements of the value. Later effects may extend it.
 func (l *loader) build(k Key, ef *effect.Effect) error {
-	kind, deadline, as, n := ef.Ints[0], ef.Ints[1], ef.Ints[2], ef.Ints[3]
+	kind := ef.Ints[0]
+	deadline := ef.Ints[1]
+	as := ef.Ints[2]
+	n := ef.Ints[3]
 	typ := collectionTypeOf(kind)
 	if typ == nil && kind != int64(String) || deadline < 0 || !isForm(as) && kind != int64(Stream) || n < 1 && (n != effect.Open || kind != int64(List) && kind != int64(Stream)) {
 		return ErrMalformed
@@ -249,7 +255,8 @@ func (b *object) appendPieces(pieces [][]byte, left int64) (int64, error) {
 	str := b.str.bytes()
 	for _, p := range pieces {
 		total := int64(len(str)) + left
-		if left -= int64(len(p)); left < 0 || total > effect.MaxLegacyString || len(p) == 0 {
+		left -= int64(len(p))
+		if left < 0 || total > effect.MaxLegacyString || len(p) == 0 {
 			return 0, ErrMalformed
 		}
 		if need := len(str) + len(p); need > cap(str) {

@@ -34,28 +34,34 @@ func (e *Engine) Merge(ctx context.Context, src *Engine, keepExisting bool, prog
 				continue
 			}
 			n, err := e.mergeSpace(ctx, sp, keepExisting, progress)
-			if skipped += n; err != nil {
+			skipped += n
+			if err != nil {
 				return skipped, err
 			}
 		}
 		s.beginWrite()
-		s.spaces, s.viewStale = nil, true // release the memory of the merged keys
+		s.spaces = nil
+		s.viewStale = true // release the memory of the merged keys
 		s.seqlock().view.Store(nil)
 	}
 	return skipped, nil
 }
 
 func (e *Engine) mergeSpace(ctx context.Context, sp *space, keep bool, done func(keys int)) (skipped int64, err error) {
-	entries, keys := make([]*Entry, 0, mergeBatchSize), make([]Key, 0, mergeBatchSize)
+	entries := make([]*Entry, 0, mergeBatchSize)
+	keys := make([]Key, 0, mergeBatchSize)
 	for at, span := 0, sp.keys.span(); at < span; {
-		entries, keys = entries[:0], keys[:0]
+		entries = entries[:0]
+		keys = keys[:0]
 		for ; at < span && len(entries) < mergeBatchSize; at++ {
 			if x := sp.keys.at(at); x != nil {
-				entries, keys = append(entries, x), append(keys, sp.keyOf(x))
+				entries = append(entries, x)
+				keys = append(keys, sp.keyOf(x))
 			}
 		}
 		n, err := e.mergeBatch(ctx, entries, keys, keep)
-		if skipped += n; err != nil {
+		skipped += n
+		if err != nil {
 			return skipped, err
 		}
 		done(len(keys))

@@ -38,7 +38,8 @@ func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, 
 	default:
 		return ErrSnapshotInProgress
 	}
-	tx, other := e.beginAll(false), src.beginAll(false)
+	tx := e.beginAll(false)
+	other := src.beginAll(false)
 	position := other.Position()
 	if getPosition != nil {
 		var err error
@@ -63,7 +64,8 @@ func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, 
 	e.lastSnapshotID = max(e.lastSnapshotID, src.lastSnapshotID) // the objects carry snapshot IDs of src
 	reloaded := position == tx.Position()
 	tx.setPosition(position)
-	if tx.notifyReplaced(); !reloaded {
+	tx.notifyReplaced()
+	if !reloaded {
 		tx.Replaced()
 	}
 	other.unlock()
@@ -89,8 +91,10 @@ func (tx *Tx) signalAll() {
 func (s *stripe) takeData(src *stripe) {
 	s.beginWrite()
 	src.beginWrite()
-	s.viewStale, src.viewStale = true, true
-	s.spaces, src.spaces = src.spaces, nil
+	s.viewStale = true
+	src.viewStale = true
+	s.spaces = src.spaces
+	src.spaces = nil
 	for _, sp := range s.spaces {
 		s.needsCompaction = s.needsCompaction || sp != nil && s.sparse(sp)
 	}
@@ -100,7 +104,8 @@ func (s *stripe) takeData(src *stripe) {
 // times stored with those keys are relative to src's logical clocks, which are part of that state, and would be
 // meaningless without them.
 func (e *Engine) copyFrequencies(src *Engine) {
-	own, uses := e.config.Load().frequencies, src.config.Load().frequencies
+	own := e.config.Load().frequencies
+	uses := src.config.Load().frequencies
 	if own != nil && uses != nil {
 		copy(own, uses)
 	}

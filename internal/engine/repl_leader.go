@@ -29,9 +29,13 @@ func (e *Engine) Lead(to Journal, b Broker, log *asynclog.Log) { e.LeadReadOnly(
 func (e *Engine) LeadReadOnly(to Journal, b Broker, log *asynclog.Log, reason error) {
 	tx := e.beginAll(false)
 	defer tx.End()
-	e.broker, e.log, e.journal.floor, e.leadErr = b, log, LeadPosition, reason
+	e.broker = b
+	e.log = log
+	e.journal.floor = LeadPosition
+	e.leadErr = reason
 	tx.setPosition(LeadPosition)
-	if tx.Attach(e.guardLevel(to)); reason == nil {
+	tx.Attach(e.guardLevel(to))
+	if reason == nil {
 		tx.Promote()
 	}
 }
@@ -45,7 +49,8 @@ func (e *Engine) InheritConfig(parent *Engine, shares int) {
 	e.Configure(func(c *Config) {
 		own := c.frequencies
 		*c = *parent.Config()
-		c.frequencies, c.ScriptMemory = own, parent.ScriptMemory()
+		c.frequencies = own
+		c.ScriptMemory = parent.ScriptMemory()
 		if c.MaxMemory > 0 {
 			c.MaxMemory = max(c.MaxMemory/int64(shares), 1)
 		}

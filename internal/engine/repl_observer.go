@@ -63,7 +63,8 @@ func (tx *Tx) connectJournal() (position int64) {
 	for _, s := range tx.held {
 		s.beginWrite() // the position in the seqlock changes
 		j.seq += s.commits
-		s.commits, s.seq = 0, j.floor
+		s.commits = 0
+		s.seq = j.floor
 	}
 	to := j.combined(tx.eng)
 	tx.logging = to != nil

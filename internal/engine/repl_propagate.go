@@ -69,7 +69,8 @@ func (tx *Tx) SetPropagating(on bool) {
 // replication ID and offset. propagate returns the buffer of r.Effects, which may have grown. The journal must be
 // locked.
 func (j *journal) propagate(r Record, replayed, wrote bool) (effects []byte) {
-	to, effects := *j.propagator.Load(), r.Effects
+	to := *j.propagator.Load()
+	effects = r.Effects
 	if len(effects) > 0 && effect.Op(effects[0]) != effect.SetReplInfo {
 		to.Record(r, replayed, wrote)
 	}

@@ -138,7 +138,8 @@ func (e *Engine) takeSnapshot(ctx context.Context, onSnapshot func(*Tx)) (c *Sna
 	if onSnapshot != nil {
 		onSnapshot(tx)
 	}
-	if e.lastSnapshotID++; e.lastSnapshotID == 0 {
+	e.lastSnapshotID++
+	if e.lastSnapshotID == 0 {
 		e.lastSnapshotID++ // 0 is reserved for objects that no snapshot has seen
 	}
 	c = &Snapshot{Position: tx.Position(), Libraries: e.Libraries(), eng: e, id: e.lastSnapshotID}
@@ -309,7 +310,8 @@ func (p *snapshotPart) close() {
 	for _, img := range p.preimages {
 		img.close()
 	}
-	p.spaces, p.preimages = nil, nil
+	p.spaces = nil
+	p.preimages = nil
 }
 
 func entryLength(block []byte) int { return entryIn(block).length() }

@@ -91,15 +91,19 @@ type digester struct {
 func (d *digester) Key(i Item) error {
 	d.end()
 	if d.key == nil {
-		d.key, d.element = sha256.New(), sha256.New()
+		d.key = sha256.New()
+		d.element = sha256.New()
 	}
 	d.key.Reset()
-	d.begun, d.order, d.elements = true, i.Kind.Order(), Digest{}
+	d.begun = true
+	d.order = i.Kind.Order()
+	d.elements = Digest{}
 	d.buf = binary.LittleEndian.AppendUint64(d.buf[:0], uint64(i.DB))
 	d.buf = append(d.buf, byte(i.Kind))
 	d.buf = binary.LittleEndian.AppendUint64(d.buf, uint64(i.Deadline))
 	d.buf = appendSized(d.buf, i.Key)
-	if d.batched = i.Kind.batchedType(); d.batched == nil {
+	d.batched = i.Kind.batchedType()
+	if d.batched == nil {
 		d.buf = binary.LittleEndian.AppendUint64(d.buf, uint64(i.Len))
 	}
 	_, err := d.key.Write(d.buf)

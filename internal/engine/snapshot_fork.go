@@ -119,7 +119,9 @@ func (sp *space) fork() *space {
 func (b *object) fork(dst *space) *object {
 	if b.coll == nil {
 		n := *b
-		n.space, n.snapshotID, n.preimage = dst, 0, nil
+		n.space = dst
+		n.snapshotID = 0
+		n.preimage = nil
 		return &n
 	}
 	if b.preimage != nil {
@@ -128,10 +130,15 @@ func (b *object) fork(dst *space) *object {
 	n := b.Kind().collectionType().fork(b.coll)
 	// Copy the key, which may be embedded with the parent's collection.
 	n.init(Key{B: unsafe.Slice(unsafe.StringData(b.key), len(b.key)), Hash: b.hash}, b.Kind(), 0)
-	key, coll := n.key, n.coll
+	key := n.key
+	coll := n.coll
 	*n = *b
-	n.key, n.coll, n.movedOut = key, coll, false
-	n.space, n.snapshotID, n.preimage = dst, 0, nil
+	n.key = key
+	n.coll = coll
+	n.movedOut = false
+	n.space = dst
+	n.snapshotID = 0
+	n.preimage = nil
 	n.mem = n.size()
 	dst.mem += n.mem - b.mem
 	return n

@@ -49,7 +49,8 @@ func (c *spaceSnapshot) newPreimage(s *stripe, b *object) *preimage {
 	}
 	switch r, copies := img.value.(interface{ Copied() int }); {
 	case !img.value.Whole():
-		b.preimage, img.object = img, b
+		b.preimage = img
+		img.object = b
 		img.home.Store(s)
 	case copies:
 		img.size = r.Copied()
@@ -106,7 +107,8 @@ func (img *preimage) step(to Visitor) (more bool, err error) {
 // remain.
 func (img *preimage) read() (more bool) {
 	defer img.lock()()
-	if more = img.value.Read(batchEntries); !more {
+	more = img.value.Read(batchEntries)
+	if !more {
 		img.detach()
 	}
 	return more
@@ -170,7 +172,8 @@ func (r *stringReader) savePages(str blob, from, n int) {
 }
 
 func (r *stringReader) Read(int) (more bool) {
-	if r.piece = r.saved[r.at]; r.piece == nil {
+	r.piece = r.saved[r.at]
+	if r.piece == nil {
 		r.piece = r.page(r.at)
 	}
 	delete(r.saved, r.at)

@@ -52,7 +52,9 @@ func (r *rewinder) plan(db int, e *Entry) {
 	k.DB = db
 	if fields {
 		e.Each(func(parts ...[]byte) {
-			if field, at := bytes.Clone(parts[0]), int64(binary.BigEndian.Uint64(parts[2])); at != 0 {
+			field := bytes.Clone(parts[0])
+			at := int64(binary.BigEndian.Uint64(parts[2]))
+			if at != 0 {
 				r.changes = append(r.changes, func() error { return r.tx.HashDeadline(k, r.move(at), field) })
 			}
 		})
@@ -73,7 +75,9 @@ func (r *rewinder) plan(db int, e *Entry) {
 func (r *rewinder) planGroup(k Key, g *stream.Group) {
 	group := []byte(g.Name)
 	for _, c := range g.Consumers() {
-		name, seen, active := []byte(c.Name), r.move(max(c.Seen, c.Polled)), r.move(c.Active)
+		name := []byte(c.Name)
+		seen := r.move(max(c.Seen, c.Polled))
+		active := r.move(c.Active)
 		r.changes = append(r.changes, func() error { return r.tx.StreamConsumer(k, group, name, seen, active) })
 	}
 	g.Each(stream.ID{}, func(p stream.Pending) bool {

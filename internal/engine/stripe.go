@@ -235,7 +235,9 @@ func (s *stripe) unregister(sp *space, e *Entry) (size int64) {
 			sp.modules--
 		}
 		sp.noteRemoval(e)
-		size, b.mem, b.space = b.mem, 0, nil
+		size = b.mem
+		b.mem = 0
+		b.space = nil
 		return size
 	}
 	if e.flags&expiryBit != 0 {

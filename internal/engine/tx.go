@@ -210,7 +210,8 @@ func (tx *Tx) deleteExpired(s *stripe, k Key, e *Entry) {
 	by := tx.tracker
 	tx.tracker = nil // an expiration is not the client's own change
 	tx.remove(s, k, e, event.Expired)
-	tx.tracker, tx.phase = by, was
+	tx.tracker = by
+	tx.phase = was
 }
 
 // CanWriteBack reports whether a read command may modify a value in order to cache a computed result, as PFCOUNT
@@ -232,7 +233,8 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 	if invariants.Enabled && tx.shared != nil {
 		panic("engine: attempt to modify a key in a shared read-only transaction")
 	}
-	tx.event, tx.nextEvent = tx.nextEvent, event.None
+	tx.event = tx.nextEvent
+	tx.nextEvent = event.None
 	tx.phase |= editing
 	if tx.eng.demoted && tx.Demoted() {
 		return nil, nil, ErrReplica

@@ -67,7 +67,9 @@ func (a *arena) reset() {
 	}
 	clear(a.parts)
 	clear(a.entries)
-	a.bytes, a.parts, a.entries = a.bytes[:0], a.parts[:0], a.entries[:0]
+	a.bytes = a.bytes[:0]
+	a.parts = a.parts[:0]
+	a.entries = a.entries[:0]
 	if cap(a.bytes) > maxArena {
 		a.bytes = nil
 	}

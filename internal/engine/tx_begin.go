@@ -172,7 +172,8 @@ func searchStripe(set []*stripe, s *stripe) (i int, found bool) {
 
 // beginSet starts the transaction p on the stripes in set, which must be in lock order and include those of its keys.
 func (e *Engine) beginSet(ctx context.Context, set []*stripe, p *plan) (*Tx, error) {
-	reserved, waiting := false, false
+	reserved := false
+	waiting := false
 	for _, s := range set {
 		s.lock()
 		reserved = reserved || s.reserved != nil
@@ -190,9 +191,12 @@ func (e *Engine) beginSet(ctx context.Context, set []*stripe, p *plan) (*Tx, err
 	tx := &set[0].tx
 	if p.multi {
 		m := e.newMultiTx()
-		tx, m.used = &m.tx, append(e.appendScopes(m.used, p.keys, false, false), p.conflicts...)
-		if m.queued = p.queued || p.all; len(p.keys) > 0 {
-			m.last, m.hasLast = p.keys[0].Hash, true
+		tx = &m.tx
+		m.used = append(e.appendScopes(m.used, p.keys, false, false), p.conflicts...)
+		m.queued = p.queued || p.all
+		if len(p.keys) > 0 {
+			m.last = p.keys[0].Hash
+			m.hasLast = true
 		}
 	} else if !p.all {
 		waiting = slices.ContainsFunc(set, func(s *stripe) bool { return s.interest.hasWaiters() })
@@ -246,7 +250,12 @@ func (tx *Tx) init(o options) {
 		tx.tracker = nil
 	}
 	if tx.want != nil || tx.conflicts != nil || tx.wantAll || tx.wantLease || tx.flushAll || tx.restarts != 0 {
-		tx.want, tx.conflicts, tx.wantAll, tx.wantLease, tx.flushAll, tx.restarts = nil, nil, false, false, false, 0
+		tx.want = nil
+		tx.conflicts = nil
+		tx.wantAll = false
+		tx.wantLease = false
+		tx.flushAll = false
+		tx.restarts = 0
 	}
 	if listeners := tx.eng.listeners.Load(); listeners != nil {
 		tx.listeners = listeners

@@ -93,7 +93,8 @@ func (tx *Tx) appendEffect(k *Key, op effect.Op, ints []int64, blobs [][]byte) {
 
 // resetLog empties the buffer of effects, and frees it if it is too large to retain.
 func (tx *Tx) resetLog() {
-	if tx.log = tx.log[:0]; cap(tx.log) > maxRetainedBytes {
+	tx.log = tx.log[:0]
+	if cap(tx.log) > maxRetainedBytes {
 		tx.log = nil
 	}
 }
@@ -140,7 +141,8 @@ func (tx *Tx) publish() {
 
 // notifyModified notifies the watchers, waiters and trackers of the modified keys.
 func (tx *Tx) notifyModified() {
-	flushed, self := tx.flushed, tx.tracker // saved because serving waiters reuses tx
+	flushed := tx.flushed
+	self := tx.tracker // saved because serving waiters reuses tx
 	tx.serve(self)
 	if flushed {
 		tx.eng.tracking.invalidateAll(self)
@@ -189,10 +191,12 @@ func (tx *Tx) undoAll() {
 // waiters are still to be notified.
 func (tx *Tx) reset() {
 	if len(tx.undo) != 0 {
-		tx.undo, tx.undoMemory = resetSlice(tx.undo), tx.undoMemory[:0]
+		tx.undo = resetSlice(tx.undo)
+		tx.undoMemory = tx.undoMemory[:0]
 	}
 	if tx.retained != 0 {
-		tx.retained, tx.undoKeys = 0, nil
+		tx.retained = 0
+		tx.undoKeys = nil
 	}
 	if len(tx.log) != 0 {
 		tx.resetLog()
@@ -203,7 +207,10 @@ func (tx *Tx) reset() {
 	if tx.libraries != nil {
 		tx.libraries = nil
 	}
-	tx.changes, tx.removals, tx.flushed, tx.mode = 0, 0, false, reading
+	tx.changes = 0
+	tx.removals = 0
+	tx.flushed = false
+	tx.mode = reading
 }
 
 // maxRetainedBytes is the size of the largest buffer, such as for effects or undo records, that a stripe retains

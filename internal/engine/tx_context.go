@@ -18,7 +18,9 @@ func (e *Engine) Lease(ctx context.Context) (*Lease, context.Context) {
 // Init is like [Engine.Lease] for a zero Lease that the caller has allocated.
 func (l *Lease) Init(ctx context.Context, e *Engine) context.Context {
 	e.slowPath.Add(1)
-	l.eng, l.ctx, l.ticket = e, leaseContext{ctx, l}, e.newTicket()
+	l.eng = e
+	l.ctx = leaseContext{ctx, l}
+	l.ticket = e.newTicket()
 	return &l.ctx
 }
 

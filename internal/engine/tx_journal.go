@@ -102,7 +102,8 @@ func (j *journal) commit(effects *[]byte, now int64, replayed, wrote bool) int64
 		now = to.Now()
 	}
 	j.seq++
-	if r := (Record{Seq: j.seq, Clock: now, Effects: *effects}); j.propagator.Load() != nil {
+	r := (Record{Seq: j.seq, Clock: now, Effects: *effects})
+	if j.propagator.Load() != nil {
 		*effects = j.propagate(r, replayed, wrote)
 	} else {
 		to.Record(r)
@@ -270,7 +271,8 @@ func (e *Engine) Latest() (m CommitPoint) {
 // O(stripes) while no journal is attached.
 func (e *Engine) Position() int64 {
 	for {
-		era, n := e.journal.epoch.Load(), e.Latest().Position
+		era := e.journal.epoch.Load()
+		n := e.Latest().Position
 		if e.journal.attached() == nil {
 			n = e.sumCommits()
 		}

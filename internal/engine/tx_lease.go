@@ -55,7 +55,11 @@ func (l *Lease) Begin(keys []Key, shared bool) error {
 // open starts a transaction that has no keys yet. l.mu must be held, except in the first call of Begin.
 func (l *Lease) open(shared bool) *multiTx {
 	m := l.eng.newMultiTx()
-	l.tx, m.lease, m.tx.reader, m.unlocked, m.stripes = m, l, shared, true, m.stripes[:0]
+	l.tx = m
+	m.lease = l
+	m.tx.reader = shared
+	m.unlocked = true
+	m.stripes = m.stripes[:0]
 	return m
 }
 
@@ -64,8 +68,10 @@ func (l *Lease) reserveFirst(scopes []scope) error {
 	m := l.tx
 	err := l.lockAll(context.Background(), scopes)
 	if l.tx == m {
-		if m.unlockStripes(); err != nil {
-			l.tx, m.lease = nil, nil
+		m.unlockStripes()
+		if err != nil {
+			l.tx = nil
+			m.lease = nil
 			m.free()
 		}
 	}
@@ -76,26 +82,30 @@ func (l *Lease) reserveFirst(scopes []scope) error {
 // Leave. It fails if the transaction has ended, the engine is closed, or ctx or the lease's context is done while
 // another lease holds k. It returns ErrRestart if waiting for that lease could deadlock.
 func (l *Lease) EnterKey(ctx context.Context, k *Key) (*Tx, error) {
-	if l.mu.Lock(); !l.running() {
+	l.mu.Lock()
+	if !l.running() {
 		return nil, l.stopped()
 	}
 	m := l.tx
 	s := l.eng.stripe(k.Hash)
 	m.oneCommand = true
-	if m.lockStripe(s); !s.reserved.heldBy(l, k.Hash, m.tx.reader) {
+	m.lockStripe(s)
+	if !s.reserved.heldBy(l, k.Hash, m.tx.reader) {
 		m.addStripe(s)
 		if err := l.reserve(ctx, []scope{{s: s, hash: k.Hash, shared: m.tx.reader}}); err != nil {
 			return l.entered(err)
 		}
 	}
-	m.last, m.hasLast = k.Hash, true
+	m.last = k.Hash
+	m.hasLast = true
 	return &m.tx, nil
 }
 
 // Enter is like EnterKey for any number of keys, or for all keys if all is set. It locks the stripes of all keys that
 // the lease has reserved, so the caller may use those too. If script is set, the caller may run several commands.
 func (l *Lease) Enter(ctx context.Context, keys []Key, all, script bool) (*Tx, error) {
-	if l.mu.Lock(); !l.running() {
+	l.mu.Lock()
+	if !l.running() {
 		return nil, l.stopped()
 	}
 	var local [4]scope
@@ -221,7 +231,8 @@ func (l *Lease) wait(ctx context.Context, scopes []scope) (err error) {
 	for blocked := true; blocked && err == nil; _, blocked = r.blocker(scopes...) {
 		m.unlocked = true // for other goroutines, which find the stripes unlocked by the time that they lock them
 		l.mu.Unlock()
-		if err = r.wait(ctx); err != nil && err != ErrRestart {
+		err = r.wait(ctx)
+		if err != nil && err != ErrRestart {
 			err = cmp.Or(l.ctx.Err(), err)
 		}
 		if !l.mu.TryLock() { // for the lock order
@@ -235,7 +246,8 @@ func (l *Lease) wait(ctx context.Context, scopes []scope) (err error) {
 			return cmp.Or(l.check(), ErrTxDone)
 		}
 	}
-	m.tx.held, m.unlocked = append(m.tx.held[:0], r.locks...), false
+	m.tx.held = append(m.tx.held[:0], r.locks...)
+	m.unlocked = false
 	switch err {
 	case nil:
 		err = l.grant(scopes)
@@ -249,7 +261,8 @@ func (l *Lease) wait(ctx context.Context, scopes []scope) (err error) {
 // claim locks the stripes of the reserved keys, and those that their blocked commands need. It releases the keys, and
 // returns the transaction, which now relies on the locks. l.mu must be held.
 func (l *Lease) claim() *Tx {
-	m, tx := l.tx, &l.tx.tx
+	m := l.tx
+	tx := &l.tx.tx
 	if len(m.stripes) == 0 {
 		m.addStripe(l.eng.all[0])
 	}
@@ -267,7 +280,10 @@ func (l *Lease) claim() *Tx {
 		x.release(l)
 	}
 	l.releases.Add(1)
-	if l.tx, m.lease, m.reserved = nil, nil, m.reserved[:0]; cap(m.reserved) > maxRetainedScopes {
+	l.tx = nil
+	m.lease = nil
+	m.reserved = m.reserved[:0]
+	if cap(m.reserved) > maxRetainedScopes {
 		m.reserved = nil
 	}
 	return tx
@@ -297,16 +313,21 @@ func (l *Lease) Restart() error {
 	}
 	m := l.tx
 	m.addWanted()
-	scopes, stripes := append(m.scopes(nil), m.tx.conflicts...), slices.Clone(m.stripes)
-	shared, now, restarts := m.tx.reader, m.tx.now, m.tx.restarts
+	scopes := append(m.scopes(nil), m.tx.conflicts...)
+	stripes := slices.Clone(m.stripes)
+	shared := m.tx.reader
+	now := m.tx.now
+	restarts := m.tx.restarts
 	l.claim().Abandon()
 	m = l.open(shared)
-	if m.stripes = stripes; len(scopes) == 0 {
+	m.stripes = stripes
+	if len(scopes) == 0 {
 		return nil
 	}
 	err := l.reserveFirst(scopes)
 	if err == nil {
-		m.tx.now, m.tx.restarts = now, restarts
+		m.tx.now = now
+		m.tx.restarts = restarts
 	}
 	return err
 }

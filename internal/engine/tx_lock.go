@@ -83,7 +83,8 @@ func (tx *Tx) NeedAll() error {
 	var local [64]scope
 	scopes := tx.eng.appendScopes(local[:0], nil, true, tx.reader)
 	if slices.ContainsFunc(scopes, func(c scope) bool { return tx.lock(c.s) != nil || !tx.mayUse(c) }) {
-		if tx.wantAll = true; tx.lease() != nil {
+		tx.wantAll = true
+		if tx.lease() != nil {
 			tx.conflicts = append(tx.conflicts, scopes...)
 		}
 		return ErrRestart
@@ -126,12 +127,19 @@ func (tx *Tx) RestartCtx(ctx context.Context, keys ...Key) (*Tx, error) {
 
 func (tx *Tx) restart(ctx context.Context, keys []Key) (*Tx, error) {
 	tx.Guard(tx.undoAll)
-	e, now, by, conflicts, restarts := tx.eng, tx.now, tx.tracker, tx.conflicts, tx.restarts
+	e := tx.eng
+	now := tx.now
+	by := tx.tracker
+	conflicts := tx.conflicts
+	restarts := tx.restarts
 	set, p := tx.nextPlan(keys)
 	tx.abandon()
 	next, err := e.beginSet(ctx, set, &p)
 	if err == nil {
-		next.now, next.tracker, next.conflicts, next.restarts = now, by, conflicts, restarts
+		next.now = now
+		next.tracker = by
+		next.conflicts = conflicts
+		next.restarts = restarts
 	}
 	return next, err
 }
@@ -139,7 +147,8 @@ func (tx *Tx) restart(ctx context.Context, keys []Key) (*Tx, error) {
 // nextPlan returns the stripes and the plan for another attempt at the transaction, which began with keys.
 func (tx *Tx) nextPlan(keys []Key) ([]*stripe, plan) {
 	p := plan{keys: keys, all: tx.all || tx.wantAll, multi: tx.multi != nil, reader: tx.reader}
-	if p.queued = p.multi && tx.multi.queued; p.all {
+	p.queued = p.multi && tx.multi.queued
+	if p.all {
 		return tx.eng.all, p
 	}
 	set := slices.Clone(tx.held)

@@ -25,14 +25,16 @@ func (tx *Tx) BeginLong() (*LongTx, error) {
 		return nil, nil
 	}
 	if m.lease == nil && !m.queued && m.hasOvertaken() {
-		m.queued, tx.conflicts = true, append(tx.conflicts, m.used...)
+		m.queued = true
+		tx.conflicts = append(tx.conflicts, m.used...)
 		return nil, ErrRestart
 	}
 	g := &LongTx{m, m.lease, m.lease != nil}
 	if !g.borrowed {
 		g.lease, _ = tx.eng.Lease(context.Background())
 		g.lease.mu.TryLock() // always succeeds, because no other goroutine knows the lease
-		g.lease.tx, m.lease = m, g.lease
+		g.lease.tx = m
+		m.lease = g.lease
 		m.reserve(tx.held[0].emptyScope()) // so that Close finds the lease
 		for _, c := range tx.eng.appendScopes(m.used, nil, tx.all, false) {
 			m.reserve(c)
@@ -55,7 +57,8 @@ func (m *multiTx) hasOvertaken() bool {
 // if it may use others.
 func (g *LongTx) Enter(key []byte) {
 	g.lease.mu.Lock()
-	if g.m.oneCommand = true; key != nil {
+	g.m.oneCommand = true
+	if key != nil {
 		g.m.lockStripe(g.lease.eng.stripe(HashOf(key)))
 	} else {
 		g.m.lockStripes()
@@ -71,10 +74,12 @@ func (g *LongTx) Leave() {
 
 // End returns the transaction to its locking state before BeginLong.
 func (g *LongTx) End() {
-	l, m := g.lease, g.m
+	l := g.lease
+	m := g.m
 	l.mu.Lock()
 	close(l.longDone)
-	if l.longDone = nil; g.borrowed {
+	l.longDone = nil
+	if g.borrowed {
 		m.lockStripes()
 		return
 	}

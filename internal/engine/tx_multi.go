@@ -26,7 +26,9 @@ func (e *Engine) newMultiTx() *multiTx {
 	m, _ := e.multiTxPool.Get().(*multiTx)
 	if m == nil {
 		m = new(multiTx)
-		m.tx.eng, m.tx.multi, m.tx.held = e, m, m.tx.one[:]
+		m.tx.eng = e
+		m.tx.multi = m
+		m.tx.held = m.tx.one[:]
 	}
 	return m
 }
@@ -36,13 +38,18 @@ const maxRetainedScopes = 1024
 
 // free returns m to the pool.
 func (m *multiTx) free() {
-	if m.used = m.used[:0]; cap(m.used) > maxRetainedScopes {
+	m.used = m.used[:0]
+	if cap(m.used) > maxRetainedScopes {
 		m.used = nil
 	}
 	if m.tx.want != nil || m.tx.conflicts != nil {
-		m.tx.want, m.tx.conflicts = nil, nil
+		m.tx.want = nil
+		m.tx.conflicts = nil
 	}
-	m.queued, m.hasLast, m.unlocked, m.oneCommand = false, false, false, false
+	m.queued = false
+	m.hasLast = false
+	m.unlocked = false
+	m.oneCommand = false
 	m.tx.eng.multiTxPool.Put(m)
 }
 
@@ -71,7 +78,8 @@ func (m *multiTx) reserve(c scope) {
 // reserveUncontended is the fast path of Lease.Begin. It reserves keys and reports true, unless another caller holds or
 // awaits one of them, or the engine is closed.
 func (m *multiTx) reserveUncontended(keys []Key) bool {
-	e, ok := m.tx.eng, true
+	e := m.tx.eng
+	ok := true
 	for i := range keys {
 		m.addStripe(e.stripe(keys[i].Hash))
 	}
@@ -82,7 +90,8 @@ func (m *multiTx) reserveUncontended(keys []Key) bool {
 		t := e.stripe(keys[i].Hash).reserved
 		ok = t == nil || t.whole.idle() && t.find(keys[i].Hash) == nil
 	}
-	if ok = ok && !e.closed.Load(); ok {
+	ok = ok && !e.closed.Load()
+	if ok {
 		m.start()
 		for i := range keys {
 			m.reserve(e.keyScope(keys[i].Hash, m.tx.reader))
@@ -115,7 +124,8 @@ func (m *multiTx) addWanted() {
 // lockStripe locks s for a command of the lease.
 func (m *multiTx) lockStripe(s *stripe) {
 	s.lockSpinning()
-	m.tx.held, m.unlocked = m.tx.held[:1], false
+	m.tx.held = m.tx.held[:1]
+	m.unlocked = false
 	m.tx.held[0] = s
 }
 
@@ -131,7 +141,8 @@ func (m *multiTx) lockStripes() {
 			held = append(held, s)
 		}
 	}
-	m.tx.held, m.unlocked = held, false
+	m.tx.held = held
+	m.unlocked = false
 }
 
 // unlockStripes unlocks the stripes after a command of the lease, unless they are unlocked already.
@@ -148,7 +159,9 @@ func (m *multiTx) unlockStripes() {
 		}
 		s.unlock()
 	}
-	m.unlocked, m.hasLast, m.tx.all = true, false, false
+	m.unlocked = true
+	m.hasLast = false
+	m.tx.all = false
 }
 
 // relock locks the stripes again if BeginRead has unlocked them.
@@ -161,7 +174,9 @@ func (tx *Tx) relock() {
 
 // use keeps other callers from c, which must be available, until the transaction ends.
 func (m *multiTx) use(c scope) {
-	if m.last, m.hasLast = c.hash, !c.whole; m.lease != nil {
+	m.last = c.hash
+	m.hasLast = !c.whole
+	if m.lease != nil {
 		m.addStripe(c.s)
 		m.reserve(c)
 	} else if !slices.Contains(m.used[max(len(m.used)-4, 0):], c) {

@@ -77,7 +77,8 @@ type requestQueue struct {
 func (e *Engine) newTicket() uint64 { return e.tickets.Add(1) }
 
 func (q *requestQueue) insert(p *place, now time.Time) {
-	p.prev, p.next = q.last, nil
+	p.prev = q.last
+	p.next = nil
 	if q.last != nil && q.last.r.ticket > p.r.ticket { // a request that returns is usually among the oldest
 		for p.next = q.first; p.next.r.ticket < p.r.ticket; {
 			p.next = p.next.next
@@ -101,7 +102,8 @@ func (q *requestQueue) insert(p *place, now time.Time) {
 
 func (q *requestQueue) remove(p *place) {
 	if p.prev == nil {
-		if q.first = p.next; q.first != nil {
+		q.first = p.next
+		if q.first != nil {
 			q.advance()
 		}
 	} else {
@@ -179,8 +181,11 @@ func (a *claimant) blocker(scopes ...scope) (at scope, blocked bool) {
 		if x == nil {
 			continue
 		}
-		if at, blocked = c, true; !x.whole {
-			at.hash, at.whole = x.hash, false
+		at = c
+		blocked = true
+		if !x.whole {
+			at.hash = x.hash
+			at.whole = false
 		}
 		if held {
 			break
@@ -221,7 +226,8 @@ func (r *request) mustRestart(scopes []scope) bool {
 // wait. The caller must then call leave. The error is that of ctx, or ErrRestart if r must not wait.
 func (r *request) wait(ctx context.Context) error {
 	if !r.queued {
-		r.queued, r.wakeup = true, make(chan struct{}, 1)
+		r.queued = true
+		r.wakeup = make(chan struct{}, 1)
 	}
 	if len(r.scopes) == 1 && !r.scopes[0].whole {
 		_, _, err := r.waitFor(ctx, r.scopes, 0)
@@ -243,14 +249,16 @@ func (r *request) wait(ctx context.Context) error {
 func (r *request) waitFor(ctx context.Context, scopes []scope, d time.Duration) (at scope, blocked bool, err error) {
 	var timeout <-chan time.Time
 	for slept, late := false, false; err == nil; slept = true {
-		if at, blocked = r.blocker(scopes...); !blocked || late {
+		at, blocked = r.blocker(scopes...)
+		if !blocked || late {
 			break
 		}
 		if r.mustRestart(scopes) {
 			return at, true, ErrRestart
 		}
 		if !slept {
-			if r.moveTo(scopes); d != 0 {
+			r.moveTo(scopes)
+			if d != 0 {
 				t := time.NewTimer(d)
 				defer t.Stop()
 				timeout = t.C
@@ -277,7 +285,8 @@ func (r *request) sleep(ctx context.Context, timeout <-chan time.Time) (late boo
 
 // moveTo adds r to the queues of the scopes, and removes it from its previous queues.
 func (r *request) moveTo(scopes []scope) {
-	places, now := make([]place, len(scopes)), time.Now()
+	places := make([]place, len(scopes))
+	now := time.Now()
 	for i, c := range scopes {
 		x := c.reservation()
 		x.wake(true)
@@ -311,7 +320,8 @@ func (e *Engine) await(ctx context.Context, locks []*stripe, scopes []scope, lon
 	a.ticket = e.newTicket()
 	r := &request{claimant: a, scopes: slices.Clone(scopes), locks: slices.Clone(locks)}
 	err := r.wait(ctx)
-	if r.leave(); err != nil {
+	r.leave()
+	if err != nil {
 		unlockStripes(locks)
 	}
 	return err

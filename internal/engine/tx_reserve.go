@@ -125,11 +125,15 @@ func (t *reservations) add(hash uint64) *reservation {
 	if x == nil {
 		x = &reservation{s: t.whole.s}
 	}
-	if t.len++; t.len > len(t.buckets) {
+	t.len++
+	if t.len > len(t.buckets) {
 		t.resize(4 * len(t.buckets))
 	}
 	b := t.bucket(hash)
-	x.hash, x.next, *b, t.spare = hash, *b, x, nil
+	x.hash = hash
+	x.next = *b
+	*b = x
+	t.spare = nil
 	return x
 }
 
@@ -138,8 +142,11 @@ func (t *reservations) remove(x *reservation) {
 	for *p != x {
 		p = &(*p).next
 	}
-	*p, x.next, t.spare = x.next, nil, x
-	if t.len--; len(t.buckets) > minBuckets && t.len < len(t.buckets)/16 {
+	*p = x.next
+	x.next = nil
+	t.spare = x
+	t.len--
+	if len(t.buckets) > minBuckets && t.len < len(t.buckets)/16 {
 		t.resize(len(t.buckets) / 4)
 	}
 }
@@ -149,8 +156,11 @@ func (t *reservations) resize(buckets int) {
 	t.buckets = make([]*reservation, buckets)
 	for _, x := range old {
 		for x != nil {
-			b, next := t.bucket(x.hash), x.next
-			x.next, *b, x = *b, x, next
+			b := t.bucket(x.hash)
+			next := x.next
+			x.next = *b
+			*b = x
+			x = next
 		}
 	}
 }
@@ -274,7 +284,8 @@ func (x *reservation) release(l *Lease) {
 	} else {
 		last := len(x.readers) - 1
 		x.readers[slices.Index(x.readers, l)] = x.readers[last]
-		x.readers[last], x.readers = nil, x.readers[:last]
+		x.readers[last] = nil
+		x.readers = x.readers[:last]
 	}
 	x.vacated()
 }

@@ -71,7 +71,8 @@ func (s *stripe) beginShared(readers *bravo.Readers) *Tx {
 	x, _ := s.eng.sharedTxPool.Get().(*sharedTx)
 	if x == nil {
 		x = new(sharedTx)
-		x.tx.eng, x.tx.shared = s.eng, x
+		x.tx.eng = s.eng
+		x.tx.shared = x
 	}
 	x.readers = readers
 	if x.tx.one[0] != s {
@@ -83,8 +84,11 @@ func (s *stripe) beginShared(readers *bravo.Readers) *Tx {
 
 // end releases the shared lock and returns x to the pool.
 func (x *sharedTx) end() {
-	s, in, found := x.tx.held[0], x.readers, x.stats
-	x.readers, x.stats = nil, stats{}
+	s := x.tx.held[0]
+	in := x.readers
+	found := x.stats
+	x.readers = nil
+	x.stats = stats{}
 	s.eng.sharedTxPool.Put(x)
 	in.RUnlock(&s.gate, found.hits, found.misses)
 }

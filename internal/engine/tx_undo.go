@@ -68,9 +68,11 @@ func (tx *Tx) revert(r undoRecord) {
 
 // savePacked logs an undo record that restores the packed string e in database db, and returns the record's copy of e.
 func (tx *Tx) savePacked(e *Entry, db int) *Entry {
-	at, n := len(tx.undoMemory), e.words()
+	at := len(tx.undoMemory)
+	n := e.words()
 	if at+n > cap(tx.undoMemory) { // the records keep the previous block alive
-		at, tx.undoMemory = 0, make([]uint32, 0, max(4*n, minUndoWords))
+		at = 0
+		tx.undoMemory = make([]uint32, 0, max(4*n, minUndoWords))
 	}
 	tx.undoMemory = tx.undoMemory[:at+n]
 	was := e.copyTo(tx.undoMemory[at:])
@@ -127,7 +129,8 @@ func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
 		return
 	}
 	var name []byte // a copy of k.B that lives as long as the record
-	switch db := k.DB; {
+	db := k.DB
+	switch {
 	case e == nil:
 		saved := Key{slices.Clone(k.B), k.Hash, db}
 		name = saved.B
@@ -136,7 +139,8 @@ func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
 	case e.packed():
 		name = tx.savePacked(e, db).Key()
 	default:
-		saved, restore := Key{e.Key(), k.Hash, db}, e.asObject().saveFields()
+		saved := Key{e.Key(), k.Hash, db}
+		restore := e.asObject().saveFields()
 		name = saved.B
 		tx.retained += 2*inverseSize + int(e.Memory())
 		tx.onUndo(func() {
@@ -168,9 +172,14 @@ func (s *stripe) restoreKey(k Key, old *Entry) {
 // saveFields returns a function that restores the object's own fields. It does not restore the contents of the
 // value.
 func (b *object) saveFields() func() {
-	str, deadline, form, shared := b.str, b.deadline, b.form(), b.shared
+	str := b.str
+	deadline := b.deadline
+	form := b.form()
+	shared := b.shared
 	return func() {
-		b.str, b.deadline, b.shared = str, deadline, shared
+		b.str = str
+		b.deadline = deadline
+		b.shared = shared
 		b.setForm(form)
 	}
 }
@@ -189,7 +198,8 @@ func (tx *Tx) prepareUndo(s *stripe, k Key, e *Entry) {
 	case int64(logged) > b.mem && b.preimage == nil: // a snapshot in progress follows the value's memory
 		tx.saveCopy(s, k, b)
 	case b.coll != nil:
-		coll, was := b.coll, b.coll.Encoding()
+		coll := b.coll
+		was := b.coll.Encoding()
 		tx.logInverse(s, e, 0, func() { coll.Restore(was) })
 	}
 }

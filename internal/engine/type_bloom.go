@@ -69,7 +69,8 @@ func (tx *Tx) BloomAdd(k Key, items ...[]byte) (added []bool, full, err error) {
 		if isNew, full = f.Add(item, undo); full != nil {
 			break
 		}
-		if added = append(added, isNew); isNew {
+		added = append(added, isNew)
+		if isNew {
 			recorded = append(recorded, item)
 		}
 	}

@@ -80,10 +80,13 @@ func (hashKind) visit(coll Collection, fixed bool) reader {
 type hashReader struct{ *hash.Visit }
 
 func (r hashReader) each(emit func(parts [][]byte)) {
-	parts, due := make([][]byte, 3), make([]byte, 8)
+	parts := make([][]byte, 3)
+	due := make([]byte, 8)
 	r.Each(func(f, v []byte, deadline int64) {
 		binary.BigEndian.PutUint64(due, uint64(deadline))
-		parts[0], parts[1], parts[2] = f, v, due
+		parts[0] = f
+		parts[1] = v
+		parts[2] = due
 		emit(parts)
 	})
 }
@@ -112,7 +115,8 @@ func (tx *Tx) editHash(k Key) (*stripe, *Entry, error) {
 	if _, err := tx.LiveHash(e); err != nil {
 		return nil, nil, err
 	}
-	if tx.nextEvent = as; tx.mode == writing {
+	tx.nextEvent = as
+	if tx.mode == writing {
 		tx.mode = writingFound // edit has already recorded the access
 	}
 	return tx.edit(k, Hash)
@@ -126,7 +130,9 @@ func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
 	if e == nil {
 		e = tx.create(s, k, Hash, new(hash.Hash))
 	}
-	h, lim, added := e.Hash(), tx.Limits().Hash, 0
+	h := e.Hash()
+	lim := tx.Limits().Hash
+	added := 0
 	if op == effect.HashUpdate && h.NextDeadline() == 0 {
 		op = effect.HashPut // there is no TTL to preserve
 	}
@@ -168,10 +174,12 @@ func (tx *Tx) undoField(s *stripe, e *Entry, field []byte) {
 	if !tx.needsUndo(e.asObject().asKey()) {
 		return
 	}
-	h, lim := e.Hash(), tx.Limits().Hash
+	h := e.Hash()
+	lim := tx.Limits().Hash
 	f := append([]byte(nil), field...)
 	v, had := h.Get(f)
-	old, deadline := append([]byte(nil), v...), h.Deadline(f)
+	old := append([]byte(nil), v...)
+	deadline := h.Deadline(f)
 	tx.logInverse(s, e, 2*sliceSize+len(f)+len(old), func() {
 		if !had {
 			h.Delete(f)
@@ -194,8 +202,10 @@ func (tx *Tx) HashDelete(k Key, fields ...[]byte) (int, error) {
 	}
 	removed := tx.deleteFields(s, e, fields)
 	if removed > 0 {
-		if tx.recordChange(s, k, e, effect.HashDelete, nil, fields...); expired {
-			tx.changes, tx.removals = tx.changes-1, tx.removals+1
+		tx.recordChange(s, k, e, effect.HashDelete, nil, fields...)
+		if expired {
+			tx.changes--
+			tx.removals++
 		}
 	}
 	return removed, nil
@@ -241,7 +251,8 @@ func (tx *Tx) HashDeadline(k Key, at int64, fields ...[]byte) error {
 // expireFields deletes up to expiryBatch expired fields of the hash e, and returns their number.
 func (tx *Tx) expireFields(s *stripe, e *Entry) int {
 	tx.phase |= editing
-	if s.savePreimage(e.asObject()); e.shared() {
+	s.savePreimage(e.asObject())
+	if e.shared() {
 		s.unshare(e.asObject())
 	}
 	k := e.asObject().asKey()
@@ -253,7 +264,8 @@ func (tx *Tx) expireFields(s *stripe, e *Entry) int {
 	if tx.deleteFields(s, e, gone) == 0 {
 		return 0
 	}
-	tx.event, tx.isNew = event.HExpired, false // normally set by edit
+	tx.event = event.HExpired
+	tx.isNew = false // normally set by edit
 	tx.recordChange(s, k, e, effect.HashDelete, nil, gone...)
 	tx.changes--
 	tx.removals++

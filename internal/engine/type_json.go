@@ -55,7 +55,8 @@ func (tx *Tx) JSONEdit(k Key, edit jsondoc.Edit) error {
 		e = tx.create(s, k, JSON, jsondoc.New(jsondoc.Value{}))
 	}
 	doc := e.JSON()
-	if inverse := doc.Apply(edit); tx.needsUndo(k) {
+	inverse := doc.Apply(edit)
+	if tx.needsUndo(k) {
 		undo := inverse
 		undo.At = slices.Clone(undo.At)
 		retained := int64(len(undo.At))
@@ -100,7 +101,8 @@ var jsonOperations = [...]operation{
 func applyJSONEdit(tx *Tx, k Key, ef *effect.Effect) error {
 	edit := jsondoc.Edit{Op: jsondoc.Op(ef.Op - effect.JSONPut), At: ef.Blobs[0]}
 	if n := ef.Ints; len(n) > 0 {
-		edit.Index, edit.Count = int(min(max(n[0], -1), jsondoc.MaxSize)), int(min(max(n[1], -1), jsondoc.MaxSize))
+		edit.Index = int(min(max(n[0], -1), jsondoc.MaxSize))
+		edit.Count = int(min(max(n[1], -1), jsondoc.MaxSize))
 	}
 	for _, text := range ef.Blobs[1:] {
 		v, err := jsondoc.Parse(text, jsondoc.MaxStoredDepth-edit.At.Depth())

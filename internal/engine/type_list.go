@@ -68,7 +68,8 @@ func (tx *Tx) ListPush(k Key, back bool, elements ...[]byte) (int, error) {
 		e = tx.create(s, k, List, list.New())
 	}
 	l := e.List()
-	if n := len(elements); tx.needsUndo(k) {
+	n := len(elements)
+	if tx.needsUndo(k) {
 		tx.logInverse(s, e, 0, func() { l.Delete(endIndex(back, l.Len()-n), n) })
 	}
 	l.PushAll(back, elements, tx.Limits().List)
@@ -230,9 +231,13 @@ func (tx *Tx) ListRemove(k Key, count int, v []byte) (int, error) {
 // matches returns, in ascending order, the indexes of the elements that LREM with count and v removes from l.
 func matches(l *list.List, count int, v []byte) []int {
 	var found []int
-	i, step, forward := 0, 1, count >= 0
+	i := 0
+	step := 1
+	forward := count >= 0
 	if !forward {
-		i, step, count = l.Len()-1, -1, -count
+		i = l.Len() - 1
+		step = -1
+		count = -count
 	}
 	l.Each(i, forward, func(have []byte) bool {
 		if string(have) == string(v) {

@@ -27,7 +27,8 @@ func (setKind) build(parts [][]byte, _ int64, lim *Limits) (Collection, error) {
 }
 
 func (setKind) add(coll Collection, parts [][]byte, lim *Limits) (n int, ok bool) {
-	s, ok := coll.(*set.Set), true
+	s := coll.(*set.Set)
+	ok = true
 	for _, m := range parts {
 		ok = s.Add(m, lim.Set) && ok
 	}
@@ -65,7 +66,8 @@ func (tx *Tx) SetAdd(k Key, members ...[]byte) (int, error) {
 	if e == nil {
 		e = tx.create(s, k, Set, set.New(members[0], lim))
 	}
-	v, added := e.Set(), 0
+	v := e.Set()
+	added := 0
 	for _, m := range members {
 		if !v.Add(m, lim) {
 			continue
@@ -88,7 +90,9 @@ func (tx *Tx) SetRemove(k Key, members ...[]byte) (int, error) {
 	if err != nil || e == nil {
 		return 0, err
 	}
-	v, lim, removed := e.Set(), tx.Limits().Set, 0
+	v := e.Set()
+	lim := tx.Limits().Set
+	removed := 0
 	for _, m := range members {
 		if !v.Remove(m) {
 			continue

@@ -199,7 +199,8 @@ func (tx *Tx) peekStream(k Key) (*stream.Stream, error) {
 }
 
 func applyStreamAdd(tx *Tx, k Key, ef *effect.Effect) error {
-	id, last := decodeIDs(ef.Ints)[0], stream.ID{}
+	id := decodeIDs(ef.Ints)[0]
+	last := stream.ID{}
 	e, err := tx.LookupNoEffects(k)
 	if err != nil {
 		return err

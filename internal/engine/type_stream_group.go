@@ -24,7 +24,8 @@ func (tx *Tx) StreamGroup(k Key, group []byte, last stream.ID, read int64) error
 		}
 	}
 	e.Stream().SetGroup(group, last, read)
-	if ints := append(encodeIDs(last), read); isNew {
+	ints := append(encodeIDs(last), read)
+	if isNew {
 		tx.recordChange(s, k, e, effect.StreamGroup, ints, blobs...)
 	} else {
 		tx.recordMetaChange(s, k, e, effect.StreamGroup, ints, blobs...)
@@ -90,7 +91,9 @@ func (tx *Tx) StreamConsumer(k Key, group, consumer []byte, seen, active int64) 
 		tx.undoConsumer(s, e, g, consumer)
 	}
 	if c := g.Consumer(consumer); c != nil {
-		c.Seen, c.Active, c.Polled = seen, active, 0
+		c.Seen = seen
+		c.Active = active
+		c.Polled = 0
 	} else {
 		e.Stream().AddConsumer(g, consumer, seen, active)
 	}
@@ -199,7 +202,10 @@ func (tx *Tx) StreamDeliverNew(k Key, group, consumer []byte, delivery Delivery)
 		tx.undoConsumer(s, e, g, consumer)
 		tx.undoPending(s, e, g, len(delivery.Entries), func(i int) stream.ID { return delivery.Entries[i] })
 	}
-	g.Last, g.Read, c.Seen, c.Polled = delivery.Last, delivery.Read, delivery.Time, 0
+	g.Last = delivery.Last
+	g.Read = delivery.Read
+	c.Seen = delivery.Time
+	c.Polled = 0
 	if len(delivery.Entries) > 0 {
 		c.Active = delivery.Time
 	}

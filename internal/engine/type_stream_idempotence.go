@@ -16,9 +16,11 @@ func (tx *Tx) StreamWindow(k Key, w stream.Window) error {
 		return err
 	}
 	x := e.Stream()
-	old, d := x.Idempotence(), stream.NewIdempotence(w)
+	old := x.Idempotence()
+	d := stream.NewIdempotence(w)
 	if old != nil {
-		d.Added, d.Duplicates = old.Added, old.Duplicates
+		d.Added = old.Added
+		d.Duplicates = old.Duplicates
 	}
 	if tx.needsUndo(k) {
 		tx.logInverse(s, e, int(old.Bytes()), func() { x.SetIdempotence(old) })
@@ -35,8 +37,10 @@ func (tx *Tx) StreamRemember(k Key, producer, iid []byte, id stream.ID, start ui
 	if err != nil {
 		return err
 	}
-	x, m := e.Stream(), &stream.Message{Producer: string(producer), IID: string(iid), ID: id}
-	undo, before := tx.needsUndo(k), x.Bytes()
+	x := e.Stream()
+	m := &stream.Message{Producer: string(producer), IID: string(iid), ID: id}
+	undo := tx.needsUndo(k)
+	before := x.Bytes()
 	removed := x.Remember(m, start)
 	if undo {
 		retained := len(producer) + len(iid) + int(max(before-x.Bytes(), 0))

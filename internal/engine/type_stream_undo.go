@@ -36,13 +36,16 @@ func (tx *Tx) undoGroup(s *stripe, e *Entry, group []byte) {
 		tx.logInverse(s, e, len(name), func() { x.DropGroup([]byte(name)) })
 		return
 	}
-	name, last, read := g.Name, g.Last, g.Read
+	name := g.Name
+	last := g.Last
+	read := g.Read
 	tx.logInverse(s, e, 0, func() { x.SetGroup([]byte(name), last, read) })
 }
 
 // undoConsumer logs an undo record for creating a consumer or changing its times.
 func (tx *Tx) undoConsumer(s *stripe, e *Entry, g *stream.Group, consumer []byte) {
-	x, group := e.Stream(), g.Name
+	x := e.Stream()
+	group := g.Name
 	c := g.Consumer(consumer)
 	if c == nil {
 		name := string(consumer)
@@ -52,16 +55,23 @@ func (tx *Tx) undoConsumer(s *stripe, e *Entry, g *stream.Group, consumer []byte
 		})
 		return
 	}
-	name, seen, active := c.Name, c.Seen, c.Active
+	name := c.Name
+	seen := c.Seen
+	active := c.Active
 	tx.logInverse(s, e, 0, func() {
 		c := x.Group([]byte(group)).Consumer([]byte(name))
-		c.Seen, c.Active = seen, active
+		c.Seen = seen
+		c.Active = active
 	})
 }
 
 // undoDropConsumer logs an undo record that restores the consumer c and its pending entries.
 func (tx *Tx) undoDropConsumer(s *stripe, e *Entry, g *stream.Group, c *stream.Consumer) {
-	x, group, name, seen, active := e.Stream(), g.Name, c.Name, c.Seen, c.Active
+	x := e.Stream()
+	group := g.Name
+	name := c.Name
+	seen := c.Seen
+	active := c.Active
 	pending := make([]stream.Pending, 0, c.Pending())
 	g.EachOf(c, stream.ID{}, func(p stream.Pending) bool {
 		pending = append(pending, p)
@@ -86,7 +96,9 @@ type pendingState struct {
 // undoPending logs an undo record for delivering or acknowledging n entries. id returns their IDs, which may
 // repeat.
 func (tx *Tx) undoPending(s *stripe, e *Entry, g *stream.Group, n int, id func(i int) stream.ID) {
-	x, group, states := e.Stream(), g.Name, make([]pendingState, n)
+	x := e.Stream()
+	group := g.Name
+	states := make([]pendingState, n)
 	for i := range states {
 		if p, ok := g.Find(id(i)); ok {
 			states[i] = pendingState{p, g.OwnerName(p), true}

@@ -137,7 +137,8 @@ func (s *stripe) overwrite(e *Entry, value []byte, n int, as form) {
 // called beginOverwrite. A later time leaves the expiry heap unchanged.
 func (s *stripe) moveDeadline(db int, e *Entry, deadline int64) {
 	was := e.Deadline()
-	if e.setPackedDeadline(deadline); deadline < was && deadline < s.space(db).expiryOf(e) {
+	e.setPackedDeadline(deadline)
+	if deadline < was && deadline < s.space(db).expiryOf(e) {
 		s.space(db).setExpiry(e, 0, deadline)
 		s.eng.timer.arm(deadline)
 	}
@@ -218,7 +219,8 @@ func (tx *Tx) WriteString(k Key, offset int, b []byte) (int, error) {
 	var old []byte
 	if e != nil {
 		old = e.Bytes()
-		p.n, p.deadline = max(p.n, len(old)), e.Deadline()
+		p.n = max(p.n, len(old))
+		p.deadline = e.Deadline()
 	}
 	growing := p.n > max(len(old), maxAlwaysPacked) // an object has spare capacity for the next append
 	if tx.eng.canPack(k.B, p.n) && !growing && (e == nil || e.packed()) {
@@ -259,7 +261,8 @@ func (tx *Tx) undoWrite(s *stripe, k Key, e *Entry, offset, n int) {
 	}
 	str := e.Bytes()
 	over := str[min(offset, len(str)):min(offset+n, len(str))]
-	was, restore := slices.Clone(over), e.asObject().saveFields()
+	was := slices.Clone(over)
+	restore := e.asObject().saveFields()
 	size := inverseSize + len(was)
 	if offset+n > cap(str) { // the string moves, and the record keeps its old buffer alive
 		size += cap(str)
@@ -291,7 +294,8 @@ func (tx *Tx) writeLong(s *stripe, k Key, e *Entry, p packedSpec, offset int, b 
 
 // writeAt copies b into str at offset, and returns str. It grows str and pads it with zeros as needed.
 func writeAt(str []byte, offset int, b []byte) []byte {
-	had, end := len(str), offset+len(b)
+	had := len(str)
+	end := offset + len(b)
 	switch {
 	case end > cap(str):
 		capacity := max(end, cap(str)+cap(str)/4)

@@ -81,10 +81,12 @@ func (zsetKind) visit(coll Collection, fixed bool) reader {
 type zsetReader struct{ *zset.Visit }
 
 func (r zsetReader) each(emit func(parts [][]byte)) {
-	parts, score := make([][]byte, 2), make([]byte, 8)
+	parts := make([][]byte, 2)
+	score := make([]byte, 8)
 	r.Each(func(e zset.Entry) {
 		binary.BigEndian.PutUint64(score, math.Float64bits(e.Score))
-		parts[0], parts[1] = e.Member, score
+		parts[0] = e.Member
+		parts[1] = score
 		emit(parts)
 	})
 }
@@ -104,7 +106,8 @@ func (tx *Tx) ZSetPut(k Key, nextMember func(z *zset.ZSet) (member []byte, score
 		z = new(zset.ZSet)
 	}
 	lim := tx.Limits().ZSet
-	scores, members := make([]int64, 0, 8), make([][]byte, 0, 8)
+	scores := make([]int64, 0, 8)
+	members := make([][]byte, 0, 8)
 	for m, score, ok := nextMember(z); ok; m, score, ok = nextMember(z) {
 		if e == nil {
 			e = tx.create(s, k, ZSet, z)
@@ -113,7 +116,8 @@ func (tx *Tx) ZSetPut(k Key, nextMember func(z *zset.ZSet) (member []byte, score
 			tx.logInverse(s, e, len(m), restoreScore(z, m, lim))
 		}
 		z.Put(m, score, lim)
-		scores, members = append(scores, int64(math.Float64bits(score))), append(members, m)
+		scores = append(scores, int64(math.Float64bits(score)))
+		members = append(members, m)
 	}
 	if len(members) > 0 {
 		tx.recordChange(s, k, e, effect.ZSetPut, scores, members...)
@@ -141,7 +145,8 @@ func (tx *Tx) ZSetRemove(k Key, members ...[]byte) (int, error) {
 	if err != nil || e == nil {
 		return 0, err
 	}
-	z, removed := e.ZSet(), 0
+	z := e.ZSet()
+	removed := 0
 	for _, m := range members {
 		var undo func()
 		if tx.needsUndo(k) {
@@ -178,7 +183,9 @@ func (tx *Tx) ZSetRemoveRange(k Key, first, last int) error {
 
 // undoZSetRange logs an undo record that restores the members with ranks first through last.
 func (tx *Tx) undoZSetRange(s *stripe, e *Entry, first, last int) {
-	z, lim, size := e.ZSet(), tx.Limits().ZSet, 0
+	z := e.ZSet()
+	lim := tx.Limits().ZSet
+	size := 0
 	gone := make([]zset.Entry, 0, last-first+1)
 	z.Each(first, true, func(m zset.Entry) bool {
 		gone = append(gone, zset.Entry{Score: m.Score, Member: bytes.Clone(m.Member)})
@@ -210,7 +217,8 @@ func applyZSetPut(tx *Tx, k Key, ef *effect.Effect) error {
 	}
 	i := -1
 	return tx.ZSetPut(k, func(*zset.ZSet) ([]byte, float64, bool) {
-		if i++; i == len(ef.Blobs) {
+		i++
+		if i == len(ef.Blobs) {
 			return nil, 0, false
 		}
 		return ef.Blobs[i], score(i), true

@@ -30,7 +30,8 @@ type smallTable struct {
 
 // begin makes the arena available to a script.
 func (a *arena) begin() {
-	if a.active = true; a.strings == nil {
+	a.active = true
+	if a.strings == nil {
 		a.strings = new([arenaStrings]str)
 	}
 }
@@ -46,7 +47,9 @@ func (a *arena) end() {
 			*t = smallTable{}
 		}
 	}
-	a.active, a.usedStrings, a.usedTables = false, 0, 0
+	a.active = false
+	a.usedStrings = 0
+	a.usedTables = 0
 }
 
 // disownTables leaves the tables in use to the garbage collector. They may have grown, and the arena must not keep
@@ -64,7 +67,9 @@ func (a *arena) newString(n int) (s *str, b []byte) {
 	if len(a.bytes) <= n { // also for n == 0, whose bytes must not be nil
 		a.bytes = make([]byte, arenaBlock)
 	}
-	s, b, a.bytes = &a.strings[a.usedStrings], a.bytes[:n:n], a.bytes[n:]
+	s = &a.strings[a.usedStrings]
+	b = a.bytes[:n:n]
+	a.bytes = a.bytes[n:]
 	a.usedStrings++
 	s.s = stringOf(b)
 	return s, b
@@ -85,7 +90,8 @@ func (a *arena) newTable(array, hash int) *table {
 		t.array = t.values[:array:array]
 	}
 	if hash > 0 {
-		t.nodes, t.free = t.field[:], hash
+		t.nodes = t.field[:]
+		t.free = hash
 	}
 	return &t.table
 }

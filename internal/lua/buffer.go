@@ -31,7 +31,8 @@ func (b *buffer) reallocate(n int) {
 	size = min(size, maxString) + smallBuffer
 	b.in.heap.hold(size - b.held)
 	old := b.b
-	if b.b = b.in.appendString(make([]byte, 0, size), stringOf(old)); b.held == 0 {
+	b.b = b.in.appendString(make([]byte, 0, size), stringOf(old))
+	if b.held == 0 {
 		b.in.scratch = old
 	}
 	b.held = size
@@ -43,7 +44,8 @@ func (b *buffer) writeByte(c byte) {
 }
 
 func (b *buffer) write(s string) {
-	if b.grow(len(s)); len(s) < bytesPerStep {
+	b.grow(len(s))
+	if len(s) < bytesPerStep {
 		b.b = append(b.b, s...)
 		return
 	}

@@ -50,7 +50,8 @@ func (in *Interp) jsonDecode(s string, c *jsonConfig) value {
 	d := &jsonDecoder{in: in, c: c, src: in.cString(s)}
 	d.next()
 	v := d.value()
-	if d.next(); d.tok.kind != jsonEnd {
+	d.next()
+	if d.tok.kind != jsonEnd {
 		d.expected("the end")
 	}
 	return v
@@ -78,7 +79,8 @@ func (d *jsonDecoder) value() value {
 }
 
 func (d *jsonDecoder) descend() *table {
-	if d.depth++; d.depth > d.c.decodeDepth || d.depth > maxData {
+	d.depth++
+	if d.depth > d.c.decodeDepth || d.depth > maxData {
 		d.in.fail("Found too many nested data structures (%d) at character %d", d.depth, d.at)
 	}
 	d.in.needStack(d.depth * dataStackBytes)
@@ -103,7 +105,8 @@ func (d *jsonDecoder) object() value {
 			d.expected("object key string")
 		}
 		k := d.tok.v
-		if d.next(); d.tok.kind != jsonColon {
+		d.next()
+		if d.tok.kind != jsonColon {
 			d.expected("colon")
 		}
 		d.next()
@@ -126,7 +129,8 @@ func (d *jsonDecoder) array() value {
 // more consumes the comma or the token closer after an element of a JSON array or object, and reports whether
 // another element follows. Any other token raises an error, in which the text expected describes the valid tokens.
 func (d *jsonDecoder) more(closer jsonKind, expected string) bool {
-	switch d.next(); d.tok.kind {
+	d.next()
+	switch d.tok.kind {
 	case closer:
 		return false
 	case jsonComma:
@@ -138,12 +142,15 @@ func (d *jsonDecoder) more(closer jsonKind, expected string) bool {
 }
 
 func (d *jsonDecoder) set(kind jsonKind, v value, n int) {
-	d.tok.kind, d.tok.v = kind, v
+	d.tok.kind = kind
+	d.tok.v = v
 	d.at += n
 }
 
 func (d *jsonDecoder) setError(what string) {
-	d.tok.kind, d.tok.errMsg, d.tok.at = jsonError, what, d.at
+	d.tok.kind = jsonError
+	d.tok.errMsg = what
+	d.tok.at = d.at
 }
 
 func (d *jsonDecoder) next() {
@@ -212,7 +219,8 @@ func (d *jsonDecoder) number(s string) {
 func (d *jsonDecoder) plain() string {
 	from, at := d.at, d.at
 	for at < len(d.src) && d.src[at] != '"' && d.src[at] != '\\' {
-		if at++; at%bytesPerStep == 0 {
+		at++
+		if at%bytesPerStep == 0 {
 			d.in.spend(1)
 		}
 	}

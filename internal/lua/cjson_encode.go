@@ -23,7 +23,8 @@ func (e *jsonEncoder) value(v value, depth int) {
 	case v.n == kindString:
 		e.text(v.str().s)
 	case v.n == kindTable:
-		if depth++; depth > e.c.encodeDepth || depth > maxData {
+		depth++
+		if depth > e.c.encodeDepth || depth > maxData {
 			e.in.fail("Cannot serialise, excessive nesting (%d)", depth)
 		}
 		e.in.needStack(depth * dataStackBytes)
@@ -47,7 +48,8 @@ func (e *jsonEncoder) value(v value, depth int) {
 // length returns the number of elements if t should be encoded as a JSON array, or -1 if it should be encoded as an
 // object.
 func (e *jsonEncoder) length(t *table) int {
-	maxKey, items := 0.0, 0
+	maxKey := 0.0
+	items := 0
 	for k, _, at := t.entryFrom(0); !k.isNil(); k, _, at = t.entryFrom(at) {
 		e.in.spend(1)
 		if f := k.float(); !k.isNumber() || f < 1 || f != math.Floor(f) {
@@ -136,7 +138,8 @@ const jsonPiece = 512
 
 func (e *jsonEncoder) escape(s string) {
 	e.in.spend(len(s) / 16)
-	b, from := e.b, 0
+	b := e.b
+	from := 0
 	for i := range len(s) {
 		c := s[i]
 		if c >= ' ' && c != '"' && c != '\\' && c != '/' && c != 127 {

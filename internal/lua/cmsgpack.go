@@ -89,9 +89,11 @@ func msgNumber(b []byte, f float64) []byte {
 }
 
 func msgInt(b []byte, n int64) []byte {
-	code, size := byte(0xcc), uint64(n)
+	code := byte(0xcc)
+	size := uint64(n)
 	if n < 0 {
-		code, size = 0xd0, 2*uint64(^n) // one more bit for the sign
+		code = 0xd0
+		size = 2 * uint64(^n) // one more bit for the sign
 	}
 	switch {
 	case n >= -32 && n <= 127:
@@ -107,7 +109,8 @@ func msgInt(b []byte, n int64) []byte {
 }
 
 func (b *buffer) packTable(t *table, level int) {
-	count, maxKey := 0, 0.0
+	count := 0
+	maxKey := 0.0
 	array := true
 	for k, _, at := t.entryFrom(0); !k.isNil(); k, _, at = t.entryFrom(at) {
 		b.in.spend(1)
@@ -235,7 +238,8 @@ func (r *msgReader) value() value {
 }
 
 func (r *msgReader) descend() *table {
-	if r.depth++; r.depth > maxData {
+	r.depth++
+	if r.depth > maxData {
 		r.in.fail("stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)")
 	}
 	r.in.needStack(r.depth * dataStackBytes)

@@ -77,7 +77,8 @@ func (c *compiler) recurse(depth int) {
 func (c *compiler) newConstant(s string) *str {
 	c.allocate(textSize + len(s))
 	k := &str{s: stringOf(c.appendString(make([]byte, 0, len(s)), s)), shared: c.chunk.shared}
-	if c.hash(k); k.shared {
+	c.hash(k)
+	if k.shared {
 		c.chunk.size += textSize + len(s)
 	} else {
 		c.chunk.size += valueSize

@@ -56,8 +56,10 @@ func (in *Interp) newThread(fn value) *thread {
 	t.next, t.stop = iter.Pull(func(yield func(struct{}) bool) {
 		t.yield = yield
 		defer func() {
-			if v := recover(); in.raised != nil {
-				t.err, in.raised = in.raised, nil
+			v := recover()
+			if in.raised != nil {
+				t.err = in.raised
+				in.raised = nil
 			} else if v != nil {
 				panic(ctxcall.Recovered(v)) // iter.Pull propagates the panic to the resumer, but not its stack trace
 			}
@@ -81,8 +83,10 @@ func (in *Interp) resume(t *thread, args []value) (ret []value, err *luaError) {
 	held := in.holdings()
 	yielded := in.switchTo(t)
 	in.restore(held)
-	ret, err = t.passed, t.err
-	if t.passed = nil; yielded {
+	ret = t.passed
+	err = t.err
+	t.passed = nil
+	if yielded {
 		t.state = suspended
 		return ret, nil
 	}
@@ -118,7 +122,8 @@ func (in *Interp) closeThread(t *thread) {
 	t.stop()
 	n := len(in.threads) - 1
 	last := in.threads[n]
-	in.threads[t.index], last.index = last, t.index
+	in.threads[t.index] = last
+	last.index = t.index
 	in.threads[n] = nil
 	in.threads = in.threads[:n]
 	*t = thread{state: dead}

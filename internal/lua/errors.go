@@ -22,9 +22,11 @@ func (in *Interp) throw(v value) { in.raise(&luaError{v: v}) }
 func (in *Interp) raise(t *luaError) {
 	switch f := in.frame; {
 	case f.fn != nil:
-		t.source, t.line = f.fn.proto.chunk.source, f.line()
+		t.source = f.fn.proto.chunk.source
+		t.line = f.line()
 	case f.prev != nil:
-		t.source, t.line = "=[C]", -1
+		t.source = "=[C]"
+		t.line = -1
 	}
 	in.rethrow(t)
 }
@@ -77,11 +79,13 @@ func (f *frame) line() int {
 func (in *Interp) level(n int) (f *frame, ok bool) {
 	for f = in.frame; f != nil; f = f.prev {
 		in.work-- // without a poll, because the Host may be the caller
-		if n--; n == 0 {
+		n--
+		if n == 0 {
 			return f, f.prev != nil
 		}
 		if f.tailCalled {
-			if n--; n == 0 {
+			n--
+			if n == 0 {
 				return nil, true
 			}
 		}
@@ -117,7 +121,8 @@ func (in *Interp) argError(n int, text string) {
 	if f := in.frame; f.fn != nil && f.at != nil && f.at.kind != "" {
 		name = f.at.name
 		if f.at.kind == "method" {
-			if n--; n == 0 {
+			n--
+			if n == 0 {
 				in.fail("calling '%s' on bad self (%s)", name, text)
 			}
 		}

@@ -59,7 +59,8 @@ const frameSize = int(unsafe.Sizeof(frame{}))
 // call calls fn and returns its results. args must be at the top of the value stack. Tail calls reuse the frame.
 func (in *Interp) call(fn *function, args []value) []value {
 	if fn.native != nil {
-		if in.steps--; in.steps < 0 {
+		in.steps--
+		if in.steps < 0 {
 			in.checkpoint(args[len(args):])
 		}
 		return fn.native(in, args)
@@ -68,24 +69,30 @@ func (in *Interp) call(fn *function, args []value) []value {
 	if f == nil {
 		f = in.newFrame()
 	}
-	top, stackBytes := in.top, in.stackBytes
+	top := in.top
+	stackBytes := in.stackBytes
 	var sig signal
 	for f.tailCalled = false; ; f.tailCalled = true {
-		if in.stackBytes = stackBytes + fn.proto.stackBytes; in.stackBytes > in.peak {
+		in.stackBytes = stackBytes + fn.proto.stackBytes
+		if in.stackBytes > in.peak {
 			in.growStack(in.stackBytes)
 		}
 		in.frame = f
 		f.begin(fn, args)
-		if in.steps -= fn.proto.steps; in.steps < 0 {
+		in.steps -= fn.proto.steps
+		if in.steps < 0 {
 			in.checkpoint(f.free())
 		}
-		if sig = fn.proto.body(f); sig != sigTailCall {
+		sig = fn.proto.body(f)
+		if sig != sigTailCall {
 			break
 		}
-		fn, args = f.tail, f.prev.push(args[:0], f.ret)
+		fn = f.tail
+		args = f.prev.push(args[:0], f.ret)
 		in.top = top
 	}
-	in.top, in.stackBytes = top, stackBytes
+	in.top = top
+	in.stackBytes = stackBytes
 	in.frame = f.prev
 	if sig == sigNext {
 		return nil
@@ -107,7 +114,8 @@ func (in *Interp) newFrame() *frame {
 // first ones.
 func (f *frame) begin(fn *function, args []value) {
 	p := fn.proto
-	f.fn, f.at = fn, nil
+	f.fn = fn
+	f.at = nil
 	n := len(args)
 	r := args[:0]
 	if p.isVararg {
@@ -181,7 +189,8 @@ func (in *Interp) nativeClosure(f native, a, b value) value {
 		values [2]value
 	}{values: [2]value{a, b}}
 	c.cells = [2]*value{&c.values[0], &c.values[1]}
-	c.native, c.ups = f, c.cells[:]
+	c.native = f
+	c.ups = c.cells[:]
 	return funcOf(&c.function)
 }
 
@@ -213,7 +222,10 @@ func (in *Interp) enterNative(args []value) *frame {
 	if f == nil {
 		f = in.newFrame()
 	}
-	f.fn, f.tailCalled, f.r, f.at = nil, false, args, nativeSite
+	f.fn = nil
+	f.tailCalled = false
+	f.r = args
+	f.at = nativeSite
 	in.frame = f
 	return f
 }
@@ -221,7 +233,8 @@ func (in *Interp) enterNative(args []value) *frame {
 // callMeta calls fn as a metamethod or callback of the running function. As in C Lua, such calls have a much lower
 // nesting limit (maxNative) than ordinary Lua calls.
 func (in *Interp) callMeta(fn value, args []value) []value {
-	if in.nested++; in.nested >= maxNative {
+	in.nested++
+	if in.nested >= maxNative {
 		in.nested--
 		in.fail("C stack overflow")
 	}

@@ -36,7 +36,8 @@ func (c *compiler) function(tree *funcTree, outer int) *proto {
 	g := &gen{compiler: c, tree: tree, outer: outer, size: 1}
 	p := &proto{params: len(tree.params), isVararg: tree.isVararg, arg: -1, line: tree.line, chunk: c.chunk}
 	for _, v := range tree.params {
-		if g.declare(v); v.shared {
+		g.declare(v)
+		if v.shared {
 			p.cells = append(p.cells, v.slot)
 		}
 	}
@@ -53,7 +54,8 @@ func (c *compiler) function(tree *funcTree, outer int) *proto {
 		p.ups = append(p.ups, g.upvalue(v))
 	}
 	p.body = g.block(tree.body)
-	p.size, p.stackBytes = g.size, callStackBytes+g.maxDepth*levelStackBytes
+	p.size = g.size
+	p.stackBytes = callStackBytes + g.maxDepth*levelStackBytes
 	p.steps = g.stepsSince(0)
 	c.chunk.size += protoSize + 16*len(p.ups)
 	return p
@@ -175,17 +177,23 @@ func (g *gen) namedSite(line int, operand *exp) *site {
 		operand = operand.a
 	}
 	s := g.siteAt(line)
-	switch operand = operand.simplified(); operand.op {
+	operand = operand.simplified()
+	switch operand.op {
 	case expLocal:
-		s.kind, s.name = "local", operand.v.name.s
+		s.kind = "local"
+		s.name = operand.v.name.s
 	case expUpvalue:
-		s.kind, s.name = "upvalue", operand.v.name.s
+		s.kind = "upvalue"
+		s.name = operand.v.name.s
 	case expGlobal:
-		s.kind, s.name = "global", operand.str.s
+		s.kind = "global"
+		s.name = operand.str.s
 	case expMethod:
-		s.kind, s.name = "method", operand.str.s
+		s.kind = "method"
+		s.name = operand.str.s
 	case expIndex:
-		s.kind, s.name = "field", "?"
+		s.kind = "field"
+		s.name = "?"
 		if operand.b.op == expString {
 			s.name = operand.b.str.s
 		}

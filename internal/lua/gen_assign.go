@@ -62,7 +62,8 @@ func (g *gen) store(t *exp) func(*frame, value) {
 		up := t.up
 		return func(f *frame, v value) { *f.fn.ups[up] = v }
 	}
-	name, s := text(t.str), g.site(t)
+	name := text(t.str)
+	s := g.site(t)
 	return func(f *frame, v value) { f.in.setIndex(f.free(), tableOf(f.in.globals), name, v, s) }
 }
 
@@ -84,7 +85,10 @@ func (g *gen) assignOne(t, e *exp) exec {
 		}
 	}
 	store := g.store(t)
-	return func(f *frame) signal { store(f, x(f)); return sigNext }
+	return func(f *frame) signal {
+		store(f, x(f))
+		return sigNext
+	}
 }
 
 func (g *gen) assignField(t, e *exp) exec {
@@ -92,7 +96,9 @@ func (g *gen) assignField(t, e *exp) exec {
 		return g.assignNamed(t, e)
 	}
 	evals := g.operands(t.a, t.b, e)
-	o, k, x := evals[0], evals[1], evals[2]
+	o := evals[0]
+	k := evals[1]
+	x := evals[2]
 	s := g.namedSite(t.line, t.a)
 	return func(f *frame) signal {
 		to := o(f)
@@ -114,7 +120,8 @@ func (g *gen) assignField(t, e *exp) exec {
 // assignNamed compiles the assignment t = e, where t is a field with a constant string key, as in obj.name.
 func (g *gen) assignNamed(t, e *exp) exec {
 	o, x := g.pair(t.a, e)
-	name, s := t.b.str, g.namedSite(t.line, t.a)
+	name := t.b.str
+	s := g.namedSite(t.line, t.a)
 	return func(f *frame) signal {
 		to := o(f)
 		v := x(f)

@@ -17,7 +17,8 @@ func (g *gen) chain(e *exp) eval {
 			e.a = &exp{op: expRegister, up: at, a: left}
 			parts = append(parts, left)
 		}
-		e.spine, e = 0, left
+		e.spine = 0
+		e = left
 	}
 	evals := make([]eval, 0, len(parts))
 	for _, part := range slices.Backward(parts) {

@@ -51,7 +51,8 @@ func (g *gen) value(e *exp) eval {
 		t := g.test(e)
 		return func(f *frame) value { return boolean(t(f)) }
 	case expLength:
-		a, s := g.eval(e.a), g.namedSite(e.line, e.a)
+		a := g.eval(e.a)
+		s := g.namedSite(e.line, e.a)
 		return func(f *frame) value { return f.length(a(f), s) }
 	}
 	return g.arith(e)
@@ -80,7 +81,8 @@ func (g *gen) firstValue(list many) eval {
 }
 
 func (g *gen) global(e *exp) eval {
-	name, s := e.str, g.site(e)
+	name := e.str
+	s := g.site(e)
 	return func(f *frame) value {
 		if v := f.in.globals.getStr(name); !v.isNil() {
 			return v
@@ -92,7 +94,8 @@ func (g *gen) global(e *exp) eval {
 func (g *gen) index(e *exp) eval {
 	s := g.namedSite(e.line, e.a)
 	if e.b.op == expString {
-		o, name := g.eval(e.a), e.b.str
+		o := g.eval(e.a)
+		name := e.b.str
 		return func(f *frame) value {
 			t := o(f)
 			if t.n == kindTable {
@@ -104,7 +107,8 @@ func (g *gen) index(e *exp) eval {
 		}
 	}
 	if e.b.op == expNumber && e.b.num == float64(int(e.b.num)) {
-		o, i := g.eval(e.a), int(e.b.num)
+		o := g.eval(e.a)
+		i := int(e.b.num)
 		return func(f *frame) value {
 			t := o(f)
 			if t.n == kindTable {
@@ -129,7 +133,8 @@ func (g *gen) index(e *exp) eval {
 }
 
 func (g *gen) andOr(e *exp) eval {
-	a, b := g.eval(e.a), g.eval(e.b)
+	a := g.eval(e.a)
+	b := g.eval(e.b)
 	and := e.op == expAnd
 	return func(f *frame) value {
 		if v := a(f); v.truth() != and {
@@ -173,7 +178,10 @@ func (g *gen) list(list []*exp) many {
 func (g *gen) many(e *exp) many {
 	free := g.free
 	g.enterLevel()
-	defer func() { g.depth--; g.free = free }()
+	defer func() {
+		g.depth--
+		g.free = free
+	}()
 	switch e.op {
 	case expDots:
 		return func(f *frame) []value { return f.varargs }
@@ -191,7 +199,8 @@ func (g *gen) many(e *exp) many {
 }
 
 func (g *gen) call(e *exp) many {
-	fn, s := g.eval(e.a), g.namedSite(e.line, e.a)
+	fn := g.eval(e.a)
+	s := g.namedSite(e.line, e.a)
 	at := g.reserveRegs(1) // holds the callee, for memory accounting
 	args := g.arguments(e.list)
 	return func(f *frame) []value {
@@ -247,7 +256,8 @@ func (g *gen) method(e *exp) many {
 func (g *gen) target(e *exp) func(f *frame) (*function, []value) {
 	defer g.nestBy(2)()
 	if e.op == expCall {
-		fn, s := g.eval(e.a), g.namedSite(e.line, e.a)
+		fn := g.eval(e.a)
+		s := g.namedSite(e.line, e.a)
 		at := g.reserveRegs(1)
 		args := g.arguments(e.list)
 		return func(f *frame) (*function, []value) {
@@ -258,7 +268,9 @@ func (g *gen) target(e *exp) func(f *frame) (*function, []value) {
 			return f.in.callee(callee, list, s)
 		}
 	}
-	o, of, s := g.eval(e.a), g.namedSite(e.line, e.a), g.namedSite(e.line, e)
+	o := g.eval(e.a)
+	of := g.namedSite(e.line, e.a)
+	s := g.namedSite(e.line, e)
 	at := g.reserveRegs(2) + 1 // the callee, then the first argument
 	args := g.arguments(e.list)
 	name := e.str
@@ -283,7 +295,8 @@ func (g *gen) tailCall(e *exp) exec {
 			f.ret = f.in.call(to, list)
 			return sigReturn
 		}
-		f.tail, f.ret = to, list
+		f.tail = to
+		f.ret = list
 		return sigTailCall
 	}
 }

@@ -17,11 +17,13 @@ func (g *gen) arithLocal(e *exp) eval {
 	if e.op != expAdd && e.op != expSub {
 		return nil
 	}
-	a, b := e.a.register(), e.b.register()
+	a := e.a.register()
+	b := e.b.register()
 	if a < 0 || b < 0 && e.b.op != expNumber {
 		return nil
 	}
-	sa, sb := g.namedSite(e.line, e.a), g.namedSite(e.line, e.b)
+	sa := g.namedSite(e.line, e.a)
+	sb := g.namedSite(e.line, e.b)
 	if b < 0 {
 		return addNumber(e.op, a, e.b.num, sa, sb)
 	}
@@ -64,7 +66,8 @@ func (g *gen) orderLocal(e *exp) test {
 	if a < 0 || e.b.op != expNumber {
 		return nil
 	}
-	y, general := e.b.num, g.order(&exp{op: e.op, line: e.line, a: &exp{op: expParen, a: e.a}, b: e.b})
+	y := e.b.num
+	general := g.order(&exp{op: e.op, line: e.line, a: &exp{op: expParen, a: e.a}, b: e.b})
 	switch e.op {
 	case expLt:
 		return func(f *frame) bool {

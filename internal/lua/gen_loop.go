@@ -5,7 +5,8 @@ import "math"
 // forNum compiles a numeric for loop.
 func (g *gen) forNum(s *stat) exec {
 	defer g.nestBy(1)()
-	at, from := g.free, g.nodes
+	at := g.free
+	from := g.nodes
 	start := g.anchor(g.eval(s.list[0]), s.list[1:]...)
 	limit := g.anchor(g.eval(s.list[1]), s.list[2:]...)
 	step := func(*frame) value { return number(1) }
@@ -17,13 +18,15 @@ func (g *gen) forNum(s *stat) exec {
 	shared := s.vars[0].shared
 	plain := !shared && !s.vars[0].assigned // its register always holds a number
 	body := g.block(s.blocks[0])
-	pos, steps := g.siteAt(s.line), g.stepsSince(from)
+	pos := g.siteAt(s.line)
+	steps := g.stepsSince(from)
 	return func(f *frame) signal {
 		from, to, by := f.bounds(start(f), limit(f), step(f), pos)
 		f.r[at] = value{}
 		// C Lua subtracts the step before it adds it for the first time, which may round.
 		for i := from - by + by; by > 0 && i <= to || by <= 0 && i >= to; i += by {
-			if f.in.steps -= steps; f.in.steps < 0 {
+			f.in.steps -= steps
+			if f.in.steps < 0 {
 				f.checkpoint(pos)
 			}
 			switch {
@@ -59,7 +62,8 @@ func (f *frame) bounds(start, limit, step value, pos *site) (from, to, by float6
 // forIn compiles a generic for loop.
 func (g *gen) forIn(s *stat) exec {
 	defer g.nestBy(1)()
-	state, from := g.free, g.nodes
+	state := g.free
+	from := g.nodes
 	fill := g.fill(s.list, 3)
 	at := g.free
 	for _, v := range s.vars {
@@ -69,12 +73,14 @@ func (g *gen) forIn(s *stat) exec {
 	shared := sharedSlots(s.vars)
 	g.size = max(g.size, at+3)
 	body := g.block(s.blocks[0])
-	pos, steps := g.siteAt(s.line), g.stepsSince(from)
+	pos := g.siteAt(s.line)
+	steps := g.stepsSince(from)
 	return func(f *frame) signal {
 		fill(f)
 		var c cursor
 		for {
-			if f.in.steps -= steps; f.in.steps < 0 {
+			f.in.steps -= steps
+			if f.in.steps < 0 {
 				f.checkpoint(pos)
 			}
 			if !f.step(&c, f.r[state:state+3], f.r[at:at+max(n, 2)], pos) {
@@ -104,7 +110,8 @@ func (f *frame) step(c *cursor, state, vars []value, pos *site) (ok bool) {
 		t := state[1].table()
 		if fn == f.in.inext && state[2].isNumber() {
 			i := int(int32(toInt(state[2].float()))) + 1
-			vars[0], vars[1] = number(float64(i)), t.getInt(i)
+			vars[0] = number(float64(i))
+			vars[1] = t.getInt(i)
 			return !vars[1].isNil()
 		}
 		if fn == f.in.next {

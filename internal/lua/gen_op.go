@@ -60,7 +60,8 @@ func (g *gen) arithConst(e *exp, a eval, sa, sb *site) eval {
 	y := e.b.num
 	switch e.op {
 	case expSub, expAdd:
-		op, by := e.op, y
+		op := e.op
+		by := y
 		if op == expSub {
 			by = -y
 		}
@@ -87,7 +88,10 @@ func (g *gen) arithConst(e *exp, a eval, sa, sb *site) eval {
 func (g *gen) test(e *exp) test {
 	free := g.free
 	g.enterLevel()
-	defer func() { g.depth--; g.free = free }()
+	defer func() {
+		g.depth--
+		g.free = free
+	}()
 	op := e.op
 	if e.spine > maxSpine {
 		op = expNil // let eval split the long chain
@@ -99,10 +103,12 @@ func (g *gen) test(e *exp) test {
 		t := g.test(e.a)
 		return func(f *frame) bool { return !t(f) }
 	case expAnd:
-		a, b := g.test(e.a), g.test(e.b)
+		a := g.test(e.a)
+		b := g.test(e.b)
 		return func(f *frame) bool { return a(f) && b(f) }
 	case expOr:
-		a, b := g.test(e.a), g.test(e.b)
+		a := g.test(e.a)
+		b := g.test(e.b)
 		return func(f *frame) bool { return a(f) || b(f) }
 	case expEq, expNe:
 		return g.equality(e)
@@ -118,7 +124,8 @@ func (g *gen) test(e *exp) test {
 
 func (g *gen) equality(e *exp) test {
 	a, b := g.pair(e.a, e.b)
-	want, s := e.op == expEq, g.site(e)
+	want := e.op == expEq
+	s := g.site(e)
 	return func(f *frame) bool {
 		x := a(f)
 		y := b(f)
@@ -136,7 +143,8 @@ func (g *gen) order(e *exp) test {
 	a, b := g.pair(e.a, e.b)
 	s := g.site(e)
 	var compare func(x, y float64) bool
-	orEqual, swap := e.op == expLe || e.op == expGe, e.op == expGt || e.op == expGe
+	orEqual := e.op == expLe || e.op == expGe
+	swap := e.op == expGt || e.op == expGe
 	switch e.op {
 	case expLt:
 		return func(f *frame) bool {
@@ -194,9 +202,11 @@ func (g *gen) concat(e *exp) eval {
 // describes each operand for error messages.
 func (f *frame) concat(list []value, sites []*site) value {
 	for {
-		from, size := len(list), int64(0)
+		from := len(list)
+		var size int64
 		for from > 0 && (list[from-1].n == kindString || list[from-1].isNumber()) {
-			if from--; list[from].n == kindString {
+			from--
+			if list[from].n == kindString {
 				size += int64(len(list[from].str().s))
 			} else {
 				size += 24

@@ -19,7 +19,8 @@ func (g *gen) anchor(x eval, laterExps ...*exp) eval {
 // volatile returns the local variable that e refers to, if a function call could change that variable because a
 // nested function assigns to it. Otherwise it returns nil.
 func (e *exp) volatile() *variable {
-	if e = e.simplified(); e.op == expLocal && e.v.volatile {
+	e = e.simplified()
+	if e.op == expLocal && e.v.volatile {
 		return e.v
 	}
 	return nil
@@ -38,7 +39,8 @@ func (g *gen) operands(list ...*exp) []eval {
 	}
 	evals := make([]eval, len(list))
 	for i, e := range list {
-		if evals[i] = g.eval(e); e.op > expString && e.op != expLocal {
+		evals[i] = g.eval(e)
+		if e.op > expString && e.op != expLocal {
 			evals[i] = g.anchor(evals[i], list[i+1:]...)
 		}
 	}
@@ -80,5 +82,8 @@ func (g *gen) toRegister(e *exp, code []exec) (eval, []exec) {
 	x := g.eval(e)
 	at := g.reserveRegs(1)
 	read := func(f *frame) value { return f.r[at] }
-	return read, append(code, func(f *frame) signal { f.r[at] = x(f); return sigNext })
+	return read, append(code, func(f *frame) signal {
+		f.r[at] = x(f)
+		return sigNext
+	})
 }

@@ -13,7 +13,10 @@ func (g *gen) stat(s *stat) exec {
 		x = g.assign(s)
 	case statCall:
 		call := g.many(s.list[0])
-		x = func(f *frame) signal { call(f); return sigNext }
+		x = func(f *frame) signal {
+			call(f)
+			return sigNext
+		}
 	case statDo:
 		x = g.block(s.blocks[0])
 	case statWhile:
@@ -42,9 +45,15 @@ func (g *gen) local(s *stat) exec {
 		e := g.eval(s.list[0])
 		g.declare(s.vars[0])
 		if s.vars[0].shared {
-			return func(f *frame) signal { f.r[at] = f.in.cell(e(f)); return sigNext }
+			return func(f *frame) signal {
+				f.r[at] = f.in.cell(e(f))
+				return sigNext
+			}
 		}
-		return func(f *frame) signal { f.r[at] = e(f); return sigNext }
+		return func(f *frame) signal {
+			f.r[at] = e(f)
+			return sigNext
+		}
 	}
 	fill := g.fill(s.list, len(s.vars))
 	g.free = at
@@ -82,7 +91,8 @@ func (g *gen) fill(list []*exp, n int) func(f *frame) {
 	g.free = at + n
 	return func(f *frame) {
 		for i, e := range evals {
-			if v := e(f); i < n {
+			v := e(f)
+			if i < n {
 				f.r[at+i] = v
 			}
 		}
@@ -97,7 +107,8 @@ func (g *gen) fill(list []*exp, n int) func(f *frame) {
 func (g *gen) localFunction(s *stat) exec {
 	v := s.vars[0]
 	g.declare(v)
-	at, shared := v.slot, v.shared
+	at := v.slot
+	shared := v.shared
 	make := g.eval(s.list[0])
 	return func(f *frame) signal {
 		if !shared {
@@ -112,11 +123,14 @@ func (g *gen) localFunction(s *stat) exec {
 
 func (g *gen) while(s *stat) exec {
 	from := g.nodes
-	cond, body := g.test(s.conds[0]), g.block(s.blocks[0])
-	pos, steps := g.siteAt(s.line), g.stepsSince(from)
+	cond := g.test(s.conds[0])
+	body := g.block(s.blocks[0])
+	pos := g.siteAt(s.line)
+	steps := g.stepsSince(from)
 	return func(f *frame) signal {
 		for cond(f) {
-			if f.in.steps -= steps; f.in.steps < 0 {
+			f.in.steps -= steps
+			if f.in.steps < 0 {
 				f.checkpoint(pos)
 			}
 			if s := body(f); s != sigNext {
@@ -134,10 +148,12 @@ func (g *gen) repeat(s *stat) exec {
 	from := g.nodes
 	body := g.statements(s.blocks[0])
 	cond := g.test(s.conds[0])
-	pos, steps := g.siteAt(s.line), g.stepsSince(from)
+	pos := g.siteAt(s.line)
+	steps := g.stepsSince(from)
 	return func(f *frame) signal {
 		for {
-			if f.in.steps -= steps; f.in.steps < 0 {
+			f.in.steps -= steps
+			if f.in.steps < 0 {
 				f.checkpoint(pos)
 			}
 			if s := body(f); s != sigNext {
@@ -164,7 +180,8 @@ func (g *gen) ifStat(s *stat) exec {
 	}
 	switch {
 	case len(blocks) == 1:
-		cond, then := conds[0], blocks[0]
+		cond := conds[0]
+		then := blocks[0]
 		return func(f *frame) signal {
 			if cond(f) {
 				return then(f)
@@ -172,7 +189,9 @@ func (g *gen) ifStat(s *stat) exec {
 			return sigNext
 		}
 	case len(blocks) == 2 && len(conds) == 1:
-		cond, then, other := conds[0], blocks[0], blocks[1]
+		cond := conds[0]
+		then := blocks[0]
+		other := blocks[1]
 		return func(f *frame) signal {
 			if cond(f) {
 				return then(f)
@@ -197,7 +216,10 @@ func (g *gen) ifStat(s *stat) exec {
 func (g *gen) returnStat(s *stat) exec {
 	switch {
 	case len(s.list) == 0:
-		return func(f *frame) signal { f.ret = nil; return sigReturn }
+		return func(f *frame) signal {
+			f.ret = nil
+			return sigReturn
+		}
 	case len(s.list) == 1 && (s.list[0].op == expCall || s.list[0].op == expMethod):
 		return g.tailCall(s.list[0])
 	case len(s.list) == 1 && !s.list[0].isMulti():
@@ -209,5 +231,8 @@ func (g *gen) returnStat(s *stat) exec {
 		}
 	}
 	list := g.list(s.list)
-	return func(f *frame) signal { f.ret = list(f); return sigReturn }
+	return func(f *frame) signal {
+		f.ret = list(f)
+		return sigReturn
+	}
 }

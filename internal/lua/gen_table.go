@@ -18,7 +18,8 @@ func (g *gen) table(e *exp) eval {
 	at := g.reserveRegs(1)
 	var fields []field
 	var last many
-	ints, waiting := 0, 0
+	ints := 0
+	waiting := 0
 	for i, x := range e.list {
 		if key := e.keys[i]; key != nil {
 			free := g.free
@@ -33,14 +34,18 @@ func (g *gen) table(e *exp) eval {
 		}
 		f := field{value: g.eval(x), at: g.reserveRegs(1)}
 		ints++
-		if waiting++; waiting == perFlush {
-			f.flush, waiting = waiting, 0
+		waiting++
+		if waiting == perFlush {
+			f.flush = waiting
+			waiting = 0
 			g.free = at + 1
 		}
 		fields = append(fields, f)
 	}
 	g.chunk.size += 4 * wordSize * cap(fields)
-	array, hash, s := roundSize(ints), roundSize(len(fields)-ints), g.site(e)
+	array := roundSize(ints)
+	hash := roundSize(len(fields) - ints)
+	s := g.site(e)
 	return func(f *frame) value {
 		t := f.in.newTable(array, hash)
 		f.r[at] = tableOf(t)
@@ -64,7 +69,8 @@ func (f *frame) fields(t *table, list []field, s *site) (n int) {
 	for i := range list {
 		x := &list[i]
 		if x.key != nil {
-			k, v := x.key(f), x.value(f)
+			k := x.key(f)
+			v := x.value(f)
 			f.at = s
 			f.in.store(t, k, v)
 			continue

@@ -41,7 +41,8 @@ var noMemory = newStr("not enough memory")
 // The default is DefaultMemory.
 func (in *Interp) SetMemory(limit int) {
 	if h := in.heap; limit != h.limit {
-		h.limit, h.next = limit, min(h.next, limit)
+		h.limit = limit
+		h.next = min(h.next, limit)
 	}
 }
 
@@ -58,17 +59,21 @@ func (in *Interp) Retained() int {
 	if h := in.heap; h.live > 0 || h.used-h.retained > max(least, h.retained/4) {
 		in.ctx = context.Background()
 		h.retained = int(in.measureAll().live)
-		in.ctx, h.used, h.live = nil, h.retained, 0
+		in.ctx = nil
+		h.used = h.retained
+		h.live = 0
 	}
 	return in.heap.retained
 }
 
 // reset prepares the memory accounting for a new script run.
 func (h *heap) reset() {
-	h.building, h.live = 0, 0
+	h.building = 0
+	h.live = 0
 	switch {
 	case len(h.in.registered) == 0: // nothing survives a run
-		h.used, h.next = 0, min(measureInterval, h.limit)
+		h.used = 0
+		h.next = min(measureInterval, h.limit)
 	case h.next == 0 && h.used-h.limit < h.limit/2:
 		h.next = h.used + grace
 	}
@@ -77,7 +82,8 @@ func (h *heap) reset() {
 // charge counts n bytes that are about to be allocated. It raises a Lua error if they would exceed the memory
 // limit.
 func (h *heap) charge(n int) {
-	if h.used += n; h.used > h.next {
+	h.used += n
+	if h.used > h.next {
 		h.measure(n)
 	}
 }
@@ -97,10 +103,13 @@ func (h *heap) measure(n int) {
 	h.used -= n // in case the measurement is canceled
 	h.in.arena.disownTables()
 	w := h.in.measureAll()
-	h.sweep, h.orphans, h.in.steps = true, len(w.orphans) > 0, 0
+	h.sweep = true
+	h.orphans = len(w.orphans) > 0
+	h.in.steps = 0
 	h.live = int(w.live)
 	limit := int64(h.limit)
-	if h.used = int(w.live); w.live > limit || (w.live+w.stale)/2 > limit {
+	h.used = int(w.live)
+	if w.live > limit || (w.live+w.stale)/2 > limit {
 		h.next = 0 // a script that catches the error must not get another interval
 		h.in.outOfMemory()
 	}

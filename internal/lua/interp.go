@@ -76,6 +76,7 @@ func (in *Interp) checkContext() {
 // checkpoint records pos as the current source position and runs the interpreter's periodic cancellation and memory
 // check. Loops call it.
 func (f *frame) checkpoint(pos *site) {
-	f.at, f.spill = pos, nil
+	f.at = pos
+	f.spill = nil
 	f.in.checkpoint(f.free())
 }

@@ -103,7 +103,8 @@ func (l *lexer) skipWhile(f func(byte) bool) { l.at += l.span(l.src[l.at:], f) }
 // count records that the lexer has read n more tokens, or done equivalent work. It raises an error if the source
 // exceeds maxTokens. It also counts the tokens toward the next cancellation check and the memory limit.
 func (l *lexer) count(n int) {
-	if l.tokens += n; l.tokens > maxTokens {
+	l.tokens += n
+	if l.tokens > maxTokens {
 		l.fail(fmt.Sprintf("chunk has more than %d tokens", maxTokens), "")
 	}
 	l.spend(10 * n)
@@ -116,7 +117,8 @@ func (l *lexer) next() lexeme {
 		return lexeme{tok: tokEOF, raw: "<eof>"}
 	}
 	l.count(1)
-	start, c := l.at, l.src[l.at]
+	start := l.at
+	c := l.src[l.at]
 	switch {
 	case isLetter(c):
 		l.skipWhile(isNameByte)
@@ -204,7 +206,8 @@ func (l *lexer) level() int {
 // the error message for a missing closing bracket.
 func (l *lexer) longString(unfinished string) string {
 	level := l.level()
-	if l.at += level + 2; isNewline(l.peek(0)) {
+	l.at += level + 2
+	if isNewline(l.peek(0)) {
 		l.newline()
 	}
 	for from := l.at; ; l.spend(1) {
@@ -266,7 +269,8 @@ func (l *lexer) quoted(quote byte) lexeme {
 	start := l.at
 	plain := func(c byte) bool { return c != quote && c != '\\' && !isNewline(c) }
 	l.at++
-	if l.skipWhile(plain); l.peek(0) == quote {
+	l.skipWhile(plain)
+	if l.peek(0) == quote {
 		l.at++
 		return lexeme{tok: tokString, raw: l.src[start:l.at], s: l.src[start+1 : l.at-1]}
 	}
@@ -280,7 +284,8 @@ func (l *lexer) quoted(quote byte) lexeme {
 	for b, from := make([]byte, 0, size), start; ; from = l.at {
 		l.spend(1)
 		l.skipWhile(plain)
-		switch b = l.appendString(b, l.src[from:l.at]); {
+		b = l.appendString(b, l.src[from:l.at])
+		switch {
 		case l.at >= len(l.src):
 			l.fail("unfinished string", "<eof>")
 		case l.src[l.at] == '\\':

@@ -30,7 +30,8 @@ func baseAssert(in *Interp, args []value) []value {
 }
 
 func baseError(in *Interp, args []value) []value {
-	v, level := arg(args, 1), in.optLong(args, 2, 1)
+	v := arg(args, 1)
+	level := in.optLong(args, 2, 1)
 	if s, ok := toText(v); ok && level > 0 {
 		v = in.text(in.where(level) + clip(s))
 	}
@@ -41,14 +42,19 @@ func baseError(in *Interp, args []value) []value {
 // pcall calls fn in protected mode and returns its results or the Lua error that it raised. Fatal errors, such as
 // cancellation, are not caught.
 func (in *Interp) pcall(fn value, args []value) (ret []value, err *luaError) {
-	at, held := in.stack, in.holdings()
+	at := in.stack
+	held := in.holdings()
 	defer func() {
 		if in.raised == nil || in.raised.fatal != nil {
 			return
 		}
 		_ = recover()
-		err, in.raised = in.raised, nil
-		in.frame, in.top, in.stackBytes, in.nested = at.frame, at.top, at.stackBytes, at.nested
+		err = in.raised
+		in.raised = nil
+		in.frame = at.frame
+		in.top = at.top
+		in.stackBytes = at.stackBytes
+		in.nested = at.nested
 		in.restore(held)
 	}()
 	return in.callFromNative(fn, args), nil
@@ -97,7 +103,8 @@ func (in *Interp) callErrorHandler(handler value, err *luaError, free []value) v
 			return in.text("error in error handling")
 		}
 		var ret []value
-		if ret, err = in.pcall(handler, append(free, err.v)); err == nil {
+		ret, err = in.pcall(handler, append(free, err.v))
+		if err == nil {
 			return first(ret)
 		}
 	}
@@ -180,7 +187,8 @@ func baseType(in *Interp, args []value) []value {
 
 func baseUnpack(in *Interp, args []value) []value {
 	t := in.checkTable(args, 1)
-	from, to := in.optInt(args, 2, 1), in.optEnd(args, 3, t)
+	from := in.optInt(args, 2, 1)
+	to := in.optEnd(args, 3, t)
 	if from > to {
 		return nil
 	}
@@ -310,7 +318,8 @@ func baseLoadString(in *Interp, args []value) []value {
 }
 
 func baseLoad(in *Interp, args []value) []value {
-	fn, name := in.checkFunction(args, 1), "=(load)"
+	fn := in.checkFunction(args, 1)
+	name := "=(load)"
 	if !arg(args, 2).isNil() {
 		name = in.checkText(args, 2)
 	}

@@ -48,7 +48,8 @@ func (in *Interp) checkBits(args []value, n int) uint32 {
 func returnBits(args []value, b uint32) []value { return return1(args, number(float64(int32(b)))) }
 
 func bitToHex(in *Interp, args []value) []value {
-	b, n := in.checkBits(args, 1), 8
+	b := in.checkBits(args, 1)
+	n := 8
 	if len(args) > 1 {
 		n = int(int32(in.checkBits(args, 2)))
 	}

@@ -16,19 +16,23 @@ func stringFormat(in *Interp, args []value) []value {
 	b := in.newBuffer()
 	n := 1
 	for i := 0; i < len(format); i++ {
-		if in.spend(1); format[i] != '%' {
+		in.spend(1)
+		if format[i] != '%' {
 			b.writeByte(format[i])
 			continue
 		}
-		if i++; i < len(format) && format[i] == '%' {
+		i++
+		if i < len(format) && format[i] == '%' {
 			b.writeByte('%')
 			continue
 		}
-		if n++; n > len(args) {
+		n++
+		if n > len(args) {
 			in.argError(n, "no value")
 		}
 		var spec formatSpec
-		if i = spec.parse(in, format, i); i >= len(format) {
+		i = spec.parse(in, format, i)
+		if i >= len(format) {
 			in.fail("invalid option '%%' to 'format'")
 		}
 		in.spend(20)
@@ -62,7 +66,11 @@ func (f *formatSpec) parse(in *Interp, format string, i int) int {
 		in.fail("invalid format (repeated flags)")
 	}
 	has := func(flag string) bool { return strings.Contains(flags, flag) }
-	f.left, f.plus, f.space, f.alt, f.zero = has("-"), has("+"), has(" "), has("#"), has("0") && !has("-")
+	f.left = has("-")
+	f.plus = has("+")
+	f.space = has(" ")
+	f.alt = has("#")
+	f.zero = has("0") && !has("-")
 	number := func() (n int) {
 		for digits := 0; digits < 2 && i < len(format) && isDigit(format[i]); digits++ {
 			n = n*10 + int(format[i]-'0')
@@ -70,7 +78,8 @@ func (f *formatSpec) parse(in *Interp, format string, i int) int {
 		}
 		return n
 	}
-	f.width, f.precision = number(), -1
+	f.width = number()
+	f.precision = -1
 	if i < len(format) && format[i] == '.' {
 		i++
 		f.precision = number()
@@ -156,7 +165,8 @@ func (f *formatSpec) integer(b []byte, sign string, u uint64, verb byte) []byte 
 	}
 	if f.precision >= 0 {
 		f.zero = false
-		if s = strings.Repeat("0", max(f.precision-len(s), 0)) + s; u == 0 && f.precision == 0 {
+		s = strings.Repeat("0", max(f.precision-len(s), 0)) + s
+		if u == 0 && f.precision == 0 {
 			s = ""
 		}
 	}
@@ -219,10 +229,12 @@ func (b *buffer) writeQuoted(s string) {
 	b.writeByte('"')
 	for {
 		n := b.in.span(s, func(c byte) bool { return c != '"' && c != '\\' && c != 0 && !isNewline(c) })
-		if b.write(s[:n]); n == len(s) {
+		b.write(s[:n])
+		if n == len(s) {
 			break
 		}
-		switch b.in.spend(1); s[n] {
+		b.in.spend(1)
+		switch s[n] {
 		case '\r':
 			b.write(`\r`)
 		case 0:

@@ -108,7 +108,8 @@ func stringReverse(in *Interp, args []value) []value {
 }
 
 func stringRep(in *Interp, args []value) []value {
-	s, n := in.checkText(args, 1), in.checkInt(args, 2)
+	s := in.checkText(args, 1)
+	n := in.checkInt(args, 2)
 	if n <= 0 || s == "" {
 		return return1(args, text(constant("")))
 	}
@@ -126,7 +127,8 @@ func stringRep(in *Interp, args []value) []value {
 
 func stringSub(in *Interp, args []value) []value {
 	s := in.checkText(args, 1)
-	from, to := max(relativePos(in.checkLong(args, 2), len(s)), 1), min(relativePos(in.optLong(args, 3, -1), len(s)), len(s))
+	from := max(relativePos(in.checkLong(args, 2), len(s)), 1)
+	to := min(relativePos(in.optLong(args, 3, -1), len(s)), len(s))
 	if from > to {
 		return return1(args, text(constant("")))
 	}
@@ -147,7 +149,8 @@ func (m *meter) isPlain(pattern string) bool {
 
 // find implements string.find or, if the parameter find is false, string.match, which returns only the captures.
 func (in *Interp) find(args []value, find bool) []value {
-	s, p := in.checkText(args, 1), in.checkText(args, 2)
+	s := in.checkText(args, 1)
+	p := in.checkText(args, 2)
 	from := min(max(relativePos(in.optLong(args, 3, 1), len(s))-1, 0), len(s))
 	if find && (arg(args, 4).truth() || in.isPlain(p)) {
 		i := in.indexString(s[from:], p)
@@ -181,14 +184,16 @@ func (in *Interp) find(args []value, find bool) []value {
 }
 
 func stringGmatch(in *Interp, args []value) []value {
-	s, p := in.checkText(args, 1), in.cString(in.checkText(args, 2))
+	s := in.checkText(args, 1)
+	p := in.cString(in.checkText(args, 2))
 	at := 0
 	return return1(args, in.nativeClosure(func(in *Interp, args []value) []value {
 		m := in.matcher(s, p)
 		for ; at <= len(s); at++ {
 			if e := m.begin(at, 0); e >= 0 {
 				from := at
-				if at = e; e == from {
+				at = e
+				if e == from {
 					at++
 				}
 				return m.appendCaptures(args[:0], from, e)
@@ -199,7 +204,8 @@ func stringGmatch(in *Interp, args []value) []value {
 }
 
 func stringGsub(in *Interp, args []value) []value {
-	s, p := in.checkText(args, 1), in.checkText(args, 2)
+	s := in.checkText(args, 1)
+	p := in.checkText(args, 2)
 	by := arg(args, 3)
 	if !by.isNumber() && by.n != kindString && by.n != kindTable && by.n != kindFunction {
 		in.argError(3, "string/function/table expected")
@@ -214,7 +220,8 @@ func stringGsub(in *Interp, args []value) []value {
 		start = 1
 	}
 	b := in.newBuffer()
-	at, n := 0, 0
+	at := 0
+	n := 0
 	for n < limit {
 		e := m.begin(at, start)
 		if e >= 0 {
@@ -262,12 +269,14 @@ func (in *Interp) addValue(b *buffer, m *matcher, repl value, s, e int, free []v
 // %9 to its captures.
 func (in *Interp) addTemplate(b *buffer, m *matcher, repl string, s, e int) {
 	for i := 0; i < len(repl); i++ {
-		if in.spend(1); repl[i] != '%' {
+		in.spend(1)
+		if repl[i] != '%' {
 			b.writeByte(repl[i])
 			continue
 		}
 		c := byte(0) // C reads the terminating NUL here
-		if i++; i < len(repl) {
+		i++
+		if i < len(repl) {
 			c = repl[i]
 		}
 		switch {

@@ -18,9 +18,11 @@ func tableSetn(in *Interp, args []value) []value {
 }
 
 func tableMaxn(in *Interp, args []value) []value {
-	t, maxKey := in.checkTable(args, 1), 0.0
+	t := in.checkTable(args, 1)
+	maxKey := 0.0
 	for k, _, at := t.entryFrom(0); !k.isNil(); k, _, at = t.entryFrom(at) {
-		if in.spend(1); k.isNumber() {
+		in.spend(1)
+		if k.isNumber() {
 			maxKey = max(maxKey, k.float())
 		}
 	}
@@ -28,7 +30,8 @@ func tableMaxn(in *Interp, args []value) []value {
 }
 
 func tableForeach(in *Interp, args []value) []value {
-	t, fn := in.checkTable(args, 1), in.checkFunction(args, 2)
+	t := in.checkTable(args, 1)
+	fn := in.checkFunction(args, 2)
 	for k, v, _ := t.next(value{}); !k.isNil(); {
 		if r := first(in.callValue(fn, args[len(args):], k, v)); !r.isNil() {
 			return return1(args, r)
@@ -42,7 +45,8 @@ func tableForeach(in *Interp, args []value) []value {
 }
 
 func tableForeachi(in *Interp, args []value) []value {
-	t, fn := in.checkTable(args, 1), in.checkFunction(args, 2)
+	t := in.checkTable(args, 1)
+	fn := in.checkFunction(args, 2)
 	for i, n := 1, t.length(); i <= n; i++ {
 		if r := first(in.callValue(fn, args[len(args):], number(float64(i)), t.getInt(i))); !r.isNil() {
 			return return1(args, r)
@@ -96,7 +100,8 @@ func tableConcat(in *Interp, args []value) []value {
 	if !arg(args, 2).isNil() {
 		separator = in.checkText(args, 2)
 	}
-	from, to := in.optInt(args, 3, 1), in.optEnd(args, 4, t)
+	from := in.optInt(args, 3, 1)
+	to := in.optEnd(args, 4, t)
 	b := in.newBuffer()
 	for i := from; i <= to; i++ {
 		if !b.writeValue(t.getInt(i)) {
@@ -152,7 +157,9 @@ func (s *sorter) before(a, b value) bool {
 
 // order swaps elements i and j if element j sorts before element i.
 func (s *sorter) order(i, j int) {
-	if a, b := s.get(i), s.get(j); s.before(b, a) {
+	a := s.get(i)
+	b := s.get(j)
+	if s.before(b, a) {
 		s.set(i, b)
 		s.set(j, a)
 	}
@@ -165,7 +172,9 @@ func (s *sorter) sort(lo, up int) {
 			return
 		}
 		mid := lo + (up-lo)/2
-		if m, a := s.get(mid), s.get(lo); s.before(m, a) {
+		m := s.get(mid)
+		a := s.get(lo)
+		if s.before(m, a) {
 			s.set(mid, a)
 			s.set(lo, m)
 		} else if b := s.get(up); s.before(b, m) {
@@ -206,11 +215,13 @@ func (s *sorter) partition(lo, up, mid int) int {
 		if j < i {
 			break
 		}
-		a, b := s.get(i), s.get(j)
+		a := s.get(i)
+		b := s.get(j)
 		s.set(i, b)
 		s.set(j, a)
 	}
-	a, b := s.get(up-1), s.get(i)
+	a := s.get(up - 1)
+	b := s.get(i)
 	s.set(up-1, b)
 	s.set(i, a)
 	return i

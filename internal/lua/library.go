@@ -39,9 +39,11 @@ func (in *Interp) Load(ctx context.Context, h Host, source []byte) (*Library, er
 	if err != nil {
 		return nil, &Error{Text: "ERR Error compiling function: " + err.Error()}
 	}
-	in.globals, in.library = in.loadGlobals, &Library{Name: name, Size: p.chunk.size}
+	in.globals = in.loadGlobals
+	in.library = &Library{Name: name, Size: p.chunk.size}
 	defer func() { in.library = nil }()
-	l, before := in.library, len(in.registered)
+	l := in.library
+	before := len(in.registered)
 	register := func() value {
 		in.call(&function{proto: p}, in.chunks[0][:0])
 		return value{}
@@ -69,7 +71,8 @@ func loadError(e *Error) error {
 func (in *Interp) Call(ctx context.Context, h Host, f *Function, keys, args [][]byte, w *wire.Writer) error {
 	return asError(in.run(ctx, h, f.Name, w, func() value {
 		in.globals = in.callGlobals
-		k, a := in.newTable(0, 0), in.newTable(0, 0)
+		k := in.newTable(0, 0)
+		a := in.newTable(0, 0)
 		in.pin(tableOf(k))
 		in.pin(tableOf(a))
 		in.fillArray(k, keys)
@@ -105,7 +108,10 @@ func redisRegister(in *Interp, args []value) []value {
 		errMsg = "redis.register_function can only be called on FUNCTION LOAD command"
 	case !in.validName(f.Name):
 		errMsg = strings.TrimPrefix(shebang.ErrName.Error(), "ERR ")
-	case slices.ContainsFunc(l.Functions, func(o *Function) bool { in.spend(1); return in.equalStrings(o.Name, f.Name) }):
+	case slices.ContainsFunc(l.Functions, func(o *Function) bool {
+		in.spend(1)
+		return in.equalStrings(o.Name, f.Name)
+	}):
 		errMsg = "Function already exists in the library"
 	}
 	if errMsg != "" {
@@ -150,7 +156,8 @@ func (f *Function) parseNamedArgs(in *Interp, args value) (errMsg string) {
 				return "function_name argument given to redis.register_function must be a string"
 			}
 		case "description":
-			if f.Description, f.HasDescription = toText(v); !f.HasDescription {
+			f.Description, f.HasDescription = toText(v)
+			if !f.HasDescription {
 				return "description argument given to redis.register_function must be a string"
 			}
 		case "callback":

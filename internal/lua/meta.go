@@ -45,7 +45,8 @@ func (in *Interp) index(free []value, o, k value, s *site) value {
 			if v := t.get(k); !v.isNil() || t.meta == nil {
 				return v
 			}
-			if h = t.meta.getStr(nameIndex); h.isNil() {
+			h = t.meta.getStr(nameIndex)
+			if h.isNil() {
 				return value{}
 			}
 		} else if h = in.metamethod(o, nameIndex); h.isNil() {
@@ -146,7 +147,8 @@ func (f *frame) arith(op expOp, a, b value, sa, sb *site) value {
 	}
 	if h.isNil() {
 		if ok {
-			a, sa = b, sb
+			a = b
+			sa = sb
 		}
 		f.in.typeError("perform arithmetic on", a, sa)
 	}
@@ -225,7 +227,9 @@ func (in *Interp) lessEqual(free []value, a, b value) bool {
 }
 
 func (in *Interp) orderError(a, b value) {
-	if x, y := a.typeName(), b.typeName(); x == y {
+	x := a.typeName()
+	y := b.typeName()
+	if x == y {
 		in.fail("attempt to compare two %s values", x)
 	} else {
 		in.fail("attempt to compare %s with %s", x, y)

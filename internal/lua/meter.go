@@ -19,7 +19,8 @@ const (
 // spend counts the given amount of work, and polls for cancellation if enough work has accumulated since the last
 // poll. It polls at most once per call, so long operations must call it repeatedly.
 func (m *meter) spend(steps int) {
-	if m.work -= steps; m.work < 0 {
+	m.work -= steps
+	if m.work < 0 {
 		m.refill()
 	}
 }
@@ -117,7 +118,8 @@ func (m *meter) indexString(s, sub string) int {
 			continue
 		}
 		m.spend(1 + i/bytesPerStep)
-		if at += i; len(s)-at >= len(sub) && m.equalStrings(s[at:at+len(sub)], sub) {
+		at += i
+		if len(s)-at >= len(sub) && m.equalStrings(s[at:at+len(sub)], sub) {
 			return at
 		}
 		at++

@@ -76,7 +76,8 @@ func (m *meter) parseWord(s string) (f float64, n int) {
 	case has("inf"):
 		return math.Inf(1), len("inf")
 	case has("nan("):
-		if n = 4 + m.span(s[4:], isNameByte); n < len(s) && s[n] == ')' {
+		n = 4 + m.span(s[4:], isNameByte)
+		if n < len(s) && s[n] == ')' {
 			return math.NaN(), n + 1
 		}
 		return math.NaN(), len("nan")
@@ -89,7 +90,8 @@ func (m *meter) parseWord(s string) (f float64, n int) {
 // digits returns the number of digits at the start of s.
 func (m *meter) digits(s string, hex bool) (n int) {
 	for n < len(s) && (isDigit(s[n]) || hex && 'a' <= s[n]|0x20 && s[n]|0x20 <= 'f') {
-		if n++; n%bytesPerStep == 0 {
+		n++
+		if n%bytesPerStep == 0 {
 			m.spend(2)
 		}
 	}
@@ -157,14 +159,17 @@ func isZero(c byte) bool { return c == '0' }
 // 10^scale. It keeps at most maxDigits digits. If it drops any nonzero digit, it appends a "1", so that the result
 // still rounds to the same float64 as s.
 func (m *meter) significant(s string) (digits string, scale int64) {
-	whole, fraction := s, ""
+	whole := s
+	fraction := ""
 	if i := m.indexByte(s, '.'); i >= 0 {
 		whole, fraction = s[:i], s[i+1:]
 	}
 	whole = whole[m.span(whole, isZero):]
-	if scale = int64(len(whole)); whole == "" {
+	scale = int64(len(whole))
+	if whole == "" {
 		zeros := m.span(fraction, isZero)
-		fraction, scale = fraction[zeros:], -int64(zeros)
+		fraction = fraction[zeros:]
+		scale = -int64(zeros)
 	}
 	i := min(len(whole), maxDigits)
 	j := min(len(fraction), maxDigits-i)
@@ -196,7 +201,8 @@ func (m *meter) parseBase(s string, base int) (float64, bool) {
 	if base == 16 && len(s) > 2 && s[0] == '0' && s[1]|0x20 == 'x' {
 		s = s[2:]
 	}
-	n, overflow := uint64(0), false
+	var n uint64
+	overflow := false
 	size := m.span(s, func(c byte) bool {
 		digit := uint64(c - '0')
 		if !isDigit(c) {

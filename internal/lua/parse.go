@@ -52,7 +52,8 @@ func (p *parser) constant(s string) *str {
 	p.spend(len(s) / bytesPerStep)
 	c := p.strings[s]
 	if c == nil {
-		if c = constants[s]; c == nil {
+		c = constants[s]
+		if c == nil {
 			c = p.newConstant(s)
 		}
 		p.strings[c.s] = c
@@ -63,7 +64,8 @@ func (p *parser) constant(s string) *str {
 func (p *parser) advance() {
 	p.lastLine = p.line
 	if p.peeked {
-		p.cur, p.peeked = p.ahead, false
+		p.cur = p.ahead
+		p.peeked = false
 		return
 	}
 	p.cur = p.next()
@@ -111,7 +113,8 @@ func (p *parser) name() string {
 // enter increments the syntactic nesting depth, and raises an error if it exceeds maxNesting. The caller undoes it
 // with p.leave.
 func (p *parser) enter() {
-	if p.depth++; p.depth > maxNesting {
+	p.depth++
+	if p.depth > maxNesting {
 		p.fail("chunk has too many syntax levels", "")
 	}
 	p.recurse(p.depth)
@@ -158,7 +161,8 @@ func (p *parser) lookup(name *str) *variable {
 	p.compared %= perToken
 	for fn := p.fn; fn != nil; fn = fn.parent {
 		for i := len(fn.active) - 1; i >= 0; i-- {
-			if p.compared++; fn.active[i].name == name {
+			p.compared++
+			if fn.active[i].name == name {
 				return fn.active[i]
 			}
 		}

@@ -88,9 +88,11 @@ func (p *parser) simple() *exp {
 	e := &exp{line: p.line}
 	switch p.cur.tok {
 	case tokNumber:
-		e.op, e.num = expNumber, p.cur.num
+		e.op = expNumber
+		e.num = p.cur.num
 	case tokString:
-		e.op, e.str = expString, p.constant(p.cur.s)
+		e.op = expString
+		e.str = p.constant(p.cur.s)
 	case tokNil:
 		e.op = expNil
 	case tokTrue:
@@ -101,7 +103,8 @@ func (p *parser) simple() *exp {
 		if !p.fn.isVararg {
 			p.syntax("cannot use '...' outside a vararg function")
 		}
-		e.op, p.fn.needsArg = expDots, false
+		e.op = expDots
+		p.fn.needsArg = false
 	case '{':
 		return p.table()
 	case tokFunction:
@@ -200,14 +203,16 @@ func (p *parser) table() *exp {
 			p.expect('=')
 		case tokName:
 			if !p.peeked {
-				p.ahead, p.peeked = p.next(), true
+				p.ahead = p.next()
+				p.peeked = true
 			}
 			if p.ahead.tok == '=' {
 				key = &exp{op: expString, str: p.constant(p.name()), line: p.line}
 				p.advance()
 			}
 		}
-		e.keys, e.list = append(e.keys, key), append(e.list, p.expression())
+		e.keys = append(e.keys, key)
+		e.list = append(e.list, p.expression())
 		if !p.accept(',') && !p.accept(';') {
 			break
 		}
@@ -229,7 +234,8 @@ func (p *parser) body(method bool, line int) *exp {
 	p.expect('(')
 	for p.cur.tok != ')' {
 		if p.accept(tokDots) {
-			fn.isVararg, fn.needsArg = true, true
+			fn.isVararg = true
+			fn.needsArg = true
 			break
 		}
 		if p.cur.tok != tokName {
@@ -251,6 +257,7 @@ func (p *parser) body(method bool, line int) *exp {
 	p.expect(')')
 	fn.body = p.block()
 	p.checkMatch(tokEnd, tokFunction, line)
-	p.fn, p.loops = fn.parent, loops
+	p.fn = fn.parent
+	p.loops = loops
 	return &exp{op: expFunction, fn: fn, line: p.lastLine}
 }

@@ -39,7 +39,8 @@ func (m *matcher) begin(s, p int) int {
 // match matches m.pat[p:] at offset s of the subject and returns the end offset of the match, or -1. It enforces
 // the recursion limit.
 func (m *matcher) match(s, p int) int {
-	if m.depth++; m.depth > maxPattern {
+	m.depth++
+	if m.depth > maxPattern {
 		m.in.fail("pattern too complex")
 	}
 	m.in.needStack(m.depth * patternStackBytes)
@@ -74,7 +75,8 @@ func (m *matcher) try(s, p int) int {
 				if end < 0 {
 					return -1
 				}
-				s, p = end, next
+				s = end
+				p = next
 				continue
 			}
 		}
@@ -105,7 +107,8 @@ func (m *matcher) try(s, p int) int {
 			if !fits {
 				return -1
 			}
-			s, p = s+1, end
+			s++
+			p = end
 		}
 	}
 }
@@ -125,7 +128,8 @@ func (m *matcher) special(s, p int) (end, next int, ok bool) {
 			m.in.fail("missing '[' after '%%f' in pattern")
 		}
 		after := m.classEnd(p)
-		before, here := byte(0), byte(0)
+		var before byte
+		var here byte
 		if s > 0 {
 			before = m.src[s-1]
 		}
@@ -200,13 +204,15 @@ func (m *matcher) matchBalance(s, p int) int {
 		return -1
 	}
 	for depth := 1; ; {
-		if s++; s >= len(m.src) {
+		s++
+		if s >= len(m.src) {
 			return -1
 		}
 		m.scanned(s)
 		switch m.src[s] {
 		case m.pat[p+1]:
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return s + 1
 			}
 		case m.pat[p]:
@@ -256,10 +262,12 @@ func (m *matcher) classEnd(p int) int {
 			p++
 		}
 		for first := true; first || p < len(m.pat) && m.pat[p] != ']'; first = false {
-			if m.in.spend(1); p >= len(m.pat) {
+			m.in.spend(1)
+			if p >= len(m.pat) {
 				break
 			}
-			if p++; m.pat[p-1] == '%' && p < len(m.pat) {
+			p++
+			if m.pat[p-1] == '%' && p < len(m.pat) {
 				p++
 			}
 		}

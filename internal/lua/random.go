@@ -51,7 +51,8 @@ func mathRandom(in *Interp, args []value) []value {
 	case 1:
 		high = in.checkInt(args, 1)
 	case 2:
-		low, high = in.checkInt(args, 1), in.checkInt(args, 2)
+		low = in.checkInt(args, 1)
+		high = in.checkInt(args, 2)
 	default:
 		in.fail("wrong number of arguments")
 	}

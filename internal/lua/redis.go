@@ -85,7 +85,8 @@ func (in *Interp) commandArgs(args []value) (words [][]byte, errMsg string) {
 		in.heap.charge(len(args) * sliceHeader)
 		in.argBuf = make([][]byte, 0, max(len(args), 8))
 	}
-	words, in.argDigits = in.argBuf[:0], in.argDigits[:0]
+	words = in.argBuf[:0]
+	in.argDigits = in.argDigits[:0]
 	size := int64(0)
 	for _, v := range args {
 		switch {
@@ -121,9 +122,11 @@ func appendArg(b []byte, f float64) []byte {
 // which gets the code ERR.
 func (in *Interp) redisError(s string) *table {
 	s = clip(s)
-	code, text := "ERR", s
+	code := "ERR"
+	text := s
 	if rest, ok := strings.CutPrefix(s, "-"); ok {
-		if text = rest; strings.Contains(rest, " ") {
+		text = rest
+		if strings.Contains(rest, " ") {
 			code, text, _ = strings.Cut(rest, " ")
 		}
 	}

@@ -29,7 +29,8 @@ func (in *Interp) writeResult(w *wire.Writer, v value) {
 	in.pin(v)
 	sizer := resultSizer{in: in, sizes: map[*table]int64{}}
 	size := int(sizer.value(v, 0))
-	if in.heap.charge(size); !w.Reserve(size) {
+	in.heap.charge(size)
+	if !w.Reserve(size) {
 		return // the writer reports the overflow
 	}
 	if cap(w.Buf)-from < size {
@@ -139,7 +140,8 @@ func (r *resultWriter) table(t *table, depth int) bool {
 	case replyBigNumber:
 		return r.bigNumber(v.str().s)
 	case replyVerbatim:
-		format, s := v.table().getStr(nameFormat).str().s, v.table().getStr(nameString).str().s
+		format := v.table().getStr(nameFormat).str().s
+		s := v.table().getStr(nameString).str().s
 		if r.w.Proto < 3 {
 			return r.bulk('$', "", s)
 		}
@@ -270,7 +272,8 @@ func (s *resultSizer) table(t *table, depth int) (size int64) {
 	n := int64(0)
 	add := func(v value) {
 		n++
-		if size += s.value(v, depth); size > int64(s.in.heap.limit) {
+		size += s.value(v, depth)
+		if size > int64(s.in.heap.limit) {
 			s.in.fail("not enough memory for the script result")
 		}
 	}
@@ -281,7 +284,8 @@ func (s *resultSizer) table(t *table, depth int) (size int64) {
 		}
 	case replyMap, replySet:
 		for k, v, at := content.table().entryFrom(0); !k.isNil(); k, v, at = content.table().entryFrom(at) {
-			if add(k); kind == replyMap {
+			add(k)
+			if kind == replyMap {
 				add(v)
 			}
 		}

@@ -17,8 +17,10 @@ func New() *Interp {
 	in.heap = &heap{in: in, next: math.MaxInt, limit: DefaultMemory}
 	in.poll = in.checkContext
 	in.stack = newStack(in)
-	in.next, in.inext = funcOf(&function{native: baseNext}), funcOf(&function{native: nextIndex})
-	in.keys, in.argv = in.newTable(0, 0), in.newTable(0, 0)
+	in.next = funcOf(&function{native: baseNext})
+	in.inext = funcOf(&function{native: nextIndex})
+	in.keys = in.newTable(0, 0)
+	in.argv = in.newTable(0, 0)
 
 	base := in.baseGlobals()
 	api := in.redisAPI()
@@ -36,7 +38,8 @@ func New() *Interp {
 	setAPI(in.loadGlobals, load)
 	in.seal(in.loadGlobals)
 
-	in.keys.readOnly, in.argv.readOnly = false, false
+	in.keys.readOnly = false
+	in.argv.readOnly = false
 	return in
 }
 

@@ -88,7 +88,8 @@ func (in *Interp) run(ctx context.Context, h Host, name string, w *wire.Writer, 
 	defer func() {
 		if e := in.raised; e != nil {
 			_ = recover()
-			in.raised, in.ctx = nil, nil
+			in.raised = nil
+			in.ctx = nil
 			w.Buf = w.Buf[:from]
 			err = toError(e, name)
 		}
@@ -100,7 +101,11 @@ func (in *Interp) run(ctx context.Context, h Host, name string, w *wire.Writer, 
 
 // begin resets the per-run state before a script starts.
 func (in *Interp) begin(ctx context.Context, h Host) {
-	in.ctx, in.host, in.steps, in.work, in.proto = ctx, h, 0, stepsBetween, 2
+	in.ctx = ctx
+	in.host = h
+	in.steps = 0
+	in.work = stepsBetween
+	in.proto = 2
 	in.heap.reset()
 	if in.jsonUsed {
 		in.json.reset()
@@ -118,24 +123,30 @@ func (in *Interp) end() {
 		in.pinned = nil
 	}
 	if cap(in.argBuf) > keepArgs {
-		in.argBuf, in.argDigits = nil, nil
+		in.argBuf = nil
+		in.argDigits = nil
 	}
 	in.keys.reset()
 	in.argv.reset()
 	in.arena.end()
-	in.ctx, in.host = nil, nil
+	in.ctx = nil
+	in.host = nil
 }
 
 // resetStack clears the call frames and the value stack after a script has run. It keeps a limited amount of their
 // memory allocated for the next run.
 func (in *Interp) resetStack() {
-	in.stackBytes, in.peak, in.top, in.nested = 0, baseStackBytes, 0, 0
+	in.stackBytes = 0
+	in.peak = baseStackBytes
+	in.top = 0
+	in.nested = 0
 	for in.frame.prev != nil {
 		in.frame = in.frame.prev
 	}
 	in.frame.spill = nil
 	for f := in.frame.next; f != nil && (f.fn != nil || f.at != nil); f = f.next {
-		if *f = (frame{in: in, depth: f.depth, prev: f.prev, next: f.next}); f.depth == keepFrames {
+		*f = (frame{in: in, depth: f.depth, prev: f.prev, next: f.next})
+		if f.depth == keepFrames {
 			f.next = nil
 		}
 	}
@@ -155,7 +166,9 @@ func (in *Interp) resetStack() {
 // reset empties t, which is the KEYS or ARGV table. It keeps a small array allocated for the next script run.
 func (t *table) reset() {
 	if t.nodes != nil || t.meta != nil {
-		t.nodes, t.free, t.meta = nil, 0, nil
+		t.nodes = nil
+		t.free = 0
+		t.meta = nil
 	}
 	if cap(t.array) > 1024 {
 		t.array = nil
@@ -186,10 +199,12 @@ func toError(e *luaError, name string) *Error {
 		e.v = text(newStr("Script killed by user with SCRIPT KILL..."))
 	}
 	err := &Error{cause: e.fatal}
-	source, line := e.source, itoa(e.line)
+	source := e.source
+	line := itoa(e.line)
 	if e.v.n == kindTable {
 		t := e.v.table()
-		if err.Text = "ERR unknown error"; isText(t.getStr(nameErr)) {
+		err.Text = "ERR unknown error"
+		if isText(t.getStr(nameErr)) {
 			err.Text, _ = toText(t.getStr(nameErr))
 		}
 		err.Counted = t.getStr(nameCounted).n == kindTrue

@@ -55,7 +55,8 @@ func (in *Interp) grow(size int) []value {
 		in.heap.charge(n * valueSize)
 		in.chunks[next] = make([]value, n)
 	}
-	in.top, in.highest = next, max(in.highest, next)
+	in.top = next
+	in.highest = max(in.highest, next)
 	return in.chunks[next][:size]
 }
 

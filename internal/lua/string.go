@@ -26,13 +26,16 @@ func hashBytes(h uint32, s string) uint32 {
 
 // hash computes and stores the hash of s.
 func (m *meter) hash(s *str) {
-	h, rest := uint32(len(s.s)), s.s
+	h := uint32(len(s.s))
+	rest := s.s
 	for len(rest) >= bytesPerStep {
 		from := max(len(rest)-sliceSize, 0)
 		m.spend((len(rest) - from) / bytesPerStep)
-		h, rest = hashBytes(h, rest[from:]), rest[:from]
+		h = hashBytes(h, rest[from:])
+		rest = rest[:from]
 	}
-	s.h, s.hashed = hashBytes(h, rest), true
+	s.h = hashBytes(h, rest)
+	s.hashed = true
 }
 
 // text returns s as a Lua string, without copying it, and charges len(s) bytes to the script's memory. The caller
@@ -69,15 +72,19 @@ func (in *Interp) allocText(n int) (v value, b []byte) {
 		return text(s), b
 	case n <= 8:
 		t := &str8{}
-		s, b = &t.str, t.b[:n]
+		s = &t.str
+		b = t.b[:n]
 	case n <= 24:
 		t := &str24{}
-		s, b = &t.str, t.b[:n]
+		s = &t.str
+		b = t.b[:n]
 	case n <= 40:
 		t := &str40{}
-		s, b = &t.str, t.b[:n]
+		s = &t.str
+		b = t.b[:n]
 	default:
-		s, b = &str{}, make([]byte, n)
+		s = &str{}
+		b = make([]byte, n)
 	}
 	s.s = stringOf(b)
 	return text(s), b

@@ -42,7 +42,8 @@ func (f *packFormat) next(offset int) (option byte, size, pad int) {
 	case 'c':
 		size = f.number(1)
 	case 'i', 'I':
-		if size = f.number(4); size > 32 {
+		size = f.number(4)
+		if size > 32 {
 			f.in.fail("integral size %d is larger than limit of %d", size, 32)
 		}
 	}
@@ -60,7 +61,8 @@ func (f *packFormat) number(def int) int {
 	}
 	size := 0
 	for _, c := range []byte(f.format[:n]) {
-		if f.in.spend(1); size > (math.MaxInt32-int(c-'0'))/10 {
+		f.in.spend(1)
+		if size > (math.MaxInt32-int(c-'0'))/10 {
 			f.in.fail("integral size overflow")
 		}
 		size = size*10 + int(c-'0')
@@ -94,7 +96,8 @@ func structPack(in *Interp, args []value) []value {
 	n := 2
 	for f.format != "" {
 		option, size, pad := f.next(len(b.b))
-		if b.grow(pad); pad > 0 {
+		b.grow(pad)
+		if pad > 0 {
 			b.b = append(b.b, make([]byte, pad)...)
 		}
 		switch option {
@@ -115,7 +118,8 @@ func structPack(in *Interp, args []value) []value {
 			if len(s) < size {
 				in.argError(n+1, "string too short")
 			}
-			if b.write(s[:size]); option == 's' {
+			b.write(s[:size])
+			if option == 's' {
 				b.writeByte(0)
 			}
 		default:

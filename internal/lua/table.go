@@ -221,7 +221,8 @@ func (t *table) newKey(k, v value) {
 			at = free
 		}
 	}
-	t.nodes[at].key, t.nodes[at].val = k, v
+	t.nodes[at].key = k
+	t.nodes[at].val = v
 }
 
 func (t *table) freePos() int {
@@ -249,7 +250,8 @@ func arrayIndex(k value) int {
 // size that is more than half full.
 func (t *table) rehash(extra value) {
 	var counts [27]int // keys k with 2^(i-1) < k <= 2^i
-	ints, all := 0, 1
+	ints := 0
+	all := 1
 	count := func(k value) {
 		if i := arrayIndex(k); i > 0 {
 			counts[bits.Len(uint(i-1))]++
@@ -272,11 +274,13 @@ func (t *table) rehash(extra value) {
 		}
 	}
 	count(extra)
-	size, in := 0, 0
+	size := 0
+	in := 0
 	for i, sum, power := 0, 0, 1; power/2 < ints && i < len(counts); i, power = i+1, power*2 {
 		sum += counts[i]
 		if counts[i] > 0 && sum > power/2 {
-			size, in = power, sum
+			size = power
+			in = sum
 		}
 		if sum == ints {
 			break
@@ -297,7 +301,8 @@ func (t *table) resize(array, hash int) {
 		nodes = make([]node, hash)
 	}
 	if len(t.nodes) == 0 && array == len(t.array) { // no entry moves
-		t.nodes, t.free = nodes, hash
+		t.nodes = nodes
+		t.free = hash
 		return
 	}
 	next := table{array: t.array, nodes: nodes, free: hash, heap: t.heap}
@@ -306,16 +311,20 @@ func (t *table) resize(array, hash int) {
 		t.heap.in.copyValues(next.array, t.array)
 	}
 	for i := array; i < len(t.array); i++ {
-		if t.heap.in.spend(1); !t.array[i].isNil() {
+		t.heap.in.spend(1)
+		if !t.array[i].isNil() {
 			next.setInt(i+1, t.array[i])
 		}
 	}
 	for i := len(t.nodes) - 1; i >= 0; i-- {
-		if t.heap.in.spend(1); !t.nodes[i].val.isNil() {
+		t.heap.in.spend(1)
+		if !t.nodes[i].val.isNil() {
 			next.set(t.nodes[i].key, t.nodes[i].val)
 		}
 	}
-	t.array, t.nodes, t.free = next.array, next.nodes, next.free
+	t.array = next.array
+	t.nodes = next.nodes
+	t.free = next.free
 }
 
 // copyValues is like copy but charges its work and polls for cancellation. dst and src must not overlap.
@@ -338,7 +347,8 @@ func (t *table) length() int {
 	}
 	i := j
 	for j++; !t.getInt(j).isNil(); j *= 2 {
-		if i = j; j > math.MaxInt32/2-1 { // as C Lua, give up before j overflows
+		i = j
+		if j > math.MaxInt32/2-1 { // as C Lua, give up before j overflows
 			for i = 0; !t.getInt(i + 1).isNil(); i++ {
 				t.heap.in.spend(1)
 			}
@@ -402,7 +412,8 @@ func (c *cursor) next(t *table, k value) (key, val value, ok bool) {
 		if c.at, ok = t.indexAfter(k); !ok {
 			return value{}, value{}, false
 		}
-		c.array, c.nodes = len(t.array), unsafe.SliceData(t.nodes)
+		c.array = len(t.array)
+		c.nodes = unsafe.SliceData(t.nodes)
 	}
 	key, val, c.at = t.entryFrom(c.at)
 	return key, val, true

@@ -8,7 +8,8 @@ import (
 // SetRedisVersion sets redis.REDIS_VERSION_NUM to num, and redis.REDIS_VERSION to match. Zero means RedisVersion. It
 // must not be called while a script runs.
 func (in *Interp) SetRedisVersion(num uint32) {
-	if num = cmp.Or(num, redisVersionNum); num != in.version {
+	num = cmp.Or(num, redisVersionNum)
+	if num != in.version {
 		in.changeVersion(num)
 	}
 }

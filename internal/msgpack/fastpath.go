@@ -43,7 +43,8 @@ func (w *writer) encodeFast(s *fastField, v reflect.Value) bool {
 	if s.kind == reflect.Invalid {
 		return false
 	}
-	switch p := unsafe.Add(unsafe.Pointer(v.UnsafeAddr()), s.offset); s.kind {
+	p := unsafe.Add(unsafe.Pointer(v.UnsafeAddr()), s.offset)
+	switch s.kind {
 	case reflect.String:
 		w.text(*(*string)(p))
 	case reflect.Bool:
@@ -68,7 +69,8 @@ func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (int, error) {
 	base := unsafe.Pointer(v.UnsafeAddr())
 	n = min(n, len(c.fastFields))
 	for i := range n {
-		s, b := &c.fastFields[i], r.b[r.at:]
+		s := &c.fastFields[i]
+		b := r.b[r.at:]
 		if len(b) <= len(s.key) || string(b[:len(s.key)]) != s.key {
 			return i, nil
 		}
@@ -89,7 +91,8 @@ func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (int, error) {
 // decodeFast decodes the value at the start of b into p, which points to a value of the given kind. It returns the
 // number of bytes consumed, or 0 if the fast path does not apply.
 func decodeFast(kind reflect.Kind, b []byte, p unsafe.Pointer) int {
-	switch code := b[0]; kind {
+	code := b[0]
+	switch kind {
 	case reflect.String:
 		if text, size := shortText(b); size > 0 {
 			*(*string)(p) = string(text)
@@ -122,7 +125,8 @@ func shortText(b []byte) (text []byte, size int) {
 	case len(b) > 0 && b[0]&^0x1f == codeFixedText:
 		size = 1 + int(b[0]&0x1f)
 	case len(b) > 1 && b[0] == codeText8:
-		from, size = 2, 2+int(b[1])
+		from = 2
+		size = 2 + int(b[1])
 	}
 	if size == 0 || size > len(b) {
 		return nil, 0

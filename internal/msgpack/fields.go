@@ -60,7 +60,8 @@ func tagOf(f reflect.StructField) tag {
 	t := tag{words: map[string]string{}}
 	for i, part := range strings.Split(f.Tag.Get("msgpack"), ",") {
 		word, value, hasValue := strings.Cut(part, ":")
-		if word = strings.Trim(word, " '"); i == 0 && !hasValue {
+		word = strings.Trim(word, " '")
+		if i == 0 && !hasValue {
 			t.name = word
 		} else {
 			t.words[word] = strings.Trim(value, " '")
@@ -118,7 +119,8 @@ func (k *state) structCoder(t reflect.Type) coder {
 func (l *layout) add(f reflect.StructField) {
 	tag := tagOf(f)
 	if f.Name == "_msgpack" {
-		l.asArray, l.omit = tag.has("as_array") || tag.has("asArray"), tag.has("omitempty")
+		l.asArray = tag.has("as_array") || tag.has("asArray")
+		l.omit = tag.has("omitempty")
 	}
 	if tag.name == "-" || !f.IsExported() && !f.Anonymous {
 		l.hidden = l.hidden || f.Name != "_" && f.Type.Size() > 0
@@ -150,7 +152,8 @@ func (l *layout) embed(f reflect.StructField, one *field) bool {
 	case *record:
 		inner = c
 	case *opaque:
-		inner, l.hidden = c.record, true
+		inner = c.record
+		l.hidden = true
 	case *libraryCoder:
 		l.refers = l.refers || c.refers
 		return false

@@ -91,7 +91,8 @@ func (r *reader) next() (h head, err error) {
 	}
 	c := r.b[r.at]
 	r.at++
-	switch h.kind = kindOf(c); {
+	h.kind = kindOf(c)
+	switch {
 	case c < codeFixedDict:
 		h.n = uint64(c)
 	case c < codeFixedText:

@@ -21,7 +21,8 @@ func CheckLossless(v, got reflect.Value) error {
 	var same bool
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
-		if same = v.IsNil() == got.IsNil(); same && !v.IsNil() {
+		same = v.IsNil() == got.IsNil()
+		if same && !v.IsNil() {
 			return CheckLossless(v.Elem(), got.Elem())
 		}
 	case reflect.Struct:

@@ -96,7 +96,8 @@ func (c *marshaler) marshal(w *writer, v reflect.Value) (b []byte, err error) {
 	if isNil(v) {
 		return nil, nil
 	}
-	if p := v.Addr().Interface(); c.text {
+	p := v.Addr().Interface()
+	if c.text {
 		b, err = p.(encoding.TextMarshaler).MarshalText()
 	} else {
 		b, err = p.(encoding.BinaryMarshaler).MarshalBinary()
@@ -114,13 +115,15 @@ func isNil(v reflect.Value) bool {
 
 func (c *marshaler) decode(r *reader, v reflect.Value) error {
 	if c.keeps && !r.shared {
-		r.b, r.shared = bytes.Clone(r.b), true
+		r.b = bytes.Clone(r.b)
+		r.shared = true
 	}
 	b, err := r.octets(c.t)
 	if err != nil || b == nil {
 		return err
 	}
-	if p := v.Addr().Interface(); c.text {
+	p := v.Addr().Interface()
+	if c.text {
 		err = p.(encoding.TextUnmarshaler).UnmarshalText(b)
 	} else {
 		err = p.(encoding.BinaryUnmarshaler).UnmarshalBinary(b)
@@ -177,7 +180,8 @@ func (c *libraryCoder) encode(w *writer, v reflect.Value) error {
 		}
 		return methodError(c.t, err)
 	}
-	r, values := reader{b: w.b[from:]}, 0
+	r := reader{b: w.b[from:]}
+	values := 0
 	for ; values == 0 || r.at < len(r.b); values++ {
 		if err := r.skip(); err != nil {
 			return typeError(c.t, "has a marshal method that produced invalid MessagePack")

@@ -92,7 +92,8 @@ type state struct {
 
 var statePool = sync.Pool{New: func() any {
 	k := &state{known: map[reflect.Type]coder{}, bare: map[reflect.Type]coder{}, slots: map[reflect.Type]any{}}
-	k.w.kit, k.r.kit = k, k
+	k.w.kit = k
+	k.r.kit = k
 	return k
 }}
 
@@ -109,7 +110,8 @@ func (k *state) release(err *error) {
 		return
 	}
 	if *err != nil { // the library's encoder and decoder may be left in the middle of a value
-		k.w.enc, k.r.dec = nil, nil
+		k.w.enc = nil
+		k.r.dec = nil
 	}
 	k.w.reset()
 	k.r.reset()

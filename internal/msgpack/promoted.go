@@ -28,7 +28,8 @@ func checkPromoted(t reflect.Type, hasMethod func(reflect.Type) bool, build func
 		}
 		switch {
 		case f.Anonymous && hasMethod(p) && c.at < 0:
-			c.at, c.alone = i, build(p.Elem())
+			c.at = i
+			c.alone = build(p.Elem())
 		case f.Anonymous && hasMethod(p):
 			return c.coder // ambiguous, so neither method is promoted
 		case f.Anonymous || f.IsExported():
@@ -53,7 +54,8 @@ func (c *promoted) encode(w *writer, v reflect.Value) error {
 	if err := c.coder.encode(w, v); err != nil || !c.hasMore(v) {
 		return err
 	}
-	end, field := len(w.b), exported(v.Field(c.at))
+	end := len(w.b)
+	field := exported(v.Field(c.at))
 	if field.Kind() == reflect.Pointer {
 		field = field.Elem()
 	}

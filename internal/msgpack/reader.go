@@ -43,7 +43,8 @@ func (r *reader) reset() {
 // read decodes b into v with the coder c. Trailing bytes are an error, unless part of b was decoded by
 // vmihailenco/msgpack.
 func (r *reader) read(b []byte, c coder, v reflect.Value) error {
-	r.b, r.budget = b, memoryBudget(len(b))
+	r.b = b
+	r.budget = memoryBudget(len(b))
 	if err := c.decode(r, v); err != nil {
 		return err
 	}
@@ -55,7 +56,8 @@ func (r *reader) read(b []byte, c coder, v reflect.Value) error {
 
 // enter increments the nesting depth and returns an error if it exceeds maxDepth. leave decrements it.
 func (r *reader) enter() error {
-	if r.depth++; r.depth > maxDepth {
+	r.depth++
+	if r.depth > maxDepth {
 		return &Error{msg: "encoded value is nested too deeply"}
 	}
 	return nil
@@ -118,7 +120,8 @@ func (r *reader) enterFor(n int) error {
 // declared elements are really present.
 func (r *reader) checkPrealloc(memory int64) error {
 	const little = 256
-	if r.preallocated += memory; r.checked || r.preallocated <= little+2*int64(len(r.b)) {
+	r.preallocated += memory
+	if r.checked || r.preallocated <= little+2*int64(len(r.b)) {
 		return nil
 	}
 	r.checked = true
@@ -172,11 +175,14 @@ func (r *reader) decoder() (*msgpack.Decoder, error) {
 	if r.delegated {
 		return r.dec, nil
 	}
-	at, elements := r.at, r.elements
+	at := r.at
+	elements := r.elements
 	if err := r.skipRest(); err != nil {
 		return nil, err
 	}
-	r.at, r.elements, r.delegated = at, elements, true
+	r.at = at
+	r.elements = elements
+	r.delegated = true
 	if r.dec == nil {
 		r.dec = msgpack.NewDecoder(r)
 	}

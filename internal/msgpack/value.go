@@ -55,7 +55,8 @@ func slotOf[T any](k *state) *slot[T] {
 		return s
 	}
 	t := reflect.TypeFor[T]()
-	if k.last = k.slots[t]; k.last == nil {
+	k.last = k.slots[t]
+	if k.last == nil {
 		k.last = &slot[T]{coder: k.coderFor(t)}
 		k.slots[t] = k.last
 	}

@@ -44,7 +44,9 @@ type visitKey struct {
 
 // append appends the encoding of the top-level value v to dst.
 func (w *writer) append(dst []byte, c coder, v reflect.Value) ([]byte, error) {
-	w.b, w.from, w.limit = dst, len(dst), maxLength
+	w.b = dst
+	w.from = len(dst)
+	w.limit = maxLength
 	if err := c.encode(w, v); err != nil {
 		return dst, err
 	}
@@ -73,7 +75,8 @@ func (w *writer) enter(v reflect.Value) error {
 	if err := w.checkLength(); err != nil {
 		return err
 	}
-	if w.depth++; w.depth <= cycleCheckDepth {
+	w.depth++
+	if w.depth <= cycleCheckDepth {
 		return nil
 	}
 	if w.depth > maxDepth {
@@ -105,7 +108,8 @@ func (w *writer) checkLength() error {
 }
 
 func (w *writer) leave(v reflect.Value) {
-	if w.depth--; w.depth < cycleCheckDepth {
+	w.depth--
+	if w.depth < cycleCheckDepth {
 		return
 	}
 	if p, ok := visitKeyOf(v); ok {
@@ -255,7 +259,8 @@ func (w *writer) octets(b []byte) {
 
 // time writes t as a timestamp extension of 4, 8 or 12 bytes.
 func (w *writer) time(t time.Time) {
-	sec, nsec := uint64(t.Unix()), uint64(t.Nanosecond())
+	sec := uint64(t.Unix())
+	nsec := uint64(t.Nanosecond())
 	switch {
 	case sec>>34 != 0:
 		w.b = append(w.b, codeExt8, 12, timeID)

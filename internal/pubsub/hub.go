@@ -102,7 +102,8 @@ func (h *Hub) Subscribe(k Kind, name string, to Subscriber) *Subscription {
 		t = h.open(k, name)
 	}
 	s := &Subscription{h, t, to, len(t.subs)}
-	t.subs, t.list = append(t.subs, s), nil
+	t.subs = append(t.subs, s)
+	t.list = nil
 	h.count.Add(1)
 	return s
 }
@@ -114,21 +115,24 @@ func (h *Hub) open(k Kind, name string) *topic {
 	}
 	h.topics[k][name] = t
 	if k == Pattern {
-		t.at, h.patterns = len(h.patterns), append(h.patterns, t)
+		t.at = len(h.patterns)
+		h.patterns = append(h.patterns, t)
 	}
 	return t
 }
 
 // End cancels the subscription. No message is delivered for it after End returns. End must be called only once.
 func (s *Subscription) End() {
-	h, t := s.hub, s.topic
+	h := s.hub
+	t := s.topic
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	last := len(t.subs) - 1
 	t.subs[s.at] = t.subs[last]
 	t.subs[s.at].at = s.at
 	t.subs[last] = nil
-	t.subs, t.list = t.subs[:last], nil
+	t.subs = t.subs[:last]
+	t.list = nil
 	h.count.Add(-1)
 	if last > 0 {
 		return
@@ -156,7 +160,8 @@ func (h *Hub) dropPattern(t *topic) {
 // O(subscriptions of the channel + patterns).
 func (h *Hub) Publish(m Message) (n int64) {
 	h.each(m, func(t *topic) {
-		h.message.Subscribers, h.message.Posted = t.subscribers(), false
+		h.message.Subscribers = t.subscribers()
+		h.message.Posted = false
 		for _, s := range h.message.Subscribers {
 			s.Take(&h.message)
 		}

@@ -48,7 +48,8 @@ func (q *Queue[T]) Add(size int64) *T {
 		q.grow()
 	}
 	at := &q.ring[(q.head+q.n)%len(q.ring)]
-	at.size, at.lost = size, q.lost
+	at.size = size
+	at.lost = q.lost
 	q.n++
 	q.bytes += size
 	q.lost = 0
@@ -59,7 +60,8 @@ func (q *Queue[T]) grow() {
 	bigger := make([]item[T], min(max(2*len(q.ring), 16), q.limit))
 	n := copy(bigger, q.ring[q.head:])
 	copy(bigger[n:], q.ring[:q.head])
-	q.ring, q.head = bigger, 0
+	q.ring = bigger
+	q.head = 0
 }
 
 // Unlock unlocks the queue, and wakes a waiting consumer if there is an item or a count of dropped items for it.
@@ -95,7 +97,8 @@ func (q *Queue[T]) Take() (v T, lost int64, ok bool) {
 	}
 	switch {
 	case *gap > 0:
-		lost, *gap = *gap, 0
+		lost = *gap
+		*gap = 0
 	case q.n == 0:
 		return v, 0, false
 	default:
@@ -116,5 +119,9 @@ func (q *Queue[T]) End() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.ended = true
-	q.ring, q.head, q.n, q.bytes, q.lost = nil, 0, 0, 0, 0
+	q.ring = nil
+	q.head = 0
+	q.n = 0
+	q.bytes = 0
+	q.lost = 0
 }

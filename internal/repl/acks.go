@@ -63,7 +63,8 @@ func (p *Replica) Ack(offset, synced int64) {
 	if p.acked.IsZero() {
 		p.wakeUp()
 	}
-	p.acked, p.ackOffset = time.Now(), max(p.ackOffset, offset)
+	p.acked = time.Now()
+	p.ackOffset = max(p.ackOffset, offset)
 	p.expect(n.last)
 	p.unacked.reach(offset, n.eng.Acks(), p)
 	p.unsynced.reach(synced, &n.Synced, p)
@@ -134,7 +135,8 @@ func (n *Node) await(ctx context.Context, cond func() bool) error {
 		if n.changed == nil {
 			n.changed = make(chan struct{})
 		}
-		news, is := n.changed, cond()
+		news := n.changed
+		is := cond()
 		n.mu.Unlock()
 		if is {
 			return nil
@@ -171,7 +173,8 @@ func (n *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, numReplicas int
 		return 0, engine.ErrReplica
 	}
 	position := n.lastWrite()
-	if count = acks.Count(position); count >= numReplicas {
+	count = acks.Count(position)
+	if count >= numReplicas {
 		return count, nil
 	}
 	reached, stop := acks.Await(numReplicas, position)

@@ -67,7 +67,8 @@ func ParseAncestry(s string) (a Ancestry, ok bool) {
 	wrote, wroteOK := ParseWrite(fields[1])
 	floor, err := strconv.ParseUint(fields[2], 10, 62)
 	a = Ancestry{ID: end.ID, Offset: end.Offset, Wrote: wrote, Floor: int64(floor)}
-	a.Suspect, a.Empty = strings.Contains(fields[3], "s"), strings.Contains(fields[3], "e")
+	a.Suspect = strings.Contains(fields[3], "s")
+	a.Empty = strings.Contains(fields[3], "e")
 	a.Confirmed = strings.Contains(fields[3], "c")
 	for _, field := range fields[4:] {
 		field, restart := strings.CutSuffix(field, "!")

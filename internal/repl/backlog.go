@@ -19,10 +19,12 @@ func (l *backlog) add(b []byte) (grown bool) {
 	for len(b) > 0 {
 		at := (l.end - l.first) % blockBytes
 		if at == 0 {
-			l.blocks, grown = append(l.blocks, l.newBlock()), true
+			l.blocks = append(l.blocks, l.newBlock())
+			grown = true
 		}
 		n := copy(l.blocks[len(l.blocks)-1][at:], b)
-		b, l.end = b[n:], l.end+int64(n)
+		b = b[n:]
+		l.end += int64(n)
 	}
 	return grown
 }
@@ -43,7 +45,8 @@ func (l *backlog) trim(before int64) {
 		if len(l.spare) < maxSpareBlocks {
 			l.spare = append(l.spare, l.blocks[0])
 		}
-		l.blocks[0], l.blocks = nil, l.blocks[1:]
+		l.blocks[0] = nil
+		l.blocks = l.blocks[1:]
 	}
 }
 

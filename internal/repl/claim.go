@@ -61,7 +61,8 @@ func (l *Link) Claim() (w Write, ok bool) {
 // joined records a successful handshake with a primary. Node.mu must be held.
 func (l *Link) joined(primary Ancestry) {
 	n := l.node
-	n.upstream, n.ids.Source = &primary, ""
+	n.upstream = &primary
+	n.ids.Source = ""
 	if l.served && l.Part.Whole() {
 		n.ids.Source = l.Address
 	}
@@ -83,7 +84,8 @@ func (l *Link) Refused(err error) {
 			l.outranked = time.Now()
 		case errAhead:
 			// Sentinel skips a replica whose link has been down for long, but this one has the latest data.
-			l.outranked, s.Down = time.Time{}, time.Now()
+			l.outranked = time.Time{}
+			s.Down = time.Now()
 		}
 	})
 }
@@ -115,7 +117,8 @@ func (l *Link) backUp(newData *engine.Engine, primary Ancestry) error {
 		return nil
 	}
 	n.mu.Lock()
-	own, optional := n.ids, l.waived || n.config.Guard == GuardOff
+	own := n.ids
+	optional := l.waived || n.config.Guard == GuardOff
 	own.Idle = !n.on
 	danger := riskOf(own, primary, isEmpty(newData))
 	n.mu.Unlock()
@@ -133,7 +136,10 @@ func (l *Link) backUp(newData *engine.Engine, primary Ancestry) error {
 	default:
 		n.eng.Log().Emit("backup", slog.LevelError, "cannot back up data before a full sync", "error", err, "retry_after", n.Config().Timeout)
 		err = backupError{err}
-		l.Update(func(*LinkState) { l.unsaved, l.retry = err, time.Now().Add(n.config.Timeout) })
+		l.Update(func(*LinkState) {
+			l.unsaved = err
+			l.retry = time.Now().Add(n.config.Timeout)
+		})
 		return err
 	}
 	return nil

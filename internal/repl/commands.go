@@ -63,5 +63,6 @@ func (c *CommandCounts) Total() int64 {
 func (c *CommandCounts) reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.byName, c.total = nil, 0
+	c.byName = nil
+	c.total = 0
 }

@@ -25,14 +25,19 @@ func (p *Replica) fullSync() error {
 	if _, err := io.CopyBuffer(sender{p}, p.framed(), make([]byte, sendBytes)); err != nil {
 		return err
 	}
-	p.locked(func() { p.state, p.lastSeen = Online, time.Now() })
+	p.locked(func() {
+		p.state = Online
+		p.lastSeen = time.Now()
+	})
 	return nil
 }
 
 // framed returns a reader of the full sync reply: the +FULLRESYNC line, and the RDB file with its length prefix or
 // EOF marks.
 func (p *Replica) framed() io.Reader {
-	t, head, end := p.from, "", ""
+	t := p.from
+	head := ""
+	end := ""
 	if p.ID != "" {
 		head = fmt.Sprintf("+FULLRESYNC %s %d%s\r\n", t.at.ID, t.at.Offset, p.suffix(t.ancestry))
 	}
@@ -74,7 +79,8 @@ func (p *Replica) release() {
 		_ = p.content.Close()
 	}
 	p.locked(func() {
-		if p.from.users--; p.from.users == 0 {
+		p.from.users--
+		if p.from.users == 0 {
 			p.from.close()
 			p.from.cancel()
 		}

@@ -68,7 +68,10 @@ func (n *Node) ancestry() Ancestry {
 	if n.upstream != nil {
 		a = *n.upstream
 	}
-	a.ID, a.Offset, a.Wrote, a.Former = n.ids.ID, n.log.end, n.ids.Wrote, slices.Clone(a.Former)
+	a.ID = n.ids.ID
+	a.Offset = n.log.end
+	a.Wrote = n.ids.Wrote
+	a.Former = slices.Clone(a.Former)
 	a.Suspect = a.Suspect && !n.trusted && n.config.Guard != GuardOff
 	return a
 }
@@ -166,7 +169,8 @@ func (n *Node) releaseGuard() {
 	if n.behind {
 		n.eng.Log().Emit("behind", slog.LevelInfo, "data-loss guard deactivated")
 	}
-	n.behind, n.refused = false, nil
+	n.behind = false
+	n.refused = nil
 	n.updateAccess()
 }
 
@@ -191,13 +195,15 @@ func (n *Node) persistConfirmation() {
 	if n.on || n.manager == nil {
 		return
 	}
-	n.ids.Idle, n.ids.Strayed = true, true
+	n.ids.Idle = true
+	n.ids.Strayed = true
 	n.ids.branch(n.log.end)
 	n.schedulePersist()
 }
 
 func (n *Node) confirm() {
-	n.trusted, n.ids.Confirmed = true, true
+	n.trusted = true
+	n.ids.Confirmed = true
 	if s := &n.ids.Signature; s.Epoch < math.MaxUint16 {
 		s.Epoch++
 	}

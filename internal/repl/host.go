@@ -42,7 +42,8 @@ func (n *Node) AddHost(h Host) {
 	if n.hosts.all == nil {
 		n.hosts.all = n.hosts.one[:0]
 	}
-	if n.hosts.all = append(n.hosts.all, h); len(n.hosts.all) > len(n.hosts.one) {
+	n.hosts.all = append(n.hosts.all, h)
+	if len(n.hosts.all) > len(n.hosts.one) {
 		n.hosts.one[0] = nil // all has moved, and a removed server must not stay reachable
 	}
 }

@@ -81,7 +81,8 @@ func (n *Node) Join(q Request, to Conn) (*Replica, error) {
 		p.attach(q.Offset, Online)
 		p.ancestry = n.ancestry()
 	} else {
-		if n.counts.Full++; len(q.ID) > 1 {
+		n.counts.Full++
+		if len(q.ID) > 1 {
 			n.counts.Missed++
 		}
 		n.joinTransfer(p)

@@ -108,7 +108,8 @@ func (l *Link) update(change func(*LinkState)) {
 	if was == Ended {
 		return
 	}
-	if change(&l.state); l.state.Phase == was {
+	change(&l.state)
+	if l.state.Phase == was {
 		return
 	}
 	if was == Following {
@@ -121,7 +122,8 @@ func (l *Link) update(change func(*LinkState)) {
 func (l *Link) Received(size int, drained bool) {
 	l.Update(func(s *LinkState) {
 		l.node.counts.Received += int64(size)
-		if s.LastRead = time.Now(); drained && s.Phase == Following {
+		s.LastRead = time.Now()
+		if drained && s.Phase == Following {
 			s.Current = s.LastRead
 		}
 	})
@@ -136,7 +138,11 @@ func (l *Link) End(why error) {
 
 func (l *Link) end(why error) {
 	l.cancel(why)
-	l.update(func(s *LinkState) { s.Phase, s.Err, s.Disconnect = Ended, why, nil })
+	l.update(func(s *LinkState) {
+		s.Phase = Ended
+		s.Err = why
+		s.Disconnect = nil
+	})
 }
 
 // ReplInfo returns the store's replication ID, offset and selected database. The ID is "" if the store has no
@@ -198,7 +204,11 @@ func (l *Link) ReplaceData(temp *engine.Engine, primary Ancestry, db int) error 
 		temp.Close()
 		return err
 	}
-	defer l.Update(func(*LinkState) { l.pending, l.unsynced, l.synced = nil, mark{}, 0 })
+	defer l.Update(func(*LinkState) {
+		l.pending = nil
+		l.unsynced = mark{}
+		l.synced = 0
+	})
 	return durable.ReplaceIf(l.ctx, l.node.eng, l.node.manager, temp, func() error {
 		l.Update(func(*LinkState) { l.pending = &pendingSync{primary, db} })
 		return context.Cause(l.ctx)
@@ -214,7 +224,8 @@ func (l *Link) BeginApply(commands []byte, db int) error {
 	defer l.node.mu.Unlock()
 	err := l.valid()
 	if err == nil {
-		l.applying, l.db = commands, db
+		l.applying = commands
+		l.db = db
 	}
 	return err
 }
@@ -234,7 +245,8 @@ func (l *Link) EndApply(ok bool) {
 // forward adds the commands declared by BeginApply to the store's stream. Node.mu must be held.
 func (l *Link) forward() {
 	l.node.add(l.applying)
-	l.applying, l.node.db = nil, l.db
+	l.applying = nil
+	l.node.db = l.db
 }
 
 // Progress returns the offsets for REPLCONF ACK: how much of the stream the store has applied, and how much it has
@@ -250,7 +262,8 @@ func (l *Link) Progress(ctx context.Context) (offset, synced int64, err error) {
 		l.Update(func(*LinkState) {
 			for _, m := range []mark{l.unsynced, now} {
 				if manager.IsDurable(m.position) {
-					l.synced, l.unsynced = max(l.synced, m.offset), now
+					l.synced = max(l.synced, m.offset)
+					l.unsynced = now
 				}
 			}
 			synced = l.synced

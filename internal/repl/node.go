@@ -154,7 +154,10 @@ func (n *Node) after(d time.Duration, f func()) *time.Timer {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.inBackground(func() {
-			if n.eng.Contain("replication", func() error { f(); return nil }) != nil {
+			if n.eng.Contain("replication", func() error {
+				f()
+				return nil
+			}) != nil {
 				n.after(min(max(2*d, time.Second), time.Minute), f)
 			}
 		})
@@ -183,7 +186,8 @@ func (n *Node) Close() {
 		}
 	}
 	n.mu.Unlock()
-	if n.work.Wait(); !again {
+	n.work.Wait()
+	if !again {
 		n.PersistReplInfo()
 	}
 }

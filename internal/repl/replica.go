@@ -82,7 +82,10 @@ func (p *Replica) attached() bool { return p.state != Waiting && !p.RDBOnly }
 // attach makes the replica receive the stream from offset, and sets its state to s. Node.mu must be held.
 func (p *Replica) attach(offset int64, s State) {
 	n := p.node
-	p.sent, p.state, p.history, n.ids.announced = offset, s, n.ids.ID, true
+	p.sent = offset
+	p.state = s
+	p.history = n.ids.ID
+	n.ids.announced = true
 	n.eng.Acks().Join(p, engine.NoPosition)
 	n.Synced.Join(p, engine.NoPosition)
 	p.expect(n.last)
@@ -107,7 +110,8 @@ func (p *Replica) Serve() {
 	if p.answer() != nil || p.RDBOnly {
 		return
 	}
-	buf, pause := make([]byte, sendBytes), time.NewTimer(batchDelay)
+	buf := make([]byte, sendBytes)
+	pause := time.NewTimer(batchDelay)
 	defer pause.Stop()
 	for p.ctx.Err() == nil {
 		b, position := p.next(buf)
@@ -178,7 +182,10 @@ func (p *Replica) sendLine(format string, args ...any) error {
 func (p *Replica) send(b []byte) error {
 	p.locked(func() { p.writing = time.Now() })
 	n, err := p.conn.Write(b)
-	p.locked(func() { p.writing, p.node.counts.Sent = time.Time{}, p.node.counts.Sent+int64(n) })
+	p.locked(func() {
+		p.writing = time.Time{}
+		p.node.counts.Sent += int64(n)
+	})
 	return err
 }
 

@@ -89,7 +89,9 @@ func (l *replIDs) rename(id string, offset int64) {
 		l.Floor = max(l.Floor, l.Former[maxFormerIDs-1].reached())
 	}
 	l.Former = slices.Insert(l.Former[:min(len(l.Former), maxFormerIDs-1)], 0, formerID{ID: l.ID, End: offset})
-	l.ID, l.generated, l.announced = id, false, false
+	l.ID = id
+	l.generated = false
+	l.announced = false
 }
 
 // branch switches to a newly generated replication ID at offset. If the data has diverged from the stream, replicas
@@ -99,9 +101,11 @@ func (l *replIDs) branch(offset int64) {
 		l.Signature = newSignature()
 	}
 	l.rename(l.Signature.newID(), offset)
-	if l.generated = true; l.Strayed {
+	l.generated = true
+	if l.Strayed {
 		for i, f := range l.Former {
-			l.Former[i].End, l.Former[i].Last = noOffset, f.reached()
+			l.Former[i].End = noOffset
+			l.Former[i].Last = f.reached()
 		}
 	}
 	l.Strayed = false
@@ -124,7 +128,10 @@ func (l *replIDs) retract(offset int64) (end int64) {
 	if l.Wrote.ID != l.ID {
 		l.Source = l.source
 	}
-	l.ID, l.Former, l.generated, l.Strayed = f.ID, l.Former[1:], false, f.End != offset
+	l.ID = f.ID
+	l.Former = l.Former[1:]
+	l.generated = false
+	l.Strayed = f.End != offset
 	return f.End
 }
 

@@ -24,7 +24,8 @@ const persistDelay = 5 * time.Millisecond
 // Resume restores the persisted replication ID and offset when a store is opened, and restarts the stream if there
 // was one. It is used as durable.Options.Opened.
 func Resume(m *durable.Manager, tx *engine.Tx, at effect.ReplInfo) {
-	n, ids := Of(tx.Engine(), m), replIDs{ID: at.ID}
+	n := Of(tx.Engine(), m)
+	ids := replIDs{ID: at.ID}
 	n.empty = isEmpty(n.eng)
 	if len(at.ID) != IDLength || at.DB >= n.eng.Databases() || msgpack.Unmarshal(at.IDState, &ids) != nil {
 		return
@@ -56,8 +57,11 @@ func (n *Node) restoreIDs(ids replIDs, offset int64) {
 		ids.Strayed = true
 		ids.branch(offset)
 	}
-	ids.Idle, ids.Strayed, ids.Source = true, false, ""
-	n.ids, n.log = ids, backlog{first: offset, end: offset}
+	ids.Idle = true
+	ids.Strayed = false
+	ids.Source = ""
+	n.ids = ids
+	n.log = backlog{first: offset, end: offset}
 }
 
 // AppendReplInfo implements engine.Propagator. It appends the current replication offset to the effects of a log record, so
@@ -77,7 +81,8 @@ func (n *Node) AppendReplInfo(effects []byte) []byte {
 		at.IDState, _ = msgpack.Marshal(&ids) // cannot fail: only strings and numbers
 	}
 	if len(effects) > 0 {
-		n.moved, n.renamed = false, false
+		n.moved = false
+		n.renamed = false
 	}
 	return effect.AppendReplInfo(effects, at)
 }
@@ -85,14 +90,16 @@ func (n *Node) AppendReplInfo(effects []byte) []byte {
 // schedulePersist arranges for the current replication offset to be written to the log within persistDelay. n.mu
 // must be held.
 func (n *Node) schedulePersist() {
-	if n.moved = true; n.persistTimer == nil && n.manager != nil && !n.closed {
+	n.moved = true
+	if n.persistTimer == nil && n.manager != nil && !n.closed {
 		n.persistTimer = n.after(persistDelay, n.persistIfLogging)
 	}
 }
 
 // markIDsChanged arranges for the changed replication IDs to be written to the log. n.mu must be held.
 func (n *Node) markIDsChanged() {
-	if n.renamed = true; n.on {
+	n.renamed = true
+	if n.on {
 		n.schedulePersist()
 	}
 }
@@ -113,7 +120,8 @@ func (n *Node) persistIfLogging() {
 // change, which makes Close take a final snapshot if there are save rules.
 func (n *Node) PersistReplInfo() {
 	n.mu.Lock()
-	wanted, on := n.moved && (n.on || n.ids.Idle) && n.manager != nil, n.on
+	wanted := n.moved && (n.on || n.ids.Idle) && n.manager != nil
+	on := n.on
 	n.moved = false
 	n.mu.Unlock()
 	if !wanted {

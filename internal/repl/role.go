@@ -42,7 +42,8 @@ func (n *Node) followAs(ctx context.Context, tx *engine.Tx, address string, part
 	}
 	tx.Demote()
 	n.inheritClaim(l, origin)
-	n.link, n.upstream = l, nil
+	n.link = l
+	n.upstream = nil
 	n.ids.Strayed = n.ids.Strayed || !part.equal(n.ids.Part)
 	if !n.eng.Partial() {
 		n.eng.SetKeyFilter(part.filter())
@@ -86,9 +87,11 @@ func (n *Node) Promoted(*engine.Tx) {
 	n.unlink(replicate.ErrNotFollower)
 	n.dropAll(errRenamed)
 	n.ids.branch(n.log.end)
-	n.ids.Source, n.upstream = "", nil
+	n.ids.Source = ""
+	n.upstream = nil
 	n.writer.ResetDB()
-	if n.confirm(); linked {
+	n.confirm()
+	if linked {
 		n.persistConfirmation()
 	}
 	n.aloneSince = time.Time{}
@@ -110,7 +113,8 @@ func (n *Node) unlink(why error) {
 // stream and any PSYNC link end.
 func (n *Node) Replaced(tx *engine.Tx) {
 	n.mu.Lock()
-	l, on := n.link, n.on
+	l := n.link
+	on := n.on
 	switch {
 	case !n.eng.Replica():
 		if on {

@@ -50,7 +50,8 @@ func (n *Node) Status() Status {
 		GoodReplicas: n.goodReplicas(), Dropped: n.dropped, Behind: n.behind, Unfit: n.unfit(), Failover: n.failover,
 	}
 	if f := n.ids.Former; len(f) > 0 && f[0].End != noOffset {
-		s.FormerID, s.FormerEnd = f[0].ID, f[0].End
+		s.FormerID = f[0].ID
+		s.FormerEnd = f[0].End
 	}
 	if n.link != nil {
 		state := n.link.state

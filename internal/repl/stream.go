@@ -42,8 +42,13 @@ func (n *Node) startStream(tx *engine.Tx, ids replIDs, offset int64, db int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	ids.Idle = false
-	n.on, n.ids, n.db, n.renamed = true, ids, db, true
-	n.log, n.last, n.barriers = backlog{first: offset, end: offset}, mark{offset, tx.Position()}, nil
+	n.on = true
+	n.ids = ids
+	n.db = db
+	n.renamed = true
+	n.log = backlog{first: offset, end: offset}
+	n.last = mark{offset, tx.Position()}
+	n.barriers = nil
 	n.moduleBarrier = 0
 	n.writer.ResetDB()
 	n.eng.SetKeyFilter(ids.Part.filter())
@@ -56,7 +61,11 @@ func (n *Node) stopStream(tx *engine.Tx) {
 	tx.SetPropagating(false)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.on, n.ids.Part, n.ids.Idle, n.ids.Source, n.upstream = false, Part{}, true, "", nil
+	n.on = false
+	n.ids.Part = Part{}
+	n.ids.Idle = true
+	n.ids.Source = ""
+	n.upstream = nil
 	n.resetHistory(nil)
 	n.eng.SetKeyFilter(nil)
 }
@@ -117,7 +126,8 @@ func (n *Node) markDiverged() {
 // configured Redis version cannot express the effects, encode uses those of a newer version, and disconnects the
 // replicas that are too old for them. n.mu must be held.
 func (n *Node) encode(effects []byte) ([]byte, error) {
-	n.writer.Version, n.writer.LeaveOut = n.config.Version, n.config.LeaveOut && n.link == nil
+	n.writer.Version = n.config.Version
+	n.writer.LeaveOut = n.config.LeaveOut && n.link == nil
 	commands, err := n.writer.Append(n.scratch[:0], effects)
 	if err != nil {
 		commands, err = n.encodeNewer(effects, err)

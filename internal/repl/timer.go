@@ -44,7 +44,8 @@ func (n *Node) wakeAt(t time.Time) {
 	switch {
 	case n.closed, !n.due.IsZero() && n.due.Before(t):
 	case n.ticker == nil:
-		n.due, n.ticker = t, n.after(time.Until(t), n.tick)
+		n.due = t
+		n.ticker = n.after(time.Until(t), n.tick)
 	default:
 		n.due = t
 		n.ticker.Reset(time.Until(t))

@@ -57,19 +57,25 @@ func (n *Node) joinTransfer(p *Replica) {
 	case p.RDBOnly, p.NoKeys:
 		f.version = propagate.Redis88
 	case n.config.LeaveOut && n.link == nil:
-		f.version, f.leaveOut = n.config.Version, true
+		f.version = n.config.Version
+		f.leaveOut = true
 	}
 	i := slices.IndexFunc(n.transfers, func(t *transfer) bool { return t.transferFormat == f })
 	if i < 0 {
 		ctx, cancel := context.WithCancel(context.Background())
-		t, delay := &transfer{transferFormat: f, node: n, cancel: cancel, ready: make(chan struct{})}, max(n.config.SyncDelay, minSyncDelay)
-		i, n.transfers = len(n.transfers), append(n.transfers, t)
+		t := &transfer{transferFormat: f, node: n, cancel: cancel, ready: make(chan struct{})}
+		delay := max(n.config.SyncDelay, minSyncDelay)
+		i = len(n.transfers)
+		n.transfers = append(n.transfers, t)
 		n.inBackground(func() { t.run(ctx, delay) })
 	}
-	p.state, p.from = Waiting, n.transfers[i]
-	if p.from.users++; f.direct {
+	p.state = Waiting
+	p.from = n.transfers[i]
+	p.from.users++
+	if f.direct {
 		in, out := io.Pipe()
-		p.content, p.from.pipes = in, append(p.from.pipes, out)
+		p.content = in
+		p.from.pipes = append(p.from.pipes, out)
 	}
 }
 
@@ -121,7 +127,8 @@ func (t *transfer) onSnapshot(tx *engine.Tx) (history string) {
 	t.close()
 	if !n.on && slices.ContainsFunc(n.replicas, func(p *Replica) bool { return p.from == t && !p.RDBOnly }) {
 		n.ids.branch(noOffset) // earlier writes are in no stream
-		ids, offset := n.ids, n.log.end
+		ids := n.ids
+		offset := n.log.end
 		n.mu.Unlock()
 		n.startStream(tx, ids, offset, 0)
 		n.mu.Lock()
@@ -133,7 +140,9 @@ func (t *transfer) onSnapshot(tx *engine.Tx) (history string) {
 	}
 	t.ancestry = n.ancestry()
 	n.writer.ResetDB()
-	t.at, t.position, t.functions = effect.ReplInfo{ID: n.ids.ID, Offset: n.log.end, DB: n.db}, tx.Position(), len(n.eng.Libraries()) > 0
+	t.at = effect.ReplInfo{ID: n.ids.ID, Offset: n.log.end, DB: n.db}
+	t.position = tx.Position()
+	t.functions = len(n.eng.Libraries()) > 0
 	t.moduleKeys = tx.HasModuleKeys()
 	for _, p := range n.replicas {
 		if p.from == t {
@@ -157,7 +166,8 @@ func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.Sn
 		return nil, err
 	}
 	if t.noKeys {
-		about.Keys, about.Timed = 0, 0
+		about.Keys = 0
+		about.Timed = 0
 	}
 	w, err := rdb.NewWriter(t, about, t.options(about))
 	if err != nil {

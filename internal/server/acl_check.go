@@ -26,7 +26,8 @@ func (c *conn) aclCall(cmd *command.Named, argv [][]byte, keys []acl.Key) acl.Ca
 	case !slices.ContainsFunc(specs, func(s arg.KeySpec) bool { return !s.Plain() }): // fast path: fixed ranges
 		for i := range specs {
 			s := &specs[i]
-			access, last := acl.AccessOf(usedFlags(cmd, s.Flags, argv)), s.End()
+			access := acl.AccessOf(usedFlags(cmd, s.Flags, argv))
+			last := s.End()
 			if last < 0 {
 				last += len(argv)
 			}
@@ -145,9 +146,14 @@ func (c *conn) checkSortPatterns(cmd *command.Named, argv [][]byte) error {
 // patternOption returns "BY" or "GET", whichever is the first of SORT's options that has a key pattern. It returns
 // "" if there is none, or if a syntax error precedes it.
 func patternOption(options [][]byte, mayStore bool) string {
-	isInt := func(b []byte) bool { _, ok := arg.ParseInt(b); return ok }
+	isInt := func(b []byte) bool {
+		_, ok := arg.ParseInt(b)
+		return ok
+	}
 	for len(options) > 0 {
-		switch word, rest := lower(options[0]), options[1:]; {
+		word := lower(options[0])
+		rest := options[1:]
+		switch {
 		case word == "asc" || word == "desc" || word == "alpha":
 			options = rest
 		case len(rest) == 0:

@@ -21,8 +21,10 @@ func aclDefs() []command.Command {
 	}
 	// With WholeStore a transaction never restarts, so it cannot change a user twice.
 	const admin, changes = command.Admin, command.Admin | command.WholeStore
-	dryRun, help := info("dryrun", admin, "Checks whether a user may run a command, without running it."), info("help", 0, "Lists the subcommands.")
-	dryRun.Since, help.Flags = "7.0.0", command.Loading|command.Stale
+	dryRun := info("dryrun", admin, "Checks whether a user may run a command, without running it.")
+	help := info("help", 0, "Lists the subcommands.")
+	dryRun.Since = "7.0.0"
+	help.Flags = command.Loading | command.Stale
 	none := (*command.NoArgs).Walk
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "acl", Group: "server", Since: "6.0.0", Summary: "A container for commands about users."},
@@ -143,7 +145,8 @@ var userRules = reply.Codec[*acl.Rules]{Put: func(w *wire.Writer, r *acl.Rules) 
 		w.Null()
 		return
 	}
-	flags, selectors := r.Flags(), r.Selectors()
+	flags := r.Flags()
+	selectors := r.Selectors()
 	w.Map(6)
 	w.BulkString("flags")
 	w.Set(len(flags))
@@ -183,7 +186,8 @@ func (a *dryRunArgs) walk(w *arg.Walker) {
 }
 
 func (c *conn) aclDryRun(a dryRunArgs) (replyFunc, error) {
-	u, argv := c.srv.users.Lookup(string(a.user)), append([][]byte{a.name}, a.args...)
+	u := c.srv.users.Lookup(string(a.user))
+	argv := append([][]byte{a.name}, a.args...)
 	cmd, _ := c.srv.table.FindCalled(argv)
 	switch {
 	case u == nil:
@@ -278,10 +282,17 @@ func (c *conn) aclLog(a aclLogArgs) (replyFunc, error) {
 		c.srv.aclLog.Reset()
 		return okReply, nil
 	}
-	entries, now := c.srv.aclLog.Newest(orElse(a.has, a.count, 10)), c.srv.eng.WallMillis()
+	entries := c.srv.aclLog.Newest(orElse(a.has, a.count, 10))
+	now := c.srv.eng.WallMillis()
 	return func(w *wire.Writer) {
-		text := func(name, value string) { w.BulkString(name); w.BulkString(value) }
-		number := func(name string, n int64) { w.BulkString(name); w.Int(n) }
+		text := func(name, value string) {
+			w.BulkString(name)
+			w.BulkString(value)
+		}
+		number := func(name string, n int64) {
+			w.BulkString(name)
+			w.Int(n)
+		}
 		w.Array(len(entries))
 		for _, e := range entries {
 			w.Map(10)

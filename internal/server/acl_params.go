@@ -32,7 +32,8 @@ func accessParams() []param {
 }
 
 func setChannelDefault(d *draft, v string) error {
-	if d.settings.allChannels = strings.EqualFold(v, "allchannels"); !d.settings.allChannels && !strings.EqualFold(v, "resetchannels") {
+	d.settings.allChannels = strings.EqualFold(v, "allchannels")
+	if !d.settings.allChannels && !strings.EqualFold(v, "resetchannels") {
 		return errors.New("argument(s) must be one of the following: allchannels, resetchannels")
 	}
 	return nil

@@ -94,7 +94,8 @@ type member struct {
 // member validates o.Cluster, which must not be nil, and returns the server's membership: the cluster and the
 // server's own node in it.
 func (o *Options) member() (*member, error) {
-	c, g := o.Cluster, o.Cluster.group
+	c := o.Cluster
+	g := o.Cluster.group
 	if o.ReplicaOf != "" {
 		return nil, errors.New("resp: Options.ReplicaOf cannot be used with Options.Cluster: set ClusterNode.ReplicaOf instead")
 	}
@@ -144,7 +145,9 @@ func (a *standalone) start() error {
 	if err != nil {
 		return err
 	}
-	if n.standalone, s.cluster = a, n; n.sentinel != nil {
+	n.standalone = a
+	s.cluster = n
+	if n.sentinel != nil {
 		s.cluster = monitored{n}
 	}
 	if n.simulated() {

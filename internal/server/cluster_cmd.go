@@ -192,7 +192,8 @@ func scanSlot(c *conn, a slotArgs) (keys [][]byte, n int64, err error) {
 	refused := c.withAllKeys(func(tx *engine.Tx) {
 		err = tx.EachEntry(0, func(e *engine.Entry) error {
 			if int64(cluster.KeySlot(e.Key())) == a.slot {
-				if n++; n <= a.count {
+				n++
+				if n <= a.count {
 					keys = append(keys, append([]byte{}, e.Key()...))
 				}
 			}

@@ -84,7 +84,8 @@ func (sr *slotRouter) pin(cmd *command.Named, argv [][]byte) error {
 	if cmd.Meta().Flags.Has(command.Asking) { // MIGRATE on another node holds the lock and is waiting for this command
 		return sr.route(cmd, argv)
 	}
-	n, r := sr.node, &c.routing
+	n := sr.node
+	r := &c.routing
 	if r.slot != noSlot || cmd.Meta().Flags.Has(command.Write|command.RunsScript|command.RunsQueue) {
 		sr.pinShared()
 	}
@@ -124,7 +125,8 @@ func (sr *slotRouter) unpin() {
 // redirectParked unblocks the client with a cluster error if it is blocked on keys that this node no longer serves
 // under m.
 func (sr *slotRouter) redirectParked(m *cluster.Map) {
-	n, p := sr.node, sr.c.blocking.parked.Load()
+	n := sr.node
+	p := sr.c.blocking.parked.Load()
 	if p == nil || p.waiter == nil || p.slot == noSlot {
 		return
 	}
@@ -224,6 +226,7 @@ func setPrimaryLink(st *repl.Status, primary cluster.Node) {
 
 func addReplicaLink(st *repl.Status, replica cluster.Node) {
 	r := repl.ReplicaStatus{State: repl.Online, Offset: st.Offset}
-	r.Host, r.Port = replica.Host, replica.Port
+	r.Host = replica.Host
+	r.Port = replica.Port
 	st.Replicas = append(st.Replicas, r)
 }

@@ -74,11 +74,14 @@ func (sr *slotRouter) route(cmd *command.Named, argv [][]byte) (err error) {
 		c.countSubscriptions()
 		c.subsMu.Unlock()
 	}
-	keys, flags := sr.appendKeys(make([][]byte, 0, 8), cmd, argv), cmd.Meta().Flags
+	keys := sr.appendKeys(make([][]byte, 0, 8), cmd, argv)
+	flags := cmd.Meta().Flags
 	if c.multi != nil && flags.Has(command.RunsQueue) {
-		keys, flags = sr.queuedKeys(cmd, argv), flags|c.multi.flags&command.Write
+		keys = sr.queuedKeys(cmd, argv)
+		flags |= c.multi.flags & command.Write
 	}
-	switch c.routing.slot, err = sr.locate(cmd, flags, keys); {
+	c.routing.slot, err = sr.locate(cmd, flags, keys)
+	switch {
 	case err != nil:
 		return err
 	case flags.Has(command.Write) && sr.node.isReplica():
@@ -133,10 +136,14 @@ func (sr *slotRouter) locate(cmd *command.Named, flags command.Flags, keys [][]b
 	if len(keys) == 0 {
 		return noSlot, nil
 	}
-	n, m := sr.node, sr.node.Map()
+	n := sr.node
+	m := sr.node.Map()
 	slot = cluster.KeySlot(keys[0])
-	owner, target, channels := m.Owner(slot), m.Target(slot), flags.Has(command.PubSub)
-	leaves, comes := owner == n.self && target != cluster.None, target == n.self
+	owner := m.Owner(slot)
+	target := m.Target(slot)
+	channels := flags.Has(command.PubSub)
+	leaves := owner == n.self && target != cluster.None
+	comes := target == n.self
 	switch {
 	case owner == cluster.None:
 		return slot, errNotServed
@@ -173,7 +180,8 @@ func (sr *slotRouter) haveAll(names [][]byte, ifNone error) error {
 			if err != nil {
 				return err
 			}
-			found, missing = found || e != nil, missing || e == nil
+			found = found || e != nil
+			missing = missing || e == nil
 		}
 		if !missing {
 			return nil
@@ -244,9 +252,12 @@ func refusedSort(options [][]byte) error {
 // script with the no-cluster flag is rejected. On a replica, a script whose flags allow writes may be redirected to
 // the primary with MOVED. The first result reports whether the node is a replica.
 func (sr *slotRouter) admitScript(e *scripting.Evaluator) (replica bool, err error) {
-	n, slot := sr.node, sr.c.routing.slot
-	if replica = n.isReplica(); replica {
-		if m := n.Map(); slot != noSlot && e.DeclaresFlags() && !e.HasFlag(lua.NoWrites) && sr.c.tx == nil {
+	n := sr.node
+	slot := sr.c.routing.slot
+	replica = n.isReplica()
+	if replica {
+		m := n.Map()
+		if slot != noSlot && e.DeclaresFlags() && !e.HasFlag(lua.NoWrites) && sr.c.tx == nil {
 			return true, redirection("MOVED", slot, m.Node(m.PrimaryOf(n.self)))
 		}
 	}

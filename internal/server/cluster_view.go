@@ -104,8 +104,14 @@ func (v view) putShards(w *wire.Writer) {
 }
 
 func (v view) putNode(w *wire.Writer, i int) {
-	text := func(name, value string) { w.BulkString(name); w.BulkString(value) }
-	number := func(name string, value int64) { w.BulkString(name); w.Int(value) }
+	text := func(name, value string) {
+		w.BulkString(name)
+		w.BulkString(value)
+	}
+	number := func(name string, value int64) {
+		w.BulkString(name)
+		w.Int(value)
+	}
 	n := v.Node(i)
 	w.Map(7)
 	text("id", n.ID)
@@ -127,19 +133,25 @@ func (v view) putNodes(w *wire.Writer) {
 
 // line returns the CLUSTER NODES line of node i. There is no cluster bus, so the bus port and the ping times are 0.
 func (v view) line(i int) string {
-	n, role, primary := v.Node(i), "master", "-"
+	n := v.Node(i)
+	role := "master"
+	primary := "-"
 	if n.Primary != cluster.None {
-		role, primary = "slave", v.Node(n.Primary).ID
+		role = "slave"
+		primary = v.Node(n.Primary).ID
 	}
 	flags := orElse(i == v.self, "myself,", "") + role + orElse(n.Failed, ",fail", "")
 	b := fmt.Appendf(nil, "%s %s@0 %s %s 0 0 %d %s", n.ID, n.Addr(), flags, primary, v.epoch(i), orElse(n.Failed, "disconnected", "connected"))
 	for _, r := range v.ranges[i] {
-		if b = fmt.Appendf(b, " %d", r.First); r.Last > r.First {
+		b = fmt.Appendf(b, " %d", r.First)
+		if r.Last > r.First {
 			b = fmt.Appendf(b, "-%d", r.Last)
 		}
 	}
 	for _, slot := range v.Moving() {
-		switch from, to := v.Owner(slot), v.Target(slot); {
+		from := v.Owner(slot)
+		to := v.Target(slot)
+		switch {
 		case i != v.self:
 		case i == from:
 			b = fmt.Appendf(b, " [%d->-%s]", slot, v.Node(to).ID)

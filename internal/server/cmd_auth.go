@@ -96,7 +96,10 @@ func (c *conn) setUser(u *acl.User, authed bool) {
 	if c.trusted {
 		return
 	}
-	c.update(func() { c.user, c.authed = u, authed })
+	c.update(func() {
+		c.user = u
+		c.authed = authed
+	})
 	c.in.Limits.Auth = !authed
 	if c.guest != nil {
 		c.guest.loggedIn = false
@@ -105,7 +108,8 @@ func (c *conn) setUser(u *acl.User, authed bool) {
 
 // samePassword compares two passwords in constant time.
 func samePassword(got []byte, want string) bool {
-	a, b := sha256.Sum256(got), sha256.Sum256([]byte(want))
+	a := sha256.Sum256(got)
+	b := sha256.Sum256([]byte(want))
 	return subtle.ConstantTimeCompare(a[:], b[:]) == 1
 }
 

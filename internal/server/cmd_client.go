@@ -40,7 +40,10 @@ func clientDefs() []command.Command {
 			}, &reply.OK),
 		command.DefineSession(clientInfo("pause", "3.0.0", admin, "Pauses the commands of all clients for a time."), (*pauseArgs).walk, (*conn).pauseClients, &reply.OK),
 		command.DefineSession(clientInfo("unpause", "6.2.0", admin, "Ends a pause."), (*command.NoArgs).Walk,
-			func(c *conn, _ command.NoArgs) (r reply.None, err error) { c.srv.pause.end(); return r, nil }, &reply.OK),
+			func(c *conn, _ command.NoArgs) (r reply.None, err error) {
+				c.srv.pause.end()
+				return r, nil
+			}, &reply.OK),
 		command.DefineSession(clientInfo("reply", "3.2.0", 0, "Enables, disables or skips replies to the client."), (*replyArgs).walk, (*conn).setReply, &reply.OK),
 		command.DefineSession(clientInfo("setname", "2.6.9", 0, "Names the connection."), (*nameArgs).walk, (*conn).setName, &reply.OK),
 		command.DefineSession(clientInfo("setinfo", "7.2.0", 0, "Records the name or version of the client library."), (*setInfoArgs).walk, (*conn).setInfo, &reply.OK),
@@ -216,9 +219,11 @@ func (c *conn) unblock(a unblockArgs) (ended bool, err error) {
 	if target == nil {
 		return false, nil
 	}
-	why, cause := int32(wokenTimeout), errUnblockedTimeout
+	why := int32(wokenTimeout)
+	cause := errUnblockedTimeout
 	if a.mode == 2 {
-		why, cause = wokenError, errUnblocked
+		why = wokenError
+		cause = errUnblocked
 	}
 	err = c.withAllLocks(func(tx *engine.Tx) {
 		ended = target.blocking.end(tx, why) || target.keyWait.unblock(cause)

@@ -80,7 +80,10 @@ const replyBlock = 16 << 10
 // describe returns the client's line in CLIENT LIST.
 func (c *conn) describe() string {
 	now := c.srv.eng.WallMillis()
-	query, parsed, space, waiting := c.query.Load(), c.parsed.Load(), c.space.Load(), c.sock.Buffered()
+	query := c.query.Load()
+	parsed := c.parsed.Load()
+	space := c.space.Load()
+	waiting := c.sock.Buffered()
 	cmd := "NULL"
 	if n := c.cmd.Load(); n > 0 {
 		cmd = c.srv.table.All()[n-1].Meta().Name

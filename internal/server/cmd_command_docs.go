@@ -30,7 +30,8 @@ func putDocs(w *wire.Writer, list []*command.Named) {
 }
 
 func putDoc(w *wire.Writer, n *command.Named) {
-	m, subs := n.Meta(), n.Subcommands()
+	m := n.Meta()
+	subs := n.Subcommands()
 	fields := 3
 	if len(n.Spec.Arguments) > 0 && len(subs) == 0 {
 		fields++
@@ -74,7 +75,8 @@ func putArgument(w *wire.Writer, a *arg.Argument) {
 	if a.MultipleToken {
 		flags = append(flags, "multiple_token")
 	}
-	fields, hasToken := 2, a.Token != "" || a.Type == "pure-token"
+	fields := 2
+	hasToken := a.Token != "" || a.Type == "pure-token"
 	for _, there := range []bool{a.NamesKeys(), hasToken, len(flags) > 0, len(a.Arguments) > 0} {
 		if there {
 			fields++

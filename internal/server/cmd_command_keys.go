@@ -113,7 +113,9 @@ func isComparison(token []byte) bool { return command.Comparison(token) != comma
 // GETs.
 func fieldFlags(argv [][]byte) arg.KeyFlags {
 	for len(argv) > 0 {
-		switch word, rest := strings.ToLower(string(argv[0])), argv[1:]; {
+		word := strings.ToLower(string(argv[0]))
+		rest := argv[1:]
+		switch {
 		case word == "get" && len(rest) >= 2:
 			argv = rest[2:]
 		case word == "overflow" && len(rest) >= 1:

@@ -116,8 +116,11 @@ func (c *conn) reset(command.NoArgs) (string, error) {
 	c.flushPublished(c.unsubscribeAll, func() { c.setProto(2) })
 	c.setUser(c.srv.users.Default(), c.srv.users.Default().Rules().Open())
 	c.update(func() {
-		c.db, c.name = 0, ""
-		c.noEvict, c.noTouch, c.readsReplica = false, false, false
+		c.db = 0
+		c.name = ""
+		c.noEvict = false
+		c.noTouch = false
+		c.readsReplica = false
 	})
 	return "RESET", nil
 }
@@ -139,7 +142,9 @@ func (c *conn) unbind() {
 
 // bind makes the client's commands run in tx until unbind is called.
 func (c *conn) bind(tx *engine.Tx) {
-	c.tx, c.aborting, c.memoryAtBegin = tx, nil, c.eng.Memory()
+	c.tx = tx
+	c.aborting = nil
+	c.memoryAtBegin = c.eng.Memory()
 	c.notifyRouter(eventTxStarted)
 }
 

@@ -151,12 +151,14 @@ func debugPopulate(c *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) {
 	if !ok || count < 0 {
 		return nil, arg.Errf("value is out of range, must be positive")
 	}
-	prefix, size := "key", int64(0)
+	prefix := "key"
+	var size int64
 	if len(args) > 1 {
 		prefix = string(args[1])
 	}
 	if len(args) > 2 {
-		if size, ok = arg.ParseInt(args[2]); !ok || size < 0 || size > wire.DefaultBulk {
+		size, ok = arg.ParseInt(args[2])
+		if !ok || size < 0 || size > wire.DefaultBulk {
 			return nil, arg.Errf("value is out of range, must be positive")
 		}
 	}
@@ -212,8 +214,18 @@ func protocolSamples() map[string]replyFunc {
 		"double":  func(w *wire.Writer) { w.Double(3.141) },
 		"bignum":  func(w *wire.Writer) { w.BigNumber("1234567999999999999999999999999999999") },
 		"null":    (*wire.Writer).Null,
-		"array":   func(w *wire.Writer) { w.Array(3); w.Int(0); w.Int(1); w.Int(2) },
-		"set":     func(w *wire.Writer) { w.Set(3); w.Int(0); w.Int(1); w.Int(2) },
+		"array": func(w *wire.Writer) {
+			w.Array(3)
+			w.Int(0)
+			w.Int(1)
+			w.Int(2)
+		},
+		"set": func(w *wire.Writer) {
+			w.Set(3)
+			w.Int(0)
+			w.Int(1)
+			w.Int(2)
+		},
 		"map": func(w *wire.Writer) {
 			w.Map(3)
 			w.Int(0)
@@ -223,8 +235,12 @@ func protocolSamples() map[string]replyFunc {
 			w.Int(2)
 			w.Bool(false)
 		},
-		"attrib":   putAttribute,
-		"push":     func(w *wire.Writer) { w.Push(2); w.BulkString("server-cpu-usage"); w.Int(42) },
+		"attrib": putAttribute,
+		"push": func(w *wire.Writer) {
+			w.Push(2)
+			w.BulkString("server-cpu-usage")
+			w.Int(42)
+		},
 		"verbatim": func(w *wire.Writer) { w.Verbatim("txt", "This is a verbatim\nstring") },
 		"true":     func(w *wire.Writer) { w.Bool(true) },
 		"false":    func(w *wire.Writer) { w.Bool(false) },

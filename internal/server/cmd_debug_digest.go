@@ -42,7 +42,8 @@ func (d *digest) value(e *engine.Entry) {
 	}
 	d.mixInt(uint32(kind - engine.String))
 	e.Each(func(parts ...[]byte) {
-		if parts = redisParts(kind, parts); kind.Order() == engine.AnyOrder {
+		parts = redisParts(kind, parts)
+		if kind.Order() == engine.AnyOrder {
 			d.member(parts)
 			return
 		}

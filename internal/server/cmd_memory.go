@@ -116,7 +116,8 @@ func (c *conn) clientMemory() (n int64) {
 func (c *conn) memoryDoctor(command.NoArgs) (string, error) {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	cfg, data := c.srv.eng.Config(), int64(0)
+	cfg := c.srv.eng.Config()
+	var data int64
 	for _, e := range c.srv.cluster.engines() {
 		data += e.Memory()
 	}

@@ -93,7 +93,8 @@ func (c *conn) migrate(a migrateArgs) (status string, err error) {
 		status, err = c.srv.migrateKeys(tx, a)
 		return err
 	}
-	if c.sock.HandOver(); c.tx != nil {
+	c.sock.HandOver()
+	if c.tx != nil {
 		err = work(c.tx)
 		return status, err
 	}
@@ -141,7 +142,8 @@ func (a *migrateArgs) restores(tx *engine.Tx, name string) (commands []byte, key
 		}
 		if payload != nil {
 			words := [][]byte{[]byte(name), k.B, strconv.AppendInt(nil, ttl, 10), payload, []byte("REPLACE")}
-			commands, keys = propagate.AppendCommand(commands, words[:orElse(a.replace, 5, 4)]...), append(keys, k)
+			commands = propagate.AppendCommand(commands, words[:orElse(a.replace, 5, 4)]...)
+			keys = append(keys, k)
 		}
 	}
 	return commands, keys, nil

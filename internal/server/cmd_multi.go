@@ -97,7 +97,12 @@ func cloneArgs(argv [][]byte) [][]byte {
 func (c *conn) endMulti() {
 	c.multi = nil
 	c.unwatch()
-	c.update(func() { c.queued, c.queuedBytes, c.aborted, c.watching = -1, 0, false, false })
+	c.update(func() {
+		c.queued = -1
+		c.queuedBytes = 0
+		c.aborted = false
+		c.watching = false
+	})
 }
 
 func (c *conn) discard(command.NoArgs) (r reply.None, err error) {
@@ -174,7 +179,8 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 		defer c.lockConfig()()
 	}
 	if m.flags.Has(command.RunsScript) {
-		if c.prepareScripts(true); c.lostFork(c.script.WriteErr) {
+		c.prepareScripts(true)
+		if c.lostFork(c.script.WriteErr) {
 			return r, c.script.WriteErr
 		}
 	}
@@ -267,7 +273,8 @@ func (c *conn) runQueue(tx *engine.Tx, m *multi) error {
 		} else {
 			c.endTimed(q.cmd, q.argv, fromQueue, start)
 		}
-		if c.aborting = cmp.Or(c.aborting, c.checkGrowth(tx)); c.aborting != nil || c.out.Overflowed() {
+		c.aborting = cmp.Or(c.aborting, c.checkGrowth(tx))
+		if c.aborting != nil || c.out.Overflowed() {
 			break
 		}
 	}

@@ -113,19 +113,23 @@ func (s *Server) Terminate(sig os.Signal, grace time.Duration) error {
 	if !a.now && s.hasReplicas() && s.settings.Load().shutdownTimeout > 0 {
 		p, first := s.stopping.begin(s.ctx, s.settings.Load().shutdownTimeout)
 		if !first {
-			if <-p.done; p.failed {
+			<-p.done
+			if p.failed {
 				return ErrShutdownAborted
 			}
 			return s.Close()
 		}
 		resumeWrites, err := s.drainReplicas(p)
-		if lagging := err != nil; err != ErrShutdownAborted {
-			if err = s.saveAndClose(a); err == nil && lagging {
+		lagging := err != nil
+		if err != ErrShutdownAborted {
+			err = s.saveAndClose(a)
+			if err == nil && lagging {
 				_ = s.Close() // paused writes would not reach the replica, so they must not run
 			}
 		}
 		resumeWrites()
-		if s.stopping.end(p, err != nil); p.failed {
+		s.stopping.end(p, err != nil)
+		if p.failed {
 			return err
 		}
 	} else if err := s.saveAndClose(a); err != nil {
@@ -185,12 +189,16 @@ func (s *Server) saveAndClose(a shutdownArgs) error {
 // error. The error is ErrShutdownAborted if the shutdown was aborted, and that of p.ctx if a replica still lags
 // when the wait ends.
 func (s *Server) drainReplicas(p *pendingShutdown) (resumeWrites func(), err error) {
-	unpause, resume := s.pause.hold(), s.repl.Quiesce()
+	unpause := s.pause.hold()
+	resume := s.repl.Quiesce()
 	err = s.repl.Drain(p.ctx)
 	if !s.stopping.commit(p) {
 		err = ErrShutdownAborted
 	}
-	return func() { resume(); unpause() }, err
+	return func() {
+		resume()
+		unpause()
+	}, err
 }
 
 func lastSave(a shutdownArgs) durable.LastSave {
@@ -291,7 +299,8 @@ func (s *shutdowns) commit(p *pendingShutdown) bool {
 func (s *shutdowns) end(p *pendingShutdown, failed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if p.failed = failed; failed {
+	p.failed = failed
+	if failed {
 		s.current = nil
 	}
 	p.cancel()

@@ -38,9 +38,14 @@ func subscribeDefs() (defs []command.Command) {
 		}
 		defs = append(defs, command.DefineSession(info, func(a *topicArgs, w *arg.Walker) { a.walk(w, &s) },
 			func(c *conn, a topicArgs) (r reply.None, err error) { return r, c.subscribe(&s, a.names) }, &noReply))
-		info.Name, info.Scope, info.Summary = s.end, command.ScopeLocal, s.endSummary
+		info.Name = s.end
+		info.Scope = command.ScopeLocal
+		info.Summary = s.endSummary
 		defs = append(defs, command.DefineSession(info, func(a *topicArgs, w *arg.Walker) { a.walkMaybe(w, &s) },
-			func(c *conn, a topicArgs) (r reply.None, err error) { c.unsubscribe(&s, a.names); return r, nil }, &noReply))
+			func(c *conn, a topicArgs) (r reply.None, err error) {
+				c.unsubscribe(&s, a.names)
+				return r, nil
+			}, &noReply))
 	}
 	return defs
 }
@@ -240,7 +245,8 @@ func (n *pushQueue) encode(m *pubsub.Message) []byte {
 	if size := 64 + len(m.Pattern) + len(m.Channel) + len(m.Payload); cap(n.buf)-len(n.buf) < size {
 		n.buf = make([]byte, 0, max(size, messageBufferSize))
 	}
-	w, at := wire.Writer{Proto: 2, Buf: n.buf}, len(n.buf)
+	w := wire.Writer{Proto: 2, Buf: n.buf}
+	at := len(n.buf)
 	switch m.Kind {
 	case pubsub.Pattern:
 		w.Push(4)
@@ -268,7 +274,8 @@ func (c *conn) flushPublished(unsubscribe, switchProto func()) {
 		switchProto()
 		return
 	}
-	n, p := c.srv.messages, &c.pushes
+	n := c.srv.messages
+	p := &c.pushes
 	n.sending.Lock()
 	defer n.sending.Unlock()
 	unsubscribe()

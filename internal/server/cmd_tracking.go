@@ -168,10 +168,12 @@ func overlapping(existing []string, given [][]byte) map[string]bool {
 		all = append(all, string(p))
 	}
 	slices.Sort(all)
-	found, shortest := map[string]bool{}, 0 // a prefix sorts directly before all that begin with it
+	found := map[string]bool{}
+	shortest := 0 // a prefix sorts directly before all that begin with it
 	for i := 1; i < len(all); i++ {
 		if strings.HasPrefix(all[i], all[shortest]) {
-			found[all[i]], found[all[shortest]] = true, true
+			found[all[i]] = true
+			found[all[shortest]] = true
 		} else {
 			shortest = i
 		}
@@ -250,7 +252,8 @@ func (c *conn) pushFor(origin *conn, keys []string, own bool, lane pushLane) (co
 		})
 	}
 	if c != origin {
-		own, lane = false, direct
+		own = false
+		lane = direct
 	}
 	return c.push(own, lane, func(w *wire.Writer) { putInvalidation(w, keys) })
 }
@@ -331,7 +334,8 @@ func (a *cachingArgs) walk(w *arg.Walker) {
 
 // cache implements CLIENT CACHING, which applies to the next command, or to the whole transaction if that is MULTI.
 func (c *conn) cache(a cachingArgs) (r reply.None, err error) {
-	t, word := &c.tracking, lower(a.word)
+	t := &c.tracking
+	word := lower(a.word)
 	switch {
 	case !t.on:
 		return r, arg.Errf("CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
@@ -364,7 +368,8 @@ func (c *conn) redirect() int64 {
 
 // trackingInfo implements CLIENT TRACKINGINFO.
 func (c *conn) trackingInfo(command.NoArgs) (replyFunc, error) {
-	t, broken := c.tracking, c.broken.Load()
+	t := c.tracking
+	broken := c.broken.Load()
 	flags := []string{"off"}
 	if t.on {
 		flags[0] = "on"

@@ -19,8 +19,10 @@ func configInfo(name string, flags command.Flags, summary string) command.Info {
 
 func configDefs() []command.Command {
 	const admin = command.Admin | command.NoScript
-	rewrite, help := configInfo("rewrite", admin, "Rewrites the configuration file."), configInfo("help", 0, "Lists the subcommands.")
-	rewrite.Since, help.Since = "2.8.0", "5.0.0"
+	rewrite := configInfo("rewrite", admin, "Rewrites the configuration file.")
+	help := configInfo("help", 0, "Lists the subcommands.")
+	rewrite.Since = "2.8.0"
+	help.Since = "5.0.0"
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "config", Group: "server", Since: "2.0.0", Summary: "A container for commands about the configuration."},
 			(*command.ContainerArgs).Walk, onlyContainer, &reply.OK),

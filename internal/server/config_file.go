@@ -38,13 +38,15 @@ func (s *Server) rewriteFile(inherited *fileConfig) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	lines, listed := redisconf.SplitLines(string(text)), map[string]bool{}
+	lines := redisconf.SplitLines(string(text))
+	listed := map[string]bool{}
 	for i, line := range lines {
 		d, ok := redisconf.Parse(line)
 		if !ok {
 			return fmt.Errorf("%s:%d: unbalanced quotes, or not UTF-8 text", s.opt.ConfigFile, i+1)
 		}
-		lines[i], listed[DirectiveName(d)] = strings.TrimRight(line, "\r\n")+"\n", true
+		lines[i] = strings.TrimRight(line, "\r\n") + "\n"
+		listed[DirectiveName(d)] = true
 	}
 	r := redisconf.Rewriter{Name: DirectiveName, AtFirst: true}
 	return vfs.ReplaceManagedFile(s.opt.ConfigFile, func(w io.Writer) error {
@@ -97,7 +99,8 @@ func Settable() map[string]string {
 func (s *Server) SetParam(name, value string) error {
 	s.configMu.Lock()
 	defer s.configMu.Unlock()
-	d, p := s.draft(), findParam(name)
+	d := s.draft()
+	p := findParam(name)
 	if err := orElse(p.set != nil, p.set, p.init)(d, value); err != nil {
 		return err
 	}
@@ -106,7 +109,8 @@ func (s *Server) SetParam(name, value string) error {
 
 // Params returns the current values of all mutable parameters, formatted for the configuration file.
 func (s *Server) Params() map[string]string {
-	all, d := map[string]string{}, s.draft()
+	all := map[string]string{}
+	d := s.draft()
 	for _, p := range params {
 		if p.aliasOf == "" && p.mutable(d) || p.name == "replicaof" {
 			all[p.name] = fileValue(&p, d)
@@ -118,5 +122,6 @@ func (s *Server) Params() map[string]string {
 // SetRewriter makes CONFIG REWRITE call rewrite, for a program that has read the configuration file at path itself.
 // Calls of rewrite are serialized. SetRewriter must be called after Start and before the server is used.
 func (s *Server) SetRewriter(path string, rewrite func() error) {
-	s.opt.ConfigFile, s.rewrite = path, rewrite
+	s.opt.ConfigFile = path
+	s.rewrite = rewrite
 }

@@ -97,7 +97,8 @@ func (s *Server) loadConfig() error {
 	if err != nil || s.opt.ConfigFile == "" {
 		return err
 	}
-	all, inherited := s.newFileConfig(c), s.newFileConfig(c)
+	all := s.newFileConfig(c)
+	inherited := s.newFileConfig(c)
 	err = c.Apply(func(l redisconf.Line) error {
 		if !c.InMainFile(l) {
 			_ = inherited.apply(l) // the next call returns the same error
@@ -137,7 +138,8 @@ func (s *Server) newFileConfig(source *redisconf.Config) *fileConfig {
 }
 
 func (f *fileConfig) apply(l redisconf.Line) (err error) {
-	switch value := l.Value(); {
+	value := l.Value()
+	switch {
 	case slices.Contains(programDirectives, l.Name):
 		f.source.Ignore(l.Name, programReason)
 	case l.Name == "user":

@@ -113,7 +113,8 @@ func packedParams(kind, limit string, low, high int64, at func(*draft) *int) []p
 // textParam returns a string parameter. If check is not nil, it validates new values.
 func textParam(name string, check func(string) error, at func(*draft) *string) param {
 	return param{name: name, get: func(d *draft) string { return *at(d) }, set: func(d *draft, v string) error {
-		if *at(d) = v; check == nil {
+		*at(d) = v
+		if check == nil {
 			return nil
 		}
 		return check(v)
@@ -235,9 +236,11 @@ func joinPatterns(patterns []string) string {
 		for j := 0; j < len(p); j++ {
 			start := len(b)
 			if p[j] == '\\' && j+1 < len(p) {
-				b, j = append(b, '\\'), j+1
+				b = append(b, '\\')
+				j++
 			}
-			if b = append(b, p[j]); p[j] <= ' ' || p[j] == '"' || p[j] == '\'' {
+			b = append(b, p[j])
+			if p[j] <= ' ' || p[j] == '"' || p[j] == '\'' {
 				b = append(b[:start], '?')
 			}
 		}

@@ -22,7 +22,10 @@ type persistenceConfig struct {
 func (s *Server) persistenceConfig() (k persistenceConfig) {
 	k.Config = durable.Config{GrowthPercent: 100, GrowthMinSize: 64 << 20}
 	if s.persist != nil {
-		k.Config, k.policy, k.logOn, k.dir = s.persist.Config(), s.persist.Policy(), s.persist.LogOn(), s.persist.Dir
+		k.Config = s.persist.Config()
+		k.policy = s.persist.Policy()
+		k.logOn = s.persist.LogOn()
+		k.dir = s.persist.Dir
 	} else if stored := s.settings.Load().unpersisted; stored != nil {
 		k = *stored
 	}
@@ -32,7 +35,8 @@ func (s *Server) persistenceConfig() (k persistenceConfig) {
 // applyPersistence applies the persistence configuration k. If k enables the log, it waits until logging has
 // started, unless inTx is true.
 func (s *Server) applyPersistence(k persistenceConfig, inTx bool) error {
-	manager, old := s.persist, s.persistenceConfig()
+	manager := s.persist
+	old := s.persistenceConfig()
 	if manager == nil {
 		s.configure(func(s *settings) { s.unpersisted = &k })
 		return nil

@@ -83,7 +83,8 @@ func setReplicaVersion(d *draft, v string) error {
 	parts := append(strings.Split(v, "."), "0")
 	major, err1 := strconv.ParseUint(parts[0], 10, 6)
 	minor, err2 := strconv.ParseUint(parts[1], 10, 6)
-	if d.repl.Version = min(propagate.Version(100*major+minor), propagate.Redis88); err1 != nil || err2 != nil || d.repl.Version < propagate.Redis60 {
+	d.repl.Version = min(propagate.Version(100*major+minor), propagate.Redis88)
+	if err1 != nil || err2 != nil || d.repl.Version < propagate.Redis60 {
 		return fmt.Errorf("argument must be a version of Redis, %s or later", propagate.Redis60)
 	}
 	return nil

@@ -29,7 +29,8 @@ func storedParam(name, byDefault string, parse parser) param {
 		if err == nil {
 			stored := map[string]string{}
 			maps.Copy(stored, d.settings.stored)
-			stored[name], d.settings.stored = v, stored
+			stored[name] = v
+			d.settings.stored = stored
 		}
 		return err
 	}}
@@ -37,7 +38,8 @@ func storedParam(name, byDefault string, parse parser) param {
 
 // immutable returns a copy of p that only SetParam can change.
 func (p param) immutable() param {
-	p.init, p.set = p.set, nil
+	p.init = p.set
+	p.set = nil
 	return p
 }
 
@@ -72,7 +74,8 @@ func memory(low int64) parser {
 
 func oneOf(choices ...string) parser {
 	return func(v string) (string, error) {
-		if v = strings.ToLower(v); !slices.Contains(choices, v) {
+		v = strings.ToLower(v)
+		if !slices.Contains(choices, v) {
 			return "", errors.New("argument(s) must be one of the following: " + strings.Join(choices, ", "))
 		}
 		return v, nil
@@ -123,7 +126,8 @@ func parseLocale(v string) (string, error) {
 // inertParams returns the parameters that mean nothing in Reside. They are validated, stored and reported as in
 // Redis, so that tools which set them keep working.
 func inertParams() []param {
-	natural, percent := integer(0, math.MaxInt32), integer(0, 100)
+	natural := integer(0, math.MaxInt32)
+	percent := integer(0, 100)
 	lazyFlush := storedParam("replica-lazy-flush", "no", boolean)
 	all := []param{
 		storedParam("hz", "10", parseHz),
@@ -198,7 +202,8 @@ func inertStartupParams() []param {
 
 // inertClusterParams returns the parameters of the cluster bus, which a static slot map does not need.
 func inertClusterParams() []param {
-	natural, port := integer(0, math.MaxInt32), integer(0, math.MaxUint16)
+	natural := integer(0, math.MaxInt32)
+	port := integer(0, math.MaxUint16)
 	noFailover := storedParam("cluster-replica-no-failover", "no", boolean)
 	validity := storedParam("cluster-replica-validity-factor", "10", natural)
 	return slices.Concat(

@@ -123,7 +123,9 @@ func newConn(s *Server, nc net.Conn) *conn {
 // openInput prepares to read from c.net.
 func (c *conn) openInput() {
 	c.in = wire.NewReader((*source)(c))
-	c.idleTimeout.conn, c.idleTimeout.settings, c.idleTimeout.eng = c.net, &c.srv.settings, c.srv.eng
+	c.idleTimeout.conn = c.net
+	c.idleTimeout.settings = &c.srv.settings
+	c.idleTimeout.eng = c.srv.eng
 }
 
 // newClient returns a conn that has no network connection yet.
@@ -137,7 +139,9 @@ func newClient(s *Server) *conn {
 	c.seen.Store(c.created)
 	c.set = s.settings.Load()
 	c.counter.stats = &s.stats
-	c.out.Proto, c.proto, c.queued = 2, 2, -1
+	c.out.Proto = 2
+	c.proto = 2
+	c.queued = -1
 	c.out.Limit = c.maxOutputSize
 	c.user = s.users.Default()
 	c.authed = c.user.Rules().Open()
@@ -251,7 +255,8 @@ func (c *conn) prefetch(n int) {
 	c.hashes = c.hashes[:0]
 	for i := range n {
 		if argv := c.in.InGroup(i); len(argv) > 1 && (key == nil || !bytes.Equal(argv[1], key)) {
-			key, hash = argv[1], engine.HashOf(argv[1])
+			key = argv[1]
+			hash = engine.HashOf(argv[1])
 			distinct = append(distinct, hash)
 		}
 		c.hashes = append(c.hashes, hash)

@@ -81,7 +81,8 @@ func (s *Server) ports() (p ports) {
 		}
 	}
 	if set := s.settings.Load(); set.process != nil {
-		p.plain, p.tls = set.storedInt("port"), set.storedInt("tls-port")
+		p.plain = set.storedInt("port")
+		p.tls = set.storedInt("tls-port")
 		if p.plain != 0 && set.stored["tls-replication"] != "yes" {
 			p.tls = 0
 		}

@@ -121,7 +121,8 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	p.out.Proto = c.out.Proto
 	p.waiter = &engine.Waiter{Keys: how.Keys, ExtraKeys: how.ExtraKeys, Kind: how.Kind, WakeOnDelete: how.WakeOnDelete, Try: func(tx *engine.Tx) error {
 		tx.SetTracker(c.tracker)
-		if p.err = c.serveParked(tx, cmd, argv, call, &p.out); p.err != engine.ErrEmpty {
+		p.err = c.serveParked(tx, cmd, argv, call, &p.out)
+		if p.err != engine.ErrEmpty {
 			p.served.Store(true)
 			if c.tracker != nil {
 				c.pushes.held.Store(heldByServer)
@@ -129,7 +130,8 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 		}
 		return p.err
 	}}
-	p.waiter.WakeOnRedelivery, p.waiter.RetryAfter = how.WakeOnRedelivery, how.RetryAfter
+	p.waiter.WakeOnRedelivery = how.WakeOnRedelivery
+	p.waiter.RetryAfter = how.RetryAfter
 	c.blocking.parked.Store(p)
 	// Start the timeout before other goroutines can see that the client is blocked.
 	p.stop = c.endAfter(p, how.Timeout)
@@ -176,7 +178,8 @@ func (c *conn) blockUntil(done <-chan struct{}, millis int64) error {
 // closeSilently discards pending replies and makes the connection close without sending more.
 func (c *conn) closeSilently() {
 	c.discardReplies()
-	c.mute, c.quit = skipEvery, true
+	c.mute = skipEvery
+	c.quit = true
 }
 
 // serveParked retries a blocked command in the transaction that made its key ready. It checks the user's permissions

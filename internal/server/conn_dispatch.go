@@ -52,7 +52,8 @@ func (c *conn) dispatch(argv [][]byte) {
 		c.enqueue(cmd, argv)
 	case c.canGroup(cmd) && c.in.Buffered() > 0 && c.in.Consumed() <= bigBytes:
 		c.counter.begin(cmd.ID)
-		if c.runAndReply(cmd, argv, rest); c.out.Len() <= maxPending {
+		c.runAndReply(cmd, argv, rest)
+		if c.out.Len() <= maxPending {
 			c.counter.count(cmd.ID)
 		} else { // a large reply may have taken long
 			c.endTimed(cmd, argv, fromClient, c.counter.at)

@@ -51,7 +51,8 @@ func (s *Server) NewGuest(nc net.Conn, h Host) *Guest {
 	c.sock = transport.New(nc)
 	c.net = c.sock
 	c.openInput()
-	c.guest, c.calls.wrap = &Guest{c: c, host: h}, wrapSortedScan
+	c.guest = &Guest{c: c, host: h}
+	c.calls.wrap = wrapSortedScan
 	return c.guest
 }
 

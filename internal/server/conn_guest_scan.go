@@ -34,10 +34,13 @@ func wrapSortedScan(cmd *command.Named, call command.Call) command.Call {
 // Decode notes the requested page, and decodes a scan that returns all elements.
 func (s *sortedScan) Decode(w *arg.Walker, args [][]byte, db int) error {
 	at := orElse(s.name == "scan", 0, 1)
-	s.offset, s.count, s.width = 0, 0, orElse(s.name == "hscan" || s.name == "zscan", 2, 1)
+	s.offset = 0
+	s.count = 0
+	s.width = orElse(s.name == "hscan" || s.name == "zscan", 2, 1)
 	args = slices.Clone(args)
 	if cursor, err := strconv.ParseUint(string(args[at]), 10, 64); err == nil {
-		s.offset, args[at] = int(min(cursor, allElements)), []byte("0")
+		s.offset = int(min(cursor, allElements))
+		args[at] = []byte("0")
 	}
 	all := []byte(strconv.Itoa(allElements))
 	for i := at + 1; i < len(args); i++ {
@@ -46,7 +49,8 @@ func (s *sortedScan) Decode(w *arg.Walker, args [][]byte, db int) error {
 			s.width = 1
 		} else if i++; option == "count" && i < len(args) {
 			if n, ok := arg.ParseInt(args[i]); ok && n > 0 {
-				s.count, args[i] = int(min(n, allElements)), all
+				s.count = int(min(n, allElements))
+				args[i] = all
 			}
 		}
 	}
@@ -67,12 +71,14 @@ func (s *sortedScan) Run(tx *engine.Tx, out *wire.Writer) error {
 	}
 	list := slices.Collect(wire.Replies(afterLine(bytes.Clone(out.Buf[mark:]))))[1]
 	elements := slices.SortedFunc(slices.Chunk(slices.Collect(wire.Replies(afterLine(list))), s.width), s.compare)
-	page, next := elements[min(s.offset, len(elements)):], 0
+	page := elements[min(s.offset, len(elements)):]
+	next := 0
 	switch {
 	case s.offset > 0 && (s.name == "scan" || s.name == "hscan"):
 		page = nil
 	case s.count > 0 && (s.count < len(page) || s.count == len(page) && s.name == "sscan"):
-		page, next = page[:s.count], s.offset+s.count
+		page = page[:s.count]
+		next = s.offset + s.count
 	}
 	out.Truncate(mark)
 	out.Array(2)

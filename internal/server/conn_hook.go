@@ -192,7 +192,8 @@ func (c *conn) delay(d time.Duration) bool {
 // truncateReply drops all or half of the running command's reply, according to cut, and makes the connection close.
 func (c *conn) truncateReply(cut Cut) {
 	keep := 0
-	if n := c.out.Len() - c.mark; cut == CutWithin {
+	n := c.out.Len() - c.mark
+	if cut == CutWithin {
 		keep = n / 2
 	}
 	c.out.Buf = c.out.Buf[:c.mark+keep]

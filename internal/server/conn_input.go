@@ -21,7 +21,8 @@ type source conn
 func (s *source) Read(p []byte) (int, error) {
 	c := (*conn)(s)
 	if c.turnWanted == transport.Idle {
-		if c.turnWanted = c.turn(); c.turnWanted != transport.Idle {
+		c.turnWanted = c.turn()
+		if c.turnWanted != transport.Idle {
 			c.counter.endBatch()
 			return 0, errLater
 		}
@@ -65,7 +66,8 @@ func (c *conn) sendPublished(now bool) bool {
 		return false
 	}
 	n := c.srv.messages
-	last, wide := n.last.Load(), n.fanOut.Load()
+	last := n.last.Load()
+	wide := n.fanOut.Load()
 	switch {
 	case n.sent.Load() >= c.lastPublished: // another goroutine has already sent them
 	case wide && n.bytes.Load() < maxQueuedMessageBytes:
@@ -88,7 +90,8 @@ func (c *conn) updateBufferStats(n int) {
 	storeIfChanged(&c.query, c.in.Buffered()+n)
 	storeIfChanged(&c.parsed, c.in.Consumed())
 	storeIfChanged(&c.space, c.in.Size())
-	if c.updateRetained(); c.set.clientMemory != 0 {
+	c.updateRetained()
+	if c.set.clientMemory != 0 {
 		c.enforceClientMemory()
 	}
 }
@@ -109,7 +112,8 @@ func (c *conn) read(p []byte) (int, error) {
 	p = p[:min(int64(len(p)), c.prepareRead())]
 	if c.early != nil {
 		n := copy(p, c.early)
-		if c.early = c.early[n:]; len(c.early) == 0 {
+		c.early = c.early[n:]
+		if len(c.early) == 0 {
 			c.early = nil
 		}
 		c.received = true

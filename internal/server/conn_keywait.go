@@ -59,13 +59,16 @@ func (c *conn) transactCall(call command.Keyed, n runner.Needs, keys []engine.Ke
 // beginKeyWait returns the context for a command. The caller must call its end method.
 func (c *conn) beginKeyWait(call command.Keyed) *keyWait {
 	w := &c.keyWait
-	w.Context, w.c, w.call = c.srv.ctx, c, call
+	w.Context = c.srv.ctx
+	w.c = c
+	w.call = call
 	return w
 }
 
 // Done is called just before the client blocks, so it also frees the event loop for the other clients.
 func (w *keyWait) Done() <-chan struct{} {
-	c, s := w.c, w.state.Load()
+	c := w.c
+	s := w.state.Load()
 	c.sock.HandOver()
 	blocking := w.call != nil && w.call.Wait() != nil
 	if s == nil {
@@ -108,7 +111,8 @@ func (s *waitState) begin(parent context.Context, blocking bool) (ctx context.Co
 		s.cancel(nil)
 	}
 	ctx, s.cancel = context.WithCancelCause(parent)
-	if s.blocked = blocking; s.cause != nil {
+	s.blocked = blocking
+	if s.cause != nil {
 		s.cancel(s.cause)
 	}
 	return ctx
@@ -126,7 +130,8 @@ func (s *waitState) resume() error {
 func (s *waitState) abort() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.cause = context.Canceled; s.cancel != nil {
+	s.cause = context.Canceled
+	if s.cancel != nil {
 		s.cancel(s.cause)
 	}
 }

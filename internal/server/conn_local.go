@@ -72,7 +72,8 @@ func (s *Server) LookupCommand(name string) (known, readOnly bool) {
 func unconnected(s *Server) *conn {
 	c := newClient(s)
 	c.sock = &transport.Conn{Conn: nullConn{}}
-	c.net, c.user = c.sock, acl.Root
+	c.net = c.sock
+	c.user = acl.Root
 	c.out.Limit = nil // the reply is a Go value, which only the memory limit of scripts bounds
 	return c
 }

@@ -12,7 +12,8 @@ import (
 // arity is wrong, find returns both the command and an error.
 func (c *conn) find(argv [][]byte) (cmd *command.Named, rest [][]byte, err error) {
 	n := 1
-	if cmd = c.last; cmd == nil || !cmd.Is(argv[0]) {
+	cmd = c.last
+	if cmd == nil || !cmd.Is(argv[0]) {
 		cmd, n = c.table.FindCalled(argv)
 		switch {
 		case cmd == nil && n == 1:

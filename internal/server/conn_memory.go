@@ -104,7 +104,8 @@ func (c *conn) recount() (n int64) {
 func (c *conn) enforceClientMemory() {
 	s := c.srv
 	if limit := s.clientMemoryLimit(); limit > 0 {
-		if c.recount(); s.clientMemory.total.Load() > limit {
+		c.recount()
+		if s.clientMemory.total.Load() > limit {
 			s.evictClients(limit)
 		}
 	}
@@ -122,7 +123,8 @@ func (s *Server) evictClients(limit int64) {
 	var total int64
 	for _, c := range s.clients() {
 		n := c.recount()
-		all, total = append(all, sized{c, n}), total+n
+		all = append(all, sized{c, n})
+		total += n
 	}
 	if total <= limit {
 		return

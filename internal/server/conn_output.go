@@ -168,7 +168,8 @@ func (c *conn) awaitEngine() {
 // failReplies replaces every buffered reply with the error text. Push messages are preserved.
 func (c *conn) failReplies(text string) {
 	shown := c.out.Buf
-	c.out.Buf, c.mark = nil, 0
+	c.out.Buf = nil
+	c.mark = 0
 	for reply := range wire.Replies(shown) {
 		if reply[0] == '>' {
 			c.out.Raw(reply)

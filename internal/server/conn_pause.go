@@ -31,7 +31,9 @@ func (p *pause) begin(d time.Duration, all bool) {
 	defer p.mu.Unlock()
 	end := p.eng.Clock().Now().Add(d)
 	if p.over == nil {
-		p.over, p.all, p.until = make(chan struct{}), all, end
+		p.over = make(chan struct{})
+		p.all = all
+		p.until = end
 		p.resumeExpiry = p.eng.PauseExpiry()
 		p.timer = afterWait(p.eng.Clock(), d, func() { p.expire(end) })
 	} else {
@@ -73,7 +75,8 @@ func (p *pause) end() {
 func (p *pause) hold() (resume func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	over, thaw := make(chan struct{}), p.eng.PauseExpiry()
+	over := make(chan struct{})
+	thaw := p.eng.PauseExpiry()
 	p.held = append(p.held, over)
 	p.on.Store(true)
 	return func() {

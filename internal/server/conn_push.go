@@ -70,7 +70,8 @@ func (c *conn) push(own bool, lane pushLane, f func(*wire.Writer)) bool {
 // Messages caused by serving the client's own blocking command are an exception: they are sent only after that
 // command's reply.
 func (c *conn) notify(messages []byte, lane pushLane) {
-	p, n := &c.pushes, int64(len(messages))
+	p := &c.pushes
+	n := int64(len(messages))
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed || lane != published && !p.accepted.Load() {
@@ -99,7 +100,8 @@ func (c *conn) notify(messages []byte, lane pushLane) {
 // enforcePushLimit disconnects the client if too many push messages are unsent. Backpressure bounds replies but not
 // push messages, so the pubsub output limit applies to them for every client. c.pushes.mu must be held.
 func (c *conn) enforcePushLimit(lane pushLane) {
-	p, waiting := &c.pushes, c.sock.Buffered()
+	p := &c.pushes
+	waiting := c.sock.Buffered()
 	limit := c.srv.settings.Load().output[pubsubClass]
 	if limit.hard > 0 && min(p.pushed, waiting)+int64(p.out.Len()) > limit.hard {
 		c.disconnect()
@@ -165,7 +167,8 @@ func (p *pushes) clear() {
 func (p *pushes) accept(on bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.accepted.Store(on); !on {
+	p.accepted.Store(on)
+	if !on {
 		p.clear()
 	}
 }

@@ -145,8 +145,10 @@ func (n *pushQueue) send(last int64) {
 	n.sending.Lock()
 	defer n.sending.Unlock()
 	sent := n.sent.Load()
-	batch, order := n.take(last-sent), n.order[:0]
-	bytes, delivered := int64(0), 0
+	batch := n.take(last - sent)
+	order := n.order[:0]
+	var bytes int64
+	delivered := 0
 	for i := range batch {
 		bytes += batch[i].weight()
 	}
@@ -161,7 +163,8 @@ func (n *pushQueue) send(last int64) {
 		n.recycle(batch)
 	}()
 	for rest := batch; len(rest) > 0; {
-		x, many := &rest[0], 1
+		x := &rest[0]
+		many := 1
 		if n.takenSeq <= sent {
 			many = sameSubscribers(rest)
 		}
@@ -185,9 +188,11 @@ func (n *pushQueue) take(count int64) []pushItem {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.fanOut.Store(false)
-	all, at := n.queue, int(max(count, 0))
+	all := n.queue
+	at := int(max(count, 0))
 	if at == len(all) { // keep the spare capacity, or each larger batch would allocate
-		n.queue, n.spare = n.spare, nil
+		n.queue = n.spare
+		n.spare = nil
 		return all
 	}
 	n.queue = all[at:]
@@ -221,7 +226,8 @@ func (n *pushQueue) takeFor(c *conn, b []byte) []byte {
 			}
 		})
 	}
-	c.pushes.takenSeq, n.takenSeq = number, number
+	c.pushes.takenSeq = number
+	n.takenSeq = number
 	return b
 }
 
@@ -242,7 +248,8 @@ func (x *pushItem) merge(items []pushItem) {
 	if len(items) == 1 {
 		return
 	}
-	size, follow := 0, true // whether the messages are already adjacent in memory, as encode leaves them
+	size := 0
+	follow := true // whether the messages are already adjacent in memory, as encode leaves them
 	for i := range items {
 		next := items[i].message
 		follow = follow && size <= cap(x.message)-len(next) && &x.message[:size+1][size] == &next[0]
@@ -255,7 +262,8 @@ func (x *pushItem) merge(items []pushItem) {
 	x.begins = make([]int, len(items))
 	for i := range items {
 		x.begins[i] = len(text)
-		if text = text[:len(text)+len(items[i].message)]; !follow {
+		text = text[:len(text)+len(items[i].message)]
+		if !follow {
 			copy(text[x.begins[i]:], items[i].message)
 		}
 	}
@@ -301,7 +309,8 @@ func (s *staged) text() []byte {
 // stage adds x to the messages that are being collected for one write to the recipient. It reports whether x is the
 // first of them.
 func (n *pushQueue) stage(to recipient, x *pushItem) (first bool) {
-	s, text := &to.conn.pushes.staged[to.lane], x.text(to)
+	s := &to.conn.pushes.staged[to.lane]
+	text := x.text(to)
 	switch {
 	case text == nil:
 		return false

@@ -119,7 +119,8 @@ var epoch = time.Now()
 func (t *callCounter) idle() bool { return !t.inBatch }
 
 func (t *callCounter) start() {
-	t.inBatch, t.at = true, time.Since(epoch)
+	t.inBatch = true
+	t.at = time.Since(epoch)
 	t.batchAt = t.at
 }
 
@@ -160,7 +161,8 @@ func (t *callCounter) flush() (took time.Duration) {
 			c.record(took/time.Duration(t.calls), t.calls)
 		}
 	}
-	t.calls, t.at = 0, now
+	t.calls = 0
+	t.at = now
 	return took
 }
 

@@ -13,7 +13,8 @@ import (
 func (s *Server) blockingKeys() (keys, onDelete int64) {
 	for _, e := range s.cluster.engines() {
 		k, d := e.BlockingKeys()
-		keys, onDelete = keys+k, onDelete+d
+		keys += k
+		onDelete += d
 	}
 	return keys, onDelete
 }

@@ -64,7 +64,8 @@ func ratio(a, b int64) float64 { return float64(a) / float64(max(b, 1)) }
 func percent(a, b int64) string { return fmt.Sprintf("%.2f%%", 100*ratio(a, b)) }
 
 func infoMemory(r *report) {
-	u, cfg := r.c.memoryUse(r.store), r.c.srv.eng.Config()
+	u := r.c.memoryUse(r.store)
+	cfg := r.c.srv.eng.Config()
 	r.bytes("used_memory", u.keys)
 	r.bytes("used_memory_rss", u.resident)
 	r.bytes("used_memory_peak", u.peak)

@@ -24,9 +24,11 @@ func infoPersistence(r *report) {
 	r.line("current_cow_size", 0)
 	r.line("current_cow_size_age", 0)
 	r.line("current_fork_perc", "0.00")
-	keys, total := s.Keys, s.Total
+	keys := s.Keys
+	total := s.Total
 	if !s.Saving {
-		keys, total = 0, 0
+		keys = 0
+		total = 0
 	}
 	r.line("current_save_keys_processed", keys)
 	r.line("current_save_keys_total", total)

@@ -20,7 +20,8 @@ import (
 // with their log position as the offset. If this store is itself such a follower, it cannot tell whether its
 // primary is reachable.
 func (s *Server) replication(store statistics) (st repl.Status, backlog int64) {
-	st, backlog = s.repl.Status(), s.repl.Config().Backlog
+	st = s.repl.Status()
+	backlog = s.repl.Config().Backlog
 	st.Replicas = append(st.Replicas, st.Refused...) // sentinel learns of replicas only from their primary
 	followers, kept := store.Followers()
 	for _, at := range followers.Positions {
@@ -35,10 +36,14 @@ func (s *Server) replication(store statistics) (st repl.Status, backlog int64) {
 	case follower && st.On:
 		st.Link = new(repl.LinkState)
 	case follower:
-		st.Link, st.Offset = &repl.LinkState{Phase: repl.Following, LastRead: time.Now()}, store.Position()
+		st.Link = &repl.LinkState{Phase: repl.Following, LastRead: time.Now()}
+		st.Offset = store.Position()
 	}
 	if kept && !st.On {
-		st.On, st.Offset, st.First, backlog = true, store.Position(), followers.First-1, followers.Capacity
+		st.On = true
+		st.Offset = store.Position()
+		st.First = followers.First - 1
+		backlog = followers.Capacity
 	}
 	s.cluster.addLinks(&st)
 	return st, backlog
@@ -121,7 +126,8 @@ func infoReplication(r *report) {
 // infoLink writes the INFO fields about a replica's link to its primary. A replica that needs a full sync reports
 // offset 0, so that Sentinel does not promote it with its old data.
 func infoLink(r *report, st repl.Status, config repl.Config) {
-	l, set := st.Link, r.c.srv.config.settings.Load()
+	l := st.Link
+	set := r.c.srv.config.settings.Load()
 	host, port := hostAndPort(l.Address)
 	up := l.Phase == repl.Following
 	offset := orElse(l.Outdated, 0, st.Offset)

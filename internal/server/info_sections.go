@@ -83,7 +83,8 @@ func humanBytes(n int64) string {
 	}
 	f := float64(n)
 	for _, unit := range []string{"K", "M", "G", "T"} {
-		if f /= 1024; f < 1024 {
+		f /= 1024
+		if f < 1024 {
 			return fmt.Sprintf("%.2f%s", f, unit)
 		}
 	}
@@ -94,7 +95,8 @@ func infoCommandStats(r *report) {
 	for i, named := range r.c.srv.table.All() {
 		st := &r.c.srv.stats.commands[i]
 		replicated, spent := r.c.srv.repl.Commands.Of(named.Meta().Name)
-		calls, micros := st.calls.Load()+replicated, (st.nanos.Load()+spent.Nanoseconds())/1000
+		calls := st.calls.Load() + replicated
+		micros := (st.nanos.Load() + spent.Nanoseconds()) / 1000
 		if calls == 0 && st.rejected.Load() == 0 {
 			continue
 		}

@@ -12,7 +12,9 @@ import (
 // infoStats writes the Stats section of INFO. Fields about forks, defragmentation, I/O threads and the expiration
 // cycle's time limit are 0.
 func infoStats(r *report) {
-	st, e, t := &r.c.srv.stats, r.store.Stats(), r.store.TrackStats()
+	st := &r.c.srv.stats
+	e := r.store.Stats()
+	t := r.store.TrackStats()
 	calls := st.total(func(c *commandStats) *atomic.Int64 { return &c.calls }) + r.c.srv.repl.Commands.Total()
 	nanos := st.total(func(c *commandStats) *atomic.Int64 { return &c.nanos })
 	repl := r.c.srv.repl.Status()
@@ -94,7 +96,8 @@ func (p *rateMeter) sample(ms int64, counts [7]int64) [7]float64 {
 		for i, n := range counts {
 			p.rates[i] = max(float64(n-p.counts[i])*1000/float64(max(took, 1)), 0)
 		}
-		p.at, p.counts = ms, counts
+		p.at = ms
+		p.counts = counts
 	}
 	return p.rates
 }

@@ -42,7 +42,8 @@ type Summary struct {
 // Summary returns the server's current addresses and counters.
 func (s *Server) Summary() Summary {
 	s.mu.Lock()
-	clients, listeners := len(s.conns), slices.Collect(maps.Keys(s.listeners))
+	clients := len(s.conns)
+	listeners := slices.Collect(maps.Keys(s.listeners))
 	s.mu.Unlock()
 	sum := Summary{
 		Clients: clients, MaxClients: s.MaxClients(),
@@ -92,9 +93,13 @@ func (c *conn) summary() ClientSummary {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	sum.Addr, sum.Name, sum.Library = c.addr(), c.name, c.libName
-	sum.Blocked, sum.DB = c.blocking.waits(), c.db
-	sum.Age, sum.Idle = since(c.created), since(c.seen.Load())
+	sum.Addr = c.addr()
+	sum.Name = c.name
+	sum.Library = c.libName
+	sum.Blocked = c.blocking.waits()
+	sum.DB = c.db
+	sum.Age = since(c.created)
+	sum.Idle = since(c.seen.Load())
 	sum.Memory += c.queuedBytes
 	return sum
 }

@@ -84,7 +84,8 @@ const (
 
 // beginTimed starts timing a call of cmd, and returns the start time to pass to endTimed.
 func (c *conn) beginTimed(cmd *command.Named, argv [][]byte, from callSource) time.Duration {
-	if c.counter.begin(cmd.ID); from == fromScript {
+	c.counter.begin(cmd.ID)
+	if from == fromScript {
 		c.counter.flush() // the time since the last call belongs to the script
 	}
 	if cmd.Meta().Flags.Has(command.RunsScript) { // a script is shown before its commands
@@ -97,7 +98,8 @@ func (c *conn) beginTimed(cmd *command.Named, argv [][]byte, from callSource) ti
 // MONITOR.
 func (c *conn) endTimed(cmd *command.Named, argv [][]byte, from callSource, start time.Duration) {
 	took := c.counter.countFrom(cmd.ID, start)
-	set, flags := c.srv.settings.Load(), cmd.Meta().Flags
+	set := c.srv.settings.Load()
+	flags := cmd.Meta().Flags
 	if set.slowMicros >= 0 && took.Microseconds() >= set.slowMicros && !flags.Has(command.SkipSlowlog) {
 		c.logSlow(cmd, argv, took, &set.monitoringSettings)
 	}
@@ -118,9 +120,11 @@ func (c *conn) runTimed(cmd *command.Named, argv, rest [][]byte) {
 		c.beginBatch()
 	}
 	start := c.beginTimed(cmd, argv, fromClient)
-	c.timedArgs, c.shown.mark = argv, len(c.shown.lines)
+	c.timedArgs = argv
+	c.shown.mark = len(c.shown.lines)
 	c.runAndReply(cmd, argv, rest)
-	argv, c.timedArgs = c.timedArgs, nil
+	argv = c.timedArgs
+	c.timedArgs = nil
 	c.endTimed(cmd, argv, fromClient, start)
 	if len(c.shown.lines) > 0 {
 		c.sendShown()

@@ -77,7 +77,8 @@ func infoLatencyStats(r *report) {
 		if h == nil {
 			continue
 		}
-		sums, fields := h.cumulative(), strings.Fields(set.percentiles)
+		sums := h.cumulative()
+		fields := strings.Fields(set.percentiles)
 		for j, text := range fields {
 			p, _ := strconv.ParseFloat(text, 64)
 			fields[j] = fmt.Sprintf("p%s=%.3f", text, float64(percentile(&sums, p))/1000)
@@ -114,7 +115,8 @@ func (c *conn) latencyHistogram(a latencyNames) (replyFunc, error) {
 	var histograms []*histogram
 	for i, cmd := range c.srv.table.All() {
 		if h := c.srv.stats.commands[i].histogram.Load(); h != nil && (!a.has || wanted[cmd]) {
-			names, histograms = append(names, cmd.Meta().Name), append(histograms, h)
+			names = append(names, cmd.Meta().Name)
+			histograms = append(histograms, h)
 		}
 	}
 	return func(w *wire.Writer) {
@@ -134,7 +136,8 @@ func (h *histogram) put(w *wire.Writer) {
 	var previous int64
 	for bound := time.Duration(1024); bound <= 1<<longestBits; bound *= 2 {
 		if n := sums[bucketOf(bound-1)]; n > previous {
-			pairs, previous = append(pairs, (bound+bound/128-1).Microseconds(), n), n
+			pairs = append(pairs, (bound + bound/128 - 1).Microseconds(), n)
+			previous = n
 		}
 	}
 	w.Map(2)

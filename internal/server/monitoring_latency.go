@@ -48,7 +48,8 @@ func (m *latencyMonitor) add(name string, s latencySample) {
 	e := m.events[name]
 	kept := e.samples
 	if n := len(kept); n > 0 && kept[n-1].unix == s.unix {
-		s.millis, kept = max(s.millis, kept[n-1].millis), kept[:n-1]
+		s.millis = max(s.millis, kept[n-1].millis)
+		kept = kept[:n-1]
 	} else if n == maxLatencySamples {
 		kept = kept[1:]
 	}
@@ -66,8 +67,10 @@ func latencyDefs() []command.Command {
 	info := func(name, summary string) command.Info {
 		return command.Info{Name: "latency|" + name, Group: "server", Since: "2.8.13", Flags: command.Admin | connectionFlags, Summary: summary}
 	}
-	histogram, help := info("histogram", "Returns the distribution of the durations of commands."), info("help", "Lists the subcommands.")
-	histogram.Since, help.Flags = "7.0.0", command.Loading|command.Stale
+	histogram := info("histogram", "Returns the distribution of the durations of commands.")
+	help := info("help", "Lists the subcommands.")
+	histogram.Since = "7.0.0"
+	help.Flags = command.Loading | command.Stale
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "latency", Group: "server", Since: "2.8.13", Summary: "A container for commands about latency."},
 			(*command.ContainerArgs).Walk, onlyContainer, &reply.OK),
@@ -149,7 +152,8 @@ func (c *conn) latencyGraph(a eventArgs) (string, error) {
 	for _, s := range samples {
 		low, high = min(low, s.millis), max(high, s.millis)
 	}
-	rows, now := make([][]byte, height+1+labelHeight), c.srv.eng.Wall().Unix()
+	rows := make([][]byte, height+1+labelHeight)
+	now := c.srv.eng.Wall().Unix()
 	for _, s := range samples {
 		bar := "#" + strings.Repeat("|", int((s.millis-low)*(height-1)/max(high-low, 1)))
 		column := fmt.Sprintf("%*s %-*s", height, bar, labelHeight, shortAge(now-s.unix))
@@ -166,7 +170,8 @@ func (c *conn) latencyGraph(a eventArgs) (string, error) {
 
 // shortAge formats a number of seconds in its largest unit.
 func shortAge(seconds int64) string {
-	switch seconds = max(seconds, 0); {
+	seconds = max(seconds, 0)
+	switch {
 	case seconds < 60:
 		return fmt.Sprintf("%ds", seconds)
 	case seconds < 3600:

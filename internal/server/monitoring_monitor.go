@@ -41,7 +41,8 @@ func (c *conn) setMonitor(on bool) {
 		return
 	}
 	c.update(func() {
-		c.isMonitor, c.everMonitor = on, true
+		c.isMonitor = on
+		c.everMonitor = true
 		c.idleTimeout.subscribed.Store(on || c.isSubscriber())
 	})
 	s := c.srv
@@ -94,7 +95,8 @@ func (c *conn) showCall(cmd *command.Named, argv [][]byte, from callSource) {
 		b = appendQuoted(append(b, ' '), a)
 	}
 	b = append(b, "\r\n"...)
-	if c.shown.lines = b; len(b) > maxShown {
+	c.shown.lines = b
+	if len(b) > maxShown {
 		c.sendShown()
 	}
 }

@@ -74,7 +74,8 @@ func (s *Server) SlowLog() []SlowEntry { return s.monitoring.slow.newest(-1) }
 // logSlow adds a call of cmd to the slow log, within the limits in set.
 func (c *conn) logSlow(cmd *command.Named, argv [][]byte, took time.Duration, set *monitoringSettings) {
 	argv = redact(cmd, argv)
-	maxArgs, maxBytes := int(set.slowArgs), int(min(set.slowArgBytes, math.MaxInt))
+	maxArgs := int(set.slowArgs)
+	maxBytes := int(min(set.slowArgBytes, math.MaxInt))
 	args := make([]string, min(len(argv), maxArgs))
 	for i := range args {
 		switch a := argv[i]; {

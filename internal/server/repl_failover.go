@@ -39,7 +39,8 @@ func (a *failoverArgs) walk(w *arg.Walker) {
 		w.Once("FORCE", &a.force)
 		w.Once("ABORT", &a.abort)
 		if w.OptionN("TIMEOUT", 1, &a.timed) {
-			if w.Int("milliseconds", &a.timeout); w.Decoding() && a.timeout <= 0 {
+			w.Int("milliseconds", &a.timeout)
+			if w.Decoding() && a.timeout <= 0 {
 				w.Fail(arg.Errf("FAILOVER timeout must be greater than 0"))
 			}
 		}
@@ -80,7 +81,8 @@ func (s *Server) startFailover(f repl.Failover) (result <-chan failoverResult, a
 	}
 	ctx, abort = context.WithCancelCause(ctx)
 	s.repl.SetFailover(repl.WaitingForSync)
-	resume, done := s.pause.hold(), make(chan failoverResult, 1)
+	resume := s.pause.hold()
+	done := make(chan failoverResult, 1)
 	s.inBackground(func() {
 		r := failoverResult{err: errInterrupted} // the result after a panic
 		defer func() { done <- r }()
@@ -89,7 +91,8 @@ func (s *Server) startFailover(f repl.Failover) (result <-chan failoverResult, a
 		defer s.repl.SetFailover(repl.NoFailover)
 		l, err := s.stepDown(ctx, f)
 		if err == nil {
-			r.primary, err = l.Address, s.promoteOther(ctx, l)
+			r.primary = l.Address
+			err = s.promoteOther(ctx, l)
 		}
 		r.err = err
 	})
@@ -128,7 +131,8 @@ func (s *Server) stepDown(ctx context.Context, f repl.Failover) (l *repl.Link, e
 	defer s.repl.Quiesce()()
 	wait, cancel := context.WithTimeout(ctx, cmp.Or(f.Timeout, maxWaitSeconds*time.Second))
 	defer cancel()
-	if l, err = s.repl.StepDown(wait, s.following, f.To); err == context.DeadlineExceeded && f.Force {
+	l, err = s.repl.StepDown(wait, s.following, f.To)
+	if err == context.DeadlineExceeded && f.Force {
 		_, err = runner.Run(ctx, s.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
 			l = s.repl.Follow(s.following, tx, f.To, repl.Part{})
 			return nil

@@ -86,7 +86,9 @@ func (c *conn) acknowledged(words [][]byte) {
 
 func describePeer(p *repl.Peer, option, value []byte) error {
 	n, isInt := arg.ParseInt(value)
-	switch name, word := lower(option), lower(value); {
+	name := lower(option)
+	word := lower(value)
+	switch {
 	case !isInt && (name == "listening-port" || name == "rdb-only"):
 		return arg.ErrNotInt
 	case name == "listening-port":
@@ -117,7 +119,8 @@ func describePeer(p *repl.Peer, option, value []byte) error {
 // addCapability records a capability of a replica. Unknown ones are ignored, as in Redis.
 func addCapability(p *repl.Peer, word string) {
 	if name, ok := strings.CutPrefix(word, replica.Capability); ok {
-		p.Name, p.Version = name, max(p.Version, propagate.Redis80)
+		p.Name = name
+		p.Version = max(p.Version, propagate.Redis80)
 	}
 	if word == replica.Redis88Capability {
 		p.Version = propagate.Redis88
@@ -141,7 +144,8 @@ type psyncArgs struct {
 
 func (a *psyncArgs) walk(w *arg.Walker) {
 	w.Bytes("replicationid", &a.id)
-	if w.Int("offset", &a.next); w.Describing() {
+	w.Int("offset", &a.next)
+	if w.Describing() {
 		w.Variadic()
 		return
 	}

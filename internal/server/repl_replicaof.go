@@ -71,7 +71,8 @@ func checkHost(host string) error {
 }
 
 func (c *conn) replicaOf(a primaryArgs) (string, error) {
-	s, st := c.srv.config, c.srv.repl.Status()
+	s := c.srv.config
+	st := c.srv.repl.Status()
 	address, err := a.address()
 	switch {
 	case st.Failover != repl.NoFailover:
@@ -122,9 +123,12 @@ func (s *Server) inBackground(f func()) {
 }
 
 func (s *Server) linkSettings() replica.Settings {
-	set, ports := s.settings.Load(), s.ports()
+	set := s.settings.Load()
+	ports := s.ports()
 	in := s.dialConfig()
-	in.Username, in.Password, in.Timeout = set.primaryUser, set.primaryPassword, s.repl.Config().Timeout
+	in.Username = set.primaryUser
+	in.Password = set.primaryPassword
+	in.Timeout = s.repl.Config().Timeout
 	return replica.Settings{Access: in, Host: set.announceHost, Port: cmp.Or(set.announcePort, ports.tls, ports.plain)}
 }
 
@@ -150,7 +154,8 @@ func (o *Options) clientTLS() *tls.Config {
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if o.TLS != nil {
-		c.Certificates, c.RootCAs = o.TLS.Certificates, o.TLS.ClientCAs
+		c.Certificates = o.TLS.Certificates
+		c.RootCAs = o.TLS.ClientCAs
 	}
 	return c
 }
@@ -189,7 +194,8 @@ func (s *Server) primaryClient() *primaryClient {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if opened := st.Link.Socket.Opened; l.id == 0 || opened.After(l.opened) {
-		l.opened, l.id = opened, s.lastID.Add(1)
+		l.opened = opened
+		l.id = s.lastID.Add(1)
 	}
 	return &primaryClient{l.id, st.DB, st.Link}
 }

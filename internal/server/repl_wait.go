@@ -46,7 +46,8 @@ func (c *conn) wait(a waitArgs) (int64, error) {
 	if c.srv.isReplica() {
 		return 0, errWaits
 	}
-	acks, guaranteed := c.srv.eng.Acks(), c.srv.cluster.guaranteedReplicas()
+	acks := c.srv.eng.Acks()
+	guaranteed := c.srv.cluster.guaranteedReplicas()
 	if c.tx == nil && acks.Count(c.wrote)+guaranteed < a.replicas {
 		done, stop := acks.Await(a.replicas-guaranteed, c.wrote)
 		defer stop()

@@ -76,7 +76,8 @@ func (a *loadFunctionsArgs) walk(w *arg.Walker) {
 		w.Flag("REPLACE", &a.replace)
 	}
 	for w.Decoding() && w.Rest() > 1 {
-		if a.replace = w.Skip("REPLACE"); !a.replace {
+		a.replace = w.Skip("REPLACE")
+		if !a.replace {
 			var word []byte
 			w.Bytes("", &word)
 			w.Fail(arg.Errf("Unknown option given: %s", word))

@@ -13,7 +13,8 @@ import (
 
 // runScript runs a script or function and writes its result. During EXEC it uses the client's transaction.
 func (c *conn) runScript(j scripting.Job) error {
-	cmd, mark := c.counter.cmd, c.out.Len()
+	cmd := c.counter.cmd
+	mark := c.out.Len()
 	err := c.evaluate(j)
 	return c.countScriptErrors(cmd, c.out.Buf[min(mark, c.out.Len()):], err)
 }
@@ -94,7 +95,9 @@ func (c *conn) restoreDB(db int) {
 // their transaction begins, because the transaction's locks would prevent eviction.
 func (c *conn) prepareScripts(writes bool) {
 	s := &c.script
-	if s.WriteErr, s.OOM = nil, false; c.eng.Unrestricted() {
+	s.WriteErr = nil
+	s.OOM = false
+	if c.eng.Unrestricted() {
 		return
 	}
 	if !writes {
@@ -103,7 +106,8 @@ func (c *conn) prepareScripts(writes bool) {
 	}
 	w := c.beginKeyWait(nil)
 	defer w.end()
-	if s.AwaitMemory(w, c.eng); s.WriteErr == nil {
+	s.AwaitMemory(w, c.eng)
+	if s.WriteErr == nil {
 		s.WriteErr = c.mayWrite()
 	}
 }

@@ -154,7 +154,8 @@ func (s *Sentinel) putPrimary(w *wire.Writer) {
 
 func (s *Sentinel) putReplicas(w *wire.Writer) {
 	m := s.group.Map()
-	primary, replicas := m.Node(m.PrimaryOf(0)), m.Replicas(m.PrimaryOf(0))
+	primary := m.Node(m.PrimaryOf(0))
+	replicas := m.Replicas(m.PrimaryOf(0))
 	w.Array(len(replicas))
 	for _, i := range replicas {
 		s.putNode(w, i, m.Node(i).Addr(), "slave", fmt.Sprintf("master-link-down-time 0 master-link-status ok master-host %s "+

@@ -142,10 +142,12 @@ func New(e *engine.Engine, k *durable.Manager, o Options) *Server {
 		conns:     map[int64]*conn{},
 		listeners: map[net.Listener]struct{}{},
 	}
-	s.config, s.cluster = s, &standalone{s, [1]*engine.Engine{e}}
+	s.config = s
+	s.cluster = &standalone{s, [1]*engine.Engine{e}}
 	s.quick = quickCommands()
 	if s.sentinel() != nil {
-		s.table, s.quick = sentinelTable(), make([]bool, sentinelTable().Len())
+		s.table = sentinelTable()
+		s.quick = make([]bool, sentinelTable().Len())
 	}
 	s.initAccess()
 	s.pause.eng = e
@@ -153,7 +155,8 @@ func New(e *engine.Engine, k *durable.Manager, o Options) *Server {
 	s.settings.Store(o.settings())
 	s.stats.commands = make([]commandStats, s.table.Len())
 	s.stats.rates.at = s.started
-	s.selectID, s.pingID = commandTable().Find("select").ID, s.table.Find("ping").ID
+	s.selectID = commandTable().Find("select").ID
+	s.pingID = s.table.Find("ping").ID
 	s.updateMonitoring()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.scripts.Init(s.ctx, e, s.table, engineStateOf(e).scriptMemory)
@@ -202,7 +205,10 @@ func (s *Server) Serve(l net.Listener) error {
 
 // ServeConn starts serving nc in the background.
 func (s *Server) ServeConn(nc net.Conn) {
-	if s.eng.Contain("client connection", func() error { s.accept(nc); return nil }) != nil {
+	if s.eng.Contain("client connection", func() error {
+		s.accept(nc)
+		return nil
+	}) != nil {
 		_ = nc.Close()
 	}
 }
@@ -433,12 +439,14 @@ func (t *task) end() {
 // end, unless c is in a transaction.
 func (t *task) abort(c *conn) bool {
 	t.mu.Lock()
-	cancel, over := t.cancel, t.over
+	cancel := t.cancel
+	over := t.over
 	t.mu.Unlock()
 	if cancel == nil {
 		return false
 	}
-	if cancel(errAborted); c.tx == nil {
+	cancel(errAborted)
+	if c.tx == nil {
 		c.sock.HandOver()
 		<-over
 	}

@@ -109,7 +109,8 @@ func (s *shards) routes() *routes {
 func (s *shards) refresh() *routes {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	old, v := s.latest.Load(), s.node.View()
+	old := s.latest.Load()
+	v := s.node.View()
 	if old.View == v {
 		return old
 	}

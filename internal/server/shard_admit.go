@@ -73,7 +73,8 @@ func (sr *shardRouter) admitScriptCall(e *scripting.Evaluator, cmd *command.Name
 		return err
 	}
 	keys := keySlots{slot: noSlot, shards: count}
-	switch sr.addKeySlots(&keys, cmd, argv); {
+	sr.addKeySlots(&keys, cmd, argv)
+	switch {
 	case keys.slot == noSlot:
 	case keys.mixed:
 		return errCalledSlots

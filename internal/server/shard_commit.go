@@ -41,7 +41,8 @@ const maxRetainedReplies = 2 << 10
 
 func (p *pendingReplies) reset() {
 	clear(p.commits)
-	p.commits, p.replies = p.commits[:0], p.replies[:0]
+	p.commits = p.commits[:0]
+	p.replies = p.replies[:0]
 	if cap(p.replies) > maxRetainedReplies {
 		p.replies = nil
 	}
@@ -65,8 +66,12 @@ func (sr *shardRouter) end(cmd *command.Named) {
 		sr.dependOn(fc.fork, fc.point)
 	}
 	sr.leaveFork()
-	sr.replicated, sr.stopped = nil, false
-	sr.addressed, sr.parkedArgs, sr.visited, sr.c.routing.catalog = noShard, nil, nil, nil
+	sr.replicated = nil
+	sr.stopped = false
+	sr.addressed = noShard
+	sr.parkedArgs = nil
+	sr.visited = nil
+	sr.c.routing.catalog = nil
 }
 
 // dependOn records that the reply of the command that has just ended must not be sent until f has confirmed m.
@@ -126,7 +131,8 @@ func (sr *shardRouter) replaceUnconfirmed() {
 	var out wire.Writer
 	copied := 0
 	for rest := sr.pending.replies; len(rest) > 0; {
-		first, n := rest[0], 1
+		first := rest[0]
+		n := 1
 		for n < len(rest) && rest[n].start == first.start {
 			n++
 		}

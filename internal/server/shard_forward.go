@@ -26,7 +26,8 @@ var errForward = arg.Error{Code: "TRYAGAIN", Text: "The replica cannot reach the
 // canForward reports whether cmd is a read that has the same result on a peer connection. Such a connection does not
 // track keys for the client, and does not restrict the commands that a script calls.
 func (sr *shardRouter) canForward(cmd *command.Named) bool {
-	c, flags := sr.c, cmd.Meta().Flags
+	c := sr.c
+	flags := cmd.Meta().Flags
 	if !c.readsReplica || !flags.Has(command.ReadOnly) || c.tracking.on || c.srv.dial == nil {
 		return false
 	}
@@ -35,7 +36,8 @@ func (sr *shardRouter) canForward(cmd *command.Named) bool {
 
 // forward runs a read on the leader of a shard, and writes its reply.
 func (sr *shardRouter) forward(shard int, cmd *command.Named, argv [][]byte) error {
-	c, r := sr.c, sr.shards.routes()
+	c := sr.c
+	r := sr.shards.routes()
 	if c.restricted() {
 		if err := c.checkSortPatterns(cmd, argv); err != nil {
 			return err
@@ -45,8 +47,11 @@ func (sr *shardRouter) forward(shard int, cmd *command.Named, argv [][]byte) err
 		return sr.retryError(shard)
 	}
 	u := sr.upstreamTo(upstreamOptions{r.Nodes[r.primary], c.out.Proto, c.noTouch})
-	request, limit, done := encodeRequest(cmd, argv), c.maxOutputSize(), make(chan struct{})
-	reply, failure := []byte(nil), error(errForward)
+	request := encodeRequest(cmd, argv)
+	limit := c.maxOutputSize()
+	done := make(chan struct{})
+	var reply []byte
+	failure := error(errForward)
 	go c.srv.eng.Contained("forwarding a read", func() {
 		defer close(done)
 		reply, failure = u.roundTrip(c.srv.dial, request, limit)
@@ -167,7 +172,8 @@ func (u *upstream) roundTrip(dial replica.Dial, request []byte, limit int) (repl
 		return nil, err
 	}
 	for ; replies > 1; replies-- {
-		if reply, err = readRawReply(u.in, math.MaxInt); err != nil || reply[0] == '-' {
+		reply, err = readRawReply(u.in, math.MaxInt)
+		if err != nil || reply[0] == '-' {
 			return nil, errForward
 		}
 	}
@@ -184,7 +190,8 @@ func readRawReply(in *bufio.Reader, limit int) (reply []byte, err error) {
 			return nil, cmp.Or(err, wire.ErrMalformedReply)
 		}
 		var body int64
-		switch n, _ := arg.ParseInt(line[1 : len(line)-2]); line[0] {
+		n, _ := arg.ParseInt(line[1 : len(line)-2])
+		switch line[0] {
 		case '$', '=':
 			body = orElse(n < 0, 0, min(n, maxBulk)+2)
 		case '*', '~':
@@ -192,7 +199,8 @@ func readRawReply(in *bufio.Reader, limit int) (reply []byte, err error) {
 		case '%':
 			left += 2 * n
 		}
-		if reply = append(reply, line...); body > int64(limit-len(reply)) {
+		reply = append(reply, line...)
+		if body > int64(limit-len(reply)) {
 			return nil, errReplyTooLarge
 		}
 		reply = append(reply, make([]byte, body)...)

@@ -26,11 +26,13 @@ func (s *shards) view(*conn) view {
 		nodes[i].Primary = orElse(primary == i, cluster.None, primary)
 	}
 	m := cluster.New(nodes)
-	owned, down := map[int][]cluster.Range{}, false
+	owned := map[int][]cluster.Range{}
+	down := false
 	for shard, route := range v.Shards {
 		owner := route.Leader
 		if owner == cluster.None {
-			owner, down = orElse(route.Down == "", m.PrimaryOf(v.Self), cluster.None), true
+			owner = orElse(route.Down == "", m.PrimaryOf(v.Self), cluster.None)
+			down = true
 		}
 		owned[owner] = append(owned[owner], sharding.Slots(shard, len(v.Shards)))
 	}

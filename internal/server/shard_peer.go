@@ -16,15 +16,22 @@ import (
 // A peer may prefix a command with "SHARD n". The command is then routed like a key in the first slot of shard n,
 // and covers only that shard.
 func (s *Server) ServePeer(nc net.Conn) {
-	if s.eng.Contain("peer connection", func() error { s.acceptPeer(nc); return nil }) != nil {
+	if s.eng.Contain("peer connection", func() error {
+		s.acceptPeer(nc)
+		return nil
+	}) != nil {
 		_ = nc.Close()
 	}
 }
 
 func (s *Server) acceptPeer(nc net.Conn) {
 	c := newClient(s)
-	c.trusted, c.user, c.authed, c.hook = true, acl.Root, true, nil
-	c.table, c.script.Table = commandTable(), commandTable()
+	c.trusted = true
+	c.user = acl.Root
+	c.authed = true
+	c.hook = nil
+	c.table = commandTable()
+	c.script.Table = commandTable()
 	c.routing.findPrefixed = c.router.(*shardRouter).findAddressed
 	c.idleTimeout.exempt = true
 	c.killedCh = make(chan struct{})

@@ -13,7 +13,8 @@ import (
 
 // assignRole completes new routes with the node's primary and shards. The caller must hold s.mu.
 func (s *shards) assignRole(r *routes) {
-	r.primary, r.covered = r.Primaries()[r.Self], r.led
+	r.primary = r.Primaries()[r.Self]
+	r.covered = r.led
 	for shard, route := range r.Shards {
 		if !r.isReplica() || route.Leader != r.primary {
 			continue
@@ -74,7 +75,9 @@ func (sr *shardRouter) routeToReplica(cmd *command.Named, shard int) bool {
 
 // runOnReplica runs a command that covers the node on the copies of the primary's shards.
 func (sr *shardRouter) runOnReplica(r *routes, cmd *command.Named, argv [][]byte) error {
-	c, flags, moved := sr.c, cmd.Meta().Flags, r.moved(r.covered[0].shard, noSlot)
+	c := sr.c
+	flags := cmd.Meta().Flags
+	moved := r.moved(r.covered[0].shard, noSlot)
 	switch {
 	case c.trusted:
 		return moved
@@ -104,7 +107,8 @@ func (sr *shardRouter) runOnReplica(r *routes, cmd *command.Named, argv [][]byte
 // readCopy runs a read-only command on the copy f. It redirects the client if the copy lacks the shard's data.
 func (sr *shardRouter) readCopy(f *fork, cmd *command.Named, argv [][]byte) error {
 	usable := func() bool { return !f.eng.Partial() && !f.eng.Closed() && sr.shards.routes().copyOf(f.shard) == f }
-	if c := sr.c; usable() {
+	c := sr.c
+	if usable() {
 		sr.enterFork(f)
 		err := c.run(cmd, argv, argv[cmd.Meta().NameLen():])
 		sr.leaveFork()

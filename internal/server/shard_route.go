@@ -93,7 +93,9 @@ func (k *keySlots) add(key []byte) {
 // addKeySlots adds the keys and shard channels of a call to k. Unless they are a fixed range of the arguments, it
 // asks the command's parser, because key specs can be misled by repeated options.
 func (sr *shardRouter) addKeySlots(k *keySlots, cmd *command.Named, argv [][]byte) {
-	switch specs, w := cmd.Spec.Keys, &sr.walker; {
+	specs := cmd.Spec.Keys
+	w := &sr.walker
+	switch {
 	case len(specs) == 0:
 	case len(specs) == 1 && specs[0].Plain():
 		last := specs[0].End()
@@ -114,7 +116,8 @@ func (sr *shardRouter) addKeySlots(k *keySlots, cmd *command.Named, argv [][]byt
 // route chooses the engine for a command, or returns a redirection or another error.
 func (sr *shardRouter) route(cmd *command.Named, argv [][]byte) error {
 	c := sr.c
-	s, flags := sr.shards, cmd.Meta().Flags
+	s := sr.shards
+	flags := cmd.Meta().Flags
 	if err := s.refusal(cmd, argv[1:]); err != nil {
 		return err
 	}
@@ -147,7 +150,8 @@ func (sr *shardRouter) route(cmd *command.Named, argv [][]byte) error {
 
 // chooseShard returns the shard of a command, or noShard, and sets c.routing.slot.
 func (sr *shardRouter) chooseShard(cmd *command.Named, argv [][]byte) (int, error) {
-	r, scope := sr.shards.routes(), cmd.Scope
+	r := sr.shards.routes()
+	scope := cmd.Scope
 	keys := keySlots{slot: noSlot, shards: len(r.Shards)}
 	exec := sr.c.multi != nil && cmd.Meta().Flags.Has(command.RunsQueue)
 	if exec {
@@ -239,8 +243,11 @@ func (sr *shardRouter) enterShard(shard int) error {
 
 func (sr *shardRouter) enterFork(f *fork) {
 	c := sr.c
-	sr.fork, c.eng, c.script.Shard = f, f.eng, f.registry
-	if sr.frontTracker = c.tracker; c.tracker != nil {
+	sr.fork = f
+	c.eng = f.eng
+	c.script.Shard = f.registry
+	sr.frontTracker = c.tracker
+	if c.tracker != nil {
 		c.tracker = f.trackerOf(c)
 	}
 }
@@ -249,9 +256,13 @@ func (sr *shardRouter) enterFork(f *fork) {
 func (sr *shardRouter) leaveFork() {
 	c := sr.c
 	if sr.fork != nil {
-		sr.fork, c.eng, c.script.Shard, c.tracker = nil, c.srv.eng, nil, sr.frontTracker
+		sr.fork = nil
+		c.eng = c.srv.eng
+		c.script.Shard = nil
+		c.tracker = sr.frontTracker
 	}
-	c.commitPoint, sr.published = engine.CommitPoint{}, false
+	c.commitPoint = engine.CommitPoint{}
+	sr.published = false
 }
 
 // awaitLeader returns the node's fork of a shard, or a MOVED or CLUSTERDOWN error. It waits while a leader is

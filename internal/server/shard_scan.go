@@ -55,7 +55,8 @@ func (r *routes) cursorShard(text []byte) int {
 // Decode decodes the arguments with the engine's cursor in place of the client's.
 func (s *scanCall) Decode(w *arg.Walker, args [][]byte, db int) error {
 	cursor, err := strconv.ParseUint(string(args[s.at]), 10, 64)
-	if f := s.router.fork; err == nil {
+	f := s.router.fork
+	if err == nil {
 		r := s.router.shards.routes()
 		inner := cursor / r.cursorTags() / uint64(len(r.Shards))
 		args = slices.Clone(args)
@@ -82,7 +83,8 @@ func (s *scanCall) Run(tx *engine.Tx, out *wire.Writer) error {
 // moves on to the next shard.
 func (s *scanCall) next(inner uint64) uint64 {
 	sr := s.router
-	f, r := sr.fork, sr.shards.routes()
+	f := sr.fork
+	r := sr.shards.routes()
 	shard := f.shard
 	if inner == 0 {
 		shard = r.nextShard(shard + 1)

@@ -46,7 +46,8 @@ func (f *fork) track(c *conn) {
 	_ = runner.Locked(c.srv.ctx, f.eng, func(tx *engine.Tx) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		t, options := f.trackers[c], c.trackingOptions()
+		t := f.trackers[c]
+		options := c.trackingOptions()
 		if t == nil {
 			if !options.on {
 				return

@@ -41,7 +41,8 @@ func (s *Server) limitVersion() {
 	if !ok || h.VersionLimit() == 0 {
 		return
 	}
-	limit, missing := h.VersionLimit(), missingOptions{}
+	limit := h.VersionLimit()
+	missing := missingOptions{}
 	for _, o := range newOptions {
 		if limit.lacks(o.since) {
 			for name := range strings.FieldsSeq(o.commands) {

@@ -112,7 +112,8 @@ func automaticSequence(args [][]byte, _ []string) bool {
 		switch word := lower(args[i]); word {
 		case "nomkstream":
 		case "maxlen", "minid", "limit":
-			if i++; i < len(args) && (string(args[i]) == "~" || string(args[i]) == "=") {
+			i++
+			if i < len(args) && (string(args[i]) == "~" || string(args[i]) == "=") {
 				i++
 			}
 		default:

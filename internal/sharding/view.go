@@ -41,7 +41,8 @@ func (v *View) Primaries() []int {
 	var leaders []int
 	for _, r := range v.Shards {
 		if r.Leader != cluster.None && primaries[r.Leader] == cluster.None {
-			primaries[r.Leader], leaders = r.Leader, append(leaders, r.Leader)
+			primaries[r.Leader] = r.Leader
+			leaders = append(leaders, r.Leader)
 		}
 	}
 	replicas := make([]int, len(v.Nodes))

@@ -27,15 +27,18 @@ func (t *AtomicName) Replace(from string) error {
 	}
 	before := from + backupSuffix
 	err := t.FS.Link(t.Name, before)
-	linked, none := err == nil, errors.Is(err, fs.ErrNotExist)
+	linked := err == nil
+	none := errors.Is(err, fs.ErrNotExist)
 	if err = t.FS.Rename(from, t.Name); err == nil {
 		err = t.FS.Sync()
 	}
 	switch {
 	case err != nil && linked:
-		t.needsRollback, t.before = true, before
+		t.needsRollback = true
+		t.before = before
 	case err != nil && none:
-		t.needsRollback, t.before = true, ""
+		t.needsRollback = true
+		t.before = ""
 	case linked:
 		_ = t.FS.Remove(before) // a leftover is cleaned up later
 	}

@@ -22,7 +22,8 @@ func NewFaults(fs FS) *Faults { return &Faults{fs: fs} }
 func (d *Faults) Inject(fault Fault) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.fault, d.calls = fault, 0
+	d.fault = fault
+	d.calls = 0
 }
 
 // Calls returns the number of operations since the last Inject.
@@ -36,7 +37,8 @@ func (d *Faults) Calls() int {
 func (d *Faults) check(op Op, name string, bytes int) error {
 	d.mu.Lock()
 	d.calls++
-	c, fault := Call{d.calls, op, name, bytes}, d.fault
+	c := Call{d.calls, op, name, bytes}
+	fault := d.fault
 	d.mu.Unlock()
 	if fault == nil {
 		return nil

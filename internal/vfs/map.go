@@ -25,7 +25,8 @@ const PageSize = 64 << 10
 func Guarded(f func()) (ok bool) {
 	was := debug.SetPanicOnFault(true) // affects only this goroutine
 	defer func() {
-		if debug.SetPanicOnFault(was); ok {
+		debug.SetPanicOnFault(was)
+		if ok {
 			return
 		}
 		switch e := recover().(type) {

@@ -45,7 +45,10 @@ func (n *node) truncate(size int) {
 	}
 }
 
-func (n *node) sync() { n.disk, n.kept = n.data, len(n.data) }
+func (n *node) sync() {
+	n.disk = n.data
+	n.kept = len(n.data)
+}
 
 // syncFailed simulates a failed fsync: the system marks the unsynced bytes as clean and never writes them again.
 func (n *node) syncFailed() {

@@ -155,7 +155,8 @@ func (d *osFS) Rename(from, to string) error {
 	}
 	copyPermissions(h, from, to)
 	defer l.lockNames()()
-	moved, replaced := l.untrack(from), l.untrack(to)
+	moved := l.untrack(from)
+	replaced := l.untrack(to)
 	if err := retry(func() error { return h.Rename(from, to) }); err != nil {
 		moved.trackAs(from)
 		replaced.trackAs(to)
@@ -170,7 +171,8 @@ func (d *osFS) Link(from, to string) error {
 	if err != nil {
 		return err
 	}
-	if err = h.Link(from, to); err == nil && l != nil {
+	err = h.Link(from, to)
+	if err == nil && l != nil {
 		l.hasLinks.Store(true)
 	}
 	return err

@@ -48,7 +48,8 @@ func replaceFile(path string, managed bool, write func(io.Writer) error) error {
 	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
 		dir = resolved
 	}
-	if dir = filepath.Clean(dir); managed {
+	dir = filepath.Clean(dir)
+	if managed {
 		if err := makeDir(dir); err != nil {
 			return err
 		}
@@ -57,7 +58,8 @@ func replaceFile(path string, managed bool, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	if err = write(f); err == nil && old != nil {
+	err = write(f)
+	if err == nil && old != nil {
 		if !managed {
 			err = f.Chmod(old.Mode().Perm()) // copyPermissions would ignore a failure
 		}
@@ -66,7 +68,8 @@ func replaceFile(path string, managed bool, write func(io.Writer) error) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	t, temp := AtomicName{FS: &osFS{dir: dir}, Name: name}, filepath.Base(f.Name())
+	t := AtomicName{FS: &osFS{dir: dir}, Name: name}
+	temp := filepath.Base(f.Name())
 	if !managed {
 		t.FS = writeOnlyDir{t.FS}
 	}
@@ -89,7 +92,8 @@ func createTemp(dir, name string, managed, isNew bool) (*os.File, error) {
 		return os.CreateTemp(dir, name+".*.tmp")
 	}
 	path := filepath.Join(dir, name+".tmp")
-	_, _ = os.Remove(path), os.Remove(path+backupSuffix) // left by a crash, if they exist
+	_ = os.Remove(path)
+	_ = os.Remove(path + backupSuffix) // left by a crash, if they exist
 	if isNew {
 		return create(pathDir(dir), name+".tmp")
 	}

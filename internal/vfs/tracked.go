@@ -69,7 +69,8 @@ func (t *trackedFile) trackAs(name string) {
 	}
 	t.dir.mu.Lock()
 	defer t.dir.mu.Unlock()
-	t.dir.files[name], t.name = t, name
+	t.dir.files[name] = t
+	t.name = name
 	t.version++
 }
 

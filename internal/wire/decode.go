@@ -36,7 +36,8 @@ func parseHeader(line []byte) (t Token, ok bool) {
 	if end < 1 || line[end] != '\r' {
 		return t, false
 	}
-	switch t.Kind = Kind(line[0]); t.Kind {
+	t.Kind = Kind(line[0])
+	switch t.Kind {
 	case KindStatus, KindError, KindInteger:
 		t.Text = line[1:end]
 		return t, true
@@ -53,7 +54,8 @@ func parseHeader(line []byte) (t Token, ok bool) {
 func CutToken(b []byte) (t Token, rest []byte) {
 	end := bytes.IndexByte(b, '\n') + 1
 	t, _ = parseHeader(b[:end])
-	if rest = b[end:]; t.Kind == KindBulk && t.Len >= 0 {
+	rest = b[end:]
+	if t.Kind == KindBulk && t.Len >= 0 {
 		t.Text, rest = rest[:t.Len], rest[t.Len+2:]
 	}
 	return t, rest

@@ -30,14 +30,16 @@ func (r *Reader) fromGroup() [][]byte {
 	i := int(r.at)
 	r.poison()
 	r.at++
-	r.start, r.r = r.r, r.spans[i].n
+	r.start = r.r
+	r.r = r.spans[i].n
 	return r.InGroup(i)
 }
 
 // findGroup is the fast path for parsing. It parses up to MaxGroup commands from the unread bytes, and reports
 // whether it found any. It stops at a command that is not completely buffered, short and within all limits.
 func (r *Reader) findGroup() bool {
-	maxArgs, maxSize := maxRetainedArgs, int(min(r.bulkLimit(), authBulk))
+	maxArgs := maxRetainedArgs
+	maxSize := int(min(r.bulkLimit(), authBulk))
 	if r.Limits.Auth {
 		maxArgs = authArgs
 	}
@@ -49,7 +51,8 @@ func (r *Reader) findGroup() bool {
 		}
 		first := len(r.args)
 		r.args = slices.Grow(r.args, n)
-		if at = plainBulks(r.args[first:first+n], b, next, maxSize); at == 0 {
+		at = plainBulks(r.args[first:first+n], b, next, maxSize)
+		if at == 0 {
 			break
 		}
 		r.args = r.args[:first+n]
@@ -67,7 +70,8 @@ func plainBulks(args [][]byte, b []byte, at, maxSize int) int {
 		}
 		size, start := plainNumber(b, at+1)
 		end := start + size
-		if at = end + 2; uint(size) > uint(maxSize) || at > len(b) {
+		at = end + 2
+		if uint(size) > uint(maxSize) || at > len(b) {
 			return 0
 		}
 		args[i] = b[start:end:end]

@@ -84,10 +84,13 @@ func (r *Reader) Next() ([][]byte, error) {
 	if r.at < r.found {
 		return r.fromGroup(), nil
 	}
-	r.found, r.at = 0, 0
+	r.found = 0
+	r.at = 0
 	for {
 		r.release()
-		r.start, r.spans, r.args = r.r, r.spans[:0], r.args[:0]
+		r.start = r.r
+		r.spans = r.spans[:0]
+		r.args = r.args[:0]
 		if r.r == r.w {
 			if err := r.fill(1); err != nil {
 				return nil, err
@@ -114,7 +117,9 @@ func (r *Reader) Next() ([][]byte, error) {
 // ReadAhead blocks until more input arrives, and buffers it for Next. It invalidates the arguments that Next last
 // returned. A blocked connection uses it to detect that the client has disconnected.
 func (r *Reader) ReadAhead() error {
-	r.start, r.found, r.at = r.r, 0, 0
+	r.start = r.r
+	r.found = 0
+	r.at = 0
 	return r.fill(r.Buffered() + 1)
 }
 
@@ -122,15 +127,18 @@ func (r *Reader) ReadAhead() error {
 func (r *Reader) release() {
 	r.poison()
 	if cap(r.args) > maxRetainedArgs {
-		r.args, r.spans = nil, nil
+		r.args = nil
+		r.spans = nil
 	}
 	switch unread := r.buf[r.r:r.w]; {
 	case cap(r.buf) > maxRetainedBuffer && len(unread) < maxRetainedBuffer/2:
 		r.buf = append(make([]byte, 0, len(unread)), unread...) // len(buf) == cap(buf), as fill reads up to the capacity
 		clear(r.args[:cap(r.args)])                             // the stale arguments would keep the old buffer alive
-		r.r, r.w = 0, len(unread)
+		r.r = 0
+		r.w = len(unread)
 	case len(unread) == 0:
-		r.r, r.w = 0, 0
+		r.r = 0
+		r.w = 0
 	}
 }
 
@@ -181,11 +189,16 @@ func (r *Reader) ensureSpace() {
 		size = used + int(min(int64(used), max(r.queryLimit()-int64(used), 0)+minBuffer))
 	}
 	next := r.buf[:cap(r.buf)]
-	if size = max(size, minBuffer); size > cap(r.buf) {
+	size = max(size, minBuffer)
+	if size > cap(r.buf) {
 		next = make([]byte, size)
 	}
 	copy(next, r.buf[r.start:r.w])
-	r.buf, r.r, r.w, r.start, r.full = next, r.r-r.start, used, 0, false
+	r.buf = next
+	r.r -= r.start
+	r.w = used
+	r.start = 0
+	r.full = false
 }
 
 func (r *Reader) queryLimit() int64 {

@@ -23,7 +23,10 @@ type Writer struct {
 func (w *Writer) Reset() { w.Truncate(0) }
 
 // Truncate drops all but the first n bytes.
-func (w *Writer) Truncate(n int) { w.Buf, w.overflowed = w.Buf[:n], false }
+func (w *Writer) Truncate(n int) {
+	w.Buf = w.Buf[:n]
+	w.overflowed = false
+}
 
 // Overflowed reports whether a string was dropped for exceeding the writer's size limit since the last Reset or
 // Truncate. The last reply is then malformed, and must not be sent.

@@ -32,7 +32,9 @@ func (b *batch) reset() {
 	if cap(b.text) > maxRetainedBytes || cap(b.ends) > maxRetainedArgs {
 		*b = batch{}
 	}
-	b.text, b.ends, b.commands = b.text[:0], b.ends[:0], b.commands[:0]
+	b.text = b.text[:0]
+	b.ends = b.ends[:0]
+	b.commands = b.commands[:0]
 }
 
 // read reads a command with the given number of arguments from in and adds it to the batch. offset is the file
@@ -80,7 +82,8 @@ func isWord(b []byte, lower string) bool {
 func (b *batch) dropLast() {
 	n := len(b.commands) - 1
 	first := b.commands[n].first
-	b.commands, b.ends = b.commands[:n], b.ends[:first]
+	b.commands = b.commands[:n]
+	b.ends = b.ends[:first]
 	b.text = b.text[:0]
 	if first > 0 {
 		b.text = b.text[:b.ends[first-1]]
@@ -89,7 +92,8 @@ func (b *batch) dropLast() {
 
 // all returns the commands in the batch, labeled with the given file name. They are valid until the next reset.
 func (b *batch) all(file string) []Command {
-	b.args, b.made = b.args[:0], b.made[:0]
+	b.args = b.args[:0]
+	b.made = b.made[:0]
 	for i := range b.ends {
 		b.args = append(b.args, b.word(i))
 	}

@@ -27,15 +27,18 @@ func Check(ctx context.Context, path string, o Options, progress func(done, tota
 	r, err := Open(path, o)
 	if err == nil {
 		defer func() { _ = r.Close() }()
-		files, total := len(r.files), r.Size()
+		files := len(r.files)
+		total := r.Size()
 		err = r.check(func() error {
 			if progress != nil {
 				progress(r.Report().Bytes, total)
 			}
 			return ctx.Err()
 		})
-		if v.Report = r.Report(); len(v.Files) == files && r.preamble == nil && !r.hasBOM {
-			if v.Truncate = v.Stopped; errors.Is(err, persist.ErrCorrupt) {
+		v.Report = r.Report()
+		if len(v.Files) == files && r.preamble == nil && !r.hasBOM {
+			v.Truncate = v.Stopped
+			if errors.Is(err, persist.ErrCorrupt) {
 				v.Truncate = &Place{r.name(), r.validEnd}
 			}
 		}

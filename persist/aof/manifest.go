@@ -63,7 +63,8 @@ func isLineEnd(c rune) bool { return c == '\r' || c == '\n' }
 // isManifest reports whether text looks like the start of an AOF manifest.
 func isManifest(text string) bool {
 	for line := range strings.FieldsFuncSeq(strings.TrimPrefix(text, byteOrderMark), isLineEnd) {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		word, _, more := strings.Cut(strings.ToLower(line), " ")
@@ -145,7 +146,8 @@ func (m *manifest) add(l manifestEntry, seq int64, kind byte) error {
 	case kind == 'i' && seq <= m.last:
 		return m.corrupt(int(l.at), "sequence numbers of incremental files are not increasing")
 	case kind == 'i':
-		m.incr, m.last = append(m.incr, l), seq
+		m.incr = append(m.incr, l)
+		m.last = seq
 	default:
 		return m.corrupt(int(l.at), "manifest lists a file of unknown type")
 	}

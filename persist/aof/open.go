@@ -26,7 +26,8 @@ func Open(path string, o Options) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	dir, name := path, ""
+	dir := path
+	name := ""
 	if !info.IsDir() {
 		dir, name = filepath.Split(path)
 	}

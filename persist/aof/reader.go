@@ -64,11 +64,14 @@ func (r *Reader) name() string { return r.files[0].name }
 // open starts reading r.files[0], skipping a byte-order mark if there is one.
 func (r *Reader) open() {
 	r.report.Files = append(r.report.Files, r.name())
-	r.in, r.validEnd = newSource(r.files[0], 0), 0
+	r.in = newSource(r.files[0], 0)
+	r.validEnd = 0
 	mark, _ := r.in.in.Peek(len(byteOrderMark))
-	if r.hasBOM = string(mark) == byteOrderMark; r.hasBOM {
+	r.hasBOM = string(mark) == byteOrderMark
+	if r.hasBOM {
 		n, _ := r.in.in.Discard(len(mark))
-		r.in.offset, r.validEnd = int64(n), int64(n)
+		r.in.offset = int64(n)
+		r.validEnd = int64(n)
 	}
 }
 
@@ -274,7 +277,8 @@ func (r *Reader) setTime(seconds int64) error {
 func (r *Reader) stop(at int64) error {
 	r.report.Stopped = &Place{r.name(), at}
 	err := closeAll(r.files[1:])
-	if r.files = r.files[:1]; err != nil {
+	r.files = r.files[:1]
+	if err != nil {
 		return err
 	}
 	return io.EOF

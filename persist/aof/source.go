@@ -94,7 +94,8 @@ func parseNumber(b []byte, mark byte, limit int64, torn error) (n int64, err err
 		if c < '0' || c > '9' {
 			return 0, malformed("length is not a number")
 		}
-		if n = 10*n + int64(c-'0'); n > limit {
+		n = 10*n + int64(c-'0')
+		if n > limit {
 			return 0, malformed("length is out of range")
 		}
 	}

@@ -30,7 +30,8 @@ const (
 )
 
 func (a *archiver) init(l *Log) {
-	a.log, a.done = l, map[fileName]bool{}
+	a.log = l
+	a.done = map[fileName]bool{}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 }
 
@@ -120,7 +121,8 @@ func (a *archiver) put(s segment) error {
 func (a *archiver) recordResult(s segment, err error) {
 	a.log.mu.Lock()
 	defer a.log.mu.Unlock()
-	if a.err = err; err != nil {
+	a.err = err
+	if err != nil {
 		return
 	}
 	a.done[s.fileName] = true

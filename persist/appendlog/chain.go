@@ -61,7 +61,8 @@ func (r *reader) conclude(last bool) (e readResult, err error) {
 		e.gap = r.offset == r.size
 		e.corruption = r.corrupt(fmt.Sprintf("the next segment starts after position %d, but this one ends at %d", r.limit, r.last))
 	default:
-		if e.corruption, err = r.checkTornTail(); e.corruption == nil {
+		e.corruption, err = r.checkTornTail()
+		if e.corruption == nil {
 			e.torn = r.size - r.offset
 		}
 	}

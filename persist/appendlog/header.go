@@ -59,7 +59,8 @@ func readHeader(f io.ReaderAt, name fileName) (h header, err error) {
 	case err != nil:
 		return h, fmt.Errorf("%s: %w", name, err)
 	case why == "" && h.name() != name:
-		offset, why = prefixSize, "file name does not match the header, which implies "+h.name().String()
+		offset = prefixSize
+		why = "file name does not match the header, which implies " + h.name().String()
 	}
 	if why != "" {
 		return h, &persist.CorruptionError{File: name.String(), Offset: offset, Reason: why}

@@ -84,7 +84,10 @@ func (l *Log) list() error {
 	l.sweep(all)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.segments, l.number, l.listed, l.tailBufFiles = found, maxFileNumber(all), true, tailBufferNames(all)
+	l.segments = found
+	l.number = maxFileNumber(all)
+	l.listed = true
+	l.tailBufFiles = tailBufferNames(all)
 	l.archive.loadMarkers(all)
 	l.size.Store(total)
 	return nil
@@ -189,7 +192,8 @@ func (l *Log) begin(p position, contiguous bool) error {
 	h := header{history: p.history, position: p.at, durable: p.at, number: l.nextNumber(p.at)}
 	fill := func(*writer) error { return nil }
 	if l.tail != nil && l.tail.position == p {
-		h.position, fill = l.tail.durable, l.tail.copy
+		h.position = l.tail.durable
+		fill = l.tail.copy
 	}
 	if contiguous {
 		l.tailBuf.setNextSegment(h)
@@ -208,7 +212,11 @@ func (l *Log) begin(p position, contiguous bool) error {
 	if l.known.history == p.history { // otherwise the contents of the last segments are unknown
 		l.removeSuperseded(h)
 	}
-	l.active, l.tail, l.begun, l.known, l.used = w, nil, true, p, true
+	l.active = w
+	l.tail = nil
+	l.begun = true
+	l.known = p
+	l.used = true
 	l.segments = append(l.segments, segment{h.name(), w.size, false})
 	l.size.Add(w.size)
 	return nil
@@ -282,7 +290,8 @@ func (l *Log) check(records []persist.Record) (maxSize int64, err error) {
 	next := l.active.last
 	for i := range records {
 		r := &records[i]
-		if next++; r.Position != next {
+		next++
+		if r.Position != next {
 			return 0, fmt.Errorf("%w: record has position %d, expected %d", ErrInvalid, r.Position, next)
 		}
 		if len(r.Effects) > MaxRecord {
@@ -376,7 +385,8 @@ func (l *Log) Close() error {
 	if l.closed {
 		return nil
 	}
-	l.closed, l.begun = true, false
+	l.closed = true
+	l.begun = false
 	l.archive.close()
 	if l.active == nil {
 		l.closeTailBuffer()

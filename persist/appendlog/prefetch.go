@@ -77,7 +77,8 @@ func (a *prefetcher) run() {
 	a.end.last = a.after
 	for i := range a.chain {
 		a.end, a.err = a.link(i)
-		if a.end.at = i; a.err != nil || a.end.corruption != nil {
+		a.end.at = i
+		if a.err != nil || a.end.corruption != nil {
 			return
 		}
 	}
@@ -95,7 +96,8 @@ func (a *prefetcher) link(i int) (e readResult, err error) {
 	if err != nil {
 		return e, err
 	}
-	r.skip, r.limit = a.after, a.chain[i].limit
+	r.skip = a.after
+	r.limit = a.chain[i].limit
 	if err = a.read(r); err == nil {
 		e, err = r.conclude(i+1 == len(a.chain))
 	}

@@ -53,7 +53,8 @@ func openReader(from files, name fileName) (r *reader, err error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	r.coder, r.offset = newCoder(r.head), headerSize
+	r.coder = newCoder(r.head)
+	r.offset = headerSize
 	return r, nil
 }
 
@@ -63,7 +64,8 @@ func (r *reader) close() error { return r.file.Close() }
 // read fills b with the next records. more is false at the end of the file, at r.limit, or at an invalid record, in
 // which case r.why gives the reason.
 func (r *reader) read(b *block) (more bool, err error) {
-	b.records, b.extents = b.records[:0], b.extents[:0]
+	b.records = b.records[:0]
+	b.extents = b.extents[:0]
 	if r.last >= r.limit {
 		return false, nil
 	}
@@ -86,7 +88,8 @@ func (r *reader) read(b *block) (more bool, err error) {
 			return true, nil
 		}
 		r.take(b, at, n)
-		if at += n; r.why != "" || r.last >= r.limit {
+		at += n
+		if r.why != "" || r.last >= r.limit {
 			return false, nil
 		}
 	}
@@ -131,7 +134,8 @@ func (r *reader) sumAt(offset, size int64, scratch []byte) (bool, error) {
 		}
 		at += int64(len(b))
 		if at == int64(len(b)) {
-			sum, b = binary.LittleEndian.Uint64(b), b[8:]
+			sum = binary.LittleEndian.Uint64(b)
+			b = b[8:]
 		}
 		_, _ = digest.Write(b) // never fails
 	}
@@ -164,7 +168,8 @@ func (r *reader) parse(b []byte) int {
 // r.skip, and markers that only state that earlier records were synced. It sets r.why if the record is invalid.
 func (r *reader) take(b *block, at, n int) {
 	rec := persist.Record{Position: -1}
-	if r.why = r.next(b.bytes[at:at+n:at+n], &rec); r.why != "" {
+	r.why = r.next(b.bytes[at:at+n:at+n], &rec)
+	if r.why != "" {
 		return
 	}
 	if rec.Position >= 0 {

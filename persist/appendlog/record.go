@@ -61,7 +61,8 @@ func (c *coder) appendUnsealed(dst []byte, r *persist.Record, durable int64) []b
 	length := uint32(n - headSize)
 	binary.LittleEndian.PutUint32(b[8:], length)
 	binary.LittleEndian.PutUint16(b[12:], check(length, c.salt))
-	c.last, c.clock = r.Position, r.Clock
+	c.last = r.Position
+	c.clock = r.Clock
 	return dst[:start+n]
 }
 
@@ -129,7 +130,9 @@ func (c *coder) next(b []byte, r *persist.Record) (why string) {
 	case !mark && m.position != c.last+1:
 		return "record is out of sequence"
 	}
-	c.last, c.clock, c.durable = m.position, c.clock+m.clock, max(c.durable, m.durable)
+	c.last = m.position
+	c.clock += m.clock
+	c.durable = max(c.durable, m.durable)
 	if !mark {
 		*r = persist.Record{Position: c.last, Clock: c.clock, Effects: b[headSize+n:]}
 	}

@@ -37,7 +37,8 @@ func (l *Log) Replay(ctx context.Context, history string, after int64, apply fun
 		if err := apply(r); err != nil {
 			return err
 		}
-		found.Position, found.Records = r.Position, found.Records+1
+		found.Position = r.Position
+		found.Records++
 		return nil
 	}
 	end, err := readChain(ctx, directory{l.fs}, chain, after, take)
@@ -86,7 +87,8 @@ func (l *Log) fixEnd(chain []link, end readResult, found *persist.Recovery) (err
 		found.Repaired, err = l.drop(chain, end)
 		return err
 	case end.torn > 0:
-		found.Torn, found.Lost = end.torn, end.last+1
+		found.Torn = end.torn
+		found.Lost = end.last + 1
 		// The torn tail may remain in another user's file or on a full disk, because the next segment supersedes it.
 		if err := l.truncate(chain[end.at].fileName, end.offset); !errors.Is(err, fs.ErrPermission) && !vfs.IsFull(err) {
 			return err

@@ -53,7 +53,8 @@ func replayRange(ctx context.Context, want Range, apply func(persist.Record) err
 		if err := apply(r); err != nil {
 			return err
 		}
-		found.Position, found.Records = r.Position, found.Records+1
+		found.Position = r.Position
+		found.Records++
 		return nil
 	}
 	end, err := readChain(ctx, from, chain, want.After, take)
@@ -74,7 +75,8 @@ func replayRange(ctx context.Context, want Range, apply func(persist.Record) err
 	case err != nil:
 		return found, err
 	}
-	if found.Torn = end.torn; end.torn > 0 && len(kept) == 0 {
+	found.Torn = end.torn
+	if end.torn > 0 && len(kept) == 0 {
 		found.Lost = end.last + 1
 	}
 	return found, want.missing(found)

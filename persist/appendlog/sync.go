@@ -18,7 +18,9 @@ type syncState struct {
 // startSync returns a function that makes the records written so far durable. More records may be written while
 // that function runs.
 func (w *writer) startSync() (finish func() error) {
-	last, durable, b := w.last, w.durable, &w.syncState
+	last := w.last
+	durable := w.durable
+	b := &w.syncState
 	return func() error {
 		b.sem <- struct{}{}
 		defer func() { <-b.sem }()
@@ -52,7 +54,8 @@ func (w *writer) sync() error {
 func (w *writer) close(why error) error {
 	w.syncState.sem <- struct{}{}
 	defer func() { <-w.syncState.sem }()
-	w.syncState.closed, w.syncState.closeErr = true, why
+	w.syncState.closed = true
+	w.syncState.closeErr = why
 	return w.file.Close()
 }
 

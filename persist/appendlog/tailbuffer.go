@@ -49,7 +49,8 @@ func newTailBuffer(d vfs.Mapper, segHeader header) (*tailBuffer, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.head, m.free = memory[:tailHeaderSize], blocksOf(memory[tailHeaderSize:])
+	m.head = memory[:tailHeaderSize]
+	m.free = blocksOf(memory[tailHeaderSize:])
 	h := tailHeader{history: segHeader.history, salt: m.salt, segments: [2]uint64{segHeader.salt(), segHeader.salt()}}
 	m.store(func() { copy(m.head, h.encode()) })
 	return m, nil
@@ -61,7 +62,8 @@ func (m *tailBuffer) extend(by int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.parts, m.size = append(m.parts, done), m.size+by
+	m.parts = append(m.parts, done)
+	m.size += by
 	return memory, nil
 }
 
@@ -131,7 +133,8 @@ func (m *tailBuffer) put(r *persist.Record) bool {
 	if !m.store(func() { m.sum = putTailEntry(m.avail[:size], r, before, m.salt) }) {
 		return false
 	}
-	m.last, m.avail = r.Position, m.avail[size:]
+	m.last = r.Position
+	m.avail = m.avail[size:]
 	return true
 }
 
@@ -148,7 +151,8 @@ func (m *tailBuffer) nextBlock(size int) bool {
 		return false
 	}
 	m.avail = m.free[n]
-	m.free, m.filled = m.free[:n], append(m.filled, m.avail)
+	m.free = m.free[:n]
+	m.filled = append(m.filled, m.avail)
 	return true
 }
 
@@ -199,7 +203,8 @@ func (l *Log) renewTailBuffer(segHeader header) {
 	}
 	l.tailBufFiles = nil
 	if d, ok := l.fs.(vfs.Mapper); ok && !l.o.NoMappedTail && hasRoom(l.fs, 3*minBlocks*tailBlockSize) {
-		if l.tailBuf, _ = newTailBuffer(d, segHeader); l.tailBuf != nil {
+		l.tailBuf, _ = newTailBuffer(d, segHeader)
+		if l.tailBuf != nil {
 			l.tailBufFiles = []string{tailBufferName(segHeader.history)}
 		}
 	}
@@ -217,7 +222,8 @@ func (l *Log) closeTailBuffer() {
 // last position in the log.
 func (l *Log) finishTailBuffer(upTo int64) {
 	all := l.tailBuf != nil && l.tailBuf.last <= upTo
-	if l.closeTailBuffer(); all {
+	l.closeTailBuffer()
+	if all {
 		_ = l.fs.Remove(l.tailBufFiles[0]) // a leftover file only duplicates the log
 	}
 }

@@ -96,7 +96,8 @@ func parseTailEntry(b []byte, salt uint64) (n tailEntry, ok bool) {
 		return n, false
 	}
 	n.size = tailEntryHeaderSize + length
-	n.before, n.sum = binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])
+	n.before = binary.LittleEndian.Uint64(b)
+	n.sum = binary.LittleEndian.Uint64(b[8:])
 	position := binary.LittleEndian.Uint64(b[20:])
 	n.Record = persist.Record{
 		Position: int64(position), Clock: int64(binary.LittleEndian.Uint64(b[28:])), Effects: b[tailEntryHeaderSize:n.size:n.size],

@@ -92,7 +92,8 @@ func recoverTailEntries(from files, lastSegment fileName, end readResult) (kept 
 		return nil, err
 	}
 	for ; ok && follows(next, before); next, ok = notes[next.Position+1] {
-		kept, before = append(kept, next), next.sum
+		kept = append(kept, next)
+		before = next.sum
 	}
 	return kept, nil
 }

@@ -53,7 +53,8 @@ func (r *reader) findDurabilityProof() (at int64, why string, err error) {
 			at++
 			continue
 		}
-		if s.budget -= n; s.budget < 0 {
+		s.budget -= n
+		if s.budget < 0 {
 			return at, "too much of the following data resembles records to rule out corruption", nil
 		}
 		m, err := s.metaAt(at, n)

@@ -99,8 +99,11 @@ func examineTailBuffer(from files, lastSegment fileName, end readResult, onEntry
 	if err != nil || len(kept) == 0 {
 		return report, err
 	}
-	report.Name, report.History = tailBufferName(lastSegment.history), lastSegment.history
-	report.Position, report.Last, report.Durable = end.last, kept[len(kept)-1].Position, end.last
+	report.Name = tailBufferName(lastSegment.history)
+	report.History = lastSegment.history
+	report.Position = end.last
+	report.Last = kept[len(kept)-1].Position
+	report.Durable = end.last
 	for _, n := range kept {
 		report.count(n.Record)
 		if onEntry == nil {
@@ -156,7 +159,10 @@ func Dump(ctx context.Context, from fs.FS, name string, onEntry func(Entry) erro
 // examine reads the segment l and returns a report on it. It calls onEntry, if not nil, for every record. last is
 // true if l is the final segment, which may end in an incomplete write.
 func examine(ctx context.Context, from files, l link, last bool, onEntry func(Entry) error) (report Report, e readResult, err error) {
-	report.Name, report.History, report.Position, report.Last = l.String(), l.history, l.position, l.position
+	report.Name = l.String()
+	report.History = l.history
+	report.Position = l.position
+	report.Last = l.position
 	r, err := openReader(from, l.fileName)
 	if errors.As(err, &report.Damage) {
 		report.Bytes, err = sizeOf(from, report.Name)
@@ -165,10 +171,14 @@ func examine(ctx context.Context, from files, l link, last bool, onEntry func(En
 	if err != nil {
 		return report, e, err
 	}
-	r.limit, r.wantExtents = l.limit, true
+	r.limit = l.limit
+	r.wantExtents = true
 	if err = report.read(ctx, r, onEntry); err == nil {
 		e, err = r.conclude(last)
-		report.Last, report.Durable, report.Torn, report.Damage = e.last, e.durable, e.torn, e.corruption
+		report.Last = e.last
+		report.Durable = e.durable
+		report.Torn = e.torn
+		report.Damage = e.corruption
 	}
 	if !last && report.Last == l.limit {
 		report.Durable = report.Last // the next segment begins there
@@ -202,7 +212,8 @@ func (report *Report) read(ctx context.Context, r *reader, onEntry func(Entry) e
 }
 
 func (report *Report) count(r persist.Record) {
-	if report.Records++; report.Records == 1 {
+	report.Records++
+	if report.Records == 1 {
 		report.First = r.Clock
 	}
 	report.Latest = r.Clock

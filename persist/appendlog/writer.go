@@ -37,7 +37,8 @@ func (w *writer) write(records []persist.Record) error {
 
 // add buffers r and writes the buffer once it reaches blockSize. The caller must call flush after the last record.
 func (w *writer) add(r persist.Record) error {
-	if w.buf = w.append(w.buf, &r); len(w.buf) < blockSize {
+	w.buf = w.append(w.buf, &r)
+	if len(w.buf) < blockSize {
 		return nil
 	}
 	return w.flush()
@@ -60,7 +61,8 @@ func (w *writer) flush() error {
 // end closes the segment when the log is closed. If all records are durable, it first appends a marker that says
 // so, which lets recovery distinguish corruption from an incomplete last write. Writing the marker is best effort.
 func (w *writer) end() error {
-	if w.updateDurable(); w.durable < w.last {
+	w.updateDurable()
+	if w.durable < w.last {
 		return w.close(fs.ErrClosed)
 	}
 	if w.last > w.head.position {
@@ -74,7 +76,8 @@ func (w *writer) end() error {
 // memory serves as the write buffer. The segment number must not be reused even on error: if the directory sync
 // failed, the file may reappear after a power failure.
 func makeSegment(d vfs.FS, h header, memory []byte, fill func(*writer) error) (w *writer, err error) {
-	temp, name := h.name().String()+tempSuffix, h.name().String()
+	temp := h.name().String() + tempSuffix
+	name := h.name().String()
 	f, err := d.Create(temp)
 	if err != nil {
 		return nil, err

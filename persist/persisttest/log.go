@@ -138,7 +138,10 @@ func (p *logFixture) begin(l persist.Log, history string, position int64) error 
 		return fmt.Errorf("Begin at %d: %w", position, err)
 	}
 	if history != p.history || position != p.last() {
-		p.history, p.behind, p.records, p.trimmed = history, position, nil, position
+		p.history = history
+		p.behind = position
+		p.records = nil
+		p.trimmed = position
 	}
 	return nil
 }
@@ -160,7 +163,8 @@ func (p *logFixture) replay(l persist.Log, after int64) error {
 	want := p.records[min(max(after-p.behind, 0), int64(len(p.records))):]
 	n := 0
 	found, err := l.Replay(p.ctx, p.history, after, func(r persist.Record) error {
-		if n++; n > len(want) {
+		n++
+		if n > len(want) {
 			return fmt.Errorf("Replay after position %d applied unexpected record %d", after, r.Position)
 		}
 		return sameRecord(r, want[n-1])

@@ -147,10 +147,12 @@ func twice(p *logFixture) error {
 }
 
 func applyFails(p *logFixture) error {
-	errNo, n := errors.New("no"), 0
+	errNo := errors.New("no")
+	n := 0
 	l := p.open()
 	_, err := l.Replay(p.ctx, p.history, p.trimmed, func(persist.Record) error {
-		if n++; n == 3 {
+		n++
+		if n == 3 {
 			return errNo
 		}
 		return nil

@@ -184,7 +184,8 @@ func (p snapshotFixture) saveConcurrently(s persist.Snapshotter, c content) erro
 		all.Go(func() {
 			var lent []byte
 			for _, chunk := range chunks {
-				if lent, errs[part] = lend(w, chunk, lent); errs[part] != nil {
+				lent, errs[part] = lend(w, chunk, lent)
+				if errs[part] != nil {
 					return
 				}
 			}
@@ -236,8 +237,11 @@ func nextOf(r persist.SnapshotReader) func() (persist.Chunk, error) {
 	keep := false
 	return func() (persist.Chunk, error) {
 		c, err := into.NextInto(room)
-		if room, keep = nil, !keep; !keep {
-			room, c.Effects = c.Effects, bytes.Clone(c.Effects)
+		room = nil
+		keep = !keep
+		if !keep {
+			room = c.Effects
+			c.Effects = bytes.Clone(c.Effects)
 		}
 		return c, err
 	}
@@ -278,7 +282,8 @@ func (c content) made() map[string][]byte {
 					keys[name] = append(keys[name], b...)
 				}
 			}
-			if n -= chunk.Keys; n != 0 || in.Err() != nil {
+			n -= chunk.Keys
+			if n != 0 || in.Err() != nil {
 				keys["damaged"] = fmt.Append(keys["damaged"], n, in.Err())
 			}
 		}

@@ -62,7 +62,8 @@ func noChunks(p snapshotFixture) error {
 }
 
 func unfinished(p snapshotFixture) error {
-	old, s := contentOf(2000, 2, 3, 100), p.open()
+	old := contentOf(2000, 2, 3, 100)
+	s := p.open()
 	if err := p.save(s, old); err != nil {
 		return err
 	}
@@ -82,7 +83,8 @@ func unfinished(p snapshotFixture) error {
 }
 
 func aborted(p snapshotFixture) error {
-	old, s := contentOf(3000, 2, 3, 100), p.open()
+	old := contentOf(3000, 2, 3, 100)
+	s := p.open()
 	if err := p.save(s, old); err != nil {
 		return err
 	}
@@ -101,7 +103,8 @@ func aborted(p snapshotFixture) error {
 }
 
 func abortedLate(p snapshotFixture) error {
-	want, s := contentOf(4000, 2, 3, 100), p.open()
+	want := contentOf(4000, 2, 3, 100)
+	s := p.open()
 	w, err := p.begin(s, want)
 	if err != nil {
 		return err
@@ -163,11 +166,16 @@ func longKeys(p snapshotFixture) error {
 	want := contentOf(7500, 6, 2, 100)
 	const chunks = 20
 	for kind, of := range longValues(50 * chunks) {
-		key, each := fmt.Appendf(nil, "long %d", kind), (of.elements+chunks-1)/chunks
+		key := fmt.Appendf(nil, "long %d", kind)
+		each := (of.elements + chunks - 1) / chunks
 		for i := 0; i < of.elements; i += each {
-			op, keys, ints := effect.Extend, 0, []int64(nil)
+			op := effect.Extend
+			keys := 0
+			var ints []int64
 			if i == 0 {
-				op, keys, ints = effect.Build, 1, []int64{kind, 1_800_000_000_000, of.form, of.len}
+				op = effect.Build
+				keys = 1
+				ints = []int64{kind, 1_800_000_000_000, of.form, of.len}
 			}
 			var blobs [][]byte
 			for j := i; j < min(i+each, of.elements); j++ {
@@ -188,9 +196,11 @@ type longValue struct {
 
 // longValues returns a test value for each data type, keyed by effect kind. Most have n elements.
 func longValues(n int) map[int64]longValue {
-	bits, pieces := make([]byte, 4<<10), streamOf(n)
+	bits := make([]byte, 4<<10)
+	pieces := streamOf(n)
 	bits[1000] = 1
-	filter, document := filterOf(n), []byte(`{"z":1.0,"a":[`+strings.Repeat(`"element",`, n)+`1]}`)
+	filter := filterOf(n)
+	document := []byte(`{"z":1.0,"a":[` + strings.Repeat(`"element",`, n) + `1]}`)
 	return map[int64]longValue{
 		effect.String: {0, int64(n * len(bits)), n, func([]byte, int) [][]byte { return [][]byte{bits} }}, // a bitmap
 		effect.List:   {0, int64(n), n, func(e []byte, _ int) [][]byte { return [][]byte{e} }},
@@ -220,7 +230,8 @@ func filterOf(n int) *bloom.Filter {
 func streamOf(n int) (pieces [][]byte) {
 	s := stream.New()
 	g := s.SetGroup([]byte("group"), stream.ID{Ms: 7}, 7)
-	ada, bob := s.AddConsumer(g, []byte("ada"), 1_700_000_000_000, 1_600_000_000_000), s.AddConsumer(g, []byte("bob"), 1_700_000_000_000, -1)
+	ada := s.AddConsumer(g, []byte("ada"), 1_700_000_000_000, 1_600_000_000_000)
+	bob := s.AddConsumer(g, []byte("bob"), 1_700_000_000_000, -1)
 	for i := range n {
 		id := stream.ID{Ms: uint64(i/5 + 1), Seq: uint64(i % 5)}
 		if i%3 > 0 {
@@ -239,7 +250,8 @@ func streamOf(n int) (pieces [][]byte) {
 // owned checks that the caller owns the bytes returned by Next: it overwrites them and verifies that other chunks
 // and the stored snapshot are unaffected.
 func owned(p snapshotFixture) error {
-	want, s := contentOf(8000, 2, 10, 1000), p.open()
+	want := contentOf(8000, 2, 10, 1000)
+	s := p.open()
 	if err := p.save(s, want); err != nil {
 		return err
 	}
@@ -268,7 +280,8 @@ func owned(p snapshotFixture) error {
 }
 
 func endedEarly(p snapshotFixture) error {
-	want, s := contentOf(8500, 4, 10, 10_000), p.open()
+	want := contentOf(8500, 4, 10, 10_000)
+	s := p.open()
 	if err := p.save(s, want); err != nil {
 		return err
 	}
@@ -311,7 +324,8 @@ func end(p snapshotFixture) error {
 }
 
 func cancelledBefore(p snapshotFixture) error {
-	old, s := contentOf(8800, 1, 1, 100), p.open()
+	old := contentOf(8800, 1, 1, 100)
+	s := p.open()
 	if err := p.save(s, old); err != nil {
 		return err
 	}
@@ -341,7 +355,8 @@ func orNil(err error) error {
 }
 
 func cancelledWhile(p snapshotFixture) error {
-	old, s := contentOf(8900, 2, 3, 100), p.open()
+	old := contentOf(8900, 2, 3, 100)
+	s := p.open()
 	if err := p.save(s, old); err != nil {
 		return err
 	}

@@ -36,20 +36,29 @@ func (l bloomLayout) begin(v *value) {
 		v.key(int64(h.Pieces()))
 		v.one(h.Append(nil))
 	} else {
-		v.unsupported, v.pages = "a Bloom filter that is larger than 512 MiB or has an unknown layout", nil
+		v.unsupported = "a Bloom filter that is larger than 512 MiB or has an unknown layout"
+		v.pages = nil
 	}
 }
 
 func (l bloomLayout) read(v *value) (h bloom.Header, ok bool) {
 	in := v.in
-	items, layers, options, expansion := in.moduleUint(), in.moduleUint(), in.moduleUint(), uint64(bloom.DefaultExpansion)
+	items := in.moduleUint()
+	layers := in.moduleUint()
+	options := in.moduleUint()
+	expansion := uint64(bloom.DefaultExpansion)
 	if l.expansion {
 		expansion = in.moduleUint()
 	}
-	h.Options, h.Expansion = uint32(options), uint32(expansion)
+	h.Options = uint32(options)
+	h.Expansion = uint32(expansion)
 	for range layers {
-		capacity, rate, hashes, perItem := in.moduleUint(), in.moduleDouble(), in.moduleUint(), in.moduleDouble()
-		size, log2 := in.moduleUint(), in.moduleUint()
+		capacity := in.moduleUint()
+		rate := in.moduleDouble()
+		hashes := in.moduleUint()
+		perItem := in.moduleDouble()
+		size := in.moduleUint()
+		log2 := in.moduleUint()
 		bits, ok := in.moduleString(uint64(bloom.MaxBytes - h.BitBytes()))
 		if !ok || size != 8*uint64(len(bits)) || hashes > math.MaxUint32 || log2 > math.MaxUint8 {
 			return h, false
@@ -68,7 +77,8 @@ func (l bloomLayout) read(v *value) (h bloom.Header, ok bool) {
 
 func (bloomLayout) step(v *value) {
 	v.one(v.pages[0])
-	v.pages[0], v.pages = nil, v.pages[1:]
+	v.pages[0] = nil
+	v.pages = v.pages[1:]
 	v.left--
 }
 
@@ -81,7 +91,8 @@ type bloomWritten struct {
 var errBloomPiece = fmt.Errorf("%w: malformed Bloom filter", ErrInvalid)
 
 func (e *encoder) bloomPiece(parts [][]byte) error {
-	w, piece := &e.key.bloom, parts[0]
+	w := &e.key.bloom
+	piece := parts[0]
 	if w.layers == nil {
 		h, ok := bloom.ParseHeader(piece)
 		if !ok || int64(h.Pieces()) != e.key.left+1 {
@@ -104,9 +115,11 @@ func (e *encoder) bloomPiece(parts [][]byte) error {
 		e.buf = appendLength(append(e.buf, moduleString), uint64(l.Bytes))
 	}
 	e.buf = append(e.buf, piece...)
-	if w.written += int64(len(piece)); w.written == l.Bytes {
+	w.written += int64(len(piece))
+	if w.written == l.Bytes {
 		e.moduleUints(l.Items)
-		w.layers, w.written = w.layers[1:], 0
+		w.layers = w.layers[1:]
+		w.written = 0
 	}
 	return nil
 }

@@ -45,7 +45,8 @@ type cborDecoder struct {
 // cborToJSON returns the text of the document that b encodes. The caller must validate the text.
 func cborToJSON(b []byte) ([]byte, error) {
 	d := cborDecoder{in: b}
-	if d.value(0); d.err == nil && len(d.in) > 0 {
+	d.value(0)
+	if d.err == nil && len(d.in) > 0 {
 		d.err = errCBOR
 	}
 	return d.out, d.err
@@ -135,7 +136,9 @@ func (d *cborDecoder) sequence(brackets string, n uint64, element func()) {
 // float appends the IEEE 754 number of size bytes that has the given bits.
 func (d *cborDecoder) float(bits uint64, size int) {
 	f := math.Float64frombits(bits)
-	switch exponent, fraction := int(bits>>10&31), float64(bits&1023); {
+	exponent := int(bits >> 10 & 31)
+	fraction := float64(bits & 1023)
+	switch {
 	case size == 4:
 		f = float64(math.Float32frombits(uint32(bits)))
 	case size != 2:
@@ -166,7 +169,9 @@ func (d *cborDecoder) typedArray(tag uint64) {
 		d.err = errCBOR
 	}
 	d.sequence("[]", n/uint64(size), func() {
-		switch bits, unused := unsigned(d.take(uint64(size)), tag == tagBFloat16 || tag&tagLittle != 0), 64-8*size; {
+		bits := unsigned(d.take(uint64(size)), tag == tagBFloat16 || tag&tagLittle != 0)
+		unused := 64 - 8*size
+		switch {
 		case tag == tagBFloat16:
 			d.float(bits<<16, 4)
 		case tag&tagFloat != 0:

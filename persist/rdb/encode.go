@@ -79,7 +79,11 @@ type encoder struct {
 // chunk converts the effects of one snapshot chunk to RDB format and stores the result in e.buf, replacing its
 // contents. The parameter key is the state of the key that the previous chunk left unfinished, or nil.
 func (e *encoder) chunk(effects []byte, key *keyState) error {
-	e.buf, e.db, e.keys, e.left, e.key = e.buf[:0], -1, 0, 0, key
+	e.buf = e.buf[:0]
+	e.db = -1
+	e.keys = 0
+	e.left = 0
+	e.key = key
 	e.omitted = nil
 	if key != nil {
 		e.db = key.db
@@ -120,7 +124,8 @@ func (e *encoder) effect(ef *effect.Effect) error {
 // is set, or if RDB version 9, which has no functions, was requested.
 func (e *encoder) library(source []byte) {
 	if e.o.Keep == nil && e.o.Version != firstVersion {
-		e.buf, e.minVersion = append(e.buf, opFunction2), max(e.minVersion, functionVersion)
+		e.buf = append(e.buf, opFunction2)
+		e.minVersion = max(e.minVersion, functionVersion)
 		e.str(source)
 	}
 }
@@ -151,7 +156,9 @@ func (e *encoder) begin(ef *effect.Effect, t valueType, deadline int64) {
 
 // build starts encoding the key created by the Build effect ef, including its first elements.
 func (e *encoder) build(ef *effect.Effect) error {
-	kind, deadline, n := ef.Ints[0], ef.Ints[1], ef.Ints[3]
+	kind := ef.Ints[0]
+	deadline := ef.Ints[1]
+	n := ef.Ints[3]
 	k := &keyState{db: ef.DB, kind: kind, typ: typeOfKind(kind), left: n, wantVersion: e.o.Version, plain: e.o.NoFieldDeadlines, open: n == effect.Open && kind == effect.List}
 	if n == effect.Open && kind == effect.Stream {
 		k.left = unknownCount
@@ -159,7 +166,8 @@ func (e *encoder) build(ef *effect.Effect) error {
 	if k.typ == nil || k.left < 1 && !k.open {
 		return fmt.Errorf("%w: cannot encode a %s with %d elements", ErrInvalid, kindName(kind), n)
 	}
-	e.key, k.skipped = k, !e.wants(ef, kind)
+	e.key = k
+	k.skipped = !e.wants(ef, kind)
 	if k.skipped {
 		return e.extend(ef.Blobs)
 	}
@@ -167,14 +175,16 @@ func (e *encoder) build(ef *effect.Effect) error {
 	if e.version < how.version {
 		return ErrTooOld
 	}
-	if e.minVersion = max(e.minVersion, how.needs); how.omits != "" {
+	e.minVersion = max(e.minVersion, how.needs)
+	if how.omits != "" {
 		e.omitted = append(e.omitted, Skipped{What: how.omits, DB: ef.DB, Key: string(ef.Key)})
 	}
 	at := len(e.buf)
 	e.begin(ef, how.t, deadline)
 	if k.open {
 		k.head = append(k.head, e.buf[at:]...)
-		e.buf, e.db = e.buf[:at], -1
+		e.buf = e.buf[:at]
+		e.db = -1
 		return e.extend(ef.Blobs)
 	}
 	e.buf = append(e.buf, how.head...)
@@ -190,7 +200,8 @@ const unknownCount = math.MaxInt64
 
 // extend encodes further elements of the current key, and ends the key after its last element.
 func (e *encoder) extend(blobs [][]byte) error {
-	k, each := e.key, e.key.typ.parts
+	k := e.key
+	each := e.key.typ.parts
 	if len(blobs)%each != 0 {
 		return fmt.Errorf("%w: collection element is missing a part, such as a field's value or a member's score", ErrInvalid)
 	}
@@ -207,7 +218,8 @@ func (e *encoder) extend(blobs [][]byte) error {
 	}
 	for i := 0; i < len(blobs); i += each {
 		n := sizeOf(k.kind, blobs[i:i+each])
-		if k.left -= n; k.left < 0 || n == 0 {
+		k.left -= n
+		if k.left < 0 || n == 0 {
 			return fmt.Errorf("%w: value does not match its declared size", ErrInvalid)
 		}
 		if k.skipped {

@@ -45,7 +45,8 @@ func plainField(v *value) {
 // timedField reads a hash field that is preceded by its expiration time. The time is stored as 0 for no TTL, and
 // otherwise as 1 plus its distance from the earliest expiration time in the hash.
 func timedField(v *value) {
-	at, due := v.in.offset(), int64(0)
+	at := v.in.offset()
+	var due int64
 	if n := v.in.count(); n != 0 {
 		due = v.in.checkExpiry(at, uint64(v.minExpiry)+n-1)
 	}
@@ -112,7 +113,9 @@ func packedTimedField(v *value, at int64, words *[3][]byte) {
 // field passes a decoded hash field f and its value to v's destination. due is the field's expiration time, or 0
 // for none.
 func (v *value) field(f, value []byte, due int64) {
-	v.parts[0], v.parts[1], v.parts[2] = f, value, nil
+	v.parts[0] = f
+	v.parts[1] = value
+	v.parts[2] = nil
 	if due != 0 {
 		binary.BigEndian.PutUint64(v.number[:], uint64(due))
 		v.parts[2] = v.number[:]
@@ -129,15 +132,18 @@ func (v *value) field(f, value []byte, due int64) {
 // value, which serves as a lower bound.
 func hashEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	whole := int64(len(first)/3) == k.left
-	if k.timed = !whole && form != 0; !k.timed {
+	k.timed = !whole && form != 0
+	if !k.timed {
 		k.minExpiry = math.MaxInt64
 		for i := 2; i < len(first); i += 3 {
 			if at := decodeExpiry(first[i]); at > 0 {
-				k.minExpiry, k.timed = min(k.minExpiry, at), true
+				k.minExpiry = min(k.minExpiry, at)
+				k.timed = true
 			}
 		}
 	}
-	if k.timed = k.timed && !k.plain; !k.timed {
+	k.timed = k.timed && !k.plain
+	if !k.timed {
 		return valueEncoding{t: typeHash}
 	}
 	return valueEncoding{t: typeHashTimed, version: timedVersion, head: binary.LittleEndian.AppendUint64(nil, uint64(k.minExpiry))}
@@ -157,7 +163,8 @@ func decodeExpiry(b []byte) int64 {
 
 // field encodes one hash field. parts holds its name, value and expiration time.
 func (e *encoder) field(parts [][]byte) error {
-	k, due := e.key, decodeExpiry(parts[2])
+	k := e.key
+	due := decodeExpiry(parts[2])
 	switch {
 	case k.plain:
 	case due < 0 || k.timed && due != 0 && due < k.minExpiry:

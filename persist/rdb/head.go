@@ -39,9 +39,14 @@ func (r *Reader) head() error {
 		r.in.corruptAt(0, "not an RDB file"+filetype.Hint(b))
 		return r.in.err
 	}
-	digits, last, first := b[len(magic):], lastVersion, 1
-	if r.valkey = b[0] == valkeyMagic[0]; r.valkey {
-		digits, last, first = b[len(valkeyMagic):], valkeyVersion, valkeyVersion
+	digits := b[len(magic):]
+	last := lastVersion
+	first := 1
+	r.valkey = b[0] == valkeyMagic[0]
+	if r.valkey {
+		digits = b[len(valkeyMagic):]
+		last = valkeyVersion
+		first = valkeyVersion
 	}
 	v := 0
 	for _, c := range digits {
@@ -51,7 +56,8 @@ func (r *Reader) head() error {
 		}
 		v = 10*v + int(c-'0')
 	}
-	r.report.Version, r.report.Newer = v, v > last
+	r.report.Version = v
+	r.report.Newer = v > last
 	if v < first {
 		r.in.corruptAt(0, fmt.Sprintf("invalid format version %d", v))
 	}

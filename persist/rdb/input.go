@@ -75,7 +75,8 @@ func (in *input) fill(n int) {
 		copy(in.buf, in.buf[in.pos:in.end])
 		in.base += int64(in.pos)
 		in.end -= in.pos
-		in.pos, in.summed = 0, 0
+		in.pos = 0
+		in.summed = 0
 	}
 	if in.end == len(in.buf) {
 		in.buf = append(make([]byte, 0, min(max(2*in.end, inputSize), max(n, inputSize))), in.buf...)
@@ -126,7 +127,8 @@ func (in *input) atEnd() bool {
 // diskless replication, zeros that pad the last page, and white space, which shells and editors append.
 func (in *input) expectEnd() {
 	const digits = 40
-	at, mark := in.offset(), 0
+	at := in.offset()
+	mark := 0
 	for ; mark < digits && in.next(isHexDigit); mark++ {
 	}
 	for in.next(isPadding) {
@@ -173,7 +175,8 @@ func (in *input) tooLong(n, storedSize uint64) {
 		return
 	}
 	err := fmt.Errorf("rdb: %s has a string of %d bytes at offset %d%s: %w", in.name, n, in.offset(), in.errorContext(), effect.ErrTooLong)
-	if in.skip(storedSize); in.err != nil {
+	in.skip(storedSize)
+	if in.err != nil {
 		err = fmt.Errorf("%w; the declared length may be corrupt, because skipping the string also failed: %w", err, in.err)
 	}
 	in.err = err
@@ -213,7 +216,8 @@ func (in *input) corruptAt(offset int64, reason string) {
 
 // unknownType records a corruption error for b, the byte just read, which is neither a value type nor an opcode.
 func (in *input) unknownType(b byte) {
-	in.unknown, in.unknownByte = in.err == nil, b
+	in.unknown = in.err == nil
+	in.unknownByte = b
 	in.corruptAt(in.offset()-1, fmt.Sprintf("unknown value type %d", b))
 }
 

@@ -37,7 +37,8 @@ func (l jsonLayout) begin(v *value) {
 
 // check returns the canonical text of the document that is stored as b, or an error if a store would not accept it.
 func (l jsonLayout) check(b []byte) (text []byte, err error) {
-	if text = b; l.cbor {
+	text = b
+	if l.cbor {
 		if text, err = cborToJSON(b); err != nil {
 			return nil, err
 		}
@@ -49,7 +50,8 @@ func (l jsonLayout) check(b []byte) (text []byte, err error) {
 func (jsonLayout) step(*value) {}
 
 func (e *encoder) json(parts [][]byte) error {
-	if e.key.count++; e.key.count > 1 {
+	e.key.count++
+	if e.key.count > 1 {
 		return fmt.Errorf("%w: a JSON document has more than one element", ErrInvalid)
 	}
 	e.buf = append(e.buf, moduleString)

@@ -38,10 +38,12 @@ func (l nodes) begin(v *value) {
 
 func (l nodes) step(v *value) {
 	l.node(v)
-	if v.left--; v.left > 0 || v.in.err != nil {
+	v.left--
+	if v.left > 0 || v.in.err != nil {
 		return
 	}
-	if v.empty = !v.to.Begun(); !v.empty {
+	v.empty = !v.to.Begun()
+	if !v.empty {
 		v.to.Close()
 	}
 }

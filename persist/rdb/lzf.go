@@ -20,7 +20,8 @@ func lzfDecompress(dst, src []byte, n int) ([]byte, bool) {
 		c := int(src[0])
 		src = src[1:]
 		if c < 32 {
-			if c++; c > len(src) || len(dst)+c > end {
+			c++
+			if c > len(src) || len(dst)+c > end {
 				return dst, false
 			}
 			dst = append(dst, src[:c]...)
@@ -35,7 +36,8 @@ func lzfDecompress(dst, src []byte, n int) ([]byte, bool) {
 			length += int(src[0])
 			src = src[1:]
 		}
-		if length += 2; len(src) == 0 || len(dst)+length > end {
+		length += 2
+		if len(src) == 0 || len(dst)+length > end {
 			return dst, false
 		}
 		from := len(dst) - (c&31)<<8 - int(src[0]) - 1
@@ -87,7 +89,8 @@ func (t *lzfTable) begin(n int) (base int) {
 // lzfCompress appends the LZF encoding of b to dst and reports whether it is short enough to be worth using.
 func lzfCompress(dst, b []byte, t *lzfTable) ([]byte, bool) {
 	first := t.begin(len(b)) + 1
-	start, limit := len(dst), len(dst)+len(b)-4
+	start := len(dst)
+	limit := len(dst) + len(b) - 4
 	literals := 0 // number of pending literal bytes before b[i]
 	i := 0
 	for i+2 < len(b) && len(dst) < limit {
@@ -106,7 +109,8 @@ func lzfCompress(dst, b []byte, t *lzfTable) ([]byte, bool) {
 		}
 		dst = appendLiterals(dst, b[i-literals:i])
 		dst = appendReference(dst, i-at-1, n)
-		i, literals = i+n, 0
+		i += n
+		literals = 0
 	}
 	dst = appendLiterals(dst, b[i-literals:])
 	return dst, len(dst) < limit && len(dst) > start
@@ -123,7 +127,8 @@ func appendLiterals(dst, b []byte) []byte {
 }
 
 func appendReference(dst []byte, back, n int) []byte {
-	if n -= 2; n < 7 {
+	n -= 2
+	if n < 7 {
 		return append(dst, byte(n<<5|back>>8), byte(back))
 	}
 	return append(dst, byte(7<<5|back>>8), byte(n-7), byte(back))

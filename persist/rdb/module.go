@@ -64,7 +64,9 @@ func moduleEncoding(version uint64) func(*keyState, int64, [][]byte) valueEncodi
 
 // moduleOpcode reads the opcode of an item, which must be want.
 func (in *input) moduleOpcode(want uint64) {
-	if at, op := in.offset(), in.count(); op != want {
+	at := in.offset()
+	op := in.count()
+	if op != want {
 		in.corruptAt(at, fmt.Sprintf("module data has opcode %d instead of %d", op, want))
 	}
 }
@@ -93,7 +95,8 @@ func (in *input) moduleString(limit uint64) (b []byte, ok bool) {
 	case coded && n != codedLZF:
 		return in.codedString(n, at), true
 	case coded:
-		stored, n = in.count(), in.count()
+		stored = in.count()
+		n = in.count()
 	}
 	switch {
 	case n > min(limit, in.maxString):

@@ -14,7 +14,8 @@ import (
 // either corrupt or new, and the checksum decides which. If the checksum is not available, an unknown type or opcode
 // is assumed to be new. That includes a file that other data follows, because such a stream may never end.
 func (r *Reader) failure() error {
-	in, err := &r.in, r.in.err
+	in := &r.in
+	err := r.in.err
 	c, corrupt := err.(*persist.CorruptionError) //nolint:errorlint // an error that wraps one has another cause
 	if !corrupt || !r.report.Newer {
 		return err

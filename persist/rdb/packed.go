@@ -32,7 +32,8 @@ func walkIntset(b []byte, emit func([]byte)) string {
 	if len(b) < 8 {
 		return "intset header is truncated"
 	}
-	size, n := uint64(binary.LittleEndian.Uint32(b)), uint64(binary.LittleEndian.Uint32(b[4:]))
+	size := uint64(binary.LittleEndian.Uint32(b))
+	n := uint64(binary.LittleEndian.Uint32(b[4:]))
 	if size != 2 && size != 4 && size != 8 || size*n != uint64(len(b)-8) || n == 0 {
 		return "intset does not match its declared size"
 	}
@@ -45,7 +46,8 @@ func walkIntset(b []byte, emit func([]byte)) string {
 			return "intset is not sorted"
 		}
 		emit(t.format(v))
-		last, b = v, b[size:]
+		last = v
+		b = b[size:]
 	}
 	return ""
 }
@@ -59,7 +61,8 @@ func walkZipmap(b []byte, emit func([]byte)) string {
 	if len(b) < 2 || b[len(b)-1] != 255 {
 		return cut
 	}
-	head, n := b[0], 0
+	head := b[0]
+	n := 0
 	b = b[1:]
 	for b[0] != 255 {
 		var field, value []byte
@@ -84,14 +87,16 @@ func walkZipmap(b []byte, emit func([]byte)) string {
 // bytes that follow it. ok is false if it is malformed or truncated. A zipmap ends with a terminator, so ok is also
 // false if no byte follows.
 func zipmapString(b []byte, isValue bool) (s, rest []byte, ok bool) {
-	n, head := uint64(b[0]), 1
+	n := uint64(b[0])
+	head := 1
 	switch {
 	case n == 255:
 		return nil, nil, false
 	case n == 254 && len(b) < 5:
 		return nil, nil, false
 	case n == 254:
-		n, head = uint64(binary.LittleEndian.Uint32(b[1:])), 5
+		n = uint64(binary.LittleEndian.Uint32(b[1:]))
+		head = 5
 	}
 	unused := uint64(0)
 	if isValue {
@@ -120,8 +125,12 @@ func walkZiplist(b []byte, emit func([]byte)) string {
 		return "ziplist does not match its declared size"
 	}
 	var t intFormatter
-	tail, count := int(binary.LittleEndian.Uint32(b[4:])), int(binary.LittleEndian.Uint16(b[8:]))
-	at, last, before, n := head, head, 0, 0
+	tail := int(binary.LittleEndian.Uint32(b[4:]))
+	count := int(binary.LittleEndian.Uint16(b[8:]))
+	at := head
+	last := head
+	before := 0
+	n := 0
 	for ; at < len(b)-1; n++ {
 		prev, size := zipPrev(b[at : len(b)-1])
 		if size == 0 || prev != before {
@@ -132,7 +141,8 @@ func walkZiplist(b []byte, emit func([]byte)) string {
 			return fmt.Sprintf("element %d of a ziplist %s", n, why)
 		}
 		emit(v)
-		last, before = at, size+body
+		last = at
+		before = size + body
 		at += before
 	}
 	if tail != last || count != 0xffff && count != n {
@@ -160,13 +170,16 @@ func zipValue(b []byte, t *intFormatter) (v []byte, size int, why string) {
 	if len(b) == 0 {
 		return nil, 0, cut
 	}
-	head, n := 1, int(b[0])
+	head := 1
+	n := int(b[0])
 	switch c := b[0]; {
 	case c < 0x40:
 	case c < 0x80 && len(b) >= 2:
-		head, n = 2, int(c&0x3f)<<8|int(b[1])
+		head = 2
+		n = int(c&0x3f)<<8 | int(b[1])
 	case c < 0xc0 && c >= 0x80 && len(b) >= 5:
-		head, n = 5, int(binary.BigEndian.Uint32(b[1:]))
+		head = 5
+		n = int(binary.BigEndian.Uint32(b[1:]))
 	case c < 0xc0:
 		return nil, 0, cut
 	default:

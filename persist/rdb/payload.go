@@ -131,7 +131,8 @@ func (p *payload) valueType() (*reading, error) {
 	b := in.byte()
 	if b == opKeyMeta && !p.valkey() {
 		var meta keyMeta
-		if in.skipKeyMeta(&meta); meta.required != "" {
+		in.skipKeyMeta(&meta)
+		if meta.required != "" {
 			in.fail(&UnsupportedError{File: in.name, Skipped: Skipped{What: keyMetadata, Module: meta.required}})
 		}
 		b = in.byte()
@@ -181,9 +182,12 @@ type collector struct {
 	arena []byte // shared backing array for short elements
 }
 
-func (g *collector) Key(m effect.KeyInfo) { g.v.Kind, g.v.Form = Kind(m.Kind), m.Form }
-func (g *collector) Begun() bool          { return len(g.v.Elements) > 0 }
-func (g *collector) Close()               {}
+func (g *collector) Key(m effect.KeyInfo) {
+	g.v.Kind = Kind(m.Kind)
+	g.v.Form = m.Form
+}
+func (g *collector) Begun() bool { return len(g.v.Elements) > 0 }
+func (g *collector) Close()      {}
 
 func (g *collector) Element(parts ...[]byte) error {
 	for _, p := range parts {

@@ -138,14 +138,16 @@ func (r *Reader) NextInto(buf []byte) (persist.Chunk, error) {
 // pending chunks.
 func (r *Reader) advance() {
 	if r.inside {
-		if r.inside = r.value.step(); !r.inside {
+		r.inside = r.value.step()
+		if !r.inside {
 			r.endKey()
 		}
 	} else if r.item() {
 		r.finish()
 	}
 	if r.in.err != nil {
-		r.err, r.ready = r.failure(), nil
+		r.err = r.failure()
+		r.ready = nil
 	}
 }
 
@@ -161,7 +163,8 @@ func (r *Reader) Close() error {
 // item reads either one opcode that appears between keys, or a key and the start of its value. It reports whether
 // it reached the EOF opcode.
 func (r *Reader) item() (end bool) {
-	r.key, r.at = nil, r.in.offset()
+	r.key = nil
+	r.at = r.in.offset()
 	for {
 		switch op := r.in.byte(); {
 		case r.in.err != nil:
@@ -201,7 +204,10 @@ func (r *Reader) item() (end bool) {
 
 // expires sets the expiration time of the next key to at, in Unix milliseconds. -1 means no TTL; any other value of
 // 0 or less means already expired.
-func (r *Reader) expires(at int64) { r.expiry, r.hasExpiry = max(at, 1), at != -1 }
+func (r *Reader) expires(at int64) {
+	r.expiry = max(at, 1)
+	r.hasExpiry = at != -1
+}
 
 // readOpcode reads the operands of op, an opcode that appears between keys, such as SELECTDB or AUX.
 func (r *Reader) readOpcode(op byte) {
@@ -270,7 +276,8 @@ func (r *Reader) beginKey(t valueType) {
 		due = r.expiry
 	}
 	meta := r.meta
-	r.hasExpiry, r.meta = false, keyMeta{}
+	r.hasExpiry = false
+	r.meta = keyMeta{}
 	r.keyBuf = append(r.keyBuf[:0], r.in.str()...)
 	r.key = r.keyBuf
 	if r.in.err != nil {
@@ -278,7 +285,8 @@ func (r *Reader) beginKey(t valueType) {
 	}
 	var module string
 	if how == nil {
-		if how, module = r.in.moduleOf(t); how == nil {
+		how, module = r.in.moduleOf(t)
+		if how == nil {
 			r.unsupportedValue(t, module, due)
 			return
 		}
@@ -289,7 +297,8 @@ func (r *Reader) beginKey(t valueType) {
 	}
 	made := effect.KeyInfo{DB: r.db, Key: r.key, Deadline: due}
 	r.value.begin(&r.in, how, made, to)
-	if r.inside = r.value.unsupported == ""; !r.inside {
+	r.inside = r.value.unsupported == ""
+	if !r.inside {
 		r.unsupported(r.describe(r.value.unsupported, module), true)
 	}
 }

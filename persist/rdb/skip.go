@@ -24,7 +24,8 @@ func (in *input) skipKeyMeta(m *keyMeta) {
 			return
 		}
 		class := binary.LittleEndian.Uint32(b)
-		if name := unpackName(uint64(class>>8), 4); class&allowIgnore != 0 {
+		name := unpackName(uint64(class>>8), 4)
+		if class&allowIgnore != 0 {
 			m.optional = name
 		} else {
 			m.required = name
@@ -46,7 +47,9 @@ const (
 //	| count | 0, or 1 and the insert position | index, tag, value | index, tag, value | ...
 func (in *input) skipArray() {
 	n := in.count()
-	switch at, flag := in.offset(), in.count(); flag {
+	at := in.offset()
+	flag := in.count()
+	switch flag {
 	case 0:
 	case 1:
 		in.count()
@@ -55,7 +58,9 @@ func (in *input) skipArray() {
 	}
 	for ; n > 0 && in.err == nil; n-- {
 		in.count()
-		switch at, tag := in.offset(), in.count(); tag {
+		at := in.offset()
+		tag := in.count()
+		switch tag {
 		case arrayString, arrayShortString:
 			in.skipString()
 		case arrayInt, arrayFloat:

@@ -95,7 +95,8 @@ func (l streamLayout) step(v *value) {
 // producers reads the idempotent messages of a stream. Redis writes this section for every stream. If it has only
 // default values, producers emits nothing, so that the stream can still be written in the older encodings.
 func (v *value) producers() {
-	at, used := v.in.offset(), false
+	at := v.in.offset()
+	used := false
 	w := stream.Window{Duration: v.in.size(), Size: v.in.size()}
 	if v.in.err == nil && !w.Valid() {
 		v.in.corruptAt(at, "stream has an invalid idempotency duration or size")
@@ -105,11 +106,14 @@ func (v *value) producers() {
 		names = append(names[:0], v.in.str()...)
 		n := len(names)
 		v.in.repeat(func() {
-			names, used = append(names[:n], v.in.str()...), true
+			names = append(names[:n], v.in.str()...)
+			used = true
 			v.piece(stream.MessagePiece, v.in.id(), names, uint64(n))
 		})
 	})
-	if added, duplicates := v.in.count(), v.in.count(); used || added > 0 || w != stream.DefaultWindow() {
+	added := v.in.count()
+	duplicates := v.in.count()
+	if used || added > 0 || w != stream.DefaultWindow() {
 		v.piece(stream.WindowPiece, stream.ID{}, nil, uint64(w.Duration), uint64(w.Size), added, duplicates)
 	}
 }
@@ -117,7 +121,8 @@ func (v *value) producers() {
 // block reads one listpack of Redis stream entries, checks that it is intact and follows the previous one, and
 // passes it to v's destination.
 func (v *value) block() {
-	at, s := v.in.offset(), &v.stream
+	at := v.in.offset()
+	s := &v.stream
 	s.piece = append(append(s.piece[:0], stream.BlockPiece), v.in.str()...)
 	if v.in.err == nil && len(s.piece) != 1+stream.Size {
 		v.in.corruptAt(at, "stream block has no valid ID")
@@ -137,7 +142,8 @@ func (v *value) block() {
 	if s.length == 0 {
 		s.first = info.First
 	}
-	s.length, s.last = s.length+uint64(info.Live), info.Last
+	s.length += uint64(info.Live)
+	s.last = info.Last
 	v.one(s.piece)
 }
 
@@ -152,13 +158,16 @@ func (in *input) rawID() (id stream.ID) {
 }
 
 func (l streamLayout) state(v *value) {
-	at, s := v.in.offset(), &v.stream
+	at := v.in.offset()
+	s := &v.stream
 	v.in.count() // entry count: derived from the blocks instead, since Redis 5 miscounted after trimming
-	last, added := v.in.id(), s.length
+	last := v.in.id()
+	added := s.length
 	var deleted stream.ID
 	if l.counts {
 		v.in.id() // first ID: derived from the blocks instead
-		deleted, added = v.in.id(), v.in.count()
+		deleted = v.in.id()
+		added = v.in.count()
 	}
 	s.groups = v.in.size()
 	if v.in.err == nil && last.Before(s.last) {
@@ -192,7 +201,8 @@ const (
 // assign reads the ID of an entry in all, the sorted pending entries of a group, sets the owner of that entry, and
 // returns it.
 func (v *value) assign(all []pendingEntry, owner int) pendingEntry {
-	at, id := v.in.offset(), v.in.rawID()
+	at := v.in.offset()
+	id := v.in.rawID()
 	i, ok := slices.BinarySearchFunc(all, id, func(p pendingEntry, id stream.ID) int { return p.id.Compare(id) })
 	if !ok || all[i].consumer != ownerUnknown {
 		v.in.corruptAt(at, "stream consumer claims an entry that is not pending or has another owner")
@@ -203,7 +213,8 @@ func (v *value) assign(all []pendingEntry, owner int) pendingEntry {
 }
 
 func (l streamLayout) group(v *value) {
-	at, name := v.in.offset(), slices.Clone(v.in.str())
+	at := v.in.offset()
+	name := slices.Clone(v.in.str())
 	last := v.in.id()
 	var read uint64
 	if l.counts {
@@ -257,7 +268,8 @@ func (in *input) millis() uint64 {
 // It does not emit the consumer. The caller does that later by calling the returned function, which passes it to
 // v's destination.
 func (l streamLayout) consumer(v *value, all []pendingEntry, number int) (put func()) {
-	name, seen := slices.Clone(v.in.str()), v.in.millis()
+	name := slices.Clone(v.in.str())
+	seen := v.in.millis()
 	active := seen
 	if l.active {
 		active = v.in.millis()

@@ -30,7 +30,9 @@ func streamEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	how := valueEncoding{t: typeStream, payload: 10, uncounted: true}
 	for _, e := range streamEncodings {
 		if form&e.flag == e.flag && (k.wantVersion == 0 || k.wantVersion >= e.version) {
-			how.t, how.payload, how.needs = e.t, e.version, e.version
+			how.t = e.t
+			how.payload = e.version
+			how.needs = e.version
 			break
 		}
 	}
@@ -38,7 +40,8 @@ func streamEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 		how.omits = "the idempotent IDs of a stream"
 	}
 	w := &k.stream
-	w.blocks, w.window = stream.BlocksOf(form), stream.DefaultWindow()
+	w.blocks = stream.BlocksOf(form)
+	w.window = stream.DefaultWindow()
 	w.as = streamLayout{how.t >= typeStream2, how.t >= typeStream3, how.t >= typeStream4, how.t >= typeStream5}
 	how.head = appendLength(nil, uint64(w.blocks))
 	return how
@@ -78,7 +81,8 @@ func (e *encoder) streamPiece(parts [][]byte) error {
 	if err := p.Read(parts[0]); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	w, n := &e.key.stream, p.Numbers
+	w := &e.key.stream
+	n := p.Numbers
 	ok := w.pending == 0 && w.consumers == 0
 	switch p.Kind {
 	case stream.BlockPiece:
@@ -89,16 +93,20 @@ func (e *encoder) streamPiece(parts [][]byte) error {
 	case stream.StatePiece:
 		ok = w.blocks == 0
 		w.groups = int64(n[6])
-		if e.numbers(n[3], p.ID.Ms, p.ID.Seq); w.as.counts {
+		e.numbers(n[3], p.ID.Ms, p.ID.Seq)
+		if w.as.counts {
 			e.numbers(n[4], n[5], n[0], n[1], n[2])
 		}
 		e.numbers(n[6])
 	case stream.GroupPiece:
 		ok = ok && w.groups > 0
 		w.groups--
-		w.pending, w.consumers, w.waiting = n[1], n[2], nil
+		w.pending = n[1]
+		w.consumers = n[2]
+		w.waiting = nil
 		e.str(p.Rest)
-		if e.numbers(p.ID.Ms, p.ID.Seq); w.as.counts {
+		e.numbers(p.ID.Ms, p.ID.Seq)
+		if w.as.counts {
 			e.numbers(n[0] - 1)
 		}
 		e.numbers(n[1])
@@ -109,17 +117,21 @@ func (e *encoder) streamPiece(parts [][]byte) error {
 		e.consumer(p.Rest, n[0], n[1]-1)
 		e.endGroup()
 	case stream.PendingPiece:
-		if ok = w.pending > 0 && n[2] < uint64(len(w.waiting)); ok {
+		ok = w.pending > 0 && n[2] < uint64(len(w.waiting))
+		if ok {
 			e.pending(&p, &w.waiting[n[2]].ids, n[0], n[1])
 		}
 	case stream.ReleasedPiece:
-		if ok = w.pending > 0; ok {
+		ok = w.pending > 0
+		if ok {
 			e.pending(&p, &w.released, 0, n[0])
 		}
 	case stream.MessagePiece:
 		ok = e.message(&p)
 	case stream.WindowPiece:
-		w.window, w.added, w.duplicates = stream.WindowOf(&p), n[2], n[3]
+		w.window = stream.WindowOf(&p)
+		w.added = n[2]
+		w.duplicates = n[3]
 	}
 	if !ok {
 		return fmt.Errorf("%w: stream does not match its declared block, group or consumer counts", ErrInvalid)
@@ -135,7 +147,8 @@ func (e *encoder) numbers(all ...uint64) {
 
 // consumer buffers a consumer of the current group, with the times at which it was last seen and active.
 func (e *encoder) consumer(name []byte, seen, active uint64) {
-	at, w := len(e.buf), &e.key.stream
+	at := len(e.buf)
+	w := &e.key.stream
 	e.str(name)
 	e.buf = binary.LittleEndian.AppendUint64(e.buf, seen)
 	if w.as.active {
@@ -173,7 +186,8 @@ func (e *encoder) endGroup() {
 	if w.as.released {
 		e.ids(w.released)
 	}
-	w.waiting, w.released = nil, nil
+	w.waiting = nil
+	w.released = nil
 }
 
 // ids writes a list of binary IDs.
@@ -204,10 +218,13 @@ func (e *encoder) message(p *stream.Piece) bool {
 	if n := len(w.producers); n == 0 || w.producers[n-1].name != m.Producer {
 		w.producers = append(w.producers, producerWritten{name: m.Producer})
 	}
-	at, last := len(e.buf), &w.producers[len(w.producers)-1]
+	at := len(e.buf)
+	last := &w.producers[len(w.producers)-1]
 	e.str([]byte(m.IID))
 	e.numbers(m.ID.Ms, m.ID.Seq)
-	last.n, last.messages, e.buf = last.n+1, append(last.messages, e.buf[at:]...), e.buf[:at]
+	last.n++
+	last.messages = append(last.messages, e.buf[at:]...)
+	e.buf = e.buf[:at]
 	return true
 }
 

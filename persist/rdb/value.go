@@ -58,8 +58,15 @@ const (
 // begin starts reading a value from the input with the given decoder. The key, which info describes, and its
 // elements are sent to dst.
 func (v *value) begin(in *input, decoder *reading, info effect.KeyInfo, dst sink) {
-	v.in, v.layout, v.made, v.to, v.left, v.empty = in, decoder.layout, info, dst, 0, false
-	v.made.Kind, v.made.Form, v.unsupported = decoder.kind, 0, ""
+	v.in = in
+	v.layout = decoder.layout
+	v.made = info
+	v.to = dst
+	v.left = 0
+	v.empty = false
+	v.made.Kind = decoder.kind
+	v.made.Form = 0
+	v.unsupported = ""
 	v.layout.begin(v)
 }
 
@@ -156,7 +163,8 @@ func (p packed) unpack(v *value, at int64, b []byte) {
 	n := 0
 	p.walk(b, func(s []byte) {
 		got[n] = s
-		if n++; n < p.words || v.in.err != nil {
+		n++
+		if n < p.words || v.in.err != nil {
 			n %= p.words
 			return
 		}

@@ -72,7 +72,8 @@ func packedMember(v *value, at int64, words *[3][]byte) {
 // member passes the decoded sorted set member m and its score to v's destination.
 func (v *value) member(m []byte, score float64) {
 	binary.BigEndian.PutUint64(v.number[:], math.Float64bits(score))
-	v.parts[0], v.parts[1] = m, v.number[:]
+	v.parts[0] = m
+	v.parts[1] = v.number[:]
 	v.put(v.parts[:2]...)
 }
 

@@ -50,7 +50,8 @@ type head struct {
 // encode returns the on-disk form of the frame header. It ends with its own checksum, so that a corrupt length is
 // never used.
 func (h head) encode() (b [headSize]byte) {
-	b[0], b[1] = h.kind, byte(h.coding)
+	b[0] = h.kind
+	b[1] = byte(h.coding)
 	binary.LittleEndian.PutUint32(b[4:], h.part)
 	binary.LittleEndian.PutUint32(b[8:], h.keys)
 	binary.LittleEndian.PutUint32(b[12:], h.stored)

@@ -60,7 +60,8 @@ func (r *Reader) begin() error {
 		return err
 	}
 	var why string
-	if r.header, why = parseHeader(b); why != "" {
+	r.header, why = parseHeader(b)
+	if why != "" {
 		return r.corrupt(payload, why)
 	}
 	r.tally.bytes.Store(r.at)
@@ -121,7 +122,8 @@ func (r *Reader) Close() error {
 // frame reads the next frame and returns its chunk, reusing dst if possible. It returns io.EOF after a valid
 // trailer.
 func (r *Reader) frame(dst []byte) (c persist.Chunk, err error) {
-	start, before := r.at, r.sum.Sum64()
+	start := r.at
+	before := r.sum.Sum64()
 	h, err := r.head()
 	if err != nil {
 		return c, err
@@ -221,7 +223,8 @@ func (r *Reader) payload(h head, dst []byte) (b []byte, err error) {
 // stored reads the payload of the frame with header h, without decompressing it, and verifies its checksum. It
 // reuses dst, and grows the buffer only as data arrives.
 func (r *Reader) stored(h head, dst []byte) ([]byte, error) {
-	start, n := r.at, int(h.stored)
+	start := r.at
+	n := int(h.stored)
 	b := slices.Grow(dst[:0], min(n, maxPrealloc))
 	for len(b) < n {
 		if len(b) == cap(b) {

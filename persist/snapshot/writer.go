@@ -59,7 +59,10 @@ func (w *Writer) Write(c persist.Chunk) error {
 	payload, coding, buf := w.packs.pack(c.Effects)
 	defer w.packs.release(buf)
 	h := headOf(kindChunk, payload)
-	h.coding, h.raw, h.part, h.keys = coding, uint32(len(c.Effects)), uint32(c.Part), uint32(c.Keys)
+	h.coding = coding
+	h.raw = uint32(len(c.Effects))
+	h.part = uint32(c.Part)
+	h.keys = uint32(c.Keys)
 	b := h.encode()
 	return w.out.Put(snapio.Piece{Head: b[:], Body: payload, Count: func() {
 		w.hash(b[:])

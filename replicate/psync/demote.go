@@ -33,7 +33,8 @@ var ErrFailingOver = errors.New("psync: demote: a failover is in progress")
 //
 // Redis: REPLICAOF host port
 func Demote(ctx context.Context, s *store.Store, o Options) error {
-	r, e := bridge.Replication(s), bridge.Engine(s)
+	r := bridge.Replication(s)
+	e := bridge.Engine(s)
 	if err := cmp.Or(runner.Check(ctx, e), o.check(e.Databases()), o.checkDemotion(), checkStandalone(r)); err != nil {
 		return err
 	}

@@ -43,7 +43,8 @@ type FailoverOptions struct {
 //
 // Redis: FAILOVER
 func Failover(ctx context.Context, s *store.Store, o FailoverOptions) (primary string, err error) {
-	r, e := bridge.Replication(s), bridge.Engine(s)
+	r := bridge.Replication(s)
+	e := bridge.Engine(s)
 	if err := cmp.Or(runner.Check(ctx, e), o.check(), checkStandalone(r)); err != nil {
 		return "", err
 	}

@@ -65,7 +65,11 @@ func StatusOf(s *store.Store) Status {
 	of := bridge.Replication(s).Status()
 	st := Status{Phase: Unlinked, ID: of.ID, Offset: of.Offset, Dropped: of.Dropped}
 	if l := of.Link; l != nil {
-		st.Phase, st.Address, st.Err, st.Loaded, st.Total = Phase(l.Phase), l.Address, l.Err, l.Loaded, l.Total
+		st.Phase = Phase(l.Phase)
+		st.Address = l.Address
+		st.Err = l.Err
+		st.Loaded = l.Loaded
+		st.Total = l.Total
 		st.Skipped = l.Skipped
 		if !l.Current.IsZero() {
 			st.Lag = time.Since(l.Current)

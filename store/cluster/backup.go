@@ -52,7 +52,10 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 // BackupStale never omits a shard. If one has no reachable copy, it writes nothing, and the error matches
 // [ErrUnavailable].
 func (n *Node) BackupStale(ctx context.Context, w io.Writer) (stale []int, err error) {
-	if err := n.backupStale(ctx, w, func(shards []int) error { stale = shards; return nil }); err != nil {
+	if err := n.backupStale(ctx, w, func(shards []int) error {
+		stale = shards
+		return nil
+	}); err != nil {
 		return nil, err
 	}
 	return stale, nil
@@ -63,9 +66,11 @@ func (n *Node) backupStale(ctx context.Context, w io.Writer, report func(stale [
 	ctx, cancel := n.backupContext(ctx)
 	defer cancel()
 	var stale []int
-	shards, deadline := make([]io.Reader, n.opts.Shards), time.Now().Add(n.failoverTime())
+	shards := make([]io.Reader, n.opts.Shards)
+	deadline := time.Now().Add(n.failoverTime())
 	for shard := range shards {
-		if shards[shard], err = n.openLeader(ctx, shard, deadline, n.failoverTime()); err != nil && ctx.Err() == nil {
+		shards[shard], err = n.openLeader(ctx, shard, deadline, n.failoverTime())
+		if err != nil && ctx.Err() == nil {
 			stale = append(stale, shard)
 			shards[shard], err = n.openBestCopy(ctx, shard)
 		}
@@ -86,7 +91,10 @@ func (n *Node) failoverTime() time.Duration { return 4 * n.opts.Timeout }
 func (n *Node) backupContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(n.core.Context(), cancel)
-	return ctx, func() { stop(); cancel() }
+	return ctx, func() {
+		stop()
+		cancel()
+	}
 }
 
 func (n *Node) merge(w io.Writer, shards []io.Reader) error {
@@ -100,7 +108,8 @@ func (n *Node) merge(w io.Writer, shards []io.Reader) error {
 // deadline, as during an election. timeout limits each attempt.
 func (n *Node) openLeader(ctx context.Context, shard int, deadline time.Time, timeout time.Duration) (io.Reader, error) {
 	for {
-		v, err := n.core.View(), ErrUnavailable
+		v := n.core.View()
+		err := ErrUnavailable
 		switch route := v.Shards[shard]; {
 		case route.Down != "":
 			return nil, cmp.Or(n.Err(), fmt.Errorf("%w: %s", ErrUnavailable, route.Down))

@@ -39,7 +39,8 @@ func (n *Node) Leave(ctx context.Context) error {
 func (n *Node) announce(change func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	switch change(); {
+	change()
+	switch {
 	case n.leavers > 0, n.closing && n.opts.Dir == "":
 		n.core.SetState(protocol.Leaving)
 	case n.closing:
@@ -108,7 +109,8 @@ func (n *Node) linger() time.Duration {
 
 // drain rejects new calls, and lets those in progress finish. It may be called more than once.
 func (n *Node) drain() {
-	_, _ = n.local.Close(), n.store.Close() // a remote store's Close does not fail
+	_ = n.local.Close()
+	_ = n.store.Close() // a remote store's Close does not fail
 	ctx, cancel := context.WithTimeout(n.handover, n.opts.Timeout)
 	defer cancel()
 	_ = n.server.Shutdown(ctx)

@@ -59,7 +59,8 @@ func (n *Node) checkNotCloned(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.opts.Timeout)
 	defer cancel()
 	addrs, _ := n.network.Seeds()
-	id, errs := n.core.ID().String(), make([]error, len(addrs))
+	id := n.core.ID().String()
+	errs := make([]error, len(addrs))
 	var probes sync.WaitGroup
 	for i, addr := range addrs {
 		probes.Go(n.front.Contained("probing a peer", func() {

@@ -53,7 +53,8 @@ func (w *network) resolve(ctx context.Context) error {
 		}
 		return err
 	})
-	if w.seeds.Store(&s); errors.Is(s.err, errAddress) {
+	w.seeds.Store(&s)
+	if errors.Is(s.err, errAddress) {
 		return fmt.Errorf("cluster: Options.Peers: %w", s.err)
 	}
 	return nil

@@ -53,7 +53,8 @@ func (n *Node) prepare(ctx context.Context) error {
 	front := store.New(store.Options{
 		Databases: 1, MaxMemory: o.MaxMemory, Eviction: o.Eviction, NoEvict: o.NoEvict, Clock: o.Clock, Logger: o.Logger,
 	})
-	n.front, n.network.node = bridge.Engine(front), n
+	n.front = bridge.Engine(front)
+	n.network.node = n
 	n.onClose(func() { _ = front.Close() })
 	n.newAddr = o.Listener == nil && strings.HasSuffix(o.Addr, ":0")
 	if err := o.listen(); err != nil {
@@ -102,9 +103,15 @@ func (n *Node) connect(ctx context.Context) error {
 	n.network.Transport = transport.New(transport.Config{
 		Node: uint64(n.core.ID()), Secret: o.Secret, ServerTLS: o.Server.TLS, ClientTLS: o.PeerTLS, Dial: o.Dial,
 		Timeout: o.Timeout, Log: n.front.Log(), Stream: n.serveStream, Client: n.serveClient,
-		Receive: func(from uint64, frame []byte) error { n.core.Receive(protocol.NodeID(from), frame); return nil },
+		Receive: func(from uint64, frame []byte) error {
+			n.core.Receive(protocol.NodeID(from), frame)
+			return nil
+		},
 	})
-	n.onClose(func() { n.core.Stop(); n.network.Close() })
+	n.onClose(func() {
+		n.core.Stop()
+		n.network.Close()
+	})
 	n.tasks.Go(func() { n.accept(o.Listener) })
 	n.tasks.Go(n.network.followPeers)
 	if o.Dir == "" {
@@ -122,7 +129,10 @@ func (n *Node) start(ctx context.Context) error {
 		defer close(stopped)
 		n.front.Contained("Raft loop", n.loop)()
 	})
-	n.onClose(func() { n.core.Stop(); <-stopped })
+	n.onClose(func() {
+		n.core.Stop()
+		<-stopped
+	})
 
 	n.store, n.local = handles.New(handles.Config{
 		Node: n.core, Dial: n.network.dialCommands, Timeout: o.Timeout, Patience: o.RetryTimeout,

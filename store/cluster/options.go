@@ -102,8 +102,11 @@ const (
 )
 
 func (o *Options) setDefaults() {
-	o.Size, o.Shards, o.Copies = cmp.Or(o.Size, 3), cmp.Or(o.Shards, 1), cmp.Or(o.Copies, 3)
-	o.Timeout, o.Secret = cmp.Or(o.Timeout, time.Second), strings.TrimSpace(o.Secret)
+	o.Size = cmp.Or(o.Size, 3)
+	o.Shards = cmp.Or(o.Shards, 1)
+	o.Copies = cmp.Or(o.Copies, 3)
+	o.Timeout = cmp.Or(o.Timeout, time.Second)
+	o.Secret = strings.TrimSpace(o.Secret)
 	o.Server.ProtectedMode = o.Server.ProtectedMode || !o.Unprotected
 	if o.Peers == nil && o.Size == 1 {
 		o.Peers = List()
@@ -144,7 +147,8 @@ func (o *Options) listen() error {
 	if err != nil || net.ParseIP(host).IsUnspecified() {
 		return fmt.Errorf("cluster: Options.Addr is %q, but must be a host:port that other nodes can connect to", o.Addr)
 	}
-	if host = cmp.Or(host, "127.0.0.1"); o.Listener == nil {
+	host = cmp.Or(host, "127.0.0.1")
+	if o.Listener == nil {
 		if o.Listener, err = net.Listen("tcp", net.JoinHostPort(host, port)); err != nil {
 			return fmt.Errorf("cluster: %w", err)
 		}

@@ -45,7 +45,10 @@ func (n *Node) serveStream(from uint64, s transport.Service, conn net.Conn) {
 				if err != nil || len(request) > 1 {
 					return protocol.ErrMalformed
 				}
-				n.tasks.Go(func() { awaitDisconnect(conn); cancel() })
+				n.tasks.Go(func() {
+					awaitDisconnect(conn)
+					cancel()
+				})
 				return n.answer(ctx, s, request, out)
 			})
 		}

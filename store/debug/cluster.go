@@ -52,7 +52,8 @@ func (h *Handler) fillCluster(p *page, s sharding.Status) {
 	}
 	for _, shard := range s.Shards {
 		v.Shards = append(v.Shards, shardRowOf(shard, s.Nodes))
-		if keys += shard.Keys; shard.Leader != "" {
+		keys += shard.Keys
+		if shard.Leader != "" {
 			led++
 		}
 	}

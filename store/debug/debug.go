@@ -147,6 +147,7 @@ func (h *Handler) authorized(r *http.Request) bool {
 		return true
 	}
 	_, password, _ := r.BasicAuth()
-	got, want := sha256.Sum256([]byte(password)), sha256.Sum256([]byte(h.opts.Password))
+	got := sha256.Sum256([]byte(password))
+	want := sha256.Sum256([]byte(h.opts.Password))
 	return subtle.ConstantTimeCompare(got[:], want[:]) == 1
 }

@@ -23,21 +23,28 @@ type decoded struct {
 
 // decode guesses the format of a value and makes it readable. If raw is set, it returns only text or a hex dump.
 func decode(c clipped, raw bool) decoded {
-	b, format := c.whole(), ""
-	omitted, p := c.size-len(b), printer{limit: 4*len(c.head) + 256}
+	b := c.whole()
+	format := ""
+	omitted := c.size - len(b)
+	p := printer{limit: 4*len(c.head) + 256}
 	isText := utf8.Valid(b) && bytes.IndexByte(b, 0) < 0
 	switch {
 	case !raw && isText && isJSON(b, omitted > 0):
 		omitted += p.json(b)
-		b, format = p.out, "JSON"
+		b = p.out
+		format = "JSON"
 	case isText:
 	case !raw && isMsgpack(c.head, c.omitted() > 0):
 		omitted = c.omitted() + p.msgpack(c.head)
-		b, format = p.out, "msgpack"
+		b = p.out
+		format = "msgpack"
 	case !raw && c.omitted() == 0 && binaryTime(c.head) != "":
-		b, format = []byte(binaryTime(c.head)), "time"
+		b = []byte(binaryTime(c.head))
+		format = "time"
 	default:
-		b, format, omitted = []byte(strings.TrimSuffix(hex.Dump(c.head), "\n")), "binary", c.omitted()
+		b = []byte(strings.TrimSuffix(hex.Dump(c.head), "\n"))
+		format = "binary"
+		omitted = c.omitted()
 	}
 	return decoded{text{spans(b, true), int64(omitted)}, format}
 }
@@ -71,7 +78,8 @@ func (p *printer) newline(depth int) {
 
 // isJSON reports whether b is a JSON object or array, or the start of one if partial is set.
 func isJSON(b []byte, partial bool) bool {
-	if b = bytes.TrimLeft(b, " \t\r\n"); len(b) == 0 || b[0] != '{' && b[0] != '[' {
+	b = bytes.TrimLeft(b, " \t\r\n")
+	if len(b) == 0 || b[0] != '{' && b[0] != '[' {
 		return false
 	}
 	if !partial {
@@ -83,7 +91,8 @@ func isJSON(b []byte, partial bool) bool {
 // json indents b, for which isJSON has reported true, and returns the number of bytes that did not fit. Unlike
 // json.Indent, it limits the depth and the size of the result.
 func (p *printer) json(b []byte) (left int) {
-	depth, opened := 0, false
+	depth := 0
+	opened := false
 	for len(b) > 0 && !p.full() {
 		token := b[:jsonTokenLen(b)]
 		b = b[len(token):]
@@ -110,7 +119,8 @@ func (p *printer) json(b []byte) (left int) {
 				p.write(" ")
 			}
 		}
-		if opened = c == '{' || c == '['; opened {
+		opened = c == '{' || c == '['
+		if opened {
 			depth++
 		}
 	}

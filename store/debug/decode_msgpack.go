@@ -103,22 +103,26 @@ func readItem(b []byte) (it item, rest []byte, err error) {
 		return it, nil, errReserved
 	}
 	var size int
-	if it.kind, size, it.n = itemCode(b[0]); len(b) <= size {
+	it.kind, size, it.n = itemCode(b[0])
+	if len(b) <= size {
 		return item{}, nil, io.ErrUnexpectedEOF
 	}
 	if size > 0 {
 		it.n = bigEndian(b[1 : 1+size])
 	}
-	switch b = b[1+size:]; it.kind {
+	b = b[1+size:]
+	switch it.kind {
 	case intItem:
-		if shift := 64 - 8*size; size > 0 {
+		shift := 64 - 8*size
+		if size > 0 {
 			it.n = uint64(int64(it.n<<shift) >> shift)
 		}
 	case extensionItem:
 		it.n++
 		fallthrough
 	case stringItem, binaryItem:
-		if it.data = b; it.n > uint64(len(b)) {
+		it.data = b
+		if it.n > uint64(len(b)) {
 			return it, nil, io.ErrUnexpectedEOF
 		}
 		it.data, b = b[:it.n], b[it.n:]
@@ -226,9 +230,11 @@ func extension(typ int8, b []byte) string {
 	case typ == -1 && len(b) == 4:
 		seconds = bigEndian(b)
 	case typ == -1 && len(b) == 8:
-		seconds, nanos = bigEndian(b)&(1<<34-1), bigEndian(b)>>34
+		seconds = bigEndian(b) & (1<<34 - 1)
+		nanos = bigEndian(b) >> 34
 	case typ == -1 && len(b) == 12:
-		seconds, nanos = bigEndian(b[4:]), bigEndian(b[:4])
+		seconds = bigEndian(b[4:])
+		nanos = bigEndian(b[:4])
 	default:
 		return "extension(" + strconv.Itoa(int(typ)) + ", " + hex.EncodeToString(b) + ")"
 	}

@@ -105,7 +105,8 @@ func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
 	if cause != 0 {
 		first += "&cause=" + strconv.FormatUint(cause, 16)
 	}
-	if v.Filtered = first != v.All; from > 0 {
+	v.Filtered = first != v.All
+	if from > 0 {
 		v.First = first
 	}
 	if more {
@@ -139,7 +140,8 @@ func (h *Handler) newJobsView(state *queueState, q url.Values) *jobsView {
 func jobsOf(ctx context.Context, q *queue.Queue[clipped], state string) iter.Seq2[job, error] {
 	return func(yield func(job, error) bool) {
 		emit := func(j job, err error) bool {
-			if j.corrupt = errors.Is(err, types.ErrDecode); j.corrupt { // clipCodec itself never fails
+			j.corrupt = errors.Is(err, types.ErrDecode)
+			if j.corrupt { // clipCodec itself never fails
 				err = nil
 			}
 			return yield(j, err) && err == nil
@@ -161,19 +163,22 @@ func jobsOf(ctx context.Context, q *queue.Queue[clipped], state string) iter.Seq
 // first skip of them, and reports whether more follow.
 func (h *Handler) readJobs(v *jobsView, jobs iter.Seq2[job, error], skip, cause uint64) (more bool) {
 	summarize := v.State == "dead" && v.Search == "" && skip == 0 && cause == 0
-	causes, size := causeCounts{}, 0
+	causes := causeCounts{}
+	size := 0
 	for j, err := range jobs {
 		if err != nil {
 			why := h.storeErrorText(err)
 			v.ReadErr = &why
 			break
 		}
-		if v.Exhausted = v.Examined == maxJobsRead || size > maxJobBytes; v.Exhausted {
+		v.Exhausted = v.Examined == maxJobsRead || size > maxJobBytes
+		if v.Exhausted {
 			break
 		}
 		v.Examined++
 		size += j.Value.size + len(j.lastError)
-		if j = h.redact(j); summarize {
+		j = h.redact(j)
+		if summarize {
 			causes.add(j.lastError)
 		}
 		switch {
@@ -189,8 +194,10 @@ func (h *Handler) readJobs(v *jobsView, jobs iter.Seq2[job, error], skip, cause 
 			break
 		}
 	}
-	if v.Exhausted = v.Exhausted && !more; summarize {
-		v.Causes, v.Summarized = causes.top(v.All), v.Examined
+	v.Exhausted = v.Exhausted && !more
+	if summarize {
+		v.Causes = causes.top(v.All)
+		v.Summarized = v.Examined
 	}
 	return more
 }
@@ -202,7 +209,8 @@ func (h *Handler) redact(j job) job {
 		j.UniqueID = ""
 	}
 	if !h.opts.ShowValues {
-		j.Value, j.lastError = clipped{}, publicCause(j.lastError)
+		j.Value = clipped{}
+		j.lastError = publicCause(j.lastError)
 		if j.corrupt || strings.Trim(j.ID, "0123456789abcdef") != "" { // the start of a record that is not a job's
 			j.ID = ""
 		}
@@ -224,8 +232,10 @@ func (h *Handler) jobRowOf(j job) jobRow {
 	if !h.opts.ShowValues || j.corrupt {
 		return row
 	}
-	value, headers := decode(j.Value, false), j.Headers()
-	row.Value, row.MoreHeaders = &value, max(len(headers)-maxHeaders, 0)
+	value := decode(j.Value, false)
+	headers := j.Headers()
+	row.Value = &value
+	row.MoreHeaders = max(len(headers)-maxHeaders, 0)
 	for _, name := range slices.Sorted(maps.Keys(headers))[:len(headers)-row.MoreHeaders] {
 		row.Headers = append(row.Headers, header{lineOf(name), lineOf(headers[name])})
 	}

@@ -140,7 +140,8 @@ func (v *keysView) prependExact(e *engine.Engine) error {
 		}
 	})
 	if err == engine.ErrLeased {
-		v.Skipped, err = true, nil
+		v.Skipped = true
+		err = nil
 	}
 	return err
 }
@@ -158,11 +159,14 @@ func (v *keysView) search(ctx context.Context, e *engine.Engine, cursor uint64, 
 	var batch []candidate
 	var names []byte
 	match, cost := matcher(v.Search)
-	now, last := e.Now(), cursor
+	now := e.Now()
+	last := cursor
 	for ctx.Err() == nil {
-		batch, names = batch[:0], names[:0]
+		batch = batch[:0]
+		names = names[:0]
 		cursor, err = e.PeekScan(v.DB, cursor, func(at uint64, ent *engine.Entry) {
-			key, from := ent.Key(), len(names)
+			key := ent.Key()
+			from := len(names)
 			names = append(names, key[:min(len(key), maxSearchedKey)]...)
 			c := candidate{rowOf(v.DB, ent, now), at}
 			c.name = clipped{names[from:], len(key)}
@@ -181,12 +185,14 @@ func (v *keysView) search(ctx context.Context, e *engine.Engine, cursor uint64, 
 			}
 			if matches {
 				c.name.head = clip(c.name.head, maxListedKey).head
-				v.Rows, last = append(v.Rows, c.keyRow), c.at
+				v.Rows = append(v.Rows, c.keyRow)
+				last = c.at
 			}
 			v.Examined++
 			budget -= keyCost + cost*len(c.name.head)
 		}
-		if v.Exhausted = cursor != 0 && budget <= 0; cursor == 0 || v.Exhausted {
+		v.Exhausted = cursor != 0 && budget <= 0
+		if cursor == 0 || v.Exhausted {
 			return cursor, nil
 		}
 	}

@@ -58,7 +58,9 @@ func (h *Handler) memory(ctx context.Context) (*memoryView, error) {
 	for db := range h.eng.Databases() {
 		keys += h.eng.Len(db)
 	}
-	kinds, databases, prefixes := map[string]usage{}, map[string]usage{}, prefixTree{}
+	kinds := map[string]usage{}
+	databases := map[string]usage{}
+	prefixes := prefixTree{}
 	now := h.eng.Now()
 	for db := range h.eng.Databases() {
 		n := h.eng.Len(db)
@@ -84,14 +86,16 @@ func (h *Handler) memory(ctx context.Context) (*memoryView, error) {
 		if err != nil {
 			return nil, err
 		}
-		v.Sampled, v.Partial = v.Sampled+int64(len(sample)), v.Partial || read < 1
+		v.Sampled += int64(len(sample))
+		v.Partial = v.Partial || read < 1
 		name := strconv.Itoa(db)
 		for i := range sample {
 			k := &sample[i]
 			weight := k.weight / max(read, 1.0/64) // a lease may have interrupted every stripe
 			u := usage{weight, float64(weight * float64(k.bytes))}
 			v.Exact = v.Exact && u.keys == 1
-			kinds[k.kind.String()], databases[name] = kinds[k.kind.String()].plus(u), databases[name].plus(u)
+			kinds[k.kind.String()] = kinds[k.kind.String()].plus(u)
+			databases[name] = databases[name].plus(u)
 			if v.ShowKeys {
 				prefixes.add(k.head[:k.n], u)
 			}
@@ -99,12 +103,15 @@ func (h *Handler) memory(ctx context.Context) (*memoryView, error) {
 	}
 	v.Exact = v.Exact && !v.Partial
 	v.Tiles = h.memoryTiles(keys)
-	v.Types, v.Databases, v.Prefixes = groups(kinds), groups(databases), prefixes.groups()
+	v.Types = groups(kinds)
+	v.Databases = groups(databases)
+	v.Prefixes = prefixes.groups()
 	return v, nil
 }
 
 func (h *Handler) memoryTiles(keys int64) []fact {
-	config, limit := h.eng.Config(), "none"
+	config := h.eng.Config()
+	limit := "none"
 	if config.MaxMemory > 0 {
 		limit = formatBytes(config.MaxMemory)
 	}
@@ -136,7 +143,8 @@ func groups(byLabel map[string]usage) (rows []group) {
 	var total usage
 	labels := make([]string, 0, len(byLabel))
 	for label, u := range byLabel {
-		total, labels = total.plus(u), append(labels, label)
+		total = total.plus(u)
+		labels = append(labels, label)
 	}
 	slices.SortFunc(labels, func(a, b string) int {
 		return cmp.Or(cmp.Compare(byLabel[b].bytes, byLabel[a].bytes), cmp.Compare(a, b))
@@ -179,7 +187,8 @@ func (t prefixTree) add(key []byte, u usage) {
 		n = &prefixNode{children: map[string]usage{}}
 		t[string(key[:first])] = n
 	}
-	if n.usage = n.plus(u); n.children == nil {
+	n.usage = n.plus(u)
+	if n.children == nil {
 		return
 	}
 	second := key[:first+bytes.IndexAny(key[first:], separators)+1]

@@ -97,7 +97,8 @@ type fact struct{ Label, Value string }
 // render returns the status and the HTML of the page that the query q selects.
 func (h *Handler) render(ctx context.Context, q url.Values) (status int, body []byte, err error) {
 	p := &page{Name: cmp.Or(q.Get("page"), "overview")}
-	if p.Message = h.unavailable(); p.Message == nil {
+	p.Message = h.unavailable()
+	if p.Message == nil {
 		p.Tabs = tabs
 		err := h.fill(ctx, p, q)
 		if err != nil && !errors.As(err, &p.Message) {
@@ -108,7 +109,8 @@ func (h *Handler) render(ctx context.Context, q url.Values) (status int, body []
 	if h.remote && p.Name == "overview" && !h.eng.Closed() {
 		p.Caches = h.caches()
 	}
-	if status = http.StatusOK; p.Message != nil {
+	status = http.StatusOK
+	if p.Message != nil {
 		status = p.Message.status
 	}
 	var b bytes.Buffer
@@ -129,7 +131,8 @@ func (h *Handler) fill(ctx context.Context, p *page, q url.Values) (err error) {
 	p.Problems = append(h.problems(s), h.queueProblems()...)
 	switch p.Name {
 	case "overview":
-		p.Overview, p.Refresh = h.overview(s), q.Has("refresh")
+		p.Overview = h.overview(s)
+		p.Refresh = q.Has("refresh")
 	case "memory":
 		p.Memory, err = h.memory(ctx)
 	case "slow":
@@ -151,16 +154,19 @@ func (h *Handler) fill(ctx context.Context, p *page, q url.Values) (err error) {
 
 // fillRemote is like fill for a remote store or a cluster node, which have only an overview and queues.
 func (h *Handler) fillRemote(ctx context.Context, p *page, q url.Values, forQueues bool) error {
-	p.Tabs, p.Problems = []tab{tabs[0], queuesTab}, h.queueProblems()
+	p.Tabs = []tab{tabs[0], queuesTab}
+	p.Problems = h.queueProblems()
 	var status sharding.Status
 	if h.node != nil {
 		status = h.node.Status()
-		p.Tabs[0].Title, p.Problems = "Cluster", append(clusterProblems(status), p.Problems...)
+		p.Tabs[0].Title = "Cluster"
+		p.Problems = append(clusterProblems(status), p.Problems...)
 	}
 	if forQueues {
 		return h.fillQueues(ctx, p, q)
 	}
-	if p.Name = "overview"; h.node == nil {
+	p.Name = "overview"
+	if h.node == nil {
 		return remoteMessage(h.store.Stats())
 	}
 	h.fillCluster(p, status)
@@ -171,7 +177,8 @@ func (h *Handler) fillRemote(ctx context.Context, p *page, q url.Values, forQueu
 // fillQueues collects the list of queues, or the jobs of one.
 func (h *Handler) fillQueues(ctx context.Context, p *page, q url.Values) (err error) {
 	if p.Name == "queues" {
-		p.Queues, p.Refresh = h.queuesView(h.queues.report()), q.Has("refresh")
+		p.Queues = h.queuesView(h.queues.report())
+		p.Refresh = q.Has("refresh")
 		return nil
 	}
 	p.Name = "queues"

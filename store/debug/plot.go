@@ -76,7 +76,8 @@ func merge(points []point) (merged []point) {
 func newPlot(title string, points []point, roundUp func(float64) float64, format func(float64) string,
 	all ...series,
 ) plot {
-	window, highest := time.Minute, 0.0
+	window := time.Minute
+	highest := 0.0
 	for _, p := range points {
 		window = max(window, points[len(points)-1].end.Sub(p.end)+p.length)
 		for _, s := range all {

@@ -141,7 +141,8 @@ func (m *queueMonitor) add(name engine.QueueName, used bool) {
 			}
 		}
 	}
-	if m.overflow = m.overflow || len(m.queues) == maxRows; len(m.queues) < maxRows {
+	m.overflow = m.overflow || len(m.queues) == maxRows
+	if len(m.queues) < maxRows {
 		m.queues[name] = &queueState{name: name, used: used}
 	}
 }
@@ -172,10 +173,12 @@ func (m *queueMonitor) readAll(ctx context.Context) []*queueState {
 }
 
 func (q *queueState) record(stats queue.Stats, err error) {
-	if q.err = err; err != nil {
+	q.err = err
+	if err != nil {
 		return
 	}
-	q.stats, q.read = stats, time.Now()
+	q.stats = stats
+	q.read = time.Now()
 	// Frequent visits must not shorten the history, and a late tick must not skip a sample.
 	if n := len(q.samples); n == 0 || q.read.Sub(q.samples[n-1].at) >= queueInterval-queueTimeout {
 		q.samples = append(slices.Clone(q.samples[max(n+1-trendSamples, 0):]), depth{q.read, stats.Ready, q.counts})

@@ -41,7 +41,8 @@ func (s *queueScan) step(ctx context.Context, budget int64, found func(engine.Qu
 		}
 		*s = queueScan{target: s.target, running: true, ended: s.ended}
 	}
-	batch, done := s.localBatch, false
+	batch := s.localBatch
+	done := false
 	if s.target.Remote != nil {
 		batch = s.remoteBatch
 	}
@@ -50,11 +51,15 @@ func (s *queueScan) step(ctx context.Context, budget int64, found func(engine.Qu
 		done, s.err = batch(ctx, found)
 	}
 	rest := time.Duration(s.examined-scanBatch) * scanRest
-	switch now := time.Now(); {
+	now := time.Now()
+	switch {
 	case s.err != nil && ctx.Err() == nil: // after a timeout, the next step continues instead
-		s.running, s.resume = false, now.Add(max(rest, scanRetry))
+		s.running = false
+		s.resume = now.Add(max(rest, scanRetry))
 	case done:
-		s.running, s.ended, s.resume = false, now, now.Add(rest)
+		s.running = false
+		s.ended = now
+		s.resume = now.Add(rest)
 	}
 }
 
@@ -107,7 +112,8 @@ func (s *queueScan) remoteBatch(ctx context.Context, found func(engine.QueueName
 		}
 		return len(s.shards) == 0, nil
 	}
-	db, pattern := s.target.DB, []byte("*"+queueMark+"*}:*")
+	db := s.target.DB
+	pattern := []byte("*" + queueMark + "*}:*")
 	at := &command.Target{DB: db, Remote: s.shards[0]}
 	page, err := command.ValueKeys(ctx, at, command.Scan, nil, command.ScanArgs{
 		DB: db, Cursor: s.cursor, Count: scanBatch, HasCount: true, Match: pattern, HasMatch: true,
@@ -120,7 +126,9 @@ func (s *queueScan) remoteBatch(ctx context.Context, found func(engine.QueueName
 			found(name)
 		}
 	}
-	if s.examined, s.cursor = s.examined+scanBatch, page.Cursor; s.cursor == 0 {
+	s.examined += scanBatch
+	s.cursor = page.Cursor
+	if s.cursor == 0 {
 		s.shards = s.shards[1:]
 	}
 	return len(s.shards) == 0, nil

@@ -73,13 +73,16 @@ func (h *Handler) queueRowOf(q *queueState) queueRow {
 	if jobs, period := q.growth(); jobs != 0 && period > 0 {
 		sign := "+"
 		if jobs < 0 {
-			sign, jobs = "−", -jobs
+			sign = "−"
+			jobs = -jobs
 		}
 		row.Growth = sign + formatCount(jobs) + " in " + formatDuration(period)
 	}
 	if q.err != nil {
 		why := h.storeErrorText(q.err)
-		row.Stats, row.Growth, row.Err = queue.Stats{}, "", &why
+		row.Stats = queue.Stats{}
+		row.Growth = ""
+		row.Err = &why
 	}
 	return row
 }
@@ -137,7 +140,8 @@ var queueChecks = []struct {
 			return ""
 		}
 		before := q.samples[0].counts
-		failed, succeeded := q.counts.Failed-before.Failed, q.counts.Succeeded-before.Succeeded
+		failed := q.counts.Failed - before.Failed
+		succeeded := q.counts.Succeeded - before.Succeeded
 		if failed < minFailures || failed <= succeeded {
 			return ""
 		}
@@ -175,7 +179,8 @@ func (h *Handler) queueProblems() (all []problem) {
 		for i := range queues {
 			q := &queues[i]
 			if detail := check.detail(q); detail != "" && q.err == nil {
-				if n++; n <= maxNamedQueues {
+				n++
+				if n <= maxNamedQueues {
 					name := h.queueName(q)
 					p := warning(check.title, "Queue "+name[:min(len(name), maxListedKey)]+". "+detail)
 					p.Link = q.link() + "&state=" + check.state

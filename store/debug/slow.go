@@ -32,7 +32,8 @@ func (h *Handler) observeCalls() {
 	}
 	h.observer = h.eng.ObserveCalls(threshold, func(c engine.SlowCall) {
 		if !h.opts.ShowKeys {
-			c.Key, c.KeyLen = nil, -1
+			c.Key = nil
+			c.KeyLen = -1
 		}
 		h.slow.mu.Lock()
 		defer h.slow.mu.Unlock()
@@ -94,7 +95,8 @@ func (h *Handler) slowView() *slowView {
 			if !h.opts.ShowValues {
 				e.Args = e.Args[:min(len(e.Args), 1)]
 			}
-			if row.Command = lineOf(strings.Join(e.Args, " ")); h.opts.ShowKeys {
+			row.Command = lineOf(strings.Join(e.Args, " "))
+			if h.opts.ShowKeys {
 				row.Client = lineOf(e.Name)
 			}
 			v.Commands = append(v.Commands, row)
@@ -124,7 +126,8 @@ func siteOf(stack []uintptr) callSite {
 	var method, caller runtime.Frame
 	for frames, more := runtime.CallersFrames(stack), len(stack) > 0; more && caller.File == ""; {
 		var f runtime.Frame
-		switch f, more = frames.Next(); {
+		f, more = frames.Next()
+		switch {
 		case isLibrary(f.File):
 			method = f
 		case !patterns().relay.MatchString(f.Function):

@@ -220,7 +220,8 @@ func (h *Handler) clients() *clientsView {
 				row.State = "blocked"
 			}
 			if v.ShowNames {
-				row.Name, row.Library = lineOf(c.Name), lineOf(c.Library)
+				row.Name = lineOf(c.Name)
+				row.Library = lineOf(c.Library)
 			}
 			s.Clients = append(s.Clients, row)
 		}

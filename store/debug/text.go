@@ -65,9 +65,11 @@ func spans(b []byte, multiline bool) (all []span) {
 		invalid := r == utf8.RuneError && n == 1
 		escape := invalid || !isVisible(r) && (r != '\n' || !multiline)
 		if escape != escaped && len(run) > 0 {
-			all, run = append(all, span{string(run), escaped}), run[:0]
+			all = append(all, span{string(run), escaped})
+			run = run[:0]
 		}
-		switch escaped = escape; {
+		escaped = escape
+		switch {
 		case invalid:
 			run = fmt.Appendf(run, `\x%02x`, b[0])
 		case escape:

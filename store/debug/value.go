@@ -73,11 +73,13 @@ func (h *Handler) key(q url.Values) (*keyView, error) {
 		return nil, err
 	}
 	var v *keyView
-	now, cutoff := h.eng.Now(), h.eng.ExpiryCutoff()
+	now := h.eng.Now()
+	cutoff := h.eng.ExpiryCutoff()
 	err = h.eng.Peek(db, hash, func(e *engine.Entry) {
 		v = &keyView{keyRow: rowOf(db, e, now), Encoding: e.Encoding(), budget: pageBytes}
 		v.ShowValues = h.opts.ShowValues
-		if v.name = clip(e.Key(), maxShownKey); v.ShowValues {
+		v.name = clip(e.Key(), maxShownKey)
+		if v.ShowValues {
 			next = v.copyValue(e, from, cutoff)
 		}
 	})
@@ -93,7 +95,8 @@ func (h *Handler) key(q url.Values) (*keyView, error) {
 	}
 	v.Raw = q.Has("raw")
 	v.decode()
-	v.Back, v.Toggle = "?page=keys&db="+strconv.Itoa(db), v.link(from, !v.Raw)
+	v.Back = "?page=keys&db=" + strconv.Itoa(db)
+	v.Toggle = v.link(from, !v.Raw)
 	if from != (position{}) {
 		v.First = v.link(position{}, v.Raw)
 	}
@@ -128,7 +131,8 @@ func (v *keyView) decode() {
 	}
 	for i := range v.Elements {
 		e := &v.Elements[i]
-		e.Field, e.Value = e.field.line(), decode(e.value, v.Raw)
+		e.Field = e.field.line()
+		e.Value = decode(e.value, v.Raw)
 	}
 }
 
@@ -216,13 +220,16 @@ func (v *keyView) copyStream(s *stream.Stream, from position) (next position) {
 	entries := 0
 	s.Range(stream.ID{Ms: from.n, Seq: from.seq}, stream.ID{Ms: math.MaxUint64, Seq: math.MaxUint64},
 		func(e *stream.Entry) bool {
-			if entries++; entries > elementsPerPage || len(v.Elements)+maxStreamFields > maxElements {
+			entries++
+			if entries > elementsPerPage || len(v.Elements)+maxStreamFields > maxElements {
 				next = position{e.ID.Ms, e.ID.Seq}
 				return false
 			}
-			label, fields := e.ID.String(), 0
+			label := e.ID.String()
+			fields := 0
 			e.Each(func(name, value packed.Element) {
-				if fields++; fields > maxStreamFields {
+				fields++
+				if fields > maxStreamFields {
 					v.Omitted++
 					return
 				}

@@ -80,7 +80,8 @@ func direct[T any](db *RedisDB, f func(*tx) T) (result T, err error) {
 	if err := db.backend.Direct(func(do standin.Do) {
 		t.run = do
 		t.do("SELECT", db.number)
-		if r := f(&t); t.err == nil {
+		r := f(&t)
+		if t.err == nil {
 			result = r
 		}
 	}); err != nil {

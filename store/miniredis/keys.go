@@ -17,7 +17,8 @@ func (m *Miniredis) SwapDB(i, j int) bool {
 // not exist.
 func (m *Miniredis) Copy(srcDB int, src string, destDB int, dest string) error {
 	_, err := direct(m.DB(srcDB), func(t *tx) reply {
-		if t.mustExist(src); srcDB == destDB && src == dest {
+		t.mustExist(src)
+		if srcDB == destDB && src == dest {
 			return reply{}
 		}
 		return t.do("COPY", src, dest, "DB", strconv.Itoa(destDB), "REPLACE")

@@ -110,7 +110,8 @@ func (m *Miniredis) listening(l net.Listener, err error) error {
 
 // serve starts a server that accepts connections from l, which may be nil. The caller must hold m.mu.
 func (m *Miniredis) serve(l net.Listener) {
-	m.last, m.pending = standin.NewServer(m.backend, l, m.pending), nil
+	m.last = standin.NewServer(m.backend, l, m.pending)
+	m.pending = nil
 	m.open = append(m.open, m.last)
 }
 

@@ -3,7 +3,8 @@ package miniredis
 // members runs the named set command, SADD or SREM, and returns its count. If members is empty, it only checks the
 // type of key and returns 0.
 func (t *tx) members(name, key string, members []string) int {
-	if t.checkType(key, "set"); len(members) == 0 {
+	t.checkType(key, "set")
+	if len(members) == 0 {
 		return 0
 	}
 	return t.doKey(name, key, members).int()

@@ -36,7 +36,8 @@ func (db *RedisDB) ZScore(k, member string) (float64, error) {
 // ZMScore is like ZScore but returns the scores of several members.
 func (db *RedisDB) ZMScore(k string, members []string) ([]float64, error) {
 	return direct(db, func(t *tx) []float64 {
-		if t.mustExist(k).checkType(k, "zset"); len(members) == 0 {
+		t.mustExist(k).checkType(k, "zset")
+		if len(members) == 0 {
 			return []float64{}
 		}
 		return each(t.doKey("ZMSCORE", k, members), reply.float)

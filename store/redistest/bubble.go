@@ -36,7 +36,8 @@ var usedOutsideBubble atomic.Bool
 
 // noteClient records that a client is connecting to a fake, or can do so from now on.
 func noteClient() {
-	if dials.Add(1); !engine.InSynctest() {
+	dials.Add(1)
+	if !engine.InSynctest() {
 		usedOutsideBubble.Store(true)
 	}
 }

@@ -50,7 +50,8 @@ func callSite(client net.Addr) string {
 	_, more := frames.Next() // skip traced.Write
 	for more {
 		var f runtime.Frame
-		if f, more = frames.Next(); !isLibraryFrame(&f, library) {
+		f, more = frames.Next()
+		if !isLibraryFrame(&f, library) {
 			return fmt.Sprintf("%s:%d", f.File, f.Line)
 		}
 	}

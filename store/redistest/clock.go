@@ -201,7 +201,10 @@ func (c *Clock) next(end time.Time) *timer {
 }
 
 // set sets the clock's time. The caller must hold c.mu.
-func (c *Clock) set(now time.Time) { c.now, c.offset = now, time.Until(now) }
+func (c *Clock) set(now time.Time) {
+	c.now = now
+	c.offset = time.Until(now)
+}
 
 // setAndReschedule sets the clock to now and restarts the real-time timers. It returns the fakes that use the
 // clock, so that the caller can delete their expired keys without waiting for background expiry.

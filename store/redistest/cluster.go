@@ -107,7 +107,8 @@ func (c *Cluster) buildMap(o ClusterOptions) (m *cluster.Map, listeners []net.Li
 		if o.Ports {
 			l := listen(c.t)
 			c.t.Cleanup(func() { _ = l.Close() }) // in case no server takes ownership of it
-			listeners, nodes[i].Port = append(listeners, l), l.Addr().(*net.TCPAddr).Port
+			listeners = append(listeners, l)
+			nodes[i].Port = l.Addr().(*net.TCPAddr).Port
 		}
 		c.addrs = append(c.addrs, nodes[i].Addr())
 	}

@@ -114,7 +114,8 @@ func (c *Cluster) change(slot int, f func(*cluster.Map) error) {
 		c.t.Fatalf("redistest: slot %d is out of range 0 to 16383", slot)
 	}
 	var err error
-	if c.group.Hold(func() { err = f(c.group.Map()) }); err != nil {
+	c.group.Hold(func() { err = f(c.group.Map()) })
+	if err != nil {
 		c.t.Fatalf("redistest: %v", err)
 	}
 }

@@ -141,7 +141,9 @@ const redacted = "(redacted)"
 
 // redactSecrets replaces the passwords in c with "(redacted)", as Redis does in its slow log.
 func redactSecrets(c *Command) {
-	words, from, to := c.Words, 0, 0
+	words := c.Words
+	from := 0
+	to := 0
 	switch c.Name {
 	case "auth":
 		from, to = 1, len(words)

@@ -93,7 +93,8 @@ func listen(t testing.TB) net.Listener {
 
 // open starts serving connections from l in a new goroutine.
 func (s *Server) open(l net.Listener) {
-	s.listener, s.served = l, make(chan error, 1)
+	s.listener = l
+	s.served = make(chan error, 1)
 	s.runLabeled(func() { go func() { s.served <- s.resp.Serve(l) }() })
 }
 

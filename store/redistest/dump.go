@@ -136,7 +136,8 @@ func elements(entry *engine.Entry, key string, now int64, e expiryFormat) []stri
 	if !ok {
 		panic(fmt.Sprintf("redistest: cannot dump a value of unknown type %v", entry.Kind()))
 	}
-	t, all := dumper{key: key, now: now, expiryFormat: e}, [][]string(nil)
+	t := dumper{key: key, now: now, expiryFormat: e}
+	var all [][]string
 	entry.Each(func(parts ...[]byte) { all = append(all, how.lines(&t, parts)) })
 	if entry.Kind() == engine.Stream {
 		all = append(all, t.state(entry.Stream()), t.groups(entry.Stream()))
@@ -199,7 +200,8 @@ func (t *dumper) entries(parts [][]byte) (lines []string) {
 // state returns the commands that restore the stream metadata not implied by its entries: an XSETID if needed,
 // preceded by an XADD with MAXLEN 0 that creates the stream if it is empty.
 func (t *dumper) state(s *stream.Stream) (lines []string) {
-	state, last := s.State(), stream.ID{}
+	state := s.State()
+	last := stream.ID{}
 	s.Backward(last, stream.Max, func(e *stream.Entry) bool {
 		last = e.ID
 		return false

@@ -45,7 +45,8 @@ func differences(want, got []dumpedKey) (diff string, n int) {
 		if slices.Equal(was, is) {
 			continue
 		}
-		if n++; n <= shownKeys {
+		n++
+		if n <= shownKeys {
 			b.WriteString("  " + quoted(k.name))
 			if k.db != 0 {
 				fmt.Fprintf(&b, " [%d]", k.db)
@@ -74,11 +75,13 @@ func popFirstKey(want, got *[]dumpedKey) (k dumpedKey, wantLines, gotLines []str
 	}
 	if order >= 0 {
 		k = (*got)[0]
-		gotLines, *got = k.lines, (*got)[1:]
+		gotLines = k.lines
+		*got = (*got)[1:]
 	}
 	if order <= 0 {
 		k = (*want)[0]
-		wantLines, *want = k.lines, (*want)[1:]
+		wantLines = k.lines
+		*want = (*want)[1:]
 	}
 	return k, wantLines, gotLines
 }
@@ -94,9 +97,11 @@ func diffLines(wantLines, gotLines []string) string {
 	if head > 0 {
 		b.WriteString("    " + truncate(wantLines[head-1]) + "\n")
 	}
-	wantLines, gotLines = wantLines[head:], gotLines[head:]
+	wantLines = wantLines[head:]
+	gotLines = gotLines[head:]
 	for len(wantLines) > 0 && len(gotLines) > 0 && wantLines[len(wantLines)-1] == gotLines[len(gotLines)-1] {
-		wantLines, gotLines = wantLines[:len(wantLines)-1], gotLines[:len(gotLines)-1]
+		wantLines = wantLines[:len(wantLines)-1]
+		gotLines = gotLines[:len(gotLines)-1]
 	}
 	writeDiffLines(&b, "-", wantLines)
 	writeDiffLines(&b, "+", gotLines)

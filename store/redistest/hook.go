@@ -18,7 +18,8 @@ type serverHook struct {
 // withHook returns o with its Hook replaced by the fake's own, which injects faults and records commands, and then
 // calls the original hook. It also applies Options.Version.
 func (s *Server) withHook(o resp.Options) resp.Options {
-	o.Hook, o.RedisVersion = &serverHook{s, o.Hook}, cmp.Or(s.opt.Version, o.RedisVersion)
+	o.Hook = &serverHook{s, o.Hook}
+	o.RedisVersion = cmp.Or(s.opt.Version, o.RedisVersion)
 	return o
 }
 

@@ -58,7 +58,8 @@ func (s *Server) checkSlots(c *lintCall) {
 	s.t.Helper()
 	keys := s.lintedKeys(c)
 	for i := 1; i < len(keys); i++ {
-		if a, b := keys[0], keys[i]; Slot(a) != Slot(b) {
+		a, b := keys[0], keys[i]
+		if Slot(a) != Slot(b) {
 			s.reportLint("slots", c, "%s has keys in different cluster slots: %s in %d, %s in %d",
 				displayName(c.Name), truncate(quoted(a)), Slot(a), truncate(quoted(b)), Slot(b))
 			return

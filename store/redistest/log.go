@@ -73,7 +73,9 @@ func (s *Server) Commands() Commands {
 func (s *Server) ForgetCommands() {
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
-	s.log.all, s.log.bytes, s.log.dropped = nil, 0, 0
+	s.log.all = nil
+	s.log.bytes = 0
+	s.log.dropped = 0
 }
 
 // Count returns the number of recorded commands that begin with words, as in Count("SET", "user:1").

@@ -203,7 +203,8 @@ func (s *Server) Fork(t testing.TB) *Server {
 	t = orPanicTB(t)
 	t.Helper()
 	settleBubble(t)
-	o, behind := s.opt, int64(0)
+	o := s.opt
+	var behind int64
 	o.Server.Cluster = nil
 	if c := s.Clock(); c != nil {
 		o.Store.Clock, behind = c.fork()

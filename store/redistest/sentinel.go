@@ -60,8 +60,11 @@ func NewSentinel(t testing.TB, o SentinelOptions) *Sentinel {
 	})
 	own := Options{Version: o.Node.Version}
 	own.Store.Clock = s.nodes.nodes[0].opt.Store.Clock
-	own.Server.Password, own.Server.TLS, own.Server.Cluster = o.Password, o.Node.Server.TLS, s.monitor.Member()
-	s.server, s.addr = newServer(t, own), fmt.Sprint("127.0.0.1:", len(s.nodes.addrs)+1) // see buildMap
+	own.Server.Password = o.Password
+	own.Server.TLS = o.Node.Server.TLS
+	own.Server.Cluster = s.monitor.Member()
+	s.server = newServer(t, own)
+	s.addr = fmt.Sprint("127.0.0.1:", len(s.nodes.addrs)+1) // see buildMap
 	if o.Ports {
 		s.addr = s.server.Addr()
 	}

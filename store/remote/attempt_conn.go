@@ -101,7 +101,8 @@ func (l attemptConn) roundTrip(ctx context.Context, commands ...[][]byte) ([]rep
 func (l attemptConn) startWatchdog(ctx context.Context) (stop func()) {
 	canceled := func() { l.close(ctx.Err()) }
 	silent := func() { l.close(errTimeout) }
-	unhook, timer := context.AfterFunc(ctx, canceled), time.AfterFunc(l.servers.o.Timeout+l.blockTimeout, silent)
+	unhook := context.AfterFunc(ctx, canceled)
+	timer := time.AfterFunc(l.servers.o.Timeout+l.blockTimeout, silent)
 	return func() {
 		if !unhook() {
 			canceled()
@@ -121,7 +122,8 @@ func (l attemptConn) buildAll(commands [][][]byte) (built []rueidis.Completed, i
 		if l.asking && !inMulti {
 			built = append(built, l.client.B().Asking().Build())
 		}
-		indexes, built = append(indexes, len(built)), append(built, l.build(nil, args))
+		indexes = append(indexes, len(built))
+		built = append(built, l.build(nil, args))
 		inMulti = replay.Is(args[0], "multi") || inMulti && !replay.Is(args[0], "exec") && !replay.Is(args[0], "discard")
 	}
 	if l.kind == exclusive {
@@ -147,7 +149,8 @@ func (l attemptConn) exec(ctx context.Context, commands [][][]byte) (reply.Value
 	if err != nil {
 		return reply.Value{}, err
 	}
-	queued, v := replies[1:len(replies)-1], replies[len(replies)-1]
+	queued := replies[1 : len(replies)-1]
+	v := replies[len(replies)-1]
 	if isUnknown(v) || slices.ContainsFunc(v.Elems, isUnknown) {
 		return reply.Value{}, leaderLost()
 	}
@@ -186,7 +189,8 @@ func (l attemptConn) eval(ctx context.Context, script *command.Lua, args [][]byt
 	if script.Raised(v.Text) {
 		return v, l.executedFailure(v)
 	}
-	if err = l.check(v); isUnknown(v) || l.servers.embedded != nil && failureOf(err).transient {
+	err = l.check(v)
+	if isUnknown(v) || l.servers.embedded != nil && failureOf(err).transient {
 		return reply.Value{}, err // the cluster has failed, not the script
 	}
 	return v, err

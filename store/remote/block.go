@@ -44,7 +44,8 @@ func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value,
 	limit, cancel := context.WithTimeout(d.servers.lifetime, l.blockTimeout)
 	defer cancel()
 	v, err := l.do(context.WithoutCancel(ctx), args)
-	if replied(); !stop() {
+	replied()
+	if !stop() {
 		<-ended // a late CLIENT UNBLOCK is harmless: it only restarts a later wait
 	}
 	if err != nil && failureOf(err).outcome == uncertain {
@@ -56,7 +57,8 @@ func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value,
 // withTimeout returns a copy of the arguments of the blocking command q with its timeout set to d.
 func withTimeout(q *command.Request, d time.Duration) [][]byte {
 	args := slices.Clone(q.Commands[0])
-	at, text := len(args)-1, strconv.FormatFloat(d.Seconds(), 'f', 3, 64)
+	at := len(args) - 1
+	text := strconv.FormatFloat(d.Seconds(), 'f', 3, 64)
 	switch q.Info.Name {
 	case "blmpop", "bzmpop":
 		at = 1

@@ -64,7 +64,8 @@ func (c *conn) layoutOf(v reply.Value) (*layout, error) {
 	address := func(node reply.Value) string {
 		return c.addressOf(string(node.At(0).Text), strconv.FormatInt(node.At(1).N, 10))
 	}
-	l, index := &layout{cluster: true, slots: make([]int32, cluster.Count)}, map[string]int32{}
+	l := &layout{cluster: true, slots: make([]int32, cluster.Count)}
+	index := map[string]int32{}
 	for _, r := range v.Elems {
 		if len(r.Elems) < 3 {
 			continue
@@ -145,7 +146,8 @@ func (s *servers) surveyOnce(ctx context.Context) (v survey, err error) {
 		}
 		v.migrations = append(v.migrations, found...)
 	}
-	if v.layout, err = s.refresh(ctx); err == nil && !slices.Equal(v.primaries(), before.primaries()) {
+	v.layout, err = s.refresh(ctx)
+	if err == nil && !slices.Equal(v.primaries(), before.primaries()) {
 		err = unavailable(errors.New("remote: cannot list the cluster's primaries: the topology keeps changing"))
 	}
 	return v, err

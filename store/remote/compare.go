@@ -31,7 +31,8 @@ func deterministic(q command.Request, v reply.Value) (_ command.Request, want re
 		if v.Kind == reply.String {
 			members = [][]byte{v.Text}
 		}
-		args, v = append([][]byte{[]byte("SREM"), args[1]}, members...), reply.Value{Kind: reply.Integer, N: int64(len(members))}
+		args = append([][]byte{[]byte("SREM"), args[1]}, members...)
+		v = reply.Value{Kind: reply.Integer, N: int64(len(members))}
 	case name == "xadd" && v.Kind == reply.String:
 		id := slices.IndexFunc(args[2:], func(w []byte) bool { return bytes.ContainsAny(w, "*-") })
 		args[2+id] = v.Text

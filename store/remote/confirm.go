@@ -94,7 +94,9 @@ func replicasAt(info reply.Value, offset int64) (n int) {
 // a second. A primary asks only when a WAIT blocks, so requestAcks sends a WAIT for more replicas than can exist.
 // That WAIT may take 100 ms, so it is sent in the background on a separate connection.
 func (d *dedicated) requestAcks() {
-	s, db, r := d.servers, d.db, route{addr: d.addr}
+	s := d.servers
+	db := d.db
+	r := route{addr: d.addr}
 	go s.local.Contained("requesting acknowledgements", func() {
 		if other, err := s.acquireAt(s.lifetime, db, r); err == nil {
 			defer other.release()

@@ -104,7 +104,8 @@ func (s *servers) connect(ctx context.Context, e endpoint, invalidate func([]rue
 }
 
 func (c *conn) open(ctx context.Context, invalidate func([]rueidis.RedisMessage)) (err error) {
-	s, o := c.servers, c.options()
+	s := c.servers
+	o := c.options()
 	if o.Username, o.Password, err = s.credentials(ctx, c.kind); err != nil {
 		return err
 	}
@@ -122,8 +123,10 @@ func (c *conn) open(ctx context.Context, invalidate func([]rueidis.RedisMessage)
 		s.embedded.supervise(c)
 	}
 	stop := context.AfterFunc(ctx, func() { c.close(ctx.Err()) })
-	o.DialCtxFn, o.OnInvalidations = c.dialOnce(nc), invalidate
-	if c.client, err = rueidis.NewClient(o); c.client != nil {
+	o.DialCtxFn = c.dialOnce(nc)
+	o.OnInvalidations = invalidate
+	c.client, err = rueidis.NewClient(o)
+	if c.client != nil {
 		context.AfterFunc(c.lifetime, s.local.Contained("closing a connection", c.client.Close))
 	}
 	if err == nil {
@@ -176,13 +179,17 @@ func (c *conn) options() rueidis.ClientOption {
 		ReadBufferEachConn: 64 << 10, WriteBufferEachConn: 64 << 10,
 	}
 	if c.kind >= sentinel {
-		o.ReadBufferEachConn, o.WriteBufferEachConn, o.RingScaleEachConn = 4<<10, 4<<10, 3
+		o.ReadBufferEachConn = 4 << 10
+		o.WriteBufferEachConn = 4 << 10
+		o.RingScaleEachConn = 3
 	}
 	switch c.kind {
 	case tracking: // silence is noticed after two quarters of MaxStale at most, and ends the connection after a third
-		o.Dialer.KeepAlive, o.ConnWriteTimeout = c.servers.o.Near.MaxStale/4, c.servers.o.Near.MaxStale/4
+		o.Dialer.KeepAlive = c.servers.o.Near.MaxStale / 4
+		o.ConnWriteTimeout = c.servers.o.Near.MaxStale / 4
 	case exclusive: // its round trips have timers; reading all the time notices when an idle one is closed
-		o.Dialer.KeepAlive, o.AlwaysPipelining = -1, true
+		o.Dialer.KeepAlive = -1
+		o.AlwaysPipelining = true
 	}
 	return o
 }
@@ -217,7 +224,8 @@ func (c *conn) handshake() error {
 	if _, replied := errorReply(err); err != nil && !replied {
 		return err
 	}
-	c.mode, c.role = string(field(hello, "mode").Text), string(field(hello, "role").Text)
+	c.mode = string(field(hello, "mode").Text)
+	c.role = string(field(hello, "role").Text)
 	switch {
 	case c.kind == replica && c.mode != "standalone" && c.servers.o.Sentinel == "":
 		_, err = ask("READONLY")
@@ -252,7 +260,8 @@ func (c *conn) close(cause error) {
 // retire stops using the connection for new commands, and closes it once the commands already sent have their
 // replies.
 func (c *conn) retire() {
-	if c.retired.Store(true); c.active.Load() == 0 {
+	c.retired.Store(true)
+	if c.active.Load() == 0 {
 		c.close(errRetired)
 	}
 }
@@ -263,7 +272,8 @@ func (c *conn) enter(ctx context.Context) (writes uint64, err error) {
 	if err := ctx.Err(); err != nil {
 		return 0, &failure{outcome: notSent, err: err}
 	}
-	if c.active.Add(1); !c.usable() {
+	c.active.Add(1)
+	if !c.usable() {
 		c.leave()
 		if cause := c.cause.Load(); cause != nil {
 			return 0, unavailable(c.lostError(*cause))
@@ -287,7 +297,8 @@ func (c *conn) lost(ctx context.Context, err error, writes uint64) error {
 	if c.closed() && c.writes.Load() == writes {
 		f.outcome = notSent
 	}
-	if cause := c.cause.Load(); ctx.Err() != nil {
+	cause := c.cause.Load()
+	if ctx.Err() != nil {
 		f.err = ctx.Err()
 	} else if cause != nil && *cause != errSilent && err != context.DeadlineExceeded {
 		f.err = c.lostError(*cause)

@@ -39,7 +39,8 @@ type CopyOptions struct {
 // Copy fails if a connection to the source is lost or the source's primaries change. In that case call it again
 // with Replace set.
 func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
-	dst, src = current(dst), current(src)
+	dst = current(dst)
+	src = current(src)
 	if n, err := dst.Len(ctx); err != nil || n > 0 && !o.Replace {
 		return cmp.Or(err, fmt.Errorf("remote: copy: the destination already has %d keys; set CopyOptions.Replace to overwrite it", n))
 	}
@@ -89,7 +90,8 @@ func (c *copier) listen(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		c.nodes, c.epoch = where.nodes(), where.epoch
+		c.nodes = where.nodes()
+		c.epoch = where.epoch
 		for _, node := range c.nodes {
 			tracker, err := c.from.connect(ctx, endpoint{node, 0, subscriber}, c.invalidate)
 			if err != nil {
@@ -131,7 +133,9 @@ func (c *copier) run(ctx context.Context) error {
 		case err != nil:
 			return err
 		case c.Cutover != nil && (n <= copyBatch || last >= 0 && n >= last):
-			if err, c.Cutover = c.Cutover(ctx), nil; err != nil {
+			err = c.Cutover(ctx)
+			c.Cutover = nil
+			if err != nil {
 				return err
 			}
 		case quiet && n == 0:
@@ -160,8 +164,10 @@ func (c *copier) round(ctx context.Context) (quiet bool, err error) {
 		}
 	}
 	c.mu.Lock()
-	all, changed := c.all, c.changed
-	c.all, c.changed = false, map[string]bool{}
+	all := c.all
+	changed := c.changed
+	c.all = false
+	c.changed = map[string]bool{}
 	c.mu.Unlock()
 	if all {
 		return false, cmp.Or(c.copyKeysOf(ctx, c.dst), c.copyKeysOf(ctx, c.src))
@@ -176,8 +182,10 @@ func (c *copier) round(ctx context.Context) (quiet bool, err error) {
 func (c *copier) copyKeysOf(ctx context.Context, s *store.Store) error {
 	var names []string
 	for name, err := range s.Scan(ctx, store.ScanOptions{Batch: copyBatch}) {
-		if names = append(names, name); err == nil && len(names) == copyBatch {
-			err, names = c.copyKeys(ctx, names), names[:0]
+		names = append(names, name)
+		if err == nil && len(names) == copyBatch {
+			err = c.copyKeys(ctx, names)
+			names = names[:0]
 		}
 		if err != nil {
 			return err
@@ -208,7 +216,8 @@ func (c *copier) copyKey(ctx context.Context, name string) error {
 	}
 	k.DB = bridge.Target(c.dst).DB
 	q := &command.Request{Info: &transaction, DB: k.DB, Keys: []engine.Key{k}, Commands: [][][]byte{im.restoreCommand(k)}}
-	if _, err = c.to.Do(ctx, q); err != store.ErrPayload && err != store.ErrBadPayload {
+	_, err = c.to.Do(ctx, q)
+	if err != store.ErrPayload && err != store.ErrBadPayload {
 		return err
 	}
 	if q.Commands, err = txn.Rebuild(k, im.payload, im.deadline); err != nil { // for a server that is older than the payload

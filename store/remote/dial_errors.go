@@ -48,19 +48,25 @@ func (c *conn) dialFailure(err error, timedOut bool) *failure {
 // login is normally permanent. It is marked as retryable if the credentials come from Options.Credentials or have
 // been accepted before, because the password may then be in the middle of a rotation.
 func (c *conn) refusal(text string) *failure {
-	user, password := "Options.Username", "Options.Password"
+	user := "Options.Username"
+	password := "Options.Password"
 	rotates := c.servers.o.Credentials != nil && !c.kind.toSentinel()
 	if c.kind.toSentinel() {
-		user, password = "Options.SentinelUsername", "Options.SentinelPassword"
+		user = "Options.SentinelUsername"
+		password = "Options.SentinelPassword"
 	}
-	f, remedy := &failure{outcome: notSent}, ""
+	f := &failure{outcome: notSent}
+	remedy := ""
 	switch code, _, _ := strings.Cut(text, " "); {
 	case code == "NOAUTH":
-		f.login, remedy = true, "the server requires a password: set "+password
+		f.login = true
+		remedy = "the server requires a password: set " + password
 	case code == "WRONGPASS", strings.HasSuffix(text, "invalid password"):
-		f.login, remedy = true, "check "+user+" and "+password
+		f.login = true
+		remedy = "check " + user + " and " + password
 	case strings.Contains(text, "without any password configured"):
-		f.login, remedy = true, "the server has no password: remove "+password
+		f.login = true
+		remedy = "the server has no password: remove " + password
 	case strings.Contains(text, "DB index"):
 		remedy = "check Options.Database"
 	case code == "LOADING", code == "BUSY", strings.Contains(text, tooManyClients):

@@ -63,7 +63,8 @@ func (s *servers) call(ctx context.Context, q *command.Request) (v reply.Value, 
 			return err
 		}
 		r, err := s.route(ctx, q.DB, q.Keys, prev)
-		if v = (reply.Value{}); err == nil {
+		v = (reply.Value{})
+		if err == nil {
 			v, err = s.attempt(ctx, q, r)
 		}
 		return s.explain(err, q.Keys)

@@ -119,7 +119,8 @@ func (e *embedded) transition(old, next *view) {
 		}
 	}
 	for shard := range e.shards {
-		was, is := old.leader(shard), next.leader(shard)
+		was := old.leader(shard)
+		is := next.leader(shard)
 		if was != is {
 			next.epoch++
 		}

@@ -71,7 +71,8 @@ func (g *gate) begin() (sent int64) {
 		return 0
 	}
 	sent = g.now()
-	if g.pending.Add(1); g.since.Load() == 0 {
+	g.pending.Add(1)
+	if g.since.Load() == 0 {
 		g.since.Store(sent)
 	}
 	return sent
@@ -95,7 +96,8 @@ func (g *gate) end(sent int64, write bool, err error) {
 	if others == 0 {
 		now = 0
 	}
-	if g.since.Store(now); g.holding.Load() {
+	g.since.Store(now)
+	if g.holding.Load() {
 		g.open()
 	}
 }

@@ -74,7 +74,8 @@ func (v *view) noLeader(shard int) error {
 // explain adds the state of a shard to err, the error of an attempt, if the attempt may have failed because the shard
 // has no reachable leader.
 func (e *embedded) explain(err error, shard int) error {
-	f, v := *failureOf(err), e.view()
+	f := *failureOf(err)
+	v := e.view()
 	switch {
 	case f.outcome == executed, f.outcome == refused && !f.transient, errors.Is(err, sharding.ErrUnavailable):
 		return err
@@ -104,7 +105,8 @@ func (e *embedded) onShard(ctx context.Context, q *command.Request, shard int) (
 	prefix := shardPrefix(shard)
 	err = e.servers.retry(ctx, policy{writes: writes(q)}, func(prev *failure) error {
 		r, err := e.route(q.DB, shard, prev)
-		if v = (reply.Value{}); err != nil {
+		v = (reply.Value{})
+		if err != nil {
 			return err
 		}
 		r.prefix = prefix
@@ -156,7 +158,8 @@ func (s embeddedShard) Do(ctx context.Context, q *command.Request) (reply.Value,
 
 // survey returns the leaders of all shards. It fails if a shard has none.
 func (e *embedded) survey() (survey, error) {
-	v, l := e.view(), new(layout)
+	v := e.view()
+	l := new(layout)
 	for shard := range e.shards {
 		switch addr := v.leader(shard); {
 		case addr == "":

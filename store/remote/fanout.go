@@ -93,13 +93,15 @@ func (s *servers) slotBySlot(ctx context.Context, q *command.Request) (reply.Val
 // partOf returns the part of q that concerns the keys with the given indexes. q holds either one command for each key,
 // or one command with the same number of arguments for each key.
 func partOf(q *command.Request, indexes []int) *command.Request {
-	part, args := &command.Request{Info: q.Info}, q.Commands[0]
+	part := &command.Request{Info: q.Info}
+	args := q.Commands[0]
 	if len(q.Commands) == 1 {
 		part.Commands = [][][]byte{{args[0]}}
 	}
 	for _, i := range indexes {
 		part.Keys = append(part.Keys, q.Keys[i])
-		if each := (len(args) - 1) / len(q.Keys); len(q.Commands) == 1 {
+		each := (len(args) - 1) / len(q.Keys)
+		if len(q.Commands) == 1 {
 			part.Commands[0] = append(part.Commands[0], args[1+i*each:][:each]...)
 		} else {
 			part.Commands = append(part.Commands, q.Commands[i])

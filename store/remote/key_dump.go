@@ -35,7 +35,8 @@ func (im keyDump) restoreCommand(k engine.Key) [][]byte {
 // restoreInto writes the dump to key k of e, or deletes k if the dumped key did not exist. e may be a replica.
 func (im keyDump) restoreInto(e *engine.Engine, k engine.Key) error {
 	_, err := runner.RunKey(context.Background(), e, 0, k, func(tx *engine.Tx) (err error) {
-		if tx.SetReplaying(); im.payload == nil {
+		tx.SetReplaying()
+		if im.payload == nil {
 			_, err = tx.Delete(k)
 			return err
 		}

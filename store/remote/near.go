@@ -67,7 +67,8 @@ func (n *near) knownMissing(db int, key []byte) bool {
 // Fetch loads keys into the near (client-side) cache. It ignores errors: a later read of an uncached key goes to
 // the server, and returns any error itself.
 func (s *servers) Fetch(ctx context.Context, keys []engine.Key) {
-	n, all := s.near, len(keys)
+	n := s.near
+	all := len(keys)
 	n.mu.Lock()
 	keys = slices.DeleteFunc(keys, func(k engine.Key) bool {
 		e := n.entries[unsafeString(k.B)]
@@ -132,7 +133,8 @@ func (n *near) getOrCreate(name string) (e *entry, first bool) {
 	if _, was := n.missing.Load(name); was {
 		n.remove(name)
 	}
-	if e = n.entries[name]; e != nil {
+	e = n.entries[name]
+	if e != nil {
 		return e, false
 	}
 	e = &entry{fetched: make(chan struct{})}
@@ -165,7 +167,8 @@ func (n *near) download(ctx context.Context, k engine.Key, now time.Time) (im ke
 		return err
 	})
 	endCall(span, err)
-	if im.payload = v.At(0).Text; v.At(1).N >= 0 {
+	im.payload = v.At(0).Text
+	if v.At(1).N >= 0 {
 		im.deadline = now.UnixMilli() + v.At(1).N
 	}
 	return im, err

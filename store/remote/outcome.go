@@ -147,7 +147,8 @@ func (c *conn) redirected(f *failure, code, text string) {
 	if i := strings.LastIndexByte(to, ':'); i >= 0 {
 		f.redirect = c.addressOf(to[:i], to[i+1:])
 	}
-	f.transient, f.asking = true, code == "ASK"
+	f.transient = true
+	f.asking = code == "ASK"
 	s.count.redirects.Add(1)
 	s.logEvent(slog.LevelDebug, "redirected", c.addr, "reply", code, "to", f.redirect)
 	if !f.asking {

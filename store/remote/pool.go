@@ -82,7 +82,9 @@ func (s *servers) dialShared(e endpoint, sc *sharedConn) {
 	})
 	s.pool.mu.Lock()
 	defer s.pool.mu.Unlock()
-	if sc.conn, sc.err = c, err; err != nil {
+	sc.conn = c
+	sc.err = err
+	if err != nil {
 		delete(s.pool.shared, e)
 	}
 }
@@ -94,7 +96,8 @@ func (p *pool) takeIdle(e endpoint) *conn {
 	for idle := p.idle[e]; len(idle) > 0; {
 		c := idle[len(idle)-1]
 		idle = slices.Delete(idle, len(idle)-1, len(idle))
-		if p.idle[e] = idle; c.usable() {
+		p.idle[e] = idle
+		if c.usable() {
 			return c
 		}
 	}

@@ -147,8 +147,10 @@ func isHostPort(address string) bool {
 }
 
 func (o Options) withDefaults() Options {
-	o.Timeout, o.Patience = cmp.Or(o.Timeout, 5*time.Second), cmp.Or(o.Patience, 30*time.Second)
-	o.Near.MaxMemory, o.Near.MaxStale = cmp.Or(o.Near.MaxMemory, 64<<20), cmp.Or(o.Near.MaxStale, 4*time.Second)
+	o.Timeout = cmp.Or(o.Timeout, 5*time.Second)
+	o.Patience = cmp.Or(o.Patience, 30*time.Second)
+	o.Near.MaxMemory = cmp.Or(o.Near.MaxMemory, 64<<20)
+	o.Near.MaxStale = cmp.Or(o.Near.MaxStale, 4*time.Second)
 	if o.Dial == nil {
 		o.Dial = (&net.Dialer{KeepAlive: time.Second}).DialContext
 	}

@@ -75,7 +75,8 @@ func (s *servers) pin(keys []engine.Key) (unpin func()) {
 		s.reads.mu.Lock()
 		defer s.reads.mu.Unlock()
 		for _, name := range names {
-			if s.reads.pinned[name] += n; s.reads.pinned[name] == 0 {
+			s.reads.pinned[name] += n
+			if s.reads.pinned[name] == 0 {
 				delete(s.reads.pinned, name)
 			}
 		}

@@ -42,7 +42,8 @@ func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failur
 		if err == nil {
 			return nil
 		}
-		if prev = failureOf(err); !prev.retryable(p.writes) {
+		prev = failureOf(err)
+		if !prev.retryable(p.writes) {
 			if prev.outcome == notSent && s.local.Closed() { // Close may have interrupted the attempt
 				return store.ErrClosed
 			}

@@ -21,7 +21,8 @@ var errScanRestarts = errors.New("remote: scan abandoned: it had to restart too 
 // it, and a new connection may reach a different process. The scan therefore restarts from the beginning whenever
 // its connection changes.
 func (l attemptConn) scan(ctx context.Context, q *command.Request) (reply.Value, error) {
-	args, at := q.Commands[0], 1+len(q.Keys)
+	args := q.Commands[0]
+	at := 1 + len(q.Keys)
 	restart := string(args[at]) != "0" && q.Scan.Conn != l.id
 	if restart {
 		if q.Scan.Restarts == maxRestarts {
@@ -32,7 +33,8 @@ func (l attemptConn) scan(ctx context.Context, q *command.Request) (reply.Value,
 	}
 	v, err := l.do(ctx, args)
 	if err == nil {
-		if q.Scan.Conn = l.id; restart {
+		q.Scan.Conn = l.id
+		if restart {
 			q.Scan.Restarts++
 		}
 	}
@@ -68,7 +70,8 @@ func (s *servers) Shards(ctx context.Context) iter.Seq2[command.Remote, error] {
 				yield(nil, err)
 				return
 			}
-			nodes, before = receivers(before, after, nodes, covered), after
+			nodes = receivers(before, after, nodes, covered)
+			before = after
 		}
 	}
 }
@@ -81,13 +84,16 @@ func (s *servers) Shards(ctx context.Context) iter.Seq2[command.Remote, error] {
 // covered, and skips migrations that are already in that set.
 func receivers(before, after survey, scanned []string, covered map[migration]bool) (nodes []string) {
 	for slot := range cluster.Count {
-		if from, to := before.owner(slot), after.owner(slot); to != from && to != "" && (from == "" || slices.Contains(scanned, from)) {
+		from := before.owner(slot)
+		to := after.owner(slot)
+		if to != from && to != "" && (from == "" || slices.Contains(scanned, from)) {
 			nodes = appendNew(nodes, to)
 		}
 	}
 	for _, m := range after.migrations {
 		if slices.Contains(scanned, m.from) && !covered[m] {
-			nodes, covered[m] = appendNew(nodes, m.to), true
+			nodes = appendNew(nodes, m.to)
+			covered[m] = true
 		}
 	}
 	return nodes
@@ -108,7 +114,8 @@ func (s shard) Do(ctx context.Context, q *command.Request) (v reply.Value, err e
 	err = s.retry(ctx, policy{}, func(*failure) (err error) {
 		v, err = s.attempt(ctx, q, route{addr: s.addr, cluster: true})
 		if err != nil && failureOf(err).transient && ctx.Err() == nil && s.replaced(ctx) {
-			v, err = reply.Value{}, nil
+			v = reply.Value{}
+			err = nil
 		}
 		return err
 	})

@@ -88,10 +88,12 @@ func serversOf(s *store.Store) *servers {
 // connectTo returns a Redis client for st, which is valid until release is called. If st is a remote store, that is
 // its own client. For an in-process store, connectTo starts a private RESP server and connects to it in memory.
 func connectTo(st *store.Store) (s *servers, release func()) {
-	if s = serversOf(st); s != nil {
+	s = serversOf(st)
+	if s != nil {
 		return s, func() {}
 	}
-	own, addr := resp.NewServer(st, resp.Options{}), &net.TCPAddr{IP: net.IPv6loopback}
+	own := resp.NewServer(st, resp.Options{})
+	addr := &net.TCPAddr{IP: net.IPv6loopback}
 	s = newServers(Options{Addresses: []string{"process"}, Patience: -1, Timeout: time.Minute, Dial: func(context.Context, string, string) (net.Conn, error) {
 		here, there := bufconn.New(bufconn.Options{Client: addr, Server: addr})
 		own.ServeConn(there)

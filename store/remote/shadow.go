@@ -94,7 +94,8 @@ func (p *mirror) Do(ctx context.Context, q *command.Request) (v reply.Value, err
 	}
 	unlock := p.lock(q.Keys)
 	var d *Difference
-	if v, err = p.servers.Do(ctx, q); err == nil || v.Kind == reply.Error || errors.Is(err, ErrUnknown) {
+	v, err = p.servers.Do(ctx, q)
+	if err == nil || v.Kind == reply.Error || errors.Is(err, ErrUnknown) {
 		d = p.repeat(ctx, q, v, err)
 	}
 	unlock()
@@ -105,7 +106,8 @@ func (p *mirror) Do(ctx context.Context, q *command.Request) (v reply.Value, err
 // poll emulates a blocking command by polling. A command that blocked on the server would run outside the key
 // locks, so the two stores could apply calls in different orders.
 func (p *mirror) poll(ctx context.Context, q command.Request) (reply.Value, error) {
-	q.Blocking, q.Commands = false, [][][]byte{q.Commands[0], {[]byte("EXISTS"), q.Keys[0].B}} // two commands run in MULTI, where nothing blocks
+	q.Blocking = false
+	q.Commands = [][][]byte{q.Commands[0], {[]byte("EXISTS"), q.Keys[0].B}} // two commands run in MULTI, where nothing blocks
 	for began := time.Now(); ctx.Err() == nil && (!q.ReturnsOnTimeout || time.Since(began) < p.o.Timeout/2); {
 		if v, err := p.Do(context.WithoutCancel(ctx), &q); err != nil || v.At(0).NotNull() {
 			return v.At(0), err
@@ -132,7 +134,8 @@ func (p *mirror) repeatCommit(ctx context.Context) commitHook {
 	return func(q *command.Request, commit func() error) (err error) {
 		unlock := p.lock(q.Keys)
 		var d *Difference
-		if err = commit(); err == nil && len(q.Commands) > 0 && !p.diverged.Load() {
+		err = commit()
+		if err == nil && len(q.Commands) > 0 && !p.diverged.Load() {
 			d = p.repeat(ctx, q, reply.Value{}, nil)
 		}
 		unlock()

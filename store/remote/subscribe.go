@@ -140,7 +140,8 @@ func (c *conn) subscribe(ctx context.Context, k pubsub.Kind, name string, delive
 	if k == pubsub.Pattern {
 		request = c.client.B().Psubscribe().Pattern(name).Build()
 	}
-	confirmed, failed := make(chan struct{}), make(chan error, 1)
+	confirmed := make(chan struct{})
+	failed := make(chan error, 1)
 	confirm := sync.OnceFunc(func() { close(confirmed) })
 	hooked := rueidis.WithOnSubscriptionHook(context.Background(), func(rueidis.PubSubSubscription) { confirm() })
 	go func() {

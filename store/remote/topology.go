@@ -113,7 +113,8 @@ func (s *servers) refresh(ctx context.Context) (l *layout, err error) {
 	if s.optionsErr != nil {
 		return nil, s.optionsErr
 	}
-	n, old := s.started.Add(1), s.layout.Load()
+	n := s.started.Add(1)
+	old := s.layout.Load()
 	switch {
 	case s.o.Sentinel != "":
 		l, err = s.queryAny(ctx, s.sentinelAddresses(old), s.querySentinel)
@@ -149,11 +150,14 @@ func (s *servers) queryAny(ctx context.Context, addrs []string, query func(conte
 				})
 				answers <- a
 			}(addrs[0])
-			addrs, pending, slow = addrs[1:], pending+1, time.After(hedgeAfter)
+			addrs = addrs[1:]
+			pending++
+			slow = time.After(hedgeAfter)
 		}
 		select {
 		case a := <-answers:
-			if pending--; a.err == nil {
+			pending--
+			if a.err == nil {
 				return a.l, nil
 			} else if err == nil || failureOf(err).transient {
 				err = a.err

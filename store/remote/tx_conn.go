@@ -69,12 +69,15 @@ func (c *txConn) read(ctx context.Context, keys []engine.Key, commands []txn.Arg
 // unless all of the transaction's keys are in one slot.
 func (c *txConn) use(ctx context.Context, keys []engine.Key) error {
 	if c.known == nil {
-		keys, c.keys, c.known = slices.Concat(c.keys, keys), nil, map[string]bool{}
+		keys = slices.Concat(c.keys, keys)
+		c.keys = nil
+		c.known = map[string]bool{}
 	}
 	first := len(c.keys)
 	for _, k := range keys {
 		if !c.known[string(k.B)] {
-			c.keys, c.known[string(k.B)] = append(c.keys, k), true
+			c.keys = append(c.keys, k)
+			c.known[string(k.B)] = true
 		}
 	}
 	if err := c.connect(ctx); err != nil || !c.conn.cluster || first == len(c.keys) {
@@ -90,7 +93,8 @@ func (c *txConn) connect(ctx context.Context) (err error) {
 	if c.conn != nil {
 		return nil
 	}
-	if c.conn, err = c.acquire(ctx, c.db, c.keys, c.prev); err != nil || c.conn.mayTransact {
+	c.conn, err = c.acquire(ctx, c.db, c.keys, c.prev)
+	if err != nil || c.conn.mayTransact {
 		return err
 	}
 	replies, err := c.conn.roundTrip(ctx, multi, exec)

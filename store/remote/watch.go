@@ -29,7 +29,8 @@ func (s *servers) watch(ctx context.Context, db int, keys []engine.Key, hook com
 	if len(keys) == 0 {
 		return nil, store.ErrNoKeys
 	}
-	w, span := &watch{unpin: s.pin(keys)}, s.startCall(ctx, "watch", db)
+	w := &watch{unpin: s.pin(keys)}
+	span := s.startCall(ctx, "watch", db)
 	err := s.retry(ctx, policy{}, func(prev *failure) (err error) {
 		w.tx = &txConn{servers: s, db: db, prev: prev, hook: hook}
 		if err = w.tx.use(ctx, keys); err == nil {
@@ -40,7 +41,8 @@ func (s *servers) watch(ctx context.Context, db int, keys []engine.Key, hook com
 		}
 		return s.explain(err, keys)
 	})
-	if endCall(span, err); s.count.call(err) != nil {
+	endCall(span, err)
+	if s.count.call(err) != nil {
 		w.unpin()
 		return nil, err
 	}

@@ -20,7 +20,8 @@ func (c *conn) build(buf []byte, args [][]byte) rueidis.Completed {
 	for _, w := range args {
 		size += len(w)
 	}
-	buf, b := slices.Grow(buf, size), c.client.B().Arbitrary()
+	buf = slices.Grow(buf, size)
+	b := c.client.B().Arbitrary()
 	for i, w := range args {
 		buf = append(buf[len(buf):], w...)
 		for j := 0; i == 0 && j < len(buf); j++ { // rueidis would allocate to convert the name

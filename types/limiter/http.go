@@ -42,7 +42,8 @@ type HTTPOptions struct {
 //
 // If next is nil or o is invalid, the handler responds to every request with 500 Internal Server Error and the reason.
 func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
-	switch o.Timeout = cmp.Or(o.Timeout, time.Second); {
+	o.Timeout = cmp.Or(o.Timeout, time.Second)
+	switch {
 	case next == nil:
 		return misconfigured("the next handler is nil")
 	case o.Timeout < time.Millisecond:
@@ -70,7 +71,9 @@ type middleware struct {
 
 func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// The request's cancellation is ignored. Otherwise a client could cause an error, and so avoid the limit.
-	l, ctx, key := m.limiter, context.WithoutCancel(r.Context()), m.Key(r)
+	l := m.limiter
+	ctx := context.WithoutCancel(r.Context())
+	key := m.Key(r)
 	outage := l.breaker.outage()
 	if outage != nil && m.OnError(r, outage) {
 		l.probe(ctx, key, m.Timeout)
@@ -86,7 +89,8 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		m.serveUnchecked(w, r, err, allow)
 		return
 	}
-	if l.setHeaders(w.Header(), result); result.Allowed {
+	l.setHeaders(w.Header(), result)
+	if result.Allowed {
 		m.next.ServeHTTP(w, r)
 	} else {
 		m.Denied.ServeHTTP(w, r)
@@ -95,7 +99,8 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // serveUnchecked serves or rejects a request whose limit could not be checked.
 func (m *middleware) serveUnchecked(w http.ResponseWriter, r *http.Request, err error, allow bool) {
-	if m.limiter.log("limiter: cannot check a request", err, "served", allow); allow {
+	m.limiter.log("limiter: cannot check a request", err, "served", allow)
+	if allow {
 		m.next.ServeHTTP(w, r)
 	} else {
 		fail(w, http.StatusServiceUnavailable)
@@ -120,7 +125,8 @@ func (l *Limiter) setHeaders(h http.Header, r Result) {
 	if hasTighterLimit(h, r.Remaining, seconds(r.ResetAfter)) {
 		return
 	}
-	limit, remaining := strconv.Itoa(l.burst), strconv.Itoa(r.Remaining)
+	limit := strconv.Itoa(l.burst)
+	remaining := strconv.Itoa(r.Remaining)
 	h.Set("Ratelimit-Limit", limit)
 	h.Set("Ratelimit-Remaining", remaining)
 	h.Set("Ratelimit-Reset", strconv.FormatInt(seconds(r.ResetAfter), 10))
@@ -154,7 +160,8 @@ func KeyByIP(r *http.Request) string {
 		}
 		addr = withPort.Addr()
 	}
-	if addr = addr.Unmap(); addr.Is4() {
+	addr = addr.Unmap()
+	if addr.Is4() {
 		return addr.String()
 	}
 	return netip.PrefixFrom(addr, 64).Masked().String()

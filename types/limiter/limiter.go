@@ -54,7 +54,8 @@ type Limiter struct {
 // New returns a limiter that stores the state of each key under prefix+key. It does not access the store. If limit is
 // invalid, the error matches store.ErrOptions.
 func New(s *store.Store, prefix string, limit Limit) (*Limiter, error) {
-	limit.Per, limit.Burst = cmp.Or(limit.Per, time.Second), cmp.Or(limit.Burst, limit.Rate)
+	limit.Per = cmp.Or(limit.Per, time.Second)
+	limit.Burst = cmp.Or(limit.Burst, limit.Rate)
 	i, err := newInterval(limit)
 	if err != nil {
 		return nil, err
@@ -96,7 +97,8 @@ func (l *Limiter) reserve(ctx context.Context, key string, n int, maxDelay time.
 	if n < 0 || n > l.burst {
 		return reservation{}, fmt.Errorf("%w: requested %d, and the burst is %d", ErrTokens, n, l.burst)
 	}
-	cost, slack := l.interval.times(n), l.interval.times(l.burst-n)
+	cost := l.interval.times(n)
+	slack := l.interval.times(l.burst - n)
 	maxDebt := span{slack.micros + maxDelay.Microseconds(), slack.frac}
 	var r reservation
 	var err error
@@ -107,7 +109,8 @@ func (l *Limiter) reserve(ctx context.Context, key string, n int, maxDelay time.
 	if r.after.debt.micros < 0 || r.after.debt.frac < 0 {
 		return reservation{}, types.ErrDecode
 	}
-	if r.before = r.after; r.granted {
+	r.before = r.after
+	if r.granted {
 		r.before.debt = l.interval.subtract(r.after.debt, cost)
 	}
 	r.delay = r.before.debt.minus(slack)

@@ -21,7 +21,8 @@ type request struct {
 // takeScript: a key that holds another value, and a store that rejects writes, where a denial still succeeds.
 func (l *Limiter) take(ctx context.Context, key string, q request) (after state, granted bool, err error) {
 	if t := bridge.Target(l.store); t.Remote == nil && len(key) <= engine.MaxString {
-		k, call := engine.StringKey(key).In(t.DB), t.Engine.StartCall()
+		k := engine.StringKey(key).In(t.DB)
+		call := t.Engine.StartCall()
 		d, m, ok := q.runFast(ctx, t.Engine, &k)
 		if !ok {
 			d, m, ok = q.runInTx(ctx, t.Engine, k)
@@ -60,7 +61,8 @@ func (q request) runFast(ctx context.Context, e *engine.Engine, k *engine.Key) (
 		c.Cancel()
 		return d, m, false
 	}
-	if c.CountLookup(old != nil); d.ttl != 0 {
+	c.CountLookup(old != nil)
+	if d.ttl != 0 {
 		c.PutString(k, old, d.appendTo(make([]byte, 0, stateSize)), d.at/1000+d.ttl)
 	} else {
 		c.Touch(old)
@@ -79,7 +81,8 @@ func (q request) runInTx(ctx context.Context, e *engine.Engine, k engine.Key) (d
 		if err != nil {
 			return err
 		}
-		if d, ok = q.decide(old, e.Wall().UnixMicro()); d.ttl == 0 {
+		d, ok = q.decide(old, e.Wall().UnixMicro())
+		if d.ttl == 0 {
 			return nil
 		}
 		tx.ForEdit()
@@ -110,7 +113,8 @@ func (q request) decide(old *engine.Entry, now int64) (d decision, ok bool) {
 	} else if d.debt.frac >= q.denom { // the limit has changed
 		d.debt = span{d.debt.micros + 1, 0}
 	}
-	if d.granted = !d.debt.exceeds(q.maxDebt); d.granted {
+	d.granted = !d.debt.exceeds(q.maxDebt)
+	if d.granted {
 		d.debt = span{d.debt.micros + q.cost.micros, d.debt.frac + q.cost.frac}
 		if d.debt.frac >= q.denom {
 			d.debt = span{d.debt.micros + 1, d.debt.frac - q.denom}

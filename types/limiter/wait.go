@@ -91,7 +91,8 @@ func (w waiter) sleep(ctx context.Context, r reservation) (reservation, error) {
 			}
 		}
 		timer.Stop()
-		if wake(); ok {
+		wake()
+		if ok {
 			return earlier, nil
 		}
 		if w.eng.Closed() {
@@ -138,7 +139,8 @@ func (w waiter) request(ctx context.Context, current *reservation) (reservation,
 		return reservation{}, fmt.Errorf("%w: %w", ctx.Err(), call.Err())
 	case <-ctx.Done():
 		go w.eng.Contained("limiter refund", func() {
-			if <-call.Done(); call.Err() == nil && r.granted {
+			<-call.Done()
+			if call.Err() == nil && r.granted {
 				w.canceler(ctx, r)()
 			}
 		})()
@@ -162,7 +164,10 @@ func (w waiter) send(ctx context.Context, current *reservation) (reservation, er
 // background.
 func (w waiter) cancel(ctx context.Context, r reservation) {
 	refund := w.canceler(ctx, r)
-	_ = ctxcall.Do(ctx, func() error { refund(); return nil })
+	_ = ctxcall.Do(ctx, func() error {
+		refund()
+		return nil
+	})
 }
 
 // canceler returns a function that returns the tokens of r, even if ctx is done. A failure only wastes the tokens.

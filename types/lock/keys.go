@@ -22,7 +22,8 @@ func newNames(prefix, key string) names {
 	n := names{prefix: prefix, key: prefix + key}
 	slot := cluster.KeySlot([]byte(n.key))
 	var buf [10]byte
-	tag, floor := string(strconv.AppendInt(buf[:0], int64(cluster.Tag(slot)), 10)), strconv.Itoa(slot%floors)
+	tag := string(strconv.AppendInt(buf[:0], int64(cluster.Tag(slot)), 10))
+	floor := strconv.Itoa(slot % floors)
 	all := prefix + "reside:lock:{" + tag + "}:token" + prefix + "reside:lock:{floor" + floor + "}:token" + // one allocation
 		prefix + "reside:lock:{" + tag + "}:waiting:" + key + prefix + "reside:lock:{" + tag + "}:queue:" + key
 	next := func(size int) (name string) {

@@ -77,7 +77,8 @@ func (l *Lease) bind(ctx context.Context) context.Context {
 	ctx, cancel := context.WithCancelCause(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.bound = &cancel; l.cause != nil {
+	l.bound = &cancel
+	if l.cause != nil {
 		cancel(l.cause)
 	}
 	return &leaseContext{Context: ctx, lease: l}
@@ -120,7 +121,8 @@ func (l *Lease) Release(ctx context.Context) error {
 // extend records that a request sent at the given time has set the key's TTL, and schedules the next renewal. The
 // caller must hold l.mu.
 func (l *Lease) extend(sent, now time.Time) {
-	l.deadline, l.renewErr = sent.Add(l.lock.validity()), nil
+	l.deadline = sent.Add(l.lock.validity())
+	l.renewErr = nil
 	if l.expiry != nil {
 		l.expiry.Stop()
 		l.expiry = nil
@@ -169,7 +171,8 @@ func (l *Lease) beginRenewal() (now time.Time, ok bool) {
 		return now, false
 	}
 	clock := l.lock.eng.Clock()
-	if now = clock.Now(); l.expiry == nil {
+	now = clock.Now()
+	if l.expiry == nil {
 		l.expiry = clock.AfterFunc(l.deadline.Sub(now), l.validate)
 	}
 	return now, true
@@ -206,7 +209,8 @@ func (l *Lease) endIfInvalid() (ended bool) {
 
 // end cancels the context and stops the timers. The caller must hold l.mu, and the lease must not have ended.
 func (l *Lease) end(cause error) {
-	if l.cause = cause; l.ctx != nil {
+	l.cause = cause
+	if l.ctx != nil {
 		l.ctx.cancel(cause)
 		l.ctx.unhook()
 	}

@@ -25,12 +25,14 @@ func (l *Lock) takeLocally(ctx context.Context, value string, yield bool) (token
 	if l.remote || len(l.waiting) > engine.MaxString || runner.Admit(ctx, l.eng, needs) != nil {
 		return 0, false, nil //nolint:nilerr // the script reports the error
 	}
-	db, call := bridge.Target(l.store).DB, l.eng.StartCall()
+	db := bridge.Target(l.store).DB
+	call := l.eng.StartCall()
 	key := func(name string) engine.Key { return engine.StringKey(name).In(db) }
 	keys := []engine.Key{key(l.key), key(l.counter), key(l.floor), key(l.queue)}
 	m, err := runner.Run(ctx, l.eng, needs, keys, func(tx *engine.Tx) error {
 		holder, err := tx.LookupAs(keys[0], engine.String)
-		if token = 0; holder != nil || err != nil {
+		token = 0
+		if holder != nil || err != nil {
 			return err
 		}
 		if yield {

@@ -60,7 +60,8 @@ type Lock struct {
 func New(s *store.Store, key string, o Options) *Lock {
 	target := bridge.Target(s)
 	l := &Lock{store: s, eng: target.Engine, remote: target.Remote != nil, names: newNames(o.Prefix, key)}
-	l.ttl, l.poll = cmp.Or(o.TTL, defaultTTL), cmp.Or(o.PollInterval, defaultPoll)
+	l.ttl = cmp.Or(o.TTL, defaultTTL)
+	l.poll = cmp.Or(o.PollInterval, defaultPoll)
 	if l.ttl > minTTL {
 		l.ttl = l.ttl.Truncate(time.Millisecond)
 	}
@@ -87,7 +88,8 @@ func (l *Lock) Try(ctx context.Context) (lease *Lease, ok bool, err error) {
 // seconds. Of the waiters that use the same store value, only the first sends requests. They share one subscription
 // with the waiters for all other locks.
 func (l *Lock) Wait(ctx context.Context) (lease *Lease, err error) {
-	if err = l.check(ctx); err == nil && !hasWaiters(l) {
+	err = l.check(ctx)
+	if err == nil && !hasWaiters(l) {
 		lease, err = l.acquireIfFree(ctx, true)
 	}
 	if lease == nil && err == nil {
@@ -150,7 +152,8 @@ func (l *Lock) acquireIfFree(ctx context.Context, yield bool) (*Lease, error) {
 // acquire returns the delay that the script has requested before the next attempt, or 0. Each attempt has its own
 // value, so that a delayed request cannot affect a later lease.
 func (l *Lock) acquire(ctx context.Context, take func(value string) (int64, error)) (*Lease, time.Duration, error) {
-	value, sent := rand.Text(), l.eng.Clock().Now()
+	value := rand.Text()
+	sent := l.eng.Clock().Now()
 	token, err := take(value)
 	if err != nil && scripterr.MayHaveWritten(l.store, err) {
 		l.abandon(value)
@@ -195,7 +198,8 @@ func (l *Lock) release(callerCtx context.Context, value string) error {
 		ctx, cancel = context.WithTimeout(ctx, l.ttl) // by then the key has expired
 		defer cancel()
 	}
-	keys, args := []string{l.key, l.waiting}, append(make([]any, 0, 2), value)
+	keys := []string{l.key, l.waiting}
+	args := append(make([]any, 0, 2), value)
 	if l.prefix != "" {
 		args = append(args, l.channel())
 	}

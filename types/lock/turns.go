@@ -109,7 +109,9 @@ func newEntry(poll time.Duration) string {
 
 // acquireInTurn makes one attempt for w, the first waiter of q. Its results are those of acquire.
 func (l *Lock) acquireInTurn(ctx context.Context, q *queue, w *waiter) (*Lease, time.Duration, error) {
-	next, now, nextAge := q.second(), l.eng.Clock().Now(), int64(-1)
+	next := q.second()
+	now := l.eng.Clock().Now()
+	nextAge := int64(-1)
 	age := func(w *waiter) int64 { return max(now.Sub(w.arrived).Microseconds(), 0) }
 	if next != nil {
 		nextAge = age(next)

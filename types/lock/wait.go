@@ -154,7 +154,8 @@ func leave(l *Lock, q *queue, place *list.Element) (last bool) {
 	if next := place.Next(); next != nil && place == q.waiters.Front() {
 		close(next.Value.(*waiter).head)
 	}
-	if q.waiters.Remove(place); q.waiters.Len() > 0 {
+	q.waiters.Remove(place)
+	if q.waiters.Len() > 0 {
 		return false
 	}
 	ln := listeners.m[l.database()]

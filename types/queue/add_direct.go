@@ -50,7 +50,8 @@ func (q *queue) addInRemoteTx(ctx context.Context, at *command.Target, j newJob)
 	}
 	if j.uniqueID != "" {
 		a.Types[q.keys[uniqueKey]] = "hash"
-		a.UniqueKey, a.UniqueField = q.keys[uniqueKey], j.uniqueID
+		a.UniqueKey = q.keys[uniqueKey]
+		a.UniqueField = j.uniqueID
 	}
 	a.Commands = func(now int64) [][][]byte {
 		due := strconv.FormatInt(now+j.delay, 10)

@@ -78,7 +78,8 @@ func parseDeadLetter(member, metadata string) (s stored, failed time.Time, lastE
 	quoted, payload, ok := strings.Cut(rest, "\n")
 	ms, err1 := strconv.ParseInt(when, 10, 64)
 	lastError, err2 := strconv.Unquote(quoted)
-	if s.corrupt = s.corrupt || !ok || err1 != nil || err2 != nil; s.corrupt {
+	s.corrupt = s.corrupt || !ok || err1 != nil || err2 != nil
+	if s.corrupt {
 		return s, time.Time{}, ""
 	}
 	s.payload = payload

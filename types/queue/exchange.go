@@ -58,9 +58,11 @@ func (q *queue) send(ctx context.Context, r request) (response, error) {
 			args = res.appendArgs(args)
 		}
 	}
-	code, keys := exchangeScript, q.keys
+	code := exchangeScript
+	keys := q.keys
 	if acks == len(r.results) && r.lostPrefix == "" && !r.scan {
-		code, keys = ackAndClaimScript, keys[:pausedKey+1]
+		code = ackAndClaimScript
+		keys = keys[:pausedKey+1]
 	}
 	reply, err := scriptrun.Run[[]string](ctx, q.store, code, keys, args...)
 	if err != nil {
@@ -78,7 +80,9 @@ func parseResponse(reply []string) response {
 	for i := range n {
 		n[i], _ = strconv.Atoi(reply[i])
 	}
-	lost, expired, all := n[3], n[4], n[5]
+	lost := n[3]
+	expired := n[4]
+	all := n[5]
 	pairs, metadata := reply[6+lost:], reply[6+lost+2*all:]
 	leases := make([]*lease, all)
 	for i := range leases {
@@ -87,7 +91,8 @@ func parseResponse(reply []string) response {
 			meta = metadata[i]
 		}
 		l := &lease{name: pairs[2*i], stored: parseRecord(pairs[2*i+1], meta)}
-		if leases[i] = l; l.corrupt { // the record becomes the value of a dead letter
+		leases[i] = l
+		if l.corrupt { // the record becomes the value of a dead letter
 			l.id = l.name
 		}
 	}
@@ -99,7 +104,8 @@ func parseResponse(reply []string) response {
 
 // nextBatch returns the results for the next call, and whether they are so large that the call must claim no jobs.
 func (p *pool) nextBatch(now time.Time) (batch []result, large bool) {
-	n, size := 0, 0
+	n := 0
+	size := 0
 	for ; n < min(len(p.results), maxBatch) && size < maxBytes; n++ {
 		r := &p.results[n]
 		if r.action != actionAck {
@@ -152,7 +158,10 @@ func (p *pool) exchange(now time.Time) {
 		}
 		return
 	}
-	p.failures, p.lastErr, p.unconfirmed, p.drained = 0, nil, p.unconfirmed && large, reply.drained
+	p.failures = 0
+	p.lastErr = nil
+	p.unconfirmed = p.unconfirmed && large
+	p.drained = reply.drained
 	if reply.wait >= 0 {
 		p.scanAt = now.Add(min(reply.wait, pollInterval))
 	}

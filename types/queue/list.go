@@ -164,11 +164,13 @@ func (q *queue) scan(ctx context.Context, src source) iter.Seq2[item, error] {
 			}
 			size := 0
 			for fields := range slices.Chunk(page[2:], 5) {
-				if size += len(fields[2]); !yield(parseItem(fields), nil) {
+				size += len(fields[2])
+				if !yield(parseItem(fields), nil) {
 					return
 				}
 			}
-			if cursor, skip = page[0], page[1]; cursor == "" {
+			cursor, skip = page[0], page[1]
+			if cursor == "" {
 				return
 			}
 			if size < maxBytes/2 {

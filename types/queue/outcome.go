@@ -93,7 +93,8 @@ func (q *queue) outcome(l *lease, err, cause error) result {
 func (q *queue) failed(l *lease, err error, backoff func(attempt int) time.Duration) result {
 	r := result{lease: l, action: actionBury, counted: true, err: err, text: truncate(err.Error(), maxErrorText)}
 	if attempt := l.failures + 1; attempt < q.opts.MaxAttempts && !errors.As(err, new(permanentError)) {
-		r.action, r.delay = actionRetry, backoff(attempt)
+		r.action = actionRetry
+		r.delay = backoff(attempt)
 	}
 	if !l.lost.Load() { // otherwise the store ignores the result, unless no pool has noticed the expired lease yet
 		q.reportFailure(r)
@@ -132,14 +133,21 @@ func (q *queue) expired(l *lease, alone bool) result {
 
 // appendArgs appends the arguments of the function finish of exchangeScript.
 func (r result) appendArgs(args []any) []any {
-	metadata, parameter, text, data := "", strconv.FormatInt(millis(r.delay), 10), truncate(r.text, maxWaitingText), ""
+	metadata := ""
+	parameter := strconv.FormatInt(millis(r.delay), 10)
+	text := truncate(r.text, maxWaitingText)
+	data := ""
 	header := r.id + " " + strconv.Itoa(r.failures+1) + " " + strconv.FormatInt(r.added, 10) + " "
 	switch m := r.metadata; {
 	case r.action == actionBury:
 		m.crashed = false
-		metadata, parameter, text, data = m.encode(), header, strconv.Quote(r.text), r.payload
+		metadata = m.encode()
+		parameter = header
+		text = strconv.Quote(r.text)
+		data = r.payload
 	case r.counted && m.crashed:
-		metadata, data = m.encode(), header+r.payload
+		metadata = m.encode()
+		data = header + r.payload
 	case r.counted:
 		data = header + r.payload
 	}

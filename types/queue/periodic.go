@@ -110,7 +110,8 @@ func (q *queue) repeat(ctx context.Context, s Schedule, encode encodeFunc) error
 			return q.wrap("repeat", err)
 		case err != nil:
 			failures++
-			began, wait = timer.clock.Now(), backoff(failures, firstRetryDelay, pollInterval)
+			began = timer.clock.Now()
+			wait = backoff(failures, firstRetryDelay, pollInterval)
 			q.reportStore("add a periodic job", err)
 		default:
 			failures = 0
@@ -139,12 +140,16 @@ func (q *queue) addIfDue(ctx context.Context, r *repeater) (time.Duration, error
 		if err != nil {
 			return 0, err
 		}
-		now, last, sameSpec, duplicate := time.UnixMilli(reply[0]), reply[1], reply[2] == 1, reply[3] == 1
+		now := time.UnixMilli(reply[0])
+		last := reply[1]
+		sameSpec := reply[2] == 1
+		duplicate := reply[3] == 1
 		if duplicate {
 			q.log(slog.LevelWarn, "periodic job skipped: the previous one has not finished", "schedule", r.name)
 		}
 		from := last
-		if r.began = cmp.Or(r.began, reply[0]); !sameSpec { // the new schedule has not missed any time
+		r.began = cmp.Or(r.began, reply[0])
+		if !sameSpec { // the new schedule has not missed any time
 			from = max(last, r.began)
 		}
 		if due := r.next(time.UnixMilli(from)); due.After(now) {

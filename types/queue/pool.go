@@ -118,7 +118,8 @@ func (p *pool) run(ctx context.Context) (err error) {
 	p.cancelAfter(p.workCtx, releaseTimeout, cancelCalls)
 
 	for {
-		p.stopping, p.timedOut = ctx.Err() != nil, p.workCtx.Err() != nil
+		p.stopping = ctx.Err() != nil
+		p.timedOut = p.workCtx.Err() != nil
 		p.collect()
 		if p.timedOut {
 			p.releaseAll()
@@ -133,7 +134,9 @@ func (p *pool) run(ctx context.Context) (err error) {
 		case p.callCtx.Err() != nil:
 			return cmp.Or(errors.Join(p.shutdownErr, p.lastErr), ErrShutdownTimeout)
 		}
-		if now, next := p.clock.Now(), p.nextCall(); next.After(now) {
+		now := p.clock.Now()
+		next := p.nextCall()
+		if next.After(now) {
 			p.wait(next)
 		} else {
 			p.exchange(now)

@@ -89,13 +89,15 @@ type janitor struct {
 
 // sweep runs the pool's janitor until ctx is done.
 func (p *pool) sweep(ctx context.Context) {
-	o, shortenFrom := p.q.opts, "-"
+	o := p.q.opts
+	shortenFrom := "-"
 	timer := alarm{clock: p.clock, rang: make(chan struct{}, 1)}
 	defer timer.stop()
 	for sweepAt := p.clock.Now(); ; {
 		var age time.Duration
 		if now := p.clock.Now(); o.MaxDeadAge > 0 && !now.Before(sweepAt) {
-			age, sweepAt = o.MaxDeadAge, now.Add(max(min(o.MaxDeadAge, sweepInterval), time.Second))
+			age = o.MaxDeadAge
+			sweepAt = now.Add(max(min(o.MaxDeadAge, sweepInterval), time.Second))
 		}
 		err := cmp.Or(p.q.trimDead(ctx, expireDeadScript, "MaxDeadAge", millis(age)),
 			p.q.trimDead(ctx, limitDeadScript, "MaxDead", int64(o.MaxDead)))

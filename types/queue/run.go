@@ -116,7 +116,8 @@ func (p *pool) listen(ctx context.Context) {
 		signal(p.wake) // a job may have been added before the subscription began
 		var last error
 		for name, err := range messages {
-			if last = err; name != "" {
+			last = err
+			if name != "" {
 				select {
 				case p.canceled <- name:
 				default: // the next heartbeat finds that the lease is gone

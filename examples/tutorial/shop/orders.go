@@ -23,7 +23,8 @@ func serveOrders(mux *http.ServeMux, s *store.Store) (stop func()) {
 		c := cart(s, r.PathValue("user"))
 		var o order
 		err := s.Update(r.Context(), func(ctx context.Context, tx *store.Tx) (err error) {
-			if o.Items, err = c.In(tx).Entries(ctx); err != nil || len(o.Items) == 0 {
+			o.Items, err = c.In(tx).Entries(ctx)
+			if err != nil || len(o.Items) == 0 {
 				return err
 			}
 			if _, err = tx.Delete(ctx, c.Key()); err != nil {
@@ -51,5 +52,8 @@ func serveOrders(mux *http.ServeMux, s *store.Store) (stop func()) {
 			log.Print(err)
 		}
 	})
-	return func() { cancel(); workers.Wait() }
+	return func() {
+		cancel()
+		workers.Wait()
+	}
 }

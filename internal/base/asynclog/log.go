@@ -85,11 +85,13 @@ func (l *Log) admit(topicName string, r slog.Record) {
 		t = new(topic)
 		l.topics[topicName] = t
 	}
-	if t.count++; t.count <= burst {
+	t.count++
+	if t.count <= burst {
 		l.push(r)
 		return
 	}
-	if t.last = r; l.timer == nil {
+	t.last = r
+	if l.timer == nil {
 		l.timer = time.AfterFunc(period-time.Since(l.began), func() {
 			l.mu.Lock()
 			defer l.mu.Unlock()
@@ -111,13 +113,16 @@ func (l *Log) endPeriod() {
 	if l.timer != nil {
 		l.timer.Stop()
 	}
-	l.began, l.timer = time.Now(), nil
+	l.began = time.Now()
+	l.timer = nil
 }
 
 // push queues r for the handler, dropping the oldest record if the queue is full. l.mu must be held.
 func (l *Log) push(r slog.Record) {
-	if l.queue = append(l.queue, r); len(l.queue) > maxQueued {
-		l.queue, l.dropped = l.queue[1:], l.dropped+1
+	l.queue = append(l.queue, r)
+	if len(l.queue) > maxQueued {
+		l.queue = l.queue[1:]
+		l.dropped++
 	}
 	if l.drained == nil {
 		l.drained = make(chan struct{})
@@ -147,7 +152,8 @@ func (l *Log) pop() (r slog.Record, ok bool) {
 		r, l.queue = l.queue[0], l.queue[1:]
 	default:
 		close(l.drained)
-		l.queue, l.drained = nil, nil
+		l.queue = nil
+		l.drained = nil
 		return r, false
 	}
 	return r, true

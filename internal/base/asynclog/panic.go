@@ -53,7 +53,8 @@ func (l *Log) Panic(task string, value any) *PanicError {
 
 // EmitPanic is like Panic, but only logs the panic, also in a test binary.
 func (l *Log) EmitPanic(task string, value any) {
-	cause, stack := value, debug.Stack()
+	cause := value
+	stack := debug.Stack()
 	if p, ok := value.(forwardedPanic); ok {
 		cause, stack = p.Origin()
 	}

@@ -27,7 +27,8 @@ func (s Stopwatch) Stop(kind string) {
 	if took < s.log.slow {
 		return
 	}
-	args, at := []any{"kind", kind, "took", took}, caller()
+	args := []any{"kind", kind, "took", took}
+	at := caller()
 	if at != "" {
 		args = append(args, "caller", at)
 	}
@@ -41,7 +42,8 @@ func caller() string {
 	frames := runtime.CallersFrames(stack[:runtime.Callers(2, stack[:])])
 	for more := true; more; {
 		var f runtime.Frame
-		if f, more = frames.Next(); !isLibrary(f.Function) {
+		f, more = frames.Next()
+		if !isLibrary(f.Function) {
 			return fmt.Sprintf("%s:%d", f.File, f.Line)
 		}
 	}

@@ -130,25 +130,29 @@ func (r *reader) Read(b []byte) (int, error) {
 		r.fill()
 	}
 	n := copy(b, r.rest)
-	if r.rest = r.rest[n:]; n == 0 {
+	r.rest = r.rest[n:]
+	if n == 0 {
 		return 0, r.err
 	}
 	return n, nil
 }
 
 func (r *reader) fill() {
-	if r.err = r.ctx.Err(); r.err != nil {
+	r.err = r.ctx.Err()
+	if r.err != nil {
 		return
 	}
 	if r.buf == nil {
 		r.buf = make([]byte, readSize)
 	}
-	n, buf := new(int), r.buf
+	n := new(int)
+	buf := r.buf
 	left, err := Go(func() (err error) {
 		*n, err = r.from.Read(buf)
 		return err
 	}).Wait(r.ctx)
-	if r.err = err; left {
+	r.err = err
+	if left {
 		r.buf = nil
 		return
 	}

@@ -30,7 +30,8 @@ func match(p, s []byte, fold bool) bool {
 			if len(p) == 0 {
 				return true
 			}
-			starP, starS = p, s
+			starP = p
+			starS = s
 			continue
 		}
 		if len(s) == 0 && len(p) == 0 {
@@ -38,7 +39,8 @@ func match(p, s []byte, fold bool) bool {
 		}
 		if len(s) > 0 && len(p) > 0 {
 			if rest, ok := matchByte(p, s[0], fold); ok {
-				p, s = rest, s[1:]
+				p = rest
+				s = s[1:]
 				continue
 			}
 		}
@@ -46,7 +48,8 @@ func match(p, s []byte, fold bool) bool {
 			return false
 		}
 		starS = starS[1:]
-		p, s = starP, starS
+		p = starP
+		s = starS
 	}
 }
 
@@ -83,7 +86,8 @@ func matchClass(p []byte, c byte, fold bool) (rest []byte, ok bool) {
 		case p[0] == ']':
 			return p[1:], ok != not
 		case len(p) >= 3 && p[1] == '-':
-			lo, hi := lower(p[0], fold), lower(p[2], fold)
+			lo := lower(p[0], fold)
+			hi := lower(p[2], fold)
 			if lo > hi {
 				lo, hi = hi, lo
 			}

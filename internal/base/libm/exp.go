@@ -18,7 +18,8 @@ var (
 func wideLog(x float64) wide {
 	m, k := math.Frexp(x)
 	if m < math.Sqrt2/2 {
-		m, k = float64(2*m), k-1
+		m = float64(2 * m)
+		k--
 	}
 	s := wide{hi: m - 1}.div(exactSum(m, 1)) // log(m) = 2 atanh(s)
 	half := s.mul(atanhSeries.at(s.mul(s)))
@@ -80,7 +81,8 @@ func Log10(x float64) float64 {
 	}
 	m, e := math.Frexp(x)
 	if e > 0 {
-		m, e = 2*m, e-1
+		m = 2 * m
+		e--
 	}
 	k := float64(e)
 	return (float64(k*log2Low) + float64(math.Log10E*Log(m))) + float64(k*log2High)
@@ -145,9 +147,11 @@ func positivePow(x, y float64) float64 {
 
 // integerPow returns x^n by repeated squaring. The result must be far from overflow and underflow.
 func integerPow(x float64, n int) float64 {
-	u, r := uint(max(n, -n)), wide{hi: x}
+	u := uint(max(n, -n))
+	r := wide{hi: x}
 	for bit := bits.Len(u) - 2; bit >= 0; bit-- {
-		if r = r.mul(r); u>>bit&1 != 0 {
+		r = r.mul(r)
+		if u>>bit&1 != 0 {
 			r = r.times(x)
 		}
 	}

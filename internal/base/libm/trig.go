@@ -36,7 +36,8 @@ func reduceAngle(x float64) (r wide, quadrant int) {
 	}
 	// Multiply by the 192 bits of 2/π that matter: earlier ones contribute only whole turns.
 	m, e := Unpack(x)
-	word, shift := (e+62)/64, uint(e+62)%64
+	word := (e + 62) / 64
+	shift := uint(e+62) % 64
 	var p [3]uint64 // x 2/π modulo 4, with two bits before the point
 	var carry uint64
 	for i := 2; i >= 0; i-- {
@@ -48,7 +49,8 @@ func reduceAngle(x float64) (r wide, quadrant int) {
 	p[0] -= uint64(quadrant) << 62
 	unit := halfPi
 	if int64(p[0]) < 0 {
-		p, unit = [3]uint64{^p[0], ^p[1], ^p[2]}, unit.neg()
+		p = [3]uint64{^p[0], ^p[1], ^p[2]}
+		unit = unit.neg()
 	}
 	scale := 0x1p-62
 	for _, w := range p {
@@ -60,7 +62,8 @@ func reduceAngle(x float64) (r wide, quadrant int) {
 
 // wideSin returns sin(r + quadrant π/2).
 func wideSin(r wide, quadrant int) (s wide) {
-	if square := r.mul(r).neg(); quadrant&1 == 0 {
+	square := r.mul(r).neg()
+	if quadrant&1 == 0 {
 		s = r.mul(sinSeries.at(square))
 	} else {
 		s = cosSeries.at(square)
@@ -112,7 +115,8 @@ func Tan(x float64) float64 {
 func angle(y, x wide) float64 {
 	a := fpmath.Atan2(y.hi, x.hi)
 	r, quadrant := reduceAngle(a)
-	s, c := wideSin(r, quadrant), wideSin(r, quadrant+1)
+	s := wideSin(r, quadrant)
+	c := wideSin(r, quadrant+1)
 	return a + y.mul(c).add(x.mul(s).neg()).hi/(float64(x.hi*c.hi)+float64(y.hi*s.hi))
 }
 

@@ -82,7 +82,8 @@ func (c *Config) read(name string) error {
 	defer func() { c.including = c.including[:len(c.including)-1] }()
 	for i, text := range SplitLines(string(text)) {
 		d, ok := Parse(text)
-		switch l := (Line{Directive: d, File: name, Location: fmt.Sprintf("%s:%d", name, i+1)}); {
+		l := (Line{Directive: d, File: name, Location: fmt.Sprintf("%s:%d", name, i+1)})
+		switch {
 		case ok:
 			c.Add(l)
 		case strings.ContainsRune(text, 0):
@@ -139,7 +140,8 @@ func (c *Config) include(pattern string) (err error) {
 // rejects or ignores itself. An ignored directive is still passed to apply, for CONFIG GET, but cannot fail: other
 // versions of Redis and Valkey allow other values. The error names every invalid line.
 func (c *Config) Apply(apply func(Line) error) error {
-	errs, final := slices.Clone(c.invalid), map[string]int{}
+	errs := slices.Clone(c.invalid)
+	final := map[string]int{}
 	for i, l := range c.Lines {
 		final[l.Name] = i
 	}

@@ -29,7 +29,8 @@ func SplitLines(text string) (lines []string) {
 		rest := strings.TrimLeft(text[i:], "\r")
 		end := len(text) - len(rest)
 		if strings.HasPrefix(rest, "\n") {
-			lines, text = append(lines, text[:end+1]), rest[1:]
+			lines = append(lines, text[:end+1])
+			text = rest[1:]
 			continue
 		}
 		lines = append(lines, text[:i+1])
@@ -43,7 +44,8 @@ func SplitLines(text string) (lines []string) {
 
 // Parse parses one line. It reports false if a directive has unbalanced quotes or contains a NUL byte.
 func Parse(line string) (d Directive, ok bool) {
-	if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+	line = strings.TrimSpace(line)
+	if line == "" || line[0] == '#' {
 		return d, true
 	}
 	words, ok := splitargs.Words(line)
@@ -99,7 +101,8 @@ func (r Rewriter) Rewrite(lines []string, settings []Setting) string {
 	if n := len(lines); n > 0 && !strings.ContainsAny(lines[n-1], "\r\n") {
 		lines[n-1] += eol
 	}
-	index, includes := map[string]int{}, false
+	index := map[string]int{}
+	includes := false
 	for i, line := range lines {
 		d, _ := Parse(line)
 		name := r.Name(d)

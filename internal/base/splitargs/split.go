@@ -53,7 +53,8 @@ func readWord(dst, line []byte) (_, rest []byte, ok bool) {
 // readQuoted appends the text up to the closing quote to dst. The argument must end after that quote.
 func readQuoted(dst, line []byte, quote byte) (_, rest []byte, ok bool) {
 	for len(line) > 0 {
-		c, escapes := line[0], line[0] == '\\' && len(line) > 1
+		c := line[0]
+		escapes := line[0] == '\\' && len(line) > 1
 		line = line[1:]
 		switch {
 		case c == quote:
@@ -61,7 +62,8 @@ func readQuoted(dst, line []byte, quote byte) (_, rest []byte, ok bool) {
 		case escapes && quote == '"':
 			c, line = readEscape(line)
 		case escapes && line[0] == '\'':
-			c, line = '\'', line[1:]
+			c = '\''
+			line = line[1:]
 		}
 		dst = append(dst, c)
 	}

@@ -49,7 +49,8 @@ func sumMedium128(b []byte) (low, high uint64) {
 		for at := 0; at < 128; at += 32 {
 			step(b[at:], b[at+16:], at)
 		}
-		low, high = avalanche(low), avalanche(high)
+		low = avalanche(low)
+		high = avalanche(high)
 		for at := 128; at+32 <= n; at += 32 {
 			step(b[at:], b[at+16:], at-128+3)
 		}

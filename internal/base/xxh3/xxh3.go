@@ -115,7 +115,8 @@ func merge(acc *[8]uint64, h uint64, offset int) uint64 {
 
 // accumulate adds the first stripe of b to acc.
 func accumulate(acc *[8]uint64, b, key []byte) {
-	b, key = b[:stripeLen], key[:stripeLen]
+	b = b[:stripeLen]
+	key = key[:stripeLen]
 	for i := range acc {
 		word := load64(b, 8*i)
 		keyed := word ^ load64(key, 8*i)

@@ -22,7 +22,8 @@ func (w *warnings) await(remote command.Remote, db int, who subject, u use) {
 		return
 	}
 	first := w.pending.Load() == nil
-	if add(&w.pending, who, u); first {
+	add(&w.pending, who, u)
+	if first {
 		go w.eng.Contained("reading the eviction policy", func() { w.ask(remote, engine.StringKey(u.key).In(db)) })()
 	}
 }
@@ -72,7 +73,8 @@ func parseRules(info string) rules {
 		case "maxmemory_policy":
 			r.config.Policy, _ = engine.ParsePolicy(value)
 		case "reside_no_evict_keys":
-			r.config.NoEvict, r.protects = strings.Split(value, " "), true
+			r.config.NoEvict = strings.Split(value, " ")
+			r.protects = true
 		}
 	}
 	return r

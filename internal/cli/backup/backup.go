@@ -41,7 +41,8 @@ func ParsePoint(position int64, timeText string) (p store.Point, err error) {
 	if position < 0 || (position == 0) == (timeText == "") {
 		return p, console.UsageError("specify exactly one of -position (1 or greater) and -time")
 	}
-	if p.Position = position; timeText != "" {
+	p.Position = position
+	if timeText != "" {
 		p.Time, err = ParseTime(timeText)
 	}
 	return p, err

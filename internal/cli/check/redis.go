@@ -53,7 +53,8 @@ func checkRedis(ctx context.Context, c *console.Console, path string, until time
 		r.OK = true
 	}
 	if at := v.Truncate; at != nil && (at.Offset > 0 || at.File != filepath.Base(path) || filepath.Ext(path) == ".aof") { // otherwise the file may not be an AOF at all
-		r.File, r.Offset = at.File, at.Offset
+		r.File = at.File
+		r.Offset = at.Offset
 	}
 	return r, nil
 }
@@ -73,7 +74,8 @@ func fixRedis(ctx context.Context, c *console.Console, path string, until time.T
 		path = filepath.Dir(path)
 	}
 	kept, err := truncate(filepath.Join(path, r.File), r.Offset)
-	r.OK, r.Kept = true, []string{kept}
+	r.OK = true
+	r.Kept = []string{kept}
 	return r, err
 }
 

@@ -26,16 +26,21 @@ func Store(ctx context.Context, c *console.Console, dir string) (r Result, err e
 		return r, err
 	}
 	corruption := new(persist.CorruptionError)
-	if r.Records = report.Position; err != nil {
+	r.Records = report.Position
+	if err != nil {
 		r.Problem = err.Error()
 		errors.As(err, &corruption)
 	}
 	for _, s := range report.Segments {
 		switch {
 		case s.Name == corruption.File:
-			r.File, r.Offset, r.Records = s.Name, corruption.Offset, s.Last
+			r.File = s.Name
+			r.Offset = corruption.Offset
+			r.Records = s.Last
 		case err == nil && s.Torn > 0 && s.Name == slices.Max(v.Names(datadir.Segments)):
-			r.File, r.Offset, r.Problem = s.Name, s.Bytes-s.Torn, fmt.Sprintf("%s ends with %d bytes that are torn", s.Name, s.Torn)
+			r.File = s.Name
+			r.Offset = s.Bytes - s.Torn
+			r.Problem = fmt.Sprintf("%s ends with %d bytes that are torn", s.Name, s.Torn)
 		}
 	}
 	r.OK = r.Problem == ""
@@ -82,7 +87,8 @@ func (r *Result) saveTornTail(dir string) error {
 		if err != nil {
 			return err
 		}
-		r.Kept, offset = append(r.Kept, kept), 0
+		r.Kept = append(r.Kept, kept)
+		offset = 0
 	}
 	return nil
 }

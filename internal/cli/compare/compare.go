@@ -83,7 +83,8 @@ func Run(ctx context.Context, out *console.Console, first, second client.Address
 
 // databases returns the pairs of database numbers to compare, on the first and on the second server.
 func (c *comparison) databases() (pairs [][2]int) {
-	switch a, b := c.a.address.DB, c.b.address.DB; {
+	a, b := c.a.address.DB, c.b.address.DB
+	switch {
 	case min(a, b) >= 0:
 		return [][2]int{{a, b}}
 	case max(a, b) >= 0:
@@ -98,7 +99,8 @@ func (c *comparison) databases() (pairs [][2]int) {
 }
 
 func (c *comparison) database(ctx context.Context, a, b int) error {
-	c.db, c.shown = a, map[string]bool{}
+	c.db = a
+	c.shown = map[string]bool{}
 	if err := errors.Join(c.a.selectDB(ctx, a), c.b.selectDB(ctx, b)); err != nil {
 		return err
 	}

@@ -81,7 +81,8 @@ func (s *side) enqueue(onReply func(client.Reply), args ...any) {
 func (s *side) selectDB(ctx context.Context, db int) error {
 	s.probe(new(bool), "READONLY") // for a replica in a cluster
 	r, err := s.Do(ctx, "SELECT", db)
-	if s.absent = s.address.DB < 0 && (r.HasErrorPrefix("ERR DB index") || r.HasErrorPrefix("ERR SELECT is not allowed")); s.absent || db == 0 && r.HasErrorPrefix("NOPERM") {
+	s.absent = s.address.DB < 0 && (r.HasErrorPrefix("ERR DB index") || r.HasErrorPrefix("ERR SELECT is not allowed"))
+	if s.absent || db == 0 && r.HasErrorPrefix("NOPERM") {
 		return nil
 	}
 	return s.wrapError(err)
@@ -98,7 +99,8 @@ func (s *side) scan(ctx context.Context, match string, onPage func(keys []string
 		}
 		keys := r.At(1).Texts()
 		passed := len(keys)
-		if cursor = r.At(0).Text; match != "" {
+		cursor = r.At(0).Text
+		if match != "" {
 			passed = pageSize
 		}
 		if err := onPage(keys, passed); err != nil {
@@ -128,7 +130,8 @@ func (s *side) missing(ctx context.Context, keys []string) (found []string, err 
 func (s *side) values(ctx context.Context, keys []string) ([]value, error) {
 	all := make([]value, len(keys))
 	for i, key := range keys {
-		if all[i] = (value{side: s, key: key, kind: none}); !s.absent {
+		all[i] = (value{side: s, key: key, kind: none})
+		if !s.absent {
 			all[i].read()
 		}
 	}

@@ -67,7 +67,8 @@ func (v *value) read() {
 }
 
 func (v *value) readContent(kind client.Reply) {
-	switch v.kind = kind.Text; v.kind {
+	v.kind = kind.Text
+	switch v.kind {
 	case none:
 	case "string":
 		v.enqueue(func(r client.Reply) { v.content.add(r.Text) }, "GET", v.key)

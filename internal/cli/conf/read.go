@@ -22,9 +22,11 @@ type Config struct {
 // arg ...".
 func Read(args []string, stdin io.Reader) (c *Config, err error) {
 	c = new(Config)
-	c.Name, c.ReadFile = server.DirectiveName, func(name string) ([]byte, error) { return file.ReadText(name, stdin) }
+	c.Name = server.DirectiveName
+	c.ReadFile = func(name string) ([]byte, error) { return file.ReadText(name, stdin) }
 	if len(args) > 0 && (args[0] == "-" || !strings.HasPrefix(args[0], "-")) {
-		if err = c.Load(args[0]); err == nil && !file.IsPipe(args[0]) {
+		err = c.Load(args[0])
+		if err == nil && !file.IsPipe(args[0]) {
 			c.File, err = filepath.Abs(args[0])
 		}
 		if err != nil {
@@ -48,18 +50,21 @@ func flags(args []string) (lines []redisconf.Line, err error) {
 		name, isFlag := strings.CutPrefix(arg, "--")
 		if len(lines) > 0 && (wanting || !isFlag) {
 			last := &lines[len(lines)-1]
-			last.Args, wanting = append(last.Args, arg), false
+			last.Args = append(last.Args, arg)
+			wanting = false
 			continue
 		}
 		d, ok := redisconf.Parse(name) // "--port 7000" may be one argument
 		if before, value, has := strings.Cut(name, "="); has && !strings.Contains(before, " ") {
-			d, ok = redisconf.Directive{Name: strings.ToLower(before), Args: []string{value}}, true
+			d = redisconf.Directive{Name: strings.ToLower(before), Args: []string{value}}
+			ok = true
 		}
 		if !isFlag || !ok || d.Name == "" {
 			return nil, console.UsageError("serve takes one file and then flags with two dashes, as in: redis.conf --port 7000")
 		}
 		l := redisconf.Line{Directive: d, Location: "the command line"}
-		lines, wanting = append(lines, l), l.LacksValue()
+		lines = append(lines, l)
+		wanting = l.LacksValue()
 	}
 	return lines, nil
 }

@@ -44,7 +44,8 @@ func (m *Meter) change(count func()) {
 	if now := time.Now(); now.Sub(m.last) >= redrawInterval {
 		line := m.line(now.Sub(m.began))
 		fmt.Fprintf(m.c.Err, "\r%-*s", m.c.drawn, line)
-		m.last, m.c.drawn = now, len(line)
+		m.last = now
+		m.c.drawn = len(line)
 	}
 }
 

@@ -52,7 +52,8 @@ func Create(ctx context.Context, dir string, o store.Options, fill func(*store.S
 	if err == nil {
 		err = move(tmp, dir)
 	}
-	if err = errors.Join(err, os.RemoveAll(tmp)); err != nil && missing != nil {
+	err = errors.Join(err, os.RemoveAll(tmp))
+	if err != nil && missing != nil {
 		_ = os.Remove(dir)
 	}
 	return err

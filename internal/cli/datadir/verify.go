@@ -56,13 +56,15 @@ func (v *View) Verify(ctx context.Context) (r Report, err error) {
 		return r, fmt.Errorf("verify the newest snapshot: %w", err)
 	}
 	segments, err := appendlog.Verify(ctx, v, newest.About.History, newest.About.Position)
-	r.OK, r.Position = err == nil, newest.About.Position
+	r.OK = err == nil
+	r.Position = newest.About.Position
 	for _, found := range segments {
 		s := Segment{Name: found.Name, First: found.Position + 1, Last: found.Last, Bytes: found.Bytes, Torn: found.Torn}
 		if found.Damage != nil {
 			s.Problem = found.Damage.Error()
 		}
-		r.Segments, r.Position = append(r.Segments, s), max(r.Position, s.Last)
+		r.Segments = append(r.Segments, s)
+		r.Position = max(r.Position, s.Last)
 	}
 	return r, err
 }

@@ -49,7 +49,8 @@ func (o *Options) Diff(ctx context.Context, one, other string) error {
 	}
 	if err == nil && o.Match+o.Type == "" {
 		for _, d := range diffLibraries(a, b) {
-			answer, err = console.ErrDifferent, cmp.Or(err, o.Print(d))
+			answer = console.ErrDifferent
+			err = cmp.Or(err, o.Print(d))
 		}
 	}
 	return cmp.Or(err, answer)
@@ -76,7 +77,8 @@ func differs(ctx context.Context, db int, first, second *store.Store, key string
 
 // diffLibraries returns the function libraries that differ between two stores.
 func diffLibraries(first, second *store.Store) (found []libraryDifference) {
-	a, b := bridge.Engine(first).Libraries(), bridge.Engine(second).Libraries()
+	a := bridge.Engine(first).Libraries()
+	b := bridge.Engine(second).Libraries()
 	for _, l := range a {
 		if other := b.Find(l.Name); other == nil {
 			found = append(found, libraryDifference{Library: l.Name, Only: console.First})

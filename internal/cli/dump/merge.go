@@ -135,7 +135,8 @@ func (m *merger) collectLibraries(ctx context.Context, s *store.Store, name stri
 	return asClient(s, 0, func(c *client.Conn) error {
 		list, err := c.Do(ctx, "FUNCTION", "LIST", "WITHCODE")
 		for _, l := range list.Items {
-			library, code := l.Field("library_name").Text, l.Field("library_code").Text
+			library := l.Field("library_name").Text
+			code := l.Field("library_code").Text
 			before, known := m.libraries[library]
 			if !known || m.rule == Last {
 				m.libraries[library] = code

@@ -46,10 +46,12 @@ func (p *parser) next() (l record, at int, err error) {
 // atBracket reports whether the parser must read a bracket next, rather than a record. Outside a JSON array of
 // records, that is the case if the next token is "[". Inside one, it is the case if the array has no more elements.
 func (p *parser) atBracket() bool {
-	if more := p.json.More(); p.inArray {
+	more := p.json.More()
+	if p.inArray {
 		return !more
 	}
-	rest, next := p.json.Buffered(), []byte{' '}
+	rest := p.json.Buffered()
+	next := []byte{' '}
 	for n := 1; n > 0 && next[0] <= ' '; {
 		n, _ = rest.Read(next)
 	}
@@ -115,6 +117,7 @@ func (n *lineCounter) at(offset int64) int {
 	for passed < len(n.ends) && n.ends[passed] < offset {
 		passed++
 	}
-	n.ends, n.line = n.ends[passed:], n.line+passed
+	n.ends = n.ends[passed:]
+	n.line += passed
 	return n.line
 }

@@ -60,7 +60,8 @@ func (o *Options) put(ctx context.Context, s *store.Store, l record, skipped *sk
 		skipped.Expired++
 		return nil // as when loading an RDB file
 	}
-	in, key := s.Select(l.DB), string(*l.Key)
+	in := s.Select(l.DB)
+	key := string(*l.Key)
 	if n, err := in.Exists(ctx, key); err != nil || n > 0 {
 		return errors.Join(err, errors.New("duplicate key"))
 	}

@@ -42,7 +42,8 @@ type filter struct {
 // readHeader returns the record for key without its value. ok is false if the key does not exist.
 func readHeader(ctx context.Context, db int, in *store.Store, key string) (l record, ok bool, err error) {
 	l = record{DB: db, Key: (*text)(&key)}
-	if l.Type, err = in.Type(ctx, key); err != nil || l.Type == store.NoType {
+	l.Type, err = in.Type(ctx, key)
+	if err != nil || l.Type == store.NoType {
 		return l, false, err
 	}
 	at, expires, err := in.ExpireTime(ctx, key)
@@ -57,7 +58,8 @@ func readHeader(ctx context.Context, db int, in *store.Store, key string) (l rec
 
 // readRecord returns the record for key with its value. ok is false if the key does not exist.
 func readRecord(ctx context.Context, db int, in *store.Store, key string) (l record, ok bool, err error) {
-	if l, ok, err = readHeader(ctx, db, in, key); !ok {
+	l, ok, err = readHeader(ctx, db, in, key)
+	if !ok {
 		return l, false, err
 	}
 	v, err := valueOf(ctx, in, key, l)

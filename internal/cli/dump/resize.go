@@ -14,7 +14,10 @@ import (
 // resized copies the data of s to a new store with the given number of databases, and closes s.
 func resized(ctx context.Context, s *store.Store, databases int) (*store.Store, error) {
 	var work sync.WaitGroup
-	defer func() { work.Wait(); _ = s.Close() }()
+	defer func() {
+		work.Wait()
+		_ = s.Close()
+	}()
 	piped := func(write func(io.Writer) error) *io.PipeReader {
 		r, w := io.Pipe()
 		work.Go(func() { w.CloseWithError(write(w)) })

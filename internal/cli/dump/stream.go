@@ -58,7 +58,9 @@ func streamOf(ctx context.Context, in *store.Store, db int, key string) (v strea
 		if info.HasErrorPrefix("ERR no such key") {
 			return nil // it has just expired
 		}
-		v.Last, v.Added, v.Deleted = info.Field("last-generated-id").Text, info.Field("entries-added").Int(), info.Field("max-deleted-entry-id").Text
+		v.Last = info.Field("last-generated-id").Text
+		v.Added = info.Field("entries-added").Int()
+		v.Deleted = info.Field("max-deleted-entry-id").Text
 		for _, e := range info.Field("entries").Items {
 			entry := []text{text(e.At(0).Text)}
 			for _, word := range e.At(1).Items {

@@ -58,13 +58,15 @@ func checkUnambiguous(b []byte) error {
 		case '}':
 			objects = objects[:len(objects)-1]
 		case '"':
-			if last = stringAt(b[i:]); last == nil {
+			last = stringAt(b[i:])
+			if last == nil {
 				return errors.New("invalid surrogate pair in a string")
 			}
 			i += len(last) - 1
 		case ':':
 			name, _ := unquote(last)
-			names, name := objects[len(objects)-1], strings.ToLower(name)
+			names := objects[len(objects)-1]
+			name = strings.ToLower(name)
 			if names[name] {
 				return fmt.Errorf("duplicate JSON field %s", last)
 			}

@@ -70,7 +70,8 @@ func (m *timestamp) UnmarshalJSON(b []byte) error {
 	if err != nil {
 		return m.Time.UnmarshalJSON(b) // accepts only null
 	}
-	if m.Time = time.UnixMilli(millis); m.UTC().Year() <= lastYear {
+	m.Time = time.UnixMilli(millis)
+	if m.UTC().Year() <= lastYear {
 		return fmt.Errorf("a time must be an RFC 3339 string such as %q, not a number", time.Unix(millis, 0).UTC().Format(time.RFC3339))
 	}
 	return nil

@@ -66,7 +66,8 @@ func (i *Input) decompress(name string) (err error) {
 	default:
 		return nil
 	}
-	i.Reader, i.Compressed = bufio.NewReaderSize(u, buffer), true
+	i.Reader = bufio.NewReaderSize(u, buffer)
+	i.Compressed = true
 	return u.explain(err)
 }
 

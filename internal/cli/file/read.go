@@ -29,13 +29,15 @@ func Open(name string, stdin io.Reader) (*Input, error) {
 
 // OpenMetered is like Open, but shows a progress bar on c while the file is read.
 func OpenMetered(name string, c *console.Console) (*Input, error) {
-	in, from := new(Input), c.In
+	in := new(Input)
+	from := c.In
 	if name != "-" {
 		f, err := os.Open(name)
 		if err != nil {
 			return nil, err
 		}
-		from, in.file = f, f
+		from = f
+		in.file = f
 	}
 	in.meter = c.Meter("reading", Size(name))
 	in.Reader = bufio.NewReaderSize(io.TeeReader(from, in.meter), buffer)

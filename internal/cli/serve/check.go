@@ -136,7 +136,8 @@ func (p *Plan) checkSocket(path string) error {
 func (p *Plan) checkAddresses() (err error) {
 	usable := p.socket.Socket != ""
 	for _, d := range p.network.endpoints() {
-		if err = d.probe(); err != nil && !d.optional {
+		err = d.probe()
+		if err != nil && !d.optional {
 			return err
 		}
 		usable = usable || err == nil

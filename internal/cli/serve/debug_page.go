@@ -90,7 +90,10 @@ func DebugPage(l net.Listener, s *store.Store, options debug.Options, logger *sl
 			logger.Warn("the debug page has stopped", "error", err)
 		}
 	}()
-	return func() { _, _ = srv.Close(), page.Close() }
+	return func() {
+		_ = srv.Close()
+		_ = page.Close()
+	}
 }
 
 // onlyLoopbackHosts rejects requests for any other host name. Otherwise a web site could read the page through the

@@ -26,10 +26,13 @@ func (p *Plan) directives() map[string]directive {
 	all := map[string]directive{
 		"protected-mode": choice(&p.Resp.ProtectedMode, yesNo),
 		"unixsocket":     p.path(&p.socket.Socket),
-		"unixsocketperm": func(v string) (err error) { p.socket.Perm, err = ParsePerm(v); return err },
-		"requirepass":    text(&p.Resp.Password),
-		"maxclients":     number(&p.Resp.MaxClients, 1, math.MaxInt32),
-		"replicaof":      p.replicaOf,
+		"unixsocketperm": func(v string) (err error) {
+			p.socket.Perm, err = ParsePerm(v)
+			return err
+		},
+		"requirepass": text(&p.Resp.Password),
+		"maxclients":  number(&p.Resp.MaxClients, 1, math.MaxInt32),
+		"replicaof":   p.replicaOf,
 
 		"aclfile":              p.path(&p.Resp.ACL.File),
 		"acl-pubsub-default":   choice(&p.Resp.ACL.AllChannels, channelDefaults),
@@ -79,10 +82,18 @@ func Names() []string {
 	return slices.Compact(all)
 }
 
-func text(to *string) directive { return func(v string) error { *to = v; return nil } }
+func text(to *string) directive {
+	return func(v string) error {
+		*to = v
+		return nil
+	}
+}
 
 func (p *Plan) path(to *string) directive {
-	return func(v string) error { *to = p.config.Path(v); return nil }
+	return func(v string) error {
+		*to = p.config.Path(v)
+		return nil
+	}
 }
 
 func number(to *int, low, high int) directive {
@@ -117,7 +128,8 @@ func (p *Plan) logLevel(v string) error {
 // save applies the save directive: it adds snapshot rules, or removes all rules if v is empty.
 func (p *Plan) save(v string) error {
 	rules, err := resp.ParseSave(v)
-	if d := &p.Store.Durability; len(rules) == 0 {
+	d := &p.Store.Durability
+	if len(rules) == 0 {
 		d.Save = []store.SaveRule{}
 	} else {
 		d.Save = append(d.Save, rules...)

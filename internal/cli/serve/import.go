@@ -37,7 +37,8 @@ func (p *Plan) openOrImport(ctx context.Context) (s *store.Store, err error) {
 		p.console.Notef("%s is not read: %s takes precedence", path, left[0])
 	}
 	o := p.Store
-	o.Follower, o.Durability = false, store.Durability{NoLog: !p.appendOnly} // writable for the import, and saved once
+	o.Follower = false
+	o.Durability = store.Durability{NoLog: !p.appendOnly} // writable for the import, and saved once
 	if p.Dir == "" {
 		s = store.New(o)
 		if err := p.importFile(ctx, s, left[0]); err != nil {

@@ -127,12 +127,14 @@ func remove(all []*listener) {
 // serve makes srv accept connections from the current and future listeners.
 func (ls *listeners) serve(srv *server.Server) {
 	waiting := ls.open
-	ls.srv, ls.open = srv, nil
+	ls.srv = srv
+	ls.open = nil
 	ls.add(waiting)
 }
 
 func (ls *listeners) add(all []*listener) {
-	if ls.open = append(ls.open, all...); ls.srv == nil {
+	ls.open = append(ls.open, all...)
+	if ls.srv == nil {
 		return
 	}
 	for _, l := range all {
@@ -141,7 +143,8 @@ func (ls *listeners) add(all []*listener) {
 			from = tlsListener{from, ls.serverTLS()}
 		}
 		go func() {
-			if err := ls.srv.Serve(from); !l.removed.Load() {
+			err := ls.srv.Serve(from)
+			if !l.removed.Load() {
 				ls.stop(err)
 			}
 		}()

@@ -27,7 +27,10 @@ type network struct {
 func (p *Plan) networkDirectives(n *network) map[string]directive {
 	auth := map[string]string{"yes": "yes", "no": "no", "optional": "optional"}
 	return map[string]directive{
-		"bind":                 func(v string) error { n.hosts = strings.Fields(v); return nil },
+		"bind": func(v string) error {
+			n.hosts = strings.Fields(v)
+			return nil
+		},
 		"port":                 number(&n.port, 0, math.MaxUint16),
 		"tls-port":             number(&n.tlsPort, 0, math.MaxUint16),
 		"tls-cert-file":        p.path(&n.files.Cert),
@@ -61,13 +64,15 @@ func (n *network) endpoints() (all []Endpoint) {
 		host, d.optional = strings.CutPrefix(host, "-")
 		host = cmp.Or(wildcards[host], host)
 		ip := net.ParseIP(host)
-		if d.loopback = host == "localhost" || ip.IsLoopback(); ip.To4() != nil {
+		d.loopback = host == "localhost" || ip.IsLoopback()
+		if ip.To4() != nil {
 			d.network = "tcp4"
 		} else if ip != nil {
 			d.network = "tcp6"
 		}
 		for i, port := range []int{n.port, n.tlsPort} {
-			d.Addr, d.tls = net.JoinHostPort(host, strconv.Itoa(port)), i == 1
+			d.Addr = net.JoinHostPort(host, strconv.Itoa(port))
+			d.tls = i == 1
 			if port != 0 && !slices.Contains(all, d) {
 				all = append(all, d)
 			}
@@ -95,18 +100,21 @@ func (n *network) loadTLS() (c *tlsConfigs, name string, err error) {
 			return nil, "tls-port", err
 		}
 		// With its own ticket keys, a new configuration does not resume the sessions that an older CA has admitted.
-		c.server.WrapSession, c.server.UnwrapSession = c.server.EncryptTicket, c.server.DecryptTicket
+		c.server.WrapSession = c.server.EncryptTicket
+		c.server.UnwrapSession = c.server.DecryptTicket
 	}
 	if n.replicationTLS {
 		files := n.files
-		files.Cert, files.Key = cmp.Or(n.clientFiles.Cert, files.Cert), cmp.Or(n.clientFiles.Key, files.Key)
+		files.Cert = cmp.Or(n.clientFiles.Cert, files.Cert)
+		files.Key = cmp.Or(n.clientFiles.Key, files.Key)
 		if c.client, err = files.Client(); err != nil {
 			return nil, "tls-replication", err
 		}
 	}
 	for _, c := range []*tls.Config{c.server, c.client} {
 		if c != nil && len(n.versions) > 0 {
-			c.MinVersion, c.MaxVersion = slices.Min(n.versions), slices.Max(n.versions)
+			c.MinVersion = slices.Min(n.versions)
+			c.MaxVersion = slices.Max(n.versions)
 		}
 	}
 	return c, "", nil

@@ -82,7 +82,8 @@ func (p *Plan) applyLines() error {
 	s := store.New(store.Options{})
 	trial := newServer(s, resp.Options{})
 	err := p.config.Apply(func(l redisconf.Line) error {
-		switch p.last[l.Name] = l; l.Name {
+		p.last[l.Name] = l
+		switch l.Name {
 		case "user":
 			return p.users.Add(p.Resp.ACL, l)
 		case "rename-command":
@@ -95,7 +96,8 @@ func (p *Plan) applyLines() error {
 
 // applyValue passes the value on line l to the directive's handler, to the server, or to both.
 func (p *Plan) applyValue(l redisconf.Line, trial *server.Server) error {
-	own, isParam := p.directives()[l.Name], p.settable[l.Name] != "" && !slices.Contains(viaOptions, l.Name)
+	own := p.directives()[l.Name]
+	isParam := p.settable[l.Name] != "" && !slices.Contains(viaOptions, l.Name)
 	switch {
 	case own == nil && !isParam:
 		return errors.New("unknown directive")
@@ -136,7 +138,8 @@ func (p *Plan) planNetwork() error {
 		err = errors.Join(err, console.UsageError("nowhere to listen: no port, no tls-port and no unixsocket"))
 	}
 	p.listeners.configs.Store(configs)
-	if p.listeners.tlsOnly = p.network.port == 0 && p.network.tlsPort != 0; p.listeners.tlsOnly {
+	p.listeners.tlsOnly = p.network.port == 0 && p.network.tlsPort != 0
+	if p.listeners.tlsOnly {
 		p.Resp.TLS = p.listeners.serverTLS()
 	}
 	return err
@@ -155,7 +158,8 @@ func (p *Plan) endpoints(n *network) []Endpoint {
 // Several such servers can thus run in one working directory.
 func (p *Plan) planStore() {
 	d := &p.Store.Durability
-	if d.NoLog = !p.appendOnly; d.Save == nil {
+	d.NoLog = !p.appendOnly
+	if d.Save == nil {
 		d.Save = store.DefaultSave()
 	}
 	if p.config.Dir != "" || p.appendOnly || len(d.Save) > 0 || datadir.IsStore(".") {

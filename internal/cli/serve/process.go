@@ -75,7 +75,8 @@ type rewriter struct {
 }
 
 func (r *rewriter) rewrite() error {
-	params, users := r.srv.Params(), r.srv.UserSetting(r.inherited)
+	params := r.srv.Params()
+	users := r.srv.UserSetting(r.inherited)
 	var settings []redisconf.Setting
 	for _, name := range slices.Sorted(maps.Keys(params)) {
 		if params[name] != r.params[name] {
@@ -88,7 +89,8 @@ func (r *rewriter) rewrite() error {
 	}
 	err := conf.Rewrite(r.plan.config.File, settings)
 	if err == nil {
-		r.params, r.users = params, users.Lines
+		r.params = params
+		r.users = users.Lines
 	}
 	return err
 }

@@ -40,13 +40,15 @@ func (p *Plan) Run(ctx context.Context, stop <-chan os.Signal) error {
 	if err != nil {
 		return err
 	}
-	p.Store.Logger, p.Out = slog.New(handler), slog.NewLogLogger(handler, slog.LevelInfo).Writer()
+	p.Store.Logger = slog.New(handler)
+	p.Out = slog.NewLogLogger(handler, slog.LevelInfo).Writer()
 	fmt.Fprintln(p.Out, p.Outline())
 	if err := p.Resp.Check(); err != nil {
 		return err
 	}
 	p.Store.Follower = p.Resp.Follows()
-	p.listeners.out, p.listeners.served = p.Out, make(chan error, 1)
+	p.listeners.out = p.Out
+	p.listeners.served = make(chan error, 1)
 	// Listen first, so that clients which connect during recovery wait.
 	if err := p.listeners.update(p.endpoints(&p.network)); err != nil {
 		return err

@@ -19,7 +19,8 @@ func ParseInt(b []byte) (int64, bool) {
 	if len(b) == 0 || len(b) > 20 {
 		return 0, false
 	}
-	digits, neg := b, b[0] == '-'
+	digits := b
+	neg := b[0] == '-'
 	if neg {
 		digits = b[1:]
 	}

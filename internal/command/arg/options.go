@@ -272,7 +272,8 @@ func (w *Walker) LateGroup(arguments func()) {
 	if w.err != nil {
 		return
 	}
-	if arguments(); w.err != nil {
+	arguments()
+	if w.err != nil {
 		err := w.err
 		w.err = nil
 		w.Late(err)
@@ -288,7 +289,9 @@ func (w *Walker) Defer(bad *error, options func()) {
 	options()
 	if w.mode == decoding {
 		*bad = w.Err()
-		w.err, w.late, w.pos = nil, nil, len(w.argv)
+		w.err = nil
+		w.late = nil
+		w.pos = len(w.argv)
 	}
 }
 
@@ -298,10 +301,13 @@ func (w *Walker) DropLate() { w.late = nil }
 // DeferN runs the callback arguments, which processes the next n arguments. A decoding error is stored in *bad, for
 // the op to return later, and decoding continues after those n arguments.
 func (w *Walker) DeferN(n int, bad *error, arguments func()) {
-	at, before := w.pos, w.err
+	at := w.pos
+	before := w.err
 	arguments()
 	if w.mode == decoding && before == nil && w.err != nil {
-		*bad, w.err, w.pos = w.err, nil, at+n
+		*bad = w.err
+		w.err = nil
+		w.pos = at + n
 	}
 }
 
@@ -309,6 +315,7 @@ func (w *Walker) DeferN(n int, bad *error, arguments func()) {
 // instead of the decoder.
 func (w *Walker) DeferLate(bad *error) {
 	if w.mode == decoding {
-		*bad, w.late = w.late, nil
+		*bad = w.late
+		w.late = nil
 	}
 }

@@ -53,7 +53,8 @@ func (k *KeySpec) End() int {
 // Find returns the indexes of the keys in argv, which starts with the command name. ok is false if argv is too
 // short or the spec cannot locate the keys.
 func (k *KeySpec) Find(argv [][]byte) (at []int, ok bool) {
-	first, last := k.Begin, k.End()
+	first := k.Begin
+	last := k.End()
 	switch {
 	case k.Unknown, k.Begin < 0:
 		return nil, false
@@ -239,7 +240,8 @@ func (w *Walker) RoutingKeys(last int) {
 // precedes every repetition or only the first.
 func (w *Walker) Repeats(withToken bool) {
 	if w.mode == describing {
-		w.spec.next.Multiple, w.spec.next.MultipleToken = true, withToken
+		w.spec.next.Multiple = true
+		w.spec.next.MultipleToken = withToken
 	}
 }
 
@@ -284,7 +286,8 @@ func (w *Walker) Optionally(arguments func()) {
 // derived from the described arguments.
 func (w *Walker) AtLeast(n int) {
 	if w.mode == describing {
-		w.spec.min, w.spec.Variadic = n, true
+		w.spec.min = n
+		w.spec.Variadic = true
 	}
 }
 

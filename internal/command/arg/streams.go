@@ -17,7 +17,8 @@ func (w *Walker) Streams(keys *[]engine.Key, ids *[][]byte, f KeyFlags, searchSt
 		w.spec.Variadic = true
 		return
 	}
-	if w.Token("STREAMS"); w.mode == encoding {
+	w.Token("STREAMS")
+	if w.mode == encoding {
 		for i := range *keys {
 			w.put((*keys)[i].B)
 		}

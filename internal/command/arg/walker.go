@@ -48,15 +48,24 @@ type Hashed struct {
 // Decode prepares w to decode argv, the arguments after the command name, for a client that has selected database
 // db.
 func (w *Walker) Decode(argv [][]byte, db int) {
-	w.mode, w.argv, w.db = decoding, argv, db
-	w.pos, w.round, w.err, w.late = 0, -1, nil, nil
+	w.mode = decoding
+	w.argv = argv
+	w.db = db
+	w.pos = 0
+	w.round = -1
+	w.err = nil
+	w.late = nil
 	w.Keys = w.Keys[:0]
 }
 
 // Encode prepares w to encode arguments.
 func (w *Walker) Encode() {
-	w.mode, w.round, w.err, w.late = encoding, -1, nil, nil
-	w.out, w.text = w.out[:0], w.text[:0]
+	w.mode = encoding
+	w.round = -1
+	w.err = nil
+	w.late = nil
+	w.out = w.out[:0]
+	w.text = w.text[:0]
 }
 
 // Encoded returns the arguments written since Encode. They alias the memory of the walker and of the argument
@@ -171,10 +180,14 @@ func (w *Walker) addKey(k *engine.Key, b []byte) {
 	if w.Prehashed.At != unsafe.SliceData(b) || len(b) == 0 {
 		hash = engine.HashOf(b)
 	}
-	k.B, k.Hash, k.DB = b, hash, w.db
+	k.B = b
+	k.Hash = hash
+	k.DB = w.db
 	w.Keys = append(w.Keys, engine.Key{})
 	last := &w.Keys[len(w.Keys)-1]
-	last.B, last.Hash, last.DB = b, hash, w.db
+	last.B = b
+	last.Hash = hash
+	last.DB = w.db
 }
 
 // Keys2 declares two keys that COMMAND describes as one range, as in LCS.

@@ -19,12 +19,16 @@ func (r *Runner) function(tx *engine.Tx, argv [][]byte) (err error) {
 		return aof.ErrUnknown
 	}
 	var change func(*engine.Tx) error
-	name, argv := r.Name(argv), argv[2:]
+	name := r.Name(argv)
+	argv = argv[2:]
 	switch {
 	case name == "FUNCTION|LOAD" && len(argv) > 0:
 		change, err = loadLibraries(argv[len(argv)-1:])
 	case name == "FUNCTION|DELETE" && len(argv) == 1:
-		change = func(tx *engine.Tx) error { _, err := tx.DropLibrary(string(argv[0])); return err }
+		change = func(tx *engine.Tx) error {
+			_, err := tx.DropLibrary(string(argv[0]))
+			return err
+		}
 	case name == "FUNCTION|FLUSH":
 		change = (*engine.Tx).DropLibraries
 	case name == "FUNCTION|RESTORE" && len(argv) > 0:

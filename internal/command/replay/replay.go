@@ -152,7 +152,8 @@ func stripLimit(argv [][]byte) [][]byte {
 		case Is(argv[i], "limit"):
 			return stripLimit(slices.Concat(argv[:i], argv[i+2:]))
 		case Is(argv[i], "maxlen"), Is(argv[i], "minid"):
-			if i++; Is(argv[i], "~") {
+			i++
+			if Is(argv[i], "~") {
 				return argv
 			} else if Is(argv[i], "=") {
 				i++

@@ -81,7 +81,9 @@ var (
 // Redis runs one script at a time, and accepts these commands only after the script has exceeded
 // busy-reply-threshold. Here several scripts can run at once, and KillAll stops them however briefly they have run.
 func KillAll(clients []*Client, functions bool) error {
-	kind, other, err := uint64(runsScript), uint64(runsFunction), error(errNotBusy)
+	kind := uint64(runsScript)
+	other := uint64(runsFunction)
+	err := error(errNotBusy)
 	if functions {
 		kind, other = other, kind
 	}

@@ -62,7 +62,8 @@ func (c *Cache) Compile(source []byte, pin bool, limit int64) (*lua.Script, erro
 func (c *Cache) add(s *cachedScript, pin bool, limit int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	old, size := c.entries[s.SHA], s.size()
+	old := c.entries[s.SHA]
+	size := s.size()
 	if old != nil && (!pin || !slices.Contains(c.evictable, old)) {
 		return nil
 	}
@@ -82,7 +83,8 @@ func (c *Cache) add(s *cachedScript, pin bool, limit int64) error {
 		c.entries = map[string]*cachedScript{}
 	}
 	c.entries[s.SHA] = s
-	c.sources, c.memory = c.sources+s.source, c.memory+size
+	c.sources += s.source
+	c.memory += size
 	s.used.Store(c.clock)
 	c.clock++
 	if pin {
@@ -107,7 +109,8 @@ func (c *Cache) evict(index int) {
 	s := c.evictable[index]
 	c.evictable = slices.Delete(c.evictable, index, index+1)
 	delete(c.entries, s.SHA)
-	c.sources, c.memory = c.sources-s.source, c.memory-s.size()
+	c.sources -= s.source
+	c.memory -= s.size()
 }
 
 // Lookup returns the script with the given hexadecimal digest, ignoring case, or nil.
@@ -131,7 +134,11 @@ func (c *Cache) Lookup(digest []byte) *lua.Script {
 func (c *Cache) Flush() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.entries, c.evictable, c.sources, c.memory, c.pinned = nil, nil, 0, 0, 0
+	c.entries = nil
+	c.evictable = nil
+	c.sources = 0
+	c.memory = 0
+	c.pinned = 0
 }
 
 // Size returns the number of scripts and the bytes of their sources.

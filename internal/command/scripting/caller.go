@@ -52,11 +52,15 @@ func (c *Caller) Release() {
 	clear(c.Keys)
 	clear(c.Args)
 	c.ctx = callerContext{}
-	c.client.WriteErr, c.client.OOM, c.client.lastErr = nil, false, nil
+	c.client.WriteErr = nil
+	c.client.OOM = false
+	c.client.lastErr = nil
 	if c.panicked || c.out.Len() > maxPooledBytes || cap(c.Text) > maxPooledBytes || len(c.Args) > maxPooledArgs {
 		return
 	}
-	c.Keys, c.Args, c.Text = c.Keys[:0], c.Args[:0], c.Text[:0]
+	c.Keys = c.Keys[:0]
+	c.Args = c.Args[:0]
+	c.Text = c.Text[:0]
 	c.out.Reset()
 	c.pool.Put(c)
 }
@@ -65,12 +69,16 @@ func (c *Caller) Release() {
 // runs in a new one. If Run returns an error, the script's changes are rolled back, although in t's transaction
 // that may not happen until the transaction ends.
 func (c *Caller) Run(ctx context.Context, t *command.Target, s *lua.Script) (reply []byte, err error) {
-	c.db, c.client.remote, c.ctx = t.DB, t.Remote != nil, callerContext{ctx, t.Engine}
+	c.db = t.DB
+	c.client.remote = t.Remote != nil
+	c.ctx = callerContext{ctx, t.Engine}
 	c.session.BeginBatch()
 	defer c.session.EndBatch()
 	defer func() {
 		if v := recover(); v != nil {
-			c.panicked, reply, err = true, nil, t.Engine.Recovered("script", v)
+			c.panicked = true
+			reply = nil
+			err = t.Engine.Recovered("script", v)
 		}
 	}()
 	if t.Tx == nil {
@@ -96,7 +104,8 @@ func (c *Caller) Cause(text string) error {
 
 // runInNewTx runs a script as a transaction of its own.
 func (c *Caller) runInNewTx(ctx context.Context, s *lua.Script) (scriptErr error) {
-	client, eng := c.client, c.rt.eng
+	client := c.client
+	eng := c.rt.eng
 	if err := runner.Admit(ctx, eng, 0); err != nil {
 		return err
 	}
@@ -113,11 +122,13 @@ func (c *Caller) runInNewTx(ctx context.Context, s *lua.Script) (scriptErr error
 		if err == nil || err == engine.ErrRestart {
 			return err
 		}
-		scriptErr, rolledBack = err, tx.Rollback()
+		scriptErr = err
+		rolledBack = tx.Rollback()
 		return runner.ErrParked
 	})
 	if scriptErr != nil {
-		m, err = rolledBack, scriptErr
+		m = rolledBack
+		err = scriptErr
 	}
 	return runner.AwaitCommit(ctx, eng, m, err)
 }
@@ -137,7 +148,8 @@ func (c *Caller) runInTx(tx *engine.Tx, s *lua.Script) error {
 	if err = e.Admit(); err != nil {
 		return err
 	}
-	if err = e.Run(tx); err != nil && e.abortErr != nil {
+	err = e.Run(tx)
+	if err != nil && e.abortErr != nil {
 		return e.abortErr
 	}
 	return err

@@ -100,7 +100,9 @@ func (e *Evaluator) Admit() error {
 	if err != nil {
 		return err
 	}
-	if e.writeErr, e.oom = e.client.WriteErr, e.client.OOM; replica {
+	e.writeErr = e.client.WriteErr
+	e.oom = e.client.OOM
+	if replica {
 		e.writeErr = engine.ErrReplica
 	}
 	if !e.DeclaresFlags() || e.HasFlag(lua.NoWrites) {
@@ -155,7 +157,9 @@ func (e *Evaluator) RollbackErr() error {
 
 // Run runs the script once in tx. It returns engine.ErrRestart if the script must run again with more locks.
 func (e *Evaluator) Run(tx *engine.Tx) error {
-	e.tx, e.abortErr, e.wrote = tx, nil, false
+	e.tx = tx
+	e.abortErr = nil
+	e.wrote = false
 	defer e.endLongTx()
 	e.running = true
 	err := e.interpret()
@@ -254,7 +258,8 @@ func (e *Evaluator) replyLimit() int { return int(e.rt.eng.ScriptMemory()) }
 // call runs the command in argv for the script. cmd is nil if the command is unknown. ran is false if it was
 // rejected, for example because it is not allowed in scripts.
 func (e *Evaluator) call(argv [][]byte) (cmd *command.Named, ran bool, err error) {
-	if cmd, _ = e.table().FindCalled(argv); cmd == nil {
+	cmd, _ = e.table().FindCalled(argv)
+	if cmd == nil {
 		return nil, false, errCalledUnknown
 	}
 	if !cmd.Spec.CheckArity(len(argv)) {
@@ -353,7 +358,8 @@ const (
 // checkClosedShard returns the reason why a script must stop after its shard's engine was closed, or nil. A script
 // that is neither short nor busy is rolled back and runs again on the next leader, so that a handover does not fail it.
 func (e *Evaluator) checkClosedShard() error {
-	switch e.lateChecks++; {
+	e.lateChecks++
+	switch {
 	case e.busyOn != nil:
 		return ErrStopped
 	case e.lateChecks > maxLateChecks || e.elapsed() > shortScript:
@@ -368,7 +374,8 @@ func (e *Evaluator) elapsed() time.Duration { return time.Since(e.start) }
 // script's locks become able to cancel their wait. After busy-reply-threshold, the script is marked as busy.
 func (e *Evaluator) checkDuration(d time.Duration) {
 	if d >= longTxThreshold && e.longTx == nil {
-		if e.longTx, e.abortErr = e.tx.BeginLong(); e.abortErr != nil {
+		e.longTx, e.abortErr = e.tx.BeginLong()
+		if e.abortErr != nil {
 			return
 		}
 	}

@@ -107,7 +107,8 @@ func (r *Registry) newCatalog(all engine.Libraries, old *Catalog) *Catalog {
 // Union returns a catalog of the libraries and functions in any of the given catalogs. If several have the same
 // name, the first one wins.
 func Union(catalogs []*Catalog) *Catalog {
-	union, libraries := &Catalog{functions: map[string]*Function{}}, map[string]*Library{}
+	union := &Catalog{functions: map[string]*Function{}}
+	libraries := map[string]*Library{}
 	for _, c := range slices.Backward(catalogs) {
 		maps.Copy(union.functions, c.functions)
 		for _, l := range c.Libraries {
@@ -151,7 +152,8 @@ func (c *Catalog) checkName(name string, replace bool) error {
 // checkFunctions returns an error if loading the libraries in added would define a function name twice. The
 // functions of existing libraries that they replace do not count.
 func (c *Catalog) checkFunctions(added ...*Library) error {
-	seen, replaced := map[string]bool{}, map[string]bool{}
+	seen := map[string]bool{}
+	replaced := map[string]bool{}
 	for _, l := range added {
 		replaced[l.Name] = true
 	}
@@ -174,7 +176,8 @@ func (c *Catalog) checkSize(limit int64, added ...*Library) error {
 		size += l.size()
 	}
 	for _, l := range added {
-		if size += l.size(); c.library(l.Name) != nil {
+		size += l.size()
+		if c.library(l.Name) != nil {
 			size -= c.library(l.Name).size()
 		}
 	}
@@ -276,7 +279,8 @@ func (l *Library) measure(e *Evaluator) (grown bool) {
 		return false
 	}
 	l.memory.Add(size - e.libraryMemory)
-	grown, e.libraryMemory = size > e.libraryMemory, size
+	grown = size > e.libraryMemory
+	e.libraryMemory = size
 	return grown
 }
 

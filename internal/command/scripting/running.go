@@ -15,7 +15,8 @@ type runningCall struct {
 func (r *runningCall) set(j Job, start time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.job, r.start = j, start
+	r.job = j
+	r.start = start
 }
 
 // describe returns a copy of the call, or nil if no function is running.
@@ -31,7 +32,8 @@ func (r *runningCall) describe(now time.Time) *BusyCall {
 // RunningFunction returns the function call that FUNCTION STATS reports. That is the result of BusyFunction if any
 // code has exceeded busy-reply-threshold, and otherwise the oldest call that one of clients is running, or nil.
 func (r *Runtime) RunningFunction(clients []*Client) (oldest *BusyCall, err error) {
-	if oldest, err = r.BusyFunction(); oldest != nil || err != nil {
+	oldest, err = r.BusyFunction()
+	if oldest != nil || err != nil {
 		return oldest, err
 	}
 	now := r.eng.Clock().Now()

@@ -38,7 +38,10 @@ type Runtime struct {
 // Init prepares r to run scripts that call the commands in table. Canceling ctx aborts running scripts.
 // All runtimes of an engine must share the memory counter.
 func (r *Runtime) Init(ctx context.Context, eng *engine.Engine, table *command.Table, memory *atomic.Int64) {
-	r.ctx, r.eng, r.table, r.memory = ctx, eng, table, memory
+	r.ctx = ctx
+	r.eng = eng
+	r.table = table
+	r.memory = memory
 }
 
 // RegistryOf returns the registry of the engine on which c's scripts run.
@@ -92,7 +95,8 @@ type Client struct {
 // and c.WriteErr if ctx is done while eviction waits for another transaction.
 func (c *Client) AwaitMemory(ctx context.Context, eng *engine.Engine) {
 	err := eng.AwaitMemory(ctx)
-	if c.OOM = err == engine.ErrNoMemory; !c.OOM {
+	c.OOM = err == engine.ErrNoMemory
+	if !c.OOM {
 		c.WriteErr = err
 	}
 }
@@ -127,7 +131,12 @@ func (r *Runtime) Acquire(c *Client, s Session, j Job, result *wire.Writer) (e *
 	if e.out.Limit == nil {
 		e.out.Limit = e.replyLimit
 	}
-	e.Context, e.rt, e.client, e.session, e.job, e.result = r.ctx, r, c, s, j, result
+	e.Context = r.ctx
+	e.rt = r
+	e.client = c
+	e.session = s
+	e.job = j
+	e.result = result
 	e.walker.InScript = true
 	e.in.ShareRandom(&r.random)
 	e.in.SetRedisVersion(r.version.Load())
@@ -149,17 +158,22 @@ func (r *Runtime) Release(e *Evaluator) {
 		r.unmarkBusy(e)
 	}
 	r.memory.Add(-e.liveMemory)
-	f, registry := e.job.Function, r.RegistryOf(e.client)
+	f := e.job.Function
+	registry := r.RegistryOf(e.client)
 	if e.running {
 		if f != nil {
 			f.library.memory.Add(-e.libraryMemory)
 		}
 		return // a panic has left the interpreter in an unknown state
 	}
-	out, keys, walker := e.out, e.keys, e.walker
+	out := e.out
+	keys := e.keys
+	walker := e.walker
 	*e = Evaluator{in: e.in, loaded: e.loaded, libraryMemory: e.libraryMemory}
 	if cap(out.Buf) <= maxPooledBytes && len(keys) <= maxPooledArgs {
-		e.out, e.keys, e.walker = out, keys, walker
+		e.out = out
+		e.keys = keys
+		e.walker = walker
 	}
 	if f != nil {
 		f.library.release(registry, e)

@@ -41,7 +41,10 @@ func count(b []byte) int64 {
 
 func and(dst, src []byte) {
 	for ; len(dst) >= 32 && len(src) >= 32; dst, src = dst[32:], src[32:] {
-		a, b, c, d := load(dst)&load(src), load(dst[8:])&load(src[8:]), load(dst[16:])&load(src[16:]), load(dst[24:])&load(src[24:])
+		a := load(dst) & load(src)
+		b := load(dst[8:]) & load(src[8:])
+		c := load(dst[16:]) & load(src[16:])
+		d := load(dst[24:]) & load(src[24:])
 		store4(dst, a, b, c, d)
 	}
 	for i := range dst {
@@ -51,7 +54,10 @@ func and(dst, src []byte) {
 
 func or(dst, src []byte) {
 	for ; len(dst) >= 32 && len(src) >= 32; dst, src = dst[32:], src[32:] {
-		a, b, c, d := load(dst)|load(src), load(dst[8:])|load(src[8:]), load(dst[16:])|load(src[16:]), load(dst[24:])|load(src[24:])
+		a := load(dst) | load(src)
+		b := load(dst[8:]) | load(src[8:])
+		c := load(dst[16:]) | load(src[16:])
+		d := load(dst[24:]) | load(src[24:])
 		store4(dst, a, b, c, d)
 	}
 	for i := range dst {

@@ -26,7 +26,8 @@ func andVectors(dst, src []byte) (done int) { return combine(andAVX2, dst, src) 
 func orVectors(dst, src []byte) (done int)  { return combine(orAVX2, dst, src) }
 
 func combine(op func(dst, src *byte, n int), dst, src []byte) (done int) {
-	if done = min(len(dst), len(src)) &^ (step - 1); !avx2 || done == 0 {
+	done = min(len(dst), len(src)) &^ (step - 1)
+	if !avx2 || done == 0 {
 		return 0
 	}
 	op(&dst[0], &src[0], done)

@@ -39,7 +39,8 @@ func (h *Header) Rest(offset int64) int {
 func (f *Filter) ReadAt(b []byte, offset int64) {
 	for layer, at := f.locate(offset); len(b) > 0; {
 		n := copy(b, f.readable(layer, at/PageSize)[at%PageSize:])
-		b, at = b[n:], at+n
+		b = b[n:]
+		at += n
 	}
 }
 
@@ -47,7 +48,8 @@ func (f *Filter) ReadAt(b []byte, offset int64) {
 func (f *Filter) WriteAt(b []byte, offset int64) {
 	for layer, at := f.locate(offset); len(b) > 0; {
 		n := copy(f.writable(layer, at/PageSize)[at%PageSize:], b)
-		b, at = b[n:], at+n
+		b = b[n:]
+		at += n
 	}
 }
 
@@ -92,7 +94,8 @@ func (f *Filter) AddPiece(b []byte) bool {
 	if len(b) != f.Layers[layer].pageLen(i) {
 		return false
 	}
-	if f.missing--; !IsZero(b) {
+	f.missing--
+	if !IsZero(b) {
 		copy(f.writable(layer, i), b)
 	}
 	return true

@@ -71,7 +71,8 @@ type Params struct {
 
 // NewHeader returns the header of an empty filter, or ErrTooLarge. The parameters must be within their limits.
 func NewHeader(p Params) (Header, error) {
-	h, rate := Header{Options: exactSize | wideHash, Expansion: uint32(p.Expansion)}, min(p.ErrorRate, MaxErrorRate)
+	h := Header{Options: exactSize | wideHash, Expansion: uint32(p.Expansion)}
+	rate := min(p.ErrorRate, MaxErrorRate)
 	if p.NonScaling || p.Expansion == 0 {
 		h.Options |= nonScaling
 	} else {
@@ -97,7 +98,8 @@ func (h *Header) newLayer(capacity, rate float64) (Layer, error) {
 		n = 1 << l.Log2
 		l.Capacity += uint64(math.Trunc(float64(n)-bits) / perItem)
 	}
-	if l.Bytes = int64((n + 63) / 64 * 8); h.BitBytes()+l.Bytes > MaxBytes {
+	l.Bytes = int64((n + 63) / 64 * 8)
+	if h.BitBytes()+l.Bytes > MaxBytes {
 		return Layer{}, ErrTooLarge
 	}
 	return l, nil
@@ -133,7 +135,8 @@ func (f *Filter) Restore(string) {}
 func (f *Filter) Clone() *Filter {
 	f.id = 0
 	c := *f
-	c.Layers, c.pages = slices.Clone(f.Layers), slices.Clone(f.pages)
+	c.Layers = slices.Clone(f.Layers)
+	c.pages = slices.Clone(f.pages)
 	for i, pages := range c.pages {
 		c.pages[i] = slices.Clone(pages)
 	}
@@ -176,10 +179,14 @@ func (f *Filter) Contains(item []byte) bool { return f.contains(hashOf(item)) }
 
 func (f *Filter) contains(h hash) bool {
 	for i := len(f.Layers) - 1; i >= 0; i-- {
-		l, pages, at := &f.Layers[i], f.pages[i], h.first
-		left, size := l.Hashes, l.positions()
+		l := &f.Layers[i]
+		pages := f.pages[i]
+		at := h.first
+		left := l.Hashes
+		size := l.positions()
 		for left > 0 && isSet(pages, at%size) {
-			left, at = left-1, at+h.step
+			left--
+			at += h.step
 		}
 		if left == 0 {
 			return true
@@ -203,13 +210,16 @@ func (f *Filter) Add(item []byte, u *Undo) (added bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		f.Layers, f.pages = append(f.Layers, l), append(f.pages, make([]page, l.pages()))
+		f.Layers = append(f.Layers, l)
+		f.pages = append(f.pages, make([]page, l.pages()))
 	}
 	i := len(f.Layers) - 1
-	l, at := &f.Layers[i], h.first
+	l := &f.Layers[i]
+	at := h.first
 	for range l.Hashes {
 		if bit := at % l.positions(); !isSet(f.pages[i], bit) {
-			if f.flip(i, bit); u != nil && i == u.last {
+			f.flip(i, bit)
+			if u != nil && i == u.last {
 				u.bits = append(u.bits, bit)
 			}
 		}
@@ -236,7 +246,8 @@ func (u *Undo) Bytes() int { return 40 + 8*cap(u.bits) }
 
 // Revert undoes the changes that u has recorded. All later changes must have been reverted.
 func (f *Filter) Revert(u *Undo) {
-	f.Layers, f.pages = f.Layers[:u.last+1], slices.Delete(f.pages, u.last+1, len(f.pages))
+	f.Layers = f.Layers[:u.last+1]
+	f.pages = slices.Delete(f.pages, u.last+1, len(f.pages))
 	f.Layers[u.last].Items = u.items
 	for _, bit := range u.bits {
 		f.flip(u.last, bit)

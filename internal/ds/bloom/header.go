@@ -103,7 +103,9 @@ func ParseHeader(b []byte) (h Header, ok bool) {
 	if len(b) < headSize || len(b) > headSize+maxHashes*layerSize || uint64(len(b)-headSize) != layerSize*uint64(le.Uint32(b[8:])) {
 		return h, false
 	}
-	h.Options, h.Expansion, ok = le.Uint32(b[12:]), le.Uint32(b[16:]), true
+	h.Options = le.Uint32(b[12:])
+	h.Expansion = le.Uint32(b[16:])
+	ok = true
 	for l := b[headSize:]; len(l) > 0; l = l[layerSize:] {
 		ok = ok && le.Uint64(l[8:]) == 8*le.Uint64(l)
 		h.Layers = append(h.Layers, Layer{int64(le.Uint64(l)), le.Uint64(l[16:]), math.Float64frombits(le.Uint64(l[24:])),

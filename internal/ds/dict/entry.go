@@ -50,7 +50,8 @@ func (b block) slice(at, n int) []byte {
 
 // len decodes the length field at the given offset in b. It returns the length and the offset of the next field.
 func (b block) len(at int) (n, next int) {
-	if n = int(*b.ptr(at)); n < longMark {
+	n = int(*b.ptr(at))
+	if n < longMark {
 		return n, at + 1
 	}
 	return int(binary.LittleEndian.Uint32(b.slice(at+1, 4))), at + 5
@@ -90,7 +91,8 @@ func (d *Dict) alloc(key, value []byte) (ref slab.Ref, meta []byte) {
 		rest = putLen(rest, len(value))
 	}
 	meta, rest = rest[:d.Meta:d.Meta], rest[d.Meta:]
-	if n := copy(rest, key); d.Values {
+	n := copy(rest, key)
+	if d.Values {
 		copy(rest[n:], value)
 	}
 	return ref, meta

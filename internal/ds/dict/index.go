@@ -64,7 +64,8 @@ func (x *Index) First(hash uint64) Slot {
 // firstFrom returns the first slot of segment s that holds the 32-bit hash tag, searching from slot i, or the zero
 // Slot if there is none. It is the slow path of Index.First, for long probe sequences.
 func firstFrom(s *segment, i int, tag uint32) Slot {
-	if i = s.lowerBoundFrom(i, tag); i < len(s.words) && s.words[i] != 0 && s.words[i].tag() == tag {
+	i = s.lowerBoundFrom(i, tag)
+	if i < len(s.words) && s.words[i] != 0 && s.words[i].tag() == tag {
 		return Slot{slot{s, i}}
 	}
 	return nextOverflow(s, 0, tag)
@@ -72,7 +73,8 @@ func firstFrom(s *segment, i int, tag uint32) Slot {
 
 // Next returns the slot of the next reference after p that is stored for hash, or the zero Slot if there is none.
 func (x *Index) Next(p Slot, hash uint64) Slot {
-	tag, i := uint32(hash), p.i+1
+	tag := uint32(hash)
+	i := p.i + 1
 	if i < len(p.s.words) && p.s.words[i] != 0 && p.s.words[i].tag() == tag {
 		return Slot{slot{p.s, i}}
 	}
@@ -130,7 +132,8 @@ func (x *Index) Groups() int {
 
 // group returns the slots of group i. The first group of a segment also has its overflow list.
 func (x *Index) group(i int) (words, overflow []word) {
-	s, at := &x.one, i*groupSize%maxWords
+	s := &x.one
+	at := i * groupSize % maxWords
 	if x.bits > 0 {
 		s = x.list[i/(maxWords/groupSize)]
 	}

@@ -38,7 +38,8 @@ func (m *mergeJoin) visit(words []word) bool {
 			continue
 		}
 		m.pairs[m.n] = wordPair{w, other}
-		if m.n++; m.n == len(m.pairs) && !m.flush() {
+		m.n++
+		if m.n == len(m.pairs) && !m.flush() {
 			return false
 		}
 	}

@@ -60,7 +60,8 @@ func (d *Dict) Each(fn func(key, value, meta []byte) bool) {
 func (d *Dict) eachOf(words []word, fn func(key, value, meta []byte) bool) bool {
 	var batch [32]struct{ key, value, meta []byte }
 	for len(words) > 0 {
-		n, at := 0, 0
+		n := 0
+		at := 0
 		for ; at < len(words) && n < len(batch); at++ {
 			if w := words[at]; w != 0 {
 				b := &batch[n]
@@ -91,7 +92,8 @@ func (x *segments) clone() segments {
 	c.dir = make([]*segment, len(x.dir))
 	x.each(func(s *segment) bool {
 		twin := *s
-		twin.words, twin.overflow = slices.Clone(s.words), slices.Clone(s.overflow)
+		twin.words = slices.Clone(s.words)
+		twin.overflow = slices.Clone(s.overflow)
 		c.add(&twin)
 		return true
 	})

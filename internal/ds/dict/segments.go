@@ -160,7 +160,8 @@ func (x *segments) drop(s *segment) {
 func (x *segments) double() {
 	dir := make([]*segment, 2<<x.bits)
 	for i, s := range x.dir {
-		dir[2*i], dir[2*i+1] = s, s
+		dir[2*i] = s
+		dir[2*i+1] = s
 	}
 	x.dir = dir
 	x.bits++
@@ -208,7 +209,8 @@ func (x *segments) span() int { return max(len(x.list), 1) * x.stride() }
 // wordAt returns the contents of slot i, or 0 if the slot is empty. Slots are numbered across all segments, from 0
 // to x.span()-1.
 func (x *segments) wordAt(i int) word {
-	s, n := &x.one, x.stride()
+	s := &x.one
+	n := x.stride()
 	if x.bits > 0 {
 		s = x.list[i/n]
 	}

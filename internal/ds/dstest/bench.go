@@ -25,7 +25,8 @@ func measure(b *testing.B, n int, setup Setup) {
 	for i := range members {
 		members[i] = fmt.Appendf(nil, "key:%012d", i)
 	}
-	r, order := rand.New(rand.NewPCG(1, 2)), make([]byte, 0, size*calls)
+	r := rand.New(rand.NewPCG(1, 2))
+	order := make([]byte, 0, size*calls)
 	for range calls {
 		order = append(order, members[r.IntN(n)]...)
 	}

@@ -79,7 +79,8 @@ func Uniform[K comparable](t testing.TB, counts map[K]int, n int) {
 	for _, c := range counts {
 		total += c
 	}
-	want, chi := float64(total)/float64(n), 0.0
+	want := float64(total) / float64(n)
+	chi := 0.0
 	for _, c := range counts {
 		chi += (float64(c) - want) * (float64(c) - want) / want
 	}
@@ -102,13 +103,15 @@ type Scanner interface {
 func CheckScan(t *testing.T, newOne func() Scanner) {
 	for seed := range uint64(8) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		c, unseen := newOne(), map[string]bool{}
+		c := newOne()
+		unseen := map[string]bool{}
 		for i := range 50 + r.IntN(300) {
 			name := fmt.Sprintf("stays%d", i)
 			unseen[name] = true
 			c.Add([]byte(name))
 		}
-		size, goal := 0, r.IntN(5000)
+		size := 0
+		goal := r.IntN(5000)
 		for cursor, calls := uint64(0), 0; calls == 0 || cursor != 0; calls++ {
 			cursor = c.Scan(cursor, func(name []byte) { delete(unseen, string(name)) })
 			if r.IntN(20) == 0 {

@@ -53,8 +53,10 @@ func (a *Area) narrow(radius float64) {
 // points can then no longer be in the result.
 func (a *Area) Narrow(radius float64) {
 	b := *a
-	if b.narrow(radius); b.lat < a.lat {
-		a.lat, a.lon = b.lat, min(a.lon, b.lon)
+	b.narrow(radius)
+	if b.lat < a.lat {
+		a.lat = b.lat
+		a.lon = min(a.lon, b.lon)
 	}
 }
 
@@ -73,7 +75,8 @@ func lonSpan(angle, lat float64) float64 {
 // outside the area.
 func (a *Area) Find(score float64) (p Point, meters float64, ok bool) {
 	row, col := split(scoreBits(score))
-	if p.Lat = midpoint(row, MaxLat); math.Abs(p.Lat-a.center.Lat) > a.lat {
+	p.Lat = midpoint(row, MaxLat)
+	if math.Abs(p.Lat-a.center.Lat) > a.lat {
 		return p, 0, false
 	}
 	p.Lon = midpoint(col, MaxLon)

@@ -11,7 +11,8 @@ func Distance(a, b Point) float64 {
 	if v == 0 {
 		return latDistance(a.Lat, b.Lat)
 	}
-	south, north := radians(a.Lat), radians(b.Lat)
+	south := radians(a.Lat)
+	north := radians(b.Lat)
 	u := sin((north - south) / 2)
 	h := float64(u*u) + float64(cos(south)*cos(north)*v*v)
 	return 2 * earthRadius * asin(math.Sqrt(min(h, 1)))

@@ -31,7 +31,8 @@ func At(score float64) Point {
 // midpoint returns the center, in degrees, of row or column i of the finest grid, which spans -limit to limit.
 func midpoint(i uint32, limit float64) float64 {
 	size := 2 * limit / (1 << maxStep)
-	from, to := float64(float64(i)*size)-limit, float64(float64(i+1)*size)-limit
+	from := float64(float64(i)*size) - limit
+	to := float64(float64(i+1)*size) - limit
 	return min(max((from+to)/2, -limit), limit)
 }
 

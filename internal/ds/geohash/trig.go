@@ -74,7 +74,8 @@ func sin(x float64) float64 {
 
 // cos returns the cosine of x, for x in [-3π/4, 3π/4].
 func cos(x float64) float64 {
-	if x = math.Abs(x); x <= math.Pi/4 {
+	x = math.Abs(x)
+	if x <= math.Pi/4 {
 		return cosine(pair{x, 0})
 	}
 	return sine(subtractFrom(piHi/2, piLo/2, x)).hi

@@ -33,7 +33,8 @@ func (h *Hash) grow() {
 		table.Put(f, dict.Hash(f), v)
 		return true
 	})
-	h.small, h.table = packed.Seq{}, table
+	h.small = packed.Seq{}
+	h.table = table
 }
 
 // shrink converts the hash from a hash table to a packed sequence.

@@ -10,7 +10,8 @@ const (
 // pair returns the two bytes that contain a dense register, their offset in s, and the register's bit offset within
 // them. For the last register, the second byte is 0.
 func (s Sketch) pair(register int) (at int, two uint16, shift int) {
-	at, shift = headerSize+register*width/8, register*width%8
+	at = headerSize + register*width/8
+	shift = register * width % 8
 	two = uint16(s[at])
 	if at+1 < len(s) {
 		two |= uint16(s[at+1]) << 8

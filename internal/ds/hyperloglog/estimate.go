@@ -56,7 +56,8 @@ func tau(x float64) float64 {
 	if x == 0 || x == 1 {
 		return 0
 	}
-	y, z := 1.0, 1-x
+	y := 1.0
+	z := 1 - x
 	for before := -1.0; before != z; {
 		x = math.Sqrt(x)
 		before = z
@@ -70,7 +71,8 @@ func sigma(x float64) float64 {
 	if x == 1 {
 		return math.Inf(1)
 	}
-	y, z := 1.0, x
+	y := 1.0
+	z := x
 	for before := -1.0; before != z; {
 		x *= x
 		before = z

@@ -10,7 +10,8 @@ import (
 // SelfTest adds the same 100,000 elements to a sparse and a dense sketch. It returns an error if their registers
 // differ or an estimate is outside the expected error bound.
 func SelfTest() error {
-	s, d := New(), New()
+	s := New()
+	d := New()
 	d, err := d.Dense()
 	if err != nil {
 		return err

@@ -46,7 +46,8 @@ func (s Sketch) each(visit func(rank uint8, first, n int)) error {
 			return ErrCorrupt
 		}
 		visit(rank, first, n)
-		b, first = b[size:], first+n
+		b = b[size:]
+		first += n
 	}
 	if first != Count {
 		return ErrCorrupt
@@ -63,7 +64,9 @@ func (s Sketch) raiseSparse(register int, rank uint8, limit int) (_ Sketch, chan
 	if rank > maxRank {
 		return s.promote(register, rank)
 	}
-	at, before, first := headerSize, headerSize, 0
+	at := headerSize
+	before := headerSize
+	first := 0
 	for {
 		if at >= len(s) {
 			return s, false, ErrCorrupt
@@ -73,7 +76,9 @@ func (s Sketch) raiseSparse(register int, rank uint8, limit int) (_ Sketch, chan
 		case size == 0:
 			return s, false, ErrCorrupt
 		case register >= first+n:
-			before, at, first = at, at+size, first+n
+			before = at
+			at += size
+			first += n
 			continue
 		case was >= rank:
 			return s, false, nil

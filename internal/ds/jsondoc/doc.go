@@ -100,11 +100,13 @@ func (e *Edit) Growth(root Value) (n int64, ok bool) {
 // It takes time proportional to the depth of e.At, to the number of elements that it adds, removes or moves, and to
 // the length of an extended string. The first edit after Parse or Clone also copies the containers along e.At.
 func (d *Doc) Apply(e Edit) (undo Edit) {
-	at, last := e.At, Step{}
+	at := e.At
+	last := Step{}
 	switch {
 	case e.Op == Put && len(at) == 0:
 		undo = Edit{Op: Put, Values: []Value{d.root}}
-		d.root, d.made = e.Values[0], true
+		d.root = e.Values[0]
+		d.made = true
 		return undo
 	case e.Op == Put, e.Op == Remove, e.Op == reinsert:
 		at, last, _ = at.Split()
@@ -142,7 +144,8 @@ func (d *Doc) own(v *Value) *node {
 // edit makes the edit e on *v, which is the parent of e.At if the edit concerns the step last.
 func (d *Doc) edit(v *Value, last Step, e *Edit) (undo Edit) {
 	if e.Op == Extend {
-		old, more := *v, e.Values[0]
+		old := *v
+		more := e.Values[0]
 		s := old.Str() + more.Str()
 		*v = Value{String, old.escapes + more.escapes, uint64(len(s)), unsafe.Pointer(unsafe.StringData(s))}
 		return Edit{Op: Put, Values: []Value{old}}
@@ -159,7 +162,8 @@ func (d *Doc) edit(v *Value, last Step, e *Edit) (undo Edit) {
 	case i >= 0:
 		return Edit{Op: Put, Values: []Value{n.set(i, e.Values[0])}}
 	}
-	if n.add(strings.Clone(last.Name), e.Values[0]); e.Op == reinsert {
+	n.add(strings.Clone(last.Name), e.Values[0])
+	if e.Op == reinsert {
 		n.swap(e.Index, len(n.names)-1)
 	}
 	return Edit{Op: Remove}
@@ -182,7 +186,8 @@ func (n *node) splice(i, count int, values []Value) (removed []Value) {
 func (n *node) swap(i, j int) {
 	n.names[i], n.names[j], n.values[i], n.values[j] = n.names[j], n.names[i], n.values[j], n.values[i]
 	if n.index != nil {
-		n.index[n.names[i]], n.index[n.names[j]] = i, j
+		n.index[n.names[i]] = i
+		n.index[n.names[j]] = j
 	}
 }
 
@@ -190,9 +195,11 @@ func (n *node) swap(i, j int) {
 func (n *node) remove(i int) Value {
 	last := len(n.names) - 1
 	n.swap(i, last)
-	name, v := n.names[last], n.values[last]
+	name := n.names[last]
+	v := n.values[last]
 	delete(n.index, name)
-	n.names, n.values = slices.Delete(n.names, last, last+1), slices.Delete(n.values, last, last+1)
+	n.names = slices.Delete(n.names, last, last+1)
+	n.values = slices.Delete(n.values, last, last+1)
 	n.size -= sizeOfName(name) + v.Size()
 	n.shrink()
 	return v
@@ -201,7 +208,8 @@ func (n *node) remove(i int) Value {
 // shrink releases the memory of a container that uses a small part of its capacity.
 func (n *node) shrink() {
 	if 3*len(n.values) < cap(n.values) {
-		n.values, n.names = append([]Value(nil), n.values...), append([]string(nil), n.names...)
+		n.values = append([]Value(nil), n.values...)
+		n.names = append([]string(nil), n.names...)
 		n.reindex()
 	}
 }
@@ -213,7 +221,9 @@ func AppendMerge(edits []Edit, l Location, target, patch Value) []Edit {
 	}
 	members := target.Len()
 	for i := range patch.Len() {
-		name, v, old := patch.Name(i), patch.At(i), Value{}
+		name := patch.Name(i)
+		v := patch.At(i)
+		old := Value{}
 		at := target.Find(name)
 		switch {
 		case v.kind != Null && at >= 0:

@@ -39,7 +39,8 @@ func AppendString(dst []byte, s string) []byte {
 		if e == 0 {
 			continue
 		}
-		dst, start = append(append(dst, s[start:i]...), '\\', e), i+1
+		dst = append(append(dst, s[start:i]...), '\\', e)
+		start = i + 1
 		if e == 'u' {
 			dst = append(dst, '0', '0', hex[s[i]>>4], hex[s[i]&15])
 		}
@@ -56,7 +57,8 @@ func appendFloat(dst []byte, f float64) []byte {
 		exponent, _ := strconv.Atoi(string(dst[at:]))
 		return strconv.AppendInt(dst[:at], int64(exponent), 10)
 	}
-	if dst = strconv.AppendFloat(dst, f, 'f', -1, 64); bytes.IndexByte(dst[start:], '.') < 0 {
+	dst = strconv.AppendFloat(dst, f, 'f', -1, 64)
+	if bytes.IndexByte(dst[start:], '.') < 0 {
 		dst = append(dst, ".0"...)
 	}
 	return dst
@@ -113,13 +115,15 @@ func (s *Style) append(dst []byte, v Value, depth int) []byte {
 		}
 		return AppendString(dst, v.Str())
 	}
-	n, brackets := v.node(), [...]string{Array: "[]", Object: "{}"}[v.kind]
+	n := v.node()
+	brackets := [...]string{Array: "[]", Object: "{}"}[v.kind]
 	dst = append(dst, brackets[0])
 	for i, child := range n.values {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		if dst = s.breakLine(dst, depth+1); v.kind == Object {
+		dst = s.breakLine(dst, depth+1)
+		if v.kind == Object {
 			dst = append(append(AppendString(dst, n.names[i]), ':'), s.Space...)
 		}
 		dst = s.append(dst, child, depth+1)

@@ -40,7 +40,8 @@ func (l Location) Cut() (s Step, rest Location, ok bool) {
 	if size <= 0 || tag/2 > math.MaxInt32 {
 		return s, nil, false
 	}
-	n, rest := int(tag/2), l[size:]
+	n := int(tag / 2)
+	rest = l[size:]
 	switch {
 	case tag%2 == 0:
 		return Step{Index: n}, rest, true

@@ -31,7 +31,8 @@ func (e *SyntaxError) Error() string {
 func Parse(text []byte, maxDepth int) (Value, error) {
 	p := parser{text: text, depth: maxDepth}
 	v := p.value()
-	if p.skipSpace(); p.err == nil && p.pos < len(text) {
+	p.skipSpace()
+	if p.err == nil && p.pos < len(text) {
 		p.fail("trailing characters")
 	}
 	if p.err != nil {
@@ -121,30 +122,39 @@ func (p *parser) word(word string, v Value) Value {
 
 // container parses an array or object, which begins with the byte open.
 func (p *parser) container(open byte) Value {
-	kind, end, construct := Array, byte(']'), "a list"
+	kind := Array
+	end := byte(']')
+	construct := "a list"
 	if open == '{' {
-		kind, end, construct = Object, '}', "an object"
+		kind = Object
+		end = '}'
+		construct = "an object"
 	}
-	if p.depth--; p.depth < 0 {
+	p.depth--
+	if p.depth < 0 {
 		p.fail("recursion limit exceeded")
 		return Value{}
 	}
 	p.pos++
-	values, names := len(p.values), len(p.names)
+	values := len(p.values)
+	names := len(p.names)
 	for c := p.skipSpace(); c != end && p.err == nil; c = p.skipSpace() {
 		switch {
 		case p.pos >= len(p.text), len(p.values) > values && c != ',':
 			p.expect("expected `,` or `"+string(end)+"`", construct)
 		case len(p.values) > values:
-			if p.pos++; p.skipSpace() == end {
+			p.pos++
+			if p.skipSpace() == end {
 				p.fail("trailing comma")
 			}
 		}
 		p.member(kind)
 	}
-	p.pos, p.depth = p.pos+1, p.depth+1
+	p.pos++
+	p.depth++
 	v := Value{kind: kind, p: unsafe.Pointer(newNode(p.names[names:], p.values[values:]))}
-	p.values, p.names = p.values[:values], p.names[:names]
+	p.values = p.values[:values]
+	p.names = p.names[:names]
 	p.checkSize(v.Size())
 	return v
 }
@@ -163,17 +173,20 @@ func (p *parser) member(kind Kind) {
 			p.expect("key must be a string", "a value")
 			return
 		}
-		if name = p.str(); p.skipSpace() != ':' {
+		name = p.str()
+		if p.skipSpace() != ':' {
 			p.expect("expected `:`", "an object")
 		}
 		p.pos++
 		p.size += nameSize + int64(len(name))
 	}
-	if p.checkSize(p.size); p.err != nil {
+	p.checkSize(p.size)
+	if p.err != nil {
 		return
 	}
 	v := p.value()
-	if p.values = append(p.values, v); kind == Object {
+	p.values = append(p.values, v)
+	if kind == Object {
 		p.names = append(p.names, name)
 	}
 }
@@ -188,7 +201,8 @@ func newNode(names []string, values []Value) *node {
 		}
 		return n
 	}
-	n.names, n.values = make([]string, 0, len(names)), make([]Value, 0, len(names))
+	n.names = make([]string, 0, len(names))
+	n.values = make([]Value, 0, len(names))
 	if len(names) > maxScanned {
 		n.index = make(map[string]int, len(names))
 	}
@@ -230,7 +244,8 @@ func (p *parser) number() Value {
 		p.digits()
 	}
 	if p.peek()|0x20 == 'e' {
-		if p.pos++; p.peek() == '+' || p.peek() == '-' {
+		p.pos++
+		if p.peek() == '+' || p.peek() == '-' {
 			p.pos++
 		}
 		p.digits()
@@ -307,7 +322,8 @@ func Unescape(b []byte, quote byte) (r rune, n int) {
 	if i := bytes.IndexByte([]byte(`\/bfnrt`), b[1]); i >= 0 {
 		return rune("\\/\b\f\n\r\t"[i]), 2
 	}
-	switch r = hexEscape(b); {
+	r = hexEscape(b)
+	switch {
 	case b[1] == quote:
 		return rune(quote), 2
 	case r < 0:
@@ -315,7 +331,8 @@ func Unescape(b []byte, quote byte) (r rune, n int) {
 	case !utf16.IsSurrogate(r):
 		return r, 6
 	}
-	if r = utf16.DecodeRune(r, hexEscape(b[6:])); r == utf8.RuneError {
+	r = utf16.DecodeRune(r, hexEscape(b[6:]))
+	if r == utf8.RuneError {
 		return 0, 0
 	}
 	return r, 12

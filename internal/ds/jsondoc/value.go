@@ -235,7 +235,8 @@ func (v Value) exact() *big.Float {
 
 // add appends a member whose name is new.
 func (n *node) add(name string, v Value) {
-	n.names, n.values = append(n.names, name), append(n.values, v)
+	n.names = append(n.names, name)
+	n.values = append(n.values, v)
 	n.size += sizeOfName(name) + v.Size()
 	switch {
 	case n.index != nil:
@@ -247,7 +248,8 @@ func (n *node) add(name string, v Value) {
 
 // reindex builds or drops the index of an object, according to its number of members.
 func (n *node) reindex() {
-	if n.index = nil; len(n.names) <= maxScanned {
+	n.index = nil
+	if len(n.names) <= maxScanned {
 		return
 	}
 	n.index = make(map[string]int, len(n.names))
@@ -258,7 +260,8 @@ func (n *node) reindex() {
 
 // set replaces value i and returns the old one.
 func (n *node) set(i int, v Value) (old Value) {
-	old, n.values[i] = n.values[i], v
+	old = n.values[i]
+	n.values[i] = v
 	n.size += v.Size() - old.Size()
 	return old
 }

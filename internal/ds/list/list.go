@@ -118,7 +118,8 @@ func (l *List) prepareWrite(block int) {
 // prepareWriteEnd saves the block at one end of the list for a snapshot iteration in progress, before the block is
 // modified. It saves the last block if back is true, and the first block otherwise.
 func (l *List) prepareWriteEnd(back bool) {
-	if n := l.blocks.Len(); back {
+	n := l.blocks.Len()
+	if back {
 		l.prepareWrite(n - 1)
 	} else {
 		l.prepareWrite(0)
@@ -144,8 +145,10 @@ func (l *List) reserve(b *block, back bool, n int) *block {
 		b = nil // the new block starts small, because the next element may be long too
 	}
 	if b != nil {
-		if size = l.grownSize(b, n); size == 0 && b.Len() > 0 {
-			b, size = nil, int(min(max(l.bytes/8, maxBlock/8), maxBlock))
+		size = l.grownSize(b, n)
+		if size == 0 && b.Len() > 0 {
+			b = nil
+			size = int(min(max(l.bytes/8, maxBlock/8), maxBlock))
 		}
 	}
 	if b == nil {
@@ -186,7 +189,8 @@ func (l *List) addEnd(back bool) *block {
 // the current size if a quarter of the buffer would still be free afterwards, and otherwise a larger size.
 // grownSize returns 0 if b cannot grow enough, in which case the element belongs in a new block.
 func (l *List) grownSize(b *block, n int) int {
-	size, need := int(b.Bytes()), b.SizeWith(n)
+	size := int(b.Bytes())
+	need := b.SizeWith(n)
 	switch {
 	case need <= size/4*3:
 		return size
@@ -199,7 +203,8 @@ func (l *List) grownSize(b *block, n int) int {
 // find returns the index of the block that holds element i, and the element's index in that block.
 func (l *List) find(i int) (at, in int) {
 	index := l.blocks.At(0).start + i
-	low, high := 0, l.blocks.Len()-1
+	low := 0
+	high := l.blocks.Len() - 1
 	if last := l.blocks.At(high); index-last.start >= 0 { // subtract, because positions may overflow
 		return high, index - last.start
 	}
@@ -379,7 +384,8 @@ func (l *List) DeleteAll(indexes []int) {
 	if l.visit != nil {
 		l.visit.saveAll() // no more work than the loop below
 	}
-	first, kept := 0, 0
+	first := 0
+	kept := 0
 	for i := range l.blocks.Len() {
 		b := l.blocks.At(i)
 		n := b.Len()

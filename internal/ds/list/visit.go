@@ -53,7 +53,8 @@ func (l *List) visitFrom(fixed bool, atOnce int) *Visit {
 		}
 		v.blocks = l.blocks.Clone()
 	default:
-		v.list, l.visit = l, v
+		v.list = l
+		l.visit = v
 	}
 	return v
 }
@@ -90,7 +91,8 @@ func (v *Visit) take() block {
 		if !isSaved {
 			b = v.share(s.from)
 		}
-		s.from, s.orig = s.from+1, s.orig+1
+		s.from++
+		s.orig++
 		if s.from == s.to {
 			v.spans = v.spans[1:]
 		}
@@ -125,7 +127,9 @@ func (v *Visit) Each(fn func(element []byte)) {
 // v remains readable as long as the list is not modified in place.
 func (v *Visit) Close() {
 	if v.list != nil {
-		v.blocks, v.list.visit, v.list = v.list.blocks, nil, nil
+		v.blocks = v.list.blocks
+		v.list.visit = nil
+		v.list = nil
 	}
 }
 

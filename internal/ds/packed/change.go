@@ -21,7 +21,8 @@ func (s *Seq) CanPush(back bool, n int) bool {
 
 // Push adds a copy of b at the back or the front. CanPush must be true.
 func (s *Seq) Push(back bool, b []byte) {
-	i, at := 0, int(s.tail)
+	i := 0
+	at := int(s.tail)
 	if back {
 		i = s.Len()
 		s.tail += uint32(len(b))
@@ -84,13 +85,15 @@ func (s *Seq) Set(i int, b []byte) {
 		*s = s.with(i, b)
 		return
 	}
-	at, old := s.offset(i), s.length(i)
+	at := s.offset(i)
+	old := s.length(i)
 	if old != len(b) {
 		if more := len(b) - old; more > 0 && !s.CanPush(true, len(b)) {
 			s.reserve(true, len(b))
 			at = s.offset(i)
 		}
-		mem, tail := s.mem(), int(s.tail)+len(b)-old
+		mem := s.mem()
+		tail := int(s.tail) + len(b) - old
 		copy(mem[at+len(b):max(tail, int(s.tail))], mem[at+old:s.tail])
 		s.tail = uint32(tail)
 		s.setLength(i, len(b))
@@ -116,7 +119,8 @@ func (s *Seq) with(i int, b []byte) (c Seq) {
 
 // Delete removes n elements starting at index i.
 func (s *Seq) Delete(i, n int) {
-	gone, left := s.sum(i, i+n), s.Len()-n
+	gone := s.sum(i, i+n)
+	left := s.Len() - n
 	switch i {
 	case 0:
 		s.head += uint32(gone)
@@ -125,7 +129,8 @@ func (s *Seq) Delete(i, n int) {
 		s.tail -= uint32(gone)
 	default:
 		s.unshare()
-		mem, at := s.mem(), s.offset(i)
+		mem := s.mem()
+		at := s.offset(i)
 		copy(mem[at:], mem[at+gone:s.tail])
 		s.tail -= uint32(gone)
 		copy(mem[s.end(left):s.end(i)], mem[s.end(s.Len()):s.end(i+n)])
@@ -145,7 +150,8 @@ func (s *Seq) Pop(back bool) []byte {
 		s.tail -= uint32(n)
 		at = int(s.tail)
 	} else {
-		at, n = int(s.head), s.length(0)
+		at = int(s.head)
+		n = s.length(0)
 		s.head += uint32(n)
 		s.skip++
 	}
@@ -157,7 +163,10 @@ func (s *Seq) Pop(back bool) []byte {
 // width of the length fields.
 func (s *Seq) resetIfEmpty() {
 	if s.n == 0 {
-		s.head, s.tail, s.skip, s.wide = 0, 0, 0, false
+		s.head = 0
+		s.tail = 0
+		s.skip = 0
+		s.wide = false
 	}
 }
 
@@ -203,22 +212,26 @@ func (s *Seq) Resize(back bool, size, n int) {
 	if back {
 		return
 	}
-	free, w := int(s.size)-s.used(), s.width()
+	free := int(s.size) - s.used()
+	w := s.width()
 	lens := free / (n + w)
 	mem := s.mem()
 	copy(mem[s.end(s.Len())-lens*w:], mem[s.end(s.Len()):])
 	s.skip = uint32(lens)
 	at := free - lens*w
 	copy(mem[at:], mem[:s.tail])
-	s.head, s.tail = uint32(at), uint32(at)+s.tail
+	s.head = uint32(at)
+	s.tail = uint32(at) + s.tail
 }
 
 // copyFrom fills s with the elements of src, in a new buffer of size bytes, rounded up to Go's allocation size
 // class.
 func (s *Seq) copyFrom(src *Seq, size int) {
 	mem := append([]byte(nil), make([]byte, size)...)
-	s.first, s.size = unsafe.SliceData(mem), uint32(cap(mem))
-	s.n, s.tail = src.n, uint32(src.Data())
+	s.first = unsafe.SliceData(mem)
+	s.size = uint32(cap(mem))
+	s.n = src.n
+	s.tail = uint32(src.Data())
 	if src.size == 0 {
 		return
 	}

@@ -37,7 +37,8 @@ func (d *Deque[T]) PushFront(v T) {
 // shift moves the items within the underlying slice, reallocating it if necessary. The parameter free is the number
 // of unused slots to leave before the first item.
 func (d *Deque[T]) shift(free int) {
-	n, old := d.Len(), d.items
+	n := d.Len()
+	old := d.items
 	next := old[:cap(old)]
 	if free+n > len(next) || free == 0 && n == len(next) {
 		next = make([]T, free+n, free+n+n/2+1)
@@ -47,7 +48,8 @@ func (d *Deque[T]) shift(free int) {
 	copy(next[free:], old[d.head:])
 	clear(next[:free])
 	clear(old[min(free+n, len(old)):])
-	d.items, d.head = next, free
+	d.items = next
+	d.head = free
 }
 
 // Insert inserts v at index i and shifts the following items. O(n).
@@ -76,9 +78,11 @@ func (d *Deque[T]) Delete(i, n int) {
 	}
 	switch n := d.Len(); {
 	case n == 0:
-		d.items, d.head = d.items[:0], 0
+		d.items = d.items[:0]
+		d.head = 0
 	case cap(d.items) > minShrink && n < cap(d.items)/4:
-		d.items, d.head = append(make([]T, 0, 2*n), d.items[d.head:]...), 0
+		d.items = append(make([]T, 0, 2*n), d.items[d.head:]...)
+		d.head = 0
 	}
 }
 

@@ -235,7 +235,8 @@ func Elements(b []byte) (elements []byte, n int, reason string) {
 	if len(b) < ListpackHeader || uint64(binary.LittleEndian.Uint32(b)) != uint64(len(b)) || b[len(b)-1] != listpackEnd {
 		return nil, 0, "listpack has an invalid size header or terminator"
 	}
-	if n = int(binary.LittleEndian.Uint16(b[4:])); n == math.MaxUint16 {
+	n = int(binary.LittleEndian.Uint16(b[4:]))
+	if n == math.MaxUint16 {
 		n = -1
 	}
 	return b[listpackHead : len(b)-1], n, ""

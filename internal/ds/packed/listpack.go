@@ -63,7 +63,8 @@ func Integer(b []byte) (v int64, ok bool) {
 	}
 	u := uint64(0)
 	for _, c := range digits {
-		if c -= '0'; c > 9 {
+		c -= '0'
+		if c > 9 {
 			return 0, false
 		}
 		u = u*10 + uint64(c)

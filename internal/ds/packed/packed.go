@@ -76,7 +76,8 @@ func (s *Seq) end(i int) int { return int(s.size) - (int(s.skip)+i)*s.width() }
 
 // length returns the length of element i.
 func (s *Seq) length(i int) int {
-	mem, end := s.mem(), s.end(i)
+	mem := s.mem()
+	end := s.end(i)
 	if s.wide {
 		return int(binary.LittleEndian.Uint32(mem[end-4:]))
 	}
@@ -84,7 +85,8 @@ func (s *Seq) length(i int) int {
 }
 
 func (s *Seq) setLength(i, n int) {
-	mem, end := s.mem(), s.end(i)
+	mem := s.mem()
+	end := s.end(i)
 	if s.wide {
 		binary.LittleEndian.PutUint32(mem[end-4:], uint32(n))
 	} else {
@@ -110,7 +112,8 @@ func sumBytes(b []byte) (n int) {
 	for len(b) >= 16 {
 		lanes := uint64(0)
 		for batch := b[:min(len(b), 1024)]; len(batch) >= 16; batch = batch[16:] {
-			x, y := binary.LittleEndian.Uint64(batch), binary.LittleEndian.Uint64(batch[8:])
+			x := binary.LittleEndian.Uint64(batch)
+			y := binary.LittleEndian.Uint64(batch[8:])
 			lanes += x&odd + x>>8&odd + y&odd + y>>8&odd
 		}
 		n += int(lanes&0xffff + lanes>>16&0xffff + lanes>>32&0xffff + lanes>>48)
@@ -150,7 +153,8 @@ func (s *Seq) Each(i int, forward bool, fn func(b []byte) bool) bool {
 		}
 		return true
 	}
-	mem, at := s.mem(), s.offset(i)
+	mem := s.mem()
+	at := s.offset(i)
 	for ; i < s.Len(); i++ {
 		end := at + s.length(i)
 		if !fn(mem[at:end:end]) {
@@ -171,8 +175,10 @@ func (s *Seq) Index(b []byte, step int) int {
 	if s.wide || len(b) == 0 {
 		return s.indexAny(b, 1)
 	}
-	mem, at := s.mem(), int(s.head)
-	last, lens := b[len(b)-1], s.lens()
+	mem := s.mem()
+	at := int(s.head)
+	last := b[len(b)-1]
+	lens := s.lens()
 	for p := len(lens) - 1; p >= 0; p-- {
 		n := int(lens[p])
 		if n == len(b) && mem[at+n-1] == last && string(mem[at:at+n]) == string(b) {
@@ -188,13 +194,16 @@ func (s *Seq) Index(b []byte, step int) int {
 // O(n).
 func (s *Seq) Pair(b []byte) (i int, next []byte) {
 	if s.wide || len(b) == 0 {
-		if i = s.indexAny(b, 2); i < 0 {
+		i = s.indexAny(b, 2)
+		if i < 0 {
 			return i, nil
 		}
 		return i, s.At(i + 1)
 	}
-	mem, at := s.mem(), int(s.head)
-	last, lens := b[len(b)-1], s.lens()
+	mem := s.mem()
+	at := int(s.head)
+	last := b[len(b)-1]
+	lens := s.lens()
 	for p := len(lens) - 1; p > 0; p -= 2 {
 		n := int(lens[p])
 		if n == len(b) && mem[at+n-1] == last {

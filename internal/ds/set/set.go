@@ -40,7 +40,8 @@ func New(first []byte, lim Limits) *Set {
 	}
 	s.form = listpack
 	if len(first) > lim.MaxSize || lim.Packed == 0 {
-		s.form, s.big = hashtable, new(dict.Dict)
+		s.form = hashtable
+		s.big = new(dict.Dict)
 	}
 	return s
 }

@@ -17,7 +17,8 @@ func Equal(a, b []byte) bool {
 // Copy copies src to dst, which must have the same length. They may overlap.
 func Copy(dst, src []byte) {
 	if n := len(src); 8 <= n && n <= 16 {
-		first, last := binary.LittleEndian.Uint64(src), binary.LittleEndian.Uint64(src[n-8:n])
+		first := binary.LittleEndian.Uint64(src)
+		last := binary.LittleEndian.Uint64(src[n-8 : n])
 		binary.LittleEndian.PutUint64(dst, first)
 		binary.LittleEndian.PutUint64(dst[n-8:n], last)
 		return

@@ -17,10 +17,12 @@ const (
 // allocPadded returns a free block of a class above c, whose blocks have size bytes, or 0 if there is none.
 func (h *Heap) allocPadded(c, size int) Ref {
 	for padding := longClassStep; padding <= maxPadding && h.visit == nil; padding += longClassStep {
-		if c++; c < len(h.free) && h.free[c] != 0 {
+		c++
+		if c < len(h.free) && h.free[c] != 0 {
 			r := h.free[c]
 			b := h.Block(r)
-			h.free[c], h.padded = Ref(binary.LittleEndian.Uint32(b[unit:])), true
+			h.free[c] = Ref(binary.LittleEndian.Uint32(b[unit:]))
+			h.padded = true
 			markFree(b[size:], padding)
 			b[size+3] = paddingMark
 			return r

@@ -205,7 +205,8 @@ func (h *Heap) resize(i, size int) {
 	size = min(max(size, minChunk), chunkSize)
 	var b []byte
 	if size == chunkSize && h.recycled != nil {
-		b, h.recycled = h.recycled[:], nil
+		b = h.recycled[:]
+		h.recycled = nil
 	} else {
 		b = append(b, make([]byte, size)...)
 	}
@@ -241,7 +242,9 @@ func (h *Heap) freeTail() {
 // size in allocation units.
 func markFree(b []byte, size int) {
 	b[0] = Free
-	b[1], b[2], b[3] = byte(size/unit), byte(size/unit>>8), 0
+	b[1] = byte(size / unit)
+	b[2] = byte(size / unit >> 8)
+	b[3] = 0
 }
 
 // release pushes block r, whose memory is b, onto the free list of its size class.
@@ -364,7 +367,8 @@ func (h *Heap) Fragmented() bool {
 	if h.Compacting() {
 		return !h.Visited()
 	}
-	free, limit := h.reserved-h.used, max(h.used/6, smallHeap/2)
+	free := h.reserved - h.used
+	limit := max(h.used/6, smallHeap/2)
 	if free <= limit || h.Visited() || len(h.chunks) == 0 {
 		return false
 	}
@@ -379,8 +383,13 @@ func (h *Heap) Visited() bool { return h.visit != nil }
 // chunks. The owner must then call Evacuate repeatedly to move the live blocks out of the old chunks.
 func (h *Heap) StartCompaction() {
 	h.freeTail()
-	h.old, h.chunks, h.first, h.free, h.end = slices.Clone(h.chunks), nil, nil, nil, 0 // a view may share the slice
-	h.viewed, h.padded = false, false
+	h.old = slices.Clone(h.chunks)
+	h.chunks = nil
+	h.first = nil
+	h.free = nil
+	h.end = 0 // a view may share the slice
+	h.viewed = false
+	h.padded = false
 	h.era ^= eraBit
 }
 
@@ -401,7 +410,8 @@ func (h *Heap) Evacuate(length func(block []byte) int, moved func(from, to Ref, 
 		i--
 	}
 	if i < 0 {
-		h.old, h.recycled = nil, nil
+		h.old = nil
+		h.recycled = nil
 		return nil
 	}
 	chunk := h.old[i]
@@ -426,7 +436,8 @@ func (h *Heap) Evacuate(length func(block []byte) int, moved func(from, to Ref, 
 	h.old[i] = nil
 	h.reserved -= int64(len(chunk))
 	if i == 0 {
-		h.old, h.recycled = nil, nil
+		h.old = nil
+		h.recycled = nil
 	}
 	return chunk
 }
@@ -434,12 +445,17 @@ func (h *Heap) Evacuate(length func(block []byte) int, moved func(from, to Ref, 
 // Clone returns a deep copy of the heap, in which the same references are valid.
 func (h *Heap) Clone() Heap {
 	c := *h
-	c.visit, c.recycled, c.viewed = nil, nil, false
-	c.chunks, c.old, c.large = cloneAll(h.chunks), cloneAll(h.old), cloneAll(h.large)
+	c.visit = nil
+	c.recycled = nil
+	c.viewed = false
+	c.chunks = cloneAll(h.chunks)
+	c.old = cloneAll(h.old)
+	c.large = cloneAll(h.large)
 	if len(c.chunks) > 0 {
 		c.first = c.chunks[0]
 	}
-	c.free, c.spare = slices.Clone(h.free), slices.Clone(h.spare)
+	c.free = slices.Clone(h.free)
+	c.spare = slices.Clone(h.spare)
 	return c
 }
 

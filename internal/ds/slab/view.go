@@ -24,7 +24,8 @@ func (h *Heap) Viewed() bool { return h.viewed }
 // chunks. The memory may be modified concurrently, so the caller must validate what it reads.
 func (v *View) Block(r Ref) []byte {
 	at := uint(r ^ v.era)
-	i, from := at>>chunkBits, at&(1<<chunkBits-1)*unit
+	i := at >> chunkBits
+	from := at & (1<<chunkBits - 1) * unit
 	if i >= uint(len(v.chunks)) || from >= uint(len(v.chunks[i])) {
 		return nil
 	}

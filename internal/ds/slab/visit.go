@@ -90,14 +90,16 @@ func (v *Visit) Next(used Blocks, n int) (read Blocks, more bool) {
 	for more = true; more && n > 0 && v.saved.size-size < maxBlock; n-- {
 		more = v.step()
 	}
-	read, v.saved = v.saved, Blocks{}
+	read = v.saved
+	v.saved = Blocks{}
 	return read, more || len(read.large) > 0
 }
 
 // recycle keeps one buffer of a batch that the caller has finished with, for reuse by the next batch.
 func (v *Visit) recycle(used Blocks) {
 	if p := used.first; p != nil {
-		p.bytes, p.next = p.bytes[:0], nil
+		p.bytes = p.bytes[:0]
+		p.next = nil
 		v.spare = p
 	}
 }
@@ -220,7 +222,9 @@ func (v *Visit) save(r Ref, n int) {
 // copy adds a copy of the block b to the next batch.
 func (v *Visit) copy(b []byte) {
 	if v.saved.first == nil && v.spare != nil {
-		v.saved.first, v.saved.last, v.spare = v.spare, v.spare, nil
+		v.saved.first = v.spare
+		v.saved.last = v.spare
+		v.spare = nil
 	}
 	v.saved.copy(b)
 }

@@ -71,10 +71,13 @@ func newBlock(id ID, pairs [][]byte, capacity int) *block {
 func (b *block) add(id ID, pairs [][]byte) {
 	same := b.hasNames(pairs)
 	b.index.add(int(b.live+b.deleted), len(b.data))
-	d, n := b.data, len(pairs)/2
-	flags, elements := int64(flagSame), n+3
+	d := b.data
+	n := len(pairs) / 2
+	flags := int64(flagSame)
+	elements := n + 3
 	if !same {
-		flags, elements = 0, 2*n+4
+		flags = 0
+		elements = 2*n + 4
 	}
 	d = packed.AppendInt(packed.AppendInt(packed.AppendInt(d, flags), int64(id.Ms-b.id.Ms)), int64(id.Seq-b.id.Seq))
 	if !same {
@@ -118,11 +121,13 @@ type entry struct {
 // read decodes the entry at offset at, which must be valid.
 func (b *block) read(at int) (e entry) {
 	d := b.data
-	e.at, e.flags = at, d[at]
+	e.at = at
+	e.flags = d[at]
 	at += 2 // the flags and their backlen
 	at = b.readID(at, &e.ID)
 	items := int(b.fields)
-	if e.fields = items; e.flags&flagSame != 0 {
+	e.fields = items
+	if e.flags&flagSame != 0 {
 		e.names = d[b.names:b.entries]
 	} else {
 		n, size := packed.First(d[at:])
@@ -201,18 +206,26 @@ func (b *block) markDeleted(e *entry) {
 // stream's last ID: a new entry could then have a smaller ID than the tombstones before it, which would break the
 // block's order. The block must not be shared with a clone.
 func (b *block) trimDeleted() {
-	end, deleted, elements := int(b.entries), 0, int(b.fields)+2
+	end := int(b.entries)
+	deleted := 0
+	elements := int(b.fields) + 2
 	for at, n, all := end, 0, elements; at < len(b.data); {
 		e := b.read(at)
 		count, _ := packed.First(b.data[e.end-packed.Last(b.data[:e.end]):])
-		at, all = e.end, all+int(count.Int)+1
+		at = e.end
+		all = all + int(count.Int) + 1
 		if e.flags&flagDeleted != 0 {
 			n++
 			continue
 		}
-		end, deleted, elements, b.last = at, n, all, e.ID
+		end = at
+		deleted = n
+		elements = all
+		b.last = e.ID
 	}
-	b.data, b.deleted, b.elements = b.data[:end], int32(deleted), int32(elements)
+	b.data = b.data[:end]
+	b.deleted = int32(deleted)
+	b.elements = int32(elements)
 	b.index.truncate(end)
 }
 
@@ -225,13 +238,15 @@ func parseBlock(id ID, listpack []byte) (b *block, reason string) {
 	}
 	c := blockParser{rest: d}
 	b = &block{id: id, last: id}
-	live, deleted := c.number(math.MaxInt32), c.number(math.MaxInt32)
+	live := c.number(math.MaxInt32)
+	deleted := c.number(math.MaxInt32)
 	b.data = c.rest
 	c.read = 0
 	b.fields = int32(c.number(math.MaxInt32))
 	b.names = int32(len(b.data) - len(c.rest))
 	c.skip(int(b.fields))
-	if c.number(0); c.why != "" {
+	c.number(0)
+	if c.why != "" {
 		return nil, c.why
 	}
 	b.entries = int32(len(b.data) - len(c.rest))
@@ -297,7 +312,8 @@ func (c *blockParser) entry(b *block, first bool) {
 		c.why = "stream entry has unknown flags"
 	}
 	flags := c.number(flagsAll)
-	ms, seq := c.next(), c.next()
+	ms := c.next()
+	seq := c.next()
 	items := int(b.fields)
 	if flags&flagSame == 0 {
 		items = 2 * c.number(math.MaxInt32)

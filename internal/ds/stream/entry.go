@@ -24,7 +24,8 @@ func (e *Entry) Len() int { return e.fields }
 
 // Each calls fn with every field in order. A name may occur more than once.
 func (e *Entry) Each(fn func(name, value packed.Element)) {
-	names, values := e.names, e.values
+	names := e.names
+	values := e.values
 	next := func(b *[]byte) packed.Element {
 		v, size := packed.First(*b)
 		*b = (*b)[size:]

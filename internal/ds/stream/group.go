@@ -131,7 +131,8 @@ func (s *Stream) SetGroup(name []byte, last ID, read int64) *Group {
 		g = &Group{Name: string(name)}
 		s.AddGroup(g)
 	}
-	g.Last, g.Read = last, read
+	g.Last = last
+	g.Read = read
 	return g
 }
 
@@ -151,7 +152,8 @@ func (s *Stream) DropGroup(name []byte) bool {
 		return false
 	}
 	s.count(s.groups[at], -1)
-	if s.groups = slices.Delete(s.groups, at, at+1); len(s.groups) == 0 {
+	s.groups = slices.Delete(s.groups, at, at+1)
+	if len(s.groups) == 0 {
 		s.groups = nil
 	}
 	return true
@@ -187,12 +189,14 @@ func (s *Stream) AddConsumer(g *Group, name []byte, seen, active int64) *Consume
 	if n := len(g.free); n > 0 {
 		c.at, g.free = g.free[n-1], g.free[:n-1]
 	} else {
-		c.at, g.consumers = int32(len(g.consumers)), append(g.consumers, nil)
+		c.at = int32(len(g.consumers))
+		g.consumers = append(g.consumers, nil)
 	}
 	if g.names == nil {
 		g.names = map[string]int32{}
 	}
-	g.consumers[c.at], g.names[c.Name] = c, c.at
+	g.consumers[c.at] = c
+	g.names[c.Name] = c.at
 	g.consumerBytes += c.bytes()
 	s.count(g, 1)
 	return c
@@ -211,9 +215,13 @@ func (s *Stream) DropConsumer(g *Group, c *Consumer) {
 		return true
 	})
 	g.consumerBytes -= c.bytes()
-	g.consumers[c.at], g.free = nil, append(g.free, c.at)
-	if delete(g.names, c.Name); len(g.names) == 0 {
-		g.consumers, g.free, g.names = nil, nil, nil
+	g.consumers[c.at] = nil
+	g.free = append(g.free, c.at)
+	delete(g.names, c.Name)
+	if len(g.names) == 0 {
+		g.consumers = nil
+		g.free = nil
+		g.names = nil
 	}
 	s.count(g, 1)
 }
@@ -272,7 +280,8 @@ func (g *Group) EachOf(c *Consumer, from ID, fn func(p Pending) bool) {
 // restores p, an entry that was released.
 func (s *Stream) Deliver(g *Group, c *Consumer, p Pending) {
 	s.count(g, -1)
-	if p.consumer = noOwner; c != nil {
+	p.consumer = noOwner
+	if c != nil {
 		p.consumer = c.at
 	}
 	in, old, had := g.pending.put(p, g.indexSplit)

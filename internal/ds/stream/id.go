@@ -28,7 +28,8 @@ func (id ID) Before(other ID) bool {
 
 // Next returns the successor of id. ok is false if id is Max.
 func (id ID) Next() (next ID, ok bool) {
-	if id.Seq++; id.Seq == 0 {
+	id.Seq++
+	if id.Seq == 0 {
 		id.Ms++
 	}
 	return id, id != ID{}
@@ -39,7 +40,8 @@ func (id ID) Previous() (previous ID, ok bool) {
 	if id == (ID{}) {
 		return Max, false
 	}
-	if id.Seq--; id.Seq == math.MaxUint64 {
+	id.Seq--
+	if id.Seq == math.MaxUint64 {
 		id.Ms--
 	}
 	return id, true

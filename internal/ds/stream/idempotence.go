@@ -145,11 +145,13 @@ func (d *Idempotence) eachBefore(start uint64, fn func(m *Message)) {
 // Tracked returns the number of producers and messages that are inside the window at the time now, in Unix
 // milliseconds. O(older messages).
 func (d *Idempotence) Tracked(now int64) (producers, messages int) {
-	producers, messages = len(d.counts), d.messages
+	producers = len(d.counts)
+	messages = d.messages
 	expired := map[string]int64{}
 	d.eachBefore(d.Start(now), func(m *Message) {
 		messages--
-		if expired[m.Producer]++; expired[m.Producer] == d.counts[m.Producer] {
+		expired[m.Producer]++
+		if expired[m.Producer] == d.counts[m.Producer] {
 			producers--
 		}
 	})
@@ -169,7 +171,8 @@ func (d *Idempotence) remove(m *Message) {
 	for _, t := range d.trees() {
 		btreeref.Get(*t).Delete(m)
 	}
-	if d.counts[m.Producer]--; d.counts[m.Producer] == 0 {
+	d.counts[m.Producer]--
+	if d.counts[m.Producer] == 0 {
 		delete(d.counts, m.Producer)
 	}
 	d.messages--
@@ -237,7 +240,8 @@ func WindowOf(p *Piece) Window {
 }
 
 func (v *Visit) idempotence(emit func(piece []byte)) {
-	d, p := v.s.idempotence, &v.piece
+	d := v.s.idempotence
+	p := &v.piece
 	var names []byte
 	d.Each(func(m *Message) {
 		names = append(append(names[:0], m.Producer...), m.IID...)
@@ -270,6 +274,8 @@ func (s *Stream) addWindow(p *Piece) bool {
 		return false
 	}
 	d := s.loadingIdempotence()
-	d.Window, d.Added, d.Duplicates = w, p.Numbers[2], p.Numbers[3]
+	d.Window = w
+	d.Added = p.Numbers[2]
+	d.Duplicates = p.Numbers[3]
 	return true
 }

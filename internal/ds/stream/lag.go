@@ -66,7 +66,8 @@ func (s *Stream) Distance(id ID) int64 {
 // Stream.Distance. s is the stream's metadata, first is the ID of its first entry, and length is its number of
 // entries.
 func (s State) Distance(id, first ID, length int64) int64 {
-	added, last := clampCount(s.Added), id.Compare(s.Last)
+	added := clampCount(s.Added)
+	last := id.Compare(s.Last)
 	switch {
 	case added == 0:
 		return 0
@@ -89,12 +90,14 @@ func (s State) Distance(id, first ID, length int64) int64 {
 // Lag returns the number of entries not yet delivered to g. ok is false if the number cannot be determined. It is
 // negative if XGROUP set the group's entries-read counter above the number of entries ever added.
 func (s *Stream) Lag(g *Group) (n int64, ok bool) {
-	added, read := clampCount(s.state.Added), g.Read
+	added := clampCount(s.state.Added)
+	read := g.Read
 	if added == 0 {
 		return 0, true
 	}
 	if read == Unknown || s.deletedSince(g.Last) || s.mayHaveMissed(g.Last, read) {
-		if read = s.Distance(g.Last); read == Unknown {
+		read = s.Distance(g.Last)
+		if read == Unknown {
 			return 0, false
 		}
 	}

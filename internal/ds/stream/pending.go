@@ -171,11 +171,14 @@ func (ps *pendingList) put(p Pending, split func(lower, upper stretch)) (s stret
 		if !ps.idsOnly {
 			r.deliveries = make([]delivery, 0, maxRunLen)
 		}
-		s, at = ps.link(p.ID, r), 0
+		s = ps.link(p.ID, r)
+		at = 0
 	}
 	d := delivery{p.Time, p.Count, p.consumer}
-	if s = ps.own(s); had {
-		if old = s.at(at); !ps.idsOnly {
+	s = ps.own(s)
+	if had {
+		old = s.at(at)
+		if !ps.idsOnly {
 			s.deliveries[at] = d
 		}
 		return s, old, true
@@ -190,7 +193,8 @@ func (ps *pendingList) put(p Pending, split func(lower, upper stretch)) (s stret
 		return ps.put(p, nil)
 	}
 	before := s.bytes()
-	if s.ids = slices.Insert(s.ids, at, p.ID); !ps.idsOnly {
+	s.ids = slices.Insert(s.ids, at, p.ID)
+	if !ps.idsOnly {
 		s.deliveries = slices.Insert(s.deliveries, at, d)
 	}
 	ps.bytes += s.bytes() - before

@@ -84,7 +84,8 @@ func (p *Piece) Read(b []byte) error {
 		if len(b) < Size {
 			return ErrPiece
 		}
-		p.ID, b = IDOf(b), b[Size:]
+		p.ID = IDOf(b)
+		b = b[Size:]
 	}
 	p.Numbers = p.scratch[:0]
 	for range shape.numbers {
@@ -101,7 +102,10 @@ func (p *Piece) Read(b []byte) error {
 
 // set resets p to the given kind, ID and numbers, and returns p.
 func (p *Piece) set(kind byte, id ID, numbers ...uint64) *Piece {
-	p.Kind, p.ID, p.Numbers, p.Rest = kind, id, append(p.scratch[:0], numbers...), nil
+	p.Kind = kind
+	p.ID = id
+	p.Numbers = append(p.scratch[:0], numbers...)
+	p.Rest = nil
 	return p
 }
 
@@ -183,7 +187,9 @@ func (v *Visit) Len() int { return v.s.Len() }
 // to n blocks of entries, the stream's metadata, one consumer group, or the idempotent messages.
 func (v *Visit) Read(n int) (more bool) {
 	if !v.begun {
-		v.begun, v.left, v.group = true, v.s.Blocks(), -1
+		v.begun = true
+		v.left = v.s.Blocks()
+		v.group = -1
 		if v.left > 0 {
 			v.at = v.s.first()
 		}
@@ -218,7 +224,8 @@ func (v *Visit) emit(p *Piece, emit func(piece []byte)) {
 func (v *Visit) eachBlock(emit func(piece []byte)) {
 	n := v.n
 	v.s.ascend(v.at.id, func(b *block) bool {
-		if v.at = b; n == 0 {
+		v.at = b
+		if n == 0 {
 			return false
 		}
 		n--

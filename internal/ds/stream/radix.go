@@ -56,6 +56,7 @@ func sharedBytes(id ID, a, b *block) int {
 
 // prefixRange returns the least and the greatest ID that begin with the first n bytes of id.
 func (id ID) prefixRange(n int) (low, high ID) {
-	ms, seq := uint64(math.MaxUint64)>>(8*n), uint64(math.MaxUint64)>>(8*max(n-8, 0))
+	ms := uint64(math.MaxUint64) >> (8 * n)
+	seq := uint64(math.MaxUint64) >> (8 * max(n-8, 0))
 	return ID{id.Ms &^ ms, id.Seq &^ seq}, ID{id.Ms | ms, id.Seq | seq}
 }

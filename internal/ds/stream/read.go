@@ -35,7 +35,8 @@ func (s *Stream) Backward(first, last ID, fn func(e *Entry) bool) {
 // First returns the ID of the first entry. ok is false if the stream is empty.
 func (s *Stream) First() (id ID, ok bool) {
 	s.Range(ID{}, Max, func(e *Entry) bool {
-		id, ok = e.ID, true
+		id = e.ID
+		ok = true
 		return false
 	})
 	return id, ok
@@ -44,7 +45,8 @@ func (s *Stream) First() (id ID, ok bool) {
 // Find returns the entry with the given ID. ok is false if it does not exist.
 func (s *Stream) Find(id ID) (found Entry, ok bool) {
 	s.Range(id, id, func(e *Entry) bool {
-		found, ok = *e, true
+		found = *e
+		ok = true
 		return false
 	})
 	return found, ok
@@ -58,7 +60,8 @@ func (s *Stream) Delete(id ID, u *Undo) (deleted bool) {
 	s.ascendFrom(id, func(b *block) bool {
 		b.each(id, func(e *entry) bool {
 			if e.ID == id {
-				in, found = b, *e
+				in = b
+				found = *e
 			}
 			return false
 		})

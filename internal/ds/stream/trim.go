@@ -90,7 +90,8 @@ func (s *Stream) Acknowledged() Trimming {
 	for _, g := range s.groups {
 		needed, ok := g.Last.Next()
 		if first, _ := g.PendingRange(); g.Pending() > 0 && (!ok || first.Before(needed)) {
-			needed, ok = first, true
+			needed = first
+			ok = true
 		}
 		if ok && (t.By == ByLength || needed.Before(t.ID)) {
 			t = Trimming{By: ByID, ID: needed}
@@ -124,7 +125,8 @@ func (c *Selection) Len() int { return c.Leading + len(c.Later) }
 // stream. As in Redis, these options trim inside a block even if t.Blocks is set. O(entries up to the last one
 // selected, or received by all groups).
 func (s *Stream) Select(t Trimming, acked bool) (c Selection) {
-	received, gap := Max, false
+	received := Max
+	gap := false
 	for _, g := range s.groups {
 		if acked && g.Last.Before(received) {
 			received = g.Last

@@ -34,7 +34,11 @@ func (s *Stream) TruncateTo(m Mark) {
 	}
 	b := s.own(s.tail)
 	s.length -= int(b.live - m.live)
-	b.live, b.elements, b.last, b.data, b.index = m.live, m.elements, m.last, b.data[:m.size], m.index
+	b.live = m.live
+	b.elements = m.elements
+	b.last = m.last
+	b.data = b.data[:m.size]
+	b.index = m.index
 }
 
 // Undo records the changes of one call of [Stream.SetState], or of calls of [Stream.Delete] and [Stream.Trim].

@@ -115,7 +115,9 @@ func halved(count, times, mask uint32) uint32 { return count >> min(times&mask, 
 // Score returns the eviction priority of a key with the given access field. Keys with higher scores are evicted
 // first. A lower access count gives a higher score; for equal counts, the older key scores higher.
 func (u *Frequency) Score(access uint32) int64 {
-	if now, then := u.tick(), access>>8; then <= now && now^then < 1<<halvingTick { // no halving since the access
+	now := u.tick()
+	then := access >> 8
+	if then <= now && now^then < 1<<halvingTick { // no halving since the access
 		return int64(now-then) - int64(access&255)<<24
 	}
 	return int64(u.Age(access)) - int64(u.Count(access))<<24
@@ -172,7 +174,8 @@ func (u *Frequency) AddGhost(hash uint64, access uint32, keys int) {
 	}
 	u.resizeGhosts(keys)
 	b, mark := u.bucket(hash)
-	now, least := u.ghostTick(), uint32(math.MaxUint32) // a priority, followed by four bits for its index
+	now := u.ghostTick()
+	least := uint32(math.MaxUint32) // a priority, followed by four bits for its index
 	for i, g := range b {
 		if g == 0 {
 			least = uint32(i)

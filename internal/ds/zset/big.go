@@ -26,7 +26,8 @@ func newBig() *big {
 // adopt makes names the set's hash table, and registers a callback that updates the tree when compaction moves a
 // member.
 func (b *big) adopt(names *dict.Dict) {
-	b.names, b.order.names = names, names
+	b.names = names
+	b.order.names = names
 	names.Moved = func(from, to slab.Ref) {
 		member, meta := names.Entry(to)
 		b.order.updateRef(searchKey{score: scoreOf(meta), member: member}, from, to)
@@ -47,9 +48,12 @@ const maxStableMember = 8 << 10
 func (b *big) put(member []byte, score float64) (old float64, had bool) {
 	hash := dict.Hash(member)
 	m := b.names.Find(member, hash)
-	ref, meta, had := m.Ref, m.Meta(), m.Found()
+	ref := m.Ref
+	meta := m.Meta()
+	had = m.Found()
 	if had {
-		if old = scoreOf(meta); old == score {
+		old = scoreOf(meta)
+		if old == score {
 			return old, true // 0 and -0 are equal, so the old sign is preserved
 		}
 		if len(member) > maxStableMember {

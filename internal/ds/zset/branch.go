@@ -17,7 +17,8 @@ type branch struct {
 // newBranch returns an empty branch of the given height. Leaves have height 0.
 func (t *tree) newBranch(height uint16) *branch {
 	b := new(branch)
-	b.capacity, b.height = fanout, height
+	b.capacity = fanout
+	b.height = height
 	t.branches++
 	return b
 }
@@ -107,7 +108,8 @@ func (t *tree) mergeChildren(w treePath, b *branch, i int) bool {
 	if left+right > fanout/2 {
 		return false
 	}
-	if to, from := b.kids[i], b.kids[i+1]; b.height > 1 {
+	to, from := b.kids[i], b.kids[i+1]
+	if b.height > 1 {
 		from.branch().moveChildren(0, to.branch())
 	} else {
 		t.leafForWrite(append(w, pathStep{b, i}), to, int(left+right)).appendFrom(from, 0)

@@ -9,7 +9,8 @@ import (
 // check verifies the B+tree along the path to the entry s, and panics on a violation. Every branch must have the
 // correct counts and smallest entries, and s must be stored in order, with the reference ref.
 func (t *tree) check(s searchKey, ref slab.Ref) {
-	r, behind := t.root, int32(t.n)
+	r := t.root
+	behind := int32(t.n)
 	for r.height > 0 {
 		if r.size() != behind {
 			break
@@ -21,7 +22,8 @@ func (t *tree) check(s searchKey, ref slab.Ref) {
 			}
 		}
 		i := t.child(b, &s)
-		r, behind = b.kids[i], b.counts[i]
+		r = b.kids[i]
+		behind = b.counts[i]
 	}
 	if r.size() != behind {
 		panic(fmt.Sprintf("zset: corrupt tree: node has %d entries, but its parent records %d", r.size(), behind))

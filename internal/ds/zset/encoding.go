@@ -18,7 +18,8 @@ func (z *ZSet) Restore(encoding string) {
 // grow converts the set from a sorted slice to a hash table and a B+tree.
 func (z *ZSet) grow() {
 	items := z.small.items
-	z.small, z.big = small{}, newBig()
+	z.small = small{}
+	z.big = newBig()
 	for i := range items {
 		e := items[i].entry()
 		z.big.put(e.Member, e.Score)
@@ -33,7 +34,8 @@ func (z *ZSet) shrink() {
 		s.names += int64(len(e.Member))
 		return true
 	})
-	z.small, z.big = s, nil
+	z.small = s
+	z.big = nil
 }
 
 // Large reports whether the set uses the large encoding, even if it has since shrunk.

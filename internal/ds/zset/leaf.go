@@ -63,7 +63,8 @@ func (t *tree) singleLeaf(c cell) *node {
 // splitLeaf splits the full leaf l into two new leaves, and inserts c at the position that was index at in l.
 func (t *tree) splitLeaf(l *node, at int, c cell) (left, right *node) {
 	const half = maxLeafEntries / 2
-	left, right = t.newLeaf(half+1), t.newLeaf(maxLeafEntries-half+1)
+	left = t.newLeaf(half + 1)
+	right = t.newLeaf(maxLeafEntries - half + 1)
 	right.appendFrom(l, half)
 	l.n = half
 	left.appendFrom(l, 0)

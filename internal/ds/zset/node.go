@@ -32,7 +32,8 @@ type cell struct {
 
 func cellOf(s searchKey, ref slab.Ref) cell {
 	c := cell{score: s.score, size: uint8(min(len(s.member), long))}
-	if copy(c.name[:], s.member); len(s.member) > inline {
+	copy(c.name[:], s.member)
+	if len(s.member) > inline {
 		c.size = long
 		c.name.setRef(ref)
 	}
@@ -69,7 +70,9 @@ func (r *node) cell(i int) cell {
 }
 
 func (r *node) set(i int, c cell) {
-	r.scores(i + 1)[i], r.names(i + 1)[i], r.sizes(i + 1)[i] = c.score, c.name, c.size
+	r.scores(i + 1)[i] = c.score
+	r.names(i + 1)[i] = c.name
+	r.sizes(i + 1)[i] = c.size
 }
 
 // insertAt inserts c at index i. The node must not be full.
@@ -132,7 +135,8 @@ func shift[T any](list []T, i, to int) {
 
 // member returns the member at index i of r. The result is valid until the set is modified.
 func (t *tree) member(r *node, i int) []byte {
-	m, size := &r.names(i + 1)[i], r.sizes(i + 1)[i]
+	m := &r.names(i + 1)[i]
+	size := r.sizes(i + 1)[i]
 	if size == long {
 		return t.names.Key(m.ref())
 	}

@@ -35,7 +35,8 @@ func (w treePath) addCount(delta int32) {
 // store that minimum.
 func (w treePath) setMin(c cell) {
 	for k := len(w) - 1; k >= 0; k-- {
-		if w[k].b.set(w[k].i, c); w[k].i > 0 {
+		w[k].b.set(w[k].i, c)
+		if w[k].i > 0 {
 			return
 		}
 	}
@@ -60,7 +61,8 @@ func (w treePath) next(forward bool) (l *node, at int) {
 		} else {
 			w[k].i--
 		}
-		b, i := w[k].b, w[k].i
+		b := w[k].b
+		i := w[k].i
 		if i < 0 || i >= int(b.n) {
 			continue
 		}

@@ -22,9 +22,11 @@ func (t *tree) rank(s searchKey, inclusive bool) (rank int) {
 // at finds the entry with rank i, which must exist. It returns the path appended to w, the leaf, and the entry's
 // index in the leaf.
 func (t *tree) at(w treePath, i int) (treePath, *node, int) {
-	r, rest := t.root, int32(i)
+	r := t.root
+	rest := int32(i)
 	for r.height > 0 {
-		b, at := r.branch(), 0
+		b := r.branch()
+		at := 0
 		for ; rest >= b.counts[at]; at++ {
 			rest -= b.counts[at]
 		}
@@ -70,7 +72,8 @@ func (t *tree) read(list []Entry, w treePath, l *node, at, n int, forward bool) 
 		before := len(list)
 		list = slices.Grow(list, batch)[:before+batch]
 		t.fill(list[before:], l, at, forward)
-		if n -= batch; n > 0 {
+		n -= batch
+		if n > 0 {
 			l, at = w.next(forward)
 		}
 	}
@@ -86,9 +89,12 @@ func (t *tree) fill(list []Entry, l *node, at int, forward bool) {
 		step = -1
 	}
 	n := int(l.n)
-	scores, names, sizes := l.scores(n), l.names(n), l.sizes(n)
+	scores := l.scores(n)
+	names := l.names(n)
+	sizes := l.sizes(n)
 	for i := range list {
-		e, m := &list[i], &names[at]
+		e := &list[i]
+		m := &names[at]
 		if size := sizes[at]; size <= inline {
 			e.Member = m[:size:size]
 		} else {

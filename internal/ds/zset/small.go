@@ -40,7 +40,8 @@ func (s *small) put(member []byte, score float64) (old float64, had bool) {
 	if score == 0 {
 		score = 0 // normalize -0: a Redis listpack stores it as the integer 0
 	}
-	key, at := searchKey{score: score, member: member}, s.find(member)
+	key := searchKey{score: score, member: member}
+	at := s.find(member)
 	if at < 0 {
 		s.items = slices.Insert(s.items, s.rank(key, false), item{score, string(member)})
 		s.names += int64(len(member))

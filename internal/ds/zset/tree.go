@@ -60,7 +60,8 @@ func (t *tree) insert(s searchKey, ref slab.Ref) {
 // entry.
 func (t *tree) insertSibling(w treePath, right *node, first bool) {
 	for k := len(w) - 1; k >= 0; k-- {
-		b, i := w[k].b, w[k].i
+		b := w[k].b
+		i := w[k].i
 		b.refresh(i)
 		if b.n < fanout {
 			b.insertChild(i+1, right)
@@ -102,7 +103,8 @@ func (t *tree) prune(w treePath, r *node) {
 	for t.release(r); len(w) > 0; t.release(r) {
 		at := w[len(w)-1]
 		w = w[:len(w)-1]
-		if at.b.removeChild(at.i); at.b.n > 0 {
+		at.b.removeChild(at.i)
+		if at.b.n > 0 {
 			w.setMin(at.b.cell(0))
 			t.merge(w)
 			return
@@ -116,7 +118,9 @@ func (t *tree) prune(w treePath, r *node) {
 // It then removes roots that have only one child.
 func (t *tree) merge(w treePath) {
 	for k := len(w) - 1; k >= 0; k-- {
-		if b, i := w[k].b, w[k].i; !t.mergeChildren(w[:k], b, i) && !t.mergeChildren(w[:k], b, i-1) {
+		b := w[k].b
+		i := w[k].i
+		if !t.mergeChildren(w[:k], b, i) && !t.mergeChildren(w[:k], b, i-1) {
 			break
 		}
 	}
@@ -138,7 +142,8 @@ func (t *tree) move(s searchKey, score float64, ref slab.Ref) {
 		t.insert(s, ref)
 		return
 	}
-	if l.shift(at, t.search(l, s, false), score); at == 0 {
+	l.shift(at, t.search(l, s, false), score)
+	if at == 0 {
 		w.setMin(l.cell(0))
 	}
 }

@@ -87,7 +87,8 @@ func (g *Gate) UnlockOpen() {
 func (g *Gate) RLockSlow(d *Contention, mayOpen func() (lookups int64, ok bool)) *Readers {
 	d.waiting.Add(1)
 	g.mu.Lock()
-	if queued := d.waiting.Add(-1); g.open.Load() == nil {
+	queued := d.waiting.Add(-1)
+	if g.open.Load() == nil {
 		if lookups, ok := mayOpen(); !ok || !d.recordWait(queued > 0, lookups) {
 			return nil
 		}
@@ -247,15 +248,19 @@ const (
 // lookups so far.
 func (d *Contention) recordWait(queued bool, lookups int64) bool {
 	if !queued {
-		if d.waits++; d.waits < waitsPerWindow {
+		d.waits++
+		if d.waits < waitsPerWindow {
 			return false
 		}
 		often := lookups-d.since <= maxWindowLookups
-		if d.waits, d.since = 0, lookups; !often {
+		d.waits = 0
+		d.since = lookups
+		if !often {
 			return false
 		}
 	}
-	if d.contentions++; d.contentions < d.threshold {
+	d.contentions++
+	if d.contentions < d.threshold {
 		return false
 	}
 	d.contentions = 0

@@ -83,7 +83,8 @@ func (s *Session) run(ctx context.Context, tx *engine.Tx, work Work) (err error)
 		s.lease.Leave()
 	}()
 	for before := tx.Progress(); err == nil; err = s.lease.Extend(ctx) {
-		if err = work(tx); err != engine.ErrRestart || tx.Progress() != before {
+		err = work(tx)
+		if err != engine.ErrRestart || tx.Progress() != before {
 			break
 		}
 	}

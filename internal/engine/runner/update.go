@@ -57,11 +57,15 @@ func (t *Transaction) Update(ctx context.Context, e *engine.Engine, keys []engin
 	if rejected != nil && !engine.OnlyGrowth(rejected) {
 		return rejected
 	}
-	lease, inner := &t.lease, t.lease.Init(ctx, e)
+	lease := &t.lease
+	inner := t.lease.Init(ctx, e)
 	defer lease.End()
 	full, err := begin(ctx, lease, e, keys, p.ReadOnly)
 	for s := &t.first; err == nil; s = new(Session) {
-		s.lease, s.readOnly, s.full, s.diskFull = lease, p.ReadOnly, full, rejected
+		s.lease = lease
+		s.readOnly = p.ReadOnly
+		s.full = full
+		s.diskFull = rejected
 		s.limited = e.Config().MaxMemory != 0
 		if err = s.try(inner, p.Watch, fn); err != engine.ErrRestart {
 			return s.end(ctx, e, err)
@@ -79,7 +83,8 @@ func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, keys []en
 	}
 	for {
 		err := e.AwaitMemory(ctx)
-		if full = err == engine.ErrNoMemory; err != nil && !full {
+		full = err == engine.ErrNoMemory
+		if err != nil && !full {
 			return false, err
 		}
 		if err := lease.Begin(keys, false); err != nil || full || !e.OverLimit() {

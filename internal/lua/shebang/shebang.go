@@ -29,7 +29,8 @@ func Library(source []byte) (name string, err error) {
 		if given {
 			return "", errors.New("ERR Invalid metadata value, name argument was given multiple times")
 		}
-		name, given = value, true
+		name = value
+		given = true
 	}
 	switch engine := words[0][2:]; {
 	case !given:

@@ -61,7 +61,8 @@ func (f *Feed) enter(ctx context.Context) error {
 		return engine.ErrClosed
 	}
 	f.stopTimer()
-	if f.users++; !f.isOn() {
+	f.users++
+	if !f.isOn() {
 		f.connect(tx, f)
 	}
 	return nil
@@ -72,7 +73,8 @@ func (f *Feed) enter(ctx context.Context) error {
 func (f *Feed) leave() {
 	f.usersMu.Lock()
 	defer f.usersMu.Unlock()
-	if f.users--; f.users > 0 || f.closed {
+	f.users--
+	if f.users > 0 || f.closed {
 		return
 	}
 	if f.limits.Keep < 0 {
@@ -134,7 +136,8 @@ func (f *Feed) Close() {
 		f.usersMu.Unlock()
 		return
 	}
-	f.closed, f.users = true, 0
+	f.closed = true
+	f.users = 0
 	f.stopTimer()
 	f.usersMu.Unlock()
 	f.stopping.Wait()
@@ -205,7 +208,9 @@ var errReplaced = asynclog.Errorf("replicate: stream must restart: the primary's
 func (f *Feed) Rename(name string, position int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.prevHistory, f.prevEnd, f.history = f.history, position, name
+	f.prevHistory = f.history
+	f.prevEnd = position
+	f.history = name
 	for _, s := range f.senders {
 		s.wakeUp()
 	}
@@ -216,7 +221,9 @@ func (f *Feed) Rename(name string, position int64) {
 func (f *Feed) SwitchHistory(name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.prevHistory, f.prevEnd, f.history = "", 0, name
+	f.prevHistory = ""
+	f.prevEnd = 0
+	f.history = name
 	for _, s := range f.senders {
 		s.abort(errReplaced)
 	}

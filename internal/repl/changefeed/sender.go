@@ -97,7 +97,8 @@ func (f *Feed) untilClosed(cancel context.CancelCauseFunc) (stop func()) {
 // add registers the sender s, so that the backlog retains records for it. next is the position of the first record
 // that s will read, and acked is the position up to which its follower has all records. f.mu must be held.
 func (f *Feed) add(s *sender, next, acked int64) {
-	s.next, s.history = next, f.history
+	s.next = next
+	s.history = f.history
 	f.senders = append(f.senders, s)
 	f.eng.Acks().Join(s, acked)
 }

@@ -71,7 +71,8 @@ func (s *Sink) detach(ctx context.Context, promote bool) error {
 	if !s.eng.Replica() {
 		return replicate.ErrNotFollower
 	}
-	if s.stream++; !promote && !s.known {
+	s.stream++
+	if !promote && !s.known {
 		return nil
 	}
 	if s.manager != nil {

@@ -87,7 +87,8 @@ func (r *snapshotLoader) end() (first bool, err error) {
 		return false, r.err
 	}
 	err = r.err
-	r.ended, r.err = true, fs.ErrClosed
+	r.ended = true
+	r.err = fs.ErrClosed
 	return true, errors.Join(err, r.load.End(nil))
 }
 
@@ -121,7 +122,8 @@ func (r *snapshotLoader) Abort() error {
 func (s *Sink) replaceData(ctx context.Context, temp *engine.Engine, to durable.Target) error {
 	return durable.Adopt(ctx, s.eng, s.manager, temp, to, func(tx *engine.Tx) {
 		tx.Replaced()
-		s.known, s.position = true, to.Position
+		s.known = true
+		s.position = to.Position
 		s.feed.SwitchHistory(to.History)
 	})
 }

@@ -9,7 +9,9 @@ import (
 
 // streamGroup writes the commands that create a consumer group, or set the last-delivered ID of an existing one.
 func (w *Writer) streamGroup(ef *effect.Effect) error {
-	group, last, read := ef.Blobs[0], idOf(ef.Ints), ef.Ints[2]
+	group := ef.Blobs[0]
+	last := idOf(ef.Ints)
+	read := ef.Ints[2]
 	if created := len(ef.Blobs) > 1; created {
 		if read != unknown {
 			w.beginMulti()
@@ -130,7 +132,9 @@ func (w *Writer) streamGive(ef *effect.Effect) error {
 	if len(n) < 4 || len(n)%2 != 0 {
 		return malformed(ef)
 	}
-	group, consumer, ids := ef.Blobs[0], ef.Blobs[1], n[4:]
+	group := ef.Blobs[0]
+	consumer := ef.Blobs[1]
+	ids := n[4:]
 	if len(ids) > 0 {
 		w.beginMulti()
 	}
@@ -141,7 +145,8 @@ func (w *Writer) streamGive(ef *effect.Effect) error {
 	for ; len(ids) > 0; ids = ids[2:] {
 		w.deliver(delivery{ef.Key, group, consumer, n[3], 1, false}, idOf(ids))
 	}
-	if w.flushClaims(); !reread {
+	w.flushClaims()
+	if !reread {
 		w.setGroup(ef.Key, group, idOf(n), n[2])
 	}
 	return nil
@@ -200,7 +205,8 @@ func (w *Writer) flushClaims() {
 	} else {
 		w.claim(o)
 	}
-	o.delivery, o.ids = delivery{}, o.ids[:0]
+	o.delivery = delivery{}
+	o.ids = o.ids[:0]
 }
 
 func (w *Writer) claim(o *claims) {

@@ -24,9 +24,11 @@ func (w *Writer) expireFields(key []byte, at int64, fields [][]byte) error {
 	if w.omits(Redis74) {
 		return nil
 	}
-	name, words := "HPEXPIREAT", 4
+	name := "HPEXPIREAT"
+	words := 4
 	if at == 0 {
-		name, words = "HPERSIST", 3
+		name = "HPERSIST"
+		words = 3
 	}
 	if err := w.require(name, Redis74); err != nil {
 		return err
@@ -67,7 +69,8 @@ func (w *Writer) encodeHash(ef *effect.Effect) error {
 			}
 		}
 		if due != at {
-			at, fields = due, fields[:0]
+			at = due
+			fields = fields[:0]
 		}
 		if due != 0 {
 			fields = append(fields, ef.Blobs[i])

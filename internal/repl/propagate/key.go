@@ -29,7 +29,8 @@ func (w *Writer) expireAt(key []byte, at int64) {
 // rename encodes a rename, possibly across databases. It overwrites the destination key, which MOVE alone would
 // not.
 func (w *Writer) rename(ef *effect.Effect) error {
-	to, name := int(ef.Ints[0]), ef.Blobs[0]
+	to := int(ef.Ints[0])
+	name := ef.Blobs[0]
 	switch {
 	case to == ef.DB:
 		w.keyCommand("RENAME", ef.Key, name)

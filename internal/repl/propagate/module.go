@@ -84,7 +84,8 @@ func (w *Writer) encodeBloom(ef *effect.Effect) error {
 	w.loadChunk(ef.Key, 0, ef.Blobs[0])
 	end := int64(0)
 	for _, page := range ef.Blobs[1:] {
-		if end += int64(len(page)); !bloom.IsZero(page) {
+		end += int64(len(page))
+		if !bloom.IsZero(page) {
 			w.loadChunk(ef.Key, end, page)
 		}
 	}

@@ -68,7 +68,9 @@ func (r *rebuild) piece(b []byte) error {
 		return r.endEntries()
 	case stream.GroupPiece:
 		r.w.flushClaims()
-		r.groups, r.name, r.consumers = append(r.groups, &p), p.Rest, r.consumers[:0]
+		r.groups = append(r.groups, &p)
+		r.name = p.Rest
+		r.consumers = r.consumers[:0]
 		r.w.command(3, "XGROUP", "CREATE")
 		r.w.args(r.key, p.Rest)
 		r.w.id(p.ID)
@@ -112,7 +114,8 @@ func (r *rebuild) block(b []byte) (err error) {
 		}
 		if err == nil {
 			parts, room = e.Append(parts[:0], room[:0])
-			r.length, r.added = r.length+1, r.added+1
+			r.length++
+			r.added++
 			err = r.w.add(r.key, e.ID, parts)
 		}
 	})
@@ -125,7 +128,8 @@ func (r *rebuild) block(b []byte) (err error) {
 func (r *rebuild) addPlaceholders(nextID stream.ID) error {
 	for len(r.deleted) > 0 && !nextID.Before(r.deleted[0]) {
 		id := r.deleted[0]
-		if r.deleted = r.deleted[1:]; id == nextID {
+		r.deleted = r.deleted[1:]
+		if id == nextID {
 			break
 		}
 		if err := r.addPlaceholder(id); err != nil {
@@ -136,7 +140,8 @@ func (r *rebuild) addPlaceholders(nextID stream.ID) error {
 }
 
 func (r *rebuild) addPlaceholder(id stream.ID) error {
-	if r.added++; r.length > 0 {
+	r.added++
+	if r.length > 0 {
 		r.between = append(r.between, int64(id.Ms), int64(id.Seq))
 	}
 	return r.w.add(r.key, id, [][]byte{nil, nil})

@@ -87,7 +87,8 @@ func (w *Writer) streamState(ef *effect.Effect) error {
 // If the highest deleted ID is greater than the last ID, no single XSETID can set both, and state writes two.
 // Versions after Redis 7.0 reject that sequence, so state returns an error if the target is such a version.
 func (w *Writer) state(key []byte, s stream.State) error {
-	behind, last := s.Last.Before(s.MaxDeleted), s.Last
+	behind := s.Last.Before(s.MaxDeleted)
+	last := s.Last
 	if behind && w.Version > Redis70 {
 		return w.versionError("XSETID before a deleted entry", "7.0 or older")
 	}

@@ -24,7 +24,8 @@ func (w *Writer) stringPut(ef *effect.Effect) error {
 // create the string and pad it with zeros up to the offset, which SETRANGE would not do. Such a write is therefore
 // encoded as APPEND if the offset is 0, and as BITFIELD otherwise.
 func (w *Writer) stringWrite(ef *effect.Effect) error {
-	at, b := ef.Ints[0], ef.Blobs[0]
+	at := ef.Ints[0]
+	b := ef.Blobs[0]
 	switch {
 	case len(b) > 0:
 		w.command(3, "SETRANGE")

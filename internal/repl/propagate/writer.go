@@ -55,16 +55,23 @@ func (w *Writer) ResetDB() { w.selected = 0 }
 // record yields no commands. On error nothing is appended; the error is ErrVersion, or effect.ErrMalformed for
 // invalid effects. O(n).
 func (w *Writer) Append(dst, effects []byte) ([]byte, error) {
-	start, selected := len(dst), w.selected
-	w.buf, w.size, w.open, w.Modules = dst, len(effects), false, false
+	start := len(dst)
+	selected := w.selected
+	w.buf = dst
+	w.size = len(effects)
+	w.open = false
+	w.Modules = false
 	w.in.Reset(effects)
 	err := w.record()
-	dst, w.buf = w.buf, nil
+	dst = w.buf
+	w.buf = nil
 	if w.size > largeRecord { // do not retain a large record or its scratch space
-		w.in, w.pendingClaims = effect.Reader{}, claims{}
+		w.in = effect.Reader{}
+		w.pendingClaims = claims{}
 	}
 	if err != nil {
-		w.selected, w.pendingClaims = selected, claims{}
+		w.selected = selected
+		w.pendingClaims = claims{}
 		return dst[:start], err
 	}
 	return dst, nil
@@ -190,7 +197,8 @@ func (w *Writer) inBatches(parts [][]byte, perElement int, write func(parts [][]
 func batchLen(parts [][]byte, perElement int) int {
 	bytes := 0
 	for i, b := range parts {
-		if bytes += len(b); i%perElement == perElement-1 && (bytes > maxBytes || i+perElement >= maxArgs) {
+		bytes += len(b)
+		if i%perElement == perElement-1 && (bytes > maxBytes || i+perElement >= maxArgs) {
 			return i + 1
 		}
 	}

@@ -22,7 +22,8 @@ func (c *follower) follow(s *session) error {
 	s.everySecond(s.ctx, asked, func() error { return c.acknowledge(s) })
 	c.in = s.in
 	c.run.Select(c.link.ReplInfo().DB)
-	c.unverified, c.logged = unverifiedKeys{}, map[string]bool{}
+	c.unverified = unverifiedKeys{}
+	c.logged = map[string]bool{}
 	defer func() {
 		if len(c.unverified.queue) > 0 {
 			c.link.MarkDiverged()
@@ -86,7 +87,8 @@ func (c *follower) step(ctx context.Context) (asks bool, err error) {
 		err = c.applyUnknown(ctx, db)
 	}
 	c.begun = false
-	if c.link.EndApply(err == nil); err == nil {
+	c.link.EndApply(err == nil)
+	if err == nil {
 		c.tally.end(c.in)
 	}
 	if len(c.unverified.queue) > 0 {

@@ -50,7 +50,8 @@ func (a Access) Connect(ctx context.Context, address string) (*Conn, error) {
 		stop()
 		_ = nc.Close()
 	}}
-	if c.in = (&stream{from: timeoutReader{c}}); a.TLS == nil {
+	c.in = (&stream{from: timeoutReader{c}})
+	if a.TLS == nil {
 		return c, nil
 	}
 	if c.nc, err = transport.Secure(soon, nc, address, a.TLS); err != nil {

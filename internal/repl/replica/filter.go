@@ -87,7 +87,8 @@ func filterMixed(name string, argv [][]byte, keys []engine.Key, inside func(engi
 	case "smove":
 		own = [][]byte{[]byte("SREM"), argv[1], argv[3]}
 	case "rpoplpush", "lmove":
-		if own = [][]byte{[]byte("RPOP"), argv[1]}; isCommand(argv[3:], "left") {
+		own = [][]byte{[]byte("RPOP"), argv[1]}
+		if isCommand(argv[3:], "left") {
 			own[0] = []byte("LPOP")
 		}
 	case "copy", "sort", "georadius", "georadiusbymember":

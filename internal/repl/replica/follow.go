@@ -64,7 +64,8 @@ type follower struct {
 
 // Run replicates from the primary of l, reconnecting as needed, until the link ends. It returns the reason.
 func Run(l *repl.Link, o Options) error {
-	c, ctx := newFollower(l, o), l.Context()
+	c := newFollower(l, o)
+	ctx := l.Context()
 	var retry backoff
 	var unapplied *CommandError // the reason for the pending full sync, if there is one
 	for ctx.Err() == nil {
@@ -85,7 +86,11 @@ func Run(l *repl.Link, o Options) error {
 		}
 		wait := retry.next(a)
 		c.logDown(a.err, wait)
-		c.updateState(func(s *repl.LinkState) { s.Phase, s.Err, s.Disconnect = repl.Connecting, a.err, nil })
+		c.updateState(func(s *repl.LinkState) {
+			s.Phase = repl.Connecting
+			s.Err = a.err
+			s.Disconnect = nil
+		})
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
@@ -98,11 +103,13 @@ func Run(l *repl.Link, o Options) error {
 
 // attempt follows the primary over one connection.
 func (c *follower) attempt(ctx context.Context) attempt {
-	c.loading, c.upSince = false, time.Time{}
+	c.loading = false
+	c.upSince = time.Time{}
 	followed, err := c.connectContained(ctx)
 	a := attempt{err: err, followed: followed, fullSync: c.loading}
 	if followed {
-		a.id, a.uptime = c.link.ReplInfo().ID, time.Since(c.upSince)
+		a.id = c.link.ReplInfo().ID
+		a.uptime = time.Since(c.upSince)
 	}
 	if c.loading {
 		c.loadFailed = !followed
@@ -131,7 +138,8 @@ func (c *follower) end(err error, unapplied *CommandError) {
 
 func newFollower(l *repl.Link, o Options) *follower {
 	c := &follower{Options: o, link: l, address: l.Address, eng: l.Engine(), run: replay.New(l.Engine())}
-	c.run.Before, c.scripts = c.beginApply, eval.New(c.run)
+	c.run.Before = c.beginApply
+	c.scripts = eval.New(c.run)
 	c.omitted.AddAll() // unknown until the next full sync
 	c.tally.counts = l.Commands()
 	return c
@@ -163,7 +171,8 @@ func (c *follower) connectContained(ctx context.Context) (followed bool, err err
 	})
 	if errors.Is(err, asynclog.ErrInternal) {
 		c.link.MarkDiverged()
-		c.needFullSync, c.scripts = true, eval.New(c.run)
+		c.needFullSync = true
+		c.scripts = eval.New(c.run)
 		return false, cmp.Or(c.eng.Err(), err)
 	}
 	return followed, err
@@ -180,7 +189,8 @@ func (c *follower) connect(ctx context.Context) (followed bool, err error) {
 	}
 	s := newSession(ctx, c.eng)
 	defer func() { err = s.end(err) }()
-	set, address := c.Settings(), c.link.Address
+	set := c.Settings()
+	address := c.link.Address
 	if c.Sentinels != nil {
 		if address, err = c.Sentinels.find(s); err != nil {
 			return false, err
@@ -193,14 +203,21 @@ func (c *follower) connect(ctx context.Context) (followed bool, err error) {
 	}
 	defer s.Close()
 	s.onRead = c.link.Received
-	c.link.Update(func(state *repl.LinkState) { state.Address, state.Disconnect = address, func() { s.cancel(errKilled) } })
+	c.link.Update(func(state *repl.LinkState) {
+		state.Address = address
+		state.Disconnect = func() { s.cancel(errKilled) }
+	})
 	if err := c.sync(s, set); err != nil {
 		return false, err
 	}
-	c.upSince, c.inquiry = time.Now(), &inquiry{access: set.Access, address: address}
+	c.upSince = time.Now()
+	c.inquiry = &inquiry{access: set.Access, address: address}
 	c.logUp()
 	c.updateState(func(s *repl.LinkState) {
-		s.Phase, s.Err, s.Outdated, s.Current = repl.Following, nil, false, time.Now()
+		s.Phase = repl.Following
+		s.Err = nil
+		s.Outdated = false
+		s.Current = time.Now()
 	})
 	return true, c.follow(s)
 }
@@ -229,7 +246,8 @@ func newSession(ctx context.Context, e *engine.Engine) *session {
 // the first error that canceled the session, which may be earlier than err.
 func (s *session) end(err error) error {
 	s.cancel(err)
-	if s.tasks.Wait(); isFinal(err) || errors.As(err, new(*CommandError)) {
+	s.tasks.Wait()
+	if isFinal(err) || errors.As(err, new(*CommandError)) {
 		return err
 	}
 	return context.Cause(s.ctx)

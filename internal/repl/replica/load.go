@@ -27,7 +27,12 @@ type frame struct {
 // load performs a full sync. It reads the primary's RDB file into a temporary engine, and then replaces the store's
 // data.
 func (c *follower) load(s *session, primary repl.Ancestry) error {
-	c.updateState(func(s *repl.LinkState) { s.Phase, s.Outdated, s.Loaded, s.Total = repl.Loading, true, 0, 0 })
+	c.updateState(func(s *repl.LinkState) {
+		s.Phase = repl.Loading
+		s.Outdated = true
+		s.Loaded = 0
+		s.Total = 0
+	})
 	loading, loaded := context.WithCancel(s.ctx)
 	defer loaded()
 	s.everySecond(loading, nil, func() error { return s.Send([]byte("\n")) }) // keepalive
@@ -39,7 +44,8 @@ func (c *follower) load(s *session, primary repl.Ancestry) error {
 	if err != nil {
 		return err
 	}
-	omitted, skipped := omit.Keys{Limit: maxOmitted}, int64(0)
+	omitted := omit.Keys{Limit: maxOmitted}
+	var skipped int64
 	if c.link.Part.Skip {
 		in.SkipFunc(func(s rdb.Skipped) bool {
 			skipped++
@@ -47,7 +53,10 @@ func (c *follower) load(s *session, primary repl.Ancestry) error {
 		})
 	}
 	other, err := durable.LoadTemp(s.ctx, c.eng, in, func(durable.Progress) {
-		c.updateState(func(s *repl.LinkState) { s.Loaded, s.Total = in.Report().Bytes, f.size })
+		c.updateState(func(s *repl.LinkState) {
+			s.Loaded = in.Report().Bytes
+			s.Total = f.size
+		})
 	})
 	if err != nil {
 		return err

@@ -42,7 +42,8 @@ func (c *follower) logSkipped(report rdb.Report) {
 	for _, s := range report.Skipped {
 		kinds = append(kinds, describe(s))
 	}
-	if slices.Sort(kinds); len(kinds) > 0 {
+	slices.Sort(kinds)
+	if len(kinds) > 0 {
 		c.eng.Log().Emit("skip", slog.LevelWarn, "unsupported data skipped", "primary", c.address,
 			"count", int64(len(kinds))+report.SkippedMore, "kinds", strings.Join(slices.Compact(kinds), ", "))
 	}

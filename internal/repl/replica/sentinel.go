@@ -44,7 +44,8 @@ func (g *Sentinels) primary(ctx context.Context) (address string, failed error) 
 		if err == nil {
 			return address, nil
 		}
-		if g.next++; failed == nil || !errors.Is(err, ErrRefused) {
+		g.next++
+		if failed == nil || !errors.Is(err, ErrRefused) {
 			failed = fmt.Errorf("psync: query sentinel %s: %w", at, err)
 		}
 	}

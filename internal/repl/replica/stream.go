@@ -41,11 +41,14 @@ func (s *stream) fill() error {
 			buf = make([]byte, 0, size)
 		}
 		s.buf = append(buf, kept...) //nolint:gocritic // it moves to the front
-		s.at, s.start = s.at-s.start, 0
+		s.at -= s.start
+		s.start = 0
 	}
 	n, err := io.ReadAtLeast(s.from, s.buf[len(s.buf):cap(s.buf)], 1)
-	s.reads, s.full = s.reads+1, len(s.buf)+n == cap(s.buf)
-	if s.buf = s.buf[:len(s.buf)+n]; err == io.EOF {
+	s.reads++
+	s.full = len(s.buf)+n == cap(s.buf)
+	s.buf = s.buf[:len(s.buf)+n]
+	if err == io.EOF {
 		return io.ErrUnexpectedEOF
 	}
 	return err
@@ -66,10 +69,14 @@ func (s *stream) Read(b []byte) (int, error) {
 
 // discard releases the commands and bytes that have been consumed.
 func (s *stream) discard() {
-	if s.start = s.at; cap(s.spans) > maxLineLen {
-		s.spans, s.ends, s.words = nil, nil, nil
+	s.start = s.at
+	if cap(s.spans) > maxLineLen {
+		s.spans = nil
+		s.ends = nil
+		s.words = nil
 	}
-	s.spans, s.ends = s.spans[:0], s.ends[:0]
+	s.spans = s.spans[:0]
+	s.ends = s.ends[:0]
 }
 
 // bytes returns the raw bytes consumed since the last call of discard.
@@ -80,7 +87,8 @@ func (s *stream) line() ([]byte, error) {
 	for {
 		rest := s.buf[s.at:]
 		if n := bytes.IndexByte(rest, '\n'); n >= 0 {
-			if s.at += n + 1; n > 0 && rest[n-1] == '\r' {
+			s.at += n + 1
+			if n > 0 && rest[n-1] == '\r' {
 				n--
 			}
 			return rest[:n], nil
@@ -98,7 +106,8 @@ func (s *stream) line() ([]byte, error) {
 func (s *stream) reply() (string, error) {
 	for {
 		l, err := s.line()
-		if s.discard(); len(l) > 0 || err != nil {
+		s.discard()
+		if len(l) > 0 || err != nil {
 			return string(l), err
 		}
 	}
@@ -161,7 +170,8 @@ func (s *stream) word() error {
 
 // command returns the arguments of the i'th retained command. They are valid until the next call.
 func (s *stream) command(i int) [][]byte {
-	first, kept := 0, s.bytes()
+	first := 0
+	kept := s.bytes()
 	if i > 0 {
 		first = s.ends[i-1]
 	}

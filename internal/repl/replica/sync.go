@@ -52,9 +52,11 @@ func (c *follower) sync(s *session, set Settings) error {
 	if err := c.sendReplconf(s, set); err != nil {
 		return err
 	}
-	at, words := c.link.ReplInfo(), []string{"PSYNC", "?", "-1"}
+	at := c.link.ReplInfo()
+	words := []string{"PSYNC", "?", "-1"}
 	if c.needFullSync {
-		at.ID, c.needFullSync = "", false
+		at.ID = ""
+		c.needFullSync = false
 	}
 	if at.ID != "" {
 		words = []string{"PSYNC", at.ID, strconv.FormatInt(at.Offset+1, 10)}
@@ -63,7 +65,8 @@ func (c *follower) sync(s *session, set Settings) error {
 		words = append(words, "FAILOVER")
 	}
 	reply, err := s.roundTrip(words...)
-	if c.promoted(err); err != nil {
+	c.promoted(err)
+	if err != nil {
 		c.link.Refused(err)
 		return err
 	}
@@ -85,18 +88,22 @@ func (c *follower) sync(s *session, set Settings) error {
 // follows. If the reply lacks Reside's list of former replication IDs, primary holds only the current ID and
 // offset.
 func parseSync(reply string, at effect.ReplInfo) (primary repl.Ancestry, full bool, err error) {
-	words, rest := strings.Split(reply, " "), []string(nil)
-	switch full = words[0] == "+FULLRESYNC" && len(words) >= 3; {
+	words := strings.Split(reply, " ")
+	var rest []string
+	full = words[0] == "+FULLRESYNC" && len(words) >= 3
+	switch {
 	case full:
 		var offset uint64
 		offset, err = strconv.ParseUint(words[2], 10, 62)
-		at, rest = effect.ReplInfo{ID: words[1], Offset: int64(offset)}, words[3:]
+		at = effect.ReplInfo{ID: words[1], Offset: int64(offset)}
+		rest = words[3:]
 	case words[0] != "+CONTINUE" || at.ID == "":
 		at.ID = ""
 	case len(words) > 1:
 		at.ID, rest = words[1], words[2:]
 	}
-	primary, ok := repl.Ancestry{ID: at.ID, Offset: at.Offset, Wrote: repl.Write{ID: at.ID, Offset: at.Offset}}, true
+	primary = repl.Ancestry{ID: at.ID, Offset: at.Offset, Wrote: repl.Write{ID: at.ID, Offset: at.Offset}}
+	ok := true
 	if len(rest) > 0 {
 		primary, ok = repl.ParseAncestry(rest[0])
 		ok = ok && primary.ID == at.ID && (!full || primary.Offset == at.Offset)

@@ -21,7 +21,8 @@ const maxNameLen = 32
 // connection is not counted.
 func (t *tally) begin(in *stream) {
 	if t.reads != in.reads || t.mark.IsZero() {
-		t.reads, t.mark = in.reads, time.Now()
+		t.reads = in.reads
+		t.mark = time.Now()
 	}
 }
 

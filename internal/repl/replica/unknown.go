@@ -57,7 +57,8 @@ func (c *follower) applyUnknown(ctx context.Context, db int) error {
 // omittedBy returns the selected keys of the unknown command argv. The command may be skipped if the store has none
 // of them. An error wraps aof.ErrUnknown.
 func (c *follower) omittedBy(ctx context.Context, argv [][]byte) (selected []engine.Key, err error) {
-	part, db := &c.link.Part, c.run.DB()
+	part := &c.link.Part
+	db := c.run.DB()
 	names, generic, err := c.inquiry.keys(ctx, argv)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", aof.ErrUnknown, err)
@@ -149,7 +150,8 @@ func (u *unverifiedKeys) add(name string, offset int64) error {
 func (u *unverifiedKeys) reach(offset int64) {
 	for ; len(u.queue) > 0 && u.queue[0].offset <= offset; u.queue = u.queue[1:] {
 		name := u.queue[0].name
-		if u.count[name]--; u.count[name] == 0 {
+		u.count[name]--
+		if u.count[name] == 0 {
 			delete(u.count, name)
 		}
 	}

@@ -72,11 +72,13 @@ var add = script.New[int64](`
 // RunWith is like Run, but uses transact for transactions.
 func (c Call) RunWith(ctx context.Context, db store.DB, transact Transactor) (result string, err error) {
 	var n int64
-	switch list := types.NewList[string](db, c.Key); c.Kind {
+	list := types.NewList[string](db, c.Key)
+	switch c.Kind {
 	case Get:
 		n, _, err = types.NewString[int64](db, c.Key).Get(ctx)
 	case Set:
-		n, err = c.Arg, types.NewString[int64](db, c.Key).Set(ctx, c.Arg)
+		n = c.Arg
+		err = types.NewString[int64](db, c.Key).Set(ctx, c.Arg)
 	case Incr:
 		n, err = types.NewCounter(db, c.Key).Add(ctx, c.Arg)
 	case Script:

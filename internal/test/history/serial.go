@@ -66,7 +66,8 @@ func (g graph) add(from, to int) {
 // after its end. The paths lead through a chain of nodes for the ends, which keeps the size linear.
 func realTimeOrder(txs []Transaction) graph {
 	n := len(txs)
-	g, byEnd := make(graph, 2*n), make([]int, n)
+	g := make(graph, 2*n)
+	byEnd := make([]int, n)
 	for i := range byEnd {
 		byEnd[i] = i
 	}
@@ -96,7 +97,8 @@ func (g graph) acyclic() bool {
 	}
 	for i := 0; i < len(order); i++ {
 		for _, to := range g[order[i]] {
-			if predecessors[to]--; predecessors[to] == 0 {
+			predecessors[to]--
+			if predecessors[to] == 0 {
 				order = append(order, to)
 			}
 		}

@@ -54,7 +54,8 @@ func StartCluster(t testing.TB, name string, primaries, replicasEach int, args .
 	c := &Cluster{t: t, running: make([]*process, primaries*(1+replicasEach))}
 	var dirs []string
 	for i := range c.running {
-		port, dir := strconv.Itoa(freeClusterPort(t)), t.TempDir()
+		port := strconv.Itoa(freeClusterPort(t))
+		dir := t.TempDir()
 		dirs = append(dirs, dir)
 		c.Addrs = append(c.Addrs, "127.0.0.1:"+port)
 		c.commandLines = append(c.commandLines, append([]string{bin, "--port", port, "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", dir,
@@ -165,7 +166,8 @@ func (c *Cluster) launch(i int) {
 	}
 	defer func() { _ = log.Close() }()
 	cmd := exec.Command(c.commandLines[i][0], c.commandLines[i][1:]...)
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stdout = log
+	cmd.Stderr = log
 	if err := cmd.Start(); err != nil {
 		c.t.Fatal(err)
 	}

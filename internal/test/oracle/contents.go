@@ -30,9 +30,11 @@ func Contents(t testing.TB, c *Client) string {
 	for db, keys := 0, pipeline(listings...); db < 16; db++ {
 		for _, k := range keys[2*db+1].Elems {
 			about := pipeline(listings[2*db], []string{"TYPE", k.Text}, []string{"PEXPIRETIME", k.Text})
-			kind, at := about[1].Text, about[2]
+			kind := about[1].Text
+			at := about[2]
 			if at.Kind == '-' {
-				if at = ask("PTTL", k.Text); at.Text != "-1" {
+				at = ask("PTTL", k.Text)
+				if at.Text != "-1" {
 					at.Text = "some"
 				}
 			}

@@ -76,10 +76,13 @@ func (f *File) step(i int) (Step, error) {
 		s.Conn, mark = mark[1:len(mark)-1], mark[len(mark)-1:]
 		s.Blocks = mark == ">"
 	}
-	s.Unordered, s.Regex, s.Text = mark == ">~" || mark == "~", mark == ">?" || mark == "?", text
+	s.Unordered = mark == ">~" || mark == "~"
+	s.Regex = mark == ">?" || mark == "?"
+	s.Text = text
 	if mark != "<" {
 		var ok bool
-		if s.Send, ok = splitargs.Words(text); !ok || len(s.Send) == 0 {
+		s.Send, ok = splitargs.Words(text)
+		if !ok || len(s.Send) == 0 {
 			return s, fmt.Errorf("%s:%d: unbalanced quotes or no command", f.Path, i+1)
 		}
 	}
@@ -87,7 +90,8 @@ func (f *File) step(i int) (Step, error) {
 	if s.Blocks {
 		return s, nil
 	}
-	if s.Want2 = f.want(s.next); s.Want2 != "" {
+	s.Want2 = f.want(s.next)
+	if s.Want2 != "" {
 		s.next++
 	}
 	s.Want3 = s.Want2

@@ -37,7 +37,10 @@ func StartProxy(t testing.TB, target string) *Proxy {
 	})
 	t.Cleanup(func() {
 		_ = l.Close()
-		p.update(func() { p.closed, p.stalled = true, false })
+		p.update(func() {
+			p.closed = true
+			p.stalled = false
+		})
 		p.Route("")
 		work.Wait()
 	})
@@ -67,7 +70,8 @@ func (p *Proxy) forward(client net.Conn, work *sync.WaitGroup) {
 		work.Go(func() {
 			_, _ = io.Copy(proxyWriter{p, to, from == server}, from)
 			p.admit(0, false)
-			_, _ = to.Close(), from.Close()
+			_ = to.Close()
+			_ = from.Close()
 		})
 	}
 }
@@ -93,7 +97,8 @@ func (p *Proxy) admit(n int, counted bool) int {
 	switch {
 	case !counted || p.left < 0:
 	case p.left < n:
-		n, p.left = p.left, -1
+		n = p.left
+		p.left = -1
 		p.cuts++
 	default:
 		p.left -= n
@@ -121,6 +126,7 @@ func (p *Proxy) Route(target string) {
 		for _, c := range p.conns {
 			_ = c.Close()
 		}
-		p.to, p.conns = target, nil
+		p.to = target
+		p.conns = nil
 	})
 }

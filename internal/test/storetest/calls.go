@@ -33,13 +33,16 @@ var (
 // CompareCalls makes at least the given number of random calls on both stores, until every method of every handle has
 // succeeded, and compares their results. redis8 says whether far has the commands of Redis 8.
 func CompareCalls(t *testing.T, here, far *store.Store, calls int, redis8 bool) {
-	r, called, differ := rand.New(rand.NewPCG(testenv.Seed(t), 0)), map[string]bool{}, map[string]bool{}
+	r := rand.New(rand.NewPCG(testenv.Seed(t), 0))
+	called := map[string]bool{}
+	differ := map[string]bool{}
 	for i := 0; i < calls || i < max(10*calls, 120_000) && len(neverSucceeded(called)) > 0; i++ { // some calls succeed rarely
 		if i%1500 == 0 {
 			require.NoError(t, errors.Join(here.FlushAll(t.Context()), far.FlushAll(t.Context())))
 		}
 		n := r.Uint64()
-		a, b := newCall(here, n), newCall(far, n)
+		a := newCall(here, n)
+		b := newCall(far, n)
 		if !a.f.IsValid() || inScenarios.MatchString(a.name) || localOnly.MatchString(a.name) {
 			continue
 		}
@@ -50,7 +53,8 @@ func CompareCalls(t *testing.T, here, far *store.Store, calls int, redis8 bool) 
 			continue
 		}
 		want, err := a.runWithoutBlocking(t.Context())
-		if called[a.name] = called[a.name] || err == nil; errors.Is(err, context.DeadlineExceeded) {
+		called[a.name] = called[a.name] || err == nil
+		if errors.Is(err, context.DeadlineExceeded) {
 			continue
 		}
 		got, failed := b.run(t.Context())
@@ -61,7 +65,8 @@ func CompareCalls(t *testing.T, here, far *store.Store, calls int, redis8 bool) 
 		if (want != got || kindOf(err) != kindOf(failed)) && !differ[a.name] {
 			differ[a.name] = true
 			t.Errorf("call %d, %s of %s%v:\nlocal  %s %v\nremote %s %v", i, a.name, a.key, a.args[1:], want, err, got, failed)
-			_, _ = here.FlushAll(t.Context()), far.FlushAll(t.Context())
+			_ = here.FlushAll(t.Context())
+			_ = far.FlushAll(t.Context())
 		}
 		if diverging.MatchString(a.name) {
 			must(here.Delete(t.Context(), a.key))

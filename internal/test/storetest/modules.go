@@ -14,11 +14,14 @@ import (
 // CompareModules makes at least n random calls on JSON documents and Bloom filters in both stores, until every method has
 // succeeded, and compares their results and effects. Some of the calls are in transactions.
 func CompareModules(t *testing.T, here, far *store.Store, n int) {
-	r, kinds := rand.New(rand.NewPCG(testenv.Seed(t), 0)), strings.Fields("Document Document Document BloomFilter")
+	r := rand.New(rand.NewPCG(testenv.Seed(t), 0))
+	kinds := strings.Fields("Document Document Document BloomFilter")
 	called := map[string]bool{}
 	for i := 0; i < n || i < 100_000 && len(neverSucceeded(called)) > 0; i++ { // some calls succeed rarely
 		seed := r.Uint64()
-		if a, b := newCallOf(here, seed, kinds), newCallOf(far, seed, kinds); a.f.IsValid() {
+		a := newCallOf(here, seed, kinds)
+		b := newCallOf(far, seed, kinds)
+		if a.f.IsValid() {
 			want, err := a.run(t.Context())
 			got, failed := b.run(t.Context())
 			require.Equal(t, want+" "+kindOf(err), got+" "+kindOf(failed), "%s of %s%v: %v, %v", a.name, a.key, a.args[1:], err, failed)

@@ -101,14 +101,17 @@ func newCallOf(s store.DB, seed uint64, kinds []string) (c call) {
 	kind := oneOf(d, kinds...)
 	if kind == "types" {
 		f := oneOf(d, functions...)
-		c.name, c.f = "types."+f.name, reflect.ValueOf(f.f)
+		c.name = "types." + f.name
+		c.f = reflect.ValueOf(f.f)
 	} else {
 		h := reflect.ValueOf(d.handle(kind))
 		method := h.Type().Method(d.IntN(h.NumMethod())).Name
 		if builders[kind] != "" && d.IntN(3) == 0 {
 			method = builders[kind]
 		}
-		c.name, c.key, c.f = kind+"."+method, d.last, h.MethodByName(method)
+		c.name = kind + "." + method
+		c.key = d.last
+		c.f = h.MethodByName(method)
 	}
 	t := c.f.Type()
 	if t.NumIn() == 0 || t.In(0) != reflect.TypeFor[context.Context]() || inScenarios.MatchString(c.name) || localOnly.MatchString(c.name) {
@@ -116,9 +119,11 @@ func newCallOf(s store.DB, seed uint64, kinds []string) (c call) {
 	}
 	c.args = make([]reflect.Value, 1)
 	for i := 1; i < t.NumIn(); i++ {
-		of, times := t.In(i), 1
+		of := t.In(i)
+		times := 1
 		if t.IsVariadic() && i == t.NumIn()-1 {
-			of, times = of.Elem(), d.IntN(4)
+			of = of.Elem()
+			times = d.IntN(4)
 		}
 		for range times {
 			c.args = append(c.args, d.value(of, kind == "Store" || kind == "types"))

@@ -70,7 +70,8 @@ func NoteReleases(ctx context.Context, g types.Group[int], note func(...any)) {
 	m = next(g.Retry(time.Hour, 4), "bob")
 	note(must(m.Release(ctx)), must(m.Ack(ctx)))
 	for m, err := range g.Messages(ctx, "bob") {
-		if note(m.Entry, m.Tries, err); m.Tries > 1 {
+		note(m.Entry, m.Tries, err)
+		if m.Tries > 1 {
 			break
 		}
 		note(m.Release(ctx))
@@ -83,7 +84,9 @@ func NoteReleases(ctx context.Context, g types.Group[int], note func(...any)) {
 
 var scenarios = map[string]Scenario{
 	"long loops": func(ctx context.Context, s *store.Store, note func(...any)) {
-		z, h, l := types.NewZSet[string](s, "z"), types.NewHash[string, int](s, "h"), types.NewList[int](s, "l")
+		z := types.NewZSet[string](s, "z")
+		h := types.NewHash[string, int](s, "h")
+		l := types.NewList[int](s, "l")
 		var pairs []types.Pair[string, int]
 		for i := range 400 {
 			pairs = append(pairs, types.Pair[string, int]{Key: fmt.Sprint("k", string(rune(i))), Value: i})
@@ -112,7 +115,8 @@ var scenarios = map[string]Scenario{
 		note(s.Expire(ctx, "to", time.Hour, store.IfSooner, store.IfTTL))
 	},
 	"waiting": func(ctx context.Context, s *store.Store, note func(...any)) {
-		l, st := types.NewList[string](s, "l"), types.NewStream[string](s, "s")
+		l := types.NewList[string](s, "l")
+		st := types.NewStream[string](s, "s")
 		brief, cancel := context.WithTimeout(ctx, 30*time.Millisecond)
 		defer cancel()
 		note(l.WaitPopFront(brief))
@@ -217,14 +221,17 @@ var scenarios = map[string]Scenario{
 		note(errors.As(err, &e) && e.Code == "MINE" && e.Text == "no")
 	},
 	"watching": func(ctx context.Context, s *store.Store, note func(...any)) {
-		stock, log, topic := types.NewCounter(s, "{a}stock"), types.NewList[int64](s, "{a}log"), types.NewTopic[int64](s, "sold")
+		stock := types.NewCounter(s, "{a}stock")
+		log := types.NewList[int64](s, "{a}log")
+		topic := types.NewTopic[int64](s, "sold")
 		note(stock.SetWith(ctx, 1, types.SetOptions{Expiry: types.At(later)}))
 		note(log.PushBack(ctx, 8, 9))
 		heard := topic.Subscribe(ctx)
 		sell := func(ctx context.Context, tx *store.Tx) error {
 			left, _ := stock.In(tx).Decr(ctx)
 			_, _, _ = log.In(tx).InsertAfter(ctx, 8, left) // this key is not watched
-			if _, _ = topic.In(tx).Publish(ctx, left); left < 0 {
+			_, _ = topic.In(tx).Publish(ctx, left)
+			if left < 0 {
 				return store.ErrCount
 			}
 			return nil

@@ -34,7 +34,8 @@ func CompareTransactions(t *testing.T, here, far *store.Store, n int, fieldTTLs 
 		}
 		theme := themes[r.IntN(len(themes))]
 		plan := txPlan{seed: r.Uint64(), kinds: strings.Fields(strings.Repeat(theme+" ", 8) + "Store"), fieldTTLs: fieldTTLs}
-		want, got := plan.run(t, here), plan.run(t, far)
+		want := plan.run(t, here)
+		got := plan.run(t, far)
 		require.Equal(t, want, got, "transaction %d", i)
 		require.Equal(t, Contents(t, here), Contents(t, far), "after transaction %d:\n%s", i, strings.Join(want, "\n"))
 	}
@@ -89,7 +90,8 @@ func arguments(c call) (args []string) {
 
 // Contents returns the value of every key, and its TTL to the nearest hour.
 func Contents(t *testing.T, s *store.Store) map[string]string {
-	ctx, all := t.Context(), map[string]string{}
+	ctx := t.Context()
+	all := map[string]string{}
 	for _, key := range must(s.Keys(ctx, "*")) {
 		ttl, _, err := s.TTL(ctx, key)
 		require.NoError(t, err)

@@ -49,10 +49,19 @@ func (a *attempt) Fail() {
 	}
 }
 
-func (a *attempt) Failed() bool                      { return a.failed.Load() }
-func (a *attempt) FailNow()                          { a.Fail(); runtime.Goexit() }
-func (a *attempt) Error(args ...any)                 { a.Log(args...); a.Fail() }
-func (a *attempt) Fatal(args ...any)                 { a.Log(args...); a.FailNow() }
+func (a *attempt) Failed() bool { return a.failed.Load() }
+func (a *attempt) FailNow() {
+	a.Fail()
+	runtime.Goexit()
+}
+func (a *attempt) Error(args ...any) {
+	a.Log(args...)
+	a.Fail()
+}
+func (a *attempt) Fatal(args ...any) {
+	a.Log(args...)
+	a.FailNow()
+}
 func (a *attempt) Errorf(format string, args ...any) { a.Error(fmt.Sprintf(format, args...)) }
 func (a *attempt) Fatalf(format string, args ...any) { a.Fatal(fmt.Sprintf(format, args...)) }
 

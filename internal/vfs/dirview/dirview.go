@@ -73,7 +73,8 @@ func Open(ctx context.Context, dir string) (*View, error) {
 		if steady && err == nil {
 			return v, nil
 		}
-		if v.Close(); steady {
+		v.Close()
+		if steady {
 			return nil, err
 		}
 	}
@@ -109,7 +110,8 @@ func (v *View) pin(dir, name string, copies map[string][]byte) error {
 		}
 		p.content = bytes.NewReader(copies[name])
 	}
-	v.files[name], v.entries = p, append(v.entries, fs.FileInfoToDirEntry(info))
+	v.files[name] = p
+	v.entries = append(v.entries, fs.FileInfoToDirEntry(info))
 	v.size += info.Size()
 	return nil
 }

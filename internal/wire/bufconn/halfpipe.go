@@ -146,7 +146,8 @@ func (l *halfPipe) take(p []byte) int {
 
 // reset empties the buffer, and frees it if its capacity exceeds maxCap. l.mu must be held.
 func (l *halfPipe) reset(maxCap int) {
-	l.buf, l.head = l.buf[:0], 0
+	l.buf = l.buf[:0]
+	l.head = 0
 	if cap(l.buf) > maxCap {
 		l.buf = nil
 	}

@@ -35,7 +35,8 @@ type Options struct {
 
 // New returns the two ends of a new connection.
 func New(o Options) (client, server *Conn) {
-	up, down := newHalfPipe(0), newHalfPipe(o.Window)
+	up := newHalfPipe(0)
+	down := newHalfPipe(o.Window)
 	client = &Conn{in: down, out: up, local: o.Client, remote: o.Server}
 	server = &Conn{in: up, out: down, local: o.Server, remote: o.Client}
 	return client, server

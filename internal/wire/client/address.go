@@ -44,10 +44,12 @@ func ParseAddress(s string) (Address, error) {
 	a := Address{Network: "tcp", TLS: u.Scheme == "rediss", Password: u.User.Username(), DB: -1}
 	a.Host = net.JoinHostPort(cmp.Or(u.Hostname(), "localhost"), cmp.Or(u.Port(), "6379"))
 	if password, ok := u.User.Password(); ok {
-		a.User, a.Password = u.User.Username(), password
+		a.User = u.User.Username()
+		a.Password = password
 	}
 	if db := strings.TrimPrefix(u.Path, "/"); db != "" {
-		if a.DB, err = strconv.Atoi(db); err != nil || a.DB < 0 {
+		a.DB, err = strconv.Atoi(db)
+		if err != nil || a.DB < 0 {
 			return Address{}, errAddress
 		}
 	}

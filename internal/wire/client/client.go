@@ -68,8 +68,10 @@ func (c *Conn) Flush(ctx context.Context) error {
 // roundTrip sends the queued commands and handles their replies. It reads while it writes, because a server may
 // stop reading commands while replies are unread.
 func (c *Conn) roundTrip() error {
-	commands, waiting := c.out.Buf, c.waiting
-	c.out.Buf, c.waiting = nil, nil
+	commands := c.out.Buf
+	waiting := c.waiting
+	c.out.Buf = nil
+	c.waiting = nil
 	sent := make(chan error, 1)
 	go func() {
 		_, err := c.net.Write(commands)
@@ -91,7 +93,10 @@ func (c *Conn) roundTrip() error {
 // Do runs one command and returns its reply. An error reply is returned as a ServerError, and leaves the connection
 // usable.
 func (c *Conn) Do(ctx context.Context, words ...any) (reply Reply, err error) {
-	c.Queue(func(r Reply) error { reply = r; return nil }, words...)
+	c.Queue(func(r Reply) error {
+		reply = r
+		return nil
+	}, words...)
 	err = c.Flush(ctx)
 	return reply, cmp.Or(err, reply.Err)
 }

@@ -32,7 +32,8 @@ const (
 // New returns a Conn for nc that is served by its own goroutine, never by an event loop.
 func New(nc net.Conn) *Conn {
 	c := &Conn{Conn: nc}
-	c.try, c.run = trySend(nc), c.send
+	c.try = trySend(nc)
+	c.run = c.send
 	return c
 }
 

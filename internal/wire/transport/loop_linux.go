@@ -123,7 +123,8 @@ func (l *loop) drop(fd int) {
 	l.group.mu.Lock()
 	defer l.group.mu.Unlock()
 	l.sockets[fd] = nil
-	if l.open--; l.open == 0 {
+	l.open--
+	if l.open == 0 {
 		l.group.all[l.index] = nil
 		_ = syscall.Close(l.stop[1])
 	}
@@ -133,7 +134,8 @@ func (l *loop) drop(fd int) {
 func (l *loop) run() {
 	for round := 1; ; round++ {
 		for l.cursor < len(l.ready) {
-			s, events := l.ready[l.cursor], l.events[l.cursor].Events
+			s := l.ready[l.cursor]
+			events := l.events[l.cursor].Events
 			l.ready[l.cursor] = nil // allow the socket to be garbage collected
 			l.cursor++
 			if s != nil && s.wake(events) && !l.serve(s) {
@@ -180,7 +182,9 @@ func (l *loop) serveAgain(turn Turn) bool {
 	if len(sockets) == 0 {
 		return true
 	}
-	l.turns, l.again[turn], l.spare = sockets, l.spare[:0], nil
+	l.turns = sockets
+	l.again[turn] = l.spare[:0]
+	l.spare = nil
 	if !l.serveTurns() {
 		return false
 	}
@@ -246,7 +250,8 @@ func (l *loop) poll() bool {
 	}
 	l.group.mu.Lock()
 	defer l.group.mu.Unlock()
-	l.ready, l.cursor = l.ready[:0], 0
+	l.ready = l.ready[:0]
+	l.cursor = 0
 	for _, e := range l.events[:n] {
 		var s *socket
 		if int(e.Fd) < len(l.sockets) {

@@ -73,13 +73,16 @@ func (c *Conn) next() []byte {
 	defer c.mu.Unlock()
 	p := c.pending
 	if c.err != nil {
-		p, c.pending, c.spare = nil, nil, nil
+		p = nil
+		c.pending = nil
+		c.spare = nil
 	}
 	if len(p) == 0 {
 		c.sending = false
 		return nil
 	}
-	c.pending, c.spare = c.spare[:0], p
+	c.pending = c.spare[:0]
+	c.spare = p
 	if cap(p) > sendChunk {
 		c.spare = nil
 	}
@@ -126,7 +129,8 @@ func (c *Conn) NotifyDrained(n int64) <-chan struct{} {
 	if c.err != nil || c.waiting.Load() <= n {
 		return nil
 	}
-	c.low, c.drained = n, make(chan struct{})
+	c.low = n
+	c.drained = make(chan struct{})
 	return c.drained
 }
 
@@ -135,7 +139,8 @@ func (c *Conn) EnforceSoftLimit(soft int64, d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.softTimer == nil && c.waiting.Load() > soft {
-		c.soft, c.softTimer = soft, time.AfterFunc(d, func() { _ = c.Conn.Close() })
+		c.soft = soft
+		c.softTimer = time.AfterFunc(d, func() { _ = c.Conn.Close() })
 	}
 }
 

@@ -278,12 +278,14 @@ func (s *socket) setDeadline(limit *deadline, t time.Time, onExpiry func()) erro
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	limit.stop()
-	limit.at, limit.expired = t, false
+	limit.at = t
+	limit.expired = false
 	if s.fd < 0 || t.IsZero() {
 		return nil
 	}
 	left := time.Until(t)
-	if limit.expired = left <= 0; limit.expired {
+	limit.expired = left <= 0
+	if limit.expired {
 		onExpiry()
 		return nil
 	}

@@ -115,7 +115,8 @@ func (w *File) Commit() error {
 func (w *File) finish() error {
 	w.ended = true
 	err := w.stream.Close()
-	if early := w.early.Wait(); err == nil {
+	early := w.early.Wait()
+	if err == nil {
 		err = early
 	}
 	if err == nil {

@@ -76,7 +76,8 @@ func (s *Sink) Put(p Piece) error {
 		s.drain(p.Body)
 		return s.err
 	}
-	if s.buf = append(s.buf, p.Body...); len(s.buf) >= bufferSize {
+	s.buf = append(s.buf, p.Body...)
+	if len(s.buf) >= bufferSize {
 		s.flush()
 	}
 	return s.err
@@ -115,10 +116,13 @@ func (s *Sink) drain(more []byte) {
 	if s.spare == nil {
 		s.spare = make([]byte, 0, cap(full))
 	}
-	s.buf, s.spare, s.writing = s.spare[:0], nil, true
+	s.buf = s.spare[:0]
+	s.spare = nil
+	s.writing = true
 	s.changed.Broadcast()
 	defer func() {
-		s.spare, s.writing = full, false
+		s.spare = full
+		s.writing = false
 		s.changed.Broadcast()
 	}()
 	s.write(full)
@@ -141,7 +145,8 @@ func (s *Sink) write(b []byte) {
 		s.fail(err)
 	}()
 	var n int
-	if n, err = s.to.Write(b); err == nil && n != len(b) {
+	n, err = s.to.Write(b)
+	if err == nil && n != len(b) {
 		err = io.ErrShortWrite
 	}
 }

@@ -71,7 +71,8 @@ func (a *app) convert() *cli.Command {
 
 func (a *app) merge() *cli.Command {
 	var o dump.Options
-	to, rule := "", string(dump.Fail)
+	to := ""
+	rule := string(dump.Fail)
 	return a.dataCommand(&o, "merge DATA...", "merge the data of several shards into one file", func(ctx context.Context, args []string) error {
 		if to == "" {
 			return console.UsageError("--output is required")

@@ -42,7 +42,10 @@ func run(args []string) int {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	stop := func() { signal.Stop(signals); cancel() }
+	stop := func() {
+		signal.Stop(signals)
+		cancel()
+	}
 	defer stop()
 	out := bufio.NewWriterSize(os.Stdout, 1<<16)
 	a := &app{Console: &console.Console{In: os.Stdin, Out: out, Err: os.Stderr}, signals: signals}

@@ -29,7 +29,8 @@ func (a *app) serve() *cli.Command {
 			args = slices.DeleteFunc(args, func(arg string) bool { return arg == flag })
 			return len(args) < n
 		}
-		switch a.JSON = given("--json") || a.JSON; {
+		a.JSON = given("--json") || a.JSON
+		switch {
 		case given("--help") || given("-h"):
 			return cli.ShowCommandHelp(ctx, c.Root(), c.Name)
 		case given("--version") || given("-v"):

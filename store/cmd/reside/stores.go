@@ -75,6 +75,9 @@ func (a *app) fix() *cli.Command {
 		return check.Fix(ctx, a.Console, args[0], until)
 	}, &cli.StringFlag{
 		Name: "until", Usage: "also remove Redis commands after this `time`, such as 2026-11-29T12:00:00Z or Unix seconds",
-		Validator: func(s string) (err error) { until, err = backup.ParseTime(s); return err },
+		Validator: func(s string) (err error) {
+			until, err = backup.ParseTime(s)
+			return err
+		},
 	})
 }

@@ -41,14 +41,16 @@ func Register(provider metric.MeterProvider, sources ...metrics.Source) (metric.
 			if err != nil {
 				return nil, fmt.Errorf("otelmetrics: %s: %w", m.Name, err)
 			}
-			o.instruments[m], all = i, append(all, i)
+			o.instruments[m] = i
+			all = append(all, i)
 		}
 	}
 	return meter.RegisterCallback(o.observe, all...)
 }
 
 func instrument(meter metric.Meter, m metrics.Metric) (metric.Float64Observable, error) {
-	unit, help := metric.WithUnit(m.Unit), metric.WithDescription(m.Help)
+	unit := metric.WithUnit(m.Unit)
+	help := metric.WithDescription(m.Help)
 	if m.Kind == metrics.Counter {
 		return meter.Float64ObservableCounter(m.Name, unit, help)
 	}

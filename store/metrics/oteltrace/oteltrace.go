@@ -58,9 +58,11 @@ func Instrument(s *store.Store, o Options) {
 	}
 	client, remote := bridge.Target(s).Client()
 	t := &tracer{spans: o.TracerProvider.Tracer(scopeName), propagator: o.Propagator}
-	t.system, t.txKind = "reside", trace.SpanKindInternal
+	t.system = "reside"
+	t.txKind = trace.SpanKindInternal
 	if remote != nil {
-		t.system, t.txKind = "redis", trace.SpanKindClient // the conventions name the protocol that a client speaks
+		t.system = "redis"
+		t.txKind = trace.SpanKindClient // the conventions name the protocol that a client speaks
 	}
 	client.SetTracer(t)
 }
@@ -132,7 +134,8 @@ func (t *tracer) StartJob(ctx context.Context, j tracing.Job) (context.Context, 
 
 func (t *tracer) Inject(ctx context.Context, headers map[string]string) map[string]string {
 	all := propagation.MapCarrier{}
-	if t.propagator.Inject(ctx, all); len(all) == 0 {
+	t.propagator.Inject(ctx, all)
+	if len(all) == 0 {
 		return headers
 	}
 	maps.Copy(all, headers)

@@ -29,7 +29,8 @@ func NewCollector(sources ...metrics.Source) prometheus.Collector {
 		for _, m := range s.Metrics() {
 			descs[m] = prometheus.NewDesc(nameOf(m), m.Help, nil, prometheus.Labels{key: value})
 		}
-		c.sources, c.descs = append(c.sources, s), append(c.descs, descs)
+		c.sources = append(c.sources, s)
+		c.descs = append(c.descs, descs)
 	}
 	return &c
 }

@@ -56,7 +56,8 @@ func (v *value) readBulk(r *bufio.Reader, n int64) error {
 	if _, err := io.CopyN(&body, r, n+int64(len(end))); err != nil {
 		return err
 	}
-	v.raw, v.text = v.raw+body.String(), body.String()[:n]
+	v.raw += body.String()
+	v.text = body.String()[:n]
 	return nil
 }
 

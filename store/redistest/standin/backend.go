@@ -96,7 +96,8 @@ func (b *Backend) SetUser(name, password string) {
 	defer b.mu.Unlock()
 	users := map[string]string{}
 	maps.Copy(users, b.users)
-	if users[name] = password; password == "" {
+	users[name] = password
+	if password == "" {
 		delete(users, name)
 	}
 	b.users = users
@@ -129,7 +130,8 @@ func (b *Backend) SetTime(t time.Time) {
 func (b *Backend) FollowTime(on bool) {
 	b.clock.change(func(c *clock) {
 		c.catchUp()
-		c.follows, c.seen = on, c.wall()
+		c.follows = on
+		c.seen = c.wall()
 	})
 	b.eng.ExpireDue()
 }

@@ -46,7 +46,8 @@ func (c *clock) wall() time.Time {
 func (c *clock) catchUp() {
 	if c.follows {
 		wall := c.wall()
-		c.now, c.seen = c.now.Add(max(wall.Sub(c.seen), 0)), wall
+		c.now = c.now.Add(max(wall.Sub(c.seen), 0))
+		c.seen = wall
 	}
 }
 

@@ -46,7 +46,8 @@ func (s *Server) SetPreHook(h Hook) {
 
 // Register adds f as the handler for cmd. It returns an error if IsRegisteredCommand(cmd) is true.
 func (s *Server) Register(cmd string, f Cmd, options ...CmdOption) error {
-	name, h := strings.ToUpper(cmd), &cmdMeta{handler: f}
+	name := strings.ToUpper(cmd)
+	h := &cmdMeta{handler: f}
 	if f == nil {
 		return fmt.Errorf("command has no handler: %s", name)
 	}

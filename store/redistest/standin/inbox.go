@@ -19,7 +19,9 @@ type inbox struct {
 }
 
 func (in *inbox) open() {
-	in.plain, in.matched, in.dropped = make(chan PubsubMessage), make(chan PubsubPmessage), make(chan struct{})
+	in.plain = make(chan PubsubMessage)
+	in.matched = make(chan PubsubPmessage)
+	in.dropped = make(chan struct{})
 }
 
 func (in *inbox) Take(m *pubsub.Message) {

@@ -52,7 +52,10 @@ func (c *Peer) proto() int {
 
 func (c *Peer) switchProtocol() {
 	if to := c.SwitchResp3; to != nil {
-		c.Block(func(*Writer) { c.Resp3, c.SwitchResp3 = *to, nil })
+		c.Block(func(*Writer) {
+			c.Resp3 = *to
+			c.SwitchResp3 = nil
+		})
 	}
 }
 

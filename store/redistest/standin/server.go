@@ -56,7 +56,8 @@ func ListenTLS(addr string, c *tls.Config) (net.Listener, error) {
 func NewServer(b *Backend, l net.Listener, h Hook) *Server {
 	s := &Server{backend: b, listener: l, hook: h, closed: make(chan struct{}), handlers: map[string]*cmdMeta{}, sessions: map[*session]struct{}{}}
 	if b == nil {
-		s.backend, s.bare = NewBackend(new(sync.Mutex)), true
+		s.backend = NewBackend(new(sync.Mutex))
+		s.bare = true
 	}
 	if l != nil {
 		s.running.Go(func() { _ = transport.Accept(l, s.closed, s.ServeConn) })
@@ -123,11 +124,13 @@ func (s *Server) Addr() *net.TCPAddr {
 // Close stops listening, disconnects all clients and waits for their handlers to return.
 func (s *Server) Close() {
 	s.mu.Lock()
-	listener, sessions := s.listener, slices.Collect(maps.Keys(s.sessions))
+	listener := s.listener
+	sessions := slices.Collect(maps.Keys(s.sessions))
 	if s.sessions != nil {
 		close(s.closed)
 	}
-	s.listener, s.sessions = nil, nil
+	s.listener = nil
+	s.sessions = nil
 	s.mu.Unlock()
 	if listener != nil {
 		_ = transport.CloseListener(listener)

@@ -31,7 +31,10 @@ func (v *session) run(words []string) {
 	}
 	v.guest.Flush()
 	proto, name := v.guest.Profile()
-	v.peer.Block(func(*Writer) { v.peer.Resp3, v.peer.ClientName = proto == 3, name })
+	v.peer.Block(func(*Writer) {
+		v.peer.Resp3 = proto == 3
+		v.peer.ClientName = name
+	})
 }
 
 func (v *session) Called(c server.ScriptCall) []byte {

@@ -114,7 +114,9 @@ func (s *Subscriber) Publish(c, msg string) (n int) {
 		n++
 	}
 	for _, p := range s.Patterns() {
-		if m.Kind, m.Pattern = pubsub.Pattern, []byte(p); glob.Match(m.Pattern, m.Channel) {
+		m.Kind = pubsub.Pattern
+		m.Pattern = []byte(p)
+		if glob.Match(m.Pattern, m.Channel) {
 			s.inbox.Take(&m)
 			n++
 			break

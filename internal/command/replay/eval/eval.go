@@ -112,9 +112,11 @@ func (s *Scripts) Eval(ctx context.Context, tx *engine.Tx, argv [][]byte) error 
 
 func (s *Scripts) compile(source []byte) (script *lua.Script, err error) {
 	if s.in == nil || len(s.compiled) == maxCompiled {
-		s.in, s.compiled = lua.New(), map[string]*lua.Script{}
+		s.in = lua.New()
+		s.compiled = map[string]*lua.Script{}
 	}
-	if script = s.compiled[string(source)]; script == nil {
+	script = s.compiled[string(source)]
+	if script == nil {
 		script, err = lua.Compile(source)
 		s.compiled[string(source)] = script
 	}

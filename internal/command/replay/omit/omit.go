@@ -62,7 +62,10 @@ func (o *Keys) Add(name []byte) bool {
 }
 
 // AddAll adds all names to the set.
-func (o *Keys) AddAll() { o.hashes, o.all = nil, true }
+func (o *Keys) AddAll() {
+	o.hashes = nil
+	o.all = true
+}
 
 // Has reports whether a key with this name may have been omitted.
 func (o *Keys) Has(name []byte) bool {

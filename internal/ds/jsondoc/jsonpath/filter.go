@@ -66,7 +66,8 @@ func (e *evaluator) query(x *expr, current jsondoc.Value, limit int) (first json
 		current = e.root
 	}
 	e.walk(x.segments, current, nil, func(v jsondoc.Value, _ jsondoc.Location) bool {
-		if n++; n == 1 {
+		n++
+		if n == 1 {
 			first = v
 		}
 		return n != limit
@@ -85,7 +86,8 @@ func (e *evaluator) value(x *expr, current jsondoc.Value) (v jsondoc.Value, ok b
 	case fnValue:
 		x = x.args[0]
 	case fnLength:
-		if v, _ = e.value(x.args[0], current); v.Kind() == jsondoc.String && e.spend(len(v.Str())/12) {
+		v, _ = e.value(x.args[0], current)
+		if v.Kind() == jsondoc.String && e.spend(len(v.Str())/12) {
 			return jsondoc.IntValue(int64(utf8.RuneCountInString(v.Str()))), true
 		}
 		return jsondoc.IntValue(int64(v.Len())), v.Kind() >= jsondoc.Array
@@ -183,7 +185,9 @@ func (e *evaluator) matches(x *expr, s, pattern string) bool {
 }
 
 func (x *expr) compile(pattern string, e *evaluator) {
-	x.pattern, x.regexp, x.instructions = pattern, nil, 1
+	x.pattern = pattern
+	x.regexp = nil
+	x.instructions = 1
 	if x.op != opRegexp {
 		pattern = fromIRegexp(pattern)
 	}
@@ -191,7 +195,8 @@ func (x *expr) compile(pattern string, e *evaluator) {
 	if !e.spend(16*len(pattern)) || err != nil {
 		return
 	}
-	if x.instructions = instructionsOf(re); !e.spend(8 * x.instructions) {
+	x.instructions = instructionsOf(re)
+	if !e.spend(8 * x.instructions) {
 		return
 	}
 	if x.op == fnMatch {
@@ -218,7 +223,8 @@ func instructionsOf(re *syntax.Regexp) int {
 // fromIRegexp translates a regular expression of RFC 9485, in which a dot does not match a carriage return.
 func fromIRegexp(pattern string) string {
 	var b strings.Builder
-	inClass, escaped := false, false
+	inClass := false
+	escaped := false
 	for _, c := range []byte(pattern) {
 		switch {
 		case escaped:

@@ -105,7 +105,8 @@ func (p *parser) skipSpace() {
 // acceptSpaced consumes token with the white space around it, and reports whether it was next.
 func (p *parser) acceptSpaced(token string) bool {
 	start := p.pos
-	if p.skipSpace(); !p.accept(token) {
+	p.skipSpace()
+	if !p.accept(token) {
 		p.pos = start
 		return false
 	}
@@ -115,7 +116,8 @@ func (p *parser) acceptSpaced(token string) bool {
 
 // close consumes white space and the bracket or parenthesis token.
 func (p *parser) close(token string) {
-	if p.skipSpace(); !p.accept(token) {
+	p.skipSpace()
+	if !p.accept(token) {
 		p.fail(strconv.Quote(token))
 	}
 }
@@ -175,14 +177,17 @@ func (p *parser) selector() (s selector) {
 		return selector{kind: byFilter, filter: p.test(p.logical())}
 	}
 	s.kind = byIndex
-	if s.start, s.hasStart = p.integer(); !p.acceptSpaced(":") {
+	s.start, s.hasStart = p.integer()
+	if !p.acceptSpaced(":") {
 		if !s.hasStart {
 			p.fail("a selector")
 		}
 		return s
 	}
-	s.kind, s.step = bySlice, 1
-	if s.end, s.hasEnd = p.integer(); p.acceptSpaced(":") {
+	s.kind = bySlice
+	s.step = 1
+	s.end, s.hasEnd = p.integer()
+	if p.acceptSpaced(":") {
 		if step, ok := p.integer(); ok {
 			s.step = step
 		}
@@ -215,7 +220,8 @@ func (p *parser) quoted() string {
 	var unescaped []byte
 	for p.peek() == '\\' {
 		r, n := jsondoc.Unescape([]byte(p.text[p.pos:min(p.pos+12, len(p.text))]), quote)
-		if p.pos += n; n == 0 {
+		p.pos += n
+		if n == 0 {
 			p.fail("an escape sequence")
 		}
 		unescaped = utf8.AppendRune(append(unescaped, s...), r)

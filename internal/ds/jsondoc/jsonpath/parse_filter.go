@@ -8,7 +8,8 @@ import (
 
 // logical parses a filter expression. The result may also be a single operand, whose type the caller must check.
 func (p *parser) logical() *expr {
-	if p.nesting++; p.nesting > maxNesting {
+	p.nesting++
+	if p.nesting > maxNesting {
 		p.fail("at most 64 nested expressions")
 		return new(expr)
 	}

@@ -113,7 +113,8 @@ func (p *Path) run(root jsondoc.Value, b *Budget, locate bool) (all []Match, err
 		b.results += v.Size()
 		return e.spend(matchWork+len(at)/8) && b.results <= maxResults
 	})
-	if b.steps = baseWork + root.Size() - e.work; e.work < 0 || b.results > maxResults {
+	b.steps = baseWork + root.Size() - e.work
+	if e.work < 0 || b.results > maxResults {
 		return nil, ErrWork
 	}
 	return all, nil
@@ -192,9 +193,12 @@ func (s *selector) positions(v jsondoc.Value) (from, to, step int64) {
 		i := normal(s.start)
 		return max(i, 0), min(i+1, n), 1
 	}
-	lowest, highest := int64(0), n
-	if from, to = lowest, highest; s.step < 0 {
-		lowest, highest = -1, n-1
+	var lowest int64
+	highest := n
+	from, to = lowest, highest
+	if s.step < 0 {
+		lowest = -1
+		highest = n - 1
 		from, to = highest, lowest
 	}
 	if s.hasStart {

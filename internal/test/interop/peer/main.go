@@ -133,7 +133,8 @@ func (p peer) queue() *queue.Queue[job] {
 // add adds jobs of each kind, and prints their IDs and kinds.
 func (p peer) add(ctx context.Context) error {
 	for i := range jobs {
-		j, delay := job{kinds[i%len(kinds)]}, time.Duration(0)
+		j := job{kinds[i%len(kinds)]}
+		var delay time.Duration
 		if j.Kind == "delayed" {
 			delay = 200 * time.Millisecond
 		}

@@ -61,7 +61,8 @@ func readSecret(name, env string) (string, error) {
 		return strings.TrimSpace(os.Getenv(env)), nil
 	}
 	text, err := file.ReadText(name, os.Stdin)
-	if text = bytes.TrimSpace(text); err == nil && len(text) == 0 {
+	text = bytes.TrimSpace(text)
+	if err == nil && len(text) == 0 {
 		err = fmt.Errorf("%s is empty", name)
 	}
 	return string(text), err
@@ -88,7 +89,8 @@ func (a *access) loadCA() error {
 	if a.caFile == "" {
 		return nil
 	}
-	a.tls.ClientCAs, a.tls.ClientAuth = x509.NewCertPool(), tls.RequireAndVerifyClientCert
+	a.tls.ClientCAs = x509.NewCertPool()
+	a.tls.ClientAuth = tls.RequireAndVerifyClientCert
 	certs, err := file.ReadText(a.caFile, os.Stdin)
 	if err == nil && !a.tls.ClientCAs.AppendCertsFromPEM(certs) {
 		err = fmt.Errorf("%s has no PEM certificate", a.caFile)

@@ -173,7 +173,8 @@ func (r recovery) String() string {
 	}
 	lines := make([]string, len(r.Shards))
 	for i, s := range r.Shards {
-		if lines[i] = fmt.Sprintf("Shard %d was recovered from node %s.", s.Shard, s.From); s.From == "" {
+		lines[i] = fmt.Sprintf("Shard %d was recovered from node %s.", s.Shard, s.From)
+		if s.From == "" {
 			lines[i] = fmt.Sprintf("Shard %d had no reachable copy, and is now empty.", s.Shard)
 		}
 	}

@@ -62,7 +62,10 @@ func (a *app) serve() *cli.Command {
 // configure completes s.opts.
 func (s *server) configure() (err error) {
 	o := &s.opts
-	o.Addr, o.Secret, o.Server.TLS, o.Logger = s.addr, s.secret, s.tls, slog.New(slog.NewTextHandler(s.Err, nil))
+	o.Addr = s.addr
+	o.Secret = s.secret
+	o.Server.TLS = s.tls
+	o.Logger = slog.New(slog.NewTextHandler(s.Err, nil))
 	if s.JSON {
 		o.Logger = slog.New(slog.NewJSONHandler(s.Err, nil))
 	}

@@ -62,7 +62,8 @@ func (s status) String() string {
 func members(s cluster.ShardStatus) string {
 	list := make([]string, len(s.Members))
 	for i, m := range s.Members {
-		if list[i] = m.Node; m.Node == s.MovingTo {
+		list[i] = m.Node
+		if m.Node == s.MovingTo {
 			list[i] += " (incoming)"
 		} else if !m.Voter {
 			list[i] += " (learner)"

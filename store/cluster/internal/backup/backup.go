@@ -19,21 +19,27 @@ import (
 // others. Each function library is taken from the lowest-numbered shard that has it. log receives panics.
 func Merge(to io.Writer, shards []io.Reader, log *asynclog.Log) error {
 	about := persist.Snapshot{History: replicate.NewHistory(), Databases: 1}
-	readers, firstParts := make([]*snapshot.Reader, len(shards)), make([]int, len(shards))
+	readers := make([]*snapshot.Reader, len(shards))
+	firstParts := make([]int, len(shards))
 	for i, shard := range shards {
 		r, err := snapshot.NewReader(shard, snapshot.Options{Name: fmt.Sprint("shard ", i)})
 		if err != nil {
 			return err
 		}
 		s := r.About()
-		readers[i], firstParts[i], about.Clock = r, about.Parts, max(about.Clock, s.Clock)
-		about.Keys, about.Parts, about.Timed = about.Keys+s.Keys, about.Parts+s.Parts, about.Timed+s.Timed
+		readers[i] = r
+		firstParts[i] = about.Parts
+		about.Clock = max(about.Clock, s.Clock)
+		about.Keys += s.Keys
+		about.Parts += s.Parts
+		about.Timed += s.Timed
 	}
 	w, err := snapshot.NewWriter(to, about, snapshot.Options{})
 	if err != nil {
 		return err
 	}
-	copiers, errs := make([]copier, len(shards)), make([]error, len(shards))
+	copiers := make([]copier, len(shards))
+	errs := make([]error, len(shards))
 	var copies sync.WaitGroup
 	for i, r := range readers {
 		copies.Go(func() {
@@ -73,7 +79,8 @@ func (c *copier) copy(to *snapshot.Writer, from *snapshot.Reader, firstPart int)
 		if err == nil && chunk.Part == 0 {
 			chunk.Effects, err = c.extractLibraries(chunk.Effects)
 		}
-		if chunk.Part += firstPart; err == nil && len(chunk.Effects) > 0 {
+		chunk.Part += firstPart
+		if err == nil && len(chunk.Effects) > 0 {
 			err = to.Write(chunk)
 		}
 		if err != nil {

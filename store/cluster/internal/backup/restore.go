@@ -137,7 +137,8 @@ func (r *restorer) copyKey(ctx context.Context, key string) error {
 	const attempts = 3 // the write is idempotent, so a failover need not end the restore
 	deadline, _, err := r.src.ExpireTime(ctx, key)
 	payload, ok, dumpErr := r.src.DumpKey(ctx, key)
-	if err = cmp.Or(err, dumpErr); err != nil || !ok {
+	err = cmp.Or(err, dumpErr)
+	if err != nil || !ok {
 		return err
 	}
 	for range attempts {

@@ -48,7 +48,8 @@ func (d *Dir) trim() error {
 	}
 	for len(d.segments) > 1 && d.segments[1].after <= oldest {
 		d.garbage = append(d.garbage, d.segments[0].file())
-		d.segments, d.manifestStale = d.segments[1:], true
+		d.segments = d.segments[1:]
+		d.manifestStale = true
 	}
 	d.updateSize()
 	return d.prepare()
@@ -61,7 +62,8 @@ func (d *Dir) shardsToRewrite(committed bool) []int {
 	ids := slices.Sorted(maps.Keys(d.shards))
 	var pinning, best []int
 	var cost, gain int64
-	limit, fragmented := d.segmentLimit(), d.Fragments() > MaxFragments
+	limit := d.segmentLimit()
+	fragmented := d.Fragments() > MaxFragments
 	for i, next := range d.segments[1:] {
 		for _, id := range ids {
 			s := d.shards[id]
@@ -76,7 +78,8 @@ func (d *Dir) shardsToRewrite(committed bool) []int {
 				cost += span.size
 			}
 		}
-		if gain += d.segments[i].size; gain >= max(cost*rewriteGain, limit) || fragmented && cost <= limit {
+		gain += d.segments[i].size
+		if gain >= max(cost*rewriteGain, limit) || fragmented && cost <= limit {
 			best = pinning
 		}
 	}
@@ -91,7 +94,8 @@ func (d *Dir) rewrite(ids []int) error {
 	}
 	var updates []Update
 	for _, id := range ids {
-		entries, b := shards[id].Entries, d.shards[id].bounds()
+		entries := shards[id].Entries
+		b := d.shards[id].bounds()
 		if uint64(len(entries)) != b.last-b.snapshot || !consecutive(entries, b.snapshot+1) {
 			return missingEntries(id)
 		}
@@ -107,7 +111,8 @@ func (d *Dir) readEntries(ids []int) (map[int]*Shard, error) {
 	for _, id := range ids {
 		s := d.shards[id]
 		shards[id] = &Shard{Snapshot: s.Snapshot}
-		first, last = min(first, s.spans[0].after), max(last, s.spans[len(s.spans)-1].after)
+		first = min(first, s.spans[0].after)
+		last = max(last, s.spans[len(s.spans)-1].after)
 	}
 	segments := slices.DeleteFunc(slices.Clone(d.segments), func(s segment) bool { return s.after > last })
 	log, _ := openLog(d.fs, segments)

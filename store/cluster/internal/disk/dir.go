@@ -96,10 +96,12 @@ func (d *Dir) write(updates []Update) error {
 	for _, u := range updates {
 		s := d.shard(u.Shard)
 		if u.Reset || u.Snapshot != nil {
-			d.garbage, d.compactDue = append(d.garbage, s.Snapshot.File), true
+			d.garbage = append(d.garbage, s.Snapshot.File)
+			d.compactDue = true
 		}
 		if u.hasStaleSnapshot(s.Snapshot.Meta.Index) {
-			d.garbage, u.Snapshot = append(d.garbage, u.Snapshot.File), nil
+			d.garbage = append(d.garbage, u.Snapshot.File)
+			u.Snapshot = nil
 		}
 		s.record(&u, after)
 	}

@@ -79,7 +79,8 @@ type decoder struct {
 // check makes the decoder fail unless ok is true. It returns ok.
 func (d *decoder) check(ok bool) bool {
 	if !ok {
-		d.rest, d.failed = nil, true
+		d.rest = nil
+		d.failed = true
 	}
 	return ok
 }
@@ -102,11 +103,13 @@ func (d *decoder) bytes() (b []byte) {
 func (d *decoder) message(m message) { d.check(m.Unmarshal(d.bytes()) == nil) }
 
 func (d *decoder) update() Update {
-	shard, flags := int64(d.number()), d.number()
+	shard := int64(d.number())
+	flags := d.number()
 	d.check(shard >= math.MinInt && shard <= math.MaxInt && flags <= flagReset|flagSnapshot)
 	u := Update{Shard: int(shard), Reset: flags&flagReset != 0}
 	if u.Reset {
-		u.Member, u.Epoch = d.number(), d.number()
+		u.Member = d.number()
+		u.Epoch = d.number()
 	}
 	if flags&flagSnapshot != 0 {
 		u.Snapshot = new(Snapshot)

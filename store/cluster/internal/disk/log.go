@@ -56,7 +56,8 @@ func (d *Dir) startSegment() error {
 		d.segments = d.segments[:len(d.segments)-1]
 	}
 	d.segments = append(d.segments, next)
-	d.appending, d.manifestStale = true, true
+	d.appending = true
+	d.manifestStale = true
 	d.updateSize()
 	return nil
 }
@@ -68,7 +69,9 @@ func (d *Dir) closeLog() (err error) {
 	if d.log != nil {
 		err = d.log.Close()
 	}
-	d.log, d.view, d.appending = nil, nil, false
+	d.log = nil
+	d.view = nil
+	d.appending = false
 	return err
 }
 
@@ -100,7 +103,8 @@ func (d *Dir) appendBatch(b []byte) (err error) {
 		d.truncateTail()
 		return err
 	}
-	d.position, d.lastSegment().size = position, d.view.written
+	d.position = position
+	d.lastSegment().size = d.view.written
 	d.updateSize()
 	return nil
 }
@@ -112,9 +116,11 @@ func replay(ctx context.Context, log *appendlog.Log, from int64, apply func(u *U
 	var after int64
 	found, err := log.Replay(ctx, history, from, func(r persist.Record) error {
 		if r.Clock&notFirst == 0 {
-			batch, after = batch[:0], r.Position-1
+			batch = batch[:0]
+			after = r.Position - 1
 		}
-		if batch = append(batch, r.Effects...); r.Clock&notLast != 0 {
+		batch = append(batch, r.Effects...)
+		if r.Clock&notLast != 0 {
 			return nil
 		}
 		updates, ok := decodeBatch(batch)

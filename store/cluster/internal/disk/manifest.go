@@ -54,14 +54,16 @@ func decodeManifest(b []byte) (m manifest, err error) {
 		return m, fmt.Errorf("%w: %s has version %d; upgrade this node", persist.ErrVersion, manifestName, v)
 	}
 	d := decoder{rest: b[start:end]}
-	m.identity, m.position = d.bytes(), int64(d.number())
+	m.identity = d.bytes()
+	m.position = int64(d.number())
 	for n := d.number(); n > 0 && !d.failed; n-- {
 		s, ok := parseSegment(string(d.bytes()))
 		d.check(ok)
 		m.segments = append(m.segments, s)
 	}
 	var ok bool
-	if m.shards, ok = decodeBatch(d.rest); !ok || d.failed {
+	m.shards, ok = decodeBatch(d.rest)
+	if !ok || d.failed {
 		return m, corrupt(manifestName, "a field is malformed")
 	}
 	return m, nil

@@ -76,7 +76,9 @@ func (d *Dir) load(ctx context.Context, files []string, c *Contents) error {
 	if err != nil {
 		return err
 	}
-	d.identity, c.Identity, d.segments = m.identity, slices.Clone(m.identity), m.segments
+	d.identity = m.identity
+	c.Identity = slices.Clone(m.identity)
+	d.segments = m.segments
 	c.Conflicts = conflicts(files)
 	apply := func(u *Update, after int64) {
 		if c.Shards[u.Shard] == nil {

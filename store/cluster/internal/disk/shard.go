@@ -44,8 +44,10 @@ func (s *Shard) apply(u *Update) {
 	if u.Snapshot != nil {
 		s.Snapshot = *u.Snapshot
 		c := &s.Snapshot.Meta.ConfState
-		c.Voters, c.VotersOutgoing = slices.Clone(c.Voters), slices.Clone(c.VotersOutgoing)
-		c.Learners, c.LearnersNext = slices.Clone(c.Learners), slices.Clone(c.LearnersNext)
+		c.Voters = slices.Clone(c.Voters)
+		c.VotersOutgoing = slices.Clone(c.VotersOutgoing)
+		c.Learners = slices.Clone(c.Learners)
+		c.LearnersNext = slices.Clone(c.LearnersNext)
 		s.Entries = entriesAfter(s.Entries, s.Snapshot.Meta.Index)
 	}
 	s.State = u.State

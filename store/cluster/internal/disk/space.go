@@ -34,7 +34,8 @@ func (d *Dir) updateSize() {
 	var size, fragments int64
 	small := d.segmentLimit() / 4
 	for _, s := range d.segments {
-		if size += s.size; s.size < small {
+		size += s.size
+		if s.size < small {
 			fragments++
 		}
 	}

@@ -71,13 +71,15 @@ func (j *Journal) Now() int64 { return j.clock.Now().UnixMilli() }
 // that round and need a second one.
 func (j *Journal) Record(r engine.Record) {
 	if j.next != nil {
-		j.data, j.position = protocol.AppendRecord(j.data, r), r.Seq
+		j.data = protocol.AppendRecord(j.data, r)
+		j.position = r.Seq
 		j.grow(1 + len(r.Effects))
 	}
 }
 
 func (j *Journal) grow(n int) {
-	if j.size += n; j.size >= maxPending {
+	j.size += n
+	if j.size >= maxPending {
 		j.full.Store(true)
 		j.want()
 	}
@@ -196,7 +198,9 @@ func (j *Journal) Take() (data []byte) {
 	const maxReused = 256 << 10
 	j.Lock()
 	defer j.Unlock()
-	if data, j.data = j.data, nil; cap(data) <= maxReused { // the log retains data, so it should have no spare capacity
+	data = j.data
+	j.data = nil
+	if cap(data) <= maxReused { // the log retains data, so it should have no spare capacity
 		data, j.data = bytes.Clone(data), data[:0]
 	}
 	j.taken = j.replaceNext(newRound())
@@ -207,7 +211,9 @@ func (j *Journal) Take() (data []byte) {
 // locked.
 func (j *Journal) replaceNext(r *round) *round {
 	old := j.next
-	old.position, j.next, j.size = j.position, r, 0
+	old.position = j.position
+	j.next = r
+	j.size = 0
 	j.wanted.Store(false)
 	j.full.Store(r == nil)
 	if old.taken != nil {
@@ -226,7 +232,8 @@ func (j *Journal) Commit() {
 			j.broker.Publish(m.Message)
 		}
 	}
-	j.taken, r.committed = nil, true
+	j.taken = nil
+	r.committed = true
 	close(r.done)
 }
 
@@ -240,7 +247,8 @@ func (j *Journal) Seal() {
 
 // Abort ends the journal. All calls whose rounds have not been committed fail.
 func (j *Journal) Abort() {
-	if j.end(0); j.taken != nil {
+	j.end(0)
+	if j.taken != nil {
 		close(j.taken.done)
 		j.taken = nil
 	}
@@ -249,6 +257,7 @@ func (j *Journal) Abort() {
 func (j *Journal) end(sealed int64) {
 	j.Lock()
 	defer j.Unlock()
-	j.data, j.sealed = nil, sealed
+	j.data = nil
+	j.sealed = sealed
 	close(j.replaceNext(nil).done)
 }

@@ -35,7 +35,8 @@ func (b *broker) Publish(m pubsub.Message) int64 {
 	const messageOverhead = 128
 	own := pubsub.Message{Kind: m.Kind, Channel: bytes.Clone(m.Channel), Payload: bytes.Clone(m.Payload)}
 	b.mu.Lock()
-	if b.seq++; b.queued < maxBacklog {
+	b.seq++
+	if b.queued < maxBacklog {
 		b.queue = append(b.queue, numberedMessage{own, b.seq})
 		b.queued += messageOverhead + len(m.Channel) + len(m.Payload)
 	}
@@ -56,7 +57,9 @@ func (b *broker) reportGap() {
 func (b *broker) broadcast() {
 	b.mu.Lock()
 	queue := b.queue
-	b.queue, b.queued, b.sent = nil, 0, b.seq
+	b.queue = nil
+	b.queued = 0
+	b.sent = b.seq
 	b.mu.Unlock()
 	for _, m := range queue {
 		for _, p := range b.node.peers.list {
@@ -81,7 +84,8 @@ func (b *broker) receive(from *peer, m *protocol.Message) {
 	if m.Kind == protocol.KindPublished || m.Seq != from.published+1 {
 		b.node.cfg.OnGap()
 	}
-	if from.published = m.Seq; m.Kind == protocol.KindPublish {
+	from.published = m.Seq
+	if m.Kind == protocol.KindPublish {
 		b.hub.Publish(m.Published)
 	}
 }

@@ -24,22 +24,27 @@ type checkpoints struct {
 // sizes in memory, which exceed those on disk.
 func (n *Node) usage() (data, unsaved int64) {
 	for _, g := range n.groups {
-		data, unsaved = data+g.data.eng.Memory(), unsaved+g.snapshots.unsaved
+		data += g.data.eng.Memory()
+		unsaved += g.snapshots.unsaved
 	}
 	return data, unsaved
 }
 
 // planCheckpoint requests a checkpoint if the log has outgrown the data, or has too many small segments.
 func (n *Node) planCheckpoint() {
-	c, size, fragments := &n.checkpoints, n.cfg.Dir.Size(), n.cfg.Dir.Fragments()
-	c.logSize, c.fragments = min(c.logSize, size), min(c.fragments, fragments)
+	c := &n.checkpoints
+	size := n.cfg.Dir.Size()
+	fragments := n.cfg.Dir.Fragments()
+	c.logSize = min(c.logSize, size)
+	c.fragments = min(c.fragments, fragments)
 	if data, _ := n.usage(); size-c.logSize > max(n.cfg.CheckpointBytes, data) || fragments-c.fragments > disk.MaxFragments {
 		n.requestCheckpoint()
 	}
 }
 
 func (n *Node) requestCheckpoint() {
-	n.checkpoints.logSize, n.checkpoints.fragments = n.cfg.Dir.Size(), n.cfg.Dir.Fragments()
+	n.checkpoints.logSize = n.cfg.Dir.Size()
+	n.checkpoints.fragments = n.cfg.Dir.Fragments()
 	for _, g := range n.groups {
 		g.snapshots.due = g.applied.index > g.snapshots.saved
 	}
@@ -71,9 +76,13 @@ func (g *group) checkpoint() {
 	if !g.checkpointing() || !g.canSave() {
 		return
 	}
-	c, s, covered := &g.node.checkpoints, &g.snapshots, g.snapshots.unsaved
+	c := &g.node.checkpoints
+	s := &g.snapshots
+	covered := g.snapshots.unsaved
 	g.saveSnapshot(func(saved disk.Snapshot) {
-		s.due, s.saved, s.unsaved = false, saved.Meta.Index, max(s.unsaved-covered, 0)
+		s.due = false
+		s.saved = saved.Meta.Index
+		s.unsaved = max(s.unsaved-covered, 0)
 		c.saved = append(c.saved, write{group: g, checkpoint: true, update: &disk.Update{Shard: g.shard, Snapshot: &saved}})
 	})
 }
@@ -82,7 +91,8 @@ func (g *group) checkpoint() {
 // That order is valid because a snapshot covers only entries that are on disk. No batch may be in progress.
 func (n *Node) queueCheckpoints() {
 	for _, w := range n.checkpoints.saved {
-		g, snapshot := w.group, w.update.Snapshot
+		g := w.group
+		snapshot := w.update.Snapshot
 		if g.replaced {
 			n.discardFile(snapshot.File)
 			continue

@@ -43,7 +43,8 @@ func (p *peer) rolledBack(shard int) bool {
 	if p.report == nil || shard >= len(p.report.Copies) {
 		return false
 	}
-	c, mark := &p.report.Copies[shard], p.applied[shard]
+	c := &p.report.Copies[shard]
+	mark := p.applied[shard]
 	return c.Member == mark.member && c.Epoch == mark.epoch && c.LastIndex < mark.applied
 }
 
@@ -99,7 +100,8 @@ func (g *group) quarantine(reason string) {
 	}
 	g.node.log(slog.LevelError, "copy is corrupt, and neither votes nor serves until it is replaced", "shard", g.shard, "reason", reason)
 	g.endLeadership()
-	g.corruption, g.node.changed = reason, true
+	g.corruption = reason
+	g.node.changed = true
 	g.data.hide()
 }
 

@@ -18,7 +18,8 @@ func (g *group) tickElection(t *Topology) {
 
 func (g *group) resetElectionTimer() {
 	if n := g.node; g.leaderSeen != n.now || g.campaignAt <= n.now+ElectionTimeout {
-		g.leaderSeen, g.campaignAt = n.now, n.now+ElectionTimeout+1+n.jitter()
+		g.leaderSeen = n.now
+		g.campaignAt = n.now + ElectionTimeout + 1 + n.jitter()
 	}
 }
 

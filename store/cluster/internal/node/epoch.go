@@ -42,7 +42,9 @@ func (n *Node) divergedShard(r *protocol.Report) int {
 		return -1
 	}
 	for shard := range min(len(n.groups), len(r.Copies)) {
-		if own, other := n.groups[shard].epoch, r.Copies[shard].Epoch; own != other && own>>epochCountShift == other>>epochCountShift {
+		own := n.groups[shard].epoch
+		other := r.Copies[shard].Epoch
+		if own != other && own>>epochCountShift == other>>epochCountShift {
 			return shard
 		}
 	}
@@ -84,8 +86,10 @@ func (g *group) yield(t *Topology) bool {
 		g.unchallenged = t.now
 		return false
 	}
-	latest, lowestAlive := slices.Max(others), slices.IndexFunc(others, func(e uint64) bool { return t.alive(g.shard, e) })
-	alive, auto := t.alive(g.shard, g.epoch), t.autoRecover()
+	latest := slices.Max(others)
+	lowestAlive := slices.IndexFunc(others, func(e uint64) bool { return t.alive(g.shard, e) })
+	alive := t.alive(g.shard, g.epoch)
+	auto := t.autoRecover()
 	if alive {
 		g.unchallenged = t.now
 	}

@@ -38,7 +38,8 @@ func (l *leadership) follower(member uint64) *follower {
 }
 
 func (l *leadership) shouldSend(m *pb.Message) bool {
-	switch now := l.node.now; {
+	now := l.node.now
+	switch {
 	case len(m.Entries) > 0:
 		return l.shouldSendEntries(m)
 	case m.Type != pb.MsgHeartbeat:
@@ -61,11 +62,13 @@ func (l *leadership) noteConfirmation(m *pb.Message) {
 // repeat them at every response to a heartbeat, and so after every read.
 func (l *leadership) shouldSendEntries(m *pb.Message) bool {
 	const bytesPerTick = 4 << 20
-	n, f := l.node, l.follower(m.To)
+	n := l.node
+	f := l.follower(m.To)
 	if m.Index == f.sentAfter && n.now < f.resendAt || n.Topology().node(protocol.NodeOf(m.To)).Fault != "" {
 		return false
 	}
-	f.sentAfter, f.resendAt = m.Index, n.now+1+Ticks(sizeOf(m.Entries)/bytesPerTick)
+	f.sentAfter = m.Index
+	f.resendAt = n.now + 1 + Ticks(sizeOf(m.Entries)/bytesPerTick)
 	return true
 }
 
@@ -101,7 +104,8 @@ func (w *progressWriter) Write(p []byte) (n int, err error) {
 	for n < len(p) && err == nil {
 		var written int
 		written, err = w.to.Write(p[n:min(n+step, len(p))])
-		n, w.written = n+written, w.written+uint64(written)
+		n += written
+		w.written += uint64(written)
 		if w.written > w.follower.sent.Load() {
 			w.follower.sent.Store(w.written)
 		}

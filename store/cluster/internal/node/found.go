@@ -60,7 +60,8 @@ func (n *Node) checkOptions(source string, c protocol.Cluster) error {
 
 // found takes the next step toward an active cluster, if one is possible.
 func (n *Node) found() {
-	own, best := n.identity, n.bestOffer()
+	own := n.identity
+	best := n.bestOffer()
 	switch {
 	case n.founding.saving:
 	case best != nil && best.Phase == protocol.Active:
@@ -138,7 +139,8 @@ func (n *Node) propose() {
 		founders = durable
 	}
 	c := n.identity.Cluster
-	c.ID, c.Founders = n.cfg.Rand.Uint64()|1, founders[:min(len(founders), protocol.MaxNodes)]
+	c.ID = n.cfg.Rand.Uint64() | 1
+	c.Founders = founders[:min(len(founders), protocol.MaxNodes)]
 	n.enter(protocol.Proposed, c)
 }
 
@@ -154,7 +156,8 @@ func (n *Node) founders() ([]protocol.NodeID, error) {
 	if n.cfg.NonVoter {
 		return nil, n.awaitingVoters()
 	}
-	ids, errs := []protocol.NodeID{n.id}, []error{n.peers.seedsErr}
+	ids := []protocol.NodeID{n.id}
+	errs := []error{n.peers.seedsErr}
 	for _, seed := range n.peers.seeds {
 		switch r, err := n.checkSeed(seed); {
 		case err != nil:
@@ -196,7 +199,8 @@ func (n *Node) checkSeed(seed transport.Probe) (*protocol.Report, error) {
 	if seed.Node == 0 {
 		return nil, fmt.Errorf("peer %s: %w", seed.Addr, cmp.Or(seed.Err, errNoAnswer))
 	}
-	p, own := n.peer(protocol.NodeID(seed.Node)), n.identity
+	p := n.peer(protocol.NodeID(seed.Node))
+	own := n.identity
 	switch {
 	case !p.reachable:
 		return nil, fmt.Errorf("peer %s: %w; it must be able to connect to this node at %s", seed.Addr, errNoAnswer, n.cfg.Addr)
@@ -226,7 +230,8 @@ type Admission struct {
 }
 
 func (n *Node) admission() (a Admission) {
-	pending, accepted := n.now == 0 || n.peers.seedsErr != nil, false
+	pending := n.now == 0 || n.peers.seedsErr != nil
+	accepted := false
 	for _, seed := range n.peers.seeds {
 		r, err := n.checkSeed(seed)
 		pending = pending || errors.Is(err, errNoAnswer)
@@ -277,8 +282,11 @@ func (n *Node) enter(phase protocol.Phase, c protocol.Cluster) {
 }
 
 func (n *Node) setIdentity(id protocol.Identity) {
-	n.identity, n.stale, n.changed = id, true, true
-	n.founding.saving, n.founding.since = false, max(n.now, 1)
+	n.identity = id
+	n.stale = true
+	n.changed = true
+	n.founding.saving = false
+	n.founding.since = max(n.now, 1)
 	if id.Phase == protocol.Active {
 		n.founding.joining = true
 		n.log(slog.LevelInfo, "joined the cluster", "cluster", fmt.Sprintf("%016x", id.Cluster.ID), "node", n.id.String())

@@ -64,7 +64,8 @@ func (g *group) receive(m *pb.Message) {
 	if m.To != g.member || g.suspended() || !g.accepts(m) {
 		return
 	}
-	if g.checkLog(m); g.suspended() {
+	g.checkLog(m)
+	if g.suspended() {
 		return
 	}
 	if m.Type == pb.MsgHeartbeatResp && g.lead != nil {
@@ -110,12 +111,14 @@ func (g *group) advance() {
 		return
 	}
 	for {
-		if g.checkLeadership(); !g.raft.HasReady() {
+		g.checkLeadership()
+		if !g.raft.HasReady() {
 			break
 		}
 		g.handleReady(g.raft.Ready())
 	}
-	if g.touched = false; g.lead != nil {
+	g.touched = false
+	if g.lead != nil {
 		g.lead.whenIdle()
 	}
 }
@@ -145,7 +148,8 @@ func (g *group) apply(entries []pb.Entry) {
 		if entries[i].Type == pb.EntryConfChangeV2 {
 			var change pb.ConfChangeV2
 			must(change.Unmarshal(entries[i].Data))
-			g.config, g.node.changed = *g.raft.ApplyConfChange(change), true
+			g.config = *g.raft.ApplyConfChange(change)
+			g.node.changed = true
 			g.configEntry.advance(entries[:i+1])
 			g.storeCommit()
 		}
@@ -222,7 +226,10 @@ func (g *group) report() protocol.Copy {
 	}
 	c.Corruption = g.corruption
 	if l := g.lead; l != nil {
-		c.Serving, c.Incoming, c.Progress, c.Sent = l.phase == serving, l.incoming, l.progress, l.sentBytes()
+		c.Serving = l.phase == serving
+		c.Incoming = l.incoming
+		c.Progress = l.progress
+		c.Sent = l.sentBytes()
 	}
 	return c
 }

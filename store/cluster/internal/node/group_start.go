@@ -31,7 +31,8 @@ func (n *Node) startGroups(ctx context.Context, stored map[int]*disk.Shard) erro
 			n.copies[shard].install(data)
 		}
 		g := n.newGroup(shard, s)
-		if n.groups = append(n.groups, g); stored[shard] == nil {
+		n.groups = append(n.groups, g)
+		if stored[shard] == nil {
 			n.persist(write{group: g, update: resetTo(shard, s)})
 		} else {
 			g.storeCommit() // the end of a log that was not closed may not be durable yet, so acknowledgements wait for a sync
@@ -39,7 +40,8 @@ func (n *Node) startGroups(ctx context.Context, stored map[int]*disk.Shard) erro
 				g.voteAt = ElectionTimeout // a peer may know that the directory has been rolled back
 			}
 		}
-		if g.campaignAt += g.voteAt; initial.Leader == n.id {
+		g.campaignAt += g.voteAt
+		if initial.Leader == n.id {
 			g.campaignAt = n.now
 		}
 	}
@@ -53,7 +55,10 @@ func (n *Node) AwaitReplay(ctx context.Context) error {
 	n.post(func() {
 		n.advanceGroups()
 		for _, r := range n.copies {
-			r.submit(func() error { done <- struct{}{}; return nil })
+			r.submit(func() error {
+				done <- struct{}{}
+				return nil
+			})
 		}
 	})
 	for range n.copies {
@@ -102,7 +107,8 @@ var raftLogger = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 func (n *Node) newGroup(shard int, s *disk.Shard) *group {
 	g := &group{node: n, shard: shard, member: s.Member, epoch: s.Epoch, data: n.copies[shard], state: s.State, touched: true}
 	g.log = raftLog{MemoryStorage: raft.NewMemoryStorage(), group: g}
-	g.stored, g.unchallenged = s.State, n.now
+	g.stored = s.State
+	g.unchallenged = n.now
 	g.campaignAt = n.now + ElectionTimeout/2 + n.jitter()
 	if meta := s.Snapshot.Meta; meta.Index > 0 {
 		g.restore(meta)
@@ -161,7 +167,8 @@ func (g *group) obsolete(s *shardInfo) bool {
 
 // discard deletes the copy, and replaces g with an empty member in the given epoch.
 func (g *group) discard(epoch uint64) {
-	n, s := g.node, &disk.Shard{Member: g.nextMember(), Epoch: epoch}
+	n := g.node
+	s := &disk.Shard{Member: g.nextMember(), Epoch: epoch}
 	switch {
 	case g.applied.index == 0:
 	case epoch == g.epoch:
@@ -180,6 +187,7 @@ func (g *group) replace(s *disk.Shard) {
 	if s.Epoch != g.epoch {
 		g.node.cfg.OnGap() // caches may hold values that the new epoch lacks
 	}
-	g.replaced, g.node.changed = true, true
+	g.replaced = true
+	g.node.changed = true
 	g.node.groups[g.shard] = g.node.newGroup(g.shard, s)
 }

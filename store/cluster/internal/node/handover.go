@@ -36,7 +36,8 @@ type progressMark struct{ configIndex, sent, lag uint64 }
 // SetState announces that the node is closing or leaving, or that it stays after all.
 func (n *Node) SetState(s protocol.State) {
 	n.post(func() {
-		n.state, n.changed = s, true
+		n.state = s
+		n.changed = true
 		n.handover = handover{began: n.now, progressed: n.now, marks: make([]progressMark, n.cfg.Shards)}
 	})
 }
@@ -49,7 +50,8 @@ func (n *Node) trackHandover(t *Topology) {
 			h.progressed = n.now
 		}
 	}
-	t.stateSince, t.handoverStalled = h.began, n.now-h.progressed > n.cfg.HandoverTimeout
+	t.stateSince = h.began
+	t.handoverStalled = n.now-h.progressed > n.cfg.HandoverTimeout
 }
 
 // advance updates m from the report of a leader, and reports whether that shows progress.
@@ -100,7 +102,8 @@ func (t *Topology) announced() bool {
 
 // handingOver reports whether this node should stay for the sake of a shard.
 func (t *Topology) handingOver(shard int) bool {
-	s, own := &t.shards[shard], t.self.Copies[shard].Member
+	s := &t.shards[shard]
+	own := t.self.Copies[shard].Member
 	switch {
 	case !isMember(&s.config, own) || t.Others() == 0:
 		return false
@@ -119,7 +122,8 @@ func (t *Topology) handingOver(shard int) bool {
 
 // needed reports whether a shard would have no majority without this node, and other nodes could change that.
 func (t *Topology) needed(shard int) bool {
-	s, own := &t.shards[shard], &t.self.Copies[shard]
+	s := &t.shards[shard]
+	own := &t.self.Copies[shard]
 	if !s.atRisk || !isVoter(&s.config, own.Member) || own.Corruption != "" {
 		return false
 	}
@@ -171,10 +175,12 @@ func (t *Topology) selectShards(ok func(shard int) bool) (shards []int) {
 func (n *Node) logUnavoidable(t *Topology) {
 	others := t.countNodes((*nodeInfo).up) > 0
 	shards := t.selectShards(func(shard int) bool {
-		s, own := &t.shards[shard], &t.self.Copies[shard]
+		s := &t.shards[shard]
+		own := &t.self.Copies[shard]
 		return s.atRisk && isVoter(&s.config, own.Member) && !t.needed(shard) && (others || own.Keys > 0)
 	})
-	switch list := fmt.Sprint(shards); {
+	list := fmt.Sprint(shards)
+	switch {
 	case len(shards) == 0:
 	case others && t.self.Durable:
 		n.log(slog.LevelWarn, "shards have no majority without this node, and no node with a directory can take over", "shards", list)

@@ -95,7 +95,8 @@ func (g *group) endLeadership() {
 	if l == nil {
 		return
 	}
-	g.lead, g.node.changed = nil, true
+	g.lead = nil
+	g.node.changed = true
 	for _, b := range l.barriers {
 		b.done <- engine.ErrNotLeader
 	}
@@ -103,7 +104,10 @@ func (g *group) endLeadership() {
 		g.node.withdraw(g.shard)
 		l.journal.Abort()
 		g.node.broker.reportGap() // the last round may still be committed, but its messages are dropped
-		g.node.spawn(func() error { l.fork.Close(); return nil })
+		g.node.spawn(func() error {
+			l.fork.Close()
+			return nil
+		})
 	}
 }
 
@@ -121,7 +125,10 @@ func (l *leadership) whenIdle() {
 	for len(l.barriers) > 0 && l.barriers[0].index <= l.applied.index {
 		done := l.barriers[0].done
 		l.barriers = l.barriers[1:]
-		l.data.submit(func() error { done <- nil; return nil })
+		l.data.submit(func() error {
+			done <- nil
+			return nil
+		})
 	}
 }
 
@@ -131,7 +138,8 @@ func (g *group) addBarrier(done chan<- error) {
 		done <- engine.ErrNotLeader
 		return
 	}
-	g.lead.barriers, g.touched = append(g.lead.barriers, barrier{g.state.Commit, done}), true
+	g.lead.barriers = append(g.lead.barriers, barrier{g.state.Commit, done})
+	g.touched = true
 }
 
 // serveReads forks the committed data if failed disks keep the rest of the log from being committed. Heartbeats need no
@@ -148,7 +156,8 @@ func (l *leadership) serveReads(t *Topology) {
 
 // startFork creates the fork in the background. If readOnly is not nil, writes fail with it.
 func (l *leadership) startFork(readOnly error) {
-	n, front := l.node, l.node.cfg.Front
+	n := l.node
+	front := l.node.cfg.Front
 	l.phase = forking
 	l.data.submit(func() error {
 		fork := l.data.eng.Fork(front.Clock())
@@ -158,11 +167,13 @@ func (l *leadership) startFork(readOnly error) {
 				fork.Close()
 				return
 			}
-			l.fork, l.journal = fork, journal.New(front.Clock(), &n.broker, n.signal)
+			l.fork = fork
+			l.journal = journal.New(front.Clock(), &n.broker, n.signal)
 			l.inheritOptions()
 			l.limitLevel(n.Topology())
 			fork.LeadReadOnly(l.journal, l.journal, front.Log(), readOnly)
-			l.phase, n.changed = serving, true
+			l.phase = serving
+			n.changed = true
 		})
 		return nil
 	})
@@ -210,30 +221,36 @@ func (l *leadership) observe(rd *raft.Ready) {
 	}
 	for _, read := range rd.ReadStates {
 		if binary.BigEndian.Uint64(read.RequestCtx) == l.rounds {
-			l.lastRead, l.lastReadAt = l.rounds, l.node.now
+			l.lastRead = l.rounds
+			l.lastReadAt = l.node.now
 			l.commitRound()
 		}
 	}
 }
 
 func (l *leadership) commitRound() {
-	if l.roundIndex = 0; l.phase != sealing {
+	l.roundIndex = 0
+	if l.phase != sealing {
 		l.journal.Commit()
 		return
 	}
 	l.journal.Seal()
-	l.journal, l.fork = nil, nil
+	l.journal = nil
+	l.fork = nil
 	l.transfer()
 }
 
 // handOver transfers leadership to a voter, after the calls in progress have been committed.
 func (l *leadership) handOver(successor uint64) {
-	n, fork := l.node, l.fork
-	if l.successor = successor; l.phase != serving {
+	n := l.node
+	fork := l.fork
+	l.successor = successor
+	if l.phase != serving {
 		l.transfer()
 		return
 	}
-	l.phase, n.changed = draining, true
+	l.phase = draining
+	n.changed = true
 	n.withdraw(l.shard)
 	n.spawn(func() error {
 		fork.Close()
@@ -261,7 +278,8 @@ func (l *leadership) tick(t *Topology) {
 		l.journal.Flush()
 	}
 	l.serveReads(t)
-	if l.measureProgress(t); l.phase <= serving && l.readOnlyAt == 0 {
+	l.measureProgress(t)
+	if l.phase <= serving && l.readOnlyAt == 0 {
 		l.reconcile(t)
 	}
 }

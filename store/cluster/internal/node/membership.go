@@ -58,7 +58,8 @@ func (t *Topology) votersAgree(shard int, config *pb.ConfState) bool {
 // measureProgress records how far each member has followed the log. A member is caught up if it knows the current
 // voters, and has the entries that were committed half an election timeout ago.
 func (l *leadership) measureProgress(t *Topology) {
-	oldest, commit := &l.commits[int(l.node.now%Ticks(len(l.commits)))], l.state.Commit
+	oldest := &l.commits[int(l.node.now%Ticks(len(l.commits)))]
+	commit := l.state.Commit
 	progress := make([]protocol.Progress, 0, len(l.progress))
 	l.raft.WithProgress(func(member uint64, _ raft.ProgressType, p tracker.Progress) {
 		node, c := t.copyOf(l.shard, member)
@@ -70,7 +71,8 @@ func (l *leadership) measureProgress(t *Topology) {
 	if !slices.EqualFunc(progress, l.progress, func(a, b protocol.Progress) bool { return a.CaughtUp == b.CaughtUp }) {
 		l.node.changed = true
 	}
-	l.progress, *oldest = progress, commit
+	l.progress = progress
+	*oldest = commit
 }
 
 func (l *leadership) caughtUp(member uint64) bool {
@@ -85,7 +87,8 @@ func (l *leadership) reconcile(t *Topology) {
 	if l.phase != serving || l.changing() || !slices.Equal(l.config.Voters, t.shards[l.shard].config.Voters) {
 		return
 	}
-	switch l.chooseIncoming(t); {
+	l.chooseIncoming(t)
+	switch {
 	case l.demote(l.expendable(t)...):
 	case l.incoming == 0 && len(l.config.Voters) > l.node.cfg.Copies:
 		l.shrink(t)
@@ -137,7 +140,8 @@ func (l *leadership) resign(t *Topology) bool {
 func (l *leadership) chooseIncoming(t *Topology) {
 	if l.incoming != 0 {
 		if node, c := t.copyOf(l.shard, l.incoming); c == nil || !node.eligible() || isVoter(&l.config, l.incoming) {
-			l.incoming, l.node.changed = 0, true
+			l.incoming = 0
+			l.node.changed = true
 		}
 		if !l.failing(l.incoming) {
 			return
@@ -145,7 +149,8 @@ func (l *leadership) chooseIncoming(t *Topology) {
 	}
 	to := l.target(t)
 	if member := t.memberOn(l.shard, to); l.canAdd(t, member) || slices.Contains(l.config.Learners, member) {
-		l.incoming, l.node.changed = member, true
+		l.incoming = member
+		l.node.changed = true
 		l.node.log(slog.LevelInfo, "moving a copy", "shard", l.shard, "to", to.String())
 	}
 }
@@ -207,7 +212,8 @@ func (l *leadership) promote(t *Topology) {
 	switch out := l.surplus(t, inMemory); {
 	case len(l.config.Voters) < l.node.cfg.Copies:
 	case inMemory && t.node(protocol.NodeOf(out)).Durable:
-		l.incoming, l.node.changed = 0, true
+		l.incoming = 0
+		l.node.changed = true
 		return
 	case out != l.member:
 		changes = append(changes, pb.ConfChangeSingle{Type: pb.ConfChangeAddLearnerNode, NodeID: out})

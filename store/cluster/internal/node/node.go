@@ -67,7 +67,8 @@ func New(ctx context.Context, cfg Config, stored disk.Contents) (*Node, error) {
 	if err := n.loadIdentity(stored.Identity); err != nil {
 		return nil, err
 	}
-	n.id, n.broker.node = n.identity.Node, n
+	n.id = n.identity.Node
+	n.broker.node = n
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	cfg.Front.SetBroker(&n.broker)
 	for shard := range cfg.Shards {
@@ -153,7 +154,10 @@ func (n *Node) Tick() (running bool) { return n.iterate(true) }
 // the program.
 func (n *Node) iterate(tick bool) (running bool) {
 	if n.ctx.Err() == nil {
-		if err := n.cfg.Front.Contain("Raft loop", func() error { n.work(tick); return nil }); err != nil {
+		if err := n.cfg.Front.Contain("Raft loop", func() error {
+			n.work(tick)
+			return nil
+		}); err != nil {
 			n.Fail(err)
 		}
 	}
@@ -180,7 +184,8 @@ func (n *Node) work(tick bool) {
 func (n *Node) drainInbox() {
 	n.mu.Lock()
 	events := n.inbox
-	n.inbox, n.inboxBytes = n.spareInbox, 0
+	n.inbox = n.spareInbox
+	n.inboxBytes = 0
 	n.mu.Unlock()
 	for _, e := range events {
 		if e.call != nil {
@@ -240,7 +245,9 @@ func (n *Node) Stop() {
 }
 
 func (n *Node) shutDown() {
-	n.stopped, n.state, n.changed = true, protocol.Closed, true
+	n.stopped = true
+	n.state = protocol.Closed
+	n.changed = true
 	for _, g := range n.groups {
 		g.endLeadership()
 	}

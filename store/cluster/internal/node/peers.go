@@ -85,14 +85,20 @@ func (n *Node) handleReport(p *peer, run uint64, r *protocol.Report) {
 	if run != p.run {
 		n.setReachable(p, false) // it has restarted
 		n.broker.checkLast(p)
-		p.run, p.published, p.retired, p.readyFirst = run, 0, false, r.WasReady || !r.Extended
+		p.run = run
+		p.published = 0
+		p.retired = false
+		p.readyFirst = r.WasReady || !r.Extended
 	} else if p.report != nil && r.Seq <= p.report.Seq {
 		return
 	}
 	if p.report != nil && r.State != p.report.State {
 		n.changed = true // a closing node waits for an acknowledgement
 	}
-	if p.report, p.seen, n.stale = r, n.now, true; r.Fault == "" {
+	p.report = r
+	p.seen = n.now
+	n.stale = true
+	if r.Fault == "" {
 		p.healthy = n.now
 	}
 	p.recordApplied()
@@ -104,7 +110,8 @@ func (n *Node) setReachable(p *peer, reachable bool) {
 	if p.reachable == reachable {
 		return
 	}
-	p.reachable, n.changed = reachable, true
+	p.reachable = reachable
+	n.changed = true
 	args := []any{"node", p.id.String(), "address", p.report.Addr}
 	switch {
 	case reachable:
@@ -151,13 +158,15 @@ func (n *Node) tickPeers() {
 
 // connect passes all known addresses to the network, and records the nodes that it has reached.
 func (n *Node) connect() {
-	ps, network := &n.peers, n.cfg.Network
+	ps := &n.peers
+	network := n.cfg.Network
 	seeds, err := network.Seeds()
 	if addrs := n.knownAddrs(seeds); !slices.Equal(addrs, ps.addrs) {
 		ps.addrs = addrs
 		network.SetAddrs(addrs)
 	}
-	ps.seeds, ps.seedsErr = nil, err
+	ps.seeds = nil
+	ps.seedsErr = err
 	var reached []*peer
 	for _, addr := range ps.addrs {
 		probe := network.Probe(addr)
@@ -166,12 +175,14 @@ func (n *Node) connect() {
 			ps.seeds = append(ps.seeds, probe)
 		}
 		if id != n.id && id != 0 {
-			n.peer(id).version, reached = probe.Version, append(reached, n.peer(id))
+			n.peer(id).version = probe.Version
+			reached = append(reached, n.peer(id))
 		}
 	}
 	for _, p := range ps.list {
 		if connected := slices.Contains(reached, p); connected != p.connected {
-			p.connected, n.changed = connected, true
+			p.connected = connected
+			n.changed = true
 		}
 	}
 }
@@ -204,7 +215,8 @@ func (n *Node) send(p *peer, lane transport.Lane, m *protocol.Message) {
 		p.out[lane] = n.header().Append(p.out[lane])
 	}
 	var tail []byte
-	if p.out[lane], tail = m.AppendShared(p.out[lane]); tail != nil || len(p.out[lane]) >= frameBytes {
+	p.out[lane], tail = m.AppendShared(p.out[lane])
+	if tail != nil || len(p.out[lane]) >= frameBytes {
 		n.sendFrame(p, lane, tail)
 	}
 }
@@ -231,7 +243,8 @@ func (n *Node) sendFrame(p *peer, lane transport.Lane, tail []byte) {
 			g.reportUnreachable(p.id)
 		}
 	}
-	if p.out[lane] = p.out[lane][:0]; cap(p.out[lane]) > 2*frameBytes {
+	p.out[lane] = p.out[lane][:0]
+	if cap(p.out[lane]) > 2*frameBytes {
 		p.out[lane] = nil
 	}
 }

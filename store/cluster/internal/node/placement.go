@@ -65,8 +65,10 @@ func (t *Topology) newPlacement() *plan.Placement {
 		Unreliable: t.selectNodes(func(n *nodeInfo) bool { return n.Unreliable }),
 	}
 	for shard := range t.shards {
-		s, placed := &t.shards[shard], &p.Shards[shard]
-		placed.Voters, placed.Learners = t.staying(shard, s.config.Voters), t.staying(shard, s.config.Learners)
+		s := &t.shards[shard]
+		placed := &p.Shards[shard]
+		placed.Voters = t.staying(shard, s.config.Voters)
+		placed.Learners = t.staying(shard, s.config.Learners)
 		placed.Excluded = t.selectNodes(func(n *nodeInfo) bool { return n.reachable && t.memberOn(shard, n.Node) == 0 })
 		for _, member := range s.config.Voters {
 			if t.node(protocol.NodeOf(member)).Durable {
@@ -76,7 +78,8 @@ func (t *Topology) newPlacement() *plan.Placement {
 		if s.leader == nil {
 			continue
 		}
-		if placed.Leader = protocol.NodeOf(s.leader.Member); !isVoter(&s.config, s.leader.Incoming) {
+		placed.Leader = protocol.NodeOf(s.leader.Member)
+		if !isVoter(&s.config, s.leader.Incoming) {
 			placed.Incoming = protocol.NodeOf(s.leader.Incoming)
 		}
 	}

@@ -52,17 +52,21 @@ func (l *raftLog) between(first, last uint64) []pb.Entry {
 // compact drops the applied entries beyond RetainBytes. A leader keeps more for a member that is catching up, until a
 // new snapshot would be smaller.
 func (l *raftLog) compact() {
-	g, retain := l.group, l.group.node.cfg.RetainBytes
+	g := l.group
+	retain := l.group.node.cfg.RetainBytes
 	if l.grown < retain/2 {
 		return
 	}
 	first, err := l.FirstIndex()
 	must(err)
-	entries, needed := l.between(first, g.applied.index), l.firstNeeded(first)
+	entries := l.between(first, g.applied.index)
+	needed := l.firstNeeded(first)
 	l.grown = sizeOf(l.unapplied())
-	limit, size := max(4*maxBacklog, g.data.eng.Memory()), int64(0)
+	limit := max(4*maxBacklog, g.data.eng.Memory())
+	var size int64
 	for i := len(entries) - 1; i >= 0; i-- {
-		switch size += sizeOf(entries[i : i+1]); {
+		size += sizeOf(entries[i : i+1])
+		switch {
 		case size <= retain:
 		case entries[i].Index < needed || size > limit:
 			must(l.Compact(entries[i].Index))
@@ -83,7 +87,8 @@ func (l *raftLog) unapplied() []pb.Entry {
 // firstNeeded returns the index of the first entry that a leader has yet to send to a healthy member. A member
 // that lacks entries before oldest needs a snapshot instead.
 func (l *raftLog) firstNeeded(oldest uint64) uint64 {
-	g, first := l.group, uint64(math.MaxUint64)
+	g := l.group
+	first := uint64(math.MaxUint64)
 	if g.lead != nil {
 		g.raft.WithProgress(func(member uint64, _ raft.ProgressType, p tracker.Progress) {
 			if p.State != tracker.StateProbe {

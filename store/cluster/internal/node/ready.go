@@ -22,10 +22,14 @@ func (n *Node) updateReadiness(t *Topology) {
 		t.attached = t.now
 	}
 	if n.founding.joining && t.complete() {
-		n.founding.joining, t.self.Joining, n.changed = false, false, true
+		n.founding.joining = false
+		t.self.Joining = false
+		n.changed = true
 	}
 	if !n.wasReady && t.hasOwnCopies() && n.mayBecomeReady(t) {
-		n.wasReady, t.self.WasReady, n.changed = true, true, true
+		n.wasReady = true
+		t.self.WasReady = true
+		n.changed = true
 		if !t.self.Durable && !t.self.NonVoter && t.placement().Shards[0].Disks >= n.cfg.Copies {
 			n.log(slog.LevelWarn, "this node has no directory, so it cannot take the votes of the others; set Dir or NonVoter")
 		}
@@ -88,7 +92,8 @@ func (t *Topology) cutOff() int {
 		if own.Routed {
 			continue
 		}
-		voters, missing := t.shards[shard].config.Voters, 0
+		voters := t.shards[shard].config.Voters
+		missing := 0
 		for _, member := range voters {
 			if silent(t.node(protocol.NodeOf(member))) {
 				missing++

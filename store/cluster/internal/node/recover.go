@@ -38,7 +38,8 @@ func (t *Topology) Losses() (losses []Loss) {
 			if !node.reachable || t.memberOn(shard, node.Node) == 0 {
 				continue
 			}
-			c, order := &node.Copies[shard], 1
+			c := &node.Copies[shard]
+			order := 1
 			if best != nil {
 				order = cmp.Or(cmp.Compare(c.LastTerm, best.LastTerm), cmp.Compare(c.LastIndex, best.LastIndex))
 			}
@@ -116,14 +117,16 @@ func (n *Node) Recover(losses []Loss) {
 // beginRecovery stops the member and applies its whole log, because entries that it does not know to be committed may
 // have been acknowledged. It does nothing unless this node, too, finds the majority lost.
 func (g *group) beginRecovery() {
-	if g.advance(); g.recovering || g.writes > 0 || !g.node.Topology().majorityLost(g.shard) {
+	g.advance()
+	if g.recovering || g.writes > 0 || !g.node.Topology().majorityLost(g.shard) {
 		return
 	}
 	g.endLeadership()
 	if g.corruption != "" {
 		g.data.unhide()
 	}
-	if g.recovering = true; g.applied.index == 0 {
+	g.recovering = true
+	if g.applied.index == 0 {
 		g.data.install(g.data.eng.NewTemp())
 	}
 	g.data.apply(g.log.unapplied())
@@ -168,7 +171,8 @@ func (t *Topology) BestCopy(shard int) (addr string) {
 	var applied uint64
 	for _, node := range t.nodes {
 		if _, c := t.copyOf(shard, t.memberOn(shard, node.Node)); c != nil && node.reachable && c.Applied > applied {
-			addr, applied = node.Addr, c.Applied
+			addr = node.Addr
+			applied = c.Applied
 		}
 	}
 	return addr

@@ -38,7 +38,8 @@ func noKeys(int, []byte) bool { return false }
 func (r *replica) submit(job func() error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.jobs = append(r.jobs, job); !r.running {
+	r.jobs = append(r.jobs, job)
+	if !r.running {
 		r.running = true
 		r.node.spawn(r.run)
 	}
@@ -48,7 +49,8 @@ func (r *replica) run() error {
 	for {
 		r.mu.Lock()
 		jobs := r.jobs
-		r.jobs, r.running = nil, len(jobs) > 0
+		r.jobs = nil
+		r.running = len(jobs) > 0
 		r.mu.Unlock()
 		if len(jobs) == 0 {
 			return nil
@@ -110,7 +112,12 @@ func (r *replica) serve(data *engine.Engine) error {
 }
 
 // discard submits the deletion of all data.
-func (r *replica) discard() { r.submit(func() error { r.hidden = nil; return r.clear() }) }
+func (r *replica) discard() {
+	r.submit(func() error {
+		r.hidden = nil
+		return r.clear()
+	})
+}
 
 func (r *replica) clear() error {
 	r.eng.SetKeyFilter(noKeys)
@@ -119,7 +126,10 @@ func (r *replica) clear() error {
 
 // hide is like discard, but keeps the data for unhide.
 func (r *replica) hide() {
-	r.submit(func() error { r.hidden = r.eng.Fork(r.eng.Clock()); return r.clear() })
+	r.submit(func() error {
+		r.hidden = r.eng.Fork(r.eng.Clock())
+		return r.clear()
+	})
 }
 
 func (r *replica) unhide() { r.submit(func() error { return r.serve(r.hidden) }) }

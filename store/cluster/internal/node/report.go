@@ -17,7 +17,8 @@ func (n *Node) report() *protocol.Report {
 	}
 	for _, p := range n.peers.list {
 		if p.reachable && n.inCluster(p) && p.report.Phase != protocol.Searching && len(r.Peers) < protocol.MaxNodes {
-			if r.Peers = append(r.Peers, p.report.Addr); p.report.State != protocol.Up {
+			r.Peers = append(r.Peers, p.report.Addr)
+			if p.report.State != protocol.Up {
 				r.Departing = append(r.Departing, p.id)
 			}
 		}

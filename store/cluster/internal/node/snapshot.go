@@ -38,8 +38,11 @@ func (g *group) metadata() pb.SnapshotMetadata {
 // restore makes the log begin at a stored snapshot.
 func (g *group) restore(meta pb.SnapshotMetadata) {
 	must(g.log.ApplySnapshot(pb.Snapshot{Metadata: meta}))
-	g.applied, g.config, g.snapshots.saved = entryID{meta.Term, meta.Index}, meta.ConfState, meta.Index
-	g.configEntry, g.snapshots.unsaved = g.applied, 0
+	g.applied = entryID{meta.Term, meta.Index}
+	g.config = meta.ConfState
+	g.snapshots.saved = meta.Index
+	g.configEntry = g.applied
+	g.snapshots.unsaved = 0
 }
 
 func (g *group) canExport() bool {
@@ -53,21 +56,25 @@ func (g *group) canSave() bool {
 // saveFails reports whether an attempt to save a snapshot is expected to fail. A snapshot may still fit on a disk that
 // has no room for the next entries.
 func (g *group) saveFails() bool {
-	n, s := g.node, &g.snapshots
+	n := g.node
+	s := &g.snapshots
 	return n.writer.fault != "" && !n.writer.full || n.now < s.saveAt && n.cfg.Dir.Free() < s.retryFree
 }
 
 // export takes a snapshot of the copy at g.applied, and passes it to consume in the background. It then calls done in
 // the loop. action describes the purpose in messages.
 func (g *group) export(action string, consume func(*engine.Snapshot) error, done func(error)) {
-	n, s := g.node, &g.snapshots
+	n := g.node
+	s := &g.snapshots
 	s.exporting = true
 	n.exports++
 	finish := func(err error) {
-		s.exporting, s.failure = false, ""
+		s.exporting = false
+		s.failure = ""
 		n.exports--
 		if err != nil && err != engine.ErrSnapshotInProgress { // otherwise a backup is running
-			s.failure, s.failedAt = "cannot "+action+": "+err.Error(), n.now
+			s.failure = "cannot " + action + ": " + err.Error()
+			s.failedAt = n.now
 			n.log(slog.LevelWarn, "cannot "+action, "shard", g.shard, "error", err.Error())
 		}
 		done(err)
@@ -89,7 +96,8 @@ func (g *group) export(action string, consume func(*engine.Snapshot) error, done
 // saveSnapshot writes the copy to a new file. If that succeeds, it calls done, which must persist an update that names
 // the file.
 func (g *group) saveSnapshot(done func(disk.Snapshot)) {
-	n, saved := g.node, disk.Snapshot{Meta: g.metadata()}
+	n := g.node
+	saved := disk.Snapshot{Meta: g.metadata()}
 	g.snapshots.saveAt = 0
 	g.export("save a snapshot", func(snap *engine.Snapshot) (err error) {
 		saved.File, err = n.cfg.Dir.SaveSnapshot(func(w io.Writer) error { return n.WriteSnapshot(w, snap) })
@@ -99,7 +107,8 @@ func (g *group) saveSnapshot(done func(disk.Snapshot)) {
 		case err == engine.ErrSnapshotInProgress:
 			g.snapshots.backupUntil = n.now + 1
 		case err != nil:
-			g.snapshots.saveAt, g.snapshots.retryFree = n.now+stallTimeout, n.cfg.Dir.Free()+spaceMargin
+			g.snapshots.saveAt = n.now + stallTimeout
+			g.snapshots.retryFree = n.cfg.Dir.Free() + spaceMargin
 		case g.replaced:
 			n.discardFile(saved.File)
 		default:
@@ -111,7 +120,10 @@ func (g *group) saveSnapshot(done func(disk.Snapshot)) {
 // discardFile deletes a snapshot file that no update has named. It does nothing for the empty name.
 func (n *Node) discardFile(file string) {
 	if file != "" {
-		n.spawn(func() error { n.cfg.Dir.Discard(file); return nil })
+		n.spawn(func() error {
+			n.cfg.Dir.Discard(file)
+			return nil
+		})
 	}
 }
 

@@ -25,7 +25,8 @@ type receivedSnapshot struct {
 }
 
 func (g *group) sendSnapshot(m pb.Message) {
-	n, to := g.node, g.node.Topology().node(protocol.NodeOf(m.To))
+	n := g.node
+	to := g.node.Topology().node(protocol.NodeOf(m.To))
 	if g.lead == nil || !g.canExport() || !to.healthy() || n.now < g.lead.follower(m.To).snapshotAt {
 		g.raft.ReportSnapshot(m.To, raft.SnapshotFailure)
 		return
@@ -44,7 +45,8 @@ func (g *group) sendSnapshot(m pb.Message) {
 		status := raft.SnapshotFailure
 		switch err {
 		case nil:
-			status, f.failures = raft.SnapshotFinish, 0
+			status = raft.SnapshotFinish
+			f.failures = 0
 			f.sent.Store(0)
 			n.counters.snapshotsSent++
 		case engine.ErrSnapshotInProgress:
@@ -91,7 +93,10 @@ func (n *Node) readSnapshotMessage(from protocol.NodeID, r io.Reader) (m protoco
 		return m, err
 	}
 	var header protocol.Header
-	err = protocol.Decode(from, frame, func(h protocol.Header, decoded *protocol.Message) { header, m = h, *decoded })
+	err = protocol.Decode(from, frame, func(h protocol.Header, decoded *protocol.Message) {
+		header = h
+		m = *decoded
+	})
 	switch self := n.Topology().self; {
 	case err != nil || m.Raft.Snapshot == nil:
 		return m, protocol.ErrMalformed
@@ -103,7 +108,8 @@ func (n *Node) readSnapshotMessage(from protocol.NodeID, r io.Reader) (m protoco
 
 // offerSnapshot passes a MsgSnap to Raft, and discards its data unless Raft accepts it.
 func (g *group) offerSnapshot(m *protocol.Message, received *receivedSnapshot) {
-	if g.snapshots.received = received; m.Epoch == g.epoch {
+	g.snapshots.received = received
+	if m.Epoch == g.epoch {
 		g.receive(&m.Raft)
 		g.advance()
 	}
@@ -115,9 +121,14 @@ func (g *group) offerSnapshot(m *protocol.Message, received *receivedSnapshot) {
 
 // acceptSnapshot adds the offered snapshot to u, and returns the function that installs it once u is durable.
 func (g *group) acceptSnapshot(meta pb.SnapshotMetadata, u *disk.Update) (install func()) {
-	n, received := g.node, g.snapshots.received
-	g.snapshots.received, g.last = nil, entryID{meta.Term, meta.Index}
-	u.Reset, u.Member, u.Epoch, u.Snapshot = true, g.member, g.epoch, &disk.Snapshot{Meta: meta, File: received.file}
+	n := g.node
+	received := g.snapshots.received
+	g.snapshots.received = nil
+	g.last = entryID{meta.Term, meta.Index}
+	u.Reset = true
+	u.Member = g.member
+	u.Epoch = g.epoch
+	u.Snapshot = &disk.Snapshot{Meta: meta, File: received.file}
 	return func() {
 		n.log(slog.LevelInfo, "snapshot received", "shard", g.shard, "keys", received.data.Len(0))
 		g.restore(meta)

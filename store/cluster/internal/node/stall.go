@@ -30,10 +30,12 @@ type watchdog struct {
 
 // checkProgress gives up the shard if the leader is stuck, and reports whether it did.
 func (l *leadership) checkProgress(t *Topology) (stuck bool) {
-	n, w := l.node, &l.watchdog
+	n := l.node
+	w := &l.watchdog
 	// Without a majority, or while a snapshot restores one, another leader would do no better.
 	if l.state.Commit > w.commit || l.state.Commit == l.last.index || !l.replaceable(t) {
-		w.commit, w.committed = l.state.Commit, n.now
+		w.commit = l.state.Commit
+		w.committed = n.now
 	}
 	if !l.congested() || !l.replaceable(t) || l.roundStart == n.now-1 {
 		w.applied = n.now
@@ -70,8 +72,10 @@ func (l *leadership) replaceable(t *Topology) bool {
 func (l *leadership) stepDown(t *Topology, cause string) {
 	n := l.node
 	n.log(slog.LevelError, "leader cannot make progress", "shard", l.shard, "reason", cause)
-	n.stall.cause, n.stall.listedUntil = fmt.Sprintf("shard %d, because %s", l.shard, cause), n.now+reportStall
-	if l.endLeadership(); l.replaceable(t) {
+	n.stall.cause = fmt.Sprintf("shard %d, because %s", l.shard, cause)
+	n.stall.listedUntil = n.now + reportStall
+	l.endLeadership()
+	if l.replaceable(t) {
 		l.step(&pb.Message{Type: pb.MsgHeartbeat, From: n.noMember(), To: l.member, Term: l.term + 1})
 		must(l.raft.ForgetLeader())
 		l.abstainUntil = n.now + abstainFor

@@ -45,7 +45,9 @@ func (t *Topology) nodeStatus(node *nodeInfo) sharding.NodeStatus {
 	}
 	for shard := range t.shards[:min(len(t.shards), len(node.Copies))] {
 		c := &node.Copies[shard]
-		if s.Keys, s.Memory = s.Keys+c.Keys, s.Memory+c.Memory; t.shards[shard].leader == c {
+		s.Keys += c.Keys
+		s.Memory += c.Memory
+		if t.shards[shard].leader == c {
 			s.Leads++
 		}
 	}
@@ -53,13 +55,15 @@ func (t *Topology) nodeStatus(node *nodeInfo) sharding.NodeStatus {
 }
 
 func (t *Topology) shardStatus(shard int) sharding.ShardStatus {
-	info, slots := &t.shards[shard], sharding.Slots(shard, len(t.shards))
+	info := &t.shards[shard]
+	slots := sharding.Slots(shard, len(t.shards))
 	s := sharding.ShardStatus{FirstSlot: slots.First, LastSlot: slots.Last}
 	leader := cmp.Or(info.leader, new(protocol.Copy))
 	for member := range members(&info.config) {
 		node, c := t.copyOf(shard, member)
 		if c != nil && (c == leader || info.leader == nil && c.Applied == info.applied) {
-			s.Term, s.Keys = c.Term, c.Keys
+			s.Term = c.Term
+			s.Keys = c.Keys
 		}
 		p := leader.ProgressOf(member)
 		s.Members = append(s.Members, sharding.MemberStatus{

@@ -92,7 +92,9 @@ func (n *Node) refresh() {
 		stopped: context.Cause(n.ctx), shards: make([]shardInfo, len(n.groups)),
 		unsettled: old.unsettled, meshed: max(old.meshed, n.founding.since), attached: old.attached,
 	}
-	t.placement, t.move, t.transfer = sync.OnceValue(t.newPlacement), sync.OnceValue(t.nextMove), sync.OnceValue(t.nextTransfer)
+	t.placement = sync.OnceValue(t.newPlacement)
+	t.move = sync.OnceValue(t.nextMove)
+	t.transfer = sync.OnceValue(t.nextTransfer)
 	n.addNodes(t)
 	for shard, g := range n.groups {
 		t.shards[shard] = t.summarize(shard, g.epoch)
@@ -112,7 +114,8 @@ func (n *Node) refresh() {
 	n.updateReadiness(t)
 	n.trackHandover(t)
 	n.updateView(t)
-	t.counters, n.stale = n.counters, false
+	t.counters = n.counters
+	n.stale = false
 	n.topology.Store(t)
 	close(old.Changed)
 }
@@ -132,7 +135,10 @@ func (n *Node) addNodes(t *Topology) {
 
 func (t *Topology) updateTimes(shard int, old *Topology) {
 	s := &t.shards[shard]
-	s.served, s.inSync, s.quorate, s.united = t.now, t.now, t.now, t.now
+	s.served = t.now
+	s.inSync = t.now
+	s.quorate = t.now
+	s.united = t.now
 	if shard >= len(old.shards) || old.shards[shard].epoch != s.epoch {
 		return
 	}
@@ -203,7 +209,8 @@ func (t *Topology) summarize(shard int, epoch uint64) shardInfo {
 		}
 		c := &node.Copies[shard]
 		if c.Corruption == "" && c.Applied > s.applied {
-			s.applied, s.config = c.Applied, c.Config
+			s.applied = c.Applied
+			s.config = c.Config
 		} else if s.applied == 0 && c.Applied > 0 {
 			s.config = c.Config
 		}
@@ -254,7 +261,8 @@ func (t *Topology) copyOf(shard int, member uint64) (*nodeInfo, *protocol.Copy) 
 // lost reports whether a member should be replaced.
 func (t *Topology) lost(shard int, member uint64) bool {
 	id := protocol.NodeOf(member)
-	node, s := t.node(id), &t.shards[shard]
+	node := t.node(id)
+	s := &t.shards[shard]
 	return node.gone || t.defunct(shard, member) || (s.atRisk && !node.up() || node.NonVoter) && isVoter(&s.config, member)
 }
 

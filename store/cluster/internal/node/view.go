@@ -21,14 +21,16 @@ func (n *Node) updateView(t *Topology) {
 	var ids []protocol.NodeID
 	for _, node := range t.nodes {
 		if node.Node == n.id || node.reachable && !n.superseded(t, node) {
-			ids, v.Nodes = append(ids, node.Node), append(v.Nodes, redisNode(node.Report))
+			ids = append(ids, node.Node)
+			v.Nodes = append(v.Nodes, redisNode(node.Report))
 			v.Stored = append(v.Stored, storedShards(node.Report))
 		}
 	}
 	v.Self = slices.Index(ids, n.id)
 	for shard := range v.Shards {
 		r := &v.Shards[shard]
-		if r.Leader = cluster.None; shard >= len(t.shards) || t.shards[shard].leader == nil {
+		r.Leader = cluster.None
+		if shard >= len(t.shards) || t.shards[shard].leader == nil {
 			r.Down = t.Outage(shard)
 		} else if r.Leader = slices.Index(ids, protocol.NodeOf(t.shards[shard].leader.Member)); r.Leader == v.Self {
 			r.Fork = n.groups[shard].lead.fork

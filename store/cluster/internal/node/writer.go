@@ -133,7 +133,9 @@ func (n *Node) startWrite() {
 			updates = append(updates, *queued.update)
 		}
 	}
-	w.busy, w.since, n.checkpoints.waited = true, n.now, 0
+	w.busy = true
+	w.since = n.now
+	n.checkpoints.waited = 0
 	n.spawn(func() error {
 		err := n.cfg.Dir.Write(updates)
 		if errors.Is(err, fs.ErrInvalid) || errors.Is(err, vfs.ErrReplaced) { // a retry cannot help
@@ -160,7 +162,9 @@ func (w *writer) nextBatch(limit int64) (count int, bytes int64) {
 // endWrite handles the result of writing the first count items of the queue.
 func (n *Node) endWrite(count int, err error) {
 	w := &n.writer
-	if w.busy, w.full = false, vfs.IsFull(err); err != nil {
+	w.busy = false
+	w.full = vfs.IsFull(err)
+	if err != nil {
 		n.setFault(err.Error())
 		return
 	}
@@ -169,8 +173,10 @@ func (n *Node) endWrite(count int, err error) {
 		count++
 	}
 	for _, done := range w.queue[:count] {
-		if done.group.writes--; done.update != nil {
-			done.group.stored, done.group.storedAt = done.update.State, n.now
+		done.group.writes--
+		if done.update != nil {
+			done.group.stored = done.update.State
+			done.group.storedAt = n.now
 		}
 		w.bytes -= sizeOf(done.entries)
 		done.finish()
@@ -187,7 +193,8 @@ func (n *Node) setFault(fault string) {
 	default:
 		n.log(slog.LevelError, "cannot write to the disk", "error", fault)
 	}
-	n.writer.fault, n.changed = fault, true
+	n.writer.fault = fault
+	n.changed = true
 }
 
 // tickDisk detects a stalled disk, and requests a checkpoint if one is needed.
@@ -199,8 +206,10 @@ func (n *Node) tickDisk() {
 	if w.busy && n.now-w.since > stallTimeout {
 		n.setFault("a write has not finished within ten election timeouts")
 	}
-	if c := &n.checkpoints; len(w.queue) > 0 && !w.busy && w.fault == "" {
-		if c.waited++; c.waited > stallTimeout {
+	c := &n.checkpoints
+	if len(w.queue) > 0 && !w.busy && w.fault == "" {
+		c.waited++
+		if c.waited > stallTimeout {
 			w.full = true
 			n.setFault("the disk is almost full, and writes wait for a snapshot that frees the log")
 		}

@@ -47,7 +47,9 @@ func (l load) compare(a, b protocol.NodeID) int { return cmp.Compare(l[a], l[b])
 // Initial returns the voters and the preferred leader of each shard in a new cluster. Every founder computes the first
 // Raft configuration from it, so its voters must never change between versions.
 func Initial(c protocol.Cluster) []Shard {
-	shards, leads, copies := make([]Shard, c.Shards), load{}, min(c.Copies, len(c.Founders))
+	shards := make([]Shard, c.Shards)
+	leads := load{}
+	copies := min(c.Copies, len(c.Founders))
 	for i := range shards {
 		s := &shards[i]
 		for j := range copies {
@@ -140,7 +142,8 @@ func (p *Placement) Repair(shard int) (to protocol.NodeID) {
 	}
 	copies := p.copies()
 	for _, s := range p.Shards[:shard+1] {
-		if to = s.Incoming; to == 0 && len(s.Voters) < p.Copies {
+		to = s.Incoming
+		if to == 0 && len(s.Voters) < p.Copies {
 			to = p.spare(s, copies)
 			copies[to]++
 		}
@@ -158,7 +161,9 @@ func (p *Placement) Underloaded(id protocol.NodeID) bool {
 }
 
 func (p *Placement) moveTo(targets []protocol.NodeID) (step Step) {
-	copies, durable, widest := p.copies(), p.durable(), 1
+	copies := p.copies()
+	durable := p.durable()
+	widest := 1
 	for i, s := range p.Shards {
 		to := p.emptiest(s, copies, func(id protocol.NodeID) bool {
 			return slices.Contains(targets, id) && p.inMemory(id) != durable && !p.risky(s, id)
@@ -169,7 +174,8 @@ func (p *Placement) moveTo(targets []protocol.NodeID) (step Step) {
 			case durable && p.inMemory(from):
 				return Step{i, to}
 			case gap > widest && p.inMemory(from) != durable:
-				step, widest = Step{i, to}, gap
+				step = Step{i, to}
+				widest = gap
 			}
 		}
 	}
@@ -179,7 +185,8 @@ func (p *Placement) moveTo(targets []protocol.NodeID) (step Step) {
 // Surplus returns the voter to remove from a shard that has too many: an unavailable one, or else the one with the
 // most copies. It keeps those with a directory if it can, and among equals the leader.
 func (p *Placement) Surplus(shard int) (worst protocol.NodeID) {
-	s, copies := p.Shards[shard], p.copies()
+	s := p.Shards[shard]
+	copies := p.copies()
 	someInMemory := common(s.Voters, p.InMemory) > 0
 	for _, id := range s.Voters {
 		switch {

@@ -22,7 +22,8 @@ type codec struct {
 // check fails the decoding unless ok is true. All later fields then decode as zero.
 func (c *codec) check(ok bool) {
 	if c.decoding && !ok {
-		c.buf, c.err = nil, ErrMalformed
+		c.buf = nil
+		c.err = ErrMalformed
 	}
 }
 
@@ -41,8 +42,10 @@ func bounded[T ~uint8 | ~int | ~int32 | ~int64 | ~uint64](c *codec, p *T, lo, hi
 		return
 	}
 	v, n := binary.Uvarint(c.buf)
-	if c.check(n > 0 && uint64(lo) <= v && v <= uint64(hi)); c.err == nil {
-		*p, c.buf = T(v), c.buf[n:]
+	c.check(n > 0 && uint64(lo) <= v && v <= uint64(hi))
+	if c.err == nil {
+		*p = T(v)
+		c.buf = c.buf[n:]
 	}
 }
 
@@ -51,7 +54,8 @@ func (c *codec) flag(p *bool) {
 	if *p {
 		v = 1
 	}
-	if bounded(c, &v, 0, 1); c.decoding {
+	bounded(c, &v, 0, 1)
+	if c.decoding {
 		*p = v == 1
 	}
 }
@@ -59,7 +63,8 @@ func (c *codec) flag(p *bool) {
 // bytes visits a byte string. A decoded one aliases the input.
 func (c *codec) bytes(p *[]byte) {
 	n := len(*p)
-	if bounded(c, &n, 0, math.MaxInt); !c.decoding {
+	bounded(c, &n, 0, math.MaxInt)
+	if !c.decoding {
 		c.buf = append(c.buf, *p...)
 	} else if c.check(n <= len(c.buf)); c.err == nil && n > 0 {
 		*p, c.buf = c.buf[:n:n], c.buf[n:]
@@ -72,7 +77,8 @@ func (c *codec) section(walk func(*codec)) {
 	if !c.decoding {
 		walk(&inner)
 	}
-	if c.bytes(&inner.buf); c.decoding {
+	c.bytes(&inner.buf)
+	if c.decoding {
 		walk(&inner)
 		c.check(inner.err == nil)
 	}
@@ -81,7 +87,8 @@ func (c *codec) section(walk func(*codec)) {
 // text visits a short string. A decoded one is safe to print.
 func (c *codec) text(p *string) {
 	b := []byte(*p)
-	if c.bytes(&b); c.decoding {
+	c.bytes(&b)
+	if c.decoding {
 		*p = Printable(b)
 	}
 }

@@ -50,7 +50,8 @@ func (r *Report) walkExtension(c *codec) {
 func (r *Report) Version1() *Report {
 	old := *r
 	if r.NonVoter && r.State == Up {
-		old.State, old.Joining = Closing, false // it is given no votes
+		old.State = Closing
+		old.Joining = false // it is given no votes
 	}
 	if i := slices.IndexFunc(r.Copies, func(c Copy) bool { return c.Corruption != "" }); i >= 0 && r.Fault == "" {
 		old.Fault = r.Copies[i].Corruption

@@ -75,9 +75,11 @@ func (m *Message) AppendShared(frame []byte) (head, tail []byte) {
 	switch entries := m.Raft.Entries; {
 	case len(entries) == 1 && len(entries[0].Data) > MaxAppendBytes:
 		short.Raft.Entries = []pb.Entry{entries[0]}
-		tail, short.Raft.Entries[0].Data = entries[0].Data, nil
+		tail = entries[0].Data
+		short.Raft.Entries[0].Data = nil
 	case len(m.Published.Payload) > MaxAppendBytes:
-		tail, short.Published.Payload = m.Published.Payload, nil
+		tail = m.Published.Payload
+		short.Published.Payload = nil
 	default:
 		return m.Append(frame), nil
 	}
@@ -94,7 +96,8 @@ func Decode(from NodeID, frame []byte, handle func(Header, *Message)) error {
 	for c.numbers(&h.Cluster, &h.Run); len(c.buf) > 0; m = (Message{}) {
 		m.walk(&c)
 		c.check(m.Kind != KindRaft || NodeOf(m.Raft.From) == from && validRaft(&m.Raft))
-		if c.check(m.Report == nil || m.Report.Node == from); c.err == nil {
+		c.check(m.Report == nil || m.Report.Node == from)
+		if c.err == nil {
 			detach(m.Raft.Entries, cap(frame))
 			handle(h, &m)
 		}
@@ -118,10 +121,12 @@ func detach(entries []pb.Entry, frameSize int) {
 }
 
 func (m *Message) walk(c *codec) {
-	switch bounded(c, &m.Kind, KindRaft, KindApplied); m.Kind {
+	bounded(c, &m.Kind, KindRaft, KindApplied)
+	switch m.Kind {
 	case KindRaft, KindRecover:
 		bounded(c, &m.Shard, 0, MaxShards-1)
-		if c.numbers(&m.Epoch); m.Kind == KindRaft {
+		c.numbers(&m.Epoch)
+		if m.Kind == KindRaft {
 			walkRaft(c, &m.Raft)
 		}
 	case KindApplied:
@@ -131,7 +136,8 @@ func (m *Message) walk(c *codec) {
 		if c.decoding {
 			m.Report = new(Report)
 		}
-		if m.Report.walk(c); m.Kind == KindExtendedReport {
+		m.Report.walk(c)
+		if m.Kind == KindExtendedReport {
 			m.Report.walkExtension(c)
 		}
 	case KindPublish:
@@ -161,13 +167,15 @@ func walkRaft(c *codec, m *pb.Message) {
 	}
 	c.flag(&m.Reject)
 	c.bytes(&m.Context)
-	index, term := m.Index, max(m.LogTerm, 1)
+	index := m.Index
+	term := max(m.LogTerm, 1)
 	list(c, &m.Entries, MaxAppendBytes/4, func(e *pb.Entry) {
 		bounded(c, &e.Index, index+1, index+1)
 		bounded(c, &e.Term, term, m.Term)
 		bounded(c, &e.Type, pb.EntryNormal, pb.EntryConfChangeV2)
 		c.bytes(&e.Data)
-		index, term = e.Index, e.Term
+		index = e.Index
+		term = e.Term
 	})
 	if m.Type == pb.MsgSnap {
 		if c.decoding {
@@ -200,7 +208,8 @@ func validRaft(m *pb.Message) bool {
 
 // AppendRecord appends the record of one transaction to the data of an entry.
 func AppendRecord(data []byte, r engine.Record) []byte {
-	c, clock := codec{buf: data}, uint64(r.Clock)
+	c := codec{buf: data}
+	clock := uint64(r.Clock)
 	c.numbers(&clock)
 	c.bytes(&r.Effects)
 	return c.buf

@@ -55,7 +55,8 @@ type bodyReader struct {
 
 func (r *bodyReader) Read(p []byte) (int, error) {
 	if len(r.rest) == 0 && r.err == nil {
-		if r.rest, r.err = r.chunk(); r.err == nil && len(r.rest) == 0 {
+		r.rest, r.err = r.chunk()
+		if r.err == nil && len(r.rest) == 0 {
 			r.err = r.trailer()
 		}
 	}

@@ -93,7 +93,8 @@ func (l *listener) track(conn net.Conn, err error) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.conns = append(l.conns, conn); l.severed {
+	l.conns = append(l.conns, conn)
+	if l.severed {
 		_ = conn.Close()
 	}
 	return conn, nil

@@ -53,7 +53,9 @@ func (c *Cluster) reserve(size int) int {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.Nodes, c.Options, c.listeners = append(c.Nodes, nil), append(c.Options, o), append(c.listeners, nil)
+	c.Nodes = append(c.Nodes, nil)
+	c.Options = append(c.Options, o)
+	c.listeners = append(c.listeners, nil)
 	return len(c.Nodes) - 1
 }
 
@@ -101,13 +103,17 @@ func (c *Cluster) TryOpen(indexes ...int) error {
 	var opens sync.WaitGroup
 	errs := make([]error, len(c.Nodes))
 	for _, i := range indexes {
-		o, l := c.Options[i], c.listeners[i]
-		o.Addr, o.Listener, o.Dial = l.Addr().String(), l, c.dialer(l)
+		o := c.Options[i]
+		l := c.listeners[i]
+		o.Addr = l.Addr().String()
+		o.Listener = l
+		o.Dial = c.dialer(l)
 		opens.Go(func() {
 			node, err := cluster.Open(ctx, o)
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			c.Nodes[i], errs[i] = cmp.Or(node, c.Nodes[i]), err
+			c.Nodes[i] = cmp.Or(node, c.Nodes[i])
+			errs[i] = err
 		})
 	}
 	opens.Wait()

@@ -124,7 +124,8 @@ func (t *Transport) authenticate(c net.Conn) (*handshake, hello, error) {
 func (t *Transport) trackHandshake(c net.Conn) (done func()) {
 	var oldest net.Conn
 	t.mu.Lock()
-	if t.handshakes = append(t.handshakes, &c); len(t.handshakes) > maxHandshakes {
+	t.handshakes = append(t.handshakes, &c)
+	if len(t.handshakes) > maxHandshakes {
 		oldest = *t.handshakes[0]
 		t.handshakes = slices.Delete(t.handshakes, 0, 1)
 	}

@@ -144,7 +144,8 @@ func (h *handshake) accept() (hello, error) {
 func newPreamble(versions versionRange, useTLS bool) []byte {
 	b := make([]byte, preambleSize)
 	fields := b[copy(b, magic):]
-	fields[0], fields[1] = versions.oldest, versions.newest
+	fields[0] = versions.oldest
+	fields[1] = versions.newest
 	if useTLS {
 		fields[2] = 1
 	}
@@ -168,7 +169,8 @@ func readPreamble(r io.Reader, n int) ([]byte, error) {
 
 // negotiate checks that the two preambles are compatible, chooses the version, and adds them to the transcript.
 func (h *handshake) negotiate(dialer, acceptor []byte) error {
-	d, a := dialer[len(magic):], acceptor[len(magic):]
+	d := dialer[len(magic):]
+	a := acceptor[len(magic):]
 	switch {
 	case max(d[0], a[0]) > min(d[1], a[1]):
 		return fmt.Errorf("%w (versions %d to %d dialed versions %d to %d)", ErrVersion, d[0], d[1], a[0], a[1])
@@ -187,7 +189,8 @@ func (h *handshake) startTLS(c *tls.Conn) error {
 	}
 	state := c.ConnectionState()
 	key, err := state.ExportKeyingMaterial(exporterLabel, nil, sha256.Size)
-	h.conn, h.transcript = c, append(h.transcript, key...)
+	h.conn = c
+	h.transcript = append(h.transcript, key...)
 	return err
 }
 

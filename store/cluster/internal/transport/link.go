@@ -99,7 +99,8 @@ func (t *Transport) dialLane(ctx context.Context, addr string, l *link, lane Lan
 		return nil, err
 	}
 	if lane == Control {
-		l.endpoint, l.lanes = other, make([]*sender, lanesOf(other.version))
+		l.endpoint = other
+		l.lanes = make([]*sender, lanesOf(other.version))
 	}
 	s := newSender(c, t.config.Log)
 	if err := t.setLane(l, lane, s, other); err != nil {

@@ -72,7 +72,8 @@ func (t *Transport) maintain(ctx context.Context, p *peer) {
 		err := contain(t.config.Log, func() error { return t.runLink(ctx, p) })
 		t.mu.Lock()
 		if p.link != nil {
-			backoff, logged = 0, ""
+			backoff = 0
+			logged = ""
 		}
 		t.unlink(p)
 		p.err = err
@@ -102,7 +103,8 @@ func (t *Transport) setLink(p *peer, l *link) bool {
 	if t.closed || t.peers[p.addr] != p {
 		return false
 	}
-	if p.link = l; t.routes[l.node] == nil {
+	p.link = l
+	if t.routes[l.node] == nil {
 		t.routes[l.node] = l
 	}
 	return true
@@ -112,7 +114,8 @@ func (t *Transport) setLink(p *peer, l *link) bool {
 // caller must hold t.mu.
 func (t *Transport) unlink(p *peer) {
 	l := p.link
-	if p.link = nil; l == nil || t.routes[l.node] != l {
+	p.link = nil
+	if l == nil || t.routes[l.node] != l {
 		return
 	}
 	delete(t.routes, l.node)

@@ -72,7 +72,8 @@ func keepAlive(c net.Conn, p *progressReader, interval time.Duration, done <-cha
 		case <-ticker.C:
 		}
 		if steps := p.steps.Load(); steps != last || steps%2 == 0 {
-			idle, last = 0, steps
+			idle = 0
+			last = steps
 		}
 		if _, err := c.Write(ping); err != nil {
 			return err

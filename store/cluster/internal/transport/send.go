@@ -123,8 +123,10 @@ func (s *sender) feedPiece() (more bool, err error) {
 	p := &s.backlog[0]
 	n, err := s.queue.Write(p.data[:min(len(p.data), bufferSize)])
 	*p.counter -= int64(n)
-	if p.data = p.data[n:]; len(p.data) == 0 {
-		*p, s.backlog = piece{}, s.backlog[1:]
+	p.data = p.data[n:]
+	if len(p.data) == 0 {
+		*p = piece{}
+		s.backlog = s.backlog[1:]
 	}
 	return len(s.backlog) > 0, err
 }

@@ -7,7 +7,8 @@ import (
 
 // peerTLS returns the configurations for accepting and for dialing peers. It does not modify its arguments.
 func peerTLS(server, client *tls.Config) (accept, dial *tls.Config) {
-	accept, dial = server.Clone(), client.Clone()
+	accept = server.Clone()
+	dial = client.Clone()
 	if accept != nil {
 		accept.SessionTicketsDisabled = true
 	}

@@ -140,7 +140,8 @@ const flushTimeout = 250 * time.Millisecond
 func (t *Transport) Close() {
 	t.mu.Lock()
 	routes := t.routes
-	t.closed, t.routes = true, nil
+	t.closed = true
+	t.routes = nil
 	t.mu.Unlock()
 	for _, l := range routes {
 		for _, s := range l.lanes {

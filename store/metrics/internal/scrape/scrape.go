@@ -17,7 +17,8 @@ type Value struct {
 // Read returns the values of all sources. It reads queues concurrently, so that the timeouts of an unresponsive store
 // do not add up. Once ctx is done, it omits the queues that it would have to wait for.
 func Read(ctx context.Context, sources []metrics.Source) (all []Value) {
-	results, pending := make(chan []Value, len(sources)), 0
+	results := make(chan []Value, len(sources))
+	pending := 0
 	for i, s := range sources {
 		if kind, _ := s.Label(); kind == "queue" {
 			pending++

@@ -43,7 +43,8 @@ func (t *Tx) checkTypes(ctx context.Context, db int, types map[string]string) er
 			return err
 		}
 		if !k.typeChecked {
-			keys, commands = append(keys, k), append(commands, cmd("TYPE", k.B))
+			keys = append(keys, k)
+			commands = append(commands, cmd("TYPE", k.B))
 		}
 	}
 	if len(keys) == 0 {
@@ -84,7 +85,8 @@ func (t *Tx) Notices(exec reply.Value) (commands []Args) {
 	sent := map[string]bool{}
 	for _, n := range t.notices {
 		if !sent[n.channel] && (len(t.guards) > 0 || exec.At(n.command).N <= 1) { // a script has no reply per command
-			commands, sent[n.channel] = append(commands, stringArgs("PUBLISH", n.channel, "")), true
+			commands = append(commands, stringArgs("PUBLISH", n.channel, ""))
+			sent[n.channel] = true
 		}
 	}
 	return commands

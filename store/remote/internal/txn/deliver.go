@@ -30,7 +30,8 @@ func (t *Tx) doDelivery(ctx context.Context, q *command.Request, k *key) (reply.
 		}
 		return d.readNew(ctx)
 	}
-	d, args := delivery{t, k, k.group(w[4]), w[4], w[5]}, w[6:] // EVALSHA hash 1 key group consumer ...
+	d := delivery{t, k, k.group(w[4]), w[4], w[5]}
+	args := w[6:] // EVALSHA hash 1 key group consumer ...
 	switch q.Info.Name {
 	case "xreadgroup":
 		return d.readPending(ctx, args[0], parseInt(args[1]))
@@ -108,7 +109,8 @@ func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (r
 		if len(found[0]) == 0 {
 			return d.read(after), nil // which creates the consumer
 		}
-		id, count := found[0][0].At(0).Text, found[0][0].At(3).N
+		id := found[0][0].At(0).Text
+		count := found[0][0].At(3).N
 		if d.g.acked[string(id)] || tries > 0 && count+d.g.reads[string(id)] >= tries {
 			after = id
 			continue

@@ -38,7 +38,8 @@ func (t *Tx) Begin(ctx context.Context) (_ *engine.Engine, err error) {
 	}
 	if !t.call.prepared {
 		for _, k := range t.keys {
-			if t.guardCopies(k); k.part != nil {
+			t.guardCopies(k)
+			if k.part != nil {
 				t.call.hidden = append(t.call.hidden, k)
 			}
 		}
@@ -144,7 +145,8 @@ func (t *Tx) track(ctx context.Context, ef *effect.Effect) error {
 	if err != nil {
 		return err
 	}
-	switch k := keys[0]; ef.Op {
+	k := keys[0]
+	switch ef.Op {
 	case effect.Deadline:
 	case effect.Rename:
 		keys[1].value = k.value
@@ -153,7 +155,8 @@ func (t *Tx) track(ctx context.Context, ef *effect.Effect) error {
 	case effect.Delete, effect.StringPut, effect.Replace:
 		k.replaced()
 	default:
-		k.loaded, k.written = true, true
+		k.loaded = true
+		k.written = true
 	}
 	return nil
 }

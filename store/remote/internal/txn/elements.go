@@ -27,7 +27,8 @@ func (e *elements) unknown(names Args) (unknown Args) {
 	seen := map[string]bool{}
 	for _, name := range names {
 		if !e.known[string(name)] && !seen[string(name)] {
-			unknown, seen[string(name)] = append(unknown, name), true
+			unknown = append(unknown, name)
+			seen[string(name)] = true
 		}
 	}
 	return unknown
@@ -37,7 +38,8 @@ func (e *elements) unknown(names Args) (unknown Args) {
 // element into the stub, the local partial copy of the collection. addCommands is empty if the element does not
 // exist.
 func (e *elements) learn(t *Tx, name []byte, addCommands ...Args) error {
-	if e.known[string(name)] = true; len(addCommands) == 0 {
+	e.known[string(name)] = true
+	if len(addCommands) == 0 {
 		return nil
 	}
 	e.unfetched--
@@ -178,7 +180,8 @@ func (p *setPart) random(ctx context.Context, t *Tx, k *key, w Args) (reply.Valu
 		count = parseInt(w[2])
 	}
 	length, err := p.length(t, k, "SCARD")
-	if count = min(count, length); err != nil || p.added || count <= 0 || !t.mayFetch(count) {
+	count = min(count, length)
+	if err != nil || p.added || count <= 0 || !t.mayFetch(count) {
 		return reply.Value{}, cmp.Or(err, errNeedsCopy)
 	}
 	members, err := p.sample(ctx, t, k, count)

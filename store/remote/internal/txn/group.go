@@ -51,7 +51,8 @@ func (g *group) touched(id []byte) bool {
 func (g *group) pendingFor(id, consumer []byte, stored []reply.Value) bool {
 	owner, pending := g.owners[string(id)]
 	if !pending && len(stored) > 0 {
-		owner, pending = stored[0].At(1).Text, true
+		owner = stored[0].At(1).Text
+		pending = true
 	}
 	return pending && !g.acked[string(id)] && (consumer == nil || bytes.Equal(owner, consumer))
 }
@@ -75,7 +76,8 @@ func (t *Tx) doPending(ctx context.Context, q *command.Request) (reply.Value, er
 		return reply.Value{}, errNeedsCopy
 	}
 	k, err := t.lookup(q.Keys[0])
-	switch w := q.Commands[0]; {
+	w := q.Commands[0]
+	switch {
 	case err != nil:
 		return reply.Value{}, err
 	case k.copied():
@@ -100,10 +102,12 @@ func (t *Tx) ack(ctx context.Context, k *key, name, consumer []byte, ids Args) (
 	if errors.Is(err, command.ErrNoGroup) {
 		return integer(0), nil
 	}
-	g, acked := k.group(name), Args{}
+	g := k.group(name)
+	acked := Args{}
 	for i, entries := range found {
 		if g.pendingFor(ids[i], consumer, entries) {
-			g.acked[string(ids[i])], acked = true, append(acked, ids[i])
+			g.acked[string(ids[i])] = true
+			acked = append(acked, ids[i])
 		}
 	}
 	if len(acked) > 0 {
@@ -140,8 +144,10 @@ func (t *Tx) pending(ctx context.Context, k *key, name, first, last []byte, coun
 // doGroup computes the reply to the XGROUP command w on the existing stream k, and queues the command for the
 // commit.
 func (t *Tx) doGroup(ctx context.Context, k *key, w Args) (v reply.Value, err error) {
-	subcommand, name := nameOf(w[1:]), w[3]
-	g, query := k.group(name), append(Args{name}, stringArgs("-", "+", "0")...)
+	subcommand := nameOf(w[1:])
+	name := w[3]
+	g := k.group(name)
+	query := append(Args{name}, stringArgs("-", "+", "0")...)
 	if g.delivered() {
 		return v, errNeedsCopy
 	}
@@ -189,7 +195,8 @@ func (t *Tx) observe(ctx context.Context, k *key, queries ...Args) (entries [][]
 	}
 	for i := 0; i < len(replies) && err == nil; i++ {
 		t.guards = append(t.guards, guard{k.origin, clone(queries[i]), replies[i].At(0).Text})
-		entries, err = append(entries, replies[i].At(1).Elems), firstError(replies[i].Elems)
+		entries = append(entries, replies[i].At(1).Elems)
+		err = firstError(replies[i].Elems)
 	}
 	if err != nil {
 		return nil, err
@@ -202,7 +209,8 @@ func (t *Tx) observe(ctx context.Context, k *key, queries ...Args) (entries [][]
 func (t *Tx) guardCopies(keys ...*key) {
 	for _, k := range keys {
 		if k.guard != nil {
-			t.guards, k.guard = append(t.guards, *k.guard), nil
+			t.guards = append(t.guards, *k.guard)
+			k.guard = nil
 		}
 	}
 }

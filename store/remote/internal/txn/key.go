@@ -69,8 +69,10 @@ func (t *Tx) load(ctx context.Context, names []engine.Key, overwrite bool) (keys
 		if err != nil {
 			return nil, err
 		}
-		if keys = append(keys, k); !k.loaded && !seen[k] {
-			fresh, seen[k] = append(fresh, k), true
+		keys = append(keys, k)
+		if !k.loaded && !seen[k] {
+			fresh = append(fresh, k)
+			seen[k] = true
 		}
 	}
 	switch {
@@ -149,7 +151,8 @@ func (t *Tx) describe(ctx context.Context, keys []*key) error {
 	for i := 0; i < len(keys) && err == nil; i++ {
 		deadline, described := replies[1+2*i], replies[2+2*i]
 		d := descriptionOf(described)
-		if err = firstError([]reply.Value{replies[0], deadline}); err == nil && described.Kind == reply.Error {
+		err = firstError([]reply.Value{replies[0], deadline})
+		if err == nil && described.Kind == reply.Error {
 			d, err = t.describeWithoutScript(ctx, keys[i], described)
 		}
 		if err == nil {
@@ -168,11 +171,13 @@ func (t *Tx) describeWithoutScript(ctx context.Context, k *key, refusal reply.Va
 	if err != nil {
 		return d, err
 	}
-	if d.kind = string(replies[0].Text); d.kind == "stream" || replies[1].N > t.config.Limit {
+	d.kind = string(replies[0].Text)
+	if d.kind == "stream" || replies[1].N > t.config.Limit {
 		return d, keyError(k, command.ParseError(string(refusal.Text)))
 	}
 	v, err := t.readOne(ctx, cmd("DUMP", k.B))
-	if d.payload = v.Text; d.payload == nil {
+	d.payload = v.Text
+	if d.payload == nil {
 		d.kind = "none"
 	}
 	return d, err
@@ -188,7 +193,8 @@ func keyError(k *key, err error) error {
 // install creates k in the local engine from d, the server's description of the key. It stores the full value if d
 // has a readable one, and otherwise a stub: a placeholder with the same type and TTL.
 func (t *Tx) install(k *key, d description, deadline int64) (err error) {
-	switch k.kind = d.kind; {
+	k.kind = d.kind
+	switch {
 	case deadline > 0 && deadline <= t.local.eng.Now():
 		return t.conflict()
 	case d.kind == "none":
@@ -197,12 +203,14 @@ func (t *Tx) install(k *key, d description, deadline int64) (err error) {
 		err = command.ErrBadPayload
 	default: // a payload of an unknown encoding gets a stub, too
 		var stub []Args
-		if k.part, stub = newPart(k, d); deadline > 0 {
+		k.part, stub = newPart(k, d)
+		if deadline > 0 {
 			stub = append(stub, cmd("PEXPIREAT", k.B, formatInt(deadline)))
 		}
 		_, err = t.local.exec(stub...)
 	}
-	if k.loaded = err == nil; err != nil {
+	k.loaded = err == nil
+	if err != nil {
 		k.part = nil
 		return keyError(k, err)
 	}
@@ -253,7 +261,9 @@ func (t *Tx) replaceStub(k *key, payload []byte) error {
 		w[keyIndex(w)] = k.B // the key may have been renamed since
 		_, err = t.local.exec(w)
 	}
-	k.part, k.replay, k.groups = nil, nil, nil
+	k.part = nil
+	k.replay = nil
+	k.groups = nil
 	return err
 }
 
@@ -272,7 +282,8 @@ func keyIndex(w Args) int {
 // saves w in k. The server's value lacks this change, so w must be applied to it if k is downloaded later.
 func (t *Tx) enqueue(k *key, w Args) {
 	w = clone(w)
-	if t.queue = append(t.queue, w); !k.copied() {
+	t.queue = append(t.queue, w)
+	if !k.copied() {
 		k.replay = append(k.replay, w)
 	}
 }

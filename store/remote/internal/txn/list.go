@@ -75,9 +75,11 @@ func (p *listPart) pop(ctx context.Context, t *Tx, k *key, w Args, back bool) (r
 	if len(w) > 2 {
 		count = min(parseInt(w[2]), p.length)
 	}
-	popped, kept := p.slice(0, count), p.slice(count, p.length)
+	popped := p.slice(0, count)
+	kept := p.slice(count, p.length)
 	if back {
-		popped, kept = p.slice(p.length-count, p.length), p.slice(0, p.length-count)
+		popped = p.slice(p.length-count, p.length)
+		kept = p.slice(0, p.length-count)
 	}
 	v, err := p.read(ctx, t, k, popped)
 	if err != nil {
@@ -95,11 +97,13 @@ func (p *listPart) pop(ctx context.Context, t *Tx, k *key, w Args, back bool) (r
 // set queues the write command w for the commit, and records spans, a sequence of runs of elements, as the list's
 // new contents.
 func (p *listPart) set(t *Tx, k *key, w Args, spans []span) error {
-	p.spans, p.length = spans, 0
+	p.spans = spans
+	p.length = 0
 	for _, s := range spans {
 		p.length += s.length
 	}
-	if t.write(k, w); p.length == 0 {
+	t.write(k, w)
+	if p.length == 0 {
 		return t.removeEmpty(k)
 	}
 	return nil
@@ -108,7 +112,8 @@ func (p *listPart) set(t *Tx, k *key, w Args, spans []span) error {
 // slice returns the spans (runs of consecutive elements) that cover the list indexes [from, to).
 func (p *listPart) slice(from, to int64) (spans []span) {
 	for _, s := range p.spans {
-		if low, high := max(from, 0), min(to, s.length); low < high {
+		low, high := max(from, 0), min(to, s.length)
+		if low < high {
 			sub := span{start: s.start + low, length: high - low}
 			if s.elements != nil {
 				sub.elements = s.elements[low:high]
@@ -139,7 +144,8 @@ func (p *listPart) read(ctx context.Context, t *Tx, k *key, spans []span) (reply
 			all.Elems = append(all.Elems, bulk(bytes.Clone(element)))
 		}
 		if s.elements == nil {
-			all.Elems, replies = append(all.Elems, replies[0].Elems...), replies[1:]
+			all.Elems = append(all.Elems, replies[0].Elems...)
+			replies = replies[1:]
 		}
 	}
 	return all, nil

@@ -65,7 +65,8 @@ func (l *local) execIn(db int, commands ...Args) (reply.Value, error) {
 	out := wire.Writer{Proto: 2}
 	for _, w := range commands {
 		_, call, err := l.decode(db, w)
-		if out.Reset(); err == nil {
+		out.Reset()
+		if err == nil {
 			err = l.run(func(tx *engine.Tx) error { return call.Run(tx, &out) })
 		}
 		if err != nil {
@@ -85,7 +86,8 @@ func (l *local) restore(k engine.Key, payload []byte, deadline int64) error {
 }
 
 func (l *local) run(work runner.Work) error {
-	l.direct, l.effects = true, l.effects[:0]
+	l.direct = true
+	l.effects = l.effects[:0]
 	defer func() { l.direct = false }()
 	_, err := runner.Run(context.Background(), l.eng, runner.AllKeys, nil, work)
 	return err

@@ -124,9 +124,12 @@ func (t *Tx) removeEmpty(k *key) error {
 // moveElement emulates LMOVE from src to dst within the transaction. It pushes before it pops, so that rotating a
 // one-element list does not delete the key and lose its TTL.
 func (t *Tx) moveElement(ctx context.Context, src, dst *key, from, to []byte) (reply.Value, error) {
-	at, pop, push := int64(0), "LPOP", "LPUSH"
+	var at int64
+	pop := "LPOP"
+	push := "LPUSH"
 	if index(Args{from}, "RIGHT") == 0 {
-		at, pop = -1, "RPOP"
+		at = -1
+		pop = "RPOP"
 	}
 	if index(Args{to}, "RIGHT") == 0 {
 		push = "RPUSH"
@@ -182,7 +185,8 @@ func (t *Tx) popOne(ctx context.Context, keys []*key, pop string) (reply.Value, 
 
 // popMany emulates LMPOP, ZMPOP, BLMPOP or BZMPOP within the transaction, without blocking.
 func (t *Tx) popMany(ctx context.Context, keys []*key, w Args) (reply.Value, error) {
-	options, count := w[2+len(keys):], int64(1)
+	options := w[2+len(keys):]
+	count := int64(1)
 	if strings.HasPrefix(nameOf(w), "b") {
 		options = options[1:]
 	}

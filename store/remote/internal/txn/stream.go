@@ -31,7 +31,8 @@ func (p *streamPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value
 	case name == "xtrim" && !p.inexact && index(w[2:3], "MAXLEN") == 0 && index(w[3:4], "~") < 0:
 		removed := max(p.length-parseInt(w[len(w)-1]), 0)
 		if removed > 0 {
-			p.length, p.trimmed = p.length-removed, true
+			p.length -= removed
+			p.trimmed = true
 			t.write(k, w)
 		}
 		return integer(removed), nil
@@ -50,8 +51,10 @@ func (p *streamPart) add(t *Tx, k *key, w Args) (reply.Value, error) {
 	if err != nil {
 		return id, err
 	}
-	if p.length++; at > 2 && p.length > parseInt(w[4]) {
-		p.trimmed, p.inexact = true, true
+	p.length++
+	if at > 2 && p.length > parseInt(w[4]) {
+		p.trimmed = true
+		p.inexact = true
 	}
 	w = slices.Clone(w)
 	w[at] = id.Text
@@ -66,13 +69,15 @@ func (p *streamPart) read(ctx context.Context, t *Tx, k *key, w Args, reverse bo
 	if err != nil {
 		return added, err
 	}
-	query, count := cmd(string(w[0]), k.origin, w[2:]...), int64(math.MaxInt32)
+	query := cmd(string(w[0]), k.origin, w[2:]...)
+	count := int64(math.MaxInt32)
 	if len(w) > 4 {
 		count = min(max(parseInt(w[5]), 0), count)
 		query[5] = formatInt(count + int64(len(p.deleted)))
 	}
 	stored, err := t.readOne(ctx, query)
-	first, second := slices.DeleteFunc(stored.Elems, func(e reply.Value) bool { return p.deleted[string(e.At(0).Text)] }), added.Elems
+	first := slices.DeleteFunc(stored.Elems, func(e reply.Value) bool { return p.deleted[string(e.At(0).Text)] })
+	second := added.Elems
 	if reverse {
 		first, second = second, first
 	}

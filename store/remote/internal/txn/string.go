@@ -30,7 +30,8 @@ func (p *stringPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value
 		b, err := p.read(ctx, t, k, 0, p.length)
 		return bulk(b), err
 	case "getrange":
-		start, stop := parseInt(w[2]), parseInt(w[3])
+		start := parseInt(w[2])
+		stop := parseInt(w[3])
 		if stop < 0 && (start >= 0 || start <= stop) { // GETRANGE raises an end before the first byte to that byte
 			stop = max(stop+p.length, 0)
 		}
@@ -73,7 +74,8 @@ func (p *stringPart) doBits(ctx context.Context, t *Tx, k *key, w Args, at int) 
 	shifted[at] = formatInt(bit % 8)
 	v, err := t.local.execIn(t.local.scratch, cmd("SET", k.B, old), shifted)
 	now, cleanup := t.local.execIn(t.local.scratch, cmd("GETDEL", k.B))
-	if err = cmp.Or(err, cleanup); err == nil && !bytes.Equal(now.Text, old) {
+	err = cmp.Or(err, cleanup)
+	if err == nil && !bytes.Equal(now.Text, old) {
 		err = p.write(t, k, w, patch{offset, now.Text})
 	}
 	return v, err

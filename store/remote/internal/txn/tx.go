@@ -144,7 +144,8 @@ func (t *Tx) publish(ctx context.Context, q *command.Request) (reply.Value, erro
 // needs no MULTI, because WATCH detects any change between them.
 func (t *Tx) forward(ctx context.Context, q *command.Request) (reply.Value, error) {
 	commands := q.Commands
-	switch first := commands[0]; {
+	first := commands[0]
+	switch {
 	case q.Script != nil:
 		commands = []Args{append(stringArgs("EVAL_RO", q.Script.Source), first[2:]...)}
 	case q.Info.Name == "xread":

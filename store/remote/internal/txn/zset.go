@@ -73,7 +73,8 @@ func skipFlags(w Args) Args {
 }
 
 func (p *zsetPart) fetch(ctx context.Context, t *Tx, k *key, members Args) error {
-	if members = p.unknown(members); len(members) == 0 {
+	members = p.unknown(members)
+	if len(members) == 0 {
 		return nil
 	}
 	v, err := t.readOne(ctx, cmd("ZMSCORE", k.origin, members...))
@@ -214,9 +215,11 @@ func (p *zsetPart) doRange(ctx context.Context, t *Tx, k *key, w Args) (reply.Va
 		slices.Reverse(found)
 	}
 	name := nameOf(w)
-	result, members := array(), Args{}
+	result := array()
+	members := Args{}
 	for _, s := range found {
-		result.Elems, members = append(result.Elems, bulk(s.member)), append(members, s.member)
+		result.Elems = append(result.Elems, bulk(s.member))
+		members = append(members, s.member)
 		if name != "zrange" || index(w[4:], "WITHSCORES") >= 0 {
 			result.Elems = append(result.Elems, bulk(wire.AppendDouble(nil, s.score)))
 		}
@@ -238,7 +241,8 @@ func (p *zsetPart) ranksOf(ctx context.Context, t *Tx, k *key, w Args) (from, to
 	switch {
 	case err != nil:
 	case name == "zpopmin" || name == "zpopmax":
-		if to = 1; len(w) > 2 {
+		to = 1
+		if len(w) > 2 {
 			to = min(parseInt(w[2]), length)
 		}
 	case index(w[4:], "BYLEX") >= 0:
@@ -267,14 +271,16 @@ func (p *zsetPart) limitedScoreRanks(ctx context.Context, t *Tx, k *key, w Args,
 	if i < 0 {
 		return from, to, err
 	}
-	skip, count := parseInt(w[i+5]), parseInt(w[i+6])
+	skip := parseInt(w[i+5])
+	count := parseInt(w[i+6])
 	if skip < 0 || skip > to-from {
 		return from, from, err
 	}
 	if count < 0 {
 		count = math.MaxInt64
 	}
-	if count = min(count, to-from-skip); reverse {
+	count = min(count, to-from-skip)
+	if reverse {
 		return to - skip - count, to - skip, err
 	}
 	return from + skip, from + skip + count, err

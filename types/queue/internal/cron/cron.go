@@ -57,7 +57,8 @@ func Parse(text string) (s Spec, err error) {
 		}
 	}
 	s.weekdays |= s.weekdays >> 7 // 7 is also Sunday
-	s.eitherDay, s.fixedHours = words[2][0] != '*' && words[4][0] != '*', words[1][0] != '*'
+	s.eitherDay = words[2][0] != '*' && words[4][0] != '*'
+	s.fixedHours = words[1][0] != '*'
 	// A date falls on each day of the week within 28 years.
 	for day := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC); day.Year() < 2028; day = day.AddDate(0, 0, 1) {
 		if s.hasDay(day) {
@@ -73,7 +74,8 @@ func (f field) parse(text string) (values set, err error) {
 		span, stepText, hasStep := strings.Cut(part, "/")
 		step := 1
 		if hasStep {
-			if step, err = strconv.Atoi(stepText); err != nil || step < 1 || step > f.high+1 {
+			step, err = strconv.Atoi(stepText)
+			if err != nil || step < 1 || step > f.high+1 {
 				return 0, fmt.Errorf("the step %.20q is not a number from 1 to %d", stepText, f.high+1)
 			}
 		}
@@ -103,7 +105,8 @@ func (f field) parseRange(text string, open bool) (first, last int, err error) {
 	case to == "sun" && first > 0 && f.high == 7:
 		return first, 7, nil
 	}
-	if last, err = f.parseValue(to); err == nil && last < first {
+	last, err = f.parseValue(to)
+	if err == nil && last < first {
 		err = errors.New("the range " + text + " ends before it begins")
 	}
 	return first, last, err
@@ -122,7 +125,8 @@ func (f field) parseValue(text string) (int, error) {
 
 func (s Spec) hasDay(t time.Time) bool {
 	_, month, date := t.Date()
-	day, weekday := s.days.has(date), s.weekdays.has(int(t.Weekday()))
+	day := s.days.has(date)
+	weekday := s.weekdays.has(int(t.Weekday()))
 	return s.months.has(int(month)) && (day && weekday || s.eitherDay && (day || weekday))
 }
 
