@@ -32,7 +32,7 @@ type aofLoader struct {
 func newAOFLoader(i *aofImport) *aofLoader {
 	l := &aofLoader{
 		ctx: i.ctx, eng: i.temp, run: replay.New(i.temp), skippedIndex: map[string]int{},
-		skip: i.o.Skip, selective: i.wanted != nil, omitted: &i.omitted,
+		skip: i.opts.Skip, selective: i.wanted != nil, omitted: &i.omitted,
 	}
 	if replay.NewScripts != nil {
 		l.scripts = replay.NewScripts(l.run)

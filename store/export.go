@@ -32,15 +32,15 @@ type ExportOptions struct {
 //
 // A stalled w does not block other callers; see Backup.
 func (s *Store) Export(ctx context.Context, w io.Writer, o ExportOptions) (report rdb.Report, err error) {
-	to := &exportBackend{to: w, o: rdb.Options{Version: o.Version, Compress: o.Compress}, progress: o.Progress}
+	to := &exportBackend{to: w, opts: rdb.Options{Version: o.Version, Compress: o.Compress}, progress: o.Progress}
 	if err := runner.Check(ctx, s.eng); err != nil {
 		return report, err
 	}
-	if to.o.Keep, err = o.filter(); err != nil {
+	if to.opts.Keep, err = o.filter(); err != nil {
 		return report, err
 	}
 	_, err = durable.Export(ctx, s.eng, s.persistence.managerOrNil(), s.origin, to)
-	out := to.w.Load()
+	out := to.pointer.Load()
 	if out == nil {
 		return report, err
 	}
@@ -54,30 +54,30 @@ func (s *Store) Export(ctx context.Context, w io.Writer, o ExportOptions) (repor
 // An exportBackend is a snapshot backend that writes one RDB file to an io.Writer.
 type exportBackend struct {
 	to       io.Writer
-	o        rdb.Options
-	w        atomic.Pointer[rdb.Writer]
+	opts     rdb.Options
+	pointer  atomic.Pointer[rdb.Writer]
 	progress func(rdb.Report)
 }
 
 func (e *exportBackend) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
-	w, err := rdb.NewWriter(&progressWriter{ctxWriter{ctx, e.to}, e}, meta, e.o)
+	w, err := rdb.NewWriter(&progressWriter{ctxWriter{ctx, e.to}, e}, meta, e.opts)
 	if err != nil {
 		return nil, err
 	}
-	e.w.Store(w)
+	e.pointer.Store(w)
 	return exportWriter{w}, nil
 }
 
 // A progressWriter reports the export's progress after each write. Writes are not concurrent.
 type progressWriter struct {
 	ctxWriter
-	e *exportBackend
+	backend *exportBackend
 }
 
 func (t *progressWriter) Write(b []byte) (int, error) {
 	n, err := t.ctxWriter.Write(b)
-	if t.e.progress != nil && t.ctx.Err() == nil {
-		t.e.progress(t.e.w.Load().Report())
+	if t.backend.progress != nil && t.ctx.Err() == nil {
+		t.backend.progress(t.backend.pointer.Load().Report())
 	}
 	return n, err
 }

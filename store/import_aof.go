@@ -86,7 +86,7 @@ func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFRe
 	if err != nil {
 		return AOFReport{}, err
 	}
-	i := aofImport{ctx: ctx, in: in, o: o, wanted: wanted}
+	i := aofImport{ctx: ctx, in: in, opts: o, wanted: wanted}
 	i.omitted.Allow = func(name []byte) bool { return o.Skip || o.excludesUnsupported(name) }
 	err = errors.Join(i.run(s.eng), in.Close())
 	switch {
@@ -104,7 +104,7 @@ func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFRe
 type aofImport struct {
 	ctx    context.Context
 	in     *aof.Reader
-	o      AOFOptions
+	opts   AOFOptions
 	temp   *engine.Engine
 	report AOFReport
 
@@ -183,7 +183,7 @@ func (i *aofImport) loadPreamble(e *engine.Engine) (err error) {
 	p.SkipFunc(func(s rdb.Skipped) bool { // data without a key is not part of any selection
 		return i.omitted.Add([]byte(s.Key)) || s.Key == "" && i.wanted != nil
 	})
-	i.temp, err = durable.LoadTemp(i.ctx, e, p, i.o.Progress)
+	i.temp, err = durable.LoadTemp(i.ctx, e, p, i.opts.Progress)
 	report := p.Report()
 	i.report.Snapshot = &report
 	return err
@@ -193,7 +193,7 @@ func (i *aofImport) loadPreamble(e *engine.Engine) (err error) {
 // rate of reports, it does so only if n, the number of commands replayed, is a multiple of 65,536. Passing 0
 // therefore forces a report.
 func (i *aofImport) reportProgress(n int) {
-	if i.o.Progress != nil && n%(1<<16) == 0 {
-		i.o.Progress(Progress{Phase: "commands", Done: i.in.Report().Bytes})
+	if i.opts.Progress != nil && n%(1<<16) == 0 {
+		i.opts.Progress(Progress{Phase: "commands", Done: i.in.Report().Bytes})
 	}
 }

@@ -21,7 +21,7 @@ import (
 //		return stock.In(tx).Set(ctx, plan)
 //	}) // on store.ErrChanged, start again
 type Watch struct {
-	s      *Store
+	store  *Store
 	mu     sync.Mutex
 	watch  engine.Watch
 	remote command.RemoteWatch // replaces watch for a remote store
@@ -40,12 +40,12 @@ func (s *Store) Watch(ctx context.Context, keys ...string) (*Watch, error) {
 		if err != nil {
 			return nil, err
 		}
-		return &Watch{s: s, remote: remote}, nil
+		return &Watch{store: s, remote: remote}, nil
 	}
 	if err := runner.Admit(ctx, s.eng, 0); err != nil {
 		return nil, err
 	}
-	w := &Watch{s: s}
+	w := &Watch{store: s}
 	if err := s.eng.Watch(ctx, &w.watch, s.keys(keys)...); err != nil {
 		s.eng.Unwatch(&w.watch)
 		return nil, err
@@ -62,8 +62,8 @@ func (w *Watch) Changed() bool { return w.watch.Dirty() || w.remote != nil && w.
 //
 // Redis: MULTI, EXEC after WATCH
 func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
-	if t := w.s.tgt.Engine.Tracer(); t != nil {
-		return w.s.traceTx(ctx, t, "Watch.Update", fn, func(ctx context.Context, fn TxFunc) error {
+	if t := w.store.tgt.Engine.Tracer(); t != nil {
+		return w.store.traceTx(ctx, t, "Watch.Update", fn, func(ctx context.Context, fn TxFunc) error {
 			return w.update(ctx, fn, keys)
 		})
 	}
@@ -71,7 +71,7 @@ func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 }
 
 func (w *Watch) update(ctx context.Context, fn TxFunc, keys []string) error {
-	if err := runner.Admit(ctx, w.s.tgt.Engine, 0); err != nil {
+	if err := runner.Admit(ctx, w.store.tgt.Engine, 0); err != nil {
 		return err
 	}
 	if !w.end() {
@@ -79,9 +79,9 @@ func (w *Watch) update(ctx context.Context, fn TxFunc, keys []string) error {
 	}
 	defer w.unwatch()
 	if w.remote != nil {
-		return w.remote.Update(ctx, w.s.remoteTx(ctx, fn, keys, false))
+		return w.remote.Update(ctx, w.store.remoteTx(ctx, fn, keys, false))
 	}
-	return w.s.transact(ctx, fn, keys, runner.Options{Watch: &w.watch})
+	return w.store.transact(ctx, fn, keys, runner.Options{Watch: &w.watch})
 }
 
 // Close ends the watch. It may be called more than once.
@@ -97,7 +97,7 @@ func (w *Watch) unwatch() {
 	if w.remote != nil {
 		w.remote.Close()
 	}
-	w.s.eng.Unwatch(&w.watch)
+	w.store.eng.Unwatch(&w.watch)
 }
 
 // end marks the watch as ended, and reports whether it was active until now.

@@ -22,7 +22,7 @@ import (
 // A read fails if its context is done. Set, Delete and Clear take effect even then, so that a canceled request cannot
 // leave an outdated value in the cache. So do Compute and SetIfAbsent, unless they have to wait for each other.
 type Cache[K comparable, V any] struct {
-	c        *cache.Cache[K, V]
+	cache    *cache.Cache[K, V]
 	weighted bool
 	codec    Codec[V]       // nil for the built-in one
 	peers    *cachePeers[K] // nil without CacheOptions.InvalidationTopic
@@ -35,11 +35,11 @@ func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache
 	if fault := o.invalid(); fault != "" {
 		return nil, fmt.Errorf("%w: CacheOptions: %s", store.ErrOptions, fault)
 	}
-	c := &Cache[K, V]{c: cache.New(bridge.Target(s).Engine, o.internal()), weighted: o.Weigh != nil, codec: o.Codec}
+	c := &Cache[K, V]{cache: cache.New(bridge.Target(s).Engine, o.internal()), weighted: o.Weigh != nil, codec: o.Codec}
 	if o.InvalidationTopic != "" {
 		var err error
-		if c.peers, err = joinPeers[K](s, o.InvalidationTopic, c.c); err != nil {
-			c.c.Close()
+		if c.peers, err = joinPeers[K](s, o.InvalidationTopic, c.cache); err != nil {
+			c.cache.Close()
 			return nil, err
 		}
 	}
@@ -50,7 +50,7 @@ func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache
 // until ctx is done. ok is false if neither the cache nor the source has the key. A hit on a fresh entry takes no
 // lock and does not allocate. O(1).
 func (c *Cache[K, V]) Get(ctx context.Context, key K) (v V, ok bool, err error) {
-	e, _, err := c.c.Get(ctx, key, nil)
+	e, _, err := c.cache.Get(ctx, key, nil)
 	if e == nil {
 		return v, false, err
 	}
@@ -60,7 +60,7 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K) (v V, ok bool, err error) 
 // GetOrLoad is like Get, but calls load in place of the cache's loader; see [CacheOptions].LoadWithTTL. If the key is
 // already being loaded, GetOrLoad waits for that load instead. O(1).
 func (c *Cache[K, V]) GetOrLoad(ctx context.Context, key K, load Loader[K, V]) (v V, ok bool, err error) {
-	e, _, err := c.c.Get(ctx, key, load)
+	e, _, err := c.cache.Get(ctx, key, load)
 	return entryValue(e, err)
 }
 
@@ -76,7 +76,7 @@ func entryValue[K comparable, V any](e *cache.Entry[K, V], err error) (v V, ok b
 // already being loaded, and fetches the other missing keys with one call of [CacheOptions].LoadMany. Without LoadMany,
 // it loads them separately, up to 16 at a time. After an error, the map holds the values found so far. O(n).
 func (c *Cache[K, V]) GetMany(ctx context.Context, keys ...K) (map[K]V, error) {
-	return c.c.GetMany(ctx, keys)
+	return c.cache.GetMany(ctx, keys)
 }
 
 // Cached is the result of [Cache.Lookup].
@@ -89,7 +89,7 @@ type Cached[V any] struct {
 
 // Lookup is like Get, but also reports whether the result was a hit and whether it is stale. O(1).
 func (c *Cache[K, V]) Lookup(ctx context.Context, key K) (Cached[V], error) {
-	e, from, err := c.c.Get(ctx, key, nil)
+	e, from, err := c.cache.Get(ctx, key, nil)
 	if e == nil {
 		return Cached[V]{}, err
 	}
@@ -99,20 +99,20 @@ func (c *Cache[K, V]) Lookup(ctx context.Context, key K) (Cached[V], error) {
 // Peek returns the cached value of a key, fresh or stale. It does not load the key, and does not count as an access
 // for eviction. O(1).
 func (c *Cache[K, V]) Peek(ctx context.Context, key K) (v V, ok bool, err error) {
-	if err := c.c.Check(ctx); err != nil {
+	if err := c.cache.Check(ctx); err != nil {
 		return v, false, err
 	}
-	return entryValue(c.c.Peek(key), nil)
+	return entryValue(c.cache.Peek(key), nil)
 }
 
 // TTL returns the time until the value of a key becomes stale or expires, which is 0 for a stale value. ok is false if
 // the key has no value or does not expire. Like Peek, TTL does not count as an access. O(1).
 func (c *Cache[K, V]) TTL(ctx context.Context, key K) (d time.Duration, ok bool, err error) {
-	if err := c.c.Check(ctx); err != nil {
+	if err := c.cache.Check(ctx); err != nil {
 		return 0, false, err
 	}
-	if e := c.c.Peek(key); e != nil && !e.Absent {
-		d, ok = c.c.TTL(e)
+	if e := c.cache.Peek(key); e != nil && !e.Absent {
+		d, ok = c.cache.TTL(e)
 	}
 	return d, ok, nil
 }
@@ -120,7 +120,7 @@ func (c *Cache[K, V]) TTL(ctx context.Context, key K) (d time.Duration, ok bool,
 // All returns an iterator over the cached entries, in unspecified order. It yields exactly once each key that has a
 // value throughout the iteration. Like Peek, it does not load keys or count as an access. The loop body may use the
 // cache. O(n).
-func (c *Cache[K, V]) All() iter.Seq2[K, V] { return c.c.All }
+func (c *Cache[K, V]) All() iter.Seq2[K, V] { return c.cache.All }
 
 // Resize replaces [CacheOptions].MaxEntries and MaxWeight, where 0 means no limit, and evicts entries until the cache
 // is within the new limits. Invalid limits cause [store.ErrOptions]. O(n) in the number of evicted entries.
@@ -128,10 +128,10 @@ func (c *Cache[K, V]) Resize(maxEntries int, maxWeight int64) error {
 	if fault := invalidLimits(maxEntries, maxWeight, c.weighted); fault != "" {
 		return fmt.Errorf("%w: Cache.Resize: %s", store.ErrOptions, fault)
 	}
-	if err := c.c.Err(); err != nil {
+	if err := c.cache.Err(); err != nil {
 		return err
 	}
-	c.c.Resize(maxEntries, maxWeight)
+	c.cache.Resize(maxEntries, maxWeight)
 	return nil
 }
 
@@ -145,6 +145,6 @@ func (c *Cache[K, V]) Close() (err error) {
 	if c.peers != nil {
 		err = c.peers.flush()
 	}
-	c.c.Close()
+	c.cache.Close()
 	return err
 }

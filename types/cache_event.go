@@ -54,7 +54,7 @@ func (c *Cache[K, V]) Events(ctx context.Context, kinds ...CacheEventKind) iter.
 		wanted = math.MaxUint
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	r := c.c.Listen(ctx, wanted)
+	r := c.cache.Listen(ctx, wanted)
 	return func(yield func(CacheEvent[K, V], error) bool) {
 		defer cancel()
 		for {

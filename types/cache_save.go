@@ -21,7 +21,7 @@ import (
 func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer) (saved int, err error) {
 	enc, err := c.encoding(ctx)
 	if err == nil {
-		saved, err = c.c.Save(ctx, w, enc)
+		saved, err = c.cache.Save(ctx, w, enc)
 	}
 	return saved, c.fileError("save", err)
 }
@@ -46,14 +46,14 @@ func (c *Cache[K, V]) Restore(ctx context.Context, r io.Reader, maxStale time.Du
 	case maxStale == 0 && c.peers != nil:
 		err = fmt.Errorf("%w: InvalidationTopic requires a maxStale greater than 0", store.ErrOptions)
 	default:
-		restored, err = c.c.Restore(ctx, r, enc, maxStale)
+		restored, err = c.cache.Restore(ctx, r, enc, maxStale)
 	}
 	return restored, c.fileError("restore", err)
 }
 
 // encoding returns the encoding of saved entries, or the reason why the cache cannot be saved or restored.
 func (c *Cache[K, V]) encoding(ctx context.Context) (enc cache.Encoding[K, V], err error) {
-	if err := c.c.Check(ctx); err != nil {
+	if err := c.cache.Check(ctx); err != nil {
 		return enc, err
 	}
 	if enc.Keys, err = cache.NewKeyCodec[K](); err != nil {
@@ -76,7 +76,7 @@ func (c *Cache[K, V]) fileError(op string, err error) error {
 	if errors.As(err, new(cache.FormatError)) {
 		err = undecodableError{err}
 	}
-	return fmt.Errorf("reside: cannot %s cache %q: %w", op, c.c.Name(), err)
+	return fmt.Errorf("reside: cannot %s cache %q: %w", op, c.cache.Name(), err)
 }
 
 // An undecodableError matches ErrDecode, but has the text of its cause.

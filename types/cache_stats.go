@@ -20,7 +20,7 @@ type CacheStats struct {
 }
 
 // Stats returns the cache's statistics. While the cache is in use, the fields are not an atomic snapshot. O(1).
-func (c *Cache[K, V]) Stats() CacheStats { return CacheStats(c.c.Stats()) }
+func (c *Cache[K, V]) Stats() CacheStats { return CacheStats(c.cache.Stats()) }
 
 // String returns Stats as JSON, without any key or value. A Cache therefore implements expvar.Var:
 //

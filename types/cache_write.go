@@ -18,7 +18,7 @@ func (c *Cache[K, V]) Set(ctx context.Context, key K, v V, ttl time.Duration) er
 	if err := c.checkWrite(ttl); err != nil {
 		return err
 	}
-	err := c.c.Set(key, v, ttl)
+	err := c.cache.Set(key, v, ttl)
 	if c.peers != nil {
 		err = cmp.Or(err, c.peers.invalidate(ctx, key))
 	}
@@ -26,7 +26,7 @@ func (c *Cache[K, V]) Set(ctx context.Context, key K, v V, ttl time.Duration) er
 }
 
 func (c *Cache[K, V]) checkWrite(ttl time.Duration) error {
-	err := c.c.Err()
+	err := c.cache.Err()
 	if err == nil && ttl < 0 {
 		return store.ErrExpiry
 	}
@@ -39,7 +39,7 @@ func (c *Cache[K, V]) SetIfAbsent(ctx context.Context, key K, v V, ttl time.Dura
 	if err := c.checkWrite(ttl); err != nil {
 		return actual, false, err
 	}
-	e, err := c.c.Compute(ctx, key, ttl, func(old *cache.Entry[K, V]) (V, cache.Action) {
+	e, err := c.cache.Compute(ctx, key, ttl, func(old *cache.Entry[K, V]) (V, cache.Action) {
 		set = old == nil
 		if set {
 			return v, cache.Store
@@ -77,7 +77,7 @@ func (c *Cache[K, V]) Compute(
 		return v, false, err
 	}
 	op := ComputeKeep
-	e, err := c.c.Compute(ctx, key, ttl, func(e *cache.Entry[K, V]) (v V, _ cache.Action) {
+	e, err := c.cache.Compute(ctx, key, ttl, func(e *cache.Entry[K, V]) (v V, _ cache.Action) {
 		old, ok, _ := entryValue(e, nil)
 		v, op = f(old, ok)
 		return v, cache.Action(op)
@@ -96,13 +96,13 @@ func (c *Cache[K, V]) Compute(
 // because that load may have read the source before the caller changed it. A cache without a loader returns
 // [store.ErrOptions]. O(1).
 func (c *Cache[K, V]) Refresh(ctx context.Context, key K) (v V, ok bool, err error) {
-	if err := c.c.Err(); err != nil {
+	if err := c.cache.Err(); err != nil {
 		return v, false, err
 	}
-	if !c.c.HasLoader() {
+	if !c.cache.HasLoader() {
 		return v, false, fmt.Errorf("%w: Cache.Refresh requires Load, LoadWithTTL or LoadMany", store.ErrOptions)
 	}
-	v, ok, err = entryValue(c.c.Refresh(ctx, key))
+	v, ok, err = entryValue(c.cache.Refresh(ctx, key))
 	if c.peers != nil {
 		err = cmp.Or(err, c.peers.invalidate(ctx, key))
 	}
@@ -112,10 +112,10 @@ func (c *Cache[K, V]) Refresh(ctx context.Context, key K) (v V, ok bool, err err
 // Delete removes a key and reports whether it had a value. It also removes a cached "not found" result, and keeps a
 // load in progress from being cached. O(1).
 func (c *Cache[K, V]) Delete(ctx context.Context, key K) (deleted bool, err error) {
-	if err := c.c.Err(); err != nil {
+	if err := c.cache.Err(); err != nil {
 		return false, err
 	}
-	deleted = c.c.Delete(key)
+	deleted = c.cache.Delete(key)
 	if c.peers != nil {
 		err = c.peers.invalidate(ctx, key)
 	}
@@ -124,10 +124,10 @@ func (c *Cache[K, V]) Delete(ctx context.Context, key K) (deleted bool, err erro
 
 // Clear removes all entries. O(n).
 func (c *Cache[K, V]) Clear(ctx context.Context) error {
-	if err := c.c.Err(); err != nil {
+	if err := c.cache.Err(); err != nil {
 		return err
 	}
-	c.c.Clear()
+	c.cache.Clear()
 	if c.peers != nil {
 		return c.peers.clear(ctx)
 	}

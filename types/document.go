@@ -150,14 +150,14 @@ func (p *documentPath) get(ctx context.Context, h *rawHandle, to any) (ok bool, 
 		return false, err
 	}
 	if err := decodeJSON(r.Text, to); err != nil {
-		return false, &valueError{kind: ErrDecode, key: h.name(), t: reflect.TypeOf(to).Elem().Elem(), cause: err}
+		return false, &valueError{kind: ErrDecode, key: h.name(), typ: reflect.TypeOf(to).Elem().Elem(), cause: err}
 	}
 	return true, nil
 }
 
 // errUnencodable returns the ErrEncode for the value that v points to.
 func errUnencodable(h *rawHandle, v any, cause error) error {
-	return &valueError{kind: ErrEncode, key: h.name(), t: reflect.TypeOf(v).Elem(), cause: cause}
+	return &valueError{kind: ErrEncode, key: h.name(), typ: reflect.TypeOf(v).Elem(), cause: cause}
 }
 
 // errNoTarget returns the error for a write whose path leads to nothing that it can change.

@@ -22,7 +22,7 @@ var (
 type valueError struct {
 	kind  error
 	key   string
-	t     reflect.Type
+	typ   reflect.Type
 	cause error
 	topic bool    // key is the name of a topic
 	entry EntryID // the stream entry that cannot be decoded, or zero
@@ -41,16 +41,16 @@ func truncateKey(key string) string {
 
 func (e *valueError) Error() string {
 	key := truncateKey(e.key)
-	text := fmt.Sprintf("reside: key %q: cannot decode the stored value as %s", key, e.t)
+	text := fmt.Sprintf("reside: key %q: cannot decode the stored value as %s", key, e.typ)
 	switch {
 	case e.kind == ErrEncode && e.topic:
-		text = fmt.Sprintf("reside: topic %q: cannot encode the %s message", key, e.t)
+		text = fmt.Sprintf("reside: topic %q: cannot encode the %s message", key, e.typ)
 	case e.kind == ErrEncode:
-		text = fmt.Sprintf("reside: key %q: cannot encode the %s value", key, e.t)
+		text = fmt.Sprintf("reside: key %q: cannot encode the %s value", key, e.typ)
 	case e.entry != EntryID{}:
-		text = fmt.Sprintf("reside: key %q: cannot decode entry %s as %s", key, e.entry, e.t)
+		text = fmt.Sprintf("reside: key %q: cannot decode entry %s as %s", key, e.entry, e.typ)
 	case e.topic:
-		text = fmt.Sprintf("reside: topic %q: cannot decode the message as %s", key, e.t)
+		text = fmt.Sprintf("reside: topic %q: cannot decode the message as %s", key, e.typ)
 	}
 	var why *msgpack.Error // the texts of other causes may contain the value
 	if errors.As(e.cause, &why) {
@@ -77,7 +77,7 @@ func withErrorKey(err error, key string) error {
 
 // decodeError returns the error for stored bytes that cannot be decoded as a value of type t.
 func (c codec) decodeError(t reflect.Type, cause error) error {
-	return &valueError{kind: ErrDecode, key: c.key, t: t, cause: cause}
+	return &valueError{kind: ErrDecode, key: c.key, typ: t, cause: cause}
 }
 
 // encodeError returns the error for a value of type t that cannot be encoded.
@@ -85,7 +85,7 @@ func (c codec) encodeError(t reflect.Type, cause error) error {
 	if cause == msgpack.ErrTooLong {
 		return store.ErrTooLong
 	}
-	return &valueError{kind: ErrEncode, key: c.key, t: t, cause: cause}
+	return &valueError{kind: ErrEncode, key: c.key, typ: t, cause: cause}
 }
 
 // errUndefined returns the error for an argument that is none of the constants of the named type.

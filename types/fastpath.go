@@ -14,7 +14,7 @@ import (
 
 // A valueRef refers to a variable of the handle's type argument.
 type valueRef struct {
-	p    unsafe.Pointer
+	ptr  unsafe.Pointer
 	size uintptr
 }
 
@@ -54,11 +54,11 @@ func (h *rawHandle) fastBytes(d descriptor, v valueRef, number *numberBuffer) (b
 	}
 	switch d.format() {
 	case formatString:
-		b = unsafeBytes(*(*string)(v.p))
+		b = unsafeBytes(*(*string)(v.ptr))
 	case formatBytes:
-		b = *(*[]byte)(v.p)
+		b = *(*[]byte)(v.ptr)
 	case formatInt:
-		b = number.format(loadInt(d, v.p))
+		b = number.format(loadInt(d, v.ptr))
 	default:
 		return nil, false
 	}
@@ -70,7 +70,7 @@ func (h *rawHandle) stringBytes(d descriptor, v valueRef) (b []byte, ok bool) {
 	if h.tgt.Tx != nil || d != stringDescriptor || v.size != unsafe.Sizeof("") {
 		return nil, false
 	}
-	b = unsafeBytes(*(*string)(v.p))
+	b = unsafeBytes(*(*string)(v.ptr))
 	return b, len(b) <= engine.MaxString
 }
 

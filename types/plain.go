@@ -47,20 +47,20 @@ func verbatim(d descriptor, p unsafe.Pointer) []byte {
 	return *(*[]byte)(p)
 }
 
-// decodePlain decodes b into *p and does not retain b. If b is invalid, it leaves *p unchanged and returns false. It
+// decodePlain decodes b into *ptr and does not retain b. If b is invalid, it leaves *ptr unchanged and returns false. It
 // gives no cause, because that would reveal the stored bytes.
-func decodePlain(d descriptor, b []byte, p unsafe.Pointer) bool {
-	switch d.format() {
+func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
+	switch desc.format() {
 	case formatString:
-		*(*string)(p) = string(b)
+		*(*string)(ptr) = string(b)
 	case formatBytes:
-		*(*[]byte)(p) = cloneBytes(b)
+		*(*[]byte)(ptr) = cloneBytes(b)
 	case formatBool:
 		v, err := strconv.ParseBool(unsafeString(b))
 		if err != nil {
 			return false
 		}
-		*(*bool)(p) = v
+		*(*bool)(ptr) = v
 	case formatInt:
 		n, ok := engine.ParseShortInt(b)
 		if !ok {
@@ -69,32 +69,32 @@ func decodePlain(d descriptor, b []byte, p unsafe.Pointer) bool {
 				return false
 			}
 		}
-		if !fitsInt(d, n) {
+		if !fitsInt(desc, n) {
 			return false
 		}
-		storeInt(d, n, p)
+		storeInt(desc, n, ptr)
 	case formatUint:
-		n, err := strconv.ParseUint(unsafeString(b), 10, d.width())
+		n, err := strconv.ParseUint(unsafeString(b), 10, desc.width())
 		if err != nil {
 			return false
 		}
-		storeInt(d, int64(n), p)
+		storeInt(desc, int64(n), ptr)
 	case formatFloat:
-		x, err := strconv.ParseFloat(unsafeString(b), d.width())
+		x, err := strconv.ParseFloat(unsafeString(b), desc.width())
 		if err != nil {
 			return false
 		}
-		if d.width() == 32 {
-			*(*float32)(p) = float32(x)
+		if desc.width() == 32 {
+			*(*float32)(ptr) = float32(x)
 		} else {
-			*(*float64)(p) = x
+			*(*float64)(ptr) = x
 		}
 	case formatTime:
 		var t time.Time
 		if t.UnmarshalBinary(b) != nil {
 			return false
 		}
-		*(*time.Time)(p) = t.UTC()
+		*(*time.Time)(ptr) = t.UTC()
 	}
 	return true
 }

@@ -60,7 +60,7 @@ func (c *entryCodec) encodeFields(o *operands, v reflect.Value) error {
 	case errors.Is(err, msgpack.ErrTooLong), err == store.ErrTooLong:
 		return store.ErrTooLong
 	}
-	return c.codec.encodeError(c.layout.t, err)
+	return c.codec.encodeError(c.layout.typ, err)
 }
 
 // decodeEntry decodes an entry from alternating field names and values. After an error the entry has only its ID.
@@ -78,7 +78,7 @@ func decodeEntry[T any](c *entryCodec, id EntryID, pairs [][]byte) (Entry[T], er
 		}
 	}
 	if err != nil {
-		return Entry[T]{ID: id}, &valueError{kind: ErrDecode, key: c.codec.key, t: reflect.TypeFor[T](), cause: err, entry: id}
+		return Entry[T]{ID: id}, &valueError{kind: ErrDecode, key: c.codec.key, typ: reflect.TypeFor[T](), cause: err, entry: id}
 	}
 	return Entry[T]{id, v}, nil
 }
@@ -88,8 +88,8 @@ var (
 	errNoKnownField = msgpack.Explain("the entry has none of the type's fields", nil)
 )
 
-// encode appends the alternating field names and values of the addressable value v to o.parts.
-func (l *layout) encode(o *operands, v reflect.Value) error {
+// encode appends the alternating field names and values of the addressable value v to operands.parts.
+func (l *layout) encode(operands *operands, v reflect.Value) error {
 	if l.element != 0 {
 		keys := v.MapKeys()
 		slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
@@ -98,7 +98,7 @@ func (l *layout) encode(o *operands, v reflect.Value) error {
 			if l.text && isIndirect(element) && element.IsNil() {
 				continue
 			}
-			if err := addField(o, k.String(), element, l.element); err != nil {
+			if err := addField(operands, k.String(), element, l.element); err != nil {
 				return err
 			}
 		}
@@ -112,11 +112,11 @@ func (l *layout) encode(o *operands, v reflect.Value) error {
 		if optional && field.IsZero() {
 			continue
 		}
-		if err := addField(o, f.name, field, f.form); err != nil {
+		if err := addField(operands, f.name, field, f.form); err != nil {
 			return err
 		}
 	}
-	if len(o.parts) == 0 {
+	if len(operands.parts) == 0 {
 		return errNoField
 	}
 	return nil
@@ -130,7 +130,7 @@ func addField(o *operands, name string, v reflect.Value, form format) error {
 
 // checkLossless returns an error unless pairs, the encoding of v, decodes to an equal value.
 func (l *layout) checkLossless(pairs [][]byte, v reflect.Value) error {
-	got := reflect.New(l.t).Elem()
+	got := reflect.New(l.typ).Elem()
 	if err := l.decode(pairs, got); err != nil {
 		return err
 	}
@@ -183,13 +183,13 @@ func (l *layout) find(name []byte, decoded []bool) int {
 }
 
 func (l *layout) decodeMap(pairs [][]byte, v reflect.Value) error {
-	v.Set(reflect.MakeMapWithSize(l.t, len(pairs)/2))
+	v.Set(reflect.MakeMapWithSize(l.typ, len(pairs)/2))
 	for i := 0; i < len(pairs); i += 2 {
-		element := reflect.New(l.t.Elem()).Elem()
+		element := reflect.New(l.typ.Elem()).Elem()
 		if decodeField(pairs[i+1], element, l.element) != nil {
-			return msgpack.Explain("a field is not a valid "+l.t.Elem().String(), nil)
+			return msgpack.Explain("a field is not a valid "+l.typ.Elem().String(), nil)
 		}
-		v.SetMapIndex(reflect.ValueOf(string(pairs[i])).Convert(l.t.Key()), element)
+		v.SetMapIndex(reflect.ValueOf(string(pairs[i])).Convert(l.typ.Key()), element)
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ const valueField = "value"
 
 // A layout maps the values of one Go type to the fields of a stream entry. It is immutable.
 type layout struct {
-	t       reflect.Type
+	typ     reflect.Type
 	text    bool         // the fields are encoded by Text
 	fields  []entryField // those of a struct, or the single field of another type; nil for a map
 	written int          // the number of fields that are encoded; the others are only accepted when decoding
@@ -31,7 +31,7 @@ type entryField struct {
 }
 
 type layoutKey struct {
-	t    reflect.Type
+	typ  reflect.Type
 	text bool
 }
 
@@ -47,7 +47,7 @@ func layoutOf(t reflect.Type, text bool) *layout {
 }
 
 func newLayout(t reflect.Type, text bool) *layout {
-	l := &layout{t: t, text: text}
+	l := &layout{typ: t, text: text}
 	composite := !text && formatOfField(t) == formatMsgpack || text && !marshalsText(t)
 	switch {
 	case composite && t.Kind() == reflect.Map && t.Key().Kind() == reflect.String:

@@ -135,33 +135,33 @@ func (s String[T]) SetWith(ctx context.Context, v T, o SetOptions) (written bool
 	return written, err
 }
 
-// set runs SET with the encoded value b.
-func set(ctx context.Context, h *rawHandle, b []byte, o *SetOptions) (written bool, err error) {
-	if o.If > IfPresent {
+// set runs SET with an encoded value.
+func set(ctx context.Context, handle *rawHandle, value []byte, opts *SetOptions) (written bool, err error) {
+	if opts.If > IfPresent {
 		return false, errUndefined("Condition")
 	}
-	if len(b) > engine.MaxString {
+	if len(value) > engine.MaxString {
 		return false, store.ErrTooLong
 	}
-	k := h.keyAt(new(engine.Key))
-	ttl, relative := o.Expiry.ttl.Relative()
+	k := handle.keyAt(new(engine.Key))
+	ttl, relative := opts.Expiry.ttl.Relative()
 	switch {
-	case h.tgt.Tx == nil && relative && o.If == Always:
-		call := h.tgt.Engine.StartFastWrite()
-		if m, ok := h.tgt.Engine.SetFast(ctx, k, b, ttl, 0); ok {
-			return true, h.finishWrite(ctx, call, m)
+	case handle.tgt.Tx == nil && relative && opts.If == Always:
+		call := handle.tgt.Engine.StartFastWrite()
+		if m, ok := handle.tgt.Engine.SetFast(ctx, k, value, ttl, 0); ok {
+			return true, handle.finishWrite(ctx, call, m)
 		}
-	case h.tgt.Tx == nil && h.tgt.Remote == nil:
-		call := h.tgt.Engine.StartFastWrite()
-		a := o.args(command.SetArgs{Key: *k, Value: b})
-		if written, m, ok := command.SetIfFast(ctx, h.tgt.Engine, &a, 0); ok {
-			return written, h.finishWrite(ctx, call, m)
+	case handle.tgt.Tx == nil && handle.tgt.Remote == nil:
+		call := handle.tgt.Engine.StartFastWrite()
+		a := opts.args(command.SetArgs{Key: *k, Value: value})
+		if written, m, ok := command.SetIfFast(ctx, handle.tgt.Engine, &a, 0); ok {
+			return written, handle.finishWrite(ctx, call, m)
 		}
-	case *o == SetOptions{} && h.tgt.InLocalTx(k):
-		err = command.SetInTx(ctx, h.tgt, k, b)
+	case *opts == SetOptions{} && handle.tgt.InLocalTx(k):
+		err = command.SetInTx(ctx, handle.tgt, k, value)
 		return err == nil, err
 	}
-	r, err := command.Value(ctx, h.tgt, command.Set, *k, o.args(command.SetArgs{Key: *k, Value: b}))
+	r, err := command.Value(ctx, handle.tgt, command.Set, *k, opts.args(command.SetArgs{Key: *k, Value: value}))
 	return r.Written, err
 }
 

@@ -43,12 +43,12 @@ func (z ZSet[T]) Format(f fmt.State, verb rune) { z.raw.printKey(f, verb, z) }
 func (g Geo[T]) Format(f fmt.State, verb rune) { g.raw.printKey(f, verb, g) }
 
 // Format implements [fmt.Formatter]. The handle prints as its type and name, such as types.Topic[string]("orders").
-func (t Topic[T]) Format(f fmt.State, verb rune) { t.h.raw.printKey(f, verb, t) }
+func (t Topic[T]) Format(f fmt.State, verb rune) { t.handle.raw.printKey(f, verb, t) }
 
 // Format implements [fmt.Formatter]. The handle prints as its type and pattern, such as
 // types.Topics[string]("orders:*").
 func (t Topics[T]) Format(f fmt.State, verb rune) {
-	t.h.raw.printKey(f, verb, t)
+	t.handle.raw.printKey(f, verb, t)
 }
 
 // Format implements [fmt.Formatter]. The handle prints as its type and key, such as

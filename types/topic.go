@@ -16,7 +16,7 @@ import (
 // A Topic is a handle for a publish/subscribe channel. A message is delivered to the current subscribers, both
 // goroutines of the program and clients of its server, and is not stored. A topic is not a key, and is shared by
 // all databases. Use a [Stream] for messages that must not be missed.
-type Topic[T any] struct{ h handle }
+type Topic[T any] struct{ handle handle }
 
 // NewTopic returns a handle for the channel with the given name.
 func NewTopic[T any](db store.DB, name string) Topic[T] {
@@ -30,17 +30,17 @@ func NewTopicCodec[T any](db store.DB, name string, c Codec[T]) Topic[T] {
 
 // In returns a copy of the handle that operates inside the transaction tx. Its messages are sent when the
 // transaction commits, and are discarded if it is rolled back.
-func (t Topic[T]) In(tx store.DB) Topic[T] { return Topic[T]{t.h.raw.in(tx)} }
+func (t Topic[T]) In(tx store.DB) Topic[T] { return Topic[T]{t.handle.raw.in(tx)} }
 
 // Name returns the name of the channel.
-func (t Topic[T]) Name() string { return t.h.Key() }
+func (t Topic[T]) Name() string { return t.handle.Key() }
 
 // Publish sends v to all subscribers, without waiting for them, and returns the number of subscriptions that
 // received it. O(n) in that number.
 //
 // Redis: PUBLISH
 func (t Topic[T]) Publish(ctx context.Context, v T) (receivers int64, err error) {
-	return publish(ctx, &t.h.raw, encode(codecOf[T](&t.h.raw), v))
+	return publish(ctx, &t.handle.raw, encode(codecOf[T](&t.handle.raw), v))
 }
 
 func publish(ctx context.Context, h *rawHandle, message operand) (receivers int64, err error) {
@@ -58,7 +58,7 @@ func publish(ctx context.Context, h *rawHandle, message operand) (receivers int6
 //
 // Redis: PUBSUB NUMSUB
 func (t Topic[T]) Subscribers(ctx context.Context) (int64, error) {
-	return numsub(ctx, &t.h.raw)
+	return numsub(ctx, &t.handle.raw)
 }
 
 func numsub(ctx context.Context, h *rawHandle) (int64, error) {
@@ -81,10 +81,10 @@ func numsub(ctx context.Context, h *rawHandle) (int64, error) {
 //
 // Redis: SUBSCRIBE
 func (t Topic[T]) Subscribe(ctx context.Context) iter.Seq2[T, error] {
-	r := subscribe(ctx, &t.h.raw, pubsub.Channel)
+	r := subscribe(ctx, &t.handle.raw, pubsub.Channel)
 	return func(yield func(T, error) bool) {
 		for m, err := range r.each {
-			v, err := decodeMessage[T](&t.h.raw, m, err)
+			v, err := decodeMessage[T](&t.handle.raw, m, err)
 			if !yield(v, err) {
 				return
 			}
@@ -93,7 +93,7 @@ func (t Topic[T]) Subscribe(ctx context.Context) iter.Seq2[T, error] {
 }
 
 // Topics is a handle for all channels whose names match a pattern.
-type Topics[T any] struct{ h handle }
+type Topics[T any] struct{ handle handle }
 
 // NewTopics returns a handle for the channels that match a glob pattern; see [store.Store.Keys].
 func NewTopics[T any](db store.DB, pattern string) Topics[T] {
@@ -115,10 +115,10 @@ type Published[T any] struct {
 //
 // Redis: PSUBSCRIBE
 func (t Topics[T]) Subscribe(ctx context.Context) iter.Seq2[Published[T], error] {
-	r := subscribe(ctx, &t.h.raw, pubsub.Pattern)
+	r := subscribe(ctx, &t.handle.raw, pubsub.Pattern)
 	return func(yield func(Published[T], error) bool) {
 		for m, err := range r.each {
-			v, err := decodeMessage[T](&t.h.raw, m, err)
+			v, err := decodeMessage[T](&t.handle.raw, m, err)
 			if !yield(Published[T]{m.topic, v}, err) {
 				return
 			}
@@ -170,35 +170,35 @@ type subscriber struct {
 // when the caller stops iterating over its messages with subscriber.each.
 func subscribe(ctx context.Context, h *rawHandle, k pubsub.Kind) *subscriber {
 	eng, _ := h.tgt.Client()
-	r := &subscriber{ctx: ctx, eng: eng, queue: pubsub.NewQueue[queuedMessage](maxQueuedMessages, maxQueuedBytes), end: func() {}}
-	r.err = ctx.Err()
-	if r.err == nil {
-		r.err = r.eng.CheckBegin(ctx)
+	subscriber := &subscriber{ctx: ctx, eng: eng, queue: pubsub.NewQueue[queuedMessage](maxQueuedMessages, maxQueuedBytes), end: func() {}}
+	subscriber.err = ctx.Err()
+	if subscriber.err == nil {
+		subscriber.err = subscriber.eng.CheckBegin(ctx)
 	}
 	if h.tgt.Tx != nil {
-		r.err = store.ErrInTx
+		subscriber.err = store.ErrInTx
 	}
 	var unsubscribe func()
 	switch {
-	case r.err != nil:
+	case subscriber.err != nil:
 	case h.tgt.Remote != nil:
-		unsubscribe, r.err = h.tgt.Remote.Subscribe(ctx, k, h.name(), r, r.gap)
+		unsubscribe, subscriber.err = h.tgt.Remote.Subscribe(ctx, k, h.name(), subscriber, subscriber.gap)
 	default:
-		unsubscribe = r.eng.Hub().Subscribe(k, h.name(), r).End
+		unsubscribe = subscriber.eng.Hub().Subscribe(k, h.name(), subscriber).End
 	}
-	if r.err != nil {
-		return r
+	if subscriber.err != nil {
+		return subscriber
 	}
 	leave := sync.OnceFunc(func() {
 		unsubscribe()
-		r.queue.End()
+		subscriber.queue.End()
 	})
 	unhook := context.AfterFunc(ctx, leave)
-	r.end = func() {
+	subscriber.end = func() {
 		unhook()
 		leave()
 	}
-	return r
+	return subscriber
 }
 
 // Take copies a published message into the buffer, or counts it as dropped if the buffer is full.

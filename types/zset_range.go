@@ -76,7 +76,7 @@ type BoundRange struct {
 }
 
 // A Bound is the lower or upper limit of a range of scores.
-type Bound struct{ b command.ScoreBound }
+type Bound struct{ bound command.ScoreBound }
 
 // Incl returns an inclusive bound. The score may be infinite.
 func Incl(score float64) Bound { return Bound{command.ScoreBound{F: score}} }
@@ -93,22 +93,22 @@ func MaxScore() Bound { return Incl(math.Inf(1)) }
 // ByScore selects the members with scores between lo and hi. lo is the lower bound even if the range is reversed. A
 // call with a NaN bound returns ErrNaN.
 func ByScore(lo, hi Bound) BoundRange {
-	return BoundRange{by: command.ByScore, score: [2]command.ScoreBound{lo.b, hi.b}}
+	return BoundRange{by: command.ByScore, score: [2]command.ScoreBound{lo.bound, hi.bound}}
 }
 
 // A MemberBound is the lower or upper limit of a lexicographic range. It is compared with the encodings of the
 // members, and need not be a member itself.
 type MemberBound struct {
-	b    string
-	open bool
-	inf  int
+	bound string
+	open  bool
+	inf   int
 }
 
 // InclMember returns an inclusive lexicographic bound.
-func InclMember(member string) MemberBound { return MemberBound{b: member} }
+func InclMember(member string) MemberBound { return MemberBound{bound: member} }
 
 // ExclMember returns an exclusive lexicographic bound.
-func ExclMember(member string) MemberBound { return MemberBound{b: member, open: true} }
+func ExclMember(member string) MemberBound { return MemberBound{bound: member, open: true} }
 
 // MinMember returns the lower bound that includes every member.
 func MinMember() MemberBound { return MemberBound{inf: -1} }
@@ -117,7 +117,7 @@ func MinMember() MemberBound { return MemberBound{inf: -1} }
 func MaxMember() MemberBound { return MemberBound{inf: 1} }
 
 func (b MemberBound) lex() command.LexBound {
-	return command.LexBound{B: []byte(b.b), Open: b.open, Inf: b.inf}
+	return command.LexBound{B: []byte(b.bound), Open: b.open, Inf: b.inf}
 }
 
 // ByMember selects the members whose encodings are lexicographically between lo and hi. All members of the set must

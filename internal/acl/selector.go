@@ -60,7 +60,7 @@ func (s *Selector) clone() Selector {
 }
 
 // apply changes s according to a rule about keys, channels or commands.
-func (s *Selector) apply(t *command.Table, rule string) error {
+func (s *Selector) apply(table *command.Table, rule string) error {
 	switch lower(rule) {
 	case "allkeys", "~*":
 		s.allKeys = true
@@ -87,7 +87,7 @@ func (s *Selector) apply(t *command.Table, rule string) error {
 	case "":
 		return errSyntax
 	default:
-		return s.applyPrefixed(t, rule)
+		return s.applyPrefixed(table, rule)
 	}
 	return nil
 }

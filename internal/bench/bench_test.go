@@ -93,7 +93,7 @@ func TestTable(t *testing.T) {
 	}
 	var r results
 	for _, m := range all {
-		r.samples = append(r.samples, m.samples(d.n)...)
+		r.samples = append(r.samples, m.samples(d.count)...)
 	}
 	report(t, ofHandles, r, *turnsFlag)
 	for _, broken := range floors(all) {

@@ -16,9 +16,9 @@ func collectionWorkloads() (all []workload) {
 	for _, size := range []int{1000, 10_000, 100_000} {
 		all = append(all, workload{fmt.Sprint("one collection of ", size), []impl{
 			newImpl(reside, func() *store.Store { return store.New(store.Options{}) },
-				func(s *store.Store, d data) []step { return resideCollectionSteps(s, d, min(size, d.n)) }),
+				func(s *store.Store, d data) []step { return resideCollectionSteps(s, d, min(size, d.count)) }),
 			newPeer(oneMap, func(c copying) copying { return c },
-				func(c copying, d data) []step { return lockedCollectionSteps(c, d, min(size, d.n)) }),
+				func(c copying, d data) []step { return lockedCollectionSteps(c, d, min(size, d.count)) }),
 		}})
 	}
 	return all
@@ -61,16 +61,16 @@ func (r collectionReads) steps(d data, size int) []step {
 	}
 }
 
-func resideCollectionSteps(s *store.Store, d data, size int) []step {
+func resideCollectionSteps(s *store.Store, data data, size int) []step {
 	for i := range size {
-		resideBoards{s}.add("zset", d.keys.at(i), zsetScore(i))
-		resideSets{s}.add("set", d.keys.at(i))
-		resideHashes{s}.set("hash", d.keys.at(i), d.values.at(i))
+		resideBoards{s}.add("zset", data.keys.at(i), zsetScore(i))
+		resideSets{s}.add("set", data.keys.at(i))
+		resideHashes{s}.set("hash", data.keys.at(i), data.values.at(i))
 	}
 	var lists []types.List[string]
-	for i := range d.n {
-		key := d.collectionKey(i, size)
-		if (resideQueues{s}).push(key, d.values.at(i)) == 1 {
+	for i := range data.count {
+		key := data.collectionKey(i, size)
+		if (resideQueues{s}).push(key, data.values.at(i)) == 1 {
 			lists = append(lists, types.NewList[string](s, key))
 		}
 	}
@@ -86,7 +86,7 @@ func resideCollectionSteps(s *store.Store, d data, size int) []step {
 		},
 		get: func(field string) (string, bool) { return checked(hash.Get(background, field)) },
 		pop: func(list int) (string, bool) { return checked(lists[list].PopFront(background)) },
-	}.steps(d, size)
+	}.steps(data, size)
 }
 
 // checked returns the result of a lookup without its error. It panics if err is not nil.
@@ -96,16 +96,16 @@ func checked[V any](v V, ok bool, err error) (V, bool) {
 }
 
 func lockedCollectionSteps(c copying, d data, size int) []step {
-	zset := &shard[float64]{m: map[string]float64{}}
-	set := &shard[struct{}]{m: map[string]struct{}{}}
-	hash := &shard[string]{m: map[string]string{}}
+	zset := &shard[float64]{items: map[string]float64{}}
+	set := &shard[struct{}]{items: map[string]struct{}{}}
+	hash := &shard[string]{items: map[string]string{}}
 	for i := range size {
-		zset.m[c.clone(d.keys.at(i))] = zsetScore(i)
-		set.m[c.clone(d.keys.at(i))] = struct{}{}
-		hash.m[c.clone(d.keys.at(i))] = c.clone(d.values.at(i))
+		zset.items[c.clone(d.keys.at(i))] = zsetScore(i)
+		set.items[c.clone(d.keys.at(i))] = struct{}{}
+		hash.items[c.clone(d.keys.at(i))] = c.clone(d.values.at(i))
 	}
-	lists := make([]lockedDeque, (d.n+size-1)/size)
-	for i := range d.n {
+	lists := make([]lockedDeque, (d.count+size-1)/size)
+	for i := range d.count {
 		list := &lists[i/size]
 		list.values = append(list.values, c.clone(d.values.at(i)))
 	}

@@ -147,7 +147,7 @@ func (op storeOp) measure(c configuration, d data, cpuTime func() time.Duration)
 	steps, end := op.in(c).open(d)
 	defer end()
 	runConfig{d, 1, wallClock()}.runParallel(d.order(0), steps[fillStep].do)
-	calls := d.n / max(op.divisor, 1)
+	calls := d.count / max(op.divisor, 1)
 	perOp := func(t time.Duration) float64 { return float64(t.Nanoseconds()) / float64(calls) }
 	for _, workers := range []int{1, 4} {
 		order := d.order(uint64(workers))[:calls]
@@ -155,7 +155,7 @@ func (op storeOp) measure(c configuration, d data, cpuTime func() time.Duration)
 		before := cpuTime()
 		took := runConfig{d, workers, wallClock()}.runParallel(order, steps[timedStep].do)
 		values := []value{{perOp(took), wallUnit}, {perOp(cpuTime() - before), cpuUnit}}
-		all = append(all, sample{"Configurations", configurationKeys(op.name, c.name, workers), d.n, values})
+		all = append(all, sample{"Configurations", configurationKeys(op.name, c.name, workers), d.count, values})
 	}
 	return all
 }

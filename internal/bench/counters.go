@@ -50,11 +50,11 @@ type mapCounters struct{ *maps[int64] }
 func (m mapCounters) incr(key string) int64 {
 	s := m.shardFor(key)
 	s.Lock()
-	n := s.m[key] + 1
+	n := s.items[key] + 1
 	if n == 1 {
 		key = m.clone(key)
 	}
-	s.m[key] = n
+	s.items[key] = n
 	s.Unlock()
 	return n
 }

@@ -26,7 +26,7 @@ func (t texts) at(i int) string { return unsafe.String(&t[i*textLen], textLen) }
 // data is the input of a workload. A peer that does not copy stores these very strings, so its key comparisons succeed
 // by pointer equality.
 type data struct {
-	n              int
+	count          int
 	keys, absent   texts
 	values, others texts
 }
@@ -37,16 +37,16 @@ func newData(n int) data {
 
 // order returns a random permutation of the element indexes.
 func (d data) order(seed uint64) []int32 {
-	order := make([]int32, d.n)
+	order := make([]int32, d.count)
 	for i := range order {
 		order[i] = int32(i)
 	}
-	rand.New(rand.NewPCG(seed, 0)).Shuffle(d.n, func(i, j int) { order[i], order[j] = order[j], order[i] })
+	rand.New(rand.NewPCG(seed, 0)).Shuffle(d.count, func(i, j int) { order[i], order[j] = order[j], order[i] })
 	return order
 }
 
 // secondKey returns the key that a two-key transaction uses together with the key of element i.
-func (d data) secondKey(i int) string { return d.keys.at((i + d.n/2) % d.n) }
+func (d data) secondKey(i int) string { return d.keys.at((i + d.count/2) % d.count) }
 
 // collectionKey returns the key of the collection that holds element i, when each collection has size elements.
 func (d data) collectionKey(i, size int) string { return d.keys.at(i / size) }

@@ -32,7 +32,7 @@ func databaseSteps(db database, d data) []step {
 		{name: "set existing for an hour", do: func(i int) { db.setFor(d.keys.at(i), d.others.at(i), time.Hour) }},
 		{name: "update, 2 keys", do: func(i int) { db.update(d.keys.at(i), d.secondKey(i), d.values.at(i)) }},
 		{name: "view, 2 keys", do: func(i int) { must(db.view(d.keys.at(i), d.secondKey(i)) == 2*textLen) }},
-		{name: "all keys, each", all: true, do: func(int) { must(db.keys() == d.n) }},
+		{name: "all keys, each", all: true, do: func(int) { must(db.keys() == d.count) }},
 	}
 }
 

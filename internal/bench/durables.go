@@ -26,7 +26,7 @@ const valueLen = 64
 
 // durableData is the input of the persistence benchmarks: n 16-byte keys and their values.
 type durableData struct {
-	n      int
+	count  int
 	keys   texts
 	values []byte
 }
@@ -65,7 +65,7 @@ func (k durableData) fillKeys(to durableDB, goroutines int) {
 	var all sync.WaitGroup
 	for g := range goroutines {
 		all.Go(func() {
-			for i := g; i < k.n; i += goroutines {
+			for i := g; i < k.count; i += goroutines {
 				to.set(k.keys.at(i), k.value(i))
 			}
 		})
@@ -169,8 +169,8 @@ func (b buntFileDB) close()   { check(b.Close()) }
 func (k durableData) rawWrite(dir string) {
 	f, err := os.Create(filepath.Join(dir, "raw"))
 	check(err)
-	for i := 0; i < k.n*(textLen+valueLen); i += len(k.values) {
-		_, err := io.Copy(f, strings.NewReader(unsafe.String(&k.values[0], min(len(k.values), k.n*(textLen+valueLen)-i))))
+	for i := 0; i < k.count*(textLen+valueLen); i += len(k.values) {
+		_, err := io.Copy(f, strings.NewReader(unsafe.String(&k.values[0], min(len(k.values), k.count*(textLen+valueLen)-i))))
 		check(err)
 	}
 	check(f.Sync())

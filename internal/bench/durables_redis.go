@@ -79,7 +79,7 @@ var loadedLine = regexp.MustCompile(`DB loaded from .*: ([0-9.]+) seconds`)
 func (r *redisProcess) fill(k durableData) {
 	c, err := dialRedis(fmt.Sprint("127.0.0.1:", r.port))
 	check(err)
-	for i := range k.n {
+	for i := range k.count {
 		c.send("SET", k.keys.at(i), k.value(i))
 	}
 	c.memory() // waits for the commands to finish
@@ -89,35 +89,35 @@ func (r *redisProcess) fill(k durableData) {
 // measureRedis runs the persistence measurements once on redis-server.
 func (k durableData) measureRedis(dir string, port int) (all []sample) {
 	add := func(work string, v float64, unit string) {
-		all = append(all, durableSample(work, k.n, redisPeer, v, unit))
+		all = append(all, durableSample(work, k.count, redisPeer, v, unit))
 	}
 	dir = emptyDir(dir, redisPeer)
-	r := startRedisIn(dir, port, false)
-	r.fill(k)
-	save := ms(func() { r.do("SAVE") })
+	process := startRedisIn(dir, port, false)
+	process.fill(k)
+	save := ms(func() { process.do("SAVE") })
 	add("save", save, "ms")
 	add("write an RDB file", save, "ms")
 	add("snapshot", float64(sizeOf(dir, "dump.rdb"))/1e6, "MB")
-	r.stop()
-	r = startRedisIn(dir, port, false)
-	add("load", r.loadTime(), "ms")
-	add("read an RDB file", r.loadTime(), "ms")
-	r.stop()
+	process.stop()
+	process = startRedisIn(dir, port, false)
+	add("load", process.loadTime(), "ms")
+	add("read an RDB file", process.loadTime(), "ms")
+	process.stop()
 
 	dir = emptyDir(dir, "log")
-	r = startRedisIn(dir, port, true)
-	r.fill(k)
+	process = startRedisIn(dir, port, true)
+	process.fill(k)
 	time.Sleep(100 * time.Millisecond) // let the server's cron flush the AOF buffer
-	r.stop()
-	r = startRedisIn(dir, port, true)
-	add("recover from the log", r.loadTime(), "ms")
+	process.stop()
+	process = startRedisIn(dir, port, true)
+	add("recover from the log", process.loadTime(), "ms")
 	add("rewrite the log", ms(func() {
-		r.do("BGREWRITEAOF")
-		for r.rewriting() {
+		process.do("BGREWRITEAOF")
+		for process.rewriting() {
 			time.Sleep(time.Millisecond)
 		}
 	}), "ms")
-	r.stop()
+	process.stop()
 	return all
 }
 

@@ -15,12 +15,12 @@ import (
 func (k durableData) measureEmbedded(dir string) (all []sample) {
 	for _, p := range durableImpls() {
 		add := func(work string, v float64, unit string) {
-			all = append(all, durableSample(work, k.n, p.name, v, unit))
+			all = append(all, durableSample(work, k.count, p.name, v, unit))
 		}
 		k.measureSnapshots(p, emptyDir(dir, p.name), add)
 		k.measureLog(p, emptyDir(dir, p.name+" log"), add)
 	}
-	all = append(all, durableSample("save", k.n, "raw write", ms(func() { k.rawWrite(dir) }), "ms"))
+	all = append(all, durableSample("save", k.count, "raw write", ms(func() { k.rawWrite(dir) }), "ms"))
 	return all
 }
 
@@ -62,18 +62,18 @@ func (k durableData) measureSnapshots(p durableImpl, dir string, add func(work s
 
 // saveUnderLoad takes a background snapshot while two goroutines write. It returns the duration in milliseconds,
 // and the write throughput as a fraction of the throughput before the snapshot.
-func (k durableData) saveUnderLoad(r resideDB) (took, speed float64) {
+func (k durableData) saveUnderLoad(db resideDB) (took, speed float64) {
 	var writes atomic.Int64
 	var all sync.WaitGroup
 	stop := make(chan struct{})
 	for g := range 2 {
 		all.Go(func() {
-			for i := g; ; i = (i + 7919) % k.n {
+			for i := g; ; i = (i + 7919) % k.count {
 				select {
 				case <-stop:
 					return
 				default:
-					r.set(k.keys.at(i), k.value((i+1)%k.n))
+					db.set(k.keys.at(i), k.value((i+1)%k.count))
 					writes.Add(1)
 				}
 			}
@@ -87,8 +87,8 @@ func (k durableData) saveUnderLoad(r resideDB) (took, speed float64) {
 	alone := rate(func() { time.Sleep(500 * time.Millisecond) })
 	during := rate(func() {
 		took = ms(func() {
-			check(r.SaveInBackground())
-			for r.PersistenceStatus().Saving {
+			check(db.SaveInBackground())
+			for db.PersistenceStatus().Saving {
 				time.Sleep(time.Millisecond)
 			}
 		})
@@ -103,12 +103,12 @@ func (k durableData) measureLog(p durableImpl, dir string, add func(work string,
 	for _, synced := range []string{"everysec", "always", "no"} { // recovery uses the last log
 		part := k
 		if synced == "always" {
-			part.n /= 10
+			part.count /= 10
 		}
 		check(os.RemoveAll(dir))
 		s := p.open(emptyDir(dir, ""), true, synced)
 		took := ms(func() { part.fillKeys(s, 50) })
-		add("set, log "+synced, float64(part.n)/took*1000, "op/s")
+		add("set, log "+synced, float64(part.count)/took*1000, "op/s")
 		s.close()
 		runtime.GC()
 	}

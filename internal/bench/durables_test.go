@@ -115,7 +115,7 @@ func TestSaveLimits(t *testing.T) {
 	k := newDurableData(1_000_000)
 	for range *turnsFlag {
 		k.measureSnapshots(durableImpl{reside, openReside}, t.TempDir(), func(work string, v float64, unit string) {
-			r.samples = append(r.samples, durableSample(work, k.n, reside, v, unit))
+			r.samples = append(r.samples, durableSample(work, k.count, reside, v, unit))
 		})
 		r.samples = append(r.samples, k.measureRedis(t.TempDir(), oracle.FreePort(t))...)
 	}

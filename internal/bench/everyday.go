@@ -33,9 +33,9 @@ type everydaySetup func(e *everydayRun) (ours, theirs func(i int))
 
 // everydayData is the input of the everyday operations.
 type everydayData struct {
-	n    int // calls per round, at least hotKeys
-	keys []string
-	raw  [][]byte // the same keys, for fastcache
+	calls int // calls per round, at least hotKeys
+	keys  []string
+	raw   [][]byte // the same keys, for fastcache
 }
 
 func newEverydayData(n int) everydayData {
@@ -49,10 +49,10 @@ func newEverydayData(n int) everydayData {
 }
 
 // pick maps i to a pseudorandom index below d.n.
-func (d *everydayData) pick(i int) int { return int(uint32(i) * 2654435761 % uint32(d.n)) }
+func (d *everydayData) pick(i int) int { return int(uint32(i) * 2654435761 % uint32(d.calls)) }
 
 // scaled converts a capacity that suits everydayCalls to one that suits d.n.
-func (d *everydayData) scaled(capacity int64) int64 { return capacity * int64(d.n) / everydayCalls }
+func (d *everydayData) scaled(capacity int64) int64 { return capacity * int64(d.calls) / everydayCalls }
 
 // everydayRun holds the state of one operation's measurement.
 type everydayRun struct {
@@ -81,37 +81,37 @@ func (e *everydayRun) mustGrow(counter func() int64) {
 
 // measure alternates between the two sides, and returns a sample for each side in each timed round. The function
 // cpuTime returns the CPU time of the process.
-func (op everydayOp) measure(d everydayData, cpuTime func() time.Duration) (all []sample) {
+func (op everydayOp) measure(data everydayData, cpuTime func() time.Duration) (all []sample) {
 	type requestKey struct{}
 	ctx, cancel := context.WithTimeout(context.WithValue(background, requestKey{}, 1), time.Hour)
-	e := &everydayRun{everydayData: d, ctx: ctx}
+	bench := &everydayRun{everydayData: data, ctx: ctx}
 	defer func() {
 		cancel()
-		for _, cleanup := range slices.Backward(e.cleanups) {
+		for _, cleanup := range slices.Backward(bench.cleanups) {
 			cleanup()
 		}
 	}()
-	ours, theirs := op.setup(e)
-	order := make([]int32, d.n)
+	ours, theirs := op.setup(bench)
+	order := make([]int32, data.calls)
 	workers := 1
 	if op.parallel {
 		workers = 4
 	}
-	perOp := func(t time.Duration) float64 { return float64(t.Nanoseconds()) / float64(d.n) }
+	perOp := func(t time.Duration) float64 { return float64(t.Nanoseconds()) / float64(data.calls) }
 	run := func(peer string, workers int, do func(int)) sample {
 		runtime.GC()
 		before := cpuTime()
 		took := runConfig{workers: workers, clock: wallClock()}.runParallel(order, do)
 		values := []value{{perOp(took), wallUnit}, {perOp(cpuTime() - before), cpuUnit}}
-		return sample{"Everyday", everydayKeys(op.name, peer), d.n, values}
+		return sample{"Everyday", everydayKeys(op.name, peer), data.calls, values}
 	}
 	for round := range warmupRounds + timedRounds {
 		for i := range order {
-			order[i] = int32(round*d.n + i)
+			order[i] = int32(round*data.calls + i)
 		}
 		all = append(all, run(reside, workers, ours), run(op.peer, 1, theirs))
 		if round >= warmupRounds-1 {
-			for _, verify := range e.checks {
+			for _, verify := range bench.checks {
 				verify()
 			}
 		}

@@ -110,7 +110,7 @@ func (e *everydayRun) newFastcache(bytes int) *fastcache.Cache {
 // fullFastcache returns a cache that must have evicted some of its first keys by the end of the warm-up.
 func (e *everydayRun) fullFastcache() *fastcache.Cache {
 	c := e.newFastcache(fullCacheBytes)
-	if e.n >= everydayCalls { // fastcache holds at least 32 MiB, so it cannot be scaled down
+	if e.calls >= everydayCalls { // fastcache holds at least 32 MiB, so it cannot be scaled down
 		evicted := func(key []byte) bool { return !c.Has(key) }
 		e.checks = append(e.checks, func() { must(slices.ContainsFunc(e.raw[:hotKeys], evicted)) })
 	}
@@ -138,7 +138,7 @@ func bufferedGet(size int) everydaySetup {
 		v := make([]byte, size)
 		buf := make([]byte, 0, size+100)
 		set := e.bytesWriter(s, v)
-		for i := range e.n {
+		for i := range e.calls {
 			set(i)
 			c.Set(e.raw[i], v)
 		}
@@ -180,7 +180,9 @@ func structSet(e *everydayRun) (ours, theirs func(int)) {
 	u := newUser()
 	text := userText()
 	return func(i int) { check(types.NewString[user](s, e.keys[e.pick(i)]).SetFor(e.ctx, u, time.Hour)) },
-		func(i int) { check(types.NewString[string](s, e.keys[e.n+e.pick(i)]).SetFor(e.ctx, text, time.Hour)) }
+		func(i int) {
+			check(types.NewString[string](s, e.keys[e.calls+e.pick(i)]).SetFor(e.ctx, text, time.Hour))
+		}
 }
 
 // pushPop pushes v to a list of the given length, and pops one element.

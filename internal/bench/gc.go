@@ -49,7 +49,7 @@ func collections(d data, names ...string) (all []sample) {
 			end := fillFirst(e, d)
 			took := collectionTime()
 			end()
-			all = append(all, sample{"Collection", gcKeysOf(d.n, e.name), collectionRuns, []value{{took.Seconds() * 1000, "cpu-ms/gc"}}})
+			all = append(all, sample{"Collection", gcKeysOf(d.count, e.name), collectionRuns, []value{{took.Seconds() * 1000, "cpu-ms/gc"}}})
 		}
 	}
 	return all
@@ -59,7 +59,7 @@ func collections(d data, names ...string) (all []sample) {
 // function that closes the implementation.
 func fillFirst(e impl, d data) (end func()) {
 	steps, end := e.open(d)
-	for i := range d.n {
+	for i := range d.count {
 		steps[0].do(i)
 	}
 	return end

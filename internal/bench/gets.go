@@ -52,7 +52,7 @@ func scalarWorkload[T comparable](name string, value func(i int) T) workload {
 }
 
 func getSteps(d data, set, get func(i int)) []step {
-	often := zipf(d.n)
+	often := zipf(d.count)
 	return []step{{name: "set new", do: set}, {name: "get, hit", do: get}, {name: "get, Zipf", do: func(i int) { get(int(often[i])) }}}
 }
 

@@ -58,10 +58,10 @@ func (m mapHashes) set(key, field, value string) (added bool) {
 	s := m.shardFor(key)
 	s.Lock()
 	defer s.Unlock()
-	h := s.m[key]
+	h := s.items[key]
 	if h == nil {
 		h = map[string]string{}
-		s.m[m.clone(key)] = h
+		s.items[m.clone(key)] = h
 	}
 	before := len(h)
 	h[cloneIfNew(m.copying, h, field)] = value
@@ -71,7 +71,7 @@ func (m mapHashes) set(key, field, value string) (added bool) {
 func (m mapHashes) get(key, field string) (string, bool) {
 	s := m.shardFor(key)
 	s.RLock()
-	v, ok := s.m[key][field]
+	v, ok := s.items[key][field]
 	s.RUnlock()
 	return v, ok
 }

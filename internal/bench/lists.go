@@ -44,7 +44,7 @@ const rangeSize = 100
 func oneListSteps(q queues, d data) []step {
 	const key = "list"
 	of := func(read func(key string, from, n int) []string) func(i int) {
-		return func(i int) { must(len(read(key, min(i, d.n-rangeSize), rangeSize)) == rangeSize) }
+		return func(i int) { must(len(read(key, min(i, d.count-rangeSize), rangeSize)) == rangeSize) }
 	}
 	return append([]step{
 		{name: "push back", do: func(i int) { must(q.push(key, d.values.at(i)) > 0) }},
@@ -113,12 +113,12 @@ func (q sliceQueues) push(key, value string) int {
 	s := q.shardFor(key)
 	s.Lock()
 	defer s.Unlock()
-	list, ok := s.m[key]
+	list, ok := s.items[key]
 	if !ok {
 		key = q.clone(key)
 	}
 	list = append(list, value)
-	s.m[key] = list
+	s.items[key] = list
 	return len(list)
 }
 
@@ -126,16 +126,16 @@ func (q sliceQueues) pop(key string) (string, bool) {
 	s := q.shardFor(key)
 	s.Lock()
 	defer s.Unlock()
-	list := s.m[key]
+	list := s.items[key]
 	if len(list) == 0 {
 		return "", false
 	}
 	v := list[0]
 	list[0] = ""
 	if len(list) == 1 {
-		delete(s.m, key)
+		delete(s.items, key)
 	} else {
-		s.m[key] = list[1:]
+		s.items[key] = list[1:]
 	}
 	return v, true
 }
@@ -146,7 +146,7 @@ func (q sliceQueues) slice(key string, from, n int) []string {
 	s := q.shardFor(key)
 	s.RLock()
 	defer s.RUnlock()
-	return slices.Clone(s.m[key][from : from+n])
+	return slices.Clone(s.items[key][from : from+n])
 }
 
 func (q sliceQueues) sliceCopy(key string, from, n int) []string {

@@ -28,11 +28,11 @@ func liveWorkloads() []workload {
 	of := func(name string, ttl time.Duration) workload {
 		return workload{name, []impl{
 			{name: reside, open: func(d data) ([]step, func()) {
-				c := newLiveCache(d.n, ttl)
+				c := newLiveCache(d.count, ttl)
 				return liveSteps(c, d), c.close
 			}},
 			{name: otterV2, open: func(d data) ([]step, func()) {
-				c := newLiveOtter(d.n, ttl)
+				c := newLiveOtter(d.count, ttl)
 				return liveSteps(c, d), func() { c.StopAllGoroutines() }
 			}},
 		}}
@@ -41,8 +41,8 @@ func liveWorkloads() []workload {
 }
 
 func liveSteps(m liveMap, d data) []step {
-	often := zipf(d.n)
-	kept := textsOf("key", d.n)
+	often := zipf(d.count)
+	kept := textsOf("key", d.count)
 	p := &profile{"Ada", 36}
 	return []step{
 		{name: "set new", do: func(i int) { m.set(kept.at(i), p) }},

@@ -15,13 +15,13 @@ type maps[V any] struct {
 
 type shard[V any] struct {
 	sync.RWMutex
-	m map[string]V
-	_ [64]byte // prevents false sharing
+	items map[string]V
+	_     [64]byte // prevents false sharing
 }
 
 func (s *shard[V]) load(key string) (V, bool) {
 	s.RLock()
-	v, ok := s.m[key]
+	v, ok := s.items[key]
 	s.RUnlock()
 	return v, ok
 }
@@ -32,7 +32,7 @@ const shardCount = 64
 func newMaps[V any](shards int, c copying) *maps[V] {
 	m := &maps[V]{c, maphash.MakeSeed(), make([]shard[V], shards)}
 	for i := range m.shards {
-		m.shards[i].m = map[string]V{}
+		m.shards[i].items = map[string]V{}
 	}
 	return m
 }

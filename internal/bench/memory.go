@@ -122,7 +122,7 @@ const memorySamples = 8
 func (w memoryWorkload) maxBytesPerKey(s memoryMeter, d data) (worst float64) {
 	fill, weigh, end := s.open(d)
 	defer end()
-	n := d.n / 2
+	n := d.count / 2
 	filled := 0
 	for part := range memorySamples + 1 {
 		for ; filled < n+n*part/memorySamples; filled++ {
@@ -187,7 +187,7 @@ func (w memoryWorkload) meters(redis string) (list []memoryMeter) {
 // measure returns the memory use of every implementation.
 func (w memoryWorkload) measure(d data, redis string) (all []sample) {
 	for _, s := range w.meters(redis) {
-		all = append(all, sample{"Memory", memoryKeys(w.name, s.name), d.n, []value{{w.maxBytesPerKey(s, d), "B/key"}}})
+		all = append(all, sample{"Memory", memoryKeys(w.name, s.name), d.count, []value{{w.maxBytesPerKey(s, d), "B/key"}}})
 	}
 	return all
 }

@@ -43,9 +43,9 @@ func TestMaxBytesPerKey(t *testing.T) {
 			return int64(10 * room)
 		}, func() {}
 	}}
-	require.InDelta(t, 10*16384/9000.0, memoryWorkload{per: 1}.maxBytesPerKey(doubling, data{n: 16_000}), 0.01)
+	require.InDelta(t, 10*16384/9000.0, memoryWorkload{per: 1}.maxBytesPerKey(doubling, data{count: 16_000}), 0.01)
 	filled = 0
-	require.InDelta(t, 100*16384/9000.0, memoryWorkload{per: 10}.maxBytesPerKey(doubling, data{n: 16_000}), 0.1)
+	require.InDelta(t, 100*16384/9000.0, memoryWorkload{per: 10}.maxBytesPerKey(doubling, data{count: 16_000}), 0.1)
 }
 
 func TestOverMemoryTarget(t *testing.T) {

@@ -60,7 +60,7 @@ func pauseCases() []pauseCase {
 // pauseStore is a persistent store that holds n strings, a hash of n fields and a sorted set of n members.
 type pauseStore struct {
 	db     *store.Store
-	n      int
+	count  int
 	txTime time.Duration // how long a slow transaction sleeps
 	keys   texts         // of the strings; also the fields and the members
 	txKeys []string      // used only by the slow transactions
@@ -75,7 +75,7 @@ func openPauseStore(dir string, n int, txTime time.Duration) *pauseStore {
 	db, err := store.Open(dir, store.Options{Durability: store.Durability{Save: []store.SaveRule{}, GrowthPercent: -1}})
 	check(err)
 	p := &pauseStore{
-		db: db, n: n, txTime: txTime, keys: textsOf("key", n),
+		db: db, count: n, txTime: txTime, keys: textsOf("key", n),
 		hash:   types.NewHash[string, string](db, "hash"),
 		digits: strings.Repeat("0123456789", pauseValueLen/10+1),
 	}
@@ -127,7 +127,7 @@ func (p *pauseStore) save() { check(p.db.Save(background)) }
 func (p *pauseStore) entries() {
 	all, err := p.hash.Entries(background)
 	check(err)
-	must(len(all) == p.n)
+	must(len(all) == p.count)
 }
 
 // updates runs a series of slow Updates on one key.
@@ -174,7 +174,7 @@ func beside(probe func(p *pauseStore, i int), work func(p *pauseStore)) pauseFun
 		const stride = 7919 // a prime, which spreads the calls over all elements
 		done := make(chan float64, 1)
 		go func() { done <- ms(func() { work(p) }) }()
-		for i := 0; len(latencies) == 0 || len(done) == 0; i = (i + stride) % p.n {
+		for i := 0; len(latencies) == 0 || len(done) == 0; i = (i + stride) % p.count {
 			began := time.Now()
 			probe(p, i)
 			latencies = append(latencies, time.Since(began).Seconds()*1000)
@@ -190,7 +190,7 @@ func beside(probe func(p *pauseStore, i int), work func(p *pauseStore)) pauseFun
 func (c pauseCase) measure(p *pauseStore) sample {
 	runtime.GC()
 	latencies, took := c.run(p)
-	return c.sample(p.n, latencies, took)
+	return c.sample(p.count, latencies, took)
 }
 
 // sample summarizes one run on a store of n elements. It sorts latencies.

@@ -37,7 +37,7 @@ func cacheWorkload() workload {
 }
 
 func readSteps(m readMap, d data) []step {
-	often := zipf(d.n)
+	often := zipf(d.count)
 	get := func(i int) {
 		_, ok := m.get(d.keys.at(i))
 		must(ok)
@@ -81,7 +81,7 @@ func batchGet(m readMap, d data, n int) func(i int) {
 		}
 		keys := make([]string, 0, 100)
 		for j := i; j < i+n; j++ {
-			keys = append(keys, d.keys.at(int(order[j%d.n])))
+			keys = append(keys, d.keys.at(int(order[j%d.count])))
 		}
 		must(m.getMany(keys) == n)
 	}

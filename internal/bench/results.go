@@ -19,7 +19,7 @@ import (
 type sample struct {
 	bench  string
 	keys   []keyValue
-	n      int // operations measured
+	ops    int // operations measured
 	values []value
 }
 
@@ -49,7 +49,7 @@ func path(keys ...keyValue) string {
 
 func (s sample) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Benchmark%s/%s %d", s.bench, path(s.keys...), s.n)
+	fmt.Fprintf(&b, "Benchmark%s/%s %d", s.bench, path(s.keys...), s.ops)
 	for _, v := range s.values {
 		fmt.Fprintf(&b, " %s %s", strconv.FormatFloat(v.of, 'g', 5, 64), v.unit)
 	}
@@ -179,7 +179,7 @@ func parseResults(text []byte, name string) (r results, err error) {
 
 func sampleOf(rec *benchfmt.Result) sample {
 	base, parts := rec.Name.Parts()
-	s := sample{bench: string(base), n: rec.Iters}
+	s := sample{bench: string(base), ops: rec.Iters}
 	for _, p := range parts {
 		if key, v, ok := strings.Cut(strings.TrimPrefix(string(p), "/"), "="); ok {
 			s.keys = append(s.keys, keyValue{key, v})
@@ -200,5 +200,5 @@ func (r results) elements() int {
 	if len(r.samples) == 0 {
 		return 0
 	}
-	return r.samples[0].n
+	return r.samples[0].ops
 }

@@ -58,10 +58,10 @@ func (m mapSets) add(key, member string) bool {
 	s := m.shardFor(key)
 	s.Lock()
 	defer s.Unlock()
-	set := s.m[key]
+	set := s.items[key]
 	if set == nil {
 		set = map[string]struct{}{}
-		s.m[m.clone(key)] = set
+		s.items[m.clone(key)] = set
 	}
 	_, had := set[member]
 	if !had {
@@ -73,7 +73,7 @@ func (m mapSets) add(key, member string) bool {
 func (m mapSets) contains(key, member string) bool {
 	s := m.shardFor(key)
 	s.RLock()
-	_, ok := s.m[key][member]
+	_, ok := s.items[key][member]
 	s.RUnlock()
 	return ok
 }
@@ -95,21 +95,21 @@ func setPairWorkload() workload {
 }
 
 func setPairSteps(p setPair, d data) []step {
-	third := d.n / 3
+	third := d.count / 3
 	all := func(name string, f func() int, want int) step {
 		return step{name: name, all: true, do: func(int) { must(f() == want) }}
 	}
 	return []step{
 		{name: "add new", do: func(i int) {
-			if i < d.n-third {
+			if i < d.count-third {
 				p.addTo(0, d.keys.at(i))
 			}
 			if i >= third {
 				p.addTo(1, d.keys.at(i))
 			}
 		}},
-		all("intersection, each", p.intersect, d.n-2*third),
-		all("union, each", p.union, d.n),
+		all("intersection, each", p.intersect, d.count-2*third),
+		all("union, each", p.union, d.count),
 		all("difference, each", p.subtract, third),
 	}
 }

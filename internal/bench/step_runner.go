@@ -84,7 +84,7 @@ func (c *stepRunner) take(step, n int) []int32 {
 // elementsPerOp returns the number of elements that one operation of the step covers.
 func (c *stepRunner) elementsPerOp(step int) int {
 	if c.steps[step].all {
-		return c.n
+		return c.count
 	}
 	return 1
 }

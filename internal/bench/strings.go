@@ -90,15 +90,15 @@ func (m mapStrings) set(key, value string) {
 	value = m.clone(value)
 	s := m.shardFor(key)
 	s.Lock()
-	s.m[cloneIfNew(m.copying, s.m, key)] = value
+	s.items[cloneIfNew(m.copying, s.items, key)] = value
 	s.Unlock()
 }
 
 func (m mapStrings) remove(key string) bool {
 	s := m.shardFor(key)
 	s.Lock()
-	_, ok := s.m[key]
-	delete(s.m, key)
+	_, ok := s.items[key]
+	delete(s.items, key)
 	s.Unlock()
 	return ok
 }

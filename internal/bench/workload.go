@@ -113,7 +113,7 @@ func runSteps(e impl, t runConfig) (r result) {
 			order = order[:1]
 		}
 		runtime.GC()
-		r.ns = append(r.ns, float64(t.runParallel(order, s.do).Nanoseconds())/float64(t.n))
+		r.ns = append(r.ns, float64(t.runParallel(order, s.do).Nanoseconds())/float64(t.count))
 	}
 	return r
 }

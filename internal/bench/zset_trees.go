@@ -41,10 +41,10 @@ func (t boards[O]) add(key, member string, score float64) bool {
 	s := t.shardFor(key)
 	s.Lock()
 	defer s.Unlock()
-	b := s.m[key]
+	b := s.items[key]
 	if b == nil {
 		b = &sorted[O]{map[string]float64{}, t.newOrder()}
-		s.m[t.clone(key)] = b
+		s.items[t.clone(key)] = b
 	}
 	old, had := b.scores[member]
 	if had {
@@ -61,7 +61,7 @@ func (t boards[O]) score(key, member string) (float64, bool) {
 	s := t.shardFor(key)
 	s.RLock()
 	defer s.RUnlock()
-	if b := s.m[key]; b != nil {
+	if b := s.items[key]; b != nil {
 		score, ok := b.scores[member]
 		return score, ok
 	}
@@ -72,7 +72,7 @@ func (t boards[O]) from(key string, score float64, n int) int {
 	s := t.shardFor(key)
 	s.RLock()
 	defer s.RUnlock()
-	return s.m[key].order.ascend(scored{score: score}, n)
+	return s.items[key].order.ascend(scored{score: score}, n)
 }
 
 // counted wraps tidwall/btree, which tracks subtree sizes and so supports access by rank.
@@ -111,7 +111,7 @@ func (t treeBoards) rank(key, member string) (int, bool) {
 	s := t.shardFor(key)
 	s.RLock()
 	defer s.RUnlock()
-	b := s.m[key]
+	b := s.items[key]
 	score, ok := b.scores[member]
 	if !ok {
 		return 0, false
@@ -134,7 +134,7 @@ func (t treeBoards) page(key string, first, n int) int {
 	s := t.shardFor(key)
 	s.RLock()
 	defer s.RUnlock()
-	b := s.m[key]
+	b := s.items[key]
 	at, ok := b.order.GetAt(first)
 	if !ok {
 		return 0

@@ -48,7 +48,7 @@ func treeWorkload(name string, size int) workload {
 }
 
 func zsetStepsOf(size int) func(board, data) []step {
-	return func(b board, d data) []step { return zsetSteps(b, d, min(size, d.n)) }
+	return func(b board, d data) []step { return zsetSteps(b, d, min(size, d.count)) }
 }
 
 // zsetScore returns a deterministic pseudo-random score for element i.
@@ -57,7 +57,7 @@ func zsetScore(i int) float64 { return float64(uint32(i) * 2654435761) }
 // zsetSteps returns the benchmark steps for sorted sets with the given number of members.
 func zsetSteps(b board, d data, size int) []step {
 	key := func(i int) string { return d.collectionKey(i, size) }
-	members := func(i int) int { return min(size, d.n-i/size*size) } // size of the set that holds element i
+	members := func(i int) int { return min(size, d.count-i/size*size) } // size of the set that holds element i
 	steps := []step{
 		{name: "add new", do: func(i int) { must(b.add(key(i), d.keys.at(i), zsetScore(i))) }},
 		{name: "score", do: func(i int) {

@@ -58,7 +58,7 @@ type Cache[K comparable, V any] struct {
 	maxEntries atomic.Int64
 	maxWeight  atomic.Int64
 	readers    readers[K, V]
-	o          Options[K, V]
+	opts       Options[K, V]
 	life       context.Context
 	cancel     context.CancelFunc
 	closeOnce  sync.Once
@@ -79,7 +79,7 @@ type shard[K comparable, V any] struct {
 	_          [43]byte      // readers do not share a cache line with the lock
 
 	sync.Mutex
-	n                      int
+	count                  int
 	evictions, expirations int64
 	loads                  map[K]loadRef[K, V]
 	computes               map[K]*compute
@@ -104,7 +104,7 @@ func New[K comparable, V any](e *engine.Engine, o Options[K, V]) *Cache[K, V] {
 	if o.MaxEntries > 0 && o.Weigh == nil { // a heavy entry would take its space from one policy's entries
 		policies = parts(o.MaxEntries, minPolicySize)
 	}
-	c := &Cache[K, V]{eng: e, seed: maphash.MakeSeed(), lookups: newLookups(), o: o}
+	c := &Cache[K, V]{eng: e, seed: maphash.MakeSeed(), lookups: newLookups(), opts: o}
 	c.shards = make([]shard[K, V], shards)
 	c.policies = make([]policy, policies)
 	for i := range c.policies {
@@ -219,7 +219,7 @@ func (c *Cache[K, V]) access(hash uint64, key K) (*Entry[K, V], Origin) {
 		if sampled(hash, p.policy) {
 			c.recordMiss(p.policy, hash)
 		}
-	} else if p.touch(e); e.freshUntil != never || c.o.IdleTTL > 0 {
+	} else if p.touch(e); e.freshUntil != never || c.opts.IdleTTL > 0 {
 		from = c.use(e)
 		if from == Miss {
 			e = nil

@@ -28,7 +28,7 @@ type compute struct {
 // after it, so that the action has no lasting effect. If ttl is 0, a new entry expires when the old one would have.
 func (c *Cache[K, V]) Compute(
 	ctx context.Context, key K, ttl time.Duration, f func(old *Entry[K, V]) (V, Action),
-) (e *Entry[K, V], err error) {
+) (entry *Entry[K, V], err error) {
 	if isNaN(key) {
 		return nil, errNaN
 	}
@@ -39,25 +39,25 @@ func (c *Cache[K, V]) Compute(
 		return nil, err
 	}
 	action := Keep
-	defer func() { err = c.endCompute(running, hash, key, action, e) }() // also if f or Options.Weigh panics
-	e, _ = c.access(hash, key)
-	if e != nil && e.Absent {
-		e = nil
+	defer func() { err = c.endCompute(running, hash, key, action, entry) }() // also if f or Options.Weigh panics
+	entry, _ = c.access(hash, key)
+	if entry != nil && entry.Absent {
+		entry = nil
 	}
-	switch v, chosen := f(e); chosen {
+	switch v, chosen := f(entry); chosen {
 	case Store:
-		old := e
-		e = c.newEntry(hash, key, v, ttl)
+		old := entry
+		entry = c.newEntry(hash, key, v, ttl)
 		action = Store
 		if old != nil && ttl == 0 {
-			e.freshUntil = old.freshUntil
-			e.staleCut = old.staleCut
+			entry.freshUntil = old.freshUntil
+			entry.staleCut = old.staleCut
 		}
 	case Remove:
-		e = nil
+		entry = nil
 		action = Remove
 	}
-	return e, nil
+	return entry, nil
 }
 
 // beginCompute waits until no Compute of key is running, and registers a new one.

@@ -49,57 +49,57 @@ func (p *shard[K, V]) touch(e *Entry[K, V]) {
 	}
 }
 
-// admit runs the eviction policy for the entry that w has stored: it evicts entries of the same policy until the
+// admit runs the eviction policy for the entry that write has stored: it evicts entries of the same policy until the
 // cache is within its limits again. It evicts the stored entry itself only if that is new and heavy.
-func (c *Cache[K, V]) admit(w *write[K, V]) {
-	e := w.stored
-	p := c.shardFor(e.hash).policy
-	p.Lock()
-	defer p.Unlock()
-	if hash, ok := p.window.oldest(); ok {
+func (c *Cache[K, V]) admit(write *write[K, V]) {
+	entry := write.stored
+	policy := c.shardFor(entry.hash).policy
+	policy.Lock()
+	defer policy.Unlock()
+	if hash, ok := policy.window.oldest(); ok {
 		c.prefetch(hash) // the miss overlaps with that of the ghost set
 	}
-	if p.size == 0 || c.overLimit(w) {
-		p.resize(max(int(c.entries.Load()+w.entries)>>bits.TrailingZeros(uint(len(c.policies))), 1))
+	if policy.size == 0 || c.overLimit(write) {
+		policy.resize(max(int(c.entries.Load()+write.entries)>>bits.TrailingZeros(uint(len(c.policies))), 1))
 		if !c.filled.Load() {
 			c.filled.Store(true)
 		}
 	}
 	var candidate *Entry[K, V]
-	limit, heavy := c.windowLimit(w, p)
-	if w.added {
-		c.recordInsertion(p, e)
+	limit, heavy := c.windowLimit(write, policy)
+	if write.added {
+		c.recordInsertion(policy, entry)
 		if heavy {
-			candidate = e
+			candidate = entry
 		} else {
-			p.window.push(e.hash, e.weight)
+			policy.window.push(entry.hash, entry.weight)
 		}
 	}
-	for c.overLimit(w) {
-		for candidate == nil && p.window.exceeds(limit) {
-			candidate = c.byHash(p.window.pop(), e.hash)
+	for c.overLimit(write) {
+		for candidate == nil && policy.window.exceeds(limit) {
+			candidate = c.byHash(policy.window.pop(), entry.hash)
 		}
-		search := p.rejections%searchInterval == 0 || candidate == nil || p.freq.Count(candidate.access.Load()) > 1
-		victim := c.victim(p, e.hash, search)
-		if candidate != nil && (victim == nil || !c.displaces(p, candidate, victim, candidate == e)) {
-			c.evict(w, p, candidate, true)
+		search := policy.rejections%searchInterval == 0 || candidate == nil || policy.freq.Count(candidate.access.Load()) > 1
+		victim := c.victim(policy, entry.hash, search)
+		if candidate != nil && (victim == nil || !c.displaces(policy, candidate, victim, candidate == entry)) {
+			c.evict(write, policy, candidate, true)
 			candidate = nil
-			p.rejections++
-		} else if p.rejections = 0; !c.evict(w, p, victim, false) {
+			policy.rejections++
+		} else if policy.rejections = 0; !c.evict(write, policy, victim, false) {
 			break
 		} else if victim == candidate {
 			candidate = nil
 		}
 	}
-	for p.window.exceeds(limit) {
-		p.window.pop()
+	for policy.window.exceeds(limit) {
+		policy.window.pop()
 	}
 }
 
 // windowLimit returns the target weight of the window of p, and whether the entry that w has stored is heavy. A heavy
 // entry skips the window and competes at once, because it would otherwise displace many entries unconditionally.
 func (c *Cache[K, V]) windowLimit(w *write[K, V], p *policy) (limit int64, heavy bool) {
-	if c.o.Weigh == nil {
+	if c.opts.Weigh == nil {
 		return int64(p.window.length), false
 	}
 	// The entry is left out of the average, so that an outlier does not raise its own threshold.

@@ -17,8 +17,8 @@ func (c *Cache[K, V]) expiryFor(ttl time.Duration) int64 {
 	if ttl == 0 {
 		return never
 	}
-	if c.o.Jitter > 0 {
-		ttl -= time.Duration(rand.Float64() * c.o.Jitter * float64(ttl))
+	if c.opts.Jitter > 0 {
+		ttl -= time.Duration(rand.Float64() * c.opts.Jitter * float64(ttl))
 	}
 	return c.eng.Now() + millis(ttl)
 }
@@ -30,7 +30,7 @@ func millis(d time.Duration) int64 { return (d - 1).Milliseconds() + 1 }
 // stale period or, if earlier, of its idle time. An access can only make the result later.
 func (c *Cache[K, V]) expiresAt(e *Entry[K, V]) int64 {
 	at := c.staleUntil(e)
-	if c.o.IdleTTL > 0 {
+	if c.opts.IdleTTL > 0 {
 		at = min(at, e.idleUntil.Load())
 	}
 	return at
@@ -38,17 +38,17 @@ func (c *Cache[K, V]) expiresAt(e *Entry[K, V]) int64 {
 
 // staleUntil returns the end of the stale period of e, or of its TTL if it has no such period.
 func (c *Cache[K, V]) staleUntil(e *Entry[K, V]) int64 {
-	if e.freshUntil == never || e.Absent || c.o.Stale == 0 {
+	if e.freshUntil == never || e.Absent || c.opts.Stale == 0 {
 		return e.freshUntil
 	}
-	return e.freshUntil + c.o.Stale.Milliseconds()*int64(^e.staleCut)/math.MaxUint8
+	return e.freshUntil + c.opts.Stale.Milliseconds()*int64(^e.staleCut)/math.MaxUint8
 }
 
 // limitExpiry makes the new entry e fresh until freshUntil, but serves it no longer than limit. It rounds the stale
 // period down to 255ths of Options.Stale, which fit the padding of an Entry.
 func (c *Cache[K, V]) limitExpiry(e *Entry[K, V], freshUntil, limit int64) {
 	e.freshUntil = min(freshUntil, limit)
-	stale := c.o.Stale.Milliseconds()
+	stale := c.opts.Stale.Milliseconds()
 	if c.staleUntil(e) > limit {
 		e.staleCut = ^uint8((limit - e.freshUntil) * math.MaxUint8 / stale)
 	}
@@ -57,11 +57,11 @@ func (c *Cache[K, V]) limitExpiry(e *Entry[K, V], freshUntil, limit int64) {
 // freshness returns Fresh within e's TTL, Stale during the stale period that follows, and Miss once e has expired.
 func (c *Cache[K, V]) freshness(e *Entry[K, V]) Origin {
 	switch {
-	case c.o.IdleTTL > 0 && c.eng.Reached(e.idleUntil.Load()):
+	case c.opts.IdleTTL > 0 && c.eng.Reached(e.idleUntil.Load()):
 		return Miss
 	case e.freshUntil == never || !c.eng.Reached(e.freshUntil):
 		return Fresh
-	case c.o.Stale == 0 || c.eng.Reached(c.expiresAt(e)):
+	case c.opts.Stale == 0 || c.eng.Reached(c.expiresAt(e)):
 		return Miss
 	}
 	return Stale
@@ -70,8 +70,8 @@ func (c *Cache[K, V]) freshness(e *Entry[K, V]) Origin {
 // use is like freshness, but also restarts the idle time of an unexpired entry.
 func (c *Cache[K, V]) use(e *Entry[K, V]) Origin {
 	from := c.freshness(e)
-	if c.o.IdleTTL > 0 && from != Miss {
-		if until := c.eng.Now() + millis(c.o.IdleTTL); until > e.idleUntil.Load() {
+	if c.opts.IdleTTL > 0 && from != Miss {
+		if until := c.eng.Now() + millis(c.opts.IdleTTL); until > e.idleUntil.Load() {
 			e.idleUntil.Store(until)
 		}
 	}
@@ -216,7 +216,7 @@ func (c *Cache[K, V]) sweepGroup(w *write[K, V], p *shard[K, V], group int, now 
 			t.noteExpiry(at, c.expiresAt(e))
 		default:
 			t.remove(e.hash, at)
-			p.n--
+			p.count--
 			c.rememberRemoval(p, e.hash)
 			c.recordRemoval(w, p, Expired, e)
 			p.policy.addGhost(e.hash, e.access.Load())

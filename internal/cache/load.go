@@ -57,7 +57,7 @@ type loadRef[K comparable, V any] struct {
 const uncached = -never
 
 // HasLoader reports whether the options include a loader.
-func (c *Cache[K, V]) HasLoader() bool { return c.o.Load != nil || c.o.LoadMany != nil }
+func (c *Cache[K, V]) HasLoader() bool { return c.opts.Load != nil || c.opts.LoadMany != nil }
 
 func (c *Cache[K, V]) newLoad(ctx context.Context, loader Loader[K, V]) *load[K, V] {
 	l := &load[K, V]{loader: loader, inTx: c.eng.InTx(ctx), done: make(chan struct{})}
@@ -176,13 +176,13 @@ func (c *Cache[K, V]) superviseToEnd(l *load[K, V]) {
 	c.commit(&w)
 }
 
-func (c *Cache[K, V]) loadTimeout() time.Duration { return cmp.Or(c.o.LoadTimeout, time.Minute) }
+func (c *Cache[K, V]) loadTimeout() time.Duration { return cmp.Or(c.opts.LoadTimeout, time.Minute) }
 
 // begin calls the loader of l in a new goroutine. Canceling ctx does not cancel the call, because other callers may be
 // waiting for it.
 func (c *Cache[K, V]) begin(ctx context.Context, l *load[K, V]) {
 	if t := c.eng.Tracer(); t != nil {
-		ctx, l.span = t.StartLoad(ctx, tracing.Load{Cache: c.o.Name, Keys: len(l.keys), Refresh: l.refresh})
+		ctx, l.span = t.StartLoad(ctx, tracing.Load{Cache: c.opts.Name, Keys: len(l.keys), Refresh: l.refresh})
 	}
 	l.ctx, l.cancel = context.WithTimeout(l.context(context.WithoutCancel(ctx)), c.loadTimeout())
 	l.began = c.eng.Clock().Now()
@@ -222,7 +222,7 @@ func (c *Cache[K, V]) complete(l *load[K, V]) write[K, V] {
 		c.loadErrors.Add(1)
 		c.logFailure(l)
 	}
-	if l.err != nil && c.o.OnRemove != nil {
+	if l.err != nil && c.opts.OnRemove != nil {
 		go func() { // an abandoned loader may still return values
 			<-l.call.Done()
 			c.discard(l.entries...)
@@ -252,7 +252,7 @@ func (c *Cache[K, V]) logPanic() {
 func (c *Cache[K, V]) callLoader(ctx context.Context, l *load[K, V], entries []*Entry[K, V]) error {
 	loader := l.loader
 	if loader == nil && len(l.keys) == 1 {
-		loader = c.o.Load
+		loader = c.opts.Load
 	}
 	if loader == nil {
 		if err := c.callBulkLoader(ctx, l.keys, entries); err != nil {
@@ -264,9 +264,9 @@ func (c *Cache[K, V]) callLoader(ctx context.Context, l *load[K, V], entries []*
 		entries[0] = c.loadedEntry(l.keys[0], v, ttl)
 	}
 	for i, key := range l.keys {
-		if entries[i] == nil && c.o.NegativeTTL > 0 {
+		if entries[i] == nil && c.opts.NegativeTTL > 0 {
 			hash := maphash.Comparable(c.seed, key)
-			until := c.expiryFor(c.o.NegativeTTL)
+			until := c.expiryFor(c.opts.NegativeTTL)
 			entries[i] = &Entry[K, V]{Key: key, Absent: true, hash: hash, freshUntil: until, weight: 1}
 		}
 	}
@@ -291,11 +291,11 @@ func (c *Cache[K, V]) discard(entries ...*Entry[K, V]) {
 }
 
 // storeLoaded stores the result of a finished load for one key, unless the key was written while the load ran.
-func (c *Cache[K, V]) storeLoaded(w *write[K, V], ref loadRef[K, V]) {
-	var e *Entry[K, V]
+func (c *Cache[K, V]) storeLoaded(write *write[K, V], ref loadRef[K, V]) {
+	var entry *Entry[K, V]
 	key := ref.keys[ref.index]
 	if ref.err == nil {
-		e = ref.entries[ref.index]
+		entry = ref.entries[ref.index]
 	} else {
 		c.send(Event[K, V]{Kind: LoadFailed, Key: key, Err: ref.err})
 	}
@@ -308,18 +308,18 @@ func (c *Cache[K, V]) storeLoaded(w *write[K, V], ref loadRef[K, V]) {
 	}
 	switch {
 	case !current || p.computes[key] != nil:
-		c.release(w, e, Replaced)
+		c.release(write, entry, Replaced)
 	case ref.err != nil:
 		c.backOff(p, hash, key)
-	case e == nil || e.freshUntil == uncached:
-		c.drop(w, p, hash, &key, Deleted) // the old value is known to be outdated
-		c.release(w, e, Expired)
-	case c.put(w, p, e) != nil:
-		c.release(w, e, Evicted)
+	case entry == nil || entry.freshUntil == uncached:
+		c.drop(write, p, hash, &key, Deleted) // the old value is known to be outdated
+		c.release(write, entry, Expired)
+	case c.put(write, p, entry) != nil:
+		c.release(write, entry, Evicted)
 		if c.Err() == nil {
-			c.Warn("a loaded value is not cached, because its weight exceeds MaxWeight", "weight", e.weight)
+			c.Warn("a loaded value is not cached, because its weight exceeds MaxWeight", "weight", entry.weight)
 		}
 	}
 	p.Unlock()
-	c.finish(w)
+	c.finish(write)
 }

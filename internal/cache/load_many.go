@@ -34,7 +34,7 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
 		}
 	}
 	batch := maxSingleLoads
-	if c.o.LoadMany != nil {
+	if c.opts.LoadMany != nil {
 		batch = max(len(missing), 1)
 		c.queueRefresh(ctx, stale, nil)
 	} else {
@@ -68,7 +68,7 @@ func (c *Cache[K, V]) loadKeys(ctx context.Context, keys []K, values map[K]V) (f
 		if e == nil {
 			refs = append(refs, ref)
 		}
-		if ref.load == l && c.o.LoadMany == nil {
+		if ref.load == l && c.opts.LoadMany == nil {
 			c.start(ctx, l)
 			l = c.newLoad(ctx, nil)
 		}
@@ -93,7 +93,7 @@ func (c *Cache[K, V]) callBulkLoader(ctx context.Context, keys []K, entries []*E
 	for i, key := range keys {
 		index[key] = i
 	}
-	return c.o.LoadMany(ctx, slices.Clone(keys), func(key K, v V, ttl time.Duration) {
+	return c.opts.LoadMany(ctx, slices.Clone(keys), func(key K, v V, ttl time.Duration) {
 		if i, ok := index[key]; ok {
 			entries[i] = c.loadedEntry(key, v, ttl)
 		} else {

@@ -7,8 +7,8 @@ import (
 
 // Name returns Options.Name, or else the type of the cache.
 func (c *Cache[K, V]) Name() string {
-	if c.o.Name != "" {
-		return c.o.Name
+	if c.opts.Name != "" {
+		return c.opts.Name
 	}
 	return "Cache[" + reflect.TypeFor[K]().String() + ", " + reflect.TypeFor[V]().String() + "]"
 }

@@ -66,7 +66,7 @@ func (c *Cache[K, V]) enqueue(job refresh[K, V]) bool {
 	}
 	r.queue = append(r.queue, job)
 	r.queued += len(job.entries)
-	if r.workers < cmp.Or(c.o.MaxRefreshes, defaultMaxRefreshes) {
+	if r.workers < cmp.Or(c.opts.MaxRefreshes, defaultMaxRefreshes) {
 		r.workers++
 		go c.Contain("refreshing a cache", c.runRefreshes)
 	}
@@ -123,5 +123,5 @@ func (c *Cache[K, V]) backOff(p *shard[K, V], hash uint64, key K) {
 		p.retryAt = map[*Entry[K, V]]int64{}
 	}
 	e.failures = min(e.failures+1, maxBackoffDoublings+1)
-	p.retryAt[e] = c.eng.Now() + millis(cmp.Or(c.o.RefreshBackoff, time.Second))<<(e.failures-1)
+	p.retryAt[e] = c.eng.Now() + millis(cmp.Or(c.opts.RefreshBackoff, time.Second))<<(e.failures-1)
 }

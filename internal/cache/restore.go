@@ -122,8 +122,8 @@ func (s *restore[K, V]) add(rec *record) error {
 	}
 	e := new(Entry[K, V])
 	c.limitExpiry(e, s.local(rec.freshUntil), min(s.local(rec.staleUntil), s.limit))
-	if c.o.IdleTTL > 0 {
-		e.idleUntil.Store(min(s.local(rec.idleUntil), s.savedAt+millis(c.o.IdleTTL)))
+	if c.opts.IdleTTL > 0 {
+		e.idleUntil.Store(min(s.local(rec.idleUntil), s.savedAt+millis(c.opts.IdleTTL)))
 	}
 	if c.freshness(e) == Miss {
 		return nil

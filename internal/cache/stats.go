@@ -66,7 +66,7 @@ func (c *Cache[K, V]) Stats() Stats {
 // Summary implements engine.Cache.
 func (c *Cache[K, V]) Summary() engine.CacheSummary {
 	s := summarize(c.Stats(), reflect.TypeFor[K](), reflect.TypeFor[V](), c.maxEntries.Load(), c.maxWeight.Load())
-	s.Name = c.o.Name
+	s.Name = c.opts.Name
 	return s
 }
 

@@ -69,50 +69,50 @@ func (p *shard[K, V]) supersede(key K) {
 // newEntry returns an entry for key and v. It calls Options.Weigh, which is user code, so the caller must not hold
 // a lock.
 func (c *Cache[K, V]) newEntry(hash uint64, key K, v V, ttl time.Duration) *Entry[K, V] {
-	until := c.expiryFor(cmp.Or(ttl, c.o.TTL))
+	until := c.expiryFor(cmp.Or(ttl, c.opts.TTL))
 	return &Entry[K, V]{Key: key, V: v, hash: hash, freshUntil: until, weight: c.weigh(key, v)}
 }
 
 func (c *Cache[K, V]) weigh(key K, v V) int64 {
-	if c.o.Weigh == nil {
+	if c.opts.Weigh == nil {
 		return 1
 	}
-	return max(c.o.Weigh(key, v), 1)
+	return max(c.opts.Weigh(key, v), 1)
 }
 
-// put stores e in shard p, whose lock the caller must hold. If e is too heavy, put removes the key's old entry, which
+// put stores entry in shard, whose lock the caller must hold. If entry is too heavy, put removes the key's old entry, which
 // is known to be outdated, and returns an error.
-func (c *Cache[K, V]) put(w *write[K, V], p *shard[K, V], e *Entry[K, V]) error {
+func (c *Cache[K, V]) put(write *write[K, V], shard *shard[K, V], entry *Entry[K, V]) error {
 	if c.closed.Load() { // Close may have cleared the shard already
 		return c.closedError()
 	}
-	if limit := c.maxWeight.Load(); e.weight > limit {
-		c.drop(w, p, e.hash, &e.Key, Deleted)
-		return &weightError{e.weight, limit}
+	if limit := c.maxWeight.Load(); entry.weight > limit {
+		c.drop(write, shard, entry.hash, &entry.Key, Deleted)
+		return &weightError{entry.weight, limit}
 	}
-	if c.o.IdleTTL > 0 && e.idleUntil.Load() == 0 { // a restored entry has its own time
-		e.idleUntil.Store(c.eng.Now() + millis(c.o.IdleTTL))
+	if c.opts.IdleTTL > 0 && entry.idleUntil.Load() == 0 { // a restored entry has its own time
+		entry.idleUntil.Store(c.eng.Now() + millis(c.opts.IdleTTL))
 	}
-	t := p.table.Load()
-	old, at := t.find(e.hash, &e.Key)
+	t := shard.table.Load()
+	old, at := t.find(entry.hash, &entry.Key)
 	if old != nil {
-		e.access.Store(old.access.Load())
-		t.groups[at.group].slots[at.slot].Store(e)
-		if c.expiresAt(e) < c.expiresAt(old) {
-			t.noteExpiry(at, c.expiresAt(e))
+		entry.access.Store(old.access.Load())
+		t.groups[at.group].slots[at.slot].Store(entry)
+		if c.expiresAt(entry) < c.expiresAt(old) {
+			t.noteExpiry(at, c.expiresAt(entry))
 		}
-		c.recordRemoval(w, p, Replaced, old)
+		c.recordRemoval(write, shard, Replaced, old)
 	} else {
-		now := p.moment.Load()
-		e.access.Store(tinylfu.Moment(now).Touch(now<<8, maxFrequency))
-		t.noteExpiry(t.add(e), c.expiresAt(e))
-		p.n++
-		c.rehash(p)
+		now := shard.moment.Load()
+		entry.access.Store(tinylfu.Moment(now).Touch(now<<8, maxFrequency))
+		t.noteExpiry(t.add(entry), c.expiresAt(entry))
+		shard.count++
+		c.rehash(shard)
 	}
-	w.count(1, e)
-	w.stored = e
-	w.added = old == nil
-	c.notify(Set, e)
+	write.count(1, entry)
+	write.stored = entry
+	write.added = old == nil
+	c.notify(Set, entry)
 	return nil
 }
 
@@ -156,12 +156,12 @@ func (c *Cache[K, V]) commit(w *write[K, V]) (changed bool) {
 
 // callOnRemove calls Options.OnRemove. A panic is logged, so that it prevents no other call.
 func (c *Cache[K, V]) callOnRemove(r removal[K, V]) {
-	c.Contain("CacheOptions.OnRemove", func() { c.o.OnRemove(r.entry.Key, r.entry.V, r.reason) })
+	c.Contain("CacheOptions.OnRemove", func() { c.opts.OnRemove(r.entry.Key, r.entry.V, r.reason) })
 }
 
 // release schedules the call of Options.OnRemove for e, which may be nil.
 func (c *Cache[K, V]) release(w *write[K, V], e *Entry[K, V], reason Change) {
-	if c.o.OnRemove != nil && e != nil && !e.Absent {
+	if c.opts.OnRemove != nil && e != nil && !e.Absent {
 		w.removed = append(w.removed, removal[K, V]{e, reason})
 	}
 }
@@ -191,7 +191,7 @@ func (c *Cache[K, V]) drop(w *write[K, V], p *shard[K, V], hash uint64, key *K, 
 		return nil, reason
 	}
 	t.remove(hash, at)
-	p.n--
+	p.count--
 	c.rehash(p)
 	return e, c.recordRemoval(w, p, reason, e)
 }
@@ -203,7 +203,7 @@ func (c *Cache[K, V]) Clear() {
 		p := &c.shards[i]
 		p.Lock()
 		p.loads = nil
-		p.n = 0
+		p.count = 0
 		p.removed = nil
 		p.allRemoved = true
 		for _, running := range p.computes {
@@ -240,10 +240,10 @@ func (c *Cache[K, V]) recordRemoval(w *write[K, V], p *shard[K, V], reason Chang
 func (c *Cache[K, V]) rehash(p *shard[K, V]) {
 	old := p.table.Load()
 	groups := len(old.groups)
-	if p.n > groups*maxLoad {
+	if p.count > groups*maxLoad {
 		groups *= 2
 	}
-	for groups > 1 && p.n < groups/2 {
+	for groups > 1 && p.count < groups/2 {
 		groups /= 2
 	}
 	if groups == len(old.groups) {

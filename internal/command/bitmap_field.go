@@ -26,41 +26,41 @@ var maybeInts = reply.Codec[[]MaybeInt]{Get: reply.Each(getMaybeInt), Put: func(
 
 // bitField implements BITFIELD. It returns one result per operation, which is null if OVERFLOW FAIL prevented the
 // write.
-func bitField(tx *engine.Tx, a BitFieldArgs) ([]MaybeInt, error) {
-	end := a.requiredLen()
+func bitField(tx *engine.Tx, args BitFieldArgs) ([]MaybeInt, error) {
+	end := args.requiredLen()
 	if end == 0 {
 		tx.ForRead()
-		v, err := get(tx, KeyArgs{a.Key})
+		v, err := get(tx, KeyArgs{args.Key})
 		if err != nil {
 			return nil, err
 		}
-		r := make([]MaybeInt, len(a.Ops))
-		for i := range a.Ops {
-			r[i] = MaybeInt{a.Ops[i].read(v), true}
+		r := make([]MaybeInt, len(args.Ops))
+		for i := range args.Ops {
+			r[i] = MaybeInt{args.Ops[i].read(v), true}
 		}
 		return r, nil
 	}
-	e, err := tx.LookupAs(a.Key, engine.String)
+	e, err := tx.LookupAs(args.Key, engine.String)
 	switch {
 	case err != nil:
 		return nil, err
 	case end > engine.MaxString:
 		return nil, errBitOffset
 	}
-	w := fieldWriter{tx: tx, key: a.Key, name: event.SetBit}
+	w := fieldWriter{tx: tx, key: args.Key, name: event.SetBit}
 	if e == nil || int64(len(e.Bytes())) < end {
 		if err := w.grow(int(end)); err != nil {
 			return nil, err
 		}
 	}
-	r := make([]MaybeInt, len(a.Ops))
-	for i := range a.Ops {
-		if r[i], err = w.apply(&a.Ops[i]); err != nil {
+	r := make([]MaybeInt, len(args.Ops))
+	for i := range args.Ops {
+		if r[i], err = w.apply(&args.Ops[i]); err != nil {
 			return nil, err
 		}
 	}
 	if !w.wrote {
-		err = tx.EditString(a.Key)
+		err = tx.EditString(args.Key)
 	}
 	return r, err
 }
@@ -91,7 +91,7 @@ func (w *fieldWriter) grow(end int) error {
 	return err
 }
 
-func (w *fieldWriter) apply(o *IntOp) (r MaybeInt, err error) {
+func (w *fieldWriter) apply(op *IntOp) (r MaybeInt, err error) {
 	e, err := w.tx.LookupNoEffects(w.key) // a write may have reallocated the entry
 	if err != nil {
 		return r, err
@@ -100,24 +100,24 @@ func (w *fieldWriter) apply(o *IntOp) (r MaybeInt, err error) {
 	if e != nil {
 		v = e.Bytes()
 	}
-	was := o.read(v)
-	if o.Kind == GetInt {
+	was := op.read(v)
+	if op.Kind == GetInt {
 		return MaybeInt{was, true}, nil
 	}
-	is, ok := o.result(was)
+	is, ok := op.result(was)
 	if !ok {
 		return r, nil
 	}
 	if is != was || w.grown {
 		var scratch [9]byte
-		if _, err := w.tx.As(w.name).WriteString(w.key, int(o.Offset/8), o.patch(v, is, &scratch)); err != nil {
+		if _, err := w.tx.As(w.name).WriteString(w.key, int(op.Offset/8), op.patch(v, is, &scratch)); err != nil {
 			return r, err
 		}
 		w.name = event.Silent
 		w.grown = false
 		w.wrote = true
 	}
-	if o.Kind == SetInt {
+	if op.Kind == SetInt {
 		return MaybeInt{was, true}, nil
 	}
 	return MaybeInt{is, true}, nil

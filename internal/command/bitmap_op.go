@@ -53,10 +53,10 @@ var BitOp = define(Info{Name: "bitop", Group: "bitmap", Since: "2.6.0", Flags: W
 	(*BitOpArgs).walk, bitOp, &reply.Int)
 
 // bitOp implements BITOP and returns the length of the result. An empty result deletes the destination.
-func bitOp(tx *engine.Tx, a BitOpArgs) (int64, error) {
-	values := make([][]byte, len(a.Keys))
+func bitOp(tx *engine.Tx, args BitOpArgs) (int64, error) {
+	values := make([][]byte, len(args.Keys))
 	longest := 0
-	for i, k := range a.Keys {
+	for i, k := range args.Keys {
 		v, err := get(tx, KeyArgs{k})
 		if err != nil {
 			return 0, err
@@ -65,18 +65,18 @@ func bitOp(tx *engine.Tx, a BitOpArgs) (int64, error) {
 		longest = max(longest, len(v))
 	}
 	if longest == 0 {
-		_, err := tx.Delete(a.Dst)
+		_, err := tx.Delete(args.Dst)
 		return 0, err
 	}
 	var scratch []byte
-	return int64(longest), tx.BuildString(a.Dst, longest, func(piece []byte, at int) {
-		switch a.Op {
+	return int64(longest), tx.BuildString(args.Dst, longest, func(piece []byte, at int) {
+		switch args.Op {
 		case Not:
 			And.reduce(piece, values, at)
 			bitmap.Invert(piece)
 		case Diff, AndOr:
 			Or.reduce(piece, values[1:], at)
-			if a.Op == Diff {
+			if args.Op == Diff {
 				bitmap.Invert(piece)
 			}
 			And.apply(piece, suffix(values[0], at))
@@ -87,7 +87,7 @@ func bitOp(tx *engine.Tx, a BitOpArgs) (int64, error) {
 			scratch = slices.Grow(scratch[:0], 2*len(piece))[:2*len(piece)]
 			exactlyOne(piece, scratch, values, at)
 		default:
-			a.Op.reduce(piece, values, at)
+			args.Op.reduce(piece, values, at)
 		}
 	})
 }

@@ -56,18 +56,18 @@ var BitCount = define(Info{Name: "bitcount", Group: "bitmap", Since: "2.6.0", Fl
 	(*BitCountArgs).walk, bitCount, &reply.Int)
 
 func bitCount(tx *engine.Tx, a BitCountArgs) (int64, error) {
-	v, err := get(tx, KeyArgs{a.Key})
+	value, err := get(tx, KeyArgs{a.Key})
 	switch {
-	case v == nil:
+	case value == nil:
 		return 0, err
 	case a.Start < 0 && a.Stop < 0 && a.Start > a.Stop:
 		return 0, nil // even if the unit is invalid
 	case a.argErr != nil:
 		return 0, a.argErr
 	case !a.Ranged:
-		return bitmap.Count(v), nil
+		return bitmap.Count(value), nil
 	}
-	n := int64(len(v))
+	n := int64(len(value))
 	if a.Unit == Bits {
 		n *= 8
 	}
@@ -76,12 +76,12 @@ func bitCount(tx *engine.Tx, a BitCountArgs) (int64, error) {
 	case first > last:
 		return 0, nil
 	case a.Unit != Bits:
-		return bitmap.Count(v[first : last+1]), nil
+		return bitmap.Count(value[first : last+1]), nil
 	}
 	// Count whole bytes, then subtract the bits before first and after last.
-	before := v[first/8] >> (8 - first%8)
-	after := v[last/8] << (last%8 + 1)
-	return bitmap.Count(v[first/8:last/8+1]) - int64(bits.OnesCount8(before)+bits.OnesCount8(after)), nil
+	before := value[first/8] >> (8 - first%8)
+	after := value[last/8] << (last%8 + 1)
+	return bitmap.Count(value[first/8:last/8+1]) - int64(bits.OnesCount8(before)+bits.OnesCount8(after)), nil
 }
 
 // clampRange resolves an inclusive range, whose negative indexes count from the end, against n elements. If the
@@ -146,24 +146,24 @@ var BitPos = define(Info{Name: "bitpos", Group: "bitmap", Since: "2.8.7", Flags:
 	Summary: "Finds the first bit of a string value that is set, or clear."},
 	(*BitPosArgs).walk, bitPos, &reply.Int)
 
-func bitPos(tx *engine.Tx, a BitPosArgs) (int64, error) {
-	v, err := get(tx, KeyArgs{a.Key})
+func bitPos(tx *engine.Tx, args BitPosArgs) (int64, error) {
+	value, err := get(tx, KeyArgs{args.Key})
 	switch {
 	case err != nil:
 		return 0, err
-	case v == nil:
-		return -a.Bit, nil // a missing key is all zeros
-	case a.argErr != nil:
-		return 0, a.argErr
+	case value == nil:
+		return -args.Bit, nil // a missing key is all zeros
+	case args.argErr != nil:
+		return 0, args.argErr
 	}
-	n := int64(len(v))
-	start := a.Start
+	n := int64(len(value))
+	start := args.Start
 	stop := int64(-1)
-	if a.Ended {
-		stop = a.Stop
+	if args.Ended {
+		stop = args.Stop
 	}
 	var first, last int64
-	if a.Unit == Bits {
+	if args.Unit == Bits {
 		first, last = clampRange(start, stop, n*8)
 	} else {
 		first, last = clampRange(start, stop, n)
@@ -172,8 +172,8 @@ func bitPos(tx *engine.Tx, a BitPosArgs) (int64, error) {
 	if first > last {
 		return -1, nil
 	}
-	at := firstBit(v, a.Bit == 1, first, last)
-	if at < 0 && a.Bit == 0 && !a.Ended {
+	at := firstBit(value, args.Bit == 1, first, last)
+	if at < 0 && args.Bit == 0 && !args.Ended {
 		return n * 8, nil // the string is implicitly padded with zeros
 	}
 	return at, nil

@@ -38,7 +38,7 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 		return err
 	}
 	var result error
-	w := &engine.Waiter{Keys: spec.Keys, ExtraKeys: spec.ExtraKeys, Kind: spec.Kind, WakeOnDelete: spec.WakeOnDelete, Try: func(tx *engine.Tx) error {
+	waiter := &engine.Waiter{Keys: spec.Keys, ExtraKeys: spec.ExtraKeys, Kind: spec.Kind, WakeOnDelete: spec.WakeOnDelete, Try: func(tx *engine.Tx) error {
 		if def.Flags.Has(DenyOOM) && tx.Engine().Full() { // memory ran out while the caller waited
 			result = engine.ErrNoMemory
 		} else {
@@ -46,10 +46,10 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 		}
 		return result
 	}}
-	w.WakeOnRedelivery = spec.WakeOnRedelivery
-	w.RetryAfter = spec.RetryAfter
+	waiter.WakeOnRedelivery = spec.WakeOnRedelivery
+	waiter.RetryAfter = spec.RetryAfter
 	var demoted <-chan struct{} // nil for a read-only call
-	m, err := runner.Run(ctx, t.Engine, def.needs, keys, func(tx *engine.Tx) error {
+	point, err := runner.Run(ctx, t.Engine, def.needs, keys, func(tx *engine.Tx) error {
 		err := work(tx)
 		if err == engine.ErrEmpty && def.needs.Has(runner.Writes) {
 			demoted = t.Engine.Demotion()
@@ -61,20 +61,20 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 			if spec.Before != nil {
 				spec.Before(tx)
 			}
-			tx.Park(w)
+			tx.Park(waiter)
 			return runner.ErrParked
 		}
 		return err
 	})
 	if err == runner.ErrParked {
-		call.Exclude(func() { err = wait(ctx, t.Engine, w, demoted) })
+		call.Exclude(func() { err = wait(ctx, t.Engine, waiter, demoted) })
 		if err != nil {
 			return err
 		}
-		m = w.CommitPoint()
+		point = waiter.CommitPoint()
 		err = result
 	}
-	return WithKeys(runner.AwaitCommit(ctx, t.Engine, m, err), keys...)
+	return WithKeys(runner.AwaitCommit(ctx, t.Engine, point, err), keys...)
 }
 
 // wait blocks until the blocked command of w has been run, and returns nil. It gives up earlier if ctx is done, the

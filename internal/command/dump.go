@@ -124,39 +124,39 @@ var RestoreAsking = define(Info{Name: "restore-asking", Group: "server", Since: 
 	Summary: "Runs RESTORE for a slot that this node is importing."},
 	(*RestoreArgs).walk, restore, &reply.OK)
 
-func restore(tx *engine.Tx, a RestoreArgs) (r reply.None, err error) {
-	if !a.Replace { // REPLACE skips the lookup
-		if old, err := tx.Lookup(a.Key); old != nil || err != nil {
+func restore(tx *engine.Tx, args RestoreArgs) (r reply.None, err error) {
+	if !args.Replace { // REPLACE skips the lookup
+		if old, err := tx.Lookup(args.Key); old != nil || err != nil {
 			return r, cmp.Or(err, error(ErrBusyKey))
 		}
 	}
 	switch {
-	case a.argErr != nil:
-		return r, a.argErr
-	case a.TTL < 0:
+	case args.argErr != nil:
+		return r, args.argErr
+	case args.TTL < 0:
 		return r, ErrBadTTL
 	}
-	v, obj, err := decodePayload(tx, a.Payload)
+	v, obj, err := decodePayload(tx, args.Payload)
 	if err != nil {
 		return r, err
 	}
-	deadline := a.TTL
-	if deadline != 0 && !a.AbsTTL {
+	deadline := args.TTL
+	if deadline != 0 && !args.AbsTTL {
 		deadline += tx.Now()
 	} else {
 		deadline = shiftTime(deadline, -tx.Skew())
 	}
 	if deadline != 0 && deadline <= tx.Now() && !tx.Engine().Replica() {
-		_, err = tx.Delete(a.Key)
+		_, err = tx.Delete(args.Key)
 		return r, err
 	}
 	if obj == nil {
-		err = tx.As(event.Restore).PutString(a.Key, v.Elements[0], deadline)
+		err = tx.As(event.Restore).PutString(args.Key, v.Elements[0], deadline)
 	} else {
-		err = tx.As(event.Restore).Replace(a.Key, engine.Kind(v.Kind), obj, deadline)
+		err = tx.As(event.Restore).Replace(args.Key, engine.Kind(v.Kind), obj, deadline)
 	}
 	if err == nil {
-		tx.SetAccess(a.Key, a.idle(), a.freq())
+		tx.SetAccess(args.Key, args.idle(), args.freq())
 	}
 	return r, err
 }

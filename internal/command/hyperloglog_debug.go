@@ -29,40 +29,40 @@ var PFDebug = define(Info{Name: "pfdebug", Group: "hyperloglog", Since: "2.8.9",
 
 // pfDebug implements PFDEBUG. It returns a function that writes the reply, because each subcommand has a different
 // reply type.
-func pfDebug(tx *engine.Tx, a PFDebugArgs) (put func(*wire.Writer), err error) {
-	e, s, err := findSketch(tx, a.Key)
+func pfDebug(tx *engine.Tx, args PFDebugArgs) (put func(*wire.Writer), err error) {
+	entry, sketch, err := findSketch(tx, args.Key)
 	switch {
 	case err != nil:
 		return nil, err
-	case e == nil:
+	case entry == nil:
 		return nil, arg.Errf("The specified key does not exist")
 	}
-	sparse := s.IsSparse()
-	switch strings.ToLower(string(a.Subcommand)) {
+	sparse := sketch.IsSparse()
+	switch strings.ToLower(string(args.Subcommand)) {
 	case "encoding":
 		text := "dense"
 		if sparse {
 			text = "sparse"
 		}
-		return func(w *wire.Writer) { w.SimpleString(text) }, tx.EditString(a.Key)
+		return func(w *wire.Writer) { w.SimpleString(text) }, tx.EditString(args.Key)
 	case "decode":
 		if !sparse {
 			return nil, arg.Errf("HLL encoding is not sparse")
 		}
-		text := s.Runs()
-		return func(w *wire.Writer) { w.BulkString(text) }, tx.EditString(a.Key)
+		text := sketch.Runs()
+		return func(w *wire.Writer) { w.BulkString(text) }, tx.EditString(args.Key)
 	case "todense":
-		_, err := makeDense(tx, a.Key, e, s)
+		_, err := makeDense(tx, args.Key, entry, sketch)
 		return func(w *wire.Writer) { reply.Flag.Put(w, sparse) }, err
 	case "getreg":
-		s, err := makeDense(tx, a.Key, e, s)
+		s, err := makeDense(tx, args.Key, entry, sketch)
 		if err != nil {
 			return nil, err
 		}
 		registers := s.Registers()
 		return func(w *wire.Writer) { reply.Ints.Put(w, registers) }, nil
 	}
-	return nil, arg.Errf("Unknown PFDEBUG subcommand '%s'", arg.CString(a.Subcommand, len(a.Subcommand)))
+	return nil, arg.Errf("Unknown PFDEBUG subcommand '%s'", arg.CString(args.Subcommand, len(args.Subcommand)))
 }
 
 func makeDense(tx *engine.Tx, k engine.Key, e *engine.Entry, s hyperloglog.Sketch) (hyperloglog.Sketch, error) {

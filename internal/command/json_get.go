@@ -177,41 +177,41 @@ func selectJSON(root jsondoc.Value, text []byte, legacy bool, b *jsonpath.Budget
 	return jsondoc.ArrayOf(values), nil
 }
 
-func jsonGet(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
-	doc, err := findJSON(tx, a.Key)
+func jsonGet(tx *engine.Tx, args JSONArgs) (res JSONResult, err error) {
+	doc, err := findJSON(tx, args.Key)
 	if doc == nil {
-		return r, err
+		return res, err
 	}
-	paths := a.Values
+	paths := args.Values
 	if len(paths) == 0 {
 		paths = [][]byte{legacyRoot}
 	}
-	r.Exists = true
-	r.format = a.format()
-	r.Items = make([]JSONItem, len(paths))
-	legacy := r.format == formatString && !slices.ContainsFunc(paths, func(p []byte) bool { return !jsonpath.IsLegacy(p) })
+	res.Exists = true
+	res.format = args.format()
+	res.Items = make([]JSONItem, len(paths))
+	legacy := res.format == formatString && !slices.ContainsFunc(paths, func(p []byte) bool { return !jsonpath.IsLegacy(p) })
 	var budget jsonpath.Budget
 	for i, path := range paths {
-		if r.Items[i].Value, err = selectJSON(doc.Root(), path, legacy, &budget); err != nil {
-			return r, err
+		if res.Items[i].Value, err = selectJSON(doc.Root(), path, legacy, &budget); err != nil {
+			return res, err
 		}
 	}
-	result := r.Items[0].Value
+	result := res.Items[0].Value
 	if len(paths) > 1 {
 		names := make([]string, len(paths))
 		values := make([]jsondoc.Value, len(paths))
 		for i, path := range paths {
 			names[i] = string(path)
-			values[i] = r.Items[i].Value
+			values[i] = res.Items[i].Value
 		}
 		result = jsondoc.ObjectOf(names, values)
 	}
 	limit := max(tx.Engine().DefaultBudget(), 2*doc.Bytes()) // the matches may overlap
-	r.Text, r.Exists = a.options.orDefault().Append(make([]byte, 0, min(result.Size()/3, 1<<20)), result, limit)
-	if !r.Exists {
-		return r, errJSONReply
+	res.Text, res.Exists = args.options.orDefault().Append(make([]byte, 0, min(result.Size()/3, 1<<20)), result, limit)
+	if !res.Exists {
+		return res, errJSONReply
 	}
-	return r, nil
+	return res, nil
 }
 
 func putJSONGet(w *wire.Writer, r JSONResult) {
@@ -238,15 +238,15 @@ func (a *JSONArgs) mget(w *arg.Walker) {
 }
 
 // jsonMGet returns null for a key of another type, and for one in which a legacy path has no match.
-func jsonMGet(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
-	r.Exists = true
-	r.Items = make([]JSONItem, len(a.Keys))
+func jsonMGet(tx *engine.Tx, a JSONArgs) (result JSONResult, err error) {
+	result.Exists = true
+	result.Items = make([]JSONItem, len(a.Keys))
 	found := map[*engine.Entry]JSONItem{}
 	var size int64 // a key may be repeated
 	for i, k := range a.Keys {
 		e, err := tx.Lookup(k)
 		if err != nil {
-			return r, err
+			return result, err
 		}
 		if e == nil || e.Kind() != engine.JSON {
 			continue
@@ -255,14 +255,14 @@ func jsonMGet(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
 		if !repeated {
 			v, err := selectJSON(e.JSON().Root(), a.Path, jsonpath.IsLegacy(a.Path), new(jsonpath.Budget))
 			if err == errJSONWork {
-				return r, err
+				return result, err
 			}
 			item = JSONItem{v, err == nil}
 			found[e] = item
 		} else if size += item.Size(); size > tx.Engine().DefaultBudget() {
-			return r, errJSONReply
+			return result, errJSONReply
 		}
-		r.Items[i] = item
+		result.Items[i] = item
 	}
-	return r, nil
+	return result, nil
 }

@@ -46,37 +46,37 @@ type jsonQuery struct {
 	unsuitable    string // completes the error for a match of another type; "" for a WRONGTYPE error
 }
 
-func (q jsonQuery) run(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
-	doc, err := findJSON(tx, a.Key)
+func (q jsonQuery) run(tx *engine.Tx, args JSONArgs) (result JSONResult, err error) {
+	doc, err := findJSON(tx, args.Key)
 	if doc == nil {
-		if err == nil && q.kind != jsondoc.Null && !jsonpath.IsLegacy(a.Path) {
+		if err == nil && q.kind != jsondoc.Null && !jsonpath.IsLegacy(args.Path) {
 			err = errNoDocument
 		}
-		return r, err
+		return result, err
 	}
-	path, err := parseJSONPath(a.Path)
+	path, err := parseJSONPath(args.Path)
 	if err != nil {
-		return r, err
+		return result, err
 	}
 	matches, err := path.Select(doc.Root(), new(jsonpath.Budget))
-	r = JSONResult{Exists: true, legacy: path.Legacy, Items: make([]JSONItem, len(matches))}
+	result = JSONResult{Exists: true, legacy: path.Legacy, Items: make([]JSONItem, len(matches))}
 	for i, m := range matches {
-		r.Items[i] = JSONItem{m.Value, q.kind == jsondoc.Null || m.Kind() == q.kind}
+		result.Items[i] = JSONItem{m.Value, q.kind == jsondoc.Null || m.Kind() == q.kind}
 	}
 	switch {
-	case err != nil || !r.legacy:
-		return r, jsonError(err)
+	case err != nil || !result.legacy:
+		return result, jsonError(err)
 	case len(matches) == 0 && q.nullIfNoMatch:
 		return JSONResult{}, nil
 	case len(matches) == 0:
-		return r, errNoPath(jsonpath.Normalize(a.Path), "")
-	case !r.Items[0].OK && q.unsuitable != "":
-		return r, errNoPath(jsonpath.Normalize(a.Path), q.unsuitable)
-	case !r.Items[0].OK:
-		return r, errJSONType(q.kind.String(), matches[0].Kind().String())
+		return result, errNoPath(jsonpath.Normalize(args.Path), "")
+	case !result.Items[0].OK && q.unsuitable != "":
+		return result, errNoPath(jsonpath.Normalize(args.Path), q.unsuitable)
+	case !result.Items[0].OK:
+		return result, errJSONType(q.kind.String(), matches[0].Kind().String())
 	}
-	r.Items = r.Items[:1]
-	return r, nil
+	result.Items = result.Items[:1]
+	return result, nil
 }
 
 // putJSONTypes writes the reply of JSON.TYPE, which RESP3 wraps in another array.

@@ -114,43 +114,43 @@ func isKind(want jsondoc.Kind) func(jsondoc.Kind) bool {
 	return func(k jsondoc.Kind) bool { return k == want }
 }
 
-// change runs the command c on the matches of a.Path in order. Each sees the changes for the earlier ones.
-func (a *JSONArgs) change(tx *engine.Tx, c jsonChange) (r JSONResult, err error) {
-	p, err := planJSON(tx, a.Key)
-	if err == nil && !p.exists {
+// change applies change to the matches of a.Path in order. Each sees the changes for the earlier ones.
+func (a *JSONArgs) change(tx *engine.Tx, change jsonChange) (result JSONResult, err error) {
+	plan, err := planJSON(tx, a.Key)
+	if err == nil && !plan.exists {
 		err = errNoDocument
 	}
 	if err != nil {
-		return r, err
+		return result, err
 	}
 	path, err := parseJSONPath(a.Path)
 	if err != nil {
-		return r, err
+		return result, err
 	}
-	matches, err := p.locate(&path)
-	r.Exists = true
-	r.legacy = path.Legacy
+	matches, err := plan.locate(&path)
+	result.Exists = true
+	result.legacy = path.Legacy
 	for i := 0; i < len(matches) && err == nil; i++ {
 		m := matches[i]
 		item := JSONItem{}
 		exists := true
 		if i > 0 {
-			m.Value, exists = p.current().Get(m.At)
+			m.Value, exists = plan.current().Get(m.At)
 		}
-		if exists && c.suitable(m.Kind()) {
-			item, err = c.plan(&p, m)
-		} else if r.legacy {
+		if exists && change.suitable(m.Kind()) {
+			item, err = change.plan(&plan, m)
+		} else if result.legacy {
 			continue
 		}
-		r.Items = append(r.Items, item)
+		result.Items = append(result.Items, item)
 	}
 	switch {
 	case err != nil:
-		return r, err
-	case r.legacy && len(r.Items) == 0:
-		return r, errNoPath(jsonpath.Normalize(a.Path), c.unsuitable)
-	case r.legacy:
-		r.Items = r.Items[len(r.Items)-1:]
+		return result, err
+	case result.legacy && len(result.Items) == 0:
+		return result, errNoPath(jsonpath.Normalize(a.Path), change.unsuitable)
+	case result.legacy:
+		result.Items = result.Items[len(result.Items)-1:]
 	}
-	return r, p.commit(tx, c.event)
+	return result, plan.commit(tx, change.event)
 }

@@ -74,7 +74,7 @@ func (a *JSONArgs) store(tx *engine.Tx, name event.Name) (r JSONResult, err erro
 // store plans setting the matches of a path to the value in text, or merging that value into them. If there is no
 // match, it adds a member. It reports whether the condition held and the path led anywhere.
 func (p *jsonPlan) store(tx *engine.Tx, pathText, text []byte, condition uint8, merge bool) (ok bool, err error) {
-	v, err := parseJSON(tx, text)
+	value, err := parseJSON(tx, text)
 	if err != nil {
 		return false, err
 	}
@@ -85,23 +85,23 @@ func (p *jsonPlan) store(tx *engine.Tx, pathText, text []byte, condition uint8, 
 	case !p.exists && !path.IsRoot():
 		return false, errJSONRoot
 	case !p.exists:
-		return true, p.put(nil, v)
+		return true, p.put(nil, value)
 	}
 	matches, err := p.locate(&path)
 	switch {
 	case err != nil, len(matches) == 0 && condition == JSONIfExists:
 		return false, err
 	case len(matches) == 0:
-		return p.addMember(&path, v)
+		return p.addMember(&path, value)
 	case condition == JSONIfMissing && !path.Singular():
 		return false, errJSONStatic
 	case condition == JSONIfMissing:
 		return false, nil
 	case merge:
-		return true, p.merge(matches, v)
+		return true, p.merge(matches, value)
 	}
 	for _, m := range outermost(matches) {
-		if err := p.put(m.At, v); err != nil {
+		if err := p.put(m.At, value); err != nil {
 			return false, err
 		}
 	}
@@ -209,21 +209,21 @@ func compareRemovals(a, b removal) int {
 	return cmp.Compare(a.Name, b.Name)
 }
 
-func jsonDel(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
-	p, err := planJSON(tx, a.Key)
-	if !p.exists {
-		return r, err
+func jsonDel(tx *engine.Tx, a JSONArgs) (result JSONResult, err error) {
+	plan, err := planJSON(tx, a.Key)
+	if !plan.exists {
+		return result, err
 	}
 	path, err := parseJSONPath(a.Path)
 	if err != nil {
-		return r, err
+		return result, err
 	}
-	matches, err := p.locate(&path)
+	matches, err := plan.locate(&path)
 	if len(matches) == 0 {
-		return r, err
+		return result, err
 	}
 	var all []removal
-	remaining := p.root.Len()
+	remaining := plan.root.Len()
 	for _, m := range outermost(matches) {
 		parent, step, _ := m.At.Split()
 		all = append(all, removal{parent, parent.Depth(), step})
@@ -231,21 +231,21 @@ func jsonDel(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
 			remaining--
 		}
 	}
-	r.N = int64(len(all))
+	result.N = int64(len(all))
 	if path.IsRoot() || remaining == 0 { // Redis 8 also deletes a document that becomes empty
-		return r, tx.JSONDelete(a.Key)
+		return result, tx.JSONDelete(a.Key)
 	}
 	for slices.SortFunc(all, compareRemovals); len(all) > 0; {
 		n := 1
 		for n < len(all) && bytes.Equal(all[n].parent, all[0].parent) {
 			n++
 		}
-		if err := p.remove(all[:n]); err != nil {
-			return r, err
+		if err := plan.remove(all[:n]); err != nil {
+			return result, err
 		}
 		all = all[n:]
 	}
-	return r, p.commit(tx, event.JSONDel)
+	return result, plan.commit(tx, event.JSONDel)
 }
 
 // maxCuts is the number of elements that are removed from an array one by one, each moving the later ones.

@@ -152,14 +152,14 @@ func (t *lcsTable) skipsX(i, j int) bool {
 	return t.bits[at/64]>>(at%64)&1 != 0
 }
 
-// trace backtracks from the ends of both strings. It stores the subsequence in r, along with the matches of at
+// trace backtracks from the ends of both strings. It stores the subsequence in result, along with the matches of at
 // least minLen bytes.
-func (t *lcsTable) trace(r *LCSResult, minLen int) {
+func (t *lcsTable) trace(result *LCSResult, minLen int) {
 	var run Match
 	open := false
 	end := func() {
 		if open && run.Len() >= minLen {
-			r.Matches = append(r.Matches, run)
+			result.Matches = append(result.Matches, run)
 		}
 		open = false
 	}
@@ -174,7 +174,7 @@ func (t *lcsTable) trace(r *LCSResult, minLen int) {
 			continue
 		}
 		i, j = i-1, j-1
-		r.Text = append(r.Text, t.x[i])
+		result.Text = append(result.Text, t.x[i])
 		if !open {
 			run = Match{[2]int{i, i}, [2]int{j, j}}
 			open = true
@@ -183,7 +183,7 @@ func (t *lcsTable) trace(r *LCSResult, minLen int) {
 		run.B[0] = j
 	}
 	end()
-	slices.Reverse(r.Text)
+	slices.Reverse(result.Text)
 }
 
 var (

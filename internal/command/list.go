@@ -245,24 +245,24 @@ func listIndex(i int64, n int) (at int, ok bool) {
 type Span struct {
 	list  *list.List
 	first int
-	n     int
+	count int
 }
 
 // A Run is a contiguous part of a Span, with the same lifetime.
 type Run = packed.Run
 
 // Len returns the number of elements in s.
-func (s Span) Len() int { return s.n }
+func (s Span) Len() int { return s.count }
 
 // Runs calls fn for each Run in s, in order. A Run is a batch of consecutive list elements.
 func (s Span) Runs(fn func(Run)) {
-	if s.n > 0 {
-		s.list.Runs(s.first, s.n, fn)
+	if s.count > 0 {
+		s.list.Runs(s.first, s.count, fn)
 	}
 }
 
 var spanReply = reply.Codec[Span]{Get: getSpan, Put: func(w *wire.Writer, s Span) {
-	w.Array(s.n)
+	w.Array(s.count)
 	s.Runs(func(r Run) {
 		data := r.Data
 		for i := range r.Len() {
@@ -306,7 +306,7 @@ func lrange(tx *engine.Tx, a RangeArgs) (Span, error) {
 		return Span{}, err
 	}
 	s := a.span(l)
-	return s, tx.BeginRead(l, s.n)
+	return s, tx.BeginRead(l, s.count)
 }
 
 // AcquireRange is the fast path of LRANGE. The span is valid until the caller releases l. If ok is false, the
@@ -318,7 +318,7 @@ func AcquireRange(ctx context.Context, e *engine.Engine, k *engine.Key, first, l
 	}
 	a := RangeArgs{Start: first, Stop: last}
 	s = a.span(obj.(*list.List))
-	if engine.IsLargeRead(obj, s.n) {
+	if engine.IsLargeRead(obj, s.count) {
 		l.Cancel()
 		return Span{}, l, false
 	}

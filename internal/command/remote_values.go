@@ -122,7 +122,7 @@ func getMaybeInt(v reply.Value) MaybeInt { return MaybeInt{v.N, v.NotNull()} }
 func getSpan(v reply.Value) Span {
 	l := list.New()
 	l.PushAll(true, reply.Bulks.Get(v), list.DefaultLimits())
-	return Span{list: l, n: len(v.Elems)}
+	return Span{list: l, count: len(v.Elems)}
 }
 
 // remote runs one step of a scan on a remote server. It implements NOVALUES locally, because servers before Redis

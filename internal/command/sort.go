@@ -125,30 +125,30 @@ func tooLargeToStore(tx *engine.Tx, rows [][]byte) bool {
 
 // A sortItem is an element and its sort key.
 type sortItem struct {
-	v    []byte
-	text []byte
-	num  float64
+	value []byte
+	text  []byte
+	num   float64
 }
 
-func sortOp(tx *engine.Tx, a SortArgs) ([][]byte, error) {
-	e, err := tx.Lookup(a.Key)
+func sortOp(tx *engine.Tx, args SortArgs) ([][]byte, error) {
+	e, err := tx.Lookup(args.Key)
 	if err != nil {
 		return nil, err
 	}
-	items, err := a.elements(e)
+	items, err := args.elements(e)
 	if err != nil {
 		return nil, err
 	}
-	if a.sorts() {
-		if err := a.loadWeights(tx, items); err != nil {
+	if args.sorts() {
+		if err := args.loadWeights(tx, items); err != nil {
 			return nil, err
 		}
-		slices.SortStableFunc(items, a.compare)
-		skip, n := a.window(len(items))
+		slices.SortStableFunc(items, args.compare)
+		skip, n := args.window(len(items))
 		items = items[skip : skip+n]
 	}
-	rows, err := a.fetch(tx, items)
-	if err != nil || !a.HasDst {
+	rows, err := args.fetch(tx, items)
+	if err != nil || !args.HasDst {
 		return rows, err
 	}
 	if tooLargeToStore(tx, rows) {
@@ -159,7 +159,7 @@ func sortOp(tx *engine.Tx, a SortArgs) ([][]byte, error) {
 		l.Push(true, r)
 	}
 	l.AfterAdd(tx.Limits().List)
-	return rows, tx.As(event.SortStore).Replace(a.Dst, engine.List, l, 0)
+	return rows, tx.As(event.SortStore).Replace(args.Dst, engine.List, l, 0)
 }
 
 // sorts reports whether the elements must be sorted. A BY pattern without "*" disables sorting.
@@ -194,7 +194,7 @@ func (a *SortArgs) elements(e *engine.Entry) (items []sortItem, err error) {
 	items = make([]sortItem, 0, n)
 	back := a.Desc && (kind == engine.ZSet || !a.sorts()) // DESC also reverses an unsorted list
 	eachElement(e, skip, back, func(v []byte) bool {
-		items = append(items, sortItem{v: bytes.Clone(nonNil(v))})
+		items = append(items, sortItem{value: bytes.Clone(nonNil(v))})
 		return len(items) < n
 	})
 	return items, nil
@@ -224,10 +224,10 @@ func eachElement(e *engine.Entry, skip int, back bool, fn func(v []byte) bool) {
 // that the pattern selects for it. Unless ALPHA is set, loadWeights returns an error if a weight is not a number.
 func (a *SortArgs) loadWeights(tx *engine.Tx, items []sortItem) (bad error) {
 	for i := range items {
-		by := items[i].v
+		by := items[i].value
 		if a.HasBy {
 			var err error
-			if by, err = lookupPattern(tx, a.Key.DB, a.By, items[i].v); err != nil {
+			if by, err = lookupPattern(tx, a.Key.DB, a.By, items[i].value); err != nil {
 				return err
 			}
 		}
@@ -258,7 +258,7 @@ func (a *SortArgs) compare(x, y sortItem) (n int) {
 	case x.num > y.num:
 		n = 1
 	default:
-		n = bytes.Compare(x.v, y.v)
+		n = bytes.Compare(x.value, y.value)
 	}
 	if a.Desc {
 		return -n
@@ -303,10 +303,10 @@ func (a *SortArgs) fetch(tx *engine.Tx, items []sortItem) ([][]byte, error) {
 	rows := make([][]byte, 0, len(items)*max(len(a.Get), 1))
 	for _, it := range items {
 		if len(a.Get) == 0 {
-			rows = append(rows, it.v)
+			rows = append(rows, it.value)
 		}
 		for _, pattern := range a.Get {
-			v, err := lookupPattern(tx, a.Key.DB, pattern, it.v)
+			v, err := lookupPattern(tx, a.Key.DB, pattern, it.value)
 			if err != nil {
 				return nil, err
 			}

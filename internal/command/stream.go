@@ -157,46 +157,46 @@ var XAdd = withFastReply(define(Info{Name: "xadd", Group: "stream", Since: "5.0.
 	Summary: "Appends an entry to a stream, which is created if needed."},
 	(*XAddArgs).walk, xadd, &maybeID), xaddFast)
 
-func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
-	if a.idempotent() && a.auto != autoAll && !tx.Replaying() {
-		return r, errIdempotentID
+func xadd(tx *engine.Tx, args XAddArgs) (result MaybeID, err error) {
+	if args.idempotent() && args.auto != autoAll && !tx.Replaying() {
+		return result, errIdempotentID
 	}
-	s, err := findStream(tx, a.Key)
-	if err != nil || s == nil && a.NoMkStream {
-		return r, err
+	s, err := findStream(tx, args.Key)
+	if err != nil || s == nil && args.NoMkStream {
+		return result, err
 	}
-	if a.idempotent() {
-		r.ID, r.OK, err = a.findRetry(tx, s)
-		if r.OK || err != nil {
-			return r, err
+	if args.idempotent() {
+		result.ID, result.OK, err = args.findRetry(tx, s)
+		if result.OK || err != nil {
+			return result, err
 		}
 	}
 	last := stream.ID{}
 	if s != nil {
 		last = s.State().Last
 	}
-	if r.ID, err = a.nextID(tx.Wall, last); err != nil {
-		return r, err
+	if result.ID, err = args.nextID(tx.Wall, last); err != nil {
+		return result, err
 	}
-	if a.tooLarge() {
-		return r, errEntryLarge
+	if args.tooLarge() {
+		return result, errEntryLarge
 	}
-	if err := tx.StreamAdd(a.Key, r.ID, a.Pairs...); err != nil {
-		return r, err
+	if err := tx.StreamAdd(args.Key, result.ID, args.Pairs...); err != nil {
+		return result, err
 	}
-	r.OK = true
-	if a.idempotent() {
-		err = remember(tx, a.Key, a.Producer, a.IID, r.ID)
+	result.OK = true
+	if args.idempotent() {
+		err = remember(tx, args.Key, args.Producer, args.IID, result.ID)
 	}
-	if err == nil && (a.ByLen || a.ByID) {
-		e, err := tx.LookupNoEffects(a.Key)
+	if err == nil && (args.ByLen || args.ByID) {
+		e, err := tx.LookupNoEffects(args.Key)
 		if err != nil {
-			return r, err
+			return result, err
 		}
-		_, err = a.run(tx, a.Key, e.Stream())
-		return r, err
+		_, err = args.run(tx, args.Key, e.Stream())
+		return result, err
 	}
-	return r, err
+	return result, err
 }
 
 // xaddFast is the fast path of XADD, for an existing stream and no options for trimming or idempotence.

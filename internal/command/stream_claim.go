@@ -198,49 +198,49 @@ var XClaim = define(Info{Name: "xclaim", Group: "stream", Since: "5.0.0", Flags:
 	Summary: "Transfers pending entries of a group to another consumer."},
 	(*XClaimArgs).walk, xclaim, &reply.Codec[Claimed]{Put: func(w *wire.Writer, r Claimed) { r.put(w) }})
 
-func xclaim(tx *engine.Tx, a XClaimArgs) (r Claimed, err error) {
-	s, g, err := findReadGroup(tx, a.Key, a.Group, "")
+func xclaim(tx *engine.Tx, args XClaimArgs) (result Claimed, err error) {
+	strm, group, err := findReadGroup(tx, args.Key, args.Group, "")
 	if err == nil {
-		err = a.argErr
+		err = args.argErr
 	}
 	if err != nil {
-		return r, err
+		return result, err
 	}
-	if tx.Replaying() && string(a.Consumer) == stream.StandInConsumer && a.HasTime && a.Time == 0 {
-		return r, releaseStandIn(tx, &a)
+	if tx.Replaying() && string(args.Consumer) == stream.StandInConsumer && args.HasTime && args.Time == 0 {
+		return result, releaseStandIn(tx, &args)
 	}
 	taken := map[stream.ID]stream.Pending{} // an ID may be repeated
-	for _, id := range a.ids {
+	for _, id := range args.ids {
 		p, had := taken[id]
 		if !had {
-			p, had = g.Find(id)
+			p, had = group.Find(id)
 		}
-		if !hasEntry(s, id) {
+		if !hasEntry(strm, id) {
 			if had {
-				r.Deleted = append(r.Deleted, id)
+				result.Deleted = append(result.Deleted, id)
 			}
 			continue
 		}
-		if !a.canClaim(tx, g, p, had) {
+		if !args.canClaim(tx, group, p, had) {
 			continue
 		}
 		if !had {
 			p = stream.Pending{ID: id, Count: 1}
 		}
-		p.Time = a.deliveryTime(tx.Wall())
-		a.claim(&r, s, p)
-		given := &r.delivered[len(r.delivered)-1]
-		if a.HasCount && a.Count >= 0 {
-			given.Count = a.Count
+		p.Time = args.deliveryTime(tx.Wall())
+		args.claim(&result, strm, p)
+		given := &result.delivered[len(result.delivered)-1]
+		if args.HasCount && args.Count >= 0 {
+			given.Count = args.Count
 		}
 		taken[id] = *given
 	}
-	last := g.Last
-	read := g.Read
-	if err := a.apply(tx, g, &r); err != nil || !last.Before(a.last) {
-		return r, err
+	last := group.Last
+	read := group.Read
+	if err := args.apply(tx, group, &result); err != nil || !last.Before(args.last) {
+		return result, err
 	}
-	return r, tx.StreamGroup(a.Key, a.Group, a.last, read)
+	return result, tx.StreamGroup(args.Key, args.Group, args.last, read)
 }
 
 // canClaim reports whether the consumer may claim entry p. An entry that is not pending can be claimed only with
@@ -312,31 +312,31 @@ var XAutoClaim = define(Info{Name: "xautoclaim", Group: "stream", Since: "6.2.0"
 		}
 	}})
 
-func xautoclaim(tx *engine.Tx, a XAutoClaimArgs) (r Claimed, err error) {
-	s, g, err := findReadGroup(tx, a.Key, a.Group, "")
+func xautoclaim(tx *engine.Tx, args XAutoClaimArgs) (result Claimed, err error) {
+	s, group, err := findReadGroup(tx, args.Key, args.Group, "")
 	if err != nil {
-		return r, err
+		return result, err
 	}
 	limit := int64(100)
-	if a.HasCount {
-		limit = a.Count
+	if args.HasCount {
+		limit = args.Count
 	}
-	left := cmp.Or(a.MaxScanned, 10*limit)
-	g.Each(a.start, func(p stream.Pending) bool {
-		if left == 0 || int64(len(r.Entries)+len(r.Deleted)) == limit {
-			r.Next = p.ID
+	left := cmp.Or(args.MaxScanned, 10*limit)
+	group.Each(args.start, func(p stream.Pending) bool {
+		if left == 0 || int64(len(result.Entries)+len(result.Deleted)) == limit {
+			result.Next = p.ID
 			return false
 		}
 		left--
 		switch {
 		case !hasEntry(s, p.ID):
-			r.Deleted = append(r.Deleted, p.ID)
-		case !isIdle(tx, p, a.MinIdle), a.MaxDeliveries > 0 && p.Count >= a.MaxDeliveries:
+			result.Deleted = append(result.Deleted, p.ID)
+		case !isIdle(tx, p, args.MinIdle), args.MaxDeliveries > 0 && p.Count >= args.MaxDeliveries:
 		default:
 			p.Time = tx.Wall()
-			a.claim(&r, s, p)
+			args.claim(&result, s, p)
 		}
 		return true
 	})
-	return r, a.apply(tx, g, &r)
+	return result, args.apply(tx, group, &result)
 }

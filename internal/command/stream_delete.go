@@ -121,19 +121,19 @@ var XDelEx = define(Info{Name: "xdelex", Group: "stream", Since: "8.2.0", Flags:
 	Summary: "Deletes entries of a stream, with a choice of how to treat the groups that refer to them."},
 	(*XDelExArgs).walk, xdelex, &reply.Ints)
 
-func xdelex(tx *engine.Tx, a XDelExArgs) ([]int64, error) {
-	s, results, err := a.lookup(tx)
+func xdelex(tx *engine.Tx, args XDelExArgs) ([]int64, error) {
+	s, results, err := args.lookup(tx)
 	if s == nil || err != nil {
 		return results, err
 	}
-	ids, err := parseIDs(a.IDs)
+	ids, err := parseIDs(args.IDs)
 	if err != nil {
 		return nil, err
 	}
 	var deleted []stream.ID
 	seen := make(map[stream.ID]bool, len(ids))
 	for i, id := range ids {
-		if a.Refs == refsAcked && s.Referenced(id, nil) {
+		if args.Refs == refsAcked && s.Referenced(id, nil) {
 			results[i] = entryReferenced
 		} else if !seen[id] && hasEntry(s, id) {
 			results[i] = entryDeleted
@@ -141,12 +141,12 @@ func xdelex(tx *engine.Tx, a XDelExArgs) ([]int64, error) {
 			deleted = append(deleted, id)
 		}
 	}
-	if a.Refs == refsDelete {
-		if err := acknowledgeInAllGroups(tx, a.Key, s, ids); err != nil {
+	if args.Refs == refsDelete {
+		if err := acknowledgeInAllGroups(tx, args.Key, s, ids); err != nil {
 			return nil, err
 		}
 	}
-	_, err = tx.StreamDelete(a.Key, deleted...)
+	_, err = tx.StreamDelete(args.Key, deleted...)
 	return results, err
 }
 
@@ -155,22 +155,22 @@ var XAckDel = define(Info{Name: "xackdel", Group: "stream", Since: "8.2.0", Flag
 	Summary: "Acknowledges pending entries of a consumer group, and deletes them from the stream."},
 	(*XDelExArgs).walkAck, xackdel, &reply.Ints)
 
-func xackdel(tx *engine.Tx, a XDelExArgs) ([]int64, error) {
-	s, results, err := a.lookup(tx)
-	if s == nil || err != nil || s.Group(a.Group) == nil {
+func xackdel(tx *engine.Tx, args XDelExArgs) ([]int64, error) {
+	s, results, err := args.lookup(tx)
+	if s == nil || err != nil || s.Group(args.Group) == nil {
 		return results, err
 	}
-	ids, err := parseIDs(a.IDs)
+	ids, err := parseIDs(args.IDs)
 	if err != nil {
 		return nil, err
 	}
 	var deleted []stream.ID
-	g := s.Group(a.Group)
+	g := s.Group(args.Group)
 	seen := make(map[stream.ID]bool, len(ids))
 	for i, id := range ids {
 		switch _, pending := g.Find(id); {
 		case !pending || seen[id]:
-		case a.Refs == refsAcked && s.Referenced(id, g):
+		case args.Refs == refsAcked && s.Referenced(id, g):
 			results[i] = entryReferenced
 		default:
 			results[i] = entryDeleted
@@ -179,13 +179,13 @@ func xackdel(tx *engine.Tx, a XDelExArgs) ([]int64, error) {
 		seen[id] = true
 	}
 	tx.ForEdit()
-	if a.Refs == refsDelete {
-		err = acknowledgeInAllGroups(tx, a.Key, s, deleted)
+	if args.Refs == refsDelete {
+		err = acknowledgeInAllGroups(tx, args.Key, s, deleted)
 	} else {
-		_, err = tx.StreamAcknowledge(a.Key, a.Group, ids...)
+		_, err = tx.StreamAcknowledge(args.Key, args.Group, ids...)
 	}
 	if err == nil {
-		_, err = tx.StreamDelete(a.Key, deleted...)
+		_, err = tx.StreamDelete(args.Key, deleted...)
 	}
 	return results, err
 }

@@ -11,8 +11,8 @@ import (
 
 // claimIdle delivers to the consumer the group's pending entries that have been idle for a.MinIdle, longest first. It
 // returns the entries, and their states before this delivery.
-func (a *XReadGroupArgs) claimIdle(tx *engine.Tx, k engine.Key, s *stream.Stream) (found Entries, was []PendingEntry, err error) {
-	g, err := tx.StreamIndexByTime(k, a.Group)
+func (a *XReadGroupArgs) claimIdle(tx *engine.Tx, key engine.Key, s *stream.Stream) (found Entries, was []PendingEntry, err error) {
+	g, err := tx.StreamIndexByTime(key, a.Group)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -33,10 +33,10 @@ func (a *XReadGroupArgs) claimIdle(tx *engine.Tx, k engine.Key, s *stream.Stream
 	if len(given) == 0 {
 		return nil, nil, nil
 	}
-	if err := touchConsumer(tx, k, a.Group, g, a.Consumer, true); err != nil {
+	if err := touchConsumer(tx, key, a.Group, g, a.Consumer, true); err != nil {
 		return nil, nil, err
 	}
-	return found, was, tx.StreamDeliver(k, a.Group, a.Consumer, given...)
+	return found, was, tx.StreamDeliver(key, a.Group, a.Consumer, given...)
 }
 
 // minClaimRetry is the shortest time, in milliseconds, after which a blocked read looks again at a group that had no

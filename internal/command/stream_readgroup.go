@@ -105,17 +105,17 @@ var XReadGroup = withBlocking(define(Info{Name: "xreadgroup", Group: "stream", S
 	Summary: "Delivers stream entries to a consumer of a group; optionally blocks until there are any."},
 	(*XReadGroupArgs).walk, xreadgroup, &streamsReply), (*XReadGroupArgs).waitFor)
 
-func xreadgroup(tx *engine.Tx, a XReadGroupArgs) (all []StreamRead, err error) {
-	from := make([]stream.ID, len(a.Keys))
-	for i := range a.Keys {
-		if from[i], err = a.startAfter(tx, i); err != nil {
+func xreadgroup(tx *engine.Tx, args XReadGroupArgs) (all []StreamRead, err error) {
+	from := make([]stream.ID, len(args.Keys))
+	for i := range args.Keys {
+		if from[i], err = args.startAfter(tx, i); err != nil {
 			return nil, err
 		}
 	}
-	if err := a.checkRepeats(tx); err != nil {
+	if err := args.checkRepeats(tx); err != nil {
 		return nil, err
 	}
-	for i, k := range a.Keys {
+	for i, k := range args.Keys {
 		tx.ForRead()
 		s, err := findStream(tx, k) // a second lookup, so that the hit count matches Redis
 		if err != nil {
@@ -124,19 +124,19 @@ func xreadgroup(tx *engine.Tx, a XReadGroupArgs) (all []StreamRead, err error) {
 		tx.ForEdit()
 		r := StreamRead{Key: k.B, KeyIndex: i}
 		if from[i] == stream.Max {
-			err = a.readUnowned(tx, k, s, &r)
+			err = args.readUnowned(tx, k, s, &r)
 		} else {
-			r.Entries, err = a.readPending(tx, k, s, from[i])
+			r.Entries, err = args.readPending(tx, k, s, from[i])
 		}
 		if err != nil {
 			return nil, err
 		}
 		if r.Entries != nil {
-			r.Deliveries = a.deliveries(s, r.Entries)
+			r.Deliveries = args.deliveries(s, r.Entries)
 			all = append(all, r)
 		}
 	}
-	if len(all) == 0 && a.HasBlock {
+	if len(all) == 0 && args.HasBlock {
 		return nil, engine.ErrEmpty
 	}
 	return all, nil
@@ -190,7 +190,7 @@ func (a *XReadGroupArgs) readUnowned(tx *engine.Tx, k engine.Key, s *stream.Stre
 
 // readNew delivers to the consumer up to limit entries of s that its group has not read yet, and returns them. A
 // limit of 0 means no limit. It returns nil if there are none.
-func (a *XReadGroupArgs) readNew(tx *engine.Tx, k engine.Key, s *stream.Stream, limit int64) (found Entries, err error) {
+func (a *XReadGroupArgs) readNew(tx *engine.Tx, key engine.Key, s *stream.Stream, limit int64) (found Entries, err error) {
 	g := s.Group(a.Group)
 	if a.Redeliver {
 		if c := g.Consumer([]byte(ReleasedConsumer)); c != nil && c.Pending() > 0 {
@@ -203,10 +203,10 @@ func (a *XReadGroupArgs) readNew(tx *engine.Tx, k engine.Key, s *stream.Stream, 
 		found = entriesFrom(s, first, limit)
 	}
 	if len(found) == 0 {
-		return nil, pollConsumer(tx, k, a.Group, g, a.Consumer)
+		return nil, pollConsumer(tx, key, a.Group, g, a.Consumer)
 	}
 	if g.Consumer(a.Consumer) == nil {
-		if err := touchConsumer(tx, k, a.Group, g, a.Consumer, false); err != nil {
+		if err := touchConsumer(tx, key, a.Group, g, a.Consumer, false); err != nil {
 			return nil, err
 		}
 	}
@@ -218,12 +218,12 @@ func (a *XReadGroupArgs) readNew(tx *engine.Tx, k engine.Key, s *stream.Stream, 
 			ids = append(ids, last)
 		}
 	}
-	return found, tx.StreamDeliverNew(k, a.Group, a.Consumer, engine.Delivery{Last: last, Read: read, Time: tx.Wall(), Entries: ids})
+	return found, tx.StreamDeliverNew(key, a.Group, a.Consumer, engine.Delivery{Last: last, Read: read, Time: tx.Wall(), Entries: ids})
 }
 
 // readPending redelivers the consumer's pending entries with IDs greater than the given one, and returns them.
 // Entries that were deleted from the stream have no fields.
-func (a *XReadGroupArgs) readPending(tx *engine.Tx, k engine.Key, s *stream.Stream, from stream.ID) (Entries, error) {
+func (a *XReadGroupArgs) readPending(tx *engine.Tx, key engine.Key, s *stream.Stream, from stream.ID) (Entries, error) {
 	g := s.Group(a.Group)
 	found := Entries{}
 	var given []stream.Pending
@@ -245,12 +245,12 @@ func (a *XReadGroupArgs) readPending(tx *engine.Tx, k engine.Key, s *stream.Stre
 		})
 	}
 	if len(given) == 0 {
-		return found, pollConsumer(tx, k, a.Group, g, a.Consumer)
+		return found, pollConsumer(tx, key, a.Group, g, a.Consumer)
 	}
-	if err := touchConsumer(tx, k, a.Group, g, a.Consumer, false); err != nil {
+	if err := touchConsumer(tx, key, a.Group, g, a.Consumer, false); err != nil {
 		return nil, err
 	}
-	return found, tx.StreamDeliver(k, a.Group, a.Consumer, given...)
+	return found, tx.StreamDeliver(key, a.Group, a.Consumer, given...)
 }
 
 // checkNewConsumer returns engine.ErrNoMemory if the consumer does not exist and the store is far over MaxMemory.

@@ -163,35 +163,35 @@ func setReply(a *SetArgs) *reply.Codec[SetResult] {
 	return &setDone
 }
 
-func setString(tx *engine.Tx, a SetArgs) (r SetResult, err error) {
-	deadline, err := a.TTL.keyDeadline(tx, "set")
+func setString(tx *engine.Tx, args SetArgs) (result SetResult, err error) {
+	deadline, err := args.TTL.keyDeadline(tx, "set")
 	if err != nil {
-		return r, err
+		return result, err
 	}
-	if a.Get {
+	if args.Get {
 		tx.ForRead()
-		if r.Old, err = oldValue(tx, a.Key); err != nil {
-			return r, err
+		if result.Old, err = oldValue(tx, args.Key); err != nil {
+			return result, err
 		}
 		tx.ForWrite() // Redis counts only the first lookup as a read
 	}
-	if a.Cond != Always || a.TTL.Unit == Keep {
-		e, err := tx.Lookup(a.Key)
+	if args.Cond != Always || args.TTL.Unit == Keep {
+		e, err := tx.Lookup(args.Key)
 		if err != nil {
-			return r, err
+			return result, err
 		}
-		if ok, err := a.Cond.holds(e, a.Match); !ok {
-			return r, err
+		if ok, err := args.Cond.holds(e, args.Match); !ok {
+			return result, err
 		}
-		if a.TTL.Unit == Keep && e != nil {
+		if args.TTL.Unit == Keep && e != nil {
 			deadline = e.Deadline()
 		}
 	}
-	r.Written = true
-	if a.TTL.Unit == Keep {
+	result.Written = true
+	if args.TTL.Unit == Keep {
 		tx.As(event.Set) // emit no expire event, because the TTL is unchanged
 	}
-	return r, tx.PutString(a.Key, a.Value, deadline)
+	return result, tx.PutString(args.Key, args.Value, deadline)
 }
 
 // oldValue returns a copy of the string at k for SET's GET option. The copy is needed because SET may overwrite the

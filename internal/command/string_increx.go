@@ -116,20 +116,20 @@ var (
 // ok is false and r holds the old number.
 type boundedAdd func(old []byte) (r IncrExResult, ok bool, err error)
 
-func incrEx(tx *engine.Tx, a IncrExArgs) (IncrExResult, error) {
-	newAdd := a.intAdd
-	if a.ByFloat {
-		newAdd = a.floatAdd
+func incrEx(tx *engine.Tx, args IncrExArgs) (IncrExResult, error) {
+	newAdd := args.intAdd
+	if args.ByFloat {
+		newAdd = args.floatAdd
 	}
 	add, err := newAdd()
-	if err == nil && a.OnlyNewTTL && a.TTL.Unit == NoTTL {
+	if err == nil && args.OnlyNewTTL && args.TTL.Unit == NoTTL {
 		err = errNoExpiration
 	}
-	deadline, errTTL := a.TTL.keyDeadline(tx, "increx")
-	if err = cmp.Or(err, a.argErr, errTTL); err != nil {
+	deadline, errTTL := args.TTL.keyDeadline(tx, "increx")
+	if err = cmp.Or(err, args.argErr, errTTL); err != nil {
 		return IncrExResult{}, err
 	}
-	e, err := tx.LookupAs(a.Key, engine.String)
+	e, err := tx.LookupAs(args.Key, engine.String)
 	if err != nil {
 		return IncrExResult{}, err
 	}
@@ -143,7 +143,7 @@ func incrEx(tx *engine.Tx, a IncrExArgs) (IncrExResult, error) {
 	if !ok {
 		return r, err
 	}
-	return r, a.store(tx, r.Value, oldDeadline, deadline)
+	return r, args.store(tx, r.Value, oldDeadline, deadline)
 }
 
 // store writes the new value of the key, whose expiration time was oldDeadline, and applies the expiration option.

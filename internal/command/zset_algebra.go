@@ -83,7 +83,7 @@ func (a *ZAlgebraArgs) weights(w *arg.Walker) {
 type source struct {
 	each   func(fn func(member []byte, score float64) bool)
 	score  func(member []byte) (float64, bool)
-	n      int
+	count  int
 	weight float64
 }
 
@@ -127,7 +127,7 @@ func findSources(tx *engine.Tx, keys []engine.Key) ([]source, error) {
 			return nil, err
 		}
 		list[i].weight = 1
-		if e != nil && (largest == nil || list[i].n > largest.Len()) {
+		if e != nil && (largest == nil || list[i].count > largest.Len()) {
 			largest = e.Collection()
 		}
 	}
@@ -137,33 +137,33 @@ func findSources(tx *engine.Tx, keys []engine.Key) ([]source, error) {
 	return list, tx.BeginRead(largest, largest.Len())
 }
 
-func newSource(e *engine.Entry) (source, error) {
+func newSource(entry *engine.Entry) (source, error) {
 	switch {
-	case e == nil:
+	case entry == nil:
 		return source{
 			each:  func(func([]byte, float64) bool) {},
 			score: func([]byte) (float64, bool) { return 0, false },
 		}, nil
-	case e.Kind() == engine.Set:
-		s := e.Set()
+	case entry.Kind() == engine.Set:
+		s := entry.Set()
 		return source{
-			n: s.Len(),
+			count: s.Len(),
 			each: func(fn func([]byte, float64) bool) {
 				s.Each(func(m []byte) bool { return fn(m, 1) })
 			},
 			score: func(m []byte) (float64, bool) { return 1, s.Contains(m) },
 		}, nil
-	case e.Kind() == engine.ZSet:
-		z := e.ZSet()
+	case entry.Kind() == engine.ZSet:
+		z := entry.ZSet()
 		return source{
-			n: z.Len(),
+			count: z.Len(),
 			each: func(fn func([]byte, float64) bool) {
 				z.Each(0, true, func(e zset.Entry) bool { return fn(e.Member, e.Score) })
 			},
 			score: z.Score,
 		}, nil
 	}
-	return source{}, engine.WrongType(e, engine.Set, engine.ZSet)
+	return source{}, engine.WrongType(entry, engine.Set, engine.ZSet)
 }
 
 // weighted returns score times the source's weight. Infinity times zero is zero.
@@ -196,7 +196,7 @@ var unpacked = zset.Limits{}
 
 // sortBySize sorts the sources by ascending size, which is the order in which Redis sums scores.
 func sortBySize(list []source) {
-	slices.SortStableFunc(list, func(x, y source) int { return cmp.Compare(x.n, y.n) })
+	slices.SortStableFunc(list, func(x, y source) int { return cmp.Compare(x.count, y.count) })
 }
 
 func zunion(a *ZAlgebraArgs, list []source) *zset.ZSet {
@@ -245,9 +245,9 @@ func zdiff(a *ZAlgebraArgs, list []source) *zset.ZSet {
 	others := list[1:]
 	total := 0
 	for i := range others {
-		total += others[i].n
+		total += others[i].count
 	}
-	if worthMerging(list[0].n, len(others), total) {
+	if worthMerging(list[0].count, len(others), total) {
 		others = []source{{score: zunion(a, others).Score}}
 	}
 	list[0].each(func(m []byte, score float64) bool {

@@ -26,29 +26,29 @@ type LexBound struct {
 func (a *ZRangeArgs) SetRanks(first, last int64) {
 	a.By = ByRank
 	a.parsed = true
-	a.r.first = first
-	a.r.last = last
+	a.bounds.first = first
+	a.bounds.last = last
 }
 
 // SetScores selects a range of scores. lo is the lower bound even if a.Rev is set.
 func (a *ZRangeArgs) SetScores(lo, hi ScoreBound) {
 	a.By = ByScore
 	a.parsed = true
-	a.r.score = [2]ScoreBound{lo, hi}
+	a.bounds.score = [2]ScoreBound{lo, hi}
 }
 
 // SetLex selects a lexicographical range. lo is the lower bound even if a.Rev is set.
 func (a *ZRangeArgs) SetLex(lo, hi LexBound) {
 	a.By = ByLex
 	a.parsed = true
-	a.r.lex = [2]LexBound{lo, hi}
+	a.bounds.lex = [2]LexBound{lo, hi}
 }
 
 // SetAfter selects the n members that sort after (score, member), or before it if a.Rev is set. Iterators use it to
 // resume regardless of concurrent insertions and removals. It has no equivalent in Redis's syntax.
 func (a *ZRangeArgs) SetAfter(score float64, member []byte, n int64) {
 	a.By = byCursor
-	a.r.cursor = Scored{score, member}
+	a.bounds.cursor = Scored{score, member}
 	a.HasLimit = true
 	a.Count = n
 }
@@ -63,20 +63,20 @@ func (a *ZRangeArgs) parseBounds() error {
 	var ok, ok2 bool
 	switch a.By {
 	case ByRank:
-		a.r.first, ok = arg.ParseInt(lo)
-		a.r.last, ok2 = arg.ParseInt(hi)
+		a.bounds.first, ok = arg.ParseInt(lo)
+		a.bounds.last, ok2 = arg.ParseInt(hi)
 		if !ok || !ok2 {
 			return arg.ErrNotInt
 		}
 	case ByScore:
-		a.r.score[0], ok = parseScore(lo)
-		a.r.score[1], ok2 = parseScore(hi)
+		a.bounds.score[0], ok = parseScore(lo)
+		a.bounds.score[1], ok2 = parseScore(hi)
 		if !ok || !ok2 {
 			return arg.Errf("min or max is not a float")
 		}
 	default:
-		a.r.lex[0], ok = parseLex(lo)
-		a.r.lex[1], ok2 = parseLex(hi)
+		a.bounds.lex[0], ok = parseLex(lo)
+		a.bounds.lex[1], ok2 = parseLex(hi)
 		if !ok || !ok2 {
 			return arg.Errf("min or max not valid string range item")
 		}
@@ -89,14 +89,14 @@ func (a *ZRangeArgs) formatBounds() {
 	var lo, hi []byte
 	switch a.By {
 	case ByRank:
-		lo = strconv.AppendInt(nil, a.r.first, 10)
-		hi = strconv.AppendInt(nil, a.r.last, 10)
+		lo = strconv.AppendInt(nil, a.bounds.first, 10)
+		hi = strconv.AppendInt(nil, a.bounds.last, 10)
 	case ByScore:
-		lo = a.r.score[0].text()
-		hi = a.r.score[1].text()
+		lo = a.bounds.score[0].text()
+		hi = a.bounds.score[1].text()
 	default:
-		lo = a.r.lex[0].text()
-		hi = a.r.lex[1].text()
+		lo = a.bounds.lex[0].text()
+		hi = a.bounds.lex[1].text()
 	}
 	if a.Rev && a.By != ByRank {
 		lo, hi = hi, lo
@@ -150,10 +150,10 @@ func (a *ZRangeArgs) ranks(z *zset.ZSet) (first, last int) {
 	case ByRank:
 		return a.byRank(z.Len())
 	case ByScore:
-		lo, hi := a.r.score[0], a.r.score[1]
+		lo, hi := a.bounds.score[0], a.bounds.score[1]
 		return z.CountBelow(lo.F, lo.Open), z.CountBelow(hi.F, !hi.Open) - 1
 	case byCursor:
-		p := a.r.cursor
+		p := a.bounds.cursor
 		if a.Rev {
 			return 0, z.CountBefore(p.Score, p.Member, false) - 1
 		}

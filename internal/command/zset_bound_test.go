@@ -26,7 +26,7 @@ func TestBoundsEncodeAsTheyDecode(t *testing.T) {
 				var got ZRangeArgs
 				c := call{&ZRange.untyped.argsType, &got}
 				require.NoError(t, c.Decode(new(arg.Walker), argv, 0))
-				require.Equal(t, a.r, got.r)
+				require.Equal(t, a.bounds, got.bounds)
 				require.Equal(t, a.By, got.By)
 				require.Equal(t, rev, got.Rev)
 			})

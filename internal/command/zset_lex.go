@@ -11,8 +11,8 @@ import (
 // range is empty, first > last. Such a range is well defined only if all scores are equal. If they are not, Redis
 // still returns some members instead of an error, and byLex imitates its choice.
 func (a *ZRangeArgs) byLex(z *zset.ZSet) (first, last int) {
-	lo := a.r.lex[0]
-	hi := a.r.lex[1]
+	lo := a.bounds.lex[0]
+	hi := a.bounds.lex[1]
 	n := z.Len()
 	switch {
 	case n == 0 || lo.Inf == 0 && hi.Inf == 0 && crossed(lo, hi):
@@ -38,8 +38,8 @@ func crossed(lo, hi LexBound) bool {
 // without checking those members, and stops at the first member past the range.
 func (a *ZRangeArgs) walkLex(z *zset.ZSet) (first, last int) {
 	n := z.Len()
-	before := func(i int) bool { return a.r.lex[0].above(z.ByRank(i).Member) }
-	after := func(i int) bool { return a.r.lex[1].under(z.ByRank(i).Member) }
+	before := func(i int) bool { return a.bounds.lex[0].above(z.ByRank(i).Member) }
+	after := func(i int) bool { return a.bounds.lex[1].under(z.ByRank(i).Member) }
 	if before(n-1) || after(0) {
 		return 0, -1
 	}

@@ -34,8 +34,8 @@ type ZRangeArgs struct {
 	WithScores    bool
 
 	form   zrangeForm
-	r      zrange
-	parsed bool // r was set directly, and Start and Stop are derived from it
+	bounds zrange
+	parsed bool // bounds was set directly, and Start and Stop are derived from it
 }
 
 // zrangeForm identifies the options that a range command accepts.
@@ -65,7 +65,7 @@ func (a *ZRangeArgs) walkAs(w *arg.Walker, f arg.KeyFlags, form zrangeForm, by R
 	w.Key(&a.Key, f)
 	if a.parsed && !w.Decoding() {
 		if form == formBounds && a.Rev { // these commands have no REV option
-			a.Rev, a.r.first, a.r.last = false, -1-a.r.last, -1-a.r.first
+			a.Rev, a.bounds.first, a.bounds.last = false, -1-a.bounds.last, -1-a.bounds.first
 		}
 		a.formatBounds()
 	}
@@ -155,7 +155,7 @@ func (a *ZRangeArgs) check(w *arg.Walker) {
 }
 
 func (a *ZRangeArgs) byRank(n int) (first, last int) {
-	first, last, ok := (&RangeArgs{Start: a.r.first, Stop: a.r.last}).clamp(n)
+	first, last, ok := (&RangeArgs{Start: a.bounds.first, Stop: a.bounds.last}).clamp(n)
 	if !ok {
 		return 0, -1
 	}
@@ -348,7 +348,7 @@ func AcquireZRange(ctx context.Context, e *engine.Engine, a *ZRangeArgs, list []
 // fromScore appends to list up to a.Count members of z that lie in a's score range, starting at the range's lower
 // bound, or at its upper bound if a.Rev is set. It seeks directly to that score, so it need not compute ranks.
 func (a *ZRangeArgs) fromScore(z *zset.ZSet, list []zset.Entry) []zset.Entry {
-	near, far := a.r.score[0], a.r.score[1]
+	near, far := a.bounds.score[0], a.bounds.score[1]
 	if a.Rev {
 		near, far = far, near
 	}

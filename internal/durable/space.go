@@ -29,8 +29,8 @@ type Retention struct {
 // A spaceMonitor keeps a store's files within their volume. Each check measures the disk, rewrites the log if
 // necessary, and gives the journal a new budget. Checks run on request, one at a time.
 type spaceMonitor struct {
-	m     *Manager
-	snaps *snapshot.Directory
+	manager *Manager
+	snaps   *snapshot.Directory
 	Retention
 	health health
 
@@ -50,7 +50,7 @@ type spaceMonitor struct {
 }
 
 func newSpaceMonitor(m *Manager, snaps *snapshot.Directory, r Retention) *spaceMonitor {
-	s := &spaceMonitor{m: m, snaps: snaps, Retention: r, saving: make(chan struct{})}
+	s := &spaceMonitor{manager: m, snaps: snaps, Retention: r, saving: make(chan struct{})}
 	s.health.log = m.eng.Log()
 	s.health.component = "log"
 	close(s.saving)
@@ -67,7 +67,7 @@ func (s *spaceMonitor) request() <-chan struct{} {
 	if s.next == nil {
 		s.next = make(chan struct{})
 	}
-	s.running = s.running || s.m.background(s.serve)
+	s.running = s.running || s.manager.background(s.serve)
 	return s.next
 }
 
@@ -78,7 +78,7 @@ func (s *spaceMonitor) await(ctx context.Context) error {
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-s.m.ctx.Done():
+	case <-s.manager.ctx.Done():
 		return engine.ErrClosed
 	}
 }
@@ -88,7 +88,7 @@ func (s *spaceMonitor) onFlush() {
 	if s == nil {
 		return
 	}
-	if n := s.m.journal.readMeter(); n.recorded >= n.limit.check || elapsed(&s.checked, s.m.eng.Now(), spaceInterval) {
+	if n := s.manager.journal.readMeter(); n.recorded >= n.limit.check || elapsed(&s.checked, s.manager.eng.Now(), spaceInterval) {
 		s.request()
 	}
 }
@@ -126,11 +126,11 @@ func (s *spaceMonitor) serve(ctx context.Context) {
 			return
 		}
 		release := sync.OnceFunc(func() { close(done) })
-		if err := s.m.eng.Contain("persistence", func() error {
+		if err := s.manager.eng.Contain("persistence", func() error {
 			s.check(ctx, release)
 			return nil
 		}); err != nil {
-			s.m.failLog(err)
+			s.manager.failLog(err)
 		}
 		release()
 	}
@@ -153,8 +153,8 @@ func (s *spaceMonitor) measure(ctx context.Context) (u measurement, ok bool) {
 		return s.saving
 	}
 	for saving := latest(); waitClosed(ctx, saving) == nil; saving = latest() {
-		u.meter = s.m.journal.readMeter() // first, so that a concurrent flush counts twice instead of not at all
-		if u.free, ok = vfs.Free(s.m.files.fs); !ok {
+		u.meter = s.manager.journal.readMeter() // first, so that a concurrent flush counts twice instead of not at all
+		if u.free, ok = vfs.Free(s.manager.files.fs); !ok {
 			return u, false
 		}
 		if s.sizedAfter != saving {
@@ -164,7 +164,7 @@ func (s *spaceMonitor) measure(ctx context.Context) (u measurement, ok bool) {
 			s.sizedAfter = saving
 		}
 		u.snapshot = s.snapshotSize
-		u.log = s.m.logSize()
+		u.log = s.manager.logSize()
 		if latest() == saving {
 			return u, true
 		}
@@ -181,7 +181,7 @@ func completeSnapshots(dir *snapshot.Directory) []snapshot.File {
 // check makes room if necessary and updates the journal's budget. It calls release early if writers can continue during
 // a rewrite.
 func (s *spaceMonitor) check(ctx context.Context, release func()) {
-	j := s.m.journal
+	j := s.manager.journal
 	u, ok := s.measure(ctx)
 	if overflowed := j.suspendIfOverflowed(); overflowed || ok && vfs.IsFull(j.failure()) {
 		s.restartLog(ctx, u, overflowed)
@@ -189,11 +189,11 @@ func (s *spaceMonitor) check(ctx context.Context, release func()) {
 	}
 	switch {
 	case ctx.Err() != nil:
-	case !ok || !s.m.LogOn() || s.m.Config().GrowthPercent == 0:
+	case !ok || !s.manager.LogOn() || s.manager.Config().GrowthPercent == 0:
 		s.apply(u, unlimited)
 	case j.failed():
 	case !u.full() && u.writes() > u.pending():
-		s.apply(u, u.budget(u.pending(), s.m.eng.Replica()))
+		s.apply(u, u.budget(u.pending(), s.manager.eng.Replica()))
 		if u.needsRewrite() && (s.last.err == nil || s.worthwhile(u)) {
 			release()
 			s.rewrite(ctx, u, rewriting)
@@ -208,7 +208,7 @@ func (s *spaceMonitor) apply(u measurement, b budget) {
 	if s.Archive { // prefer losing the reserve to a gap in the archive
 		b.hard = max(b.hard, u.free-minFree)
 	}
-	s.m.journal.setBudget(u.flushed, b)
+	s.manager.journal.setBudget(u.flushed, b)
 	s.health.record(b.full)
 	if b.full != nil {
 		s.poll()
@@ -218,7 +218,7 @@ func (s *spaceMonitor) apply(u measurement, b budget) {
 // poll schedules a check, so that the store notices free space without a write.
 func (s *spaceMonitor) poll() {
 	if !s.polling.Swap(true) {
-		s.m.later(spaceInterval, func(context.Context) {
+		s.manager.later(spaceInterval, func(context.Context) {
 			s.polling.Store(false)
 			s.request()
 		})

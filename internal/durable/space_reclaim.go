@@ -24,7 +24,7 @@ type attempt struct {
 // sweep deletes the files that the last snapshot replaced, if space is short. They remain if the previous process died
 // just after that snapshot. sweep must be called before the store is used.
 func (s *spaceMonitor) sweep(ctx context.Context) {
-	m := s.m
+	m := s.manager
 	if m.found.Snapshot == nil || !m.LogOn() || m.Config().GrowthPercent == 0 {
 		return
 	}
@@ -41,10 +41,10 @@ func (s *spaceMonitor) sweep(ctx context.Context) {
 // makeRoom handles a disk that has no room for more writes. Writers wait while a rewrite may help. Otherwise they are
 // rejected.
 func (s *spaceMonitor) makeRoom(ctx context.Context, u measurement) {
-	j := s.m.journal
+	j := s.manager.journal
 	ok := true
 	for ok && !u.overflowed && !j.failed() {
-		b := u.budget(u.pending(), s.m.eng.Replica())
+		b := u.budget(u.pending(), s.manager.eng.Replica())
 		switch {
 		case b.full != nil && s.shouldRewrite(u):
 			j.setBudget(u.flushed, budget{check: checkBytes, hard: u.limit.hard - u.flushed, full: u.limit.full})
@@ -60,7 +60,7 @@ func (s *spaceMonitor) makeRoom(ctx context.Context, u measurement) {
 
 // shouldRewrite reports whether a rewrite may help a store that has no room for writes.
 func (s *spaceMonitor) shouldRewrite(u measurement) bool {
-	if u.free < minFree || !s.m.hasUnsavedRecords() {
+	if u.free < minFree || !s.manager.hasUnsavedRecords() {
 		return false
 	}
 	// Replacing the log by a snapshot of the present size would make room for writes, or for more removals.
@@ -71,7 +71,7 @@ func (s *spaceMonitor) shouldRewrite(u measurement) bool {
 // worthwhile reports whether enough has changed since the last rewrite to try again.
 func (s *spaceMonitor) worthwhile(u measurement) bool {
 	last := &s.last
-	return s.m.eng.Memory() < last.memory-last.memory/8 ||
+	return s.manager.eng.Memory() < last.memory-last.memory/8 ||
 		last.err != nil && u.free > last.free+last.free/8+minFree ||
 		time.Since(last.ended) >= last.pause
 }
@@ -84,7 +84,7 @@ func (s *spaceMonitor) awaitReclaim(ctx context.Context, u measurement) bool {
 	if u.limit.full != nil || s.last.err != nil || time.Since(s.last.ended) > reclaimTimeout || missing < u.margin()/2 || u.full() {
 		return false
 	}
-	s.m.journal.setBudget(u.flushed, budget{check: checkBytes, hard: u.limit.hard - u.flushed})
+	s.manager.journal.setBudget(u.flushed, budget{check: checkBytes, hard: u.limit.hard - u.flushed})
 	time.Sleep(reclaimPoll)
 	return ctx.Err() == nil
 }
@@ -92,15 +92,15 @@ func (s *spaceMonitor) awaitReclaim(ctx context.Context, u measurement) bool {
 // rewrite takes a snapshot and records the result in s.last.
 func (s *spaceMonitor) rewrite(ctx context.Context, u measurement, why reason) {
 	began := time.Now()
-	a := attempt{free: u.free, total: u.total(), memory: s.m.eng.Memory()}
+	a := attempt{free: u.free, total: u.total(), memory: s.manager.eng.Memory()}
 	if began.Sub(s.last.ended) < reclaimTimeout {
 		a.total = max(a.total, s.last.total)
 	}
 	s.rewriting.Store(true)
 	defer s.rewriting.Store(false)
-	a.err = s.m.acquire(ctx)
+	a.err = s.manager.acquire(ctx)
 	if a.err == nil {
-		a.err = s.m.saveAndRelease(ctx, why)
+		a.err = s.manager.saveAndRelease(ctx, why)
 	}
 	a.ended = time.Now()
 	switch {
@@ -117,7 +117,7 @@ func (s *spaceMonitor) rewrite(ctx context.Context, u measurement, why reason) {
 // restartLog tries to take a snapshot from which the log can restart after it has run out of space. If that fails but
 // a smaller snapshot would fit, it lets callers delete keys.
 func (s *spaceMonitor) restartLog(ctx context.Context, u measurement, overflowed bool) {
-	m := s.m
+	m := s.manager
 	if overflowed && s.Archive {
 		m.eng.Log().Emit("archive", slog.LevelError, "disk is full: archived log will have a gap, take a new backup")
 	}

@@ -181,7 +181,7 @@ func (e *Engine) Close() {
 func (s *stripe) drain() {
 	for {
 		var l *Lease
-		s.inspect(func() { l = scope{s: s, whole: true}.conflict(nil).conflict(nil, false) })
+		s.inspect(func() { l = scope{stripe: s, whole: true}.conflict(nil).conflict(nil, false) })
 		if l == nil {
 			return
 		}

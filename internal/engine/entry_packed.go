@@ -72,7 +72,7 @@ func entryIn(block []byte) *Entry { return (*Entry)(unsafe.Pointer(unsafe.SliceD
 // packedSpec describes a packed string, except for the bytes of its value.
 type packedSpec struct {
 	key      []byte
-	n        int // length of the value
+	valueLen int // length of the value
 	deadline int64
 	form     form
 	access   uint32
@@ -84,7 +84,7 @@ func specOf(e *Entry) packedSpec {
 }
 
 func (p packedSpec) length() int {
-	n := headerSize + len(p.key) + p.n
+	n := headerSize + len(p.key) + p.valueLen
 	if p.deadline != 0 {
 		n += expiryLen
 	}
@@ -95,7 +95,7 @@ func (p packedSpec) length() int {
 // returns the entry. The caller writes the value.
 func (p packedSpec) write(block []byte) *Entry {
 	e := entryIn(block)
-	*e = Entry{entryFlags(String) | packedBit | entryFlags(p.form)<<formShift, uint8(len(p.key)), uint16(p.n), p.access}
+	*e = Entry{entryFlags(String) | packedBit | entryFlags(p.form)<<formShift, uint8(len(p.key)), uint16(p.valueLen), p.access}
 	if p.deadline != 0 {
 		e.flags |= expiryBit
 		e.expiry().heapPos = 0

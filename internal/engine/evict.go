@@ -52,7 +52,7 @@ func (e *Engine) AwaitMemory(ctx context.Context) error {
 		if err := h.await(ctx); err != nil {
 			return err
 		}
-		h.s.unlock()
+		h.stripe.unlock()
 	}
 }
 

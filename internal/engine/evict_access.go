@@ -249,19 +249,19 @@ func (tx *Tx) Freq(e *Entry) uint8 {
 
 // recordAccess updates the access field of the entry. Other readers may share the lock.
 func (l *ReadGuard) recordAccess() {
-	c := l.s.eng.config.Load()
+	c := l.stripe.eng.config.Load()
 	chance := 0.0
 	switch {
 	case c.Policy.lrm():
 		return
 	case !c.Policy.lfu():
 	case l.readers == nil:
-		chance = l.s.random().Float64()
+		chance = l.stripe.random().Float64()
 	default:
-		chance = l.s.eng.counters().random()
+		chance = l.stripe.eng.counters().random()
 	}
 	old := l.entry.loadAccess()
-	if is := c.nextAccess(l.s, old, l.second, chance); is != old {
+	if is := c.nextAccess(l.stripe, old, l.second, chance); is != old {
 		atomic.StoreUint32(&l.entry.access, is)
 	}
 }

@@ -57,7 +57,7 @@ func (v *evictor) evictBatch(e *Engine, c *Config) bool {
 	s := &e.stripes[v.turn.Add(1)&uint32(len(e.stripes)-1)]
 	s.lock()
 	if s.wholeHolder() != nil {
-		h := holdOf(scope{s: s, whole: true})
+		h := holdOf(scope{stripe: s, whole: true})
 		s.unlock()
 		return v.postponeBatch(c, h)
 	}
@@ -114,7 +114,7 @@ func (c *Config) batchSamples(n int) int {
 
 // postponeBatch adds the estimated size of a batch to the debt of the stripe of h, and reports whether it did.
 func (v *evictor) postponeBatch(c *Config, h hold) bool {
-	e := h.s.eng
+	e := h.stripe.eng
 	size := e.batchSize(float64(v.recentKeys.Load()) / recentStripes)
 	if size < minBatch {
 		return false
@@ -214,7 +214,7 @@ func (s *stripe) sweep(sp *space, p Policy, share float64, items []dict.Item) []
 	}
 	// The load of the table is uneven, so the number of groups is only an estimate. Too few samples would evict hot keys.
 	want := len(items) + s.round(share*float64(sp.keys.len()))
-	groups.n = groups.limit
+	groups.count = groups.limit
 	for i := range groups.all {
 		sp.cursor = i
 		if len(items) >= want {
@@ -235,18 +235,18 @@ func (s *stripe) sweepEvictable(sp *space, share float64, items []dict.Item) []d
 }
 
 // progression is an arithmetic progression of n numbers modulo limit.
-type progression struct{ first, step, n, limit int }
+type progression struct{ first, step, count, limit int }
 
 // advance returns the given share of the numbers below limit, starting at the cursor of sp, and moves the cursor past
 // them.
 func (s *stripe) advance(sp *space, limit int, share float64) progression {
 	p := progression{sp.cursor % limit, sweepStep(limit), min(s.round(share*float64(limit)), limit), limit}
-	sp.cursor = int((int64(p.first) + int64(p.n)*int64(p.step)) % int64(limit))
+	sp.cursor = int((int64(p.first) + int64(p.count)*int64(p.step)) % int64(limit))
 	return p
 }
 
 func (p progression) all(yield func(int) bool) {
-	for at := p.first; p.n > 0 && yield(at); p.n-- {
+	for at := p.first; p.count > 0 && yield(at); p.count-- {
 		at += p.step
 		at -= p.limit * oneIf(at >= p.limit)
 	}

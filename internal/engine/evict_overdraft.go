@@ -61,7 +61,7 @@ func (o *overdraft) exhausted(c *Config) bool {
 // s has none.
 func (o *overdraft) find(s *stripe) *debt {
 	for i := range o.debts {
-		if o.debts[i].s == s {
+		if o.debts[i].stripe == s {
 			return &o.debts[i]
 		}
 	}
@@ -78,10 +78,10 @@ func (o *overdraft) atLimit(c *Config, s *stripe) bool {
 // add records that n bytes could not be evicted because of h. It reports false, and records
 // nothing, if the amount for its stripe has already reached the limit for one stripe.
 func (o *overdraft) add(c *Config, h hold, n int64) bool {
-	if o.atLimit(c, h.s) {
+	if o.atLimit(c, h.stripe) {
 		return false
 	}
-	d := o.find(h.s)
+	d := o.find(h.stripe)
 	if d == nil {
 		o.debts = append(o.debts, debt{hold: h})
 		d = &o.debts[len(o.debts)-1]

@@ -65,7 +65,7 @@ func (v *evictor) sampleStripe(c *Config, s *stripe, n int) (seen int) {
 	now := s.eng.evictionTime(c)
 	offer := func(sp *space, ent *Entry) (more bool) {
 		if k := sp.keyOf(ent); !whole && s.isReserved(k.Hash, false) {
-			v.skipped = holdOf(scope{s: s, hash: k.Hash})
+			v.skipped = holdOf(scope{stripe: s, hash: k.Hash})
 		} else {
 			v.offer(k, c.evictionScore(s, ent, now), ent.Memory())
 			seen++
@@ -123,7 +123,7 @@ func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 	tx := s.begin()
 	defer tx.End()
 	if s.isReserved(x.hash, false) {
-		return s.wholeHolder() != nil && v.overdraft.add(c, holdOf(scope{s: s, hash: x.hash}), x.size)
+		return s.wholeHolder() != nil && v.overdraft.add(c, holdOf(scope{stripe: s, hash: x.hash}), x.size)
 	}
 	k := Key{B: []byte(x.id.key), Hash: x.hash, DB: x.id.db}
 	ent := s.lookup(k)

@@ -9,7 +9,7 @@ import (
 // ReadGuard holds a stripe's lock, shared or exclusive, while the caller reads a value without a Tx. Release
 // unlocks it.
 type ReadGuard struct {
-	s       *stripe
+	stripe  *stripe
 	readers *bravo.Readers // nil if the lock is exclusive
 	entry   *Entry         // nil if the key does not exist
 	second  uint32         // the access time to record in entry, or 0 to record no access
@@ -22,7 +22,7 @@ type ReadGuard struct {
 func (e *Engine) Acquire(ctx context.Context, k *Key, kind Kind, second uint32) (l ReadGuard, coll Collection, ok bool) {
 	l = e.acquire(ctx, k, second)
 	if l.entry == nil {
-		return l, nil, l.s != nil
+		return l, nil, l.stripe != nil
 	}
 	if l.entry.flags == entryFlags(kind) {
 		if b := l.entry.asObject(); b.heapPos == 0 || e.readable(b.dueAt()) {
@@ -38,7 +38,7 @@ func (e *Engine) AcquireString(ctx context.Context, k *Key, second uint32, long 
 	l = e.acquire(ctx, k, second)
 	ent := l.entry
 	if ent == nil {
-		return l, nil, l.s != nil
+		return l, nil, l.stripe != nil
 	}
 	if at := ent.Deadline(); (ent.packed() || long && ent.Kind() == String) && (at == 0 || e.readable(at)) {
 		return l, ent.Bytes(), true
@@ -79,7 +79,7 @@ func (e *Engine) acquire(ctx context.Context, k *Key, second uint32) ReadGuard {
 		_, ent = sp.keys.find(k.B, k.Hash)
 	}
 	if ent == nil && (e.Partial() || len(k.B) > MaxString) {
-		(&ReadGuard{s: s, readers: in}).Cancel()
+		(&ReadGuard{stripe: s, readers: in}).Cancel()
 		return ReadGuard{}
 	}
 	return ReadGuard{s, in, ent, second}
@@ -89,20 +89,20 @@ func (e *Engine) acquire(ctx context.Context, k *Key, second uint32) ReadGuard {
 // unlock the stripe in a panic.
 func (l *ReadGuard) Cancel() {
 	switch {
-	case l.s == nil:
+	case l.stripe == nil:
 	case l.readers != nil:
-		l.readers.RUnlock(&l.s.gate, 0, 0)
+		l.readers.RUnlock(&l.stripe.gate, 0, 0)
 	default:
-		l.s.gate.Unlock()
+		l.stripe.gate.Unlock()
 	}
-	l.s = nil
+	l.stripe = nil
 }
 
 // Release records the access, counts a hit or a miss, and unlocks. If position is not 0, it is the sequence
 // number of a commit that may not be durable yet, and the caller must wait for it with [Engine.AwaitCommit] before
 // it exposes the value that it read.
 func (l *ReadGuard) Release() (position int64) {
-	s := l.s
+	s := l.stripe
 	hits := int64(1)
 	var misses int64
 	if l.entry == nil {
@@ -112,7 +112,7 @@ func (l *ReadGuard) Release() (position int64) {
 		l.recordAccess()
 	}
 	position = s.seq
-	l.s = nil
+	l.stripe = nil
 	if l.readers != nil {
 		l.readers.RUnlock(&s.gate, hits, misses)
 		return position

@@ -17,9 +17,9 @@ import (
 // WriteGuard holds a stripe's lock during a fast-path write. The holder calls Record for each change and then
 // Release, or calls Cancel. See also [WriteGuard.Guard].
 type WriteGuard struct {
-	s      *stripe
-	b      *object // the acquired collection, or nil
-	second uint32  // the access time to record in b
+	stripe *stripe
+	obj    *object // the acquired collection, or nil
+	second uint32  // the access time to record in obj
 	guardFlags
 }
 
@@ -39,22 +39,22 @@ type guardFlags struct {
 // example because the key does not hold a collection of this kind, or because a field has a TTL.
 func (e *Engine) AcquireWrite(ctx context.Context, k *Key, kind Kind, name event.Name, create bool, second uint32) (c WriteGuard, coll Collection) {
 	c, ent := e.lockFast(ctx, k, kind, name, create, 0)
-	if c.s == nil {
+	if c.stripe == nil {
 		return c, nil
 	}
 	c.second = second
 	c.existed = ent != nil
 	if !c.existed {
-		ent = c.s.linkEmpty(k, kind, second)
+		ent = c.stripe.linkEmpty(k, kind, second)
 	}
-	c.b = ent.asObject()
-	return c, c.b.coll
+	c.obj = ent.asObject()
+	return c, c.obj.coll
 }
 
 // linkEmpty creates an empty collection for the missing key k and returns its entry. The caller must hold the
 // stripe's lock. If linkEmpty panics, it closes the engine and unlocks the stripe.
 func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
-	c := WriteGuard{s: s}
+	c := WriteGuard{stripe: s}
 	defer c.Guard()
 	sp := s.spaces[k.DB]
 	b := sp.spare
@@ -68,7 +68,7 @@ func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
 		b.init(*k, kind, access)
 	}
 	s.link(b, k.DB)
-	c.s = nil
+	c.stripe = nil
 	return &b.Entry
 }
 
@@ -89,9 +89,9 @@ func (s *stripe) unlinkEmpty(b *object) {
 // CountLookup counts a keyspace hit or miss, for a command whose lookup Redis counts as a read.
 func (c *WriteGuard) CountLookup(found bool) {
 	if found {
-		c.s.stats.hits++
+		c.stripe.stats.hits++
 	} else {
-		c.s.stats.misses++
+		c.stripe.stats.misses++
 	}
 }
 
@@ -99,19 +99,19 @@ func (c *WriteGuard) CountLookup(found bool) {
 func (c *WriteGuard) Record(k *Key, op effect.Op, ints []int64, blobs ...[]byte) {
 	c.changed = true
 	if c.logging {
-		c.s.tx.appendEffect(k, op, ints, blobs)
+		c.stripe.tx.appendEffect(k, op, ints, blobs)
 	}
 }
 
 // Release commits the recorded changes, if any, and unlocks the stripe. It records an access to an acquired
 // collection, and deletes the collection if it is empty.
 func (c *WriteGuard) Release() (m CommitPoint) {
-	s := c.s
+	s := c.stripe
 	if c.existed && (c.second != 0 || s.eng.config.Load().Policy.TracksUse()) &&
 		(c.changed || !s.eng.config.Load().Policy.lrm()) {
-		c.b.access = s.accessFast(nil, &c.b.Entry, c.second)
+		c.obj.access = s.accessFast(nil, &c.obj.Entry, c.second)
 	}
-	switch b := c.b; {
+	switch b := c.obj; {
 	case b == nil:
 	case b.coll.Len() == 0:
 		s.unlinkEmpty(b)
@@ -131,7 +131,7 @@ func (c *WriteGuard) Release() (m CommitPoint) {
 		s.compact()
 	}
 	m.Position = s.seq
-	c.s = nil
+	c.stripe = nil
 	s.unlock()
 	return m
 }
@@ -166,7 +166,7 @@ func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Nam
 	if l := e.listeners.Load(); l != nil && l.wantsWrite(k, name, old == nil, now != 0) {
 		return s.decline()
 	}
-	return WriteGuard{s: s, guardFlags: guardFlags{logging: logging}}, old
+	return WriteGuard{stripe: s, guardFlags: guardFlags{logging: logging}}, old
 }
 
 // decline unlocks the unchanged stripe, and returns the results with which lockFast declines a write. It is not

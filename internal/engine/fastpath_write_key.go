@@ -12,12 +12,12 @@ import (
 // DeleteFast is the fast path of DEL. It reports whether the key existed.
 func (e *Engine) DeleteFast(ctx context.Context, k *Key) (was bool, m CommitPoint, ok bool) {
 	c, old := e.lockFast(ctx, k, anyValue, event.Del, true, 0)
-	if c.s == nil {
+	if c.stripe == nil {
 		return false, m, false
 	}
 	defer c.Guard()
 	if old != nil {
-		c.s.unlink(*k, old)
+		c.stripe.unlink(*k, old)
 		c.Record(k, effect.Delete, nil)
 	}
 	return old != nil, c.Release(), true
@@ -35,7 +35,7 @@ func (e *Engine) ExpireFast(ctx context.Context, k *Key, ttl int64, second uint3
 		kind = String
 	}
 	c, ent := e.lockFast(ctx, k, kind, event.Expire, true, now)
-	if c.s == nil {
+	if c.stripe == nil {
 		return false, m, false
 	}
 	defer c.Guard()
@@ -48,8 +48,8 @@ func (e *Engine) ExpireFast(ctx context.Context, k *Key, ttl int64, second uint3
 	if read != nil {
 		read(ent.Bytes())
 	}
-	ent.access = c.s.accessFast(k, ent, second)
-	c.s.setDeadline(k, ent, now+ttl)
+	ent.access = c.stripe.accessFast(k, ent, second)
+	c.stripe.setDeadline(k, ent, now+ttl)
 	c.Record(k, effect.Deadline, []int64{now + ttl})
 	return true, c.Release(), true
 }

@@ -27,11 +27,11 @@ func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, ttl int64, s
 		}
 	}
 	c, old := e.lockFast(ctx, k, String, event.Set, true, now)
-	if c.s == nil {
+	if c.stripe == nil {
 		return m, false
 	}
 	defer c.Guard()
-	c.s.put(k, old, value, now+ttl, second)
+	c.stripe.put(k, old, value, now+ttl, second)
 	c.Record(k, effect.StringPut, []int64{now + ttl, int64(formAuto)}, value)
 	return c.Release(), true
 }
@@ -52,19 +52,19 @@ func (e *Engine) AcquireSet(ctx context.Context, k *Key, n int, ttl int64, secon
 	}
 	c, old = e.lockFast(ctx, k, String, event.Set, true, now)
 	c.second = second
-	return c, old, now + ttl, c.s != nil
+	return c, old, now + ttl, c.stripe != nil
 }
 
 // PutString replaces old, which AcquireSet returned for k, and records the change.
 func (c *WriteGuard) PutString(k *Key, old *Entry, value []byte, deadline int64) {
-	c.s.put(k, old, value, deadline, c.second)
+	c.stripe.put(k, old, value, deadline, c.second)
 	c.Record(k, effect.StringPut, []int64{deadline, int64(formAuto)}, value)
 }
 
 // Touch records an access that does not modify old, which AcquireSet returned, unless it is nil.
 func (c *WriteGuard) Touch(old *Entry) {
-	if old != nil && !c.s.eng.config.Load().Policy.lrm() {
-		old.access = c.s.accessFast(nil, old, c.second)
+	if old != nil && !c.stripe.eng.config.Load().Policy.lrm() {
+		old.access = c.stripe.accessFast(nil, old, c.second)
 	}
 }
 
@@ -90,7 +90,7 @@ func (s *stripe) put(k *Key, old *Entry, value []byte, deadline int64, second ui
 // returns the sum. If ok is false, the caller must use a transaction.
 func (e *Engine) IncrByFast(ctx context.Context, k *Key, delta int64, second uint32) (n int64, m CommitPoint, ok bool) {
 	c, old := e.lockFast(ctx, k, String, event.IncrBy, true, 0)
-	if c.s == nil {
+	if c.stripe == nil {
 		return 0, m, false
 	}
 	defer c.Guard()
@@ -104,7 +104,7 @@ func (e *Engine) IncrByFast(ctx context.Context, k *Key, delta int64, second uin
 	if ok {
 		n += delta
 		text := strconv.AppendInt(make([]byte, 0, 20), n, 10)
-		c.s.put(k, old, text, deadline, second)
+		c.stripe.put(k, old, text, deadline, second)
 		c.Record(k, effect.StringPut, []int64{deadline, int64(formAuto)}, text)
 	}
 	return n, c.Release(), ok
@@ -150,9 +150,9 @@ func (e *Engine) AcquireBytes(ctx context.Context, k *Key, name event.Name, seco
 		return c, nil
 	}
 	if ent.packed() {
-		c.s.beginOverwrite()
+		c.stripe.beginOverwrite()
 	}
-	ent.access = c.s.accessFast(k, ent, second)
+	ent.access = c.stripe.accessFast(k, ent, second)
 	return c, b
 }
 
@@ -237,7 +237,7 @@ func (e *Engine) canSetMany(pairs []Pair) bool {
 
 // setMany stores all pairs as packed strings, and commits them as one transaction. held lists their stripes.
 func (e *Engine) setMany(held []*stripe, pairs []Pair, second uint32) CommitPoint {
-	c := WriteGuard{s: held[0], guardFlags: guardFlags{logging: e.Logging()}}
+	c := WriteGuard{stripe: held[0], guardFlags: guardFlags{logging: e.Logging()}}
 	for i := range pairs {
 		k := &pairs[i].Key
 		value := pairs[i].Value
@@ -246,15 +246,15 @@ func (e *Engine) setMany(held []*stripe, pairs []Pair, second uint32) CommitPoin
 		s.put(k, old, value, 0, second)
 		c.Record(k, effect.StringPut, []int64{0, int64(formAuto)}, value)
 	}
-	c.s.tx.commitCounts(held)
+	c.stripe.tx.commitCounts(held)
 	e.fireOnChange()
 	if !c.logging {
-		c.s.commits++
+		c.stripe.commits++
 		return CommitPoint{}
 	}
-	c.s.commitLog()
+	c.stripe.commitLog()
 	for _, s := range held {
-		s.seq = c.s.seq
+		s.seq = c.stripe.seq
 	}
-	return CommitPoint{Position: c.s.seq, Wrote: true}
+	return CommitPoint{Position: c.stripe.seq, Wrote: true}
 }

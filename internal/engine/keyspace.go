@@ -137,7 +137,7 @@ func (tx *Tx) move(s *stripe, src Key, e *Entry, d *stripe, dst Key) {
 	if tx.keepUndo {
 		tx.saveKey(d, dst, nil)
 	}
-	if tx.eng.canPack(dst.B, p.n) {
+	if tx.eng.canPack(dst.B, p.valueLen) {
 		d.add(dst, p, was.Bytes())
 	} else {
 		d.link(newLongString(dst, p, was.Bytes(), false), dst.DB)
@@ -269,7 +269,7 @@ func (tx *Tx) swapDB(a, b int) {
 func (tx *Tx) signalDB(s *stripe, db int) {
 	s.eachInterest(db, func(k Key, id keyID) {
 		if s.lookup(k) != nil {
-			tx.modified = append(tx.modified, touch{s: s, hash: k.Hash, id: id})
+			tx.modified = append(tx.modified, touch{stripe: s, hash: k.Hash, id: id})
 		}
 	})
 }
@@ -281,7 +281,7 @@ func (tx *Tx) signalSwapped(s *stripe, db, other int) {
 		is := s.lookup(k)
 		was := s.lookup(k.In(other))
 		if is != nil || was != nil {
-			tx.modified = append(tx.modified, touch{s: s, hash: k.Hash, id: id, expired: was == nil && !tx.visible(is)})
+			tx.modified = append(tx.modified, touch{stripe: s, hash: k.Hash, id: id, expired: was == nil && !tx.visible(is)})
 		}
 	})
 }

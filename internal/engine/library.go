@@ -119,8 +119,8 @@ func applyLibrary(tx *Tx, k Key, ef *effect.Effect) error {
 
 // loadLibrary adds the function library in ef, an effect from a snapshot.
 func (l *loader) loadLibrary(ef *effect.Effect) error {
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
+	l.recovery.mu.Lock()
+	defer l.recovery.mu.Unlock()
 	all := l.eng.Libraries()
 	if len(ef.Blobs) != 1 || all.Find(string(ef.Key)) != nil {
 		return ErrMalformed

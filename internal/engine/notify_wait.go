@@ -52,10 +52,10 @@ func (tx *Tx) Park(w *Waiter) {
 			q = new(waitQueue)
 			s.ensureInterest().waiters[id] = q
 			*s.interest.count(k.Hash)++
-		} else if q.last.w == w { // duplicate key
+		} else if q.last.waiter == w { // duplicate key
 			continue
 		}
-		w.nodes = append(w.nodes, waitNode{w: w, stripe: s, id: id})
+		w.nodes = append(w.nodes, waitNode{waiter: w, stripe: s, id: id})
 		q.push(&w.nodes[len(w.nodes)-1])
 	}
 	tx.eng.waiting.Add(1)
@@ -162,13 +162,13 @@ func (tx *Tx) serve(self *Tracker) {
 		if t.trackers != nil {
 			t.trackers.invalidate(t.id.key, t.by, self)
 		}
-		if t.s.interest == nil {
+		if t.stripe.interest == nil {
 			continue
 		}
 		if !t.waitersOnly {
 			tx.dirtyWatches(t)
 		}
-		if q := t.s.queue(t.id); q != nil {
+		if q := t.stripe.queue(t.id); q != nil {
 			tx.serveKey(t, q)
 		}
 	}
@@ -178,8 +178,8 @@ func (tx *Tx) serveKey(t touch, q *waitQueue) {
 	tx.serving = true
 	k := Key{B: []byte(t.id.key), Hash: t.hash, DB: t.id.db}
 	for n := q.first; n != nil; n = n.next {
-		w := n.w
-		e := t.s.lookup(k)
+		w := n.waiter
+		e := t.stripe.lookup(k)
 		switch {
 		case e == nil && q.wakeOnDelete == 0:
 			return
@@ -242,7 +242,7 @@ func (e *Engine) serveDeferred(w *Waiter) {
 	}
 	defer tx.End()
 	for _, k := range w.Keys {
-		tx.modified = append(tx.modified, touch{s: e.stripe(k.Hash), hash: k.Hash, id: idOf(k), waitersOnly: true, deferredOnly: true})
+		tx.modified = append(tx.modified, touch{stripe: e.stripe(k.Hash), hash: k.Hash, id: idOf(k), waitersOnly: true, deferredOnly: true})
 	}
 	tx.publish()
 	w.deferred.Store(false)

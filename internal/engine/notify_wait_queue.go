@@ -13,7 +13,7 @@ type waitQueue struct {
 
 // waitNode is a waiter in the queue of one of its keys.
 type waitNode struct {
-	w          *Waiter
+	waiter     *Waiter
 	stripe     *stripe
 	id         keyID
 	prev, next *waitNode // next stays valid after removal, for a loop that is at this node
@@ -60,7 +60,7 @@ func (q *waitQueue) push(n *waitNode) {
 	if q.needs == nil && q.len > shortQueue {
 		q.needs = &waitNeeds{make([]int32, len(e.stripes)), make([]map[keyID]int, len(e.stripes))}
 		for n := q.first; n != nil; n = n.next {
-			q.needs.count(e, n.w, 1)
+			q.needs.count(e, n.waiter, 1)
 		}
 	}
 }
@@ -82,11 +82,11 @@ func (q *waitQueue) remove(n *waitNode) {
 func (q *waitQueue) count(n *waitNode, by int) {
 	e := n.stripe.eng
 	addWaiters(&q.len, by, &e.waitedKeys)
-	if n.w.WakeOnDelete {
+	if n.waiter.WakeOnDelete {
 		addWaiters(&q.wakeOnDelete, by, &e.waitedKeysOnDelete)
 	}
 	if q.needs != nil {
-		q.needs.count(e, n.w, by)
+		q.needs.count(e, n.waiter, by)
 	}
 }
 
@@ -124,7 +124,7 @@ func (tx *Tx) lockWaiterKeys(s *stripe, k Key) error {
 func (tx *Tx) lockServedKeys() error {
 	seen := map[*waitQueue]bool{}
 	for _, t := range tx.modified {
-		if err := tx.lockQueueKeys(t.s.queue(t.id), seen); err != nil {
+		if err := tx.lockQueueKeys(t.stripe.queue(t.id), seen); err != nil {
 			return err
 		}
 	}
@@ -142,12 +142,12 @@ func (tx *Tx) lockQueueKeys(q *waitQueue, seen map[*waitQueue]bool) error {
 		return tx.lockNeeds(q.needs, seen)
 	}
 	for n := q.first; n != nil; n = n.next {
-		for _, s := range n.w.stripes {
+		for _, s := range n.waiter.stripes {
 			if err := tx.lock(s); err != nil {
 				return err
 			}
 		}
-		for _, k := range n.w.ExtraKeys {
+		for _, k := range n.waiter.ExtraKeys {
 			if err := tx.lockQueueKeys(tx.eng.stripe(k.Hash).queue(idOf(k)), seen); err != nil {
 				return err
 			}

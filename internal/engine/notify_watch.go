@@ -16,7 +16,7 @@ type Watch struct {
 
 // watchItem is the entry of a Watch in the list of one of its keys.
 type watchItem struct {
-	w       *Watch
+	watch   *Watch
 	at      int  // index in the list, or -1 once a change has removed it
 	expired bool // the key had expired but was not yet deleted, so it counts as missing
 }
@@ -135,15 +135,15 @@ func (i *interest) unwatch(id keyID, x *watchItem) {
 // its deletion does not count as a change.
 func (tx *Tx) dirtyWatches(t touch) {
 	k := Key{B: []byte(t.id.key), Hash: t.hash, DB: t.id.db}
-	for _, x := range slices.Backward(t.s.interest.watches[t.id]) {
+	for _, x := range slices.Backward(t.stripe.interest.watches[t.id]) {
 		switch {
 		case t.expired:
 			x.expired = true // the key still counts as missing
-		case x.expired && t.s.lookup(k) == nil:
+		case x.expired && t.stripe.lookup(k) == nil:
 			x.expired = false
-		case !x.expired || !tx.isExpired(t.s, k):
-			x.w.dirty.Store(true)
-			t.s.interest.unwatch(t.id, x) // later changes need not visit it
+		case !x.expired || !tx.isExpired(t.stripe, k):
+			x.watch.dirty.Store(true)
+			t.stripe.interest.unwatch(t.id, x) // later changes need not visit it
 		}
 	}
 }

@@ -113,8 +113,8 @@ func (o *observers) now() time.Duration { return time.Since(o.epoch) }
 
 // A CallTimer measures one typed call. The zero value, which an engine without observers returns, does nothing.
 type CallTimer struct {
-	o     *observers
-	start time.Duration // 0 if the call is only counted
+	observers *observers
+	start     time.Duration // 0 if the call is only counted
 }
 
 // StartCall starts timing a typed call. The caller must call Stop or StopKeys once it holds no stripe's lock.
@@ -130,27 +130,27 @@ func (e *Engine) StartCall() (t CallTimer) {
 //
 //go:noinline
 func (e *Engine) startCall(always bool) CallTimer {
-	t := CallTimer{o: e.observers.Load()}
-	if t.o != nil && (always || e.Logging()) {
-		t.start = t.o.now()
+	t := CallTimer{observers: e.observers.Load()}
+	if t.observers != nil && (always || e.Logging()) {
+		t.start = t.observers.now()
 	}
 	return t
 }
 
 // Exclude calls wait, and does not count its duration as part of the call.
 func (t *CallTimer) Exclude(wait func()) {
-	if t.o == nil {
+	if t.observers == nil {
 		wait()
 		return
 	}
-	from := t.o.now()
+	from := t.observers.now()
 	wait()
-	t.start += t.o.now() - from
+	t.start += t.observers.now() - from
 }
 
 // Stop ends a call on the key k.
 func (t CallTimer) Stop(k *Key) {
-	if t.o != nil {
+	if t.observers != nil {
 		t.stop(k)
 	}
 }
@@ -158,7 +158,7 @@ func (t CallTimer) Stop(k *Key) {
 // StopKeys ends a call on any number of keys.
 func (t CallTimer) StopKeys(keys []Key) {
 	switch {
-	case t.o == nil:
+	case t.observers == nil:
 	case len(keys) == 0:
 		t.stop(nil)
 	default:
@@ -168,12 +168,12 @@ func (t CallTimer) StopKeys(keys []Key) {
 
 // stop counts the call and reports it if it was slow. k may be nil.
 func (t CallTimer) stop(k *Key) {
-	t.o.count()
+	t.observers.count()
 	if t.start == 0 {
 		return
 	}
-	if d := t.o.now() - t.start; d >= t.o.threshold {
-		t.o.reportSlow(d, k)
+	if d := t.observers.now() - t.start; d >= t.observers.threshold {
+		t.observers.reportSlow(d, k)
 	}
 }
 
@@ -202,7 +202,7 @@ func (e *Engine) StartFastWrite() (t CallTimer) {
 }
 
 // Active reports whether the call is observed.
-func (t CallTimer) Active() bool { return t.o != nil }
+func (t CallTimer) Active() bool { return t.observers != nil }
 
 // FinishFastWrite is AwaitCommit for a typed call that has changed k on a fast path. It also stops t.
 func (e *Engine) FinishFastWrite(ctx context.Context, t CallTimer, k *Key, m CommitPoint) error {
@@ -218,9 +218,9 @@ func (e *Engine) Observed() bool { return e.observers.Load() != nil }
 // the wait.
 func (e *Engine) FinishFastRead(ctx context.Context, k *Key, position int64) error {
 	m := CommitPoint{Position: position}
-	t := CallTimer{o: e.observers.Load()}
-	if t.o != nil && position != 0 && e.MustWait(m) {
-		t.start = t.o.now()
+	t := CallTimer{observers: e.observers.Load()}
+	if t.observers != nil && position != 0 && e.MustWait(m) {
+		t.start = t.observers.now()
 	}
 	return e.FinishFastWrite(ctx, t, k, m)
 }

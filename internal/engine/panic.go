@@ -132,8 +132,8 @@ func (tx *Tx) End() {
 // Guard must be deferred by a function that calls Release. If that function panics before Release, Guard closes the
 // engine as inconsistent and unlocks the stripe.
 func (c *WriteGuard) Guard() {
-	if c.s != nil {
-		c.s.eng.fail()
+	if c.stripe != nil {
+		c.stripe.eng.fail()
 		c.Cancel()
 	}
 }
@@ -141,8 +141,8 @@ func (c *WriteGuard) Guard() {
 // Cancel unlocks the stripe without recording an access, for a caller that has changed nothing and will use a
 // transaction instead.
 func (c *WriteGuard) Cancel() {
-	c.s.unlock()
-	c.s = nil
+	c.stripe.unlock()
+	c.stripe = nil
 }
 
 // inspect calls f with the stripe locked, and unlocks it even if f panics. See stripe.lock.

@@ -23,12 +23,12 @@ const (
 
 // peek calls f with the keys of database db in s, unless there are none.
 func (s *stripe) peek(db int, f func(*index)) error {
-	return scope{s: s, whole: true, shared: true}.peek(db, f)
+	return scope{stripe: s, whole: true, shared: true}.peek(db, f)
 }
 
 // peek is like stripe.peek, but f may read only the keys in c.
 func (c scope) peek(db int, f func(*index)) error {
-	s := c.s
+	s := c.stripe
 	if err := s.eng.Err(); err != nil {
 		return err
 	}

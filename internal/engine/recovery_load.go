@@ -15,7 +15,7 @@ func (r *Recovery) Load(effects []byte) error {
 	if r.tx != nil {
 		return fmt.Errorf("cannot load a snapshot chunk after log replay has begun: %w", ErrMalformed)
 	}
-	l := loader{r: r, eng: r.eng, limits: &r.eng.Config().Limits}
+	l := loader{recovery: r, eng: r.eng, limits: &r.eng.Config().Limits}
 	defer l.unlockStripe()
 	in := effect.NewReader(effects)
 	for ef, ok := in.Next(); ok; ef, ok = in.Next() {
@@ -28,11 +28,11 @@ func (r *Recovery) Load(effects []byte) error {
 
 // loader creates the keys of one chunk. It keeps the stripe of the last key locked.
 type loader struct {
-	r      *Recovery
-	eng    *Engine
-	limits *Limits
-	tx     *Tx // transaction on the locked stripe
-	s      *stripe
+	recovery *Recovery
+	eng      *Engine
+	limits   *Limits
+	tx       *Tx // transaction on the locked stripe
+	stripe   *stripe
 
 	// The size of the packed strings added since the last change of stripe. All processors share the engine's counter,
 	// so it is updated in batches.
@@ -54,7 +54,7 @@ func (l *loader) load(ef *effect.Effect) error {
 	}
 	k := KeyOf(ef.Key).In(ef.DB)
 	l.lockStripe(k)
-	old := l.s.lookup(k)
+	old := l.stripe.lookup(k)
 	switch {
 	case ef.Op == effect.Extend:
 		return l.extend(old, ef.Blobs)
@@ -70,20 +70,20 @@ func (l *loader) load(ef *effect.Effect) error {
 
 // lockStripe locks the stripe of k, after releasing the previous stripe if it is a different one.
 func (l *loader) lockStripe(k Key) {
-	if s := l.eng.stripe(k.Hash); s != l.s {
+	if s := l.eng.stripe(k.Hash); s != l.stripe {
 		l.unlockStripe()
 		s.lock()
-		l.s = s
+		l.stripe = s
 		l.tx = s.beginAs(options{replaying: true})
 	}
 }
 
 // unlockStripe adds the batched memory to the total and releases the loader's stripe, if it holds one.
 func (l *loader) unlockStripe() {
-	if l.s != nil {
+	if l.stripe != nil {
 		l.eng.addMemory(l.mem)
 		l.tx.Commit()
-		l.s = nil
+		l.stripe = nil
 		l.tx = nil
 		l.mem = 0
 	}
@@ -96,12 +96,12 @@ func (l *loader) putString(k Key, deadline, encoding int64, value []byte) error 
 		return ErrMalformed
 	}
 	p := packedSpec{k.B, len(value), deadline, form(encoding), l.tx.initialAccess(k)}
-	if !l.s.eng.canPack(k.B, len(value)) {
-		l.s.link(newLongString(k, p, value, false), k.DB)
+	if !l.stripe.eng.canPack(k.B, len(value)) {
+		l.stripe.link(newLongString(k, p, value, false), k.DB)
 		return nil
 	}
-	sp := l.s.spaceForInsert(k)
-	l.s.beginWrite()
+	sp := l.stripe.spaceForInsert(k)
+	l.stripe.beginWrite()
 	r, e := sp.keys.add(k.Hash, p)
 	e.setValue(value)
 	n := e.size()
@@ -150,7 +150,7 @@ func (l *loader) build(k Key, ef *effect.Effect) error {
 		b.setForm(form(as))
 	}
 	b.deadline = deadline
-	l.s.link(b, k.DB)
+	l.stripe.link(b, k.DB)
 	l.setRemaining(b, left)
 	return nil
 }
@@ -162,18 +162,18 @@ const unknownLen = math.MaxInt64
 // string, of bytes.
 func (l *loader) setRemaining(b *object, left int64) {
 	if left > 0 {
-		l.r.mu.Lock()
-		l.r.unfinished[b] = left
-		l.r.mu.Unlock()
+		l.recovery.mu.Lock()
+		l.recovery.unfinished[b] = left
+		l.recovery.mu.Unlock()
 	}
 }
 
 // takeRemaining returns and clears the number of elements that b still expects. It returns 0 if b is complete.
 func (l *loader) takeRemaining(b *object) int64 {
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
-	left := l.r.unfinished[b]
-	delete(l.r.unfinished, b)
+	l.recovery.mu.Lock()
+	defer l.recovery.mu.Unlock()
+	left := l.recovery.unfinished[b]
+	delete(l.recovery.unfinished, b)
 	return left
 }
 
@@ -198,8 +198,8 @@ func (l *loader) extend(e *Entry, parts [][]byte) (err error) {
 	if err != nil {
 		return err
 	}
-	l.s.account(b, b.size())
-	l.s.schedule(b)
+	l.stripe.account(b, b.size())
+	l.stripe.schedule(b)
 	l.setRemaining(b, left)
 	return nil
 }

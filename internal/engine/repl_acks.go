@@ -21,7 +21,7 @@ type ack struct {
 
 // ackWaiter is a pending call to Await.
 type ackWaiter struct {
-	n        int64
+	needed   int64
 	position int64
 	ready    chan struct{}
 }
@@ -109,7 +109,7 @@ func (a *Acks) Await(n, position int64) (ready <-chan struct{}, stop func()) {
 // wake wakes and removes the waiters that have enough acknowledgments. a.mu must be held.
 func (a *Acks) wake() {
 	a.waiting = slices.DeleteFunc(a.waiting, func(w *ackWaiter) bool {
-		ready := a.count(w.position) >= w.n
+		ready := a.count(w.position) >= w.needed
 		if ready {
 			close(w.ready)
 		}

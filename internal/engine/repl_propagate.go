@@ -124,9 +124,9 @@ func applyReplInfo(*Tx, Key, *effect.Effect) error { return nil }
 
 // loadReplInfo records the replication ID and offset in ef, an effect from a snapshot.
 func (l *loader) loadReplInfo(ef *effect.Effect) error {
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
-	if !l.r.replInfo.Update(ef) {
+	l.recovery.mu.Lock()
+	defer l.recovery.mu.Unlock()
+	if !l.recovery.replInfo.Update(ef) {
 		return ErrMalformed
 	}
 	return nil

@@ -40,7 +40,7 @@ func beginOne(ctx context.Context, c scope) (*Tx, error) {
 	if err := c.await(ctx); err != nil {
 		return nil, err
 	}
-	return c.s.beginAs(options{reader: c.shared}), nil
+	return c.stripe.beginAs(options{reader: c.shared}), nil
 }
 
 // unlessClosed returns tx and err, unless the engine was closed while tx was beginning. In that case it unlocks tx

@@ -9,7 +9,7 @@ import (
 
 // touch records a modified key that has watchers, waiters or trackers.
 type touch struct {
-	s            *stripe
+	stripe       *stripe
 	hash         uint64
 	id           keyID
 	by           *Tracker  // the tracker that made the change, or nil
@@ -53,7 +53,7 @@ func (tx *Tx) addModified(s *stripe, k Key) {
 	cast := s.interest.prefixes != nil && s.interest.prefixes.matchesPrefix(k.B)
 	if had != nil || (cast || s.interest.contains(k)) && !tx.justSignaled(k) {
 		tx.retained += len(k.B)
-		tx.modified = append(tx.modified, touch{s: s, hash: k.Hash, id: idOf(k), by: tx.tracker, trackers: had, broadcast: cast})
+		tx.modified = append(tx.modified, touch{stripe: s, hash: k.Hash, id: idOf(k), by: tx.tracker, trackers: had, broadcast: cast})
 	}
 }
 

@@ -5,7 +5,7 @@ import "context"
 // This file marks the context of user code in a transaction, and rejects the calls that must not begin.
 
 // leaseKey is the context key under which user code's context carries its lease.
-type leaseKey struct{ e *Engine }
+type leaseKey struct{ eng *Engine }
 
 // Lease returns a new Lease, with which a transaction can reserve keys while user code runs. It holds no keys
 // yet. The returned context is for that user code: CheckBegin uses it to detect calls that did not join the

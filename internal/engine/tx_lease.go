@@ -92,7 +92,7 @@ func (l *Lease) EnterKey(ctx context.Context, k *Key) (*Tx, error) {
 	m.lockStripe(s)
 	if !s.reserved.heldBy(l, k.Hash, m.tx.reader) {
 		m.addStripe(s)
-		if err := l.reserve(ctx, []scope{{s: s, hash: k.Hash, shared: m.tx.reader}}); err != nil {
+		if err := l.reserve(ctx, []scope{{stripe: s, hash: k.Hash, shared: m.tx.reader}}); err != nil {
 			return l.entered(err)
 		}
 	}
@@ -173,7 +173,7 @@ func (l *Lease) Extend(ctx context.Context) error {
 func (l *Lease) lockAll(ctx context.Context, scopes []scope) error {
 	m := l.tx
 	for _, c := range scopes {
-		m.addStripe(c.s)
+		m.addStripe(c.stripe)
 	}
 	m.lockStripes()
 	if len(m.reserved) > 0 {
@@ -184,7 +184,7 @@ func (l *Lease) lockAll(ctx context.Context, scopes []scope) error {
 
 // reserve reserves all scopes, or none on error. Their stripes must be locked, and are locked again after any wait.
 func (l *Lease) reserve(ctx context.Context, scopes []scope) error {
-	if slices.ContainsFunc(scopes, func(c scope) bool { return c.s.reserved != nil }) {
+	if slices.ContainsFunc(scopes, func(c scope) bool { return c.stripe.reserved != nil }) {
 		a := l.claimant()
 		_, blocked := a.blocker(scopes...)
 		if blocked && len(l.tx.reserved) == 0 {

@@ -14,7 +14,7 @@ func (tx *Tx) need(hash uint64) (*stripe, error) {
 	if m := tx.multi; m == nil && s == tx.held[0] && s.reserved == nil || m != nil && m.hasLast && m.last == hash {
 		return s, nil
 	}
-	return s, tx.needScope(scope{s: s, hash: hash, shared: tx.reader})
+	return s, tx.needScope(scope{stripe: s, hash: hash, shared: tx.reader})
 }
 
 // maxKeyRestarts is the number of restarts for reserved keys after which a transaction asks for whole stripes. That
@@ -26,10 +26,10 @@ func (tx *Tx) needScope(c scope) error {
 		return nil
 	}
 	tx.relock()
-	if err := tx.lock(c.s); err != nil {
+	if err := tx.lock(c.stripe); err != nil {
 		return err
 	}
-	if c.s.reserved == nil || tx.mayUse(c) {
+	if c.stripe.reserved == nil || tx.mayUse(c) {
 		if tx.multi != nil {
 			tx.multi.use(c)
 		}
@@ -71,7 +71,7 @@ func (tx *Tx) lock(s *stripe) error {
 
 // NeedStripe adds all keys of stripe i to the transaction, for scans and random sampling. It may return ErrRestart.
 func (tx *Tx) NeedStripe(i int) error {
-	return tx.needScope(scope{s: tx.eng.all[i], whole: true, shared: tx.reader})
+	return tx.needScope(scope{stripe: tx.eng.all[i], whole: true, shared: tx.reader})
 }
 
 // NeedAll adds all keys to the transaction. It may return ErrRestart, and then has reserved none.
@@ -82,7 +82,7 @@ func (tx *Tx) NeedAll() error {
 	tx.relock()
 	var local [64]scope
 	scopes := tx.eng.appendScopes(local[:0], nil, true, tx.reader)
-	if slices.ContainsFunc(scopes, func(c scope) bool { return tx.lock(c.s) != nil || !tx.mayUse(c) }) {
+	if slices.ContainsFunc(scopes, func(c scope) bool { return tx.lock(c.stripe) != nil || !tx.mayUse(c) }) {
 		tx.wantAll = true
 		if tx.lease() != nil {
 			tx.conflicts = append(tx.conflicts, scopes...)
@@ -156,7 +156,7 @@ func (tx *Tx) nextPlan(keys []Key) ([]*stripe, plan) {
 		set = insertStripe(set, tx.want)
 	}
 	for _, c := range tx.conflicts {
-		set = insertStripe(set, c.s)
+		set = insertStripe(set, c.stripe)
 	}
 	p.conflicts = tx.conflicts
 	return set, p

@@ -8,7 +8,7 @@ import (
 // LongTx is a transaction that runs a slow script. It has a lease on the keys that it has used, so other keys remain
 // available, and callers that wait for its keys can give up.
 type LongTx struct {
-	m        *multiTx
+	multi    *multiTx
 	lease    *Lease
 	borrowed bool // the lease belongs to an enclosing Update
 }
@@ -57,25 +57,25 @@ func (m *multiTx) hasOvertaken() bool {
 // if it may use others.
 func (g *LongTx) Enter(key []byte) {
 	g.lease.mu.Lock()
-	g.m.oneCommand = true
+	g.multi.oneCommand = true
 	if key != nil {
-		g.m.lockStripe(g.lease.eng.stripe(HashOf(key)))
+		g.multi.lockStripe(g.lease.eng.stripe(HashOf(key)))
 	} else {
-		g.m.lockStripes()
+		g.multi.lockStripes()
 	}
 }
 
 // Leave unlocks the stripes after a command.
 func (g *LongTx) Leave() {
-	g.m.unlockStripes()
-	g.m.oneCommand = false
+	g.multi.unlockStripes()
+	g.multi.oneCommand = false
 	g.lease.mu.Unlock()
 }
 
 // End returns the transaction to its locking state before BeginLong.
 func (g *LongTx) End() {
 	l := g.lease
-	m := g.m
+	m := g.multi
 	l.mu.Lock()
 	close(l.longDone)
 	l.longDone = nil

@@ -67,7 +67,7 @@ func (tx *Tx) lease() *Lease {
 
 // reserve adds c, which must be available, to the lease unless that holds it already. m.stripes must have its stripe.
 func (m *multiTx) reserve(c scope) {
-	if c.s.reserved == nil || !c.heldBy(m.lease) {
+	if c.stripe.reserved == nil || !c.heldBy(m.lease) {
 		if c.shared {
 			c = c.forLease()
 		}
@@ -177,7 +177,7 @@ func (m *multiTx) use(c scope) {
 	m.last = c.hash
 	m.hasLast = !c.whole
 	if m.lease != nil {
-		m.addStripe(c.s)
+		m.addStripe(c.stripe)
 		m.reserve(c)
 	} else if !slices.Contains(m.used[max(len(m.used)-4, 0):], c) {
 		m.used = append(m.used, c)

@@ -61,7 +61,7 @@ type request struct {
 
 // A place is the position of a request in the queue of one reservation.
 type place struct {
-	r          *request
+	request    *request
 	in         *reservation
 	prev, next *place
 }
@@ -79,8 +79,8 @@ func (e *Engine) newTicket() uint64 { return e.tickets.Add(1) }
 func (q *requestQueue) insert(p *place, now time.Time) {
 	p.prev = q.last
 	p.next = nil
-	if q.last != nil && q.last.r.ticket > p.r.ticket { // a request that returns is usually among the oldest
-		for p.next = q.first; p.next.r.ticket < p.r.ticket; {
+	if q.last != nil && q.last.request.ticket > p.request.ticket { // a request that returns is usually among the oldest
+		for p.next = q.first; p.next.request.ticket < p.request.ticket; {
 			p.next = p.next.next
 		}
 		p.prev = p.next.prev
@@ -120,7 +120,7 @@ func (q *requestQueue) remove(p *place) {
 func (q *requestQueue) advance() {
 	now := time.Now()
 	if now.Sub(q.moved) >= slowHolder {
-		q.starving = q.last.r.ticket
+		q.starving = q.last.request.ticket
 	}
 	q.moved = now
 }
@@ -132,7 +132,7 @@ func (q *requestQueue) advance() {
 func (x *reservation) wake(onlyHolders bool) {
 	if !x.whole {
 		x.queue.wakeFirst(onlyHolders)
-		x.s.reserved.whole.queue.wakeFirst(onlyHolders)
+		x.stripe.reserved.whole.queue.wakeFirst(onlyHolders)
 		return
 	}
 	x.scope(nil).overlapping(func(y *reservation) bool {
@@ -142,9 +142,9 @@ func (x *reservation) wake(onlyHolders bool) {
 }
 
 func (q *requestQueue) wakeFirst(onlyHolders bool) {
-	if p := q.first; p != nil && (p.r.holding || !onlyHolders) {
+	if p := q.first; p != nil && (p.request.holding || !onlyHolders) {
 		select {
-		case p.r.wakeup <- struct{}{}:
+		case p.request.wakeup <- struct{}{}:
 		default:
 		}
 	}
@@ -153,8 +153,8 @@ func (q *requestQueue) wakeFirst(onlyHolders bool) {
 // mustFollow reports whether the queue of x has a request that a must not overtake.
 func (a *claimant) mustFollow(x *reservation) bool {
 	q := &x.queue
-	return q.first != nil && q.first.r.ticket < a.ticket &&
-		(a.queued || q.first.r.ticket <= q.starving || time.Since(q.moved) >= starvationThreshold)
+	return q.first != nil && q.first.request.ticket < a.ticket &&
+		(a.queued || q.first.request.ticket <= q.starving || time.Since(q.moved) >= starvationThreshold)
 }
 
 // mode returns c in the mode in which a would get it.
@@ -169,7 +169,7 @@ func (a *claimant) mode(c scope) scope {
 // one that is held to one that only has a queue.
 func (a *claimant) blocker(scopes ...scope) (at scope, blocked bool) {
 	for _, c := range scopes {
-		if c.s.reserved == nil {
+		if c.stripe.reserved == nil {
 			continue
 		}
 		c = a.mode(c)
@@ -290,9 +290,9 @@ func (r *request) moveTo(scopes []scope) {
 	for i, c := range scopes {
 		x := c.reservation()
 		x.wake(true)
-		places[i] = place{r: r, in: x}
+		places[i] = place{request: r, in: x}
 		x.queue.insert(&places[i], now)
-		x.s.reserved.waiting++
+		x.stripe.reserved.waiting++
 	}
 	r.leave()
 	r.places = places
@@ -303,7 +303,7 @@ func (r *request) leave() {
 	for i := range r.places {
 		p := &r.places[i]
 		p.in.queue.remove(p)
-		p.in.s.reserved.waiting--
+		p.in.stripe.reserved.waiting--
 		p.in.vacated()
 	}
 	r.places = nil
@@ -330,8 +330,8 @@ func (e *Engine) await(ctx context.Context, locks []*stripe, scopes []scope, lon
 // await waits until no lease conflicts with c. It returns ctx's error if ctx is done first, and otherwise locks the
 // stripe.
 func (c scope) await(ctx context.Context) error {
-	c.s.lock()
-	return c.s.eng.await(ctx, []*stripe{c.s}, []scope{c}, false)
+	c.stripe.lock()
+	return c.stripe.eng.await(ctx, []*stripe{c.stripe}, []scope{c}, false)
 }
 
 func lockStripes(set []*stripe) {

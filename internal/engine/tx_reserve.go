@@ -7,14 +7,14 @@ import "slices"
 // A scope is a key or a whole stripe that a caller needs. A key is identified by its hash, so a scope also covers a
 // missing key, and the same name in all databases.
 type scope struct {
-	s      *stripe
+	stripe *stripe
 	hash   uint64
-	whole  bool // all keys of s
+	whole  bool // all keys of stripe
 	shared bool // the caller only reads
 }
 
 func (e *Engine) keyScope(hash uint64, shared bool) scope {
-	return scope{s: e.stripe(hash), hash: hash, shared: shared}
+	return scope{stripe: e.stripe(hash), hash: hash, shared: shared}
 }
 
 // emptyScope returns the scope of a transaction without keys, which conflicts only with the whole of s.
@@ -24,7 +24,7 @@ func (s *stripe) emptyScope() scope { return s.eng.keyScope(uint64(s.index)<<s.e
 func (e *Engine) appendScopes(list []scope, keys []Key, all, shared bool) []scope {
 	if all {
 		for _, s := range e.all {
-			list = append(list, scope{s: s, whole: true, shared: shared})
+			list = append(list, scope{stripe: s, whole: true, shared: shared})
 		}
 		return list
 	}
@@ -37,8 +37,8 @@ func (e *Engine) appendScopes(list []scope, keys []Key, all, shared bool) []scop
 // forLease returns c in the mode in which a lease must reserve it. Reading a hash deletes its expired fields, so a hash
 // with field TTLs cannot be shared.
 func (c scope) forLease() scope {
-	for db := 0; c.shared && db < len(c.s.spaces); db++ {
-		if sp := c.s.spaces[db]; sp != nil && sp.fieldTTLs > 0 {
+	for db := 0; c.shared && db < len(c.stripe.spaces); db++ {
+		if sp := c.stripe.spaces[db]; sp != nil && sp.fieldTTLs > 0 {
 			c.shared = !c.whole && !sp.keys.hasFieldTTLs(c.hash)
 		}
 	}
@@ -57,7 +57,7 @@ func (x *index) hasFieldTTLs(hash uint64) bool {
 
 // A reservation has the leases that hold a key or a whole stripe, and the callers that wait for it.
 type reservation struct {
-	s       *stripe
+	stripe  *stripe
 	next    *reservation // in the same bucket
 	hash    uint64
 	whole   bool
@@ -123,7 +123,7 @@ func (t *reservations) find(hash uint64) *reservation {
 func (t *reservations) add(hash uint64) *reservation {
 	x := t.spare
 	if x == nil {
-		x = &reservation{s: t.whole.s}
+		x = &reservation{stripe: t.whole.stripe}
 	}
 	t.len++
 	if t.len > len(t.buckets) {
@@ -168,7 +168,7 @@ func (t *reservations) resize(buckets int) {
 // overlapping calls f with each reservation that has a key in common with c, until f returns true. It returns that
 // reservation, or nil.
 func (c scope) overlapping(f func(*reservation) bool) *reservation {
-	t := c.s.reserved
+	t := c.stripe.reserved
 	switch {
 	case t == nil:
 	case f(&t.whole):
@@ -191,7 +191,7 @@ func (c scope) overlapping(f func(*reservation) bool) *reservation {
 
 // conflict returns a reservation through which a lease other than l keeps a caller from using c, or nil. l may be nil.
 func (c scope) conflict(l *Lease) *reservation {
-	if t := c.s.reserved; t == nil || c.shared && t.writers == 0 {
+	if t := c.stripe.reserved; t == nil || c.shared && t.writers == 0 {
 		return nil
 	}
 	return c.overlapping(func(x *reservation) bool { return x.conflict(l, c.shared) != nil })
@@ -200,9 +200,9 @@ func (c scope) conflict(l *Lease) *reservation {
 // heldBy reports whether l has reserved c.
 func (c scope) heldBy(l *Lease) bool {
 	if c.whole {
-		return c.s.reserved != nil && c.s.reserved.whole.heldBy(l, c.shared)
+		return c.stripe.reserved != nil && c.stripe.reserved.whole.heldBy(l, c.shared)
 	}
-	return c.s.reserved != nil && c.s.reserved.heldBy(l, c.hash, c.shared)
+	return c.stripe.reserved != nil && c.stripe.reserved.heldBy(l, c.hash, c.shared)
 }
 
 // heldBy reports whether l has reserved a key. t may be nil.
@@ -239,10 +239,10 @@ func (s *stripe) wholeHolder() *Lease {
 
 // reservation returns the reservation of c, which it creates if necessary.
 func (c scope) reservation() *reservation {
-	s := c.s
+	s := c.stripe
 	if s.reserved == nil {
 		if s.idleTable == nil {
-			s.idleTable = &reservations{buckets: make([]*reservation, minBuckets), whole: reservation{s: s, whole: true}}
+			s.idleTable = &reservations{buckets: make([]*reservation, minBuckets), whole: reservation{stripe: s, whole: true}}
 		}
 		s.reserved = s.idleTable
 	}
@@ -263,22 +263,22 @@ func (c scope) grant(l *Lease) *reservation {
 		x.readers = append(x.readers, l)
 	} else {
 		x.writer = l
-		c.s.reserved.writers++
+		c.stripe.reserved.writers++
 	}
-	if c.s.reserved.waiting > 0 {
+	if c.stripe.reserved.waiting > 0 {
 		x.wake(true)
 	}
 	return x
 }
 
 // scope returns the scope that l holds through x.
-func (x *reservation) scope(l *Lease) scope { return scope{x.s, x.hash, x.whole, x.writer != l} }
+func (x *reservation) scope(l *Lease) scope { return scope{x.stripe, x.hash, x.whole, x.writer != l} }
 
 // release undoes one grant to l.
 func (x *reservation) release(l *Lease) {
 	if x.writer == l {
 		x.writer = nil
-		t := x.s.reserved
+		t := x.stripe.reserved
 		t.writers--
 		t.moved = t.moved && t.writers > 0
 	} else {
@@ -293,7 +293,7 @@ func (x *reservation) release(l *Lease) {
 // vacated wakes the callers that may proceed after a holder or a waiter has left x. It frees x if that was the last
 // one.
 func (x *reservation) vacated() {
-	t := x.s.reserved
+	t := x.stripe.reserved
 	if t.waiting > 0 && x.writer == nil {
 		x.wake(false)
 	}
@@ -301,6 +301,6 @@ func (x *reservation) vacated() {
 		t.remove(x)
 	}
 	if t.len == 0 && t.whole.idle() {
-		x.s.reserved = nil
+		x.stripe.reserved = nil
 	}
 }

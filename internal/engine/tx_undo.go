@@ -45,21 +45,21 @@ func (tx *Tx) UndoBytes() int {
 // An undoRecord reverts one change by calling f. A packed string, the most common saved key, is restored from was and
 // db instead, which needs no allocation.
 type undoRecord struct {
-	f   func()
+	fn  func()
 	was *Entry
 	db  int
 }
 
 // onUndo appends a record to the undo log.
 func (tx *Tx) onUndo(f func()) {
-	tx.undo = append(tx.undo, undoRecord{f: f})
+	tx.undo = append(tx.undo, undoRecord{fn: f})
 	tx.retained += undoRecordSize
 }
 
 // revert runs the undo record r.
 func (tx *Tx) revert(r undoRecord) {
-	if r.f != nil {
-		r.f()
+	if r.fn != nil {
+		r.fn()
 		return
 	}
 	k := KeyOf(r.was.Key()).In(r.db)

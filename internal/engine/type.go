@@ -191,18 +191,18 @@ func (cloning[T, P]) unshare(Collection)                 {}
 
 // pieceReader reads a clone of a collection for a snapshot, one element of one part at a time.
 type pieceReader struct {
-	n     int // number of elements
+	count int // number of elements
 	read  int
 	piece func(i int) []byte
 }
 
 func (r *pieceReader) Read(int) (more bool) {
 	r.read++
-	return r.read < r.n
+	return r.read < r.count
 }
 
 func (r *pieceReader) each(emit func(parts [][]byte)) { emit([][]byte{r.piece(r.read - 1)}) }
-func (r *pieceReader) Len() int                       { return r.n }
+func (r *pieceReader) Len() int                       { return r.count }
 func (r *pieceReader) Whole() bool                    { return true }
 func (r *pieceReader) Copied() int                    { return 0 }
 func (r *pieceReader) Close()                         {}

@@ -38,7 +38,7 @@ func (bloomKind) each(coll Collection, emit func(parts ...[]byte)) {
 
 func (bloomKind) visit(coll Collection, _ bool) reader {
 	f := coll.(*bloom.Filter).Clone()
-	return &pieceReader{n: f.Len(), piece: f.Piece}
+	return &pieceReader{count: f.Len(), piece: f.Piece}
 }
 
 // BloomCreate creates a filter with the valid header h at k, which must not exist. (BF.RESERVE, BF.LOADCHUNK)

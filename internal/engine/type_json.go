@@ -37,7 +37,7 @@ func (jsonKind) each(coll Collection, emit func(parts ...[]byte)) {
 
 func (jsonKind) visit(coll Collection, _ bool) reader {
 	root := coll.(*jsondoc.Doc).Clone().Root()
-	return &pieceReader{n: 1, piece: func(int) []byte { return root.Append(nil) }}
+	return &pieceReader{count: 1, piece: func(int) []byte { return root.Append(nil) }}
 }
 
 // jsonEffects lists the effect of each kind of edit.

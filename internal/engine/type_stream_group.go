@@ -37,7 +37,7 @@ func (tx *Tx) StreamGroup(k Key, group []byte, last stream.ID, read int64) error
 // must have prepared k for a change.
 func (tx *Tx) WakeConsumers(k Key) {
 	if s := tx.eng.stripe(k.Hash); s.interest.hasWaiters() {
-		tx.modified = append(tx.modified, touch{s: s, hash: k.Hash, id: idOf(k), waitersOnly: true, redelivery: true})
+		tx.modified = append(tx.modified, touch{stripe: s, hash: k.Hash, id: idOf(k), waitersOnly: true, redelivery: true})
 	}
 }
 
@@ -75,7 +75,7 @@ func (tx *Tx) StreamGroupDrop(k Key, group []byte) (bool, error) {
 	x.DropGroup(group)
 	tx.recordMetaChange(s, k, e, effect.StreamGroupDrop, nil, group)
 	if s.interest.hasWaiters() { // some may be blocked on this group
-		tx.modified = append(tx.modified, touch{s: s, hash: k.Hash, id: idOf(k), waitersOnly: true})
+		tx.modified = append(tx.modified, touch{stripe: s, hash: k.Hash, id: idOf(k), waitersOnly: true})
 	}
 	return true, nil
 }

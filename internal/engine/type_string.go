@@ -107,13 +107,13 @@ func (s *stripe) pack(k Key, e *Entry, p packedSpec, value []byte) *Entry {
 	switch {
 	case e == nil:
 		return s.add(k, p, value)
-	case !e.packed() || !e.fits(p.n, p.deadline):
+	case !e.packed() || !e.fits(p.valueLen, p.deadline):
 		return s.replace(k, p, value)
 	}
 	if sp := s.space(k.DB); sp.snapshot != nil {
 		sp.prepareWrite(k, e)
 	}
-	s.overwrite(e, value, p.n, p.form)
+	s.overwrite(e, value, p.valueLen, p.form)
 	if p.deadline != 0 {
 		s.moveDeadline(k.DB, e, p.deadline)
 	}
@@ -219,18 +219,18 @@ func (tx *Tx) WriteString(k Key, offset int, b []byte) (int, error) {
 	var old []byte
 	if e != nil {
 		old = e.Bytes()
-		p.n = max(p.n, len(old))
+		p.valueLen = max(p.valueLen, len(old))
 		p.deadline = e.Deadline()
 	}
-	growing := p.n > max(len(old), maxAlwaysPacked) // an object has spare capacity for the next append
-	if tx.eng.canPack(k.B, p.n) && !growing && (e == nil || e.packed()) {
+	growing := p.valueLen > max(len(old), maxAlwaysPacked) // an object has spare capacity for the next append
+	if tx.eng.canPack(k.B, p.valueLen) && !growing && (e == nil || e.packed()) {
 		e = s.pack(k, e, p, old)
 		copy(e.Bytes()[offset:], b)
 	} else {
 		e = tx.writeLong(s, k, e, p, offset, b)
 	}
 	tx.recordChange(s, k, e, effect.StringWrite, []int64{int64(offset)}, b)
-	return p.n, nil
+	return p.valueLen, nil
 }
 
 // EditString changes the encoding of the string at k to raw, and leaves its bytes unchanged. It logs no effect and

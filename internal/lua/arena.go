@@ -71,7 +71,7 @@ func (a *arena) newString(n int) (s *str, b []byte) {
 	b = a.bytes[:n:n]
 	a.bytes = a.bytes[n:]
 	a.usedStrings++
-	s.s = stringOf(b)
+	s.text = stringOf(b)
 	return s, b
 }
 

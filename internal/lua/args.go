@@ -79,7 +79,7 @@ func (in *Interp) optEnd(args []value, n int, t *table) int {
 
 func (in *Interp) checkTable(args []value, n int) *table {
 	v := arg(args, n)
-	if v.n != kindTable {
+	if v.bits != kindTable {
 		in.argTypeError(args, n, "table")
 	}
 	return v.table()
@@ -87,7 +87,7 @@ func (in *Interp) checkTable(args []value, n int) *table {
 
 func (in *Interp) checkFunction(args []value, n int) value {
 	v := arg(args, n)
-	if v.n != kindFunction {
+	if v.bits != kindFunction {
 		in.argTypeError(args, n, "function")
 	}
 	return v

@@ -7,31 +7,31 @@ const smallBuffer = 4 << 10
 // appends to b directly must call grow, beforehand unless it appends only a few hundred bytes.
 type buffer struct {
 	in   *Interp
-	b    []byte
-	held int // bytes counted for b; zero while it is small
+	buf  []byte
+	held int // bytes counted for buf; zero while it is small
 }
 
 func (in *Interp) newBuffer() buffer {
-	b := buffer{in: in, b: in.scratch[:0]}
+	b := buffer{in: in, buf: in.scratch[:0]}
 	in.scratch = nil
 	return b
 }
 
 // grow ensures that the buffer has space for n more bytes, plus a few hundred so that small writes need no check.
 func (b *buffer) grow(n int) {
-	if len(b.b)+n > max(b.held-smallBuffer, smallBuffer) {
+	if len(b.buf)+n > max(b.held-smallBuffer, smallBuffer) {
 		b.reallocate(n)
 	}
 }
 
 func (b *buffer) reallocate(n int) {
-	need := int64(len(b.b)) + int64(n)
+	need := int64(len(b.buf)) + int64(n)
 	b.in.checkStringSize(need)
 	size := max(int(need), b.held+max(b.held/4, min(b.held, 1<<20)))
 	size = min(size, maxString) + smallBuffer
 	b.in.heap.hold(size - b.held)
-	old := b.b
-	b.b = b.in.appendString(make([]byte, 0, size), stringOf(old))
+	old := b.buf
+	b.buf = b.in.appendString(make([]byte, 0, size), stringOf(old))
 	if b.held == 0 {
 		b.in.scratch = old
 	}
@@ -40,25 +40,25 @@ func (b *buffer) reallocate(n int) {
 
 func (b *buffer) writeByte(c byte) {
 	b.grow(1)
-	b.b = append(b.b, c)
+	b.buf = append(b.buf, c)
 }
 
 func (b *buffer) write(s string) {
 	b.grow(len(s))
 	if len(s) < bytesPerStep {
-		b.b = append(b.b, s...)
+		b.buf = append(b.buf, s...)
 		return
 	}
-	b.b = b.in.appendString(b.b, s)
+	b.buf = b.in.appendString(b.buf, s)
 }
 
 // writeValue writes a string or a number. It reports false for any other value.
 func (b *buffer) writeValue(v value) bool {
 	switch {
-	case v.n == kindString:
-		b.write(v.str().s)
+	case v.bits == kindString:
+		b.write(v.str().text)
 	case v.isNumber():
-		b.b = appendNumber(b.b, v.float())
+		b.buf = appendNumber(b.buf, v.float())
 		b.grow(0)
 	default:
 		return false
@@ -70,9 +70,9 @@ func (b *buffer) writeValue(v value) bool {
 func (b *buffer) finish() value {
 	b.in.heap.release(b.held)
 	if b.held == 0 {
-		b.in.scratch = b.b
-	} else if cap(b.b)-len(b.b) <= len(b.b)/3 {
-		return b.in.text(stringOf(b.b))
+		b.in.scratch = b.buf
+	} else if cap(b.buf)-len(b.buf) <= len(b.buf)/3 {
+		return b.in.text(stringOf(b.buf))
 	}
-	return b.in.copyText(stringOf(b.b))
+	return b.in.copyText(stringOf(b.buf))
 }

@@ -19,18 +19,18 @@ func (c *jsonConfig) reset() {
 	*c = jsonConfig{sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, precision: 14, keepBuffer: true, decodeInvalids: true}
 }
 
-// jsonTable resets c to the defaults and returns a new cjson library table that uses c for its options.
-func (in *Interp) jsonTable(c *jsonConfig) *table {
-	c.reset()
+// jsonTable resets config to the defaults and returns a new cjson library table that uses config for its options.
+func (in *Interp) jsonTable(config *jsonConfig) *table {
+	config.reset()
 	in.spend(200)
 	in.heap.charge(16 * functionSize)
-	t := in.newTable(0, 16)
-	in.addLibrary(t, library{
+	table := in.newTable(0, 16)
+	in.addLibrary(table, library{
 		"encode": func(in *Interp, args []value) []value {
 			if len(args) != 1 {
 				in.argError(1, "expected 1 argument")
 			}
-			e := jsonEncoder{in.newBuffer(), c}
+			e := jsonEncoder{in.newBuffer(), config}
 			e.value(args[0], 0)
 			return return1(args, e.finish())
 		},
@@ -38,27 +38,27 @@ func (in *Interp) jsonTable(c *jsonConfig) *table {
 			if len(args) != 1 {
 				in.argError(1, "expected 1 argument")
 			}
-			return return1(args, in.jsonDecode(in.checkText(args, 1), c))
+			return return1(args, in.jsonDecode(in.checkText(args, 1), config))
 		},
 		"new": func(in *Interp, args []value) []value { return return1(args, tableOf(in.jsonTable(&jsonConfig{}))) },
 		"encode_sparse_array": func(in *Interp, args []value) []value {
 			in.optionCount(args, 3)
-			in.switchOption(args, &c.sparseConvert)
-			in.intOption(args, 2, &c.sparseRatio, 0, math.MaxInt32)
-			in.intOption(args, 3, &c.sparseSafe, 0, math.MaxInt32)
-			return append(args[:0], boolean(c.sparseConvert), number(float64(c.sparseRatio)), number(float64(c.sparseSafe)))
+			in.switchOption(args, &config.sparseConvert)
+			in.intOption(args, 2, &config.sparseRatio, 0, math.MaxInt32)
+			in.intOption(args, 3, &config.sparseSafe, 0, math.MaxInt32)
+			return append(args[:0], boolean(config.sparseConvert), number(float64(config.sparseRatio)), number(float64(config.sparseSafe)))
 		},
-		"encode_max_depth":        func(in *Interp, args []value) []value { return in.oneInt(args, &c.encodeDepth, 1, math.MaxInt32) },
-		"decode_max_depth":        func(in *Interp, args []value) []value { return in.oneInt(args, &c.decodeDepth, 1, math.MaxInt32) },
-		"encode_number_precision": func(in *Interp, args []value) []value { return in.oneInt(args, &c.precision, 1, 14) },
-		"encode_keep_buffer":      func(in *Interp, args []value) []value { return in.oneSwitch(args, &c.keepBuffer) },
-		"decode_invalid_numbers":  func(in *Interp, args []value) []value { return in.oneSwitch(args, &c.decodeInvalids) },
-		"encode_invalid_numbers":  func(in *Interp, args []value) []value { return in.invalidOption(args, &c.encodeInvalid) },
+		"encode_max_depth":        func(in *Interp, args []value) []value { return in.oneInt(args, &config.encodeDepth, 1, math.MaxInt32) },
+		"decode_max_depth":        func(in *Interp, args []value) []value { return in.oneInt(args, &config.decodeDepth, 1, math.MaxInt32) },
+		"encode_number_precision": func(in *Interp, args []value) []value { return in.oneInt(args, &config.precision, 1, 14) },
+		"encode_keep_buffer":      func(in *Interp, args []value) []value { return in.oneSwitch(args, &config.keepBuffer) },
+		"decode_invalid_numbers":  func(in *Interp, args []value) []value { return in.oneSwitch(args, &config.decodeInvalids) },
+		"encode_invalid_numbers":  func(in *Interp, args []value) []value { return in.invalidOption(args, &config.encodeInvalid) },
 	})
-	t.setStr(constant("null"), value{n: kindLight})
-	t.setStr(constant("_NAME"), text(newStr("cjson")))
-	t.setStr(constant("_VERSION"), text(newStr("2.1.0")))
-	return t
+	table.setStr(constant("null"), value{bits: kindLight})
+	table.setStr(constant("_NAME"), text(newStr("cjson")))
+	table.setStr(constant("_VERSION"), text(newStr("2.1.0")))
+	return table
 }
 
 func (in *Interp) optionCount(args []value, limit int) {
@@ -101,7 +101,7 @@ func (in *Interp) checkOption(args []value, words ...string) int {
 }
 
 func (in *Interp) switchOption(args []value, option *bool) {
-	switch v := arg(args, 1); v.n {
+	switch v := arg(args, 1); v.bits {
 	case kindNil:
 	case kindTrue, kindFalse:
 		*option = v.truth()
@@ -118,10 +118,10 @@ func (in *Interp) oneSwitch(args []value, option *bool) []value {
 
 func (in *Interp) invalidOption(args []value, option *int) []value {
 	in.optionCount(args, 1)
-	switch v := arg(args, 1); v.n {
+	switch v := arg(args, 1); v.bits {
 	case kindNil:
 	case kindTrue, kindFalse:
-		*option = int(v.n - kindFalse)
+		*option = int(v.bits - kindFalse)
 	default:
 		*option = in.checkOption(args, "off", "on", "null")
 	}

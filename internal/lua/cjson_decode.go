@@ -8,18 +8,18 @@ import (
 // A jsonDecoder decodes JSON as lua-cjson does: a NUL byte ends the input, and by default numbers may use any
 // syntax that C's strtod accepts.
 type jsonDecoder struct {
-	in    *Interp
-	c     *jsonConfig
-	src   string
-	at    int
-	depth int
-	tok   jsonToken
+	in     *Interp
+	config *jsonConfig
+	src    string
+	at     int
+	depth  int
+	tok    jsonToken
 }
 
 type jsonToken struct {
 	kind   jsonKind
 	at     int
-	v      value
+	val    value
 	errMsg string // set if kind is jsonError
 }
 
@@ -47,7 +47,7 @@ func (in *Interp) jsonDecode(s string, c *jsonConfig) value {
 	if len(s) >= 2 && (s[0] == 0 || s[1] == 0) {
 		in.fail("JSON parser does not support UTF-16 or UTF-32")
 	}
-	d := &jsonDecoder{in: in, c: c, src: in.cString(s)}
+	d := &jsonDecoder{in: in, config: c, src: in.cString(s)}
 	d.next()
 	v := d.value()
 	d.next()
@@ -68,7 +68,7 @@ func (d *jsonDecoder) expected(what string) {
 func (d *jsonDecoder) value() value {
 	switch d.tok.kind {
 	case jsonString, jsonNumber, jsonBool, jsonNull:
-		return d.tok.v
+		return d.tok.val
 	case jsonObject:
 		return d.object()
 	case jsonArray:
@@ -80,7 +80,7 @@ func (d *jsonDecoder) value() value {
 
 func (d *jsonDecoder) descend() *table {
 	d.depth++
-	if d.depth > d.c.decodeDepth || d.depth > maxData {
+	if d.depth > d.config.decodeDepth || d.depth > maxData {
 		d.in.fail("Found too many nested data structures (%d) at character %d", d.depth, d.at)
 	}
 	d.in.needStack(d.depth * dataStackBytes)
@@ -104,7 +104,7 @@ func (d *jsonDecoder) object() value {
 		if d.tok.kind != jsonString {
 			d.expected("object key string")
 		}
-		k := d.tok.v
+		k := d.tok.val
 		d.next()
 		if d.tok.kind != jsonColon {
 			d.expected("colon")
@@ -143,7 +143,7 @@ func (d *jsonDecoder) more(closer jsonKind, expected string) bool {
 
 func (d *jsonDecoder) set(kind jsonKind, v value, n int) {
 	d.tok.kind = kind
-	d.tok.v = v
+	d.tok.val = v
 	d.at += n
 }
 
@@ -172,7 +172,7 @@ func (d *jsonDecoder) next() {
 	case c == '"':
 		d.string()
 	case c == '-' || isDigit(c):
-		if !d.c.decodeInvalids && isInvalidNumber(rest) {
+		if !d.config.decodeInvalids && isInvalidNumber(rest) {
 			d.setError("invalid number")
 			return
 		}
@@ -182,8 +182,8 @@ func (d *jsonDecoder) next() {
 	case strings.HasPrefix(rest, "false"):
 		d.set(jsonBool, boolean(false), 5)
 	case strings.HasPrefix(rest, "null"):
-		d.set(jsonNull, value{n: kindLight}, 4)
-	case strings.IndexByte("iInN+", c) >= 0 && d.c.decodeInvalids && isInvalidNumber(rest):
+		d.set(jsonNull, value{bits: kindLight}, 4)
+	case strings.IndexByte("iInN+", c) >= 0 && d.config.decodeInvalids && isInvalidNumber(rest):
 		d.number(rest)
 	default:
 		d.setError("invalid token")
@@ -246,7 +246,7 @@ func (d *jsonDecoder) string() {
 			d.set(jsonString, b.finish(), 1)
 			return
 		default:
-			b.b, problem = d.escape(b.b)
+			b.buf, problem = d.escape(b.buf)
 		}
 		if problem != "" {
 			d.setError(problem) // the error that follows releases the buffer

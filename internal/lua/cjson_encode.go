@@ -7,40 +7,40 @@ import (
 
 type jsonEncoder struct {
 	buffer
-	c *jsonConfig
+	config *jsonConfig
 }
 
 func (e *jsonEncoder) fail(v value, why string) {
 	e.in.fail("Cannot serialise %s: %s", v.typeName(), why)
 }
 
-func (e *jsonEncoder) value(v value, depth int) {
+func (e *jsonEncoder) value(value value, depth int) {
 	e.in.spend(1)
 	e.grow(0)
 	switch {
-	case v.isNumber():
-		e.number(v)
-	case v.n == kindString:
-		e.text(v.str().s)
-	case v.n == kindTable:
+	case value.isNumber():
+		e.number(value)
+	case value.bits == kindString:
+		e.text(value.str().text)
+	case value.bits == kindTable:
 		depth++
-		if depth > e.c.encodeDepth || depth > maxData {
+		if depth > e.config.encodeDepth || depth > maxData {
 			e.in.fail("Cannot serialise, excessive nesting (%d)", depth)
 		}
 		e.in.needStack(depth * dataStackBytes)
-		if n := e.length(v.table()); n > 0 {
-			e.array(v.table(), n, depth)
+		if n := e.length(value.table()); n > 0 {
+			e.array(value.table(), n, depth)
 		} else {
-			e.object(v.table(), depth)
+			e.object(value.table(), depth)
 		}
-	case v.n == kindNil, v.n == kindLight:
-		e.b = append(e.b, "null"...)
-	case v.n == kindTrue:
-		e.b = append(e.b, "true"...)
-	case v.n == kindFalse:
-		e.b = append(e.b, "false"...)
+	case value.bits == kindNil, value.bits == kindLight:
+		e.buf = append(e.buf, "null"...)
+	case value.bits == kindTrue:
+		e.buf = append(e.buf, "true"...)
+	case value.bits == kindFalse:
+		e.buf = append(e.buf, "false"...)
 	default:
-		e.fail(v, "type not supported")
+		e.fail(value, "type not supported")
 	}
 	e.grow(0)
 }
@@ -58,8 +58,8 @@ func (e *jsonEncoder) length(t *table) int {
 			maxKey = f
 		}
 	}
-	if e.c.sparseRatio > 0 && maxKey > float64(items)*float64(e.c.sparseRatio) && maxKey > float64(e.c.sparseSafe) {
-		if !e.c.sparseConvert {
+	if e.config.sparseRatio > 0 && maxKey > float64(items)*float64(e.config.sparseRatio) && maxKey > float64(e.config.sparseSafe) {
+		if !e.config.sparseConvert {
 			e.fail(tableOf(t), "excessively sparse array")
 		}
 		return -1
@@ -68,69 +68,69 @@ func (e *jsonEncoder) length(t *table) int {
 }
 
 func (e *jsonEncoder) array(t *table, n, depth int) {
-	e.b = append(e.b, '[')
+	e.buf = append(e.buf, '[')
 	for i := range n {
 		if i > 0 {
-			e.b = append(e.b, ',')
+			e.buf = append(e.buf, ',')
 		}
 		e.value(t.getInt(i+1), depth)
 	}
-	e.b = append(e.b, ']')
+	e.buf = append(e.buf, ']')
 }
 
 func (e *jsonEncoder) object(t *table, depth int) {
-	e.b = append(e.b, '{')
+	e.buf = append(e.buf, '{')
 	first := true
 	for k, v, at := t.entryFrom(0); !k.isNil(); k, v, at = t.entryFrom(at) {
 		if !first {
-			e.b = append(e.b, ',')
+			e.buf = append(e.buf, ',')
 		}
 		first = false
 		switch {
 		case k.isNumber():
-			e.b = append(e.b, '"')
+			e.buf = append(e.buf, '"')
 			e.number(k)
-			e.b = append(e.b, '"')
-		case k.n == kindString:
-			e.text(k.str().s)
+			e.buf = append(e.buf, '"')
+		case k.bits == kindString:
+			e.text(k.str().text)
 		default:
 			e.fail(k, "table key must be a number or string")
 		}
-		e.b = append(e.b, ':')
+		e.buf = append(e.buf, ':')
 		e.value(v, depth)
 	}
-	e.b = append(e.b, '}')
+	e.buf = append(e.buf, '}')
 }
 
 func (e *jsonEncoder) number(v value) {
 	f := v.float()
 	if math.IsNaN(f) || math.IsInf(f, 0) {
 		switch {
-		case e.c.encodeInvalid == 0:
+		case e.config.encodeInvalid == 0:
 			e.fail(v, "must not be NaN or Inf")
-		case e.c.encodeInvalid == 2:
-			e.b = append(e.b, "null"...)
+		case e.config.encodeInvalid == 2:
+			e.buf = append(e.buf, "null"...)
 			return
 		case math.IsNaN(f):
-			e.b = append(e.b, "nan"...)
+			e.buf = append(e.buf, "nan"...)
 			return
 		}
 	}
-	if e.c.precision == 14 {
-		e.b = appendNumber(e.b, f)
+	if e.config.precision == 14 {
+		e.buf = appendNumber(e.buf, f)
 	} else {
-		e.b = appendG(e.b, f, e.c.precision)
+		e.buf = appendG(e.buf, f, e.config.precision)
 	}
 }
 
 func (e *jsonEncoder) text(s string) {
-	e.b = append(e.b, '"')
+	e.buf = append(e.buf, '"')
 	for len(s) > jsonPiece {
 		e.escape(s[:jsonPiece])
 		s = s[jsonPiece:]
 	}
 	e.escape(s)
-	e.b = append(e.b, '"')
+	e.buf = append(e.buf, '"')
 }
 
 // jsonPiece is the number of bytes of a string that are escaped at once. Each takes up to six.
@@ -138,7 +138,7 @@ const jsonPiece = 512
 
 func (e *jsonEncoder) escape(s string) {
 	e.in.spend(len(s) / 16)
-	b := e.b
+	b := e.buf
 	from := 0
 	for i := range len(s) {
 		c := s[i]
@@ -169,7 +169,7 @@ func (e *jsonEncoder) escape(s string) {
 		}
 	}
 	b = append(b, s[from:]...)
-	e.b = b
+	e.buf = b
 	e.grow(0)
 }
 

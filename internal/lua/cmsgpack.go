@@ -46,20 +46,20 @@ func (b *buffer) packValue(v value, level int) {
 	b.grow(0)
 	switch {
 	case v.isNumber():
-		b.b = msgNumber(b.b, v.float())
-	case v.n == kindString:
-		s := v.str().s
+		b.buf = msgNumber(b.buf, v.float())
+	case v.bits == kindString:
+		s := v.str().text
 		if len(s) >= 32 && len(s) <= math.MaxUint8 {
-			b.b = append(b.b, 0xd9, byte(len(s)))
+			b.buf = append(b.buf, 0xd9, byte(len(s)))
 		} else {
-			b.b = msgSize(b.b, len(s), 0xa0, 32, 0xda)
+			b.buf = msgSize(b.buf, len(s), 0xa0, 32, 0xda)
 		}
 		b.write(s)
-	case v.n == kindFalse:
+	case v.bits == kindFalse:
 		b.writeByte(0xc2)
-	case v.n == kindTrue:
+	case v.bits == kindTrue:
 		b.writeByte(0xc3)
-	case v.n == kindTable && level < packNesting:
+	case v.bits == kindTable && level < packNesting:
 		b.packTable(v.table(), level+1)
 	default:
 		b.writeByte(0xc0)
@@ -120,13 +120,13 @@ func (b *buffer) packTable(t *table, level int) {
 		maxKey = max(maxKey, f)
 	}
 	if array && maxKey == float64(count) {
-		b.b = msgSize(b.b, count, 0x90, 16, 0xdc)
+		b.buf = msgSize(b.buf, count, 0x90, 16, 0xdc)
 		for i := range count {
 			b.packValue(t.getInt(i+1), level)
 		}
 		return
 	}
-	b.b = msgSize(b.b, count, 0x80, 16, 0xde)
+	b.buf = msgSize(b.buf, count, 0x80, 16, 0xde)
 	for k, v, at := t.entryFrom(0); !k.isNil(); k, v, at = t.entryFrom(at) {
 		b.packValue(k, level)
 		b.packValue(v, level)
@@ -137,12 +137,12 @@ func (b *buffer) packTable(t *table, level int) {
 // first result is the offset of the next value, or -1 if the string is exhausted; the decoded values follow. As a
 // special case, if limit and offset are both 0, it decodes all values and returns only those.
 func (in *Interp) msgUnpack(args []value, limit, offset int) []value {
-	s := in.checkText(args, 1)
+	data := in.checkText(args, 1)
 	switch {
 	case offset < 0 || limit < 0:
-		in.fail("Invalid request to unpack with offset of %d and limit of %d.", offset, len(s))
-	case offset > len(s):
-		in.fail("Start offset %d greater than input length %d.", offset, len(s))
+		in.fail("Invalid request to unpack with offset of %d and limit of %d.", offset, len(data))
+	case offset > len(data):
+		in.fail("Start offset %d greater than input length %d.", offset, len(data))
 	}
 	all := limit == 0 && offset == 0
 	ret := args[:0]
@@ -151,9 +151,9 @@ func (in *Interp) msgUnpack(args []value, limit, offset int) []value {
 	} else {
 		ret = append(ret, value{})
 	}
-	r := &msgReader{in: in, s: s[offset:]}
+	r := &msgReader{in: in, rest: data[offset:]}
 	held := in.holdings()
-	for n := 0; r.s != "" && n < limit; n++ {
+	for n := 0; r.rest != "" && n < limit; n++ {
 		if n == maxResults {
 			in.fail("stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)")
 		}
@@ -163,8 +163,8 @@ func (in *Interp) msgUnpack(args []value, limit, offset int) []value {
 	in.restore(held)
 	if !all {
 		ret[0] = number(-1)
-		if r.s != "" {
-			ret[0] = number(float64(len(s) - len(r.s)))
+		if r.rest != "" {
+			ret[0] = number(float64(len(data) - len(r.rest)))
 		}
 	}
 	return ret
@@ -172,16 +172,16 @@ func (in *Interp) msgUnpack(args []value, limit, offset int) []value {
 
 type msgReader struct {
 	in    *Interp
-	s     string
+	rest  string
 	depth int
 }
 
 func (r *msgReader) take(n int) string {
-	if n > len(r.s) {
+	if n > len(r.rest) {
 		r.in.fail("Missing bytes in input.")
 	}
-	s := r.s[:n]
-	r.s = r.s[n:]
+	s := r.rest[:n]
+	r.rest = r.rest[n:]
 	return s
 }
 
@@ -198,40 +198,40 @@ func (r *msgReader) length(size int) int { return int(min(r.uint(size), math.Max
 
 func (r *msgReader) value() value {
 	r.in.spend(1)
-	c := r.take(1)[0]
+	code := r.take(1)[0]
 	switch {
-	case c < 0x80:
-		return number(float64(c))
-	case c < 0x90:
-		return r.mapping(int(c & 15))
-	case c < 0xa0:
-		return r.array(int(c & 15))
-	case c < 0xc0:
-		return r.in.copyText(r.take(int(c & 31)))
-	case c >= 0xe0:
-		return number(float64(int8(c)))
+	case code < 0x80:
+		return number(float64(code))
+	case code < 0x90:
+		return r.mapping(int(code & 15))
+	case code < 0xa0:
+		return r.array(int(code & 15))
+	case code < 0xc0:
+		return r.in.copyText(r.take(int(code & 31)))
+	case code >= 0xe0:
+		return number(float64(int8(code)))
 	}
-	switch c {
+	switch code {
 	case 0xc0:
 		return value{}
 	case 0xc2, 0xc3:
-		return boolean(c == 0xc3)
+		return boolean(code == 0xc3)
 	case 0xca:
 		return canonicalNumber(float64(math.Float32frombits(uint32(r.uint(4)))))
 	case 0xcb:
 		return canonicalNumber(math.Float64frombits(r.uint(8)))
 	case 0xcc, 0xcd, 0xce, 0xcf:
-		return number(float64(int64(r.uint(1 << (c - 0xcc)))))
+		return number(float64(int64(r.uint(1 << (code - 0xcc)))))
 	case 0xd0, 0xd1, 0xd2, 0xd3:
-		size := 1 << (c - 0xd0)
+		size := 1 << (code - 0xd0)
 		free := 64 - 8*size
 		return number(float64(int64(r.uint(size)<<free) >> free))
 	case 0xd9, 0xda, 0xdb:
-		return r.in.copyText(r.take(r.length(1 << (c - 0xd9))))
+		return r.in.copyText(r.take(r.length(1 << (code - 0xd9))))
 	case 0xdc, 0xdd:
-		return r.array(r.length(2 << (c - 0xdc)))
+		return r.array(r.length(2 << (code - 0xdc)))
 	case 0xde, 0xdf:
-		return r.mapping(r.length(2 << (c - 0xde)))
+		return r.mapping(r.length(2 << (code - 0xde)))
 	}
 	r.in.fail("Bad data format in input.")
 	return value{}

@@ -76,7 +76,7 @@ func (c *compiler) recurse(depth int) {
 // newConstant returns a copy of s as a constant of the chunk.
 func (c *compiler) newConstant(s string) *str {
 	c.allocate(textSize + len(s))
-	k := &str{s: stringOf(c.appendString(make([]byte, 0, len(s)), s)), shared: c.chunk.shared}
+	k := &str{text: stringOf(c.appendString(make([]byte, 0, len(s)), s)), shared: c.chunk.shared}
 	c.hash(k)
 	if k.shared {
 		c.chunk.size += textSize + len(s)

@@ -73,10 +73,10 @@ func (in *Interp) newThread(fn value) *thread {
 // resume runs a coroutine until it yields or ends.
 func (in *Interp) resume(t *thread, args []value) (ret []value, err *luaError) {
 	if t.state != suspended {
-		return nil, &luaError{v: in.text("cannot resume " + stateNames[t.state].s + " coroutine")}
+		return nil, &luaError{val: in.text("cannot resume " + stateNames[t.state].text + " coroutine")}
 	}
 	if in.depth == maxNative {
-		return nil, &luaError{v: in.text("C stack overflow")}
+		return nil, &luaError{val: in.text("C stack overflow")}
 	}
 	in.spend(10)
 	t.passed = args
@@ -148,7 +148,7 @@ func (in *Interp) stopThreads() {
 
 func (in *Interp) checkThread(args []value) *thread {
 	v := arg(args, 1)
-	if v.n != kindThread {
+	if v.bits != kindThread {
 		in.argError(1, "coroutine expected")
 	}
 	return v.thread()
@@ -165,7 +165,7 @@ func coCreate(in *Interp, args []value) []value {
 func coResume(in *Interp, args []value) []value {
 	ret, err := in.resume(in.checkThread(args), args[1:])
 	if err != nil {
-		return append(args[:0], boolean(false), err.v)
+		return append(args[:0], boolean(false), err.val)
 	}
 	return in.frame.push(return1(args, boolean(true)), ret)
 }
@@ -177,10 +177,10 @@ func coWrap(in *Interp, args []value) []value {
 		if err == nil {
 			return ret
 		}
-		if s, ok := toText(err.v); ok {
+		if s, ok := toText(err.val); ok {
 			in.throw(in.text(in.where(1) + clip(s)))
 		}
-		in.throw(err.v)
+		in.throw(err.val)
 		return nil
 	}, threadOf(t), value{}))
 }

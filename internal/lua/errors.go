@@ -8,7 +8,7 @@ import (
 
 // A luaError is a Lua error that is propagating as a Go panic.
 type luaError struct {
-	v      value
+	val    value
 	source string // where it was raised
 	line   int
 	memory bool  // the script exceeded its memory limit
@@ -16,7 +16,7 @@ type luaError struct {
 }
 
 // throw raises v as a Lua error.
-func (in *Interp) throw(v value) { in.raise(&luaError{v: v}) }
+func (in *Interp) throw(v value) { in.raise(&luaError{val: v}) }
 
 // raise records the script's current source name and line in the error t, and raises t as a Lua error.
 func (in *Interp) raise(t *luaError) {

@@ -4,7 +4,7 @@ import "unsafe"
 
 // A frame is an active function call, like CallInfo in C Lua. Frames form a linked list and are reused.
 type frame struct {
-	r          []value // registers; the slice's spare capacity is free stack space
+	regs       []value // registers; the slice's spare capacity is free stack space
 	in         *Interp
 	fn         *function // nil for a native function that calls back into Lua
 	at         *site     // source position of the current operation
@@ -65,39 +65,39 @@ func (in *Interp) call(fn *function, args []value) []value {
 		}
 		return fn.native(in, args)
 	}
-	f := in.frame.next
-	if f == nil {
-		f = in.newFrame()
+	frame := in.frame.next
+	if frame == nil {
+		frame = in.newFrame()
 	}
 	top := in.top
 	stackBytes := in.stackBytes
 	var sig signal
-	for f.tailCalled = false; ; f.tailCalled = true {
+	for frame.tailCalled = false; ; frame.tailCalled = true {
 		in.stackBytes = stackBytes + fn.proto.stackBytes
 		if in.stackBytes > in.peak {
 			in.growStack(in.stackBytes)
 		}
-		in.frame = f
-		f.begin(fn, args)
+		in.frame = frame
+		frame.begin(fn, args)
 		in.steps -= fn.proto.steps
 		if in.steps < 0 {
-			in.checkpoint(f.free())
+			in.checkpoint(frame.free())
 		}
-		sig = fn.proto.body(f)
+		sig = fn.proto.body(frame)
 		if sig != sigTailCall {
 			break
 		}
-		fn = f.tail
-		args = f.prev.push(args[:0], f.ret)
+		fn = frame.tail
+		args = frame.prev.push(args[:0], frame.ret)
 		in.top = top
 	}
 	in.top = top
 	in.stackBytes = stackBytes
-	in.frame = f.prev
+	in.frame = frame.prev
 	if sig == sigNext {
 		return nil
 	}
-	return f.ret
+	return frame.ret
 }
 
 func (in *Interp) newFrame() *frame {
@@ -113,32 +113,32 @@ func (in *Interp) newFrame() *frame {
 // begin sets up the frame for a call of fn: it allocates the registers and stores the parameters from args in the
 // first ones.
 func (f *frame) begin(fn *function, args []value) {
-	p := fn.proto
+	proto := fn.proto
 	f.fn = fn
 	f.at = nil
 	n := len(args)
 	r := args[:0]
-	if p.isVararg {
+	if proto.isVararg {
 		r = args[n:]
-		f.varargs = args[min(n, p.params):]
+		f.varargs = args[min(n, proto.params):]
 	}
-	if cap(r) < p.size {
-		r = f.in.grow(p.size)
+	if cap(r) < proto.size {
+		r = f.in.grow(proto.size)
 	} else {
-		r = r[:p.size]
+		r = r[:proto.size]
 	}
-	if p.isVararg || cap(args) == 0 || &r[0] != &args[:1][0] {
-		copy(r, args[:min(n, p.params)])
+	if proto.isVararg || cap(args) == 0 || &r[0] != &args[:1][0] {
+		copy(r, args[:min(n, proto.params)])
 	}
-	for i := n; i < p.params; i++ {
+	for i := n; i < proto.params; i++ {
 		r[i] = value{}
 	}
-	if p.isVararg {
-		r[p.params] = value{} // the implicit arg variable
+	if proto.isVararg {
+		r[proto.params] = value{} // the implicit arg variable
 	}
-	f.r = r
-	if p.cells != nil || p.arg >= 0 {
-		f.boxParams(p)
+	f.regs = r
+	if proto.cells != nil || proto.arg >= 0 {
+		f.boxParams(proto)
 	}
 }
 
@@ -149,10 +149,10 @@ func (f *frame) boxParams(p *proto) {
 		t := f.in.newTable(len(f.varargs), 1)
 		copy(t.array, f.varargs)
 		t.setStr(constant("n"), number(float64(len(f.varargs))))
-		f.r[p.arg] = tableOf(t)
+		f.regs[p.arg] = tableOf(t)
 	}
 	for _, i := range p.cells {
-		f.r[i] = f.in.cell(f.r[i])
+		f.regs[i] = f.in.cell(f.regs[i])
 	}
 }
 
@@ -171,7 +171,7 @@ func (f *frame) closure(p *proto) value {
 	}
 	for i, u := range p.ups {
 		if u.register {
-			fn.ups[i] = f.r[u.index].cell()
+			fn.ups[i] = f.regs[u.index].cell()
 		} else {
 			fn.ups[i] = f.fn.ups[u.index]
 		}
@@ -195,7 +195,7 @@ func (in *Interp) nativeClosure(f native, a, b value) value {
 }
 
 // free returns the unused stack space after the frame's registers, as an empty slice to append to.
-func (f *frame) free() []value { return f.r[len(f.r):] }
+func (f *frame) free() []value { return f.regs[len(f.regs):] }
 
 // callValue calls fn, which may be any callable Lua value, from a native function. It copies args into the slice
 // free, which must be unused stack space.
@@ -224,7 +224,7 @@ func (in *Interp) enterNative(args []value) *frame {
 	}
 	f.fn = nil
 	f.tailCalled = false
-	f.r = args
+	f.regs = args
 	f.at = nativeSite
 	in.frame = f
 	return f
@@ -250,11 +250,11 @@ func (in *Interp) callMeta(fn value, args []value) []value {
 // callee returns the function and arguments for a call of the value fn. If fn is not a function, it returns the
 // __call metamethod with fn prepended to args, or raises a type error at s.
 func (in *Interp) callee(fn value, args []value, s *site) (*function, []value) {
-	if fn.n == kindFunction {
+	if fn.bits == kindFunction {
 		return fn.fn(), args
 	}
 	h := in.metamethod(fn, nameCall)
-	if h.n != kindFunction {
+	if h.bits != kindFunction {
 		in.typeError("call", fn, s)
 	}
 	args = append(args, value{})

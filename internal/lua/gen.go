@@ -174,28 +174,28 @@ func sharedSlots(vars []*variable) (slots []int) {
 // "local 'x'".
 func (g *gen) namedSite(line int, operand *exp) *site {
 	if operand.op == expRegister {
-		operand = operand.a
+		operand = operand.left
 	}
 	s := g.siteAt(line)
 	operand = operand.simplified()
 	switch operand.op {
 	case expLocal:
 		s.kind = "local"
-		s.name = operand.v.name.s
+		s.name = operand.variable.name.text
 	case expUpvalue:
 		s.kind = "upvalue"
-		s.name = operand.v.name.s
+		s.name = operand.variable.name.text
 	case expGlobal:
 		s.kind = "global"
-		s.name = operand.str.s
+		s.name = operand.str.text
 	case expMethod:
 		s.kind = "method"
-		s.name = operand.str.s
+		s.name = operand.str.text
 	case expIndex:
 		s.kind = "field"
 		s.name = "?"
-		if operand.b.op == expString {
-			s.name = operand.b.str.s
+		if operand.right.op == expString {
+			s.name = operand.right.str.text
 		}
 	}
 	return s

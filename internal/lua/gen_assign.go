@@ -15,9 +15,9 @@ func (g *gen) assign(s *stat) exec {
 			continue
 		}
 		var o, k eval
-		o, before = g.targetOperand(t.a, s.targets[i+1:], before)
-		k, before = g.targetOperand(t.b, s.targets[i+1:], before)
-		at := g.namedSite(t.line, t.a)
+		o, before = g.targetOperand(t.left, s.targets[i+1:], before)
+		k, before = g.targetOperand(t.right, s.targets[i+1:], before)
+		at := g.namedSite(t.line, t.left)
 		stores[i] = func(f *frame, v value) { f.in.setIndex(f.free(), o(f), k(f), v, at) }
 	}
 	at := g.free
@@ -28,7 +28,7 @@ func (g *gen) assign(s *stat) exec {
 		}
 		fill(f)
 		for i := len(stores) - 1; i >= 0; i-- {
-			stores[i](f, f.r[at+i])
+			stores[i](f, f.regs[at+i])
 		}
 		return sigNext
 	}
@@ -43,7 +43,7 @@ func (g *gen) assign(s *stat) exec {
 // the statement's following targets, which are passed in later.
 func (g *gen) targetOperand(e *exp, later []*exp, code []exec) (eval, []exec) {
 	v := e.volatile()
-	if v != nil && !slices.ContainsFunc(later, func(t *exp) bool { return t.op == expLocal && t.v == v }) {
+	if v != nil && !slices.ContainsFunc(later, func(t *exp) bool { return t.op == expLocal && t.variable == v }) {
 		return g.eval(e), code
 	}
 	return g.toRegister(e, code)
@@ -53,11 +53,11 @@ func (g *gen) targetOperand(e *exp, later []*exp, code []exec) (eval, []exec) {
 func (g *gen) store(t *exp) func(*frame, value) {
 	switch t.op {
 	case expLocal:
-		at := t.v.slot
-		if t.v.shared {
-			return func(f *frame, v value) { *f.r[at].cell() = v }
+		at := t.variable.slot
+		if t.variable.shared {
+			return func(f *frame, v value) { *f.regs[at].cell() = v }
 		}
-		return func(f *frame, v value) { f.r[at] = v }
+		return func(f *frame, v value) { f.regs[at] = v }
 	case expUpvalue:
 		up := t.up
 		return func(f *frame, v value) { *f.fn.ups[up] = v }
@@ -72,12 +72,12 @@ func (g *gen) assignOne(t, e *exp) exec {
 		return g.assignField(t, e)
 	}
 	x := g.eval(e)
-	if t.op == expLocal && !t.v.shared {
-		at := t.v.slot
+	if t.op == expLocal && !t.variable.shared {
+		at := t.variable.slot
 		return func(f *frame) signal {
 			v := x(f)
-			if r := &f.r[at]; v.isNumber() && r.p == nil {
-				r.n = v.n // avoids the write barrier
+			if r := &f.regs[at]; v.isNumber() && r.ptr == nil {
+				r.bits = v.bits // avoids the write barrier
 			} else {
 				*r = v
 			}
@@ -92,19 +92,19 @@ func (g *gen) assignOne(t, e *exp) exec {
 }
 
 func (g *gen) assignField(t, e *exp) exec {
-	if t.b.op == expString {
+	if t.right.op == expString {
 		return g.assignNamed(t, e)
 	}
-	evals := g.operands(t.a, t.b, e)
+	evals := g.operands(t.left, t.right, e)
 	o := evals[0]
 	k := evals[1]
 	x := evals[2]
-	s := g.namedSite(t.line, t.a)
+	s := g.namedSite(t.line, t.left)
 	return func(f *frame) signal {
 		to := o(f)
 		key := k(f)
 		v := x(f)
-		if to.n == kindTable {
+		if to.bits == kindTable {
 			if t := to.table(); t.meta == nil && !t.readOnly {
 				if i := int(key.float()); key.isNumber() && uint(i-1) < uint(len(t.array)) && float64(i) == key.float() {
 					t.array[i-1] = v
@@ -119,13 +119,13 @@ func (g *gen) assignField(t, e *exp) exec {
 
 // assignNamed compiles the assignment t = e, where t is a field with a constant string key, as in obj.name.
 func (g *gen) assignNamed(t, e *exp) exec {
-	o, x := g.pair(t.a, e)
-	name := t.b.str
-	s := g.namedSite(t.line, t.a)
+	o, x := g.pair(t.left, e)
+	name := t.right.str
+	s := g.namedSite(t.line, t.left)
 	return func(f *frame) signal {
 		to := o(f)
 		v := x(f)
-		if to.n == kindTable {
+		if to.bits == kindTable {
 			if t := to.table(); !t.readOnly && t.replace(name, v) {
 				return sigNext
 			}

@@ -12,9 +12,9 @@ func (g *gen) chain(e *exp) eval {
 	at := g.reserveRegs(1)
 	parts := []*exp{e}
 	for n := 1; e.spine > 0; n++ {
-		left := e.a
+		left := e.left
 		if n%maxSpine == 0 {
-			e.a = &exp{op: expRegister, up: at, a: left}
+			e.left = &exp{op: expRegister, up: at, left: left}
 			parts = append(parts, left)
 		}
 		e.spine = 0
@@ -26,8 +26,8 @@ func (g *gen) chain(e *exp) eval {
 	}
 	return func(f *frame) value {
 		for _, x := range evals {
-			f.r[at] = x(f)
+			f.regs[at] = x(f)
 		}
-		return f.r[at]
+		return f.regs[at]
 	}
 }

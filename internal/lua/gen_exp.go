@@ -10,52 +10,52 @@ func (g *gen) eval(e *exp) eval {
 	return x
 }
 
-func (g *gen) value(e *exp) eval {
-	if e.spine > maxSpine {
-		return g.chain(e)
+func (g *gen) value(expr *exp) eval {
+	if expr.spine > maxSpine {
+		return g.chain(expr)
 	}
-	switch e.op {
+	switch expr.op {
 	case expRegister:
-		at := e.up
-		return func(f *frame) value { return f.r[at] }
+		at := expr.up
+		return func(f *frame) value { return f.regs[at] }
 	case expNil, expFalse, expTrue, expNumber, expString:
-		v := literal(e)
+		v := literal(expr)
 		return func(*frame) value { return v }
 	case expFunction:
-		p := g.function(e.fn, g.outer+g.depth)
+		p := g.function(expr.fn, g.outer+g.depth)
 		return func(f *frame) value { return f.closure(p) }
 	case expLocal:
-		at := e.v.slot
-		if e.v.shared {
-			return func(f *frame) value { return *f.r[at].cell() }
+		at := expr.variable.slot
+		if expr.variable.shared {
+			return func(f *frame) value { return *f.regs[at].cell() }
 		}
-		return func(f *frame) value { return f.r[at] }
+		return func(f *frame) value { return f.regs[at] }
 	case expUpvalue:
-		up := e.up
+		up := expr.up
 		return func(f *frame) value { return *f.fn.ups[up] }
 	case expGlobal:
-		return g.global(e)
+		return g.global(expr)
 	case expIndex:
-		return g.index(e)
+		return g.index(expr)
 	case expCall, expMethod, expDots:
-		return g.firstValue(g.many(e))
+		return g.firstValue(g.many(expr))
 	case expParen:
-		return g.eval(e.a)
+		return g.eval(expr.left)
 	case expTable:
-		return g.table(e)
+		return g.table(expr)
 	case expConcat:
-		return g.concat(e)
+		return g.concat(expr)
 	case expAnd, expOr:
-		return g.andOr(e)
+		return g.andOr(expr)
 	case expEq, expNe, expLt, expLe, expGt, expGe, expNot:
-		t := g.test(e)
+		t := g.test(expr)
 		return func(f *frame) value { return boolean(t(f)) }
 	case expLength:
-		a := g.eval(e.a)
-		s := g.namedSite(e.line, e.a)
+		a := g.eval(expr.left)
+		s := g.namedSite(expr.line, expr.left)
 		return func(f *frame) value { return f.length(a(f), s) }
 	}
-	return g.arith(e)
+	return g.arith(expr)
 }
 
 func literal(e *exp) value {
@@ -91,50 +91,50 @@ func (g *gen) global(e *exp) eval {
 	}
 }
 
-func (g *gen) index(e *exp) eval {
-	s := g.namedSite(e.line, e.a)
-	if e.b.op == expString {
-		o := g.eval(e.a)
-		name := e.b.str
+func (g *gen) index(expr *exp) eval {
+	site := g.namedSite(expr.line, expr.left)
+	if expr.right.op == expString {
+		o := g.eval(expr.left)
+		name := expr.right.str
 		return func(f *frame) value {
 			t := o(f)
-			if t.n == kindTable {
+			if t.bits == kindTable {
 				if v := t.table().getStr(name); !v.isNil() {
 					return v
 				}
 			}
-			return f.in.index(f.free(), t, text(name), s)
+			return f.in.index(f.free(), t, text(name), site)
 		}
 	}
-	if e.b.op == expNumber && e.b.num == float64(int(e.b.num)) {
-		o := g.eval(e.a)
-		i := int(e.b.num)
+	if expr.right.op == expNumber && expr.right.num == float64(int(expr.right.num)) {
+		o := g.eval(expr.left)
+		i := int(expr.right.num)
 		return func(f *frame) value {
 			t := o(f)
-			if t.n == kindTable {
+			if t.bits == kindTable {
 				if v := t.table().getInt(i); !v.isNil() {
 					return v
 				}
 			}
-			return f.in.index(f.free(), t, number(float64(i)), s)
+			return f.in.index(f.free(), t, number(float64(i)), site)
 		}
 	}
-	o, k := g.pair(e.a, e.b)
+	o, k := g.pair(expr.left, expr.right)
 	return func(f *frame) value {
 		t := o(f)
 		i := k(f)
-		if t.n == kindTable {
+		if t.bits == kindTable {
 			if v := t.table().get(i); !v.isNil() {
 				return v
 			}
 		}
-		return f.in.index(f.free(), t, i, s)
+		return f.in.index(f.free(), t, i, site)
 	}
 }
 
 func (g *gen) andOr(e *exp) eval {
-	a := g.eval(e.a)
-	b := g.eval(e.b)
+	a := g.eval(e.left)
+	b := g.eval(e.right)
 	and := e.op == expAnd
 	return func(f *frame) value {
 		if v := a(f); v.truth() != and {
@@ -165,12 +165,12 @@ func (g *gen) list(list []*exp) many {
 	n := len(evals)
 	return func(f *frame) []value {
 		for i, e := range evals {
-			f.r[at+i] = e(f)
+			f.regs[at+i] = e(f)
 		}
 		if last == nil {
-			return f.r[at : at+n]
+			return f.regs[at : at+n]
 		}
-		return f.push(f.r[at:at+n], last(f))
+		return f.push(f.regs[at:at+n], last(f))
 	}
 }
 
@@ -193,22 +193,22 @@ func (g *gen) many(e *exp) many {
 	v := g.eval(e)
 	at := g.reserveRegs(1)
 	return func(f *frame) []value {
-		f.r[at] = v(f)
-		return f.r[at : at+1]
+		f.regs[at] = v(f)
+		return f.regs[at : at+1]
 	}
 }
 
 func (g *gen) call(e *exp) many {
-	fn := g.eval(e.a)
-	s := g.namedSite(e.line, e.a)
+	fn := g.eval(e.left)
+	s := g.namedSite(e.line, e.left)
 	at := g.reserveRegs(1) // holds the callee, for memory accounting
 	args := g.arguments(e.list)
 	return func(f *frame) []value {
 		callee := fn(f)
-		f.r[at] = callee
+		f.regs[at] = callee
 		list := args(f)
 		f.at = s
-		if callee.n == kindFunction {
+		if callee.bits == kindFunction {
 			return f.in.call(callee.fn(), list)
 		}
 		return f.in.call(f.in.callee(callee, list, s))
@@ -221,16 +221,16 @@ func (g *gen) arguments(list []*exp) many {
 	at := g.free
 	switch {
 	case len(list) == 0:
-		return func(f *frame) []value { return f.r[at:at] }
+		return func(f *frame) []value { return f.regs[at:at] }
 	case len(list) == 1 && list[0].isMulti():
 		all := g.many(list[0])
-		return func(f *frame) []value { return f.push(f.r[at:at], all(f)) }
+		return func(f *frame) []value { return f.push(f.regs[at:at], all(f)) }
 	case len(list) == 1:
 		a := g.eval(list[0])
 		g.reserveRegs(1)
 		return func(f *frame) []value {
-			f.r[at] = a(f)
-			return f.r[at : at+1]
+			f.regs[at] = a(f)
+			return f.regs[at : at+1]
 		}
 	case len(list) == 2 && !list[1].isMulti():
 		a := g.eval(list[0])
@@ -238,9 +238,9 @@ func (g *gen) arguments(list []*exp) many {
 		b := g.eval(list[1])
 		g.reserveRegs(1)
 		return func(f *frame) []value {
-			f.r[at] = a(f)
-			f.r[at+1] = b(f)
-			return f.r[at : at+2]
+			f.regs[at] = a(f)
+			f.regs[at+1] = b(f)
+			return f.regs[at : at+2]
 		}
 	}
 	return g.list(list)
@@ -256,30 +256,30 @@ func (g *gen) method(e *exp) many {
 func (g *gen) target(e *exp) func(f *frame) (*function, []value) {
 	defer g.nestBy(2)()
 	if e.op == expCall {
-		fn := g.eval(e.a)
-		s := g.namedSite(e.line, e.a)
+		fn := g.eval(e.left)
+		s := g.namedSite(e.line, e.left)
 		at := g.reserveRegs(1)
 		args := g.arguments(e.list)
 		return func(f *frame) (*function, []value) {
 			callee := fn(f)
-			f.r[at] = callee
+			f.regs[at] = callee
 			list := args(f)
 			f.at = s
 			return f.in.callee(callee, list, s)
 		}
 	}
-	o := g.eval(e.a)
-	of := g.namedSite(e.line, e.a)
+	o := g.eval(e.left)
+	of := g.namedSite(e.line, e.left)
 	s := g.namedSite(e.line, e)
 	at := g.reserveRegs(2) + 1 // the callee, then the first argument
 	args := g.arguments(e.list)
 	name := e.str
 	return func(f *frame) (*function, []value) {
 		self := o(f)
-		f.r[at] = self
+		f.regs[at] = self
 		callee := f.in.index(f.free(), self, text(name), of)
-		f.r[at-1] = callee
-		list := f.push(f.r[at:at+1], args(f))
+		f.regs[at-1] = callee
+		list := f.push(f.regs[at:at+1], args(f))
 		f.at = s
 		return f.in.callee(callee, list, s)
 	}

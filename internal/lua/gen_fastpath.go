@@ -5,8 +5,8 @@ package lua
 
 // register returns the register of e if e is a local variable that no closure captures, and -1 otherwise.
 func (e *exp) register() int {
-	if e.op == expLocal && !e.v.shared {
-		return e.v.slot
+	if e.op == expLocal && !e.variable.shared {
+		return e.variable.slot
 	}
 	return -1
 }
@@ -17,19 +17,19 @@ func (g *gen) arithLocal(e *exp) eval {
 	if e.op != expAdd && e.op != expSub {
 		return nil
 	}
-	a := e.a.register()
-	b := e.b.register()
-	if a < 0 || b < 0 && e.b.op != expNumber {
+	a := e.left.register()
+	b := e.right.register()
+	if a < 0 || b < 0 && e.right.op != expNumber {
 		return nil
 	}
-	sa := g.namedSite(e.line, e.a)
-	sb := g.namedSite(e.line, e.b)
+	sa := g.namedSite(e.line, e.left)
+	sb := g.namedSite(e.line, e.right)
 	if b < 0 {
-		return addNumber(e.op, a, e.b.num, sa, sb)
+		return addNumber(e.op, a, e.right.num, sa, sb)
 	}
 	if e.op == expSub {
 		return func(f *frame) value {
-			x, y := f.r[a], f.r[b]
+			x, y := f.regs[a], f.regs[b]
 			if x.isNumber() && y.isNumber() {
 				return number(minus(x.float(), y.float()))
 			}
@@ -37,7 +37,7 @@ func (g *gen) arithLocal(e *exp) eval {
 		}
 	}
 	return func(f *frame) value {
-		x, y := f.r[a], f.r[b]
+		x, y := f.regs[a], f.regs[b]
 		if x.isNumber() && y.isNumber() {
 			return number(plus(x.float(), y.float()))
 		}
@@ -51,7 +51,7 @@ func addNumber(op expOp, a int, y float64, sa, sb *site) eval {
 		by = -y
 	}
 	return func(f *frame) value {
-		x := f.r[a]
+		x := f.regs[a]
 		if x.isNumber() {
 			return number(plus(x.float(), by))
 		}
@@ -62,23 +62,23 @@ func addNumber(op expOp, a int, y float64, sa, sb *site) eval {
 // orderLocal compiles a fast path for comparing a local variable with a number literal using < or >. It returns nil
 // if e has another form.
 func (g *gen) orderLocal(e *exp) test {
-	a := e.a.register()
-	if a < 0 || e.b.op != expNumber {
+	a := e.left.register()
+	if a < 0 || e.right.op != expNumber {
 		return nil
 	}
-	y := e.b.num
-	general := g.order(&exp{op: e.op, line: e.line, a: &exp{op: expParen, a: e.a}, b: e.b})
+	y := e.right.num
+	general := g.order(&exp{op: e.op, line: e.line, left: &exp{op: expParen, left: e.left}, right: e.right})
 	switch e.op {
 	case expLt:
 		return func(f *frame) bool {
-			if x := f.r[a]; x.isNumber() {
+			if x := f.regs[a]; x.isNumber() {
 				return x.float() < y
 			}
 			return general(f)
 		}
 	case expGt:
 		return func(f *frame) bool {
-			if x := f.r[a]; x.isNumber() {
+			if x := f.regs[a]; x.isNumber() {
 				return x.float() > y
 			}
 			return general(f)

@@ -22,7 +22,7 @@ func (g *gen) forNum(s *stat) exec {
 	steps := g.stepsSince(from)
 	return func(f *frame) signal {
 		from, to, by := f.bounds(start(f), limit(f), step(f), pos)
-		f.r[at] = value{}
+		f.regs[at] = value{}
 		// C Lua subtracts the step before it adds it for the first time, which may round.
 		for i := from - by + by; by > 0 && i <= to || by <= 0 && i >= to; i += by {
 			f.in.steps -= steps
@@ -31,11 +31,11 @@ func (g *gen) forNum(s *stat) exec {
 			}
 			switch {
 			case plain:
-				f.r[at].n = ^math.Float64bits(i) // avoids the write barrier
+				f.regs[at].bits = ^math.Float64bits(i) // avoids the write barrier
 			case shared:
-				f.r[at] = f.in.cell(number(i))
+				f.regs[at] = f.in.cell(number(i))
 			default:
-				f.r[at] = number(i)
+				f.regs[at] = number(i)
 			}
 			if s := body(f); s != sigNext {
 				if s == sigBreak {
@@ -83,12 +83,12 @@ func (g *gen) forIn(s *stat) exec {
 			if f.in.steps < 0 {
 				f.checkpoint(pos)
 			}
-			if !f.step(&c, f.r[state:state+3], f.r[at:at+max(n, 2)], pos) {
+			if !f.step(&c, f.regs[state:state+3], f.regs[at:at+max(n, 2)], pos) {
 				return sigNext
 			}
-			f.r[state+2] = f.r[at]
+			f.regs[state+2] = f.regs[at]
 			for _, slot := range shared {
-				f.r[slot] = f.in.cell(f.r[slot])
+				f.regs[slot] = f.in.cell(f.regs[slot])
 			}
 			if s := body(f); s != sigNext {
 				if s == sigBreak {
@@ -106,7 +106,7 @@ func (g *gen) forIn(s *stat) exec {
 // remembers the position in the table.
 func (f *frame) step(c *cursor, state, vars []value, pos *site) (ok bool) {
 	f.at = pos
-	if fn := state[0]; state[1].n == kindTable && (fn == f.in.next || fn == f.in.inext) {
+	if fn := state[0]; state[1].bits == kindTable && (fn == f.in.next || fn == f.in.inext) {
 		t := state[1].table()
 		if fn == f.in.inext && state[2].isNumber() {
 			i := int(int32(toInt(state[2].float()))) + 1

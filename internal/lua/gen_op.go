@@ -1,12 +1,12 @@
 package lua
 
-func (g *gen) arith(e *exp) eval {
-	if x := g.arithLocal(e); x != nil {
+func (g *gen) arith(expr *exp) eval {
+	if x := g.arithLocal(expr); x != nil {
 		return x
 	}
-	sa := g.namedSite(e.line, e.a)
-	if e.op == expNegate {
-		a := g.eval(e.a)
+	sa := g.namedSite(expr.line, expr.left)
+	if expr.op == expNegate {
+		a := g.eval(expr.left)
 		return func(f *frame) value {
 			x := a(f)
 			if x.isNumber() {
@@ -15,14 +15,14 @@ func (g *gen) arith(e *exp) eval {
 			return f.arith(expNegate, x, x, sa, sa)
 		}
 	}
-	a, b := g.pair(e.a, e.b)
-	sb := g.namedSite(e.line, e.b)
-	if e.b.op == expNumber {
-		if x := g.arithConst(e, a, sa, sb); x != nil {
+	a, b := g.pair(expr.left, expr.right)
+	sb := g.namedSite(expr.line, expr.right)
+	if expr.right.op == expNumber {
+		if x := g.arithConst(expr, a, sa, sb); x != nil {
 			return x
 		}
 	}
-	switch e.op {
+	switch expr.op {
 	case expAdd:
 		return func(f *frame) value {
 			x := a(f)
@@ -42,7 +42,7 @@ func (g *gen) arith(e *exp) eval {
 			return f.arith(expSub, x, y, sa, sb)
 		}
 	}
-	op := e.op
+	op := expr.op
 	return func(f *frame) value {
 		x := a(f)
 		y := b(f)
@@ -57,7 +57,7 @@ func (g *gen) arith(e *exp) eval {
 // nil for other operators. The parameter a is the compiled left operand, and sa and sb describe the two operands
 // for error messages.
 func (g *gen) arithConst(e *exp, a eval, sa, sb *site) eval {
-	y := e.b.num
+	y := e.right.num
 	switch e.op {
 	case expSub, expAdd:
 		op := e.op
@@ -84,46 +84,46 @@ func (g *gen) arithConst(e *exp, a eval, sa, sb *site) eval {
 	return nil
 }
 
-// test compiles e as a condition, for which only the truth value is needed.
-func (g *gen) test(e *exp) test {
+// test compiles expr as a condition, for which only the truth value is needed.
+func (g *gen) test(expr *exp) test {
 	free := g.free
 	g.enterLevel()
 	defer func() {
 		g.depth--
 		g.free = free
 	}()
-	op := e.op
-	if e.spine > maxSpine {
+	op := expr.op
+	if expr.spine > maxSpine {
 		op = expNil // let eval split the long chain
 	}
 	switch op {
 	case expParen:
-		return g.test(e.a)
+		return g.test(expr.left)
 	case expNot:
-		t := g.test(e.a)
+		t := g.test(expr.left)
 		return func(f *frame) bool { return !t(f) }
 	case expAnd:
-		a := g.test(e.a)
-		b := g.test(e.b)
+		a := g.test(expr.left)
+		b := g.test(expr.right)
 		return func(f *frame) bool { return a(f) && b(f) }
 	case expOr:
-		a := g.test(e.a)
-		b := g.test(e.b)
+		a := g.test(expr.left)
+		b := g.test(expr.right)
 		return func(f *frame) bool { return a(f) || b(f) }
 	case expEq, expNe:
-		return g.equality(e)
+		return g.equality(expr)
 	case expLt, expLe, expGt, expGe:
-		if t := g.orderLocal(e); t != nil {
+		if t := g.orderLocal(expr); t != nil {
 			return t
 		}
-		return g.order(e)
+		return g.order(expr)
 	}
-	v := g.eval(e)
+	v := g.eval(expr)
 	return func(f *frame) bool { return v(f).truth() }
 }
 
 func (g *gen) equality(e *exp) test {
-	a, b := g.pair(e.a, e.b)
+	a, b := g.pair(e.left, e.right)
 	want := e.op == expEq
 	s := g.site(e)
 	return func(f *frame) bool {
@@ -132,7 +132,7 @@ func (g *gen) equality(e *exp) test {
 		if x.isNumber() && y.isNumber() {
 			return (x.float() == y.float()) == want
 		}
-		if x.n == kindTable && y.n == kindTable {
+		if x.bits == kindTable && y.bits == kindTable {
 			f.at = s
 		}
 		return f.in.equal(f.free(), x, y) == want
@@ -140,8 +140,8 @@ func (g *gen) equality(e *exp) test {
 }
 
 func (g *gen) order(e *exp) test {
-	a, b := g.pair(e.a, e.b)
-	s := g.site(e)
+	a, b := g.pair(e.left, e.right)
+	site := g.site(e)
 	var compare func(x, y float64) bool
 	orEqual := e.op == expLe || e.op == expGe
 	swap := e.op == expGt || e.op == expGe
@@ -153,7 +153,7 @@ func (g *gen) order(e *exp) test {
 			if x.isNumber() && y.isNumber() {
 				return x.float() < y.float()
 			}
-			f.at = s
+			f.at = site
 			return f.in.less(f.free(), x, y)
 		}
 	case expLe:
@@ -169,7 +169,7 @@ func (g *gen) order(e *exp) test {
 		if x.isNumber() && y.isNumber() {
 			return compare(x.float(), y.float())
 		}
-		f.at = s
+		f.at = site
 		if swap {
 			x, y = y, x
 		}
@@ -192,9 +192,9 @@ func (g *gen) concat(e *exp) eval {
 	n := len(parts)
 	return func(f *frame) value {
 		for i, p := range parts {
-			f.r[at+i] = p(f)
+			f.regs[at+i] = p(f)
 		}
-		return f.concat(f.r[at:at+n], sites)
+		return f.concat(f.regs[at:at+n], sites)
 	}
 }
 
@@ -204,10 +204,10 @@ func (f *frame) concat(list []value, sites []*site) value {
 	for {
 		from := len(list)
 		var size int64
-		for from > 0 && (list[from-1].n == kindString || list[from-1].isNumber()) {
+		for from > 0 && (list[from-1].bits == kindString || list[from-1].isNumber()) {
 			from--
-			if list[from].n == kindString {
-				size += int64(len(list[from].str().s))
+			if list[from].bits == kindString {
+				size += int64(len(list[from].str().text))
 			} else {
 				size += 24
 			}
@@ -227,7 +227,7 @@ func (f *frame) concat(list []value, sites []*site) value {
 		}
 		if h.isNil() {
 			at := len(list) - 2
-			if a.n == kindString || a.isNumber() {
+			if a.bits == kindString || a.isNumber() {
 				at++
 			}
 			f.in.typeError("concatenate", list[at], sites[at])
@@ -242,8 +242,8 @@ func (in *Interp) join(list []value, size int64) value {
 	if size <= 128 {
 		b := make([]byte, 0, 128)
 		for _, v := range list {
-			if v.n == kindString {
-				b = append(b, v.str().s...)
+			if v.bits == kindString {
+				b = append(b, v.str().text...)
 			} else {
 				b = appendNumber(b, v.float())
 			}
@@ -254,12 +254,12 @@ func (in *Interp) join(list []value, size int64) value {
 	result, b := in.allocText(int(size))
 	b = b[:0]
 	for _, v := range list {
-		if v.n == kindString {
-			b = in.appendString(b, v.str().s)
+		if v.bits == kindString {
+			b = in.appendString(b, v.str().text)
 		} else {
 			b = appendNumber(b, v.float())
 		}
 	}
-	result.str().s = stringOf(b)
+	result.str().text = stringOf(b)
 	return result
 }

@@ -11,7 +11,7 @@ func (g *gen) anchor(x eval, laterExps ...*exp) eval {
 	at := g.reserveRegs(1)
 	return func(f *frame) value {
 		v := x(f)
-		f.r[at] = v
+		f.regs[at] = v
 		return v
 	}
 }
@@ -20,8 +20,8 @@ func (g *gen) anchor(x eval, laterExps ...*exp) eval {
 // nested function assigns to it. Otherwise it returns nil.
 func (e *exp) volatile() *variable {
 	e = e.simplified()
-	if e.op == expLocal && e.v.volatile {
-		return e.v
+	if e.op == expLocal && e.variable.volatile {
+		return e.variable
 	}
 	return nil
 }
@@ -81,9 +81,9 @@ func (g *gen) pair(a, b *exp) (x, y eval) {
 func (g *gen) toRegister(e *exp, code []exec) (eval, []exec) {
 	x := g.eval(e)
 	at := g.reserveRegs(1)
-	read := func(f *frame) value { return f.r[at] }
+	read := func(f *frame) value { return f.regs[at] }
 	return read, append(code, func(f *frame) signal {
-		f.r[at] = x(f)
+		f.regs[at] = x(f)
 		return sigNext
 	})
 }

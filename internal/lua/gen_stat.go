@@ -1,41 +1,41 @@
 package lua
 
-func (g *gen) stat(s *stat) exec {
+func (g *gen) stat(stmt *stat) exec {
 	g.addNode()
 	free := g.free
-	var x exec
-	switch s.op {
+	var run exec
+	switch stmt.op {
 	case statLocal:
-		return g.local(s)
+		return g.local(stmt)
 	case statLocalFunction:
-		return g.localFunction(s)
+		return g.localFunction(stmt)
 	case statAssign:
-		x = g.assign(s)
+		run = g.assign(stmt)
 	case statCall:
-		call := g.many(s.list[0])
-		x = func(f *frame) signal {
+		call := g.many(stmt.list[0])
+		run = func(f *frame) signal {
 			call(f)
 			return sigNext
 		}
 	case statDo:
-		x = g.block(s.blocks[0])
+		run = g.block(stmt.blocks[0])
 	case statWhile:
-		x = g.while(s)
+		run = g.while(stmt)
 	case statRepeat:
-		x = g.repeat(s)
+		run = g.repeat(stmt)
 	case statIf:
-		x = g.ifStat(s)
+		run = g.ifStat(stmt)
 	case statFor:
-		x = g.forNum(s)
+		run = g.forNum(stmt)
 	case statForIn:
-		x = g.forIn(s)
+		run = g.forIn(stmt)
 	case statReturn:
-		x = g.returnStat(s)
+		run = g.returnStat(stmt)
 	case statBreak:
-		x = func(*frame) signal { return sigBreak }
+		run = func(*frame) signal { return sigBreak }
 	}
 	g.free = free
-	return x
+	return run
 }
 
 // local compiles a local declaration. The values are evaluated directly into the variables' registers.
@@ -46,12 +46,12 @@ func (g *gen) local(s *stat) exec {
 		g.declare(s.vars[0])
 		if s.vars[0].shared {
 			return func(f *frame) signal {
-				f.r[at] = f.in.cell(e(f))
+				f.regs[at] = f.in.cell(e(f))
 				return sigNext
 			}
 		}
 		return func(f *frame) signal {
-			f.r[at] = e(f)
+			f.regs[at] = e(f)
 			return sigNext
 		}
 	}
@@ -64,7 +64,7 @@ func (g *gen) local(s *stat) exec {
 	return func(f *frame) signal {
 		fill(f)
 		for _, slot := range shared {
-			f.r[slot] = f.in.cell(f.r[slot])
+			f.regs[slot] = f.in.cell(f.regs[slot])
 		}
 		return sigNext
 	}
@@ -93,10 +93,10 @@ func (g *gen) fill(list []*exp, n int) func(f *frame) {
 		for i, e := range evals {
 			v := e(f)
 			if i < n {
-				f.r[at+i] = v
+				f.regs[at+i] = v
 			}
 		}
-		to := f.r[at+min(len(evals), n) : at+n]
+		to := f.regs[at+min(len(evals), n) : at+n]
 		if last != nil {
 			to = to[copy(to, last(f)):]
 		}
@@ -112,11 +112,11 @@ func (g *gen) localFunction(s *stat) exec {
 	make := g.eval(s.list[0])
 	return func(f *frame) signal {
 		if !shared {
-			f.r[at] = make(f)
+			f.regs[at] = make(f)
 			return sigNext
 		}
-		f.r[at] = f.in.cell(value{})
-		*f.r[at].cell() = make(f)
+		f.regs[at] = f.in.cell(value{})
+		*f.regs[at].cell() = make(f)
 		return sigNext
 	}
 }
@@ -225,8 +225,8 @@ func (g *gen) returnStat(s *stat) exec {
 	case len(s.list) == 1 && !s.list[0].isMulti():
 		e := g.eval(s.list[0])
 		return func(f *frame) signal {
-			f.r[0] = e(f)
-			f.ret = f.r[:1]
+			f.regs[0] = e(f)
+			f.ret = f.regs[:1]
 			return sigReturn
 		}
 	}

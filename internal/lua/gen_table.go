@@ -13,22 +13,22 @@ type field struct {
 const perFlush = 50
 
 // table compiles a table constructor.
-func (g *gen) table(e *exp) eval {
+func (g *gen) table(expr *exp) eval {
 	defer g.nestBy(1)()
 	at := g.reserveRegs(1)
 	var fields []field
 	var last many
 	ints := 0
 	waiting := 0
-	for i, x := range e.list {
-		if key := e.keys[i]; key != nil {
+	for i, x := range expr.list {
+		if key := expr.keys[i]; key != nil {
 			free := g.free
 			k, v := g.pair(key, x)
 			fields = append(fields, field{key: k, value: v})
 			g.free = free
 			continue
 		}
-		if i == len(e.list)-1 && x.isMulti() {
+		if i == len(expr.list)-1 && x.isMulti() {
 			last = g.many(x)
 			break
 		}
@@ -45,16 +45,16 @@ func (g *gen) table(e *exp) eval {
 	g.chunk.size += 4 * wordSize * cap(fields)
 	array := roundSize(ints)
 	hash := roundSize(len(fields) - ints)
-	s := g.site(e)
+	s := g.site(expr)
 	return func(f *frame) value {
 		t := f.in.newTable(array, hash)
-		f.r[at] = tableOf(t)
+		f.regs[at] = tableOf(t)
 		n := f.fields(t, fields, s)
 		var rest []value
 		if last != nil {
 			rest = last(f)
 		}
-		copy(t.array[n:], f.r[at+1:at+1+waiting])
+		copy(t.array[n:], f.regs[at+1:at+1+waiting])
 		if rest != nil {
 			t.extend(n+waiting, rest)
 		}
@@ -75,9 +75,9 @@ func (f *frame) fields(t *table, list []field, s *site) (n int) {
 			f.in.store(t, k, v)
 			continue
 		}
-		f.r[x.at] = x.value(f)
+		f.regs[x.at] = x.value(f)
 		if x.flush > 0 {
-			n += copy(t.array[n:], f.r[x.at+1-x.flush:x.at+1])
+			n += copy(t.array[n:], f.regs[x.at+1-x.flush:x.at+1])
 		}
 	}
 	return n

@@ -123,7 +123,7 @@ func (h *heap) measure(n int) {
 	}
 }
 
-func (in *Interp) outOfMemory() { in.raise(&luaError{v: text(noMemory), memory: true}) }
+func (in *Interp) outOfMemory() { in.raise(&luaError{val: text(noMemory), memory: true}) }
 
 // checkStringSize raises an error if a string of size bytes would exceed the memory limit or the maximum string
 // length.

@@ -68,7 +68,7 @@ func (t token) String() string {
 type lexeme struct {
 	tok token
 	raw string // the source text
-	s   string // the value of a name or string
+	str string // the value of a name or string
 	num float64
 }
 
@@ -126,14 +126,14 @@ func (l *lexer) next() lexeme {
 		if k, ok := keywords[word[:min(len(word), 16)]]; ok {
 			return lexeme{tok: k, raw: word}
 		}
-		return lexeme{tok: tokName, raw: word, s: word}
+		return lexeme{tok: tokName, raw: word, str: word}
 	case isDigit(c) || c == '.' && isDigit(l.peek(1)):
 		return l.number()
 	case c == '"' || c == '\'':
 		return l.quoted(c)
 	case c == '[' && l.level() >= 0:
 		s := l.longString("unfinished long string")
-		return lexeme{tok: tokString, raw: l.src[start:l.at], s: s}
+		return lexeme{tok: tokString, raw: l.src[start:l.at], str: s}
 	}
 	t := l.operator(c)
 	return lexeme{tok: t, raw: t.String()}
@@ -272,7 +272,7 @@ func (l *lexer) quoted(quote byte) lexeme {
 	l.skipWhile(plain)
 	if l.peek(0) == quote {
 		l.at++
-		return lexeme{tok: tokString, raw: l.src[start:l.at], s: l.src[start+1 : l.at-1]}
+		return lexeme{tok: tokString, raw: l.src[start:l.at], str: l.src[start+1 : l.at-1]}
 	}
 	escaped := false
 	size := l.at - start + 1 + l.span(l.src[l.at:], func(c byte) bool {
@@ -293,7 +293,7 @@ func (l *lexer) quoted(quote byte) lexeme {
 		case l.src[l.at] == quote:
 			l.at++
 			b = append(b, quote)
-			return lexeme{tok: tokString, raw: stringOf(b), s: stringOf(b[1 : len(b)-1])}
+			return lexeme{tok: tokString, raw: stringOf(b), str: stringOf(b[1 : len(b)-1])}
 		default:
 			l.fail("unfinished string", stringOf(b))
 		}

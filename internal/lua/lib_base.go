@@ -73,9 +73,9 @@ func basePcall(in *Interp, args []value) []value {
 	if err.memory {
 		in.sweep(args[:0])
 	}
-	ret = return2(args, boolean(false), err.v)
-	if err.v.n == kindTable {
-		text := err.v.table().getStr(nameErr)
+	ret = return2(args, boolean(false), err.val)
+	if err.val.bits == kindTable {
+		text := err.val.table().getStr(nameErr)
 		if !isText(text) {
 			return append(ret, text)
 		}
@@ -99,21 +99,21 @@ func baseXpcall(in *Interp, args []value) []value {
 // The handler is not called for a memory error.
 func (in *Interp) callErrorHandler(handler value, err *luaError, free []value) value {
 	for depth := in.nested; !err.memory; depth++ {
-		if handler.n != kindFunction || depth >= maxNative+maxNative/8 {
+		if handler.bits != kindFunction || depth >= maxNative+maxNative/8 {
 			return in.text("error in error handling")
 		}
 		var ret []value
-		ret, err = in.pcall(handler, append(free, err.v))
+		ret, err = in.pcall(handler, append(free, err.val))
 		if err == nil {
 			return first(ret)
 		}
 	}
 	in.sweep(free)
-	return err.v
+	return err.val
 }
 
 func baseSelect(in *Interp, args []value) []value {
-	if v := arg(args, 1); v.n == kindString && strings.HasPrefix(v.str().s, "#") {
+	if v := arg(args, 1); v.bits == kindString && strings.HasPrefix(v.str().text, "#") {
 		return return1(args, number(float64(len(args)-1)))
 	}
 	n := in.checkInt(args, 1)
@@ -157,7 +157,7 @@ func (in *Interp) toString(free []value, v value) value {
 	if h := in.metamethod(v, nameToString); !h.isNil() {
 		return first(in.callValue(h, free, v))
 	}
-	if v.n == kindString {
+	if v.bits == kindString {
 		return v
 	}
 	return in.text(plainText(v))
@@ -169,12 +169,12 @@ func plainText(v value) string {
 		return s
 	}
 	switch {
-	case v.n < kindString:
-		return []string{"nil", "false", "true"}[v.n]
-	case v.n == kindLight:
+	case v.bits < kindString:
+		return []string{"nil", "false", "true"}[v.bits]
+	case v.bits == kindLight:
 		return "userdata: (nil)"
 	}
-	return fmt.Sprintf("%s: 0x%x", v.typeName(), uintptr(v.p))
+	return fmt.Sprintf("%s: 0x%x", v.typeName(), uintptr(v.ptr))
 }
 
 func baseType(in *Interp, args []value) []value {
@@ -182,7 +182,7 @@ func baseType(in *Interp, args []value) []value {
 	if v.isNumber() {
 		return return1(args, text(typeNumber))
 	}
-	return return1(args, text(typeStrings[v.n]))
+	return return1(args, text(typeStrings[v.bits]))
 }
 
 func baseUnpack(in *Interp, args []value) []value {
@@ -282,7 +282,7 @@ func baseGetMetatable(in *Interp, args []value) []value {
 func baseSetMetatable(in *Interp, args []value) []value {
 	t := in.checkTable(args, 1)
 	m := arg(args, 2)
-	if len(args) < 2 || !m.isNil() && m.n != kindTable {
+	if len(args) < 2 || !m.isNil() && m.bits != kindTable {
 		in.argError(2, "nil or table expected")
 	}
 	if t.meta != nil && !t.meta.getStr(nameMetatable).isNil() {
@@ -292,7 +292,7 @@ func baseSetMetatable(in *Interp, args []value) []value {
 		in.throw(in.text("Attempt to modify a readonly table"))
 	}
 	t.meta = nil
-	if m.n == kindTable {
+	if m.bits == kindTable {
 		t.meta = m.table()
 	}
 	return args[:1]
@@ -334,7 +334,7 @@ func baseLoad(in *Interp, args []value) []value {
 		if s == "" {
 			whole := source.finish()
 			args = append(args, whole) // keep it reachable for memory accounting
-			return in.loadChunk(args, whole.str().s, name)
+			return in.loadChunk(args, whole.str().text, name)
 		}
 		source.write(s)
 	}

@@ -14,7 +14,7 @@ func stringFormat(in *Interp, args []value) []value {
 		return return1(args, in.bytes(strconv.AppendInt(digits[:0], toInt(in.checkNumber(args, 2)), 10)))
 	}
 	b := in.newBuffer()
-	n := 1
+	argIndex := 1
 	for i := 0; i < len(format); i++ {
 		in.spend(1)
 		if format[i] != '%' {
@@ -26,9 +26,9 @@ func stringFormat(in *Interp, args []value) []value {
 			b.writeByte('%')
 			continue
 		}
-		n++
-		if n > len(args) {
-			in.argError(n, "no value")
+		argIndex++
+		if argIndex > len(args) {
+			in.argError(argIndex, "no value")
 		}
 		var spec formatSpec
 		i = spec.parse(in, format, i)
@@ -38,11 +38,11 @@ func stringFormat(in *Interp, args []value) []value {
 		in.spend(20)
 		switch verb := format[i]; verb {
 		case 'q':
-			b.writeQuoted(in.checkText(args, n))
+			b.writeQuoted(in.checkText(args, argIndex))
 		case 's':
-			spec.writeString(&b, in.checkText(args, n))
+			spec.writeString(&b, in.checkText(args, argIndex))
 		default:
-			b.b = spec.write(in, b.b, args, n, verb)
+			b.buf = spec.write(in, b.buf, args, argIndex, verb)
 		}
 		b.grow(0)
 	}
@@ -124,7 +124,7 @@ func (f *formatSpec) writeString(b *buffer, s string) {
 		s = s[:min(f.precision, len(s))]
 	}
 	f.zero = false
-	b.b = f.pad(b.b, "", b.in.cString(s))
+	b.buf = f.pad(b.buf, "", b.in.cString(s))
 }
 
 func (f *formatSpec) sign(negative bool) string {
@@ -240,7 +240,7 @@ func (b *buffer) writeQuoted(s string) {
 		case 0:
 			b.write(`\000`)
 		default:
-			b.b = append(b.b, '\\', s[n])
+			b.buf = append(b.buf, '\\', s[n])
 		}
 		s = s[n+1:]
 	}

@@ -132,7 +132,7 @@ func stringSub(in *Interp, args []value) []value {
 	if from > to {
 		return return1(args, text(constant("")))
 	}
-	if to-from+1 == len(s) && args[0].n == kindString {
+	if to-from+1 == len(s) && args[0].bits == kindString {
 		return args[:1]
 	}
 	return return1(args, in.copyText(s[from-1:to]))
@@ -204,17 +204,17 @@ func stringGmatch(in *Interp, args []value) []value {
 }
 
 func stringGsub(in *Interp, args []value) []value {
-	s := in.checkText(args, 1)
+	subject := in.checkText(args, 1)
 	p := in.checkText(args, 2)
 	by := arg(args, 3)
-	if !by.isNumber() && by.n != kindString && by.n != kindTable && by.n != kindFunction {
+	if !by.isNumber() && by.bits != kindString && by.bits != kindTable && by.bits != kindFunction {
 		in.argError(3, "string/function/table expected")
 	}
-	limit := len(s) + 1
+	limit := len(subject) + 1
 	if !arg(args, 4).isNil() {
 		limit = in.checkInt(args, 4)
 	}
-	m := in.matcher(s, in.cString(p))
+	m := in.matcher(subject, in.cString(p))
 	start := 0
 	if strings.HasPrefix(m.pat, "^") {
 		start = 1
@@ -228,8 +228,8 @@ func stringGsub(in *Interp, args []value) []value {
 			n++
 			in.addValue(&b, m, by, at, e, args[len(args):])
 		}
-		if e <= at && at < len(s) {
-			b.writeByte(s[at])
+		if e <= at && at < len(subject) {
+			b.writeByte(subject[at])
 			e = at + 1
 		}
 		if e <= at || start == 1 {
@@ -238,7 +238,7 @@ func stringGsub(in *Interp, args []value) []value {
 		}
 		at = e
 	}
-	b.write(s[at:])
+	b.write(subject[at:])
 	return append(args[:0], b.finish(), number(float64(n)))
 }
 
@@ -246,7 +246,7 @@ func stringGsub(in *Interp, args []value) []value {
 // string, number, table or function.
 func (in *Interp) addValue(b *buffer, m *matcher, repl value, s, e int, free []value) {
 	var v value
-	switch repl.n {
+	switch repl.bits {
 	case kindFunction:
 		v = first(in.callFromNative(repl, m.appendCaptures(free, s, e)))
 	case kindTable:

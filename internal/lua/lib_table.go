@@ -119,15 +119,15 @@ func tableConcat(in *Interp, args []value) []value {
 // A sorter sorts elements 1 to n of a table with C Lua's exact quicksort. The script's comparison function
 // therefore sees the same pairs, and an inconsistent one has the same effect.
 type sorter struct {
-	in   *Interp
-	t    *table
-	less value
-	free []value
+	in    *Interp
+	table *table
+	less  value
+	free  []value
 }
 
 func tableSort(in *Interp, args []value) []value {
 	t := in.checkTable(args, 1)
-	s := sorter{in: in, t: t, free: args[len(args):]}
+	s := sorter{in: in, table: t, free: args[len(args):]}
 	if !arg(args, 2).isNil() {
 		s.less = in.checkFunction(args, 2)
 	}
@@ -138,8 +138,8 @@ func tableSort(in *Interp, args []value) []value {
 	return nil
 }
 
-func (s *sorter) get(i int) value    { return s.t.getInt(i) }
-func (s *sorter) set(i int, v value) { s.t.setInt(i, v) }
+func (s *sorter) get(i int) value    { return s.table.getInt(i) }
+func (s *sorter) set(i int, v value) { s.table.setInt(i, v) }
 
 func (s *sorter) before(a, b value) bool {
 	s.in.spend(1)

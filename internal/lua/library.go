@@ -84,19 +84,19 @@ func (in *Interp) Call(ctx context.Context, h Host, f *Function, keys, args [][]
 // redisRegister implements redis.register_function. It accepts a name and a function, or a table of named
 // arguments.
 func redisRegister(in *Interp, args []value) []value {
-	f := &Function{}
+	fn := &Function{}
 	errMsg := ""
 	switch len(args) {
 	case 1:
-		errMsg = f.parseNamedArgs(in, args[0])
+		errMsg = fn.parseNamedArgs(in, args[0])
 	case 2:
 		var ok bool
-		if f.Name, ok = toText(args[0]); !ok {
+		if fn.Name, ok = toText(args[0]); !ok {
 			errMsg = "first argument to redis.register_function must be a string"
-		} else if args[1].n != kindFunction {
+		} else if args[1].bits != kindFunction {
 			errMsg = "second argument to redis.register_function must be a function"
 		} else {
-			f.fn = args[1].fn()
+			fn.fn = args[1].fn()
 		}
 	default:
 		errMsg = "wrong number of arguments to redis.register_function"
@@ -106,19 +106,19 @@ func redisRegister(in *Interp, args []value) []value {
 	case errMsg != "":
 	case l == nil:
 		errMsg = "redis.register_function can only be called on FUNCTION LOAD command"
-	case !in.validName(f.Name):
+	case !in.validName(fn.Name):
 		errMsg = strings.TrimPrefix(shebang.ErrName.Error(), "ERR ")
 	case slices.ContainsFunc(l.Functions, func(o *Function) bool {
 		in.spend(1)
-		return in.equalStrings(o.Name, f.Name)
+		return in.equalStrings(o.Name, fn.Name)
 	}):
 		errMsg = "Function already exists in the library"
 	}
 	if errMsg != "" {
 		in.throw(tableOf(in.redisError(errMsg)))
 	}
-	in.registered = append(in.registered, funcOf(f.fn), in.text(f.Name), in.text(f.Description))
-	l.Functions = append(l.Functions, f)
+	in.registered = append(in.registered, funcOf(fn.fn), in.text(fn.Name), in.text(fn.Description))
+	l.Functions = append(l.Functions, fn)
 	return nil
 }
 
@@ -141,7 +141,7 @@ func lowerName(name string) string { return strings.ToLower(name[:min(len(name),
 // parseNamedArgs fills in f from the table form of redis.register_function's arguments. It returns an error
 // message, or "" on success.
 func (f *Function) parseNamedArgs(in *Interp, args value) (errMsg string) {
-	if args.n != kindTable {
+	if args.bits != kindTable {
 		return "calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments)."
 	}
 	t := args.table()
@@ -161,12 +161,12 @@ func (f *Function) parseNamedArgs(in *Interp, args value) (errMsg string) {
 				return "description argument given to redis.register_function must be a string"
 			}
 		case "callback":
-			if v.n != kindFunction {
+			if v.bits != kindFunction {
 				return "callback argument given to redis.register_function must be a function"
 			}
 			f.fn = v.fn()
 		case "flags":
-			if v.n != kindTable {
+			if v.bits != kindTable {
 				return "flags argument to redis.register_function must be a table representing function flags"
 			}
 			if !f.setFlags(in, v.table()) {

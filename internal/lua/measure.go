@@ -33,7 +33,7 @@ type measurer struct {
 
 // measureAll traverses everything that the interpreter keeps alive. It returns the bytes that the script can reach
 // (live), the bytes that it cannot reach but that are still referenced (stale), and the unreachable coroutines.
-func (in *Interp) measureAll() (w measurement) {
+func (in *Interp) measureAll() (measurement measurement) {
 	in.heap.epoch = max(in.heap.epoch+1, 1) // new objects have the mark zero
 	s := &measurer{in: in, epoch: in.heap.epoch, scanned: map[*value]int{}}
 	s.count(in.heap.building + cap(in.argBuf)*sliceHeader + cap(in.argDigits))
@@ -48,17 +48,17 @@ func (in *Interp) measureAll() (w measurement) {
 		}
 	}
 	s.drain()
-	w.live = s.bytes
+	measurement.live = s.bytes
 	s.drainStale()
 	for _, t := range in.threads {
 		if t.seen != s.epoch {
-			w.orphans = append(w.orphans, t)
+			measurement.orphans = append(measurement.orphans, t)
 			s.add(threadOf(t))
 		}
 	}
 	s.drainStale()
-	w.stale = s.bytes - w.live
-	return w
+	measurement.stale = s.bytes - measurement.live
+	return measurement
 }
 
 func (s *measurer) count(n int) { s.bytes += int64(n) }
@@ -73,10 +73,10 @@ func (s *measurer) mark(seen *uint16) bool {
 
 func (s *measurer) add(v value) {
 	s.in.spend(1)
-	switch v.n {
+	switch v.bits {
 	case kindString:
 		if t := v.str(); !t.shared && s.mark(&t.seen) {
-			s.count(textSize + len(t.s))
+			s.count(textSize + len(t.text))
 		}
 	case kindTable:
 		s.addTable(v.table())
@@ -121,7 +121,7 @@ func (s *measurer) addStack(t *stack) {
 	for f := t.frame; f != nil; f = f.prev {
 		s.count(frameSize)
 		s.add(funcOf(f.fn))
-		s.addAll(f.r)
+		s.addAll(f.regs)
 		if f.fn != nil && f.fn.proto.isVararg {
 			s.addAll(f.varargs)
 			if len(f.varargs) > firstChunk { // probably not in a chunk
@@ -137,7 +137,7 @@ func (s *measurer) drain() {
 	for len(s.todo) > 0 {
 		v := s.todo[len(s.todo)-1]
 		s.todo = s.todo[:len(s.todo)-1]
-		switch v.n {
+		switch v.bits {
 		case kindTable:
 			s.addEntries(v.table())
 		case kindFunction:
@@ -193,7 +193,7 @@ func (s *measurer) drainStale() {
 		for ; f != nil; f = f.next {
 			s.add(funcOf(f.fn))
 			s.add(funcOf(f.tail))
-			for _, list := range [...][]value{f.spill, f.r, f.varargs, f.ret} {
+			for _, list := range [...][]value{f.spill, f.regs, f.varargs, f.ret} {
 				s.count(s.addRegisters(list) * valueSize)
 			}
 		}

@@ -8,7 +8,7 @@ import (
 
 // metatable returns the metatable of v, or nil if it has none.
 func (in *Interp) metatable(v value) *table {
-	switch v.n {
+	switch v.bits {
 	case kindTable:
 		return v.table().meta
 	case kindString:
@@ -40,7 +40,7 @@ const maxChain = 100
 func (in *Interp) index(free []value, o, k value, s *site) value {
 	for range maxChain {
 		var h value
-		if o.n == kindTable {
+		if o.bits == kindTable {
 			t := o.table()
 			if v := t.get(k); !v.isNil() || t.meta == nil {
 				return v
@@ -52,7 +52,7 @@ func (in *Interp) index(free []value, o, k value, s *site) value {
 		} else if h = in.metamethod(o, nameIndex); h.isNil() {
 			in.typeError("index", o, s)
 		}
-		if h.n == kindFunction {
+		if h.bits == kindFunction {
 			if s != nil {
 				in.frame.at = s
 			}
@@ -69,7 +69,7 @@ func (in *Interp) index(free []value, o, k value, s *site) value {
 func (in *Interp) setIndex(free []value, o, k, v value, s *site) {
 	for range maxChain {
 		var h value
-		if o.n == kindTable {
+		if o.bits == kindTable {
 			t := o.table()
 			if t.meta != nil && t.get(k).isNil() {
 				h = t.meta.getStr(nameNewIndex)
@@ -82,7 +82,7 @@ func (in *Interp) setIndex(free []value, o, k, v value, s *site) {
 		} else if h = in.metamethod(o, nameNewIndex); h.isNil() {
 			in.typeError("index", o, s)
 		}
-		if h.n == kindFunction {
+		if h.bits == kindFunction {
 			in.frame.at = s
 			in.callMeta(h, append(free, o, k, v))
 			return
@@ -157,11 +157,11 @@ func (f *frame) arith(op expOp, a, b value, sa, sb *site) value {
 
 // length returns #v. For values other than tables and strings it calls __len or raises an error at s.
 func (f *frame) length(v value, s *site) value {
-	switch v.n {
+	switch v.bits {
 	case kindTable:
 		return number(float64(v.table().length()))
 	case kindString:
-		return number(float64(len(v.str().s)))
+		return number(float64(len(v.str().text)))
 	}
 	f.at = s
 	h := f.in.metamethod(v, nameLen)
@@ -176,7 +176,7 @@ func (in *Interp) equal(free []value, a, b value) bool {
 	if in.rawEqual(a, b) {
 		return true
 	}
-	if a.n != kindTable || b.n != kindTable {
+	if a.bits != kindTable || b.bits != kindTable {
 		return false
 	}
 	h := in.comparisonMetamethod(a, b, nameEq)
@@ -198,8 +198,8 @@ func (in *Interp) less(free []value, a, b value) bool {
 	switch {
 	case a.isNumber() && b.isNumber():
 		return a.float() < b.float()
-	case a.n == kindString && b.n == kindString:
-		return in.compareStrings(a.str().s, b.str().s) < 0
+	case a.bits == kindString && b.bits == kindString:
+		return in.compareStrings(a.str().text, b.str().text) < 0
 	}
 	h := in.comparisonMetamethod(a, b, nameLt)
 	if h.isNil() {
@@ -213,8 +213,8 @@ func (in *Interp) lessEqual(free []value, a, b value) bool {
 	switch {
 	case a.isNumber() && b.isNumber():
 		return a.float() <= b.float()
-	case a.n == kindString && b.n == kindString:
-		return in.compareStrings(a.str().s, b.str().s) <= 0
+	case a.bits == kindString && b.bits == kindString:
+		return in.compareStrings(a.str().text, b.str().text) <= 0
 	}
 	if h := in.comparisonMetamethod(a, b, nameLe); !h.isNil() {
 		return first(in.callMeta(h, append(free, a, b))).truth()

@@ -56,7 +56,7 @@ func (p *parser) constant(s string) *str {
 		if c == nil {
 			c = p.newConstant(s)
 		}
-		p.strings[c.s] = c
+		p.strings[c.text] = c
 	}
 	return c
 }
@@ -102,7 +102,7 @@ func (p *parser) checkMatch(closer, opener token, line int) {
 }
 
 func (p *parser) name() string {
-	s := p.cur.s
+	s := p.cur.str
 	if p.cur.tok == tokName && len(s) > maxMessage {
 		p.fail("lexical element too long", "")
 	}
@@ -148,10 +148,10 @@ func (p *parser) resolve(name string) *exp {
 	case v == nil:
 		return &exp{op: expGlobal, str: id}
 	case v.fn == p.fn:
-		return &exp{op: expLocal, v: v}
+		return &exp{op: expLocal, variable: v}
 	}
 	v.shared = true
-	return &exp{op: expUpvalue, v: v, up: p.capture(p.fn, v)}
+	return &exp{op: expUpvalue, variable: v, up: p.capture(p.fn, v)}
 }
 
 // lookup returns the innermost variable with the given name, or nil.
@@ -295,35 +295,35 @@ func (p *parser) repeatStat(line int) *stat {
 
 func (p *parser) forStat(line int) *stat {
 	p.advance()
-	s := &stat{line: line, vars: []*variable{p.variable(p.name())}}
+	stmt := &stat{line: line, vars: []*variable{p.variable(p.name())}}
 	switch p.cur.tok {
 	case '=':
 		p.advance()
-		s.op = statFor
-		s.list = append(s.list, p.expression())
+		stmt.op = statFor
+		stmt.list = append(stmt.list, p.expression())
 		p.expect(',')
-		s.list = append(s.list, p.expression())
+		stmt.list = append(stmt.list, p.expression())
 		if p.accept(',') {
-			s.list = append(s.list, p.expression())
+			stmt.list = append(stmt.list, p.expression())
 		}
 	case ',', tokIn:
-		s.op = statForIn
+		stmt.op = statForIn
 		for p.accept(',') {
-			s.vars = append(s.vars, p.variable(p.name()))
+			stmt.vars = append(stmt.vars, p.variable(p.name()))
 		}
 		p.expect(tokIn)
-		s.list = p.expressions()
+		stmt.list = p.expressions()
 	default:
 		p.syntax("'=' or 'in' expected")
 	}
-	s.line = p.lastLine
+	stmt.line = p.lastLine
 	p.expect(tokDo)
 	active := len(p.fn.active)
-	p.addLocals(s.vars...)
-	s.blocks = []*block{p.loop()}
+	p.addLocals(stmt.vars...)
+	stmt.blocks = []*block{p.loop()}
 	p.fn.active = p.fn.active[:active]
 	p.checkMatch(tokEnd, tokFor, line)
-	return s
+	return stmt
 }
 
 func (p *parser) addLocals(vars ...*variable) {
@@ -342,7 +342,7 @@ func (p *parser) functionStat(line int) *stat {
 		method = p.cur.tok == ':'
 		p.advance()
 		key := &exp{op: expString, str: p.constant(p.name())}
-		target = extendChain(&exp{op: expIndex, line: p.lastLine, a: target, b: key})
+		target = extendChain(&exp{op: expIndex, line: p.lastLine, left: target, right: key})
 	}
 	target.markAssigned()
 	return &stat{op: statAssign, line: line, targets: []*exp{target}, list: []*exp{p.body(method, line)}}

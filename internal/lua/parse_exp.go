@@ -31,7 +31,7 @@ func (p *parser) subExpr(limit int) *exp {
 	var e *exp
 	if op, ok := unaryOps[p.cur.tok]; ok {
 		p.advance()
-		e = fold(&exp{op: op, a: p.subExpr(unaryPriority), line: p.lastLine})
+		e = fold(&exp{op: op, left: p.subExpr(unaryPriority), line: p.lastLine})
 	} else {
 		e = p.simple()
 	}
@@ -51,7 +51,7 @@ func (p *parser) subExpr(limit int) *exp {
 // operand list.
 func (p *parser) join(op expOp, a, b *exp) *exp {
 	if op != expConcat {
-		return fold(extendChain(&exp{op: op, a: a, b: b, line: p.lastLine}))
+		return fold(extendChain(&exp{op: op, left: a, right: b, line: p.lastLine}))
 	}
 	if b.op == expConcat {
 		b.list = append([]*exp{a}, b.list...)
@@ -63,21 +63,21 @@ func (p *parser) join(op expOp, a, b *exp) *exp {
 
 // extendChain sets e.spine, the length of the left-associative operator chain that ends at e, and returns e.
 func extendChain(e *exp) *exp {
-	e.spine = e.a.spine + 1
+	e.spine = e.left.spine + 1
 	return e
 }
 
 // fold performs constant folding: if e is arithmetic on number literals, it returns the result as a literal.
 // Otherwise, and for a division by zero or a NaN result, it returns e.
 func fold(e *exp) *exp {
-	if e.a.op != expNumber || e.b != nil && e.b.op != expNumber {
+	if e.left.op != expNumber || e.right != nil && e.right.op != expNumber {
 		return e
 	}
 	switch {
 	case e.op == expNegate:
-		return &exp{op: expNumber, num: -e.a.num, line: e.line}
-	case expAdd <= e.op && e.op <= expPow && (e.b.num != 0 || e.op != expDiv && e.op != expMod):
-		if r := compute(e.op, e.a.num, e.b.num); r == r {
+		return &exp{op: expNumber, num: -e.left.num, line: e.line}
+	case expAdd <= e.op && e.op <= expPow && (e.right.num != 0 || e.op != expDiv && e.op != expMod):
+		if r := compute(e.op, e.left.num, e.right.num); r == r {
 			return &exp{op: expNumber, num: r, line: e.line}
 		}
 	}
@@ -85,25 +85,25 @@ func fold(e *exp) *exp {
 }
 
 func (p *parser) simple() *exp {
-	e := &exp{line: p.line}
+	expr := &exp{line: p.line}
 	switch p.cur.tok {
 	case tokNumber:
-		e.op = expNumber
-		e.num = p.cur.num
+		expr.op = expNumber
+		expr.num = p.cur.num
 	case tokString:
-		e.op = expString
-		e.str = p.constant(p.cur.s)
+		expr.op = expString
+		expr.str = p.constant(p.cur.str)
 	case tokNil:
-		e.op = expNil
+		expr.op = expNil
 	case tokTrue:
-		e.op = expTrue
+		expr.op = expTrue
 	case tokFalse:
-		e.op = expFalse
+		expr.op = expFalse
 	case tokDots:
 		if !p.fn.isVararg {
 			p.syntax("cannot use '...' outside a vararg function")
 		}
-		e.op = expDots
+		expr.op = expDots
 		p.fn.needsArg = false
 	case '{':
 		return p.table()
@@ -115,7 +115,7 @@ func (p *parser) simple() *exp {
 		return p.suffixed()
 	}
 	p.advance()
-	return e
+	return expr
 }
 
 func (p *parser) prefix() *exp {
@@ -125,7 +125,7 @@ func (p *parser) prefix() *exp {
 		p.advance()
 		e := p.expression()
 		p.checkMatch(')', '(', line)
-		return &exp{op: expParen, a: e, line: line}
+		return &exp{op: expParen, left: e, line: line}
 	case tokName:
 		e := p.resolve(p.name())
 		e.line = line
@@ -143,20 +143,20 @@ func (p *parser) suffixed() *exp {
 		case '.':
 			p.advance()
 			key := &exp{op: expString, str: p.constant(p.name())}
-			e = extendChain(&exp{op: expIndex, a: e, b: key, line: p.lastLine})
+			e = extendChain(&exp{op: expIndex, left: e, right: key, line: p.lastLine})
 		case '[':
 			p.advance()
 			key := p.expression()
 			p.expect(']')
-			e = extendChain(&exp{op: expIndex, a: e, b: key, line: p.lastLine})
+			e = extendChain(&exp{op: expIndex, left: e, right: key, line: p.lastLine})
 		case ':':
 			p.advance()
 			name := p.constant(p.name())
 			line := p.line
-			e = extendChain(&exp{op: expMethod, a: e, str: name, list: p.arguments(), line: line})
+			e = extendChain(&exp{op: expMethod, left: e, str: name, list: p.arguments(), line: line})
 		case '(', tokString, '{':
 			line := p.line
-			e = extendChain(&exp{op: expCall, a: e, list: p.arguments(), line: line})
+			e = extendChain(&exp{op: expCall, left: e, list: p.arguments(), line: line})
 		default:
 			return e
 		}
@@ -166,7 +166,7 @@ func (p *parser) suffixed() *exp {
 func (p *parser) arguments() []*exp {
 	switch p.cur.tok {
 	case tokString:
-		e := &exp{op: expString, str: p.constant(p.cur.s), line: p.line}
+		e := &exp{op: expString, str: p.constant(p.cur.str), line: p.line}
 		p.advance()
 		return []*exp{e}
 	case '{':
@@ -191,7 +191,7 @@ func (p *parser) arguments() []*exp {
 // table parses a table constructor.
 func (p *parser) table() *exp {
 	line := p.line
-	e := &exp{op: expTable, line: line}
+	expr := &exp{op: expTable, line: line}
 	p.expect('{')
 	for p.cur.tok != '}' {
 		var key *exp
@@ -211,15 +211,15 @@ func (p *parser) table() *exp {
 				p.advance()
 			}
 		}
-		e.keys = append(e.keys, key)
-		e.list = append(e.list, p.expression())
+		expr.keys = append(expr.keys, key)
+		expr.list = append(expr.list, p.expression())
 		if !p.accept(',') && !p.accept(';') {
 			break
 		}
 	}
 	p.checkMatch('}', '{', line)
-	e.line = p.lastLine
-	return e
+	expr.line = p.lastLine
+	return expr
 }
 
 // body parses a function's parameter list and body. If method is true, it adds the implicit self parameter.

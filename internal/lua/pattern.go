@@ -17,7 +17,7 @@ const (
 )
 
 // A capture is a captured substring. Its length n may also be captureOpen or capturePosition.
-type capture struct{ at, n int }
+type capture struct{ at, length int }
 
 const (
 	captureOpen     = -1
@@ -49,39 +49,39 @@ func (m *matcher) match(s, p int) int {
 	return e
 }
 
-func (m *matcher) try(s, p int) int {
+func (m *matcher) try(srcPos, patPos int) int {
 	for {
 		m.in.spend(1)
-		if p == len(m.pat) {
-			return s
+		if patPos == len(m.pat) {
+			return srcPos
 		}
-		switch m.pat[p] {
+		switch m.pat[patPos] {
 		case '(':
-			if strings.HasPrefix(m.pat[p+1:], ")") {
-				return m.startCapture(s, p+2, capturePosition)
+			if strings.HasPrefix(m.pat[patPos+1:], ")") {
+				return m.startCapture(srcPos, patPos+2, capturePosition)
 			}
-			return m.startCapture(s, p+1, captureOpen)
+			return m.startCapture(srcPos, patPos+1, captureOpen)
 		case ')':
-			return m.endCapture(s, p+1)
+			return m.endCapture(srcPos, patPos+1)
 		case '$':
-			if p+1 == len(m.pat) {
-				if s == len(m.src) {
-					return s
+			if patPos+1 == len(m.pat) {
+				if srcPos == len(m.src) {
+					return srcPos
 				}
 				return -1
 			}
 		case '%':
-			if end, next, ok := m.special(s, p); ok {
+			if end, next, ok := m.special(srcPos, patPos); ok {
 				if end < 0 {
 					return -1
 				}
-				s = end
-				p = next
+				srcPos = end
+				patPos = next
 				continue
 			}
 		}
-		end := m.classEnd(p)
-		fits := s < len(m.src) && m.singleMatch(m.src[s], p, end)
+		end := m.classEnd(patPos)
+		fits := srcPos < len(m.src) && m.singleMatch(m.src[srcPos], patPos, end)
 		next := byte(0)
 		if end < len(m.pat) {
 			next = m.pat[end]
@@ -89,74 +89,74 @@ func (m *matcher) try(s, p int) int {
 		switch next {
 		case '?':
 			if fits {
-				if e := m.match(s+1, end+1); e >= 0 {
+				if e := m.match(srcPos+1, end+1); e >= 0 {
 					return e
 				}
 			}
-			p = end + 1
+			patPos = end + 1
 		case '*':
-			return m.maxExpand(s, p, end)
+			return m.maxExpand(srcPos, patPos, end)
 		case '+':
 			if !fits {
 				return -1
 			}
-			return m.maxExpand(s+1, p, end)
+			return m.maxExpand(srcPos+1, patPos, end)
 		case '-':
-			return m.minExpand(s, p, end)
+			return m.minExpand(srcPos, patPos, end)
 		default:
 			if !fits {
 				return -1
 			}
-			s++
-			p = end
+			srcPos++
+			patPos = end
 		}
 	}
 }
 
-// special matches a %b, %f or back-reference item at m.pat[p] against the subject at offset s. It returns the end
+// special matches a %b, %f or back-reference item at m.pat[patPos] against the subject at offset srcPos. It returns the end
 // offset of the match, or -1, and the offset of the next pattern item. ok is false for any other item.
-func (m *matcher) special(s, p int) (end, next int, ok bool) {
-	if p+1 == len(m.pat) {
+func (m *matcher) special(srcPos, patPos int) (end, next int, ok bool) {
+	if patPos+1 == len(m.pat) {
 		return 0, 0, false
 	}
-	switch c := m.pat[p+1]; {
+	switch c := m.pat[patPos+1]; {
 	case c == 'b':
-		return m.matchBalance(s, p+2), p + 4, true
+		return m.matchBalance(srcPos, patPos+2), patPos + 4, true
 	case c == 'f':
-		p += 2
-		if p >= len(m.pat) || m.pat[p] != '[' {
+		patPos += 2
+		if patPos >= len(m.pat) || m.pat[patPos] != '[' {
 			m.in.fail("missing '[' after '%%f' in pattern")
 		}
-		after := m.classEnd(p)
+		after := m.classEnd(patPos)
 		var before byte
 		var here byte
-		if s > 0 {
-			before = m.src[s-1]
+		if srcPos > 0 {
+			before = m.src[srcPos-1]
 		}
-		if s < len(m.src) {
-			here = m.src[s]
+		if srcPos < len(m.src) {
+			here = m.src[srcPos]
 		}
-		if m.inSet(before, p, after-1) || !m.inSet(here, p, after-1) {
+		if m.inSet(before, patPos, after-1) || !m.inSet(here, patPos, after-1) {
 			return -1, 0, true
 		}
-		return s, after, true
+		return srcPos, after, true
 	case isDigit(c):
 		i := int(c) - '1'
-		if i < 0 || i >= m.level || m.captures[i].n == captureOpen {
+		if i < 0 || i >= m.level || m.captures[i].length == captureOpen {
 			m.in.fail("invalid capture index")
 		}
 		old := m.captured(i)
-		if m.captures[i].n == capturePosition || !m.in.equalStrings(m.src[s:min(s+len(old), len(m.src))], old) {
+		if m.captures[i].length == capturePosition || !m.in.equalStrings(m.src[srcPos:min(srcPos+len(old), len(m.src))], old) {
 			return -1, 0, true
 		}
-		return s + len(old), p + 2, true
+		return srcPos + len(old), patPos + 2, true
 	}
 	return 0, 0, false
 }
 
 func (m *matcher) captured(i int) string {
 	c := m.captures[i]
-	return m.src[c.at : c.at+max(c.n, 0)]
+	return m.src[c.at : c.at+max(c.length, 0)]
 }
 
 func (m *matcher) startCapture(s, p, kind int) int {
@@ -175,11 +175,11 @@ func (m *matcher) startCapture(s, p, kind int) int {
 
 func (m *matcher) endCapture(s, p int) int {
 	for i := m.level - 1; i >= 0; i-- {
-		if c := &m.captures[i]; c.n == captureOpen {
-			c.n = s - c.at
+		if c := &m.captures[i]; c.length == captureOpen {
+			c.length = s - c.at
 			e := m.match(s, p)
 			if e < 0 {
-				m.captures[i].n = captureOpen
+				m.captures[i].length = captureOpen
 			}
 			return e
 		}
@@ -247,36 +247,36 @@ func (m *matcher) minExpand(s, p, end int) int {
 	}
 }
 
-// classEnd returns the pattern offset just after the character class that starts at p.
-func (m *matcher) classEnd(p int) int {
-	c := m.pat[p]
-	p++
+// classEnd returns the pattern offset just after the character class that starts at patPos.
+func (m *matcher) classEnd(patPos int) int {
+	c := m.pat[patPos]
+	patPos++
 	switch c {
 	case '%':
-		if p == len(m.pat) {
+		if patPos == len(m.pat) {
 			m.in.fail("malformed pattern (ends with '%%')")
 		}
-		return p + 1
+		return patPos + 1
 	case '[':
-		if p < len(m.pat) && m.pat[p] == '^' {
-			p++
+		if patPos < len(m.pat) && m.pat[patPos] == '^' {
+			patPos++
 		}
-		for first := true; first || p < len(m.pat) && m.pat[p] != ']'; first = false {
+		for first := true; first || patPos < len(m.pat) && m.pat[patPos] != ']'; first = false {
 			m.in.spend(1)
-			if p >= len(m.pat) {
+			if patPos >= len(m.pat) {
 				break
 			}
-			p++
-			if m.pat[p-1] == '%' && p < len(m.pat) {
-				p++
+			patPos++
+			if m.pat[patPos-1] == '%' && patPos < len(m.pat) {
+				patPos++
 			}
 		}
-		if p >= len(m.pat) {
+		if patPos >= len(m.pat) {
 			m.in.fail("malformed pattern (missing ']')")
 		}
-		return p + 1
+		return patPos + 1
 	}
-	return p
+	return patPos
 }
 
 func (m *matcher) singleMatch(c byte, p, end int) bool {
@@ -359,7 +359,7 @@ func (m *matcher) captureText(i, s, e int) (text string, position int) {
 		}
 		return m.src[s:e], 0
 	}
-	switch c := m.captures[i]; c.n {
+	switch c := m.captures[i]; c.length {
 	case captureOpen:
 		m.in.fail("unfinished capture")
 	case capturePosition:

@@ -90,9 +90,9 @@ func (in *Interp) commandArgs(args []value) (words [][]byte, errMsg string) {
 	size := int64(0)
 	for _, v := range args {
 		switch {
-		case v.n == kindString:
-			words = append(words, bytesOf(v.str().s))
-			size += int64(len(v.str().s))
+		case v.bits == kindString:
+			words = append(words, bytesOf(v.str().text))
+			size += int64(len(v.str().text))
 		case v.isNumber():
 			from := len(in.argDigits)
 			in.argDigits = appendArg(in.argDigits, v.float())
@@ -189,14 +189,14 @@ func redisSHA(in *Interp, args []value) []value {
 }
 
 func redisError(in *Interp, args []value) []value {
-	if len(args) != 1 || args[0].n != kindString {
+	if len(args) != 1 || args[0].bits != kindString {
 		return return1(args, tableOf(in.redisError("wrong number or type of arguments")))
 	}
-	return return1(args, tableOf(in.redisError("-"+strings.TrimPrefix(in.cString(clip(args[0].str().s)), "-"))))
+	return return1(args, tableOf(in.redisError("-"+strings.TrimPrefix(in.cString(clip(args[0].str().text)), "-"))))
 }
 
 func redisStatus(in *Interp, args []value) []value {
-	if len(args) != 1 || args[0].n != kindString {
+	if len(args) != 1 || args[0].bits != kindString {
 		return return1(args, tableOf(in.redisError("wrong number or type of arguments")))
 	}
 	return return1(args, in.singleFieldTable(constant("ok"), args[0]))

@@ -66,35 +66,35 @@ var (
 	nameSet       = constant("set")
 )
 
-// replyOf returns the kind of reply that t converts to, and the value that holds its content.
-func replyOf(t *table) (replyKind, value) {
-	if len(t.nodes) == 0 {
-		return replyArray, tableOf(t)
+// replyOf returns the kind of reply that table converts to, and the value that holds its content.
+func replyOf(table *table) (replyKind, value) {
+	if len(table.nodes) == 0 {
+		return replyArray, tableOf(table)
 	}
-	if v := t.getStr(nameErr); v.n == kindString {
+	if v := table.getStr(nameErr); v.bits == kindString {
 		return replyError, v
 	}
-	if v := t.getStr(nameOK); v.n == kindString {
+	if v := table.getStr(nameOK); v.bits == kindString {
 		return replyStatus, v
 	}
-	if v := t.getStr(nameDouble); v.isNumber() {
+	if v := table.getStr(nameDouble); v.isNumber() {
 		return replyDouble, v
 	}
-	if v := t.getStr(nameBigNumber); v.n == kindString {
+	if v := table.getStr(nameBigNumber); v.bits == kindString {
 		return replyBigNumber, v
 	}
-	if v := t.getStr(nameVerbatim); v.n == kindTable {
-		if v.table().getStr(nameFormat).n == kindString && v.table().getStr(nameString).n == kindString {
+	if v := table.getStr(nameVerbatim); v.bits == kindTable {
+		if v.table().getStr(nameFormat).bits == kindString && v.table().getStr(nameString).bits == kindString {
 			return replyVerbatim, v
 		}
 	}
-	if v := t.getStr(nameMap); v.n == kindTable {
+	if v := table.getStr(nameMap); v.bits == kindTable {
 		return replyMap, v
 	}
-	if v := t.getStr(nameSet); v.n == kindTable {
+	if v := table.getStr(nameSet); v.bits == kindTable {
 		return replySet, v
 	}
-	return replyArray, tableOf(t)
+	return replyArray, tableOf(table)
 }
 
 // A resultWriter writes values as replies. Its methods return false if the output would extend past offset end.
@@ -107,19 +107,19 @@ type resultWriter struct {
 func (r *resultWriter) value(v value, depth int) bool {
 	r.in.spend(1)
 	switch {
-	case v.n == kindString && len(v.str().s) < 8*bytesPerStep:
-		r.w.BulkString(v.str().s)
-	case v.n == kindString:
-		return r.bulk('$', "", v.str().s)
+	case v.bits == kindString && len(v.str().text) < 8*bytesPerStep:
+		r.w.BulkString(v.str().text)
+	case v.bits == kindString:
+		return r.bulk('$', "", v.str().text)
 	case v.isNumber():
 		r.w.Int(toInt(v.float()))
-	case v.n == kindTable && depth >= maxReply:
+	case v.bits == kindTable && depth >= maxReply:
 		r.w.Error("ERR reached lua stack limit")
-	case v.n == kindTable:
+	case v.bits == kindTable:
 		return len(r.w.Buf) <= r.end && r.table(v.table(), depth+1)
-	case r.in.proto == 3 && (v.n == kindFalse || v.n == kindTrue):
+	case r.in.proto == 3 && (v.bits == kindFalse || v.bits == kindTrue):
 		r.w.Bool(v.truth())
-	case v.n == kindTrue:
+	case v.bits == kindTrue:
 		r.w.Int(1)
 	default:
 		r.w.Null()
@@ -130,18 +130,18 @@ func (r *resultWriter) value(v value, depth int) bool {
 func (r *resultWriter) table(t *table, depth int) bool {
 	switch kind, v := replyOf(t); kind {
 	case replyError:
-		s := r.in.cString(clip(v.str().s))
+		s := r.in.cString(clip(v.str().text))
 		r.in.spend(len(s) / bytesPerStep)
 		r.w.Error(s)
 	case replyStatus:
-		return r.line('+', r.in.cString(v.str().s))
+		return r.line('+', r.in.cString(v.str().text))
 	case replyDouble:
 		r.w.Double(v.float())
 	case replyBigNumber:
-		return r.bigNumber(v.str().s)
+		return r.bigNumber(v.str().text)
 	case replyVerbatim:
-		format := v.table().getStr(nameFormat).str().s
-		s := v.table().getStr(nameString).str().s
+		format := v.table().getStr(nameFormat).str().text
+		s := v.table().getStr(nameString).str().text
 		if r.w.Proto < 3 {
 			return r.bulk('$', "", s)
 		}
@@ -245,12 +245,12 @@ type resultSizer struct {
 func (s *resultSizer) value(v value, depth int) int64 {
 	s.in.spend(1)
 	switch {
-	case v.n == kindString:
-		n := int64(len(v.str().s))
+	case v.bits == kindString:
+		n := int64(len(v.str().text))
 		return headerSize(n) + n + 2
 	case v.isNumber():
 		return headerSize(toInt(v.float()))
-	case v.n != kindTable:
+	case v.bits != kindTable:
 		return int64(len("$-1\r\n"))
 	}
 	size, seen := s.sizes[v.table()]
@@ -269,9 +269,9 @@ func (s *resultSizer) value(v value, depth int) int64 {
 }
 
 func (s *resultSizer) table(t *table, depth int) (size int64) {
-	n := int64(0)
+	count := int64(0)
 	add := func(v value) {
-		n++
+		count++
 		size += s.value(v, depth)
 		if size > int64(s.in.heap.limit) {
 			s.in.fail("not enough memory for the script result")
@@ -279,7 +279,7 @@ func (s *resultSizer) table(t *table, depth int) (size int64) {
 	}
 	switch kind, content := replyOf(t); kind {
 	case replyArray:
-		for v := t.getInt(1); !v.isNil(); v = t.getInt(int(n) + 1) {
+		for v := t.getInt(1); !v.isNil(); v = t.getInt(int(count) + 1) {
 			add(v)
 		}
 	case replyMap, replySet:
@@ -297,7 +297,7 @@ func (s *resultSizer) table(t *table, depth int) (size int64) {
 	default:
 		add(content)
 	}
-	return size + headerSize(n)
+	return size + headerSize(count)
 }
 
 // headerSize returns the length of a RESP line that consists of a type byte, n in decimal, and CRLF.

@@ -120,7 +120,7 @@ func (t *table) freeze() {
 	t.readOnly = true
 	t.meta.freeze()
 	for k, v, at := t.entryFrom(0); !k.isNil(); k, v, at = t.entryFrom(at) {
-		if v.n == kindTable {
+		if v.bits == kindTable {
 			v.table().freeze()
 		}
 	}
@@ -130,7 +130,7 @@ func (t *table) freeze() {
 func (t *table) copy() *table {
 	c := &table{heap: t.heap}
 	for k, v, at := t.entryFrom(0); !k.isNil(); k, v, at = t.entryFrom(at) {
-		if v.p == tableOf(t).p && v.n == kindTable {
+		if v.ptr == tableOf(t).ptr && v.bits == kindTable {
 			v = tableOf(c)
 		}
 		c.set(k, v)

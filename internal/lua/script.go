@@ -196,24 +196,24 @@ func (in *Interp) fillArray(t *table, list [][]byte) {
 // toError converts an uncaught Lua error to the error that Redis would send for the script with the given name.
 func toError(e *luaError, name string) *Error {
 	if e.fatal != nil {
-		e.v = text(newStr("Script killed by user with SCRIPT KILL..."))
+		e.val = text(newStr("Script killed by user with SCRIPT KILL..."))
 	}
 	err := &Error{cause: e.fatal}
 	source := e.source
 	line := itoa(e.line)
-	if e.v.n == kindTable {
-		t := e.v.table()
+	if e.val.bits == kindTable {
+		t := e.val.table()
 		err.Text = "ERR unknown error"
 		if isText(t.getStr(nameErr)) {
 			err.Text, _ = toText(t.getStr(nameErr))
 		}
-		err.Counted = t.getStr(nameCounted).n == kindTrue
+		err.Counted = t.getStr(nameCounted).bits == kindTrue
 		if source == "" {
 			source, _ = toText(t.getStr(constant("source")))
 			line, _ = toText(t.getStr(constant("line")))
 		}
 	} else {
-		err.Text = "ERR " + clip(plainText(e.v))
+		err.Text = "ERR " + clip(plainText(e.val))
 	}
 	err.Text = clip(err.Text)
 	if source != "" && line != "" {
@@ -222,7 +222,7 @@ func toError(e *luaError, name string) *Error {
 	return err
 }
 
-func isText(v value) bool { return v.n == kindString || v.isNumber() }
+func isText(v value) bool { return v.bits == kindString || v.isNumber() }
 
 // The field names of a Redis error table.
 var (

@@ -3,16 +3,16 @@ package lua
 // A str is a Lua string. It never shares its bytes with a longer string, which it would keep alive. The few strings
 // from the arena share small blocks.
 type str struct {
-	s      string
-	h      uint32
-	hashed bool
-	shared bool   // used by several interpreters, so immutable and not counted as script memory
-	seen   uint16 // epoch of the last memory measurement that counted it
+	text       string
+	cachedHash uint32
+	hashed     bool
+	shared     bool   // used by several interpreters, so immutable and not counted as script memory
+	seen       uint16 // epoch of the last memory measurement that counted it
 }
 
 // newStr returns an immutable Lua string, with its hash precomputed, that several interpreters can share.
 func newStr(s string) *str {
-	return &str{s: s, h: hashBytes(uint32(len(s)), s), hashed: true, shared: true}
+	return &str{text: s, cachedHash: hashBytes(uint32(len(s)), s), hashed: true, shared: true}
 }
 
 // hashBytes updates the hash h with s, from the last byte to the first. It is the string hash of Redis's Lua, so
@@ -26,15 +26,15 @@ func hashBytes(h uint32, s string) uint32 {
 
 // hash computes and stores the hash of s.
 func (m *meter) hash(s *str) {
-	h := uint32(len(s.s))
-	rest := s.s
+	h := uint32(len(s.text))
+	rest := s.text
 	for len(rest) >= bytesPerStep {
 		from := max(len(rest)-sliceSize, 0)
 		m.spend((len(rest) - from) / bytesPerStep)
 		h = hashBytes(h, rest[from:])
 		rest = rest[:from]
 	}
-	s.h = hashBytes(h, rest)
+	s.cachedHash = hashBytes(h, rest)
 	s.hashed = true
 }
 
@@ -44,7 +44,7 @@ func (m *meter) hash(s *str) {
 func (in *Interp) text(s string) value {
 	in.heap.charge(textSize + len(s))
 	in.spend(len(s) / bytesPerStep)
-	return text(&str{s: s})
+	return text(&str{text: s})
 }
 
 // Short strings have their header and their bytes in one allocation.
@@ -86,7 +86,7 @@ func (in *Interp) allocText(n int) (v value, b []byte) {
 		s = &str{}
 		b = make([]byte, n)
 	}
-	s.s = stringOf(b)
+	s.text = stringOf(b)
 	return text(s), b
 }
 
@@ -95,7 +95,7 @@ func (in *Interp) copyText(s string) value {
 	if len(s) <= 8 && !in.arena.active {
 		in.heap.charge(textSize + len(s))
 		t := &str8{}
-		t.s = stringOf(t.b[:copy(t.b[:], s)])
+		t.text = stringOf(t.b[:copy(t.b[:], s)])
 		return text(&t.str)
 	}
 	v, b := in.allocText(len(s))

@@ -90,43 +90,43 @@ func (f *packFormat) control(option byte) {
 }
 
 func structPack(in *Interp, args []value) []value {
-	f := in.packFormat(args)
+	format := in.packFormat(args)
 	args = append(args, value{}) // the C implementation has a nil after the arguments
 	b := in.newBuffer()
-	n := 2
-	for f.format != "" {
-		option, size, pad := f.next(len(b.b))
+	argIndex := 2
+	for format.format != "" {
+		option, size, pad := format.next(len(b.buf))
 		b.grow(pad)
 		if pad > 0 {
-			b.b = append(b.b, make([]byte, pad)...)
+			b.buf = append(b.buf, make([]byte, pad)...)
 		}
 		switch option {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'i', 'I', 'T':
-			b.b = f.appendInt(b.b, in.checkNumber(args, n), size)
+			b.buf = format.appendInt(b.buf, in.checkNumber(args, argIndex), size)
 		case 'x':
 			b.writeByte(0)
 			continue
 		case 'f':
-			b.b = f.appendBits(b.b, uint64(math.Float32bits(float32(in.checkNumber(args, n)))), 4)
+			b.buf = format.appendBits(b.buf, uint64(math.Float32bits(float32(in.checkNumber(args, argIndex)))), 4)
 		case 'd':
-			b.b = f.appendBits(b.b, math.Float64bits(in.checkNumber(args, n)), 8)
+			b.buf = format.appendBits(b.buf, math.Float64bits(in.checkNumber(args, argIndex)), 8)
 		case 'c', 's':
-			s := in.checkText(args, n)
+			s := in.checkText(args, argIndex)
 			if size == 0 {
 				size = len(s)
 			}
 			if len(s) < size {
-				in.argError(n+1, "string too short")
+				in.argError(argIndex+1, "string too short")
 			}
 			b.write(s[:size])
 			if option == 's' {
 				b.writeByte(0)
 			}
 		default:
-			f.control(option)
+			format.control(option)
 			continue
 		}
-		n++
+		argIndex++
 	}
 	return return1(args, b.finish())
 }
@@ -149,7 +149,7 @@ func (f *packFormat) appendBits(b []byte, u uint64, size int) []byte {
 }
 
 func structUnpack(in *Interp, args []value) []value {
-	f := in.packFormat(args)
+	format := in.packFormat(args)
 	data := in.checkText(args, 2)
 	at := in.optLong(args, 3, 1) - 1
 	if at == -1 {
@@ -161,8 +161,8 @@ func structUnpack(in *Interp, args []value) []value {
 			in.argError(2, "data string too short")
 		}
 	}
-	for f.format != "" {
-		option, size, pad := f.next(at)
+	for format.format != "" {
+		option, size, pad := format.next(at)
 		at += pad
 		need(size)
 		if len(ret) == maxResults {
@@ -170,12 +170,12 @@ func structUnpack(in *Interp, args []value) []value {
 		}
 		switch option {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'i', 'I', 'T':
-			ret = append(ret, f.readInt(data[at:at+size], option >= 'a'))
+			ret = append(ret, format.readInt(data[at:at+size], option >= 'a'))
 		case 'x':
 		case 'f':
-			ret = append(ret, canonicalNumber(float64(math.Float32frombits(uint32(f.readBits(data[at:at+4]))))))
+			ret = append(ret, canonicalNumber(float64(math.Float32frombits(uint32(format.readBits(data[at:at+4]))))))
 		case 'd':
-			ret = append(ret, canonicalNumber(math.Float64frombits(f.readBits(data[at:at+8]))))
+			ret = append(ret, canonicalNumber(math.Float64frombits(format.readBits(data[at:at+8]))))
 		case 'c':
 			if size == 0 {
 				if len(ret) == 0 || !ret[len(ret)-1].isNumber() {
@@ -194,7 +194,7 @@ func structUnpack(in *Interp, args []value) []value {
 			size = i + 1
 			ret = append(ret, in.copyText(data[at:at+i]))
 		default:
-			f.control(option)
+			format.control(option)
 		}
 		at += size
 	}

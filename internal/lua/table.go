@@ -32,7 +32,7 @@ func (t *table) hashOf(k *str) uint32 {
 	if !k.hashed {
 		t.heap.in.hash(k)
 	}
-	return k.h
+	return k.cachedHash
 }
 
 // scanned counts the work of a loop over the slots of t toward the next cancellation check, once every 256
@@ -56,8 +56,8 @@ func (t *table) getStr(k *str) value {
 	h := t.hashOf(k)
 	for i := int(h) & (len(t.nodes) - 1); ; {
 		n := &t.nodes[i]
-		if n.key.n == kindString {
-			if o := n.key.str(); o == k || o.h == h && t.heap.in.equalStrings(o.s, k.s) {
+		if n.key.bits == kindString {
+			if o := n.key.str(); o == k || o.cachedHash == h && t.heap.in.equalStrings(o.text, k.text) {
 				return n.val
 			}
 		}
@@ -84,7 +84,7 @@ func (t *table) getInt(i int) value {
 
 func (t *table) get(k value) value {
 	switch {
-	case k.n == kindString:
+	case k.bits == kindString:
 		return t.getStr(k.str())
 	case k.isNumber():
 		if i := int(k.float()); uint(i-1) < uint(len(t.array)) && float64(i) == k.float() {
@@ -124,12 +124,12 @@ func (t *table) mainPosition(k value) int {
 		}
 		b := math.Float64bits(f)
 		return int((uint32(b) + uint32(b>>32)) % odd)
-	case k.n == kindString:
+	case k.bits == kindString:
 		return int(t.hashOf(k.str()) & (size - 1))
-	case k.n < kindString:
-		return int(uint32(k.n-kindFalse) & (size - 1))
+	case k.bits < kindString:
+		return int(uint32(k.bits-kindFalse) & (size - 1))
 	}
-	return int(uint32(uintptr(k.p)>>4) % odd)
+	return int(uint32(uintptr(k.ptr)>>4) % odd)
 }
 
 func (t *table) setStr(k *str, v value) { t.set(text(k), v) }
@@ -143,8 +143,8 @@ func (t *table) replace(k *str, v value) bool {
 	h := t.hashOf(k)
 	for i := int(h) & (len(t.nodes) - 1); ; {
 		n := &t.nodes[i]
-		if n.key.n == kindString {
-			if o := n.key.str(); o == k || o.h == h && t.heap.in.equalStrings(o.s, k.s) {
+		if n.key.bits == kindString {
+			if o := n.key.str(); o == k || o.cachedHash == h && t.heap.in.equalStrings(o.text, k.text) {
 				if n.val.isNil() {
 					return false
 				}
@@ -183,21 +183,21 @@ func (t *table) set(k, v value) {
 	t.newKey(k, v)
 }
 
-// newKey inserts k, which must not be in t, with the value v. If the node that k hashes to holds a key that hashes
-// elsewhere, that key moves to a free node and k takes its place. In any other collision, k goes into a free node.
+// newKey inserts key, which must not be in t, with its value. If the node that key hashes to holds a key that hashes
+// elsewhere, that one moves to a free node and key takes its place. In any other collision, key gets a free node.
 // newKey rehashes if no node is free.
-func (t *table) newKey(k, v value) {
+func (t *table) newKey(key, value value) {
 	if len(t.nodes) == 0 {
-		t.rehash(k)
-		t.set(k, v)
+		t.rehash(key)
+		t.set(key, value)
 		return
 	}
-	at := t.mainPosition(k)
+	at := t.mainPosition(key)
 	if mp := &t.nodes[at]; !mp.val.isNil() {
 		free := t.freePos()
 		if free < 0 {
-			t.rehash(k)
-			t.set(k, v)
+			t.rehash(key)
+			t.set(key, value)
 			return
 		}
 		if home := t.mainPosition(mp.key); home != at {
@@ -221,8 +221,8 @@ func (t *table) newKey(k, v value) {
 			at = free
 		}
 	}
-	t.nodes[at].key = k
-	t.nodes[at].val = v
+	t.nodes[at].key = key
+	t.nodes[at].val = value
 }
 
 func (t *table) freePos() int {

@@ -9,17 +9,17 @@ type site struct {
 
 // An exp is an expression in the syntax tree.
 type exp struct {
-	op    expOp
-	line  int
-	str   *str // a string literal, or the name of a global or method
-	num   float64
-	a, b  *exp
-	list  []*exp // arguments, operands of .., or the values of a table
-	keys  []*exp // the key for each table value in list; nil for positional values
-	v     *variable
-	up    int // upvalue index, or the register for expRegister
-	fn    *funcTree
-	spine int // length of the left-associative operator chain through a
+	op          expOp
+	line        int
+	str         *str // a string literal, or the name of a global or method
+	num         float64
+	left, right *exp
+	list        []*exp // arguments, operands of .., or the values of a table
+	keys        []*exp // the key for each table value in list; nil for positional values
+	variable    *variable
+	up          int // upvalue index, or the register for expRegister
+	fn          *funcTree
+	spine       int // length of the left-associative operator chain through a
 }
 
 type expOp uint8
@@ -124,7 +124,7 @@ type funcTree struct {
 func (e *exp) truth() (known, truth bool) {
 	switch e.op {
 	case expParen:
-		return e.a.truth()
+		return e.left.truth()
 	case expNil, expFalse:
 		return true, false
 	case expTrue, expNumber, expString:
@@ -138,10 +138,10 @@ func (e *exp) truth() (known, truth bool) {
 func (e *exp) simplified() *exp {
 	switch e.op {
 	case expParen:
-		return e.a.simplified()
+		return e.left.simplified()
 	case expAnd, expOr:
-		if known, truth := e.a.truth(); known && truth == (e.op == expAnd) {
-			return e.b.simplified()
+		if known, truth := e.left.truth(); known && truth == (e.op == expAnd) {
+			return e.right.simplified()
 		}
 	}
 	return e
@@ -149,8 +149,8 @@ func (e *exp) simplified() *exp {
 
 // markAssigned records that a variable is the target of an assignment, if e refers to a variable.
 func (e *exp) markAssigned() {
-	if e.v != nil {
-		e.v.assigned = true
-		e.v.volatile = e.v.volatile || e.op == expUpvalue
+	if e.variable != nil {
+		e.variable.assigned = true
+		e.variable.volatile = e.variable.volatile || e.op == expUpvalue
 	}
 }

@@ -10,8 +10,8 @@ import (
 // function or thread. For a number, n holds the inverted bits of the float64. The kinds thus correspond to NaNs
 // that arithmetic never produces (NaN boxing), and the zero value is nil.
 type value struct {
-	p unsafe.Pointer
-	n uint64
+	ptr  unsafe.Pointer
+	bits uint64
 }
 
 // The kinds of values. Any n greater than lastKind is a number.
@@ -33,20 +33,20 @@ var typeNames = [...]string{"nil", "boolean", "boolean", "string", "table", "fun
 var typeStrings = [...]*str{newStr("nil"), newStr("boolean"), newStr("boolean"), newStr("string"), newStr("table"),
 	newStr("function"), newStr("thread"), newStr("userdata")}
 
-func number(f float64) value    { return value{n: ^math.Float64bits(f)} }
+func number(f float64) value    { return value{bits: ^math.Float64bits(f)} }
 func text(s *str) value         { return value{unsafe.Pointer(s), kindString} }
 func tableOf(t *table) value    { return value{unsafe.Pointer(t), kindTable} }
 func funcOf(f *function) value  { return value{unsafe.Pointer(f), kindFunction} }
 func threadOf(t *thread) value  { return value{unsafe.Pointer(t), kindThread} }
-func (v value) isNumber() bool  { return v.n > lastKind }
-func (v value) isNil() bool     { return v.n == kindNil }
-func (v value) truth() bool     { return v.n > kindFalse }
-func (v value) float() float64  { return math.Float64frombits(^v.n) }
-func (v value) str() *str       { return (*str)(v.p) }
-func (v value) table() *table   { return (*table)(v.p) }
-func (v value) fn() *function   { return (*function)(v.p) }
-func (v value) thread() *thread { return (*thread)(v.p) }
-func (v value) cell() *value    { return (*value)(v.p) }
+func (v value) isNumber() bool  { return v.bits > lastKind }
+func (v value) isNil() bool     { return v.bits == kindNil }
+func (v value) truth() bool     { return v.bits > kindFalse }
+func (v value) float() float64  { return math.Float64frombits(^v.bits) }
+func (v value) str() *str       { return (*str)(v.ptr) }
+func (v value) table() *table   { return (*table)(v.ptr) }
+func (v value) fn() *function   { return (*function)(v.ptr) }
+func (v value) thread() *thread { return (*thread)(v.ptr) }
+func (v value) cell() *value    { return (*value)(v.ptr) }
 
 // canonicalNumber returns f as a value, for floats decoded from untrusted bytes. It keeps only the sign of a NaN,
 // so that the bits cannot be mistaken for another kind of value.
@@ -59,9 +59,9 @@ func canonicalNumber(f float64) value {
 
 func boolean(b bool) value {
 	if b {
-		return value{n: kindTrue}
+		return value{bits: kindTrue}
 	}
-	return value{n: kindFalse}
+	return value{bits: kindFalse}
 }
 
 // typeName returns the Lua type name of v.
@@ -69,7 +69,7 @@ func (v value) typeName() string {
 	if v.isNumber() {
 		return "number"
 	}
-	return typeNames[v.n]
+	return typeNames[v.bits]
 }
 
 // rawEqual reports whether a and b are equal, without calling metamethods.
@@ -77,12 +77,12 @@ func (m *meter) rawEqual(a, b value) bool {
 	switch {
 	case a.isNumber():
 		return b.isNumber() && a.float() == b.float()
-	case a.n != b.n:
+	case a.bits != b.bits:
 		return false
-	case a.n == kindString:
-		return a.p == b.p || m.equalStrings(a.str().s, b.str().s)
+	case a.bits == kindString:
+		return a.ptr == b.ptr || m.equalStrings(a.str().text, b.str().text)
 	}
-	return a.n < kindString || a.p == b.p
+	return a.bits < kindString || a.ptr == b.ptr
 }
 
 // toNumber converts a number or numeric string to a float64 and reports whether it succeeded.
@@ -90,16 +90,16 @@ func (m *meter) toNumber(v value) (float64, bool) {
 	if v.isNumber() {
 		return v.float(), true
 	}
-	if v.n == kindString {
-		return m.parseNumber(v.str().s)
+	if v.bits == kindString {
+		return m.parseNumber(v.str().text)
 	}
 	return 0, false
 }
 
 // toText converts a string or number to a Go string. It returns false for other types.
 func toText(v value) (string, bool) {
-	if v.n == kindString {
-		return v.str().s, true
+	if v.bits == kindString {
+		return v.str().text, true
 	}
 	if v.isNumber() {
 		var b [32]byte

@@ -48,32 +48,32 @@ func (k *state) newCoder(t reflect.Type) coder {
 	return k.byKind(t)
 }
 
-func (k *state) byKind(t reflect.Type) coder {
-	switch kind := t.Kind(); {
+func (k *state) byKind(typ reflect.Type) coder {
+	switch kind := typ.Kind(); {
 	case kind == reflect.Bool:
-		return boolean{t}
+		return boolean{typ}
 	case reflect.Int <= kind && kind <= reflect.Int64:
-		return signedNumber{t}
+		return signedNumber{typ}
 	case reflect.Uint <= kind && kind <= reflect.Uintptr:
-		return unsignedNumber{t}
+		return unsignedNumber{typ}
 	case kind == reflect.Float32 || kind == reflect.Float64:
-		return float{t}
+		return float{typ}
 	case kind == reflect.String:
-		return str{t}
-	case kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
-		return byteSlice{t}
-	case kind == reflect.Array && t.Elem().Kind() == reflect.Uint8:
-		return byteArray{t}
+		return str{typ}
+	case kind == reflect.Slice && typ.Elem().Kind() == reflect.Uint8:
+		return byteSlice{typ}
+	case kind == reflect.Array && typ.Elem().Kind() == reflect.Uint8:
+		return byteArray{typ}
 	case kind == reflect.Slice:
-		return k.slice(t)
+		return k.slice(typ)
 	case kind == reflect.Array:
-		return &array{t, k.coderFor(t.Elem())}
+		return &array{typ, k.coderFor(typ.Elem())}
 	case kind == reflect.Map:
-		return k.table(t)
+		return k.table(typ)
 	case kind == reflect.Struct:
-		return k.structCoder(t)
+		return k.structCoder(typ)
 	}
-	return &libraryCoder{t: t} // the program may have registered the type with the library
+	return &libraryCoder{typ: typ} // the program may have registered the type with the library
 }
 
 // address returns a pointer to v, which must be addressable and of type T.

@@ -97,13 +97,13 @@ func (c *commonDict[V]) decode(r *reader, v reflect.Value) error {
 	case err != nil || h.kind == null:
 		return err
 	case h.kind != dict:
-		return mismatch(c.t, h)
+		return mismatch(c.typ, h)
 	}
-	if err := r.enterFor(2 * int(h.n)); err != nil {
+	if err := r.enterFor(2 * int(h.bits)); err != nil {
 		return err
 	}
-	m := make(map[string]V, h.n)
-	for range h.n {
+	m := make(map[string]V, h.bits)
+	for range h.bits {
 		name, err := r.string()
 		if err != nil {
 			return err
@@ -123,9 +123,9 @@ func (c *commonList[V]) decode(r *reader, v reflect.Value) error {
 	case err != nil || h.kind == null:
 		return err
 	case h.kind != list:
-		return mismatch(c.t, h)
+		return mismatch(c.typ, h)
 	}
-	all, err := decodeList(r, int(h.n), c.read)
+	all, err := decodeList(r, int(h.bits), c.read)
 	*address[[]V](v) = all
 	return err
 }

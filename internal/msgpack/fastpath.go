@@ -23,7 +23,7 @@ type fastField struct {
 func newFastField(f *field, structType reflect.Type) fastField {
 	var w writer
 	w.text(f.name)
-	s := fastField{key: string(w.b)}
+	s := fastField{key: string(w.buf)}
 	for _, i := range f.path {
 		if structType.Kind() != reflect.Struct { // an embedded pointer
 			return s
@@ -52,7 +52,7 @@ func (w *writer) encodeFast(s *fastField, v reflect.Value) bool {
 	case reflect.Int:
 		w.signed(int64(*(*int)(p)))
 	case reflect.Int64:
-		w.b = binary.BigEndian.AppendUint64(append(w.b, codeInt8+3), *(*uint64)(p))
+		w.buf = binary.BigEndian.AppendUint64(append(w.buf, codeInt8+3), *(*uint64)(p))
 	case reflect.Float64:
 		w.double(*(*float64)(p))
 	case reflect.Struct:
@@ -70,7 +70,7 @@ func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (int, error) {
 	n = min(n, len(c.fastFields))
 	for i := range n {
 		s := &c.fastFields[i]
-		b := r.b[r.at:]
+		b := r.buf[r.at:]
 		if len(b) <= len(s.key) || string(b[:len(s.key)]) != s.key {
 			return i, nil
 		}

@@ -46,7 +46,7 @@ func decodeWithoutFastPath(b []byte) (v scalars, err error) {
 	k := statePool.New().(*state)
 	c := k.coderFor(reflect.TypeFor[scalars]()).(*record)
 	c.fastFields = nil
-	err = k.r.read(b, c, reflect.ValueOf(&v).Elem())
+	err = k.reader.read(b, c, reflect.ValueOf(&v).Elem())
 	return v, err
 }
 
@@ -147,10 +147,10 @@ func TestFalseLengthsDoNotAllocate(t *testing.T) {
 			for range 5 {
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
-				err := k.r.read(b, k.coderFor(v.Type()), v)
+				err := k.reader.read(b, k.coderFor(v.Type()), v)
 				runtime.ReadMemStats(&after)
 				require.Error(t, err)
-				k.r.reset()
+				k.reader.reset()
 				least = min(least, after.TotalAlloc-before.TotalAlloc)
 			}
 			require.Less(t, least, uint64(1024), "%.5x as %T", lie, p)
@@ -167,7 +167,7 @@ func TestFastPathEncodesLikeCoders(t *testing.T) {
 	for _, b := range someScalars(t, 200) {
 		v, err := Value[scalars](b)
 		require.NoError(t, err)
-		want, err := k.w.append(nil, general, reflect.ValueOf(&v).Elem())
+		want, err := k.writer.append(nil, general, reflect.ValueOf(&v).Elem())
 		require.NoError(t, err)
 		got, err := AppendValue(nil, v)
 		require.NoError(t, err)

@@ -90,7 +90,7 @@ type layout struct {
 
 // structCoder builds the coder of the struct type t.
 func (k *state) structCoder(t reflect.Type) coder {
-	l := layout{record: &record{t: t, known: map[string]*field{}}, kit: k, own: map[string]bool{}}
+	l := layout{record: &record{typ: t, known: map[string]*field{}}, kit: k, own: map[string]bool{}}
 	for i := range t.NumField() {
 		if f := t.Field(i); f.IsExported() && !f.Anonymous {
 			l.own[tagOf(f).name] = true
@@ -109,7 +109,7 @@ func (k *state) structCoder(t reflect.Type) coder {
 	}
 	switch {
 	case l.refers:
-		return &libraryCoder{t: t, refers: true}
+		return &libraryCoder{typ: t, refers: true}
 	case len(l.fields) == 0 && l.hidden:
 		return &opaque{l.record}
 	}
@@ -139,11 +139,11 @@ func (l *layout) add(f reflect.StructField) {
 	}
 }
 
-// embed inlines the fields of the embedded struct f into the outer struct and reports whether it did. It does not
+// embed inlines the fields of an embedded struct into the outer struct and reports whether it did. It does not
 // inline a struct that has marshaling methods or a conflicting field name. The decoder accepts both the inlined and
 // the nested form.
-func (l *layout) embed(f reflect.StructField, one *field) bool {
-	t := f.Type
+func (l *layout) embed(structField reflect.StructField, one *field) bool {
+	t := structField.Type
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
@@ -169,7 +169,7 @@ func (l *layout) embed(f reflect.StructField, one *field) bool {
 		for _, in := range inner.fields {
 			l.fields = append(l.fields, outer(in))
 		}
-		l.omits = l.omits || inner.omits || f.Type.Kind() == reflect.Pointer
+		l.omits = l.omits || inner.omits || structField.Type.Kind() == reflect.Pointer
 	}
 	for name, in := range inner.known {
 		if free(name) {

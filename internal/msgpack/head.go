@@ -25,7 +25,7 @@ func (k kind) String() string {
 // head is the decoded header of a MessagePack value.
 type head struct {
 	kind kind
-	n    uint64 // the bits of a number, or the length
+	bits uint64 // the bits of a number, or the length
 	id   int8   // extension type
 }
 
@@ -86,21 +86,21 @@ func kindOf(c byte) kind {
 // next reads the header of the next value, which for a number includes the number itself. It returns an error if a
 // declared length exceeds the remaining input.
 func (r *reader) next() (h head, err error) {
-	if r.at == len(r.b) {
+	if r.at == len(r.buf) {
 		return h, r.errTruncated()
 	}
-	c := r.b[r.at]
+	c := r.buf[r.at]
 	r.at++
 	h.kind = kindOf(c)
 	switch {
 	case c < codeFixedDict:
-		h.n = uint64(c)
+		h.bits = uint64(c)
 	case c < codeFixedText:
-		h.n = uint64(c & 0x0f)
+		h.bits = uint64(c & 0x0f)
 	case c < codeNil:
-		h.n = uint64(c & 0x1f)
+		h.bits = uint64(c & 0x1f)
 	case c >= codeMinus:
-		h.n = uint64(int8(c))
+		h.bits = uint64(int8(c))
 	default:
 		if h, err = r.form(c); err != nil {
 			return h, err
@@ -113,35 +113,35 @@ func (r *reader) next() (h head, err error) {
 }
 
 // form reads the number or length that follows the format code c, which must be in 0xc0 to 0xdf.
-func (r *reader) form(c byte) (h head, err error) {
+func (r *reader) form(c byte) (head head, err error) {
 	f := forms[c-codeNil]
-	h.kind = f.kind
-	if f.width > len(r.b)-r.at {
-		return h, r.errTruncated()
+	head.kind = f.kind
+	if f.width > len(r.buf)-r.at {
+		return head, r.errTruncated()
 	}
-	for _, b := range r.b[r.at : r.at+f.width] {
-		h.n = h.n<<8 | uint64(b)
+	for _, b := range r.buf[r.at : r.at+f.width] {
+		head.bits = head.bits<<8 | uint64(b)
 	}
 	r.at += f.width
 	switch f.kind {
 	case unknown:
-		return h, &Error{msg: "data is not valid MessagePack"}
+		return head, &Error{msg: "data is not valid MessagePack"}
 	case truth:
-		h.n = uint64(c - codeFalse)
+		head.bits = uint64(c - codeFalse)
 	case signed:
 		unused := 64 - 8*f.width
-		h.n = uint64(int64(h.n<<unused) >> unused)
+		head.bits = uint64(int64(head.bits<<unused) >> unused)
 	case extension:
 		if f.width == 0 {
-			h.n = 1 << (c - codeFixedExt)
+			head.bits = 1 << (c - codeFixedExt)
 		}
-		if r.at == len(r.b) {
-			return h, r.errTruncated()
+		if r.at == len(r.buf) {
+			return head, r.errTruncated()
 		}
-		h.id = int8(r.b[r.at])
+		head.id = int8(r.buf[r.at])
 		r.at++
 	}
-	return h, nil
+	return head, nil
 }
 
 // checkLength returns an error if the length declared in the header h exceeds the remaining input. It also keeps a
@@ -150,12 +150,12 @@ func (r *reader) form(c byte) (h head, err error) {
 func (r *reader) checkLength(h head) error {
 	switch h.kind {
 	case dict:
-		h.n *= 2
-		r.elements += int64(h.n)
+		h.bits *= 2
+		r.elements += int64(h.bits)
 	case list:
-		r.elements += int64(h.n)
+		r.elements += int64(h.bits)
 	}
-	if h.n > uint64(len(r.b)-r.at) || r.elements > int64(len(r.b)) {
+	if h.bits > uint64(len(r.buf)-r.at) || r.elements > int64(len(r.buf)) {
 		return r.errTruncated()
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 )
 
 // interfaceCoder is the coder of an interface type.
-type interfaceCoder struct{ t reflect.Type }
+type interfaceCoder struct{ typ reflect.Type }
 
 func (c *interfaceCoder) encode(w *writer, v reflect.Value) error {
 	if v.IsNil() {
@@ -18,17 +18,17 @@ func (c *interfaceCoder) encode(w *writer, v reflect.Value) error {
 		w.text(v.Interface().(error).Error())
 		return nil
 	}
-	from := len(w.b)
+	from := len(w.buf)
 	if err := w.any(v.Interface()); err != nil {
 		return err
 	}
-	if c.t.NumMethod() > 0 && kindOf(w.b[from]) != extension {
-		return typeError(c.t, "is a non-empty interface: the concrete type would be lost in encoding")
+	if c.typ.NumMethod() > 0 && kindOf(w.buf[from]) != extension {
+		return typeError(c.typ, "is a non-empty interface: the concrete type would be lost in encoding")
 	}
 	return nil
 }
 
-func (c *interfaceCoder) isError() bool { return c.t == reflect.TypeFor[error]() }
+func (c *interfaceCoder) isError() bool { return c.typ == reflect.TypeFor[error]() }
 
 // isKey reports whether x is comparable, and so can be a Go map key.
 func isKey(x any) bool { return x == nil || reflect.ValueOf(x).Comparable() }
@@ -41,8 +41,8 @@ func (w *writer) any(x any) error {
 	return err
 }
 
-func (w *writer) dynamic(x any) error {
-	switch x := x.(type) {
+func (w *writer) dynamic(value any) error {
+	switch x := value.(type) {
 	case nil:
 		w.null()
 		return nil
@@ -67,8 +67,8 @@ func (w *writer) dynamic(x any) error {
 			return encodeList(w, x, (*writer).any)
 		}
 	}
-	v := reflect.New(reflect.TypeOf(x)).Elem() // coders need an addressable value
-	v.Set(reflect.ValueOf(x))
+	v := reflect.New(reflect.TypeOf(value)).Elem() // coders need an addressable value
+	v.Set(reflect.ValueOf(value))
 	return w.kit.coderFor(v.Type()).encode(w, v)
 }
 
@@ -80,8 +80,8 @@ func (c *interfaceCoder) decode(r *reader, v reflect.Value) error {
 	if s, ok := x.(string); ok && c.isError() {
 		x = errors.New(s)
 	}
-	if !reflect.TypeOf(x).AssignableTo(c.t) {
-		return typeError(c.t, "is an interface that the decoded value does not implement")
+	if !reflect.TypeOf(x).AssignableTo(c.typ) {
+		return typeError(c.typ, "is an interface that the decoded value does not implement")
 	}
 	v.Set(reflect.ValueOf(x))
 	return nil
@@ -90,34 +90,34 @@ func (c *interfaceCoder) decode(r *reader, v reflect.Value) error {
 // any decodes the next value into the default Go type for its MessagePack type.
 func (r *reader) any() (any, error) {
 	from := r.at
-	h, err := r.next()
+	head, err := r.next()
 	if err != nil {
 		return nil, err
 	}
-	switch h.kind {
+	switch head.kind {
 	case truth:
-		return h.n != 0, nil
+		return head.bits != 0, nil
 	case signed:
-		return int64(h.n), nil
+		return int64(head.bits), nil
 	case unsigned:
-		if h.n > math.MaxInt64 {
-			return h.n, nil
+		if head.bits > math.MaxInt64 {
+			return head.bits, nil
 		}
-		return int64(h.n), nil
+		return int64(head.bits), nil
 	case single:
-		return math.Float32frombits(uint32(h.n)), nil
+		return math.Float32frombits(uint32(head.bits)), nil
 	case double:
-		return math.Float64frombits(h.n), nil
+		return math.Float64frombits(head.bits), nil
 	case text:
-		return string(r.bytes(h)), nil
+		return string(r.bytes(head)), nil
 	case octets:
-		return append([]byte{}, r.bytes(h)...), nil
+		return append([]byte{}, r.bytes(head)...), nil
 	case list:
-		return decodeList(r, int(h.n), (*reader).any)
+		return decodeList(r, int(head.bits), (*reader).any)
 	case dict:
-		return r.anyDict(int(h.n))
+		return r.anyDict(int(head.bits))
 	case extension:
-		return r.anyExtension(from, h)
+		return r.anyExtension(from, head)
 	}
 	return nil, nil
 }

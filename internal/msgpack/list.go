@@ -3,15 +3,15 @@ package msgpack
 import "reflect"
 
 type (
-	byteSlice struct{ t reflect.Type }
-	byteArray struct{ t reflect.Type }
+	byteSlice struct{ typ reflect.Type }
+	byteArray struct{ typ reflect.Type }
 	slice     struct {
-		t     reflect.Type
+		typ   reflect.Type
 		elem  coder
 		empty reflect.Value // an empty, non-nil slice
 	}
 	array struct {
-		t    reflect.Type
+		typ  reflect.Type
 		elem coder
 	}
 )
@@ -22,7 +22,7 @@ func (c byteSlice) encode(w *writer, v reflect.Value) error {
 }
 
 func (c byteSlice) decode(r *reader, v reflect.Value) error {
-	b, err := r.octets(c.t)
+	b, err := r.octets(c.typ)
 	if b != nil {
 		v.SetBytes(append([]byte{}, b...))
 	}
@@ -35,9 +35,9 @@ func (c byteArray) encode(w *writer, v reflect.Value) error {
 }
 
 func (c byteArray) decode(r *reader, v reflect.Value) error {
-	b, err := r.octets(c.t)
+	b, err := r.octets(c.typ)
 	if err == nil && len(b) > v.Len() {
-		return typeError(c.t, "is too short for the encoded value")
+		return typeError(c.typ, "is too short for the encoded value")
 	}
 	copy(v.Bytes(), b)
 	return err
@@ -52,7 +52,7 @@ func (c *slice) encode(w *writer, v reflect.Value) error {
 		w.null()
 		return nil
 	}
-	w.charge(v.Len(), c.t.Elem())
+	w.charge(v.Len(), c.typ.Elem())
 	return encodeElems(w, v, c.elem)
 }
 
@@ -78,16 +78,16 @@ func (c *slice) decode(r *reader, v reflect.Value) error {
 	case err != nil || h.kind == null:
 		return err
 	case h.kind != list:
-		return mismatch(c.t, h)
+		return mismatch(c.typ, h)
 	}
-	if err := r.charge(h.n, c.t.Elem()); err != nil {
+	if err := r.charge(h.bits, c.typ.Elem()); err != nil {
 		return err
 	}
 	v.Set(c.empty)
-	v.Grow(int(h.n)) // one allocation; MakeSlice needs two
-	v.SetLen(int(h.n))
-	v.SetCap(int(h.n))
-	return decodeElems(r, v, c.elem, int(h.n))
+	v.Grow(int(h.bits)) // one allocation; MakeSlice needs two
+	v.SetLen(int(h.bits))
+	v.SetCap(int(h.bits))
+	return decodeElems(r, v, c.elem, int(h.bits))
 }
 
 // decode decodes an encoded array into the Go array v. If the encoded array is shorter than v, the remaining
@@ -98,11 +98,11 @@ func (c *array) decode(r *reader, v reflect.Value) error {
 	case err != nil || h.kind == null:
 		return err
 	case h.kind != list:
-		return mismatch(c.t, h)
-	case h.n > uint64(v.Len()):
-		return typeError(c.t, "is too short for the encoded value")
+		return mismatch(c.typ, h)
+	case h.bits > uint64(v.Len()):
+		return typeError(c.typ, "is too short for the encoded value")
 	}
-	return decodeElems(r, v, c.elem, int(h.n))
+	return decodeElems(r, v, c.elem, int(h.bits))
 }
 
 func decodeElems(r *reader, v reflect.Value, elem coder, n int) error {

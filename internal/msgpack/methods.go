@@ -20,7 +20,7 @@ func (k *state) byMethods(t reflect.Type) coder {
 	if !writesItself(p) && !reads {
 		return k.byData(t)
 	}
-	own := checkPromoted(t, writesItself, func(t reflect.Type) coder { return &libraryCoder{t: t} })
+	own := checkPromoted(t, writesItself, func(t reflect.Type) coder { return &libraryCoder{typ: t} })
 	if writesItself(p) && reads {
 		return own
 	}
@@ -45,7 +45,7 @@ func (k *state) byData(t reflect.Type) coder {
 	case has[encoding.TextMarshaler](p) && has[encoding.TextUnmarshaler](p):
 		return byText(t)
 	case binary || has[encoding.TextMarshaler](p):
-		return &marshalOnlyCoder{marshaler{t: t, text: !binary}, k.byKind(t)}
+		return &marshalOnlyCoder{marshaler{typ: t, text: !binary}, k.byKind(t)}
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (c splitCoder) decode(r *reader, v reflect.Value) error { return c.read.dec
 
 // marshaler is the coder of a type that implements the binary or text marshaling interfaces of package encoding.
 type marshaler struct {
-	t     reflect.Type
+	typ   reflect.Type
 	text  bool
 	keeps bool // the type has pointers, so a value may retain the bytes that it is decoded from
 }
@@ -102,7 +102,7 @@ func (c *marshaler) marshal(w *writer, v reflect.Value) (b []byte, err error) {
 	} else {
 		b, err = p.(encoding.BinaryMarshaler).MarshalBinary()
 	}
-	return b, methodError(c.t, err)
+	return b, methodError(c.typ, err)
 }
 
 func isNil(v reflect.Value) bool {
@@ -115,10 +115,10 @@ func isNil(v reflect.Value) bool {
 
 func (c *marshaler) decode(r *reader, v reflect.Value) error {
 	if c.keeps && !r.shared {
-		r.b = bytes.Clone(r.b)
+		r.buf = bytes.Clone(r.buf)
 		r.shared = true
 	}
-	b, err := r.octets(c.t)
+	b, err := r.octets(c.typ)
 	if err != nil || b == nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (c *marshaler) decode(r *reader, v reflect.Value) error {
 	} else {
 		err = p.(encoding.BinaryUnmarshaler).UnmarshalBinary(b)
 	}
-	return methodError(c.t, err)
+	return methodError(c.typ, err)
 }
 
 // marshalOnlyCoder is the coder of a type that has a marshal method but no unmarshal method. It accepts only a
@@ -160,35 +160,35 @@ func (c *marshalOnlyCoder) encode(w *writer, v reflect.Value) error {
 }
 
 func (c *marshalOnlyCoder) refuse() error {
-	return typeError(c.t, "has a marshal method but no matching unmarshal method")
+	return typeError(c.typ, "has a marshal method but no matching unmarshal method")
 }
 
 func (c *marshalOnlyCoder) decode(r *reader, v reflect.Value) error { return c.plain.decode(r, v) }
 
 // libraryCoder delegates a type to vmihailenco/msgpack.
 type libraryCoder struct {
-	t      reflect.Type
+	typ    reflect.Type
 	refers bool // the type uses string interning
 }
 
 func (c *libraryCoder) encode(w *writer, v reflect.Value) error {
-	from := len(w.b)
+	from := len(w.buf)
 	w.refers = w.refers || c.refers
 	if err := w.encoder().EncodeValue(v); err != nil {
-		if !writesItself(reflect.PointerTo(c.t)) {
-			return typeError(c.t, "cannot be encoded as MessagePack")
+		if !writesItself(reflect.PointerTo(c.typ)) {
+			return typeError(c.typ, "cannot be encoded as MessagePack")
 		}
-		return methodError(c.t, err)
+		return methodError(c.typ, err)
 	}
-	r := reader{b: w.b[from:]}
+	r := reader{buf: w.buf[from:]}
 	values := 0
-	for ; values == 0 || r.at < len(r.b); values++ {
+	for ; values == 0 || r.at < len(r.buf); values++ {
 		if err := r.skip(); err != nil {
-			return typeError(c.t, "has a marshal method that produced invalid MessagePack")
+			return typeError(c.typ, "has a marshal method that produced invalid MessagePack")
 		}
 	}
 	if values > 1 && w.untyped > 0 {
-		return typeError(c.t, "encodes as several values, so it cannot be stored in an interface")
+		return typeError(c.typ, "encodes as several values, so it cannot be stored in an interface")
 	}
 	return nil
 }
@@ -201,5 +201,5 @@ func (c *libraryCoder) decode(r *reader, v reflect.Value) error {
 	if err != nil {
 		return err
 	}
-	return methodError(c.t, d.DecodeValue(v))
+	return methodError(c.typ, d.DecodeValue(v))
 }

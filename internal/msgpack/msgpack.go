@@ -27,14 +27,14 @@ import (
 func Append(dst []byte, p any) (b []byte, err error) {
 	k, v := getState(p)
 	defer k.release(&err)
-	return k.w.append(dst, k.coderFor(v.Type()), v)
+	return k.writer.append(dst, k.coderFor(v.Type()), v)
 }
 
 // Decode decodes b into the value that p points to, which must be zero. It does not retain b.
 func Decode(b []byte, p any) (err error) {
 	k, v := getState(p)
 	defer k.release(&err)
-	return k.r.read(b, k.coderFor(v.Type()), v)
+	return k.reader.read(b, k.coderFor(v.Type()), v)
 }
 
 // AppendBinary appends the result of MarshalBinary for the value that p points to, without MessagePack framing.
@@ -46,11 +46,11 @@ func AppendBinary(dst []byte, p any) (b []byte, err error) {
 		c = byBinary(v.Type())
 		k.bare[v.Type()] = c
 	}
-	if err := c.encode(&k.w, v); err != nil {
+	if err := c.encode(&k.writer, v); err != nil {
 		return dst, err
 	}
-	k.r.b = k.w.b
-	b, err = k.r.octets(v.Type())
+	k.reader.buf = k.writer.buf
+	b, err = k.reader.octets(v.Type())
 	return append(dst, b...), err
 }
 
@@ -59,11 +59,11 @@ func AppendBinary(dst []byte, p any) (b []byte, err error) {
 func Text(p encoding.TextMarshaler) (b []byte, err error) {
 	k, v := getState(p)
 	defer k.release(&err)
-	if err := byText(v.Type()).encode(&k.w, v); err != nil {
+	if err := byText(v.Type()).encode(&k.writer, v); err != nil {
 		return nil, err
 	}
-	k.r.b = k.w.b
-	return k.r.octets(v.Type())
+	k.reader.buf = k.writer.buf
+	return k.reader.octets(v.Type())
 }
 
 // DecodeBinary calls p.UnmarshalBinary(b) and converts a panic into an error. The value may retain parts of b.
@@ -82,18 +82,18 @@ var ErrTooLong = errors.New("encoded value exceeds 512 MiB")
 // state holds the reusable buffers for one call, and the cache of coders. States are pooled, so the garbage
 // collector frees the cache when the package is idle.
 type state struct {
-	known map[reflect.Type]coder
-	bare  map[reflect.Type]coder // coders for AppendBinary, which ignore other methods
-	slots map[reflect.Type]any   // each value is a *slot[T]
-	last  any                    // the most recently used slot
-	w     writer
-	r     reader
+	known  map[reflect.Type]coder
+	bare   map[reflect.Type]coder // coders for AppendBinary, which ignore other methods
+	slots  map[reflect.Type]any   // each value is a *slot[T]
+	last   any                    // the most recently used slot
+	writer writer
+	reader reader
 }
 
 var statePool = sync.Pool{New: func() any {
 	k := &state{known: map[reflect.Type]coder{}, bare: map[reflect.Type]coder{}, slots: map[reflect.Type]any{}}
-	k.w.kit = k
-	k.r.kit = k
+	k.writer.kit = k
+	k.reader.kit = k
 	return k
 }}
 
@@ -110,10 +110,10 @@ func (k *state) release(err *error) {
 		return
 	}
 	if *err != nil { // the library's encoder and decoder may be left in the middle of a value
-		k.w.enc = nil
-		k.r.dec = nil
+		k.writer.enc = nil
+		k.reader.dec = nil
 	}
-	k.w.reset()
-	k.r.reset()
+	k.writer.reset()
+	k.reader.reset()
 	statePool.Put(k)
 }

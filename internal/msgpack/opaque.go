@@ -11,12 +11,12 @@ import (
 type opaque struct{ *record }
 
 func (c *opaque) encode(w *writer, v reflect.Value) error {
-	from := len(w.b)
+	from := len(w.buf)
 	if err := w.encoder().EncodeValue(v); err != nil {
-		return methodError(c.t, err)
+		return methodError(c.typ, err)
 	}
-	b := string(w.b[from:])
-	if b != "\x80" && b != "\x90" || from > w.from && (v.IsZero() || isLock(c.t)) {
+	b := string(w.buf[from:])
+	if b != "\x80" && b != "\x90" || from > w.from && (v.IsZero() || isLock(c.typ)) {
 		return nil
 	}
 	return c.refuse()
@@ -30,10 +30,10 @@ func (c *opaque) decode(r *reader, v reflect.Value) error {
 		}
 		return c.record.decode(r, v)
 	}
-	return (&libraryCoder{t: c.t}).decode(r, v)
+	return (&libraryCoder{typ: c.typ}).decode(r, v)
 }
 
-func (c *opaque) refuse() error { return typeError(c.t, "has no exported fields") }
+func (c *opaque) refuse() error { return typeError(c.typ, "has no exported fields") }
 
 func isLock(t reflect.Type) bool {
 	return reflect.PointerTo(t).Implements(reflect.TypeFor[sync.Locker]())

@@ -3,7 +3,7 @@ package msgpack
 import "reflect"
 
 type pointer struct {
-	t    reflect.Type
+	typ  reflect.Type
 	elem coder
 }
 
@@ -15,13 +15,13 @@ func (c *pointer) encode(w *writer, v reflect.Value) error {
 	switch e := v.Elem(); e.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface:
 		if e.IsNil() {
-			return typeError(c.t, "points to nil, which would decode as a nil pointer")
+			return typeError(c.typ, "points to nil, which would decode as a nil pointer")
 		}
 	}
 	if err := w.enter(v); err != nil {
 		return err
 	}
-	w.charge(1, c.t.Elem())
+	w.charge(1, c.typ.Elem())
 	err := c.elem.encode(w, v.Elem())
 	w.leave(v)
 	return err
@@ -34,10 +34,10 @@ func (c *pointer) decode(r *reader, v reflect.Value) error {
 	if err := r.enter(); err != nil {
 		return err
 	}
-	if err := r.charge(1, c.t.Elem()); err != nil {
+	if err := r.charge(1, c.typ.Elem()); err != nil {
 		return err
 	}
-	v.Set(reflect.New(c.t.Elem()))
+	v.Set(reflect.New(c.typ.Elem()))
 	err := c.elem.decode(r, v.Elem())
 	r.leave()
 	return err

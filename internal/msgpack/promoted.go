@@ -9,7 +9,7 @@ import (
 // encodes only that field, so the coder returns an error if other fields would be lost.
 type promoted struct {
 	coder
-	t     reflect.Type
+	typ   reflect.Type
 	at    int   // index of the embedded field
 	rest  []int // indexes of the other encodable fields
 	alone coder // encodes only the embedded field, with the same method
@@ -19,7 +19,7 @@ type promoted struct {
 // have inherited that method from an embedded field, the method would not encode t's other fields, so checkPromoted
 // wraps the coder in a check for such data loss. hasMethod reports whether a pointer type has the method.
 func checkPromoted(t reflect.Type, hasMethod func(reflect.Type) bool, build func(reflect.Type) coder) coder {
-	c := &promoted{coder: build(t), t: t, at: -1}
+	c := &promoted{coder: build(t), typ: t, at: -1}
 	for i := range fieldsOf(t) {
 		f := t.Field(i)
 		p := f.Type
@@ -50,19 +50,19 @@ func fieldsOf(t reflect.Type) int {
 }
 
 func (c *promoted) encode(w *writer, v reflect.Value) error {
-	from := len(w.b)
+	from := len(w.buf)
 	if err := c.coder.encode(w, v); err != nil || !c.hasMore(v) {
 		return err
 	}
-	end := len(w.b)
+	end := len(w.buf)
 	field := exported(v.Field(c.at))
 	if field.Kind() == reflect.Pointer {
 		field = field.Elem()
 	}
-	same := c.alone.encode(w, field) == nil && bytes.Equal(w.b[from:end], w.b[end:])
-	w.b = w.b[:end]
+	same := c.alone.encode(w, field) == nil && bytes.Equal(w.buf[from:end], w.buf[end:])
+	w.buf = w.buf[:end]
 	if same {
-		return typeError(c.t, "inherits the marshal method of embedded "+field.Type().String()+", which would drop its other fields")
+		return typeError(c.typ, "inherits the marshal method of embedded "+field.Type().String()+", which would drop its other fields")
 	}
 	return nil
 }

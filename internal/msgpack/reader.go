@@ -20,12 +20,12 @@ const (
 // reader decodes one value.
 type reader struct {
 	kit       *state
-	b         []byte
+	buf       []byte
 	at        int
 	depth     int
 	dec       *msgpack.Decoder
 	delegated bool // dec has consumed part of the input
-	shared    bool // b is a copy, which unmarshal methods may have retained
+	shared    bool // buf is a copy, which unmarshal methods may have retained
 
 	elements     int64 // sum of the declared lengths of all arrays and maps
 	budget       int64 // bytes that may still be allocated
@@ -34,7 +34,7 @@ type reader struct {
 }
 
 func (r *reader) reset() {
-	if len(r.b) > maxRetainedBytes {
+	if len(r.buf) > maxRetainedBytes {
 		r.dec = nil // it has buffers too
 	}
 	*r = reader{kit: r.kit, dec: r.dec}
@@ -43,7 +43,7 @@ func (r *reader) reset() {
 // read decodes b into v with the coder c. Trailing bytes are an error, unless part of b was decoded by
 // vmihailenco/msgpack.
 func (r *reader) read(b []byte, c coder, v reflect.Value) error {
-	r.b = b
+	r.buf = b
 	r.budget = memoryBudget(len(b))
 	if err := c.decode(r, v); err != nil {
 		return err
@@ -67,10 +67,10 @@ func (r *reader) leave() { r.depth-- }
 
 // peek returns the kind of the next value without consuming it, or unknown at the end of the input.
 func (r *reader) peek() kind {
-	if r.at == len(r.b) {
+	if r.at == len(r.buf) {
 		return unknown
 	}
-	return kindOf(r.b[r.at])
+	return kindOf(r.buf[r.at])
 }
 
 // null consumes the next value if it is nil, and reports whether it did.
@@ -85,8 +85,8 @@ func (r *reader) null() bool {
 // bytes consumes and returns the payload of the str, bin or ext value whose header is h. The result aliases the
 // input.
 func (r *reader) bytes(h head) []byte {
-	end := r.at + int(h.n)
-	b := r.b[r.at:end:end]
+	end := r.at + int(h.bits)
+	b := r.buf[r.at:end:end]
 	r.at = end
 	return b
 }
@@ -121,15 +121,15 @@ func (r *reader) enterFor(n int) error {
 func (r *reader) checkPrealloc(memory int64) error {
 	const little = 256
 	r.preallocated += memory
-	if r.checked || r.preallocated <= little+2*int64(len(r.b)) {
+	if r.checked || r.preallocated <= little+2*int64(len(r.buf)) {
 		return nil
 	}
 	r.checked = true
-	return (&reader{b: r.b}).skipRest()
+	return (&reader{buf: r.buf}).skipRest()
 }
 
 func (r *reader) skipRest() error {
-	for r.at < len(r.b) {
+	for r.at < len(r.buf) {
 		if err := r.skip(); err != nil {
 			return err
 		}
@@ -149,10 +149,10 @@ func (r *reader) skip() error {
 	}
 	switch h.kind {
 	case text, octets, extension:
-		r.at += int(h.n)
+		r.at += int(h.bits)
 		return nil
 	case dict:
-		h.n *= 2
+		h.bits *= 2
 	case list:
 	default:
 		return nil
@@ -160,7 +160,7 @@ func (r *reader) skip() error {
 	if err := r.enter(); err != nil {
 		return err
 	}
-	for range h.n {
+	for range h.bits {
 		if err := r.skip(); err != nil {
 			return err
 		}
@@ -191,20 +191,20 @@ func (r *reader) decoder() (*msgpack.Decoder, error) {
 }
 
 func (r *reader) Read(p []byte) (int, error) {
-	if r.at == len(r.b) {
+	if r.at == len(r.buf) {
 		return 0, io.EOF
 	}
-	n := copy(p, r.b[r.at:])
+	n := copy(p, r.buf[r.at:])
 	r.at += n
 	return n, nil
 }
 
 func (r *reader) ReadByte() (byte, error) {
-	if r.at == len(r.b) {
+	if r.at == len(r.buf) {
 		return 0, io.EOF
 	}
 	r.at++
-	return r.b[r.at-1], nil
+	return r.buf[r.at-1], nil
 }
 
 func (r *reader) UnreadByte() error {

@@ -4,7 +4,7 @@ import "reflect"
 
 // record is the coder of a struct.
 type record struct {
-	t         reflect.Type
+	typ       reflect.Type
 	fields    []*field          // in encoding order
 	known     map[string]*field // by every name that the decoder accepts
 	asArray   bool
@@ -16,7 +16,7 @@ type record struct {
 
 func (c *record) encode(w *writer, v reflect.Value) error {
 	if c.duplicate != "" {
-		return typeError(c.t, "has two fields with the encoded name "+c.duplicate)
+		return typeError(c.typ, "has two fields with the encoded name "+c.duplicate)
 	}
 	if err := w.enter(v); err != nil {
 		return err
@@ -37,14 +37,14 @@ func (c *record) encode(w *writer, v reflect.Value) error {
 		}
 		s := &c.fastFields[i]
 		if !c.asArray {
-			w.b = append(w.b, s.key...)
+			w.buf = append(w.buf, s.key...)
 		}
 		if v.CanAddr() && w.encodeFast(s, v) {
 			continue
 		}
 		at, ok := f.in(v, false)
 		if !ok {
-			return prefixPath(f.name, typeError(c.t, "has a nil embedded pointer, which cannot be encoded"))
+			return prefixPath(f.name, typeError(c.typ, "has a nil embedded pointer, which cannot be encoded"))
 		}
 		if err := f.coder.encode(w, at); err != nil {
 			return prefixPath(f.name, err)
@@ -92,11 +92,11 @@ func (c *record) decode(r *reader, v reflect.Value) error {
 	}
 	switch h.kind {
 	case dict:
-		err = c.decodeNamed(r, v, int(h.n))
+		err = c.decodeNamed(r, v, int(h.bits))
 	case list:
-		err = c.decodeList(r, v, int(h.n))
+		err = c.decodeList(r, v, int(h.bits))
 	default:
-		err = mismatch(c.t, h)
+		err = mismatch(c.typ, h)
 	}
 	r.leave()
 	return err
@@ -135,7 +135,7 @@ func (c *record) decodeList(r *reader, v reflect.Value, n int) error {
 		return nil
 	}
 	if n != len(c.fields) {
-		return typeError(c.t, "has a different number of fields than the encoded array")
+		return typeError(c.typ, "has a different number of fields than the encoded array")
 	}
 	for _, f := range c.fields {
 		if err := f.decode(r, v); err != nil {

@@ -153,9 +153,9 @@ func TestEncodeStopsAtLimit(t *testing.T) {
 	}
 	for _, v := range []any{&doubled, &twice} {
 		k, p := getState(v)
-		k.w.limit = 1 << 16
-		require.ErrorIs(t, k.coderFor(p.Type()).encode(&k.w, p), ErrTooLong)
-		require.Less(t, len(k.w.b), 1<<17)
+		k.writer.limit = 1 << 16
+		require.ErrorIs(t, k.coderFor(p.Type()).encode(&k.writer, p), ErrTooLong)
+		require.Less(t, len(k.writer.buf), 1<<17)
 	}
 }
 

@@ -12,11 +12,11 @@ import (
 // These are the coders of scalar types. Each decodes nil as the zero value, so that a field can change from a
 // pointer to a value.
 type (
-	boolean        struct{ t reflect.Type }
-	signedNumber   struct{ t reflect.Type }
-	unsignedNumber struct{ t reflect.Type }
-	float          struct{ t reflect.Type }
-	str            struct{ t reflect.Type }
+	boolean        struct{ typ reflect.Type }
+	signedNumber   struct{ typ reflect.Type }
+	unsignedNumber struct{ typ reflect.Type }
+	float          struct{ typ reflect.Type }
+	str            struct{ typ reflect.Type }
 	timeCoder      struct{}
 )
 
@@ -31,9 +31,9 @@ func (c boolean) decode(r *reader, v reflect.Value) error {
 	case err != nil:
 		return err
 	case h.kind == truth:
-		v.SetBool(h.n != 0)
+		v.SetBool(h.bits != 0)
 	case h.kind != null:
-		return mismatch(c.t, h)
+		return mismatch(c.typ, h)
 	}
 	return nil
 }
@@ -57,11 +57,11 @@ func (c signedNumber) decode(r *reader, v reflect.Value) error {
 	case h.kind == null:
 		return nil
 	case h.kind != signed && h.kind != unsigned:
-		return mismatch(c.t, h)
-	case h.kind == unsigned && h.n > math.MaxInt64 || v.OverflowInt(int64(h.n)):
-		return typeError(c.t, "is too small for the encoded number")
+		return mismatch(c.typ, h)
+	case h.kind == unsigned && h.bits > math.MaxInt64 || v.OverflowInt(int64(h.bits)):
+		return typeError(c.typ, "is too small for the encoded number")
 	}
-	v.SetInt(int64(h.n))
+	v.SetInt(int64(h.bits))
 	return nil
 }
 
@@ -83,13 +83,13 @@ func (c unsignedNumber) decode(r *reader, v reflect.Value) error {
 	case h.kind == null:
 		return nil
 	case h.kind != signed && h.kind != unsigned:
-		return mismatch(c.t, h)
-	case h.kind == signed && int64(h.n) < 0:
-		return typeError(c.t, "cannot hold a negative number")
-	case v.OverflowUint(h.n):
-		return typeError(c.t, "is too small for the encoded number")
+		return mismatch(c.typ, h)
+	case h.kind == signed && int64(h.bits) < 0:
+		return typeError(c.typ, "cannot hold a negative number")
+	case v.OverflowUint(h.bits):
+		return typeError(c.typ, "is too small for the encoded number")
 	}
-	v.SetUint(h.n)
+	v.SetUint(h.bits)
 	return nil
 }
 
@@ -109,14 +109,14 @@ func (c float) decode(r *reader, v reflect.Value) error {
 	}
 	f, ok := h.float()
 	if !ok {
-		return mismatch(c.t, h)
+		return mismatch(c.typ, h)
 	}
 	v.SetFloat(f)
 	switch isFloat := h.kind == single || h.kind == double; {
 	case v.OverflowFloat(f):
-		return typeError(c.t, "is too small for the encoded number")
+		return typeError(c.typ, "is too small for the encoded number")
 	case !isFloat && v.Float() != f:
-		return typeError(c.t, "cannot represent the encoded integer exactly")
+		return typeError(c.typ, "cannot represent the encoded integer exactly")
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func (r *reader) nextInteger() (head, error) {
 		return h, err
 	}
 	if f, _ := h.float(); f == math.Trunc(f) && -1<<63 <= f && f < 1<<63 {
-		return head{kind: signed, n: uint64(int64(f))}, nil
+		return head{kind: signed, bits: uint64(int64(f))}, nil
 	}
 	return h, nil
 }
@@ -138,13 +138,13 @@ func (r *reader) nextInteger() (head, error) {
 func (h head) float() (f float64, ok bool) {
 	switch h.kind {
 	case single:
-		return float64(math.Float32frombits(uint32(h.n))), true
+		return float64(math.Float32frombits(uint32(h.bits))), true
 	case double:
-		return math.Float64frombits(h.n), true
+		return math.Float64frombits(h.bits), true
 	case signed:
-		return float64(int64(h.n)), exact(min(h.n, -h.n))
+		return float64(int64(h.bits)), exact(min(h.bits, -h.bits))
 	case unsigned:
-		return float64(h.n), exact(h.n)
+		return float64(h.bits), exact(h.bits)
 	}
 	return 0, false
 }
@@ -158,7 +158,7 @@ func (c str) encode(w *writer, v reflect.Value) error {
 }
 
 func (c str) decode(r *reader, v reflect.Value) error {
-	b, err := r.octets(c.t)
+	b, err := r.octets(c.typ)
 	if err == nil {
 		v.SetString(string(b))
 	}
@@ -178,7 +178,7 @@ func (r *reader) string() (string, error) {
 // octets reads a str or bin value, or nil. The result aliases the input. t is the destination type, for error
 // messages.
 func (r *reader) octets(t reflect.Type) ([]byte, error) {
-	if b, size := shortText(r.b[r.at:]); size > 0 {
+	if b, size := shortText(r.buf[r.at:]); size > 0 {
 		r.at += size
 		return slices.Clip(b), nil
 	}

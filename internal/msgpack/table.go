@@ -8,7 +8,7 @@ import (
 
 // table is the coder of a map.
 type table struct {
-	t         reflect.Type
+	typ       reflect.Type
 	key, elem coder
 	checkKeys bool  // a key of this type may hold an incomparable value
 	spare     *item // cached from the previous call
@@ -16,7 +16,7 @@ type table struct {
 
 func (k *state) table(t reflect.Type) *table {
 	kind := t.Key().Kind()
-	return &table{t: t, key: k.coderFor(t.Key()), elem: k.coderFor(t.Elem()), checkKeys: kind == reflect.Interface || kind == reflect.Struct || kind == reflect.Array}
+	return &table{typ: t, key: k.coderFor(t.Key()), elem: k.coderFor(t.Elem()), checkKeys: kind == reflect.Interface || kind == reflect.Struct || kind == reflect.Array}
 }
 
 // item is addressable scratch space for a map key and its value.
@@ -29,7 +29,7 @@ func (c *table) item() *item {
 		c.spare = nil
 		return one
 	}
-	return &item{reflect.New(c.t.Key()).Elem(), reflect.New(c.t.Elem()).Elem()}
+	return &item{reflect.New(c.typ.Key()).Elem(), reflect.New(c.typ.Elem()).Elem()}
 }
 
 func (i *item) clear() {
@@ -51,22 +51,22 @@ func (c *table) encode(w *writer, v reflect.Value) error {
 		return err
 	}
 	w.dict(v.Len())
-	w.charge(v.Len(), c.t.Key())
-	w.charge(v.Len(), c.t.Elem())
+	w.charge(v.Len(), c.typ.Key())
+	w.charge(v.Len(), c.typ.Elem())
 	first := len(w.entries)
 	one := c.item()
 	for all := v.MapRange(); all.Next(); {
 		one.key.SetIterKey(all)
 		one.value.SetIterValue(all)
-		e := entry{at: len(w.b)}
+		e := entry{at: len(w.buf)}
 		if err := c.key.encode(w, one.key); err != nil {
 			return err
 		}
-		e.value = len(w.b)
+		e.value = len(w.buf)
 		if err := c.elem.encode(w, one.value); err != nil {
 			return err
 		}
-		e.end = len(w.b)
+		e.end = len(w.buf)
 		w.entries = append(w.entries, e)
 	}
 	one.clear()
@@ -83,16 +83,16 @@ func (c *table) sort(w *writer, first int) error {
 	if len(all) == 0 {
 		return nil
 	}
-	key := func(e entry) []byte { return w.b[e.at:e.value] }
+	key := func(e entry) []byte { return w.buf[e.at:e.value] }
 	byKey := func(a, b entry) int { return bytes.Compare(content(key(a)), content(key(b))) }
 	if !w.refers && !slices.IsSortedFunc(all, byKey) {
 		from := all[0].at
 		slices.SortFunc(all, byKey)
-		w.spare = append(w.spare[:0], w.b[from:]...)
-		w.b = w.b[:from]
+		w.spare = append(w.spare[:0], w.buf[from:]...)
+		w.buf = w.buf[:from]
 		for i, e := range all {
-			all[i].at = len(w.b)
-			w.b = append(w.b, w.spare[e.at-from:e.end-from]...)
+			all[i].at = len(w.buf)
+			w.buf = append(w.buf, w.spare[e.at-from:e.end-from]...)
 			all[i].value = all[i].at + e.value - e.at
 		}
 	}
@@ -117,12 +117,12 @@ func content(key []byte) []byte {
 
 // distinct returns an error if two keys of an encoded map would decode as equal. The entries must be sorted by key.
 func (c *table) distinct(w *writer, all []entry) error {
-	if k := c.t.Key().Kind(); k == reflect.Interface || w.untyped > 0 && k != reflect.String {
+	if k := c.typ.Key().Kind(); k == reflect.Interface || w.untyped > 0 && k != reflect.String {
 		return c.distinctUntyped(w, all)
 	}
 	for i := range all[1:] {
-		if bytes.Equal(w.b[all[i].at:all[i].value], w.b[all[i+1].at:all[i+1].value]) {
-			return typeError(c.t, "has two keys with the same encoding")
+		if bytes.Equal(w.buf[all[i].at:all[i].value], w.buf[all[i+1].at:all[i+1].value]) {
+			return typeError(c.typ, "has two keys with the same encoding")
 		}
 	}
 	return nil
@@ -133,15 +133,15 @@ func (c *table) distinct(w *writer, all []entry) error {
 func (c *table) distinctUntyped(w *writer, all []entry) error {
 	seen := make(map[any]bool, len(all))
 	for _, e := range all {
-		key, err := (&reader{kit: w.kit, b: w.b[e.at:e.value]}).any()
+		key, err := (&reader{kit: w.kit, buf: w.buf[e.at:e.value]}).any()
 		if b, ok := key.([]byte); ok && w.untyped > 0 {
 			key = string(b)
 		}
 		if err != nil || !isKey(key) {
-			return typeError(c.t, "has a key that would not decode to a valid map key")
+			return typeError(c.typ, "has a key that would not decode to a valid map key")
 		}
 		if seen[key] {
-			return typeError(c.t, "has two keys that would decode as equal")
+			return typeError(c.typ, "has two keys that would decode as equal")
 		}
 		seen[key] = true
 	}
@@ -154,20 +154,20 @@ func (c *table) decode(r *reader, v reflect.Value) error {
 	case err != nil || h.kind == null:
 		return err
 	case h.kind != dict:
-		return mismatch(c.t, h)
+		return mismatch(c.typ, h)
 	}
-	if err := r.charge(h.n, c.t.Key()); err != nil {
+	if err := r.charge(h.bits, c.typ.Key()); err != nil {
 		return err
 	}
-	if err := r.charge(h.n, c.t.Elem()); err != nil {
+	if err := r.charge(h.bits, c.typ.Elem()); err != nil {
 		return err
 	}
 	if err := r.enter(); err != nil {
 		return err
 	}
-	m := reflect.MakeMapWithSize(c.t, int(h.n))
+	m := reflect.MakeMapWithSize(c.typ, int(h.bits))
 	one := c.item()
-	for range h.n {
+	for range h.bits {
 		if err := c.key.decode(r, one.key); err != nil {
 			return err
 		}
@@ -175,7 +175,7 @@ func (c *table) decode(r *reader, v reflect.Value) error {
 			return err
 		}
 		if c.checkKeys && !isKey(one.key.Interface()) {
-			return typeError(c.t, "cannot hold a decoded key that is not comparable")
+			return typeError(c.typ, "cannot hold a decoded key that is not comparable")
 		}
 		m.SetMapIndex(one.key, one.value)
 		one.clear()

@@ -18,10 +18,10 @@ func Value[T any](b []byte) (v T, err error) {
 	if s.at == nil {
 		s.at = new(T)
 	}
-	if err = k.r.read(b, s.coder, reflect.ValueOf(s.at).Elem()); err == nil {
+	if err = k.reader.read(b, s.coder, reflect.ValueOf(s.at).Elem()); err == nil {
 		v = *s.at
 	}
-	s.clear(k.r.shared || k.r.delegated)
+	s.clear(k.reader.shared || k.reader.delegated)
 	return v, err
 }
 
@@ -35,8 +35,8 @@ func AppendValue[T any](dst []byte, v T) (b []byte, err error) {
 		s.at = new(T)
 	}
 	*s.at = v
-	b, err = k.w.append(dst, s.coder, reflect.ValueOf(s.at).Elem())
-	s.clear(k.w.shared || k.w.delegated)
+	b, err = k.writer.append(dst, s.coder, reflect.ValueOf(s.at).Elem())
+	s.clear(k.writer.shared || k.writer.delegated)
 	return b, err
 }
 

@@ -19,7 +19,7 @@ const (
 // writer encodes one value.
 type writer struct {
 	kit       *state
-	b         []byte
+	buf       []byte
 	depth     int
 	path      map[visitKey]bool // the enclosing values deeper than cycleCheckDepth
 	entries   []entry           // stack of the entries of the maps being encoded
@@ -29,7 +29,7 @@ type writer struct {
 	delegated bool  // enc has written part of the output
 	shared    bool  // a marshal method has received a pointer into the value
 	refers    bool  // strings are interned, so map entries must not be reordered
-	from      int   // offset of the value in b
+	from      int   // offset of the value in buf
 	limit     int   // maximum encoded size
 	memory    int64 // the total that reader.charge will count
 	untyped   int   // number of enclosing interfaces; if positive, the value is decoded without its type
@@ -37,23 +37,23 @@ type writer struct {
 
 // visitKey identifies a pointer, map or slice for cycle detection.
 type visitKey struct {
-	t  reflect.Type
-	at uintptr
-	n  int
+	typ    reflect.Type
+	at     uintptr
+	length int
 }
 
 // append appends the encoding of the top-level value v to dst.
 func (w *writer) append(dst []byte, c coder, v reflect.Value) ([]byte, error) {
-	w.b = dst
+	w.buf = dst
 	w.from = len(dst)
 	w.limit = maxLength
 	if err := c.encode(w, v); err != nil {
 		return dst, err
 	}
-	if w.memory > memoryBudget(len(w.b)-len(dst)) {
+	if w.memory > memoryBudget(len(w.buf)-len(dst)) {
 		return dst, tooLarge(v.Type())
 	}
-	return w.b, nil
+	return w.buf, nil
 }
 
 func (w *writer) reset() {
@@ -101,7 +101,7 @@ func (w *writer) charge(n int, t reflect.Type) { w.memory += int64(n) * max(int6
 // checkLength returns ErrTooLong if the output exceeds the limit. This stops a value with many shared pointers from
 // expanding without bound.
 func (w *writer) checkLength() error {
-	if len(w.b)-w.from > w.limit {
+	if len(w.buf)-w.from > w.limit {
 		return ErrTooLong
 	}
 	return nil
@@ -120,7 +120,7 @@ func (w *writer) leave(v reflect.Value) {
 func visitKeyOf(v reflect.Value) (p visitKey, ok bool) {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Map:
-		return visitKey{t: v.Type(), at: v.Pointer()}, true
+		return visitKey{typ: v.Type(), at: v.Pointer()}, true
 	case reflect.Slice:
 		return visitKey{v.Type(), v.Pointer(), v.Len()}, v.Len() > 0
 	}
@@ -141,40 +141,40 @@ func (w *writer) encoder() *msgpack.Encoder {
 }
 
 func (w *writer) Write(p []byte) (int, error) {
-	w.b = append(w.b, p...)
+	w.buf = append(w.buf, p...)
 	return len(p), nil
 }
 
 func (w *writer) WriteByte(c byte) error {
-	w.b = append(w.b, c)
+	w.buf = append(w.buf, c)
 	return nil
 }
 
-func (w *writer) null() { w.b = append(w.b, codeNil) }
+func (w *writer) null() { w.buf = append(w.buf, codeNil) }
 
 func (w *writer) truth(v bool) {
 	if v {
-		w.b = append(w.b, codeTrue)
+		w.buf = append(w.buf, codeTrue)
 	} else {
-		w.b = append(w.b, codeFalse)
+		w.buf = append(w.buf, codeFalse)
 	}
 }
 
 // word writes the format code c followed by the low width bytes of n in big-endian order.
 func (w *writer) word(c byte, n uint64, width int) {
-	b := w.b
+	b := w.buf
 	b = append(b, c)
 	for width--; width >= 0; width-- {
 		b = append(b, byte(n>>(8*width&63)))
 	}
-	w.b = b
+	w.buf = b
 }
 
 // unsigned writes n in the shortest format.
 func (w *writer) unsigned(n uint64) {
 	switch {
 	case n <= math.MaxInt8:
-		w.b = append(w.b, byte(n))
+		w.buf = append(w.buf, byte(n))
 	case n <= math.MaxUint8:
 		w.word(codeUint8, n, 1)
 	case n <= math.MaxUint16:
@@ -192,7 +192,7 @@ func (w *writer) signed(n int64) {
 	case n >= 0:
 		w.unsigned(uint64(n))
 	case n >= -32:
-		w.b = append(w.b, byte(n))
+		w.buf = append(w.buf, byte(n))
 	case n >= math.MinInt8:
 		w.word(codeInt8, uint64(n), 1)
 	case n >= math.MinInt16:
@@ -218,7 +218,7 @@ func (w *writer) long(c byte, n int) {
 
 func (w *writer) list(n int) {
 	if n < 16 {
-		w.b = append(w.b, codeFixedList|byte(n))
+		w.buf = append(w.buf, codeFixedList|byte(n))
 	} else {
 		w.long(codeList16, n)
 	}
@@ -226,7 +226,7 @@ func (w *writer) list(n int) {
 
 func (w *writer) dict(n int) {
 	if n < 16 {
-		w.b = append(w.b, codeFixedDict|byte(n))
+		w.buf = append(w.buf, codeFixedDict|byte(n))
 	} else {
 		w.long(codeDict16, n)
 	}
@@ -235,13 +235,13 @@ func (w *writer) dict(n int) {
 func (w *writer) text(s string) {
 	switch {
 	case len(s) < 32:
-		w.b = append(w.b, codeFixedText|byte(len(s)))
+		w.buf = append(w.buf, codeFixedText|byte(len(s)))
 	case len(s) <= math.MaxUint8:
 		w.word(codeText8, uint64(len(s)), 1)
 	default:
 		w.long(codeText8+1, len(s))
 	}
-	w.b = append(w.b, s...)
+	w.buf = append(w.buf, s...)
 }
 
 func (w *writer) octets(b []byte) {
@@ -254,7 +254,7 @@ func (w *writer) octets(b []byte) {
 	} else {
 		w.long(codeOctets8+1, len(b))
 	}
-	w.b = append(w.b, b...)
+	w.buf = append(w.buf, b...)
 }
 
 // time writes t as a timestamp extension of 4, 8 or 12 bytes.
@@ -263,14 +263,14 @@ func (w *writer) time(t time.Time) {
 	nsec := uint64(t.Nanosecond())
 	switch {
 	case sec>>34 != 0:
-		w.b = append(w.b, codeExt8, 12, timeID)
-		w.b = binary.BigEndian.AppendUint32(w.b, uint32(nsec))
-		w.b = binary.BigEndian.AppendUint64(w.b, sec)
+		w.buf = append(w.buf, codeExt8, 12, timeID)
+		w.buf = binary.BigEndian.AppendUint32(w.buf, uint32(nsec))
+		w.buf = binary.BigEndian.AppendUint64(w.buf, sec)
 	case nsec == 0 && sec <= math.MaxUint32:
-		w.b = append(w.b, codeFixedExt+2, timeID)
-		w.b = binary.BigEndian.AppendUint32(w.b, uint32(sec))
+		w.buf = append(w.buf, codeFixedExt+2, timeID)
+		w.buf = binary.BigEndian.AppendUint32(w.buf, uint32(sec))
 	default:
-		w.b = append(w.b, codeFixedExt+3, timeID)
-		w.b = binary.BigEndian.AppendUint64(w.b, nsec<<34|sec)
+		w.buf = append(w.buf, codeFixedExt+3, timeID)
+		w.buf = binary.BigEndian.AppendUint64(w.buf, nsec<<34|sec)
 	}
 }

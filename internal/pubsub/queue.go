@@ -12,7 +12,7 @@ type Queue[T any] struct {
 	mu       sync.Mutex
 	ring     []item[T]
 	head     int
-	n        int
+	count    int
 	limit    int
 	bytes    int64 // total size of the queued items
 	maxBytes int64 // limit for bytes; a single item may exceed it
@@ -21,9 +21,9 @@ type Queue[T any] struct {
 }
 
 type item[T any] struct {
-	v    T
-	size int64
-	lost int64 // items dropped immediately before this one
+	value T
+	size  int64
+	lost  int64 // items dropped immediately before this one
 }
 
 // NewQueue returns a queue that holds at most limit items with a total size of maxBytes. An empty queue accepts an
@@ -41,19 +41,19 @@ func (q *Queue[T]) Add(size int64) *T {
 	switch {
 	case q.ended:
 		return nil
-	case q.n == q.limit || q.n > 0 && q.bytes+size > q.maxBytes:
+	case q.count == q.limit || q.count > 0 && q.bytes+size > q.maxBytes:
 		q.lost++
 		return nil
-	case q.n == len(q.ring):
+	case q.count == len(q.ring):
 		q.grow()
 	}
-	at := &q.ring[(q.head+q.n)%len(q.ring)]
+	at := &q.ring[(q.head+q.count)%len(q.ring)]
 	at.size = size
 	at.lost = q.lost
-	q.n++
+	q.count++
 	q.bytes += size
 	q.lost = 0
-	return &at.v
+	return &at.value
 }
 
 func (q *Queue[T]) grow() {
@@ -66,7 +66,7 @@ func (q *Queue[T]) grow() {
 
 // Unlock unlocks the queue, and wakes a waiting consumer if there is an item or a count of dropped items for it.
 func (q *Queue[T]) Unlock() {
-	if q.n > 0 || q.lost > 0 {
+	if q.count > 0 || q.lost > 0 {
 		q.signal()
 	}
 	q.mu.Unlock()
@@ -83,7 +83,7 @@ func (q *Queue[T]) signal() {
 func (q *Queue[T]) Ready() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.n > 0 || q.lost > 0
+	return q.count > 0 || q.lost > 0
 }
 
 // Take removes and returns the next item. If items were dropped just before that item, Take instead returns their
@@ -92,23 +92,23 @@ func (q *Queue[T]) Take() (v T, lost int64, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	gap := &q.lost
-	if q.n > 0 {
+	if q.count > 0 {
 		gap = &q.ring[q.head].lost
 	}
 	switch {
 	case *gap > 0:
 		lost = *gap
 		*gap = 0
-	case q.n == 0:
+	case q.count == 0:
 		return v, 0, false
 	default:
-		v = q.ring[q.head].v
+		v = q.ring[q.head].value
 		q.bytes -= q.ring[q.head].size
 		q.ring[q.head] = item[T]{}
 		q.head = (q.head + 1) % len(q.ring)
-		q.n--
+		q.count--
 	}
-	if q.n > 0 || q.lost > 0 {
+	if q.count > 0 || q.lost > 0 {
 		q.signal() // wake another reader
 	}
 	return v, lost, true
@@ -121,7 +121,7 @@ func (q *Queue[T]) End() {
 	q.ended = true
 	q.ring = nil
 	q.head = 0
-	q.n = 0
+	q.count = 0
 	q.bytes = 0
 	q.lost = 0
 }

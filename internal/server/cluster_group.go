@@ -77,7 +77,7 @@ func (n *member) failed() bool { return n.Map().Node(n.self).Failed }
 // delayed it. If cmd has keys or may write, pin also locks the slot map, so that the answer stays valid until the
 // caller calls unpin.
 func (sr *slotRouter) pin(cmd *command.Named, argv [][]byte) error {
-	c := sr.c
+	c := sr.conn
 	if !sr.node.simulated() {
 		return nil
 	}
@@ -109,7 +109,7 @@ func (sr *slotRouter) pin(cmd *command.Named, argv [][]byte) error {
 func (sr *slotRouter) pinShared() {
 	turn := &sr.node.turn
 	if !turn.TryRLock() {
-		sr.c.sock.HandOver()
+		sr.conn.sock.HandOver()
 		turn.RLock()
 	}
 	sr.pinned = turn.RLocker()
@@ -126,7 +126,7 @@ func (sr *slotRouter) unpin() {
 // under m.
 func (sr *slotRouter) redirectParked(m *cluster.Map) {
 	n := sr.node
-	p := sr.c.blocking.parked.Load()
+	p := sr.conn.blocking.parked.Load()
 	if p == nil || p.waiter == nil || p.slot == noSlot {
 		return
 	}
@@ -148,7 +148,7 @@ func (sr *slotRouter) redirectParked(m *cluster.Map) {
 // dropChannels unsubscribes the client from shard channels that belong to other shards under m. The client's own
 // goroutine updates its subscription counts later.
 func (sr *slotRouter) dropChannels(m *cluster.Map) {
-	c := sr.c
+	c := sr.conn
 	c.subsMu.Lock()
 	defer c.subsMu.Unlock()
 	if c.subs == nil {

@@ -39,23 +39,23 @@ const noSlot = -1
 
 // A slotRouter is the router of a client of a static or simulated cluster.
 type slotRouter struct {
-	c        *conn
+	conn     *conn
 	node     *member
 	dropped  atomic.Bool      // see dropChannels
 	pinned   sync.Locker      // see pin
 	messages []pubsub.Message // see recordPublish
 }
 
-func (n *member) newRouter(c *conn) router { return &slotRouter{c: c, node: n} }
+func (n *member) newRouter(c *conn) router { return &slotRouter{conn: c, node: n} }
 
 func (sr *slotRouter) run(cmd *command.Named, argv, args [][]byte) error {
-	return sr.c.run(cmd, argv, args)
+	return sr.conn.run(cmd, argv, args)
 }
 
 // readmit fails, because the node has only one engine.
 func (*slotRouter) readmit(*command.Named) error { return engine.ErrClosed }
 
-func (sr *slotRouter) awaitCommit() { sr.c.awaitEngine() }
+func (sr *slotRouter) awaitCommit() { sr.conn.awaitEngine() }
 
 func (sr *slotRouter) notify(e connEvent) {
 	switch e {
@@ -68,7 +68,7 @@ func (sr *slotRouter) notify(e connEvent) {
 
 // route returns a redirection or another error if this cluster node cannot run the command, and nil if it can.
 func (sr *slotRouter) route(cmd *command.Named, argv [][]byte) (err error) {
-	c := sr.c
+	c := sr.conn
 	if c.subs != nil && sr.dropped.Swap(false) {
 		c.subsMu.Lock()
 		c.countSubscriptions()
@@ -97,12 +97,12 @@ func (sr *slotRouter) route(cmd *command.Named, argv [][]byte) (err error) {
 // a MULTI is open. cmd is nil if the command was unknown.
 func (sr *slotRouter) end(cmd *command.Named) {
 	sr.unpin()
-	r := &sr.c.routing
+	r := &sr.conn.routing
 	for _, m := range sr.messages {
 		sr.node.broadcast(m)
 	}
 	sr.messages = nil
-	r.asking = r.asking && (sr.c.multi != nil || cmd != nil && cmd.Meta().Name == "asking")
+	r.asking = r.asking && (sr.conn.multi != nil || cmd != nil && cmd.Meta().Name == "asking")
 }
 
 // appendKeys appends to keys the arguments that hash to a slot: keys and shard channels.
@@ -117,14 +117,14 @@ func (sr *slotRouter) appendKeys(keys [][]byte, cmd *command.Named, argv [][]byt
 		}
 		return keys
 	}
-	for _, k := range sr.c.keysIn(cmd, argv) {
+	for _, k := range sr.conn.keysIn(cmd, argv) {
 		keys = append(keys, argv[k.at])
 	}
 	return keys
 }
 
 func (sr *slotRouter) queuedKeys(exec *command.Named, argv [][]byte) (keys [][]byte) {
-	for cmd, words := range (Call{Args: argv, conn: sr.c, cmd: exec}).each() {
+	for cmd, words := range (Call{Args: argv, conn: sr.conn, cmd: exec}).each() {
 		keys = sr.appendKeys(keys, cmd, words)
 	}
 	return keys
@@ -137,10 +137,10 @@ func (sr *slotRouter) locate(cmd *command.Named, flags command.Flags, keys [][]b
 		return noSlot, nil
 	}
 	n := sr.node
-	m := sr.node.Map()
+	slots := sr.node.Map()
 	slot = cluster.KeySlot(keys[0])
-	owner := m.Owner(slot)
-	target := m.Target(slot)
+	owner := slots.Owner(slot)
+	target := slots.Target(slot)
 	channels := flags.Has(command.PubSub)
 	leaves := owner == n.self && target != cluster.None
 	comes := target == n.self
@@ -149,21 +149,21 @@ func (sr *slotRouter) locate(cmd *command.Named, flags command.Flags, keys [][]b
 		return slot, errNotServed
 	case slices.ContainsFunc(keys[1:], func(k []byte) bool { return cluster.KeySlot(k) != slot }):
 		return slot, errCrossSlot
-	case n.down(m) && !channels:
+	case n.down(slots) && !channels:
 		return slot, errClusterDown
 	case (leaves || comes) && cmd.Meta().Name == "migrate":
 		return slot, nil
 	case leaves && !channels:
-		return slot, sr.haveAll(keys, redirection("ASK", slot, m.Node(target)))
-	case comes && (sr.c.routing.asking || flags.Has(command.Asking)):
+		return slot, sr.haveAll(keys, redirection("ASK", slot, slots.Node(target)))
+	case comes && (sr.conn.routing.asking || flags.Has(command.Asking)):
 		if !channels && slices.ContainsFunc(keys[1:], func(k []byte) bool { return !bytes.Equal(k, keys[0]) }) {
 			err = sr.haveAll(keys, errTryAgain)
 		}
 		return slot, err
-	case owner == n.self, owner == m.PrimaryOf(n.self) && (sr.c.readsReplica || channels) && !flags.Has(command.Write):
+	case owner == n.self, owner == slots.PrimaryOf(n.self) && (sr.conn.readsReplica || channels) && !flags.Has(command.Write):
 		return slot, nil
 	}
-	return slot, redirection("MOVED", slot, m.Node(owner))
+	return slot, redirection("MOVED", slot, slots.Node(owner))
 }
 
 // haveAll checks whether the named keys exist on this node. It returns nil if all of them exist, and a TRYAGAIN
@@ -188,10 +188,10 @@ func (sr *slotRouter) haveAll(names [][]byte, ifNone error) error {
 		}
 		return orElse(found, error(errTryAgain), ifNone)
 	}
-	if sr.c.tx != nil {
-		return look(sr.c.tx)
+	if sr.conn.tx != nil {
+		return look(sr.conn.tx)
 	}
-	_, err := sr.c.transact(0, keys, look)
+	_, err := sr.conn.transact(0, keys, look)
 	return err
 }
 
@@ -253,11 +253,11 @@ func refusedSort(options [][]byte) error {
 // the primary with MOVED. The first result reports whether the node is a replica.
 func (sr *slotRouter) admitScript(e *scripting.Evaluator) (replica bool, err error) {
 	n := sr.node
-	slot := sr.c.routing.slot
+	slot := sr.conn.routing.slot
 	replica = n.isReplica()
 	if replica {
 		m := n.Map()
-		if slot != noSlot && e.DeclaresFlags() && !e.HasFlag(lua.NoWrites) && sr.c.tx == nil {
+		if slot != noSlot && e.DeclaresFlags() && !e.HasFlag(lua.NoWrites) && sr.conn.tx == nil {
 			return true, redirection("MOVED", slot, m.Node(m.PrimaryOf(n.self)))
 		}
 	}
@@ -275,7 +275,7 @@ func (sr *slotRouter) admitScriptCall(e *scripting.Evaluator, cmd *command.Named
 	case err != nil:
 		return errCalledNonLocal
 	}
-	if err := sr.c.routing.useInScript(e, slot); err != nil {
+	if err := sr.conn.routing.useInScript(e, slot); err != nil {
 		return err
 	}
 	return sr.admitInner(cmd, argv[1:])

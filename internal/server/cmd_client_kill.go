@@ -73,27 +73,27 @@ var errClientID = arg.Errf("client-id should be greater than 0")
 
 // killed is the result of CLIENT KILL.
 type killed struct {
-	old bool
-	n   int64
+	old   bool
+	count int64
 }
 
 var killReply = reply.Codec[killed]{Put: func(w *wire.Writer, k killed) {
 	if k.old {
 		w.SimpleString("OK")
 	} else {
-		w.Int(k.n)
+		w.Int(k.count)
 	}
 }}
 
-func (c *conn) killClients(a killArgs) (killed, error) {
-	if a.has.user && c.srv.users.Lookup(string(a.user)) == nil {
-		return killed{}, arg.Errf("No such user '%s'", a.user)
+func (c *conn) killClients(args killArgs) (killed, error) {
+	if args.has.user && c.srv.users.Lookup(string(args.user)) == nil {
+		return killed{}, arg.Errf("No such user '%s'", args.user)
 	}
 	var n int64
 	err := c.withAllLocks(func(tx *engine.Tx) {
 		for _, target := range c.srv.clients() {
 			switch {
-			case !a.fits(c, target):
+			case !args.fits(c, target):
 			case target == c:
 				c.quit = true
 				n++
@@ -103,14 +103,14 @@ func (c *conn) killClients(a killArgs) (killed, error) {
 			}
 		}
 	})
-	if p := c.srv.primaryClient(); p != nil && a.fitsPrimary(p) {
+	if p := c.srv.primaryClient(); p != nil && args.fitsPrimary(p) {
 		p.link.Disconnect()
 		n++
 	}
-	if err == nil && a.old && n == 0 {
+	if err == nil && args.old && n == 0 {
 		err = arg.Errf("No such client")
 	}
-	return killed{a.old, n}, err
+	return killed{args.old, n}, err
 }
 
 func (a *killArgs) fits(c, target *conn) bool {

@@ -64,43 +64,43 @@ func putArguments(w *wire.Writer, list []arg.Argument) {
 }
 
 // putArgument writes the COMMAND DOCS entry of an argument and its children, omitting empty fields.
-func putArgument(w *wire.Writer, a *arg.Argument) {
+func putArgument(w *wire.Writer, argument *arg.Argument) {
 	var flags []string
-	if a.Optional {
+	if argument.Optional {
 		flags = append(flags, "optional")
 	}
-	if a.Multiple {
+	if argument.Multiple {
 		flags = append(flags, "multiple")
 	}
-	if a.MultipleToken {
+	if argument.MultipleToken {
 		flags = append(flags, "multiple_token")
 	}
 	fields := 2
-	hasToken := a.Token != "" || a.Type == "pure-token"
-	for _, there := range []bool{a.NamesKeys(), hasToken, len(flags) > 0, len(a.Arguments) > 0} {
+	hasToken := argument.Token != "" || argument.Type == "pure-token"
+	for _, there := range []bool{argument.NamesKeys(), hasToken, len(flags) > 0, len(argument.Arguments) > 0} {
 		if there {
 			fields++
 		}
 	}
 	w.Map(fields)
 	w.BulkString("name")
-	w.BulkString(a.Name)
+	w.BulkString(argument.Name)
 	w.BulkString("type")
-	w.BulkString(a.Type)
-	if a.NamesKeys() {
+	w.BulkString(argument.Type)
+	if argument.NamesKeys() {
 		w.BulkString("key_spec_index")
-		w.Int(int64(a.KeySpec))
+		w.Int(int64(argument.KeySpec))
 	}
 	if hasToken {
 		w.BulkString("token")
-		w.BulkString(a.Token)
+		w.BulkString(argument.Token)
 	}
 	if len(flags) > 0 {
 		w.BulkString("flags")
 		putWords(w, flags, "")
 	}
-	if len(a.Arguments) > 0 {
+	if len(argument.Arguments) > 0 {
 		w.BulkString("arguments")
-		putArguments(w, a.Arguments)
+		putArguments(w, argument.Arguments)
 	}
 }

@@ -103,14 +103,14 @@ func (c *conn) migrate(a migrateArgs) (status string, err error) {
 	return status, err
 }
 
-func (s *Server) migrateKeys(tx *engine.Tx, a migrateArgs) (string, error) {
-	commands, keys, err := a.restores(tx, orElse(s.clustered(), "RESTORE-ASKING", "RESTORE"))
+func (s *Server) migrateKeys(tx *engine.Tx, args migrateArgs) (string, error) {
+	commands, keys, err := args.restores(tx, orElse(s.clustered(), "RESTORE-ASKING", "RESTORE"))
 	if err != nil || len(keys) == 0 {
 		return "NOKEY", err
 	}
 	in := s.dialConfig()
-	in.Timeout = millis(orElse(a.timeout > 0, a.timeout, 1000))
-	to, err := in.Connect(s.ctx, net.JoinHostPort(string(a.host), string(a.port)))
+	in.Timeout = millis(orElse(args.timeout > 0, args.timeout, 1000))
+	to, err := in.Connect(s.ctx, net.JoinHostPort(string(args.host), string(args.port)))
 	if neterr.Is(err, syscall.ECONNREFUSED) {
 		return "", errWriting // Redis learns of the refusal only when it writes
 	}
@@ -118,7 +118,7 @@ func (s *Server) migrateKeys(tx *engine.Tx, a migrateArgs) (string, error) {
 		return "", errConnecting
 	}
 	defer to.Close()
-	for _, words := range a.preamble() { // not pipelined: after a failed SELECT the keys would land in database 0
+	for _, words := range args.preamble() { // not pipelined: after a failed SELECT the keys would land in database 0
 		if to.Send(propagate.AppendCommand(nil, words...)) != nil {
 			return "", errWriting
 		}
@@ -129,7 +129,7 @@ func (s *Server) migrateKeys(tx *engine.Tx, a migrateArgs) (string, error) {
 	if to.Send(commands) != nil {
 		return "", errWriting
 	}
-	return "OK", a.conclude(tx, to, keys)
+	return "OK", args.conclude(tx, to, keys)
 }
 
 // restores returns the encoded commands that MIGRATE sends to the target server, one for each key in a.keys that

@@ -39,15 +39,15 @@ func (a *shutdownArgs) walk(w *arg.Walker) {
 
 // shutdown implements SHUTDOWN, after which Serve returns ErrClosed. Writes are paused while it waits for replicas.
 // A second SHUTDOWN shares the outcome of the pending one, unless it has the NOW option.
-func (c *conn) shutdown(a shutdownArgs) (r reply.None, err error) {
+func (c *conn) shutdown(args shutdownArgs) (r reply.None, err error) {
 	s := c.srv
-	if a.abort {
+	if args.abort {
 		return r, orElse(s.stopping.abort(c), nil, errNoShutdown)
 	}
 	c.sock.HandOver()
 	s.failoverTask.abort(c)
-	if a.now || !s.hasReplicas() && s.stopping.pending() == nil {
-		return r, c.stopServer(a, func() {})
+	if args.now || !s.hasReplicas() && s.stopping.pending() == nil {
+		return r, c.stopServer(args, func() {})
 	}
 	p, first := s.stopping.begin(s.ctx, s.settings.Load().shutdownTimeout)
 	if !first {
@@ -65,7 +65,7 @@ func (c *conn) shutdown(a shutdownArgs) (r reply.None, err error) {
 		resumeWrites()
 		return r, errNotShutDown
 	}
-	return r, c.stopServer(a, resumeWrites)
+	return r, c.stopServer(args, resumeWrites)
 }
 
 // stopServer completes a SHUTDOWN: it persists the data as the command's options require, and then closes the
@@ -109,8 +109,8 @@ var ErrShutdownAborted = errors.New("server: shutdown aborted; the server keeps 
 //
 // The parameters shutdown-on-sigint and shutdown-on-sigterm add the options of SHUTDOWN.
 func (s *Server) Terminate(sig os.Signal, grace time.Duration) error {
-	a := s.signalArgs(sig)
-	if !a.now && s.hasReplicas() && s.settings.Load().shutdownTimeout > 0 {
+	args := s.signalArgs(sig)
+	if !args.now && s.hasReplicas() && s.settings.Load().shutdownTimeout > 0 {
 		p, first := s.stopping.begin(s.ctx, s.settings.Load().shutdownTimeout)
 		if !first {
 			<-p.done
@@ -122,7 +122,7 @@ func (s *Server) Terminate(sig os.Signal, grace time.Duration) error {
 		resumeWrites, err := s.drainReplicas(p)
 		lagging := err != nil
 		if err != ErrShutdownAborted {
-			err = s.saveAndClose(a)
+			err = s.saveAndClose(args)
 			if err == nil && lagging {
 				_ = s.Close() // paused writes would not reach the replica, so they must not run
 			}
@@ -132,9 +132,9 @@ func (s *Server) Terminate(sig os.Signal, grace time.Duration) error {
 		if p.failed {
 			return err
 		}
-	} else if err := s.saveAndClose(a); err != nil {
+	} else if err := s.saveAndClose(args); err != nil {
 		return err
-	} else if a.now {
+	} else if args.now {
 		return s.Close()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), grace)

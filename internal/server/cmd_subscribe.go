@@ -84,23 +84,23 @@ func (a *topicArgs) walkMaybe(w *arg.Walker, s *subscribing) {
 }
 
 // subscribe subscribes the client to names. Each confirmation is sent before any message of that subscription.
-func (c *conn) subscribe(s *subscribing, names [][]byte) error {
+func (c *conn) subscribe(subs *subscribing, names [][]byte) error {
 	c.subsMu.Lock()
 	defer c.subsMu.Unlock()
 	var size int64
 	for _, name := range names {
-		if c.subs == nil || c.subs[s.kind][string(name)] == nil {
+		if c.subs == nil || c.subs[subs.kind][string(name)] == nil {
 			size += stateSize(len(name))
 		}
 	}
-	if err := cmp.Or(c.recheckChannels(names, s.kind), c.checkStateLocked(size)); err != nil {
+	if err := cmp.Or(c.recheckChannels(names, subs.kind), c.checkStateLocked(size)); err != nil {
 		return err
 	}
 	if c.subs == nil {
 		c.subs = new(subscriptions)
 	}
-	if c.subs[s.kind] == nil {
-		c.subs[s.kind] = map[string]*pubsub.Subscription{}
+	if c.subs[subs.kind] == nil {
+		c.subs[subs.kind] = map[string]*pubsub.Subscription{}
 	}
 	if !c.isSubscriber() {
 		c.notifyRouter(eventSubscribing)
@@ -108,49 +108,49 @@ func (c *conn) subscribe(s *subscribing, names [][]byte) error {
 	c.pushes.held.Store(heldFirst)
 	at := c.out.Len()
 	for _, name := range names {
-		if c.subs[s.kind][string(name)] == nil {
-			c.subs[s.kind][string(name)] = c.srv.eng.Hub().Subscribe(s.kind, string(name), c)
+		if c.subs[subs.kind][string(name)] == nil {
+			c.subs[subs.kind][string(name)] = c.srv.eng.Hub().Subscribe(subs.kind, string(name), c)
 			c.state.subscriptions += stateSize(len(name))
 			c.countSubscriptions()
 		}
-		c.confirm(s.begin, name, c.subscribed(s.kind))
+		c.confirm(subs.begin, name, c.subscribed(subs.kind))
 	}
-	if sentinel := c.srv.sentinel(); sentinel != nil && s.kind == pubsub.Channel {
+	if sentinel := c.srv.sentinel(); sentinel != nil && subs.kind == pubsub.Channel {
 		sentinel.putMissed(c, names)
 	}
 	c.unmute(at)
 	return nil
 }
 
-// unsubscribe ends the client's subscriptions to names, or all its subscriptions of one kind if names is nil. s
+// unsubscribe ends the client's subscriptions to names, or all its subscriptions of one kind if names is nil. subs
 // gives that kind: channels, patterns or shard channels. Messages that were already published are sent before the
 // confirmations.
-func (c *conn) unsubscribe(s *subscribing, names [][]byte) {
+func (c *conn) unsubscribe(subs *subscribing, names [][]byte) {
 	c.subsMu.Lock()
 	defer c.subsMu.Unlock()
 	if names == nil && c.subs != nil {
-		for _, name := range slices.Sorted(maps.Keys(c.subs[s.kind])) {
+		for _, name := range slices.Sorted(maps.Keys(c.subs[subs.kind])) {
 			names = append(names, []byte(name))
 		}
 	}
 	counts := make([]int, len(names))
 	c.flushPublished(func() {
 		for i, name := range names {
-			if c.subs != nil && c.subs[s.kind][string(name)] != nil {
-				c.subs[s.kind][string(name)].End()
-				delete(c.subs[s.kind], string(name))
+			if c.subs != nil && c.subs[subs.kind][string(name)] != nil {
+				c.subs[subs.kind][string(name)].End()
+				delete(c.subs[subs.kind], string(name))
 				c.state.subscriptions -= stateSize(len(name))
 				c.countSubscriptions()
 			}
-			counts[i] = c.subscribed(s.kind)
+			counts[i] = c.subscribed(subs.kind)
 		}
 	}, func() {})
 	at := c.out.Len()
 	for i, name := range names {
-		c.confirm(s.end, name, counts[i])
+		c.confirm(subs.end, name, counts[i])
 	}
 	if len(names) == 0 {
-		c.confirm(s.end, nil, c.subscribed(s.kind))
+		c.confirm(subs.end, nil, c.subscribed(subs.kind))
 	}
 	c.unmute(at)
 }

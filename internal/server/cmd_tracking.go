@@ -368,17 +368,17 @@ func (c *conn) redirect() int64 {
 
 // trackingInfo implements CLIENT TRACKINGINFO.
 func (c *conn) trackingInfo(command.NoArgs) (replyFunc, error) {
-	t := c.tracking
+	tracking := c.tracking
 	broken := c.broken.Load()
 	flags := []string{"off"}
-	if t.on {
+	if tracking.on {
 		flags[0] = "on"
 	}
 	for _, f := range []struct {
 		set  bool
 		name string
-	}{{t.bcast, "bcast"}, {t.optIn, "optin"}, {t.optIn && t.caching, "caching-yes"}, {t.optOut, "optout"}, {t.optOut && t.caching, "caching-no"},
-		{t.noLoop, "noloop"}, {broken, "broken_redirect"}} {
+	}{{tracking.bcast, "bcast"}, {tracking.optIn, "optin"}, {tracking.optIn && tracking.caching, "caching-yes"}, {tracking.optOut, "optout"}, {tracking.optOut && tracking.caching, "caching-no"},
+		{tracking.noLoop, "noloop"}, {broken, "broken_redirect"}} {
 		if f.set {
 			flags = append(flags, f.name)
 		}
@@ -393,8 +393,8 @@ func (c *conn) trackingInfo(command.NoArgs) (replyFunc, error) {
 		w.BulkString("redirect")
 		w.Int(c.redirect())
 		w.BulkString("prefixes")
-		w.Array(len(t.prefixes))
-		for _, p := range t.prefixes {
+		w.Array(len(tracking.prefixes))
+		for _, p := range tracking.prefixes {
 			w.BulkString(p)
 		}
 	}, nil

@@ -62,34 +62,34 @@ type ports struct {
 	path       string
 }
 
-func (s *Server) ports() (p ports) {
+func (s *Server) ports() (ports ports) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at := &p.plain
+	at := &ports.plain
 	if s.opt.TLS != nil {
-		at = &p.tls
+		at = &ports.tls
 	}
 	for l := range s.listeners {
 		for _, a := range addrs(l) {
 			switch a := a.(type) {
 			case *net.UnixAddr:
-				p.path = a.String()
+				ports.path = a.String()
 			case *net.TCPAddr:
 				*at = max(*at, a.Port)
-				p.hosts = append(p.hosts, a.IP.String())
+				ports.hosts = append(ports.hosts, a.IP.String())
 			}
 		}
 	}
 	if set := s.settings.Load(); set.process != nil {
-		p.plain = set.storedInt("port")
-		p.tls = set.storedInt("tls-port")
-		if p.plain != 0 && set.stored["tls-replication"] != "yes" {
-			p.tls = 0
+		ports.plain = set.storedInt("port")
+		ports.tls = set.storedInt("tls-port")
+		if ports.plain != 0 && set.stored["tls-replication"] != "yes" {
+			ports.tls = 0
 		}
 	}
-	slices.Sort(p.hosts)
-	p.hosts = slices.Compact(p.hosts)
-	return p
+	slices.Sort(ports.hosts)
+	ports.hosts = slices.Compact(ports.hosts)
+	return ports
 }
 
 // addrs returns the addresses of a listener, which may have several.

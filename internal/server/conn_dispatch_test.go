@@ -58,7 +58,7 @@ func TestTransactionsDropWrittenResults(t *testing.T) {
 			do("RPUSH", "list", element)
 			do("LPOP", "list")
 		}
-		retained = l.c.tx.UndoBytes()
+		retained = l.conn.tx.UndoBytes()
 	}))
 	require.Less(t, retained, 100_000)
 }

@@ -37,7 +37,7 @@ type ScriptCall struct {
 // A Guest is a client that has a Host. Its replies are convenient for tests: results that Redis returns in no
 // particular order are sorted, and CLUSTER describes a single node that serves all keys.
 type Guest struct {
-	c        *conn
+	conn     *conn
 	host     Host
 	loggedIn bool                        // authenticated with a password
 	unwatch  func()                      // nil unless Watch is in effect
@@ -51,48 +51,48 @@ func (s *Server) NewGuest(nc net.Conn, h Host) *Guest {
 	c.sock = transport.New(nc)
 	c.net = c.sock
 	c.openInput()
-	c.guest = &Guest{c: c, host: h}
+	c.guest = &Guest{conn: c, host: h}
 	c.calls.wrap = wrapSortedScan
 	return c.guest
 }
 
 // Start starts serving the client, or rejects it if the server is full or closing.
 func (g *Guest) Start() {
-	if refusal := g.c.srv.register(g.c); refusal != "" {
-		g.c.sock.Reject(refusal)
+	if refusal := g.conn.srv.register(g.conn); refusal != "" {
+		g.conn.sock.Reject(refusal)
 		g.host.Left()
 		return
 	}
-	g.c.start()
+	g.conn.start()
 }
 
 func (g *Guest) serve(argv [][]byte) {
 	stay := g.host.Command(wordsOf(argv))
 	g.endWatch()
-	g.c.quit = g.c.quit || !stay
+	g.conn.quit = g.conn.quit || !stay
 }
 
 // Run runs a command for the client and buffers its reply until Flush is called. Run and Flush must be called from
 // Host.Command.
 func (g *Guest) Run(words []string) {
 	g.endWatch()
-	g.c.beginBatch()
-	g.c.dispatch(argvOf(words))
+	g.conn.beginBatch()
+	g.conn.dispatch(argvOf(words))
 }
 
 // Flush sends the reply that g.Run has buffered.
-func (g *Guest) Flush() { g.c.quit = !g.c.flush() || g.c.quit }
+func (g *Guest) Flush() { g.conn.quit = !g.conn.flush() || g.conn.quit }
 
 // Profile returns the client's RESP version and name. It must be called from Host.Command.
-func (g *Guest) Profile() (proto int, name string) { return g.c.proto, g.c.name }
+func (g *Guest) Profile() (proto int, name string) { return g.conn.proto, g.conn.name }
 
 // Write sends p to the client without blocking. It may be called from any goroutine.
-func (g *Guest) Write(p []byte) (int, error) { return g.c.net.Write(p) }
+func (g *Guest) Write(p []byte) (int, error) { return g.conn.net.Write(p) }
 
 // Watch keeps reading from the connection while Host.Command blocks, so that g.Gone can detect a disconnect.
 func (g *Guest) Watch() {
 	if g.unwatch == nil {
-		stop, gone := g.c.watchDisconnect(true)
+		stop, gone := g.conn.watchDisconnect(true)
 		g.unwatch = stop
 		g.gone.Store(&gone)
 	}
@@ -108,16 +108,16 @@ func (g *Guest) endWatch() {
 // Gone reports whether the client was killed or is known to have disconnected. It may be called from any goroutine.
 func (g *Guest) Gone() bool {
 	gone := g.gone.Load()
-	return g.c.killed.Load() || gone != nil && len(*gone) > 0
+	return g.conn.killed.Load() || gone != nil && len(*gone) > 0
 }
 
 // EndScript kills the client's running script, unless the script has written.
-func (g *Guest) EndScript() { g.c.script.Kill() }
+func (g *Guest) EndScript() { g.conn.script.Kill() }
 
 // Kill closes the client's connection, and cancels its blocking command, such as BLPOP, if it is in one. Kill
 // itself may block briefly, because canceling needs the stripe locks of that command's keys, which another running
 // command may hold.
-func (g *Guest) Kill() { g.c.kill(nil) }
+func (g *Guest) Kill() { g.conn.kill(nil) }
 
 // hasUsers reports whether g is non-nil and its Host defines users. If so, clients must authenticate, even if the
 // default user needs no password.
@@ -141,7 +141,7 @@ func (s *Server) SetHostUser(name, password string) {
 // hostLogin applies the Host's users to a login. u is the server's user of that name if it accepts the password, and
 // otherwise nil. hostLogin returns the user that the client becomes, or nil if the login fails.
 func (g *Guest) hostLogin(u *acl.User, name string, pass []byte) *acl.User {
-	standard := g.c.srv.users.Default()
+	standard := g.conn.srv.users.Default()
 	if want, ok := g.host.Users()[name]; ok && samePassword(pass, want) && (name == acl.DefaultName || acl.CheckName(name) != nil) {
 		return standard
 	}

@@ -19,7 +19,7 @@ import (
 type keyWait struct {
 	context.Context // the server's context until the first wait
 
-	c     *conn
+	conn  *conn
 	call  command.Keyed             // the command, or nil for a script or EXEC
 	state atomic.Pointer[waitState] // nil until the command's first wait
 }
@@ -60,14 +60,14 @@ func (c *conn) transactCall(call command.Keyed, n runner.Needs, keys []engine.Ke
 func (c *conn) beginKeyWait(call command.Keyed) *keyWait {
 	w := &c.keyWait
 	w.Context = c.srv.ctx
-	w.c = c
+	w.conn = c
 	w.call = call
 	return w
 }
 
 // Done is called just before the client blocks, so it also frees the event loop for the other clients.
 func (w *keyWait) Done() <-chan struct{} {
-	c := w.c
+	c := w.conn
 	s := w.state.Load()
 	c.sock.HandOver()
 	blocking := w.call != nil && w.call.Wait() != nil

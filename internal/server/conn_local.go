@@ -18,16 +18,16 @@ type Do func(words ...string) []byte
 
 // Local is an in-process client without a connection. It needs no password, and is not safe for concurrent use. The
 // zero value is ready to use.
-type Local struct{ c *conn }
+type Local struct{ conn *conn }
 
 // Atomically calls f once, in a transaction that locks the whole store of s. f receives a function that runs
 // commands in that transaction, with replies in RESP version proto. As in EXEC, blocking commands do not wait.
 func (l *Local) Atomically(s *Server, proto int, f func(Do)) error {
-	if l.c == nil || l.c.srv != s {
-		l.c = unconnected(s)
-		l.c.calls.wrap = wrapSortedScan
+	if l.conn == nil || l.conn.srv != s {
+		l.conn = unconnected(s)
+		l.conn.calls.wrap = wrapSortedScan
 	}
-	c := l.c
+	c := l.conn
 	c.out.Proto = proto
 	c.beginBatch()
 	_, err := runner.Run(context.Background(), c.srv.eng, runner.AllKeys|runner.Undo, nil, func(tx *engine.Tx) error {
@@ -41,23 +41,23 @@ func (l *Local) Atomically(s *Server, proto int, f func(Do)) error {
 }
 
 func (l *Local) do(words ...string) []byte {
-	l.c.out.Reset()
+	l.conn.out.Reset()
 	if err := l.run(argvOf(words)); err != nil {
-		l.c.out.Error(command.ErrorText(err))
+		l.conn.out.Error(command.ErrorText(err))
 	}
-	return l.c.out.Buf
+	return l.conn.out.Buf
 }
 
 func (l *Local) run(argv [][]byte) error {
-	cmd, _, err := l.c.find(argv)
+	cmd, _, err := l.conn.find(argv)
 	if err != nil {
 		return err
 	}
 	if f := cmd.Meta().Flags; f.Has(command.NoScript) && !f.Has(command.RunsScript) {
 		return arg.Errf("'%s' is only available on a client connection", cmd.Meta().Name)
 	}
-	if err = l.c.runQueued(l.c.tx, queued{cmd, argv}); err == nil {
-		sortReply(cmd.Meta().Name, l.c.out.Buf)
+	if err = l.conn.runQueued(l.conn.tx, queued{cmd, argv}); err == nil {
+		sortReply(cmd.Meta().Name, l.conn.out.Buf)
 	}
 	return err
 }

@@ -116,7 +116,7 @@ func (s *Server) evictClients(limit int64) {
 	s.clientMemory.evicting.Lock()
 	defer s.clientMemory.evicting.Unlock()
 	type sized struct {
-		c    *conn
+		conn *conn
 		size int64
 	}
 	var all []sized
@@ -131,7 +131,7 @@ func (s *Server) evictClients(limit int64) {
 	}
 	slices.SortFunc(all, func(a, b sized) int { return cmp.Compare(b.size, a.size) })
 	for ; total > limit; total, all = total-all[0].size, all[1:] {
-		c := all[0].c
+		c := all[0].conn
 		s.stats.evictedClients.Add(1)
 		s.eng.Log().Emit("client eviction", slog.LevelWarn, "client disconnected: clients exceed maxmemory-clients",
 			"client", c.id, "addr", c.addr(), "bytes", all[0].size)

@@ -30,7 +30,7 @@ func (a *infoArgs) walk(w *arg.Walker) {
 // report builds the reply to INFO.
 type report struct {
 	strings.Builder
-	c     *conn
+	conn  *conn
 	store statistics
 }
 
@@ -56,7 +56,7 @@ var infoSections = []infoSection{
 	{"Commandstats", false, infoCommandStats},
 	{"Errorstats", true, infoErrorStats},
 	{"Latencystats", false, infoLatencyStats},
-	{"Cluster", true, func(r *report) { r.line("cluster_enabled", flag(r.c.srv.clustered())) }},
+	{"Cluster", true, func(r *report) { r.line("cluster_enabled", flag(r.conn.srv.clustered())) }},
 	{"Keyspace", true, infoKeyspace},
 }
 
@@ -70,7 +70,7 @@ func (c *conn) info(a infoArgs) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	r := &report{c: c, store: store}
+	r := &report{conn: c, store: store}
 	for _, s := range orElse(c.srv.sentinel() == nil, infoSections, sentinelSections) {
 		if s.wanted(words) {
 			r.section(s)

@@ -8,36 +8,36 @@ import (
 
 // infoPersistence writes the Persistence section of INFO. The rdb fields describe snapshots and the aof fields
 // describe the log. Fields about forked processes are 0.
-func infoPersistence(r *report) {
-	s := durable.Status{Position: r.store.Position(), LastSave: r.c.srv.started, Save: never, Rewrite: never}
-	s.Changes = s.Position
+func infoPersistence(report *report) {
+	status := durable.Status{Position: report.store.Position(), LastSave: report.conn.srv.started, Save: never, Rewrite: never}
+	status.Changes = status.Position
 	var saveNext, rewriteNext bool
 	var loaded durable.Loaded
-	if k := r.c.srv.persist; k != nil {
-		s = k.StatusAt(s.Position)
+	if k := report.conn.srv.persist; k != nil {
+		status = k.StatusAt(status.Position)
 		saveNext, rewriteNext = k.Scheduled()
 		loaded = k.Loaded()
 	}
-	r.line("loading", 0)
-	r.line("async_loading", 0)
-	r.line("current_cow_peak", 0)
-	r.line("current_cow_size", 0)
-	r.line("current_cow_size_age", 0)
-	r.line("current_fork_perc", "0.00")
-	keys := s.Keys
-	total := s.Total
-	if !s.Saving {
+	report.line("loading", 0)
+	report.line("async_loading", 0)
+	report.line("current_cow_peak", 0)
+	report.line("current_cow_size", 0)
+	report.line("current_cow_size_age", 0)
+	report.line("current_fork_perc", "0.00")
+	keys := status.Keys
+	total := status.Total
+	if !status.Saving {
 		keys = 0
 		total = 0
 	}
-	r.line("current_save_keys_processed", keys)
-	r.line("current_save_keys_total", total)
-	infoSnapshots(r, s, loaded)
-	infoLog(r, s, saveNext || rewriteNext)
-	r.line("module_fork_in_progress", 0)
-	r.line("module_fork_last_cow_size", 0)
-	if s.LogOn {
-		infoLogSize(r, s, rewriteNext)
+	report.line("current_save_keys_processed", keys)
+	report.line("current_save_keys_total", total)
+	infoSnapshots(report, status, loaded)
+	infoLog(report, status, saveNext || rewriteNext)
+	report.line("module_fork_in_progress", 0)
+	report.line("module_fork_last_cow_size", 0)
+	if status.LogOn {
+		infoLogSize(report, status, rewriteNext)
 	}
 }
 

@@ -93,66 +93,66 @@ func putReplicaRole(w *wire.Writer, st repl.Status) {
 	w.Int(st.Offset)
 }
 
-func infoReplication(r *report) {
-	st, backlog := r.c.srv.replication(r.store)
-	config := r.c.srv.repl.Config()
+func infoReplication(report *report) {
+	st, backlog := report.conn.srv.replication(report.store)
+	config := report.conn.srv.repl.Config()
 	if st.Link != nil {
-		infoLink(r, st, config)
+		infoLink(report, st, config)
 	} else {
-		r.line("role", "master")
+		report.line("role", "master")
 	}
-	r.line("connected_slaves", len(st.Replicas))
+	report.line("connected_slaves", len(st.Replicas))
 	if config.MinReplicas > 0 && config.MaxLag > 0 {
-		r.line("min_slaves_good_slaves", st.GoodReplicas)
+		report.line("min_slaves_good_slaves", st.GoodReplicas)
 	}
 	for i, p := range st.Replicas {
-		r.line(fmt.Sprint("slave", i), fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d", p.Host, p.Port, p.State, p.Offset, p.Lag/time.Second))
+		report.line(fmt.Sprint("slave", i), fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d", p.Host, p.Port, p.State, p.Offset, p.Lag/time.Second))
 	}
-	r.line("master_failover_state", st.Failover)
-	r.line("master_replid", st.ID)
-	r.line("master_replid2", cmp.Or(st.FormerID, strings.Repeat("0", repl.IDLength)))
-	r.line("master_repl_offset", st.Offset)
-	r.line("second_repl_offset", orElse(st.FormerID != "", st.FormerEnd+1, -1))
-	r.line("repl_backlog_active", flag(st.On))
-	r.line("repl_backlog_size", backlog)
-	r.line("repl_backlog_first_byte_offset", orElse(st.On, st.First+1, 0))
-	r.line("repl_backlog_histlen", orElse(st.On, st.Offset-st.First, 0))
+	report.line("master_failover_state", st.Failover)
+	report.line("master_replid", st.ID)
+	report.line("master_replid2", cmp.Or(st.FormerID, strings.Repeat("0", repl.IDLength)))
+	report.line("master_repl_offset", st.Offset)
+	report.line("second_repl_offset", orElse(st.FormerID != "", st.FormerEnd+1, -1))
+	report.line("repl_backlog_active", flag(st.On))
+	report.line("repl_backlog_size", backlog)
+	report.line("repl_backlog_first_byte_offset", orElse(st.On, st.First+1, 0))
+	report.line("repl_backlog_histlen", orElse(st.On, st.Offset-st.First, 0))
 	if st.Behind {
-		r.line("master_behind_replica", 1)
+		report.line("master_behind_replica", 1)
 	}
-	r.reason("repl_last_dropped", st.Dropped)
+	report.reason("repl_last_dropped", st.Dropped)
 }
 
 // infoLink writes the INFO fields about a replica's link to its primary. A replica that needs a full sync reports
 // offset 0, so that Sentinel does not promote it with its old data.
-func infoLink(r *report, st repl.Status, config repl.Config) {
+func infoLink(report *report, st repl.Status, config repl.Config) {
 	l := st.Link
-	set := r.c.srv.config.settings.Load()
+	set := report.conn.srv.config.settings.Load()
 	host, port := hostAndPort(l.Address)
 	up := l.Phase == repl.Following
 	offset := orElse(l.Outdated, 0, st.Offset)
-	r.line("role", "slave")
-	r.line("master_host", host)
-	r.line("master_port", port)
-	r.line("master_link_status", orElse(up, "up", "down"))
-	r.line("master_last_io_seconds_ago", orElse(up, secondsSince(l.LastRead), -1))
-	r.line("master_sync_in_progress", flag(l.Phase == repl.Loading))
-	r.line("slave_read_repl_offset", offset)
-	r.line("slave_repl_offset", offset)
+	report.line("role", "slave")
+	report.line("master_host", host)
+	report.line("master_port", port)
+	report.line("master_link_status", orElse(up, "up", "down"))
+	report.line("master_last_io_seconds_ago", orElse(up, secondsSince(l.LastRead), -1))
+	report.line("master_sync_in_progress", flag(l.Phase == repl.Loading))
+	report.line("slave_read_repl_offset", offset)
+	report.line("slave_repl_offset", offset)
 	if l.Phase == repl.Loading {
-		r.line("master_sync_total_bytes", l.Total)
-		r.line("master_sync_read_bytes", l.Loaded)
-		r.line("master_sync_left_bytes", l.Total-l.Loaded)
-		r.line("master_sync_perc", fmt.Sprintf("%.2f", orElse(l.Total > 0, 100*float64(l.Loaded)/float64(l.Total), 0)))
-		r.line("master_sync_last_io_seconds_ago", secondsSince(l.LastRead))
+		report.line("master_sync_total_bytes", l.Total)
+		report.line("master_sync_read_bytes", l.Loaded)
+		report.line("master_sync_left_bytes", l.Total-l.Loaded)
+		report.line("master_sync_perc", fmt.Sprintf("%.2f", orElse(l.Total > 0, 100*float64(l.Loaded)/float64(l.Total), 0)))
+		report.line("master_sync_last_io_seconds_ago", secondsSince(l.LastRead))
 	}
 	if !up {
-		r.line("master_link_down_since_seconds", secondsSince(l.Down))
-		r.reason("master_link_error", l.Err)
+		report.line("master_link_down_since_seconds", secondsSince(l.Down))
+		report.reason("master_link_error", l.Err)
 	}
-	r.line("slave_priority", orElse(st.Unfit || r.c.srv.eng.Partial(), 0, set.priority))
-	r.line("slave_read_only", flag(!config.Writable))
-	r.line("replica_announced", flag(set.announced))
+	report.line("slave_priority", orElse(st.Unfit || report.conn.srv.eng.Partial(), 0, set.priority))
+	report.line("slave_read_only", flag(!config.Writable))
+	report.line("replica_announced", flag(set.announced))
 }
 
 // reason writes a field with the text of err on one line, unless err is nil.

@@ -11,47 +11,47 @@ import (
 	"time"
 )
 
-func infoServer(r *report) {
-	s := r.c.srv
-	uptime := (s.eng.Now() - s.started) / 1000
-	r.line("redis_version", s.reportedVersion())
-	r.line("redis_git_sha1", "00000000")
-	r.line("redis_git_dirty", 0)
-	r.line("redis_build_id", "0")
-	r.line("redis_mode", r.c.srv.mode())
-	r.line("reside_version", Version)
-	r.line("os", runtime.GOOS+" "+runtime.GOARCH)
-	r.line("arch_bits", strconv.IntSize)
-	r.line("monotonic_clock", "POSIX clock_gettime")
-	r.line("multiplexing_api", "go")
-	r.line("atomicvar_api", "sync/atomic")
-	r.line("gcc_version", "0.0.0")
-	r.line("go_version", runtime.Version())
-	r.line("process_id", os.Getpid())
-	r.line("process_supervised", "no")
-	r.line("run_id", s.runID)
-	r.line("tcp_port", r.c.port())
-	r.line("server_time_usec", s.eng.Clock().Now().UnixMicro())
-	r.line("uptime_in_seconds", uptime)
-	r.line("uptime_in_days", uptime/86400)
-	hz := cmp.Or(r.c.srv.config.settings.Load().storedInt("hz"), 10)
-	r.line("hz", hz)
-	r.line("configured_hz", hz)
-	r.line("lru_clock", r.store.Now()/1000&(1<<24-1))
+func infoServer(report *report) {
+	srv := report.conn.srv
+	uptime := (srv.eng.Now() - srv.started) / 1000
+	report.line("redis_version", srv.reportedVersion())
+	report.line("redis_git_sha1", "00000000")
+	report.line("redis_git_dirty", 0)
+	report.line("redis_build_id", "0")
+	report.line("redis_mode", report.conn.srv.mode())
+	report.line("reside_version", Version)
+	report.line("os", runtime.GOOS+" "+runtime.GOARCH)
+	report.line("arch_bits", strconv.IntSize)
+	report.line("monotonic_clock", "POSIX clock_gettime")
+	report.line("multiplexing_api", "go")
+	report.line("atomicvar_api", "sync/atomic")
+	report.line("gcc_version", "0.0.0")
+	report.line("go_version", runtime.Version())
+	report.line("process_id", os.Getpid())
+	report.line("process_supervised", "no")
+	report.line("run_id", srv.runID)
+	report.line("tcp_port", report.conn.port())
+	report.line("server_time_usec", srv.eng.Clock().Now().UnixMicro())
+	report.line("uptime_in_seconds", uptime)
+	report.line("uptime_in_days", uptime/86400)
+	hz := cmp.Or(report.conn.srv.config.settings.Load().storedInt("hz"), 10)
+	report.line("hz", hz)
+	report.line("configured_hz", hz)
+	report.line("lru_clock", report.store.Now()/1000&(1<<24-1))
 	program, _ := os.Executable()
-	r.line("executable", program)
-	r.line("config_file", r.c.srv.config.opt.ConfigFile)
-	r.line("io_threads_active", 0)
-	if p := s.stopping.pending(); p != nil {
-		r.line("shutdown_in_milliseconds", max(time.Until(p.deadline).Milliseconds(), 0))
+	report.line("executable", program)
+	report.line("config_file", report.conn.srv.config.opt.ConfigFile)
+	report.line("io_threads_active", 0)
+	if p := srv.stopping.pending(); p != nil {
+		report.line("shutdown_in_milliseconds", max(time.Until(p.deadline).Milliseconds(), 0))
 	}
 }
 
-func infoClients(r *report) {
-	s := r.c.srv
+func infoClients(report *report) {
+	s := report.conn.srv
 	clients := s.clients()
 	var maxIn, maxOut int64
-	blocked := r.store.Stats().Waiting
+	blocked := report.store.Stats().Waiting
 	for _, c := range clients {
 		maxIn = max(maxIn, c.space.Load())
 		maxOut = max(maxOut, c.sock.Buffered())
@@ -63,17 +63,17 @@ func infoClients(r *report) {
 	if s.primaryClient() != nil {
 		connected++
 	}
-	r.line("connected_clients", connected)
-	r.line("cluster_connections", 0)
-	r.line("maxclients", s.settings.Load().maxClients)
-	r.line("client_recent_max_input_buffer", maxIn)
-	r.line("client_recent_max_output_buffer", maxOut)
-	r.line("blocked_clients", blocked)
-	r.line("tracking_clients", r.store.TrackStats().Clients)
-	r.line("clients_in_timeout_table", 0)
+	report.line("connected_clients", connected)
+	report.line("cluster_connections", 0)
+	report.line("maxclients", s.settings.Load().maxClients)
+	report.line("client_recent_max_input_buffer", maxIn)
+	report.line("client_recent_max_output_buffer", maxOut)
+	report.line("blocked_clients", blocked)
+	report.line("tracking_clients", report.store.TrackStats().Clients)
+	report.line("clients_in_timeout_table", 0)
 	keys, onNoKey := s.blockingKeys()
-	r.line("total_blocking_keys", keys)
-	r.line("total_blocking_keys_on_nokey", onNoKey)
+	report.line("total_blocking_keys", keys)
+	report.line("total_blocking_keys_on_nokey", onNoKey)
 }
 
 // humanBytes formats a size as Redis does, for example "1.50M".
@@ -92,9 +92,9 @@ func humanBytes(n int64) string {
 }
 
 func infoCommandStats(r *report) {
-	for i, named := range r.c.srv.table.All() {
-		st := &r.c.srv.stats.commands[i]
-		replicated, spent := r.c.srv.repl.Commands.Of(named.Meta().Name)
+	for i, named := range r.conn.srv.table.All() {
+		st := &r.conn.srv.stats.commands[i]
+		replicated, spent := r.conn.srv.repl.Commands.Of(named.Meta().Name)
 		calls := st.calls.Load() + replicated
 		micros := (st.nanos.Load() + spent.Nanoseconds()) / 1000
 		if calls == 0 && st.rejected.Load() == 0 {
@@ -106,7 +106,7 @@ func infoCommandStats(r *report) {
 }
 
 func infoErrorStats(r *report) {
-	st := &r.c.srv.stats
+	st := &r.conn.srv.stats
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	for _, code := range slices.Sorted(maps.Keys(st.errors)) {
@@ -115,7 +115,7 @@ func infoErrorStats(r *report) {
 }
 
 func infoKeyspace(r *report) {
-	for db := range r.c.srv.eng.Databases() {
+	for db := range r.conn.srv.eng.Databases() {
 		if k := r.store.Keyspace(db); k.Keys > 0 {
 			r.line(fmt.Sprintf("db%d", db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", k.Keys, k.Volatile, k.AvgTTL))
 		}

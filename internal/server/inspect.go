@@ -16,7 +16,7 @@ import (
 func Servers(n *repl.Node) (all []*Server) {
 	for _, h := range n.Hosts() {
 		if h, ok := h.(host); ok {
-			all = append(all, h.s)
+			all = append(all, h.srv)
 		}
 	}
 	return all

@@ -67,7 +67,7 @@ func percentile(sums *[histogramBuckets]int64, p float64) time.Duration {
 
 // infoLatencyStats writes the Latencystats section of INFO.
 func infoLatencyStats(r *report) {
-	s := r.c.srv
+	s := r.conn.srv
 	set := s.settings.Load()
 	if !set.histograms || set.percentiles == "" {
 		return

@@ -84,7 +84,7 @@ func (c *conn) acknowledged(words [][]byte) {
 	}
 }
 
-func describePeer(p *repl.Peer, option, value []byte) error {
+func describePeer(peer *repl.Peer, option, value []byte) error {
 	n, isInt := arg.ParseInt(value)
 	name := lower(option)
 	word := lower(value)
@@ -92,24 +92,24 @@ func describePeer(p *repl.Peer, option, value []byte) error {
 	case !isInt && (name == "listening-port" || name == "rdb-only"):
 		return arg.ErrNotInt
 	case name == "listening-port":
-		p.Port = int(n)
+		peer.Port = int(n)
 	case name == "rdb-only" && n != 0 && n != 1:
 		return errLocal
 	case name == "rdb-only":
-		p.RDBOnly = n == 1
+		peer.RDBOnly = n == 1
 	case name == "rdb-filter-only" && word != "" && word != "functions":
 		return arg.Errf("Unsupported rdb-filter-only option: %s", value)
 	case name == "rdb-filter-only":
-		p.NoKeys = true
+		peer.NoKeys = true
 	case name == "ip-address":
 		if err := checkHost(word); err != nil {
 			return err
 		}
-		p.Host = string(value)
+		peer.Host = string(value)
 	case name == "capa":
-		addCapability(p, word)
+		addCapability(peer, word)
 	case name == "version": // sent by Valkey and Reside, not by Redis
-		p.Version = max(p.Version, propagate.Redis72)
+		peer.Version = max(peer.Version, propagate.Redis72)
 	default:
 		return arg.Errf("Unrecognized REPLCONF option: %s", option)
 	}

@@ -226,18 +226,18 @@ func linkStateName(l *repl.LinkState) string {
 }
 
 // host adapts a Server to repl.Host.
-type host struct{ s *Server }
+type host struct{ srv *Server }
 
 func (h host) Announced() (string, int) {
-	set := h.s.linkSettings()
+	set := h.srv.linkSettings()
 	return set.Host, set.Port
 }
 
-func (h host) Clustered() bool   { return h.s.opt.Cluster != nil || h.s.clustered() }
-func (h host) HasReplicas() bool { return h.s.hasReplicas() }
+func (h host) Clustered() bool   { return h.srv.opt.Cluster != nil || h.srv.clustered() }
+func (h host) HasReplicas() bool { return h.srv.hasReplicas() }
 
 func (h host) Failover(ctx context.Context, f repl.Failover) (string, error) {
-	result, abort, err := h.s.startFailover(f)
+	result, abort, err := h.srv.startFailover(f)
 	if err != nil {
 		return "", err
 	}

@@ -183,7 +183,7 @@ var sentinelSections = []infoSection{
 }
 
 func infoSentinel(r *report) {
-	s := r.c.srv.sentinel()
+	s := r.conn.srv.sentinel()
 	m := s.group.Map()
 	r.line("sentinel_masters", 1)
 	r.line("sentinel_tilt", 0)

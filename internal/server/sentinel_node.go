@@ -112,7 +112,9 @@ type monitored struct{ *member }
 
 func (monitored) state() nodeState { return nodeState{} }
 
-func (n monitored) newRouter(c *conn) router { return &roleRouter{&slotRouter{c: c, node: n.member}} }
+func (n monitored) newRouter(c *conn) router {
+	return &roleRouter{&slotRouter{conn: c, node: n.member}}
+}
 
 // A roleRouter is the router of a client of a monitored node. It ignores slots, and rejects writes on a replica.
 type roleRouter struct{ *slotRouter }
@@ -134,7 +136,7 @@ func (r *roleRouter) pin(cmd *command.Named, argv [][]byte) error {
 	if cmd.Meta().Flags.Has(command.Write | command.RunsScript | command.RunsQueue) {
 		r.pinShared()
 	}
-	if r.c.killed.Load() {
+	if r.conn.killed.Load() {
 		return errDisconnected
 	}
 	return r.route(cmd, argv)

@@ -127,42 +127,42 @@ func engineStateOf(e *engine.Engine) *engineState {
 	}).(*engineState)
 }
 
-// New returns a server for e. k manages the engine's persistence, and is nil for an in-memory store.
-func New(e *engine.Engine, k *durable.Manager, o Options) *Server {
-	s := &Server{
-		eng:       e,
+// New returns a server for eng. k manages the engine's persistence, and is nil for an in-memory store.
+func New(eng *engine.Engine, k *durable.Manager, o Options) *Server {
+	srv := &Server{
+		eng:       eng,
 		persist:   k,
-		repl:      repl.Of(e, k),
+		repl:      repl.Of(eng, k),
 		table:     commandTable(),
 		opt:       o,
-		started:   e.Now(),
+		started:   eng.Now(),
 		shutting:  make(chan struct{}),
 		left:      make(chan struct{}, 1),
 		runID:     newRunID(),
 		conns:     map[int64]*conn{},
 		listeners: map[net.Listener]struct{}{},
 	}
-	s.config = s
-	s.cluster = &standalone{s, [1]*engine.Engine{e}}
-	s.quick = quickCommands()
-	if s.sentinel() != nil {
-		s.table = sentinelTable()
-		s.quick = make([]bool, sentinelTable().Len())
+	srv.config = srv
+	srv.cluster = &standalone{srv, [1]*engine.Engine{eng}}
+	srv.quick = quickCommands()
+	if srv.sentinel() != nil {
+		srv.table = sentinelTable()
+		srv.quick = make([]bool, sentinelTable().Len())
 	}
-	s.initAccess()
-	s.pause.eng = e
-	s.pushQueues = &engineStateOf(e).pushQueues
-	s.settings.Store(o.settings())
-	s.stats.commands = make([]commandStats, s.table.Len())
-	s.stats.rates.at = s.started
-	s.selectID = commandTable().Find("select").ID
-	s.pingID = s.table.Find("ping").ID
-	s.updateMonitoring()
-	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.scripts.Init(s.ctx, e, s.table, engineStateOf(e).scriptMemory)
-	s.scripts.SetRedisVersion(s.settings.Load().version)
-	s.following, s.unfollow = context.WithCancel(s.ctx)
-	return s
+	srv.initAccess()
+	srv.pause.eng = eng
+	srv.pushQueues = &engineStateOf(eng).pushQueues
+	srv.settings.Store(o.settings())
+	srv.stats.commands = make([]commandStats, srv.table.Len())
+	srv.stats.rates.at = srv.started
+	srv.selectID = commandTable().Find("select").ID
+	srv.pingID = srv.table.Find("ping").ID
+	srv.updateMonitoring()
+	srv.ctx, srv.cancel = context.WithCancel(context.Background())
+	srv.scripts.Init(srv.ctx, eng, srv.table, engineStateOf(eng).scriptMemory)
+	srv.scripts.SetRedisVersion(srv.settings.Load().version)
+	srv.following, srv.unfollow = context.WithCancel(srv.ctx)
+	return srv
 }
 
 // AdminServer returns a second server of the same engine, for use by the embedding program. It has default options,

@@ -60,8 +60,8 @@ func (sr *shardRouter) admitInner(cmd *command.Named, args [][]byte) error {
 
 // admitScript returns an error if the script e may not start.
 func (sr *shardRouter) admitScript(e *scripting.Evaluator) (replica bool, err error) {
-	if sr.c.lostFork(sr.c.script.WriteErr) {
-		return false, sr.c.script.WriteErr
+	if sr.conn.lostFork(sr.conn.script.WriteErr) {
+		return false, sr.conn.script.WriteErr
 	}
 	return false, orElse(e.HasFlag(lua.NoCluster), errScriptCluster, nil)
 }
@@ -81,5 +81,5 @@ func (sr *shardRouter) admitScriptCall(e *scripting.Evaluator, cmd *command.Name
 	case sharding.OfSlot(keys.slot, count) != sr.fork.shard:
 		return errCalledNonLocal
 	}
-	return sr.c.routing.useInScript(e, keys.slot)
+	return sr.conn.routing.useInScript(e, keys.slot)
 }

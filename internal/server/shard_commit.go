@@ -57,7 +57,7 @@ func (p *pendingReplies) wrote() bool {
 // depends on that fork, whatever the command did.
 func (sr *shardRouter) end(cmd *command.Named) {
 	if sr.fork != nil {
-		m := sr.c.commitPoint
+		m := sr.conn.commitPoint
 		// A served XREAD and a PFCOUNT that caches its result report a write, but are safe to retry.
 		m.Wrote = m.Wrote && !cmd.Meta().Flags.Has(command.ReadOnly) || sr.published || publishes(cmd)
 		sr.dependOn(sr.fork, m)
@@ -71,12 +71,12 @@ func (sr *shardRouter) end(cmd *command.Named) {
 	sr.addressed = noShard
 	sr.parkedArgs = nil
 	sr.visited = nil
-	sr.c.routing.catalog = nil
+	sr.conn.routing.catalog = nil
 }
 
 // dependOn records that the reply of the command that has just ended must not be sent until f has confirmed m.
 func (sr *shardRouter) dependOn(f *fork, m engine.CommitPoint) {
-	c := sr.c
+	c := sr.conn
 	p := &sr.pending
 	i := slices.IndexFunc(p.commits, func(fc forkCommit) bool { return fc.fork == f })
 	if i < 0 {
@@ -99,15 +99,15 @@ func (sr *shardRouter) awaitCommit() {
 	if !sr.confirmAll(p.commits) {
 		sr.replaceUnconfirmed()
 	}
-	if sr.c.tracking.on && slices.ContainsFunc(p.commits, func(fc forkCommit) bool { return fc.fork.eng.Closed() }) {
-		sr.c.invalidate(sr.c.tracking.target, nil, true, false) // the fork's last invalidation may have preceded a read
+	if sr.conn.tracking.on && slices.ContainsFunc(p.commits, func(fc forkCommit) bool { return fc.fork.eng.Closed() }) {
+		sr.conn.invalidate(sr.conn.tracking.target, nil, true, false) // the fork's last invalidation may have preceded a read
 	}
 	p.reset()
 }
 
 // confirmAll waits for one or more commits concurrently, and reports whether all of them succeeded.
 func (sr *shardRouter) confirmAll(commits []forkCommit) bool {
-	c := sr.c
+	c := sr.conn
 	c.sock.HandOver()
 	if len(commits) == 1 {
 		commits[0].await(c.srv.ctx)
@@ -127,7 +127,7 @@ func (fc *forkCommit) await(ctx context.Context) {
 
 // replaceUnconfirmed replaces each buffered reply that depends on a failed commit with an error.
 func (sr *shardRouter) replaceUnconfirmed() {
-	c := sr.c
+	c := sr.conn
 	var out wire.Writer
 	copied := 0
 	for rest := sr.pending.replies; len(rest) > 0; {

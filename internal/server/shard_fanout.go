@@ -26,7 +26,7 @@ func (sr *shardRouter) runOnNode(cmd *command.Named, argv [][]byte) error {
 		for _, f := range r.led {
 			sr.visited = append(sr.visited, forkCommit{fork: f})
 		}
-		sr.c.routing.catalog = unionCatalog(r.led)
+		sr.conn.routing.catalog = unionCatalog(r.led)
 		return sr.runRouted(cmd, argv)
 	}
 	return sr.runOnForks(r.led, cmd, argv)
@@ -55,7 +55,7 @@ func (sr *shardRouter) runOnForks(forks []*fork, cmd *command.Named, argv [][]by
 	case len(replies) == 0:
 		return moved
 	}
-	combineReplies(&sr.c.out, cmd.Meta().Name, replies)
+	combineReplies(&sr.conn.out, cmd.Meta().Name, replies)
 	return nil
 }
 
@@ -77,7 +77,7 @@ func (sr *shardRouter) partialFailure(err error) error {
 
 // visit runs a command on one shard, and returns the reply instead of leaving it in the output.
 func (sr *shardRouter) visit(shard int, cmd *command.Named, argv [][]byte) (reply []byte, err error) {
-	c := sr.c
+	c := sr.conn
 	if err = sr.enterShard(shard); err == nil {
 		err = c.mayStart(cmd)
 	}
@@ -93,7 +93,7 @@ func (sr *shardRouter) visit(shard int, cmd *command.Named, argv [][]byte) (repl
 
 // takeReply removes the reply of the running command, whose result is err, from the output and returns it.
 func (sr *shardRouter) takeReply(err error) ([]byte, error) {
-	c := sr.c
+	c := sr.conn
 	if c.out.Overflowed() {
 		err = c.errReplySize()
 	}

@@ -26,7 +26,7 @@ var errForward = arg.Error{Code: "TRYAGAIN", Text: "The replica cannot reach the
 // canForward reports whether cmd is a read that has the same result on a peer connection. Such a connection does not
 // track keys for the client, and does not restrict the commands that a script calls.
 func (sr *shardRouter) canForward(cmd *command.Named) bool {
-	c := sr.c
+	c := sr.conn
 	flags := cmd.Meta().Flags
 	if !c.readsReplica || !flags.Has(command.ReadOnly) || c.tracking.on || c.srv.dial == nil {
 		return false
@@ -36,38 +36,38 @@ func (sr *shardRouter) canForward(cmd *command.Named) bool {
 
 // forward runs a read on the leader of a shard, and writes its reply.
 func (sr *shardRouter) forward(shard int, cmd *command.Named, argv [][]byte) error {
-	c := sr.c
+	conn := sr.conn
 	r := sr.shards.routes()
-	if c.restricted() {
-		if err := c.checkSortPatterns(cmd, argv); err != nil {
+	if conn.restricted() {
+		if err := conn.checkSortPatterns(cmd, argv); err != nil {
 			return err
 		}
 	}
 	if r.copyOf(shard) == nil {
 		return sr.retryError(shard)
 	}
-	u := sr.upstreamTo(upstreamOptions{r.Nodes[r.primary], c.out.Proto, c.noTouch})
+	u := sr.upstreamTo(upstreamOptions{r.Nodes[r.primary], conn.out.Proto, conn.noTouch})
 	request := encodeRequest(cmd, argv)
-	limit := c.maxOutputSize()
+	limit := conn.maxOutputSize()
 	done := make(chan struct{})
 	var reply []byte
 	failure := error(errForward)
-	go c.srv.eng.Contained("forwarding a read", func() {
+	go conn.srv.eng.Contained("forwarding a read", func() {
 		defer close(done)
-		reply, failure = u.roundTrip(c.srv.dial, request, limit)
+		reply, failure = u.roundTrip(conn.srv.dial, request, limit)
 	})()
 	switch answered, err := sr.awaitForwarded(cmd, done); {
 	case !answered:
 		return err
 	case failure != nil:
 		sr.closeUpstream()
-		return orElse(errors.Is(failure, errReplyTooLarge), c.errReplySize(), error(errForward))
+		return orElse(errors.Is(failure, errReplyTooLarge), conn.errReplySize(), error(errForward))
 	case reply[0] == '-':
 		code, text, _ := strings.Cut(string(reply[1:len(reply)-2]), " ")
 		return arg.Error{Code: code, Text: text}
 	}
-	if c.out.Reserve(len(reply)) {
-		c.out.Raw(reply)
+	if conn.out.Reserve(len(reply)) {
+		conn.out.Raw(reply)
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (sr *shardRouter) forward(shard int, cmd *command.Named, argv [][]byte) err
 // awaitForwarded waits until done is closed. If the client is unblocked or disconnects first, it cancels the read,
 // and reports false with the command's result.
 func (sr *shardRouter) awaitForwarded(cmd *command.Named, done <-chan struct{}) (answered bool, err error) {
-	c := sr.c
+	c := sr.conn
 	c.sock.HandOver()
 	if !cmd.Meta().Flags.Has(command.Blocking) {
 		<-done
@@ -129,9 +129,9 @@ func (sr *shardRouter) upstreamTo(o upstreamOptions) *upstream {
 	}
 	sr.closeUpstream()
 	u := &upstream{upstreamOptions: o}
-	u.ctx, u.cancel = context.WithCancel(sr.c.srv.ctx)
+	u.ctx, u.cancel = context.WithCancel(sr.conn.srv.ctx)
 	sr.upstream = u
-	sr.shards.spawn(func() { u.watch(sr.shards, sr.c.killedCh) })
+	sr.shards.spawn(func() { u.watch(sr.shards, sr.conn.killedCh) })
 	return u
 }
 

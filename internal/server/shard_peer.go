@@ -54,10 +54,10 @@ func (sr *shardRouter) findAddressed(line [][]byte) (cmd *command.Named, argv, r
 	switch {
 	case !ok || n < 0 || n >= int64(len(sr.shards.routes().Shards)):
 		return nil, line, nil, arg.Errf("shard index is out of range")
-	case sr.c.multi != nil:
+	case sr.conn.multi != nil:
 		return nil, line, nil, errNoMulti
 	}
 	sr.addressed = int(n)
-	cmd, rest, err = sr.c.find(line[2:])
+	cmd, rest, err = sr.conn.find(line[2:])
 	return cmd, line[2:], rest, err
 }

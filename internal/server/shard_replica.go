@@ -64,7 +64,7 @@ func (sr *shardRouter) awaitRole() (*routes, error) {
 // routeToReplica reports whether the node serves a command on a shard as a replica, and if so sets sr.replicated.
 // Transactions and the commands of peers always run on the leader.
 func (sr *shardRouter) routeToReplica(cmd *command.Named, shard int) bool {
-	if sr.c.trusted || sr.c.multi != nil {
+	if sr.conn.trusted || sr.conn.multi != nil {
 		return false
 	}
 	if cmd.Scope.CoversShards() || cmd.Scope == command.ScopeChannels || sr.canForward(cmd) {
@@ -75,11 +75,11 @@ func (sr *shardRouter) routeToReplica(cmd *command.Named, shard int) bool {
 
 // runOnReplica runs a command that covers the node on the copies of the primary's shards.
 func (sr *shardRouter) runOnReplica(r *routes, cmd *command.Named, argv [][]byte) error {
-	c := sr.c
+	conn := sr.conn
 	flags := cmd.Meta().Flags
 	moved := r.moved(r.covered[0].shard, noSlot)
 	switch {
-	case c.trusted:
+	case conn.trusted:
 		return moved
 	case flags.Has(command.DeletesKeys):
 		return engine.ErrReplica
@@ -87,7 +87,7 @@ func (sr *shardRouter) runOnReplica(r *routes, cmd *command.Named, argv [][]byte
 		return moved
 	case cmd.Scope == command.ScopeLibraries:
 		partial := slices.ContainsFunc(r.engines, (*engine.Engine).Partial)
-		c.routing.catalog = unionCatalog(r.covered)
+		conn.routing.catalog = unionCatalog(r.covered)
 		if partial || slices.ContainsFunc(r.engines, (*engine.Engine).Partial) {
 			return moved
 		}
@@ -100,14 +100,14 @@ func (sr *shardRouter) runOnReplica(r *routes, cmd *command.Named, argv [][]byte
 			return err
 		}
 	}
-	combineReplies(&c.out, cmd.Meta().Name, replies)
+	combineReplies(&conn.out, cmd.Meta().Name, replies)
 	return nil
 }
 
 // readCopy runs a read-only command on the copy f. It redirects the client if the copy lacks the shard's data.
 func (sr *shardRouter) readCopy(f *fork, cmd *command.Named, argv [][]byte) error {
 	usable := func() bool { return !f.eng.Partial() && !f.eng.Closed() && sr.shards.routes().copyOf(f.shard) == f }
-	c := sr.c
+	c := sr.conn
 	if usable() {
 		sr.enterFork(f)
 		err := c.run(cmd, argv, argv[cmd.Meta().NameLen():])
@@ -122,7 +122,7 @@ func (sr *shardRouter) readCopy(f *fork, cmd *command.Named, argv [][]byte) erro
 
 // retryError returns an error that makes the client repeat the running command on the leader of a shard.
 func (sr *shardRouter) retryError(shard int) error {
-	if err := sr.shards.routes().moved(shard, sr.c.routing.slot); err != nil {
+	if err := sr.shards.routes().moved(shard, sr.conn.routing.slot); err != nil {
 		return err
 	}
 	return errLeaderChanged

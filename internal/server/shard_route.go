@@ -17,7 +17,7 @@ const noShard = -1
 
 // A shardRouter is the router of a client of a sharded server.
 type shardRouter struct {
-	c      *conn
+	conn   *conn
 	shards *shards
 
 	// The state of the running command.
@@ -38,7 +38,7 @@ type shardRouter struct {
 }
 
 func (s *shards) newRouter(c *conn) router {
-	sr := &shardRouter{c: c, shards: s, addressed: noShard}
+	sr := &shardRouter{conn: c, shards: s, addressed: noShard}
 	c.calls.wrap = sr.wrapScan
 	return sr
 }
@@ -49,13 +49,13 @@ func (*shardRouter) pin(*command.Named, [][]byte) error { return nil }
 func (sr *shardRouter) notify(e connEvent) {
 	switch e {
 	case eventBlocking:
-		if p := sr.c.blocking.parked.Load(); p != nil {
+		if p := sr.conn.blocking.parked.Load(); p != nil {
 			sr.parkedArgs = p.argv
 		}
 	case eventWatching:
 		if !slices.Contains(sr.watched, sr.fork) {
 			sr.watched = append(sr.watched, sr.fork)
-			sr.c.watches.add(sr.fork.eng)
+			sr.conn.watches.add(sr.fork.eng)
 		}
 	case eventUnwatched:
 		sr.watched = nil
@@ -106,7 +106,7 @@ func (sr *shardRouter) addKeySlots(k *keySlots, cmd *command.Named, argv [][]byt
 			k.add(argv[i])
 		}
 	default:
-		_ = sr.c.calls.get(cmd).Decode(w, argv[cmd.Meta().NameLen():], 0) // an error is reported when the command runs
+		_ = sr.conn.calls.get(cmd).Decode(w, argv[cmd.Meta().NameLen():], 0) // an error is reported when the command runs
 		for _, key := range w.Keys {
 			k.add(key.B)
 		}
@@ -115,7 +115,7 @@ func (sr *shardRouter) addKeySlots(k *keySlots, cmd *command.Named, argv [][]byt
 
 // route chooses the engine for a command, or returns a redirection or another error.
 func (sr *shardRouter) route(cmd *command.Named, argv [][]byte) error {
-	c := sr.c
+	c := sr.conn
 	s := sr.shards
 	flags := cmd.Meta().Flags
 	if err := s.refusal(cmd, argv[1:]); err != nil {
@@ -153,13 +153,13 @@ func (sr *shardRouter) chooseShard(cmd *command.Named, argv [][]byte) (int, erro
 	r := sr.shards.routes()
 	scope := cmd.Scope
 	keys := keySlots{slot: noSlot, shards: len(r.Shards)}
-	exec := sr.c.multi != nil && cmd.Meta().Flags.Has(command.RunsQueue)
+	exec := sr.conn.multi != nil && cmd.Meta().Flags.Has(command.RunsQueue)
 	if exec {
 		scope = sr.addQueuedSlots(&keys)
 	} else if scope != command.ScopeLocal {
 		sr.addKeySlots(&keys, cmd, argv)
 	}
-	sr.c.routing.slot = keys.slot
+	sr.conn.routing.slot = keys.slot
 	switch addressed := sr.addressed; {
 	case keys.mixed:
 		return noShard, errCrossSlot
@@ -180,7 +180,7 @@ func (sr *shardRouter) chooseShard(cmd *command.Named, argv [][]byte) (int, erro
 // addQueuedSlots adds the keys of the queued commands to k, and returns the scope of their transaction.
 func (sr *shardRouter) addQueuedSlots(k *keySlots) command.Scope {
 	all := command.ScopeLocal
-	for _, q := range sr.c.multi.queue {
+	for _, q := range sr.conn.multi.queue {
 		sr.addKeySlots(k, q.cmd, q.argv)
 		if one := q.cmd.Scope; one.UsesData() && all != command.ScopeKeys {
 			all = orElse(one == command.ScopeScript, command.ScopeScript, command.ScopeKeys)
@@ -242,7 +242,7 @@ func (sr *shardRouter) enterShard(shard int) error {
 }
 
 func (sr *shardRouter) enterFork(f *fork) {
-	c := sr.c
+	c := sr.conn
 	sr.fork = f
 	c.eng = f.eng
 	c.script.Shard = f.registry
@@ -254,7 +254,7 @@ func (sr *shardRouter) enterFork(f *fork) {
 
 // leaveFork makes the client use the front again.
 func (sr *shardRouter) leaveFork() {
-	c := sr.c
+	c := sr.conn
 	if sr.fork != nil {
 		sr.fork = nil
 		c.eng = c.srv.eng
@@ -273,7 +273,7 @@ func (sr *shardRouter) awaitLeader(shard int, ended *fork) (*fork, error) {
 		if f := r.forks[shard]; f != nil && f != ended && !f.eng.Closed() {
 			return f, nil
 		}
-		if err := r.moved(shard, sr.c.routing.slot); err != nil {
+		if err := r.moved(shard, sr.conn.routing.slot); err != nil {
 			return nil, err
 		}
 		if down := r.Shards[shard].Down; down != "" {
@@ -292,7 +292,7 @@ func errNoLeader(shard int, reason string) error {
 // awaitView sends the earlier replies, and waits until r is replaced or the shard's deadline passes. It does not read
 // from the connection, so the command's arguments stay valid.
 func (sr *shardRouter) awaitView(r *routes, shard int) error {
-	c := sr.c
+	c := sr.conn
 	left := time.Until(r.deadlines[shard]())
 	if left <= 0 {
 		return errNoLeader(shard, "none was elected in time")
@@ -320,7 +320,7 @@ func (sr *shardRouter) readmit(cmd *command.Named) error {
 	if err := sr.enterShard(sr.fork.shard); err != nil {
 		return err
 	}
-	return sr.c.mayStart(cmd)
+	return sr.conn.mayStart(cmd)
 }
 
 func (sr *shardRouter) run(cmd *command.Named, argv, _ [][]byte) (err error) {
@@ -335,7 +335,7 @@ func (sr *shardRouter) run(cmd *command.Named, argv, _ [][]byte) (err error) {
 		err = sr.runRouted(cmd, argv)
 	}
 	if err == errDisconnected {
-		sr.c.closeSilently()
+		sr.conn.closeSilently()
 		return nil
 	}
 	return err
@@ -343,7 +343,7 @@ func (sr *shardRouter) run(cmd *command.Named, argv, _ [][]byte) (err error) {
 
 // runRouted runs a command on the chosen engine, and routes it again if that is a fork that has ended.
 func (sr *shardRouter) runRouted(cmd *command.Named, argv [][]byte) error {
-	c := sr.c
+	c := sr.conn
 	for {
 		var err error
 		if c.multi != nil && !c.aborted && cmd.Meta().Flags.Has(command.RunsQueue) && sr.watchesOtherForks() {

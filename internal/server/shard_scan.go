@@ -88,7 +88,7 @@ func (s *scanCall) next(inner uint64) uint64 {
 	shard := f.shard
 	if inner == 0 {
 		shard = r.nextShard(shard + 1)
-		if shard == noShard || s.at != 0 || sr.c.tx != nil || sr.addressed != noShard {
+		if shard == noShard || s.at != 0 || sr.conn.tx != nil || sr.addressed != noShard {
 			return 0
 		}
 	}

@@ -64,15 +64,15 @@ func (f *fork) track(c *conn) {
 // trackForks applies a change of the client's tracking options to the forks.
 func (sr *shardRouter) trackForks() {
 	for _, f := range sr.shards.routes().led {
-		if sr.c.tracking.bcast || f.lookupTracker(sr.c) != nil {
-			f.track(sr.c)
+		if sr.conn.tracking.bcast || f.lookupTracker(sr.conn) != nil {
+			f.track(sr.conn)
 		}
 	}
 }
 
 // untrackForks removes the trackers of a client that is disconnecting.
 func (sr *shardRouter) untrackForks() {
-	c := sr.c
+	c := sr.conn
 	if c.tracker == nil {
 		return
 	}

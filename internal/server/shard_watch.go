@@ -12,13 +12,13 @@ import (
 // its own. Only one such transaction runs at a time, so they cannot deadlock.
 func (sr *shardRouter) execAcrossForks(exec *command.Named, argv [][]byte) error {
 	if !sr.confirmWatches() {
-		sr.c.endMulti()
-		sr.c.out.NullArray()
+		sr.conn.endMulti()
+		sr.conn.out.NullArray()
 		return nil
 	}
 	sr.shards.crossFork.Lock()
 	defer sr.shards.crossFork.Unlock()
-	return sr.c.run(exec, argv, nil)
+	return sr.conn.run(exec, argv, nil)
 }
 
 // confirmWatches reports whether the other forks on which the client watches keys still lead their shards.

@@ -72,7 +72,7 @@ func (m *Mem) syncFailed() {
 
 // syncFailed simulates a failed sync of the file.
 func (f *memFile) syncFailed() {
-	f.m.mu.Lock()
-	defer f.m.mu.Unlock()
+	f.mem.mu.Lock()
+	defer f.mem.mu.Unlock()
 	f.node.syncFailed()
 }

@@ -142,16 +142,16 @@ func markSyncFailed(of any) {
 
 // faultyLock is a lock returned by Faults.Lock.
 type faultyLock struct {
-	d    *Faults
-	l    io.Closer
-	name string
+	faults *Faults
+	lock   io.Closer
+	name   string
 }
 
 // Close releases the lock even if a fault is injected.
 func (l *faultyLock) Close() error {
-	if err := l.d.check(OpUnlock, l.name, 0); err != nil {
-		_ = l.l.Close()
+	if err := l.faults.check(OpUnlock, l.name, 0); err != nil {
+		_ = l.lock.Close()
 		return err
 	}
-	return l.l.Close()
+	return l.lock.Close()
 }

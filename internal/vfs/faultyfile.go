@@ -4,35 +4,35 @@ import "errors"
 
 // faultyFile is a file opened through Faults.
 type faultyFile struct {
-	d    *Faults
-	f    File
-	name string // name at the time of opening
+	faults *Faults
+	file   File
+	name   string // name at the time of opening
 }
 
 func (f *faultyFile) Read(b []byte) (int, error) {
-	if err := f.d.check(OpRead, f.name, len(b)); err != nil {
+	if err := f.faults.check(OpRead, f.name, len(b)); err != nil {
 		return 0, err
 	}
-	return f.f.Read(b)
+	return f.file.Read(b)
 }
 
 func (f *faultyFile) ReadAt(b []byte, at int64) (int, error) {
-	if err := f.d.check(OpReadAt, f.name, len(b)); err != nil {
+	if err := f.faults.check(OpReadAt, f.name, len(b)); err != nil {
 		return 0, err
 	}
-	return f.f.ReadAt(b, at)
+	return f.file.ReadAt(b, at)
 }
 
 func (f *faultyFile) Write(b []byte) (int, error) {
-	err := f.d.check(OpWrite, f.name, len(b))
+	err := f.faults.check(OpWrite, f.name, len(b))
 	if err == nil {
-		return f.f.Write(b)
+		return f.file.Write(b)
 	}
 	var short *ShortError
 	if !errors.As(err, &short) {
 		return 0, err
 	}
-	n, more := f.f.Write(b[:min(short.Bytes, len(b))])
+	n, more := f.file.Write(b[:min(short.Bytes, len(b))])
 	if more != nil {
 		return n, more
 	}
@@ -40,32 +40,32 @@ func (f *faultyFile) Write(b []byte) (int, error) {
 }
 
 func (f *faultyFile) Size() (int64, error) {
-	if err := f.d.check(OpSize, f.name, 0); err != nil {
+	if err := f.faults.check(OpSize, f.name, 0); err != nil {
 		return 0, err
 	}
-	return f.f.Size()
+	return f.file.Size()
 }
 
 func (f *faultyFile) Truncate(size int64) error {
-	if err := f.d.check(OpTruncate, f.name, 0); err != nil {
+	if err := f.faults.check(OpTruncate, f.name, 0); err != nil {
 		return err
 	}
-	return f.f.Truncate(size)
+	return f.file.Truncate(size)
 }
 
 func (f *faultyFile) Sync() error {
-	if err := f.d.check(OpSync, f.name, 0); err != nil {
-		markSyncFailed(f.f)
+	if err := f.faults.check(OpSync, f.name, 0); err != nil {
+		markSyncFailed(f.file)
 		return err
 	}
-	return f.f.Sync()
+	return f.file.Sync()
 }
 
 // Close closes the file even if a fault is injected, as operating systems do.
 func (f *faultyFile) Close() error {
-	if err := f.d.check(OpClose, f.name, 0); err != nil {
-		_ = f.f.Close()
+	if err := f.faults.check(OpClose, f.name, 0); err != nil {
+		_ = f.file.Close()
 		return err
 	}
-	return f.f.Close()
+	return f.file.Close()
 }

@@ -40,15 +40,15 @@ func isWritable(path string) bool {
 }
 
 // flocked is a file locked with flock.
-type flocked struct{ f *os.File }
+type flocked struct{ file *os.File }
 
-func (l *flocked) Stat() (fs.FileInfo, error) { return l.f.Stat() }
+func (l *flocked) Stat() (fs.FileInfo, error) { return l.file.Stat() }
 
 // Close unlocks the file and then closes it. The explicit unlock is needed because a forked child shares the
 // descriptor, and thus the lock, until it calls exec.
 func (l *flocked) Close() error {
-	err := flock(l.f, syscall.LOCK_UN)
-	return errors.Join(l.f.Close(), err)
+	err := flock(l.file, syscall.LOCK_UN)
+	return errors.Join(l.file.Close(), err)
 }
 
 // flock calls flock(2), retrying on EINTR.

@@ -70,7 +70,7 @@ func (m *Mem) Create(name string) (File, error) {
 	if m.files[name] != nil {
 		return nil, pathError("create", name, fs.ErrExist)
 	}
-	return &memFile{m: m, node: m.create(name), name: name}, nil
+	return &memFile{mem: m, node: m.create(name), name: name}, nil
 }
 
 func (m *Mem) create(name string) *node {
@@ -92,7 +92,7 @@ func (m *Mem) Open(name string) (File, error) {
 		return nil, err
 	}
 	defer m.mu.Unlock()
-	return &memFile{m: m, node: n, name: name}, nil
+	return &memFile{mem: m, node: n, name: name}, nil
 }
 
 // Remove implements FS.
@@ -174,7 +174,7 @@ func (m *Mem) Lock(name string) (io.Closer, error) {
 		return nil, pathError("lock", name, ErrLocked)
 	}
 	m.locks[name] = true
-	return &memLock{m: m, name: name}, nil
+	return &memLock{mem: m, name: name}, nil
 }
 
 // available returns how many of the given bytes fit on the simulated disk, and syscall.ENOSPC if not all do.
@@ -200,21 +200,21 @@ func (m *Mem) unused() int64 {
 
 // memLock is a lock returned by Mem.Lock.
 type memLock struct {
-	m      *Mem
+	mem    *Mem
 	name   string
 	closed bool
 }
 
 // Close releases the lock.
 func (l *memLock) Close() error {
-	if err := l.m.begin("unlock", l.name); err != nil {
+	if err := l.mem.begin("unlock", l.name); err != nil {
 		return err
 	}
-	defer l.m.mu.Unlock()
+	defer l.mem.mu.Unlock()
 	if l.closed {
 		return pathError("unlock", l.name, fs.ErrClosed)
 	}
 	l.closed = true
-	delete(l.m.locks, l.name)
+	delete(l.mem.locks, l.name)
 	return nil
 }

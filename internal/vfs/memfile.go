@@ -7,7 +7,7 @@ import (
 
 // memFile is an open file of a Mem. It is guarded by the Mem's mutex.
 type memFile struct {
-	m      *Mem
+	mem    *Mem
 	node   *node
 	name   string // name at the time of opening
 	read   int64
@@ -17,11 +17,11 @@ type memFile struct {
 // begin locks the Mem for the operation op. If the Mem has crashed or f is closed, it returns an error without
 // holding the lock.
 func (f *memFile) begin(op string) error {
-	if err := f.m.begin(op, f.name); err != nil {
+	if err := f.mem.begin(op, f.name); err != nil {
 		return err
 	}
 	if f.closed {
-		f.m.mu.Unlock()
+		f.mem.mu.Unlock()
 		return pathError(op, f.name, fs.ErrClosed)
 	}
 	return nil
@@ -31,7 +31,7 @@ func (f *memFile) Read(b []byte) (int, error) {
 	if err := f.begin("read"); err != nil {
 		return 0, err
 	}
-	defer f.m.mu.Unlock()
+	defer f.mem.mu.Unlock()
 	if len(b) == 0 {
 		return 0, nil
 	}
@@ -47,7 +47,7 @@ func (f *memFile) ReadAt(b []byte, at int64) (int, error) {
 	if err := f.begin("read"); err != nil {
 		return 0, err
 	}
-	defer f.m.mu.Unlock()
+	defer f.mem.mu.Unlock()
 	if at < 0 {
 		return 0, pathError("read", f.name, fs.ErrInvalid)
 	}
@@ -62,8 +62,8 @@ func (f *memFile) Write(b []byte) (int, error) {
 	if err := f.begin("write"); err != nil {
 		return 0, err
 	}
-	defer f.m.mu.Unlock()
-	n, err := f.m.available(len(b))
+	defer f.mem.mu.Unlock()
+	n, err := f.mem.available(len(b))
 	f.node.data = append(f.node.data, b[:n]...)
 	if err != nil {
 		return n, pathError("write", f.name, err)
@@ -75,7 +75,7 @@ func (f *memFile) Size() (int64, error) {
 	if err := f.begin("size"); err != nil {
 		return 0, err
 	}
-	defer f.m.mu.Unlock()
+	defer f.mem.mu.Unlock()
 	return int64(len(f.node.data)), nil
 }
 
@@ -83,7 +83,7 @@ func (f *memFile) Truncate(size int64) error {
 	if err := f.begin("truncate"); err != nil {
 		return err
 	}
-	defer f.m.mu.Unlock()
+	defer f.mem.mu.Unlock()
 	if size < 0 || size > int64(len(f.node.data)) {
 		return pathError("truncate", f.name, fs.ErrInvalid)
 	}
@@ -95,7 +95,7 @@ func (f *memFile) Sync() error {
 	if err := f.begin("sync"); err != nil {
 		return err
 	}
-	defer f.m.mu.Unlock()
+	defer f.mem.mu.Unlock()
 	f.node.sync()
 	return nil
 }
@@ -104,7 +104,7 @@ func (f *memFile) Close() error {
 	if err := f.begin("close"); err != nil {
 		return err
 	}
-	defer f.m.mu.Unlock()
+	defer f.mem.mu.Unlock()
 	f.closed = true
 	return nil
 }

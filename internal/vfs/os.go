@@ -94,7 +94,7 @@ func (d *osFS) Create(name string) (File, error) {
 		return nil, err
 	}
 	l.untrack(name) // an earlier file of that name, which another program removed
-	return &osFile{f: f, tracked: l.track(name, f)}, nil
+	return &osFile{file: f, tracked: l.track(name, f)}, nil
 }
 
 // create creates the named file, which must not exist.
@@ -127,7 +127,7 @@ func (d *osFS) Open(name string) (File, error) {
 			return nil, readOnly
 		}
 	}
-	return &osFile{f: f, readOnly: readOnly, tracked: l.track(name, f)}, nil
+	return &osFile{file: f, readOnly: readOnly, tracked: l.track(name, f)}, nil
 }
 
 // openToRead opens the named file read-only. Unlike an os.Root, it follows a symbolic link out of the directory.

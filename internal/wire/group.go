@@ -31,7 +31,7 @@ func (r *Reader) fromGroup() [][]byte {
 	r.poison()
 	r.at++
 	r.start = r.r
-	r.r = r.spans[i].n
+	r.r = r.spans[i].length
 	return r.InGroup(i)
 }
 

@@ -64,7 +64,7 @@ type Reader struct {
 }
 
 // span is the location of an argument in buf, relative to the start of the command.
-type span struct{ at, n int }
+type span struct{ at, length int }
 
 // NewReader returns a Reader that reads commands from src.
 func NewReader(src io.Reader) *Reader { return &Reader{src: src} }
@@ -287,7 +287,7 @@ func (r *Reader) multibulk() error {
 	}
 	for _, s := range r.spans {
 		at := r.start + s.at
-		r.args = append(r.args, r.buf[at:at+s.n:at+s.n])
+		r.args = append(r.args, r.buf[at:at+s.length:at+s.length])
 	}
 	return nil
 }
@@ -325,7 +325,7 @@ func (r *Reader) isRestore() bool {
 		return false
 	}
 	at := r.start + r.spans[0].at
-	name := r.buf[at : at+r.spans[0].n]
+	name := r.buf[at : at+r.spans[0].length]
 	return bytes.EqualFold(name, []byte("restore")) || bytes.EqualFold(name, []byte("restore-asking"))
 }
 

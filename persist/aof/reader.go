@@ -20,7 +20,7 @@ import (
 //	if p := r.Preamble(); p != nil { ... p.Next() ... }    until io.EOF
 //	for { commands, err := r.Next() ... }                  until io.EOF
 type Reader struct {
-	o     Options
+	opts  Options
 	files []file // remaining files; files[0] is the current one
 
 	exact    bool // be as strict as Redis; see Check
@@ -40,7 +40,7 @@ const headSize = 9
 // begin returns a Reader for files, and detects whether the first file has an RDB preamble. On error, it closes the
 // files.
 func begin(files []file, o Options) (*Reader, error) {
-	r := &Reader{o: o, files: files}
+	r := &Reader{opts: o, files: files}
 	if len(files) == 0 {
 		r.err = io.EOF
 		return r, nil
@@ -49,7 +49,7 @@ func begin(files []file, o Options) (*Reader, error) {
 	var err error
 	switch head, _ := r.in.in.Peek(headSize); {
 	case rdb.Begins(head):
-		r.preamble, err = rdb.NewReader(r.in.in, rdb.Options{Name: r.name(), Follows: true, Skip: r.o.Skip})
+		r.preamble, err = rdb.NewReader(r.in.in, rdb.Options{Name: r.name(), Follows: true, Skip: r.opts.Skip})
 	case len(head) > 0 && head[0] != '*' && filetype.Detect(head) != "":
 		err = r.corrupt(0, "not an append-only file"+filetype.Hint(head))
 	}
@@ -265,7 +265,7 @@ func (r *Reader) parseAnnotation(line []byte) error {
 
 // setTime records the Unix time of the commands that follow. It returns errLater if that is after Options.Until.
 func (r *Reader) setTime(seconds int64) error {
-	if !r.o.Until.IsZero() && seconds > r.o.Until.Unix() {
+	if !r.opts.Until.IsZero() && seconds > r.opts.Until.Unix() {
 		return errLater
 	}
 	r.report.Time = time.Unix(seconds, 0)
@@ -292,7 +292,7 @@ func (r *Reader) torn(description string) error {
 	switch {
 	case len(r.files) > 1:
 		return r.corrupt(at, description+" at the end of a file that is not the last")
-	case r.o.Strict:
+	case r.opts.Strict:
 		return r.corrupt(at, description+" at the end of the file")
 	}
 	size, err := r.files[0].Size()

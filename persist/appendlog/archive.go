@@ -55,7 +55,7 @@ func (a *archiver) forget(n fileName) {
 
 // has reports whether segment n is archived or no archive is configured, so that n may be deleted. The caller must
 // hold log.mu.
-func (a *archiver) has(n fileName) bool { return a.log.o.Archive == nil || a.done[n] }
+func (a *archiver) has(n fileName) bool { return a.log.opts.Archive == nil || a.done[n] }
 
 // wake starts the archiver goroutine if a segment is pending and the goroutine is not running.
 func (a *archiver) wake() {
@@ -111,7 +111,7 @@ func (a *archiver) put(s segment) error {
 	if err != nil {
 		return err
 	}
-	err = a.log.o.Archive.Put(a.ctx, s.String(), io.NewSectionReader(f, 0, s.size))
+	err = a.log.opts.Archive.Put(a.ctx, s.String(), io.NewSectionReader(f, 0, s.size))
 	return errors.Join(err, f.Close())
 }
 
@@ -135,7 +135,7 @@ func (a *archiver) recordResult(s segment, err error) {
 // wait sleeps for the given duration. It returns false if the log is closed first.
 func (a *archiver) wait(pause time.Duration) bool {
 	over := make(chan struct{})
-	stop := a.log.o.AfterFunc(pause, func() { close(over) })
+	stop := a.log.opts.AfterFunc(pause, func() { close(over) })
 	select {
 	case <-over:
 		return true

@@ -94,10 +94,10 @@ func (f statFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
-type memFile struct{ b *bytes.Reader }
+type memFile struct{ reader *bytes.Reader }
 
-func (f memFile) ReadAt(b []byte, at int64) (int, error) { return f.b.ReadAt(b, at) }
-func (f memFile) Size() (int64, error)                   { return f.b.Size(), nil }
+func (f memFile) ReadAt(b []byte, at int64) (int, error) { return f.reader.ReadAt(b, at) }
+func (f memFile) Size() (int64, error)                   { return f.reader.Size(), nil }
 func (f memFile) Close() error                           { return nil }
 
 // readFull fills b from f at offset at. It returns io.ErrUnexpectedEOF if the file is too short.

@@ -11,14 +11,14 @@ import (
 // size. The type of d is internal to Reside, so programs call [os.DirFS] instead.
 func FS(d vfs.FS) fs.FS { return readOnlyFS{d} }
 
-type readOnlyFS struct{ d vfs.FS }
+type readOnlyFS struct{ dir vfs.FS }
 
 // Open opens the named file. Opening the directory "." is an error; use ReadDir to list it.
 func (r readOnlyFS) Open(name string) (fs.File, error) {
 	if name == "." {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrInvalid}
 	}
-	f, err := r.d.Open(name)
+	f, err := r.dir.Open(name)
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +30,7 @@ func (r readOnlyFS) ReadDir(name string) (entries []fs.DirEntry, err error) {
 	if name != "." {
 		return nil, &fs.PathError{Op: "readdir", Path: name, Err: fs.ErrNotExist}
 	}
-	names, err := r.d.List()
+	names, err := r.dir.List()
 	for _, s := range names {
 		entries = append(entries, fs.FileInfoToDirEntry(fileInfo{name: s}))
 	}

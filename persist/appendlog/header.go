@@ -70,33 +70,33 @@ func readHeader(f io.ReaderAt, name fileName) (h header, err error) {
 
 // parseHeader decodes the segment header in b. If it is corrupt, why gives the reason and offset the location. err
 // is non-nil only if the format version is too new.
-func parseHeader(b []byte) (h header, offset int64, why string, err error) {
+func parseHeader(b []byte) (hdr header, offset int64, why string, err error) {
 	switch {
 	case len(b) < prefixSize:
-		return h, int64(len(b)), "segment header is truncated", nil
+		return hdr, int64(len(b)), "segment header is truncated", nil
 	case string(b[:len(magic)]) != magic:
-		return h, 0, "not a log segment", nil
+		return hdr, 0, "not a log segment", nil
 	case binary.LittleEndian.Uint64(b[8:]) != xxhash.Sum64(b[:8]):
-		return h, 0, "format version checksum mismatch", nil
+		return hdr, 0, "format version checksum mismatch", nil
 	}
 	switch v := binary.LittleEndian.Uint16(b[len(magic):]); {
 	case v > version:
-		return h, 0, "", fmt.Errorf("%w: file has version %d, but the newest supported version is %d", persist.ErrVersion, v, version)
+		return hdr, 0, "", fmt.Errorf("%w: file has version %d, but the newest supported version is %d", persist.ErrVersion, v, version)
 	case v < version:
-		return h, int64(len(magic)), fmt.Sprintf("invalid format version %d", v), nil
+		return hdr, int64(len(magic)), fmt.Sprintf("invalid format version %d", v), nil
 	case len(b) < headerSize:
-		return h, int64(len(b)), "segment header is truncated", nil
+		return hdr, int64(len(b)), "segment header is truncated", nil
 	case binary.LittleEndian.Uint64(b[headerSize-8:]) != xxhash.Sum64(b[:headerSize-8]):
-		return h, prefixSize, "header checksum mismatch", nil
+		return hdr, prefixSize, "header checksum mismatch", nil
 	}
-	h = header{
+	hdr = header{
 		history:  hex.EncodeToString(b[16:32]),
 		position: int64(binary.LittleEndian.Uint64(b[32:])),
 		durable:  int64(binary.LittleEndian.Uint64(b[40:])),
 		number:   int64(binary.LittleEndian.Uint64(b[48:])),
 	}
-	if h.position < 0 || h.durable < h.position || h.number < 0 {
-		return h, prefixSize, "header has invalid positions", nil
+	if hdr.position < 0 || hdr.durable < hdr.position || hdr.number < 0 {
+		return hdr, prefixSize, "header has invalid positions", nil
 	}
-	return h, 0, "", nil
+	return hdr, 0, "", nil
 }

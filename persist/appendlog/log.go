@@ -15,7 +15,7 @@ import (
 // Log implements persist.Log with segment files in a directory. Only one Log may use a directory at a time.
 type Log struct {
 	fs   vfs.FS
-	o    Options
+	opts Options
 	size atomic.Int64
 
 	mu       sync.Mutex // guards segments, which the archiver also reads
@@ -53,7 +53,7 @@ type position struct {
 // Open returns the log stored in the directory d. It does no I/O. The type of d is internal to Reside: a program
 // gets a log by opening a store with a directory, and reads its files with [Verify], [Dump] and [ReplayRange].
 func Open(d vfs.FS, o Options) *Log {
-	l := &Log{fs: d, o: o.withDefaults()}
+	l := &Log{fs: d, opts: o.withDefaults()}
 	l.archive.init(l)
 	return l
 }
@@ -185,39 +185,39 @@ func (l *Log) release() {
 	l.active = nil
 }
 
-// begin creates a segment for the records after p and makes it active. contiguous is true if the segment directly
+// begin creates a segment for the records after pos and makes it active. contiguous is true if the segment directly
 // continues the previous one. In that case the tail buffer, the memory-mapped file of recent records, is retained
 // rather than replaced.
-func (l *Log) begin(p position, contiguous bool) error {
-	h := header{history: p.history, position: p.at, durable: p.at, number: l.nextNumber(p.at)}
+func (l *Log) begin(pos position, contiguous bool) error {
+	hdr := header{history: pos.history, position: pos.at, durable: pos.at, number: l.nextNumber(pos.at)}
 	fill := func(*writer) error { return nil }
-	if l.tail != nil && l.tail.position == p {
-		h.position = l.tail.durable
+	if l.tail != nil && l.tail.position == pos {
+		hdr.position = l.tail.durable
 		fill = l.tail.copy
 	}
 	if contiguous {
-		l.tailBuf.setNextSegment(h)
+		l.tailBuf.setNextSegment(hdr)
 	}
-	w, err := makeSegment(l.fs, h, l.memory, fill)
+	w, err := makeSegment(l.fs, hdr, l.memory, fill)
 	if err != nil {
 		return err
 	}
 	if contiguous {
-		l.tailBuf.setActiveSegment(h)
+		l.tailBuf.setActiveSegment(hdr)
 	} else {
-		l.renewTailBuffer(h)
+		l.renewTailBuffer(hdr)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.known.history == p.history { // otherwise the contents of the last segments are unknown
-		l.removeSuperseded(h)
+	if l.known.history == pos.history { // otherwise the contents of the last segments are unknown
+		l.removeSuperseded(hdr)
 	}
 	l.active = w
 	l.tail = nil
 	l.begun = true
-	l.known = p
+	l.known = pos
 	l.used = true
-	l.segments = append(l.segments, segment{h.name(), w.size, false})
+	l.segments = append(l.segments, segment{hdr.name(), w.size, false})
 	l.size.Add(w.size)
 	return nil
 }
@@ -266,7 +266,7 @@ func (l *Log) Append(records []persist.Record) error {
 		return nil
 	}
 	maxSize, err := l.check(records)
-	if err == nil && l.active.size+maxSize > l.o.SegmentSize && l.active.last > l.active.head.position {
+	if err == nil && l.active.size+maxSize > l.opts.SegmentSize && l.active.last > l.active.head.position {
 		err = l.roll()
 	}
 	if err != nil {

@@ -22,7 +22,7 @@ func (l *Log) Replay(ctx context.Context, history string, after int64, apply fun
 		return found, err
 	}
 	chain, err := l.replayChain(history, after)
-	if errors.Is(err, persist.ErrGap) && l.o.Repair {
+	if errors.Is(err, persist.ErrGap) && l.opts.Repair {
 		found.Repaired, err = l.dropAll(after)
 	}
 	if err != nil {
@@ -81,7 +81,7 @@ func (l *Log) replayChain(history string, after int64) ([]link, error) {
 // error.
 func (l *Log) fixEnd(chain []link, end readResult, found *persist.Recovery) (err error) {
 	switch {
-	case end.corruption != nil && !l.o.Repair:
+	case end.corruption != nil && !l.opts.Repair:
 		return end.corruption
 	case end.corruption != nil:
 		found.Repaired, err = l.drop(chain, end)

@@ -202,7 +202,7 @@ func (l *Log) renewTailBuffer(segHeader header) {
 		_ = l.fs.Remove(name) // recovery recognizes and ignores a leftover file
 	}
 	l.tailBufFiles = nil
-	if d, ok := l.fs.(vfs.Mapper); ok && !l.o.NoMappedTail && hasRoom(l.fs, 3*minBlocks*tailBlockSize) {
+	if d, ok := l.fs.(vfs.Mapper); ok && !l.opts.NoMappedTail && hasRoom(l.fs, 3*minBlocks*tailBlockSize) {
 		l.tailBuf, _ = newTailBuffer(d, segHeader)
 		if l.tailBuf != nil {
 			l.tailBufFiles = []string{tailBufferName(segHeader.history)}

@@ -158,7 +158,7 @@ func Dump(ctx context.Context, from fs.FS, name string, onEntry func(Entry) erro
 
 // examine reads the segment l and returns a report on it. It calls onEntry, if not nil, for every record. last is
 // true if l is the final segment, which may end in an incomplete write.
-func examine(ctx context.Context, from files, l link, last bool, onEntry func(Entry) error) (report Report, e readResult, err error) {
+func examine(ctx context.Context, from files, l link, last bool, onEntry func(Entry) error) (report Report, result readResult, err error) {
 	report.Name = l.String()
 	report.History = l.history
 	report.Position = l.position
@@ -166,25 +166,25 @@ func examine(ctx context.Context, from files, l link, last bool, onEntry func(En
 	r, err := openReader(from, l.fileName)
 	if errors.As(err, &report.Damage) {
 		report.Bytes, err = sizeOf(from, report.Name)
-		return report, e, err
+		return report, result, err
 	}
 	if err != nil {
-		return report, e, err
+		return report, result, err
 	}
 	r.limit = l.limit
 	r.wantExtents = true
 	if err = report.read(ctx, r, onEntry); err == nil {
-		e, err = r.conclude(last)
-		report.Last = e.last
-		report.Durable = e.durable
-		report.Torn = e.torn
-		report.Damage = e.corruption
+		result, err = r.conclude(last)
+		report.Last = result.last
+		report.Durable = result.durable
+		report.Torn = result.torn
+		report.Damage = result.corruption
 	}
 	if !last && report.Last == l.limit {
 		report.Durable = report.Last // the next segment begins there
 	}
 	report.Bytes = r.size
-	return report, e, errors.Join(err, r.close())
+	return report, result, errors.Join(err, r.close())
 }
 
 // read adds all records of r to the report and calls onEntry, if not nil, for every record.

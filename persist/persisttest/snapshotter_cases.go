@@ -249,13 +249,13 @@ func streamOf(n int) (pieces [][]byte) {
 
 // owned checks that the caller owns the bytes returned by Next: it overwrites them and verifies that other chunks
 // and the stored snapshot are unaffected.
-func owned(p snapshotFixture) error {
+func owned(fixture snapshotFixture) error {
 	want := contentOf(8000, 2, 10, 1000)
-	s := p.open()
-	if err := p.save(s, want); err != nil {
+	snapshotter := fixture.open()
+	if err := fixture.save(snapshotter, want); err != nil {
 		return err
 	}
-	r, err := s.Open(p.ctx)
+	r, err := snapshotter.Open(fixture.ctx)
 	if err != nil {
 		return fmt.Errorf("Open: %w", err)
 	}
@@ -276,7 +276,7 @@ func owned(p snapshotFixture) error {
 			}
 		}
 	}
-	return errors.Join(r.Close(), p.find(s, want))
+	return errors.Join(r.Close(), fixture.find(snapshotter, want))
 }
 
 func endedEarly(p snapshotFixture) error {
@@ -354,19 +354,19 @@ func orNil(err error) error {
 	return err
 }
 
-func cancelledWhile(p snapshotFixture) error {
+func cancelledWhile(fixture snapshotFixture) error {
 	old := contentOf(8900, 2, 3, 100)
-	s := p.open()
-	if err := p.save(s, old); err != nil {
+	snapshotter := fixture.open()
+	if err := fixture.save(snapshotter, old); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(p.ctx)
+	ctx, cancel := context.WithCancel(fixture.ctx)
 	defer cancel()
-	r, err := s.Open(ctx)
+	r, err := snapshotter.Open(ctx)
 	if err != nil {
 		return fmt.Errorf("Open: %w", err)
 	}
-	w, err := snapshotFixture{ctx, p.open}.begin(s, contentOf(9000, 2, 3, 100))
+	w, err := snapshotFixture{ctx, fixture.open}.begin(snapshotter, contentOf(9000, 2, 3, 100))
 	if err != nil {
 		return errors.Join(err, r.Close())
 	}
@@ -381,5 +381,5 @@ func cancelledWhile(p snapshotFixture) error {
 	if err := w.Commit(); !errors.Is(err, context.Canceled) {
 		return errors.Join(fmt.Errorf("Commit returned %w, want context.Canceled", orNil(err)), r.Close())
 	}
-	return errors.Join(r.Close(), p.find(s, old), p.find(p.open(), old))
+	return errors.Join(r.Close(), fixture.find(snapshotter, old), fixture.find(fixture.open(), old))
 }

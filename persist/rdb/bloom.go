@@ -41,7 +41,7 @@ func (l bloomLayout) begin(v *value) {
 	}
 }
 
-func (l bloomLayout) read(v *value) (h bloom.Header, ok bool) {
+func (l bloomLayout) read(v *value) (header bloom.Header, ok bool) {
 	in := v.in
 	items := in.moduleUint()
 	layers := in.moduleUint()
@@ -50,8 +50,8 @@ func (l bloomLayout) read(v *value) (h bloom.Header, ok bool) {
 	if l.expansion {
 		expansion = in.moduleUint()
 	}
-	h.Options = uint32(options)
-	h.Expansion = uint32(expansion)
+	header.Options = uint32(options)
+	header.Expansion = uint32(expansion)
 	for range layers {
 		capacity := in.moduleUint()
 		rate := in.moduleDouble()
@@ -59,20 +59,20 @@ func (l bloomLayout) read(v *value) (h bloom.Header, ok bool) {
 		perItem := in.moduleDouble()
 		size := in.moduleUint()
 		log2 := in.moduleUint()
-		bits, ok := in.moduleString(uint64(bloom.MaxBytes - h.BitBytes()))
+		bits, ok := in.moduleString(uint64(bloom.MaxBytes - header.BitBytes()))
 		if !ok || size != 8*uint64(len(bits)) || hashes > math.MaxUint32 || log2 > math.MaxUint8 {
-			return h, false
+			return header, false
 		}
 		for page := range slices.Chunk(bits, bloom.PageSize) {
 			v.pages = append(v.pages, bytes.Clone(page))
 		}
-		h.Layers = append(h.Layers, bloom.Layer{Bytes: int64(len(bits)), Items: in.moduleUint(), ErrorRate: rate,
+		header.Layers = append(header.Layers, bloom.Layer{Bytes: int64(len(bits)), Items: in.moduleUint(), ErrorRate: rate,
 			BitsPerItem: perItem, Hashes: uint32(hashes), Capacity: capacity, Log2: uint8(log2)})
-		if !h.Valid() {
-			return h, false
+		if !header.Valid() {
+			return header, false
 		}
 	}
-	return h, h.Valid() && items == uint64(h.Items()) && max(options, expansion) <= math.MaxUint32
+	return header, header.Valid() && items == uint64(header.Items()) && max(options, expansion) <= math.MaxUint32
 }
 
 func (bloomLayout) step(v *value) {
@@ -91,22 +91,22 @@ type bloomWritten struct {
 var errBloomPiece = fmt.Errorf("%w: malformed Bloom filter", ErrInvalid)
 
 func (e *encoder) bloomPiece(parts [][]byte) error {
-	w := &e.key.bloom
+	written := &e.key.bloom
 	piece := parts[0]
-	if w.layers == nil {
+	if written.layers == nil {
 		h, ok := bloom.ParseHeader(piece)
 		if !ok || int64(h.Pieces()) != e.key.left+1 {
 			return errBloomPiece
 		}
-		w.layers = h.Layers
+		written.layers = h.Layers
 		e.moduleUints(uint64(h.Items()), uint64(len(h.Layers)), uint64(h.Options), uint64(h.Expansion))
 		return nil
 	}
-	l := &w.layers[0]
-	if int64(len(piece)) != min(l.Bytes-w.written, bloom.PageSize) {
+	l := &written.layers[0]
+	if int64(len(piece)) != min(l.Bytes-written.written, bloom.PageSize) {
 		return errBloomPiece
 	}
-	if w.written == 0 {
+	if written.written == 0 {
 		e.moduleUints(l.Capacity)
 		e.moduleDouble(l.ErrorRate)
 		e.moduleUints(uint64(l.Hashes))
@@ -115,11 +115,11 @@ func (e *encoder) bloomPiece(parts [][]byte) error {
 		e.buf = appendLength(append(e.buf, moduleString), uint64(l.Bytes))
 	}
 	e.buf = append(e.buf, piece...)
-	w.written += int64(len(piece))
-	if w.written == l.Bytes {
+	written.written += int64(len(piece))
+	if written.written == l.Bytes {
 		e.moduleUints(l.Items)
-		w.layers = w.layers[1:]
-		w.written = 0
+		written.layers = written.layers[1:]
+		written.written = 0
 	}
 	return nil
 }

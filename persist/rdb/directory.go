@@ -24,7 +24,7 @@ const tempPrefix = FileName + ".tmp-"
 // Directory may use a given directory at a time, because it deletes temporary files that it did not create.
 type Directory struct {
 	files *snapio.Files
-	o     Options
+	opts  Options
 
 	// title and last are guarded by the lock on files.
 	title vfs.AtomicName
@@ -44,7 +44,7 @@ func At(path string, o Options) (*Directory, error) {
 // Dir returns a Directory backed by the file system d. It does no I/O. The type of d is internal to Reside, so
 // programs call [At] instead.
 func Dir(d vfs.FS, o Options) *Directory {
-	own := &Directory{o: o, title: vfs.AtomicName{FS: d, Name: FileName}}
+	own := &Directory{opts: o, title: vfs.AtomicName{FS: d, Name: FileName}}
 	own.files = snapio.NewFiles(d, func(name string) bool { return strings.HasPrefix(name, tempPrefix) && !own.title.Needs(name) })
 	return own
 }
@@ -57,7 +57,7 @@ func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist
 			return fmt.Sprintf("%s%d", tempPrefix, d.last)
 		},
 		Begin: func(to io.Writer) (snapio.Stream, *snapio.Sink, error) {
-			w, err := NewWriter(to, about, d.o)
+			w, err := NewWriter(to, about, d.opts)
 			if err != nil {
 				return nil, nil, err
 			}
@@ -87,7 +87,7 @@ func (d *Directory) Open(ctx context.Context) (persist.SnapshotReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := d.o
+	o := d.opts
 	o.Name = FileName
 	var r fileReader
 	r.Reader, err = snapio.Read(ctx, f, func() (_ persist.IntoReader, err error) {

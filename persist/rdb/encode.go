@@ -40,7 +40,7 @@ type keyState struct {
 
 // valueEncoding describes how a value is written.
 type valueEncoding struct {
-	t       valueType
+	typ     valueType
 	version int    // first format version that supports it; 0 for all
 	head    []byte // bytes that precede the element count
 
@@ -54,14 +54,14 @@ type valueEncoding struct {
 // effect that creates the key, and the slice first holds the key's initial elements.
 func (k *keyState) chooseEncoding(form int64, first [][]byte) valueEncoding {
 	if k.typ.chooseEncoding == nil {
-		return valueEncoding{t: k.typ.writes}
+		return valueEncoding{typ: k.typ.writes}
 	}
 	return k.typ.chooseEncoding(k, form, first)
 }
 
 // encoder converts the effects of a chunk to RDB format.
 type encoder struct {
-	o       *Options
+	opts    *Options
 	version int
 	in      effect.Reader
 	buf     []byte
@@ -123,7 +123,7 @@ func (e *encoder) effect(ef *effect.Effect) error {
 // library encodes the function library with the given source. It omits the library if the key filter Options.Keep
 // is set, or if RDB version 9, which has no functions, was requested.
 func (e *encoder) library(source []byte) {
-	if e.o.Keep == nil && e.o.Version != firstVersion {
+	if e.opts.Keep == nil && e.opts.Version != firstVersion {
 		e.buf = append(e.buf, opFunction2)
 		e.minVersion = max(e.minVersion, functionVersion)
 		e.str(source)
@@ -132,7 +132,7 @@ func (e *encoder) library(source []byte) {
 
 // wants reports whether the key of ef passes Options.Keep, and counts it as written or excluded.
 func (e *encoder) wants(ef *effect.Effect, kind int64) bool {
-	if e.o.Keep != nil && !e.o.Keep(ef.DB, ef.Key, Kind(kind)) {
+	if e.opts.Keep != nil && !e.opts.Keep(ef.DB, ef.Key, Kind(kind)) {
 		e.left++
 		return false
 	}
@@ -159,7 +159,7 @@ func (e *encoder) build(ef *effect.Effect) error {
 	kind := ef.Ints[0]
 	deadline := ef.Ints[1]
 	n := ef.Ints[3]
-	k := &keyState{db: ef.DB, kind: kind, typ: typeOfKind(kind), left: n, wantVersion: e.o.Version, plain: e.o.NoFieldDeadlines, open: n == effect.Open && kind == effect.List}
+	k := &keyState{db: ef.DB, kind: kind, typ: typeOfKind(kind), left: n, wantVersion: e.opts.Version, plain: e.opts.NoFieldDeadlines, open: n == effect.Open && kind == effect.List}
 	if n == effect.Open && kind == effect.Stream {
 		k.left = unknownCount
 	}
@@ -180,7 +180,7 @@ func (e *encoder) build(ef *effect.Effect) error {
 		e.omitted = append(e.omitted, Skipped{What: how.omits, DB: ef.DB, Key: string(ef.Key)})
 	}
 	at := len(e.buf)
-	e.begin(ef, how.t, deadline)
+	e.begin(ef, how.typ, deadline)
 	if k.open {
 		k.head = append(k.head, e.buf[at:]...)
 		e.buf = e.buf[:at]
@@ -200,36 +200,36 @@ const unknownCount = math.MaxInt64
 
 // extend encodes further elements of the current key, and ends the key after its last element.
 func (e *encoder) extend(blobs [][]byte) error {
-	k := e.key
+	key := e.key
 	each := e.key.typ.parts
 	if len(blobs)%each != 0 {
 		return fmt.Errorf("%w: collection element is missing a part, such as a field's value or a member's score", ErrInvalid)
 	}
 	switch {
-	case k.open && len(blobs) == 0:
+	case key.open && len(blobs) == 0:
 		e.close()
 		return nil
-	case k.left > unknownCount/2 && len(blobs) == 0:
+	case key.left > unknownCount/2 && len(blobs) == 0:
 		e.endKey()
 		return nil
-	case k.open:
+	case key.open:
 		e.gather(blobs)
 		return nil
 	}
 	for i := 0; i < len(blobs); i += each {
-		n := sizeOf(k.kind, blobs[i:i+each])
-		k.left -= n
-		if k.left < 0 || n == 0 {
+		n := sizeOf(key.kind, blobs[i:i+each])
+		key.left -= n
+		if key.left < 0 || n == 0 {
 			return fmt.Errorf("%w: value does not match its declared size", ErrInvalid)
 		}
-		if k.skipped {
+		if key.skipped {
 			continue
 		}
-		if err := k.typ.element(e, blobs[i:i+each]); err != nil {
+		if err := key.typ.element(e, blobs[i:i+each]); err != nil {
 			return err
 		}
 	}
-	if k.left == 0 {
+	if key.left == 0 {
 		e.endKey()
 	}
 	return nil
@@ -280,7 +280,7 @@ func (e *encoder) str(b []byte) {
 		e.buf = appendInt(e.buf, n)
 		return
 	}
-	if e.o.Compress && len(b) > 20 {
+	if e.opts.Compress && len(b) > 20 {
 		if e.seen == nil {
 			e.seen = new(lzfTable)
 		}

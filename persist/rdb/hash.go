@@ -144,9 +144,9 @@ func hashEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	}
 	k.timed = k.timed && !k.plain
 	if !k.timed {
-		return valueEncoding{t: typeHash}
+		return valueEncoding{typ: typeHash}
 	}
-	return valueEncoding{t: typeHashTimed, version: timedVersion, head: binary.LittleEndian.AppendUint64(nil, uint64(k.minExpiry))}
+	return valueEncoding{typ: typeHashTimed, version: timedVersion, head: binary.LittleEndian.AppendUint64(nil, uint64(k.minExpiry))}
 }
 
 // decodeExpiry decodes the expiration time of a hash field from an effect blob. It returns 0 if there is none and

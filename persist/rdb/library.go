@@ -17,7 +17,7 @@ var ErrNoLibrary = errors.New("rdb: payload contains data other than function li
 // AppendLibraries appends to dst a FUNCTION DUMP payload with the given library sources. O(n).
 func AppendLibraries(dst []byte, sources [][]byte) []byte {
 	start := len(dst)
-	e := encoder{o: &Options{}, buf: dst}
+	e := encoder{opts: &Options{}, buf: dst}
 	for _, s := range sources {
 		e.buf = append(e.buf, opFunction2)
 		e.str(s)

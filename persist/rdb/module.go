@@ -58,7 +58,7 @@ func moduleEncoding(version uint64) func(*keyState, int64, [][]byte) valueEncodi
 		for _, c := range k.typ.name {
 			id = id<<6 | uint64(strings.IndexRune(nameAlphabet, c))
 		}
-		return valueEncoding{t: typeModule2, head: appendLength(nil, id<<10|version), uncounted: true}
+		return valueEncoding{typ: typeModule2, head: appendLength(nil, id<<10|version), uncounted: true}
 	}
 }
 

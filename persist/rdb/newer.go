@@ -21,7 +21,7 @@ func (r *Reader) failure() error {
 		return err
 	}
 	isNew := in.unknown
-	if !r.o.Follows {
+	if !r.opts.Follows {
 		in.err = nil
 		intact, unchecked := in.findChecksum()
 		if !intact && !errors.Is(in.err, persist.ErrCorrupt) {

@@ -44,7 +44,7 @@ func AppendPayload(dst []byte, v Value) ([]byte, error) {
 	if k.typ == nil || len(v.Elements) == 0 {
 		return dst, fmt.Errorf("%w: cannot encode a %s with %d elements", ErrInvalid, v.Kind, len(v.Elements))
 	}
-	e := encoder{o: &Options{}, key: &k, buf: dst}
+	e := encoder{opts: &Options{}, key: &k, buf: dst}
 	if k.kind == effect.String {
 		e.buf = append(e.buf, byte(typeString))
 		e.str(v.Elements[0])
@@ -52,7 +52,7 @@ func AppendPayload(dst []byte, v Value) ([]byte, error) {
 	}
 	k.left = int64(len(v.Elements) / k.typ.parts)
 	how := k.chooseEncoding(v.Form, v.Elements)
-	e.buf = append(append(e.buf, byte(how.t)), how.head...)
+	e.buf = append(append(e.buf, byte(how.typ)), how.head...)
 	if !how.uncounted {
 		e.buf = appendLength(e.buf, uint64(k.left))
 	}
@@ -158,7 +158,7 @@ func (p *payload) value() (v Value, err error) {
 		return v, err
 	}
 	in := &p.in
-	to := collector{v: &v}
+	to := collector{value: &v}
 	var x value
 	x.begin(in, how, effect.KeyInfo{}, &to)
 	for x.step() {
@@ -178,20 +178,20 @@ func (p *payload) value() (v Value, err error) {
 
 // collector is a sink that copies elements into a Value.
 type collector struct {
-	v     *Value
+	value *Value
 	arena []byte // shared backing array for short elements
 }
 
 func (g *collector) Key(m effect.KeyInfo) {
-	g.v.Kind = Kind(m.Kind)
-	g.v.Form = m.Form
+	g.value.Kind = Kind(m.Kind)
+	g.value.Form = m.Form
 }
-func (g *collector) Begun() bool { return len(g.v.Elements) > 0 }
+func (g *collector) Begun() bool { return len(g.value.Elements) > 0 }
 func (g *collector) Close()      {}
 
 func (g *collector) Element(parts ...[]byte) error {
 	for _, p := range parts {
-		g.v.Elements = append(g.v.Elements, g.clone(p))
+		g.value.Elements = append(g.value.Elements, g.clone(p))
 	}
 	return nil
 }
@@ -211,11 +211,11 @@ func (g *collector) clone(b []byte) []byte {
 
 // joined returns the collected pieces of a string, concatenated into a single element.
 func (g *collector) joined() [][]byte {
-	if len(g.v.Elements) == 1 {
-		return g.v.Elements
+	if len(g.value.Elements) == 1 {
+		return g.value.Elements
 	}
 	var all []byte
-	for _, b := range g.v.Elements {
+	for _, b := range g.value.Elements {
 		all = append(all, b...)
 	}
 	return [][]byte{all}

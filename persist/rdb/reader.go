@@ -23,7 +23,7 @@ const defaultParts = 64
 // and one chunk per part, but never more than twice the bytes it has read.
 type Reader struct {
 	in     input
-	o      Options
+	opts   Options
 	about  persist.Snapshot
 	report Report
 	valkey bool // the file uses the value types of Valkey 9
@@ -57,7 +57,7 @@ type part struct {
 // *persist.CorruptionError if the input is not an RDB file. Unless Options.Follows is set, only padding, such as
 // zeros that fill the last page, may follow the file in the stream.
 func NewReader(from io.Reader, o Options) (*Reader, error) {
-	r := &Reader{in: input{src: from, name: o.name(), maxString: effect.MaxString}, o: o, keyBuf: []byte{}}
+	r := &Reader{in: input{src: from, name: o.name(), maxString: effect.MaxString}, opts: o, keyBuf: []byte{}}
 	r.in.about = r.where
 	r.report.Aux = map[string]string{}
 	if err := r.begin(); err != nil {
@@ -96,8 +96,8 @@ func (r *Reader) begin() error {
 }
 
 func (r *Reader) partCount() int {
-	if r.o.Parts > 0 {
-		return r.o.Parts
+	if r.opts.Parts > 0 {
+		return r.opts.Parts
 	}
 	return defaultParts
 }
@@ -223,7 +223,7 @@ func (r *Reader) readOpcode(op byte) {
 	case opSlotInfo:
 		r.in.counts(3)
 	case opSlotImport:
-		if r.o.SlotImports || r.unsupported(r.describe("an unfinished cluster slot import", ""), true) {
+		if r.opts.SlotImports || r.unsupported(r.describe("an unfinished cluster slot import", ""), true) {
 			r.in.skipString()
 			r.in.repeat(func() { r.in.counts(2) })
 		}
@@ -246,7 +246,7 @@ func (r *Reader) readOpcode(op byte) {
 // Options.Keep is set, it reads the library but discards it. A failure is recorded in r.in.err.
 func (r *Reader) library() {
 	source := r.in.str()
-	if r.in.err != nil || r.o.Keep != nil {
+	if r.in.err != nil || r.opts.Keep != nil {
 		return
 	}
 	name, err := shebang.Library(source)
@@ -321,9 +321,9 @@ func (r *Reader) sink(kind, due int64) sink {
 // excluded by Options.Keep. It counts such a key in the report.
 func (r *Reader) excluded(kind, due int64) bool {
 	switch {
-	case due != 0 && due < r.o.Now:
+	case due != 0 && due < r.opts.Now:
 		r.report.Expired++
-	case r.o.Keep != nil && !r.o.Keep(r.db, r.key, Kind(kind)):
+	case r.opts.Keep != nil && !r.opts.Keep(r.db, r.key, Kind(kind)):
 		r.report.Left++
 	default:
 		return false
@@ -399,13 +399,13 @@ func (r *Reader) finish() {
 			r.in.corruptAt(r.in.offset()-8, fmt.Sprintf("checksum mismatch: computed %016x, stored %016x", sum, stored))
 		}
 	}
-	if !r.o.Follows {
+	if !r.opts.Follows {
 		r.in.expectEnd()
 	}
 	if r.in.err != nil {
 		return
 	}
-	if r.about.History != "" && r.o.Keep == nil && r.o.Now == 0 && r.report.Keys != r.about.Keys {
+	if r.about.History != "" && r.opts.Keep == nil && r.opts.Now == 0 && r.report.Keys != r.about.Keys {
 		r.in.corrupt(fmt.Sprintf("snapshot has %d keys, but its header declares %d", r.report.Keys, r.about.Keys))
 		return
 	}

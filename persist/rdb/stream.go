@@ -212,44 +212,44 @@ func (v *value) assign(all []pendingEntry, owner int) pendingEntry {
 	return all[i]
 }
 
-func (l streamLayout) group(v *value) {
-	at := v.in.offset()
-	name := slices.Clone(v.in.str())
-	last := v.in.id()
+func (l streamLayout) group(val *value) {
+	at := val.in.offset()
+	name := slices.Clone(val.in.str())
+	last := val.in.id()
 	var read uint64
 	if l.counts {
-		read = v.in.count()
+		read = val.in.count()
 	} else {
-		s := &v.stream
+		s := &val.stream
 		read = uint64(stream.State{Last: s.last, Added: s.length}.Distance(last, s.first, int64(s.length)))
 	}
 	var all []pendingEntry
-	v.in.repeat(func() {
-		all = append(all, pendingEntry{v.in.rawID(), v.in.millis(), v.in.count(), ownerUnknown})
+	val.in.repeat(func() {
+		all = append(all, pendingEntry{val.in.rawID(), val.in.millis(), val.in.count(), ownerUnknown})
 	})
 	slices.SortFunc(all, func(a, b pendingEntry) int { return a.id.Compare(b.id) })
 	var consumers []func()
-	v.in.repeat(func() { consumers = append(consumers, l.consumer(v, all, len(consumers))) })
+	val.in.repeat(func() { consumers = append(consumers, l.consumer(val, all, len(consumers))) })
 	var released []pendingEntry
 	if l.released {
-		v.in.repeat(func() { released = append(released, v.assign(all, ownerNone)) })
+		val.in.repeat(func() { released = append(released, val.assign(all, ownerNone)) })
 	}
 	for i := range all {
-		if v.in.err == nil && (all[i].consumer == ownerUnknown || i > 0 && all[i].id == all[i-1].id) {
-			v.in.corruptAt(at, "pending stream entry is duplicated or has no consumer")
+		if val.in.err == nil && (all[i].consumer == ownerUnknown || i > 0 && all[i].id == all[i-1].id) {
+			val.in.corruptAt(at, "pending stream entry is duplicated or has no consumer")
 		}
 	}
-	v.piece(stream.GroupPiece, last, name, read+1, uint64(len(all)), uint64(len(consumers)))
+	val.piece(stream.GroupPiece, last, name, read+1, uint64(len(all)), uint64(len(consumers)))
 	for _, put := range consumers {
 		put()
 	}
 	for _, p := range all {
 		if p.consumer != ownerNone {
-			v.piece(stream.PendingPiece, p.id, nil, p.time, p.count, uint64(p.consumer))
+			val.piece(stream.PendingPiece, p.id, nil, p.time, p.count, uint64(p.consumer))
 		}
 	}
 	for _, p := range released {
-		v.piece(stream.ReleasedPiece, p.id, nil, p.count)
+		val.piece(stream.ReleasedPiece, p.id, nil, p.count)
 	}
 }
 

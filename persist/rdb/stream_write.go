@@ -27,22 +27,22 @@ func streamEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	if int64(len(first)) == k.left {
 		form = stream.FormOf(first)
 	}
-	how := valueEncoding{t: typeStream, payload: 10, uncounted: true}
+	how := valueEncoding{typ: typeStream, payload: 10, uncounted: true}
 	for _, e := range streamEncodings {
 		if form&e.flag == e.flag && (k.wantVersion == 0 || k.wantVersion >= e.version) {
-			how.t = e.t
+			how.typ = e.t
 			how.payload = e.version
 			how.needs = e.version
 			break
 		}
 	}
-	if form&stream.FormIdempotent != 0 && how.t < typeStream4 {
+	if form&stream.FormIdempotent != 0 && how.typ < typeStream4 {
 		how.omits = "the idempotent IDs of a stream"
 	}
 	w := &k.stream
 	w.blocks = stream.BlocksOf(form)
 	w.window = stream.DefaultWindow()
-	w.as = streamLayout{how.t >= typeStream2, how.t >= typeStream3, how.t >= typeStream4, how.t >= typeStream5}
+	w.as = streamLayout{how.typ >= typeStream2, how.typ >= typeStream3, how.typ >= typeStream4, how.typ >= typeStream5}
 	how.head = appendLength(nil, uint64(w.blocks))
 	return how
 }
@@ -64,7 +64,7 @@ type streamWritten struct {
 // producerWritten buffers the encoded messages of a producer, because their number and the window precede them.
 type producerWritten struct {
 	name     string
-	n        uint64
+	count    uint64
 	messages []byte
 }
 
@@ -77,61 +77,61 @@ type consumerWritten struct {
 
 // streamPiece encodes one piece of a stream: a block, the metadata, or a part of a group or of the producers.
 func (e *encoder) streamPiece(parts [][]byte) error {
-	var p stream.Piece
-	if err := p.Read(parts[0]); err != nil {
+	var piece stream.Piece
+	if err := piece.Read(parts[0]); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	w := &e.key.stream
-	n := p.Numbers
-	ok := w.pending == 0 && w.consumers == 0
-	switch p.Kind {
+	written := &e.key.stream
+	numbers := piece.Numbers
+	ok := written.pending == 0 && written.consumers == 0
+	switch piece.Kind {
 	case stream.BlockPiece:
-		ok = w.blocks > 0
-		w.blocks--
-		e.buf = p.ID.AppendBinary(append(e.buf, stream.Size))
-		e.str(p.Rest)
+		ok = written.blocks > 0
+		written.blocks--
+		e.buf = piece.ID.AppendBinary(append(e.buf, stream.Size))
+		e.str(piece.Rest)
 	case stream.StatePiece:
-		ok = w.blocks == 0
-		w.groups = int64(n[6])
-		e.numbers(n[3], p.ID.Ms, p.ID.Seq)
-		if w.as.counts {
-			e.numbers(n[4], n[5], n[0], n[1], n[2])
+		ok = written.blocks == 0
+		written.groups = int64(numbers[6])
+		e.numbers(numbers[3], piece.ID.Ms, piece.ID.Seq)
+		if written.as.counts {
+			e.numbers(numbers[4], numbers[5], numbers[0], numbers[1], numbers[2])
 		}
-		e.numbers(n[6])
+		e.numbers(numbers[6])
 	case stream.GroupPiece:
-		ok = ok && w.groups > 0
-		w.groups--
-		w.pending = n[1]
-		w.consumers = n[2]
-		w.waiting = nil
-		e.str(p.Rest)
-		e.numbers(p.ID.Ms, p.ID.Seq)
-		if w.as.counts {
-			e.numbers(n[0] - 1)
+		ok = ok && written.groups > 0
+		written.groups--
+		written.pending = numbers[1]
+		written.consumers = numbers[2]
+		written.waiting = nil
+		e.str(piece.Rest)
+		e.numbers(piece.ID.Ms, piece.ID.Seq)
+		if written.as.counts {
+			e.numbers(numbers[0] - 1)
 		}
-		e.numbers(n[1])
+		e.numbers(numbers[1])
 		e.endGroup()
 	case stream.ConsumerPiece:
-		ok = w.consumers > 0
-		w.consumers--
-		e.consumer(p.Rest, n[0], n[1]-1)
+		ok = written.consumers > 0
+		written.consumers--
+		e.consumer(piece.Rest, numbers[0], numbers[1]-1)
 		e.endGroup()
 	case stream.PendingPiece:
-		ok = w.pending > 0 && n[2] < uint64(len(w.waiting))
+		ok = written.pending > 0 && numbers[2] < uint64(len(written.waiting))
 		if ok {
-			e.pending(&p, &w.waiting[n[2]].ids, n[0], n[1])
+			e.pending(&piece, &written.waiting[numbers[2]].ids, numbers[0], numbers[1])
 		}
 	case stream.ReleasedPiece:
-		ok = w.pending > 0
+		ok = written.pending > 0
 		if ok {
-			e.pending(&p, &w.released, 0, n[0])
+			e.pending(&piece, &written.released, 0, numbers[0])
 		}
 	case stream.MessagePiece:
-		ok = e.message(&p)
+		ok = e.message(&piece)
 	case stream.WindowPiece:
-		w.window = stream.WindowOf(&p)
-		w.added = n[2]
-		w.duplicates = n[3]
+		written.window = stream.WindowOf(&piece)
+		written.added = numbers[2]
+		written.duplicates = numbers[3]
 	}
 	if !ok {
 		return fmt.Errorf("%w: stream does not match its declared block, group or consumer counts", ErrInvalid)
@@ -222,7 +222,7 @@ func (e *encoder) message(p *stream.Piece) bool {
 	last := &w.producers[len(w.producers)-1]
 	e.str([]byte(m.IID))
 	e.numbers(m.ID.Ms, m.ID.Seq)
-	last.n++
+	last.count++
 	last.messages = append(last.messages, e.buf[at:]...)
 	e.buf = e.buf[:at]
 	return true
@@ -237,7 +237,7 @@ func (e *encoder) endStream() {
 	e.numbers(uint64(w.window.Duration), uint64(w.window.Size), uint64(len(w.producers)))
 	for _, p := range w.producers {
 		e.str([]byte(p.name))
-		e.numbers(p.n)
+		e.numbers(p.count)
 		e.buf = append(e.buf, p.messages...)
 	}
 	e.numbers(w.added, w.duplicates)

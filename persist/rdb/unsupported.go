@@ -22,7 +22,7 @@ func (r *Reader) unsupported(s Skipped, canSkip bool) bool {
 	if r.in.err != nil {
 		return false
 	}
-	skip := canSkip && r.o.Skip
+	skip := canSkip && r.opts.Skip
 	if canSkip && r.skip != nil {
 		skip = r.skip(s)
 	}
@@ -51,7 +51,7 @@ func (r *Reader) unsupportedValue(t valueType, module string, due int64) {
 // data is not part of any selection of keys, so it is always skipped if Options.Keep is set.
 func (r *Reader) moduleAux() {
 	s := r.describe("data of a module", moduleName(r.in.count()))
-	if r.o.Keep != nil {
+	if r.opts.Keep != nil {
 		r.report.skipped(s)
 	} else if !r.unsupported(s, true) {
 		return

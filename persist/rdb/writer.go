@@ -22,7 +22,7 @@ const (
 // in parallel.
 type Writer struct {
 	out      *snapio.Sink
-	o        Options
+	opts     Options
 	about    persist.Snapshot
 	version  int
 	encoders sync.Pool
@@ -39,7 +39,7 @@ type Writer struct {
 // NewWriter returns a Writer for an RDB file with the given snapshot metadata. The Writer neither closes nor syncs
 // the destination. NewWriter returns ErrInvalid if Options.Version is not supported.
 func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error) {
-	w := &Writer{out: snapio.NewSink(to), o: o, about: about, version: o.Version, inside: map[int]*keyState{}}
+	w := &Writer{out: snapio.NewSink(to), opts: o, about: about, version: o.Version, inside: map[int]*keyState{}}
 	switch {
 	case w.version == 0 && about.Timed > 0 && !o.NoFieldDeadlines:
 		w.version = timedVersion
@@ -48,8 +48,8 @@ func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error)
 	case w.version < firstVersion || w.version > lastVersion:
 		return nil, fmt.Errorf("%w: cannot write RDB version %d: supported versions are %d to %d", ErrInvalid, w.version, firstVersion, lastVersion)
 	}
-	w.encoders.New = func() any { return &encoder{o: &w.o, version: w.version} }
-	e := &encoder{o: &Options{}, buf: fmt.Appendf(nil, "%s%04d", magic, w.version)}
+	w.encoders.New = func() any { return &encoder{opts: &w.opts, version: w.version} }
+	e := &encoder{opts: &Options{}, buf: fmt.Appendf(nil, "%s%04d", magic, w.version)}
 	e.aux(aux{"redis-bits", "64"})
 	e.aux(auxOf(about)...)
 	return w, w.put(-1, e.buf, false, 0)

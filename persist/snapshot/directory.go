@@ -17,9 +17,9 @@ import (
 // create.
 type Directory struct {
 	files *snapio.Files
-	o     Options
+	opts  Options
 
-	uncompressed atomic.Bool // replaces o.Uncompressed
+	uncompressed atomic.Bool // replaces opts.Uncompressed
 
 	// refused and last are guarded by the lock on files.
 	refused map[string]bool // names whose Commit failed; true if the complete file could not be removed
@@ -44,7 +44,7 @@ func Dir(d vfs.FS, o Options) *Directory {
 		n, ok := parseName(name)
 		return ok && n.unfinished || refused[name]
 	}
-	dir := &Directory{files: snapio.NewFiles(d, left), o: o, refused: refused}
+	dir := &Directory{files: snapio.NewFiles(d, left), opts: o, refused: refused}
 	dir.uncompressed.Store(o.Uncompressed)
 	return dir
 }
@@ -66,7 +66,7 @@ type File struct {
 func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	var w FileWriter
 	var err error
-	o := d.o
+	o := d.opts
 	o.Uncompressed = d.uncompressed.Load()
 	w.file, err = d.files.Create(ctx, snapio.Plan{
 		Name: func(names []string) string {
@@ -212,7 +212,7 @@ func (d *Directory) nameFor(older []fileName, position int64) fileName {
 // precede the one just committed; the new one counts toward the limit and is never deleted. A failed deletion is
 // retried after the next snapshot.
 func (d *Directory) prune(older []fileName) {
-	keep := max(d.o.Keep, 1) - 1
+	keep := max(d.opts.Keep, 1) - 1
 	for _, n := range older[:max(len(older)-keep, 0)] {
 		_ = d.files.FS.Remove(n.String())
 	}

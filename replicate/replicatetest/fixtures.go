@@ -79,12 +79,12 @@ func newHistory(ctx context.Context, seed uint64, stepsBefore, stepsAfter int) (
 // A program is a random workload for a store.
 type program struct {
 	*rand.Rand
-	s *store.Store
+	store *store.Store
 }
 
 func (p program) run(ctx context.Context, steps int) error {
 	for range steps {
-		if err := p.step(ctx, p.s.Select(p.IntN(2))); err != nil {
+		if err := p.step(ctx, p.store.Select(p.IntN(2))); err != nil {
 			return err
 		}
 	}

@@ -38,41 +38,41 @@ type memberRow struct {
 }
 
 // fillCluster collects the data of the overview of a cluster node.
-func (h *Handler) fillCluster(p *page, s sharding.Status) {
-	v := &clusterView{ID: lineOf(cmp.Or(s.Cluster, "not joined yet")), Client: clientFacts(h.store.Stats().Remote)}
+func (h *Handler) fillCluster(page *page, status sharding.Status) {
+	view := &clusterView{ID: lineOf(cmp.Or(status.Cluster, "not joined yet")), Client: clientFacts(h.store.Stats().Remote)}
 	var up, led, keys int64
-	for _, n := range s.Nodes {
-		v.Nodes = append(v.Nodes, nodeRow{
-			ID: lineOf(n.ID), Addr: lineOf(n.Addr), State: lineOf(n.State), Self: n.ID == s.Self, Durable: n.Durable,
+	for _, n := range status.Nodes {
+		view.Nodes = append(view.Nodes, nodeRow{
+			ID: lineOf(n.ID), Addr: lineOf(n.Addr), State: lineOf(n.State), Self: n.ID == status.Self, Durable: n.Durable,
 			Copies: n.Copies, Leads: n.Leads, Keys: n.Keys, Memory: n.Memory,
 		})
 		if n.State == "up" {
 			up++
 		}
 	}
-	for _, shard := range s.Shards {
-		v.Shards = append(v.Shards, shardRowOf(shard, s.Nodes))
+	for _, shard := range status.Shards {
+		view.Shards = append(view.Shards, shardRowOf(shard, status.Nodes))
 		keys += shard.Keys
 		if shard.Leader != "" {
 			led++
 		}
 	}
 	ready := "not ready"
-	if s.Ready {
+	if status.Ready {
 		ready = "ready"
 	}
-	v.Tiles = []fact{
+	view.Tiles = []fact{
 		{"This node", ready},
-		{"Nodes up", formatCount(up) + " of " + formatCount(int64(len(s.Nodes)))},
-		{"Shards with a leader", formatCount(led) + " of " + formatCount(int64(len(s.Shards)))},
+		{"Nodes up", formatCount(up) + " of " + formatCount(int64(len(status.Nodes)))},
+		{"Shards with a leader", formatCount(led) + " of " + formatCount(int64(len(status.Shards)))},
 		{"Keys", formatCount(keys)},
 	}
-	v.Node = []fact{
-		{"Leader changes", formatCount(s.LeaderChanges)},
-		{"Snapshots sent", formatCount(s.SnapshotsSent)},
-		{"Snapshots received", formatCount(s.SnapshotsReceived)},
+	view.Node = []fact{
+		{"Leader changes", formatCount(status.LeaderChanges)},
+		{"Snapshots sent", formatCount(status.SnapshotsSent)},
+		{"Snapshots received", formatCount(status.SnapshotsReceived)},
 	}
-	p.Cluster = v
+	page.Cluster = view
 }
 
 func clusterProblems(s sharding.Status) (all []problem) {

@@ -15,7 +15,7 @@ import (
 // An item is a scalar, or the header of an array or a map.
 type item struct {
 	kind itemKind
-	n    uint64 // the bits of a number, or the length of an array or a map
+	bits uint64 // the bits of a number, or the length of an array or a map
 	data []byte // of a string, binary data or an extension; the first byte of an extension is its type
 }
 
@@ -41,50 +41,50 @@ var errReserved = errors.New("debug: reserved MessagePack code")
 func (it item) children() uint64 {
 	switch it.kind {
 	case arrayItem:
-		return it.n
+		return it.bits
 	case mapItem:
-		return 2 * it.n
+		return 2 * it.bits
 	}
 	return 0
 }
 
-// itemCode returns the kind of an item with the first byte c. Its n is stored in the next size bytes, or else in c.
-func itemCode(c byte) (kind itemKind, size int, n uint64) {
+// itemCode returns the kind of an item with the first byte code. Its bits are in the next size bytes, or else in code.
+func itemCode(code byte) (kind itemKind, size int, n uint64) {
 	switch {
-	case c <= 0x7f:
-		return uintItem, 0, uint64(c)
-	case c <= 0x8f:
-		return mapItem, 0, uint64(c & 0x0f)
-	case c <= 0x9f:
-		return arrayItem, 0, uint64(c & 0x0f)
-	case c <= 0xbf:
-		return stringItem, 0, uint64(c & 0x1f)
-	case c <= 0xc1:
+	case code <= 0x7f:
+		return uintItem, 0, uint64(code)
+	case code <= 0x8f:
+		return mapItem, 0, uint64(code & 0x0f)
+	case code <= 0x9f:
+		return arrayItem, 0, uint64(code & 0x0f)
+	case code <= 0xbf:
+		return stringItem, 0, uint64(code & 0x1f)
+	case code <= 0xc1:
 		return nilItem, 0, 0
-	case c <= 0xc3:
-		return boolItem, 0, uint64(c & 1)
-	case c <= 0xc6:
-		return binaryItem, 1 << (c - 0xc4), 0
-	case c <= 0xc9:
-		return extensionItem, 1 << (c - 0xc7), 0
-	case c == 0xca:
+	case code <= 0xc3:
+		return boolItem, 0, uint64(code & 1)
+	case code <= 0xc6:
+		return binaryItem, 1 << (code - 0xc4), 0
+	case code <= 0xc9:
+		return extensionItem, 1 << (code - 0xc7), 0
+	case code == 0xca:
 		return float32Item, 4, 0
-	case c == 0xcb:
+	case code == 0xcb:
 		return float64Item, 8, 0
-	case c <= 0xcf:
-		return uintItem, 1 << (c - 0xcc), 0
-	case c <= 0xd3:
-		return intItem, 1 << (c - 0xd0), 0
-	case c <= 0xd8:
-		return extensionItem, 0, 1 << (c - 0xd4)
-	case c <= 0xdb:
-		return stringItem, 1 << (c - 0xd9), 0
-	case c <= 0xdd:
-		return arrayItem, 2 << (c - 0xdc), 0
-	case c <= 0xdf:
-		return mapItem, 2 << (c - 0xde), 0
+	case code <= 0xcf:
+		return uintItem, 1 << (code - 0xcc), 0
+	case code <= 0xd3:
+		return intItem, 1 << (code - 0xd0), 0
+	case code <= 0xd8:
+		return extensionItem, 0, 1 << (code - 0xd4)
+	case code <= 0xdb:
+		return stringItem, 1 << (code - 0xd9), 0
+	case code <= 0xdd:
+		return arrayItem, 2 << (code - 0xdc), 0
+	case code <= 0xdf:
+		return mapItem, 2 << (code - 0xde), 0
 	}
-	return intItem, 0, uint64(int8(c))
+	return intItem, 0, uint64(int8(code))
 }
 
 func bigEndian(b []byte) (n uint64) {
@@ -103,29 +103,29 @@ func readItem(b []byte) (it item, rest []byte, err error) {
 		return it, nil, errReserved
 	}
 	var size int
-	it.kind, size, it.n = itemCode(b[0])
+	it.kind, size, it.bits = itemCode(b[0])
 	if len(b) <= size {
 		return item{}, nil, io.ErrUnexpectedEOF
 	}
 	if size > 0 {
-		it.n = bigEndian(b[1 : 1+size])
+		it.bits = bigEndian(b[1 : 1+size])
 	}
 	b = b[1+size:]
 	switch it.kind {
 	case intItem:
 		shift := 64 - 8*size
 		if size > 0 {
-			it.n = uint64(int64(it.n<<shift) >> shift)
+			it.bits = uint64(int64(it.bits<<shift) >> shift)
 		}
 	case extensionItem:
-		it.n++
+		it.bits++
 		fallthrough
 	case stringItem, binaryItem:
 		it.data = b
-		if it.n > uint64(len(b)) {
+		if it.bits > uint64(len(b)) {
 			return it, nil, io.ErrUnexpectedEOF
 		}
-		it.data, b = b[:it.n], b[it.n:]
+		it.data, b = b[:it.bits], b[it.bits:]
 	}
 	return it, b, nil
 }
@@ -174,7 +174,7 @@ func (p *printer) item(b []byte, depth int) (rest []byte, ok bool) {
 		brackets = "{}"
 	}
 	p.write(brackets[:1])
-	if depth == maxDepth && it.n > 0 {
+	if depth == maxDepth && it.bits > 0 {
 		b, err = skipItems(b, it.children())
 		p.write("…" + brackets[1:])
 		return b, err == nil
@@ -193,7 +193,7 @@ func (p *printer) item(b []byte, depth int) (rest []byte, ok bool) {
 			return b, false
 		}
 	}
-	if it.n > 0 {
+	if it.bits > 0 {
 		p.newline(depth)
 	}
 	p.write(brackets[1:])
@@ -204,15 +204,15 @@ func (p *printer) item(b []byte, depth int) (rest []byte, ok bool) {
 func (it item) scalar() string {
 	switch it.kind {
 	case boolItem:
-		return strconv.FormatBool(it.n == 1)
+		return strconv.FormatBool(it.bits == 1)
 	case uintItem:
-		return strconv.FormatUint(it.n, 10)
+		return strconv.FormatUint(it.bits, 10)
 	case intItem:
-		return strconv.FormatInt(int64(it.n), 10)
+		return strconv.FormatInt(int64(it.bits), 10)
 	case float32Item:
-		return formatFloat(float64(math.Float32frombits(uint32(it.n))), 32)
+		return formatFloat(float64(math.Float32frombits(uint32(it.bits))), 32)
 	case float64Item:
-		return formatFloat(math.Float64frombits(it.n), 64)
+		return formatFloat(math.Float64frombits(it.bits), 64)
 	case stringItem:
 		return strconv.Quote(string(it.data))
 	case binaryItem:

@@ -87,32 +87,32 @@ func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
 	if i < 0 {
 		return nil, message(http.StatusNotFound, "There is no such queue", "The tab Queues lists the known ones.")
 	}
-	v := h.newJobsView(&queues[i], q)
-	if !slices.ContainsFunc(v.States, func(s stateChoice) bool { return s.Name == v.State }) {
+	view := h.newJobsView(&queues[i], q)
+	if !slices.ContainsFunc(view.States, func(s stateChoice) bool { return s.Name == view.State }) {
 		return nil, badParameter("state")
 	}
-	if v.Err != nil {
-		return v, nil
+	if view.Err != nil {
+		return view, nil
 	}
 	ctx, cancel := limitCalls(ctx, jobsTimeout)
 	defer cancel()
-	more := h.readJobs(v, jobsOf(ctx, h.queues.open(queues[i].name), v.State), from, cause)
+	more := h.readJobs(view, jobsOf(ctx, h.queues.open(queues[i].name), view.State), from, cause)
 
-	first := v.All
-	if v.Search != "" {
-		first += "&q=" + url.QueryEscape(v.Search)
+	first := view.All
+	if view.Search != "" {
+		first += "&q=" + url.QueryEscape(view.Search)
 	}
 	if cause != 0 {
 		first += "&cause=" + strconv.FormatUint(cause, 16)
 	}
-	v.Filtered = first != v.All
+	view.Filtered = first != view.All
 	if from > 0 {
-		v.First = first
+		view.First = first
 	}
 	if more {
-		v.Next = first + "&from=" + strconv.FormatUint(from+jobsPerPage, 10)
+		view.Next = first + "&from=" + strconv.FormatUint(from+jobsPerPage, 10)
 	}
-	return v, nil
+	return view, nil
 }
 
 // newJobsView returns the page of a queue without its jobs. The default state is the one that most needs attention.
@@ -159,45 +159,45 @@ func jobsOf(ctx context.Context, q *queue.Queue[clipped], state string) iter.Seq
 	}
 }
 
-// readJobs fills v with a page of the jobs that match v.Search and, unless it is 0, the ID of a cause. It skips the
+// readJobs fills view with a page of the jobs that match view.Search and, unless it is 0, the ID of a cause. It skips the
 // first skip of them, and reports whether more follow.
-func (h *Handler) readJobs(v *jobsView, jobs iter.Seq2[job, error], skip, cause uint64) (more bool) {
-	summarize := v.State == "dead" && v.Search == "" && skip == 0 && cause == 0
+func (h *Handler) readJobs(view *jobsView, jobs iter.Seq2[job, error], skip, cause uint64) (more bool) {
+	summarize := view.State == "dead" && view.Search == "" && skip == 0 && cause == 0
 	causes := causeCounts{}
 	size := 0
 	for j, err := range jobs {
 		if err != nil {
 			why := h.storeErrorText(err)
-			v.ReadErr = &why
+			view.ReadErr = &why
 			break
 		}
-		v.Exhausted = v.Examined == maxJobsRead || size > maxJobBytes
-		if v.Exhausted {
+		view.Exhausted = view.Examined == maxJobsRead || size > maxJobBytes
+		if view.Exhausted {
 			break
 		}
-		v.Examined++
+		view.Examined++
 		size += j.Value.size + len(j.lastError)
 		j = h.redact(j)
 		if summarize {
 			causes.add(j.lastError)
 		}
 		switch {
-		case !j.contains(v.Search) || cause != 0 && causeID(j.lastError) != cause:
+		case !j.contains(view.Search) || cause != 0 && causeID(j.lastError) != cause:
 		case skip > 0:
 			skip--
-		case len(v.Jobs) < jobsPerPage:
-			v.Jobs = append(v.Jobs, h.jobRowOf(j))
+		case len(view.Jobs) < jobsPerPage:
+			view.Jobs = append(view.Jobs, h.jobRowOf(j))
 		default:
 			more = true
 		}
-		if more && (!summarize || v.Examined >= causesSample) {
+		if more && (!summarize || view.Examined >= causesSample) {
 			break
 		}
 	}
-	v.Exhausted = v.Exhausted && !more
+	view.Exhausted = view.Exhausted && !more
 	if summarize {
-		v.Causes = causes.top(v.All)
-		v.Summarized = v.Examined
+		view.Causes = causes.top(view.All)
+		view.Summarized = view.Examined
 	}
 	return more
 }

@@ -95,36 +95,36 @@ func (h *Handler) keys(ctx context.Context, q url.Values) (*keysView, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := &keysView{Search: q.Get("q"), DB: db, Kind: q.Get("type"), Kinds: kindNames}
-	if len(v.Search) > maxShownKey {
+	view := &keysView{Search: q.Get("q"), DB: db, Kind: q.Get("type"), Kinds: kindNames}
+	if len(view.Search) > maxShownKey {
 		return nil, badParameter("q")
 	}
-	if v.Kind != "" && !slices.Contains(kindNames, v.Kind) {
+	if view.Kind != "" && !slices.Contains(kindNames, view.Kind) {
 		return nil, badParameter("type")
 	}
 	for i := range h.eng.Databases() {
-		if n := h.eng.Len(i); i == db || n > 0 && len(v.Databases) < maxRows {
-			v.Databases = append(v.Databases, databaseChoice{i, n})
+		if n := h.eng.Len(i); i == db || n > 0 && len(view.Databases) < maxRows {
+			view.Databases = append(view.Databases, databaseChoice{i, n})
 		}
 	}
-	next, err := v.search(ctx, h.eng, cursor, searchBudget)
+	next, err := view.search(ctx, h.eng, cursor, searchBudget)
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(v.Rows, func(a, b keyRow) int { return bytes.Compare(a.name.head, b.name.head) })
+	slices.SortFunc(view.Rows, func(a, b keyRow) int { return bytes.Compare(a.name.head, b.name.head) })
 	if cursor == 0 {
-		if err := v.prependExact(h.eng); err != nil {
+		if err := view.prependExact(h.eng); err != nil {
 			return nil, err
 		}
 	}
-	first := "?" + url.Values{"page": {"keys"}, "db": {strconv.Itoa(db)}, "q": {v.Search}, "type": {v.Kind}}.Encode()
+	first := "?" + url.Values{"page": {"keys"}, "db": {strconv.Itoa(db)}, "q": {view.Search}, "type": {view.Kind}}.Encode()
 	if cursor != 0 {
-		v.First = first
+		view.First = first
 	}
 	if next != 0 {
-		v.Next = first + "&cursor=" + strconv.FormatUint(next, 10)
+		view.Next = first + "&cursor=" + strconv.FormatUint(next, 10)
 	}
-	return v, nil
+	return view, nil
 }
 
 // prependExact puts the key whose name is v.Search at the top of the page, if it exists.

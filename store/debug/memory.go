@@ -45,15 +45,15 @@ func (u usage) plus(v usage) usage { return usage{u.keys + v.keys, u.bytes + v.b
 // sampledKey is an entry of the sample. It is small, because it is filled in under a lock.
 type sampledKey struct {
 	kind   engine.Kind
-	n      uint8
-	head   [maxPrefix]byte // the first n bytes are the start of the key
+	length uint8
+	head   [maxPrefix]byte // the first length bytes are the start of the key
 	weight float64
 	bytes  int64
 }
 
 // memory estimates the use of memory from a sample of the keys.
 func (h *Handler) memory(ctx context.Context) (*memoryView, error) {
-	v := &memoryView{Exact: true, ShowKeys: h.opts.ShowKeys}
+	view := &memoryView{Exact: true, ShowKeys: h.opts.ShowKeys}
 	var keys int64
 	for db := range h.eng.Databases() {
 		keys += h.eng.Len(db)
@@ -76,37 +76,37 @@ func (h *Handler) memory(ctx context.Context) (*memoryView, error) {
 		read, err := h.eng.Sample(ctx, db, limit, func(e *engine.Entry, weight float64) {
 			if weight > 0 {
 				k := sampledKey{kind: e.Kind(), weight: weight, bytes: e.Memory()}
-				k.n = uint8(copy(k.head[:], e.Key()))
+				k.length = uint8(copy(k.head[:], e.Key()))
 				sample = append(sample, k)
 			}
-			if v.ShowKeys {
-				v.addBiggest(db, e, now)
+			if view.ShowKeys {
+				view.addBiggest(db, e, now)
 			}
 		})
 		if err != nil {
 			return nil, err
 		}
-		v.Sampled += int64(len(sample))
-		v.Partial = v.Partial || read < 1
+		view.Sampled += int64(len(sample))
+		view.Partial = view.Partial || read < 1
 		name := strconv.Itoa(db)
 		for i := range sample {
 			k := &sample[i]
 			weight := k.weight / max(read, 1.0/64) // a lease may have interrupted every stripe
 			u := usage{weight, float64(weight * float64(k.bytes))}
-			v.Exact = v.Exact && u.keys == 1
+			view.Exact = view.Exact && u.keys == 1
 			kinds[k.kind.String()] = kinds[k.kind.String()].plus(u)
 			databases[name] = databases[name].plus(u)
-			if v.ShowKeys {
-				prefixes.add(k.head[:k.n], u)
+			if view.ShowKeys {
+				prefixes.add(k.head[:k.length], u)
 			}
 		}
 	}
-	v.Exact = v.Exact && !v.Partial
-	v.Tiles = h.memoryTiles(keys)
-	v.Types = groups(kinds)
-	v.Databases = groups(databases)
-	v.Prefixes = prefixes.groups()
-	return v, nil
+	view.Exact = view.Exact && !view.Partial
+	view.Tiles = h.memoryTiles(keys)
+	view.Types = groups(kinds)
+	view.Databases = groups(databases)
+	view.Prefixes = prefixes.groups()
+	return view, nil
 }
 
 func (h *Handler) memoryTiles(keys int64) []fact {

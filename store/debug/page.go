@@ -118,34 +118,34 @@ func (h *Handler) render(ctx context.Context, q url.Values) (status int, body []
 	return status, b.Bytes(), err
 }
 
-// fill collects the data of the page p.Name.
-func (h *Handler) fill(ctx context.Context, p *page, q url.Values) (err error) {
-	forQueues := p.Name == "queues" || p.Name == "queue"
-	if forQueues || p.Name == "overview" {
+// fill collects the data of the page that page.Name selects.
+func (h *Handler) fill(ctx context.Context, page *page, query url.Values) (err error) {
+	forQueues := page.Name == "queues" || page.Name == "queue"
+	if forQueues || page.Name == "overview" {
 		h.queues.update(ctx, true)
 	}
 	if h.remote {
-		return h.fillRemote(ctx, p, q, forQueues)
+		return h.fillRemote(ctx, page, query, forQueues)
 	}
 	s := h.readStatus()
-	p.Problems = append(h.problems(s), h.queueProblems()...)
-	switch p.Name {
+	page.Problems = append(h.problems(s), h.queueProblems()...)
+	switch page.Name {
 	case "overview":
-		p.Overview = h.overview(s)
-		p.Refresh = q.Has("refresh")
+		page.Overview = h.overview(s)
+		page.Refresh = query.Has("refresh")
 	case "memory":
-		p.Memory, err = h.memory(ctx)
+		page.Memory, err = h.memory(ctx)
 	case "slow":
-		p.Slow = h.slowView()
+		page.Slow = h.slowView()
 	case "clients":
-		p.Clients = h.clients()
+		page.Clients = h.clients()
 	case "keys":
-		p.Keys, err = h.keys(ctx, q)
+		page.Keys, err = h.keys(ctx, query)
 	case "key":
-		p.Name = "keys"
-		p.Key, err = h.key(q)
+		page.Name = "keys"
+		page.Key, err = h.key(query)
 	case "queues", "queue":
-		err = h.fillQueues(ctx, p, q)
+		err = h.fillQueues(ctx, page, query)
 	default:
 		err = message(http.StatusNotFound, "There is no such page", "Choose one of the tabs above.")
 	}

@@ -62,36 +62,36 @@ func (h *Handler) diskProblems(s *status) (all []problem) {
 	return all
 }
 
-func (h *Handler) replicationProblems(l psync.Status) (all []problem) {
+func (h *Handler) replicationProblems(status psync.Status) (all []problem) {
 	switch {
-	case errors.Is(l.Err, store.ErrBehind):
+	case errors.Is(status.Err, store.ErrBehind):
 		all = append(all, failure("The store has lost data that a replica has", lineOf(store.ErrBehind.Error())))
-	case l.Address == "":
-	case l.Phase == psync.Loading:
-		all = append(all, warning("A full sync from the primary is in progress", formatBytes(l.Loaded)+" received."))
-	case l.Phase != psync.Following && l.Err != nil:
-		all = append(all, failure("The link to the primary is down", h.errorText(l.Err)))
-	case l.Phase != psync.Following:
-		all = append(all, warning("The store is not connected to its primary", "Last caught up: "+caughtUp(l.Lag)+"."))
-	case l.Lag > maxLinkLag:
-		all = append(all, warning("The store lags behind its primary", "Last caught up: "+caughtUp(l.Lag)+"."))
+	case status.Address == "":
+	case status.Phase == psync.Loading:
+		all = append(all, warning("A full sync from the primary is in progress", formatBytes(status.Loaded)+" received."))
+	case status.Phase != psync.Following && status.Err != nil:
+		all = append(all, failure("The link to the primary is down", h.errorText(status.Err)))
+	case status.Phase != psync.Following:
+		all = append(all, warning("The store is not connected to its primary", "Last caught up: "+caughtUp(status.Lag)+"."))
+	case status.Lag > maxLinkLag:
+		all = append(all, warning("The store lags behind its primary", "Last caught up: "+caughtUp(status.Lag)+"."))
 	}
 	var lagging, offline int
-	for _, r := range l.Replicas {
+	for _, r := range status.Replicas {
 		if !r.Online {
 			offline++
-		} else if r.Lag > maxReplicaSilent || l.Offset-r.Offset > maxReplicaBehind {
+		} else if r.Lag > maxReplicaSilent || status.Offset-r.Offset > maxReplicaBehind {
 			lagging++
 		}
 	}
 	if offline > 0 {
 		all = append(all, warning("Replicas are not in sync",
-			fmt.Sprintf("Syncing or refused: %d of %d.", offline, len(l.Replicas))))
+			fmt.Sprintf("Syncing or refused: %d of %d.", offline, len(status.Replicas))))
 	}
 	if lagging > 0 {
 		all = append(all, warning("Replicas are lagging",
 			fmt.Sprintf("Silent for over %s or more than %s behind: %d of %d.",
-				formatDuration(maxReplicaSilent), formatBytes(maxReplicaBehind), lagging, len(l.Replicas))))
+				formatDuration(maxReplicaSilent), formatBytes(maxReplicaBehind), lagging, len(status.Replicas))))
 	}
 	return all
 }

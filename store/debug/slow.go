@@ -76,19 +76,19 @@ type slowCommand struct {
 }
 
 func (h *Handler) slowView() *slowView {
-	v := &slowView{Threshold: h.opts.SlowThreshold, ShowKeys: h.opts.ShowKeys, ShowValues: h.opts.ShowValues}
+	view := &slowView{Threshold: h.opts.SlowThreshold, ShowKeys: h.opts.ShowKeys, ShowValues: h.opts.ShowValues}
 	calls, total := h.slow.recent()
-	v.Total = total
+	view.Total = total
 	for _, c := range calls {
 		row := slowCall{callSite: siteOf(c.Stack), Time: c.Time, Duration: c.Duration}
 		if c.KeyLen >= 0 {
 			key := clipped{c.Key, c.KeyLen}.line()
 			row.Key = &key
 		}
-		v.Calls = append(v.Calls, row)
+		view.Calls = append(view.Calls, row)
 	}
 	for _, s := range h.servers() {
-		v.HasServers = true
+		view.HasServers = true
 		entries := s.SlowLog()
 		for _, e := range entries[:min(len(entries), maxSlow)] {
 			row := slowCommand{Time: e.Time, Duration: e.Duration, Addr: lineOf(e.Addr)}
@@ -99,12 +99,12 @@ func (h *Handler) slowView() *slowView {
 			if h.opts.ShowKeys {
 				row.Client = lineOf(e.Name)
 			}
-			v.Commands = append(v.Commands, row)
+			view.Commands = append(view.Commands, row)
 		}
 	}
-	slices.SortStableFunc(v.Commands, func(a, b slowCommand) int { return b.Time.Compare(a.Time) })
-	v.Commands = v.Commands[:min(len(v.Commands), maxSlow)]
-	return v
+	slices.SortStableFunc(view.Commands, func(a, b slowCommand) int { return b.Time.Compare(a.Time) })
+	view.Commands = view.Commands[:min(len(view.Commands), maxSlow)]
+	return view
 }
 
 // callSite describes where a program has called Reside.

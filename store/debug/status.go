@@ -85,38 +85,38 @@ type cacheRow struct {
 	MeanLoad time.Duration
 }
 
-func (h *Handler) overview(s *status) *overview {
+func (h *Handler) overview(status *status) *overview {
 	var clients int64
-	for _, srv := range s.servers {
+	for _, srv := range status.servers {
 		clients += int64(srv.Clients)
 	}
-	v := &overview{
+	overview := &overview{
 		Tiles: []fact{
-			{"Keys", formatCount(s.keys)},
-			{"Memory", formatBytes(s.stats.Memory)},
-			{"Hit ratio", formatRatio(s.stats.Hits, s.stats.Misses)},
-			{"Expired", formatCount(s.stats.Expired)},
-			{"Evicted", formatCount(s.stats.Evicted)},
+			{"Keys", formatCount(status.keys)},
+			{"Memory", formatBytes(status.stats.Memory)},
+			{"Hit ratio", formatRatio(status.stats.Hits, status.stats.Misses)},
+			{"Expired", formatCount(status.stats.Expired)},
+			{"Evicted", formatCount(status.stats.Evicted)},
 			{"Clients", formatCount(clients)},
-			{"Blocked calls", formatCount(s.stats.Waiting)},
+			{"Blocked calls", formatCount(status.stats.Waiting)},
 		},
-		Plots:       plots(h.history.all(), s.limit),
-		Persistence: persistenceFacts(s, h.eng.Now()),
-		Replication: replicationFacts(s),
-		Caches:      &s.caches,
+		Plots:       plots(h.history.all(), status.limit),
+		Persistence: persistenceFacts(status, h.eng.Now()),
+		Replication: replicationFacts(status),
+		Caches:      &status.caches,
 	}
-	if s.link.Address != "" {
-		primary := lineOf(s.link.Address)
-		v.Primary = &primary
+	if status.link.Address != "" {
+		primary := lineOf(status.link.Address)
+		overview.Primary = &primary
 	}
-	if s.link.Dropped != nil {
-		dropped := h.errorText(s.link.Dropped)
-		v.Dropped = &dropped
+	if status.link.Dropped != nil {
+		dropped := h.errorText(status.link.Dropped)
+		overview.Dropped = &dropped
 	}
-	for _, r := range s.link.Replicas[:min(len(s.link.Replicas), maxRows)] {
-		v.Replicas = append(v.Replicas, replicaRow{lineOf(r.Address), r.Online, max(s.link.Offset-r.Offset, 0), r.Lag})
+	for _, r := range status.link.Replicas[:min(len(status.link.Replicas), maxRows)] {
+		overview.Replicas = append(overview.Replicas, replicaRow{lineOf(r.Address), r.Online, max(status.link.Offset-r.Offset, 0), r.Lag})
 	}
-	return v
+	return overview
 }
 
 // persistenceFacts describes the snapshots and the log. now is the store's time in Unix milliseconds.
@@ -196,7 +196,7 @@ type clientRow struct {
 }
 
 func (h *Handler) clients() *clientsView {
-	v := &clientsView{ShowNames: h.opts.ShowKeys}
+	view := &clientsView{ShowNames: h.opts.ShowKeys}
 	for _, srv := range h.servers() {
 		sum := srv.Summary()
 		s := serverView{More: max(sum.Clients-maxRows, 0), Tiles: []fact{
@@ -219,13 +219,13 @@ func (h *Handler) clients() *clientsView {
 			if c.Blocked {
 				row.State = "blocked"
 			}
-			if v.ShowNames {
+			if view.ShowNames {
 				row.Name = lineOf(c.Name)
 				row.Library = lineOf(c.Library)
 			}
 			s.Clients = append(s.Clients, row)
 		}
-		v.Servers = append(v.Servers, s)
+		view.Servers = append(view.Servers, s)
 	}
-	return v
+	return view
 }

@@ -53,34 +53,34 @@ type element struct {
 }
 
 // key returns the page of one key.
-func (h *Handler) key(q url.Values) (*keyView, error) {
+func (h *Handler) key(query url.Values) (*keyView, error) {
 	if !h.opts.ShowKeys {
 		return nil, errKeysHidden
 	}
-	db, err := h.database(q)
+	db, err := h.database(query)
 	if err != nil {
 		return nil, err
 	}
-	hash, err := number(q, "id", 16)
+	hash, err := number(query, "id", 16)
 	if err != nil {
 		return nil, err
 	}
 	var from, next position
-	if from.n, err = number(q, "from", 10); err != nil {
+	if from.cursor, err = number(query, "from", 10); err != nil {
 		return nil, err
 	}
-	if from.seq, err = number(q, "seq", 10); err != nil {
+	if from.seq, err = number(query, "seq", 10); err != nil {
 		return nil, err
 	}
-	var v *keyView
+	var view *keyView
 	now := h.eng.Now()
 	cutoff := h.eng.ExpiryCutoff()
 	err = h.eng.Peek(db, hash, func(e *engine.Entry) {
-		v = &keyView{keyRow: rowOf(db, e, now), Encoding: e.Encoding(), budget: pageBytes}
-		v.ShowValues = h.opts.ShowValues
-		v.name = clip(e.Key(), maxShownKey)
-		if v.ShowValues {
-			next = v.copyValue(e, from, cutoff)
+		view = &keyView{keyRow: rowOf(db, e, now), Encoding: e.Encoding(), budget: pageBytes}
+		view.ShowValues = h.opts.ShowValues
+		view.name = clip(e.Key(), maxShownKey)
+		if view.ShowValues {
+			next = view.copyValue(e, from, cutoff)
 		}
 	})
 	switch {
@@ -89,30 +89,30 @@ func (h *Handler) key(q url.Values) (*keyView, error) {
 			"A running transaction or script may be changing it. Reload the page to try again.")
 	case err != nil:
 		return nil, err
-	case v == nil:
+	case view == nil:
 		return nil, message(http.StatusNotFound, "The key does not exist",
 			"It has expired, or was deleted or evicted.")
 	}
-	v.Raw = q.Has("raw")
-	v.decode()
-	v.Back = "?page=keys&db=" + strconv.Itoa(db)
-	v.Toggle = v.link(from, !v.Raw)
+	view.Raw = query.Has("raw")
+	view.decode()
+	view.Back = "?page=keys&db=" + strconv.Itoa(db)
+	view.Toggle = view.link(from, !view.Raw)
 	if from != (position{}) {
-		v.First = v.link(position{}, v.Raw)
+		view.First = view.link(position{}, view.Raw)
 	}
 	if next != (position{}) {
-		v.Next = v.link(next, v.Raw)
+		view.Next = view.link(next, view.Raw)
 	}
-	return v, nil
+	return view, nil
 }
 
 // A position is the start of a page of elements: an index, a scan cursor, or the two parts of a stream ID.
-type position struct{ n, seq uint64 }
+type position struct{ cursor, seq uint64 }
 
 func (v *keyView) link(from position, raw bool) string {
 	link := v.Link()
-	if from.n != 0 {
-		link += "&from=" + strconv.FormatUint(from.n, 10)
+	if from.cursor != 0 {
+		link += "&from=" + strconv.FormatUint(from.cursor, 10)
 	}
 	if from.seq != 0 {
 		link += "&seq=" + strconv.FormatUint(from.seq, 10)
@@ -136,22 +136,22 @@ func (v *keyView) decode() {
 	}
 }
 
-// copyValue copies one page of the value of e. It returns the start of the next page, or zero after the last.
-func (v *keyView) copyValue(e *engine.Entry, from position, cutoff int64) (next position) {
-	index := int(min(from.n, math.MaxInt32))
-	switch e.Kind() {
+// copyValue copies one page of the value of entry. It returns the start of the next page, or zero after the last.
+func (v *keyView) copyValue(entry *engine.Entry, from position, cutoff int64) (next position) {
+	index := int(min(from.cursor, math.MaxInt32))
+	switch entry.Kind() {
 	case engine.String:
-		v.value = clip(e.Bytes(), maxString)
+		v.value = clip(entry.Bytes(), maxString)
 	case engine.List:
 		v.Columns = columns{Label: "Index", Value: "Element"}
-		e.List().Each(index, true, func(b []byte) bool {
+		entry.List().Each(index, true, func(b []byte) bool {
 			v.add(strconv.Itoa(index+len(v.Elements)), nil, b, "")
 			return len(v.Elements) < elementsPerPage
 		})
 		next = v.afterIndex(index)
 	case engine.ZSet:
 		v.Columns = columns{Label: "Rank", Value: "Member", Note: "Score"}
-		e.ZSet().Each(index, true, func(z zset.Entry) bool {
+		entry.ZSet().Each(index, true, func(z zset.Entry) bool {
 			v.add(strconv.Itoa(index+len(v.Elements)), nil, z.Member, formatFloat(z.Score, 64))
 			return len(v.Elements) < elementsPerPage
 		})
@@ -159,11 +159,11 @@ func (v *keyView) copyValue(e *engine.Entry, from position, cutoff int64) (next 
 	case engine.Set:
 		v.Columns = columns{Value: "Member"}
 		next = v.scan(from, func(cursor uint64) uint64 {
-			return e.Set().Scan(cursor, func(member []byte) { v.add("", nil, member, "") })
+			return entry.Set().Scan(cursor, func(member []byte) { v.add("", nil, member, "") })
 		})
 	case engine.Hash:
 		v.Columns = columns{Field: "Field", Value: "Value"}
-		h := e.Hash()
+		h := entry.Hash()
 		if h.HasDeadlines() {
 			v.Columns.Note = "TTL"
 		}
@@ -176,11 +176,11 @@ func (v *keyView) copyValue(e *engine.Entry, from position, cutoff int64) (next 
 		})
 	case engine.Stream:
 		v.Columns = columns{Label: "ID", Field: "Field", Value: "Value"}
-		next = v.copyStream(e.Stream(), from)
+		next = v.copyStream(entry.Stream(), from)
 	case engine.JSON:
-		next = v.copyJSON(e.JSON().Root(), index)
+		next = v.copyJSON(entry.JSON().Root(), index)
 	case engine.Bloom:
-		v.copyBloom(&e.Bloom().Header)
+		v.copyBloom(&entry.Bloom().Header)
 	}
 	return next
 }
@@ -200,7 +200,7 @@ func (v *keyView) add(label string, field, value []byte, note string) {
 // afterIndex returns the position after a page that starts at index.
 func (v *keyView) afterIndex(index int) (next position) {
 	if end := int64(index) + int64(len(v.Elements)); end < v.Length {
-		next.n = uint64(end)
+		next.cursor = uint64(end)
 	}
 	return next
 }
@@ -208,17 +208,17 @@ func (v *keyView) afterIndex(index int) (next position) {
 // scan calls step, which reads one bucket of a hash table and returns the next cursor, until the page is full.
 func (v *keyView) scan(from position, step func(cursor uint64) uint64) position {
 	const maxBuckets = 20 * elementsPerPage // buckets may be empty
-	cursor := step(from.n)
+	cursor := step(from.cursor)
 	for i := 0; cursor != 0 && len(v.Elements) < elementsPerPage && i < maxBuckets; i++ {
 		cursor = step(cursor)
 	}
-	return position{n: cursor}
+	return position{cursor: cursor}
 }
 
 // copyStream adds one row for each field of the entries of s.
 func (v *keyView) copyStream(s *stream.Stream, from position) (next position) {
 	entries := 0
-	s.Range(stream.ID{Ms: from.n, Seq: from.seq}, stream.ID{Ms: math.MaxUint64, Seq: math.MaxUint64},
+	s.Range(stream.ID{Ms: from.cursor, Seq: from.seq}, stream.ID{Ms: math.MaxUint64, Seq: math.MaxUint64},
 		func(e *stream.Entry) bool {
 			entries++
 			if entries > elementsPerPage || len(v.Elements)+maxStreamFields > maxElements {

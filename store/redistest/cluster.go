@@ -63,9 +63,9 @@ func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 func newCluster(t testing.TB, o ClusterOptions, prepare func(*server.Group)) *Cluster {
 	t.Helper()
 	settleBubble(t)
-	c := &Cluster{t: t, shards: cmp.Or(o.Shards, 3)}
-	if o.Shards < 0 || o.Replicas < 0 || o.Replicas >= maxNodes/c.shards {
-		t.Fatalf("redistest: a cluster has 1 to %d nodes, not %d shards with %d replicas each", maxNodes, c.shards, o.Replicas)
+	fake := &Cluster{t: t, shards: cmp.Or(o.Shards, 3)}
+	if o.Shards < 0 || o.Replicas < 0 || o.Replicas >= maxNodes/fake.shards {
+		t.Fatalf("redistest: a cluster has 1 to %d nodes, not %d shards with %d replicas each", maxNodes, fake.shards, o.Replicas)
 	}
 	if d := o.Node.Store.Durability; d.Snapshots != nil || d.Log != nil || o.Node.Server.Cluster != nil {
 		t.Fatalf("redistest: the option Node must not set Snapshots, Log or Cluster: nodes cannot share them")
@@ -73,23 +73,23 @@ func newCluster(t testing.TB, o ClusterOptions, prepare func(*server.Group)) *Cl
 	if o.Node.Store.Clock == nil {
 		o.Node.Store.Clock = &Clock{runs: true}
 	}
-	m, listeners := c.buildMap(o)
-	c.group = server.NewGroup(m, o.PartialCoverage)
-	prepare(c.group)
+	m, listeners := fake.buildMap(o)
+	fake.group = server.NewGroup(m, o.PartialCoverage)
+	prepare(fake.group)
 	for i := range m.Len() {
-		o.Node.Server.Cluster = c.group.Member(i)
-		if i < c.shards {
-			c.nodes = append(c.nodes, newServer(t, o.Node))
+		o.Node.Server.Cluster = fake.group.Member(i)
+		if i < fake.shards {
+			fake.nodes = append(fake.nodes, newServer(t, o.Node))
 		} else {
-			c.nodes = append(c.nodes, serve(t, o.Node, c.nodes[i%c.shards].store))
-			c.nodes[i].sharedStore = true
+			fake.nodes = append(fake.nodes, serve(t, o.Node, fake.nodes[i%fake.shards].store))
+			fake.nodes[i].sharedStore = true
 		}
 	}
 	for i, l := range listeners {
-		c.nodes[i].open(l)
+		fake.nodes[i].open(l)
 	}
-	t.Cleanup(c.Close)
-	return c
+	t.Cleanup(fake.Close)
+	return fake
 }
 
 // buildMap returns the cluster's initial map, which assigns addresses, roles and slots to the nodes. If o.Ports is

@@ -11,8 +11,8 @@ import (
 // A serverHook is the resp.Hook that implements faults, command recording and lint. It also calls next, the hook
 // from the user's options.
 type serverHook struct {
-	s    *Server
-	next resp.Hook
+	server *Server
+	next   resp.Hook
 }
 
 // withHook returns o with its Hook replaced by the fake's own, which injects faults and records commands, and then
@@ -25,7 +25,7 @@ func (s *Server) withHook(o resp.Options) resp.Options {
 
 // VersionLimit returns the limit that Options.Version sets, or 0 if there is none.
 func (w *serverHook) VersionLimit() server.VersionLimit {
-	limit, _ := server.ParseVersionLimit(w.s.opt.Version) // checked by New
+	limit, _ := server.ParseVersionLimit(w.server.opt.Version) // checked by New
 	return limit
 }
 
@@ -33,7 +33,7 @@ func (w *serverHook) VersionLimit() server.VersionLimit {
 // fault fires or the user's hook refuses it. Faults are checked here only for TCP connections, because Dial has
 // already checked them for in-memory ones.
 func (w *serverHook) Connect(remote net.Addr) bool {
-	if remote.Network() != memory && w.s.faults.refuses() {
+	if remote.Network() != memory && w.server.faults.refuses() {
 		return false
 	}
 	return w.next == nil || w.next.Connect(remote)
@@ -41,19 +41,19 @@ func (w *serverHook) Connect(remote net.Addr) bool {
 
 // Command applies the faults to c, records it and runs the lint rules.
 func (w *serverHook) Command(c resp.Call) resp.Verdict {
-	v := w.s.faults.verdict(&c)
+	v := w.server.faults.verdict(&c)
 	if w.next != nil {
 		v = mergeVerdicts(v, w.next.Command(c))
 	}
 	sent := newCommand(&c, v)
-	w.s.log.add(sent)
-	w.s.inspect(&c, sent)
+	w.server.log.add(sent)
+	w.server.inspect(&c, sent)
 	return v
 }
 
 // Called runs the lint rules on a command that a script calls, and forwards it to the user's hook.
 func (w *serverHook) Called(c resp.Call, keys [][]byte, line int) {
-	w.s.inspectCalled(&c, keys, line)
+	w.server.inspectCalled(&c, keys, line)
 	if next, ok := w.next.(resp.ScriptHook); ok {
 		next.Called(c, keys, line)
 	}

@@ -150,35 +150,35 @@ func New(t testing.TB, o Options) *Server {
 	return newServer(t, o)
 }
 
-// newServer checks o and returns a fake with a new store.
-func newServer(t testing.TB, o Options) *Server {
+// newServer checks opts and returns a fake with a new store.
+func newServer(t testing.TB, opts Options) *Server {
 	t.Helper()
-	if err := o.Server.Check(); err != nil {
+	if err := opts.Server.Check(); err != nil {
 		t.Fatalf("redistest: %v", err)
 	}
-	if _, err := server.ParseVersionLimit(o.Version); err != nil {
-		t.Fatalf("redistest: Options.Version %q %v", o.Version, err)
+	if _, err := server.ParseVersionLimit(opts.Version); err != nil {
+		t.Fatalf("redistest: Options.Version %q %v", opts.Version, err)
 	}
-	if o.Commands < 0 {
-		t.Fatalf("redistest: Options.Commands is negative: %d", o.Commands)
+	if opts.Commands < 0 {
+		t.Fatalf("redistest: Options.Commands is negative: %d", opts.Commands)
 	}
-	if o.Lint.Big < 0 {
-		t.Fatalf("redistest: Options.Lint.Big is negative: %d", o.Lint.Big)
+	if opts.Lint.Big < 0 {
+		t.Fatalf("redistest: Options.Lint.Big is negative: %d", opts.Lint.Big)
 	}
-	if o.Store.Clock == nil {
-		o.Store.Clock = &Clock{runs: true}
+	if opts.Store.Clock == nil {
+		opts.Store.Clock = &Clock{runs: true}
 	}
-	if o.Store.Seed == 0 {
-		o.Store.Seed = 1
+	if opts.Store.Seed == 0 {
+		opts.Store.Seed = 1
 	}
-	if d := o.Store.Durability; d.Snapshots == nil && d.Log == nil {
-		o.Store.Durability = bridge.MemoryBackends(d)
+	if d := opts.Store.Durability; d.Snapshots == nil && d.Log == nil {
+		opts.Store.Durability = bridge.MemoryBackends(d)
 	}
-	st, err := store.OpenBackend(t.Context(), bridge.FakeOptions(o.Store))
+	st, err := store.OpenBackend(t.Context(), bridge.FakeOptions(opts.Store))
 	if err != nil {
 		t.Fatalf("redistest: %v", err)
 	}
-	return serve(t, o, st)
+	return serve(t, opts, st)
 }
 
 // Fork returns an independent fake with a copy of the data, seed and options of s, and of its clock if that is a

@@ -102,7 +102,7 @@ func (l attemptConn) startWatchdog(ctx context.Context) (stop func()) {
 	canceled := func() { l.close(ctx.Err()) }
 	silent := func() { l.close(errTimeout) }
 	unhook := context.AfterFunc(ctx, canceled)
-	timer := time.AfterFunc(l.servers.o.Timeout+l.blockTimeout, silent)
+	timer := time.AfterFunc(l.servers.opts.Timeout+l.blockTimeout, silent)
 	return func() {
 		if !unhook() {
 			canceled()

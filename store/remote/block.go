@@ -24,7 +24,7 @@ func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value,
 	defer interrupt()
 	defer context.AfterFunc(d.servers.local.Context(), interrupt)()
 	l := d.attemptConn
-	l.blockTimeout = max(d.servers.o.Timeout/2, time.Millisecond)
+	l.blockTimeout = max(d.servers.opts.Timeout/2, time.Millisecond)
 	args := withTimeout(q, l.blockTimeout)
 	if !writes(q) {
 		return l.do(ctx, args)

@@ -47,7 +47,7 @@ func (f *inFlight) drain(ctx context.Context) {
 // Close refuses new calls and ends blocking ones. It closes the connections when the commands that were sent have
 // their replies, or after Timeout.
 func (s *servers) Close() {
-	ctx, cancel := context.WithTimeout(context.Background(), s.o.Timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), s.opts.Timeout)
 	defer cancel()
 	s.local.Close()
 	s.calls.drain(ctx) // meanwhile the pool still serves CLIENT UNBLOCK and WAIT

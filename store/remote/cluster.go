@@ -18,14 +18,14 @@ import (
 // their replicas, and then Options.Addresses. old is the last known topology, or nil.
 func (s *servers) nodeAddresses(old *layout) []string {
 	if old == nil {
-		return appendNew(nil, s.o.Addresses...)
+		return appendNew(nil, s.opts.Addresses...)
 	}
 	addrs := old.primaries()
 	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
 	for _, g := range old.groups {
 		addrs = append(addrs, g.replicas...)
 	}
-	return appendNew(addrs, s.o.Addresses...)
+	return appendNew(addrs, s.opts.Addresses...)
 }
 
 // queryNode asks the server at addr for the cluster topology. For a standalone server it returns a topology with
@@ -49,10 +49,10 @@ func (s *servers) queryNode(ctx context.Context, addr string) (*layout, error) {
 			return nil, &f
 		}
 	}
-	if len(appendNew(nil, s.o.Addresses...)) > 1 || s.layout.Load() != nil && s.layout.Load().cluster {
+	if len(appendNew(nil, s.opts.Addresses...)) > 1 || s.layout.Load() != nil && s.layout.Load().cluster {
 		return nil, fmt.Errorf("remote: %s is a standalone server, so Options.Addresses must not list any other address", addr)
 	}
-	if s.o.Database != 0 {
+	if s.opts.Database != 0 {
 		c.retire()
 	}
 	return &layout{groups: []group{{primary: addr}}}, nil

@@ -25,12 +25,12 @@ var infoReplication = stringArgs("INFO", "replication")
 // connection's last command. keys are the keys of that command. An error from confirm matches ErrUnknown, and the
 // command must not be retried.
 func (d *dedicated) confirm(ctx context.Context, keys []engine.Key) error {
-	if d.servers.o.Wait == 0 {
+	if d.servers.opts.Wait == 0 {
 		return nil
 	}
 	n, err := d.replicated(ctx, keys)
-	if err == nil && n < d.servers.o.Wait {
-		err = fmt.Errorf("only %d of the %d required replicas confirmed the write", n, d.servers.o.Wait)
+	if err == nil && n < d.servers.opts.Wait {
+		err = fmt.Errorf("only %d of the %d required replicas confirmed the write", n, d.servers.opts.Wait)
 	}
 	if err != nil {
 		return &command.UnconfirmedError{Cause: failureOf(err).err}
@@ -41,7 +41,7 @@ func (d *dedicated) confirm(ctx context.Context, keys []engine.Key) error {
 // replicated waits for replicas to catch up with the connection's last command, and returns how many have. It stops
 // waiting when their number reaches Options.Wait, or after half of Options.Timeout.
 func (d *dedicated) replicated(ctx context.Context, keys []engine.Key) (int, error) {
-	o := &d.servers.o
+	o := &d.servers.opts
 	end := time.Now().Add(o.Timeout / 2)
 	wait := stringArgs("WAIT", strconv.Itoa(o.Wait), strconv.FormatInt(o.Timeout.Milliseconds()/2+1, 10))
 	replies, err := d.roundTrip(ctx, infoReplication, wait, infoReplication)

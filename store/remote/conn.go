@@ -82,7 +82,7 @@ var (
 // connect opens a connection and logs in. The optional callback invalidate is called with the keys in each CLIENT
 // TRACKING invalidation, and with nil when the connection ends.
 func (s *servers) connect(ctx context.Context, e endpoint, invalidate func([]rueidis.RedisMessage)) (*conn, error) {
-	limited, cancel := context.WithTimeout(ctx, s.o.Timeout)
+	limited, cancel := context.WithTimeout(ctx, s.opts.Timeout)
 	defer cancel()
 	defer context.AfterFunc(s.lifetime, cancel)()
 	c := &conn{endpoint: e, servers: s, id: s.lastID.Add(1)}
@@ -104,30 +104,30 @@ func (s *servers) connect(ctx context.Context, e endpoint, invalidate func([]rue
 }
 
 func (c *conn) open(ctx context.Context, invalidate func([]rueidis.RedisMessage)) (err error) {
-	s := c.servers
+	servers := c.servers
 	o := c.options()
-	if o.Username, o.Password, err = s.credentials(ctx, c.kind); err != nil {
+	if o.Username, o.Password, err = servers.credentials(ctx, c.kind); err != nil {
 		return err
 	}
-	if c.raw, err = s.dial(ctx, c.addr); err != nil {
+	if c.raw, err = servers.dial(ctx, c.addr); err != nil {
 		return err
 	}
 	nc := c.raw
-	if s.o.TLS != nil {
-		if nc, err = transport.Secure(ctx, nc, c.addr, s.o.TLS); err != nil {
+	if servers.opts.TLS != nil {
+		if nc, err = transport.Secure(ctx, nc, c.addr, servers.opts.TLS); err != nil {
 			return err
 		}
 	}
 	c.lifetime, c.cancel = context.WithCancelCause(context.Background())
-	if s.embedded != nil {
-		s.embedded.supervise(c)
+	if servers.embedded != nil {
+		servers.embedded.supervise(c)
 	}
 	stop := context.AfterFunc(ctx, func() { c.close(ctx.Err()) })
 	o.DialCtxFn = c.dialOnce(nc)
 	o.OnInvalidations = invalidate
 	c.client, err = rueidis.NewClient(o)
 	if c.client != nil {
-		context.AfterFunc(c.lifetime, s.local.Contained("closing a connection", c.client.Close))
+		context.AfterFunc(c.lifetime, servers.local.Contained("closing a connection", c.client.Close))
 	}
 	if err == nil {
 		err = c.handshake()
@@ -136,7 +136,7 @@ func (c *conn) open(ctx context.Context, invalidate func([]rueidis.RedisMessage)
 		err = ctx.Err()
 	}
 	if err == nil {
-		err = s.register(c)
+		err = servers.register(c)
 	}
 	if err != nil {
 		c.close(err)
@@ -148,18 +148,18 @@ func (s *servers) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if s.embedded != nil {
 		return s.embedded.dial(ctx, addr)
 	}
-	return s.o.Dial(ctx, "tcp", addr)
+	return s.opts.Dial(ctx, "tcp", addr)
 }
 
 func (s *servers) credentials(ctx context.Context, k kind) (username, password string, err error) {
 	switch {
 	case k.toSentinel():
-		return s.o.SentinelUsername, s.o.SentinelPassword, nil
-	case s.o.Credentials == nil:
-		return s.o.Username, s.o.Password, nil
+		return s.opts.SentinelUsername, s.opts.SentinelPassword, nil
+	case s.opts.Credentials == nil:
+		return s.opts.Username, s.opts.Password, nil
 	}
 	err = s.local.Contain("Options.Credentials", func() (err error) {
-		username, password, err = s.o.Credentials(ctx)
+		username, password, err = s.opts.Credentials(ctx)
 		return err
 	})
 	if err != nil {
@@ -171,7 +171,7 @@ func (s *servers) credentials(ctx context.Context, k kind) (username, password s
 // options returns the rueidis options for this connection. With them, rueidis sends PING when the connection has
 // been silent for KeepAlive, and closes it if no reply arrives within ConnWriteTimeout.
 func (c *conn) options() rueidis.ClientOption {
-	timeout := c.servers.o.Timeout
+	timeout := c.servers.opts.Timeout
 	o := rueidis.ClientOption{
 		InitAddress: []string{c.addr}, SelectDB: c.db, ForceSingleClient: true, DisableRetry: true, DisableCache: true,
 		AlwaysRESP2: !c.kind.pushes(), PipelineMultiplex: -1, BlockingPipeline: -1, // never a second connection
@@ -185,8 +185,8 @@ func (c *conn) options() rueidis.ClientOption {
 	}
 	switch c.kind {
 	case tracking: // silence is noticed after two quarters of MaxStale at most, and ends the connection after a third
-		o.Dialer.KeepAlive = c.servers.o.Near.MaxStale / 4
-		o.ConnWriteTimeout = c.servers.o.Near.MaxStale / 4
+		o.Dialer.KeepAlive = c.servers.opts.Near.MaxStale / 4
+		o.ConnWriteTimeout = c.servers.opts.Near.MaxStale / 4
 	case exclusive: // its round trips have timers; reading all the time notices when an idle one is closed
 		o.Dialer.KeepAlive = -1
 		o.AlwaysPipelining = true
@@ -227,10 +227,10 @@ func (c *conn) handshake() error {
 	c.mode = string(field(hello, "mode").Text)
 	c.role = string(field(hello, "role").Text)
 	switch {
-	case c.kind == replica && c.mode != "standalone" && c.servers.o.Sentinel == "":
+	case c.kind == replica && c.mode != "standalone" && c.servers.opts.Sentinel == "":
 		_, err = ask("READONLY")
 		return err
-	case c.kind != replica && c.servers.o.Sentinel != "" && c.role != "master" && c.role != "":
+	case c.kind != replica && c.servers.opts.Sentinel != "" && c.role != "master" && c.role != "":
 		return errNotPrimary
 	}
 	return nil
@@ -319,16 +319,16 @@ func (c *conn) lostError(err error) error {
 // socket is the connection as rueidis sees it. It reports writes and errors to its conn.
 type socket struct {
 	net.Conn
-	c *conn
+	conn *conn
 }
 
 func (s socket) Read(b []byte) (int, error) {
 	n, err := s.Conn.Read(b)
-	if n > 0 && !s.c.received.Load() {
-		s.c.recordRejection(b[:n])
+	if n > 0 && !s.conn.received.Load() {
+		s.conn.recordRejection(b[:n])
 	}
 	if err != nil {
-		s.c.close(err)
+		s.conn.close(err)
 	}
 	return n, err
 }
@@ -337,14 +337,14 @@ func (s socket) Read(b []byte) (int, error) {
 // next commands can be batched into one system call.
 func (s socket) Write(b []byte) (int, error) {
 	const many = 8
-	if s.c.closed() {
+	if s.conn.closed() {
 		return 0, net.ErrClosed
 	}
-	s.c.writes.Add(1)
+	s.conn.writes.Add(1)
 	n, err := s.Conn.Write(b)
 	if err != nil {
-		s.c.close(err)
-	} else if s.c.active.Load() >= many {
+		s.conn.close(err)
+	} else if s.conn.active.Load() >= many {
 		runtime.Gosched()
 	}
 	return n, err
@@ -353,6 +353,6 @@ func (s socket) Write(b []byte) (int, error) {
 // Close closes the connection on behalf of rueidis, which calls it after a timeout or an invalid reply. It records
 // that as the cause, unless the connection was already closed for another reason.
 func (s socket) Close() error {
-	s.c.close(errSilent)
+	s.conn.close(errSilent)
 	return nil
 }

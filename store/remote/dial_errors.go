@@ -36,7 +36,7 @@ func (c *conn) dialFailure(err error, timedOut bool) *failure {
 		return &failure{outcome: notSent, err: c.cannotConnect(err, "set RootCAs or ServerName in Options.TLS")}
 	case inHandshake && (timedOut || closed || errors.As(err, &plain)):
 		err = c.cannotConnect(fmt.Errorf("TLS handshake: %w", err), "for a port without TLS use redis:// and no Options.TLS")
-	case closed && c.servers.embedded == nil && c.servers.o.TLS == nil && !c.received.Load() && !c.loggedIn().Load():
+	case closed && c.servers.embedded == nil && c.servers.opts.TLS == nil && !c.received.Load() && !c.loggedIn().Load():
 		err = c.cannotConnect(err, "if the port requires TLS, use rediss:// or set Options.TLS")
 	default:
 		err = c.cannotConnect(err, "")
@@ -50,7 +50,7 @@ func (c *conn) dialFailure(err error, timedOut bool) *failure {
 func (c *conn) refusal(text string) *failure {
 	user := "Options.Username"
 	password := "Options.Password"
-	rotates := c.servers.o.Credentials != nil && !c.kind.toSentinel()
+	rotates := c.servers.opts.Credentials != nil && !c.kind.toSentinel()
 	if c.kind.toSentinel() {
 		user = "Options.SentinelUsername"
 		password = "Options.SentinelPassword"

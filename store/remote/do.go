@@ -87,7 +87,7 @@ func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (rep
 			return reply.Value{}, err
 		}
 	}
-	if q.Blocking || s.o.Wait > 0 && q.Info.Flags.Has(command.Write) {
+	if q.Blocking || s.opts.Wait > 0 && q.Info.Flags.Has(command.Write) {
 		return s.attemptDedicated(ctx, q, r)
 	}
 	if addr := s.replicaFor(q, r); addr != "" {
@@ -119,38 +119,38 @@ func (s *servers) attemptShared(ctx context.Context, q *command.Request, e endpo
 	return v, err
 }
 
-// attemptDedicated sends q once on a connection of its own, because q blocks or must wait for replicas, and would
+// attemptDedicated sends req once on a connection of its own, because req blocks or must wait for replicas, and would
 // delay other commands on a shared connection. After a write it waits for the replicas that Options.Wait requires.
-func (s *servers) attemptDedicated(ctx context.Context, q *command.Request, r route) (v reply.Value, err error) {
-	if !q.Blocking {
+func (s *servers) attemptDedicated(ctx context.Context, req *command.Request, r route) (value reply.Value, err error) {
+	if !req.Blocking {
 		select {
 		case s.confirming <- struct{}{}:
 			defer func() { <-s.confirming }()
 		case <-ctx.Done():
-			return v, ctx.Err()
+			return value, ctx.Err()
 		}
 	}
-	d, err := s.acquireAt(ctx, q.DB, r)
+	d, err := s.acquireAt(ctx, req.DB, r)
 	if err != nil {
-		return v, err
+		return value, err
 	}
 	defer d.release()
 	if err := s.calls.enter(); err != nil {
-		return v, err
+		return value, err
 	}
 	defer s.calls.leave()
-	if q.Blocking {
-		v, err = d.block(ctx, q)
+	if req.Blocking {
+		value, err = d.block(ctx, req)
 	} else {
-		v, err = d.run(ctx, q)
+		value, err = d.run(ctx, req)
 	}
-	if err != nil || !q.Info.Flags.Has(command.Write) || q.Blocking && !v.NotNull() {
-		return v, err
+	if err != nil || !req.Info.Flags.Has(command.Write) || req.Blocking && !value.NotNull() {
+		return value, err
 	}
-	if q.Blocking || removes(q) { // the caller gets the value, so there is no need to report the end of ctx
+	if req.Blocking || removes(req) { // the caller gets the value, so there is no need to report the end of ctx
 		ctx = context.WithoutCancel(ctx)
 	}
-	return v, d.confirm(ctx, q.Keys)
+	return value, d.confirm(ctx, req.Keys)
 }
 
 // run sends a non-blocking request as a transaction, a script, a scan or a single command.

@@ -52,7 +52,7 @@ func (s *servers) Embed(n sharding.Node, electionTimeout time.Duration) {
 }
 
 // WithClock implements [bridge.WithClock].
-func (s *servers) WithClock(clock store.Clock) *store.Store { return newStore(s.o, clock) }
+func (s *servers) WithClock(clock store.Clock) *store.Store { return newStore(s.opts, clock) }
 
 // Node implements [sharding.Client].
 func (s *servers) Node() sharding.Node {
@@ -148,7 +148,7 @@ func (e *embedded) dial(ctx context.Context, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(p.reachable, cancel)()
-	nc, err := e.servers.o.Dial(ctx, "tcp", addr)
+	nc, err := e.servers.opts.Dial(ctx, "tcp", addr)
 	if err != nil && p.reachable.Err() != nil {
 		err = errUnreachable
 	}

@@ -39,7 +39,7 @@ type entry struct {
 const entryBytes = 200
 
 func newNear(s *servers) *near {
-	return &near{servers: s, patterns: stringArgs(s.o.Near.Patterns...), entries: map[string]*entry{}}
+	return &near{servers: s, patterns: stringArgs(s.opts.Near.Patterns...), entries: map[string]*entry{}}
 }
 
 // invalidate removes from the client-side cache the keys in names, which a server has reported as changed. If names
@@ -53,7 +53,7 @@ func (n *near) invalidate(names []rueidis.RedisMessage) {
 }
 
 func (s *servers) Near(k engine.Key) bool {
-	return s.near != nil && k.DB == s.o.Database && slices.ContainsFunc(s.near.patterns, func(p []byte) bool { return glob.Match(p, k.B) })
+	return s.near != nil && k.DB == s.opts.Database && slices.ContainsFunc(s.near.patterns, func(p []byte) bool { return glob.Match(p, k.B) })
 }
 
 // knownMissing reports whether the client-side cache records that key does not exist. Such a record expires after
@@ -61,7 +61,7 @@ func (s *servers) Near(k engine.Key) bool {
 // created there, no invalidation arrives.
 func (n *near) knownMissing(db int, key []byte) bool {
 	until, ok := n.missing.Load(unsafeString(key))
-	return ok && db == n.o.Database && time.Now().Before(until.(time.Time))
+	return ok && db == n.opts.Database && time.Now().Before(until.(time.Time))
 }
 
 // Fetch loads keys into the near (client-side) cache. It ignores errors: a later read of an uncached key goes to
@@ -118,8 +118,8 @@ func (n *near) fetch(ctx context.Context, k engine.Key) {
 	case err != nil:
 		n.remove(name)
 	case im.payload == nil:
-		n.missing.Store(name, began.Add(n.o.Near.MaxStale))
-	case int64(len(im.payload)) < n.o.Near.MaxMemory/4:
+		n.missing.Store(name, began.Add(n.opts.Near.MaxStale))
+	case int64(len(im.payload)) < n.opts.Near.MaxMemory/4:
 		e.copied = im.restoreInto(n.local, k) == nil // a key that cannot be cached retains its entry, so it is not fetched again
 	}
 	n.evict()
@@ -196,13 +196,13 @@ func (n *near) remove(name string) {
 	delete(n.entries, name)
 	n.bytes -= entryBytes + int64(len(name))
 	n.missing.Delete(name)
-	_ = keyDump{}.restoreInto(n.local, engine.KeyOf([]byte(name)).In(n.o.Database)) // fails only after the store is closed
+	_ = keyDump{}.restoreInto(n.local, engine.KeyOf([]byte(name)).In(n.opts.Database)) // fails only after the store is closed
 }
 
 // evict removes random keys until the cache is within Near.MaxMemory. n.mu must be held.
 func (n *near) evict() {
 	for name := range n.entries {
-		if n.bytes+n.local.Memory() <= n.o.Near.MaxMemory {
+		if n.bytes+n.local.Memory() <= n.opts.Near.MaxMemory {
 			return
 		}
 		n.remove(name)

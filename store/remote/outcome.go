@@ -92,41 +92,41 @@ func (c *conn) check(v reply.Value) error {
 	if v.Kind != reply.Error {
 		return nil
 	}
-	f := &failure{outcome: refused, err: command.ParseError(string(v.Text))}
+	failure := &failure{outcome: refused, err: command.ParseError(string(v.Text))}
 	code, text := codeAndText(v)
 	if c.servers.embedded != nil && (code == "CLUSTERDOWN" || code == "TRYAGAIN" || code == "MOVED") {
-		f.err = fmt.Errorf("%w: %s", sharding.ErrUnavailable, v.Text)
+		failure.err = fmt.Errorf("%w: %s", sharding.ErrUnavailable, v.Text)
 	}
 	switch code {
 	case "MOVED", "ASK":
-		c.redirected(f, code, text)
+		c.redirected(failure, code, text)
 	case "UNKNOWN":
 		c.servers.refreshSoon()
 		return leaderLost()
 	case "CLUSTERDOWN", "MASTERDOWN":
-		f.transient = true
+		failure.transient = true
 		c.servers.refreshSoon()
 	case "READONLY":
-		f.transient = true
+		failure.transient = true
 		c.demoted()
 	case "UNBLOCKED":
-		f.transient = true
+		failure.transient = true
 		// Redis closes the connection after this reply, so a retry on it would have an unknown outcome.
 		if strings.Contains(text, "instance state changed") {
 			c.demoted()
 		}
 	case "TRYAGAIN", "LOADING", "BUSY":
-		f.transient = true
+		failure.transient = true
 	case "NOAUTH", "NOPERM", "NOSCRIPT", "NOREPLICAS", "MISCONF", "OOM", "CROSSSLOT", "EXECABORT":
 	default:
-		if f.err != store.ErrBehind {
-			f.outcome = executed
-		} else if c.servers.o.Sentinel != "" { // the sentinels will promote a replica that has the data
-			f.transient = true
+		if failure.err != store.ErrBehind {
+			failure.outcome = executed
+		} else if c.servers.opts.Sentinel != "" { // the sentinels will promote a replica that has the data
+			failure.transient = true
 			c.servers.refreshSoon()
 		}
 	}
-	return f
+	return failure
 }
 
 // executedFailure converts the error reply v, which a command produced while running, to a *failure. The failure is

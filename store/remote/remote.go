@@ -104,7 +104,7 @@ func New(o Options) *store.Store { return newStore(o, nil) }
 
 func newStore(o Options, clock store.Clock) *store.Store {
 	s := newServers(o, clock)
-	return bridge.NewRemote(s, s.local, max(s.o.Database, 0))
+	return bridge.NewRemote(s, s.local, max(s.opts.Database, 0))
 }
 
 // Open is like [New], but connects immediately. It returns an error, without retrying, if it cannot connect.

@@ -22,7 +22,7 @@ type replicaReads struct {
 
 // replicaFor returns the replica that should serve a request, or "" for the primary.
 func (s *servers) replicaFor(q *command.Request, r route) string {
-	if !s.o.ReadFromReplicas || len(r.replicas) == 0 || q.Info.Flags&(command.ReadOnly|command.MayReplicate) != command.ReadOnly ||
+	if !s.opts.ReadFromReplicas || len(r.replicas) == 0 || q.Info.Flags&(command.ReadOnly|command.MayReplicate) != command.ReadOnly ||
 		len(q.Commands) > 1 || q.Script != nil || q.Scan != nil || consumes(q) {
 		return ""
 	}
@@ -64,7 +64,7 @@ func (s *servers) avoid(addr string) {
 // pin routes all reads of keys to their primary until the returned function is called. It is used for watched keys,
 // because a replica could return a value from before the WATCH.
 func (s *servers) pin(keys []engine.Key) (unpin func()) {
-	if !s.o.ReadFromReplicas {
+	if !s.opts.ReadFromReplicas {
 		return func() {}
 	}
 	names := make([]string, len(keys))

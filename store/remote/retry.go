@@ -27,8 +27,8 @@ type policy struct {
 // retry calls the function attempt until it succeeds or fails permanently, Options.Patience or the retry limit of ctx
 // has elapsed, or ctx is done. Each call receives the previous call's failure, or nil the first time. An error that is
 // not a *failure is permanent.
-func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failure) error) error {
-	var b backoff
+func (s *servers) retry(ctx context.Context, policy policy, attempt func(prev *failure) error) error {
+	var backoff backoff
 	var prev *failure
 	for redirects := 0; ; {
 		if err := s.stopReason(ctx); err != nil {
@@ -43,11 +43,11 @@ func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failur
 			return nil
 		}
 		prev = failureOf(err)
-		if !prev.retryable(p.writes) {
+		if !prev.retryable(policy.writes) {
 			if prev.outcome == notSent && s.local.Closed() { // Close may have interrupted the attempt
 				return store.ErrClosed
 			}
-			return prev.public(p.writes)
+			return prev.public(policy.writes)
 		}
 		if prev.redirect != "" && redirects < freeRedirects {
 			redirects++
@@ -56,11 +56,11 @@ func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failur
 		if err := s.stopReason(ctx); err != nil {
 			return joinCause(err, prev.err)
 		}
-		if s.o.Patience < 0 || b.elapsed() > s.o.Patience && !p.endless || command.RetryLimitExceeded(ctx, b.elapsed()) {
+		if s.opts.Patience < 0 || backoff.elapsed() > s.opts.Patience && !policy.endless || command.RetryLimitExceeded(ctx, backoff.elapsed()) {
 			return prev.err
 		}
 		s.count.retries.Add(1)
-		s.pause(ctx, &b, changed)
+		s.pause(ctx, &backoff, changed)
 	}
 }
 

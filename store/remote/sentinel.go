@@ -20,7 +20,7 @@ func (s *servers) sentinelAddresses(old *layout) (addrs []string) {
 	if old != nil {
 		addrs = slices.Clone(old.sentinels)
 	}
-	return appendNew(addrs, s.o.Addresses...)
+	return appendNew(addrs, s.opts.Addresses...)
 }
 
 // querySentinel asks the sentinel at addr for the addresses of the primary named by Options.Sentinel and of its
@@ -30,7 +30,7 @@ func (s *servers) querySentinel(ctx context.Context, addr string) (*layout, erro
 	if err != nil {
 		return nil, err
 	}
-	ask := func(what string) [][]byte { return stringArgs("SENTINEL", what, s.o.Sentinel) }
+	ask := func(what string) [][]byte { return stringArgs("SENTINEL", what, s.opts.Sentinel) }
 	replies, err := attemptConn{conn: c}.roundTrip(ctx, ask("GET-MASTER-ADDR-BY-NAME"), ask("REPLICAS"), ask("SENTINELS"))
 	if err == nil {
 		err = c.check(replies[0])
@@ -42,7 +42,7 @@ func (s *servers) querySentinel(ctx context.Context, addr string) (*layout, erro
 		return nil, err
 	}
 	if !replies[0].NotNull() {
-		return nil, unavailable(fmt.Errorf("remote: the sentinel %s knows no primary named %q", addr, s.o.Sentinel))
+		return nil, unavailable(fmt.Errorf("remote: the sentinel %s knows no primary named %q", addr, s.opts.Sentinel))
 	}
 	g := group{primary: net.JoinHostPort(string(replies[0].At(0).Text), string(replies[0].At(1).Text))}
 	for _, r := range replies[1].Elems {

@@ -30,7 +30,7 @@ import (
 //	acquire                                                                                 dedicated.go
 //	attemptConn  sends commands, and classifies their replies                               attempt_conn.go
 type servers struct {
-	o          Options
+	opts       Options
 	optionsErr error // the error in the options
 	local      *engine.Engine
 	near       *near           // nil for none
@@ -58,7 +58,7 @@ type servers struct {
 func newServers(o Options, clock store.Clock) *servers {
 	o, bad := o.withURLs()
 	s := &servers{
-		o: o.withDefaults(), optionsErr: cmp.Or(bad, o.check()), confirming: make(chan struct{}, maxConfirming),
+		opts: o.withDefaults(), optionsErr: cmp.Or(bad, o.check()), confirming: make(chan struct{}, maxConfirming),
 		calls:    inFlight{drained: make(chan struct{})},
 		topology: topology{stale: make(chan struct{}, 1)},
 		pool:     pool{all: map[*conn]struct{}{}, shared: map[endpoint]*sharedConn{}, idle: map[endpoint][]*conn{}},
@@ -107,14 +107,14 @@ func (s *servers) String() string {
 	if s.embedded != nil {
 		return s.embedded.self().addr
 	}
-	return strings.Join(redacted(s.o.Addresses), ", ")
+	return strings.Join(redacted(s.opts.Addresses), ", ")
 }
 
 // ping connects to a primary, without retries. It returns the underlying error, not a *failure.
 func (s *servers) ping(ctx context.Context) error {
-	r, err := s.route(ctx, s.o.Database, nil, nil)
+	r, err := s.route(ctx, s.opts.Database, nil, nil)
 	if err == nil && !r.cluster { // a node of a cluster has just answered with its layout, and others may be down
-		_, err = s.sharedConn(ctx, endpoint{r.addr, s.o.Database, pipelined})
+		_, err = s.sharedConn(ctx, endpoint{r.addr, s.opts.Database, pipelined})
 	}
 	if err != nil {
 		return failureOf(err).err
@@ -125,7 +125,7 @@ func (s *servers) ping(ctx context.Context) error {
 // logEvent logs an event about the server at addr. The log summarizes repeated events, and omits error texts that
 // could hold data.
 func (s *servers) logEvent(level slog.Level, message, addr string, args ...any) {
-	if s.log == nil || !s.o.Logger.Enabled(s.lifetime, level) {
+	if s.log == nil || !s.opts.Logger.Enabled(s.lifetime, level) {
 		return
 	}
 	for i, a := range args {

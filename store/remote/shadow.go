@@ -108,7 +108,7 @@ func (p *mirror) Do(ctx context.Context, q *command.Request) (v reply.Value, err
 func (p *mirror) poll(ctx context.Context, q command.Request) (reply.Value, error) {
 	q.Blocking = false
 	q.Commands = [][][]byte{q.Commands[0], {[]byte("EXISTS"), q.Keys[0].B}} // two commands run in MULTI, where nothing blocks
-	for began := time.Now(); ctx.Err() == nil && (!q.ReturnsOnTimeout || time.Since(began) < p.o.Timeout/2); {
+	for began := time.Now(); ctx.Err() == nil && (!q.ReturnsOnTimeout || time.Since(began) < p.opts.Timeout/2); {
 		if v, err := p.Do(context.WithoutCancel(ctx), &q); err != nil || v.At(0).NotNull() {
 			return v.At(0), err
 		}
@@ -153,7 +153,7 @@ func (p *mirror) reportOnce(d *Difference) {
 // repeat sends q to the shadow store (the second store given to Shadow) and compares the result with v and err, the
 // result from the main store. It returns nil if they match.
 func (p *mirror) repeat(ctx context.Context, q *command.Request, v reply.Value, err error) *Difference {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.shadow.o.Timeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.shadow.opts.Timeout)
 	defer cancel()
 	again, want := deterministic(*q, v)
 	got, failed := p.shadow.Do(ctx, &again)

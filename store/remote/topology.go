@@ -116,7 +116,7 @@ func (s *servers) refresh(ctx context.Context) (l *layout, err error) {
 	n := s.started.Add(1)
 	old := s.layout.Load()
 	switch {
-	case s.o.Sentinel != "":
+	case s.opts.Sentinel != "":
 		l, err = s.queryAny(ctx, s.sentinelAddresses(old), s.querySentinel)
 	case old == nil || old.cluster:
 		l, err = s.queryAny(ctx, s.nodeAddresses(old), s.queryNode)
@@ -135,8 +135,8 @@ func (s *servers) refresh(ctx context.Context) (l *layout, err error) {
 // permanent error to a transient one.
 func (s *servers) queryAny(ctx context.Context, addrs []string, query func(context.Context, string) (*layout, error)) (_ *layout, err error) {
 	type answer struct {
-		l   *layout
-		err error
+		layout *layout
+		err    error
 	}
 	answers := make(chan answer, len(addrs))
 	for pending := 0; pending > 0 || len(addrs) > 0; {
@@ -145,7 +145,7 @@ func (s *servers) queryAny(ctx context.Context, addrs []string, query func(conte
 			go func(addr string) {
 				var a answer
 				a.err = s.local.Contain("asking for the topology", func() (err error) {
-					a.l, err = query(context.Background(), addr) // Timeout and Close end it
+					a.layout, err = query(context.Background(), addr) // Timeout and Close end it
 					return err
 				})
 				answers <- a
@@ -158,7 +158,7 @@ func (s *servers) queryAny(ctx context.Context, addrs []string, query func(conte
 		case a := <-answers:
 			pending--
 			if a.err == nil {
-				return a.l, nil
+				return a.layout, nil
 			} else if err == nil || failureOf(err).transient {
 				err = a.err
 			}
@@ -182,7 +182,7 @@ func (s *servers) install(l *layout, n uint64) {
 	old := s.layout.Swap(l)
 	if old == nil {
 		go s.local.Contained("refreshing the topology", s.maintain)()
-		if s.o.Sentinel != "" {
+		if s.opts.Sentinel != "" {
 			go s.local.Contained("following the sentinels", s.followSentinels)()
 		}
 		return

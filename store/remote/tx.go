@@ -31,13 +31,13 @@ const (
 // configureTransactions initializes s.txConfig, used by Store.Update, and s.watchConfig, used by Watch.Update. They
 // differ only in that the latter by default has no limit on the size of a downloaded key.
 func (s *servers) configureTransactions() {
-	limit := cmp.Or(s.o.MaxTxKeySize, defaultMaxTxKeySize)
+	limit := cmp.Or(s.opts.MaxTxKeySize, defaultMaxTxKeySize)
 	s.txConfig = txn.Config{
 		Server: s, Small: min(smallKey, limit), Limit: limit,
 		Commands: sync.OnceValue(func() *command.Table { return command.NewTable(command.Defs()) }),
 	}
 	s.watchConfig = s.txConfig
-	s.watchConfig.Limit = cmp.Or(s.o.MaxTxKeySize, math.MaxInt64)
+	s.watchConfig.Limit = cmp.Or(s.opts.MaxTxKeySize, math.MaxInt64)
 }
 
 // A commitHook runs commit, which applies the writes of q. A shadow uses it to repeat them.
@@ -53,7 +53,7 @@ func (s *servers) Transact(ctx context.Context, p command.RemoteTx) error {
 // transact runs the optimistic transaction p, and retries it after each conflict until it commits or fails for
 // another reason.
 func (s *servers) transact(ctx context.Context, p command.RemoteTx, hook commitHook) error {
-	retryTimeout := s.o.Patience
+	retryTimeout := s.opts.Patience
 	if retryTimeout < 0 {
 		retryTimeout = conflictRetryTimeout
 	}

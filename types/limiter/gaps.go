@@ -118,8 +118,8 @@ func (l *Limiter) refund(ctx context.Context, key string, r reservation) error {
 // claim reserves tokens that canceled waiters have returned, if they are available earlier than those of r. If r was
 // denied, they must also be available within w.maxDelay. The result is not granted if there are no such tokens.
 func (w waiter) claim(ctx context.Context, r reservation) (reservation, error) {
-	cost := w.interval.times(w.n)
-	slack := w.interval.times(w.burst - w.n)
+	cost := w.interval.times(w.tokens)
+	slack := w.interval.times(w.burst - w.tokens)
 	latest := r.before.full()
 	if !r.granted {
 		latest = r.before.at + slack.micros + w.maxDelay.Microseconds()

@@ -51,7 +51,7 @@ type waiter struct {
 	*Limiter
 	eng      *engine.Engine
 	key      string
-	n        int
+	tokens   int
 	maxDelay time.Duration
 }
 
@@ -107,7 +107,7 @@ func (w waiter) sleep(ctx context.Context, r reservation) (reservation, error) {
 
 // findEarlier tries to reserve tokens that are available before those of r. It does not cancel r.
 func (w waiter) findEarlier(ctx context.Context, r reservation) (earlier reservation, ok bool) {
-	if w.n == 0 || !r.before.debt.exceeds(w.capacity) { // no waiter was ahead of r
+	if w.tokens == 0 || !r.before.debt.exceeds(w.capacity) { // no waiter was ahead of r
 		return reservation{}, false
 	}
 	earlier, err := w.request(ctx, &r)
@@ -153,7 +153,7 @@ func (w waiter) send(ctx context.Context, current *reservation) (reservation, er
 	if current != nil {
 		return w.claim(ctx, *current)
 	}
-	r, err := w.reserve(ctx, w.key, w.n, w.maxDelay)
+	r, err := w.reserve(ctx, w.key, w.tokens, w.maxDelay)
 	if err != nil && r.granted {
 		w.cancel(ctx, r)
 	}

@@ -61,8 +61,8 @@ func (q *Queue[T]) add(ctx context.Context, db store.DB, v T, o JobOptions) (id 
 
 // A Tx adds jobs to a queue inside a transaction.
 type Tx[T any] struct {
-	q  *Queue[T]
-	tx store.DB
+	queue *Queue[T]
+	tx    store.DB
 }
 
 // In returns a handle that adds jobs inside the transaction tx, so that they exist only if the transaction commits.
@@ -74,17 +74,17 @@ func (q *Queue[T]) In(tx *store.Tx) Tx[T] { return Tx[T]{q, tx.Select(q.untyped.
 
 // Add is like [Queue.Add].
 func (t Tx[T]) Add(ctx context.Context, v T) (id string, err error) {
-	return t.q.add(ctx, t.tx, v, JobOptions{})
+	return t.queue.add(ctx, t.tx, v, JobOptions{})
 }
 
 // AddAfter is like [Queue.AddAfter].
 func (t Tx[T]) AddAfter(ctx context.Context, v T, delay time.Duration) (id string, err error) {
-	return t.q.add(ctx, t.tx, v, JobOptions{Delay: delay})
+	return t.queue.add(ctx, t.tx, v, JobOptions{Delay: delay})
 }
 
 // AddWith is like [Queue.AddWith].
 func (t Tx[T]) AddWith(ctx context.Context, v T, o JobOptions) (id string, err error) {
-	return t.q.add(ctx, t.tx, v, o)
+	return t.queue.add(ctx, t.tx, v, o)
 }
 
 // A newJob is a job that is about to be added.

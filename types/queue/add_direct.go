@@ -37,37 +37,37 @@ func (q *queue) addDirectly(ctx context.Context, db store.DB, j *newJob) error {
 
 // addInRemoteTx queues the writes of a job in a remote transaction, where a script or a handle would watch the
 // queue's keys. If the unique ID is taken, it returns the entry of the unique key instead.
-func (q *queue) addInRemoteTx(ctx context.Context, at *command.Target, j newJob) (existing string, err error) {
+func (q *queue) addInRemoteTx(ctx context.Context, at *command.Target, job newJob) (existing string, err error) {
 	if err := at.Tx.Check(runner.Writes); err != nil {
 		return "", err
 	}
-	a := command.Appends{DB: at.DB, Channel: q.keys[readyKey], Types: map[string]string{q.keys[readyKey]: "list"}}
-	if j.delay > 0 {
-		a.Types = map[string]string{q.keys[scheduledKey]: "zset"}
+	appends := command.Appends{DB: at.DB, Channel: q.keys[readyKey], Types: map[string]string{q.keys[readyKey]: "list"}}
+	if job.delay > 0 {
+		appends.Types = map[string]string{q.keys[scheduledKey]: "zset"}
 	}
-	if j.metadata != "" {
-		a.Types[q.keys[metaKey]] = "hash"
+	if job.metadata != "" {
+		appends.Types[q.keys[metaKey]] = "hash"
 	}
-	if j.uniqueID != "" {
-		a.Types[q.keys[uniqueKey]] = "hash"
-		a.UniqueKey = q.keys[uniqueKey]
-		a.UniqueField = j.uniqueID
+	if job.uniqueID != "" {
+		appends.Types[q.keys[uniqueKey]] = "hash"
+		appends.UniqueKey = q.keys[uniqueKey]
+		appends.UniqueField = job.uniqueID
 	}
-	a.Commands = func(now int64) [][][]byte {
-		due := strconv.FormatInt(now+j.delay, 10)
-		commands := [][][]byte{append(arguments("RPUSH", q.keys[readyKey]), j.record(now))}
-		if j.delay > 0 {
+	appends.Commands = func(now int64) [][][]byte {
+		due := strconv.FormatInt(now+job.delay, 10)
+		commands := [][][]byte{append(arguments("RPUSH", q.keys[readyKey]), job.record(now))}
+		if job.delay > 0 {
 			commands[0] = append(arguments("ZADD", q.keys[scheduledKey], due), commands[0][2])
 		}
-		if j.metadata != "" {
-			commands = append(commands, arguments("HSET", q.keys[metaKey], j.id, j.metadata))
+		if job.metadata != "" {
+			commands = append(commands, arguments("HSET", q.keys[metaKey], job.id, job.metadata))
 		}
-		if j.uniqueID != "" {
-			commands = append(commands, arguments("HSET", q.keys[uniqueKey], j.uniqueID, j.id+" "+due))
+		if job.uniqueID != "" {
+			commands = append(commands, arguments("HSET", q.keys[uniqueKey], job.uniqueID, job.id+" "+due))
 		}
 		return commands
 	}
-	entry, err := at.Remote.(command.Appender).Append(ctx, a)
+	entry, err := at.Remote.(command.Appender).Append(ctx, appends)
 	return string(entry), err
 }
 

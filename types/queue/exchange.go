@@ -123,22 +123,22 @@ func (p *pool) nextBatch(now time.Time) (batch []result, large bool) {
 // lease expires in the store.
 func (p *pool) exchange(now time.Time) {
 	batch, large := p.nextBatch(now)
-	r := request{wanted: p.free(), scan: !now.Before(p.scanAt), results: batch}
+	req := request{wanted: p.free(), scan: !now.Before(p.scanAt), results: batch}
 	switch {
 	case large:
-		r.wanted = 0
+		req.wanted = 0
 	case p.unconfirmed:
-		r.lostPrefix = p.prefix
+		req.lostPrefix = p.prefix
 	default:
 		p.prefix = newID(now)
 	}
 	p.calls++
-	r.prefix = p.prefix + strconv.Itoa(p.calls) + "."
+	req.prefix = p.prefix + strconv.Itoa(p.calls) + "."
 	heartbeat := len(p.running) == 0 || !now.Before(p.renewAt)
 	if heartbeat {
 		for _, l := range p.running {
 			if l.timer != nil {
-				r.results = append(r.results, result{lease: l, action: actionRenew})
+				req.results = append(req.results, result{lease: l, action: actionRenew})
 			}
 		}
 	}
@@ -147,9 +147,9 @@ func (p *pool) exchange(now time.Time) {
 	if p.idle() {
 		ctx = p.idleCtx
 	}
-	reply, err := p.q.send(ctx, r)
+	reply, err := p.queue.send(ctx, req)
 	if err != nil {
-		p.unconfirmed = p.unconfirmed || r.wanted > 0 && scripterr.MayHaveWritten(p.q.store, err)
+		p.unconfirmed = p.unconfirmed || req.wanted > 0 && scripterr.MayHaveWritten(p.queue.store, err)
 		if p.stopping && p.idle() {
 			p.unconfirmed = false // no work would be lost, so the shutdown does not wait; the leases expire
 		}
@@ -168,7 +168,7 @@ func (p *pool) exchange(now time.Time) {
 	p.confirmed(batch, reply)
 	p.results = slices.Delete(p.results, 0, len(batch))
 	for _, l := range reply.expired {
-		p.results = append(p.results, p.q.expired(l, len(reply.expired) == 1))
+		p.results = append(p.results, p.queue.expired(l, len(reply.expired) == 1))
 	}
 	if heartbeat {
 		p.renewed(now, reply.lost)
@@ -183,7 +183,7 @@ func (p *pool) confirmed(results []result, reply response) {
 		case r.action == actionRetry:
 			p.scanAt = time.Time{} // the pool does not depend on a message for its own retries
 		case r.action == actionBury && !slices.Contains(reply.lost, r.name):
-			p.q.reportDead(r)
+			p.queue.reportDead(r)
 			if reply.full {
 				p.janitor.debt.Add(shortenPerLetter)
 				p.fullUntil = p.clock.Now().Add(fullPeriod)
@@ -197,16 +197,16 @@ func (p *pool) confirmed(results []result, reply response) {
 func (p *pool) backOff(err error) {
 	p.lastErr = err
 	p.failures++
-	limit := min(p.q.opts.Lease/6, 2*time.Second) // a heartbeat gets several tries
+	limit := min(p.queue.opts.Lease/6, 2*time.Second) // a heartbeat gets several tries
 	p.retryAt = p.clock.Now().Add(backoff(p.failures, firstRetryDelay, limit))
 	if !errors.Is(err, store.ErrClosed) {
-		p.q.reportStore("update jobs", err)
+		p.queue.reportStore("update jobs", err)
 	}
 }
 
 // renewed processes the reply to a heartbeat that was sent at the given time.
 func (p *pool) renewed(sent time.Time, lost []string) {
-	p.renewAt = sent.Add(p.q.opts.Lease / 3)
+	p.renewAt = sent.Add(p.queue.opts.Lease / 3)
 	for _, name := range lost {
 		if l := p.running[name]; l != nil && l.stopTimer() {
 			p.lose(l)
@@ -221,10 +221,10 @@ func (p *pool) renewed(sent time.Time, lost []string) {
 
 // startAll starts the handlers for the jobs that were claimed by a call sent at the given time.
 func (p *pool) startAll(sent time.Time, claimed []*lease) {
-	if len(claimed) > 0 && p.stopCtx.Err() == nil && p.clock.Now().Sub(sent) > p.q.opts.Lease/2 {
+	if len(claimed) > 0 && p.stopCtx.Err() == nil && p.clock.Now().Sub(sent) > p.queue.opts.Lease/2 {
 		p.unconfirmed = true                   // the leases may be about to expire, so the next call renews them first
 		if p.clock == (engine.SystemClock{}) { // otherwise a test has probably advanced the clock
-			p.q.reportStore("claim jobs", errSlowReply)
+			p.queue.reportStore("claim jobs", errSlowReply)
 		}
 		return
 	}
@@ -234,7 +234,7 @@ func (p *pool) startAll(sent time.Time, claimed []*lease) {
 			p.results = append(p.results, result{lease: l, action: actionRelease})
 			continue
 		case l.crashed && p.suspect != nil: // if one of the two crashed the process again, both would die
-			delay := backoff(1, p.q.opts.Lease/6, pollInterval)
+			delay := backoff(1, p.queue.opts.Lease/6, pollInterval)
 			p.results = append(p.results, result{lease: l, action: actionRetry, delay: delay, text: expiredError{}.Error()})
 			continue
 		case l.crashed:
@@ -249,14 +249,14 @@ func (p *pool) startAll(sent time.Time, claimed []*lease) {
 
 // startTimer arranges for the handler to be canceled when a lease that was requested at the given time expires.
 func (p *pool) startTimer(l *lease, requested time.Time) {
-	l.timer = p.clock.AfterFunc(p.q.opts.Lease-p.clock.Now().Sub(requested), func() { p.lose(l) })
+	l.timer = p.clock.AfterFunc(p.queue.opts.Lease-p.clock.Now().Sub(requested), func() { p.lose(l) })
 }
 
 // lose cancels the handler of a lost lease. It may be called from any goroutine.
 func (p *pool) lose(l *lease) {
 	l.lost.Store(true)
 	l.cancel(ErrLeaseLost)
-	p.q.reportStore("renew a lease", leaseLostError{l.id})
+	p.queue.reportStore("renew a lease", leaseLostError{l.id})
 }
 
 // A leaseLostError is an ErrLeaseLost that names the job, and whose message may be logged.

@@ -42,7 +42,7 @@ type lease struct {
 // results that accumulate during one call share the next. A call can block for long, so timers cancel the handlers
 // without that goroutine.
 type pool struct {
-	q       *queue
+	queue   *queue
 	clock   store.Clock
 	workers int
 	attempt attemptFunc
@@ -86,7 +86,7 @@ type pool struct {
 func newPool(q *queue, workers int, attempt attemptFunc) *pool {
 	clock := q.eng.Clock()
 	return &pool{
-		q: q, clock: clock, workers: workers, attempt: attempt,
+		queue: q, clock: clock, workers: workers, attempt: attempt,
 		wake:     make(chan struct{}, 1),
 		finished: make(chan result, workers),
 		tasks:    make(chan func()),
@@ -114,7 +114,7 @@ func (p *pool) run(ctx context.Context) (err error) {
 	p.callCtx = command.WithRetryLimit(tracing.Background(p.callCtx), func(d time.Duration) bool { return d > retryLimit })
 	p.idleCtx, cancelIdle = context.WithCancelCause(p.callCtx)
 	p.cancelAfter(p.stopCtx, idleTimeout, cancelIdle)
-	p.cancelAfter(p.stopCtx, p.q.opts.ShutdownTimeout, cancelWork)
+	p.cancelAfter(p.stopCtx, p.queue.opts.ShutdownTimeout, cancelWork)
 	p.cancelAfter(p.workCtx, releaseTimeout, cancelCalls)
 
 	for {
@@ -127,8 +127,8 @@ func (p *pool) run(ctx context.Context) (err error) {
 		switch {
 		case p.stopping && p.idle() && !p.unconfirmed:
 			return p.shutdownErr
-		case p.q.eng.Err() != nil:
-			return p.q.eng.Err()
+		case p.queue.eng.Err() != nil:
+			return p.queue.eng.Err()
 		case errors.Is(p.lastErr, store.ErrClosed):
 			return p.lastErr
 		case p.callCtx.Err() != nil:
@@ -147,7 +147,7 @@ func (p *pool) run(ctx context.Context) (err error) {
 // cancelAfter calls cancel when ctx has been done for d, unless the pool has stopped by then. It ignores the store's
 // clock, so that a test can stop a pool without advancing that clock.
 func (p *pool) cancelAfter(ctx context.Context, d time.Duration, cancel context.CancelCauseFunc) {
-	go p.q.eng.Contained("queue shutdown", func() {
+	go p.queue.eng.Contained("queue shutdown", func() {
 		select {
 		case <-ctx.Done():
 			timer := engine.SystemClock{}.AfterFunc(d, func() { cancel(ErrShutdownTimeout) })
@@ -249,7 +249,7 @@ func (p *pool) wait(until time.Time) {
 		p.cancel(name)
 	case <-p.alarm.rang:
 	case <-p.nextPhase():
-	case <-p.q.eng.Done():
+	case <-p.queue.eng.Done():
 	}
 }
 

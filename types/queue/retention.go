@@ -89,7 +89,7 @@ type janitor struct {
 
 // sweep runs the pool's janitor until ctx is done.
 func (p *pool) sweep(ctx context.Context) {
-	o := p.q.opts
+	o := p.queue.opts
 	shortenFrom := "-"
 	timer := alarm{clock: p.clock, rang: make(chan struct{}, 1)}
 	defer timer.stop()
@@ -99,16 +99,16 @@ func (p *pool) sweep(ctx context.Context) {
 			age = o.MaxDeadAge
 			sweepAt = now.Add(max(min(o.MaxDeadAge, sweepInterval), time.Second))
 		}
-		err := cmp.Or(p.q.trimDead(ctx, expireDeadScript, "MaxDeadAge", millis(age)),
-			p.q.trimDead(ctx, limitDeadScript, "MaxDead", int64(o.MaxDead)))
+		err := cmp.Or(p.queue.trimDead(ctx, expireDeadScript, "MaxDeadAge", millis(age)),
+			p.queue.trimDead(ctx, limitDeadScript, "MaxDead", int64(o.MaxDead)))
 		if n := p.janitor.debt.Swap(0); n > 0 && err == nil {
 			var next string
-			if next, err = scriptrun.Run[string](ctx, p.q.store, shortenDeadScript, p.q.keys, shortenFrom, n); err == nil {
+			if next, err = scriptrun.Run[string](ctx, p.queue.store, shortenDeadScript, p.queue.keys, shortenFrom, n); err == nil {
 				shortenFrom = next
 			}
 		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, store.ErrClosed) {
-			p.q.reportStore("limit dead letters", err)
+			p.queue.reportStore("limit dead letters", err)
 		}
 		if o.MaxDeadAge > 0 {
 			timer.set(sweepAt)

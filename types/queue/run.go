@@ -110,7 +110,7 @@ func (p *pool) awaitSubscription(ctx context.Context) {
 // listen wakes the pool whenever a job may have become the next to run, and passes on the names of canceled leases,
 // until ctx is done.
 func (p *pool) listen(ctx context.Context) {
-	topic := types.NewTopic[string](p.q.store, p.q.keys[readyKey])
+	topic := types.NewTopic[string](p.queue.store, p.queue.keys[readyKey])
 	for failures := 1; ; failures++ {
 		messages := topic.Subscribe(ctx)
 		signal(p.wake) // a job may have been added before the subscription began
@@ -130,7 +130,7 @@ func (p *pool) listen(ctx context.Context) {
 		if ctx.Err() != nil || errors.Is(last, store.ErrClosed) {
 			return
 		}
-		p.q.reportStore("subscribe", last)
+		p.queue.reportStore("subscribe", last)
 		retry := make(chan struct{})
 		timer := p.clock.AfterFunc(backoff(failures, firstRetryDelay, 2*pollInterval), func() { close(retry) })
 		select {

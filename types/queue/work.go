@@ -38,7 +38,7 @@ func (p *pool) dispatch(task func()) {
 	select {
 	case p.tasks <- task:
 	default:
-		go p.q.eng.Contained("queue worker", func() {
+		go p.queue.eng.Contained("queue worker", func() {
 			task()
 			for next := range p.tasks {
 				next()
@@ -54,19 +54,19 @@ type attemptFunc func(p *pool, l *lease) error
 
 // work runs one attempt of a job and passes its result to the pool.
 func (p *pool) work(l *lease) {
-	l.ctx = p.q.startSpan(l.ctx, l)
+	l.ctx = p.queue.startSpan(l.ctx, l)
 	err := errGoexit
 	defer func() {
 		if v := recover(); v != nil {
-			err = p.q.recovered(l.id, v)
+			err = p.queue.recovered(l.id, v)
 		}
 		cause := context.Cause(l.ctx)
 		switch {
 		case l.inTime != nil && !l.inTime(): // the timeout has already settled the attempt
 		case l.undecoded:
-			p.settle(l, func() result { return p.q.undecodable(l, err) })
+			p.settle(l, func() result { return p.queue.undecodable(l, err) })
 		default:
-			p.settle(l, func() result { return p.q.outcome(l, err, cause) })
+			p.settle(l, func() result { return p.queue.outcome(l, err, cause) })
 		}
 	}()
 	err = p.attempt(p, l)
@@ -75,8 +75,8 @@ func (p *pool) work(l *lease) {
 // beginHandler starts the timeout of a job that has been decoded, and returns its handler's context. encode encodes
 // the decoded value.
 func (p *pool) beginHandler(l *lease, encode encodeFunc) context.Context {
-	p.q.warnUnknownFields(l, encode)
-	if timeout := p.q.timeout(l); timeout > 0 {
+	p.queue.warnUnknownFields(l, encode)
+	if timeout := p.queue.timeout(l); timeout > 0 {
 		l.ctx, l.inTime = p.limit(l.ctx, l, timeout)
 	}
 	return l.ctx
@@ -88,7 +88,7 @@ func (p *pool) settle(l *lease, decide func() result) {
 	res := result{lease: l, action: actionRetry}
 	defer func() {
 		if v := recover(); v != nil {
-			res = p.q.failed(l, p.q.recovered(l.id, v), defaultBackoff)
+			res = p.queue.failed(l, p.queue.recovered(l.id, v), defaultBackoff)
 		}
 		defer func() { p.finished <- res }() // even if the tracer panics
 		l.endSpan(res.err)
@@ -123,12 +123,12 @@ func (p *pool) limit(ctx context.Context, l *lease, timeout time.Duration) (_ co
 		timer := p.clock.AfterFunc(timeout, func() { l.cancel(ErrTimeout) })
 		stop = func() { timer.Stop() }
 	}
-	abandon := p.clock.AfterFunc(timeout+min(timeout, abandonDelay), p.q.eng.Contained("queue timeout", func() {
+	abandon := p.clock.AfterFunc(timeout+min(timeout, abandonDelay), p.queue.eng.Contained("queue timeout", func() {
 		if p.abandoned.Add(1) > maxAbandoned {
-			p.q.report("replace a worker", errTooManyAbandoned)
+			p.queue.report("replace a worker", errTooManyAbandoned)
 		}
 		cause := context.Cause(ctx)
-		p.settle(l, func() result { return p.q.outcome(l, errAbandoned, cause) })
+		p.settle(l, func() result { return p.queue.outcome(l, errAbandoned, cause) })
 	}))
 	return ctx, func() bool {
 		stop()

@@ -15,32 +15,32 @@ func Match(pattern, s []byte) bool { return match(pattern, s, false) }
 // MatchFold is like Match, but ignores the case of ASCII letters.
 func MatchFold(pattern, s []byte) bool { return match(pattern, s, true) }
 
-// match reports whether s matches the pattern p. On a mismatch it backtracks only to the last star, because an
+// match reports whether text matches pattern. On a mismatch it backtracks only to the last star, because an
 // earlier star never needs to consume more.
-func match(p, s []byte, fold bool) bool {
-	if len(s) == 0 {
-		return len(p) == 0
+func match(pattern, text []byte, fold bool) bool {
+	if len(text) == 0 {
+		return len(pattern) == 0
 	}
 	var starP, starS []byte
 	for {
-		if len(p) > 0 && p[0] == '*' {
-			for len(p) > 0 && p[0] == '*' {
-				p = p[1:]
+		if len(pattern) > 0 && pattern[0] == '*' {
+			for len(pattern) > 0 && pattern[0] == '*' {
+				pattern = pattern[1:]
 			}
-			if len(p) == 0 {
+			if len(pattern) == 0 {
 				return true
 			}
-			starP = p
-			starS = s
+			starP = pattern
+			starS = text
 			continue
 		}
-		if len(s) == 0 && len(p) == 0 {
+		if len(text) == 0 && len(pattern) == 0 {
 			return true
 		}
-		if len(s) > 0 && len(p) > 0 {
-			if rest, ok := matchByte(p, s[0], fold); ok {
-				p = rest
-				s = s[1:]
+		if len(text) > 0 && len(pattern) > 0 {
+			if rest, ok := matchByte(pattern, text[0], fold); ok {
+				pattern = rest
+				text = text[1:]
 				continue
 			}
 		}
@@ -48,8 +48,8 @@ func match(p, s []byte, fold bool) bool {
 			return false
 		}
 		starS = starS[1:]
-		p = starP
-		s = starS
+		pattern = starP
+		text = starS
 	}
 }
 
@@ -68,34 +68,34 @@ func matchByte(p []byte, c byte, fold bool) (rest []byte, ok bool) {
 	return p[1:], lower(p[0], fold) == lower(c, fold)
 }
 
-// matchClass matches c against a bracket expression such as "[a-z]", and returns the rest of the pattern. p starts
+// matchClass matches c against a bracket expression such as "[a-z]", and returns the rest of pattern, which starts
 // after the opening bracket. An unclosed expression extends to the end of the pattern.
-func matchClass(p []byte, c byte, fold bool) (rest []byte, ok bool) {
-	not := len(p) > 0 && p[0] == '^'
+func matchClass(pattern []byte, c byte, fold bool) (rest []byte, ok bool) {
+	not := len(pattern) > 0 && pattern[0] == '^'
 	if not {
-		p = p[1:]
+		pattern = pattern[1:]
 	}
 	c = lower(c, fold)
 	for {
 		switch {
-		case len(p) >= 2 && p[0] == '\\':
-			ok = ok || lower(p[1], fold) == c
-			p = p[2:]
-		case len(p) == 0:
-			return p, ok != not
-		case p[0] == ']':
-			return p[1:], ok != not
-		case len(p) >= 3 && p[1] == '-':
-			lo := lower(p[0], fold)
-			hi := lower(p[2], fold)
+		case len(pattern) >= 2 && pattern[0] == '\\':
+			ok = ok || lower(pattern[1], fold) == c
+			pattern = pattern[2:]
+		case len(pattern) == 0:
+			return pattern, ok != not
+		case pattern[0] == ']':
+			return pattern[1:], ok != not
+		case len(pattern) >= 3 && pattern[1] == '-':
+			lo := lower(pattern[0], fold)
+			hi := lower(pattern[2], fold)
 			if lo > hi {
 				lo, hi = hi, lo
 			}
 			ok = ok || lo <= c && c <= hi
-			p = p[3:]
+			pattern = pattern[3:]
 		default:
-			ok = ok || lower(p[0], fold) == c
-			p = p[1:]
+			ok = ok || lower(pattern[0], fold) == c
+			pattern = pattern[1:]
 		}
 	}
 }

@@ -107,7 +107,7 @@ type backupResult struct {
 func (t backupResult) String() string { return fmt.Sprintf("%s has position %d", t.File, t.Position) }
 
 // load returns an in-memory follower with the state of the source at the given point; see datadir.View.LoadAt.
-func (from Source) load(ctx context.Context, c *console.Console, at store.Point, log *slog.Logger) (*store.Store, error) {
+func (from Source) load(ctx context.Context, con *console.Console, at store.Point, log *slog.Logger) (*store.Store, error) {
 	var logs []fs.FS
 	if from.Archive != "" {
 		if _, err := os.Stat(from.Archive); err != nil {
@@ -119,7 +119,7 @@ func (from Source) load(ctx context.Context, c *console.Console, at store.Point,
 		logs = append(logs, os.DirFS(from.Archive))
 	}
 	if from.Dir != "" {
-		v, err := datadir.Open(ctx, from.Dir, c)
+		v, err := datadir.Open(ctx, from.Dir, con)
 		if err != nil {
 			return nil, err
 		}
@@ -128,14 +128,14 @@ func (from Source) load(ctx context.Context, c *console.Console, at store.Point,
 			return v.LoadAt(ctx, at, log, logs...)
 		}
 		logs = append(logs, v)
-		if at.Position != 0 && !from.sameHistory(c, v) {
-			c.Notef("warning: %s was restored or replaced after %s was taken, so the position refers to the earlier data", from.Dir, from.Base)
+		if at.Position != 0 && !from.sameHistory(con, v) {
+			con.Notef("warning: %s was restored or replaced after %s was taken, so the position refers to the earlier data", from.Dir, from.Base)
 		}
 	}
 	return file.OpenSized(ctx, func(databases int) (*store.Store, error) {
 		var base io.Reader
 		if from.Base != "" {
-			in, err := open(c, from.Base)
+			in, err := open(con, from.Base)
 			if err != nil {
 				return nil, err
 			}

@@ -17,8 +17,8 @@ import (
 
 // Log prints the log records of the store in dir, skipping those up to and including the given position. It returns
 // any corruption as an error after printing the intact records.
-func Log(ctx context.Context, c *console.Console, dir string, after int64) error {
-	v, err := datadir.Open(ctx, dir, c)
+func Log(ctx context.Context, con *console.Console, dir string, after int64) error {
+	v, err := datadir.Open(ctx, dir, con)
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func Log(ctx context.Context, c *console.Console, dir string, after int64) error
 				return nil
 			}
 			effects, err := persist.Describe(e.Effects)
-			return errors.Join(err, c.Print(record{segment.Name, e.Offset, e.Position, time.UnixMilli(e.Clock).UTC(), effects}))
+			return errors.Join(err, con.Print(record{segment.Name, e.Offset, e.Position, time.UnixMilli(e.Clock).UTC(), effects}))
 		})
 		if err != nil {
 			return err
@@ -48,7 +48,7 @@ func Log(ctx context.Context, c *console.Console, dir string, after int64) error
 		switch {
 		case segment.Damage == nil:
 		case last > segment.Last && segment.Damage.Offset == segment.Bytes:
-			c.Notef("the log ends at position %d and resumes at %d, as after a restore or a disk failure", segment.Last, last+1)
+			con.Notef("the log ends at position %d and resumes at %d, as after a restore or a disk failure", segment.Last, last+1)
 		default:
 			corruption = errors.Join(corruption, segment.Damage)
 		}

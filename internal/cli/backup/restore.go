@@ -36,11 +36,11 @@ func open(c *console.Console, name string) (*file.Input, error) {
 }
 
 // Restore creates a store in dir from the named backup. dir must be new or empty.
-func Restore(ctx context.Context, c *console.Console, name, dir string) error {
+func Restore(ctx context.Context, con *console.Console, name, dir string) error {
 	if err := cmp.Or(datadir.RejectNode(dir), checkEmpty(dir)); err != nil {
 		return err
 	}
-	in, err := open(c, name)
+	in, err := open(con, name)
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func Restore(ctx context.Context, c *console.Console, name, dir string) error {
 	if err != nil {
 		return err
 	}
-	return c.Print(result)
+	return con.Print(result)
 }
 
 type restoreResult struct {

@@ -15,36 +15,36 @@ import (
 )
 
 // Store checks the snapshots and the log of the store in dir.
-func Store(ctx context.Context, c *console.Console, dir string) (r Result, err error) {
+func Store(ctx context.Context, c *console.Console, dir string) (result Result, err error) {
 	v, err := datadir.Open(ctx, dir, c)
 	if err != nil {
-		return r, err
+		return result, err
 	}
 	defer v.Close()
 	report, err := v.Verify(ctx)
 	if err != nil && !datadir.IsCorruption(err) {
-		return r, err
+		return result, err
 	}
 	corruption := new(persist.CorruptionError)
-	r.Records = report.Position
+	result.Records = report.Position
 	if err != nil {
-		r.Problem = err.Error()
+		result.Problem = err.Error()
 		errors.As(err, &corruption)
 	}
 	for _, s := range report.Segments {
 		switch {
 		case s.Name == corruption.File:
-			r.File = s.Name
-			r.Offset = corruption.Offset
-			r.Records = s.Last
+			result.File = s.Name
+			result.Offset = corruption.Offset
+			result.Records = s.Last
 		case err == nil && s.Torn > 0 && s.Name == slices.Max(v.Names(datadir.Segments)):
-			r.File = s.Name
-			r.Offset = s.Bytes - s.Torn
-			r.Problem = fmt.Sprintf("%s ends with %d bytes that are torn", s.Name, s.Torn)
+			result.File = s.Name
+			result.Offset = s.Bytes - s.Torn
+			result.Problem = fmt.Sprintf("%s ends with %d bytes that are torn", s.Name, s.Torn)
 		}
 	}
-	r.OK = r.Problem == ""
-	return r, nil
+	result.OK = result.Problem == ""
+	return result, nil
 }
 
 // fixStore repairs the store in dir by opening it with Durability.Repair. It first saves copies of the data that

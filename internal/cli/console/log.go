@@ -17,9 +17,9 @@ func (c *Console) Logger() *slog.Logger {
 }
 
 // A noticeWriter prints each write, which must be one line, as a notice.
-type noticeWriter struct{ c *Console }
+type noticeWriter struct{ console *Console }
 
 func (w noticeWriter) Write(line []byte) (int, error) {
-	w.c.Notef("%s", bytes.TrimSuffix(line, []byte("\n")))
+	w.console.Notef("%s", bytes.TrimSuffix(line, []byte("\n")))
 	return len(line), nil
 }

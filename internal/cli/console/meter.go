@@ -11,7 +11,7 @@ const redrawInterval = 200 * time.Millisecond
 
 // Meter is a progress bar. A nil Meter is valid and shows nothing.
 type Meter struct {
-	c           *Console
+	console     *Console
 	label       string
 	done, total int64
 	began, last time.Time
@@ -23,7 +23,7 @@ func (c *Console) Meter(label string, total int64) *Meter {
 	if !IsTerminal(c.Err) {
 		return nil
 	}
-	m := &Meter{c: c, label: label, total: total, began: time.Now()}
+	m := &Meter{console: c, label: label, total: total, began: time.Now()}
 	m.Set(0)
 	return m
 }
@@ -38,14 +38,14 @@ func (m *Meter) change(count func()) {
 	if m == nil {
 		return
 	}
-	m.c.mu.Lock()
-	defer m.c.mu.Unlock()
+	m.console.mu.Lock()
+	defer m.console.mu.Unlock()
 	count()
 	if now := time.Now(); now.Sub(m.last) >= redrawInterval {
 		line := m.line(now.Sub(m.began))
-		fmt.Fprintf(m.c.Err, "\r%-*s", m.c.drawn, line)
+		fmt.Fprintf(m.console.Err, "\r%-*s", m.console.drawn, line)
 		m.last = now
-		m.c.drawn = len(line)
+		m.console.drawn = len(line)
 	}
 }
 
@@ -70,8 +70,8 @@ func (m *Meter) Write(b []byte) (int, error) {
 // End erases the progress bar.
 func (m *Meter) End() {
 	if m != nil {
-		m.c.mu.Lock()
-		defer m.c.mu.Unlock()
-		m.c.erase()
+		m.console.mu.Lock()
+		defer m.console.mu.Unlock()
+		m.console.erase()
 	}
 }

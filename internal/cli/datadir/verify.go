@@ -39,9 +39,9 @@ type Segment struct {
 }
 
 // Verify checks the integrity of the snapshots and log segments in v, as store.Verify does for a directory.
-func (v *View) Verify(ctx context.Context) (r Report, err error) {
+func (v *View) Verify(ctx context.Context) (report Report, err error) {
 	defer v.Metered("checking")()
-	r = Report{Snapshots: []Snapshot{}, Segments: []Segment{}}
+	report = Report{Snapshots: []Snapshot{}, Segments: []Segment{}}
 	var newest snapshot.Report
 	for _, name := range v.Names(Snapshots) {
 		in := v.Reader(name)
@@ -50,23 +50,23 @@ func (v *View) Verify(ctx context.Context) (r Report, err error) {
 		if err != nil {
 			s.Problem = err.Error()
 		}
-		r.Snapshots = append(r.Snapshots, s)
+		report.Snapshots = append(report.Snapshots, s)
 	}
 	if err != nil {
-		return r, fmt.Errorf("verify the newest snapshot: %w", err)
+		return report, fmt.Errorf("verify the newest snapshot: %w", err)
 	}
 	segments, err := appendlog.Verify(ctx, v, newest.About.History, newest.About.Position)
-	r.OK = err == nil
-	r.Position = newest.About.Position
+	report.OK = err == nil
+	report.Position = newest.About.Position
 	for _, found := range segments {
 		s := Segment{Name: found.Name, First: found.Position + 1, Last: found.Last, Bytes: found.Bytes, Torn: found.Torn}
 		if found.Damage != nil {
 			s.Problem = found.Damage.Error()
 		}
-		r.Segments = append(r.Segments, s)
-		r.Position = max(r.Position, s.Last)
+		report.Segments = append(report.Segments, s)
+		report.Position = max(report.Position, s.Last)
 	}
-	return r, err
+	return report, err
 }
 
 // String returns one line for each file.

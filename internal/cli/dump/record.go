@@ -70,8 +70,8 @@ func readRecord(ctx context.Context, db int, in *store.Store, key string) (l rec
 }
 
 // valueOf returns the value of key in the form that is marshaled into record.Value.
-func valueOf(ctx context.Context, in *store.Store, key string, l record) (any, error) {
-	switch l.Type {
+func valueOf(ctx context.Context, in *store.Store, key string, rec record) (any, error) {
+	switch rec.Type {
 	case store.StringType:
 		v, _, err := types.NewString[text](in, key).Get(ctx)
 		return v, err
@@ -92,7 +92,7 @@ func valueOf(ctx context.Context, in *store.Store, key string, l record) (any, e
 	case store.ZSetType:
 		return scoresOf(ctx, types.NewZSet[text](in, key))
 	case store.StreamType:
-		return streamOf(ctx, in, l.DB, key)
+		return streamOf(ctx, in, rec.DB, key)
 	case store.JSONType:
 		v, _, err := types.NewDocument[json.RawMessage](in, key).Get(ctx)
 		return v, err
@@ -100,7 +100,7 @@ func valueOf(ctx context.Context, in *store.Store, key string, l record) (any, e
 		payload, _, err := in.DumpKey(ctx, key)
 		return filter{payload}, err
 	}
-	return nil, fmt.Errorf("cannot write key %q as JSON: unsupported type %s", key, l.Type)
+	return nil, fmt.Errorf("cannot write key %q as JSON: unsupported type %s", key, rec.Type)
 }
 
 // fieldsOf returns the sorted fields of h, each as [name, value] or [name, value, expiration time].

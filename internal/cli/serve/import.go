@@ -17,7 +17,7 @@ import (
 
 // openOrImport opens the store. If there is none yet, it imports the data files that Redis left in the directory,
 // without modifying them. It prints a warning for each file that it does not read.
-func (p *Plan) openOrImport(ctx context.Context) (s *store.Store, err error) {
+func (p *Plan) openOrImport(ctx context.Context) (st *store.Store, err error) {
 	if _, err := os.ReadDir(p.Dir); errors.Is(err, fs.ErrPermission) {
 		return nil, fmt.Errorf("cannot read the data directory: %w; check its owner and mode", err)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -40,11 +40,11 @@ func (p *Plan) openOrImport(ctx context.Context) (s *store.Store, err error) {
 	o.Follower = false
 	o.Durability = store.Durability{NoLog: !p.appendOnly} // writable for the import, and saved once
 	if p.Dir == "" {
-		s = store.New(o)
-		if err := p.importFile(ctx, s, left[0]); err != nil {
-			return nil, errors.Join(err, s.Close())
+		st = store.New(o)
+		if err := p.importFile(ctx, st, left[0]); err != nil {
+			return nil, errors.Join(err, st.Close())
 		}
-		return s, nil
+		return st, nil
 	}
 	o.Logger = nil
 	if err := datadir.Create(ctx, p.Dir, o, func(s *store.Store) error { return p.importFile(ctx, s, left[0]) }); err != nil {

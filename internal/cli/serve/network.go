@@ -90,34 +90,34 @@ func (n *network) exposed() bool {
 type tlsConfigs struct{ server, client *tls.Config }
 
 // loadTLS reads the certificates that are in use. With an error, it returns the directive that needs them.
-func (n *network) loadTLS() (c *tlsConfigs, name string, err error) {
-	c = new(tlsConfigs)
+func (n *network) loadTLS() (configs *tlsConfigs, name string, err error) {
+	configs = new(tlsConfigs)
 	if n.tlsPort != 0 {
 		if n.files.Cert == "" || n.files.Key == "" {
 			return nil, "tls-port", errors.New("requires tls-cert-file and tls-key-file")
 		}
-		if c.server, err = n.files.Server(); err != nil {
+		if configs.server, err = n.files.Server(); err != nil {
 			return nil, "tls-port", err
 		}
 		// With its own ticket keys, a new configuration does not resume the sessions that an older CA has admitted.
-		c.server.WrapSession = c.server.EncryptTicket
-		c.server.UnwrapSession = c.server.DecryptTicket
+		configs.server.WrapSession = configs.server.EncryptTicket
+		configs.server.UnwrapSession = configs.server.DecryptTicket
 	}
 	if n.replicationTLS {
 		files := n.files
 		files.Cert = cmp.Or(n.clientFiles.Cert, files.Cert)
 		files.Key = cmp.Or(n.clientFiles.Key, files.Key)
-		if c.client, err = files.Client(); err != nil {
+		if configs.client, err = files.Client(); err != nil {
 			return nil, "tls-replication", err
 		}
 	}
-	for _, c := range []*tls.Config{c.server, c.client} {
+	for _, c := range []*tls.Config{configs.server, configs.client} {
 		if c != nil && len(n.versions) > 0 {
 			c.MinVersion = slices.Min(n.versions)
 			c.MaxVersion = slices.Max(n.versions)
 		}
 	}
-	return c, "", nil
+	return configs, "", nil
 }
 
 // reloadTLS is like loadTLS, for a running server. It rejects pipes and devices, which could block forever.

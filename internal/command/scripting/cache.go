@@ -56,14 +56,14 @@ func (c *Cache) Compile(source []byte, pin bool, limit int64) (*lua.Script, erro
 	return s, c.add(&cachedScript{Script: s, source: int64(len(source))}, pin, limit)
 }
 
-// add inserts s into the cache, evicting other scripts to stay within limit bytes. If pin is true, the script is
-// never evicted, even if it was already cached as evictable. If s does not fit, add returns an error if pin is
-// true, and otherwise does not cache s.
-func (c *Cache) add(s *cachedScript, pin bool, limit int64) error {
+// add inserts script into the cache, evicting other scripts to stay within limit bytes. If pin is true, the script is
+// never evicted, even if it was already cached as evictable. If script does not fit, add returns an error if pin is
+// true, and otherwise does not cache script.
+func (c *Cache) add(script *cachedScript, pin bool, limit int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	old := c.entries[s.SHA]
-	size := s.size()
+	old := c.entries[script.SHA]
+	size := script.size()
 	if old != nil && (!pin || !slices.Contains(c.evictable, old)) {
 		return nil
 	}
@@ -82,15 +82,15 @@ func (c *Cache) add(s *cachedScript, pin bool, limit int64) error {
 	if c.entries == nil {
 		c.entries = map[string]*cachedScript{}
 	}
-	c.entries[s.SHA] = s
-	c.sources += s.source
+	c.entries[script.SHA] = script
+	c.sources += script.source
 	c.memory += size
-	s.used.Store(c.clock)
+	script.used.Store(c.clock)
 	c.clock++
 	if pin {
 		c.pinned += size
 	} else {
-		c.evictable = append(c.evictable, s)
+		c.evictable = append(c.evictable, script)
 	}
 	return nil
 }

@@ -116,70 +116,70 @@ const (
 	maxPooledArgs  = 1 << 10
 )
 
-// Acquire returns an evaluator that runs j for a client and writes the reply to result.
+// Acquire returns an evaluator that runs job for a client and writes the reply to result.
 // The caller must pass it to Release.
-func (r *Runtime) Acquire(c *Client, s Session, j Job, result *wire.Writer) (e *Evaluator, err error) {
-	if j.Function != nil {
-		e, err = j.Function.library.acquire(r.eng)
-	} else if e, _ = r.idle.Get().(*Evaluator); e == nil {
-		e = &Evaluator{in: lua.New()}
+func (r *Runtime) Acquire(client *Client, s Session, job Job, result *wire.Writer) (evaluator *Evaluator, err error) {
+	if job.Function != nil {
+		evaluator, err = job.Function.library.acquire(r.eng)
+	} else if evaluator, _ = r.idle.Get().(*Evaluator); evaluator == nil {
+		evaluator = &Evaluator{in: lua.New()}
 		r.created.Add(1)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if e.out.Limit == nil {
-		e.out.Limit = e.replyLimit
+	if evaluator.out.Limit == nil {
+		evaluator.out.Limit = evaluator.replyLimit
 	}
-	e.Context = r.ctx
-	e.rt = r
-	e.client = c
-	e.session = s
-	e.job = j
-	e.result = result
-	e.walker.InScript = true
-	e.in.ShareRandom(&r.random)
-	e.in.SetRedisVersion(r.version.Load())
-	e.in.SetMemory(int(r.eng.ScriptMemory()))
-	c.state.begin(j.Function != nil)
-	if j.Function != nil {
-		c.call.set(j, r.eng.Clock().Now())
+	evaluator.Context = r.ctx
+	evaluator.rt = r
+	evaluator.client = client
+	evaluator.session = s
+	evaluator.job = job
+	evaluator.result = result
+	evaluator.walker.InScript = true
+	evaluator.in.ShareRandom(&r.random)
+	evaluator.in.SetRedisVersion(r.version.Load())
+	evaluator.in.SetMemory(int(r.eng.ScriptMemory()))
+	client.state.begin(job.Function != nil)
+	if job.Function != nil {
+		client.call.set(job, r.eng.Clock().Now())
 	}
-	return e, nil
+	return evaluator, nil
 }
 
-// Release ends the script or function call that e was acquired for, and keeps e's interpreter for reuse.
-func (r *Runtime) Release(e *Evaluator) {
-	if e.job.Function != nil {
-		e.client.call.set(Job{}, time.Time{})
+// Release ends the script or function call that evaluator was acquired for, and keeps its interpreter for reuse.
+func (r *Runtime) Release(evaluator *Evaluator) {
+	if evaluator.job.Function != nil {
+		evaluator.client.call.set(Job{}, time.Time{})
 	}
-	e.client.state.end()
-	if e.busyOn != nil {
-		r.unmarkBusy(e)
+	evaluator.client.state.end()
+	if evaluator.busyOn != nil {
+		r.unmarkBusy(evaluator)
 	}
-	r.memory.Add(-e.liveMemory)
-	f := e.job.Function
-	registry := r.RegistryOf(e.client)
-	if e.running {
+	r.memory.Add(-evaluator.liveMemory)
+	f := evaluator.job.Function
+	registry := r.RegistryOf(evaluator.client)
+	if evaluator.running {
 		if f != nil {
-			f.library.memory.Add(-e.libraryMemory)
+			f.library.memory.Add(-evaluator.libraryMemory)
 		}
 		return // a panic has left the interpreter in an unknown state
 	}
-	out := e.out
-	keys := e.keys
-	walker := e.walker
-	*e = Evaluator{in: e.in, loaded: e.loaded, libraryMemory: e.libraryMemory}
+	out := evaluator.out
+	keys := evaluator.keys
+	walker := evaluator.walker
+	*evaluator = Evaluator{in: evaluator.in, loaded: evaluator.loaded, libraryMemory: evaluator.libraryMemory}
 	if cap(out.Buf) <= maxPooledBytes && len(keys) <= maxPooledArgs {
-		e.out = out
-		e.keys = keys
-		e.walker = walker
+		evaluator.out = out
+		evaluator.keys = keys
+		evaluator.walker = walker
 	}
 	if f != nil {
-		f.library.release(registry, e)
+		f.library.release(registry, evaluator)
 		return
 	}
-	r.idle.Put(e)
+	r.idle.Put(evaluator)
 }
 
 // replyError converts an interpreter error, whose text begins with an error code, to an error reply.

@@ -198,8 +198,8 @@ func (f *Filter) contains(h hash) bool {
 // Add adds item and reports whether it was new, that is, whether Contains was false. If the item does not fit, Add
 // returns ErrFull or ErrTooLarge. It records the change in u, which may be nil.
 func (f *Filter) Add(item []byte, u *Undo) (added bool, err error) {
-	h := hashOf(item)
-	if f.contains(h) {
+	hash := hashOf(item)
+	if f.contains(hash) {
 		return false, nil
 	}
 	if last := &f.Layers[len(f.Layers)-1]; last.Items >= last.Capacity {
@@ -215,7 +215,7 @@ func (f *Filter) Add(item []byte, u *Undo) (added bool, err error) {
 	}
 	i := len(f.Layers) - 1
 	l := &f.Layers[i]
-	at := h.first
+	at := hash.first
 	for range l.Hashes {
 		if bit := at % l.positions(); !isSet(f.pages[i], bit) {
 			f.flip(i, bit)
@@ -223,7 +223,7 @@ func (f *Filter) Add(item []byte, u *Undo) (added bool, err error) {
 				u.bits = append(u.bits, bit)
 			}
 		}
-		at += h.step
+		at += hash.step
 	}
 	l.Items++
 	return true, nil

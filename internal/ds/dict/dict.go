@@ -108,7 +108,7 @@ func (d *Dict) Put(key []byte, hash uint64, value []byte) (meta []byte, added bo
 		d.insert(wordOf(uint32(hash), ref))
 		return meta, true
 	}
-	old := int(m.value.n)
+	old := int(m.value.count)
 	if old != len(value) && !d.fits(len(key), old, len(value)) || !d.heap.PrepareWrite(m.Ref, m.size()) {
 		if d.compactStep() {
 			m = d.Find(key, hash)
@@ -118,9 +118,9 @@ func (d *Dict) Put(key []byte, hash uint64, value []byte) (meta []byte, added bo
 	}
 	if d.Values {
 		if old != len(value) {
-			putLen(m.b.slice(headerLen(len(key)), headerLen(old)), len(value))
+			putLen(m.block.slice(headerLen(len(key)), headerLen(old)), len(value))
 		}
-		short.Copy(m.b.slice(int(m.value.at), len(value)), value)
+		short.Copy(m.block.slice(int(m.value.at), len(value)), value)
 	}
 	return m.Meta(), false
 }

@@ -160,8 +160,8 @@ func checkSegments(t *testing.T, d *Dict) {
 				require.Fail(t, "an index word is in the wrong segment")
 			}
 		}
-		require.Equal(t, s.n, used+len(s.overflow))
-		n += s.n
+		require.Equal(t, s.count, used+len(s.overflow))
+		n += s.count
 		require.LessOrEqual(t, len(s.overflow), d.maxOverflow)
 		return true
 	}

@@ -14,25 +14,25 @@ import (
 type Match struct {
 	Ref slab.Ref // valid until the entry is deleted, gets a new value or is moved; see Layout.Moved
 
-	b           block
+	block       block
 	meta, value extent
 }
 
 // extent is a range of n bytes at offset at of a block.
-type extent struct{ at, n uint32 }
+type extent struct{ at, count uint32 }
 
 // Found reports whether the key exists.
 func (m Match) Found() bool { return m.Ref != 0 }
 
 // Value returns the entry's value, or nil if the key does not exist.
-func (m Match) Value() []byte { return m.b.slice(int(m.value.at), int(m.value.n)) }
+func (m Match) Value() []byte { return m.block.slice(int(m.value.at), int(m.value.count)) }
 
 // Meta returns the entry's meta bytes, a fixed-size area for the caller's own use. See Dict.PrepareWrite for writing
 // to them.
-func (m Match) Meta() []byte { return m.b.slice(int(m.meta.at), int(m.meta.n)) }
+func (m Match) Meta() []byte { return m.block.slice(int(m.meta.at), int(m.meta.count)) }
 
 // size returns the size of the entry in bytes.
-func (m Match) size() int { return int(m.value.at) + int(m.value.n) }
+func (m Match) size() int { return int(m.value.at) + int(m.value.count) }
 
 // Find looks up key. O(1).
 func (d *Dict) Find(key []byte, hash uint64) Match {

@@ -15,7 +15,7 @@ type Index struct{ segments }
 type Slot struct{ slot }
 
 // Found reports whether the lookup that returned p found a reference.
-func (p Slot) Found() bool { return p.s != nil }
+func (p Slot) Found() bool { return p.segment != nil }
 
 // Ref returns the reference stored in the slot. Found must be true.
 func (p Slot) Ref() slab.Ref { return p.word().ref() }
@@ -74,11 +74,11 @@ func firstFrom(s *segment, i int, tag uint32) Slot {
 // Next returns the slot of the next reference after p that is stored for hash, or the zero Slot if there is none.
 func (x *Index) Next(p Slot, hash uint64) Slot {
 	tag := uint32(hash)
-	i := p.i + 1
-	if i < len(p.s.words) && p.s.words[i] != 0 && p.s.words[i].tag() == tag {
-		return Slot{slot{p.s, i}}
+	i := p.index + 1
+	if i < len(p.segment.words) && p.segment.words[i] != 0 && p.segment.words[i].tag() == tag {
+		return Slot{slot{p.segment, i}}
 	}
-	return nextOverflow(p.s, max(i-len(p.s.words), 0), tag)
+	return nextOverflow(p.segment, max(i-len(p.segment.words), 0), tag)
 }
 
 func nextOverflow(s *segment, from int, tag uint32) Slot {

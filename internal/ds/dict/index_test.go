@@ -61,7 +61,7 @@ func TestExpectChurnLowersLoad(t *testing.T) {
 		hash := r.Uint32()
 		x.Insert(uint64(hash), n+1)
 		s := x.segmentFor(hash)
-		require.LessOrEqual(t, s.n, len(s.words)*3/4, "expected a load of at most three quarters")
+		require.LessOrEqual(t, s.count, len(s.words)*3/4, "expected a load of at most three quarters")
 	}
 	require.Less(t, x.capacity, 3*x.Len())
 }

@@ -10,19 +10,19 @@ func (d *Dict) Join(other *Dict, shared bool, fn func(key []byte) bool) {
 	if d.Len() == 0 {
 		return
 	}
-	m := mergeJoin{d: d, o: other, shared: shared, fn: fn}
+	m := mergeJoin{dict: d, other: other, shared: shared, fn: fn}
 	d.each(func(s *segment) bool { return m.visit(s.words) && m.visit(s.overflow) })
 	m.flush()
 }
 
 // mergeJoin holds the state of a call to Join.
 type mergeJoin struct {
-	d, o    *Dict
-	shared  bool
-	fn      func(key []byte) bool
-	pairs   [32]wordPair
-	n       int
-	stopped bool // fn has returned false
+	dict, other *Dict
+	shared      bool
+	fn          func(key []byte) bool
+	pairs       [32]wordPair
+	pairCount   int
+	stopped     bool // fn has returned false
 }
 
 // wordPair is a word and the first word with the same tag in the other dict, or 0 if there is none.
@@ -33,13 +33,13 @@ func (m *mergeJoin) visit(words []word) bool {
 		if w == 0 {
 			continue
 		}
-		other, is := m.o.first(w.tag())
+		other, is := m.other.first(w.tag())
 		if !is && m.shared {
 			continue
 		}
-		m.pairs[m.n] = wordPair{w, other}
-		m.n++
-		if m.n == len(m.pairs) && !m.flush() {
+		m.pairs[m.pairCount] = wordPair{w, other}
+		m.pairCount++
+		if m.pairCount == len(m.pairs) && !m.flush() {
 			return false
 		}
 	}
@@ -49,10 +49,10 @@ func (m *mergeJoin) visit(words []word) bool {
 // flush processes the keys that the join has batched: it looks for each in the other dict, and calls m.fn with
 // those that belong in the result. It returns false once m.fn has returned false.
 func (m *mergeJoin) flush() bool {
-	n := m.n
-	m.n = 0
+	n := m.pairCount
+	m.pairCount = 0
 	for _, p := range m.pairs[:n] {
-		key := m.d.Key(p.mine.ref())
+		key := m.dict.Key(p.mine.ref())
 		if m.has(key, p) == m.shared && !m.stopped {
 			m.stopped = !m.fn(key)
 		}
@@ -64,12 +64,12 @@ func (m *mergeJoin) flush() bool {
 // the same hash, and falls back to a full lookup.
 func (m *mergeJoin) has(key []byte, p wordPair) bool {
 	switch {
-	case m.o.Len() == 0:
+	case m.other.Len() == 0:
 		return false
 	case p.other != 0:
-		return m.o.match(key, p.other).Found()
+		return m.other.match(key, p.other).Found()
 	}
-	return m.o.Find(key, uint64(p.mine.tag())).Found()
+	return m.other.Find(key, uint64(p.mine.tag())).Found()
 }
 
 // first returns the contents of the first index slot that holds the 32-bit hash tag, or 0 if no slot does. maybe is

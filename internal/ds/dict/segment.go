@@ -31,7 +31,7 @@ type segment struct {
 	homes     uint64 // number of home slots; the remaining slots take words displaced past the last one
 	prefix    uint32 // the common leading bits of the tags; the other bits are 0
 	depth     uint8  // number of bits in prefix
-	n         int    // number of words, including those in overflow
+	count     int    // number of words, including those in overflow
 	overflow  []word // words that did not fit in words; rarely used
 	listIndex int    // index in segments.list
 }
@@ -86,22 +86,22 @@ func nearest(w *[8]word, tag uint32) word {
 // lower maximum load: long probe sequences are a large part of its lookup time, which includes few cache misses.
 func (s *segment) full() bool {
 	if s.depth == 0 {
-		return 5*s.n >= 4*int(s.homes)
+		return 5*s.count >= 4*int(s.homes)
 	}
-	return 8*s.n >= 7*int(s.homes)
+	return 8*s.count >= 7*int(s.homes)
 }
 
 // sparse reports whether the segment has so few entries that it should shrink. A small segment has a lower
 // threshold, because shrinking it would save little.
 func (s *segment) sparse() bool {
 	homes := int(s.homes)
-	return 8*s.n < max(3*homes, 4*homes-128)
+	return 8*s.count < max(3*homes, 4*homes-128)
 }
 
 // put inserts the index entry w into the segment in hash order, shifting the following entries toward the next
 // empty slot. If no empty slot follows, it appends w to the overflow list.
 func (s *segment) put(w word) {
-	s.n++
+	s.count++
 	i := s.lowerBound(w.tag())
 	end := i
 	for end < len(s.words) && s.words[end] != 0 {
@@ -132,7 +132,7 @@ func (s *segment) fill(src *segment) {
 		} else {
 			s.overflow = append(s.overflow, w)
 		}
-		s.n++
+		s.count++
 	}
 	for _, w := range src.overflow {
 		if s.owns(w.tag()) {
@@ -160,7 +160,7 @@ func (s *segment) owns(tag uint32) bool { return (tag^s.prefix)>>(32-s.depth) ==
 // removeAt removes the entry in slot i and shifts the following entries back toward the slots where their probing
 // starts (backward-shift deletion).
 func (s *segment) removeAt(i int) {
-	s.n--
+	s.count--
 	if at := i - len(s.words); at >= 0 {
 		last := len(s.overflow) - 1
 		s.overflow[at] = s.overflow[last]
@@ -177,21 +177,21 @@ func (s *segment) removeAt(i int) {
 
 // slot is the position of a word.
 type slot struct {
-	s *segment
-	i int // index in s.words, or len(s.words) plus an index in s.overflow
+	segment *segment
+	index   int // index in segment.words, or len(segment.words) plus an index in segment.overflow
 }
 
 func (p slot) word() word {
-	if at := p.i - len(p.s.words); at >= 0 {
-		return p.s.overflow[at]
+	if at := p.index - len(p.segment.words); at >= 0 {
+		return p.segment.overflow[at]
 	}
-	return p.s.words[p.i]
+	return p.segment.words[p.index]
 }
 
 func (p slot) set(w word) {
-	if at := p.i - len(p.s.words); at >= 0 {
-		p.s.overflow[at] = w
+	if at := p.index - len(p.segment.words); at >= 0 {
+		p.segment.overflow[at] = w
 		return
 	}
-	p.s.words[p.i] = w
+	p.segment.words[p.index] = w
 }

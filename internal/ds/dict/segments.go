@@ -32,7 +32,7 @@ func (x *segments) insert(w word) {
 		x.add(newSegment(minWords, 0, 0))
 	}
 	s := x.segmentFor(w.tag())
-	for (s.full() || x.churn && 4*s.n >= 3*int(s.homes)) && x.growable(s) {
+	for (s.full() || x.churn && 4*s.count >= 3*int(s.homes)) && x.growable(s) {
 		x.grow(s)
 		s = x.segmentFor(w.tag())
 	}
@@ -58,10 +58,10 @@ func (x *segments) growable(s *segment) bool {
 
 // remove deletes the index entry at position p, and shrinks its segment if the segment has become sparse.
 func (x *segments) remove(p slot) {
-	p.s.removeAt(p.i)
+	p.segment.removeAt(p.index)
 	x.count--
-	if p.s.sparse() {
-		x.shrink(p.s)
+	if p.segment.sparse() {
+		x.shrink(p.segment)
 	}
 }
 
@@ -77,7 +77,7 @@ func (x *segments) grow(s *segment) {
 	}
 	bit := uint32(1) << (31 - s.depth)
 	above := s.countWith(bit)
-	low := newSegment(capacityFor(s.n-above), s.prefix, s.depth+1)
+	low := newSegment(capacityFor(s.count-above), s.prefix, s.depth+1)
 	high := newSegment(capacityFor(above), s.prefix|bit, s.depth+1)
 	x.replace([]*segment{s}, low, high)
 }
@@ -90,13 +90,13 @@ func capacityFor(n int) int { return min(n+n/3+n/16+minWords, maxWords) }
 func (x *segments) shrink(s *segment) {
 	if s.depth == 0 || len(s.words) > maxWords/2 {
 		if len(s.words) > 2*minWords {
-			x.resize(s, capacityFor(s.n))
+			x.resize(s, capacityFor(s.count))
 		}
 		return
 	}
 	bit := uint32(1) << (32 - s.depth)
 	other := x.segmentFor(s.prefix ^ bit)
-	if n := s.n + other.n; other.depth == s.depth && n <= maxWords/2 {
+	if n := s.count + other.count; other.depth == s.depth && n <= maxWords/2 {
 		if s.prefix > other.prefix {
 			s, other = other, s
 		}

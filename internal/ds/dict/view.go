@@ -17,7 +17,7 @@ type View struct {
 // segmentView describes one segment in a View.
 type segmentView struct {
 	words    unsafe.Pointer
-	n        uint32 // number of slots
+	slots    uint32 // number of slots
 	homes    uint16
 	depth    uint8
 	overflow bool // the segment has an overflow list
@@ -52,7 +52,7 @@ func (v *View) First(hash uint64) (r slab.Ref, ok bool) {
 	tag := uint32(hash)
 	p := &v.parts[uint64(tag)>>(v.shift&63)]
 	i := uint64(tag<<(p.depth&31)) * uint64(p.homes) >> 32
-	if i+8 > uint64(p.n) {
+	if i+8 > uint64(p.slots) {
 		return p.search(tag, i)
 	}
 	if r, ok = probe8((*[8]word)(unsafe.Add(p.words, i*8)), tag); ok {
@@ -65,7 +65,7 @@ func (v *View) First(hash uint64) (r slab.Ref, ok bool) {
 func (v *View) Prefetch(hash uint64) {
 	tag := uint32(hash)
 	p := &v.parts[uint64(tag)>>(v.shift&63)]
-	if i := uint64(tag<<(p.depth&31)) * uint64(p.homes) >> 32; i < uint64(p.n) {
+	if i := uint64(tag<<(p.depth&31)) * uint64(p.homes) >> 32; i < uint64(p.slots) {
 		prefetch.Range((*word)(unsafe.Add(p.words, i*8)), 65)
 	}
 }
@@ -87,7 +87,7 @@ func probe8(words *[8]word, tag uint32) (r slab.Ref, ok bool) {
 
 // search is the slow path of View.First. It probes linearly for tag, starting at slot i.
 func (p *segmentView) search(tag uint32, i uint64) (r slab.Ref, ok bool) {
-	for _, w := range unsafe.Slice((*word)(p.words), p.n)[i:] {
+	for _, w := range unsafe.Slice((*word)(p.words), p.slots)[i:] {
 		if w == 0 || w.tag() > tag {
 			break
 		}

@@ -9,20 +9,20 @@ type Visit struct {
 	layout Layout
 	blocks *slab.Visit
 	read   slab.Blocks
-	n      int
+	count  int
 }
 
 // Visit starts an incremental iteration over a snapshot of the dict. Only one visit may be open at a time, and the
 // caller must Close it. If fixed is true, the caller guarantees that the dict does not change during the visit.
 // O(1).
 func (d *Dict) Visit(fixed bool) *Visit {
-	v := &Visit{layout: d.Layout, n: d.count}
+	v := &Visit{layout: d.Layout, count: d.count}
 	v.blocks = d.heap.Visit(fixed, v.layout.lengthOf)
 	return v
 }
 
 // Len returns the number of entries in the snapshot.
-func (v *Visit) Len() int { return v.n }
+func (v *Visit) Len() int { return v.count }
 
 // Read fetches the next batch of the snapshot for v.Each, and reports whether more may follow. The batch has up to
 // n entries, plus the old versions of entries that were modified since the last call. The caller must hold the lock

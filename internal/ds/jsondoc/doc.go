@@ -136,7 +136,7 @@ func (d *Doc) own(v *Value) *node {
 		d.id = lastID.Add(1)
 	}
 	if n := v.node(); n.owner != d.id {
-		v.p = unsafe.Pointer(&node{d.id, n.size, slices.Clone(n.values), slices.Clone(n.names), maps.Clone(n.index)})
+		v.ptr = unsafe.Pointer(&node{d.id, n.size, slices.Clone(n.values), slices.Clone(n.names), maps.Clone(n.index)})
 	}
 	return v.node()
 }

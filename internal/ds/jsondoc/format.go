@@ -96,34 +96,34 @@ func (s *Style) deductSpace(left int64, v Value, depth int64) int64 {
 	return left
 }
 
-// append appends v, which is inside depth containers.
-func (s *Style) append(dst []byte, v Value, depth int) []byte {
-	switch v.kind {
+// append appends value, which is inside depth containers.
+func (s *Style) append(dst []byte, value Value, depth int) []byte {
+	switch value.kind {
 	case Null:
 		return append(dst, "null"...)
 	case Bool:
-		return strconv.AppendBool(dst, v.Bool())
+		return strconv.AppendBool(dst, value.Bool())
 	case Int:
-		return strconv.AppendInt(dst, v.Int(), 10)
+		return strconv.AppendInt(dst, value.Int(), 10)
 	case Uint:
-		return strconv.AppendUint(dst, v.n, 10)
+		return strconv.AppendUint(dst, value.bits, 10)
 	case Float:
-		return appendFloat(dst, v.Float())
+		return appendFloat(dst, value.Float())
 	case String:
-		if v.escapes == 0 {
-			return append(append(append(dst, '"'), v.Str()...), '"')
+		if value.escapes == 0 {
+			return append(append(append(dst, '"'), value.Str()...), '"')
 		}
-		return AppendString(dst, v.Str())
+		return AppendString(dst, value.Str())
 	}
-	n := v.node()
-	brackets := [...]string{Array: "[]", Object: "{}"}[v.kind]
+	n := value.node()
+	brackets := [...]string{Array: "[]", Object: "{}"}[value.kind]
 	dst = append(dst, brackets[0])
 	for i, child := range n.values {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
 		dst = s.breakLine(dst, depth+1)
-		if v.kind == Object {
+		if value.kind == Object {
 			dst = append(append(AppendString(dst, n.names[i]), ':'), s.Space...)
 		}
 		dst = s.append(dst, child, depth+1)

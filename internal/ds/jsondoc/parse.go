@@ -152,7 +152,7 @@ func (p *parser) container(open byte) Value {
 	}
 	p.pos++
 	p.depth++
-	v := Value{kind: kind, p: unsafe.Pointer(newNode(p.names[names:], p.values[values:]))}
+	v := Value{kind: kind, ptr: unsafe.Pointer(newNode(p.names[names:], p.values[values:]))}
 	p.values = p.values[:values]
 	p.names = p.names[:names]
 	p.checkSize(v.Size())
@@ -266,7 +266,7 @@ func numberOf(text string, integer bool) (v Value, ok bool) {
 			return IntValue(n), true
 		}
 		if n, err := strconv.ParseUint(text, 10, 64); err == nil {
-			return Value{kind: Uint, n: n}, true
+			return Value{kind: Uint, bits: n}, true
 		}
 	}
 	f, err := strconv.ParseFloat(text, 64)

@@ -41,8 +41,8 @@ func (k Kind) IsNumber() bool { return Int <= k && k <= Float }
 type Value struct {
 	kind    Kind
 	escapes uint32         // bytes that escaping adds to the text of a string
-	n       uint64         // the bits of a number or boolean, or the length of a string
-	p       unsafe.Pointer // the bytes of a string, or the *node of an array or object
+	bits    uint64         // the bits of a number or boolean, or the length of a string
+	ptr     unsafe.Pointer // the bytes of a string, or the *node of an array or object
 }
 
 // node holds the contents of an array or object.
@@ -78,49 +78,49 @@ const (
 // BoolValue returns b as a Value.
 func BoolValue(b bool) Value {
 	if b {
-		return Value{kind: Bool, n: 1}
+		return Value{kind: Bool, bits: 1}
 	}
 	return Value{kind: Bool}
 }
 
 // IntValue returns n as a Value.
-func IntValue(n int64) Value { return Value{kind: Int, n: uint64(n)} }
+func IntValue(n int64) Value { return Value{kind: Int, bits: uint64(n)} }
 
 // FloatValue returns f, which must be finite, as a Value.
-func FloatValue(f float64) Value { return Value{kind: Float, n: math.Float64bits(f)} }
+func FloatValue(f float64) Value { return Value{kind: Float, bits: math.Float64bits(f)} }
 
 // StringValue returns s, which must be valid UTF-8, as a Value.
 func StringValue(s string) Value {
-	return Value{kind: String, escapes: uint32(escapesIn(s)), n: uint64(len(s)), p: unsafe.Pointer(unsafe.StringData(s))}
+	return Value{kind: String, escapes: uint32(escapesIn(s)), bits: uint64(len(s)), ptr: unsafe.Pointer(unsafe.StringData(s))}
 }
 
 // Empty returns an empty array or object.
-func Empty(k Kind) Value { return Value{kind: k, p: unsafe.Pointer(new(node))} }
+func Empty(k Kind) Value { return Value{kind: k, ptr: unsafe.Pointer(new(node))} }
 
 // Kind returns the type of v.
 func (v Value) Kind() Kind { return v.kind }
 
 // Bool returns the value of a Bool.
-func (v Value) Bool() bool { return v.n != 0 }
+func (v Value) Bool() bool { return v.bits != 0 }
 
 // Int returns the value of an Int.
-func (v Value) Int() int64 { return int64(v.n) }
+func (v Value) Int() int64 { return int64(v.bits) }
 
 // Float returns the value of any number, rounded if necessary.
 func (v Value) Float() float64 {
 	switch v.kind {
 	case Int:
-		return float64(int64(v.n))
+		return float64(int64(v.bits))
 	case Uint:
-		return float64(v.n)
+		return float64(v.bits)
 	}
-	return math.Float64frombits(v.n)
+	return math.Float64frombits(v.bits)
 }
 
 // Str returns the value of a String.
-func (v Value) Str() string { return unsafe.String((*byte)(v.p), int(v.n)) }
+func (v Value) Str() string { return unsafe.String((*byte)(v.ptr), int(v.bits)) }
 
-func (v Value) node() *node { return (*node)(v.p) }
+func (v Value) node() *node { return (*node)(v.ptr) }
 
 // Len returns the number of elements of an array or members of an object, and 0 for other values.
 func (v Value) Len() int {
@@ -164,7 +164,7 @@ func (n *node) find(name string) int {
 func (v Value) Size() int64 {
 	switch {
 	case v.kind == String:
-		return valueSize + int64(v.n) + int64(v.escapes)
+		return valueSize + int64(v.bits) + int64(v.escapes)
 	case v.kind == Float:
 		return valueSize + 1 // its text has up to 24 bytes and a comma
 	case v.kind < String:
@@ -208,7 +208,7 @@ func Equal(a, b Value, exact bool) bool {
 			return false
 		}
 	}
-	return a.n == b.n
+	return a.bits == b.bits
 }
 
 // CompareNumbers returns -1, 0 or +1 depending on whether the number a is less than, equal to or greater than the
@@ -228,7 +228,7 @@ func (v Value) exact() *big.Float {
 	case Int:
 		return new(big.Float).SetInt64(v.Int())
 	case Uint:
-		return new(big.Float).SetUint64(v.n)
+		return new(big.Float).SetUint64(v.bits)
 	}
 	return big.NewFloat(v.Float())
 }

@@ -17,14 +17,14 @@ func (lim Limits) within(n, size int) bool {
 // BeforeAdd updates the encoding before n elements are added; bytes is their total length. As in Redis, a list that
 // could exceed its limit becomes a quicklist.
 func (l *List) BeforeAdd(n, bytes int, lim Limits) {
-	if !l.quicklist && !lim.within(l.n+n, l.packed+bytes) {
+	if !l.quicklist && !lim.within(l.count+n, l.packed+bytes) {
 		l.quicklist = true
 	}
 }
 
 // AfterAdd updates the encoding after elements were added: a list that exceeds its limit becomes a quicklist.
 func (l *List) AfterAdd(lim Limits) {
-	if !l.quicklist && !lim.within(l.n, l.packed) {
+	if !l.quicklist && !lim.within(l.count, l.packed) {
 		l.quicklist = true
 	}
 }
@@ -36,7 +36,7 @@ func (l *List) AfterRemove(lim Limits) {
 		return
 	}
 	if lim.Size >= 0 {
-		l.quicklist = l.n > lim.Size/2
+		l.quicklist = l.count > lim.Size/2
 		return
 	}
 	l.quicklist = packed.ListpackHeader+l.packed > sizes[min(-lim.Size, len(sizes))-1]/2

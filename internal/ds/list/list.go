@@ -42,7 +42,7 @@ func DefaultLimits() Limits { return Limits{Size: -2} }
 // List is a sequence of byte strings.
 type List struct {
 	blocks    packed.Deque[block]
-	n         int
+	count     int
 	bytes     int64  // memory of all blocks
 	packed    int    // total size of the elements in listpack encoding
 	quicklist bool   // the reported encoding is "quicklist"
@@ -63,7 +63,7 @@ func New() *List { return new(List) }
 func (l *List) Reuse() { *l = List{blocks: l.blocks} }
 
 // Len returns the number of elements.
-func (l *List) Len() int { return l.n }
+func (l *List) Len() int { return l.count }
 
 // Bytes returns the estimated heap memory of the list. O(1).
 func (l *List) Bytes() int64 {
@@ -103,7 +103,7 @@ func (l *List) Push(back bool, v []byte) {
 	if !back {
 		b.start--
 	}
-	l.n++
+	l.count++
 	l.packed += packed.ListpackSize(v)
 }
 
@@ -245,7 +245,7 @@ func (l *List) Set(i int, v []byte) {
 
 // Insert inserts a copy of v before element i. If i equals Len, it appends.
 func (l *List) Insert(i int, v []byte) {
-	if i == 0 || i == l.n {
+	if i == 0 || i == l.count {
 		l.Push(i != 0, v)
 		return
 	}
@@ -253,7 +253,7 @@ func (l *List) Insert(i int, v []byte) {
 	l.prepareWrite(block)
 	b := l.blocks.At(block)
 	l.change(b, func() { b.Insert(at, v) })
-	l.n++
+	l.count++
 	l.packed += packed.ListpackSize(v)
 	l.halve(block)
 	l.renumber(block + 1)
@@ -291,11 +291,11 @@ func (l *List) split(i, at int) {
 
 // Delete removes n elements starting at index i. O(Len/500 + n).
 func (l *List) Delete(i, n int) {
-	if n == l.n {
+	if n == l.count {
 		l.reset()
 		return
 	}
-	if n == 1 && (i == 0 || i == l.n-1) {
+	if n == 1 && (i == 0 || i == l.count-1) {
 		l.Pop(i > 0)
 		return
 	}
@@ -335,7 +335,7 @@ func (l *List) Pop(back bool) []byte {
 		b.start++
 	}
 	l.packed -= packed.ListpackSize(v)
-	l.n--
+	l.count--
 	if b.Len() == 0 {
 		l.dropEnd(back)
 	}
@@ -348,7 +348,7 @@ func (l *List) Pop(back bool) []byte {
 // shrinkEnds releases the unused memory of the first and the last block. Pop calls it only if the list as a whole is
 // sparse, because a long list will soon drop the block from which it pops.
 func (l *List) shrinkEnds() {
-	if l.n == 0 {
+	if l.count == 0 {
 		return
 	}
 	for _, b := range [...]*block{l.end(false), l.end(true)} {
@@ -377,7 +377,7 @@ func (l *List) drop(block, n int) {
 
 // DeleteAll removes the elements with the given indexes, which must be ascending. O(Len/500 + len(indexes)).
 func (l *List) DeleteAll(indexes []int) {
-	if len(indexes) == l.n {
+	if len(indexes) == l.count {
 		l.reset()
 		return
 	}
@@ -420,14 +420,14 @@ func (l *List) deleteInBlock(b *block, at, n int) {
 		left--
 		return left > 0
 	})
-	l.n -= n
+	l.count -= n
 	l.change(b, func() { b.Delete(at, n) })
 }
 
 // Each calls fn with the elements starting at index i, forward or backward, until fn returns false. The elements
 // alias the list's memory, and fn must not modify the list.
 func (l *List) Each(i int, forward bool, fn func(v []byte) bool) {
-	if i < 0 || i >= l.n {
+	if i < 0 || i >= l.count {
 		return
 	}
 	step := 1

@@ -23,7 +23,7 @@ type Visit struct {
 	saved  map[int]block // by original index
 	next   int           // original index of the next block
 	end    int
-	n      int // number of elements
+	count  int // number of elements
 	read   []block
 }
 
@@ -43,7 +43,7 @@ func (l *List) Visit(fixed bool) *Visit { return l.visitFrom(fixed, maxEagerBloc
 
 func (l *List) visitFrom(fixed bool, atOnce int) *Visit {
 	n := l.blocks.Len()
-	v := &Visit{n: l.n, end: n, spans: []span{{0, n, 0}}}
+	v := &Visit{count: l.count, end: n, spans: []span{{0, n, 0}}}
 	switch {
 	case fixed:
 		v.blocks = l.blocks
@@ -60,7 +60,7 @@ func (l *List) visitFrom(fixed bool, atOnce int) *Visit {
 }
 
 // Len returns the number of elements in the snapshot.
-func (v *Visit) Len() int { return v.n }
+func (v *Visit) Len() int { return v.count }
 
 // Copied returns the number of bytes of block headers that List.Visit copied when it created v.
 func (v *Visit) Copied() int { return v.blocks.Len() * int(unsafe.Sizeof(block{})) }

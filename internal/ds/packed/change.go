@@ -31,7 +31,7 @@ func (s *Seq) Push(back bool, b []byte) {
 		s.skip--
 		at = int(s.head)
 	}
-	s.n++
+	s.count++
 	s.setLength(i, len(b))
 	short.Copy(s.mem()[at:at+len(b)], b)
 }
@@ -135,7 +135,7 @@ func (s *Seq) Delete(i, n int) {
 		s.tail -= uint32(gone)
 		copy(mem[s.end(left):s.end(i)], mem[s.end(s.Len()):s.end(i+n)])
 	}
-	s.n = uint32(left)
+	s.count = uint32(left)
 	s.resetIfEmpty()
 	s.Shrink()
 }
@@ -144,7 +144,7 @@ func (s *Seq) Delete(i, n int) {
 // until the sequence is modified again. Pop releases no memory; see Shrink. O(1).
 func (s *Seq) Pop(back bool) []byte {
 	var at, n int
-	s.n--
+	s.count--
 	if back {
 		n = s.length(s.Len())
 		s.tail -= uint32(n)
@@ -162,7 +162,7 @@ func (s *Seq) Pop(back bool) []byte {
 // resetIfEmpty returns a sequence without elements to its initial layout: it resets the buffer offsets and the
 // width of the length fields.
 func (s *Seq) resetIfEmpty() {
-	if s.n == 0 {
+	if s.count == 0 {
 		s.head = 0
 		s.tail = 0
 		s.skip = 0
@@ -230,7 +230,7 @@ func (s *Seq) copyFrom(src *Seq, size int) {
 	mem := append([]byte(nil), make([]byte, size)...)
 	s.first = unsafe.SliceData(mem)
 	s.size = uint32(cap(mem))
-	s.n = src.n
+	s.count = src.count
 	s.tail = uint32(src.Data())
 	if src.size == 0 {
 		return

@@ -34,7 +34,7 @@ type Seq struct {
 	head  uint32 // offset of the first element
 	tail  uint32 // offset just past the last element
 	skip  uint32 // unused length slots before that of the first element
-	n     uint32
+	count uint32
 	wide  bool // each length takes 4 bytes
 
 	shared bool // copy-on-write: a reader shares the buffer, which must not be modified
@@ -43,7 +43,7 @@ type Seq struct {
 func (s *Seq) mem() []byte { return unsafe.Slice(s.first, s.size) }
 
 // Len returns the number of elements.
-func (s *Seq) Len() int { return int(s.n) }
+func (s *Seq) Len() int { return int(s.count) }
 
 // Data returns the total length of the elements in bytes.
 func (s *Seq) Data() int { return int(s.tail - s.head) }
@@ -60,7 +60,7 @@ func (s *Seq) width() int {
 }
 
 // used returns the number of bytes occupied by the elements and their lengths.
-func (s *Seq) used() int { return s.Data() + int(s.n)*s.width() }
+func (s *Seq) used() int { return s.Data() + int(s.count)*s.width() }
 
 // SizeWith returns the number of bytes that the elements and their lengths would occupy after adding an element of
 // n bytes.
@@ -220,7 +220,7 @@ func (s *Seq) Pair(b []byte) (i int, next []byte) {
 // lens returns the lengths of the elements, in reverse order. s.wide must be false.
 func (s *Seq) lens() []byte {
 	end := s.size - s.skip
-	return s.mem()[end-s.n : end]
+	return s.mem()[end-s.count : end]
 }
 
 // indexAny is the slow path of Index and Pair, for an empty b or a sequence that stores its element lengths in 4

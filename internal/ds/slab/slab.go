@@ -109,13 +109,13 @@ func Size(n int) int {
 	return size
 }
 
-// Alloc allocates an uninitialized block of n bytes. The slice is valid until the heap is modified; use Block to
+// Alloc allocates an uninitialized block of length bytes. The slice is valid until the heap is modified; use Block to
 // look it up again.
-func (h *Heap) Alloc(n int) (Ref, []byte) {
-	if n > maxBlock {
-		return h.allocLarge(n)
+func (h *Heap) Alloc(length int) (Ref, []byte) {
+	if length > maxBlock {
+		return h.allocLarge(length)
 	}
-	c, size := class(n)
+	c, size := class(length)
 	h.used += int64(size)
 	if c < len(h.free) && h.free[c] != 0 {
 		r := h.free[c]
@@ -124,23 +124,23 @@ func (h *Heap) Alloc(n int) (Ref, []byte) {
 		if h.visit != nil {
 			h.visit.markSkip(h.visit.posOf(r))
 		}
-		return r, b[:n]
+		return r, b[:length]
 	}
 	if c >= firstLongClass {
 		if r := h.allocPadded(c, size); r != 0 {
-			return r, h.Block(r)[:n]
+			return r, h.Block(r)[:length]
 		}
 	}
 	if !h.reserve(size / unit) {
 		h.used -= int64(size)
-		return h.allocLarge(n)
+		return h.allocLarge(length)
 	}
 	at := h.end
 	h.end += size / unit
 	r := h.era | Ref((len(h.chunks)-1)<<chunkBits+at)
 	b := h.chunks[len(h.chunks)-1][at*unit:]
 	b[0] = 0 // the old contents of a recycled chunk could be mistaken for padding
-	return r, b[:n]
+	return r, b[:length]
 }
 
 // Prefetch prefetches the free block that Alloc(n) would return, if there is one.
@@ -405,18 +405,18 @@ func (h *Heap) Recycle(chunk []byte) {
 // returns the old chunk. The callback length must return the length of the block at the start of its argument. The
 // callback moved runs after each block has been copied, so that the owner can update its references.
 func (h *Heap) Evacuate(length func(block []byte) int, moved func(from, to Ref, block []byte)) (emptied []byte) {
-	i := len(h.old) - 1
-	for i >= 0 && h.old[i] == nil {
-		i--
+	last := len(h.old) - 1
+	for last >= 0 && h.old[last] == nil {
+		last--
 	}
-	if i < 0 {
+	if last < 0 {
 		h.old = nil
 		h.recycled = nil
 		return nil
 	}
-	chunk := h.old[i]
+	chunk := h.old[last]
 	at := 0
-	if i == 0 {
+	if last == 0 {
 		at = unit
 	}
 	for at < len(chunk) {
@@ -426,16 +426,16 @@ func (h *Heap) Evacuate(length func(block []byte) int, moved func(from, to Ref, 
 			continue
 		}
 		n := length(b)
-		from := h.era ^ eraBit | Ref(i<<chunkBits+at/unit)
+		from := h.era ^ eraBit | Ref(last<<chunkBits+at/unit)
 		to, block := h.Alloc(n)
 		copy(block, b[:n])
 		h.used -= int64(Size(n))
 		moved(from, to, block)
 		at += Size(n)
 	}
-	h.old[i] = nil
+	h.old[last] = nil
 	h.reserved -= int64(len(chunk))
-	if i == 0 {
+	if last == 0 {
 		h.old = nil
 		h.recycled = nil
 	}

@@ -231,40 +231,40 @@ func (b *block) trimDeleted() {
 
 // parseBlock validates a stream listpack in Redis's format and returns it as a block that aliases listpack. If it
 // is malformed, reason describes the problem.
-func parseBlock(id ID, listpack []byte) (b *block, reason string) {
-	d, n, reason := packed.Elements(listpack)
+func parseBlock(id ID, listpack []byte) (blk *block, reason string) {
+	d, count, reason := packed.Elements(listpack)
 	if reason != "" {
 		return nil, reason
 	}
 	c := blockParser{rest: d}
-	b = &block{id: id, last: id}
+	blk = &block{id: id, last: id}
 	live := c.number(math.MaxInt32)
 	deleted := c.number(math.MaxInt32)
-	b.data = c.rest
+	blk.data = c.rest
 	c.read = 0
-	b.fields = int32(c.number(math.MaxInt32))
-	b.names = int32(len(b.data) - len(c.rest))
-	c.skip(int(b.fields))
+	blk.fields = int32(c.number(math.MaxInt32))
+	blk.names = int32(len(blk.data) - len(c.rest))
+	c.skip(int(blk.fields))
 	c.number(0)
 	if c.why != "" {
 		return nil, c.why
 	}
-	b.entries = int32(len(b.data) - len(c.rest))
+	blk.entries = int32(len(blk.data) - len(c.rest))
 	first := true
 	for len(c.rest) > 0 && c.why == "" {
-		c.entry(b, first)
+		c.entry(blk, first)
 		first = false
 	}
-	b.elements = int32(c.read)
+	blk.elements = int32(c.read)
 	switch {
 	case c.why != "":
 		return nil, c.why
-	case n >= 0 && n != int(b.elements)+2:
+	case count >= 0 && count != int(blk.elements)+2:
 		return nil, "listpack element count does not match its header"
-	case int(b.live) != live || int(b.deleted) != deleted:
+	case int(blk.live) != live || int(blk.deleted) != deleted:
 		return nil, "stream block entry count does not match its header"
 	}
-	return b, ""
+	return blk, ""
 }
 
 // blockParser reads and validates the elements of an untrusted block.
@@ -304,17 +304,17 @@ func (c *blockParser) number(limit int64) int {
 }
 
 // entry validates the next stream entry in the listpack being parsed, and adds it to the entry counts and offset
-// index of b. first is true for the first entry of the block.
-func (c *blockParser) entry(b *block, first bool) {
+// index of blk. first is true for the first entry of the block.
+func (c *blockParser) entry(blk *block, first bool) {
 	before := c.read
-	b.index.add(int(b.live+b.deleted), len(b.data)-len(c.rest))
+	blk.index.add(int(blk.live+blk.deleted), len(blk.data)-len(c.rest))
 	if c.rest[0] > flagsAll { // the flags must take one byte, so that they can be overwritten
 		c.why = "stream entry has unknown flags"
 	}
 	flags := c.number(flagsAll)
 	ms := c.next()
 	seq := c.next()
-	items := int(b.fields)
+	items := int(blk.fields)
 	if flags&flagSame == 0 {
 		items = 2 * c.number(math.MaxInt32)
 	}
@@ -323,14 +323,14 @@ func (c *blockParser) entry(b *block, first bool) {
 	if c.number(math.MaxInt64) != elements && c.why == "" {
 		c.why = "stream entry has an incorrect element count"
 	}
-	id := ID{b.id.Ms + uint64(ms.Int), b.id.Seq + uint64(seq.Int)}
-	if c.why == "" && (!ms.IsInt || !seq.IsInt || id.Before(b.last) || !first && id == b.last) {
+	id := ID{blk.id.Ms + uint64(ms.Int), blk.id.Seq + uint64(seq.Int)}
+	if c.why == "" && (!ms.IsInt || !seq.IsInt || id.Before(blk.last) || !first && id == blk.last) {
 		c.why = "stream entry IDs are invalid or out of order"
 	}
-	b.last = id
+	blk.last = id
 	if flags&flagDeleted == 0 {
-		b.live++
+		blk.live++
 	} else {
-		b.deleted++
+		blk.deleted++
 	}
 }

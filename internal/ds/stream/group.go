@@ -73,7 +73,7 @@ func (g *Group) Bytes() int64 {
 		n += max(namesSize, slots*nameSlotSize) + pointerSize*int64(cap(g.consumers)) + 4*int64(cap(g.free))
 	}
 	if btreeref.Get(g.byTime) != nil {
-		n += treeSize + timeItemSize*int64(g.pending.n)
+		n += treeSize + timeItemSize*int64(g.pending.count)
 	}
 	return n
 }
@@ -227,7 +227,7 @@ func (s *Stream) DropConsumer(g *Group, c *Consumer) {
 }
 
 // Pending returns the number of entries that were delivered to the group but not yet acknowledged.
-func (g *Group) Pending() int { return g.pending.n }
+func (g *Group) Pending() int { return g.pending.count }
 
 // Pending returns the number of entries that were delivered to the consumer but not yet acknowledged.
 func (c *Consumer) Pending() int { return c.pending }

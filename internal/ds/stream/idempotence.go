@@ -240,7 +240,7 @@ func WindowOf(p *Piece) Window {
 }
 
 func (v *Visit) idempotence(emit func(piece []byte)) {
-	d := v.s.idempotence
+	d := v.stream.idempotence
 	p := &v.piece
 	var names []byte
 	d.Each(func(m *Message) {

@@ -17,7 +17,7 @@ import (
 type pendingList struct {
 	older   btreeref.Ref[stretch] // nil until there is a second run
 	tail    stretch
-	n       int
+	count   int
 	bytes   int64  // heap memory
 	epoch   uint32 // changes with each clone
 	idsOnly bool   // the list is a consumer's index, and has no delivery data
@@ -162,44 +162,44 @@ func (ps *pendingList) get(id ID) (p Pending, ok bool) {
 	return p, ok
 }
 
-// put adds p and returns the run that holds it. If an entry with the same ID exists, put replaces it and returns the
+// put adds a pending entry and returns the run that holds it. If an entry with the same ID exists, put replaces it and returns the
 // old entry. If put must split a full run, it first calls split, unless that is nil, with the two halves.
-func (ps *pendingList) put(p Pending, split func(lower, upper stretch)) (s stretch, old Pending, had bool) {
-	s, at, had := ps.find(p.ID)
-	if at == maxRunLen && s == ps.tail { // entries that arrive in order leave full runs
+func (ps *pendingList) put(pending Pending, split func(lower, upper stretch)) (stretch stretch, old Pending, had bool) {
+	stretch, at, had := ps.find(pending.ID)
+	if at == maxRunLen && stretch == ps.tail { // entries that arrive in order leave full runs
 		r := &run{ids: make([]ID, 0, maxRunLen)}
 		if !ps.idsOnly {
 			r.deliveries = make([]delivery, 0, maxRunLen)
 		}
-		s = ps.link(p.ID, r)
+		stretch = ps.link(pending.ID, r)
 		at = 0
 	}
-	d := delivery{p.Time, p.Count, p.consumer}
-	s = ps.own(s)
+	d := delivery{pending.Time, pending.Count, pending.consumer}
+	stretch = ps.own(stretch)
 	if had {
-		old = s.at(at)
+		old = stretch.at(at)
 		if !ps.idsOnly {
-			s.deliveries[at] = d
+			stretch.deliveries[at] = d
 		}
-		return s, old, true
+		return stretch, old, true
 	}
-	if len(s.ids) == maxRunLen {
+	if len(stretch.ids) == maxRunLen {
 		const half = maxRunLen / 2
-		upper := ps.link(s.ids[half], s.copyFrom(half))
-		s.delete(half, maxRunLen)
+		upper := ps.link(stretch.ids[half], stretch.copyFrom(half))
+		stretch.delete(half, maxRunLen)
 		if split != nil {
-			split(s, upper)
+			split(stretch, upper)
 		}
-		return ps.put(p, nil)
+		return ps.put(pending, nil)
 	}
-	before := s.bytes()
-	s.ids = slices.Insert(s.ids, at, p.ID)
+	before := stretch.bytes()
+	stretch.ids = slices.Insert(stretch.ids, at, pending.ID)
 	if !ps.idsOnly {
-		s.deliveries = slices.Insert(s.deliveries, at, d)
+		stretch.deliveries = slices.Insert(stretch.deliveries, at, d)
 	}
-	ps.bytes += s.bytes() - before
-	ps.n++
-	return s, old, false
+	ps.bytes += stretch.bytes() - before
+	ps.count++
+	return stretch, old, false
 }
 
 // delete removes the entry with the given ID, and returns the rest of its run and the entry.
@@ -211,9 +211,9 @@ func (ps *pendingList) delete(id ID) (s stretch, p Pending, ok bool) {
 	s = ps.own(s)
 	p = s.at(at)
 	s.delete(at, at+1)
-	ps.n--
+	ps.count--
 	switch empty := len(s.ids) == 0; {
-	case ps.n == 0:
+	case ps.count == 0:
 		ps.tail.from = ID{}
 	case empty && s == ps.tail:
 		ps.tail, _ = btreeref.Get(ps.older).DeleteMax()
@@ -230,7 +230,7 @@ func (ps *pendingList) delete(id ID) (s stretch, p Pending, ok bool) {
 // each calls fn, in order, with the pending entries, starting at the given ID (inclusive). It stops when fn returns
 // false.
 func (ps *pendingList) each(from ID, fn func(p Pending) bool) {
-	if ps.n == 0 {
+	if ps.count == 0 {
 		return
 	}
 	first, at, _ := ps.find(from)

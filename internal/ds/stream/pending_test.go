@@ -85,10 +85,10 @@ func (l *listed) check(t *testing.T, from ID, most int) {
 		return len(got) < most
 	})
 	at, _ := l.search(from)
-	require.Len(t, l.want, l.n)
+	require.Len(t, l.want, l.count)
 	require.Equal(t, l.recount(), l.bytes)
-	require.True(t, slices.Equal(l.want[at:min(at+most, l.n)], got), "from %v", from)
-	if first, last := l.edges(); l.n > 0 {
-		require.Equal(t, []ID{l.want[0].ID, l.want[l.n-1].ID}, []ID{first, last})
+	require.True(t, slices.Equal(l.want[at:min(at+most, l.count)], got), "from %v", from)
+	if first, last := l.edges(); l.count > 0 {
+		require.Equal(t, []ID{l.want[0].ID, l.want[l.count-1].ID}, []ID{first, last})
 	}
 }

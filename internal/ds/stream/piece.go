@@ -158,7 +158,7 @@ func FormOf(pieces [][]byte) (form int64) {
 // Pieces serializes the stream as a sequence of records, called pieces, and calls emit with each. A piece is valid
 // only during the call.
 func (s *Stream) Pieces(emit func(piece []byte)) {
-	v := Visit{s: s}
+	v := Visit{stream: s}
 	for more := true; more; {
 		more = v.Read(math.MaxInt)
 		v.Each(emit)
@@ -167,52 +167,52 @@ func (s *Stream) Pieces(emit func(piece []byte)) {
 
 // Visit serializes a snapshot of a stream incrementally, a batch of pieces at a time.
 type Visit struct {
-	s     *Stream
-	at    *block // the next block
-	n     int    // blocks in the current batch
-	left  int    // blocks after the current batch
-	group int    // index of the current group; -1 for the state piece, and len(groups) for the idempotence
-	begun bool
-	buf   []byte
-	piece Piece
+	stream *Stream
+	at     *block // the next block
+	count  int    // blocks in the current batch
+	left   int    // blocks after the current batch
+	group  int    // index of the current group; -1 for the state piece, and len(groups) for the idempotence
+	begun  bool
+	buf    []byte
+	piece  Piece
 }
 
 // Visit starts serializing a copy-on-write snapshot of the stream. Later changes to the stream do not affect it.
-func (s *Stream) Visit() *Visit { return &Visit{s: s.Clone()} }
+func (s *Stream) Visit() *Visit { return &Visit{stream: s.Clone()} }
 
 // Len returns the number of records (pieces) in the serialized snapshot.
-func (v *Visit) Len() int { return v.s.Len() }
+func (v *Visit) Len() int { return v.stream.Len() }
 
 // Read selects the next batch of the stream for v.Each to serialize, and reports whether more follow. A batch is up
 // to n blocks of entries, the stream's metadata, one consumer group, or the idempotent messages.
 func (v *Visit) Read(n int) (more bool) {
 	if !v.begun {
 		v.begun = true
-		v.left = v.s.Blocks()
+		v.left = v.stream.Blocks()
 		v.group = -1
 		if v.left > 0 {
-			v.at = v.s.first()
+			v.at = v.stream.first()
 		}
-	} else if v.n == 0 {
+	} else if v.count == 0 {
 		v.group++
 	}
-	v.n = min(n, v.left)
-	v.left -= v.n
-	return v.n > 0 || v.group+1 < len(v.s.groups)+min(v.s.idempotence.pieces(), 1)
+	v.count = min(n, v.left)
+	v.left -= v.count
+	return v.count > 0 || v.group+1 < len(v.stream.groups)+min(v.stream.idempotence.pieces(), 1)
 }
 
 // Each serializes the batch that Read selected, and calls emit with each resulting record (piece). A piece is valid
 // only during the call.
 func (v *Visit) Each(emit func(piece []byte)) {
 	switch {
-	case v.n > 0:
+	case v.count > 0:
 		v.eachBlock(emit)
 	case v.group < 0:
 		v.state(emit)
-	case v.group == len(v.s.groups):
+	case v.group == len(v.stream.groups):
 		v.idempotence(emit)
 	default:
-		v.eachOf(v.s.groups[v.group], emit)
+		v.eachOf(v.stream.groups[v.group], emit)
 	}
 }
 
@@ -222,8 +222,8 @@ func (v *Visit) emit(p *Piece, emit func(piece []byte)) {
 }
 
 func (v *Visit) eachBlock(emit func(piece []byte)) {
-	n := v.n
-	v.s.ascend(v.at.id, func(b *block) bool {
+	n := v.count
+	v.stream.ascend(v.at.id, func(b *block) bool {
 		v.at = b
 		if n == 0 {
 			return false
@@ -236,7 +236,7 @@ func (v *Visit) eachBlock(emit func(piece []byte)) {
 }
 
 func (v *Visit) state(emit func(piece []byte)) {
-	s := v.s
+	s := v.stream
 	first, _ := s.First()
 	v.emit(v.piece.set(StatePiece, s.state.Last, s.state.MaxDeleted.Ms, s.state.MaxDeleted.Seq, s.state.Added,
 		uint64(s.length), first.Ms, first.Seq, uint64(len(s.groups))), emit)

@@ -124,7 +124,7 @@ func (c *Selection) Len() int { return c.Leading + len(c.Later) }
 // Select returns the entries that XTRIM with DELREF or, if acked is true, with ACKED removes. It does not modify the
 // stream. As in Redis, these options trim inside a block even if t.Blocks is set. O(entries up to the last one
 // selected, or received by all groups).
-func (s *Stream) Select(t Trimming, acked bool) (c Selection) {
+func (s *Stream) Select(t Trimming, acked bool) (selection Selection) {
 	received := Max
 	gap := false
 	for _, g := range s.groups {
@@ -133,29 +133,29 @@ func (s *Stream) Select(t Trimming, acked bool) (c Selection) {
 		}
 	}
 	s.ascend(ID{}, func(b *block) bool {
-		left := s.length - c.Len()
-		if t.Limit > 0 && int64(c.Len()+int(b.live)) > t.Limit {
+		left := s.length - selection.Len()
+		if t.Limit > 0 && int64(selection.Len()+int(b.live)) > t.Limit {
 			return false
 		}
 		whole := t.By == ByLength && uint64(left-int(b.live)) >= t.Length || t.By == ByID && b.last.Before(t.ID)
 		all := b.each(ID{}, func(e *entry) bool {
 			switch {
-			case t.By == ByLength && uint64(s.length-c.Len()) <= t.Length, t.By == ByID && !e.ID.Before(t.ID), received.Before(e.ID):
+			case t.By == ByLength && uint64(s.length-selection.Len()) <= t.Length, t.By == ByID && !e.ID.Before(t.ID), received.Before(e.ID):
 				return false
 			case acked && s.Referenced(e.ID, nil):
 				gap = true
 			case gap:
-				c.Later = append(c.Later, e.ID)
+				selection.Later = append(selection.Later, e.ID)
 			default:
-				c.Last = e.ID
-				c.Leading++
+				selection.Last = e.ID
+				selection.Leading++
 			}
 			return true
 		})
 		if all && !gap { // include deleted entries, so that a Redis replica removes the block
-			c.Last = b.last
+			selection.Last = b.last
 		}
 		return all && whole
 	})
-	return c
+	return selection
 }

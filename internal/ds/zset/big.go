@@ -103,8 +103,8 @@ func (b *big) check(member []byte) {
 		return
 	}
 	m := b.names.Find(member, dict.Hash(member))
-	if !m.Found() || b.names.Len() != b.order.n {
-		panic(fmt.Sprintf("zset: hash table and tree disagree: %d members, %d tree entries", b.names.Len(), b.order.n))
+	if !m.Found() || b.names.Len() != b.order.count {
+		panic(fmt.Sprintf("zset: hash table and tree disagree: %d members, %d tree entries", b.names.Len(), b.order.count))
 	}
 	b.order.check(searchKey{score: scoreOf(m.Meta()), member: member}, m.Ref)
 }

@@ -29,10 +29,10 @@ func (r *node) branch() *branch { return (*branch)(unsafe.Pointer(r)) }
 // size returns the number of entries in the subtree rooted at r.
 func (r *node) size() (n int32) {
 	if r.height == 0 {
-		return r.n
+		return r.count
 	}
 	b := r.branch()
-	for _, c := range b.counts[:b.n] {
+	for _, c := range b.counts[:b.count] {
 		n += c
 	}
 	return n
@@ -46,26 +46,26 @@ func (b *branch) refresh(i int) {
 
 // insertChild inserts kid at index i. The branch must not be full.
 func (b *branch) insertChild(i int, kid *node) {
-	insert(b.counts[:b.n+1], i, kid.size())
-	insert(b.kids[:b.n+1], i, kid)
+	insert(b.counts[:b.count+1], i, kid.size())
+	insert(b.kids[:b.count+1], i, kid)
 	b.insertAt(i, kid.cell(0))
 }
 
 // removeChild removes child i.
 func (b *branch) removeChild(i int) {
-	copy(b.counts[i:], b.counts[i+1:b.n])
-	copy(b.kids[i:], b.kids[i+1:b.n])
-	b.kids[b.n-1] = nil
+	copy(b.counts[i:], b.counts[i+1:b.count])
+	copy(b.kids[i:], b.kids[i+1:b.count])
+	b.kids[b.count-1] = nil
 	b.removeAt(i)
 }
 
 // moveChildren moves the children of b at index start and above to the end of dst.
 func (b *branch) moveChildren(start int, dst *branch) {
-	copy(dst.counts[dst.n:], b.counts[start:b.n])
-	copy(dst.kids[dst.n:], b.kids[start:b.n])
-	clear(b.kids[start:b.n])
+	copy(dst.counts[dst.count:], b.counts[start:b.count])
+	copy(dst.kids[dst.count:], b.kids[start:b.count])
+	clear(b.kids[start:b.count])
 	dst.appendFrom(&b.node, start)
-	b.n = int32(start)
+	b.count = int32(start)
 }
 
 // splitAt returns the index at which to split a full B+tree branch that is about to receive a new child. The
@@ -87,10 +87,10 @@ func splitAt(at int, first, inner bool) int {
 func (t *tree) split(b *branch, at int, kid *node, start int) *node {
 	right := t.newBranch(b.height)
 	b.moveChildren(start, right)
-	if at < int(b.n) {
+	if at < int(b.count) {
 		b.insertChild(at, kid)
 	} else {
-		right.insertChild(at-int(b.n), kid)
+		right.insertChild(at-int(b.count), kid)
 	}
 	return &right.node
 }
@@ -98,12 +98,12 @@ func (t *tree) split(b *branch, at int, kid *node, start int) *node {
 // mergeChildren merges child i of b with its right sibling if together they fill at most half a node, and reports
 // whether it did. w is the path to b.
 func (t *tree) mergeChildren(w treePath, b *branch, i int) bool {
-	if i < 0 || i+1 >= int(b.n) {
+	if i < 0 || i+1 >= int(b.count) {
 		return false
 	}
 	left, right := b.counts[i], b.counts[i+1]
 	if b.height > 1 {
-		left, right = b.kids[i].n, b.kids[i+1].n
+		left, right = b.kids[i].count, b.kids[i+1].count
 	}
 	if left+right > fanout/2 {
 		return false
@@ -128,7 +128,7 @@ func (r *node) clone() *node {
 		return l
 	}
 	twin := *r.branch()
-	for i, kid := range twin.kids[:twin.n] {
+	for i, kid := range twin.kids[:twin.count] {
 		twin.kids[i] = kid.clone()
 	}
 	return &twin.node

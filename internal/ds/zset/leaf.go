@@ -46,7 +46,7 @@ func (t *tree) leafForWrite(w treePath, l *node, n int) *node {
 	if capacity := int(l.capacity); n <= capacity && (2*n >= capacity || capacity == leafCapacities[0]) {
 		return l
 	}
-	twin := t.newLeaf(max(n, int(l.n)))
+	twin := t.newLeaf(max(n, int(l.count)))
 	twin.appendFrom(l, 0)
 	t.release(l)
 	t.replace(w, twin)
@@ -66,7 +66,7 @@ func (t *tree) splitLeaf(l *node, at int, c cell) (left, right *node) {
 	left = t.newLeaf(half + 1)
 	right = t.newLeaf(maxLeafEntries - half + 1)
 	right.appendFrom(l, half)
-	l.n = half
+	l.count = half
 	left.appendFrom(l, 0)
 	t.release(l)
 	if at <= half {

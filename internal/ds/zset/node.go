@@ -43,7 +43,7 @@ func cellOf(s searchKey, ref slab.Ref) cell {
 // node is the header of a B+tree node. A leaf holds entries, and a branch holds the smallest entry of each child.
 // Three arrays of length capacity follow the header in the same allocation: scores, names and sizes.
 type node struct {
-	n        int32
+	count    int32
 	capacity uint16
 	height   uint16 // distance from the leaves; 0 for a leaf
 }
@@ -77,11 +77,11 @@ func (r *node) set(i int, c cell) {
 
 // insertAt inserts c at index i. The node must not be full.
 func (r *node) insertAt(i int, c cell) {
-	n := int(r.n) + 1
+	n := int(r.count) + 1
 	insert(r.scores(n), i, c.score)
 	insert(r.names(n), i, c.name)
 	insert(r.sizes(n), i, c.size)
-	r.n++
+	r.count++
 }
 
 // insert inserts v at index i of list, overwriting the last element, which must be unused.
@@ -93,13 +93,13 @@ func insert[T any](list []T, i int, v T) {
 // removeAt removes the entry at index i.
 func (r *node) removeAt(i int) {
 	r.copyFrom(i, r, i+1)
-	r.n--
+	r.count--
 }
 
 // copyFrom copies the entries of src at index i and above into r. The parameter at is the first destination index.
 // r must have enough capacity. copyFrom does not update r.n.
 func (r *node) copyFrom(at int, src *node, i int) {
-	n := int(src.n)
+	n := int(src.count)
 	to := at + n - i
 	copy(r.scores(to)[at:], src.scores(n)[i:])
 	copy(r.names(to)[at:], src.names(n)[i:])
@@ -108,14 +108,14 @@ func (r *node) copyFrom(at int, src *node, i int) {
 
 // appendFrom appends the entries of src at index i and above to r, which must have enough capacity.
 func (r *node) appendFrom(src *node, i int) {
-	r.copyFrom(int(r.n), src, i)
-	r.n += src.n - int32(i)
+	r.copyFrom(int(r.count), src, i)
+	r.count += src.count - int32(i)
 }
 
 // shift gives entry i a new score and moves the entry to its new place within the node. The parameter to names that
 // place by the indexes before the move: entry i ends up just before the entry that had that index.
 func (r *node) shift(i, to int, score float64) {
-	n := int(r.n)
+	n := int(r.count)
 	r.scores(n)[i] = score
 	shift(r.scores(n), i, to)
 	shift(r.names(n), i, to)

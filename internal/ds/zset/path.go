@@ -2,8 +2,8 @@ package zset
 
 // pathStep is a branch on a path and the index of the child that the path follows.
 type pathStep struct {
-	b *branch
-	i int
+	branch *branch
+	index  int
 }
 
 // treePath is the path from the root to a node.
@@ -27,7 +27,7 @@ func (t *tree) descend(w treePath, s searchKey) (treePath, *node) {
 // addCount adds delta, which may be negative, to the subtree entry counts along the path.
 func (w treePath) addCount(delta int32) {
 	for _, at := range w {
-		at.b.counts[at.i] += delta
+		at.branch.counts[at.index] += delta
 	}
 }
 
@@ -35,8 +35,8 @@ func (w treePath) addCount(delta int32) {
 // store that minimum.
 func (w treePath) setMin(c cell) {
 	for k := len(w) - 1; k >= 0; k-- {
-		w[k].b.set(w[k].i, c)
-		if w[k].i > 0 {
+		w[k].branch.set(w[k].index, c)
+		if w[k].index > 0 {
 			return
 		}
 	}
@@ -45,7 +45,7 @@ func (w treePath) setMin(c cell) {
 // isRightmost reports whether the path leads to the last node of its level.
 func (w treePath) isRightmost() bool {
 	for _, at := range w {
-		if at.i+1 < int(at.b.n) {
+		if at.index+1 < int(at.branch.count) {
 			return false
 		}
 	}
@@ -57,25 +57,25 @@ func (w treePath) isRightmost() bool {
 func (w treePath) next(forward bool) (l *node, at int) {
 	for k := len(w) - 1; k >= 0; k-- {
 		if forward {
-			w[k].i++
+			w[k].index++
 		} else {
-			w[k].i--
+			w[k].index--
 		}
-		b := w[k].b
-		i := w[k].i
-		if i < 0 || i >= int(b.n) {
+		b := w[k].branch
+		i := w[k].index
+		if i < 0 || i >= int(b.count) {
 			continue
 		}
 		r := b.kids[i]
 		for k++; k < len(w); k++ {
 			w[k] = pathStep{r.branch(), 0}
 			if !forward {
-				w[k].i = int(r.n) - 1
+				w[k].index = int(r.count) - 1
 			}
-			r = w[k].b.kids[w[k].i]
+			r = w[k].branch.kids[w[k].index]
 		}
 		if !forward {
-			at = int(r.n) - 1
+			at = int(r.count) - 1
 		}
 		return r, at
 	}
@@ -89,5 +89,5 @@ func (t *tree) replace(w treePath, r *node) {
 		return
 	}
 	at := w[len(w)-1]
-	at.b.kids[at.i] = r
+	at.branch.kids[at.index] = r
 }

@@ -38,7 +38,7 @@ func (t *tree) at(w treePath, i int) (treePath, *node, int) {
 
 // append appends up to n entries to list, starting at rank i and moving forward or backward.
 func (t *tree) append(list []Entry, i, n int, forward bool) []Entry {
-	if i < 0 || i >= t.n {
+	if i < 0 || i >= t.count {
 		return list
 	}
 	var scratch [typicalHeight]pathStep
@@ -67,7 +67,7 @@ func (t *tree) read(list []Entry, w treePath, l *node, at, n int, forward bool) 
 	for l != nil && n > 0 {
 		batch := min(n, at+1)
 		if forward {
-			batch = min(n, int(l.n)-at)
+			batch = min(n, int(l.count)-at)
 		}
 		before := len(list)
 		list = slices.Grow(list, batch)[:before+batch]
@@ -88,7 +88,7 @@ func (t *tree) fill(list []Entry, l *node, at int, forward bool) {
 	if !forward {
 		step = -1
 	}
-	n := int(l.n)
+	n := int(l.count)
 	scores := l.scores(n)
 	names := l.names(n)
 	sizes := l.sizes(n)

@@ -11,7 +11,7 @@ type searchKey struct {
 // search returns the number of entries of r that are less than s, or less than or equal to s if inclusive is true.
 // It compares members only among equal scores.
 func (t *tree) search(r *node, s searchKey, inclusive bool) int {
-	scores := r.scores(int(r.n))
+	scores := r.scores(int(r.count))
 	hi := upperBound(scores, s.score)
 	if hi == 0 || scores[hi-1] != s.score {
 		return hi
@@ -43,7 +43,7 @@ func (t *tree) searchTies(r *node, hi int, s searchKey, inclusive bool) int {
 
 // find returns the index in leaf l of the entry s, which must exist.
 func (t *tree) find(l *node, s searchKey) int {
-	scores := l.scores(int(l.n))
+	scores := l.scores(int(l.count))
 	if i := upperBound(scores, s.score) - 1; i == 0 || scores[i-1] != s.score {
 		return i // the only entry with this score
 	}
@@ -52,7 +52,7 @@ func (t *tree) find(l *node, s searchKey) int {
 
 // child returns the index of the child of b whose range contains s.
 func (t *tree) child(b *branch, s *searchKey) int {
-	scores := b.scores(int(b.n))
+	scores := b.scores(int(b.count))
 	i := upperBound(scores, s.score)
 	if i > 0 && scores[i-1] == s.score {
 		i = t.searchTies(&b.node, i, *s, true)

@@ -12,7 +12,7 @@ import (
 type tree struct {
 	names            *dict.Dict // stores the members
 	root             *node      // nil if the tree is empty
-	n                int
+	count            int
 	leaves, branches int
 	leafBytes        int64
 }
@@ -26,7 +26,7 @@ const branchSize = int64(unsafe.Sizeof(branch{})+127) &^ 127
 // insert adds the entry s, which must not exist. ref is the member's reference in the dict.
 func (t *tree) insert(s searchKey, ref slab.Ref) {
 	c := cellOf(s, ref)
-	t.n++
+	t.count++
 	if t.root == nil {
 		t.root = t.singleLeaf(c)
 		return
@@ -38,8 +38,8 @@ func (t *tree) insert(s searchKey, ref slab.Ref) {
 	if at == 0 {
 		w.setMin(c)
 	}
-	if l.n < maxLeafEntries {
-		t.leafForWrite(w, l, int(l.n)+1).insertAt(at, c)
+	if l.count < maxLeafEntries {
+		t.leafForWrite(w, l, int(l.count)+1).insertAt(at, c)
 		return
 	}
 	left, right := l, l
@@ -60,10 +60,10 @@ func (t *tree) insert(s searchKey, ref slab.Ref) {
 // entry.
 func (t *tree) insertSibling(w treePath, right *node, first bool) {
 	for k := len(w) - 1; k >= 0; k-- {
-		b := w[k].b
-		i := w[k].i
+		b := w[k].branch
+		i := w[k].index
 		b.refresh(i)
-		if b.n < fanout {
+		if b.count < fanout {
 			b.insertChild(i+1, right)
 			return
 		}
@@ -84,13 +84,13 @@ func (t *tree) remove(s searchKey) {
 
 // removeAt deletes the entry at index at of leaf l and rebalances the tree. w is the path to l.
 func (t *tree) removeAt(w treePath, l *node, at int) {
-	t.n--
+	t.count--
 	w.addCount(-1)
-	if l.n == 1 {
+	if l.count == 1 {
 		t.prune(w, l)
 		return
 	}
-	l = t.leafForWrite(w, l, int(l.n))
+	l = t.leafForWrite(w, l, int(l.count))
 	l.removeAt(at)
 	if at == 0 {
 		w.setMin(l.cell(0))
@@ -103,13 +103,13 @@ func (t *tree) prune(w treePath, r *node) {
 	for t.release(r); len(w) > 0; t.release(r) {
 		at := w[len(w)-1]
 		w = w[:len(w)-1]
-		at.b.removeChild(at.i)
-		if at.b.n > 0 {
-			w.setMin(at.b.cell(0))
+		at.branch.removeChild(at.index)
+		if at.branch.count > 0 {
+			w.setMin(at.branch.cell(0))
 			t.merge(w)
 			return
 		}
-		r = &at.b.node
+		r = &at.branch.node
 	}
 	t.root = nil
 }
@@ -118,13 +118,13 @@ func (t *tree) prune(w treePath, r *node) {
 // It then removes roots that have only one child.
 func (t *tree) merge(w treePath) {
 	for k := len(w) - 1; k >= 0; k-- {
-		b := w[k].b
-		i := w[k].i
+		b := w[k].branch
+		i := w[k].index
 		if !t.mergeChildren(w[:k], b, i) && !t.mergeChildren(w[:k], b, i-1) {
 			break
 		}
 	}
-	for t.root.height > 0 && t.root.n == 1 {
+	for t.root.height > 0 && t.root.count == 1 {
 		top := t.root
 		t.root = top.branch().kids[0]
 		t.release(top)
@@ -137,7 +137,7 @@ func (t *tree) move(s searchKey, score float64, ref slab.Ref) {
 	w, l := t.descend(scratch[:0], s)
 	at := t.find(l, s)
 	s.score = score
-	if scores := l.scores(int(l.n)); score <= scores[0] || score >= scores[len(scores)-1] {
+	if scores := l.scores(int(l.count)); score <= scores[0] || score >= scores[len(scores)-1] {
 		t.removeAt(w, l, at) // the entry may belong in another leaf
 		t.insert(s, ref)
 		return

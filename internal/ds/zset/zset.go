@@ -47,7 +47,7 @@ func New(n, longest int, lim Limits) *ZSet {
 // Len returns the number of members.
 func (z *ZSet) Len() int {
 	if z.big != nil {
-		return z.big.order.n
+		return z.big.order.count
 	}
 	return len(z.small.items)
 }

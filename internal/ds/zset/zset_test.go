@@ -184,7 +184,7 @@ func checkNode(t *testing.T, r *node, seen *tree) {
 	}
 	seen.branches++
 	b := r.branch()
-	for i, k := range b.kids[:b.n] {
+	for i, k := range b.kids[:b.count] {
 		require.Equal(t, k.cell(0), b.cell(i))
 		require.Equal(t, k.size(), b.counts[i])
 		require.Equal(t, r.height-1, k.height)
@@ -272,7 +272,7 @@ func visits(n int, place func(i, n int) int) (most int) {
 		s, seen := searchKey{score: float64(place(i, n)), member: member(i)}, 0
 		w, _ := b.order.descend(nil, s)
 		for _, at := range w {
-			seen += int(at.b.n)
+			seen += int(at.branch.count)
 		}
 		most = max(most, seen+1)
 	}

@@ -13,7 +13,7 @@ import (
 // entries. Such entries are therefore added as placeholders and deleted at the end. XTRIM deletes those before the
 // first real entry, so that the stream does not record them as deleted, and XDEL deletes the others.
 type rebuild struct {
-	w       *Writer
+	writer  *Writer
 	key     []byte
 	deleted []stream.ID // referenced IDs that are deleted or have not been seen yet
 	between []int64     // IDs of the placeholders to delete with XDEL
@@ -29,7 +29,7 @@ type rebuild struct {
 }
 
 func (w *Writer) encodeStream(ef *effect.Effect) error {
-	r := rebuild{w: w, key: ef.Key}
+	r := rebuild{writer: w, key: ef.Key}
 	for _, b := range ef.Blobs {
 		var p stream.Piece
 		if p.Read(b) != nil {
@@ -67,23 +67,23 @@ func (r *rebuild) piece(b []byte) error {
 		r.state = stream.State{Last: p.ID, MaxDeleted: stream.ID{Ms: n[0], Seq: n[1]}, Added: n[2]}
 		return r.endEntries()
 	case stream.GroupPiece:
-		r.w.flushClaims()
+		r.writer.flushClaims()
 		r.groups = append(r.groups, &p)
 		r.name = p.Rest
 		r.consumers = r.consumers[:0]
-		r.w.command(3, "XGROUP", "CREATE")
-		r.w.args(r.key, p.Rest)
-		r.w.id(p.ID)
+		r.writer.command(3, "XGROUP", "CREATE")
+		r.writer.args(r.key, p.Rest)
+		r.writer.id(p.ID)
 	case stream.ConsumerPiece:
 		r.consumers = append(r.consumers, p.Rest)
-		r.w.consumer(r.key, r.name, p.Rest)
+		r.writer.consumer(r.key, r.name, p.Rest)
 	case stream.PendingPiece:
 		if p.Numbers[2] >= uint64(len(r.consumers)) {
 			return effect.ErrMalformed
 		}
-		r.w.deliver(delivery{r.key, r.name, r.consumers[p.Numbers[2]], int64(p.Numbers[0]), int64(p.Numbers[1]), false}, p.ID)
+		r.writer.deliver(delivery{r.key, r.name, r.consumers[p.Numbers[2]], int64(p.Numbers[0]), int64(p.Numbers[1]), false}, p.ID)
 	case stream.ReleasedPiece:
-		r.w.release(r.key, r.name, p.ID, int64(p.Numbers[0]))
+		r.writer.release(r.key, r.name, p.ID, int64(p.Numbers[0]))
 	case stream.MessagePiece:
 		m, ok := stream.MessageOf(&p)
 		if !ok {
@@ -98,10 +98,10 @@ func (r *rebuild) piece(b []byte) error {
 
 // idempotence writes the window of the stream and then its messages, because XCFGSET forgets all messages.
 func (r *rebuild) idempotence(window stream.Window) {
-	r.w.flushClaims()
-	r.w.window(r.key, window)
+	r.writer.flushClaims()
+	r.writer.window(r.key, window)
 	for _, m := range r.messages {
-		r.w.remember(r.key, []byte(m.Producer), []byte(m.IID), m.ID)
+		r.writer.remember(r.key, []byte(m.Producer), []byte(m.IID), m.ID)
 	}
 }
 
@@ -116,7 +116,7 @@ func (r *rebuild) block(b []byte) (err error) {
 			parts, room = e.Append(parts[:0], room[:0])
 			r.length++
 			r.added++
-			err = r.w.add(r.key, e.ID, parts)
+			err = r.writer.add(r.key, e.ID, parts)
 		}
 	})
 	return err
@@ -144,7 +144,7 @@ func (r *rebuild) addPlaceholder(id stream.ID) error {
 	if r.length > 0 {
 		r.between = append(r.between, int64(id.Ms), int64(id.Seq))
 	}
-	return r.w.add(r.key, id, [][]byte{nil, nil})
+	return r.writer.add(r.key, id, [][]byte{nil, nil})
 }
 
 // endEntries finishes writing a stream's entries. It adds temporary placeholder entries for the deleted but pending
@@ -165,7 +165,7 @@ func (r *rebuild) endEntries() error {
 // stream's metadata. It sets each group's entries-read counter last, because that counter must not exceed the
 // stream's entries-added counter.
 func (r *rebuild) end() error {
-	w := r.w
+	w := r.writer
 	w.flushClaims()
 	if len(r.between) > 0 {
 		_ = w.byID(&effect.Effect{Key: r.key, Ints: r.between}, "XDEL")

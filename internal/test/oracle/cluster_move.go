@@ -17,15 +17,15 @@ type Mover interface {
 
 // From returns a Mover that migrates slots away from the given primary, one at a time. A shard is identified by the
 // index of its primary in Addrs.
-func (c *Cluster) From(node int) Mover { return &mover{c: c, from: node} }
+func (c *Cluster) From(node int) Mover { return &mover{cluster: c, from: node} }
 
 type mover struct {
-	c        *Cluster
+	cluster  *Cluster
 	from, to int
 }
 
 func (m *mover) set(at, slot int, state string, node int) {
-	m.c.doUntilOK(at, "CLUSTER", "SETSLOT", strconv.Itoa(slot), state, m.c.do(node, "CLUSTER", "MYID").Text)
+	m.cluster.doUntilOK(at, "CLUSTER", "SETSLOT", strconv.Itoa(slot), state, m.cluster.do(node, "CLUSTER", "MYID").Text)
 }
 
 func (m *mover) BeginMove(slot, shard int) {
@@ -35,12 +35,12 @@ func (m *mover) BeginMove(slot, shard int) {
 }
 
 func (m *mover) MoveKey(key string) {
-	host, port, _ := net.SplitHostPort(m.c.Addrs[m.to])
-	m.c.doUntilOK(m.from, "MIGRATE", host, port, key, "0", "20000")
+	host, port, _ := net.SplitHostPort(m.cluster.Addrs[m.to])
+	m.cluster.doUntilOK(m.from, "MIGRATE", host, port, key, "0", "20000")
 }
 
 func (m *mover) MoveSlot(slot, shard int) {
-	for _, key := range m.c.do(m.from, "CLUSTER", "GETKEYSINSLOT", strconv.Itoa(slot), "1000000").Elems {
+	for _, key := range m.cluster.do(m.from, "CLUSTER", "GETKEYSINSLOT", strconv.Itoa(slot), "1000000").Elems {
 		m.MoveKey(key.Text)
 	}
 	m.set(shard, slot, "NODE", shard)

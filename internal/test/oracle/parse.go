@@ -70,36 +70,36 @@ func Parse(path string) (*File, error) {
 
 // step parses the command on line i of the script, together with the expected replies that follow it.
 func (f *File) step(i int) (Step, error) {
-	s := Step{Line: i, Conn: "1"}
+	step := Step{Line: i, Conn: "1"}
 	mark, text, _ := strings.Cut(f.Lines[i], " ")
 	if mark[0] == '@' {
-		s.Conn, mark = mark[1:len(mark)-1], mark[len(mark)-1:]
-		s.Blocks = mark == ">"
+		step.Conn, mark = mark[1:len(mark)-1], mark[len(mark)-1:]
+		step.Blocks = mark == ">"
 	}
-	s.Unordered = mark == ">~" || mark == "~"
-	s.Regex = mark == ">?" || mark == "?"
-	s.Text = text
+	step.Unordered = mark == ">~" || mark == "~"
+	step.Regex = mark == ">?" || mark == "?"
+	step.Text = text
 	if mark != "<" {
 		var ok bool
-		s.Send, ok = splitargs.Words(text)
-		if !ok || len(s.Send) == 0 {
-			return s, fmt.Errorf("%s:%d: unbalanced quotes or no command", f.Path, i+1)
+		step.Send, ok = splitargs.Words(text)
+		if !ok || len(step.Send) == 0 {
+			return step, fmt.Errorf("%s:%d: unbalanced quotes or no command", f.Path, i+1)
 		}
 	}
-	s.next = i + 1
-	if s.Blocks {
-		return s, nil
+	step.next = i + 1
+	if step.Blocks {
+		return step, nil
 	}
-	s.Want2 = f.want(s.next)
-	if s.Want2 != "" {
-		s.next++
+	step.Want2 = f.want(step.next)
+	if step.Want2 != "" {
+		step.next++
 	}
-	s.Want3 = s.Want2
-	if w := f.want(s.next); strings.HasPrefix(w, "3 ") {
-		s.Want3 = w[2:]
-		s.next++
+	step.Want3 = step.Want2
+	if w := f.want(step.next); strings.HasPrefix(w, "3 ") {
+		step.Want3 = w[2:]
+		step.next++
 	}
-	return s, nil
+	return step, nil
 }
 
 // want returns the expected reply on line i, or "" if that line is not a reply.

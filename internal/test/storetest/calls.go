@@ -43,7 +43,7 @@ func CompareCalls(t *testing.T, here, far *store.Store, calls int, redis8 bool) 
 		n := r.Uint64()
 		a := newCall(here, n)
 		b := newCall(far, n)
-		if !a.f.IsValid() || inScenarios.MatchString(a.name) || localOnly.MatchString(a.name) {
+		if !a.fn.IsValid() || inScenarios.MatchString(a.name) || localOnly.MatchString(a.name) {
 			continue
 		}
 		if !redis8 && needsRedis8.MatchString(a.name) {
@@ -80,7 +80,7 @@ func CompareCalls(t *testing.T, here, far *store.Store, calls int, redis8 bool) 
 // RandomCall returns the name of a random method, such as "Hash.Get", and a function that calls it on s and returns
 // its results, other than the error, as text. The seed determines the call. Some seeds give none, and run is then nil.
 func RandomCall(s store.DB, seed uint64) (name string, run func(context.Context) (string, error)) {
-	if c := newCall(s, seed); c.f.IsValid() {
+	if c := newCall(s, seed); c.fn.IsValid() {
 		return c.name, c.run
 	}
 	return "", nil
@@ -115,7 +115,7 @@ func kindOf(err error) string {
 // call is a call of a method, or of a function of package types, with its arguments.
 type call struct {
 	name, key string
-	f         reflect.Value
+	fn        reflect.Value
 	args      []reflect.Value
 }
 
@@ -158,7 +158,7 @@ func (c *expireOnWaitContext) Err() error {
 
 func (c call) run(ctx context.Context) (text string, err error) {
 	c.args[0] = reflect.ValueOf(ctx)
-	results := c.f.Call(c.args)
+	results := c.fn.Call(c.args)
 	if last := results[len(results)-1]; last.Kind() != reflect.Func {
 		err, _ = reflect.TypeAssert[error](last)
 		results = results[:len(results)-1]

@@ -21,7 +21,7 @@ func CompareModules(t *testing.T, here, far *store.Store, n int) {
 		seed := r.Uint64()
 		a := newCallOf(here, seed, kinds)
 		b := newCallOf(far, seed, kinds)
-		if a.f.IsValid() {
+		if a.fn.IsValid() {
 			want, err := a.run(t.Context())
 			got, failed := b.run(t.Context())
 			require.Equal(t, want+" "+kindOf(err), got+" "+kindOf(failed), "%s of %s%v: %v, %v", a.name, a.key, a.args[1:], err, failed)

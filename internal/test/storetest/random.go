@@ -20,7 +20,7 @@ var later = time.Now().Add(5 * time.Hour)
 // store.
 type generator struct {
 	*rand.Rand
-	s    store.DB
+	db   store.DB
 	last string // the last key generated
 }
 
@@ -38,38 +38,38 @@ func (d *generator) key(kind string) string {
 func (d *generator) handle(kind string) any {
 	switch kind {
 	case "String":
-		return types.NewString[string](d.s, d.key("string"))
+		return types.NewString[string](d.db, d.key("string"))
 	case "Counter":
-		return types.NewCounter(d.s, d.key("counter"))
+		return types.NewCounter(d.db, d.key("counter"))
 	case "Bitmap":
-		return types.NewBitmap(d.s, d.key("bitmap"))
+		return types.NewBitmap(d.db, d.key("bitmap"))
 	case "BitField":
-		f := types.NewBitmap(d.s, d.key("bitmap")).Int(d.Int64N(20), 3)
+		f := types.NewBitmap(d.db, d.key("bitmap")).Int(d.Int64N(20), 3)
 		return oneOf(d, f, f.Checked(), f.Saturating())
 	case "HyperLogLog":
-		return types.NewHyperLogLog[string](d.s, fmt.Sprint("{k}hll", d.IntN(2)))
+		return types.NewHyperLogLog[string](d.db, fmt.Sprint("{k}hll", d.IntN(2)))
 	case "List":
-		return types.NewList[string](d.s, d.key("list"))
+		return types.NewList[string](d.db, d.key("list"))
 	case "Set":
-		return types.NewSet[string](d.s, d.key("set"))
+		return types.NewSet[string](d.db, d.key("set"))
 	case "ZSet":
-		return types.NewZSet[string](d.s, d.key("zset"))
+		return types.NewZSet[string](d.db, d.key("zset"))
 	case "Hash":
-		return types.NewHash[string, string](d.s, d.key("hash"))
+		return types.NewHash[string, string](d.db, d.key("hash"))
 	case "Geo":
-		return types.NewGeo[string](d.s, fmt.Sprint("{k}geo", d.IntN(2)))
+		return types.NewGeo[string](d.db, fmt.Sprint("{k}geo", d.IntN(2)))
 	case "Stream":
-		return types.NewStream[string](d.s, d.key("stream"))
+		return types.NewStream[string](d.db, d.key("stream"))
 	case "Group":
-		return types.NewStream[string](d.s, d.key("stream")).Group("g")
+		return types.NewStream[string](d.db, d.key("stream")).Group("g")
 	case "Document":
-		return types.NewDocumentPath[json.RawMessage](d.s, d.key("document"), oneOf(d, "$", "$", "$[0]", "$.a", "$.*", "$..a", "$..x", "$.b.c", "$["))
+		return types.NewDocumentPath[json.RawMessage](d.db, d.key("document"), oneOf(d, "$", "$", "$[0]", "$.a", "$.*", "$..a", "$..x", "$.b.c", "$["))
 	case "BloomFilter":
-		return types.NewBloomFilter[string](d.s, d.key("filter"))
+		return types.NewBloomFilter[string](d.db, d.key("filter"))
 	case "Source":
 		return d.handle(oneOf(d, "ZSet", "ZSet", "Set"))
 	case "Store", "DB":
-		return d.s
+		return d.db
 	}
 	return nil
 }
@@ -97,23 +97,23 @@ func newCall(s store.DB, seed uint64) (c call) {
 
 // newCallOf is newCall for a handle of one of the given kinds.
 func newCallOf(s store.DB, seed uint64, kinds []string) (c call) {
-	d := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), s: s}
-	kind := oneOf(d, kinds...)
+	gen := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), db: s}
+	kind := oneOf(gen, kinds...)
 	if kind == "types" {
-		f := oneOf(d, functions...)
+		f := oneOf(gen, functions...)
 		c.name = "types." + f.name
-		c.f = reflect.ValueOf(f.f)
+		c.fn = reflect.ValueOf(f.f)
 	} else {
-		h := reflect.ValueOf(d.handle(kind))
-		method := h.Type().Method(d.IntN(h.NumMethod())).Name
-		if builders[kind] != "" && d.IntN(3) == 0 {
+		h := reflect.ValueOf(gen.handle(kind))
+		method := h.Type().Method(gen.IntN(h.NumMethod())).Name
+		if builders[kind] != "" && gen.IntN(3) == 0 {
 			method = builders[kind]
 		}
 		c.name = kind + "." + method
-		c.key = d.last
-		c.f = h.MethodByName(method)
+		c.key = gen.last
+		c.fn = h.MethodByName(method)
 	}
-	t := c.f.Type()
+	t := c.fn.Type()
 	if t.NumIn() == 0 || t.In(0) != reflect.TypeFor[context.Context]() || inScenarios.MatchString(c.name) || localOnly.MatchString(c.name) {
 		return call{}
 	}
@@ -123,10 +123,10 @@ func newCallOf(s store.DB, seed uint64, kinds []string) (c call) {
 		times := 1
 		if t.IsVariadic() && i == t.NumIn()-1 {
 			of = of.Elem()
-			times = d.IntN(4)
+			times = gen.IntN(4)
 		}
 		for range times {
-			c.args = append(c.args, d.value(of, kind == "Store" || kind == "types"))
+			c.args = append(c.args, gen.value(of, kind == "Store" || kind == "types"))
 		}
 	}
 	return c

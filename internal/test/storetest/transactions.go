@@ -57,7 +57,7 @@ func (p txPlan) run(t *testing.T, s *store.Store) (lines []string) {
 		lines = nil
 		for range 1 + r.IntN(25) {
 			c := newCallOf(tx, r.Uint64(), p.kinds)
-			if !c.f.IsValid() || notInRemoteTx.MatchString(c.name) || !p.fieldTTLs && needsRedis8.MatchString(c.name) {
+			if !c.fn.IsValid() || notInRemoteTx.MatchString(c.name) || !p.fieldTTLs && needsRedis8.MatchString(c.name) {
 				continue
 			}
 			text, err := c.run(ctx)
@@ -101,28 +101,28 @@ func Contents(t *testing.T, s *store.Store) map[string]string {
 }
 
 // ValueOf returns the value of a key as text that is the same for every store.
-func ValueOf(ctx context.Context, s *store.Store, key string) string {
-	switch must(s.Type(ctx, key)) {
+func ValueOf(ctx context.Context, st *store.Store, key string) string {
+	switch must(st.Type(ctx, key)) {
 	case store.ListType:
-		return fmt.Sprintf("list %q", must(types.NewList[string](s, key).Range(ctx, 0, -1)))
+		return fmt.Sprintf("list %q", must(types.NewList[string](st, key).Range(ctx, 0, -1)))
 	case store.SetType:
-		return fmt.Sprintf("set %q", slices.Sorted(slices.Values(must(types.NewSet[string](s, key).Members(ctx)))))
+		return fmt.Sprintf("set %q", slices.Sorted(slices.Values(must(types.NewSet[string](st, key).Members(ctx)))))
 	case store.ZSetType:
-		members := must(types.NewZSet[string](s, key).Range(ctx, types.ByRank(0, -1)))
+		members := must(types.NewZSet[string](st, key).Range(ctx, types.ByRank(0, -1)))
 		for i := range members {
 			members[i].Score += 0 // some servers keep -0
 		}
 		return fmt.Sprint("zset ", members)
 	case store.HashType:
-		pairs := must(types.NewHash[string, string](s, key).Entries(ctx))
+		pairs := must(types.NewHash[string, string](st, key).Entries(ctx))
 		slices.SortFunc(pairs, func(a, b types.Pair[string, string]) int { return strings.Compare(a.Key, b.Key) })
 		return fmt.Sprintf("hash %q", pairs)
 	case store.JSONType:
-		return fmt.Sprintf("JSON %s", must(types.NewDocument[json.RawMessage](s, key).Values(ctx)))
+		return fmt.Sprintf("JSON %s", must(types.NewDocument[json.RawMessage](st, key).Values(ctx)))
 	case store.BloomType:
-		return fmt.Sprint("Bloom filter of ", must(types.NewBloomFilter[string](s, key).Len(ctx)))
+		return fmt.Sprint("Bloom filter of ", must(types.NewBloomFilter[string](st, key).Len(ctx)))
 	case store.StreamType:
-		stream := types.NewStream[string](s, key)
+		stream := types.NewStream[string](st, key)
 		pending, err := stream.Group("g").Pending(ctx, types.EntryID{}, types.LastID, 0)
 		for i := range pending {
 			pending[i].Idle = 0
@@ -136,7 +136,7 @@ func ValueOf(ctx context.Context, s *store.Store, key string) string {
 		return fmt.Sprint("stream ", pending, kindOf(err), entries)
 	}
 	if strings.Contains(key, "hll") { // encodings differ
-		return fmt.Sprint(types.NewHyperLogLog[string](s, key).Count(ctx))
+		return fmt.Sprint(types.NewHyperLogLog[string](st, key).Count(ctx))
 	}
-	return fmt.Sprintf("string %q", value(types.NewString[string](s, key).Get(ctx)))
+	return fmt.Sprintf("string %q", value(types.NewString[string](st, key).Get(ctx)))
 }

@@ -9,8 +9,8 @@ import (
 
 // typeString formats a type. Unlike [types.TypeString], it omits the names of parameters, numbers the type parameters,
 // and resolves Reside's aliases, so that different spellings of a type have the same result.
-func (w *writer) typeString(t types.Type) string {
-	switch t := t.(type) {
+func (w *writer) typeString(typ types.Type) string {
+	switch t := typ.(type) {
 	case *types.Alias:
 		if pkg := t.Obj().Pkg(); pkg != nil && !isOwn(pkg) {
 			// A new Go version may turn a type into an alias, as with json.RawMessage.
@@ -45,7 +45,7 @@ func (w *writer) typeString(t types.Type) string {
 	case *types.Union:
 		return w.unionString(t)
 	}
-	panic(fmt.Sprintf("unknown kind of type %T", t))
+	panic(fmt.Sprintf("unknown kind of type %T", typ))
 }
 
 var chanPrefixes = [...]string{types.SendRecv: "chan ", types.SendOnly: "chan<- ", types.RecvOnly: "<-chan "}

@@ -22,8 +22,8 @@ import (
 // serve returns the serve subcommand. It parses its own flags, because those of redis-server take any number of
 // arguments.
 func (a *app) serve() *cli.Command {
-	var c *cli.Command
-	c = a.command("serve [CONFIG] [--DIRECTIVE...]", "serve a store, with a redis.conf and the flags of redis-server", func(ctx context.Context, args []string) error {
+	var cmd *cli.Command
+	cmd = a.command("serve [CONFIG] [--DIRECTIVE...]", "serve a store, with a redis.conf and the flags of redis-server", func(ctx context.Context, args []string) error {
 		given := func(flag string) bool {
 			n := len(args)
 			args = slices.DeleteFunc(args, func(arg string) bool { return arg == flag })
@@ -32,7 +32,7 @@ func (a *app) serve() *cli.Command {
 		a.JSON = given("--json") || a.JSON
 		switch {
 		case given("--help") || given("-h"):
-			return cli.ShowCommandHelp(ctx, c.Root(), c.Name)
+			return cli.ShowCommandHelp(ctx, cmd.Root(), cmd.Name)
 		case given("--version") || given("-v"):
 			return a.Print(buildVersion())
 		}
@@ -52,25 +52,25 @@ func (a *app) serve() *cli.Command {
 		signal.Ignore(syscall.SIGPIPE)
 		return plan.Run(ctx, a.signals)
 	}, &cli.BoolFlag{Name: "dry-run", Usage: "validate the configuration, print a summary and exit"})
-	c.SkipFlagParsing = true
-	c.Description = `Each line of a redis.conf can be a flag, and flags come after the file:
+	cmd.SkipFlagParsing = true
+	cmd.Description = `Each line of a redis.conf can be a flag, and flags come after the file:
 
 reside serve --dir data --appendonly yes
 reside serve --port 7000 --save ""
 reside serve --debug-page :8080 --debug-page-show keys
 reside serve redis.conf --replicaof 127.0.0.1 6379`
-	c.ShellComplete = func(_ context.Context, c *cli.Command) {
+	cmd.ShellComplete = func(_ context.Context, c *cli.Command) {
 		if c.NArg() > 0 && strings.HasPrefix(c.Args().Get(c.NArg()-1), "-") {
 			fmt.Fprintln(a.Out, "--dry-run\n--json\n--"+strings.Join(serve.Names(), "\n--"))
 		}
 	}
-	return c
+	return cmd
 }
 
 func (a *app) compare() *cli.Command {
 	o := compare.Options{Tolerance: time.Second, Recheck: 500 * time.Millisecond, Timeout: 30 * time.Second}
 	var files serve.TLSFiles
-	c := a.command("compare SERVER SERVER", "show the keys that differ between two running servers", func(ctx context.Context, args []string) (err error) {
+	cmd := a.command("compare SERVER SERVER", "show the keys that differ between two running servers", func(ctx context.Context, args []string) (err error) {
 		var both [2]client.Address
 		for i, side := range []string{console.First, console.Second} {
 			if both[i], err = client.ParseAddress(args[i]); err != nil {
@@ -93,7 +93,7 @@ func (a *app) compare() *cli.Command {
 		textFlag(&files.CA, "cacert", "a `file` with the certificates to trust, instead of the system's"),
 		textFlag(&files.Cert, "cert", "a `file` with the client's certificate"),
 		textFlag(&files.Key, "key", "a `file` with the client's private key"))
-	c.Description = `A server is host:port, unix:path or redis[s]://[user:password@]host[:port][/db].
+	cmd.Description = `A server is host:port, unix:path or redis[s]://[user:password@]host[:port][/db].
 RESIDE_AUTH_FIRST and RESIDE_AUTH_SECOND keep passwords off the command line.`
-	return c
+	return cmd
 }

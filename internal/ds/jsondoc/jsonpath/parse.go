@@ -166,7 +166,7 @@ func (p *parser) selectors() []selector {
 	return all
 }
 
-func (p *parser) selector() (s selector) {
+func (p *parser) selector() (sel selector) {
 	switch c := p.peek(); {
 	case c == '"' || c == '\'':
 		return selector{name: p.quoted()}
@@ -176,23 +176,23 @@ func (p *parser) selector() (s selector) {
 		p.skipSpace()
 		return selector{kind: byFilter, filter: p.test(p.logical())}
 	}
-	s.kind = byIndex
-	s.start, s.hasStart = p.integer()
+	sel.kind = byIndex
+	sel.start, sel.hasStart = p.integer()
 	if !p.acceptSpaced(":") {
-		if !s.hasStart {
+		if !sel.hasStart {
 			p.fail("a selector")
 		}
-		return s
+		return sel
 	}
-	s.kind = bySlice
-	s.step = 1
-	s.end, s.hasEnd = p.integer()
+	sel.kind = bySlice
+	sel.step = 1
+	sel.end, sel.hasEnd = p.integer()
 	if p.acceptSpaced(":") {
 		if step, ok := p.integer(); ok {
-			s.step = step
+			sel.step = step
 		}
 	}
-	return s
+	return sel
 }
 
 // integer parses an index if one is next.

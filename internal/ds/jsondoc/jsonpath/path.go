@@ -134,36 +134,36 @@ func (e *evaluator) spend(n int) bool {
 // A visitor receives a selected value, and reports whether it wants more. The location is valid only during the call.
 type visitor func(v jsondoc.Value, at jsondoc.Location) bool
 
-// walk calls visit with the values that the segments select in v. It reports false if visit has asked to stop or the
-// work is used up. at is the location of v, or nil if locations are not wanted.
-func (e *evaluator) walk(segments []segment, v jsondoc.Value, at jsondoc.Location, visit visitor) bool {
+// walk calls visit with the values that the segments select in value. It reports false if visit has asked to stop or the
+// work is used up. at is the location of value, or nil if locations are not wanted.
+func (e *evaluator) walk(segments []segment, value jsondoc.Value, at jsondoc.Location, visit visitor) bool {
 	if len(segments) == 0 {
-		return visit(v, at)
+		return visit(value, at)
 	}
-	if v.Len() == 0 {
+	if value.Len() == 0 {
 		return e.spend(1)
 	}
 	descend := func(rest []segment, i int) bool {
 		child := at
 		if at != nil {
-			child = at.Child(v, i)
+			child = at.Child(value, i)
 		}
-		return e.spend(1+len(child)/256) && e.walk(rest, v.At(i), child, visit)
+		return e.spend(1+len(child)/256) && e.walk(rest, value.At(i), child, visit)
 	}
 	s := &segments[0]
 	for i := range s.selectors {
 		sel := &s.selectors[i]
-		from, to, step := sel.positions(v)
+		from, to, step := sel.positions(value)
 		if !e.spend(1 + len(sel.name)/64) {
 			return false
 		}
 		for j := from; step > 0 && j < to || step < 0 && j > to; j += step {
-			if (sel.filter == nil || e.test(sel.filter, v.At(int(j)))) && !descend(segments[1:], int(j)) || !e.spend(1) {
+			if (sel.filter == nil || e.test(sel.filter, value.At(int(j)))) && !descend(segments[1:], int(j)) || !e.spend(1) {
 				return false
 			}
 		}
 	}
-	for i := 0; s.descendants && i < v.Len(); i++ {
+	for i := 0; s.descendants && i < value.Len(); i++ {
 		if !descend(segments, i) {
 			return false
 		}

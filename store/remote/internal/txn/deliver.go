@@ -43,45 +43,45 @@ func (t *Tx) doDelivery(ctx context.Context, q *command.Request, k *key) (reply.
 
 // delivery is a call for one consumer.
 type delivery struct {
-	t              *Tx
-	k              *key
-	g              *group
+	tx             *Tx
+	key            *key
+	group          *group
 	name, consumer []byte
 }
 
 // entry fetches from the server the first stream entry with an ID from start to end. It returns a null reply if
 // there is none.
 func (d delivery) entry(ctx context.Context, start, end []byte) (reply.Value, error) {
-	v, err := d.t.readOne(ctx, cmd("XRANGE", d.k.origin, start, end, []byte("COUNT"), formatInt(1)))
+	v, err := d.tx.readOne(ctx, cmd("XRANGE", d.key.origin, start, end, []byte("COUNT"), formatInt(1)))
 	return v.At(0), err
 }
 
 // read queues, for the commit, an XREADGROUP that reads one entry after the given ID. It returns the reply that the
 // server will give to that command. It builds the reply from entries, which the caller must already have fetched.
 func (d delivery) read(after []byte, entries ...reply.Value) reply.Value {
-	d.t.enqueue(d.k, append(append(stringArgs("XREADGROUP", "GROUP"), d.name, d.consumer), append(stringArgs("COUNT", "1", "STREAMS"), d.k.B, after)...))
-	return array(array(bulk(d.k.B), array(entries...)))
+	d.tx.enqueue(d.key, append(append(stringArgs("XREADGROUP", "GROUP"), d.name, d.consumer), append(stringArgs("COUNT", "1", "STREAMS"), d.key.B, after)...))
+	return array(array(bulk(d.key.B), array(entries...)))
 }
 
 // readNew delivers to the consumer the first stream entry after the group's last delivered ID, as XREADGROUP with
 // ">" does.
 func (d delivery) readNew(ctx context.Context) (reply.Value, error) {
-	if d.g.position == nil {
-		found, err := d.t.observe(ctx, d.k, Args{d.name})
+	if d.group.position == nil {
+		found, err := d.tx.observe(ctx, d.key, Args{d.name})
 		if err != nil {
 			return reply.Value{}, err
 		}
-		d.g.position = reply.Value{Elems: found[0]}.At(0).Text
+		d.group.position = reply.Value{Elems: found[0]}.At(0).Text
 	}
-	if d.g.altered || string(d.g.position) == lastID {
+	if d.group.altered || string(d.group.position) == lastID {
 		return reply.Value{}, errNeedsCopy
 	}
-	e, err := d.entry(ctx, exclusive(d.g.position), []byte("+"))
+	e, err := d.entry(ctx, exclusive(d.group.position), []byte("+"))
 	if err != nil || !e.NotNull() {
 		return reply.Value{}, err
 	}
-	d.g.position = e.At(0).Text
-	d.g.assign(d.g.position, d.consumer)
+	d.group.position = e.At(0).Text
+	d.group.assign(d.group.position, d.consumer)
 	return d.read([]byte(">"), e), nil
 }
 
@@ -98,11 +98,11 @@ func exclusive(id []byte) []byte { return append([]byte("("), id...) }
 // readPending redelivers the consumer's first pending entry after the given ID. If the delivery limit tries is
 // positive, it skips entries that have already been delivered that many times.
 func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (reply.Value, error) {
-	if len(d.g.owners) > 0 || string(after) == lastID {
+	if len(d.group.owners) > 0 || string(after) == lastID {
 		return reply.Value{}, errNeedsCopy
 	}
 	for {
-		found, err := d.t.observe(ctx, d.k, Args{d.name, exclusive(after), []byte("+"), formatInt(1), d.consumer})
+		found, err := d.tx.observe(ctx, d.key, Args{d.name, exclusive(after), []byte("+"), formatInt(1), d.consumer})
 		if err != nil {
 			return reply.Value{}, err
 		}
@@ -111,7 +111,7 @@ func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (r
 		}
 		id := found[0][0].At(0).Text
 		count := found[0][0].At(3).N
-		if d.g.acked[string(id)] || tries > 0 && count+d.g.reads[string(id)] >= tries {
+		if d.group.acked[string(id)] || tries > 0 && count+d.group.reads[string(id)] >= tries {
 			after = id
 			continue
 		}
@@ -122,8 +122,8 @@ func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (r
 		if !e.NotNull() { // it was deleted
 			return d.read(after, counted(array(bulk(id), reply.Value{}), count)), nil
 		}
-		d.g.reads[string(id)]++
-		return d.read(after, counted(e, count+d.g.reads[string(id)])), nil
+		d.group.reads[string(id)]++
+		return d.read(after, counted(e, count+d.group.reads[string(id)])), nil
 	}
 }
 
@@ -132,7 +132,7 @@ func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (r
 // delivered that many times. Like XAUTOCLAIM, it returns the next cursor and an array with the claimed entry, if
 // any.
 func (d delivery) claim(ctx context.Context, start []byte, maxScanned, minIdle, tries int64) (reply.Value, error) {
-	found, err := d.t.observe(ctx, d.k, Args{d.name, start, []byte("+"), formatInt(maxScanned + 1)})
+	found, err := d.tx.observe(ctx, d.key, Args{d.name, start, []byte("+"), formatInt(maxScanned + 1)})
 	if err != nil {
 		return reply.Value{}, err
 	}
@@ -142,7 +142,7 @@ func (d delivery) claim(ctx context.Context, start []byte, maxScanned, minIdle, 
 		if len(claimed.Elems) > 0 || int64(i) >= maxScanned {
 			return array(p.At(0), claimed), nil
 		}
-		if d.g.touched(id) || p.At(2).N < minIdle || tries > 0 && p.At(3).N >= tries {
+		if d.group.touched(id) || p.At(2).N < minIdle || tries > 0 && p.At(3).N >= tries {
 			continue
 		}
 		e, err := d.enqueueClaim(ctx, id)
@@ -150,7 +150,7 @@ func (d delivery) claim(ctx context.Context, start []byte, maxScanned, minIdle, 
 			return e, err
 		}
 		if e.NotNull() {
-			d.g.assign(id, d.consumer)
+			d.group.assign(id, d.consumer)
 			claimed = array(counted(e, p.At(3).N+1))
 		}
 	}
@@ -160,11 +160,11 @@ func (d delivery) claim(ctx context.Context, start []byte, maxScanned, minIdle, 
 // claimOwned claims the entry id if it is pending for owner. It returns an array with the entry, or with its ID if
 // options holds JUSTID. The array is empty if the entry was not claimed.
 func (d delivery) claimOwned(ctx context.Context, id, owner []byte, options Args) (reply.Value, error) {
-	if len(options) == 0 && d.g.touched(id) { // the server's delivery count may be out of date
+	if len(options) == 0 && d.group.touched(id) { // the server's delivery count may be out of date
 		return reply.Value{}, errNeedsCopy
 	}
-	found, err := d.t.observe(ctx, d.k, Args{d.name, id, id, formatInt(1)})
-	if err != nil || !d.g.pendingFor(id, owner, found[0]) {
+	found, err := d.tx.observe(ctx, d.key, Args{d.name, id, id, formatInt(1)})
+	if err != nil || !d.group.pendingFor(id, owner, found[0]) {
 		return array(), err
 	}
 	e, err := d.enqueueClaim(ctx, id, options...)
@@ -172,12 +172,12 @@ func (d delivery) claimOwned(ctx context.Context, id, owner []byte, options Args
 		return array(), err
 	}
 	if !bytes.Equal(owner, d.consumer) {
-		d.g.assign(id, d.consumer)
+		d.group.assign(id, d.consumer)
 	}
 	if len(options) == 0 {
 		return array(counted(e, found[0][0].At(3).N+1)), nil
 	}
-	d.g.extended[string(id)] = true
+	d.group.extended[string(id)] = true
 	return array(bulk(id)), nil
 }
 
@@ -186,8 +186,8 @@ func (d delivery) claimOwned(ctx context.Context, id, owner []byte, options Args
 func (d delivery) enqueueClaim(ctx context.Context, id []byte, options ...[]byte) (reply.Value, error) {
 	e, err := d.entry(ctx, id, id)
 	if err == nil {
-		d.t.enqueue(d.k, append(cmd("XCLAIM", d.k.B, d.name, d.consumer, formatInt(0), id), options...))
-		d.g.acked[string(id)] = !e.NotNull()
+		d.tx.enqueue(d.key, append(cmd("XCLAIM", d.key.B, d.name, d.consumer, formatInt(0), id), options...))
+		d.group.acked[string(id)] = !e.NotNull()
 	}
 	return e, err
 }

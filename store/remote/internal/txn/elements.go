@@ -174,10 +174,10 @@ func (p *setPart) learnMember(t *Tx, k *key, member []byte, exists bool) error {
 
 // random computes the reply to SPOP or SRANDMEMBER without downloading the set k. It returns errNeedsCopy, which
 // requests the download, if the transaction may have added members to the set.
-func (p *setPart) random(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
+func (p *setPart) random(ctx context.Context, t *Tx, k *key, args Args) (reply.Value, error) {
 	count := int64(1)
-	if len(w) > 2 {
-		count = parseInt(w[2])
+	if len(args) > 2 {
+		count = parseInt(args[2])
 	}
 	length, err := p.length(t, k, "SCARD")
 	count = min(count, length)
@@ -196,10 +196,10 @@ func (p *setPart) random(ctx context.Context, t *Tx, k *key, w Args) (reply.Valu
 	}
 	mathrand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
 	picked := array(members[:count]...)
-	if nameOf(w) == "spop" {
+	if nameOf(args) == "spop" {
 		_, err = p.apply(t, k, cmd("SREM", k.B, reply.Bulks.Get(picked)...), "SCARD")
 	}
-	if len(w) == 2 {
+	if len(args) == 2 {
 		return picked.At(0), err
 	}
 	return picked, err

@@ -141,39 +141,39 @@ func (t *Tx) pending(ctx context.Context, k *key, name, first, last []byte, coun
 	return array(entries[:min(int64(len(entries)), count)]...), nil
 }
 
-// doGroup computes the reply to the XGROUP command w on the existing stream k, and queues the command for the
+// doGroup computes the reply to the XGROUP command args on the existing stream key, and queues the command for the
 // commit.
-func (t *Tx) doGroup(ctx context.Context, k *key, w Args) (v reply.Value, err error) {
-	subcommand := nameOf(w[1:])
-	name := w[3]
-	g := k.group(name)
+func (t *Tx) doGroup(ctx context.Context, key *key, args Args) (value reply.Value, err error) {
+	subcommand := nameOf(args[1:])
+	name := args[3]
+	group := key.group(name)
 	query := append(Args{name}, stringArgs("-", "+", "0")...)
-	if g.delivered() {
-		return v, errNeedsCopy
+	if group.delivered() {
+		return value, errNeedsCopy
 	}
 	if subcommand == "delconsumer" {
-		query = append(query[:3], formatInt(math.MaxInt32), w[4])
+		query = append(query[:3], formatInt(math.MaxInt32), args[4])
 	}
-	found, err := t.observe(ctx, k, query)
+	found, err := t.observe(ctx, key, query)
 	switch missing := errors.Is(err, command.ErrNoGroup); {
 	case subcommand == "create" && missing:
-		v = ok()
+		value = ok()
 	case subcommand == "destroy" && missing:
 		return integer(0), nil
 	case err != nil:
-		return v, err
+		return value, err
 	case subcommand == "create":
-		return v, command.ErrBusyGroup
+		return value, command.ErrBusyGroup
 	case subcommand == "delconsumer":
-		v = integer(int64(len(slices.DeleteFunc(found[0], func(e reply.Value) bool { return g.acked[string(e.At(0).Text)] }))))
+		value = integer(int64(len(slices.DeleteFunc(found[0], func(e reply.Value) bool { return group.acked[string(e.At(0).Text)] }))))
 	case subcommand == "destroy":
-		v = integer(1)
+		value = integer(1)
 	default:
-		v = ok()
+		value = ok()
 	}
-	g.altered = true
-	t.enqueue(k, w)
-	return v, nil
+	group.altered = true
+	t.enqueue(key, args)
+	return value, nil
 }
 
 // observe runs XPENDING on the stream k once per query, and returns the entries of each reply. It also records a

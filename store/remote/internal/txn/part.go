@@ -51,34 +51,34 @@ func newPart(k *key, d description) (part, []Args) {
 	return &stringPart{stored: d.length, length: d.length}, []Args{cmd("SET", k.B, nil)}
 }
 
-// doPartial computes the reply to q when some of its keys have not been downloaded, by fetching only the elements
-// that q needs. It returns errNeedsCopy if q requires the full values.
-func (t *Tx) doPartial(ctx context.Context, q *command.Request, keys []*key) (reply.Value, error) {
-	if q.Info.Name == "xreadgroup" || q.Info.Name == "xautoclaim" || q.Info.Name == "xclaim" {
-		return t.doDelivery(ctx, q, keys[0])
+// doPartial computes the reply to req when some of its keys have not been downloaded, by fetching only the elements
+// that req needs. It returns errNeedsCopy if req requires the full values.
+func (t *Tx) doPartial(ctx context.Context, req *command.Request, keys []*key) (reply.Value, error) {
+	if req.Info.Name == "xreadgroup" || req.Info.Name == "xautoclaim" || req.Info.Name == "xclaim" {
+		return t.doDelivery(ctx, req, keys[0])
 	}
-	if q.Script != nil {
+	if req.Script != nil {
 		return reply.Value{}, errNeedsCopy
 	}
-	w := q.Commands[0]
+	w := req.Commands[0]
 	if _, _, err := t.local.decode(t.local.db, w); err != nil {
 		return reply.Value{}, err
 	}
-	switch q.Info.Name {
+	switch req.Info.Name {
 	case "lmove", "blmove":
 		return t.moveElement(ctx, t.keys[string(w[1])], t.keys[string(w[2])], w[3], w[4])
 	case "smove":
 		return t.moveMember(ctx, t.keys[string(w[1])], t.keys[string(w[2])], w[3])
 	case "blpop", "brpop", "bzpopmin", "bzpopmax":
-		return t.popOne(ctx, keys, strings.TrimPrefix(q.Info.Name, "b"))
+		return t.popOne(ctx, keys, strings.TrimPrefix(req.Info.Name, "b"))
 	case "lmpop", "blmpop", "zmpop", "bzmpop":
 		return t.popMany(ctx, keys, w)
 	}
 	if len(keys) > 1 {
 		return reply.Value{}, errNeedsCopy
 	}
-	replies := make([]reply.Value, len(q.Commands))
-	for i, w := range q.Commands {
+	replies := make([]reply.Value, len(req.Commands))
+	for i, w := range req.Commands {
 		var err error
 		if replies[i], err = t.step(ctx, keys[0], w); err != nil {
 			return reply.Value{}, err

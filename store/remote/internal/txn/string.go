@@ -22,36 +22,36 @@ type patch struct {
 	bytes  []byte
 }
 
-func (p *stringPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
-	switch nameOf(w) {
+func (p *stringPart) do(ctx context.Context, tx *Tx, key *key, args Args) (reply.Value, error) {
+	switch nameOf(args) {
 	case "strlen":
 		return integer(p.length), nil
 	case "get":
-		b, err := p.read(ctx, t, k, 0, p.length)
+		b, err := p.read(ctx, tx, key, 0, p.length)
 		return bulk(b), err
 	case "getrange":
-		start := parseInt(w[2])
-		stop := parseInt(w[3])
+		start := parseInt(args[2])
+		stop := parseInt(args[3])
 		if stop < 0 && (start >= 0 || start <= stop) { // GETRANGE raises an end before the first byte to that byte
 			stop = max(stop+p.length, 0)
 		}
 		from, to := clamp(start, stop, p.length)
-		b, err := p.read(ctx, t, k, from, to)
+		b, err := p.read(ctx, tx, key, from, to)
 		return bulk(b), err
 	case "append":
-		err := p.write(t, k, w, patch{p.length, w[2]})
+		err := p.write(tx, key, args, patch{p.length, args[2]})
 		return integer(p.length), err
 	case "setrange":
-		if offset := parseInt(w[2]); offset >= 0 {
-			err := p.write(t, k, w, patch{offset, w[3]})
+		if offset := parseInt(args[2]); offset >= 0 {
+			err := p.write(tx, key, args, patch{offset, args[3]})
 			return integer(p.length), err
 		}
-		return t.local.exec(w) // for its error
+		return tx.local.exec(args) // for its error
 	case "getbit", "setbit":
-		return p.doBits(ctx, t, k, w, 2)
+		return p.doBits(ctx, tx, key, args, 2)
 	case "bitfield", "bitfield_ro":
-		if options := w[2:]; len(options) <= 6 { // one operation, as handles send it
-			return p.doBits(ctx, t, k, w, 4+max(index(options, "GET"), index(options, "SET"), index(options, "INCRBY")))
+		if options := args[2:]; len(options) <= 6 { // one operation, as handles send it
+			return p.doBits(ctx, tx, key, args, 4+max(index(options, "GET"), index(options, "SET"), index(options, "INCRBY")))
 		}
 	}
 	return reply.Value{}, errNeedsCopy
