@@ -116,7 +116,8 @@ func (o *EventOptions) filter(db int, pattern string) *engine.EventFilter {
 	f := &engine.EventFilter{DB: db, AllDBs: o.AllDatabases, Pattern: []byte(pattern)}
 	for n := event.None + 1; n <= event.Last; n++ {
 		rare := n == EventNew || n == EventKeyMiss || n == EventOverwritten || n == EventTypeChanged
-		f.Names[n] = len(o.Names) == 0 && !rare || slices.Contains(o.Names, n)
+		byDefault := len(o.Names) == 0 && !rare
+		f.Names[n] = byDefault || slices.Contains(o.Names, n)
 	}
 	return f
 }
@@ -199,7 +200,10 @@ func (e *Events) All() iter.Seq2[Event, error] {
 		for {
 			ev, err := e.Next(e.ctx)
 			last := err != nil && !errors.Is(err, ErrGap)
-			if last && e.isClosed() || !yield(ev, err) || last {
+			if last && e.isClosed() {
+				return
+			}
+			if !yield(ev, err) || last {
 				return
 			}
 		}

@@ -41,7 +41,10 @@ func (s *Selection) filter() (func(db int, key []byte, kind rdb.Kind) bool, erro
 
 // excludesUnsupported reports whether the selection excludes the named key if its type is not supported.
 func (s *Selection) excludesUnsupported(name []byte) bool {
-	return len(s.Types) > 0 || s.Match != "" && !glob.Match([]byte(s.Match), name)
+	if len(s.Types) > 0 {
+		return true
+	}
+	return s.Match != "" && !glob.Match([]byte(s.Match), name)
 }
 
 // ImportOptions configure Import. The zero value adds all keys of the file to the store.

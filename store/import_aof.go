@@ -180,8 +180,11 @@ func (i *aofImport) loadPreamble(e *engine.Engine) (err error) {
 		i.temp = e.NewTemp()
 		return i.ctx.Err()
 	}
-	p.SkipFunc(func(s rdb.Skipped) bool { // data without a key is not part of any selection
-		return i.omitted.Add([]byte(s.Key)) || s.Key == "" && i.wanted != nil
+	p.SkipFunc(func(s rdb.Skipped) bool {
+		if i.omitted.Add([]byte(s.Key)) {
+			return true
+		}
+		return s.Key == "" && i.wanted != nil // data without a key is not part of any selection
 	})
 	i.temp, err = durable.LoadTemp(i.ctx, e, p, i.opts.Progress)
 	report := p.Report()

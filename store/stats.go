@@ -38,8 +38,8 @@ func (s *Store) Stats() Stats {
 	if s.tgt.Remote != nil {
 		stats.Remote = RemoteStats(s.tgt.Remote.Stats())
 		hits, misses := s.tgt.Remote.NearStats()
-		stats.Hits = t.Hits + t.Misses + hits
-		stats.Misses = misses // a key that is known to be missing is a hit
+		stats.Hits = t.Hits + t.Misses + hits // a key that is known to be missing is a hit
+		stats.Misses = misses
 		stats.Panics += s.tgt.Engine.Panics()
 	}
 	return stats

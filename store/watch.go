@@ -55,7 +55,7 @@ func (s *Store) Watch(ctx context.Context, keys ...string) (*Watch, error) {
 
 // Changed reports whether a watched key has been changed, deleted or flushed. Only Update detects that a key has
 // expired.
-func (w *Watch) Changed() bool { return w.watch.Dirty() || w.remote != nil && w.remote.Changed() }
+func (w *Watch) Changed() bool { return w.watch.Dirty() || (w.remote != nil && w.remote.Changed()) }
 
 // Update runs fn as Store.Update does, provided that no watched key has changed since the watch began. Otherwise it
 // returns ErrChanged without running fn. In both cases the watch ends, and a second Update returns ErrTxDone.

@@ -208,9 +208,13 @@ func (p *cachePeers[K]) retry() {
 	ctx := p.local.Context()
 	for batch := p.takeUnsent(); len(batch) > 0; batch = p.takeUnsent() {
 		for len(batch) > 0 {
-			if _, err := publish(ctx, &p.topic, operand{data: batch[0]}); err == nil {
+			_, err := publish(ctx, &p.topic, operand{data: batch[0]})
+			if err == nil {
 				batch = batch[1:]
-			} else if p.warnUnpublished(err); !p.pause() {
+				continue
+			}
+			p.warnUnpublished(err)
+			if !p.pause() {
 				p.warnDropped()
 				return
 			}

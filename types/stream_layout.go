@@ -48,7 +48,12 @@ func layoutOf(t reflect.Type, text bool) *layout {
 
 func newLayout(t reflect.Type, text bool) *layout {
 	l := &layout{typ: t, text: text}
-	composite := !text && formatOfField(t) == formatMsgpack || text && !marshalsText(t)
+	var composite bool
+	if text {
+		composite = !marshalsText(t)
+	} else {
+		composite = formatOfField(t) == formatMsgpack
+	}
 	switch {
 	case composite && t.Kind() == reflect.Map && t.Key().Kind() == reflect.String:
 		l.element = l.formatOf(t.Elem())
@@ -104,7 +109,7 @@ func (l *layout) structFields(t reflect.Type, path []int, outer []reflect.Type) 
 		}
 		inlined, more := l.structFields(inner, f.path, outer)
 		clashes := slices.ContainsFunc(inlined, func(in entryField) bool { return hasName(own, in.name) || hasName(written, in.name) })
-		if clashes || m.IsExported() && !l.text {
+		if clashes || (m.IsExported() && !l.text) {
 			written = append(written, f)
 			accepted = slices.Concat(accepted, inlined, more)
 		} else {
@@ -120,7 +125,8 @@ func (l *layout) directFields(t reflect.Type, path []int) (all []entryField) {
 	for i := range t.NumField() {
 		m := t.Field(i)
 		name, options := l.tag(m)
-		if name != "-" && (m.IsExported() || m.Anonymous && holdsData(m.Type)) {
+		encodable := m.IsExported() || (m.Anonymous && holdsData(m.Type))
+		if name != "-" && encodable {
 			f := entryField{cmp.Or(name, m.Name), append(slices.Clip(path), i), strings.Contains(options, "omitempty"), l.formatOf(m.Type)}
 			all = append(all, f)
 		}

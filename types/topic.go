@@ -241,7 +241,8 @@ func (r *subscriber) next() (m queuedMessage, err error, last bool) {
 	if r.err != nil {
 		return m, r.err, true
 	}
-	for closed := false; ; {
+	closed := false
+	for {
 		if err := r.ctx.Err(); err != nil {
 			return m, err, true
 		}

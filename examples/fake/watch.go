@@ -12,7 +12,8 @@ import (
 // writes is unknown in that case, so they must be idempotent.
 func atomically(ctx context.Context, c redis.UniversalClient, f func(tx *redis.Tx) error, keys ...string) error {
 	const maxAttempts = 3
-	for lost := 0; ; {
+	lost := 0
+	for {
 		err := c.Watch(ctx, f, keys...)
 		var reply redis.Error
 		switch {

@@ -58,7 +58,7 @@ func (r *Rules) Check(c Call) (reason Reason, at int) {
 		if why == Allowed {
 			return Allowed, 0
 		}
-		if why > reason || why == reason && where > at {
+		if why > reason || (why == reason && where > at) {
 			reason = why
 			at = where
 		}
@@ -103,7 +103,10 @@ func (s *Selector) check(c Call) (Reason, int) {
 
 func (s *Selector) allowsCommand(c Call) bool {
 	allowed, named := s.commands[c.Command.ID]
-	if allowed || !named && s.allCommands || c.Command.Meta().Flags.Has(command.NoAuth) {
+	if !named {
+		allowed = s.allCommands
+	}
+	if allowed || c.Command.Meta().Flags.Has(command.NoAuth) {
 		return true
 	}
 	return len(c.Args) > 1 && slices.ContainsFunc(s.firstArgs[c.Command.ID], func(first string) bool { return bytes.EqualFold([]byte(first), c.Args[1]) })

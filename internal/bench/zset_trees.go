@@ -11,7 +11,7 @@ type scored struct {
 }
 
 func (a scored) less(b scored) bool {
-	return a.score < b.score || a.score == b.score && a.member < b.member
+	return a.score < b.score || (a.score == b.score && a.member < b.member)
 }
 
 // order is an ordered index of the members of a sorted set.

@@ -12,7 +12,8 @@ func Tag(slot int) int { return int(tags()[slot]) }
 var tags = sync.OnceValue(func() *[Count]int32 {
 	tags := new([Count]int32)
 	var buf [10]byte
-	for n, missing := int32(1), Count; missing > 0; n++ {
+	missing := Count
+	for n := int32(1); missing > 0; n++ {
 		if slot := KeySlot(strconv.AppendInt(buf[:0], int64(n), 10)); tags[slot] == 0 {
 			tags[slot] = n
 			missing--
@@ -35,7 +36,8 @@ func Sibling(key, suffix string) string {
 	}
 	// The stray brace prevents a hash tag, so search for a number that gives the whole name the right hash.
 	var buf [20]byte
-	for n, sum := int64(0), crc16(0, []byte(name)); ; n++ {
+	sum := crc16(0, []byte(name))
+	for n := int64(0); ; n++ {
 		if digits := strconv.AppendInt(buf[:0], n, 10); int(crc16(sum, digits)%Count) == slot {
 			return name + string(digits)
 		}

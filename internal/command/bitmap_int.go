@@ -96,8 +96,12 @@ func (o *IntOp) result(old int64) (n int64, ok bool) {
 		hi = int64(uint64(1)<<(o.Width-1) - 1)
 	}
 	sum := from + by
-	above := by > 0 && sum < from || by >= 0 && sum > hi || !o.Signed && from < 0
-	below := !above && (by < 0 && sum > from || sum < lo)
+	wrappedUp := by > 0 && sum < from
+	wrappedDown := by < 0 && sum > from
+	exceedsMax := by >= 0 && sum > hi
+	exceedsInt64 := !o.Signed && from < 0
+	above := wrappedUp || exceedsMax || exceedsInt64
+	below := !above && (wrappedDown || sum < lo)
 	switch {
 	case !above && !below:
 		return sum, true

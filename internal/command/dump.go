@@ -67,7 +67,11 @@ func encodePayload(e *engine.Entry) ([]byte, error) {
 // SerializedLen returns the size of e's value in an RDB file, in bytes. O(n).
 func SerializedLen(e *engine.Entry) (int, error) {
 	b, err := encodePayload(e)
-	const kind, version, checksum = 1, 2, 8
+	const (
+		kind     = 1
+		version  = 2
+		checksum = 8
+	)
 	return len(b) - kind - version - checksum, err
 }
 

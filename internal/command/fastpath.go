@@ -71,8 +71,16 @@ func RemoveFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime
 	}
 	defer c.Guard()
 	for _, name := range names {
-		if kind == engine.Hash && obj.(*hash.Hash).Delete(name) || kind == engine.Set && obj.(*set.Set).Remove(name) ||
-			kind == engine.ZSet && obj.(*zset.ZSet).Remove(name) {
+		var existed bool
+		switch kind {
+		case engine.Hash:
+			existed = obj.(*hash.Hash).Delete(name)
+		case engine.Set:
+			existed = obj.(*set.Set).Remove(name)
+		case engine.ZSet:
+			existed = obj.(*zset.ZSet).Remove(name)
+		}
+		if existed {
 			removed++
 		}
 	}

@@ -48,7 +48,8 @@ func (a *GeoAddArgs) walk(w *arg.Walker) {
 		a.encodeMembers(w)
 		return
 	}
-	if a.NX && a.XX || w.Rest() == 0 || w.Rest()%3 != 0 {
+	conflicting := a.NX && a.XX
+	if conflicting || w.Rest() == 0 || w.Rest()%3 != 0 {
 		w.Fail(arg.ErrSyntax)
 	}
 	a.Members = a.buf[:0]

@@ -37,7 +37,8 @@ func (f *finder) search(z *zset.ZSet) []GeoMatch {
 	var scratch [9]geohash.Range
 	for _, r := range f.area.AppendRanges(scratch[:0]) {
 		z.Each(z.CountBelow(r.From, false), true, func(e zset.Entry) bool {
-			if f.any && len(f.list) == f.limit || e.Score >= r.To {
+			enough := f.any && len(f.list) == f.limit
+			if enough || e.Score >= r.To {
 				return false
 			}
 			f.consider(e)
@@ -51,8 +52,15 @@ func (f *finder) search(z *zset.ZSet) []GeoMatch {
 // consider adds e to the matches if it lies within the area and can still rank among the first f.limit results.
 func (f *finder) consider(e zset.Entry) {
 	at, meters, ok := f.area.Find(e.Score)
-	if !ok || f.trimmed && (f.order == NearestFirst && meters >= f.cutoff || f.order == FarthestFirst && meters <= f.cutoff) {
+	if !ok {
 		return
+	}
+	if f.trimmed {
+		tooFar := f.order == NearestFirst && meters >= f.cutoff
+		tooNear := f.order == FarthestFirst && meters <= f.cutoff
+		if tooFar || tooNear {
+			return
+		}
 	}
 	f.list = append(f.list, GeoMatch{Entry: e, At: at, Meters: meters, seq: f.seen})
 	f.seen++

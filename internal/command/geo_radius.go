@@ -37,7 +37,9 @@ func (a *GeoSearchArgs) walkByMember(w *arg.Walker, mayStore bool) {
 	w.DeferN(2, &bad, func() { a.circle(w) })
 	w.Defer(&a.argErr, func() { a.options(w, mayStore) })
 	if bad != nil {
-		a.argErr, a.optionsErr, a.badRadius = bad, a.argErr, true
+		a.optionsErr = a.argErr
+		a.argErr = bad
+		a.badRadius = true
 	}
 }
 

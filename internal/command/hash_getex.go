@@ -160,13 +160,16 @@ func hsetEx(tx *engine.Tx, a HSetExArgs) (bool, error) {
 		return false, err
 	}
 	h, err := findHash(tx, a.Key)
-	if err != nil || a.KeyCond == IfMissing && h != nil || a.KeyCond == IfPresent && h == nil {
+	if err != nil {
 		return false, err
+	}
+	if (a.KeyCond == IfMissing && h != nil) || (a.KeyCond == IfPresent && h == nil) {
+		return false, nil
 	}
 	var fields [][]byte
 	for i := 0; i < len(a.Pairs); i += 2 {
 		has := h != nil && field(h, a.Pairs[i]) != nil
-		if a.Cond == 1 && has || a.Cond == 2 && !has {
+		if (a.Cond == 1 && has) || (a.Cond == 2 && !has) {
 			return false, nil
 		}
 		fields = append(fields, a.Pairs[i])

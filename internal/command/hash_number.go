@@ -79,7 +79,10 @@ func hincrByFast(ctx context.Context, e *engine.Engine, a HIncrByArgs, accessTim
 
 // overflows reports whether n+delta overflows int64.
 func overflows(n, delta int64) bool {
-	return delta > 0 && n > math.MaxInt64-delta || delta < 0 && n < math.MinInt64-delta
+	if delta > 0 {
+		return n > math.MaxInt64-delta
+	}
+	return n < math.MinInt64-delta
 }
 
 // HIncrByFloat defines HINCRBYFLOAT.

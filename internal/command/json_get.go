@@ -241,8 +241,8 @@ func (a *JSONArgs) mget(w *arg.Walker) {
 func jsonMGet(tx *engine.Tx, a JSONArgs) (result JSONResult, err error) {
 	result.Exists = true
 	result.Items = make([]JSONItem, len(a.Keys))
-	found := map[*engine.Entry]JSONItem{}
-	var size int64 // a key may be repeated
+	found := map[*engine.Entry]JSONItem{} // a key may be repeated
+	var size int64
 	for i, k := range a.Keys {
 		e, err := tx.Lookup(k)
 		if err != nil {
@@ -259,8 +259,11 @@ func jsonMGet(tx *engine.Tx, a JSONArgs) (result JSONResult, err error) {
 			}
 			item = JSONItem{v, err == nil}
 			found[e] = item
-		} else if size += item.Size(); size > tx.Engine().DefaultBudget() {
-			return result, errJSONReply
+		} else {
+			size += item.Size()
+			if size > tx.Engine().DefaultBudget() {
+				return result, errJSONReply
+			}
 		}
 		result.Items[i] = item
 	}

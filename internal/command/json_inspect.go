@@ -158,7 +158,8 @@ func jsonArrIndex(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
 		return r, err
 	}
 	r, err = (jsonQuery{kind: jsondoc.Array}).run(tx, a)
-	if err == errNoDocument || err == nil && !r.Exists {
+	noMatch := err == nil && !r.Exists
+	if err == errNoDocument || noMatch {
 		return r, errNoPath(string(a.Path), "")
 	}
 	for i, array := range r.Items {

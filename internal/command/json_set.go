@@ -235,7 +235,8 @@ func jsonDel(tx *engine.Tx, a JSONArgs) (result JSONResult, err error) {
 	if path.IsRoot() || remaining == 0 { // Redis 8 also deletes a document that becomes empty
 		return result, tx.JSONDelete(a.Key)
 	}
-	for slices.SortFunc(all, compareRemovals); len(all) > 0; {
+	slices.SortFunc(all, compareRemovals)
+	for len(all) > 0 {
 		n := 1
 		for n < len(all) && bytes.Equal(all[n].parent, all[0].parent) {
 			n++

@@ -181,8 +181,12 @@ func copyKey(tx *engine.Tx, a CopyArgs) (bool, error) {
 		return false, err
 	}
 	tx.ForWrite() // the destination lookup does not count as a hit or miss
-	if old, err := tx.Lookup(a.Dst); err != nil || old != nil && !a.Replace {
+	old, err := tx.Lookup(a.Dst)
+	if err != nil {
 		return false, err
+	}
+	if old != nil && !a.Replace {
+		return false, nil
 	}
 	if e.Kind() == engine.String {
 		return true, tx.As(event.CopyTo).CopyString(a.Dst, e)

@@ -163,7 +163,8 @@ func (t *lcsTable) trace(result *LCSResult, minLen int) {
 		}
 		open = false
 	}
-	for i, j := len(t.x), len(t.y); i > 0 && j > 0; {
+	i, j := len(t.x), len(t.y)
+	for i > 0 && j > 0 {
 		if t.x[i-1] != t.y[j-1] {
 			end()
 			if t.skipsX(i-1, j-1) {

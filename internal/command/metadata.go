@@ -54,7 +54,8 @@ func (n *Named) KeyRange() (first, last, step int, movable bool) {
 	}
 	first = math.MaxInt
 	for _, k := range specs {
-		if !k.Plain() || k.Step != 1 || last != 0 && last != k.Begin-1 {
+		adjacent := last == 0 || last == k.Begin-1
+		if !k.Plain() || k.Step != 1 || !adjacent {
 			movable = true
 			continue
 		}

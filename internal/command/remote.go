@@ -210,7 +210,10 @@ func (t *Target) beginRemote(ctx context.Context, def *Base, keys []engine.Key, 
 // runNear tries to serve a read command from the near cache (the client-side cache) by calling work. If keys are
 // not cached, it fetches them and tries once more. done is false if the command has to be sent to the server.
 func (t *Target) runNear(ctx context.Context, def *Base, keys []engine.Key, work func(*engine.Tx) error) (done bool, err error) {
-	if len(keys) != 1 && def.Name != "mget" || !def.nearCacheable() {
+	if len(keys) != 1 && def.Name != "mget" {
+		return false, nil
+	}
+	if !def.nearCacheable() {
 		return false, nil
 	}
 	for _, k := range keys {
@@ -235,7 +238,13 @@ func (t *Target) runNear(ctx context.Context, def *Base, keys []engine.Key, work
 // cursor is valid for only one hash table. Stream commands cannot, because changes to consumer groups send no
 // invalidations.
 func (i *Info) nearCacheable() bool {
-	return (i.sharedRead() || i.Flags.Has(ReadOnly) && (i.Group == "string" || i.Group == "bitmap")) && !strings.HasSuffix(i.Name, "scan")
+	if strings.HasSuffix(i.Name, "scan") {
+		return false
+	}
+	if i.sharedRead() {
+		return true
+	}
+	return i.Flags.Has(ReadOnly) && (i.Group == "string" || i.Group == "bitmap")
 }
 
 //go:noinline

@@ -34,7 +34,8 @@ func TrimScriptPosition(text string) string {
 	const marker = " script: "
 	if i := strings.LastIndex(text, marker); i >= 0 {
 		name, rest, _ := strings.Cut(text[i+len(marker):], " ")
-		if name == "on" || strings.HasSuffix(name, ",") && strings.HasPrefix(rest, "on ") {
+		named := strings.HasSuffix(name, ",") && strings.HasPrefix(rest, "on ")
+		if name == "on" || named {
 			return text[:i]
 		}
 	}

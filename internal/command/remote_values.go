@@ -83,7 +83,8 @@ func (a *MSetArgs) remote(c *remoteCall) (r reply.None, err error) {
 // with GT, and GT with LT can never hold, so it returns false without contacting the server. NX with LT is
 // equivalent to NX, so it sends only NX.
 func (a *ExpireArgs) remote(c *remoteCall) (bool, error) {
-	if a.NX && (a.XX || a.GT) || a.GT && a.LT {
+	needsTTL := a.XX || a.GT
+	if (a.NX && needsTTL) || (a.GT && a.LT) {
 		return false, c.ctx.Err()
 	}
 	a.LT = a.LT && !a.NX

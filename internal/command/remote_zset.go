@@ -136,7 +136,8 @@ func (a *GeoSearchArgs) remote(c *remoteCall) (r GeoResult, err error) {
 	}
 	v, err := c.do()
 	if a.FromMember {
-		v, a.Center = v.At(0), geohash.At(v.At(1).Float())
+		a.Center = geohash.At(v.At(1).Float())
+		v = v.At(0)
 	}
 	r.Matches = reply.Each(func(v reply.Value) GeoMatch {
 		at := geohash.At(float64(v.At(1).N))

@@ -167,7 +167,8 @@ var Scan = define(Info{Name: "scan", Group: "generic", Since: "2.8.0", Flags: Re
 func scan(tx *engine.Tx, a ScanArgs) (p Page, err error) {
 	p.Cursor = a.Cursor
 	p.Items = [][]byte{}
-	for seen, tries := int64(0), a.count()*10; ; tries-- {
+	var seen int64
+	for tries := a.count() * 10; ; tries-- {
 		p.Cursor, err = tx.Scan(a.DB, p.Cursor, func(key []byte) bool {
 			seen++
 			return a.matches(key)

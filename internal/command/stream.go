@@ -93,8 +93,17 @@ func (a *XAddArgs) walk(w *arg.Walker) {
 
 // atOption reports whether an option follows, rather than the ID. It is always true when encoding.
 func (a *XAddArgs) atOption(w *arg.Walker) bool {
-	return !w.Decoding() || !w.At("*") && (w.At("NOMKSTREAM", "MAXLEN", "MINID", "LIMIT", "IDMPAUTO") ||
-		w.Rest() > 2 && w.At("IDMP") || a.Refs == 0 && w.At("KEEPREF", "DELREF", "ACKED"))
+	switch {
+	case !w.Decoding():
+		return true
+	case w.At("*"):
+		return false
+	case w.At("NOMKSTREAM", "MAXLEN", "MINID", "LIMIT", "IDMPAUTO"):
+		return true
+	case w.Rest() > 2 && w.At("IDMP"):
+		return true
+	}
+	return a.Refs == 0 && w.At("KEEPREF", "DELREF", "ACKED")
 }
 
 func (a *XAddArgs) describe(w *arg.Walker) {
@@ -162,8 +171,11 @@ func xadd(tx *engine.Tx, args XAddArgs) (result MaybeID, err error) {
 		return result, errIdempotentID
 	}
 	s, err := findStream(tx, args.Key)
-	if err != nil || s == nil && args.NoMkStream {
+	if err != nil {
 		return result, err
+	}
+	if s == nil && args.NoMkStream {
+		return result, nil
 	}
 	if args.idempotent() {
 		result.ID, result.OK, err = args.findRetry(tx, s)

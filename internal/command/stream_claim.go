@@ -140,8 +140,9 @@ func (a *XClaimArgs) rest(w *arg.Walker) {
 		return arg.Errf("Unrecognized XCLAIM option '%s'", arg.CString(word, len(word)))
 	}) {
 		if a.number(w, "IDLE", "ms", &a.HasIdle, &a.Idle) {
+			// The last of IDLE and TIME wins.
 			a.HasTime = false
-			a.Time = 0 // the last of IDLE and TIME wins
+			a.Time = 0
 		}
 		w.As("unix-time")
 		if a.number(w, "TIME", "unix-time-milliseconds", &a.HasTime, &a.Time) {

@@ -18,7 +18,7 @@ const (
 
 // refsOption decodes, encodes or describes KEEPREF, DELREF or ACKED. It does not decode a second one.
 func refsOption(w *arg.Walker, refs *uint8) {
-	if !w.Decoding() || *refs == 0 && w.At("KEEPREF", "DELREF", "ACKED") {
+	if !w.Decoding() || (*refs == 0 && w.At("KEEPREF", "DELREF", "ACKED")) {
 		w.Word("condition", refs, "KEEPREF", "DELREF", "ACKED")
 	}
 }

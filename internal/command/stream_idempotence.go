@@ -48,7 +48,8 @@ func (a *IdempotenceArgs) idempotenceOption(w *arg.Walker) {
 	if w.OptionN("IDMPAUTO", 1, &a.AutoIID) {
 		name("pid", &a.Producer, had, errAutoProducer)
 	}
-	if had := a.idempotent(); w.OptionN("IDMP", 2, &a.HasIID) {
+	had = a.idempotent()
+	if w.OptionN("IDMP", 2, &a.HasIID) {
 		w.Begin("idmp", "block")
 		name("pid", &a.Producer, had, errNoProducer)
 		name("iid", &a.IID, false, errNoIID)

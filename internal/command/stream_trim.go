@@ -45,7 +45,8 @@ func (t *TrimArgs) option(w *arg.Walker) {
 			w.Fail(errMaxLen)
 		}
 	}
-	if had := t.ByLen || t.ByID; !w.Describing() && w.OptionN("MINID", 1, &t.ByID) {
+	had = t.ByLen || t.ByID
+	if !w.Describing() && w.OptionN("MINID", 1, &t.ByID) {
 		t.operator(w, had)
 		w.Bytes("threshold", &t.MinID)
 		if w.Decoding() {

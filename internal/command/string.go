@@ -332,8 +332,11 @@ func getEx(tx *engine.Tx, a GetExArgs) ([]byte, error) {
 // TTL.
 func expireAt(tx *engine.Tx, k engine.Key, deadline int64) error {
 	e, err := tx.LookupNoEffects(k)
-	if err != nil || e == nil || deadline == 0 && e.Deadline() == 0 {
+	if err != nil || e == nil {
 		return err
+	}
+	if deadline == 0 && e.Deadline() == 0 {
+		return nil
 	}
 	if deadline != 0 && deadline <= tx.Now() {
 		_, err = tx.Delete(k)

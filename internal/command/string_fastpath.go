@@ -56,7 +56,10 @@ func setFast(ctx context.Context, e *engine.Engine, a *SetArgs, accessTime uint3
 // transaction instead.
 func SetIfFast(ctx context.Context, e *engine.Engine, a *SetArgs, accessTime uint32) (written bool, m engine.CommitPoint, ok bool) {
 	ttl, relative := a.TTL.Relative()
-	if a.Get || a.Cond >= IfDigestEqual || !relative && a.TTL != (TTL{Unit: Keep}) {
+	if a.Get || a.Cond >= IfDigestEqual {
+		return false, m, false
+	}
+	if !relative && a.TTL != (TTL{Unit: Keep}) {
 		return false, m, false
 	}
 	c, old, deadline, ok := e.AcquireSet(ctx, &a.Key, len(a.Value), ttl, accessTime)

@@ -148,7 +148,7 @@ func incrEx(tx *engine.Tx, args IncrExArgs) (IncrExResult, error) {
 
 // store writes the new value of the key, whose expiration time was oldDeadline, and applies the expiration option.
 func (a *IncrExArgs) store(tx *engine.Tx, value []byte, oldDeadline, deadline int64) (err error) {
-	keepsTTL := a.TTL.Unit == NoTTL || a.OnlyNewTTL && oldDeadline != 0
+	keepsTTL := a.TTL.Unit == NoTTL || (a.OnlyNewTTL && oldDeadline != 0)
 	switch {
 	case !keepsTTL && deadline != 0 && deadline <= tx.Now(): // the key is only deleted
 	case a.ByFloat:

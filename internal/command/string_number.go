@@ -67,7 +67,7 @@ func add(tx *engine.Tx, k engine.Key, by int64) (int64, error) {
 		}
 		deadline = e.Deadline()
 	}
-	if by > 0 && n > math.MaxInt64-by || by < 0 && n < math.MinInt64-by {
+	if overflows(n, by) {
 		return 0, ErrOverflow
 	}
 	n += by

@@ -123,7 +123,10 @@ func (t TTL) Relative() (ms int64, ok bool) {
 	if t.Unit == Seconds {
 		return t.Value * 1000, 0 < t.Value && t.Value <= math.MaxInt64/1000
 	}
-	return t.Value, t == TTL{} || t.Unit == Millis && t.Value > 0
+	if t.Unit == Millis {
+		return t.Value, t.Value > 0
+	}
+	return t.Value, t == TTL{}
 }
 
 // shiftTime returns the timestamp at plus delta, clamped to [1, math.MaxInt64]. A timestamp that is not positive is

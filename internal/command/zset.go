@@ -77,7 +77,7 @@ func (a *ZAddArgs) check(w *arg.Walker) {
 	switch {
 	case a.NX && a.XX:
 		w.Fail(arg.Errf("XX and NX options at the same time are not compatible"))
-	case a.GT && a.NX || a.LT && a.NX || a.GT && a.LT:
+	case a.GT && a.NX, a.LT && a.NX, a.GT && a.LT:
 		w.Fail(arg.Errf("GT, LT, and/or NX options at the same time are not compatible"))
 	case a.Incr && len(a.args) > 2:
 		w.Fail(arg.Errf("INCR option supports a single increment-element pair"))
@@ -148,8 +148,11 @@ var (
 
 func zadd(tx *engine.Tx, a ZAddArgs) (r ZAddResult, err error) {
 	z, err := findZSet(tx, a.Key)
-	if err != nil || z == nil && a.XX {
+	if err != nil {
 		return r, err
+	}
+	if z == nil && a.XX {
+		return r, nil
 	}
 	ev := event.ZAdd
 	if a.Incr {
@@ -200,7 +203,7 @@ func zaddFast(ctx context.Context, e *engine.Engine, a ZAddArgs, accessTime uint
 // records the outcome in r.
 func (a *ZAddArgs) newScore(z *zset.ZSet, m Scored, r *ZAddResult) (score float64, put bool, err error) {
 	old, had := z.Score(m.Member)
-	if a.NX && had || a.XX && !had {
+	if (a.NX && had) || (a.XX && !had) {
 		return 0, false, nil
 	}
 	score = m.Score
@@ -210,7 +213,10 @@ func (a *ZAddArgs) newScore(z *zset.ZSet, m Scored, r *ZAddResult) (score float6
 	if math.IsNaN(score) {
 		return 0, false, ErrNaN
 	}
-	if had && (a.GT && score <= old || a.LT && score >= old) {
+	if had && a.GT && score <= old {
+		return 0, false, nil
+	}
+	if had && a.LT && score >= old {
 		return 0, false, nil
 	}
 	r.Done = true

@@ -84,7 +84,7 @@ func (a *ZRangeArgs) parseBounds() error {
 	return nil
 }
 
-// formatBounds formats a.r into a.Start and a.Stop. It is the inverse of parseBounds.
+// formatBounds formats a.bounds into a.Start and a.Stop. It is the inverse of parseBounds.
 func (a *ZRangeArgs) formatBounds() {
 	var lo, hi []byte
 	switch a.By {

@@ -15,7 +15,7 @@ func (a *ZRangeArgs) byLex(z *zset.ZSet) (first, last int) {
 	hi := a.bounds.lex[1]
 	n := z.Len()
 	switch {
-	case n == 0 || lo.Inf == 0 && hi.Inf == 0 && crossed(lo, hi):
+	case n == 0, lo.Inf == 0 && hi.Inf == 0 && crossed(lo, hi):
 		return 0, -1
 	case z.ByRank(0).Score == z.ByRank(n-1).Score:
 		return lo.countBelow(z, lo.Open), hi.countBelow(z, !hi.Open) - 1
@@ -30,7 +30,10 @@ func (a *ZRangeArgs) byLex(z *zset.ZSet) (first, last int) {
 
 func crossed(lo, hi LexBound) bool {
 	c := bytes.Compare(lo.B, hi.B)
-	return c > 0 || c == 0 && (lo.Open || hi.Open)
+	if c == 0 {
+		return lo.Open || hi.Open
+	}
+	return c > 0
 }
 
 // walkLex imitates Redis's linear scan of a listpack for a lexicographical range, and returns the first and last
@@ -46,7 +49,9 @@ func (a *ZRangeArgs) walkLex(z *zset.ZSet) (first, last int) {
 	from := 0
 	step := 1
 	if a.Rev {
-		from, step, before, after = n-1, -1, after, before
+		from = n - 1
+		step = -1
+		before, after = after, before
 	}
 	for before(from) {
 		from += step
@@ -66,14 +71,20 @@ func (a *ZRangeArgs) walkLex(z *zset.ZSet) (first, last int) {
 
 // above reports whether l, as a lower bound, excludes member.
 func (l LexBound) above(member []byte) bool {
+	if l.Inf != 0 {
+		return l.Inf > 0
+	}
 	c := bytes.Compare(l.B, member)
-	return l.Inf > 0 || l.Inf == 0 && (c > 0 || c == 0 && l.Open)
+	return c > 0 || (c == 0 && l.Open)
 }
 
 // under reports whether l, as an upper bound, excludes member.
 func (l LexBound) under(member []byte) bool {
+	if l.Inf != 0 {
+		return l.Inf < 0
+	}
 	c := bytes.Compare(l.B, member)
-	return l.Inf < 0 || l.Inf == 0 && (c < 0 || c == 0 && l.Open)
+	return c < 0 || (c == 0 && l.Open)
 }
 
 // countBelow returns the number of members of z that are less than l or, if orEqual is true, equal to it. The

@@ -65,7 +65,8 @@ func (a *ZRangeArgs) walkAs(w *arg.Walker, f arg.KeyFlags, form zrangeForm, by R
 	w.Key(&a.Key, f)
 	if a.parsed && !w.Decoding() {
 		if form == formBounds && a.Rev { // these commands have no REV option
-			a.Rev, a.bounds.first, a.bounds.last = false, -1-a.bounds.last, -1-a.bounds.first
+			a.Rev = false
+			a.bounds.first, a.bounds.last = -1-a.bounds.last, -1-a.bounds.first
 		}
 		a.formatBounds()
 	}
@@ -139,9 +140,10 @@ func (a *ZRangeArgs) by(w *arg.Walker) {
 func (a *ZRangeArgs) check(w *arg.Walker) {
 	switch {
 	case a.HasLimit && a.By == ByRank && a.Count == -1:
+		// Redis treats this as no LIMIT.
 		a.HasLimit = false
 		a.Offset = 0
-		a.Count = 0 // Redis treats this as no LIMIT
+		a.Count = 0
 	case a.HasLimit && a.By == ByRank:
 		w.Fail(arg.Errf("syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX"))
 	case a.WithScores && a.By == ByLex:
@@ -363,7 +365,10 @@ func (a *ZRangeArgs) fromScore(z *zset.ZSet, list []zset.Entry) []zset.Entry {
 // beyond reports whether score lies past far, the bound at which the range ends. That is the upper bound, or the
 // lower bound if a.Rev is set.
 func (a *ZRangeArgs) beyond(far ScoreBound, score float64) bool {
-	return score == far.F && far.Open || score != far.F && score > far.F != a.Rev
+	if score == far.F {
+		return far.Open
+	}
+	return (score > far.F) != a.Rev
 }
 
 var scores = reply.Codec[Scores]{Get: getScores, Put: putScores}

@@ -160,8 +160,10 @@ func (c *Chunks) end() {
 		c.buf = slices.Insert(c.buf, c.at, make([]byte, more)...)
 		c.width += more
 	}
-	for i, n := 0, c.blobs; i < c.width; i, n = i+1, n>>7 {
+	n := c.blobs
+	for i := range c.width {
 		c.buf[c.at+i] = byte(n&0x7f) | 0x80
+		n >>= 7
 	}
 	c.buf[c.at+c.width-1] &^= 0x80
 }

@@ -91,8 +91,10 @@ func HasKey(b []byte, db int, key []byte) bool {
 
 // putUvarint writes v to b[at:] as a varint, and returns the offset that follows it.
 func putUvarint(b []byte, at int, v uint64) int {
-	for ; v >= 0x80; v, at = v>>7, at+1 {
+	for v >= 0x80 {
 		b[at] = byte(v) | 0x80
+		v >>= 7
+		at++
 	}
 	b[at] = byte(v)
 	return at + 1

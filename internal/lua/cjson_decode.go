@@ -235,7 +235,8 @@ func (d *jsonDecoder) string() {
 		d.set(jsonString, d.in.copyText(s), 1)
 		return
 	}
-	for b := d.in.newBuffer(); ; s = d.plain() {
+	b := d.in.newBuffer()
+	for {
 		d.in.spend(1)
 		b.write(s)
 		var problem string
@@ -252,6 +253,7 @@ func (d *jsonDecoder) string() {
 			d.setError(problem) // the error that follows releases the buffer
 			return
 		}
+		s = d.plain()
 	}
 }
 

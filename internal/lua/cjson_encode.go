@@ -52,9 +52,12 @@ func (e *jsonEncoder) length(t *table) int {
 	items := 0
 	for k, _, at := t.entryFrom(0); !k.isNil(); k, _, at = t.entryFrom(at) {
 		e.in.spend(1)
-		if f := k.float(); !k.isNumber() || f < 1 || f != math.Floor(f) {
+		f := k.float()
+		if !k.isNumber() || f < 1 || f != math.Floor(f) {
 			return -1
-		} else if items++; f > maxKey {
+		}
+		items++
+		if f > maxKey {
 			maxKey = f
 		}
 	}

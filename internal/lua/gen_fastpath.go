@@ -19,7 +19,8 @@ func (g *gen) arithLocal(e *exp) eval {
 	}
 	a := e.left.register()
 	b := e.right.register()
-	if a < 0 || b < 0 && e.right.op != expNumber {
+	rightIsDirect := b >= 0 || e.right.op == expNumber
+	if a < 0 || !rightIsDirect {
 		return nil
 	}
 	sa := g.namedSite(e.line, e.left)

@@ -24,7 +24,7 @@ func (g *gen) forNum(s *stat) exec {
 		from, to, by := f.bounds(start(f), limit(f), step(f), pos)
 		f.regs[at] = value{}
 		// C Lua subtracts the step before it adds it for the first time, which may round.
-		for i := from - by + by; by > 0 && i <= to || by <= 0 && i >= to; i += by {
+		for i := from - by + by; (by > 0 && i <= to) || (by <= 0 && i >= to); i += by {
 			f.in.steps -= steps
 			if f.in.steps < 0 {
 				f.checkpoint(pos)

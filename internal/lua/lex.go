@@ -127,7 +127,7 @@ func (l *lexer) next() lexeme {
 			return lexeme{tok: k, raw: word}
 		}
 		return lexeme{tok: tokName, raw: word, str: word}
-	case isDigit(c) || c == '.' && isDigit(l.peek(1)):
+	case isDigit(c), c == '.' && isDigit(l.peek(1)):
 		return l.number()
 	case c == '"' || c == '\'':
 		return l.quoted(c)
@@ -210,7 +210,8 @@ func (l *lexer) longString(unfinished string) string {
 	if isNewline(l.peek(0)) {
 		l.newline()
 	}
-	for from := l.at; ; l.spend(1) {
+	from := l.at
+	for {
 		l.skipWhile(func(c byte) bool { return c != ']' && !isNewline(c) })
 		switch {
 		case l.at >= len(l.src):
@@ -224,6 +225,7 @@ func (l *lexer) longString(unfinished string) string {
 		default:
 			l.at++
 		}
+		l.spend(1)
 	}
 }
 
@@ -234,7 +236,8 @@ func (l *lexer) normalizeNewlines(s string) string {
 	}
 	l.allocate(len(s))
 	b := make([]byte, 0, len(s))
-	for in := (lexer{src: s}); in.at < len(s); l.spend(1) {
+	in := lexer{src: s}
+	for in.at < len(s) {
 		if isNewline(s[in.at]) {
 			in.newline()
 			b = append(b, '\n')
@@ -242,6 +245,7 @@ func (l *lexer) normalizeNewlines(s string) string {
 			b = append(b, s[in.at])
 			in.at++
 		}
+		l.spend(1)
 	}
 	return stringOf(b)
 }
@@ -281,7 +285,9 @@ func (l *lexer) quoted(quote byte) lexeme {
 		return inside
 	})
 	l.allocate(size)
-	for b, from := make([]byte, 0, size), start; ; from = l.at {
+	b := make([]byte, 0, size)
+	from := start
+	for {
 		l.spend(1)
 		l.skipWhile(plain)
 		b = l.appendString(b, l.src[from:l.at])
@@ -297,6 +303,7 @@ func (l *lexer) quoted(quote byte) lexeme {
 		default:
 			l.fail("unfinished string", stringOf(b))
 		}
+		from = l.at
 	}
 }
 
@@ -330,7 +337,7 @@ func (l *lexer) escape(b []byte) []byte {
 	return append(b, byte(n))
 }
 
-func isLetter(c byte) bool { return 'a' <= c|0x20 && c|0x20 <= 'z' || c == '_' }
+func isLetter(c byte) bool { return ('a' <= c|0x20 && c|0x20 <= 'z') || c == '_' }
 func isDigit(c byte) bool  { return '0' <= c && c <= '9' }
 
 func isNameByte(c byte) bool { return isLetter(c) || isDigit(c) }

@@ -20,11 +20,11 @@ func baseLibrary() library {
 
 func baseAssert(in *Interp, args []value) []value {
 	if !in.checkAny(args, 1).truth() {
-		if text := "assertion failed!"; len(args) > 1 {
-			in.fail("%s", in.checkText(args, 2))
-		} else {
-			in.fail("%s", text)
+		text := "assertion failed!"
+		if len(args) > 1 {
+			text = in.checkText(args, 2)
 		}
+		in.fail("%s", text)
 	}
 	return args
 }
@@ -282,7 +282,8 @@ func baseGetMetatable(in *Interp, args []value) []value {
 func baseSetMetatable(in *Interp, args []value) []value {
 	t := in.checkTable(args, 1)
 	m := arg(args, 2)
-	if len(args) < 2 || !m.isNil() && m.bits != kindTable {
+	valid := m.isNil() || m.bits == kindTable
+	if len(args) < 2 || !valid {
 		in.argError(2, "nil or table expected")
 	}
 	if t.meta != nil && !t.meta.getStr(nameMetatable).isNil() {

@@ -64,7 +64,8 @@ func stringLen(in *Interp, args []value) []value {
 func (in *Interp) mapBytes(args []value, change func(c byte) byte) []value {
 	s := in.checkText(args, 1)
 	v, b := in.allocText(len(s))
-	for at := 0; s != ""; {
+	at := 0
+	for s != "" {
 		var head string
 		head, s = in.nextSlice(s)
 		for _, c := range []byte(head) {
@@ -96,7 +97,8 @@ func stringUpper(in *Interp, args []value) []value {
 func stringReverse(in *Interp, args []value) []value {
 	s := in.checkText(args, 1)
 	v, b := in.allocText(len(s))
-	for at := len(s); s != ""; {
+	at := len(s)
+	for s != "" {
 		var head string
 		head, s = in.nextSlice(s)
 		for _, c := range []byte(head) {
@@ -116,7 +118,8 @@ func stringRep(in *Interp, args []value) []value {
 	in.checkStringSize(int64(len(s)) * int64(n))
 	size := len(s) * n
 	v, b := in.allocText(size)
-	for b = in.appendString(b[:0], s); len(b) < size; {
+	b = in.appendString(b[:0], s)
+	for len(b) < size {
 		if len(b) <= sliceSize { // stop doubling while the part fits in the processor's cache
 			s = stringOf(b)
 		}

@@ -32,7 +32,8 @@ func tableMaxn(in *Interp, args []value) []value {
 func tableForeach(in *Interp, args []value) []value {
 	t := in.checkTable(args, 1)
 	fn := in.checkFunction(args, 2)
-	for k, v, _ := t.next(value{}); !k.isNil(); {
+	k, v, _ := t.next(value{})
+	for !k.isNil() {
 		if r := first(in.callValue(fn, args[len(args):], k, v)); !r.isNil() {
 			return return1(args, r)
 		}
@@ -47,7 +48,8 @@ func tableForeach(in *Interp, args []value) []value {
 func tableForeachi(in *Interp, args []value) []value {
 	t := in.checkTable(args, 1)
 	fn := in.checkFunction(args, 2)
-	for i, n := 1, t.length(); i <= n; i++ {
+	n := t.length()
+	for i := 1; i <= n; i++ {
 		if r := first(in.callValue(fn, args[len(args):], number(float64(i)), t.getInt(i))); !r.isNil() {
 			return return1(args, r)
 		}
@@ -202,12 +204,14 @@ func (s *sorter) partition(lo, up, mid int) int {
 	s.set(up-1, pivot)
 	i, j := lo, up-1
 	for {
-		for i++; s.before(s.get(i), pivot); i++ {
+		i++
+		for ; s.before(s.get(i), pivot); i++ {
 			if i > up {
 				s.in.fail("invalid order function for sorting")
 			}
 		}
-		for j--; s.before(pivot, s.get(j)); j-- {
+		j--
+		for ; s.before(pivot, s.get(j)); j-- {
 			if j < lo {
 				s.in.fail("invalid order function for sorting")
 			}

@@ -180,7 +180,8 @@ func (s *measurer) addClosure(f *function) {
 // drainStale measures stale objects: those that only unused registers and finished frames refer to, on the stacks
 // visited so far. Scripts cannot reach them, but Go's garbage collector keeps them alive.
 func (s *measurer) drainStale() {
-	for s.drain(); len(s.stacks) > 0; s.drain() {
+	s.drain()
+	for len(s.stacks) > 0 {
 		t := s.stacks[len(s.stacks)-1]
 		s.stacks = s.stacks[:len(s.stacks)-1]
 		for _, c := range t.chunks {
@@ -197,6 +198,7 @@ func (s *measurer) drainStale() {
 				s.count(s.addRegisters(list) * valueSize)
 			}
 		}
+		s.drain()
 	}
 }
 

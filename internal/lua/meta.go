@@ -49,8 +49,11 @@ func (in *Interp) index(free []value, o, k value, s *site) value {
 			if h.isNil() {
 				return value{}
 			}
-		} else if h = in.metamethod(o, nameIndex); h.isNil() {
-			in.typeError("index", o, s)
+		} else {
+			h = in.metamethod(o, nameIndex)
+			if h.isNil() {
+				in.typeError("index", o, s)
+			}
 		}
 		if h.bits == kindFunction {
 			if s != nil {
@@ -79,8 +82,11 @@ func (in *Interp) setIndex(free []value, o, k, v value, s *site) {
 				in.store(t, k, v)
 				return
 			}
-		} else if h = in.metamethod(o, nameNewIndex); h.isNil() {
-			in.typeError("index", o, s)
+		} else {
+			h = in.metamethod(o, nameNewIndex)
+			if h.isNil() {
+				in.typeError("index", o, s)
+			}
 		}
 		if h.bits == kindFunction {
 			in.frame.at = s

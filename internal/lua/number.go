@@ -89,7 +89,11 @@ func (m *meter) parseWord(s string) (f float64, n int) {
 
 // digits returns the number of digits at the start of s.
 func (m *meter) digits(s string, hex bool) (n int) {
-	for n < len(s) && (isDigit(s[n]) || hex && 'a' <= s[n]|0x20 && s[n]|0x20 <= 'f') {
+	for n < len(s) {
+		hexLetter := hex && 'a' <= s[n]|0x20 && s[n]|0x20 <= 'f'
+		if !isDigit(s[n]) && !hexLetter {
+			break
+		}
 		n++
 		if n%bytesPerStep == 0 {
 			m.spend(2)

@@ -70,13 +70,18 @@ func extendChain(e *exp) *exp {
 // fold performs constant folding: if e is arithmetic on number literals, it returns the result as a literal.
 // Otherwise, and for a division by zero or a NaN result, it returns e.
 func fold(e *exp) *exp {
-	if e.left.op != expNumber || e.right != nil && e.right.op != expNumber {
+	if e.left.op != expNumber {
+		return e
+	}
+	if e.right != nil && e.right.op != expNumber {
 		return e
 	}
 	switch {
 	case e.op == expNegate:
 		return &exp{op: expNumber, num: -e.left.num, line: e.line}
-	case expAdd <= e.op && e.op <= expPow && (e.right.num != 0 || e.op != expDiv && e.op != expMod):
+	case (e.op == expDiv || e.op == expMod) && e.right.num == 0:
+		return e
+	case expAdd <= e.op && e.op <= expPow:
 		if r := compute(e.op, e.left.num, e.right.num); r == r {
 			return &exp{op: expNumber, num: r, line: e.line}
 		}

@@ -203,7 +203,8 @@ func (m *matcher) matchBalance(s, p int) int {
 	if s >= len(m.src) || m.src[s] != m.pat[p] {
 		return -1
 	}
-	for depth := 1; ; {
+	depth := 1
+	for {
 		s++
 		if s >= len(m.src) {
 			return -1
@@ -261,7 +262,7 @@ func (m *matcher) classEnd(patPos int) int {
 		if patPos < len(m.pat) && m.pat[patPos] == '^' {
 			patPos++
 		}
-		for first := true; first || patPos < len(m.pat) && m.pat[patPos] != ']'; first = false {
+		for first := true; first || (patPos < len(m.pat) && m.pat[patPos] != ']'); first = false {
 			m.in.spend(1)
 			if patPos >= len(m.pat) {
 				break
@@ -299,7 +300,8 @@ func (m *matcher) inSet(c byte, p, end int) bool {
 		in = false
 		p++
 	}
-	for p++; p < end; p++ {
+	p++
+	for ; p < end; p++ {
 		m.in.spend(1)
 		switch {
 		case m.pat[p] == '%':
@@ -341,7 +343,7 @@ func inClass(c, class byte) bool {
 	case 'w':
 		in = lower || upper || isDigit(c)
 	case 'x':
-		in = isDigit(c) || 'a' <= c|0x20 && c|0x20 <= 'f'
+		in = isDigit(c) || ('a' <= c|0x20 && c|0x20 <= 'f')
 	case 'z':
 		in = c == 0
 	default:

@@ -228,7 +228,10 @@ func (r *resultWriter) hash(t *table, values bool, depth int) bool {
 		r.w.Set(n)
 	}
 	for k, v, at := t.entryFrom(0); !k.isNil(); k, v, at = t.entryFrom(at) {
-		if !r.value(k, depth) || values && !r.value(v, depth) {
+		if !r.value(k, depth) {
+			return false
+		}
+		if values && !r.value(v, depth) {
 			return false
 		}
 	}
@@ -306,7 +309,7 @@ func headerSize(n int64) int64 {
 	if n < 0 {
 		size++
 	}
-	for n /= 10; n != 0; n /= 10 {
+	for rest := n / 10; rest != 0; rest /= 10 {
 		size++
 	}
 	return size

@@ -111,4 +111,4 @@ func (in *Interp) copyText(s string) value {
 func (in *Interp) bytes(b []byte) value { return in.copyText(stringOf(b)) }
 
 // isSpace is C's isspace.
-func isSpace(c byte) bool { return c == ' ' || '\t' <= c && c <= '\r' }
+func isSpace(c byte) bool { return c == ' ' || ('\t' <= c && c <= '\r') }

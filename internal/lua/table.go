@@ -54,10 +54,11 @@ func (t *table) getStr(k *str) value {
 		return value{}
 	}
 	h := t.hashOf(k)
-	for i := int(h) & (len(t.nodes) - 1); ; {
+	i := int(h) & (len(t.nodes) - 1)
+	for {
 		n := &t.nodes[i]
 		if n.key.bits == kindString {
-			if o := n.key.str(); o == k || o.cachedHash == h && t.heap.in.equalStrings(o.text, k.text) {
+			if o := n.key.str(); o == k || (o.cachedHash == h && t.heap.in.equalStrings(o.text, k.text)) {
 				return n.val
 			}
 		}
@@ -141,10 +142,11 @@ func (t *table) replace(k *str, v value) bool {
 		return false
 	}
 	h := t.hashOf(k)
-	for i := int(h) & (len(t.nodes) - 1); ; {
+	i := int(h) & (len(t.nodes) - 1)
+	for {
 		n := &t.nodes[i]
 		if n.key.bits == kindString {
-			if o := n.key.str(); o == k || o.cachedHash == h && t.heap.in.equalStrings(o.text, k.text) {
+			if o := n.key.str(); o == k || (o.cachedHash == h && t.heap.in.equalStrings(o.text, k.text)) {
 				if n.val.isNil() {
 					return false
 				}
@@ -276,7 +278,9 @@ func (t *table) rehash(extra value) {
 	count(extra)
 	size := 0
 	in := 0
-	for i, sum, power := 0, 0, 1; power/2 < ints && i < len(counts); i, power = i+1, power*2 {
+	sum := 0
+	power := 1
+	for i := 0; power/2 < ints && i < len(counts); i++ {
 		sum += counts[i]
 		if counts[i] > 0 && sum > power/2 {
 			size = power
@@ -285,6 +289,7 @@ func (t *table) rehash(extra value) {
 		if sum == ints {
 			break
 		}
+		power *= 2
 	}
 	t.resize(size, all-in)
 }
@@ -346,7 +351,8 @@ func (t *table) length() int {
 		return j
 	}
 	i := j
-	for j++; !t.getInt(j).isNil(); j *= 2 {
+	j++
+	for ; !t.getInt(j).isNil(); j *= 2 {
 		i = j
 		if j > math.MaxInt32/2-1 { // as C Lua, give up before j overflows
 			for i = 0; !t.getInt(i + 1).isNil(); i++ {
@@ -428,7 +434,8 @@ func (t *table) entryFrom(i int) (key, val value, after int) {
 		}
 		t.scanned(i)
 	}
-	for i -= len(t.array); i < len(t.nodes); i++ {
+	i -= len(t.array)
+	for ; i < len(t.nodes); i++ {
 		if n := &t.nodes[i]; !n.val.isNil() {
 			return n.key, n.val, len(t.array) + i + 1
 		}

@@ -122,8 +122,11 @@ func (l *layout) add(f reflect.StructField) {
 		l.asArray = tag.has("as_array") || tag.has("asArray")
 		l.omit = tag.has("omitempty")
 	}
-	if tag.name == "-" || !f.IsExported() && !f.Anonymous {
-		l.hidden = l.hidden || f.Name != "_" && f.Type.Size() > 0
+	unexported := !f.IsExported() && !f.Anonymous
+	if tag.name == "-" || unexported {
+		if f.Name != "_" && f.Type.Size() > 0 {
+			l.hidden = true
+		}
 		return
 	}
 	l.refers = l.refers || tag.has("intern")

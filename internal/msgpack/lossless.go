@@ -91,7 +91,13 @@ func changed(t reflect.Type) error { return typeError(t, "would be decoded as a 
 func definesEncoding(t reflect.Type) bool {
 	for i := range fieldsOf(t) {
 		f := t.Field(i)
-		if f.Anonymous && (HasMethods(f.Type) || f.Type.Kind() == reflect.Pointer && HasMethods(f.Type.Elem())) {
+		if !f.Anonymous {
+			continue
+		}
+		if HasMethods(f.Type) {
+			return false
+		}
+		if f.Type.Kind() == reflect.Pointer && HasMethods(f.Type.Elem()) {
 			return false
 		}
 	}

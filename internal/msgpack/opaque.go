@@ -16,7 +16,12 @@ func (c *opaque) encode(w *writer, v reflect.Value) error {
 		return methodError(c.typ, err)
 	}
 	b := string(w.buf[from:])
-	if b != "\x80" && b != "\x90" || from > w.from && (v.IsZero() || isLock(c.typ)) {
+	empty := b == "\x80" || b == "\x90"
+	if !empty {
+		return nil
+	}
+	nested := from > w.from
+	if nested && (v.IsZero() || isLock(c.typ)) {
 		return nil
 	}
 	return c.refuse()

@@ -116,7 +116,10 @@ func (c *record) decodeNamed(r *reader, v reflect.Value, n int) error {
 		var f *field
 		if i < len(c.fields) && c.fields[i].name == string(name) { // most fields arrive in order
 			f = c.fields[i]
-		} else if f = c.known[string(name)]; f == nil {
+		} else {
+			f = c.known[string(name)]
+		}
+		if f == nil {
 			if err := r.skip(); err != nil {
 				return err
 			}

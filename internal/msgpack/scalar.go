@@ -58,7 +58,7 @@ func (c signedNumber) decode(r *reader, v reflect.Value) error {
 		return nil
 	case h.kind != signed && h.kind != unsigned:
 		return mismatch(c.typ, h)
-	case h.kind == unsigned && h.bits > math.MaxInt64 || v.OverflowInt(int64(h.bits)):
+	case h.kind == unsigned && h.bits > math.MaxInt64, v.OverflowInt(int64(h.bits)):
 		return typeError(c.typ, "is too small for the encoded number")
 	}
 	v.SetInt(int64(h.bits))
@@ -125,7 +125,8 @@ func (c float) decode(r *reader, v reflect.Value) error {
 // distinguish the two.
 func (r *reader) nextInteger() (head, error) {
 	h, err := r.next()
-	if err != nil || h.kind != single && h.kind != double {
+	isFloat := h.kind == single || h.kind == double
+	if err != nil || !isFloat {
 		return h, err
 	}
 	if f, _ := h.float(); f == math.Trunc(f) && -1<<63 <= f && f < 1<<63 {

@@ -117,7 +117,9 @@ func content(key []byte) []byte {
 
 // distinct returns an error if two keys of an encoded map would decode as equal. The entries must be sorted by key.
 func (c *table) distinct(w *writer, all []entry) error {
-	if k := c.typ.Key().Kind(); k == reflect.Interface || w.untyped > 0 && k != reflect.String {
+	kind := c.typ.Key().Kind()
+	losesType := w.untyped > 0 && kind != reflect.String
+	if kind == reflect.Interface || losesType {
 		return c.distinctUntyped(w, all)
 	}
 	for i := range all[1:] {

@@ -164,7 +164,8 @@ func (w *writer) truth(v bool) {
 func (w *writer) word(c byte, n uint64, width int) {
 	b := w.buf
 	b = append(b, c)
-	for width--; width >= 0; width-- {
+	width--
+	for ; width >= 0; width-- {
 		b = append(b, byte(n>>(8*width&63)))
 	}
 	w.buf = b

@@ -41,7 +41,7 @@ func (q *Queue[T]) Add(size int64) *T {
 	switch {
 	case q.ended:
 		return nil
-	case q.count == q.limit || q.count > 0 && q.bytes+size > q.maxBytes:
+	case q.count == q.limit, q.count > 0 && q.bytes+size > q.maxBytes:
 		q.lost++
 		return nil
 	case q.count == len(q.ring):

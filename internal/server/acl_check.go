@@ -162,7 +162,7 @@ func patternOption(options [][]byte, mayStore bool) string {
 			return "GET"
 		case word == "by" && bytes.Contains(rest[0], []byte("*")):
 			return "BY"
-		case word == "by" || word == "store" && mayStore:
+		case word == "by", word == "store" && mayStore:
 			options = rest[1:]
 		case word == "limit" && len(rest) >= 2 && isInt(rest[0]) && isInt(rest[1]):
 			options = rest[2:]

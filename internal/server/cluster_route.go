@@ -102,7 +102,9 @@ func (sr *slotRouter) end(cmd *command.Named) {
 		sr.node.broadcast(m)
 	}
 	sr.messages = nil
-	r.asking = r.asking && (sr.conn.multi != nil || cmd != nil && cmd.Meta().Name == "asking")
+	if r.asking && sr.conn.multi == nil {
+		r.asking = cmd != nil && cmd.Meta().Name == "asking"
+	}
 }
 
 // appendKeys appends to keys the arguments that hash to a slot: keys and shard channels.

@@ -42,7 +42,7 @@ func (a *authArgs) walk(w *arg.Walker) {
 			w.Bytes("username", &a.user)
 			w.EndMaybe()
 		}
-	case w.Decoding() && w.Rest() > 1 || a.named:
+	case w.Decoding() && w.Rest() > 1, a.named:
 		a.named = true
 		w.Bytes("username", &a.user)
 	}

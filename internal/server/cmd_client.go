@@ -118,7 +118,11 @@ func (c *conn) redirection(flags command.Flags) error {
 	if c.multi != nil && flags.Has(command.RunsQueue) {
 		flags = c.multi.flags
 	}
-	if !c.srv.isReplica() || !flags.Has(command.Write) && (!flags.Has(command.ReadOnly) || c.readsReplica) {
+	if !c.srv.isReplica() {
+		return nil
+	}
+	readsPrimary := flags.Has(command.ReadOnly) && !c.readsReplica
+	if !flags.Has(command.Write) && !readsPrimary {
 		return nil
 	}
 	if link := c.srv.repl.Status().Link; link != nil {

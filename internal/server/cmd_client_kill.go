@@ -21,8 +21,10 @@ type killArgs struct {
 }
 
 func (a *killArgs) walk(w *arg.Walker) {
-	if w.Decoding() && w.Rest() == 1 || a.old {
+	if w.Decoding() && w.Rest() == 1 {
 		a.old = true
+	}
+	if a.old {
 		w.Bytes("ip:port", &a.addr)
 		return
 	}

@@ -197,8 +197,8 @@ func migratedKeys(flags arg.KeyFlags, argv [][]byte) (keys []usedKey) {
 		case "auth2":
 			i += 2
 		case "keys":
-			for i++; i < len(argv) && len(argv[3]) == 0; i++ {
-				keys = append(keys, usedKey{i, flags})
+			for at := i + 1; at < len(argv) && len(argv[3]) == 0; at++ {
+				keys = append(keys, usedKey{at, flags})
 			}
 			return keys
 		}

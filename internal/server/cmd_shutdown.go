@@ -46,7 +46,8 @@ func (c *conn) shutdown(args shutdownArgs) (r reply.None, err error) {
 	}
 	c.sock.HandOver()
 	s.failoverTask.abort(c)
-	if args.now || !s.hasReplicas() && s.stopping.pending() == nil {
+	mustWait := !args.now && (s.hasReplicas() || s.stopping.pending() != nil)
+	if !mustWait {
 		return r, c.stopServer(args, func() {})
 	}
 	p, first := s.stopping.begin(s.ctx, s.settings.Load().shutdownTimeout)
@@ -172,7 +173,10 @@ func (s *Server) SkipReplicaWait() {
 // says whether to save. Otherwise it does nothing. If the snapshot fails, the server keeps serving, and the error
 // wraps ErrShutdownAborted.
 func (s *Server) saveAndClose(a shutdownArgs) error {
-	if s.persist == nil || a.save == 0 && (s.persist.LogOn() || !s.persist.HasSaveRules()) {
+	if s.persist == nil {
+		return nil
+	}
+	if a.save == 0 && (s.persist.LogOn() || !s.persist.HasSaveRules()) {
 		return nil
 	}
 	// A script that never ends would block the snapshot. Close stops the script, and closing the store then saves.

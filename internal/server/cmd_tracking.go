@@ -131,7 +131,7 @@ func (c *conn) checkMode(a *trackingArgs) error {
 		return arg.Errf("OPTIN and OPTOUT are not compatible with BCAST")
 	case a.optIn && a.optOut:
 		return arg.Errf("You can't specify both OPTIN mode and OPTOUT mode")
-	case a.optIn && was.optOut || a.optOut && was.optIn:
+	case a.optIn && was.optOut, a.optOut && was.optIn:
 		return arg.Errf("You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with a different mode.")
 	}
 	return checkPrefixes(was.prefixes, a.prefixes)

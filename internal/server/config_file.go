@@ -61,10 +61,15 @@ func (s *Server) fileSettings(listed map[string]bool, inherited *fileConfig) (se
 	d := s.draft()
 	for _, p := range params {
 		role := p.name == "replicaof"
-		if p.aliasOf != "" || !p.mutable(d) && !role {
+		if p.aliasOf != "" {
 			continue
 		}
-		if listed[p.name] || p.get(d) != p.get(inherited.draft) || role && p.get(d)+inherited.primary != "" {
+		if !p.mutable(d) && !role {
+			continue
+		}
+		differs := p.get(d) != p.get(inherited.draft)
+		hasPrimary := role && p.get(d)+inherited.primary != ""
+		if listed[p.name] || differs || hasPrimary {
 			settings = append(settings, redisconf.Setting{Name: p.name, Value: fileValue(&p, d)})
 		}
 	}
@@ -112,7 +117,8 @@ func (s *Server) Params() map[string]string {
 	all := map[string]string{}
 	d := s.draft()
 	for _, p := range params {
-		if p.aliasOf == "" && p.mutable(d) || p.name == "replicaof" {
+		settable := p.aliasOf == "" && p.mutable(d)
+		if settable || p.name == "replicaof" {
 			all[p.name] = fileValue(&p, d)
 		}
 	}

@@ -37,7 +37,8 @@ func (p *param) mutable(d *draft) bool {
 
 // alias returns a copy of p under the given legacy name.
 func (p param) alias(name string) param {
-	p.name, p.aliasOf = name, p.name
+	p.aliasOf = p.name
+	p.name = name
 	return p
 }
 

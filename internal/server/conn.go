@@ -209,7 +209,9 @@ func (c *conn) serve() error {
 		c.mayIdle = false
 		switch {
 		case err == nil:
-		case err == errLater || err == errNoInput && c.tryIdle():
+		case err == errLater:
+			return err
+		case err == errNoInput && c.tryIdle():
 			return err
 		case err == errNoInput:
 			continue

@@ -86,7 +86,10 @@ var errUnblocked = arg.Error{Code: "UNBLOCKED", Text: "client unblocked via CLIE
 // end unblocks the waiting client and records reason, a constant such as wokenGone. tx is the caller's transaction
 // on all keys, or nil. It reports false if the client was already served or unblocked.
 func (p *parking) end(tx *engine.Tx, reason int32) bool {
-	if p.waiter != nil && !p.cancel(tx) || !p.why.CompareAndSwap(0, reason) {
+	if p.waiter != nil && !p.cancel(tx) {
+		return false
+	}
+	if !p.why.CompareAndSwap(0, reason) {
 		return false
 	}
 	close(p.woken)

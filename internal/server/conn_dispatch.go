@@ -199,7 +199,10 @@ func (c *conn) usesData(cmd *command.Named) bool {
 // For EXEC this depends on the queued commands.
 func (c *conn) needsFreshData(cmd *command.Named) bool {
 	flags := cmd.Meta().Flags
-	return !flags.Has(command.Stale) || flags.Has(command.RunsQueue) && c.multi != nil && c.multi.fresh
+	if !flags.Has(command.Stale) {
+		return true
+	}
+	return flags.Has(command.RunsQueue) && c.multi != nil && c.multi.fresh
 }
 
 // needs returns the preconditions for starting cmd, such as permission to write or free memory. EXEC has the

@@ -108,7 +108,10 @@ func (g *Guest) endWatch() {
 // Gone reports whether the client was killed or is known to have disconnected. It may be called from any goroutine.
 func (g *Guest) Gone() bool {
 	gone := g.gone.Load()
-	return g.conn.killed.Load() || gone != nil && len(*gone) > 0
+	if g.conn.killed.Load() {
+		return true
+	}
+	return gone != nil && len(*gone) > 0
 }
 
 // EndScript kills the client's running script, unless the script has written.

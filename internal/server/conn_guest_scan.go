@@ -47,7 +47,10 @@ func (s *sortedScan) Decode(w *arg.Walker, args [][]byte, db int) error {
 		option := lower(args[i])
 		if option == "novalues" || option == "noscores" {
 			s.width = 1
-		} else if i++; option == "count" && i < len(args) {
+			continue
+		}
+		i++ // the other options have a value
+		if option == "count" && i < len(args) {
 			if n, ok := arg.ParseInt(args[i]); ok && n > 0 {
 				s.count = int(min(n, allElements))
 				args[i] = all
@@ -76,7 +79,8 @@ func (s *sortedScan) Run(tx *engine.Tx, out *wire.Writer) error {
 	switch {
 	case s.offset > 0 && (s.name == "scan" || s.name == "hscan"):
 		page = nil
-	case s.count > 0 && (s.count < len(page) || s.count == len(page) && s.name == "sscan"):
+	case s.count <= 0:
+	case s.count < len(page), s.count == len(page) && s.name == "sscan":
 		page = page[:s.count]
 		next = s.offset + s.count
 	}

@@ -62,7 +62,9 @@ func (c *conn) dropReply() {
 	c.out.Truncate(c.mark)
 	changed := c.runsWrite() && !c.unchanged
 	c.unchanged = false
-	if hard, ok := c.hardLimitLeft(); changed || ok && hard <= c.maxReply() {
+	hard, ok := c.hardLimitLeft()
+	overHardLimit := ok && hard <= c.maxReply()
+	if changed || overHardLimit {
 		c.srv.eng.Log().Emit("output limit", slog.LevelWarn, "client disconnected: reply exceeds the output limit", "client", c.id)
 		c.abortConn()
 		return

@@ -130,12 +130,14 @@ func (s *Server) evictClients(limit int64) {
 		return
 	}
 	slices.SortFunc(all, func(a, b sized) int { return cmp.Compare(b.size, a.size) })
-	for ; total > limit; total, all = total-all[0].size, all[1:] {
+	for total > limit {
 		c := all[0].conn
 		s.stats.evictedClients.Add(1)
 		s.eng.Log().Emit("client eviction", slog.LevelWarn, "client disconnected: clients exceed maxmemory-clients",
 			"client", c.id, "addr", c.addr(), "bytes", all[0].size)
 		c.disconnect()
 		c.recount()
+		total -= all[0].size
+		all = all[1:]
 	}
 }

@@ -97,7 +97,8 @@ func (p *pause) waitChan(writes bool) <-chan struct{} {
 	if writes && len(p.held) > 0 {
 		return p.held[0]
 	}
-	if p.over == nil || !p.all && !writes {
+	affected := p.all || writes
+	if p.over == nil || !affected {
 		return nil
 	}
 	return p.over

@@ -74,12 +74,16 @@ func (c *conn) notify(messages []byte, lane pushLane) {
 	n := int64(len(messages))
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed || lane != published && !p.accepted.Load() {
+	if p.closed {
+		return
+	}
+	if lane != published && !p.accepted.Load() {
 		return
 	}
 	held := p.held.Load()
-	later := held == heldFirst || lane == served && held != 0
-	if later || lane == direct && p.unsentReads.Load() && p.lastSeq.Load() > p.readSeq.Load() {
+	later := held == heldFirst || (lane == served && held != 0)
+	overtakesRead := lane == direct && p.unsentReads.Load() && p.lastSeq.Load() > p.readSeq.Load()
+	if later || overtakesRead {
 		p.hold(messages)
 	}
 	if !later {

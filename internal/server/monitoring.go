@@ -59,7 +59,10 @@ func (s *Server) updateMonitoring() {
 // or needs no timing.
 func (c *conn) canGroup(cmd *command.Named) bool {
 	mode := c.srv.monitoring.mode.Load()
-	return mode == 0 || mode == timeCalls && c.counter.cmd == cmd.ID && c.counter.calls < maxGroupedCalls-1 && c.srv.quick[cmd.ID]
+	if mode == 0 {
+		return true
+	}
+	return mode == timeCalls && c.counter.cmd == cmd.ID && c.counter.calls < maxGroupedCalls-1 && c.srv.quick[cmd.ID]
 }
 
 // quickCommands tells, by command ID, whether a call with a small request and a small reply is always quick.

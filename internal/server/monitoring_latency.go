@@ -142,7 +142,11 @@ func (c *conn) latencyReset(a latencyNames) (int64, error) {
 // latencyGraph implements LATENCY GRAPH. It draws one column for each of the last 80 samples, above the sample's
 // age, which is written downwards.
 func (c *conn) latencyGraph(a eventArgs) (string, error) {
-	const width, height, labelHeight = 80, 4, 4
+	const (
+		width       = 80
+		height      = 4
+		labelHeight = 4
+	)
 	e, ok := c.srv.monitoring.latency.snapshot()[string(a.name)]
 	if !ok {
 		return "", arg.Errf("No samples available for event '%s'", a.name)

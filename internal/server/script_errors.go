@@ -56,7 +56,10 @@ func (c *conn) countScriptErrors(cmd int, reply []byte, err error) error {
 
 // errorsIn returns the texts of the errors in an encoded reply, at any depth.
 func errorsIn(reply []byte) (texts []string) {
-	if len(reply) == 0 || reply[0] != '-' && (reply[0] == '$' || !bytes.Contains(reply, []byte("\n-"))) {
+	if len(reply) == 0 || reply[0] == '$' {
+		return nil
+	}
+	if reply[0] != '-' && !bytes.Contains(reply, []byte("\n-")) {
 		return nil
 	}
 	for len(reply) > 0 {

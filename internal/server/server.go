@@ -215,7 +215,11 @@ func (s *Server) ServeConn(nc net.Conn) {
 
 func (s *Server) accept(nc net.Conn) {
 	s.startFirstLink()
-	if h := s.opt.Hook; s.cluster.state().failed || h != nil && !h.Connect(nc.RemoteAddr()) {
+	if s.cluster.state().failed {
+		refuse(nc)
+		return
+	}
+	if h := s.opt.Hook; h != nil && !h.Connect(nc.RemoteAddr()) {
 		refuse(nc)
 		return
 	}

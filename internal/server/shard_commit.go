@@ -59,7 +59,8 @@ func (sr *shardRouter) end(cmd *command.Named) {
 	if sr.fork != nil {
 		m := sr.conn.commitPoint
 		// A served XREAD and a PFCOUNT that caches its result report a write, but are safe to retry.
-		m.Wrote = m.Wrote && !cmd.Meta().Flags.Has(command.ReadOnly) || sr.published || publishes(cmd)
+		changedData := m.Wrote && !cmd.Meta().Flags.Has(command.ReadOnly)
+		m.Wrote = changedData || sr.published || publishes(cmd)
 		sr.dependOn(sr.fork, m)
 	}
 	for _, fc := range sr.visited {

@@ -31,7 +31,10 @@ func (sr *shardRouter) canForward(cmd *command.Named) bool {
 	if !c.readsReplica || !flags.Has(command.ReadOnly) || c.tracking.on || c.srv.dial == nil {
 		return false
 	}
-	return !flags.Has(command.RunsScript) || !c.restricted() && c.table == commandTable()
+	if !flags.Has(command.RunsScript) {
+		return true
+	}
+	return !c.restricted() && c.table == commandTable()
 }
 
 // forward runs a read on the leader of a shard, and writes its reply.

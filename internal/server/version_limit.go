@@ -88,7 +88,8 @@ type limitedCall struct {
 func (l *limitedCall) decode(w *arg.Walker, args [][]byte, db int) error {
 	tokens := arg.Tokens(l.cmd.NewCall().Walk, args)
 	for _, o := range l.options {
-		if o.usedIn != nil && o.usedIn(args, tokens) || slices.ContainsFunc(tokens, o.hasToken) {
+		used := o.usedIn != nil && o.usedIn(args, tokens)
+		if used || slices.ContainsFunc(tokens, o.hasToken) {
 			return cmp.Or(o.err, arg.ErrSyntax)
 		}
 	}

@@ -91,7 +91,8 @@ func readReply[T any](in *bufio.Reader, limits ReplyLimits, depth int, convert f
 		return zero, err
 	}
 	t, ok := parseHeader(line)
-	if !ok || limits.Depth > 0 && depth > limits.Depth {
+	tooDeep := limits.Depth > 0 && depth > limits.Depth
+	if !ok || tooDeep {
 		return zero, ErrMalformedReply
 	}
 	r := Reply[T]{Kind: t.Kind, Null: t.Len < 0, Text: string(t.Text)}
@@ -122,7 +123,8 @@ func readReplyLine(in *bufio.Reader, limit int) ([]byte, error) {
 			prefix = append(prefix, line...)
 			line = prefix
 		}
-		if limit > 0 && (len(line) > limit || full && len(line) == limit) {
+		tooLong := len(line) > limit || (full && len(line) == limit)
+		if limit > 0 && tooLong {
 			return nil, ErrMalformedReply
 		}
 		if !full {

@@ -44,7 +44,8 @@ func (r *Reader) findGroup() bool {
 		maxArgs = authArgs
 	}
 	b := r.buf[:r.w]
-	for at := r.r; at+1 < len(b) && b[at] == '*' && r.found < MaxGroup; r.found++ {
+	at := r.r
+	for at+1 < len(b) && b[at] == '*' && r.found < MaxGroup {
 		n, next := plainNumber(b, at+1)
 		if n < 1 || n > maxArgs {
 			break
@@ -57,6 +58,7 @@ func (r *Reader) findGroup() bool {
 		}
 		r.args = r.args[:first+n]
 		r.spans = append(r.spans, span{first + n, at})
+		r.found++
 	}
 	return r.found > 0
 }
@@ -84,7 +86,8 @@ func plainBulks(args [][]byte, b []byte, at, maxSize int) int {
 // any other input it returns n = -1. It is small enough to be inlined.
 func plainNumber(b []byte, at int) (n, next int) {
 	digit := b[at] - '0'
-	for at++; digit <= 9 && uint(at) < uint(len(b)); at++ {
+	at++
+	for ; digit <= 9 && uint(at) < uint(len(b)); at++ {
 		n = n*10 + int(digit)
 		if b[at] == '\r' {
 			return n, at + 2

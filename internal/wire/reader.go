@@ -349,7 +349,8 @@ func (r *Reader) checkBulkPrefix() error {
 // inline reads an inline command: one line of space-separated arguments. As in Redis, a line ending after a NUL
 // byte is not recognized.
 func (r *Reader) inline() error {
-	for searched := 0; ; {
+	searched := 0
+	for {
 		b := r.buf[r.r:r.w]
 		i := bytes.IndexByte(b[searched:], '\n')
 		if i >= 0 && bytes.IndexByte(b[:searched+i], 0) < 0 {
@@ -384,7 +385,8 @@ func parseInt(b []byte) (int64, bool) {
 		return 0, false
 	}
 	digits := bytes.TrimPrefix(b, []byte{'-'})
-	if b[0] == '+' || digits[0] == '0' && len(b) > 1 {
+	leadingZero := digits[0] == '0' && len(b) > 1
+	if b[0] == '+' || leadingZero {
 		return 0, false
 	}
 	return n, true

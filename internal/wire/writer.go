@@ -262,7 +262,11 @@ func appendShortest(dst []byte, f float64) []byte {
 	digits := at - bytes.Count(sci[:at], []byte{'-'}) - bytes.Count(sci[:at], []byte{'.'})
 	last := exp - digits + 1 // the power of ten of the last digit
 	magnitude := max(exp, -exp)
-	if last >= 0 && magnitude < digits+7 || last < 0 && (last > -7 || magnitude < 4) {
+	fixedPoint := magnitude < digits+7
+	if last < 0 {
+		fixedPoint = last > -7 || magnitude < 4
+	}
+	if fixedPoint {
 		return strconv.AppendFloat(dst, f, 'f', -1, 64)
 	}
 	dst = append(dst, sci[:at+1]...)

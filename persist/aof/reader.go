@@ -172,7 +172,8 @@ func (r *Reader) step() (done bool, err error) {
 		case !found && !multi:
 			return false, nil
 		case !found:
-		case r.exact && (multi && r.batch.lastIs("multi") || !multi && r.batch.lastIs("exec")):
+		case r.exact && multi && r.batch.lastIs("multi"),
+			r.exact && !multi && r.batch.lastIs("exec"):
 			return false, r.corrupt(begins, "unbalanced MULTI and EXEC")
 		case !multi && r.batch.lastIs("multi"):
 			multi = true

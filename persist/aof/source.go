@@ -55,7 +55,7 @@ func (s *source) line() ([]byte, error) {
 		return nil, io.EOF
 	case err == io.EOF:
 		return b, errTorn
-	case err == bufio.ErrBufferFull || err == nil && len(b) > maxLine:
+	case err == bufio.ErrBufferFull, err == nil && len(b) > maxLine:
 		return nil, malformed("line is too long")
 	case err != nil:
 		return nil, err

@@ -142,7 +142,8 @@ func (p snapshotFixture) begin(s persist.Snapshotter, c content) (persist.Snapsh
 		return nil, fmt.Errorf("Create: %w", err)
 	}
 	var lent []byte
-	for i, more := 0, true; more; i++ {
+	more := true
+	for i := 0; more; i++ {
 		more = false
 		for _, chunks := range c.parts {
 			if i >= len(chunks) {

@@ -260,7 +260,11 @@ func owned(fixture snapshotFixture) error {
 		return fmt.Errorf("Open: %w", err)
 	}
 	var all []persist.Chunk
-	for c, err := r.Next(); !errors.Is(err, io.EOF); c, err = r.Next() {
+	for {
+		c, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
 		if err != nil {
 			return errors.Join(fmt.Errorf("Next: %w", err), r.Close())
 		}

@@ -165,7 +165,8 @@ func (d *cborDecoder) typedArray(tag uint64) {
 		size *= 2
 	}
 	major, n, _ := d.head()
-	if tag != tagBFloat16 && (tag < tagFirstTyped || tag > tagLastTyped) || size > 8 || major != cborBytes || n%uint64(size) != 0 {
+	knownTag := tag == tagBFloat16 || (tagFirstTyped <= tag && tag <= tagLastTyped)
+	if !knownTag || size > 8 || major != cborBytes || n%uint64(size) != 0 {
 		d.err = errCBOR
 	}
 	d.sequence("[]", n/uint64(size), func() {

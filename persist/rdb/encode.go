@@ -163,7 +163,8 @@ func (e *encoder) build(ef *effect.Effect) error {
 	if n == effect.Open && kind == effect.Stream {
 		k.left = unknownCount
 	}
-	if k.typ == nil || k.left < 1 && !k.open {
+	empty := k.left < 1 && !k.open
+	if k.typ == nil || empty {
 		return fmt.Errorf("%w: cannot encode a %s with %d elements", ErrInvalid, kindName(kind), n)
 	}
 	e.key = k
@@ -304,7 +305,10 @@ func smallInt(b []byte) (int32, bool) {
 	if b[0] == '-' {
 		digits = b[1:]
 	}
-	if len(digits) == 0 || digits[0] < '0' || digits[0] > '9' || digits[0] == '0' && len(b) > 1 {
+	if len(digits) == 0 || digits[0] < '0' || digits[0] > '9' {
+		return 0, false
+	}
+	if digits[0] == '0' && len(b) > 1 {
 		return 0, false
 	}
 	n, err := strconv.ParseInt(unsafe.String(unsafe.SliceData(b), len(b)), 10, 32)

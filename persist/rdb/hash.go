@@ -167,7 +167,7 @@ func (e *encoder) field(parts [][]byte) error {
 	due := decodeExpiry(parts[2])
 	switch {
 	case k.plain:
-	case due < 0 || k.timed && due != 0 && due < k.minExpiry:
+	case due < 0, k.timed && due != 0 && due < k.minExpiry:
 		return fmt.Errorf("%w: hash field has invalid expiration time %x", ErrInvalid, parts[2])
 	case due != 0 && !k.timed:
 		return fmt.Errorf("%w: field has a TTL, but the hash was declared without field TTLs", ErrInvalid)

@@ -152,7 +152,7 @@ func (in *input) next(is func(c byte) bool) bool {
 
 func isPadding(c byte) bool  { return c == 0 || c == ' ' || c == '\t' || c == '\r' || c == '\n' }
 func isCommand(c byte) bool  { return c == '*' || c == '#' } // or an annotation
-func isHexDigit(c byte) bool { return c >= '0' && c <= '9' || c >= 'a' && c <= 'f' }
+func isHexDigit(c byte) bool { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') }
 
 // take consumes and returns the next n bytes, or nil on error. The result is valid until the next read.
 func (in *input) take(n uint64) []byte {

@@ -27,7 +27,7 @@ func (r *Reader) failure() error {
 		if !intact && !errors.Is(in.err, persist.ErrCorrupt) {
 			return in.err // the stream has failed
 		}
-		isNew = intact || unchecked && in.unknown
+		isNew = intact || (unchecked && in.unknown)
 	}
 	if isNew {
 		return in.versionError(r.report.Version, c)

@@ -34,7 +34,8 @@ func walkIntset(b []byte, emit func([]byte)) string {
 	}
 	size := uint64(binary.LittleEndian.Uint32(b))
 	n := uint64(binary.LittleEndian.Uint32(b[4:]))
-	if size != 2 && size != 4 && size != 8 || size*n != uint64(len(b)-8) || n == 0 {
+	validSize := size == 2 || size == 4 || size == 8
+	if !validSize || size*n != uint64(len(b)-8) || n == 0 {
 		return "intset does not match its declared size"
 	}
 	var t intFormatter
@@ -77,7 +78,8 @@ func walkZipmap(b []byte, emit func([]byte)) string {
 		emit(value)
 		n++
 	}
-	if len(b) != 1 || head < 254 && n != int(head) {
+	wrongCount := head < 254 && n != int(head)
+	if len(b) != 1 || wrongCount {
 		return "zipmap does not match its declared size"
 	}
 	return ""
@@ -131,7 +133,7 @@ func walkZiplist(b []byte, emit func([]byte)) string {
 	last := head
 	before := 0
 	n := 0
-	for ; at < len(b)-1; n++ {
+	for at < len(b)-1 {
 		prev, size := zipPrev(b[at : len(b)-1])
 		if size == 0 || prev != before {
 			return fmt.Sprintf("element %d of a ziplist has an invalid previous-entry length", n)
@@ -144,8 +146,10 @@ func walkZiplist(b []byte, emit func([]byte)) string {
 		last = at
 		before = size + body
 		at += before
+		n++
 	}
-	if tail != last || count != 0xffff && count != n {
+	wrongCount := count != 0xffff && count != n
+	if tail != last || wrongCount {
 		return "ziplist does not match its declared element count"
 	}
 	return ""
@@ -224,7 +228,7 @@ func walkListpack(b []byte, emit func([]byte)) string {
 	}
 	var t intFormatter
 	n := 0
-	for ; len(b) > 0; n++ {
+	for len(b) > 0 {
 		v, size, why := listpack.Next(b)
 		if why != "" {
 			return fmt.Sprintf("element %d of a listpack %s", n, why)
@@ -234,6 +238,7 @@ func walkListpack(b []byte, emit func([]byte)) string {
 		}
 		emit(v.Bytes)
 		b = b[size:]
+		n++
 	}
 	if count >= 0 && count != n {
 		return "listpack does not match its declared element count"

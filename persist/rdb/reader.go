@@ -192,7 +192,7 @@ func (r *Reader) item() (end bool) {
 			r.in.count()
 		case op == opKeyMeta && !r.valkey:
 			r.in.skipKeyMeta(&r.meta)
-		case op >= opSlotInfo || op == opSlotImport && r.valkey:
+		case op >= opSlotInfo, op == opSlotImport && r.valkey:
 			r.readOpcode(op)
 			return false
 		default:

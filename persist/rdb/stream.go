@@ -235,7 +235,8 @@ func (l streamLayout) group(val *value) {
 		val.in.repeat(func() { released = append(released, val.assign(all, ownerNone)) })
 	}
 	for i := range all {
-		if val.in.err == nil && (all[i].consumer == ownerUnknown || i > 0 && all[i].id == all[i-1].id) {
+		duplicated := i > 0 && all[i].id == all[i-1].id
+		if val.in.err == nil && (all[i].consumer == ownerUnknown || duplicated) {
 			val.in.corruptAt(at, "pending stream entry is duplicated or has no consumer")
 		}
 	}

@@ -38,7 +38,11 @@ func (r *Reader) unsupported(s Skipped, canSkip bool) bool {
 // expiration time due. module is the name that moduleOf has returned.
 func (r *Reader) unsupportedValue(t valueType, module string, due int64) {
 	what, canSkip := unsupportedType(t)
-	switch skip := canSkip && r.excluded(kindUnsupported, due) || r.unsupported(r.describe(what, module), canSkip); {
+	skip := canSkip && r.excluded(kindUnsupported, due)
+	if !skip {
+		skip = r.unsupported(r.describe(what, module), canSkip)
+	}
+	switch {
 	case !skip:
 	case t == typeArray:
 		r.in.skipArray()

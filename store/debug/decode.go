@@ -79,7 +79,7 @@ func (p *printer) newline(depth int) {
 // isJSON reports whether b is a JSON object or array, or the start of one if partial is set.
 func isJSON(b []byte, partial bool) bool {
 	b = bytes.TrimLeft(b, " \t\r\n")
-	if len(b) == 0 || b[0] != '{' && b[0] != '[' {
+	if len(b) == 0 || (b[0] != '{' && b[0] != '[') {
 		return false
 	}
 	if !partial {

@@ -70,7 +70,8 @@ func (h *Handler) collect() {
 	defer h.observer.Stop()
 	ticker := time.NewTicker(pointInterval)
 	defer ticker.Stop()
-	for last := h.readTotals(); ; {
+	last := h.readTotals()
+	for {
 		select {
 		case <-h.closed:
 			return

@@ -182,7 +182,8 @@ func (h *Handler) readJobs(view *jobsView, jobs iter.Seq2[job, error], skip, cau
 			causes.add(j.lastError)
 		}
 		switch {
-		case !j.contains(view.Search) || cause != 0 && causeID(j.lastError) != cause:
+		case !j.contains(view.Search):
+		case cause != 0 && causeID(j.lastError) != cause:
 		case skip > 0:
 			skip--
 		case len(view.Jobs) < jobsPerPage:

@@ -103,7 +103,9 @@ func (h *Handler) keys(ctx context.Context, q url.Values) (*keysView, error) {
 		return nil, badParameter("type")
 	}
 	for i := range h.eng.Databases() {
-		if n := h.eng.Len(i); i == db || n > 0 && len(view.Databases) < maxRows {
+		n := h.eng.Len(i)
+		listed := n > 0 && len(view.Databases) < maxRows
+		if i == db || listed {
 			view.Databases = append(view.Databases, databaseChoice{i, n})
 		}
 	}

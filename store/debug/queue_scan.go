@@ -81,13 +81,16 @@ func (s *queueScan) localBatch(_ context.Context, found func(engine.QueueName)) 
 	var names []engine.QueueName
 	if e.Len(s.db) == 0 {
 		s.cursor = 0
-	} else if s.cursor, err = e.PeekScan(s.db, s.cursor, func(_ uint64, ent *engine.Entry) {
-		s.examined++
-		if name, ok := parseQueueKey(s.db, ent.Key()); ok {
-			names = append(names, name)
+	} else {
+		s.cursor, err = e.PeekScan(s.db, s.cursor, func(_ uint64, ent *engine.Entry) {
+			s.examined++
+			if name, ok := parseQueueKey(s.db, ent.Key()); ok {
+				names = append(names, name)
+			}
+		})
+		if err != nil && err != engine.ErrLeased {
+			return false, err
 		}
-	}); err != nil && err != engine.ErrLeased {
-		return false, err
 	}
 	for _, name := range names {
 		found(name)

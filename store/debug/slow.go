@@ -124,7 +124,9 @@ func (s callSite) ShortFile() string {
 // it returns the outermost frame.
 func siteOf(stack []uintptr) callSite {
 	var method, caller runtime.Frame
-	for frames, more := runtime.CallersFrames(stack), len(stack) > 0; more && caller.File == ""; {
+	frames := runtime.CallersFrames(stack)
+	more := len(stack) > 0
+	for more && caller.File == "" {
 		var f runtime.Frame
 		f, more = frames.Next()
 		switch {

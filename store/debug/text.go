@@ -63,7 +63,8 @@ func spans(b []byte, multiline bool) (all []span) {
 	for len(b) > 0 {
 		r, n := utf8.DecodeRune(b)
 		invalid := r == utf8.RuneError && n == 1
-		escape := invalid || !isVisible(r) && (r != '\n' || !multiline)
+		printable := isVisible(r) || (multiline && r == '\n')
+		escape := invalid || !printable
 		if escape != escaped && len(run) > 0 {
 			all = append(all, span{string(run), escaped})
 			run = run[:0]

@@ -48,7 +48,9 @@ func (c *cluster) add(shard sharding.ShardStatus) {
 	}
 	degraded := false
 	for _, m := range shard.Members {
-		degraded = degraded || m.Voter && !m.CaughtUp
+		if m.Voter && !m.CaughtUp {
+			degraded = true
+		}
 		c.maxLag = max(c.maxLag, m.Lag)
 		if m.Node == c.Self {
 			c.ownLag = max(c.ownLag, m.Lag)

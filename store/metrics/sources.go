@@ -39,7 +39,7 @@ func Cache(name string, c interface{ Stats() types.CacheStats }) Source {
 
 func isNil(x any) bool {
 	v := reflect.ValueOf(x)
-	return x == nil || v.Kind() == reflect.Pointer && v.IsNil()
+	return x == nil || (v.Kind() == reflect.Pointer && v.IsNil())
 }
 
 func isOpen(s *store.Store) bool { return !bridge.Engine(s).Closed() }

@@ -51,10 +51,12 @@ func (s *Server) check() {
 
 // eventually polls cond and reports whether it became true within waitTimeout.
 func eventually(cond func() bool) bool {
-	for end := time.Now().Add(waitTimeout); !cond(); time.Sleep(time.Millisecond) {
+	end := time.Now().Add(waitTimeout)
+	for !cond() {
 		if time.Now().After(end) {
 			return false
 		}
+		time.Sleep(time.Millisecond)
 	}
 	return true
 }

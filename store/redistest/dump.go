@@ -167,8 +167,11 @@ func (t *dumper) document(parts [][]byte) []string {
 func (t *dumper) chunk(parts [][]byte) []string {
 	if t.iterator == 0 {
 		t.iterator = 1
-	} else if t.iterator += len(parts[0]); bloom.IsZero(parts[0]) {
-		return nil
+	} else {
+		t.iterator += len(parts[0])
+		if bloom.IsZero(parts[0]) {
+			return nil
+		}
 	}
 	return []string{formatCommand([]string{"BF.LOADCHUNK", t.key, strconv.Itoa(t.iterator), string(parts[0])})}
 }
@@ -289,7 +292,7 @@ func quoted(w string) string {
 		case r == '\'' || r == ' ':
 			plain = false
 			b.WriteString(w[:n])
-		case r == utf8.RuneError && n == 1 || !unicode.IsPrint(r):
+		case r == utf8.RuneError && n == 1, !unicode.IsPrint(r):
 			plain = false
 			escape(&b, w[:n])
 		default:

@@ -64,7 +64,8 @@ func checkError(text string) error {
 	if strings.ContainsAny(text, "\r\n") {
 		return fmt.Errorf("error reply %q contains a line break", text)
 	}
-	if code, _, _ := strings.Cut(text, " "); code != strings.ToUpper(code) || text != "" && code == "" {
+	code, _, _ := strings.Cut(text, " ")
+	if code != strings.ToUpper(code) || strings.HasPrefix(text, " ") {
 		return fmt.Errorf("error reply %q must begin with an upper-case code, such as ERR", text)
 	}
 	return nil

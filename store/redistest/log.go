@@ -29,7 +29,12 @@ func (l *log) add(c Command) {
 	l.all = append(l.all, c)
 	l.bytes += c.size()
 	n := 0
-	for len(l.all)-n > l.limit || l.bytes > maxCommandBytes && len(l.all)-n > 1 {
+	for {
+		left := len(l.all) - n
+		tooLarge := l.bytes > maxCommandBytes && left > 1
+		if left <= l.limit && !tooLarge {
+			break
+		}
 		l.bytes -= l.all[n].size()
 		n++
 	}

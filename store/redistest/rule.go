@@ -58,7 +58,9 @@ func (f *faults) refuses() (refused bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, r := range f.rules {
-		refused = r.fault.Refuse && r.fire() || refused
+		if r.fault.Refuse && r.fire() {
+			refused = true
+		}
 	}
 	return refused
 }
@@ -86,7 +88,8 @@ func mergeVerdicts(v, w resp.Verdict) resp.Verdict {
 	if v.Error == "" {
 		v.Error = w.Error
 	}
-	if v.Cut == resp.CutNever || w.Cut != resp.CutNever && w.Cut < v.Cut {
+	earlier := w.Cut != resp.CutNever && w.Cut < v.Cut
+	if v.Cut == resp.CutNever || earlier {
 		v.Cut = w.Cut
 	}
 	return v
@@ -122,7 +125,10 @@ func matches(pattern string, s []byte) bool {
 func (r *Rule) fire() bool {
 	f := &r.fault
 	r.matched++
-	if f.Nth > 0 && r.matched != f.Nth || f.First > 0 && r.matched > f.First || f.Every > 0 && r.matched%f.Every != 0 {
+	switch {
+	case f.Nth > 0 && r.matched != f.Nth,
+		f.First > 0 && r.matched > f.First,
+		f.Every > 0 && r.matched%f.Every != 0:
 		return false
 	}
 	if f.Probability > 0 && r.rng.Float64() >= f.Probability {

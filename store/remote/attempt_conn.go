@@ -124,7 +124,12 @@ func (l attemptConn) buildAll(commands [][][]byte) (built []rueidis.Completed, i
 		}
 		indexes = append(indexes, len(built))
 		built = append(built, l.build(nil, args))
-		inMulti = replay.Is(args[0], "multi") || inMulti && !replay.Is(args[0], "exec") && !replay.Is(args[0], "discard")
+		switch name := args[0]; {
+		case replay.Is(name, "multi"):
+			inMulti = true
+		case replay.Is(name, "exec"), replay.Is(name, "discard"):
+			inMulti = false
+		}
 	}
 	if l.kind == exclusive {
 		l.inMulti = inMulti
@@ -134,8 +139,12 @@ func (l attemptConn) buildAll(commands [][][]byte) (built []rueidis.Completed, i
 
 // trackWatch records whether the connection watches keys after a command.
 func (c *conn) trackWatch(name []byte, v reply.Value) {
-	if v.Kind != reply.Error {
-		c.watching = replay.Is(name, "watch") || c.watching && !replay.Is(name, "exec") && !replay.Is(name, "unwatch") && !replay.Is(name, "discard")
+	switch {
+	case v.Kind == reply.Error:
+	case replay.Is(name, "watch"):
+		c.watching = true
+	case replay.Is(name, "exec"), replay.Is(name, "unwatch"), replay.Is(name, "discard"):
+		c.watching = false
 	}
 }
 
@@ -190,7 +199,7 @@ func (l attemptConn) eval(ctx context.Context, script *command.Lua, args [][]byt
 		return v, l.executedFailure(v)
 	}
 	err = l.check(v)
-	if isUnknown(v) || l.servers.embedded != nil && failureOf(err).transient {
+	if isUnknown(v) || (l.servers.embedded != nil && failureOf(err).transient) {
 		return reply.Value{}, err // the cluster has failed, not the script
 	}
 	return v, err

@@ -63,7 +63,9 @@ func withTimeout(q *command.Request, d time.Duration) [][]byte {
 	case "blmpop", "bzmpop":
 		at = 1
 	case "xread", "xreadgroup":
-		for at -= 2 * len(q.Keys); !replay.Is(args[at-1], "block"); { // backward from STREAMS, as a group may have any name
+		// Search backward from STREAMS, as a group may have any name.
+		at -= 2 * len(q.Keys)
+		for !replay.Is(args[at-1], "block") {
 			at--
 		}
 		text = strconv.FormatInt(d.Milliseconds(), 10)

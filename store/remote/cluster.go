@@ -49,7 +49,9 @@ func (s *servers) queryNode(ctx context.Context, addr string) (*layout, error) {
 			return nil, &f
 		}
 	}
-	if len(appendNew(nil, s.opts.Addresses...)) > 1 || s.layout.Load() != nil && s.layout.Load().cluster {
+	known := s.layout.Load()
+	wasCluster := known != nil && known.cluster
+	if len(appendNew(nil, s.opts.Addresses...)) > 1 || wasCluster {
 		return nil, fmt.Errorf("remote: %s is a standalone server, so Options.Addresses must not list any other address", addr)
 	}
 	if s.opts.Database != 0 {
@@ -79,8 +81,9 @@ func (c *conn) layoutOf(v reply.Value) (*layout, error) {
 			l.groups = append(l.groups, g)
 			index[primary] = int32(len(l.groups))
 		}
-		for slot, i := max(r.At(0).N, 0), index[primary]; slot <= min(r.At(1).N, cluster.Count-1); slot++ {
-			l.slots[slot] = i
+		number := index[primary]
+		for slot := max(r.At(0).N, 0); slot <= min(r.At(1).N, cluster.Count-1); slot++ {
+			l.slots[slot] = number
 		}
 	}
 	if len(l.groups) == 0 {

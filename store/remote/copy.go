@@ -41,8 +41,12 @@ type CopyOptions struct {
 func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
 	dst = current(dst)
 	src = current(src)
-	if n, err := dst.Len(ctx); err != nil || n > 0 && !o.Replace {
-		return cmp.Or(err, fmt.Errorf("remote: copy: the destination already has %d keys; set CopyOptions.Replace to overwrite it", n))
+	existing, err := dst.Len(ctx)
+	if err != nil {
+		return err
+	}
+	if existing > 0 && !o.Replace {
+		return fmt.Errorf("remote: copy: the destination already has %d keys; set CopyOptions.Replace to overwrite it", existing)
 	}
 	from, releaseFrom := connectTo(src)
 	defer releaseFrom()
@@ -125,14 +129,16 @@ func (c *copier) close() {
 // run copies changed keys in rounds until a round finds no change. It calls the CopyOptions.Cutover callback once,
 // when few changes remain or their number stops shrinking.
 func (c *copier) run(ctx context.Context) error {
-	for last := int64(-1); ; {
+	last := int64(-1)
+	for {
 		before := c.copied
 		quiet, err := c.round(ctx)
 		n := c.copied - before
+		stalled := last >= 0 && n >= last
 		switch {
 		case err != nil:
 			return err
-		case c.Cutover != nil && (n <= copyBatch || last >= 0 && n >= last):
+		case c.Cutover != nil && (n <= copyBatch || stalled):
 			err = c.Cutover(ctx)
 			c.Cutover = nil
 			if err != nil {

@@ -87,7 +87,8 @@ func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (rep
 			return reply.Value{}, err
 		}
 	}
-	if q.Blocking || s.opts.Wait > 0 && q.Info.Flags.Has(command.Write) {
+	awaitsReplicas := s.opts.Wait > 0 && q.Info.Flags.Has(command.Write)
+	if q.Blocking || awaitsReplicas {
 		return s.attemptDedicated(ctx, q, r)
 	}
 	if addr := s.replicaFor(q, r); addr != "" {
@@ -144,7 +145,8 @@ func (s *servers) attemptDedicated(ctx context.Context, req *command.Request, r 
 	} else {
 		value, err = d.run(ctx, req)
 	}
-	if err != nil || !req.Info.Flags.Has(command.Write) || req.Blocking && !value.NotNull() {
+	timedOut := req.Blocking && !value.NotNull()
+	if err != nil || !req.Info.Flags.Has(command.Write) || timedOut {
 		return value, err
 	}
 	if req.Blocking || removes(req) { // the caller gets the value, so there is no need to report the end of ctx
@@ -174,5 +176,8 @@ var removing = strings.Fields("lpop rpop lmpop lmove spop zpopmin zpopmax zmpop 
 // removes reports whether the reply to q holds data that the server will not return again, such as a popped
 // element. Such a reply is awaited even if the context is canceled.
 func removes(q *command.Request) bool {
-	return q.ReturnsOld || q.Info.Flags.Has(command.Write) && slices.Contains(removing, q.Info.Name)
+	if q.ReturnsOld {
+		return true
+	}
+	return q.Info.Flags.Has(command.Write) && slices.Contains(removing, q.Info.Name)
 }

@@ -133,19 +133,20 @@ func (g *gate) admit(ctx context.Context, shard int) error {
 	if g == nil || !g.overdue() {
 		return nil
 	}
-	for h := g.hold(shard); ; {
+	held := g.hold(shard)
+	for {
 		v := g.embedded.view()
 		if leader := v.leader(shard); leader != g.addr {
 			return &failure{outcome: notSent, err: errOverdue, transient: true, redirect: leader}
 		}
-		switch cause := context.Cause(h); {
+		switch cause := context.Cause(held); {
 		case cause == context.Canceled, !g.overdue():
 			return nil
 		case cause != nil:
 			return unavailable(fmt.Errorf("%w: %w", errOverdue, failureOf(cause).err))
 		}
 		select {
-		case <-h.Done():
+		case <-held.Done():
 		case <-v.Changed:
 		case <-ctx.Done():
 			return unavailable(errOverdue) // retry adds the context's error

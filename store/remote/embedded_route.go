@@ -126,7 +126,8 @@ func (e *embedded) onEveryShard(ctx context.Context, q *command.Request) (all re
 		if err != nil && i > 0 && writes(q) && !errors.Is(err, ErrUnknown) {
 			err = unknown(err)
 		}
-		if err != nil || q.Info.Name == "randomkey" && v.NotNull() {
+		foundKey := q.Info.Name == "randomkey" && v.NotNull()
+		if err != nil || foundKey {
 			return v, err
 		}
 		all = merge(all, v)

@@ -17,7 +17,10 @@ import (
 // needsFanOut reports whether q cannot go to a single cluster slot, because it has no keys or keys in several
 // slots. Any node can answer TIME.
 func needsFanOut(q *command.Request) bool {
-	return len(q.Keys) == 0 && q.Script == nil && q.Info.Name != "time" || len(q.Keys) > 1 && inOneSlot(q.Keys) != nil
+	if len(q.Keys) == 0 {
+		return q.Script == nil && q.Info.Name != "time"
+	}
+	return len(q.Keys) > 1 && inOneSlot(q.Keys) != nil
 }
 
 func (s *servers) fanOut(ctx context.Context, q *command.Request) (reply.Value, error) {

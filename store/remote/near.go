@@ -72,7 +72,8 @@ func (s *servers) Fetch(ctx context.Context, keys []engine.Key) {
 	n.mu.Lock()
 	keys = slices.DeleteFunc(keys, func(k engine.Key) bool {
 		e := n.entries[unsafeString(k.B)]
-		return e != nil && e.copied || n.knownMissing(k.DB, k.B)
+		cached := e != nil && e.copied
+		return cached || n.knownMissing(k.DB, k.B)
 	})
 	n.mu.Unlock()
 	n.hits.Add(int64(all - len(keys)))

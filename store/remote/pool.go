@@ -45,7 +45,8 @@ func (s *servers) sharedConn(ctx context.Context, e endpoint) (*conn, error) {
 	}
 	p.mu.Lock()
 	sc := p.shared[e]
-	if sc == nil || sc.conn != nil && !sc.conn.usable() {
+	broken := sc != nil && sc.conn != nil && !sc.conn.usable()
+	if sc == nil || broken {
 		sc = &sharedConn{done: make(chan struct{})}
 		p.shared[e] = sc
 		go s.dialShared(e, sc)
@@ -135,7 +136,9 @@ func (p *pool) trim() {
 		idle = slices.DeleteFunc(idle, func(c *conn) bool { return !c.usable() })
 		n := 0
 		for ; n < len(idle); n++ {
-			if age := time.Since(idle[n].idleSince); age < surplusIdleTime || age < maxIdleTime && len(idle)-n <= maxIdle {
+			age := time.Since(idle[n].idleSince)
+			withinLimits := age < maxIdleTime && len(idle)-n <= maxIdle
+			if age < surplusIdleTime || withinLimits {
 				break
 			}
 		}

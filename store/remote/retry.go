@@ -30,7 +30,8 @@ type policy struct {
 func (s *servers) retry(ctx context.Context, policy policy, attempt func(prev *failure) error) error {
 	var backoff backoff
 	var prev *failure
-	for redirects := 0; ; {
+	redirects := 0
+	for {
 		if err := s.stopReason(ctx); err != nil {
 			if prev != nil {
 				return joinCause(err, prev.err)
@@ -56,7 +57,11 @@ func (s *servers) retry(ctx context.Context, policy policy, attempt func(prev *f
 		if err := s.stopReason(ctx); err != nil {
 			return joinCause(err, prev.err)
 		}
-		if s.opts.Patience < 0 || backoff.elapsed() > s.opts.Patience && !policy.endless || command.RetryLimitExceeded(ctx, backoff.elapsed()) {
+		if s.opts.Patience < 0 {
+			return prev.err
+		}
+		timedOut := backoff.elapsed() > s.opts.Patience && !policy.endless
+		if timedOut || command.RetryLimitExceeded(ctx, backoff.elapsed()) {
 			return prev.err
 		}
 		s.count.retries.Add(1)

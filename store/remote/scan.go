@@ -55,7 +55,8 @@ func (s *servers) Shards(ctx context.Context) iter.Seq2[command.Remote, error] {
 			return
 		}
 		covered := map[migration]bool{}
-		for nodes, pass := before.nodes(), 0; len(nodes) > 0; pass++ {
+		nodes := before.nodes()
+		for pass := 0; len(nodes) > 0; pass++ {
 			if pass > maxRestarts {
 				yield(nil, errors.New("remote: scan abandoned: the cluster's slots keep moving"))
 				return

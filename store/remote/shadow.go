@@ -87,7 +87,7 @@ func (p *mirror) Do(ctx context.Context, q *command.Request) (v reply.Value, err
 		return v, err
 	}
 	switch {
-	case p.diverged.Load() || !writes(q) && slices.Contains(incomparable, q.Info.Name):
+	case p.diverged.Load(), !writes(q) && slices.Contains(incomparable, q.Info.Name):
 		return p.servers.Do(ctx, q)
 	case q.Blocking:
 		return p.poll(ctx, *q)
@@ -106,8 +106,9 @@ func (p *mirror) Do(ctx context.Context, q *command.Request) (v reply.Value, err
 // poll emulates a blocking command by polling. A command that blocked on the server would run outside the key
 // locks, so the two stores could apply calls in different orders.
 func (p *mirror) poll(ctx context.Context, q command.Request) (reply.Value, error) {
+	// Two commands run in MULTI, where nothing blocks.
 	q.Blocking = false
-	q.Commands = [][][]byte{q.Commands[0], {[]byte("EXISTS"), q.Keys[0].B}} // two commands run in MULTI, where nothing blocks
+	q.Commands = [][][]byte{q.Commands[0], {[]byte("EXISTS"), q.Keys[0].B}}
 	for began := time.Now(); ctx.Err() == nil && (!q.ReturnsOnTimeout || time.Since(began) < p.opts.Timeout/2); {
 		if v, err := p.Do(context.WithoutCancel(ctx), &q); err != nil || v.At(0).NotNull() {
 			return v.At(0), err

@@ -85,8 +85,11 @@ func (s *servers) routeChannel(ctx context.Context, db int, channel []engine.Key
 	}
 	r, err := s.route(ctx, db, channel, prev)
 	l := s.layout.Load()
-	if l == nil || !l.cluster || db != 0 || err == nil && (len(r.replicas) > 0 || !s.avoids(r.addr)) {
+	if l == nil || !l.cluster || db != 0 {
 		return r, err
+	}
+	if err == nil && (len(r.replicas) > 0 || !s.avoids(r.addr)) {
+		return r, nil
 	}
 	for _, addr := range l.primaries() {
 		if !s.avoids(addr) {

@@ -225,7 +225,8 @@ func (s *servers) refreshSoon() {
 func (s *servers) maintain() {
 	tick := time.NewTicker(refreshEvery)
 	defer tick.Stop()
-	for pause := refreshGap; ; {
+	pause := refreshGap
+	for {
 		select {
 		case <-s.stale:
 		case <-tick.C:
@@ -235,8 +236,11 @@ func (s *servers) maintain() {
 		}
 		if _, err := s.refresh(s.lifetime); err == nil {
 			pause = refreshGap
-		} else if pause = min(2*pause, time.Second); !errors.Is(err, context.Canceled) {
-			s.logEvent(slog.LevelWarn, "cannot refresh the topology", s.String(), "error", err)
+		} else {
+			pause = min(2*pause, time.Second)
+			if !errors.Is(err, context.Canceled) {
+				s.logEvent(slog.LevelWarn, "cannot refresh the topology", s.String(), "error", err)
+			}
 		}
 		s.sleep(s.lifetime, pause)
 	}

@@ -95,7 +95,7 @@ func (c *txConn) attempt(ctx context.Context, config txn.Config, p command.Remot
 		}
 		return nil, err
 	}
-	if result != nil || p.ReadOnly && len(t.Writes()) == 0 {
+	if result != nil || (p.ReadOnly && len(t.Writes()) == 0) {
 		return result, c.finish(ctx, t, t.Validate(), false)
 	}
 	return nil, c.commit(ctx, t, p.ReadOnly)
@@ -155,7 +155,9 @@ func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Args, wri
 		}
 		return nil
 	}
-	if f := failureOf(err); writes && (f.outcome == uncertain || f.outcome == executed && len(commands) > 1) {
+	f := failureOf(err)
+	partlyRan := f.outcome == executed && len(commands) > 1
+	if writes && (f.outcome == uncertain || partlyRan) {
 		return unknown(f.err) // after an error inside EXEC, the other commands have run
 	}
 	return err

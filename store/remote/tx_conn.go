@@ -41,8 +41,11 @@ func (c *txConn) Read(ctx context.Context, keys []engine.Key, commands []txn.Arg
 }
 
 func (c *txConn) read(ctx context.Context, keys []engine.Key, commands []txn.Args) ([]reply.Value, error) {
-	if err := c.use(ctx, keys); err != nil || len(commands) == 0 && !c.conn.asking {
+	if err := c.use(ctx, keys); err != nil {
 		return nil, err
+	}
+	if len(commands) == 0 && !c.conn.asking {
+		return nil, nil
 	}
 	all := slices.Clip(commands)
 	if c.conn.asking {

@@ -63,7 +63,8 @@ func (o Options) withURL(i int) (Options, error) {
 	o.Addresses[i] = net.JoinHostPort(cmp.Or(u.Hostname(), "localhost"), cmp.Or(u.Port(), "6379"))
 	password, _ := u.User.Password()
 	query, err := url.ParseQuery(u.RawQuery)
-	if err != nil || strings.Contains(u.RawQuery, "@") && u.User == nil && !query.Has("sentinel_password") {
+	passwordInQuery := strings.Contains(u.RawQuery, "@") && u.User == nil && !query.Has("sentinel_password")
+	if err != nil || passwordInQuery {
 		return Options{}, errors.New("remote: invalid URL; percent-encode special characters in the password and parameters")
 	}
 	if db := strings.Trim(u.Path, "/"); db != "" {

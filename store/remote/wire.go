@@ -88,8 +88,11 @@ func valueOf(m *rueidis.RedisMessage) (v reply.Value) {
 		text, err := m.ToString()
 		if err != nil {
 			v, _ = errorReply(err)
-		} else if v = (reply.Value{Kind: reply.String, Text: []byte{}}); text != "" {
-			v.Text = unsafe.Slice(unsafe.StringData(text), len(text)) // rueidis does not use the bytes again
+		} else {
+			v = reply.Value{Kind: reply.String, Text: []byte{}}
+			if text != "" {
+				v.Text = unsafe.Slice(unsafe.StringData(text), len(text)) // rueidis does not use the bytes again
+			}
 		}
 	}
 	return v

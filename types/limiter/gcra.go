@@ -75,7 +75,7 @@ type span struct{ micros, frac int64 }
 
 // exceeds reports whether a is longer than b.
 func (a span) exceeds(b span) bool {
-	return a.micros > b.micros || a.micros == b.micros && a.frac > b.frac
+	return a.micros > b.micros || (a.micros == b.micros && a.frac > b.frac)
 }
 
 // minus returns a-b, rounded up to a microsecond. It returns 0 if that is negative.

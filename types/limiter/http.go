@@ -143,7 +143,13 @@ func hasTighterLimit(h http.Header, remaining int, reset int64) bool {
 	}
 	otherRemaining, err := strconv.Atoi(text)
 	otherReset, _ := strconv.ParseInt(h.Get("Ratelimit-Reset"), 10, 64)
-	return err == nil && (otherRemaining < remaining || otherRemaining == remaining && otherReset > reset)
+	if err != nil {
+		return false
+	}
+	if otherRemaining != remaining {
+		return otherRemaining < remaining
+	}
+	return otherReset > reset
 }
 
 // KeyByIP returns the IP address of the request's connection. For IPv6 it returns the /64 network, because one client

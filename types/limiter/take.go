@@ -120,7 +120,8 @@ func (q request) decide(old *engine.Entry, now int64) (d decision, ok bool) {
 			d.debt = span{d.debt.micros + 1, d.debt.frac - q.denom}
 		}
 	}
-	if d.granted && q.cost != (span{}) || now < was.at {
+	charged := d.granted && q.cost != (span{})
+	if charged || now < was.at {
 		d.ttl = d.debt.micros/1000 + 2
 	}
 	return d, true

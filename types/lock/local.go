@@ -55,7 +55,10 @@ func (l *Lock) takeLocally(ctx context.Context, value string, yield bool) (token
 func (l *Lock) issueToken(tx *engine.Tx, counterKey, floorKey engine.Key) (int64, error) {
 	counter, last, err := readCounter(tx, counterKey)
 	_, floor, floorErr := readCounter(tx, floorKey)
-	if err != nil || floorErr != nil || counter == nil && l.prefix != "" {
+	if err != nil || floorErr != nil {
+		return 0, errUnusual
+	}
+	if counter == nil && l.prefix != "" {
 		return 0, errUnusual
 	}
 	now := l.eng.Wall().UnixMicro()

@@ -76,10 +76,11 @@ func (l *Lock) waitInQueue(ctx context.Context) (*Lease, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	for ; ; w.tried = true {
+	for {
 		if lease, err := l.acquireOrSleep(ctx, q, w); lease != nil || err != nil {
 			return lease, err
 		}
+		w.tried = true
 	}
 }
 

@@ -149,7 +149,9 @@ func (p *pool) exchange(now time.Time) {
 	}
 	reply, err := p.queue.send(ctx, req)
 	if err != nil {
-		p.unconfirmed = p.unconfirmed || req.wanted > 0 && scripterr.MayHaveWritten(p.queue.store, err)
+		if req.wanted > 0 && scripterr.MayHaveWritten(p.queue.store, err) {
+			p.unconfirmed = true
+		}
 		if p.stopping && p.idle() {
 			p.unconfirmed = false // no work would be lost, so the shutdown does not wait; the leases expire
 		}

@@ -151,7 +151,10 @@ return page`)
 func (q *queue) scan(ctx context.Context, src source) iter.Seq2[item, error] {
 	return func(yield func(item, error) bool) {
 		// The size of a page starts small, because the jobs may be large. It doubles while pages fit in maxBytes.
-		for count, cursor, skip := 1, "", "0"; ; {
+		count := 1
+		cursor := ""
+		skip := "0"
+		for {
 			page, err := runRepeatable[[]string](ctx, q.store, pageScript, q.keys,
 				src.key, src.when, src.id, count, cursor, skip)
 			if count > 1 && (errors.Is(err, store.ErrNoMemory) || errors.As(err, new(*scripterr.Error))) {

@@ -100,7 +100,8 @@ func (q *queue) repeat(ctx context.Context, s Schedule, encode encodeFunc) error
 	timer := alarm{clock: q.eng.Clock(), rang: make(chan struct{}, 1)}
 	defer timer.stop()
 	callCtx := command.WithRetryLimit(tracing.Background(ctx), func(d time.Duration) bool { return d > retryLimit })
-	for failures := 0; ; {
+	failures := 0
+	for {
 		began := timer.clock.Now()
 		wait, err := q.addIfDue(callCtx, r)
 		switch {
@@ -135,7 +136,8 @@ type repeater struct {
 
 // addIfDue adds a copy of r.job if the schedule is due, and returns the time until it is due next.
 func (q *queue) addIfDue(ctx context.Context, r *repeater) (time.Duration, error) {
-	for args := []any{r.name, r.spec}; ; {
+	args := []any{r.name, r.spec}
+	for {
 		reply, err := scriptrun.Run[[]int64](ctx, q.store, repeatScript, q.keys, args...)
 		if err != nil {
 			return 0, err

@@ -220,7 +220,7 @@ func (p *pool) nextCall() time.Time {
 	switch {
 	case p.failures > 0:
 		return p.retryAt
-	case len(p.results) > 0 || p.unconfirmed || p.free() > 0 && !p.drained:
+	case len(p.results) > 0, p.unconfirmed, p.free() > 0 && !p.drained:
 		return time.Time{}
 	case len(p.running) > 0 && (p.free() == 0 || p.renewAt.Before(p.scanAt)):
 		return p.renewAt

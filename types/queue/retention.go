@@ -93,7 +93,8 @@ func (p *pool) sweep(ctx context.Context) {
 	shortenFrom := "-"
 	timer := alarm{clock: p.clock, rang: make(chan struct{}, 1)}
 	defer timer.stop()
-	for sweepAt := p.clock.Now(); ; {
+	sweepAt := p.clock.Now()
+	for {
 		var age time.Duration
 		if now := p.clock.Now(); o.MaxDeadAge > 0 && !now.Before(sweepAt) {
 			age = o.MaxDeadAge
@@ -124,7 +125,11 @@ func (p *pool) sweep(ctx context.Context) {
 
 // trimDead runs limitDeadScript or expireDeadScript to the end, unless limit is zero.
 func (q *queue) trimDead(ctx context.Context, code *scriptrun.Script, option string, limit int64) error {
-	for from := "-"; limit > 0; {
+	if limit <= 0 {
+		return nil
+	}
+	from := "-"
+	for {
 		reply, err := runRepeatable[[]string](ctx, q.store, code, q.keys, from, limit)
 		if err != nil {
 			return err

@@ -132,7 +132,11 @@ func (l *Log) push(r slog.Record) {
 
 func (l *Log) drain() {
 	ctx := context.Background()
-	for r, ok := l.pop(); ok; r, ok = l.pop() {
+	for {
+		r, ok := l.pop()
+		if !ok {
+			return
+		}
 		if l.handler.Enabled(ctx, r.Level) {
 			_ = l.handler.Handle(ctx, r) // ignored, as in slog.Logger
 		}

@@ -91,7 +91,9 @@ func matchClass(pattern []byte, c byte, fold bool) (rest []byte, ok bool) {
 			if lo > hi {
 				lo, hi = hi, lo
 			}
-			ok = ok || lo <= c && c <= hi
+			if lo <= c && c <= hi {
+				ok = true
+			}
 			pattern = pattern[3:]
 		default:
 			ok = ok || lower(pattern[0], fold) == c

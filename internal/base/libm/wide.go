@@ -94,7 +94,8 @@ func (s series) at(x wide) wide {
 	for i := len(s.head) - 1; i >= 0; i-- {
 		p := exactProduct(hi, x.hi)
 		sum := orderedSum(s.head[i].hi, p.hi)
-		hi, lo = sum.hi, float64(lo*x.hi)+(float64(hi*x.lo)+p.lo+sum.lo+s.head[i].lo)
+		lo = float64(lo*x.hi) + (float64(hi*x.lo) + p.lo + sum.lo + s.head[i].lo)
+		hi = sum.hi
 	}
 	return orderedSum(hi, lo)
 }

@@ -21,7 +21,8 @@ type Directive struct {
 // SplitLines splits text after each LF, CRLF or CR, and drops a leading byte order mark.
 // Several CRs before an LF count as one line ending.
 func SplitLines(text string) (lines []string) {
-	for text = strings.TrimPrefix(text, "\ufeff"); text != ""; {
+	text = strings.TrimPrefix(text, "\ufeff")
+	for text != "" {
 		i := strings.IndexAny(text, "\r\n")
 		if i < 0 {
 			return append(lines, text)

@@ -99,7 +99,8 @@ func covers(p *atomic.Pointer[map[subject]use], subj subject) bool {
 		return false
 	}
 	_, ok := (*m)[subj]
-	return ok || subj.name != "" && len(*m) >= maxSubjects
+	overLimit := subj.name != "" && len(*m) >= maxSubjects
+	return ok || overLimit
 }
 
 // add adds subj to a copy of the map, and reports whether it did. The caller must hold warnings.mu.

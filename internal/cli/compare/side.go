@@ -82,7 +82,10 @@ func (s *side) selectDB(ctx context.Context, db int) error {
 	s.probe(new(bool), "READONLY") // for a replica in a cluster
 	r, err := s.Do(ctx, "SELECT", db)
 	s.absent = s.address.DB < 0 && (r.HasErrorPrefix("ERR DB index") || r.HasErrorPrefix("ERR SELECT is not allowed"))
-	if s.absent || db == 0 && r.HasErrorPrefix("NOPERM") {
+	if s.absent {
+		return nil
+	}
+	if db == 0 && r.HasErrorPrefix("NOPERM") {
 		return nil
 	}
 	return s.wrapError(err)
@@ -92,7 +95,11 @@ func (s *side) selectDB(ctx context.Context, db int) error {
 // the MATCH pattern, or "" for all keys. The callback's second argument estimates how many keys the server examined
 // for that page, including those that did not match.
 func (s *side) scan(ctx context.Context, match string, onPage func(keys []string, passed int) error) error {
-	for cursor, more := "0", !s.absent; more; more = cursor != "0" {
+	if s.absent {
+		return nil
+	}
+	cursor := "0"
+	for {
 		r, err := s.Do(ctx, "SCAN", cursor, "COUNT", pageSize, "MATCH", cmp.Or(match, "*"))
 		if err != nil {
 			return s.wrapError(err)
@@ -106,8 +113,10 @@ func (s *side) scan(ctx context.Context, match string, onPage func(keys []string
 		if err := onPage(keys, passed); err != nil {
 			return err
 		}
+		if cursor == "0" {
+			return nil
+		}
 	}
-	return nil
 }
 
 // missing returns those of keys that do not exist on the server.

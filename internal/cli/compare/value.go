@@ -46,7 +46,10 @@ func (d *digest) add(parts ...string) {
 }
 
 func (v *value) expiresWithin(d time.Duration) bool {
-	return v.kind == none || !v.deadline.IsZero() && time.Until(v.deadline) <= d
+	if v.kind == none {
+		return true
+	}
+	return !v.deadline.IsZero() && time.Until(v.deadline) <= d
 }
 
 // read starts fetching v from its server. It queues the commands that get the key's type and expiration time, and

@@ -63,7 +63,8 @@ func (v *View) base(at store.Point) (name string, about persist.Snapshot, err er
 			return "", about, err
 		}
 		a := r.About()
-		if at.Position > 0 && a.Position <= at.Position || a.Clock <= at.Time.UnixMilli() {
+		beforePosition := at.Position > 0 && a.Position <= at.Position
+		if beforePosition || a.Clock <= at.Time.UnixMilli() {
 			return name, a, nil
 		}
 	}

@@ -106,7 +106,8 @@ func (m *merger) mergeKey(ctx context.Context, name string, db int, src *store.S
 		m.conflicts++
 		err = m.Print(conflict{File: name, Difference: &console.Difference{DB: db, Key: console.Text(key), Why: why}})
 	}
-	if err != nil || why != "" && m.rule != Last {
+	keepExisting := why != "" && m.rule != Last
+	if err != nil || keepExisting {
 		return err
 	}
 	return copyKey(ctx, src, to, key)

@@ -98,8 +98,11 @@ func Size(name string) int64 {
 
 // IsPipe reports whether name is "-", a pipe or a device, which can be read only once.
 func IsPipe(name string) bool {
+	if name == "-" {
+		return true
+	}
 	info, err := os.Stat(name)
-	return name == "-" || err == nil && !info.IsDir() && !info.Mode().IsRegular()
+	return err == nil && !info.IsDir() && !info.Mode().IsRegular()
 }
 
 // IsDir reports whether name is a directory.

@@ -36,9 +36,9 @@ func (p *Plan) openOrImport(ctx context.Context) (st *store.Store, err error) {
 	for _, path := range left[1:] {
 		p.console.Notef("%s is not read: %s takes precedence", path, left[0])
 	}
-	o := p.Store
+	o := p.Store // writable for the import, and saved once
 	o.Follower = false
-	o.Durability = store.Durability{NoLog: !p.appendOnly} // writable for the import, and saved once
+	o.Durability = store.Durability{NoLog: !p.appendOnly}
 	if p.Dir == "" {
 		st = store.New(o)
 		if err := p.importFile(ctx, st, left[0]); err != nil {

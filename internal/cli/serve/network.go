@@ -124,7 +124,8 @@ func (n *network) loadTLS() (configs *tlsConfigs, name string, err error) {
 func (n *network) reloadTLS() (*tlsConfigs, error) {
 	for _, path := range []string{n.files.Cert, n.files.Key, n.files.CA, n.clientFiles.Cert, n.clientFiles.Key} {
 		info, err := os.Stat(path)
-		if n.usesTLS() && (path == "-" || err == nil && !info.Mode().IsRegular()) {
+		irregular := err == nil && !info.Mode().IsRegular()
+		if n.usesTLS() && (path == "-" || irregular) {
 			return nil, fmt.Errorf("%s is not a regular file", path)
 		}
 	}

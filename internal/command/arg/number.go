@@ -24,7 +24,10 @@ func ParseInt(b []byte) (int64, bool) {
 	if neg {
 		digits = b[1:]
 	}
-	if len(digits) == 0 || digits[0] == '0' && (neg || len(digits) > 1) {
+	if len(digits) == 0 {
+		return 0, false
+	}
+	if digits[0] == '0' && (neg || len(digits) > 1) {
 		return 0, false
 	}
 	var n uint64

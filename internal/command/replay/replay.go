@@ -90,7 +90,8 @@ func Is(token []byte, name string) bool {
 // Name returns the name of the command in argv for errors and reports, such as "XGROUP|CREATE".
 func (r *Runner) Name(argv [][]byte) string {
 	container := Is(argv[0], "function") || Is(argv[0], "cluster") || Is(argv[0], "script")
-	if _, nameLen := r.table.FindCalled(argv); nameLen == 2 || len(argv) > 1 && container {
+	hasSubcommand := container && len(argv) > 1
+	if _, nameLen := r.table.FindCalled(argv); nameLen == 2 || hasSubcommand {
 		return aof.NameOf(argv[0]) + "|" + aof.NameOf(argv[1])
 	}
 	return aof.NameOf(argv[0])

@@ -76,7 +76,7 @@ func (c *Cache) add(script *cachedScript, pin bool, limit int64) error {
 	if old != nil {
 		c.evict(slices.Index(c.evictable, old))
 	}
-	for c.memory+size > limit || !pin && len(c.evictable) >= MaxEvalScripts {
+	for c.memory+size > limit || (!pin && len(c.evictable) >= MaxEvalScripts) {
 		c.evict(c.leastRecent())
 	}
 	if c.entries == nil {

@@ -112,8 +112,11 @@ func (c *Caller) runInNewTx(ctx context.Context, s *lua.Script) (scriptErr error
 	if !eng.Unrestricted() {
 		if s.Flags&lua.NoWrites != 0 {
 			client.OOM = eng.Evict() != nil
-		} else if client.AwaitMemory(ctx, eng); client.WriteErr == nil {
-			client.WriteErr = eng.Admit(ctx)
+		} else {
+			client.AwaitMemory(ctx, eng)
+			if client.WriteErr == nil {
+				client.WriteErr = eng.Admit(ctx)
+			}
 		}
 	}
 	var rolledBack engine.CommitPoint

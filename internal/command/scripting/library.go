@@ -160,7 +160,9 @@ func (c *Catalog) checkFunctions(added ...*Library) error {
 	for _, l := range added {
 		for _, f := range l.Functions {
 			name := strings.ToLower(f.Name)
-			if other := c.functions[name]; seen[name] || other != nil && !replaced[other.library.Name] {
+			other := c.functions[name]
+			taken := other != nil && !replaced[other.library.Name]
+			if seen[name] || taken {
 				return arg.Errf("Function %s already exists", f.Name)
 			}
 			seen[name] = true

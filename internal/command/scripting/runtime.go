@@ -121,7 +121,9 @@ const (
 func (r *Runtime) Acquire(client *Client, s Session, job Job, result *wire.Writer) (evaluator *Evaluator, err error) {
 	if job.Function != nil {
 		evaluator, err = job.Function.library.acquire(r.eng)
-	} else if evaluator, _ = r.idle.Get().(*Evaluator); evaluator == nil {
+	} else if idle, _ := r.idle.Get().(*Evaluator); idle != nil {
+		evaluator = idle
+	} else {
 		evaluator = &Evaluator{in: lua.New()}
 		r.created.Add(1)
 	}

@@ -40,12 +40,13 @@ func count(b []byte) int64 {
 }
 
 func and(dst, src []byte) {
-	for ; len(dst) >= 32 && len(src) >= 32; dst, src = dst[32:], src[32:] {
+	for len(dst) >= 32 && len(src) >= 32 {
 		a := load(dst) & load(src)
 		b := load(dst[8:]) & load(src[8:])
 		c := load(dst[16:]) & load(src[16:])
 		d := load(dst[24:]) & load(src[24:])
 		store4(dst, a, b, c, d)
+		dst, src = dst[32:], src[32:]
 	}
 	for i := range dst {
 		dst[i] &= src[i]
@@ -53,12 +54,13 @@ func and(dst, src []byte) {
 }
 
 func or(dst, src []byte) {
-	for ; len(dst) >= 32 && len(src) >= 32; dst, src = dst[32:], src[32:] {
+	for len(dst) >= 32 && len(src) >= 32 {
 		a := load(dst) | load(src)
 		b := load(dst[8:]) | load(src[8:])
 		c := load(dst[16:]) | load(src[16:])
 		d := load(dst[24:]) | load(src[24:])
 		store4(dst, a, b, c, d)
+		dst, src = dst[32:], src[32:]
 	}
 	for i := range dst {
 		dst[i] |= src[i]

@@ -37,7 +37,8 @@ func (h *Header) Rest(offset int64) int {
 
 // ReadAt fills b, which must not be longer than Rest(offset), with the bits at offset.
 func (f *Filter) ReadAt(b []byte, offset int64) {
-	for layer, at := f.locate(offset); len(b) > 0; {
+	layer, at := f.locate(offset)
+	for len(b) > 0 {
 		n := copy(b, f.readable(layer, at/PageSize)[at%PageSize:])
 		b = b[n:]
 		at += n
@@ -46,7 +47,8 @@ func (f *Filter) ReadAt(b []byte, offset int64) {
 
 // WriteAt replaces the bits at offset with b, which must not be longer than Rest(offset).
 func (f *Filter) WriteAt(b []byte, offset int64) {
-	for layer, at := f.locate(offset); len(b) > 0; {
+	layer, at := f.locate(offset)
+	for len(b) > 0 {
 		n := copy(f.writable(layer, at/PageSize)[at%PageSize:], b)
 		b = b[n:]
 		at += n
@@ -63,8 +65,10 @@ func (f *Filter) Len() int {
 
 // pageOf returns the layer and the page that piece i holds. i must not be 0.
 func (f *Filter) pageOf(i int) (layer, page int) {
-	for page = i - 1; page >= len(f.pages[layer]); layer++ {
+	page = i - 1
+	for page >= len(f.pages[layer]) {
 		page -= len(f.pages[layer])
+		layer++
 	}
 	return layer, page
 }

@@ -121,7 +121,11 @@ func New(h Header) *Filter {
 
 // Bytes returns the heap memory of the filter once all its pages have been written. O(layers).
 func (f *Filter) Bytes() int64 {
-	const filterSize, layerSize, pageHeader = 80, 80, 32
+	const (
+		filterSize = 80
+		layerSize  = 80
+		pageHeader = 32
+	)
 	return filterSize + layerSize*int64(len(f.Layers)) + pageHeader*int64(f.Pieces()) + f.BitBytes()
 }
 

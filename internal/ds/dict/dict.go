@@ -109,7 +109,8 @@ func (d *Dict) Put(key []byte, hash uint64, value []byte) (meta []byte, added bo
 		return meta, true
 	}
 	old := int(m.value.count)
-	if old != len(value) && !d.fits(len(key), old, len(value)) || !d.heap.PrepareWrite(m.Ref, m.size()) {
+	fits := old == len(value) || d.fits(len(key), old, len(value))
+	if !fits || !d.heap.PrepareWrite(m.Ref, m.size()) {
 		if d.compactStep() {
 			m = d.Find(key, hash)
 		}

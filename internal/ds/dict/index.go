@@ -49,7 +49,8 @@ func (x *Index) First(hash uint64) Slot {
 	tag := uint32(hash)
 	s := x.segmentFor(tag)
 	i := s.home(tag)
-	for words := s.words[:min(i+maxLinearProbe, len(s.words))]; i < len(words); i++ { // lowerBound, inlined by hand
+	words := s.words[:min(i+maxLinearProbe, len(s.words))]
+	for ; i < len(words); i++ { // lowerBound, inlined by hand
 		w := words[i]
 		if w == 0 || w.tag() > tag {
 			return nextOverflow(s, 0, tag)

@@ -54,7 +54,8 @@ func (s *segment) home(tag uint32) int {
 // empty or holds a hash greater than or equal to tag.
 func (s *segment) lowerBound(tag uint32) int {
 	i := s.home(tag)
-	for end := min(i+maxLinearProbe, len(s.words)); i < end; i++ {
+	end := min(i+maxLinearProbe, len(s.words))
+	for ; i < end; i++ {
 		if !s.words[i].before(tag) {
 			return i
 		}

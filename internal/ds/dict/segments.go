@@ -32,7 +32,11 @@ func (x *segments) insert(w word) {
 		x.add(newSegment(minWords, 0, 0))
 	}
 	s := x.segmentFor(w.tag())
-	for (s.full() || x.churn && 4*s.count >= 3*int(s.homes)) && x.growable(s) {
+	for {
+		crowded := s.full() || (x.churn && 4*s.count >= 3*int(s.homes))
+		if !crowded || !x.growable(s) {
+			break
+		}
 		x.grow(s)
 		s = x.segmentFor(w.tag())
 	}

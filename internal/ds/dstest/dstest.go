@@ -112,7 +112,8 @@ func CheckScan(t *testing.T, newOne func() Scanner) {
 		}
 		size := 0
 		goal := r.IntN(5000)
-		for cursor, calls := uint64(0), 0; calls == 0 || cursor != 0; calls++ {
+		var cursor uint64
+		for calls := 0; calls == 0 || cursor != 0; calls++ {
 			cursor = c.Scan(cursor, func(name []byte) { delete(unseen, string(name)) })
 			if r.IntN(20) == 0 {
 				goal = r.IntN(5000)

@@ -138,10 +138,13 @@ func (a *Area) AppendRanges(list []Range) []Range {
 	var last cell
 	for _, way := range neighbors {
 		east, north := way[0], way[1]
-		useless := north < 0 && from.Lat < sw.Lat || north > 0 && to.Lat > ne.Lat ||
-			east < 0 && from.Lon < sw.Lon || east > 0 && to.Lon > ne.Lon
+		beyondLat := (north < 0 && from.Lat < sw.Lat) || (north > 0 && to.Lat > ne.Lat)
+		beyondLon := (east < 0 && from.Lon < sw.Lon) || (east > 0 && to.Lon > ne.Lon)
 		c := middle.neighbor(east, north)
-		if useless && c.step > 1 || c == last { // in a coarse grid, one cell can be the neighbor on both sides
+		if (beyondLat || beyondLon) && c.step > 1 {
+			continue
+		}
+		if c == last { // in a coarse grid, one cell can be the neighbor on both sides
 			continue
 		}
 		list = append(list, c.scores())

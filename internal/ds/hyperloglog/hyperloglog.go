@@ -57,7 +57,10 @@ func New() Sketch {
 
 // Of returns b as a Sketch, without copying. ok is false if the header or the length is invalid.
 func Of(b []byte) (s Sketch, ok bool) {
-	if len(b) < headerSize || !bytes.HasPrefix(b, []byte("HYLL")) || b[encodingAt] > sparse || b[encodingAt] == dense && len(b) != denseSize {
+	if len(b) < headerSize || !bytes.HasPrefix(b, []byte("HYLL")) || b[encodingAt] > sparse {
+		return nil, false
+	}
+	if b[encodingAt] == dense && len(b) != denseSize {
 		return nil, false
 	}
 	return b, true

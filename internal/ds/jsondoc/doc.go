@@ -184,7 +184,8 @@ func (n *node) splice(i, count int, values []Value) (removed []Value) {
 }
 
 func (n *node) swap(i, j int) {
-	n.names[i], n.names[j], n.values[i], n.values[j] = n.names[j], n.names[i], n.values[j], n.values[i]
+	n.names[i], n.names[j] = n.names[j], n.names[i]
+	n.values[i], n.values[j] = n.values[j], n.values[i]
 	if n.index != nil {
 		n.index[n.names[i]] = i
 		n.index[n.names[j]] = j

@@ -64,8 +64,9 @@ func (l Location) Split() (parent Location, last Step, ok bool) {
 
 // Depth returns the number of steps.
 func (l Location) Depth() (n int) {
-	for ; len(l) > 0; n++ {
+	for len(l) > 0 {
 		_, l, _ = l.Cut()
+		n++
 	}
 	return n
 }

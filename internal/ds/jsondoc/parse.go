@@ -235,8 +235,11 @@ func (p *parser) number() Value {
 	}
 	if p.peek() != '0' {
 		p.digits()
-	} else if p.pos++; isDigit(p.peek()) {
-		p.fail("invalid number")
+	} else {
+		p.pos++
+		if isDigit(p.peek()) {
+			p.fail("invalid number")
+		}
 	}
 	whole := p.pos
 	if p.peek() == '.' {

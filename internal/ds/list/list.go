@@ -456,11 +456,14 @@ func (l *List) Runs(i, n int, fn func(r packed.Run)) {
 	if n <= 0 {
 		return
 	}
-	for block, at := l.find(i); n > 0; block, at = block+1, 0 {
+	block, at := l.find(i)
+	for n > 0 {
 		b := l.blocks.At(block)
 		take := min(n, b.Len()-at)
 		fn(b.Run(at, take))
 		n -= take
+		block++
+		at = 0
 	}
 }
 

@@ -10,7 +10,8 @@ import (
 // CanPush reports whether an element of n bytes can be added at the back or the front without reallocating or
 // moving data.
 func (s *Seq) CanPush(back bool, n int) bool {
-	if n > math.MaxUint8 && !s.wide || s.shared {
+	needsWide := n > math.MaxUint8 && !s.wide
+	if needsWide || s.shared {
 		return false
 	}
 	if back {

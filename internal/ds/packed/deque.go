@@ -40,7 +40,7 @@ func (d *Deque[T]) shift(free int) {
 	n := d.Len()
 	old := d.items
 	next := old[:cap(old)]
-	if free+n > len(next) || free == 0 && n == len(next) {
+	if free+n > len(next) || (free == 0 && n == len(next)) {
 		next = make([]T, free+n, free+n+n/2+1)
 	} else {
 		next = next[:free+n]

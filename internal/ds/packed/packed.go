@@ -144,7 +144,8 @@ func (s *Seq) At(i int) []byte {
 // returns false. The elements alias the buffer.
 func (s *Seq) Each(i int, forward bool, fn func(b []byte) bool) bool {
 	if !forward {
-		for end := s.offset(i + 1); i >= 0; i-- {
+		end := s.offset(i + 1)
+		for ; i >= 0; i-- {
 			at := end - s.length(i)
 			if !fn(s.mem()[at:end:end]) {
 				return false

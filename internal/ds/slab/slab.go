@@ -383,11 +383,11 @@ func (h *Heap) Visited() bool { return h.visit != nil }
 // chunks. The owner must then call Evacuate repeatedly to move the live blocks out of the old chunks.
 func (h *Heap) StartCompaction() {
 	h.freeTail()
-	h.old = slices.Clone(h.chunks)
+	h.old = slices.Clone(h.chunks) // a view may share the slice
 	h.chunks = nil
 	h.first = nil
 	h.free = nil
-	h.end = 0 // a view may share the slice
+	h.end = 0
 	h.viewed = false
 	h.padded = false
 	h.era ^= eraBit

@@ -87,7 +87,8 @@ func (v *Visit) Close() {
 func (v *Visit) Next(used Blocks, n int) (read Blocks, more bool) {
 	v.recycle(used)
 	size := v.saved.size
-	for more = true; more && n > 0 && v.saved.size-size < maxBlock; n-- {
+	more = true
+	for ; more && n > 0 && v.saved.size-size < maxBlock; n-- {
 		more = v.step()
 	}
 	read = v.saved
@@ -186,7 +187,8 @@ func (v *Visit) skips(p blockPos) bool {
 // markSkip makes the iteration skip the block at p, because the block is newer than the snapshot or its old
 // contents are already saved.
 func (v *Visit) markSkip(p blockPos) {
-	if p >= v.ends[p.region()] || p < v.at && p.region() != largeRegion {
+	passed := p < v.at && p.region() != largeRegion
+	if p >= v.ends[p.region()] || passed {
 		return // the visit will not reach this position
 	}
 	set := v.skip[p>>chunkBits]

@@ -209,18 +209,20 @@ func (b *block) trimDeleted() {
 	end := int(b.entries)
 	deleted := 0
 	elements := int(b.fields) + 2
-	for at, n, all := end, 0, elements; at < len(b.data); {
+	deletedSoFar := 0
+	elementsSoFar := elements
+	for at := end; at < len(b.data); {
 		e := b.read(at)
 		count, _ := packed.First(b.data[e.end-packed.Last(b.data[:e.end]):])
 		at = e.end
-		all = all + int(count.Int) + 1
+		elementsSoFar += int(count.Int) + 1
 		if e.flags&flagDeleted != 0 {
-			n++
+			deletedSoFar++
 			continue
 		}
 		end = at
-		deleted = n
-		elements = all
+		deleted = deletedSoFar
+		elements = elementsSoFar
 		b.last = e.ID
 	}
 	b.data = b.data[:end]
@@ -324,7 +326,9 @@ func (c *blockParser) entry(blk *block, first bool) {
 		c.why = "stream entry has an incorrect element count"
 	}
 	id := ID{blk.id.Ms + uint64(ms.Int), blk.id.Seq + uint64(seq.Int)}
-	if c.why == "" && (!ms.IsInt || !seq.IsInt || id.Before(blk.last) || !first && id == blk.last) {
+	repeated := !first && id == blk.last
+	invalid := !ms.IsInt || !seq.IsInt || id.Before(blk.last) || repeated
+	if c.why == "" && invalid {
 		c.why = "stream entry IDs are invalid or out of order"
 	}
 	blk.last = id

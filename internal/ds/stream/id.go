@@ -23,7 +23,7 @@ func (id ID) Compare(other ID) int {
 
 // Before reports whether id is less than other.
 func (id ID) Before(other ID) bool {
-	return id.Ms < other.Ms || id.Ms == other.Ms && id.Seq < other.Seq
+	return id.Ms < other.Ms || (id.Ms == other.Ms && id.Seq < other.Seq)
 }
 
 // Next returns the successor of id. ok is false if id is Max.

@@ -63,7 +63,7 @@ func compareIIDs(a, b *Message) int {
 }
 
 func olderMessage(a, b *Message) bool {
-	return a.ID.Before(b.ID) || a.ID == b.ID && compareIIDs(a, b) < 0
+	return a.ID.Before(b.ID) || (a.ID == b.ID && compareIIDs(a, b) < 0)
 }
 
 // NewIdempotence returns a state that has the window w and no messages.
@@ -72,7 +72,7 @@ func NewIdempotence(w Window) *Idempotence {
 		Window: w,
 		byIID:  treeOf(func(a, b *Message) bool { return compareIIDs(a, b) < 0 }),
 		byProducer: treeOf(func(a, b *Message) bool {
-			return a.Producer < b.Producer || a.Producer == b.Producer && olderMessage(a, b)
+			return a.Producer < b.Producer || (a.Producer == b.Producer && olderMessage(a, b))
 		}),
 		byAge:  treeOf(olderMessage),
 		counts: map[string]int64{},

@@ -72,7 +72,7 @@ func (g *Group) IndexedByTime() bool { return btreeref.Get(g.byTime) != nil }
 // CLAIM do not pay for it. The index is not serialized. O(n log n) for n pending entries.
 func (s *Stream) IndexByTime(g *Group) {
 	s.count(g, -1)
-	g.byTime = treeOf(func(a, b timeItem) bool { return a.time < b.time || a.time == b.time && a.id.Before(b.id) })
+	g.byTime = treeOf(func(a, b timeItem) bool { return a.time < b.time || (a.time == b.time && a.id.Before(b.id)) })
 	g.Each(ID{}, func(p Pending) bool {
 		g.indexTime(p)
 		return true

@@ -366,7 +366,8 @@ func (s *Stream) lastGroup() *Group {
 
 func (s *Stream) addGroup(p *Piece) bool {
 	last := s.lastGroup()
-	if !s.made || last != nil && last.Name >= string(p.Rest) || p.Numbers[0] > math.MaxInt64+1 {
+	outOfOrder := last != nil && last.Name >= string(p.Rest)
+	if !s.made || outOfOrder || p.Numbers[0] > math.MaxInt64+1 {
 		return false
 	}
 	s.SetGroup(p.Rest, p.ID, int64(p.Numbers[0]-1))

@@ -27,7 +27,10 @@ func (s *Stream) Range(first, last ID, fn func(e *Entry) bool) {
 func (s *Stream) Backward(first, last ID, fn func(e *Entry) bool) {
 	s.descend(last, func(b *block) bool {
 		return !b.last.Before(first) && b.backward(func(e *entry) bool {
-			return last.Before(e.ID) || !e.ID.Before(first) && fn(&e.Entry)
+			if last.Before(e.ID) {
+				return true
+			}
+			return !e.ID.Before(first) && fn(&e.Entry)
 		})
 	})
 }

@@ -151,7 +151,10 @@ func (b *block) full(pairs [][]byte, lim Limits) bool {
 	if limit <= 0 || limit > MaxEntry {
 		limit = MaxEntry
 	}
-	return n >= limit || lim.Entries > 0 && int64(b.live+b.deleted) >= lim.Entries
+	if n >= limit {
+		return true
+	}
+	return lim.Entries > 0 && int64(b.live+b.deleted) >= lim.Entries
 }
 
 // startBlock appends an empty tail block for the entry with the given ID and fields, and returns it.

@@ -56,7 +56,13 @@ func (s *Stream) ascend(from ID, fn func(b *block) bool) {
 // descend calls fn with the stream's blocks in descending order, starting with the last block whose ID is at most
 // the given ID. It stops when fn returns false.
 func (s *Stream) descend(from ID, fn func(b *block) bool) {
-	if s.tail == nil || !from.Before(s.tail.id) && !fn(s.tail) || s.blocks == 1 {
+	if s.tail == nil {
+		return
+	}
+	if !from.Before(s.tail.id) && !fn(s.tail) {
+		return
+	}
+	if s.blocks == 1 {
 		return
 	}
 	btreeref.Get(s.older).DescendLessOrEqual(treeItem{id: from}, func(p treeItem) bool { return fn(p.block) })

@@ -30,7 +30,10 @@ func (s *Stream) Excess(t Trimming) (last ID, n int) {
 		}
 		if !t.Blocks {
 			b.each(ID{}, func(e *entry) bool {
-				if t.By == ByLength && uint64(s.length-n) <= t.Length || t.By == ByID && !e.ID.Before(t.ID) {
+				if t.By == ByLength && uint64(s.length-n) <= t.Length {
+					return false
+				}
+				if t.By == ByID && !e.ID.Before(t.ID) {
 					return false
 				}
 				last = e.ID
@@ -104,7 +107,10 @@ func (s *Stream) Acknowledged() Trimming {
 // entry to be acknowledged by the group acking, which may be nil.
 func (s *Stream) Referenced(id ID, acking *Group) bool {
 	for _, g := range s.groups {
-		if _, pending := g.Find(id); pending && g != acking || g.Last.Before(id) {
+		if _, pending := g.Find(id); pending && g != acking {
+			return true
+		}
+		if g.Last.Before(id) {
 			return true
 		}
 	}
@@ -137,7 +143,13 @@ func (s *Stream) Select(t Trimming, acked bool) (selection Selection) {
 		if t.Limit > 0 && int64(selection.Len()+int(b.live)) > t.Limit {
 			return false
 		}
-		whole := t.By == ByLength && uint64(left-int(b.live)) >= t.Length || t.By == ByID && b.last.Before(t.ID)
+		var whole bool
+		switch t.By {
+		case ByLength:
+			whole = uint64(left-int(b.live)) >= t.Length
+		case ByID:
+			whole = b.last.Before(t.ID)
+		}
 		all := b.each(ID{}, func(e *entry) bool {
 			switch {
 			case t.By == ByLength && uint64(s.length-selection.Len()) <= t.Length, t.By == ByID && !e.ID.Before(t.ID), received.Before(e.ID):

@@ -76,7 +76,8 @@ func (b *branch) moveChildren(start int, dst *branch) {
 // level, the result is the child's index instead, so that a series of ascending or descending insertions leaves
 // full branches rather than half-empty ones.
 func splitAt(at int, first, inner bool) int {
-	if first || at == fanout && !inner {
+	last := at == fanout && !inner
+	if first || last {
 		return at
 	}
 	return fanout / 2

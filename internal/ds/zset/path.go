@@ -67,12 +67,12 @@ func (w treePath) next(forward bool) (l *node, at int) {
 			continue
 		}
 		r := b.kids[i]
-		for k++; k < len(w); k++ {
-			w[k] = pathStep{r.branch(), 0}
+		for level := k + 1; level < len(w); level++ {
+			w[level] = pathStep{r.branch(), 0}
 			if !forward {
-				w[k].index = int(r.count) - 1
+				w[level].index = int(r.count) - 1
 			}
-			r = w[k].branch.kids[w[k].index]
+			r = w[level].branch.kids[w[level].index]
 		}
 		if !forward {
 			at = int(r.count) - 1

@@ -32,7 +32,7 @@ func (t *tree) searchTies(r *node, hi int, s searchKey, inclusive bool) int {
 	}
 	for lo < hi {
 		mid := int(uint(lo+hi) / 2)
-		if c := t.compare(r, mid, s.member); c < 0 || c == 0 && inclusive {
+		if c := t.compare(r, mid, s.member); c < 0 || (c == 0 && inclusive) {
 			lo = mid + 1
 		} else {
 			hi = mid

@@ -74,7 +74,7 @@ func (s *small) rank(key searchKey, inclusive bool) int {
 	lo, hi := 0, len(s.items)
 	for lo < hi {
 		mid := int(uint(lo+hi) / 2)
-		if c := s.items[mid].compare(key); c < 0 || c == 0 && inclusive {
+		if c := s.items[mid].compare(key); c < 0 || (c == 0 && inclusive) {
 			lo = mid + 1
 		} else {
 			hi = mid

@@ -100,7 +100,8 @@ func (t *tree) removeAt(w treePath, l *node, at int) {
 
 // prune removes the leaf r at the end of path w, and any ancestors that are left without children.
 func (t *tree) prune(w treePath, r *node) {
-	for t.release(r); len(w) > 0; t.release(r) {
+	t.release(r)
+	for len(w) > 0 {
 		at := w[len(w)-1]
 		w = w[:len(w)-1]
 		at.branch.removeChild(at.index)
@@ -109,7 +110,7 @@ func (t *tree) prune(w treePath, r *node) {
 			t.merge(w)
 			return
 		}
-		r = &at.branch.node
+		t.release(&at.branch.node)
 	}
 	t.root = nil
 }
@@ -164,7 +165,8 @@ func (t *tree) updateRef(s searchKey, oldRef, newRef slab.Ref) {
 	if len(s.member) <= inline {
 		return // inline members have no reference
 	}
-	for r := t.root; ; {
+	r := t.root
+	for {
 		i := t.search(r, s, true) - 1
 		if m := &r.names(i + 1)[i]; r.sizes(i + 1)[i] == long && m.ref() == oldRef {
 			m.setRef(newRef)

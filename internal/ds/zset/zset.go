@@ -86,8 +86,11 @@ func (z *ZSet) Score(member []byte) (score float64, ok bool) {
 // Put sets member's score, which must not be NaN. It returns the previous score and reports whether the member
 // existed. O(log n).
 func (z *ZSet) Put(member []byte, score float64, lim Limits) (old float64, had bool) {
-	if z.big == nil && (len(member) > lim.MaxSize || len(z.small.items) >= lim.Packed && z.small.find(member) < 0) {
-		z.grow()
+	if z.big == nil {
+		tooMany := len(z.small.items) >= lim.Packed && z.small.find(member) < 0
+		if tooMany || len(member) > lim.MaxSize {
+			z.grow()
+		}
 	}
 	if z.big != nil {
 		return z.big.put(member, score)

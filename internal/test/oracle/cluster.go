@@ -45,8 +45,11 @@ func StartCluster(t testing.TB, name string, primaries, replicasEach int, args .
 	var bin string
 	if name == "" {
 		bin = LookPath(t, "redis-server")
-	} else if bin = OtherPath(t, name); bin == "" {
-		t.Skip(name + " is not installed: run .ci/servers to fetch it")
+	} else {
+		bin = OtherPath(t, name)
+		if bin == "" {
+			t.Skip(name + " is not installed: run .ci/servers to fetch it")
+		}
 	}
 	if name != "redis-6.0" {
 		args = append([]string{"--enable-debug-command", "yes"}, args...)
@@ -111,8 +114,9 @@ func freeClusterPort(t testing.TB) int {
 func (c *Cluster) join(primaries int) {
 	for i := range primaries {
 		add := []string{"CLUSTER", "ADDSLOTS"}
-		for r := cluster.EvenRange(i, primaries); r.First <= r.Last; r.First++ {
-			add = append(add, strconv.Itoa(r.First))
+		slots := cluster.EvenRange(i, primaries)
+		for slot := slots.First; slot <= slots.Last; slot++ {
+			add = append(add, strconv.Itoa(slot))
 		}
 		c.doUntilOK(i, add...)
 	}
@@ -249,9 +253,11 @@ func (c *Cluster) doUntilOK(i int, args ...string) {
 
 func (c *Cluster) waitFor(what string, cond func() bool) {
 	c.t.Helper()
-	for end := time.Now().Add(replyTimeout); !cond(); time.Sleep(25 * time.Millisecond) {
+	end := time.Now().Add(replyTimeout)
+	for !cond() {
 		if time.Now().After(end) {
 			c.t.Fatalf("oracle: timed out waiting until %s\n%s", what, c.do(0, "CLUSTER", "NODES").Text)
 		}
+		time.Sleep(25 * time.Millisecond)
 	}
 }

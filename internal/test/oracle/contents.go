@@ -27,7 +27,8 @@ func Contents(t testing.TB, c *Client) string {
 		listings = append(listings, []string{"SELECT", strconv.Itoa(db)}, []string{"KEYS", "*"})
 	}
 	var all []string
-	for db, keys := 0, pipeline(listings...); db < 16; db++ {
+	keys := pipeline(listings...)
+	for db := range 16 {
 		for _, k := range keys[2*db+1].Elems {
 			about := pipeline(listings[2*db], []string{"TYPE", k.Text}, []string{"PEXPIRETIME", k.Text})
 			kind := about[1].Text

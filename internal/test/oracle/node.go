@@ -78,10 +78,12 @@ func (n *Node) Number(name string) int {
 // Until polls cond until it returns true. On timeout it fails the test with a message that includes description.
 func (n *Node) Until(description string, cond func() bool) {
 	n.t.Helper()
-	for end := time.Now().Add(replyTimeout); !cond(); time.Sleep(5 * time.Millisecond) {
+	end := time.Now().Add(replyTimeout)
+	for !cond() {
 		if time.Now().After(end) {
 			n.t.Fatalf("oracle: timed out waiting for condition: %s\n%s", description, n.Must("INFO replication"))
 		}
+		time.Sleep(5 * time.Millisecond)
 	}
 }
 

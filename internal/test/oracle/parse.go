@@ -104,10 +104,14 @@ func (f *File) step(i int) (Step, error) {
 
 // want returns the expected reply on line i, or "" if that line is not a reply.
 func (f *File) want(i int) string {
-	if i >= len(f.Lines) || f.Lines[i] == "" || strings.ContainsRune("@=", rune(f.Lines[i][0])) && !strings.HasPrefix(f.Lines[i], "=txt") {
+	if i >= len(f.Lines) || f.Lines[i] == "" {
 		return ""
 	}
-	if l := f.Lines[i]; l[0] == '>' && !strings.HasPrefix(l, ">[") || l[0] == '#' && !strings.HasPrefix(l, "#t") && !strings.HasPrefix(l, "#f") {
+	line := f.Lines[i]
+	isDirective := strings.ContainsRune("@=", rune(line[0])) && !strings.HasPrefix(line, "=txt")
+	isCommand := line[0] == '>' && !strings.HasPrefix(line, ">[")
+	isComment := line[0] == '#' && !strings.HasPrefix(line, "#t") && !strings.HasPrefix(line, "#f")
+	if isDirective || isCommand || isComment {
 		return ""
 	}
 	return f.Lines[i]

@@ -31,7 +31,11 @@ func StartProxy(t testing.TB, target string) *Proxy {
 	p.resumed.L = &p.mu
 	var work sync.WaitGroup
 	work.Go(func() {
-		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+		for {
+			c, err := l.Accept()
+			if err != nil {
+				return
+			}
 			p.forward(c, &work)
 		}
 	})

@@ -34,7 +34,8 @@ func recordCase(c Case, addr string, proto int, replies map[int][2]string) error
 		if err != nil {
 			return err
 		}
-		if !replied || s.Regex && s.Want2 != "" {
+		hasPattern := s.Regex && s.Want2 != ""
+		if !replied || hasPattern {
 			continue
 		}
 		two := replies[s.Line]

@@ -124,17 +124,20 @@ func closeListener(l net.Listener) {
 	if runtime.GOOS == "windows" { // has no fork, and takes seconds to refuse a connection
 		return
 	}
-	for end := time.Now().Add(replyTimeout); time.Now().Before(end); time.Sleep(time.Millisecond) {
+	end := time.Now().Add(replyTimeout)
+	for time.Now().Before(end) {
 		c, err := net.Dial("tcp", l.Addr().String())
 		if err != nil {
 			return
 		}
 		_ = c.Close()
+		time.Sleep(time.Millisecond)
 	}
 }
 
 func awaitServer(addr string) error {
-	for end := time.Now().Add(replyTimeout); time.Now().Before(end); time.Sleep(2 * time.Millisecond) {
+	end := time.Now().Add(replyTimeout)
+	for time.Now().Before(end) {
 		if c, err := Dial(addr, 2); err == nil {
 			v, err := c.Do("PING")
 			c.Close()
@@ -142,6 +145,7 @@ func awaitServer(addr string) error {
 				return nil
 			}
 		}
+		time.Sleep(2 * time.Millisecond)
 	}
 	return fmt.Errorf("oracle: timed out waiting for redis-server at %s to reply to PING", addr)
 }

@@ -196,10 +196,12 @@ func (r *runner) block(c *Client, s Step) error {
 	if err := c.Send(s.Send...); err != nil {
 		return err
 	}
-	for end := time.Now().Add(replyTimeout); time.Now().Before(end); time.Sleep(time.Millisecond) {
+	end := time.Now().Add(replyTimeout)
+	for time.Now().Before(end) {
 		if now, err := r.admin.Blocked(); err != nil || now > before {
 			return err
 		}
+		time.Sleep(time.Millisecond)
 	}
 	return errors.New("oracle: timed out waiting for the client to block")
 }

@@ -36,7 +36,11 @@ func CompareCalls(t *testing.T, here, far *store.Store, calls int, redis8 bool) 
 	r := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	called := map[string]bool{}
 	differ := map[string]bool{}
-	for i := 0; i < calls || i < max(10*calls, 120_000) && len(neverSucceeded(called)) > 0; i++ { // some calls succeed rarely
+	for i := range max(10*calls, 120_000) {
+		// Some calls succeed rarely, so continue until each has.
+		if i >= calls && len(neverSucceeded(called)) == 0 {
+			break
+		}
 		if i%1500 == 0 {
 			require.NoError(t, errors.Join(here.FlushAll(t.Context()), far.FlushAll(t.Context())))
 		}

@@ -17,7 +17,11 @@ func CompareModules(t *testing.T, here, far *store.Store, n int) {
 	r := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	kinds := strings.Fields("Document Document Document BloomFilter")
 	called := map[string]bool{}
-	for i := 0; i < n || i < 100_000 && len(neverSucceeded(called)) > 0; i++ { // some calls succeed rarely
+	for i := range max(n, 100_000) {
+		// Some calls succeed rarely, so continue until each has.
+		if i >= n && len(neverSucceeded(called)) == 0 {
+			break
+		}
 		seed := r.Uint64()
 		a := newCallOf(here, seed, kinds)
 		b := newCallOf(far, seed, kinds)

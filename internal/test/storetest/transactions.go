@@ -57,7 +57,8 @@ func (p txPlan) run(t *testing.T, s *store.Store) (lines []string) {
 		lines = nil
 		for range 1 + r.IntN(25) {
 			c := newCallOf(tx, r.Uint64(), p.kinds)
-			if !c.fn.IsValid() || notInRemoteTx.MatchString(c.name) || !p.fieldTTLs && needsRedis8.MatchString(c.name) {
+			unsupported := !p.fieldTTLs && needsRedis8.MatchString(c.name)
+			if !c.fn.IsValid() || notInRemoteTx.MatchString(c.name) || unsupported {
 				continue
 			}
 			text, err := c.run(ctx)

@@ -38,7 +38,10 @@ func ParseAddress(s string) (Address, error) {
 		s = "redis://" + s
 	}
 	u, err := url.Parse(s)
-	if err != nil || u.Scheme != "redis" && u.Scheme != "rediss" || u.Host == "" || strings.ContainsAny(s, "?#") {
+	if err != nil || u.Host == "" || strings.ContainsAny(s, "?#") {
+		return Address{}, errAddress
+	}
+	if u.Scheme != "redis" && u.Scheme != "rediss" {
 		return Address{}, errAddress
 	}
 	a := Address{Network: "tcp", TLS: u.Scheme == "rediss", Password: u.User.Username(), DB: -1}

@@ -12,7 +12,8 @@ import (
 // Accept calls handle for each connection that l accepts. It retries temporary errors with exponential backoff. It
 // returns the listener's error if that is permanent, or if done is closed during a backoff.
 func Accept(l net.Listener, done <-chan struct{}, handle func(net.Conn)) error {
-	for wait := minBackoff; ; {
+	wait := minBackoff
+	for {
 		nc, err := l.Accept()
 		switch {
 		case err == nil:

@@ -145,10 +145,13 @@ func (s *socket) tryRead(p []byte) (int, error) {
 func (s *socket) Read(p []byte) (n int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for n, err = s.read(p); err == syscall.EAGAIN; n, err = s.read(p) {
+	for {
+		n, err = s.read(p)
+		if err != syscall.EAGAIN {
+			return n, err
+		}
 		s.changed.Wait()
 	}
-	return n, err
 }
 
 // read reads without blocking, and returns EAGAIN if no data is available. s.mu must be held.
@@ -158,7 +161,8 @@ func (s *socket) read(p []byte) (int, error) {
 	}
 	s.hasEvents = false
 	n, err := transfer(readInto, s.fd, p)
-	s.drained = err == syscall.EAGAIN || err == nil && n < len(p) && !s.shortReads
+	readAll := err == nil && n < len(p) && !s.shortReads
+	s.drained = err == syscall.EAGAIN || readAll
 	if n == 0 && err == nil {
 		return 0, io.EOF
 	}
@@ -222,10 +226,12 @@ func (s *socket) usable(limit *deadline) error {
 
 // transfer reads or writes p on fd with the given system call function, and retries on EINTR.
 func transfer(call func(fd int, p []byte) (int, error), fd int, p []byte) (n int, err error) {
-	for n, err = call(fd, p); err == syscall.EINTR; {
+	for {
 		n, err = call(fd, p)
+		if err != syscall.EINTR {
+			return max(n, 0), err
+		}
 	}
-	return max(n, 0), err
 }
 
 // Close closes the socket. If it is idle, its serve function is called so that it can clean up.

@@ -58,7 +58,12 @@ func (s *Sink) Put(p Piece) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	big := len(p.Body) >= bigSize
-	for s.err == nil && (s.owner >= 0 && s.owner != p.Part || len(s.buf) >= bufferSize || big && s.writing) {
+	for s.err == nil {
+		ownedByOther := s.owner >= 0 && s.owner != p.Part
+		needsWriter := big && s.writing
+		if !ownedByOther && !needsWriter && len(s.buf) < bufferSize {
+			break
+		}
 		s.changed.Wait()
 	}
 	if s.err != nil {

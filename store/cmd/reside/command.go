@@ -24,7 +24,8 @@ func (a *app) command(synopsis, usage string, do func(ctx context.Context, args 
 		Name: name, ArgsUsage: params, Usage: usage, Flags: flags, OnUsageError: onUsageError,
 		HideHelpCommand: true, // "help" may be a key
 		Action: func(ctx context.Context, c *cli.Command) error {
-			if n := c.NArg(); n < minArgs || n > maxArgs && !strings.Contains(params, "...") {
+			tooMany := c.NArg() > maxArgs && !strings.Contains(params, "...")
+			if c.NArg() < minArgs || tooMany {
 				return errors.New("usage: reside " + synopsis)
 			}
 			for i, param := range strings.Fields(params)[:minArgs] {

@@ -46,7 +46,9 @@ func (a *app) get() *cli.Command {
 	decode := &cli.BoolFlag{Name: "decode", Usage: "show MessagePack values, such as Go structs, as JSON",
 		Destination: &structs, DefaultText: "true for text on a terminal"}
 	return a.dataCommand(&o, "get DATA KEY", "show a value of a store or a file", func(ctx context.Context, args []string) error {
-		structs = structs || !decode.IsSet() && !a.JSON && console.IsTerminal(a.Out)
+		if !decode.IsSet() && !a.JSON && console.IsTerminal(a.Out) {
+			structs = true
+		}
 		return o.Get(ctx, args[0], db, args[1], structs)
 	}, dbFlag(&db), decode)
 }

@@ -61,8 +61,8 @@ func Instrument(s *store.Store, o Options) {
 	t.system = "reside"
 	t.txKind = trace.SpanKindInternal
 	if remote != nil {
-		t.system = "redis"
-		t.txKind = trace.SpanKindClient // the conventions name the protocol that a client speaks
+		t.system = "redis" // the conventions name the protocol that a client speaks
+		t.txKind = trace.SpanKindClient
 	}
 	client.SetTracer(t)
 }

@@ -73,7 +73,8 @@ func (s *Server) IsRegisteredCommand(cmd string) bool {
 
 func (s *Server) taken(name string) bool {
 	known, _ := s.builtIn(name)
-	return s.handlers[name] != nil || known && !slices.Contains(overridable, name) && !strings.Contains(name, ".")
+	reserved := known && !slices.Contains(overridable, name) && !strings.Contains(name, ".")
+	return s.handlers[name] != nil || reserved
 }
 
 // IsReadOnlyCommand reports whether cmd was registered with ReadOnlyOption, or is a built-in command with Redis's

@@ -31,7 +31,7 @@ func NewPeer(w *bufio.Writer) *Peer { return &Peer{out: w} }
 func (c *Peer) Close() { c.closed.Store(true) }
 
 // Closed reports whether Close was called or the client has disconnected.
-func (c *Peer) Closed() bool { return c.closed.Load() || c.guest != nil && c.guest.Gone() }
+func (c *Peer) Closed() bool { return c.closed.Load() || (c.guest != nil && c.guest.Gone()) }
 
 // OnDisconnect registers f to be called after the connection has closed. It must be called from a hook or handler.
 func (c *Peer) OnDisconnect(f func()) { c.onDisconnect = append(c.onDisconnect, f) }

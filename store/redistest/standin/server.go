@@ -41,7 +41,8 @@ func Listen(addr string) (net.Listener, error) {
 
 // ListenTLS is like Listen but accepts TLS connections.
 func ListenTLS(addr string, c *tls.Config) (net.Listener, error) {
-	if c == nil || len(c.Certificates) == 0 && c.GetCertificate == nil && c.GetConfigForClient == nil {
+	hasCertificate := c != nil && (len(c.Certificates) > 0 || c.GetCertificate != nil || c.GetConfigForClient != nil)
+	if !hasCertificate {
 		return nil, errors.New("miniredis: the TLS configuration has no certificate")
 	}
 	l, err := Listen(addr)

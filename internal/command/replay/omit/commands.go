@@ -9,8 +9,10 @@ import (
 // a supported type. When Reside gains one of these types, its commands must be removed here.
 func Writes(argv [][]byte) bool {
 	module, _, dotted := bytes.Cut(argv[0], []byte("."))
-	return dotted && is(module, "cf", "cms", "topk", "tdigest", "ts") ||
-		is(argv[0], "vadd", "vrem", "vsetattr", "ft.sugadd", "ft.sugdel") ||
+	if dotted && is(module, "cf", "cms", "topk", "tdigest", "ts") {
+		return true
+	}
+	return is(argv[0], "vadd", "vrem", "vsetattr", "ft.sugadd", "ft.sugdel") ||
 		is(argv[0], "arset", "armset", "arinsert", "arring", "arseek", "ardel", "ardelrange")
 }
 

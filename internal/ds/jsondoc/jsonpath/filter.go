@@ -161,8 +161,10 @@ func compare(op operator, a, b jsondoc.Value) bool {
 	case opGreater, opGreaterEqual:
 		a, b = b, a
 	}
-	if a.Kind().IsNumber() && b.Kind().IsNumber() && jsondoc.CompareNumbers(a, b) < 0 ||
-		a.Kind() == jsondoc.String && b.Kind() == jsondoc.String && a.Str() < b.Str() {
+	if a.Kind().IsNumber() && b.Kind().IsNumber() && jsondoc.CompareNumbers(a, b) < 0 {
+		return true
+	}
+	if a.Kind() == jsondoc.String && b.Kind() == jsondoc.String && a.Str() < b.Str() {
 		return true
 	}
 	return (op == opLessEqual || op == opGreaterEqual) && jsondoc.Equal(a, b, false)

@@ -22,7 +22,10 @@ func (e *SyntaxError) Error() string {
 
 // IsLegacy reports whether text is a path of RedisJSON 1, that is, does not begin as a JSONPath does.
 func IsLegacy(text []byte) bool {
-	return len(text) == 0 || text[0] != '$' || len(text) > 1 && !strings.ContainsRune(".[ \t\r\n", rune(text[1]))
+	if len(text) == 0 || text[0] != '$' {
+		return true
+	}
+	return len(text) > 1 && !strings.ContainsRune(".[ \t\r\n", rune(text[1]))
 }
 
 // Normalize returns text as a JSONPath.
@@ -128,7 +131,8 @@ const extraNameChars = "-`~+#%$^/:"
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
 func isNameChar(c byte) bool {
-	return 'a' <= c|0x20 && c|0x20 <= 'z' || isDigit(c) || c == '_' || c >= utf8.RuneSelf || strings.IndexByte(extraNameChars, c) >= 0
+	letter := 'a' <= c|0x20 && c|0x20 <= 'z'
+	return letter || isDigit(c) || c == '_' || c >= utf8.RuneSelf || strings.IndexByte(extraNameChars, c) >= 0
 }
 
 func (p *parser) segments() (all []segment) {
@@ -204,7 +208,8 @@ func (p *parser) integer() (n int64, ok bool) {
 		return 0, false
 	}
 	n, err := strconv.ParseInt(p.text[start:p.pos], 10, 64)
-	if err != nil || n <= -1<<53 || n >= 1<<53 || digits[0] == '0' && p.pos > start+1 {
+	leadingZero := err == nil && digits[0] == '0' && p.pos > start+1
+	if err != nil || n <= -1<<53 || n >= 1<<53 || leadingZero {
 		p.pos = start
 		p.fail("an integer of at most 53 bits, without leading zeros")
 	}

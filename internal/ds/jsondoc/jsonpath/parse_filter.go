@@ -92,7 +92,10 @@ func (p *parser) primary() *expr {
 		return &expr{value: jsondoc.StringValue(p.quoted())}
 	}
 	start := p.pos
-	word := p.take(func(c byte) bool { return 'a' <= c && c <= 'z' || isDigit(c) || strings.IndexByte("_+-.E", c) >= 0 })
+	word := p.take(func(c byte) bool {
+		letter := 'a' <= c && c <= 'z'
+		return letter || isDigit(c) || strings.IndexByte("_+-.E", c) >= 0
+	})
 	if op, ok := functions[word]; ok && p.accept("(") {
 		return p.call(op)
 	}

@@ -157,8 +157,12 @@ func (e *evaluator) walk(segments []segment, value jsondoc.Value, at jsondoc.Loc
 		if !e.spend(1 + len(sel.name)/64) {
 			return false
 		}
-		for j := from; step > 0 && j < to || step < 0 && j > to; j += step {
-			if (sel.filter == nil || e.test(sel.filter, value.At(int(j)))) && !descend(segments[1:], int(j)) || !e.spend(1) {
+		for j := from; (step > 0 && j < to) || (step < 0 && j > to); j += step {
+			selected := sel.filter == nil || e.test(sel.filter, value.At(int(j)))
+			if selected && !descend(segments[1:], int(j)) {
+				return false
+			}
+			if !e.spend(1) {
 				return false
 			}
 		}

@@ -61,8 +61,9 @@ func inRounds(f func(p peer, ctx context.Context, call int) error) func(peer, co
 		ready := types.NewCounter(p.store, p.name+":ready")
 		for round := range int64(rounds) {
 			n, err := ready.Add(ctx, 1)
-			for ; err == nil && n < (round+1)*peers; time.Sleep(time.Millisecond) {
+			for err == nil && n < (round+1)*peers {
 				n, err = ready.Add(ctx, 0)
+				time.Sleep(time.Millisecond)
 			}
 			results := make(chan error)
 			for call := range perRound {
@@ -152,9 +153,10 @@ func (p peer) work(ctx context.Context) error {
 	q := p.queue()
 	ctx, stop := context.WithCancel(ctx)
 	go func() {
-		for busy := true; busy; time.Sleep(10 * time.Millisecond) {
+		for busy := true; busy; {
 			stats, err := q.Stats(ctx)
 			busy = err == nil && stats.Ready+stats.Running+stats.Delayed > 0
+			time.Sleep(10 * time.Millisecond)
 		}
 		stop()
 	}()

@@ -30,8 +30,9 @@ func (t *Tx) doDelivery(ctx context.Context, q *command.Request, k *key) (reply.
 		}
 		return d.readNew(ctx)
 	}
+	// EVALSHA hash 1 key group consumer ...
 	d := delivery{t, k, k.group(w[4]), w[4], w[5]}
-	args := w[6:] // EVALSHA hash 1 key group consumer ...
+	args := w[6:]
 	switch q.Info.Name {
 	case "xreadgroup":
 		return d.readPending(ctx, args[0], parseInt(args[1]))
@@ -111,7 +112,8 @@ func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (r
 		}
 		id := found[0][0].At(0).Text
 		count := found[0][0].At(3).N
-		if d.group.acked[string(id)] || tries > 0 && count+d.group.reads[string(id)] >= tries {
+		exhausted := tries > 0 && count+d.group.reads[string(id)] >= tries
+		if d.group.acked[string(id)] || exhausted {
 			after = id
 			continue
 		}
@@ -142,7 +144,8 @@ func (d delivery) claim(ctx context.Context, start []byte, maxScanned, minIdle, 
 		if len(claimed.Elems) > 0 || int64(i) >= maxScanned {
 			return array(p.At(0), claimed), nil
 		}
-		if d.group.touched(id) || p.At(2).N < minIdle || tries > 0 && p.At(3).N >= tries {
+		exhausted := tries > 0 && p.At(3).N >= tries
+		if d.group.touched(id) || p.At(2).N < minIdle || exhausted {
 			continue
 		}
 		e, err := d.enqueueClaim(ctx, id)

@@ -121,7 +121,10 @@ func (t *Tx) ack(ctx context.Context, k *key, name, consumer []byte, ids Args) (
 // changes.
 func (t *Tx) pending(ctx context.Context, k *key, name, first, last []byte, count int64, consumer Args) (reply.Value, error) {
 	g := k.group(name)
-	if len(consumer) == 0 && g.delivered() || len(consumer) > 0 && g.assigned(consumer[0]) {
+	if len(consumer) == 0 && g.delivered() {
+		return reply.Value{}, errNeedsCopy
+	}
+	if len(consumer) > 0 && g.assigned(consumer[0]) {
 		return reply.Value{}, errNeedsCopy
 	}
 	limit := formatInt(min(count, math.MaxInt32) + int64(len(g.acked)+len(g.owners)))

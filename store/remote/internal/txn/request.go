@@ -32,7 +32,10 @@ func sourcesOf(q *command.Request, keys []*key) []*key {
 		return nil
 	case "set", "delifeq":
 		compares := q.Script != nil
-		if compares && keys[0].kind != "string" || !compares && index(q.Commands[0][3:], "GET") < 0 {
+		if compares && keys[0].kind != "string" {
+			return nil
+		}
+		if !compares && index(q.Commands[0][3:], "GET") < 0 {
 			return nil
 		}
 	case "copy":
@@ -59,12 +62,22 @@ func readsGroups(q *command.Request) bool {
 // canForward reports whether q can simply be sent to the server, because it is a read whose result the
 // transaction's queued writes cannot affect.
 func canForward(q *command.Request, keys []*key) bool {
-	if !q.Info.Flags.Has(command.ReadOnly) || slices.ContainsFunc(keys, func(k *key) bool {
-		return k.written || readsGroups(q) && (len(k.replay) > 0 || k.kind == "stream")
-	}) {
+	if !q.Info.Flags.Has(command.ReadOnly) {
 		return false
 	}
-	return !strings.HasPrefix(q.Info.Name, "sort") || index(q.Commands[0][2:], "BY") < 0 && index(q.Commands[0][2:], "GET") < 0
+	for _, k := range keys {
+		if k.written {
+			return false
+		}
+		if readsGroups(q) && (len(k.replay) > 0 || k.kind == "stream") {
+			return false
+		}
+	}
+	if strings.HasPrefix(q.Info.Name, "sort") {
+		options := q.Commands[0][2:]
+		return index(options, "BY") < 0 && index(options, "GET") < 0
+	}
+	return true
 }
 
 // kindOf returns the type of value on which a command works, as TYPE names it.

@@ -197,7 +197,7 @@ func (p *zsetPart) scoreRanks(ctx context.Context, t *Tx, k *key, low, high []by
 func upTo(bound []byte) func(scored) bool {
 	text, open := bytes.CutPrefix(bound, []byte("("))
 	limit, _ := strconv.ParseFloat(string(text), 64)
-	return func(s scored) bool { return s.score < limit || s.score == limit && !open }
+	return func(s scored) bool { return s.score < limit || (s.score == limit && !open) }
 }
 
 // doRange computes the reply to ZRANGE, ZPOPMIN, ZPOPMAX, ZREMRANGEBYRANK or ZREMRANGEBYSCORE without downloading
@@ -237,7 +237,7 @@ func (p *zsetPart) doRange(ctx context.Context, t *Tx, k *key, w Args) (reply.Va
 func (p *zsetPart) ranksOf(ctx context.Context, t *Tx, k *key, w Args) (from, to int64, reverse bool, err error) {
 	length, err := p.length(t, k, "ZCARD")
 	name := nameOf(w)
-	reverse = name == "zpopmax" || name == "zrange" && index(w[4:], "REV") >= 0
+	reverse = name == "zpopmax" || (name == "zrange" && index(w[4:], "REV") >= 0)
 	switch {
 	case err != nil:
 	case name == "zpopmin" || name == "zpopmax":

@@ -98,7 +98,7 @@ func (f field) parseRange(text string, open bool) (first, last int, err error) {
 	from, to, isRange := strings.Cut(text, "-")
 	first, err = f.parseValue(from)
 	switch {
-	case err != nil || !isRange && !open:
+	case err != nil, !isRange && !open:
 		return first, first, err
 	case !isRange:
 		return first, f.high, nil
@@ -127,7 +127,13 @@ func (s Spec) hasDay(t time.Time) bool {
 	_, month, date := t.Date()
 	day := s.days.has(date)
 	weekday := s.weekdays.has(int(t.Weekday()))
-	return s.months.has(int(month)) && (day && weekday || s.eitherDay && (day || weekday))
+	if !s.months.has(int(month)) {
+		return false
+	}
+	if s.eitherDay {
+		return day || weekday
+	}
+	return day && weekday
 }
 
 func (s Spec) hasHour(t time.Time) bool { return s.hours.has(t.Hour()) && s.hasDay(t) }
@@ -138,7 +144,8 @@ func (s Spec) has(t time.Time) bool     { return s.minutes.has(t.Minute()) && s.
 // A schedule with fixed hours is adjusted when the zone's offset changes. A time that is skipped moves to the moment
 // of the change, and a time that is repeated counts only the first time.
 func (s Spec) Next(t time.Time) time.Time {
-	for t = t.Truncate(time.Minute).Add(time.Minute); !s.fires(t); {
+	t = t.Truncate(time.Minute).Add(time.Minute)
+	for !s.fires(t) {
 		next := t.Add(time.Minute)
 		if !s.hasHour(t) {
 			next = t.Add(time.Duration(60-t.Minute()) * time.Minute)
