@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/residedb/reside/internal/base/fpmath"
+	"github.com/residedb/reside/internal/base/libm"
 )
 
 // Area is a search area around a center point: a circle, or a box bounded by two circles of latitude.
@@ -44,7 +45,7 @@ func (a *Area) narrow(radius float64) {
 	a.lat = withMargin(degrees(radius / earthRadius))
 	a.lon = 360
 	if top := math.Abs(a.center.Lat) + a.lat; top < 90 {
-		a.lon = withMargin(degrees(fpmath.Asin(sin(radius/earthRadius) / cos(radians(a.center.Lat)))))
+		a.lon = withMargin(degrees(fpmath.Asin(libm.BoundedSin(radius/earthRadius) / libm.BoundedCos(radians(a.center.Lat)))))
 	}
 }
 
@@ -64,7 +65,7 @@ func (a *Area) Narrow(radius float64) {
 // are angle radians apart. The points must be no closer to a pole than latitude lat.
 func lonSpan(angle, lat float64) float64 {
 	if lat < 90 && angle < math.Pi {
-		if half := sin(angle/2) / cos(radians(lat)); half < 1 {
+		if half := libm.BoundedSin(angle/2) / libm.BoundedCos(radians(lat)); half < 1 {
 			return withMargin(2 * degrees(fpmath.Asin(half)))
 		}
 	}
@@ -98,7 +99,7 @@ func (a *Area) bounds() (sw, ne Point) {
 	if a.center.Lat < 0 {
 		edge = a.center.Lat - up
 	}
-	aside := degrees(a.width / earthRadius / cos(radians(min(math.Abs(edge), 135)))) // larger areas do not use the bounds
+	aside := degrees(a.width / earthRadius / libm.BoundedCos(radians(min(math.Abs(edge), 135)))) // larger areas do not use the bounds
 	return Point{a.center.Lon - aside, a.center.Lat - up}, Point{a.center.Lon + aside, a.center.Lat + up}
 }
 

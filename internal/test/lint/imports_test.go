@@ -51,7 +51,7 @@ func layers() []row {
 		{"internal/pubsub", []string{"internal/base/glob"}},
 		{"internal/engine/bravo", nil},
 		{"internal/ds/tinylfu", nil},
-		{"internal/ds/geohash", nil},
+		{"internal/ds/geohash", []string{"internal/base/libm"}},
 		{"internal/ds/short", nil},
 		{"internal/effect", []string{"internal/ds/short", xxhash}},
 		{"internal/vfs/...", nil},
