@@ -1,9 +1,10 @@
 package lua
 
 import (
-	"bytes"
 	"math/bits"
 	"strconv"
+
+	"github.com/residedb/reside/internal/wire"
 )
 
 // arraySize returns the size of a table's array part after n values have been appended one at a time: n rounded up
@@ -20,49 +21,45 @@ var statusOK = newStr("OK")
 // readReply converts the first RESP reply in reply to a Lua value, and returns the remaining bytes.
 func (in *Interp) readReply(reply []byte) (v value, rest []byte) {
 	in.spend(1)
-	i := bytes.IndexByte(reply, '\n')
-	line, rest := reply[1:i-1], reply[i+1:]
-	switch reply[0] {
-	case ':':
-		n, _ := strconv.ParseInt(string(line), 10, 64)
-		return number(float64(n)), rest
-	case '+':
-		if string(line) == "OK" {
-			return in.singleFieldTable(nameOK, text(statusOK)), rest
-		}
-		return in.singleFieldTable(constant("ok"), in.bytes(line)), rest
-	case '-':
-		t := in.redisError(string(reply[:i-1]))
-		t.setStr(nameCounted, boolean(true))
-		return tableOf(t), rest
-	case ',':
-		f, _ := in.parseNumber(stringOf(line))
-		return in.singleFieldTable(constant("double"), number(f)), rest
-	case '(':
-		return in.singleFieldTable(constant("big_number"), in.bytes(line)), rest
-	case '#':
-		return boolean(line[0] == 't'), rest
-	case '_':
-		return value{}, rest
-	}
-	n, _ := strconv.Atoi(string(line))
-	if n < 0 {
+	tok, rest := wire.CutToken(reply)
+	if tok.Len < 0 {
 		return boolean(false), rest
 	}
-	switch reply[0] {
-	case '$':
-		return in.bytes(rest[:n]), rest[n+2:]
-	case '=':
-		return in.verbatim(rest[:n]), rest[n+2:]
-	case '%', '~':
-		return in.readHash(reply[0], n, rest)
-	case '|':
-		for range 2 * n {
+	switch tok.Kind {
+	case wire.KindBulk:
+		return in.bytes(tok.Text), rest
+	case wire.KindInteger:
+		n, _ := strconv.ParseInt(string(tok.Text), 10, 64)
+		return number(float64(n)), rest
+	case wire.KindStatus:
+		if string(tok.Text) == "OK" {
+			return in.singleFieldTable(nameOK, text(statusOK)), rest
+		}
+		return in.singleFieldTable(constant("ok"), in.bytes(tok.Text)), rest
+	case wire.KindError:
+		t := in.redisError("-" + string(tok.Text))
+		t.setStr(nameCounted, boolean(true))
+		return tableOf(t), rest
+	case wire.KindDouble:
+		f, _ := in.parseNumber(stringOf(tok.Text))
+		return in.singleFieldTable(constant("double"), number(f)), rest
+	case wire.KindBigNumber:
+		return in.singleFieldTable(constant("big_number"), in.bytes(tok.Text)), rest
+	case wire.KindBoolean:
+		return boolean(tok.Text[0] == 't'), rest
+	case wire.KindNull:
+		return value{}, rest
+	case wire.KindVerbatim:
+		return in.verbatim(tok.Text), rest
+	case wire.KindMap, wire.KindSet:
+		return in.readHash(tok.Kind, tok.Len, rest)
+	case wire.KindAttribute:
+		for range 2 * tok.Len {
 			_, rest = in.readReply(rest)
 		}
 		return in.readReply(rest)
 	}
-	return in.readArray(n, rest)
+	return in.readArray(tok.Len, rest)
 }
 
 func (in *Interp) verbatim(b []byte) value {
@@ -93,22 +90,22 @@ func (in *Interp) readArray(n int, rest []byte) (value, []byte) {
 	return tableOf(t), rest
 }
 
-// readHash converts a RESP3 map (mark '%') or set of n elements to a Lua table {map = ...} or {set = ...}, and
+// readHash converts a RESP3 map or set of n elements to a Lua table {map = ...} or {set = ...}, and
 // returns the remaining bytes. Set members become keys with the value true.
-func (in *Interp) readHash(mark byte, n int, rest []byte) (value, []byte) {
+func (in *Interp) readHash(kind wire.Kind, n int, rest []byte) (value, []byte) {
 	t := in.newTable(0, 0)
 	in.pin(tableOf(t))
 	for range n {
 		var k value
 		k, rest = in.readReply(rest)
 		v := boolean(true)
-		if mark == '%' {
+		if kind == wire.KindMap {
 			v, rest = in.readReply(rest)
 		}
 		in.rawSet(t, k, v)
 	}
 	in.unpin(1)
-	if mark == '%' {
+	if kind == wire.KindMap {
 		return in.singleFieldTable(constant("map"), tableOf(t)), rest
 	}
 	return in.singleFieldTable(constant("set"), tableOf(t)), rest

@@ -3,10 +3,10 @@ package server
 import (
 	"bytes"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/wire"
 )
 
 // This file counts the errors of scripts for INFO. The error of a command that a script calls is counted once, even
@@ -63,14 +63,9 @@ func errorsIn(reply []byte) (texts []string) {
 		return nil
 	}
 	for len(reply) > 0 {
-		line, rest, _ := bytes.Cut(reply, []byte("\r\n"))
-		switch reply[0] {
-		case '-':
-			texts = append(texts, string(line[1:]))
-		case '$', '=':
-			if n, _ := strconv.Atoi(string(line[1:])); n >= 0 {
-				rest = rest[min(n+2, len(rest)):]
-			}
+		token, rest := wire.CutToken(reply)
+		if token.Kind == wire.KindError {
+			texts = append(texts, string(token.Text))
 		}
 		reply = rest
 	}

@@ -2,11 +2,9 @@ package server
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"net"
 	"strings"
@@ -64,7 +62,7 @@ func (sr *shardRouter) forward(shard int, cmd *command.Named, argv [][]byte) err
 		return err
 	case failure != nil:
 		sr.closeUpstream()
-		return orElse(errors.Is(failure, errReplyTooLarge), conn.errReplySize(), error(errForward))
+		return orElse(errors.Is(failure, wire.ErrReplyTooLarge), conn.errReplySize(), error(errForward))
 	case reply[0] == '-':
 		code, text, _ := strings.Cut(string(reply[1:len(reply)-2]), " ")
 		return arg.Error{Code: code, Text: text}
@@ -175,41 +173,10 @@ func (u *upstream) roundTrip(dial replica.Dial, request []byte, limit int) (repl
 		return nil, err
 	}
 	for ; replies > 1; replies-- {
-		reply, err = readRawReply(u.in, math.MaxInt)
+		reply, err = wire.ReadRawReply(u.in, math.MaxInt)
 		if err != nil || reply[0] == '-' {
 			return nil, errForward
 		}
 	}
-	return readRawReply(u.in, limit)
-}
-
-var errReplyTooLarge = errors.New("server: forwarded reply is too large")
-
-// readRawReply reads one RESP2 or RESP3 reply of at most limit bytes, without decoding it.
-func readRawReply(in *bufio.Reader, limit int) (reply []byte, err error) {
-	for left := int64(1); left > 0; left-- {
-		line, err := in.ReadBytes('\n')
-		if err != nil || len(line) < len("_\r\n") {
-			return nil, cmp.Or(err, wire.ErrMalformedReply)
-		}
-		var body int64
-		n, _ := arg.ParseInt(line[1 : len(line)-2])
-		switch line[0] {
-		case '$', '=':
-			body = orElse(n < 0, 0, min(n, maxBulk)+2)
-		case '*', '~':
-			left += max(n, 0)
-		case '%':
-			left += 2 * n
-		}
-		reply = append(reply, line...)
-		if body > int64(limit-len(reply)) {
-			return nil, errReplyTooLarge
-		}
-		reply = append(reply, make([]byte, body)...)
-		if _, err := io.ReadFull(in, reply[len(reply)-int(body):]); err != nil {
-			return nil, err
-		}
-	}
-	return reply, nil
+	return wire.ReadRawReply(u.in, limit)
 }

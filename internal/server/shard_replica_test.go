@@ -1,9 +1,6 @@
 package server
 
 import (
-	"bufio"
-	"io"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,7 +9,6 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/internal/test/oracle"
-	"github.com/residedb/reside/internal/wire"
 )
 
 const movedFirst = "-MOVED 0 127.0.0.1:1\r\n"
@@ -169,16 +165,4 @@ func TestShardedForwardingGivesUpOnSilentLeader(t *testing.T) {
 	resume()
 	n.route(0, elsewhere)
 	c.do("EXISTS a", ":1\r\n")
-}
-
-func TestReadRawReplyRejectsBadInput(t *testing.T) {
-	for input, want := range map[string]error{
-		"\n":                       wire.ErrMalformedReply,
-		"*2\r\n:1\r\n":             io.EOF,
-		"$3\r\na":                  io.ErrUnexpectedEOF,
-		"$9223372036854775807\r\n": errReplyTooLarge,
-	} {
-		_, err := readRawReply(bufio.NewReader(strings.NewReader(input)), 100)
-		require.ErrorIs(t, err, want, input)
-	}
 }

@@ -2,64 +2,17 @@ package wire
 
 import (
 	"bufio"
-	"bytes"
 	"errors"
-	"strconv"
+	"io"
+	"math"
 	"strings"
 )
 
-// A Kind is the type of a RESP2 reply, identified by its first byte.
-type Kind byte
-
-// The kinds of RESP2 replies.
-const (
-	KindStatus  Kind = '+'
-	KindError   Kind = '-'
-	KindInteger Kind = ':'
-	KindBulk    Kind = '$'
-	KindArray   Kind = '*'
+// Errors of ReadReply and ReadRawReply.
+var (
+	ErrMalformedReply = errors.New("malformed RESP2 reply") // the input is invalid or exceeds the ReplyLimits
+	ErrReplyTooLarge  = errors.New("reply is too large")    // the input exceeds the limit of ReadRawReply
 )
-
-// ErrMalformedReply is returned by ReadReply for input that is not RESP2 or that exceeds the limits.
-var ErrMalformedReply = errors.New("malformed RESP2 reply")
-
-// A Token is a RESP2 reply without the elements of an array, which follow it.
-type Token struct {
-	Kind Kind
-	Text []byte // the content of any reply but an array or a null
-	Len  int    // the elements of an array or the bytes of a bulk string; negative for a null
-}
-
-// parseHeader parses the first line of a reply, including its CRLF.
-func parseHeader(line []byte) (t Token, ok bool) {
-	end := len(line) - 2
-	if end < 1 || line[end] != '\r' {
-		return t, false
-	}
-	t.Kind = Kind(line[0])
-	switch t.Kind {
-	case KindStatus, KindError, KindInteger:
-		t.Text = line[1:end]
-		return t, true
-	case KindBulk, KindArray:
-		n, err := strconv.Atoi(string(line[1:end]))
-		t.Len = n
-		return t, err == nil
-	}
-	return t, false
-}
-
-// CutToken returns the first token of b and the bytes after it, without copying. It is meant for the output of a
-// Writer: b must begin with a complete RESP2 reply. Use ReadReply for untrusted input.
-func CutToken(b []byte) (t Token, rest []byte) {
-	end := bytes.IndexByte(b, '\n') + 1
-	t, _ = parseHeader(b[:end])
-	rest = b[end:]
-	if t.Kind == KindBulk && t.Len >= 0 {
-		t.Text, rest = rest[:t.Len], rest[t.Len+2:]
-	}
-	return t, rest
-}
 
 // A Reply is a RESP2 reply whose array elements have been converted to T.
 type Reply[T any] struct {
@@ -90,9 +43,10 @@ func readReply[T any](in *bufio.Reader, limits ReplyLimits, depth int, convert f
 	if err != nil {
 		return zero, err
 	}
-	t, ok := parseHeader(line)
+	var t Token
+	ok := t.parseHeader(line)
 	tooDeep := limits.Depth > 0 && depth > limits.Depth
-	if !ok || tooDeep {
+	if !ok || !t.Kind.inRESP2() || tooDeep {
 		return zero, ErrMalformedReply
 	}
 	r := Reply[T]{Kind: t.Kind, Null: t.Len < 0, Text: string(t.Text)}
@@ -146,4 +100,40 @@ func readReplyBulk(in *bufio.Reader, n int) (string, error) {
 	}
 	_, err := in.Discard(len("\r\n"))
 	return text.String(), err
+}
+
+// maxRawBulk is the length of the longest bulk string that ReadRawReply accepts. Stored lengths have 32 bits.
+const maxRawBulk = min(math.MaxUint32, math.MaxInt-2)
+
+// ReadRawReply reads one RESP2 or RESP3 reply of at most limit bytes, and returns it undecoded.
+func ReadRawReply(in *bufio.Reader, limit int) ([]byte, error) {
+	var reply []byte
+	for tokens := int64(1); tokens > 0; tokens-- {
+		line, err := readReplyLine(in, 0)
+		if err != nil {
+			return nil, err
+		}
+		var t Token
+		if !t.parseHeader(line) {
+			return nil, ErrMalformedReply
+		}
+		tokens += t.children()
+		reply = append(reply, line...)
+
+		body := 0
+		if t.hasBody() {
+			if int64(t.Len) > maxRawBulk {
+				return nil, ErrReplyTooLarge
+			}
+			body = t.Len + len("\r\n")
+		}
+		if body > limit-len(reply) {
+			return nil, ErrReplyTooLarge
+		}
+		reply = append(reply, make([]byte, body)...)
+		if _, err := io.ReadFull(in, reply[len(reply)-body:]); err != nil {
+			return nil, err
+		}
+	}
+	return reply, nil
 }

@@ -5,6 +5,9 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"math"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -82,5 +85,46 @@ func FuzzReadReply(f *testing.F) {
 		got, rest := formatTokens(input)
 		require.Equal(t, want, got)
 		require.Len(t, rest, source.Len()+in.Buffered())
+	})
+}
+
+func TestReadRawReplyRejectsBadInput(t *testing.T) {
+	for input, want := range map[string]error{
+		"\n":                                     ErrMalformedReply,
+		"$x\r\n":                                 ErrMalformedReply,
+		"*2\r\n:1\r\n":                           io.EOF,
+		"$3\r\na":                                io.ErrUnexpectedEOF,
+		"$94\r\n":                                ErrReplyTooLarge,
+		"$" + strconv.Itoa(math.MaxInt) + "\r\n": ErrReplyTooLarge,
+	} {
+		_, err := ReadRawReply(bufio.NewReader(strings.NewReader(input)), 100)
+		require.ErrorIs(t, err, want, input)
+	}
+}
+
+func TestEndOfEveryKindOfReply(t *testing.T) {
+	for _, reply := range []string{
+		"+OK\r\n", "-ERR\r\n", ":1\r\n", "$2\r\n\r\n\r\n", "$-1\r\n", "*-1\r\n", "*2\r\n:1\r\n*1\r\n:2\r\n",
+		"_\r\n", "#t\r\n", ",1.5\r\n", "(12\r\n", "!3\r\nERR\r\n", "=5\r\ntxt:a\r\n",
+		"%1\r\n:1\r\n:2\r\n", "~1\r\n:1\r\n", ">1\r\n:1\r\n", "|1\r\n:1\r\n:2\r\n:3\r\n",
+	} {
+		raw, err := ReadRawReply(bufio.NewReader(strings.NewReader(reply+reply)), 100)
+		require.NoError(t, err)
+		require.Equal(t, reply, string(raw))
+		for cut := range len(reply) {
+			require.Equal(t, [][]byte{raw}, slices.Collect(Replies([]byte(reply+reply[:cut]))), "%q, %d", reply, cut)
+		}
+	}
+}
+
+// FuzzReadRawReply checks that Replies agrees with ReadRawReply on all input that ReadRawReply accepts.
+func FuzzReadRawReply(f *testing.F) {
+	f.Add([]byte("|1\r\n+a\r\n_\r\n%1\r\n$2\r\nab\r\n~1\r\n#t\r\n+OK\r\n"))
+	f.Fuzz(func(t *testing.T, input []byte) {
+		replies := slices.Collect(Replies(input))
+		want, err := ReadRawReply(bufio.NewReaderSize(bytes.NewReader(input), 16), 1000)
+		if err == nil {
+			require.Equal(t, want, replies[0])
+		}
 	})
 }

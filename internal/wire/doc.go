@@ -7,6 +7,6 @@
 // A Reader returns slices of its own buffer, which are valid until the next command is read. A Writer appends to
 // one buffer, so a batch of pipelined commands is answered with one write.
 //
-// For clients, ReadReply decodes RESP2 replies from a stream, and CutToken decodes them in place from the output of
-// a Writer.
+// For clients, ReadReply decodes RESP2 replies from a stream, and ReadRawReply reads a reply of either protocol without
+// decoding it. CutToken and Replies decode the output of a Writer in place.
 package wire

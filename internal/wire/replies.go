@@ -1,47 +1,29 @@
 package wire
 
-import "bytes"
-
 // Replies returns an iterator over the encoded replies in b, which must be the output of a Writer. A push message
 // counts as a reply. An incomplete reply at the end is omitted.
 func Replies(b []byte) func(yield func(reply []byte) bool) {
 	return func(yield func([]byte) bool) {
 		for len(b) > 0 {
-			n := replyLen(b)
-			if n > len(b) || !yield(b[:n]) {
+			reply, rest := cutReply(b)
+			if reply == nil || !yield(reply) {
 				return
 			}
-			b = b[n:]
+			b = rest
 		}
 	}
 }
 
-// replyLen returns the length of the first reply in b. The result exceeds len(b) if the reply is incomplete.
-func replyLen(b []byte) int {
-	end := bytes.IndexByte(b, '\n') + 1
-	if end == 0 {
-		return len(b) + 1
-	}
-	n := int64(0)
-	if end > 3 {
-		n, _ = parseInt(b[1 : end-2])
-	}
-	switch b[0] {
-	case '$', '=', '!':
-		if n >= 0 {
-			end += int(n) + 2
+// cutReply returns the first reply in b and the bytes after it, or nil if the reply is incomplete.
+func cutReply(b []byte) (reply, rest []byte) {
+	rest = b
+	for tokens := int64(1); tokens > 0; tokens-- {
+		var t Token
+		t, rest = CutToken(rest)
+		if rest == nil {
+			return nil, nil
 		}
-		return end
-	case '%':
-		n *= 2
-	case '|': // attributes belong to the reply that follows them
-		n = 2*n + 1
-	case '*', '~', '>':
-	default:
-		return end
+		tokens += t.children()
 	}
-	for ; n > 0 && end <= len(b); n-- {
-		end += replyLen(b[end:])
-	}
-	return end
+	return b[:len(b)-len(rest)], rest
 }

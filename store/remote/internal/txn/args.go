@@ -8,6 +8,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/replay"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/wire"
 )
 
 func stringArgs(texts ...string) Args {
@@ -95,19 +96,16 @@ func clamp(start, stop, length int64) (from, to int64) {
 
 // parse decodes the first RESP2 reply in b, which the local engine has written, and returns the bytes after it.
 func parse(b []byte) (v reply.Value, rest []byte) {
-	line, rest, _ := bytes.Cut(b, []byte("\r\n"))
-	n := parseInt(line[1:])
+	token, rest := wire.CutToken(b)
 	switch {
-	case line[0] == '+':
-		return bulk(line[1:]), rest
-	case line[0] == ':':
-		return integer(n), rest
-	case n < 0:
+	case token.Len < 0:
 		return v, rest
-	case line[0] == '$':
-		return bulk(rest[:n:n]), rest[n+2:]
+	case token.Kind == wire.KindStatus, token.Kind == wire.KindBulk:
+		return bulk(token.Text), rest
+	case token.Kind == wire.KindInteger:
+		return integer(parseInt(token.Text)), rest
 	}
-	v = array(make([]reply.Value, n)...)
+	v = array(make([]reply.Value, token.Len)...)
 	for i := range v.Elems {
 		v.Elems[i], rest = parse(rest)
 	}
