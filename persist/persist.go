@@ -200,28 +200,23 @@ var (
 // Deprecated: Use [ErrCorrupt].
 var ErrDamaged = ErrCorrupt
 
-// A CorruptionError reports the location of corrupt data. It matches [ErrCorrupt]. Its fields are:
-//
-//	File    string // file name
-//	Offset  int64  // offset of the first byte known to be corrupt, or of the structure that contains it
-//	Reason  string // human-readable description
-//	Dropped int64  // bytes dropped by repair; 0 if repair was not enabled
-type CorruptionError = DamageError
+// A CorruptionError reports the location of corrupt data. It matches [ErrCorrupt].
+type CorruptionError struct {
+	File    string // file name
+	Offset  int64  // offset of the first byte known to be corrupt, or of the structure that contains it
+	Reason  string // human-readable description
+	Dropped int64  // bytes dropped by repair; 0 if repair was not enabled
+}
 
 // DamageError is the former name of [CorruptionError].
 //
 // Deprecated: Use [CorruptionError].
-type DamageError struct {
-	File    string // file name
-	Offset  int64  // offset of the corruption
-	Reason  string // human-readable description
-	Dropped int64  // bytes dropped by repair
-}
+type DamageError = CorruptionError
 
 // Error returns a message with the file, offset and reason.
-func (e *DamageError) Error() string {
+func (e *CorruptionError) Error() string {
 	return fmt.Sprintf("persist: %s is corrupt at offset %d: %s", e.File, e.Offset, e.Reason)
 }
 
 // Is reports whether the target is ErrCorrupt.
-func (e *DamageError) Is(target error) bool { return target == ErrCorrupt }
+func (e *CorruptionError) Is(target error) bool { return target == ErrCorrupt }

@@ -44,8 +44,8 @@
 //
 // Writers never wait for a follower. The backlog retains the records that a follower has not received, up to
 // [Backlog.Lag] bytes. A follower is too slow if it falls further behind, or if one call takes longer than
-// [Options.Patience]. The context of its call is then canceled, and Replicate returns [ErrTooSlow] or, if
-// [Options.Again] is set, restarts with a snapshot.
+// [Options.Timeout]. The context of its call is then canceled, and Replicate returns [ErrTooSlow] or, if
+// [Options.Resync] is set, restarts with a snapshot.
 //
 // # Durability
 //
@@ -100,11 +100,20 @@ type State struct {
 
 // Options configure a replication stream. The zero value uses the defaults.
 type Options struct {
-	// Again restarts the stream with a snapshot when the follower is too slow, instead of returning ErrTooSlow. The
+	// Resync restarts the stream with a snapshot when the follower is too slow, instead of returning ErrTooSlow. The
 	// default is false.
-	Again bool
-	// Patience is the timeout for each call to the follower, including the write of one snapshot chunk. It
+	Resync bool
+	// Timeout limits each call to the follower, including the write of one snapshot chunk. It
 	// corresponds to Redis's repl-timeout. The default is one minute.
+	Timeout time.Duration
+
+	// Again is the former name of Resync. Either field enables the option.
+	//
+	// Deprecated: Use Resync.
+	Again bool
+	// Patience is the former name of Timeout. It applies if Timeout is zero.
+	//
+	// Deprecated: Use Timeout.
 	Patience time.Duration
 }
 
@@ -126,8 +135,8 @@ type Backlog struct {
 // Replication errors. Use errors.Is to test for them.
 var (
 	// ErrTooSlow is returned when a follower falls more than Backlog.Lag behind, or a call to it exceeds
-	// Options.Patience.
-	ErrTooSlow = errors.New("replicate: follower is too slow: it fell more than Backlog.Lag behind, or a call to it took longer than Options.Patience")
+	// Options.Timeout.
+	ErrTooSlow = errors.New("replicate: follower is too slow: it fell more than Backlog.Lag behind, or a call to it took longer than Options.Timeout")
 	// ErrGap is returned by a follower when records do not directly follow its position.
 	ErrGap = errors.New("replicate: records do not continue from the follower's position")
 	// ErrSuperseded is returned when a newer stream has taken over the follower.

@@ -19,100 +19,100 @@ type EventName = event.Name
 
 // Events of keys of any type.
 const (
-	EventNew        = event.New        // precedes the first event of a new key; delivered only on request
-	EventExpired    = event.Expired    // the key expired and was deleted
-	EventEvicted    = event.Evicted    // the key was evicted to stay within MaxMemory
-	EventDel        = event.Del        // the key was deleted, or its collection became empty
-	EventExpire     = event.Expire     // the EXPIRE commands and GETEX; also follows EventSet for a SET with a TTL
-	EventPersist    = event.Persist    // PERSIST, GETEX
-	EventRenameFrom = event.RenameFrom // RENAME and RENAMENX, under the old name
-	EventRenameTo   = event.RenameTo   // RENAME and RENAMENX, under the new name
-	EventMoveFrom   = event.MoveFrom   // MOVE, in the source database
-	EventMoveTo     = event.MoveTo     // MOVE, in the destination database
-	EventCopyTo     = event.CopyTo     // COPY, for the destination key
-	EventRestore    = event.Restore    // RESTORE and Store.Import
+	EventNew        EventName = event.New        // precedes the first event of a new key; delivered only on request
+	EventExpired    EventName = event.Expired    // the key expired and was deleted
+	EventEvicted    EventName = event.Evicted    // the key was evicted to stay within MaxMemory
+	EventDel        EventName = event.Del        // the key was deleted, or its collection became empty
+	EventExpire     EventName = event.Expire     // the EXPIRE commands and GETEX; also follows EventSet for a SET with a TTL
+	EventPersist    EventName = event.Persist    // PERSIST, GETEX
+	EventRenameFrom EventName = event.RenameFrom // RENAME and RENAMENX, under the old name
+	EventRenameTo   EventName = event.RenameTo   // RENAME and RENAMENX, under the new name
+	EventMoveFrom   EventName = event.MoveFrom   // MOVE, in the source database
+	EventMoveTo     EventName = event.MoveTo     // MOVE, in the destination database
+	EventCopyTo     EventName = event.CopyTo     // COPY, for the destination key
+	EventRestore    EventName = event.Restore    // RESTORE and Store.Import
 )
 
 // EventKeyMiss reports that a read did not find its key. It is delivered only on request, because it slows down
 // reads.
-const EventKeyMiss = event.KeyMiss
+const EventKeyMiss EventName = event.KeyMiss
 
 // Events that accompany a write that replaces the whole value of an existing key, such as SET, RENAME or SUNIONSTORE.
 // They are delivered only on request.
 const (
-	EventOverwritten = event.Overwritten // the value was replaced
-	EventTypeChanged = event.TypeChanged // follows EventOverwritten if the new value has another type
+	EventOverwritten EventName = event.Overwritten // the value was replaced
+	EventTypeChanged EventName = event.TypeChanged // follows EventOverwritten if the new value has another type
 )
 
 // Events of strings.
 const (
-	EventSet         = event.Set         // SET, GETSET, MSET and their variants
-	EventSetRange    = event.SetRange    // SETRANGE
-	EventSetBit      = event.SetBit      // SETBIT
-	EventPFAdd       = event.PFAdd       // PFADD, PFMERGE
-	EventAppend      = event.Append      // APPEND
-	EventIncrBy      = event.IncrBy      // INCR, INCRBY, DECR, DECRBY
-	EventIncrByFloat = event.IncrByFloat // INCRBYFLOAT
+	EventSet         EventName = event.Set         // SET, GETSET, MSET and their variants
+	EventSetRange    EventName = event.SetRange    // SETRANGE
+	EventSetBit      EventName = event.SetBit      // SETBIT
+	EventPFAdd       EventName = event.PFAdd       // PFADD, PFMERGE
+	EventAppend      EventName = event.Append      // APPEND
+	EventIncrBy      EventName = event.IncrBy      // INCR, INCRBY, DECR, DECRBY
+	EventIncrByFloat EventName = event.IncrByFloat // INCRBYFLOAT
 )
 
 // Events of lists.
 const (
-	EventLPush     = event.LPush     // LPUSH, LPUSHX, and LMOVE to the head
-	EventRPush     = event.RPush     // RPUSH, RPUSHX, and LMOVE to the tail
-	EventLPop      = event.LPop      // LPOP, LMPOP and LMOVE from the head, and their blocking forms
-	EventRPop      = event.RPop      // RPOP, LMPOP and LMOVE from the tail, and their blocking forms
-	EventLSet      = event.LSet      // LSET
-	EventLInsert   = event.LInsert   // LINSERT
-	EventLRem      = event.LRem      // LREM
-	EventLTrim     = event.LTrim     // LTRIM
-	EventSortStore = event.SortStore // SORT with STORE
+	EventLPush     EventName = event.LPush     // LPUSH, LPUSHX, and LMOVE to the head
+	EventRPush     EventName = event.RPush     // RPUSH, RPUSHX, and LMOVE to the tail
+	EventLPop      EventName = event.LPop      // LPOP, LMPOP and LMOVE from the head, and their blocking forms
+	EventRPop      EventName = event.RPop      // RPOP, LMPOP and LMOVE from the tail, and their blocking forms
+	EventLSet      EventName = event.LSet      // LSET
+	EventLInsert   EventName = event.LInsert   // LINSERT
+	EventLRem      EventName = event.LRem      // LREM
+	EventLTrim     EventName = event.LTrim     // LTRIM
+	EventSortStore EventName = event.SortStore // SORT with STORE
 )
 
 // Events of sets.
 const (
-	EventSAdd        = event.SAdd        // SADD, and SMOVE for the destination
-	EventSRem        = event.SRem        // SREM, and SMOVE for the source
-	EventSPop        = event.SPop        // SPOP
-	EventSInterStore = event.SInterStore // SINTERSTORE
-	EventSUnionStore = event.SUnionStore // SUNIONSTORE
-	EventSDiffStore  = event.SDiffStore  // SDIFFSTORE
+	EventSAdd        EventName = event.SAdd        // SADD, and SMOVE for the destination
+	EventSRem        EventName = event.SRem        // SREM, and SMOVE for the source
+	EventSPop        EventName = event.SPop        // SPOP
+	EventSInterStore EventName = event.SInterStore // SINTERSTORE
+	EventSUnionStore EventName = event.SUnionStore // SUNIONSTORE
+	EventSDiffStore  EventName = event.SDiffStore  // SDIFFSTORE
 )
 
 // Events of sorted sets.
 const (
-	EventZAdd             = event.ZAdd             // ZADD, GEOADD
-	EventZIncr            = event.ZIncr            // ZINCRBY, and ZADD with INCR
-	EventZRem             = event.ZRem             // ZREM
-	EventZRemRangeByRank  = event.ZRemRangeByRank  // ZREMRANGEBYRANK
-	EventZRemRangeByScore = event.ZRemRangeByScore // ZREMRANGEBYSCORE
-	EventZRemRangeByLex   = event.ZRemRangeByLex   // ZREMRANGEBYLEX
-	EventZPopMin          = event.ZPopMin          // ZPOPMIN, ZMPOP, and their blocking forms
-	EventZPopMax          = event.ZPopMax          // ZPOPMAX, ZMPOP, and their blocking forms
-	EventZRangeStore      = event.ZRangeStore      // ZRANGESTORE
-	EventZUnionStore      = event.ZUnionStore      // ZUNIONSTORE
-	EventZInterStore      = event.ZInterStore      // ZINTERSTORE
-	EventZDiffStore       = event.ZDiffStore       // ZDIFFSTORE
-	EventGeoSearchStore   = event.GeoSearchStore   // GEOSEARCHSTORE
-	EventGeoRadiusStore   = event.GeoRadiusStore   // GEORADIUS and GEORADIUSBYMEMBER with STORE or STOREDIST
+	EventZAdd             EventName = event.ZAdd             // ZADD, GEOADD
+	EventZIncr            EventName = event.ZIncr            // ZINCRBY, and ZADD with INCR
+	EventZRem             EventName = event.ZRem             // ZREM
+	EventZRemRangeByRank  EventName = event.ZRemRangeByRank  // ZREMRANGEBYRANK
+	EventZRemRangeByScore EventName = event.ZRemRangeByScore // ZREMRANGEBYSCORE
+	EventZRemRangeByLex   EventName = event.ZRemRangeByLex   // ZREMRANGEBYLEX
+	EventZPopMin          EventName = event.ZPopMin          // ZPOPMIN, ZMPOP, and their blocking forms
+	EventZPopMax          EventName = event.ZPopMax          // ZPOPMAX, ZMPOP, and their blocking forms
+	EventZRangeStore      EventName = event.ZRangeStore      // ZRANGESTORE
+	EventZUnionStore      EventName = event.ZUnionStore      // ZUNIONSTORE
+	EventZInterStore      EventName = event.ZInterStore      // ZINTERSTORE
+	EventZDiffStore       EventName = event.ZDiffStore       // ZDIFFSTORE
+	EventGeoSearchStore   EventName = event.GeoSearchStore   // GEOSEARCHSTORE
+	EventGeoRadiusStore   EventName = event.GeoRadiusStore   // GEORADIUS and GEORADIUSBYMEMBER with STORE or STOREDIST
 )
 
 // Events of hashes.
 const (
-	EventHSet         = event.HSet         // HSET, HMSET, HSETNX, HSETEX
-	EventHIncrBy      = event.HIncrBy      // HINCRBY
-	EventHIncrByFloat = event.HIncrByFloat // HINCRBYFLOAT
-	EventHDel         = event.HDel         // HDEL, HGETDEL
-	EventHExpire      = event.HExpire      // the HEXPIRE commands, HGETEX, HSETEX
-	EventHPersist     = event.HPersist     // HPERSIST, HGETEX
-	EventHExpired     = event.HExpired     // fields expired and were deleted
+	EventHSet         EventName = event.HSet         // HSET, HMSET, HSETNX, HSETEX
+	EventHIncrBy      EventName = event.HIncrBy      // HINCRBY
+	EventHIncrByFloat EventName = event.HIncrByFloat // HINCRBYFLOAT
+	EventHDel         EventName = event.HDel         // HDEL, HGETDEL
+	EventHExpire      EventName = event.HExpire      // the HEXPIRE commands, HGETEX, HSETEX
+	EventHPersist     EventName = event.HPersist     // HPERSIST, HGETEX
+	EventHExpired     EventName = event.HExpired     // fields expired and were deleted
 )
 
 // Events of streams.
 const (
-	EventXAdd   = event.XAdd   // XADD
-	EventXDel   = event.XDel   // XDEL
-	EventXTrim  = event.XTrim  // XTRIM, and XADD that trims
-	EventXSetID = event.XSetID // XSETID
+	EventXAdd   EventName = event.XAdd   // XADD
+	EventXDel   EventName = event.XDel   // XDEL
+	EventXTrim  EventName = event.XTrim  // XTRIM, and XADD that trims
+	EventXSetID EventName = event.XSetID // XSETID
 )
 
 // An Event reports a change to a key.
@@ -162,24 +162,24 @@ func newEvent(e *engine.Event) Event {
 
 // Events of JSON documents.
 const (
-	EventJSONSet       = event.JSONSet       // JSON.SET
-	EventJSONMSet      = event.JSONMSet      // JSON.MSET
-	EventJSONMerge     = event.JSONMerge     // JSON.MERGE
-	EventJSONDel       = event.JSONDel       // JSON.DEL, JSON.FORGET
-	EventJSONClear     = event.JSONClear     // JSON.CLEAR
-	EventJSONNumIncrBy = event.JSONNumIncrBy // JSON.NUMINCRBY
-	EventJSONNumMultBy = event.JSONNumMultBy // JSON.NUMMULTBY
-	EventJSONNumPowBy  = event.JSONNumPowBy  // JSON.NUMPOWBY
-	EventJSONToggle    = event.JSONToggle    // JSON.TOGGLE
-	EventJSONStrAppend = event.JSONStrAppend // JSON.STRAPPEND
-	EventJSONArrAppend = event.JSONArrAppend // JSON.ARRAPPEND
-	EventJSONArrInsert = event.JSONArrInsert // JSON.ARRINSERT
-	EventJSONArrPop    = event.JSONArrPop    // JSON.ARRPOP
-	EventJSONArrTrim   = event.JSONArrTrim   // JSON.ARRTRIM
+	EventJSONSet       EventName = event.JSONSet       // JSON.SET
+	EventJSONMSet      EventName = event.JSONMSet      // JSON.MSET
+	EventJSONMerge     EventName = event.JSONMerge     // JSON.MERGE
+	EventJSONDel       EventName = event.JSONDel       // JSON.DEL, JSON.FORGET
+	EventJSONClear     EventName = event.JSONClear     // JSON.CLEAR
+	EventJSONNumIncrBy EventName = event.JSONNumIncrBy // JSON.NUMINCRBY
+	EventJSONNumMultBy EventName = event.JSONNumMultBy // JSON.NUMMULTBY
+	EventJSONNumPowBy  EventName = event.JSONNumPowBy  // JSON.NUMPOWBY
+	EventJSONToggle    EventName = event.JSONToggle    // JSON.TOGGLE
+	EventJSONStrAppend EventName = event.JSONStrAppend // JSON.STRAPPEND
+	EventJSONArrAppend EventName = event.JSONArrAppend // JSON.ARRAPPEND
+	EventJSONArrInsert EventName = event.JSONArrInsert // JSON.ARRINSERT
+	EventJSONArrPop    EventName = event.JSONArrPop    // JSON.ARRPOP
+	EventJSONArrTrim   EventName = event.JSONArrTrim   // JSON.ARRTRIM
 )
 
 // Events of Bloom filters. Redis has none, so their texts are those of Valkey.
 const (
-	EventBloomReserve = event.BloomReserve // the creation of a filter
-	EventBloomAdd     = event.BloomAdd     // BF.ADD, BF.MADD and BF.INSERT if an item was new, and BF.LOADCHUNK
+	EventBloomReserve EventName = event.BloomReserve // the creation of a filter
+	EventBloomAdd     EventName = event.BloomAdd     // BF.ADD, BF.MADD and BF.INSERT if an item was new, and BF.LOADCHUNK
 )

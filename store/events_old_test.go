@@ -22,7 +22,7 @@ func TestExpiredKeysComeWithTheirValue(t *testing.T) {
 		s, ctx := newStore(t), t.Context()
 		fill(t, s)
 		at := time.Now().Add(time.Hour)
-		_, err := types.NewHash[string, string](s, "hash").ExpireFields(ctx, 2*time.Hour, store.Anyway, "g")
+		_, err := types.NewHash[string, string](s, "hash").ExpireFields(ctx, 2*time.Hour, store.Always, "g")
 		require.NoError(t, err)
 		o := store.EventOptions{Names: []store.EventName{store.EventExpired}}
 		readers := []*store.Events{listen(t, s, "*", o), listen(t, s, "*", o)}

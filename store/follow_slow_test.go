@@ -119,13 +119,13 @@ func TestASlowFollower(t *testing.T) {
 	}
 }
 
-// TestReplicateAgainRestartsStream checks that with Options.Again, replication restarts when the follower is too
+// TestReplicateResyncRestartsStream checks that with Options.Resync, replication restarts when the follower is too
 // slow.
-func TestReplicateAgainRestartsStream(t *testing.T) {
+func TestReplicateResyncRestartsStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, f := store.New(store.Options{Backlog: replicate.Backlog{Bytes: 1, Lag: 1}}), store.New(store.Options{Follower: true})
 		s := newSlowFollower(f.Follower())
-		r := follow(t, p, s, replicate.Options{Again: true})
+		r := follow(t, p, s, replicate.Options{Resync: true})
 		for range 5 {
 			write(t, p, 500)
 			synctest.Wait()
@@ -140,13 +140,13 @@ func TestReplicateAgainRestartsStream(t *testing.T) {
 	})
 }
 
-// TestReplicatePatienceTimeout checks that a follower call that exceeds Options.Patience ends the stream, for
+// TestReplicateTimeout checks that a follower call that exceeds Options.Timeout ends the stream, for
 // records and for snapshots, and that an idle follower never times out.
-func TestReplicatePatienceTimeout(t *testing.T) {
+func TestReplicateTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, f := store.New(store.Options{}), store.New(store.Options{Follower: true})
 		s := newSlowFollower(f.Follower())
-		r := follow(t, p, s, replicate.Options{Patience: time.Second})
+		r := follow(t, p, s, replicate.Options{Timeout: time.Second})
 		time.Sleep(time.Hour)
 		write(t, p, 1)
 		time.Sleep(999 * time.Millisecond)

@@ -13,11 +13,14 @@ type When uint8
 // Conditions for setting a TTL. If several are given, all must hold. A key without a TTL counts as having an
 // infinite one.
 const (
-	Anyway   When = 0                // no condition
+	Always   When = 0                // no condition
 	IfNoTTL  When = command.IfNoTTL  // the key has no TTL (Redis: NX)
 	IfTTL    When = command.IfTTL    // the key has a TTL (Redis: XX)
 	IfLonger When = command.IfLonger // the new expiration time is later (Redis: GT)
 	IfSooner When = command.IfSooner // the new expiration time is earlier (Redis: LT)
+
+	// Deprecated: Use [Always].
+	Anyway When = Always
 )
 
 // Expire sets the TTL of a key to d, rounded up to a millisecond. If d is not positive, it deletes the key. It

@@ -36,9 +36,9 @@ type Durability struct {
 	// Save lists the rules that trigger automatic snapshots (Redis: save). An empty, non-nil list disables them.
 	// The default is DefaultSave() if the log is disabled, and no rules otherwise.
 	Save []SaveRule
-	// GoOn allows writes to continue after an automatic snapshot has failed. Otherwise writes are rejected until a
-	// snapshot succeeds (Redis: stop-writes-on-bgsave-error no). The default is false.
-	GoOn bool
+	// IgnoreSaveErrors allows writes to continue after an automatic snapshot has failed. Otherwise writes are
+	// rejected until a snapshot succeeds (Redis: stop-writes-on-bgsave-error no). The default is false.
+	IgnoreSaveErrors bool
 	// GrowthPercent and GrowthBytes control automatic log rewrites. The log is rewritten when its size is at least
 	// GrowthBytes, and at least GrowthPercent percent of the size of the snapshot that it continues. A negative
 	// GrowthPercent disables automatic rewrites (Redis: auto-aof-rewrite-percentage, auto-aof-rewrite-min-size).
@@ -59,6 +59,11 @@ type Durability struct {
 	// See OpenBackend and package persist. The default is files.
 	Snapshots persist.Snapshotter
 	Log       persist.Log
+
+	// GoOn is the former name of IgnoreSaveErrors. Either field enables the option.
+	//
+	// Deprecated: Use IgnoreSaveErrors.
+	GoOn bool
 }
 
 // Sync is a policy for syncing the append log to disk. It is a uint8 with these methods:
@@ -72,12 +77,12 @@ type Sync = durable.Policy
 const (
 	// SyncEverySecond loses no acknowledged write when the process is killed. When the machine fails, it loses at
 	// most the last second of transactions, and never part of a transaction.
-	SyncEverySecond = durable.EverySecond
+	SyncEverySecond Sync = durable.EverySecond
 	// SyncAlways loses no acknowledged write. No result that reveals a write, not even that of a read, is returned
 	// before the write is on disk.
-	SyncAlways = durable.Always
+	SyncAlways Sync = durable.Always
 	// SyncNever leaves syncing to the operating system, which receives each write within milliseconds.
-	SyncNever = durable.Never
+	SyncNever Sync = durable.Never
 )
 
 // A SaveRule triggers a snapshot when both of its conditions hold:
@@ -219,7 +224,12 @@ func open(ctx context.Context, e *engine.Engine, o Options, backends durable.Opt
 func (d *Durability) managerOptions() durable.Options {
 	o := durable.Options{
 		Snapshots: d.Snapshots, Log: d.Log, LogOff: d.NoLog || d.Log == nil, Policy: d.Sync, Progress: d.Progress, Opened: repl.Resume,
-		Config: durable.Config{Rules: d.Save, GrowthPercent: d.GrowthPercent, GrowthMinSize: d.GrowthBytes, IgnoreSaveErrors: d.GoOn},
+		Config: durable.Config{
+			Rules:            d.Save,
+			GrowthPercent:    d.GrowthPercent,
+			GrowthMinSize:    d.GrowthBytes,
+			IgnoreSaveErrors: d.IgnoreSaveErrors || d.GoOn,
+		},
 	}
 	if d.Save == nil && o.LogOff {
 		o.Config.Rules = DefaultSave()

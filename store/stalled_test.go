@@ -226,7 +226,7 @@ func TestFollowersThatStall(t *testing.T) {
 			t.Log(call)
 			f := &stalling{call: call, until: make(chan struct{})}
 			s := storeOn(t, new(persist.MemorySnapshots), 8000)
-			stall(t, func(ctx context.Context) error { return s.Replicate(ctx, f, replicate.Options{Patience: time.Hour}) }, func() { requireResponsive(t, s, nil) })
+			stall(t, func(ctx context.Context) error { return s.Replicate(ctx, f, replicate.Options{Timeout: time.Hour}) }, func() { requireResponsive(t, s, nil) })
 			require.Positive(t, f.calls.Load())
 			require.Zero(t, s.ReplicationStatus().Followers)
 			require.NoError(t, s.Close())

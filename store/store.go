@@ -93,18 +93,18 @@ type Policy = engine.Policy
 // others, they have a higher hit ratio than the other policies, even if scans intervene. They use up to 8 bytes per
 // key in addition to MaxMemory.
 const (
-	NoEviction      = engine.NoEviction      // evicts nothing; a write that needs memory fails with ErrNoMemory
-	AllKeysLRU      = engine.AllKeysLRU      // evicts the least recently used key
-	AllKeysLFU      = engine.AllKeysLFU      // evicts the least frequently used key
-	AllKeysRandom   = engine.AllKeysRandom   // evicts a random key
-	AllKeysTinyLFU  = engine.AllKeysTinyLFU  // like AllKeysLFU, but remembers the frequencies of evicted keys
-	VolatileLRU     = engine.VolatileLRU     // like AllKeysLRU, among the keys with a TTL
-	VolatileLFU     = engine.VolatileLFU     // like AllKeysLFU, among the keys with a TTL
-	VolatileRandom  = engine.VolatileRandom  // like AllKeysRandom, among the keys with a TTL
-	VolatileTTL     = engine.VolatileTTL     // evicts the key that expires next
-	VolatileTinyLFU = engine.VolatileTinyLFU // like AllKeysTinyLFU, among the keys with a TTL
-	AllKeysLRM      = engine.AllKeysLRM      // evicts the least recently modified key; reads do not count as accesses
-	VolatileLRM     = engine.VolatileLRM     // like AllKeysLRM, among the keys with a TTL
+	NoEviction      Policy = engine.NoEviction      // evicts nothing; a write that needs memory fails with ErrNoMemory
+	AllKeysLRU      Policy = engine.AllKeysLRU      // evicts the least recently used key
+	AllKeysLFU      Policy = engine.AllKeysLFU      // evicts the least frequently used key
+	AllKeysRandom   Policy = engine.AllKeysRandom   // evicts a random key
+	AllKeysTinyLFU  Policy = engine.AllKeysTinyLFU  // like AllKeysLFU, but remembers the frequencies of evicted keys
+	VolatileLRU     Policy = engine.VolatileLRU     // like AllKeysLRU, among the keys with a TTL
+	VolatileLFU     Policy = engine.VolatileLFU     // like AllKeysLFU, among the keys with a TTL
+	VolatileRandom  Policy = engine.VolatileRandom  // like AllKeysRandom, among the keys with a TTL
+	VolatileTTL     Policy = engine.VolatileTTL     // evicts the key that expires next
+	VolatileTinyLFU Policy = engine.VolatileTinyLFU // like AllKeysTinyLFU, among the keys with a TTL
+	AllKeysLRM      Policy = engine.AllKeysLRM      // evicts the least recently modified key; reads do not count as accesses
+	VolatileLRM     Policy = engine.VolatileLRM     // like AllKeysLRM, among the keys with a TTL
 )
 
 // A Clock provides the current time and timers. Tests can use redistest.Clock, which they advance manually. Clock

@@ -173,7 +173,7 @@ func (h *workload) value(s *store.Store) error {
 	case 11:
 		_, err = types.NewHash[string, string](s, h.name("hash")).Set(ctx, fmt.Sprint("f", n), w)
 	case 12:
-		_, err = types.NewHash[string, string](s, h.name("hash")).ExpireFields(ctx, time.Duration(n)*time.Second, store.Anyway, fmt.Sprint("f", n), fmt.Sprint("f", n+1))
+		_, err = types.NewHash[string, string](s, h.name("hash")).ExpireFields(ctx, time.Duration(n)*time.Second, store.Always, fmt.Sprint("f", n), fmt.Sprint("f", n+1))
 	default:
 		_, err = types.NewHash[string, string](s, h.name("hash")).Remove(ctx, fmt.Sprint("f", n))
 	}

@@ -30,7 +30,7 @@ type Cache[K comparable, V any] struct {
 
 // NewCache returns an empty cache. Unlike a handle, a Cache holds its own entries, so create it once and reuse it.
 // Invalid options cause [store.ErrOptions]. With an InvalidationTopic, NewCache returns once it has subscribed, or
-// with the reason why it could not; a remote store tries for remote.Options.Patience.
+// with the reason why it could not; a remote store tries for remote.Options.RetryTimeout.
 func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache[K, V], error) {
 	if fault := o.invalid(); fault != "" {
 		return nil, fmt.Errorf("%w: CacheOptions: %s", store.ErrOptions, fault)

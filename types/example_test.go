@@ -262,7 +262,7 @@ func ExampleHash_ExpireFields() {
 		fmt.Println(err)
 		return
 	}
-	results, err := session.ExpireFields(ctx, time.Minute, store.Anyway, "code", "other")
+	results, err := session.ExpireFields(ctx, time.Minute, store.Always, "code", "other")
 	if err != nil {
 		fmt.Println(err)
 		return

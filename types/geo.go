@@ -35,16 +35,13 @@ type Point struct {
 	Lat float64 // latitude; negative south of the equator
 }
 
-// A Location is a member of a Geo and its position. Its fields are:
-//
-//	Member T     // the decoded member
-//	At     Point // the member's position
-type Location[T any] = Place[T]
-
 // Place is the former name of [Location].
 //
 // Deprecated: Use [Location].
-type Place[T any] struct {
+type Place[T any] = Location[T]
+
+// A Location is a member of a Geo and its position.
+type Location[T any] struct {
 	Member T     // the decoded member
 	At     Point // the member's position
 }

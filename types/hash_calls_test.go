@@ -47,10 +47,10 @@ func hashCalls() map[string]func(context.Context, types.Hash[string, string]) (a
 		"Sample":          func(ctx context.Context, h hash) (any, error) { return h.Sample(ctx, 3) },
 		"SampleRepeating": func(ctx context.Context, h hash) (any, error) { return h.SampleRepeating(ctx, 3) },
 		"ExpireFields": func(ctx context.Context, h hash) (any, error) {
-			return replies(h.ExpireFields(ctx, time.Hour, store.Anyway, "f", "x"))
+			return replies(h.ExpireFields(ctx, time.Hour, store.Always, "f", "x"))
 		},
 		"ExpireFieldsAt": func(ctx context.Context, h hash) (any, error) {
-			return replies(h.ExpireFieldsAt(ctx, time.Unix(1, 0), store.Anyway, "f", "x"))
+			return replies(h.ExpireFieldsAt(ctx, time.Unix(1, 0), store.Always, "f", "x"))
 		},
 		"PersistFields": func(ctx context.Context, h hash) (any, error) { return replies(h.PersistFields(ctx, "f", "x")) },
 		"FieldTTL":      func(ctx context.Context, h hash) (any, error) { return dropValue(h.FieldTTL(ctx, "f")) },
@@ -124,7 +124,7 @@ func TestHashCallsForNoFields(t *testing.T) {
 			n, err := types.NewHash[string, string](s, "new").SetMany(ctx)
 			return int(n), err
 		},
-		"ExpireFields":     func() (int, error) { list, err := h.ExpireFields(ctx, 0, store.Anyway); return len(list), err },
+		"ExpireFields":     func() (int, error) { list, err := h.ExpireFields(ctx, 0, store.Always); return len(list), err },
 		"PersistFields":    func() (int, error) { list, err := h.PersistFields(ctx); return len(list), err },
 		"FieldTTLs":        func() (int, error) { list, err := h.FieldTTLs(ctx); return len(list), err },
 		"FieldExpireTimes": func() (int, error) { list, err := h.FieldExpireTimes(ctx); return len(list), err },

@@ -33,7 +33,7 @@ func ttl(t *testing.T, h types.Hash[string, string], field string) time.Duration
 func TestHashFieldsExpire(t *testing.T) {
 	c, h := fieldsOn(t)
 	ctx := t.Context()
-	replies, err := h.ExpireFields(ctx, 1500*time.Millisecond, store.Anyway, "a", "x", "b")
+	replies, err := h.ExpireFields(ctx, 1500*time.Millisecond, store.Always, "a", "x", "b")
 	require.NoError(t, err)
 	require.Equal(t, []types.FieldResult{types.FieldChanged, types.FieldMissing, types.FieldChanged}, replies)
 	c.advance(time.Second)
@@ -53,14 +53,14 @@ func TestHashFieldsExpire(t *testing.T) {
 func TestHashExpireFieldsAt(t *testing.T) {
 	c, h := fieldsOn(t)
 	ctx := t.Context()
-	replies, err := h.ExpireFieldsAt(ctx, c.Now().Add(time.Minute+time.Microsecond), store.Anyway, "a")
+	replies, err := h.ExpireFieldsAt(ctx, c.Now().Add(time.Minute+time.Microsecond), store.Always, "a")
 	require.NoError(t, err)
 	require.Equal(t, []types.FieldResult{types.FieldChanged}, replies)
 	require.Equal(t, time.Minute+time.Millisecond, ttl(t, h, "a"), "the TTL must be rounded up to a millisecond")
-	replies, err = h.ExpireFieldsAt(ctx, c.Now().Add(-time.Second), store.Anyway, "a", "b", "x")
+	replies, err = h.ExpireFieldsAt(ctx, c.Now().Add(-time.Second), store.Always, "a", "b", "x")
 	require.NoError(t, err)
 	require.Equal(t, []types.FieldResult{types.FieldRemoved, types.FieldRemoved, types.FieldMissing}, replies)
-	replies, err = h.ExpireFields(ctx, 0, store.Anyway, "c")
+	replies, err = h.ExpireFields(ctx, 0, store.Always, "c")
 	require.NoError(t, err)
 	require.Equal(t, []types.FieldResult{types.FieldRemoved}, replies)
 	there, err := h.Exists(ctx)
@@ -85,7 +85,7 @@ func TestHashExpireFieldsUnderConditions(t *testing.T) {
 		{time.Hour, store.IfLonger, types.FieldChanged, time.Hour},
 		{time.Second, store.IfLonger, types.FieldUnchanged, time.Hour},
 		{time.Second, store.IfTTL, types.FieldChanged, time.Second},
-		{time.Hour, store.Anyway, types.FieldChanged, time.Hour},
+		{time.Hour, store.Always, types.FieldChanged, time.Hour},
 	} {
 		replies, err := h.ExpireFields(ctx, c.d, c.when, "a")
 		require.NoError(t, err)
@@ -97,7 +97,7 @@ func TestHashExpireFieldsUnderConditions(t *testing.T) {
 func TestHashPersistFields(t *testing.T) {
 	_, h := fieldsOn(t)
 	ctx := t.Context()
-	_, err := h.ExpireFields(ctx, time.Minute, store.Anyway, "a")
+	_, err := h.ExpireFields(ctx, time.Minute, store.Always, "a")
 	require.NoError(t, err)
 	replies, err := h.PersistFields(ctx, "a", "b", "x")
 	require.NoError(t, err)
@@ -125,7 +125,7 @@ func TestHashWritesAndDeadlines(t *testing.T) {
 		"GetExpire sets":   {func() error { _, err := h.GetExpire(ctx, types.After(time.Hour), "a"); return err }, time.Hour},
 		"Get keeps":        {func() error { _, _, err := h.Get(ctx, "a"); return err }, time.Minute},
 	} {
-		_, err := h.ExpireFields(ctx, time.Minute, store.Anyway, "a")
+		_, err := h.ExpireFields(ctx, time.Minute, store.Always, "a")
 		require.NoError(t, err)
 		require.NoError(t, w.write(), name)
 		require.Equal(t, w.want, ttl(t, h, "a"), name)
@@ -155,9 +155,9 @@ func TestHashInvalidExpiry(t *testing.T) {
 	_, h := fieldsOn(t)
 	ctx := t.Context()
 	for name, call := range map[string]func() error{
-		"negative":   func() error { _, err := h.ExpireFields(ctx, -time.Second, store.Anyway, "a"); return err },
-		"early":      func() error { _, err := h.ExpireFieldsAt(ctx, time.Unix(-1, 0), store.Anyway, "a"); return err },
-		"late":       func() error { _, err := h.ExpireFieldsAt(ctx, time.UnixMilli(1<<46), store.Anyway, "a"); return err },
+		"negative":   func() error { _, err := h.ExpireFields(ctx, -time.Second, store.Always, "a"); return err },
+		"early":      func() error { _, err := h.ExpireFieldsAt(ctx, time.Unix(-1, 0), store.Always, "a"); return err },
+		"late":       func() error { _, err := h.ExpireFieldsAt(ctx, time.UnixMilli(1<<46), store.Always, "a"); return err },
 		"SetWith":    func() error { return setWith(ctx, h, types.After(-time.Second)) },
 		"late write": func() error { return setWith(ctx, h, types.At(time.UnixMilli(math.MaxInt64))) },
 		"GetExpire":  func() error { _, err := h.GetExpire(ctx, types.After(-1*time.Second), "a"); return err },

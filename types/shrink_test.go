@@ -65,7 +65,7 @@ func setFieldsForAnHour(ctx context.Context, s *store.Store, key string, element
 	if err := setFields(ctx, s, key, elements); err != nil {
 		return err
 	}
-	_, err := types.NewHash[string, string](s, key).ExpireFields(ctx, time.Hour, store.Anyway, elements...)
+	_, err := types.NewHash[string, string](s, key).ExpireFields(ctx, time.Hour, store.Always, elements...)
 	return err
 }
 

@@ -1,7 +1,7 @@
 // Package bridge gives Reside's other packages access to the unexported parts of a [store.Store].
 //
 // Go has no way to export a name to one module only, so package store exports these functions and marks them as
-// deprecated, which hides them in its documentation. This package is their only caller.
+// deprecated. This package is their only caller.
 //
 //nolint:staticcheck // SA1019, as explained above
 package bridge

@@ -149,7 +149,7 @@ func TestOptionsHideKeysAndValues(t *testing.T) {
 	const key, value = "secretkey:1", "secretvalue"
 	for _, o := range []Options{{}, {ShowValues: true}, {ShowKeys: true}, showAll} {
 		snapshots := &failingSnapshots{err: errors.New("cannot store " + key + "=" + value)}
-		s := openStore(t, store.Durability{Snapshots: snapshots, NoLog: true, GoOn: true})
+		s := openStore(t, store.Durability{Snapshots: snapshots, NoLog: true, IgnoreSaveErrors: true})
 		o.SlowThreshold = time.Nanosecond
 		h := newHandler(t, s, o)
 		send := connect(t, s)

@@ -16,7 +16,7 @@ import (
 func TestCacheInvalidation(t *testing.T) {
 	ctx, addr := t.Context(), oracle.StartRedis(t)
 	server, o := oracle.NodeAt(t, addr), types.CacheOptions[string, int]{InvalidationTopic: "users"}
-	sender := must(types.NewCache(open(t, remote.Options{Patience: -1}, addr), o))
+	sender := must(types.NewCache(open(t, remote.Options{RetryTimeout: -1}, addr), o))
 	peer := must(types.NewCache(open(t, remote.Options{}, addr), o))
 	for _, key := range []string{"a", "b", "c", "d"} {
 		value(peer.SetIfAbsent(ctx, key, 1, 0))

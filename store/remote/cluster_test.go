@@ -62,7 +62,7 @@ func TestFailover(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	c := oracle.StartCluster(t, valkeyOrRedis(t), 3, 1, "--appendonly", "yes", "--cluster-node-timeout", "1000")
-	s := open(t, remote.Options{Wait: 1, Patience: time.Minute}, c.Addrs...)
+	s := open(t, remote.Options{Wait: 1, RetryTimeout: time.Minute}, c.Addrs...)
 	defer load(t, s)()
 	r := testenv.Rand(t, 0)
 	for killed := 0; killed < *kills; {
@@ -85,7 +85,7 @@ func TestAllNodesAreKilled(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	c := oracle.StartCluster(t, valkeyOrRedis(t), 3, 1, "--appendonly", "yes", "--appendfsync", "always", "--cluster-node-timeout", "15000")
-	s := open(t, remote.Options{Patience: time.Minute}, c.Addrs...)
+	s := open(t, remote.Options{RetryTimeout: time.Minute}, c.Addrs...)
 	defer load(t, s)()
 	until(t, func() bool { return must(types.NewList[int](s, "list0").Len(t.Context())) > 20 })
 	for i := range c.Addrs {

@@ -58,7 +58,7 @@ func TestRetriesReadsAndUnsentWrites(t *testing.T) {
 func TestUnresponsiveServerTimesOut(t *testing.T) {
 	t.Parallel()
 	testenv.TimeSensitive(t, time.Second, func(t testing.TB, timeout time.Duration) {
-		_, link, s := behindProxy(t, remote.Options{Timeout: timeout, Patience: -1})
+		_, link, s := behindProxy(t, remote.Options{Timeout: timeout, RetryTimeout: -1})
 		link.Stall(true)
 		_, err := types.NewCounter(s, "n").Incr(t.Context())
 		require.ErrorIs(t, err, remote.ErrUnknown)
@@ -168,7 +168,7 @@ func TestAuthAndTLS(t *testing.T) {
 		"invalid username-password": {Addresses: at, Password: "secret2", TLS: trust}, "certificate": {Addresses: at, TLS: new(tls.Config)},
 		"is empty": {}, "host:port": {Addresses: []string{":secret@" + at[0]}},
 	} {
-		o.Patience = time.Hour
+		o.RetryTimeout = time.Hour
 		s := remote.New(o)
 		_, err := s.Len(t.Context())
 		require.ErrorContains(t, err, want)

@@ -25,7 +25,7 @@ func TestLoopsOutlastRefusedLogins(t *testing.T) {
 	server := oracle.NodeAt(t, oracle.StartRedis(t))
 	server.Must("ACL SETUSER app on >old allkeys +@all")
 	server.Must("XGROUP CREATE stream g 0 MKSTREAM")
-	s := open(t, remote.Options{Username: "app", Password: "old", Patience: 50 * time.Millisecond}, server.Addr)
+	s := open(t, remote.Options{Username: "app", Password: "old", RetryTimeout: 50 * time.Millisecond}, server.Addr)
 	stream := types.NewStream[string](s, "stream")
 	var loops sync.WaitGroup
 	defer loops.Wait()
@@ -124,7 +124,7 @@ func TestConnectErrorsNameAddressAndRemedy(t *testing.T) {
 func TestInvalidAddressIsRefusedAtOnce(t *testing.T) {
 	t.Parallel()
 	for _, addr := range []string{"127.0.0.1:", "127.0.0.1:99999", "default:hunter2@127.0.0.1", "127.0.0.1:1?password=hunter2"} {
-		s := remote.New(remote.Options{Addresses: []string{addr}, Patience: time.Second})
+		s := remote.New(remote.Options{Addresses: []string{addr}, RetryTimeout: time.Second})
 		_, err := s.Len(t.Context())
 		require.ErrorContains(t, err, "Options.Addresses[0]")
 		require.NotContains(t, err.Error(), "hunter")

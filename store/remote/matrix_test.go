@@ -153,7 +153,7 @@ func (tr *disruption) run() {
 	defer running.Wait()
 	defer cancel()
 	tr.over = make(chan struct{})
-	tr.options.Timeout, tr.options.Patience = cmp.Or(tr.options.Timeout, 10*time.Second), 2*time.Minute
+	tr.options.Timeout, tr.options.RetryTimeout = cmp.Or(tr.options.Timeout, 10*time.Second), 2*time.Minute
 	direct, blocked := open(t, tr.options, tr.options.Addresses...), 0
 	var steps []func(*testing.T)
 	for _, kind := range callKinds {

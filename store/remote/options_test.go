@@ -21,13 +21,13 @@ import (
 
 func TestCredentialsAreAskedForEachConnection(t *testing.T) {
 	t.Parallel()
-	testenv.TimeSensitive(t, time.Second, func(t testing.TB, patience time.Duration) {
+	testenv.TimeSensitive(t, time.Second, func(t testing.TB, timeout time.Duration) {
 		server, ctx := oracle.NodeAt(t, oracle.StartRedis(t)), t.Context()
 		server.Must("ACL SETUSER app on >one allkeys +@all")
 		var password atomic.Value
 		password.Store("one")
 		errExpired := errors.New("token expired")
-		s := open(t, remote.Options{Patience: patience, Credentials: func(context.Context) (string, string, error) {
+		s := open(t, remote.Options{RetryTimeout: timeout, Credentials: func(context.Context) (string, string, error) {
 			if password.Load() == "" {
 				return "", "", errExpired
 			}
@@ -71,7 +71,7 @@ func (b *logBuffer) String() string {
 func TestLogAndStatsOfAnOutage(t *testing.T) {
 	t.Parallel()
 	logs, ctx := new(logBuffer), t.Context()
-	server, link, s := behindProxy(t, remote.Options{Logger: logs.logger(), Timeout: 10 * time.Minute, Patience: time.Minute})
+	server, link, s := behindProxy(t, remote.Options{Logger: logs.logger(), Timeout: 10 * time.Minute, RetryTimeout: time.Minute})
 	n := types.NewCounter(s, "private")
 	must(n.Incr(ctx))
 	_, err := types.NewList[int](s, "private").Len(ctx)

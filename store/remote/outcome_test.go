@@ -33,7 +33,7 @@ func TestScriptErrorIsNeverRetried(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			addr := start(t)
-			s := open(t, remote.Options{Patience: time.Second}, addr)
+			s := open(t, remote.Options{RetryTimeout: time.Second}, addr)
 			for _, form := range []string{
 				"redis.call('INCR', KEYS[1]) return redis.error_reply(ARGV[1]) -- comment",
 				"#!lua\nredis.call('INCR', KEYS[1]) return {err = ARGV[1]}",
@@ -345,10 +345,10 @@ func TestMessageInALostReplyIsYielded(t *testing.T) {
 	require.Equal(t, []string{"first<nil>", "second<nil>"}, got)
 }
 
-// TestLoopsOutlastPatience checks that Follow and Messages survive an outage that is longer than Options.Patience.
-func TestLoopsOutlastPatience(t *testing.T) {
+// TestLoopsOutlastRetryTimeout checks that Follow and Messages survive an outage that is longer than Options.RetryTimeout.
+func TestLoopsOutlastRetryTimeout(t *testing.T) {
 	t.Parallel()
-	server, link, s := behindProxy(t, remote.Options{Patience: 50 * time.Millisecond})
+	server, link, s := behindProxy(t, remote.Options{RetryTimeout: 50 * time.Millisecond})
 	server.Must("XGROUP CREATE stream g 0 MKSTREAM")
 	stream := types.NewStream[string](s, "stream")
 	var loops sync.WaitGroup

@@ -13,7 +13,7 @@
 //
 // # Failures
 //
-// A read is retried for the duration of [Options.Patience], and so is a write that is known not to have run. A write
+// A read is retried for the duration of [Options.RetryTimeout], and so is a write that is known not to have run. A write
 // that may have run is never sent again: it fails with [ErrUnknown].
 package remote
 
@@ -65,10 +65,10 @@ type Options struct {
 	// Timeout is how long a server may be silent before its connection is closed, and how long Close waits for
 	// replies. The default is 5 seconds.
 	Timeout time.Duration
-	// Patience is how long a call is retried after its first failure, as during a failover. It does not interrupt an
-	// attempt, so a call to a silent server takes up to about Patience plus twice Timeout; use the context for a
+	// RetryTimeout is how long a call is retried after its first failure, as during a failover. It does not interrupt an
+	// attempt, so a call to a silent server takes up to about RetryTimeout plus twice Timeout; use the context for a
 	// strict limit. A negative value disables retries. The default is 30 seconds.
-	Patience time.Duration
+	RetryTimeout time.Duration
 
 	// ReadFromReplicas sends reads to the replicas of a cluster or of a group with sentinels, which may be behind.
 	// Without a healthy replica, reads go to the primary. The default is false.
@@ -81,6 +81,11 @@ type Options struct {
 	MaxTxKeySize int64
 	// Near configures a cache of some keys in the process. The default is no cache.
 	Near Near
+
+	// Patience is the former name of RetryTimeout. It applies if RetryTimeout is zero.
+	//
+	// Deprecated: Use RetryTimeout.
+	Patience time.Duration
 }
 
 // Near configures a cache in the process, which the servers invalidate (Redis: CLIENT TRACKING). The first read after
@@ -148,7 +153,7 @@ func isHostPort(address string) bool {
 
 func (o Options) withDefaults() Options {
 	o.Timeout = cmp.Or(o.Timeout, 5*time.Second)
-	o.Patience = cmp.Or(o.Patience, 30*time.Second)
+	o.RetryTimeout = cmp.Or(o.RetryTimeout, o.Patience, 30*time.Second)
 	o.Near.MaxMemory = cmp.Or(o.Near.MaxMemory, 64<<20)
 	o.Near.MaxStale = cmp.Or(o.Near.MaxStale, 4*time.Second)
 	if o.Dial == nil {

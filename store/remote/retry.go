@@ -14,17 +14,17 @@ import (
 const (
 	firstPause = time.Millisecond
 	maxPause   = 200 * time.Millisecond
-	// freeRedirects is the number of redirects that a call follows without a pause, whatever Patience is.
+	// freeRedirects is the number of redirects that a call follows without a pause, whatever RetryTimeout is.
 	freeRedirects = 5
 )
 
 // A policy says which failures of a call are retried.
 type policy struct {
 	writes  bool // the command must not run twice, so an uncertain outcome is final
-	endless bool // the call is a step of a consumer loop, and Patience does not limit it
+	endless bool // the call is a step of a consumer loop, and RetryTimeout does not limit it
 }
 
-// retry calls the function attempt until it succeeds or fails permanently, Options.Patience or the retry limit of ctx
+// retry calls the function attempt until it succeeds or fails permanently, Options.RetryTimeout or the retry limit of ctx
 // has elapsed, or ctx is done. Each call receives the previous call's failure, or nil the first time. An error that is
 // not a *failure is permanent.
 func (s *servers) retry(ctx context.Context, policy policy, attempt func(prev *failure) error) error {
@@ -57,10 +57,10 @@ func (s *servers) retry(ctx context.Context, policy policy, attempt func(prev *f
 		if err := s.stopReason(ctx); err != nil {
 			return joinCause(err, prev.err)
 		}
-		if s.opts.Patience < 0 {
+		if s.opts.RetryTimeout < 0 {
 			return prev.err
 		}
-		timedOut := backoff.elapsed() > s.opts.Patience && !policy.endless
+		timedOut := backoff.elapsed() > s.opts.RetryTimeout && !policy.endless
 		if timedOut || command.RetryLimitExceeded(ctx, backoff.elapsed()) {
 			return prev.err
 		}

@@ -23,7 +23,7 @@ import (
 
 // servers is the command.Remote of a store's handles. Every call passes through the same steps:
 //
-//	retry        repeats an attempt as its outcome allows, with back-off, within Patience   retry.go, outcome.go
+//	retry        repeats an attempt as its outcome allows, with back-off, within RetryTimeout   retry.go, outcome.go
 //	route        chooses the server, from the layout or from the last redirect              topology.go
 //	gate         holds a write back while a node of an embedded cluster is silent           embedded_gate.go
 //	sharedConn,  take a connection from the pool, or open one                               pool.go, conn.go,
@@ -94,7 +94,7 @@ func connectTo(st *store.Store) (s *servers, release func()) {
 	}
 	own := resp.NewServer(st, resp.Options{})
 	addr := &net.TCPAddr{IP: net.IPv6loopback}
-	s = newServers(Options{Addresses: []string{"process"}, Patience: -1, Timeout: time.Minute, Dial: func(context.Context, string, string) (net.Conn, error) {
+	s = newServers(Options{Addresses: []string{"process"}, RetryTimeout: -1, Timeout: time.Minute, Dial: func(context.Context, string, string) (net.Conn, error) {
 		here, there := bufconn.New(bufconn.Options{Client: addr, Server: addr})
 		own.ServeConn(there)
 		return here, nil

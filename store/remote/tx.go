@@ -24,7 +24,7 @@ const (
 	smallKey = 4 << 10
 	// defaultMaxTxKeySize is the default of Options.MaxTxKeySize.
 	defaultMaxTxKeySize = 8 << 20
-	// conflictRetryTimeout limits the retries of a transaction after conflicts if Options.Patience is negative.
+	// conflictRetryTimeout limits the retries of a transaction after conflicts if Options.RetryTimeout is negative.
 	conflictRetryTimeout = 30 * time.Second
 )
 
@@ -53,7 +53,7 @@ func (s *servers) Transact(ctx context.Context, p command.RemoteTx) error {
 // transact runs the optimistic transaction p, and retries it after each conflict until it commits or fails for
 // another reason.
 func (s *servers) transact(ctx context.Context, p command.RemoteTx, hook commitHook) error {
-	retryTimeout := s.opts.Patience
+	retryTimeout := s.opts.RetryTimeout
 	if retryTimeout < 0 {
 		retryTimeout = conflictRetryTimeout
 	}

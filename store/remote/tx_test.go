@@ -41,7 +41,7 @@ func intAt(t *testing.T, s *store.Store, key string) int {
 
 func TestUpdateRetriesConflicts(t *testing.T) {
 	t.Parallel()
-	s := open(t, remote.Options{Patience: 10 * time.Minute}, oracle.StartRedis(t))
+	s := open(t, remote.Options{RetryTimeout: 10 * time.Minute}, oracle.StartRedis(t))
 	var all sync.WaitGroup
 	for range 16 {
 		all.Go(func() {
@@ -82,9 +82,9 @@ func TestResultsAreValidated(t *testing.T) {
 	}
 }
 
-func TestUpdateGivesUpAfterPatience(t *testing.T) {
+func TestUpdateGivesUpAfterRetryTimeout(t *testing.T) {
 	t.Parallel()
-	s := open(t, remote.Options{Patience: 20 * time.Millisecond}, oracle.StartRedis(t))
+	s := open(t, remote.Options{RetryTimeout: 20 * time.Millisecond}, oracle.StartRedis(t))
 	err := s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 		err := increment(ctx, tx, "k")
 		must(types.NewCounter(s, "k").Incr(t.Context()))
@@ -258,7 +258,7 @@ func TestLostReplyToCommit(t *testing.T) {
 func TestUpdateOnCluster(t *testing.T) {
 	t.Parallel()
 	c := oracle.StartCluster(t, "", 2, 0)
-	s := open(t, remote.Options{Patience: 10 * time.Minute}, c.Addrs...)
+	s := open(t, remote.Options{RetryTimeout: 10 * time.Minute}, c.Addrs...)
 	both := func(first, second string) store.TxFunc {
 		return func(ctx context.Context, tx *store.Tx) error {
 			_ = increment(ctx, tx, first)

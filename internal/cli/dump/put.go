@@ -178,7 +178,7 @@ func putField(ctx context.Context, h types.Hash[text, text], name, value text, e
 		err = fmt.Errorf("duplicate field %q", name)
 	}
 	if err == nil && !expiresAt.IsZero() {
-		_, err = h.ExpireFieldsAt(ctx, expiresAt, store.Anyway, name)
+		_, err = h.ExpireFieldsAt(ctx, expiresAt, store.Always, name)
 	}
 	return err
 }

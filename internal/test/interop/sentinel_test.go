@@ -104,7 +104,7 @@ func (g *group) load(t *testing.T) (careful, hasty *writer, copied *store.Store)
 // loadByHandles starts a writer that uses a remote store with WAIT 2. Any error other than remote.ErrUnknown fails
 // the test.
 func (g *group) loadByHandles(t *testing.T) *writer {
-	w, s := &writer{key: "handles"}, remote.New(remote.Options{Addresses: g.sentinelAddrs(), Sentinel: groupName, Wait: 2, Patience: time.Minute})
+	w, s := &writer{key: "handles"}, remote.New(remote.Options{Addresses: g.sentinelAddrs(), Sentinel: groupName, Wait: 2, RetryTimeout: time.Minute})
 	var work sync.WaitGroup
 	work.Go(func() {
 		w.run(t.Context(), func(member string) bool {

@@ -69,6 +69,10 @@ func (w *writer) writeObject(obj types.Object) {
 		w.writef("const %s %s = %s", obj.Name(), w.typeString(obj.Type()), obj.Val().ExactString())
 	case *types.Var:
 		w.writef("var %s %s", obj.Name(), w.typeString(obj.Type()))
+		// A variable of an unnamed function type can be used wherever a function can.
+		if signature, ok := obj.Type().(*types.Signature); ok {
+			w.writef("func %s%s", obj.Name(), w.signature(signature))
+		}
 	case *types.Func:
 		w.writef("func %s%s", obj.Name(), w.signature(obj.Signature()))
 	case *types.TypeName:

@@ -27,6 +27,8 @@ func TestIncompatibleChangesAreReported(t *testing.T) {
 		{"func F()", "", "func F()"},
 		{"func F(a ...int) error", "func F(a []int) error", "func F(...int) error"},
 		{"var V <-chan [2]int", "var V chan<- [2]int", "var V <-chan [2]int"},
+		{"var F func()", "func F()", "var F func()"},
+		{"func F()", "type T func(); var F T", "func F()"},
 		{"const C = 1", "const C = 2", "const C untyped int = 1"},
 		{"const C = 1", "const C int = 1", "const C untyped int = 1"},
 		{"type T int", "type T int64", "type T int"},
@@ -79,6 +81,7 @@ func TestIncompatibleChangesAreReported(t *testing.T) {
 func TestCompatibleChangesAreAccepted(t *testing.T) {
 	for _, c := range []struct{ before, after string }{
 		{"func F(a func(b int)) (c int)", "func F(x func(y int)) int; func G()"},
+		{"func F(int) error", "var F func(int) error"},
 		{"func F[A any](A) {}", "func F[B any](B) {}"},
 		{"func F([]byte, any)", "func F([]uint8, interface{})"},
 		{"type T struct{ A, b int }", "type T struct{ C, A int }"},

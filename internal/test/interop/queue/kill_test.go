@@ -166,7 +166,7 @@ func testKilled(t *testing.T, addr string, processes []process) {
 		processes[i].start(t, w)
 		defer processes[i].kill(t)
 	}
-	s := remote.New(remote.Options{Addresses: []string{addr}, Patience: hangTimeout})
+	s := remote.New(remote.Options{Addresses: []string{addr}, RetryTimeout: hangTimeout})
 	defer func() { _ = s.Close() }()
 	q, jobs := killQueue(s), *killJobs
 	window := make(chan struct{}, 500) // limits the backlog, so that jobs are being added during the kills
