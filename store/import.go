@@ -10,6 +10,7 @@ import (
 	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
@@ -26,7 +27,7 @@ type Selection struct {
 // filter returns the selection as a predicate for package rdb, or nil if it selects all keys.
 func (s *Selection) filter() (func(db int, key []byte, kind rdb.Kind) bool, error) {
 	for _, t := range s.Types {
-		if !slices.Contains([]Type{StringType, ListType, SetType, ZSetType, HashType, StreamType, JSONType, BloomType}, t) {
+		if !slices.Contains(engine.KindNames(), string(t)) {
 			return nil, fmt.Errorf("%w: unknown type %q in Selection.Types", ErrOptions, t)
 		}
 	}

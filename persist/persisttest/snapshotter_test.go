@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
@@ -278,4 +279,12 @@ func TestSnapshotterSuiteDetectsEarlyVisibility(t *testing.T) {
 	failed := failures(t, func() persist.Snapshotter { return v })
 	require.Contains(t, failed, "a snapshot is invisible before Commit")
 	require.Contains(t, failed, "an aborted snapshot is invisible")
+}
+
+func TestLongValuesHaveEveryType(t *testing.T) {
+	var names []string
+	for kind := range longValues(100) {
+		names = append(names, engine.Kind(kind).String())
+	}
+	require.ElementsMatch(t, engine.KindNames(), names)
 }

@@ -80,8 +80,6 @@ type databaseChoice struct {
 	Keys int64
 }
 
-var kindNames = []string{"string", "hash", "list", "set", "zset", "stream", engine.JSON.String(), engine.Bloom.String()}
-
 // keys returns one page of the keys that match the query.
 func (h *Handler) keys(ctx context.Context, q url.Values) (*keysView, error) {
 	if !h.opts.ShowKeys {
@@ -95,11 +93,11 @@ func (h *Handler) keys(ctx context.Context, q url.Values) (*keysView, error) {
 	if err != nil {
 		return nil, err
 	}
-	view := &keysView{Search: q.Get("q"), DB: db, Kind: q.Get("type"), Kinds: kindNames}
+	view := &keysView{Search: q.Get("q"), DB: db, Kind: q.Get("type"), Kinds: engine.KindNames()}
 	if len(view.Search) > maxShownKey {
 		return nil, badParameter("q")
 	}
-	if view.Kind != "" && !slices.Contains(kindNames, view.Kind) {
+	if view.Kind != "" && !slices.Contains(view.Kinds, view.Kind) {
 		return nil, badParameter("type")
 	}
 	for i := range h.eng.Databases() {

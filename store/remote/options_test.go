@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -105,4 +108,31 @@ func TestLogOfAFailedLogin(t *testing.T) {
 	require.Error(t, err)
 	require.Contains(t, logs.String(), "error=WRONGPASS")
 	require.NotContains(t, logs.String(), "secret")
+}
+
+//nolint:staticcheck // SA1019: the deprecated option must keep its effect
+func TestPatienceAppliesWithoutRetryTimeout(t *testing.T) {
+	for _, c := range []struct{ patience, retryTimeout, want time.Duration }{
+		{0, 0, 30 * time.Second},
+		{-1, 0, 0},
+		{time.Minute, 0, time.Minute},
+		{time.Minute, 10 * time.Second, 10 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := remote.New(remote.Options{
+				Addresses:    []string{"127.0.0.1:1"},
+				Patience:     c.patience,
+				RetryTimeout: c.retryTimeout,
+				Dial: func(context.Context, string, string) (net.Conn, error) {
+					return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+				},
+			})
+			defer func() { require.NoError(t, s.Close()) }()
+
+			start := time.Now()
+			_, err := s.Exists(t.Context(), "k")
+			require.Error(t, err)
+			require.InDelta(t, c.want.Seconds(), time.Since(start).Seconds(), 3, "%+v", c)
+		})
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -34,13 +35,12 @@ func (o *Options) Check() error {
 	if v := o.RDBVersion; v != 0 && (v < 9 || v > 14) {
 		return console.Usagef("invalid -rdb-version %d: must be between 9 and 14", v)
 	}
-	known := []store.Type{store.StringType, store.ListType, store.SetType, store.HashType, store.ZSetType, store.StreamType,
-		store.JSONType, store.BloomType}
+	known := engine.KindNames()
 	if t, ok := map[string]store.Type{"json": store.JSONType, "bloom": store.BloomType}[strings.ToLower(o.Type)]; ok {
 		o.Type = string(t)
 	}
-	if i := slices.IndexFunc(known, func(t store.Type) bool { return strings.EqualFold(string(t), o.Type) }); i >= 0 {
-		o.Type = string(known[i])
+	if i := slices.IndexFunc(known, func(name string) bool { return strings.EqualFold(name, o.Type) }); i >= 0 {
+		o.Type = known[i]
 	} else if o.Type != "" {
 		return console.Usagef("invalid -type %q: must be one of %v", o.Type, known)
 	}
