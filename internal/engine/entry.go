@@ -130,12 +130,12 @@ func (e *Entry) linked() bool { return e.packed() || e.asObject().space != nil }
 
 // countVolatile records whether b has a TTL, and updates its database's count of keys with a TTL if that has
 // changed.
-func (b *object) countVolatile(is bool) {
-	if b.volatile == is {
+func (b *object) countVolatile(hasTTL bool) {
+	if b.volatile == hasTTL {
 		return
 	}
-	b.volatile = is
-	if is {
+	b.volatile = hasTTL
+	if hasTTL {
 		b.space.volatile++
 	} else {
 		b.space.volatile--
@@ -144,12 +144,12 @@ func (b *object) countVolatile(is bool) {
 
 // countFieldTTL records whether b is a hash that has fields with a TTL, and updates its database's count of such
 // hashes if that has changed.
-func (b *object) countFieldTTL(is bool) {
-	if b.fieldTTL == is {
+func (b *object) countFieldTTL(hasTTL bool) {
+	if b.fieldTTL == hasTTL {
 		return
 	}
-	b.fieldTTL = is
-	if is {
+	b.fieldTTL = hasTTL
+	if hasTTL {
 		b.space.fieldTTLs++
 	} else {
 		b.space.fieldTTLs--
@@ -168,12 +168,15 @@ func (e *Entry) shared() bool { return !e.packed() && e.asObject().shared }
 // size computes the number of bytes to account to the entry.
 func (e *Entry) size() int64 {
 	if e.packed() {
+		// The size depends on the size class and not on the exact length. A value that is overwritten within its
+		// block therefore needs no accounting; see fits.
 		n := wordSize + int64(slab.Size(e.length()))
 		if e.flags&expiryBit != 0 {
 			n += heapItemSize
 		}
 		return n
 	}
+
 	b := e.asObject()
 	if b.coll != nil {
 		return b.collectionOverhead() + b.coll.Bytes()
@@ -188,6 +191,7 @@ func (b *object) collectionOverhead() int64 {
 		n += int64(len(b.key))
 	}
 	if b.movedOut {
+		// The collection keeps the embeddedObject of its former key alive.
 		n += int64(unsafe.Sizeof(object{})) + maxEmbeddedKey
 	}
 	return n
@@ -233,6 +237,9 @@ func (n *embeddedObject[T]) init(coll Collection) *object {
 func (b *object) init(k Key, kind Kind, access uint32) {
 	b.Entry = Entry{flags: entryFlags(kind), access: access}
 	b.hash = k.Hash
+
+	// Until now b.key is empty, or spans the buffer of an embeddedObject. Writing to a string is safe only because b
+	// is new: snapshots and undo records later refer to these bytes without copying them.
 	if n := len(k.B); 0 < n && n <= len(b.key) {
 		buf := unsafe.Slice(unsafe.StringData(b.key), n)
 		copy(buf, k.B)

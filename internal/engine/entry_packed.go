@@ -21,7 +21,10 @@ func (e *Engine) canPack(key []byte, n int) bool {
 
 // canPackValue reports whether a new value of n bytes is short enough to be packed.
 func (e *Engine) canPackValue(n int) bool {
-	return n <= maxAlwaysPacked || n <= maxPackedValue && !e.config.Load().small
+	if n <= maxAlwaysPacked {
+		return true
+	}
+	return n <= maxPackedValue && !e.config.Load().small
 }
 
 // If MaxMemory leaves each stripe less than smallStripe bytes, only short values are packed. The slab heap would hold so
@@ -95,12 +98,21 @@ func (p packedSpec) length() int {
 // returns the entry. The caller writes the value.
 func (p packedSpec) write(block []byte) *Entry {
 	e := entryIn(block)
-	*e = Entry{entryFlags(String) | packedBit | entryFlags(p.form)<<formShift, uint8(len(p.key)), uint16(p.valueLen), p.access}
+	*e = Entry{
+		flags:    entryFlags(String) | packedBit | entryFlags(p.form)<<formShift,
+		keyLen:   uint8(len(p.key)),
+		valueLen: uint16(p.valueLen),
+		access:   p.access,
+	}
 	if p.deadline != 0 {
 		e.flags |= expiryBit
+
+		// The block is uninitialized, and setExpiry would take leftover bytes for a position in the heap.
 		e.expiry().heapPos = 0
 		e.setPackedDeadline(p.deadline)
 	}
+
+	// The key comes last, because its offset depends on expiryBit.
 	copy(e.Key(), p.key)
 	return e
 }
@@ -116,6 +128,8 @@ func (e *Entry) setValue(value []byte) {
 // fits reports whether the block of the packed string e can hold a new value of n bytes with the given expiration
 // time, which is 0 for no TTL.
 func (e *Entry) fits(n int, deadline int64) bool {
+	// A smaller size class does not fit either. The slab heap derives the size of a block from the entry's length
+	// when it frees the block or steps over it.
 	return (e.flags&expiryBit != 0) == (deadline != 0) && (n == int(e.valueLen) || e.sameBlockSize(n))
 }
 
@@ -145,6 +159,7 @@ func (e *Entry) copyTo(b []uint32) *Entry {
 	copy(unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(b))), 4*len(b)), e.slice(0, e.length()))
 	d := (*Entry)(unsafe.Pointer(unsafe.SliceData(b)))
 	if d.flags&expiryBit != 0 {
+		// The item in the expiry heap belongs to the original.
 		d.expiry().heapPos = 0
 	}
 	return d

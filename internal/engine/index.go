@@ -37,6 +37,7 @@ func (x *index) entry(r slab.Ref) *Entry {
 
 // find returns the hash table slot and the entry for key. The entry is nil if the key does not exist.
 func (x *index) find(key []byte, hash uint64) (dict.Slot, *Entry) {
+	// The table holds only 32 bits of each hash, so a match may be another key.
 	for at := x.words.First(hash); at.Found(); at = x.words.Next(at, hash) {
 		if e := x.entry(at.Ref()); short.Equal(e.Key(), key) {
 			return at, e
@@ -81,10 +82,13 @@ func (x *index) add(hash uint64, p packedSpec) (slab.Ref, *Entry) {
 
 // remove deletes the entry in the given hash table slot and frees its storage. Amortized O(1).
 func (x *index) remove(at dict.Slot) {
+	// Remove invalidates the slot, so the reference must be read first.
 	r := at.Ref()
 	x.words.Remove(at)
 	x.release(r)
 	if x.len() == 0 {
+		// Clear detaches an open snapshot from the heap. The snapshot would otherwise look for its chunks in the new,
+		// empty heap. It loses nothing, because each unread block was saved when it was freed.
 		x.heap.Clear()
 		*x = index{}
 	}
@@ -154,6 +158,9 @@ func (x *index) compactHeap(due *expiryHeap) {
 			due.moved(e, to)
 			budget -= entryCost + len(b)
 		})
+
+		// An optimistic reader may still be reading the chunk when it is reused. That read cannot validate, because
+		// stripe.compact has called beginWrite.
 		x.heap.Recycle(emptied)
 	}
 }
@@ -167,11 +174,14 @@ func (x *index) compactObjects(due *expiryHeap) {
 		free := spare[0]
 		switch {
 		case int(free) > last:
+			// An earlier step has cut this slot off.
 			spare = spare[1:]
 		case x.objects[last] == nil:
 			x.objects = x.objects[:last]
 		default:
 			b := x.objects[last]
+
+			// The hash table finds the word by its old reference, so b.slot must not change before redirect.
 			x.redirect(b.hash, objectRef+slab.Ref(b.slot), objectRef+slab.Ref(free))
 			due.moved(&b.Entry, objectRef+slab.Ref(free))
 			b.slot = free
@@ -181,6 +191,8 @@ func (x *index) compactObjects(due *expiryHeap) {
 			budget -= entryCost
 		}
 	}
+
+	// The slices are copied because reslicing would keep the large arrays alive.
 	x.free = append([]uint32(nil), spare...)
 	if len(x.objects) < cap(x.objects)/2 {
 		x.objects = append([]*object(nil), x.objects...)

@@ -21,13 +21,16 @@ func (e *Engine) numKeys() (n int64) {
 // memory decreases, using the value just before the decrease. That catches every past peak, and saves inserts the
 // cost of checking.
 func (e *Engine) addMemory(d int64) {
-	if before := e.memory.Add(d) - d; d < 0 && before > e.peak.Load() {
+	before := e.memory.Add(d) - d
+	if d < 0 && before > e.peak.Load() {
 		e.updatePeak(before)
 	}
 }
 
 func (e *Engine) updatePeak(n int64) {
-	for old := e.peak.Load(); n > old && !e.peak.CompareAndSwap(old, n); {
+	// Writers in other stripes do this concurrently, so a plain store could replace a higher peak.
+	old := e.peak.Load()
+	for n > old && !e.peak.CompareAndSwap(old, n) {
 		old = e.peak.Load()
 	}
 }
@@ -60,6 +63,7 @@ func (e *Entry) worthLazyFree() bool {
 func (e *Engine) Recount() (counted, accounted int64) {
 	tx := e.beginAll(false)
 	defer tx.Commit()
+
 	for i := range e.stripes {
 		for _, sp := range e.stripes[i].spaces {
 			if sp == nil {

@@ -74,6 +74,7 @@ func (s *stripe) lockSpinning() { s.spinLock(true) }
 func (s *stripe) spinLock(park bool) bool {
 	for range leaseSpins {
 		if s.gate.TryLockRaw() {
+			// The mutex alone does not exclude shared readers.
 			if s.gate.IsOpen() {
 				s.collectReaders(s.gate.Revoke())
 			}
@@ -97,6 +98,8 @@ func (s *stripe) tryLock() bool {
 }
 
 func (s *stripe) unlock() {
+	// The version must become even before the lock is released. The next writer would otherwise find s.writing still
+	// set, and its changes could be in progress while the version is even.
 	if s.writing {
 		s.endWrite()
 	}
@@ -140,6 +143,9 @@ func (s *stripe) space(db int) *space {
 // setSpace makes sp, which may be nil, the space that holds this stripe's keys of database db.
 func (s *stripe) setSpace(db int, sp *space) {
 	s.beginWrite()
+
+	// updateView cannot tell from an index that its space was removed or has changed its database. Without the flag,
+	// optimistic readers would continue to find the keys from before a FLUSHDB or SWAPDB.
 	s.viewStale = true
 	for db >= len(s.spaces) {
 		s.spaces = append(s.spaces, nil)
@@ -184,18 +190,28 @@ func (s *stripe) spaceForInsert(k Key) *space {
 // link inserts b into database db, which must not contain its key.
 func (s *stripe) link(b *object, db int) {
 	b.space = s.spaceForInsert(Key{B: b.Key(), Hash: b.hash, DB: db})
+
+	// Optimistic readers never read an object, but its insertion shifts the words of packed strings in the table.
 	s.beginWrite()
 	b.space.keys.addObject(b)
 	if b.Kind().IsModule() {
 		b.space.modules++
 	}
+
+	// The object may have taken a slot that the open snapshot has yet to read. The mark keeps the snapshot from
+	// including a key that is newer than itself.
 	if c := b.space.snapshot; c != nil {
-		b.snapshotID = c.id // the open snapshot must not include it
+		b.snapshotID = c.id
 	}
+
+	// After a rename or its rollback, the snapshot must take the lock of this stripe to read the value.
 	if b.preimage != nil {
 		b.preimage.moveTo(s, b)
 	}
+
 	s.account(b, b.size())
+
+	// The expiry heap refers to the object by its slot, so schedule must follow addObject.
 	s.schedule(b)
 	b.space.noteEntry(&b.Entry)
 }
@@ -228,6 +244,9 @@ func (s *stripe) unregister(sp *space, e *Entry) (size int64) {
 	sp.removeExpiry(e)
 	if !e.packed() {
 		b := e.asObject()
+
+		// Once the object has left its slot, the snapshot can no longer find it. This call and the two counts use
+		// b.space, so they must come before it is cleared.
 		s.savePreimage(b)
 		b.countVolatile(false)
 		b.countFieldTTL(false)
@@ -235,11 +254,15 @@ func (s *stripe) unregister(sp *space, e *Entry) (size int64) {
 			sp.modules--
 		}
 		sp.noteRemoval(e)
+
+		// A rollback may link the object again, and account then adds only the difference from b.mem.
 		size = b.mem
 		b.mem = 0
 		b.space = nil
 		return size
 	}
+
+	// A packed string needs no preimage here, because the slab heap saves its block when it is freed.
 	if e.flags&expiryBit != 0 {
 		sp.volatile--
 	}
@@ -262,6 +285,9 @@ func (s *stripe) unlink(k Key, e *Entry) {
 	sp := s.space(k.DB)
 	at, _ := sp.keys.find(k.B, k.Hash)
 	s.beginWrite()
+
+	// The entry must be unregistered before it is removed. Freeing a block overwrites the header that gives its size
+	// and TTL, and the expiry heap finds entries through the index.
 	size := s.unregister(sp, e)
 	sp.keys.remove(at)
 	s.countRemoved(sp, size)
@@ -270,6 +296,8 @@ func (s *stripe) unlink(k Key, e *Entry) {
 // countRemoved updates the totals after keys with the given total size have been removed from sp.
 func (s *stripe) countRemoved(sp *space, size int64) {
 	s.addMemory(sp, -size)
+
+	// An empty index has dropped its memory, which the old view would keep alive. viewCurrent does not report that.
 	s.viewStale = s.viewStale || sp.keys.len() == 0
 	s.needsCompaction = s.needsCompaction || s.sparse(sp)
 }
@@ -278,12 +306,19 @@ func (s *stripe) countRemoved(sp *space, size int64) {
 func (s *stripe) replace(k Key, p packedSpec, value []byte) *Entry {
 	sp := s.space(k.DB)
 	s.beginWrite()
+
+	// The new block is filled before the old one is freed, because the key and the value may point into the old one.
 	r, block := sp.keys.heap.Alloc(p.length())
 	e := p.write(block)
 	e.setValue(value)
+
+	// The lookup must follow Alloc, which may reallocate the chunk that holds the old entry. The entry is then
+	// unregistered before release overwrites its header.
 	at, old := sp.keys.find(k.B, k.Hash)
-	s.addMemory(sp, -s.unregister(sp, old))
+	oldSize := s.unregister(sp, old)
+	s.addMemory(sp, -oldSize)
 	sp.keys.release(at.Ref())
+
 	at.Set(r)
 	s.register(sp, e, r)
 	s.needsCompaction = s.needsCompaction || s.sparse(sp)
@@ -311,10 +346,14 @@ func (s *stripe) sparse(sp *space) bool { return sp.keys.sparse(s.eng.config.Loa
 // hold any.
 func (s *stripe) compact() {
 	s.needsCompaction = false
+
+	// No value changes, but an optimistic reader could follow a reference to a block that has moved.
 	s.beginWrite()
 	for _, sp := range s.spaces {
 		if sp != nil && s.sparse(sp) {
 			sp.keys.compact(s.eng.config.Load(), &sp.expiries)
+
+			// The work of one round is bounded, so a later write continues it.
 			s.needsCompaction = s.needsCompaction || s.sparse(sp)
 		}
 	}
