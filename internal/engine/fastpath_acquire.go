@@ -24,6 +24,9 @@ func (e *Engine) Acquire(ctx context.Context, k *Key, kind Kind, second uint32) 
 	if l.entry == nil {
 		return l, nil, l.stripe != nil
 	}
+
+	// An object that is not in the expiry heap has neither a TTL nor field TTLs, so the clock need not be read.
+	// Expired data and a wrong type are left to a transaction, which can delete the former and report the latter.
 	if l.entry.flags == entryFlags(kind) {
 		if b := l.entry.asObject(); b.heapPos == 0 || e.readable(b.dueAt()) {
 			return l, b.coll, true
@@ -40,8 +43,11 @@ func (e *Engine) AcquireString(ctx context.Context, k *Key, second uint32, long 
 	if ent == nil {
 		return l, nil, l.stripe != nil
 	}
-	if at := ent.Deadline(); (ent.packed() || long && ent.Kind() == String) && (at == 0 || e.readable(at)) {
-		return l, ent.Bytes(), true
+
+	if ent.packed() || (long && ent.Kind() == String) {
+		if at := ent.Deadline(); at == 0 || e.readable(at) {
+			return l, ent.Bytes(), true
+		}
 	}
 	l.Cancel()
 	return l, nil, false
@@ -54,35 +60,50 @@ func (e *Engine) readable(deadline int64) bool { return e.systemClock && e.liveA
 // acquire tries to lock the stripe of k without blocking, and looks up the entry. If the fast path does not apply,
 // it returns the zero ReadGuard.
 func (e *Engine) acquire(ctx context.Context, k *Key, second uint32) ReadGuard {
-	if ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
+	if ctxDone(ctx) {
 		return ReadGuard{}
 	}
+	if e.slowPath.Load() != 0 && e.needsTx(ctx) {
+		return ReadGuard{}
+	}
+
+	// The time is read before locking, because a custom clock that panicked would leave the stripe locked.
 	if second == 0 && e.config.Load().Policy.tracksReads() {
-		second = max(uint32(e.coarseNow()/1000), 1) // a custom clock must not run under the lock
+		second = max(uint32(e.coarseNow()/1000), 1)
 	}
+
+	// A shared reader need not check for leases: the gate opens only while the stripe has no reservations, and a
+	// lease closes it in order to make one.
 	s := e.stripe(k.Hash)
-	var in *bravo.Readers
+	var readers *bravo.Readers
 	if s.gate.IsOpen() {
-		in = s.gate.TryRLock()
+		readers = s.gate.TryRLock()
 	}
-	if in == nil {
+	if readers == nil {
 		if !s.gate.TryLockRaw() {
 			return ReadGuard{}
 		}
+
+		// Both conditions are stable only under the mutex. If the gate is open, the mutex is not an exclusive lock.
+		// If the key is reserved for writing, it may hold uncommitted changes.
 		if s.gate.IsOpen() || s.isReserved(k.Hash, true) {
 			s.gate.Unlock()
 			return ReadGuard{}
 		}
 	}
+
 	var ent *Entry
 	if sp := s.space(k.DB); sp != nil {
 		_, ent = sp.keys.find(k.B, k.Hash)
 	}
+
+	// A key that is missing from a partial copy, or is too long, may call for an error instead of a miss.
 	if ent == nil && (e.Partial() || len(k.B) > MaxString) {
-		(&ReadGuard{stripe: s, readers: in}).Cancel()
+		guard := ReadGuard{stripe: s, readers: readers}
+		guard.Cancel()
 		return ReadGuard{}
 	}
-	return ReadGuard{s, in, ent, second}
+	return ReadGuard{s, readers, ent, second}
 }
 
 // Cancel releases the lock without counting a hit or a miss. It does nothing after Release, so it can be deferred to
@@ -111,9 +132,12 @@ func (l *ReadGuard) Release() (position int64) {
 	} else if l.second != 0 && l.second != l.entry.loadAccess() { // they are equal for a hot key under LRU
 		l.recordAccess()
 	}
+
+	// The lock guards s.seq. Clearing l.stripe keeps a deferred Cancel from unlocking a second time.
 	position = s.seq
 	l.stripe = nil
 	if l.readers != nil {
+		// Shared readers would race on s.stats. The next exclusive holder collects their counts.
 		l.readers.RUnlock(&s.gate, hits, misses)
 		return position
 	}

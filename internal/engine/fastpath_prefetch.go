@@ -13,6 +13,8 @@ func (e *Engine) Prefetch(db int, hashes []uint64) {
 	if !OptimisticReads {
 		return
 	}
+
+	// No version is validated, so a reference may be stale. That is safe because View.Block checks its bounds.
 	var views [MaxPrefetch]*view
 	var refs [MaxPrefetch]slab.Ref
 	for i, hash := range hashes[:min(len(hashes), MaxPrefetch)] {
@@ -56,7 +58,12 @@ func loadFirstByte(b []byte) (first byte) {
 // reuses the scattered memory of evicted keys, and most of its writes add a key.
 func (e *Engine) prefetchInsertion(c *Config, k *Key, n int, hasTTL bool) {
 	s := e.stripe(k.Hash)
-	if e.Memory() < c.ceiling-c.ceiling/headroomDivisor || !s.gate.TryLockRaw() {
+	if e.Memory() < c.ceiling-c.ceiling/headroomDivisor {
+		return
+	}
+
+	// The free lists and the expiry heap have no view, so even reading them needs the lock.
+	if !s.gate.TryLockRaw() {
 		return
 	}
 	if sp := s.fastSpace(k.DB); sp != nil {

@@ -59,6 +59,7 @@ func (s *stripe) beginWrite() {
 // beginOverwrite is like beginWrite for a change within the block of a packed string. It makes the seqlock version
 // odd.
 func (s *stripe) beginOverwrite() {
+	// A second increment in the same transaction would make the version even, and expose its partial changes.
 	if !s.writing {
 		s.writing = true
 		s.seqlock().advance()
@@ -82,12 +83,21 @@ func (s *stripe) endWrite() {
 	if s.eng.failed.Load() {
 		return // the version stays odd, so no optimistic read succeeds
 	}
+
+	// The view must be replaced while the version is odd. A reader could otherwise search the old memory under the
+	// new version, and validate a stale value.
 	if s.moving {
 		s.updateView()
 	}
+
+	// A lease unlocks the stripe between its commands, and optimistic readers do not check reservations. s.writing
+	// stays set, so the unlock that follows the last writer's release makes the version even.
 	if s.reserved != nil && s.reserved.writers > 0 {
-		return // the stripe may have uncommitted changes
+		return
 	}
+
+	// The position is stored before the version becomes even. A reader that paired the new value with the old
+	// position would not wait for that value to be durable.
 	l := s.seqlock()
 	l.position = s.seq
 	s.writing = false
@@ -100,8 +110,11 @@ func (s *stripe) updateView() {
 		if n := sp.takeUncounted(); n != 0 {
 			s.eng.counts[db].Add(n)
 		}
-		s.viewStale = s.viewStale || sp != nil && !sp.keys.viewCurrent()
+		if !s.viewStale && sp != nil && !sp.keys.viewCurrent() {
+			s.viewStale = true
+		}
 	}
+
 	if s.viewStale {
 		s.seqlock().view.Store(s.view())
 	}
@@ -112,7 +125,10 @@ func (s *stripe) updateView() {
 // viewCurrent reports whether lock-free readers still have valid pointers to the index's hash table and slab heap.
 // If not, a new view must be published to them.
 func (x *index) viewCurrent() bool {
-	return x.len() == 0 || x.words.Viewed() && x.heap.Viewed()
+	if x.len() == 0 {
+		return true // an empty index needs no view; see countRemoved
+	}
+	return x.words.Viewed() && x.heap.Viewed()
 }
 
 // view builds the views through which lock-free readers search the stripe, one for each database that has keys in
@@ -142,20 +158,29 @@ const (
 // The value may be modified concurrently. The caller must copy it and then pass the other results, which include
 // the stripe's seqlock and its version, to Validate. No result can be trusted until Validate succeeds.
 func (e *Engine) ReadOptimistic(ctx context.Context, db int, key string, hash uint64) (value string, at *Seqlock, version uint64, seen ReadResult) {
-	if !OptimisticReads || ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
+	if !OptimisticReads || ctxDone(ctx) {
 		return "", nil, 0, NeedsLock
 	}
+	if e.slowPath.Load() != 0 && e.needsTx(ctx) {
+		return "", nil, 0, NeedsLock
+	}
+
 	at, version, v := e.beginRead(db, hash)
 	if v == nil {
 		return "", nil, 0, NeedsLock
 	}
 	r, certain := v.words.First(hash)
 	if r == 0 {
+		// A miss needs validation too, because a writer may be shifting the key's word. In a partial copy, the locked
+		// path must decide between a miss and ErrKeyNotReplicated.
 		if certain && !e.Partial() {
 			return "", at, version, Missing
 		}
 		return "", nil, 0, NeedsLock
 	}
+
+	// The reference may be stale or denote an object. Block returns nil for one outside the view's chunks, and
+	// valueAt then asks for the lock.
 	value, access, seen := e.valueAt(v.heap.Block(r), key)
 	if c := e.config.Load(); seen == Present && c.Policy.tracksReads() {
 		e.touchOptimistic(c, db, key, hash, access)
@@ -167,8 +192,12 @@ func (e *Engine) ReadOptimistic(ctx context.Context, db int, key string, hash ui
 // version to validate against, and a read-only view of the stripe's keys in db. v is nil if there are no such keys.
 func (e *Engine) beginRead(db int, hash uint64) (at *Seqlock, version uint64, v *view) {
 	at = &e.seqlocks[hash>>e.shift]
+
+	// The version must be loaded before the view. In the other order, a writer could replace the view between the two
+	// loads, and a read of the old memory would validate against the new version.
 	version = at.version.Load() &^ 1 // an odd version then never validates
-	for v = at.view.Load(); v != nil && v.db != db; {
+	v = at.view.Load()
+	for v != nil && v.db != db {
 		v = v.next
 	}
 	return at, version, v
@@ -181,6 +210,8 @@ func (e *Engine) valueAt(b []byte, key string) (value string, access uint32, see
 	if len(b) < n {
 		return "", 0, NeedsLock
 	}
+
+	// The header is copied so that the lengths that are checked are also the ones that are used.
 	head := *(*Entry)(unsafe.Pointer(unsafe.SliceData(b)))
 	if head.flags&expiryBit != 0 {
 		b = e.skipExpiry(b)
@@ -188,6 +219,8 @@ func (e *Engine) valueAt(b []byte, key string) (value string, access uint32, see
 			return "", 0, NeedsLock
 		}
 	}
+
+	// Another key does not mean a miss: the wanted key may have the same tag and come later in the table.
 	end := n + int(head.valueLen)
 	if int(head.keyLen) != len(key) || end > len(b) || !keyEqual(unsafe.Pointer(&b[headerSize]), key) {
 		return "", 0, NeedsLock
@@ -223,10 +256,13 @@ func (e *Engine) skipExpiry(b []byte) []byte {
 // the hit or miss. If position is not 0, it is the sequence number of a commit that may not be durable yet, and the
 // caller must wait for it with [Engine.AwaitCommit] before it exposes the value.
 func (e *Engine) Validate(at *Seqlock, version uint64, seen ReadResult) (position int64, ok bool) {
+	// The position is loaded first, so that the check of the version covers it as well as the value.
 	position = at.position
 	if at.version.Load() != version {
 		return 0, false
 	}
+
+	// A failed read is not counted, because the caller repeats it under the lock.
 	e.counters()[seen&1].Add(1)
 	return position, true
 }
@@ -269,9 +305,15 @@ type OptimisticRead struct {
 //
 // It locates all values before it reads the first, so that the cache misses overlap.
 func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, reads []OptimisticRead) (ok bool) {
-	if !OptimisticReads || ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
+	if !OptimisticReads || ctxDone(ctx) {
 		return false
 	}
+	if e.slowPath.Load() != 0 && e.needsTx(ctx) {
+		return false
+	}
+
+	// No key may be validated until the versions of all keys have been loaded. Reading and validating them one at a
+	// time could combine values from before and after an MSET.
 	for i := range keys {
 		l := &reads[i]
 		l.lock, l.version, l.view = e.beginRead(keys[i].DB, keys[i].Hash)
@@ -284,6 +326,7 @@ func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, reads []Opt
 		}
 		l.ref = r
 	}
+
 	c := e.config.Load()
 	tracksReads := c.Policy.tracksReads()
 	for i := range keys {
@@ -314,6 +357,8 @@ func (e *Engine) ValidateMany(reads []OptimisticRead) (position int64, ok bool) 
 	var misses int64
 	for i := range reads {
 		l := &reads[i]
+
+		// As in Validate, the check of the version must cover the position.
 		position = max(position, l.lock.position)
 		if l.lock.version.Load() != l.version {
 			return 0, false
@@ -322,6 +367,8 @@ func (e *Engine) ValidateMany(reads []OptimisticRead) (position int64, ok bool) 
 			misses++
 		}
 	}
+
+	// Nothing is counted until all keys are valid, because the caller otherwise repeats the whole read.
 	t := e.counters()
 	t.hits().Add(int64(len(reads)) - misses)
 	t.misses().Add(misses)
@@ -334,19 +381,25 @@ func (e *Engine) ValidateMany(reads []OptimisticRead) (position int64, ok bool) 
 // stripe is busy. That is harmless, because eviction policies are approximate.
 func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, old uint32) {
 	s := e.stripe(hash)
-	is := e.accessAfterRead(c, s, old)
-	if is == old {
+	access := e.accessAfterRead(c, s, old)
+	if access == old {
 		return
 	}
-	in := s.gate.TryRLock()
-	if in == nil && !s.gate.TryLockRaw() {
+
+	// The block that was read may have been freed or reused, so a write to it could corrupt the slab heap. The key is
+	// therefore looked up again, under either lock that excludes writers.
+	readers := s.gate.TryRLock()
+	if readers == nil && !s.gate.TryLockRaw() {
 		return
 	}
-	if ent := s.lookup(Key{unsafe.Slice(unsafe.StringData(key), len(key)), hash, db}); ent != nil {
-		atomic.CompareAndSwapUint32(&ent.access, old, is)
+	k := Key{unsafe.Slice(unsafe.StringData(key), len(key)), hash, db}
+	if ent := s.lookup(k); ent != nil {
+		// The old value has not been validated, and shared readers may be updating the field too.
+		atomic.CompareAndSwapUint32(&ent.access, old, access)
 	}
-	if in != nil {
-		in.RUnlock(&s.gate, 0, 0)
+
+	if readers != nil {
+		readers.RUnlock(&s.gate, 0, 0)
 	} else {
 		s.gate.Unlock()
 	}

@@ -12,16 +12,19 @@ const maxCheckedKeys = 64
 // checkSeqlock panics if packed strings were changed or moved without a call to beginWrite, which optimistic
 // readers would not detect. The invariants build calls it when the stripe is unlocked.
 func (s *stripe) checkSeqlock() {
+	lock := s.seqlock()
 	if s.writing || s.numKeys() > maxCheckedKeys {
-		s.seqlock().fingerprint = 0
+		lock.fingerprint = 0
 		return
 	}
-	now := s.fingerprint()
-	if s.seqlock().fingerprint != 0 && s.seqlock().fingerprint != now && s.seqlock().checkedVersion == s.seqlock().version.Load() {
+
+	current := s.fingerprint()
+	changed := lock.fingerprint != 0 && lock.fingerprint != current
+	if changed && lock.checkedVersion == lock.version.Load() {
 		panic("engine: packed strings were modified without a call to beginWrite")
 	}
-	s.seqlock().fingerprint = now
-	s.seqlock().checkedVersion = s.seqlock().version.Load()
+	lock.fingerprint = current
+	lock.checkedVersion = lock.version.Load()
 }
 
 // fingerprint returns a hash of the stripe's packed strings and their locations, excluding their access fields.
@@ -33,6 +36,7 @@ func (s *stripe) fingerprint() uint64 {
 		binary.LittleEndian.PutUint64(b[:], n)
 		_, _ = h.Write(b[:])
 	}
+
 	for db, sp := range s.spaces {
 		for i := 0; sp != nil && i < sp.keys.span(); i++ {
 			r := sp.keys.words.At(i)
@@ -48,5 +52,5 @@ func (s *stripe) fingerprint() uint64 {
 			}
 		}
 	}
-	return h.Sum64() | 1
+	return h.Sum64() | 1 // 0 means that there is no fingerprint
 }

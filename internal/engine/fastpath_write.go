@@ -26,7 +26,7 @@ type WriteGuard struct {
 // guardFlags is part of WriteGuard. It is a separate struct because the compiler keeps only structs of at most four
 // fields in registers.
 type guardFlags struct {
-	existed bool // b was not created for this write
+	existed bool // obj was not created for this write
 	logging bool
 	changed bool
 }
@@ -42,9 +42,11 @@ func (e *Engine) AcquireWrite(ctx context.Context, k *Key, kind Kind, name event
 	if c.stripe == nil {
 		return c, nil
 	}
+
 	c.second = second
 	c.existed = ent != nil
 	if !c.existed {
+		// No other caller sees the empty collection, because Release deletes it if nothing was added.
 		ent = c.stripe.linkEmpty(k, kind, second)
 	}
 	c.obj = ent.asObject()
@@ -54,8 +56,10 @@ func (e *Engine) AcquireWrite(ctx context.Context, k *Key, kind Kind, name event
 // linkEmpty creates an empty collection for the missing key k and returns its entry. The caller must hold the
 // stripe's lock. If linkEmpty panics, it closes the engine and unlocks the stripe.
 func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
+	// The caller of AcquireWrite has no guard to defer yet, so a panic here would leave the stripe locked.
 	c := WriteGuard{stripe: s}
 	defer c.Guard()
+
 	sp := s.spaces[k.DB]
 	b := sp.spare
 	access := s.accessFast(k, nil, second)
@@ -68,6 +72,8 @@ func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
 		b.init(*k, kind, access)
 	}
 	s.link(b, k.DB)
+
+	// This disarms the deferred Guard. The stripe stays locked for the caller.
 	c.stripe = nil
 	return &b.Entry
 }
@@ -78,7 +84,7 @@ const maxSpareBytes = 256
 // unlinkEmpty deletes the key of the empty collection b. A queue that is kept short becomes empty all the time, so the
 // space retains one list for linkEmpty. Only the same key reuses it, because b.key must not change.
 func (s *stripe) unlinkEmpty(b *object) {
-	sp := b.space
+	sp := b.space // unlink clears it
 	s.unlink(b.asKey(), &b.Entry)
 	if b.Kind() == List && !b.movedOut && len(b.key) <= maxPackedKey && b.coll.Bytes() <= maxSpareBytes {
 		b.List().Reuse()
@@ -99,6 +105,7 @@ func (c *WriteGuard) CountLookup(found bool) {
 func (c *WriteGuard) Record(k *Key, op effect.Op, ints []int64, blobs ...[]byte) {
 	c.changed = true
 	if c.logging {
+		// The stripe's Tx is idle while the guard holds the lock, so its buffer can be borrowed.
 		c.stripe.tx.appendEffect(k, op, ints, blobs)
 	}
 }
@@ -107,17 +114,26 @@ func (c *WriteGuard) Record(k *Key, op effect.Op, ints []int64, blobs ...[]byte)
 // collection, and deletes the collection if it is empty.
 func (c *WriteGuard) Release() (m CommitPoint) {
 	s := c.stripe
-	if c.existed && (c.second != 0 || s.eng.config.Load().Policy.TracksUse()) &&
-		(c.changed || !s.eng.config.Load().Policy.lrm()) {
-		c.obj.access = s.accessFast(nil, &c.obj.Entry, c.second)
+
+	// A new collection has got its access field from linkEmpty, and must not be counted twice.
+	if c.existed && (c.second != 0 || s.eng.config.Load().Policy.TracksUse()) {
+		if c.changed || !s.eng.config.Load().Policy.lrm() {
+			c.obj.access = s.accessFast(nil, &c.obj.Entry, c.second)
+		}
 	}
+
 	switch b := c.obj; {
 	case b == nil:
 	case b.coll.Len() == 0:
+		// This applies even without a change, because AcquireWrite may have created the collection. The deletion
+		// needs no effect of its own: replaying the removal of the last element repeats it.
 		s.unlinkEmpty(b)
 	case c.changed:
 		s.account(b, b.collectionOverhead()+b.coll.Bytes())
 	}
+
+	// The record must reach the journal under the stripe lock. Two writes to one key could otherwise be logged in the
+	// opposite order, and recovery would end with the wrong value.
 	if c.changed {
 		m.Wrote = c.logging
 		if c.logging {
@@ -130,7 +146,12 @@ func (c *WriteGuard) Release() (m CommitPoint) {
 	if s.needsCompaction {
 		s.compact()
 	}
+
+	// The position is read after commitLog, so that it includes this write. A caller that changed nothing needs it
+	// too, because its result may depend on an earlier write that is not durable yet.
 	m.Position = s.seq
+
+	// The deferred Guard stays armed until here, so that a panic between the change and its record fails the engine.
 	c.stripe = nil
 	s.unlock()
 	return m
@@ -147,14 +168,32 @@ func (s *stripe) commitLog() {
 // otherwise 0. If the fast path does not apply, lockFast returns the zero WriteGuard and holds no lock.
 func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Name, create bool, now int64) (WriteGuard, *Entry) {
 	s := e.stripe(k.Hash)
-	if ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) || !s.gate.TryLockRaw() {
+	if ctxDone(ctx) {
 		return WriteGuard{}, nil
 	}
+	if e.slowPath.Load() != 0 && e.needsTx(ctx) {
+		return WriteGuard{}, nil
+	}
+	if !s.gate.TryLockRaw() {
+		return WriteGuard{}, nil
+	}
+
+	// Starting a snapshot, attaching a journal and demoting the engine all need this stripe, so they are checked
+	// under its lock. After an earlier check, the write could alter a snapshot, miss the log, or change a replica.
 	sp := s.fastSpace(k.DB)
 	logging := e.Logging()
-	if sp == nil || s.isReserved(k.Hash, false) || s.observed(k) || e.blocksWrites() || !e.withinLimit() || logging && !e.journalAdmits() {
+	if sp == nil || s.isReserved(k.Hash, false) || s.observed(k) {
 		return s.decline()
 	}
+
+	// blocksWrites checks again for a closed engine, because Close may have passed this stripe since needsTx.
+	if e.blocksWrites() || !e.withinLimit() {
+		return s.decline()
+	}
+	if logging && !e.journalAdmits() {
+		return s.decline()
+	}
+
 	_, old := sp.keys.find(k.B, k.Hash)
 	if old == nil {
 		if !create || len(k.B) > maxPackedKey || e.Partial() {
@@ -163,6 +202,8 @@ func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Nam
 	} else if !old.isPlain(kind) && !e.fastWritable(old, kind, now) {
 		return s.decline()
 	}
+
+	// The fast path sends no events. Which ones the write would cause depends on whether the key exists.
 	if l := e.listeners.Load(); l != nil && l.wantsWrite(k, name, old == nil, now != 0) {
 		return s.decline()
 	}
@@ -181,9 +222,12 @@ func (s *stripe) decline() (WriteGuard, *Entry) {
 // fastSpace returns the space of database db if the fast path may write to its unreserved keys, and otherwise nil. The
 // caller must hold the gate's mutex.
 func (s *stripe) fastSpace(db int) *space {
+	// While the gate is open, its mutex does not keep shared readers from seeing a partial write.
 	if s.gate.IsOpen() || db >= len(s.spaces) {
 		return nil
 	}
+
+	// A fast write changes values in place without saving them, so the snapshot would read the new contents.
 	if sp := s.spaces[db]; sp != nil && sp.snapshot == nil {
 		return sp
 	}
@@ -213,14 +257,28 @@ func (e *Entry) isPlain(kind Kind) bool {
 // at now, which is in Unix milliseconds, or 0 if the caller has not read the clock. Only the system clock is read
 // here, because another clock could panic while the stripe is locked.
 func (e *Engine) fastWritable(ent *Entry, kind Kind, now int64) bool {
-	switch {
-	case ent.Kind() != kind && kind != anyValue && (kind != rawString || ent.Kind() != String || ent.form() != formRaw):
-		return false
-	case !ent.packed():
+	if ent.Kind() != kind && kind != anyValue {
+		if kind != rawString || ent.Kind() != String || ent.form() != formRaw {
+			return false
+		}
+	}
+
+	// The check in fastSpace does not cover a preimage: a snapshot goes on reading large values after it has finished
+	// their space, and a rename can bring such a value here.
+	if !ent.packed() {
 		if b := ent.asObject(); kind == String || b.fieldTTL || b.shared || b.preimage != nil {
 			return false
 		}
 	}
+
+	// An expired key is left to a transaction, which logs its deletion. Replay does not expire keys, so it would
+	// otherwise apply this write to the old value.
 	at := ent.Deadline()
-	return at == 0 || (now != 0 || e.systemClock) && e.liveAt(at, now)
+	if at == 0 {
+		return true
+	}
+	if now == 0 && !e.systemClock {
+		return false
+	}
+	return e.liveAt(at, now)
 }

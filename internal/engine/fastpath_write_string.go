@@ -19,6 +19,8 @@ func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, ttl int64, s
 	if c := e.config.Load(); c.MaxMemory != 0 {
 		e.prefetchInsertion(c, k, len(value), ttl != 0)
 	}
+
+	// Without a TTL, now stays 0, so now+ttl is 0 as well, which means no expiration time.
 	var now int64
 	if ttl != 0 {
 		now = e.Now()
@@ -26,10 +28,13 @@ func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, ttl int64, s
 			return m, false
 		}
 	}
+
 	c, old := e.lockFast(ctx, k, String, event.Set, true, now)
 	if c.stripe == nil {
 		return m, false
 	}
+
+	// A panic from here on could leave a change that is not in the log, so Guard fails the engine.
 	defer c.Guard()
 	c.stripe.put(k, old, value, now+ttl, second)
 	c.Record(k, effect.StringPut, []int64{now + ttl, int64(formAuto)}, value)
@@ -47,9 +52,13 @@ func (e *Engine) AcquireSet(ctx context.Context, k *Key, n int, ttl int64, secon
 	if ttl != 0 {
 		now = e.Now()
 	}
-	if !e.canPackValue(n) || ttl != 0 && !validTTL(now, ttl) {
+	if !e.canPackValue(n) {
 		return c, nil, 0, false
 	}
+	if ttl != 0 && !validTTL(now, ttl) {
+		return c, nil, 0, false
+	}
+
 	c, old = e.lockFast(ctx, k, String, event.Set, true, now)
 	c.second = second
 	return c, old, now + ttl, c.stripe != nil
@@ -70,15 +79,19 @@ func (c *WriteGuard) Touch(old *Entry) {
 
 // put stores value as the packed string of k. old is the current entry, or nil.
 func (s *stripe) put(k *Key, old *Entry, value []byte, deadline int64, second uint32) {
+	// The access is recorded first, because replace takes the field from old and then frees that entry.
 	if old != nil && (second != 0 || s.eng.config.Load().Policy.TracksUse()) {
 		old.access = s.accessFast(k, old, second)
 	}
 	switch {
 	case old == nil:
-		s.add(*k, packedSpec{k.B, len(value), deadline, formAuto, s.accessFast(k, nil, second)}, value)
+		access := s.accessFast(k, nil, second)
+		s.add(*k, packedSpec{k.B, len(value), deadline, formAuto, access}, value)
 	case !old.fits(len(value), deadline):
 		s.replace(*k, packedSpec{k.B, len(value), deadline, formAuto, old.access}, value)
 	default:
+		// Unlike in pack, the block need not be saved, because fastSpace has ruled out a snapshot. overwrite must
+		// come first: it makes the seqlock version odd, on which moveDeadline relies.
 		s.overwrite(old, value, len(value), formAuto)
 		if deadline != 0 {
 			s.moveDeadline(k.DB, old, deadline)
@@ -94,20 +107,26 @@ func (e *Engine) IncrByFast(ctx context.Context, k *Key, delta int64, second uin
 		return 0, m, false
 	}
 	defer c.Guard()
+
 	var deadline int64
-	ok = old == nil
-	if !ok {
+	ok = true
+	if old != nil {
 		n, ok = ParseShortInt(old.Bytes())
 		deadline = old.Deadline()
 	}
+
+	// Anything that is not an integer or could overflow is left to a transaction, which reports any error.
 	ok = ok && -maxFastIncr < delta && delta < maxFastIncr
 	if ok {
 		n += delta
 		text := strconv.AppendInt(make([]byte, 0, 20), n, 10)
+
+		// Both put and the effect replace the TTL, so they must repeat the old one.
 		c.stripe.put(k, old, text, deadline, second)
 		c.Record(k, effect.StringPut, []int64{deadline, int64(formAuto)}, text)
 	}
-	return n, c.Release(), ok
+	m = c.Release()
+	return n, m, ok
 }
 
 // maxFastIncr is larger than any 18-digit integer, and small enough that the sum of two such values cannot
@@ -121,9 +140,13 @@ func ParseShortInt(b []byte) (n int64, ok bool) {
 	if len(b) > 0 && b[0] == '-' {
 		digits = b[1:]
 	}
-	if len(digits) == 0 || len(digits) > 18 || digits[0] == '0' && len(b) > 1 {
+	if len(digits) == 0 || len(digits) > 18 {
 		return 0, false
 	}
+	if digits[0] == '0' && len(b) > 1 { // a leading zero, or "-0"
+		return 0, false
+	}
+
 	for _, c := range digits {
 		if c < '0' || c > '9' {
 			return 0, false
@@ -149,6 +172,9 @@ func (e *Engine) AcquireBytes(ctx context.Context, k *Key, name event.Name, seco
 		c.Cancel()
 		return c, nil
 	}
+
+	// The caller writes directly to the block, so the version must be odd before it gets the bytes. A long string has
+	// no optimistic readers.
 	if ent.packed() {
 		c.stripe.beginOverwrite()
 	}
@@ -171,12 +197,19 @@ type Pair struct {
 // SetManyFast is the fast path of MSET: it sets all pairs atomically, like SetFast. If ok is false, as it is for more
 // than MaxPrefetch pairs, the caller must use a transaction.
 func (e *Engine) SetManyFast(ctx context.Context, pairs []Pair, second uint32) (m CommitPoint, ok bool) {
-	if len(pairs) > MaxPrefetch || ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
+	if len(pairs) > MaxPrefetch || ctxDone(ctx) {
 		return m, false
 	}
+	if e.slowPath.Load() != 0 && e.needsTx(ctx) {
+		return m, false
+	}
+
+	// All stripes stay locked until the last pair is stored, so that no reader sees a part of the write.
 	held, ok := e.tryLockAll(make([]*stripe, 0, MaxPrefetch), pairs)
 	returned := false
 	defer func() {
+		// After a panic, the engine must fail before the stripes are unlocked. Unlocking would otherwise publish the
+		// partial write to optimistic readers.
 		if !returned {
 			e.fail()
 		}
@@ -184,6 +217,9 @@ func (e *Engine) SetManyFast(ctx context.Context, pairs []Pair, second uint32) (
 			s.unlock()
 		}
 	}()
+
+	// There is no undo log, so every pair is checked before the first is stored. As in lockFast, the state of the
+	// engine is checked under the locks.
 	ok = ok && !e.blocksWrites() && e.withinLimit() && e.journalAdmits() && e.canSetMany(pairs)
 	if ok {
 		m = e.setMany(held, pairs, second)
@@ -217,15 +253,21 @@ func (e *Engine) canSetMany(pairs []Pair) bool {
 	l := e.listeners.Load()
 	for i := range pairs {
 		k := &pairs[i].Key
-		if !e.canPack(k.B, len(pairs[i].Value)) || l != nil && l.wantsWrite(k, event.Set, true, false) {
+		if !e.canPack(k.B, len(pairs[i].Value)) {
+			return false
+		}
+		if l != nil && l.wantsWrite(k, event.Set, true, false) {
 			return false
 		}
 		slots[i] = e.stripe(k.Hash).spaces[k.DB].keys.words.First(k.Hash)
 	}
+
 	for i := range pairs {
 		at := slots[i]
 		k := &pairs[i].Key
 		if at.Found() {
+			// Only the first entry with this tag is examined. If it is another key, k may still exist after it, with
+			// a type or TTL that has not been checked.
 			ent := e.stripe(k.Hash).spaces[k.DB].keys.entry(at.Ref())
 			if string(ent.Key()) != string(k.B) || !e.fastWritable(ent, String, 0) {
 				return false
@@ -237,6 +279,7 @@ func (e *Engine) canSetMany(pairs []Pair) bool {
 
 // setMany stores all pairs as packed strings, and commits them as one transaction. held lists their stripes.
 func (e *Engine) setMany(held []*stripe, pairs []Pair, second uint32) CommitPoint {
+	// All effects are buffered in one stripe and form one record, so recovery applies all of them or none.
 	c := WriteGuard{stripe: held[0], guardFlags: guardFlags{logging: e.Logging()}}
 	for i := range pairs {
 		k := &pairs[i].Key
@@ -246,12 +289,16 @@ func (e *Engine) setMany(held []*stripe, pairs []Pair, second uint32) CommitPoin
 		s.put(k, old, value, 0, second)
 		c.Record(k, effect.StringPut, []int64{0, int64(formAuto)}, value)
 	}
+
+	// Unlocking would count the new keys stripe by stripe, and DBSIZE could then see a part of the write.
 	c.stripe.tx.commitCounts(held)
 	e.fireOnChange()
 	if !c.logging {
 		c.stripe.commits++
 		return CommitPoint{}
 	}
+
+	// Every stripe gets the position, so that a reader of any of the keys waits until the record is durable.
 	c.stripe.commitLog()
 	for _, s := range held {
 		s.seq = c.stripe.seq
