@@ -52,6 +52,8 @@ func (e *Engine) AwaitMemory(ctx context.Context) error {
 		if err := h.await(ctx); err != nil {
 			return err
 		}
+
+		// await returns with the stripe locked, and the next eviction may need that lock.
 		h.stripe.unlock()
 	}
 }
@@ -106,6 +108,8 @@ func (e *Engine) OverLimit() bool {
 	}
 	limit := c.ceiling
 	if e.canEvict(c) {
+		// Eviction stops at the ceiling plus the overdraft. With a lower limit here, Tx.AwaitMemory would loop
+		// without freeing anything.
 		limit += limit/slackDivisor + e.evictor.overdraft.allowed(c)
 	}
 	return e.Memory() > limit
@@ -116,14 +120,20 @@ func (e *Engine) OverLimit() bool {
 // transaction remains; the error is ErrNoMemory if nothing more can be evicted.
 func (tx *Tx) AwaitMemory(ctx context.Context, keys ...Key) (*Tx, error) {
 	for tx.OverLimit() {
+		// Another goroutine may reuse the Tx once it is unlocked, so everything is read from it first.
 		e := tx.eng
 		set, p := tx.nextPlan(keys)
+
+		// Eviction locks arbitrary stripes, and would deadlock on those of this transaction.
 		tx.unlock()
 		if err := e.AwaitMemory(ctx); err != nil {
 			return nil, err
 		}
+
+		// Other writers may take the freed memory before the stripes are locked, so the loop checks again.
 		next, err := e.beginSet(ctx, set, &p)
-		if tx, err = next.unlessClosed(err); err != nil {
+		tx, err = next.unlessClosed(err)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -171,16 +181,24 @@ func (v *evictor) mustEvict(e *Engine, c *Config) bool {
 func (v *evictor) run(e *Engine, c *Config) (leased *hold, err error) {
 	v.running.Add(1)
 	defer v.running.Add(-1)
+
+	// Leases do not report their end to the evictor. Their debts must be dropped before mustEvict is consulted, or
+	// the store would stay above its limit.
 	if v.overdraft.total.Load() != 0 {
 		v.mu.Lock()
 		v.overdraft.dropEnded()
 		v.mu.Unlock()
 	}
+
 	for leased == nil && err == nil && v.mustEvict(e, c) {
-		if v.overdraft.exhausted(c) || !v.evictBatch(e, c) {
-			leased, err = v.evictOne(e, c)
+		if !v.overdraft.exhausted(c) {
+			if progressed := v.evictBatch(e, c); progressed {
+				continue
+			}
 		}
+		leased, err = v.evictOne(e, c)
 	}
+
 	if failed := err != nil; v.failed.Load() != failed {
 		v.failed.Store(failed)
 	}
@@ -191,11 +209,25 @@ func (v *evictor) run(e *Engine, c *Config) (leased *hold, err error) {
 func (v *evictor) evictOne(e *Engine, c *Config) (leased *hold, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if !v.mustEvict(e, c) || !v.overdraft.exhausted(c) && v.evict(e, c) {
+
+	// Another writer may have freed enough while this one waited for the mutex.
+	if !v.mustEvict(e, c) {
 		return nil, nil
 	}
-	if h := v.overdraft.largestDebtor(); h != nil || !v.mustEvict(e, c) {
+	if !v.overdraft.exhausted(c) {
+		if progressed := v.evict(e, c); progressed {
+			return nil, nil
+		}
+	}
+
+	// Reserved keys become evictable when their lease ends, so they are a reason to wait and not to fail.
+	if h := v.overdraft.largestDebtor(); h != nil {
 		return h, nil
+	}
+
+	// Batches and deletions do not need the mutex, and may have freed the memory during the search.
+	if !v.mustEvict(e, c) {
+		return nil, nil
 	}
 	return nil, ErrNoMemory
 }
@@ -203,6 +235,7 @@ func (v *evictor) evictOne(e *Engine, c *Config) (leased *hold, err error) {
 // recordEviction counts, logs and announces the eviction of e, an entry of sp in s. The caller must then unlink e. Only
 // the low 32 bits of hash are used.
 func (tx *Tx) recordEviction(s *stripe, sp *space, c *Config, hash uint64, e *Entry) {
+	// Eviction bypasses Tx.edit, so it must itself declare that a panic from here on leaves the data inconsistent.
 	tx.phase |= editing
 	if c.Policy.tinyLFU() {
 		c.frequencies[s.index].AddGhost(hash, e.access, s.numKeys())
@@ -210,6 +243,8 @@ func (tx *Tx) recordEviction(s *stripe, sp *space, c *Config, hash uint64, e *En
 	if tx.logging || tx.listeners != nil || s.interest != nil { // otherwise the key need not be read
 		tx.recordRemoval(s, sp.keyOf(e), e, event.Evicted)
 	}
+
+	// Commit publishes the record and the notifications only if it finds a change or a removal.
 	tx.removals++
 	s.stats.evicted++
 }
@@ -230,6 +265,7 @@ func (sp *space) candidates(c *Config) int {
 	case sp == nil:
 		return 0
 	case sp.evictable != nil && sp.evictableFor(c) != nil:
+		// evictableFor has dropped any outdated set. Callers rely on that when they use sp.evictable afterwards.
 		return len(sp.evictable.hashes)
 	}
 	return sp.numEligible(c.Policy)
@@ -250,6 +286,8 @@ func (sp *space) eligible(p Policy) iter.Seq[*Entry] {
 			sp.keys.all()(yield)
 			return
 		}
+
+		// The expiry heap also contains holes, and hashes that have only field TTLs.
 		for i := range sp.expiries.refs {
 			if e := sp.scheduled(i); e != nil && p.mayEvict(e) && !yield(e) {
 				return

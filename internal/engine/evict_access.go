@@ -41,6 +41,7 @@ const (
 // ForRead declares that the next command reads keys. Its lookups count as keyspace hits or misses, and its mutators
 // always record an access for the eviction policy. A transaction begins in this mode.
 func (tx *Tx) ForRead() {
+	// An unconditional store would take the cache line from other processors; see Tx.init.
 	if tx.mode != reading {
 		tx.mode = reading
 	}
@@ -72,6 +73,7 @@ func (tx *Tx) recordAccess(s *stripe, e *Entry) {
 		return
 	}
 	if tx.shared != nil {
+		// A plain store would race with the other readers of the entry.
 		tx.recordAccessShared(s, e)
 		return
 	}
@@ -123,7 +125,7 @@ func (tx *Tx) SetAccess(k Key, idle, freq int64) {
 	case p.lfu() && freq >= 0:
 		e.access = uint32(tx.Now()/60000)<<8 | uint32(freq)
 	case !p.lfu() && idle >= 0:
-		e.access = uint32(max(tx.Wall()/1000-idle, 1))
+		e.access = uint32(max(tx.Wall()/1000-idle, 1)) // 0 means that no access was recorded
 	default:
 		e.access = tx.initialAccess(k)
 	}
@@ -170,6 +172,7 @@ func (s *stripe) accessFast(k *Key, e *Entry, second uint32) uint32 {
 	case c.Policy.lfu():
 		chance = s.random().Float64()
 	}
+
 	if !c.Policy.tinyLFU() { // TinyLFU uses a logical clock
 		second = uint32(s.eng.coarseNow() / 1000)
 	}
@@ -186,7 +189,10 @@ func (c *Config) decayed(access, second uint32) uint8 {
 	if c.LFUDecay == 0 {
 		return n
 	}
-	periods := (second/60 - access>>8) & 0xffffff / uint32(c.LFUDecay)
+
+	// The field has only 24 bits of the minute, so the difference must wrap around at that width.
+	minutes := (second/60 - access>>8) & 0xffffff
+	periods := minutes / uint32(c.LFUDecay)
 	if periods > uint32(n) {
 		return 0
 	}
@@ -258,10 +264,13 @@ func (l *ReadGuard) recordAccess() {
 	case l.readers == nil:
 		chance = l.stripe.random().Float64()
 	default:
+		// The stripe's generator is not safe for concurrent readers.
 		chance = l.stripe.eng.counters().random()
 	}
+
+	// Concurrent readers may overwrite each other's update. That is harmless, because the policies are approximate.
 	old := l.entry.loadAccess()
-	if is := c.nextAccess(l.stripe, old, l.second, chance); is != old {
-		atomic.StoreUint32(&l.entry.access, is)
+	if access := c.nextAccess(l.stripe, old, l.second, chance); access != old {
+		atomic.StoreUint32(&l.entry.access, access)
 	}
 }

@@ -54,15 +54,20 @@ func (v *evictor) evictBatch(e *Engine, c *Config) bool {
 	if e.numKeys() < minBatchStore {
 		return false
 	}
-	s := &e.stripes[v.turn.Add(1)&uint32(len(e.stripes)-1)]
+
+	turn := v.turn.Add(1)
+	s := &e.stripes[turn&uint32(len(e.stripes)-1)]
 	s.lock()
 	if s.wholeHolder() != nil {
+		// holdOf needs the stripe lock, but postponeBatch must run without it. It takes v.mu, and evictOne locks
+		// stripes while it holds v.mu, so the two would deadlock.
 		h := holdOf(scope{stripe: s, whole: true})
 		s.unlock()
 		return v.postponeBatch(c, h)
 	}
 	tx := s.begin()
 	defer tx.End()
+
 	keys := s.candidates(c)
 	mean := v.updateMean(keys)
 	size := e.batchSize(mean)
@@ -72,6 +77,9 @@ func (v *evictor) evictBatch(e *Engine, c *Config) bool {
 	if !v.mustEvict(e, c) { // another writer has freed enough
 		return true
 	}
+
+	// The samples point to entries. They stay valid because the stripe remains locked, nothing is added to it, and
+	// compaction waits for the commit.
 	b := batchPool.Get().(*batch)
 	defer b.free()
 	n := s.round(size * min(float64(keys)/mean, 2))
@@ -128,6 +136,7 @@ func (v *evictor) postponeBatch(c *Config, h hold) bool {
 func (s *stripe) round(x float64) int { return int(float64(x) + float64(s.random().Float64())) }
 
 func (b *batch) free() {
+	// A pooled batch must not keep the sampled entries alive.
 	b.samples = resetSlice(b.samples)
 	batchPool.Put(b)
 }
@@ -136,6 +145,7 @@ func (b *batch) free() {
 func (b *batch) sample(s *stripe, c *Config, n int) {
 	share := min(float64(n)/float64(s.candidates(c)), 1)
 	for db, sp := range s.spaces {
+		// This call also drops an outdated evictableSet, so it must precede the use of sp.evictable.
 		if sp.candidates(c) == 0 {
 			continue
 		}
@@ -150,15 +160,20 @@ func (b *batch) sample(s *stripe, c *Config, n int) {
 			b.samples = append(b.samples, sampled{entry: e, item: item, db: db})
 		}
 	}
+
+	// The expiry heap also contains hashes that have only field TTLs.
 	if c.Policy.volatile() {
 		b.samples = slices.DeleteFunc(b.samples, func(x sampled) bool { return !c.Policy.mayEvict(x.entry) })
 	}
+
+	// A lease may be reading its keys without the lock, and its undo log refers to them.
 	if s.reserved != nil {
 		b.samples = slices.DeleteFunc(b.samples, func(x sampled) bool { return s.isReserved(x.entry.KeyHash(), false) })
 	}
 	if all := b.samples; len(all) > 0 && all[0].db != all[len(all)-1].db {
 		rotate(all, s.random().IntN(len(all))) // among equal scores the first is evicted, which must favor no database
 	}
+
 	now := s.eng.evictionTime(c)
 	for i := range b.samples {
 		x := &b.samples[i]
@@ -178,6 +193,7 @@ func (b *batch) victims(s *stripe, c *Config, n int) []sampled {
 		s.sawProtected = len(victims) < len(best)
 		return victims
 	}
+
 	all := len(b.samples)
 	b.samples = slices.DeleteFunc(b.samples, protected)
 	s.sawProtected = len(b.samples) < all
@@ -214,6 +230,8 @@ func (s *stripe) sweep(sp *space, p Policy, share float64, items []dict.Item) []
 	}
 	// The load of the table is uneven, so the number of groups is only an estimate. Too few samples would evict hot keys.
 	want := len(items) + s.round(share*float64(sp.keys.len()))
+
+	// The limit ends the sweep before it repeats a group. An entry that was sampled twice could be removed twice.
 	groups.count = groups.limit
 	for i := range groups.all {
 		sp.cursor = i
@@ -234,19 +252,25 @@ func (s *stripe) sweepEvictable(sp *space, share float64, items []dict.Item) []d
 	return items
 }
 
-// progression is an arithmetic progression of n numbers modulo limit.
+// progression is an arithmetic progression of count numbers modulo limit.
 type progression struct{ first, step, count, limit int }
 
 // advance returns the given share of the numbers below limit, starting at the cursor of sp, and moves the cursor past
 // them.
 func (s *stripe) advance(sp *space, limit int, share float64) progression {
-	p := progression{sp.cursor % limit, sweepStep(limit), min(s.round(share*float64(limit)), limit), limit}
+	// A count above the limit would repeat positions, and an entry could then be removed twice.
+	count := min(s.round(share*float64(limit)), limit)
+	p := progression{first: sp.cursor % limit, step: sweepStep(limit), count: count, limit: limit}
 	sp.cursor = int((int64(p.first) + int64(p.count)*int64(p.step)) % int64(limit))
 	return p
 }
 
 func (p progression) all(yield func(int) bool) {
-	for at := p.first; p.count > 0 && yield(at); p.count-- {
+	at := p.first
+	for range p.count {
+		if !yield(at) {
+			return
+		}
 		at += p.step
 		at -= p.limit * oneIf(at >= p.limit)
 	}
@@ -272,12 +296,16 @@ func (b *batch) highest(n int) []sampled {
 	if n == 0 || n >= len(all) {
 		return all[:min(n, len(all))]
 	}
+
 	b.scores = slices.Grow(b.scores[:0], 2*len(all))[:2*len(all)]
 	for i := range all {
 		b.scores[i] = all[i].score
 	}
 	least, ties := nthHighest(b.scores[:len(all)], b.scores[len(all):], n)
-	for i, found := 0, 0; found < n; i++ {
+
+	// To avoid unpredictable branches, every sample is copied. The next one overwrites it unless found advances.
+	found := 0
+	for i := 0; found < n; i++ {
 		all[found] = all[i]
 		tie := oneIf(all[i].score == least) & oneIf(ties > 0)
 		found = found + oneIf(all[i].score > least) + tie
@@ -299,13 +327,15 @@ func nthHighest(scores, scratch []int64, n int) (score int64, ties int) {
 			above += oneIf(x > pivot)
 			below += oneIf(x < pivot)
 		}
+
 		switch rest := len(scores) - below; {
 		case n <= above:
 			scores = scores[:above]
 		case n <= rest:
 			return pivot, n - above
 		default:
-			scores, scratch, n = scratch[:below], scores, n-rest
+			scores, scratch = scratch[:below], scores
+			n -= rest
 		}
 	}
 }
@@ -324,6 +354,7 @@ func (s *stripe) prepareEviction(c *Config, victims []sampled) {
 		sp := s.spaces[x.db]
 		sp.expiries.prefetchRemoval(x.entry)
 		if c.Policy.volatile() {
+			// The expiry heap has no hashes, and evictAll needs one to find the entry's slot.
 			x.item = dict.ItemOf(HashOf(x.entry.Key()), x.item.Ref())
 			sp.keys.words.Prefetch(x.item.Hash())
 		}
@@ -336,6 +367,7 @@ func (s *stripe) prepareEviction(c *Config, victims []sampled) {
 // evictAll evicts victims, which are entries of s, until enough memory is free. It updates the totals, which all
 // processors share, once per run of one database.
 func (tx *Tx) evictAll(s *stripe, c *Config, victims []sampled) {
+	// The loop bypasses unlink, so it must invalidate optimistic reads itself.
 	s.beginWrite()
 	excess := s.eng.Memory() - (c.ceiling - c.ceiling/headroomDivisor)
 	for len(victims) > 0 && excess > 0 {
@@ -344,10 +376,14 @@ func (tx *Tx) evictAll(s *stripe, c *Config, victims []sampled) {
 		var size int64
 		for ; n < len(victims) && victims[n].db == sp.db && size < excess; n++ {
 			x := &victims[n]
+
+			// The removal comes last, because the first two steps read the entry that it frees. The slot is looked up
+			// only then, because each removal invalidates the slots of the other victims.
 			tx.recordEviction(s, sp, c, x.item.Hash(), x.entry)
 			size += s.unregister(sp, x.entry)
 			sp.keys.remove(sp.keys.words.SlotOf(x.item))
 		}
+
 		sp.keys.words.ExpectChurn()
 		s.countRemoved(sp, size)
 		victims = victims[n:]

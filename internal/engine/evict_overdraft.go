@@ -81,6 +81,7 @@ func (o *overdraft) add(c *Config, h hold, n int64) bool {
 	if o.atLimit(c, h.stripe) {
 		return false
 	}
+
 	d := o.find(h.stripe)
 	if d == nil {
 		o.debts = append(o.debts, debt{hold: h})
@@ -96,6 +97,7 @@ func (o *overdraft) add(c *Config, h hold, n int64) bool {
 // that have since ended.
 func (o *overdraft) dropEnded() {
 	o.debts = slices.DeleteFunc(o.debts, func(d debt) bool {
+		// A restarted transaction keeps its Lease, so only the count of releases shows that the reservation is gone.
 		ended := d.lease.releases.Load() != d.releases
 		if ended {
 			o.total.Add(-d.bytes)
@@ -112,6 +114,7 @@ func (o *overdraft) largestDebtor() (h *hold) {
 	for _, d := range o.debts {
 		sums[d.lease] += d.bytes
 		if sums[d.lease] > largest {
+			// This points to the loop's copy of the debt, which the caller can use after it has released the mutex.
 			h = &d.hold
 			largest = sums[d.lease]
 		}

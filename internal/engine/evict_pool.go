@@ -23,11 +23,14 @@ type candidate struct {
 // key's whole stripe, or all evictable keys are reserved, evict lets the store exceed MaxMemory by the size of a key
 // instead, and still reports true.
 func (v *evictor) evict(e *Engine, c *Config) bool {
+	// The scores of different policies are not comparable.
 	if v.policy != c.Policy {
 		v.policy = c.Policy
 		v.pool = nil
 	}
 	defer func() { v.skipped = hold{} }()
+
+	// Every candidate in the pool may be outdated, so only an empty sample proves that no key can be evicted.
 	for v.sample(e, c) > 0 {
 		for len(v.pool) > 0 {
 			last := len(v.pool) - 1
@@ -38,7 +41,11 @@ func (v *evictor) evict(e *Engine, c *Config) bool {
 			}
 		}
 	}
-	return v.skipped.lease != nil && v.overdraft.add(c, v.skipped, e.meanEntrySize())
+
+	if v.skipped.lease == nil {
+		return false
+	}
+	return v.overdraft.add(c, v.skipped, e.meanEntrySize())
 }
 
 // sample offers about c.Samples keys to the candidate pool and returns the number examined. It visits stripes in
@@ -59,9 +66,15 @@ func (v *evictor) sampleStripe(c *Config, s *stripe, n int) (seen int) {
 	s.lock()
 	defer s.unlock()
 	whole := s.wholeHolder() != nil
-	if s.candidates(c) == 0 || whole && v.overdraft.atLimit(c, s) {
+	if s.candidates(c) == 0 {
 		return 0
 	}
+
+	// evictKey would reject every key of such a stripe, and evict would go on sampling them.
+	if whole && v.overdraft.atLimit(c, s) {
+		return 0
+	}
+
 	now := s.eng.evictionTime(c)
 	offer := func(sp *space, ent *Entry) (more bool) {
 		if k := sp.keyOf(ent); !whole && s.isReserved(k.Hash, false) {
@@ -73,6 +86,9 @@ func (v *evictor) sampleStripe(c *Config, s *stripe, n int) (seen int) {
 		return seen < n
 	}
 	s.sample(c, n, offer)
+
+	// The random sample may have hit only reserved keys, but evict takes a result of 0 to mean that there are no
+	// others.
 	if seen == 0 && s.reserved != nil {
 		s.allCandidates(c, offer)
 	}
@@ -104,8 +120,12 @@ func (v *evictor) offer(k Key, score, size int64) {
 			return
 		}
 	}
+
+	// The pool outlives the stripe lock, so it needs a copy of the key.
 	id := idOf(k)
-	at, _ := slices.BinarySearchFunc(v.pool, score, func(x candidate, score int64) int { return cmp.Compare(x.score, score) })
+	at, _ := slices.BinarySearchFunc(v.pool, score, func(x candidate, score int64) int {
+		return cmp.Compare(x.score, score)
+	})
 	if len(v.pool) < poolSize {
 		v.pool = slices.Insert(v.pool, at, candidate{id, k.Hash, score, size})
 	} else {
@@ -122,14 +142,22 @@ func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 	s.lock()
 	tx := s.begin()
 	defer tx.End()
+
+	// The stripe has been unlocked since the key was sampled, so every condition must be checked again. Under a
+	// volatile policy, for example, a key that has lost its TTL meanwhile must not be evicted.
 	if s.isReserved(x.hash, false) {
-		return s.wholeHolder() != nil && v.overdraft.add(c, holdOf(scope{stripe: s, hash: x.hash}), x.size)
+		if s.wholeHolder() == nil {
+			return false
+		}
+		return v.overdraft.add(c, holdOf(scope{stripe: s, hash: x.hash}), x.size)
 	}
 	k := Key{B: []byte(x.id.key), Hash: x.hash, DB: x.id.db}
 	ent := s.lookup(k)
 	if ent == nil || !c.mayEvict(ent) || c.evictionScore(s, ent, e.evictionTime(c)) < x.score {
 		return false
 	}
+
+	// The effect and the event are built from the entry, so they must be recorded before unlink frees it.
 	tx.recordEviction(s, s.space(k.DB), c, k.Hash, ent)
 	s.unlink(k, ent)
 	return true
@@ -149,7 +177,12 @@ func (s *stripe) sample(c *Config, n int, fn func(*space, *Entry) (more bool)) {
 			if n == 0 {
 				return
 			}
-		} else if protected++; protected == maxProtectedSamples {
+			continue
+		}
+
+		// If all keys are protected, sampling would never end. The set excludes them, which also changes the total.
+		protected++
+		if protected == maxProtectedSamples {
 			sp.buildEvictable(c)
 			total = s.candidates(c)
 			protected = 0
@@ -177,6 +210,7 @@ func (sp *space) allCandidates(c *Config, fn func(*space, *Entry) (more bool)) b
 		}
 		return true
 	}
+
 	found := false
 	for e := range sp.eligible(c.Policy) {
 		if c.Protects(e.Key()) {
@@ -201,6 +235,7 @@ func (s *stripe) candidate(c *Config, i int) (*space, *Entry) {
 	for ; i >= s.spaces[db].candidates(c); db++ {
 		i -= s.spaces[db].candidates(c)
 	}
+
 	sp := s.spaces[db]
 	if sp.evictable != nil {
 		e, _ := sp.evictableAt(i)

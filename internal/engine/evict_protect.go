@@ -87,6 +87,7 @@ func (sp *space) buildEvictable(c *Config) {
 // evictableFor returns the evictableSet of sp, or nil. It drops a set that was built for other rules than those of c.
 func (sp *space) evictableFor(c *Config) *evictableSet {
 	if set := sp.evictable; set != nil && set.config != c {
+		// Any change of the configuration makes a new Config, and rebuilding the set would scan all keys.
 		if set.config.Policy.volatile() == c.Policy.volatile() && slices.Equal(set.config.NoEvict, c.NoEvict) {
 			set.config = c
 		} else {
@@ -117,6 +118,7 @@ func (sp *space) updateEvictable(e *Entry, exists bool) {
 		set.remove(hash)
 		return
 	}
+
 	set.add(hash)
 	if len(set.hashes) > minEvictableSet+sp.numEligible(set.config.Policy)/evictableSetDivisor {
 		sp.evictable = nil
@@ -135,8 +137,12 @@ func (set *evictableSet) remove(hash uint64) {
 	if !ok {
 		return
 	}
+
+	// The hash is deleted from the index last. If it is itself the last member, the move would add it again.
 	last := len(set.hashes) - 1
-	set.hashes[i], set.index[set.hashes[last]] = set.hashes[last], i
+	moved := set.hashes[last]
+	set.hashes[i] = moved
+	set.index[moved] = i
 	set.hashes = set.hashes[:last]
 	delete(set.index, hash)
 }
@@ -146,6 +152,8 @@ func (sp *space) evictableAt(i int) (*Entry, dict.Item) {
 	set := sp.evictable
 	words := &sp.keys.words
 	hash := set.hashes[i]
+
+	// The table compares only 32 bits of the hash, so the first match may be another key, even a protected one.
 	for at := words.First(hash); at.Found(); at = words.Next(at, hash) {
 		if e := sp.keys.entry(at.Ref()); HashOf(e.Key()) == hash && set.config.mayEvict(e) {
 			return e, dict.ItemOf(hash, at.Ref())

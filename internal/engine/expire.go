@@ -23,17 +23,24 @@ func (tx *Tx) expiryCutoff() int64 { return tx.Now() + tx.eng.expiryOffset }
 // schedule updates the expiry heap after a change to the TTL or field TTLs of b, and arms the timer if b expires
 // next. It leaves b in place if its time in the heap is early enough.
 func (s *stripe) schedule(b *object) {
-	if is := b.deadline != 0; is != b.volatile {
-		b.countVolatile(is)
+	if hasTTL := b.deadline != 0; hasTTL != b.volatile {
+		b.countVolatile(hasTTL)
 		b.space.noteEntry(&b.Entry)
 	}
-	d, ok := b.coll.(hasFieldTTL)
-	b.countFieldTTL(ok && d.NextDeadline() != 0)
+
+	// The flag must be updated before dueAt, which ignores the fields of an object without it.
+	fields, ok := b.coll.(hasFieldTTL)
+	b.countFieldTTL(ok && fields.NextDeadline() != 0)
+
 	at := b.dueAt()
-	was := b.space.expiryOf(&b.Entry)
-	if at == was || was != 0 && at > was {
+	scheduled := b.space.expiryOf(&b.Entry)
+	if at == scheduled {
 		return
 	}
+	if scheduled != 0 && at > scheduled {
+		return // expireEntry moves the entry when the earlier time has passed
+	}
+
 	b.space.setExpiry(&b.Entry, objectRef+slab.Ref(b.slot), at)
 	if at != 0 {
 		s.eng.timer.arm(at)
@@ -64,6 +71,7 @@ func (e *Engine) ExpireDue() {
 func (e *Engine) expire() int64 {
 	next := never
 	for i := range e.stripes {
+		// Each call releases the lock, so that other callers can use the stripe between batches.
 		for {
 			at, more := e.stripes[i].expire()
 			if !more {
@@ -81,13 +89,19 @@ func (s *stripe) expire() (next int64, more bool) {
 	s.lock()
 	tx := s.begin()
 	defer tx.End()
+
+	// The state is checked for each batch and under the lock, because it can change during a run. A demoted engine
+	// that went on deleting would diverge from its primary. Each of these states rearms the timer when it ends.
 	next = never
 	if s.eng.timer.off.Load() || s.eng.expiryPaused.Load() > 0 || s.eng.demoted {
 		return next, false
 	}
+
+	// The end of a lease does not arm the timer, so the result must make it try again.
 	if s.wholeHolder() != nil {
 		return tx.Now(), false
 	}
+
 	left := expiryBatch
 	for _, sp := range s.spaces {
 		if sp == nil {
@@ -106,16 +120,22 @@ func (s *stripe) expire() (next int64, more bool) {
 // expireSpace deletes expired keys and fields of sp until it has processed limit of them. It returns the next
 // expiration time, and the number processed.
 func (tx *Tx) expireSpace(s *stripe, sp *space, limit int) (next int64, done int) {
-	var reserved []*Entry // moved to the end of the heap meanwhile
+	var reserved []*Entry
 	e, next := sp.nextExpiry()
-	for ; e != nil && next < tx.expiryCutoff() && done < limit; e, next = sp.nextExpiry() {
+	for e != nil && next < tx.expiryCutoff() && done < limit {
 		if s.reserved != nil && s.isReserved(e.KeyHash(), false) {
+			// The lease's clock stands still, so its key must not be deleted. The entry is moved to the end of the
+			// heap for now, because at the top it would hide all other expired entries.
 			reserved = append(reserved, e)
 			sp.setExpiry(e, 0, never)
 		} else {
 			done += tx.expireEntry(s, sp, e)
 		}
+		e, next = sp.nextExpiry()
 	}
+
+	// The reserved entries need their times back, or active expiration would never find them again. The pointers are
+	// still valid, because deletions move no entries until the commit compacts the stripe.
 	for _, e := range reserved {
 		sp.setExpiry(e, 0, e.dueAt())
 		next = min(next, e.dueAt())
@@ -134,6 +154,8 @@ func (tx *Tx) expireEntry(s *stripe, sp *space, e *Entry) int {
 	if at := e.Deadline(); at == 0 || tx.expiryCutoff() <= at {
 		return tx.expireFields(s, e)
 	}
+
+	// The key of a packed string points into the block that the deletion frees.
 	k := sp.keyOf(e)
 	k.B = tx.Copy(k.B)
 	tx.deleteExpired(s, k, e)
@@ -159,6 +181,8 @@ func (e *Engine) Overdue() (n int64) {
 
 // overdue counts the keys that expired before now in the subtree of the expiry heap rooted at index i.
 func (sp *space) overdue(i int, now int64) (n int64) {
+	// A time in the heap is only a lower bound. It can rule out a subtree, but the entry's own time decides the
+	// count.
 	if i >= len(sp.expiries.times) || sp.expiries.times[i] >= now {
 		return 0
 	}

@@ -86,13 +86,18 @@ func (sp *space) setExpiry(e *Entry, r slab.Ref, at int64) {
 	case *pos != 0:
 		i := int(*pos) - 1
 		h.times[i] = at
-		sp.down(sp.up(i))
+		i = sp.up(i)
+		sp.down(i)
+
+		// Moving the top item down may have raised a hole in its place, which nextExpiry cannot handle.
 		sp.trimHoles()
 	case len(h.holes) > 0:
 		sp.fillHole(pos, r, at)
 	default:
 		h.times = append(h.times, at)
 		h.refs = append(h.refs, r)
+
+		// The position is stored first, because up updates it if the item moves.
 		*pos = int32(len(h.refs))
 		sp.up(len(h.refs) - 1)
 	}
@@ -107,6 +112,9 @@ func (sp *space) fillHole(pos *int32, r slab.Ref, at int64) {
 	h.holes = h.holes[:last]
 	h.refs[i] = r
 	*pos = int32(i + 1)
+
+	// A later time could exceed those of the children, and hide them from active expiration. Keeping the earlier time
+	// is safe, because expireEntry checks the real one.
 	if at < h.times[i] {
 		h.times[i] = at
 		sp.up(i)
@@ -136,6 +144,7 @@ func (sp *space) removeExpiry(e *Entry) {
 	if pos == nil || *pos == 0 {
 		return
 	}
+
 	h := &sp.expiries
 	i := *pos - 1
 	if i > 0 && len(h.holes) < h.holeLimit() {
@@ -145,12 +154,15 @@ func (sp *space) removeExpiry(e *Entry) {
 		sp.removeItem(int(i))
 		sp.trimHoles()
 	}
+
+	// The position is cleared last, because removeItem writes to it when it swaps the item to the end.
 	*pos = 0
 }
 
 // trimHoles removes holes until they are within their limit and none is at the top of the heap.
 func (sp *space) trimHoles() {
-	for h := &sp.expiries; len(h.holes) > 0; {
+	h := &sp.expiries
+	for len(h.holes) > 0 {
 		last := len(h.holes) - 1
 		if top := h.refs[0]; top >= holeRef { // make it the last hole
 			other := h.holes[last]
@@ -161,6 +173,8 @@ func (sp *space) trimHoles() {
 		} else if len(h.holes) <= h.holeLimit() {
 			return
 		}
+
+		// The list is shortened last, because removeItem records the moves of this hole in it.
 		sp.removeItem(int(h.holes[last]))
 		h.holes = h.holes[:last]
 	}
@@ -174,8 +188,11 @@ func (sp *space) removeItem(i int) {
 	h.times = h.times[:last]
 	h.refs = h.refs[:last]
 	if i < last {
-		sp.down(sp.up(i))
+		// The item from the end may come from another subtree, so it may have to move in either direction.
+		i = sp.up(i)
+		sp.down(i)
 	}
+
 	if capacity := cap(h.refs); last < max(capacity/4, capacity/2-32) {
 		h.times = append([]int64(nil), h.times...)
 		h.refs = append([]slab.Ref(nil), h.refs...)
@@ -192,14 +209,21 @@ func (h *expiryHeap) moved(e *Entry, r slab.Ref) {
 const heapArity = 4
 
 func (sp *space) up(i int) int {
-	for times := sp.expiries.times; i > 0 && times[i] < times[(i-1)/heapArity]; i = (i - 1) / heapArity {
-		sp.swapHeap(i, (i-1)/heapArity)
+	times := sp.expiries.times
+	for i > 0 {
+		parent := (i - 1) / heapArity
+		if times[i] >= times[parent] {
+			break
+		}
+		sp.swapHeap(i, parent)
+		i = parent
 	}
 	return i
 }
 
 func (sp *space) down(i int) {
-	for times := sp.expiries.times; ; {
+	times := sp.expiries.times
+	for {
 		least := i
 		for child := heapArity*i + 1; child <= heapArity*(i+1) && child < len(times); child++ {
 			if times[child] < times[least] {

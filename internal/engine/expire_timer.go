@@ -38,11 +38,15 @@ func (t *expiryTimer) init(e *Engine) {
 // arm ensures that active expiration runs for a key that expires at the given Unix millisecond, by moving the timer
 // earlier if necessary. It does nothing on a replica.
 func (t *expiryTimer) arm(at int64) {
+	// Most keys expire after the time for which the timer is armed, so their writers need not share the mutex. The
+	// run at that time finds their keys, and arms the timer for them.
 	if at >= t.at.Load() || t.eng.replica.Load() {
 		return
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
+	// Another writer may have set an earlier time meanwhile, which must not be replaced by a later one.
 	if at < t.at.Load() && !t.off.Load() {
 		t.set(at)
 	}
@@ -55,12 +59,16 @@ func (t *expiryTimer) set(at int64) {
 		t.timer.Stop()
 	}
 	t.at.Store(at)
+
+	// Stop cannot cancel a timer that has already fired and is waiting for t.mu. The new generation does.
 	t.generation++
+
 	now := t.eng.Now()
 	gen := t.generation
 	rest := min(t.last+expiryGap-now, expiryGap) // capped in case the clock jumped back
 	delay := min(max(at+1-t.eng.expiryOffset-now, rest, 0), t.maxDelay)
-	t.timer = t.eng.clock.AfterFunc(time.Duration(delay)*time.Millisecond, t.eng.Contained("expiration", func() { t.fire(gen) }))
+	fire := t.eng.Contained("expiration", func() { t.fire(gen) })
+	t.timer = t.eng.clock.AfterFunc(time.Duration(delay)*time.Millisecond, fire)
 }
 
 // fire runs active expiration and rearms the timer. gen is the generation of the timer that fired.
@@ -68,14 +76,20 @@ func (t *expiryTimer) fire(gen int) {
 	if !t.start(gen) {
 		return
 	}
+
+	// The end of the run is deferred, because stop would wait forever for a run that has panicked.
 	next := never
 	defer func() {
 		t.mu.Lock()
 		t.running--
 		t.idle.Broadcast()
 		t.mu.Unlock()
+
+		// Unlike set, arm keeps an earlier time that a writer has requested during the run, and respects stop.
 		t.arm(next)
 	}()
+
+	// The run must not hold t.mu. It locks stripes, and writers call arm while they hold theirs.
 	next = t.expire()
 }
 
@@ -88,12 +102,18 @@ func (t *expiryTimer) start(gen int) bool {
 	if gen != t.generation || t.off.Load() {
 		return false
 	}
-	at := t.at.Swap(never) // if the clock panics, the next deadline arms the timer again
+
+	// The time is reset before the run. A writer that adds a TTL to a stripe that the run has passed would otherwise
+	// skip arming the timer. It is also reset before the clock is read, so that if the clock panics, the next TTL
+	// arms the timer again.
+	at := t.at.Swap(never)
 	now := t.eng.Now()
 	if now+t.eng.expiryOffset <= at {
 		t.set(at) // woke only to check the clock
 		return false
 	}
+
+	// The run is counted under the same lock as the check of t.off, so stop either prevents it or waits for it.
 	t.running++
 	t.last = now
 	t.timer = nil
@@ -106,13 +126,15 @@ const maxBackoff = 60_000
 // expire deletes the expired keys, and returns the Unix millisecond at which it should run next. If the deletion
 // panics, expire recovers and returns a time for a retry, doubling the delay with each consecutive panic.
 func (t *expiryTimer) expire() (next int64) {
-	if t.eng.Contain("expiration", func() error {
+	err := t.eng.Contain("expiration", func() error {
 		next = t.eng.expire()
 		return nil
-	}) == nil {
+	})
+	if err == nil {
 		t.backoff.Store(0)
 		return next
 	}
+
 	wait := min(max(2*t.backoff.Load(), expiryGap), maxBackoff)
 	t.backoff.Store(wait)
 	return t.eng.Now() + wait
@@ -125,6 +147,8 @@ func (t *expiryTimer) disarm() {
 		t.timer.Stop()
 		t.timer = nil
 	}
+
+	// A leftover time would make arm ignore later ones when active expiration is turned on again.
 	t.at.Store(never)
 }
 
@@ -132,6 +156,8 @@ func (t *expiryTimer) disarm() {
 func (t *expiryTimer) stop() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
+	// Disarming comes first, so that a run in progress stops at its next batch and cannot arm the timer again.
 	t.disarm()
 	for t.running > 0 {
 		t.idle.Wait()
@@ -146,6 +172,8 @@ func (tx *Tx) SetActiveExpire(on bool) {
 	t.disarm()
 	t.off.Store(!on || tx.eng.Closed())
 	t.mu.Unlock()
+
+	// TTLs that were set while the timer was off have not armed it. arm takes t.mu itself.
 	t.arm(tx.nextExpiry())
 }
 
