@@ -30,6 +30,9 @@ type Recovery struct {
 // Recover begins a recovery. Nothing else may use the engine until [Recovery.End].
 func (e *Engine) Recover() *Recovery {
 	r := &Recovery{eng: e, unfinished: map[*object]int64{}}
+
+	// A key whose TTL has passed by now may still be changed or made persistent by a later record. Deleting it early
+	// would lose its value, and the deletion would take the next record's sequence number.
 	t := &e.timer
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -47,10 +50,14 @@ func (r *Recovery) End(onEnd func(tx *Tx)) error {
 	if err == nil && onEnd != nil {
 		onEnd(r.tx)
 	}
+
 	tx := r.tx
 	r.tx = nil
 	tx.reset() // discard the state left by a failed record
 	tx.compact()
+
+	// Expiration resumes while all stripes are still held, so a journal that onEnd has attached gets every deletion.
+	// This call also arms the timer for the loaded keys.
 	tx.SetActiveExpire(!r.expiryOff)
 	tx.Commit()
 	return err
@@ -75,18 +82,26 @@ func (r *Recovery) lockAll() {
 	r.tx.replaying = true
 	r.tx.logging = false
 	r.tx.listeners = nil
+
+	// This moves the stripes' commit counts into the journal's number, which is the only one that run checks.
 	r.tx.setPosition(r.tx.Position())
 }
 
 // setPosition sets the sequence number of the last transaction to p. The transaction must hold all stripes.
 func (tx *Tx) setPosition(p int64) {
+	// The stripes' positions belong to the old numbering, and readers must not wait for them. beginWrite makes the
+	// unlock copy the new position to the seqlock.
 	for _, s := range tx.held {
 		s.beginWrite()
 		s.commits = 0
 		s.seq = tx.eng.journal.floor
 	}
+
+	// The new epoch makes a concurrent Engine.Position start again, instead of adding old counts to new ones.
 	j := &tx.eng.journal
 	j.epoch.Add(1)
+
+	// Latest reads the number under the journal's lock alone, so the stripes are not enough.
 	if to := j.attached(); to != nil {
 		to.Lock()
 		defer to.Unlock()
@@ -117,6 +132,7 @@ type replay struct {
 // of order.
 func (r *Recovery) Replay(rec Record) error {
 	if r.tx == nil {
+		// A record must not be applied to a value that is only partly loaded.
 		if err := r.checkComplete(); err != nil {
 			return err
 		}
@@ -131,27 +147,38 @@ func (r *Recovery) Replay(rec Record) error {
 func (r *Recovery) run(rec Record) error {
 	j := &r.eng.journal
 	tx := r.tx
+
+	// Effects such as a list push are not idempotent, so a repeated or missing record would corrupt the data.
 	if rec.Seq != j.seq+1 {
 		return fmt.Errorf("log record is out of order: its sequence number must directly follow %d: %w", j.seq, ErrMalformed)
 	}
+
 	tx.SetNow(rec.Clock)
 	r.in.Reset(rec.Effects)
-	placed := false
+	endsWithReplInfo := false
 	changes := tx.changes
 	for ef, ok := r.in.Next(); ok; ef, ok = r.in.Next() {
 		if err := tx.Apply(ef); err != nil {
 			return err
 		}
-		placed = r.replInfo.Update(ef)
+		endsWithReplInfo = r.replInfo.Update(ef)
 	}
-	if !placed {
+
+	// A record without an offset leaves the data ahead of the last known one. Resuming replication from there could
+	// apply commands twice.
+	if !endsWithReplInfo {
 		r.replInfo.Outdated = true
 	} else if tx.changes != changes {
 		r.replInfo.Wrote = r.replInfo.Offset
 	}
+
+	// Next reports a corrupt effect in the same way as the end of the record.
 	if err := r.in.Err(); err != nil {
 		return err
 	}
+
+	// One transaction spans all records, so these steps stand in for its commit. The libraries must be published
+	// before reset discards them.
 	j.seq++
 	tx.commitLibraries()
 	tx.reset()

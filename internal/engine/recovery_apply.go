@@ -11,8 +11,11 @@ import (
 // If the record is invalid, Apply returns an error and changes nothing.
 func (e *Engine) Apply(rec Record) error {
 	tx := e.Begin(nil, true, true)
+
+	// The record must find the keys that its writer found, even those that have expired since.
 	tx.replaying = true
 	tx.SetNow(rec.Clock)
+
 	r := effect.NewReader(rec.Effects)
 	for ef, ok := r.Next(); ok; ef, ok = r.Next() {
 		if err := tx.Apply(ef); err != nil {
@@ -20,6 +23,8 @@ func (e *Engine) Apply(rec Record) error {
 			return err
 		}
 	}
+
+	// Next reports a corrupt effect in the same way as the end of the record.
 	if r.Err() != nil {
 		tx.Rollback()
 		return r.Err()
@@ -33,10 +38,16 @@ func (tx *Tx) Apply(ef *effect.Effect) error {
 	if err := tx.eng.checkDB(int64(ef.DB)); err != nil {
 		return err
 	}
+
+	// Effects come from files and from the network, and the operations index their arguments without checking.
 	f := operationOf(ef.Op)
-	if f == nil || f.ints != anyInts && len(ef.Ints) != f.ints || len(ef.Blobs) < f.blobs {
+	if f == nil || len(ef.Blobs) < f.blobs {
 		return ErrMalformed
 	}
+	if f.ints != anyInts && len(ef.Ints) != f.ints {
+		return ErrMalformed
+	}
+
 	if err := tx.eng.RequireFeatureLevel(ef.Level()); err != nil {
 		return err
 	}
@@ -98,13 +109,15 @@ func applySwapDB(tx *Tx, k Key, ef *effect.Effect) error {
 // checkDB returns ErrDB if db is out of range, as happens with data from a store that had more databases.
 func (e *Engine) checkDB(db int64) error {
 	if db < 0 || db >= int64(e.Databases()) {
-		return fmt.Errorf("%w: a snapshot or log record refers to database %d, but the store has only %d databases", ErrDB, db, e.Databases())
+		return fmt.Errorf("%w: a snapshot or log record refers to database %d, but the store has only %d databases",
+			ErrDB, db, e.Databases())
 	}
 	return nil
 }
 
 func applyReplace(tx *Tx, k Key, ef *effect.Effect) error {
-	kind, deadline := ef.Ints[0], ef.Ints[1]
+	kind := ef.Ints[0]
+	deadline := ef.Ints[1]
 	if collectionTypeOf(kind) == nil || deadline < 0 {
 		return ErrMalformed
 	}

@@ -12,9 +12,11 @@ import (
 // in order. It is fastest if the engine has as many stripes as the exporting engine. It returns ErrMalformed for a
 // duplicate key or element, or anything else that a snapshot cannot contain.
 func (r *Recovery) Load(effects []byte) error {
+	// Replay holds all stripes until End, so the loader would block on the first one.
 	if r.tx != nil {
 		return fmt.Errorf("cannot load a snapshot chunk after log replay has begun: %w", ErrMalformed)
 	}
+
 	l := loader{recovery: r, eng: r.eng, limits: &r.eng.Config().Limits}
 	defer l.unlockStripe()
 	in := effect.NewReader(effects)
@@ -52,6 +54,7 @@ func (l *loader) load(ef *effect.Effect) error {
 	case effect.SetReplInfo:
 		return l.loadReplInfo(ef)
 	}
+
 	k := KeyOf(ef.Key).In(ef.DB)
 	l.lockStripe(k)
 	old := l.stripe.lookup(k)
@@ -59,6 +62,7 @@ func (l *loader) load(ef *effect.Effect) error {
 	case ef.Op == effect.Extend:
 		return l.extend(old, ef.Blobs)
 	case old != nil:
+		// The index does not check for duplicates, and would hold two entries for the key.
 		return fmt.Errorf("duplicate key in snapshot: %w", ErrMalformed)
 	case ef.Op == effect.StringPut && len(ef.Ints) == 2 && len(ef.Blobs) == 1:
 		return l.putString(k, ef.Ints[0], ef.Ints[1], ef.Blobs[0])
@@ -71,6 +75,7 @@ func (l *loader) load(ef *effect.Effect) error {
 // lockStripe locks the stripe of k, after releasing the previous stripe if it is a different one.
 func (l *loader) lockStripe(k Key) {
 	if s := l.eng.stripe(k.Hash); s != l.stripe {
+		// Concurrent loaders meet stripes in any order, so holding two at once could deadlock.
 		l.unlockStripe()
 		s.lock()
 		l.stripe = s
@@ -100,6 +105,8 @@ func (l *loader) putString(k Key, deadline, encoding int64, value []byte) error 
 		l.stripe.link(newLongString(k, p, value, false), k.DB)
 		return nil
 	}
+
+	// The rest must match stripe.add, except that the memory is added in batches and End arms the timer.
 	sp := l.stripe.spaceForInsert(k)
 	l.stripe.beginWrite()
 	r, e := sp.keys.add(k.Hash, p)
@@ -115,42 +122,55 @@ func (l *loader) putString(k Key, deadline, encoding int64, value []byte) error 
 	return nil
 }
 
-func isForm(as int64) bool { return as >= int64(formAuto) && as <= int64(formRaw) }
+func isForm(encoding int64) bool { return encoding >= int64(formAuto) && encoding <= int64(formRaw) }
 
 // build creates k from an effect.Build, which carries the first elements of the value. Later effects may extend it.
 func (l *loader) build(k Key, ef *effect.Effect) error {
 	kind := ef.Ints[0]
 	deadline := ef.Ints[1]
-	as := ef.Ints[2]
-	n := ef.Ints[3]
+	encoding := ef.Ints[2]
+	length := ef.Ints[3]
 	typ := collectionTypeOf(kind)
-	if typ == nil && kind != int64(String) || deadline < 0 || !isForm(as) && kind != int64(Stream) || n < 1 && (n != effect.Open || kind != int64(List) && kind != int64(Stream)) {
+
+	validKind := typ != nil || kind == int64(String)
+	validEncoding := isForm(encoding) || kind == int64(Stream)
+	mayBeOpen := kind == int64(List) || kind == int64(Stream)
+	isOpen := mayBeOpen && length == effect.Open
+	validLength := length >= 1 || isOpen
+	if !validKind || !validEncoding || !validLength || deadline < 0 {
 		return ErrMalformed
 	}
-	if n == effect.Open {
-		n = unknownLen
+	if length == effect.Open {
+		length = unknownLen
 	}
+
 	var b *object
 	var left int64
 	var err error
 	if typ == nil {
 		b = new(object)
-		left, err = b.appendPieces(ef.Blobs, n)
+		left, err = b.appendPieces(ef.Blobs, length)
 	} else {
 		var coll Collection
-		if coll, left, err = assemble(typ, ef.Blobs, n, as, l.limits); err == nil {
+		coll, left, err = assemble(typ, ef.Blobs, length, encoding, l.limits)
+		if err == nil {
 			b = typ.newObject(coll)
 		}
 	}
 	if err != nil {
 		return err
 	}
+
+	// init resets the flags, so it precedes setForm. link schedules the expiration, so it follows the deadline.
 	b.init(k, Kind(kind), l.tx.initialAccess(k))
 	if Kind(kind) == String {
-		b.setForm(form(as))
+		b.setForm(form(encoding))
 	}
 	b.deadline = deadline
 	l.stripe.link(b, k.DB)
+
+	// An incomplete value is already linked, so that extend finds it by key. The count lets checkComplete reject a
+	// snapshot in which the rest never arrives.
 	l.setRemaining(b, left)
 	return nil
 }
@@ -184,12 +204,15 @@ func (l *loader) extend(e *Entry, parts [][]byte) (err error) {
 	}
 	b := e.asObject()
 	left := l.takeRemaining(b)
+
+	// An unknown length is counted down from unknownLen like any other, so it cannot be tested for equality.
 	switch isOpen := left > unknownLen/2; {
 	case left == 0, len(parts) == 0 && !isOpen:
 		return ErrMalformed
 	case len(parts) == 0:
 		return nil // end marker of a value of unknown length
 	}
+
 	if b.coll == nil {
 		left, err = b.appendPieces(parts, left)
 	} else {
@@ -199,6 +222,8 @@ func (l *loader) extend(e *Entry, parts [][]byte) (err error) {
 		return err
 	}
 	l.stripe.account(b, b.size())
+
+	// The new elements may be hash fields with a TTL.
 	l.stripe.schedule(b)
 	l.setRemaining(b, left)
 	return nil
@@ -234,7 +259,10 @@ func addElements(typ collectionType, coll Collection, parts [][]byte, left int64
 	had := coll.Len()
 	n, ok := typ.add(coll, parts, lim)
 	_, isStream := typ.(streamKind) // it detects duplicates itself, and drops empty blocks
-	if !ok || coll.Len() != had+n && !isStream || int64(n) > left {
+	if !ok || int64(n) > left {
+		return 0, ErrMalformed
+	}
+	if !isStream && coll.Len() != had+n {
 		return 0, ErrMalformed
 	}
 	return left - int64(n), nil
@@ -260,7 +288,8 @@ func (b *object) appendPieces(pieces [][]byte, left int64) (int64, error) {
 			return 0, ErrMalformed
 		}
 		if need := len(str) + len(p); need > cap(str) {
-			str = append(make([]byte, 0, min(int(total), max(need, 2*cap(str)))), str...)
+			capacity := min(int(total), max(need, 2*cap(str)))
+			str = append(make([]byte, 0, capacity), str...)
 		}
 		str = append(str, p...)
 	}

@@ -17,16 +17,21 @@ const mergeBatchSize = 64
 // with the number of keys in it. On error, the keys merged so far remain. Merge returns ErrIncompatible if the
 // engines differ in stripes or databases. O(keys), regardless of the size of collections.
 func (e *Engine) Merge(ctx context.Context, src *Engine, keepExisting bool, progress func(keys int)) (skipped int64, err error) {
+	// With equal numbers of stripes, the keys of one stripe of src also share a stripe in e, as mergeBatch requires.
 	if len(e.stripes) != len(src.stripes) || len(e.counts) != len(src.counts) {
 		return 0, ErrIncompatible
 	}
 	defer src.Close()
+
+	// The level is checked first, so that data that is too new is rejected before any of it has been merged.
 	if err := e.RequireFeatureLevel(src.FeatureLevel()); err != nil {
 		return 0, err
 	}
 	if err := e.mergeLibraries(src.Libraries(), keepExisting); err != nil {
 		return 0, err
 	}
+
+	// src is read without locks: the caller does not use it, and its active expiration is off.
 	for i := range src.stripes {
 		s := &src.stripes[i]
 		for _, sp := range s.spaces {
@@ -39,9 +44,12 @@ func (e *Engine) Merge(ctx context.Context, src *Engine, keepExisting bool, prog
 				return skipped, err
 			}
 		}
+
+		// The memory of the merged keys is released stripe by stripe, so that the packed strings do not all exist
+		// twice. The view refers to the same memory.
 		s.beginWrite()
 		s.spaces = nil
-		s.viewStale = true // release the memory of the merged keys
+		s.viewStale = true
 		s.seqlock().view.Store(nil)
 	}
 	return skipped, nil
@@ -50,7 +58,8 @@ func (e *Engine) Merge(ctx context.Context, src *Engine, keepExisting bool, prog
 func (e *Engine) mergeSpace(ctx context.Context, sp *space, keep bool, done func(keys int)) (skipped int64, err error) {
 	entries := make([]*Entry, 0, mergeBatchSize)
 	keys := make([]Key, 0, mergeBatchSize)
-	for at, span := 0, sp.keys.span(); at < span; {
+	span := sp.keys.span()
+	for at := 0; at < span; {
 		entries = entries[:0]
 		keys = keys[:0]
 		for ; at < span && len(entries) < mergeBatchSize; at++ {
@@ -59,6 +68,7 @@ func (e *Engine) mergeSpace(ctx context.Context, sp *space, keep bool, done func
 				keys = append(keys, sp.keyOf(x))
 			}
 		}
+
 		n, err := e.mergeBatch(ctx, entries, keys, keep)
 		skipped += n
 		if err != nil {
@@ -75,6 +85,8 @@ func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, k
 	if e.Closed() {
 		return 0, e.Err()
 	}
+
+	// Both waits come before the transaction. Admit may block for long, and eviction may need this batch's stripe.
 	if err := e.Admit(ctx); err != nil {
 		return 0, err
 	}
@@ -83,6 +95,7 @@ func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, k
 			return 0, err
 		}
 	}
+
 	tx, err := e.BeginCtx(ctx, keys, false, true)
 	if err != nil {
 		return 0, err

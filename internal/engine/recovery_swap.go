@@ -3,13 +3,25 @@ package engine
 // NewTemp returns an empty engine with the same options and configuration as e, in which to load data for SwapData
 // or Merge. Its active expiration is off.
 func (e *Engine) NewTemp() *Engine {
-	n := New(Options{Stripes: len(e.stripes), Databases: len(e.counts), Clock: e.clock, Seed: e.seed, Replica: e.replica.Load(), ExactExpiry: e.expiryOffset != 0})
+	n := e.newEmpty(e.clock)
 	n.Configure(func(c *Config) {
 		*c = *e.Config()
 		c.frequencies = nil // must not be shared between engines
 	})
 	n.timer.off.Store(true)
 	return n
+}
+
+// newEmpty returns an empty engine with the given clock, and otherwise with the options of e, except for its log.
+func (e *Engine) newEmpty(clock Clock) *Engine {
+	return New(Options{
+		Stripes:     len(e.stripes),
+		Databases:   len(e.counts),
+		Clock:       clock,
+		Seed:        e.seed,
+		Replica:     e.replica.Load(),
+		ExactExpiry: e.expiryOffset != 0,
+	})
 }
 
 // SwapData replaces the data and the last sequence number of e with those of src, and closes src. src must come
@@ -33,11 +45,15 @@ func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, 
 	if err := e.RequireFeatureLevel(src.FeatureLevel()); err != nil {
 		return err
 	}
+
+	// A snapshot of src would go on reading the spaces under the locks of src, while e changes them under its own.
 	select {
 	case src.snapshotSem <- struct{}{}:
 	default:
 		return ErrSnapshotInProgress
 	}
+
+	// The swap cannot be undone, so getPosition, the last step that can fail, runs before the first change.
 	tx := e.beginAll(false)
 	other := src.beginAll(false)
 	position := other.Position()
@@ -50,6 +66,9 @@ func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, 
 			return err
 		}
 	}
+
+	// signalAll marks only keys that exist. This call covers the keys that the swap removes, and the second one those
+	// that it adds.
 	tx.untrackAll()
 	tx.signalAll()
 	for i := range e.stripes {
@@ -61,7 +80,12 @@ func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, 
 	e.libraries.Store(src.libraries.Load())
 	e.addMemory(src.memory.Swap(0) - e.memory.Load())
 	e.copyFrequencies(src)
-	e.lastSnapshotID = max(e.lastSnapshotID, src.lastSnapshotID) // the objects carry snapshot IDs of src
+
+	// The objects carry snapshot IDs of src. A snapshot of e that reused one would omit them as already read.
+	e.lastSnapshotID = max(e.lastSnapshotID, src.lastSnapshotID)
+
+	// The comparison needs the old position, and both notifications read the new one. An unchanged position counts as
+	// a reload of the same data, which Redis-protocol replicas need not fetch again.
 	reloaded := position == tx.Position()
 	tx.setPosition(position)
 	tx.notifyReplaced()
@@ -69,10 +93,16 @@ func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, 
 		tx.Replaced()
 	}
 	other.unlock()
+
 	tx.signalAll()
 	e.timer.arm(tx.nextExpiry())
+
+	// Commit would skip publish, because no mutator has run. Serving a blocked command can produce a record, so this
+	// must follow the new position and the notifications.
 	tx.publish()
 	tx.unlock()
+
+	// Close locks the stripes of src, so it must follow other.unlock.
 	src.Close()
 	return nil
 }
@@ -91,12 +121,18 @@ func (tx *Tx) signalAll() {
 func (s *stripe) takeData(src *stripe) {
 	s.beginWrite()
 	src.beginWrite()
+
+	// The indexes count as viewed because src has published them, so updateView would leave the optimistic readers of
+	// s with the old data.
 	s.viewStale = true
 	src.viewStale = true
 	s.spaces = src.spaces
 	src.spaces = nil
+
 	for _, sp := range s.spaces {
-		s.needsCompaction = s.needsCompaction || sp != nil && s.sparse(sp)
+		if !s.needsCompaction && sp != nil && s.sparse(sp) {
+			s.needsCompaction = true
+		}
 	}
 }
 

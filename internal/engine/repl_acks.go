@@ -96,6 +96,8 @@ func (a *Acks) Await(n, position int64) (ready <-chan struct{}, stop func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.waiting = append(a.waiting, w)
+
+	// The followers may have acknowledged the position already, in which case no Update would wake the waiter.
 	a.wake()
 	return w.ready, func() {
 		a.mu.Lock()
@@ -108,6 +110,7 @@ func (a *Acks) Await(n, position int64) (ready <-chan struct{}, stop func()) {
 
 // wake wakes and removes the waiters that have enough acknowledgments. a.mu must be held.
 func (a *Acks) wake() {
+	// A waiter is removed as it is woken, because closing its channel again would panic.
 	a.waiting = slices.DeleteFunc(a.waiting, func(w *ackWaiter) bool {
 		ready := a.count(w.position) >= w.needed
 		if ready {

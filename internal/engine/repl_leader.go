@@ -31,10 +31,14 @@ func (e *Engine) LeadReadOnly(to Journal, b Broker, log *asynclog.Log, reason er
 	defer tx.End()
 	e.broker = b
 	e.log = log
+
+	// The floor must be set first, because setPosition and Attach copy it to the stripes.
 	e.journal.floor = LeadPosition
 	e.leadErr = reason
 	tx.setPosition(LeadPosition)
 	tx.Attach(e.guardLevel(to))
+
+	// Without Promote the fork remains a replica, which rejects writes and deletes no keys by itself.
 	if reason == nil {
 		tx.Promote()
 	}
@@ -47,6 +51,7 @@ const LeadPosition = 1
 // engines.
 func (e *Engine) InheritConfig(parent *Engine, shares int) {
 	e.Configure(func(c *Config) {
+		// The TinyLFU state is guarded by the stripes of its engine, so it must not be shared with the parent.
 		own := c.frequencies
 		*c = *parent.Config()
 		c.frequencies = own

@@ -34,10 +34,13 @@ func (e *Engine) FeatureLevel() int { return levelState(e.level.Load()).level() 
 // nothing and reports false. The default is no limit.
 func (e *Engine) LimitFeatureLevel(limit int) bool {
 	for {
-		switch s := levelState(e.level.Load()); {
-		case s.level() > limit:
+		state := levelState(e.level.Load())
+		if state.level() > limit {
 			return false
-		case e.level.CompareAndSwap(uint64(s), packLevel(s.level(), limit)):
+		}
+
+		// The swap fails if a writer has raised the level since the check, possibly above the new limit.
+		if e.level.CompareAndSwap(uint64(state), packLevel(state.level(), limit)) {
 			return true
 		}
 	}
@@ -53,10 +56,16 @@ func (e *Engine) RequireFeatureLevel(level int) error {
 
 func (e *Engine) raiseLevel(level int) error {
 	for {
-		switch s := levelState(e.level.Load()); {
-		case level > s.limit():
+		state := levelState(e.level.Load())
+		if level > state.limit() {
 			return ErrFeatureLevel
-		case level <= s.level(), e.level.CompareAndSwap(uint64(s), packLevel(level, s.limit())):
+		}
+		if level <= state.level() {
+			return nil
+		}
+
+		// The swap fails if the limit has been lowered since the check, or another writer has raised the level.
+		if e.level.CompareAndSwap(uint64(state), packLevel(level, state.limit())) {
 			return nil
 		}
 	}
@@ -90,9 +99,13 @@ func (g *levelGuard) Record(r Record) {
 			g.eng.fail()
 		}
 	}
+
+	// The reader still points into the effects, and would keep a large buffer alive.
 	if len(r.Effects) > maxRetainedBytes {
 		g.in = effect.Reader{}
 	}
+
+	// Later records may depend on the dropped change, so the other members could not apply them correctly.
 	if !g.dropped.Load() {
 		g.Journal.Record(r)
 	}

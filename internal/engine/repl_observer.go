@@ -55,17 +55,28 @@ func (tx *Tx) Follow(o Observer) (position int64) {
 // The transaction must hold all stripes.
 func (tx *Tx) connectJournal() (position int64) {
 	j := &tx.eng.journal
+
+	// Engine.Position sums the stripes one at a time. The new epoch makes it start again, instead of missing the
+	// commits that move to j.seq below.
 	j.epoch.Add(1)
+
+	// Latest reads j.seq under the old journal's lock alone. That lock is held until j.to has changed, so that Latest
+	// notices when it no longer guards the number.
 	if old := j.attached(); old != nil {
 		old.Lock()
 		defer old.Unlock()
 	}
+
+	// The stripes' commits are added so that the numbering continues. Their positions are reset, because a reader
+	// must not wait for a record that the new journal never received.
 	for _, s := range tx.held {
 		s.beginWrite() // the position in the seqlock changes
 		j.seq += s.commits
 		s.commits = 0
 		s.seq = j.floor
 	}
+
+	// The transaction chose whether to log when it began, and may still make changes after this call.
 	to := j.combined(tx.eng)
 	tx.logging = to != nil
 	if to == nil {
@@ -81,6 +92,7 @@ func (tx *Tx) connectJournal() (position int64) {
 func (j *journal) combined(e *Engine) Journal {
 	switch {
 	case j.observer == nil && j.main == nil && j.propagator.Load() != nil:
+		// Transactions record effects only while a Journal is attached, and its lock orders their records.
 		return new(propagatorJournal)
 	case j.observer == nil:
 		return j.main

@@ -26,6 +26,7 @@ type Propagator interface {
 // create. The Propagator receives records and messages only while [Tx.SetPropagating] is on.
 func (e *Engine) Propagator(create func() Propagator) Propagator {
 	if e.propagator.Load() == nil {
+		// If two callers race, both must return the Propagator that was stored first.
 		r := create()
 		e.propagator.CompareAndSwap(nil, &r)
 	}
@@ -36,11 +37,17 @@ func (e *Engine) Propagator(create func() Propagator) Propagator {
 // the replica still has. While that is so, reads and writes are rejected: e.Behind returns ErrBehind, and the fast
 // paths are off.
 func (e *Engine) SetBehind(behind bool) {
-	switch {
-	case e.behind.Load() == behind, e.behind.Swap(behind) == behind:
-	case behind:
+	if e.behind.Load() == behind {
+		return
+	}
+
+	// slowPath is a count, so among concurrent callers only the one that changes the flag may adjust it.
+	if was := e.behind.Swap(behind); was == behind {
+		return
+	}
+	if behind {
 		e.slowPath.Add(1)
-	default:
+	} else {
 		e.slowPath.Add(-1)
 	}
 }
@@ -71,9 +78,15 @@ func (tx *Tx) SetPropagating(on bool) {
 func (j *journal) propagate(r Record, replayed, wrote bool) (effects []byte) {
 	to := *j.propagator.Load()
 	effects = r.Effects
+
+	// A record from ForceReplInfo has no change for the replicas.
 	if len(effects) > 0 && effect.Op(effects[0]) != effect.SetReplInfo {
 		to.Record(r, replayed, wrote)
 	}
+
+	// The Propagator has now advanced its offset past this record. With the earlier offset in the log, replication
+	// would repeat the record's commands after a restart. Sharing one record keeps a crash from separating the offset
+	// from the data.
 	if j.main != nil {
 		effects = to.AppendReplInfo(effects)
 		j.main.Record(Record{r.Seq, r.Clock, effects})
@@ -104,6 +117,8 @@ func (tx *Tx) ReplInfo() []byte {
 // and offset reach the log.
 func (tx *Tx) ForceReplInfo() {
 	tx.logEffect(Key{}, effect.SetReplInfo, nil, nil)
+
+	// Counting a removal makes Commit write the record without treating the transaction as a write.
 	tx.removals++
 }
 

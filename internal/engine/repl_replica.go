@@ -16,6 +16,9 @@ func (e *Engine) Replica() bool { return e.replica.Load() }
 func (tx *Tx) Promote() {
 	tx.eng.replica.Store(false)
 	tx.eng.demoted = false
+
+	// arm does nothing on a replica. The existing TTLs have therefore not armed the timer, and this call must follow
+	// the change of role.
 	tx.eng.timer.arm(tx.nextExpiry())
 	if r := tx.eng.propagator.Load(); r != nil {
 		(*r).Promoted(tx)
@@ -27,7 +30,10 @@ func (tx *Tx) Promote() {
 func (tx *Tx) Demote() {
 	e := tx.eng
 	e.demoted = true
-	if e.replica.Swap(true) {
+
+	// The role changes before the channel is taken. A caller of Demotion that gets a newer channel then sees the
+	// role, and does not wait for a change that has already happened.
+	if wasReplica := e.replica.Swap(true); wasReplica {
 		return
 	}
 	if c := e.demotion.Swap(nil); c != nil {
@@ -43,6 +49,8 @@ func (e *Engine) Demotion() <-chan struct{} {
 		if c := e.demotion.Load(); c != nil {
 			return *c
 		}
+
+		// Demote closes only the stored channel, so the loop returns that one even if another caller wins the race.
 		c := make(chan struct{})
 		e.demotion.CompareAndSwap(nil, &c)
 	}
@@ -50,7 +58,16 @@ func (e *Engine) Demotion() <-chan struct{} {
 
 // Demoted reports whether the engine has become a read-only replica, so that the transaction may not write.
 func (tx *Tx) Demoted() bool {
-	return tx.eng.demoted && (tx.serving || !tx.replaying) && !tx.eng.finishing && tx.eng.readOnly()
+	if !tx.eng.demoted {
+		return false
+	}
+
+	// The primary's changes are allowed. A blocked command that they wake is a local write, although it runs in the
+	// same transaction.
+	if tx.replaying && !tx.serving {
+		return false
+	}
+	return !tx.eng.finishing && tx.eng.readOnly()
 }
 
 // Finish calls f, and lets f keep writing even if f itself turns the engine from a primary into a read-only
@@ -87,7 +104,13 @@ func (e *Engine) Partial() bool { return e.keyFilter.Load() != nil }
 // checkKeyFilter returns ErrKeyNotReplicated if the missing key k is outside the subset that a partial replica
 // copies.
 func (tx *Tx) checkKeyFilter(k Key) error {
-	if has := tx.eng.keyFilter.Load(); has != nil && !tx.replaying && !(*has)(k.DB, bytes.Clone(k.B)) { // cloned so that keys do not escape
+	has := tx.eng.keyFilter.Load()
+	if has == nil || tx.replaying {
+		return nil
+	}
+
+	// Passing k.B itself to a function value would make the keys of all lookups escape to the heap.
+	if !(*has)(k.DB, bytes.Clone(k.B)) {
 		return ErrKeyNotReplicated
 	}
 	return nil
@@ -111,6 +134,9 @@ func (a *Applier) Apply(rec Record) error {
 	if err != nil {
 		return err
 	}
+
+	// Only the first key is locked in advance, so a later one may force a restart. The undo log then reverts the
+	// effects so far, which would otherwise be applied twice.
 	for {
 		tx.Guard(func() {
 			if err = a.run(tx, rec); err != ErrRestart {
@@ -134,6 +160,9 @@ func endApply(tx *Tx, rec Record, err error) {
 		tx.Rollback()
 		return
 	}
+
+	// The mutators have recorded effects of their own, but those can differ: one that changes nothing may record
+	// nothing.
 	if tx.logging {
 		tx.log = append(tx.log[:0], rec.Effects...)
 	}
@@ -152,6 +181,7 @@ func (a *Applier) firstKey(rec Record) Key {
 
 // run applies the effects of a record.
 func (a *Applier) run(tx *Tx, rec Record) error {
+	// This is set for each attempt, because a restarted transaction does not inherit it.
 	tx.replaying = true
 	tx.SetNow(rec.Clock)
 	a.in.Reset(rec.Effects)

@@ -122,26 +122,37 @@ func (e *Engine) SnapshotWith(ctx context.Context, onSnapshot func(*Tx)) (*Snaps
 // takeSnapshot locks all stripes and creates a snapshot. The caller must have acquired e.snapshotSem, which
 // takeSnapshot releases on failure.
 func (e *Engine) takeSnapshot(ctx context.Context, onSnapshot func(*Tx)) (c *Snapshot, err error) {
+	// The result is tested instead of the error, so that a panic in onSnapshot releases the semaphore too.
 	defer func() {
 		if c == nil {
 			<-e.snapshotSem
 		}
 	}()
+
+	// Unlike LockAll, begin waits for leases, whose uncommitted changes must not be in the snapshot.
 	tx, err := e.begin(ctx, &plan{all: true})
 	if err != nil {
 		return nil, err
 	}
 	defer tx.End()
+
+	// The check needs the stripes, because a writer may panic until then. A snapshot of its partial change could
+	// replace a good one on disk.
 	if err := e.Failure(); err != nil {
 		return nil, err
 	}
 	if onSnapshot != nil {
 		onSnapshot(tx)
 	}
+
+	// A new ID makes all objects unread at once, without visiting them.
 	e.lastSnapshotID++
 	if e.lastSnapshotID == 0 {
 		e.lastSnapshotID++ // 0 is reserved for objects that no snapshot has seen
 	}
+
+	// The position and all spaces are captured under the same locks. Otherwise replaying the log from that position
+	// would repeat or miss a transaction.
 	c = &Snapshot{Position: tx.Position(), Libraries: e.Libraries(), eng: e, id: e.lastSnapshotID}
 	c.yielders.New = func() any { return newYielder() }
 	for i := range e.stripes {
@@ -181,6 +192,7 @@ func (c *Snapshot) Visit(ctx context.Context, to Visitor) error {
 func (c *Snapshot) VisitPart(ctx context.Context, i int, to Visitor) error {
 	y := c.yielders.Get().(*yielder)
 	defer c.yielders.Put(y)
+
 	for more := true; more; {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -189,6 +201,9 @@ func (c *Snapshot) VisitPart(ctx context.Context, i int, to Visitor) error {
 		if more, err = c.parts[i].step(to); err != nil {
 			return err
 		}
+
+		// The check follows the step, because a writer may have panicked just before the step got the lock. The last
+		// batch could otherwise contain a partial change, and the visit would still succeed.
 		if err := c.eng.Failure(); err != nil {
 			return err
 		}
@@ -220,9 +235,14 @@ func (c *Snapshot) Parallel(ctx context.Context, goroutines int, fn func(ctx con
 	var next atomic.Int64
 	n := c.Parts()
 	parts := func(yield func(int) bool) {
-		for i := int(next.Add(1)) - 1; i < n && yield(i); i = int(next.Add(1)) - 1 {
+		for {
+			i := int(next.Add(1)) - 1
+			if i >= n || !yield(i) {
+				return
+			}
 		}
 	}
+
 	var wg sync.WaitGroup
 	var panicked atomic.Pointer[ctxcall.PanicError]
 	for range min(goroutines, n) {
@@ -238,6 +258,8 @@ func (c *Snapshot) Parallel(ctx context.Context, goroutines int, fn func(ctx con
 			}
 		})
 	}
+
+	// Even after an error or a panic all goroutines must end first, because the caller will close the snapshot.
 	wg.Wait()
 	if p := panicked.Load(); p != nil {
 		panic(p)
@@ -247,6 +269,7 @@ func (c *Snapshot) Parallel(ctx context.Context, goroutines int, fn func(ctx con
 
 // Close releases the snapshot, whether or not it was visited. No visit may be in progress.
 func (c *Snapshot) Close() {
+	// A second call must not release the semaphore, which another snapshot may hold by then.
 	if c.parts == nil {
 		return
 	}
@@ -254,6 +277,9 @@ func (c *Snapshot) Close() {
 		p.close()
 	}
 	c.parts = nil
+
+	// The semaphore is released last. A space or object has room for the state of only one snapshot, so closing a
+	// part would otherwise clear that of the next one.
 	<-c.eng.snapshotSem
 }
 
@@ -262,6 +288,7 @@ func (c *Snapshot) Close() {
 func (p *snapshotPart) step(to Visitor) (more bool, err error) {
 	switch {
 	case len(p.preimages) > 0:
+		// Preimages come first, because the elements of a key must not be interleaved with other keys.
 		img := p.preimages[0]
 		more, err := img.step(to)
 		if !more {
@@ -280,10 +307,13 @@ func (p *snapshotPart) readSpace(c *spaceSnapshot, to Visitor) error {
 	var read slab.Blocks
 	p.stripe.inspect(func() {
 		var more bool
-		if read, more = c.read(p); !more {
+		read, more = c.read(p)
+		if !more {
 			p.spaces = p.spaces[1:]
 		}
 	})
+
+	// The blocks are copies, so the visitor can take its time without the lock. The next read reuses their memory.
 	p.used = read
 	for block := range read.All(entryLength) {
 		e := entryIn(block)
@@ -307,6 +337,9 @@ func (p *snapshotPart) close() {
 			c.end(p.stripe)
 		}
 	})
+
+	// The stripe must be unlocked by now. Each preimage locks the stripe that holds its value, which is this one or,
+	// after a rename, any other.
 	for _, img := range p.preimages {
 		img.close()
 	}
@@ -329,7 +362,10 @@ type spaceSnapshot struct {
 
 func (sp *space) beginSnapshot(number uint32) *spaceSnapshot {
 	sp.snapshot = &spaceSnapshot{
-		space: sp, db: sp.db, id: number, slots: len(sp.keys.objects),
+		space:   sp,
+		db:      sp.db,
+		id:      number,
+		slots:   len(sp.keys.objects),
 		strings: sp.keys.heap.Visit(false, entryLength),
 	}
 	return sp.snapshot
@@ -349,11 +385,18 @@ func (c *spaceSnapshot) end(s *stripe) {
 // For each of those, read appends to p.preimages a reader that later yields the value as it was when the snapshot
 // was taken.
 func (c *spaceSnapshot) read(p *snapshotPart) (strings slab.Blocks, more bool) {
-	if strings, more = c.strings.Next(p.used, batchEntries); !more {
+	strings, more = c.strings.Next(p.used, batchEntries)
+	if !more {
 		more = c.readObjects(p)
 	}
+
+	// Writers append to c.saved under the lock, whereas the visitor uses p.preimages without it. The list is taken
+	// after readObjects, which adds to it, or the last batch would be lost.
 	p.preimages = append(p.preimages, c.saved...)
 	c.saved = nil
+
+	// The visit of the slab heap stays open until the objects have been read too. It keeps compactObjects from moving
+	// an unread object to a slot that the snapshot has passed.
 	if !more {
 		c.end(p.stripe)
 	}
@@ -363,10 +406,14 @@ func (c *spaceSnapshot) read(p *snapshotPart) (strings slab.Blocks, more bool) {
 // readObjects adds the next batch of collections and long strings to c.saved, each as a preimage that reads the
 // value as of the snapshot. It reports whether more may remain.
 func (c *spaceSnapshot) readObjects(p *snapshotPart) (more bool) {
-	for n, bytes := 0, 0; n < batchEntries && bytes < batchBytes; n++ {
+	bytes := 0
+	for n := 0; n < batchEntries && bytes < batchBytes; n++ {
+		// The slice can be shorter than it was, because an index that becomes empty is reset.
 		if c.slot >= min(c.slots, len(c.space.keys.objects)) {
 			return false
 		}
+
+		// An object with this ID has been saved by a writer, or was added after the snapshot.
 		if b := c.space.keys.objects[c.slot]; b != nil && b.snapshotID != c.id {
 			img := c.newPreimage(p.stripe, b)
 			c.saved = append(c.saved, img)
@@ -402,11 +449,13 @@ func (c *Snapshot) Export(ctx context.Context, part int, emit func(keys int, eff
 	x.Emit = func(keys int, effects []byte) error {
 		err := emit(keys, effects)
 		if err == ErrChunkRetained {
+			// The next chunk would otherwise overwrite the one that emit has retained.
 			x.SetBuffer(nil)
 			return nil
 		}
 		return err
 	}
+
 	if part == 0 && c.ReplInfo != nil {
 		if err := x.Emit(0, c.ReplInfo); err != nil {
 			return err

@@ -63,15 +63,20 @@ func (c *Snapshot) Digest(ctx context.Context) (sum Digest, err error) {
 		if err := c.VisitPart(ctx, part, &v); err != nil {
 			return err
 		}
+
+		// A key is added to the sum when the next one begins, so the last one is still pending.
 		v.end()
 		sums[part] = v.sum
 		return nil
 	})
+
 	for _, s := range sums {
 		sum = sum.plus(s)
 	}
 	for _, l := range c.Libraries {
-		sum = sum.plus(sha256.Sum256(appendSized(appendSized(nil, []byte(l.Name)), l.Source)))
+		encoded := appendSized(nil, []byte(l.Name))
+		encoded = appendSized(encoded, l.Source)
+		sum = sum.plus(sha256.Sum256(encoded))
 	}
 	return sum, err
 }
@@ -89,6 +94,7 @@ type digester struct {
 }
 
 func (d *digester) Key(i Item) error {
+	// A Visitor gets no call at the end of a key, so the previous key is finished before its state is reset.
 	d.end()
 	if d.key == nil {
 		d.key = sha256.New()
@@ -98,10 +104,13 @@ func (d *digester) Key(i Item) error {
 	d.begun = true
 	d.order = i.Kind.Order()
 	d.elements = Digest{}
+
 	d.buf = binary.LittleEndian.AppendUint64(d.buf[:0], uint64(i.DB))
 	d.buf = append(d.buf, byte(i.Kind))
 	d.buf = binary.LittleEndian.AppendUint64(d.buf, uint64(i.Deadline))
 	d.buf = appendSized(d.buf, i.Key)
+
+	// The length of a batched value counts its batches, which can differ between equal values.
 	d.batched = i.Kind.batchedType()
 	if d.batched == nil {
 		d.buf = binary.LittleEndian.AppendUint64(d.buf, uint64(i.Len))
@@ -117,11 +126,14 @@ func (d *digester) Element(parts ...[]byte) error {
 		d.batched.expand(parts, func(parts ...[]byte) { err = errors.Join(err, d.write(d.key, parts)) })
 		return err
 	case d.order == Pieces:
+		// A piece has no length prefix, so that the digest does not depend on where the string was split.
 		_, err := d.key.Write(parts[0])
 		return err
 	case d.order == InOrder:
 		return d.write(d.key, parts)
 	}
+
+	// Equal collections can yield their elements in different orders, so each is hashed alone and added.
 	d.element.Reset()
 	if err := d.write(d.element, parts); err != nil {
 		return err

@@ -21,16 +21,21 @@ import (
 // Fork returns an independent engine with the given clock and the same configuration, seed and data. The fork has
 // no watchers or waiters, and its counters are 0. Fork holds all stripes. O(keys).
 func (e *Engine) Fork(clock Clock) *Engine {
-	n := New(Options{Stripes: len(e.stripes), Databases: len(e.counts), Clock: clock, Seed: e.seed, Replica: e.replica.Load(), ExactExpiry: e.expiryOffset != 0})
+	n := e.newEmpty(clock)
 	tx := e.beginAll(false)
 	defer tx.End()
+
 	n.Configure(func(c *Config) {
 		*c = *e.Config()
 		c.frequencies = nil // the fork gets its own
 	})
+
+	// The fork's stripes need no locks, because no other goroutine knows the fork yet.
 	inParallel(len(e.stripes), e.forkWorkers(), func(i int) { e.stripes[i].forkTo(&n.stripes[i]) })
 	n.level.Store(packLevel(e.FeatureLevel(), noLevelLimit))
 	n.libraries.Store(e.libraries.Load())
+
+	// The timer is armed last. It can fire at once, and would expire keys in stripes that are still being copied.
 	n.timer.arm(tx.nextExpiry())
 	return n
 }
@@ -56,14 +61,19 @@ func inParallel(n, workers int, f func(int)) {
 		}
 		return
 	}
+
 	var next atomic.Int64
 	var group sync.WaitGroup
 	panics := make([]any, workers)
 	for w := range workers {
 		group.Go(func() {
 			defer func() { panics[w] = recover() }()
-			for i := int(next.Add(1)); i <= n; i = int(next.Add(1)) {
-				f(i - 1)
+			for {
+				i := int(next.Add(1)) - 1
+				if i >= n {
+					return
+				}
+				f(i)
 			}
 		})
 	}
@@ -97,6 +107,7 @@ func (sp *space) fork() *space {
 		fieldTTLs: sp.fieldTTLs,
 		modules:   sp.modules,
 	}
+
 	n.keys.objects = make([]*object, 0, len(sp.keys.objects))
 	for batch := range slices.Chunk(sp.keys.objects, 64) {
 		for _, b := range batch { // a separate loop, so that the cache misses overlap
@@ -104,6 +115,8 @@ func (sp *space) fork() *space {
 				b.shared = true
 			}
 		}
+
+		// The copies inherit the mark, so it must be set first. The fork would otherwise change the parent's values.
 		for _, b := range batch {
 			if b != nil {
 				b = b.fork(n)
@@ -117,6 +130,8 @@ func (sp *space) fork() *space {
 // fork returns a copy of b for dst, a database of a forked engine. The two objects share the value copy-on-write,
 // so b must be marked as shared.
 func (b *object) fork(dst *space) *object {
+	// The copy drops the snapshot state. The fork numbers its own snapshots, and one that reached the parent's ID
+	// would omit the key as already read.
 	if b.coll == nil {
 		n := *b
 		n.space = dst
@@ -124,12 +139,18 @@ func (b *object) fork(dst *space) *object {
 		n.preimage = nil
 		return &n
 	}
+
+	// The value still refers to the parent's snapshot. Closing the reader later could write to memory that the fork
+	// reads under other locks. The reader remains usable, because the shared value no longer changes.
 	if b.preimage != nil {
-		b.preimage.value.Close() // the shared value is now immutable
+		b.preimage.value.Close()
 	}
+
 	n := b.Kind().collectionType().fork(b.coll)
 	// Copy the key, which may be embedded with the parent's collection.
 	n.init(Key{B: unsafe.Slice(unsafe.StringData(b.key), len(b.key)), Hash: b.hash}, b.Kind(), 0)
+
+	// Assigning the struct overwrites the key and the collection, which must remain the copy's own.
 	key := n.key
 	coll := n.coll
 	*n = *b
@@ -139,6 +160,8 @@ func (b *object) fork(dst *space) *object {
 	n.space = dst
 	n.snapshotID = 0
 	n.preimage = nil
+
+	// The copy can have another size, for example because it does not keep the allocation of a former key alive.
 	n.mem = n.size()
 	dst.mem += n.mem - b.mem
 	return n
@@ -152,5 +175,7 @@ func (s *stripe) unshare(b *object) {
 		b.str = blobOf(slices.Clone(b.str.bytes()))
 	}
 	b.shared = false
+
+	// The copy can have another capacity than the original.
 	s.account(b, b.size())
 }

@@ -47,13 +47,17 @@ func (c *spaceSnapshot) newPreimage(s *stripe, b *object) *preimage {
 	if b.coll != nil {
 		img.item.Form = b.Kind().collectionType().form(b.coll)
 	}
-	switch r, copies := img.value.(interface{ Copied() int }); {
+
+	copier, copies := img.value.(interface{ Copied() int })
+	switch {
 	case !img.value.Whole():
+		// The reader still depends on the live value. b.preimage keeps writers from overwriting it unsaved, and home
+		// tells the visitor which lock to take.
 		b.preimage = img
 		img.object = b
 		img.home.Store(s)
 	case copies:
-		img.size = r.Copied()
+		img.size = copier.Copied()
 	default:
 		img.size = int(b.mem)
 	}
@@ -78,6 +82,8 @@ func (img *preimage) lock() (unlock func()) {
 			return func() {}
 		}
 		s.lock()
+
+		// A rename changes home while it holds the old stripe, so home is stable only once that stripe is locked.
 		if s == img.home.Load() {
 			return s.unlock
 		}
@@ -91,9 +97,12 @@ func (img *preimage) step(to Visitor) (more bool, err error) {
 	if !img.begun {
 		img.begun = true
 		if err := to.Key(img.item); err != nil {
+			// Reporting more keeps the preimage in its part's list, where Close finds and detaches it.
 			return true, err
 		}
 	}
+
+	// read has released the lock by the time that the visitor runs, so a slow visitor does not block writers.
 	more = img.read()
 	img.value.each(func(parts [][]byte) {
 		if err == nil {
@@ -106,7 +115,9 @@ func (img *preimage) step(to Visitor) (more bool, err error) {
 // read buffers the next batch of the saved value's elements under the stripe's lock, and reports whether more
 // remain.
 func (img *preimage) read() (more bool) {
-	defer img.lock()()
+	unlock := img.lock()
+	defer unlock()
+
 	more = img.value.Read(batchEntries)
 	if !more {
 		img.detach()
@@ -116,7 +127,8 @@ func (img *preimage) read() (more bool) {
 
 // close releases the preimage without reading the rest of it.
 func (img *preimage) close() {
-	defer img.lock()()
+	unlock := img.lock()
+	defer unlock()
 	img.detach()
 }
 
@@ -160,8 +172,11 @@ func (r *stringReader) savePages(str blob, from, n int) {
 	if str.first != r.str.first {
 		return
 	}
+
+	// Bytes beyond the old length are not part of the snapshot.
 	to := min(from+n, int(r.str.len))
 	for i := max(from/stringPage, r.at); i*stringPage < to; i++ {
+		// Only the first copy of a page has the contents from the time of the snapshot.
 		if r.saved[i] == nil {
 			if r.saved == nil {
 				r.saved = map[int][]byte{}
@@ -174,6 +189,7 @@ func (r *stringReader) savePages(str blob, from, n int) {
 func (r *stringReader) Read(int) (more bool) {
 	r.piece = r.saved[r.at]
 	if r.piece == nil {
+		// The page is copied, because the visitor uses it without the lock and writers no longer save it.
 		r.piece = r.page(r.at)
 	}
 	delete(r.saved, r.at)

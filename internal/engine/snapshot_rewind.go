@@ -14,6 +14,7 @@ import (
 func (e *Engine) Rewind(millis int64) error {
 	tx := e.Begin(nil, true, false)
 	defer tx.Commit()
+
 	r := rewinder{tx: tx, millis: millis, after: tx.Now() + millis/2}
 	for db := range e.Databases() {
 		_ = tx.EachEntry(db, func(entry *Entry) error {
@@ -21,6 +22,7 @@ func (e *Engine) Rewind(millis int64) error {
 			return nil
 		})
 	}
+
 	var err error
 	for _, change := range r.changes {
 		err = errors.Join(err, change())
@@ -48,6 +50,8 @@ func (r *rewinder) plan(db int, e *Entry) {
 	if e.Deadline() == 0 && !fields && e.Kind() != Stream {
 		return
 	}
+
+	// The changes run later and can move packed strings, so they must not refer to the entry's bytes.
 	k := KeyOf(bytes.Clone(e.Key()))
 	k.DB = db
 	if fields {
