@@ -61,7 +61,8 @@ func (SystemClock) AfterFunc(d time.Duration, f func()) Timer { return time.Afte
 // neither that the machine has been suspended nor that the clock has jumped forward. For other clocks, and under
 // testing/synctest, there is no practical limit.
 func maxTimerDelay(c Clock) int64 {
-	const maxDuration, pollInterval = int64(9e12), 1000 // the first is near the largest Duration, in milliseconds
+	const maxDuration = int64(9e12) // near the largest Duration, in milliseconds
+	const pollInterval = 1000
 	if _, ok := c.(SystemClock); !ok || InSynctest() {
 		return maxDuration
 	}

@@ -73,9 +73,11 @@ const minEntrySize = wordSize + 8
 func (e *Engine) Configure(change func(*Config)) {
 	e.configMu.Lock()
 	defer e.configMu.Unlock()
+
 	c := *e.config.Load()
 	was := c.Notify
 	change(&c)
+
 	c.ceiling = c.MaxMemory
 	if c.MaxMemory < minEntrySize {
 		c.ceiling = -1 // even an empty store is full, as in Redis, whose used memory is never zero
@@ -87,6 +89,7 @@ func (e *Engine) Configure(change func(*Config)) {
 	case c.frequencies == nil:
 		c.frequencies = make([]tinylfu.Frequency, len(e.stripes))
 	}
+
 	e.config.Store(&c)
 	if c.Notify != was {
 		e.updateNotifier(was, c.Notify)
@@ -108,8 +111,15 @@ type Limits struct {
 
 // DefaultLimits returns Redis's default limits.
 func DefaultLimits() Limits {
-	return Limits{list.DefaultLimits(), set.DefaultLimits(), zset.DefaultLimits(), hash.DefaultLimits(), hyperloglog.DefaultLimit,
-		stream.DefaultLimits(), stream.DefaultWindow()}
+	return Limits{
+		list.DefaultLimits(),
+		set.DefaultLimits(),
+		zset.DefaultLimits(),
+		hash.DefaultLimits(),
+		hyperloglog.DefaultLimit,
+		stream.DefaultLimits(),
+		stream.DefaultWindow(),
+	}
 }
 
 // Policy selects the keys to evict when MaxMemory is reached.

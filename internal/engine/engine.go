@@ -130,6 +130,7 @@ func New(o Options) *Engine {
 	if o.Clock == nil {
 		o.Clock = SystemClock{}
 	}
+
 	e := &Engine{
 		stripes:   make([]stripe, o.Stripes),
 		seqlocks:  make([]Seqlock, o.Stripes),
@@ -142,6 +143,7 @@ func New(o Options) *Engine {
 	}
 	e.ctx, e.cancel = context.WithCancel(context.Background())
 	e.ctx.Done() // create the channel now, so that it is in the engine's synctest bubble
+
 	if o.ExactExpiry {
 		e.expiryOffset = 1
 	}
@@ -153,6 +155,7 @@ func New(o Options) *Engine {
 	e.snapshotSem = make(chan struct{}, 1)
 	e.config.Store(DefaultConfig())
 	e.timer.init(e)
+
 	for i := range e.stripes {
 		s := &e.stripes[i]
 		s.index = int32(i)

@@ -56,7 +56,8 @@ func (tx *Tx) SetDeadline(k Key, deadline int64) (bool, error) {
 		return false, err
 	}
 	tx.undoDeadline(s, k, e)
-	tx.recordChange(s, k, s.setDeadline(&k, e, deadline), effect.Deadline, []int64{deadline})
+	e = s.setDeadline(&k, e, deadline)
+	tx.recordChange(s, k, e, effect.Deadline, []int64{deadline})
 	return true, nil
 }
 
@@ -99,12 +100,14 @@ func (tx *Tx) Rename(src, dst Key) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
 	if old != nil {
 		tx.unlink(d, dst, old)
 	}
 	kind := e.Kind()
 	tx.recordModification(e)
 	tx.move(s, src, e, d, dst)
+
 	tx.changes++
 	tx.logEffect(src, effect.Rename, []int64{int64(dst.DB)}, [][]byte{dst.B})
 	tx.signalModified(s, src)
@@ -130,6 +133,7 @@ func (tx *Tx) move(s *stripe, src Key, e *Entry, d *stripe, dst Key) {
 		}
 		return
 	}
+
 	was := e.detach()
 	tx.unlink(s, src, e)
 	p := specOf(was)
@@ -189,6 +193,7 @@ func (tx *Tx) Replace(k Key, kind Kind, coll Collection, deadline int64) error {
 	if err := tx.eng.RequireFeatureLevel(effect.ValueLevel(int64(kind), form)); err != nil {
 		return err
 	}
+
 	access := tx.accessOf(k, old)
 	if old != nil {
 		tx.unlink(s, k, old)
@@ -196,6 +201,7 @@ func (tx *Tx) Replace(k Key, kind Kind, coll Collection, deadline int64) error {
 	e := tx.createWithAccess(s, k, kind, coll, access)
 	e.asObject().deadline = deadline
 	s.schedule(e.asObject())
+
 	var elements [][]byte
 	if tx.logging {
 		e.Each(func(parts ...[]byte) { elements = append(elements, parts...) })
@@ -209,6 +215,7 @@ func (tx *Tx) FlushDB(db int) (int64, error) {
 	if err := tx.NeedAll(); err != nil {
 		return 0, err
 	}
+
 	tx.phase |= editing
 	n := tx.Len(db)
 	tx.untrackAll()
@@ -228,6 +235,7 @@ func (tx *Tx) FlushDB(db int) (int64, error) {
 			}
 		}
 	}
+
 	tx.changes++
 	tx.logEffect(Key{DB: db}, effect.FlushDB, nil, nil)
 	return n, nil
@@ -238,6 +246,7 @@ func (tx *Tx) SwapDB(a, b int) error {
 	if err := tx.NeedAll(); err != nil {
 		return err
 	}
+
 	tx.phase |= editing
 	tx.untrackAll()
 	tx.undoKeys = nil // the names now refer to other keys
@@ -245,6 +254,7 @@ func (tx *Tx) SwapDB(a, b int) error {
 	if tx.keepUndo {
 		tx.onUndo(func() { tx.swapDB(a, b) })
 	}
+
 	for i := range tx.eng.stripes {
 		s := &tx.eng.stripes[i]
 		tx.signalSwapped(s, a, b)
@@ -278,10 +288,11 @@ func (tx *Tx) signalDB(s *stripe, db int) {
 // that a client watches or is blocked on, provided that the key exists in either database.
 func (tx *Tx) signalSwapped(s *stripe, db, other int) {
 	s.eachInterest(db, func(k Key, id keyID) {
-		is := s.lookup(k)
-		was := s.lookup(k.In(other))
-		if is != nil || was != nil {
-			tx.modified = append(tx.modified, touch{stripe: s, hash: k.Hash, id: id, expired: was == nil && !tx.visible(is)})
+		current := s.lookup(k)
+		previous := s.lookup(k.In(other))
+		if current != nil || previous != nil {
+			expired := previous == nil && !tx.visible(current)
+			tx.modified = append(tx.modified, touch{stripe: s, hash: k.Hash, id: id, expired: expired})
 		}
 	})
 }

@@ -39,7 +39,8 @@ func (tx *Tx) EachEntry(db int, fn func(*Entry) error) error {
 // that their cache misses overlap.
 func (tx *Tx) eachLive(x *index, fn func(*Entry) error) error {
 	var live [32]*Entry
-	for at, span := 0, x.span(); at < span; {
+	span := x.span()
+	for at := 0; at < span; {
 		n := 0
 		for ; at < span && n < len(live); at++ {
 			if e := x.at(at); e != nil && tx.visible(e) {
@@ -80,6 +81,7 @@ func (tx *Tx) Scan(db int, cursor uint64, match func(key []byte) bool, fn func(*
 	if err := tx.needForScan(tx.eng.all[i]); err != nil {
 		return 0, err
 	}
+
 	sp := tx.eng.stripes[i].space(db)
 	if sp == nil {
 		inner = 0
@@ -98,6 +100,7 @@ func (tx *Tx) Scan(db int, cursor uint64, match func(key []byte) bool, fn func(*
 			return 0, err
 		}
 	}
+
 	if inner != 0 {
 		return inner*n + i, nil
 	}
@@ -115,8 +118,12 @@ func (tx *Tx) needForScan(s *stripe) error {
 	if tx.lease() != nil {
 		return tx.NeedAll()
 	}
-	if err := tx.lock(s); err != nil || tx.multi == nil && (s.reserved == nil || !s.reserved.moved) {
+	if err := tx.lock(s); err != nil {
 		return err
+	}
+	keysMoved := s.reserved != nil && s.reserved.moved
+	if tx.multi == nil && !keysMoved {
+		return nil
 	}
 	return tx.NeedStripe(int(s.index))
 }
@@ -220,6 +227,7 @@ func (e *Entry) dump(db int) string {
 	if e.Kind().Order() == AnyOrder {
 		slices.Sort(parts)
 	}
+
 	var s strings.Builder
 	s.WriteString(quote(db, e.Kind(), string(e.Key()), e.Deadline()))
 	for _, p := range parts {

@@ -45,11 +45,14 @@ func (tx *Tx) notify(name event.Name, kind Kind, k Key) *Event {
 func (tx *Tx) notifyEffect(e *Entry, k Key, op effect.Op, ints []int64, blobs [][]byte) {
 	kind := e.Kind()
 	deletesFirst := tx.event == event.CopyTo || tx.event == event.Restore
+	defaultOrSet := tx.event == event.None || tx.event == event.Set
+	plainSet := op == effect.StringPut && defaultOrSet
 	if tx.isNew || deletesFirst {
 		tx.notify(event.New, kind, k)
-	} else if op == effect.Replace || op == effect.StringPut && (tx.event == event.None || tx.event == event.Set) {
+	} else if op == effect.Replace || plainSet {
 		tx.notifyOverwrite(k, kind)
 	}
+
 	switch name := cmp.Or(tx.event, defaultEvent(op, ints)); {
 	case name == event.Silent, name == event.None:
 	case op == effect.StringPut && tx.event == event.None && ints[0] != 0:
@@ -60,6 +63,7 @@ func (tx *Tx) notifyEffect(e *Entry, k Key, op effect.Op, ints []int64, blobs []
 			tx.addFields(ev, op, blobs)
 		}
 	}
+
 	if deletesFirst {
 		tx.notifyOverwrite(k, kind)
 	}
@@ -96,6 +100,7 @@ func (tx *Tx) notifyRename(src, dst Key, kind Kind) {
 	if src.DB != dst.DB {
 		from, to = event.MoveFrom, event.MoveTo
 	}
+
 	tx.notify(event.New, kind, dst) // even if dst existed, because it was deleted first
 	if ev := tx.notify(from, kind, src); ev != nil {
 		ev.Other = string(dst.B)

@@ -65,7 +65,9 @@ func lengthPrefixed(names ...string) string {
 		if i > 0 {
 			text = append(text, ',')
 		}
-		text = append(append(strconv.AppendInt(text, int64(len(name)), 10), ':'), name...)
+		text = strconv.AppendInt(text, int64(len(name)), 10)
+		text = append(text, ':')
+		text = append(text, name...)
 	}
 	return string(text)
 }

@@ -29,7 +29,11 @@ func (s *stripe) ensureInterest() *interest {
 // dropIdleInterest frees s.interest, the stripe's registry of watched, awaited and client-cached keys, if it is
 // empty.
 func (s *stripe) dropIdleInterest() {
-	if i := s.interest; i != nil && len(i.watches) == 0 && len(i.waiters) == 0 && len(i.tracked) == 0 && len(s.eng.tracking.known) == 0 {
+	i := s.interest
+	if i == nil || len(i.watches) > 0 || len(i.waiters) > 0 {
+		return
+	}
+	if len(i.tracked) == 0 && len(s.eng.tracking.known) == 0 {
 		s.interest = nil
 	}
 }
@@ -45,8 +49,13 @@ func (i *interest) count(hash uint64) *int32 { return &i.counts[hash%uint64(len(
 
 // observes reports whether a change to k must be reported to a watcher, waiter or tracker.
 func (i *interest) observes(k *Key) bool {
-	return *i.count(k.Hash) != 0 && i.contains(*k) || len(i.tracked) > 0 && i.tracked[string(k.B)] != nil ||
-		i.prefixes != nil && i.prefixes.matchesPrefix(k.B)
+	if *i.count(k.Hash) != 0 && i.contains(*k) {
+		return true
+	}
+	if len(i.tracked) > 0 && i.tracked[string(k.B)] != nil {
+		return true
+	}
+	return i.prefixes != nil && i.prefixes.matchesPrefix(k.B)
 }
 
 func (i *interest) hasWaiters() bool { return i != nil && len(i.waiters) > 0 }

@@ -61,9 +61,17 @@ func (l *listeners) selects(name event.Name, k *Key) bool {
 // wantsWrite reports whether any listener wants the event name on k, or one of the events that may accompany it.
 // isNew says whether the write creates the key, and setsTTL whether it sets a TTL.
 func (l *listeners) wantsWrite(k *Key, name event.Name, isNew, setsTTL bool) bool {
-	return l.wants(name, k) || isNew && l.wants(event.New, k) || setsTTL && l.wants(event.Expire, k) ||
-		name == event.Set && l.wants(event.Overwritten, k) ||
-		l.names[event.Del] && event.RemovesElements(name) && l.selects(event.Del, k)
+	switch {
+	case l.wants(name, k):
+		return true
+	case isNew && l.wants(event.New, k):
+		return true
+	case setsTTL && l.wants(event.Expire, k):
+		return true
+	case name == event.Set && l.wants(event.Overwritten, k):
+		return true
+	}
+	return l.names[event.Del] && event.RemovesElements(name) && l.selects(event.Del, k)
 }
 
 // Listen is like ListenFor with a filter that selects every event.
@@ -83,6 +91,7 @@ func (e *Engine) ListenFor(ctx context.Context, f *EventFilter, listener Listene
 		defer e.configMu.Unlock()
 		e.replaceSubscription(old, sub)
 	}
+
 	sub := &subscription{f, listener}
 	replace(nil, sub)
 	tx, err := e.begin(ctx, &plan{all: true, reader: true})
@@ -103,6 +112,7 @@ func (e *Engine) replaceSubscription(old, sub *subscription) {
 	if sub != nil {
 		l.list = append(l.list, sub)
 	}
+
 	for _, s := range l.list {
 		for name, selected := range s.filter.Names {
 			l.names[name] = l.names[name] || selected

@@ -13,7 +13,12 @@ import (
 func (tx *Tx) Publish(m pubsub.Message) int64 {
 	before := len(tx.events)
 	tx.retained += len(m.Channel) + len(m.Payload)
-	tx.events = append(tx.events, Event{Name: event.Message, Key: string(m.Channel), Other: string(m.Payload), InDB: int(m.Kind)})
+	tx.events = append(tx.events, Event{
+		Name:  event.Message,
+		Key:   string(m.Channel),
+		Other: string(m.Payload),
+		InDB:  int(m.Kind),
+	})
 	tx.onUndo(func() { tx.events = tx.events[:before] }) // also makes Commit publish if nothing changed
 	return tx.eng.Hub().CountReceivers(m)
 }
@@ -36,6 +41,7 @@ func (e *Engine) send(ev *Event) {
 		e.Publish(pubsub.Message{Kind: pubsub.Kind(ev.InDB), Channel: []byte(ev.Key), Payload: []byte(ev.Other)})
 		return
 	}
+
 	classes := e.config.Load().Notify
 	if classes == 0 || !e.Hub().HasSubscribers() || !classes.Has(ev.Name.Class()) {
 		return
@@ -65,14 +71,15 @@ func (e *Engine) publishEvent(channel string, db int, suffix, payload string) {
 // Keyspace notifications are built from the events that transactions record, and transactions record only the events
 // that a subscription selects. updateNotifier therefore maintains a subscription for the enabled classes. configMu
 // must be held.
-func (e *Engine) updateNotifier(was, is event.Classes) {
+func (e *Engine) updateNotifier(old, classes event.Classes) {
 	var sub *subscription
-	if is != 0 {
-		sub = &subscription{filter: filterByName(func(name event.Name) bool { return is.Has(name.Class()) })}
+	if classes != 0 {
+		sub = &subscription{filter: filterByName(func(name event.Name) bool { return classes.Has(name.Class()) })}
 	}
 	e.replaceSubscription(e.notifier, sub)
 	e.notifier = sub
-	if misses := is.Has(event.MissClass); misses != was.Has(event.MissClass) {
+
+	if misses := classes.Has(event.MissClass); misses != old.Has(event.MissClass) {
 		e.WatchMisses(misses)
 	}
 }

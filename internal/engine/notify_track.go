@@ -77,8 +77,10 @@ func (e *Engine) RemoveTracker(t *Tracker) {
 	t.mode = TrackMode{}
 	t.removed = true
 	delete(tr.known, t)
-	tooMany := 2*tr.stale.Add(t.items.Load()) > tr.items.Load()
+	stale := tr.stale.Add(t.items.Load())
+	tooMany := 2*stale > tr.items.Load()
 	tx.Commit()
+
 	if tooMany {
 		e.sweepTracked()
 	}
@@ -92,6 +94,7 @@ func (tx *Tx) replacePrefixes(t *Tracker, prefixes []string) {
 		tr.prefixes = map[string][]*Tracker{}
 		tr.byLength = map[int]int{}
 	}
+
 	for _, p := range t.mode.Prefixes {
 		tr.prefixes[p] = slices.DeleteFunc(tr.prefixes[p], func(x *Tracker) bool { return x == t })
 		if len(tr.prefixes[p]) == 0 {
@@ -102,11 +105,13 @@ func (tx *Tx) replacePrefixes(t *Tracker, prefixes []string) {
 			delete(tr.byLength, len(p))
 		}
 	}
+
 	for _, p := range prefixes {
 		tr.prefixes[p] = append(tr.prefixes[p], t)
 		tr.byLength[len(p)]++
 	}
 	tr.lengths = slices.Sorted(maps.Keys(tr.byLength))
+
 	for _, s := range tx.held {
 		if len(tr.prefixes) > 0 {
 			s.ensureInterest().prefixes = tr

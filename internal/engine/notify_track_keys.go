@@ -59,6 +59,7 @@ func (s *stripe) track(t *Tracker, key []byte) {
 	if t.removed { // a lease is rolling back
 		return
 	}
+
 	in := s.ensureInterest()
 	tr := &s.eng.tracking
 	x := in.tracked[string(key)]
@@ -71,6 +72,7 @@ func (s *stripe) track(t *Tracker, key []byte) {
 		tr.keys.Add(1)
 		tr.bytes.Add(trackedSize(key))
 	}
+
 	if x.add(t) {
 		t.items.Add(1)
 		tr.items.Add(1)
@@ -129,6 +131,7 @@ func (tx *Tx) untrackAll() {
 			})
 		}
 	}
+
 	tr := &tx.eng.tracking
 	for t := range tr.known {
 		t.items.Store(0)
@@ -155,7 +158,8 @@ func (e *Engine) TrimTracked(limit int64, self *Tracker) {
 		return e.TrackedKeys() - limit
 	}
 	for n := excess(); n > 0; n = excess() {
-		s := &e.stripes[int(e.tracking.next.Add(1))%len(e.stripes)]
+		turn := int(e.tracking.next.Add(1))
+		s := &e.stripes[turn%len(e.stripes)]
 		s.lock()
 		s.trimTracked(min(n, trimBatch), self)
 		s.unlock()

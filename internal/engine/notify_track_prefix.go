@@ -32,6 +32,7 @@ func (tx *Tx) broadcast(self *Tracker) {
 	if len(keys) == 0 {
 		return
 	}
+
 	tr := &tx.eng.tracking
 	notified := map[string]bool{}
 	for i, k := range keys {
@@ -55,6 +56,7 @@ func (tx *Tx) broadcastKeys() (keys []broadcastKey) {
 		}
 	}
 	slices.SortFunc(keys, func(a, b broadcastKey) int { return strings.Compare(a.name, b.name) })
+
 	n := 0
 	for _, k := range keys {
 		switch {
@@ -77,6 +79,7 @@ func (tr *tracking) invalidatePrefix(p string, keys []broadcastKey, self *Tracke
 	for n < len(keys) && strings.HasPrefix(keys[n].name, p) {
 		n++
 	}
+
 	all := names(keys[:n], nil)
 	for _, t := range tr.prefixes[p] {
 		list := all
@@ -84,7 +87,10 @@ func (tr *tracking) invalidatePrefix(p string, keys []broadcastKey, self *Tracke
 			list = names(keys[:n], t)
 		}
 		if len(list) > 0 {
-			t.Invalidate(list, t == self, slices.ContainsFunc(keys[:n], func(k broadcastKey) bool { return k.by == t || slices.Contains(k.writers, t) }))
+			wrote := slices.ContainsFunc(keys[:n], func(k broadcastKey) bool {
+				return k.by == t || slices.Contains(k.writers, t)
+			})
+			t.Invalidate(list, t == self, wrote)
 		}
 	}
 }

@@ -42,7 +42,10 @@ type Waiter struct {
 // those keys. w.Done is closed when a later transaction has run the command for w.
 func (tx *Tx) Park(w *Waiter) {
 	w.done = make(chan struct{})
-	w.stripes = sortStripes(tx.eng.stripesOf(tx.eng.stripesOf(nil, w.Keys), w.ExtraKeys))
+	stripes := tx.eng.stripesOf(nil, w.Keys)
+	stripes = tx.eng.stripesOf(stripes, w.ExtraKeys)
+	w.stripes = sortStripes(stripes)
+
 	w.nodes = make([]waitNode, 0, len(w.Keys))
 	for _, k := range w.Keys {
 		s := tx.eng.stripe(k.Hash)
@@ -58,6 +61,7 @@ func (tx *Tx) Park(w *Waiter) {
 		w.nodes = append(w.nodes, waitNode{waiter: w, stripe: s, id: id})
 		q.push(&w.nodes[len(w.nodes)-1])
 	}
+
 	tx.eng.waiting.Add(1)
 	tx.scheduleRetry(w)
 	tx.Commit()
@@ -70,8 +74,9 @@ func (tx *Tx) scheduleRetry(w *Waiter) {
 	}
 	w.stopRetry()
 	e := tx.eng
-	w.retry = e.At(e.Now()+min(w.RetryAfter(tx), math.MaxInt32), e.Contained("blocking command", func() {
-		if !w.deferred.Swap(true) {
+	at := e.Now() + min(w.RetryAfter(tx), math.MaxInt32)
+	w.retry = e.At(at, e.Contained("blocking command", func() {
+		if wasDeferred := w.deferred.Swap(true); !wasDeferred {
 			e.serveDeferred(w)
 		}
 	}))
@@ -105,6 +110,7 @@ func (e *Engine) Cancel(w *Waiter) bool {
 	first := !w.finished
 	w.finish()
 	s.unlock()
+
 	if first {
 		w.retire(e, func(s *stripe, dequeue func()) {
 			s.lock()
@@ -183,14 +189,17 @@ func (tx *Tx) serveKey(t touch, q *waitQueue) {
 		switch {
 		case e == nil && q.wakeOnDelete == 0:
 			return
-		case w.finished, !w.WakeOnDelete && (e == nil || e.Kind() != w.Kind): // Cancel leaves the queues one at a time
+		case w.finished: // Cancel leaves the queues one at a time
+		case !w.WakeOnDelete && (e == nil || e.Kind() != w.Kind):
 		case t.redelivery && !w.WakeOnRedelivery:
 		case t.deferredOnly && !w.deferred.Load():
 		case tx.canServe(w):
 			tx.attempt(w)
-		case !w.deferred.Swap(true):
-			e := tx.eng
-			go e.Contained("blocking command", func() { e.serveDeferred(w) })()
+		default:
+			if wasDeferred := w.deferred.Swap(true); !wasDeferred {
+				eng := tx.eng
+				go eng.Contained("blocking command", func() { eng.serveDeferred(w) })()
+			}
 		}
 	}
 }
@@ -203,6 +212,7 @@ func (tx *Tx) attempt(w *Waiter) {
 	tx.reset()
 	tx.tracker = nil
 	tx.now = 0 // use the current time, however long this transaction took
+
 	err := w.Try(tx)
 	if err == ErrEmpty {
 		tx.scheduleRetry(w)
@@ -211,6 +221,7 @@ func (tx *Tx) attempt(w *Waiter) {
 	if err == ErrEmpty {
 		return
 	}
+
 	if tx.logging {
 		w.commitPoint = tx.commitPoint(true)
 	}
@@ -234,16 +245,36 @@ func (tx *Tx) canServe(w *Waiter) bool {
 func (e *Engine) serveDeferred(w *Waiter) {
 	keys := slices.Concat(w.Keys, w.ExtraKeys)
 	tx, err := e.BeginCtx(context.Background(), keys, false, false)
-	for err == nil && slices.ContainsFunc(w.Keys, func(k Key) bool { return tx.lockWaiterKeys(e.stripe(k.Hash), k) != nil }) {
+	for err == nil {
+		if err := tx.lockQueuesOf(w); err == nil {
+			break
+		}
 		tx, err = tx.RestartCtx(context.Background(), keys...)
 	}
 	if err != nil {
 		return
 	}
 	defer tx.End()
+
 	for _, k := range w.Keys {
-		tx.modified = append(tx.modified, touch{stripe: e.stripe(k.Hash), hash: k.Hash, id: idOf(k), waitersOnly: true, deferredOnly: true})
+		tx.modified = append(tx.modified, touch{
+			stripe:       e.stripe(k.Hash),
+			hash:         k.Hash,
+			id:           idOf(k),
+			waitersOnly:  true,
+			deferredOnly: true,
+		})
 	}
 	tx.publish()
 	w.deferred.Store(false)
+}
+
+// lockQueuesOf calls lockWaiterKeys for each key that w waits for. It may return ErrRestart.
+func (tx *Tx) lockQueuesOf(w *Waiter) error {
+	for _, k := range w.Keys {
+		if err := tx.lockWaiterKeys(tx.eng.stripe(k.Hash), k); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -56,6 +56,7 @@ func (q *waitQueue) push(n *waitNode) {
 	}
 	q.last = n
 	q.count(n, 1)
+
 	e := n.stripe.eng
 	if q.needs == nil && q.len > shortQueue {
 		q.needs = &waitNeeds{make([]int32, len(e.stripes)), make([]map[keyID]int, len(e.stripes))}
@@ -141,6 +142,7 @@ func (tx *Tx) lockQueueKeys(q *waitQueue, seen map[*waitQueue]bool) error {
 	if q.needs != nil {
 		return tx.lockNeeds(q.needs, seen)
 	}
+
 	for n := q.first; n != nil; n = n.next {
 		for _, s := range n.waiter.stripes {
 			if err := tx.lock(s); err != nil {

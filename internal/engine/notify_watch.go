@@ -38,6 +38,7 @@ func (e *Engine) Watch(ctx context.Context, w *Watch, keys ...Key) error {
 		if err != nil {
 			return err
 		}
+
 		s := tx.held[0]
 		id := idOf(k)
 		in := s.ensureInterest()
@@ -46,6 +47,7 @@ func (e *Engine) Watch(ctx context.Context, w *Watch, keys ...Key) error {
 		if x.at == 0 {
 			*in.count(k.Hash)++
 		}
+
 		k.B = []byte(id.key)
 		w.add(k, x)
 		tx.Commit()
@@ -92,6 +94,7 @@ func (e *Engine) Unwatch(w *Watch) {
 		s.dropIdleInterest()
 		s.unlock()
 	}
+
 	w.keys = nil
 	w.items = nil
 	w.ids = nil
@@ -109,7 +112,10 @@ func (tx *Tx) Stale(w *Watch) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if w.Dirty() || tx.isExpired(s, k) && !w.items[i].expired {
+		if w.Dirty() {
+			return true, nil
+		}
+		if tx.isExpired(s, k) && !w.items[i].expired {
 			return true, nil
 		}
 	}

@@ -114,8 +114,11 @@ func (tx *Tx) Lookup(k Key) (*Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	if e == nil && tx.listeners != nil && tx.mode == reading && tx.notifyMiss(k) {
-		return nil, ErrRestart
+
+	if e == nil && tx.listeners != nil && tx.mode == reading {
+		if again := tx.notifyMiss(k); again {
+			return nil, ErrRestart
+		}
 	}
 	if tx.mode == reading {
 		tx.countLookup(s, e)
@@ -132,8 +135,10 @@ func (tx *Tx) Lookup(k Key) (*Entry, error) {
 // that do not use the value.
 func (tx *Tx) LookupNoTouch(k Key) (*Entry, error) {
 	e, err := tx.LookupNoNotify(k)
-	if e == nil && err == nil && tx.listeners != nil && tx.notifyMiss(k) {
-		return nil, ErrRestart
+	if e == nil && err == nil && tx.listeners != nil {
+		if again := tx.notifyMiss(k); again {
+			return nil, ErrRestart
+		}
 	}
 	return e, err
 }
@@ -188,8 +193,11 @@ func (tx *Tx) lookupLive(s *stripe, k Key, edited bool) (*Entry, error) {
 	if at := e.Deadline(); at == 0 || tx.expiryCutoff() <= at {
 		return e, nil
 	}
+
 	switch {
-	case tx.eng.readOnly(), !edited && (tx.eng.replica.Load() || tx.eng.expiryPaused.Load() > 0), s.isShared(k.Hash):
+	case tx.eng.readOnly():
+	case !edited && (tx.eng.replica.Load() || tx.eng.expiryPaused.Load() > 0):
+	case s.isShared(k.Hash):
 	case tx.shared != nil:
 		return nil, ErrRestart
 	default:
@@ -207,10 +215,11 @@ func (tx *Tx) deleteExpired(s *stripe, k Key, e *Entry) {
 		tx.onUndo(func() { s.stats.expired-- })
 	}
 	tx.removals++
-	by := tx.tracker
+
+	tracker := tx.tracker
 	tx.tracker = nil // an expiration is not the client's own change
 	tx.remove(s, k, e, event.Expired)
-	tx.tracker = by
+	tx.tracker = tracker
 	tx.phase = was
 }
 
@@ -223,7 +232,13 @@ func (tx *Tx) CanWriteBack() bool {
 	if tx.reader && slices.ContainsFunc(tx.held, func(s *stripe) bool { return s.reserved != nil }) {
 		return false
 	}
-	return tx.replaying || tx.shared == nil && !e.replica.Load() && e.expiryPaused.Load() == 0 && e.diskErr.Load() == nil && !e.MustWaitToWrite()
+	if tx.replaying {
+		return true
+	}
+	if tx.shared != nil || e.replica.Load() {
+		return false
+	}
+	return e.expiryPaused.Load() == 0 && e.diskErr.Load() == nil && !e.MustWaitToWrite()
 }
 
 // edit prepares k for a change; every mutator calls it first, and recordChange afterwards. It looks up k, checks
@@ -239,6 +254,7 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 	if tx.eng.demoted && tx.Demoted() {
 		return nil, nil, ErrReplica
 	}
+
 	s, err := tx.need(k.Hash)
 	if err != nil {
 		return nil, nil, err
@@ -254,6 +270,7 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 	if e != nil && tx.mode != writingFound {
 		tx.recordAccess(s, e)
 	}
+
 	if e != nil && kind != None && e.Kind() != kind {
 		return nil, nil, WrongType(e, kind)
 	}
@@ -263,6 +280,7 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 	if err := tx.lockWaiterKeys(s, k); err != nil {
 		return nil, nil, err
 	}
+
 	if e != nil {
 		if tx.listeners != nil {
 			tx.oldKind = e.Kind()

@@ -28,6 +28,7 @@ func (e *Engine) beginKey(ctx context.Context, hash uint64, reader bool) (*Tx, e
 		}
 		s.unlock()
 	}
+
 	if err := e.CheckBegin(ctx); err != nil {
 		return nil, err
 	}
@@ -188,6 +189,7 @@ func (e *Engine) beginSet(ctx context.Context, set []*stripe, p *plan) (*Tx, err
 			return nil, err
 		}
 	}
+
 	tx := &set[0].tx
 	if p.multi {
 		m := e.newMultiTx()

@@ -34,6 +34,7 @@ func (tx *Tx) recordChange(s *stripe, k Key, e *Entry, op effect.Op, ints []int6
 			s.account(b, b.size())
 		}
 	}
+
 	tx.logEffect(k, op, ints, blobs)
 	tx.signalModified(s, k)
 	if tx.listeners != nil {
@@ -49,12 +50,24 @@ func (tx *Tx) signalModified(s *stripe, k Key) {
 }
 
 func (tx *Tx) addModified(s *stripe, k Key) {
-	had := tx.untrack(s, k)
-	cast := s.interest.prefixes != nil && s.interest.prefixes.matchesPrefix(k.B)
-	if had != nil || (cast || s.interest.contains(k)) && !tx.justSignaled(k) {
-		tx.retained += len(k.B)
-		tx.modified = append(tx.modified, touch{stripe: s, hash: k.Hash, id: idOf(k), by: tx.tracker, trackers: had, broadcast: cast})
+	trackedBy := tx.untrack(s, k)
+	broadcast := s.interest.prefixes != nil && s.interest.prefixes.matchesPrefix(k.B)
+	if trackedBy == nil {
+		observed := broadcast || s.interest.contains(k)
+		if !observed || tx.justSignaled(k) {
+			return
+		}
 	}
+
+	tx.retained += len(k.B)
+	tx.modified = append(tx.modified, touch{
+		stripe:    s,
+		hash:      k.Hash,
+		id:        idOf(k),
+		by:        tx.tracker,
+		trackers:  trackedBy,
+		broadcast: broadcast,
+	})
 }
 
 // justSignaled reports whether the last item of tx.modified, the list of keys whose clients are notified at commit,
@@ -134,6 +147,7 @@ func (tx *Tx) publish() {
 		tx.notifyModified()
 		tx.modified = resetSlice(tx.modified)
 	}
+
 	tx.reset()
 	tx.compact()
 	tx.phase = 0
@@ -141,8 +155,10 @@ func (tx *Tx) publish() {
 
 // notifyModified notifies the watchers, waiters and trackers of the modified keys.
 func (tx *Tx) notifyModified() {
+	// Both fields are saved because serving waiters reuses tx.
 	flushed := tx.flushed
-	self := tx.tracker // saved because serving waiters reuses tx
+	self := tx.tracker
+
 	tx.serve(self)
 	if flushed {
 		tx.eng.tracking.invalidateAll(self)
@@ -179,6 +195,7 @@ func (tx *Tx) undoAll() {
 		tx.publish()
 		return
 	}
+
 	for i := len(tx.undo) - 1; i >= 0; i-- {
 		tx.revert(tx.undo[i])
 	}

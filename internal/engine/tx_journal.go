@@ -98,11 +98,12 @@ func (j *journal) commit(effects *[]byte, now int64, replayed, wrote bool) int64
 	to := j.attached()
 	to.Lock()
 	defer to.Unlock()
+
 	if now == 0 {
 		now = to.Now()
 	}
 	j.seq++
-	r := (Record{Seq: j.seq, Clock: now, Effects: *effects})
+	r := Record{Seq: j.seq, Clock: now, Effects: *effects}
 	if j.propagator.Load() != nil {
 		*effects = j.propagate(r, replayed, wrote)
 	} else {
@@ -199,6 +200,7 @@ func (e *Engine) admitChange(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if err := e.diskErr.Load(); err != nil {
 		return *err
 	}

@@ -40,10 +40,12 @@ func (l *Lease) Begin(keys []Key, shared bool) error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 	}
+
 	m := l.open(shared)
 	if len(keys) == 0 || m.reserveUncontended(keys) {
 		return nil
 	}
+
 	if !known {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -86,6 +88,7 @@ func (l *Lease) EnterKey(ctx context.Context, k *Key) (*Tx, error) {
 	if !l.running() {
 		return nil, l.stopped()
 	}
+
 	m := l.tx
 	s := l.eng.stripe(k.Hash)
 	m.oneCommand = true
@@ -218,23 +221,32 @@ func (l *Lease) grant(scopes []scope) error {
 // wait is the slow path of reserve. It releases l.mu meanwhile, so the transaction may have ended when it returns.
 func (l *Lease) wait(ctx context.Context, scopes []scope) (err error) {
 	m := l.tx
-	r := &request{claimant: l.claimant(), holding: len(m.reserved) > 0, scopes: scopes, locks: slices.Clone(m.tx.held)}
+	r := &request{
+		claimant: l.claimant(),
+		holding:  len(m.reserved) > 0,
+		scopes:   scopes,
+		locks:    slices.Clone(m.tx.held),
+	}
+
 	if done := ctx.Done(); done == nil || done == l.ctx.Done() {
 		ctx = l.ctx.Context
 	} else {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithCancel(ctx)
 		defer cancel()
-		defer context.AfterFunc(l.ctx.Context, cancel)()
+		stop := context.AfterFunc(l.ctx.Context, cancel)
+		defer stop()
 	}
+
 	releases := l.releases.Load()
-	for blocked := true; blocked && err == nil; _, blocked = r.blocker(scopes...) {
+	for {
 		m.unlocked = true // for other goroutines, which find the stripes unlocked by the time that they lock them
 		l.mu.Unlock()
 		err = r.wait(ctx)
 		if err != nil && err != ErrRestart {
 			err = cmp.Or(l.ctx.Err(), err)
 		}
+
 		if !l.mu.TryLock() { // for the lock order
 			unlockStripes(r.locks)
 			l.mu.Lock()
@@ -245,7 +257,11 @@ func (l *Lease) wait(ctx context.Context, scopes []scope) (err error) {
 			unlockStripes(r.locks)
 			return cmp.Or(l.check(), ErrTxDone)
 		}
+		if _, blocked := r.blocker(scopes...); !blocked || err != nil {
+			break
+		}
 	}
+
 	m.tx.held = append(m.tx.held[:0], r.locks...)
 	m.unlocked = false
 	switch err {
@@ -266,13 +282,19 @@ func (l *Lease) claim() *Tx {
 	if len(m.stripes) == 0 {
 		m.addStripe(l.eng.all[0])
 	}
-	for m.lockStripes(); len(tx.modified) > 0 && tx.lockServedKeys() != nil; m.lockStripes() {
+	m.lockStripes()
+	for len(tx.modified) > 0 {
+		if err := tx.lockServedKeys(); err == nil {
+			break
+		}
 		for _, s := range tx.held {
 			m.addStripe(s)
 		}
 		m.addWanted()
 		m.unlockStripes()
+		m.lockStripes()
 	}
+
 	if len(m.reserved) == 0 {
 		m.start()
 	}
@@ -280,6 +302,7 @@ func (l *Lease) claim() *Tx {
 		x.release(l)
 	}
 	l.releases.Add(1)
+
 	l.tx = nil
 	m.lease = nil
 	m.reserved = m.reserved[:0]
@@ -311,6 +334,7 @@ func (l *Lease) Restart() error {
 	if err := l.check(); err != nil {
 		return err
 	}
+
 	m := l.tx
 	m.addWanted()
 	scopes := append(m.scopes(nil), m.tx.conflicts...)
@@ -319,6 +343,7 @@ func (l *Lease) Restart() error {
 	now := m.tx.now
 	restarts := m.tx.restarts
 	l.claim().Abandon()
+
 	m = l.open(shared)
 	m.stripes = stripes
 	if len(scopes) == 0 {

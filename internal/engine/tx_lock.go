@@ -11,7 +11,11 @@ import (
 // no other transaction has reserved the key. It may return ErrRestart.
 func (tx *Tx) need(hash uint64) (*stripe, error) {
 	s := tx.eng.stripe(hash)
-	if m := tx.multi; m == nil && s == tx.held[0] && s.reserved == nil || m != nil && m.hasLast && m.last == hash {
+	if m := tx.multi; m == nil {
+		if s == tx.held[0] && s.reserved == nil {
+			return s, nil
+		}
+	} else if m.hasLast && m.last == hash {
 		return s, nil
 	}
 	return s, tx.needScope(scope{stripe: s, hash: hash, shared: tx.reader})
@@ -35,6 +39,7 @@ func (tx *Tx) needScope(c scope) error {
 		}
 		return nil
 	}
+
 	if l := tx.lease(); l == nil || l.longDone != nil || tx.changes > 0 { // otherwise see Lease.Extend
 		c.whole = c.whole || tx.restarts >= maxKeyRestarts
 		tx.restarts = min(tx.restarts+1, maxKeyRestarts)
@@ -79,18 +84,25 @@ func (tx *Tx) NeedAll() error {
 	if tx.all {
 		return nil
 	}
+
 	tx.relock()
 	var local [64]scope
 	scopes := tx.eng.appendScopes(local[:0], nil, true, tx.reader)
-	if slices.ContainsFunc(scopes, func(c scope) bool { return tx.lock(c.stripe) != nil || !tx.mayUse(c) }) {
+	for _, c := range scopes {
+		if err := tx.lock(c.stripe); err == nil && tx.mayUse(c) {
+			continue
+		}
 		tx.wantAll = true
 		if tx.lease() != nil {
 			tx.conflicts = append(tx.conflicts, scopes...)
 		}
 		return ErrRestart
 	}
-	for i := 0; i < len(scopes) && tx.multi != nil; i++ {
-		tx.multi.use(scopes[i])
+
+	if tx.multi != nil {
+		for _, c := range scopes {
+			tx.multi.use(c)
+		}
 	}
 	tx.all = true
 	return nil
@@ -129,15 +141,16 @@ func (tx *Tx) restart(ctx context.Context, keys []Key) (*Tx, error) {
 	tx.Guard(tx.undoAll)
 	e := tx.eng
 	now := tx.now
-	by := tx.tracker
+	tracker := tx.tracker
 	conflicts := tx.conflicts
 	restarts := tx.restarts
 	set, p := tx.nextPlan(keys)
 	tx.abandon()
+
 	next, err := e.beginSet(ctx, set, &p)
 	if err == nil {
 		next.now = now
-		next.tracker = by
+		next.tracker = tracker
 		next.conflicts = conflicts
 		next.restarts = restarts
 	}
@@ -151,6 +164,7 @@ func (tx *Tx) nextPlan(keys []Key) ([]*stripe, plan) {
 	if p.all {
 		return tx.eng.all, p
 	}
+
 	set := slices.Clone(tx.held)
 	if tx.want != nil {
 		set = insertStripe(set, tx.want)

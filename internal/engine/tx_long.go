@@ -29,6 +29,7 @@ func (tx *Tx) BeginLong() (*LongTx, error) {
 		tx.conflicts = append(tx.conflicts, m.used...)
 		return nil, ErrRestart
 	}
+
 	g := &LongTx{m, m.lease, m.lease != nil}
 	if !g.borrowed {
 		g.lease, _ = tx.eng.Lease(context.Background())
@@ -41,6 +42,7 @@ func (tx *Tx) BeginLong() (*LongTx, error) {
 		}
 		m.stripes = append(m.stripes[:0], tx.held...)
 	}
+
 	g.lease.longDone = make(chan struct{})
 	g.Leave()
 	return g, nil
@@ -83,6 +85,7 @@ func (g *LongTx) End() {
 		m.lockStripes()
 		return
 	}
+
 	m.addWanted()
 	m.used = m.scopes(m.used[:0])
 	l.claim()

@@ -86,11 +86,14 @@ func (m *multiTx) reserveUncontended(keys []Key) bool {
 	if len(m.stripes) > 1 || !m.stripes[0].spinLock(false) {
 		lockYielding(m.stripes)
 	}
+
 	for i := 0; ok && i < len(keys); i++ {
-		t := e.stripe(keys[i].Hash).reserved
-		ok = t == nil || t.whole.idle() && t.find(keys[i].Hash) == nil
+		if t := e.stripe(keys[i].Hash).reserved; t != nil {
+			ok = t.whole.idle() && t.find(keys[i].Hash) == nil
+		}
 	}
 	ok = ok && !e.closed.Load()
+
 	if ok {
 		m.start()
 		for i := range keys {

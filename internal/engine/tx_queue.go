@@ -80,11 +80,13 @@ func (q *requestQueue) insert(p *place, now time.Time) {
 	p.prev = q.last
 	p.next = nil
 	if q.last != nil && q.last.request.ticket > p.request.ticket { // a request that returns is usually among the oldest
-		for p.next = q.first; p.next.request.ticket < p.request.ticket; {
+		p.next = q.first
+		for p.next.request.ticket < p.request.ticket {
 			p.next = p.next.next
 		}
 		p.prev = p.next.prev
 	}
+
 	if p.next == nil {
 		q.last = p
 	} else {
@@ -153,8 +155,10 @@ func (q *requestQueue) wakeFirst(onlyHolders bool) {
 // mustFollow reports whether the queue of x has a request that a must not overtake.
 func (a *claimant) mustFollow(x *reservation) bool {
 	q := &x.queue
-	return q.first != nil && q.first.request.ticket < a.ticket &&
-		(a.queued || q.first.request.ticket <= q.starving || time.Since(q.moved) >= starvationThreshold)
+	if q.first == nil || q.first.request.ticket >= a.ticket {
+		return false
+	}
+	return a.queued || q.first.request.ticket <= q.starving || time.Since(q.moved) >= starvationThreshold
 }
 
 // mode returns c in the mode in which a would get it.
@@ -181,6 +185,7 @@ func (a *claimant) blocker(scopes ...scope) (at scope, blocked bool) {
 		if x == nil {
 			continue
 		}
+
 		at = c
 		blocked = true
 		if !x.whole {
@@ -217,7 +222,13 @@ func (r *request) mustRestart(scopes []scope) bool {
 	return r.holding && slices.ContainsFunc(scopes, func(c scope) bool {
 		c = r.mode(c)
 		return c.overlapping(func(x *reservation) bool {
-			return older(x.writer) || !c.shared && slices.ContainsFunc(x.readers, older) || r.mustFollow(x)
+			if older(x.writer) {
+				return true
+			}
+			if !c.shared && slices.ContainsFunc(x.readers, older) {
+				return true
+			}
+			return r.mustFollow(x)
 		}) != nil
 	})
 }
@@ -233,6 +244,7 @@ func (r *request) wait(ctx context.Context) error {
 		_, _, err := r.waitFor(ctx, r.scopes, 0)
 		return err
 	}
+
 	for patience := firstPatience; ; patience *= 2 {
 		at, blocked, err := r.waitFor(ctx, r.scopes, patience)
 		if !blocked || err != nil {
@@ -248,7 +260,9 @@ func (r *request) wait(ctx context.Context) error {
 // that is 0. It returns the results of blocker.
 func (r *request) waitFor(ctx context.Context, scopes []scope, d time.Duration) (at scope, blocked bool, err error) {
 	var timeout <-chan time.Time
-	for slept, late := false, false; err == nil; slept = true {
+	slept := false
+	late := false
+	for err == nil {
 		at, blocked = r.blocker(scopes...)
 		if !blocked || late {
 			break
@@ -256,6 +270,7 @@ func (r *request) waitFor(ctx context.Context, scopes []scope, d time.Duration) 
 		if r.mustRestart(scopes) {
 			return at, true, ErrRestart
 		}
+
 		if !slept {
 			r.moveTo(scopes)
 			if d != 0 {
@@ -265,6 +280,7 @@ func (r *request) waitFor(ctx context.Context, scopes []scope, d time.Duration) 
 			}
 		}
 		late, err = r.sleep(ctx, timeout)
+		slept = true
 	}
 	return at, blocked, err
 }
@@ -317,6 +333,7 @@ func (e *Engine) await(ctx context.Context, locks []*stripe, scopes []scope, lon
 	if _, blocked := a.blocker(scopes...); !blocked {
 		return nil
 	}
+
 	a.ticket = e.newTicket()
 	r := &request{claimant: a, scopes: slices.Clone(scopes), locks: slices.Clone(locks)}
 	err := r.wait(ctx)

@@ -68,7 +68,10 @@ type reservation struct {
 
 // heldBy reports whether x lets l read or, unless shared is set, write. x may be nil.
 func (x *reservation) heldBy(l *Lease, shared bool) bool {
-	return x != nil && (x.writer == l || shared && slices.Contains(x.readers, l))
+	if x == nil {
+		return false
+	}
+	return x.writer == l || (shared && slices.Contains(x.readers, l))
 }
 
 // conflict returns a lease other than l that keeps a caller from reading or, unless shared is set, from writing. It
@@ -129,6 +132,7 @@ func (t *reservations) add(hash uint64) *reservation {
 	if t.len > len(t.buckets) {
 		t.resize(4 * len(t.buckets))
 	}
+
 	b := t.bucket(hash)
 	x.hash = hash
 	x.next = *b
@@ -191,7 +195,11 @@ func (c scope) overlapping(f func(*reservation) bool) *reservation {
 
 // conflict returns a reservation through which a lease other than l keeps a caller from using c, or nil. l may be nil.
 func (c scope) conflict(l *Lease) *reservation {
-	if t := c.stripe.reserved; t == nil || c.shared && t.writers == 0 {
+	t := c.stripe.reserved
+	if t == nil {
+		return nil
+	}
+	if c.shared && t.writers == 0 {
 		return nil
 	}
 	return c.overlapping(func(x *reservation) bool { return x.conflict(l, c.shared) != nil })
@@ -225,8 +233,10 @@ func (s *stripe) isShared(hash uint64) bool {
 	if s.reserved == nil {
 		return false
 	}
-	x := s.reserved.find(hash)
-	return x != nil && len(x.readers) > 0 || len(s.reserved.whole.readers) > 0
+	if x := s.reserved.find(hash); x != nil && len(x.readers) > 0 {
+		return true
+	}
+	return len(s.reserved.whole.readers) > 0
 }
 
 // wholeHolder returns a lease that has reserved the whole stripe, or nil.
@@ -242,10 +252,14 @@ func (c scope) reservation() *reservation {
 	s := c.stripe
 	if s.reserved == nil {
 		if s.idleTable == nil {
-			s.idleTable = &reservations{buckets: make([]*reservation, minBuckets), whole: reservation{stripe: s, whole: true}}
+			s.idleTable = &reservations{
+				buckets: make([]*reservation, minBuckets),
+				whole:   reservation{stripe: s, whole: true},
+			}
 		}
 		s.reserved = s.idleTable
 	}
+
 	t := s.reserved
 	if c.whole {
 		return &t.whole

@@ -30,14 +30,16 @@ func (e *Engine) ReadKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 	if err := e.CheckBegin(ctx); err != nil {
 		return nil, err
 	}
-	if in := s.gate.TryRLock(); in != nil {
-		return s.beginShared(in), nil
+
+	if readers := s.gate.TryRLock(); readers != nil {
+		return s.beginShared(readers), nil
 	}
 	if !s.tryLock() {
-		if in := s.gate.RLockSlow(&s.contention, s.canOpen); in != nil {
-			return s.beginShared(in).unlessClosed(nil)
+		if readers := s.gate.RLockSlow(&s.contention, s.canOpen); readers != nil {
+			return s.beginShared(readers).unlessClosed(nil)
 		}
 	}
+
 	if !s.isReserved(k.Hash, true) {
 		return s.beginAs(options{reader: true}).unlessClosed(nil)
 	}
@@ -85,12 +87,12 @@ func (s *stripe) beginShared(readers *bravo.Readers) *Tx {
 // end releases the shared lock and returns x to the pool.
 func (x *sharedTx) end() {
 	s := x.tx.held[0]
-	in := x.readers
+	readers := x.readers
 	found := x.stats
 	x.readers = nil
 	x.stats = stats{}
 	s.eng.sharedTxPool.Put(x)
-	in.RUnlock(&s.gate, found.hits, found.misses)
+	readers.RUnlock(&s.gate, found.hits, found.misses)
 }
 
 // random returns the transaction's random number generator.
@@ -120,8 +122,12 @@ func (tx *Tx) countLookup(s *stripe, e *Entry) {
 // it concurrently.
 func (tx *Tx) recordAccessShared(s *stripe, e *Entry) {
 	for {
-		was := atomic.LoadUint32(&e.access)
-		if is := tx.nextAccess(s, was); is == was || atomic.CompareAndSwapUint32(&e.access, was, is) {
+		old := atomic.LoadUint32(&e.access)
+		access := tx.nextAccess(s, old)
+		if access == old {
+			return
+		}
+		if atomic.CompareAndSwapUint32(&e.access, old, access) {
 			return
 		}
 	}

@@ -42,7 +42,7 @@ func (tx *Tx) UndoBytes() int {
 		len(tx.events)*int(unsafe.Sizeof(Event{})) + len(tx.modified)*int(unsafe.Sizeof(touch{}))
 }
 
-// An undoRecord reverts one change by calling f. A packed string, the most common saved key, is restored from was and
+// An undoRecord reverts one change by calling fn. A packed string, the most common saved key, is restored from was and
 // db instead, which needs no allocation.
 type undoRecord struct {
 	fn  func()
@@ -113,6 +113,7 @@ func (tx *Tx) logInverse(s *stripe, e *Entry, size int, f func()) {
 		}
 		tx.undoKeys[id] = logged + undoRecordSize + size
 	}
+
 	tx.retained += size
 	tx.onUndo(func() {
 		f()
@@ -128,6 +129,7 @@ func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
 	if !tx.needsUndo(k) {
 		return
 	}
+
 	var name []byte // a copy of k.B that lives as long as the record
 	db := k.DB
 	switch {
@@ -148,6 +150,7 @@ func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
 			s.restoreKey(saved, e)
 		})
 	}
+
 	if tx.tracksUndo() {
 		tx.undoKeys[keyID{k.DB, unsafe.String(unsafe.SliceData(name), len(name))}] = keySaved
 	}

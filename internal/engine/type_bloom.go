@@ -47,7 +47,8 @@ func (tx *Tx) BloomCreate(k Key, h bloom.Header) error {
 	if err != nil {
 		return err
 	}
-	tx.recordChange(s, k, tx.create(s, k, Bloom, bloom.New(h)), effect.BloomCreate, nil, h.Append(nil))
+	e := tx.create(s, k, Bloom, bloom.New(h))
+	tx.recordChange(s, k, e, effect.BloomCreate, nil, h.Append(nil))
 	return nil
 }
 
@@ -63,6 +64,7 @@ func (tx *Tx) BloomAdd(k Key, items ...[]byte) (added []bool, full, err error) {
 	if tx.needsUndo(k) {
 		undo = f.NewUndo()
 	}
+
 	var recorded [][]byte
 	for _, item := range items {
 		var isNew bool
@@ -74,6 +76,7 @@ func (tx *Tx) BloomAdd(k Key, items ...[]byte) (added []bool, full, err error) {
 			recorded = append(recorded, item)
 		}
 	}
+
 	if len(recorded) > 0 {
 		if undo != nil {
 			tx.logInverse(s, e, undo.Bytes(), func() { f.Revert(undo) })

@@ -104,7 +104,7 @@ func (tx *Tx) HashUpdate(k Key, pairs ...[]byte) (int, error) {
 
 // editHash prepares the hash at k for a change, as Tx.edit does, but first deletes its expired fields.
 func (tx *Tx) editHash(k Key) (*stripe, *Entry, error) {
-	as := tx.nextEvent
+	eventName := tx.nextEvent
 	s, e, err := tx.edit(k, Hash)
 	if e == nil || tx.replaying {
 		return s, e, err
@@ -112,10 +112,11 @@ func (tx *Tx) editHash(k Key) (*stripe, *Entry, error) {
 	if at := e.Hash().NextDeadline(); at == 0 || at >= tx.expiryCutoff() {
 		return s, e, err
 	}
+
 	if _, err := tx.LiveHash(e); err != nil {
 		return nil, nil, err
 	}
-	tx.nextEvent = as
+	tx.nextEvent = eventName
 	if tx.mode == writing {
 		tx.mode = writingFound // edit has already recorded the access
 	}
@@ -130,6 +131,7 @@ func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
 	if e == nil {
 		e = tx.create(s, k, Hash, new(hash.Hash))
 	}
+
 	h := e.Hash()
 	lim := tx.Limits().Hash
 	added := 0
@@ -148,6 +150,7 @@ func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
 			added++
 		}
 	}
+
 	if e.asObject().heapPos != 0 {
 		s.schedule(e.asObject())
 	}
@@ -196,10 +199,14 @@ func (tx *Tx) HashDelete(k Key, fields ...[]byte) (int, error) {
 	if err != nil || e == nil {
 		return 0, err
 	}
-	expired := tx.replaying && !slices.ContainsFunc(fields, func(f []byte) bool { return !tx.appliesExpiration(e.Hash().Deadline(f)) })
+
+	expired := tx.replaying && !slices.ContainsFunc(fields, func(f []byte) bool {
+		return !tx.appliesExpiration(e.Hash().Deadline(f))
+	})
 	if tx.listeners != nil && tx.notifiesFields() {
 		fields = existingFields(e.Hash(), fields)
 	}
+
 	removed := tx.deleteFields(s, e, fields)
 	if removed > 0 {
 		tx.recordChange(s, k, e, effect.HashDelete, nil, fields...)
@@ -255,6 +262,7 @@ func (tx *Tx) expireFields(s *stripe, e *Entry) int {
 	if e.shared() {
 		s.unshare(e.asObject())
 	}
+
 	k := e.asObject().asKey()
 	var gone [][]byte
 	e.Hash().Expired(tx.expiryCutoff(), func(f string) bool {
@@ -264,8 +272,10 @@ func (tx *Tx) expireFields(s *stripe, e *Entry) int {
 	if tx.deleteFields(s, e, gone) == 0 {
 		return 0
 	}
+
+	// Both fields are normally set by edit.
 	tx.event = event.HExpired
-	tx.isNew = false // normally set by edit
+	tx.isNew = false
 	tx.recordChange(s, k, e, effect.HashDelete, nil, gone...)
 	tx.changes--
 	tx.removals++

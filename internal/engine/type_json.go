@@ -54,6 +54,7 @@ func (tx *Tx) JSONEdit(k Key, edit jsondoc.Edit) error {
 	if e == nil {
 		e = tx.create(s, k, JSON, jsondoc.New(jsondoc.Value{}))
 	}
+
 	doc := e.JSON()
 	inverse := doc.Apply(edit)
 	if tx.needsUndo(k) {
@@ -65,6 +66,7 @@ func (tx *Tx) JSONEdit(k Key, edit jsondoc.Edit) error {
 		}
 		tx.logInverse(s, e, int(retained), func() { doc.Apply(undo) })
 	}
+
 	var ints []int64
 	var blobs [][]byte
 	if tx.logging {
@@ -111,6 +113,7 @@ func applyJSONEdit(tx *Tx, k Key, ef *effect.Effect) error {
 		}
 		edit.Values = append(edit.Values, v)
 	}
+
 	e, err := tx.LookupNoEffects(k)
 	if err != nil {
 		return err

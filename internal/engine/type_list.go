@@ -67,6 +67,7 @@ func (tx *Tx) ListPush(k Key, back bool, elements ...[]byte) (int, error) {
 	if e == nil {
 		e = tx.create(s, k, List, list.New())
 	}
+
 	l := e.List()
 	n := len(elements)
 	if tx.needsUndo(k) {
@@ -112,6 +113,7 @@ func (tx *Tx) ListPop(k Key, back bool, limit int64) ([][]byte, error) {
 	if tx.needsUndo(k) {
 		tx.undoRemoveRange(s, e, endIndex(back, l.Len()-n), n)
 	}
+
 	popped := tx.MakeSlices(n)
 	for range n {
 		popped = append(popped, tx.Copy(l.Pop(back)))
@@ -192,6 +194,7 @@ func (tx *Tx) listInsert(k Key, i int, blobs ...[]byte) (int, error) {
 	if err != nil || e == nil {
 		return 0, err
 	}
+
 	l := e.List()
 	if tx.needsUndo(k) {
 		tx.logInverse(s, e, 0, func() { l.Delete(i, 1) })
@@ -214,6 +217,7 @@ func (tx *Tx) ListRemove(k Key, count int, v []byte) (int, error) {
 	if len(found) == 0 {
 		return 0, nil
 	}
+
 	if tx.needsUndo(k) {
 		v := slices.Clone(v)
 		tx.logInverse(s, e, len(v)+8*cap(found), func() {
@@ -239,6 +243,7 @@ func matches(l *list.List, count int, v []byte) []int {
 		step = -1
 		count = -count
 	}
+
 	l.Each(i, forward, func(have []byte) bool {
 		if string(have) == string(v) {
 			found = append(found, i)
@@ -258,6 +263,7 @@ func (tx *Tx) ListTrim(k Key, first, last int) error {
 	if err != nil || e == nil {
 		return err
 	}
+
 	n := e.List().Len()
 	if first > last {
 		first, last = n, n-1

@@ -30,7 +30,9 @@ func (setKind) add(coll Collection, parts [][]byte, lim *Limits) (n int, ok bool
 	s := coll.(*set.Set)
 	ok = true
 	for _, m := range parts {
-		ok = s.Add(m, lim.Set) && ok
+		if added := s.Add(m, lim.Set); !added {
+			ok = false
+		}
 	}
 	return len(parts), ok
 }
@@ -66,6 +68,7 @@ func (tx *Tx) SetAdd(k Key, members ...[]byte) (int, error) {
 	if e == nil {
 		e = tx.create(s, k, Set, set.New(members[0], lim))
 	}
+
 	v := e.Set()
 	added := 0
 	for _, m := range members {
@@ -78,6 +81,7 @@ func (tx *Tx) SetAdd(k Key, members ...[]byte) (int, error) {
 			tx.logInverse(s, e, len(m), func() { v.Remove(m) })
 		}
 	}
+
 	if added > 0 {
 		tx.recordChange(s, k, e, effect.SetAdd, nil, members...)
 	}
@@ -90,6 +94,7 @@ func (tx *Tx) SetRemove(k Key, members ...[]byte) (int, error) {
 	if err != nil || e == nil {
 		return 0, err
 	}
+
 	v := e.Set()
 	lim := tx.Limits().Set
 	removed := 0
@@ -103,6 +108,7 @@ func (tx *Tx) SetRemove(k Key, members ...[]byte) (int, error) {
 			tx.logInverse(s, e, len(m), func() { v.Add(m, lim) })
 		}
 	}
+
 	if removed > 0 {
 		tx.recordChange(s, k, e, effect.SetRemove, nil, members...)
 	}

@@ -49,10 +49,12 @@ func (streamKind) expand(parts [][]byte, emit func(parts ...[]byte)) {
 		p.Numbers = p.Numbers[:2]
 		parts = [][]byte{p.Append(nil)}
 	}
-	if !stream.EachEntry(parts[0], func(e *stream.Entry) {
+
+	hasEntries := stream.EachEntry(parts[0], func(e *stream.Entry) {
 		fields, _ := e.Append([][]byte{e.ID.AppendBinary(nil)}, nil)
 		emit(fields...)
-	}) {
+	})
+	if !hasEntries {
 		emit(parts...)
 	}
 }
@@ -131,8 +133,10 @@ func (tx *Tx) StreamTrim(k Key, last stream.ID) error {
 	u := tx.streamUndo(k, e)
 	e.Stream().Trim(last, u)
 	tx.undoEntries(s, e, u)
+
 	var digits [20]byte
-	tx.recordChange(s, k, e, effect.StreamTrim, encodeIDs(last), strconv.AppendInt(digits[:0], int64(e.Stream().Entries()), 10))
+	remaining := strconv.AppendInt(digits[:0], int64(e.Stream().Entries()), 10)
+	tx.recordChange(s, k, e, effect.StreamTrim, encodeIDs(last), remaining)
 	return nil
 }
 

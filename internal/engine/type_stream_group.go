@@ -16,6 +16,7 @@ func (tx *Tx) StreamGroup(k Key, group []byte, last stream.ID, read int64) error
 	if tx.needsUndo(k) {
 		tx.undoGroup(s, e, group)
 	}
+
 	blobs := [][]byte{group, nil}
 	if g := e.Stream().Group(group); g != nil {
 		blobs = blobs[:1]
@@ -24,6 +25,7 @@ func (tx *Tx) StreamGroup(k Key, group []byte, last stream.ID, read int64) error
 		}
 	}
 	e.Stream().SetGroup(group, last, read)
+
 	ints := append(encodeIDs(last), read)
 	if isNew {
 		tx.recordChange(s, k, e, effect.StreamGroup, ints, blobs...)
@@ -138,6 +140,7 @@ func (tx *Tx) StreamDeliver(k Key, group, consumer []byte, entries ...stream.Pen
 	if tx.needsUndo(k) {
 		tx.undoPending(s, e, g, len(entries), func(i int) stream.ID { return entries[i].ID })
 	}
+
 	ints := make([]int64, 0, 4*len(entries))
 	for _, p := range entries {
 		e.Stream().Deliver(g, c, p)
@@ -159,6 +162,7 @@ func (tx *Tx) StreamRelease(k Key, group []byte, entries ...stream.Pending) erro
 	if tx.needsUndo(k) {
 		tx.undoPending(s, e, g, len(entries), func(i int) stream.ID { return entries[i].ID })
 	}
+
 	ints := make([]int64, 0, 3*len(entries))
 	for _, p := range entries {
 		e.Stream().Release(g, p.ID, p.Count)
@@ -202,6 +206,7 @@ func (tx *Tx) StreamDeliverNew(k Key, group, consumer []byte, delivery Delivery)
 		tx.undoConsumer(s, e, g, consumer)
 		tx.undoPending(s, e, g, len(delivery.Entries), func(i int) stream.ID { return delivery.Entries[i] })
 	}
+
 	g.Last = delivery.Last
 	g.Read = delivery.Read
 	c.Seen = delivery.Time
@@ -212,9 +217,11 @@ func (tx *Tx) StreamDeliverNew(k Key, group, consumer []byte, delivery Delivery)
 	for _, id := range delivery.Entries {
 		e.Stream().Deliver(g, c, stream.Pending{ID: id, Time: delivery.Time, Count: 1})
 	}
+
 	var ints []int64
 	if tx.logging {
-		ints = append(append(encodeIDs(delivery.Last), delivery.Read, delivery.Time), encodeIDs(delivery.Entries...)...)
+		ints = append(encodeIDs(delivery.Last), delivery.Read, delivery.Time)
+		ints = append(ints, encodeIDs(delivery.Entries...)...)
 	}
 	tx.recordMetaChange(s, k, e, effect.StreamGive, ints, group, consumer)
 	return nil
@@ -230,6 +237,7 @@ func (tx *Tx) StreamAcknowledge(k Key, group []byte, ids ...stream.ID) (n int, e
 	if tx.needsUndo(k) {
 		tx.undoPending(s, e, g, len(ids), func(i int) stream.ID { return ids[i] })
 	}
+
 	var ints []int64
 	for _, id := range ids {
 		if e.Stream().Acknowledge(g, id) {
@@ -258,7 +266,11 @@ func (tx *Tx) checkGroup(k Key, group []byte, consumer ...[]byte) error {
 	if err != nil {
 		return err
 	}
-	if g := x.Group(group); g == nil || len(consumer) > 0 && g.Consumer(consumer[0]) == nil {
+	g := x.Group(group)
+	if g == nil {
+		return ErrMalformed
+	}
+	if len(consumer) > 0 && g.Consumer(consumer[0]) == nil {
 		return ErrMalformed
 	}
 	return nil
@@ -289,7 +301,8 @@ func applyStreamDeliver(tx *Tx, k Key, ef *effect.Effect) error {
 	}
 	entries := make([]stream.Pending, 0, len(ef.Ints)/4)
 	for i := 0; i < len(ef.Ints); i += 4 {
-		entries = append(entries, stream.Pending{ID: decodeIDs(ef.Ints[i : i+2])[0], Time: ef.Ints[i+2], Count: ef.Ints[i+3]})
+		id := decodeIDs(ef.Ints[i : i+2])[0]
+		entries = append(entries, stream.Pending{ID: id, Time: ef.Ints[i+2], Count: ef.Ints[i+3]})
 	}
 	return tx.StreamDeliver(k, ef.Blobs[0], ef.Blobs[1], entries...)
 }
@@ -301,7 +314,12 @@ func applyStreamGive(tx *Tx, k Key, ef *effect.Effect) error {
 	if n := ef.Ints; len(n) < 4 || len(n)%2 != 0 || n[2] < -1 {
 		return ErrMalformed
 	}
-	return tx.StreamDeliverNew(k, ef.Blobs[0], ef.Blobs[1], Delivery{decodeIDs(ef.Ints[:2])[0], ef.Ints[2], ef.Ints[3], decodeIDs(ef.Ints[4:])})
+	return tx.StreamDeliverNew(k, ef.Blobs[0], ef.Blobs[1], Delivery{
+		Last:    decodeIDs(ef.Ints[:2])[0],
+		Read:    ef.Ints[2],
+		Time:    ef.Ints[3],
+		Entries: decodeIDs(ef.Ints[4:]),
+	})
 }
 
 func applyStreamAcknowledge(tx *Tx, k Key, ef *effect.Effect) error {

@@ -15,6 +15,7 @@ func (tx *Tx) StreamWindow(k Key, w stream.Window) error {
 	if err := tx.eng.RequireFeatureLevel(effect.StreamWindow.Level()); err != nil {
 		return err
 	}
+
 	x := e.Stream()
 	old := x.Idempotence()
 	d := stream.NewIdempotence(w)
@@ -22,6 +23,7 @@ func (tx *Tx) StreamWindow(k Key, w stream.Window) error {
 		d.Added = old.Added
 		d.Duplicates = old.Duplicates
 	}
+
 	if tx.needsUndo(k) {
 		tx.logInverse(s, e, int(old.Bytes()), func() { x.SetIdempotence(old) })
 	}
@@ -37,6 +39,7 @@ func (tx *Tx) StreamRemember(k Key, producer, iid []byte, id stream.ID, start ui
 	if err != nil {
 		return err
 	}
+
 	x := e.Stream()
 	m := &stream.Message{Producer: string(producer), IID: string(iid), ID: id}
 	undo := tx.needsUndo(k)

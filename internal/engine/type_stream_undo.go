@@ -55,6 +55,7 @@ func (tx *Tx) undoConsumer(s *stripe, e *Entry, g *stream.Group, consumer []byte
 		})
 		return
 	}
+
 	name := c.Name
 	seen := c.Seen
 	active := c.Active
@@ -77,6 +78,7 @@ func (tx *Tx) undoDropConsumer(s *stripe, e *Entry, g *stream.Group, c *stream.C
 		pending = append(pending, p)
 		return true
 	})
+
 	tx.logInverse(s, e, len(name)+len(pending)*int(unsafe.Sizeof(stream.Pending{})), func() {
 		g := x.Group([]byte(group))
 		c := x.AddConsumer(g, []byte(name), seen, active)
@@ -106,6 +108,7 @@ func (tx *Tx) undoPending(s *stripe, e *Entry, g *stream.Group, n int, id func(i
 			states[i].ID = id(i)
 		}
 	}
+
 	tx.logInverse(s, e, n*int(unsafe.Sizeof(pendingState{})), func() {
 		g := x.Group([]byte(group))
 		for _, was := range states {

@@ -52,6 +52,7 @@ func (tx *Tx) BuildString(k Key, n int, write func(piece []byte, at int)) error 
 	if tx.keepUndo {
 		tx.saveKey(s, k, e)
 	}
+
 	var value []byte
 	if e != nil && !e.packed() && e.Kind() == String {
 		value = e.asObject().reusable(n, tx.keepUndo)
@@ -65,6 +66,7 @@ func (tx *Tx) BuildString(k Key, n int, write func(piece []byte, at int)) error 
 		write(piece, len(value))
 		value = append(value, piece...)
 	}
+
 	p := packedSpec{k.B, n, 0, formRaw, tx.accessOf(k, e)}
 	if tx.eng.canPack(k.B, n) {
 		e = s.pack(k, e, p, value)
@@ -75,7 +77,7 @@ func (tx *Tx) BuildString(k Key, n int, write func(piece []byte, at int)) error 
 	return nil
 }
 
-func (tx *Tx) putString(k Key, value []byte, deadline int64, as form) error {
+func (tx *Tx) putString(k Key, value []byte, deadline int64, encoding form) error {
 	s, e, err := tx.edit(k, None)
 	if err != nil {
 		return err
@@ -83,13 +85,14 @@ func (tx *Tx) putString(k Key, value []byte, deadline int64, as form) error {
 	if tx.keepUndo {
 		tx.saveKey(s, k, e)
 	}
-	p := packedSpec{k.B, len(value), deadline, as, tx.accessOf(k, e)}
+
+	p := packedSpec{k.B, len(value), deadline, encoding, tx.accessOf(k, e)}
 	if tx.eng.canPack(k.B, len(value)) {
 		e = s.pack(k, e, p, value)
 	} else {
 		e = tx.putLong(s, k, e, p, value, false)
 	}
-	tx.recordChange(s, k, e, effect.StringPut, []int64{deadline, int64(as)}, value)
+	tx.recordChange(s, k, e, effect.StringPut, []int64{deadline, int64(encoding)}, value)
 	return nil
 }
 
@@ -110,6 +113,7 @@ func (s *stripe) pack(k Key, e *Entry, p packedSpec, value []byte) *Entry {
 	case !e.packed() || !e.fits(p.valueLen, p.deadline):
 		return s.replace(k, p, value)
 	}
+
 	if sp := s.space(k.DB); sp.snapshot != nil {
 		sp.prepareWrite(k, e)
 	}
@@ -122,10 +126,10 @@ func (s *stripe) pack(k Key, e *Entry, p packedSpec, value []byte) *Entry {
 
 // overwrite changes the packed string e in place. The new value is value, padded with zeros to n bytes, and must fit
 // e's block.
-func (s *stripe) overwrite(e *Entry, value []byte, n int, as form) {
+func (s *stripe) overwrite(e *Entry, value []byte, n int, encoding form) {
 	s.beginOverwrite()
 	e.valueLen = uint16(n)
-	e.setForm(as)
+	e.setForm(encoding)
 	if len(value) == n && n > 0 {
 		short.Copy(e.slice(e.keyOffset()+int(e.keyLen), n), value)
 	} else {
@@ -156,6 +160,7 @@ func (tx *Tx) putLong(s *stripe, k Key, e *Entry, p packedSpec, value []byte, ow
 		s.link(b, k.DB)
 		return &b.Entry
 	}
+
 	b := e.asObject()
 	b.setString(value, owned, tx.keepUndo)
 	b.shared = false
@@ -215,6 +220,7 @@ func (tx *Tx) WriteString(k Key, offset int, b []byte) (int, error) {
 	if tx.needsUndo(k) {
 		tx.undoWrite(s, k, e, offset, len(b))
 	}
+
 	p := packedSpec{k.B, offset + len(b), 0, formRaw, tx.accessOf(k, e)}
 	var old []byte
 	if e != nil {
@@ -222,6 +228,7 @@ func (tx *Tx) WriteString(k Key, offset int, b []byte) (int, error) {
 		p.valueLen = max(p.valueLen, len(old))
 		p.deadline = e.Deadline()
 	}
+
 	growing := p.valueLen > max(len(old), maxAlwaysPacked) // an object has spare capacity for the next append
 	if tx.eng.canPack(k.B, p.valueLen) && !growing && (e == nil || e.packed()) {
 		e = s.pack(k, e, p, old)
@@ -259,6 +266,7 @@ func (tx *Tx) undoWrite(s *stripe, k Key, e *Entry, offset, n int) {
 		tx.saveKey(s, k, e)
 		return
 	}
+
 	str := e.Bytes()
 	over := str[min(offset, len(str)):min(offset+n, len(str))]
 	was := slices.Clone(over)
@@ -283,6 +291,7 @@ func (tx *Tx) writeLong(s *stripe, k Key, e *Entry, p packedSpec, offset int, b 
 		}
 		e = tx.putLong(s, k, e, p, old, true)
 	}
+
 	x := e.asObject()
 	if x.preimage != nil {
 		x.preimage.value.(*stringReader).savePages(x.str, offset, len(b))
@@ -326,11 +335,12 @@ var stringOperations = [...]operation{
 }
 
 func applyStringPut(tx *Tx, k Key, ef *effect.Effect) error {
-	deadline, as := ef.Ints[0], ef.Ints[1]
-	if deadline < 0 || as < int64(formAuto) || as > int64(formRaw) {
+	deadline := ef.Ints[0]
+	encoding := ef.Ints[1]
+	if deadline < 0 || !isForm(encoding) {
 		return ErrMalformed
 	}
-	return tx.putString(k, ef.Blobs[0], deadline, form(as))
+	return tx.putString(k, ef.Blobs[0], deadline, form(encoding))
 }
 
 func applyStringWrite(tx *Tx, k Key, ef *effect.Effect) error {

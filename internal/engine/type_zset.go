@@ -105,10 +105,15 @@ func (tx *Tx) ZSetPut(k Key, nextMember func(z *zset.ZSet) (member []byte, score
 	} else {
 		z = new(zset.ZSet)
 	}
+
 	lim := tx.Limits().ZSet
 	scores := make([]int64, 0, 8)
 	members := make([][]byte, 0, 8)
-	for m, score, ok := nextMember(z); ok; m, score, ok = nextMember(z) {
+	for {
+		m, score, ok := nextMember(z)
+		if !ok {
+			break
+		}
 		if e == nil {
 			e = tx.create(s, k, ZSet, z)
 		}
@@ -119,6 +124,7 @@ func (tx *Tx) ZSetPut(k Key, nextMember func(z *zset.ZSet) (member []byte, score
 		scores = append(scores, int64(math.Float64bits(score)))
 		members = append(members, m)
 	}
+
 	if len(members) > 0 {
 		tx.recordChange(s, k, e, effect.ZSetPut, scores, members...)
 	}
@@ -145,6 +151,7 @@ func (tx *Tx) ZSetRemove(k Key, members ...[]byte) (int, error) {
 	if err != nil || e == nil {
 		return 0, err
 	}
+
 	z := e.ZSet()
 	removed := 0
 	for _, m := range members {
@@ -159,6 +166,7 @@ func (tx *Tx) ZSetRemove(k Key, members ...[]byte) (int, error) {
 			}
 		}
 	}
+
 	if removed > 0 {
 		tx.recordChange(s, k, e, effect.ZSetRemove, nil, members...)
 	}
@@ -215,6 +223,7 @@ func applyZSetPut(tx *Tx, k Key, ef *effect.Effect) error {
 			return ErrMalformed
 		}
 	}
+
 	i := -1
 	return tx.ZSetPut(k, func(*zset.ZSet) ([]byte, float64, bool) {
 		i++

@@ -43,6 +43,7 @@ func (s *Session) runDraft(ctx context.Context, work Work) (err error) {
 			tx.Rollback()
 		}
 	}()
+
 	for again := true; again; {
 		var e *engine.Engine
 		if e, err = s.draft.Begin(ctx); err == nil {
@@ -51,6 +52,7 @@ func (s *Session) runDraft(ctx context.Context, work Work) (err error) {
 		if err != nil {
 			return err
 		}
+
 		err = work(tx)
 		done := tx
 		tx = nil

@@ -55,6 +55,7 @@ func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 	if err := e.Behind(); err != nil {
 		return err
 	}
+
 	if e.Config().MaxMemory != 0 {
 		if !n.Has(Grows) {
 			e.TryEvict()
@@ -62,6 +63,7 @@ func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 			return err
 		}
 	}
+
 	if !n.Has(Writes) {
 		return nil
 	}
@@ -114,6 +116,7 @@ func RunKey(ctx context.Context, e *engine.Engine, n Needs, key engine.Key, work
 	if err != nil {
 		return engine.CommitPoint{}, err
 	}
+
 	if tx, err = ensureMemory(ctx, tx, n, keys); err != nil {
 		return engine.CommitPoint{}, err
 	}
@@ -125,6 +128,7 @@ func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work
 	if n.Has(Undo) && e.Log().Timing() { // EXEC, a script, or the like
 		defer e.Log().Start().Stop("commands")
 	}
+
 	var tx *engine.Tx
 	var err error
 	if n&(ReadOnly|Writes|Undo) == ReadOnly {
@@ -135,6 +139,7 @@ func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work
 	if err != nil {
 		return engine.CommitPoint{}, err
 	}
+
 	if tx, err = ensureMemory(ctx, tx, n, keys); err != nil {
 		return engine.CommitPoint{}, err
 	}
@@ -159,7 +164,13 @@ func run(ctx context.Context, tx *engine.Tx, keys []engine.Key, work Work) (m en
 			tx.Abort()
 		}
 	}()
-	for err = work(tx); err == engine.ErrRestart; err = work(tx) {
+
+	for {
+		err = work(tx)
+		if err != engine.ErrRestart {
+			break
+		}
+
 		old := tx
 		tx = nil
 		if old.WantsLease() {
@@ -171,6 +182,7 @@ func run(ctx context.Context, tx *engine.Tx, keys []engine.Key, work Work) (m en
 			return m, err
 		}
 	}
+
 	if err != ErrParked {
 		m = tx.Commit()
 	}

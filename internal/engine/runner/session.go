@@ -27,6 +27,7 @@ func (s *Session) RunKey(ctx context.Context, n Needs, key *engine.Key, work Wor
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+
 	tx, err := s.lease.EnterKey(ctx, key)
 	if err != nil {
 		return s.result(err)
@@ -46,6 +47,7 @@ func (s *Session) Run(ctx context.Context, n Needs, keys []engine.Key, work Work
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+
 	tx, err := s.lease.Enter(ctx, keys, n.Has(AllKeys), n.Has(Undo))
 	if err == nil && s.mustCheckMemory(n) {
 		tx, err = s.ensureMemory(ctx, tx, n, keys)
@@ -69,7 +71,9 @@ func (s *Session) ensureMemory(ctx context.Context, tx *engine.Tx, n Needs, keys
 			tx, err = s.lease.Enter(ctx, keys, n.Has(AllKeys), n.Has(Undo))
 		}
 	}
-	s.limited, s.full = err != nil, err == engine.ErrNoMemory
+
+	s.limited = err != nil
+	s.full = err == engine.ErrNoMemory
 	return tx, err
 }
 
@@ -82,11 +86,14 @@ func (s *Session) run(ctx context.Context, tx *engine.Tx, work Work) (err error)
 		}
 		s.lease.Leave()
 	}()
-	for before := tx.Progress(); err == nil; err = s.lease.Extend(ctx) {
+
+	before := tx.Progress()
+	for err == nil {
 		err = work(tx)
 		if err != engine.ErrRestart || tx.Progress() != before {
 			break
 		}
+		err = s.lease.Extend(ctx)
 	}
 	returned = true
 	return s.result(err)

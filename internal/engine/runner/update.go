@@ -57,9 +57,11 @@ func (t *Transaction) Update(ctx context.Context, e *engine.Engine, keys []engin
 	if rejected != nil && !engine.OnlyGrowth(rejected) {
 		return rejected
 	}
+
 	lease := &t.lease
 	inner := t.lease.Init(ctx, e)
 	defer lease.End()
+
 	full, err := begin(ctx, lease, e, keys, p.ReadOnly)
 	for s := &t.first; err == nil; s = new(Session) {
 		s.lease = lease
@@ -81,6 +83,7 @@ func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, keys []en
 	if readOnly || e.Config().MaxMemory == 0 {
 		return false, lease.Begin(keys, readOnly)
 	}
+
 	for {
 		err := e.AwaitMemory(ctx)
 		full = err == engine.ErrNoMemory
@@ -100,12 +103,16 @@ func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, keys []en
 func runLeased(ctx context.Context, e *engine.Engine, keys []engine.Key, work Work) (m engine.CommitPoint, err error) {
 	lease, _ := e.Lease(ctx)
 	defer lease.End()
-	for err = lease.Begin(keys, true); err == nil; err = lease.Restart() {
+
+	err = lease.Begin(keys, true)
+	for err == nil {
 		s := Session{lease: lease}
 		err = s.try(ctx, nil, func(context.Context, *Session) error { return s.Run(context.Background(), 0, keys, work) })
 		if err == engine.ErrRestart {
+			err = lease.Restart()
 			continue
 		}
+
 		tx, closed := lease.Claim()
 		if closed != nil {
 			return m, closed
@@ -125,11 +132,16 @@ func (s *Session) try(ctx context.Context, w *engine.Watch, fn Func) (err error)
 			_ = s.lease.Rollback()
 		}
 	}()
+
 	if err = s.checkWatch(ctx, w); err == nil {
 		err = fn(ctx, s)
 	}
 	returned = true
-	if s.mustRestart || err != nil && errors.Is(err, engine.ErrRestart) {
+
+	if s.mustRestart {
+		return engine.ErrRestart
+	}
+	if err != nil && errors.Is(err, engine.ErrRestart) {
 		return engine.ErrRestart
 	}
 	return err
@@ -159,6 +171,7 @@ func (s *Session) end(ctx context.Context, e *engine.Engine, err error) error {
 	if closed != nil {
 		return closed
 	}
+
 	var m engine.CommitPoint
 	if err != nil || ctx.Err() != nil || e.Failure() != nil {
 		err = cmp.Or(e.Failure(), err, ctx.Err())
