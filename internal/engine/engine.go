@@ -120,50 +120,50 @@ type Engine struct {
 }
 
 // New returns an empty engine. It starts no goroutine and no timer.
-func New(o Options) *Engine {
-	if o.Stripes == 0 {
-		o.Stripes = 64
+func New(opts Options) *Engine {
+	if opts.Stripes == 0 {
+		opts.Stripes = 64
 	}
-	if o.Databases == 0 {
-		o.Databases = 16
+	if opts.Databases == 0 {
+		opts.Databases = 16
 	}
-	if o.Clock == nil {
-		o.Clock = SystemClock{}
+	if opts.Clock == nil {
+		opts.Clock = SystemClock{}
 	}
 
-	e := &Engine{
-		stripes:   make([]stripe, o.Stripes),
-		seqlocks:  make([]Seqlock, o.Stripes),
+	eng := &Engine{
+		stripes:   make([]stripe, opts.Stripes),
+		seqlocks:  make([]Seqlock, opts.Stripes),
 		readStats: newReadCounters(),
-		shift:     uint(64 - bits.TrailingZeros(uint(o.Stripes))),
-		clock:     o.Clock,
-		counts:    make([]atomic.Int64, o.Databases),
-		seed:      o.Seed,
-		log:       o.Log,
+		shift:     uint(64 - bits.TrailingZeros(uint(opts.Stripes))),
+		clock:     opts.Clock,
+		counts:    make([]atomic.Int64, opts.Databases),
+		seed:      opts.Seed,
+		log:       opts.Log,
 	}
-	e.ctx, e.cancel = context.WithCancel(context.Background())
-	e.ctx.Done() // create the channel now, so that it is in the engine's synctest bubble
+	eng.ctx, eng.cancel = context.WithCancel(context.Background())
+	eng.ctx.Done() // create the channel now, so that it is in the engine's synctest bubble
 
-	if o.ExactExpiry {
-		e.expiryOffset = 1
+	if opts.ExactExpiry {
+		eng.expiryOffset = 1
 	}
-	e.wall, _ = o.Clock.(WallClock)
-	_, e.systemClock = o.Clock.(SystemClock)
-	e.realTime = e.systemClock && !InSynctest()
-	e.level.Store(packLevel(1, noLevelLimit))
-	e.replica.Store(o.Replica)
-	e.snapshotSem = make(chan struct{}, 1)
-	e.config.Store(DefaultConfig())
-	e.timer.init(e)
+	eng.wall, _ = opts.Clock.(WallClock)
+	_, eng.systemClock = opts.Clock.(SystemClock)
+	eng.realTime = eng.systemClock && !InSynctest()
+	eng.level.Store(packLevel(1, noLevelLimit))
+	eng.replica.Store(opts.Replica)
+	eng.snapshotSem = make(chan struct{}, 1)
+	eng.config.Store(DefaultConfig())
+	eng.timer.init(eng)
 
-	for i := range e.stripes {
-		s := &e.stripes[i]
+	for i := range eng.stripes {
+		s := &eng.stripes[i]
 		s.index = int32(i)
-		s.eng = e
-		s.tx.eng = e
-		e.all = append(e.all, s)
+		s.eng = eng
+		s.tx.eng = eng
+		eng.all = append(eng.all, s)
 	}
-	return e
+	return eng
 }
 
 // Close rejects new calls (see CheckBegin), and waits for running transactions and background work. It does not

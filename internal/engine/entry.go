@@ -112,8 +112,8 @@ func (e *Entry) Deadline() int64 {
 	if e.flags&expiryBit == 0 {
 		return 0
 	}
-	d := e.expiry()
-	return int64(d.low) | int64(d.high)<<32
+	expiry := e.expiry()
+	return int64(expiry.low) | int64(expiry.high)<<32
 }
 
 // Memory returns the number of bytes accounted to the entry. O(1).
@@ -177,11 +177,11 @@ func (e *Entry) size() int64 {
 		return n
 	}
 
-	b := e.asObject()
-	if b.coll != nil {
-		return b.collectionOverhead() + b.coll.Bytes()
+	obj := e.asObject()
+	if obj.coll != nil {
+		return obj.collectionOverhead() + obj.coll.Bytes()
 	}
-	return objectSize + int64(len(b.key)) + int64(b.str.cap)
+	return objectSize + int64(len(obj.key)) + int64(obj.str.cap)
 }
 
 // collectionOverhead returns the number of bytes to account to b in addition to those of its collection.

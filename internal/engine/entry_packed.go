@@ -157,10 +157,10 @@ func (e *Entry) words() int { return (e.length() + 3) / 4 }
 // copyTo copies the packed string e to b, which must have e.words() elements, and returns the copy.
 func (e *Entry) copyTo(b []uint32) *Entry {
 	copy(unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(b))), 4*len(b)), e.slice(0, e.length()))
-	d := (*Entry)(unsafe.Pointer(unsafe.SliceData(b)))
-	if d.flags&expiryBit != 0 {
+	copied := (*Entry)(unsafe.Pointer(unsafe.SliceData(b)))
+	if copied.flags&expiryBit != 0 {
 		// The item in the expiry heap belongs to the original.
-		d.expiry().heapPos = 0
+		copied.expiry().heapPos = 0
 	}
-	return d
+	return copied
 }

@@ -107,8 +107,8 @@ func (tx *Tx) nextAccess(s *stripe, access uint32) uint32 {
 func (c *Config) nextAccess(s *stripe, access, second uint32, chance float64) uint32 {
 	switch {
 	case c.Policy.tinyLFU():
-		u := &c.frequencies[s.index]
-		return u.Stamp(u.Count(access) + 1)
+		freq := &c.frequencies[s.index]
+		return freq.Stamp(freq.Count(access) + 1)
 	case c.Policy.lfu():
 		return second/60<<8 | uint32(c.increment(c.decayed(access, second), chance))
 	}
@@ -145,9 +145,9 @@ func (tx *Tx) initialAccess(k Key) uint32 {
 func (c *Config) initialAccess(s *stripe, hash uint64, second uint32) uint32 {
 	switch {
 	case c.Policy.tinyLFU():
-		u := &c.frequencies[s.index]
-		u.Added(s.numKeys())
-		return u.Stamp(u.TakeGhost(hash) + 1)
+		freq := &c.frequencies[s.index]
+		freq.Added(s.numKeys())
+		return freq.Stamp(freq.TakeGhost(hash) + 1)
 	case c.Policy.lfu():
 		return second/60<<8 | lfuInit
 	}

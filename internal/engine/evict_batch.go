@@ -50,7 +50,7 @@ type sampled struct {
 
 // evictBatch evicts a batch of keys from the next stripe. If a lease has reserved that whole stripe, it adds the size
 // of a batch to the overdraft instead. It reports false if the caller must use the candidate pool to make progress.
-func (v *evictor) evictBatch(e *Engine, c *Config) bool {
+func (v *evictor) evictBatch(e *Engine, config *Config) bool {
 	if e.numKeys() < minBatchStore {
 		return false
 	}
@@ -63,18 +63,18 @@ func (v *evictor) evictBatch(e *Engine, c *Config) bool {
 		// stripes while it holds v.mu, so the two would deadlock.
 		h := holdOf(scope{stripe: s, whole: true})
 		s.unlock()
-		return v.postponeBatch(c, h)
+		return v.postponeBatch(config, h)
 	}
 	tx := s.begin()
 	defer tx.End()
 
-	keys := s.candidates(c)
+	keys := s.candidates(config)
 	mean := v.updateMean(keys)
 	size := e.batchSize(mean)
 	if size < minBatch || keys == 0 {
 		return false
 	}
-	if !v.mustEvict(e, c) { // another writer has freed enough
+	if !v.mustEvict(e, config) { // another writer has freed enough
 		return true
 	}
 
@@ -83,10 +83,10 @@ func (v *evictor) evictBatch(e *Engine, c *Config) bool {
 	b := batchPool.Get().(*batch)
 	defer b.free()
 	n := s.round(size * min(float64(keys)/mean, 2))
-	b.sample(s, c, c.batchSamples(n))
-	victims := b.victims(s, c, n)
-	s.prepareEviction(c, victims)
-	tx.evictAll(s, c, victims)
+	b.sample(s, config, config.batchSamples(n))
+	victims := b.victims(s, config, n)
+	s.prepareEviction(config, victims)
+	tx.evictAll(s, config, victims)
 	return len(victims) > 0
 }
 
@@ -142,17 +142,17 @@ func (b *batch) free() {
 }
 
 // sample fills b.samples with about n distinct entries of s that the policy applies to, and scores them.
-func (b *batch) sample(s *stripe, c *Config, n int) {
-	share := min(float64(n)/float64(s.candidates(c)), 1)
+func (b *batch) sample(s *stripe, config *Config, n int) {
+	share := min(float64(n)/float64(s.candidates(config)), 1)
 	for db, sp := range s.spaces {
 		// This call also drops an outdated evictableSet, so it must precede the use of sp.evictable.
-		if sp.candidates(c) == 0 {
+		if sp.candidates(config) == 0 {
 			continue
 		}
 		if sp.evictable != nil {
 			b.items = s.sweepEvictable(sp, share, b.items[:0])
 		} else {
-			b.items = s.sweep(sp, c.Policy, share, b.items[:0])
+			b.items = s.sweep(sp, config.Policy, share, b.items[:0])
 		}
 		for _, item := range b.items {
 			e := sp.keys.entry(item.Ref())
@@ -162,8 +162,8 @@ func (b *batch) sample(s *stripe, c *Config, n int) {
 	}
 
 	// The expiry heap also contains hashes that have only field TTLs.
-	if c.Policy.volatile() {
-		b.samples = slices.DeleteFunc(b.samples, func(x sampled) bool { return !c.Policy.mayEvict(x.entry) })
+	if config.Policy.volatile() {
+		b.samples = slices.DeleteFunc(b.samples, func(x sampled) bool { return !config.Policy.mayEvict(x.entry) })
 	}
 
 	// A lease may be reading its keys without the lock, and its undo log refers to them.
@@ -174,10 +174,10 @@ func (b *batch) sample(s *stripe, c *Config, n int) {
 		rotate(all, s.random().IntN(len(all))) // among equal scores the first is evicted, which must favor no database
 	}
 
-	now := s.eng.evictionTime(c)
+	now := s.eng.evictionTime(config)
 	for i := range b.samples {
-		x := &b.samples[i]
-		x.score = c.evictionScore(s, x.entry, now)
+		sample := &b.samples[i]
+		sample.score = config.evictionScore(s, sample.entry, now)
 	}
 }
 
@@ -350,16 +350,16 @@ func oneIf(b bool) int {
 // prepareEviction adds any missing hashes to victims, and prefetches the memory that evicting them changes.
 func (s *stripe) prepareEviction(c *Config, victims []sampled) {
 	for i := range victims {
-		x := &victims[i]
-		sp := s.spaces[x.db]
-		sp.expiries.prefetchRemoval(x.entry)
+		sample := &victims[i]
+		sp := s.spaces[sample.db]
+		sp.expiries.prefetchRemoval(sample.entry)
 		if c.Policy.volatile() {
 			// The expiry heap has no hashes, and evictAll needs one to find the entry's slot.
-			x.item = dict.ItemOf(HashOf(x.entry.Key()), x.item.Ref())
-			sp.keys.words.Prefetch(x.item.Hash())
+			sample.item = dict.ItemOf(HashOf(sample.entry.Key()), sample.item.Ref())
+			sp.keys.words.Prefetch(sample.item.Hash())
 		}
 		if c.Policy.tinyLFU() {
-			c.frequencies[s.index].Prefetch(x.item.Hash())
+			c.frequencies[s.index].Prefetch(sample.item.Hash())
 		}
 	}
 }
@@ -375,13 +375,13 @@ func (tx *Tx) evictAll(s *stripe, c *Config, victims []sampled) {
 		n := 0
 		var size int64
 		for ; n < len(victims) && victims[n].db == sp.db && size < excess; n++ {
-			x := &victims[n]
+			sample := &victims[n]
 
 			// The removal comes last, because the first two steps read the entry that it frees. The slot is looked up
 			// only then, because each removal invalidates the slots of the other victims.
-			tx.recordEviction(s, sp, c, x.item.Hash(), x.entry)
-			size += s.unregister(sp, x.entry)
-			sp.keys.remove(sp.keys.words.SlotOf(x.item))
+			tx.recordEviction(s, sp, c, sample.item.Hash(), sample.entry)
+			size += s.unregister(sp, sample.entry)
+			sp.keys.remove(sp.keys.words.SlotOf(sample.item))
 		}
 
 		sp.keys.words.ExpectChurn()

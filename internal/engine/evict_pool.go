@@ -62,35 +62,35 @@ func (v *evictor) sample(e *Engine, c *Config) (seen int) {
 }
 
 // sampleStripe offers up to n keys of s to the candidate pool and returns their number.
-func (v *evictor) sampleStripe(c *Config, s *stripe, n int) (seen int) {
+func (v *evictor) sampleStripe(config *Config, s *stripe, n int) (seen int) {
 	s.lock()
 	defer s.unlock()
 	whole := s.wholeHolder() != nil
-	if s.candidates(c) == 0 {
+	if s.candidates(config) == 0 {
 		return 0
 	}
 
 	// evictKey would reject every key of such a stripe, and evict would go on sampling them.
-	if whole && v.overdraft.atLimit(c, s) {
+	if whole && v.overdraft.atLimit(config, s) {
 		return 0
 	}
 
-	now := s.eng.evictionTime(c)
+	now := s.eng.evictionTime(config)
 	offer := func(sp *space, ent *Entry) (more bool) {
 		if k := sp.keyOf(ent); !whole && s.isReserved(k.Hash, false) {
 			v.skipped = holdOf(scope{stripe: s, hash: k.Hash})
 		} else {
-			v.offer(k, c.evictionScore(s, ent, now), ent.Memory())
+			v.offer(k, config.evictionScore(s, ent, now), ent.Memory())
 			seen++
 		}
 		return seen < n
 	}
-	s.sample(c, n, offer)
+	s.sample(config, n, offer)
 
 	// The random sample may have hit only reserved keys, but evict takes a result of 0 to mean that there are no
 	// others.
 	if seen == 0 && s.reserved != nil {
-		s.allCandidates(c, offer)
+		s.allCandidates(config, offer)
 	}
 	return seen
 }
@@ -116,7 +116,7 @@ func (v *evictor) offer(k Key, score, size int64) {
 		return
 	}
 	for i := range v.pool {
-		if x := &v.pool[i]; x.hash == k.Hash && x.id.db == k.DB && x.id.key == string(k.B) {
+		if pooled := &v.pool[i]; pooled.hash == k.Hash && pooled.id.db == k.DB && pooled.id.key == string(k.B) {
 			return
 		}
 	}

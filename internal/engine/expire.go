@@ -20,20 +20,20 @@ type hasFieldTTL interface{ NextDeadline() int64 }
 // expired if its expiration time is before the cutoff.
 func (tx *Tx) expiryCutoff() int64 { return tx.Now() + tx.eng.expiryOffset }
 
-// schedule updates the expiry heap after a change to the TTL or field TTLs of b, and arms the timer if b expires
-// next. It leaves b in place if its time in the heap is early enough.
-func (s *stripe) schedule(b *object) {
-	if hasTTL := b.deadline != 0; hasTTL != b.volatile {
-		b.countVolatile(hasTTL)
-		b.space.noteEntry(&b.Entry)
+// schedule updates the expiry heap after a change to the TTL or field TTLs of obj, and arms the timer if obj expires
+// next. It leaves obj in place if its time in the heap is early enough.
+func (s *stripe) schedule(obj *object) {
+	if hasTTL := obj.deadline != 0; hasTTL != obj.volatile {
+		obj.countVolatile(hasTTL)
+		obj.space.noteEntry(&obj.Entry)
 	}
 
 	// The flag must be updated before dueAt, which ignores the fields of an object without it.
-	fields, ok := b.coll.(hasFieldTTL)
-	b.countFieldTTL(ok && fields.NextDeadline() != 0)
+	fields, ok := obj.coll.(hasFieldTTL)
+	obj.countFieldTTL(ok && fields.NextDeadline() != 0)
 
-	at := b.dueAt()
-	scheduled := b.space.expiryOf(&b.Entry)
+	at := obj.dueAt()
+	scheduled := obj.space.expiryOf(&obj.Entry)
 	if at == scheduled {
 		return
 	}
@@ -41,7 +41,7 @@ func (s *stripe) schedule(b *object) {
 		return // expireEntry moves the entry when the earlier time has passed
 	}
 
-	b.space.setExpiry(&b.Entry, objectRef+slab.Ref(b.slot), at)
+	obj.space.setExpiry(&obj.Entry, objectRef+slab.Ref(obj.slot), at)
 	if at != 0 {
 		s.eng.timer.arm(at)
 	}

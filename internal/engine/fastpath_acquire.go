@@ -19,47 +19,51 @@ type ReadGuard struct {
 // the caller must call Release promptly, and coll is nil if the key does not exist. Otherwise the caller must use a
 // transaction. second is the Unix time to record as the key's last access. If it is 0, an access is recorded only if the
 // eviction policy needs it.
-func (e *Engine) Acquire(ctx context.Context, k *Key, kind Kind, second uint32) (l ReadGuard, coll Collection, ok bool) {
-	l = e.acquire(ctx, k, second)
-	if l.entry == nil {
-		return l, nil, l.stripe != nil
+func (e *Engine) Acquire(
+	ctx context.Context, k *Key, kind Kind, second uint32,
+) (guard ReadGuard, coll Collection, ok bool) {
+	guard = e.acquire(ctx, k, second)
+	if guard.entry == nil {
+		return guard, nil, guard.stripe != nil
 	}
 
 	// An object that is not in the expiry heap has neither a TTL nor field TTLs, so the clock need not be read.
 	// Expired data and a wrong type are left to a transaction, which can delete the former and report the latter.
-	if l.entry.flags == entryFlags(kind) {
-		if b := l.entry.asObject(); b.heapPos == 0 || e.readable(b.dueAt()) {
-			return l, b.coll, true
+	if guard.entry.flags == entryFlags(kind) {
+		if obj := guard.entry.asObject(); obj.heapPos == 0 || e.readable(obj.dueAt()) {
+			return guard, obj.coll, true
 		}
 	}
-	l.Cancel()
-	return l, nil, false
+	guard.Cancel()
+	return guard, nil, false
 }
 
 // AcquireString is like Acquire for a string. It declines one that is too long to be packed, unless long is set.
-func (e *Engine) AcquireString(ctx context.Context, k *Key, second uint32, long bool) (l ReadGuard, value []byte, ok bool) {
-	l = e.acquire(ctx, k, second)
-	ent := l.entry
+func (e *Engine) AcquireString(
+	ctx context.Context, k *Key, second uint32, long bool,
+) (guard ReadGuard, value []byte, ok bool) {
+	guard = e.acquire(ctx, k, second)
+	ent := guard.entry
 	if ent == nil {
-		return l, nil, l.stripe != nil
+		return guard, nil, guard.stripe != nil
 	}
 
 	if ent.packed() || (long && ent.Kind() == String) {
 		if at := ent.Deadline(); at == 0 || e.readable(at) {
-			return l, ent.Bytes(), true
+			return guard, ent.Bytes(), true
 		}
 	}
-	l.Cancel()
-	return l, nil, false
+	guard.Cancel()
+	return guard, nil, false
 }
 
 // readable reports whether a key with the given expiration time is known to be live. Like fastWritable, it reads only
 // the system clock.
 func (e *Engine) readable(deadline int64) bool { return e.systemClock && e.liveAt(deadline, 0) }
 
-// acquire tries to lock the stripe of k without blocking, and looks up the entry. If the fast path does not apply,
+// acquire tries to lock the stripe of key without blocking, and looks up the entry. If the fast path does not apply,
 // it returns the zero ReadGuard.
-func (e *Engine) acquire(ctx context.Context, k *Key, second uint32) ReadGuard {
+func (e *Engine) acquire(ctx context.Context, key *Key, second uint32) ReadGuard {
 	if ctxDone(ctx) {
 		return ReadGuard{}
 	}
@@ -74,7 +78,7 @@ func (e *Engine) acquire(ctx context.Context, k *Key, second uint32) ReadGuard {
 
 	// A shared reader need not check for leases: the gate opens only while the stripe has no reservations, and a
 	// lease closes it in order to make one.
-	s := e.stripe(k.Hash)
+	s := e.stripe(key.Hash)
 	var readers *bravo.Readers
 	if s.gate.IsOpen() {
 		readers = s.gate.TryRLock()
@@ -86,19 +90,19 @@ func (e *Engine) acquire(ctx context.Context, k *Key, second uint32) ReadGuard {
 
 		// Both conditions are stable only under the mutex. If the gate is open, the mutex is not an exclusive lock.
 		// If the key is reserved for writing, it may hold uncommitted changes.
-		if s.gate.IsOpen() || s.isReserved(k.Hash, true) {
+		if s.gate.IsOpen() || s.isReserved(key.Hash, true) {
 			s.gate.Unlock()
 			return ReadGuard{}
 		}
 	}
 
 	var ent *Entry
-	if sp := s.space(k.DB); sp != nil {
-		_, ent = sp.keys.find(k.B, k.Hash)
+	if sp := s.space(key.DB); sp != nil {
+		_, ent = sp.keys.find(key.B, key.Hash)
 	}
 
 	// A key that is missing from a partial copy, or is too long, may call for an error instead of a miss.
-	if ent == nil && (e.Partial() || len(k.B) > MaxString) {
+	if ent == nil && (e.Partial() || len(key.B) > MaxString) {
 		guard := ReadGuard{stripe: s, readers: readers}
 		guard.Cancel()
 		return ReadGuard{}

@@ -98,10 +98,10 @@ func (s *stripe) endWrite() {
 
 	// The position is stored before the version becomes even. A reader that paired the new value with the old
 	// position would not wait for that value to be durable.
-	l := s.seqlock()
-	l.position = s.seq
+	lock := s.seqlock()
+	lock.position = s.seq
 	s.writing = false
-	l.advance()
+	lock.advance()
 }
 
 // updateView counts the keys that were added or removed, and replaces the view of lock-free readers if it is outdated.
@@ -203,29 +203,29 @@ func (e *Engine) beginRead(db int, hash uint64) (at *Seqlock, version uint64, v 
 	return at, version, v
 }
 
-// valueAt returns the value and access field of the packed string in block b. It returns NeedsLock unless b holds
-// an unexpired entry for key. b may be modified concurrently, so all lengths are bounds-checked.
-func (e *Engine) valueAt(b []byte, key string) (value string, access uint32, seen ReadResult) {
-	n := headerSize + len(key)
-	if len(b) < n {
+// valueAt returns the value and access field of the packed string in block. It returns NeedsLock unless block holds
+// an unexpired entry for key. block may be modified concurrently, so all lengths are bounds-checked.
+func (e *Engine) valueAt(block []byte, key string) (value string, access uint32, seen ReadResult) {
+	start := headerSize + len(key)
+	if len(block) < start {
 		return "", 0, NeedsLock
 	}
 
 	// The header is copied so that the lengths that are checked are also the ones that are used.
-	head := *(*Entry)(unsafe.Pointer(unsafe.SliceData(b)))
+	head := *(*Entry)(unsafe.Pointer(unsafe.SliceData(block)))
 	if head.flags&expiryBit != 0 {
-		b = e.skipExpiry(b)
-		if len(b) < n {
+		block = e.skipExpiry(block)
+		if len(block) < start {
 			return "", 0, NeedsLock
 		}
 	}
 
 	// Another key does not mean a miss: the wanted key may have the same tag and come later in the table.
-	end := n + int(head.valueLen)
-	if int(head.keyLen) != len(key) || end > len(b) || !keyEqual(unsafe.Pointer(&b[headerSize]), key) {
+	end := start + int(head.valueLen)
+	if int(head.keyLen) != len(key) || end > len(block) || !keyEqual(unsafe.Pointer(&block[headerSize]), key) {
 		return "", 0, NeedsLock
 	}
-	return unsafe.String(unsafe.SliceData(b[n:]), end-n), head.access, Present
+	return unsafe.String(unsafe.SliceData(block[start:]), end-start), head.access, Present
 }
 
 // keyEqual reports whether the len(key) bytes that p points to equal key. It compares keys of 8 to 16 bytes as two
@@ -246,7 +246,7 @@ func (e *Engine) skipExpiry(b []byte) []byte {
 	if len(b) < headerSize+expiryLen {
 		return nil
 	}
-	if d := entryIn(b).expiry(); !e.liveAt(int64(d.low)|int64(d.high)<<32, 0) {
+	if expiry := entryIn(b).expiry(); !e.liveAt(int64(expiry.low)|int64(expiry.high)<<32, 0) {
 		return nil
 	}
 	return b[expiryLen:]
@@ -315,35 +315,35 @@ func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, reads []Opt
 	// No key may be validated until the versions of all keys have been loaded. Reading and validating them one at a
 	// time could combine values from before and after an MSET.
 	for i := range keys {
-		l := &reads[i]
-		l.lock, l.version, l.view = e.beginRead(keys[i].DB, keys[i].Hash)
-		if l.view == nil {
+		read := &reads[i]
+		read.lock, read.version, read.view = e.beginRead(keys[i].DB, keys[i].Hash)
+		if read.view == nil {
 			return false
 		}
-		r, certain := l.view.words.First(keys[i].Hash)
+		r, certain := read.view.words.First(keys[i].Hash)
 		if r == 0 && (!certain || e.Partial()) {
 			return false
 		}
-		l.ref = r
+		read.ref = r
 	}
 
 	c := e.config.Load()
 	tracksReads := c.Policy.tracksReads()
 	for i := range keys {
-		l := &reads[i]
-		l.Value = ""
-		l.Result = Missing
-		if l.ref == 0 {
+		read := &reads[i]
+		read.Value = ""
+		read.Result = Missing
+		if read.ref == 0 {
 			continue
 		}
 		k := &keys[i]
 		key := unsafe.String(unsafe.SliceData(k.B), len(k.B))
-		value, access, seen := e.valueAt(l.view.heap.Block(l.ref), key)
+		value, access, seen := e.valueAt(read.view.heap.Block(read.ref), key)
 		if seen == NeedsLock {
 			return false
 		}
-		l.Value = value
-		l.Result = seen
+		read.Value = value
+		read.Result = seen
 		if tracksReads {
 			e.touchOptimistic(c, k.DB, key, k.Hash, access)
 		}
@@ -356,22 +356,22 @@ func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, reads []Opt
 func (e *Engine) ValidateMany(reads []OptimisticRead) (position int64, ok bool) {
 	var misses int64
 	for i := range reads {
-		l := &reads[i]
+		read := &reads[i]
 
 		// As in Validate, the check of the version must cover the position.
-		position = max(position, l.lock.position)
-		if l.lock.version.Load() != l.version {
+		position = max(position, read.lock.position)
+		if read.lock.version.Load() != read.version {
 			return 0, false
 		}
-		if l.Result == Missing {
+		if read.Result == Missing {
 			misses++
 		}
 	}
 
 	// Nothing is counted until all keys are valid, because the caller otherwise repeats the whole read.
-	t := e.counters()
-	t.hits().Add(int64(len(reads)) - misses)
-	t.misses().Add(misses)
+	counters := e.counters()
+	counters.hits().Add(int64(len(reads)) - misses)
+	counters.misses().Add(misses)
 	return position, true
 }
 

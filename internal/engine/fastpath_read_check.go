@@ -29,12 +29,12 @@ func (s *stripe) checkSeqlock() {
 
 // fingerprint returns a hash of the stripe's packed strings and their locations, excluding their access fields.
 func (s *stripe) fingerprint() uint64 {
-	var h xxhash.Digest
-	h.Reset()
+	var digest xxhash.Digest
+	digest.Reset()
 	number := func(n uint64) {
 		var b [8]byte
 		binary.LittleEndian.PutUint64(b[:], n)
-		_, _ = h.Write(b[:])
+		_, _ = digest.Write(b[:])
 	}
 
 	for db, sp := range s.spaces {
@@ -47,10 +47,10 @@ func (s *stripe) fingerprint() uint64 {
 			if e := sp.keys.entry(r); e.packed() {
 				number(uint64(e.flags)<<8 | uint64(e.keyLen))
 				number(uint64(e.Deadline()))
-				_, _ = h.Write(e.Key())
-				_, _ = h.Write(e.Bytes())
+				_, _ = digest.Write(e.Key())
+				_, _ = digest.Write(e.Bytes())
 			}
 		}
 	}
-	return h.Sum64() | 1 // 0 means that there is no fingerprint
+	return digest.Sum64() | 1 // 0 means that there is no fingerprint
 }

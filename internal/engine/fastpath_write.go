@@ -37,58 +37,60 @@ type guardFlags struct {
 //
 // AcquireWrite returns a nil collection, with nothing locked, if the caller must use a transaction instead, for
 // example because the key does not hold a collection of this kind, or because a field has a TTL.
-func (e *Engine) AcquireWrite(ctx context.Context, k *Key, kind Kind, name event.Name, create bool, second uint32) (c WriteGuard, coll Collection) {
-	c, ent := e.lockFast(ctx, k, kind, name, create, 0)
-	if c.stripe == nil {
-		return c, nil
+func (e *Engine) AcquireWrite(
+	ctx context.Context, k *Key, kind Kind, name event.Name, create bool, second uint32,
+) (guard WriteGuard, coll Collection) {
+	guard, ent := e.lockFast(ctx, k, kind, name, create, 0)
+	if guard.stripe == nil {
+		return guard, nil
 	}
 
-	c.second = second
-	c.existed = ent != nil
-	if !c.existed {
+	guard.second = second
+	guard.existed = ent != nil
+	if !guard.existed {
 		// No other caller sees the empty collection, because Release deletes it if nothing was added.
-		ent = c.stripe.linkEmpty(k, kind, second)
+		ent = guard.stripe.linkEmpty(k, kind, second)
 	}
-	c.obj = ent.asObject()
-	return c, c.obj.coll
+	guard.obj = ent.asObject()
+	return guard, guard.obj.coll
 }
 
 // linkEmpty creates an empty collection for the missing key k and returns its entry. The caller must hold the
 // stripe's lock. If linkEmpty panics, it closes the engine and unlocks the stripe.
 func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
 	// The caller of AcquireWrite has no guard to defer yet, so a panic here would leave the stripe locked.
-	c := WriteGuard{stripe: s}
-	defer c.Guard()
+	guard := WriteGuard{stripe: s}
+	defer guard.Guard()
 
 	sp := s.spaces[k.DB]
-	b := sp.spare
+	obj := sp.spare
 	access := s.accessFast(k, nil, second)
-	if b != nil && kind == List && b.key == string(k.B) {
+	if obj != nil && kind == List && obj.key == string(k.B) {
 		sp.spare = nil
-		b.access = access
-		b.deadline = 0
+		obj.access = access
+		obj.deadline = 0
 	} else {
-		b = kind.collectionType().empty()
-		b.init(*k, kind, access)
+		obj = kind.collectionType().empty()
+		obj.init(*k, kind, access)
 	}
-	s.link(b, k.DB)
+	s.link(obj, k.DB)
 
 	// This disarms the deferred Guard. The stripe stays locked for the caller.
-	c.stripe = nil
-	return &b.Entry
+	guard.stripe = nil
+	return &obj.Entry
 }
 
 // maxSpareBytes is the size of the largest empty list that a space retains.
 const maxSpareBytes = 256
 
-// unlinkEmpty deletes the key of the empty collection b. A queue that is kept short becomes empty all the time, so the
-// space retains one list for linkEmpty. Only the same key reuses it, because b.key must not change.
-func (s *stripe) unlinkEmpty(b *object) {
-	sp := b.space // unlink clears it
-	s.unlink(b.asKey(), &b.Entry)
-	if b.Kind() == List && !b.movedOut && len(b.key) <= maxPackedKey && b.coll.Bytes() <= maxSpareBytes {
-		b.List().Reuse()
-		sp.spare = b
+// unlinkEmpty deletes the key of the empty collection obj. A queue that is kept short becomes empty all the time, so
+// the space retains one list for linkEmpty. Only the same key reuses it, because obj.key must not change.
+func (s *stripe) unlinkEmpty(obj *object) {
+	sp := obj.space // unlink clears it
+	s.unlink(obj.asKey(), &obj.Entry)
+	if obj.Kind() == List && !obj.movedOut && len(obj.key) <= maxPackedKey && obj.coll.Bytes() <= maxSpareBytes {
+		obj.List().Reuse()
+		sp.spare = obj
 	}
 }
 
@@ -112,7 +114,7 @@ func (c *WriteGuard) Record(k *Key, op effect.Op, ints []int64, blobs ...[]byte)
 
 // Release commits the recorded changes, if any, and unlocks the stripe. It records an access to an acquired
 // collection, and deletes the collection if it is empty.
-func (c *WriteGuard) Release() (m CommitPoint) {
+func (c *WriteGuard) Release() (point CommitPoint) {
 	s := c.stripe
 
 	// A new collection has got its access field from linkEmpty, and must not be counted twice.
@@ -122,20 +124,20 @@ func (c *WriteGuard) Release() (m CommitPoint) {
 		}
 	}
 
-	switch b := c.obj; {
-	case b == nil:
-	case b.coll.Len() == 0:
+	switch obj := c.obj; {
+	case obj == nil:
+	case obj.coll.Len() == 0:
 		// This applies even without a change, because AcquireWrite may have created the collection. The deletion
 		// needs no effect of its own: replaying the removal of the last element repeats it.
-		s.unlinkEmpty(b)
+		s.unlinkEmpty(obj)
 	case c.changed:
-		s.account(b, b.collectionOverhead()+b.coll.Bytes())
+		s.account(obj, obj.collectionOverhead()+obj.coll.Bytes())
 	}
 
 	// The record must reach the journal under the stripe lock. Two writes to one key could otherwise be logged in the
 	// opposite order, and recovery would end with the wrong value.
 	if c.changed {
-		m.Wrote = c.logging
+		point.Wrote = c.logging
 		if c.logging {
 			s.commitLog()
 		} else {
@@ -149,12 +151,12 @@ func (c *WriteGuard) Release() (m CommitPoint) {
 
 	// The position is read after commitLog, so that it includes this write. A caller that changed nothing needs it
 	// too, because its result may depend on an earlier write that is not durable yet.
-	m.Position = s.seq
+	point.Position = s.seq
 
 	// The deferred Guard stays armed until here, so that a panic between the change and its record fails the engine.
 	c.stripe = nil
 	s.unlock()
-	return m
+	return point
 }
 
 // commitLog passes the effects that Record has buffered to the journal, as one transaction.
@@ -163,11 +165,13 @@ func (s *stripe) commitLog() {
 	s.tx.resetLog()
 }
 
-// lockFast locks the stripe of k for a fast-path write whose keyspace event is name, and returns the entry, which is
+// lockFast locks the stripe of key for a fast-path write whose keyspace event is name, and returns the entry, which is
 // nil if the key is missing and create is set. now is the time in Unix milliseconds if the write sets a TTL, and
 // otherwise 0. If the fast path does not apply, lockFast returns the zero WriteGuard and holds no lock.
-func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Name, create bool, now int64) (WriteGuard, *Entry) {
-	s := e.stripe(k.Hash)
+func (e *Engine) lockFast(
+	ctx context.Context, key *Key, kind Kind, name event.Name, create bool, now int64,
+) (WriteGuard, *Entry) {
+	s := e.stripe(key.Hash)
 	if ctxDone(ctx) {
 		return WriteGuard{}, nil
 	}
@@ -179,10 +183,10 @@ func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Nam
 	}
 
 	// Starting a snapshot, attaching a journal and demoting the engine all need this stripe, so they are checked
-	// under its lock. After an earlier check, the write could alter a snapshot, miss the log, or change a replica.
-	sp := s.fastSpace(k.DB)
+	// under its lock. If checked before, the write could alter a snapshot, miss the log, or change a replica.
+	sp := s.fastSpace(key.DB)
 	logging := e.Logging()
-	if sp == nil || s.isReserved(k.Hash, false) || s.observed(k) {
+	if sp == nil || s.isReserved(key.Hash, false) || s.observed(key) {
 		return s.decline()
 	}
 
@@ -194,9 +198,9 @@ func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Nam
 		return s.decline()
 	}
 
-	_, old := sp.keys.find(k.B, k.Hash)
+	_, old := sp.keys.find(key.B, key.Hash)
 	if old == nil {
-		if !create || len(k.B) > maxPackedKey || e.Partial() {
+		if !create || len(key.B) > maxPackedKey || e.Partial() {
 			return s.decline()
 		}
 	} else if !old.isPlain(kind) && !e.fastWritable(old, kind, now) {
@@ -204,7 +208,7 @@ func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Nam
 	}
 
 	// The fast path sends no events. Which ones the write would cause depends on whether the key exists.
-	if l := e.listeners.Load(); l != nil && l.wantsWrite(k, name, old == nil, now != 0) {
+	if l := e.listeners.Load(); l != nil && l.wantsWrite(key, name, old == nil, now != 0) {
 		return s.decline()
 	}
 	return WriteGuard{stripe: s, guardFlags: guardFlags{logging: logging}}, old
@@ -266,7 +270,7 @@ func (e *Engine) fastWritable(ent *Entry, kind Kind, now int64) bool {
 	// The check in fastSpace does not cover a preimage: a snapshot goes on reading large values after it has finished
 	// their space, and a rename can bring such a value here.
 	if !ent.packed() {
-		if b := ent.asObject(); kind == String || b.fieldTTL || b.shared || b.preimage != nil {
+		if obj := ent.asObject(); kind == String || obj.fieldTTL || obj.shared || obj.preimage != nil {
 			return false
 		}
 	}

@@ -10,47 +10,49 @@ import (
 // This file has the write fast paths for keys of any type. If ok is false, the caller must use a transaction.
 
 // DeleteFast is the fast path of DEL. It reports whether the key existed.
-func (e *Engine) DeleteFast(ctx context.Context, k *Key) (was bool, m CommitPoint, ok bool) {
+func (e *Engine) DeleteFast(ctx context.Context, k *Key) (was bool, point CommitPoint, ok bool) {
 	// With create set, lockFast accepts a missing key. It does not create one.
-	c, old := e.lockFast(ctx, k, anyValue, event.Del, true, 0)
-	if c.stripe == nil {
-		return false, m, false
+	guard, old := e.lockFast(ctx, k, anyValue, event.Del, true, 0)
+	if guard.stripe == nil {
+		return false, point, false
 	}
-	defer c.Guard()
+	defer guard.Guard()
 
 	if old != nil {
-		c.stripe.unlink(*k, old)
-		c.Record(k, effect.Delete, nil)
+		guard.stripe.unlink(*k, old)
+		guard.Record(k, effect.Delete, nil)
 	}
-	m = c.Release()
-	return old != nil, m, true
+	point = guard.Release()
+	return old != nil, point, true
 }
 
 // ExpireFast is the fast path of PEXPIRE. It reports whether the key exists. If read is not nil, it is the fast path of
 // GETEX instead, and passes the value of an existing key to read, which must not retain it.
-func (e *Engine) ExpireFast(ctx context.Context, k *Key, ttl int64, second uint32, read func([]byte)) (found bool, m CommitPoint, ok bool) {
+func (e *Engine) ExpireFast(
+	ctx context.Context, key *Key, ttl int64, second uint32, read func([]byte),
+) (found bool, point CommitPoint, ok bool) {
 	// The time is read before locking, so that a custom clock that panics here leaves nothing locked.
 	now := e.Now()
 	kind := anyValue
 	if !validTTL(now, ttl) {
-		return false, m, false
+		return false, point, false
 	}
 	if read != nil {
 		kind = String
 	}
 
 	// With create set, lockFast accepts a missing key. It does not create one.
-	c, ent := e.lockFast(ctx, k, kind, event.Expire, true, now)
-	if c.stripe == nil {
-		return false, m, false
+	guard, ent := e.lockFast(ctx, key, kind, event.Expire, true, now)
+	if guard.stripe == nil {
+		return false, point, false
 	}
-	defer c.Guard()
+	defer guard.Guard()
 
 	if read != nil {
-		c.CountLookup(ent != nil)
+		guard.CountLookup(ent != nil)
 	}
 	if ent == nil {
-		return false, c.Release(), true
+		return false, guard.Release(), true
 	}
 
 	// setDeadline must be the last use of ent. A packed string that gains a TTL moves to a new block, and its old one
@@ -58,10 +60,10 @@ func (e *Engine) ExpireFast(ctx context.Context, k *Key, ttl int64, second uint3
 	if read != nil {
 		read(ent.Bytes())
 	}
-	ent.access = c.stripe.accessFast(k, ent, second)
-	c.stripe.setDeadline(k, ent, now+ttl)
+	ent.access = guard.stripe.accessFast(key, ent, second)
+	guard.stripe.setDeadline(key, ent, now+ttl)
 
 	// The effect has the absolute time, so that a later replay does not extend the TTL.
-	c.Record(k, effect.Deadline, []int64{now + ttl})
-	return true, c.Release(), true
+	guard.Record(key, effect.Deadline, []int64{now + ttl})
+	return true, guard.Release(), true
 }

@@ -12,12 +12,14 @@ import (
 
 // SetFast is the fast path of SET, for a key that is missing or holds a packed (short) string. ttl is in
 // milliseconds, or 0 for none. If ok is false, the caller must use a transaction.
-func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, ttl int64, second uint32) (m CommitPoint, ok bool) {
+func (e *Engine) SetFast(
+	ctx context.Context, key *Key, value []byte, ttl int64, second uint32,
+) (point CommitPoint, ok bool) {
 	if !e.canPackValue(len(value)) {
-		return m, false
+		return point, false
 	}
 	if c := e.config.Load(); c.MaxMemory != 0 {
-		e.prefetchInsertion(c, k, len(value), ttl != 0)
+		e.prefetchInsertion(c, key, len(value), ttl != 0)
 	}
 
 	// Without a TTL, now stays 0, so now+ttl is 0 as well, which means no expiration time.
@@ -25,20 +27,20 @@ func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, ttl int64, s
 	if ttl != 0 {
 		now = e.Now()
 		if !validTTL(now, ttl) {
-			return m, false
+			return point, false
 		}
 	}
 
-	c, old := e.lockFast(ctx, k, String, event.Set, true, now)
-	if c.stripe == nil {
-		return m, false
+	guard, old := e.lockFast(ctx, key, String, event.Set, true, now)
+	if guard.stripe == nil {
+		return point, false
 	}
 
 	// A panic from here on could leave a change that is not in the log, so Guard fails the engine.
-	defer c.Guard()
-	c.stripe.put(k, old, value, now+ttl, second)
-	c.Record(k, effect.StringPut, []int64{now + ttl, int64(formAuto)}, value)
-	return c.Release(), true
+	defer guard.Guard()
+	guard.stripe.put(key, old, value, now+ttl, second)
+	guard.Record(key, effect.StringPut, []int64{now + ttl, int64(formAuto)}, value)
+	return guard.Release(), true
 }
 
 // validTTL reports whether ttl is positive, and gives a valid expiration time at now.
@@ -47,21 +49,23 @@ func validTTL(now, ttl int64) bool { return now > 0 && now+ttl > now }
 // AcquireSet is the fast path for a SET that depends on the key's current entry, old, which is a packed string or nil.
 // n is the length of the new value, and ttl is as for SetFast; deadline is the resulting expiration time. If ok is true,
 // the caller must call PutString or Touch and then Release, or call Cancel. Otherwise it must use a transaction.
-func (e *Engine) AcquireSet(ctx context.Context, k *Key, n int, ttl int64, second uint32) (c WriteGuard, old *Entry, deadline int64, ok bool) {
+func (e *Engine) AcquireSet(
+	ctx context.Context, k *Key, n int, ttl int64, second uint32,
+) (guard WriteGuard, old *Entry, deadline int64, ok bool) {
 	var now int64
 	if ttl != 0 {
 		now = e.Now()
 	}
 	if !e.canPackValue(n) {
-		return c, nil, 0, false
+		return guard, nil, 0, false
 	}
 	if ttl != 0 && !validTTL(now, ttl) {
-		return c, nil, 0, false
+		return guard, nil, 0, false
 	}
 
-	c, old = e.lockFast(ctx, k, String, event.Set, true, now)
-	c.second = second
-	return c, old, now + ttl, c.stripe != nil
+	guard, old = e.lockFast(ctx, k, String, event.Set, true, now)
+	guard.second = second
+	return guard, old, now + ttl, guard.stripe != nil
 }
 
 // PutString replaces old, which AcquireSet returned for k, and records the change.
@@ -101,12 +105,14 @@ func (s *stripe) put(k *Key, old *Entry, value []byte, deadline int64, second ui
 
 // IncrByFast is the fast path of INCRBY. It adds delta to the integer at k, which is 0 if the key is missing, and
 // returns the sum. If ok is false, the caller must use a transaction.
-func (e *Engine) IncrByFast(ctx context.Context, k *Key, delta int64, second uint32) (n int64, m CommitPoint, ok bool) {
-	c, old := e.lockFast(ctx, k, String, event.IncrBy, true, 0)
-	if c.stripe == nil {
-		return 0, m, false
+func (e *Engine) IncrByFast(
+	ctx context.Context, k *Key, delta int64, second uint32,
+) (n int64, point CommitPoint, ok bool) {
+	guard, old := e.lockFast(ctx, k, String, event.IncrBy, true, 0)
+	if guard.stripe == nil {
+		return 0, point, false
 	}
-	defer c.Guard()
+	defer guard.Guard()
 
 	var deadline int64
 	ok = true
@@ -122,11 +128,11 @@ func (e *Engine) IncrByFast(ctx context.Context, k *Key, delta int64, second uin
 		text := strconv.AppendInt(make([]byte, 0, 20), n, 10)
 
 		// Both put and the effect replace the TTL, so they must repeat the old one.
-		c.stripe.put(k, old, text, deadline, second)
-		c.Record(k, effect.StringPut, []int64{deadline, int64(formAuto)}, text)
+		guard.stripe.put(k, old, text, deadline, second)
+		guard.Record(k, effect.StringPut, []int64{deadline, int64(formAuto)}, text)
 	}
-	m = c.Release()
-	return n, m, ok
+	point = guard.Release()
+	return n, point, ok
 }
 
 // maxFastIncr is larger than any 18-digit integer, and small enough that the sum of two such values cannot
@@ -162,30 +168,32 @@ func ParseShortInt(b []byte) (n int64, ok bool) {
 // AcquireBytes is the fast path for overwriting bytes of a raw-encoded string. name is the keyspace event of the
 // change. If usable reports true for the string, AcquireBytes returns its bytes with the stripe locked, and the caller
 // must call Release promptly. Otherwise it returns nil, and the caller must use a transaction.
-func (e *Engine) AcquireBytes(ctx context.Context, k *Key, name event.Name, second uint32, usable func([]byte) bool) (c WriteGuard, b []byte) {
-	c, ent := e.lockFast(ctx, k, rawString, name, false, 0)
+func (e *Engine) AcquireBytes(
+	ctx context.Context, k *Key, name event.Name, second uint32, usable func([]byte) bool,
+) (guard WriteGuard, b []byte) {
+	guard, ent := e.lockFast(ctx, k, rawString, name, false, 0)
 	if ent == nil {
-		return c, nil
+		return guard, nil
 	}
 	b = ent.Bytes()
 	if len(b) == 0 || !usable(b) {
-		c.Cancel()
-		return c, nil
+		guard.Cancel()
+		return guard, nil
 	}
 
 	// The caller writes directly to the block, so the version must be odd before it gets the bytes. A long string has
 	// no optimistic readers.
 	if ent.packed() {
-		c.stripe.beginOverwrite()
+		guard.stripe.beginOverwrite()
 	}
-	ent.access = c.stripe.accessFast(k, ent, second)
-	return c, b
+	ent.access = guard.stripe.accessFast(k, ent, second)
+	return guard, b
 }
 
-// WriteString copies b to the given offset of str, which AcquireBytes returned for k, and records the change.
-func (c *WriteGuard) WriteString(k *Key, str []byte, offset int, b []byte) {
-	copy(str[offset:], b)
-	c.Record(k, effect.StringWrite, []int64{int64(offset)}, b)
+// WriteString copies data to the given offset of str, which AcquireBytes returned for k, and records the change.
+func (c *WriteGuard) WriteString(k *Key, str []byte, offset int, data []byte) {
+	copy(str[offset:], data)
+	c.Record(k, effect.StringWrite, []int64{int64(offset)}, data)
 }
 
 // Pair is a key and its value.
@@ -196,12 +204,12 @@ type Pair struct {
 
 // SetManyFast is the fast path of MSET: it sets all pairs atomically, like SetFast. If ok is false, as it is for more
 // than MaxPrefetch pairs, the caller must use a transaction.
-func (e *Engine) SetManyFast(ctx context.Context, pairs []Pair, second uint32) (m CommitPoint, ok bool) {
+func (e *Engine) SetManyFast(ctx context.Context, pairs []Pair, second uint32) (point CommitPoint, ok bool) {
 	if len(pairs) > MaxPrefetch || ctxDone(ctx) {
-		return m, false
+		return point, false
 	}
 	if e.slowPath.Load() != 0 && e.needsTx(ctx) {
-		return m, false
+		return point, false
 	}
 
 	// All stripes stay locked until the last pair is stored, so that no reader sees a part of the write.
@@ -222,10 +230,10 @@ func (e *Engine) SetManyFast(ctx context.Context, pairs []Pair, second uint32) (
 	// engine is checked under the locks.
 	ok = ok && !e.blocksWrites() && e.withinLimit() && e.journalAdmits() && e.canSetMany(pairs)
 	if ok {
-		m = e.setMany(held, pairs, second)
+		point = e.setMany(held, pairs, second)
 	}
 	returned = true
-	return m, ok
+	return point, ok
 }
 
 // tryLockAll tries to lock the stripes of all pairs, and appends those that it locked to held. It never blocks, so
@@ -280,28 +288,28 @@ func (e *Engine) canSetMany(pairs []Pair) bool {
 // setMany stores all pairs as packed strings, and commits them as one transaction. held lists their stripes.
 func (e *Engine) setMany(held []*stripe, pairs []Pair, second uint32) CommitPoint {
 	// All effects are buffered in one stripe and form one record, so recovery applies all of them or none.
-	c := WriteGuard{stripe: held[0], guardFlags: guardFlags{logging: e.Logging()}}
+	guard := WriteGuard{stripe: held[0], guardFlags: guardFlags{logging: e.Logging()}}
 	for i := range pairs {
 		k := &pairs[i].Key
 		value := pairs[i].Value
 		s := e.stripe(k.Hash)
 		_, old := s.spaces[k.DB].keys.find(k.B, k.Hash) // again, because earlier writes may have moved it
 		s.put(k, old, value, 0, second)
-		c.Record(k, effect.StringPut, []int64{0, int64(formAuto)}, value)
+		guard.Record(k, effect.StringPut, []int64{0, int64(formAuto)}, value)
 	}
 
 	// Unlocking would count the new keys stripe by stripe, and DBSIZE could then see a part of the write.
-	c.stripe.tx.commitCounts(held)
+	guard.stripe.tx.commitCounts(held)
 	e.fireOnChange()
-	if !c.logging {
-		c.stripe.commits++
+	if !guard.logging {
+		guard.stripe.commits++
 		return CommitPoint{}
 	}
 
 	// Every stripe gets the position, so that a reader of any of the keys waits until the record is durable.
-	c.stripe.commitLog()
+	guard.stripe.commitLog()
 	for _, s := range held {
-		s.seq = c.stripe.seq
+		s.seq = guard.stripe.seq
 	}
-	return CommitPoint{Position: c.stripe.seq, Wrote: true}
+	return CommitPoint{Position: guard.stripe.seq, Wrote: true}
 }

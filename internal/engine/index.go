@@ -46,11 +46,11 @@ func (x *index) find(key []byte, hash uint64) (dict.Slot, *Entry) {
 	return dict.Slot{}, nil
 }
 
-// addObject inserts b, whose key must not be in the index. Amortized O(1).
-func (x *index) addObject(b *object) {
-	b.slot = x.freeSlot()
-	x.objects[b.slot] = b
-	x.words.Insert(b.hash, objectRef+slab.Ref(b.slot))
+// addObject inserts obj, whose key must not be in the index. Amortized O(1).
+func (x *index) addObject(obj *object) {
+	obj.slot = x.freeSlot()
+	x.objects[obj.slot] = obj
+	x.words.Insert(obj.hash, objectRef+slab.Ref(obj.slot))
 }
 
 // freeSlot returns an unused index of x.objects. It takes one from the free list x.free, or grows x.objects if that
@@ -73,9 +73,9 @@ func (x *index) freeSlot() uint32 {
 
 // add allocates and inserts a packed string, whose key must not be in the index. The caller writes the value.
 // Amortized O(1).
-func (x *index) add(hash uint64, p packedSpec) (slab.Ref, *Entry) {
-	r, block := x.heap.Alloc(p.length())
-	e := p.write(block)
+func (x *index) add(hash uint64, spec packedSpec) (slab.Ref, *Entry) {
+	r, block := x.heap.Alloc(spec.length())
+	e := spec.write(block)
 	x.words.Insert(hash, r)
 	return r, e
 }
@@ -179,13 +179,13 @@ func (x *index) compactObjects(due *expiryHeap) {
 		case x.objects[last] == nil:
 			x.objects = x.objects[:last]
 		default:
-			b := x.objects[last]
+			obj := x.objects[last]
 
-			// The hash table finds the word by its old reference, so b.slot must not change before redirect.
-			x.redirect(b.hash, objectRef+slab.Ref(b.slot), objectRef+slab.Ref(free))
-			due.moved(&b.Entry, objectRef+slab.Ref(free))
-			b.slot = free
-			x.objects[free] = b
+			// The hash table finds the word by its old reference, so obj.slot must not change before redirect.
+			x.redirect(obj.hash, objectRef+slab.Ref(obj.slot), objectRef+slab.Ref(free))
+			due.moved(&obj.Entry, objectRef+slab.Ref(free))
+			obj.slot = free
+			x.objects[free] = obj
 			x.objects[last] = nil
 			spare = spare[1:]
 			budget -= entryCost

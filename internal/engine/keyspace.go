@@ -64,9 +64,9 @@ func (tx *Tx) SetDeadline(k Key, deadline int64) (bool, error) {
 // setDeadline sets the expiration time of e, the entry of k, and returns the entry, which may have moved.
 func (s *stripe) setDeadline(k *Key, e *Entry, deadline int64) *Entry {
 	if e.packed() {
-		p := specOf(e)
-		p.deadline = deadline
-		return s.pack(*k, e, p, e.Bytes())
+		spec := specOf(e)
+		spec.deadline = deadline
+		return s.pack(*k, e, spec, e.Bytes())
 	}
 	e.asObject().deadline = deadline
 	s.schedule(e.asObject())
@@ -80,9 +80,9 @@ func (tx *Tx) undoDeadline(s *stripe, k Key, e *Entry) {
 	case e.packed():
 		tx.saveKey(s, k, e)
 	default:
-		b := e.asObject()
-		old := b.deadline
-		tx.logInverse(s, e, 0, func() { b.deadline = old })
+		obj := e.asObject()
+		old := obj.deadline
+		tx.logInverse(s, e, 0, func() { obj.deadline = old })
 	}
 }
 
@@ -96,97 +96,97 @@ func (tx *Tx) Rename(src, dst Key) (bool, error) {
 	if src.DB == dst.DB && string(src.B) == string(dst.B) {
 		return true, nil
 	}
-	d, old, err := tx.edit(dst, None)
+	dstStripe, old, err := tx.edit(dst, None)
 	if err != nil {
 		return false, err
 	}
 
 	if old != nil {
-		tx.unlink(d, dst, old)
+		tx.unlink(dstStripe, dst, old)
 	}
 	kind := e.Kind()
 	tx.recordModification(e)
-	tx.move(s, src, e, d, dst)
+	tx.move(s, src, e, dstStripe, dst)
 
 	tx.changes++
 	tx.logEffect(src, effect.Rename, []int64{int64(dst.DB)}, [][]byte{dst.B})
 	tx.signalModified(s, src)
-	tx.signalModified(d, dst)
+	tx.signalModified(dstStripe, dst)
 	if tx.listeners != nil {
 		tx.notifyRename(src, dst, kind)
 	}
 	return true, nil
 }
 
-// move moves the entry e from the key src in stripe s to the key dst in stripe d. dst must not exist. A packed
+// move moves the entry e from the key src in srcStripe to the key dst in dstStripe. dst must not exist. A packed
 // (short) string is copied; any other value moves in O(1).
-func (tx *Tx) move(s *stripe, src Key, e *Entry, d *stripe, dst Key) {
+func (tx *Tx) move(srcStripe *stripe, src Key, e *Entry, dstStripe *stripe, dst Key) {
 	if !e.packed() {
 		was := e.asObject()
-		b := was.renamed(dst)
+		obj := was.renamed(dst)
 		needed := tx.needsUndo(src)
-		tx.unlink(s, src, e)
+		tx.unlink(srcStripe, src, e)
 		tx.clearPreimage(was)
-		tx.link(d, dst, b)
+		tx.link(dstStripe, dst, obj)
 		if needed { // a rollback returns this value to src, so changes to it must be logged
-			delete(tx.undoKeys, keyID{dst.DB, b.key})
+			delete(tx.undoKeys, keyID{dst.DB, obj.key})
 		}
 		return
 	}
 
 	was := e.detach()
-	tx.unlink(s, src, e)
-	p := specOf(was)
-	p.key = dst.B
+	tx.unlink(srcStripe, src, e)
+	spec := specOf(was)
+	spec.key = dst.B
 	if tx.keepUndo {
-		tx.saveKey(d, dst, nil)
+		tx.saveKey(dstStripe, dst, nil)
 	}
-	if tx.eng.canPack(dst.B, p.valueLen) {
-		d.add(dst, p, was.Bytes())
+	if tx.eng.canPack(dst.B, spec.valueLen) {
+		dstStripe.add(dst, spec, was.Bytes())
 	} else {
-		d.link(newLongString(dst, p, was.Bytes(), false), dst.DB)
+		dstStripe.link(newLongString(dst, spec, was.Bytes(), false), dst.DB)
 	}
 }
 
-// clearPreimage sets b.preimage, the old version of b's value that a snapshot is reading, to nil. It is called
-// after a rename has moved the value from b to a new object, and a rollback restores the pointer.
+// clearPreimage sets obj.preimage, the old version of obj's value that a snapshot is reading, to nil. It is called
+// after a rename has moved the value from obj to a new object, and a rollback restores the pointer.
 //
-// Clearing the pointer prevents a memory leak. b and the value can share one allocation, so the discarded b may
+// Clearing the pointer prevents a memory leak. obj and the value can share one allocation, so the discarded obj may
 // stay in memory for as long as the value, and would keep the preimage alive too.
-func (tx *Tx) clearPreimage(b *object) {
-	img := b.preimage
+func (tx *Tx) clearPreimage(obj *object) {
+	img := obj.preimage
 	if img == nil {
 		return
 	}
-	b.preimage = nil
+	obj.preimage = nil
 	if tx.keepUndo {
-		tx.onUndo(func() { b.preimage = img })
+		tx.onUndo(func() { obj.preimage = img })
 	}
 }
 
 // renamed returns a new object with the key k and the value of b.
 func (b *object) renamed(k Key) *object {
-	n := new(object)
-	n.init(k, b.Kind(), b.access)
-	n.setForm(b.form())
-	n.coll = b.coll
-	n.str = b.str
-	n.deadline = b.deadline
-	n.shared = b.shared
-	n.preimage = b.preimage
-	n.movedOut = b.coll != nil && b.Kind().collectionType().embeds()
-	return n
+	moved := new(object)
+	moved.init(k, b.Kind(), b.access)
+	moved.setForm(b.form())
+	moved.coll = b.coll
+	moved.str = b.str
+	moved.deadline = b.deadline
+	moved.shared = b.shared
+	moved.preimage = b.preimage
+	moved.movedOut = b.coll != nil && b.Kind().collectionType().embeds()
+	return moved
 }
 
-// Replace stores coll at k, replacing any previous value, and takes ownership of it. An empty collection deletes
+// Replace stores coll at key, replacing any previous value, and takes ownership of it. An empty collection deletes
 // the key.
-func (tx *Tx) Replace(k Key, kind Kind, coll Collection, deadline int64) error {
-	s, old, err := tx.edit(k, None)
+func (tx *Tx) Replace(key Key, kind Kind, coll Collection, deadline int64) error {
+	s, old, err := tx.edit(key, None)
 	if err != nil {
 		return err
 	}
 	if coll.Len() == 0 {
-		_, err := tx.Delete(k)
+		_, err := tx.Delete(key)
 		return err
 	}
 	form := kind.collectionType().form(coll)
@@ -194,11 +194,11 @@ func (tx *Tx) Replace(k Key, kind Kind, coll Collection, deadline int64) error {
 		return err
 	}
 
-	access := tx.accessOf(k, old)
+	access := tx.accessOf(key, old)
 	if old != nil {
-		tx.unlink(s, k, old)
+		tx.unlink(s, key, old)
 	}
-	e := tx.createWithAccess(s, k, kind, coll, access)
+	e := tx.createWithAccess(s, key, kind, coll, access)
 	e.asObject().deadline = deadline
 	s.schedule(e.asObject())
 
@@ -206,7 +206,7 @@ func (tx *Tx) Replace(k Key, kind Kind, coll Collection, deadline int64) error {
 	if tx.logging {
 		e.Each(func(parts ...[]byte) { elements = append(elements, parts...) })
 	}
-	tx.recordChange(s, k, e, effect.Replace, []int64{int64(kind), deadline, form}, elements...)
+	tx.recordChange(s, key, e, effect.Replace, []int64{int64(kind), deadline, form}, elements...)
 	return nil
 }
 

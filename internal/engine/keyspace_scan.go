@@ -76,13 +76,13 @@ func (tx *Tx) WithExpired(f func()) {
 // cursor, or 0 at the end. A key that exists throughout a full scan is visited at least once, regardless of
 // concurrent changes. (SCAN)
 func (tx *Tx) Scan(db int, cursor uint64, match func(key []byte) bool, fn func(*Entry)) (uint64, error) {
-	n := uint64(len(tx.eng.stripes))
-	i, inner := cursor%n, cursor/n
-	if err := tx.needForScan(tx.eng.all[i]); err != nil {
+	numStripes := uint64(len(tx.eng.stripes))
+	stripeIndex, inner := cursor%numStripes, cursor/numStripes
+	if err := tx.needForScan(tx.eng.all[stripeIndex]); err != nil {
 		return 0, err
 	}
 
-	sp := tx.eng.stripes[i].space(db)
+	sp := tx.eng.stripes[stripeIndex].space(db)
 	if sp == nil {
 		inner = 0
 	} else {
@@ -102,10 +102,10 @@ func (tx *Tx) Scan(db int, cursor uint64, match func(key []byte) bool, fn func(*
 	}
 
 	if inner != 0 {
-		return inner*n + i, nil
+		return inner*numStripes + stripeIndex, nil
 	}
-	if i+1 < n {
-		return i + 1, nil
+	if stripeIndex+1 < numStripes {
+		return stripeIndex + 1, nil
 	}
 	return 0, nil
 }

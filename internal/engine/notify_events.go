@@ -41,34 +41,34 @@ func (tx *Tx) notify(name event.Name, kind Kind, k Key) *Event {
 	return &tx.events[len(tx.events)-1]
 }
 
-// notifyEffect queues the events that result from the effect op on e, the entry of k.
-func (tx *Tx) notifyEffect(e *Entry, k Key, op effect.Op, ints []int64, blobs [][]byte) {
-	kind := e.Kind()
+// notifyEffect queues the events that result from the effect op on the entry of key.
+func (tx *Tx) notifyEffect(entry *Entry, key Key, op effect.Op, ints []int64, blobs [][]byte) {
+	kind := entry.Kind()
 	deletesFirst := tx.event == event.CopyTo || tx.event == event.Restore
 	defaultOrSet := tx.event == event.None || tx.event == event.Set
 	plainSet := op == effect.StringPut && defaultOrSet
 	if tx.isNew || deletesFirst {
-		tx.notify(event.New, kind, k)
+		tx.notify(event.New, kind, key)
 	} else if op == effect.Replace || plainSet {
-		tx.notifyOverwrite(k, kind)
+		tx.notifyOverwrite(key, kind)
 	}
 
 	switch name := cmp.Or(tx.event, defaultEvent(op, ints)); {
 	case name == event.Silent, name == event.None:
 	case op == effect.StringPut && tx.event == event.None && ints[0] != 0:
-		tx.notify(event.Set, kind, k)
-		tx.notify(event.Expire, kind, k)
+		tx.notify(event.Set, kind, key)
+		tx.notify(event.Expire, kind, key)
 	default:
-		if ev := tx.notify(name, kind, k); ev != nil && name.Class() == event.Hash && tx.notifiesFields() {
+		if ev := tx.notify(name, kind, key); ev != nil && name.Class() == event.Hash && tx.notifiesFields() {
 			tx.addFields(ev, op, blobs)
 		}
 	}
 
 	if deletesFirst {
-		tx.notifyOverwrite(k, kind)
+		tx.notifyOverwrite(key, kind)
 	}
-	if !e.linked() {
-		tx.notify(event.Del, kind, k)
+	if !entry.linked() {
+		tx.notify(event.Del, kind, key)
 	}
 }
 

@@ -28,8 +28,8 @@ func (e *Engine) Publish(m pubsub.Message) int64 {
 	if e.broker != nil {
 		return e.broker.Publish(m)
 	}
-	if r := e.journal.propagator.Load(); r != nil {
-		(*r).Publish(m)
+	if propagator := e.journal.propagator.Load(); propagator != nil {
+		(*propagator).Publish(m)
 	}
 	return e.hub.Publish(m)
 }

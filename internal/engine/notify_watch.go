@@ -42,23 +42,23 @@ func (e *Engine) Watch(ctx context.Context, w *Watch, keys ...Key) error {
 		s := tx.held[0]
 		id := idOf(k)
 		in := s.ensureInterest()
-		x := &watchItem{w, len(in.watches[id]), tx.isExpired(s, k)}
-		in.watches[id] = append(in.watches[id], x)
-		if x.at == 0 {
+		item := &watchItem{w, len(in.watches[id]), tx.isExpired(s, k)}
+		in.watches[id] = append(in.watches[id], item)
+		if item.at == 0 {
 			*in.count(k.Hash)++
 		}
 
 		k.B = []byte(id.key)
-		w.add(k, x)
+		w.add(k, item)
 		tx.Commit()
 	}
 	return nil
 }
 
-func (w *Watch) add(k Key, x *watchItem) {
+func (w *Watch) add(k Key, item *watchItem) {
 	const few = 16
 	w.keys = append(w.keys, k)
-	w.items = append(w.items, x)
+	w.items = append(w.items, item)
 	if len(w.keys) <= few {
 		return
 	}
@@ -88,8 +88,8 @@ func (e *Engine) Unwatch(w *Watch) {
 	for i, k := range w.keys {
 		s := e.stripe(k.Hash)
 		s.lock()
-		if x := w.items[i]; x.at >= 0 {
-			s.interest.unwatch(idOf(k), x)
+		if item := w.items[i]; item.at >= 0 {
+			s.interest.unwatch(idOf(k), item)
 		}
 		s.dropIdleInterest()
 		s.unlock()
@@ -122,14 +122,14 @@ func (tx *Tx) Stale(w *Watch) (bool, error) {
 	return false, nil
 }
 
-// unwatch removes x from the watch list of the key id, by moving the last item into its slot.
-func (i *interest) unwatch(id keyID, x *watchItem) {
+// unwatch removes item from the watch list of the key id, by moving the last item into its slot.
+func (i *interest) unwatch(id keyID, item *watchItem) {
 	list := i.watches[id]
 	last := len(list) - 1
-	list[last].at = x.at
-	list[x.at] = list[last]
+	list[last].at = item.at
+	list[item.at] = list[last]
 	list[last] = nil
-	x.at = -1
+	item.at = -1
 	i.watches[id] = list[:last]
 	if last == 0 {
 		delete(i.watches, id)
@@ -141,15 +141,15 @@ func (i *interest) unwatch(id keyID, x *watchItem) {
 // its deletion does not count as a change.
 func (tx *Tx) dirtyWatches(t touch) {
 	k := Key{B: []byte(t.id.key), Hash: t.hash, DB: t.id.db}
-	for _, x := range slices.Backward(t.stripe.interest.watches[t.id]) {
+	for _, item := range slices.Backward(t.stripe.interest.watches[t.id]) {
 		switch {
 		case t.expired:
-			x.expired = true // the key still counts as missing
-		case x.expired && t.stripe.lookup(k) == nil:
-			x.expired = false
-		case !x.expired || !tx.isExpired(t.stripe, k):
-			x.watch.dirty.Store(true)
-			t.stripe.interest.unwatch(t.id, x) // later changes need not visit it
+			item.expired = true // the key still counts as missing
+		case item.expired && t.stripe.lookup(k) == nil:
+			item.expired = false
+		case !item.expired || !tx.isExpired(t.stripe, k):
+			item.watch.dirty.Store(true)
+			t.stripe.interest.unwatch(t.id, item) // later changes need not visit it
 		}
 	}
 }

@@ -205,8 +205,8 @@ func (e *Engine) StartFastWrite() (t CallTimer) {
 func (t CallTimer) Active() bool { return t.observers != nil }
 
 // FinishFastWrite is AwaitCommit for a typed call that has changed k on a fast path. It also stops t.
-func (e *Engine) FinishFastWrite(ctx context.Context, t CallTimer, k *Key, m CommitPoint) error {
-	err := e.AwaitCommit(ctx, m)
+func (e *Engine) FinishFastWrite(ctx context.Context, t CallTimer, k *Key, point CommitPoint) error {
+	err := e.AwaitCommit(ctx, point)
 	t.Stop(k)
 	return err
 }
@@ -217,10 +217,10 @@ func (e *Engine) Observed() bool { return e.observers.Load() != nil }
 // FinishFastRead is AwaitCommit for a typed call that has read k on a fast path. It also counts the call, and times
 // the wait.
 func (e *Engine) FinishFastRead(ctx context.Context, k *Key, position int64) error {
-	m := CommitPoint{Position: position}
+	point := CommitPoint{Position: position}
 	t := CallTimer{observers: e.observers.Load()}
-	if t.observers != nil && position != 0 && e.MustWait(m) {
+	if t.observers != nil && position != 0 && e.MustWait(point) {
 		t.start = t.observers.now()
 	}
-	return e.FinishFastWrite(ctx, t, k, m)
+	return e.FinishFastWrite(ctx, t, k, point)
 }

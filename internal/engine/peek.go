@@ -149,14 +149,14 @@ func (x *index) samplePacked(quota int, fn func(*Entry, float64)) {
 // that use at least large bytes, and of the others in every step-th slot.
 func (x *index) sampleObjects(from, step int, large int64, fn func(*Entry, float64)) {
 	for i := from; i < min(from+sampleBatch, len(x.objects)); i++ {
-		switch b := x.objects[i]; {
-		case b == nil:
-		case b.Memory() >= large:
-			fn(&b.Entry, 1)
+		switch obj := x.objects[i]; {
+		case obj == nil:
+		case obj.Memory() >= large:
+			fn(&obj.Entry, 1)
 		case i%step == 0:
-			fn(&b.Entry, float64(min(step, len(x.objects)-i)))
+			fn(&obj.Entry, float64(min(step, len(x.objects)-i)))
 		default:
-			fn(&b.Entry, 0)
+			fn(&obj.Entry, 0)
 		}
 	}
 }

@@ -67,8 +67,8 @@ func (r *Recovery) End(onEnd func(tx *Tx)) error {
 func (r *Recovery) checkComplete() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for b, n := range r.unfinished {
-		return fmt.Errorf("snapshot is incomplete: %d elements of key %q are missing: %w", n, b.Key(), ErrMalformed)
+	for obj, n := range r.unfinished {
+		return fmt.Errorf("snapshot is incomplete: %d elements of key %q are missing: %w", n, obj.Key(), ErrMalformed)
 	}
 	return nil
 }

@@ -40,18 +40,18 @@ func (tx *Tx) Apply(ef *effect.Effect) error {
 	}
 
 	// Effects come from files and from the network, and the operations index their arguments without checking.
-	f := operationOf(ef.Op)
-	if f == nil || len(ef.Blobs) < f.blobs {
+	op := operationOf(ef.Op)
+	if op == nil || len(ef.Blobs) < op.blobs {
 		return ErrMalformed
 	}
-	if f.ints != anyInts && len(ef.Ints) != f.ints {
+	if op.ints != anyInts && len(ef.Ints) != op.ints {
 		return ErrMalformed
 	}
 
 	if err := tx.eng.RequireFeatureLevel(ef.Level()); err != nil {
 		return err
 	}
-	return f.run(tx, KeyOf(ef.Key).In(ef.DB), ef)
+	return op.run(tx, KeyOf(ef.Key).In(ef.DB), ef)
 }
 
 // anyKind is the pseudo-type of the keyspace itself. Its operations apply to keys of any kind.

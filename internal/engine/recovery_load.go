@@ -100,16 +100,16 @@ func (l *loader) putString(k Key, deadline, encoding int64, value []byte) error 
 	if deadline < 0 || !isForm(encoding) {
 		return ErrMalformed
 	}
-	p := packedSpec{k.B, len(value), deadline, form(encoding), l.tx.initialAccess(k)}
+	spec := packedSpec{k.B, len(value), deadline, form(encoding), l.tx.initialAccess(k)}
 	if !l.stripe.eng.canPack(k.B, len(value)) {
-		l.stripe.link(newLongString(k, p, value, false), k.DB)
+		l.stripe.link(newLongString(k, spec, value, false), k.DB)
 		return nil
 	}
 
 	// The rest must match stripe.add, except that the memory is added in batches and End arms the timer.
 	sp := l.stripe.spaceForInsert(k)
 	l.stripe.beginWrite()
-	r, e := sp.keys.add(k.Hash, p)
+	r, e := sp.keys.add(k.Hash, spec)
 	e.setValue(value)
 	n := e.size()
 	sp.mem += n
@@ -124,8 +124,8 @@ func (l *loader) putString(k Key, deadline, encoding int64, value []byte) error 
 
 func isForm(encoding int64) bool { return encoding >= int64(formAuto) && encoding <= int64(formRaw) }
 
-// build creates k from an effect.Build, which carries the first elements of the value. Later effects may extend it.
-func (l *loader) build(k Key, ef *effect.Effect) error {
+// build creates key from an effect.Build, which carries the first elements of the value. Later effects may extend it.
+func (l *loader) build(key Key, ef *effect.Effect) error {
 	kind := ef.Ints[0]
 	deadline := ef.Ints[1]
 	encoding := ef.Ints[2]
@@ -144,17 +144,17 @@ func (l *loader) build(k Key, ef *effect.Effect) error {
 		length = unknownLen
 	}
 
-	var b *object
+	var obj *object
 	var left int64
 	var err error
 	if typ == nil {
-		b = new(object)
-		left, err = b.appendPieces(ef.Blobs, length)
+		obj = new(object)
+		left, err = obj.appendPieces(ef.Blobs, length)
 	} else {
 		var coll Collection
 		coll, left, err = assemble(typ, ef.Blobs, length, encoding, l.limits)
 		if err == nil {
-			b = typ.newObject(coll)
+			obj = typ.newObject(coll)
 		}
 	}
 	if err != nil {
@@ -162,38 +162,38 @@ func (l *loader) build(k Key, ef *effect.Effect) error {
 	}
 
 	// init resets the flags, so it precedes setForm. link schedules the expiration, so it follows the deadline.
-	b.init(k, Kind(kind), l.tx.initialAccess(k))
+	obj.init(key, Kind(kind), l.tx.initialAccess(key))
 	if Kind(kind) == String {
-		b.setForm(form(encoding))
+		obj.setForm(form(encoding))
 	}
-	b.deadline = deadline
-	l.stripe.link(b, k.DB)
+	obj.deadline = deadline
+	l.stripe.link(obj, key.DB)
 
 	// An incomplete value is already linked, so that extend finds it by key. The count lets checkComplete reject a
 	// snapshot in which the rest never arrives.
-	l.setRemaining(b, left)
+	l.setRemaining(obj, left)
 	return nil
 }
 
 // unknownLen is the number of remaining elements of a value whose length is not known in advance.
 const unknownLen = math.MaxInt64
 
-// setRemaining records how much of the partly loaded value b is still to come: a number of elements or, for a
+// setRemaining records how much of the partly loaded value obj is still to come: a number of elements or, for a
 // string, of bytes.
-func (l *loader) setRemaining(b *object, left int64) {
+func (l *loader) setRemaining(obj *object, left int64) {
 	if left > 0 {
 		l.recovery.mu.Lock()
-		l.recovery.unfinished[b] = left
+		l.recovery.unfinished[obj] = left
 		l.recovery.mu.Unlock()
 	}
 }
 
-// takeRemaining returns and clears the number of elements that b still expects. It returns 0 if b is complete.
-func (l *loader) takeRemaining(b *object) int64 {
+// takeRemaining returns and clears the number of elements that obj still expects. It returns 0 if obj is complete.
+func (l *loader) takeRemaining(obj *object) int64 {
 	l.recovery.mu.Lock()
 	defer l.recovery.mu.Unlock()
-	left := l.recovery.unfinished[b]
-	delete(l.recovery.unfinished, b)
+	left := l.recovery.unfinished[obj]
+	delete(l.recovery.unfinished, obj)
 	return left
 }
 
@@ -202,8 +202,8 @@ func (l *loader) extend(e *Entry, parts [][]byte) (err error) {
 	if e == nil || e.packed() {
 		return ErrMalformed
 	}
-	b := e.asObject()
-	left := l.takeRemaining(b)
+	obj := e.asObject()
+	left := l.takeRemaining(obj)
 
 	// An unknown length is counted down from unknownLen like any other, so it cannot be tested for equality.
 	switch isOpen := left > unknownLen/2; {
@@ -213,19 +213,19 @@ func (l *loader) extend(e *Entry, parts [][]byte) (err error) {
 		return nil // end marker of a value of unknown length
 	}
 
-	if b.coll == nil {
-		left, err = b.appendPieces(parts, left)
+	if obj.coll == nil {
+		left, err = obj.appendPieces(parts, left)
 	} else {
-		left, err = addElements(b.Kind().collectionType(), b.coll, parts, left, l.limits)
+		left, err = addElements(obj.Kind().collectionType(), obj.coll, parts, left, l.limits)
 	}
 	if err != nil {
 		return err
 	}
-	l.stripe.account(b, b.size())
+	l.stripe.account(obj, obj.size())
 
 	// The new elements may be hash fields with a TTL.
-	l.stripe.schedule(b)
-	l.setRemaining(b, left)
+	l.stripe.schedule(obj)
+	l.setRemaining(obj, left)
 	return nil
 }
 

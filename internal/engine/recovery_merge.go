@@ -63,9 +63,9 @@ func (e *Engine) mergeSpace(ctx context.Context, sp *space, keep bool, done func
 		entries = entries[:0]
 		keys = keys[:0]
 		for ; at < span && len(entries) < mergeBatchSize; at++ {
-			if x := sp.keys.at(at); x != nil {
-				entries = append(entries, x)
-				keys = append(keys, sp.keyOf(x))
+			if entry := sp.keys.at(at); entry != nil {
+				entries = append(entries, entry)
+				keys = append(keys, sp.keyOf(entry))
 			}
 		}
 

@@ -3,13 +3,13 @@ package engine
 // NewTemp returns an empty engine with the same options and configuration as e, in which to load data for SwapData
 // or Merge. Its active expiration is off.
 func (e *Engine) NewTemp() *Engine {
-	n := e.newEmpty(e.clock)
-	n.Configure(func(c *Config) {
+	temp := e.newEmpty(e.clock)
+	temp.Configure(func(c *Config) {
 		*c = *e.Config()
 		c.frequencies = nil // must not be shared between engines
 	})
-	n.timer.off.Store(true)
-	return n
+	temp.timer.off.Store(true)
+	return temp
 }
 
 // newEmpty returns an empty engine with the given clock, and otherwise with the options of e, except for its log.

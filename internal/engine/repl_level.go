@@ -112,11 +112,11 @@ func (g *levelGuard) Record(r Record) {
 }
 
 // AwaitCommit implements Journal. It fails if the caller may have made or seen a dropped change.
-func (g *levelGuard) AwaitCommit(ctx context.Context, m CommitPoint) error {
+func (g *levelGuard) AwaitCommit(ctx context.Context, point CommitPoint) error {
 	switch {
 	case !g.dropped.Load():
-		return g.Journal.AwaitCommit(ctx, m)
-	case m.Wrote:
+		return g.Journal.AwaitCommit(ctx, point)
+	case point.Wrote:
 		return ErrUnknown
 	}
 	return ErrNotLeader

@@ -27,8 +27,8 @@ type Propagator interface {
 func (e *Engine) Propagator(create func() Propagator) Propagator {
 	if e.propagator.Load() == nil {
 		// If two callers race, both must return the Propagator that was stored first.
-		r := create()
-		e.propagator.CompareAndSwap(nil, &r)
+		propagator := create()
+		e.propagator.CompareAndSwap(nil, &propagator)
 	}
 	return *e.propagator.Load()
 }
@@ -63,11 +63,11 @@ func (e *Engine) Behind() error {
 // SetPropagating sets whether log records and pub/sub messages are passed to the Propagator, which sends them to
 // Redis-protocol replicas. The transaction must hold all stripes and must not have changed anything.
 func (tx *Tx) SetPropagating(on bool) {
-	var r *Propagator
+	var propagator *Propagator
 	if on {
-		r = tx.eng.propagator.Load()
+		propagator = tx.eng.propagator.Load()
 	}
-	tx.eng.journal.propagator.Store(r)
+	tx.eng.journal.propagator.Store(propagator)
 	tx.connectJournal()
 }
 
@@ -107,8 +107,8 @@ func (tx *Tx) appliesExpiration(deadline int64) bool {
 // ReplInfo returns the effect that stores the replication ID and offset in a snapshot, or nil if there are none.
 // The transaction must hold all stripes.
 func (tx *Tx) ReplInfo() []byte {
-	if r := tx.eng.propagator.Load(); r != nil {
-		return (*r).AppendReplInfo(nil)
+	if propagator := tx.eng.propagator.Load(); propagator != nil {
+		return (*propagator).AppendReplInfo(nil)
 	}
 	return nil
 }
@@ -125,8 +125,8 @@ func (tx *Tx) ForceReplInfo() {
 // Replaced notifies Redis-protocol replication (the Propagator) that all data has been replaced. The transaction must
 // hold all stripes.
 func (tx *Tx) Replaced() {
-	if r := tx.eng.propagator.Load(); r != nil {
-		(*r).Replaced(tx)
+	if propagator := tx.eng.propagator.Load(); propagator != nil {
+		(*propagator).Replaced(tx)
 	}
 }
 

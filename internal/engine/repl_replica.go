@@ -20,8 +20,8 @@ func (tx *Tx) Promote() {
 	// arm does nothing on a replica. The existing TTLs have therefore not armed the timer, and this call must follow
 	// the change of role.
 	tx.eng.timer.arm(tx.nextExpiry())
-	if r := tx.eng.propagator.Load(); r != nil {
-		(*r).Promoted(tx)
+	if propagator := tx.eng.propagator.Load(); propagator != nil {
+		(*propagator).Promoted(tx)
 	}
 }
 

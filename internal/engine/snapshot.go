@@ -121,10 +121,10 @@ func (e *Engine) SnapshotWith(ctx context.Context, onSnapshot func(*Tx)) (*Snaps
 
 // takeSnapshot locks all stripes and creates a snapshot. The caller must have acquired e.snapshotSem, which
 // takeSnapshot releases on failure.
-func (e *Engine) takeSnapshot(ctx context.Context, onSnapshot func(*Tx)) (c *Snapshot, err error) {
+func (e *Engine) takeSnapshot(ctx context.Context, onSnapshot func(*Tx)) (snap *Snapshot, err error) {
 	// The result is tested instead of the error, so that a panic in onSnapshot releases the semaphore too.
 	defer func() {
-		if c == nil {
+		if snap == nil {
 			<-e.snapshotSem
 		}
 	}()
@@ -153,21 +153,21 @@ func (e *Engine) takeSnapshot(ctx context.Context, onSnapshot func(*Tx)) (c *Sna
 
 	// The position and all spaces are captured under the same locks. Otherwise replaying the log from that position
 	// would repeat or miss a transaction.
-	c = &Snapshot{Position: tx.Position(), Libraries: e.Libraries(), eng: e, id: e.lastSnapshotID}
-	c.yielders.New = func() any { return newYielder() }
+	snap = &Snapshot{Position: tx.Position(), Libraries: e.Libraries(), eng: e, id: e.lastSnapshotID}
+	snap.yielders.New = func() any { return newYielder() }
 	for i := range e.stripes {
 		s := &e.stripes[i]
 		p := &snapshotPart{stripe: s}
 		for _, sp := range s.spaces {
 			if sp != nil && sp.keys.len() > 0 {
-				c.Keys += int64(sp.keys.len())
-				c.FieldTTLHashes += sp.fieldTTLs
-				p.spaces = append(p.spaces, sp.beginSnapshot(c.id))
+				snap.Keys += int64(sp.keys.len())
+				snap.FieldTTLHashes += sp.fieldTTLs
+				p.spaces = append(p.spaces, sp.beginSnapshot(snap.id))
 			}
 		}
-		c.parts = append(c.parts, p)
+		snap.parts = append(snap.parts, p)
 	}
-	return c, nil
+	return snap, nil
 }
 
 // HasWaiters reports whether another caller is waiting for this snapshot to close in order to take its own.
@@ -301,13 +301,13 @@ func (p *snapshotPart) step(to Visitor) (more bool, err error) {
 	return false, nil
 }
 
-// readSpace reads the next batch of keys from c, the snapshot of one database in p's stripe. It passes packed
+// readSpace reads the next batch of keys from snap, the snapshot of one database in p's stripe. It passes packed
 // (short) strings to the visitor immediately, and queues all other values for later calls of p.step.
-func (p *snapshotPart) readSpace(c *spaceSnapshot, to Visitor) error {
+func (p *snapshotPart) readSpace(snap *spaceSnapshot, to Visitor) error {
 	var read slab.Blocks
 	p.stripe.inspect(func() {
 		var more bool
-		read, more = c.read(p)
+		read, more = snap.read(p)
 		if !more {
 			p.spaces = p.spaces[1:]
 		}
@@ -317,7 +317,7 @@ func (p *snapshotPart) readSpace(c *spaceSnapshot, to Visitor) error {
 	p.used = read
 	for block := range read.All(entryLength) {
 		e := entryIn(block)
-		err := to.Key(Item{c.db, e.Key(), String, e.Deadline(), int64(e.form()), int64(e.valueLen)})
+		err := to.Key(Item{snap.db, e.Key(), String, e.Deadline(), int64(e.form()), int64(e.valueLen)})
 		if err == nil {
 			p.value[0] = e.Bytes()
 			err = to.Element(p.value[:]...)
@@ -332,9 +332,9 @@ func (p *snapshotPart) readSpace(c *spaceSnapshot, to Visitor) error {
 // close releases the keys and saved values of p that have not been read, so that writers stop preserving them.
 func (p *snapshotPart) close() {
 	p.stripe.inspect(func() {
-		for _, c := range p.spaces {
-			p.preimages = append(p.preimages, c.saved...)
-			c.end(p.stripe)
+		for _, snap := range p.spaces {
+			p.preimages = append(p.preimages, snap.saved...)
+			snap.end(p.stripe)
 		}
 	})
 
@@ -414,8 +414,8 @@ func (c *spaceSnapshot) readObjects(p *snapshotPart) (more bool) {
 		}
 
 		// An object with this ID has been saved by a writer, or was added after the snapshot.
-		if b := c.space.keys.objects[c.slot]; b != nil && b.snapshotID != c.id {
-			img := c.newPreimage(p.stripe, b)
+		if obj := c.space.keys.objects[c.slot]; obj != nil && obj.snapshotID != c.id {
+			img := c.newPreimage(p.stripe, obj)
 			c.saved = append(c.saved, img)
 			bytes += img.size
 		}
@@ -445,33 +445,33 @@ func (sp *space) prepareWrite(k Key, e *Entry) {
 // No lock is held during emit. A chunk is valid only during the call, unless emit returns ErrChunkRetained. Any
 // other error from emit ends the export.
 func (c *Snapshot) Export(ctx context.Context, part int, emit func(keys int, effects []byte) error) error {
-	var x exporter
-	x.Emit = func(keys int, effects []byte) error {
+	var out exporter
+	out.Emit = func(keys int, effects []byte) error {
 		err := emit(keys, effects)
 		if err == ErrChunkRetained {
 			// The next chunk would otherwise overwrite the one that emit has retained.
-			x.SetBuffer(nil)
+			out.SetBuffer(nil)
 			return nil
 		}
 		return err
 	}
 
 	if part == 0 && c.ReplInfo != nil {
-		if err := x.Emit(0, c.ReplInfo); err != nil {
+		if err := out.Emit(0, c.ReplInfo); err != nil {
 			return err
 		}
 	}
 	if part == 0 {
 		for _, l := range c.Libraries {
-			if err := x.Library([]byte(l.Name), l.Source); err != nil {
+			if err := out.Library([]byte(l.Name), l.Source); err != nil {
 				return err
 			}
 		}
 	}
-	if err := c.VisitPart(ctx, part, &x); err != nil {
+	if err := c.VisitPart(ctx, part, &out); err != nil {
 		return err
 	}
-	return x.Flush()
+	return out.Flush()
 }
 
 // ErrChunkRetained is returned by the emit function of Export to take ownership of a chunk. Export then continues
@@ -481,7 +481,14 @@ var ErrChunkRetained = errors.New("engine: internal signal: the emit function to
 // exporter is a Visitor that encodes effects.
 type exporter struct{ effect.Chunks }
 
-func (x *exporter) Key(i Item) error {
-	x.Chunks.Key(effect.KeyInfo{DB: i.DB, Key: i.Key, Kind: int64(i.Kind), Deadline: i.Deadline, Form: i.Form, Len: i.Len})
+func (x *exporter) Key(item Item) error {
+	x.Chunks.Key(effect.KeyInfo{
+		DB:       item.DB,
+		Key:      item.Key,
+		Kind:     int64(item.Kind),
+		Deadline: item.Deadline,
+		Form:     item.Form,
+		Len:      item.Len,
+	})
 	return nil
 }

@@ -47,12 +47,12 @@ func (d Digest) plus(o Digest) (sum Digest) {
 // deleted yet. Other transactions continue meanwhile. It waits while another snapshot is open, and stops when ctx
 // is done. O(total bytes), spread over all processors.
 func (e *Engine) Digest(ctx context.Context) (Digest, error) {
-	c, err := e.Snapshot(ctx)
+	snap, err := e.Snapshot(ctx)
 	if err != nil {
 		return Digest{}, err
 	}
-	defer c.Close()
-	return c.Digest(ctx)
+	defer snap.Close()
+	return snap.Digest(ctx)
 }
 
 // Digest returns the digest of the snapshot's contents. It reads the whole snapshot.
@@ -93,7 +93,7 @@ type digester struct {
 	buf      []byte
 }
 
-func (d *digester) Key(i Item) error {
+func (d *digester) Key(item Item) error {
 	// A Visitor gets no call at the end of a key, so the previous key is finished before its state is reset.
 	d.end()
 	if d.key == nil {
@@ -102,18 +102,18 @@ func (d *digester) Key(i Item) error {
 	}
 	d.key.Reset()
 	d.begun = true
-	d.order = i.Kind.Order()
+	d.order = item.Kind.Order()
 	d.elements = Digest{}
 
-	d.buf = binary.LittleEndian.AppendUint64(d.buf[:0], uint64(i.DB))
-	d.buf = append(d.buf, byte(i.Kind))
-	d.buf = binary.LittleEndian.AppendUint64(d.buf, uint64(i.Deadline))
-	d.buf = appendSized(d.buf, i.Key)
+	d.buf = binary.LittleEndian.AppendUint64(d.buf[:0], uint64(item.DB))
+	d.buf = append(d.buf, byte(item.Kind))
+	d.buf = binary.LittleEndian.AppendUint64(d.buf, uint64(item.Deadline))
+	d.buf = appendSized(d.buf, item.Key)
 
 	// The length of a batched value counts its batches, which can differ between equal values.
-	d.batched = i.Kind.batchedType()
+	d.batched = item.Kind.batchedType()
 	if d.batched == nil {
-		d.buf = binary.LittleEndian.AppendUint64(d.buf, uint64(i.Len))
+		d.buf = binary.LittleEndian.AppendUint64(d.buf, uint64(item.Len))
 	}
 	_, err := d.key.Write(d.buf)
 	return err

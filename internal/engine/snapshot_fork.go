@@ -21,23 +21,23 @@ import (
 // Fork returns an independent engine with the given clock and the same configuration, seed and data. The fork has
 // no watchers or waiters, and its counters are 0. Fork holds all stripes. O(keys).
 func (e *Engine) Fork(clock Clock) *Engine {
-	n := e.newEmpty(clock)
+	forked := e.newEmpty(clock)
 	tx := e.beginAll(false)
 	defer tx.End()
 
-	n.Configure(func(c *Config) {
+	forked.Configure(func(c *Config) {
 		*c = *e.Config()
 		c.frequencies = nil // the fork gets its own
 	})
 
 	// The fork's stripes need no locks, because no other goroutine knows the fork yet.
-	inParallel(len(e.stripes), e.forkWorkers(), func(i int) { e.stripes[i].forkTo(&n.stripes[i]) })
-	n.level.Store(packLevel(e.FeatureLevel(), noLevelLimit))
-	n.libraries.Store(e.libraries.Load())
+	inParallel(len(e.stripes), e.forkWorkers(), func(i int) { e.stripes[i].forkTo(&forked.stripes[i]) })
+	forked.level.Store(packLevel(e.FeatureLevel(), noLevelLimit))
+	forked.libraries.Store(e.libraries.Load())
 
 	// The timer is armed last. It can fire at once, and would expire keys in stripes that are still being copied.
-	n.timer.arm(tx.nextExpiry())
-	return n
+	forked.timer.arm(tx.nextExpiry())
+	return forked
 }
 
 // keysPerForkWorker is the number of keys that justifies a goroutine in Fork.
@@ -99,7 +99,7 @@ func (s *stripe) forkTo(dst *stripe) {
 
 // fork returns a copy of sp for a forked engine. Every entry keeps its reference and heap position.
 func (sp *space) fork() *space {
-	n := &space{
+	forked := &space{
 		keys:      index{words: sp.keys.words.Clone(), heap: sp.keys.heap.Clone(), free: slices.Clone(sp.keys.free)},
 		expiries:  sp.expiries.clone(),
 		mem:       sp.mem,
@@ -108,23 +108,23 @@ func (sp *space) fork() *space {
 		modules:   sp.modules,
 	}
 
-	n.keys.objects = make([]*object, 0, len(sp.keys.objects))
+	forked.keys.objects = make([]*object, 0, len(sp.keys.objects))
 	for batch := range slices.Chunk(sp.keys.objects, 64) {
-		for _, b := range batch { // a separate loop, so that the cache misses overlap
-			if b != nil && !b.shared {
-				b.shared = true
+		for _, obj := range batch { // a separate loop, so that the cache misses overlap
+			if obj != nil && !obj.shared {
+				obj.shared = true
 			}
 		}
 
 		// The copies inherit the mark, so it must be set first. The fork would otherwise change the parent's values.
-		for _, b := range batch {
-			if b != nil {
-				b = b.fork(n)
+		for _, obj := range batch {
+			if obj != nil {
+				obj = obj.fork(forked)
 			}
-			n.keys.objects = append(n.keys.objects, b)
+			forked.keys.objects = append(forked.keys.objects, obj)
 		}
 	}
-	return n
+	return forked
 }
 
 // fork returns a copy of b for dst, a database of a forked engine. The two objects share the value copy-on-write,
@@ -133,11 +133,11 @@ func (b *object) fork(dst *space) *object {
 	// The copy drops the snapshot state. The fork numbers its own snapshots, and one that reached the parent's ID
 	// would omit the key as already read.
 	if b.coll == nil {
-		n := *b
-		n.space = dst
-		n.snapshotID = 0
-		n.preimage = nil
-		return &n
+		forked := *b
+		forked.space = dst
+		forked.snapshotID = 0
+		forked.preimage = nil
+		return &forked
 	}
 
 	// The value still refers to the parent's snapshot. Closing the reader later could write to memory that the fork
@@ -146,36 +146,36 @@ func (b *object) fork(dst *space) *object {
 		b.preimage.value.Close()
 	}
 
-	n := b.Kind().collectionType().fork(b.coll)
+	forked := b.Kind().collectionType().fork(b.coll)
 	// Copy the key, which may be embedded with the parent's collection.
-	n.init(Key{B: unsafe.Slice(unsafe.StringData(b.key), len(b.key)), Hash: b.hash}, b.Kind(), 0)
+	forked.init(Key{B: unsafe.Slice(unsafe.StringData(b.key), len(b.key)), Hash: b.hash}, b.Kind(), 0)
 
 	// Assigning the struct overwrites the key and the collection, which must remain the copy's own.
-	key := n.key
-	coll := n.coll
-	*n = *b
-	n.key = key
-	n.coll = coll
-	n.movedOut = false
-	n.space = dst
-	n.snapshotID = 0
-	n.preimage = nil
+	key := forked.key
+	coll := forked.coll
+	*forked = *b
+	forked.key = key
+	forked.coll = coll
+	forked.movedOut = false
+	forked.space = dst
+	forked.snapshotID = 0
+	forked.preimage = nil
 
 	// The copy can have another size, for example because it does not keep the allocation of a former key alive.
-	n.mem = n.size()
-	dst.mem += n.mem - b.mem
-	return n
+	forked.mem = forked.size()
+	dst.mem += forked.mem - b.mem
+	return forked
 }
 
-// unshare gives b a private copy of its shared value, so that the value can be changed.
-func (s *stripe) unshare(b *object) {
-	if b.coll != nil {
-		b.Kind().collectionType().unshare(b.coll)
+// unshare gives obj a private copy of its shared value, so that the value can be changed.
+func (s *stripe) unshare(obj *object) {
+	if obj.coll != nil {
+		obj.Kind().collectionType().unshare(obj.coll)
 	} else {
-		b.str = blobOf(slices.Clone(b.str.bytes()))
+		obj.str = blobOf(slices.Clone(obj.str.bytes()))
 	}
-	b.shared = false
+	obj.shared = false
 
 	// The copy can have another capacity than the original.
-	s.account(b, b.size())
+	s.account(obj, obj.size())
 }

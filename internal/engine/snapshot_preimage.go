@@ -30,36 +30,36 @@ type reader interface {
 	Close()
 }
 
-// savePreimage preserves the current value of b for the open snapshot. It must be called before b is changed. It
-// does nothing if no snapshot is open or the snapshot no longer needs b.
-func (s *stripe) savePreimage(b *object) {
-	if c := b.space.snapshot; c != nil && b.snapshotID != c.id {
-		c.saved = append(c.saved, c.newPreimage(s, b))
+// savePreimage preserves the current value of obj for the open snapshot. It must be called before obj is changed. It
+// does nothing if no snapshot is open or the snapshot no longer needs obj.
+func (s *stripe) savePreimage(obj *object) {
+	if snap := obj.space.snapshot; snap != nil && obj.snapshotID != snap.id {
+		snap.saved = append(snap.saved, snap.newPreimage(s, obj))
 	}
 }
 
-// newPreimage returns a preimage of b, an object in stripe s: a reader for b's current value that later writes do
-// not affect. It marks b so that this snapshot does not save it again.
-func (c *spaceSnapshot) newPreimage(s *stripe, b *object) *preimage {
-	b.snapshotID = c.id
-	img := &preimage{value: b.reader()}
-	img.item = Item{c.db, b.Key(), b.Kind(), b.deadline, int64(b.form()), int64(img.value.Len())}
-	if b.coll != nil {
-		img.item.Form = b.Kind().collectionType().form(b.coll)
+// newPreimage returns a preimage of obj, an object in stripe s: a reader for obj's current value that later writes do
+// not affect. It marks obj so that this snapshot does not save it again.
+func (c *spaceSnapshot) newPreimage(s *stripe, obj *object) *preimage {
+	obj.snapshotID = c.id
+	img := &preimage{value: obj.reader()}
+	img.item = Item{c.db, obj.Key(), obj.Kind(), obj.deadline, int64(obj.form()), int64(img.value.Len())}
+	if obj.coll != nil {
+		img.item.Form = obj.Kind().collectionType().form(obj.coll)
 	}
 
 	copier, copies := img.value.(interface{ Copied() int })
 	switch {
 	case !img.value.Whole():
-		// The reader still depends on the live value. b.preimage keeps writers from overwriting it unsaved, and home
+		// The reader still depends on the live value. obj.preimage keeps writers from overwriting it unsaved, and home
 		// tells the visitor which lock to take.
-		b.preimage = img
-		img.object = b
+		obj.preimage = img
+		img.object = obj
 		img.home.Store(s)
 	case copies:
 		img.size = copier.Copied()
 	default:
-		img.size = int(b.mem)
+		img.size = int(obj.mem)
 	}
 	return img
 }
@@ -141,10 +141,10 @@ func (img *preimage) detach() {
 	}
 }
 
-// moveTo records that the live value from which img reads now belongs to the object b in stripe s, as after a
+// moveTo records that the live value from which img reads now belongs to the object obj in stripe s, as after a
 // RENAME.
-func (img *preimage) moveTo(s *stripe, b *object) {
-	img.object = b
+func (img *preimage) moveTo(s *stripe, obj *object) {
+	img.object = obj
 	img.home.Store(s)
 }
 

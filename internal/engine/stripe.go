@@ -187,40 +187,40 @@ func (s *stripe) spaceForInsert(k Key) *space {
 	return s.spaces[k.DB]
 }
 
-// link inserts b into database db, which must not contain its key.
-func (s *stripe) link(b *object, db int) {
-	b.space = s.spaceForInsert(Key{B: b.Key(), Hash: b.hash, DB: db})
+// link inserts obj into database db, which must not contain its key.
+func (s *stripe) link(obj *object, db int) {
+	obj.space = s.spaceForInsert(Key{B: obj.Key(), Hash: obj.hash, DB: db})
 
 	// Optimistic readers never read an object, but its insertion shifts the words of packed strings in the table.
 	s.beginWrite()
-	b.space.keys.addObject(b)
-	if b.Kind().IsModule() {
-		b.space.modules++
+	obj.space.keys.addObject(obj)
+	if obj.Kind().IsModule() {
+		obj.space.modules++
 	}
 
 	// The object may have taken a slot that the open snapshot has yet to read. The mark keeps the snapshot from
 	// including a key that is newer than itself.
-	if c := b.space.snapshot; c != nil {
-		b.snapshotID = c.id
+	if snap := obj.space.snapshot; snap != nil {
+		obj.snapshotID = snap.id
 	}
 
 	// After a rename or its rollback, the snapshot must take the lock of this stripe to read the value.
-	if b.preimage != nil {
-		b.preimage.moveTo(s, b)
+	if obj.preimage != nil {
+		obj.preimage.moveTo(s, obj)
 	}
 
-	s.account(b, b.size())
+	s.account(obj, obj.size())
 
 	// The expiry heap refers to the object by its slot, so schedule must follow addObject.
-	s.schedule(b)
-	b.space.noteEntry(&b.Entry)
+	s.schedule(obj)
+	obj.space.noteEntry(&obj.Entry)
 }
 
 // add inserts a packed string for k, which must not exist, and returns its entry.
-func (s *stripe) add(k Key, p packedSpec, value []byte) *Entry {
+func (s *stripe) add(k Key, spec packedSpec, value []byte) *Entry {
 	sp := s.spaceForInsert(k)
 	s.beginWrite()
-	r, e := sp.keys.add(k.Hash, p)
+	r, e := sp.keys.add(k.Hash, spec)
 	e.setValue(value)
 	s.register(sp, e, r)
 	return e
@@ -238,36 +238,37 @@ func (s *stripe) register(sp *space, e *Entry, r slab.Ref) {
 	sp.noteEntry(e)
 }
 
-// unregister removes e from the expiry heap and the counts of sp, and returns its size, which the caller must subtract
-// from the accounted memory. If e is a collection or long string, its value is first saved for an open snapshot.
-func (s *stripe) unregister(sp *space, e *Entry) (size int64) {
-	sp.removeExpiry(e)
-	if !e.packed() {
-		b := e.asObject()
+// unregister removes entry from the expiry heap and the counts of sp, and returns its size, which the caller must
+// subtract from the accounted memory. If entry is a collection or long string, its value is first saved for an open
+// snapshot.
+func (s *stripe) unregister(sp *space, entry *Entry) (size int64) {
+	sp.removeExpiry(entry)
+	if !entry.packed() {
+		obj := entry.asObject()
 
 		// Once the object has left its slot, the snapshot can no longer find it. This call and the two counts use
-		// b.space, so they must come before it is cleared.
-		s.savePreimage(b)
-		b.countVolatile(false)
-		b.countFieldTTL(false)
-		if b.Kind().IsModule() {
+		// obj.space, so they must come before it is cleared.
+		s.savePreimage(obj)
+		obj.countVolatile(false)
+		obj.countFieldTTL(false)
+		if obj.Kind().IsModule() {
 			sp.modules--
 		}
-		sp.noteRemoval(e)
+		sp.noteRemoval(entry)
 
-		// A rollback may link the object again, and account then adds only the difference from b.mem.
-		size = b.mem
-		b.mem = 0
-		b.space = nil
+		// A rollback may link the object again, and account then adds only the difference from obj.mem.
+		size = obj.mem
+		obj.mem = 0
+		obj.space = nil
 		return size
 	}
 
 	// A packed string needs no preimage here, because the slab heap saves its block when it is freed.
-	if e.flags&expiryBit != 0 {
+	if entry.flags&expiryBit != 0 {
 		sp.volatile--
 	}
-	sp.noteRemoval(e)
-	return e.size()
+	sp.noteRemoval(entry)
+	return entry.size()
 }
 
 // relink reinserts the previously unlinked entry e under the key k, for a rollback.
@@ -303,13 +304,13 @@ func (s *stripe) countRemoved(sp *space, size int64) {
 }
 
 // replace replaces the entry of k with a newly allocated packed string. value may alias the old entry.
-func (s *stripe) replace(k Key, p packedSpec, value []byte) *Entry {
+func (s *stripe) replace(k Key, spec packedSpec, value []byte) *Entry {
 	sp := s.space(k.DB)
 	s.beginWrite()
 
 	// The new block is filled before the old one is freed, because the key and the value may point into the old one.
-	r, block := sp.keys.heap.Alloc(p.length())
-	e := p.write(block)
+	r, block := sp.keys.heap.Alloc(spec.length())
+	e := spec.write(block)
 	e.setValue(value)
 
 	// The lookup must follow Alloc, which may reallocate the chunk that holds the old entry. The entry is then
@@ -325,11 +326,11 @@ func (s *stripe) replace(k Key, p packedSpec, value []byte) *Entry {
 	return e
 }
 
-// account sets the memory accounted to b to mem bytes, and updates the totals.
-func (s *stripe) account(b *object, mem int64) {
-	if d := mem - b.mem; d != 0 {
-		b.mem = mem
-		s.addMemory(b.space, d)
+// account sets the memory accounted to obj to mem bytes, and updates the totals.
+func (s *stripe) account(obj *object, mem int64) {
+	if d := mem - obj.mem; d != 0 {
+		obj.mem = mem
+		s.addMemory(obj.space, d)
 	}
 }
 

@@ -241,10 +241,10 @@ func (tx *Tx) CanWriteBack() bool {
 	return e.expiryPaused.Load() == 0 && e.diskErr.Load() == nil && !e.MustWaitToWrite()
 }
 
-// edit prepares k for a change; every mutator calls it first, and recordChange afterwards. It looks up k, checks
-// its kind unless kind is None, locks the keys that commands blocked on k need, and prepares copy-on-write and
+// edit prepares key for a change; every mutator calls it first, and recordChange afterwards. It looks up key, checks
+// its kind unless kind is None, locks the keys that commands blocked on key need, and prepares copy-on-write and
 // undo. It returns the stripe and the entry, which is nil if the key does not exist.
-func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
+func (tx *Tx) edit(key Key, kind Kind) (*stripe, *Entry, error) {
 	if invariants.Enabled && tx.shared != nil {
 		panic("engine: attempt to modify a key in a shared read-only transaction")
 	}
@@ -255,47 +255,47 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 		return nil, nil, ErrReplica
 	}
 
-	s, err := tx.need(k.Hash)
+	s, err := tx.need(key.Hash)
 	if err != nil {
 		return nil, nil, err
 	}
-	if invariants.Enabled && s.isShared(k.Hash) && tx.reader {
+	if invariants.Enabled && s.isShared(key.Hash) && tx.reader {
 		panic("engine: attempt to modify a key that is reserved for reading")
 	}
-	e, err := tx.lookupLive(s, k, true)
+	entry, err := tx.lookupLive(s, key, true)
 	if err != nil {
 		return nil, nil, err
 	}
-	tx.isNew = e == nil
-	if e != nil && tx.mode != writingFound {
-		tx.recordAccess(s, e)
+	tx.isNew = entry == nil
+	if entry != nil && tx.mode != writingFound {
+		tx.recordAccess(s, entry)
 	}
 
-	if e != nil && kind != None && e.Kind() != kind {
-		return nil, nil, WrongType(e, kind)
+	if entry != nil && kind != None && entry.Kind() != kind {
+		return nil, nil, WrongType(entry, kind)
 	}
 	if err := tx.eng.RequireFeatureLevel(kind.level()); err != nil {
 		return nil, nil, err
 	}
-	if err := tx.lockWaiterKeys(s, k); err != nil {
+	if err := tx.lockWaiterKeys(s, key); err != nil {
 		return nil, nil, err
 	}
 
-	if e != nil {
+	if entry != nil {
 		if tx.listeners != nil {
-			tx.oldKind = e.Kind()
+			tx.oldKind = entry.Kind()
 		}
-		if kind != None && e.shared() { // with None the value is replaced, not changed in place
-			s.unshare(e.asObject())
+		if kind != None && entry.shared() { // with None the value is replaced, not changed in place
+			s.unshare(entry.asObject())
 		}
-		if !e.packed() {
-			s.savePreimage(e.asObject())
+		if !entry.packed() {
+			s.savePreimage(entry.asObject())
 		}
 		if tx.keepUndo {
-			tx.prepareUndo(s, k, e)
+			tx.prepareUndo(s, key, entry)
 		}
 	}
-	return s, e, nil
+	return s, entry, nil
 }
 
 // create inserts the collection coll at the new key k, and returns its entry. coll may be copied into the entry, so
@@ -308,18 +308,18 @@ func (tx *Tx) create(s *stripe, k Key, kind Kind, coll Collection) *Entry {
 // createWithAccess inserts the collection coll at k with the given access field (eviction metadata), and returns
 // its entry. Unlike create, it lets a key that is overwritten keep its metadata.
 func (tx *Tx) createWithAccess(s *stripe, k Key, kind Kind, coll Collection, access uint32) *Entry {
-	b := kind.collectionType().newObject(coll)
-	b.init(k, kind, access)
-	tx.link(s, k, b)
-	return &b.Entry
+	obj := kind.collectionType().newObject(coll)
+	obj.init(k, kind, access)
+	tx.link(s, k, obj)
+	return &obj.Entry
 }
 
-// link inserts b at k, and logs an undo record that removes it.
-func (tx *Tx) link(s *stripe, k Key, b *object) {
+// link inserts obj at k, and logs an undo record that removes it.
+func (tx *Tx) link(s *stripe, k Key, obj *object) {
 	if tx.keepUndo {
 		tx.saveKey(s, k, nil)
 	}
-	s.link(b, k.DB)
+	s.link(obj, k.DB)
 }
 
 // ctxDone reports whether ctx is done. It recognizes context.Background by the first word of the interface value,

@@ -28,10 +28,10 @@ func (tx *Tx) recordChange(s *stripe, k Key, e *Entry, op effect.Op, ints []int6
 	tx.changes++
 	tx.recordModification(e)
 	if !e.packed() {
-		if b := e.asObject(); b.coll != nil && b.coll.Len() == 0 {
+		if obj := e.asObject(); obj.coll != nil && obj.coll.Len() == 0 {
 			tx.unlink(s, k, e)
 		} else {
-			s.account(b, b.size())
+			s.account(obj, obj.size())
 		}
 	}
 
@@ -115,17 +115,17 @@ func (tx *Tx) resetLog() {
 // Commit publishes the transaction's changes and releases its stripes. The waiters of each changed key are served
 // before any other caller can see the key. The caller must pass the returned commit point to [Engine.AwaitCommit]
 // before it exposes any result.
-func (tx *Tx) Commit() (m CommitPoint) {
+func (tx *Tx) Commit() (point CommitPoint) {
 	wrote := tx.changes != 0
 	if wrote || tx.removals != 0 || len(tx.undo) != 0 {
 		tx.publish()
 	}
 	if tx.logging {
-		m = tx.commitPoint(wrote)
+		point = tx.commitPoint(wrote)
 	}
-	m.FlushAll = tx.flushAll
+	point.FlushAll = tx.flushAll
 	tx.unlock()
-	return m
+	return point
 }
 
 // seal assigns the transaction its sequence number, writes its record to the journal, and delivers its events.
@@ -168,13 +168,13 @@ func (tx *Tx) notifyModified() {
 
 // Rollback undoes all changes and releases the stripes. The transaction must have begun with undo, or have changed
 // nothing.
-func (tx *Tx) Rollback() (m CommitPoint) {
+func (tx *Tx) Rollback() (point CommitPoint) {
 	tx.undoAll()
 	if tx.logging {
-		m = tx.commitPoint(false)
+		point = tx.commitPoint(false)
 	}
 	tx.unlock()
-	return m
+	return point
 }
 
 // undoAll reverts the transaction's changes by running the undo log in reverse. That also restores expired keys

@@ -117,11 +117,11 @@ func (j *journal) commit(effects *[]byte, now int64, replayed, wrote bool) int64
 // transaction holds, even a change to a key that it did not access. wrote says whether the transaction itself
 // changed data.
 func (tx *Tx) commitPoint(wrote bool) CommitPoint {
-	m := CommitPoint{Wrote: wrote}
+	point := CommitPoint{Wrote: wrote}
 	for _, s := range tx.held {
-		m.Position = max(m.Position, s.seq)
+		point.Position = max(point.Position, s.seq)
 	}
-	return m
+	return point
 }
 
 // Attach passes every later record to the given journal, and returns the position of the last transaction before
@@ -212,37 +212,37 @@ func (e *Engine) admitChange(ctx context.Context) error {
 
 // AwaitCommit waits until the data that a transaction wrote or read is durable enough to be exposed. It returns an
 // error if the transaction made a change that may not be durable. The caller must not hold a transaction.
-func (e *Engine) AwaitCommit(ctx context.Context, m CommitPoint) error {
-	if m.Position == 0 && !m.FlushAll {
+func (e *Engine) AwaitCommit(ctx context.Context, point CommitPoint) error {
+	if point.Position == 0 && !point.FlushAll {
 		return nil
 	}
-	return e.awaitCommit(ctx, m)
+	return e.awaitCommit(ctx, point)
 }
 
-func (e *Engine) awaitCommit(ctx context.Context, m CommitPoint) error {
-	if m.FlushAll {
+func (e *Engine) awaitCommit(ctx context.Context, point CommitPoint) error {
+	if point.FlushAll {
 		if f := e.onFlushAll.Load(); f != nil {
 			if err := (*f)(ctx); err != nil {
 				return err
 			}
 		}
 	}
-	if m.Position == 0 {
+	if point.Position == 0 {
 		return nil
 	}
 	if to := e.journal.attached(); to != nil {
-		return to.AwaitCommit(ctx, m)
+		return to.AwaitCommit(ctx, point)
 	}
 	return nil
 }
 
-// MustWait reports whether AwaitCommit may block for m.
-func (e *Engine) MustWait(m CommitPoint) bool {
-	if m.FlushAll {
+// MustWait reports whether AwaitCommit may block for point.
+func (e *Engine) MustWait(point CommitPoint) bool {
+	if point.FlushAll {
 		return true
 	}
 	to := e.journal.attached()
-	return to != nil && m.Position != 0 && to.MustWait(m)
+	return to != nil && point.Position != 0 && to.MustWait(point)
 }
 
 // MustWaitToWrite reports whether Admit may block.
@@ -251,20 +251,20 @@ func (e *Engine) MustWaitToWrite() bool {
 }
 
 // Latest returns the commit point of the last transaction passed to the journal, or zero if no journal is attached.
-func (e *Engine) Latest() (m CommitPoint) {
+func (e *Engine) Latest() (point CommitPoint) {
 	for {
 		to := e.journal.to.Load()
 		if to == nil {
-			return m
+			return point
 		}
 		(*to).Lock()
 		same := e.journal.to.Load() == to // otherwise another journal's lock guards seq
 		if same {
-			m.Position = e.journal.seq
+			point.Position = e.journal.seq
 		}
 		(*to).Unlock()
 		if same {
-			return m
+			return point
 		}
 	}
 }

@@ -220,12 +220,12 @@ func (l *Lease) grant(scopes []scope) error {
 
 // wait is the slow path of reserve. It releases l.mu meanwhile, so the transaction may have ended when it returns.
 func (l *Lease) wait(ctx context.Context, scopes []scope) (err error) {
-	m := l.tx
-	r := &request{
+	multi := l.tx
+	req := &request{
 		claimant: l.claimant(),
-		holding:  len(m.reserved) > 0,
+		holding:  len(multi.reserved) > 0,
 		scopes:   scopes,
-		locks:    slices.Clone(m.tx.held),
+		locks:    slices.Clone(multi.tx.held),
 	}
 
 	if done := ctx.Done(); done == nil || done == l.ctx.Done() {
@@ -240,74 +240,74 @@ func (l *Lease) wait(ctx context.Context, scopes []scope) (err error) {
 
 	releases := l.releases.Load()
 	for {
-		m.unlocked = true // for other goroutines, which find the stripes unlocked by the time that they lock them
+		multi.unlocked = true // for other goroutines, which find the stripes unlocked by the time that they lock them
 		l.mu.Unlock()
-		err = r.wait(ctx)
+		err = req.wait(ctx)
 		if err != nil && err != ErrRestart {
 			err = cmp.Or(l.ctx.Err(), err)
 		}
 
 		if !l.mu.TryLock() { // for the lock order
-			unlockStripes(r.locks)
+			unlockStripes(req.locks)
 			l.mu.Lock()
-			lockStripes(r.locks)
+			lockStripes(req.locks)
 		}
 		if l.releases.Load() != releases {
-			r.leave()
-			unlockStripes(r.locks)
+			req.leave()
+			unlockStripes(req.locks)
 			return cmp.Or(l.check(), ErrTxDone)
 		}
-		if _, blocked := r.blocker(scopes...); !blocked || err != nil {
+		if _, blocked := req.blocker(scopes...); !blocked || err != nil {
 			break
 		}
 	}
 
-	m.tx.held = append(m.tx.held[:0], r.locks...)
-	m.unlocked = false
+	multi.tx.held = append(multi.tx.held[:0], req.locks...)
+	multi.unlocked = false
 	switch err {
 	case nil:
 		err = l.grant(scopes)
 	case ErrRestart:
-		m.tx.conflicts = append(m.tx.conflicts, scopes...)
+		multi.tx.conflicts = append(multi.tx.conflicts, scopes...)
 	}
-	r.leave()
+	req.leave()
 	return err
 }
 
 // claim locks the stripes of the reserved keys, and those that their blocked commands need. It releases the keys, and
 // returns the transaction, which now relies on the locks. l.mu must be held.
 func (l *Lease) claim() *Tx {
-	m := l.tx
+	multi := l.tx
 	tx := &l.tx.tx
-	if len(m.stripes) == 0 {
-		m.addStripe(l.eng.all[0])
+	if len(multi.stripes) == 0 {
+		multi.addStripe(l.eng.all[0])
 	}
-	m.lockStripes()
+	multi.lockStripes()
 	for len(tx.modified) > 0 {
 		if err := tx.lockServedKeys(); err == nil {
 			break
 		}
 		for _, s := range tx.held {
-			m.addStripe(s)
+			multi.addStripe(s)
 		}
-		m.addWanted()
-		m.unlockStripes()
-		m.lockStripes()
+		multi.addWanted()
+		multi.unlockStripes()
+		multi.lockStripes()
 	}
 
-	if len(m.reserved) == 0 {
-		m.start()
+	if len(multi.reserved) == 0 {
+		multi.start()
 	}
-	for _, x := range m.reserved {
+	for _, x := range multi.reserved {
 		x.release(l)
 	}
 	l.releases.Add(1)
 
 	l.tx = nil
-	m.lease = nil
-	m.reserved = m.reserved[:0]
-	if cap(m.reserved) > maxRetainedScopes {
-		m.reserved = nil
+	multi.lease = nil
+	multi.reserved = multi.reserved[:0]
+	if cap(multi.reserved) > maxRetainedScopes {
+		multi.reserved = nil
 	}
 	return tx
 }

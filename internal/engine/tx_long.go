@@ -30,12 +30,12 @@ func (tx *Tx) BeginLong() (*LongTx, error) {
 		return nil, ErrRestart
 	}
 
-	g := &LongTx{m, m.lease, m.lease != nil}
-	if !g.borrowed {
-		g.lease, _ = tx.eng.Lease(context.Background())
-		g.lease.mu.TryLock() // always succeeds, because no other goroutine knows the lease
-		g.lease.tx = m
-		m.lease = g.lease
+	long := &LongTx{m, m.lease, m.lease != nil}
+	if !long.borrowed {
+		long.lease, _ = tx.eng.Lease(context.Background())
+		long.lease.mu.TryLock() // always succeeds, because no other goroutine knows the lease
+		long.lease.tx = m
+		m.lease = long.lease
 		m.reserve(tx.held[0].emptyScope()) // so that Close finds the lease
 		for _, c := range tx.eng.appendScopes(m.used, nil, tx.all, false) {
 			m.reserve(c)
@@ -43,9 +43,9 @@ func (tx *Tx) BeginLong() (*LongTx, error) {
 		m.stripes = append(m.stripes[:0], tx.held...)
 	}
 
-	g.lease.longDone = make(chan struct{})
-	g.Leave()
-	return g, nil
+	long.lease.longDone = make(chan struct{})
+	long.Leave()
+	return long, nil
 }
 
 // hasOvertaken reports whether a starving caller waits for a key that the transaction has used.

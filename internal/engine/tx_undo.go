@@ -103,10 +103,10 @@ func (tx *Tx) tracksUndo() bool {
 // logInverse appends f to the undo log as the inverse of a change to the object e. size is the number of bytes that
 // f keeps alive. After f has run, the entry's memory and expiration are recomputed.
 func (tx *Tx) logInverse(s *stripe, e *Entry, size int, f func()) {
-	b := e.asObject()
+	obj := e.asObject()
 	size += inverseSize
 	if tx.tracksUndo() {
-		id := keyID{b.space.db, b.key}
+		id := keyID{obj.space.db, obj.key}
 		logged := tx.undoKeys[id]
 		if logged == keySaved {
 			return
@@ -117,31 +117,31 @@ func (tx *Tx) logInverse(s *stripe, e *Entry, size int, f func()) {
 	tx.retained += size
 	tx.onUndo(func() {
 		f()
-		s.account(b, b.size())
-		s.schedule(b)
+		s.account(obj, obj.size())
+		s.schedule(obj)
 	})
 }
 
-// saveKey logs an undo record that restores k to the entry e, or deletes k if e is nil. For a collection or long
+// saveKey logs an undo record that restores key to the entry e, or deletes key if e is nil. For a collection or long
 // string, the record refers to the current value instead of copying it. The caller must therefore not modify that
 // value in place, but must unlink e or give it a new value.
-func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
-	if !tx.needsUndo(k) {
+func (tx *Tx) saveKey(s *stripe, key Key, e *Entry) {
+	if !tx.needsUndo(key) {
 		return
 	}
 
-	var name []byte // a copy of k.B that lives as long as the record
-	db := k.DB
+	var name []byte // a copy of key.B that lives as long as the record
+	db := key.DB
 	switch {
 	case e == nil:
-		saved := Key{slices.Clone(k.B), k.Hash, db}
+		saved := Key{slices.Clone(key.B), key.Hash, db}
 		name = saved.B
 		tx.retained += inverseSize + len(name)
 		tx.onUndo(func() { s.restoreKey(saved, nil) })
 	case e.packed():
 		name = tx.savePacked(e, db).Key()
 	default:
-		saved := Key{e.Key(), k.Hash, db}
+		saved := Key{e.Key(), key.Hash, db}
 		restore := e.asObject().saveFields()
 		name = saved.B
 		tx.retained += 2*inverseSize + int(e.Memory())
@@ -152,7 +152,7 @@ func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
 	}
 
 	if tx.tracksUndo() {
-		tx.undoKeys[keyID{k.DB, unsafe.String(unsafe.SliceData(name), len(name))}] = keySaved
+		tx.undoKeys[keyID{key.DB, unsafe.String(unsafe.SliceData(name), len(name))}] = keySaved
 	}
 }
 
@@ -195,25 +195,25 @@ func (tx *Tx) prepareUndo(s *stripe, k Key, e *Entry) {
 	if e.packed() {
 		return
 	}
-	b := e.asObject()
-	switch logged := tx.undoKeys[keyID{k.DB, b.key}]; {
+	obj := e.asObject()
+	switch logged := tx.undoKeys[keyID{k.DB, obj.key}]; {
 	case logged == keySaved:
-	case int64(logged) > b.mem && b.preimage == nil: // a snapshot in progress follows the value's memory
-		tx.saveCopy(s, k, b)
-	case b.coll != nil:
-		coll := b.coll
-		was := b.coll.Encoding()
+	case int64(logged) > obj.mem && obj.preimage == nil: // a snapshot in progress follows the value's memory
+		tx.saveCopy(s, k, obj)
+	case obj.coll != nil:
+		coll := obj.coll
+		was := obj.coll.Encoding()
 		tx.logInverse(s, e, 0, func() { coll.Restore(was) })
 	}
 }
 
-// saveCopy moves the current value of b into the undo log, and lets b continue with a copy.
-func (tx *Tx) saveCopy(s *stripe, k Key, b *object) {
-	tx.saveKey(s, k, &b.Entry)
-	if coll := b.coll; coll != nil {
-		kind := b.Kind().collectionType()
+// saveCopy moves the current value of obj into the undo log, and lets obj continue with a copy.
+func (tx *Tx) saveCopy(s *stripe, k Key, obj *object) {
+	tx.saveKey(s, k, &obj.Entry)
+	if coll := obj.coll; coll != nil {
+		kind := obj.Kind().collectionType()
 		was := kind.share(coll)
 		tx.onUndo(func() { kind.assign(coll, was) })
 	}
-	s.unshare(b)
+	s.unshare(obj)
 }

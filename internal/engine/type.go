@@ -165,9 +165,9 @@ func (container[T, P]) empty() *object {
 	return n.init(P(&n.collection))
 }
 func (c container[T, P]) newObject(coll Collection) *object {
-	b := c.empty()
-	*b.coll.(P) = *coll.(P)
-	return b
+	obj := c.empty()
+	*obj.coll.(P) = *coll.(P)
+	return obj
 }
 func (c container[T, P]) fork(coll Collection) *object   { return c.newObject(coll) }
 func (container[T, P]) clone(coll Collection) Collection { return P(coll.(P).Clone()) }

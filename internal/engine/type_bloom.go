@@ -52,16 +52,16 @@ func (tx *Tx) BloomCreate(k Key, h bloom.Header) error {
 	return nil
 }
 
-// BloomAdd adds items to the filter at k, which must exist, and reports for each whether it was new. If an item does
+// BloomAdd adds items to the filter at key, which must exist, and reports for each whether it was new. If an item does
 // not fit, BloomAdd stops before it, and full is the reason. (BF.ADD)
-func (tx *Tx) BloomAdd(k Key, items ...[]byte) (added []bool, full, err error) {
-	s, e, err := tx.edit(k, Bloom)
+func (tx *Tx) BloomAdd(key Key, items ...[]byte) (added []bool, full, err error) {
+	s, entry, err := tx.edit(key, Bloom)
 	if err != nil {
 		return nil, nil, err
 	}
-	f := e.Bloom()
+	f := entry.Bloom()
 	var undo *bloom.Undo
-	if tx.needsUndo(k) {
+	if tx.needsUndo(key) {
 		undo = f.NewUndo()
 	}
 
@@ -79,9 +79,9 @@ func (tx *Tx) BloomAdd(k Key, items ...[]byte) (added []bool, full, err error) {
 
 	if len(recorded) > 0 {
 		if undo != nil {
-			tx.logInverse(s, e, undo.Bytes(), func() { f.Revert(undo) })
+			tx.logInverse(s, entry, undo.Bytes(), func() { f.Revert(undo) })
 		}
-		tx.recordChange(s, k, e, effect.BloomAdd, nil, recorded...)
+		tx.recordChange(s, key, entry, effect.BloomAdd, nil, recorded...)
 	}
 	return added, full, nil
 }

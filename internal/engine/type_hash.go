@@ -123,40 +123,40 @@ func (tx *Tx) editHash(k Key) (*stripe, *Entry, error) {
 	return tx.edit(k, Hash)
 }
 
-func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
-	s, e, err := tx.editHash(k)
+func (tx *Tx) hashPut(key Key, op effect.Op, pairs [][]byte) (int, error) {
+	s, entry, err := tx.editHash(key)
 	if err != nil {
 		return 0, err
 	}
-	if e == nil {
-		e = tx.create(s, k, Hash, new(hash.Hash))
+	if entry == nil {
+		entry = tx.create(s, key, Hash, new(hash.Hash))
 	}
 
-	h := e.Hash()
+	fields := entry.Hash()
 	lim := tx.Limits().Hash
 	added := 0
-	if op == effect.HashUpdate && h.NextDeadline() == 0 {
+	if op == effect.HashUpdate && fields.NextDeadline() == 0 {
 		op = effect.HashPut // there is no TTL to preserve
 	}
-	h.Fit(lim, pairs...)
+	fields.Fit(lim, pairs...)
 	for i := 0; i < len(pairs); i += 2 {
 		if tx.keepUndo {
-			tx.undoField(s, e, pairs[i])
+			tx.undoField(s, entry, pairs[i])
 		}
 		if op == effect.HashPut {
-			h.SetDeadline(pairs[i], 0)
+			fields.SetDeadline(pairs[i], 0)
 		}
-		if h.Put(pairs[i], pairs[i+1], lim) {
+		if fields.Put(pairs[i], pairs[i+1], lim) {
 			added++
 		}
 	}
 
-	if e.asObject().heapPos != 0 {
-		s.schedule(e.asObject())
+	if entry.asObject().heapPos != 0 {
+		s.schedule(entry.asObject())
 	}
-	tx.recordChange(s, k, e, effect.HashPut, nil, pairs...)
+	tx.recordChange(s, key, entry, effect.HashPut, nil, pairs...)
 	if op == effect.HashUpdate && tx.logging {
-		tx.recordDeadlines(k, h, pairs)
+		tx.recordDeadlines(key, fields, pairs)
 	}
 	return added, nil
 }

@@ -44,27 +44,27 @@ func (jsonKind) visit(coll Collection, _ bool) reader {
 var jsonEffects = [...]effect.Op{jsondoc.Put: effect.JSONPut, jsondoc.Remove: effect.JSONRemove,
 	jsondoc.Insert: effect.JSONInsert, jsondoc.Cut: effect.JSONCut, jsondoc.Extend: effect.JSONExtend}
 
-// JSONEdit makes an edit that fits the document at k; see jsondoc.Edit.Growth. An edit that puts the root creates a
+// JSONEdit makes an edit that fits the document at key; see jsondoc.Edit.Growth. An edit that puts the root creates a
 // missing key. A Cut must remove one element, or the first or last ones. (JSON.SET and the other writes)
-func (tx *Tx) JSONEdit(k Key, edit jsondoc.Edit) error {
-	s, e, err := tx.edit(k, JSON)
+func (tx *Tx) JSONEdit(key Key, edit jsondoc.Edit) error {
+	s, entry, err := tx.edit(key, JSON)
 	if err != nil {
 		return err
 	}
-	if e == nil {
-		e = tx.create(s, k, JSON, jsondoc.New(jsondoc.Value{}))
+	if entry == nil {
+		entry = tx.create(s, key, JSON, jsondoc.New(jsondoc.Value{}))
 	}
 
-	doc := e.JSON()
+	doc := entry.JSON()
 	inverse := doc.Apply(edit)
-	if tx.needsUndo(k) {
+	if tx.needsUndo(key) {
 		undo := inverse
 		undo.At = slices.Clone(undo.At)
 		retained := int64(len(undo.At))
 		for _, v := range undo.Values {
 			retained += v.Size()
 		}
-		tx.logInverse(s, e, int(retained), func() { doc.Apply(undo) })
+		tx.logInverse(s, entry, int(retained), func() { doc.Apply(undo) })
 	}
 
 	var ints []int64
@@ -78,7 +78,7 @@ func (tx *Tx) JSONEdit(k Key, edit jsondoc.Edit) error {
 			blobs = append(blobs, v.Append(nil))
 		}
 	}
-	tx.recordChange(s, k, e, jsonEffects[edit.Op], ints, blobs...)
+	tx.recordChange(s, key, entry, jsonEffects[edit.Op], ints, blobs...)
 	return nil
 }
 
@@ -100,7 +100,7 @@ var jsonOperations = [...]operation{
 	effect.JSONExtend & 15: {0, 2, applyJSONEdit, fixedEvent(event.JSONStrAppend)},
 }
 
-func applyJSONEdit(tx *Tx, k Key, ef *effect.Effect) error {
+func applyJSONEdit(tx *Tx, key Key, ef *effect.Effect) error {
 	edit := jsondoc.Edit{Op: jsondoc.Op(ef.Op - effect.JSONPut), At: ef.Blobs[0]}
 	if n := ef.Ints; len(n) > 0 {
 		edit.Index = int(min(max(n[0], -1), jsondoc.MaxSize))
@@ -114,7 +114,7 @@ func applyJSONEdit(tx *Tx, k Key, ef *effect.Effect) error {
 		edit.Values = append(edit.Values, v)
 	}
 
-	e, err := tx.LookupNoEffects(k)
+	e, err := tx.LookupNoEffects(key)
 	if err != nil {
 		return err
 	}
@@ -125,5 +125,5 @@ func applyJSONEdit(tx *Tx, k Key, ef *effect.Effect) error {
 	if _, ok := edit.Growth(root); !ok {
 		return ErrMalformed
 	}
-	return tx.JSONEdit(k, edit)
+	return tx.JSONEdit(key, edit)
 }

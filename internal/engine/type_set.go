@@ -69,16 +69,16 @@ func (tx *Tx) SetAdd(k Key, members ...[]byte) (int, error) {
 		e = tx.create(s, k, Set, set.New(members[0], lim))
 	}
 
-	v := e.Set()
+	coll := e.Set()
 	added := 0
 	for _, m := range members {
-		if !v.Add(m, lim) {
+		if !coll.Add(m, lim) {
 			continue
 		}
 		added++
 		if tx.needsUndo(k) {
 			m := append([]byte(nil), m...)
-			tx.logInverse(s, e, len(m), func() { v.Remove(m) })
+			tx.logInverse(s, e, len(m), func() { coll.Remove(m) })
 		}
 	}
 
@@ -95,17 +95,17 @@ func (tx *Tx) SetRemove(k Key, members ...[]byte) (int, error) {
 		return 0, err
 	}
 
-	v := e.Set()
+	coll := e.Set()
 	lim := tx.Limits().Set
 	removed := 0
 	for _, m := range members {
-		if !v.Remove(m) {
+		if !coll.Remove(m) {
 			continue
 		}
 		removed++
 		if tx.needsUndo(k) {
 			m := append([]byte(nil), m...)
-			tx.logInverse(s, e, len(m), func() { v.Add(m, lim) })
+			tx.logInverse(s, e, len(m), func() { coll.Add(m, lim) })
 		}
 	}
 

@@ -195,16 +195,16 @@ type Delivery struct {
 
 // StreamDeliverNew records the delivery of new entries to consumer, which must exist, and advances the group. The
 // entries must directly follow the group's last delivered ID. (XREADGROUP)
-func (tx *Tx) StreamDeliverNew(k Key, group, consumer []byte, delivery Delivery) error {
-	s, e, g, err := tx.editGroup(k, group)
+func (tx *Tx) StreamDeliverNew(key Key, group, consumer []byte, delivery Delivery) error {
+	s, entry, g, err := tx.editGroup(key, group)
 	if err != nil || g == nil {
 		return err
 	}
 	c := g.Consumer(consumer)
-	if tx.needsUndo(k) {
-		tx.undoGroup(s, e, group)
-		tx.undoConsumer(s, e, g, consumer)
-		tx.undoPending(s, e, g, len(delivery.Entries), func(i int) stream.ID { return delivery.Entries[i] })
+	if tx.needsUndo(key) {
+		tx.undoGroup(s, entry, group)
+		tx.undoConsumer(s, entry, g, consumer)
+		tx.undoPending(s, entry, g, len(delivery.Entries), func(i int) stream.ID { return delivery.Entries[i] })
 	}
 
 	g.Last = delivery.Last
@@ -215,7 +215,7 @@ func (tx *Tx) StreamDeliverNew(k Key, group, consumer []byte, delivery Delivery)
 		c.Active = delivery.Time
 	}
 	for _, id := range delivery.Entries {
-		e.Stream().Deliver(g, c, stream.Pending{ID: id, Time: delivery.Time, Count: 1})
+		entry.Stream().Deliver(g, c, stream.Pending{ID: id, Time: delivery.Time, Count: 1})
 	}
 
 	var ints []int64
@@ -223,7 +223,7 @@ func (tx *Tx) StreamDeliverNew(k Key, group, consumer []byte, delivery Delivery)
 		ints = append(encodeIDs(delivery.Last), delivery.Read, delivery.Time)
 		ints = append(ints, encodeIDs(delivery.Entries...)...)
 	}
-	tx.recordMetaChange(s, k, e, effect.StreamGive, ints, group, consumer)
+	tx.recordMetaChange(s, key, entry, effect.StreamGive, ints, group, consumer)
 	return nil
 }
 

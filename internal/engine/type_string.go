@@ -39,41 +39,41 @@ func (tx *Tx) CopyString(k Key, src *Entry) error {
 	return tx.putString(k, src.Bytes(), src.Deadline(), src.form())
 }
 
-// BuildString stores a raw-encoded string of n bytes at k, replacing a value of any type. It produces the string in
-// consecutive pieces, by calling the callback write with a buffer to fill and the piece's offset.
+// BuildString stores a raw-encoded string of length bytes at key, replacing a value of any type. It produces the
+// string in consecutive pieces, by calling the callback write with a buffer to fill and the piece's offset.
 //
-// The callback may read k's old value, but only from that offset onward: the earlier bytes may already have been
+// The callback may read key's old value, but only from that offset onward: the earlier bytes may already have been
 // overwritten, because the new string can reuse the old one's memory. (BITOP)
-func (tx *Tx) BuildString(k Key, n int, write func(piece []byte, at int)) error {
-	s, e, err := tx.edit(k, None)
+func (tx *Tx) BuildString(key Key, length int, write func(piece []byte, at int)) error {
+	s, entry, err := tx.edit(key, None)
 	if err != nil {
 		return err
 	}
 	if tx.keepUndo {
-		tx.saveKey(s, k, e)
+		tx.saveKey(s, key, entry)
 	}
 
 	var value []byte
-	if e != nil && !e.packed() && e.Kind() == String {
-		value = e.asObject().reusable(n, tx.keepUndo)
+	if entry != nil && !entry.packed() && entry.Kind() == String {
+		value = entry.asObject().reusable(length, tx.keepUndo)
 	}
 	if value == nil {
-		value = make([]byte, 0, n)
+		value = make([]byte, 0, length)
 	}
-	piece := make([]byte, min(n, 16<<10)) // small enough to stay in the CPU cache
-	for len(value) < n {
-		piece = piece[:min(len(piece), n-len(value))]
+	piece := make([]byte, min(length, 16<<10)) // small enough to stay in the CPU cache
+	for len(value) < length {
+		piece = piece[:min(len(piece), length-len(value))]
 		write(piece, len(value))
 		value = append(value, piece...)
 	}
 
-	p := packedSpec{k.B, n, 0, formRaw, tx.accessOf(k, e)}
-	if tx.eng.canPack(k.B, n) {
-		e = s.pack(k, e, p, value)
+	spec := packedSpec{key.B, length, 0, formRaw, tx.accessOf(key, entry)}
+	if tx.eng.canPack(key.B, length) {
+		entry = s.pack(key, entry, spec, value)
 	} else {
-		e = tx.putLong(s, k, e, p, value, true)
+		entry = tx.putLong(s, key, entry, spec, value, true)
 	}
-	tx.recordChange(s, k, e, effect.StringPut, []int64{0, int64(formRaw)}, value)
+	tx.recordChange(s, key, entry, effect.StringPut, []int64{0, int64(formRaw)}, value)
 	return nil
 }
 
@@ -86,11 +86,11 @@ func (tx *Tx) putString(k Key, value []byte, deadline int64, encoding form) erro
 		tx.saveKey(s, k, e)
 	}
 
-	p := packedSpec{k.B, len(value), deadline, encoding, tx.accessOf(k, e)}
+	spec := packedSpec{k.B, len(value), deadline, encoding, tx.accessOf(k, e)}
 	if tx.eng.canPack(k.B, len(value)) {
-		e = s.pack(k, e, p, value)
+		e = s.pack(k, e, spec, value)
 	} else {
-		e = tx.putLong(s, k, e, p, value, false)
+		e = tx.putLong(s, k, e, spec, value, false)
 	}
 	tx.recordChange(s, k, e, effect.StringPut, []int64{deadline, int64(encoding)}, value)
 	return nil
@@ -104,22 +104,22 @@ func (tx *Tx) accessOf(k Key, e *Entry) uint32 {
 	return e.access
 }
 
-// pack stores value at k as a packed string with the layout p, and returns the entry. e is the current entry or
+// pack stores value at k as a packed string with the layout spec, and returns the entry. e is the current entry or
 // nil, and is overwritten in place if possible. value may alias e.
-func (s *stripe) pack(k Key, e *Entry, p packedSpec, value []byte) *Entry {
+func (s *stripe) pack(k Key, e *Entry, spec packedSpec, value []byte) *Entry {
 	switch {
 	case e == nil:
-		return s.add(k, p, value)
-	case !e.packed() || !e.fits(p.valueLen, p.deadline):
-		return s.replace(k, p, value)
+		return s.add(k, spec, value)
+	case !e.packed() || !e.fits(spec.valueLen, spec.deadline):
+		return s.replace(k, spec, value)
 	}
 
 	if sp := s.space(k.DB); sp.snapshot != nil {
 		sp.prepareWrite(k, e)
 	}
-	s.overwrite(e, value, p.valueLen, p.form)
-	if p.deadline != 0 {
-		s.moveDeadline(k.DB, e, p.deadline)
+	s.overwrite(e, value, spec.valueLen, spec.form)
+	if spec.deadline != 0 {
+		s.moveDeadline(k.DB, e, spec.deadline)
 	}
 	return e
 }
@@ -150,37 +150,37 @@ func (s *stripe) moveDeadline(db int, e *Entry, deadline int64) {
 
 // putLong stores value at k as a string object, and returns the entry. e is the current entry, or nil. If owned is
 // set, the object takes ownership of value instead of copying it.
-func (tx *Tx) putLong(s *stripe, k Key, e *Entry, p packedSpec, value []byte, owned bool) *Entry {
+func (tx *Tx) putLong(s *stripe, k Key, e *Entry, spec packedSpec, value []byte, owned bool) *Entry {
 	if e != nil && (e.packed() || e.Kind() != String) {
 		s.unlink(k, e)
 		e = nil
 	}
 	if e == nil {
-		b := newLongString(k, p, value, owned)
-		s.link(b, k.DB)
-		return &b.Entry
+		obj := newLongString(k, spec, value, owned)
+		s.link(obj, k.DB)
+		return &obj.Entry
 	}
 
-	b := e.asObject()
-	b.setString(value, owned, tx.keepUndo)
-	b.shared = false
-	b.setForm(p.form)
-	if b.deadline != p.deadline {
-		b.deadline = p.deadline
-		s.schedule(b)
+	obj := e.asObject()
+	obj.setString(value, owned, tx.keepUndo)
+	obj.shared = false
+	obj.setForm(spec.form)
+	if obj.deadline != spec.deadline {
+		obj.deadline = spec.deadline
+		s.schedule(obj)
 	}
 	return e
 }
 
 // newLongString returns an unlinked string object for k. If owned is set, it takes ownership of value instead of
 // copying it.
-func newLongString(k Key, p packedSpec, value []byte, owned bool) *object {
-	b := new(object)
-	b.init(k, String, p.access)
-	b.setForm(p.form)
-	b.setString(value, owned, true)
-	b.deadline = p.deadline
-	return b
+func newLongString(k Key, spec packedSpec, value []byte, owned bool) *object {
+	obj := new(object)
+	obj.init(k, String, spec.access)
+	obj.setForm(spec.form)
+	obj.setString(value, owned, true)
+	obj.deadline = spec.deadline
+	return obj
 }
 
 // setString sets the string value of b. If owned is set, b takes ownership of value. Otherwise value is copied,
@@ -210,34 +210,34 @@ func (b *object) reusable(n int, fresh bool) []byte {
 // MaxString is the maximum length of a string, key or element, in bytes.
 const MaxString = effect.MaxString
 
-// WriteString writes b at offset into the string at k, and returns the new length. It creates a missing key, and
+// WriteString writes data at offset into the string at k, and returns the new length. It creates a missing key, and
 // pads the string with zeros as needed. (SETRANGE, APPEND)
-func (tx *Tx) WriteString(k Key, offset int, b []byte) (int, error) {
+func (tx *Tx) WriteString(k Key, offset int, data []byte) (int, error) {
 	s, e, err := tx.edit(k, String)
 	if err != nil {
 		return 0, err
 	}
 	if tx.needsUndo(k) {
-		tx.undoWrite(s, k, e, offset, len(b))
+		tx.undoWrite(s, k, e, offset, len(data))
 	}
 
-	p := packedSpec{k.B, offset + len(b), 0, formRaw, tx.accessOf(k, e)}
+	spec := packedSpec{k.B, offset + len(data), 0, formRaw, tx.accessOf(k, e)}
 	var old []byte
 	if e != nil {
 		old = e.Bytes()
-		p.valueLen = max(p.valueLen, len(old))
-		p.deadline = e.Deadline()
+		spec.valueLen = max(spec.valueLen, len(old))
+		spec.deadline = e.Deadline()
 	}
 
-	growing := p.valueLen > max(len(old), maxAlwaysPacked) // an object has spare capacity for the next append
-	if tx.eng.canPack(k.B, p.valueLen) && !growing && (e == nil || e.packed()) {
-		e = s.pack(k, e, p, old)
-		copy(e.Bytes()[offset:], b)
+	growing := spec.valueLen > max(len(old), maxAlwaysPacked) // an object has spare capacity for the next append
+	if tx.eng.canPack(k.B, spec.valueLen) && !growing && (e == nil || e.packed()) {
+		e = s.pack(k, e, spec, old)
+		copy(e.Bytes()[offset:], data)
 	} else {
-		e = tx.writeLong(s, k, e, p, offset, b)
+		e = tx.writeLong(s, k, e, spec, offset, data)
 	}
-	tx.recordChange(s, k, e, effect.StringWrite, []int64{int64(offset)}, b)
-	return p.valueLen, nil
+	tx.recordChange(s, k, e, effect.StringWrite, []int64{int64(offset)}, data)
+	return spec.valueLen, nil
 }
 
 // EditString changes the encoding of the string at k to raw, and leaves its bytes unchanged. It logs no effect and
@@ -283,21 +283,21 @@ func (tx *Tx) undoWrite(s *stripe, k Key, e *Entry, offset, n int) {
 
 // writeLong implements WriteString for a string that is, or becomes, too long to be packed. It returns the key's
 // entry.
-func (tx *Tx) writeLong(s *stripe, k Key, e *Entry, p packedSpec, offset int, b []byte) *Entry {
+func (tx *Tx) writeLong(s *stripe, k Key, e *Entry, spec packedSpec, offset int, b []byte) *Entry {
 	if e == nil || e.packed() {
 		var old []byte
 		if e != nil {
 			old = slices.Clone(e.Bytes())
 		}
-		e = tx.putLong(s, k, e, p, old, true)
+		e = tx.putLong(s, k, e, spec, old, true)
 	}
 
-	x := e.asObject()
-	if x.preimage != nil {
-		x.preimage.value.(*stringReader).savePages(x.str, offset, len(b))
+	obj := e.asObject()
+	if obj.preimage != nil {
+		obj.preimage.value.(*stringReader).savePages(obj.str, offset, len(b))
 	}
-	x.str = blobOf(writeAt(x.str.bytes(), offset, b))
-	x.setForm(formRaw)
+	obj.str = blobOf(writeAt(obj.str.bytes(), offset, b))
+	obj.setForm(formRaw)
 	return e
 }
 

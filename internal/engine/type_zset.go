@@ -91,17 +91,17 @@ func (r zsetReader) each(emit func(parts [][]byte)) {
 	})
 }
 
-// ZSetPut sets the scores of members of the sorted set at k. It calls nextMember repeatedly for a member and its
+// ZSetPut sets the scores of members of the sorted set at key. It calls nextMember repeatedly for a member and its
 // score, until ok is false. nextMember receives the set with all earlier updates applied, and must not return NaN.
 // (ZADD)
-func (tx *Tx) ZSetPut(k Key, nextMember func(z *zset.ZSet) (member []byte, score float64, ok bool)) error {
-	s, e, err := tx.edit(k, ZSet)
+func (tx *Tx) ZSetPut(key Key, nextMember func(z *zset.ZSet) (member []byte, score float64, ok bool)) error {
+	s, entry, err := tx.edit(key, ZSet)
 	if err != nil {
 		return err
 	}
 	var z *zset.ZSet
-	if e != nil {
-		z = e.ZSet()
+	if entry != nil {
+		z = entry.ZSet()
 	} else {
 		z = new(zset.ZSet)
 	}
@@ -114,11 +114,11 @@ func (tx *Tx) ZSetPut(k Key, nextMember func(z *zset.ZSet) (member []byte, score
 		if !ok {
 			break
 		}
-		if e == nil {
-			e = tx.create(s, k, ZSet, z)
+		if entry == nil {
+			entry = tx.create(s, key, ZSet, z)
 		}
-		if tx.needsUndo(k) {
-			tx.logInverse(s, e, len(m), restoreScore(z, m, lim))
+		if tx.needsUndo(key) {
+			tx.logInverse(s, entry, len(m), restoreScore(z, m, lim))
 		}
 		z.Put(m, score, lim)
 		scores = append(scores, int64(math.Float64bits(score)))
@@ -126,7 +126,7 @@ func (tx *Tx) ZSetPut(k Key, nextMember func(z *zset.ZSet) (member []byte, score
 	}
 
 	if len(members) > 0 {
-		tx.recordChange(s, k, e, effect.ZSetPut, scores, members...)
+		tx.recordChange(s, key, entry, effect.ZSetPut, scores, members...)
 	}
 	return nil
 }

@@ -158,7 +158,7 @@ func ensureMemory(ctx context.Context, tx *engine.Tx, n Needs, keys []engine.Key
 
 // run calls work, restarting until the transaction holds all the keys that it needs, and commits. If work panics,
 // run aborts the transaction and lets the panic continue.
-func run(ctx context.Context, tx *engine.Tx, keys []engine.Key, work Work) (m engine.CommitPoint, err error) {
+func run(ctx context.Context, tx *engine.Tx, keys []engine.Key, work Work) (point engine.CommitPoint, err error) {
 	defer func() {
 		if tx != nil {
 			tx.Abort()
@@ -179,24 +179,24 @@ func run(ctx context.Context, tx *engine.Tx, keys []engine.Key, work Work) (m en
 			return runLeased(ctx, e, keys, work)
 		}
 		if tx, err = old.RestartCtx(ctx, keys...); err != nil {
-			return m, err
+			return point, err
 		}
 	}
 
 	if err != ErrParked {
-		m = tx.Commit()
+		point = tx.Commit()
 	}
 	tx = nil
-	return m, err
+	return point, err
 }
 
-// AwaitCommit waits until the commit m is durable enough for its results to be exposed. err is the error of the
+// AwaitCommit waits until the commit at point is durable enough for its results to be exposed. err is the error of the
 // transaction itself. AwaitCommit returns it only if the wait succeeds, because it may reveal uncommitted data.
-func AwaitCommit(ctx context.Context, e *engine.Engine, m engine.CommitPoint, err error) error {
-	if m.Position == 0 && !m.FlushAll {
+func AwaitCommit(ctx context.Context, e *engine.Engine, point engine.CommitPoint, err error) error {
+	if point.Position == 0 && !point.FlushAll {
 		return err
 	}
-	if failed := e.AwaitCommit(ctx, m); failed != nil {
+	if failed := e.AwaitCommit(ctx, point); failed != nil {
 		return failed
 	}
 	return err

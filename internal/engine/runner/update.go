@@ -100,7 +100,9 @@ func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, keys []en
 }
 
 // runLeased runs work, a read-only command on keys, under a shared lease. See [engine.Tx.BeginRead].
-func runLeased(ctx context.Context, e *engine.Engine, keys []engine.Key, work Work) (m engine.CommitPoint, err error) {
+func runLeased(
+	ctx context.Context, e *engine.Engine, keys []engine.Key, work Work,
+) (point engine.CommitPoint, err error) {
 	lease, _ := e.Lease(ctx)
 	defer lease.End()
 
@@ -115,12 +117,12 @@ func runLeased(ctx context.Context, e *engine.Engine, keys []engine.Key, work Wo
 
 		tx, closed := lease.Claim()
 		if closed != nil {
-			return m, closed
+			return point, closed
 		}
-		tx.Guard(func() { m = tx.Commit() })
+		tx.Guard(func() { point = tx.Commit() })
 		break
 	}
-	return m, err
+	return point, err
 }
 
 // try runs fn once. It returns engine.ErrRestart if it has to run again.
@@ -172,12 +174,12 @@ func (s *Session) end(ctx context.Context, e *engine.Engine, err error) error {
 		return closed
 	}
 
-	var m engine.CommitPoint
+	var point engine.CommitPoint
 	if err != nil || ctx.Err() != nil || e.Failure() != nil {
 		err = cmp.Or(e.Failure(), err, ctx.Err())
-		tx.Guard(func() { m = tx.Rollback() })
-		return AwaitCommit(ctx, e, m, err)
+		tx.Guard(func() { point = tx.Rollback() })
+		return AwaitCommit(ctx, e, point, err)
 	}
-	tx.Guard(func() { m = tx.Commit() })
-	return e.AwaitCommit(ctx, m)
+	tx.Guard(func() { point = tx.Commit() })
+	return e.AwaitCommit(ctx, point)
 }
