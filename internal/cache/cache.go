@@ -95,16 +95,17 @@ const (
 )
 
 // New returns an empty cache. It starts no goroutines.
-func New[K comparable, V any](e *engine.Engine, o Options[K, V]) *Cache[K, V] {
+func New[K comparable, V any](eng *engine.Engine, opts Options[K, V]) *Cache[K, V] {
 	shards := maxShards
 	policies := 1
-	if o.MaxEntries > 0 {
-		shards = parts(o.MaxEntries, minShardSize)
+	if opts.MaxEntries > 0 {
+		shards = parts(opts.MaxEntries, minShardSize)
 	}
-	if o.MaxEntries > 0 && o.Weigh == nil { // a heavy entry would take its space from one policy's entries
-		policies = parts(o.MaxEntries, minPolicySize)
+	if opts.MaxEntries > 0 && opts.Weigh == nil { // a heavy entry would take its space from one policy's entries
+		policies = parts(opts.MaxEntries, minPolicySize)
 	}
-	c := &Cache[K, V]{eng: e, seed: maphash.MakeSeed(), lookups: newLookups(), opts: o}
+
+	c := &Cache[K, V]{eng: eng, seed: maphash.MakeSeed(), lookups: newLookups(), opts: opts}
 	c.shards = make([]shard[K, V], shards)
 	c.policies = make([]policy, policies)
 	for i := range c.policies {
@@ -115,11 +116,12 @@ func New[K comparable, V any](e *engine.Engine, o Options[K, V]) *Cache[K, V] {
 		c.shards[i].table.Store(newTable[K, V](1))
 		c.shards[i].policy = &c.policies[i*policies/shards]
 	}
-	c.setLimits(o.MaxEntries, o.MaxWeight)
+
+	c.setLimits(opts.MaxEntries, opts.MaxWeight)
 	c.sweeper.soonest.Store(never)
 	c.sweeper.due.Store(never)
-	c.life, c.cancel = context.WithCancel(e.Context())
-	e.AddCache(c)
+	c.life, c.cancel = context.WithCancel(eng.Context())
+	eng.AddCache(c)
 	context.AfterFunc(c.life, func() { c.Contain("closing a cache", c.Close) })
 	return c
 }
@@ -196,10 +198,13 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K, load Loader[K, V]) (*Entry
 	if c.closed.Load() || c.eng.Closed() || ctx.Err() != nil {
 		return nil, Miss, c.Check(ctx)
 	}
+
 	e, from := c.access(maphash.Comparable(c.seed, key), key)
 	countLookup(c.lookups, from)
 	switch {
-	case from == Fresh || load == nil && !c.HasLoader():
+	case from == Fresh:
+		return e, Fresh, nil
+	case load == nil && !c.HasLoader():
 		return e, from, nil
 	case from == Stale:
 		c.queueRefresh(ctx, []*Entry[K, V]{e}, load)
@@ -211,19 +216,22 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K, load Loader[K, V]) (*Entry
 
 // access returns the unexpired entry for key, or nil, and records the access for eviction and for Options.IdleTTL.
 func (c *Cache[K, V]) access(hash uint64, key K) (*Entry[K, V], Origin) {
-	p := c.shardFor(hash)
-	e, _ := p.table.Load().find(hash, &key)
-	from := Fresh
+	shard := c.shardFor(hash)
+	e, _ := shard.table.Load().find(hash, &key)
 	if e == nil {
-		from = Miss
-		if sampled(hash, p.policy) {
-			c.recordMiss(p.policy, hash)
+		if sampled(hash, shard.policy) {
+			c.recordMiss(shard.policy, hash)
 		}
-	} else if p.touch(e); e.freshUntil != never || c.opts.IdleTTL > 0 {
-		from = c.use(e)
-		if from == Miss {
-			e = nil
-		}
+		return nil, Miss
+	}
+
+	shard.touch(e)
+	if e.freshUntil == never && c.opts.IdleTTL <= 0 {
+		return e, Fresh
+	}
+	from := c.use(e)
+	if from == Miss {
+		return nil, Miss
 	}
 	return e, from
 }
@@ -242,10 +250,10 @@ func (c *Cache[K, V]) Peek(key K) *Entry[K, V] {
 func (c *Cache[K, V]) All(yield func(K, V) bool) {
 	var entries []*Entry[K, V]
 	for i := range c.shards {
-		p := &c.shards[i]
-		p.Lock()
-		entries = slices.AppendSeq(entries[:0], p.table.Load().all)
-		p.Unlock()
+		shard := &c.shards[i]
+		shard.Lock()
+		entries = slices.AppendSeq(entries[:0], shard.table.Load().all)
+		shard.Unlock()
 		for _, e := range entries {
 			if !e.Absent && c.freshness(e) != Miss && !yield(e.Key, e.V) {
 				return

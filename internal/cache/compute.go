@@ -32,19 +32,22 @@ func (c *Cache[K, V]) Compute(
 	if isNaN(key) {
 		return nil, errNaN
 	}
+
 	hash := maphash.Comparable(c.seed, key)
-	p := c.shardFor(hash)
-	running, err := p.beginCompute(ctx, key)
+	shard := c.shardFor(hash)
+	running, err := shard.beginCompute(ctx, key)
 	if err != nil {
 		return nil, err
 	}
 	action := Keep
 	defer func() { err = c.endCompute(running, hash, key, action, entry) }() // also if f or Options.Weigh panics
+
 	entry, _ = c.access(hash, key)
 	if entry != nil && entry.Absent {
 		entry = nil
 	}
-	switch v, chosen := f(entry); chosen {
+	v, chosen := f(entry)
+	switch chosen {
 	case Store:
 		old := entry
 		entry = c.newEntry(hash, key, v, ttl)
@@ -90,9 +93,9 @@ func (p *shard[K, V]) beginCompute(ctx context.Context, key K) (*compute, error)
 // endCompute applies the action of a Compute, which stores e or removes key, and wakes the calls that wait for it.
 func (c *Cache[K, V]) endCompute(running *compute, hash uint64, key K, action Action, e *Entry[K, V]) (err error) {
 	var w write[K, V]
-	p := c.shardFor(hash)
-	p.Lock()
-	delete(p.computes, key)
+	shard := c.shardFor(hash)
+	shard.Lock()
+	delete(shard.computes, key)
 	if running.done != nil {
 		close(running.done)
 	}
@@ -101,13 +104,13 @@ func (c *Cache[K, V]) endCompute(running *compute, hash uint64, key K, action Ac
 	case running.superseded:
 		c.release(&w, e, Replaced)
 	case action == Store:
-		p.supersede(key)
-		err = c.put(&w, p, e)
+		shard.supersede(key)
+		err = c.put(&w, shard, e)
 	default:
-		p.supersede(key)
-		c.drop(&w, p, hash, &key, Deleted)
+		shard.supersede(key)
+		c.drop(&w, shard, hash, &key, Deleted)
 	}
-	p.Unlock()
+	shard.Unlock()
 	c.finish(&w)
 	return err
 }

@@ -43,9 +43,9 @@ const (
 // count changes. That is rare for a hot entry, whose count soon reaches its maximum. Of two concurrent accesses,
 // one may go uncounted.
 func (p *shard[K, V]) touch(e *Entry[K, V]) {
-	was := e.access.Load()
-	if is := tinylfu.Moment(p.moment.Load()).Touch(was, maxFrequency); is != was {
-		e.access.Store(is)
+	old := e.access.Load()
+	if touched := tinylfu.Moment(p.moment.Load()).Touch(old, maxFrequency); touched != old {
+		e.access.Store(touched)
 	}
 }
 
@@ -56,15 +56,19 @@ func (c *Cache[K, V]) admit(write *write[K, V]) {
 	policy := c.shardFor(entry.hash).policy
 	policy.Lock()
 	defer policy.Unlock()
+
 	if hash, ok := policy.window.oldest(); ok {
 		c.prefetch(hash) // the miss overlaps with that of the ghost set
 	}
 	if policy.size == 0 || c.overLimit(write) {
-		policy.resize(max(int(c.entries.Load()+write.entries)>>bits.TrailingZeros(uint(len(c.policies))), 1))
+		entries := int(c.entries.Load() + write.entries)
+		perPolicy := entries >> bits.TrailingZeros(uint(len(c.policies)))
+		policy.resize(max(perPolicy, 1))
 		if !c.filled.Load() {
 			c.filled.Store(true)
 		}
 	}
+
 	var candidate *Entry[K, V]
 	limit, heavy := c.windowLimit(write, policy)
 	if write.added {
@@ -75,9 +79,11 @@ func (c *Cache[K, V]) admit(write *write[K, V]) {
 			policy.window.push(entry.hash, entry.weight)
 		}
 	}
+
 	for c.overLimit(write) {
 		for candidate == nil && policy.window.exceeds(limit) {
-			candidate = c.byHash(policy.window.pop(), entry.hash)
+			oldest := policy.window.pop()
+			candidate = c.byHash(oldest, entry.hash)
 		}
 		search := policy.rejections%searchInterval == 0 || candidate == nil || policy.freq.Count(candidate.access.Load()) > 1
 		victim := c.victim(policy, entry.hash, search)
@@ -85,12 +91,18 @@ func (c *Cache[K, V]) admit(write *write[K, V]) {
 			c.evict(write, policy, candidate, true)
 			candidate = nil
 			policy.rejections++
-		} else if policy.rejections = 0; !c.evict(write, policy, victim, false) {
+			continue
+		}
+
+		policy.rejections = 0
+		if evicted := c.evict(write, policy, victim, false); !evicted {
 			break
-		} else if victim == candidate {
+		}
+		if victim == candidate {
 			candidate = nil
 		}
 	}
+
 	for policy.window.exceeds(limit) {
 		policy.window.pop()
 	}
@@ -156,61 +168,69 @@ func (c *Cache[K, V]) score(p *policy, e *Entry[K, V]) int64 {
 // ahead, so a victim that is used repeatedly tolerates that lead too. Recently means within graceTurnovers turnovers,
 // where a turnover is as many insertions as the policy has entries.
 func (c *Cache[K, V]) displaces(p *policy, candidate, victim *Entry[K, V], heavy bool) bool {
-	u := &p.freq
+	freq := &p.freq
 	ours := candidate.access.Load()
 	theirs := victim.access.Load()
-	tie := u.Count(theirs)
+	tie := freq.Count(theirs)
 	if heavy {
-		return u.Count(ours) >= tie
+		return freq.Count(ours) >= tie
 	}
 	if tie >= loopFrequency {
 		tie++
 	}
-	if u.Age(theirs) < tinylfu.Ticks(graceTurnovers, 1) && u.Age(ours) >= p.windowTicks && u.Count(ours) <= tie {
+	if freq.Age(theirs) < tinylfu.Ticks(graceTurnovers, 1) &&
+		freq.Age(ours) >= p.windowTicks && freq.Count(ours) <= tie {
 		return false
 	}
 	return c.score(p, victim) > c.score(p, candidate)
 }
 
 // victim chooses an entry to evict: it samples entries at the CLOCK hand and returns the one with the highest
-// eviction score. It never chooses the entry whose hash is spareHash, and returns nil if p has no other entry.
+// eviction score. It never chooses the entry whose hash is spareHash, and returns nil if policy has no other entry.
 //
 // Normally victim samples about sampleSize entries. If the entry that the previous call chose is still in the
 // cache, victim saves work by comparing only that entry with the next few, or with none unless search is set.
 // Sampling stops early at an entry that scores higher than a new key that was used once.
-func (c *Cache[K, V]) victim(p *policy, spareHash uint64, search bool) *Entry[K, V] {
-	worst := c.byHash(p.victim, spareHash)
+func (c *Cache[K, V]) victim(policy *policy, spareHash uint64, search bool) *Entry[K, V] {
+	worst := c.byHash(policy.victim, spareHash)
 	left := 1
 	if worst == nil {
 		left = sampleSize
 	} else if !search {
 		return worst
 	}
-	highest := c.score(p, worst)
-	once := p.freq.Score(p.freq.Stamp(1))
-	for first := p.handShard; left > 0 && highest <= once && p.handShard-first <= p.shards; {
-		g := c.nextGroup(p)
+
+	highest := c.score(policy, worst)
+	once := policy.freq.Score(policy.freq.Stamp(1))
+	first := policy.handShard
+	for left > 0 && highest <= once && policy.handShard-first <= policy.shards {
+		g := c.nextGroup(policy)
 		for m := g.tags.Load() & highs; m != 0; m &= m - 1 {
 			if e := g.slots[firstSlot(m)].Load(); e != nil && e.hash != spareHash {
 				left--
-				if c.score(p, e) > highest {
+				if c.score(policy, e) > highest {
 					worst = e
-					highest = c.score(p, e)
+					highest = c.score(policy, e)
 				}
 			}
 		}
 	}
+
 	if worst != nil {
-		p.victim = worst.hash
+		policy.victim = worst.hash
 	}
 	return worst
 }
 
 func (c *Cache[K, V]) nextGroup(p *policy) *group[K, V] {
-	for p.handGroup++; ; p.handShard, p.handGroup = p.handShard+1, 0 {
-		if t := c.shards[p.firstShard+p.handShard&(p.shards-1)].table.Load(); p.handGroup < len(t.groups) {
+	p.handGroup++
+	for {
+		t := c.shards[p.firstShard+p.handShard&(p.shards-1)].table.Load()
+		if p.handGroup < len(t.groups) {
 			return &t.groups[p.handGroup]
 		}
+		p.handShard++
+		p.handGroup = 0
 	}
 }
 
@@ -226,6 +246,7 @@ func (c *Cache[K, V]) evict(w *write[K, V], p *policy, e *Entry[K, V], rejected 
 	if e == nil {
 		return true
 	}
+
 	access := e.access.Load()
 	p.addGhost(e.hash, access)
 	if sampled(e.hash, p) {

@@ -109,6 +109,7 @@ func (c *Cache[K, V]) sweepAt(at int64) {
 	if at >= s.soonest.Load() {
 		return
 	}
+
 	s.Lock()
 	defer s.Unlock()
 	if at >= s.soonest.Load() || c.closed.Load() {
@@ -118,7 +119,8 @@ func (c *Cache[K, V]) sweepAt(at int64) {
 		s.timer.Stop()
 	}
 	s.soonest.Store(at)
-	s.timer = c.eng.At(max(at, min(s.last, c.eng.Now())+sweepGap), func() { c.Contain("cache expiration", c.onTimer) })
+	start := max(at, min(s.last, c.eng.Now())+sweepGap)
+	s.timer = c.eng.At(start, func() { c.Contain("cache expiration", c.onTimer) })
 }
 
 func (s *sweeper) stop() {
@@ -139,6 +141,7 @@ func (c *Cache[K, V]) onTimer() {
 		s.last = now
 	}
 	s.Unlock()
+
 	if next <= now {
 		for i := range c.shards {
 			var w write[K, V]
@@ -157,16 +160,18 @@ func (c *Cache[K, V]) removeExpired(w *write[K, V]) {
 	if at := due.Load(); at == never || !c.overLimit(w) || !c.eng.Reached(at) {
 		return
 	}
+
 	now := c.eng.Now()
 	first := rand.IntN(len(c.shards)) // concurrent writers start at different shards
 	for i := range c.shards {
-		if p := &c.shards[(first+i)%len(c.shards)]; p.table.Load().soonest.Load() <= now {
-			c.sweep(w, p, now, false)
+		if shard := &c.shards[(first+i)%len(c.shards)]; shard.table.Load().soonest.Load() <= now {
+			c.sweep(w, shard, now, false)
 			if !c.overLimit(w) {
 				return
 			}
 		}
 	}
+
 	due.Store(c.soonestExpiry())
 	lower(due, c.soonestExpiry()) // the store may have overwritten the time of a concurrent write
 }
@@ -180,20 +185,21 @@ func (c *Cache[K, V]) soonestExpiry() int64 {
 	return at
 }
 
-// sweep removes the expired entries of shard p. Unless all is set, it stops once the cache is within its limits.
-func (c *Cache[K, V]) sweep(w *write[K, V], p *shard[K, V], now int64, all bool) {
-	p.policy.Lock()
-	defer p.policy.Unlock()
-	p.Lock()
-	defer p.Unlock()
-	t := p.table.Load()
+// sweep removes the expired entries of the shard. Unless all is set, it stops once the cache is within its limits.
+func (c *Cache[K, V]) sweep(w *write[K, V], shard *shard[K, V], now int64, all bool) {
+	shard.policy.Lock()
+	defer shard.policy.Unlock()
+	shard.Lock()
+	defer shard.Unlock()
+
+	t := shard.table.Load()
 	next := int64(never)
 	for i, due := range t.minOfSpan {
 		if due <= now && (all || c.overLimit(w)) {
 			span := t.minExpiry[i*spanGroups : min((i+1)*spanGroups, len(t.groups))]
 			for j, due := range span {
 				if due <= now {
-					c.sweepGroup(w, p, i*spanGroups+j, now)
+					c.sweepGroup(w, shard, i*spanGroups+j, now)
 				}
 			}
 			t.minOfSpan[i] = slices.Min(span)
@@ -201,25 +207,25 @@ func (c *Cache[K, V]) sweep(w *write[K, V], p *shard[K, V], now int64, all bool)
 		next = min(next, t.minOfSpan[i])
 	}
 	t.soonest.Store(next)
-	c.rehash(p)
+	c.rehash(shard)
 }
 
-func (c *Cache[K, V]) sweepGroup(w *write[K, V], p *shard[K, V], group int, now int64) {
-	t := p.table.Load()
+func (c *Cache[K, V]) sweepGroup(w *write[K, V], shard *shard[K, V], group int, now int64) {
+	t := shard.table.Load()
 	t.minExpiry[group] = never
 	for slot := range slots {
 		e := t.groups[group].slots[slot].Load()
-		at := (slotPos{group, slot})
+		at := slotPos{group, slot}
 		switch {
 		case e == nil:
 		case c.expiresAt(e) > now:
 			t.noteExpiry(at, c.expiresAt(e))
 		default:
 			t.remove(e.hash, at)
-			p.count--
-			c.rememberRemoval(p, e.hash)
-			c.recordRemoval(w, p, Expired, e)
-			p.policy.addGhost(e.hash, e.access.Load())
+			shard.count--
+			c.rememberRemoval(shard, e.hash)
+			c.recordRemoval(w, shard, Expired, e)
+			shard.policy.addGhost(e.hash, e.access.Load())
 		}
 	}
 }

@@ -88,7 +88,14 @@ func (p *parser) field() (b []byte) {
 }
 
 func (p *parser) record() record {
-	return record{p.number(), p.number(), p.number(), p.number(), p.field(), p.field()}
+	var r record
+	r.count = p.number()
+	r.freshUntil = p.number()
+	r.staleUntil = p.number()
+	r.idleUntil = p.number()
+	r.key = p.field()
+	r.value = p.field()
+	return r
 }
 
 type blockWriter struct {

@@ -84,10 +84,10 @@ func walkParts(v reflect.Value, visit func(reflect.Value) bool) bool {
 	return true
 }
 
-// Append appends the encoding of key to b. ok is false if Decode would not return an equal key, as for a time.Time
+// Append appends the encoding of key to buf. ok is false if Decode would not return an equal key, as for a time.Time
 // with a monotonic clock reading.
-func (c KeyCodec[K]) Append(b []byte, key K) (_ []byte, ok bool) {
-	start := len(b)
+func (c KeyCodec[K]) Append(buf []byte, key K) (_ []byte, ok bool) {
+	start := len(buf)
 	ok = walkParts(reflect.ValueOf(&key).Elem(), func(v reflect.Value) bool {
 		var bits uint64
 		var text []byte
@@ -108,41 +108,41 @@ func (c KeyCodec[K]) Append(b []byte, key K) (_ []byte, ok bool) {
 		case v.Bool():
 			bits = 1
 		}
-		b = append(binary.AppendUvarint(b, bits), text...)
+		buf = append(binary.AppendUvarint(buf, bits), text...)
 		return err == nil
 	})
-	decoded, valid := c.Decode(b[start:])
-	return b, ok && valid && decoded == key
+	decoded, valid := c.Decode(buf[start:])
+	return buf, ok && valid && decoded == key
 }
 
-// Decode returns the key that b encodes. ok is false if b is malformed.
-func (KeyCodec[K]) Decode(b []byte) (key K, ok bool) {
-	ok = walkParts(reflect.ValueOf(&key).Elem(), func(v reflect.Value) bool {
-		bits, n := binary.Uvarint(b)
+// Decode returns the key that buf encodes. ok is false if buf is malformed.
+func (KeyCodec[K]) Decode(buf []byte) (key K, ok bool) {
+	ok = walkParts(reflect.ValueOf(&key).Elem(), func(part reflect.Value) bool {
+		bits, n := binary.Uvarint(buf)
 		if n <= 0 {
 			return false
 		}
-		b = b[n:]
+		buf = buf[n:]
 		switch {
-		case v.CanInt():
-			v.SetInt(int64(bits))
-		case v.CanUint():
-			v.SetUint(bits)
-		case v.CanFloat():
-			v.SetFloat(math.Float64frombits(bits))
-		case v.Kind() == reflect.Bool:
-			v.SetBool(bits != 0)
-		case bits > uint64(len(b)):
+		case part.CanInt():
+			part.SetInt(int64(bits))
+		case part.CanUint():
+			part.SetUint(bits)
+		case part.CanFloat():
+			part.SetFloat(math.Float64frombits(bits))
+		case part.Kind() == reflect.Bool:
+			part.SetBool(bits != 0)
+		case bits > uint64(len(buf)):
 			return false
-		case v.Kind() == reflect.String:
-			v.SetString(string(b[:bits]))
-			b = b[bits:]
+		case part.Kind() == reflect.String:
+			part.SetString(string(buf[:bits]))
+			buf = buf[bits:]
 		default:
-			err := v.Addr().Interface().(marshaler).UnmarshalBinary(b[:bits])
-			b = b[bits:]
+			err := part.Addr().Interface().(marshaler).UnmarshalBinary(buf[:bits])
+			buf = buf[bits:]
 			return err == nil
 		}
 		return true
 	})
-	return key, ok && len(b) == 0
+	return key, ok && len(buf) == 0
 }

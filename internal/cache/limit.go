@@ -28,11 +28,14 @@ func (c *Cache[K, V]) shrink(w *write[K, V]) {
 	if w.stored != nil {
 		spared = w.stored.hash
 	}
-	for i, empty := int(spared>>8), 0; empty < len(c.policies) && c.overLimit(w); i++ {
+
+	empty := 0 // consecutive policies that had nothing to evict
+	for i := int(spared >> 8); empty < len(c.policies) && c.overLimit(w); i++ {
 		p := &c.policies[i&(len(c.policies)-1)]
 		p.Lock()
 		empty++
-		if c.evict(w, p, c.victim(p, spared, true), false) {
+		victim := c.victim(p, spared, true)
+		if c.evict(w, p, victim, false) {
 			empty = 0
 		}
 		p.Unlock()

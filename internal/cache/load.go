@@ -84,6 +84,7 @@ func (c *Cache[K, V]) loadKey(ctx context.Context, key K, loader Loader[K, V], f
 	if ref.load != l {
 		return ref.await(ctx)
 	}
+
 	// The caller has to wait anyway, so it supervises the load for as long as it can.
 	end, _ := l.beginWait(ctx) // a load that has not begun is not part of a cycle
 	defer end()
@@ -93,6 +94,7 @@ func (c *Cache[K, V]) loadKey(ctx context.Context, key K, loader Loader[K, V], f
 		c.superviseInBackground(l)
 		return nil, ctx.Err()
 	}
+
 	if w := c.complete(l); len(w.removed) > 0 { // the caller may hold a lock that Options.OnRemove needs
 		removals := w
 		go c.Contain("loading into a cache", func() { c.commit(&removals) })
@@ -108,17 +110,21 @@ func (c *Cache[K, V]) loadKey(ctx context.Context, key K, loader Loader[K, V], f
 // that caller, which must not affect the others, and another caller's loader may be waiting for the transaction.
 func (c *Cache[K, V]) claim(ctx context.Context, l *load[K, V], key K, force bool) (loadRef[K, V], *Entry[K, V]) {
 	hash := maphash.Comparable(c.seed, key)
-	p := c.shardFor(hash)
-	p.Lock()
-	defer p.Unlock()
-	if e, _ := p.table.Load().find(hash, &key); !force && e != nil && c.freshness(e) == Fresh {
+	shard := c.shardFor(hash)
+	shard.Lock()
+	defer shard.Unlock()
+	if e, _ := shard.table.Load().find(hash, &key); !force && e != nil && c.freshness(e) == Fresh {
 		return loadRef[K, V]{}, e
 	}
+
 	// Replacing a load that waits for the caller would turn a cycle into endless recursion. Joining it reports one.
-	if ref, ok := p.loads[key]; ok && (ref.load == l || !force && !l.inTx && !ref.inTx || ref.waitsFor(ctx)) {
-		return ref, nil
+	if ref, ok := shard.loads[key]; ok {
+		shareable := !force && !l.inTx && !ref.inTx
+		if ref.load == l || shareable || ref.waitsFor(ctx) {
+			return ref, nil
+		}
 	}
-	return p.addToLoad(l, key), nil
+	return shard.addToLoad(l, key), nil
 }
 
 // addToLoad makes l the running load of key. The caller must hold the shard lock.
@@ -209,31 +215,32 @@ func (c *Cache[K, V]) supervise(l *load[K, V], interrupt <-chan struct{}) bool {
 	return true
 }
 
-// complete stores the results of l and wakes its waiters. The caller must commit the returned write, which calls
-// Options.OnRemove. That cannot happen earlier, because the callback may itself wait for l.
-func (c *Cache[K, V]) complete(l *load[K, V]) write[K, V] {
-	defer l.cancel()
-	if l.span != nil {
-		l.span.End(l.err)
+// complete stores the results of load and wakes its waiters. The caller must commit the returned write, which calls
+// Options.OnRemove. That cannot happen earlier, because the callback may itself wait for load.
+func (c *Cache[K, V]) complete(load *load[K, V]) write[K, V] {
+	defer load.cancel()
+	if load.span != nil {
+		load.span.End(load.err)
 	}
-	c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(l.began), 0)))
+	c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(load.began), 0)))
 	c.loads.Add(1)
-	if l.err != nil {
+	if load.err != nil {
 		c.loadErrors.Add(1)
-		c.logFailure(l)
+		c.logFailure(load)
 	}
-	if l.err != nil && c.opts.OnRemove != nil {
+	if load.err != nil && c.opts.OnRemove != nil {
 		go func() { // an abandoned loader may still return values
-			<-l.call.Done()
-			c.discard(l.entries...)
+			<-load.call.Done()
+			c.discard(load.entries...)
 		}()
 	}
+
 	w := write[K, V]{holdRemoved: true}
-	for i := range l.keys {
-		c.storeLoaded(&w, loadRef[K, V]{l, i})
+	for i := range load.keys {
+		c.storeLoaded(&w, loadRef[K, V]{load, i})
 	}
 	c.commit(&w)
-	close(l.done)
+	close(load.done)
 	w.holdRemoved = false
 	return w
 }
@@ -258,11 +265,16 @@ func (c *Cache[K, V]) callLoader(ctx context.Context, l *load[K, V], entries []*
 		if err := c.callBulkLoader(ctx, l.keys, entries); err != nil {
 			return err
 		}
-	} else if v, ttl, ok, err := loader(ctx, l.keys[0]); err != nil {
-		return err
-	} else if ok {
-		entries[0] = c.loadedEntry(l.keys[0], v, ttl)
+	} else {
+		v, ttl, ok, err := loader(ctx, l.keys[0])
+		if err != nil {
+			return err
+		}
+		if ok {
+			entries[0] = c.loadedEntry(l.keys[0], v, ttl)
+		}
 	}
+
 	for i, key := range l.keys {
 		if entries[i] == nil && c.opts.NegativeTTL > 0 {
 			hash := maphash.Comparable(c.seed, key)
@@ -299,27 +311,30 @@ func (c *Cache[K, V]) storeLoaded(write *write[K, V], ref loadRef[K, V]) {
 	} else {
 		c.send(Event[K, V]{Kind: LoadFailed, Key: key, Err: ref.err})
 	}
+
 	hash := maphash.Comparable(c.seed, key)
-	p := c.shardFor(hash)
-	p.Lock()
-	current := p.loads[key] == ref
+	shard := c.shardFor(hash)
+	shard.Lock()
+	current := shard.loads[key] == ref
 	if current {
-		delete(p.loads, key)
+		delete(shard.loads, key)
 	}
 	switch {
-	case !current || p.computes[key] != nil:
+	case !current || shard.computes[key] != nil:
 		c.release(write, entry, Replaced)
 	case ref.err != nil:
-		c.backOff(p, hash, key)
+		c.backOff(shard, hash, key)
 	case entry == nil || entry.freshUntil == uncached:
-		c.drop(write, p, hash, &key, Deleted) // the old value is known to be outdated
+		c.drop(write, shard, hash, &key, Deleted) // the old value is known to be outdated
 		c.release(write, entry, Expired)
-	case c.put(write, p, entry) != nil:
-		c.release(write, entry, Evicted)
-		if c.Err() == nil {
-			c.Warn("a loaded value is not cached, because its weight exceeds MaxWeight", "weight", entry.weight)
+	default:
+		if err := c.put(write, shard, entry); err != nil {
+			c.release(write, entry, Evicted)
+			if c.Err() == nil {
+				c.Warn("a loaded value is not cached, because its weight exceeds MaxWeight", "weight", entry.weight)
+			}
 		}
 	}
-	p.Unlock()
+	shard.Unlock()
 	c.finish(write)
 }

@@ -18,6 +18,7 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
 	if slices.ContainsFunc(keys, isNaN) {
 		return nil, errNaN
 	}
+
 	var missing []K
 	var stale []*Entry[K, V]
 	values := make(map[K]V, len(keys))
@@ -33,6 +34,7 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
 			stale = append(stale, e)
 		}
 	}
+
 	batch := maxSingleLoads
 	if c.opts.LoadMany != nil {
 		batch = max(len(missing), 1)
@@ -42,6 +44,7 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
 			c.queueRefresh(ctx, stale[i:i+1], nil)
 		}
 	}
+
 	for keys := range slices.Chunk(missing, batch) {
 		if err := c.loadKeys(ctx, keys, values); err != nil {
 			return values, err
@@ -76,6 +79,7 @@ func (c *Cache[K, V]) loadKeys(ctx context.Context, keys []K, values map[K]V) (f
 	if len(l.keys) > 0 {
 		c.start(ctx, l)
 	}
+
 	for _, ref := range refs {
 		e, err := ref.await(ctx)
 		e.addTo(values)

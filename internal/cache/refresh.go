@@ -33,26 +33,34 @@ const (
 func (c *Cache[K, V]) queueRefresh(ctx context.Context, stale []*Entry[K, V], loader Loader[K, V]) {
 	var due []*Entry[K, V]
 	for _, e := range stale {
-		p := c.shardFor(e.hash)
-		p.Lock()
-		if !e.queued && c.needsRefresh(p, e) {
+		shard := c.shardFor(e.hash)
+		shard.Lock()
+		if !e.queued && c.needsRefresh(shard, e) {
 			e.queued = true
 			due = append(due, e)
 		}
-		p.Unlock()
+		shard.Unlock()
 	}
-	if len(due) > 0 && !c.enqueue(refresh[K, V]{c.eng.WithoutTx(ctx), loader, slices.Clip(due)}) {
+	if len(due) == 0 {
+		return
+	}
+
+	job := refresh[K, V]{ctx: c.eng.WithoutTx(ctx), loader: loader, entries: slices.Clip(due)}
+	if queued := c.enqueue(job); !queued {
 		c.dequeued(due, nil)
 		c.Warn("background refresh skipped: too many are waiting; raise MaxRefreshes")
 	}
 }
 
-// needsRefresh reports whether the stale entry e may be refreshed now. The caller must hold the lock of shard p.
-func (c *Cache[K, V]) needsRefresh(p *shard[K, V], e *Entry[K, V]) bool {
-	if _, loading := p.loads[e.Key]; loading || e.failures > 0 && c.eng.Now() < p.retryAt[e] {
+// needsRefresh reports whether the stale entry e may be refreshed now. The caller must hold the lock of the shard.
+func (c *Cache[K, V]) needsRefresh(shard *shard[K, V], e *Entry[K, V]) bool {
+	if _, loading := shard.loads[e.Key]; loading {
 		return false
 	}
-	current, _ := p.table.Load().find(e.hash, &e.Key)
+	if e.failures > 0 && c.eng.Now() < shard.retryAt[e] {
+		return false
+	}
+	current, _ := shard.table.Load().find(e.hash, &e.Key)
 	return current == e
 }
 
@@ -82,14 +90,20 @@ func (r *refresher[K, V]) next() (job refresh[K, V], ok bool) {
 		r.queue = nil
 		return job, false
 	}
-	job, r.queue[0] = r.queue[0], job
+	job = r.queue[0]
+	r.queue[0] = refresh[K, V]{}
 	r.queue = r.queue[1:]
 	r.queued -= len(job.entries)
 	return job, true
 }
 
 func (c *Cache[K, V]) runRefreshes() {
-	for job, ok := c.refresher.next(); ok; job, ok = c.refresher.next() {
+	for {
+		job, ok := c.refresher.next()
+		if !ok {
+			return
+		}
+
 		l := c.newLoad(job.ctx, job.loader)
 		c.dequeued(job.entries, l)
 		if len(l.keys) > 0 {
@@ -103,25 +117,25 @@ func (c *Cache[K, V]) runRefreshes() {
 // dequeued marks entries as no longer queued. If l is not nil, it adds those to l that still need a refresh.
 func (c *Cache[K, V]) dequeued(entries []*Entry[K, V], l *load[K, V]) {
 	for _, e := range entries {
-		p := c.shardFor(e.hash)
-		p.Lock()
+		shard := c.shardFor(e.hash)
+		shard.Lock()
 		e.queued = false
-		if l != nil && c.needsRefresh(p, e) {
-			p.addToLoad(l, e.Key)
+		if l != nil && c.needsRefresh(shard, e) {
+			shard.addToLoad(l, e.Key)
 		}
-		p.Unlock()
+		shard.Unlock()
 	}
 }
 
-// backOff delays the next background refresh of key after a failed load. The caller must hold the lock of shard p.
-func (c *Cache[K, V]) backOff(p *shard[K, V], hash uint64, key K) {
-	e, _ := p.table.Load().find(hash, &key)
+// backOff delays the next background refresh of key after a failed load. The caller must hold the lock of the shard.
+func (c *Cache[K, V]) backOff(shard *shard[K, V], hash uint64, key K) {
+	e, _ := shard.table.Load().find(hash, &key)
 	if e == nil {
 		return
 	}
-	if p.retryAt == nil {
-		p.retryAt = map[*Entry[K, V]]int64{}
+	if shard.retryAt == nil {
+		shard.retryAt = map[*Entry[K, V]]int64{}
 	}
 	e.failures = min(e.failures+1, maxBackoffDoublings+1)
-	p.retryAt[e] = c.eng.Now() + millis(cmp.Or(c.opts.RefreshBackoff, time.Second))<<(e.failures-1)
+	shard.retryAt[e] = c.eng.Now() + millis(cmp.Or(c.opts.RefreshBackoff, time.Second))<<(e.failures-1)
 }

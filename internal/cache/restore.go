@@ -17,16 +17,16 @@ const (
 )
 
 // rememberRemoval records that the key with the given hash must not be restored. The caller must hold the shard lock.
-func (c *Cache[K, V]) rememberRemoval(p *shard[K, V], hash uint64) {
-	switch n := len(p.removed); {
-	case p.allRemoved:
-	case n >= maxRemovedInRestore || n >= maxRemoved && c.restores.Load() == 0:
-		p.removed = nil
-		p.allRemoved = true
+func (c *Cache[K, V]) rememberRemoval(shard *shard[K, V], hash uint64) {
+	switch n := len(shard.removed); {
+	case shard.allRemoved:
+	case n >= maxRemovedInRestore, n >= maxRemoved && c.restores.Load() == 0:
+		shard.removed = nil
+		shard.allRemoved = true
 	case n == 0:
-		p.removed = map[uint64]struct{}{hash: {}}
+		shard.removed = map[uint64]struct{}{hash: {}}
 	default:
-		p.removed[hash] = struct{}{}
+		shard.removed[hash] = struct{}{}
 	}
 }
 
@@ -48,29 +48,37 @@ func (c *Cache[K, V]) Restore(
 ) (int, error) {
 	c.restores.Add(1)
 	defer c.restores.Add(-1)
+
 	in := &blockReader{r: r}
 	staged := &restore[K, V]{cache: c, enc: enc, limit: never}
 	if err := staged.readHeader(in, maxStale); err != nil {
 		return 0, err
 	}
-	for more := true; more; {
+
+	for {
 		block, err := in.next()
-		more = len(block) > 0
-		if err == nil {
-			err = c.Check(ctx)
-		}
-		for p := (parser{rest: block}); err == nil && len(p.rest) > 0; {
-			rec := p.record()
-			if p.failed {
-				err = errCorrupt
-			} else {
-				err = staged.add(&rec)
-			}
-		}
 		if err != nil {
 			return 0, err
 		}
+		if err := c.Check(ctx); err != nil {
+			return 0, err
+		}
+		if len(block) == 0 {
+			break
+		}
+
+		p := parser{rest: block}
+		for len(p.rest) > 0 {
+			rec := p.record()
+			if p.failed {
+				return 0, errCorrupt
+			}
+			if err := staged.add(&rec); err != nil {
+				return 0, err
+			}
+		}
 	}
+
 	restored := 0
 	for _, e := range staged.entries {
 		if c.putRestored(e) {
@@ -88,6 +96,7 @@ func (s *restore[K, V]) readHeader(in *blockReader, maxStale time.Duration) erro
 	if err != nil {
 		return err
 	}
+
 	p := parser{rest: block}
 	savedAt := p.number()
 	saved := string(p.field())
@@ -97,6 +106,7 @@ func (s *restore[K, V]) readHeader(in *blockReader, maxStale time.Duration) erro
 	if want := describeTypes(reflect.TypeFor[K](), reflect.TypeFor[V]()); saved != want {
 		return FormatError(fmt.Sprintf("a key or value type has changed: saved as %.200q, now %q", saved, want))
 	}
+
 	s.savedAt = min(savedAt, s.cache.eng.Now()) // a clock that is behind must not extend TTLs
 	s.ahead = savedAt - s.savedAt
 	if maxStale > 0 {
@@ -120,29 +130,32 @@ func (s *restore[K, V]) add(rec *record) error {
 	if room <= 0 || int64(len(s.entries)) >= c.maxEntries.Load() {
 		return nil
 	}
-	e := new(Entry[K, V])
-	c.limitExpiry(e, s.local(rec.freshUntil), min(s.local(rec.staleUntil), s.limit))
+
+	entry := new(Entry[K, V])
+	c.limitExpiry(entry, s.local(rec.freshUntil), min(s.local(rec.staleUntil), s.limit))
 	if c.opts.IdleTTL > 0 {
-		e.idleUntil.Store(min(s.local(rec.idleUntil), s.savedAt+millis(c.opts.IdleTTL)))
+		entry.idleUntil.Store(min(s.local(rec.idleUntil), s.savedAt+millis(c.opts.IdleTTL)))
 	}
-	if c.freshness(e) == Miss {
+	if c.freshness(entry) == Miss {
 		return nil
 	}
+
 	var ok bool
-	e.Key, ok = s.enc.Keys.Decode(rec.key)
-	if !ok || isNaN(e.Key) {
+	entry.Key, ok = s.enc.Keys.Decode(rec.key)
+	if !ok || isNaN(entry.Key) {
 		return FormatError("the input has a key that cannot be decoded")
 	}
 	var err error
-	if e.V, err = s.enc.Decode(rec.value); err != nil {
+	if entry.V, err = s.enc.Decode(rec.value); err != nil {
 		return err
 	}
-	e.hash = maphash.Comparable(c.seed, e.Key)
-	e.weight = c.weigh(e.Key, e.V)
-	e.access.Store(min(uint32(rec.count), maxFrequency))
-	if e.weight <= room {
-		s.entries = append(s.entries, e)
-		s.weight += e.weight
+
+	entry.hash = maphash.Comparable(c.seed, entry.Key)
+	entry.weight = c.weigh(entry.Key, entry.V)
+	entry.access.Store(min(uint32(rec.count), maxFrequency))
+	if entry.weight <= room {
+		s.entries = append(s.entries, entry)
+		s.weight += entry.weight
 	}
 	return nil
 }
@@ -153,18 +166,22 @@ func (c *Cache[K, V]) putRestored(e *Entry[K, V]) (stored bool) {
 	if c.overLimit(&write[K, V]{entries: 1, extra: e.weight - 1}) || c.freshness(e) == Miss {
 		return false
 	}
+
 	var w write[K, V]
-	p := c.shardFor(e.hash)
+	shard := c.shardFor(e.hash)
 	count := e.access.Load()
-	p.Lock()
-	old, _ := p.table.Load().find(e.hash, &e.Key)
-	_, removed := p.removed[e.hash]
-	_, loading := p.loads[e.Key]
-	if old == nil && !removed && !p.allRemoved && !loading && p.computes[e.Key] == nil && c.put(&w, p, e) == nil {
-		e.access.Store(p.moment.Load()<<8 | count)
-		stored = true
+	shard.Lock()
+	old, _ := shard.table.Load().find(e.hash, &e.Key)
+	_, removed := shard.removed[e.hash]
+	_, loading := shard.loads[e.Key]
+	untouched := old == nil && !removed && !shard.allRemoved && !loading && shard.computes[e.Key] == nil
+	if untouched {
+		if err := c.put(&w, shard, e); err == nil {
+			e.access.Store(shard.moment.Load()<<8 | count)
+			stored = true
+		}
 	}
-	p.Unlock()
+	shard.Unlock()
 	c.finish(&w)
 	return stored
 }

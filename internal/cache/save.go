@@ -32,6 +32,7 @@ func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer, enc Encoding[K, V])
 	if err := c.Check(ctx); err != nil { // a concurrent Close may have removed entries
 		return 0, err
 	}
+
 	err = out.write(header)
 	var block, key []byte
 	value := make([]byte, 0, 4<<10)
@@ -41,7 +42,13 @@ func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer, enc Encoding[K, V])
 		if key, ok = enc.Keys.Append(key[:0], e.Key); !ok {
 			continue
 		}
-		r := record{int64(entries[i].count), e.freshUntil, c.staleUntil(e), cmp.Or(e.idleUntil.Load(), never), key, nil}
+		r := record{
+			count:      int64(entries[i].count),
+			freshUntil: e.freshUntil,
+			staleUntil: c.staleUntil(e),
+			idleUntil:  cmp.Or(e.idleUntil.Load(), never),
+			key:        key,
+		}
 		if r.value, err = enc.Append(value, e.V); err != nil {
 			break
 		}
@@ -52,6 +59,7 @@ func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer, enc Encoding[K, V])
 			block = block[:0]
 		}
 	}
+
 	if err == nil && len(block) > 0 {
 		err = out.write(block)
 	}
@@ -68,16 +76,17 @@ func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer, enc Encoding[K, V])
 func (c *Cache[K, V]) rank() []ranked[K, V] {
 	all := make([]ranked[K, V], 0, max(c.entries.Load(), 0))
 	for i := range c.shards {
-		p := &c.shards[i]
-		p.policy.Lock()
-		p.Lock()
-		for e := range p.table.Load().all {
+		shard := &c.shards[i]
+		shard.policy.Lock()
+		shard.Lock()
+		for e := range shard.table.Load().all {
 			access := e.access.Load()
-			all = append(all, ranked[K, V]{e, p.policy.freq.Score(access), p.policy.freq.Count(access)})
+			all = append(all, ranked[K, V]{e, shard.policy.freq.Score(access), shard.policy.freq.Count(access)})
 		}
-		p.Unlock()
-		p.policy.Unlock()
+		shard.Unlock()
+		shard.policy.Unlock()
 	}
+
 	all = slices.DeleteFunc(all, func(x ranked[K, V]) bool { return x.entry.Absent || c.freshness(x.entry) == Miss })
 	slices.SortFunc(all, func(a, b ranked[K, V]) int { return cmp.Compare(a.score, b.score) })
 	return all

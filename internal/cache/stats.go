@@ -47,11 +47,11 @@ func (c *Cache[K, V]) Stats() Stats {
 		Entries: max(c.entries.Load(), 0), // a removal may be counted before the insertion that it follows
 	}
 	for i := range c.shards {
-		p := &c.shards[i]
-		p.Lock()
-		s.Evictions += p.evictions
-		s.Expirations += p.expirations
-		p.Unlock()
+		shard := &c.shards[i]
+		shard.Lock()
+		s.Evictions += shard.evictions
+		s.Expirations += shard.expirations
+		shard.Unlock()
 	}
 	for i := range c.lookups {
 		s.Hits += c.lookups[i][Fresh].Load()

@@ -31,7 +31,8 @@ type windowKey struct {
 
 func (w *window) push(hash uint64, weight int64) {
 	if len(w.keys) == cap(w.keys) && w.head > len(w.keys)/2 {
-		w.keys = w.keys[:copy(w.keys, w.keys[w.head:])]
+		n := copy(w.keys, w.keys[w.head:])
+		w.keys = w.keys[:n]
 		w.head = 0
 	}
 	w.keys = append(w.keys, windowKey{hash, weight})

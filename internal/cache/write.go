@@ -46,11 +46,11 @@ func (c *Cache[K, V]) Set(key K, v V, ttl time.Duration) error {
 	hash := maphash.Comparable(c.seed, key)
 	c.prefetch(hash) // the miss overlaps with the allocation
 	e := c.newEntry(hash, key, v, ttl)
-	p := c.shardFor(hash)
-	p.Lock()
-	p.supersede(key)
-	err := c.put(&w, p, e)
-	p.Unlock()
+	shard := c.shardFor(hash)
+	shard.Lock()
+	shard.supersede(key)
+	err := c.put(&w, shard, e)
+	shard.Unlock()
 	c.finish(&w)
 	return err
 }
@@ -93,6 +93,7 @@ func (c *Cache[K, V]) put(write *write[K, V], shard *shard[K, V], entry *Entry[K
 	if c.opts.IdleTTL > 0 && entry.idleUntil.Load() == 0 { // a restored entry has its own time
 		entry.idleUntil.Store(c.eng.Now() + millis(c.opts.IdleTTL))
 	}
+
 	t := shard.table.Load()
 	old, at := t.find(entry.hash, &entry.Key)
 	if old != nil {
@@ -105,10 +106,12 @@ func (c *Cache[K, V]) put(write *write[K, V], shard *shard[K, V], entry *Entry[K
 	} else {
 		now := shard.moment.Load()
 		entry.access.Store(tinylfu.Moment(now).Touch(now<<8, maxFrequency))
-		t.noteExpiry(t.add(entry), c.expiresAt(entry))
+		at = t.add(entry)
+		t.noteExpiry(at, c.expiresAt(entry))
 		shard.count++
 		c.rehash(shard)
 	}
+
 	write.count(1, entry)
 	write.stored = entry
 	write.added = old == nil
@@ -121,12 +124,16 @@ func (c *Cache[K, V]) put(write *write[K, V], shard *shard[K, V], entry *Entry[K
 func (c *Cache[K, V]) finish(w *write[K, V]) {
 	if e := w.stored; e != nil {
 		c.sweepAt(c.expiresAt(e))
-		if w.added && c.filled.Load() || w.grows() && c.overLimit(w) {
+		addedAfterFull := w.added && c.filled.Load()
+		if addedAfterFull || (w.grows() && c.overLimit(w)) {
 			c.removeExpired(w)
 			c.admit(w)
 		}
 	}
-	if grew := w.grows(); c.commit(w) && grew && c.overLimit(w) { // concurrent writes counted on the same space
+
+	grew := w.grows() // commit resets the counts
+	changed := c.commit(w)
+	if changed && grew && c.overLimit(w) { // concurrent writes counted on the same space
 		c.shrink(w)
 	}
 	w.stored = nil
@@ -170,65 +177,68 @@ func (c *Cache[K, V]) release(w *write[K, V], e *Entry[K, V], reason Change) {
 func (c *Cache[K, V]) Delete(key K) bool {
 	var w write[K, V]
 	hash := maphash.Comparable(c.seed, key)
-	p := c.shardFor(hash)
-	p.Lock()
-	p.supersede(key)
-	e, why := c.drop(&w, p, hash, &key, Deleted)
-	p.Unlock()
+	shard := c.shardFor(hash)
+	shard.Lock()
+	shard.supersede(key)
+	e, why := c.drop(&w, shard, hash, &key, Deleted)
+	shard.Unlock()
 	c.finish(&w)
 	return e != nil && !e.Absent && why == Deleted
 }
 
-// drop removes the entry for key from shard p. It returns the removed entry, or nil, and the reason that subscribers
+// drop removes the entry for key from the shard. It returns the removed entry, or nil, and the reason that subscribers
 // received, which is Expired if the entry had already expired. The caller must hold the shard lock.
-func (c *Cache[K, V]) drop(w *write[K, V], p *shard[K, V], hash uint64, key *K, reason Change) (*Entry[K, V], Change) {
-	if !p.allRemoved {
-		c.rememberRemoval(p, hash)
+func (c *Cache[K, V]) drop(
+	w *write[K, V], shard *shard[K, V], hash uint64, key *K, reason Change,
+) (*Entry[K, V], Change) {
+	if !shard.allRemoved {
+		c.rememberRemoval(shard, hash)
 	}
-	t := p.table.Load()
+	t := shard.table.Load()
 	e, at := t.find(hash, key)
 	if e == nil {
 		return nil, reason
 	}
 	t.remove(hash, at)
-	p.count--
-	c.rehash(p)
-	return e, c.recordRemoval(w, p, reason, e)
+	shard.count--
+	c.rehash(shard)
+	return e, c.recordRemoval(w, shard, reason, e)
 }
 
 // Clear removes all entries.
 func (c *Cache[K, V]) Clear() {
 	for i := range c.shards {
 		var w write[K, V]
-		p := &c.shards[i]
-		p.Lock()
-		p.loads = nil
-		p.count = 0
-		p.removed = nil
-		p.allRemoved = true
-		for _, running := range p.computes {
+		shard := &c.shards[i]
+		shard.Lock()
+		shard.loads = nil
+		shard.count = 0
+		shard.removed = nil
+		shard.allRemoved = true
+		for _, running := range shard.computes {
 			running.superseded = true
 		}
-		for e := range p.table.Swap(newTable[K, V](1)).all {
-			c.recordRemoval(&w, p, Deleted, e)
+		old := shard.table.Swap(newTable[K, V](1))
+		for e := range old.all {
+			c.recordRemoval(&w, shard, Deleted, e)
 		}
-		p.Unlock()
+		shard.Unlock()
 		c.finish(&w)
 	}
 }
 
-// recordRemoval accounts for the removal of e from shard p and notifies the cache's subscribers. If e had already
+// recordRemoval accounts for the removal of e from the shard and notifies the cache's subscribers. If e had already
 // expired, it reports Expired in place of the given reason. It returns the reason that it reported.
-func (c *Cache[K, V]) recordRemoval(w *write[K, V], p *shard[K, V], reason Change, e *Entry[K, V]) Change {
+func (c *Cache[K, V]) recordRemoval(w *write[K, V], shard *shard[K, V], reason Change, e *Entry[K, V]) Change {
 	switch {
 	case reason == Expired || c.freshness(e) == Miss:
 		reason = Expired
-		p.expirations++
+		shard.expirations++
 	case reason == Evicted:
-		p.evictions++
+		shard.evictions++
 	}
 	if e.failures > 0 {
-		delete(p.retryAt, e)
+		delete(shard.retryAt, e)
 	}
 	w.count(-1, e)
 	c.release(w, e, reason)
@@ -236,24 +246,26 @@ func (c *Cache[K, V]) recordRemoval(w *write[K, V], p *shard[K, V], reason Chang
 	return reason
 }
 
-// rehash replaces the table of shard p if it is too full or too sparse. The caller must hold the shard lock.
-func (c *Cache[K, V]) rehash(p *shard[K, V]) {
-	old := p.table.Load()
+// rehash replaces the table of the shard if it is too full or too sparse. The caller must hold the shard lock.
+func (c *Cache[K, V]) rehash(shard *shard[K, V]) {
+	old := shard.table.Load()
 	groups := len(old.groups)
-	if p.count > groups*maxLoad {
+	if shard.count > groups*maxLoad {
 		groups *= 2
 	}
-	for groups > 1 && p.count < groups/2 {
+	for groups > 1 && shard.count < groups/2 {
 		groups /= 2
 	}
 	if groups == len(old.groups) {
 		return
 	}
+
 	t := newTable[K, V](groups)
 	for e := range old.all {
-		t.noteExpiry(t.add(e), c.expiresAt(e))
+		at := t.add(e)
+		t.noteExpiry(at, c.expiresAt(e))
 	}
-	p.table.Store(t)
+	shard.table.Store(t)
 }
 
 // A weightError reports an entry that is heavier than the whole cache may be. It matches engine.ErrNoMemory.
