@@ -35,9 +35,16 @@ func (n *Node) planCheckpoint() {
 	c := &n.checkpoints
 	size := n.cfg.Dir.Size()
 	fragments := n.cfg.Dir.Fragments()
+
+	// Growth is measured from the low point, because a checkpoint may not free the whole log. The remainder would
+	// otherwise trigger one checkpoint after another.
 	c.logSize = min(c.logSize, size)
 	c.fragments = min(c.fragments, fragments)
-	if data, _ := n.usage(); size-c.logSize > max(n.cfg.CheckpointBytes, data) || fragments-c.fragments > disk.MaxFragments {
+
+	data, _ := n.usage()
+	outgrown := size-c.logSize > max(n.cfg.CheckpointBytes, data)
+	fragmented := fragments-c.fragments > disk.MaxFragments
+	if outgrown || fragmented {
 		n.requestCheckpoint()
 	}
 }
@@ -58,6 +65,7 @@ func (n *Node) mustAwaitCheckpoint(bytes int64) bool {
 	if spare >= n.cfg.Dir.Size() {
 		return false
 	}
+
 	worthwhile := unsaved > max(data, spaceMargin)/4
 	if worthwhile && !slices.ContainsFunc(n.groups, (*group).checkpointing) {
 		n.requestCheckpoint()
@@ -65,6 +73,9 @@ func (n *Node) mustAwaitCheckpoint(bytes int64) bool {
 	for _, g := range n.groups {
 		g.checkpoint()
 	}
+
+	// A batch waits only for a checkpoint that is expected to succeed, or it could wait forever. A batch without
+	// entries, such as a vote, needs almost no space.
 	return bytes > 0 && spare < 0 && slices.ContainsFunc(n.groups, (*group).checkpointing)
 }
 
@@ -76,14 +87,20 @@ func (g *group) checkpoint() {
 	if !g.checkpointing() || !g.canSave() {
 		return
 	}
+
 	c := &g.node.checkpoints
 	s := &g.snapshots
+
+	// Entries that are applied while the file is written are not in the snapshot, and must remain counted as unsaved.
 	covered := g.snapshots.unsaved
 	g.saveSnapshot(func(saved disk.Snapshot) {
 		s.due = false
 		s.saved = saved.Meta.Index
 		s.unsaved = max(s.unsaved-covered, 0)
-		c.saved = append(c.saved, write{group: g, checkpoint: true, update: &disk.Update{Shard: g.shard, Snapshot: &saved}})
+
+		// The write cannot go to the front of the queue yet, because a batch may be in progress.
+		update := &disk.Update{Shard: g.shard, Snapshot: &saved}
+		c.saved = append(c.saved, write{group: g, checkpoint: true, update: update})
 	})
 }
 
@@ -94,13 +111,20 @@ func (n *Node) queueCheckpoints() {
 		g := w.group
 		snapshot := w.update.Snapshot
 		if g.replaced {
+			// The new member's reset may be on disk already. This snapshot would then give it the old member's data.
 			n.discardFile(snapshot.File)
 			continue
 		}
+
+		// The update overtakes the queued entries, so it carries the state that is on disk. The latest commit index
+		// may refer to those entries, and after a crash it would lie beyond the end of the log.
 		g.writes++
 		w.update.State = g.stored
 		n.writer.queue = slices.Insert(n.writer.queue, 0, w)
-		for _, queued := range n.writer.queue { // Raft cannot restart with a commit index below its snapshot
+
+		// Raft cannot restart with a commit index below its snapshot. Each update overwrites the whole state, so the
+		// overtaken ones are raised as well as the checkpoint's own. A reset replaces the snapshot too.
+		for _, queued := range n.writer.queue {
 			if u := queued.update; queued.group == g && u != nil && !u.Reset {
 				u.State.Commit = max(u.State.Commit, snapshot.Meta.Index)
 			}

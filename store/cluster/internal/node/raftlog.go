@@ -28,6 +28,7 @@ func sizeOf(entries []pb.Entry) (size int64) {
 
 // Snapshot implements raft.Storage. It returns only metadata; sendSnapshot reads the data.
 func (l *raftLog) Snapshot() (pb.Snapshot, error) {
+	// Raft tries again later after this error, and panics at any other.
 	if !l.group.canExport() {
 		return pb.Snapshot{}, raft.ErrSnapshotTemporarilyUnavailable
 	}
@@ -57,12 +58,16 @@ func (l *raftLog) compact() {
 	if l.grown < retain/2 {
 		return
 	}
+
+	// Dropping entries does not have to wait for a checkpoint. The disk has its own log, and a member that needs them
+	// gets a snapshot of the copy, which covers all applied entries.
 	first, err := l.FirstIndex()
 	must(err)
 	entries := l.between(first, g.applied.index)
 	needed := l.firstNeeded(first)
 	l.grown = sizeOf(l.unapplied())
 	limit := max(4*maxBacklog, g.data.eng.Memory())
+
 	var size int64
 	for i := len(entries) - 1; i >= 0; i-- {
 		size += sizeOf(entries[i : i+1])
@@ -92,6 +97,8 @@ func (l *raftLog) firstNeeded(oldest uint64) uint64 {
 	if g.lead != nil {
 		g.raft.WithProgress(func(member uint64, _ raft.ProgressType, p tracker.Progress) {
 			if p.State != tracker.StateProbe {
+				// Next runs ahead of the acknowledgements, and the entries in flight may have to be sent again. A
+				// member that is receiving a snapshot needs the entries after it, or it would need another one.
 				p.Next = max(p.Match, p.PendingSnapshot) + 1
 			}
 			if p.Next >= oldest && g.node.Topology().node(protocol.NodeOf(member)).healthy() {

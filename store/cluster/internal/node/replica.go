@@ -28,6 +28,8 @@ type replica struct {
 
 func newReplica(n *Node, shard int) *replica {
 	e := engine.New(engine.Options{Databases: 1, Clock: n.cfg.Front.Clock(), Replica: true, Seed: n.cfg.Rand.Uint64()})
+
+	// Until the copy has data, a local read must go to the leader instead of finding that its key does not exist.
 	e.SetKeyFilter(noKeys)
 	return &replica{node: n, shard: shard, eng: e, applier: engine.NewApplier(e)}
 }
@@ -39,6 +41,8 @@ func (r *replica) submit(job func() error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.jobs = append(r.jobs, job)
+
+	// At most one task runs the jobs, which keeps them in order.
 	if !r.running {
 		r.running = true
 		r.node.spawn(r.run)
@@ -47,6 +51,8 @@ func (r *replica) submit(job func() error) {
 
 func (r *replica) run() error {
 	for {
+		// running is cleared under the same lock that finds the queue empty. Otherwise submit could add a job in
+		// between, and start no task for it.
 		r.mu.Lock()
 		jobs := r.jobs
 		r.jobs = nil
@@ -55,9 +61,12 @@ func (r *replica) run() error {
 		if len(jobs) == 0 {
 			return nil
 		}
+
 		for _, job := range jobs {
 			if err := job(); err != nil {
-				_ = r.clear() // the data may be half changed
+				// The data may be half changed, so local reads must not see it. running stays set, which keeps submit
+				// from starting another task.
+				_ = r.clear()
 				return fmt.Errorf("cluster: shard %d: %w", r.shard, err)
 			}
 		}
@@ -97,6 +106,7 @@ func (r *replica) applyEntry(e *pb.Entry) error {
 // install submits the replacement of all data with that of temp, a result of NewTemp.
 func (r *replica) install(temp *engine.Engine) {
 	r.submit(func() error {
+		// A snapshot that was accepted before a quarantine may become durable after it, and must stay hidden too.
 		if r.hidden != nil {
 			r.hidden = temp
 			return nil
@@ -106,6 +116,7 @@ func (r *replica) install(temp *engine.Engine) {
 }
 
 func (r *replica) serve(data *engine.Engine) error {
+	// The filter is lifted after the swap, or a local read could take the empty copy for the shard's data.
 	defer r.eng.SetKeyFilter(nil)
 	r.hidden = nil
 	return r.eng.SwapData(data)
@@ -120,6 +131,7 @@ func (r *replica) discard() {
 }
 
 func (r *replica) clear() error {
+	// The filter is set before the swap, or a local read could find that an existing key is missing.
 	r.eng.SetKeyFilter(noKeys)
 	return r.eng.SwapData(r.eng.NewTemp())
 }
@@ -127,6 +139,7 @@ func (r *replica) clear() error {
 // hide is like discard, but keeps the data for unhide.
 func (r *replica) hide() {
 	r.submit(func() error {
+		// Readers hold on to r.eng, so the data moves to another engine and r.eng stays in place.
 		r.hidden = r.eng.Fork(r.eng.Clock())
 		return r.clear()
 	})

@@ -58,7 +58,11 @@ func (g *group) canSave() bool {
 func (g *group) saveFails() bool {
 	n := g.node
 	s := &g.snapshots
-	return n.writer.fault != "" && !n.writer.full || n.now < s.saveAt && n.cfg.Dir.Free() < s.retryFree
+	diskBroken := n.writer.fault != "" && !n.writer.full
+	if diskBroken {
+		return true
+	}
+	return n.now < s.saveAt && n.cfg.Dir.Free() < s.retryFree
 }
 
 // export takes a snapshot of the copy at g.applied, and passes it to consume in the background. It then calls done in
@@ -68,6 +72,7 @@ func (g *group) export(action string, consume func(*engine.Snapshot) error, done
 	s := &g.snapshots
 	s.exporting = true
 	n.exports++
+
 	finish := func(err error) {
 		s.exporting = false
 		s.failure = ""
@@ -79,9 +84,13 @@ func (g *group) export(action string, consume func(*engine.Snapshot) error, done
 		}
 		done(err)
 	}
+
+	// The snapshot is opened in a job, so that it has exactly the entries up to g.applied. It is consumed in a
+	// separate task, so that the copy keeps applying entries. For the same reason the job does not wait for a backup.
 	g.data.submit(func() error {
 		snap, err := g.data.eng.TrySnapshot()
 		n.spawn(func() error {
+			// An engine has only one open snapshot, so this one is closed before finish allows the next export.
 			if err == nil {
 				err = consume(snap)
 				snap.Close()
@@ -97,6 +106,9 @@ func (g *group) export(action string, consume func(*engine.Snapshot) error, done
 // the file.
 func (g *group) saveSnapshot(done func(disk.Snapshot)) {
 	n := g.node
+
+	// The metadata is read now, not when the file is complete. With a later index, a restart would skip entries that
+	// the file lacks.
 	saved := disk.Snapshot{Meta: g.metadata()}
 	g.snapshots.saveAt = 0
 	g.export("save a snapshot", func(snap *engine.Snapshot) (err error) {
@@ -110,6 +122,7 @@ func (g *group) saveSnapshot(done func(disk.Snapshot)) {
 			g.snapshots.saveAt = n.now + stallTimeout
 			g.snapshots.retryFree = n.cfg.Dir.Free() + spaceMargin
 		case g.replaced:
+			// An update that named the file would give the new member the old one's data.
 			n.discardFile(saved.File)
 		default:
 			done(saved)
@@ -130,19 +143,28 @@ func (n *Node) discardFile(file string) {
 // WriteSnapshot writes a snapshot of a copy in the format of package snapshot. It uses one processor, because the node
 // is serving meanwhile.
 func (n *Node) WriteSnapshot(to io.Writer, snap *engine.Snapshot) error {
-	w, err := snapshot.NewWriter(to, persist.Snapshot{
-		History: strings.Repeat("0", 32), Clock: n.cfg.Front.Now(), Databases: 1,
-		Keys: snap.Keys, Parts: snap.Parts(), Timed: snap.FieldTTLHashes,
+	out, err := snapshot.NewWriter(to, persist.Snapshot{
+		History:   strings.Repeat("0", 32),
+		Clock:     n.cfg.Front.Now(),
+		Databases: 1,
+		Keys:      snap.Keys,
+		Parts:     snap.Parts(),
+		Timed:     snap.FieldTTLHashes,
 	}, snapshot.Options{})
-	for part := 0; err == nil && part < snap.Parts(); part++ {
-		err = snap.Export(n.ctx, part, func(keys int, effects []byte) error {
-			return w.Write(persist.Chunk{Part: part, Keys: keys, Effects: effects})
-		})
-	}
 	if err != nil {
 		return err
 	}
-	return w.Close()
+
+	for part := range snap.Parts() {
+		err := snap.Export(n.ctx, part, func(keys int, effects []byte) error {
+			return out.Write(persist.Chunk{Part: part, Keys: keys, Effects: effects})
+		})
+		if err != nil {
+			return err
+		}
+	}
+
+	return out.Close()
 }
 
 // load reads a snapshot into a temporary engine. name identifies it in errors. It is safe for concurrent use.

@@ -24,37 +24,46 @@ type receivedSnapshot struct {
 	file string // empty without a directory
 }
 
-func (g *group) sendSnapshot(m pb.Message) {
+func (g *group) sendSnapshot(msg pb.Message) {
 	n := g.node
-	to := g.node.Topology().node(protocol.NodeOf(m.To))
-	if g.lead == nil || !g.canExport() || !to.healthy() || n.now < g.lead.follower(m.To).snapshotAt {
-		g.raft.ReportSnapshot(m.To, raft.SnapshotFailure)
+	to := g.node.Topology().node(protocol.NodeOf(msg.To))
+
+	// Raft sends the member no entries while a snapshot is pending, so every path must report an outcome.
+	if g.lead == nil || !g.canExport() || !to.healthy() || n.now < g.lead.follower(msg.To).snapshotAt {
+		g.raft.ReportSnapshot(msg.To, raft.SnapshotFailure)
 		return
 	}
-	f := g.lead.follower(m.To)
-	m.Snapshot = &pb.Snapshot{Metadata: g.metadata()} // entries may have been applied since Raft asked
-	frame := (&protocol.Message{Kind: protocol.KindRaft, Shard: g.shard, Epoch: g.epoch, Raft: m}).Append(n.header().Append(nil))
+	follower := g.lead.follower(msg.To)
+
+	// Entries may have been applied since Raft asked. The index must be that of the data that export takes below, or
+	// the receiver would apply those entries twice.
+	msg.Snapshot = &pb.Snapshot{Metadata: g.metadata()}
+	envelope := protocol.Message{Kind: protocol.KindRaft, Shard: g.shard, Epoch: g.epoch, Raft: msg}
+	frame := envelope.Append(n.header().Append(nil))
+
 	g.export("send a snapshot", func(snap *engine.Snapshot) error {
 		return n.cfg.Network.SendSnapshot(to.Addr, func(w io.Writer) error {
-			if _, err := w.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(frame))), frame...)); err != nil {
+			length := binary.BigEndian.AppendUint16(nil, uint16(len(frame)))
+			if _, err := w.Write(append(length, frame...)); err != nil {
 				return err
 			}
-			return n.WriteSnapshot(&progressWriter{to: w, follower: f}, snap)
+			return n.WriteSnapshot(&progressWriter{to: w, follower: follower}, snap)
 		})
 	}, func(err error) {
 		status := raft.SnapshotFailure
 		switch err {
 		case nil:
 			status = raft.SnapshotFinish
-			f.failures = 0
-			f.sent.Store(0)
+			follower.failures = 0
+			follower.sent.Store(0)
 			n.counters.snapshotsSent++
 		case engine.ErrSnapshotInProgress:
-			f.snapshotAt = n.now + ElectionTimeout
+			// A local backup is in the way, which must not count against the receiver.
+			follower.snapshotAt = n.now + ElectionTimeout
 		default:
-			f.snapshotFailed(n.now)
+			follower.snapshotFailed(n.now)
 		}
-		g.raft.ReportSnapshot(m.To, status)
+		g.raft.ReportSnapshot(msg.To, status)
 	})
 }
 
@@ -64,6 +73,9 @@ func (n *Node) ReceiveSnapshot(from protocol.NodeID, r io.Reader) error {
 	if err != nil {
 		return err
 	}
+
+	// The data is decoded and saved before Raft sees the message. Raft drops its log when it accepts a snapshot, and
+	// could not go back if the transfer then failed.
 	var received receivedSnapshot
 	load := func(file io.Writer) (err error) {
 		received.data, err = n.copies[m.Shard].load(n.ctx, io.TeeReader(r, file), "snapshot from "+from.String())
@@ -83,31 +95,36 @@ func (n *Node) ReceiveSnapshot(from protocol.NodeID, r io.Reader) error {
 // ErrNoMember is returned for a snapshot that is addressed to a member that this node does not have.
 var ErrNoMember = errors.New("cluster: the snapshot is for another member")
 
-func (n *Node) readSnapshotMessage(from protocol.NodeID, r io.Reader) (m protocol.Message, err error) {
+func (n *Node) readSnapshotMessage(from protocol.NodeID, r io.Reader) (msg protocol.Message, err error) {
 	var size uint16
 	if err := binary.Read(r, binary.BigEndian, &size); err != nil {
-		return m, err
+		return msg, err
 	}
 	frame := make([]byte, size)
 	if _, err := io.ReadFull(r, frame); err != nil {
-		return m, err
+		return msg, err
 	}
+
 	var header protocol.Header
 	err = protocol.Decode(from, frame, func(h protocol.Header, decoded *protocol.Message) {
 		header = h
-		m = *decoded
+		msg = *decoded
 	})
 	switch self := n.Topology().self; {
-	case err != nil || m.Raft.Snapshot == nil:
-		return m, protocol.ErrMalformed
-	case header.Cluster != self.Cluster.ID || m.Shard >= len(self.Copies) || self.Copies[m.Shard].Member != m.Raft.To:
-		return m, ErrNoMember
+	case err != nil || msg.Raft.Snapshot == nil:
+		return msg, protocol.ErrMalformed
+	case header.Cluster != self.Cluster.ID || msg.Shard >= len(self.Copies) ||
+		self.Copies[msg.Shard].Member != msg.Raft.To:
+		return msg, ErrNoMember
 	}
-	return m, nil
+	return msg, nil
 }
 
 // offerSnapshot passes a MsgSnap to Raft, and discards its data unless Raft accepts it.
 func (g *group) offerSnapshot(m *protocol.Message, received *receivedSnapshot) {
+	// The member may have been replaced during the transfer, so the epoch is checked here, and the ID again in
+	// receive. Advancing at once makes acceptSnapshot take the data, if Raft wants it, before the test below deletes
+	// the file.
 	g.snapshots.received = received
 	if m.Epoch == g.epoch {
 		g.receive(&m.Raft)
@@ -125,11 +142,18 @@ func (g *group) acceptSnapshot(meta pb.SnapshotMetadata, u *disk.Update) (instal
 	received := g.snapshots.received
 	g.snapshots.received = nil
 	g.last = entryID{meta.Term, meta.Index}
+
+	// Raft has dropped its whole log. Without a reset, stored entries after the snapshot's index would return at a
+	// restart, although they conflict with it.
 	u.Reset = true
 	u.Member = g.member
 	u.Epoch = g.epoch
 	u.Snapshot = &disk.Snapshot{Meta: meta, File: received.file}
+
+	// restore raises the applied index, which peers remember. If it were reported before u is durable, a crash would
+	// look like a rollback, and the member would be quarantined.
 	return func() {
+		// The keys are counted first, because the job that install submits takes the data away.
 		n.log(slog.LevelInfo, "snapshot received", "shard", g.shard, "keys", received.data.Len(0))
 		g.restore(meta)
 		g.data.install(received.data)

@@ -37,30 +37,39 @@ type write struct {
 }
 
 // store handles a MsgStorageAppend.
-func (g *group) store(m *pb.Message) {
+func (g *group) store(msg *pb.Message) {
+	// Raft leaves the state in the message empty if it has not changed.
 	old := g.state
-	if s := (pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}); !raft.IsEmptyHardState(s) {
+	if s := (pb.HardState{Term: msg.Term, Vote: msg.Vote, Commit: msg.Commit}); !raft.IsEmptyHardState(s) {
 		g.state = s
 	}
+
+	// A member that has just voted gives the candidate time to win before it campaigns itself.
 	if g.state.Vote != raft.None && (g.state.Vote != old.Vote || g.state.Term != old.Term) {
 		g.resetElectionTimer()
 	}
-	w := write{group: g, entries: m.Entries, responses: m.Responses}
+
+	w := write{group: g, entries: msg.Entries, responses: msg.Responses}
 	// A new commit index alone is not worth a sync. It is stored with the next entry, by storeCommit or
 	// by storeIdleCommit.
-	if m.Snapshot != nil || g.node.cfg.Dir != nil && raft.MustSync(g.state, old, len(m.Entries)) {
-		w.update = &disk.Update{Shard: g.shard, State: g.state, Entries: m.Entries}
+	mustSync := g.node.cfg.Dir != nil && raft.MustSync(g.state, old, len(msg.Entries))
+	if msg.Snapshot != nil || mustSync {
+		w.update = &disk.Update{Shard: g.shard, State: g.state, Entries: msg.Entries}
 	}
-	if m.Snapshot != nil {
-		w.then = g.acceptSnapshot(m.Snapshot.Metadata, w.update)
+
+	// acceptSnapshot moves g.last to the snapshot, so it comes before the entries that follow the snapshot.
+	if msg.Snapshot != nil {
+		w.then = g.acceptSnapshot(msg.Snapshot.Metadata, w.update)
 	}
-	g.last.advance(m.Entries)
+	g.last.advance(msg.Entries)
 	g.node.persist(w)
 }
 
 // storeCommit writes the commit index after a membership change. Otherwise the member would restart with the former
 // voters, whose majority may no longer exist.
 func (g *group) storeCommit() {
+	// The member reports itself as busy until the write is durable, which keeps the leader from removing a former
+	// voter too early; see knowsVoters.
 	g.unsynced++
 	g.node.persist(write{group: g, update: &disk.Update{Shard: g.shard, State: g.state}, then: func() {
 		g.unsynced--
@@ -77,6 +86,8 @@ func (g *group) storeIdleCommit() {
 }
 
 func (g *group) hasUnstoredCommit() bool {
+	// While writes are pending, the commit index may refer to entries that are not on disk. StoreCommits bypasses the
+	// queue, and Raft cannot restart with a commit index beyond its log.
 	return g.node.cfg.Dir != nil && g.writes == 0 && g.state.Commit > g.stored.Commit
 }
 
@@ -96,19 +107,27 @@ func (n *Node) StoreCommits() {
 
 // persist finishes w once its update and all earlier ones of its group are durable.
 func (n *Node) persist(w write) {
-	if n.cfg.Dir == nil || w.update == nil && w.group.writes == 0 {
+	// A write without an update must still wait its turn. Its responses may acknowledge entries, or repeat a vote,
+	// that an earlier write has yet to make durable.
+	nothingToAwait := w.update == nil && w.group.writes == 0
+	if n.cfg.Dir == nil || nothingToAwait {
 		w.finish()
 		return
 	}
+
 	w.group.writes++
 	n.writer.queue = append(n.writer.queue, w)
 	n.writer.bytes += sizeOf(w.entries)
 }
 
 func (w *write) finish() {
+	// The copy belongs to the new member now, and the old one must not vote or acknowledge any more.
 	if w.group.replaced {
 		return
 	}
+
+	// w.then may install a snapshot, which empties the log, so it precedes the entries. The responses come last: they
+	// make Raft drop its own copy of the entries, and read them from the log.
 	if w.then != nil {
 		w.then()
 	}
@@ -118,23 +137,38 @@ func (w *write) finish() {
 
 // startWrite writes queued updates in the background, unless a batch is in progress, has just failed, or must wait.
 func (n *Node) startWrite() {
-	w := &n.writer
-	if n.cfg.Dir == nil || w.busy || w.fault != "" && n.now-w.since < ElectionTimeout/2 {
+	writer := &n.writer
+	if n.cfg.Dir == nil || writer.busy {
 		return
 	}
+	if writer.fault != "" && n.now-writer.since < ElectionTimeout/2 {
+		return
+	}
+
+	// The queue may be reordered only now, between batches, because endWrite identifies a batch by its length.
 	n.queueCheckpoints()
-	count, bytes := w.nextBatch(n.cfg.Dir.Free() / 8)
-	if count == 0 || !w.queue[0].checkpoint && n.mustAwaitCheckpoint(bytes) {
+	count, bytes := writer.nextBatch(n.cfg.Dir.Free() / 8)
+	if count == 0 {
 		return
 	}
+
+	// A checkpoint never waits, because it frees the space that the other writes wait for.
+	if !writer.queue[0].checkpoint {
+		if wait := n.mustAwaitCheckpoint(bytes); wait {
+			return
+		}
+	}
+
+	// The task gets its own slice, because the loop keeps appending to the queue.
 	updates := make([]disk.Update, 0, count)
-	for _, queued := range w.queue[:count] {
+	for _, queued := range writer.queue[:count] {
 		if queued.update != nil {
 			updates = append(updates, *queued.update)
 		}
 	}
-	w.busy = true
-	w.since = n.now
+
+	writer.busy = true
+	writer.since = n.now
 	n.checkpoints.waited = 0
 	n.spawn(func() error {
 		err := n.cfg.Dir.Write(updates)
@@ -161,27 +195,32 @@ func (w *writer) nextBatch(limit int64) (count int, bytes int64) {
 
 // endWrite handles the result of writing the first count items of the queue.
 func (n *Node) endWrite(count int, err error) {
-	w := &n.writer
-	w.busy = false
-	w.full = vfs.IsFull(err)
+	writer := &n.writer
+	writer.busy = false
+	writer.full = vfs.IsFull(err)
 	if err != nil {
+		// Raft hands out each entry only once, so the batch stays in the queue, with its responses unsent.
 		n.setFault(err.Error())
 		return
 	}
 	n.setFault("")
-	for count < len(w.queue) && w.queue[count].update == nil {
+
+	// Writes without an update that directly follow the batch were waiting only for it, and need no sync of their own.
+	for count < len(writer.queue) && writer.queue[count].update == nil {
 		count++
 	}
-	for _, done := range w.queue[:count] {
+
+	// Raft requires the responses in the order of its requests.
+	for _, done := range writer.queue[:count] {
 		done.group.writes--
 		if done.update != nil {
 			done.group.stored = done.update.State
 			done.group.storedAt = n.now
 		}
-		w.bytes -= sizeOf(done.entries)
+		writer.bytes -= sizeOf(done.entries)
 		done.finish()
 	}
-	w.queue = slices.Delete(w.queue, 0, count)
+	writer.queue = slices.Delete(writer.queue, 0, count)
 }
 
 func (n *Node) setFault(fault string) {
@@ -203,13 +242,20 @@ func (n *Node) tickDisk() {
 	if n.cfg.Dir == nil {
 		return
 	}
+
+	// A node whose disk hangs still answers heartbeats. The fault makes it give up its leadership, and tells the other
+	// leaders not to count on it.
 	if w.busy && n.now-w.since > stallTimeout {
 		n.setFault("a write has not finished within ten election timeouts")
 	}
+
+	// Writes that are queued while the disk is idle may be waiting for a checkpoint. The count restarts with each
+	// batch.
 	c := &n.checkpoints
 	if len(w.queue) > 0 && !w.busy && w.fault == "" {
 		c.waited++
 		if c.waited > stallTimeout {
+			// With any other kind of fault, saveFails would stop the snapshots that can free the space.
 			w.full = true
 			n.setFault("the disk is almost full, and writes wait for a snapshot that frees the log")
 		}
