@@ -30,9 +30,17 @@ func (p *peer) recordApplied() {
 	if missing := len(p.report.Copies) - len(p.applied); missing > 0 {
 		p.applied = append(p.applied, make([]highWater, missing)...)
 	}
+
 	for shard, c := range p.report.Copies {
 		// A member that has just restarted is busy until the entries that it found are synced.
-		if mark := &p.applied[shard]; !c.Busy && (c.Member > mark.member || c.Member == mark.member && c.Applied > mark.applied) {
+		if c.Busy {
+			continue
+		}
+
+		// A new member starts with an empty log, so the mark of its predecessor does not apply to it.
+		mark := &p.applied[shard]
+		advanced := c.Member == mark.member && c.Applied > mark.applied
+		if c.Member > mark.member || advanced {
 			*mark = highWater{c.Member, c.Epoch, c.Applied}
 		}
 	}
@@ -81,6 +89,9 @@ func (g *group) checkLog(m *pb.Message) {
 	if m.Type == pb.MsgHeartbeat && m.Commit > g.last.index { // a leader sends only indexes that this member has acknowledged
 		g.quarantine(lostEntries)
 	}
+
+	// Only applied entries are compared, because a leader may overwrite uncommitted ones. A leader of an earlier term
+	// proves nothing: its own entries may have been overwritten since.
 	if m.Type != pb.MsgApp || m.Term < g.state.Term || m.Index > g.applied.index {
 		return
 	}
@@ -89,7 +100,12 @@ func (g *group) checkLog(m *pb.Message) {
 	if at == g.applied {
 		return
 	}
-	if term, err := g.log.Term(at.index); at.term > g.applied.term || err == nil && term != at.term {
+
+	// The entry may have been compacted. Terms never decrease along a log, so a term above that of the last applied
+	// entry is a contradiction even then.
+	term, err := g.log.Term(at.index)
+	differs := err == nil && term != at.term
+	if at.term > g.applied.term || differs {
 		g.quarantine(diverged)
 	}
 }
@@ -98,10 +114,15 @@ func (g *group) quarantine(reason string) {
 	if g.suspended() {
 		return
 	}
+
 	g.node.log(slog.LevelError, "copy is corrupt, and neither votes nor serves until it is replaced", "shard", g.shard, "reason", reason)
+
+	// A suspended member no longer runs checkLeadership, so its fork would stay in the view with its calls waiting.
 	g.endLeadership()
 	g.corruption = reason
 	g.node.changed = true
+
+	// Local reads must not see the data, but a recovery may find no better copy.
 	g.data.hide()
 }
 

@@ -7,16 +7,24 @@ import pb "go.etcd.io/raft/v3/raftpb"
 func (g *group) tickElection(t *Topology) {
 	n := g.node
 	if n.now-g.leaderSeen >= ElectionTimeout {
+		// Raft refuses votes while it knows a leader, and without ticks it never forgets one by itself. The call of
+		// learnCommits comes first, because Raft takes the sender of its made-up heartbeat for the leader.
 		g.learnCommits(t)
-		must(g.raft.ForgetLeader()) // from now on, the member grants votes
+		must(g.raft.ForgetLeader())
 	}
-	if n.now >= max(g.campaignAt, g.abstainUntil, g.voteAt) && g.writes == 0 && n.writer.fault == "" && isVoter(&g.config, g.member) {
+
+	// A candidate's own vote counts only once it is on disk. Campaigning again before that would abandon the election
+	// in progress, so a member with a slow disk would raise the term again and again without winning.
+	due := n.now >= max(g.campaignAt, g.abstainUntil, g.voteAt)
+	diskReady := g.writes == 0 && n.writer.fault == ""
+	if due && diskReady && isVoter(&g.config, g.member) {
 		must(g.raft.Campaign())
 		g.campaignAt = n.now + ElectionTimeout/3 + n.jitter() // a pre-vote disturbs no leader, so it is repeated soon
 	}
 }
 
 func (g *group) resetElectionTimer() {
+	// Every message from the leader resets the timer, but one random delay per tick is enough.
 	if n := g.node; g.leaderSeen != n.now || g.campaignAt <= n.now+ElectionTimeout {
 		g.leaderSeen = n.now
 		g.campaignAt = n.now + ElectionTimeout + 1 + n.jitter()
@@ -34,12 +42,16 @@ func (n *Node) jitter() Ticks { return Ticks(n.cfg.Rand.Int64N(int64(ElectionTim
 // as certain as one from a leader.
 func (g *group) learnCommits(t *Topology) {
 	for _, node := range t.nodes {
+		// While writes are pending, g.log lags behind Raft's log, and may hold entries that Raft has replaced.
 		_, c := t.copyOf(g.shard, t.memberOn(g.shard, node.Node))
 		if c == nil || c.ConfigIndex <= g.state.Commit || g.writes > 0 {
 			continue
 		}
 		if term, err := g.log.Term(c.ConfigIndex); err == nil && term == c.ConfigTerm {
-			g.step(&pb.Message{Type: pb.MsgHeartbeat, From: g.node.noMember(), To: g.member, Term: g.state.Term, Commit: c.ConfigIndex})
+			g.step(&pb.Message{
+				Type: pb.MsgHeartbeat, From: g.node.noMember(), To: g.member,
+				Term: g.state.Term, Commit: c.ConfigIndex,
+			})
 		}
 	}
 }

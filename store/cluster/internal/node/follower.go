@@ -28,6 +28,7 @@ const maxFailures = 3
 
 func (l *leadership) follower(member uint64) *follower {
 	if l.followers[member] == nil {
+		// Member IDs are not reused, so the map would grow for as long as the leadership lasts.
 		maps.DeleteFunc(l.followers, func(member uint64, _ *follower) bool {
 			_, c := l.node.Topology().copyOf(l.shard, member)
 			return c == nil && !isMember(&l.config, member)
@@ -53,6 +54,7 @@ func (l *leadership) shouldSend(m *pb.Message) bool {
 
 // noteConfirmation records a response to a heartbeat if it is for the round in flight.
 func (l *leadership) noteConfirmation(m *pb.Message) {
+	// A response after the majority's does not count, so that shouldSend picks the fastest members for the next read.
 	if len(m.Context) == 8 && binary.BigEndian.Uint64(m.Context) == l.rounds && l.rounds != l.lastRead {
 		l.follower(m.From).confirmed = l.rounds
 	}
@@ -64,9 +66,11 @@ func (l *leadership) shouldSendEntries(m *pb.Message) bool {
 	const bytesPerTick = 4 << 20
 	n := l.node
 	f := l.follower(m.To)
-	if m.Index == f.sentAfter && n.now < f.resendAt || n.Topology().node(protocol.NodeOf(m.To)).Fault != "" {
+	justSent := m.Index == f.sentAfter && n.now < f.resendAt
+	if justSent || n.Topology().node(protocol.NodeOf(m.To)).Fault != "" {
 		return false
 	}
+
 	f.sentAfter = m.Index
 	f.resendAt = n.now + 1 + Ticks(sizeOf(m.Entries)/bytesPerTick)
 	return true
@@ -106,6 +110,9 @@ func (w *progressWriter) Write(p []byte) (n int, err error) {
 		written, err = w.to.Write(p[n:min(n+step, len(p))])
 		n += written
 		w.written += uint64(written)
+
+		// A repeated attempt counts only once it gets further than the earlier ones. A transfer that always fails
+		// would otherwise look like progress, and keep a closing node waiting forever.
 		if w.written > w.follower.sent.Load() {
 			w.follower.sent.Store(w.written)
 		}

@@ -60,20 +60,28 @@ const CorruptionRemedy = "if the other nodes are healthy, move the directory awa
 func (g *group) suspended() bool { return g.recovering || g.corruption != "" }
 
 // receive handles a message from another member.
-func (g *group) receive(m *pb.Message) {
-	if m.To != g.member || g.suspended() || !g.accepts(m) {
+func (g *group) receive(msg *pb.Message) {
+	// A message for a former member on this node relies on a log and a vote that this member does not have.
+	if msg.To != g.member || g.suspended() || !g.accepts(msg) {
 		return
 	}
-	g.checkLog(m)
+
+	// The check must come before Raft sees the message. Raft panics at a commit index beyond its log, and acknowledges
+	// an append below its commit index without comparing any entries.
+	g.checkLog(msg)
 	if g.suspended() {
 		return
 	}
-	if m.Type == pb.MsgHeartbeatResp && g.lead != nil {
-		g.lead.noteConfirmation(m)
+
+	if msg.Type == pb.MsgHeartbeatResp && g.lead != nil {
+		g.lead.noteConfirmation(msg)
 	}
-	g.step(m)
-	if m.Type == pb.MsgApp || m.Type == pb.MsgHeartbeat || m.Type == pb.MsgSnap {
-		if s := g.raft.BasicStatus(); s.Lead == m.From && s.Term == m.Term {
+	g.step(msg)
+
+	// Only after the step does Raft know whether the sender is the current leader. A deposed one must not delay an
+	// election.
+	if msg.Type == pb.MsgApp || msg.Type == pb.MsgHeartbeat || msg.Type == pb.MsgSnap {
+		if s := g.raft.BasicStatus(); s.Lead == msg.From && s.Term == msg.Term {
 			g.voteAt = 0
 			g.resetElectionTimer()
 		}
@@ -84,10 +92,13 @@ func (g *group) receive(m *pb.Message) {
 func (g *group) accepts(m *pb.Message) bool {
 	switch m.Type {
 	case pb.MsgHeartbeat, pb.MsgHeartbeatResp:
+		// Heartbeats add no entries, so a member whose disk has failed can still confirm reads.
 		return true
 	case pb.MsgAppResp:
+		// Raft would record the index as the follower's progress without checking it.
 		return m.Index <= g.last.index
 	case pb.MsgApp:
+		// Dropping is safe, because the leader repeats entries until they are acknowledged.
 		return g.node.writer.fault == "" && !g.congested()
 	case pb.MsgPreVote, pb.MsgVote:
 		return g.node.writer.fault == "" && g.node.now >= g.voteAt
@@ -107,10 +118,18 @@ func (g *group) step(m *pb.Message) {
 
 // advance handles Raft's output until there is none.
 func (g *group) advance() {
-	if g.suspended() || !g.touched && !g.lead.wantsRound() {
+	if g.suspended() {
 		return
 	}
+
+	// A call on the fork asks for a round without touching Raft.
+	if !g.touched && !g.lead.wantsRound() {
+		return
+	}
+
 	for {
+		// The check precedes every Ready, so that a leadership never observes the output of another term. It may also
+		// start a round, which gives Raft more output.
 		g.checkLeadership()
 		if !g.raft.HasReady() {
 			break
@@ -118,6 +137,7 @@ func (g *group) advance() {
 		g.handleReady(g.raft.Ready())
 	}
 	g.touched = false
+
 	if g.lead != nil {
 		g.lead.whenIdle()
 	}
@@ -127,11 +147,16 @@ func (g *group) handleReady(rd raft.Ready) {
 	if g.lead != nil {
 		g.lead.observe(&rd)
 	}
+
+	// Raft attaches votes and acknowledgements to the MsgStorageAppend that they must wait for. The other messages may
+	// leave at once, so a leader writes its entries in parallel with its followers.
 	for i := range rd.Messages {
 		switch m := &rd.Messages[i]; m.Type {
 		case pb.MsgStorageAppend:
 			g.store(m)
 		case pb.MsgStorageApply:
+			// The responses let Raft begin the next membership change, so the previous one must have taken effect. The
+			// data may lag behind, because forks, snapshots and barriers queue up after it; see replica.
 			g.apply(m.Entries)
 			g.deliver(m.Responses)
 		case pb.MsgSnap:
@@ -151,9 +176,12 @@ func (g *group) apply(entries []pb.Entry) {
 			g.config = *g.raft.ApplyConfChange(change)
 			g.node.changed = true
 			g.configEntry.advance(entries[:i+1])
+
+			// g.state already covers this entry, because Raft puts a MsgStorageAppend before a MsgStorageApply.
 			g.storeCommit()
 		}
 	}
+
 	g.data.apply(entries)
 	g.applied.advance(entries)
 	g.snapshots.unsaved += sizeOf(entries)
@@ -174,12 +202,17 @@ func (g *group) send(m *pb.Message) {
 	if g.lead != nil && !g.lead.shouldSend(m) {
 		return
 	}
+
+	// Entries have their own lane, so that large ones do not delay heartbeats and cause an election. MsgTimeoutNow
+	// shares it, and so does not overtake the appends that carry the latest commit index.
 	lane := transport.Control
 	if m.Type == pb.MsgApp || m.Type == pb.MsgTimeoutNow {
 		lane = transport.Bulk
 	}
+
 	if to := protocol.NodeOf(m.To); to != g.node.id { // otherwise it is for a former member on this node
-		g.node.send(g.node.peer(to), lane, &protocol.Message{Kind: protocol.KindRaft, Shard: g.shard, Epoch: g.epoch, Raft: *m})
+		msg := protocol.Message{Kind: protocol.KindRaft, Shard: g.shard, Epoch: g.epoch, Raft: *m}
+		g.node.send(g.node.peer(to), lane, &msg)
 	}
 }
 
@@ -192,10 +225,13 @@ func (g *group) reportUnreachable(id protocol.NodeID) {
 	}
 }
 
-func (g *group) tick(t *Topology) {
+func (g *group) tick(topo *Topology) {
 	g.touched = true
-	switch s := &t.shards[g.shard]; {
-	case g.yield(t):
+
+	// The first two cases apply to a suspended member too, or a quarantined one would never be replaced. Both replace
+	// g, which must not touch the copy or the disk afterwards: those belong to the new member.
+	switch s := &topo.shards[g.shard]; {
+	case g.yield(topo):
 		return
 	case g.obsolete(s):
 		g.discard(s.epoch)
@@ -206,12 +242,14 @@ func (g *group) tick(t *Topology) {
 	case g.suspended():
 		return
 	case g.lead != nil:
-		g.lead.tick(t)
+		// Only a leader ticks Raft, for its heartbeats and its check of the quorum; see tickElection.
+		g.lead.tick(topo)
 		g.raft.Tick()
 		g.resetElectionTimer()
 	default:
-		g.tickElection(t)
+		g.tickElection(topo)
 	}
+
 	g.log.compact()
 	g.checkpoint()
 	g.storeIdleCommit()
@@ -219,10 +257,18 @@ func (g *group) tick(t *Topology) {
 
 func (g *group) report() protocol.Copy {
 	c := protocol.Copy{
-		Member: g.member, Epoch: g.epoch, Term: g.state.Term, LastTerm: g.last.term, LastIndex: g.last.index,
-		Applied: g.applied.index, Config: g.config, Keys: max(g.data.eng.Len(0), 0), Memory: max(g.data.eng.Memory(), 0),
-		ConfigTerm: g.configEntry.term, ConfigIndex: g.configEntry.index,
-		Busy: g.unsynced > 0 || g.data.backlog.Load() > maxBacklog/4,
+		Member:      g.member,
+		Epoch:       g.epoch,
+		Term:        g.state.Term,
+		LastTerm:    g.last.term,
+		LastIndex:   g.last.index,
+		Applied:     g.applied.index,
+		Config:      g.config,
+		ConfigTerm:  g.configEntry.term,
+		ConfigIndex: g.configEntry.index,
+		Keys:        max(g.data.eng.Len(0), 0),
+		Memory:      max(g.data.eng.Memory(), 0),
+		Busy:        g.unsynced > 0 || g.data.backlog.Load() > maxBacklog/4,
 	}
 	c.Corruption = g.corruption
 	if l := g.lead; l != nil {

@@ -21,8 +21,12 @@ func (n *Node) startGroups(ctx context.Context, stored map[int]*disk.Shard) erro
 	for shard, initial := range plan.Initial(n.identity.Cluster) {
 		s := stored[shard]
 		if s == nil {
+			// After a crash before the first write, the same member ID is safe to use again: its votes and
+			// acknowledgements were all waiting for that write.
 			s = n.firstMember(initial.Voters)
 		}
+
+		// The copy runs its jobs in order, so the snapshot is in place before Raft replays the entries after it.
 		if s.Snapshot.Meta.Index > 0 {
 			data, err := n.copies[shard].loadFile(ctx, s.Snapshot.File)
 			if err != nil {
@@ -30,16 +34,20 @@ func (n *Node) startGroups(ctx context.Context, stored map[int]*disk.Shard) erro
 			}
 			n.copies[shard].install(data)
 		}
+
 		g := n.newGroup(shard, s)
 		n.groups = append(n.groups, g)
 		if stored[shard] == nil {
 			n.persist(write{group: g, update: resetTo(shard, s)})
 		} else {
-			g.storeCommit() // the end of a log that was not closed may not be durable yet, so acknowledgements wait for a sync
+			// The end of a log that was not closed may not be durable yet. This write makes the member's
+			// acknowledgements wait for a sync.
+			g.storeCommit()
 			if len(g.config.Voters) > 1 || n.identity.Cluster.Size > 1 {
 				g.voteAt = ElectionTimeout // a peer may know that the directory has been rolled back
 			}
 		}
+
 		g.campaignAt += g.voteAt
 		if initial.Leader == n.id {
 			g.campaignAt = n.now
@@ -51,8 +59,10 @@ func (n *Node) startGroups(ctx context.Context, stored map[int]*disk.Shard) erro
 // AwaitReplay waits until the copies have applied the entries that the node knows to be committed. It needs neither
 // peers nor a writable disk.
 func (n *Node) AwaitReplay(ctx context.Context) error {
+	// The buffer keeps the copies from blocking if the caller has given up.
 	done := make(chan struct{}, len(n.copies))
 	n.post(func() {
+		// Advancing submits the committed entries, so that the jobs below run after them.
 		n.advanceGroups()
 		for _, r := range n.copies {
 			r.submit(func() error {
@@ -61,6 +71,7 @@ func (n *Node) AwaitReplay(ctx context.Context) error {
 			})
 		}
 	})
+
 	for range n.copies {
 		select {
 		case <-done:
@@ -104,26 +115,52 @@ func resetTo(shard int, s *disk.Shard) *disk.Update {
 // raftLogger discards Raft's messages, which may quote entries. Its Panic methods still panic.
 var raftLogger = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 
-func (n *Node) newGroup(shard int, s *disk.Shard) *group {
-	g := &group{node: n, shard: shard, member: s.Member, epoch: s.Epoch, data: n.copies[shard], state: s.State, touched: true}
+func (n *Node) newGroup(shard int, stored *disk.Shard) *group {
+	g := &group{
+		node:    n,
+		shard:   shard,
+		member:  stored.Member,
+		epoch:   stored.Epoch,
+		data:    n.copies[shard],
+		state:   stored.State,
+		touched: true,
+	}
 	g.log = raftLog{MemoryStorage: raft.NewMemoryStorage(), group: g}
-	g.stored = s.State
+	g.stored = stored.State
 	g.unchallenged = n.now
 	g.campaignAt = n.now + ElectionTimeout/2 + n.jitter()
-	if meta := s.Snapshot.Meta; meta.Index > 0 {
+
+	// Restoring a snapshot empties the log, so the entries follow it. NewRawNode reads the state and the bounds of the
+	// log, so both must be complete by then.
+	if meta := stored.Snapshot.Meta; meta.Index > 0 {
 		g.restore(meta)
 		g.last = g.applied
 	}
-	g.log.append(s.Entries)
-	g.last.advance(s.Entries)
-	must(g.log.SetHardState(s.State))
+	g.log.append(stored.Entries)
+	g.last.advance(stored.Entries)
+	must(g.log.SetHardState(stored.State))
+
 	var err error
 	g.raft, err = raft.NewRawNode(&raft.Config{
-		ID: g.member, Storage: &g.log, Applied: g.applied.index, Logger: raftLogger,
-		ElectionTick: int(ElectionTimeout), HeartbeatTick: 1,
-		MaxSizePerMsg: protocol.MaxAppendBytes, MaxInflightMsgs: 1024, MaxInflightBytes: 16 << 20,
-		PreVote: true, CheckQuorum: true, StepDownOnRemoval: true, DisableProposalForwarding: true,
-		AsyncStorageWrites: true, ReadOnlyOption: raft.ReadOnlySafe,
+		ID:                 g.member,
+		Storage:            &g.log,
+		Applied:            g.applied.index,
+		Logger:             raftLogger,
+		ElectionTick:       int(ElectionTimeout),
+		HeartbeatTick:      1,
+		MaxSizePerMsg:      protocol.MaxAppendBytes,
+		MaxInflightMsgs:    1024,
+		MaxInflightBytes:   16 << 20,
+		PreVote:            true,
+		CheckQuorum:        true,
+		StepDownOnRemoval:  true,
+		AsyncStorageWrites: true,
+
+		// A fork's records are valid only on top of its own log, so they must never reach another leader.
+		DisableProposalForwarding: true,
+
+		// A lease would make the freshness of reads depend on clocks.
+		ReadOnlyOption: raft.ReadOnlySafe,
 	})
 	must(err)
 	return g
@@ -162,12 +199,18 @@ func (g *group) obsolete(s *shardInfo) bool {
 	if g.corruption != "" { // its own log says nothing about the age of another's
 		return s.leader != nil && s.leader.Term >= g.state.Term && !isMember(&s.leader.Config, g.member)
 	}
+
+	// s.config is committed, and at least as new as the member's own, so a member with data that it lacks has been
+	// removed. An empty member is waiting to be added, unless the group already has a later ID of this node.
 	return !isMember(&s.config, g.member) && (g.applied.index > 0 || g.lastMember(&s.config) > g.member)
 }
 
 // discard deletes the copy, and replaces g with an empty member in the given epoch.
 func (g *group) discard(epoch uint64) {
 	n := g.node
+
+	// The log and the vote are about to be deleted. Under its old ID, the member could vote twice in one term, and
+	// would be counted for entries that it no longer has.
 	s := &disk.Shard{Member: g.nextMember(), Epoch: epoch}
 	switch {
 	case g.applied.index == 0:
@@ -176,6 +219,9 @@ func (g *group) discard(epoch uint64) {
 	default:
 		n.log(slog.LevelWarn, "copy deleted, because the shard continues from another copy after a recovery", "shard", g.shard)
 	}
+
+	// The reset is a write of the new member, so it follows replace. That member's responses then wait until its ID is
+	// on disk. After an earlier crash, the old member returns with its log and vote.
 	g.data.discard()
 	g.replace(s)
 	n.persist(write{group: n.groups[g.shard], update: resetTo(g.shard, s)})
@@ -187,6 +233,9 @@ func (g *group) replace(s *disk.Shard) {
 	if s.Epoch != g.epoch {
 		g.node.cfg.OnGap() // caches may hold values that the new epoch lacks
 	}
+
+	// Writes and snapshots of g may still be in progress. The flag keeps their results from the copy and the stored
+	// state, which the new member takes over.
 	g.replaced = true
 	g.node.changed = true
 	g.node.groups[g.shard] = g.node.newGroup(g.shard, s)

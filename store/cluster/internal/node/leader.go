@@ -64,24 +64,40 @@ type barrier struct {
 
 // checkLeadership follows a change of Raft's role or term. On a leader, it then ends and starts rounds.
 func (g *group) checkLeadership() {
-	s := g.raft.BasicStatus()
-	leader := s.RaftState == raft.StateLeader
-	if l := g.lead; l != nil && (!leader || s.Term != l.term || l.phase == transferring && s.LeadTransferee == raft.None ||
-		l.readOnlyAt != 0 && s.Commit > l.readOnlyAt) {
-		g.endLeadership()
+	status := g.raft.BasicStatus()
+	leader := status.RaftState == raft.StateLeader
+
+	// This must precede the test of the commit index below. In a later term, another leader's entry may have been
+	// committed at roundIndex, and the round's callers would be told that their lost writes had succeeded.
+	if l := g.lead; l != nil {
+		deposed := !leader || status.Term != l.term
+		transferFailed := l.phase == transferring && status.LeadTransferee == raft.None
+		forkStale := l.readOnlyAt != 0 && status.Commit > l.readOnlyAt
+		if deposed || transferFailed || forkStale {
+			g.endLeadership()
+		}
 	}
 	if !leader {
 		return
 	}
+
 	if g.lead == nil {
 		now := g.node.now
-		g.lead = &leadership{group: g, term: s.Term, followers: map[uint64]*follower{}, watchdog: watchdog{s.Commit, now, now, now}}
+		g.lead = &leadership{
+			group:     g,
+			term:      status.Term,
+			followers: map[uint64]*follower{},
+			watchdog:  watchdog{commit: status.Commit, committed: now, applied: now, served: now},
+		}
 		for i := range g.lead.commits {
-			g.lead.commits[i] = s.Commit
+			g.lead.commits[i] = status.Commit
 		}
 	}
+
+	// Only one round is in flight, so ending it first lets the next one start at once. Its callers need not wait for
+	// the copy to apply the entry, because the fork already has their writes.
 	l := g.lead
-	if l.roundIndex != 0 && s.Commit >= l.roundIndex {
+	if l.roundIndex != 0 && status.Commit >= l.roundIndex {
 		l.commitRound()
 	}
 	if l.wantsRound() {
@@ -95,15 +111,20 @@ func (g *group) endLeadership() {
 	if l == nil {
 		return
 	}
+
 	g.lead = nil
 	g.node.changed = true
 	for _, b := range l.barriers {
 		b.done <- engine.ErrNotLeader
 	}
+
 	if l.journal != nil {
+		// The fork leaves the view before its calls fail, so that their retries are not routed to it again.
 		g.node.withdraw(g.shard)
 		l.journal.Abort()
 		g.node.broker.reportGap() // the last round may still be committed, but its messages are dropped
+
+		// Close waits for the running transactions, which the loop must not do.
 		g.node.spawn(func() error {
 			l.fork.Close()
 			return nil
@@ -119,9 +140,13 @@ func (l *leadership) abandon(reason string) {
 
 // whenIdle is called when Raft has no more output, so that l.last is the true end of the log.
 func (l *leadership) whenIdle() {
+	// The fork needs the whole log, not only the committed part. The rest will be committed ahead of the fork's
+	// records, which would then be replayed on other data than they were computed from.
 	if l.phase == catchingUp && l.applied == l.last {
 		l.startFork(nil)
 	}
+
+	// l.applied counts entries that have only been submitted to the copy, so the answer queues up after them.
 	for len(l.barriers) > 0 && l.barriers[0].index <= l.applied.index {
 		done := l.barriers[0].done
 		l.barriers = l.barriers[1:]
@@ -145,9 +170,12 @@ func (g *group) addBarrier(done chan<- error) {
 // serveReads forks the committed data if failed disks keep the rest of the log from being committed. Heartbeats need no
 // disk, so a majority can still confirm reads. The fork ends at the next commit, before any later round.
 func (l *leadership) serveReads(t *Topology) {
+	// Until an entry of its own term is committed, a leader's commit index may lack writes that its predecessor has
+	// acknowledged.
 	if l.phase != catchingUp || l.applied == l.last || l.applied != (entryID{l.term, l.state.Commit}) {
 		return
 	}
+
 	if reason := t.diskOutage(l.shard); reason != "" {
 		l.readOnlyAt = l.applied.index
 		l.startFork(arg.Error{Code: "CLUSTERDOWN", Text: fmt.Sprintf("Shard %d is read-only: %s", l.shard, reason)})
@@ -159,14 +187,22 @@ func (l *leadership) startFork(readOnly error) {
 	n := l.node
 	front := l.node.cfg.Front
 	l.phase = forking
+
+	// As a job of the copy, Fork sees exactly the entries up to l.applied.
 	l.data.submit(func() error {
 		fork := l.data.eng.Fork(front.Clock())
 		keep := context.AfterFunc(n.ctx, fork.Close) // a stopped loop does not call the posted function
 		n.post(func() {
-			if !keep() || l.lead != l || l.phase != forking {
+			nodeStopped := !keep()
+
+			// The leadership may have ended, or begun a transfer, while the data was copied.
+			if nodeStopped || l.lead != l || l.phase != forking {
 				fork.Close()
 				return
 			}
+
+			// The next refresh finds the new phase and puts the fork in the view. By then it must have its limits and
+			// its journal, without which calls would not wait for a majority.
 			l.fork = fork
 			l.journal = journal.New(front.Clock(), &n.broker, n.signal)
 			l.inheritOptions()
@@ -188,24 +224,44 @@ func (l *leadership) inheritOptions() {
 
 // wantsRound reports whether a round should start now. l may be nil.
 func (l *leadership) wantsRound() bool {
-	return l != nil && l.journal != nil && !l.journal.InFlight() && (l.phase == drained || l.journal.Wanted() && !l.congested())
+	if l == nil || l.journal == nil || l.journal.InFlight() {
+		return false
+	}
+
+	// A handover needs its last round even if no caller waits for it.
+	if l.phase == drained {
+		return true
+	}
+
+	// Holding a round back lets the journal fill up, which makes writers wait.
+	return l.journal.Wanted() && !l.congested()
 }
 
 func (l *leadership) startRound() {
+	// Only a round that is taken after the fork has closed covers every call, so only that one may seal the journal.
 	if l.phase == drained {
 		l.phase = sealing
 	}
+
+	// The counter belongs to the group, so a late confirmation for an earlier leadership matches no round of this one.
 	l.rounds++
 	l.roundStart = l.node.now
-	switch data := l.journal.Take(); {
+
+	// The fork already has the changes of these records, and later calls build on them. If they cannot be proposed,
+	// the whole fork must be discarded.
+	data := l.journal.Take()
+	switch {
 	case len(data) == 0:
+		// Another leader may have been elected unnoticed, so even reads need an answer from a majority.
 		l.raft.ReadIndex(binary.BigEndian.AppendUint64(nil, l.rounds))
 	case l.readOnlyAt != 0:
 		l.abandon("the shard is read-only")
 	case len(data) > maxEntryBytes:
 		l.abandon("concurrent transactions changed more than 1 GiB")
-	case l.raft.Propose(data) != nil:
-		l.abandon("Raft dropped the proposal")
+	default:
+		if err := l.raft.Propose(data); err != nil {
+			l.abandon("Raft dropped the proposal")
+		}
 	}
 }
 
@@ -214,11 +270,15 @@ func (l *leadership) observe(rd *raft.Ready) {
 	if l.journal == nil || !l.journal.InFlight() {
 		return
 	}
+
+	// Propose does not return the index. Only rounds add normal entries with data, and only one is in flight.
 	for i := range rd.Entries {
 		if e := &rd.Entries[i]; e.Type == pb.EntryNormal && len(e.Data) > 0 {
 			l.roundIndex = e.Index
 		}
 	}
+
+	// A confirmation of an earlier round does not show that the member was still the leader when these calls ran.
 	for _, read := range rd.ReadStates {
 		if binary.BigEndian.Uint64(read.RequestCtx) == l.rounds {
 			l.lastRead = l.rounds
@@ -234,6 +294,9 @@ func (l *leadership) commitRound() {
 		l.journal.Commit()
 		return
 	}
+
+	// Without a journal, endLeadership has nothing to abort and reports no gap. The transfer had to wait for this
+	// round, because Raft drops proposals during a transfer.
 	l.journal.Seal()
 	l.journal = nil
 	l.fork = nil
@@ -246,9 +309,13 @@ func (l *leadership) handOver(successor uint64) {
 	fork := l.fork
 	l.successor = successor
 	if l.phase != serving {
+		// There is no fork yet, and so no call to wait for.
 		l.transfer()
 		return
 	}
+
+	// The fork leaves the view before it closes, so that the calls that it rejects are not routed to it again. The new
+	// phase keeps refresh from putting it back. Rounds continue for the calls that are running.
 	l.phase = draining
 	n.changed = true
 	n.withdraw(l.shard)
@@ -268,6 +335,7 @@ func (l *leadership) tick(t *Topology) {
 	if l.checkProgress(t) {
 		return
 	}
+
 	if l.journal != nil {
 		if reason := l.failure(t); reason != "" {
 			l.abandon(reason)
@@ -277,6 +345,9 @@ func (l *leadership) tick(t *Topology) {
 		l.limitLevel(t)
 		l.journal.Flush()
 	}
+
+	// Both calls precede reconcile. A read-only shard cannot commit a membership change, and successors relies on
+	// progress that was measured with the same topology.
 	l.serveReads(t)
 	l.measureProgress(t)
 	if l.phase <= serving && l.readOnlyAt == 0 {
@@ -289,6 +360,7 @@ func (l *leadership) failure(t *Topology) string {
 	waited := l.node.now - l.roundStart
 	switch {
 	case l.fork.Failure() != nil:
+		// The fork may hold a partial change that no record describes.
 		return "a panic interrupted a write"
 	case !l.journal.InFlight():
 	case waited > stallTimeout, waited > ElectionTimeout && !t.hasMajority(l.shard, (*nodeInfo).healthy):

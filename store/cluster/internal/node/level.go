@@ -18,6 +18,9 @@ func (l *leadership) limitLevel(t *Topology) {
 	if l.changing() { // the member that is being added may have become unreachable
 		limit = l.levelLimit
 	}
+
+	// A reachable node may be given a copy at any time. An unreachable member must still apply the log when it
+	// returns.
 	for _, node := range t.nodes {
 		if node.reachable {
 			limit = min(limit, node.Effects)
@@ -27,8 +30,13 @@ func (l *leadership) limitLevel(t *Topology) {
 		limit = min(limit, t.node(protocol.NodeOf(member)).Effects)
 	}
 	l.levelLimit = limit
-	for set := false; !set; { // a command may raise the level meanwhile
-		set = l.fork.LimitFeatureLevel(max(int(limit), l.fork.FeatureLevel()))
+
+	// The limit cannot be below the level in use, and a command may raise that level between the two calls.
+	for {
+		level := l.fork.FeatureLevel()
+		if l.fork.LimitFeatureLevel(max(int(limit), level)) {
+			return
+		}
 	}
 }
 

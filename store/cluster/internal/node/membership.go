@@ -58,8 +58,12 @@ func (t *Topology) votersAgree(shard int, config *pb.ConfState) bool {
 // measureProgress records how far each member has followed the log. A member is caught up if it knows the current
 // voters, and has the entries that were committed half an election timeout ago.
 func (l *leadership) measureProgress(t *Topology) {
+	// The commit index of a busy shard is always ahead of its followers, so they are compared with an older one. Its
+	// slot in the ring is overwritten only after that.
 	oldest := &l.commits[int(l.node.now%Ticks(len(l.commits)))]
 	commit := l.state.Commit
+
+	// Published topologies share the previous slice, so it cannot be reused.
 	progress := make([]protocol.Progress, 0, len(l.progress))
 	l.raft.WithProgress(func(member uint64, _ raft.ProgressType, p tracker.Progress) {
 		node, c := t.copyOf(l.shard, member)
@@ -68,6 +72,7 @@ func (l *leadership) measureProgress(t *Topology) {
 			CaughtUp: c != nil && node.healthy() && p.Match >= *oldest && knowsVoters(c, &l.config),
 		})
 	})
+
 	if !slices.EqualFunc(progress, l.progress, func(a, b protocol.Progress) bool { return a.CaughtUp == b.CaughtUp }) {
 		l.node.changed = true
 	}
@@ -80,25 +85,41 @@ func (l *leadership) caughtUp(member uint64) bool {
 }
 
 // reconcile takes the next step toward the planned members and leader of the shard.
-func (l *leadership) reconcile(t *Topology) {
-	if !t.node(l.node.id).eligible() && t.diskOutage(l.shard) == "" && l.resign(t) { // an election needs disks
+func (l *leadership) reconcile(topo *Topology) {
+	// A leader that should not stay resigns before it changes any members, unless failed disks prevent an election.
+	if !topo.node(l.node.id).eligible() && topo.diskOutage(l.shard) == "" {
+		if resigned := l.resign(topo); resigned {
+			return
+		}
+	}
+
+	// Raft allows one membership change at a time, and silently replaces a second one with an empty entry. The plan
+	// comes from topo, so it applies only if topo has the leader's voters.
+	if l.phase != serving || l.changing() || !slices.Equal(l.config.Voters, topo.shards[l.shard].config.Voters) {
 		return
 	}
-	if l.phase != serving || l.changing() || !slices.Equal(l.config.Voters, t.shards[l.shard].config.Voters) {
+
+	// Demotions come before the steps of a move, which may take long or never finish.
+	l.chooseIncoming(topo)
+	if demoted := l.demote(l.expendable(topo)...); demoted {
 		return
 	}
-	l.chooseIncoming(t)
+
 	switch {
-	case l.demote(l.expendable(t)...):
 	case l.incoming == 0 && len(l.config.Voters) > l.node.cfg.Copies:
-		l.shrink(t)
+		l.shrink(topo)
 	case l.incoming != 0 && !isMember(&l.config, l.incoming):
+		// As a voter, the empty member would count toward the size of the majority before it can store entries.
 		l.change(pb.ConfChangeSingle{Type: pb.ConfChangeAddLearnerNode, NodeID: l.incoming})
 	case l.incoming != 0 && l.caughtUp(l.incoming):
-		l.promote(t)
-	case l.adjustLearners(t):
-	case t.transfer().Shard == l.shard && slices.Contains(l.successors(t), t.transfer().To):
-		l.handOver(t.memberOn(l.shard, t.transfer().To))
+		l.promote(topo)
+	default:
+		if adjusted := l.adjustLearners(topo); adjusted {
+			return
+		}
+		if step := topo.transfer(); step.Shard == l.shard && slices.Contains(l.successors(topo), step.To) {
+			l.handOver(topo.memberOn(l.shard, step.To))
+		}
 	}
 }
 
@@ -108,19 +129,27 @@ func (l *leadership) changing() bool {
 }
 
 func (l *leadership) change(changes ...pb.ConfChangeSingle) {
-	if l.raft.ProposeConfChange(pb.ConfChangeV2{Changes: changes}) == nil { // otherwise the next tick tries again
-		l.changeIndex = l.last.index + 1
+	if err := l.raft.ProposeConfChange(pb.ConfChangeV2{Changes: changes}); err != nil {
+		return // the next tick tries again
 	}
+
+	// Raft's output was handled just before this tick, so the new entry directly follows l.last.
+	l.changeIndex = l.last.index + 1
 }
 
 // successors returns the nodes that could take over leadership at once.
 func (l *leadership) successors(t *Topology) (ids []protocol.NodeID) {
 	for _, member := range l.config.Voters {
 		node, c := t.copyOf(l.shard, member)
+		if member == l.member || c == nil || !node.eligible() {
+			continue
+		}
+
 		// Raft ignores a transfer to a member that has not applied every membership change. A leader whose disk has
 		// failed cannot apply them itself.
 		current := l.caughtUp(member) && !l.changing() && slices.Equal(c.Config.Learners, l.config.Learners)
-		if member != l.member && c != nil && node.eligible() && (current || t.self.Fault != "" && c.Applied > l.applied.index) {
+		aheadOfFailedDisk := t.self.Fault != "" && c.Applied > l.applied.index
+		if current || aheadOfFailedDisk {
 			ids = append(ids, node.Node)
 		}
 	}
@@ -147,6 +176,7 @@ func (l *leadership) chooseIncoming(t *Topology) {
 			return
 		}
 	}
+
 	to := l.target(t)
 	if member := t.memberOn(l.shard, to); l.canAdd(t, member) || slices.Contains(l.config.Learners, member) {
 		l.incoming = member
@@ -159,6 +189,7 @@ func (l *leadership) chooseIncoming(t *Topology) {
 // another node that can repair the shard.
 func (l *leadership) target(t *Topology) protocol.NodeID {
 	if l.incoming != 0 {
+		// The result of t.placement is shared, and must not be changed.
 		p := t.newPlacement()
 		p.Nodes = slices.DeleteFunc(p.Nodes, func(id protocol.NodeID) bool { return l.failing(t.memberOn(l.shard, id)) })
 		p.Shards[l.shard].Incoming = 0
@@ -174,7 +205,12 @@ func (l *leadership) target(t *Topology) protocol.NodeID {
 // canAdd reports whether member is empty and outside the group. One that has data is about to be discarded.
 func (l *leadership) canAdd(t *Topology, member uint64) bool {
 	node, c := t.copyOf(l.shard, member)
-	return c != nil && c.Applied == 0 && node.up() && !isMember(&l.config, member) && node.Effects >= uint64(l.fork.FeatureLevel())
+	if c == nil || c.Applied != 0 || !node.up() || isMember(&l.config, member) {
+		return false
+	}
+
+	// The fork's level also covers the records that the copy has not applied yet.
+	return node.Effects >= uint64(l.fork.FeatureLevel())
 }
 
 // surplus returns the voter that the shard can best do without. If keepDisks is set, it returns one in memory if there
@@ -212,6 +248,7 @@ func (l *leadership) promote(t *Topology) {
 	switch out := l.surplus(t, inMemory); {
 	case len(l.config.Voters) < l.node.cfg.Copies:
 	case inMemory && t.node(protocol.NodeOf(out)).Durable:
+		// A vote never moves from a disk to memory, where a restart would lose acknowledged writes.
 		l.incoming = 0
 		l.node.changed = true
 		return
@@ -219,6 +256,7 @@ func (l *leadership) promote(t *Topology) {
 		changes = append(changes, pb.ConfChangeSingle{Type: pb.ConfChangeAddLearnerNode, NodeID: out})
 		args = append(args, "replaces", protocol.NodeOf(out).String())
 	}
+
 	l.node.log(slog.LevelInfo, "adding a voter", args...)
 	l.change(changes...)
 }
@@ -226,9 +264,16 @@ func (l *leadership) promote(t *Topology) {
 // shrink demotes one voter of a shard that has too many.
 func (l *leadership) shrink(t *Topology) {
 	// The former leader is still a voter if it was the one to be replaced. Only then may a disk lose its vote.
-	diskDeparts := t.count(l.shard, l.config.Voters, func(n *nodeInfo) bool { return n.Durable && n.reachable && !n.eligible() }) > 0
-	memoryDeparts := t.count(l.shard, l.config.Voters, func(n *nodeInfo) bool { return !n.Durable && !n.eligible() }) > 0
-	if out := l.surplus(t, memoryDeparts || !diskDeparts); out == l.member {
+	diskDeparts := t.count(l.shard, l.config.Voters, func(n *nodeInfo) bool {
+		return n.Durable && n.reachable && !n.eligible()
+	}) > 0
+	memoryDeparts := t.count(l.shard, l.config.Voters, func(n *nodeInfo) bool {
+		return !n.Durable && !n.eligible()
+	}) > 0
+	keepDisks := memoryDeparts || !diskDeparts
+
+	if out := l.surplus(t, keepDisks); out == l.member {
+		// A leader that is demoted steps down at once, which would fail the calls in progress.
 		l.resign(t)
 	} else {
 		l.demote(out)
@@ -238,7 +283,8 @@ func (l *leadership) shrink(t *Topology) {
 // expendable returns the voters to demote without replacing them first: a quarantined one, whose node gets a new
 // member only after that, or those that would take the majority with them while no spare node works.
 func (l *leadership) expendable(t *Topology) []uint64 {
-	if i := slices.IndexFunc(l.config.Voters, func(member uint64) bool { return t.corruption(l.shard, member) != "" }); i >= 0 {
+	quarantined := func(member uint64) bool { return t.corruption(l.shard, member) != "" }
+	if i := slices.IndexFunc(l.config.Voters, quarantined); i >= 0 {
 		return l.config.Voters[i : i+1]
 	}
 	if t.shards[l.shard].atRisk && (t.placement().Spare(l.shard) == 0 || l.failing(l.incoming)) {
@@ -270,6 +316,9 @@ func (l *leadership) adjustLearners(t *Topology) bool {
 			return true
 		}
 	}
+
+	// A removed learner deletes its log and vote. If it is a former voter, a member that has not stored its demotion
+	// may still need that vote to elect a leader.
 	if !t.votersAgree(l.shard, &l.config) {
 		return false
 	}

@@ -29,29 +29,32 @@ type watchdog struct {
 }
 
 // checkProgress gives up the shard if the leader is stuck, and reports whether it did.
-func (l *leadership) checkProgress(t *Topology) (stuck bool) {
+func (l *leadership) checkProgress(topo *Topology) (stuck bool) {
 	n := l.node
-	w := &l.watchdog
+	watchdog := &l.watchdog
+
 	// Without a majority, or while a snapshot restores one, another leader would do no better.
-	if l.state.Commit > w.commit || l.state.Commit == l.last.index || !l.replaceable(t) {
-		w.commit = l.state.Commit
-		w.committed = n.now
+	if l.state.Commit > watchdog.commit || l.state.Commit == l.last.index || !l.replaceable(topo) {
+		watchdog.commit = l.state.Commit
+		watchdog.committed = n.now
 	}
-	if !l.congested() || !l.replaceable(t) || l.roundStart == n.now-1 {
-		w.applied = n.now
+	if !l.congested() || !l.replaceable(topo) || l.roundStart == n.now-1 {
+		watchdog.applied = n.now
 	}
 	if l.fork == nil || !l.fork.ScriptBusy() {
-		w.served = n.now
+		watchdog.served = n.now
 	}
+
 	switch {
-	case n.now-w.committed >= stallTimeout:
+	case n.now-watchdog.committed >= stallTimeout:
 		n.stall.unreliableUntil = n.now + unreliableFor
-		l.stepDown(t, "its log entries did not reach a majority; check its network")
-	case n.now-w.applied >= stallTimeout:
+		l.stepDown(topo, "its log entries did not reach a majority; check its network")
+	case n.now-watchdog.applied >= stallTimeout:
 		n.stall.unreliableUntil = n.now + unreliableFor
-		l.stepDown(t, "it could not store or apply its log entries in time")
-	case n.now-w.served >= stallTimeout:
-		l.stepDown(t, "a script did not end, and its writes were dropped")
+		l.stepDown(topo, "it could not store or apply its log entries in time")
+	case n.now-watchdog.served >= stallTimeout:
+		// The script is at fault, not the node, which therefore remains eligible for balancing.
+		l.stepDown(topo, "a script did not end, and its writes were dropped")
 	default:
 		return false
 	}
@@ -62,6 +65,8 @@ func (l *leadership) checkProgress(t *Topology) (stuck bool) {
 func (l *leadership) replaceable(t *Topology) bool {
 	first, err := l.log.FirstIndex()
 	must(err)
+
+	// A voter whose log ends before the leader's begins needs a snapshot before it can store entries.
 	return t.hasMajority(l.shard, func(n *nodeInfo) bool {
 		return n.healthy() && n.Report != t.self && n.Copies[l.shard].LastIndex+1 >= first
 	})
@@ -76,6 +81,8 @@ func (l *leadership) stepDown(t *Topology, cause string) {
 	n.stall.listedUntil = n.now + reportStall
 	l.endLeadership()
 	if l.replaceable(t) {
+		// Raft has no call for stepping down, but follows a heartbeat from a later term. It must then forget the
+		// made-up leader, or it would refuse to vote for a real one.
 		l.step(&pb.Message{Type: pb.MsgHeartbeat, From: n.noMember(), To: l.member, Term: l.term + 1})
 		must(l.raft.ForgetLeader())
 		l.abstainUntil = n.now + abstainFor
