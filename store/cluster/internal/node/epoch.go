@@ -31,6 +31,7 @@ const yieldDelay = 2 * ElectionTimeout
 func (g *group) nextEpoch() uint64 {
 	epoch := (g.epoch>>epochCountShift+1)<<epochCountShift | g.node.cfg.Rand.Uint64N(epochEmpty)
 	if g.last.index == 0 {
+		// With AutoRecover the lowest epoch wins, so this group loses to a concurrent recovery that has data.
 		epoch |= epochEmpty
 	}
 	return epoch
@@ -80,32 +81,43 @@ func (t *Topology) conflicting(shard int) *nodeInfo {
 }
 
 // yield moves the node to another epoch if it should. It reports whether it did.
-func (g *group) yield(t *Topology) bool {
-	others := t.otherEpochs(g.shard)
+func (g *group) yield(topo *Topology) bool {
+	others := topo.otherEpochs(g.shard)
 	if len(others) == 0 {
-		g.unchallenged = t.now
+		g.unchallenged = topo.now
 		return false
 	}
+
 	latest := slices.Max(others)
-	lowestAlive := slices.IndexFunc(others, func(e uint64) bool { return t.alive(g.shard, e) })
-	alive := t.alive(g.shard, g.epoch)
-	auto := t.autoRecover()
+	lowestAlive := slices.IndexFunc(others, func(e uint64) bool { return topo.alive(g.shard, e) })
+	alive := topo.alive(g.shard, g.epoch)
+	auto := topo.autoRecover()
+
+	// A group with a majority may be acknowledging writes that the other epochs lack. All of them are refused, not
+	// only the latest, so that the member yields to none if its majority is later interrupted.
 	if alive {
-		g.unchallenged = t.now
+		g.unchallenged = topo.now
 	}
 	if alive && !auto {
 		for _, epoch := range others {
 			g.refuse(epoch)
 		}
 	}
-	waited := t.now-g.unchallenged > yieldDelay
-	switch empty := g.last.index == 0; {
-	case lowestAlive >= 0 && (auto || empty) && others[lowestAlive] < g.epoch,
-		lowestAlive >= 0 && auto && waited:
+
+	waited := topo.now-g.unchallenged > yieldDelay
+	empty := g.last.index == 0
+	otherAlive := lowestAlive >= 0
+	lowerAlive := otherAlive && others[lowestAlive] < g.epoch
+	switch {
+	case lowerAlive && (auto || empty), otherAlive && auto && waited:
 		g.discard(others[lowestAlive])
 	case latest < g.epoch || !waited:
 		return false
-	case empty, !slices.Contains(g.node.refused, latest) && t.now > stallTimeout && g.hasFellowIn(t, latest):
+	case empty:
+		g.discard(latest)
+	case !slices.Contains(g.node.refused, latest) && topo.now > stallTimeout && g.hasFellowIn(topo, latest):
+		// This deletes data. A node that has just started waits longer, because the rest of its majority may be
+		// starting too. Without a fellow member in it, the epoch may have begun without any of this group's data.
 		g.discard(latest)
 	default:
 		return false
@@ -120,6 +132,7 @@ func (g *group) refuse(epoch uint64) {
 	if epoch < g.epoch || slices.Contains(n.refused, epoch) {
 		return
 	}
+
 	n.refused = append(n.refused, epoch)
 	n.log(slog.LevelError, "shard was recovered elsewhere, but still has its majority here; both keep their data", "shard", g.shard)
 	if n.cfg.Dir == nil {

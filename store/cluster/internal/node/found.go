@@ -40,10 +40,12 @@ func (n *Node) loadIdentity(stored []byte) (err error) {
 		}
 		return n.cfg.Dir.SetIdentity(n.identity.Encode())
 	}
+
 	if n.identity, err = protocol.DecodeIdentity(stored); err != nil {
 		return fmt.Errorf("cluster: cannot read the node's identity: %w", err)
 	}
 	if n.identity.Phase == protocol.Searching {
+		// The node has not committed to a cluster, so its options may differ from those of its last run.
 		n.identity = n.cfg.searching(n.identity.Node)
 	}
 	return n.checkOptions("its directory", n.identity.Cluster)
@@ -64,17 +66,23 @@ func (n *Node) found() {
 	best := n.bestOffer()
 	switch {
 	case n.founding.saving:
+		// n.identity is about to change. A second step from the old one could commit the node to two clusters.
 	case best != nil && best.Phase == protocol.Active:
+		// Only one cluster becomes active, so even a node that has committed to another one joins it.
 		n.enter(protocol.Active, best.Cluster)
 	case n.cfg.NonVoter:
+		// The node must not count toward Size, so it waits for an active cluster.
 	case own.Phase != protocol.Searching && n.countInPhase(own.Phase) >= own.Cluster.Size:
 		n.enter(own.Phase+1, own.Cluster)
 	case own.Phase == protocol.Committed:
+		// Other nodes may have counted this commitment, so the cases below must not withdraw it.
 	case best != nil && best.Cluster.ID != own.Cluster.ID && compareOffers(best.Identity, own) > 0:
+		// All nodes rank the offers alike, so competing proposals converge on one.
 		n.enter(protocol.Proposed, best.Cluster)
 	case own.Phase == protocol.Searching:
 		n.propose()
 	case n.now-n.founding.since > stallTimeout:
+		// Peers may still offer the proposal, and the node would accept it again at once.
 		n.founding.abandoned = own.Cluster.ID
 		n.enter(protocol.Searching, n.cfg.searching(n.id).Cluster)
 	}
@@ -121,6 +129,7 @@ func (n *Node) propose() {
 	if err != nil {
 		return
 	}
+
 	for _, p := range n.peers.list {
 		if p.reachable {
 			if r, err := n.checkSeed(p.probe()); err == nil && r.Phase == protocol.Active {
@@ -129,17 +138,29 @@ func (n *Node) propose() {
 			}
 		}
 	}
-	if founders[0] != n.id || n.now < foundingDelay && !n.cfg.NewAddr {
+
+	if founders[0] != n.id {
 		return
 	}
+
+	// A cluster that knows this address gets time to connect, or the node would found an empty one beside it.
+	if n.now < foundingDelay && !n.cfg.NewAddr {
+		return
+	}
+
+	// The first voters are chosen among the founders, and should have disks if there are enough of those.
 	durable := slices.DeleteFunc(slices.Clone(founders), func(id protocol.NodeID) bool {
-		return id == n.id && n.cfg.Dir == nil || id != n.id && !n.peer(id).report.Durable
+		if id == n.id {
+			return n.cfg.Dir == nil
+		}
+		return !n.peer(id).report.Durable
 	})
 	if len(durable) >= n.cfg.Copies {
 		founders = durable
 	}
+
 	c := n.identity.Cluster
-	c.ID = n.cfg.Rand.Uint64() | 1
+	c.ID = n.cfg.Rand.Uint64() | 1 // 0 means no cluster
 	c.Founders = founders[:min(len(founders), protocol.MaxNodes)]
 	n.enter(protocol.Proposed, c)
 }
@@ -156,6 +177,7 @@ func (n *Node) founders() ([]protocol.NodeID, error) {
 	if n.cfg.NonVoter {
 		return nil, n.awaitingVoters()
 	}
+
 	ids := []protocol.NodeID{n.id}
 	errs := []error{n.peers.seedsErr}
 	for _, seed := range n.peers.seeds {
@@ -168,9 +190,12 @@ func (n *Node) founders() ([]protocol.NodeID, error) {
 			ids = append(ids, r.Node)
 		}
 	}
+
+	// A silent seed may belong to an existing cluster, even if the other seeds are enough to found a new one.
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("a new cluster needs an answer from every peer: %w", err)
 	}
+
 	if n.now == 0 { // the seeds are read at the first tick
 		return nil, errors.New("the node is starting, and has not read the list of peers yet")
 	}
@@ -178,6 +203,7 @@ func (n *Node) founders() ([]protocol.NodeID, error) {
 		return nil, fmt.Errorf("a new cluster needs %d nodes (Size), but the list of peers has only %d that may vote, including this one",
 			n.cfg.Size, len(ids))
 	}
+
 	slices.Sort(ids)
 	return ids, nil
 }
@@ -199,6 +225,7 @@ func (n *Node) checkSeed(seed transport.Probe) (*protocol.Report, error) {
 	if seed.Node == 0 {
 		return nil, fmt.Errorf("peer %s: %w", seed.Addr, cmp.Or(seed.Err, errNoAnswer))
 	}
+
 	p := n.peer(protocol.NodeID(seed.Node))
 	own := n.identity
 	switch {
@@ -229,34 +256,42 @@ type Admission struct {
 	conflicts []error // the misconfigurations between this node and each seed
 }
 
-func (n *Node) admission() (a Admission) {
+func (n *Node) admission() (result Admission) {
 	pending := n.now == 0 || n.peers.seedsErr != nil
 	accepted := false
 	for _, seed := range n.peers.seeds {
 		r, err := n.checkSeed(seed)
-		pending = pending || errors.Is(err, errNoAnswer)
-		accepted = accepted || err == nil && r.Phase == protocol.Active
+		if errors.Is(err, errNoAnswer) {
+			pending = true
+		}
+		if err == nil && r.Phase == protocol.Active {
+			accepted = true
+		}
 		if err != nil && misconfigured(err) {
-			a.conflicts = append(a.conflicts, err)
+			result.conflicts = append(result.conflicts, err)
 		}
 	}
+
 	switch {
-	case !accepted && 2*len(a.conflicts) > len(n.peers.seeds):
-		a.Rejected = a.conflicts[0]
+	case !accepted && 2*len(result.conflicts) > len(n.peers.seeds):
+		result.Rejected = result.conflicts[0]
 	case n.identity.Phase != protocol.Active:
 		_, err := n.founders()
-		a.Waiting = cmp.Or(err, errFounding)
+		result.Waiting = cmp.Or(err, errFounding)
 	case pending && n.now < 3*ElectionTimeout: // a restarted node does not depend on its peers, but they may reject it
-		a.Waiting = errNoAnswer
+		result.Waiting = errNoAnswer
 	}
+
+	// These conflicts are added after the decision, so that a misconfigured node that connects to this one shows up in
+	// the status but cannot get this one rejected.
 	for _, p := range n.peers.list {
 		if len(n.peers.seeds) == 0 && p.reachable && !n.inCluster(p) {
 			if _, err := n.checkSeed(p.probe()); misconfigured(err) {
-				a.conflicts = append(a.conflicts, err)
+				result.conflicts = append(result.conflicts, err)
 			}
 		}
 	}
-	return a
+	return result
 }
 
 // logWaiting occasionally logs the reason why the node has not joined a cluster.
@@ -271,6 +306,8 @@ func (n *Node) enter(phase protocol.Phase, c protocol.Cluster) {
 	id := protocol.Identity{Node: n.id, Phase: phase, Cluster: c}
 	n.founding.saving = true
 	n.spawn(func() error {
+		// A node that forgot its commitment in a crash could commit to a second cluster. One that forgot that it was
+		// Active would join again, and reset its logs and votes under the same member IDs.
 		if n.cfg.Dir != nil && phase >= protocol.Committed {
 			if err := n.cfg.Dir.SetIdentity(id.Encode()); err != nil {
 				return err
@@ -287,6 +324,7 @@ func (n *Node) setIdentity(id protocol.Identity) {
 	n.changed = true
 	n.founding.saving = false
 	n.founding.since = max(n.now, 1)
+
 	if id.Phase == protocol.Active {
 		n.founding.joining = true
 		n.log(slog.LevelInfo, "joined the cluster", "cluster", fmt.Sprintf("%016x", id.Cluster.ID), "node", n.id.String())

@@ -73,14 +73,22 @@ func (t *Topology) State() protocol.State { return t.self.State }
 // MayStop reports whether a node that is closing or leaving has no role that another node can take, or has waited too
 // long for progress. The result can change back when another node begins to close.
 func (t *Topology) MayStop() bool {
+	// Until the peers have seen the announcement, one of them may be stopping too, and be counting on this node.
 	if t.self.State == protocol.Up || !t.announced() {
 		return false
 	}
 	if t.handoverStalled {
 		return true
 	}
+
 	for shard, s := range t.shards {
-		if t.handingOver(shard) || isVoter(&s.config, t.self.Copies[shard].Member) && t.count(shard, s.config.Voters, t.doubtful) > 0 {
+		if t.handingOver(shard) {
+			return false
+		}
+
+		// A crashed voter counts as staying until it times out, which would hide that the majority needs this node.
+		voter := isVoter(&s.config, t.self.Copies[shard].Member)
+		if voter && t.count(shard, s.config.Voters, t.doubtful) > 0 {
 			return false
 		}
 	}
@@ -89,35 +97,50 @@ func (t *Topology) MayStop() bool {
 
 // doubtful reports whether a node that counts as staying may have just crashed.
 func (t *Topology) doubtful(n *nodeInfo) bool {
-	return n.up() && (t.now-n.seen > reportInterval+1 || !n.connected && t.now > n.seen)
+	overdue := t.now-n.seen > reportInterval+1
+	disconnected := !n.connected && t.now > n.seen
+	return n.up() && (overdue || disconnected)
 }
 
 // announced reports whether the nodes that stay have seen the state of this one, or have had enough time to.
 func (t *Topology) announced() bool {
 	waited := t.now - t.stateSince
-	return waited > 2*ElectionTimeout || !slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool {
+	if waited > 2*ElectionTimeout {
+		return true
+	}
+
+	// A node of protocol version 1 does not report what it has seen, so it gets two ticks.
+	return !slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool {
 		return n.up() && !slices.Contains(n.Departing, t.self.Node) && (n.Extended || waited < 2)
 	})
 }
 
 // handingOver reports whether this node should stay for the sake of a shard.
 func (t *Topology) handingOver(shard int) bool {
-	s := &t.shards[shard]
+	info := &t.shards[shard]
 	own := t.self.Copies[shard].Member
 	switch {
-	case !isMember(&s.config, own) || t.Others() == 0:
+	case !isMember(&info.config, own) || t.Others() == 0:
 		return false
-	case t.needed(shard) || s.atRisk && t.expectsSpare(shard):
+	case t.needed(shard):
+		return true
+	case info.atRisk && t.expectsSpare(shard):
 		return true
 	case !t.hasMajority(shard, (*nodeInfo).healthy):
+		// No election or membership change can succeed, so the cases below would wait in vain.
 		return false
-	case s.leader == nil || s.leader.Member == own:
-		return t.count(shard, s.config.Voters, (*nodeInfo).eligible) > 0
-	case len(s.config.VotersOutgoing) > 0 || s.leader.Incoming == own || !t.votersAgree(shard, &s.config):
+	case info.leader == nil || info.leader.Member == own:
+		return t.count(shard, info.config.Voters, (*nodeInfo).eligible) > 0
+	case len(info.config.VotersOutgoing) > 0 || info.leader.Incoming == own || !t.votersAgree(shard, &info.config):
+		// A voter that has not stored the latest change may still need this member's vote.
 		return true
 	}
-	return t.self.State == protocol.Leaving &&
-		(!isVoter(&s.config, own) || len(s.config.Voters) > t.self.Cluster.Copies || t.placement().Repair(shard) != 0)
+
+	if t.self.State != protocol.Leaving {
+		return false
+	}
+	removable := !isVoter(&info.config, own) || len(info.config.Voters) > t.self.Cluster.Copies
+	return removable || t.placement().Repair(shard) != 0
 }
 
 // needed reports whether a shard would have no majority without this node, and other nodes could change that.
@@ -127,16 +150,20 @@ func (t *Topology) needed(shard int) bool {
 	if !s.atRisk || !isVoter(&s.config, own.Member) || own.Corruption != "" {
 		return false
 	}
+
 	changing := len(s.config.VotersOutgoing) > 0 || len(s.config.Voters) > t.self.Cluster.Copies
-	return changing && t.count(shard, s.config.Voters, (*nodeInfo).up) > 0 ||
-		t.placement().Spare(shard) != 0 || len(t.dispensable(shard)) > 0
+	if changing && t.count(shard, s.config.Voters, (*nodeInfo).up) > 0 {
+		return true
+	}
+	return t.placement().Spare(shard) != 0 || len(t.dispensable(shard)) > 0
 }
 
 // expectsSpare reports whether a spare node with a directory has just crashed, and so may return.
 func (t *Topology) expectsSpare(shard int) bool {
 	return slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool {
-		return !n.reachable && n.State == protocol.Up && n.Durable && !n.NonVoter && t.now-n.seen < stallTimeout &&
-			n.Addr != "" && !isVoter(&t.shards[shard].config, t.memberOn(shard, n.Node))
+		justCrashed := !n.reachable && n.State == protocol.Up && t.now-n.seen < stallTimeout
+		suitable := n.Durable && !n.NonVoter && n.Addr != ""
+		return justCrashed && suitable && !isVoter(&t.shards[shard].config, t.memberOn(shard, n.Node))
 	})
 }
 
@@ -179,6 +206,7 @@ func (n *Node) logUnavoidable(t *Topology) {
 		own := &t.self.Copies[shard]
 		return s.atRisk && isVoter(&s.config, own.Member) && !t.needed(shard) && (others || own.Keys > 0)
 	})
+
 	list := fmt.Sprint(shards)
 	switch {
 	case len(shards) == 0:
@@ -199,6 +227,7 @@ func (n *Node) CheckHandover(t *Topology) error {
 	if len(unfinished) == 0 {
 		return nil
 	}
+
 	remedy := "recover the cluster unless their other voters return"
 	if t.self.Durable {
 		remedy = "start it again with its directory"
@@ -240,8 +269,8 @@ func (t *Topology) LacksDisk() bool {
 		spare := func(n *nodeInfo) bool {
 			return n.eligible() && n.Durable && !slices.Contains(voters, t.memberOn(shard, n.Node))
 		}
-		if t.self.Durable && slices.Contains(voters, t.self.Copies[shard].Member) && len(voters) <= t.self.Cluster.Copies &&
-			!slices.ContainsFunc(t.nodes, spare) {
+		votesOnDisk := t.self.Durable && slices.Contains(voters, t.self.Copies[shard].Member)
+		if votesOnDisk && len(voters) <= t.self.Cluster.Copies && !slices.ContainsFunc(t.nodes, spare) {
 			return true
 		}
 	}

@@ -67,6 +67,7 @@ func New(ctx context.Context, cfg Config, stored disk.Contents) (*Node, error) {
 	if err := n.loadIdentity(stored.Identity); err != nil {
 		return nil, err
 	}
+
 	n.id = n.identity.Node
 	n.broker.node = n
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
@@ -74,6 +75,8 @@ func New(ctx context.Context, cfg Config, stored disk.Contents) (*Node, error) {
 	for shard := range cfg.Shards {
 		n.copies = append(n.copies, newReplica(n, shard))
 	}
+
+	// Raft panics if the stored state is inconsistent. A node that is not Active starts its groups in setIdentity.
 	if n.identity.Phase == protocol.Active {
 		err := cfg.Front.Contain("loading a cluster node", func() error { return n.startGroups(ctx, stored.Shards) })
 		if err != nil {
@@ -81,6 +84,8 @@ func New(ctx context.Context, cfg Config, stored disk.Contents) (*Node, error) {
 			return nil, err
 		}
 	}
+
+	// Topology and View must never return nil, even before the loop runs.
 	n.refresh()
 	return n, nil
 }
@@ -96,6 +101,7 @@ func (n *Node) Wake() <-chan struct{} { return n.wake }
 
 // signal wakes the loop. It is safe for concurrent use.
 func (n *Node) signal() {
+	// One pending signal is enough, because the iteration that follows it handles all work that was queued before.
 	select {
 	case n.wake <- struct{}{}:
 	default:
@@ -112,12 +118,17 @@ func (n *Node) post(f func()) { n.enqueue(event{call: f}) }
 
 func (n *Node) enqueue(e event) {
 	const eventOverhead = 64
+
+	// The protocol tolerates lost frames. A posted function is never repeated, so dropping one could leave the writer
+	// or a snapshot busy forever.
 	n.mu.Lock()
 	if n.ctx.Err() == nil && (e.call != nil || n.inboxBytes < maxBacklog) {
 		n.inbox = append(n.inbox, e)
 		n.inboxBytes += eventOverhead + len(e.frame)
 	}
 	n.mu.Unlock()
+
+	// The signal comes last, or the loop could wake, find no event, and sleep until the next tick.
 	n.signal()
 }
 
@@ -132,6 +143,7 @@ func (n *Node) spawn(task func() error) {
 
 // Fail is like Stop for a fatal error.
 func (n *Node) Fail(err error) {
+	// Only the cause is logged, not the errors of the tasks that the cancellation interrupts.
 	if n.ctx.Err() == nil {
 		n.log(slog.LevelError, "cluster node stopped", "error", err)
 	}
@@ -154,13 +166,17 @@ func (n *Node) Tick() (running bool) { return n.iterate(true) }
 // the program.
 func (n *Node) iterate(tick bool) (running bool) {
 	if n.ctx.Err() == nil {
-		if err := n.cfg.Front.Contain("Raft loop", func() error {
+		err := n.cfg.Front.Contain("Raft loop", func() error {
 			n.work(tick)
 			return nil
-		}); err != nil {
+		})
+		if err != nil {
 			n.Fail(err)
 		}
 	}
+
+	// The context is checked again, because the work may have failed. Fail and Stop leave the shutdown to the loop,
+	// which owns the groups.
 	if n.ctx.Err() != nil && !n.stopped {
 		n.shutDown()
 	}
@@ -168,6 +184,8 @@ func (n *Node) iterate(tick bool) (running bool) {
 }
 
 func (n *Node) work(tick bool) {
+	// The groups advance before the tick, because it relies on their fields, such as lead, last and state, to match
+	// Raft's own state. They advance again for the heartbeats and proposals of the tick.
 	n.drainInbox()
 	n.advanceGroups()
 	if tick {
@@ -177,6 +195,8 @@ func (n *Node) work(tick bool) {
 	if n.stale && n.identity.Phase != protocol.Active {
 		n.found()
 	}
+
+	// These come last, so that the output of all groups shares one sync and as few frames as possible.
 	n.startWrite()
 	n.flush()
 }
@@ -187,6 +207,8 @@ func (n *Node) drainInbox() {
 	n.inbox = n.spareInbox
 	n.inboxBytes = 0
 	n.mu.Unlock()
+
+	// The lock is released, so that the network and the tasks can queue events while these are handled.
 	for _, e := range events {
 		if e.call != nil {
 			e.call()
@@ -194,7 +216,8 @@ func (n *Node) drainInbox() {
 			n.handleFrame(e.from, e.frame)
 		}
 	}
-	clear(events)
+
+	clear(events) // the spare slice must not keep the frames alive
 	n.spareInbox = events[:0]
 }
 
@@ -206,12 +229,16 @@ func (n *Node) advanceGroups() {
 
 func (n *Node) tick() {
 	n.now++
+
+	// The topology is rebuilt after the timeouts of peers and disk, and before the groups act on it. In particular,
+	// obsolete needs one that includes the member's own latest state, or it could delete a copy that was just added.
 	n.tickPeers()
 	n.tickDisk()
 	n.refresh()
 	for _, g := range n.groups {
 		g.tick(n.Topology())
 	}
+
 	n.enforceLevel(n.Topology())
 	n.autoRecover(n.Topology())
 	n.logUnready(n.Topology())
@@ -226,6 +253,8 @@ func (n *Node) tick() {
 
 // flush publishes the changes of this iteration to the rest of the process and to peers.
 func (n *Node) flush() {
+	// Each step feeds the next. The report holds the number of the last broadcast message, refresh builds that report
+	// and may set n.changed, and sendReport only adds it to the frames.
 	n.broker.broadcast()
 	if n.stale || n.changed {
 		n.refresh()
@@ -248,6 +277,9 @@ func (n *Node) shutDown() {
 	n.stopped = true
 	n.state = protocol.Closed
 	n.changed = true
+
+	// No round will finish any more, so the waiting calls must fail now. The last report then spares the peers the
+	// wait for a timeout.
 	for _, g := range n.groups {
 		g.endLeadership()
 	}
@@ -264,9 +296,14 @@ func (n *Node) Barrier(ctx context.Context, shard int) error {
 	if fork == nil {
 		return engine.ErrNotLeader
 	}
+
+	// A deposed leader lacks the writes that its successor has acknowledged. The commit index is therefore read only
+	// after a round has confirmed the leader.
 	if err := fork.AwaitCommit(ctx, engine.CommitPoint{Position: engine.LeadPosition}); err != nil {
 		return err
 	}
+
+	// The buffer keeps the loop and the copy from blocking if this call has given up.
 	done := make(chan error, 1)
 	n.post(func() { n.groups[shard].addBarrier(done) })
 	select {

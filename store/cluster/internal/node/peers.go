@@ -65,13 +65,17 @@ func (n *Node) handleFrame(from protocol.NodeID, frame []byte) {
 func (n *Node) handleMessage(p *peer, h protocol.Header, m *protocol.Message) {
 	switch {
 	case m.Report != nil:
+		// Reports are accepted from any cluster, because founding and the detection of conflicts depend on them.
 		n.handleReport(p, h.Run, m.Report)
 	case h.Cluster != n.identity.Cluster.ID:
 	case m.Kind == protocol.KindPublish, m.Kind == protocol.KindPublished:
+		// Each run numbers its messages from 1, and p.published counts only those of p.run.
 		if h.Run == p.run {
 			n.broker.receive(p, m)
 		}
 	case m.Shard >= len(n.groups) || m.Epoch != n.groups[m.Shard].epoch:
+		// The terms and indexes of another epoch belong to another log. This also drops a repeated KindRecover once
+		// the recovery has finished.
 	case m.Kind == protocol.KindRecover:
 		n.groups[m.Shard].beginRecovery()
 	case m.Kind == protocol.KindApplied:
@@ -81,35 +85,42 @@ func (n *Node) handleMessage(p *peer, h protocol.Header, m *protocol.Message) {
 	}
 }
 
-func (n *Node) handleReport(p *peer, run uint64, r *protocol.Report) {
-	if run != p.run {
-		n.setReachable(p, false) // it has restarted
-		n.broker.checkLast(p)
-		p.run = run
-		p.published = 0
-		p.retired = false
-		p.readyFirst = r.WasReady || !r.Extended
-	} else if p.report != nil && r.Seq <= p.report.Seq {
+func (n *Node) handleReport(peer *peer, run uint64, report *protocol.Report) {
+	if run != peer.run {
+		// The peer has restarted. Lost messages of its previous run are detected from the old report and
+		// peer.published, so both calls come before those are replaced.
+		n.setReachable(peer, false)
+		n.broker.checkLast(peer)
+		peer.run = run
+		peer.published = 0
+		peer.retired = false
+		peer.readyFirst = report.WasReady || !report.Extended
+	} else if peer.report != nil && report.Seq <= peer.report.Seq {
+		// Frames may be reordered, and an older report could look like a log that has been rolled back.
 		return
 	}
-	if p.report != nil && r.State != p.report.State {
+
+	if peer.report != nil && report.State != peer.report.State {
 		n.changed = true // a closing node waits for an acknowledgement
 	}
-	p.report = r
-	p.seen = n.now
+	peer.report = report
+	peer.seen = n.now
 	n.stale = true
-	if r.Fault == "" {
-		p.healthy = n.now
+	if report.Fault == "" {
+		peer.healthy = n.now
 	}
-	p.recordApplied()
-	n.setReachable(p, r.State != protocol.Closed)
-	n.sendHighWater(p)
+
+	// These calls read the new report. recordApplied also grows peer.applied, which rolledBack indexes by shard.
+	peer.recordApplied()
+	n.setReachable(peer, report.State != protocol.Closed)
+	n.sendHighWater(peer)
 }
 
 func (n *Node) setReachable(p *peer, reachable bool) {
 	if p.reachable == reachable {
 		return
 	}
+
 	p.reachable = reachable
 	n.changed = true
 	args := []any{"node", p.id.String(), "address", p.report.Addr}
@@ -126,6 +137,8 @@ func (n *Node) setReachable(p *peer, reachable bool) {
 		}
 	default:
 		n.log(slog.LevelWarn, "node is unreachable", args...)
+
+		// The peer may have published messages that never arrived, and no later number may come to reveal that.
 		n.cfg.OnGap()
 	}
 }
@@ -150,6 +163,9 @@ func (n *Node) tickPeers() {
 			n.broker.checkLast(p)
 		}
 	}
+
+	// A peer with copies is never forgotten. That would drop its high-water marks, and restart the wait for its
+	// replacement.
 	n.peers.list = slices.DeleteFunc(n.peers.list, func(p *peer) bool {
 		return n.now-p.seen > forgetAfter && !p.connected && n.Topology().copiesOn(p.id) == 0
 	})
@@ -165,6 +181,7 @@ func (n *Node) connect() {
 		ps.addrs = addrs
 		network.SetAddrs(addrs)
 	}
+
 	ps.seeds = nil
 	ps.seedsErr = err
 	var reached []*peer
@@ -179,6 +196,7 @@ func (n *Node) connect() {
 			reached = append(reached, n.peer(id))
 		}
 	}
+
 	for _, p := range ps.list {
 		if connected := slices.Contains(reached, p); connected != p.connected {
 			p.connected = connected
@@ -194,6 +212,8 @@ func (n *Node) knownAddrs(seeds []string) []string {
 		if p.reachable || n.inCluster(p) {
 			addrs = append(addrs, p.report.Addr)
 		}
+
+		// Only reachable peers contribute the addresses of others, because the list of a silent peer is never updated.
 		if p.reachable && n.inCluster(p) {
 			addrs = append(addrs, p.report.Peers...)
 		}
@@ -214,6 +234,8 @@ func (n *Node) send(p *peer, lane transport.Lane, m *protocol.Message) {
 	if len(p.out[lane]) == 0 {
 		p.out[lane] = n.header().Append(p.out[lane])
 	}
+
+	// A tail is sent after the buffer without being copied into it, so no other message can follow in this frame.
 	var tail []byte
 	p.out[lane], tail = m.AppendShared(p.out[lane])
 	if tail != nil || len(p.out[lane]) >= frameBytes {
@@ -238,11 +260,15 @@ func (n *Node) sendFrame(p *peer, lane transport.Lane, tail []byte) {
 	} else {
 		sent = n.cfg.Network.SendShared(uint64(p.id), lane, p.out[lane], tail)
 	}
+
+	// Raft streams entries without waiting for responses, and the peer would reject all that follow the lost ones.
 	if !sent && lane == transport.Bulk {
 		for _, g := range n.groups {
 			g.reportUnreachable(p.id)
 		}
 	}
+
+	// The network has copied the buffer, so it can be reused, unless one large message has inflated it.
 	p.out[lane] = p.out[lane][:0]
 	if cap(p.out[lane]) > 2*frameBytes {
 		p.out[lane] = nil

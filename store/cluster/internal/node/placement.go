@@ -23,6 +23,8 @@ func (t *Topology) complete() bool {
 			t.count(shard, voters, (*nodeInfo).up) < len(voters) {
 			return false
 		}
+
+		// The count above has shown that every voter has a report, so c is not nil.
 		for _, member := range voters {
 			if _, c := t.copyOf(shard, member); !s.leader.ProgressOf(member).CaughtUp || !knowsVoters(c, &s.config) {
 				return false
@@ -35,6 +37,7 @@ func (t *Topology) complete() bool {
 // settled reports whether the cluster is complete, no move is in progress, and all nodes reach each other. Balancing
 // waits for that, so that all leaders plan from the same facts.
 func (t *Topology) settled() bool {
+	// complete comes first, because it ensures that every shard has a leader.
 	return t.complete() && t.fullMesh() &&
 		!slices.ContainsFunc(t.shards, func(s shardInfo) bool {
 			return s.leader.Incoming != 0 || len(s.config.Voters) > t.self.Cluster.Copies
@@ -57,16 +60,18 @@ func (t *Topology) selectNodes(ok func(*nodeInfo) bool) (ids []protocol.NodeID) 
 }
 
 func (t *Topology) newPlacement() *plan.Placement {
-	p := &plan.Placement{
-		Copies: t.self.Cluster.Copies, Shards: make([]plan.Shard, len(t.shards)),
+	placement := &plan.Placement{
+		Copies:     t.self.Cluster.Copies,
+		Shards:     make([]plan.Shard, len(t.shards)),
 		Nodes:      t.selectNodes((*nodeInfo).eligible),
 		InMemory:   t.selectNodes(func(n *nodeInfo) bool { return !n.Durable }),
 		Young:      t.selectNodes(func(n *nodeInfo) bool { return n.Young }),
 		Unreliable: t.selectNodes(func(n *nodeInfo) bool { return n.Unreliable }),
 	}
+
 	for shard := range t.shards {
 		s := &t.shards[shard]
-		placed := &p.Shards[shard]
+		placed := &placement.Shards[shard]
 		placed.Voters = t.staying(shard, s.config.Voters)
 		placed.Learners = t.staying(shard, s.config.Learners)
 		placed.Excluded = t.selectNodes(func(n *nodeInfo) bool { return n.reachable && t.memberOn(shard, n.Node) == 0 })
@@ -75,6 +80,7 @@ func (t *Topology) newPlacement() *plan.Placement {
 				placed.Disks++
 			}
 		}
+
 		if s.leader == nil {
 			continue
 		}
@@ -83,7 +89,7 @@ func (t *Topology) newPlacement() *plan.Placement {
 			placed.Incoming = protocol.NodeOf(s.leader.Incoming)
 		}
 	}
-	return p
+	return placement
 }
 
 // staying returns the nodes of those members that need no replacement.

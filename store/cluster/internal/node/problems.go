@@ -21,6 +21,7 @@ func (t *Topology) problems() []string {
 	if len(t.shards) == 0 {
 		return []string{"this node has not joined a cluster yet: " + cmp.Or(t.Rejected, t.Waiting).Error()}
 	}
+
 	var list problemList
 	for _, err := range t.conflicts {
 		list.addf("%v", err)
@@ -47,6 +48,7 @@ func (t *Topology) nodeProblems(list *problemList, node *nodeInfo) {
 	case !node.Durable && t.countNodes(func(n *nodeInfo) bool { return n.reachable && n.Durable && !n.NonVoter }) > 0:
 		list.addf("%s has no directory, unlike other nodes", name)
 	}
+
 	if !node.reachable {
 		return
 	}
@@ -74,26 +76,29 @@ func (t *Topology) votes(node *nodeInfo) bool {
 }
 
 func (t *Topology) shardProblems(list *problemList, shard int) {
-	s := &t.shards[shard]
-	if t.now-s.united > yieldDelay+ElectionTimeout {
+	info := &t.shards[shard]
+	if t.now-info.united > yieldDelay+ElectionTimeout {
+		// info.united is in the past only while there is a conflicting node; see updateTimes.
 		other := t.conflicting(shard).Copies[shard].Epoch
 		list.addf("shard %d has conflicting data: an older group at %s, and a recovered copy at %s; back up both sides, "+
 			"stop all nodes of the unwanted one, and then start them with empty directories",
-			shard, t.addrsIn(shard, min(s.epoch, other)), t.addrsIn(shard, max(s.epoch, other)))
+			shard, t.addrsIn(shard, min(info.epoch, other)), t.addrsIn(shard, max(info.epoch, other)))
 	}
+
+	// Causes come before their symptoms, because only the first match is listed.
 	switch outage := t.Outage(shard); {
 	case t.now-t.attached > ElectionTimeout && !t.self.Copies[shard].Routed && t.servedElsewhere(shard):
 		list.addf("this node cannot reach the leader of shard %d, although other nodes can; check the network", shard)
 	case outage != "":
 		list.addf("shard %d is unavailable: %s", shard, outage)
-	case s.leader != nil && t.diskOutage(shard) != "":
+	case info.leader != nil && t.diskOutage(shard) != "":
 		list.addf("shard %d is read-only: %s", shard, t.diskOutage(shard))
-	case t.now-s.served > stallTimeout:
+	case t.now-info.served > stallTimeout:
 		list.addf("shard %d has had no reachable leader for ten election timeouts", shard)
-	case t.now-s.inSync > stallTimeout:
+	case t.now-info.inSync > stallTimeout:
 		list.addf("the copy of shard %d at %s has not caught up for ten election timeouts", shard, t.straggler(shard).Addr)
-	case s.leader != nil && len(s.config.Voters) < t.wantedVoters():
-		list.addf("shard %d has only %d of %d voters", shard, len(s.config.Voters), t.wantedVoters())
+	case info.leader != nil && len(info.config.Voters) < t.wantedVoters():
+		list.addf("shard %d has only %d of %d voters", shard, len(info.config.Voters), t.wantedVoters())
 	}
 }
 
@@ -122,9 +127,11 @@ func (t *Topology) Outage(shard int) string {
 	case len(t.shards[shard].config.Voters) == 0:
 		return "no reachable node has a copy"
 	}
+
 	if reason := t.diskOutage(shard); reason != "" {
 		return reason
 	}
+
 	config := &t.shards[shard].config
 	voters := slices.Concat(config.Voters, config.LearnersNext)
 	remedy := "start the missing nodes or, if their data is lost, recover the cluster"

@@ -15,12 +15,15 @@ func (t *Topology) Ready() bool {
 
 // updateReadiness completes the parts of t and of the node's own report that Ready depends on.
 func (n *Node) updateReadiness(t *Topology) {
+	// Routed is set first, because cutOff and hasOwnCopies read it.
 	for shard, s := range t.shards {
 		t.self.Copies[shard].Routed = s.leader != nil && t.node(protocol.NodeOf(s.leader.Member)).connected
 	}
 	if t.cutOff() < 0 {
 		t.attached = t.now
 	}
+
+	// The report in t has already been built, so each change is made there too.
 	if n.founding.joining && t.complete() {
 		n.founding.joining = false
 		t.self.Joining = false
@@ -52,10 +55,13 @@ func (n *Node) mayBecomeReady(t *Topology) bool {
 	if n.cfg.NonVoter || t.complete() {
 		return true
 	}
+
 	rolling := slices.ContainsFunc(n.peers.list, func(p *peer) bool { return p.readyFirst && p.reachable && n.inCluster(p) })
 	if rolling || t.starting() {
 		return false
 	}
+
+	// The caller has checked hasOwnCopies, so every shard has the leader that straggler needs.
 	for shard := range t.shards {
 		if t.straggler(shard) != nil || t.placement().Repair(shard) != 0 {
 			return false
@@ -68,6 +74,8 @@ func (n *Node) mayBecomeReady(t *Topology) bool {
 func (t *Topology) hasOwnCopies() bool {
 	for shard, own := range t.self.Copies {
 		s := &t.shards[shard]
+
+		// Routed implies that s.leader is not nil.
 		if !own.Routed || own.Corruption != "" || s.leader.Incoming == own.Member {
 			return false
 		}
@@ -77,6 +85,7 @@ func (t *Topology) hasOwnCopies() bool {
 			return false
 		}
 	}
+
 	balancing := t.joined > 0 && t.complete() && t.now-t.meshed < stallTimeout
 	return len(t.shards) > 0 && (!balancing || !t.placement().Underloaded(t.self.Node))
 }
@@ -92,6 +101,7 @@ func (t *Topology) cutOff() int {
 		if own.Routed {
 			continue
 		}
+
 		voters := t.shards[shard].config.Voters
 		missing := 0
 		for _, member := range voters {
@@ -99,8 +109,11 @@ func (t *Topology) cutOff() int {
 				missing++
 			}
 		}
-		minority := t.countNodes(isReachable) < t.countNodes(func(n *nodeInfo) bool { return silent(n) && t.copiesOn(n.Node) > 0 })
-		if t.servedElsewhere(shard) || 2*missing > len(voters) && (minority || !slices.ContainsFunc(t.self.Copies, routed)) {
+
+		silentMembers := t.countNodes(func(n *nodeInfo) bool { return silent(n) && t.copiesOn(n.Node) > 0 })
+		minority := t.countNodes(isReachable) < silentMembers
+		partitioned := 2*missing > len(voters) && (minority || !slices.ContainsFunc(t.self.Copies, routed))
+		if t.servedElsewhere(shard) || partitioned {
 			return shard
 		}
 	}

@@ -23,6 +23,7 @@ type Loss struct {
 }
 
 func (t *Topology) majorityLost(shard int) bool {
+	// A recovery beside a working group splits the shard, so any sign of such a group counts against a loss.
 	return !t.starting() && t.shards[shard].leader == nil && !t.hasMajority(shard, isReachable) &&
 		!t.servedElsewhere(shard) && !t.superseded(shard)
 }
@@ -33,22 +34,32 @@ func (t *Topology) Losses() (losses []Loss) {
 		if !t.majorityLost(shard) {
 			continue
 		}
+
 		var best *protocol.Copy
 		for _, node := range t.nodes {
 			if !node.reachable || t.memberOn(shard, node.Node) == 0 {
 				continue
 			}
+
+			// Logs are ranked as in an election, not by their applied index: a member may hold acknowledged writes
+			// that it does not know to be committed.
 			c := &node.Copies[shard]
 			order := 1
 			if best != nil {
 				order = cmp.Or(cmp.Compare(c.LastTerm, best.LastTerm), cmp.Compare(c.LastIndex, best.LastIndex))
 			}
-			if order > 0 || order == 0 && node.eligible() && !t.node(protocol.NodeOf(best.Member)).eligible() {
+			winsTie := order == 0 && node.eligible() && !t.node(protocol.NodeOf(best.Member)).eligible()
+			if order > 0 || winsTie {
 				best = c
 			}
 		}
 		if best != nil {
-			losses = append(losses, Loss{shard, protocol.NodeOf(best.Member), best.LastIndex == 0, best.Epoch})
+			losses = append(losses, Loss{
+				Shard:    shard,
+				Survivor: protocol.NodeOf(best.Member),
+				Empty:    best.LastIndex == 0,
+				epoch:    best.Epoch,
+			})
 		}
 	}
 	return losses
@@ -65,6 +76,7 @@ func (n *Node) autoRecover(t *Topology) {
 		return
 	}
 	for _, l := range t.Losses() {
+		// The member may have moved to another epoch in this tick, after t was built.
 		g := n.groups[l.Shard]
 		if l.Survivor == n.id && g.epoch == l.epoch && t.now-t.shards[l.Shard].quorate > n.cfg.ReplaceAfter(false) {
 			g.beginRecovery()
@@ -117,16 +129,23 @@ func (n *Node) Recover(losses []Loss) {
 // beginRecovery stops the member and applies its whole log, because entries that it does not know to be committed may
 // have been acknowledged. It does nothing unless this node, too, finds the majority lost.
 func (g *group) beginRecovery() {
+	// g.log has all entries only once Raft's output is handled and written. If writes are pending, a repetition of the
+	// request begins the recovery.
 	g.advance()
 	if g.recovering || g.writes > 0 || !g.node.Topology().majorityLost(g.shard) {
 		return
 	}
+
 	g.endLeadership()
 	if g.corruption != "" {
+		// The hidden data must be back before the entries are applied to it.
 		g.data.unhide()
 	}
+
+	// From here on the copy may hold uncommitted entries, so this member must never take part in Raft again.
 	g.recovering = true
 	if g.applied.index == 0 {
+		// A copy that has never had data rejects all keys until something is installed.
 		g.data.install(g.data.eng.NewTemp())
 	}
 	g.data.apply(g.log.unapplied())
@@ -136,10 +155,14 @@ func (g *group) beginRecovery() {
 func (g *group) continueRecovery() {
 	n := g.node
 	restart := func(saved disk.Snapshot) {
+		// The majority may have returned while the snapshot was saved.
 		if g.cancelRecovery() {
 			n.discardFile(saved.File)
 			return
 		}
+
+		// Unlike in discard, the new member starts only once the reset is durable. Peers delete their copies when they
+		// yield to the new epoch, so a crash must not take this node back to the old one.
 		s := &disk.Shard{Member: g.nextMember(), Epoch: g.nextEpoch(), Snapshot: saved}
 		bootstrap(s, s.Member)
 		n.persist(write{group: g, update: resetTo(g.shard, s), then: func() {
@@ -147,9 +170,20 @@ func (g *group) continueRecovery() {
 			g.replace(s)
 		}})
 	}
+
 	if n.cfg.Dir == nil {
 		restart(disk.Snapshot{})
-	} else if g.writes == 0 && !g.cancelRecovery() && g.canSave() {
+		return
+	}
+
+	// A pending write may be the reset from an earlier tick, which must be neither repeated nor canceled.
+	if g.writes > 0 {
+		return
+	}
+	if canceled := g.cancelRecovery(); canceled {
+		return
+	}
+	if g.canSave() {
 		g.saveSnapshot(restart)
 	}
 }
@@ -158,7 +192,10 @@ func (g *group) continueRecovery() {
 // case it discards the copy, which has applied uncommitted entries.
 func (g *group) cancelRecovery() bool {
 	t := g.node.Topology()
-	if t.shards[g.shard].leader == nil && !t.hasMajority(g.shard, func(n *nodeInfo) bool { return n.reachable && n.Report != t.self }) {
+
+	// This member does not count, because it will never vote again.
+	reachablePeer := func(n *nodeInfo) bool { return n.reachable && n.Report != t.self }
+	if t.shards[g.shard].leader == nil && !t.hasMajority(g.shard, reachablePeer) {
 		return false
 	}
 	g.discard(g.epoch)

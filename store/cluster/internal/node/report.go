@@ -10,30 +10,49 @@ import (
 // report returns the current state of this node.
 func (n *Node) report() *protocol.Report {
 	n.peers.reportSeq++
-	r := &protocol.Report{
-		Identity: n.identity, Seq: n.peers.reportSeq, Addr: n.cfg.Addr, State: n.state, Durable: n.cfg.Dir != nil,
-		Everywhere: n.cfg.Everywhere, Fault: n.writer.fault, Copies: make([]protocol.Copy, len(n.groups)),
-		Effects: n.cfg.MaxLevel, Joining: n.founding.joining, Extension: n.extension(),
+	report := &protocol.Report{
+		Identity:   n.identity,
+		Seq:        n.peers.reportSeq,
+		Addr:       n.cfg.Addr,
+		State:      n.state,
+		Durable:    n.cfg.Dir != nil,
+		Everywhere: n.cfg.Everywhere,
+		Fault:      n.writer.fault,
+		Copies:     make([]protocol.Copy, len(n.groups)),
+		Effects:    n.cfg.MaxLevel,
+		Joining:    n.founding.joining,
+		Extension:  n.extension(),
 	}
+
+	// Peers that have only accepted the cluster are listed too, so that founders with partial lists of seeds meet.
 	for _, p := range n.peers.list {
-		if p.reachable && n.inCluster(p) && p.report.Phase != protocol.Searching && len(r.Peers) < protocol.MaxNodes {
-			r.Peers = append(r.Peers, p.report.Addr)
+		accepted := p.reachable && n.inCluster(p) && p.report.Phase != protocol.Searching
+		if accepted && len(report.Peers) < protocol.MaxNodes {
+			report.Peers = append(report.Peers, p.report.Addr)
 			if p.report.State != protocol.Up {
-				r.Departing = append(r.Departing, p.id)
+				report.Departing = append(report.Departing, p.id)
 			}
 		}
 	}
+
 	for i, g := range n.groups {
-		r.Copies[i] = g.report()
+		report.Copies[i] = g.report()
 	}
-	return r
+	return report
 }
 
 func (n *Node) extension() protocol.Extension {
 	young := n.now-n.founding.since < probation && !slices.Contains(n.identity.Cluster.Founders, n.id)
 	e := protocol.Extension{
-		Extended: true, NonVoter: n.cfg.NonVoter, AutoRecover: n.cfg.AutoRecover, Young: young, Added: young && n.founding.since > 0,
-		WasReady: n.wasReady, Unreliable: n.now < n.stall.unreliableUntil, Level: n.level(), Published: n.broker.sent,
+		Extended:    true,
+		NonVoter:    n.cfg.NonVoter,
+		AutoRecover: n.cfg.AutoRecover,
+		Young:       young,
+		Added:       young && n.founding.since > 0,
+		WasReady:    n.wasReady,
+		Unreliable:  n.now < n.stall.unreliableUntil,
+		Level:       n.level(),
+		Published:   n.broker.sent,
 	}
 	if n.now < n.stall.listedUntil {
 		e.Stall = n.stall.cause

@@ -12,12 +12,17 @@ import (
 func (n *Node) Status() sharding.Status {
 	t := n.Topology()
 	s := sharding.Status{
-		Self: n.id.String(), Ready: t.Ready(), Problems: t.problems(), LeaderChanges: t.counters.leaderChanges,
-		SnapshotsSent: t.counters.snapshotsSent, SnapshotsReceived: t.counters.snapshotsReceived,
+		Self:              n.id.String(),
+		Ready:             t.Ready(),
+		Problems:          t.problems(),
+		LeaderChanges:     t.counters.leaderChanges,
+		SnapshotsSent:     t.counters.snapshotsSent,
+		SnapshotsReceived: t.counters.snapshotsReceived,
 	}
 	if t.self.Phase == protocol.Active {
 		s.Cluster = fmt.Sprintf("%016x", t.ClusterID())
 	}
+
 	for _, node := range t.nodes {
 		if node.reachable || node.Node == n.id || t.copiesOn(node.Node) > 0 {
 			s.Nodes = append(s.Nodes, t.nodeStatus(node))
@@ -41,7 +46,11 @@ func (n *nodeInfo) state() string {
 
 func (t *Topology) nodeStatus(node *nodeInfo) sharding.NodeStatus {
 	s := sharding.NodeStatus{
-		ID: node.Node.String(), Addr: node.Addr, State: node.state(), Durable: node.Durable, Copies: t.copiesOn(node.Node),
+		ID:      node.Node.String(),
+		Addr:    node.Addr,
+		State:   node.state(),
+		Durable: node.Durable,
+		Copies:  t.copiesOn(node.Node),
 	}
 	for shard := range t.shards[:min(len(t.shards), len(node.Copies))] {
 		c := &node.Copies[shard]
@@ -57,24 +66,27 @@ func (t *Topology) nodeStatus(node *nodeInfo) sharding.NodeStatus {
 func (t *Topology) shardStatus(shard int) sharding.ShardStatus {
 	info := &t.shards[shard]
 	slots := sharding.Slots(shard, len(t.shards))
-	s := sharding.ShardStatus{FirstSlot: slots.First, LastSlot: slots.Last}
+	status := sharding.ShardStatus{FirstSlot: slots.First, LastSlot: slots.Last}
 	leader := cmp.Or(info.leader, new(protocol.Copy))
+
 	for member := range members(&info.config) {
 		node, c := t.copyOf(shard, member)
-		if c != nil && (c == leader || info.leader == nil && c.Applied == info.applied) {
-			s.Term = c.Term
-			s.Keys = c.Keys
+		bestWithoutLeader := info.leader == nil && c != nil && c.Applied == info.applied
+		if c == leader || bestWithoutLeader {
+			status.Term = c.Term
+			status.Keys = c.Keys
 		}
 		p := leader.ProgressOf(member)
-		s.Members = append(s.Members, sharding.MemberStatus{
+		status.Members = append(status.Members, sharding.MemberStatus{
 			Node: node.Node.String(), Voter: isVoter(&info.config, member), CaughtUp: p.CaughtUp, Lag: p.Lag,
 		})
 	}
+
 	if info.leader != nil {
-		s.Leader = protocol.NodeOf(leader.Member).String()
+		status.Leader = protocol.NodeOf(leader.Member).String()
 	}
 	if leader.Incoming != 0 {
-		s.MovingTo = protocol.NodeOf(leader.Incoming).String()
+		status.MovingTo = protocol.NodeOf(leader.Incoming).String()
 	}
-	return s
+	return status
 }

@@ -87,72 +87,105 @@ func (t *Topology) Reaches(addr string) bool {
 // refresh rebuilds the topology and the routes from the latest reports.
 func (n *Node) refresh() {
 	old := cmp.Or(n.Topology(), &Topology{Changed: make(chan struct{})})
-	t := &Topology{
-		Admission: n.admission(), Changed: make(chan struct{}), now: n.now, joined: n.founding.since, self: n.report(),
-		stopped: context.Cause(n.ctx), shards: make([]shardInfo, len(n.groups)),
-		unsettled: old.unsettled, meshed: max(old.meshed, n.founding.since), attached: old.attached,
+	topo := &Topology{
+		Admission: n.admission(),
+		Changed:   make(chan struct{}),
+		now:       n.now,
+		joined:    n.founding.since,
+		self:      n.report(),
+		stopped:   context.Cause(n.ctx),
+		shards:    make([]shardInfo, len(n.groups)),
+		unsettled: old.unsettled,
+		meshed:    max(old.meshed, n.founding.since),
+		attached:  old.attached,
 	}
-	t.placement = sync.OnceValue(t.newPlacement)
-	t.move = sync.OnceValue(t.nextMove)
-	t.transfer = sync.OnceValue(t.nextTransfer)
-	n.addNodes(t)
+	topo.placement = sync.OnceValue(topo.newPlacement)
+	topo.move = sync.OnceValue(topo.nextMove)
+	topo.transfer = sync.OnceValue(topo.nextTransfer)
+
+	// The shards are summarized from the nodes' reports, and only their configurations name the silent members. The
+	// placement is cached at its first use, so nothing may ask for it before those members have been added.
+	n.addNodes(topo)
 	for shard, g := range n.groups {
-		t.shards[shard] = t.summarize(shard, g.epoch)
-		t.shards[shard].atRisk = t.atRisk(shard)
-		t.updateTimes(shard, old)
+		topo.shards[shard] = topo.summarize(shard, g.epoch)
+		topo.shards[shard].atRisk = topo.atRisk(shard)
+		topo.updateTimes(shard, old)
 		if failure := g.snapshots.failure; failure != "" && n.now < g.snapshots.failedAt+2*stallTimeout {
-			t.failures = append(t.failures, fmt.Sprintf("shard %d: %s", shard, failure))
+			topo.failures = append(topo.failures, fmt.Sprintf("shard %d: %s", shard, failure))
 		}
 	}
-	n.addSilentMembers(t)
-	if t.fullMesh() {
-		t.meshed = n.now
+	n.addSilentMembers(topo)
+
+	if topo.fullMesh() {
+		topo.meshed = n.now
 	}
-	if !t.settled() {
-		t.unsettled = n.now
+	if !topo.settled() {
+		topo.unsettled = n.now
 	}
-	n.updateReadiness(t)
-	n.trackHandover(t)
-	n.updateView(t)
-	t.counters = n.counters
+	n.updateReadiness(topo)
+	n.trackHandover(topo)
+	n.updateView(topo)
+	topo.counters = n.counters // after updateView, which counts the changes of leader
 	n.stale = false
-	n.topology.Store(t)
+
+	// Other goroutines read topo without a lock, so it must be complete by now. It is stored before the waiters are
+	// woken, so that they find it.
+	n.topology.Store(topo)
 	close(old.Changed)
 }
 
 // addNodes adds this node and the active members that have reported to it.
-func (n *Node) addNodes(t *Topology) {
-	t.addNode(&nodeInfo{Report: t.self, reachable: !n.stopped, connected: true, seen: n.now, gone: n.state == protocol.Leaving})
+func (n *Node) addNodes(topo *Topology) {
+	topo.addNode(&nodeInfo{
+		Report:    topo.self,
+		reachable: !n.stopped,
+		connected: true,
+		seen:      n.now,
+		gone:      n.state == protocol.Leaving,
+	})
 	for _, p := range n.peers.list {
 		if n.inCluster(p) && p.report.Phase == protocol.Active {
-			t.addNode(&nodeInfo{Report: p.report, reachable: p.reachable && !n.stopped, connected: p.connected, seen: p.seen, gone: n.gone(p)})
+			topo.addNode(&nodeInfo{
+				Report:    p.report,
+				reachable: p.reachable && !n.stopped,
+				connected: p.connected,
+				seen:      p.seen,
+				gone:      n.gone(p),
+			})
 		}
 	}
-	for _, node := range t.nodes {
-		node.gone = node.gone || !node.reachable && t.hasReplacement(node.Report)
+
+	// This needs a second pass, because hasReplacement looks at all nodes.
+	for _, node := range topo.nodes {
+		if !node.gone && !node.reachable {
+			node.gone = topo.hasReplacement(node.Report)
+		}
 	}
 }
 
 func (t *Topology) updateTimes(shard int, old *Topology) {
-	s := &t.shards[shard]
-	s.served = t.now
-	s.inSync = t.now
-	s.quorate = t.now
-	s.united = t.now
-	if shard >= len(old.shards) || old.shards[shard].epoch != s.epoch {
+	info := &t.shards[shard]
+	info.served = t.now
+	info.inSync = t.now
+	info.quorate = t.now
+	info.united = t.now
+
+	// A new epoch starts with fresh times. The outage of the old one must not count toward another recovery.
+	if shard >= len(old.shards) || old.shards[shard].epoch != info.epoch {
 		return
 	}
+
 	was := &old.shards[shard]
-	if s.leader == nil {
-		s.served = was.served
+	if info.leader == nil {
+		info.served = was.served
 	} else if t.straggler(shard) != nil {
-		s.inSync = was.inSync
+		info.inSync = was.inSync
 	}
 	if t.majorityLost(shard) {
-		s.quorate = was.quorate
+		info.quorate = was.quorate
 	}
 	if t.conflicting(shard) != nil {
-		s.united = was.united
+		info.united = was.united
 	}
 }
 
@@ -160,7 +193,8 @@ func (t *Topology) updateTimes(shard int, old *Topology) {
 func (t *Topology) straggler(shard int) *nodeInfo {
 	s := &t.shards[shard]
 	for _, member := range s.config.Voters {
-		if node := t.node(protocol.NodeOf(member)); node.healthy() && !t.defunct(shard, member) && !s.leader.ProgressOf(member).CaughtUp {
+		node := t.node(protocol.NodeOf(member))
+		if node.healthy() && !t.defunct(shard, member) && !s.leader.ProgressOf(member).CaughtUp {
 			return node
 		}
 	}
@@ -171,8 +205,17 @@ func (t *Topology) straggler(shard int) *nodeInfo {
 // start, as in a release that was withdrawn, is given no more time than one without a directory. Nor is a retired one.
 func (n *Node) gone(p *peer) bool {
 	r := p.report
-	return r.State == protocol.Leaving || r.State == protocol.Closed && !r.Durable ||
-		(!p.reachable || r.Fault != "") && n.now-p.healthy > n.cfg.ReplaceAfter(r.Durable && !r.Young && !p.retired)
+	switch {
+	case r.State == protocol.Leaving:
+		return true
+	case r.State == protocol.Closed && !r.Durable:
+		return true
+	case p.reachable && r.Fault == "":
+		return false
+	}
+
+	likelyToReturn := r.Durable && !r.Young && !p.retired
+	return n.now-p.healthy > n.cfg.ReplaceAfter(likelyToReturn)
 }
 
 // hasReplacement reports whether a new node seems to have been started in place of an unreachable one, which is then
@@ -180,7 +223,9 @@ func (n *Node) gone(p *peer) bool {
 // Addresses do not matter, because those can change and are forgotten at a restart.
 func (t *Topology) hasReplacement(missing *protocol.Report) bool {
 	return slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool {
-		return n.eligible() && (n.Durable || !missing.Durable) && (n.Joining || n.Added && missing.State == protocol.Closed)
+		suitable := n.eligible() && (n.Durable || !missing.Durable)
+		addedBeforeClose := n.Added && missing.State == protocol.Closed
+		return suitable && (n.Joining || addedBeforeClose)
 	})
 }
 
@@ -192,6 +237,8 @@ func (n *Node) addSilentMembers(t *Topology) {
 				silence := n.now - n.peer(id).healthy
 				r := &protocol.Report{Identity: protocol.Identity{Node: id}}
 				r.Durable = id.MaybeDurable() && t.countNodes(func(n *nodeInfo) bool { return n.Durable }) > 0
+
+				// Even with a replacement at hand, a running member gets time to send its first report.
 				gone := silence > peerTimeout && (silence > n.cfg.ReplaceAfter(r.Durable) || t.hasReplacement(r))
 				t.addNode(&nodeInfo{Report: r, gone: gone})
 			}
@@ -207,6 +254,8 @@ func (t *Topology) summarize(shard int, epoch uint64) shardInfo {
 		if len(node.Copies) == 0 || node.Copies[shard].Epoch != epoch {
 			continue
 		}
+
+		// An applied configuration is committed, so it counts even if its node has become unreachable.
 		c := &node.Copies[shard]
 		if c.Corruption == "" && c.Applied > s.applied {
 			s.applied = c.Applied
@@ -214,6 +263,8 @@ func (t *Topology) summarize(shard int, epoch uint64) shardInfo {
 		} else if s.applied == 0 && c.Applied > 0 {
 			s.config = c.Config
 		}
+
+		// A deposed leader may still report that it serves, so the highest term wins.
 		if c.Serving && node.reachable && (s.leader == nil || c.Term > s.leader.Term) {
 			s.leader = c
 		}
@@ -262,14 +313,20 @@ func (t *Topology) copyOf(shard int, member uint64) (*nodeInfo, *protocol.Copy) 
 func (t *Topology) lost(shard int, member uint64) bool {
 	id := protocol.NodeOf(member)
 	node := t.node(id)
+	if node.gone || t.defunct(shard, member) {
+		return true
+	}
+
 	s := &t.shards[shard]
-	return node.gone || t.defunct(shard, member) || (s.atRisk && !node.up() || node.NonVoter) && isVoter(&s.config, member)
+	endangersMajority := s.atRisk && !node.up()
+	return (endangersMajority || node.NonVoter) && isVoter(&s.config, member)
 }
 
 // defunct reports whether a member will never vote again, because it is quarantined or its node has a newer one.
 func (t *Topology) defunct(shard int, member uint64) bool {
 	copies := t.node(protocol.NodeOf(member)).Copies
-	return len(copies) > 0 && copies[shard].Member > member || t.corruption(shard, member) != ""
+	replaced := len(copies) > 0 && copies[shard].Member > member
+	return replaced || t.corruption(shard, member) != ""
 }
 
 // copiesOn returns the number of shards that have a member on a node.
@@ -298,6 +355,8 @@ func (t *Topology) count(shard int, voters []uint64, ok func(*nodeInfo) bool) (c
 func (t *Topology) hasMajority(shard int, ok func(*nodeInfo) bool) bool {
 	c := &t.shards[shard].config
 	majority := func(voters []uint64) bool { return 2*t.count(shard, voters, ok) > len(voters) }
+
+	// During a joint configuration, Raft needs a majority of both the old and the new voters.
 	return majority(c.Voters) && (len(c.VotersOutgoing) == 0 || majority(c.VotersOutgoing))
 }
 

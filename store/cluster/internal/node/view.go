@@ -17,28 +17,39 @@ func (n *Node) View() *sharding.View { return n.view.Load() }
 
 // updateView derives the routes from t, and publishes them if they have changed.
 func (n *Node) updateView(t *Topology) {
-	v := &sharding.View{Shards: make([]sharding.Route, n.cfg.Shards)}
+	view := &sharding.View{Shards: make([]sharding.Route, n.cfg.Shards)}
 	var ids []protocol.NodeID
 	for _, node := range t.nodes {
-		if node.Node == n.id || node.reachable && !n.superseded(t, node) {
-			ids = append(ids, node.Node)
-			v.Nodes = append(v.Nodes, redisNode(node.Report))
-			v.Stored = append(v.Stored, storedShards(node.Report))
+		if node.Node != n.id && (!node.reachable || n.superseded(t, node)) {
+			continue
 		}
+		ids = append(ids, node.Node)
+		view.Nodes = append(view.Nodes, redisNode(node.Report))
+		view.Stored = append(view.Stored, storedShards(node.Report))
 	}
-	v.Self = slices.Index(ids, n.id)
-	for shard := range v.Shards {
-		r := &v.Shards[shard]
+	view.Self = slices.Index(ids, n.id)
+
+	for shard := range view.Shards {
+		r := &view.Shards[shard]
 		r.Leader = cluster.None
 		if shard >= len(t.shards) || t.shards[shard].leader == nil {
 			r.Down = t.Outage(shard)
-		} else if r.Leader = slices.Index(ids, protocol.NodeOf(t.shards[shard].leader.Member)); r.Leader == v.Self {
+			continue
+		}
+		r.Leader = slices.Index(ids, protocol.NodeOf(t.shards[shard].leader.Member))
+		if r.Leader == view.Self {
+			// The node's own report was built in this refresh, so the member still has its leadership and its fork.
 			r.Fork = n.groups[shard].lead.fork
 		}
 	}
-	if old := n.View(); old == nil || !slices.Equal(v.Nodes, old.Nodes) || !slices.Equal(v.Shards, old.Shards) ||
-		!slices.EqualFunc(v.Stored, old.Stored, slices.Equal) {
-		n.setView(v)
+
+	old := n.View()
+	unchanged := old != nil &&
+		slices.Equal(view.Nodes, old.Nodes) &&
+		slices.Equal(view.Shards, old.Shards) &&
+		slices.EqualFunc(view.Stored, old.Stored, slices.Equal)
+	if !unchanged {
+		n.setView(view)
 	}
 }
 
@@ -68,6 +79,7 @@ func redisNode(r *protocol.Report) cluster.Node {
 
 // withdraw removes the fork of a shard from the view, so that it can be closed.
 func (n *Node) withdraw(shard int) {
+	// Other goroutines read the published view without a lock, so the change is made in a copy.
 	if v := *n.View(); v.Shards[shard].Fork != nil {
 		v.Shards = slices.Clone(v.Shards)
 		v.Shards[shard] = sharding.Route{Leader: cluster.None}
@@ -79,7 +91,10 @@ func (n *Node) setView(v *sharding.View) {
 	changed := n.viewChanged
 	n.viewChanged = make(chan struct{})
 	v.Changed = n.viewChanged
-	if old := n.view.Swap(v); old != nil {
+
+	// The view is published before the waiters are woken, so that they find the new routes.
+	old := n.view.Swap(v)
+	if old != nil {
 		close(changed)
 		n.logRoutes(old, v)
 	}
