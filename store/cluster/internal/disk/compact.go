@@ -22,6 +22,7 @@ func (d *Dir) segmentFull() bool {
 // compact starts a new segment if the open one is full, and deletes obsolete files. The log must have been prepared.
 func (d *Dir) compact() error {
 	d.removeGarbage() // first, because the other steps need space
+
 	full := d.segmentFull()
 	if full {
 		_ = d.closeLog() // all records are durable
@@ -29,10 +30,18 @@ func (d *Dir) compact() error {
 			return err
 		}
 	}
+
+	// trim never deletes the last segment, so a full one can be deleted only now that it has a successor.
 	if err := d.trim(); err != nil {
 		return err
 	}
-	if ids := d.shardsToRewrite(full); len(ids) > 0 && d.rewrite(ids) == nil {
+
+	ids := d.shardsToRewrite(full)
+	if len(ids) == 0 {
+		return nil
+	}
+	if d.rewrite(ids) == nil {
+		// Only now are the entries durable in their new place, so that their old segments are obsolete.
 		return d.trim()
 	}
 	return nil // a failed rewrite is too expensive to repeat before the next checkpoint or segment
@@ -46,6 +55,9 @@ func (d *Dir) trim() error {
 			oldest = min(oldest, s.spans[0].after)
 		}
 	}
+
+	// The files are only listed here. prepare deletes them after it has written the manifest, which then holds the
+	// votes and snapshot names that may have been recorded nowhere but in these segments.
 	for len(d.segments) > 1 && d.segments[1].after <= oldest {
 		d.garbage = append(d.garbage, d.segments[0].file())
 		d.segments = d.segments[1:]
@@ -64,6 +76,7 @@ func (d *Dir) shardsToRewrite(committed bool) []int {
 	var cost, gain int64
 	limit := d.segmentLimit()
 	fragmented := d.Fragments() > MaxFragments
+
 	for i, next := range d.segments[1:] {
 		for _, id := range ids {
 			s := d.shards[id]
@@ -78,8 +91,11 @@ func (d *Dir) shardsToRewrite(committed bool) []int {
 				cost += span.size
 			}
 		}
+
 		gain += d.segments[i].size
-		if gain >= max(cost*rewriteGain, limit) || fragmented && cost <= limit {
+		worthwhile := gain >= max(cost*rewriteGain, limit)
+		cheapDefragment := fragmented && cost <= limit
+		if worthwhile || cheapDefragment {
 			best = pinning
 		}
 	}
@@ -92,10 +108,13 @@ func (d *Dir) rewrite(ids []int) error {
 	if err != nil {
 		return err
 	}
+
 	var updates []Update
 	for _, id := range ids {
 		entries := shards[id].Entries
 		b := d.shards[id].bounds()
+
+		// An update replaces all entries from its first one on, so an incomplete list would truncate the shard's log.
 		if uint64(len(entries)) != b.last-b.snapshot || !consecutive(entries, b.snapshot+1) {
 			return missingEntries(id)
 		}
@@ -107,13 +126,15 @@ func (d *Dir) rewrite(ids []int) error {
 // readEntries reads the entries of the given shards, each of which must have some.
 func (d *Dir) readEntries(ids []int) (map[int]*Shard, error) {
 	shards := map[int]*Shard{}
-	first, last := d.position, int64(0)
+	first := d.position
+	last := int64(0)
 	for _, id := range ids {
 		s := d.shards[id]
 		shards[id] = &Shard{Snapshot: s.Snapshot}
 		first = min(first, s.spans[0].after)
 		last = max(last, s.spans[len(s.spans)-1].after)
 	}
+
 	segments := slices.DeleteFunc(slices.Clone(d.segments), func(s segment) bool { return s.after > last })
 	log, _ := openLog(d.fs, segments)
 	complete := false
@@ -123,6 +144,8 @@ func (d *Dir) readEntries(ids []int) (map[int]*Shard, error) {
 			complete = after == last
 		}
 	})
+
+	// Replay takes a corrupt last record for a torn write, and reports no error.
 	if err == nil && !complete {
 		err = fmt.Errorf("%w: log record %d is unreadable", persist.ErrCorrupt, last+1)
 	}

@@ -47,6 +47,8 @@ func (d *Dir) SetIdentity(b []byte) (err error) {
 	if d.lock == nil {
 		return fs.ErrClosed
 	}
+
+	// The manifest declares the log durable up to d.position, which after Open holds only once prepare has succeeded.
 	if len(d.segments) > 0 {
 		err = d.prepare()
 	}
@@ -70,22 +72,30 @@ func (d *Dir) Write(updates []Update) error {
 	case d.identity == nil:
 		return fmt.Errorf("cannot write the Raft log before the node's identity: %w", fs.ErrInvalid)
 	}
+
+	// Writing and syncing succeed even on a file that has been deleted. Only a check after the sync shows that a
+	// restart would find the updates.
 	err := d.write(updates)
 	if err = cmp.Or(d.Check(), err); err != nil {
 		return fmt.Errorf("cannot write the Raft log: %w", err)
 	}
+
+	// The updates are durable even if the compaction fails, so its error only makes the next Write repeat it.
 	if d.compactDue || d.segmentFull() {
-		d.compactDue = d.compact() != nil // the updates are durable even if this fails
+		err := d.compact()
+		d.compactDue = err != nil
 		d.updateFree()
 	}
 	return nil
 }
 
 func (d *Dir) write(updates []Update) error {
+	// The whole batch is validated before any of it is written, because a gap in the log would make Open fail.
 	b, err := d.encode(updates)
 	if err != nil {
 		return err
 	}
+
 	if err := d.prepare(); err != nil {
 		return err
 	}
@@ -93,6 +103,10 @@ func (d *Dir) write(updates []Update) error {
 	if err := d.appendBatch(b); err != nil {
 		return err
 	}
+
+	// The index changes only once the batch is durable. It is the source of the next manifest, and decides which files
+	// are deleted. The old snapshot is listed before record replaces it; removeGarbage spares it if it is still in
+	// use.
 	for _, u := range updates {
 		s := d.shard(u.Shard)
 		if u.Reset || u.Snapshot != nil {
@@ -137,34 +151,39 @@ func (d *Dir) encode(updates []Update) ([]byte, error) {
 	return b, nil
 }
 
-// stage checks that u can follow the earlier updates of its batch, and clears u.Snapshot if that is stale.
-func (d *Dir) stage(u *Update) error {
-	b, ok := d.staged[u.Shard]
+// stage checks that update can follow the earlier updates of its batch, and clears update.Snapshot if that is stale.
+func (d *Dir) stage(update *Update) error {
+	staged, ok := d.staged[update.Shard]
 	switch {
-	case u.Reset:
-		b = bounds{}
+	case update.Reset:
+		staged = bounds{}
 	case ok:
-	case d.shards[u.Shard] == nil:
+	case d.shards[update.Shard] == nil:
 		return errors.New("the first update is not a reset")
 	default:
-		b = d.shards[u.Shard].bounds()
+		staged = d.shards[update.Shard].bounds()
 	}
-	if s := u.Snapshot; s != nil && s.File != "" && !isSnapshot(s.File) {
+
+	if s := update.Snapshot; s != nil && s.File != "" && !isSnapshot(s.File) {
 		return fmt.Errorf("%q is not a snapshot file", s.File)
 	}
-	if u.hasStaleSnapshot(b.snapshot) {
-		u.Snapshot = nil
+
+	// A checkpoint may finish after a newer snapshot has been received. Replay applies every snapshot that it finds,
+	// so the older one must not reach the log.
+	if update.hasStaleSnapshot(staged.snapshot) {
+		update.Snapshot = nil
 	}
-	if s := u.Snapshot; s != nil {
-		b = bounds{s.Meta.Index, max(b.last, s.Meta.Index)}
+	if s := update.Snapshot; s != nil {
+		staged = bounds{s.Meta.Index, max(staged.last, s.Meta.Index)}
 	}
-	if n := len(u.Entries); n > 0 {
-		if first := u.Entries[0].Index; first > b.last+1 || !consecutive(u.Entries, first) {
-			return fmt.Errorf("the entries from index %d leave a gap in a log that ends at %d", first, b.last)
+
+	if n := len(update.Entries); n > 0 {
+		if first := update.Entries[0].Index; first > staged.last+1 || !consecutive(update.Entries, first) {
+			return fmt.Errorf("the entries from index %d leave a gap in a log that ends at %d", first, staged.last)
 		}
-		b.last = max(b.snapshot, u.Entries[n-1].Index)
+		staged.last = max(staged.snapshot, update.Entries[n-1].Index)
 	}
-	d.staged[u.Shard] = b
+	d.staged[update.Shard] = staged
 	return nil
 }
 
@@ -190,6 +209,8 @@ func (d *Dir) Close() error {
 	if d.appending {
 		_ = d.writeManifest(d.identity) // lets Open tell a truncated log from a torn write; the data is durable anyway
 	}
+
+	// The lock is released last, so that no other process opens the directory while the log is still open.
 	err := errors.Join(d.Check(), d.closeLog(), d.lock.Close())
 	d.lock = nil
 	return err

@@ -118,7 +118,9 @@ func (d *decoder) update() Update {
 		d.check(u.Snapshot.File == "" || isSnapshot(u.Snapshot.File))
 	}
 	u.State = pb.HardState{Term: d.number(), Vote: d.number(), Commit: d.number()}
-	for i, n := uint64(0), d.number(); i < n && !d.failed; i++ {
+
+	count := d.number()
+	for i := uint64(0); i < count && !d.failed; i++ {
 		u.Entries = append(u.Entries, pb.Entry{})
 		d.message(&u.Entries[i])
 		d.check(u.Entries[i].Index == u.Entries[0].Index+i)

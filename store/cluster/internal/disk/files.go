@@ -53,7 +53,11 @@ func (d directory) writeFile(name string, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	if err = errors.Join(writeAndSync(f, write), f.Close()); err == nil {
+
+	// The contents are synced before the rename, or a crash could leave an incomplete file under the final name.
+	err = writeAndSync(f, write)
+	err = errors.Join(err, f.Close())
+	if err == nil {
 		err = d.publish(temp, name)
 	}
 	if err != nil {
@@ -69,6 +73,8 @@ func writeAndSync(f vfs.File, write func(io.Writer) error) error {
 	if err == nil {
 		err = w.Flush()
 	}
+
+	// A background sync may have received an error that the final one would not report again.
 	if err = errors.Join(err, early.Wait()); err != nil {
 		return err
 	}

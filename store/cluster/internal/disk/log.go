@@ -26,10 +26,15 @@ func (d *Dir) prepare() error {
 			return err
 		}
 	}
+
+	// The segment exists before the manifest lists it, because Open fails if a listed one is missing. It is listed
+	// before it gets a batch, because Open deletes an unlisted one.
 	if d.manifestStale {
 		if err := d.writeManifest(d.identity); err != nil {
 			return err
 		}
+
+		// Until now, the manifest on disk may have named these files.
 		d.removeGarbage()
 	}
 	return nil
@@ -43,6 +48,7 @@ func (d *Dir) startSegment() error {
 			return err
 		}
 	}
+
 	if d.log == nil {
 		d.log, d.view = openLog(d.fs, d.segments[max(0, len(d.segments)-1):])
 	}
@@ -51,6 +57,8 @@ func (d *Dir) startSegment() error {
 	}
 	next, _ := parseSegment(d.view.created)
 	next.size = d.view.written
+
+	// An older segment that starts at the same position has no batch that was acknowledged.
 	for len(d.segments) > 0 && d.lastSegment().after >= next.after {
 		d.garbage = append(d.garbage, d.lastSegment().file())
 		d.segments = d.segments[:len(d.segments)-1]
@@ -85,8 +93,10 @@ func (d *Dir) truncateTail() {
 
 // appendBatch durably appends an encoded batch to the log, which must have been prepared.
 func (d *Dir) appendBatch(b []byte) (err error) {
+	// d.position advances only after the sync, so that the segment that follows a failure supersedes this batch.
 	position := d.position
-	for flags := int64(0); len(b) > 0 && err == nil; flags = notFirst {
+	var flags int64
+	for len(b) > 0 && err == nil {
 		n := min(len(b), maxRecord)
 		if n < len(b) {
 			flags |= notLast
@@ -94,15 +104,19 @@ func (d *Dir) appendBatch(b []byte) (err error) {
 		position++
 		err = d.log.Append([]persist.Record{{Position: position, Clock: flags, Effects: b[:n]}})
 		b = b[n:]
+		flags = notFirst
 	}
 	if err == nil {
 		err = d.log.Sync()
 	}
 	if err != nil {
+		// After a failed sync, the system may have dropped the data and still report success for the next one. The
+		// segment is therefore never used again.
 		err = errors.Join(err, d.closeLog())
 		d.truncateTail()
 		return err
 	}
+
 	d.position = position
 	d.lastSegment().size = d.view.written
 	d.updateSize()
@@ -115,6 +129,7 @@ func replay(ctx context.Context, log *appendlog.Log, from int64, apply func(u *U
 	var batch []byte
 	var after int64
 	found, err := log.Replay(ctx, history, from, func(r persist.Record) error {
+		// The start of a batch discards the records of one that a crash left incomplete.
 		if r.Clock&notFirst == 0 {
 			batch = batch[:0]
 			after = r.Position - 1
@@ -132,6 +147,7 @@ func replay(ctx context.Context, log *appendlog.Log, from int64, apply func(u *U
 		}
 		return nil
 	})
+
 	if c := (*persist.CorruptionError)(nil); errors.As(err, &c) {
 		c.File = filePrefix + c.File
 	}

@@ -41,32 +41,35 @@ func (m *manifest) encode() []byte {
 	return binary.LittleEndian.AppendUint32(b, checksum(b))
 }
 
-func decodeManifest(b []byte) (m manifest, err error) {
+func decodeManifest(b []byte) (decoded manifest, err error) {
 	const start = len(manifestMagic) + 2
 	end := len(b) - crc32.Size
 	if end < start || !bytes.HasPrefix(b, []byte(manifestMagic)) {
-		return m, corrupt(manifestName, "the file is not a node's manifest")
+		return decoded, corrupt(manifestName, "the file is not a node's manifest")
 	}
 	if checksum(b[:end]) != binary.LittleEndian.Uint32(b[end:]) {
-		return m, corrupt(manifestName, "checksum mismatch")
+		return decoded, corrupt(manifestName, "checksum mismatch")
 	}
+
+	// The version is read after the checksum, so that corruption is not reported as a newer format.
 	if v := binary.LittleEndian.Uint16(b[len(manifestMagic):]); v > formatVersion {
-		return m, fmt.Errorf("%w: %s has version %d; upgrade this node", persist.ErrVersion, manifestName, v)
+		return decoded, fmt.Errorf("%w: %s has version %d; upgrade this node", persist.ErrVersion, manifestName, v)
 	}
+
 	d := decoder{rest: b[start:end]}
-	m.identity = d.bytes()
-	m.position = int64(d.number())
+	decoded.identity = d.bytes()
+	decoded.position = int64(d.number())
 	for n := d.number(); n > 0 && !d.failed; n-- {
 		s, ok := parseSegment(string(d.bytes()))
 		d.check(ok)
-		m.segments = append(m.segments, s)
+		decoded.segments = append(decoded.segments, s)
 	}
 	var ok bool
-	m.shards, ok = decodeBatch(d.rest)
+	decoded.shards, ok = decodeBatch(d.rest)
 	if !ok || d.failed {
-		return m, corrupt(manifestName, "a field is malformed")
+		return decoded, corrupt(manifestName, "a field is malformed")
 	}
-	return m, nil
+	return decoded, nil
 }
 
 func corrupt(file, reason string) error { return &persist.CorruptionError{File: file, Reason: reason} }
@@ -89,6 +92,7 @@ func (d *Dir) writeManifest(identity []byte) error {
 	if err := d.Check(); err != nil { // the new file would hide the loss of the old one
 		return err
 	}
+
 	m := manifest{identity: identity, position: d.position, segments: d.segments}
 	for _, id := range slices.Sorted(maps.Keys(d.shards)) {
 		s := d.shards[id]
@@ -96,10 +100,13 @@ func (d *Dir) writeManifest(identity []byte) error {
 			Shard: id, Reset: true, Member: s.Member, Epoch: s.Epoch, Snapshot: &s.Snapshot, State: s.State,
 		})
 	}
+
 	err := d.fs.writeFile(manifestName, func(w io.Writer) error {
 		_, err := w.Write(m.encode())
 		return err
 	})
+
+	// After an error it is unknown which manifest is on disk, so prepare must write it again before the next batch.
 	d.manifestStale = err != nil
 	return err
 }

@@ -47,13 +47,20 @@ func Open(ctx context.Context, fs vfs.FS, o Options) (*Dir, Contents, error) {
 	if err != nil {
 		return nil, Contents{}, err
 	}
+
 	if o.SegmentSize <= 0 {
 		o.SegmentSize = defaultSegmentSize
 	}
 	d := &Dir{
-		fs: directory{fs, make(chan struct{}, 1)}, lock: lock, segmentSize: o.SegmentSize,
-		shards: map[int]*shardIndex{}, staged: map[int]bounds{}, manifestStale: true, compactDue: true,
+		fs:            directory{FS: fs, publishing: make(chan struct{}, 1)},
+		lock:          lock,
+		segmentSize:   o.SegmentSize,
+		shards:        map[int]*shardIndex{},
+		staged:        map[int]bounds{},
+		manifestStale: true,
+		compactDue:    true,
 	}
+
 	c := Contents{Shards: map[int]*Shard{}}
 	files, err := fs.List()
 	if err == nil {
@@ -62,42 +69,52 @@ func Open(ctx context.Context, fs vfs.FS, o Options) (*Dir, Contents, error) {
 	if err != nil {
 		return nil, Contents{}, errors.Join(err, d.Close())
 	}
+
+	// Nothing is deleted or truncated until all checks have passed, so that a corrupt directory stays as it was found.
 	d.updateFree()
 	d.cleanUp(files)
 	return d, c, nil
 }
 
-// load reads the directory, which has the given files, into d and c.
-func (d *Dir) load(ctx context.Context, files []string, c *Contents) error {
+// load reads the directory, which has the given files, into d and contents.
+func (d *Dir) load(ctx context.Context, files []string, contents *Contents) error {
 	if !slices.Contains(files, manifestName) {
 		return checkNew(files)
 	}
-	m, err := d.readManifest()
+	manifest, err := d.readManifest()
 	if err != nil {
 		return err
 	}
-	d.identity = m.identity
-	c.Identity = slices.Clone(m.identity)
-	d.segments = m.segments
-	c.Conflicts = conflicts(files)
+	d.identity = manifest.identity
+	contents.Identity = slices.Clone(manifest.identity)
+	d.segments = manifest.segments
+	contents.Conflicts = conflicts(files)
+
 	apply := func(u *Update, after int64) {
-		if c.Shards[u.Shard] == nil {
-			c.Shards[u.Shard] = new(Shard)
+		if contents.Shards[u.Shard] == nil {
+			contents.Shards[u.Shard] = new(Shard)
 		}
-		c.Shards[u.Shard].apply(u)
-		c.Shards[u.Shard].appendEntries(u.Entries)
+		contents.Shards[u.Shard].apply(u)
+		contents.Shards[u.Shard].appendEntries(u.Entries)
 		d.shard(u.Shard).record(u, after)
 	}
-	for i := range m.shards {
-		apply(&m.shards[i], 0)
+
+	// The manifest comes first, because its updates are resets, which would discard the entries from the log.
+	for i := range manifest.shards {
+		apply(&manifest.shards[i], 0)
 	}
 	if err := d.loadLog(ctx, files, apply); err != nil {
 		return err
 	}
-	if d.position < m.position {
-		return fmt.Errorf("%w: the log ends at record %d, but %d were synced", persist.ErrCorrupt, d.position, m.position)
+
+	// To replay, a truncated log looks like a torn write. The manifest shows whether synced records are missing.
+	if d.position < manifest.position {
+		return fmt.Errorf("%w: the log ends at record %d, but %d were synced",
+			persist.ErrCorrupt, d.position, manifest.position)
 	}
-	return checkShards(c.Shards, files)
+
+	// Only the final state must be complete. Older batches may name snapshots and entries that have been deleted.
+	return checkShards(contents.Shards, files)
 }
 
 func (d *Dir) loadLog(ctx context.Context, files []string, apply func(*Update, int64)) (err error) {
@@ -112,6 +129,7 @@ func (d *Dir) loadLog(ctx context.Context, files []string, apply func(*Update, i
 			return err
 		}
 	}
+
 	d.log, d.view = openLog(d.fs, d.segments)
 	d.position, err = replay(ctx, d.log, d.segments[0].after, apply)
 	return err
@@ -155,18 +173,25 @@ func missingEntries(shard int) error {
 func (d *Dir) cleanUp(files []string) {
 	for _, file := range files {
 		name, temp := strings.CutSuffix(file, tempSuffix)
+
+		// Unused files count too, or a new snapshot could get a name that is listed as garbage.
 		d.lastSnapshot.Store(max(d.lastSnapshot.Load(), snapshotNumber(name)))
 		switch data := isSegment(name) || isSnapshot(name); {
 		case temp && (data || name == manifestName):
 			_ = d.fs.Remove(file)
 		case data:
+			// The batch that made a file obsolete may not be durable yet, so its removal waits for prepare. Files that
+			// are in use are spared then.
 			d.garbage = append(d.garbage, file)
 		}
 	}
+
 	if d.identity == nil {
 		d.removeGarbage()
 		return
 	}
+
+	// The torn tail is freed first, because the new segment and manifest need space.
 	if d.view != nil && d.view.tornAt > 0 {
 		d.lastSegment().size = d.view.tornAt
 		d.truncateTail()

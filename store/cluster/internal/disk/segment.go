@@ -101,6 +101,7 @@ func (f segmentFile) Write(b []byte) (int, error) {
 }
 
 func (f segmentFile) Truncate(size int64) error {
+	// Open must not change a file before all of its checks have passed, so cleanUp truncates it later.
 	f.view.tornAt = size
 	return nil
 }

@@ -43,6 +43,8 @@ func (s *Shard) apply(u *Update) {
 	}
 	if u.Snapshot != nil {
 		s.Snapshot = *u.Snapshot
+
+		// The index outlives the update, whose slices belong to the caller of Write.
 		c := &s.Snapshot.Meta.ConfState
 		c.Voters = slices.Clone(c.Voters)
 		c.VotersOutgoing = slices.Clone(c.VotersOutgoing)
@@ -112,6 +114,8 @@ func (s *shardIndex) record(u *Update, after int64) {
 		for i := range u.Entries {
 			next.size += entryOverhead + int64(len(u.Entries[i].Data))
 		}
+
+		// A new leader may overwrite the end of the log. The replaced entries must not keep their segments alive.
 		n := len(s.spans)
 		for n > 0 && s.spans[n-1].first >= next.first {
 			n--
@@ -121,6 +125,7 @@ func (s *shardIndex) record(u *Update, after int64) {
 		}
 		s.spans = append(s.spans[:n], next)
 	}
+
 	for len(s.spans) > 0 && s.spans[0].last <= s.Snapshot.Meta.Index {
 		s.spans = s.spans[1:]
 	}

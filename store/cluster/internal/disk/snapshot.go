@@ -33,7 +33,7 @@ func (d *Dir) SaveSnapshot(write func(io.Writer) error) (file string, err error)
 	defer d.updateFree()
 	file = snapshotName(d.lastSnapshot.Add(1))
 	if err := d.fs.writeFile(file, write); err != nil {
-		d.Discard(file)
+		d.Discard(file) // the rename may have succeeded, and only the sync of the directory failed
 		return "", fmt.Errorf("cannot save snapshot: %w", err)
 	}
 	return file, nil

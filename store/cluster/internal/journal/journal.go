@@ -70,6 +70,7 @@ func (j *Journal) Now() int64 { return j.clock.Now().UnixMilli() }
 // Record implements [engine.Journal]. It does not start a round, because the writer's AwaitCommit would then miss
 // that round and need a second one.
 func (j *Journal) Record(r engine.Record) {
+	// The fork may still run commands after Abort. Their records are dropped, and their callers fail in AwaitCommit.
 	if j.next != nil {
 		j.data = protocol.AppendRecord(j.data, r)
 		j.position = r.Seq
@@ -80,13 +81,15 @@ func (j *Journal) Record(r engine.Record) {
 func (j *Journal) grow(n int) {
 	j.size += n
 	if j.size >= maxPending {
+		// Writers that wait in Admit do not ask for a round, and only a round makes room for them.
 		j.full.Store(true)
 		j.want()
 	}
 }
 
 func (j *Journal) want() {
-	if !j.wanted.Swap(true) {
+	wasWanted := j.wanted.Swap(true)
+	if !wasWanted {
 		j.wake()
 	}
 }
@@ -96,6 +99,7 @@ func (j *Journal) MustWait(m engine.CommitPoint) bool { return m.Position != 0 |
 
 // Admit implements [engine.Journal].
 func (j *Journal) Admit(ctx context.Context) error {
+	// Other writers may fill the new round before this one wakes.
 	for j.full.Load() {
 		taken, err := j.whenTaken()
 		if taken == nil {
@@ -117,6 +121,8 @@ func (j *Journal) whenTaken() (<-chan struct{}, error) {
 	if j.next == nil {
 		return nil, engine.ErrNotLeader
 	}
+
+	// The full round may have been taken since Admit checked. Nothing might ever ask for the one that replaced it.
 	if j.next.taken == nil && j.full.Load() {
 		j.next.taken = make(chan struct{})
 	}
@@ -125,11 +131,14 @@ func (j *Journal) whenTaken() (<-chan struct{}, error) {
 
 // AwaitCommit implements [engine.Journal]. If the round fails, it returns engine.ErrUnknown for a call that wrote, and
 // engine.ErrNotLeader for any other.
-func (j *Journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
+func (j *Journal) AwaitCommit(ctx context.Context, point engine.CommitPoint) error {
+	// The round in flight does not do, even for a read: its majority may have answered before the call ran. The
+	// request is made under the lock, so that it applies to the round that this call waits for.
 	j.Lock()
 	r := j.next
 	j.want()
 	j.Unlock()
+
 	cause := engine.ErrNotLeader
 	if r != nil {
 		select {
@@ -141,12 +150,13 @@ func (j *Journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 			cause = ctx.Err()
 		}
 	}
+
 	j.Lock()
 	defer j.Unlock()
 	switch {
-	case m.Position <= j.sealed:
-		return nil
-	case !m.Wrote:
+	case point.Position <= j.sealed:
+		return nil // see Seal
+	case !point.Wrote:
 		return cause
 	case cause == engine.ErrNotLeader: // must not be wrapped, because it permits a retry
 		return engine.ErrUnknown
@@ -198,11 +208,18 @@ func (j *Journal) Take() (data []byte) {
 	const maxReused = 256 << 10
 	j.Lock()
 	defer j.Unlock()
+
 	data = j.data
-	j.data = nil
-	if cap(data) <= maxReused { // the log retains data, so it should have no spare capacity
-		data, j.data = bytes.Clone(data), data[:0]
+	if cap(data) <= maxReused {
+		// The log retains data, so it gets a copy without spare capacity.
+		j.data = data[:0]
+		data = bytes.Clone(data)
+	} else {
+		j.data = nil
 	}
+
+	// The records and the round change under one lock. A record that was added in between would miss the entry, and
+	// its caller could still be acknowledged by this round.
 	j.taken = j.replaceNext(newRound())
 	return data
 }
@@ -215,6 +232,8 @@ func (j *Journal) replaceNext(r *round) *round {
 	j.next = r
 	j.size = 0
 	j.wanted.Store(false)
+
+	// A journal that has ended stays full, so that Admit rejects writes while they are still safe to retry.
 	j.full.Store(r == nil)
 	if old.taken != nil {
 		close(old.taken)
@@ -225,6 +244,8 @@ func (j *Journal) replaceNext(r *round) *round {
 // Commit ends the round in flight successfully. It publishes the round's messages and wakes its callers.
 func (j *Journal) Commit() {
 	r := j.taken
+
+	// Messages are published before the callers wake, so that a caller's next message cannot overtake them.
 	for _, m := range r.messages {
 		if m.notification {
 			j.broker.Notify(m.Message)
@@ -232,6 +253,8 @@ func (j *Journal) Commit() {
 			j.broker.Publish(m.Message)
 		}
 	}
+
+	// Callers read committed without a lock as soon as done is closed.
 	j.taken = nil
 	r.committed = true
 	close(r.done)
@@ -240,7 +263,7 @@ func (j *Journal) Commit() {
 // Seal commits the round in flight and ends the journal. That round must have been taken after the engine was closed.
 // It then covers every call, so even callers that have yet to reach AwaitCommit succeed.
 func (j *Journal) Seal() {
-	position := j.taken.position
+	position := j.taken.position // Commit clears j.taken
 	j.Commit()
 	j.end(position)
 }
@@ -259,5 +282,8 @@ func (j *Journal) end(sealed int64) {
 	defer j.Unlock()
 	j.data = nil
 	j.sealed = sealed
-	close(j.replaceNext(nil).done)
+
+	// The callers of the round that will never be taken wake up, and find their result from j.sealed.
+	unfinished := j.replaceNext(nil)
+	close(unfinished.done)
 }
