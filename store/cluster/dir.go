@@ -30,7 +30,7 @@ func (n *Node) openDir(ctx context.Context) (*disk.Dir, disk.Contents, error) {
 
 // closeDir closes the directory. The node's tasks must have ended.
 func (n *Node) closeDir() {
-	if n.core != nil {
+	if n.core != nil { // nil if Open failed to load the node
 		n.core.StoreCommits()
 	}
 	if err := n.dir.Close(); err != nil {

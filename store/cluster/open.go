@@ -30,11 +30,16 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	o.setDefaults()
 	n := &Node{opts: o}
 	n.handover, n.giveUp = context.WithCancelCause(context.Background())
+
+	// This is registered before the first step, because the caller's listener must be closed even if that step fails.
 	n.onClose(func() {
 		if l := n.opts.Listener; l != nil {
 			_ = l.Close()
 		}
 	})
+
+	// Each step registers its cleanups as it goes, so release undoes exactly what has been started. connect precedes
+	// start, because the loop uses the server and the transport, and a cloned directory must be found before it votes.
 	for _, step := range []func(context.Context) error{n.prepare, n.load, n.connect, n.start, n.join} {
 		if err := step(ctx); err != nil {
 			n.release()
@@ -50,12 +55,20 @@ func (n *Node) prepare(ctx context.Context) error {
 	if err := o.check(); err != nil {
 		return err
 	}
+
 	front := store.New(store.Options{
-		Databases: 1, MaxMemory: o.MaxMemory, Eviction: o.Eviction, NoEvict: o.NoEvict, Clock: o.Clock, Logger: o.Logger,
+		Databases: 1,
+		MaxMemory: o.MaxMemory,
+		Eviction:  o.Eviction,
+		NoEvict:   o.NoEvict,
+		Clock:     o.Clock,
+		Logger:    o.Logger,
 	})
 	n.front = bridge.Engine(front)
 	n.network.node = n
 	n.onClose(func() { _ = front.Close() })
+
+	// This comes before listen, which sets the listener and replaces port 0 with the chosen one.
 	n.newAddr = o.Listener == nil && strings.HasSuffix(o.Addr, ":0")
 	if err := o.listen(); err != nil {
 		return err
@@ -70,23 +83,40 @@ func (n *Node) load(ctx context.Context) (err error) {
 			err = fmt.Errorf("%w; %s", err, node.CorruptionRemedy)
 		}
 	}()
-	o := &n.opts
+
+	opts := &n.opts
 	cfg := node.Config{
-		Addr: o.Addr, Size: o.Size, Shards: o.Shards, Copies: o.Copies, Everywhere: o.Everywhere,
-		NonVoter: o.NonVoter, AutoRecover: o.AutoRecover, NewAddr: n.newAddr, MaxLevel: uint64(effect.MaxLevel),
-		HandoverTimeout: max(node.Ticks(handoverTimeout/o.tick()), 5*node.ElectionTimeout),
-		ReplaceAfter:    o.replaceAfter, RetainBytes: max(16<<20/int64(o.Shards), 1<<20), CheckpointBytes: 64 << 20,
-		Front: n.front, Network: &n.network, Rand: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
-		Go: n.tasks.Go, OnGap: func() { n.server.DropSubscribers() },
+		Addr:            opts.Addr,
+		Size:            opts.Size,
+		Shards:          opts.Shards,
+		Copies:          opts.Copies,
+		Everywhere:      opts.Everywhere,
+		NonVoter:        opts.NonVoter,
+		AutoRecover:     opts.AutoRecover,
+		NewAddr:         n.newAddr,
+		MaxLevel:        uint64(effect.MaxLevel),
+		HandoverTimeout: max(node.Ticks(handoverTimeout/opts.tick()), 5*node.ElectionTimeout),
+		ReplaceAfter:    opts.replaceAfter,
+		RetainBytes:     max(16<<20/int64(opts.Shards), 1<<20),
+		CheckpointBytes: 64 << 20,
+		Front:           n.front,
+		Network:         &n.network,
+		Rand:            rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+		Go:              n.tasks.Go,
+		OnGap:           func() { n.server.DropSubscribers() }, // n.server is not set yet
 	}
+
 	var stored disk.Contents
-	if o.Dir != "" {
+	if opts.Dir != "" {
 		if cfg.Dir, stored, err = n.openDir(ctx); err != nil {
-			return fmt.Errorf("cluster: cannot open directory %s: %w", o.Dir, err)
+			return fmt.Errorf("cluster: cannot open directory %s: %w", opts.Dir, err)
 		}
 		n.dir = cfg.Dir
 		n.onClose(n.closeDir)
 	}
+
+	// Cleanups run in reverse, so the tasks have ended before the directory is closed. The cleanups that make them end
+	// must be registered after this one, or Wait would never return.
 	n.onClose(n.tasks.Wait)
 	n.core, err = node.New(ctx, cfg, stored)
 	return err
@@ -94,27 +124,37 @@ func (n *Node) load(ctx context.Context) (err error) {
 
 // connect starts accepting peers and clients.
 func (n *Node) connect(ctx context.Context) error {
-	o := &n.opts
-	n.server = server.NewSharded(n.front, n.core, server.Options(o.Server))
+	opts := &n.opts
+	n.server = server.NewSharded(n.front, n.core, server.Options(opts.Server))
 	n.onClose(func() { _ = n.server.Close() })
 	if err := n.server.Start(n.network.dialCommands); err != nil {
 		return err
 	}
+
 	n.network.Transport = transport.New(transport.Config{
-		Node: uint64(n.core.ID()), Secret: o.Secret, ServerTLS: o.Server.TLS, ClientTLS: o.PeerTLS, Dial: o.Dial,
-		Timeout: o.Timeout, Log: n.front.Log(), Stream: n.serveStream, Client: n.serveClient,
+		Node:      uint64(n.core.ID()),
+		Secret:    opts.Secret,
+		ServerTLS: opts.Server.TLS,
+		ClientTLS: opts.PeerTLS,
+		Dial:      opts.Dial,
+		Timeout:   opts.Timeout,
+		Log:       n.front.Log(),
+		Stream:    n.serveStream,
+		Client:    n.serveClient,
 		Receive: func(from uint64, frame []byte) error {
 			n.core.Receive(protocol.NodeID(from), frame)
 			return nil
 		},
 	})
 	n.onClose(func() {
+		// If Open fails before start, nothing else stops the node, and the tasks below wait for that.
 		n.core.Stop()
 		n.network.Close()
 	})
-	n.tasks.Go(func() { n.accept(o.Listener) })
+
+	n.tasks.Go(func() { n.accept(opts.Listener) })
 	n.tasks.Go(n.network.followPeers)
-	if o.Dir == "" {
+	if opts.Dir == "" {
 		return nil
 	}
 	n.tasks.Go(n.watchDir)
@@ -129,6 +169,9 @@ func (n *Node) start(ctx context.Context) error {
 		defer close(stopped)
 		n.front.Contained("Raft loop", n.loop)()
 	})
+
+	// The loop ends before the transport is closed, so that its last report, which says that the node has closed, is
+	// still sent. It ends after drain, because the calls in progress need it to commit.
 	n.onClose(func() {
 		n.core.Stop()
 		<-stopped

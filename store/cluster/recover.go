@@ -27,6 +27,7 @@ func (n *Node) Recover(ctx context.Context) ([]RecoveredShard, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: cannot recover: %w", err)
 	}
+
 	var shards []RecoveredShard
 	var lastRequest node.Ticks
 	_, err = n.await(ctx, func(t *node.Topology) bool {
@@ -37,6 +38,9 @@ func (n *Node) Recover(ctx context.Context) ([]RecoveredShard, error) {
 			}
 			return serving
 		})
+
+		// A request may be lost, or find the survivor busy, so it is repeated at each tick. The loop reads the list
+		// later, and so gets its own copy.
 		if t.Now() > lastRequest {
 			lastRequest = t.Now()
 			n.core.Recover(slices.Clone(losses))
@@ -46,6 +50,7 @@ func (n *Node) Recover(ctx context.Context) ([]RecoveredShard, error) {
 	if err == nil && len(losses) > 0 {
 		err = errors.New("the node with the most advanced copy has become unreachable; restart it, or recover again")
 	}
+
 	slices.SortFunc(shards, func(a, b RecoveredShard) int { return a.Shard - b.Shard })
 	if err != nil {
 		return shards, fmt.Errorf("cluster: recovery of %d shards is incomplete: %w", len(losses), err)
@@ -58,10 +63,15 @@ func (n *Node) Recover(ctx context.Context) ([]RecoveredShard, error) {
 func (n *Node) findLosses(ctx context.Context) ([]node.Loss, error) {
 	start := n.core.Topology().Now()
 	t, err := n.await(ctx, func(t *node.Topology) bool {
-		return t.Now()-start > 2*node.ElectionTimeout && t.Decided() || t.Now()-start > 10*node.ElectionTimeout
+		waited := t.Now() - start
+		if waited > 10*node.ElectionTimeout {
+			return true
+		}
+		return waited > 2*node.ElectionTimeout && t.Decided()
 	})
 	if err == nil && !t.Decided() {
-		err = errors.New("a shard has no leader although most of its voters are reachable; nothing was changed, and the status may show the cause")
+		err = errors.New("a shard has no leader although most of its voters are reachable; " +
+			"nothing was changed, and the status may show the cause")
 	}
 	return t.Losses(), err
 }
