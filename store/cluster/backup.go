@@ -29,6 +29,7 @@ import (
 func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 	ctx, cancel := n.backupContext(ctx)
 	defer cancel()
+
 	shards := make([]io.Reader, n.opts.Shards)
 	for shard := range shards {
 		var err error
@@ -52,10 +53,11 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 // BackupStale never omits a shard. If one has no reachable copy, it writes nothing, and the error matches
 // [ErrUnavailable].
 func (n *Node) BackupStale(ctx context.Context, w io.Writer) (stale []int, err error) {
-	if err := n.backupStale(ctx, w, func(shards []int) error {
+	err = n.backupStale(ctx, w, func(shards []int) error {
 		stale = shards
 		return nil
-	}); err != nil {
+	})
+	if err != nil {
 		return nil, err
 	}
 	return stale, nil
@@ -65,6 +67,7 @@ func (n *Node) BackupStale(ctx context.Context, w io.Writer) (stale []int, err e
 func (n *Node) backupStale(ctx context.Context, w io.Writer, report func(stale []int) error) (err error) {
 	ctx, cancel := n.backupContext(ctx)
 	defer cancel()
+
 	var stale []int
 	shards := make([]io.Reader, n.opts.Shards)
 	deadline := time.Now().Add(n.failoverTime())
@@ -78,6 +81,7 @@ func (n *Node) backupStale(ctx context.Context, w io.Writer, report func(stale [
 			return fmt.Errorf("cluster: cannot back up shard %d: %w", shard, cmp.Or(n.Err(), err))
 		}
 	}
+
 	if err := report(stale); err != nil {
 		return err
 	}
@@ -162,7 +166,9 @@ func (n *Node) awaitRetry(ctx context.Context, deadline time.Time, err error) er
 }
 
 // requestShard requests a snapshot from a node. timeout limits the wait for its first byte.
-func (n *Node) requestShard(ctx context.Context, addr string, s transport.Service, shard int, timeout time.Duration) (io.Reader, error) {
+func (n *Node) requestShard(
+	ctx context.Context, addr string, s transport.Service, shard int, timeout time.Duration,
+) (io.Reader, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(timeout, func() { cancel(os.ErrDeadlineExceeded) })
 	response, err := n.network.client().Open(ctx, addr, s, func(w io.Writer) error {
@@ -173,6 +179,7 @@ func (n *Node) requestShard(ctx context.Context, addr string, s transport.Servic
 	if err == nil {
 		_, err = r.Peek(1)
 	}
+
 	if !timer.Stop() {
 		err = os.ErrDeadlineExceeded
 	}

@@ -62,7 +62,8 @@ func (w *network) resolve(ctx context.Context) error {
 
 // followPeers updates the seeds until the node stops.
 func (w *network) followPeers() {
-	for n := w.node; ; {
+	n := w.node
+	for {
 		interval := n.opts.Timeout / 2
 		if n.Ready() { // from now on, new nodes usually introduce themselves
 			interval *= 10

@@ -114,14 +114,20 @@ func (o *Options) setDefaults() {
 }
 
 func (o *Options) check() error {
-	for _, n := range []struct {
+	counts := []struct {
 		name         string
 		value, limit int
-	}{{"Size", o.Size, protocol.MaxNodes}, {"Shards", o.Shards, protocol.MaxShards}, {"Copies", o.Copies, protocol.MaxCopies}} {
-		if n.value < 1 || n.value > n.limit {
-			return fmt.Errorf("cluster: Options.%s is %d, but must be between 1 and %d", n.name, n.value, n.limit)
+	}{
+		{"Size", o.Size, protocol.MaxNodes},
+		{"Shards", o.Shards, protocol.MaxShards},
+		{"Copies", o.Copies, protocol.MaxCopies},
+	}
+	for _, c := range counts {
+		if c.value < 1 || c.value > c.limit {
+			return fmt.Errorf("cluster: Options.%s is %d, but must be between 1 and %d", c.name, c.value, c.limit)
 		}
 	}
+
 	switch {
 	case o.Secret == "":
 		return errors.New("cluster: Options.Secret is empty; give all nodes the same random secret")
@@ -148,6 +154,7 @@ func (o *Options) listen() error {
 		return fmt.Errorf("cluster: Options.Addr is %q, but must be a host:port that other nodes can connect to", o.Addr)
 	}
 	host = cmp.Or(host, "127.0.0.1")
+
 	if o.Listener == nil {
 		if o.Listener, err = net.Listen("tcp", net.JoinHostPort(host, port)); err != nil {
 			return fmt.Errorf("cluster: %w", err)
@@ -157,9 +164,12 @@ func (o *Options) listen() error {
 	if port == "0" {
 		_, port, _ = net.SplitHostPort(o.Listener.Addr().String())
 	}
-	if tcp, ok := o.Listener.Addr().(*net.TCPAddr); len(o.Secret) < minSecret && (!ok || !tcp.IP.IsLoopback()) {
+
+	tcp, ok := o.Listener.Addr().(*net.TCPAddr)
+	if len(o.Secret) < minSecret && (!ok || !tcp.IP.IsLoopback()) {
 		return fmt.Errorf("cluster: Options.Secret must have at least %d bytes for a node that listens beyond loopback", minSecret)
 	}
+
 	if o.Addr, err = normalize(net.JoinHostPort(host, port)); err != nil {
 		return fmt.Errorf("cluster: Options.Addr: %w", err)
 	}

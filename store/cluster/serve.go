@@ -21,23 +21,27 @@ func (n *Node) serveClient(conn net.Conn) {
 }
 
 // serveStream serves a request from a peer or from the program reside-cluster.
-func (n *Node) serveStream(from uint64, s transport.Service, conn net.Conn) {
+func (n *Node) serveStream(from uint64, service transport.Service, conn net.Conn) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.released {
 		_ = conn.Close()
 		return
 	}
+
 	n.tasks.Go(n.front.Contained("peer request", func() {
 		ctx, cancel := context.WithCancel(n.core.Context())
 		defer cancel()
 		keepOpen := context.AfterFunc(ctx, func() { _ = conn.Close() })
-		switch {
-		case !rpc.Accept(conn, n.core.Topology().ClusterID(), idleTimeout):
-		case s == rpc.Commands:
+		if !rpc.Accept(conn, n.core.Topology().ClusterID(), idleTimeout) {
+			return
+		}
+
+		switch service {
+		case rpc.Commands:
 			keepOpen()
 			n.server.ServePeer(conn)
-		case s == rpc.Snapshot:
+		case rpc.Snapshot:
 			rpc.Serve(conn, idleTimeout, func(in io.Reader, _ io.Writer) error { return n.receiveSnapshot(from, in) })
 		default:
 			rpc.Serve(conn, idleTimeout, func(in io.Reader, out io.Writer) error {
@@ -49,7 +53,7 @@ func (n *Node) serveStream(from uint64, s transport.Service, conn net.Conn) {
 					awaitDisconnect(conn)
 					cancel()
 				})
-				return n.answer(ctx, s, request, out)
+				return n.answer(ctx, service, request, out)
 			})
 		}
 	}))

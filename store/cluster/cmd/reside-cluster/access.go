@@ -30,8 +30,10 @@ type access struct {
 
 func (a *access) flags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "addr", Usage: "the node's `host:port`", Value: "127.0.0.1:7379", Sources: cli.EnvVars("RESIDE_ADDR"), Destination: &a.addr},
-		&cli.StringFlag{Name: "secret-file", Usage: "read the cluster's secret from `FILE` instead of $" + secretEnv, Destination: &a.secretFile},
+		&cli.StringFlag{Name: "addr", Usage: "the node's `host:port`", Value: "127.0.0.1:7379",
+			Sources: cli.EnvVars("RESIDE_ADDR"), Destination: &a.addr},
+		&cli.StringFlag{Name: "secret-file", Usage: "read the cluster's secret from `FILE` instead of $" + secretEnv,
+			Destination: &a.secretFile},
 		&cli.BoolFlag{Name: "tls", Usage: "use TLS; implied by the other TLS flags", Destination: &a.useTLS},
 		&cli.StringFlag{Name: "tls-cert-file", Usage: "present the certificate in `FILE`", Destination: &a.certFile},
 		&cli.StringFlag{Name: "tls-key-file", Usage: "read the certificate's private key from `FILE`", Destination: &a.keyFile},

@@ -37,8 +37,10 @@ func (a *app) admin(syntax, usage string, action func(context.Context, *session)
 	return a.command(syntax, usage, func(ctx context.Context, arg string) (err error) {
 		t := transport.New(transport.Config{Secret: a.secret, ServerTLS: a.tls, Timeout: 3 * time.Second})
 		defer t.Close()
+
 		s := &session{Client: rpc.Client{Transport: t}, arg: arg}
-		if s.status, err = rpc.Get[cluster.Status](ctx, rpc.Client{Transport: t, Idle: time.Minute}, a.addr, rpc.Status); err != nil {
+		s.status, err = rpc.Get[cluster.Status](ctx, rpc.Client{Transport: t, Idle: time.Minute}, a.addr, rpc.Status)
+		if err != nil {
 			return fmt.Errorf("cannot connect to the node at %s: %w", a.addr, explain(err))
 		}
 		return action(ctx, s)
@@ -85,26 +87,28 @@ type backupResult struct {
 
 func (a *app) backup() *cli.Command {
 	var allowStale bool
-	return a.admin("backup FILE", "save all shards to a file", func(ctx context.Context, s *session) error {
-		switch ext := strings.ToLower(filepath.Ext(file.TrimCompressionExt(s.arg))); ext {
+	return a.admin("backup FILE", "save all shards to a file", func(ctx context.Context, session *session) error {
+		switch ext := strings.ToLower(filepath.Ext(file.TrimCompressionExt(session.arg))); ext {
 		case ".rdb", ".json", ".jsonl", ".ndjson":
 			return console.Usagef("cannot back up to %s: backups are in Reside's format; "+
-				"write a .backup file, and use reside convert to create a %s file from it", s.arg, ext)
+				"write a .backup file, and use reside convert to create a %s file from it", session.arg, ext)
 		}
-		result, err := a.saveBackup(ctx, s, allowStale)
+
+		result, err := a.saveBackup(ctx, session, allowStale)
 		if err != nil && ctx.Err() != nil {
 			return errors.New("interrupted; no backup was written")
 		}
 		if err != nil {
 			return err
 		}
+
 		for _, shard := range result.Stale {
 			a.Notef("warning: shard %d was saved from a copy that may lack acknowledged writes", shard)
 		}
-		for _, problem := range s.status.Problems {
+		for _, problem := range session.status.Problems {
 			a.Notef("warning: %s", problem)
 		}
-		if s.arg == "-" {
+		if session.arg == "-" {
 			return nil
 		}
 		return a.Print(result)
@@ -112,17 +116,18 @@ func (a *app) backup() *cli.Command {
 }
 
 // saveBackup requests a backup, and verifies it while it writes the file.
-func (a *app) saveBackup(ctx context.Context, s *session, allowStale bool) (result backupResult, err error) {
+func (a *app) saveBackup(ctx context.Context, session *session, allowStale bool) (result backupResult, err error) {
 	service := rpc.Backup
 	if allowStale {
 		service = rpc.BackupStale
 	}
-	s.Idle = 2 * time.Minute
-	response, err := s.Open(ctx, a.addr, service, nil)
+	session.Idle = 2 * time.Minute
+	response, err := session.Open(ctx, a.addr, service, nil)
 	if err != nil {
 		return result, a.requestError("backup", err)
 	}
 	defer func() { _ = response.Close() }()
+
 	in := bufio.NewReader(response)
 	if _, err := in.Peek(1); err != nil {
 		return result, a.requestError("backup", err)
@@ -133,7 +138,8 @@ func (a *app) saveBackup(ctx context.Context, s *session, allowStale bool) (resu
 			return result, a.requestError("backup", err)
 		}
 	}
-	err = file.Save(s.arg, a.Console, func(w io.Writer) error {
+
+	err = file.Save(session.arg, a.Console, func(w io.Writer) error {
 		report, err := snapshot.Verify(ctx, io.TeeReader(in, w), snapshot.Options{Name: "the backup"})
 		result.Keys = report.About.Keys
 		return err
@@ -152,6 +158,7 @@ func (a *app) restore() *cli.Command {
 			_ = in.Close()
 			return fmt.Errorf("cannot restore %s: it is an RDB file; use reside convert to create a backup from it", s.arg)
 		}
+
 		dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return s.Dial(ctx, addr, rpc.Commands) }
 		dst := remote.New(remote.Options{Addresses: []string{a.addr}, Dial: dial, Timeout: time.Minute})
 		keys, err := backup.Restore(ctx, dst, in, flush)

@@ -45,7 +45,8 @@ type app struct {
 
 func run(ctx context.Context, c *console.Console, args []string) int {
 	a := &app{Console: c}
-	return a.report(ctx, a.root().Run(ctx, args))
+	err := a.root().Run(ctx, args)
+	return a.report(ctx, err)
 }
 
 // report prints the error of a command, and returns the exit code.

@@ -31,65 +31,79 @@ type server struct {
 }
 
 func (a *app) serve() *cli.Command {
-	s := &server{app: a}
-	o := &s.opts
-	return a.command("serve", "run a node until SIGINT or SIGTERM", s.run,
-		&cli.StringFlag{Name: "peers", Usage: "the nodes, as `host:port,...` or dns:name:port", Destination: &s.peers},
-		&cli.StringFlag{Name: "listen", Usage: "listen on `host:port` instead of --addr", Destination: &s.listen},
-		&cli.IntFlag{Name: "size", Usage: "the nodes needed to found the cluster; more than half of all", Value: 3, Destination: &o.Size},
-		&cli.IntFlag{Name: "shards", Usage: "the parts of the keyspace; fixed at founding", Value: 1, Destination: &o.Shards},
-		&cli.IntFlag{Name: "copies", Usage: "the voters per shard; fixed at founding", Value: 3, Destination: &o.Copies},
-		&cli.BoolFlag{Name: "everywhere", Usage: "keep non-voting copies of all other shards", Destination: &o.Everywhere},
-		&cli.BoolFlag{Name: "non-voter", Usage: "never vote or lead, so that the node can stop at any time", Destination: &o.NonVoter},
-		&cli.StringFlag{Name: "dir", Usage: "store the data in `DIR`", DefaultText: "memory only", Destination: &o.Dir},
-		&cli.DurationFlag{Name: "timeout", Usage: "the election timeout", Value: time.Second, Destination: &o.Timeout},
+	srv := &server{app: a}
+	opts := &srv.opts
+	return a.command("serve", "run a node until SIGINT or SIGTERM", srv.run,
+		&cli.StringFlag{Name: "peers", Usage: "the nodes, as `host:port,...` or dns:name:port",
+			Destination: &srv.peers},
+		&cli.StringFlag{Name: "listen", Usage: "listen on `host:port` instead of --addr", Destination: &srv.listen},
+		&cli.IntFlag{Name: "size", Usage: "the nodes needed to found the cluster; more than half of all",
+			Value: 3, Destination: &opts.Size},
+		&cli.IntFlag{Name: "shards", Usage: "the parts of the keyspace; fixed at founding",
+			Value: 1, Destination: &opts.Shards},
+		&cli.IntFlag{Name: "copies", Usage: "the voters per shard; fixed at founding",
+			Value: 3, Destination: &opts.Copies},
+		&cli.BoolFlag{Name: "everywhere", Usage: "keep non-voting copies of all other shards",
+			Destination: &opts.Everywhere},
+		&cli.BoolFlag{Name: "non-voter", Usage: "never vote or lead, so that the node can stop at any time",
+			Destination: &opts.NonVoter},
+		&cli.StringFlag{Name: "dir", Usage: "store the data in `DIR`",
+			DefaultText: "memory only", Destination: &opts.Dir},
+		&cli.DurationFlag{Name: "timeout", Usage: "the election timeout",
+			Value: time.Second, Destination: &opts.Timeout},
 		&cli.DurationFlag{Name: "replace-after", Usage: "how long a node may be unreachable before its copies are replaced",
-			DefaultText: "10s, or 10m with --dir", Destination: &o.ReplaceAfter},
+			DefaultText: "10s, or 10m with --dir", Destination: &opts.ReplaceAfter},
 		&cli.BoolFlag{Name: "auto-recover", Usage: "recover a shard that has had no majority for --replace-after; " +
-			"can lose writes, so only for caches", Destination: &o.AutoRecover},
-		&cli.StringFlag{Name: "maxmemory", Usage: "limit the keyspace to `BYTES`, such as 2gb", Destination: &s.maxMemory},
-		&cli.StringFlag{Name: "maxmemory-policy", Usage: "the eviction `POLICY`", Value: "noeviction", Destination: &s.policy},
+			"can lose writes, so only for caches", Destination: &opts.AutoRecover},
+		&cli.StringFlag{Name: "maxmemory", Usage: "limit the keyspace to `BYTES`, such as 2gb",
+			Destination: &srv.maxMemory},
+		&cli.StringFlag{Name: "maxmemory-policy", Usage: "the eviction `POLICY`",
+			Value: "noeviction", Destination: &srv.policy},
 		&cli.StringFlag{Name: "no-evict-keys", Usage: "never evict keys that match the space-separated glob `PATTERNS`",
-			Destination: &s.noEvict},
+			Destination: &srv.noEvict},
 		&cli.StringFlag{Name: "password-file", Usage: "read the password of Redis clients from `FILE` instead of $" + passwordEnv,
-			Destination: &s.passwordFile},
-		&cli.BoolFlag{Name: "unprotected", Usage: "admit Redis clients from other hosts without a password", Destination: &o.Unprotected},
-		&cli.StringFlag{Name: "tls-ca-cert-file", Usage: "require certificates from the authority in `FILE`", Destination: &a.caFile},
-		&cli.StringFlag{Name: "debug-page", Usage: "serve the debug page on `host:port`", Destination: &s.pageAddr},
+			Destination: &srv.passwordFile},
+		&cli.BoolFlag{Name: "unprotected", Usage: "admit Redis clients from other hosts without a password",
+			Destination: &opts.Unprotected},
+		&cli.StringFlag{Name: "tls-ca-cert-file", Usage: "require certificates from the authority in `FILE`",
+			Destination: &a.caFile},
+		&cli.StringFlag{Name: "debug-page", Usage: "serve the debug page on `host:port`", Destination: &srv.pageAddr},
 	)
 }
 
 // configure completes s.opts.
 func (s *server) configure() (err error) {
-	o := &s.opts
-	o.Addr = s.addr
-	o.Secret = s.secret
-	o.Server.TLS = s.tls
-	o.Logger = slog.New(slog.NewTextHandler(s.Err, nil))
+	opts := &s.opts
+	opts.Addr = s.addr
+	opts.Secret = s.secret
+	opts.Server.TLS = s.tls
+	opts.Logger = slog.New(slog.NewTextHandler(s.Err, nil))
 	if s.JSON {
-		o.Logger = slog.New(slog.NewJSONHandler(s.Err, nil))
+		opts.Logger = slog.New(slog.NewJSONHandler(s.Err, nil))
 	}
 	if name, ok := strings.CutPrefix(s.peers, "dns:"); ok {
-		o.Peers = cluster.DNS(name)
+		opts.Peers = cluster.DNS(name)
 	} else if s.peers != "" {
-		o.Peers = cluster.List(strings.Fields(strings.ReplaceAll(s.peers, ",", " "))...)
+		opts.Peers = cluster.List(strings.Fields(strings.ReplaceAll(s.peers, ",", " "))...)
 	}
-	if o.Server.Password, err = readSecret(s.passwordFile, passwordEnv); err != nil {
+	if opts.Server.Password, err = readSecret(s.passwordFile, passwordEnv); err != nil {
 		return err
 	}
+
 	switch host, _, _ := net.SplitHostPort(s.pageAddr); {
-	case host != "" && !serve.IsLoopbackHost(host) && o.Server.Password == "":
+	case host != "" && !serve.IsLoopbackHost(host) && opts.Server.Password == "":
 		return errors.New("--debug-page beyond loopback requires a password")
 	case s.tls != nil && s.certFile == "":
 		return errors.New("serving TLS requires --tls-cert-file and --tls-key-file")
-	case min(o.Size, o.Shards, o.Copies) < 1:
+	case min(opts.Size, opts.Shards, opts.Copies) < 1:
 		return errors.New("--size, --shards and --copies must be at least 1")
 	}
-	if err := o.Eviction.UnmarshalText([]byte(s.policy)); err != nil {
+
+	if err := opts.Eviction.UnmarshalText([]byte(s.policy)); err != nil {
 		return fmt.Errorf("--maxmemory-policy %q: %w", s.policy, err)
 	}
-	o.NoEvict = strings.Fields(s.noEvict)
-	o.MaxMemory, err = resp.ParseMemory(cmp.Or(s.maxMemory, "0"))
+	opts.NoEvict = strings.Fields(s.noEvict)
+	opts.MaxMemory, err = resp.ParseMemory(cmp.Or(s.maxMemory, "0"))
 	return err
 }
 
@@ -97,6 +111,7 @@ func (s *server) run(ctx context.Context, _ string) (err error) {
 	if err := s.configure(); err != nil {
 		return console.UsageError(err.Error())
 	}
+
 	var page net.Listener
 	if s.pageAddr != "" {
 		if page, err = resp.Listen(s.pageAddr); err != nil {
@@ -109,18 +124,22 @@ func (s *server) run(ctx context.Context, _ string) (err error) {
 			return err
 		}
 	}
+
 	handover, stop := untilSecondSignal()
 	defer stop()
 	node, err := cluster.Open(ctx, s.opts)
 	if err != nil {
 		return err
 	}
+
 	log := s.opts.Logger
 	if page != nil {
-		defer serve.DebugPage(page, node.Store(), debug.Options{Password: s.opts.Server.Password}, log)()
+		stopPage := serve.DebugPage(page, node.Store(), debug.Options{Password: s.opts.Server.Password}, log)
+		defer stopPage()
 		log.Info("serving the debug page", "url", "http://"+page.Addr().String()+"/")
 	}
 	log.Info("serving", "node", node.Status().Self, "address", node.Addr())
+
 	select {
 	case <-ctx.Done():
 		log.Info("closing")

@@ -17,10 +17,12 @@ import (
 func (a *app) status() *cli.Command {
 	var ready bool
 	return a.admin("status", "show the nodes, shards and problems of the cluster", func(_ context.Context, s *session) error {
-		leaderless := slices.ContainsFunc(s.status.Shards, func(s cluster.ShardStatus) bool { return s.Leader == "" })
-		switch err := a.Print(status(s.status)); {
-		case err != nil:
+		if err := a.Print(status(s.status)); err != nil {
 			return err
+		}
+
+		leaderless := slices.ContainsFunc(s.status.Shards, func(s cluster.ShardStatus) bool { return s.Leader == "" })
+		switch {
 		case ready && !s.status.Ready:
 			return console.AnswerError("the node is not ready")
 		case !ready && len(s.status.Problems) > 0:
@@ -35,9 +37,10 @@ func (a *app) status() *cli.Command {
 type status cluster.Status
 
 func (s status) String() string {
-	var b strings.Builder
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	var text strings.Builder
+	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "cluster %s, seen from node %s (ready: %t)\n", cmp.Or(s.Cluster, "-"), s.Self, s.Ready)
+
 	fmt.Fprintln(w, "\nNODE\tADDRESS\tSTATE\tDISK\tCOPIES\tLEADS\tKEYS\tMEMORY")
 	for _, n := range s.Nodes {
 		if n.Addr == "" { // it has never reported
@@ -47,16 +50,18 @@ func (s status) String() string {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%t\t%d\t%d\t%d\t%.1f MiB\n",
 			n.ID, n.Addr, n.State, n.Durable, n.Copies, n.Leads, n.Keys, float64(n.Memory)/(1<<20))
 	}
+
 	fmt.Fprintln(w, "\nSHARD\tSLOTS\tLEADER\tTERM\tKEYS\tMEMBERS")
 	for i, shard := range s.Shards {
 		fmt.Fprintf(w, "%d\t%d-%d\t%s\t%d\t%d\t%s\n",
 			i, shard.FirstSlot, shard.LastSlot, cmp.Or(shard.Leader, "-"), shard.Term, shard.Keys, members(shard))
 	}
 	_ = w.Flush() // a strings.Builder does not fail
+
 	for _, problem := range s.Problems {
-		b.WriteString("\nproblem: " + problem)
+		text.WriteString("\nproblem: " + problem)
 	}
-	return strings.TrimSpace(b.String())
+	return strings.TrimSpace(text.String())
 }
 
 func members(s cluster.ShardStatus) string {

@@ -34,10 +34,12 @@ func Merge(to io.Writer, shards []io.Reader, log *asynclog.Log) error {
 		about.Parts += s.Parts
 		about.Timed += s.Timed
 	}
-	w, err := snapshot.NewWriter(to, about, snapshot.Options{})
+
+	out, err := snapshot.NewWriter(to, about, snapshot.Options{})
 	if err != nil {
 		return err
 	}
+
 	copiers := make([]copier, len(shards))
 	errs := make([]error, len(shards))
 	var copies sync.WaitGroup
@@ -48,17 +50,18 @@ func Merge(to io.Writer, shards []io.Reader, log *asynclog.Log) error {
 					errs[i] = log.Panic("backup", v)
 				}
 			}()
-			errs[i] = copiers[i].copy(w, r, firstParts[i])
+			errs[i] = copiers[i].copy(out, r, firstParts[i])
 		})
 	}
 	copies.Wait()
 	if err := cmp.Or(errs...); err != nil {
 		return err
 	}
-	if err := writeLibraries(w, copiers); err != nil {
+
+	if err := writeLibraries(out, copiers); err != nil {
 		return err
 	}
-	return w.Close()
+	return out.Close()
 }
 
 // A copier copies the keys of one shard, and collects its function libraries.
@@ -92,7 +95,11 @@ func (c *copier) copy(to *snapshot.Writer, from *snapshot.Reader, firstPart int)
 // extractLibraries adds the function libraries in effects to c.libraries, and returns the other effects.
 func (c *copier) extractLibraries(effects []byte) (rest []byte, err error) {
 	in := effect.NewReader(effects)
-	for ef, ok := in.Next(); ok; ef, ok = in.Next() {
+	for {
+		ef, ok := in.Next()
+		if !ok {
+			break
+		}
 		if ef.Op == effect.Library {
 			encoded := effect.Append(nil, false, ef.Op, ef.DB, ef.Key, ef.Ints, ef.Blobs)
 			c.libraries = append(c.libraries, library{string(ef.Key), encoded})

@@ -27,14 +27,20 @@ var errTooLarge = errors.New("the backup does not fit in the cluster's memory li
 // remote store of a cluster. The cluster must be empty unless flush is set, in which case its keys and libraries are
 // deleted once the backup is verified. Restore returns the number of keys.
 func Restore(ctx context.Context, dst *store.Store, backup io.Reader, flush bool) (keys int64, err error) {
-	if n, err := dst.Len(ctx); err != nil || n > 0 && !flush {
-		return 0, cmp.Or(err, ErrNotEmpty)
+	existing, err := dst.Len(ctx)
+	if err != nil {
+		return 0, err
 	}
+	if existing > 0 && !flush {
+		return 0, ErrNotEmpty
+	}
+
 	r := &restorer{dst: dst, src: store.New(store.Options{})}
 	defer func() { err = errors.Join(err, r.src.Close()) }()
 	if err := r.load(ctx, backup); err != nil {
 		return 0, err
 	}
+
 	steps := []func(context.Context) error{r.copyLibraries, r.copyKeys, r.checkCount}
 	if flush {
 		steps = slices.Insert(steps, 0, dst.Flush, r.flushLibraries)
@@ -57,8 +63,10 @@ func (r *restorer) load(ctx context.Context, backup io.Reader) (err error) {
 	if err := r.src.Restore(ctx, backup); err != nil {
 		return err
 	}
-	for e, db := bridge.Engine(r.src), 1; db < e.Databases(); db++ {
-		if e.Len(db) > 0 {
+
+	eng := bridge.Engine(r.src)
+	for db := 1; db < eng.Databases(); db++ {
+		if eng.Len(db) > 0 {
 			return fmt.Errorf("the backup has keys in database %d, but a cluster has only database 0", db)
 		}
 	}
@@ -141,6 +149,7 @@ func (r *restorer) copyKey(ctx context.Context, key string) error {
 	if err != nil || !ok {
 		return err
 	}
+
 	for range attempts {
 		err = r.dst.RestoreKey(ctx, key, payload, store.RestoreOptions{Deadline: deadline, Replace: true})
 		if !errors.Is(err, command.ErrUnknown) {
@@ -159,6 +168,7 @@ func (r *restorer) checkCount(ctx context.Context) (err error) {
 	if r.stored, err = r.dst.Len(ctx); err != nil {
 		return err
 	}
+
 	missing := int64(len(r.keys)) - r.stored
 	for i := 0; i < len(r.keys) && missing > 0; i++ {
 		ttl, expires, err := r.src.TTL(ctx, r.keys[i])
@@ -166,7 +176,8 @@ func (r *restorer) checkCount(ctx context.Context) (err error) {
 		if err = cmp.Or(err, existsErr); err != nil {
 			return err
 		}
-		if found == 0 || expires && ttl < maxClockSkew {
+		expiresSoon := expires && ttl < maxClockSkew
+		if found == 0 || expiresSoon {
 			missing--
 		}
 	}

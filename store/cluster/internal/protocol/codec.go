@@ -66,7 +66,11 @@ func (c *codec) bytes(p *[]byte) {
 	bounded(c, &n, 0, math.MaxInt)
 	if !c.decoding {
 		c.buf = append(c.buf, *p...)
-	} else if c.check(n <= len(c.buf)); c.err == nil && n > 0 {
+		return
+	}
+
+	c.check(n <= len(c.buf))
+	if c.err == nil && n > 0 {
 		*p, c.buf = c.buf[:n:n], c.buf[n:]
 	}
 }

@@ -50,8 +50,9 @@ func (r *Report) walkExtension(c *codec) {
 func (r *Report) Version1() *Report {
 	old := *r
 	if r.NonVoter && r.State == Up {
+		// In this state, the node is given no votes.
 		old.State = Closing
-		old.Joining = false // it is given no votes
+		old.Joining = false
 	}
 	if i := slices.IndexFunc(r.Copies, func(c Copy) bool { return c.Corruption != "" }); i >= 0 && r.Fault == "" {
 		old.Fault = r.Copies[i].Corruption

@@ -93,14 +93,18 @@ func Decode(from NodeID, frame []byte, handle func(Header, *Message)) error {
 	var h Header
 	var m Message
 	c := codec{buf: frame, decoding: true}
-	for c.numbers(&h.Cluster, &h.Run); len(c.buf) > 0; m = (Message{}) {
+	c.numbers(&h.Cluster, &h.Run)
+	for len(c.buf) > 0 {
 		m.walk(&c)
-		c.check(m.Kind != KindRaft || NodeOf(m.Raft.From) == from && validRaft(&m.Raft))
+		if m.Kind == KindRaft {
+			c.check(NodeOf(m.Raft.From) == from && validRaft(&m.Raft))
+		}
 		c.check(m.Report == nil || m.Report.Node == from)
 		if c.err == nil {
 			detach(m.Raft.Entries, cap(frame))
 			handle(h, &m)
 		}
+		m = Message{}
 	}
 	return c.err
 }
@@ -156,34 +160,36 @@ const MaxAppendBytes = 1 << 20
 
 // walkRaft visits the fields that Raft sends between nodes. Unlike Raft's own decoder, it does not recurse or copy
 // entries, and it bounds its allocations.
-func walkRaft(c *codec, m *pb.Message) {
+func walkRaft(c *codec, msg *pb.Message) {
 	const maxCounter = 1 << 62 // far from overflowing
-	bounded(c, &m.Type, 0, math.MaxInt32)
-	c.member(&m.From)
-	c.member(&m.To)
-	bounded(c, &m.Term, 1, maxCounter)
-	for _, p := range [...]*uint64{&m.LogTerm, &m.Index, &m.Commit, &m.RejectHint} {
+	bounded(c, &msg.Type, 0, math.MaxInt32)
+	c.member(&msg.From)
+	c.member(&msg.To)
+	bounded(c, &msg.Term, 1, maxCounter)
+	for _, p := range [...]*uint64{&msg.LogTerm, &msg.Index, &msg.Commit, &msg.RejectHint} {
 		bounded(c, p, 0, maxCounter)
 	}
-	c.flag(&m.Reject)
-	c.bytes(&m.Context)
-	index := m.Index
-	term := max(m.LogTerm, 1)
-	list(c, &m.Entries, MaxAppendBytes/4, func(e *pb.Entry) {
+	c.flag(&msg.Reject)
+	c.bytes(&msg.Context)
+
+	index := msg.Index
+	term := max(msg.LogTerm, 1)
+	list(c, &msg.Entries, MaxAppendBytes/4, func(e *pb.Entry) {
 		bounded(c, &e.Index, index+1, index+1)
-		bounded(c, &e.Term, term, m.Term)
+		bounded(c, &e.Term, term, msg.Term)
 		bounded(c, &e.Type, pb.EntryNormal, pb.EntryConfChangeV2)
 		c.bytes(&e.Data)
 		index = e.Index
 		term = e.Term
 	})
-	if m.Type == pb.MsgSnap {
+
+	if msg.Type == pb.MsgSnap {
 		if c.decoding {
-			m.Snapshot = new(pb.Snapshot)
+			msg.Snapshot = new(pb.Snapshot)
 		}
-		bounded(c, &m.Snapshot.Metadata.Index, 1, maxCounter)
-		bounded(c, &m.Snapshot.Metadata.Term, 1, m.Term)
-		walkConfig(c, &m.Snapshot.Metadata.ConfState)
+		bounded(c, &msg.Snapshot.Metadata.Index, 1, maxCounter)
+		bounded(c, &msg.Snapshot.Metadata.Term, 1, msg.Term)
+		walkConfig(c, &msg.Snapshot.Metadata.ConfState)
 	}
 }
 
@@ -191,11 +197,16 @@ func walkRaft(c *codec, m *pb.Message) {
 func validRaft(m *pb.Message) bool {
 	const maxConfChange = 1 << 10
 	for i := range m.Entries {
-		if e := &m.Entries[i]; e.Type == pb.EntryConfChange ||
-			e.Type == pb.EntryConfChangeV2 && (len(e.Data) > maxConfChange || new(pb.ConfChangeV2).Unmarshal(e.Data) != nil) {
+		switch e := &m.Entries[i]; e.Type {
+		case pb.EntryConfChange:
 			return false
+		case pb.EntryConfChangeV2:
+			if len(e.Data) > maxConfChange || new(pb.ConfChangeV2).Unmarshal(e.Data) != nil {
+				return false
+			}
 		}
 	}
+
 	switch m.Type {
 	case pb.MsgApp:
 		return m.LogTerm != 0 // every log begins with a snapshot

@@ -62,7 +62,9 @@ func (c Client) Open(ctx context.Context, addr string, s transport.Service, writ
 	if c.Idle > 0 {
 		conn = transport.WithIdleTimeout(conn, c.Idle)
 	}
-	r := &response{body: bodyReader{from: conn}, ctx: ctx, conn: conn, stop: context.AfterFunc(ctx, func() { _ = conn.Close() })}
+
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	r := &response{body: bodyReader{from: conn}, ctx: ctx, conn: conn, stop: stop}
 	if err := writeBody(conn, write); err != nil {
 		_ = r.Close()
 		return nil, err

@@ -41,12 +41,13 @@ func (t *Transport) Serve(l net.Listener) error {
 	closeListener := sync.OnceFunc(func() { _ = wire.CloseListener(l) })
 	defer closeListener()
 	defer context.AfterFunc(t.ctx, closeListener)()
+
 	silent := make(chan struct{}, maxSilent)
 	err := wire.Accept(l, t.ctx.Done(), func(c net.Conn) {
 		silent <- struct{}{}
 		t.running.Add(1)
 		go func() {
-			if contain(t.config.Log, func() error { return t.serveConn(c, silent) }) != nil {
+			if err := contain(t.config.Log, func() error { return t.serveConn(c, silent) }); err != nil {
 				_ = c.Close()
 			}
 		}()
@@ -57,38 +58,45 @@ func (t *Transport) Serve(l net.Listener) error {
 	return err
 }
 
-// serveConn serves an accepted connection. It returns nil if it has passed the ownership of c to a callback. It
+// serveConn serves an accepted connection. It returns nil if it has passed the ownership of conn to a callback. It
 // releases the connection's counts in silent and t.running.
-func (t *Transport) serveConn(c net.Conn, silent <-chan struct{}) error {
-	stop := context.AfterFunc(t.ctx, func() { _ = c.Close() })
+func (t *Transport) serveConn(conn net.Conn, silent <-chan struct{}) error {
+	stop := context.AfterFunc(t.ctx, func() { _ = conn.Close() })
 	detach := sync.OnceValue(func() bool {
 		defer t.running.Done()
 		return stop()
 	})
 	defer detach()
 
-	first, err := readFirstByte(c)
+	first, err := readFirstByte(conn)
 	<-silent
 	if err != nil {
 		return err
 	}
 	if len(first) == 0 || first[0] != magic[0] {
-		if t.config.Client == nil || !detach() {
+		if t.config.Client == nil {
 			return net.ErrClosed
 		}
-		t.config.Client(&prefixConn{c, first})
+		if open := detach(); !open {
+			return net.ErrClosed
+		}
+		t.config.Client(&prefixConn{conn, first})
 		return nil
 	}
-	h, hi, err := t.authenticate(c)
+
+	h, greeting, err := t.authenticate(conn)
 	switch {
 	case err != nil:
 		return err
-	case hi.kind == kindLane && t.config.Receive != nil:
-		t.redialFor(hi.node)
-		defer t.afterRefused(h.version, func() { abort(c) })()
-		return t.receive(h.conn, hi)
-	case hi.kind == kindStream && t.config.Stream != nil && detach():
-		t.config.Stream(hi.node, Service(hi.channel), h.conn)
+	case greeting.kind == kindLane && t.config.Receive != nil:
+		t.redialFor(greeting.node)
+		defer t.afterRefused(h.version, func() { abort(conn) })()
+		return t.receive(h.conn, greeting)
+	case greeting.kind == kindStream && t.config.Stream != nil:
+		if open := detach(); !open {
+			return net.ErrClosed
+		}
+		t.config.Stream(greeting.node, Service(greeting.channel), h.conn)
 		return nil
 	}
 	return net.ErrClosed
@@ -111,13 +119,13 @@ func (t *Transport) authenticate(c net.Conn) (*handshake, hello, error) {
 	defer t.trackHandshake(c)()
 	h := &handshake{config: &t.config, versions: t.acceptedVersions(), conn: c}
 	_ = c.SetDeadline(time.Now().Add(t.handshakeTimeout()))
-	hi, err := h.accept()
+	greeting, err := h.accept()
 	_ = c.SetDeadline(time.Time{})
 	if err != nil && !errors.Is(err, io.EOF) && !t.isClosed() {
 		t.config.Log.Emit("peer refused", slog.LevelWarn, "refused a peer's connection",
 			"addr", fmt.Sprint(c.RemoteAddr()), "error", err)
 	}
-	return h, hi, err
+	return h, greeting, err
 }
 
 // trackHandshake counts c toward maxHandshakes until done is called.

@@ -56,8 +56,9 @@ func (h hello) encode() []byte {
 
 func decodeHello(b []byte, version uint8) (h hello, ok bool) {
 	interval := time.Duration(max(1, binary.BigEndian.Uint32(b[2:]))) * time.Millisecond
-	h = hello{b[0], b[1], interval, binary.BigEndian.Uint64(b[6:])}
-	return h, h.kind == kindStream || h.kind == kindLane && int(h.channel) < lanesOf(version) && h.node != 0
+	h = hello{kind: b[0], channel: b[1], interval: interval, node: binary.BigEndian.Uint64(b[6:])}
+	validLane := h.kind == kindLane && int(h.channel) < lanesOf(version) && h.node != 0
+	return h, h.kind == kindStream || validLane
 }
 
 // A handshake authenticates one connection. It reads no bytes beyond its own messages.
@@ -70,7 +71,7 @@ type handshake struct {
 }
 
 // dial performs the dialer's side and returns the acceptor's node ID.
-func (h *handshake) dial(addr string, hi hello) (node uint64, err error) {
+func (h *handshake) dial(addr string, greeting hello) (node uint64, err error) {
 	ours := newPreamble(h.versions, h.config.ClientTLS != nil)
 	if _, err := h.conn.Write(ours); err != nil {
 		return 0, err
@@ -82,12 +83,14 @@ func (h *handshake) dial(addr string, hi hello) (node uint64, err error) {
 	if err := h.negotiate(ours, theirs); err != nil {
 		return 0, err
 	}
+
 	if h.config.ClientTLS != nil {
 		if err := h.startTLS(tlsClient(h.conn, addr, h.config.ClientTLS)); err != nil {
 			return 0, err
 		}
 	}
-	if err := h.send(roleDialer, hi.encode()); err != nil {
+
+	if err := h.send(roleDialer, greeting.encode()); err != nil {
 		return 0, err
 	}
 	return h.readWelcome()
@@ -121,11 +124,13 @@ func (h *handshake) accept() (hello, error) {
 	if err := h.negotiate(theirs, ours); err != nil {
 		return hello{}, err
 	}
+
 	if h.config.ServerTLS != nil {
 		if err := h.startTLS(tls.Server(h.conn, h.config.ServerTLS)); err != nil {
 			return hello{}, err
 		}
 	}
+
 	b := make([]byte, helloSize+sha256.Size)
 	if _, err := io.ReadFull(h.conn, b); err != nil {
 		return hello{}, err
@@ -134,16 +139,17 @@ func (h *handshake) accept() (hello, error) {
 		_, _ = h.conn.Write([]byte{refused})
 		return hello{}, ErrSecret
 	}
-	hi, ok := decodeHello(b, h.version)
+	greeting, ok := decodeHello(b, h.version)
 	if !ok {
 		return hello{}, errProtocol
 	}
-	return hi, h.send(roleAcceptor, binary.BigEndian.AppendUint64([]byte{accepted}, h.config.Node))
+	return greeting, h.send(roleAcceptor, binary.BigEndian.AppendUint64([]byte{accepted}, h.config.Node))
 }
 
 func newPreamble(versions versionRange, useTLS bool) []byte {
 	b := make([]byte, preambleSize)
-	fields := b[copy(b, magic):]
+	copy(b, magic)
+	fields := b[len(magic):]
 	fields[0] = versions.oldest
 	fields[1] = versions.newest
 	if useTLS {

@@ -30,39 +30,41 @@ type link struct {
 	done  chan struct{} // closed when the lanes are
 }
 
-// runLink connects to p and serves the link until it fails or ctx is done. It always returns an error.
-func (t *Transport) runLink(ctx context.Context, p *peer) error {
+// runLink connects to peer and serves the link until it fails or ctx is done. It always returns an error.
+func (t *Transport) runLink(ctx context.Context, peer *peer) error {
 	ctx, fail := context.WithCancelCause(ctx)
-	l := &link{done: make(chan struct{})}
+	link := &link{done: make(chan struct{})}
 	var readers sync.WaitGroup
 	defer func() {
 		fail(nil)
 		readers.Wait()
-		close(l.done)
+		close(link.done)
 	}()
+
 	ended := make(chan struct{}, Lanes)
-	for lane := Control; lane == Control || int(lane) < len(l.lanes); lane++ {
-		s, err := t.dialLane(ctx, p.addr, l, lane)
+	for lane := Control; lane == Control || int(lane) < len(link.lanes); lane++ {
+		s, err := t.dialLane(ctx, peer.addr, link, lane)
 		if err != nil {
 			return err
 		}
 		readers.Go(func() {
 			err := t.serveLane(ctx, s)
 			if lane == Messages {
-				err = contain(t.config.Log, func() error { return t.maintainMessages(ctx, p.addr, l) })
+				err = contain(t.config.Log, func() error { return t.maintainMessages(ctx, peer.addr, link) })
 			}
 			ended <- struct{}{}
-			if !t.isClosed() || len(ended) == len(l.lanes) { // during Close, another lane may still be flushing
+			if !t.isClosed() || len(ended) == len(link.lanes) { // during Close, another lane may still be flushing
 				fail(err)
 			}
 		})
 	}
-	defer t.afterRefused(l.version, func() { fail(ErrVersion) })()
-	if !t.setLink(p, l) {
+
+	defer t.afterRefused(link.version, func() { fail(ErrVersion) })()
+	if !t.setLink(peer, link) {
 		return net.ErrClosed
 	}
 	<-ctx.Done()
-	return fmt.Errorf("lost the connection to %s: %w", p.addr, context.Cause(ctx))
+	return fmt.Errorf("lost the connection to %s: %w", peer.addr, context.Cause(ctx))
 }
 
 // serveLane keeps s alive until it fails or ctx is done, and then closes it. It always returns an error.

@@ -64,32 +64,35 @@ func (t *Transport) Probe(addr string) Probe {
 	}
 }
 
-// maintain keeps p connected until ctx is done.
-func (t *Transport) maintain(ctx context.Context, p *peer) {
+// maintain keeps peer connected until ctx is done.
+func (t *Transport) maintain(ctx context.Context, peer *peer) {
 	var backoff time.Duration
 	var logged string // the cause that was logged last
 	for {
-		err := contain(t.config.Log, func() error { return t.runLink(ctx, p) })
+		err := contain(t.config.Log, func() error { return t.runLink(ctx, peer) })
 		t.mu.Lock()
-		if p.link != nil {
+		if peer.link != nil {
 			backoff = 0
 			logged = ""
 		}
-		t.unlink(p)
-		p.err = err
+		t.unlink(peer)
+		peer.err = err
 		t.mu.Unlock()
 		if ctx.Err() != nil || t.isClosed() {
 			return
 		}
+
 		if cause := t.config.Log.Cause(err); cause != logged {
 			logged = cause
-			t.config.Log.Emit("peer unreachable", slog.LevelWarn, "peer is unreachable", "addr", p.addr, "error", err)
+			t.config.Log.Emit("peer unreachable", slog.LevelWarn, "peer is unreachable",
+				"addr", peer.addr, "error", err)
 		}
+
 		backoff = min(max(2*backoff, t.config.Timeout/10), t.config.Timeout/2)
 		select {
 		case <-ctx.Done():
 			return
-		case <-p.redial:
+		case <-peer.redial:
 		case <-time.After(backoff):
 		}
 	}

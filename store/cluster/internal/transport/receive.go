@@ -25,14 +25,14 @@ const (
 )
 
 // receive passes the frames of an inbound lane to Config.Receive. It always returns an error.
-func (t *Transport) receive(c net.Conn, hi hello) error {
+func (t *Transport) receive(c net.Conn, greeting hello) error {
 	defer abort(c)
 	done := make(chan struct{})
 	defer close(done)
 	progress := &progressReader{r: c}
 	t.running.Go(func() {
 		defer abort(c)
-		_ = contain(t.config.Log, func() error { return keepAlive(c, progress, hi.interval, done) })
+		_ = contain(t.config.Log, func() error { return keepAlive(c, progress, greeting.interval, done) })
 	})
 	r := bufio.NewReaderSize(progress, bufferSize)
 	for t.ctx.Err() == nil {
@@ -40,7 +40,7 @@ func (t *Transport) receive(c net.Conn, hi hello) error {
 		if err != nil {
 			return err
 		}
-		if err := t.config.Receive(hi.node, frame); err != nil {
+		if err := t.config.Receive(greeting.node, frame); err != nil {
 			return err
 		}
 	}
@@ -65,7 +65,8 @@ func keepAlive(c net.Conn, p *progressReader, interval time.Duration, done <-cha
 	defer ticker.Stop()
 	c = WithIdleTimeout(c, idleIntervals*interval)
 	ping := []byte{0}
-	for idle, last := 0, uint32(0); idle < idleIntervals; idle++ {
+	var last uint32
+	for idle := 0; idle < idleIntervals; idle++ {
 		select {
 		case <-done:
 			return nil
@@ -110,7 +111,8 @@ func readBody(r io.Reader, length int) (b []byte, err error) {
 	}
 	for ; shift >= 0; shift -= 2 {
 		grown := make([]byte, length>>shift)
-		if _, err := io.ReadFull(r, grown[copy(grown, b):]); err != nil {
+		n := copy(grown, b)
+		if _, err := io.ReadFull(r, grown[n:]); err != nil {
 			return nil, err
 		}
 		b = grown

@@ -97,7 +97,7 @@ func (s *sender) sendShared(head, tail []byte) bool {
 func (s *sender) push(pieces ...piece) {
 	if len(s.backlog) == 0 {
 		s.feeder.Go(func() {
-			if contain(s.log, s.feed) != nil {
+			if err := contain(s.log, s.feed); err != nil {
 				abort(s.conn)
 			}
 		})
@@ -134,7 +134,8 @@ func (s *sender) feedPiece() (more bool, err error) {
 // answerKeepalives answers the acceptor's keepalives until the connection fails or they stop arriving.
 func (s *sender) answerKeepalives(interval time.Duration) error {
 	c := WithIdleTimeout(s.conn, idleIntervals*interval)
-	for b := make([]byte, 16); ; {
+	b := make([]byte, 16)
+	for {
 		if _, err := c.Read(b); err != nil {
 			return err
 		}

@@ -92,14 +92,20 @@ func New(c Config) *Transport {
 // may be lost, or be received after the first frames of the new one.
 func (t *Transport) Send(to uint64, lane Lane, frame []byte) bool {
 	s := t.route(to, lane)
-	return s != nil && len(frame) <= MaxFrame && s.send(uint32(len(frame)), frame)
+	if s == nil || len(frame) > MaxFrame {
+		return false
+	}
+	return s.send(uint32(len(frame)), frame)
 }
 
 // SendShared is like Send for a frame that consists of head and tail. It retains tail, which must never change, instead
 // of copying it. Such tails have a queue limit of their own, so a large one does not cause small frames to be dropped.
 func (t *Transport) SendShared(to uint64, lane Lane, head, tail []byte) bool {
 	s := t.route(to, lane)
-	return s != nil && len(head)+len(tail) <= MaxFrame && s.sendShared(head, tail)
+	if s == nil || len(head)+len(tail) > MaxFrame {
+		return false
+	}
+	return s.sendShared(head, tail)
 }
 
 // route returns the sender of a lane to a node, or nil if the node is not connected.
@@ -143,11 +149,13 @@ func (t *Transport) Close() {
 	t.closed = true
 	t.routes = nil
 	t.mu.Unlock()
+
 	for _, l := range routes {
 		for _, s := range l.lanes {
 			s.send(lengthEnd, nil)
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(t.ctx, flushTimeout)
 	defer cancel()
 	for _, l := range routes {
@@ -156,6 +164,7 @@ func (t *Transport) Close() {
 		case <-ctx.Done():
 		}
 	}
+
 	t.cancel()
 	t.running.Wait()
 }
