@@ -15,6 +15,7 @@ type syncKey struct{}
 // WithSync returns a copy of ctx with which writes return only when they are durable, regardless of the sync
 // policy.
 func WithSync(ctx context.Context) context.Context {
+	// Writers on all processors read the flag, and each store would invalidate their cache line.
 	if !syncRequested.Load() {
 		syncRequested.Store(true)
 	}
@@ -31,6 +32,8 @@ func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 		return nil
 	}
 	err := j.awaitLog(ctx, m)
+
+	// A record that did not fit on the disk can still become durable in a snapshot, and then the write has succeeded.
 	if err != nil && j.savedInstead(ctx, m.Position, err) {
 		return nil
 	}
@@ -38,29 +41,33 @@ func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 }
 
 // awaitLog implements AwaitCommit for a record that reaches the log.
-func (j *journal) awaitLog(ctx context.Context, m engine.CommitPoint) error {
+func (j *journal) awaitLog(ctx context.Context, point engine.CommitPoint) error {
 	mode := waitPolicy
 	switch policy := Policy(j.policy.Load()); {
-	case m.Wrote && syncRequested.Load() && ctx.Value(syncKey{}) != nil:
+	case point.Wrote && syncRequested.Load() && ctx.Value(syncKey{}) != nil:
 		mode = waitExplicit
 	case policy == Never:
-		return j.checkLogged(m)
+		return j.checkLogged(point)
 	case policy == EverySecond:
 		mode = waitOS
-		if j.handedOff.Load() >= m.Position {
+		if j.handedOff.Load() >= point.Position {
 			return nil
 		}
 	}
-	err := j.await(ctx, m.Position, mode)
-	if err == nil && mode == waitOS && m.Wrote {
+
+	err := j.await(ctx, point.Position, mode)
+	if err == nil && mode == waitOS && point.Wrote {
 		err = j.awaitOverdueSync(ctx)
 	}
+
 	switch {
 	case err == nil && mode == waitOS:
-		return j.checkLogged(m)
+		// In this mode await also returns nil if the log has failed, so a writer must check that its record was
+		// written.
+		return j.checkLogged(point)
 	case err == nil || err == errFuture: // errFuture: the position belongs to data that has been replaced
 		return nil
-	case m.Wrote:
+	case point.Wrote:
 		return fmt.Errorf("%w: %w", engine.ErrNotDurable, err)
 	}
 	return ctx.Err() // reads succeed even if the log has failed
@@ -72,10 +79,14 @@ func (j *journal) awaitLog(ctx context.Context, m engine.CommitPoint) error {
 func (j *journal) awaitOverdueSync(ctx context.Context) error {
 	for j.blocked.Load() {
 		j.mu.Lock()
+
+		// Only an overdue sync matters here. The other reasons for blocked apply to writes that have not begun.
 		if j.overdue == 0 {
 			j.mu.Unlock()
 			return nil
 		}
+
+		// The channel is taken under the same lock as the check, so that the end of the sync cannot be missed.
 		change := j.changed()
 		j.mu.Unlock()
 		if err := waitClosed(ctx, change); err != nil {
@@ -94,19 +105,30 @@ func (j *journal) MustWait(m engine.CommitPoint) bool {
 	case j.durable.Load() >= m.Position:
 		return false
 	}
-	p := Policy(j.policy.Load())
-	return p == Always || p == EverySecond && j.handedOff.Load() < m.Position || p == Never && m.Wrote && j.blocked.Load()
+
+	switch Policy(j.policy.Load()) {
+	case Always:
+		return true
+	case EverySecond:
+		return j.handedOff.Load() < m.Position
+	case Never:
+		// The caller does not wait, but checkLogged may have a failure to report.
+		return m.Wrote && j.blocked.Load()
+	}
+	return false
 }
 
 // checkLogged returns ErrNotDurable if m belongs to a write whose record did not reach the log because the log
 // failed. It does not wait.
 func (j *journal) checkLogged(m engine.CommitPoint) error {
+	// Both a failure and an overflow set blocked, so a healthy log needs no lock here.
 	if !m.Wrote || !j.blocked.Load() {
 		return nil
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if (j.state == broken || j.state == repairing || j.meter.overflowed) && m.Position > j.written.Load() {
+	dropping := j.state == broken || j.state == repairing || j.meter.overflowed
+	if dropping && m.Position > j.written.Load() {
 		return fmt.Errorf("%w: %w", engine.ErrNotDurable, j.err)
 	}
 	return nil
@@ -144,10 +166,14 @@ func (j *journal) await(ctx context.Context, position int64, mode waitMode) erro
 	for !j.reached(position, mode) {
 		j.mu.Lock()
 		switch {
-		case j.reached(position, mode): // since the check without the lock
+		case j.reached(position, mode):
+			// A flush has finished since the check without the lock. The cases below could wait for a wakeup that has
+			// already happened, or report a later failure for a record that is safe.
 			j.mu.Unlock()
 			return nil
-		case j.meter.overflowed: // wait for the snapshot
+		case j.meter.overflowed:
+			// A snapshot will make the record durable. This case precedes the others because an overflow also suspends
+			// the log, which they would take for a failure.
 		case j.state == opening && mode == waitPolicy, j.state != running && mode == waitOS:
 			j.mu.Unlock()
 			return nil
@@ -155,17 +181,23 @@ func (j *journal) await(ctx context.Context, position int64, mode waitMode) erro
 			defer j.mu.Unlock()
 			return j.err
 		case position > j.seq:
+			// No flush would reach this position, so the loop would spin.
 			j.mu.Unlock()
 			return errFuture
 		case j.state != running && j.state != opening && !j.rebasing && mode != waitRecovery:
 			defer j.mu.Unlock()
 			return j.err
 		case j.state == running && !j.busy:
+			// This caller leads the group commit. It takes the flush lock before it unlocks j.mu, so that later
+			// callers wait below and share the next flush.
 			j.acquireLocked()
 			j.mu.Unlock()
 			j.flush(mode != waitOS)
 			continue
 		}
+
+		// The channel is taken before j.mu is unlocked, so that no wakeup is lost. The flush in progress may have
+		// taken its batch before this record was added, or may not sync, so the loop checks again.
 		change := j.changed()
 		if j.state == running && !j.meter.overflowed {
 			change = j.released()

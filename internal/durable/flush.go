@@ -25,6 +25,8 @@ func (j *journal) released() chan struct{} {
 func (j *journal) acquire() {
 	j.mu.Lock()
 	for j.busy {
+		// The holder needs j.mu to release the flush lock. All waiters wake then, and only one gets the lock, so the
+		// others check again.
 		turn := j.released()
 		j.mu.Unlock()
 		<-turn
@@ -47,9 +49,12 @@ func (j *journal) release() {
 // flushIf takes the flush lock and flushes the buffer if the log is running and cond returns true. It always calls
 // cond, with j.mu held.
 func (j *journal) flushIf(cond func() bool, sync bool) {
+	// The condition is checked only once the flush lock is held, because the previous holder may have written the
+	// records or failed the log.
 	j.acquire()
 	j.mu.Lock()
-	if !cond() || j.state != running {
+	wanted := cond()
+	if !wanted || j.state != running {
 		j.release()
 		j.mu.Unlock()
 		return
@@ -64,20 +69,33 @@ func (j *journal) flush(sync bool) {
 	if sync {
 		runtime.Gosched() // let runnable writers join this group commit
 	}
+
+	// The records and the segment starts are taken together. If a segment start were handled without the records
+	// before it, or after the records that follow it, the log would have a gap or reject it.
 	j.mu.Lock()
 	b := j.swap()
-	begins := j.segmentStarts
+	segmentStarts := j.segmentStarts
 	log := j.log
 	history := j.history
 	j.segmentStarts = nil
 	j.mu.Unlock()
-	err := appendTo(log, history, b.logRecords(), begins)
+
+	// The I/O runs without j.mu, which every committing transaction needs while it holds its keys. The flush lock
+	// alone keeps the batches in order.
+	err := appendTo(log, history, b.logRecords(), segmentStarts)
 	if err == nil && sync {
-		err = cmp.Or(log.Sync(), j.files.check())
+		// A restart needs the snapshot and the earlier segments too. They are checked after the sync, so that no
+		// record is reported as durable if one of them was removed meanwhile.
+		syncErr := log.Sync()
+		filesErr := j.files.check()
+		err = cmp.Or(syncErr, filesErr)
 	}
+
 	j.mu.Lock()
 	j.finishFlush(&b, sync, err)
 	j.mu.Unlock()
+
+	// The callback locks j.mu itself.
 	if j.onFlush != nil {
 		j.onFlush(err)
 	}
@@ -89,9 +107,15 @@ func (j *journal) swap() batch {
 	j.buffer = j.spare
 	j.spare = batch{}
 	j.meter.swapped = j.meter.recorded
+
+	// Turn frees the blocks of the previous batch, which is safe because the caller holds the flush lock, so that
+	// batch has been written. It runs under the same hold of j.mu as the swap, so that the blocks filled so far hold
+	// no record of the next batch.
 	if j.mapped != nil && j.state == running {
 		j.mapped.Turn()
 	}
+
+	// Writers that Admit holds back for a full buffer need not wait for the I/O.
 	j.broadcast()
 	return b
 }
@@ -101,12 +125,18 @@ func (j *journal) finishFlush(b *batch, sync bool, err error) {
 	if n := len(b.records); n > 0 && err == nil {
 		j.setWritten(b.records[n-1].seq)
 	}
+
+	// The sync also covers earlier batches that were only written, so durable advances even if b is empty.
 	if sync && err == nil {
 		j.setDurable(j.written.Load())
 	}
+
 	b.clear()
 	j.spare = *b
 	j.meter.flushed = j.meter.swapped
+
+	// The failure is recorded together with the release, so that the next holder of the flush lock does not append
+	// after records that are missing.
 	if err != nil {
 		j.fail(err)
 	}
@@ -116,6 +146,8 @@ func (j *journal) finishFlush(b *batch, sync bool, err error) {
 // setDurable records that the log has been synced up to position. j.mu must be held.
 func (j *journal) setDurable(position int64) {
 	j.durable.Store(position)
+
+	// A sync that ends before the overdue position must not unblock the writers.
 	if j.overdue <= position {
 		j.overdue = 0
 	}
@@ -127,8 +159,13 @@ func (j *journal) fail(err error) {
 	j.state = broken
 	j.err = err
 	j.overdue = 0
+
+	// Callers of await keep waiting during a rebase or an overflow. Clearing both makes them return the error.
 	j.rebasing = false
 	j.meter.overflowed = false
+
+	// The buffered records may follow a gap, so they can never be appended. Their changes are still in memory, and the
+	// snapshot that repairs the log includes them.
 	j.buffer.clear()
 	j.segmentStarts = nil
 	j.blocked.Store(true)
@@ -141,6 +178,8 @@ func appendTo(log persist.Log, history string, records []persist.Record, segment
 		for n < len(records) && records[n].Position <= position {
 			n++
 		}
+
+		// Begin declares that the next record follows position, so the log would reject these records after it.
 		if err := appendIfAny(log, records[:n]); err != nil {
 			return err
 		}
@@ -163,6 +202,8 @@ func appendIfAny(log persist.Log, records []persist.Record) error {
 // writers block until it has finished.
 func (j *journal) periodicSync() {
 	j.mu.Lock()
+
+	// The flag is cleared under the same lock as last is read, so every later record schedules another sync.
 	j.syncScheduled = false
 	last := j.seq
 	if j.durable.Load() >= last || j.state != running {
@@ -171,7 +212,11 @@ func (j *journal) periodicSync() {
 	}
 	mapped := j.mapped
 	j.mu.Unlock()
+
+	// The timer starts before the flush lock is taken, because waiting for a slow flush delays the sync too.
 	watch := j.clock.AfterFunc(syncInterval, func() { j.setOverdue(last) })
+
+	// A concurrent sync covers only the records that are in the log when it starts, so the buffer is written first.
 	j.flushIf(func() bool { return j.durable.Load() < last }, mapped == nil)
 	if mapped != nil {
 		j.syncConcurrently()
@@ -183,9 +228,13 @@ func (j *journal) periodicSync() {
 func (j *journal) setOverdue(position int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+
+	// The sync may have finished or failed just as the timer fired. Writers would then wait for a sync that may never
+	// come.
 	if j.state == running && j.durable.Load() < position {
 		if j.overdue == 0 {
-			j.health.log.Emit("late", slog.LevelWarn, "fsync of the append-only log is slow; writes are blocked", "position", position)
+			j.health.log.Emit("late", slog.LevelWarn, "fsync of the append-only log is slow; writes are blocked",
+				"position", position)
 		}
 		j.overdue = max(j.overdue, position)
 		j.blocked.Store(true)
@@ -201,6 +250,8 @@ func (j *journal) start(log persist.Log, history string, position int64) {
 	j.state = running
 	j.err = nil
 	j.seq = position
+
+	// setWritten reads the state, which must be running by now.
 	j.setWritten(position)
 	j.durable.Store(position)
 }
@@ -214,9 +265,11 @@ func (j *journal) onSnapshot(position int64) {
 	switch j.state {
 	case running:
 		if !j.meter.overflowed { // otherwise the log does not reach position
+			// Starting a segment takes several syncs, and the store is locked, so it is left to the next flush.
 			j.segmentStarts = append(j.segmentStarts, position)
 		}
 	case broken:
+		// No transaction can commit now, so the buffer will begin with the first record that the snapshot lacks.
 		j.state = repairing
 	}
 }
@@ -227,17 +280,25 @@ func (j *journal) onSnapshot(position int64) {
 func (j *journal) repair(position int64) (mended bool, err error) {
 	j.acquire()
 	j.mu.Lock()
+
+	// A log that failed after the snapshot began is in the state broken. It has dropped records that the snapshot
+	// lacks, and needs another snapshot.
 	if j.state != repairing && j.state != opening {
 		j.release()
 		j.mu.Unlock()
 		return false, nil
 	}
+
 	var b batch
 	if !j.meter.overflowed { // otherwise endOverflow decides whether the records fit
 		b = j.swap()
 	}
 	j.mu.Unlock()
-	if err = j.log.Begin(j.history, position); errors.Is(err, vfs.ErrReplaced) {
+
+	// The state changes only after the log has proved that it can write and sync. Until then Record does not use the
+	// memory-mapped tail, which this Begin may replace.
+	err = j.log.Begin(j.history, position)
+	if errors.Is(err, vfs.ErrReplaced) {
 		err = j.log.Begin(j.history, position) // the log has abandoned the lost segment
 	}
 	if err == nil {
@@ -248,13 +309,19 @@ func (j *journal) repair(position int64) (mended bool, err error) {
 	}
 	j.health.record(err)
 	free, _ := vfs.Free(j.files.fs)
+
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if err == nil {
 		j.state = running
 		j.err = nil
 		j.rebasing = false
+
+		// endOverflow may set j.err again, so it follows the reset.
 		j.endOverflow(free)
+
+		// The snapshot stands for all records up to position, including the dropped ones. finishFlush marks them as
+		// durable, even if b is empty.
 		j.setWritten(position)
 	}
 	if j.state == opening { // enabling the log failed; the caller calls abortRepair
@@ -273,6 +340,7 @@ func (j *journal) abortRepair(err error) (detach bool) {
 	defer j.mu.Unlock()
 	switch j.state {
 	case repairing:
+		// The buffered records continue a snapshot that does not exist, so they are dropped.
 		j.fail(err)
 		j.broadcast()
 	case opening:
@@ -305,15 +373,25 @@ func (j *journal) open(log persist.Log, history string, position int64) {
 func (j *journal) rebase(history string, position int64) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+
+	// Pending records belong to the old data, and must not follow a snapshot of the new data. A flush in progress
+	// would overwrite the positions that are set below.
 	if j.state == running && (j.hasPending() || j.busy) {
 		return false
 	}
+
+	// A record of the new data must not be appended to the old log, because recovery would apply it to the old data.
 	if j.state == running { // in the other states the log already waits for a snapshot
 		j.state = broken
 		j.rebasing = true
 	}
+
+	// handedOff may be allRecords, which would claim that the operating system has the new data too.
 	j.handedOff.Store(min(j.handedOff.Load(), j.seq))
-	if j.history != history { // nothing of the new history is persisted yet
+
+	// Nothing of a new history is persisted yet. Its positions may be lower than the old ones, and would otherwise
+	// count as durable at once.
+	if j.history != history {
 		j.history = history
 		j.missed = 0
 		j.setWritten(0)
@@ -364,6 +442,8 @@ func (j *journal) disableTimers() {
 // stop still disables the journal. It returns the failure, which waiting callers also receive.
 func (j *journal) stop() (log persist.Log, err error) {
 	j.flushIf(func() bool { return true }, true)
+
+	// A timer or a waiting writer may have begun another flush, which must end before the caller can close the log.
 	j.acquire()
 	j.mu.Lock()
 	log = j.log.Log
@@ -371,6 +451,7 @@ func (j *journal) stop() (log persist.Log, err error) {
 	if vfs.IsFull(err) && j.durable.Load() >= j.seq {
 		err = nil // no change is lost
 	}
+
 	j.buffer.clear()
 	j.segmentStarts = nil
 	j.state = off
@@ -380,6 +461,9 @@ func (j *journal) stop() (log persist.Log, err error) {
 	j.blocked.Store(false)
 	j.release()
 	j.mu.Unlock()
+
+	// A concurrent sync runs without the flush lock, but needs j.mu to finish, and after an error the flush lock too.
+	// Waiting with either lock held would deadlock. No new sync can start, because the state is off.
 	j.activeSyncs.Wait()
 	return log, err
 }

@@ -100,7 +100,13 @@ func newJournal(e *engine.Engine, maxBuffered int) *journal {
 	if maxBuffered == 0 {
 		maxBuffered = defaultMaxBuffered
 	}
-	return &journal{eng: e, clock: e.Clock(), maxBuffered: maxBuffered, meter: meter{limit: unlimited}, files: new(dataFiles)}
+	return &journal{
+		eng:         e,
+		clock:       e.Clock(),
+		maxBuffered: maxBuffered,
+		meter:       meter{limit: unlimited},
+		files:       new(dataFiles),
+	}
 }
 
 // A batch holds consecutive records in one buffer.
@@ -140,6 +146,8 @@ func (b *batch) clear() {
 		*b = batch{}
 		return
 	}
+
+	// The list would keep the old array alive after bytes has grown.
 	clear(b.list)
 	b.bytes = b.bytes[:0]
 	b.records = b.records[:0]
@@ -173,18 +181,32 @@ func (j *journal) Now() int64 {
 
 // Record appends r to the buffer and schedules a flush and a sync as needed. j.mu must be held.
 func (j *journal) Record(r engine.Record) {
+	// A dropped record counts too. Otherwise await would take its position for a future one, and report no failure to
+	// its writer.
 	j.seq = r.Seq
-	if j.state == off || j.state == broken || !j.charge(len(r.Effects)) {
+	if j.state == off || j.state == broken {
 		j.miss(r.Seq)
 		return
 	}
-	if !j.keep(&r) {
+	if fits := j.charge(len(r.Effects)); !fits {
+		j.miss(r.Seq)
+		return
+	}
+
+	// A miss must be recorded before Record returns. Otherwise AwaitCommit would see allRecords, and acknowledge a
+	// write that a process crash can lose.
+	if kept := j.keep(&r); !kept {
 		j.miss(r.Seq)
 	}
+
+	// The transaction has made its change and holds its keys, so a full buffer can neither reject nor delay it. Admit
+	// holds back the next writers instead.
 	j.buffer.add(&r)
 	if n := len(j.buffer.bytes); n >= j.maxBuffered {
 		j.blocked.Store(true)
 	}
+
+	// While the log waits for a snapshot, the records stay buffered until repair writes them.
 	if j.state != running {
 		return
 	}
@@ -199,16 +221,22 @@ func (j *journal) schedule() {
 		j.writeScheduled = true
 		j.after(writeDelay, func() {
 			j.flushIf(func() bool {
+				// The flag is cleared before the buffer is swapped. Otherwise a record that is added during the write
+				// would get no timer, and could stay in the buffer indefinitely.
 				j.writeScheduled = false
 				return len(j.buffer.records) > 0
 			}, false)
 		})
 	}
+
 	if !j.syncScheduled && Policy(j.policy.Load()) == EverySecond {
 		j.syncScheduled = true
 		j.after(syncInterval, j.periodicSync)
 	}
+
 	if len(j.buffer.bytes) >= flushThreshold && !j.busy {
+		// The caller holds its keys, so another goroutine does the I/O. Taking the flush lock here keeps the next
+		// records from starting one goroutine each.
 		j.acquireLocked()
 		go j.eng.Contained(logTask, func() { j.flush(false) })()
 	}
@@ -232,9 +260,16 @@ func (j *journal) Admit(ctx context.Context) error {
 	if !j.blocked.Load() {
 		return nil
 	}
-	for measured := false; ; {
+
+	measured := false
+	for {
 		j.mu.Lock()
-		if j.exhausted() || j.fullError() != nil && !measured {
+
+		// Space may have been freed since the disk was found full, so it is measured again before the write is
+		// rejected. That happens only once, or the caller would spin on a full disk.
+		remeasure := !measured && j.fullError() != nil
+		if j.exhausted() || remeasure {
+			// The check needs j.mu to set the new budget.
 			j.mu.Unlock()
 			if err := j.space.await(ctx); err != nil {
 				return err
@@ -242,6 +277,7 @@ func (j *journal) Admit(ctx context.Context) error {
 			measured = true
 			continue
 		}
+
 		wait, err := j.checkAdmission()
 		j.mu.Unlock()
 		if wait == nil {
@@ -270,6 +306,8 @@ func (j *journal) checkAdmission() (wait <-chan struct{}, err error) {
 	case j.state == broken || j.state == repairing:
 		return nil, fmt.Errorf("%w: %w", engine.ErrDisk, j.err)
 	case j.overdue == 0 && len(j.buffer.bytes) < j.maxBuffered:
+		// The flag has several causes, and the end of one does not clear it. Here all are known under j.mu, because
+		// Admit has already checked the budget.
 		j.blocked.Store(j.fullError() != nil)
 		return nil, j.fullError()
 	}
