@@ -67,15 +67,19 @@ func (u diskUsage) budget(pending int64, replica bool) budget {
 	case !u.full() && u.writes() > pending:
 		return budget{check: min(checkBytes, u.writes()/4), soft: u.writes(), hard: u.ceiling()}
 	case u.removals() > pending:
+		// Writes are rejected, but deletions are still logged, so that callers can shrink the next snapshot.
 		b.soft = u.removals()
 		b.hard = u.ceiling()
 	case rest > pending && !replica: // the reserve is lost, for example to other files
 		b.soft = rest
 		b.hard = rest
 	case u.free >= minFree:
+		// Nothing more can be logged, but a small snapshot would fit. With a hard limit of 0, each deletion overflows
+		// and is persisted by a snapshot.
 		b.soft = noLimit
 		b.full = &engine.FullError{Err: u.rejection()}
 	default:
+		// Not even a snapshot fits. The error is not a FullError, so deletions are rejected too.
 		b.soft = noLimit
 		b.full = u.rejection()
 	}

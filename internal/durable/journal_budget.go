@@ -26,6 +26,9 @@ var errOverflow = fmt.Errorf("reside: cannot append to the log: %w", syscall.ENO
 // charge counts a record of the given size, and reports whether it may be logged. j.mu must be held.
 func (j *journal) charge(size int) bool {
 	n := j.meter.recorded + int64(size) + recordOverhead
+
+	// After one record is dropped, even a smaller one that fits must be dropped, because the log cannot have a gap.
+	// Records that wait for a snapshot are checked by endOverflow instead.
 	if j.state == running && (n > j.meter.limit.hard || j.meter.overflowed) {
 		j.overflow()
 		return false
@@ -44,6 +47,8 @@ func (j *journal) overflow() {
 		j.meter.overflowed = true
 		j.err = errOverflow
 		j.blocked.Store(true)
+
+		// j.mu is a leaf lock, and request takes the locks of the monitor and the Manager.
 		go j.eng.Contained(logTask, func() { j.space.request() })()
 	}
 }
@@ -54,7 +59,12 @@ func (j *journal) suspendIfOverflowed() bool {
 	if !j.readMeter().overflowed {
 		return false
 	}
+
+	// The buffer must be empty before the log is suspended. Otherwise repair would append its records after a snapshot
+	// that already includes them.
 	j.flushIf(func() bool { return true }, true)
+
+	// The flush ran without j.mu and may have failed, so the state is checked again.
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.meter.overflowed && j.state == running && !j.hasPending() {
@@ -71,6 +81,7 @@ func (j *journal) skipOverflow(position int64) {
 		return
 	}
 	_ = j.withLog(func(log persist.Log) error { // the next snapshot calls Begin again
+		// If the log reaches position, the overflow came after the snapshot began, and the segment already exists.
 		j.mu.Lock()
 		skip := j.state == broken && j.written.Load() < position
 		history := j.history
@@ -90,6 +101,7 @@ func (j *journal) endOverflow(free int64) {
 	if !m.overflowed {
 		return
 	}
+
 	m.overflowed = false
 	m.limit.hard = m.swapped + free/4
 	if m.recorded > m.limit.hard {
@@ -111,7 +123,11 @@ func (j *journal) readMeter() meter {
 func (j *journal) setBudget(flushed int64, b budget) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+
+	// The limits count from the time of the measurement, so bytes that were buffered then or since use up the budget.
 	j.meter.limit = budget{flushed + b.check, flushed + b.soft, flushed + b.hard, b.full}
+
+	// The flag is never cleared here, because it may have another cause; see checkAdmission.
 	if b.full != nil || j.exhausted() {
 		j.blocked.Store(true)
 	}
@@ -119,7 +135,10 @@ func (j *journal) setBudget(flushed int64, b budget) {
 
 // exhausted reports whether new writes must wait for disk space. j.mu must be held.
 func (j *journal) exhausted() bool {
-	return j.meter.overflowed || j.state == running && j.meter.recorded >= j.meter.limit.soft
+	if j.meter.overflowed {
+		return true
+	}
+	return j.state == running && j.meter.recorded >= j.meter.limit.soft
 }
 
 // fullError returns the error for writes to a working log on a full disk, or nil. j.mu must be held.
@@ -133,5 +152,13 @@ func (j *journal) fullError() error {
 // savedInstead reports whether a snapshot has made the record at position durable, after logging it failed with err.
 // If the disk is full, it first waits for an attempt to take one.
 func (j *journal) savedInstead(ctx context.Context, position int64, err error) bool {
-	return j.space != nil && vfs.IsFull(err) && j.space.await(ctx) == nil && j.durable.Load() >= position
+	if j.space == nil || !vfs.IsFull(err) {
+		return false
+	}
+	if err := j.space.await(ctx); err != nil {
+		return false
+	}
+
+	// The end of the check does not mean that its snapshot has succeeded.
+	return j.durable.Load() >= position
 }

@@ -53,6 +53,8 @@ func newSpaceMonitor(m *Manager, snaps *snapshot.Directory, r Retention) *spaceM
 	s := &spaceMonitor{manager: m, snaps: snaps, Retention: r, saving: make(chan struct{})}
 	s.health.log = m.eng.Log()
 	s.health.component = "log"
+
+	// No snapshot is in progress, so the first measurement must not wait.
 	close(s.saving)
 	return s
 }
@@ -64,10 +66,14 @@ func (s *spaceMonitor) request() <-chan struct{} {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	// A check in progress may have measured the disk before the caller's change, so the caller gets the next one.
 	if s.next == nil {
 		s.next = make(chan struct{})
 	}
-	s.running = s.running || s.manager.background(s.serve)
+	if !s.running {
+		s.running = s.manager.background(s.serve)
+	}
 	return s.next
 }
 
@@ -79,6 +85,7 @@ func (s *spaceMonitor) await(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-s.manager.ctx.Done():
+		// No check runs after Close, so the requested channel may never be closed.
 		return engine.ErrClosed
 	}
 }
@@ -88,7 +95,11 @@ func (s *spaceMonitor) onFlush() {
 	if s == nil {
 		return
 	}
-	if n := s.manager.journal.readMeter(); n.recorded >= n.limit.check || elapsed(&s.checked, s.manager.eng.Now(), spaceInterval) {
+	if m := s.manager.journal.readMeter(); m.recorded >= m.limit.check {
+		s.request()
+		return
+	}
+	if due := elapsed(&s.checked, s.manager.eng.Now(), spaceInterval); due {
 		s.request()
 	}
 }
@@ -96,7 +107,12 @@ func (s *spaceMonitor) onFlush() {
 // elapsed reports whether now is at least d away from *last, and if so stores it there. Times are in Unix ms.
 func elapsed(last *atomic.Int64, now int64, d time.Duration) bool {
 	was := last.Load()
-	return milliseconds(now-was).Abs() >= d && last.CompareAndSwap(was, now)
+
+	// The absolute value keeps the checks running after the clock was set back.
+	if milliseconds(now-was).Abs() < d {
+		return false
+	}
+	return last.CompareAndSwap(was, now)
 }
 
 // onSave is called when a snapshot begins, and end when it has ended. s may be nil.
@@ -117,6 +133,8 @@ func (s *spaceMonitor) onSave() (end func()) {
 // serve runs checks until none is requested.
 func (s *spaceMonitor) serve(ctx context.Context) {
 	for ctx.Err() == nil {
+		// running is cleared under the same lock as next is read. Otherwise a request could rely on a goroutine that
+		// is about to return.
 		s.mu.Lock()
 		done := s.next
 		s.next = nil
@@ -125,11 +143,16 @@ func (s *spaceMonitor) serve(ctx context.Context) {
 		if done == nil {
 			return
 		}
+
 		release := sync.OnceFunc(func() { close(done) })
-		if err := s.manager.eng.Contain("persistence", func() error {
+		err := s.manager.eng.Contain("persistence", func() error {
 			s.check(ctx, release)
 			return nil
-		}); err != nil {
+		})
+
+		// After a panic there may be no new budget. The log fails before the writers are released, so that they get an
+		// error instead of requesting checks forever.
+		if err != nil {
 			s.manager.failLog(err)
 		}
 		release()
@@ -146,30 +169,39 @@ func (u measurement) pending() int64 { return u.recorded - u.flushed }
 
 // measure returns the current state. It waits for a snapshot in progress, which occupies the reserve. ok is false if
 // the free space is unknown or ctx is done.
-func (s *spaceMonitor) measure(ctx context.Context) (u measurement, ok bool) {
+func (s *spaceMonitor) measure(ctx context.Context) (usage measurement, ok bool) {
 	latest := func() chan struct{} {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return s.saving
 	}
-	for saving := latest(); waitClosed(ctx, saving) == nil; saving = latest() {
-		u.meter = s.manager.journal.readMeter() // first, so that a concurrent flush counts twice instead of not at all
-		if u.free, ok = vfs.Free(s.manager.files.fs); !ok {
-			return u, false
+
+	for {
+		saving := latest()
+		if err := waitClosed(ctx, saving); err != nil {
+			return usage, false
 		}
+
+		// The meter is read before the free space, so that a concurrent flush counts twice instead of not at all.
+		usage.meter = s.manager.journal.readMeter()
+		if usage.free, ok = vfs.Free(s.manager.files.fs); !ok {
+			return usage, false
+		}
+
 		if s.sizedAfter != saving {
 			if files := completeSnapshots(s.snaps); len(files) > 0 {
 				s.snapshotSize = files[len(files)-1].Size
 			}
 			s.sizedAfter = saving
 		}
-		u.snapshot = s.snapshotSize
-		u.log = s.manager.logSize()
+		usage.snapshot = s.snapshotSize
+		usage.log = s.manager.logSize()
+
+		// If a snapshot began meanwhile, the numbers may mix the old files with the new ones.
 		if latest() == saving {
-			return u, true
+			return usage, true
 		}
 	}
-	return u, false
 }
 
 // completeSnapshots returns the complete snapshots in dir, oldest first.
@@ -183,18 +215,27 @@ func completeSnapshots(dir *snapshot.Directory) []snapshot.File {
 func (s *spaceMonitor) check(ctx context.Context, release func()) {
 	j := s.manager.journal
 	u, ok := s.measure(ctx)
-	if overflowed := j.suspendIfOverflowed(); overflowed || ok && vfs.IsFull(j.failure()) {
+
+	// A log that has run out of space is restarted first. That changes the files, so the budget needs a new
+	// measurement.
+	overflowed := j.suspendIfOverflowed()
+	failedFull := !overflowed && ok && vfs.IsFull(j.failure())
+	if overflowed || failedFull {
 		s.restartLog(ctx, u, overflowed)
 		u, ok = s.measure(ctx)
 	}
+
 	switch {
 	case ctx.Err() != nil:
 	case !ok || !s.manager.LogOn() || s.manager.Config().GrowthPercent == 0:
 		s.apply(u, unlimited)
 	case j.failed():
+		// Writes are rejected anyway, and the snapshot that repairs the log requests another check.
 	case !u.full() && u.writes() > u.pending():
 		s.apply(u, u.budget(u.pending(), s.manager.eng.Replica()))
 		if u.needsRewrite() && (s.last.err == nil || s.worthwhile(u)) {
+			// The new budget is in place, so the writers need not wait for the rewrite. If they were released before
+			// apply, they would find the old budget exhausted and wait again.
 			release()
 			s.rewrite(ctx, u, rewriting)
 		}
@@ -217,8 +258,9 @@ func (s *spaceMonitor) apply(u measurement, b budget) {
 
 // poll schedules a check, so that the store notices free space without a write.
 func (s *spaceMonitor) poll() {
-	if !s.polling.Swap(true) {
+	if already := s.polling.Swap(true); !already {
 		s.manager.later(spaceInterval, func(context.Context) {
+			// The flag is cleared first, because the requested check may have to schedule the next poll.
 			s.polling.Store(false)
 			s.request()
 		})

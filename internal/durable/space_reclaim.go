@@ -28,11 +28,19 @@ func (s *spaceMonitor) sweep(ctx context.Context) {
 	if m.found.Snapshot == nil || !m.LogOn() || m.Config().GrowthPercent == 0 {
 		return
 	}
-	if u, ok := s.measure(ctx); !ok || !u.needsRewrite() || m.files.fs.Sync() != nil {
+	if u, ok := s.measure(ctx); !ok || !u.needsRewrite() {
 		return
 	}
+
+	// The previous process may have died between renaming the snapshot and syncing the directory. A power failure
+	// could then undo the rename but not the deletions below.
+	if err := m.files.fs.Sync(); err != nil {
+		return
+	}
+
 	files := completeSnapshots(s.snaps)
-	for _, f := range files[:max(len(files)-max(s.Snapshots, 1), 0)] {
+	obsolete := max(len(files)-max(s.Snapshots, 1), 0)
+	for _, f := range files[:obsolete] {
 		_ = m.files.fs.Remove(f.Name) // the next snapshot tries again
 	}
 	_ = m.journal.withLog(func(log persist.Log) error { return log.Trim(m.found.Snapshot.Position) })
@@ -45,12 +53,18 @@ func (s *spaceMonitor) makeRoom(ctx context.Context, u measurement) {
 	ok := true
 	for ok && !u.overflowed && !j.failed() {
 		b := u.budget(u.pending(), s.manager.eng.Replica())
-		switch {
-		case b.full != nil && s.shouldRewrite(u):
+		if b.full == nil {
+			s.apply(u, b)
+			return
+		}
+
+		if s.shouldRewrite(u) {
+			// A soft limit of 0 makes new writers wait, so that they cannot take the room of the snapshot. The hard
+			// limit stays as it is, for the writers that were already admitted.
 			j.setBudget(u.flushed, budget{check: checkBytes, hard: u.limit.hard - u.flushed, full: u.limit.full})
 			j.flushIf(j.hasPending, false)
 			s.rewrite(ctx, u, rewriting)
-		case b.full == nil || !s.awaitReclaim(ctx, u):
+		} else if waited := s.awaitReclaim(ctx, u); !waited {
 			s.apply(u, b)
 			return
 		}
@@ -63,27 +77,43 @@ func (s *spaceMonitor) shouldRewrite(u measurement) bool {
 	if u.free < minFree || !s.manager.hasUnsavedRecords() {
 		return false
 	}
+
 	// Replacing the log by a snapshot of the present size would make room for writes, or for more removals.
-	logAtFault := !u.full() || u.removals() <= u.pending() && u.removals()+u.log > u.margin()/8
-	return logAtFault && s.last.err == nil || s.worthwhile(u)
+	helpsWrites := !u.full()
+	helpsRemovals := u.removals() <= u.pending() && u.removals()+u.log > u.margin()/8
+	logAtFault := helpsWrites || helpsRemovals
+
+	// After a failed rewrite, the same attempt would fail again, and makeRoom would loop while writers wait.
+	if logAtFault && s.last.err == nil {
+		return true
+	}
+	return s.worthwhile(u)
 }
 
 // worthwhile reports whether enough has changed since the last rewrite to try again.
 func (s *spaceMonitor) worthwhile(u measurement) bool {
 	last := &s.last
-	return s.manager.eng.Memory() < last.memory-last.memory/8 ||
-		last.err != nil && u.free > last.free+last.free/8+minFree ||
-		time.Since(last.ended) >= last.pause
+	dataShrank := s.manager.eng.Memory() < last.memory-last.memory/8
+	spaceFreed := last.err != nil && u.free > last.free+last.free/8+minFree
+	return dataShrank || spaceFreed || time.Since(last.ended) >= last.pause
 }
 
 // awaitReclaim sleeps briefly and returns true if the disk may only seem full, because the files that the last rewrite
 // replaced still occupy it. They may be open or wait for the archive, and some file systems free blocks late.
 func (s *spaceMonitor) awaitReclaim(ctx context.Context, u measurement) bool {
-	missing := s.last.total - u.total()
-	u.free += missing
-	if u.limit.full != nil || s.last.err != nil || time.Since(s.last.ended) > reclaimTimeout || missing < u.margin()/2 || u.full() {
+	if u.limit.full != nil || s.last.err != nil || time.Since(s.last.ended) > reclaimTimeout {
 		return false
 	}
+
+	// A rewrite does not change the total, so the difference may be space that has not been freed yet. Waiting helps
+	// only if the disk would not be full with that space.
+	missing := s.last.total - u.total()
+	u.free += missing
+	if missing < u.margin()/2 || u.full() {
+		return false
+	}
+
+	// A soft limit of 0 without an error makes writers wait instead of failing.
 	s.manager.journal.setBudget(u.flushed, budget{check: checkBytes, hard: u.limit.hard - u.flushed})
 	time.Sleep(reclaimPoll)
 	return ctx.Err() == nil
@@ -93,15 +123,20 @@ func (s *spaceMonitor) awaitReclaim(ctx context.Context, u measurement) bool {
 func (s *spaceMonitor) rewrite(ctx context.Context, u measurement, why reason) {
 	began := time.Now()
 	a := attempt{free: u.free, total: u.total(), memory: s.manager.eng.Memory()}
+
+	// The space of the previous rewrite may still be missing from the total, and awaitReclaim must keep expecting it.
 	if began.Sub(s.last.ended) < reclaimTimeout {
 		a.total = max(a.total, s.last.total)
 	}
+
+	// The flag is set before the lock is taken, so that Save never returns ErrSaving because of this rewrite.
 	s.rewriting.Store(true)
 	defer s.rewriting.Store(false)
 	a.err = s.manager.acquire(ctx)
 	if a.err == nil {
 		a.err = s.manager.saveAndRelease(ctx, why)
 	}
+
 	a.ended = time.Now()
 	switch {
 	case a.err == nil:
@@ -121,19 +156,31 @@ func (s *spaceMonitor) restartLog(ctx context.Context, u measurement, overflowed
 	if overflowed && s.Archive {
 		m.eng.Log().Emit("archive", slog.LevelError, "disk is full: archived log will have a gap, take a new backup")
 	}
-	if overflowed || u.free >= minFree && (s.last.err == nil || s.worthwhile(u)) {
+
+	// After an overflow, writers are waiting for a snapshot, so it is tried even if it is unlikely to fit.
+	try := overflowed
+	if !try && u.free >= minFree {
+		try = s.last.err == nil || s.worthwhile(u)
+	}
+	if try {
 		s.rewrite(ctx, u, repairingLog)
 		if s.last.err != nil && ctx.Err() == nil {
+			// This also ends an overflow, so that its writers receive the error.
 			m.failLog(s.last.err)
 		}
 	}
+
 	j := m.journal
 	j.mu.Lock()
-	full := (j.state == broken || j.state == repairing) && !j.meter.overflowed && vfs.IsFull(j.err)
-	if full && u.free >= minFree { // under j.mu, so that a repair clears the error afterwards
+	failed := j.state == broken || j.state == repairing
+	full := failed && !j.meter.overflowed && vfs.IsFull(j.err)
+	if full && u.free >= minFree {
+		// The error is set under j.mu. Otherwise a concurrent repair could finish first, and the error would then
+		// reject writes to a working log.
 		m.eng.SetDiskError(&engine.FullError{Err: fmt.Errorf("%w: %w", engine.ErrDisk, j.err)})
 	}
 	j.mu.Unlock()
+
 	if j.failed() {
 		s.poll()
 	}
