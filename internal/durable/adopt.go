@@ -36,7 +36,10 @@ func replace(e, newData *engine.Engine, onSwitch func(*engine.Tx) (position int6
 		_, err := onSwitch(tx)
 		return err
 	}
+
 	err := e.SwapDataAt(newData, onSwitch)
+
+	// After errRetry the caller tries again with the same newData, so it must stay open.
 	if err != nil && err != errRetry {
 		newData.Close()
 	}
@@ -44,6 +47,8 @@ func replace(e, newData *engine.Engine, onSwitch func(*engine.Tx) (position int6
 }
 
 func (m *Manager) adopt(ctx context.Context, other *engine.Engine, to Target, at func(*engine.Tx)) error {
+	// The save lock is held until the new data is saved. Otherwise a snapshot of the old data could commit after the
+	// switch, and the log would be trimmed at a position of the old history.
 	if err := m.acquire(ctx); err != nil {
 		closeIfNotNil(other)
 		return err
@@ -59,8 +64,13 @@ func (m *Manager) adopt(ctx context.Context, other *engine.Engine, to Target, at
 			closeIfNotNil(other)
 			return ctx.Err()
 		}
+
+		// The journal switches only when it has no records of the old history left. They are flushed before the store
+		// is locked, so that readers do not wait for the disk. A record or a flush that begins in between causes a
+		// retry.
 		m.journal.flushIf(func() bool { return true }, true)
 		err = replace(m.eng, other, func(tx *engine.Tx) (int64, error) {
+			// This is the only step that can fail, so it comes first: a retry must find nothing changed.
 			if !m.journal.rebase(to.History, to.Position) {
 				return 0, errRetry
 			}
@@ -69,9 +79,12 @@ func (m *Manager) adopt(ctx context.Context, other *engine.Engine, to Target, at
 			return to.Position, nil
 		})
 	}
+
 	if err != nil {
 		return err
 	}
+
+	// Until this snapshot is durable, a restart finds the old history, and the log stays suspended.
 	return m.saveReplaced(ctx)
 }
 

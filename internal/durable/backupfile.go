@@ -43,8 +43,10 @@ func (m *Manager) SaveBackupFile(ctx context.Context) (path string, err error) {
 }
 
 func (m *Manager) saveBackupIn(ctx context.Context, dir vfs.FS) (name string, err error) {
+	// Concurrent backups would choose the same number and share the temporary file.
 	m.backupMu.Lock()
 	defer m.backupMu.Unlock()
+
 	files, err := listBackups(dir)
 	if err != nil {
 		return "", err
@@ -53,10 +55,14 @@ func (m *Manager) saveBackupIn(ctx context.Context, dir vfs.FS) (name string, er
 	if len(files) > 0 {
 		next.number = files[len(files)-1].number + 1
 	}
+
 	if next.size, err = m.writeBackup(ctx, dir, next.name()); err != nil {
 		return "", err
 	}
-	for files = append(files, next); len(files) > maxBackups; {
+
+	// Older backups are deleted only now that the new one is durable, so a failed backup costs none of them.
+	files = append(files, next)
+	for len(files) > maxBackups {
 		i := expendable(files)
 		_ = dir.Remove(files[i].name()) // the next backup tries again
 		files = slices.Delete(files, i, i+1)
@@ -71,11 +77,16 @@ func (m *Manager) writeBackup(ctx context.Context, dir vfs.FS, name string) (siz
 	if err != nil {
 		return 0, err
 	}
+
 	if _, err = Export(ctx, m.eng, m, nil, fileBackend{f}); err == nil {
 		size, err = f.Size()
 	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = (&vfs.AtomicName{FS: dir, Name: name}).Replace(backupTemp)
+	err = errors.Join(err, f.Close())
+
+	// Export has synced the file, so a crash cannot leave an incomplete backup under the final name.
+	if err == nil {
+		target := vfs.AtomicName{FS: dir, Name: name}
+		err = target.Replace(backupTemp)
 	}
 	if err != nil {
 		_ = dir.Remove(backupTemp)
@@ -98,8 +109,15 @@ type fileWriter struct {
 	file vfs.File
 }
 
-func (w fileWriter) Commit() error { return cmp.Or(w.Close(), w.buf.Flush(), w.file.Sync()) }
-func (w fileWriter) Abort() error  { return nil }
+func (w fileWriter) Commit() error {
+	// Close writes the trailer into the buffer, and the sync covers only what has left the buffer.
+	closeErr := w.Close()
+	flushErr := w.buf.Flush()
+	syncErr := w.file.Sync()
+	return cmp.Or(closeErr, flushErr, syncErr)
+}
+
+func (w fileWriter) Abort() error { return nil }
 
 type backupFile struct{ number, size int64 }
 
@@ -112,10 +130,14 @@ func listBackups(dir vfs.FS) (files []backupFile, err error) {
 	names, err := dir.List()
 	for _, name := range names {
 		var b backupFile
-		b.number, _ = strconv.ParseInt(strings.TrimSuffix(strings.TrimPrefix(name, backupPrefix), backupSuffix), 10, 64)
+		digits := strings.TrimSuffix(strings.TrimPrefix(name, backupPrefix), backupSuffix)
+		b.number, _ = strconv.ParseInt(digits, 10, 64)
+
+		// The caller deletes listed files, so only a name that this package could have written counts.
 		if b.name() != name {
 			continue
 		}
+
 		f, err := dir.Open(name)
 		if err != nil {
 			return nil, err
@@ -143,6 +165,7 @@ func expendable(files []backupFile) int {
 			largest = i
 		}
 	}
+
 	for i, f := range files[:len(files)-1] {
 		if i != largest && (victim < 0 || 2*f.size < files[victim].size) {
 			victim = i

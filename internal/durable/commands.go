@@ -12,15 +12,15 @@ import (
 // transaction.
 
 // Saving reports whether a snapshot is in progress, for any reason.
-func (m *Manager) Saving() (is bool) {
-	m.withStatus(func(s *status) { is = s.inProgress })
-	return is
+func (m *Manager) Saving() (saving bool) {
+	m.withStatus(func(s *status) { saving = s.inProgress })
+	return saving
 }
 
 // Rewriting reports whether the log is being rewritten.
-func (m *Manager) Rewriting() (is bool) {
-	m.withStatus(func(s *status) { is = s.inProgress && s.why == rewriting })
-	return is
+func (m *Manager) Rewriting() (running bool) {
+	m.withStatus(func(s *status) { running = s.inProgress && s.why == rewriting })
+	return running
 }
 
 // LastSave returns the time of the last successful snapshot, or of Open if there was none, in Unix milliseconds.
@@ -44,8 +44,12 @@ func (m *Manager) schedule(why reason) {
 	if already {
 		return
 	}
+
 	m.background(func(ctx context.Context) {
 		err := m.acquire(ctx)
+
+		// The flag is cleared before the snapshot begins. A request that arrives during the snapshot may follow
+		// changes that it lacks, and so needs another one.
 		m.withStatus(func(s *status) { s.scheduled[why] = false })
 		if err == nil {
 			_ = m.saveAndRelease(ctx, why) // Status reports the error
@@ -88,17 +92,24 @@ func (m *Manager) Finish(ctx context.Context, saveMode LastSave, force bool) err
 	if m.ctx.Err() != nil && saveMode != SaveNever {
 		return engine.ErrClosed
 	}
+
 	m.finishMu.Lock()
 	defer m.finishMu.Unlock()
+
+	// A second PauseWrites would block until Close, because the first pause is still in effect.
 	if m.finished() {
 		return nil
 	}
+
+	// Writes are paused first. Otherwise they could be acknowledged after the final snapshot and sync.
 	release := m.eng.PauseWrites()
 	err := m.finish(ctx, saveMode)
 	if err != nil && !force {
 		release()
 		return err
 	}
+
+	// Close resumes the writers through resumeWrites. If it has passed that point, the pause must end here.
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
@@ -121,12 +132,16 @@ func (m *Manager) HasSaveRules() bool { return m.snaps != nil && len(m.Config().
 
 func (m *Manager) finish(ctx context.Context, last LastSave) error {
 	var err error
-	if last == SaveLast || last == SaveByRules && m.HasSaveRules() {
+	byRules := last == SaveByRules && m.HasSaveRules()
+	if last == SaveLast || byRules {
 		err = m.SaveWhenIdle(ctx)
 	}
 	m.skipFinalSave.Store(last == SaveNever)
+
+	// The log is synced even if the snapshot has failed, because a forced shutdown then depends on it.
 	if m.LogOn() {
-		err = errors.Join(err, m.journal.await(ctx, m.eng.Position(), waitExplicit))
+		syncErr := m.journal.await(ctx, m.eng.Position(), waitExplicit)
+		err = errors.Join(err, syncErr)
 	}
 	return err
 }

@@ -36,6 +36,7 @@ func (d *dataFiles) check() error {
 	if err != nil {
 		return err
 	}
+
 	for _, name := range names {
 		if err == nil && !slices.Contains(d.reported, name) && d.needs(name) {
 			err = &fs.PathError{Op: "check", Path: name, Err: vfs.ErrReplaced}
@@ -48,6 +49,7 @@ func (d *dataFiles) check() error {
 // needs reports whether the named file is part of the log or is the newest snapshot.
 func (d *dataFiles) needs(name string) bool {
 	if !isSnapshot(name) {
+		// The log's memory-mapped tail has the name of a segment followed by .tmp.
 		return isSegment(strings.TrimSuffix(name, ".tmp"))
 	}
 	all, _ := d.fs.List()
@@ -57,8 +59,8 @@ func (d *dataFiles) needs(name string) bool {
 func isSegment(name string) bool { return strings.HasSuffix(name, ".rlog") }
 
 func isSnapshot(name string) bool {
-	is, _ := path.Match(snapshot.Pattern, name)
-	return is
+	matched, _ := path.Match(snapshot.Pattern, name)
+	return matched
 }
 
 // checkFiles returns an error if the directory or a necessary file is gone, and treats that as a disk failure. A new
@@ -70,6 +72,8 @@ func (m *Manager) checkFiles() error {
 	case m.LogOn():
 		m.failLog(err)
 	default:
+		// Only the first failure schedules a snapshot. Each snapshot calls checkFiles too, so without a directory they
+		// would schedule each other forever. The flag must be read before record sets it.
 		known := m.health.failing.Load()
 		m.health.record(err)
 		m.withStatus(func(s *status) {
@@ -93,9 +97,11 @@ func (m *Manager) limitSegments(ctx context.Context) {
 	if !ok || m.files.fs == nil || m.found.Log.Records < maxSegments/2 || !m.LogOn() || m.Config().GrowthPercent == 0 {
 		return
 	}
+
 	names, _ := m.files.fs.List()
 	unarchived, _ := log.Archived() // a rewrite cannot delete these
-	segments := len(slices.DeleteFunc(names, func(name string) bool { return !isSegment(name) })) - unarchived
+	names = slices.DeleteFunc(names, func(name string) bool { return !isSegment(name) })
+	segments := len(names) - unarchived
 	const fullSegment = 32 << 20 // a large log has many segments anyway
 	if int64(segments) >= maxSegments+log.Size()/fullSegment && m.Status().LogErr == nil {
 		_ = m.SaveWhenIdle(ctx) // Status reports the error

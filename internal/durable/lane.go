@@ -29,6 +29,7 @@ func (o *snapshotSink) newLane(ctx context.Context) *lane {
 // snapshot, put may instead leave c queued and return engine.ErrChunkRetained, which tells the caller not to reuse
 // c's memory.
 func (l *lane) put(c persist.Chunk) error {
+	// The chunks of a part must reach the backend in order, so c goes after those that earlier calls have buffered.
 	l.queue = append(l.queue, c)
 	for l.next() {
 		done, err := l.await(int64(len(c.Effects)))
@@ -45,7 +46,8 @@ func (l *lane) put(c persist.Chunk) error {
 // finish waits until all buffered chunks have been written.
 func (l *lane) finish() error {
 	for l.next() {
-		if err := l.end(l.wait(l.ctx, l.call)); err != nil {
+		err := l.wait(l.ctx, l.call)
+		if err = l.end(err); err != nil {
 			return err
 		}
 	}
@@ -61,6 +63,7 @@ func (l *lane) next() bool {
 	if len(l.queue) == 0 {
 		return false
 	}
+
 	c := l.queue[0]
 	l.queue = slices.Delete(l.queue, 0, 1)
 	l.size = int64(len(c.Effects))
@@ -72,6 +75,8 @@ func (l *lane) next() bool {
 func (l *lane) end(err error) error {
 	l.call = nil
 	l.lastProgress.Store(int64(time.Since(l.began)))
+
+	// Chunks are written in order, so the finished one has reserved memory if any has.
 	if l.waiting > 0 {
 		l.waiting -= l.size
 		l.buffered.Add(-l.size)
@@ -86,19 +91,25 @@ func (l *lane) end(err error) error {
 // continue. ErrTooSlow means that the buffer is full and the backend has stalled.
 func (l *lane) await(size int64) (done bool, err error) {
 	for {
+		// A finished write is handled first, so that a backend that keeps up causes no buffering.
 		select {
 		case <-l.call.Done():
 			return true, l.end(l.call.Err())
 		default:
 		}
+
 		if kept, err := l.tryBuffer(size); kept || err != nil {
 			return false, err
 		}
+
+		// Nothing signals that another snapshot has begun to wait, so the ticker polls for it.
 		select {
 		case <-l.call.Done():
 		case <-l.ticker.C:
 		case <-l.ctx.Done():
-			return true, l.end(l.wait(l.ctx, l.call))
+			// The backend may still be reading the chunk, so wait decides whether the call can be abandoned.
+			err := l.wait(l.ctx, l.call)
+			return true, l.end(err)
 		}
 	}
 }
@@ -111,20 +122,27 @@ func (l *lane) tryBuffer(size int64) (bool, error) {
 		l.contendedSince.Store(0)
 		return false, nil
 	}
+
 	now := int64(time.Since(l.began))
 	l.contendedSince.CompareAndSwap(0, now)
 	asked := l.contendedSince.Load()
 	if now-asked < int64(bufferDelay) {
 		return false, nil
 	}
-	if l.buffered.Add(size) <= maxBufferedChunkBytes {
+
+	// All lanes share the limit. If each checked before adding, several could take the last free bytes.
+	if total := l.buffered.Add(size); total <= maxBufferedChunkBytes {
 		l.waiting += size
 		return true, nil
 	}
 	l.buffered.Add(-size)
-	if now-max(asked, l.lastProgress.Load()) < int64(stallTimeout) || l.trusted || l.noTimeout {
+
+	stalled := now-max(asked, l.lastProgress.Load()) >= int64(stallTimeout)
+	if !stalled || l.trusted || l.noTimeout {
 		return false, nil
 	}
+
+	// Without this flag, abort would wait for the stalled call.
 	l.abandoned.Store(true)
 	return false, ErrTooSlow
 }

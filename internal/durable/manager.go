@@ -124,8 +124,12 @@ type Found struct {
 
 func newManager(e *engine.Engine, o Options) *Manager {
 	m := &Manager{
-		eng: e, snaps: o.Snapshots, log: o.Log, journal: newJournal(e, o.MaxBuffered),
-		saveSem: make(chan struct{}, 1), timers: map[engine.Timer]struct{}{},
+		eng:     e,
+		snaps:   o.Snapshots,
+		log:     o.Log,
+		journal: newJournal(e, o.MaxBuffered),
+		saveSem: make(chan struct{}, 1),
+		timers:  map[engine.Timer]struct{}{},
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.closeOnce = sync.OnceValue(m.close)
@@ -135,6 +139,7 @@ func newManager(e *engine.Engine, o Options) *Manager {
 	m.journal.onFlush = m.onFlush
 	m.health = health{log: e.Log(), component: "snapshot"}
 	m.journal.health = health{log: e.Log(), component: "append-only log"}
+
 	if dir, ok := o.Snapshots.(*snapshot.Directory); ok && o.InDir {
 		m.space = newSpaceMonitor(m, dir, o.Retention)
 	}
@@ -144,51 +149,72 @@ func newManager(e *engine.Engine, o Options) *Manager {
 	return m
 }
 
-// Open loads the persisted data into e, and returns a Manager that persists e from then on. The engine must be
+// Open loads the persisted data into eng, and returns a Manager that persists eng from then on. The engine must be
 // empty and not yet in use. After an error it must be discarded.
-func Open(ctx context.Context, e *engine.Engine, o Options) (*Manager, error) {
-	m := newManager(e, o)
-	m.logUnfinished()
+func Open(ctx context.Context, eng *engine.Engine, o Options) (*Manager, error) {
+	manager := newManager(eng, o)
+
+	// Opening the newest snapshot deletes the unfinished ones, so they are reported first.
+	manager.logUnfinished()
+
 	began := time.Now()
-	r := e.Recover()
-	err := m.recover(ctx, r, o.Progress)
-	if err == nil && m.log != nil && !o.LogOff {
-		err = m.startLog()
+	recovery := eng.Recover()
+	err := manager.recover(ctx, recovery, o.Progress)
+
+	// The log begins only after a complete replay. A new segment supersedes all records after its position, so after a
+	// failed replay it would hide those that were not read.
+	if err == nil && manager.log != nil && !o.LogOff {
+		err = manager.startLog()
 	}
-	if err == nil && m.space != nil {
-		m.space.sweep(ctx)
+	if err == nil && manager.space != nil {
+		manager.space.sweep(ctx)
 	}
-	err = errors.Join(err, r.End(func(tx *engine.Tx) {
-		if m.LogOn() {
-			tx.Attach(m.journal)
+
+	// End is needed after an error too. The journal is attached inside it, because keys begin to expire as soon as it
+	// returns, and an expiration that the log missed would leave a gap.
+	endErr := recovery.End(func(tx *engine.Tx) {
+		if manager.LogOn() {
+			tx.Attach(manager.journal)
 		}
 		if err == nil && o.Opened != nil {
-			o.Opened(m, tx, r.ReplInfo())
+			o.Opened(manager, tx, recovery.ReplInfo())
 		}
-	}))
+	})
+	err = errors.Join(err, endErr)
 	if err != nil {
 		return nil, err
 	}
-	m.logRecovery(time.Since(began))
-	e.OnFlushAll(m.onFlushAll)
-	if err := m.journal.failure(); err != nil {
-		m.onFlush(err)
+
+	manager.logRecovery(time.Since(began))
+	eng.OnFlushAll(manager.onFlushAll)
+
+	// If startLog found the disk full, no flush will report that and schedule the repair.
+	if err := manager.journal.failure(); err != nil {
+		manager.onFlush(err)
 	}
-	if m.space != nil {
-		_ = m.space.await(ctx) // the check continues if ctx is done
+
+	// The journal's budget is unlimited until the first check, so early writes could use up the reserve.
+	if manager.space != nil {
+		_ = manager.space.await(ctx) // the check continues if ctx is done
 	}
-	m.limitSegments(ctx)
-	m.checkRules()
-	return m, nil
+	manager.limitSegments(ctx)
+	manager.checkRules()
+	return manager, nil
 }
 
 // startLog begins a log segment at the recovered position and starts the journal. On a full disk the journal starts
 // as failed, so that the store can serve reads.
 func (m *Manager) startLog() error {
 	err := m.log.Begin(m.History(), m.status.opened)
-	if err != nil && (!vfs.IsFull(err) || m.snaps == nil) {
-		return err
+	if err != nil {
+		// Only a snapshot can restart a failed log.
+		repairable := vfs.IsFull(err) && m.snaps != nil
+		if !repairable {
+			return err
+		}
 	}
+
+	// start clears the journal's error, so the failure is recorded after it.
 	m.journal.start(m.log, m.History(), m.status.opened)
 	if err != nil {
 		m.journal.mu.Lock()
@@ -203,16 +229,22 @@ func (m *Manager) Found() Found { return m.found }
 
 // Configure passes a copy of the configuration to the callback change, and then applies the modified copy.
 func (m *Manager) Configure(change func(*Config)) {
+	// Readers use the old Config without a lock. The lock keeps concurrent calls from losing each other's changes.
 	m.mu.Lock()
 	next := *m.config.Load()
 	change(&next)
 	m.config.Store(&next)
 	m.mu.Unlock()
+
+	// With these settings a failed snapshot no longer blocks writes. A failed log still does, through the journal's
+	// Admit.
 	if next.IgnoreSaveErrors || len(next.Rules) == 0 {
 		m.eng.SetDiskError(nil)
 	}
 	m.space.request()
-	m.background(func(context.Context) { m.checkRules() }) // in the background, because the caller may hold the store's locks
+
+	// The caller may hold the store's locks, which checkRules may need to read the position.
+	m.background(func(context.Context) { m.checkRules() })
 }
 
 // Config returns the current configuration.
@@ -229,7 +261,11 @@ func (m *Manager) WaitDurable(ctx context.Context, position int64) error {
 	if !m.LogOn() {
 		return ErrNoBackend
 	}
-	if err := cmp.Or(m.checkFiles(), m.journal.failure()); errors.Is(err, vfs.ErrReplaced) { // records that were durable are gone
+
+	// If a file was replaced, records that were durable are gone, and await would still report success for them.
+	// checkFiles reports each file only once, so the journal may have the error from an earlier check.
+	filesErr := m.checkFiles()
+	if err := cmp.Or(filesErr, m.journal.failure()); errors.Is(err, vfs.ErrReplaced) {
 		return fmt.Errorf("%w: %w", ErrDisk, err)
 	}
 	return m.journal.await(ctx, position, waitExplicit)
@@ -253,22 +289,34 @@ func (m *Manager) AwaitDurable(ctx context.Context, position int64) error {
 func (m *Manager) Close() error { return m.closeOnce() }
 
 func (m *Manager) close() error {
+	// Canceling comes first, so that a snapshot in progress gives up the save lock early, and tasks that wait for that
+	// lock return. Otherwise work.Wait would never end.
 	m.stop()
 	m.saveSem <- struct{}{} // take the save lock permanently
 	m.work.Wait()
+
+	// Lost files are detected before the decision to save, because this is the last chance to replace them.
 	replaced := m.checkFiles()
 	if !m.LogOn() {
 		return cmp.Or(m.saveAtEnd(), replaced)
 	}
+
+	// The repair below clears the journal's error, but the caller must still learn of the lost files.
 	if err := m.journal.failure(); errors.Is(err, vfs.ErrReplaced) {
 		replaced = err
 	}
+
+	// After an overflow or a failure, some changes exist only in memory. Suspending the log makes an overflow count as
+	// a failure, so that the snapshot saves them. It cannot use m.ctx, which is canceled.
 	m.journal.suspendIfOverflowed()
 	if m.journal.failed() && m.snaps != nil {
 		_ = m.save(context.Background(), fullSpeed, repairingLog) // journal.stop reports whether the repair succeeded
 	}
+
+	// Closing the log does not sync it, and must not overlap with a flush. stop takes care of both.
 	log, err := m.journal.stop()
-	return errors.Join(cmp.Or(replaced, err), log.Close())
+	closeErr := log.Close()
+	return errors.Join(cmp.Or(replaced, err), closeErr)
 }
 
 // stop cancels running background work and prevents new work from starting.
@@ -281,6 +329,8 @@ func (m *Manager) stop() {
 		m.resumeWrites() // the paused writers get ErrClosed
 		m.resumeWrites = nil
 	}
+
+	// A timer that has already fired starts no task, because background checks closed.
 	for t := range m.timers {
 		t.Stop()
 	}
@@ -296,6 +346,8 @@ func (m *Manager) saveAtEnd() error {
 	var err error
 	lost := false
 	m.withStatus(func(s *status) { lost = s.lost })
+
+	// If the last snapshot's file is lost, even unchanged data exists only in memory.
 	if m.HasSaveRules() && !m.skipFinalSave.Load() && (lost || m.Status().Changes > 0) {
 		err = m.save(context.Background(), fullSpeed, manual)
 	}
@@ -307,6 +359,7 @@ func (m *Manager) saveAtEnd() error {
 
 // background runs f in a new goroutine unless m is closed, and reports whether it did.
 func (m *Manager) background(f func(ctx context.Context)) bool {
+	// The task is added under the lock that guards closed, so that none can start after close has waited for them.
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
@@ -323,6 +376,8 @@ func (m *Manager) later(d time.Duration, f func(ctx context.Context)) {
 	if m.closed {
 		return
 	}
+
+	// The callback takes m.mu before it reads t, so it cannot overtake the assignment and the insertion.
 	var t engine.Timer
 	t = m.eng.Clock().AfterFunc(d, func() {
 		m.mu.Lock()

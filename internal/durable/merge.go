@@ -15,6 +15,7 @@ var errNotEmpty = errors.New("durable: internal signal: the store is not empty, 
 // overwritten or, if keepExisting is set, counted in skipped. onProgress is called with the number of keys in each
 // merged batch. If e is empty and not persistent, all keys are added atomically.
 func Merge(ctx context.Context, e *engine.Engine, m *Manager, in persist.SnapshotReader, keepExisting bool, onProgress func(keys int)) (skipped int64, err error) {
+	// The whole snapshot is loaded first, so that corruption near its end cannot leave e partly changed.
 	other, err := LoadTemp(ctx, e, in, nil)
 	if err != nil {
 		return 0, err
@@ -25,11 +26,13 @@ func Merge(ctx context.Context, e *engine.Engine, m *Manager, in persist.Snapsho
 // MergeTemp adds the keys of temp, an engine created by LoadTemp or NewTemp, to e. The other parameters and the
 // result are those of Merge. It closes temp, even on error.
 func MergeTemp(ctx context.Context, e *engine.Engine, m *Manager, temp *engine.Engine, keepExisting bool, onProgress func(keys int)) (skipped int64, err error) {
+	// A swap produces no log records, so a persistent store must add the keys through transactions.
 	if m == nil {
 		if err = e.SwapDataAt(temp, requireEmpty); err != errNotEmpty {
 			return 0, err
 		}
 	}
+
 	skipped, err = e.Merge(ctx, temp, keepExisting, onProgress)
 	if err == nil && m != nil && m.LogOn() && m.Policy() == Always {
 		err = m.WaitDurable(ctx, e.Position())

@@ -51,7 +51,9 @@ func (m *Manager) refuseAfterPanic(err error) {
 		return
 	}
 	m.eng.SetDiskError(fmt.Errorf("%w: %w: %w", engine.ErrDisk, engine.ErrSnapshotFailed, err))
-	if !m.retrying.Swap(true) {
+
+	// Each retry that panics comes here again, and must not start a second series of retries.
+	if already := m.retrying.Swap(true); !already {
 		m.retryIn(minRepairDelay)
 	}
 }
@@ -61,11 +63,19 @@ func (m *Manager) refuseAfterPanic(err error) {
 func (m *Manager) retryIn(d time.Duration) {
 	refused := func() bool { return errors.Is(m.eng.DiskError(), asynclog.ErrInternal) && !m.eng.Closed() }
 	m.later(d, func(ctx context.Context) {
-		if refused() && m.tryAcquire() == nil {
-			_ = m.saveAndRelease(ctx, manual) // Status has the error
+		if refused() {
+			if err := m.tryAcquire(); err == nil {
+				_ = m.saveAndRelease(ctx, manual) // Status has the error
+			}
 		}
+
+		// The flag is cleared before the check. In the other order, a panic between the two steps would schedule no
+		// retry, and writes would stay rejected.
 		m.retrying.Store(false)
-		if refused() && !m.retrying.Swap(true) {
+		if !refused() {
+			return
+		}
+		if already := m.retrying.Swap(true); !already {
 			m.retryIn(min(2*d, maxRepairDelay))
 		}
 	})
@@ -76,13 +86,16 @@ func (m *Manager) retryIn(d time.Duration) {
 // delay doubles if that restart panics too. f itself is not run again, because it may expect to hold the save lock
 // and have released it already.
 func (m *Manager) runContained(f func(context.Context), delay time.Duration) {
-	if m.eng.Contain("persistence", func() error {
+	err := m.eng.Contain("persistence", func() error {
 		f(m.ctx)
 		return nil
-	}) == nil || m.eng.Closed() {
+	})
+	if err == nil || m.eng.Closed() {
 		return
 	}
+
 	restart := func(context.Context) {
+		// If the panic ended a repair, the flag is still set and would prevent every later one.
 		m.withStatus(func(*status) { m.repairScheduled = false })
 		if m.journal.failed() {
 			m.scheduleRepair()
@@ -90,6 +103,8 @@ func (m *Manager) runContained(f func(context.Context), delay time.Duration) {
 		m.retryIn(delay)
 		m.checkRules()
 	}
+
+	// Setting a timer calls the store's clock, which may be the code that panicked.
 	m.eng.Contained("persistence", func() {
 		m.later(delay, func(context.Context) { m.runContained(restart, min(2*delay, maxRepairDelay)) })
 	})()

@@ -31,22 +31,29 @@ type Records func(history string, after int64, apply func(persist.Record) error)
 func OpenPast(ctx context.Context, e *engine.Engine, in persist.SnapshotReader, p Point, records Records) (Origin, error) {
 	r := e.Recover()
 	from, err := loadPast(ctx, e, r, in, p, records)
-	return from, errors.Join(err, r.End(nil))
+	endErr := r.End(nil)
+	return from, errors.Join(err, endErr)
 }
 
 func loadPast(ctx context.Context, e *engine.Engine, r *engine.Recovery, in persist.SnapshotReader, p Point, records Records) (from Origin, err error) {
 	var about persist.Snapshot
 	if in != nil {
 		about = in.About()
-		if p.Position != 0 && about.Position > p.Position || p.Time != 0 && about.Clock > p.Time {
+
+		// Replay cannot undo changes, so a later snapshot would silently yield the wrong data.
+		afterPosition := p.Position != 0 && about.Position > p.Position
+		afterTime := p.Time != 0 && about.Clock > p.Time
+		if afterPosition || afterTime {
 			taken := time.UnixMilli(about.Clock).UTC().Format(time.RFC3339Nano)
-			return from, fmt.Errorf("%w (the backup is at position %d, and was taken at %s)", ErrBackupTooNew, about.Position, taken)
+			return from, fmt.Errorf("%w (the backup is at position %d, and was taken at %s)",
+				ErrBackupTooNew, about.Position, taken)
 		}
 		if err := load(ctx, e, r, in, func(Progress) {}); err != nil {
 			return from, err
 		}
 		e.SetPosition(about.Position)
 	}
+
 	clock := about.Clock
 	found, err := records(about.History, about.Position, func(rec persist.Record) error {
 		clock = rec.Clock

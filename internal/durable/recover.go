@@ -20,18 +20,24 @@ func (m *Manager) recover(ctx context.Context, r *engine.Recovery, progress func
 	if progress == nil {
 		progress = func(Progress) {}
 	}
+
 	var snapshot int64
 	if m.snaps != nil {
 		if snapshot, err = m.loadNewest(ctx, r, progress); err != nil {
 			return err
 		}
 	}
+
+	// The snapshot determines the history and the position from which the log is read. The log is replayed even if it
+	// will stay disabled, because it may hold writes that the snapshot lacks.
 	position := snapshot
 	if m.log != nil {
 		if position, err = m.replay(ctx, r, snapshot, progress); err != nil {
 			return err
 		}
 	}
+
+	// A new ID is generated last. Without a snapshot the ID comes from the log, which would reject a different one.
 	if m.History() == "" {
 		m.setHistory(newHistory(0))
 	}
@@ -48,6 +54,7 @@ func (m *Manager) loadNewest(ctx context.Context, r *engine.Recovery, progress f
 	if err != nil {
 		return 0, err
 	}
+
 	about := in.About()
 	warnIfNewer(m.eng, in)
 	err = load(ctx, m.eng, r, in, progress)
@@ -63,8 +70,10 @@ func (m *Manager) loadNewest(ctx context.Context, r *engine.Recovery, progress f
 func load(ctx context.Context, e *engine.Engine, r *engine.Recovery, in persist.SnapshotReader, progress func(Progress)) error {
 	about := in.About()
 	if about.Databases > e.Databases() {
-		return fmt.Errorf("%w: the snapshot has %d databases, but the store has only %d; increase Options.Databases", engine.ErrDB, about.Databases, e.Databases())
+		return fmt.Errorf("%w: the snapshot has %d databases, but the store has only %d; increase Options.Databases",
+			engine.ErrDB, about.Databases, e.Databases())
 	}
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	lanes := make([]chan persist.Chunk, allProcessors())
@@ -74,15 +83,22 @@ func load(ctx context.Context, e *engine.Engine, r *engine.Recovery, in persist.
 		lanes[i] = make(chan persist.Chunk, chunksAhead)
 		loaders.Go(func() {
 			if err := e.Contain("loading a snapshot", func() error { return loadLane(r, lanes[i], loaded) }); err != nil {
+				// Nothing reads this lane any more, so dispatchChunks would block on it forever.
 				cancel(err)
 			}
 		})
 	}
-	err := dispatchChunks(ctx, nextInto(in, loaded), lanes, func(keys int64) { progress(Progress{"snapshot", keys, about.Keys}) })
+
+	report := func(keys int64) { progress(Progress{"snapshot", keys, about.Keys}) }
+	err := dispatchChunks(ctx, nextInto(in, loaded), lanes, report)
+
+	// The loaders must end even after an error, because the caller goes on to end the recovery that they use.
 	for _, lane := range lanes {
 		close(lane)
 	}
 	loaders.Wait()
+
+	// A loader may fail after the last chunk was dispatched, so its error is read only now.
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
 	}
@@ -110,6 +126,9 @@ func loadLane(r *engine.Recovery, lane <-chan persist.Chunk, loaded chan<- []byt
 		if cap(c.Effects) > effect.MaxReuse {
 			continue
 		}
+
+		// The reader overwrites the buffer, so it is returned only after Load. The send must not block, because the
+		// reader may have finished or may not reuse buffers.
 		select {
 		case loaded <- c.Effects:
 		default: // enough buffers are free
@@ -147,7 +166,8 @@ func nextInto(in persist.SnapshotReader, loaded <-chan []byte) func() (persist.C
 // dispatchChunks reads snapshot chunks by calling next until EOF, and distributes them among lanes, the input
 // channels of the loading goroutines. Chunks with the same Part number go to the same channel, in order.
 func dispatchChunks(ctx context.Context, next func() (persist.Chunk, error), lanes []chan persist.Chunk, progress func(keys int64)) error {
-	for keys, reported := int64(0), int64(0); ; {
+	var keys, reported int64
+	for {
 		c, err := next()
 		switch {
 		case err == io.EOF:
@@ -158,11 +178,14 @@ func dispatchChunks(ctx context.Context, next func() (persist.Chunk, error), lan
 		case c.Part < 0:
 			return fmt.Errorf("reside: snapshot chunk has invalid part number %d: %w", c.Part, engine.ErrMalformed)
 		}
+
+		// A large key continues in the next chunk of its part, so one goroutine must load the whole part.
 		select {
 		case lanes[c.Part%len(lanes)] <- c:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+
 		keys += int64(c.Keys)
 		if keys-reported >= progressInterval {
 			progress(keys)
@@ -184,10 +207,14 @@ func (m *Manager) replay(ctx context.Context, r *engine.Recovery, after int64, p
 		}
 		return r.Replay(engine.Record{Seq: rec.Position, Clock: rec.Clock, Effects: rec.Effects})
 	})
+
+	// The process died during a switch of histories, after the snapshot and before the log restarted. The log
+	// describes the data before the switch and is ignored, provided that none of it has been applied.
 	if errors.Is(err, persist.ErrHistory) && n == 0 && supersedes(m.History()) {
 		m.found.Log = persist.Recovery{Position: after}
 		err = nil
 	}
+
 	if err != nil {
 		return 0, err
 	}

@@ -26,10 +26,14 @@ type health struct {
 func (h *health) record(err error) {
 	switch {
 	case errors.Is(err, context.Canceled), errors.Is(err, engine.ErrClosed):
-	case err == nil && h.failing.Swap(false):
-		h.log.Emit(h.component, slog.LevelInfo, h.component+" works again")
-	case err != nil && !h.failing.Swap(true):
-		h.log.Emit(h.component, slog.LevelError, h.component+" failed", "error", err)
+	case err == nil:
+		if wasFailing := h.failing.Swap(false); wasFailing {
+			h.log.Emit(h.component, slog.LevelInfo, h.component+" works again")
+		}
+	default:
+		if wasFailing := h.failing.Swap(true); !wasFailing {
+			h.log.Emit(h.component, slog.LevelError, h.component+" failed", "error", err)
+		}
 	}
 }
 
@@ -69,20 +73,25 @@ func (m *Manager) logUnfinished() {
 
 // logRecovery logs what Open loaded, and any repair or truncation of the log.
 func (m *Manager) logRecovery(took time.Duration) {
-	to := m.eng.Log()
+	logger := m.eng.Log()
 	log := m.found.Log
-	if to == nil {
+	if logger == nil {
 		return
 	}
+
 	for _, d := range log.Repaired { // Reason is not logged because it may quote a key
-		to.Emit("repair", slog.LevelError, "corrupt append-only log truncated", "file", d.File, "offset", d.Offset, "dropped_bytes", d.Dropped)
+		logger.Emit("repair", slog.LevelError, "corrupt append-only log truncated",
+			"file", d.File, "offset", d.Offset, "dropped_bytes", d.Dropped)
 	}
 	if log.Torn > 0 {
-		to.Emit("recovery", slog.LevelWarn, "incomplete write removed from the append-only log", "bytes", log.Torn, "first_lost_position", log.Lost)
+		logger.Emit("recovery", slog.LevelWarn, "incomplete write removed from the append-only log",
+			"bytes", log.Torn, "first_lost_position", log.Lost)
 	}
+
 	var keys int64
 	if s := m.found.Snapshot; s != nil {
 		keys = s.Keys
 	}
-	to.Emit("recovery", slog.LevelInfo, "store opened", "snapshot_keys", keys, "log_records", log.Records, "position", m.status.opened, "took", took)
+	logger.Emit("recovery", slog.LevelInfo, "store opened",
+		"snapshot_keys", keys, "log_records", log.Records, "position", m.status.opened, "took", took)
 }

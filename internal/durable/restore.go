@@ -44,10 +44,14 @@ func LoadTemp(ctx context.Context, e *engine.Engine, in persist.SnapshotReader, 
 		progress = func(Progress) {}
 	}
 	warnIfNewer(e, in)
+
 	other := e.NewTemp()
 	r := other.Recover()
 	err := load(ctx, other, r, in, progress)
-	if err = errors.Join(err, r.End(nil)); err != nil {
+
+	// End also detects a key that was only partly loaded.
+	endErr := r.End(nil)
+	if err = errors.Join(err, endErr); err != nil {
 		other.Close()
 		return nil, err
 	}
@@ -56,17 +60,26 @@ func LoadTemp(ctx context.Context, e *engine.Engine, in persist.SnapshotReader, 
 
 // replaceData implements ReplaceIf for a persistent store. Writes are paused until the new data is durable.
 func (m *Manager) replaceData(ctx context.Context, other *engine.Engine, check func() error) error {
+	// The save lock keeps a snapshot of the old data from committing after the swap. It is taken before the pause, so
+	// that writers do not wait for a snapshot in progress.
 	if err := m.acquire(ctx); err != nil {
 		other.Close()
 		return err
 	}
 	defer m.release()
+
+	// The log is suspended from the swap until the snapshot is durable. Without the pause, writes in that time would
+	// be rejected with ErrDisk.
 	release := m.eng.PauseWrites()
 	defer release()
+
+	// The pause stops neither expiration nor writes that were already admitted. They can add records between the flush
+	// and the swap, and rebase then asks for a retry.
 	err := errRetry
 	for err == errRetry && ctx.Err() == nil {
 		m.journal.flushIf(func() bool { return true }, true)
 		err = m.eng.SwapDataAt(other, func(tx *engine.Tx) (int64, error) {
+			// The check comes first, because only a snapshot can restart the log once rebase has suspended it.
 			if err := check(); err != nil {
 				return 0, err
 			}
@@ -77,6 +90,8 @@ func (m *Manager) replaceData(ctx context.Context, other *engine.Engine, check f
 		other.Close()
 		return err
 	}
+
+	// The swap has no log record, so a restart finds the old data until this snapshot is durable.
 	return m.saveReplaced(ctx)
 }
 
@@ -87,6 +102,8 @@ func (m *Manager) saveReplaced(ctx context.Context) error {
 		return nil
 	}
 	err := m.save(ctx, fullSpeed, manual)
+
+	// The log was suspended by rebase and not by a failed flush, so onFlush has not scheduled a repair.
 	if m.journal.failed() {
 		m.scheduleRepair()
 	}
@@ -103,6 +120,7 @@ var errRetry = errors.New("durable: internal signal: retry replacing the data, b
 // position plus one, tells the journal, and returns that position. It returns errRetry if earlier records still
 // have to be flushed.
 func (m *Manager) rebase(tx *engine.Tx) (position int64, err error) {
+	// The swap takes a position of its own. At the old position, the new data would count as durable already.
 	position = tx.Position() + 1
 	if !m.journal.rebase(m.History(), position) {
 		return 0, errRetry
@@ -120,6 +138,9 @@ func (m *Manager) Reload(ctx context.Context) error {
 		return err
 	}
 	defer m.release()
+
+	// Each change between the snapshot and the swap forces a retry, so a busy store might never finish without the
+	// pause.
 	release := m.eng.PauseWrites()
 	defer release()
 	err := errRetry
@@ -134,6 +155,7 @@ func (m *Manager) reload(ctx context.Context) error {
 	if err := m.saveForeground(ctx); err != nil {
 		return err
 	}
+
 	in, err := m.snaps.Open(ctx)
 	if err != nil {
 		return err
@@ -143,7 +165,12 @@ func (m *Manager) reload(ctx context.Context) error {
 		closeIfNotNil(other)
 		return err
 	}
+
+	// The swap empties other, so its keys are counted first.
 	m.recordLoaded(other)
+
+	// A change since the snapshot would be lost in the swap, so sameAs refuses it. At the same position the data is
+	// the same, and the log continues without a rebase.
 	if err = m.eng.SwapDataAt(other, sameAs(in.About().Position)); err != nil {
 		other.Close()
 	}

@@ -31,6 +31,9 @@ func (m *Manager) checkRules() {
 	if m.snaps == nil || len(rules) == 0 {
 		return
 	}
+
+	// Position may lock stripes, and transactions take m.mu while they hold stripes. Calling it inside withStatus
+	// could deadlock.
 	position := m.eng.Position()
 	var due, moved bool
 	var next time.Duration
@@ -41,12 +44,15 @@ func (m *Manager) checkRules() {
 		moved = position != m.ruleTimer.last
 		m.ruleTimer.last = position
 	})
+
 	if due {
-		if m.startSave(byRule) == nil {
+		if err := m.startSave(byRule); err == nil {
 			return // save checks the rules again when it is done
 		}
 		next = ruleCheckInterval
 	}
+
+	// A store that is changing is polled, because OnChange would run this check after nearly every write.
 	if moved {
 		next = min(next, ruleCheckInterval)
 	} else {
@@ -80,10 +86,18 @@ func (m *Manager) onFlush(err error) {
 		m.space.request()
 		return
 	}
+
 	m.space.onFlush()
-	if m.Policy() == Never && elapsed(&m.files.checked, m.eng.Now(), fileCheckInterval) && m.checkFiles() != nil {
-		return
+
+	// The files are normally checked at each sync, which this policy does not make.
+	if m.Policy() == Never {
+		if due := elapsed(&m.files.checked, m.eng.Now(), fileCheckInterval); due {
+			if err := m.checkFiles(); err != nil {
+				return
+			}
+		}
 	}
+
 	config := m.config.Load()
 	if config.GrowthPercent == 0 {
 		return
@@ -92,6 +106,8 @@ func (m *Manager) onFlush(err error) {
 	if size < config.GrowthMinSize {
 		return
 	}
+
+	// A failed rewrite leaves the log as large as it was. Without the delay, each flush would start another one.
 	grown := false
 	m.withStatus(func(s *status) {
 		now := m.eng.Now()
@@ -99,6 +115,7 @@ func (m *Manager) onFlush(err error) {
 		grown = size >= s.base/100*int64(config.GrowthPercent) && now >= s.failed+retryAfter.Milliseconds()
 	})
 	if grown {
+		// The rewrite runs in the background, because the caller may be a writer that is waiting to reply.
 		_ = m.startSave(rewriting) // fails if a snapshot is in progress
 	}
 }
@@ -107,12 +124,17 @@ func (m *Manager) onFlush(err error) {
 func (m *Manager) failLog(err error) {
 	j := m.journal
 	j.mu.Lock()
+
+	// While the log is repairing or opening, the snapshot in progress decides its state, and needs the buffered
+	// records that fail would drop.
 	fails := j.state == running || j.state == broken
 	if fails {
 		j.fail(err)
 		j.broadcast()
 	}
 	j.mu.Unlock()
+
+	// onFlush takes other locks, and j.mu is a leaf lock.
 	if fails {
 		m.onFlush(err)
 	}
@@ -140,16 +162,24 @@ func (m *Manager) scheduleRepair() {
 // exponential backoff until that succeeds.
 func (m *Manager) repairAfter(d time.Duration) {
 	m.later(d, func(ctx context.Context) {
-		if m.journal.failed() && m.tryAcquire() == nil {
-			_ = m.saveAndRelease(ctx, repairingLog)
+		// Any snapshot repairs the log, so there is no need to wait for the save lock. For the same reason the
+		// journal's state, and not the result of this attempt, decides whether to retry.
+		if m.journal.failed() {
+			if err := m.tryAcquire(); err == nil {
+				_ = m.saveAndRelease(ctx, repairingLog)
+			}
 		}
 		if m.journal.failed() {
 			m.repairAfter(min(2*d, maxRepairDelay))
 			return
 		}
+
 		m.withStatus(func(*status) { m.repairScheduled = false })
 		m.clearLogError()
-		if m.journal.failed() { // it failed again while repairScheduled was still set
+
+		// If the log failed again while repairScheduled was still set, that failure scheduled no repair. This check
+		// must therefore follow the reset of the flag.
+		if m.journal.failed() {
 			m.scheduleRepair()
 		}
 	})

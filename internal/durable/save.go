@@ -31,7 +31,9 @@ func (m *Manager) Save(ctx context.Context) error {
 		return ErrNoBackend
 	}
 	err := m.tryAcquire()
-	if err == ErrSaving && m.space != nil && m.space.rewriting.Load() { // on a small disk, that is most of the time
+
+	// On a small disk, a rewrite is running most of the time, so Save would rarely succeed without waiting for it.
+	if err == ErrSaving && m.space != nil && m.space.rewriting.Load() {
 		err = m.acquire(ctx)
 	}
 	if err != nil {
@@ -47,6 +49,8 @@ func (m *Manager) onFlushAll(ctx context.Context) error {
 	if m.snaps == nil || m.LogOn() || len(m.Config().Rules) == 0 {
 		return nil
 	}
+
+	// A snapshot in progress may have begun before FLUSHALL, so a new one is needed.
 	err := m.SaveWhenIdle(ctx)
 	if err == nil || err == engine.ErrClosed { // Close saves, too
 		return nil
@@ -69,12 +73,20 @@ func (m *Manager) startSave(why reason) error {
 	if err := m.eng.Failure(); err != nil {
 		return err
 	}
+
+	// The clock is user code. If it panicked after tryAcquire, the save lock would never be released.
 	now := m.eng.Now()
 	if err := m.tryAcquire(); err != nil {
 		return err
 	}
+
+	// The status is set before the goroutine starts. Otherwise a caller that polls Status could conclude that its
+	// snapshot has already finished.
 	m.withStatus(func(s *status) { s.begin(why, now) })
-	if !m.background(func(ctx context.Context) { _ = m.saveAndRelease(ctx, why) }) {
+
+	// The goroutine takes over the save lock. If it does not start, Close is waiting for that lock.
+	started := m.background(func(ctx context.Context) { _ = m.saveAndRelease(ctx, why) })
+	if !started {
 		m.release()
 		return engine.ErrClosed
 	}
@@ -97,31 +109,53 @@ func (m *Manager) withStatus(change func(*status)) {
 // save writes a snapshot to the store's snapshot backend. It starts a new log segment at the snapshot and deletes
 // the earlier ones, which also repairs a failed log. The caller must hold the save lock.
 func (m *Manager) save(ctx context.Context, how pace, why reason) error {
-	defer m.space.onSave()()
+	// The monitor must not measure the disk until the old files are deleted, or it would find the reserve missing.
+	endSave := m.space.onSave()
+	defer endSave()
+
+	// A snapshot restarts only a log that is already suspended when the snapshot begins. An overflow and lost files
+	// are therefore handled first.
 	m.journal.suspendIfOverflowed()
 	_ = m.checkFiles() // this snapshot replaces lost files, or fails too
+
 	m.withStatus(func(s *status) { s.begin(why, m.eng.Now()) })
-	t := snapshotJob{eng: m.eng, how: how, withReplInfo: true, counts: &m.status.counts, onSnapshot: func(tx *engine.Tx) string {
-		m.onSnapshot(tx, why)
-		return m.History()
-	}}
-	about, err := m.takeContained(ctx, &t)
+	job := snapshotJob{
+		eng:          m.eng,
+		how:          how,
+		withReplInfo: true,
+		counts:       &m.status.counts,
+		onSnapshot: func(tx *engine.Tx) string {
+			m.onSnapshot(tx, why)
+			return m.History()
+		},
+	}
+	about, err := m.takeContained(ctx, &job)
 	if err == nil || ctx.Err() == nil {
 		m.health.record(err)
 	}
+
+	// The log is restarted and trimmed only after the snapshot is durable. Until then a crash needs the old snapshot
+	// and all records after it.
 	if err == nil {
 		m.saved.Store(true)
 		err = m.advance(about.Position)
 	}
-	if err != nil && m.journal.abortRepair(err) {
-		m.eng.Attach(nil)
+
+	// The journal may be buffering records for this snapshot, and their writers may be waiting for it.
+	if err != nil {
+		if detach := m.journal.abortRepair(err); detach {
+			m.eng.Attach(nil)
+		}
 	}
+
 	m.withStatus(func(s *status) { s.end(about.Position, m.eng.Now(), err) })
 	if errors.Is(err, asynclog.ErrInternal) {
 		m.refuseAfterPanic(err)
 	} else if err == nil || why != foreground {
 		m.updateDiskError(err)
 	}
+
+	// The rules read the status and the disk error that were just set, to schedule the next snapshot or a retry.
 	m.checkRules()
 	return err
 }
@@ -129,6 +163,7 @@ func (m *Manager) save(ctx context.Context, how pace, why reason) error {
 // onSnapshot tells the journal the position of a snapshot that is beginning. It runs with the whole store locked.
 func (m *Manager) onSnapshot(tx *engine.Tx, why reason) {
 	if why == openingLog {
+		// Attaching at the instant of the snapshot puts every transaction either in the snapshot or in the log.
 		tx.Attach(m.journal)
 		m.journal.open(m.log, m.History(), tx.Position())
 		return
@@ -142,12 +177,23 @@ func (m *Manager) advance(position int64) error {
 	if !m.LogOn() {
 		return nil
 	}
+
 	mended, err := m.journal.repair(position)
 	if err != nil {
 		return err
 	}
-	m.journal.flushIf(func() bool { return mended && m.journal.hasPending() || len(m.journal.segmentStarts) > 0 }, mended)
+
+	// Records that were added during a repair have no timer, so they are written and synced here. A pending segment
+	// start is written too, because Trim deletes a segment only if a later one starts at or before position.
+	needsFlush := func() bool {
+		if len(m.journal.segmentStarts) > 0 {
+			return true
+		}
+		return mended && m.journal.hasPending()
+	}
+	m.journal.flushIf(needsFlush, mended)
 	m.journal.skipOverflow(position)
+
 	// A failure to delete old records does not fail the snapshot. The next snapshot tries again.
 	_ = m.journal.withLog(func(log persist.Log) error { return log.Trim(position) })
 	return nil
@@ -164,6 +210,7 @@ func (m *Manager) updateDiskError(err error) {
 	case len(config.Rules) > 0 && !config.IgnoreSaveErrors && !errors.Is(err, context.Canceled):
 		rejection := fmt.Errorf("%w: %w: %w", engine.ErrDisk, engine.ErrSnapshotFailed, err)
 		if vfs.IsFull(err) && !m.LogOn() {
+			// Deletions stay possible, because they can make the next snapshot fit.
 			rejection = &engine.FullError{Err: rejection}
 		}
 		m.eng.SetDiskError(rejection)

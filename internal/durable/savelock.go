@@ -17,6 +17,7 @@ func (m *Manager) tryAcquire() error {
 	case m.saveSem <- struct{}{}:
 		return m.releaseIfClosed()
 	default:
+		// Close holds the lock forever, and ErrSaving would tell the caller to retry.
 		if m.ctx.Err() != nil {
 			return engine.ErrClosed
 		}
@@ -29,6 +30,7 @@ func (m *Manager) tryAcquire() error {
 func (m *Manager) acquire(ctx context.Context) error {
 	select {
 	case m.saveSem <- struct{}{}:
+		// Close cancels m.ctx before it takes the lock, so this case can win although m is closed.
 		return m.releaseIfClosed()
 	case <-ctx.Done():
 		return ctx.Err()
@@ -53,7 +55,9 @@ func (m *Manager) release() { <-m.saveSem }
 func (m *Manager) saveForeground(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(m.ctx, func() { cancel(engine.ErrClosed) })()
+	stop := context.AfterFunc(m.ctx, func() { cancel(engine.ErrClosed) })
+	defer stop()
+
 	err := m.save(ctx, fullSpeed, foreground)
 	if err != nil && context.Cause(ctx) == engine.ErrClosed {
 		return engine.ErrClosed

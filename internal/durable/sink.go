@@ -61,6 +61,9 @@ var ErrTooSlow = errors.New("reside: snapshot aborted: its destination accepted 
 // newSnapshotSink returns a snapshotSink that writes snap to backend. It calls backend.Create in the background.
 func newSnapshotSink(ctx context.Context, snap *engine.Snapshot, backend Backend, about persist.Snapshot, noTimeout bool) *snapshotSink {
 	o := &snapshotSink{ctx: ctx, snap: snap, trusted: isBuiltin(backend), noTimeout: noTimeout, began: time.Now()}
+
+	// Create may block like any other backend call. In the background, it does not keep the lanes from buffering
+	// chunks when another snapshot is waiting.
 	o.created = o.begin(func() error {
 		o.err = errInterrupted // if Create panics
 		o.to, o.err = backend.Create(ctx, about)
@@ -80,6 +83,7 @@ func isBuiltin(p Backend) bool {
 
 // begin runs the backend call f in a new goroutine.
 func (o *snapshotSink) begin(f func() error) *ctxcall.Call {
+	// The call is counted before its goroutine starts, so that abort cannot miss it.
 	o.calls.Add(1)
 	return ctxcall.Go(func() error {
 		defer o.calls.Done()
@@ -102,20 +106,24 @@ func (o *snapshotSink) write(f func(persist.SnapshotWriter) error) *ctxcall.Call
 // wait waits for c, a call to the snapshot backend, and returns its error. If ctx is done, wait may return while
 // the call is still running. A call to one of the library's own backends is always awaited.
 func (o *snapshotSink) wait(ctx context.Context, c *ctxcall.Call) error {
+	// An abandoned call could still change the directory after Close has handed it to another store.
 	if o.trusted {
 		<-c.Done()
 		return c.Err()
 	}
-	left, err := c.Wait(ctx)
-	if left {
+
+	abandoned, err := c.Wait(ctx)
+	if abandoned {
 		o.abandoned.Store(true)
 	}
 	return err
 }
 
 func (o *snapshotSink) commit() error {
+	// A writer gets either Commit or Abort. The flag keeps abort from calling Abort after a failed Commit.
 	o.ended = true
-	return o.wait(o.ctx, o.write(persist.SnapshotWriter.Commit))
+	call := o.write(persist.SnapshotWriter.Commit)
+	return o.wait(o.ctx, call)
 }
 
 // abort discards a snapshot that failed with err. It waits for all backend calls to return, aborts the snapshot
@@ -124,12 +132,16 @@ func (o *snapshotSink) commit() error {
 func (o *snapshotSink) abort(err error, onDone func()) error {
 	end := ctxcall.Go(func() error {
 		defer onDone()
+
+		// A backend need not support an Abort during a Write, and o.to and o.err are valid only after Create has
+		// returned.
 		o.calls.Wait()
 		if o.ended || o.err != nil {
 			return nil
 		}
 		return o.to.Abort()
 	})
+
 	if o.abandoned.Load() {
 		return err
 	}

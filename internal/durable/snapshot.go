@@ -47,19 +47,26 @@ type Backend interface {
 // run takes the snapshot and writes it to backend. It returns ErrSaving if a backend call of the previous snapshot
 // has not returned yet, because a backend handles one snapshot at a time.
 func (t *snapshotJob) run(ctx context.Context, backend Backend) (about persist.Snapshot, err error) {
+	// The check and the increment need not be atomic, because jobs that share counts hold the save lock.
 	if t.counts.active.Load() > 0 {
 		return about, ErrSaving
 	}
 	t.counts.active.Add(1)
-	var o *snapshotSink
+
+	// This cleanup is deferred before snap.Close, so it runs after it: a backend that is slow to abort does not hold
+	// up other snapshots.
+	var sink *snapshotSink
 	err = errInterrupted // unless a return statement replaces it
 	defer func() {
-		if err != nil && o != nil {
-			err = o.abort(err, t.returned)
+		if err != nil && sink != nil {
+			err = sink.abort(err, t.returned)
 		} else {
 			t.returned()
 		}
 	}()
+
+	// The history ID and the replication offset are read while the store is locked. With an offset that did not match
+	// the data, a replica that restarts from this snapshot would skip or repeat commands.
 	var history string
 	var replInfo []byte
 	snap, cutErr := t.eng.SnapshotWith(ctx, func(tx *engine.Tx) {
@@ -72,17 +79,24 @@ func (t *snapshotJob) run(ctx context.Context, backend Backend) (about persist.S
 		return about, cutErr
 	}
 	defer snap.Close()
+
 	snap.ReplInfo = replInfo
 	about = persist.Snapshot{
-		History: history, Position: snap.Position, Clock: t.eng.Now(),
-		Databases: t.eng.Databases(), Keys: snap.Keys, Parts: snap.Parts(), Timed: snap.FieldTTLHashes,
+		History:   history,
+		Position:  snap.Position,
+		Clock:     t.eng.Now(),
+		Databases: t.eng.Databases(),
+		Keys:      snap.Keys,
+		Parts:     snap.Parts(),
+		Timed:     snap.FieldTTLHashes,
 	}
 	t.counts.total.Store(snap.Keys)
-	o = newSnapshotSink(ctx, snap, backend, about, t.noTimeout)
-	if err := t.export(ctx, snap, o); err != nil {
+
+	sink = newSnapshotSink(ctx, snap, backend, about, t.noTimeout)
+	if err := t.export(ctx, snap, sink); err != nil {
 		return about, err
 	}
-	return about, o.commit()
+	return about, sink.commit()
 }
 
 // errInterrupted is the error of a snapshot that was interrupted by a panic.
@@ -97,16 +111,19 @@ func (t *snapshotJob) returned() {
 	}
 }
 
-// export writes all parts of snap to o in parallel. It closes snap as soon as the parts have been read.
-func (t *snapshotJob) export(ctx context.Context, snap *engine.Snapshot, o *snapshotSink) error {
+// export writes all parts of snap to sink in parallel. It closes snap as soon as the parts have been read.
+func (t *snapshotJob) export(ctx context.Context, snap *engine.Snapshot, sink *snapshotSink) error {
 	workers := min(t.workers(), snap.Parts())
 	var reading atomic.Int64
 	reading.Store(int64(workers))
 	return snap.Parallel(ctx, workers, func(ctx context.Context, parts iter.Seq[int]) error {
-		l := o.newLane(ctx)
+		l := sink.newLane(ctx)
 		defer l.ticker.Stop()
 		err := t.exportParts(ctx, snap, parts, l)
-		if reading.Add(-1) == 0 {
+
+		// Only the last worker may close the snapshot, because the others still read it. It does so before finish
+		// waits for the backend, so that a waiting snapshot can begin while the buffered chunks are written.
+		if left := reading.Add(-1); left == 0 {
 			snap.Close()
 		}
 		if err == nil {
@@ -185,6 +202,7 @@ type Origin struct {
 // historyAt returns the history ID for a snapshot at position: o.History if the data has not changed since it was
 // loaded, and otherwise a new ID. o may be nil.
 func (o *Origin) historyAt(position int64) string {
+	// Changed data has left the original history. Under the old ID, the original log could be replayed on top of it.
 	if o != nil && o.Position == position {
 		return o.History
 	}

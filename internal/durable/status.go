@@ -39,6 +39,7 @@ type Outcome struct {
 
 // Status returns the current state of persistence. O(stripes).
 func (m *Manager) Status() Status {
+	// After Close, another store may own the directory and delete these files.
 	if m.ctx.Err() == nil {
 		_ = m.checkFiles() // the result includes the error
 	}
@@ -48,8 +49,10 @@ func (m *Manager) Status() Status {
 // StatusAt returns the current state of persistence, for a caller that already knows the engine's position. That
 // caller may hold locks, so the files are checked in the background.
 func (m *Manager) StatusAt(position int64) Status {
-	if m.files.fs != nil && elapsed(&m.files.checked, m.eng.Now(), fileCheckInterval) {
-		m.background(func(context.Context) { _ = m.checkFiles() })
+	if m.files.fs != nil {
+		if due := elapsed(&m.files.checked, m.eng.Now(), fileCheckInterval); due {
+			m.background(func(context.Context) { _ = m.checkFiles() })
+		}
 	}
 	return m.describe(position)
 }
@@ -80,6 +83,8 @@ func (j *journal) describe(s *Status) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	s.LogOn = j.state != off
+
+	// An overflow only delays writers until the next snapshot, so it is not reported as a failure.
 	if s.LogOn && !j.meter.overflowed {
 		s.LogErr = cmp.Or(j.err, j.fullError())
 	}
@@ -152,17 +157,20 @@ func (s *status) begin(why reason, now int64) {
 func (s *status) end(position, now int64, err error) {
 	s.inProgress = false
 	s.observeClock(now)
-	o := &s.save
+
+	outcome := &s.save
 	if s.why == rewriting {
-		o = &s.rewrite
+		outcome = &s.rewrite
 	}
-	o.Err = err
-	o.Took = milliseconds(now - s.began)
+	outcome.Err = err
+	outcome.Took = milliseconds(now - s.began)
 	if err != nil {
+		// The position stays as it is, so that the save rules and Close still see the changes as unsaved.
 		s.failed = now
 		return
 	}
-	o.Count++
+
+	outcome.Count++
 	s.failed = 0
 	s.lost = false
 	s.position = position
@@ -185,19 +193,22 @@ func (s *status) observeClock(now int64) {
 
 // due reports whether a save rule requires a snapshot now. If not, it also returns how long it will be until one
 // does, assuming no further changes.
-func (s *status) due(rules []Rule, position, now int64) (is bool, in time.Duration) {
+func (s *status) due(rules []Rule, position, now int64) (due bool, wait time.Duration) {
 	s.observeClock(now)
+
+	// The delay comes first, because the reason for the failed snapshot still holds and would start the next at once.
 	if s.failed != 0 && now < s.failed+retryAfter.Milliseconds() {
 		return false, milliseconds(s.failed + retryAfter.Milliseconds() - now)
 	}
-	in = never
+
+	wait = never
 	if s.lost || s.rejecting {
-		in = 0
+		wait = 0
 	}
 	for _, r := range rules {
 		if position-s.position >= r.Changes {
-			in = min(in, r.After-milliseconds(now-s.since))
+			wait = min(wait, r.After-milliseconds(now-s.since))
 		}
 	}
-	return in <= 0, in
+	return wait <= 0, wait
 }

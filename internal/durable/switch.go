@@ -29,11 +29,13 @@ func (m *Manager) SetLog(ctx context.Context, on bool) error {
 	case on == m.LogOn():
 		return nil
 	case !on:
+		// The journal is detached first, so that the final flush of stop includes every record that it has received.
 		m.eng.Attach(nil)
 		_, err := m.journal.stop()
 		m.clearLogError()
 		return err
 	}
+
 	if err := m.acquire(ctx); err != nil {
 		return err
 	}
@@ -41,5 +43,7 @@ func (m *Manager) SetLog(ctx context.Context, on bool) error {
 	if m.LogOn() {
 		return nil // a concurrent call enabled it
 	}
+
+	// The log lacks the changes made while it was off, so it can only continue from a new snapshot.
 	return m.save(ctx, fullSpeed, openingLog)
 }
