@@ -71,6 +71,9 @@ func (l *backlog) add(r engine.Record) {
 		l.cost += b.cost()
 		n++
 	}
+
+	// Senders read their views without the lock. That is safe because these appends touch only memory past the end of
+	// every view.
 	b := l.blocks[n-1]
 	b.bytes = append(b.bytes, r.Effects...)
 	b.records = append(b.records, recordHeader{r.Clock, len(b.bytes)})
@@ -83,11 +86,18 @@ func (l *backlog) add(r engine.Record) {
 // record does not get a follower dropped as too slow.
 func (l *backlog) trim(slowest, minBytes, maxBytes int64) {
 	for len(l.blocks) > 1 {
-		b, newest := l.blocks[0], l.blocks[len(l.blocks)-1]
-		rest := l.cost - b.cost()
-		if rest <= minBytes || l.blocks[1].first > slowest && rest-newest.cost() <= maxBytes {
+		oldest := l.blocks[0]
+		newest := l.blocks[len(l.blocks)-1]
+		rest := l.cost - oldest.cost()
+		if rest <= minBytes {
 			return
 		}
+		needed := l.blocks[1].first > slowest
+		if needed && rest-newest.cost() <= maxBytes {
+			return
+		}
+
+		// The block is not reused, because a sender may still hold a view of it.
 		l.blocks[0] = nil
 		l.blocks = l.blocks[1:]
 		l.cost = rest

@@ -50,16 +50,20 @@ func New(e *engine.Engine, history string, limits replicate.Backlog) *Feed {
 // enter increments the feed's reference count, and makes the feed start collecting the engine's records if it is
 // not doing so yet. After a success the caller must call leave.
 func (f *Feed) enter(ctx context.Context) error {
+	// connect needs the whole store, whose locks precede usersMu. They are therefore taken before it is known whether
+	// the feed is on.
 	tx, err := f.eng.BeginCtx(ctx, nil, true, false)
 	if err != nil {
 		return err
 	}
 	defer tx.End()
+
 	f.usersMu.Lock()
 	defer f.usersMu.Unlock()
 	if f.closed {
 		return engine.ErrClosed
 	}
+
 	f.stopTimer()
 	f.users++
 	if !f.isOn() {
@@ -77,11 +81,14 @@ func (f *Feed) leave() {
 	if f.users > 0 || f.closed {
 		return
 	}
+
+	// stopIfUnused locks the store and then usersMu, so it cannot run on this goroutine.
 	if f.limits.Keep < 0 {
 		f.stopping.Go(f.eng.Contained("replication", f.stopIfUnused))
 		return
 	}
 	f.timer = f.eng.Clock().AfterFunc(f.limits.Keep, func() {
+		// Under usersMu, the task either joins those that Close waits for, or does not start.
 		f.usersMu.Lock()
 		defer f.usersMu.Unlock()
 		if !f.closed {
@@ -96,6 +103,8 @@ func (f *Feed) stopIfUnused() {
 	defer tx.End()
 	f.usersMu.Lock()
 	defer f.usersMu.Unlock()
+
+	// A follower may have arrived since this call was scheduled, so the count is checked with both locks held.
 	if f.users == 0 && f.isOn() {
 		f.connect(tx, nil)
 	}
@@ -117,6 +126,8 @@ func (f *Feed) isOn() bool {
 // connect subscribes f to the engine's records, or unsubscribes it. The caller passes f as the second argument to
 // subscribe, and nil to unsubscribe. In both cases connect empties the backlog. tx must lock the whole store.
 func (f *Feed) connect(tx *engine.Tx, to *Feed) {
+	// Follow takes the journal's lock, under which Record takes f.mu, so it is called without f.mu. No record can
+	// arrive before the backlog is reset, because the store is locked.
 	position := int64(0)
 	if to == nil {
 		tx.Follow(nil)
@@ -140,6 +151,8 @@ func (f *Feed) Close() {
 	f.users = 0
 	f.stopTimer()
 	f.usersMu.Unlock()
+
+	// The pending calls need usersMu, so waiting under it would deadlock.
 	f.stopping.Wait()
 	f.stopIfUnused()
 }
@@ -151,6 +164,9 @@ func (f *Feed) Record(r engine.Record) {
 	defer f.mu.Unlock()
 	f.log.add(r)
 	f.trim()
+
+	// A commit never waits for a follower, so trim may have dropped records that a sender needs. That sender is
+	// aborted under the same lock, before it can read from a block that is gone.
 	first := f.log.first()
 	for _, s := range f.senders {
 		if s.next < first {
@@ -180,6 +196,8 @@ func (f *Feed) slowest() int64 {
 func (f *Feed) Replaced(position int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
+	// The replacement has no record, so a follower that continued from the backlog would keep the old data.
 	f.log.begin(position)
 	for _, s := range f.senders {
 		s.abort(errReplaced)
@@ -208,9 +226,13 @@ var errReplaced = asynclog.Errorf("replicate: stream must restart: the primary's
 func (f *Feed) Rename(name string, position int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
+	// Followers of the old history may resume up to position. Past it, they have records that this store lacks.
 	f.prevHistory = f.history
 	f.prevEnd = position
 	f.history = name
+
+	// An idle sender must pass on the new ID without waiting for the next record.
 	for _, s := range f.senders {
 		s.wakeUp()
 	}
@@ -221,6 +243,8 @@ func (f *Feed) Rename(name string, position int64) {
 func (f *Feed) SwitchHistory(name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
+	// Unlike in Rename, no follower may resume from the old ID, because its data is unrelated to the new records.
 	f.prevHistory = ""
 	f.prevEnd = 0
 	f.history = name

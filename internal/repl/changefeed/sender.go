@@ -38,10 +38,12 @@ const defaultTimeout = time.Minute
 // Replicate sends the engine's data to a follower, and then every later record. It runs until the follower fails or
 // is too slow, or until ctx is done, in which case it returns ctx.Err().
 func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate.Options) error {
+	// The feed must be collecting before a snapshot begins, or the follower would miss the records after it.
 	if err := f.enter(ctx); err != nil {
 		return err
 	}
 	defer f.leave()
+
 	var busy sync.WaitGroup
 	for {
 		err := f.stream(ctx, to, cmp.Or(o.Patience, defaultTimeout), &busy)
@@ -54,7 +56,9 @@ func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate
 		if err != errReplaced && (err != replicate.ErrTooSlow || !o.Again) {
 			return err
 		}
-		_ = ctxcall.Do(ctx, func() error { // calls to a follower must not overlap
+
+		// The ended stream may have abandoned a call that is still running, and calls to a follower must not overlap.
+		_ = ctxcall.Do(ctx, func() error {
 			busy.Wait()
 			return nil
 		})
@@ -73,7 +77,9 @@ func (f *Feed) stream(ctx context.Context, to replicate.Follower, timeout time.D
 	defer cancel(nil)
 	s := &sender{feed: f, to: to, timeout: timeout, busy: busy, cancel: cancel, wake: make(chan struct{}, 1)}
 	defer f.remove(s)
-	defer f.untilClosed(cancel)()
+	stop := f.untilClosed(cancel)
+	defer stop()
+
 	err := s.run(ctx)
 	if cause := context.Cause(ctx); cause != nil {
 		return cause // the follower's error is only a consequence
@@ -117,6 +123,8 @@ func (f *Feed) remove(s *sender) {
 // engine locks.
 func (s *sender) abort(why error) {
 	if !s.aborted {
+		// The cancellation takes effect later. Until then the flag keeps read away from the backlog, and Leave keeps
+		// the follower from counting for WAIT.
 		s.aborted = true
 		s.feed.eng.Acks().Leave(s)
 		go s.cancel(why) // in a goroutine, because cancellation may run arbitrary code
@@ -140,14 +148,17 @@ func (s *sender) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	resumed := s.resume(state)
 	s.feed.logEvent(s.to, slog.LevelInfo, "follower joined", "full_sync", !resumed)
 	if resumed {
 		err = s.sendContinue(ctx, state.Position)
 	} else {
+		// Copy may return before its calls to the follower have, so Copy itself marks them as done.
 		s.busy.Add(1)
 		_, err = durable.Copy(ctx, s.feed.eng, s.begin, followerBackend{s}, s.busy.Done)
 	}
+
 	for err == nil {
 		err = s.step(ctx)
 	}
@@ -157,11 +168,13 @@ func (s *sender) run(ctx context.Context) error {
 // call runs f, a call to the follower, with a timeout. If ctx is done and f does not return, call stops waiting for
 // it and sets abandoned. The memory passed to f must then not be reused.
 func (s *sender) call(ctx context.Context, f func() error) (abandoned bool, err error) {
+	// The call is counted before its goroutine starts, so that Replicate cannot miss it.
 	s.busy.Add(1)
-	return ctxcall.Go(func() error {
+	call := ctxcall.Go(func() error {
 		defer s.busy.Done()
 		return s.withTimeout(f)
-	}).Wait(ctx)
+	})
+	return call.Wait(ctx)
 }
 
 // withTimeout runs the follower call f, and cancels the stream with ErrTooSlow if f exceeds the timeout.
@@ -175,9 +188,14 @@ func (s *sender) withTimeout(f func() error) error {
 // the records that it lacks. If so, it registers the sender to read from the first of those records.
 func (s *sender) resume(at replicate.State) bool {
 	f := s.feed
+
+	// The check and the registration share one lock, so that trim cannot drop the needed records in between.
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	known := at.History == f.history || at.History == f.prevHistory && f.prevHistory != "" && at.Position <= f.prevEnd
+
+	// A follower that went past prevEnd in the previous history has records that this store never had.
+	inPrevious := f.prevHistory != "" && at.History == f.prevHistory && at.Position <= f.prevEnd
+	known := at.History == f.history || inPrevious
 	if !known || at.Position+1 < f.log.first() || at.Position >= f.log.next {
 		return false
 	}
@@ -190,6 +208,9 @@ func (s *sender) resume(at replicate.State) bool {
 func (s *sender) begin(tx *engine.Tx) (history string) {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
+
+	// The store is locked, so the records continue exactly where the snapshot ends. The follower counts for WAIT only
+	// when it has committed the snapshot.
 	s.feed.add(s, tx.Position()+1, engine.NoPosition)
 	return s.history
 }
@@ -210,6 +231,8 @@ func (s *sender) step(ctx context.Context) error {
 	case ok:
 		return s.append(ctx, v)
 	}
+
+	// wake buffers one signal, so a record that was added since read is not missed.
 	select {
 	case <-s.wake:
 	case <-ctx.Done():
@@ -226,16 +249,21 @@ func (s *sender) read() (v view, renamed, ok bool) {
 	upTo := f.log.next - 1
 	switch {
 	case s.aborted || !f.on:
+		// The backlog may no longer contain s.next.
 		return v, false, false
 	case s.history != f.history && s.next > f.prevEnd:
 		s.history = f.history
 		return view{first: s.next}, true, true
 	case s.history != f.history:
+		// The follower must learn the new ID before it gets a record of the new history. Otherwise it could later
+		// resume from a primary that has different records under the old ID.
 		upTo = f.prevEnd
 	}
 	if s.next > upTo {
 		return v, false, false
 	}
+
+	// next advances before the records are sent. The view stays valid even if trim then drops its block.
 	v = f.log.at(s.next, upTo)
 	s.next = v.last() + 1
 	return v, false, true
@@ -243,16 +271,21 @@ func (s *sender) read() (v view, renamed, ok bool) {
 
 // append sends the records in v to the follower, once they are as durable as the primary's sync policy requires.
 func (s *sender) append(ctx context.Context, v view) error {
+	// Without this wait, a crash could leave the follower with records that its primary has lost.
 	if err := s.feed.eng.AwaitCommit(ctx, engine.CommitPoint{Position: v.last()}); err != nil {
 		return err
 	}
+
 	list := v.appendTo(s.list[:0])
-	left, err := s.call(ctx, func() error { return s.to.Append(ctx, list) })
-	if left {
+	abandoned, err := s.call(ctx, func() error { return s.to.Append(ctx, list) })
+	if abandoned {
+		// The follower may still be reading list, so it must not be cleared.
 		return err
 	}
 	clear(list)
 	s.list = list
+
+	// WAIT counts the follower only after it has accepted the records.
 	if err == nil {
 		s.feed.eng.Acks().Update(s, v.last())
 	}
@@ -292,6 +325,8 @@ func (w *writer) Commit() error {
 		return errors.Join(err, w.Abort())
 	}
 	err := w.withTimeout(w.to.Commit)
+
+	// Until the commit, the follower still has its old data and must not count for WAIT.
 	if err == nil {
 		w.feed.eng.Acks().Update(w.sender, w.position)
 	}

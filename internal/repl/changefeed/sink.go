@@ -27,11 +27,20 @@ type Sink struct {
 // NewSink returns a Sink, which applies a primary's snapshots and records to the follower engine e. known is true
 // if the data in e belongs to the history ID of f, so that a stream can resume without a snapshot.
 func NewSink(e *engine.Engine, m *durable.Manager, f *Feed, known bool) *Sink {
-	return &Sink{eng: e, manager: m, feed: f, apply: engine.NewApplier(e), sem: make(chan struct{}, 1), known: known, position: e.Position()}
+	return &Sink{
+		eng:      e,
+		manager:  m,
+		feed:     f,
+		apply:    engine.NewApplier(e),
+		sem:      make(chan struct{}, 1),
+		known:    known,
+		position: e.Position(),
+	}
 }
 
 // acquire takes the lock of s. It blocks until the lock is free or ctx is done.
 func (s *Sink) acquire(ctx context.Context) error {
+	// If both cases are ready, select picks one at random, and a canceled stream could still change the store.
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -71,15 +80,24 @@ func (s *Sink) detach(ctx context.Context, promote bool) error {
 	if !s.eng.Replica() {
 		return replicate.ErrNotFollower
 	}
+
+	// The current stream is superseded first, so that it stays stopped even if a later step fails.
 	s.stream++
 	if !promote && !s.known {
 		return nil
 	}
+
+	// The new ID must be durable before the store makes records of its own. Otherwise a restart would find them under
+	// the primary's ID, and the store could resume with different data. This step locks the store itself, so it
+	// precedes the transaction.
 	if s.manager != nil {
 		if err := EnsureLocalHistory(ctx, s.eng, s.manager); err != nil {
 			return err
 		}
 	}
+
+	// The feed's ID and the role change in one transaction, so that no follower receives a local write under the old
+	// ID.
 	tx := s.eng.Begin(nil, true, false)
 	defer tx.End()
 	if promote && s.eng.Partial() {
@@ -121,6 +139,9 @@ func (i *sinkFollower) State(ctx context.Context) (at replicate.State, err error
 	if !s.eng.Replica() {
 		return at, replicate.ErrNotFollower
 	}
+
+	// The previous stream is superseded under the same lock as the position is read, so that it cannot move the
+	// position that the new stream will resume from.
 	s.stream++
 	i.stream = s.stream
 	return s.state(), nil
@@ -132,6 +153,8 @@ func (i *sinkFollower) acquire(ctx context.Context) error {
 	if err := i.sink.acquire(ctx); err != nil {
 		return err
 	}
+
+	// The check follows the lock, because a promotion or a new stream may have come first during the wait.
 	err := i.allowed()
 	if err != nil {
 		i.sink.release()
@@ -164,13 +187,17 @@ func (s *Sink) rename(ctx context.Context, at replicate.State) error {
 	now := s.state()
 	switch {
 	case !s.known || at.Position != now.Position:
-		return fmt.Errorf("%w: the stream resumes at position %d, but the follower is at position %d or has no snapshot yet", replicate.ErrGap, at.Position, now.Position)
+		return fmt.Errorf("%w: the stream resumes at position %d, but the follower is at position %d or has no snapshot yet",
+			replicate.ErrGap, at.Position, now.Position)
 	case !replicate.IsHistory(at.History):
 		return fmt.Errorf("%w: %q is not a history ID from replicate.NewHistory", persist.ErrHistory, at.History)
 	case at == now:
 		return nil
 	}
-	return durable.Adopt(ctx, s.eng, s.manager, nil, durable.Target(at), func(tx *engine.Tx) { s.feed.Rename(at.History, at.Position) })
+
+	// The feed is renamed during the switch, so that its ID agrees with the Manager's even if saving fails.
+	onSwitch := func(*engine.Tx) { s.feed.Rename(at.History, at.Position) }
+	return durable.Adopt(ctx, s.eng, s.manager, nil, durable.Target(at), onSwitch)
 }
 
 // Append applies records to the store. They must follow its position without a gap.
@@ -183,21 +210,30 @@ func (i *sinkFollower) Append(ctx context.Context, records []persist.Record) err
 }
 
 func (s *Sink) append(ctx context.Context, records []persist.Record) error {
-	if !s.known || len(records) > 0 && records[0].Position != s.position+1 {
-		return fmt.Errorf("%w: got record %d, but the follower needs a snapshot or the record directly after %d", replicate.ErrGap, firstOf(records), s.position)
+	gap := len(records) > 0 && records[0].Position != s.position+1
+	if !s.known || gap {
+		return fmt.Errorf("%w: got record %d, but the follower needs a snapshot or the record directly after %d",
+			replicate.ErrGap, firstOf(records), s.position)
 	}
 	if err := s.eng.AdmitRecord(ctx); err != nil {
 		return err
 	}
+
 	for _, r := range records {
 		if r.Position != s.position+1 {
-			return fmt.Errorf("%w: got record %d after record %d, but positions must be consecutive", replicate.ErrGap, r.Position, s.position)
+			return fmt.Errorf("%w: got record %d after record %d, but positions must be consecutive",
+				replicate.ErrGap, r.Position, s.position)
 		}
 		if err := s.apply.Apply(engine.Record{Seq: r.Position, Clock: r.Clock, Effects: r.Effects}); err != nil {
 			return err
 		}
+
+		// The position advances with each record, so that after an error the next stream neither repeats nor skips
+		// one.
 		s.position++
 	}
+
+	// The primary takes a nil result as an acknowledgement. Wrote makes AwaitCommit report a failed log.
 	return s.eng.AwaitCommit(ctx, engine.CommitPoint{Position: s.position, Wrote: true})
 }
 

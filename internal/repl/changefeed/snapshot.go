@@ -20,15 +20,19 @@ func (i *sinkFollower) Create(ctx context.Context, about persist.Snapshot) (pers
 		return nil, err
 	}
 	defer i.sink.release()
+
 	e := i.sink.eng
 	switch {
 	case about.Databases > e.Databases():
-		return nil, asynclog.Errorf("replicate: the primary has %d databases, but the follower has only %d; increase its Options.Databases", about.Databases, e.Databases())
+		return nil, asynclog.Errorf("replicate: the primary has %d databases, but the follower has only %d; increase its Options.Databases",
+			about.Databases, e.Databases())
 	case !replicate.IsHistory(about.History):
 		return nil, fmt.Errorf("%w: %q is not a history ID from replicate.NewHistory", persist.ErrHistory, about.History)
 	case about.Position < 0:
 		return nil, asynclog.Errorf("replicate: snapshot has negative position %d", about.Position)
 	}
+
+	// The store keeps serving its old data until Commit, and retains it if the transfer fails.
 	temp := e.NewTemp()
 	return &snapshotLoader{ctx: ctx, inlet: i, about: about, temp: temp, load: temp.Recover()}, nil
 }
@@ -51,13 +55,17 @@ func (r *snapshotLoader) Write(c persist.Chunk) error {
 	if err := r.failure(); err != nil {
 		return err
 	}
+
 	err := r.ctx.Err()
 	if err == nil && (c.Part < 0 || c.Part >= r.about.Parts) {
-		err = fmt.Errorf("replicate: snapshot chunk has part number %d, but the snapshot has %d parts: %w", c.Part, r.about.Parts, engine.ErrMalformed)
+		err = fmt.Errorf("replicate: snapshot chunk has part number %d, but the snapshot has %d parts: %w",
+			c.Part, r.about.Parts, engine.ErrMalformed)
 	}
 	if err == nil {
 		err = r.load.Load(c.Effects)
 	}
+
+	// The error is retained, so that Commit cannot install a snapshot that lacks this chunk.
 	return r.fail(err)
 }
 
@@ -86,10 +94,13 @@ func (r *snapshotLoader) end() (first bool, err error) {
 	if r.ended {
 		return false, r.err
 	}
+
+	// The error is read before it is replaced by the one that rejects later calls.
 	err = r.err
 	r.ended = true
 	r.err = fs.ErrClosed
-	return true, errors.Join(err, r.load.End(nil))
+	endErr := r.load.End(nil)
+	return true, errors.Join(err, endErr)
 }
 
 // Commit replaces the follower's data with the loaded snapshot.
@@ -98,6 +109,9 @@ func (r *snapshotLoader) Commit() error {
 	if !first {
 		return err
 	}
+
+	// The Sink was not locked during the transfer. acquire checks again that the store has not been promoted or taken
+	// over by another stream, whose data this snapshot would overwrite.
 	if err == nil {
 		err = r.inlet.acquire(r.ctx)
 	}
@@ -106,7 +120,9 @@ func (r *snapshotLoader) Commit() error {
 		return err
 	}
 	defer r.inlet.sink.release()
-	return r.inlet.sink.replaceData(r.ctx, r.temp, durable.Target{History: r.about.History, Position: r.about.Position})
+
+	target := durable.Target{History: r.about.History, Position: r.about.Position}
+	return r.inlet.sink.replaceData(r.ctx, r.temp, target)
 }
 
 // Abort discards the loaded data.
@@ -121,7 +137,11 @@ func (r *snapshotLoader) Abort() error {
 // given history ID and position.
 func (s *Sink) replaceData(ctx context.Context, temp *engine.Engine, to durable.Target) error {
 	return durable.Adopt(ctx, s.eng, s.manager, temp, to, func(tx *engine.Tx) {
+		// The engine takes a swap at an unchanged position for a reload, and would not notify the PSYNC replicas. Here
+		// the positions can be equal by chance.
 		tx.Replaced()
+
+		// The Sink changes with the data, and not after Adopt returns, because Adopt can fail after the swap.
 		s.known = true
 		s.position = to.Position
 		s.feed.SwitchHistory(to.History)
