@@ -13,6 +13,7 @@ func (w *Writer) streamGroup(ef *effect.Effect) error {
 	last := idOf(ef.Ints)
 	read := ef.Ints[2]
 	if created := len(ef.Blobs) > 1; created {
+		// setGroup will add a second command, and MULTI must precede the first.
 		if read != unknown {
 			w.beginMulti()
 		}
@@ -49,6 +50,8 @@ func (w *Writer) setGroup(key, group []byte, last stream.ID, read int64) {
 	case read == unknown:
 		setID(0)
 	default:
+		// Redis ignores the wrapped command, so it needs the plain one. That one resets the counter, so it comes
+		// first.
 		w.beginMulti()
 		setID(0)
 		w.wrap(withCounter)
@@ -98,6 +101,8 @@ func (w *Writer) streamDeliver(ef *effect.Effect) error {
 	for ; len(n) > 0; n = n[4:] {
 		w.deliver(delivery{ef.Key, ef.Blobs[0], ef.Blobs[1], n[2], n[3], false}, idOf(n))
 	}
+
+	// The queue is emptied before the next effect, which may acknowledge these entries or use another group.
 	w.flushClaims()
 	return nil
 }
@@ -132,12 +137,16 @@ func (w *Writer) streamGive(ef *effect.Effect) error {
 	if len(n) < 4 || len(n)%2 != 0 {
 		return malformed(ef)
 	}
+
 	group := ef.Blobs[0]
 	consumer := ef.Blobs[1]
 	ids := n[4:]
 	if len(ids) > 0 {
 		w.beginMulti()
 	}
+
+	// XREADGROUP with NOACK only advances the group. XCLAIM makes the entries pending, because it can carry the
+	// primary's delivery time.
 	reread := w.Version < Redis70 && len(ids) > 0
 	if reread {
 		w.readGroup(ef.Key, group, consumer, len(ids)/2)
@@ -185,28 +194,30 @@ type claims struct {
 // deliver queues an XCLAIM that makes the stream entry id pending. Consecutive entries with equal d (key, group,
 // consumer, delivery time and count) share one command. The caller must call flushClaims after the last entry.
 func (w *Writer) deliver(d delivery, id stream.ID) {
-	o := &w.pendingClaims
-	if len(o.ids) == maxArgs || len(o.ids) > 0 && !o.same(&d) {
+	queued := &w.pendingClaims
+	differs := len(queued.ids) > 0 && !queued.same(&d)
+	if len(queued.ids) == maxArgs || differs {
+		// Another command will follow for id, so MULTI must precede this one.
 		w.beginMulti()
 		w.flushClaims()
 	}
-	o.delivery = d
-	o.ids = append(o.ids, id)
+	queued.delivery = d
+	queued.ids = append(queued.ids, id)
 }
 
 // flushClaims writes the command for the entries queued by deliver, if any.
 func (w *Writer) flushClaims() {
-	o := &w.pendingClaims
-	if len(o.ids) == 0 {
+	queued := &w.pendingClaims
+	if len(queued.ids) == 0 {
 		return
 	}
-	if o.released && w.Version >= Redis88 {
-		w.nack(o)
+	if queued.released && w.Version >= Redis88 {
+		w.nack(queued)
 	} else {
-		w.claim(o)
+		w.claim(queued)
 	}
-	o.delivery = delivery{}
-	o.ids = o.ids[:0]
+	queued.delivery = delivery{}
+	queued.ids = queued.ids[:0]
 }
 
 func (w *Writer) claim(o *claims) {
@@ -216,6 +227,9 @@ func (w *Writer) claim(o *claims) {
 	for _, id := range o.ids {
 		w.id(id)
 	}
+
+	// The explicit time and count make the result independent of the replica's clock and state. FORCE creates entries
+	// that are not pending yet.
 	w.text("TIME")
 	w.number(o.time)
 	w.text("RETRYCOUNT")

@@ -24,6 +24,7 @@ func (w *Writer) expireFields(key []byte, at int64, fields [][]byte) error {
 	if w.omits(Redis74) {
 		return nil
 	}
+
 	name := "HPEXPIREAT"
 	words := 4
 	if at == 0 {
@@ -33,6 +34,7 @@ func (w *Writer) expireFields(key []byte, at int64, fields [][]byte) error {
 	if err := w.require(name, Redis74); err != nil {
 		return err
 	}
+
 	w.inBatches(fields, 1, func(fields [][]byte) {
 		w.command(words+len(fields), name)
 		w.arg(key)
@@ -56,6 +58,8 @@ func (w *Writer) encodeHash(ef *effect.Effect) error {
 			w.args(parts[i], parts[i+1])
 		}
 	})
+
+	// The TTLs follow all values, because HPEXPIREAT ignores a missing field and HSET removes a field's TTL.
 	var fields [][]byte // consecutive fields with the same expiration time
 	at := int64(0)
 	for i := 0; i < len(ef.Blobs); i += 3 {
@@ -76,6 +80,7 @@ func (w *Writer) encodeHash(ef *effect.Effect) error {
 			fields = append(fields, ef.Blobs[i])
 		}
 	}
+
 	if at == 0 {
 		return nil
 	}

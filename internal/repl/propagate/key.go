@@ -35,6 +35,7 @@ func (w *Writer) rename(ef *effect.Effect) error {
 	case to == ef.DB:
 		w.keyCommand("RENAME", ef.Key, name)
 	case string(name) == string(ef.Key):
+		// MOVE does nothing if the destination exists, so that key is deleted first.
 		w.beginMulti()
 		w.selectDB(to)
 		w.keyCommand("UNLINK", name)

@@ -16,6 +16,7 @@ func endOf(ef *effect.Effect, front, back string) string {
 }
 
 func (w *Writer) listPop(ef *effect.Effect) error {
+	// LPOP and RPOP take a count only since Redis 6.2, so LTRIM removes several elements.
 	switch n := ef.Ints[1]; {
 	case n == 1:
 		w.keyCommand(endOf(ef, "LPOP", "RPOP"), ef.Key)
@@ -35,6 +36,7 @@ func (w *Writer) trim(key []byte, first, last int64) {
 }
 
 func (w *Writer) listTrim(ef *effect.Effect) error {
+	// LTRIM counts a negative index from the end, so it could take an empty range for the whole list.
 	if ef.Ints[0] > ef.Ints[1] {
 		return w.delete(ef)
 	}

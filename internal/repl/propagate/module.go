@@ -36,12 +36,14 @@ func (w *Writer) jsonInsert(ef *effect.Effect) error {
 }
 
 func (w *Writer) jsonCut(ef *effect.Effect) error {
-	index, count := ef.Ints[0], ef.Ints[1]
+	index := ef.Ints[0]
+	count := ef.Ints[1]
 	if count == 1 {
 		w.jsonCommand("JSON.ARRPOP", ef, 1)
 		w.number(index)
 		return nil
 	}
+
 	first := int64(0)
 	if index == 0 {
 		first = count
@@ -81,6 +83,7 @@ func (w *Writer) bloomWrite(ef *effect.Effect) error {
 // encodeBloom creates a filter from its header and any pages that follow. Unlike BF.RESERVE, a header does not depend
 // on the replica's settings or arithmetic.
 func (w *Writer) encodeBloom(ef *effect.Effect) error {
+	// The header creates the filter with all bits clear, so it comes first and zero pages can be omitted.
 	w.loadChunk(ef.Key, 0, ef.Blobs[0])
 	end := int64(0)
 	for _, page := range ef.Blobs[1:] {

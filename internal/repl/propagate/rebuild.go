@@ -30,6 +30,9 @@ type rebuild struct {
 
 func (w *Writer) encodeStream(ef *effect.Effect) error {
 	r := rebuild{writer: w, key: ef.Key}
+
+	// XADD accepts only increasing IDs, so placeholders must be added between the real entries. The pieces that refer
+	// to them come after the entries, which is why a first pass collects their IDs.
 	for _, b := range ef.Blobs {
 		var p stream.Piece
 		if p.Read(b) != nil {
@@ -41,6 +44,7 @@ func (w *Writer) encodeStream(ef *effect.Effect) error {
 	}
 	slices.SortFunc(r.deleted, stream.ID.Compare)
 	r.deleted = slices.Compact(r.deleted)
+
 	for _, b := range ef.Blobs {
 		if err := r.piece(b); err != nil {
 			return err
@@ -53,45 +57,52 @@ func (w *Writer) encodeStream(ef *effect.Effect) error {
 }
 
 func (r *rebuild) piece(b []byte) error {
-	var p stream.Piece
-	_ = p.Read(b) // encodeStream has validated it
-	switch p.Kind {
+	var piece stream.Piece
+	_ = piece.Read(b) // encodeStream has validated it
+	switch piece.Kind {
 	case stream.BlockPiece:
 		return r.block(b)
 	case stream.StatePiece:
-		n := p.Numbers
+		n := piece.Numbers
 		if r.stated || n[3] != uint64(r.length) {
 			return effect.ErrMalformed
 		}
 		r.stated = true
-		r.state = stream.State{Last: p.ID, MaxDeleted: stream.ID{Ms: n[0], Seq: n[1]}, Added: n[2]}
+		r.state = stream.State{Last: piece.ID, MaxDeleted: stream.ID{Ms: n[0], Seq: n[1]}, Added: n[2]}
 		return r.endEntries()
 	case stream.GroupPiece:
+		// deliver does not compare groups, so the claims of the previous group must be written before the next begins.
 		r.writer.flushClaims()
-		r.groups = append(r.groups, &p)
-		r.name = p.Rest
+		r.groups = append(r.groups, &piece)
+		r.name = piece.Rest
 		r.consumers = r.consumers[:0]
 		r.writer.command(3, "XGROUP", "CREATE")
-		r.writer.args(r.key, p.Rest)
-		r.writer.id(p.ID)
+		r.writer.args(r.key, piece.Rest)
+		r.writer.id(piece.ID)
 	case stream.ConsumerPiece:
-		r.consumers = append(r.consumers, p.Rest)
-		r.writer.consumer(r.key, r.name, p.Rest)
+		r.consumers = append(r.consumers, piece.Rest)
+		r.writer.consumer(r.key, r.name, piece.Rest)
 	case stream.PendingPiece:
-		if p.Numbers[2] >= uint64(len(r.consumers)) {
+		if piece.Numbers[2] >= uint64(len(r.consumers)) {
 			return effect.ErrMalformed
 		}
-		r.writer.deliver(delivery{r.key, r.name, r.consumers[p.Numbers[2]], int64(p.Numbers[0]), int64(p.Numbers[1]), false}, p.ID)
+		r.writer.deliver(delivery{
+			key:      r.key,
+			group:    r.name,
+			consumer: r.consumers[piece.Numbers[2]],
+			time:     int64(piece.Numbers[0]),
+			count:    int64(piece.Numbers[1]),
+		}, piece.ID)
 	case stream.ReleasedPiece:
-		r.writer.release(r.key, r.name, p.ID, int64(p.Numbers[0]))
+		r.writer.release(r.key, r.name, piece.ID, int64(piece.Numbers[0]))
 	case stream.MessagePiece:
-		m, ok := stream.MessageOf(&p)
+		m, ok := stream.MessageOf(&piece)
 		if !ok {
 			return effect.ErrMalformed
 		}
 		r.messages = append(r.messages, m)
 	case stream.WindowPiece:
-		r.idempotence(stream.WindowOf(&p))
+		r.idempotence(stream.WindowOf(&piece))
 	}
 	return nil
 }
@@ -109,6 +120,7 @@ func (r *rebuild) block(b []byte) (err error) {
 	var parts [][]byte
 	var room []byte
 	stream.EachEntry(b, func(e *stream.Entry) {
+		// XADD would reject the lower IDs of the placeholders after this entry.
 		if err == nil {
 			err = r.addPlaceholders(e.ID)
 		}
@@ -166,16 +178,22 @@ func (r *rebuild) endEntries() error {
 // stream's entries-added counter.
 func (r *rebuild) end() error {
 	w := r.writer
+
+	// XCLAIM needs the placeholders, so the last claims are written before they are deleted.
 	w.flushClaims()
 	if len(r.between) > 0 {
 		_ = w.byID(&effect.Effect{Key: r.key, Ints: r.between}, "XDEL")
 	}
+
+	// XTRIM removes the oldest entries. Before XDEL, it would remove real ones in place of the later placeholders.
 	if r.added > r.length {
 		w.command(3, "XTRIM")
 		w.arg(r.key)
 		w.text("MAXLEN")
 		w.number(int64(r.length))
 	}
+
+	// Adding and deleting the placeholders has changed the counters, so they are set afterwards.
 	if err := w.state(r.key, r.state); err != nil {
 		return err
 	}

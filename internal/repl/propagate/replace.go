@@ -5,8 +5,8 @@ import "github.com/residedb/reside/internal/effect"
 // collectionEncoders holds, for each collection type, the number of blobs per element and the function that creates
 // a key from its elements.
 var collectionEncoders = [...]struct {
-	parts int
-	say   func(w *Writer, ef *effect.Effect) error
+	parts  int
+	encode func(w *Writer, ef *effect.Effect) error
 }{
 	effect.List:   {1, elements("RPUSH")},
 	effect.Set:    {1, elements("SADD")},
@@ -20,15 +20,25 @@ var collectionEncoders = [...]struct {
 // replace encodes an effect that replaces a whole collection. It uses plain commands instead of RESTORE, because
 // they have no size limit and work in every Redis version.
 func (w *Writer) replace(ef *effect.Effect) error {
-	kind, at := ef.Ints[0], ef.Ints[1]
-	if kind < 0 || kind >= int64(len(collectionEncoders)) || collectionEncoders[kind].say == nil || len(ef.Blobs)%collectionEncoders[kind].parts != 0 {
+	kind := ef.Ints[0]
+	at := ef.Ints[1]
+	if kind < 0 || kind >= int64(len(collectionEncoders)) {
 		return malformed(ef)
 	}
+	collection := &collectionEncoders[kind]
+	if collection.encode == nil || len(ef.Blobs)%collection.parts != 0 {
+		return malformed(ef)
+	}
+
+	// The commands add to an existing key, so the old value is deleted first. MULTI hides the missing or incomplete
+	// key from the replica's clients.
 	w.beginMulti()
 	w.keyCommand("UNLINK", ef.Key)
-	if err := collectionEncoders[kind].say(w, ef); err != nil {
+	if err := collection.encode(w, ef); err != nil {
 		return err
 	}
+
+	// PEXPIREAT ignores a missing key, so it comes last.
 	if at != 0 {
 		w.expireAt(ef.Key, at)
 	}

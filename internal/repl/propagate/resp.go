@@ -43,7 +43,9 @@ func appendHead(b []byte, mark byte, n int) []byte {
 	if n < 100 {
 		return append(b, mark, byte('0'+n/10), byte('0'+n%10), '\r', '\n')
 	}
-	return append(strconv.AppendInt(append(b, mark), int64(n), 10), '\r', '\n')
+	b = append(b, mark)
+	b = strconv.AppendInt(b, int64(n), 10)
+	return append(b, '\r', '\n')
 }
 
 // keyCommand writes the complete command "name key more...".
@@ -57,7 +59,9 @@ func (w *Writer) keyCommand(name string, key []byte, more ...[]byte) {
 func AppendCommand[W string | []byte](b []byte, words ...W) []byte {
 	b = appendHead(b, '*', len(words))
 	for _, w := range words {
-		b = append(append(appendHead(b, '$', len(w)), w...), '\r', '\n')
+		b = appendHead(b, '$', len(w))
+		b = append(b, w...)
+		b = append(b, '\r', '\n')
 	}
 	return b
 }

@@ -59,6 +59,7 @@ func (w *Writer) byID(ef *effect.Effect, name string) error {
 }
 
 func (w *Writer) streamTrim(ef *effect.Effect) error {
+	// MINID retains the given ID, so it needs the one after the last removed entry. The largest ID has none.
 	last := idOf(ef.Ints)
 	next, ok := last.Next()
 	switch {
@@ -81,39 +82,42 @@ func (w *Writer) streamState(ef *effect.Effect) error {
 	return w.state(ef.Key, stream.State{Last: idOf(ef.Ints), MaxDeleted: idOf(ef.Ints[2:]), Added: uint64(ef.Ints[4])})
 }
 
-// state writes the XSETID commands that set a stream's last ID and counters to s. Before Redis 7.0, XSETID cannot
+// state writes the XSETID commands that set a stream's last ID and counters to target. Before Redis 7.0, XSETID cannot
 // set the counters, so for those versions the full command is hidden in a PING that only a Reside replica executes.
 //
 // If the highest deleted ID is greater than the last ID, no single XSETID can set both, and state writes two.
 // Versions after Redis 7.0 reject that sequence, so state returns an error if the target is such a version.
-func (w *Writer) state(key []byte, s stream.State) error {
-	behind := s.Last.Before(s.MaxDeleted)
-	last := s.Last
+func (w *Writer) state(key []byte, target stream.State) error {
+	behind := target.Last.Before(target.MaxDeleted)
+	last := target.Last
 	if behind && w.Version > Redis70 {
 		return w.versionError("XSETID before a deleted entry", "7.0 or older")
 	}
 	if behind {
 		w.beginMulti()
-		last = s.MaxDeleted
+		last = target.MaxDeleted
 	}
+
 	withCounters := func() {
 		w.command(6, "XSETID")
 		w.arg(key)
 		w.id(last)
 		w.text("ENTRIESADDED")
-		w.number(int64(s.Added))
+		w.number(int64(target.Added))
 		w.text("MAXDELETEDID")
-		w.id(s.MaxDeleted)
+		w.id(target.MaxDeleted)
 	}
 	if w.Version >= Redis70 {
 		withCounters()
 	} else {
 		w.wrap(withCounters)
 	}
+
+	// The plain XSETID comes last, because the command above may have set a higher last ID.
 	if behind || w.Version < Redis70 {
 		w.command(2, "XSETID")
 		w.arg(key)
-		w.id(s.Last)
+		w.id(target.Last)
 	}
 	return nil
 }

@@ -6,13 +6,17 @@ func (w *Writer) stringPut(ef *effect.Effect) error {
 	at := ef.Ints[0]
 	switch {
 	case at == 0:
-		w.buf = appendBulk(appendBulk(append(w.buf, "*3\r\n$3\r\nSET\r\n"...), ef.Key), ef.Blobs[0])
+		buf := w.buf
+		buf = append(buf, "*3\r\n$3\r\nSET\r\n"...)
+		buf = appendBulk(buf, ef.Key)
+		w.buf = appendBulk(buf, ef.Blobs[0])
 	case w.Version >= Redis62:
 		w.command(4, "SET")
 		w.args(ef.Key, ef.Blobs[0])
 		w.text("PXAT")
 		w.number(at)
 	default:
+		// PX would count from the time at which the replica applies the command. SET removes a TTL, so it comes first.
 		w.beginMulti()
 		w.keyCommand("SET", ef.Key, ef.Blobs[0])
 		w.expireAt(ef.Key, at)

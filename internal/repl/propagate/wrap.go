@@ -24,10 +24,13 @@ func (w *Writer) wrapBefore88(write func()) {
 }
 
 func (w *Writer) wrapWith(prefix string, write func()) {
+	// MULTI is written before start is taken, or it would end up inside the PING.
 	w.beginMulti()
 	start := len(w.buf)
 	w.buf = append(w.buf, prefix...)
 	write()
+
+	// The PING overwrites these bytes, so they are copied.
 	inner := bytes.Clone(w.buf[start:])
 	w.buf = w.buf[:start]
 	w.command(1, "PING")

@@ -62,6 +62,7 @@ func (w *Writer) Append(dst, effects []byte) ([]byte, error) {
 	w.open = false
 	w.Modules = false
 	w.in.Reset(effects)
+
 	err := w.record()
 	dst = w.buf
 	w.buf = nil
@@ -69,7 +70,10 @@ func (w *Writer) Append(dst, effects []byte) ([]byte, error) {
 		w.in = effect.Reader{}
 		w.pendingClaims = claims{}
 	}
+
 	if err != nil {
+		// The output is discarded with any SELECT in it. If the writer remembered that SELECT, later commands would go
+		// to the wrong database.
 		w.selected = selected
 		w.pendingClaims = claims{}
 		return dst[:start], err
@@ -83,20 +87,30 @@ func (w *Writer) record() error {
 		if !ok {
 			return w.in.Err()
 		}
-		p := encoderFor(ef.Op)
-		if p == nil || p.ints != anyInts && len(ef.Ints) != p.ints || len(ef.Blobs) < p.blobs {
+		enc := encoderFor(ef.Op)
+		if enc == nil {
 			return malformed(ef)
 		}
+
+		// The encoders index their arguments without checking them.
+		wrongInts := enc.ints != anyInts && len(ef.Ints) != enc.ints
+		if wrongInts || len(ef.Blobs) < enc.blobs {
+			return malformed(ef)
+		}
+
 		if w.size > largeRecord {
 			if err := w.prepare(ef); err != nil {
 				return err
 			}
 		}
 		w.selectDB(ef.DB)
+
+		// MULTI must precede the first command, so it depends on whether another effect follows. An encoder that turns
+		// one effect into several commands calls beginMulti itself.
 		if w.in.More() {
 			w.beginMulti()
 		}
-		if err := p.encode(w, ef); err != nil {
+		if err := enc.encode(w, ef); err != nil {
 			return err
 		}
 	}
@@ -107,13 +121,15 @@ func (w *Writer) record() error {
 }
 
 func malformed(ef *effect.Effect) error {
-	return fmt.Errorf("%w: %s effect has invalid arguments (%d integers, %d byte strings)", effect.ErrMalformed, ef.Op, len(ef.Ints), len(ef.Blobs))
+	return fmt.Errorf("%w: %s effect has invalid arguments (%d integers, %d byte strings)",
+		effect.ErrMalformed, ef.Op, len(ef.Ints), len(ef.Blobs))
 }
 
 // missingHint returns the error for an effect that cannot be translated to Redis commands, because the earlier
 // release that recorded it left out the necessary data.
 func missingHint(ef *effect.Effect) error {
-	return fmt.Errorf("%w: %s effect was recorded by an earlier release, without the data needed to replicate it", ErrVersion, ef.Op)
+	return fmt.Errorf("%w: %s effect was recorded by an earlier release, without the data needed to replicate it",
+		ErrVersion, ef.Op)
 }
 
 // largeRecord is the record size above which the output buffer is grown in advance, and scratch space is not
@@ -184,6 +200,8 @@ func (w *Writer) inBatches(parts [][]byte, perElement int, write func(parts [][]
 		if n > maxArgs || w.size > maxBytes {
 			n = batchLen(parts, perElement)
 		}
+
+		// The batches are one change, so the replica must not expose or retain only some of them.
 		if n < len(parts) {
 			w.beginMulti()
 		}
