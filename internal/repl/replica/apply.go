@@ -16,28 +16,40 @@ import (
 
 // follow applies the primary's command stream until an error occurs. It sends an acknowledgement every second and
 // on request.
-func (c *follower) follow(s *session) error {
+func (c *follower) follow(sess *session) error {
+	// The first acknowledgement is sent at once, because after a diskless sync the primary holds back the stream until
+	// then. Acknowledgements may wait for the disk, so they have their own goroutine.
 	asked := make(chan struct{}, 1)
 	asked <- struct{}{}
-	s.everySecond(s.ctx, asked, func() error { return c.acknowledge(s) })
-	c.in = s.in
+	sess.everySecond(sess.ctx, asked, func() error { return c.acknowledge(sess) })
+
+	c.in = sess.in
 	c.run.Select(c.link.ReplInfo().DB)
 	c.unverified = unverifiedKeys{}
 	c.logged = map[string]bool{}
+
+	// Commands were skipped on an assumption that only the rest of this stream could confirm. The next session does
+	// not know those keys, so it must not resume.
 	defer func() {
 		if len(c.unverified.queue) > 0 {
 			c.link.MarkDiverged()
 		}
 	}()
+
 	for {
-		asks, err := c.step(s.ctx)
+		asks, err := c.step(sess.ctx)
 		if err != nil {
 			return err
 		}
+
+		// The request is passed on after step, so that the answer includes the GETACK itself. Only this goroutine
+		// sends on the channel, so the send cannot block.
 		if asks && len(asked) == 0 {
 			asked <- struct{}{}
 		}
-		if s.temporary && c.in.drained() && len(c.unverified.queue) == 0 {
+
+		// Ending with unverified keys would cause another full sync.
+		if sess.temporary && c.in.drained() && len(c.unverified.queue) == 0 {
 			return errCaughtUp
 		}
 	}
@@ -63,34 +75,53 @@ func (c *follower) acknowledge(s *session) error {
 // step reads and applies one command, or one MULTI/EXEC block. It reports whether the primary requested an
 // acknowledgement.
 func (c *follower) step(ctx context.Context) (asks bool, err error) {
+	// The retained bytes are added to the offset, so those of the previous step must be dropped first.
 	c.in.discard()
+
+	// A whole block is read before any of it is applied. A disconnect then cannot leave half a transaction, and no key
+	// is locked while the replica waits for the network.
 	argv, err := c.in.next()
 	multi := isCommand(argv, "multi")
 	for multi && err == nil && !isCommand(argv, "exec") {
 		argv, err = c.in.next()
 	}
+
+	// AdmitRecord may block, so it runs before any key is locked.
 	if err == nil {
 		err = c.eng.AdmitRecord(ctx)
 	}
 	if err != nil {
 		return false, err
 	}
+
+	// Applying a block reuses the memory of argv, and may select another database. Both are read first.
 	asks = isCommand(argv, "replconf") && isCommand(argv[1:], "getack")
 	c.tally.begin(c.in)
 	db := c.run.DB()
 	if multi || c.needsTx(argv) {
 		err = c.applyTx(ctx, nil)
-	} else if err = c.applyOne(ctx, nil, argv); err == nil && !c.begun {
-		err = c.beginApply()
+	} else {
+		err = c.applyOne(ctx, nil, argv)
+
+		// A command such as PING or SELECT begins no transaction, but its bytes count toward the offset.
+		if err == nil && !c.begun {
+			err = c.beginApply()
+		}
 	}
+
+	// The failed attempt has changed nothing, so the commands can be applied again.
 	if err != nil && !c.link.Part.Whole() && errors.Is(err, aof.ErrUnknown) {
 		err = c.applyUnknown(ctx, db)
 	}
+
+	// EndApply is needed after an error too, because the link must not retain bytes that the next read overwrites.
 	c.begun = false
 	c.link.EndApply(err == nil)
 	if err == nil {
 		c.tally.end(c.in)
 	}
+
+	// This follows EndApply, which may advance the offset.
 	if len(c.unverified.queue) > 0 {
 		c.unverified.reach(c.link.ReplInfo().Offset)
 	}
@@ -99,7 +130,10 @@ func (c *follower) step(ctx context.Context) (asks bool, err error) {
 
 // needsTx reports whether the single command argv must be applied with applyTx.
 func (c *follower) needsTx(argv [][]byte) bool {
-	return isCommand(argv, "eval") || isCommand(argv, "function") || replay.Expands(argv) || c.link.Part.Skip && c.omitted.Affects(argv)
+	if isCommand(argv, "eval") || isCommand(argv, "function") || replay.Expands(argv) {
+		return true
+	}
+	return c.link.Part.Skip && c.omitted.Affects(argv)
 }
 
 func isCommand(argv [][]byte, name string) bool { return len(argv) > 0 && replay.Is(argv[0], name) }
@@ -116,22 +150,31 @@ func (c *follower) beginApply() error {
 func (c *follower) applyTx(ctx context.Context, skipped map[int][]engine.Key) (failed error) {
 	db := c.run.DB()
 	_, err := runner.Run(ctx, c.eng, runner.Undo, c.firstKeys(), func(tx *engine.Tx) error {
+		// This function runs again if the transaction restarts to lock more keys, so it first undoes any SELECT of the
+		// previous run.
 		c.run.Select(db)
 		tx.SetReplaying()
 		failed = nil
 		for i := 0; i < len(c.in.ends) && failed == nil; i++ {
 			if keys, skip := skipped[i]; skip {
-				failed = c.commandError(ctx, c.in.command(i), nil, c.omitted.Skip(tx, keys))
+				skipErr := c.omitted.Skip(tx, keys)
+				failed = c.commandError(ctx, c.in.command(i), nil, skipErr)
 			} else {
 				failed = c.applyOne(ctx, tx, c.in.command(i))
 			}
 		}
+
+		// beginApply comes last, because it records the database that is selected after the commands. If the link has
+		// ended, it fails, and the changes are rolled back.
 		if failed == nil {
 			failed = c.beginApply()
 		}
 		if failed == nil || failed == engine.ErrRestart {
 			return failed
 		}
+
+		// Part of a block must not be committed, because no offset describes that state. ErrParked tells the runner
+		// that the transaction has already ended.
 		tx.Rollback()
 		return runner.ErrParked
 	})
@@ -160,6 +203,7 @@ func (c *follower) applyOne(ctx context.Context, tx *engine.Tx, argv [][]byte) e
 
 // commandError wraps err, the result of the command argv, in a CommandError if the command is at fault.
 func (c *follower) commandError(ctx context.Context, argv [][]byte, key []byte, err error) error {
+	// A CommandError causes a full sync, and would hide ErrRestart from the runner.
 	switch {
 	case err == nil, err == engine.ErrRestart, errors.Is(err, engine.ErrClosed), err == repl.ErrDiverged, ctx.Err() != nil:
 		return err
@@ -170,16 +214,19 @@ func (c *follower) commandError(ctx context.Context, argv [][]byte, key []byte, 
 // apply runs the command argv, restricted to the keys that the link replicates. With engine.ErrKeyNotReplicated it
 // also returns the key whose new value depends on keys that are not replicated.
 func (c *follower) apply(ctx context.Context, tx *engine.Tx, argv [][]byte) (key []byte, err error) {
+	// A wrapped command looks like a PING, so it is unwrapped before changesNothing can discard it.
 	if wrapped, ok := propagate.Unwrap(argv); ok {
 		argv = wrapped
 	}
 	if changesNothing(argv) {
 		return nil, nil
 	}
+
 	own, key, err := filterCommand(&c.link.Part, c.run, argv)
 	if err == nil && own != nil && c.link.Part.Skip {
 		err = c.checkOmitted(tx, own)
 	}
+
 	switch {
 	case err != nil, own == nil:
 		return key, err
@@ -194,5 +241,6 @@ func (c *follower) apply(ctx context.Context, tx *engine.Tx, argv [][]byte) (key
 // changesNothing reports whether argv is a control command that does not change data. That includes SCRIPT: Redis 6
 // propagates SCRIPT LOAD, but then sends the script's effects.
 func changesNothing(argv [][]byte) bool {
-	return len(argv) == 0 || isCommand(argv, "ping") || isCommand(argv, "replconf") || isCommand(argv, "multi") || isCommand(argv, "exec") || isCommand(argv, "script")
+	return len(argv) == 0 || isCommand(argv, "ping") || isCommand(argv, "replconf") ||
+		isCommand(argv, "multi") || isCommand(argv, "exec") || isCommand(argv, "script")
 }

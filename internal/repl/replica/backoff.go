@@ -45,12 +45,18 @@ func (b *backoff) next(a attempt) time.Duration {
 	b.reconnect = min(max(2*b.reconnect, minReconnectDelay), maxReconnectDelay)
 
 	failed := a.fullSync && !a.followed
-	repeated := a.fullSync && a.followed && a.id == b.syncedID // as when the primary's output buffer overflows each time
-	stuck := errors.As(a.err, new(*CommandError)) || a.followed && errors.Is(a.err, ErrProtocol)
+	badStream := a.followed && errors.Is(a.err, ErrProtocol)
+	stuck := errors.As(a.err, new(*CommandError)) || badStream
+
+	// Full syncs repeat under one ID if, for example, the primary's output buffer overflows each time. The ID is
+	// compared before it is stored, or every full sync would count as repeated.
+	repeated := a.fullSync && a.followed && a.id == b.syncedID
 	if a.fullSync && a.followed {
 		b.syncedID = a.id
 	}
-	if !failed && !repeated && !stuck || errors.Is(a.err, errCaughtUp) {
+
+	expensive := failed || repeated || stuck
+	if !expensive || errors.Is(a.err, errCaughtUp) {
 		return b.reconnect
 	}
 	b.resync = min(max(2*b.resync, minResyncDelay), maxResyncDelay)

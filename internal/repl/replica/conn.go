@@ -39,22 +39,25 @@ type Conn struct {
 // Connect dials address and performs the TLS handshake, if configured. It sends no commands. The connection is
 // closed when ctx is done.
 func (a Access) Connect(ctx context.Context, address string) (*Conn, error) {
-	soon, cancel := context.WithTimeout(ctx, a.Timeout)
+	dialCtx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
-	nc, err := a.Dial(soon, "tcp", address)
+	nc, err := a.Dial(dialCtx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
+
+	// Reads and writes take no context, so closing the connection is what interrupts them. This uses ctx, because
+	// dialCtx ends when Connect returns.
 	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
 	c := &Conn{nc: nc, timeout: a.Timeout, Close: func() {
 		stop()
 		_ = nc.Close()
 	}}
-	c.in = (&stream{from: timeoutReader{c}})
+	c.in = &stream{from: timeoutReader{c}}
 	if a.TLS == nil {
 		return c, nil
 	}
-	if c.nc, err = transport.Secure(soon, nc, address, a.TLS); err != nil {
+	if c.nc, err = transport.Secure(dialCtx, nc, address, a.TLS); err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -75,6 +78,7 @@ func (a Access) authenticate(c *Conn) (_ *Conn, err error) {
 	if a.Password == "" {
 		return c, nil
 	}
+
 	words := []string{"AUTH", a.Username, a.Password}
 	if a.Username == "" {
 		words = []string{"AUTH", a.Password}
@@ -82,6 +86,7 @@ func (a Access) authenticate(c *Conn) (_ *Conn, err error) {
 	if _, err = c.roundTrip(words...); err == nil {
 		return c, nil
 	}
+
 	c.Close()
 	if strings.Contains(err.Error(), a.Password) { // a server without AUTH echoes the arguments
 		err = fmt.Errorf("%w: AUTH failed", ErrRefused)
@@ -138,8 +143,11 @@ func (c *Conn) send(words ...string) error { return c.Send(propagate.AppendComma
 
 // Send writes the encoded commands in b. It is safe for concurrent use.
 func (c *Conn) Send(b []byte) error {
+	// The lock covers all pieces, so that a keepalive or an acknowledgement cannot land inside another command.
 	c.writing.Lock()
 	defer c.writing.Unlock()
+
+	// Each piece has its own deadline, so that the timeout limits a stall and not the size of b.
 	for piece := range slices.Chunk(b, readBytes) {
 		if err := c.nc.SetWriteDeadline(time.Now().Add(c.timeout)); err != nil {
 			return err

@@ -30,7 +30,8 @@ type CommandError struct {
 // Error returns the command's name, its offset and the cause. It never includes values.
 func (e *CommandError) Error() string {
 	if e.Err == engine.ErrKeyNotReplicated {
-		return fmt.Sprintf("psync: cannot apply command %s at offset %d: key %q depends on keys that this partial copy does not replicate", e.Name, e.Offset, e.Key)
+		return fmt.Sprintf("psync: cannot apply command %s at offset %d: key %q depends on keys that this partial copy does not replicate",
+			e.Name, e.Offset, e.Key)
 	}
 	return fmt.Sprintf("psync: cannot apply command %s at offset %d: %v", e.Name, e.Offset, e.Err)
 }
@@ -45,6 +46,13 @@ func (e serverError) Error() string { return "psync: error reply from the server
 
 // isFinal reports whether err is permanent, so that neither reconnecting nor a full sync would help.
 func isFinal(err error) bool {
-	causes := []error{engine.ErrClosed, engine.ErrDB, persist.ErrTooLong, durable.ErrNoBackend, rdb.ErrUnsupported, persist.ErrVersion}
+	causes := []error{
+		engine.ErrClosed,
+		engine.ErrDB,
+		persist.ErrTooLong,
+		durable.ErrNoBackend,
+		rdb.ErrUnsupported,
+		persist.ErrVersion,
+	}
 	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }

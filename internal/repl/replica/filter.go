@@ -24,16 +24,21 @@ func filterCommand(part *repl.Part, run *replay.Runner, argv [][]byte) (own [][]
 	case isCommand(argv, "function"):
 		return nil, nil, nil
 	}
+
 	name, keys, err := keysOf(run, argv)
 	if err != nil {
 		return nil, nil, err
 	}
+
+	// The swap would bring in the keys of a database that this replica does not have.
 	if name == "swapdb" && part.HasDB(number(argv[1])) != part.HasDB(number(argv[2])) {
 		return nil, []byte("*"), engine.ErrKeyNotReplicated
 	}
+
 	inside := func(k engine.Key) bool { return part.Has(k.DB, k.B) }
+	outside := func(k engine.Key) bool { return !inside(k) }
 	switch {
-	case !slices.ContainsFunc(keys, func(k engine.Key) bool { return !inside(k) }) && !byPattern(part, name, argv):
+	case !slices.ContainsFunc(keys, outside) && !byPattern(part, name, argv):
 		return argv, nil, nil
 	case !slices.ContainsFunc(keys, inside):
 		return nil, nil, nil
@@ -66,19 +71,21 @@ func number(word []byte) int {
 // byPattern reports whether argv is a SORT with a BY or GET pattern, which may read keys outside part, the
 // replicated subset.
 func byPattern(part *repl.Part, name string, argv [][]byte) bool {
-	return name == "sort" && len(part.Patterns) > 0 && slices.ContainsFunc(argv[2:], func(w []byte) bool { return bytes.ContainsRune(w, '*') })
+	return name == "sort" && len(part.Patterns) > 0 &&
+		slices.ContainsFunc(argv[2:], func(w []byte) bool { return bytes.ContainsRune(w, '*') })
 }
 
 // filterMixed implements filterCommand for a command that has both replicated and non-replicated keys. The callback
 // inside reports whether a key is replicated.
 func filterMixed(name string, argv [][]byte, keys []engine.Key, inside func(engine.Key) bool) (own [][]byte, key []byte, err error) {
-	to := keys[len(keys)-1]
+	dest := keys[len(keys)-1]
 	switch name {
 	case "del", "unlink", "mset", "msetnx":
 		own = [][]byte{argv[0]}
-		for i, each := 0, (len(argv)-1)/len(keys); i < len(keys); i++ {
+		argsPerKey := (len(argv) - 1) / len(keys)
+		for i := range keys {
 			if inside(keys[i]) {
-				own = append(own, argv[1+i*each:][:each]...)
+				own = append(own, argv[1+i*argsPerKey:][:argsPerKey]...)
 			}
 		}
 		return own, nil, nil
@@ -92,13 +99,18 @@ func filterMixed(name string, argv [][]byte, keys []engine.Key, inside func(engi
 			own[0] = []byte("LPOP")
 		}
 	case "copy", "sort", "georadius", "georadiusbymember":
-	case "sdiffstore", "sinterstore", "sunionstore", "zdiffstore", "zinterstore", "zunionstore", "zrangestore", "geosearchstore", "bitop", "pfmerge":
-		to = keys[0]
+	case "sdiffstore", "sinterstore", "sunionstore", "zdiffstore", "zinterstore", "zunionstore",
+		"zrangestore", "geosearchstore", "bitop", "pfmerge":
+		dest = keys[0]
 	default:
-		to = keys[slices.IndexFunc(keys, inside)]
+		// The destination is unknown, so any replicated key may be it.
+		dest = keys[slices.IndexFunc(keys, inside)]
 	}
-	if inside(to) {
-		return nil, to.B, engine.ErrKeyNotReplicated
+
+	// A replicated destination cannot be computed without its sources. If the destination is not replicated, only the
+	// command's effect on the source remains.
+	if inside(dest) {
+		return nil, dest.B, engine.ErrKeyNotReplicated
 	}
 	return own, nil, nil
 }

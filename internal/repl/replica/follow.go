@@ -62,33 +62,39 @@ type follower struct {
 	cause   string // last logged reason for the link being down
 }
 
-// Run replicates from the primary of l, reconnecting as needed, until the link ends. It returns the reason.
-func Run(l *repl.Link, o Options) error {
-	c := newFollower(l, o)
-	ctx := l.Context()
+// Run replicates from the primary of link, reconnecting as needed, until the link ends. It returns the reason.
+func Run(link *repl.Link, o Options) error {
+	follower := newFollower(link, o)
+	ctx := link.Context()
 	var retry backoff
 	var unapplied *CommandError // the reason for the pending full sync, if there is one
 	for ctx.Err() == nil {
-		a := c.attempt(ctx)
-		c.promoted(a.err)
+		result := follower.attempt(ctx)
+
+		// A failover is waiting for the outcome, even if the connection failed before PSYNC was sent.
+		follower.promoted(result.err)
 		if ctx.Err() != nil {
 			break
 		}
-		if a.followed {
+
+		if result.followed {
 			unapplied = nil
 		}
-		if c.isFinal(a.err) {
-			c.end(a.err, unapplied)
+		if follower.isFinal(result.err) {
+			follower.end(result.err, unapplied)
 			break
 		}
-		if errors.As(a.err, &unapplied) {
-			c.link.MarkDiverged() // only a snapshot can carry the result of the command
+
+		// A partial resync would meet the same command again. Only a snapshot can carry its result.
+		if errors.As(result.err, &unapplied) {
+			follower.link.MarkDiverged()
 		}
-		wait := retry.next(a)
-		c.logDown(a.err, wait)
-		c.updateState(func(s *repl.LinkState) {
+
+		wait := retry.next(result)
+		follower.logDown(result.err, wait)
+		follower.updateState(func(s *repl.LinkState) {
 			s.Phase = repl.Connecting
-			s.Err = a.err
+			s.Err = result.err
 			s.Disconnect = nil
 		})
 		select {
@@ -96,8 +102,10 @@ func Run(l *repl.Link, o Options) error {
 		case <-ctx.Done():
 		}
 	}
-	c.promoted(context.Cause(ctx))
-	l.End(context.Cause(ctx))
+
+	// The loop may not have run at all.
+	follower.promoted(context.Cause(ctx))
+	link.End(context.Cause(ctx))
 	return context.Cause(ctx)
 }
 
@@ -119,13 +127,17 @@ func (c *follower) attempt(ctx context.Context) attempt {
 
 // isFinal reports whether err ends the link instead of causing a reconnect.
 func (c *follower) isFinal(err error) bool {
-	return isFinal(err) || !c.RetryRefused && errors.Is(err, ErrRefused)
+	if isFinal(err) {
+		return true
+	}
+	return !c.RetryRefused && errors.Is(err, ErrRefused)
 }
 
 // end ends the link permanently, with err as the cause. If the link was attempting a full sync to recover from a
 // command that it could not apply, unapplied is that command's error, and is included in the cause. Otherwise
 // unapplied is nil.
 func (c *follower) end(err error, unapplied *CommandError) {
+	// This must precede End, after which MarkDiverged does nothing.
 	if errors.As(err, new(*CommandError)) {
 		c.link.MarkDiverged() // so that the next link does not meet the command again
 	}
@@ -147,6 +159,7 @@ func newFollower(l *repl.Link, o Options) *follower {
 
 func (c *follower) promoted(err error) {
 	if notify := c.Promoted; notify != nil {
+		// Clearing the callback also keeps later connections from sending PSYNC FAILOVER again.
 		c.Promoted = nil
 		notify(err)
 	}
@@ -157,6 +170,8 @@ func (c *follower) updateState(change func(*repl.LinkState)) {
 		change(s)
 		c.loading = c.loading || s.Phase == repl.Loading
 	})
+
+	// The callback runs without Node.mu, so that it can read the node's status.
 	if c.Changed != nil {
 		c.Changed()
 	}
@@ -170,6 +185,8 @@ func (c *follower) connectContained(ctx context.Context) (followed bool, err err
 		return err
 	})
 	if errors.Is(err, asynclog.ErrInternal) {
+		// The panic may have interrupted a command or a script, so neither the data nor the interpreter can be
+		// trusted.
 		c.link.MarkDiverged()
 		c.needFullSync = true
 		c.scripts = eval.New(c.run)
@@ -187,39 +204,48 @@ func (c *follower) connect(ctx context.Context) (followed bool, err error) {
 	if err := c.link.Ready(); err != nil {
 		return false, err
 	}
-	s := newSession(ctx, c.eng)
-	defer func() { err = s.end(err) }()
+
+	// Deferred calls run in reverse, so the connection is closed before end waits for the session's goroutines. None
+	// of them is still running when the next connection begins.
+	sess := newSession(ctx, c.eng)
+	defer func() { err = sess.end(err) }()
+
 	set := c.Settings()
 	address := c.link.Address
 	if c.Sentinels != nil {
-		if address, err = c.Sentinels.find(s); err != nil {
+		if address, err = c.Sentinels.find(sess); err != nil {
 			return false, err
 		}
 	}
+
 	c.address = address
 	defer c.setSocket(repl.Socket{})
-	if s.Conn, err = c.open(s.ctx, set.Access, address); err != nil {
+	if sess.Conn, err = c.open(sess.ctx, set.Access, address); err != nil {
 		return false, err
 	}
-	defer s.Close()
-	s.onRead = c.link.Received
+	defer sess.Close()
+
+	sess.onRead = c.link.Received
 	c.link.Update(func(state *repl.LinkState) {
 		state.Address = address
-		state.Disconnect = func() { s.cancel(errKilled) }
+		state.Disconnect = func() { sess.cancel(errKilled) }
 	})
-	if err := c.sync(s, set); err != nil {
+	if err := c.sync(sess, set); err != nil {
 		return false, err
 	}
+
 	c.upSince = time.Now()
 	c.inquiry = &inquiry{access: set.Access, address: address}
 	c.logUp()
+
+	// The phase changes only after the sync, because it lets the node serve replicas and, without ServeStale, clients.
 	c.updateState(func(s *repl.LinkState) {
 		s.Phase = repl.Following
 		s.Err = nil
 		s.Outdated = false
 		s.Current = time.Now()
 	})
-	return true, c.follow(s)
+	return true, c.follow(sess)
 }
 
 var errKilled = asynclog.Errorf("psync: connection to the primary closed by CLIENT KILL")
@@ -245,8 +271,12 @@ func newSession(ctx context.Context, e *engine.Engine) *session {
 // goroutines and returns the error to report. That is err if err is permanent or a CommandError. Otherwise it is
 // the first error that canceled the session, which may be earlier than err.
 func (s *session) end(err error) error {
+	// The goroutines run until the context is canceled, so waiting first would deadlock.
 	s.cancel(err)
 	s.tasks.Wait()
+
+	// If a goroutine has canceled the session, err usually just reports the closed connection. But Run must see the
+	// errors that end the link or require a full sync.
 	if isFinal(err) || errors.As(err, new(*CommandError)) {
 		return err
 	}

@@ -21,7 +21,12 @@ func (c *follower) open(ctx context.Context, a Access, address string) (*Conn, e
 	if err != nil {
 		return nil, err
 	}
-	c.setSocket(repl.Socket{Opened: time.Now(), Remote: fmt.Sprint(conn.nc.RemoteAddr()), Local: fmt.Sprint(conn.nc.LocalAddr())})
+
+	c.setSocket(repl.Socket{
+		Opened: time.Now(),
+		Remote: fmt.Sprint(conn.nc.RemoteAddr()),
+		Local:  fmt.Sprint(conn.nc.LocalAddr()),
+	})
 	return a.authenticate(conn)
 }
 

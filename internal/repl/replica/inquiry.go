@@ -69,7 +69,11 @@ func (c commandInfo) keys(argv [][]byte) (names [][]byte) {
 	if last < 0 {
 		last += len(argv)
 	}
-	for i := c.first; c.first > 0 && c.step > 0 && i <= last && last < len(argv); i += c.step {
+	if c.first <= 0 || c.step <= 0 || last >= len(argv) {
+		return nil
+	}
+
+	for i := c.first; i <= last; i += c.step {
 		names = append(names, argv[i])
 	}
 	return names
@@ -84,17 +88,30 @@ func (q *inquiry) info(ctx context.Context, word []byte) (commandInfo, error) {
 	if info, ok := q.commands[name]; ok {
 		return info, nil
 	}
+
 	replies, err := q.ask(ctx, "COMMAND INFO", []string{"COMMAND", "INFO", name})
 	if err != nil {
 		return commandInfo{}, err
 	}
-	const flags, first, last, step, categories, subcommands = 2, 3, 4, 5, 6, 9
+
+	// These are the indexes of the fields in the reply.
+	const (
+		flags       = 2
+		first       = 3
+		last        = 4
+		step        = 5
+		categories  = 6
+		subcommands = 9
+	)
 	r := replies[0].at(0)
 	info := commandInfo{
-		first: r.at(first).position(), last: r.at(last).position(), step: r.at(step).position(),
+		first:   r.at(first).position(),
+		last:    r.at(last).position(),
+		step:    r.at(step).position(),
 		movable: r.at(flags).has("movablekeys") || len(r.at(subcommands).items) > 0,
 		generic: r.at(categories).has("@keyspace"),
 	}
+
 	if q.commands == nil || len(q.commands) == maxCommands {
 		q.commands = map[string]commandInfo{}
 	}
@@ -121,16 +138,21 @@ func (q *inquiry) getKeys(ctx context.Context, argv [][]byte) (names [][]byte, e
 // typeOf returns the current type of a key, or "none", and the primary's replication offset at that time or later.
 // id is the replication ID that the primary must have.
 func (q *inquiry) typeOf(ctx context.Context, id string, db int, name []byte) (kind string, offset int64, err error) {
+	// INFO must follow TYPE. With an earlier offset, the key would count as verified before the replica has seen all
+	// commands that led to this type.
 	requests := [][]string{{"SELECT", strconv.Itoa(db)}, {"TYPE", string(name)}, {"INFO", "replication"}}
 	replies, err := q.ask(ctx, "SELECT, TYPE and INFO", requests...)
 	if err != nil {
 		return "", 0, err
 	}
+
 	field := func(name string) string {
 		_, rest, _ := strings.Cut(replies[2].text, "\n"+name+":")
 		value, _, _ := strings.Cut(rest, "\r")
 		return value
 	}
+
+	// The second connection may have reached a restarted or different server, whose offsets mean nothing here.
 	offset, err = strconv.ParseInt(field("master_repl_offset"), 10, 64)
 	if err != nil || field("master_replid") != id {
 		return "", 0, asynclog.Errorf("the primary's replication ID has changed")
@@ -162,6 +184,7 @@ func (q *inquiry) exchange(ctx context.Context, requests [][]string) (replies []
 			return nil, err
 		}
 	}
+
 	var out []byte
 	for _, words := range requests {
 		out = propagate.AppendCommand(out, words...)
@@ -173,6 +196,8 @@ func (q *inquiry) exchange(ctx context.Context, requests [][]string) (replies []
 		r, err = wire.ReadReply(in, wire.ReplyLimits{Depth: maxReplyDepth}, convertReply)
 		replies = append(replies, r)
 	}
+
+	// Replies may remain unread after an error, and the next request would take them for its own.
 	if err != nil {
 		q.conn.Close()
 		q.conn = nil

@@ -26,24 +26,29 @@ type frame struct {
 
 // load performs a full sync. It reads the primary's RDB file into a temporary engine, and then replaces the store's
 // data.
-func (c *follower) load(s *session, primary repl.Ancestry) error {
+func (c *follower) load(sess *session, primary repl.Ancestry) error {
 	c.updateState(func(s *repl.LinkState) {
 		s.Phase = repl.Loading
 		s.Outdated = true
 		s.Loaded = 0
 		s.Total = 0
 	})
-	loading, loaded := context.WithCancel(s.ctx)
+
+	// The primary expects acknowledgements once it has sent the file, but loading and saving it can take longer than
+	// its timeout. Newlines keep the connection alive until load returns.
+	loading, loaded := context.WithCancel(sess.ctx)
 	defer loaded()
-	s.everySecond(loading, nil, func() error { return s.Send([]byte("\n")) }) // keepalive
-	f, err := s.frame()
+	sess.everySecond(loading, nil, func() error { return sess.Send([]byte("\n")) })
+
+	framing, err := sess.frame()
 	if err != nil {
 		return err
 	}
-	in, err := rdb.NewReader(s.in, readerOptions(c.link.Part))
+	in, err := rdb.NewReader(sess.in, readerOptions(c.link.Part))
 	if err != nil {
 		return err
 	}
+
 	omitted := omit.Keys{Limit: maxOmitted}
 	var skipped int64
 	if c.link.Part.Skip {
@@ -52,21 +57,30 @@ func (c *follower) load(s *session, primary repl.Ancestry) error {
 			return omitted.Add([]byte(s.Key))
 		})
 	}
-	other, err := durable.LoadTemp(s.ctx, c.eng, in, func(durable.Progress) {
+
+	// The store keeps its old data during the transfer, and retains it if the transfer fails.
+	other, err := durable.LoadTemp(sess.ctx, c.eng, in, func(durable.Progress) {
 		c.updateState(func(s *repl.LinkState) {
 			s.Loaded = in.Report().Bytes
-			s.Total = f.size
+			s.Total = framing.size
 		})
 	})
 	if err != nil {
 		return err
 	}
-	s.in = &stream{from: in.Rest()}
-	db, err := c.streamDB(in.Report())
-	if err = cmp.Or(err, f.check(s.in, in.Report().Bytes)); err != nil {
+
+	// The RDB reader reads ahead, so it may hold the EOF mark and the first commands.
+	sess.in = &stream{from: in.Rest()}
+
+	// The end of the transfer is checked before the old data is given up. The check also consumes the EOF mark, which
+	// is not part of the command stream.
+	db, dbErr := c.streamDB(in.Report())
+	frameErr := framing.check(sess.in, in.Report().Bytes)
+	if err = cmp.Or(dbErr, frameErr); err != nil {
 		other.Close()
 		return err
 	}
+
 	c.omitted.AddAll() // after an error, the store may have either the old or the new data
 	if err := c.link.ReplaceData(other, primary, db); err != nil {
 		return err

@@ -25,7 +25,8 @@ func (c *follower) logUp() {
 func (c *follower) logDown(err error, wait time.Duration) {
 	if cause := c.causeOf(err); cause != c.cause && !errors.Is(err, errCaughtUp) {
 		c.cause = cause
-		c.eng.Log().Emit("primary", slog.LevelWarn, "link to primary down", "primary", c.address, "error", cause, "retry_in", wait)
+		c.eng.Log().Emit("primary", slog.LevelWarn, "link to primary down",
+			"primary", c.address, "error", cause, "retry_in", wait)
 	}
 }
 
@@ -66,7 +67,8 @@ func (c *follower) causeOf(err error) string {
 	var certificate *tls.CertificateVerificationError
 	switch {
 	case errors.As(err, &command):
-		return fmt.Sprintf("cannot apply command %.40q at offset %d: %s", command.Name, command.Offset, c.eng.Log().Cause(command.Err))
+		return fmt.Sprintf("cannot apply command %.40q at offset %d: %s",
+			command.Name, command.Offset, c.eng.Log().Cause(command.Err))
 	case errors.As(err, &unsupported):
 		return "the primary has " + describe(unsupported.Skipped) + ", which is not supported"
 	case errors.As(err, &name) && name.IsNotFound:

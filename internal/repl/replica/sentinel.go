@@ -26,6 +26,9 @@ func (g *Sentinels) find(s *session) (address string, err error) {
 	if address, err = g.primary(s.ctx); err != nil {
 		return "", err
 	}
+
+	// A former primary may keep the connection open after a failover, so only polling detects the change. Errors are
+	// ignored, because an unreachable sentinel is no reason to drop a working link.
 	s.everySecond(s.ctx, nil, func() error {
 		if now, _ := g.primary(s.ctx); now != "" && now != address {
 			return asynclog.Errorf("psync: the sentinels report a new primary at %s", now)
@@ -45,6 +48,8 @@ func (g *Sentinels) primary(ctx context.Context) (address string, failed error) 
 			return address, nil
 		}
 		g.next++
+
+		// ErrRefused can end the link permanently, so any other error takes precedence.
 		if failed == nil || !errors.Is(err, ErrRefused) {
 			failed = fmt.Errorf("psync: query sentinel %s: %w", at, err)
 		}

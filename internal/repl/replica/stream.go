@@ -35,6 +35,8 @@ const (
 
 // fill reads at least one more byte into the buffer, which it compacts or resizes as needed.
 func (s *stream) fill() error {
+	// The bytes from start on are retained even if they have been parsed, because the link forwards them. The spans
+	// are relative to start, so they survive the move.
 	if kept := s.buf[s.start:]; len(s.buf) == cap(s.buf) || len(kept) == 0 {
 		buf := s.buf[:0]
 		if size := max(2*len(kept), readBytes); cap(buf) < size || cap(buf) > 4*size {
@@ -44,6 +46,7 @@ func (s *stream) fill() error {
 		s.at -= s.start
 		s.start = 0
 	}
+
 	n, err := io.ReadAtLeast(s.from, s.buf[len(s.buf):cap(s.buf)], 1)
 	s.reads++
 	s.full = len(s.buf)+n == cap(s.buf)
@@ -106,6 +109,8 @@ func (s *stream) line() ([]byte, error) {
 func (s *stream) reply() (string, error) {
 	for {
 		l, err := s.line()
+
+		// Replies and keepalives are not part of the replication stream, so their bytes are not retained.
 		s.discard()
 		if len(l) > 0 || err != nil {
 			return string(l), err
@@ -148,6 +153,8 @@ func (s *stream) array(n int) ([][]byte, error) {
 			return nil, err
 		}
 	}
+
+	// The arguments become slices only now, because reading a later one may move the buffer.
 	s.ends = append(s.ends, len(s.spans))
 	return s.command(len(s.ends) - 1), nil
 }
@@ -177,6 +184,7 @@ func (s *stream) command(i int) [][]byte {
 	}
 	s.words = s.words[:0]
 	for _, w := range s.spans[first:s.ends[i]] {
+		// The capacity is limited, so that an append to an argument cannot overwrite the bytes that are forwarded.
 		s.words = append(s.words, kept[w.from:w.to:w.to])
 	}
 	return s.words

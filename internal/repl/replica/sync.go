@@ -34,8 +34,16 @@ func (c *follower) sendReplconf(s *session, set Settings) error {
 	if err := c.announceVersion(s); err != nil {
 		return err
 	}
-	words := []string{"REPLCONF", "listening-port", strconv.Itoa(set.Port), "capa", "eof", "capa", "psync2", "capa", Capability + c.link.Name()}
-	words = append(words, "capa", GuardCapability, "capa", Redis88Capability, "capa", ModulesCapability)
+
+	words := []string{
+		"REPLCONF", "listening-port", strconv.Itoa(set.Port),
+		"capa", "eof",
+		"capa", "psync2",
+		"capa", Capability + c.link.Name(),
+		"capa", GuardCapability,
+		"capa", Redis88Capability,
+		"capa", ModulesCapability,
+	}
 	if w, ok := c.link.Claim(); ok {
 		words = append(words, "capa", ClaimCapability+w.String())
 	}
@@ -48,10 +56,12 @@ func (c *follower) sendReplconf(s *session, set Settings) error {
 
 // sync performs the handshake and requests a partial resync from the store's offset. If the primary answers with a
 // full sync, it loads the RDB file.
-func (c *follower) sync(s *session, set Settings) error {
-	if err := c.sendReplconf(s, set); err != nil {
+func (c *follower) sync(sess *session, set Settings) error {
+	// The primary decides on PSYNC with the capabilities and the claim that it has by then, so they are sent first.
+	if err := c.sendReplconf(sess, set); err != nil {
 		return err
 	}
+
 	at := c.link.ReplInfo()
 	words := []string{"PSYNC", "?", "-1"}
 	if c.needFullSync {
@@ -59,26 +69,34 @@ func (c *follower) sync(s *session, set Settings) error {
 		c.needFullSync = false
 	}
 	if at.ID != "" {
+		// PSYNC names the first byte that the replica lacks.
 		words = []string{"PSYNC", at.ID, strconv.FormatInt(at.Offset+1, 10)}
 	}
 	if c.Promoted != nil {
 		words = append(words, "FAILOVER")
 	}
-	reply, err := s.roundTrip(words...)
+	reply, err := sess.roundTrip(words...)
+
+	// The reply tells whether the other server has become the primary, so a failover need not wait for the sync.
 	c.promoted(err)
 	if err != nil {
 		c.link.Refused(err)
 		return err
 	}
+
 	primary, full, err := parseSync(reply, at)
 	switch {
 	case err != nil:
 		return err
 	case c.link.Circular(primary.ID):
+		// This precedes both kinds of sync, so that the store never replaces its data with its own replica's copy.
 		return ErrCircle
 	case full:
-		return c.load(s, primary)
+		return c.load(sess, primary)
 	}
+
+	// A diverged replica still sends its ID and offset. If the primary accepts them, Continue refuses, and the next
+	// connection must ask for a full sync.
 	err = c.link.Continue(primary)
 	c.needFullSync = errors.Is(err, repl.ErrDiverged)
 	return err
@@ -98,17 +116,25 @@ func parseSync(reply string, at effect.ReplInfo) (primary repl.Ancestry, full bo
 		at = effect.ReplInfo{ID: words[1], Offset: int64(offset)}
 		rest = words[3:]
 	case words[0] != "+CONTINUE" || at.ID == "":
+		// The empty ID fails the check below. A primary cannot continue a stream that the replica did not name.
 		at.ID = ""
 	case len(words) > 1:
-		at.ID, rest = words[1], words[2:]
+		at.ID = words[1]
+		rest = words[2:]
 	}
+
+	// Redis does not say where its last write ended, so the whole stream counts as written.
 	primary = repl.Ancestry{ID: at.ID, Offset: at.Offset, Wrote: repl.Write{ID: at.ID, Offset: at.Offset}}
 	ok := true
 	if len(rest) > 0 {
 		primary, ok = repl.ParseAncestry(rest[0])
-		ok = ok && primary.ID == at.ID && (!full || primary.Offset == at.Offset)
+		offsetMatches := !full || primary.Offset == at.Offset
+		ok = ok && primary.ID == at.ID && offsetMatches
 	}
-	if _, bad := hex.DecodeString(at.ID); !ok || err != nil || bad != nil || len(at.ID) != repl.IDLength {
+
+	_, hexErr := hex.DecodeString(at.ID)
+	validID := hexErr == nil && len(at.ID) == repl.IDLength
+	if !ok || err != nil || !validID {
 		return primary, full, fmt.Errorf("%w: unexpected PSYNC reply %.80q", ErrProtocol, reply)
 	}
 	return primary, full, nil

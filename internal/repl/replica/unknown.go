@@ -27,6 +27,9 @@ const maxOmitted = 1 << 20
 // safe. db is the database that was selected before them. It asks the primary before it locks any key.
 func (c *follower) applyUnknown(ctx context.Context, db int) error {
 	skipped := map[int][]engine.Key{}
+
+	// Whether a key is replicated depends on its database, so this pass follows the SELECTs from the start of the
+	// block. The failed attempt may have left another database selected.
 	c.run.Select(db)
 	for i := range c.in.ends {
 		argv := c.in.command(i)
@@ -44,6 +47,8 @@ func (c *follower) applyUnknown(ctx context.Context, db int) error {
 			return c.commandError(ctx, argv, nil, err)
 		}
 	}
+
+	// The pass above has moved the selection, and applyTx starts from the current one.
 	c.run.Select(db)
 	err := c.applyTx(ctx, skipped)
 	for i, keys := range skipped {
@@ -63,6 +68,7 @@ func (c *follower) omittedBy(ctx context.Context, argv [][]byte) (selected []eng
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", aof.ErrUnknown, err)
 	}
+
 	for _, name := range names {
 		if part.Has(db, name) {
 			selected = append(selected, engine.KeyOf(name).In(db))
@@ -70,10 +76,12 @@ func (c *follower) omittedBy(ctx context.Context, argv [][]byte) (selected []eng
 	}
 	switch {
 	case generic && len(part.Databases) > 0, len(selected) > 0 && !part.Skip:
+		// The command may write to a database that its keys do not show, or to a key that the replica must have.
 		return nil, aof.ErrUnknown
 	case omit.Writes(argv):
 		return selected, nil
 	}
+
 	for _, k := range selected {
 		if err := c.checkType(ctx, k); err != nil {
 			return nil, fmt.Errorf("%w: %w", aof.ErrUnknown, err)
@@ -91,6 +99,8 @@ func (c *follower) checkType(ctx context.Context, k engine.Key) error {
 	case isSupported(kind):
 		return asynclog.Errorf("it writes a %s", kind)
 	}
+
+	// The answer describes the key at the primary's offset, and not at this command, so it is only provisional.
 	return c.unverified.add(string(k.B), offset)
 }
 
@@ -148,8 +158,9 @@ func (u *unverifiedKeys) add(name string, offset int64) error {
 
 // reach removes the keys whose types are certain at offset.
 func (u *unverifiedKeys) reach(offset int64) {
-	for ; len(u.queue) > 0 && u.queue[0].offset <= offset; u.queue = u.queue[1:] {
+	for len(u.queue) > 0 && u.queue[0].offset <= offset {
 		name := u.queue[0].name
+		u.queue = u.queue[1:]
 		u.count[name]--
 		if u.count[name] == 0 {
 			delete(u.count, name)
@@ -161,14 +172,17 @@ func (u *unverifiedKeys) reach(offset int64) {
 // if it is a script that may read an omitted key. tx is nil unless needsTx is true.
 func (c *follower) checkOmitted(tx *engine.Tx, argv [][]byte) error {
 	unverified := len(c.unverified.queue) > 0
-	if !unverified && !isCommand(argv, "eval") || appliesToAllParts(argv) {
+	needsCheck := unverified || isCommand(argv, "eval")
+	if !needsCheck || appliesToAllParts(argv) {
 		return nil
 	}
+
 	name, keys, err := keysOf(c.run, argv)
 	switch {
 	case !unverified:
 		return cmp.Or(err, c.omitted.Check(tx, keys...))
 	case name == "del", name == "unlink", name == "pexpireat", name == "persist":
+		// These commands cannot carry a value to another key.
 	case err != nil, name == "swapdb", name == "sort", name == "eval",
 		slices.ContainsFunc(keys, func(k engine.Key) bool { return c.unverified.count[string(k.B)] > 0 }):
 		return omit.ErrOmitted
