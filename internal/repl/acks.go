@@ -26,6 +26,7 @@ const maxMarks = 1 << 10
 
 func (m *marks) add(x mark) {
 	if n := len(*m); n == 0 || (*m)[n-1] != x {
+		// A full list replaces its newest mark. Losing a mark only delays an acknowledgement until the next one.
 		*m = append((*m)[:min(n, maxMarks)], x)
 	}
 }
@@ -34,6 +35,7 @@ func (m *marks) add(x mark) {
 // stream offset and store position) up to that offset, and records in acked that replica has reached the position
 // of the last removed mark.
 func (m *marks) reach(offset int64, acked *engine.Acks, replica *Replica) {
+	// Offset 0 acknowledges nothing. Partial replicas report it so that WAIT does not count them.
 	n := 0
 	for n < len(*m) && (*m)[n].offset <= offset && offset > 0 {
 		n++
@@ -57,17 +59,25 @@ func (p *Replica) Ack(offset, synced int64) {
 	n := p.node
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
+	// The replica has no offset in this stream until its snapshot begins.
 	if p.state == Waiting {
 		return
 	}
+
+	// After a diskless sync, the sender holds back the stream until the first acknowledgement; see next.
 	if p.acked.IsZero() {
 		p.wakeUp()
 	}
 	p.acked = time.Now()
 	p.ackOffset = max(p.ackOffset, offset)
+
+	// Record queues no marks, so the latest one is added here. That precedes reach, so that a replica that has caught
+	// up counts now and not at its next acknowledgement.
 	p.expect(n.last)
 	p.unacked.reach(offset, n.eng.Acks(), p)
 	p.unsynced.reach(synced, &n.Synced, p)
+
 	if n.config.MinReplicas > 0 {
 		n.updateAccess()
 	}
@@ -84,12 +94,16 @@ func (n *Node) RequestAcks() {
 }
 
 func (n *Node) requestAcks() {
+	// If the stream still ends with a GETACK, the answer to that one covers all writes.
 	if len(n.replicas) == 0 || n.getAckOffset == n.log.end {
 		return
 	}
+
 	n.addControl([]byte(getAck))
 	n.getAckOffset = n.log.end
 	for _, p := range n.replicas {
+		// By the time of the answer, later writes may have moved n.last past the acknowledged offset. This mark lets
+		// the answer count for the writes so far.
 		p.expect(n.last)
 		p.wakeUp()
 	}
@@ -131,18 +145,19 @@ func (n *Node) Quiesce() (resume func()) {
 // replicas' state.
 func (n *Node) await(ctx context.Context, cond func() bool) error {
 	for {
+		// The channel is taken under the same lock as cond runs, so that a change after the check is not missed.
 		n.mu.Lock()
 		if n.changed == nil {
 			n.changed = make(chan struct{})
 		}
-		news := n.changed
-		is := cond()
+		changed := n.changed
+		done := cond()
 		n.mu.Unlock()
-		if is {
+		if done {
 			return nil
 		}
 		select {
-		case <-news:
+		case <-changed:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -153,7 +168,10 @@ func (n *Node) await(ctx context.Context, cond func() bool) error {
 // it waits until the stream has been sent.
 func (n *Node) Drain(ctx context.Context) error {
 	lags := func(p *Replica) bool {
-		if p.ID == "" || p.ackOffset == 0 && !p.acked.IsZero() {
+		usesSync := p.ID == ""
+		acksZero := p.ackOffset == 0 && !p.acked.IsZero()
+		if usesSync || acksZero {
+			// sent advances before the bytes are written, so the write must have ended too.
 			return p.sent < n.log.end || !p.writing.IsZero()
 		}
 		return p.ackOffset < n.log.end
@@ -165,6 +183,7 @@ func (n *Node) Drain(ctx context.Context) error {
 // is the engine's Acks for WAIT, or n.Synced for WAITAOF. It returns engine.ErrReplica if the store is a replica or
 // becomes one.
 func (n *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, numReplicas int64) (count int64, err error) {
+	// The channel signals only later demotions. If the role were checked first, one in between would be missed.
 	demoted := n.eng.Demotion()
 	if err := runner.Check(context.WithoutCancel(ctx), n.eng); err != nil {
 		return 0, err
@@ -172,13 +191,17 @@ func (n *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, numReplicas int
 	if n.eng.Replica() {
 		return 0, engine.ErrReplica
 	}
+
 	position := n.lastWrite()
 	count = acks.Count(position)
 	if count >= numReplicas {
 		return count, nil
 	}
+
 	reached, stop := acks.Await(numReplicas, position)
 	defer stop()
+
+	// Without a request, replicas acknowledge only once a second.
 	n.RequestAcks()
 	select {
 	case <-reached:
@@ -197,6 +220,7 @@ func (n *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, numReplicas int
 // may be later, because a record that holds only replication state is not sent to replicas and is never
 // acknowledged.
 func (n *Node) lastWrite() int64 {
+	// Position may lock stripes, which must not happen under n.mu.
 	position := n.eng.Position()
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -23,7 +23,9 @@ func (w Write) String() string { return fmt.Sprintf("%s:%d", w.ID, w.Offset) }
 func ParseWrite(s string) (w Write, ok bool) {
 	id, number, _ := strings.Cut(s, ":")
 	offset, err := strconv.ParseUint(number, 10, 62)
-	return Write{id, int64(offset)}, err == nil && (len(id) == IDLength || id == "" && offset == 0)
+	none := id == "" && offset == 0
+	validID := len(id) == IDLength || none
+	return Write{id, int64(offset)}, err == nil && validID
 }
 
 // Ancestry describes which writes a node has. A Reside primary sends its Ancestry to a Reside replica in the reply
@@ -49,6 +51,7 @@ func (a Ancestry) String() string {
 		}
 		return ""
 	}
+
 	flags := mark(a.Suspect, "s") + mark(a.Empty, "e") + mark(a.Confirmed, "c")
 	s := fmt.Sprintf("%s,%s,%d,%s", Write{a.ID, a.Offset}, a.Wrote, a.Floor, flags)
 	for _, f := range a.Former {
@@ -63,6 +66,7 @@ func ParseAncestry(s string) (a Ancestry, ok bool) {
 	if len(fields) < 4 || len(fields) > 4+maxFormerIDs {
 		return a, false
 	}
+
 	end, endOK := ParseWrite(fields[0])
 	wrote, wroteOK := ParseWrite(fields[1])
 	floor, err := strconv.ParseUint(fields[2], 10, 62)
@@ -70,6 +74,7 @@ func ParseAncestry(s string) (a Ancestry, ok bool) {
 	a.Suspect = strings.Contains(fields[3], "s")
 	a.Empty = strings.Contains(fields[3], "e")
 	a.Confirmed = strings.Contains(fields[3], "c")
+
 	for _, field := range fields[4:] {
 		field, restart := strings.CutSuffix(field, "!")
 		w, ok := ParseWrite(field)
@@ -103,10 +108,14 @@ func (a Ancestry) lost(w Write) bool {
 	case !a.Suspect:
 		return false
 	case known:
+		// Only a restart loses writes by accident. A history that ended otherwise, as by a promotion, was left on
+		// purpose.
 		return f.Restart && w.Offset > f.reached()
 	case a.Empty && a.Floor == 0:
+		// The node started with nothing and has forgotten no ID since, so w is from before its start.
 		return true
 	case w.Offset <= a.Floor:
+		// The write may belong to a history that is no longer listed, so its absence proves nothing.
 		return false
 	}
 	// A confirmation discarded all other histories. It does not cover one that the node began later and failed to
@@ -132,6 +141,7 @@ func riskOf(own replIDs, primary Ancestry, primaryEmpty bool) risk {
 	}
 	switch {
 	case primaryEmpty:
+		// This case comes first, because an empty primary erases all data even if its history includes the replica's.
 		return unrelated
 	case own.Idle: // its latest writes are in no stream
 	case primary.contains(own.Wrote), !own.Strayed && primary.contains(Write{own.ID, own.Wrote.Offset}):

@@ -17,6 +17,7 @@ type backlog struct {
 // add appends b, and reports whether it added a block.
 func (l *backlog) add(b []byte) (grown bool) {
 	for len(b) > 0 {
+		// trim drops only whole blocks, so first is always the start of a block.
 		at := (l.end - l.first) % blockBytes
 		if at == 0 {
 			l.blocks = append(l.blocks, l.newBlock())

@@ -39,7 +39,8 @@ const (
 // REPLICAOF created l while the store had no link. origin identifies the creator of l. n.mu must be held.
 func (n *Node) inheritClaim(l *Link, origin Origin) {
 	same := strings.EqualFold(n.ids.Source, l.Address)
-	if !same || origin == Copying || origin == Commanded && n.link == nil {
+	demoted := origin == Commanded && n.link == nil
+	if !same || origin == Copying || demoted {
 		n.ids.Source = ""
 	}
 	if origin == Commanded && !same && n.on {
@@ -62,10 +63,13 @@ func (l *Link) Claim() (w Write, ok bool) {
 func (l *Link) joined(primary Ancestry) {
 	n := l.node
 	n.upstream = &primary
+
+	// A claim can take the primary out of service. Only a store that could be promoted in its place may make one.
 	n.ids.Source = ""
 	if l.served && l.Part.Whole() {
 		n.ids.Source = l.Address
 	}
+
 	l.claimState = claimState{served: l.served}
 	n.markIDsChanged()
 	n.releaseGuard() // a refused replica asks again, and is judged by the new data
@@ -92,7 +96,15 @@ func (l *Link) Refused(err error) {
 
 // unfit reports whether the store is a replica that sentinel must not promote. n.mu must be held.
 func (n *Node) unfit() bool {
-	return n.link != nil && (time.Since(n.link.outranked) < n.refusalTTL() || n.behind || n.upstream == nil && isEmpty(n.eng))
+	if n.link == nil {
+		return false
+	}
+	if time.Since(n.link.outranked) < n.refusalTTL() || n.behind {
+		return true
+	}
+
+	// Promoting an empty replica that has not synced yet would erase the data of the other nodes.
+	return n.upstream == nil && isEmpty(n.eng)
 }
 
 // isEmpty reports whether an engine has neither keys nor functions.
@@ -116,6 +128,7 @@ func (l *Link) backUp(newData *engine.Engine, primary Ancestry) error {
 	if n.manager == nil || !n.manager.Persists() || isEmpty(n.eng) {
 		return nil
 	}
+
 	n.mu.Lock()
 	own := n.ids
 	optional := l.waived || n.config.Guard == GuardOff
@@ -125,16 +138,20 @@ func (l *Link) backUp(newData *engine.Engine, primary Ancestry) error {
 	if danger == harmless || !own.Part.Whole() {
 		return nil
 	}
+
+	// The backup locks the whole store to take its snapshot, so n.mu must not be held.
 	path, err := n.manager.SaveBackupFile(l.ctx)
 	switch {
 	case err == nil:
 		n.eng.Log().Emit("backup", slog.LevelWarn, "data backed up before a full sync", "file", path)
 	case l.ctx.Err() != nil:
+		// The link has ended. That is no failure of the backup, and must not let the sync proceed without one.
 		return context.Cause(l.ctx)
 	case optional || danger == diverged:
 		n.eng.Log().Emit("backup", slog.LevelWarn, "full sync proceeds without a backup", "error", err)
 	default:
-		n.eng.Log().Emit("backup", slog.LevelError, "cannot back up data before a full sync", "error", err, "retry_after", n.Config().Timeout)
+		n.eng.Log().Emit("backup", slog.LevelError, "cannot back up data before a full sync",
+			"error", err, "retry_after", n.Config().Timeout)
 		err = backupError{err}
 		l.Update(func(*LinkState) {
 			l.unsaved = err

@@ -35,16 +35,21 @@ var errMoved = errors.New("repl: cannot fail over yet: new writes arrived after 
 // StepDown waits until the replica at address, or any replica if address is "", has acknowledged the whole stream.
 // It then atomically makes the store a replica of that server, and returns a link that lasts until linkCtx is done.
 // The caller must have paused writes.
-func (n *Node) StepDown(ctx, linkCtx context.Context, address string) (l *Link, err error) {
+func (n *Node) StepDown(ctx, linkCtx context.Context, address string) (link *Link, err error) {
 	successor := func() int {
 		return slices.IndexFunc(n.replicas, func(p *Replica) bool {
 			return p.ackOffset == n.log.end && p.Port != 0 && (address == "" || p.Address == address)
 		})
 	}
-	for err = errMoved; err == errMoved; {
+
+	for {
+		// The wait holds no lock of the store, so that reads continue.
 		if err = n.await(ctx, func() bool { return successor() >= 0 }); err != nil {
 			return nil, err
 		}
+
+		// Expiration and writes that were already admitted continue during the pause. The replica is therefore checked
+		// again with the store locked, or it could be promoted without the last writes.
 		err = n.runExclusive(ctx, func(tx *engine.Tx) error {
 			n.mu.Lock()
 			defer n.mu.Unlock()
@@ -52,9 +57,11 @@ func (n *Node) StepDown(ctx, linkCtx context.Context, address string) (l *Link, 
 			if i < 0 {
 				return errMoved
 			}
-			l = n.follow(linkCtx, tx, n.replicas[i].Address, Part{})
+			link = n.follow(linkCtx, tx, n.replicas[i].Address, Part{})
 			return nil
 		})
+		if err != errMoved {
+			return link, err
+		}
 	}
-	return l, err
 }

@@ -12,19 +12,27 @@ import (
 func (p *Replica) fullSync() error {
 	t := p.from
 	defer p.release()
+
+	// The transfer's result and position may be read only after this wait.
 	if err := p.awaitSnapshot(); err != nil {
 		return err
 	}
 	if t.err != nil {
 		p.locked(func() { p.setDropCause(t.err) })
-		return errors.Join(t.err, p.sendLine("-%s %v", RefusalCode, t.err))
+		sendErr := p.sendLine("-%s %v", RefusalCode, t.err)
+		return errors.Join(t.err, sendErr)
 	}
+
+	// The snapshot may include writes that the log does not have yet. If the replica received them first, a crash
+	// would leave it ahead of its primary.
 	if err := p.awaitCommit(t.position); err != nil {
 		return err
 	}
 	if _, err := io.CopyBuffer(sender{p}, p.framed(), make([]byte, sendBytes)); err != nil {
 		return err
 	}
+
+	// An online replica times out by lastSeen, so the duration of the transfer must not count against it.
 	p.locked(func() {
 		p.state = Online
 		p.lastSeen = time.Now()
@@ -41,6 +49,7 @@ func (p *Replica) framed() io.Reader {
 	if p.ID != "" {
 		head = fmt.Sprintf("+FULLRESYNC %s %d%s\r\n", t.at.ID, t.at.Offset, p.suffix(t.ancestry))
 	}
+
 	var file io.Reader = p.content
 	if t.direct {
 		end = newID()
@@ -49,7 +58,10 @@ func (p *Replica) framed() io.Reader {
 		file = io.NewSectionReader(t.file, 0, t.size)
 		head += fmt.Sprintf("$%d\r\n", t.size)
 	}
-	return struct{ io.Reader }{io.MultiReader(strings.NewReader(head), file, strings.NewReader(end))} // hide WriteTo, which uses a small buffer
+
+	// The wrapper hides WriteTo, which uses a small buffer.
+	reply := io.MultiReader(strings.NewReader(head), file, strings.NewReader(end))
+	return struct{ io.Reader }{reply}
 }
 
 // sender adapts a Replica to io.Writer.
@@ -75,12 +87,14 @@ func (p *Replica) awaitSnapshot() (err error) {
 // release drops the replica's reference to its full sync transfer, which several replicas may share. Dropping the
 // last reference cancels the transfer.
 func (p *Replica) release() {
+	// The transfer writes to the pipes in turn, so an open pipe without a reader would block the other replicas.
 	if p.content != nil {
 		_ = p.content.Close()
 	}
 	p.locked(func() {
 		p.from.users--
 		if p.from.users == 0 {
+			// Closing under the same lock keeps a new replica from joining a canceled transfer.
 			p.from.close()
 			p.from.cancel()
 		}

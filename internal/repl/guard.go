@@ -64,13 +64,21 @@ func GuardRefusal(text string) error {
 // holds its primary's data, so it reports the primary's former IDs, and is Suspect only if the primary is too. n.mu
 // must be held.
 func (n *Node) ancestry() Ancestry {
-	a := Ancestry{Former: n.ids.Former, Floor: n.ids.Floor, Suspect: true, Empty: n.empty, Confirmed: n.ids.Confirmed}
+	a := Ancestry{
+		Former:    n.ids.Former,
+		Floor:     n.ids.Floor,
+		Suspect:   true,
+		Empty:     n.empty,
+		Confirmed: n.ids.Confirmed,
+	}
 	if n.upstream != nil {
 		a = *n.upstream
 	}
 	a.ID = n.ids.ID
 	a.Offset = n.log.end
 	a.Wrote = n.ids.Wrote
+
+	// Senders use the result without n.mu, while the node changes its list in place.
 	a.Former = slices.Clone(a.Former)
 	a.Suspect = a.Suspect && !n.trusted && n.config.Guard != GuardOff
 	return a
@@ -87,7 +95,9 @@ func (q *Request) claim(mode GuardMode) (w Write, ok bool) {
 	case q.Claim != nil:
 		return *q.Claim, true
 	}
-	return Write{q.ID, q.Offset}, mode == GuardAll && q.Name == "" && len(q.ID) == IDLength && q.Offset > 0
+	foreign := q.Name == ""
+	hasData := len(q.ID) == IDLength && q.Offset > 0
+	return Write{q.ID, q.Offset}, mode == GuardAll && foreign && hasData
 }
 
 // checkGuard returns an error if the sync request q must be refused to protect a replica's data. If the replica has
@@ -95,21 +105,32 @@ func (q *Request) claim(mode GuardMode) (w Write, ok bool) {
 // held.
 func (n *Node) checkGuard(q Request) error {
 	w, claims := q.claim(n.config.Guard)
-	mayJudge := claims && (!n.eng.Replica() || n.upstream != nil && n.refusal() == nil)
+
+	// A replica judges a claim only while it follows its primary. Before that, it may lack writes that it is about to
+	// receive.
+	mayJudge := claims
+	if claims && n.eng.Replica() {
+		mayJudge = n.upstream != nil && n.refusal() == nil
+	}
 	ahead := mayJudge && n.ancestry().lost(w)
 	if ahead && !n.behind {
 		n.engageGuard(q.Address)
 	}
+
+	// The request is recorded first, because expireRefusals releases the guard unless a listed replica is ahead. For
+	// the same reason n.behind is read again below.
 	if n.behind {
 		n.recordRefused(refused{q.Peer, max(q.Offset, 0), ahead, time.Now()})
 		n.expireRefusals()
 	}
+
 	switch {
 	case n.behind && ahead:
 		return errAhead
 	case n.behind:
 		return errOtherAhead
 	case mayJudge && !n.trusted && n.upstream != nil && w.Offset > n.log.end && n.upstream.contains(w):
+		// This node's primary has the write, so it will arrive. A full sync now would take it from the replica.
 		return errCatchingUp
 	}
 	return nil
@@ -119,20 +140,31 @@ func (n *Node) checkGuard(q Request) error {
 // disconnects all replicas, so that none discards its data in a sync, and makes the node reject reads and writes.
 // n.mu must be held.
 func (n *Node) engageGuard(address string) {
-	n.eng.Log().Emit("behind", slog.LevelError, "data-loss guard activated: a replica has writes that this store lost", "replica", address,
+	n.eng.Log().Emit("behind", slog.LevelError, "data-loss guard activated: a replica has writes that this store lost",
+		"replica", address,
 		"remedy", "promote that replica, or keep this node's data with REPLCONF GUARD CLEAR")
 	n.behind = true
+
+	// The replicas are listed before dropAll forgets them, so that Status keeps reporting them.
 	for _, p := range n.replicas {
 		n.recordRefused(refused{p.Peer, p.ackOffset, false, time.Now()})
 	}
 	n.dropAll(errOtherAhead)
+
+	// dropAll sets n.dropped too, but the operator needs the address of the replica that has the data.
 	n.dropped = errAt(address, errAhead)
 	n.updateAccess()
 }
 
 // recordRefused adds x to the list of replicas that the guard has refused, or updates its entry. n.mu must be held.
 func (n *Node) recordRefused(x refused) {
-	i := slices.IndexFunc(n.refused, func(y refused) bool { return y.Address == x.Address && (x.Port != 0 || y.Name == x.Name) })
+	i := slices.IndexFunc(n.refused, func(y refused) bool {
+		// Replicas on one host that do not listen share an address, and differ only by name.
+		return y.Address == x.Address && (x.Port != 0 || y.Name == x.Name)
+	})
+
+	// The guard stays engaged only while a listed replica is ahead, so such a replica gets a place even in a full
+	// list.
 	if i < 0 && x.ahead && len(n.refused) == maxRefused {
 		i = max(slices.IndexFunc(n.refused, func(y refused) bool { return !y.ahead }), 0)
 	}
@@ -153,6 +185,7 @@ func (n *Node) expireRefusals() {
 	}
 	n.refused = slices.DeleteFunc(n.refused, func(x refused) bool { return time.Since(x.asked) > n.refusalTTL() })
 	if slices.ContainsFunc(n.refused, func(x refused) bool { return x.ahead }) {
+		// The guard has dropped all replicas, so scheduleTick does not arrange the next check.
 		n.wakeAt(time.Now().Add(tickInterval))
 		return
 	}
@@ -179,6 +212,8 @@ func (n *Node) releaseGuard() {
 func (n *Node) Confirm() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
+	// confirm advances the epoch first, so that the ID that persistConfirmation generates carries the new one.
 	n.confirm()
 	if n.link != nil {
 		n.link.waived = true
@@ -195,6 +230,9 @@ func (n *Node) persistConfirmation() {
 	if n.on || n.manager == nil {
 		return
 	}
+
+	// Without a stream, the IDs are persisted only if Idle is set. Strayed makes branch close the former IDs to
+	// partial resyncs, because the writes since then are in no stream.
 	n.ids.Idle = true
 	n.ids.Strayed = true
 	n.ids.branch(n.log.end)
@@ -204,6 +242,9 @@ func (n *Node) persistConfirmation() {
 func (n *Node) confirm() {
 	n.trusted = true
 	n.ids.Confirmed = true
+
+	// Ancestry.lost suspects unknown IDs of the current epoch, and known IDs that a restart ended. Both are reset, or
+	// the same replica could engage the guard again after the next restart.
 	if s := &n.ids.Signature; s.Epoch < math.MaxUint16 {
 		s.Epoch++
 	}

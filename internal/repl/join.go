@@ -61,21 +61,29 @@ var (
 // Join registers a replica for a partial resync or a full sync, or returns the reason for refusing it. On success
 // the caller must call Serve.
 func (n *Node) Join(q Request, to Conn) (*Replica, error) {
+	// The lock is held from canResume to attach, so that the backlog cannot drop the replica's offset in between.
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if q.Name == n.name {
 		return nil, errItself
 	}
+
+	// The guard precedes both kinds of sync, because a full sync would overwrite the only copy of the lost writes.
 	if err := n.checkGuard(q); err != nil {
 		return nil, err
 	}
 	if err := n.refusal(); err != nil {
 		return nil, err
 	}
+
 	p := &Replica{Request: q, node: n, conn: to, wake: make(chan struct{}, 1), lastSeen: time.Now()}
 	p.ctx, p.cancel = context.WithCancelCause(context.Background())
+
+	// Replicas are dropped under n.mu, possibly during a commit. The connection is cut in another goroutine, which
+	// also ends a blocked write.
 	context.AfterFunc(p.ctx, to.Cut)
 	n.replicas = append(n.replicas, p)
+
 	if n.canResume(p) {
 		n.counts.Partial++
 		p.attach(q.Offset, Online)
@@ -87,6 +95,7 @@ func (n *Node) Join(q Request, to Conn) (*Replica, error) {
 		}
 		n.joinTransfer(p)
 	}
+
 	p.log(slog.LevelInfo, "replica joined", "full_sync", p.state != Online)
 	n.scheduleTick()
 	return p, nil
@@ -110,10 +119,17 @@ func (n *Node) refusal() error {
 // canResume reports whether a partial resync is possible: the backlog has all data that p lacks, in commands that p
 // supports. n.mu must be held.
 func (n *Node) canResume(p *Replica) bool {
+	// Past f.End, the same offsets stand for different commands in the replica's history and in this one.
 	f, known := n.ids.find(p.ID, n.log.end)
-	bars := func(b barrier) bool { return p.version() < b.version && p.Offset < b.offset }
+	sharesHistory := known && p.Offset <= f.End
+	if !n.on || p.RDBOnly || !sharesHistory || !n.log.has(p.Offset) {
+		return false
+	}
+
+	// A replica that was dropped because of a command must not reconnect and read that command from the backlog.
 	if !p.hasModules() && p.Offset < n.moduleBarrier {
 		return false
 	}
-	return n.on && known && p.Offset <= f.End && n.log.has(p.Offset) && !p.RDBOnly && !slices.ContainsFunc(n.barriers, bars)
+	bars := func(b barrier) bool { return p.version() < b.version && p.Offset < b.offset }
+	return !slices.ContainsFunc(n.barriers, bars)
 }

@@ -81,18 +81,25 @@ func (l *Link) Name() string { return l.node.name }
 // replicated data now.
 func (l *Link) Ready() error {
 	n := l.node
+
+	// A full sync produces no log records, so only a snapshot can persist it.
 	if n.manager != nil && errors.Is(n.manager.CanSave(), durable.ErrNoBackend) {
 		return durable.ErrNoBackend
 	}
 	if err := l.postponed(); err != nil {
 		return err
 	}
+
+	// A stream of package replicate must stop before the link applies anything, or two primaries would change the
+	// store. detached is set only afterwards, because it lets Promote bypass the Sink.
 	if n.Sink != nil {
 		if err := n.Sink.Detach(l.ctx); err != nil {
 			return err
 		}
 	}
 	l.Update(func(*LinkState) { l.detached = true })
+
+	// A store that cannot apply data should not cost the primary a full sync.
 	return n.eng.AdmitRecord(l.ctx)
 }
 
@@ -104,10 +111,13 @@ func (l *Link) Update(change func(*LinkState)) {
 }
 
 func (l *Link) update(change func(*LinkState)) {
+	// The link's goroutine may still be running after a promotion or a new REPLICAOF. It must neither make the link
+	// valid again nor change the node.
 	was := l.state.Phase
 	if was == Ended {
 		return
 	}
+
 	change(&l.state)
 	if l.state.Phase == was {
 		return
@@ -137,6 +147,7 @@ func (l *Link) End(why error) {
 }
 
 func (l *Link) end(why error) {
+	// ReplaceData checks the context and valid checks the phase, so both must end.
 	l.cancel(why)
 	l.update(func(s *LinkState) {
 		s.Phase = Ended
@@ -178,10 +189,14 @@ func (l *Link) Continue(primary Ancestry) error {
 	n := l.node
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
+	// The link may have ended, or the data diverged, since PSYNC was sent.
 	if err := l.valid(); err != nil {
 		return err
 	}
 	if primary.ID != n.ids.ID {
+		// A replica learns an ID only in the handshake. The old ID stays valid up to this offset, so the replicas can
+		// resume without a full sync.
 		n.dropAll(errRenamed)
 		n.ids.rename(primary.ID, n.log.end)
 	}
@@ -200,17 +215,27 @@ func (l *Link) Circular(id string) bool {
 // ReplaceData completes a full sync. It replaces the store's data with that of the temporary engine temp, closes
 // temp, and returns when the new data is durable. Persisted data that the primary lacks is backed up first.
 func (l *Link) ReplaceData(temp *engine.Engine, primary Ancestry, db int) error {
+	// The backup is made after the new data has loaded, so that a failed transfer causes none, and before the swap
+	// destroys the old data.
 	if err := l.backUp(temp, primary); err != nil {
 		temp.Close()
 		return err
 	}
+
+	// The synced offsets refer to the old stream. They are reset after an error too, because ErrNotDurable means that
+	// the data has been replaced.
 	defer l.Update(func(*LinkState) {
 		l.pending = nil
 		l.unsynced = mark{}
 		l.synced = 0
 	})
 	return durable.ReplaceIf(l.ctx, l.node.eng, l.node.manager, temp, func() error {
+		// This runs with the store locked, just before the swap calls Node.Replaced. That takes the new ID and offset
+		// from pending, so the snapshot that follows persists them with the data.
 		l.Update(func(*LinkState) { l.pending = &pendingSync{primary, db} })
+
+		// The role cannot change while the store is locked, so this check keeps a late full sync from overwriting a
+		// store that has been promoted.
 		return context.Cause(l.ctx)
 	})
 }
@@ -222,6 +247,9 @@ func (l *Link) ReplaceData(temp *engine.Engine, primary Ancestry, db int) error 
 func (l *Link) BeginApply(commands []byte, db int) error {
 	l.node.mu.Lock()
 	defer l.node.mu.Unlock()
+
+	// The bytes are only remembered here. Node.Record adds them at the commit, so that no snapshot or log record has
+	// an offset that does not match its data.
 	err := l.valid()
 	if err == nil {
 		l.applying = commands
@@ -235,6 +263,9 @@ func (l *Link) BeginApply(commands []byte, db int) error {
 func (l *Link) EndApply(ok bool) {
 	l.node.mu.Lock()
 	defer l.node.mu.Unlock()
+
+	// If applying is still set, the commands produced no record, as with PING. The primary counts their bytes, so the
+	// offset must advance. The link is checked again, because a promotion may have followed the transaction.
 	if l.applying != nil && ok && l.valid() == nil {
 		l.forward()
 		l.node.schedulePersist()
@@ -245,6 +276,8 @@ func (l *Link) EndApply(ok bool) {
 // forward adds the commands declared by BeginApply to the store's stream. Node.mu must be held.
 func (l *Link) forward() {
 	l.node.add(l.applying)
+
+	// Clearing applying keeps EndApply from adding the same bytes again.
 	l.applying = nil
 	l.node.db = l.db
 }
@@ -253,13 +286,19 @@ func (l *Link) forward() {
 // synced to its log. It first waits until the applied data is as durable as the sync policy requires.
 func (l *Link) Progress(ctx context.Context) (offset, synced int64, err error) {
 	n := l.node
+
+	// The offset is read before the wait. Afterwards it could include commands that are not durable yet, and the
+	// primary would count them for WAIT. Wrote makes AwaitCommit report a failed log.
 	var now mark
 	l.Update(func(*LinkState) { now = mark{n.log.end, n.last.position} })
 	if err := n.eng.AwaitCommit(ctx, engine.CommitPoint{Position: now.position, Wrote: true}); err != nil {
 		return 0, 0, err
 	}
+
 	if manager := n.manager; manager != nil && manager.LogOn() {
 		l.Update(func(*LinkState) {
+			// Under constant writes the newest mark is rarely synced yet. An older mark is therefore retained until it
+			// is durable, so that the reported offset still advances.
 			for _, m := range []mark{l.unsynced, now} {
 				if manager.IsDurable(m.position) {
 					l.synced = max(l.synced, m.offset)

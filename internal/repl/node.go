@@ -84,10 +84,23 @@ type Config struct {
 // Of returns the Node of e, creating it on first use. m is the engine's persistence manager, or nil.
 func Of(e *engine.Engine, m *durable.Manager) *Node {
 	return e.Propagator(func() engine.Propagator {
-		return &Node{eng: e, manager: m, name: newID(), ids: replIDs{ID: newID()}, guard: guard{empty: true}, config: Config{
-			Backlog: 1 << 20, BacklogTTL: time.Hour, Timeout: time.Minute, PingPeriod: 10 * time.Second,
-			MaxLag: 10 * time.Second, Diskless: true, Version: propagate.Redis60, ServeStale: true,
-		}}
+		return &Node{
+			eng:     e,
+			manager: m,
+			name:    newID(),
+			ids:     replIDs{ID: newID()},
+			guard:   guard{empty: true},
+			config: Config{
+				Backlog:    1 << 20,
+				BacklogTTL: time.Hour,
+				Timeout:    time.Minute,
+				PingPeriod: 10 * time.Second,
+				MaxLag:     10 * time.Second,
+				Diskless:   true,
+				Version:    propagate.Redis60,
+				ServeStale: true,
+			},
+		}
 	}).(*Node)
 }
 
@@ -107,10 +120,18 @@ func (n *Node) Configure(c Config) {
 		return
 	}
 	n.config = c
-	if n.ownsStream() && (c.LeaveOut != was.LeaveOut || c.Version < was.Version || c.LeaveOut && c.Version != was.Version ||
-		was.Modules && !c.Modules) {
+
+	// After a downgrade, the backlog may hold commands that the replicas do not support. If the omitted data changes,
+	// the replicas lack data that later commands refer to, or retain data that is no longer updated. Both need a full
+	// sync.
+	lostModules := was.Modules && !c.Modules
+	downgraded := c.Version < was.Version || lostModules
+	omitsOtherData := c.LeaveOut && c.Version != was.Version
+	needsFullSync := downgraded || omitsOtherData || c.LeaveOut != was.LeaveOut
+	if n.ownsStream() && needsFullSync {
 		n.resetHistory(errVersionChanged)
 	}
+
 	if c.Guard != was.Guard {
 		n.releaseGuard() // a replica that is still ahead retries within a second
 	}
@@ -122,16 +143,17 @@ func (n *Node) Configure(c Config) {
 // updateAccess recomputes whether the engine accepts reads and writes, from the role, the data-loss guard, the link
 // and the number of good replicas. n.mu must be held.
 func (n *Node) updateAccess() {
-	var bar error
+	var writeErr error
 	switch {
 	case n.eng.Replica():
 	case n.behind:
-		bar = engine.ErrBehind
+		writeErr = engine.ErrBehind
 	case n.config.MaxLag > 0 && n.goodReplicas() < n.config.MinReplicas:
-		bar = engine.ErrNoReplicas
+		writeErr = engine.ErrNoReplicas
 	}
+
 	n.eng.SetBehind(n.behind)
-	n.eng.SetReplError(bar)
+	n.eng.SetReplError(writeErr)
 	n.eng.AllowWrites(n.link != nil && n.config.Writable)
 	n.stale.Store(n.link != nil && n.link.state.Phase != Following && !n.config.ServeStale)
 }
@@ -151,13 +173,15 @@ func (n *Node) inBackground(f func()) {
 // exponential backoff.
 func (n *Node) after(d time.Duration, f func()) *time.Timer {
 	return time.AfterFunc(d, func() {
+		// Under n.mu, f either joins the work that Close waits for, or does not start.
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.inBackground(func() {
-			if n.eng.Contain("replication", func() error {
+			err := n.eng.Contain("replication", func() error {
 				f()
 				return nil
-			}) != nil {
+			})
+			if err != nil {
 				n.after(min(max(2*d, time.Second), time.Minute), f)
 			}
 		})
@@ -174,8 +198,10 @@ func (n *Node) runExclusive(ctx context.Context, work runner.Work) error {
 // after the engine is closed and before the durable.Manager is.
 func (n *Node) Close() {
 	n.mu.Lock()
-	again := n.closed
+	wasClosed := n.closed
 	n.closed = true
+
+	// A transfer may run until its replicas have left, so they are dropped before the wait below.
 	n.dropAll(engine.ErrClosed)
 	if n.link != nil {
 		n.link.end(engine.ErrClosed)
@@ -186,8 +212,13 @@ func (n *Node) Close() {
 		}
 	}
 	n.mu.Unlock()
+
+	// The background tasks take n.mu, so waiting under it would deadlock.
 	n.work.Wait()
-	if !again {
+
+	// The stopped timer may have had an offset to persist. Without that offset, the replicas would be ahead after a
+	// restart and need a full sync. closed keeps a PING from moving it again.
+	if !wasClosed {
 		n.PersistReplInfo()
 	}
 }

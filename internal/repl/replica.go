@@ -74,7 +74,14 @@ func (p *Replica) version() propagate.Version {
 }
 
 // hasModules reports whether the replica can hold JSON documents and Bloom filters. Node.mu must be held.
-func (p *Replica) hasModules() bool { return p.Modules || p.Name == "" && p.node.config.Modules }
+func (p *Replica) hasModules() bool {
+	if p.Modules {
+		return true
+	}
+
+	// A Reside replica announces the types if it has them. The setting describes only other servers.
+	return p.Name == "" && p.node.config.Modules
+}
 
 // attached reports whether the replica has an offset in the replication stream. Node.mu must be held.
 func (p *Replica) attached() bool { return p.state != Waiting && !p.RDBOnly }
@@ -85,10 +92,17 @@ func (p *Replica) attach(offset int64, s State) {
 	p.sent = offset
 	p.state = s
 	p.history = n.ids.ID
+
+	// Once a replica may know the ID, retract must not take it back.
 	n.ids.announced = true
+
+	// The replica counts for WAIT only after it has acknowledged an offset.
 	n.eng.Acks().Join(p, engine.NoPosition)
 	n.Synced.Join(p, engine.NoPosition)
 	p.expect(n.last)
+
+	// startStream leaves a new ID for the next write to persist. Now a replica depends on it to resume after a
+	// restart, so it gets a record even if no write follows.
 	if n.renamed {
 		n.markIDsChanged()
 	}
@@ -97,6 +111,9 @@ func (p *Replica) attach(offset int64, s State) {
 // wakeUp makes the replica's sender check for stream data immediately. Node.mu must be held.
 func (p *Replica) wakeUp() {
 	p.idle = false
+
+	// The caller may be committing, and must not block. The channel buffers one signal, so a sender that is about to
+	// wait still receives it.
 	select {
 	case p.wake <- struct{}{}:
 	default:
@@ -107,9 +124,10 @@ func (p *Replica) wakeUp() {
 // its connection.
 func (p *Replica) Serve() {
 	defer p.Leave()
-	if p.answer() != nil || p.RDBOnly {
+	if err := p.answer(); err != nil || p.RDBOnly {
 		return
 	}
+
 	buf := make([]byte, sendBytes)
 	pause := time.NewTimer(batchDelay)
 	defer pause.Stop()
@@ -117,12 +135,19 @@ func (p *Replica) Serve() {
 		b, position := p.next(buf)
 		var later <-chan time.Time
 		if len(b) > 0 {
-			if p.awaitCommit(position) != nil || p.send(b) != nil {
+			// Commands enter the backlog before they reach the log. If they were sent without this wait, a crash could
+			// leave the replica with writes that its primary has lost.
+			if err := p.awaitCommit(position); err != nil {
+				return
+			}
+			if err := p.send(b); err != nil {
 				return
 			}
 			if len(b) == len(buf) {
 				continue
 			}
+
+			// New data wakes only an idle sender, so this one needs the timer to look again.
 			pause.Reset(batchDelay)
 			later = pause.C
 		}
@@ -160,9 +185,17 @@ func (p *Replica) next(buf []byte) (b []byte, position int64) {
 	n := p.node
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if p.ctx.Err() != nil || p.from != nil && p.from.direct && p.acked.IsZero() {
+
+	// trim ignores a dropped replica, so its offset may no longer be in the backlog.
+	if p.ctx.Err() != nil {
 		return nil, 0
 	}
+	if p.from != nil && p.from.direct && p.acked.IsZero() {
+		return nil, 0
+	}
+
+	// The bytes are copied, because the backlog may reuse their blocks as soon as sent has passed them. idle is set
+	// under the same lock, so that add cannot miss a sender that found nothing.
 	b = n.log.read(p.sent, buf)
 	p.sent += int64(len(b))
 	p.idle = len(b) == 0
@@ -180,6 +213,8 @@ func (p *Replica) sendLine(format string, args ...any) error {
 }
 
 func (p *Replica) send(b []byte) error {
+	// The write runs without Node.mu, which every commit needs. It has no deadline, so its start is recorded first,
+	// for timedOut.
 	p.locked(func() { p.writing = time.Now() })
 	n, err := p.conn.Write(b)
 	p.locked(func() {
@@ -214,6 +249,9 @@ func (n *Node) dropWhere(why error, which func(*Replica) bool) {
 		if !which(p) {
 			return false
 		}
+
+		// logLost reads the cause. The cancellation happens under n.mu, so that next does not read blocks that trim
+		// frees below.
 		p.setDropCause(why)
 		p.logLost()
 		p.cancel(why)
@@ -221,6 +259,8 @@ func (n *Node) dropWhere(why error, which func(*Replica) bool) {
 		n.Synced.Leave(p)
 		return true
 	})
+
+	// The dropped replicas no longer hold back the backlog, count toward MinReplicas, or delay Drain.
 	if len(n.replicas) < before {
 		n.trim()
 		n.updateAccess()
@@ -230,6 +270,7 @@ func (n *Node) dropWhere(why error, which func(*Replica) bool) {
 
 // setDropCause records why the replica is being dropped, for the log and for Status. Node.mu must be held.
 func (p *Replica) setDropCause(why error) {
+	// The first cause is retained, because Leave follows a failed full sync with a nil one.
 	p.why = cmp.Or(p.why, why)
 	if why != nil && why != errRenamed {
 		p.node.dropped = errAt(p.Address, why)

@@ -85,6 +85,7 @@ func sameSigner(id, own string) bool {
 
 // rename switches to the replication ID id at offset, and adds the current ID to the former IDs.
 func (l *replIDs) rename(id string, offset int64) {
+	// The oldest ID is about to be forgotten. Floor keeps the guard from taking its writes for lost ones.
 	if len(l.Former) >= maxFormerIDs {
 		l.Floor = max(l.Floor, l.Former[maxFormerIDs-1].reached())
 	}
@@ -102,6 +103,9 @@ func (l *replIDs) branch(offset int64) {
 	}
 	l.rename(l.Signature.newID(), offset)
 	l.generated = true
+
+	// This follows rename, so that it also covers the ID that has just ended. The offsets move to Last, because the
+	// guard still needs to know which writes the store has had.
 	if l.Strayed {
 		for i, f := range l.Former {
 			l.Former[i].End = noOffset
@@ -124,6 +128,7 @@ func (l *replIDs) retract(offset int64) (end int64) {
 	if !l.generated || l.announced || len(l.Former) == 0 || !l.Former[0].Restart || l.Former[0].End == noOffset {
 		return offset
 	}
+
 	f := l.Former[0]
 	if l.Wrote.ID != l.ID {
 		l.Source = l.source
@@ -131,6 +136,8 @@ func (l *replIDs) retract(offset int64) (end int64) {
 	l.ID = f.ID
 	l.Former = l.Former[1:]
 	l.generated = false
+
+	// The old primary's stream lacks anything that was added since the restart, so resuming would diverge.
 	l.Strayed = f.End != offset
 	return f.End
 }

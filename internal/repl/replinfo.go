@@ -24,29 +24,44 @@ const persistDelay = 5 * time.Millisecond
 // Resume restores the persisted replication ID and offset when a store is opened, and restarts the stream if there
 // was one. It is used as durable.Options.Opened.
 func Resume(m *durable.Manager, tx *engine.Tx, at effect.ReplInfo) {
-	n := Of(tx.Engine(), m)
+	node := Of(tx.Engine(), m)
 	ids := replIDs{ID: at.ID}
-	n.empty = isEmpty(n.eng)
-	if len(at.ID) != IDLength || at.DB >= n.eng.Databases() || msgpack.Unmarshal(at.IDState, &ids) != nil {
+
+	// The guard needs this most if there is no state to restore, so it is set before the first return.
+	node.empty = isEmpty(node.eng)
+	if len(at.ID) != IDLength || at.DB >= node.eng.Databases() {
 		return
 	}
+	if err := msgpack.Unmarshal(at.IDState, &ids); err != nil {
+		return
+	}
+
+	// The IDs are logged only when they change, so later records may show a later write.
 	if at.Wrote > 0 {
 		ids.Wrote = Write{at.ID, at.Wrote}
 	}
+
 	switch {
-	case !ids.Part.Whole() && (at.Outdated || !n.eng.Replica()):
+	case !ids.Part.Whole() && (at.Outdated || !node.eng.Replica()):
 		return // the partial replica is now an independent store
 	case at.Outdated || ids.Idle:
-		n.empty = false
-		n.restoreIDs(ids, at.Offset)
+		// The data may have changed since this offset, so no replica may resume from it.
+		node.empty = false
+		node.restoreIDs(ids, at.Offset)
 		return
-	case !n.eng.Replica():
+	case !node.eng.Replica():
+		// A crash may have lost commands that replicas have received. Under the old ID, new commands would reuse their
+		// offsets, and those replicas would resume with different data.
 		ids.branch(at.Offset)
 		ids.Former[0].Restart = ids.Former[0].End != noOffset
-		ids.Source, ids.source = "", ids.Source
+
+		// A primary has no claim, but retract restores it if the store turns out to be a replica.
+		ids.source = ids.Source
+		ids.Source = ""
 	}
-	n.empty = false
-	n.startStream(tx, ids, at.Offset, at.DB)
+
+	node.empty = false
+	node.startStream(tx, ids, at.Offset, at.DB)
 }
 
 // restoreIDs restores the replication IDs of a stream that had ended before the store was closed.
@@ -54,6 +69,7 @@ func (n *Node) restoreIDs(ids replIDs, offset int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if !ids.Idle {
+		// The data has changed outside the stream, so the persisted ID is closed to partial resyncs.
 		ids.Strayed = true
 		ids.branch(offset)
 	}
@@ -73,6 +89,7 @@ func (n *Node) AppendReplInfo(effects []byte) []byte {
 	if !n.on && !n.ids.Idle {
 		return effects
 	}
+
 	at := effect.ReplInfo{Offset: n.log.end, DB: n.db}
 	if n.renamed || n.ids.Idle || len(effects) == 0 {
 		ids := n.ids
@@ -80,6 +97,8 @@ func (n *Node) AppendReplInfo(effects []byte) []byte {
 		at.ID = ids.ID
 		at.IDState, _ = msgpack.Marshal(&ids) // cannot fail: only strings and numbers
 	}
+
+	// Only a log record clears the flags. A snapshot may fail, and the log would then lack the change.
 	if len(effects) > 0 {
 		n.moved = false
 		n.renamed = false
@@ -105,6 +124,7 @@ func (n *Node) markIDsChanged() {
 }
 
 func (n *Node) persistIfLogging() {
+	// The timer is cleared first, so that a change during PersistReplInfo schedules another record.
 	n.mu.Lock()
 	n.persistTimer = nil
 	n.mu.Unlock()
@@ -119,6 +139,8 @@ func (n *Node) persistIfLogging() {
 // If the store has no log, they reach the disk with the next snapshot instead. The record counts as an unsaved
 // change, which makes Close take a final snapshot if there are save rules.
 func (n *Node) PersistReplInfo() {
+	// moved is cleared before the commit, so that a later change sets it again. n.mu must be released before the
+	// transaction begins, because the commit calls AppendReplInfo.
 	n.mu.Lock()
 	wanted := n.moved && (n.on || n.ids.Idle) && n.manager != nil
 	on := n.on
@@ -127,6 +149,8 @@ func (n *Node) PersistReplInfo() {
 	if !wanted {
 		return
 	}
+
+	// Without a stream the transaction locks the whole store, as SetPropagating requires.
 	tx := n.eng.Begin(nil, !on, false)
 	if !on { // only a propagated record carries the replication state
 		tx.SetPropagating(true)
@@ -139,6 +163,8 @@ func (n *Node) PersistReplInfo() {
 // stopPropagating stops the engine from sending records to n. It does nothing if the replication stream is active,
 // because the stream needs those records.
 func (n *Node) stopPropagating() {
+	// A replica may have started the stream since the caller looked. That needs the whole store, so n.on is read only
+	// once the store is locked.
 	tx := n.eng.Begin(nil, true, false)
 	defer tx.Commit()
 	n.mu.Lock()

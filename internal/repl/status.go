@@ -46,17 +46,29 @@ func (n *Node) Status() Status {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s := Status{
-		Counts: n.counts, On: n.on, ID: n.ids.ID, Offset: n.log.end, First: n.log.first, Memory: n.log.memory(), DB: n.db,
-		GoodReplicas: n.goodReplicas(), Dropped: n.dropped, Behind: n.behind, Unfit: n.unfit(), Failover: n.failover,
+		Counts:       n.counts,
+		On:           n.on,
+		ID:           n.ids.ID,
+		Offset:       n.log.end,
+		First:        n.log.first,
+		Memory:       n.log.memory(),
+		DB:           n.db,
+		GoodReplicas: n.goodReplicas(),
+		Dropped:      n.dropped,
+		Behind:       n.behind,
+		Unfit:        n.unfit(),
+		Failover:     n.failover,
 	}
 	if f := n.ids.Former; len(f) > 0 && f[0].End != noOffset {
 		s.FormerID = f[0].ID
 		s.FormerEnd = f[0].End
 	}
 	if n.link != nil {
+		// The state is copied, because the caller reads it without n.mu.
 		state := n.link.state
 		s.Link = &state
 	}
+
 	for _, p := range n.replicas {
 		s.Replicas = append(s.Replicas, ReplicaStatus{p.Peer, p.state, p.ackOffset, time.Since(p.lastSeen)})
 	}

@@ -38,14 +38,20 @@ type barrier struct {
 // startStream starts the replication stream at offset, with the given IDs and an empty backlog. tx must lock the
 // whole store, and n.mu must not be held.
 func (n *Node) startStream(tx *engine.Tx, ids replIDs, offset int64, db int) {
+	// SetPropagating takes the journal's lock, and a commit takes n.mu while it holds that lock. Calling it under n.mu
+	// would invert that order.
 	tx.SetPropagating(true)
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	ids.Idle = false
 	n.on = true
 	n.ids = ids
 	n.db = db
+
+	// Records carry only the offset unless renamed is set, and recovery would pair it with the previous ID.
 	n.renamed = true
+
 	n.log = backlog{first: offset, end: offset}
 	n.last = mark{offset, tx.Position()}
 	n.barriers = nil
@@ -58,7 +64,9 @@ func (n *Node) startStream(tx *engine.Tx, ids replIDs, offset int64, db int) {
 // stopStream stops the replication stream and frees the backlog. tx must lock the whole store, and n.mu must not be
 // held.
 func (n *Node) stopStream(tx *engine.Tx) {
+	// This precedes n.mu for the same reason as in startStream.
 	tx.SetPropagating(false)
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.on = false
@@ -66,6 +74,8 @@ func (n *Node) stopStream(tx *engine.Tx) {
 	n.ids.Idle = true
 	n.ids.Source = ""
 	n.upstream = nil
+
+	// From now on writes do not advance the offset, so a replica that resumed from it would miss them.
 	n.resetHistory(nil)
 	n.eng.SetKeyFilter(nil)
 }
@@ -76,7 +86,10 @@ func (n *Node) ownsStream() bool { return n.on && !n.eng.Replica() }
 // resetHistory disconnects the attached replicas, empties the backlog and generates a new replication ID, so that
 // every replica needs a full sync. n.mu must be held.
 func (n *Node) resetHistory(why error) {
+	// Replicas that still wait for their snapshot have no offset yet, and can stay.
 	n.dropWhere(why, (*Replica).attached)
+
+	// Strayed must be set before branch, which otherwise lets replicas resume from the old ID.
 	n.ids.Strayed = true
 	n.ids.branch(n.log.end)
 	n.log = backlog{first: n.log.end, end: n.log.end}
@@ -91,19 +104,27 @@ func (n *Node) Record(rec engine.Record, replayed, wrote bool) {
 	switch l := n.link; {
 	case !n.eng.Replica():
 		if commands, err := n.encode(rec.Effects); err != nil {
+			// The transaction cannot be undone, and the replicas would diverge without it. Only a full sync can bring
+			// them the change.
 			n.resetHistory(err)
 		} else {
 			n.add(commands)
 		}
 	case l != nil && replayed && l.applying != nil:
+		// The primary's own bytes are forwarded, so that offsets agree on all nodes. encode comes first, because it
+		// places the barriers at the offset before these commands.
 		_, _ = n.encode(rec.Effects) // only to update the version barriers
 		l.forward()
 	case l == nil || !n.config.Writable:
+		// The data has changed outside the primary's stream, so the offset no longer describes it.
 		n.markDiverged()
 		wrote = false
 	default: // a writable replica's own write is not in the stream
 		wrote = false
 	}
+
+	// Both marks need the offset after the commands. With the one before them, the guard would not miss this write,
+	// and WAIT would count a replica that lacks it.
 	if wrote {
 		n.markWrite()
 	}
@@ -117,6 +138,7 @@ func (n *Node) markWrite() { n.ids.Wrote = Write{n.ids.ID, n.log.end} }
 // markDiverged records that the replica's data no longer matches its primary's stream, and disconnects its own
 // replicas. n.mu must be held.
 func (n *Node) markDiverged() {
+	// The flag is persisted, because the replica would otherwise resume with the wrong data after a restart.
 	n.ids.Strayed = true
 	n.markIDsChanged()
 	n.dropAll(ErrDiverged)
@@ -127,11 +149,16 @@ func (n *Node) markDiverged() {
 // replicas that are too old for them. n.mu must be held.
 func (n *Node) encode(effects []byte) ([]byte, error) {
 	n.writer.Version = n.config.Version
+
+	// A replica forwards its primary's bytes and cannot omit anything, so it needs the barriers for all commands.
 	n.writer.LeaveOut = n.config.LeaveOut && n.link == nil
 	commands, err := n.writer.Append(n.scratch[:0], effects)
 	if err != nil {
 		commands, err = n.encodeNewer(effects, err)
 	}
+
+	// The caller has not added the commands yet. The barrier lies one byte into them, so that it also stops a replica
+	// that is exactly at their start.
 	if n.writer.Modules {
 		n.moduleBarrier = n.log.end + 1
 		n.dropWhere(errModules, func(p *Replica) bool { return p.attached() && !p.hasModules() })
@@ -148,12 +175,14 @@ func (n *Node) retainScratch(commands []byte) {
 }
 
 func (n *Node) encodeNewer(effects []byte, why error) ([]byte, error) {
+	// The oldest version is tried first, so that as few replicas as possible are dropped.
 	for _, v := range []propagate.Version{propagate.Redis70, propagate.Redis74} {
 		if v <= n.config.Version {
 			continue
 		}
 		n.writer.Version = v
 		if commands, err := n.writer.Append(n.scratch[:0], effects); err == nil {
+			// The new barrier stops every replica that an earlier one of the same or an older version would stop.
 			n.barriers = slices.DeleteFunc(n.barriers, func(b barrier) bool { return b.version <= v })
 			n.barriers = append(n.barriers, barrier{v, n.log.end + 1})
 			n.dropWhere(why, func(p *Replica) bool { return p.attached() && p.version() < v })
@@ -179,8 +208,12 @@ func (n *Node) Publish(m pubsub.Message) {
 // addControl adds a command that changes no data, such as PING, to the stream. It does nothing unless the store is
 // a primary with an active stream. n.mu must be held.
 func (n *Node) addControl(command []byte) {
+	// On a replica, any byte of its own would make its offsets differ from the primary's.
 	if n.ownsStream() && !n.behind && !n.closed {
 		n.add(command)
+
+		// No record carries this offset. If it were not persisted, the replicas would be ahead after a restart and
+		// need a full sync.
 		n.schedulePersist()
 	}
 }
@@ -188,7 +221,8 @@ func (n *Node) addControl(command []byte) {
 // add appends b to the stream and wakes the idle replicas. It drops replicas that exceed the hard output limit.
 // n.mu must be held.
 func (n *Node) add(b []byte) {
-	if n.log.add(b) {
+	// Memory grows only with a new block, so the limits are not checked for every command.
+	if grown := n.log.add(b); grown {
 		n.dropWhere(errOutput, (*Replica).overHardLimit)
 		n.trim()
 	}
@@ -203,6 +237,8 @@ func (n *Node) add(b []byte) {
 // held.
 func (n *Node) trim() {
 	before := n.log.end - n.config.Backlog
+
+	// A replica that is still receiving its snapshot counts too, because it needs the whole stream since then.
 	for _, p := range n.replicas {
 		if p.attached() {
 			before = min(before, p.sent)

@@ -41,6 +41,7 @@ func (n *Node) scheduleTick() {
 }
 
 func (n *Node) wakeAt(t time.Time) {
+	// One timer serves all deadlines, so it must never be postponed. tick schedules the later ones again.
 	switch {
 	case n.closed, !n.due.IsZero() && n.due.Before(t):
 	case n.ticker == nil:
@@ -53,6 +54,8 @@ func (n *Node) wakeAt(t time.Time) {
 }
 
 func (n *Node) tick() {
+	// The first check avoids locking the whole store at every tick. The second is needed because a replica may have
+	// joined while the store was being locked.
 	if n.backlogExpired() {
 		_ = n.runExclusive(context.Background(), func(tx *engine.Tx) error {
 			if n.backlogExpired() {
@@ -61,18 +64,26 @@ func (n *Node) tick() {
 			return nil
 		})
 	}
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
+	// due is cleared first, or wakeAt would take this tick for a pending one and set no timer.
 	n.due = time.Time{}
 	n.dropWhere(errTimeout, (*Replica).timedOut)
 	n.dropWhere(errOutput, (*Replica).overSoftLimit)
+
 	if n.pinged.IsZero() {
 		n.pinged = time.Now()
 	}
-	if len(n.replicas) > 0 && n.quiesced == 0 && time.Since(n.pinged) > n.config.PingPeriod-tickInterval/2 {
+	pingDue := time.Since(n.pinged) > n.config.PingPeriod-tickInterval/2
+	if len(n.replicas) > 0 && n.quiesced == 0 && pingDue {
 		n.pinged = time.Now()
 		n.addControl([]byte(ping))
 	}
+
+	// No event reports that a sender has advanced or that an acknowledgement has become too old. The backlog,
+	// MinReplicas and Drain depend on the tick for that.
 	n.trim()
 	n.updateAccess()
 	n.broadcast()
@@ -86,7 +97,10 @@ func (n *Node) tick() {
 func (n *Node) backlogExpired() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.ownsStream() && n.config.BacklogTTL > 0 && !n.aloneSince.IsZero() && time.Since(n.aloneSince) >= n.config.BacklogTTL
+	if !n.ownsStream() || n.config.BacklogTTL <= 0 || n.aloneSince.IsZero() {
+		return false
+	}
+	return time.Since(n.aloneSince) >= n.config.BacklogTTL
 }
 
 // timedOut reports whether the replica has been unresponsive for longer than repl-timeout. While the replica shares
@@ -97,7 +111,12 @@ func (p *Replica) timedOut() bool {
 	if p.state == SendingSnapshot && p.from.users > 1 {
 		timeout /= 2
 	}
-	return !p.writing.IsZero() && time.Since(p.writing) > timeout || p.state == Online && p.ID != "" && time.Since(p.lastSeen) > timeout
+	if !p.writing.IsZero() && time.Since(p.writing) > timeout {
+		return true
+	}
+
+	// Silence counts only if acknowledgements are expected, and a replica that used SYNC sends none.
+	return p.state == Online && p.ID != "" && time.Since(p.lastSeen) > timeout
 }
 
 // pendingBytes returns the number of stream bytes not yet sent to the replica. Node.mu must be held.

@@ -49,33 +49,41 @@ type transferFormat struct {
 // minSyncDelay is the minimum time that a transfer waits for other replicas to join.
 const minSyncDelay = 20 * time.Millisecond
 
-// joinTransfer adds p to a pending full sync of the same format, or starts a new one. n.mu must be held.
-func (n *Node) joinTransfer(p *Replica) {
-	f := transferFormat{version: p.version(), direct: n.config.Diskless && p.EndMark, noKeys: p.NoKeys}
-	f.modules = p.hasModules() || p.RDBOnly || p.NoKeys
-	switch {
-	case p.RDBOnly, p.NoKeys:
-		f.version = propagate.Redis88
-	case n.config.LeaveOut && n.link == nil:
-		f.version = n.config.Version
-		f.leaveOut = true
+// joinTransfer adds replica to a pending full sync of the same format, or starts a new one. n.mu must be held.
+func (n *Node) joinTransfer(replica *Replica) {
+	format := transferFormat{
+		version: replica.version(),
+		modules: replica.hasModules() || replica.RDBOnly || replica.NoKeys,
+		direct:  n.config.Diskless && replica.EndMark,
+		noKeys:  replica.NoKeys,
 	}
-	i := slices.IndexFunc(n.transfers, func(t *transfer) bool { return t.transferFormat == f })
+	switch {
+	case replica.RDBOnly, replica.NoKeys:
+		format.version = propagate.Redis88
+	case n.config.LeaveOut && n.link == nil:
+		// The snapshot must omit the same data as the stream, which is encoded for the configured version.
+		format.version = n.config.Version
+		format.leaveOut = true
+	}
+
+	i := slices.IndexFunc(n.transfers, func(t *transfer) bool { return t.transferFormat == format })
 	if i < 0 {
 		ctx, cancel := context.WithCancel(context.Background())
-		t := &transfer{transferFormat: f, node: n, cancel: cancel, ready: make(chan struct{})}
+		t := &transfer{transferFormat: format, node: n, cancel: cancel, ready: make(chan struct{})}
 		delay := max(n.config.SyncDelay, minSyncDelay)
 		i = len(n.transfers)
 		n.transfers = append(n.transfers, t)
 		n.inBackground(func() { t.run(ctx, delay) })
 	}
-	p.state = Waiting
-	p.from = n.transfers[i]
-	p.from.users++
-	if f.direct {
+
+	// The transfer's goroutine takes n.mu before it reads the pipes, so it cannot miss this replica.
+	replica.state = Waiting
+	replica.from = n.transfers[i]
+	replica.from.users++
+	if format.direct {
 		in, out := io.Pipe()
-		p.content = in
-		p.from.pipes = append(p.from.pipes, out)
+		replica.content = in
+		replica.from.pipes = append(replica.from.pipes, out)
 	}
 }
 
@@ -91,24 +99,35 @@ func (t *transfer) run(ctx context.Context, delay time.Duration) {
 	case <-ctx.Done():
 		return
 	}
+
+	// Copy may return while a call of Create or Write is still running. Those calls use t.ready, t.file and the pipes,
+	// so the cleanup waits for over.
 	over := make(chan struct{})
 	err := t.node.eng.Contain("replication", func() error {
 		_, err := durable.Copy(ctx, t.node.eng, t.onSnapshot, t, func() { close(over) })
 		return err
 	})
 	<-over
+
+	// If the snapshot never began, replicas can still join. That must end before the pipes are closed, or a late
+	// replica would be added to a transfer that is over.
 	t.node.mu.Lock()
 	t.close()
 	t.node.mu.Unlock()
 	for _, p := range t.pipes {
 		p.CloseWithError(err)
 	}
+
+	// In a diskless sync, Create has normally closed ready, and the replicas get an error through their pipes.
+	// Otherwise they read t.err as soon as ready is closed, so it is set first.
 	select {
 	case <-t.ready:
 	default:
 		t.err = err
 		close(t.ready)
 	}
+
+	// The replicas only now begin to read the file. The last one to finish cancels ctx.
 	if t.file != nil {
 		<-ctx.Done()
 		_ = t.file.Close()
@@ -120,33 +139,48 @@ func (t *transfer) run(ctx context.Context, delay time.Duration) {
 // transfer's replicas receive the replication stream from the current offset, and first starts the stream if
 // necessary. It returns a random history ID for the snapshot, as durable.Copy requires.
 func (t *transfer) onSnapshot(tx *engine.Tx) (history string) {
-	n := t.node
-	saved := n.manager != nil && !n.manager.LogOn() && n.manager.StatusAt(tx.Position()).Changes == 0
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	node := t.node
+
+	// These calls take the journal's lock, which must not be acquired under Node.mu.
+	saved := node.manager != nil && !node.manager.LogOn() && node.manager.StatusAt(tx.Position()).Changes == 0
+
+	node.mu.Lock()
+	defer node.mu.Unlock()
+
+	// A replica that joined later would not be attached at this offset, and would miss the writes in between.
 	t.close()
-	if !n.on && slices.ContainsFunc(n.replicas, func(p *Replica) bool { return p.from == t && !p.RDBOnly }) {
-		n.ids.branch(noOffset) // earlier writes are in no stream
-		ids := n.ids
-		offset := n.log.end
-		n.mu.Unlock()
-		n.startStream(tx, ids, offset, 0)
-		n.mu.Lock()
-		n.addControl([]byte(ping)) // at offset 0 a replica would look like one without data
-		n.markWrite()              // the PING stands for the writes before the stream
+
+	wantsStream := func(p *Replica) bool { return p.from == t && !p.RDBOnly }
+	if !node.on && slices.ContainsFunc(node.replicas, wantsStream) {
+		node.ids.branch(noOffset) // earlier writes are in no stream
+		ids := node.ids
+		offset := node.log.end
+
+		// startStream must be called without Node.mu. No write can commit meanwhile, because tx locks the store.
+		node.mu.Unlock()
+		node.startStream(tx, ids, offset, 0)
+		node.mu.Lock()
+
+		node.addControl([]byte(ping)) // at offset 0 a replica would look like one without data
+		node.markWrite()              // the PING stands for the writes before the stream
 		if saved {
-			n.ids.Wrote.Offset = 0 // a restart restores them all, from a snapshot that lacks this id
+			node.ids.Wrote.Offset = 0 // a restart restores them all, from a snapshot that lacks this id
 		}
 	}
-	t.ancestry = n.ancestry()
-	n.writer.ResetDB()
-	t.at = effect.ReplInfo{ID: n.ids.ID, Offset: n.log.end, DB: n.db}
+	t.ancestry = node.ancestry()
+
+	// The new replicas have not seen the last SELECT, so the next command must repeat it.
+	node.writer.ResetDB()
+
+	// The offset is read and the replicas are attached while the store is locked, so every write is either in the
+	// snapshot or in the stream after it, and never in both.
+	t.at = effect.ReplInfo{ID: node.ids.ID, Offset: node.log.end, DB: node.db}
 	t.position = tx.Position()
-	t.functions = len(n.eng.Libraries()) > 0
+	t.functions = len(node.eng.Libraries()) > 0
 	t.moduleKeys = tx.HasModuleKeys()
-	for _, p := range n.replicas {
+	for _, p := range node.replicas {
 		if p.from == t {
-			p.attach(n.log.end, SendingSnapshot)
+			p.attach(node.log.end, SendingSnapshot)
 		}
 	}
 	return replicate.NewHistory()
@@ -154,17 +188,22 @@ func (t *transfer) onSnapshot(tx *engine.Tx) (history string) {
 
 // Create implements durable.Backend. It returns a writer that encodes the snapshot as an RDB file for the replicas.
 func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+	// The check precedes the first byte of the reply, so that the replicas receive the reason as an error reply.
 	if err := t.checkVersion(about); err != nil {
 		return nil, err
 	}
 	if m := t.node.manager; m != nil && m.LogOn() {
 		t.node.PersistReplInfo() // the ID must be logged before a replica learns it
 	}
+
+	// A write to a pipe blocks until the replica's sender reads it, so ready must be closed before the first one. A
+	// file is sent only when it is complete, because its length comes first.
 	if t.direct {
 		close(t.ready)
 	} else if err := t.spool(); err != nil {
 		return nil, err
 	}
+
 	if t.noKeys {
 		about.Keys = 0
 		about.Timed = 0
@@ -173,7 +212,8 @@ func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.Sn
 	if err != nil {
 		return nil, err
 	}
-	return dump{w, t.noKeys}, w.Write(persist.Chunk{Effects: effect.AppendReplInfo(nil, t.at)})
+	err = w.Write(persist.Chunk{Effects: effect.AppendReplInfo(nil, t.at)})
+	return dump{w, t.noKeys}, err
 }
 
 // checkVersion returns an error if the snapshot contains data that the replicas' Redis version cannot load.
@@ -227,6 +267,8 @@ func (t *transfer) Write(b []byte) (int, error) {
 		t.size += int64(len(b))
 		return t.file.Write(b)
 	}
+
+	// One replica that leaves must not fail the transfer for the others.
 	for _, p := range t.pipes {
 		_, _ = p.Write(b) // fails only if the replica has left
 	}
@@ -243,7 +285,11 @@ func (d dump) Write(c persist.Chunk) error {
 	if d.noKeys {
 		in := effect.NewReader(c.Effects)
 		c.Effects = nil
-		for ef, ok := in.Next(); ok && ef.Op == effect.Library; ef, ok = in.Next() {
+		for {
+			ef, ok := in.Next()
+			if !ok || ef.Op != effect.Library {
+				break
+			}
 			c.Effects = effect.Append(c.Effects, false, ef.Op, 0, ef.Key, nil, ef.Blobs)
 		}
 	}
