@@ -69,6 +69,7 @@ func (a *archiver) wake() {
 
 // next returns the oldest completed segment that is not yet archived. The caller must hold log.mu.
 func (a *archiver) next() (s segment, ok bool) {
+	// The last segment may still grow, and a segment is uploaded only once.
 	for _, s := range a.log.segments[:max(len(a.log.segments)-1, 0)] {
 		if !a.has(s.fileName) {
 			return s, true
@@ -79,17 +80,23 @@ func (a *archiver) next() (s segment, ok bool) {
 
 func (a *archiver) run() {
 	pause := minBackoff
-	for s, ok := a.take(); ok; s, ok = a.take() {
+	for {
+		s, ok := a.take()
+		if !ok {
+			return
+		}
+
 		err := a.put(s)
 		a.recordResult(s, err)
-		switch {
-		case err == nil:
+		if err == nil {
 			pause = minBackoff
-		case !a.wait(pause):
-			return
-		default:
-			pause = min(2*pause, maxBackoff)
+			continue
 		}
+
+		if open := a.wait(pause); !open {
+			return
+		}
+		pause = min(2*pause, maxBackoff)
 	}
 }
 
@@ -97,6 +104,9 @@ func (a *archiver) run() {
 func (a *archiver) take() (s segment, ok bool) {
 	a.log.mu.Lock()
 	defer a.log.mu.Unlock()
+
+	// running is cleared under the same lock as the search, so that wake never relies on a goroutine that is about to
+	// return.
 	s, ok = a.next()
 	a.running = ok
 	return s, ok
@@ -125,6 +135,9 @@ func (a *archiver) recordResult(s segment, err error) {
 	if err != nil {
 		return
 	}
+
+	// The marker permits deleting the segment, so it follows the upload. It needs no sync, because losing it only
+	// repeats the upload.
 	a.done[s.fileName] = true
 	if f, err := a.log.fs.Create(s.String() + archivedSuffix); err == nil {
 		_ = f.Close()
@@ -188,6 +201,8 @@ func (a directoryArchive) Put(ctx context.Context, name string, content io.Reade
 	if err != nil {
 		return err
 	}
+
+	// The log may delete its segment as soon as Put returns, so both the content and the name must be durable.
 	_, err = io.Copy(f, contextReader{ctx, content})
 	if err == nil {
 		err = f.Sync()

@@ -22,7 +22,8 @@ func chainOf(names []fileName, history string, after int64) (chain []link, err e
 		return nil, nil
 	}
 	if kept[0].position > after {
-		return nil, fmt.Errorf("%w: the log has no records up to position %d, but replay needs every record after position %d", persist.ErrGap, kept[0].position, after)
+		return nil, fmt.Errorf("%w: the log has no records up to position %d, but replay needs every record after position %d",
+			persist.ErrGap, kept[0].position, after)
 	}
 	for i, n := range kept {
 		limit := int64(math.MaxInt64)
@@ -54,12 +55,21 @@ type readResult struct {
 // conclude classifies the point at which r stopped reading as a clean end, a torn tail or corruption. last is true
 // for the final segment, the only one that may have a torn tail.
 func (r *reader) conclude(last bool) (e readResult, err error) {
-	e = readResult{offset: r.offset, last: r.last, durable: min(r.durable, r.last), salt: r.salt, tip: r.tip, clock: r.clock}
+	e = readResult{
+		offset:  r.offset,
+		last:    r.last,
+		durable: min(r.durable, r.last),
+		salt:    r.salt,
+		tip:     r.tip,
+		clock:   r.clock,
+	}
 	switch {
 	case r.last >= r.limit:
+		// The next segment supersedes the rest of the file, so its contents do not matter.
 	case !last:
 		e.gap = r.offset == r.size
-		e.corruption = r.corrupt(fmt.Sprintf("the next segment starts after position %d, but this one ends at %d", r.limit, r.last))
+		e.corruption = r.corrupt(fmt.Sprintf("the next segment starts after position %d, but this one ends at %d",
+			r.limit, r.last))
 	default:
 		e.corruption, err = r.checkTornTail()
 		if e.corruption == nil {

@@ -68,32 +68,35 @@ func readHeader(f io.ReaderAt, name fileName) (h header, err error) {
 	return h, nil
 }
 
-// parseHeader decodes the segment header in b. If it is corrupt, why gives the reason and offset the location. err
+// parseHeader decodes the segment header in data. If it is corrupt, why gives the reason and offset the location. err
 // is non-nil only if the format version is too new.
-func parseHeader(b []byte) (hdr header, offset int64, why string, err error) {
+func parseHeader(data []byte) (hdr header, offset int64, why string, err error) {
 	switch {
-	case len(b) < prefixSize:
-		return hdr, int64(len(b)), "segment header is truncated", nil
-	case string(b[:len(magic)]) != magic:
+	case len(data) < prefixSize:
+		return hdr, int64(len(data)), "segment header is truncated", nil
+	case string(data[:len(magic)]) != magic:
 		return hdr, 0, "not a log segment", nil
-	case binary.LittleEndian.Uint64(b[8:]) != xxhash.Sum64(b[:8]):
+	case binary.LittleEndian.Uint64(data[8:]) != xxhash.Sum64(data[:8]):
 		return hdr, 0, "format version checksum mismatch", nil
 	}
-	switch v := binary.LittleEndian.Uint16(b[len(magic):]); {
+
+	switch v := binary.LittleEndian.Uint16(data[len(magic):]); {
 	case v > version:
-		return hdr, 0, "", fmt.Errorf("%w: file has version %d, but the newest supported version is %d", persist.ErrVersion, v, version)
+		return hdr, 0, "", fmt.Errorf("%w: file has version %d, but the newest supported version is %d",
+			persist.ErrVersion, v, version)
 	case v < version:
 		return hdr, int64(len(magic)), fmt.Sprintf("invalid format version %d", v), nil
-	case len(b) < headerSize:
-		return hdr, int64(len(b)), "segment header is truncated", nil
-	case binary.LittleEndian.Uint64(b[headerSize-8:]) != xxhash.Sum64(b[:headerSize-8]):
+	case len(data) < headerSize:
+		return hdr, int64(len(data)), "segment header is truncated", nil
+	case binary.LittleEndian.Uint64(data[headerSize-8:]) != xxhash.Sum64(data[:headerSize-8]):
 		return hdr, prefixSize, "header checksum mismatch", nil
 	}
+
 	hdr = header{
-		history:  hex.EncodeToString(b[16:32]),
-		position: int64(binary.LittleEndian.Uint64(b[32:])),
-		durable:  int64(binary.LittleEndian.Uint64(b[40:])),
-		number:   int64(binary.LittleEndian.Uint64(b[48:])),
+		history:  hex.EncodeToString(data[16:32]),
+		position: int64(binary.LittleEndian.Uint64(data[32:])),
+		durable:  int64(binary.LittleEndian.Uint64(data[40:])),
+		number:   int64(binary.LittleEndian.Uint64(data[48:])),
 	}
 	if hdr.position < 0 || hdr.durable < hdr.position || hdr.number < 0 {
 		return hdr, prefixSize, "header has invalid positions", nil

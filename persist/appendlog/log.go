@@ -67,6 +67,7 @@ func (l *Log) list() error {
 	if l.listed {
 		return nil
 	}
+
 	all, err := l.fs.List()
 	if err != nil {
 		return err
@@ -81,10 +82,13 @@ func (l *Log) list() error {
 		found = append(found, segment{n, size, false})
 		total += size
 	}
+
 	l.sweep(all)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.segments = found
+
+	// Auxiliary files count too. A new segment that matched a leftover marker would be taken for archived.
 	l.number = maxFileNumber(all)
 	l.listed = true
 	l.tailBufFiles = tailBufferNames(all)
@@ -97,6 +101,7 @@ func (l *Log) list() error {
 // may be read-only.
 func (l *Log) sweep(all []string) {
 	for _, s := range all {
+		// A tail buffer has a temporary name too, but may hold acknowledged records that Replay has yet to read.
 		if n, suffix, ok := parseName(s); ok && suffix == tempSuffix && !isTailBuffer(n, suffix) {
 			_ = l.fs.Remove(s)
 		}
@@ -117,19 +122,35 @@ func sizeOf(from files, name string) (int64, error) {
 // hexadecimal digits, or if the log is known to have later records with that history ID.
 func (l *Log) Begin(history string, at int64) error {
 	if !isHistory(history) || at < 0 {
-		return fmt.Errorf("%w: cannot begin a log segment at position %d with history ID %q: want a non-negative position and an ID of 32 lower-case hexadecimal digits", ErrInvalid, at, history)
+		return fmt.Errorf("%w: cannot begin a log segment at position %d with history ID %q: want a non-negative position and an ID of 32 lower-case hexadecimal digits",
+			ErrInvalid, at, history)
 	}
-	if err := errors.Join(l.list(), l.checkSyncError(), l.checkReplaced()); err != nil {
+
+	// The last two checks abandon an active segment that cannot be trusted. They come first, so that such a segment is
+	// neither reused nor sealed as durable below.
+	listErr := l.list()
+	syncErr := l.checkSyncError()
+	replacedErr := l.checkReplaced()
+	if err := errors.Join(listErr, syncErr, replacedErr); err != nil {
 		return err
 	}
+
+	// The new segment would supersede the records after its position.
 	if l.known.history == history && at < l.known.at {
-		return fmt.Errorf("%w: cannot begin a segment after position %d: log already has records up to %d", ErrInvalid, at, l.known.at)
+		return fmt.Errorf("%w: cannot begin a segment after position %d: log already has records up to %d",
+			ErrInvalid, at, l.known.at)
 	}
+
 	if w := l.active; w != nil && w.head.history == history && w.last == at && w.head.position == at {
 		l.begun = true // the active segment already starts there
 		return nil
 	}
+
+	// seal clears l.active, so this is decided first.
 	contiguous := l.active != nil && l.active.head.history == history && l.active.last == at
+
+	// The old segment is synced before the new one exists. Recovery accepts a torn tail only in the last segment, and
+	// would report corruption after a power failure.
 	if err := l.seal(); err != nil {
 		return err
 	}
@@ -148,7 +169,8 @@ func (l *Log) checkReplaced() error {
 	}
 	names, _ := vfs.Replaced(l.fs) // the next operation on the directory reports the error
 	for _, name := range names {
-		if name == l.active.head.name().String() || l.tailBuf != nil && name == l.tailBuf.name {
+		isTail := l.tailBuf != nil && name == l.tailBuf.name
+		if name == l.active.head.name().String() || isTail {
 			err := &fs.PathError{Op: "check", Path: name, Err: vfs.ErrReplaced}
 			l.abandon(err)
 			return err
@@ -192,9 +214,14 @@ func (l *Log) begin(pos position, contiguous bool) error {
 	hdr := header{history: pos.history, position: pos.at, durable: pos.at, number: l.nextNumber(pos.at)}
 	fill := func(*writer) error { return nil }
 	if l.tail != nil && l.tail.position == pos {
+		// Syncing the old file would prove nothing if the previous process had an I/O error. The new segment starts at
+		// the last durable record instead, and gets a copy of the later ones.
 		hdr.position = l.tail.durable
 		fill = l.tail.copy
 	}
+
+	// Recovery uses the tail buffer only if its header names the last segment. While the segment is created, the
+	// header names both the old and the new one, so that a crash on either side of the rename loses no record.
 	if contiguous {
 		l.tailBuf.setNextSegment(hdr)
 	}
@@ -205,8 +232,12 @@ func (l *Log) begin(pos position, contiguous bool) error {
 	if contiguous {
 		l.tailBuf.setActiveSegment(hdr)
 	} else {
+		// The old buffer may have held the only copy of replayed records, so it is deleted only now that the new
+		// segment is durable.
 		l.renewTailBuffer(hdr)
 	}
+
+	// Superseded segments are likewise deleted only after their records are durable in the new one.
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.known.history == pos.history { // otherwise the contents of the last segments are unknown
@@ -236,7 +267,7 @@ func (l *Log) nextNumber(at int64) int64 {
 // The caller must hold l.mu.
 func (l *Log) removeSuperseded(h header) {
 	for n := len(l.segments); n > 0 && l.segments[n-1].history == h.history && l.segments[n-1].position >= h.position; n-- {
-		if l.remove(n-1) != nil {
+		if err := l.remove(n - 1); err != nil {
 			return // a leftover segment is harmless
 		}
 		l.segments = l.segments[:n-1]
@@ -265,7 +296,10 @@ func (l *Log) Append(records []persist.Record) error {
 	if len(records) == 0 {
 		return nil
 	}
+
 	maxSize, err := l.check(records)
+
+	// An empty segment takes a batch of any size, because the batch would not fit in the next one either.
 	if err == nil && l.active.size+maxSize > l.opts.SegmentSize && l.active.last > l.active.head.position {
 		err = l.roll()
 	}
@@ -273,13 +307,17 @@ func (l *Log) Append(records []persist.Record) error {
 		l.begun = false
 		return err
 	}
+
 	err = l.active.write(records)
 	l.updateSize()
 	if err != nil {
+		// The file may end in part of a record, and recovery would not reach any record after it.
 		l.abandon(err)
 		return err
 	}
 	l.known.at = l.active.last
+
+	// The buffer grows here, because Keep must make no system call.
 	l.tailBuf.grow(l.fs)
 	return nil
 }
@@ -305,6 +343,8 @@ func (l *Log) check(records []persist.Record) (maxSize int64, err error) {
 // roll seals the active segment and starts the next one.
 func (l *Log) roll() error {
 	p := position{l.active.head.history, l.active.last}
+
+	// As in Begin, the old segment must be durable before a later one exists.
 	if err := l.seal(); err != nil {
 		return err
 	}
@@ -330,6 +370,7 @@ func (l *Log) Sync() error {
 		return err
 	}
 	if err := l.active.sync(); err != nil {
+		// The kernel may have dropped the dirty pages, so a second fsync could succeed without writing them.
 		l.abandon(err)
 		return err
 	}
@@ -344,6 +385,7 @@ func (l *Log) Trim(upTo int64) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	for i := range l.segments {
 		if !l.isObsolete(i, upTo) {
 			break
@@ -389,9 +431,11 @@ func (l *Log) Close() error {
 	l.begun = false
 	l.archive.close()
 	if l.active == nil {
+		// After a failure the buffer may hold records that no segment has, so its file stays for recovery.
 		l.closeTailBuffer()
 		return nil
 	}
+
 	err := l.active.end()
 	l.finishTailBuffer(l.active.last)
 	l.updateSize()

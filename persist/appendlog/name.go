@@ -14,7 +14,9 @@ const (
 	namePrefix = "log-"
 	nameSuffix = ".rlog"
 
-	historyDigits, positionDigits, numberDigits = 32, 19, 19
+	historyDigits  = 32
+	positionDigits = 19
+	numberDigits   = 19
 )
 
 // Suffixes that follow a segment name in the names of auxiliary files.
@@ -33,7 +35,8 @@ type fileName struct {
 
 // String returns the file name. Names sort in order of segment number.
 func (n fileName) String() string {
-	return fmt.Sprintf("%s%0*d-%0*d-%s%s", namePrefix, numberDigits, n.number, positionDigits, n.position, n.history, nameSuffix)
+	return fmt.Sprintf("%s%0*d-%0*d-%s%s",
+		namePrefix, numberDigits, n.number, positionDigits, n.position, n.history, nameSuffix)
 }
 
 // parseName parses s as a segment name followed by an optional suffix such as ".tmp". ok is false if s is not the
@@ -43,7 +46,8 @@ func parseName(s string) (n fileName, suffix string, ok bool) {
 	if len(s) < length {
 		return n, "", false
 	}
-	s, suffix = s[:length], s[length:]
+	suffix = s[length:]
+	s = s[:length]
 	parts := strings.Split(strings.TrimSuffix(strings.TrimPrefix(s, namePrefix), nameSuffix), "-")
 	if len(parts) != 3 || !isHistory(parts[2]) {
 		return n, "", false

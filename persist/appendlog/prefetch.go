@@ -34,15 +34,23 @@ var errQuit = errors.New("appendlog: internal signal: stop reading ahead, becaus
 // done.
 func readChain(ctx context.Context, from files, chain []link, after int64, apply func(persist.Record) error) (readResult, error) {
 	a := &prefetcher{
-		from: from, chain: chain, after: after,
-		blocks: make(chan *block, prefetchBlocks), free: make(chan *block, prefetchBlocks), quit: make(chan struct{}),
+		from:   from,
+		chain:  chain,
+		after:  after,
+		blocks: make(chan *block, prefetchBlocks),
+		free:   make(chan *block, prefetchBlocks),
+		quit:   make(chan struct{}),
 	}
 	for range prefetchBlocks {
 		a.free <- new(block)
 	}
+
 	var reading sync.WaitGroup
 	reading.Go(a.run)
 	err := a.apply(ctx, apply)
+
+	// If apply stopped early, the reader may be waiting for a free block. It must have returned before its result is
+	// read.
 	close(a.quit)
 	reading.Wait()
 	if err == nil {
@@ -66,6 +74,8 @@ func (a *prefetcher) apply(ctx context.Context, apply func(persist.Record) error
 		if invariants.Enabled {
 			clear(b.bytes)
 		}
+
+		// The records alias the block, so it is returned only after all of them have been applied.
 		a.free <- b
 	}
 	return ctx.Err()

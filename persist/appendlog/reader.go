@@ -61,33 +61,35 @@ func openReader(from files, name fileName) (r *reader, err error) {
 // close closes the segment file.
 func (r *reader) close() error { return r.file.Close() }
 
-// read fills b with the next records. more is false at the end of the file, at r.limit, or at an invalid record, in
+// read fills blk with the next records. more is false at the end of the file, at r.limit, or at an invalid record, in
 // which case r.why gives the reason.
-func (r *reader) read(b *block) (more bool, err error) {
-	b.records = b.records[:0]
-	b.extents = b.extents[:0]
+func (r *reader) read(blk *block) (more bool, err error) {
+	blk.records = blk.records[:0]
+	blk.extents = blk.extents[:0]
 	if r.last >= r.limit {
 		return false, nil
 	}
-	if err := r.fetch(b, blockSize); err != nil {
+	if err := r.fetch(blk, blockSize); err != nil {
 		return false, err
 	}
-	for at := 0; ; {
-		n := r.parse(b.bytes[at:])
-		if n > len(b.bytes)-at && at == 0 {
-			if err := r.fetchLarge(b, n); err != nil {
+
+	at := 0
+	for {
+		n := r.parse(blk.bytes[at:])
+		if n > len(blk.bytes)-at && at == 0 {
+			if err := r.fetchLarge(blk, n); err != nil {
 				return false, err
 			}
-			n = r.parse(b.bytes)
+			n = r.parse(blk.bytes)
 		}
 		switch {
 		case n == 0:
 			return false, nil
-		case n > len(b.bytes)-at:
-			r.carry = append(r.carry[:0], b.bytes[at:]...)
+		case n > len(blk.bytes)-at:
+			r.carry = append(r.carry[:0], blk.bytes[at:]...)
 			return true, nil
 		}
-		r.take(b, at, n)
+		r.take(blk, at, n)
 		at += n
 		if r.why != "" || r.last >= r.limit {
 			return false, nil

@@ -15,12 +15,18 @@ import (
 // but has a gap.
 func (l *Log) drop(chain []link, end readResult) (dropped []*persist.CorruptionError, err error) {
 	for i := len(chain) - 1; i > end.at; i-- {
-		d := &persist.CorruptionError{File: chain[i].String(), Reason: "segment cannot be replayed because an earlier segment is corrupt"}
+		d := &persist.CorruptionError{
+			File:   chain[i].String(),
+			Reason: "segment cannot be replayed because an earlier segment is corrupt",
+		}
 		if err := l.quarantine(chain[i].fileName, d); err != nil {
 			return nil, err
 		}
 		dropped = append(dropped, d)
 	}
+
+	// The corrupt segment is changed last, so that the next Replay still finds the corruption if this one is
+	// interrupted. A segment without a valid header cannot be truncated to a valid file.
 	d := end.corruption
 	if end.offset < headerSize {
 		err = l.quarantine(chain[end.at].fileName, d)
@@ -39,7 +45,10 @@ func (l *Log) drop(chain []link, end readResult) (dropped []*persist.CorruptionE
 // one after the given position.
 func (l *Log) dropAll(after int64) (dropped []*persist.CorruptionError, err error) {
 	for _, s := range l.segments {
-		d := &persist.CorruptionError{File: s.String(), Reason: fmt.Sprintf("record %d is missing before this segment", after+1)}
+		d := &persist.CorruptionError{
+			File:   s.String(),
+			Reason: fmt.Sprintf("record %d is missing before this segment", after+1),
+		}
 		if err := l.quarantine(s.fileName, d); err != nil {
 			return nil, err
 		}
@@ -63,6 +72,7 @@ func (l *Log) quarantine(n fileName, d *persist.CorruptionError) (err error) {
 // backupAndTruncate copies segment n to a *.damaged file and then truncates the segment at offset. It stores the
 // number of bytes removed in d.Dropped.
 func (l *Log) backupAndTruncate(n fileName, offset int64, d *persist.CorruptionError) error {
+	// The copy must be durable first, because the truncation destroys records that may still be recoverable.
 	size, err := l.backup(n)
 	if err != nil {
 		return err
@@ -97,7 +107,8 @@ func (l *Log) backup(n fileName) (size int64, err error) {
 
 // freeName returns s, with a number appended if necessary to avoid overwriting an existing file.
 func (l *Log) freeName(s string) (string, error) {
-	for i, name := 2, s; ; i++ {
+	name := s
+	for i := 2; ; i++ {
 		f, err := l.fs.Open(name)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):

@@ -21,6 +21,7 @@ func (l *Log) Replay(ctx context.Context, history string, after int64, apply fun
 	if err := l.list(); err != nil {
 		return found, err
 	}
+
 	chain, err := l.replayChain(history, after)
 	if errors.Is(err, persist.ErrGap) && l.opts.Repair {
 		found.Repaired, err = l.dropAll(after)
@@ -32,6 +33,7 @@ func (l *Log) Replay(ctx context.Context, history string, after int64, apply fun
 		l.known = position{history, after}
 		return found, nil
 	}
+
 	found.History = chain[0].history
 	take := func(r persist.Record) error {
 		if err := apply(r); err != nil {
@@ -45,6 +47,9 @@ func (l *Log) Replay(ctx context.Context, history string, after int64, apply fun
 	if err == nil {
 		err = l.fixEnd(chain, end, &found)
 	}
+
+	// The tail buffer continues the last intact record, so it is read after the segments. After corruption, its
+	// records would follow ones that were dropped.
 	var kept []tailEntry
 	if err == nil && end.corruption == nil {
 		kept, err = replayTailBuffer(directory{l.fs}, chain[len(chain)-1].fileName, end, found.Position, take)
@@ -52,6 +57,7 @@ func (l *Log) Replay(ctx context.Context, history string, after int64, apply fun
 	if err != nil {
 		return found, err
 	}
+
 	if len(kept) > 0 {
 		found.Lost = 0 // the tail buffer restored the torn records
 	}
@@ -67,7 +73,8 @@ func (l *Log) replayChain(history string, after int64) ([]link, error) {
 	}
 	last := l.segments[len(l.segments)-1]
 	if history != "" && last.history != history {
-		return nil, fmt.Errorf("%w: the log's history ID is %s, but the snapshot's is %s, so the log does not continue the snapshot", persist.ErrHistory, last.history, history)
+		return nil, fmt.Errorf("%w: the log's history ID is %s, but the snapshot's is %s, so the log does not continue the snapshot",
+			persist.ErrHistory, last.history, history)
 	}
 	names := make([]fileName, len(l.segments))
 	for i, s := range l.segments {
@@ -127,7 +134,13 @@ func (l *Log) recordReplay(chain []link, end readResult, found persist.Recovery,
 	l.known = position{found.History, found.Position}
 	l.tail = nil
 	if last := end.last + int64(len(kept)); end.durable < last {
-		l.tail = &tail{l, chain[end.at].fileName, position{found.History, last}, end.durable, kept}
+		l.tail = &tail{
+			log:      l,
+			name:     chain[end.at].fileName,
+			position: position{found.History, last},
+			durable:  end.durable,
+			kept:     kept,
+		}
 	}
 }
 
@@ -154,8 +167,14 @@ func (t *tail) copy(w *writer) error {
 	if err == nil {
 		err = w.flush()
 	}
+
+	// readChain returns no error if the segment ends early, and the new segment must not supersede it with fewer
+	// records than were replayed.
 	if err == nil && w.last != t.position.at {
-		err = &persist.CorruptionError{File: t.name.String(), Reason: fmt.Sprintf("segment changed after replay: it ended at record %d and now ends at %d", t.position.at, w.last)}
+		err = &persist.CorruptionError{
+			File:   t.name.String(),
+			Reason: fmt.Sprintf("segment changed after replay: it ended at record %d and now ends at %d", t.position.at, w.last),
+		}
 	}
 	return err
 }

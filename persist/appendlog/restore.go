@@ -45,9 +45,12 @@ func replayRange(ctx context.Context, want Range, apply func(persist.Record) err
 	if len(chain) == 0 {
 		return found, want.missing(found)
 	}
+
 	found.History = chain[0].history
 	take := func(r persist.Record) error {
-		if want.Until != 0 && r.Clock > want.Until || want.UpTo != 0 && r.Position > want.UpTo {
+		afterTime := want.Until != 0 && r.Clock > want.Until
+		afterPosition := want.UpTo != 0 && r.Position > want.UpTo
+		if afterTime || afterPosition {
 			return errBeyond
 		}
 		if err := apply(r); err != nil {
@@ -57,6 +60,7 @@ func replayRange(ctx context.Context, want Range, apply func(persist.Record) err
 		found.Records++
 		return nil
 	}
+
 	end, err := readChain(ctx, from, chain, want.After, take)
 	switch {
 	case err == nil && end.gap:
@@ -65,6 +69,7 @@ func replayRange(ctx context.Context, want Range, apply func(persist.Record) err
 	case err == nil && end.corruption != nil:
 		return found, end.corruption
 	}
+
 	var kept []tailEntry
 	if err == nil {
 		kept, err = replayTailBuffer(from, chain[len(chain)-1].fileName, end, found.Position, take)
@@ -75,6 +80,7 @@ func replayRange(ctx context.Context, want Range, apply func(persist.Record) err
 	case err != nil:
 		return found, err
 	}
+
 	found.Torn = end.torn
 	if end.torn > 0 && len(kept) == 0 {
 		found.Lost = end.last + 1

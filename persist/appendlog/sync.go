@@ -18,20 +18,27 @@ type syncState struct {
 // startSync returns a function that makes the records written so far durable. More records may be written while
 // that function runs.
 func (w *writer) startSync() (finish func() error) {
+	// The positions are read now, while the caller has exclusive use of the writer. Records that are written during
+	// the fsync may not be covered by it.
 	last := w.last
 	durable := w.durable
-	b := &w.syncState
+	state := &w.syncState
 	return func() error {
-		b.sem <- struct{}{}
-		defer func() { <-b.sem }()
-		if b.closed || max(durable, b.upTo.Load()) >= last {
-			return b.closeErr
+		// The semaphore keeps the file from being closed during the fsync.
+		state.sem <- struct{}{}
+		defer func() { <-state.sem }()
+		if state.closed || max(durable, state.upTo.Load()) >= last {
+			return state.closeErr
 		}
+
 		if err := w.file.Sync(); err != nil {
-			b.err.Store(&err)
+			state.err.Store(&err)
 			return err
 		}
-		b.upTo.Store(last)
+
+		// Later records state this position as durable, so it is stored only after the fsync. Otherwise recovery could
+		// take a torn tail for corruption.
+		state.upTo.Store(last)
 		return nil
 	}
 }
@@ -41,7 +48,8 @@ func (w *writer) updateDurable() { w.durable = max(w.durable, w.syncState.upTo.L
 
 // sync makes all records written so far durable.
 func (w *writer) sync() error {
-	if err := w.startSync()(); err != nil {
+	finish := w.startSync()
+	if err := finish(); err != nil {
 		return err
 	}
 	w.durable = w.last

@@ -86,6 +86,8 @@ func (m *tailBuffer) grow(d vfs.FS) {
 		m.overflowed.Store(false)
 		return
 	}
+
+	// Keep may be using the free list concurrently, so the new blocks wait in more until the next rotate.
 	if memory, err := m.extend(blocks * tailBlockSize); err == nil { // on error, continue at the current size
 		m.more = append(m.more, blocksOf(memory)...)
 	}
@@ -113,24 +115,31 @@ func randomSalt() uint64 {
 // store runs f, which writes to the mapped memory, and reports whether it completed without a memory fault. After a
 // fault, store always returns false without calling f.
 func (m *tailBuffer) store(f func()) bool {
-	if m.faulted.Load() || !vfs.Guarded(f) {
-		m.faulted.Store(true)
-		return false
+	if !m.faulted.Load() {
+		if ok := vfs.Guarded(f); ok {
+			return true
+		}
 	}
-	return true
+	m.faulted.Store(true)
+	return false
 }
 
 // put copies r into the tail buffer. It reports false if r does not fit or the mapping has faulted.
 func (m *tailBuffer) put(r *persist.Record) bool {
 	size := tailEntryHeaderSize + len(r.Effects)
-	if size > len(m.avail) && !m.nextBlock(size) {
-		return false
+	if size > len(m.avail) {
+		if ok := m.nextBlock(size); !ok {
+			return false
+		}
 	}
+
+	// If the previous record bypassed the buffer, m.sum belongs to an older one, and recovery would reject this entry.
 	before := m.sum
 	if r.Position != m.last+1 {
 		before = 0
 	}
-	if !m.store(func() { m.sum = putTailEntry(m.avail[:size], r, before, m.salt) }) {
+	stored := m.store(func() { m.sum = putTailEntry(m.avail[:size], r, before, m.salt) })
+	if !stored {
 		return false
 	}
 	m.last = r.Position
@@ -159,9 +168,13 @@ func (m *tailBuffer) nextBlock(size int) bool {
 // rotate recycles the tail buffer's memory before a batch is appended to the log. It marks the filled blocks as
 // belonging to that batch, and frees the blocks of the previous batch, whose records must be in the log by now.
 func (m *tailBuffer) rotate() {
-	m.free = append(append(m.free, m.more...), m.flushing...)
+	m.free = append(m.free, m.more...)
+	m.free = append(m.free, m.flushing...)
 	m.more = nil
 	m.flushing, m.filled = m.filled, m.flushing[:0]
+
+	// The rest of the current block stays unused. A record of the next batch in it could be overwritten before it has
+	// been appended.
 	m.avail = nil
 }
 

@@ -49,11 +49,15 @@ func (h tailHeader) encode() []byte {
 // parseTailHeader decodes the tail buffer header in b. ok is false if there is no valid header, as when the file
 // was still being created. err is non-nil only if the format version is too new.
 func parseTailHeader(b []byte) (h tailHeader, ok bool, err error) {
-	if len(b) < tailHeaderSize || string(b[:len(tailMagic)]) != tailMagic || binary.LittleEndian.Uint64(b[8:]) != xxhash.Sum64(b[:8]) {
+	if len(b) < tailHeaderSize || string(b[:len(tailMagic)]) != tailMagic {
+		return h, false, nil
+	}
+	if binary.LittleEndian.Uint64(b[8:]) != xxhash.Sum64(b[:8]) {
 		return h, false, nil
 	}
 	if v := binary.LittleEndian.Uint16(b[len(tailMagic):]); v > tailVersion {
-		return h, false, fmt.Errorf("%w: file has version %d, but the newest supported version is %d", persist.ErrVersion, v, tailVersion)
+		return h, false, fmt.Errorf("%w: file has version %d, but the newest supported version is %d",
+			persist.ErrVersion, v, tailVersion)
 	}
 	if binary.LittleEndian.Uint64(b[tailSegmentsOffset-8:]) != xxhash.Sum64(b[:tailSegmentsOffset-8]) {
 		return h, false, nil
@@ -100,7 +104,9 @@ func parseTailEntry(b []byte, salt uint64) (n tailEntry, ok bool) {
 	n.sum = binary.LittleEndian.Uint64(b[8:])
 	position := binary.LittleEndian.Uint64(b[20:])
 	n.Record = persist.Record{
-		Position: int64(position), Clock: int64(binary.LittleEndian.Uint64(b[28:])), Effects: b[tailEntryHeaderSize:n.size:n.size],
+		Position: int64(position),
+		Clock:    int64(binary.LittleEndian.Uint64(b[28:])),
+		Effects:  b[tailEntryHeaderSize:n.size:n.size],
 	}
 	return n, position > 0 && position <= math.MaxInt64 && n.sum == xxhash.Sum64(b[16:n.size])^salt
 }

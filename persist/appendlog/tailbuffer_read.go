@@ -74,26 +74,33 @@ func eachTailEntry(b []byte, salt uint64, f func(tailEntry)) {
 // entries are ignored, because they are either already in the log or left over from a power failure.
 func recoverTailEntries(from files, lastSegment fileName, end readResult) (kept []tailEntry, err error) {
 	h, b, ok, err := readTailBuffer(from, lastSegment.history)
+
+	// A buffer that does not name the last segment is a leftover. The log has continued without its records, and may
+	// have given their positions to others.
 	if err != nil || !ok || !slices.Contains(h.segments[:], end.salt) {
 		return nil, err
 	}
-	notes := map[int64]tailEntry{}
+
+	// Blocks are reused in any order, so the entries are looked up by position.
+	entries := map[int64]tailEntry{}
 	eachTailEntry(b, h.salt, func(n tailEntry) {
 		if n.Position > end.last {
-			notes[n.Position] = n
+			entries[n.Position] = n
 		}
 	})
-	next, ok := notes[end.last+1]
+	next, ok := entries[end.last+1]
 	if !ok {
 		return nil, nil
 	}
+
 	before, err := end.sumOfLast(from, lastSegment, h.salt)
 	if err != nil {
 		return nil, err
 	}
-	for ; ok && follows(next, before); next, ok = notes[next.Position+1] {
+	for ok && follows(next, before) {
 		kept = append(kept, next)
 		before = next.sum
+		next, ok = entries[next.Position+1]
 	}
 	return kept, nil
 }
@@ -118,7 +125,10 @@ func (e *readResult) sumOfLast(from files, name fileName, salt uint64) (sum uint
 	if err = errors.Join(readFull(f, effects, e.tip.offset), f.Close()); err != nil {
 		return 0, err
 	}
-	return putTailEntry(make([]byte, tailEntryHeaderSize+len(effects)), &persist.Record{Position: e.last, Clock: e.clock, Effects: effects}, 0, salt), nil
+
+	entry := make([]byte, tailEntryHeaderSize+len(effects))
+	last := persist.Record{Position: e.last, Clock: e.clock, Effects: effects}
+	return putTailEntry(entry, &last, 0, salt), nil
 }
 
 // replayTailBuffer recovers the records in the memory-mapped tail buffer that continue lastSegment, and calls

@@ -11,7 +11,8 @@ import (
 // unreadable record had been synced. Otherwise it returns nil, and the rest of the file may be truncated.
 func (r *reader) checkTornTail() (*persist.CorruptionError, error) {
 	if r.last < r.head.durable {
-		return r.corrupt(fmt.Sprintf("the segment header shows that records up to %d had been synced, so this is not an interrupted write", r.head.durable)), nil
+		return r.corrupt(fmt.Sprintf("the segment header shows that records up to %d had been synced, so this is not an interrupted write",
+			r.head.durable)), nil
 	}
 	if r.why == "" {
 		return nil, nil
@@ -44,20 +45,25 @@ func (r *reader) findDurabilityProof() (at int64, why string, err error) {
 	memory := make([]byte, 2*min(blockSize, left))
 	half := len(memory) / 2
 	s := search{reader: r, window: memory[:0:half], memory: memory[half:], budget: 16 * left}
-	for at = r.offset + 1; at+headSize+minBody <= r.size; {
-		n, err := s.candidate(at)
+
+	// The length of the unreadable record cannot be trusted, so the next one may start at any byte.
+	at = r.offset + 1
+	for at+headSize+minBody <= r.size {
+		size, err := s.candidate(at)
 		if err != nil {
 			return 0, "", err
 		}
-		if n == 0 {
+		if size == 0 {
 			at++
 			continue
 		}
-		s.budget -= n
+
+		s.budget -= size
 		if s.budget < 0 {
 			return at, "too much of the following data resembles records to rule out corruption", nil
 		}
-		m, err := s.metaAt(at, n)
+
+		m, err := s.metaAt(at, size)
 		switch {
 		case err != nil:
 			return 0, "", err
@@ -66,7 +72,8 @@ func (r *reader) findDurabilityProof() (at int64, why string, err error) {
 		case m.durable > r.last:
 			return at, "a later record shows that it was durable", nil
 		default:
-			at += n
+			// An intact record alone proves nothing, because the disk may have written it before the unreadable one.
+			at += size
 		}
 	}
 	return 0, "", nil

@@ -156,14 +156,15 @@ func Dump(ctx context.Context, from fs.FS, name string, onEntry func(Entry) erro
 	return report, err
 }
 
-// examine reads the segment l and returns a report on it. It calls onEntry, if not nil, for every record. last is
-// true if l is the final segment, which may end in an incomplete write.
-func examine(ctx context.Context, from files, l link, last bool, onEntry func(Entry) error) (report Report, result readResult, err error) {
-	report.Name = l.String()
-	report.History = l.history
-	report.Position = l.position
-	report.Last = l.position
-	r, err := openReader(from, l.fileName)
+// examine reads the segment seg and returns a report on it. It calls onEntry, if not nil, for every record. last is
+// true if seg is the final segment, which may end in an incomplete write.
+func examine(ctx context.Context, from files, seg link, last bool, onEntry func(Entry) error) (report Report, result readResult, err error) {
+	report.Name = seg.String()
+	report.History = seg.history
+	report.Position = seg.position
+	report.Last = seg.position
+
+	in, err := openReader(from, seg.fileName)
 	if errors.As(err, &report.Damage) {
 		report.Bytes, err = sizeOf(from, report.Name)
 		return report, result, err
@@ -171,20 +172,21 @@ func examine(ctx context.Context, from files, l link, last bool, onEntry func(En
 	if err != nil {
 		return report, result, err
 	}
-	r.limit = l.limit
-	r.wantExtents = true
-	if err = report.read(ctx, r, onEntry); err == nil {
-		result, err = r.conclude(last)
+
+	in.limit = seg.limit
+	in.wantExtents = true
+	if err = report.read(ctx, in, onEntry); err == nil {
+		result, err = in.conclude(last)
 		report.Last = result.last
 		report.Durable = result.durable
 		report.Torn = result.torn
 		report.Damage = result.corruption
 	}
-	if !last && report.Last == l.limit {
+	if !last && report.Last == seg.limit {
 		report.Durable = report.Last // the next segment begins there
 	}
-	report.Bytes = r.size
-	return report, result, errors.Join(err, r.close())
+	report.Bytes = in.size
+	return report, result, errors.Join(err, in.close())
 }
 
 // read adds all records of r to the report and calls onEntry, if not nil, for every record.

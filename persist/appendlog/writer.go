@@ -26,6 +26,8 @@ const maxRetainedBytes = 4 << 20
 
 // write encodes the records and writes them with one system call.
 func (w *writer) write(records []persist.Record) error {
+	// Each record states the durable position. The more recent it is, the more corruption recovery can tell from a
+	// torn tail.
 	w.updateDurable()
 	start := len(w.buf)
 	for i := range records {
@@ -62,6 +64,9 @@ func (w *writer) flush() error {
 // so, which lets recovery distinguish corruption from an incomplete last write. Writing the marker is best effort.
 func (w *writer) end() error {
 	w.updateDurable()
+
+	// A marker after records that are not synced could reach the disk before them, and recovery would then take a torn
+	// tail for corruption.
 	if w.durable < w.last {
 		return w.close(fs.ErrClosed)
 	}
@@ -75,34 +80,39 @@ func (w *writer) end() error {
 // makeSegment durably creates a segment with header h and the records that the callback fill writes. The slice
 // memory serves as the write buffer. The segment number must not be reused even on error: if the directory sync
 // failed, the file may reappear after a power failure.
-func makeSegment(d vfs.FS, h header, memory []byte, fill func(*writer) error) (w *writer, err error) {
+func makeSegment(dir vfs.FS, h header, memory []byte, fill func(*writer) error) (out *writer, err error) {
 	temp := h.name().String() + tempSuffix
 	name := h.name().String()
-	f, err := d.Create(temp)
+	f, err := dir.Create(temp)
 	if err != nil {
 		return nil, err
 	}
-	w = &writer{coder: newCoder(h), file: f, head: h, buf: append(memory[:0], h.encode()...)}
-	w.syncState.sem = make(chan struct{}, 1)
-	if err = w.flush(); err == nil {
-		err = fill(w)
+
+	out = &writer{coder: newCoder(h), file: f, head: h, buf: append(memory[:0], h.encode()...)}
+	out.syncState.sem = make(chan struct{}, 1)
+	if err = out.flush(); err == nil {
+		err = fill(out)
 	}
+
+	// The content is synced before the rename. Under its final name the segment supersedes older records, and recovery
+	// requires its header and all records that fill wrote.
 	if err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
-		err = publish(d, temp, name)
+		err = publish(dir, temp, name)
 	}
+
 	if err == nil {
-		w.file, err = d.Open(name)
+		out.file, err = dir.Open(name)
 	}
 	if err != nil {
-		_ = d.Remove(temp) // a leftover file is harmless and is removed later
-		_ = d.Remove(name)
+		_ = dir.Remove(temp) // a leftover file is harmless and is removed later
+		_ = dir.Remove(name)
 		return nil, fmt.Errorf("appendlog: cannot create segment: %w", err)
 	}
-	w.durable = w.last
-	return w, nil
+	out.durable = out.last
+	return out, nil
 }
 
 // publish renames temp to name and syncs the directory.
