@@ -34,9 +34,13 @@ type packer struct {
 // pack returns the payload to store for raw, compressed if that is worthwhile, and its coding. The caller must pass
 // buf to release when it has finished with the payload.
 func (p *packer) pack(raw []byte) (b []byte, c coding, buf *[]byte) {
-	if p.off || len(raw) < minPacked || len(raw) > maxPacked || p.pause.Add(-1) >= 0 {
+	if p.off || len(raw) < minPacked || len(raw) > maxPacked {
 		return raw, plain, nil
 	}
+	if left := p.pause.Add(-1); left >= 0 {
+		return raw, plain, nil
+	}
+
 	buf, _ = p.bufs.Get().(*[]byte)
 	if buf == nil {
 		buf = new([]byte)
@@ -44,6 +48,7 @@ func (p *packer) pack(raw []byte) (b []byte, c coding, buf *[]byte) {
 	if need := s2.MaxEncodedLen(len(raw)); cap(*buf) < need {
 		*buf = make([]byte, need)
 	}
+
 	b = s2.Encode((*buf)[:cap(*buf)], raw)
 	if len(b) > len(raw)-len(raw)/4 {
 		p.release(buf)

@@ -42,7 +42,8 @@ func Dir(d vfs.FS, o Options) *Directory {
 	refused := map[string]bool{}
 	left := func(name string) bool {
 		n, ok := parseName(name)
-		return ok && n.unfinished || refused[name]
+		unfinished := ok && n.unfinished
+		return unfinished || refused[name]
 	}
 	dir := &Directory{files: snapio.NewFiles(d, left), opts: o, refused: refused}
 	dir.uncompressed.Store(o.Uncompressed)
@@ -89,6 +90,7 @@ func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist
 // Open opens the newest snapshot and returns a *FileReader, or persist.ErrNoSnapshot if there is none. ctx applies
 // to all reads.
 func (d *Directory) Open(ctx context.Context) (persist.SnapshotReader, error) {
+	// The lock keeps a concurrent commit from deleting the newest snapshot between the listing and the open.
 	d.files.Lock()
 	defer d.files.Unlock()
 	all, err := d.files.Sweep()
@@ -183,13 +185,19 @@ func (d *Directory) publish(temp string, position int64) error {
 	if err != nil {
 		return err
 	}
+
+	// The name is recorded before the rename, because even a failed one may have reached the disk; see nameFor.
 	older := d.committed(names)
 	d.last = d.nameFor(older, position)
 	t := vfs.AtomicName{FS: d.files.FS, Name: d.last.String()}
 	if err := t.Replace(temp); err != nil {
+		// If the file could not be removed, Open must not take it for a committed snapshot.
 		d.refused[t.Name] = t.NeedsRollback()
 		return err
 	}
+
+	// Replace has synced the directory. Before that, a power failure could undo the rename but not the deletions, and
+	// leave no snapshot.
 	d.prune(older)
 	return nil
 }

@@ -66,7 +66,8 @@ func (r *FileReader) begin(f vfs.File, name string) (err error) {
 		return err
 	}
 	if n, ok := parseName(name); ok && n.position != r.header.Position {
-		return r.corrupt(prefixSize, fmt.Sprintf("file name has position %d, but the header has %d", n.position, r.header.Position))
+		return r.corrupt(prefixSize, fmt.Sprintf("file name has position %d, but the header has %d",
+			n.position, r.header.Position))
 	}
 	return nil
 }

@@ -32,7 +32,16 @@ func encodeHeader(about persist.Snapshot, creator string) ([]byte, error) {
 	if creator == "" {
 		creator = runtime.Version() + " " + runtime.GOOS + "/" + runtime.GOARCH
 	}
-	h := header{about.History, about.Position, about.Clock, int64(about.Databases), about.Keys, int64(about.Parts), creator, about.Timed}
+	h := header{
+		History:   about.History,
+		Position:  about.Position,
+		Clock:     about.Clock,
+		Databases: int64(about.Databases),
+		Keys:      about.Keys,
+		Parts:     int64(about.Parts),
+		Creator:   creator,
+		Timed:     about.Timed,
+	}
 	if why := h.validate(); why != "" {
 		return nil, fmt.Errorf("%w: %s", ErrInvalid, why)
 	}
@@ -75,5 +84,13 @@ func (h *header) validate() string {
 }
 
 func (h *header) about() persist.Snapshot {
-	return persist.Snapshot{History: h.History, Position: h.Position, Clock: h.Clock, Databases: int(h.Databases), Keys: h.Keys, Parts: int(h.Parts), Timed: h.Timed}
+	return persist.Snapshot{
+		History:   h.History,
+		Position:  h.Position,
+		Clock:     h.Clock,
+		Databases: int(h.Databases),
+		Keys:      h.Keys,
+		Parts:     int(h.Parts),
+		Timed:     h.Timed,
+	}
 }

@@ -15,7 +15,8 @@ const (
 	nameSuffix = ".rsnap"
 	tempSuffix = ".tmp"
 
-	numberDigits, positionDigits = 10, 20
+	numberDigits   = 10
+	positionDigits = 20
 )
 
 // fileName is the parsed name of a snapshot file.

@@ -46,6 +46,7 @@ func (r *Reader) begin() error {
 	if err := r.readPrefix(); err != nil {
 		return err
 	}
+
 	start := r.at
 	h, err := r.head()
 	if err != nil {
@@ -54,6 +55,7 @@ func (r *Reader) begin() error {
 	if h.kind != kindHeader || h.coding != plain || h.stored > maxHeader {
 		return r.corrupt(start, "header frame is missing or invalid")
 	}
+
 	payload := r.at
 	b, err := r.payload(h, nil)
 	if err != nil {
@@ -73,13 +75,16 @@ func (r *Reader) readPrefix() error {
 	if err := r.read(b[:]); err != nil {
 		return err
 	}
+
+	// The checksum is verified before the version, so that corruption is not reported as a newer format.
 	switch v := binary.LittleEndian.Uint16(b[len(magic):]); {
 	case string(b[:len(magic)]) != magic:
 		return r.corrupt(0, "not a snapshot file"+filetype.Hint(b[:]))
 	case !bytes.Equal(b[:], prefix(v)):
 		return r.corrupt(0, "format version checksum mismatch")
 	case v > version:
-		return fmt.Errorf("%w: %s has version %d, but the newest supported version is %d", persist.ErrVersion, r.name, v, version)
+		return fmt.Errorf("%w: %s has version %d, but the newest supported version is %d",
+			persist.ErrVersion, r.name, v, version)
 	case v < version:
 		return r.corrupt(0, fmt.Sprintf("invalid format version %d", v))
 	}
@@ -123,6 +128,8 @@ func (r *Reader) Close() error {
 // trailer.
 func (r *Reader) frame(dst []byte) (c persist.Chunk, err error) {
 	start := r.at
+
+	// The trailer's checksum excludes its own frame header, which head adds to r.sum.
 	before := r.sum.Sum64()
 	h, err := r.head()
 	if err != nil {
@@ -160,6 +167,7 @@ func (r *Reader) end(h head, start int64, sum uint64) error {
 	if err != nil {
 		return err
 	}
+
 	n := r.Counts()
 	switch want := (trailer{n.Chunks, n.Keys, n.Effects, sum}); {
 	case parseTrailer(b) != want:
@@ -172,7 +180,8 @@ func (r *Reader) end(h head, start int64, sum uint64) error {
 
 // expectEOF returns io.EOF if the rest of the stream is empty or only zero padding, and an error otherwise.
 func (r *Reader) expectEOF() error {
-	for end := r.at; ; r.at++ {
+	end := r.at
+	for {
 		switch c, err := r.src.ReadByte(); {
 		case errors.Is(err, io.EOF):
 			r.tally.bytes.Store(r.at)
@@ -182,6 +191,7 @@ func (r *Reader) expectEOF() error {
 		case c != 0:
 			return r.corrupt(end, "unexpected data after the trailer")
 		}
+		r.at++
 	}
 }
 

@@ -31,6 +31,7 @@ func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error)
 	if err != nil {
 		return nil, err
 	}
+
 	w := &Writer{out: snapio.NewSink(to), about: about, packs: packer{off: o.Uncompressed}, sum: xxhash.New()}
 	start := prefix(version)
 	h := headOf(kindHeader, b).encode()
@@ -56,6 +57,7 @@ func (w *Writer) Write(c persist.Chunk) error {
 	if why := w.validate(c); why != "" {
 		return w.out.Fail(fmt.Errorf("%w: %s", ErrInvalid, why))
 	}
+
 	payload, coding, buf := w.packs.pack(c.Effects)
 	defer w.packs.release(buf)
 	h := headOf(kindChunk, payload)
@@ -64,6 +66,9 @@ func (w *Writer) Write(c persist.Chunk) error {
 	h.part = uint32(c.Part)
 	h.keys = uint32(c.Keys)
 	b := h.encode()
+
+	// The file checksum depends on the order of the frames, so it is updated in Count, under the lock that orders
+	// concurrent writes.
 	return w.out.Put(snapio.Piece{Head: b[:], Body: payload, Count: func() {
 		w.hash(b[:])
 		w.tally.chunk(h)
@@ -89,10 +94,13 @@ func (w *Writer) Close() error {
 	if err := w.out.Err(); err != nil {
 		return err
 	}
+
+	// A Reader rejects a snapshot with the wrong number of keys. Failing here keeps it from replacing a valid one.
 	n := w.tally.counts()
 	if n.Keys != w.about.Keys {
 		return w.out.Fail(fmt.Errorf("%w: wrote %d, but the header declares %d", ErrIncomplete, n.Keys, w.about.Keys))
 	}
+
 	payload := trailer{n.Chunks, n.Keys, n.Effects, w.sum.Sum64()}.encode()
 	h := headOf(kindTrailer, payload).encode()
 	count := func() { w.tally.bytes.Add(int64(len(h) + len(payload))) }
