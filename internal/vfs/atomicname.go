@@ -22,16 +22,21 @@ const backupSuffix = ".before"
 // that t.Name referred to before. If restoring fails too, the next call of Rollback or Open tries again. Restoring
 // needs hard links, so on a file system without them t.Name may refer to either file after an error.
 func (t *AtomicName) Replace(from string) error {
+	// A pending rollback comes first, or the file of the failed call would be saved as the previous one.
 	if err := t.Rollback(); err != nil {
 		return err
 	}
+
+	// The old file gets a second name instead of being renamed, so that t.Name exists at every moment.
 	before := from + backupSuffix
 	err := t.FS.Link(t.Name, before)
 	linked := err == nil
 	none := errors.Is(err, fs.ErrNotExist)
+
 	if err = t.FS.Rename(from, t.Name); err == nil {
 		err = t.FS.Sync()
 	}
+
 	switch {
 	case err != nil && linked:
 		t.needsRollback = true

@@ -95,7 +95,8 @@ func isReplaced(path string, want fs.FileInfo, size int64) bool {
 	if err != nil {
 		return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 	}
-	return !os.SameFile(got, want) || size != anySize && got.Size() != size
+	resized := size != anySize && got.Size() != size
+	return !os.SameFile(got, want) || resized
 }
 
 // statIdentity is like os.Stat. On Windows, os.Stat may report a stale size, and leaves it to os.SameFile to read the

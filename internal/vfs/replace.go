@@ -31,6 +31,7 @@ func replaceFile(path string, managed bool, write func(io.Writer) error) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+
 	target := followLinks(path)
 	if old != nil {
 		if info, err := os.Stat(target); !old.Mode().IsRegular() || err != nil || !os.SameFile(old, info) {
@@ -44,6 +45,7 @@ func replaceFile(path string, managed bool, write func(io.Writer) error) error {
 		}
 		_ = f.Close() // nothing was written
 	}
+
 	dir, name := filepath.Split(target)
 	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
 		dir = resolved
@@ -54,6 +56,7 @@ func replaceFile(path string, managed bool, write func(io.Writer) error) error {
 			return err
 		}
 	}
+
 	f, err := createTemp(dir, name, managed, old == nil)
 	if err != nil {
 		return err
@@ -63,11 +66,16 @@ func replaceFile(path string, managed bool, write func(io.Writer) error) error {
 		if !managed {
 			err = f.Chmod(old.Mode().Perm()) // copyPermissions would ignore a failure
 		}
-		copyPermissions(pathDir(dir), filepath.Base(f.Name()), name) // before the sync, so that the mode and owner are durable too
+
+		// This precedes the sync, so that the mode and owner are durable too.
+		copyPermissions(pathDir(dir), filepath.Base(f.Name()), name)
 	}
+
+	// Without this sync, a power failure could persist the rename but not the content.
 	if err == nil {
 		err = f.Sync()
 	}
+
 	t := AtomicName{FS: &osFS{dir: dir}, Name: name}
 	temp := filepath.Base(f.Name())
 	if !managed {
@@ -78,6 +86,8 @@ func replaceFile(path string, managed bool, write func(io.Writer) error) error {
 	}
 	if err != nil {
 		_ = t.FS.Remove(temp) // it may have been renamed
+
+		// If the rollback has failed, the backup link may be the only name of the old content.
 		if !t.Needs(temp + backupSuffix) {
 			_ = t.FS.Remove(temp + backupSuffix)
 		}
@@ -92,8 +102,11 @@ func createTemp(dir, name string, managed, isNew bool) (*os.File, error) {
 		return os.CreateTemp(dir, name+".*.tmp")
 	}
 	path := filepath.Join(dir, name+".tmp")
+
+	// A crash may have left these files.
 	_ = os.Remove(path)
-	_ = os.Remove(path + backupSuffix) // left by a crash, if they exist
+	_ = os.Remove(path + backupSuffix)
+
 	if isNew {
 		return create(pathDir(dir), name+".tmp")
 	}
@@ -133,7 +146,9 @@ func writeInPlace(path string, write func(io.Writer) error) error {
 		return err
 	}
 	err = write(f)
-	if syncErr := f.Sync(); !errors.Is(syncErr, syscall.EINVAL) && !errors.Is(syncErr, errors.ErrUnsupported) { // a pipe cannot be synced
+
+	// A pipe cannot be synced.
+	if syncErr := f.Sync(); !errors.Is(syncErr, syscall.EINVAL) && !errors.Is(syncErr, errors.ErrUnsupported) {
 		err = errors.Join(err, syncErr)
 	}
 	return errors.Join(err, f.Close())

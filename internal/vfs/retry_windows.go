@@ -20,6 +20,9 @@ func retry(op func() error) error {
 
 // isInUse reports whether err may be caused by an open file. Renaming onto such a file gives "access denied".
 func isInUse(err error) bool {
+	if errors.Is(err, errSharing) {
+		return true
+	}
 	var rename *os.LinkError
-	return errors.Is(err, errSharing) || errors.As(err, &rename) && errors.Is(err, syscall.ERROR_ACCESS_DENIED)
+	return errors.As(err, &rename) && errors.Is(err, syscall.ERROR_ACCESS_DENIED)
 }

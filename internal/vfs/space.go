@@ -24,9 +24,15 @@ func Free(d FS) (bytes int64, ok bool) {
 
 // IsFull reports whether err means that the disk is full or a quota is exhausted.
 func IsFull(err error) bool {
-	const handleDiskFull, diskFull, quotaExceeded syscall.Errno = 39, 112, 1295
-	if runtime.GOOS == "windows" && (errors.Is(err, handleDiskFull) || errors.Is(err, diskFull) || errors.Is(err, quotaExceeded)) {
-		return true
+	if runtime.GOOS == "windows" {
+		const (
+			handleDiskFull syscall.Errno = 39
+			diskFull       syscall.Errno = 112
+			quotaExceeded  syscall.Errno = 1295
+		)
+		if errors.Is(err, handleDiskFull) || errors.Is(err, diskFull) || errors.Is(err, quotaExceeded) {
+			return true
+		}
 	}
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }

@@ -109,7 +109,7 @@ func (t *trackedFile) load() trackedFile {
 }
 
 // replaced returns the file's name, and reports whether another program has removed, replaced or resized the file.
-func (t *trackedFile) replaced() (name string, is bool) {
+func (t *trackedFile) replaced() (name string, replaced bool) {
 	for {
 		want := t.load()
 		if t.dir.hasLinks.Load() {
@@ -129,7 +129,7 @@ func (t *trackedFile) check() error {
 	if t == nil {
 		return nil
 	}
-	if name, is := t.replaced(); is {
+	if name, replaced := t.replaced(); replaced {
 		return pathError("sync", filepath.Join(t.dir.root.Name(), name), ErrReplaced)
 	}
 	return nil
@@ -141,7 +141,7 @@ func (l *lockedDir) replacedFiles() (names []string) {
 	files := slices.Collect(maps.Values(l.files))
 	l.mu.Unlock()
 	for _, t := range files {
-		if name, is := t.replaced(); is {
+		if name, replaced := t.replaced(); replaced {
 			names = append(names, name)
 		}
 	}

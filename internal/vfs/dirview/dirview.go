@@ -65,7 +65,9 @@ func Open(ctx context.Context, dir string) (*View, error) {
 			return nil, err
 		}
 		v := &View{files: map[string]pinned{}}
-		names := matching(entries, TailBuffers, Segments, Snapshots) // in this order: records that left the log tail are in a segment by then
+
+		// The order matters: records that have left the log tail are in a segment by the time that it is read.
+		names := matching(entries, TailBuffers, Segments, Snapshots)
 		for _, name := range names {
 			err = cmp.Or(err, v.pin(dir, name, copies))
 		}
