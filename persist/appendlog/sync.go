@@ -31,6 +31,11 @@ func (w *writer) startSync() (finish func() error) {
 			return state.closeErr
 		}
 
+		// An fsync may have failed while this one waited. The kernel reports a lost page only once, so another fsync
+		// could succeed although records are missing.
+		if err := state.err.Load(); err != nil {
+			return *err
+		}
 		if err := w.file.Sync(); err != nil {
 			state.err.Store(&err)
 			return err

@@ -2,12 +2,15 @@ package appendlog
 
 import (
 	"io/fs"
+	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/persist"
 )
 
 // logWithBlockedSync returns a log with five records and a sync in progress. The sync blocks until held is
@@ -88,6 +91,39 @@ func TestSegmentCloseWaitsForSync(t *testing.T) {
 			require.NoError(t, <-done)
 			require.NoError(t, <-ended)
 			require.Equal(t, c.later, later())
+		})
+	}
+}
+
+func TestSyncQueuedAfterFailedSyncFails(t *testing.T) {
+	history := strings.Repeat("0", 32)
+	for name, call := range map[string]func(*Log) error{
+		"Sync":  (*Log).Sync,
+		"Begin": func(l *Log) error { return l.Begin(history, 1) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				dir := vfs.NewFaults(vfs.NewMem())
+				l := Open(dir, Options{})
+				require.NoError(t, l.Begin(history, 0))
+				require.NoError(t, l.Append([]persist.Record{{Position: 1, Effects: []byte("x")}}))
+
+				gate := vfs.NewGate(vfs.OpSync)
+				dir.Inject(gate.Fault)
+				finish, err := l.StartSync()
+				require.NoError(t, err)
+				first := make(chan error, 1)
+				go func() { first <- finish() }()
+				held := gate.Next()
+				second := make(chan error, 1)
+				go func() { second <- call(l) }()
+				synctest.Wait()
+
+				held.Release(syscall.EIO)
+				gate.Open()
+				require.ErrorIs(t, <-first, syscall.EIO)
+				require.ErrorIs(t, <-second, syscall.EIO)
+			})
 		})
 	}
 }
