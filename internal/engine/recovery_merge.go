@@ -97,22 +97,33 @@ func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, k
 	}
 
 	tx, err := e.BeginCtx(ctx, keys, false, true)
-	if err != nil {
-		return 0, err
-	}
-	tx.Guard(func() {
-		for i, k := range keys {
-			var n int64
-			if n, err = tx.mergeKey(k, entries[i], keepExisting); err != nil {
-				skipped = 0
-				tx.Rollback()
-				return
-			}
-			skipped += n
+	for err == nil {
+		tx.Guard(func() { skipped, err = tx.mergeKeys(keys, entries, keepExisting) })
+		if err != ErrRestart {
+			return skipped, err
 		}
-		tx.Commit()
-	})
-	return skipped, err
+
+		// A client that is blocked on one of the keys also needs a stripe that was busy.
+		tx, err = tx.RestartCtx(ctx, keys...)
+	}
+	return 0, err
+}
+
+// mergeKeys calls mergeKey for each key. It ends the transaction unless it returns ErrRestart.
+func (tx *Tx) mergeKeys(keys []Key, entries []*Entry, keepExisting bool) (skipped int64, err error) {
+	for i, k := range keys {
+		n, err := tx.mergeKey(k, entries[i], keepExisting)
+		if err == ErrRestart {
+			return 0, err
+		}
+		if err != nil {
+			tx.Rollback()
+			return 0, err
+		}
+		skipped += n
+	}
+	tx.Commit()
+	return skipped, nil
 }
 
 // mergeKey stores the value of e, an entry of another engine, at k. If keepExisting is set and k exists, it changes
