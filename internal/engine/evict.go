@@ -171,10 +171,14 @@ type evictor struct {
 }
 
 // mustEvict reports whether the entries exceed MaxMemory plus the overdraft, the excess allowed for keys that cannot be
-// evicted while they are reserved.
+// evicted while they are reserved. It reports false if eviction is suspended.
 func (v *evictor) mustEvict(e *Engine, c *Config) bool {
-	return e.Memory()-v.overdraft.allowed(c) > c.ceiling
+	return e.Memory()-v.overdraft.allowed(c) > c.ceiling && !e.evictionSuspended()
 }
+
+// evictionSuspended reports whether the engine is paused or is a replica. Either can begin during a run, so it must be
+// checked under the stripe lock before each deletion. A replica that evicted a key would diverge from its primary.
+func (e *Engine) evictionSuspended() bool { return e.expiryPaused.Load() > 0 || e.replica.Load() }
 
 // run evicts keys until mustEvict reports false. If it cannot continue until a lease ends, it returns one of its
 // reservations. It returns ErrNoMemory if no key can be evicted.

@@ -74,7 +74,7 @@ func (v *evictor) evictBatch(e *Engine, config *Config) bool {
 	if size < minBatch || keys == 0 {
 		return false
 	}
-	if !v.mustEvict(e, config) { // another writer has freed enough
+	if !v.mustEvict(e, config) { // another writer has freed enough, or eviction is suspended
 		return true
 	}
 

@@ -136,12 +136,15 @@ func (v *evictor) offer(k Key, score, size int64) {
 
 // evictKey deletes the candidate x if it is still evictable and has not been accessed since it was sampled. If a
 // lease has reserved its whole stripe, evictKey instead adds its size to the overdraft (the allowed excess over
-// MaxMemory). It reports whether it did either.
+// MaxMemory). It reports false if the caller should try another candidate.
 func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 	s := e.stripe(x.hash)
 	s.lock()
 	tx := s.begin()
 	defer tx.End()
+	if e.evictionSuspended() {
+		return true
+	}
 
 	// The stripe has been unlocked since the key was sampled, so every condition must be checked again. Under a
 	// volatile policy, for example, a key that has lost its TTL meanwhile must not be evicted.

@@ -254,3 +254,34 @@ func TestEvictionSparesReaccessedCandidates(t *testing.T) {
 		require.EqualValues(t, 9, e.Len(0))
 	}
 }
+
+// TestEvictionInProgressStops changes the engine's state after the checks with which Evict begins.
+func TestEvictionInProgressStops(t *testing.T) {
+	for name, stop := range map[string]func(*Engine){
+		"pause": func(e *Engine) { e.PauseExpiry() },
+		"demotion": func(e *Engine) {
+			tx := e.beginAll(false)
+			tx.Demote()
+			tx.Commit()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newEngine(t, Options{Stripes: 1})
+			for i := range 2 * minBatchStore {
+				putUntil(t, e, fmt.Sprint(i), 0)
+			}
+			e.Configure(func(c *Config) {
+				c.Policy = AllKeysRandom
+				c.MaxMemory = e.Memory() / 2
+			})
+			stop(e)
+
+			config := e.config.Load()
+			e.evictor.evictBatch(e, config)
+			e.evictor.evict(e, config)
+			_, err := e.evictor.run(e, config)
+			require.NoError(t, err)
+			require.EqualValues(t, 2*minBatchStore, e.Len(0))
+		})
+	}
+}
