@@ -106,8 +106,13 @@ func (e *wrongTypeError) Error() string {
 
 // noun returns the name of the kind in an error message.
 func (k Kind) noun() string {
-	if k == ZSet {
+	switch k {
+	case ZSet:
 		return "sorted set"
+	case JSON:
+		return "JSON document"
+	case Bloom:
+		return "Bloom filter"
 	}
 	return k.String()
 }

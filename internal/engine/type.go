@@ -34,6 +34,17 @@ var kinds = [kindBits + 1]dataType{
 	Bloom:  bloomKind{},
 }
 
+// KindNames returns the names of all kinds but None, in the order of their numbers.
+func KindNames() []string {
+	var names []string
+	for _, kind := range kinds[None+1:] {
+		if kind != nil {
+			names = append(names, kind.name())
+		}
+	}
+	return names
+}
+
 // String returns the name that the TYPE command reports.
 func (k Kind) String() string { return kinds[k].name() }
 
