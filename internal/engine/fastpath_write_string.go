@@ -186,7 +186,12 @@ func (e *Engine) AcquireBytes(
 	if ent.packed() {
 		guard.stripe.beginOverwrite()
 	}
+
+	// accessFast may call a custom clock, and the caller has no guard to defer yet.
+	onPanic := guard
+	defer onPanic.Guard()
 	ent.access = guard.stripe.accessFast(k, ent, second)
+	onPanic.stripe = nil
 	return guard, b
 }
 
@@ -231,6 +236,12 @@ func (e *Engine) SetManyFast(ctx context.Context, pairs []Pair, second uint32) (
 	ok = ok && !e.blocksWrites() && e.withinLimit() && e.journalAdmits() && e.canSetMany(pairs)
 	if ok {
 		point = e.setMany(held, pairs, second)
+		e.fireOnChange()
+		for _, s := range held {
+			if s.needsCompaction {
+				s.compact()
+			}
+		}
 	}
 	returned = true
 	return point, ok
@@ -300,7 +311,6 @@ func (e *Engine) setMany(held []*stripe, pairs []Pair, second uint32) CommitPoin
 
 	// Unlocking would count the new keys stripe by stripe, and DBSIZE could then see a part of the write.
 	guard.stripe.tx.commitCounts(held)
-	e.fireOnChange()
 	if !guard.logging {
 		guard.stripe.commits++
 		return CommitPoint{}

@@ -207,3 +207,20 @@ func TestStringsThatGrowAndShrink(t *testing.T) {
 		}
 	}
 }
+
+func TestSetManyFastCompactsHeap(t *testing.T) {
+	e := newEngine(t, Options{Stripes: 1})
+	putUntil(t, e, "first", 0) // the fast path does not create a database
+	heap := &e.stripes[0].spaces[0].keys.heap
+	setAll := func(value []byte) {
+		for i := range 20_000 {
+			_, ok := e.SetManyFast(t.Context(), []Pair{{key("%d", i), value}}, 0)
+			require.True(t, ok)
+		}
+	}
+	setAll(make([]byte, 200))
+	full := heap.Reserved()
+	setAll([]byte("v"))
+	require.Less(t, heap.Reserved(), full/2)
+	checkAccounts(t, e)
+}

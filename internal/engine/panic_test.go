@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 func TestUnexpectedPanicFailsTest(t *testing.T) {
@@ -62,4 +63,21 @@ func TestExpirationRestartsAfterPanic(t *testing.T) {
 		require.NoError(t, e.Err())
 		require.Zero(t, e.Len(0))
 	})
+}
+
+func TestPanicInAcquireBytesReleasesLock(t *testing.T) {
+	clock := new(brokenClock)
+	e := New(Options{Clock: clock})
+	e.Configure(func(c *Config) { c.Policy = AllKeysLRU })
+	k := KeyOf([]byte("k"))
+	tx := e.BeginKey(k)
+	_, err := tx.WriteString(k, 0, []byte("v"))
+	require.NoError(t, err)
+	tx.Commit()
+
+	clock.left.Store(1)
+	require.PanicsWithValue(t, "bug", func() {
+		e.AcquireBytes(t.Context(), &k, event.SetBit, 0, func([]byte) bool { return true })
+	})
+	require.True(t, e.stripe(k.Hash).gate.TryLockRaw())
 }
