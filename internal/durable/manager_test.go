@@ -363,3 +363,51 @@ func TestExplicitSaveErrorDoesNotRejectWrites(t *testing.T) {
 	place.broken.Store(false)
 	e.close(t)
 }
+
+// hookClock calls a function in the next call of Now.
+type hookClock struct {
+	engine.SystemClock
+	hook atomic.Pointer[func()]
+}
+
+func (c *hookClock) Now() time.Time {
+	if hook := c.hook.Swap(nil); hook != nil {
+		(*hook)()
+	}
+	return time.Now()
+}
+
+func TestWriteDuringCheckOfRulesIsSaved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		clock := new(hookClock)
+		eng := engine.New(engine.Options{Clock: clock})
+		opts := Options{Snapshots: new(persist.MemorySnapshots), Config: Config{Rules: []Rule{{time.Minute, 1}}}}
+		manager, err := Open(t.Context(), eng, opts)
+		require.NoError(t, err)
+		e := managedEngine{&journaled{Engine: eng}, manager}
+		defer e.close(t)
+		time.Sleep(time.Hour)
+
+		// The check reads the clock after the position, and before it asks to be notified of changes.
+		eng.OnChange(nil)
+		write := func() { require.NoError(t, e.put(t.Context(), "k")) }
+		clock.hook.Store(&write)
+		manager.checkRules()
+		require.EqualValues(t, 1, eng.Position())
+
+		time.Sleep(time.Hour)
+		require.Zero(t, manager.Status().Changes)
+	})
+}
+
+func TestReplaceCanceledBetweenAttempts(t *testing.T) {
+	e := openManaged(t, Options{Snapshots: new(persist.MemorySnapshots)})
+	defer e.close(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	err := e.k.replaceData(ctx, e.NewTemp(), func() error {
+		cancel()
+		return errRetry
+	})
+	require.ErrorIs(t, err, context.Canceled)
+}

@@ -86,6 +86,9 @@ func (m *Manager) replaceData(ctx context.Context, other *engine.Engine, check f
 			return m.rebase(tx)
 		})
 	}
+	if err == errRetry {
+		err = ctx.Err()
+	}
 	if err != nil {
 		other.Close()
 		return err

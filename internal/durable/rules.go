@@ -53,10 +53,14 @@ func (m *Manager) checkRules() {
 	}
 
 	// A store that is changing is polled, because OnChange would run this check after nearly every write.
+	if !moved {
+		m.eng.OnChange(m.checkRules)
+
+		// A write since the position was read came too early for OnChange, and might otherwise never be saved.
+		moved = m.eng.Position() != position
+	}
 	if moved {
 		next = min(next, ruleCheckInterval)
-	} else {
-		m.eng.OnChange(m.checkRules)
 	}
 	m.scheduleCheck(next)
 }

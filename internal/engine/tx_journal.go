@@ -80,15 +80,15 @@ func (tx *Tx) assignSeq() {
 	if tx.changes == 0 && tx.removals == 0 {
 		return
 	}
-	tx.eng.fireOnChange()
-	if !tx.logging {
+	if tx.logging {
+		seq := tx.eng.journal.commit(&tx.log, tx.now, tx.replaying, tx.changes > 0)
+		for _, s := range tx.held {
+			s.seq = seq
+		}
+	} else {
 		tx.held[0].commits++
-		return
 	}
-	seq := tx.eng.journal.commit(&tx.log, tx.now, tx.replaying, tx.changes > 0)
-	for _, s := range tx.held {
-		s.seq = seq
-	}
+	tx.eng.fireOnChange()
 }
 
 // commit assigns the next sequence number to a record with the given effects, passes the record to its receivers,
@@ -341,7 +341,8 @@ func (e *Engine) OnChange(f func()) {
 }
 
 // fireOnChange runs the callback registered with OnChange, if any, in a new goroutine, and unregisters it so that
-// it runs only once.
+// it runs only once. It must be called after the position has advanced, so that a caller that reads the position after
+// OnChange cannot miss the change in both places.
 func (e *Engine) fireOnChange() {
 	if e.onChange.Load() != nil { // the rest is separate so that this check is inlined
 		e.runOnChange()
