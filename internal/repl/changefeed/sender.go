@@ -251,7 +251,9 @@ func (s *sender) read() (v view, renamed, ok bool) {
 	case s.aborted || !f.on:
 		// The backlog may no longer contain s.next.
 		return v, false, false
-	case s.history != f.history && s.next > f.prevEnd:
+	case s.history != f.history && (s.next > f.prevEnd || s.history != f.prevHistory):
+		// After two renames, the end of the follower's history is no longer known. Its data is a prefix of the current
+		// history, so it can take that ID at once.
 		s.history = f.history
 		return view{first: s.next}, true, true
 	case s.history != f.history:
