@@ -178,7 +178,7 @@ func (n *Node) start(ctx context.Context) error {
 	})
 
 	n.store, n.local = handles.New(handles.Config{
-		Node: n.core, Dial: n.network.dialCommands, Timeout: o.Timeout, Patience: o.RetryTimeout,
+		Node: n.core, Dial: n.network.dialCommands, Timeout: o.Timeout, RetryTimeout: o.RetryTimeout,
 		Clock: o.Clock, Logger: o.Logger,
 	})
 	n.onClose(n.drain)

@@ -32,7 +32,7 @@ type sender struct {
 	aborted bool   // the stream cannot continue
 }
 
-// defaultTimeout is the default of replicate.Options.Patience.
+// defaultTimeout is the default of replicate.Options.Timeout.
 const defaultTimeout = time.Minute
 
 // Replicate sends the engine's data to a follower, and then every later record. It runs until the follower fails or
@@ -44,16 +44,20 @@ func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate
 	}
 	defer f.leave()
 
+	timeout := cmp.Or(o.Timeout, o.Patience, defaultTimeout) //nolint:staticcheck // SA1019: the former name still applies
+	resync := o.Resync || o.Again                            //nolint:staticcheck // SA1019: likewise
+
 	var busy sync.WaitGroup
 	for {
-		err := f.stream(ctx, to, cmp.Or(o.Patience, defaultTimeout), &busy)
+		err := f.stream(ctx, to, timeout, &busy)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if err != errReplaced && !f.eng.Closed() {
 			f.logEvent(to, slog.LevelWarn, "follower lost", "error", err)
 		}
-		if err != errReplaced && (err != replicate.ErrTooSlow || !o.Again) {
+		restart := err == errReplaced || (resync && err == replicate.ErrTooSlow)
+		if !restart {
 			return err
 		}
 

@@ -48,7 +48,7 @@ func (n *fakeNode) Copy(shard int) *engine.Engine { return n.copies[shard] }
 func (n *fakeNode) Status() sharding.Status       { return sharding.Status{} }
 
 // newNode returns a node that leads all shards. Of two shards, the first has the key b and the second the key a.
-func newNode(t testing.TB, shards int, patience time.Duration) *fakeNode {
+func newNode(t testing.TB, shards int, retryTimeout time.Duration) *fakeNode {
 	n := &fakeNode{front: engine.New(engine.Options{Databases: 1}), forks: make([]*fakeFork, shards), changed: make(chan struct{})}
 	n.view.Store(&sharding.View{Shards: make([]sharding.Route, shards), Nodes: []cluster.Node{
 		{ID: strings.Repeat("a", 40), Host: "self", Port: 1, Primary: cluster.None},
@@ -62,7 +62,7 @@ func newNode(t testing.TB, shards int, patience time.Duration) *fakeNode {
 	}
 	srv := server.NewSharded(n.front, n, server.Options{})
 	require.NoError(t, srv.Start(nil))
-	n.store, n.local = New(Config{Node: n, Patience: patience, Dial: func(_ context.Context, _, to string) (net.Conn, error) {
+	n.store, n.local = New(Config{Node: n, RetryTimeout: retryTimeout, Dial: func(_ context.Context, _, to string) (net.Conn, error) {
 		if to == "dead:1" {
 			return nil, syscall.ECONNREFUSED
 		}

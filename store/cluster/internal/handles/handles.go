@@ -26,8 +26,8 @@ type Config struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Timeout is the election timeout. The default is 1 second.
 	Timeout time.Duration
-	// Patience is how long a call is retried, as in remote.Options. The default is 30 seconds.
-	Patience time.Duration
+	// RetryTimeout is how long a call is retried, as in remote.Options. The default is 30 seconds.
+	RetryTimeout time.Duration
 	// Clock provides the time for locks, caches, limiters and queues. It must be the clock by which the keys expire.
 	// The default is the system clock.
 	Clock store.Clock
@@ -61,7 +61,7 @@ func (unsupportedError) Unwrap() error { return store.ErrRemote }
 func newClient(c Config) *store.Store {
 	election := cmp.Or(c.Timeout, time.Second)
 	s := remote.New(remote.Options{
-		Dial: c.Dial, Patience: c.Patience, Logger: c.Logger,
+		Dial: c.Dial, RetryTimeout: c.RetryTimeout, Logger: c.Logger,
 		// A server holds a command for up to 3 seconds during an election, and then for up to 10 election timeouts
 		// until it is committed. Failed nodes are detected sooner, because they leave the view.
 		Timeout: 5*time.Second + 10*election,
