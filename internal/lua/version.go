@@ -2,7 +2,8 @@ package lua
 
 import (
 	"cmp"
-	"fmt"
+
+	"github.com/residedb/reside/internal/base/redisver"
 )
 
 // SetRedisVersion sets redis.REDIS_VERSION_NUM to num, and redis.REDIS_VERSION to match. Zero means RedisVersion. It
@@ -16,7 +17,7 @@ func (in *Interp) SetRedisVersion(num uint32) {
 
 func (in *Interp) changeVersion(num uint32) {
 	in.version = num
-	name := text(newStr(fmt.Sprintf("%d.%d.%d", uint8(num>>16), uint8(num>>8), uint8(num))))
+	name := text(newStr(redisver.Version(num).String()))
 	for _, globals := range []*table{in.evalGlobals, in.loadGlobals} { // callGlobals has the API table of evalGlobals
 		api := globals.getStr(constant("redis")).table()
 		api.readOnly = false

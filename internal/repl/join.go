@@ -7,18 +7,18 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/repl/propagate"
 )
 
 // Peer holds the information that a replica has announced about itself.
 type Peer struct {
 	Host    string
 	Port    int
-	Address string            // host:port
-	Version propagate.Version // 0 if not announced
-	Name    string            // name of its Node, if it is a Reside store
-	Modules bool              // it has announced the JSON and Bloom types
+	Address string           // host:port
+	Version redisver.Version // 0 if not announced
+	Name    string           // name of its Node, if it is a Reside store
+	Modules bool             // it has announced the JSON and Bloom types
 
 	EndMark bool // it supports diskless sync (capa eof)
 	NewID   bool // it accepts a new replication ID in +CONTINUE (capa psync2)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
@@ -71,9 +72,9 @@ type Config struct {
 	Diskless  bool          // stream the RDB file to replicas without a temporary file
 	SyncDelay time.Duration // how long a full sync waits for more replicas to share it
 
-	Version  propagate.Version // version assumed for replicas that do not announce one
-	LeaveOut bool              // omit data that Version does not support
-	Modules  bool              // Redis and Valkey replicas have the JSON and Bloom modules
+	Version  redisver.Version // version assumed for replicas that do not announce one
+	LeaveOut bool             // omit data that Version does not support
+	Modules  bool             // Redis and Valkey replicas have the JSON and Bloom modules
 
 	Writable   bool // a replica accepts writes
 	ServeStale bool // a replica serves clients while its link is down

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/repl/propagate"
 )
 
 // A Replica is a replica connected to this node, as seen from the primary's side.
@@ -66,7 +66,7 @@ const (
 )
 
 // version returns the Redis version whose commands the replica understands. Node.mu must be held.
-func (p *Replica) version() propagate.Version {
+func (p *Replica) version() redisver.Version {
 	if p.Version == 0 {
 		return p.node.config.Version
 	}

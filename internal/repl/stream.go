@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/internal/repl/propagate"
@@ -31,7 +32,7 @@ type mark struct{ offset, position int64 }
 
 // A barrier marks that the stream before offset contains commands that replicas older than version do not support.
 type barrier struct {
-	version propagate.Version
+	version redisver.Version
 	offset  int64
 }
 
@@ -176,7 +177,7 @@ func (n *Node) retainScratch(commands []byte) {
 
 func (n *Node) encodeNewer(effects []byte, why error) ([]byte, error) {
 	// The oldest version is tried first, so that as few replicas as possible are dropped.
-	for _, v := range []propagate.Version{propagate.Redis70, propagate.Redis74} {
+	for _, v := range []redisver.Version{propagate.Redis70, propagate.Redis74} {
 		if v <= n.config.Version {
 			continue
 		}

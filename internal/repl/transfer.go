@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
@@ -39,7 +40,7 @@ type transfer struct {
 
 // transferFormat holds the parameters that replicas must have in common to share a transfer.
 type transferFormat struct {
-	version  propagate.Version
+	version  redisver.Version
 	leaveOut bool
 	modules  bool
 	direct   bool // diskless: sent while it is produced, with an EOF mark
@@ -224,9 +225,9 @@ func (t *transfer) checkVersion(about persist.Snapshot) error {
 		return errModules
 	case t.leaveOut:
 	case about.Timed > 0 && t.version < propagate.Redis74:
-		return asynclog.Errorf(text, "hash field TTLs", propagate.Redis74, t.version)
+		return asynclog.Errorf(text, "hash field TTLs", propagate.Redis74.MajorMinor(), t.version.MajorMinor())
 	case t.functions && t.version < propagate.Redis70:
-		return asynclog.Errorf(text, "functions", propagate.Redis70, t.version)
+		return asynclog.Errorf(text, "functions", propagate.Redis70.MajorMinor(), t.version.MajorMinor())
 	}
 	return nil
 }

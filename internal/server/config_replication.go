@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/repl/propagate"
 )
@@ -49,7 +49,7 @@ func replicationParams() []param {
 		yesParam("repl-diskless-sync", func(d *draft) *bool { return &d.repl.Diskless }),
 		secondsParam("repl-diskless-sync-delay", 0, func(d *draft) *time.Duration { return &d.repl.SyncDelay }),
 		textParam("repl-diskless-load", checkLoad, func(d *draft) *string { return &d.settings.disklessLoad }),
-		param{name: "repl-replica-version", get: func(d *draft) string { return d.repl.Version.String() }, set: setReplicaVersion},
+		param{name: "repl-replica-version", get: func(d *draft) string { return d.repl.Version.MajorMinor() }, set: setReplicaVersion},
 		yesParam("repl-replica-modules", func(d *draft) *bool { return &d.repl.Modules }),
 		yesParam("repl-leave-out-newer", func(d *draft) *bool { return &d.repl.LeaveOut }),
 		param{name: "repl-guard", get: func(d *draft) string { return guardModes[d.repl.Guard] }, set: setGuard},
@@ -80,12 +80,12 @@ func checkLoad(v string) error {
 // setReplicaVersion sets repl-replica-version in the configuration d from a Redis version such as "7", "7.2" or
 // "7.2.6". Versions after 8.8, the newest one that affects replication, are treated as 8.8.
 func setReplicaVersion(d *draft, v string) error {
-	parts := append(strings.Split(v, "."), "0")
-	major, err1 := strconv.ParseUint(parts[0], 10, 6)
-	minor, err2 := strconv.ParseUint(parts[1], 10, 6)
-	d.repl.Version = min(propagate.Version(100*major+minor), propagate.Redis88)
-	if err1 != nil || err2 != nil || d.repl.Version < propagate.Redis60 {
-		return fmt.Errorf("argument must be a version of Redis, %s or later", propagate.Redis60)
+	numbers := strings.Split(v, ".")
+	majorMinor := strings.Join(numbers[:min(len(numbers), 2)], ".")
+	version, ok := redisver.Parse(majorMinor)
+	if !ok || version < propagate.Redis60 {
+		return fmt.Errorf("argument must be a version of Redis, %s or later", propagate.Redis60.MajorMinor())
 	}
+	d.repl.Version = min(version, propagate.Redis88)
 	return nil
 }

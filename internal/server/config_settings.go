@@ -6,7 +6,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/internal/wire/transport"
@@ -29,7 +29,7 @@ type settings struct {
 	busyAfter   int64 // milliseconds after which a running script makes other clients get BUSY
 	trackedKeys int64 // maximum keys in the tracking table, or 0 for no limit
 
-	version command.Version // reported to clients
+	version redisver.Version // reported to clients
 
 	replicaSettings
 	monitoringSettings

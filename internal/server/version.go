@@ -4,15 +4,15 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/base/redisver"
 )
 
 // oldestVersion is the oldest Redis version that a server can report. Older ones lack HELLO and ACL.
-const oldestVersion command.Version = 6 << 16
+const oldestVersion redisver.Version = 6 << 16
 
 // ParseVersion parses the Redis version that a server is to report. The empty string means RedisVersion.
-func ParseVersion(s string) (command.Version, error) {
-	v, ok := command.ParseVersion(cmp.Or(s, RedisVersion))
+func ParseVersion(s string) (redisver.Version, error) {
+	v, ok := redisver.Parse(cmp.Or(s, RedisVersion))
 	if !ok || v < oldestVersion {
 		return 0, errors.New("must be a version of Redis, 6.0 or later, such as 6.2 or 7.4.1")
 	}
@@ -20,7 +20,7 @@ func ParseVersion(s string) (command.Version, error) {
 }
 
 // version returns the initial value of redis-version. Package resp reports an invalid one.
-func (o *Options) version() command.Version {
+func (o *Options) version() redisver.Version {
 	v, _ := ParseVersion(o.RedisVersion)
 	return v
 }

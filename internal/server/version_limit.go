@@ -5,12 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 )
 
 // A VersionLimit is the Redis version whose commands and options a fake accepts. Zero means no limit.
-type VersionLimit command.Version
+type VersionLimit redisver.Version
 
 // A limitingHook is a Hook that makes its server reject the commands and options of newer Redis versions. Only package
 // redistest can implement it.
@@ -31,8 +32,8 @@ func ParseVersionLimit(s string) (VersionLimit, error) {
 
 // lacks reports whether a feature that was added in the given version is missing. since may be valkeyOnly.
 func (l VersionLimit) lacks(since string) bool {
-	v, _ := command.ParseVersion(since)
-	return since == valkeyOnly || v > command.Version(l)
+	v, _ := redisver.Parse(since)
+	return since == valkeyOnly || v > redisver.Version(l)
 }
 
 // limitVersion removes the commands and options that are too new for the VersionLimit of Options.Hook, if it has one.

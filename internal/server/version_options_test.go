@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/test/oracle"
 )
@@ -24,8 +24,8 @@ func docField(doc oracle.Value, name string) oracle.Value {
 
 // documentedTokens adds the keywords in the arguments of doc to tokens, each with the version that introduced it. A
 // keyword without a version of its own has that of the enclosing argument or command.
-func documentedTokens(tokens map[string]command.Version, doc oracle.Value, since command.Version) {
-	own, _ := command.ParseVersion(docField(doc, "since").Text)
+func documentedTokens(tokens map[string]redisver.Version, doc oracle.Value, since redisver.Version) {
+	own, _ := redisver.Parse(docField(doc, "since").Text)
 	since = max(since, own)
 	if token := docField(doc, "token").Text; token != "" {
 		tokens[strings.ToUpper(token)] = since
@@ -66,12 +66,12 @@ func TestNewOptionsMatchCommandDocs(t *testing.T) {
 			require.True(t, inModule || redisSince[name] == valkeyOnly, "Redis lacks %s", name)
 			continue
 		}
-		doc, tokens := reply.Elems[1], map[string]command.Version{}
+		doc, tokens := reply.Elems[1], map[string]redisver.Version{}
 		documentedTokens(tokens, doc, 0)
-		added, _ := command.ParseVersion(docField(doc, "since").Text)
+		added, _ := redisver.Parse(docField(doc, "since").Text)
 		for token, since := range tokens {
 			if since > max(added, oldestVersion) {
-				listed, _ := command.ParseVersion(listedSince(name, token))
+				listed, _ := redisver.Parse(listedSince(name, token))
 				require.Equal(t, since.String(), listed.String(), "%s %s", name, token)
 			}
 		}
@@ -84,7 +84,7 @@ func TestNewOptionsMatchCommandDocs(t *testing.T) {
 
 func TestNewOptionsNameCommands(t *testing.T) {
 	for _, o := range newOptions {
-		_, ok := command.ParseVersion(o.since)
+		_, ok := redisver.Parse(o.since)
 		require.True(t, ok || o.since == valkeyOnly, o.since)
 		for name := range strings.FieldsSeq(o.commands) {
 			require.NotNil(t, commandTable().Find(name), name)

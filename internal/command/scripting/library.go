@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/lua"
@@ -26,7 +26,7 @@ type Registry struct {
 }
 
 // SetRedisVersion sets the Redis version that scripts see, and libraries that are compiled afterwards.
-func (r *Registry) SetRedisVersion(v command.Version) { r.version.Store(uint32(v)) }
+func (r *Registry) SetRedisVersion(v redisver.Version) { r.version.Store(uint32(v)) }
 
 // NewRegistry returns a registry for the libraries of eng.
 func NewRegistry(eng *engine.Engine) *Registry { return &Registry{eng: eng} }

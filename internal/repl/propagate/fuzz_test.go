@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/ds/stream"
 	"github.com/residedb/reside/internal/effect"
 )
@@ -26,7 +27,7 @@ func FuzzAppend(f *testing.F) {
 		record(nil).and(effect.StringPut, 0, "k", numbers(0, 0), "v").and(effect.Rename, 0, "k", numbers(1), "l"),
 		record(nil).and(effect.StreamDeliver, 0, "s", numbers(1, 0, 5, 1, 2, 0, 6, 1), "g", "c"),
 	} {
-		for _, v := range []Version{0, Redis80} {
+		for _, v := range []redisver.Version{0, Redis80} {
 			w := Writer{Version: v}
 			_, err := w.Append(nil, r)
 			if v > 0 {
@@ -36,7 +37,7 @@ func FuzzAppend(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, version int, b []byte) {
-		w := Writer{Version: Version(version)}
+		w := Writer{Version: redisver.Version(version)}
 		got, err := w.Append(nil, b)
 		if err != nil {
 			require.Empty(t, got)

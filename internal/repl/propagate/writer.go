@@ -5,26 +5,21 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/effect"
 )
 
-// Version is a Redis version, encoded so that 704 means 7.4. Valkey 8 has the commands of 702, and Valkey 9 those
-// of 800.
-type Version int
-
-// The Redis versions that introduced commands or formats used in replication.
+// The Redis versions that introduced commands or formats used in replication. Valkey 8 has the commands of Redis72, and
+// Valkey 9 those of Redis80.
 const (
-	Redis60 Version = 600
-	Redis62 Version = 602
-	Redis70 Version = 700
-	Redis72 Version = 702
-	Redis74 Version = 704
-	Redis80 Version = 800
-	Redis88 Version = 808
+	Redis60 redisver.Version = 0x06_00_00
+	Redis62 redisver.Version = 0x06_02_00
+	Redis70 redisver.Version = 0x07_00_00
+	Redis72 redisver.Version = 0x07_02_00
+	Redis74 redisver.Version = 0x07_04_00
+	Redis80 redisver.Version = 0x08_00_00
+	Redis88 redisver.Version = 0x08_08_00
 )
-
-// String returns the version as "major.minor".
-func (v Version) String() string { return fmt.Sprintf("%d.%d", v/100, v%100) }
 
 // ErrVersion is returned for an effect that the replica's Redis version cannot represent. The error names the
 // command and the version that it requires. The replica is out of sync from then on.
@@ -33,7 +28,7 @@ var ErrVersion = asynclog.Errorf("propagate: write is not supported by the repli
 // A Writer encodes records as Redis commands. The zero Writer targets Redis 6.0 and is at the start of a stream. A
 // Writer is not safe for concurrent use.
 type Writer struct {
-	Version Version // version of the oldest replica
+	Version redisver.Version // version of the oldest replica, with patch number 0
 	// LeaveOut omits functions and hash field TTLs if Version does not support them, instead of returning
 	// ErrVersion.
 	LeaveOut bool
@@ -171,18 +166,19 @@ func (w *Writer) beginMulti() {
 
 // omits reports whether commands that need Redis version v are to be dropped, because w.LeaveOut is set and the
 // target version is older than v.
-func (w *Writer) omits(v Version) bool { return w.LeaveOut && w.Version < v }
+func (w *Writer) omits(v redisver.Version) bool { return w.LeaveOut && w.Version < v }
 
 // require returns ErrVersion, naming command, if the target version is older than v.
-func (w *Writer) require(command string, v Version) error {
+func (w *Writer) require(command string, v redisver.Version) error {
 	if w.Version >= v {
 		return nil
 	}
-	return w.versionError(command, v.String())
+	return w.versionError(command, v.MajorMinor())
 }
 
 func (w *Writer) versionError(command, needs string) error {
-	return fmt.Errorf("%w: %s needs Redis %s, but the replica is %s", ErrVersion, command, needs, max(w.Version, Redis60))
+	return fmt.Errorf("%w: %s needs Redis %s, but the replica is %s",
+		ErrVersion, command, needs, max(w.Version, Redis60).MajorMinor())
 }
 
 // Size limits of one command. Redis 6.0 accepts a million arguments, and a replica serves no clients while it reads

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
@@ -62,25 +63,25 @@ func TestAppendEncodesCommands(t *testing.T) {
 	pi := numbers(int64(math.Float64bits(math.Pi)), int64(math.Float64bits(math.Inf(-1))))
 	for _, c := range []struct {
 		name string
-		v    Version
+		v    redisver.Version
 		rec  record
 		want string
 	}{
-		{"one command", 600, put, "SET k v"},
-		{"nothing", 600, nil, ""},
-		{"two effects", 600, put.and(effect.Delete, 0, "l", nil), "MULTI|SET k v|UNLINK l|EXEC"},
-		{"of two databases", 600, put.and(effect.Delete, 3, "l", nil), "MULTI|SET k v|SELECT 3|UNLINK l|EXEC"},
-		{"a TTL for 6.0", 600, until, "MULTI|SET k v|PEXPIREAT k 5000|EXEC"},
-		{"a deadline", 602, until, "SET k v PXAT 5000"},
-		{"scores", 600, record(nil).and(effect.ZSetPut, 0, "z", pi, "a", "b"), "ZADD z 3.141592653589793 a -inf b"},
-		{"a read for 6.0", 600, given, "MULTI|XREADGROUP GROUP g c COUNT 2 NOACK STREAMS s >|XCLAIM s g c 0 1-0 2-0 TIME 99 RETRYCOUNT 1 FORCE JUSTID|EXEC"},
-		{"a new group", 600, record(nil).and(effect.StreamGroup, 0, "s", numbers(2, 0, -1), "g", ""), "XGROUP CREATE s g 2-0 MKSTREAM"},
-		{"a group's counter for 6.0", 600, record(nil).and(effect.StreamGroup, 0, "s", numbers(2, 0, 7), "g"),
+		{"one command", Redis60, put, "SET k v"},
+		{"nothing", Redis60, nil, ""},
+		{"two effects", Redis60, put.and(effect.Delete, 0, "l", nil), "MULTI|SET k v|UNLINK l|EXEC"},
+		{"of two databases", Redis60, put.and(effect.Delete, 3, "l", nil), "MULTI|SET k v|SELECT 3|UNLINK l|EXEC"},
+		{"a TTL for 6.0", Redis60, until, "MULTI|SET k v|PEXPIREAT k 5000|EXEC"},
+		{"a deadline", Redis62, until, "SET k v PXAT 5000"},
+		{"scores", Redis60, record(nil).and(effect.ZSetPut, 0, "z", pi, "a", "b"), "ZADD z 3.141592653589793 a -inf b"},
+		{"a read for 6.0", Redis60, given, "MULTI|XREADGROUP GROUP g c COUNT 2 NOACK STREAMS s >|XCLAIM s g c 0 1-0 2-0 TIME 99 RETRYCOUNT 1 FORCE JUSTID|EXEC"},
+		{"a new group", Redis60, record(nil).and(effect.StreamGroup, 0, "s", numbers(2, 0, -1), "g", ""), "XGROUP CREATE s g 2-0 MKSTREAM"},
+		{"a group's counter for 6.0", Redis60, record(nil).and(effect.StreamGroup, 0, "s", numbers(2, 0, 7), "g"),
 			"MULTI|XGROUP SETID s g 2-0|PING " + string(AppendCommand(nil, "XGROUP", "SETID", "s", "g", "2-0", "ENTRIESREAD", "7")) + "|EXEC"},
-		{"a trim for 6.0", 600, record(nil).and(effect.StreamTrim, 0, "s", numbers(2, 0), "5"), "XTRIM s MAXLEN 5"},
-		{"an insert", 600, record(nil).and(effect.ListInsert, 0, "l", numbers(3), "new", "AFTER", "pivot"), "LINSERT l AFTER pivot new"},
-		{"a read", 700, given, "MULTI|XCLAIM s g c 0 1-0 2-0 TIME 99 RETRYCOUNT 1 FORCE JUSTID|XGROUP SETID s g 2-0 ENTRIESREAD 7|EXEC"},
-		{"an empty list", 600, record(nil).and(effect.ListTrim, 0, "l", numbers(1, 0)), "UNLINK l"},
+		{"a trim for 6.0", Redis60, record(nil).and(effect.StreamTrim, 0, "s", numbers(2, 0), "5"), "XTRIM s MAXLEN 5"},
+		{"an insert", Redis60, record(nil).and(effect.ListInsert, 0, "l", numbers(3), "new", "AFTER", "pivot"), "LINSERT l AFTER pivot new"},
+		{"a read", Redis70, given, "MULTI|XCLAIM s g c 0 1-0 2-0 TIME 99 RETRYCOUNT 1 FORCE JUSTID|XGROUP SETID s g 2-0 ENTRIESREAD 7|EXEC"},
+		{"an empty list", Redis60, record(nil).and(effect.ListTrim, 0, "l", numbers(1, 0)), "UNLINK l"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := Writer{Version: c.v}
@@ -114,17 +115,17 @@ func TestSelect(t *testing.T) {
 func TestAppendRejectsOlderVersion(t *testing.T) {
 	due := string(binary.BigEndian.AppendUint64(nil, 77))
 	for _, c := range []struct {
-		v     Version
+		v     redisver.Version
 		rec   record
 		wants string
 	}{
 		{0, record(nil).and(effect.HashDeadline, 1, "h", numbers(5), "f"), "HPEXPIREAT needs Redis 7.4, but the replica is 6.0"},
-		{702, record(nil).and(effect.HashDeadline, 1, "h", numbers(0), "f"), "HPERSIST needs Redis 7.4, but the replica is 7.2"},
-		{702, record(nil).and(effect.Replace, 1, "h", numbers(effect.Hash, 0, 1), "f", "v", due), "HPEXPIREAT needs Redis 7.4"},
-		{800, record(nil).and(effect.ListInsert, 1, "l", numbers(3), "v"), "ListInsert effect was recorded by an earlier release"},
-		{600, record(nil).and(effect.StreamTrim, 1, "s", numbers(3, 0)), "StreamTrim effect was recorded by an earlier release"},
-		{602, record(nil).and(effect.Library, 1, "lib", nil), "FUNCTION needs Redis 7.0"},
-		{702, record(nil).and(effect.StreamState, 1, "s", numbers(1, 0, 2, 0, 9)), "XSETID before a deleted entry needs Redis 7.0 or older"},
+		{Redis72, record(nil).and(effect.HashDeadline, 1, "h", numbers(0), "f"), "HPERSIST needs Redis 7.4, but the replica is 7.2"},
+		{Redis72, record(nil).and(effect.Replace, 1, "h", numbers(effect.Hash, 0, 1), "f", "v", due), "HPEXPIREAT needs Redis 7.4"},
+		{Redis80, record(nil).and(effect.ListInsert, 1, "l", numbers(3), "v"), "ListInsert effect was recorded by an earlier release"},
+		{Redis60, record(nil).and(effect.StreamTrim, 1, "s", numbers(3, 0)), "StreamTrim effect was recorded by an earlier release"},
+		{Redis62, record(nil).and(effect.Library, 1, "lib", nil), "FUNCTION needs Redis 7.0"},
+		{Redis72, record(nil).and(effect.StreamState, 1, "s", numbers(1, 0, 2, 0, 9)), "XSETID before a deleted entry needs Redis 7.0 or older"},
 	} {
 		w := Writer{Version: c.v}
 		b, err := w.Append([]byte("before"), record(nil).and(effect.Delete, 1, "k", nil).and(effect.Delete, 2, "k", nil))

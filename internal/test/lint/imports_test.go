@@ -27,6 +27,7 @@ func layers() []row {
 		{"internal/base/asynclog", nil},    // any package may import it
 		{"internal/base/neterr", nil},      // any package may import it
 		{"internal/base/fpmath", nil},      // any package may import it
+		{"internal/base/redisver", nil},    // any package may import it
 		{"internal/base/tracing", nil},     // any package may import it
 		{"internal/test/propagation", nil}, // tests only
 		{"internal/test/lint", nil},
@@ -202,6 +203,6 @@ func tableName(quoted string) (pkg string, ok bool) {
 
 func (r row) allows(pkg string) bool {
 	universal := []string{"internal/base/invariants", "internal/base/asynclog", "internal/base/neterr", "internal/base/fpmath", "internal/base/prefetch",
-		"internal/base/tracing"}
+		"internal/base/redisver", "internal/base/tracing"}
 	return slices.Contains(universal, pkg) || matches(r.pkg, pkg) || slices.ContainsFunc(r.allowed, func(may string) bool { return matches(may, pkg) })
 }

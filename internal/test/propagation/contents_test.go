@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/repl/propagate"
 	"github.com/residedb/reside/internal/test/oracle"
 )
@@ -25,7 +26,7 @@ type content struct {
 var counts = regexp.MustCompile(` (max-deleted-entry-id|entries-added|entries-read)=\S+`)
 
 // forVersion returns the part of c that a replica of version v can store.
-func (c content) forVersion(v propagate.Version) content {
+func (c content) forVersion(v redisver.Version) content {
 	if v < propagate.Redis74 {
 		c.fields = ""
 	}
@@ -35,7 +36,7 @@ func (c content) forVersion(v propagate.Version) content {
 	return c
 }
 
-func contents(t testing.TB, addr string, v propagate.Version) (all content) {
+func contents(t testing.TB, addr string, v redisver.Version) (all content) {
 	c, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
 	defer c.Close()

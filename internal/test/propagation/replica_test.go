@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/repl/propagate"
 	"github.com/residedb/reside/internal/test/oracle"
@@ -39,7 +40,7 @@ type replica struct {
 }
 
 // startReplica starts the named server as an empty replica of the test.
-func startReplica(t testing.TB, name string, v propagate.Version) *replica {
+func startReplica(t testing.TB, name string, v redisver.Version) *replica {
 	r := &replica{name: name, w: propagate.Writer{Version: v}, log: filepath.Join(t.TempDir(), "log"), acked: make(chan int64, 1)}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/residedb/reside/internal/base/redisver"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
@@ -40,8 +41,19 @@ type source struct {
 func startReplicas(t testing.TB) (all []*replica) {
 	for _, o := range []struct {
 		name string
-		v    propagate.Version
-	}{{"redis", 700}, {"redis", 602}, {"redis", 600}, {"redis-6.0", 600}, {"redis-8.0", 800}, {"redis-8.0", 704}, {"redis-8.6", 800}, {"redis-8.8", 800}, {"redis-8.8", 808}, {"valkey-8.1", 702}} {
+		v    redisver.Version
+	}{
+		{"redis", propagate.Redis70},
+		{"redis", propagate.Redis62},
+		{"redis", propagate.Redis60},
+		{"redis-6.0", propagate.Redis60},
+		{"redis-8.0", propagate.Redis80},
+		{"redis-8.0", propagate.Redis74},
+		{"redis-8.6", propagate.Redis80},
+		{"redis-8.8", propagate.Redis80},
+		{"redis-8.8", propagate.Redis88},
+		{"valkey-8.1", propagate.Redis72},
+	} {
 		if o.name == "redis" || oracle.OtherPath(t, o.name) != "" {
 			all = append(all, startReplica(t, o.name, o.v))
 		}
