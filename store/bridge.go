@@ -46,8 +46,8 @@ func managerOf(s *Store) *durable.Manager {
 // replicationOf returns the store's state in Redis's replication protocol.
 func replicationOf(s *Store) *repl.Node { return s.repl }
 
-// newRemote returns a store that sends its commands to a remote server through the client far, with database db selected.
-// The engine named copies holds the near cache (the client-side cache).
+// newRemote returns a store that sends its commands to a remote server through the client far, with database db
+// selected. The engine named copies holds the near cache (the client-side cache).
 func newRemote(far command.Remote, copies *engine.Engine, db int) *Store {
 	e := engine.New(engine.Options{Stripes: 1, Databases: copies.Databases(), Clock: copies.Clock(), Log: copies.Log()})
 	s := newStore(e, nil, replicate.Backlog{})
@@ -67,8 +67,8 @@ func withMemoryBackends(d Durability) Durability {
 	return d
 }
 
-// fakeOptions returns o adapted to a test fake: the store uses only four lock stripes, and deletes keys exactly at their
-// expiration time.
+// fakeOptions returns o adapted to a test fake: the store uses only four lock stripes, and deletes keys exactly at
+// their expiration time.
 func fakeOptions(o Options) Options {
 	o.stripes = 4
 	o.punctual = true

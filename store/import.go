@@ -36,7 +36,10 @@ func (s *Selection) filter() (func(db int, key []byte, kind rdb.Kind) bool, erro
 	}
 	pattern := []byte(s.Match)
 	return func(_ int, key []byte, kind rdb.Kind) bool {
-		return (len(s.Types) == 0 || slices.Contains(s.Types, Type(kind.String()))) && (len(pattern) == 0 || glob.Match(pattern, key))
+		if len(s.Types) > 0 && !slices.Contains(s.Types, Type(kind.String())) {
+			return false
+		}
+		return len(pattern) == 0 || glob.Match(pattern, key)
 	}, nil
 }
 

@@ -25,7 +25,15 @@ type SortOptions struct {
 }
 
 func (o *SortOptions) args(key engine.Key) command.SortArgs {
-	a := command.SortArgs{Key: key, By: []byte(o.By), HasBy: o.By != "", Desc: o.Desc, Alpha: o.Alpha, Offset: o.Offset, Count: o.Count}
+	a := command.SortArgs{
+		Key:    key,
+		By:     []byte(o.By),
+		HasBy:  o.By != "",
+		Desc:   o.Desc,
+		Alpha:  o.Alpha,
+		Offset: o.Offset,
+		Count:  o.Count,
+	}
 	a.HasLimit = o.Offset != 0 || o.Count != 0
 	if o.Count == 0 {
 		a.Count = -1

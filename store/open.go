@@ -170,7 +170,7 @@ func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 const lockName = "LOCK"
 
 // openIn locks the directory fs and opens the store in it. Tests call it through go:linkname.
-func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
+func openIn(ctx context.Context, fs vfs.FS, opts Options) (*Store, error) {
 	lock, err := fs.Lock(lockName)
 	if errors.Is(err, vfs.ErrLocked) {
 		return nil, persist.ErrLocked
@@ -178,22 +178,25 @@ func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := newEngine(o)
-	d := &o.Durability
+	e := newEngine(opts)
+	d := &opts.Durability
 	inDir := d.Snapshots == nil && d.Log == nil
 	if d.Snapshots == nil {
 		d.Snapshots = snapshot.Dir(fs, snapshot.Options{Keep: d.KeepSnapshots})
 	}
 	if d.Log == nil {
 		d.Log = appendlog.Open(fs, appendlog.Options{
-			Repair: d.Repair, NoMappedTail: d.NoMappedTail, Archive: durable.Reporting(d.Archive, e.Log()), AfterFunc: o.afterFunc(),
+			Repair:       d.Repair,
+			NoMappedTail: d.NoMappedTail,
+			Archive:      durable.Reporting(d.Archive, e.Log()),
+			AfterFunc:    opts.afterFunc(),
 		})
 	}
 	backends := d.managerOptions()
 	backends.Dir = fs
 	backends.InDir = inDir
 	backends.Retention = durable.Retention{Snapshots: d.KeepSnapshots, Archive: d.Archive != nil}
-	s, err := open(ctx, e, o, backends, lock)
+	s, err := open(ctx, e, opts, backends, lock)
 	if err != nil {
 		return nil, errors.Join(err, d.Log.Close(), lock.Close())
 	}
@@ -223,7 +226,12 @@ func open(ctx context.Context, e *engine.Engine, o Options, backends durable.Opt
 // managerOptions converts d to the options of the persistence manager and fills in the defaults.
 func (d *Durability) managerOptions() durable.Options {
 	o := durable.Options{
-		Snapshots: d.Snapshots, Log: d.Log, LogOff: d.NoLog || d.Log == nil, Policy: d.Sync, Progress: d.Progress, Opened: repl.Resume,
+		Snapshots: d.Snapshots,
+		Log:       d.Log,
+		LogOff:    d.NoLog || d.Log == nil,
+		Policy:    d.Sync,
+		Progress:  d.Progress,
+		Opened:    repl.Resume,
 		Config: durable.Config{
 			Rules:            d.Save,
 			GrowthPercent:    d.GrowthPercent,
@@ -270,7 +278,15 @@ func newPersistence(k *durable.Manager, lock io.Closer) *persistence {
 }
 
 func newEngine(o Options) *engine.Engine {
-	e := engine.New(engine.Options{Stripes: o.stripes, Databases: o.Databases, Clock: o.Clock, Seed: o.Seed, Replica: o.Follower, ExactExpiry: o.punctual, Log: o.log()})
+	e := engine.New(engine.Options{
+		Stripes:     o.stripes,
+		Databases:   o.Databases,
+		Clock:       o.Clock,
+		Seed:        o.Seed,
+		Replica:     o.Follower,
+		ExactExpiry: o.punctual,
+		Log:         o.log(),
+	})
 	e.Configure(func(c *engine.Config) {
 		c.MaxMemory = o.MaxMemory
 		c.Policy = o.Eviction

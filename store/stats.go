@@ -34,7 +34,15 @@ type RemoteStats struct {
 // Redis: INFO stats, INFO memory
 func (s *Store) Stats() Stats {
 	t := s.tgt.Engine.Stats()
-	stats := Stats{Hits: t.Hits, Misses: t.Misses, Expired: t.Expired, Evicted: t.Evicted, Waiting: t.Waiting, Memory: s.tgt.Engine.Memory(), Panics: s.eng.Panics()}
+	stats := Stats{
+		Hits:    t.Hits,
+		Misses:  t.Misses,
+		Expired: t.Expired,
+		Evicted: t.Evicted,
+		Waiting: t.Waiting,
+		Memory:  s.tgt.Engine.Memory(),
+		Panics:  s.eng.Panics(),
+	}
 	if s.tgt.Remote != nil {
 		stats.Remote = RemoteStats(s.tgt.Remote.Stats())
 		hits, misses := s.tgt.Remote.NearStats()

@@ -61,7 +61,16 @@ func (a Area) withOrder(order command.GeoOrder, n int64) Area {
 
 // args validates the area and returns the GEOSEARCH arguments for it. The caller must still set the center.
 func (a Area) args(key engine.Key) (command.GeoSearchArgs, error) {
-	args := command.GeoSearchArgs{Key: key, Unit: command.Meters, InBox: a.box, InCircle: !a.box, Order: a.order, HasCount: a.limited, Any: a.any, Count: a.limit}
+	args := command.GeoSearchArgs{
+		Key:      key,
+		Unit:     command.Meters,
+		InBox:    a.box,
+		InCircle: !a.box,
+		Order:    a.order,
+		HasCount: a.limited,
+		Any:      a.any,
+		Count:    a.limit,
+	}
 	if a.box {
 		args.Width = a.width
 		args.Height = a.height

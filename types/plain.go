@@ -47,8 +47,8 @@ func verbatim(d descriptor, p unsafe.Pointer) []byte {
 	return *(*[]byte)(p)
 }
 
-// decodePlain decodes b into *ptr and does not retain b. If b is invalid, it leaves *ptr unchanged and returns false. It
-// gives no cause, because that would reveal the stored bytes.
+// decodePlain decodes b into *ptr and does not retain b. If b is invalid, it leaves *ptr unchanged and returns false.
+// It gives no cause, because that would reveal the stored bytes.
 func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 	switch desc.format() {
 	case formatString:

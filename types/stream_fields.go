@@ -78,7 +78,13 @@ func decodeEntry[T any](c *entryCodec, id EntryID, pairs [][]byte) (Entry[T], er
 		}
 	}
 	if err != nil {
-		return Entry[T]{ID: id}, &valueError{kind: ErrDecode, key: c.codec.key, typ: reflect.TypeFor[T](), cause: err, entry: id}
+		return Entry[T]{ID: id}, &valueError{
+			kind:  ErrDecode,
+			key:   c.codec.key,
+			typ:   reflect.TypeFor[T](),
+			cause: err,
+			entry: id,
+		}
 	}
 	return Entry[T]{id, v}, nil
 }
@@ -236,9 +242,9 @@ func decodeField(b []byte, v reflect.Value, form format) (err error) {
 	case formatBytes:
 		v.SetBytes(append([]byte{}, b...))
 	case formatBool:
-		var is bool
-		is, err = strconv.ParseBool(string(b))
-		v.SetBool(is)
+		var truth bool
+		truth, err = strconv.ParseBool(string(b))
+		v.SetBool(truth)
 	case formatInt:
 		n, err = strconv.ParseInt(string(b), 10, v.Type().Bits())
 		v.SetInt(n)

@@ -108,7 +108,9 @@ func (l *layout) structFields(t reflect.Type, path []int, outer []reflect.Type) 
 			continue
 		}
 		inlined, more := l.structFields(inner, f.path, outer)
-		clashes := slices.ContainsFunc(inlined, func(in entryField) bool { return hasName(own, in.name) || hasName(written, in.name) })
+		clashes := slices.ContainsFunc(inlined, func(in entryField) bool {
+			return hasName(own, in.name) || hasName(written, in.name)
+		})
 		if clashes || (m.IsExported() && !l.text) {
 			written = append(written, f)
 			accepted = slices.Concat(accepted, inlined, more)

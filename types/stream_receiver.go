@@ -141,7 +141,12 @@ func (r *receiver) firstReleased(ctx context.Context) (id command.EntryID, ok bo
 // an entry ID, read takes the consumer's first pending message with a greater ID. If it is ">", read waits for a
 // new message, or until there may be a released one.
 func (r *receiver) read(ctx context.Context, after string, got *delivery) error {
-	a := command.XReadGroupArgs{Group: r.claims.Group, Consumer: r.claims.Consumer, MaxDeliveries: r.group.tries, Redeliver: true}
+	a := command.XReadGroupArgs{
+		Group:         r.claims.Group,
+		Consumer:      r.claims.Consumer,
+		MaxDeliveries: r.group.tries,
+		Redeliver:     true,
+	}
 	a.Keys = []engine.Key{r.claims.Key}
 	a.IDs = [][]byte{[]byte(after)}
 	a.Count = 1
@@ -179,7 +184,13 @@ func (r *receiver) wait(ctx context.Context, got *delivery) error {
 // claim continues the search of the group's pending list for a message that another consumer has abandoned, and
 // claims at most one. On reaching the end of the list, it schedules the next search.
 func (r *receiver) claim(ctx context.Context, got *delivery) error {
-	a := command.XAutoClaimArgs{ClaimArgs: r.claims, HasCount: true, Count: 1, MaxScanned: claimScanLimit, MaxDeliveries: r.group.tries}
+	a := command.XAutoClaimArgs{
+		ClaimArgs:     r.claims,
+		HasCount:      true,
+		Count:         1,
+		MaxScanned:    claimScanLimit,
+		MaxDeliveries: r.group.tries,
+	}
 	a.MinIdle = r.group.retryAfter.Milliseconds()
 	a.SetStart(r.claimCursor)
 	err := command.Do(ctx, r.group.stream.tgt, command.XAutoClaim, a.Key, a, func(c command.Claimed) error {

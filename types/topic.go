@@ -170,7 +170,12 @@ type subscriber struct {
 // when the caller stops iterating over its messages with subscriber.each.
 func subscribe(ctx context.Context, h *rawHandle, k pubsub.Kind) *subscriber {
 	eng, _ := h.tgt.Client()
-	subscriber := &subscriber{ctx: ctx, eng: eng, queue: pubsub.NewQueue[queuedMessage](maxQueuedMessages, maxQueuedBytes), end: func() {}}
+	subscriber := &subscriber{
+		ctx:   ctx,
+		eng:   eng,
+		queue: pubsub.NewQueue[queuedMessage](maxQueuedMessages, maxQueuedBytes),
+		end:   func() {},
+	}
 	subscriber.err = ctx.Err()
 	if subscriber.err == nil {
 		subscriber.err = subscriber.eng.CheckBegin(ctx)

@@ -22,23 +22,23 @@ func main() {
 
 // run writes to a store, closes it, and recovers it from the bucket.
 func run(ctx context.Context, bucket Bucket, out io.Writer) error {
-	s, err := open(ctx, bucket)
+	db, err := open(ctx, bucket)
 	if err != nil {
 		return err
 	}
-	visits := types.NewCounter(s, "visits")
+	visits := types.NewCounter(db, "visits")
 	for range 3 {
 		if _, err := visits.Incr(ctx); err != nil {
 			return err
 		}
 	}
-	if err := s.Save(ctx); err != nil {
+	if err := db.Save(ctx); err != nil {
 		return err
 	}
 	if _, err := visits.Incr(ctx); err != nil {
 		return err
 	}
-	if err := s.Close(); err != nil {
+	if err := db.Close(); err != nil {
 		return err
 	}
 	names, err := bucket.List(ctx, "")
@@ -48,15 +48,15 @@ func run(ctx context.Context, bucket Bucket, out io.Writer) error {
 	for _, name := range names {
 		fmt.Fprintln(out, name)
 	}
-	if s, err = open(ctx, bucket); err != nil {
+	if db, err = open(ctx, bucket); err != nil {
 		return err
 	}
-	n, _, err := types.NewCounter(s, "visits").Get(ctx)
+	n, _, err := types.NewCounter(db, "visits").Get(ctx)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintln(out, n, "visits")
-	return s.Close()
+	return db.Close()
 }
 
 // open opens the store that is persisted in bucket.

@@ -48,7 +48,12 @@ const fresh, stale = 5 * time.Second, 30 * time.Second
 func run(ctx context.Context, addr string, out io.Writer) error {
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
-	cache, err := types.NewCache(s, types.CacheOptions[string, Weather]{MaxEntries: 100_000, TTL: fresh, Stale: stale, Load: measure})
+	cache, err := types.NewCache(s, types.CacheOptions[string, Weather]{
+		MaxEntries: 100_000,
+		TTL:        fresh,
+		Stale:      stale,
+		Load:       measure,
+	})
 	if err != nil {
 		return err
 	}

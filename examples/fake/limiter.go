@@ -36,7 +36,12 @@ func (l *Limiter) Allow(ctx context.Context, user string) (wait time.Duration, e
 			return err
 		}
 		begin := strconv.FormatInt(now.Add(-l.window).UnixMicro(), 10)
-		visits, err := tx.ZRangeArgsWithScores(ctx, redis.ZRangeArgs{Key: key, Start: begin, Stop: "+inf", ByScore: true}).Result()
+		visits, err := tx.ZRangeArgsWithScores(ctx, redis.ZRangeArgs{
+			Key:     key,
+			Start:   begin,
+			Stop:    "+inf",
+			ByScore: true,
+		}).Result()
 		if err != nil {
 			return err
 		}

@@ -105,7 +105,12 @@ func (q *Queue) makeReady(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		due, err := tx.ZRangeArgs(ctx, redis.ZRangeArgs{Key: q.later, Start: "-inf", Stop: now.UnixMilli(), ByScore: true}).Result()
+		due, err := tx.ZRangeArgs(ctx, redis.ZRangeArgs{
+			Key:     q.later,
+			Start:   "-inf",
+			Stop:    now.UnixMilli(),
+			ByScore: true,
+		}).Result()
 		if err != nil {
 			return err
 		}

@@ -57,7 +57,7 @@ const orders = 20
 
 // run adds the orders, waits until the workers have processed them, and prints the results to out.
 func run(ctx context.Context, s *store.Store, out io.Writer) error {
-	p, err := NewPipeline(ctx, s, log.New(out, "", 0))
+	pipeline, err := NewPipeline(ctx, s, log.New(out, "", 0))
 	if err != nil {
 		return err
 	}
@@ -65,29 +65,29 @@ func run(ctx context.Context, s *store.Store, out io.Writer) error {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	defer end(nil)
-	workers.Go(func() { end(p.Work(ctx, "worker-1")) })
+	workers.Go(func() { end(pipeline.Work(ctx, "worker-1")) })
 	workers.Go(func() {
 		ctx, die := context.WithTimeoutCause(ctx, 7*workTime/2, errors.New("simulated crash of the worker"))
 		defer die()
-		_ = p.Work(ctx, "worker-2")
+		_ = pipeline.Work(ctx, "worker-2")
 	})
 
 	for n := range orders {
 		o := Order{Item: []string{"cups", "forks", "spoons"}[n%3], Pieces: int64(n)} // the first order is invalid: zero pieces
-		if err := p.Add(ctx, uint64(n+1), o); err != nil {
+		if err := pipeline.Add(ctx, uint64(n+1), o); err != nil {
 			return err
 		}
 	}
-	failed, err := p.finish(ctx, orders)
+	failed, err := pipeline.finish(ctx, orders)
 	if err != nil {
 		return err
 	}
 	for _, order := range failed {
-		p.log.Printf("order %d is given up after %d tries", order.ID.Ms, order.Tries)
+		pipeline.log.Printf("order %d is given up after %d tries", order.ID.Ms, order.Tries)
 	}
-	sold, err := p.sold.Entries(ctx)
+	sold, err := pipeline.sold.Entries(ctx)
 	for _, item := range sold {
-		p.log.Printf("sold: %d %s", item.Value, item.Key)
+		pipeline.log.Printf("sold: %d %s", item.Value, item.Key)
 	}
 	return err
 }

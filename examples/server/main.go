@@ -55,40 +55,40 @@ func main() {
 }
 
 // parse parses the flags in args. It exits the program if they are invalid.
-func parse(args []string) (o options) {
-	f := flag.NewFlagSet("server", flag.ExitOnError)
-	f.StringVar(&o.addr, "addr", ":6379", "`host:port` to listen on; loopback only if the host is omitted; no TCP port if empty")
-	f.StringVar(&o.socket, "unixsocket", "", "`path` of a UNIX socket to listen on too")
-	o.perm = resp.SocketPerm
-	f.Func("unixsocketperm", "octal `permissions` of the UNIX socket; 700 by default", func(s string) error {
+func parse(args []string) (opts options) {
+	flags := flag.NewFlagSet("server", flag.ExitOnError)
+	flags.StringVar(&opts.addr, "addr", ":6379", "`host:port` to listen on; loopback only if the host is omitted; no TCP port if empty")
+	flags.StringVar(&opts.socket, "unixsocket", "", "`path` of a UNIX socket to listen on too")
+	opts.perm = resp.SocketPerm
+	flags.Func("unixsocketperm", "octal `permissions` of the UNIX socket; 700 by default", func(s string) error {
 		n, err := strconv.ParseUint(s, 8, 9)
 		if err != nil {
 			return errors.New("permissions must be octal, from 0 to 777")
 		}
-		o.perm = fs.FileMode(n)
+		opts.perm = fs.FileMode(n)
 		return nil
 	})
-	f.StringVar(&o.tls.cert, "tls-cert-file", "", "`file` with the server's certificate; if set, the port accepts only TLS")
-	f.StringVar(&o.tls.key, "tls-key-file", "", "`file` with the key of that certificate")
-	f.StringVar(&o.tls.ca, "tls-ca-cert-file", "", "`file` with the CA certificates that verify clients")
-	f.StringVar(&o.tls.auth, "tls-auth-clients", "yes", "whether clients need a certificate: `yes, no or optional`")
-	f.StringVar(&o.resp.Password, "requirepass", "", "`password` that clients must give")
-	f.IntVar(&o.resp.MaxClients, "maxclients", 10000, "`number` of clients that may be connected at a time")
-	f.BoolVar(&o.resp.Debug, "enable-debug-command", false, "allow the command DEBUG")
-	f.TextVar(&o.store.Eviction, "maxmemory-policy", store.NoEviction, "`policy` by which keys are evicted once maxmemory is reached")
-	f.Func("maxmemory", "memory limit in `bytes`, such as 100mb; none by default", func(s string) (err error) {
-		o.store.MaxMemory, err = resp.ParseMemory(s)
+	flags.StringVar(&opts.tls.cert, "tls-cert-file", "", "`file` with the server's certificate; if set, the port accepts only TLS")
+	flags.StringVar(&opts.tls.key, "tls-key-file", "", "`file` with the key of that certificate")
+	flags.StringVar(&opts.tls.ca, "tls-ca-cert-file", "", "`file` with the CA certificates that verify clients")
+	flags.StringVar(&opts.tls.auth, "tls-auth-clients", "yes", "whether clients need a certificate: `yes, no or optional`")
+	flags.StringVar(&opts.resp.Password, "requirepass", "", "`password` that clients must give")
+	flags.IntVar(&opts.resp.MaxClients, "maxclients", 10000, "`number` of clients that may be connected at a time")
+	flags.BoolVar(&opts.resp.Debug, "enable-debug-command", false, "allow the command DEBUG")
+	flags.TextVar(&opts.store.Eviction, "maxmemory-policy", store.NoEviction, "`policy` by which keys are evicted once maxmemory is reached")
+	flags.Func("maxmemory", "memory limit in `bytes`, such as 100mb; none by default", func(s string) (err error) {
+		opts.store.MaxMemory, err = resp.ParseMemory(s)
 		return err
 	})
-	f.StringVar(&o.resp.ReplicaOf, "replicaof", "", "`host:port` of the primary to replicate")
-	f.StringVar(&o.resp.PrimaryUser, "masteruser", "", "user `name` for authenticating to the primary")
-	f.StringVar(&o.resp.PrimaryPassword, "masterauth", "", "`password` for authenticating to the primary")
-	f.StringVar(&o.resp.ConfigFile, "config", "", "`file` with parameters of CONFIG SET, which CONFIG REWRITE and sentinel write to")
-	o.persist.define(f, &o.store.Durability)
-	_ = f.Parse(args)
-	if f.NArg() > 0 { // the flags after it were not parsed
-		fmt.Fprintf(os.Stderr, "server: unexpected argument %q; see server -h\n", f.Arg(0))
+	flags.StringVar(&opts.resp.ReplicaOf, "replicaof", "", "`host:port` of the primary to replicate")
+	flags.StringVar(&opts.resp.PrimaryUser, "masteruser", "", "user `name` for authenticating to the primary")
+	flags.StringVar(&opts.resp.PrimaryPassword, "masterauth", "", "`password` for authenticating to the primary")
+	flags.StringVar(&opts.resp.ConfigFile, "config", "", "`file` with parameters of CONFIG SET, which CONFIG REWRITE and sentinel write to")
+	opts.persist.define(flags, &opts.store.Durability)
+	_ = flags.Parse(args)
+	if flags.NArg() > 0 { // the flags after it were not parsed
+		fmt.Fprintf(os.Stderr, "server: unexpected argument %q; see server -h\n", flags.Arg(0))
 		os.Exit(2)
 	}
-	return o
+	return opts
 }

@@ -15,19 +15,19 @@ import (
 const shutdownTimeout = 5 * time.Second
 
 // run serves until ctx is done or a client sends SHUTDOWN.
-func run(ctx context.Context, o options, out io.Writer) (err error) {
-	if o.persist.needDir && o.persist.dir == "" {
+func run(ctx context.Context, opts options, out io.Writer) (err error) {
+	if opts.persist.needDir && opts.persist.dir == "" {
 		return errors.New("-appendonly, -appendfsync and -save need -dir")
 	}
-	if o.resp.TLS, err = o.tls.config(); err != nil {
+	if opts.resp.TLS, err = opts.tls.config(); err != nil {
 		return err
 	}
-	if err := o.resp.Check(); err != nil {
+	if err := opts.resp.Check(); err != nil {
 		return err
 	}
 
 	// Listen first, so that clients which connect during recovery wait instead of being refused.
-	listeners, err := listen(o)
+	listeners, err := listen(opts)
 	for _, l := range listeners {
 		defer func() { _ = l.Close() }()
 	}
@@ -35,17 +35,17 @@ func run(ctx context.Context, o options, out io.Writer) (err error) {
 		return err
 	}
 
-	o.store.Follower = o.resp.Follows()
-	s, err := open(ctx, o.persist.dir, o.store, out)
+	opts.store.Follower = opts.resp.Follows()
+	s, err := open(ctx, opts.persist.dir, opts.store, out)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil // a signal interrupted recovery
 		}
 		return err
 	}
-	srv := resp.NewServer(s, o.resp)
-	if limit := srv.MaxClients(); limit < o.resp.MaxClients {
-		fmt.Fprintf(out, "No more than %d clients at a time, not %d: the system allows too few open files (ulimit -n)\n", limit, o.resp.MaxClients)
+	srv := resp.NewServer(s, opts.resp)
+	if limit := srv.MaxClients(); limit < opts.resp.MaxClients {
+		fmt.Fprintf(out, "No more than %d clients at a time, not %d: the system allows too few open files (ulimit -n)\n", limit, opts.resp.MaxClients)
 	}
 	return errors.Join(serve(ctx, srv, listeners, out), srv.Close(), s.Close())
 }

@@ -81,10 +81,10 @@ func open(ctx context.Context, c config) (*store.Store, error) {
 	return store.Open(c.location, store.Options{Logger: c.log})
 }
 
-// run serves HTTP on l and runs jobs until ctx is done or either fails. It closes l, and it closes the store after
-// the requests and jobs have finished.
-func run(ctx context.Context, l net.Listener, c config) (err error) {
-	defer func() { _ = l.Close() }()
+// run serves HTTP on listener and runs jobs until ctx is done or either fails. It closes listener, and it closes the
+// store after the requests and jobs have finished.
+func run(ctx context.Context, listener net.Listener, c config) (err error) {
+	defer func() { _ = listener.Close() }()
 	s, err := open(ctx, c)
 	if err != nil {
 		return err
@@ -107,8 +107,8 @@ func run(ctx context.Context, l net.Listener, c config) (err error) {
 			worked <- g.plays.Run(ctx, c.workers, g.score)
 		}()
 	}
-	c.log.Info("listening", "addr", l.Addr())
-	err = serve(ctx, l, handler)
+	c.log.Info("listening", "addr", listener.Addr())
+	err = serve(ctx, listener, handler)
 	cancel()
 	return errors.Join(err, <-worked)
 }

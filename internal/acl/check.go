@@ -109,7 +109,9 @@ func (s *Selector) allowsCommand(c Call) bool {
 	if allowed || c.Command.Meta().Flags.Has(command.NoAuth) {
 		return true
 	}
-	return len(c.Args) > 1 && slices.ContainsFunc(s.firstArgs[c.Command.ID], func(first string) bool { return bytes.EqualFold([]byte(first), c.Args[1]) })
+	return len(c.Args) > 1 && slices.ContainsFunc(s.firstArgs[c.Command.ID], func(first string) bool {
+		return bytes.EqualFold([]byte(first), c.Args[1])
+	})
 }
 
 func (s *Selector) allowsKey(key []byte, need Access) bool {

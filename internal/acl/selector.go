@@ -217,7 +217,9 @@ func (s *Selector) set(cmd *command.Named, allow bool) {
 // record appends a rule to the description of the commands, and removes the earlier rules that it overrides: those
 // with the same name, and those for its subcommands.
 func (s *Selector) record(rule string) {
-	s.rules = slices.DeleteFunc(s.rules, func(old string) bool { return old[1:] == rule[1:] || strings.HasPrefix(old[1:], rule[1:]+"|") })
+	s.rules = slices.DeleteFunc(s.rules, func(old string) bool {
+		return old[1:] == rule[1:] || strings.HasPrefix(old[1:], rule[1:]+"|")
+	})
 	s.rules = append(s.rules, rule)
 }
 

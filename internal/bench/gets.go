@@ -89,7 +89,11 @@ func (o storeConfig) workload(name string) workload {
 // for read benchmarks, which never access the log, so it uses an in-memory log instead of a file.
 func openLogged() *store.Store {
 	s, err := store.OpenBackend(background, store.Options{Durability: store.Durability{
-		Snapshots: new(persist.MemorySnapshots), Log: new(persist.MemoryLog), Sync: store.SyncAlways, Save: []store.SaveRule{}, GrowthPercent: -1,
+		Snapshots:     new(persist.MemorySnapshots),
+		Log:           new(persist.MemoryLog),
+		Sync:          store.SyncAlways,
+		Save:          []store.SaveRule{},
+		GrowthPercent: -1,
 	}})
 	check(err)
 	return s

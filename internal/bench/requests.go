@@ -133,8 +133,11 @@ func scripted(name string, share int, source string) request {
 	sum := sha1.Sum([]byte(source))
 	digest := hex.EncodeToString(sum[:])
 	return request{
-		name: name, divisor: share, command: "EVALSHA " + digest + " 1 " + digest[:4] + random + " " + random, keyRange: serverKeys,
-		before: func() [][]string { return [][]string{{"SCRIPT", "LOAD", source}} },
+		name:     name,
+		divisor:  share,
+		command:  "EVALSHA " + digest + " 1 " + digest[:4] + random + " " + random,
+		keyRange: serverKeys,
+		before:   func() [][]string { return [][]string{{"SCRIPT", "LOAD", source}} },
 	}
 }
 

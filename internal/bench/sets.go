@@ -45,9 +45,9 @@ func (r resideSets) add(key, member string) bool {
 }
 
 func (r resideSets) contains(key, member string) bool {
-	is, err := types.NewSet[string](r, key).Contains(background, member)
+	found, err := types.NewSet[string](r, key).Contains(background, member)
 	check(err)
-	return is
+	return found
 }
 
 type mapSets struct {

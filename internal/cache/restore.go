@@ -125,18 +125,18 @@ func (s *restore[K, V]) local(at int64) int64 {
 
 // add decodes and retains rec, unless it has expired or would exceed a limit of the cache.
 func (s *restore[K, V]) add(rec *record) error {
-	c := s.cache
-	room := c.maxWeight.Load() - s.weight
-	if room <= 0 || int64(len(s.entries)) >= c.maxEntries.Load() {
+	cache := s.cache
+	room := cache.maxWeight.Load() - s.weight
+	if room <= 0 || int64(len(s.entries)) >= cache.maxEntries.Load() {
 		return nil
 	}
 
 	entry := new(Entry[K, V])
-	c.limitExpiry(entry, s.local(rec.freshUntil), min(s.local(rec.staleUntil), s.limit))
-	if c.opts.IdleTTL > 0 {
-		entry.idleUntil.Store(min(s.local(rec.idleUntil), s.savedAt+millis(c.opts.IdleTTL)))
+	cache.limitExpiry(entry, s.local(rec.freshUntil), min(s.local(rec.staleUntil), s.limit))
+	if cache.opts.IdleTTL > 0 {
+		entry.idleUntil.Store(min(s.local(rec.idleUntil), s.savedAt+millis(cache.opts.IdleTTL)))
 	}
-	if c.freshness(entry) == Miss {
+	if cache.freshness(entry) == Miss {
 		return nil
 	}
 
@@ -150,8 +150,8 @@ func (s *restore[K, V]) add(rec *record) error {
 		return err
 	}
 
-	entry.hash = maphash.Comparable(c.seed, entry.Key)
-	entry.weight = c.weigh(entry.Key, entry.V)
+	entry.hash = maphash.Comparable(cache.seed, entry.Key)
+	entry.weight = cache.weigh(entry.Key, entry.V)
 	entry.access.Store(min(uint32(rec.count), maxFrequency))
 	if entry.weight <= room {
 		s.entries = append(s.entries, entry)

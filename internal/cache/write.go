@@ -80,8 +80,8 @@ func (c *Cache[K, V]) weigh(key K, v V) int64 {
 	return max(c.opts.Weigh(key, v), 1)
 }
 
-// put stores entry in shard, whose lock the caller must hold. If entry is too heavy, put removes the key's old entry, which
-// is known to be outdated, and returns an error.
+// put stores entry in shard, whose lock the caller must hold. If entry is too heavy, put removes the key's old entry,
+// which is known to be outdated, and returns an error.
 func (c *Cache[K, V]) put(write *write[K, V], shard *shard[K, V], entry *Entry[K, V]) error {
 	if c.closed.Load() { // Close may have cleared the shard already
 		return c.closedError()

@@ -104,13 +104,13 @@ func (w *fieldWriter) apply(op *IntOp) (r MaybeInt, err error) {
 	if op.Kind == GetInt {
 		return MaybeInt{was, true}, nil
 	}
-	is, ok := op.result(was)
+	result, ok := op.result(was)
 	if !ok {
 		return r, nil
 	}
-	if is != was || w.grown {
+	if result != was || w.grown {
 		var scratch [9]byte
-		if _, err := w.tx.As(w.name).WriteString(w.key, int(op.Offset/8), op.patch(v, is, &scratch)); err != nil {
+		if _, err := w.tx.As(w.name).WriteString(w.key, int(op.Offset/8), op.patch(v, result, &scratch)); err != nil {
 			return r, err
 		}
 		w.name = event.Silent
@@ -120,5 +120,5 @@ func (w *fieldWriter) apply(op *IntOp) (r MaybeInt, err error) {
 	if op.Kind == SetInt {
 		return MaybeInt{was, true}, nil
 	}
-	return MaybeInt{is, true}, nil
+	return MaybeInt{result, true}, nil
 }

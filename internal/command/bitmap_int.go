@@ -216,7 +216,8 @@ func (o *IntOp) encoding(w *arg.Walker) {
 	}
 	if len(text) > 0 {
 		o.Signed = text[0] == 'i'
-		if n, ok := arg.ParseInt(text[1:]); ok && (o.Signed || text[0] == 'u') && 0 < n && n <= MaxWidth(o.Signed) {
+		validPrefix := o.Signed || text[0] == 'u'
+		if n, ok := arg.ParseInt(text[1:]); ok && validPrefix && 0 < n && n <= MaxWidth(o.Signed) {
 			o.Width = uint8(n)
 			return
 		}

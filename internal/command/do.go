@@ -51,8 +51,11 @@ func (i *Info) needs() runner.Needs {
 // proceed in parallel. That is the case for read-only commands on collections other than streams. String reads
 // are excluded, because they are so short that the shared lock would cost more than it saves.
 func (i *Info) sharedRead() bool {
-	return i.Flags.Has(ReadOnly) && (i.Group == "hash" || i.Group == "list" || i.Group == "set" || i.Group == "sorted_set" ||
-		i.Group == "geo" || i.Group == "json" || i.Group == "bf")
+	switch i.Group {
+	case "hash", "list", "set", "sorted_set", "geo", "json", "bf":
+		return i.Flags.Has(ReadOnly)
+	}
+	return false
 }
 
 // Do runs the command r with arguments a on one key, and passes the result to onResult. The result may alias engine

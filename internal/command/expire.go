@@ -94,8 +94,14 @@ func expire(tx *engine.Tx, a ExpireArgs, unit Unit, name string) (bool, error) {
 // allows reports whether the NX, XX, GT and LT options allow changing the expiration time old to newTime. If old is
 // 0, the key has no expiration, which counts as infinitely late.
 func (a *ExpireArgs) allows(old, newTime int64) bool {
-	return (!a.NX || WhenNoTTL.allows(old, newTime)) && (!a.XX || WhenHasTTL.allows(old, newTime)) &&
-		(!a.GT || WhenGreater.allows(old, newTime)) && (!a.LT || WhenLess.allows(old, newTime))
+	switch {
+	case a.NX && !WhenNoTTL.allows(old, newTime),
+		a.XX && !WhenHasTTL.allows(old, newTime),
+		a.GT && !WhenGreater.allows(old, newTime),
+		a.LT && !WhenLess.allows(old, newTime):
+		return false
+	}
+	return true
 }
 
 // The results of TTL and related commands for a key that is missing or has no TTL.

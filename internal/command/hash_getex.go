@@ -154,32 +154,32 @@ var HSetEx = define(Info{Name: "hsetex", Group: "hash", Since: "8.0.0", Flags: W
 	Summary: "Sets fields of a hash with a time to live."},
 	(*HSetExArgs).walk, hsetEx, &reply.Flag)
 
-func hsetEx(tx *engine.Tx, a HSetExArgs) (bool, error) {
-	at, err := a.TTL.fieldDeadline(tx, "hsetex")
-	if err = cmp.Or(err, a.argErr); err != nil {
+func hsetEx(tx *engine.Tx, args HSetExArgs) (bool, error) {
+	at, err := args.TTL.fieldDeadline(tx, "hsetex")
+	if err = cmp.Or(err, args.argErr); err != nil {
 		return false, err
 	}
-	h, err := findHash(tx, a.Key)
+	h, err := findHash(tx, args.Key)
 	if err != nil {
 		return false, err
 	}
-	if (a.KeyCond == IfMissing && h != nil) || (a.KeyCond == IfPresent && h == nil) {
+	if (args.KeyCond == IfMissing && h != nil) || (args.KeyCond == IfPresent && h == nil) {
 		return false, nil
 	}
 	var fields [][]byte
-	for i := 0; i < len(a.Pairs); i += 2 {
-		has := h != nil && field(h, a.Pairs[i]) != nil
-		if (a.Cond == 1 && has) || (a.Cond == 2 && !has) {
+	for i := 0; i < len(args.Pairs); i += 2 {
+		has := h != nil && field(h, args.Pairs[i]) != nil
+		if (args.Cond == 1 && has) || (args.Cond == 2 && !has) {
 			return false, nil
 		}
-		fields = append(fields, a.Pairs[i])
+		fields = append(fields, args.Pairs[i])
 	}
 	put := tx.HashPut
-	if a.TTL.Unit == Keep {
+	if args.TTL.Unit == Keep {
 		put = tx.HashUpdate
 	}
-	if _, err := put(a.Key, a.Pairs...); err != nil || at == 0 {
+	if _, err := put(args.Key, args.Pairs...); err != nil || at == 0 {
 		return err == nil, err
 	}
-	return true, setFieldDeadline(tx, a.Key, at, fields)
+	return true, setFieldDeadline(tx, args.Key, at, fields)
 }

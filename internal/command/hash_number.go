@@ -60,7 +60,7 @@ func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTim
 	}
 	defer c.Guard()
 	h := obj.(*hash.Hash)
-	if old, is := h.Get(f); is {
+	if old, found := h.Get(f); found {
 		n, ok = arg.ParseInt(old)
 		if !ok || overflows(n, by) {
 			c.Cancel()

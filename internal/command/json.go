@@ -79,7 +79,11 @@ func errNoPath(path string, or string) error {
 	if or != "" {
 		or = " or " + or
 	}
-	return arg.Error{Code: "ERR", Text: fmt.Sprintf("Path '%s' does not exist%s", arg.CString([]byte(path), 512), or), Kind: ErrJSONPath}
+	return arg.Error{
+		Code: "ERR",
+		Text: fmt.Sprintf("Path '%s' does not exist%s", arg.CString([]byte(path), 512), or),
+		Kind: ErrJSONPath,
+	}
 }
 
 func errJSONType(want, found string) error {

@@ -63,7 +63,8 @@ func defineArithmetic(command, summary string, name event.Name) *Def[JSONArgs, J
 // calculate returns the result of the operation whose keyspace event is name. It is an integer if x and y are, except
 // for a negative power.
 func calculate(name event.Name, x, y jsondoc.Value) (jsondoc.Value, error) {
-	if x.Kind() == jsondoc.Int && y.Kind() == jsondoc.Int && (name != event.JSONNumPowBy || y.Int() >= 0) {
+	integers := x.Kind() == jsondoc.Int && y.Kind() == jsondoc.Int
+	if integers && (name != event.JSONNumPowBy || y.Int() >= 0) {
 		n, ok := calculateInt(name, x.Int(), y.Int())
 		if !ok {
 			return x, errJSONOverflow
@@ -160,7 +161,11 @@ func jsonStrAppend(tx *engine.Tx, a JSONArgs) (JSONResult, error) {
 				return item, malformed
 			}
 			p.logged += m.Size() // the string is copied
-			return intItem(len(m.Str()) + len(more.Str())), p.add(jsondoc.Edit{Op: jsondoc.Extend, At: m.At, Values: []jsondoc.Value{more}})
+			return intItem(len(m.Str()) + len(more.Str())), p.add(jsondoc.Edit{
+				Op:     jsondoc.Extend,
+				At:     m.At,
+				Values: []jsondoc.Value{more},
+			})
 		}})
 }
 

@@ -163,35 +163,35 @@ var Copy = define(Info{Name: "copy", Group: "generic", Since: "6.2.0", Flags: Wr
 	Summary: "Copies the value of a key to another one."},
 	(*CopyArgs).walk, copyKey, &reply.Flag)
 
-func copyKey(tx *engine.Tx, a CopyArgs) (bool, error) {
-	if a.HasDB && a.argErr != arg.ErrNot32 {
-		if a.DB < 0 || a.DB >= int64(tx.Engine().Databases()) {
+func copyKey(tx *engine.Tx, args CopyArgs) (bool, error) {
+	if args.HasDB && args.argErr != arg.ErrNot32 {
+		if args.DB < 0 || args.DB >= int64(tx.Engine().Databases()) {
 			return false, ErrDB
 		}
-		a.Dst.DB = int(a.DB)
+		args.Dst.DB = int(args.DB)
 	}
-	if a.argErr != nil {
-		return false, a.argErr
+	if args.argErr != nil {
+		return false, args.argErr
 	}
-	if a.Src.DB == a.Dst.DB && string(a.Src.B) == string(a.Dst.B) {
+	if args.Src.DB == args.Dst.DB && string(args.Src.B) == string(args.Dst.B) {
 		return false, ErrSameObject
 	}
-	e, err := tx.Lookup(a.Src)
+	e, err := tx.Lookup(args.Src)
 	if e == nil {
 		return false, err
 	}
 	tx.ForWrite() // the destination lookup does not count as a hit or miss
-	old, err := tx.Lookup(a.Dst)
+	old, err := tx.Lookup(args.Dst)
 	if err != nil {
 		return false, err
 	}
-	if old != nil && !a.Replace {
+	if old != nil && !args.Replace {
 		return false, nil
 	}
 	if e.Kind() == engine.String {
-		return true, tx.As(event.CopyTo).CopyString(a.Dst, e)
+		return true, tx.As(event.CopyTo).CopyString(args.Dst, e)
 	}
-	return true, tx.As(event.CopyTo).Replace(a.Dst, e.Kind(), e.CloneCollection(), e.Deadline())
+	return true, tx.As(event.CopyTo).Replace(args.Dst, e.Kind(), e.CloneCollection(), e.Deadline())
 }
 
 // Errors of commands that take a database index.

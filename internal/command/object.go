@@ -87,7 +87,8 @@ var (
 // integers, unless the eviction policy needs per-key access statistics.
 func refCount(c *engine.Config, e *engine.Entry) int64 {
 	n, ok := arg.ParseInt(e.Bytes())
-	if ok && 0 <= n && n < 10000 && e.Encoding() == "int" && (c.MaxMemory == 0 || !c.Policy.TracksUse()) {
+	sharing := c.MaxMemory == 0 || !c.Policy.TracksUse()
+	if sharing && ok && 0 <= n && n < 10000 && e.Encoding() == "int" {
 		return math.MaxInt32
 	}
 	return 1

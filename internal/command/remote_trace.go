@@ -40,7 +40,8 @@ func (c *remoteCall) isResult(err error) bool {
 		return true
 	}
 	// An error that only wraps one of these also has the cause of a failed attempt.
-	if c.Blocking && (err == context.Canceled || err == context.DeadlineExceeded || err == engine.ErrClosed) {
+	interrupted := err == context.Canceled || err == context.DeadlineExceeded || err == engine.ErrClosed
+	if c.Blocking && interrupted {
 		return true
 	}
 	results := []error{

@@ -141,7 +141,11 @@ func (a *GeoSearchArgs) remote(c *remoteCall) (r GeoResult, err error) {
 	}
 	r.Matches = reply.Each(func(v reply.Value) GeoMatch {
 		at := geohash.At(float64(v.At(1).N))
-		return GeoMatch{Entry: Entry{Member: v.At(0).Text, Score: float64(v.At(1).N)}, At: at, Meters: geohash.Distance(a.Center, at)}
+		return GeoMatch{
+			Entry:  Entry{Member: v.At(0).Text, Score: float64(v.At(1).N)},
+			At:     at,
+			Meters: geohash.Distance(a.Center, at),
+		}
 	})(v)
 	return r, err
 }

@@ -119,13 +119,13 @@ var SIsMember = withFastPath(define(Info{Name: "sismember", Group: "set", Since:
 	}, &reply.Flag), sisMemberFast)
 
 // ContainsFast is the fast path of SISMEMBER. If ok is false, the caller must run the command in a transaction instead.
-func ContainsFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, member []byte) (is bool, m engine.CommitPoint, ok bool) {
+func ContainsFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, member []byte) (found bool, m engine.CommitPoint, ok bool) {
 	l, obj, ok := e.Acquire(ctx, k, engine.Set, accessTime)
 	if ok {
-		is = obj != nil && obj.(*set.Set).Contains(member)
+		found = obj != nil && obj.(*set.Set).Contains(member)
 		m.Position = l.Release()
 	}
-	return is, m, ok
+	return found, m, ok
 }
 
 func sisMemberFast(ctx context.Context, e *engine.Engine, a MemberArgs, accessTime uint32) (bool, engine.CommitPoint, bool) {

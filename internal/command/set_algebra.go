@@ -122,8 +122,8 @@ func isIntset(s *set.Set) bool {
 	if s == nil {
 		return false
 	}
-	_, is := s.Ints()
-	return is
+	_, ok := s.Ints()
+	return ok
 }
 
 // eachInter calls fn for each member of the intersection of sets, until fn returns false. It looks up the members

@@ -218,7 +218,12 @@ func (a *XReadGroupArgs) readNew(tx *engine.Tx, key engine.Key, s *stream.Stream
 			ids = append(ids, last)
 		}
 	}
-	return found, tx.StreamDeliverNew(key, a.Group, a.Consumer, engine.Delivery{Last: last, Read: read, Time: tx.Wall(), Entries: ids})
+	return found, tx.StreamDeliverNew(key, a.Group, a.Consumer, engine.Delivery{
+		Last:    last,
+		Read:    read,
+		Time:    tx.Wall(),
+		Entries: ids,
+	})
 }
 
 // readPending redelivers the consumer's pending entries with IDs greater than the given one, and returns them.

@@ -51,7 +51,13 @@ func NewTable(defs []Command) *Table {
 	t := &Table{names: make(map[string]*Named, len(defs))}
 	for _, r := range defs {
 		b := r.Base()
-		n := &Named{ID: len(t.list), Needs: b.Flags.Needs(), Spec: arg.Describe(b.NameLen(), b.NewCall().Walk), base: b, Categories: b.Categories()}
+		n := &Named{
+			ID:         len(t.list),
+			Needs:      b.Flags.Needs(),
+			Spec:       arg.Describe(b.NameLen(), b.NewCall().Walk),
+			base:       b,
+			Categories: b.Categories(),
+		}
 		n.Scope = cmp.Or(b.Scope, n.defaultScope())
 		t.list = append(t.list, n)
 		parent, sub, ok := strings.Cut(b.Name, "|")

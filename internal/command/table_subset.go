@@ -10,29 +10,34 @@ import (
 // copy of each entry and of its Spec, and may change the copy's arity. IDs do not change, so All and Len still include
 // the other commands; Find returns nil for them and Enabled returns false.
 func (t *Table) Subset(keep func(*Named) bool) *Table {
-	s := &Table{names: map[string]*Named{}, called: map[string]*Named{}, disabled: map[string]bool{}, list: slices.Clone(t.list)}
-	maps.Copy(s.disabled, t.disabled)
+	subset := &Table{
+		names:    map[string]*Named{},
+		called:   map[string]*Named{},
+		disabled: map[string]bool{},
+		list:     slices.Clone(t.list),
+	}
+	maps.Copy(subset.disabled, t.disabled)
 	for id, old := range t.list {
 		n := *old
 		spec := *old.Spec
 		n.Spec = &spec
-		s.list[id] = &n
+		subset.list[id] = &n
 		if old.Subs != nil {
 			n.Subs = map[string]*Named{}
 		}
 		switch parent, sub, isSub := strings.Cut(n.base.Name, "|"); {
 		case t.Find(n.base.Name) != old || !keep(&n):
-			s.disabled[n.base.Name] = true
+			subset.disabled[n.base.Name] = true
 		case !isSub:
-			s.names[parent] = &n
-		case s.names[parent] != nil:
-			s.names[parent].Subs[sub] = &n
+			subset.names[parent] = &n
+		case subset.names[parent] != nil:
+			subset.names[parent].Subs[sub] = &n
 		}
 	}
 	for name, old := range t.called {
-		if n := s.names[old.base.Name]; n != nil {
-			s.called[name] = n
+		if n := subset.names[old.base.Name]; n != nil {
+			subset.called[name] = n
 		}
 	}
-	return s
+	return subset
 }

@@ -182,7 +182,12 @@ var ErrExpiry = arg.Error{Code: "ERR", Text: "invalid expire time",
 	Message: "invalid TTL: it must be positive, and the expiration time must fit in int64 milliseconds"}
 
 func badExpiry(name string) error {
-	return arg.Error{Code: "ERR", Text: "invalid expire time in '" + name + "' command", Kind: ErrExpiry, Message: ErrExpiry.Message}
+	return arg.Error{
+		Code:    "ERR",
+		Text:    "invalid expire time in '" + name + "' command",
+		Kind:    ErrExpiry,
+		Message: ErrExpiry.Message,
+	}
 }
 
 var errExpiryNegative = arg.Error{Code: "ERR", Text: "invalid expire time, must be >= 0", Kind: ErrExpiry, Message: ErrExpiry.Message}

@@ -151,19 +151,19 @@ func newManager(e *engine.Engine, o Options) *Manager {
 
 // Open loads the persisted data into eng, and returns a Manager that persists eng from then on. The engine must be
 // empty and not yet in use. After an error it must be discarded.
-func Open(ctx context.Context, eng *engine.Engine, o Options) (*Manager, error) {
-	manager := newManager(eng, o)
+func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, error) {
+	manager := newManager(eng, opts)
 
 	// Opening the newest snapshot deletes the unfinished ones, so they are reported first.
 	manager.logUnfinished()
 
 	began := time.Now()
 	recovery := eng.Recover()
-	err := manager.recover(ctx, recovery, o.Progress)
+	err := manager.recover(ctx, recovery, opts.Progress)
 
 	// The log begins only after a complete replay. A new segment supersedes all records after its position, so after a
 	// failed replay it would hide those that were not read.
-	if err == nil && manager.log != nil && !o.LogOff {
+	if err == nil && manager.log != nil && !opts.LogOff {
 		err = manager.startLog()
 	}
 	if err == nil && manager.space != nil {
@@ -176,8 +176,8 @@ func Open(ctx context.Context, eng *engine.Engine, o Options) (*Manager, error) 
 		if manager.LogOn() {
 			tx.Attach(manager.journal)
 		}
-		if err == nil && o.Opened != nil {
-			o.Opened(manager, tx, recovery.ReplInfo())
+		if err == nil && opts.Opened != nil {
+			opts.Opened(manager, tx, recovery.ReplInfo())
 		}
 	})
 	err = errors.Join(err, endErr)

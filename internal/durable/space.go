@@ -214,33 +214,33 @@ func completeSnapshots(dir *snapshot.Directory) []snapshot.File {
 // a rewrite.
 func (s *spaceMonitor) check(ctx context.Context, release func()) {
 	j := s.manager.journal
-	u, ok := s.measure(ctx)
+	usage, ok := s.measure(ctx)
 
 	// A log that has run out of space is restarted first. That changes the files, so the budget needs a new
 	// measurement.
 	overflowed := j.suspendIfOverflowed()
 	failedFull := !overflowed && ok && vfs.IsFull(j.failure())
 	if overflowed || failedFull {
-		s.restartLog(ctx, u, overflowed)
-		u, ok = s.measure(ctx)
+		s.restartLog(ctx, usage, overflowed)
+		usage, ok = s.measure(ctx)
 	}
 
 	switch {
 	case ctx.Err() != nil:
 	case !ok || !s.manager.LogOn() || s.manager.Config().GrowthPercent == 0:
-		s.apply(u, unlimited)
+		s.apply(usage, unlimited)
 	case j.failed():
 		// Writes are rejected anyway, and the snapshot that repairs the log requests another check.
-	case !u.full() && u.writes() > u.pending():
-		s.apply(u, u.budget(u.pending(), s.manager.eng.Replica()))
-		if u.needsRewrite() && (s.last.err == nil || s.worthwhile(u)) {
+	case !usage.full() && usage.writes() > usage.pending():
+		s.apply(usage, usage.budget(usage.pending(), s.manager.eng.Replica()))
+		if usage.needsRewrite() && (s.last.err == nil || s.worthwhile(usage)) {
 			// The new budget is in place, so the writers need not wait for the rewrite. If they were released before
 			// apply, they would find the old budget exhausted and wait again.
 			release()
-			s.rewrite(ctx, u, rewriting)
+			s.rewrite(ctx, usage, rewriting)
 		}
 	default:
-		s.makeRoom(ctx, u)
+		s.makeRoom(ctx, usage)
 	}
 }
 

@@ -152,9 +152,9 @@ func (s *spaceMonitor) rewrite(ctx context.Context, u measurement, why reason) {
 // restartLog tries to take a snapshot from which the log can restart after it has run out of space. If that fails but
 // a smaller snapshot would fit, it lets callers delete keys.
 func (s *spaceMonitor) restartLog(ctx context.Context, u measurement, overflowed bool) {
-	m := s.manager
+	manager := s.manager
 	if overflowed && s.Archive {
-		m.eng.Log().Emit("archive", slog.LevelError, "disk is full: archived log will have a gap, take a new backup")
+		manager.eng.Log().Emit("archive", slog.LevelError, "disk is full: archived log will have a gap, take a new backup")
 	}
 
 	// After an overflow, writers are waiting for a snapshot, so it is tried even if it is unlikely to fit.
@@ -166,18 +166,18 @@ func (s *spaceMonitor) restartLog(ctx context.Context, u measurement, overflowed
 		s.rewrite(ctx, u, repairingLog)
 		if s.last.err != nil && ctx.Err() == nil {
 			// This also ends an overflow, so that its writers receive the error.
-			m.failLog(s.last.err)
+			manager.failLog(s.last.err)
 		}
 	}
 
-	j := m.journal
+	j := manager.journal
 	j.mu.Lock()
 	failed := j.state == broken || j.state == repairing
 	full := failed && !j.meter.overflowed && vfs.IsFull(j.err)
 	if full && u.free >= minFree {
 		// The error is set under j.mu. Otherwise a concurrent repair could finish first, and the error would then
 		// reject writes to a working log.
-		m.eng.SetDiskError(&engine.FullError{Err: fmt.Errorf("%w: %w", engine.ErrDisk, j.err)})
+		manager.eng.SetDiskError(&engine.FullError{Err: fmt.Errorf("%w: %w", engine.ErrDisk, j.err)})
 	}
 	j.mu.Unlock()
 

@@ -107,7 +107,7 @@ func (s *stripe) put(k *Key, old *Entry, value []byte, deadline int64, second ui
 // returns the sum. If ok is false, the caller must use a transaction.
 func (e *Engine) IncrByFast(
 	ctx context.Context, k *Key, delta int64, second uint32,
-) (n int64, point CommitPoint, ok bool) {
+) (sum int64, point CommitPoint, ok bool) {
 	guard, old := e.lockFast(ctx, k, String, event.IncrBy, true, 0)
 	if guard.stripe == nil {
 		return 0, point, false
@@ -117,22 +117,22 @@ func (e *Engine) IncrByFast(
 	var deadline int64
 	ok = true
 	if old != nil {
-		n, ok = ParseShortInt(old.Bytes())
+		sum, ok = ParseShortInt(old.Bytes())
 		deadline = old.Deadline()
 	}
 
 	// Anything that is not an integer or could overflow is left to a transaction, which reports any error.
 	ok = ok && -maxFastIncr < delta && delta < maxFastIncr
 	if ok {
-		n += delta
-		text := strconv.AppendInt(make([]byte, 0, 20), n, 10)
+		sum += delta
+		text := strconv.AppendInt(make([]byte, 0, 20), sum, 10)
 
 		// Both put and the effect replace the TTL, so they must repeat the old one.
 		guard.stripe.put(k, old, text, deadline, second)
 		guard.Record(k, effect.StringPut, []int64{deadline, int64(formAuto)}, text)
 	}
 	point = guard.Release()
-	return n, point, ok
+	return sum, point, ok
 }
 
 // maxFastIncr is larger than any 18-digit integer, and small enough that the sum of two such values cannot

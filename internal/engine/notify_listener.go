@@ -22,7 +22,11 @@ type EventFilter struct {
 
 // Selects reports whether f selects the event with the given name on a key in database db.
 func (f *EventFilter) Selects(name event.Name, db int, key []byte) bool {
-	return f.Names[name] && (f.AllDBs || f.DB == db) && (glob.All(f.Pattern) || glob.Match(f.Pattern, key))
+	inDB := f.AllDBs || f.DB == db
+	if !f.Names[name] || !inDB {
+		return false
+	}
+	return glob.All(f.Pattern) || glob.Match(f.Pattern, key)
 }
 
 // filterByName returns a filter for all keys that selects the events for which selected returns true.

@@ -145,12 +145,12 @@ func (r *Recovery) Replay(rec Record) error {
 }
 
 func (r *Recovery) run(rec Record) error {
-	j := &r.eng.journal
+	journal := &r.eng.journal
 	tx := r.tx
 
 	// Effects such as a list push are not idempotent, so a repeated or missing record would corrupt the data.
-	if rec.Seq != j.seq+1 {
-		return fmt.Errorf("log record is out of order: its sequence number must directly follow %d: %w", j.seq, ErrMalformed)
+	if rec.Seq != journal.seq+1 {
+		return fmt.Errorf("log record is out of order: its sequence number must directly follow %d: %w", journal.seq, ErrMalformed)
 	}
 
 	tx.SetNow(rec.Clock)
@@ -179,7 +179,7 @@ func (r *Recovery) run(rec Record) error {
 
 	// One transaction spans all records, so these steps stand in for its commit. The libraries must be published
 	// before reset discards them.
-	j.seq++
+	journal.seq++
 	tx.commitLibraries()
 	tx.reset()
 	tx.ResetArena()

@@ -54,15 +54,15 @@ func (tx *Tx) Follow(o Observer) (position int64) {
 // changes. If there is no receiver, each stripe just counts its own commits. It returns the last sequence number.
 // The transaction must hold all stripes.
 func (tx *Tx) connectJournal() (position int64) {
-	j := &tx.eng.journal
+	journal := &tx.eng.journal
 
 	// Engine.Position sums the stripes one at a time. The new epoch makes it start again, instead of missing the
-	// commits that move to j.seq below.
-	j.epoch.Add(1)
+	// commits that move to journal.seq below.
+	journal.epoch.Add(1)
 
-	// Latest reads j.seq under the old journal's lock alone. That lock is held until j.to has changed, so that Latest
-	// notices when it no longer guards the number.
-	if old := j.attached(); old != nil {
+	// Latest reads journal.seq under the old journal's lock alone. That lock is held until journal.to has changed, so
+	// that Latest notices when it no longer guards the number.
+	if old := journal.attached(); old != nil {
 		old.Lock()
 		defer old.Unlock()
 	}
@@ -71,20 +71,20 @@ func (tx *Tx) connectJournal() (position int64) {
 	// must not wait for a record that the new journal never received.
 	for _, s := range tx.held {
 		s.beginWrite() // the position in the seqlock changes
-		j.seq += s.commits
+		journal.seq += s.commits
 		s.commits = 0
-		s.seq = j.floor
+		s.seq = journal.floor
 	}
 
 	// The transaction chose whether to log when it began, and may still make changes after this call.
-	to := j.combined(tx.eng)
+	to := journal.combined(tx.eng)
 	tx.logging = to != nil
 	if to == nil {
-		j.to.Store(nil)
+		journal.to.Store(nil)
 	} else {
-		j.to.Store(&to)
+		journal.to.Store(&to)
 	}
-	return j.seq
+	return journal.seq
 }
 
 // combined returns one Journal that passes each record to both j.main and j.observer, or to whichever is set. It

@@ -171,8 +171,9 @@ func searchStripe(set []*stripe, s *stripe) (i int, found bool) {
 	return i, i < len(set) && set[i] == s
 }
 
-// beginSet starts the transaction p on the stripes in set, which must be in lock order and include those of its keys.
-func (e *Engine) beginSet(ctx context.Context, set []*stripe, p *plan) (*Tx, error) {
+// beginSet starts the planned transaction on the stripes in set, which must be in lock order and include those of its
+// keys.
+func (e *Engine) beginSet(ctx context.Context, set []*stripe, plan *plan) (*Tx, error) {
 	reserved := false
 	waiting := false
 	for _, s := range set {
@@ -181,29 +182,29 @@ func (e *Engine) beginSet(ctx context.Context, set []*stripe, p *plan) (*Tx, err
 	}
 	if reserved {
 		var local [16]scope
-		scopes := append(e.appendScopes(local[:0], p.keys, p.all, p.reader), p.conflicts...)
+		scopes := append(e.appendScopes(local[:0], plan.keys, plan.all, plan.reader), plan.conflicts...)
 		if len(scopes) == 0 {
 			scopes = append(scopes, set[0].emptyScope())
 		}
-		if err := e.await(ctx, set, scopes, p.multi && (p.queued || p.all)); err != nil {
+		if err := e.await(ctx, set, scopes, plan.multi && (plan.queued || plan.all)); err != nil {
 			return nil, err
 		}
 	}
 
 	tx := &set[0].tx
-	if p.multi {
+	if plan.multi {
 		m := e.newMultiTx()
 		tx = &m.tx
-		m.used = append(e.appendScopes(m.used, p.keys, false, false), p.conflicts...)
-		m.queued = p.queued || p.all
-		if len(p.keys) > 0 {
-			m.last = p.keys[0].Hash
+		m.used = append(e.appendScopes(m.used, plan.keys, false, false), plan.conflicts...)
+		m.queued = plan.queued || plan.all
+		if len(plan.keys) > 0 {
+			m.last = plan.keys[0].Hash
 			m.hasLast = true
 		}
-	} else if !p.all {
+	} else if !plan.all {
 		waiting = slices.ContainsFunc(set, func(s *stripe) bool { return s.interest.hasWaiters() })
 	}
-	tx.init(options{all: p.all, reader: p.reader, keepUndo: p.multi || waiting})
+	tx.init(options{all: plan.all, reader: plan.reader, keepUndo: plan.multi || waiting})
 	tx.held = append(tx.emptyHeld(), set...)
 	return tx, nil
 }

@@ -16,7 +16,15 @@ type jsonConfig struct {
 }
 
 func (c *jsonConfig) reset() {
-	*c = jsonConfig{sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, precision: 14, keepBuffer: true, decodeInvalids: true}
+	*c = jsonConfig{
+		sparseRatio:    2,
+		sparseSafe:     10,
+		encodeDepth:    1000,
+		decodeDepth:    1000,
+		precision:      14,
+		keepBuffer:     true,
+		decodeInvalids: true,
+	}
 }
 
 // jsonTable resets config to the defaults and returns a new cjson library table that uses config for its options.
@@ -48,12 +56,18 @@ func (in *Interp) jsonTable(config *jsonConfig) *table {
 			in.intOption(args, 3, &config.sparseSafe, 0, math.MaxInt32)
 			return append(args[:0], boolean(config.sparseConvert), number(float64(config.sparseRatio)), number(float64(config.sparseSafe)))
 		},
-		"encode_max_depth":        func(in *Interp, args []value) []value { return in.oneInt(args, &config.encodeDepth, 1, math.MaxInt32) },
-		"decode_max_depth":        func(in *Interp, args []value) []value { return in.oneInt(args, &config.decodeDepth, 1, math.MaxInt32) },
+		"encode_max_depth": func(in *Interp, args []value) []value {
+			return in.oneInt(args, &config.encodeDepth, 1, math.MaxInt32)
+		},
+		"decode_max_depth": func(in *Interp, args []value) []value {
+			return in.oneInt(args, &config.decodeDepth, 1, math.MaxInt32)
+		},
 		"encode_number_precision": func(in *Interp, args []value) []value { return in.oneInt(args, &config.precision, 1, 14) },
 		"encode_keep_buffer":      func(in *Interp, args []value) []value { return in.oneSwitch(args, &config.keepBuffer) },
 		"decode_invalid_numbers":  func(in *Interp, args []value) []value { return in.oneSwitch(args, &config.decodeInvalids) },
-		"encode_invalid_numbers":  func(in *Interp, args []value) []value { return in.invalidOption(args, &config.encodeInvalid) },
+		"encode_invalid_numbers": func(in *Interp, args []value) []value {
+			return in.invalidOption(args, &config.encodeInvalid)
+		},
 	})
 	table.setStr(constant("null"), value{bits: kindLight})
 	table.setStr(constant("_NAME"), text(newStr("cjson")))

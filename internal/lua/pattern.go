@@ -113,8 +113,8 @@ func (m *matcher) try(srcPos, patPos int) int {
 	}
 }
 
-// special matches a %b, %f or back-reference item at m.pat[patPos] against the subject at offset srcPos. It returns the end
-// offset of the match, or -1, and the offset of the next pattern item. ok is false for any other item.
+// special matches a %b, %f or back-reference item at m.pat[patPos] against the subject at offset srcPos. It returns the
+// end offset of the match, or -1, and the offset of the next pattern item. ok is false for any other item.
 func (m *matcher) special(srcPos, patPos int) (end, next int, ok bool) {
 	if patPos+1 == len(m.pat) {
 		return 0, 0, false

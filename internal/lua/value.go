@@ -110,7 +110,8 @@ func toText(v value) (string, bool) {
 
 // appendNumber appends f as Lua formats it, with 14 significant digits.
 func appendNumber(b []byte, f float64) []byte {
-	if n := int64(f); float64(n) == f && -1e14 < f && f < 1e14 && (n != 0 || !math.Signbit(f)) {
+	negativeZero := f == 0 && math.Signbit(f)
+	if n := int64(f); float64(n) == f && -1e14 < f && f < 1e14 && !negativeZero {
 		return strconv.AppendInt(b, n, 10)
 	}
 	return appendG(b, f, 14)

@@ -51,11 +51,15 @@ func (k *state) byData(t reflect.Type) coder {
 }
 
 func byText(t reflect.Type) coder {
-	return checkPromoted(t, has[encoding.TextMarshaler], func(t reflect.Type) coder { return &marshaler{t, true, hasPointers(t)} })
+	return checkPromoted(t, has[encoding.TextMarshaler], func(t reflect.Type) coder {
+		return &marshaler{t, true, hasPointers(t)}
+	})
 }
 
 func byBinary(t reflect.Type) coder {
-	return checkPromoted(t, has[encoding.BinaryMarshaler], func(t reflect.Type) coder { return &marshaler{t, false, hasPointers(t)} })
+	return checkPromoted(t, has[encoding.BinaryMarshaler], func(t reflect.Type) coder {
+		return &marshaler{t, false, hasPointers(t)}
+	})
 }
 
 // HasMethods reports whether t has a marshal method that takes precedence over its kind.

@@ -16,7 +16,12 @@ type table struct {
 
 func (k *state) table(t reflect.Type) *table {
 	kind := t.Key().Kind()
-	return &table{typ: t, key: k.coderFor(t.Key()), elem: k.coderFor(t.Elem()), checkKeys: kind == reflect.Interface || kind == reflect.Struct || kind == reflect.Array}
+	return &table{
+		typ:       t,
+		key:       k.coderFor(t.Key()),
+		elem:      k.coderFor(t.Elem()),
+		checkKeys: kind == reflect.Interface || kind == reflect.Struct || kind == reflect.Array,
+	}
 }
 
 // item is addressable scratch space for a map key and its value.

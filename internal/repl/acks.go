@@ -56,9 +56,9 @@ func (a *acks) expect(m mark) {
 // Ack handles REPLCONF ACK: the replica has applied the stream up to offset, and has synced it to disk up to
 // synced.
 func (p *Replica) Ack(offset, synced int64) {
-	n := p.node
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	node := p.node
+	node.mu.Lock()
+	defer node.mu.Unlock()
 
 	// The replica has no offset in this stream until its snapshot begins.
 	if p.state == Waiting {
@@ -74,14 +74,14 @@ func (p *Replica) Ack(offset, synced int64) {
 
 	// Record queues no marks, so the latest one is added here. That precedes reach, so that a replica that has caught
 	// up counts now and not at its next acknowledgement.
-	p.expect(n.last)
-	p.unacked.reach(offset, n.eng.Acks(), p)
-	p.unsynced.reach(synced, &n.Synced, p)
+	p.expect(node.last)
+	p.unacked.reach(offset, node.eng.Acks(), p)
+	p.unsynced.reach(synced, &node.Synced, p)
 
-	if n.config.MinReplicas > 0 {
-		n.updateAccess()
+	if node.config.MinReplicas > 0 {
+		node.updateAccess()
 	}
-	n.broadcast()
+	node.broadcast()
 }
 
 // RequestAcks sends REPLCONF GETACK to the replicas, unless Quiesce is in effect.

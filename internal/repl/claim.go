@@ -124,38 +124,38 @@ func isEmpty(e *engine.Engine) bool {
 // failure and returns nil instead: the guard against data loss is off, Confirm has waived the backup, or riskOf
 // classifies the data as diverged.
 func (l *Link) backUp(newData *engine.Engine, primary Ancestry) error {
-	n := l.node
-	if n.manager == nil || !n.manager.Persists() || isEmpty(n.eng) {
+	node := l.node
+	if node.manager == nil || !node.manager.Persists() || isEmpty(node.eng) {
 		return nil
 	}
 
-	n.mu.Lock()
-	own := n.ids
-	optional := l.waived || n.config.Guard == GuardOff
-	own.Idle = !n.on
+	node.mu.Lock()
+	own := node.ids
+	optional := l.waived || node.config.Guard == GuardOff
+	own.Idle = !node.on
 	danger := riskOf(own, primary, isEmpty(newData))
-	n.mu.Unlock()
+	node.mu.Unlock()
 	if danger == harmless || !own.Part.Whole() {
 		return nil
 	}
 
-	// The backup locks the whole store to take its snapshot, so n.mu must not be held.
-	path, err := n.manager.SaveBackupFile(l.ctx)
+	// The backup locks the whole store to take its snapshot, so node.mu must not be held.
+	path, err := node.manager.SaveBackupFile(l.ctx)
 	switch {
 	case err == nil:
-		n.eng.Log().Emit("backup", slog.LevelWarn, "data backed up before a full sync", "file", path)
+		node.eng.Log().Emit("backup", slog.LevelWarn, "data backed up before a full sync", "file", path)
 	case l.ctx.Err() != nil:
 		// The link has ended. That is no failure of the backup, and must not let the sync proceed without one.
 		return context.Cause(l.ctx)
 	case optional || danger == diverged:
-		n.eng.Log().Emit("backup", slog.LevelWarn, "full sync proceeds without a backup", "error", err)
+		node.eng.Log().Emit("backup", slog.LevelWarn, "full sync proceeds without a backup", "error", err)
 	default:
-		n.eng.Log().Emit("backup", slog.LevelError, "cannot back up data before a full sync",
-			"error", err, "retry_after", n.Config().Timeout)
+		node.eng.Log().Emit("backup", slog.LevelError, "cannot back up data before a full sync",
+			"error", err, "retry_after", node.Config().Timeout)
 		err = backupError{err}
 		l.Update(func(*LinkState) {
 			l.unsaved = err
-			l.retry = time.Now().Add(n.config.Timeout)
+			l.retry = time.Now().Add(node.config.Timeout)
 		})
 		return err
 	}

@@ -60,23 +60,23 @@ var (
 
 // Join registers a replica for a partial resync or a full sync, or returns the reason for refusing it. On success
 // the caller must call Serve.
-func (n *Node) Join(q Request, to Conn) (*Replica, error) {
+func (n *Node) Join(req Request, to Conn) (*Replica, error) {
 	// The lock is held from canResume to attach, so that the backlog cannot drop the replica's offset in between.
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if q.Name == n.name {
+	if req.Name == n.name {
 		return nil, errItself
 	}
 
 	// The guard precedes both kinds of sync, because a full sync would overwrite the only copy of the lost writes.
-	if err := n.checkGuard(q); err != nil {
+	if err := n.checkGuard(req); err != nil {
 		return nil, err
 	}
 	if err := n.refusal(); err != nil {
 		return nil, err
 	}
 
-	p := &Replica{Request: q, node: n, conn: to, wake: make(chan struct{}, 1), lastSeen: time.Now()}
+	p := &Replica{Request: req, node: n, conn: to, wake: make(chan struct{}, 1), lastSeen: time.Now()}
 	p.ctx, p.cancel = context.WithCancelCause(context.Background())
 
 	// Replicas are dropped under n.mu, possibly during a commit. The connection is cut in another goroutine, which
@@ -86,11 +86,11 @@ func (n *Node) Join(q Request, to Conn) (*Replica, error) {
 
 	if n.canResume(p) {
 		n.counts.Partial++
-		p.attach(q.Offset, Online)
+		p.attach(req.Offset, Online)
 		p.ancestry = n.ancestry()
 	} else {
 		n.counts.Full++
-		if len(q.ID) > 1 {
+		if len(req.ID) > 1 {
 			n.counts.Missed++
 		}
 		n.joinTransfer(p)

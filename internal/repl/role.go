@@ -30,18 +30,18 @@ func (n *Node) follow(ctx context.Context, tx *engine.Tx, address string, part P
 }
 
 func (n *Node) followAs(ctx context.Context, tx *engine.Tx, address string, part Part, origin Origin) *Link {
-	l := &Link{
+	link := &Link{
 		node:     n,
 		Address:  address,
 		Part:     part,
 		state:    LinkState{Address: address},
 		detached: !n.eng.Replica() || n.Sink == nil,
 	}
-	l.ctx, l.cancel = context.WithCancelCause(ctx)
+	link.ctx, link.cancel = context.WithCancelCause(ctx)
 
 	// The store is locked, so the old link is between two transactions, and its next BeginApply fails.
 	if n.link != nil {
-		l.detached = n.link.detached
+		link.detached = n.link.detached
 		n.link.end(replicate.ErrSuperseded)
 	}
 
@@ -54,8 +54,8 @@ func (n *Node) followAs(ctx context.Context, tx *engine.Tx, address string, part
 
 	// inheritClaim must follow retract, which may restore the claim, and precede the assignment, because it checks
 	// whether the store had a link.
-	n.inheritClaim(l, origin)
-	n.link = l
+	n.inheritClaim(link, origin)
+	n.link = link
 	n.upstream = nil
 
 	// A partial resync cannot add or remove the keys by which the selections differ. A store that is already partial
@@ -69,7 +69,7 @@ func (n *Node) followAs(ctx context.Context, tx *engine.Tx, address string, part
 
 	// This also recomputes the access to the store, so it follows the change of the role and the link.
 	n.releaseGuard()
-	return l
+	return link
 }
 
 // Promote implements REPLICAOF NO ONE. It makes a replica a primary, and calls Confirm on a store that is already a

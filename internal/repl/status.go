@@ -45,7 +45,7 @@ type ReplicaStatus struct {
 func (n *Node) Status() Status {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	s := Status{
+	status := Status{
 		Counts:       n.counts,
 		On:           n.on,
 		ID:           n.ids.ID,
@@ -60,24 +60,24 @@ func (n *Node) Status() Status {
 		Failover:     n.failover,
 	}
 	if f := n.ids.Former; len(f) > 0 && f[0].End != noOffset {
-		s.FormerID = f[0].ID
-		s.FormerEnd = f[0].End
+		status.FormerID = f[0].ID
+		status.FormerEnd = f[0].End
 	}
 	if n.link != nil {
 		// The state is copied, because the caller reads it without n.mu.
 		state := n.link.state
-		s.Link = &state
+		status.Link = &state
 	}
 
 	for _, p := range n.replicas {
-		s.Replicas = append(s.Replicas, ReplicaStatus{p.Peer, p.state, p.ackOffset, time.Since(p.lastSeen)})
+		status.Replicas = append(status.Replicas, ReplicaStatus{p.Peer, p.state, p.ackOffset, time.Since(p.lastSeen)})
 	}
 	for _, x := range n.refused {
 		if x.Port != 0 {
-			s.Refused = append(s.Refused, ReplicaStatus{x.Peer, Refused, x.offset, time.Since(x.asked)})
+			status.Refused = append(status.Refused, ReplicaStatus{x.Peer, Refused, x.offset, time.Since(x.asked)})
 		}
 	}
-	return s
+	return status
 }
 
 // ResetCounts resets the replication and command statistics to zero.

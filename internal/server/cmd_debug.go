@@ -133,7 +133,11 @@ func debugInScripts(c *conn, _ *engine.Tx, args [][]byte) (replyFunc, error) {
 // scriptsMayDebug reports whether argv is a DEBUG PROTOCOL or DEBUG SLEEP that DEBUG SET-DISABLE-DENY-SCRIPTS has
 // allowed scripts to call. Redis then allows all commands, but the others cannot run inside a script's transaction.
 func (s *Server) scriptsMayDebug(cmd *command.Named, argv [][]byte) bool {
-	return s.debugInScripts.Load() && cmd.Meta().Name == "debug" && (lower(argv[1]) == "protocol" || lower(argv[1]) == "sleep")
+	if !s.debugInScripts.Load() || cmd.Meta().Name != "debug" {
+		return false
+	}
+	subcommand := lower(argv[1])
+	return subcommand == "protocol" || subcommand == "sleep"
 }
 
 // debugThreshold implements DEBUG QUICKLIST-PACKED-THRESHOLD. It only validates the argument, because list elements

@@ -92,7 +92,15 @@ func (c *conn) track(a trackingArgs) (r reply.None, err error) {
 	if err := c.checkMode(&a); err != nil {
 		return r, err
 	}
-	next := tracking{on: true, bcast: a.bcast, optIn: a.optIn, optOut: a.optOut, noLoop: a.noLoop, caching: c.tracking.caching, target: a.target}
+	next := tracking{
+		on:      true,
+		bcast:   a.bcast,
+		optIn:   a.optIn,
+		optOut:  a.optOut,
+		noLoop:  a.noLoop,
+		caching: c.tracking.caching,
+		target:  a.target,
+	}
 	if a.bcast {
 		prefixes := slices.Clone(c.tracking.prefixes)
 		for _, p := range a.prefixes {

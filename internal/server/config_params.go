@@ -82,8 +82,12 @@ func buildParams() []param {
 	all = append(all, packedParams("zset", "value", 0, math.MaxInt64, func(d *draft) *int { return &d.engine.Limits.ZSet.MaxSize })...)
 	all = append(all, memoryParam("stream-node-max-bytes", 0, func(d *draft) *int64 { return &d.engine.Limits.Stream.Bytes }),
 		intParam("stream-node-max-entries", 0, math.MaxInt64, func(d *draft) *int64 { return &d.engine.Limits.Stream.Entries }),
-		intParam("stream-idmp-duration", 1, stream.MaxWindow().Duration, func(d *draft) *int64 { return &d.engine.Limits.StreamWindow.Duration }),
-		intParam("stream-idmp-maxsize", 1, stream.MaxWindow().Size, func(d *draft) *int64 { return &d.engine.Limits.StreamWindow.Size }))
+		intParam("stream-idmp-duration", 1, stream.MaxWindow().Duration, func(d *draft) *int64 {
+			return &d.engine.Limits.StreamWindow.Duration
+		}),
+		intParam("stream-idmp-maxsize", 1, stream.MaxWindow().Size, func(d *draft) *int64 {
+			return &d.engine.Limits.StreamWindow.Size
+		}))
 	return slices.Concat(all, persistenceParams(), replicationParams(), monitoringParams(), accessParams(),
 		fixedParams(), processParams(), unsupportedParams(), inertParams())
 }
@@ -138,9 +142,13 @@ func flagParam(name string, yes bool, at func(*draft) *bool) param {
 
 // intParam returns an integer parameter that accepts values from low to high, inclusive.
 func intParam[N int | int64](name string, low, high int64, at func(*draft) *N) param {
-	return param{name: name, get: func(d *draft) string { return strconv.FormatInt(int64(*at(d)), 10) }, set: func(d *draft, v string) error {
-		return setInt(at(d), v, low, high)
-	}}
+	return param{
+		name: name,
+		get:  func(d *draft) string { return strconv.FormatInt(int64(*at(d)), 10) },
+		set: func(d *draft, v string) error {
+			return setInt(at(d), v, low, high)
+		},
+	}
 }
 
 func setInt[N int | int64](to *N, v string, low, high int64) error {
@@ -162,14 +170,18 @@ func inRange[N int | int64](to *N, n, low, high int64) error {
 // secondsParam returns a duration parameter in whole seconds. A fractional value, which only Options can set, is
 // rounded up when it is read.
 func secondsParam(name string, low int64, at func(*draft) *time.Duration) param {
-	return param{name: name, get: func(d *draft) string { return strconv.FormatInt(wholeSeconds(*at(d)), 10) }, set: func(d *draft, v string) error {
-		var n int64
-		if err := setInt(&n, v, low, math.MaxInt32); err != nil {
-			return err
-		}
-		*at(d) = time.Duration(n) * time.Second
-		return nil
-	}}
+	return param{
+		name: name,
+		get:  func(d *draft) string { return strconv.FormatInt(wholeSeconds(*at(d)), 10) },
+		set: func(d *draft, v string) error {
+			var n int64
+			if err := setInt(&n, v, low, math.MaxInt32); err != nil {
+				return err
+			}
+			*at(d) = time.Duration(n) * time.Second
+			return nil
+		},
+	}
 }
 
 func wholeSeconds(d time.Duration) int64 { return int64((d + time.Second - 1) / time.Second) }
@@ -177,9 +189,13 @@ func wholeSeconds(d time.Duration) int64 { return int64((d + time.Second - 1) / 
 // memoryParam returns a CONFIG parameter whose value is a size in bytes. The value may have a unit suffix, such as
 // "mb".
 func memoryParam[N int | int64](name string, low int64, at func(*draft) *N) param {
-	return param{name: name, get: func(d *draft) string { return strconv.FormatInt(int64(*at(d)), 10) }, set: func(d *draft, v string) error {
-		return setMemory(at(d), v, low)
-	}}
+	return param{
+		name: name,
+		get:  func(d *draft) string { return strconv.FormatInt(int64(*at(d)), 10) },
+		set: func(d *draft, v string) error {
+			return setMemory(at(d), v, low)
+		},
+	}
 }
 
 func setMemory[N int | int64](to *N, v string, low int64) error {

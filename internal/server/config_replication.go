@@ -49,7 +49,11 @@ func replicationParams() []param {
 		yesParam("repl-diskless-sync", func(d *draft) *bool { return &d.repl.Diskless }),
 		secondsParam("repl-diskless-sync-delay", 0, func(d *draft) *time.Duration { return &d.repl.SyncDelay }),
 		textParam("repl-diskless-load", checkLoad, func(d *draft) *string { return &d.settings.disklessLoad }),
-		param{name: "repl-replica-version", get: func(d *draft) string { return d.repl.Version.MajorMinor() }, set: setReplicaVersion},
+		param{
+			name: "repl-replica-version",
+			get:  func(d *draft) string { return d.repl.Version.MajorMinor() },
+			set:  setReplicaVersion,
+		},
 		yesParam("repl-replica-modules", func(d *draft) *bool { return &d.repl.Modules }),
 		yesParam("repl-leave-out-newer", func(d *draft) *bool { return &d.repl.LeaveOut }),
 		param{name: "repl-guard", get: func(d *draft) string { return guardModes[d.repl.Guard] }, set: setGuard},

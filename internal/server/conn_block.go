@@ -120,26 +120,32 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	if how.Before != nil {
 		how.Before(tx)
 	}
-	p := &parking{eng: c.eng, woken: make(chan struct{}), argv: argv, slot: c.routing.slot, demoted: c.eng.Demotion()}
-	p.out.Proto = c.out.Proto
-	p.waiter = &engine.Waiter{Keys: how.Keys, ExtraKeys: how.ExtraKeys, Kind: how.Kind, WakeOnDelete: how.WakeOnDelete, Try: func(tx *engine.Tx) error {
-		tx.SetTracker(c.tracker)
-		p.err = c.serveParked(tx, cmd, argv, call, &p.out)
-		if p.err != engine.ErrEmpty {
-			p.served.Store(true)
-			if c.tracker != nil {
-				c.pushes.held.Store(heldByServer)
+	parked := &parking{eng: c.eng, woken: make(chan struct{}), argv: argv, slot: c.routing.slot, demoted: c.eng.Demotion()}
+	parked.out.Proto = c.out.Proto
+	parked.waiter = &engine.Waiter{
+		Keys:         how.Keys,
+		ExtraKeys:    how.ExtraKeys,
+		Kind:         how.Kind,
+		WakeOnDelete: how.WakeOnDelete,
+		Try: func(tx *engine.Tx) error {
+			tx.SetTracker(c.tracker)
+			parked.err = c.serveParked(tx, cmd, argv, call, &parked.out)
+			if parked.err != engine.ErrEmpty {
+				parked.served.Store(true)
+				if c.tracker != nil {
+					c.pushes.held.Store(heldByServer)
+				}
 			}
-		}
-		return p.err
-	}}
-	p.waiter.WakeOnRedelivery = how.WakeOnRedelivery
-	p.waiter.RetryAfter = how.RetryAfter
-	c.blocking.parked.Store(p)
+			return parked.err
+		},
+	}
+	parked.waiter.WakeOnRedelivery = how.WakeOnRedelivery
+	parked.waiter.RetryAfter = how.RetryAfter
+	c.blocking.parked.Store(parked)
 	// Start the timeout before other goroutines can see that the client is blocked.
-	p.stop = c.endAfter(p, how.Timeout)
-	tx.Park(p.waiter)
-	return p, runner.ErrParked
+	parked.stop = c.endAfter(parked, how.Timeout)
+	tx.Park(parked.waiter)
+	return parked, runner.ErrParked
 }
 
 // block waits until the client's blocking command, whose state is p, is served, times out or loses its connection.

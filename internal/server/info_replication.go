@@ -65,7 +65,9 @@ func (c *conn) role(command.NoArgs) (replyFunc, error) {
 	if st.Link != nil {
 		return func(w *wire.Writer) { putReplicaRole(w, st) }, nil
 	}
-	online := slices.DeleteFunc(st.Replicas, func(r repl.ReplicaStatus) bool { return r.State != repl.Online && r.State != repl.Refused })
+	online := slices.DeleteFunc(st.Replicas, func(r repl.ReplicaStatus) bool {
+		return r.State != repl.Online && r.State != repl.Refused
+	})
 	return func(w *wire.Writer) {
 		w.Array(3)
 		w.BulkString("master")

@@ -97,8 +97,10 @@ func (c *conn) commitsByQuorum() bool { return c.router != nil && c.srv.cluster.
 
 // lostFork reports whether err means that the running command had no effect because its fork has ended.
 func (c *conn) lostFork(err error) bool {
-	return err != nil && c.eng != c.srv.eng && !c.commitPoint.Wrote &&
-		(errors.Is(err, engine.ErrClosed) || errors.Is(err, engine.ErrNotLeader))
+	if err == nil || c.eng == c.srv.eng || c.commitPoint.Wrote {
+		return false
+	}
+	return errors.Is(err, engine.ErrClosed) || errors.Is(err, engine.ErrNotLeader)
 }
 
 // routing is the state that a client's commands share with its router.

@@ -142,7 +142,13 @@ func (s *shards) refresh() *routes {
 }
 
 func (r *routes) newFork(e *engine.Engine, shard int) *fork {
-	return &fork{eng: e, shard: shard, registry: scripting.NewRegistry(e), cursorTag: r.newCursorTag(), trackers: map[*conn]*forkTracker{}}
+	return &fork{
+		eng:       e,
+		shard:     shard,
+		registry:  scripting.NewRegistry(e),
+		cursorTag: r.newCursorTag(),
+		trackers:  map[*conn]*forkTracker{},
+	}
 }
 
 // configure passes the front's configuration on to the forks.

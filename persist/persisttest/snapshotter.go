@@ -81,7 +81,13 @@ type content struct {
 // chunk size.
 func contentOf(position int64, parts, chunks, size int) content {
 	c := content{
-		about: persist.Snapshot{History: "00112233445566778899aabbccddeeff", Position: position, Clock: 1_700_000_000_000 + position, Databases: 16, Parts: parts},
+		about: persist.Snapshot{
+			History:   "00112233445566778899aabbccddeeff",
+			Position:  position,
+			Clock:     1_700_000_000_000 + position,
+			Databases: 16,
+			Parts:     parts,
+		},
 		parts: make([][]persist.Chunk, parts),
 	}
 	for part := range parts {

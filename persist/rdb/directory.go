@@ -45,7 +45,9 @@ func At(path string, o Options) (*Directory, error) {
 // programs call [At] instead.
 func Dir(d vfs.FS, o Options) *Directory {
 	own := &Directory{opts: o, title: vfs.AtomicName{FS: d, Name: FileName}}
-	own.files = snapio.NewFiles(d, func(name string) bool { return strings.HasPrefix(name, tempPrefix) && !own.title.Needs(name) })
+	own.files = snapio.NewFiles(d, func(name string) bool {
+		return strings.HasPrefix(name, tempPrefix) && !own.title.Needs(name)
+	})
 	return own
 }
 

@@ -158,21 +158,29 @@ func (e *encoder) begin(ef *effect.Effect, t valueType, deadline int64) {
 func (e *encoder) build(ef *effect.Effect) error {
 	kind := ef.Ints[0]
 	deadline := ef.Ints[1]
-	n := ef.Ints[3]
-	k := &keyState{db: ef.DB, kind: kind, typ: typeOfKind(kind), left: n, wantVersion: e.opts.Version, plain: e.opts.NoFieldDeadlines, open: n == effect.Open && kind == effect.List}
-	if n == effect.Open && kind == effect.Stream {
-		k.left = unknownCount
+	count := ef.Ints[3]
+	state := &keyState{
+		db:          ef.DB,
+		kind:        kind,
+		typ:         typeOfKind(kind),
+		left:        count,
+		wantVersion: e.opts.Version,
+		plain:       e.opts.NoFieldDeadlines,
+		open:        count == effect.Open && kind == effect.List,
 	}
-	empty := k.left < 1 && !k.open
-	if k.typ == nil || empty {
-		return fmt.Errorf("%w: cannot encode a %s with %d elements", ErrInvalid, kindName(kind), n)
+	if count == effect.Open && kind == effect.Stream {
+		state.left = unknownCount
 	}
-	e.key = k
-	k.skipped = !e.wants(ef, kind)
-	if k.skipped {
+	empty := state.left < 1 && !state.open
+	if state.typ == nil || empty {
+		return fmt.Errorf("%w: cannot encode a %s with %d elements", ErrInvalid, kindName(kind), count)
+	}
+	e.key = state
+	state.skipped = !e.wants(ef, kind)
+	if state.skipped {
 		return e.extend(ef.Blobs)
 	}
-	how := k.chooseEncoding(ef.Ints[2], ef.Blobs)
+	how := state.chooseEncoding(ef.Ints[2], ef.Blobs)
 	if e.version < how.version {
 		return ErrTooOld
 	}
@@ -182,15 +190,15 @@ func (e *encoder) build(ef *effect.Effect) error {
 	}
 	at := len(e.buf)
 	e.begin(ef, how.typ, deadline)
-	if k.open {
-		k.head = append(k.head, e.buf[at:]...)
+	if state.open {
+		state.head = append(state.head, e.buf[at:]...)
 		e.buf = e.buf[:at]
 		e.db = -1
 		return e.extend(ef.Blobs)
 	}
 	e.buf = append(e.buf, how.head...)
 	if !how.uncounted {
-		e.buf = appendLength(e.buf, uint64(n))
+		e.buf = appendLength(e.buf, uint64(count))
 	}
 	return e.extend(ef.Blobs)
 }

@@ -146,7 +146,11 @@ func hashEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	if !k.timed {
 		return valueEncoding{typ: typeHash}
 	}
-	return valueEncoding{typ: typeHashTimed, version: timedVersion, head: binary.LittleEndian.AppendUint64(nil, uint64(k.minExpiry))}
+	return valueEncoding{
+		typ:     typeHashTimed,
+		version: timedVersion,
+		head:    binary.LittleEndian.AppendUint64(nil, uint64(k.minExpiry)),
+	}
 }
 
 // decodeExpiry decodes the expiration time of a hash field from an effect blob. It returns 0 if there is none and

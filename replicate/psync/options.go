@@ -72,14 +72,26 @@ func (o *Options) check(databases int) error {
 }
 
 func (o *Options) replicaOptions() replica.Options {
-	in := replica.Access{Dial: o.Dial, TLS: o.TLS, Username: o.Username, Password: o.Password, Timeout: cmp.Or(o.Timeout, time.Minute)}
+	in := replica.Access{
+		Dial:     o.Dial,
+		TLS:      o.TLS,
+		Username: o.Username,
+		Password: o.Password,
+		Timeout:  cmp.Or(o.Timeout, time.Minute),
+	}
 	if in.Dial == nil {
 		in.Dial = new(net.Dialer).DialContext
 	}
 	up := replica.Options{Settings: func() replica.Settings { return replica.Settings{Access: in} }}
 	if s := o.Sentinel; s.Name != "" {
 		up.Sentinels = &replica.Sentinels{Name: s.Name, Addresses: s.Addresses,
-			Access: replica.Access{Dial: in.Dial, TLS: s.TLS, Username: s.Username, Password: s.Password, Timeout: min(in.Timeout, sentinelTimeout)}}
+			Access: replica.Access{
+				Dial:     in.Dial,
+				TLS:      s.TLS,
+				Username: s.Username,
+				Password: s.Password,
+				Timeout:  min(in.Timeout, sentinelTimeout),
+			}}
 	}
 	return up
 }

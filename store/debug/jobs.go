@@ -159,8 +159,8 @@ func jobsOf(ctx context.Context, q *queue.Queue[clipped], state string) iter.Seq
 	}
 }
 
-// readJobs fills view with a page of the jobs that match view.Search and, unless it is 0, the ID of a cause. It skips the
-// first skip of them, and reports whether more follow.
+// readJobs fills view with a page of the jobs that match view.Search and, unless it is 0, the ID of a cause. It skips
+// the first skip of them, and reports whether more follow.
 func (h *Handler) readJobs(view *jobsView, jobs iter.Seq2[job, error], skip, cause uint64) (more bool) {
 	summarize := view.State == "dead" && view.Search == "" && skip == 0 && cause == 0
 	causes := causeCounts{}

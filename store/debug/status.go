@@ -199,7 +199,7 @@ func (h *Handler) clients() *clientsView {
 	view := &clientsView{ShowNames: h.opts.ShowKeys}
 	for _, srv := range h.servers() {
 		sum := srv.Summary()
-		s := serverView{More: max(sum.Clients-maxRows, 0), Tiles: []fact{
+		section := serverView{More: max(sum.Clients-maxRows, 0), Tiles: []fact{
 			{"Clients", formatCount(int64(sum.Clients))},
 			{"Accepted", formatCount(sum.Accepted)},
 			{"Rejected", formatCount(sum.Rejected)},
@@ -209,7 +209,7 @@ func (h *Handler) clients() *clientsView {
 			{"Sent", formatBytes(sum.Sent)},
 		}}
 		for _, addr := range sum.Addrs {
-			s.Addrs = append(s.Addrs, lineOf(addr))
+			section.Addrs = append(section.Addrs, lineOf(addr))
 		}
 		for _, c := range srv.ClientSummaries(maxRows) {
 			row := clientRow{
@@ -223,9 +223,9 @@ func (h *Handler) clients() *clientsView {
 				row.Name = lineOf(c.Name)
 				row.Library = lineOf(c.Library)
 			}
-			s.Clients = append(s.Clients, row)
+			section.Clients = append(section.Clients, row)
 		}
-		view.Servers = append(view.Servers, s)
+		view.Servers = append(view.Servers, section)
 	}
 	return view
 }

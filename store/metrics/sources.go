@@ -22,7 +22,9 @@ func Store(name string, s *store.Store) Source {
 		storeGroup(s, logMetrics, (*store.Store).PersistenceStatus, func(k store.PersistenceStatus) bool { return k.LogOn }),
 		storeGroup(s, followerMetrics, (*store.Store).ReplicationStatus, nil),
 		storeGroup(s, replicaMetrics, psync.StatusOf, nil),
-		storeGroup(s, linkMetrics, psync.StatusOf, func(l psync.Status) bool { return l.Phase != psync.Unlinked || l.Address != "" }),
+		storeGroup(s, linkMetrics, psync.StatusOf, func(l psync.Status) bool {
+			return l.Phase != psync.Unlinked || l.Address != ""
+		}),
 		storeGroup(s, remoteMetrics, remoteOf, func(store.RemoteStats) bool { return bridge.Target(s).Remote != nil }),
 		newGroup(clusterMetrics, func() (cluster, bool) { return clusterOf(s) }),
 	}}

@@ -128,7 +128,7 @@ func (t *tx) kind(key string) string {
 // checkType fails the transaction with ErrWrongType if key exists and its type is not kind. It returns t for
 // chaining.
 func (t *tx) checkType(key, kind string) *tx {
-	if is := t.kind(key); is != "" && is != kind {
+	if actual := t.kind(key); actual != "" && actual != kind {
 		t.err = ErrWrongType
 	}
 	return t

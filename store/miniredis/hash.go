@@ -62,7 +62,9 @@ func (db *RedisDB) HIncrfloat(k, f string, delta float64) (float64, error) {
 
 // HExpire sets the TTL of a hash field and reports whether the field exists.
 func (db *RedisDB) HExpire(key, field string, ttl time.Duration) bool {
-	return directOrZero(db, func(t *tx) bool { return t.do("HPEXPIRE", key, formatTTL(ttl), "FIELDS", "1", field).at(0).int() == 1 })
+	return directOrZero(db, func(t *tx) bool {
+		return t.do("HPEXPIRE", key, formatTTL(ttl), "FIELDS", "1", field).at(0).int() == 1
+	})
 }
 
 // HPersist removes the TTL of a hash field and reports whether it had one.

@@ -9,7 +9,9 @@ type StreamEntry struct {
 }
 
 func (t *tx) entries(key string) []StreamEntry {
-	return each(t.do("XRANGE", key, "-", "+"), func(r reply) StreamEntry { return StreamEntry{r.at(0).text(), r.at(1).texts()} })
+	return each(t.do("XRANGE", key, "-", "+"), func(r reply) StreamEntry {
+		return StreamEntry{r.at(0).text(), r.at(1).texts()}
+	})
 }
 
 // XAdd appends an entry to the stream at k and returns its ID. If id is "" or "*", the ID is generated from the

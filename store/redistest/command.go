@@ -107,7 +107,14 @@ func (all Commands) String() string {
 // newCommand returns the entry in the fake's command log for the call c. v describes the faults that were injected
 // into the call. newCommand copies the arguments and redacts passwords.
 func newCommand(c *resp.Call, v resp.Verdict) Command {
-	k := Command{ClientID: c.ClientID, ClientName: c.ClientName, Addr: c.Remote.String(), DB: c.DB, Name: c.Name, Refused: c.Refused}
+	k := Command{
+		ClientID:   c.ClientID,
+		ClientName: c.ClientName,
+		Addr:       c.Remote.String(),
+		DB:         c.DB,
+		Name:       c.Name,
+		Refused:    c.Refused,
+	}
 	for _, a := range c.Args {
 		k.Words = append(k.Words, string(a))
 	}

@@ -110,7 +110,9 @@ func (l *linter) allows(key string, commands ...string) bool {
 		if e.Key != "" && (key == "" || !matches(e.Key, []byte(key))) {
 			return false
 		}
-		return e.Command == "" || slices.ContainsFunc(commands, func(name string) bool { return isCommandOrSubcommand(name, e.Command) })
+		return e.Command == "" || slices.ContainsFunc(commands, func(name string) bool {
+			return isCommandOrSubcommand(name, e.Command)
+		})
 	})
 }
 

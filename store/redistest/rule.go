@@ -41,7 +41,12 @@ type faults struct {
 }
 
 func (f *faults) add(fault Fault) *Rule {
-	r := &Rule{fault: fault, name: strings.Join(splitCommandName(strings.ToLower(fault.Command)), "|"), all: f, rng: rand.New(rand.NewPCG(fault.Seed, 0))}
+	r := &Rule{
+		fault: fault,
+		name:  strings.Join(splitCommandName(strings.ToLower(fault.Command)), "|"),
+		all:   f,
+		rng:   rand.New(rand.NewPCG(fault.Seed, 0)),
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.rules = append(f.rules, r)

@@ -55,7 +55,12 @@ func NewSentinel(t testing.TB, o SentinelOptions) *Sentinel {
 		t.Fatalf("redistest: SentinelOptions.Replicas must be 0 to %d, not %d", maxNodes-1, o.Replicas)
 	}
 	s := new(Sentinel)
-	s.nodes = newCluster(t, ClusterOptions{Shards: 1, Replicas: max(o.Replicas, 1), Ports: o.Ports, Node: o.Node}, func(g *server.Group) {
+	s.nodes = newCluster(t, ClusterOptions{
+		Shards:   1,
+		Replicas: max(o.Replicas, 1),
+		Ports:    o.Ports,
+		Node:     o.Node,
+	}, func(g *server.Group) {
 		s.monitor = g.Monitor(cmp.Or(o.MasterName, "mymaster"))
 	})
 	own := Options{Version: o.Node.Version}

@@ -52,7 +52,16 @@ func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
 	defer releaseFrom()
 	to, releaseTo := connectTo(dst)
 	defer releaseTo()
-	c := &copier{CopyOptions: o, dst: dst, src: src, from: from, to: to, all: true, changed: map[string]bool{}, streams: map[string][32]byte{}}
+	c := &copier{
+		CopyOptions: o,
+		dst:         dst,
+		src:         src,
+		from:        from,
+		to:          to,
+		all:         true,
+		changed:     map[string]bool{},
+		streams:     map[string][32]byte{},
+	}
 	defer c.close()
 	if err := c.listen(ctx); err != nil {
 		return err
@@ -215,7 +224,12 @@ func (c *copier) copyKeys(ctx context.Context, names []string) error {
 
 func (c *copier) copyKey(ctx context.Context, name string) error {
 	k := engine.StringKey(name).In(bridge.Target(c.src).DB)
-	v, err := c.from.Do(ctx, &command.Request{Info: &command.Dump.Base().Info, DB: k.DB, Keys: []engine.Key{k}, Commands: append(dumpCommands(k), stringArgs("TYPE", name))})
+	v, err := c.from.Do(ctx, &command.Request{
+		Info:     &command.Dump.Base().Info,
+		DB:       k.DB,
+		Keys:     []engine.Key{k},
+		Commands: append(dumpCommands(k), stringArgs("TYPE", name)),
+	})
 	im := parseDump(v)
 	if err != nil || !c.markCopied(name, im, string(v.At(2).Text) == "stream") {
 		return err

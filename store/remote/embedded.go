@@ -120,11 +120,11 @@ func (e *embedded) transition(old, next *view) {
 	}
 	for shard := range e.shards {
 		was := old.leader(shard)
-		is := next.leader(shard)
-		if was != is {
+		leader := next.leader(shard)
+		if was != leader {
 			next.epoch++
 		}
-		if was != "" && is == "" && e.shards > 1 {
+		if was != "" && leader == "" && e.shards > 1 {
 			time.AfterFunc(e.grace, e.servers.local.Contained("replacing a connection", func() { e.bypass(shard, was) }))
 		}
 	}

@@ -40,7 +40,13 @@ func (im keyDump) restoreInto(e *engine.Engine, k engine.Key) error {
 			_, err = tx.Delete(k)
 			return err
 		}
-		return command.RestoreInTx(tx, command.RestoreArgs{Key: k, Payload: im.payload, TTL: im.deadline, AbsTTL: true, Replace: true})
+		return command.RestoreInTx(tx, command.RestoreArgs{
+			Key:     k,
+			Payload: im.payload,
+			TTL:     im.deadline,
+			AbsTTL:  true,
+			Replace: true,
+		})
 	})
 	return err
 }

@@ -345,7 +345,8 @@ func TestMessageInALostReplyIsYielded(t *testing.T) {
 	require.Equal(t, []string{"first<nil>", "second<nil>"}, got)
 }
 
-// TestLoopsOutlastRetryTimeout checks that Follow and Messages survive an outage that is longer than Options.RetryTimeout.
+// TestLoopsOutlastRetryTimeout checks that Follow and Messages survive an outage that is longer than
+// Options.RetryTimeout.
 func TestLoopsOutlastRetryTimeout(t *testing.T) {
 	t.Parallel()
 	server, link, s := behindProxy(t, remote.Options{RetryTimeout: 50 * time.Millisecond})

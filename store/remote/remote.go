@@ -13,8 +13,8 @@
 //
 // # Failures
 //
-// A read is retried for the duration of [Options.RetryTimeout], and so is a write that is known not to have run. A write
-// that may have run is never sent again: it fails with [ErrUnknown].
+// A read is retried for the duration of [Options.RetryTimeout], and so is a write that is known not to have run. A
+// write that may have run is never sent again: it fails with [ErrUnknown].
 package remote
 
 import (
@@ -65,8 +65,8 @@ type Options struct {
 	// Timeout is how long a server may be silent before its connection is closed, and how long Close waits for
 	// replies. The default is 5 seconds.
 	Timeout time.Duration
-	// RetryTimeout is how long a call is retried after its first failure, as during a failover. It does not interrupt an
-	// attempt, so a call to a silent server takes up to about RetryTimeout plus twice Timeout; use the context for a
+	// RetryTimeout is how long a call is retried after its first failure, as during a failover. It does not interrupt
+	// an attempt, so a call to a silent server takes up to about RetryTimeout plus twice Timeout; use the context for a
 	// strict limit. A negative value disables retries. The default is 30 seconds.
 	RetryTimeout time.Duration
 

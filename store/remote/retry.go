@@ -24,9 +24,9 @@ type policy struct {
 	endless bool // the call is a step of a consumer loop, and RetryTimeout does not limit it
 }
 
-// retry calls the function attempt until it succeeds or fails permanently, Options.RetryTimeout or the retry limit of ctx
-// has elapsed, or ctx is done. Each call receives the previous call's failure, or nil the first time. An error that is
-// not a *failure is permanent.
+// retry calls the function attempt until it succeeds or fails permanently, Options.RetryTimeout or the retry limit of
+// ctx has elapsed, or ctx is done. Each call receives the previous call's failure, or nil the first time. An error that
+// is not a *failure is permanent.
 func (s *servers) retry(ctx context.Context, policy policy, attempt func(prev *failure) error) error {
 	var backoff backoff
 	var prev *failure

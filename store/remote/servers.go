@@ -94,11 +94,16 @@ func connectTo(st *store.Store) (s *servers, release func()) {
 	}
 	own := resp.NewServer(st, resp.Options{})
 	addr := &net.TCPAddr{IP: net.IPv6loopback}
-	s = newServers(Options{Addresses: []string{"process"}, RetryTimeout: -1, Timeout: time.Minute, Dial: func(context.Context, string, string) (net.Conn, error) {
-		here, there := bufconn.New(bufconn.Options{Client: addr, Server: addr})
-		own.ServeConn(there)
-		return here, nil
-	}}, nil)
+	s = newServers(Options{
+		Addresses:    []string{"process"},
+		RetryTimeout: -1,
+		Timeout:      time.Minute,
+		Dial: func(context.Context, string, string) (net.Conn, error) {
+			here, there := bufconn.New(bufconn.Options{Client: addr, Server: addr})
+			own.ServeConn(there)
+			return here, nil
+		},
+	}, nil)
 	s.private = own
 	return s, s.Close
 }

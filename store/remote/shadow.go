@@ -161,8 +161,10 @@ func (p *mirror) repeat(ctx context.Context, q *command.Request, v reply.Value, 
 	switch {
 	case err != nil && failed != nil && bytes.Equal(codeOf(v), codeOf(got)):
 		return nil
-	case err == nil && failed == nil && (slices.Contains(incomparable, q.Info.Name) || canonical(q.Info, want) == canonical(q.Info, got)):
-		return nil
+	case err == nil && failed == nil:
+		if slices.Contains(incomparable, q.Info.Name) || canonical(q.Info, want) == canonical(q.Info, got) {
+			return nil
+		}
 	}
 	d := &Difference{Command: q.Info.Name, Err: err, ShadowErr: failed}
 	for _, k := range q.Keys {

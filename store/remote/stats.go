@@ -27,7 +27,13 @@ func (c *counters) call(err error) error {
 func (s *servers) Stats() command.RemoteStats {
 	c := &s.count
 	return command.RemoteStats{
-		Calls: c.calls.Load(), Errors: c.errors.Load(), Unknown: c.unknown.Load(), Retries: c.retries.Load(), Redirects: c.redirects.Load(),
-		Connections: c.connections.Load(), Dials: c.dials.Load(), DialFailures: c.dialFailures.Load(),
+		Calls:        c.calls.Load(),
+		Errors:       c.errors.Load(),
+		Unknown:      c.unknown.Load(),
+		Retries:      c.retries.Load(),
+		Redirects:    c.redirects.Load(),
+		Connections:  c.connections.Load(),
+		Dials:        c.dials.Load(),
+		DialFailures: c.dialFailures.Load(),
 	}
 }

@@ -149,7 +149,9 @@ func (c *conn) subscribe(ctx context.Context, k pubsub.Kind, name string, delive
 	hooked := rueidis.WithOnSubscriptionHook(context.Background(), func(rueidis.PubSubSubscription) { confirm() })
 	go func() {
 		defer c.retire()
-		failed <- c.servers.local.Contain("receiving messages", func() error { return c.client.Receive(hooked, request, deliver) })
+		failed <- c.servers.local.Contain("receiving messages", func() error {
+			return c.client.Receive(hooked, request, deliver)
+		})
 	}()
 	select {
 	case <-confirmed:

@@ -66,7 +66,11 @@ func fixStore(ctx context.Context, c *console.Console, dir string) (Result, erro
 	}
 	s, err := file.OpenSized(ctx, func(databases int) (*store.Store, error) {
 		// Open as a follower, which neither expires keys nor starts a new history.
-		return store.OpenContext(ctx, dir, store.Options{Databases: databases, Follower: true, Durability: store.Durability{Repair: true, GrowthPercent: -1}})
+		return store.OpenContext(ctx, dir, store.Options{
+			Databases:  databases,
+			Follower:   true,
+			Durability: store.Durability{Repair: true, GrowthPercent: -1},
+		})
 	})
 	if err != nil {
 		return r, err

@@ -81,7 +81,8 @@ func (s *side) enqueue(onReply func(client.Reply), args ...any) {
 func (s *side) selectDB(ctx context.Context, db int) error {
 	s.probe(new(bool), "READONLY") // for a replica in a cluster
 	r, err := s.Do(ctx, "SELECT", db)
-	s.absent = s.address.DB < 0 && (r.HasErrorPrefix("ERR DB index") || r.HasErrorPrefix("ERR SELECT is not allowed"))
+	refused := r.HasErrorPrefix("ERR DB index") || r.HasErrorPrefix("ERR SELECT is not allowed")
+	s.absent = s.address.DB < 0 && refused
 	if s.absent {
 		return nil
 	}

@@ -14,16 +14,16 @@ import (
 // Diff prints the keys and function libraries that differ between two files, and returns console.ErrDifferent if
 // there are any. It ignores libraries if the key filter Match or Type is set.
 func (o *Options) Diff(ctx context.Context, one, other string) error {
-	a, err := o.Load(ctx, one)
+	first, err := o.Load(ctx, one)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = a.Close() }()
-	b, err := o.Load(ctx, other)
+	defer func() { _ = first.Close() }()
+	second, err := o.Load(ctx, other)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = b.Close() }()
+	defer func() { _ = second.Close() }()
 	var answer error
 	side := func(name string, s, against *store.Store) error {
 		return o.each(ctx, "comparing", s, func(db int, in *store.Store, key string) error {
@@ -44,11 +44,11 @@ func (o *Options) Diff(ctx context.Context, one, other string) error {
 			return o.Print(d)
 		})
 	}
-	if err = side(console.First, a, b); err == nil {
-		err = side(console.Second, b, a)
+	if err = side(console.First, first, second); err == nil {
+		err = side(console.Second, second, first)
 	}
 	if err == nil && o.Match+o.Type == "" {
-		for _, d := range diffLibraries(a, b) {
+		for _, d := range diffLibraries(first, second) {
 			answer = console.ErrDifferent
 			err = cmp.Or(err, o.Print(d))
 		}

@@ -7,7 +7,14 @@ import "github.com/residedb/reside/internal/engine"
 // for STREAMS.
 func (w *Walker) Streams(keys *[]engine.Key, ids *[][]byte, f KeyFlags, searchStart int, errUneven error) {
 	if w.mode == describing {
-		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Begin: searchStart, Last: -1, Step: 1, Keyword: "STREAMS", Limit: 2})
+		w.spec.Keys = append(w.spec.Keys, KeySpec{
+			Flags:   f,
+			Begin:   searchStart,
+			Last:    -1,
+			Step:    1,
+			Keyword: "STREAMS",
+			Limit:   2,
+		})
 		w.spec.next.Token = "STREAMS"
 		w.Begin("streams", "block")
 		w.add(Argument{Name: "key", Type: "key", KeySpec: len(w.spec.Keys) - 1, Multiple: true})

@@ -37,7 +37,9 @@ func (r *Runner) trimSlots(tx *engine.Tx, argv [][]byte) error {
 // transaction. O(keys), because the engine has no index by slot.
 func (r *Runner) flushSlots(tx *engine.Tx, selected func(slot int) bool) error {
 	if tx == nil {
-		_, err := runner.Run(context.Background(), r.eng, runner.AllKeys, nil, func(tx *engine.Tx) error { return r.flushSlots(tx, selected) })
+		_, err := runner.Run(context.Background(), r.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
+			return r.flushSlots(tx, selected)
+		})
 		return err
 	}
 	tx.SetReplaying()

@@ -123,7 +123,9 @@ func Union(catalogs []*Catalog) *Catalog {
 
 // library returns the library with the given name, or nil.
 func (c *Catalog) library(name string) *Library {
-	i, ok := slices.BinarySearchFunc(c.Libraries, name, func(l *Library, name string) int { return strings.Compare(l.Name, name) })
+	i, ok := slices.BinarySearchFunc(c.Libraries, name, func(l *Library, name string) int {
+		return strings.Compare(l.Name, name)
+	})
 	if !ok {
 		return nil
 	}
@@ -295,7 +297,12 @@ func (r *Registry) compileLibrary(source *engine.Library) (*Library, error) {
 		return l, err
 	}
 	for _, f := range e.loaded.Functions { // copies, which do not keep the evaluator's variables alive
-		l.Functions = append(l.Functions, &lua.Function{Name: f.Name, Description: f.Description, HasDescription: f.HasDescription, Flags: f.Flags})
+		l.Functions = append(l.Functions, &lua.Function{
+			Name:           f.Name,
+			Description:    f.Description,
+			HasDescription: f.HasDescription,
+			Flags:          f.Flags,
+		})
 	}
 	l.measure(e)
 	l.idle = append(l.idle, e)

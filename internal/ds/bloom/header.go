@@ -63,9 +63,10 @@ func (h *Header) Pieces() int {
 func (h *Header) Valid() bool {
 	const maxItems = 1 << 48 // so that sums do not overflow
 	for _, l := range h.Layers {
-		if l.Bytes < 1 || l.Bytes > MaxBytes || !(l.ErrorRate > 0 && l.ErrorRate < 1) || l.Log2 > 63 ||
-			l.positions() > 8*uint64(l.Bytes) || l.Hashes < 1 || l.Hashes > maxHashes ||
-			float64(l.Hashes) != hashesFor(l.BitsPerItem) || l.Items > maxItems || l.Capacity > maxItems {
+		validSize := 1 <= l.Bytes && l.Bytes <= MaxBytes && l.Log2 <= 63 && l.positions() <= 8*uint64(l.Bytes)
+		validRate := 0 < l.ErrorRate && l.ErrorRate < 1
+		validHashes := 1 <= l.Hashes && l.Hashes <= maxHashes && float64(l.Hashes) == hashesFor(l.BitsPerItem)
+		if !validSize || !validRate || !validHashes || l.Items > maxItems || l.Capacity > maxItems {
 			return false
 		}
 	}

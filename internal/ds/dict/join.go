@@ -33,8 +33,8 @@ func (m *mergeJoin) visit(words []word) bool {
 		if w == 0 {
 			continue
 		}
-		other, is := m.other.first(w.tag())
-		if !is && m.shared {
+		other, found := m.other.first(w.tag())
+		if !found && m.shared {
 			continue
 		}
 		m.pairs[m.pairCount] = wordPair{w, other}

@@ -162,8 +162,8 @@ func (ps *pendingList) get(id ID) (p Pending, ok bool) {
 	return p, ok
 }
 
-// put adds a pending entry and returns the run that holds it. If an entry with the same ID exists, put replaces it and returns the
-// old entry. If put must split a full run, it first calls split, unless that is nil, with the two halves.
+// put adds a pending entry and returns the run that holds it. If an entry with the same ID exists, put replaces it and
+// returns the old entry. If put must split a full run, it first calls split, unless that is nil, with the two halves.
 func (ps *pendingList) put(pending Pending, split func(lower, upper stretch)) (stretch stretch, old Pending, had bool) {
 	stretch, at, had := ps.find(pending.ID)
 	if at == maxRunLen && stretch == ps.tail { // entries that arrive in order leave full runs

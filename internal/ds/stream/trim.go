@@ -17,33 +17,33 @@ const (
 
 // Excess returns the number of entries that XTRIM with the arguments t would remove, and an inclusive upper bound
 // of their IDs to pass to Trim. It does not modify the stream. O(blocks to be removed).
-func (s *Stream) Excess(t Trimming) (last ID, n int) {
+func (s *Stream) Excess(t Trimming) (last ID, excess int) {
 	s.ascend(ID{}, func(b *block) bool {
-		left := s.length - n
+		left := s.length - excess
 		switch {
-		case t.By == ByLength && uint64(left) <= t.Length, t.Limit > 0 && int64(n+int(b.live)) > t.Limit:
+		case t.By == ByLength && uint64(left) <= t.Length, t.Limit > 0 && int64(excess+int(b.live)) > t.Limit:
 			return false
 		case t.By == ByLength && uint64(left-int(b.live)) >= t.Length, t.By == ByID && b.last.Before(t.ID):
 			last = b.last
-			n += int(b.live)
+			excess += int(b.live)
 			return true
 		}
 		if !t.Blocks {
 			b.each(ID{}, func(e *entry) bool {
-				if t.By == ByLength && uint64(s.length-n) <= t.Length {
+				if t.By == ByLength && uint64(s.length-excess) <= t.Length {
 					return false
 				}
 				if t.By == ByID && !e.ID.Before(t.ID) {
 					return false
 				}
 				last = e.ID
-				n++
+				excess++
 				return true
 			})
 		}
 		return false
 	})
-	return last, n
+	return last, excess
 }
 
 // Trim deletes all entries with IDs up to and including last. It records the change in u, which may be nil.

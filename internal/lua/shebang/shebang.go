@@ -50,7 +50,9 @@ var ErrName = errors.New("ERR Library names can only contain letters, numbers, o
 // underscores.
 func ValidName(name string) bool {
 	for _, c := range []byte(name) {
-		if c != '_' && (c|0x20 < 'a' || c|0x20 > 'z') && (c < '0' || c > '9') {
+		letter := 'a' <= c|0x20 && c|0x20 <= 'z'
+		digit := '0' <= c && c <= '9'
+		if !letter && !digit && c != '_' {
 			return false
 		}
 	}

@@ -246,7 +246,7 @@ func (s *sender) step(ctx context.Context) error {
 
 // read returns the next records to send. If renamed is true, the follower must first be told of a new history ID.
 // ok is false if there is nothing to send.
-func (s *sender) read() (v view, renamed, ok bool) {
+func (s *sender) read() (records view, renamed, ok bool) {
 	f := s.feed
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -254,7 +254,7 @@ func (s *sender) read() (v view, renamed, ok bool) {
 	switch {
 	case s.aborted || !f.on:
 		// The backlog may no longer contain s.next.
-		return v, false, false
+		return records, false, false
 	case s.history != f.history && (s.next > f.prevEnd || s.history != f.prevHistory):
 		// After two renames, the end of the follower's history is no longer known. Its data is a prefix of the current
 		// history, so it can take that ID at once.
@@ -266,13 +266,13 @@ func (s *sender) read() (v view, renamed, ok bool) {
 		upTo = f.prevEnd
 	}
 	if s.next > upTo {
-		return v, false, false
+		return records, false, false
 	}
 
 	// next advances before the records are sent. The view stays valid even if trim then drops its block.
-	v = f.log.at(s.next, upTo)
-	s.next = v.last() + 1
-	return v, false, true
+	records = f.log.at(s.next, upTo)
+	s.next = records.last() + 1
+	return records, false, true
 }
 
 // append sends the records in v to the follower, once they are as durable as the primary's sync policy requires.

@@ -75,7 +75,9 @@ func realTimeOrder(txs []Transaction) graph {
 	for rank, i := range byEnd {
 		g.add(i, n+rank)
 		g.add(n+max(rank-1, 0), n+rank)
-		ended, _ := slices.BinarySearchFunc(byEnd, txs[i].Start, func(j int, at int64) int { return cmp.Compare(txs[j].End, at) })
+		ended, _ := slices.BinarySearchFunc(byEnd, txs[i].Start, func(j int, at int64) int {
+			return cmp.Compare(txs[j].End, at)
+		})
 		if ended > 0 {
 			g.add(n+ended-1, i)
 		}

@@ -45,36 +45,36 @@ func CompareCalls(t *testing.T, here, far *store.Store, calls int, redis8 bool) 
 			require.NoError(t, errors.Join(here.FlushAll(t.Context()), far.FlushAll(t.Context())))
 		}
 		n := r.Uint64()
-		a := newCall(here, n)
+		localCall := newCall(here, n)
 		b := newCall(far, n)
-		if !a.fn.IsValid() || inScenarios.MatchString(a.name) || localOnly.MatchString(a.name) {
+		if !localCall.fn.IsValid() || inScenarios.MatchString(localCall.name) || localOnly.MatchString(localCall.name) {
 			continue
 		}
-		if !redis8 && needsRedis8.MatchString(a.name) {
+		if !redis8 && needsRedis8.MatchString(localCall.name) {
 			if _, err := b.run(t.Context()); err != nil && !errors.Is(err, store.ErrWrongType) { // a near cache answers without the server
-				require.ErrorIs(t, err, errors.ErrUnsupported, a.name)
+				require.ErrorIs(t, err, errors.ErrUnsupported, localCall.name)
 			}
 			continue
 		}
-		want, err := a.runWithoutBlocking(t.Context())
-		called[a.name] = called[a.name] || err == nil
+		want, err := localCall.runWithoutBlocking(t.Context())
+		called[localCall.name] = called[localCall.name] || err == nil
 		if errors.Is(err, context.DeadlineExceeded) {
 			continue
 		}
 		got, failed := b.run(t.Context())
-		if strings.HasSuffix(t.Name(), "valkey-9.1") && errors.Is(failed, store.ErrExpiry) && a.hasInvalidTTL() &&
-			(errors.Is(err, store.ErrWrongType) || strings.HasSuffix(a.name, ".GetExpire")) {
+		if strings.HasSuffix(t.Name(), "valkey-9.1") && errors.Is(failed, store.ErrExpiry) && localCall.hasInvalidTTL() &&
+			(errors.Is(err, store.ErrWrongType) || strings.HasSuffix(localCall.name, ".GetExpire")) {
 			continue // Valkey 9 validates a TTL before it looks at the key, and Redis afterwards
 		}
-		if (want != got || kindOf(err) != kindOf(failed)) && !differ[a.name] {
-			differ[a.name] = true
-			t.Errorf("call %d, %s of %s%v:\nlocal  %s %v\nremote %s %v", i, a.name, a.key, a.args[1:], want, err, got, failed)
+		if (want != got || kindOf(err) != kindOf(failed)) && !differ[localCall.name] {
+			differ[localCall.name] = true
+			t.Errorf("call %d, %s of %s%v:\nlocal  %s %v\nremote %s %v", i, localCall.name, localCall.key, localCall.args[1:], want, err, got, failed)
 			_ = here.FlushAll(t.Context())
 			_ = far.FlushAll(t.Context())
 		}
-		if diverging.MatchString(a.name) {
-			must(here.Delete(t.Context(), a.key))
-			must(far.Delete(t.Context(), a.key))
+		if diverging.MatchString(localCall.name) {
+			must(here.Delete(t.Context(), localCall.key))
+			must(far.Delete(t.Context(), localCall.key))
 		}
 	}
 	require.Greater(t, len(called), 250)

@@ -90,7 +90,13 @@ func newLoop(g *Loops, index int) (*loop, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &loop{group: g, index: index, epoll: epoll, maxStep: cmp.Or(g.MaxStep, defaultMaxStep), events: make([]syscall.EpollEvent, maxEvents)}
+	l := &loop{
+		group:   g,
+		index:   index,
+		epoll:   epoll,
+		maxStep: cmp.Or(g.MaxStep, defaultMaxStep),
+		events:  make([]syscall.EpollEvent, maxEvents),
+	}
 	if err := syscall.Pipe2(l.stop[:], syscall.O_CLOEXEC|syscall.O_NONBLOCK); err != nil {
 		_ = syscall.Close(epoll)
 		return nil, err

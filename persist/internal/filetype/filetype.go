@@ -28,8 +28,8 @@ func Detect(head []byte) string {
 // Hint returns an error message suffix such as ": it is a zip archive" for the file that starts with head, or "" if
 // the format is not recognized.
 func Hint(head []byte) string {
-	if is := Detect(head); is != "" {
-		return ": it is " + is
+	if detected := Detect(head); detected != "" {
+		return ": it is " + detected
 	}
 	return ""
 }

@@ -52,14 +52,14 @@ func NewSink(to io.Writer) *Sink {
 	return s
 }
 
-// Put appends p to the output stream. It blocks while the buffer is full, or while a different snapshot part has
+// Put appends piece to the output stream. It blocks while the buffer is full, or while a different snapshot part has
 // reserved the stream to keep its data contiguous. It returns the Sink's first error, if any.
-func (s *Sink) Put(p Piece) error {
+func (s *Sink) Put(piece Piece) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	big := len(p.Body) >= bigSize
+	big := len(piece.Body) >= bigSize
 	for s.err == nil {
-		ownedByOther := s.owner >= 0 && s.owner != p.Part
+		ownedByOther := s.owner >= 0 && s.owner != piece.Part
 		needsWriter := big && s.writing
 		if !ownedByOther && !needsWriter && len(s.buf) < bufferSize {
 			break
@@ -69,19 +69,19 @@ func (s *Sink) Put(p Piece) error {
 	if s.err != nil {
 		return s.err
 	}
-	if p.More {
-		s.owner = p.Part
+	if piece.More {
+		s.owner = piece.Part
 	} else if s.owner >= 0 {
 		s.owner = -1
 		s.changed.Broadcast()
 	}
-	p.Count()
-	s.buf = append(s.buf, p.Head...)
+	piece.Count()
+	s.buf = append(s.buf, piece.Head...)
 	if big {
-		s.drain(p.Body)
+		s.drain(piece.Body)
 		return s.err
 	}
-	s.buf = append(s.buf, p.Body...)
+	s.buf = append(s.buf, piece.Body...)
 	if len(s.buf) >= bufferSize {
 		s.flush()
 	}

@@ -51,7 +51,14 @@ func intFlag(to *int, name, usage string) cli.Flag {
 }
 
 func positionFlag(to *int64, name, usage string) cli.Flag {
-	return &cli.Int64Flag{Name: name, Usage: usage, Destination: to, Config: decimal, Validator: notNegative[int64], HideDefault: true}
+	return &cli.Int64Flag{
+		Name:        name,
+		Usage:       usage,
+		Destination: to,
+		Config:      decimal,
+		Validator:   notNegative[int64],
+		HideDefault: true,
+	}
 }
 
 func durationFlag(to *time.Duration, name, usage string) cli.Flag {

@@ -55,7 +55,14 @@ func ListenTLS(addr string, c *tls.Config) (net.Listener, error) {
 // NewServer returns a server that runs the built-in Redis commands on b, accepts connections from l, and calls h
 // before each command. Any of the arguments may be nil.
 func NewServer(b *Backend, l net.Listener, h Hook) *Server {
-	s := &Server{backend: b, listener: l, hook: h, closed: make(chan struct{}), handlers: map[string]*cmdMeta{}, sessions: map[*session]struct{}{}}
+	s := &Server{
+		backend:  b,
+		listener: l,
+		hook:     h,
+		closed:   make(chan struct{}),
+		handlers: map[string]*cmdMeta{},
+		sessions: map[*session]struct{}{},
+	}
 	if b == nil {
 		s.backend = NewBackend(new(sync.Mutex))
 		s.bare = true

@@ -134,8 +134,8 @@ func (e *evaluator) spend(n int) bool {
 // A visitor receives a selected value, and reports whether it wants more. The location is valid only during the call.
 type visitor func(v jsondoc.Value, at jsondoc.Location) bool
 
-// walk calls visit with the values that the segments select in value. It reports false if visit has asked to stop or the
-// work is used up. at is the location of value, or nil if locations are not wanted.
+// walk calls visit with the values that the segments select in value. It reports false if visit has asked to stop or
+// the work is used up. at is the location of value, or nil if locations are not wanted.
 func (e *evaluator) walk(segments []segment, value jsondoc.Value, at jsondoc.Location, visit visitor) bool {
 	if len(segments) == 0 {
 		return visit(value, at)

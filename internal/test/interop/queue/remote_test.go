@@ -110,7 +110,8 @@ func withFake(t *testing.T, test func(t *testing.T, fake *redistest.Server, open
 	})
 }
 
-// TestIdleRunWithServerDown checks that Run reports an outage and stops without waiting for remote.Options.RetryTimeout.
+// TestIdleRunWithServerDown checks that Run reports an outage and stops without waiting for
+// remote.Options.RetryTimeout.
 func TestIdleRunWithServerDown(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []redistest.Fault{{Refuse: true}, {Command: "EVALSHA", Cut: redistest.CutAfter}} {

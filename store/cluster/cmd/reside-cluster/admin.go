@@ -112,7 +112,11 @@ func (a *app) backup() *cli.Command {
 			return nil
 		}
 		return a.Print(result)
-	}, &cli.BoolFlag{Name: "allow-stale", Usage: "save a shard that has no leader from its best reachable copy", Destination: &allowStale})
+	}, &cli.BoolFlag{
+		Name:        "allow-stale",
+		Usage:       "save a shard that has no leader from its best reachable copy",
+		Destination: &allowStale,
+	})
 }
 
 // saveBackup requests a backup, and verifies it while it writes the file.
@@ -169,7 +173,11 @@ func (a *app) restore() *cli.Command {
 			return fmt.Errorf("cannot restore %s: %w", s.arg, err)
 		}
 		return a.Print(keyCount{keys})
-	}, &cli.BoolFlag{Name: "flush", Usage: "delete all keys and function libraries once the backup is verified", Destination: &flush})
+	}, &cli.BoolFlag{
+		Name:        "flush",
+		Usage:       "delete all keys and function libraries once the backup is verified",
+		Destination: &flush,
+	})
 }
 
 type recovery struct{ Shards []cluster.RecoveredShard }

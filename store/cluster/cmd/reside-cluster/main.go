@@ -90,8 +90,12 @@ func (a *app) root() *cli.Command {
 	return &cli.Command{
 		Name: "reside-cluster", Usage: "run and administer a Reside cluster", Version: version,
 		Description: "Exit codes: 0 success; 1 the cluster has problems; 2 invalid usage; 3 other failure.",
-		Flags:       append(a.flags(), &cli.BoolFlag{Name: "json", Usage: "show results and logs as JSON", Destination: &a.JSON}),
-		Commands:    []*cli.Command{a.serve(), a.status(), a.leave(), a.backup(), a.restore(), a.recover()},
+		Flags: append(a.flags(), &cli.BoolFlag{
+			Name:        "json",
+			Usage:       "show results and logs as JSON",
+			Destination: &a.JSON,
+		}),
+		Commands: []*cli.Command{a.serve(), a.status(), a.leave(), a.backup(), a.restore(), a.recover()},
 		Action: func(_ context.Context, c *cli.Command) error {
 			if c.NArg() > 0 {
 				return fmt.Errorf("unknown command %q; see reside-cluster help", c.Args().First())

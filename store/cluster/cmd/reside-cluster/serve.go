@@ -61,8 +61,11 @@ func (a *app) serve() *cli.Command {
 			Value: "noeviction", Destination: &srv.policy},
 		&cli.StringFlag{Name: "no-evict-keys", Usage: "never evict keys that match the space-separated glob `PATTERNS`",
 			Destination: &srv.noEvict},
-		&cli.StringFlag{Name: "password-file", Usage: "read the password of Redis clients from `FILE` instead of $" + passwordEnv,
-			Destination: &srv.passwordFile},
+		&cli.StringFlag{
+			Name:        "password-file",
+			Usage:       "read the password of Redis clients from `FILE` instead of $" + passwordEnv,
+			Destination: &srv.passwordFile,
+		},
 		&cli.BoolFlag{Name: "unprotected", Usage: "admit Redis clients from other hosts without a password",
 			Destination: &opts.Unprotected},
 		&cli.StringFlag{Name: "tls-ca-cert-file", Usage: "require certificates from the authority in `FILE`",

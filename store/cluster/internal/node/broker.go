@@ -70,7 +70,11 @@ func (b *broker) broadcast() {
 	for _, m := range queue {
 		for _, p := range b.node.peers.list {
 			if b.node.inCluster(p) && p.report.State != protocol.Closed {
-				b.node.send(p, transport.Messages, &protocol.Message{Kind: protocol.KindPublish, Seq: m.seq, Published: m.Message})
+				b.node.send(p, transport.Messages, &protocol.Message{
+					Kind:      protocol.KindPublish,
+					Seq:       m.seq,
+					Published: m.Message,
+				})
 			}
 		}
 	}

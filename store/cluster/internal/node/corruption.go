@@ -71,7 +71,10 @@ func (n *Node) sendHighWater(p *peer) {
 	for shard, mark := range p.applied {
 		if p.report.Extended && p.rolledBack(shard) {
 			n.send(p, transport.Control, &protocol.Message{
-				Kind: protocol.KindApplied, Shard: shard, Epoch: mark.epoch, Raft: pb.Message{To: mark.member, Index: mark.applied},
+				Kind:  protocol.KindApplied,
+				Shard: shard,
+				Epoch: mark.epoch,
+				Raft:  pb.Message{To: mark.member, Index: mark.applied},
 			})
 		}
 	}

@@ -184,15 +184,15 @@ func (l *leadership) serveReads(t *Topology) {
 
 // startFork creates the fork in the background. If readOnly is not nil, writes fail with it.
 func (l *leadership) startFork(readOnly error) {
-	n := l.node
+	node := l.node
 	front := l.node.cfg.Front
 	l.phase = forking
 
 	// As a job of the copy, Fork sees exactly the entries up to l.applied.
 	l.data.submit(func() error {
 		fork := l.data.eng.Fork(front.Clock())
-		keep := context.AfterFunc(n.ctx, fork.Close) // a stopped loop does not call the posted function
-		n.post(func() {
+		keep := context.AfterFunc(node.ctx, fork.Close) // a stopped loop does not call the posted function
+		node.post(func() {
 			nodeStopped := !keep()
 
 			// The leadership may have ended, or begun a transfer, while the data was copied.
@@ -204,12 +204,12 @@ func (l *leadership) startFork(readOnly error) {
 			// The next refresh finds the new phase and puts the fork in the view. By then it must have its limits and
 			// its journal, without which calls would not wait for a majority.
 			l.fork = fork
-			l.journal = journal.New(front.Clock(), &n.broker, n.signal)
+			l.journal = journal.New(front.Clock(), &node.broker, node.signal)
 			l.inheritOptions()
-			l.limitLevel(n.Topology())
+			l.limitLevel(node.Topology())
 			fork.LeadReadOnly(l.journal, l.journal, front.Log(), readOnly)
 			l.phase = serving
-			n.changed = true
+			node.changed = true
 		})
 		return nil
 	})

@@ -68,19 +68,19 @@ func (g *group) saveFails() bool {
 // export takes a snapshot of the copy at g.applied, and passes it to consume in the background. It then calls done in
 // the loop. action describes the purpose in messages.
 func (g *group) export(action string, consume func(*engine.Snapshot) error, done func(error)) {
-	n := g.node
+	node := g.node
 	s := &g.snapshots
 	s.exporting = true
-	n.exports++
+	node.exports++
 
 	finish := func(err error) {
 		s.exporting = false
 		s.failure = ""
-		n.exports--
+		node.exports--
 		if err != nil && err != engine.ErrSnapshotInProgress { // otherwise a backup is running
 			s.failure = "cannot " + action + ": " + err.Error()
-			s.failedAt = n.now
-			n.log(slog.LevelWarn, "cannot "+action, "shard", g.shard, "error", err.Error())
+			s.failedAt = node.now
+			node.log(slog.LevelWarn, "cannot "+action, "shard", g.shard, "error", err.Error())
 		}
 		done(err)
 	}
@@ -89,13 +89,13 @@ func (g *group) export(action string, consume func(*engine.Snapshot) error, done
 	// separate task, so that the copy keeps applying entries. For the same reason the job does not wait for a backup.
 	g.data.submit(func() error {
 		snap, err := g.data.eng.TrySnapshot()
-		n.spawn(func() error {
+		node.spawn(func() error {
 			// An engine has only one open snapshot, so this one is closed before finish allows the next export.
 			if err == nil {
 				err = consume(snap)
 				snap.Close()
 			}
-			n.post(func() { finish(err) })
+			node.post(func() { finish(err) })
 			return nil
 		})
 		return nil

@@ -25,11 +25,11 @@ type receivedSnapshot struct {
 }
 
 func (g *group) sendSnapshot(msg pb.Message) {
-	n := g.node
+	node := g.node
 	to := g.node.Topology().node(protocol.NodeOf(msg.To))
 
 	// Raft sends the member no entries while a snapshot is pending, so every path must report an outcome.
-	if g.lead == nil || !g.canExport() || !to.healthy() || n.now < g.lead.follower(msg.To).snapshotAt {
+	if g.lead == nil || !g.canExport() || !to.healthy() || node.now < g.lead.follower(msg.To).snapshotAt {
 		g.raft.ReportSnapshot(msg.To, raft.SnapshotFailure)
 		return
 	}
@@ -39,15 +39,15 @@ func (g *group) sendSnapshot(msg pb.Message) {
 	// the receiver would apply those entries twice.
 	msg.Snapshot = &pb.Snapshot{Metadata: g.metadata()}
 	envelope := protocol.Message{Kind: protocol.KindRaft, Shard: g.shard, Epoch: g.epoch, Raft: msg}
-	frame := envelope.Append(n.header().Append(nil))
+	frame := envelope.Append(node.header().Append(nil))
 
 	g.export("send a snapshot", func(snap *engine.Snapshot) error {
-		return n.cfg.Network.SendSnapshot(to.Addr, func(w io.Writer) error {
+		return node.cfg.Network.SendSnapshot(to.Addr, func(w io.Writer) error {
 			length := binary.BigEndian.AppendUint16(nil, uint16(len(frame)))
 			if _, err := w.Write(append(length, frame...)); err != nil {
 				return err
 			}
-			return n.WriteSnapshot(&progressWriter{to: w, follower: follower}, snap)
+			return node.WriteSnapshot(&progressWriter{to: w, follower: follower}, snap)
 		})
 	}, func(err error) {
 		status := raft.SnapshotFailure
@@ -56,12 +56,12 @@ func (g *group) sendSnapshot(msg pb.Message) {
 			status = raft.SnapshotFinish
 			follower.failures = 0
 			follower.sent.Store(0)
-			n.counters.snapshotsSent++
+			node.counters.snapshotsSent++
 		case engine.ErrSnapshotInProgress:
 			// A local backup is in the way, which must not count against the receiver.
-			follower.snapshotAt = n.now + ElectionTimeout
+			follower.snapshotAt = node.now + ElectionTimeout
 		default:
-			follower.snapshotFailed(n.now)
+			follower.snapshotFailed(node.now)
 		}
 		g.raft.ReportSnapshot(msg.To, status)
 	})

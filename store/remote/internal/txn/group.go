@@ -168,7 +168,9 @@ func (t *Tx) doGroup(ctx context.Context, key *key, args Args) (value reply.Valu
 	case subcommand == "create":
 		return value, command.ErrBusyGroup
 	case subcommand == "delconsumer":
-		value = integer(int64(len(slices.DeleteFunc(found[0], func(e reply.Value) bool { return group.acked[string(e.At(0).Text)] }))))
+		value = integer(int64(len(slices.DeleteFunc(found[0], func(e reply.Value) bool {
+			return group.acked[string(e.At(0).Text)]
+		}))))
 	case subcommand == "destroy":
 		value = integer(1)
 	default:

@@ -81,7 +81,13 @@ func (l *local) execIn(db int, commands ...Args) (reply.Value, error) {
 // milliseconds, or zero for none.
 func (l *local) restore(k engine.Key, payload []byte, deadline int64) error {
 	return l.run(func(tx *engine.Tx) error {
-		return command.RestoreInTx(tx, command.RestoreArgs{Key: k, Payload: payload, TTL: deadline, AbsTTL: true, Replace: true})
+		return command.RestoreInTx(tx, command.RestoreArgs{
+			Key:     k,
+			Payload: payload,
+			TTL:     deadline,
+			AbsTTL:  true,
+			Replace: true,
+		})
 	})
 }
 
