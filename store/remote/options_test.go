@@ -110,7 +110,6 @@ func TestLogOfAFailedLogin(t *testing.T) {
 	require.NotContains(t, logs.String(), "secret")
 }
 
-//nolint:staticcheck // SA1019: the deprecated option must keep its effect
 func TestPatienceAppliesWithoutRetryTimeout(t *testing.T) {
 	for _, c := range []struct{ patience, retryTimeout, want time.Duration }{
 		{0, 0, 30 * time.Second},
