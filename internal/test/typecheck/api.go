@@ -80,7 +80,11 @@ func (w *writer) writeObject(obj types.Object) {
 			w.writeType(obj.Name(), named)
 			return
 		}
-		w.writef("type %s%s = %s", obj.Name(), w.typeParams(typeParamsOf(obj)), w.typeString(obj.Type()))
+		target := obj.Type()
+		if named, ok := target.(*types.Named); ok { // the release had this name as an alias
+			target = instantiate(named, named.TypeParams())
+		}
+		w.writef("type %s%s = %s", obj.Name(), w.typeParams(typeParamsOf(obj)), w.typeString(target))
 	}
 }
 

@@ -88,6 +88,7 @@ func TestCompatibleChangesAreAccepted(t *testing.T) {
 		{"type T struct{}; func (T) M()", "type T struct{ e }; type e int; func (e) M()"},
 		{"type I interface{ m() }", "type I interface{ n(); M() }"},
 		{"type T = a; type a int; func F(a)", "type T = b; type b int; func F(T)"},
+		{"type Old[V any] []V; type New[V any] = Old[V]", "type New[V any] []V; type Old[V any] = New[V]"},
 		{"type Old[V any] []V; func F(Old[int])", "type New[V any] []V; type Old[V any] = New[V]; func F(New[int])"},
 	} {
 		t.Run(c.before, func(t *testing.T) {
