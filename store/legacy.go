@@ -24,20 +24,20 @@ var (
 	// Deprecated: Use [OpenBackend].
 	OpenPlaces = OpenBackend
 
-	At       = targetOf
-	Engine   = engineOf
-	Expire   = expireHashed
-	ExpireAt = expireHashedAt
-	Far      = newRemote
-	Fork     = fork
-	HashOf   = engine.HashString
-	InMemory = withMemoryBackends
-	Keeper   = managerOf
-	KeyOf    = engine.StringKey
-	Name     = bytesAndHash
-	Relay    = replicationOf
-	Small    = fakeOptions
-	Target   = targetAndDB
+	At       = targetOf           // returns the command target of a DB
+	Engine   = engineOf           // returns a store's engine
+	Expire   = expireHashed       // sets the TTL of a hashed key
+	ExpireAt = expireHashedAt     // sets the expiration time of a hashed key
+	Far      = newRemote          // returns a remote store
+	Fork     = fork               // copies a store
+	HashOf   = engine.HashString  // returns a key's hash
+	InMemory = withMemoryBackends // adds in-memory backends
+	Keeper   = managerOf          // returns a store's persistence manager
+	KeyOf    = engine.StringKey   // returns a hashed key
+	Name     = bytesAndHash       // returns a key's bytes and hash
+	Relay    = replicationOf      // returns a store's replication state
+	Small    = fakeOptions        // adapts options to a test fake
+	Target   = targetAndDB        // is like At, and also returns the database
 )
 
 // KeptStatus is the former name of [PersistenceStatus].

@@ -28,7 +28,7 @@ func (c *follower) follow(sess *session) error {
 	c.unverified = unverifiedKeys{}
 	c.logged = map[string]bool{}
 
-	// Commands were skipped on an assumption that only the rest of this stream could confirm. The next session does
+	// Commands were skipped on an assumption that only the rest of this stream could confirm. A new connection does
 	// not know those keys, so it must not resume.
 	defer func() {
 		if len(c.unverified.queue) > 0 {
