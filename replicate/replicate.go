@@ -104,7 +104,7 @@ type Options struct {
 	// default is false.
 	Resync bool
 	// Timeout limits each call to the follower, including the write of one snapshot chunk. It
-	// corresponds to Redis's repl-timeout. The default is one minute.
+	// corresponds to Redis's repl-timeout, and must not be negative. The default is one minute.
 	Timeout time.Duration
 
 	// Again is the former name of Resync. Either field enables the option.

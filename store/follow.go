@@ -1,7 +1,9 @@
 package store
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/replicate"
@@ -16,6 +18,12 @@ import (
 func (s *Store) Replicate(ctx context.Context, f replicate.Follower, o replicate.Options) error {
 	if err := runner.Check(ctx, s.eng); err != nil {
 		return err
+	}
+
+	o.Resync = o.Resync || o.Again            //nolint:staticcheck // SA1019: the former names still apply
+	o.Timeout = cmp.Or(o.Timeout, o.Patience) //nolint:staticcheck // SA1019: likewise
+	if o.Timeout < 0 {
+		return fmt.Errorf("%w: replicate.Options.Timeout is negative", ErrOptions)
 	}
 	return s.feed.Replicate(ctx, f, o)
 }

@@ -258,3 +258,10 @@ func TestReplicateCanceledOrInTx(t *testing.T) {
 		return nil
 	}))
 }
+
+func TestReplicateRejectsNegativeTimeout(t *testing.T) {
+	p, f := store.New(store.Options{}), store.New(store.Options{Follower: true})
+	err := p.Replicate(t.Context(), &stuckFollower{f.Follower()}, replicate.Options{Timeout: -1})
+	require.ErrorIs(t, err, store.ErrOptions)
+	require.NoError(t, errors.Join(p.Close(), f.Close()))
+}

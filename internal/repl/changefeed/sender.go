@@ -44,9 +44,7 @@ func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate
 	}
 	defer f.leave()
 
-	timeout := cmp.Or(o.Timeout, o.Patience, defaultTimeout) //nolint:staticcheck // SA1019: the former name still applies
-	resync := o.Resync || o.Again                            //nolint:staticcheck // SA1019: likewise
-
+	timeout := cmp.Or(o.Timeout, defaultTimeout)
 	var busy sync.WaitGroup
 	for {
 		err := f.stream(ctx, to, timeout, &busy)
@@ -56,7 +54,7 @@ func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate
 		if err != errReplaced && !f.eng.Closed() {
 			f.logEvent(to, slog.LevelWarn, "follower lost", "error", err)
 		}
-		restart := err == errReplaced || (resync && err == replicate.ErrTooSlow)
+		restart := err == errReplaced || (o.Resync && err == replicate.ErrTooSlow)
 		if !restart {
 			return err
 		}
