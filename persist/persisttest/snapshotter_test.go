@@ -286,5 +286,5 @@ func TestLongValuesHaveEveryType(t *testing.T) {
 	for kind := range longValues(100) {
 		names = append(names, engine.Kind(kind).String())
 	}
-	require.ElementsMatch(t, engine.KindNames(), names)
+	require.ElementsMatch(t, engine.KindNames(), names, "longValues in snapshotter_cases.go needs every type")
 }

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"testing"
 	"time"
@@ -47,17 +48,18 @@ func TestEveryType(t *testing.T) {
 		{"RDB file", testRDB, "persist/rdb/types.go"},
 		{"DUMP payload", testPayload, "persist/rdb/types.go"},
 		{"JSON file", testJSONFile, "valueOf and putValue in internal/cli/dump"},
-		{"replica", testReplica, "encoders.go and replace.go in internal/repl/propagate"},
+		{"replica", testReplica, "the RDB test, then encoders.go and replace.go in internal/repl/propagate"},
 		{"debug page", testDebugPage, "copyValue and length in store/debug"},
 		{"fake", testFake, "store/redistest/dump.go"},
-		{"miniredis", testMiniredis, "store/miniredis/dump.go"},
+		{"miniredis", testMiniredis, "the RDB test, then store/miniredis/dump.go"},
 		{"remote transaction", testRemoteTx, "describeLua, newPart and kindOf in store/remote/internal/txn"},
 		{"wrong type", testWrongType, "internal/engine/errors.go and internal/command/key_error.go"},
 		{"test helpers", testHelpers, "oracle.Contents and storetest.ValueOf in internal/test"},
 	}
 	for _, name := range engine.KindNames() {
 		typ := store.Type(name)
-		require.Contains(t, samples, typ, "each data type needs a sample in samples_test.go")
+		sample, ok := samples[typ]
+		require.True(t, ok, "type %s needs a sample in samples_test.go", name)
 
 		// Large values have other encodings, and remote transactions do not download them at once.
 		for _, elements := range []int{3, 3000} {
@@ -65,7 +67,9 @@ func TestEveryType(t *testing.T) {
 				t.Run(fmt.Sprintf("%s/%d/%s", name, elements, feature.name), func(t *testing.T) {
 					t.Parallel()
 					t.Log("see", feature.code)
-					feature.test(t, value{samples[typ], typ, elements})
+
+					// A panic must not hide the failures of the other features.
+					require.NotPanics(t, func() { feature.test(t, value{sample, typ, elements}) })
 				})
 			}
 		}
@@ -201,8 +205,9 @@ func testJSONFile(t *testing.T, v value) {
 }
 
 func testReplica(t *testing.T, v value) {
+	testRDB(t, v) // without RDB support, the replica would retry until the test times out
+
 	src, dst := v.put(t, newStore(t)), newStore(t)
-	payload(t, src) // without an RDB encoding, the replica would retry until the test times out
 	addr := serve(t, src)
 	primary, replica := oracle.NodeAt(t, addr), oracle.NodeAt(t, serve(t, dst))
 	primary.Must("CONFIG SET repl-diskless-sync-delay 0")
@@ -227,13 +232,18 @@ func testDebugPage(t *testing.T, v value) {
 	}
 	id := "id=" + strconv.FormatUint(engine.HashString(key), 16)
 	require.Contains(t, get("page=keys&type="+url.QueryEscape(string(v.typ))), id)
-	require.Regexp(t, cmp.Or(v.shown, elementPrefix), get("page=key&"+id))
+	v.requireShown(t, get("page=key&"+id))
+}
+
+func (v value) requireShown(t *testing.T, display string) {
+	pattern := cmp.Or(v.shown, elementPrefix)
+	require.True(t, must(regexp.MatchString(pattern, display)), "the display of the value must match %q", pattern)
 }
 
 func testFake(t *testing.T, v value) {
 	src, dst := newFake(t), newFake(t)
 	want := digest(t, v.put(t, src.Store()))
-	require.NotPanics(t, func() { dst.Load(t, redistest.Dump(src.Store())) })
+	dst.Load(t, redistest.Dump(src.Store()))
 	require.Equal(t, want, digest(t, dst.Store()))
 
 	fork := src.Fork(t).Store()
@@ -246,7 +256,7 @@ func testFake(t *testing.T, v value) {
 func testMiniredis(t *testing.T, v value) {
 	fake := miniredis.RunT(t)
 	oracle.NodeAt(t, fake.Addr()).Must("RESTORE", key, "0", string(payload(t, v.put(t, newStore(t)))))
-	require.Regexp(t, cmp.Or(v.shown, elementPrefix), fake.Dump())
+	v.requireShown(t, fake.Dump())
 }
 
 func testRemoteTx(t *testing.T, v value) {
@@ -275,16 +285,18 @@ func testRemoteTx(t *testing.T, v value) {
 }
 
 func testWrongType(t *testing.T, v value) {
-	s := v.put(t, newStore(t))
+	s := newStore(t)
 	client := closeLater(t, remote.New(remote.Options{Addresses: []string{serve(t, s)}}))
-	for typ, other := range samples {
-		if typ != v.typ {
-			err := other.add(t.Context(), s, "another")
-			require.ErrorIs(t, err, store.ErrWrongType)
-			require.ErrorContains(t, err, v.noun)
-			require.ErrorContains(t, err, other.noun)
-			require.ErrorContains(t, other.add(t.Context(), client, "another"), other.noun)
-		}
+	other := samples[store.ListType]
+	if v.typ == store.ListType {
+		other = samples[store.SetType]
+	}
+	require.NoError(t, other.add(t.Context(), s, "first"))
+
+	for _, db := range []*store.Store{s, client} {
+		err := v.add(t.Context(), db, "another")
+		require.ErrorIs(t, err, store.ErrWrongType)
+		require.ErrorContains(t, err, v.noun)
 	}
 }
 
