@@ -53,16 +53,20 @@ func (m *Manager) checkRules() {
 	}
 
 	// A store that is changing is polled, because OnChange would run this check after nearly every write.
-	if !moved {
-		m.eng.OnChange(m.checkRules)
-
-		// A write since the position was read came too early for OnChange, and might otherwise never be saved.
-		moved = m.eng.Position() != position
-	}
+	poll := min(next, ruleCheckInterval)
 	if moved {
-		next = min(next, ruleCheckInterval)
+		m.scheduleCheck(poll)
+		return
 	}
+
+	// The timer is set before OnChange, or it could replace the timer of the check that OnChange starts.
 	m.scheduleCheck(next)
+	m.eng.OnChange(m.checkRules)
+
+	// A write since the position was read came too early for OnChange, and might otherwise never be saved.
+	if m.eng.Position() != position {
+		m.scheduleCheck(poll)
+	}
 }
 
 // scheduleCheck schedules checkRules to run after d, replacing any check that was scheduled earlier.
