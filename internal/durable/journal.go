@@ -53,7 +53,7 @@ type journal struct {
 
 	// Every record changes these fields, so they do not share a cache line with the others.
 	_      [64]byte
-	mu     sync.Mutex // leaf lock; also the lock of engine.Journal; guards the fields from here on
+	mu     sync.Mutex // also the lock of engine.Journal; guards the fields from here on
 	seq    int64      // position of the last record
 	buffer batch
 	meter  meter

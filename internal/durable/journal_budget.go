@@ -48,7 +48,7 @@ func (j *journal) overflow() {
 		j.err = errOverflow
 		j.blocked.Store(true)
 
-		// j.mu is a leaf lock, and request takes the locks of the monitor and the Manager.
+		// request takes the locks of the monitor and the Manager, which must not be taken under j.mu.
 		go j.eng.Contained(logTask, func() { j.space.request() })()
 	}
 }

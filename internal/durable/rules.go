@@ -142,7 +142,7 @@ func (m *Manager) failLog(err error) {
 	}
 	j.mu.Unlock()
 
-	// onFlush takes other locks, and j.mu is a leaf lock.
+	// onFlush takes the Manager's lock, which must not be taken under j.mu.
 	if fails {
 		m.onFlush(err)
 	}

@@ -145,7 +145,7 @@ func (b *batch) free() {
 func (b *batch) sample(s *stripe, config *Config, n int) {
 	share := min(float64(n)/float64(s.candidates(config)), 1)
 	for db, sp := range s.spaces {
-		// This call also drops an outdated evictableSet, so it must precede the use of sp.evictable.
+		// This also skips a nil space. sp.evictable is current, because candidates drops an outdated set.
 		if sp.candidates(config) == 0 {
 			continue
 		}

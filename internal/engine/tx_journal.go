@@ -18,8 +18,8 @@ type Record struct {
 // A Journal receives the record of every transaction that changes data. It also controls when a write may begin,
 // and when a result may be exposed.
 type Journal interface {
-	// The engine locks the journal while it numbers a record and passes it on. This is a leaf lock, taken while
-	// stripes are held.
+	// The engine locks the journal while it numbers a record and passes it on. The lock is taken after the
+	// stripes, and before the locks of the Observer and the Propagator.
 	sync.Locker
 	// Record receives the next record. It must copy any data that it retains, must return quickly, and must not
 	// call the engine.

@@ -48,7 +48,7 @@ func (n *Node) StepDown(ctx, linkCtx context.Context, address string) (link *Lin
 			return nil, err
 		}
 
-		// Expiration and writes that were already admitted continue during the pause. The replica is therefore checked
+		// Writes that were admitted before the pause may still commit. The replica is therefore checked
 		// again with the store locked, or it could be promoted without the last writes.
 		err = n.runExclusive(ctx, func(tx *engine.Tx) error {
 			n.mu.Lock()

@@ -13,7 +13,7 @@ type timerState struct {
 	ticker       *time.Timer // nil until first needed
 	due          time.Time   // when the timer fires; zero if it is stopped
 	pinged       time.Time
-	aloneSince   time.Time     // when a primary lost its last replica; zero while it has one
+	aloneSince   time.Time     // start of the BacklogTTL; zero while the primary has a replica
 	getAckOffset int64         // offset after the last GETACK
 	quiesced     int           // number of active Quiesce calls
 	changed      chan struct{} // closed when a replica acknowledges or leaves; nil if there are no waiters

@@ -282,14 +282,18 @@ type dump struct {
 	noKeys bool
 }
 
+// Write encodes the chunk. If d.noKeys is set, it keeps only the function libraries.
 func (d dump) Write(c persist.Chunk) error {
 	if d.noKeys {
 		in := effect.NewReader(c.Effects)
 		c.Effects = nil
 		for {
 			ef, ok := in.Next()
-			if !ok || ef.Op != effect.Library {
+			if !ok {
 				break
+			}
+			if ef.Op != effect.Library {
+				break // Export puts the libraries before all keys
 			}
 			c.Effects = effect.Append(c.Effects, false, ef.Op, 0, ef.Key, nil, ef.Blobs)
 		}

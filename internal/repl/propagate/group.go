@@ -241,7 +241,7 @@ func (w *Writer) claim(o *claims) {
 func (w *Writer) nack(o *claims) {
 	w.command(5+len(o.ids)+3, "XNACK")
 	w.args(o.key, o.group)
-	w.text("FAIL")
+	w.text("FAIL") // any mode would do, because RETRYCOUNT overrides its effect on the count
 	w.text("IDS")
 	w.number(int64(len(o.ids)))
 	for _, id := range o.ids {

@@ -198,7 +198,8 @@ func (t *Topology) selectShards(ok func(shard int) bool) (shards []int) {
 	return shards
 }
 
-// logUnavoidable logs the harm that stopping this node does, and that no other node can prevent.
+// logUnavoidable logs the harm that stopping this node does, and that no other node can prevent. The node must no
+// longer be up in t. The last node does no harm if it has a directory.
 func (n *Node) logUnavoidable(t *Topology) {
 	others := t.countNodes((*nodeInfo).up) > 0
 	shards := t.selectShards(func(shard int) bool {

@@ -192,6 +192,9 @@ func (n *Node) work(tick bool) {
 		n.tick()
 		n.advanceGroups()
 	}
+
+	// A new report may let the node found or join a cluster. This must precede flush, which clears n.stale. A new
+	// identity is saved by a task of its own, not by startWrite.
 	if n.stale && n.identity.Phase != protocol.Active {
 		n.found()
 	}

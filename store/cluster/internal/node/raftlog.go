@@ -14,7 +14,7 @@ import (
 type raftLog struct {
 	*raft.MemoryStorage
 	group *group
-	grown int64 // bytes appended since the last compaction
+	grown int64 // estimate of the bytes that the next compaction could drop
 }
 
 // sizeOf returns the approximate memory of entries.
@@ -51,7 +51,7 @@ func (l *raftLog) between(first, last uint64) []pb.Entry {
 }
 
 // compact drops the applied entries beyond RetainBytes. A leader keeps more for a member that is catching up, until a
-// new snapshot would be smaller.
+// new snapshot would be smaller and the entries exceed 4*maxBacklog.
 func (l *raftLog) compact() {
 	g := l.group
 	retain := l.group.node.cfg.RetainBytes
@@ -65,8 +65,11 @@ func (l *raftLog) compact() {
 	must(err)
 	entries := l.between(first, g.applied.index)
 	needed := l.firstNeeded(first)
-	l.grown = sizeOf(l.unapplied())
 	limit := max(4*maxBacklog, g.data.eng.Memory())
+
+	// Unapplied entries cannot be dropped yet, so they count toward the next compaction. The loop may ask for a retry,
+	// which a later reset would cancel.
+	l.grown = sizeOf(l.unapplied())
 
 	var size int64
 	for i := len(entries) - 1; i >= 0; i-- {

@@ -23,7 +23,7 @@ func (n *Node) updateReadiness(t *Topology) {
 		t.attached = t.now
 	}
 
-	// The report in t has already been built, so each change is made there too.
+	// The two changes below are independent. The report in t has already been built, so each is made there too.
 	if n.founding.joining && t.complete() {
 		n.founding.joining = false
 		t.self.Joining = false
