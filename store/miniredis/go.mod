@@ -2,7 +2,7 @@ module github.com/residedb/reside/store/miniredis
 
 go 1.25.0
 
-require github.com/residedb/reside v0.0.0-20270101060220-eddd6382c4b6
+require github.com/residedb/reside v0.0.0-20270101113118-84c49cecd475
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
