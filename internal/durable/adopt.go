@@ -13,10 +13,11 @@ type Target struct {
 }
 
 // Adopt switches e to the history ID and log position in target. If newData is not nil, its data replaces that of
-// e. Adopt calls onSwitch during the switch, with the whole store locked. There must be no concurrent writes.
+// e. Otherwise the position must be e's current one. Adopt calls onSwitch during the switch, with the whole store
+// locked. There must be no concurrent writes.
 //
 // If m is not nil, Adopt returns when the switch is durable. If Adopt fails after calling onSwitch, the switch has
-// happened but is not durable yet. If it fails earlier, e is unchanged and newData is closed.
+// happened but is not durable yet. If it fails earlier, e's data is unchanged and newData is closed.
 func Adopt(ctx context.Context, e *engine.Engine, m *Manager, newData *engine.Engine, target Target, onSwitch func(*engine.Tx)) error {
 	if m != nil {
 		return m.adopt(ctx, newData, target, onSwitch)

@@ -192,7 +192,7 @@ func (s *status) observeClock(now int64) {
 }
 
 // due reports whether a save rule requires a snapshot now. If not, it also returns how long it will be until one
-// does, assuming no further changes.
+// does, assuming no further changes, or until a failed snapshot may be retried.
 func (s *status) due(rules []Rule, position, now int64) (due bool, wait time.Duration) {
 	s.observeClock(now)
 

@@ -160,6 +160,8 @@ func (c *Config) initialAccess(s *stripe, hash uint64, second uint32) uint32 {
 // If the eviction policy tracks accesses, the policy computes the field, and the parameter second is ignored.
 // Otherwise the result is that parameter, the Unix time of the access in seconds. If it is 0 and e exists, the
 // result is e's current field instead.
+//
+// Under TinyLFU, a call for a new key also updates the stripe's frequencies, so it must not be repeated.
 func (s *stripe) accessFast(k *Key, e *Entry, second uint32) uint32 {
 	c := s.eng.config.Load()
 	chance := 0.0

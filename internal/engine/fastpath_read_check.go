@@ -10,7 +10,7 @@ import (
 const maxCheckedKeys = 64
 
 // checkSeqlock panics if packed strings were changed or moved without a call to beginWrite, which optimistic
-// readers would not detect. The invariants build calls it when the stripe is unlocked.
+// readers would not detect. The invariants build calls it after endWrite, just before it unlocks the stripe.
 func (s *stripe) checkSeqlock() {
 	lock := s.seqlock()
 	if s.writing || s.numKeys() > maxCheckedKeys {

@@ -36,8 +36,8 @@ func (e *Engine) newEmpty(clock Clock) *Engine {
 func (e *Engine) SwapData(src *Engine) error { return e.SwapDataAt(src, nil) }
 
 // SwapDataAt replaces the data of e with that of src, as SwapData does. If getPosition is not nil, it is called
-// with all stripes held, and its result becomes e's last sequence number. If getPosition fails, neither engine is
-// changed.
+// with all stripes held, and its result becomes e's last sequence number. If getPosition fails, no data is
+// changed, but e's feature level may have risen. getPosition must not panic.
 func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, err error)) error {
 	if len(e.stripes) != len(src.stripes) || len(e.counts) != len(src.counts) {
 		return ErrIncompatible

@@ -38,6 +38,7 @@ func (l *leadership) follower(member uint64) *follower {
 	return l.followers[member]
 }
 
+// shouldSend reports whether m is worth sending. It records entries as sent, so it must be called once per message.
 func (l *leadership) shouldSend(m *pb.Message) bool {
 	now := l.node.now
 	switch {
@@ -61,7 +62,7 @@ func (l *leadership) noteConfirmation(m *pb.Message) {
 }
 
 // shouldSendEntries reports false for entries that have just been sent, or that the receiver cannot store. Raft would
-// repeat them at every response to a heartbeat, and so after every read.
+// repeat them at every response to a heartbeat, and so after every read. Entries that it accepts count as sent.
 func (l *leadership) shouldSendEntries(m *pb.Message) bool {
 	const bytesPerTick = 4 << 20
 	n := l.node

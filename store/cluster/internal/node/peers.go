@@ -69,6 +69,7 @@ func (n *Node) handleMessage(p *peer, h protocol.Header, m *protocol.Message) {
 		n.handleReport(p, h.Run, m.Report)
 	case h.Cluster != n.identity.Cluster.ID:
 	case m.Kind == protocol.KindPublish, m.Kind == protocol.KindPublished:
+		// These messages belong to no shard, so they must not reach the test of the epoch.
 		// Each run numbers its messages from 1, and p.published counts only those of p.run.
 		if h.Run == p.run {
 			n.broker.receive(p, m)

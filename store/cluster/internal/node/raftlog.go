@@ -67,8 +67,8 @@ func (l *raftLog) compact() {
 	needed := l.firstNeeded(first)
 	limit := max(4*maxBacklog, g.data.eng.Memory())
 
-	// Unapplied entries cannot be dropped yet, so they count toward the next compaction. The loop may ask for a retry,
-	// which a later reset would cancel.
+	// Unapplied entries cannot be dropped yet, so they count toward the next compaction. The reset precedes the scan
+	// below, which may raise grown to force a retry.
 	l.grown = sizeOf(l.unapplied())
 
 	var size int64

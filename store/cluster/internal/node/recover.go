@@ -113,6 +113,7 @@ func (t *Topology) Decided() bool {
 }
 
 // Recover asks the survivor of each loss to restart the shard. The requests may be lost, and are safe to repeat.
+// The caller must not change losses afterwards.
 func (n *Node) Recover(losses []Loss) {
 	n.post(func() {
 		for _, l := range losses {
