@@ -85,7 +85,11 @@ func newChain(t *testing.T, names []string, seed uint64) *chain {
 		n.Must("CONFIG SET repl-backlog-size 64mb")
 		n.Must("CONFIG SET repl-diskless-sync", pick(&c.lines, []string{"yes", "no"}))
 		if name == "reside" && slices.ContainsFunc(names, isRedis8) {
-			n.Must("CONFIG SET repl-replica-version 8.0")
+			version := "8.0"
+			if slices.Contains(names, "redis-8.8") {
+				version = "8.8" // this chain runs XNACK, whose entries older replicas assign to a consumer
+			}
+			n.Must("CONFIG SET repl-replica-version", version)
 		}
 		c.nodes = append(c.nodes, n)
 		t.Cleanup(func() {
