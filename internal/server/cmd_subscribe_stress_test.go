@@ -52,6 +52,16 @@ func (a *subscriberGroup) maxLag(sent int) int {
 func TestStalledSubscribersAreIsolated(t *testing.T) {
 	testenv.Slow(t)
 	const stalled, leaving, messages, limit = 10, 10, 2000, 1 << 20
+	const (
+		pipeline    = 50   // messages that the publisher sends before it waits
+		allowedLag  = 100  // unread messages per reader with which the publisher continues
+		textSize    = 6000 // bytes
+		messageSize = textSize + 64
+
+		// The server writes all queued messages to a subscriber at once, and then checks the limit. If its sender
+		// falls behind, that is every message that the publisher has in flight.
+		maxBatch = (allowedLag + pipeline) * messageSize
+	)
 	readers := testenv.Short(80, 10)
 	s, addr := start(t, Options{})
 	patiently := func() *peer { // delivering to 100 subscribers is slow
@@ -77,14 +87,14 @@ func TestStalledSubscribersAreIsolated(t *testing.T) {
 		}
 	}
 	most := int64(0) // largest output buffer, in bytes
-	text := strings.Repeat("x", 6000)
+	text := strings.Repeat("x", textSize)
 	for n := range messages {
 		w.send(fmt.Sprintf("PUBLISH a \"%d %s\"\r\n", n, text))
-		if n%50 == 49 {
-			for range 50 {
+		if sent := n + 1; sent%pipeline == 0 {
+			for range pipeline {
 				w.read()
 			}
-			until(t, func() bool { return a.maxLag(n) < 100 })
+			until(t, func() bool { return a.maxLag(sent) <= allowedLag })
 		}
 		if n%(messages/2/leaving) == 0 && n < messages/2 {
 			require.NoError(t, left[n/(messages/2/leaving)].Close())
@@ -94,7 +104,7 @@ func TestStalledSubscribersAreIsolated(t *testing.T) {
 		}
 	}
 	a.all.Wait()
-	require.Less(t, most, int64(limit+500<<10), "a client's output buffer must not exceed the limit by more than one batch")
+	require.Less(t, most, int64(limit+maxBatch), "a client's output buffer must not exceed the limit by more than one batch")
 	until(t, func() bool { return s.connected() == 1+readers })
 	require.Equal(t, fmt.Sprintf(`["a" :%d]`, readers), w.ask("PUBSUB NUMSUB a"))
 }
