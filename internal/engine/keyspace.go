@@ -55,7 +55,7 @@ func (tx *Tx) SetDeadline(k Key, deadline int64) (bool, error) {
 	if err != nil || e == nil {
 		return false, err
 	}
-	tx.undoDeadline(s, k, e)
+	tx.saveDeadline(s, k, e)
 	e = s.setDeadline(&k, e, deadline)
 	tx.recordChange(s, k, e, effect.Deadline, []int64{deadline})
 	return true, nil
@@ -73,16 +73,14 @@ func (s *stripe) setDeadline(k *Key, e *Entry, deadline int64) *Entry {
 	return e
 }
 
-// undoDeadline logs an undo record that restores the expiration time of e.
-func (tx *Tx) undoDeadline(s *stripe, k Key, e *Entry) {
+// saveDeadline logs an undo record that restores the expiration time of e.
+func (tx *Tx) saveDeadline(s *stripe, k Key, e *Entry) {
 	switch {
 	case !tx.needsUndo(k):
 	case e.packed():
 		tx.saveKey(s, k, e)
 	default:
-		obj := e.asObject()
-		old := obj.deadline
-		tx.logInverse(s, e, 0, func() { obj.deadline = old })
+		tx.logInverse(undoRecord{op: undoDeadline, entry: e, n: e.Deadline()}, 0)
 	}
 }
 

@@ -25,7 +25,7 @@ type Tx struct {
 
 	now        int64 // Unix ms; 0 until Now is called
 	undo       []undoRecord
-	undoMemory []uint32      // memory for the packed strings in undo
+	undoMemory []uint32      // memory for the copies in undo
 	retained   int           // bytes that undo, events and modified keep alive
 	undoKeys   map[keyID]int // bytes of inverse operations by key, or keySaved; nil while undo is small
 	modified   []touch

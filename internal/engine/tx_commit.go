@@ -197,7 +197,7 @@ func (tx *Tx) undoAll() {
 	}
 
 	for i := len(tx.undo) - 1; i >= 0; i-- {
-		tx.revert(tx.undo[i])
+		tx.revert(&tx.undo[i])
 	}
 	tx.reset()
 	tx.modified = resetSlice(tx.modified)

@@ -1,9 +1,6 @@
 package engine
 
-import (
-	"slices"
-	"unsafe"
-)
+import "unsafe"
 
 // A transaction with undo appends a record to its undo log for each change, and a rollback runs the records in
 // reverse order. There are two kinds of record for keys:
@@ -22,13 +19,11 @@ import (
 const (
 	trackUndoFrom = 32 << 10
 
-	minUndoWords = 64 // smallest capacity of Tx.undoMemory
-
 	keySaved = -1 // in Tx.undoKeys
 
 	// Estimates, in bytes.
-	undoRecordSize = 8 * pointerSize // a slot in the log and a small closure
-	inverseSize    = 8 * pointerSize // the closure of an inverse operation
+	undoRecordSize = 8 * pointerSize // a slot in the log, with its share of the spare capacity
+	closureSize    = 8 * pointerSize // the closure of an inverse operation
 	undoKeySize    = 8 * pointerSize // an entry of Tx.undoKeys
 	pointerSize    = int(unsafe.Sizeof(uintptr(0)))
 	sliceSize      = int(unsafe.Sizeof([]byte(nil)))
@@ -42,43 +37,13 @@ func (tx *Tx) UndoBytes() int {
 		len(tx.events)*int(unsafe.Sizeof(Event{})) + len(tx.modified)*int(unsafe.Sizeof(touch{}))
 }
 
-// An undoRecord reverts one change by calling fn. A packed string, the most common saved key, is restored from was and
-// db instead, which needs no allocation.
-type undoRecord struct {
-	fn  func()
-	was *Entry
-	db  int
-}
+// onUndo makes a rollback call f.
+func (tx *Tx) onUndo(f func()) { tx.appendUndo(undoRecord{fn: f}, 0) }
 
-// onUndo appends a record to the undo log.
-func (tx *Tx) onUndo(f func()) {
-	tx.undo = append(tx.undo, undoRecord{fn: f})
-	tx.retained += undoRecordSize
-}
-
-// revert runs the undo record r.
-func (tx *Tx) revert(r undoRecord) {
-	if r.fn != nil {
-		r.fn()
-		return
-	}
-	k := KeyOf(r.was.Key()).In(r.db)
-	tx.eng.stripe(k.Hash).restoreKey(k, r.was)
-}
-
-// savePacked logs an undo record that restores the packed string e in database db, and returns the record's copy of e.
-func (tx *Tx) savePacked(e *Entry, db int) *Entry {
-	at := len(tx.undoMemory)
-	n := e.words()
-	if at+n > cap(tx.undoMemory) { // the records keep the previous block alive
-		at = 0
-		tx.undoMemory = make([]uint32, 0, max(4*n, minUndoWords))
-	}
-	tx.undoMemory = tx.undoMemory[:at+n]
-	was := e.copyTo(tx.undoMemory[at:])
-	tx.undo = append(tx.undo, undoRecord{was: was, db: db})
-	tx.retained += undoRecordSize + 4*n
-	return was
+// appendUndo appends r to the undo log. size is the number of bytes that r keeps alive.
+func (tx *Tx) appendUndo(r undoRecord, size int) {
+	tx.undo = append(tx.undo, r)
+	tx.retained += undoRecordSize + size
 }
 
 // needsUndo reports whether a change to k needs a record in the undo log. It does not if the transaction has no
@@ -100,12 +65,11 @@ func (tx *Tx) tracksUndo() bool {
 	return tx.undoKeys != nil
 }
 
-// logInverse appends f to the undo log as the inverse of a change to the object e. size is the number of bytes that
-// f keeps alive. After f has run, the entry's memory and expiration are recomputed.
-func (tx *Tx) logInverse(s *stripe, e *Entry, size int, f func()) {
-	obj := e.asObject()
-	size += inverseSize
+// logInverse appends r to the undo log as the inverse of a change to the object r.entry. size is the number of bytes
+// that r keeps alive.
+func (tx *Tx) logInverse(r undoRecord, size int) {
 	if tx.tracksUndo() {
+		obj := r.entry.asObject()
 		id := keyID{obj.space.db, obj.key}
 		logged := tx.undoKeys[id]
 		if logged == keySaved {
@@ -113,13 +77,17 @@ func (tx *Tx) logInverse(s *stripe, e *Entry, size int, f func()) {
 		}
 		tx.undoKeys[id] = logged + undoRecordSize + size
 	}
+	tx.appendUndo(r, size)
+}
 
-	tx.retained += size
-	tx.onUndo(func() {
-		f()
-		s.account(obj, obj.size())
-		s.schedule(obj)
-	})
+// logInverseFunc is like logInverse for a change to e that is reverted by calling f.
+func (tx *Tx) logInverseFunc(e *Entry, size int, f func()) {
+	tx.logInverse(undoRecord{entry: e, fn: f}, closureSize+size)
+}
+
+// logInverseOf is like logInverse for a change to one member or field of e.
+func (tx *Tx) logInverseOf(e *Entry, op undoOp, member []byte, n int64) {
+	tx.logInverse(undoRecord{op: op, entry: e, data: tx.copyForUndo(member, nil), n: n}, len(member))
 }
 
 // saveKey logs an undo record that restores key to the entry e, or deletes key if e is nil. For a collection or long
@@ -130,21 +98,20 @@ func (tx *Tx) saveKey(s *stripe, key Key, e *Entry) {
 		return
 	}
 
-	var name []byte // a copy of key.B that lives as long as the record
-	db := key.DB
+	var name string // a copy of key.B that lives as long as the record
 	switch {
 	case e == nil:
-		saved := Key{slices.Clone(key.B), key.Hash, db}
-		name = saved.B
-		tx.retained += inverseSize + len(name)
-		tx.onUndo(func() { s.restoreKey(saved, nil) })
+		name = tx.copyForUndo(key.B, nil)
+		tx.appendUndo(undoRecord{op: undoDeleteKey, data: name, n: int64(key.DB)}, len(name))
 	case e.packed():
-		name = tx.savePacked(e, db).Key()
+		was := e.copyTo(tx.allocForUndo(e.words()))
+		name = unsafe.String(unsafe.SliceData(was.Key()), len(key.B))
+		tx.appendUndo(undoRecord{op: undoPutPacked, entry: was, n: int64(key.DB)}, 4*e.words())
 	default:
-		saved := Key{e.Key(), key.Hash, db}
+		saved := Key{e.Key(), key.Hash, key.DB}
 		restore := e.asObject().saveFields()
-		name = saved.B
-		tx.retained += 2*inverseSize + int(e.Memory())
+		name = e.asObject().key
+		tx.retained += 2*closureSize + int(e.Memory())
 		tx.onUndo(func() {
 			restore()
 			s.restoreKey(saved, e)
@@ -152,7 +119,7 @@ func (tx *Tx) saveKey(s *stripe, key Key, e *Entry) {
 	}
 
 	if tx.tracksUndo() {
-		tx.undoKeys[keyID{key.DB, unsafe.String(unsafe.SliceData(name), len(name))}] = keySaved
+		tx.undoKeys[keyID{key.DB, name}] = keySaved
 	}
 }
 
@@ -196,14 +163,16 @@ func (tx *Tx) prepareUndo(s *stripe, k Key, e *Entry) {
 		return
 	}
 	obj := e.asObject()
-	switch logged := tx.undoKeys[keyID{k.DB, obj.key}]; {
+	logged := 0
+	if tx.undoKeys != nil {
+		logged = tx.undoKeys[keyID{k.DB, obj.key}]
+	}
+	switch {
 	case logged == keySaved:
 	case int64(logged) > obj.mem && obj.preimage == nil: // a snapshot in progress follows the value's memory
 		tx.saveCopy(s, k, obj)
 	case obj.coll != nil:
-		coll := obj.coll
-		was := obj.coll.Encoding()
-		tx.logInverse(s, e, 0, func() { coll.Restore(was) })
+		tx.logInverse(undoRecord{op: undoEncoding, entry: e, data: obj.coll.Encoding()}, 0)
 	}
 }
 

@@ -79,7 +79,7 @@ func (tx *Tx) BloomAdd(key Key, items ...[]byte) (added []bool, full, err error)
 
 	if len(recorded) > 0 {
 		if undo != nil {
-			tx.logInverse(s, entry, undo.Bytes(), func() { f.Revert(undo) })
+			tx.logInverseFunc(entry, undo.Bytes(), func() { f.Revert(undo) })
 		}
 		tx.recordChange(s, key, entry, effect.BloomAdd, nil, recorded...)
 	}
@@ -97,7 +97,7 @@ func (tx *Tx) BloomWrite(k Key, offset int64, bits []byte) error {
 	if tx.needsUndo(k) {
 		old := make([]byte, len(bits))
 		f.ReadAt(old, offset)
-		tx.logInverse(s, e, len(old), func() { f.WriteAt(old, offset) })
+		tx.logInverseFunc(e, len(old), func() { f.WriteAt(old, offset) })
 	}
 	f.WriteAt(bits, offset)
 	tx.recordChange(s, k, e, effect.BloomWrite, []int64{offset}, bits)

@@ -130,7 +130,7 @@ func (tx *Tx) AddNote(k Key, title []byte, lines ...[]byte) error {
 	}
 	n := e.Collection().(*notes)
 	if tx.keepUndo {
-		tx.logInverse(s, e, 0, n.dropLast)
+		tx.logInverseFunc(e, 0, n.dropLast)
 	}
 	n.add(title, lines)
 	tx.recordChange(s, k, e, NotesAdd, nil, append([][]byte{title}, lines...)...)

@@ -141,7 +141,7 @@ func (tx *Tx) hashPut(key Key, op effect.Op, pairs [][]byte) (int, error) {
 	fields.Fit(lim, pairs...)
 	for i := 0; i < len(pairs); i += 2 {
 		if tx.keepUndo {
-			tx.undoField(s, entry, pairs[i])
+			tx.undoField(entry, pairs[i])
 		}
 		if op == effect.HashPut {
 			fields.SetDeadline(pairs[i], 0)
@@ -173,24 +173,23 @@ func (tx *Tx) recordDeadlines(k Key, h *hash.Hash, pairs [][]byte) {
 }
 
 // undoField logs an undo record that restores the current value and TTL of a hash field.
-func (tx *Tx) undoField(s *stripe, e *Entry, field []byte) {
+func (tx *Tx) undoField(e *Entry, field []byte) {
 	if !tx.needsUndo(e.asObject().asKey()) {
 		return
 	}
-	h := e.Hash()
-	lim := tx.Limits().Hash
-	f := append([]byte(nil), field...)
-	v, had := h.Get(f)
-	old := append([]byte(nil), v...)
-	deadline := h.Deadline(f)
-	tx.logInverse(s, e, 2*sliceSize+len(f)+len(old), func() {
-		if !had {
-			h.Delete(f)
-			return
-		}
-		h.Put(f, old, lim)
-		h.SetDeadline(f, deadline)
-	})
+	value, exists := e.Hash().Get(field)
+	if !exists {
+		tx.logInverseOf(e, undoDeleteField, field, 0)
+		return
+	}
+	r := undoRecord{
+		op:    undoPutField,
+		entry: e,
+		data:  tx.copyForUndo(field, value),
+		split: int32(len(field)),
+		n:     e.Hash().Deadline(field),
+	}
+	tx.logInverse(r, len(r.data))
 }
 
 // HashDelete removes fields and returns the number that existed. (HDEL)
@@ -225,7 +224,7 @@ func (tx *Tx) deleteFields(s *stripe, e *Entry, fields [][]byte) (removed int) {
 			continue
 		}
 		if tx.keepUndo {
-			tx.undoField(s, e, f)
+			tx.undoField(e, f)
 		}
 		h.Delete(f)
 		removed++
@@ -246,7 +245,7 @@ func (tx *Tx) HashDeadline(k Key, at int64, fields ...[]byte) error {
 	h := e.Hash()
 	for _, f := range fields {
 		if tx.keepUndo {
-			tx.undoField(s, e, f)
+			tx.undoField(e, f)
 		}
 		h.SetDeadline(f, at)
 	}

@@ -64,7 +64,7 @@ func (tx *Tx) JSONEdit(key Key, edit jsondoc.Edit) error {
 		for _, v := range undo.Values {
 			retained += v.Size()
 		}
-		tx.logInverse(s, entry, int(retained), func() { doc.Apply(undo) })
+		tx.logInverseFunc(entry, int(retained), func() { doc.Apply(undo) })
 	}
 
 	var ints []int64

@@ -69,9 +69,12 @@ func (tx *Tx) ListPush(k Key, back bool, elements ...[]byte) (int, error) {
 	}
 
 	l := e.List()
-	n := len(elements)
 	if tx.needsUndo(k) {
-		tx.logInverse(s, e, 0, func() { l.Delete(endIndex(back, l.Len()-n), n) })
+		op := undoPushFront
+		if back {
+			op = undoPushBack
+		}
+		tx.logInverse(undoRecord{op: op, entry: e, n: int64(len(elements))}, 0)
 	}
 	l.PushAll(back, elements, tx.Limits().List)
 	tx.recordChange(s, k, e, effect.ListPush, []int64{encodeSide(back)}, elements...)
@@ -111,7 +114,7 @@ func (tx *Tx) ListPop(k Key, back bool, limit int64) ([][]byte, error) {
 	l := e.List()
 	n := int(min(limit, int64(l.Len())))
 	if tx.needsUndo(k) {
-		tx.undoRemoveRange(s, e, endIndex(back, l.Len()-n), n)
+		tx.undoRemoveRange(e, endIndex(back, l.Len()-n), n)
 	}
 
 	popped := tx.MakeSlices(n)
@@ -136,21 +139,21 @@ func reinsert(l *list.List, back bool, kept [][]byte) {
 
 // undoRemoveRange logs an undo record that restores the n list elements starting at index at. The range must be at
 // one end of the list.
-func (tx *Tx) undoRemoveRange(s *stripe, e *Entry, at, n int) {
+func (tx *Tx) undoRemoveRange(e *Entry, at, n int) {
 	l := e.List()
 	kept := make([][]byte, 0, n)
 	l.Each(at, true, func(v []byte) bool {
 		kept = append(kept, append([]byte(nil), v...))
 		return len(kept) < n
 	})
-	tx.logInverse(s, e, n*sliceSize+totalLen(kept), func() { reinsert(l, at > 0, kept) })
+	tx.logInverseFunc(e, n*sliceSize+totalLen(kept), func() { reinsert(l, at > 0, kept) })
 }
 
 // removeRange removes n list elements starting at index at, and logs an undo record. The range must be at one end
 // of the list.
-func (tx *Tx) removeRange(s *stripe, k Key, e *Entry, at, n int) {
+func (tx *Tx) removeRange(k Key, e *Entry, at, n int) {
 	if tx.needsUndo(k) {
-		tx.undoRemoveRange(s, e, at, n)
+		tx.undoRemoveRange(e, at, n)
 	}
 	e.List().Delete(at, n)
 	e.List().AfterRemove(tx.Limits().List)
@@ -165,7 +168,7 @@ func (tx *Tx) ListSet(k Key, i int, v []byte) error {
 	l := e.List()
 	if tx.needsUndo(k) {
 		old := append([]byte(nil), l.Index(i)...)
-		tx.logInverse(s, e, len(old), func() { l.Set(i, old) })
+		tx.logInverseFunc(e, len(old), func() { l.Set(i, old) })
 	}
 	l.BeforeAdd(1, len(v), tx.Limits().List) // counted as an addition, although it replaces an element
 	l.Set(i, v)
@@ -197,7 +200,7 @@ func (tx *Tx) listInsert(k Key, i int, blobs ...[]byte) (int, error) {
 
 	l := e.List()
 	if tx.needsUndo(k) {
-		tx.logInverse(s, e, 0, func() { l.Delete(i, 1) })
+		tx.logInverseFunc(e, 0, func() { l.Delete(i, 1) })
 	}
 	l.BeforeAdd(1, len(v), tx.Limits().List)
 	l.Insert(i, v)
@@ -220,7 +223,7 @@ func (tx *Tx) ListRemove(k Key, count int, v []byte) (int, error) {
 
 	if tx.needsUndo(k) {
 		v := slices.Clone(v)
-		tx.logInverse(s, e, len(v)+8*cap(found), func() {
+		tx.logInverseFunc(e, len(v)+8*cap(found), func() {
 			for _, i := range found {
 				l.Insert(i, v)
 			}
@@ -269,10 +272,10 @@ func (tx *Tx) ListTrim(k Key, first, last int) error {
 		first, last = n, n-1
 	}
 	if last+1 < n {
-		tx.removeRange(s, k, e, last+1, n-last-1)
+		tx.removeRange(k, e, last+1, n-last-1)
 	}
 	if first > 0 {
-		tx.removeRange(s, k, e, 0, min(first, last+1))
+		tx.removeRange(k, e, 0, min(first, last+1))
 	}
 	tx.recordChange(s, k, e, effect.ListTrim, []int64{int64(first), int64(last)})
 	return nil

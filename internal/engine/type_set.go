@@ -77,8 +77,7 @@ func (tx *Tx) SetAdd(k Key, members ...[]byte) (int, error) {
 		}
 		added++
 		if tx.needsUndo(k) {
-			m := append([]byte(nil), m...)
-			tx.logInverse(s, e, len(m), func() { coll.Remove(m) })
+			tx.logInverseOf(e, undoDeleteMember, m, 0)
 		}
 	}
 
@@ -96,7 +95,6 @@ func (tx *Tx) SetRemove(k Key, members ...[]byte) (int, error) {
 	}
 
 	coll := e.Set()
-	lim := tx.Limits().Set
 	removed := 0
 	for _, m := range members {
 		if !coll.Remove(m) {
@@ -104,8 +102,7 @@ func (tx *Tx) SetRemove(k Key, members ...[]byte) (int, error) {
 		}
 		removed++
 		if tx.needsUndo(k) {
-			m := append([]byte(nil), m...)
-			tx.logInverse(s, e, len(m), func() { coll.Add(m, lim) })
+			tx.logInverseOf(e, undoAddMember, m, 0)
 		}
 	}
 

@@ -98,7 +98,7 @@ func (tx *Tx) StreamAdd(k Key, id stream.ID, pairs ...[]byte) error {
 	x := e.Stream()
 	if tx.needsUndo(k) {
 		end := x.Mark()
-		tx.logInverse(s, e, int(unsafe.Sizeof(end)), func() { x.TruncateTo(end) })
+		tx.logInverseFunc(e, int(unsafe.Sizeof(end)), func() { x.TruncateTo(end) })
 	}
 	x.Add(id, pairs, tx.Limits().Stream)
 	tx.recordChange(s, k, e, effect.StreamAdd, []int64{int64(id.Ms), int64(id.Seq)}, pairs...)
@@ -118,7 +118,7 @@ func (tx *Tx) StreamDelete(k Key, ids ...stream.ID) (deleted int, err error) {
 		}
 	}
 	if deleted > 0 {
-		tx.undoEntries(s, e, u)
+		tx.undoEntries(e, u)
 		tx.recordChange(s, k, e, effect.StreamDelete, encodeIDs(ids...))
 	}
 	return deleted, nil
@@ -132,7 +132,7 @@ func (tx *Tx) StreamTrim(k Key, last stream.ID) error {
 	}
 	u := tx.streamUndo(k, e)
 	e.Stream().Trim(last, u)
-	tx.undoEntries(s, e, u)
+	tx.undoEntries(e, u)
 
 	var digits [20]byte
 	remaining := strconv.AppendInt(digits[:0], int64(e.Stream().Entries()), 10)
@@ -148,7 +148,7 @@ func (tx *Tx) StreamState(k Key, to stream.State) error {
 	}
 	u := tx.streamUndo(k, e)
 	e.Stream().SetState(to, u)
-	tx.undoEntries(s, e, u)
+	tx.undoEntries(e, u)
 	tx.recordMetaChange(s, k, e, effect.StreamState, append(encodeIDs(to.Last, to.MaxDeleted), int64(to.Added)))
 	return nil
 }

@@ -14,7 +14,7 @@ func (tx *Tx) StreamGroup(k Key, group []byte, last stream.ID, read int64) error
 	}
 	isNew := tx.isNew
 	if tx.needsUndo(k) {
-		tx.undoGroup(s, e, group)
+		tx.undoGroup(e, group)
 	}
 
 	blobs := [][]byte{group, nil}
@@ -72,7 +72,7 @@ func (tx *Tx) StreamGroupDrop(k Key, group []byte) (bool, error) {
 	}
 	x := e.Stream()
 	if tx.needsUndo(k) {
-		tx.logInverse(s, e, int(g.Bytes()), func() { x.AddGroup(g) })
+		tx.logInverseFunc(e, int(g.Bytes()), func() { x.AddGroup(g) })
 	}
 	x.DropGroup(group)
 	tx.recordMetaChange(s, k, e, effect.StreamGroupDrop, nil, group)
@@ -90,7 +90,7 @@ func (tx *Tx) StreamConsumer(k Key, group, consumer []byte, seen, active int64) 
 		return err
 	}
 	if tx.needsUndo(k) {
-		tx.undoConsumer(s, e, g, consumer)
+		tx.undoConsumer(e, g, consumer)
 	}
 	if c := g.Consumer(consumer); c != nil {
 		c.Seen = seen
@@ -121,7 +121,7 @@ func (tx *Tx) StreamConsumerDrop(k Key, group, consumer []byte) error {
 	}
 	if c := g.Consumer(consumer); c != nil {
 		if tx.needsUndo(k) {
-			tx.undoDropConsumer(s, e, g, c)
+			tx.undoDropConsumer(e, g, c)
 		}
 		e.Stream().DropConsumer(g, c)
 		tx.recordMetaChange(s, k, e, effect.StreamConsumerDrop, nil, group, consumer)
@@ -138,7 +138,7 @@ func (tx *Tx) StreamDeliver(k Key, group, consumer []byte, entries ...stream.Pen
 	}
 	c := g.Consumer(consumer)
 	if tx.needsUndo(k) {
-		tx.undoPending(s, e, g, len(entries), func(i int) stream.ID { return entries[i].ID })
+		tx.undoPending(e, g, len(entries), func(i int) stream.ID { return entries[i].ID })
 	}
 
 	ints := make([]int64, 0, 4*len(entries))
@@ -160,7 +160,7 @@ func (tx *Tx) StreamRelease(k Key, group []byte, entries ...stream.Pending) erro
 		return err
 	}
 	if tx.needsUndo(k) {
-		tx.undoPending(s, e, g, len(entries), func(i int) stream.ID { return entries[i].ID })
+		tx.undoPending(e, g, len(entries), func(i int) stream.ID { return entries[i].ID })
 	}
 
 	ints := make([]int64, 0, 3*len(entries))
@@ -202,9 +202,9 @@ func (tx *Tx) StreamDeliverNew(key Key, group, consumer []byte, delivery Deliver
 	}
 	c := g.Consumer(consumer)
 	if tx.needsUndo(key) {
-		tx.undoGroup(s, entry, group)
-		tx.undoConsumer(s, entry, g, consumer)
-		tx.undoPending(s, entry, g, len(delivery.Entries), func(i int) stream.ID { return delivery.Entries[i] })
+		tx.undoGroup(entry, group)
+		tx.undoConsumer(entry, g, consumer)
+		tx.undoPending(entry, g, len(delivery.Entries), func(i int) stream.ID { return delivery.Entries[i] })
 	}
 
 	g.Last = delivery.Last
@@ -235,7 +235,7 @@ func (tx *Tx) StreamAcknowledge(k Key, group []byte, ids ...stream.ID) (n int, e
 		return 0, err
 	}
 	if tx.needsUndo(k) {
-		tx.undoPending(s, e, g, len(ids), func(i int) stream.ID { return ids[i] })
+		tx.undoPending(e, g, len(ids), func(i int) stream.ID { return ids[i] })
 	}
 
 	var ints []int64

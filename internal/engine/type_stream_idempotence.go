@@ -25,7 +25,7 @@ func (tx *Tx) StreamWindow(k Key, w stream.Window) error {
 	}
 
 	if tx.needsUndo(k) {
-		tx.logInverse(s, e, int(old.Bytes()), func() { x.SetIdempotence(old) })
+		tx.logInverseFunc(e, int(old.Bytes()), func() { x.SetIdempotence(old) })
 	}
 	x.SetIdempotence(d)
 	tx.recordMetaChange(s, k, e, effect.StreamWindow, []int64{w.Duration, w.Size})
@@ -47,7 +47,7 @@ func (tx *Tx) StreamRemember(k Key, producer, iid []byte, id stream.ID, start ui
 	removed := x.Remember(m, start)
 	if undo {
 		retained := len(producer) + len(iid) + int(max(before-x.Bytes(), 0))
-		tx.logInverse(s, e, retained, func() { x.Forget(m, removed) })
+		tx.logInverseFunc(e, retained, func() { x.Forget(m, removed) })
 	}
 	tx.recordMetaChange(s, k, e, effect.StreamRemember, append(encodeIDs(id), int64(start)), producer, iid)
 	return nil

@@ -20,36 +20,36 @@ func (tx *Tx) streamUndo(k Key, e *Entry) *stream.Undo {
 
 // undoEntries appends u, a record from streamUndo, to the undo log. It is called after the change, and does nothing
 // if u is nil.
-func (tx *Tx) undoEntries(s *stripe, e *Entry, u *stream.Undo) {
+func (tx *Tx) undoEntries(e *Entry, u *stream.Undo) {
 	if u != nil {
 		x := e.Stream()
-		tx.logInverse(s, e, u.Bytes(), func() { x.Revert(u) })
+		tx.logInverseFunc(e, u.Bytes(), func() { x.Revert(u) })
 	}
 }
 
 // undoGroup logs an undo record for creating a consumer group or changing its position.
-func (tx *Tx) undoGroup(s *stripe, e *Entry, group []byte) {
+func (tx *Tx) undoGroup(e *Entry, group []byte) {
 	x := e.Stream()
 	g := x.Group(group)
 	if g == nil {
 		name := string(group)
-		tx.logInverse(s, e, len(name), func() { x.DropGroup([]byte(name)) })
+		tx.logInverseFunc(e, len(name), func() { x.DropGroup([]byte(name)) })
 		return
 	}
 	name := g.Name
 	last := g.Last
 	read := g.Read
-	tx.logInverse(s, e, 0, func() { x.SetGroup([]byte(name), last, read) })
+	tx.logInverseFunc(e, 0, func() { x.SetGroup([]byte(name), last, read) })
 }
 
 // undoConsumer logs an undo record for creating a consumer or changing its times.
-func (tx *Tx) undoConsumer(s *stripe, e *Entry, g *stream.Group, consumer []byte) {
+func (tx *Tx) undoConsumer(e *Entry, g *stream.Group, consumer []byte) {
 	x := e.Stream()
 	group := g.Name
 	c := g.Consumer(consumer)
 	if c == nil {
 		name := string(consumer)
-		tx.logInverse(s, e, len(name), func() {
+		tx.logInverseFunc(e, len(name), func() {
 			g := x.Group([]byte(group))
 			x.DropConsumer(g, g.Consumer([]byte(name)))
 		})
@@ -59,7 +59,7 @@ func (tx *Tx) undoConsumer(s *stripe, e *Entry, g *stream.Group, consumer []byte
 	name := c.Name
 	seen := c.Seen
 	active := c.Active
-	tx.logInverse(s, e, 0, func() {
+	tx.logInverseFunc(e, 0, func() {
 		c := x.Group([]byte(group)).Consumer([]byte(name))
 		c.Seen = seen
 		c.Active = active
@@ -67,7 +67,7 @@ func (tx *Tx) undoConsumer(s *stripe, e *Entry, g *stream.Group, consumer []byte
 }
 
 // undoDropConsumer logs an undo record that restores the consumer c and its pending entries.
-func (tx *Tx) undoDropConsumer(s *stripe, e *Entry, g *stream.Group, c *stream.Consumer) {
+func (tx *Tx) undoDropConsumer(e *Entry, g *stream.Group, c *stream.Consumer) {
 	x := e.Stream()
 	group := g.Name
 	name := c.Name
@@ -79,7 +79,7 @@ func (tx *Tx) undoDropConsumer(s *stripe, e *Entry, g *stream.Group, c *stream.C
 		return true
 	})
 
-	tx.logInverse(s, e, len(name)+len(pending)*int(unsafe.Sizeof(stream.Pending{})), func() {
+	tx.logInverseFunc(e, len(name)+len(pending)*int(unsafe.Sizeof(stream.Pending{})), func() {
 		g := x.Group([]byte(group))
 		c := x.AddConsumer(g, []byte(name), seen, active)
 		for _, p := range pending {
@@ -97,7 +97,7 @@ type pendingState struct {
 
 // undoPending logs an undo record for delivering or acknowledging n entries. id returns their IDs, which may
 // repeat.
-func (tx *Tx) undoPending(s *stripe, e *Entry, g *stream.Group, n int, id func(i int) stream.ID) {
+func (tx *Tx) undoPending(e *Entry, g *stream.Group, n int, id func(i int) stream.ID) {
 	x := e.Stream()
 	group := g.Name
 	states := make([]pendingState, n)
@@ -109,7 +109,7 @@ func (tx *Tx) undoPending(s *stripe, e *Entry, g *stream.Group, n int, id func(i
 		}
 	}
 
-	tx.logInverse(s, e, n*int(unsafe.Sizeof(pendingState{})), func() {
+	tx.logInverseFunc(e, n*int(unsafe.Sizeof(pendingState{})), func() {
 		g := x.Group([]byte(group))
 		for _, was := range states {
 			switch {

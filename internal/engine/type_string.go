@@ -271,11 +271,11 @@ func (tx *Tx) undoWrite(s *stripe, k Key, e *Entry, offset, n int) {
 	over := str[min(offset, len(str)):min(offset+n, len(str))]
 	was := slices.Clone(over)
 	restore := e.asObject().saveFields()
-	size := inverseSize + len(was)
+	size := closureSize + len(was)
 	if offset+n > cap(str) { // the string moves, and the record keeps its old buffer alive
 		size += cap(str)
 	}
-	tx.logInverse(s, e, size, func() {
+	tx.logInverseFunc(e, size, func() {
 		copy(over, was)
 		restore()
 	})

@@ -117,10 +117,14 @@ func (tx *Tx) ZSetPut(key Key, nextMember func(z *zset.ZSet) (member []byte, sco
 		if entry == nil {
 			entry = tx.create(s, key, ZSet, z)
 		}
-		if tx.needsUndo(key) {
-			tx.logInverse(s, entry, len(m), restoreScore(z, m, lim))
+		old, existed := z.Put(m, score, lim)
+		switch {
+		case !tx.needsUndo(key):
+		case existed:
+			tx.logInverseOf(entry, undoPutScore, m, int64(math.Float64bits(old)))
+		default:
+			tx.logInverseOf(entry, undoDeleteScore, m, 0)
 		}
-		z.Put(m, score, lim)
 		scores = append(scores, int64(math.Float64bits(score)))
 		members = append(members, m)
 	}
@@ -129,20 +133,6 @@ func (tx *Tx) ZSetPut(key Key, nextMember func(z *zset.ZSet) (member []byte, sco
 		tx.recordChange(s, key, entry, effect.ZSetPut, scores, members...)
 	}
 	return nil
-}
-
-// restoreScore returns an undo function that restores the current score of member, or removes member if it is
-// absent now.
-func restoreScore(z *zset.ZSet, member []byte, lim zset.Limits) func() {
-	old, had := z.Score(member)
-	m := append([]byte(nil), member...)
-	return func() {
-		if had {
-			z.Put(m, old, lim)
-		} else {
-			z.Remove(m)
-		}
-	}
 }
 
 // ZSetRemove removes members and returns the number that existed. (ZREM)
@@ -155,15 +145,15 @@ func (tx *Tx) ZSetRemove(k Key, members ...[]byte) (int, error) {
 	z := e.ZSet()
 	removed := 0
 	for _, m := range members {
-		var undo func()
 		if tx.needsUndo(k) {
-			undo = restoreScore(z, m, tx.Limits().ZSet)
+			score, exists := z.Score(m)
+			if !exists {
+				continue
+			}
+			tx.logInverseOf(e, undoPutScore, m, int64(math.Float64bits(score)))
 		}
 		if z.Remove(m) {
 			removed++
-			if undo != nil {
-				tx.logInverse(s, e, len(m), undo)
-			}
 		}
 	}
 
@@ -182,7 +172,7 @@ func (tx *Tx) ZSetRemoveRange(k Key, first, last int) error {
 	}
 	z := e.ZSet()
 	if tx.needsUndo(k) {
-		tx.undoZSetRange(s, e, first, last)
+		tx.undoZSetRange(e, first, last)
 	}
 	z.RemoveRange(first, last)
 	tx.recordChange(s, k, e, effect.ZSetRemoveRange, []int64{int64(first), int64(last)})
@@ -190,7 +180,7 @@ func (tx *Tx) ZSetRemoveRange(k Key, first, last int) error {
 }
 
 // undoZSetRange logs an undo record that restores the members with ranks first through last.
-func (tx *Tx) undoZSetRange(s *stripe, e *Entry, first, last int) {
+func (tx *Tx) undoZSetRange(e *Entry, first, last int) {
 	z := e.ZSet()
 	lim := tx.Limits().ZSet
 	size := 0
@@ -200,7 +190,7 @@ func (tx *Tx) undoZSetRange(s *stripe, e *Entry, first, last int) {
 		size += sliceSize + 8 + len(m.Member)
 		return len(gone) <= last-first
 	})
-	tx.logInverse(s, e, size, func() {
+	tx.logInverseFunc(e, size, func() {
 		for _, m := range gone {
 			z.Put(m.Member, m.Score, lim)
 		}
