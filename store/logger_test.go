@@ -205,3 +205,40 @@ func TestAHandlerMayUseAndCloseTheStore(t *testing.T) {
 		require.NoError(t, <-done)
 	})
 }
+
+func TestLogsTransactionThatBlocksOtherWork(t *testing.T) {
+	for task, work := range map[string]func(ctx context.Context, s *store.Store) error{
+		"write":    func(ctx context.Context, s *store.Store) error { return types.NewCounter(s, secret).Set(ctx, 1) },
+		"read":     func(ctx context.Context, s *store.Store) error { return errorOf(s.Exists(ctx, secret)) },
+		"snapshot": func(ctx context.Context, s *store.Store) error { return errorOf(s.Backup(ctx, io.Discard)) },
+		"eviction": func(ctx context.Context, s *store.Store) error {
+			s.SetMaxMemory(s.Stats().Memory/2, store.AllKeysLRU)
+			return types.NewCounter(s, "other").Set(ctx, 1)
+		},
+	} {
+		t.Run(task, func(t *testing.T) {
+			withLogger(t, func(t *testing.T, h *oracle.LogBuffer) {
+				s := store.New(store.Options{Logger: h.Logger()})
+				defer time.Sleep(time.Hour)
+				defer func() { _ = s.Close() }()
+				require.NoError(t, types.NewString[[]byte](s, secret).Set(t.Context(), make([]byte, 10<<10)))
+				begin(func() error { return holdFor(s.Update, time.Minute, secret) })
+				begin(func() error { return work(t.Context(), s) })
+
+				time.Sleep(time.Second)
+				requireLogged(t, h, 0, "transaction blocks other work")
+				time.Sleep(30 * time.Second)
+				requireLogged(t, h, 1, "blocked="+task+" for=2s kind=update")
+				requireLogged(t, h, 1, "logger_test.go:")
+			})
+		})
+	}
+}
+
+// holdFor holds keys for d, in a transaction that does not use them.
+func holdFor(run transactor, d time.Duration, keys ...string) error {
+	return run(context.Background(), func(context.Context, *store.Tx) error {
+		time.Sleep(d)
+		return nil
+	}, keys...)
+}

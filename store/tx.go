@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -17,6 +18,15 @@ type Tx struct{ keyspace }
 // tx, and pass its ctx argument to those calls.
 type TxFunc func(ctx context.Context, tx *Tx) error
 
+// entry returns the address of f's code, by which the log identifies a slow transaction. Unlike package reflect, it
+// does not make f escape to the heap.
+func (f TxFunc) entry() uintptr {
+	if f == nil {
+		return 0
+	}
+	return **(**uintptr)(unsafe.Pointer(&f))
+}
+
 // Update runs fn as an atomic, isolated transaction. Its changes are rolled back if fn returns an error or panics,
 // if ctx is done before fn returns, or if the store is closed; Close does not wait for fn.
 //
@@ -26,6 +36,9 @@ type TxFunc func(ctx context.Context, tx *Tx) error
 //
 // Calls that need a reserved key wait until the transaction ends, as do calls on the whole store, such as Keys, Flush
 // and Save. Calls on other keys proceed.
+//
+// A TTL counts from the call that sets it. Keys and fields that the transaction has seen or set do not expire before it
+// ends. Each write is checked against Options.MaxMemory, and may fail with ErrNoMemory.
 //
 // With the context that fn receives, a nested Update, a handle that has not joined the transaction, and any other
 // method of the store that takes a context fail with ErrInTx. With a context from outside, such a call on a
@@ -37,23 +50,26 @@ type TxFunc func(ctx context.Context, tx *Tx) error
 //
 // Redis: MULTI, EXEC, DISCARD
 func (s *Store) Update(ctx context.Context, fn TxFunc, keys ...string) error {
+	p := runner.Options{Func: fn.entry()}
 	if t := s.tgt.Engine.Tracer(); t != nil {
 		return s.traceTx(ctx, t, "Update", fn, func(ctx context.Context, fn TxFunc) error {
-			return s.transact(ctx, fn, keys, runner.Options{})
+			return s.transact(ctx, fn, keys, p)
 		})
 	}
-	return s.transact(ctx, fn, keys, runner.Options{})
+	return s.transact(ctx, fn, keys, p)
 }
 
 // View is like Update for a read-only transaction. A write inside it fails with ErrReadOnly. It shares its keys
-// with reads and other Views, and delays only writes, Updates, scripts and EXEC.
+// with reads, snapshots and other Views, and delays only writes, Updates, scripts, EXEC and, on a follower,
+// replication.
 func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
+	p := runner.Options{ReadOnly: true, Func: fn.entry()}
 	if t := s.tgt.Engine.Tracer(); t != nil {
 		return s.traceTx(ctx, t, "View", fn, func(ctx context.Context, fn TxFunc) error {
-			return s.transact(ctx, fn, keys, runner.Options{ReadOnly: true})
+			return s.transact(ctx, fn, keys, p)
 		})
 	}
-	return s.transact(ctx, fn, keys, runner.Options{ReadOnly: true})
+	return s.transact(ctx, fn, keys, p)
 }
 
 // transact runs fn as a transaction with the options p. At the start it reserves the keys in names and the keys of

@@ -10,7 +10,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/test/history"
@@ -21,9 +20,8 @@ import (
 
 // A worker makes the calls of TestRandomTransactions. Each call returns an error if it sees a broken invariant.
 type worker struct {
-	s         *store.Store
+	*randomRun
 	rng       *rand.Rand
-	clock     *atomic.Int64
 	committed []history.Transaction
 }
 
@@ -37,6 +35,8 @@ var randomCalls = []struct {
 	{"rename", (*worker).rename}, {"count names", (*worker).countNames},
 	{"fill cache", (*worker).fillCache}, {"read cache", (*worker).readCache}, {"whole store", (*worker).wholeStore},
 	{"large collection", (*worker).largeCollection},
+	{"claim", (*worker).claim}, {"read beside views", (*worker).readBesideViews},
+	{"write with a timeout", (*worker).writeWithTimeout}, {"grow", (*worker).grow},
 }
 
 // record runs f, and adds the transaction that f describes to the history unless f fails.
@@ -58,10 +58,16 @@ func (w *worker) pick(keys []string, n int) (picked []string) {
 }
 
 // pause lets other goroutines run, rarely for long enough that waiters count as starving.
+// Virtual time costs nothing, so it passes more often, and sometimes for seconds.
 func (w *worker) pause() {
-	if n := w.rng.IntN(200); n == 0 {
+	switch n := w.rng.IntN(200); {
+	case w.virtual && n == 0:
+		time.Sleep(3 * time.Second)
+	case w.virtual && n < 50:
+		time.Sleep(time.Duration(n) * 100 * time.Microsecond)
+	case n == 0:
 		time.Sleep(2 * time.Millisecond)
-	} else if n < 100 {
+	case n < 100:
 		runtime.Gosched()
 	}
 }
@@ -132,7 +138,8 @@ func (w *worker) update(ctx context.Context) error {
 				n, second := addTo(ctx, tx, key, 1-uncommitted)
 				h.Writes, err = append(h.Writes, history.Version{Key: key, N: n}), cmp.Or(err, first, second)
 			}
-			return err
+			_, failed := types.NewTopic[int](tx, "updates").Publish(ctx, 0)
+			return cmp.Or(err, failed)
 		})
 	})
 }
@@ -339,7 +346,7 @@ func (w *worker) fillCache(ctx context.Context) error {
 	case 1, 2:
 		ttl = time.Hour
 	}
-	return types.NewString[string](s, w.cacheKey()).SetFor(ctx, strings.Repeat("v", w.rng.IntN(3000)), ttl)
+	return types.NewString[string](s, w.cacheKey()).SetFor(ctx, strings.Repeat("v", w.rng.IntN(maxCachedValue)), ttl)
 }
 
 // readCache checks that keys and fields neither expire nor are evicted during a transaction.
@@ -376,13 +383,14 @@ func (w *worker) wholeStore(ctx context.Context) error {
 	case 1:
 		return w.record(func(h *history.Transaction) error { return w.readBackup(ctx, h) })
 	case 2:
+		w.flushes.Add(1)
+		defer w.flushed.Add(1)
 		return ignore(w.s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
 			err := tx.FlushAll(ctx)
 			w.pause()
 			return cmp.Or(err, errNo)
 		}), errNo)
 	}
-	w.s.Stats()
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -8,12 +9,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/test/history"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
@@ -39,38 +42,69 @@ const (
 )
 
 // TestRandomTransactions runs transactions, scripts, blocked calls and single commands concurrently, with rollbacks,
-// cancellations, expiration, eviction and snapshots. All calls must finish and be serializable, and the log, the
-// snapshots and a follower must end with the data that is in memory.
+// cancellations, expiration, eviction and snapshots. All calls must finish and be serializable, the store must keep its
+// memory limit, and the log, the snapshots and a follower must end with the data that is in memory.
+//
+// Only real time makes a script slow. Only virtual time tells exactly when a call has run and how long it has waited.
 func TestRandomTransactions(t *testing.T) {
 	for _, stripes := range []int{1, 4, 64} {
 		t.Run(fmt.Sprint(stripes, " stripes"), func(t *testing.T) {
 			testenv.Slow(t)
-			dir := t.TempDir()
-			s, err := store.Open(dir, withStripes(store.Options{}, stripes))
-			require.NoError(t, err)
-			defer func() { _ = s.Close() }()
-			follower := store.New(withStripes(store.Options{Follower: true}, stripes))
-			defer func() { _ = follower.Close() }()
-			defer follow(t, s, follower.Follower(), replicate.Options{}).stop()
-			createRandomTestKeys(t, s)
-			s.SetMaxMemory(s.Stats().Memory+64<<10, store.VolatileLRU)
-
-			require.NoError(t, history.CheckSerializable(runWorkers(t, s)))
-			requireTokens(t, s)
-			require.NotZero(t, s.Stats().Evicted)
-			require.NotZero(t, s.Stats().Expired)
-			counted, accounted := bridge.Engine(s).Recount()
-			require.Equal(t, counted, accounted)
-			stopExpiration(t, s.Select(cacheDB))
-			requireEqual(t, s, follower)
-			require.NoError(t, s.Sync(t.Context()))
-			require.NoError(t, s.Close())
-			copied := t.TempDir()
-			require.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
-			require.Equal(t, digest(t, follower), opened(t, copied))
+			testRandomTransactions(t, stripes, false)
+		})
+		t.Run(fmt.Sprint(stripes, " stripes in virtual time"), func(t *testing.T) {
+			testenv.Slow(t)
+			synctest.Test(t, func(t *testing.T) { testRandomTransactions(t, stripes, true) })
 		})
 	}
 }
+
+func testRandomTransactions(t *testing.T, stripes int, virtual bool) {
+	dir := t.TempDir()
+	log := new(oracle.LogBuffer)
+	options := store.Options{Logger: log.Logger(), NoEvict: []string{"claim*", "viewed"}}
+	s, err := store.Open(dir, withStripes(options, stripes))
+	require.NoError(t, err)
+	defer func() { _ = s.Close() }()
+	follower := store.New(withStripes(store.Options{Follower: true}, stripes))
+	defer func() { _ = follower.Close() }()
+	defer follow(t, s, follower.Follower(), replicate.Options{}).stop()
+	createRandomTestKeys(t, s)
+	run := &randomRun{s: s, virtual: virtual, maxMemory: s.Stats().Memory + 96<<10}
+	s.SetMaxMemory(run.maxMemory, store.VolatileLRU)
+
+	require.NoError(t, history.CheckSerializable(runWorkers(t, run)))
+	requireTokens(t, s)
+	require.NotZero(t, s.Stats().Evicted)
+	require.NotZero(t, s.Stats().Expired)
+	counted, accounted := bridge.Engine(s).Recount()
+	require.Equal(t, counted, accounted)
+	if virtual {
+		require.NotZero(t, log.Count("transaction blocks other work"))
+	}
+
+	require.NoError(t, s.Select(timeDB).Flush(t.Context()))
+	stopExpiration(t, s.Select(cacheDB))
+	requireEqual(t, s, follower)
+	require.NoError(t, s.Sync(t.Context()))
+	require.NoError(t, s.Close())
+	copied := t.TempDir()
+	require.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
+	require.Equal(t, digest(t, follower), opened(t, copied))
+}
+
+// A randomRun is the state that the workers of TestRandomTransactions share.
+type randomRun struct {
+	s         *store.Store
+	virtual   bool // the run is in a synctest bubble
+	maxMemory int64
+
+	clock   atomic.Int64 // orders the transactions of the history
+	flushes atomic.Int64 // transactions that have begun to flush the store
+	flushed atomic.Int64 // those of them that have ended
+}
+
+const numWorkers = 8
 
 func createRandomTestKeys(t *testing.T, s *store.Store) {
 	_, err := types.NewList[int](s, tokenKeys[0]).PushBack(t.Context(), make([]int, numTokens)...)
@@ -81,26 +115,31 @@ func createRandomTestKeys(t *testing.T, s *store.Store) {
 			err = addLarge(t.Context(), s.Select(largeDB), key, i)
 		}
 	}
+	for i := 0; i < largeLen && err == nil; i++ {
+		_, err = types.NewHash[int, int](s.Select(timeDB), viewedHash).Set(t.Context(), i, i)
+	}
 	require.NoError(t, err)
 }
 
 // runWorkers makes a fixed number of random calls on each of several goroutines, and returns the transactions on
 // counters. A call that starves or deadlocks fails the test when its context ends.
-func runWorkers(t *testing.T, s *store.Store) []history.Transaction {
+func runWorkers(t *testing.T, run *randomRun) []history.Transaction {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	var clock atomic.Int64
 	var wg sync.WaitGroup
-	committed := make([][]history.Transaction, 8)
+	committed := make([][]history.Transaction, numWorkers)
 	for i := range committed {
-		w := &worker{s: s, rng: testenv.Rand(t, i), clock: &clock}
+		w := &worker{randomRun: run, rng: testenv.Rand(t, i)}
 		wg.Go(func() {
 			watchdog := time.AfterFunc(testenv.HangTimeout, cancel)
 			defer watchdog.Stop()
 			for range testenv.Long(10000, testenv.Short(1000, 300)) {
 				watchdog.Reset(testenv.HangTimeout)
 				c := randomCalls[w.rng.IntN(len(randomCalls))]
-				if err := c.run(w, ctx); err != nil {
+
+				// An Update is refused if it could wait for memory only by deadlocking.
+				err := ignore(c.run(w, ctx), store.ErrNoMemory)
+				if err := cmp.Or(err, w.checkMemory()); err != nil {
 					t.Errorf("%s: %v", c.name, err)
 					cancel()
 					return
@@ -113,8 +152,8 @@ func runWorkers(t *testing.T, s *store.Store) []history.Transaction {
 	if t.Failed() {
 		t.FailNow()
 	}
-	last := &worker{s: s, clock: &clock}
-	require.NoError(t, last.record(func(tx *history.Transaction) error { return readCounters(ctx, s, tx, counterKeys...) }))
+	last := &worker{randomRun: run}
+	require.NoError(t, last.record(func(tx *history.Transaction) error { return readCounters(ctx, run.s, tx, counterKeys...) }))
 	return slices.Concat(append(committed, last.committed)...)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types"
@@ -68,8 +69,14 @@ func TestWhichCallsWait(t *testing.T) {
 		{"keys", forUpdate, forUpdate, func(ctx context.Context, s *store.Store, _ string) error { return errorOf(s.Keys(ctx, "*")) }},
 		{"scan", never, never, func(ctx context.Context, s *store.Store, _ string) error { return errorOf(scanAll(ctx, s)) }},
 		{"events", forUpdate, forUpdate, func(ctx context.Context, s *store.Store, _ string) error { return errorOf(s.Events(ctx, "*")) }},
+		{"digest", forUpdate, forUpdate, func(ctx context.Context, s *store.Store, _ string) error { return errorOf(s.Digest(ctx)) }},
+		{"publish", never, never, func(ctx context.Context, s *store.Store, key string) error {
+			return s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
+				return errorOf(types.NewTopic[int](tx, key).Publish(ctx, 1))
+			})
+		}},
 		{"flush", always, always, func(ctx context.Context, s *store.Store, _ string) error { return s.Flush(ctx) }},
-		{"backup", always, always, func(ctx context.Context, s *store.Store, _ string) error { return errorOf(s.Backup(ctx, io.Discard)) }},
+		{"backup", forUpdate, forUpdate, func(ctx context.Context, s *store.Store, _ string) error { return errorOf(s.Backup(ctx, io.Discard)) }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
@@ -260,23 +267,49 @@ func TestEvictionSkipsReservedKeys(t *testing.T) {
 	}
 }
 
-// TestSlowUpdatesKeepMemoryLimit lets many transactions begin before any of them adds data.
-func TestSlowUpdatesKeepMemoryLimit(t *testing.T) {
-	const limit = 100 << 10
-	for _, policy := range []store.Policy{store.NoEviction, store.AllKeysLRU} {
-		inBubble(t, store.Options{MaxMemory: limit, Eviction: policy}, func(t *testing.T, s *store.Store) {
-			for i, key := range numbered("k", 500) {
-				begin(func() error {
-					return s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
-						time.Sleep(time.Duration(1+i) * time.Millisecond)
-						return types.NewString[string](tx, key).Set(ctx, strings.Repeat("v", 1000))
-					}, key)
-				})
-			}
-			time.Sleep(time.Second)
-			require.InEpsilon(t, limit, s.Stats().Memory, 0.03)
+func TestPublishDoesNotRerunUpdate(t *testing.T) {
+	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		var runs [2]int
+		for i, key := range []string{"a", "b"} {
+			begin(func() error {
+				return s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+					runs[i]++
+					defer time.Sleep(slowTx)
+					return errorOf(types.NewTopic[string](tx, "orders").Publish(ctx, key))
+				}, key)
+			})
+		}
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		require.Equal(t, [2]int{1, 1}, runs)
+	})
+}
+
+// TestReceiversThatStartDuringUpdate starts a listener and a follower while a transaction runs that has no key yet.
+func TestReceiversThatStartDuringUpdate(t *testing.T) {
+	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		follower := store.New(store.Options{Follower: true})
+		defer func() { _ = follower.Close() }()
+		begin(func() error {
+			return s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+				must(script.New[int64](`return 1`).Run(ctx, tx, nil))
+				time.Sleep(slowTx)
+				return types.NewCounter(tx, "a").Set(ctx, 1)
+			})
 		})
-	}
+		events := must(s.Events(t.Context(), "*"))
+		defer events.Close()
+		begin(func() error { return s.Replicate(t.Context(), follower.Follower(), replicate.Options{}) })
+		require.Equal(t, 1, s.ReplicationStatus().Followers)
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		event, err := events.Next(ctx)
+		require.NoError(t, err)
+		require.Equal(t, "a", event.Key)
+		time.Sleep(time.Second)
+		require.Equal(t, digest(t, s), digest(t, follower))
+	})
 }
 
 // TestRollbackAfterOtherKeysChange grows, shrinks and compacts the tables that hold uncommitted changes, while a

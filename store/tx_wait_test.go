@@ -132,6 +132,49 @@ func TestCanceledWaiterWakesTheNext(t *testing.T) {
 	})
 }
 
+// TestReadIsWokenBehindBlockedWaiters queues a read behind a View, and behind waiters that cannot proceed.
+func TestReadIsWokenBehindBlockedWaiters(t *testing.T) {
+	for name, waiter := range map[string]func(ctx context.Context, s *store.Store) error{
+		"write":    func(ctx context.Context, s *store.Store) error { return errorOf(types.NewCounter(s, "a").Incr(ctx)) },
+		"update":   func(_ context.Context, s *store.Store) error { return incrFor(s, 0, "a") },
+		"two keys": func(ctx context.Context, s *store.Store) error { return errorOf(s.Exists(ctx, "a", "b")) },
+		"flush":    func(ctx context.Context, s *store.Store) error { return s.Flush(ctx) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+				const short = 5 * time.Millisecond // a waiter for several keys stays in all of their queues for longer
+				begin(func() error { return incrFor(s, time.Hour, "b") })
+				begin(func() error { return incrFor(s, short, "a") })
+				begin(func() error { return viewFor(s, time.Minute, "a") })
+				begin(func() error { return waiter(t.Context(), s) })
+				require.Equal(t, short, duration(t, func() error { return errorOf(s.Exists(t.Context(), "a")) }))
+			})
+		})
+	}
+}
+
+func TestViewDoesNotWaitBehindReaders(t *testing.T) {
+	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		begin(func() error { return incrFor(s, time.Hour, "b") })
+		begin(func() error { return viewFor(s, 0, "a", "b") })
+		begin(func() error { return errorOf(s.Backup(t.Context(), io.Discard)) })
+		time.Sleep(2 * time.Millisecond)
+		require.Zero(t, duration(t, func() error { return viewFor(s, 0, "a") }))
+	})
+}
+
+// TestLargeReadDoesNotWaitForView reads a collection for which a write waits, and which a View holds.
+func TestLargeReadDoesNotWaitForView(t *testing.T) {
+	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		large := types.NewList[int](s, "large")
+		must(large.PushBack(t.Context(), make([]int, largeLen)...))
+		begin(func() error { return viewFor(s, time.Minute, large.Key()) })
+		begin(func() error { return errorOf(large.PushBack(t.Context(), 1)) })
+		time.Sleep(time.Second)
+		require.Zero(t, duration(t, func() error { return checkLen(large.Range(t.Context(), 0, -1)) }))
+	})
+}
+
 // TestOlderTransactionWaitsForUnlistedKey has two transactions that each need the other's key.
 func TestOlderTransactionWaitsForUnlistedKey(t *testing.T) {
 	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {

@@ -62,15 +62,16 @@ func (w *Watch) Changed() bool { return w.watch.Dirty() || (w.remote != nil && w
 //
 // Redis: MULTI, EXEC after WATCH
 func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
+	p := runner.Options{Watch: &w.watch, Func: fn.entry()}
 	if t := w.store.tgt.Engine.Tracer(); t != nil {
 		return w.store.traceTx(ctx, t, "Watch.Update", fn, func(ctx context.Context, fn TxFunc) error {
-			return w.update(ctx, fn, keys)
+			return w.update(ctx, fn, keys, p)
 		})
 	}
-	return w.update(ctx, fn, keys)
+	return w.update(ctx, fn, keys, p)
 }
 
-func (w *Watch) update(ctx context.Context, fn TxFunc, keys []string) error {
+func (w *Watch) update(ctx context.Context, fn TxFunc, keys []string, p runner.Options) error {
 	if err := runner.Admit(ctx, w.store.tgt.Engine, 0); err != nil {
 		return err
 	}
@@ -81,7 +82,7 @@ func (w *Watch) update(ctx context.Context, fn TxFunc, keys []string) error {
 	if w.remote != nil {
 		return w.remote.Update(ctx, w.store.remoteTx(ctx, fn, keys, false))
 	}
-	return w.store.transact(ctx, fn, keys, runner.Options{Watch: &w.watch})
+	return w.store.transact(ctx, fn, keys, p)
 }
 
 // Close ends the watch. It may be called more than once.

@@ -106,4 +106,17 @@ func TestTransactionAllocs(t *testing.T) {
 	require.NoError(t, s.Update(ctx, transfer, "from", "to"))
 	requireMaxAllocs(t, 2, func() { _ = s.Update(ctx, transfer, "from", "to") })
 	requireMaxAllocs(t, 2, func() { _ = s.View(ctx, read, "from", "to") })
+
+	// The undo records of collections need no allocation either.
+	edit := func(ctx context.Context, tx *store.Tx) error {
+		_, _ = types.NewHash[string, string](tx, "hash").Set(ctx, "field", "value")
+		_, _ = types.NewZSet[string](tx, "zset").Remove(ctx, "a")
+		_, _ = types.NewZSet[string](tx, "zset").Add(ctx, "a", 1)
+		_, _ = types.NewSet[string](tx, "set").Remove(ctx, "a")
+		return errOf(types.NewSet[string](tx, "set").Add(ctx, "a"))
+	}
+	require.NoError(t, errOf(types.NewZSet[string](s, "zset").Add(ctx, "b", 1)))
+	require.NoError(t, errOf(types.NewSet[string](s, "set").Add(ctx, "b")))
+	require.NoError(t, s.Update(ctx, edit, "hash", "zset", "set"))
+	requireMaxAllocs(t, 2, func() { _ = s.Update(ctx, edit, "hash", "zset", "set") })
 }

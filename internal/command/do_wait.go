@@ -47,6 +47,7 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 		return result
 	}}
 	waiter.WakeOnRedelivery = spec.WakeOnRedelivery
+	waiter.ReadOnly = def.Flags.Has(ReadOnly)
 	waiter.RetryAfter = spec.RetryAfter
 	var demoted <-chan struct{} // nil for a read-only call
 	point, err := runner.Run(ctx, t.Engine, def.needs, keys, func(tx *engine.Tx) error {

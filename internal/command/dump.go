@@ -36,12 +36,21 @@ func dump(tx *engine.Tx, a KeyArgs) ([]byte, error) {
 	if e == nil || err != nil {
 		return nil, err
 	}
-	if e.Kind() == engine.Hash {
-		if h, err := tx.LiveHash(e); h == nil || err != nil {
-			return nil, err
-		}
+	if e.Kind() != engine.Hash {
+		return encodePayload(e)
 	}
-	return encodePayload(e)
+
+	h, err := tx.LiveHash(e)
+	if !h.Exists() {
+		return nil, err
+	}
+	v := rdb.Value{Kind: rdb.Kind(engine.Hash)}
+	e.Each(func(parts ...[]byte) {
+		if _, live := h.Get(parts[0]); live {
+			v.Elements = append(v.Elements, parts...)
+		}
+	})
+	return rdb.AppendPayload(nil, v)
 }
 
 // DumpWithTTL returns the DUMP payload of k and its TTL in milliseconds (0 for none), as RESTORE takes them. The

@@ -19,11 +19,11 @@ func hashDefs() []Command {
 		HGetDel, HGetEx, HSetEx}
 }
 
-// findHash returns the hash at k without its expired fields, or nil if the key does not exist.
-func findHash(tx *engine.Tx, k engine.Key) (*hash.Hash, error) {
+// findHash returns the hash at k without its expired fields, or the zero Live if the key does not exist.
+func findHash(tx *engine.Tx, k engine.Key) (hash.Live, error) {
 	e, err := tx.LookupAs(k, engine.Hash)
 	if e == nil {
-		return nil, err
+		return hash.Live{}, err
 	}
 	return tx.LiveHash(e)
 }
@@ -145,10 +145,8 @@ func hsetNX(tx *engine.Tx, a FieldValueArgs) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if h != nil {
-		if _, ok := h.Get(a.Field); ok {
-			return false, nil
-		}
+	if _, ok := h.Get(a.Field); ok {
+		return false, nil
 	}
 	_, err = tx.HashPut(a.Key, a.Field, a.Value)
 	return err == nil, err
@@ -161,10 +159,7 @@ var HGet = withFastReply(define(Info{Name: "hget", Group: "hash", Since: "2.0.0"
 
 func hget(tx *engine.Tx, a FieldArgs) ([]byte, error) {
 	h, err := findHash(tx, a.Key)
-	if h == nil {
-		return nil, err
-	}
-	return field(h, a.Field), nil
+	return field(h, a.Field), err
 }
 
 // AcquireField is the fast path of HGET. The value is nil if the field does not exist, and is valid until the
@@ -174,7 +169,7 @@ func AcquireField(ctx context.Context, e *engine.Engine, k *engine.Key, accessTi
 	if obj == nil {
 		return nil, l, ok
 	}
-	return field(obj.(*hash.Hash), f), l, true
+	return field(obj.(*hash.Hash).Live(0), f), l, true
 }
 
 func hgetFast(ctx context.Context, e *engine.Engine, a *FieldArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
@@ -189,7 +184,7 @@ func hgetFast(ctx context.Context, e *engine.Engine, a *FieldArgs, accessTime ui
 }
 
 // field returns the value of field f, or nil if the field does not exist.
-func field(h *hash.Hash, f []byte) []byte {
+func field(h hash.Live, f []byte) []byte {
 	v, ok := h.Get(f)
 	if !ok {
 		return nil
@@ -209,9 +204,7 @@ func hmget(tx *engine.Tx, a FieldsArgs) ([][]byte, error) {
 	}
 	values := make([][]byte, len(a.Fields))
 	for i, f := range a.Fields {
-		if h != nil {
-			values[i] = field(h, f)
-		}
+		values[i] = field(h, f)
 	}
 	return values, nil
 }
@@ -232,10 +225,11 @@ var (
 func hgetAll(fields, values bool) func(*engine.Tx, KeyArgs) ([][]byte, error) {
 	return func(tx *engine.Tx, a KeyArgs) ([][]byte, error) {
 		h, err := findHash(tx, a.Key)
-		if h == nil {
+		if !h.Exists() {
 			return [][]byte{}, err
 		}
-		if err := tx.BeginRead(h, h.Len()); err != nil {
+		stored := h.Hash()
+		if err := tx.BeginRead(stored, stored.Len()); err != nil {
 			return nil, err
 		}
 		all := make([][]byte, 0, 2*h.Len())
@@ -259,10 +253,7 @@ var HLen = define(Info{Name: "hlen", Group: "hash", Since: "2.0.0", Flags: ReadO
 
 func hlen(tx *engine.Tx, a KeyArgs) (int64, error) {
 	h, err := findHash(tx, a.Key)
-	if h == nil {
-		return 0, err
-	}
-	return int64(h.Len()), nil
+	return int64(h.Len()), err
 }
 
 // HStrLen defines HSTRLEN.

@@ -163,12 +163,12 @@ func hsetEx(tx *engine.Tx, args HSetExArgs) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if (args.KeyCond == IfMissing && h != nil) || (args.KeyCond == IfPresent && h == nil) {
+	if (args.KeyCond == IfMissing && h.Exists()) || (args.KeyCond == IfPresent && !h.Exists()) {
 		return false, nil
 	}
 	var fields [][]byte
 	for i := 0; i < len(args.Pairs); i += 2 {
-		has := h != nil && field(h, args.Pairs[i]) != nil
+		has := field(h, args.Pairs[i]) != nil
 		if (args.Cond == 1 && has) || (args.Cond == 2 && !has) {
 			return false, nil
 		}

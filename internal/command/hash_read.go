@@ -26,7 +26,8 @@ func sampleReply(a *SampleArgs) *reply.Codec[[][]byte] {
 }
 
 func hrandField(tx *engine.Tx, a SampleArgs) ([][]byte, error) {
-	h, err := findHash(tx, a.Key)
+	live, err := findHash(tx, a.Key)
+	h := live.Pruned()
 	if h == nil {
 		return [][]byte{}, err
 	}

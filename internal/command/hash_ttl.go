@@ -222,9 +222,9 @@ func hexpire(tx *engine.Tx, a HExpireArgs, unit Unit, name string) ([]int64, err
 	return results, setFieldDeadline(tx, a.Key, at, changed)
 }
 
-func (a *HExpireArgs) result(tx *engine.Tx, h *hash.Hash, f []byte, at int64) int64 {
+func (a *HExpireArgs) result(tx *engine.Tx, h hash.Live, f []byte, at int64) int64 {
 	switch {
-	case h == nil || field(h, f) == nil:
+	case field(h, f) == nil:
 		return FieldMissing
 	case !a.When.allows(h.Deadline(f), at):
 		return FieldSkipped
@@ -308,7 +308,7 @@ func fieldTimes(tx *engine.Tx, a HFieldsArgs, convert func(at int64) int64) ([]i
 	results := make([]int64, len(a.Fields))
 	for i, f := range a.Fields {
 		switch {
-		case h == nil || field(h, f) == nil:
+		case field(h, f) == nil:
 			results[i] = FieldMissing
 		case h.Deadline(f) == 0:
 			results[i] = FieldNoTTL
@@ -329,8 +329,8 @@ func httlDef(name, summary string, show func(at, now int64) int64) *Def[HFieldsA
 
 // The commands that return the TTL or expiration time of hash fields.
 var (
-	HTTL         = httlDef("httl", "Returns the remaining TTLs of hash fields in seconds.", func(at, now int64) int64 { return (at - now + 999) / 1000 })
-	HPTTL        = httlDef("hpttl", "Returns the remaining TTLs of hash fields in milliseconds.", func(at, now int64) int64 { return at - now })
+	HTTL         = httlDef("httl", "Returns the remaining TTLs of hash fields in seconds.", func(at, now int64) int64 { return (max(at-now, 0) + 999) / 1000 })
+	HPTTL        = httlDef("hpttl", "Returns the remaining TTLs of hash fields in milliseconds.", func(at, now int64) int64 { return max(at-now, 0) })
 	HExpireTime  = httlDef("hexpiretime", "Returns the Unix times in seconds at which fields of a hash expire.", func(at, _ int64) int64 { return (at + 999) / 1000 })
 	HPExpireTime = httlDef("hpexpiretime", "Returns the Unix times in milliseconds at which fields of a hash expire.", func(at, _ int64) int64 { return at })
 )

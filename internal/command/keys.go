@@ -188,10 +188,7 @@ func copyKey(tx *engine.Tx, args CopyArgs) (bool, error) {
 	if old != nil && !args.Replace {
 		return false, nil
 	}
-	if e.Kind() == engine.String {
-		return true, tx.As(event.CopyTo).CopyString(args.Dst, e)
-	}
-	return true, tx.As(event.CopyTo).Replace(args.Dst, e.Kind(), e.CloneCollection(), e.Deadline())
+	return true, tx.As(event.CopyTo).CopyKey(args.Src, e, args.Dst)
 }
 
 // Errors of commands that take a database index.

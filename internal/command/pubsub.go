@@ -66,8 +66,11 @@ func publishDef(name, since, summary string, walk func(*PublishArgs, *arg.Walker
 // Send publishes the message and returns the number of subscriptions that receive it. In a transaction, delivery is
 // deferred until commit.
 func (a PublishArgs) Send(ctx context.Context, t *Target) (int64, error) {
-	if t.Tx != nil || t.Remote != nil {
-		return Value(ctx, t, Publish, engine.Key{B: a.Channel, DB: t.DB}, a)
+	if t.Remote != nil {
+		return Value(ctx, t, Publish, engine.Key{B: a.Channel, DB: t.DB}, a) // the channel selects the shard
+	}
+	if t.Tx != nil {
+		return ValueKeys(ctx, t, Publish, nil, a) // a channel is no key, so the transaction must not reserve it
 	}
 	if err := runner.Check(ctx, t.Engine); err != nil {
 		return 0, err

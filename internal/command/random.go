@@ -116,7 +116,8 @@ func openSet(tx *engine.Tx, k engine.Key) (slotted, putFunc, error) {
 }
 
 func openHash(tx *engine.Tx, k engine.Key) (slotted, putFunc, error) {
-	h, err := findHash(tx, k)
+	live, err := findHash(tx, k)
+	h := live.Pruned()
 	if h == nil {
 		return nil, nil, err
 	}

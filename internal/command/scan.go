@@ -190,7 +190,7 @@ var HScan = define(Info{Name: "hscan", Group: "hash", Since: "2.8.0", Flags: Rea
 
 func hscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 	h, err := findHash(tx, a.Key)
-	if h == nil {
+	if !h.Exists() {
 		return Page{Items: [][]byte{}}, err
 	}
 	if a.argErr != nil {
@@ -198,9 +198,9 @@ func hscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 	}
 	items := [][]byte{}
 	cursor := a.scanBuckets(func(cursor uint64) (next uint64, n int) {
-		next = h.Scan(cursor, func(f, v []byte) {
+		next = h.Scan(cursor, func(f, v []byte, hidden bool) {
 			n++
-			if !a.matches(f) {
+			if hidden || !a.matches(f) {
 				return
 			}
 			items = append(items, nonNil(f))

@@ -342,10 +342,7 @@ func lookupPattern(tx *engine.Tx, db int, pattern, v []byte) ([]byte, error) {
 	switch {
 	case f != nil && e.Kind() == engine.Hash:
 		h, err := tx.LiveHash(e)
-		if h == nil {
-			return nil, err
-		}
-		return field(h, f), nil
+		return field(h, f), err
 	case f == nil && e.Kind() == engine.String:
 		return nonNil(e.Bytes()), nil
 	}

@@ -263,7 +263,7 @@ func (a *XReadGroupArgs) readPending(tx *engine.Tx, key engine.Key, s *stream.St
 // without bound.
 func checkNewConsumer(tx *engine.Tx, g *stream.Group, consumer []byte) error {
 	e := tx.Engine()
-	if e.OverLimit() && !tx.Replaying() && e.Memory()-e.DefaultBudget() > e.Config().MaxMemory && g.Consumer(consumer) == nil {
+	if tx.OverLimit() && !tx.Replaying() && e.Memory()-e.DefaultBudget() > e.Config().MaxMemory && g.Consumer(consumer) == nil {
 		return engine.ErrNoMemory
 	}
 	return nil

@@ -121,11 +121,11 @@ func (e *Engine) At(at int64, f func()) Timer {
 const coarseClockMs = 100
 
 // PauseExpiry suspends expiration and eviction until resume is called, which must happen exactly once. Meanwhile
-// reads treat expired keys as missing but do not delete them, and MaxMemory may be exceeded. A write still deletes
-// an expired key that it replaces, and expired hash fields are still deleted when they are looked up. (CLIENT
-// PAUSE)
+// reads treat expired keys and fields as missing but do not delete them, and MaxMemory may be exceeded. A write still
+// deletes the expired data of its key. (CLIENT PAUSE)
 func (e *Engine) PauseExpiry() (resume func()) {
 	e.expiryPaused.Add(1)
+	e.wakeMemoryWaiters()
 	return func() {
 		if e.expiryPaused.Add(-1) == 0 {
 			e.timer.arm(e.Now()) // keys may be overdue

@@ -91,6 +91,7 @@ func (e *Engine) Configure(change func(*Config)) {
 	}
 
 	e.config.Store(&c)
+	e.wakeMemoryWaiters()
 	if c.Notify != was {
 		e.updateNotifier(was, c.Notify)
 	}

@@ -16,29 +16,50 @@
 //	tx.Commit()
 //
 // The stripes of the keys are locked from Begin to Commit. The lock ordering is by ascending stripe index. A
-// transaction that touches another key grows: it waits for a higher stripe, but only tries to lock a lower one. If
-// that fails, the lookup or mutator returns [ErrRestart]. The caller passes the error up, calls [Tx.Restart], which
-// undoes everything and locks the larger set, and runs its work again.
+// transaction that touches another key grows: it waits for a higher stripe, but only tries to lock a lower one.
+//
+// If a transaction needs something that it cannot get while it holds what it has, such as that stripe or a reserved
+// key, the lookup or mutator returns [ErrRestart]. The caller passes the error up, calls [Tx.Restart], which undoes
+// everything and begins with the larger set, and runs its work again.
 //
 // Callers outside the engine begin transactions through package runner.
 //
 // # Leases
 //
 // Locks are held while an op (the function that implements a command) runs, but never while user code runs. User code
-// reserves its keys with a [Lease], exclusively or, if it only reads, shared with other readers. It changes them in
-// place, with an undo log. A script that turns out to be slow converts its locks into a lease ([Tx.BeginLong]), and so
-// does a large read ([Tx.BeginRead]). The invariants are:
+// reserves its keys with a [Lease], exclusively for an Update or shared with other readers for a View. It changes them
+// in place, with an undo log. A script that turns out to be slow converts its locks into a lease ([Tx.BeginLong]), and
+// so does a large read ([Tx.BeginRead]). These invariants make leases safe:
 //
 //  1. The stripe lock guards all stored data, except that a large read of a reserved collection needs no lock. No
 //     goroutine waits for a reservation while it holds a lock.
 //  2. Every path to a key checks its reservation: transactions, fast paths, expiration, eviction and the serving of
 //     blocked commands. A transaction checks its declared keys before it begins, so they never cause a restart.
-//  3. A key that is reserved for reading does not change, even if it expires.
-//  4. The seqlock version stays odd while a key of its stripe is reserved for writing. Key counts and function libraries
+//  3. The seqlock version stays odd while a key of its stripe is reserved for writing. Key counts and function libraries
 //     are published at commit.
-//  5. A lease locks its stripes before it releases its keys, and commits or rolls back under those locks.
-//  6. Work on all keys, such as creating a snapshot or attaching a journal, waits for all leases.
-//  7. Waiters are served by age, and a lease that holds keys waits only for younger ones; see tx_queue.go.
+//  4. A lease locks its stripes before it releases its keys, and commits or rolls back under those locks.
+//  5. Work on all keys waits for all leases or, if it changes no key, for those that write.
+//  6. Waiters are served by age, and a lease that holds keys waits only for younger ones; see tx_queue.go.
+//
+// # Time, waiting and memory
+//
+// The following rules hold too. The invariants build asserts them (tx_invariants.go), and TestRandomTransactions in
+// package store checks them from outside.
+//
+//  1. Time. A TTL counts from the call that sets it, and a key is gone once its TTL has elapsed: up to 1 ms early with
+//     [Options.ExactExpiry], and up to 1 ms late without. A key that had expired before a transaction obtained it is
+//     missing. Keys and fields that the transaction has seen or set stay until its end. A log record has the time of
+//     its commit. A script or EXEC has a frozen clock from the moment that it has its keys. See tx_time.go.
+//  2. A read never changes a key that a View holds, or a replica's data. There it hides expired keys and fields, which
+//     it deletes elsewhere. So a read never waits for a View, and a snapshot starts beside Views.
+//  3. No waiter sleeps while it could proceed in its turn. A new View may wait behind a writer, so that writers do not
+//     starve. A call that waits for keys or memory honors its context, and then has no effect.
+//  4. Only keys conflict. An Update that lists its keys runs once, also if it publishes messages.
+//  5. Memory. An Update is charged its net growth at each write, and other callers get the memory that it frees at its
+//     commit. Replay, replication, rollback and deletions are never refused. A script or EXEC is checked only before
+//     its first write, as in Redis.
+//  6. A slow transaction is never a silent outage: a caller that has waited for it for two seconds logs a warning
+//     (tx_slow.go). A View on a replica may delay replication, but does not end it.
 //
 // # Mutators
 //
@@ -126,7 +147,7 @@
 //
 // Eviction skips reserved keys. If a lease has reserved a whole stripe, or no other key is left, the store instead
 // exceeds the limit until the lease ends, by at most a sixteenth of MaxMemory in total (see overdraft). Beyond that,
-// writers wait for the lease in [Engine.AwaitMemory].
+// writers wait in [Engine.AwaitMemory]. A lease waits there too, unless that could deadlock; its write then fails.
 //
 // A small store evicts one key at a time: like Redis, it samples a few keys and keeps a pool of candidates. A large
 // store evicts a batch from one stripe, so that most writes find free memory and take the fast path (evict_batch.go).
@@ -152,7 +173,7 @@
 //
 // # Files
 //
-//	tx_         locking, commit, undo log, journal, leases and reservations, shared reads
+//	tx_         locking, restarts, time, commit, undo log, journal, leases and reservations, shared reads
 //	type_       the data types and their mutators
 //	fastpath_   reads and writes without a Tx
 //	snapshot_   copy-on-write snapshots, digests, forks
@@ -160,7 +181,7 @@
 //	notify_     events, WATCH, blocked callers, client tracking
 //	repl_       hooks for replication, the replica role, and the leader of a shard
 //	expire_     the expiry heap and timer
-//	evict_      access tracking, batches, the candidate pool and the memory overdraft
+//	evict_      access tracking, batches, the candidate pool, the memory overdraft and waiting for memory
 //
 // The data layout is in stripe.go, index.go and entry.go.
 package engine

@@ -47,7 +47,8 @@ type Engine struct {
 	systemClock  bool      // the clock is SystemClock
 	realTime     bool      // likewise, and the engine is not in a testing/synctest bubble
 
-	config atomic.Pointer[Config]
+	config        atomic.Pointer[Config]
+	memoryWaiters atomic.Pointer[chan struct{}] // see memoryChange; nil while no caller waits
 
 	observers   atomic.Pointer[observers] // see ObserveCalls; nil if there are none
 	observersMu sync.Mutex                // serializes changes to observers

@@ -13,8 +13,8 @@ import (
 var (
 	// ErrWrongType is returned when the key holds a value of another type.
 	ErrWrongType = errors.New("reside: key holds a value of another type")
-	// ErrRestart is returned when the transaction cannot take a lock that it needs. The caller must pass it up and
-	// call Tx.Restart.
+	// ErrRestart is returned when the transaction needs something that it cannot get while it holds what it has. The
+	// caller must pass it up and call Tx.Restart.
 	ErrRestart = errors.New("reside: internal signal: the transaction cannot take a lock that it needs; return this error so that it restarts")
 	// ErrEmpty is returned when a blocking operation finds no element. The caller may wait for one.
 	ErrEmpty = errors.New("reside: no element is available, and a call inside a transaction cannot block")

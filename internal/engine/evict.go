@@ -22,12 +22,6 @@ func (e *Engine) Evict() error {
 	return err
 }
 
-// EvictUnreserved is like Evict, but also reports whether it has freed enough memory, which reserved keys can prevent.
-func (e *Engine) EvictUnreserved() (freed bool, err error) {
-	leased, err := e.evict()
-	return leased == nil && err == nil, err
-}
-
 // TryEvict is a best-effort Evict for a caller that adds no data. It returns immediately if another goroutine is
 // evicting.
 func (e *Engine) TryEvict() {
@@ -36,38 +30,15 @@ func (e *Engine) TryEvict() {
 	}
 }
 
-// AwaitMemory evicts keys until the entries fit in MaxMemory, and returns ErrNoMemory if nothing more can be
-// evicted. The caller must not hold a transaction or a lease.
-//
-// A key cannot be evicted while it is reserved by a lease, such as a transaction that is running user code. The
-// store may exceed MaxMemory by a small allowance on account of such keys. Once that allowance is used up,
-// AwaitMemory waits for a lease to end, whereas Evict would return. AwaitMemory returns ctx's error if ctx is done
-// first.
-func (e *Engine) AwaitMemory(ctx context.Context) error {
-	for {
-		h, err := e.evict()
-		if h == nil {
-			return err
-		}
-		if err := h.await(ctx); err != nil {
-			return err
-		}
-
-		// await returns with the stripe locked, and the next eviction may need that lock.
-		h.stripe.unlock()
-	}
-}
-
-// evict evicts keys until the entries fit in MaxMemory, for Evict and AwaitMemory. If it cannot continue because a
-// lease has reserved the keys to evict, it returns one of its reservations for the caller to
-// wait on.
-func (e *Engine) evict() (leased *hold, err error) {
+// evict evicts keys until the entries fit in MaxMemory, for Evict and AwaitMemory. It reports whether it has stopped
+// because leases have reserved the keys to evict.
+func (e *Engine) evict() (reserved bool, err error) {
 	c := e.config.Load()
 	if !e.overLimit(c) {
-		return nil, nil
+		return false, nil
 	}
 	if !e.canEvict(c) {
-		return nil, ErrNoMemory
+		return false, ErrNoMemory
 	}
 	return e.evictor.run(e, c)
 }
@@ -98,10 +69,15 @@ const slackDivisor = 128
 // Calling Evict before the transaction is not enough, because any number of writers can return from Evict together
 // and then all add data. OverLimit runs under the stripe lock, so at most one writer per stripe can have passed the
 // check without having added its data yet. That bounds the excess.
-func (tx *Tx) OverLimit() bool { return tx.eng.OverLimit() }
+func (tx *Tx) OverLimit() bool {
+	if tx.multi == nil {
+		return tx.eng.exceedsLimit(0)
+	}
+	return tx.eng.exceedsLimit(tx.multi.memory.credit())
+}
 
-// OverLimit is like [Tx.OverLimit] for a caller that holds no lock.
-func (e *Engine) OverLimit() bool {
+// exceedsLimit implements [Tx.OverLimit] for a caller that may reuse credit bytes of the accounted memory.
+func (e *Engine) exceedsLimit(credit int64) bool {
 	c := e.config.Load()
 	if c.MaxMemory == 0 || e.expiryPaused.Load() > 0 {
 		return false
@@ -112,7 +88,7 @@ func (e *Engine) OverLimit() bool {
 		// without freeing anything.
 		limit += limit/slackDivisor + e.evictor.overdraft.allowed(c)
 	}
-	return e.Memory() > limit
+	return e.Memory()-credit > limit
 }
 
 // AwaitMemory releases the transaction's stripes, evicts until the store is within MaxMemory, and returns a new
@@ -166,23 +142,28 @@ type evictor struct {
 	pool      []candidate // ascending by score
 	order     []*stripe   // all stripes, reshuffled for each sample
 	rng       *rand.Rand
-	skipped   hold // a reserved key that the last sample has skipped, if its lease is not nil
+	skipped   hold // a lease whose keys the last sample has skipped, if its lease is not nil
 	overdraft overdraft
 }
 
 // mustEvict reports whether the entries exceed MaxMemory plus the overdraft, the excess allowed for keys that cannot be
 // evicted while they are reserved. It reports false if eviction is suspended.
 func (v *evictor) mustEvict(e *Engine, c *Config) bool {
-	return e.Memory()-v.overdraft.allowed(c) > c.ceiling && !e.evictionSuspended()
+	return v.excess(e, c) > 0 && !e.evictionSuspended()
+}
+
+// excess returns the number of bytes by which the entries exceed MaxMemory plus the overdraft.
+func (v *evictor) excess(e *Engine, c *Config) int64 {
+	return e.Memory() - v.overdraft.allowed(c) - c.ceiling
 }
 
 // evictionSuspended reports whether the engine is paused or is a replica. Either can begin during a run, so it must be
 // checked under the stripe lock before each deletion. A replica that evicted a key would diverge from its primary.
 func (e *Engine) evictionSuspended() bool { return e.expiryPaused.Load() > 0 || e.replica.Load() }
 
-// run evicts keys until mustEvict reports false. If it cannot continue until a lease ends, it returns one of its
-// reservations. It returns ErrNoMemory if no key can be evicted.
-func (v *evictor) run(e *Engine, c *Config) (leased *hold, err error) {
+// run evicts keys until mustEvict reports false. It reports true if it cannot continue until a lease ends. It
+// returns ErrNoMemory if no key can be evicted.
+func (v *evictor) run(e *Engine, c *Config) (reserved bool, err error) {
 	v.running.Add(1)
 	defer v.running.Add(-1)
 
@@ -194,46 +175,54 @@ func (v *evictor) run(e *Engine, c *Config) (leased *hold, err error) {
 		v.mu.Unlock()
 	}
 
-	for leased == nil && err == nil && v.mustEvict(e, c) {
+	for !reserved && err == nil && v.mustEvict(e, c) {
 		if !v.overdraft.exhausted(c) {
 			if progressed := v.evictBatch(e, c); progressed {
 				continue
 			}
 		}
-		leased, err = v.evictOne(e, c)
+		reserved, err = v.evictOne(e, c)
 	}
 
 	if failed := err != nil; v.failed.Load() != failed {
 		v.failed.Store(failed)
 	}
-	return leased, err
+	return reserved, err
 }
 
 // evictOne evicts one key, if that is still necessary. Its results are those of run.
-func (v *evictor) evictOne(e *Engine, c *Config) (leased *hold, err error) {
+func (v *evictor) evictOne(e *Engine, c *Config) (reserved bool, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 
 	// Another writer may have freed enough while this one waited for the mutex.
 	if !v.mustEvict(e, c) {
-		return nil, nil
+		return false, nil
 	}
-	if !v.overdraft.exhausted(c) {
-		if progressed := v.evict(e, c); progressed {
-			return nil, nil
-		}
+	if v.overdraft.exhausted(c) {
+		return true, nil
 	}
-
-	// Reserved keys become evictable when their lease ends, so they are a reason to wait and not to fail.
-	if h := v.overdraft.largestDebtor(); h != nil {
-		return h, nil
+	defer func() { v.skipped = hold{} }()
+	if progressed := v.evict(e, c); progressed {
+		return false, nil
 	}
 
 	// Batches and deletions do not need the mutex, and may have freed the memory during the search.
-	if !v.mustEvict(e, c) {
-		return nil, nil
+	excess := v.excess(e, c)
+	if excess <= 0 {
+		return false, nil
 	}
-	return nil, ErrNoMemory
+
+	// Reserved keys become evictable when their lease ends, so they are a reason to exceed the limit or to wait, and
+	// not to fail.
+	if v.skipped.lease != nil {
+		extended := v.overdraft.extend(c, v.skipped, excess)
+		return !extended, nil
+	}
+	if len(v.overdraft.debts) > 0 {
+		return true, nil
+	}
+	return false, ErrNoMemory
 }
 
 // recordEviction counts, logs and announces the eviction of e, an entry of sp in s. The caller must then unlink e. Only

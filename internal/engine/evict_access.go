@@ -23,6 +23,17 @@ func (tx *Tx) prepareAccess() {
 	}
 }
 
+// BeginCall prepares the transaction of a lease for the next call of its user code. The keys of that call must count
+// as used now, however long ago the transaction began.
+func (tx *Tx) BeginCall() {
+	switch p := tx.eng.config.Load().Policy; {
+	case p.tinyLFU():
+		tx.stamp = 1
+	case p.TracksUse():
+		tx.stamp = uint32(tx.eng.coarseNow() / 1000)
+	}
+}
+
 // SetAccessTime sets the Unix second that the transaction records as the access time of the entries that it looks
 // up. Zero disables access tracking.
 func (tx *Tx) SetAccessTime(second uint32) { tx.stamp = second }

@@ -58,10 +58,10 @@ func (v *evictor) evictBatch(e *Engine, config *Config) bool {
 	turn := v.turn.Add(1)
 	s := &e.stripes[turn&uint32(len(e.stripes)-1)]
 	s.lock()
-	if s.wholeHolder() != nil {
-		// holdOf needs the stripe lock, but postponeBatch must run without it. It takes v.mu, and evictOne locks
+	if l := s.wholeHolder(); l != nil {
+		// newHold needs the stripe lock, but postponeBatch must run without it. It takes v.mu, and evictOne locks
 		// stripes while it holds v.mu, so the two would deadlock.
-		h := holdOf(scope{stripe: s, whole: true})
+		h := newHold(s, l)
 		s.unlock()
 		return v.postponeBatch(config, h)
 	}

@@ -32,18 +32,15 @@ type debt struct {
 	bytes int64
 }
 
-// A hold identifies a reservation that keeps keys from being evicted.
+// A hold identifies a lease that keeps keys of a stripe from being evicted.
 type hold struct {
-	scope
+	stripe   *stripe
 	lease    *Lease
 	releases uint32 // lease.releases while the reservation lasts
 }
 
-// holdOf returns the hold of a lease on c, which must be reserved. The stripe must be locked.
-func holdOf(c scope) hold {
-	l := c.conflict(nil).conflict(nil, false)
-	return hold{c, l, l.releases.Load()}
-}
+// newHold returns the hold of l, which has reserved keys of s. The stripe must be locked.
+func newHold(s *stripe, l *Lease) hold { return hold{s, l, l.releases.Load()} }
 
 // allowed returns the number of bytes by which the store may currently exceed MaxMemory because keys chosen for
 // eviction are in leased stripes.
@@ -82,15 +79,32 @@ func (o *overdraft) add(c *Config, h hold, n int64) bool {
 		return false
 	}
 
-	d := o.find(h.stripe)
-	if d == nil {
-		o.debts = append(o.debts, debt{hold: h})
-		d = &o.debts[len(o.debts)-1]
-	}
+	d := o.debtOf(h)
 	n = max(min(n, c.MaxMemory/debtDivisor-d.bytes), 1) // a total of 0 means that there are no debts
 	d.bytes += n
 	o.total.Add(n)
 	return true
+}
+
+// extend is like add if no unreserved key is left to evict. The limit for one stripe then protects nothing, so only the
+// total limit applies. extend never exhausts the overdraft, so keys that become evictable later are still evicted.
+func (o *overdraft) extend(c *Config, h hold, n int64) bool {
+	n = min(n, c.MaxMemory/overdraftDivisor-o.total.Load())
+	if n <= 0 {
+		return false
+	}
+	o.debtOf(h).bytes += n
+	o.total.Add(n)
+	return true
+}
+
+// debtOf returns the debt of the stripe of h, which it creates if necessary.
+func (o *overdraft) debtOf(h hold) *debt {
+	if d := o.find(h.stripe); d != nil {
+		return d
+	}
+	o.debts = append(o.debts, debt{hold: h})
+	return &o.debts[len(o.debts)-1]
 }
 
 // dropEnded removes from the overdraft (the allowed excess over MaxMemory) the bytes that were recorded for leases
@@ -104,20 +118,4 @@ func (o *overdraft) dropEnded() {
 		}
 		return ended
 	})
-}
-
-// largestDebtor finds the lease that keeps the most bytes from being evicted, and returns one of its holds. It
-// returns nil if no lease is holding up eviction.
-func (o *overdraft) largestDebtor() (h *hold) {
-	sums := map[*Lease]int64{}
-	largest := int64(-1)
-	for _, d := range o.debts {
-		sums[d.lease] += d.bytes
-		if sums[d.lease] > largest {
-			// This points to the loop's copy of the debt, which the caller can use after it has released the mutex.
-			h = &d.hold
-			largest = sums[d.lease]
-		}
-	}
-	return h
 }

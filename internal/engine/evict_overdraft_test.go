@@ -39,12 +39,12 @@ func needStripes(t *testing.T, tx *Tx, n int) {
 func holdByUpdate(t *testing.T, e *Engine, n int) func() {
 	l, _ := e.Lease(context.Background())
 	require.NoError(t, l.Begin(nil, false))
-	tx, err := l.Enter(t.Context(), nil, false, false)
+	tx, err := l.Enter(t.Context(), nil, false)
 	require.NoError(t, err)
 	needStripes(t, tx, n)
 	l.Leave()
 	return func() {
-		require.NoError(t, l.Rollback())
+		require.NoError(t, errOf(l.Rollback()))
 		l.End()
 	}
 }

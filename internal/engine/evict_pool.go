@@ -20,15 +20,13 @@ type candidate struct {
 }
 
 // evict deletes the best candidate for eviction, and reports false if there is none. If a lease has reserved the
-// key's whole stripe, or all evictable keys are reserved, evict lets the store exceed MaxMemory by the size of a key
-// instead, and still reports true.
+// key's whole stripe, evict lets the store exceed MaxMemory by the size of the key instead, and still reports true.
 func (v *evictor) evict(e *Engine, c *Config) bool {
 	// The scores of different policies are not comparable.
 	if v.policy != c.Policy {
 		v.policy = c.Policy
 		v.pool = nil
 	}
-	defer func() { v.skipped = hold{} }()
 
 	// Every candidate in the pool may be outdated, so only an empty sample proves that no key can be evicted.
 	for v.sample(e, c) > 0 {
@@ -41,11 +39,7 @@ func (v *evictor) evict(e *Engine, c *Config) bool {
 			}
 		}
 	}
-
-	if v.skipped.lease == nil {
-		return false
-	}
-	return v.overdraft.add(c, v.skipped, e.meanEntrySize())
+	return false
 }
 
 // sample offers about c.Samples keys to the candidate pool and returns the number examined. It visits stripes in
@@ -66,6 +60,11 @@ func (v *evictor) sampleStripe(config *Config, s *stripe, n int) (seen int) {
 	s.lock()
 	defer s.unlock()
 	whole := s.wholeHolder() != nil
+
+	// Keys that a lease has deleted are no candidates, but hold memory as its reserved keys do.
+	if l := s.freer(); l != nil {
+		v.skipped = newHold(s, l)
+	}
 	if s.candidates(config) == 0 {
 		return 0
 	}
@@ -75,10 +74,18 @@ func (v *evictor) sampleStripe(config *Config, s *stripe, n int) (seen int) {
 		return 0
 	}
 
+	if l := s.evictionBlocker(config); l != nil && !whole {
+		v.skipped = newHold(s, l)
+		return 0
+	}
+
 	now := s.eng.evictionTime(config)
+	var reserved uint64 // the hash of a skipped key, if skipped is set
+	skipped := false
 	offer := func(sp *space, ent *Entry) (more bool) {
 		if k := sp.keyOf(ent); !whole && s.isReserved(k.Hash, false) {
-			v.skipped = holdOf(scope{stripe: s, hash: k.Hash})
+			reserved = k.Hash
+			skipped = true
 		} else {
 			v.offer(k, config.evictionScore(s, ent, now), ent.Memory())
 			seen++
@@ -92,7 +99,29 @@ func (v *evictor) sampleStripe(config *Config, s *stripe, n int) (seen int) {
 	if seen == 0 && s.reserved != nil {
 		s.allCandidates(config, offer)
 	}
+	if seen == 0 && skipped {
+		s.reserved.unevictable = config
+		s.reserved.blocker = reserved
+		v.skipped = newHold(s, s.evictionBlocker(config))
+	}
 	return seen
+}
+
+// evictionBlocker returns a lease that has reserved an evictable key of s, if a search under c has found that all of
+// them are reserved. Otherwise it returns nil.
+func (s *stripe) evictionBlocker(c *Config) *Lease {
+	t := s.reserved
+	if t == nil || t.unevictable != c {
+		return nil
+	}
+	return t.find(t.blocker).conflict(nil, false)
+}
+
+// noteEvictable must be called when a key of s may have become evictable. A key that a lease writes is reserved.
+func (s *stripe) noteEvictable() {
+	if t := s.reserved; t != nil && t.editor == nil {
+		t.unevictable = nil
+	}
 }
 
 // shuffledStripe returns the i'th stripe of a random permutation. Each call performs one step of a Fisher-Yates
@@ -149,10 +178,8 @@ func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 	// The stripe has been unlocked since the key was sampled, so every condition must be checked again. Under a
 	// volatile policy, for example, a key that has lost its TTL meanwhile must not be evicted.
 	if s.isReserved(x.hash, false) {
-		if s.wholeHolder() == nil {
-			return false
-		}
-		return v.overdraft.add(c, holdOf(scope{stripe: s, hash: x.hash}), x.size)
+		l := s.wholeHolder()
+		return l != nil && v.overdraft.add(c, newHold(s, l), x.size)
 	}
 	k := Key{B: []byte(x.id.key), Hash: x.hash, DB: x.id.db}
 	ent := s.lookup(k)

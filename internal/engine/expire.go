@@ -16,16 +16,13 @@ const expiryBatch = 32
 // hasFieldTTL is implemented by collections whose elements can expire.
 type hasFieldTTL interface{ NextDeadline() int64 }
 
-// expiryCutoff returns the time, in Unix milliseconds, that decides expiration in this transaction: a key has
-// expired if its expiration time is before the cutoff.
-func (tx *Tx) expiryCutoff() int64 { return tx.Now() + tx.eng.expiryOffset }
-
 // schedule updates the expiry heap after a change to the TTL or field TTLs of obj, and arms the timer if obj expires
 // next. It leaves obj in place if its time in the heap is early enough.
 func (s *stripe) schedule(obj *object) {
 	if hasTTL := obj.deadline != 0; hasTTL != obj.volatile {
 		obj.countVolatile(hasTTL)
 		obj.space.noteEntry(&obj.Entry)
+		s.noteEvictable()
 	}
 
 	// The flag must be updated before dueAt, which ignores the fields of an object without it.
@@ -124,8 +121,8 @@ func (tx *Tx) expireSpace(s *stripe, sp *space, limit int) (next int64, done int
 	e, next := sp.nextExpiry()
 	for e != nil && next < tx.expiryCutoff() && done < limit {
 		if s.reserved != nil && s.isReserved(e.KeyHash(), false) {
-			// The lease's clock stands still, so its key must not be deleted. The entry is moved to the end of the
-			// heap for now, because at the top it would hide all other expired entries.
+			// The lease may have seen the key, which must then stay until it ends. The entry is moved to the end of
+			// the heap for now, because at the top it would hide all other expired entries.
 			reserved = append(reserved, e)
 			sp.setExpiry(e, 0, never)
 		} else {

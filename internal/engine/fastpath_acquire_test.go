@@ -96,7 +96,7 @@ func TestAcquireFallsBack(t *testing.T) {
 	l, _ := e.Lease(ctx)
 	require.NoError(t, l.Begin([]Key{key("hash")}, false))
 	require.False(t, lent("hash", Hash))
-	require.NoError(t, l.Rollback())
+	require.NoError(t, errOf(l.Rollback()))
 	l.End()
 	require.True(t, lent("hash", Hash))
 	e.Configure(func(c *Config) { c.Policy = AllKeysLRU })

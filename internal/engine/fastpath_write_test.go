@@ -128,7 +128,7 @@ func TestFastPathDisabledByObservers(t *testing.T) {
 			l, _ := e.Lease(t.Context())
 			require.NoError(t, l.Begin([]Key{k, h}, false))
 			return func() {
-				require.NoError(t, l.Rollback())
+				require.NoError(t, errOf(l.Rollback()))
 				l.End()
 			}
 		},

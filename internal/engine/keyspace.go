@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine/event"
 )
@@ -13,6 +14,9 @@ func (tx *Tx) remove(s *stripe, k Key, e *Entry, reason event.Name) {
 
 // recordRemoval logs the effect and queues the notifications for deleting e, which must not be unlinked yet.
 func (tx *Tx) recordRemoval(s *stripe, k Key, e *Entry, reason event.Name) {
+	if invariants.Enabled {
+		tx.checkChange(s, k)
+	}
 	if tx.listeners != nil {
 		tx.notifyRemoval(reason, e, k)
 	}
@@ -104,6 +108,9 @@ func (tx *Tx) Rename(src, dst Key) (bool, error) {
 	}
 	kind := e.Kind()
 	tx.recordModification(e)
+	if e.dueAt() != 0 {
+		tx.inheritTime(dst, src)
+	}
 	tx.move(s, src, e, dstStripe, dst)
 
 	tx.changes++
@@ -176,6 +183,21 @@ func (b *object) renamed(k Key) *object {
 	return moved
 }
 
+// CopyKey stores a copy of e, the entry of src, at dst, with the same TTLs and encoding. It replaces any previous
+// value. (COPY)
+func (tx *Tx) CopyKey(src Key, e *Entry, dst Key) (err error) {
+	expires := e.dueAt() != 0 // the change may move e
+	if e.Kind() == String {
+		err = tx.putString(dst, e.Bytes(), e.Deadline(), e.form())
+	} else {
+		err = tx.Replace(dst, e.Kind(), e.CloneCollection(), e.Deadline())
+	}
+	if err == nil && expires {
+		tx.inheritTime(dst, src)
+	}
+	return err
+}
+
 // Replace stores coll at key, replacing any previous value, and takes ownership of it. An empty collection deletes
 // the key.
 func (tx *Tx) Replace(key Key, kind Kind, coll Collection, deadline int64) error {
@@ -222,13 +244,13 @@ func (tx *Tx) FlushDB(db int) (int64, error) {
 		s := &tx.eng.stripes[i]
 		if sp := s.space(db); sp != nil {
 			tx.signalDB(s, db)
-			tx.eng.addMemory(-sp.mem)
+			s.charge(-sp.mem)
 			tx.setSpace(s, db, nil)
 			if tx.keepUndo {
 				tx.retained += int(sp.mem)
 				tx.onUndo(func() {
 					tx.setSpace(s, db, sp)
-					tx.eng.addMemory(sp.mem)
+					s.charge(sp.mem)
 				})
 			}
 		}
@@ -249,6 +271,9 @@ func (tx *Tx) SwapDB(a, b int) error {
 	tx.untrackAll()
 	tx.undoKeys = nil // the names now refer to other keys
 	tx.swapDB(a, b)
+	if tx.runsUserCode() {
+		tx.multi.seen.swapDB(a, b)
+	}
 	if tx.keepUndo {
 		tx.onUndo(func() { tx.swapDB(a, b) })
 	}
@@ -289,7 +314,7 @@ func (tx *Tx) signalSwapped(s *stripe, db, other int) {
 		current := s.lookup(k)
 		previous := s.lookup(k.In(other))
 		if current != nil || previous != nil {
-			expired := previous == nil && !tx.visible(current)
+			expired := previous == nil && !tx.visible(current, db)
 			tx.modified = append(tx.modified, touch{stripe: s, hash: k.Hash, id: id, expired: expired})
 		}
 	})

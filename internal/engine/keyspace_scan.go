@@ -28,22 +28,23 @@ func (tx *Tx) EachEntry(db int, fn func(*Entry) error) error {
 		if sp == nil {
 			continue
 		}
-		if err := tx.eachLive(&sp.keys, fn); err != nil {
+		if err := tx.eachLive(sp, fn); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// eachLive calls fn with each unexpired entry of x. It checks the expiration times of a batch of entries first, so
+// eachLive calls fn with each unexpired entry of sp. It checks the expiration times of a batch of entries first, so
 // that their cache misses overlap.
-func (tx *Tx) eachLive(x *index, fn func(*Entry) error) error {
+func (tx *Tx) eachLive(sp *space, fn func(*Entry) error) error {
+	x := &sp.keys
 	var live [32]*Entry
 	span := x.span()
 	for at := 0; at < span; {
 		n := 0
 		for ; at < span && n < len(live); at++ {
-			if e := x.at(at); e != nil && tx.visible(e) {
+			if e := x.at(at); e != nil && tx.visible(e, sp.db) {
 				live[n] = e
 				n++
 			}
@@ -57,11 +58,18 @@ func (tx *Tx) eachLive(x *index, fn func(*Entry) error) error {
 	return nil
 }
 
-// visible reports whether the transaction can see e, that is, whether e is unexpired. A transaction that replays a
-// log or a primary's commands sees expired entries too.
-func (tx *Tx) visible(e *Entry) bool {
+// visible reports whether the transaction can see e, an entry of db, that is, whether e is unexpired. A transaction
+// that replays a log or a primary's commands sees expired entries too.
+func (tx *Tx) visible(e *Entry, db int) bool {
 	at := e.Deadline()
-	return at == 0 || tx.replaying || tx.expiryCutoff() <= at
+	switch {
+	case tx.replaying:
+		return true
+	case tx.runsUserCode() && e.dueAt() != 0: // only then is the key's hash worth computing
+		cutoff := tx.keyCutoff(e.KeyHash(), db)
+		return at == 0 || cutoff <= at
+	}
+	return at == 0 || tx.expiryCutoff() <= at
 }
 
 // WithExpired calls f, during which the transaction sees expired keys that have not been deleted yet.
@@ -90,7 +98,7 @@ func (tx *Tx) Scan(db int, cursor uint64, match func(key []byte) bool, fn func(*
 		inner = sp.keys.scan(inner, func(e *Entry) {
 			switch {
 			case !match(e.Key()):
-			case tx.visible(e):
+			case tx.visible(e, db):
 				fn(e)
 			default: // if the key is reserved, the lookup waits and the step is repeated
 				expired = append(expired, KeyOf(tx.Copy(e.Key())).In(db))
@@ -145,10 +153,10 @@ func (tx *Tx) RandomEntry(db int) (*Entry, error) {
 	}
 	for total := tx.Len(db); total > 0; total = tx.Len(db) {
 		s, e := tx.eng.pick(db, tx.IntN(int(total)))
-		if tx.visible(e) {
+		if tx.visible(e, db) {
 			return e, nil
 		}
-		if tx.eng.replica.Load() || tx.eng.expiryPaused.Load() > 0 || s.isShared(e.KeyHash()) {
+		if !tx.mayExpire(s, e.KeyHash(), false) {
 			return tx.randomLive(db)
 		}
 		k := s.space(db).keyOf(e)

@@ -1,6 +1,7 @@
 package engine
 
-// Memory returns the number of bytes accounted to all entries. O(1).
+// Memory returns the number of bytes accounted to all entries. It includes the memory that leases have freed but not
+// committed. O(1).
 func (e *Engine) Memory() int64 { return e.memory.Load() }
 
 // PeakMemory returns the highest value that Memory has had. O(1).
@@ -22,9 +23,46 @@ func (e *Engine) numKeys() (n int64) {
 // cost of checking.
 func (e *Engine) addMemory(d int64) {
 	before := e.memory.Add(d) - d
-	if d < 0 && before > e.peak.Load() {
+	if d >= 0 {
+		return
+	}
+	if before > e.peak.Load() {
 		e.updatePeak(before)
 	}
+	e.wakeMemoryWaiters()
+}
+
+// charge accounts for a change in the size of the stripe's entries by d bytes.
+func (s *stripe) charge(d int64) {
+	if t := s.reserved; t != nil && t.editor != nil {
+		d = t.editor.memory.add(d)
+		if t.editor.memory.credit() > 0 {
+			t.freer = t.editor.lease
+		}
+	}
+	s.eng.addMemory(d)
+}
+
+// leaseMemory is the net growth of the data under a lease, in bytes. Growth counts against MaxMemory at once. Freed
+// memory stays accounted until the commit, because a rollback needs it back and cannot fail.
+type leaseMemory struct{ growth int64 }
+
+// add records a change by d bytes, and returns the resulting change in the engine's accounted memory.
+func (m *leaseMemory) add(d int64) int64 {
+	before := max(m.growth, 0)
+	m.growth += d
+	return max(m.growth, 0) - before
+}
+
+// credit returns the accounted memory that the lease has freed, which only its own writes may use.
+func (m *leaseMemory) credit() int64 { return max(-m.growth, 0) }
+
+// settle makes the freed memory available to other callers, when the lease ends.
+func (m *leaseMemory) settle(e *Engine) {
+	if credit := m.credit(); credit != 0 {
+		e.addMemory(-credit)
+	}
+	m.growth = 0
 }
 
 func (e *Engine) updatePeak(n int64) {

@@ -103,17 +103,16 @@ func (e *Engine) needsTx(ctx context.Context) bool {
 	return e.missListeners.Load() != 0 || e.behind.Load() || e.checkBeginSlow(ctx) != nil
 }
 
-// notifyMiss queues event.KeyMiss for k if a listener wants it. A shared read transaction cannot queue events, so
-// notifyMiss then reports that the transaction must restart with an exclusive lock.
-func (tx *Tx) notifyMiss(k Key) (again bool) {
+// notifyMiss queues event.KeyMiss for k if a listener wants it. It may return ErrRestart.
+func (tx *Tx) notifyMiss(k Key) error {
 	if tx.eng.missListeners.Load() == 0 {
-		return false
+		return nil
 	}
-	if tx.shared != nil {
-		return true
+	if err := tx.needExclusive(); err != nil {
+		return err
 	}
 	before := len(tx.events)
 	tx.notify(event.KeyMiss, None, k)
 	tx.onUndo(func() { tx.events = tx.events[:before] }) // as in Publish
-	return false
+	return nil
 }

@@ -47,7 +47,7 @@ func (x *trackers) invalidate(key string, writer, self *Tracker) {
 // TrackKeys records that t has read keys, so that it is notified of the next change to each. It skips keys in stripes
 // that the transaction has not locked, which a command that failed early has not read. O(1) per key.
 func (tx *Tx) TrackKeys(t *Tracker, keys []Key) {
-	tx.relock()
+	tx.EndRead()
 	for i := range keys {
 		if s := tx.eng.stripe(keys[i].Hash); tx.holds(s) {
 			s.track(t, keys[i].B)

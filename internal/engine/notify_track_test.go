@@ -360,7 +360,7 @@ func TestRollbackDoesNotTrackKeysForRemovedTracker(t *testing.T) {
 	require.NoError(t, l.Begin([]Key{k}, false))
 	require.NoError(t, step(l, k, 1))
 	e.RemoveTracker(&gone.Tracker)
-	require.NoError(t, l.Rollback())
+	require.NoError(t, errOf(l.Rollback()))
 	require.Equal(t, TrackStats{Clients: 1, Keys: 1, Items: 1}, trackStats(e))
 
 	change(t, e, func(tx *Tx) error { return plus(tx, k, 1) })

@@ -16,6 +16,8 @@ type Waiter struct {
 	Kind         Kind  // the data type that can serve the waiter
 	WakeOnDelete bool  // also call Try when a key is deleted or changes type; Try must then change no other key
 
+	// ReadOnly is set if Try changes no key. It can then run while a View holds the keys.
+	ReadOnly bool
 	// WakeOnRedelivery also calls Try when a consumer group can deliver old entries again. Redis does not wake its
 	// clients for that.
 	WakeOnRedelivery bool
@@ -213,7 +215,10 @@ func (tx *Tx) attempt(w *Waiter) {
 	tx.tracker = nil
 	tx.now = 0 // use the current time, however long this transaction took
 
+	reader := tx.reader
+	tx.reader = w.ReadOnly
 	err := w.Try(tx)
+	tx.reader = reader
 	if err == ErrEmpty {
 		tx.scheduleRetry(w)
 	}
@@ -230,11 +235,11 @@ func (tx *Tx) attempt(w *Waiter) {
 }
 
 // canServe reports whether the transaction has locked all keys that the blocked command w can touch, and no lease has
-// reserved them.
+// reserved them in a conflicting mode.
 func (tx *Tx) canServe(w *Waiter) bool {
 	unavailable := func(k Key) bool {
 		s := tx.eng.stripe(k.Hash)
-		return !tx.holds(s) || s.isReserved(k.Hash, false)
+		return !tx.holds(s) || s.isReserved(k.Hash, w.ReadOnly)
 	}
 	return !slices.ContainsFunc(w.Keys, unavailable) && !slices.ContainsFunc(w.ExtraKeys, unavailable)
 }
@@ -244,7 +249,7 @@ func (tx *Tx) canServe(w *Waiter) bool {
 // in its own goroutine. It serves earlier deferred waiters of the same keys first, because goroutines run in any order.
 func (e *Engine) serveDeferred(w *Waiter) {
 	keys := slices.Concat(w.Keys, w.ExtraKeys)
-	tx, err := e.BeginCtx(context.Background(), keys, false, false)
+	tx, err := e.beginChecked(context.Background(), &plan{keys: keys, reader: w.ReadOnly})
 	for err == nil {
 		if err := tx.lockQueuesOf(w); err == nil {
 			break

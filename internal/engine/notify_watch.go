@@ -80,7 +80,7 @@ func (w *Watch) contains(k Key) bool {
 // isExpired reports whether k has expired but has not been deleted yet.
 func (tx *Tx) isExpired(s *stripe, k Key) bool {
 	e := s.lookup(k)
-	return e != nil && e.Deadline() != 0 && tx.expiryCutoff() > e.Deadline()
+	return e != nil && e.Deadline() != 0 && tx.keyCutoff(k.Hash, k.DB) > e.Deadline()
 }
 
 // Unwatch removes all keys from w and clears its dirty flag.

@@ -96,6 +96,7 @@ func (tx *Tx) Interrupted() {
 // itself.
 func (tx *Tx) Abort() {
 	tx.Interrupted()
+	tx.endLease() // of a large read
 	switch {
 	case tx.eng.failed.Load():
 		tx.reset()

@@ -129,8 +129,8 @@ func (e *Engine) takeSnapshot(ctx context.Context, onSnapshot func(*Tx)) (snap *
 		}
 	}()
 
-	// Unlike LockAll, begin waits for leases, whose uncommitted changes must not be in the snapshot.
-	tx, err := e.begin(ctx, &plan{all: true})
+	// Unlike LockAll, begin waits for leases that write, whose uncommitted changes must not be in the snapshot.
+	tx, err := e.begin(WithTask(ctx, "snapshot"), &plan{all: true, reader: true})
 	if err != nil {
 		return nil, err
 	}

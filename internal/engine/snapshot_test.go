@@ -201,7 +201,7 @@ func (w writer) copy(tx *Tx, k Key) error {
 		return err
 	}
 	if e.Kind() == String {
-		return tx.CopyString(w.key(), e.detach())
+		return tx.CopyKey(KeyOf(e.Key()), e.detach(), w.key())
 	}
 	return tx.Replace(w.key(), e.Kind(), e.CloneCollection(), e.Deadline())
 }

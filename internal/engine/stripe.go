@@ -105,6 +105,7 @@ func (s *stripe) unlock() {
 	}
 	if invariants.Enabled && !s.eng.failed.Load() {
 		s.checkSeqlock()
+		s.checkWaiters()
 	}
 	s.gate.Unlock()
 }
@@ -214,6 +215,7 @@ func (s *stripe) link(obj *object, db int) {
 	// The expiry heap refers to the object by its slot, so schedule must follow addObject.
 	s.schedule(obj)
 	obj.space.noteEntry(&obj.Entry)
+	s.noteEvictable()
 }
 
 // add inserts a packed string for k, which must not exist, and returns its entry.
@@ -236,6 +238,7 @@ func (s *stripe) register(sp *space, e *Entry, r slab.Ref) {
 		s.eng.timer.arm(at)
 	}
 	sp.noteEntry(e)
+	s.noteEvictable()
 }
 
 // unregister removes entry from the expiry heap and the counts of sp, and returns its size, which the caller must
@@ -336,7 +339,7 @@ func (s *stripe) account(obj *object, mem int64) {
 
 func (s *stripe) addMemory(sp *space, d int64) {
 	sp.mem += d
-	s.eng.addMemory(d)
+	s.charge(d)
 }
 
 // sparse reports whether sp, which holds this stripe's keys of one database, has enough unused memory to need

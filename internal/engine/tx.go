@@ -13,7 +13,7 @@ import (
 // goroutine, between Begin and Commit or Rollback.
 type Tx struct {
 	eng  *Engine
-	held []*stripe  // ascending by index
+	held []*stripe  // the locked stripes, ascending by index
 	one  [1]*stripe // backing array of held for a single stripe
 	options
 	flags
@@ -32,12 +32,8 @@ type Tx struct {
 	listeners  *listeners // nil if there are none
 	shared     *sharedTx  // set if the transaction holds a shared lock
 	multi      *multiTx   // set if the transaction may run several commands
-	conflicts  []scope    // the reserved keys that the transaction has failed to get
-	want       *stripe    // the stripe that the transaction failed to lock
-	wantAll    bool       // NeedAll failed, so the restart locks all stripes
+	retry      *plan      // what this and earlier attempts have failed to get, or nil; see ErrRestart
 	flushAll   bool       // see MarkFlushAll
-	wantLease  bool       // see WantsLease
-	restarts   uint8      // see maxKeyRestarts
 	addedKeys  bool       // added has changed
 	skipStats  bool       // lookups count as neither hits nor misses
 	oldKind    Kind       // the type that the current mutator found; set only if there are listeners and isNew is false
@@ -51,12 +47,12 @@ type Tx struct {
 	libraries *Libraries // nil unless the transaction has changed them
 	added     []int64    // keys added to each database, if addedKeys is set; see commitCounts
 
-	_ [24]byte // pads the stripe to whole cache lines
+	_ [48]byte // pads the stripe to whole cache lines
 }
 
 // options holds the settings with which a transaction begins. With at most four fields, it stays in registers.
 type options struct {
-	all       bool // the transaction has all keys
+	all       bool // the transaction has locked all stripes, and may use every key; never set under a lease
 	reader    bool // the transaction only reads, and may share its keys with leases that do
 	replaying bool // applying effects, so keys expire only through explicit deletions
 	keepUndo  bool
@@ -75,24 +71,12 @@ type flags struct {
 // Engine returns the engine on which the transaction runs.
 func (tx *Tx) Engine() *Engine { return tx.eng }
 
-// Now returns the transaction's time in Unix milliseconds. The first call reads the clock, and later calls return
-// the same value.
-func (tx *Tx) Now() int64 {
-	if tx.now == 0 {
-		tx.now = tx.eng.Now()
-	}
-	return tx.now
-}
-
 // SetReplaying marks the transaction as applying a primary's commands. It then does not expire keys itself, because
 // the primary sends an explicit deletion for each.
 func (tx *Tx) SetReplaying() { tx.replaying = true }
 
 // Replaying reports whether the transaction applies a primary's commands or logged effects.
 func (tx *Tx) Replaying() bool { return tx.replaying }
-
-// SetNow sets the transaction's time in Unix milliseconds, for replay.
-func (tx *Tx) SetNow(ms int64) { tx.now = ms }
 
 // Limits returns the current thresholds for compact encodings.
 func (tx *Tx) Limits() *Limits { return &tx.eng.config.Load().Limits }
@@ -116,8 +100,8 @@ func (tx *Tx) Lookup(k Key) (*Entry, error) {
 	}
 
 	if e == nil && tx.listeners != nil && tx.mode == reading {
-		if again := tx.notifyMiss(k); again {
-			return nil, ErrRestart
+		if err := tx.notifyMiss(k); err != nil {
+			return nil, err
 		}
 	}
 	if tx.mode == reading {
@@ -136,8 +120,8 @@ func (tx *Tx) Lookup(k Key) (*Entry, error) {
 func (tx *Tx) LookupNoTouch(k Key) (*Entry, error) {
 	e, err := tx.LookupNoNotify(k)
 	if e == nil && err == nil && tx.listeners != nil {
-		if again := tx.notifyMiss(k); again {
-			return nil, ErrRestart
+		if err := tx.notifyMiss(k); err != nil {
+			return nil, err
 		}
 	}
 	return e, err
@@ -175,13 +159,11 @@ func (tx *Tx) LookupNoEffects(k Key) (*Entry, error) {
 	return tx.lookupLive(s, k, false)
 }
 
-// lookupLive returns the entry for k, or nil if the key is missing or has expired. edited is true if the caller is
-// about to write the key.
+// lookupLive returns the entry for k, or nil if the key is missing or has expired. It deletes an expired key if
+// mayExpire allows that, and otherwise only hides it. edited is true if the caller is about to write the key.
 //
-// A primary deletes an expired entry. A read-only replica only hides it. A writable replica, or an engine with
-// paused expiration, deletes it if edited is true and hides it otherwise. A transaction that replays a primary's
-// changes gets the expired entry, because the primary logs every deletion explicitly. A key that a lease has
-// reserved for reading is only hidden.
+// A transaction that replays a primary's changes gets the expired entry, because the primary logs every deletion
+// explicitly.
 func (tx *Tx) lookupLive(s *stripe, k Key, edited bool) (*Entry, error) {
 	e := s.lookup(k)
 	if e == nil && tx.eng.Partial() {
@@ -190,24 +172,43 @@ func (tx *Tx) lookupLive(s *stripe, k Key, edited bool) (*Entry, error) {
 	if e == nil || tx.replaying {
 		return e, nil
 	}
-	if at := e.Deadline(); at == 0 || tx.expiryCutoff() <= at {
+	at := e.Deadline()
+	if at == 0 {
+		tx.keepAlive(k, e) // its fields may have TTLs
+		return e, nil
+	}
+	if tx.keyCutoff(k.Hash, k.DB) <= at {
 		return e, nil
 	}
 
-	switch {
-	case tx.eng.readOnly():
-	case !edited && (tx.eng.replica.Load() || tx.eng.expiryPaused.Load() > 0):
-	case s.isShared(k.Hash):
-	case tx.shared != nil:
-		return nil, ErrRestart
-	default:
-		tx.deleteExpired(s, k, e)
+	if !tx.mayExpire(s, k.Hash, edited) {
+		return nil, nil
 	}
+	if err := tx.needExclusive(); err != nil {
+		return nil, err
+	}
+	tx.deleteExpired(s, k, e)
 	return nil, nil
+}
+
+// mayExpire reports whether the transaction may delete the key with the given hash, or its fields, once they have
+// expired. edited is true if it is about to write the key.
+func (tx *Tx) mayExpire(s *stripe, hash uint64, edited bool) bool {
+	e := tx.eng
+	switch {
+	case s.isShared(hash): // a View may have seen the key before it expired, or may be reading it without the lock
+		return false
+	case e.replica.Load(): // the primary sends the deletion
+		return edited && e.writable.Load()
+	}
+	return edited || e.expiryPaused.Load() == 0
 }
 
 // deleteExpired deletes e, the expired entry of k, and counts the expiration.
 func (tx *Tx) deleteExpired(s *stripe, k Key, e *Entry) {
+	if invariants.Enabled {
+		tx.checkExpired(k, e)
+	}
 	was := tx.phase
 	tx.phase |= editing
 	s.stats.expired++
@@ -258,9 +259,6 @@ func (tx *Tx) edit(key Key, kind Kind) (*stripe, *Entry, error) {
 	s, err := tx.need(key.Hash)
 	if err != nil {
 		return nil, nil, err
-	}
-	if invariants.Enabled && s.isShared(key.Hash) && tx.reader {
-		panic("engine: attempt to modify a key that is reserved for reading")
 	}
 	entry, err := tx.lookupLive(s, key, true)
 	if err != nil {

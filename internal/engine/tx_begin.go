@@ -57,12 +57,16 @@ func (tx *Tx) unlessClosed(err error) (*Tx, error) {
 
 // A plan describes a transaction that is about to begin.
 type plan struct {
-	keys      []Key
-	conflicts []scope // further keys, which an earlier attempt has found reserved
-	all       bool
-	multi     bool // see multiTx
-	queued    bool // see multiTx.queued
-	reader    bool
+	keys   []Key
+	all    bool // use all keys
+	reader bool // see options
+	multi  bool // use a multiTx
+	queued bool // wait behind starving callers, because the transaction is known to become long
+
+	// The further stripes and keys that earlier attempts have failed to get; see tx_restart.go.
+	stripes   []*stripe
+	scopes    []scope
+	conflicts int // the number of times that a command has met a reserved key
 }
 
 // Begin starts a transaction on keys, or on all keys if all is set. If undo is set, the transaction keeps an undo log,
@@ -182,7 +186,7 @@ func (e *Engine) beginSet(ctx context.Context, set []*stripe, plan *plan) (*Tx, 
 	}
 	if reserved {
 		var local [16]scope
-		scopes := append(e.appendScopes(local[:0], plan.keys, plan.all, plan.reader), plan.conflicts...)
+		scopes := append(e.appendScopes(local[:0], plan.keys, plan.all, plan.reader), plan.scopes...)
 		if len(scopes) == 0 {
 			scopes = append(scopes, set[0].emptyScope())
 		}
@@ -195,11 +199,8 @@ func (e *Engine) beginSet(ctx context.Context, set []*stripe, plan *plan) (*Tx, 
 	if plan.multi {
 		m := e.newMultiTx()
 		tx = &m.tx
-		m.used = append(e.appendScopes(m.used, plan.keys, false, false), plan.conflicts...)
-		m.queued = plan.queued || plan.all
-		if len(plan.keys) > 0 {
-			m.last = plan.keys[0].Hash
-			m.hasLast = true
+		if !plan.all {
+			m.used = append(e.appendScopes(m.used, plan.keys, false, plan.reader), plan.scopes...)
 		}
 	} else if !plan.all {
 		waiting = slices.ContainsFunc(set, func(s *stripe) bool { return s.interest.hasWaiters() })
@@ -230,17 +231,21 @@ func (tx *Tx) emptyHeld() []*stripe {
 	return tx.held[:0]
 }
 
-// init initializes tx with the options o. The caller must hold a stripe. init writes only the fields that differ from
-// the previous transaction, so that unchanged cache lines stay shared between processors.
+// init initializes tx with the options o. The caller must hold a stripe.
 func (tx *Tx) init(o options) {
+	tx.clearState(o)
+	tx.loadReceivers()
+	tx.prepareAccess()
+}
+
+// clearState sets the options, and clears the state of the previous transaction. It writes only the fields that
+// differ, so that unchanged cache lines stay shared between processors.
+func (tx *Tx) clearState(o options) {
 	if tx.options != o {
 		tx.options = o
 	}
 	if tx.flags != (flags{}) {
 		tx.flags = flags{}
-	}
-	if logging := tx.eng.journal.to.Load() != nil; tx.logging != logging {
-		tx.logging = logging
 	}
 	tx.ForRead()
 	if tx.now != 0 {
@@ -249,19 +254,23 @@ func (tx *Tx) init(o options) {
 	if tx.stamp != 0 {
 		tx.stamp = 0
 	}
-	if tx.tracker != nil {
+	if tx.tracker != nil || tx.retry != nil || tx.flushAll {
 		tx.tracker = nil
-	}
-	if tx.want != nil || tx.conflicts != nil || tx.wantAll || tx.wantLease || tx.flushAll || tx.restarts != 0 {
-		tx.want = nil
-		tx.conflicts = nil
-		tx.wantAll = false
-		tx.wantLease = false
+		tx.retry = nil
 		tx.flushAll = false
-		tx.restarts = 0
+	}
+}
+
+// loadReceivers finds out whether a journal and listeners receive the transaction's changes. The caller must hold a
+// stripe, which keeps the journal from being replaced.
+//
+// A lease calls it whenever it has locked its stripes again. Attach and ListenFor wait for leases that may have made
+// changes, but not for those that have yet to reserve a key for writing.
+func (tx *Tx) loadReceivers() {
+	if logging := tx.eng.journal.to.Load() != nil; tx.logging != logging {
+		tx.logging = logging
 	}
 	if listeners := tx.eng.listeners.Load(); listeners != nil {
 		tx.listeners = listeners
 	}
-	tx.prepareAccess()
 }

@@ -25,8 +25,12 @@ type touch struct {
 // effect for the journal, and queues the notifications for commit. It also deletes a collection that has become
 // empty. That deletion is not logged separately, because replaying the effect repeats it.
 func (tx *Tx) recordChange(s *stripe, k Key, e *Entry, op effect.Op, ints []int64, blobs ...[]byte) {
+	if invariants.Enabled {
+		tx.checkChange(s, k)
+	}
 	tx.changes++
 	tx.recordModification(e)
+	tx.keepAlive(k, e)
 	if !e.packed() {
 		if obj := e.asObject(); obj.coll != nil && obj.coll.Len() == 0 {
 			tx.unlink(s, k, e)
@@ -116,6 +120,7 @@ func (tx *Tx) resetLog() {
 // before any other caller can see the key. The caller must pass the returned commit point to [Engine.AwaitCommit]
 // before it exposes any result.
 func (tx *Tx) Commit() (point CommitPoint) {
+	tx.endLease() // of a large read
 	wrote := tx.changes != 0
 	if wrote || tx.removals != 0 || len(tx.undo) != 0 {
 		tx.publish()
@@ -169,6 +174,7 @@ func (tx *Tx) notifyModified() {
 // Rollback undoes all changes and releases the stripes. The transaction must have begun with undo, or have changed
 // nothing.
 func (tx *Tx) Rollback() (point CommitPoint) {
+	tx.endLease() // of a large read
 	tx.undoAll()
 	if tx.logging {
 		point = tx.commitPoint(false)

@@ -81,7 +81,7 @@ func (tx *Tx) assignSeq() {
 		return
 	}
 	if tx.logging {
-		seq := tx.eng.journal.commit(&tx.log, tx.now, tx.replaying, tx.changes > 0)
+		seq := tx.eng.journal.commit(&tx.log, tx.commitTime(), tx.replaying, tx.changes > 0)
 		for _, s := range tx.held {
 			s.seq = seq
 		}

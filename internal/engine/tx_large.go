@@ -23,26 +23,43 @@ func IsLargeRead(coll Collection, n int) bool {
 
 // BeginRead announces that the command has looked up all of its keys, and will read n elements of coll. For a large
 // read it unlocks the stripes, so that only writers of those keys have to wait. The command must then use nothing but
-// its collections and the arena until its next lookup or mutator.
-//
-// A large read needs a lease. If a read-only command has none, BeginRead returns ErrRestart, and WantsLease then
-// reports true. Other commands without a lease keep their locks. So does a read while a caller such as a snapshot
-// waits for whole stripes, because a new lease would have to wait behind it.
+// its collections and the arena until its next lookup or mutator, or EndRead. BeginRead may return ErrRestart.
 func (tx *Tx) BeginRead(coll Collection, n int) error {
-	switch m := tx.multi; {
-	case !IsLargeRead(coll, n):
-	case m == nil && tx.reader && !slices.ContainsFunc(tx.held, (*stripe).hasWholeWaiter):
-		tx.wantLease = true
+	if !IsLargeRead(coll, n) {
+		return nil
+	}
+	m := tx.multi
+	if tx.lease() != nil {
+		m.unlockStripes()
+		return nil
+	}
+
+	// A read must not queue behind a writer, which may be waiting for a View. It must not overtake that writer with a
+	// lease either, because overlapping reads could then starve it. So it keeps its locks, as other commands do.
+	if !tx.reader || slices.ContainsFunc(tx.held, (*stripe).hasWaiters) {
+		return nil
+	}
+
+	// The Tx of a stripe cannot be used once that stripe is unlocked.
+	if m == nil {
+		tx.nextAttempt().multi = true
 		return ErrRestart
-	case m != nil && m.lease != nil && m.oneCommand:
+	}
+
+	// A reservation for reading would expose the uncommitted deletion of an expired key.
+	if tx.removals == 0 {
+		m.startLease(Origin{Kind: "read"})
 		m.unlockStripes()
 	}
 	return nil
 }
 
-// WantsLease reports whether the transaction's command must run again under a shared lease; see BeginRead.
-func (tx *Tx) WantsLease() bool { return tx.wantLease }
-
-func (s *stripe) hasWholeWaiter() bool {
-	return s.reserved != nil && s.reserved.whole.queue.first != nil
+// EndRead locks the stripes again if BeginRead has unlocked them.
+func (tx *Tx) EndRead() {
+	if len(tx.held) == 0 {
+		tx.multi.lockStripes()
+	}
 }
+
+// hasWaiters reports whether any caller waits for a reserved key of s.
+func (s *stripe) hasWaiters() bool { return s.reserved != nil && s.reserved.waiting > 0 }

@@ -6,12 +6,14 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/residedb/reside/internal/base/invariants"
 )
 
 // Lease is a transaction that reserves its keys while user code runs, for an unbounded time. It locks stripes only for
 // each command, and for the commit:
 //
-//	Begin ▸ code ▸ Enter, op, Leave ▸ code ▸ Enter, op, Leave ▸ code ▸ Claim, Commit
+//	Begin ▸ code ▸ Enter, op, Leave ▸ code ▸ Enter, op, Leave ▸ code ▸ Commit
 //
 // Commands change the data in place, with an undo log. A caller that needs a reserved key waits until the lease
 // releases it or the caller's context is done. All other keys remain available, even if user code never returns.
@@ -19,63 +21,60 @@ import (
 // The lock ordering is the lease's mutex first, then the stripes in ascending order. No goroutine waits for a
 // reservation while it holds a lock.
 type Lease struct {
+	Origin Origin // must be set before Begin
+
 	eng      *Engine
 	ctx      leaseContext // the caller's context, which cancels every wait
 	ticket   uint64       // see claimant
 	ended    atomic.Bool
+	waiting  atomic.Bool   // the lease waits for keys or memory
 	releases atomic.Uint32 // the number of times that the lease has released its keys
 
 	mu       sync.Mutex    // guards the fields below
-	tx       *multiTx      // nil outside a transaction
 	revoked  bool          // Close has rolled the transaction back
+	tx       *multiTx      // nil outside a transaction
 	longDone chan struct{} // closed by LongTx.End; nil unless a slow script runs
 }
 
 // Begin starts the lease's transaction and reserves keys. If shared is set, the transaction must not change anything,
-// and shares its keys with other readers.
+// and shares its keys with other readers. Begin may be called only once.
 func (l *Lease) Begin(keys []Key, shared bool) error {
 	l.eng.prefetchKeys(keys)
-	known := l.releases.Load() != 0 // other goroutines find a lease only through its reservations
-	if known {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-	}
 
+	// Other goroutines find a lease only through its reservations, so it needs no mutex until it has some.
 	m := l.open(shared)
 	if len(keys) == 0 || m.reserveUncontended(keys) {
 		return nil
 	}
 
-	if !known {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	var local [8]scope
 	return l.reserveFirst(l.eng.appendScopes(local[:0], keys, false, shared))
 }
 
-// open starts a transaction that has no keys yet. l.mu must be held, except in the first call of Begin.
+// open starts a transaction that has no keys and no locks yet.
 func (l *Lease) open(shared bool) *multiTx {
 	m := l.eng.newMultiTx()
-	l.tx = m
-	m.lease = l
-	m.tx.reader = shared
-	m.unlocked = true
+	m.tx.clearState(options{reader: shared, keepUndo: true})
+	m.tx.held = m.tx.emptyHeld()
 	m.stripes = m.stripes[:0]
+	m.seen.enabled = true
+	m.lease = l
+	l.tx = m
 	return m
 }
 
 // reserveFirst reserves the first keys of the transaction, and ends the transaction on error. l.mu must be held.
 func (l *Lease) reserveFirst(scopes []scope) error {
 	m := l.tx
-	err := l.lockAll(context.Background(), scopes)
-	if l.tx == m {
+	err := l.lockAndReserve(context.Background(), scopes)
+	switch {
+	case l.tx != m: // it has ended during the wait
+	case err != nil:
+		l.release().unlock()
+	default:
 		m.unlockStripes()
-		if err != nil {
-			l.tx = nil
-			m.lease = nil
-			m.free()
-		}
 	}
 	return err
 }
@@ -91,33 +90,24 @@ func (l *Lease) EnterKey(ctx context.Context, k *Key) (*Tx, error) {
 
 	m := l.tx
 	s := l.eng.stripe(k.Hash)
-	m.oneCommand = true
 	m.lockStripe(s)
-	if !s.reserved.heldBy(l, k.Hash, m.tx.reader) {
-		m.addStripe(s)
-		if err := l.reserve(ctx, []scope{{stripe: s, hash: k.Hash, shared: m.tx.reader}}); err != nil {
-			return l.entered(err)
-		}
+	if s.reserved.heldBy(l, k.Hash, m.tx.reader) {
+		return &m.tx, nil
 	}
-	m.last = k.Hash
-	m.hasLast = true
-	return &m.tx, nil
+	m.addStripe(s)
+	return l.entered(l.reserve(ctx, []scope{{stripe: s, hash: k.Hash, shared: m.tx.reader}}))
 }
 
 // Enter is like EnterKey for any number of keys, or for all keys if all is set. It locks the stripes of all keys that
-// the lease has reserved, so the caller may use those too. If script is set, the caller may run several commands.
-func (l *Lease) Enter(ctx context.Context, keys []Key, all, script bool) (*Tx, error) {
+// the lease has reserved, so the caller may use those too, and may run several commands.
+func (l *Lease) Enter(ctx context.Context, keys []Key, all bool) (*Tx, error) {
 	l.mu.Lock()
 	if !l.running() {
 		return nil, l.stopped()
 	}
 	var local [4]scope
 	scopes := l.eng.appendScopes(local[:0], keys, all, l.tx.tx.reader)
-	if len(scopes) == 0 && len(l.tx.reserved) == 0 {
-		scopes = append(scopes, l.eng.all[0].emptyScope()) // so that Close and Attach find the lease
-	}
-	l.tx.oneCommand = !script
-	return l.entered(l.lockAll(ctx, scopes))
+	return l.entered(l.lockAndReserve(ctx, scopes))
 }
 
 // running reports whether the transaction can continue. l.mu must be held.
@@ -154,6 +144,7 @@ func (l *Lease) Leave() {
 	if m := l.tx; m != nil {
 		m.unlockStripes()
 		m.tx.ResetArena()
+		m.tx.now = 0 // each call has its own time
 	}
 	l.mu.Unlock()
 }
@@ -162,23 +153,22 @@ func (l *Lease) Leave() {
 // discovered, so that only the command has to run again. It fails as Enter does, but the caller must still call Leave.
 func (l *Lease) Extend(ctx context.Context) error {
 	m := l.tx
-	if m.tx.want == nil && len(m.tx.conflicts) == 0 {
+	if m.tx.retry == nil {
 		return ErrRestart
 	}
-	m.unlockStripes()
-	m.addWanted()
-	scopes := m.tx.conflicts
-	m.tx.conflicts = nil
-	return l.lockAll(ctx, scopes)
+	m.tx.now = 0 // the command must not run with the time from before the wait
+	return l.lockAndReserve(ctx, m.takeRetry())
 }
 
-// lockAll reserves the scopes, and locks the stripes of all reservations. It may overwrite scopes.
-func (l *Lease) lockAll(ctx context.Context, scopes []scope) error {
+// lockAndReserve reserves the scopes, and locks the stripes of all reservations. It may overwrite scopes.
+func (l *Lease) lockAndReserve(ctx context.Context, scopes []scope) error {
 	m := l.tx
 	for _, c := range scopes {
 		m.addStripe(c.stripe)
 	}
 	m.lockStripes()
+
+	// The lease must not queue for its own keys, behind callers that wait for it.
 	if len(m.reserved) > 0 {
 		scopes = slices.DeleteFunc(scopes, func(c scope) bool { return c.heldBy(l) })
 	}
@@ -187,30 +177,36 @@ func (l *Lease) lockAll(ctx context.Context, scopes []scope) error {
 
 // reserve reserves all scopes, or none on error. Their stripes must be locked, and are locked again after any wait.
 func (l *Lease) reserve(ctx context.Context, scopes []scope) error {
-	if slices.ContainsFunc(scopes, func(c scope) bool { return c.stripe.reserved != nil }) {
-		a := l.claimant()
-		_, blocked := a.blocker(scopes...)
-		if blocked && len(l.tx.reserved) == 0 {
-			blocked = !a.spin(l.tx.tx.held, scopes)
-		}
-		if blocked {
-			return l.wait(ctx, slices.Clone(scopes))
-		}
+	if invariants.Enabled {
+		l.tx.tx.checkClockUnread()
+	}
+	if !slices.ContainsFunc(scopes, func(c scope) bool { return c.stripe.reserved != nil }) {
+		return l.grant(scopes)
+	}
+
+	m := l.tx
+	a := l.claimant()
+	_, blocked := a.blocker(scopes...)
+	if blocked && len(m.reserved) == 0 {
+		blocked = !a.spin(m.tx.held, scopes)
+		m.tx.loadReceivers() // spin has unlocked the stripes
+	}
+	if blocked {
+		return l.wait(ctx, slices.Clone(scopes))
 	}
 	return l.grant(scopes)
 }
 
 func (l *Lease) claimant() claimant { return claimant{lease: l, ticket: l.ticket, long: true} }
 
-// grant reserves the scopes, which must be available. It fails if the engine is closed, because Close may already have
-// passed their stripes.
+// grant reserves the scopes, which must be available.
 func (l *Lease) grant(scopes []scope) error {
+	// Close finds a lease through its reservations, and may already have passed the stripes of the first ones.
 	m := l.tx
 	if len(m.reserved) == 0 {
 		if err := l.eng.Err(); err != nil {
 			return err
 		}
-		m.start()
 	}
 	for _, c := range scopes {
 		m.reserve(c)
@@ -218,167 +214,82 @@ func (l *Lease) grant(scopes []scope) error {
 	return nil
 }
 
-// wait is the slow path of reserve. It releases l.mu meanwhile, so the transaction may have ended when it returns.
-func (l *Lease) wait(ctx context.Context, scopes []scope) (err error) {
-	multi := l.tx
+// wait is the slow path of reserve. It releases l.mu meanwhile, so that Close can revoke the lease. The transaction
+// may therefore have ended when wait returns, and no stripe is locked then.
+func (l *Lease) wait(ctx context.Context, scopes []scope) error {
+	m := l.tx
 	req := &request{
 		claimant: l.claimant(),
-		holding:  len(multi.reserved) > 0,
+		holding:  len(m.reserved) > 0,
 		scopes:   scopes,
-		locks:    slices.Clone(multi.tx.held),
+		locks:    slices.Clone(m.tx.held),
+	}
+	ctx, cancel := l.waitContext(ctx)
+	defer cancel()
+
+	// A caller that waits for the memory of this lease could be the one that the lease is about to wait for.
+	if req.holding {
+		l.waiting.Store(true)
+		defer l.waiting.Store(false)
+		l.eng.wakeMemoryWaiters()
 	}
 
-	if done := ctx.Done(); done == nil || done == l.ctx.Done() {
-		ctx = l.ctx.Context
-	} else {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithCancel(ctx)
-		defer cancel()
-		stop := context.AfterFunc(l.ctx.Context, cancel)
-		defer stop()
-	}
-
+	// The request takes over the locks. The transaction has none while other goroutines can use it.
 	releases := l.releases.Load()
+	m.unlockStripes()
+	lockStripes(req.locks)
+
+	var err error
 	for {
-		multi.unlocked = true // for other goroutines, which find the stripes unlocked by the time that they lock them
 		l.mu.Unlock()
 		err = req.wait(ctx)
-		if err != nil && err != ErrRestart {
-			err = cmp.Or(l.ctx.Err(), err)
-		}
-
-		if !l.mu.TryLock() { // for the lock order
-			unlockStripes(req.locks)
-			l.mu.Lock()
-			lockStripes(req.locks)
-		}
+		l.lockBefore(req.locks)
 		if l.releases.Load() != releases {
 			req.leave()
 			unlockStripes(req.locks)
 			return cmp.Or(l.check(), ErrTxDone)
 		}
+
+		// If lockBefore has unlocked the stripes, another lease may have taken the keys.
 		if _, blocked := req.blocker(scopes...); !blocked || err != nil {
 			break
 		}
 	}
 
-	multi.tx.held = append(multi.tx.held[:0], req.locks...)
-	multi.unlocked = false
+	m.setHeld(req.locks)
 	switch err {
 	case nil:
 		err = l.grant(scopes)
 	case ErrRestart:
-		multi.tx.conflicts = append(multi.tx.conflicts, scopes...)
+		next := m.tx.nextAttempt()
+		next.scopes = append(next.scopes, scopes...)
+	default:
+		err = cmp.Or(l.ctx.Err(), err)
 	}
+
+	// The request leaves after the grant, so that it does not wake the next waiter for keys that are taken.
 	req.leave()
 	return err
 }
 
-// claim locks the stripes of the reserved keys, and those that their blocked commands need. It releases the keys, and
-// returns the transaction, which now relies on the locks. l.mu must be held.
-func (l *Lease) claim() *Tx {
-	multi := l.tx
-	tx := &l.tx.tx
-	if len(multi.stripes) == 0 {
-		multi.addStripe(l.eng.all[0])
-	}
-	multi.lockStripes()
-	for len(tx.modified) > 0 {
-		if err := tx.lockServedKeys(); err == nil {
-			break
-		}
-		for _, s := range tx.held {
-			multi.addStripe(s)
-		}
-		multi.addWanted()
-		multi.unlockStripes()
-		multi.lockStripes()
-	}
-
-	if len(multi.reserved) == 0 {
-		multi.start()
-	}
-	for _, x := range multi.reserved {
-		x.release(l)
-	}
-	l.releases.Add(1)
-
-	l.tx = nil
-	multi.lease = nil
-	multi.reserved = multi.reserved[:0]
-	if cap(multi.reserved) > maxRetainedScopes {
-		multi.reserved = nil
-	}
-	return tx
-}
-
-// Claim converts the lease into stripe locks and returns the transaction, which the caller must commit or roll back
-// immediately. It fails if the engine was closed meanwhile, in which case the changes have been rolled back.
-func (l *Lease) Claim() (*Tx, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.check(); err != nil {
-		return nil, err
-	}
-	if len(l.tx.reserved) == 0 { // Close cannot find such a lease
-		return l.claim().unlessClosed(nil)
-	}
-	return l.claim(), nil
-}
-
-// Restart handles ErrRestart: it rolls the transaction back and begins it again. The new transaction has reserved the
-// same keys as before, plus those that the old one failed to get.
-func (l *Lease) Restart() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.check(); err != nil {
-		return err
-	}
-
-	m := l.tx
-	m.addWanted()
-	scopes := append(m.scopes(nil), m.tx.conflicts...)
-	stripes := slices.Clone(m.stripes)
-	shared := m.tx.reader
-	now := m.tx.now
-	restarts := m.tx.restarts
-	l.claim().Abandon()
-
-	m = l.open(shared)
-	m.stripes = stripes
-	if len(scopes) == 0 {
-		return nil
-	}
-	err := l.reserveFirst(scopes)
-	if err == nil {
-		m.tx.now = now
-		m.tx.restarts = restarts
-	}
-	return err
-}
-
-// revoke rolls back the lease's transaction and releases its keys. Close calls it so that it does not have to wait for
-// user code.
-func (l *Lease) revoke() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for l.longDone != nil { // the script ends when it sees that the engine is closed
-		ended := l.longDone
-		l.mu.Unlock()
-		<-ended
+// lockBefore locks l.mu for a caller that has locked the given stripes, which it may unlock for a moment.
+func (l *Lease) lockBefore(stripes []*stripe) {
+	if !l.mu.TryLock() {
+		unlockStripes(stripes)
 		l.mu.Lock()
-	}
-	if l.tx != nil {
-		l.revoked = true
-		l.claim().Rollback()
+		lockStripes(stripes)
 	}
 }
 
-// Rollback undoes all changes and releases the keys. The caller may then call Begin again.
-func (l *Lease) Rollback() error {
-	tx, err := l.Claim()
-	if err == nil {
-		tx.Guard(func() { tx.Rollback() })
+// waitContext returns a context that is done when ctx or the lease's context is.
+func (l *Lease) waitContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	if done := ctx.Done(); done == nil || done == l.ctx.Done() {
+		return l.ctx.Context, func() {}
 	}
-	return err
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(l.ctx.Context, cancel)
+	return ctx, func() {
+		stop()
+		cancel()
+	}
 }

@@ -71,12 +71,12 @@ func TestLeaseStress(t *testing.T) {
 				err := l.Begin([]Key{k(r.IntN(keys))}, false)
 				if err == nil {
 					err = move(l, k(r.IntN(keys)), k(r.IntN(keys)))
-					if tx, closed := l.Claim(); closed != nil {
+					end := l.Commit
+					if err != nil || r.IntN(4) == 0 {
+						end = l.Rollback
+					}
+					if _, closed := end(); closed != nil {
 						err = closed
-					} else if err != nil || r.IntN(4) == 0 {
-						tx.Rollback()
-					} else {
-						tx.Commit()
 					}
 				}
 				l.End()
@@ -166,7 +166,7 @@ func TestLeaseWaitCanceled(t *testing.T) {
 			}
 		}
 	}
-	require.NoError(t, l.Rollback())
+	require.NoError(t, errOf(l.Rollback()))
 	e.BeginKey(mine).Commit()
 }
 
@@ -201,4 +201,26 @@ func TestBeginFailsAfterClose(t *testing.T) {
 			<-closed
 		})
 	}
+}
+
+func TestBlockedReadIsServedDuringView(t *testing.T) {
+	e := newEngine(t, Options{})
+	held := key("held")
+	written := key("written")
+	w := &Waiter{Keys: []Key{held, written}, Kind: String, ReadOnly: true}
+	w.Try = func(tx *Tx) error { return errOf(tx.Lookup(held)) }
+	e.Begin(w.Keys, false, false).Park(w)
+
+	view, _ := e.Lease(t.Context())
+	defer view.End()
+	require.NoError(t, view.Begin([]Key{held}, true))
+	tx := e.BeginKey(written)
+	for tx.PutString(written, nil, 0) == ErrRestart {
+		tx = tx.Restart(written)
+	}
+	tx.Commit()
+
+	served := !e.Cancel(w)
+	require.NoError(t, errOf(view.Rollback()))
+	require.True(t, served)
 }

@@ -5,6 +5,43 @@ import (
 	"math"
 )
 
+// This file converts the locks of a running transaction into a lease and back, for a slow script or a large read.
+
+// startLease reserves the keys that the transaction has used, so that it can unlock its stripes. It returns with the
+// mutex of the new lease locked.
+func (m *multiTx) startLease(origin Origin) {
+	tx := &m.tx
+	l, _ := tx.eng.Lease(context.Background())
+	l.Origin = origin
+
+	// Lock would violate the lock order. This succeeds, because no other goroutine knows the lease.
+	l.mu.TryLock()
+	l.tx = m
+	m.lease = l
+
+	m.stripes = append(m.stripes[:0], tx.held...)
+	m.reserve(tx.held[0].emptyScope()) // so that Close finds the lease even if it has no keys
+	for _, c := range tx.eng.appendScopes(m.used, nil, tx.all, tx.reader) {
+		m.reserve(c)
+	}
+	tx.all = false
+}
+
+// endLease reverses startLease. It does nothing if the transaction has no lease. The lease's mutex must be held.
+func (tx *Tx) endLease() {
+	if m := tx.multi; m != nil && m.lease != nil {
+		m.endLease()
+	}
+}
+
+func (m *multiTx) endLease() {
+	l := m.lease
+	m.used = m.scopes(m.used[:0]) // for the next slow script of an EXEC
+	l.claim()
+	l.mu.Unlock()
+	l.End()
+}
+
 // LongTx is a transaction that runs a slow script. It has a lease on the keys that it has used, so other keys remain
 // available, and callers that wait for its keys can give up.
 type LongTx struct {
@@ -24,32 +61,30 @@ func (tx *Tx) BeginLong() (*LongTx, error) {
 	if m == nil {
 		return nil, nil
 	}
-	if m.lease == nil && !m.queued && m.hasOvertaken() {
-		m.queued = true
-		tx.conflicts = append(tx.conflicts, m.used...)
-		return nil, ErrRestart
-	}
 
-	long := &LongTx{m, m.lease, m.lease != nil}
-	if !long.borrowed {
-		long.lease, _ = tx.eng.Lease(context.Background())
-		long.lease.mu.TryLock() // always succeeds, because no other goroutine knows the lease
-		long.lease.tx = m
-		m.lease = long.lease
-		m.reserve(tx.held[0].emptyScope()) // so that Close finds the lease
-		for _, c := range tx.eng.appendScopes(m.used, nil, tx.all, false) {
-			m.reserve(c)
+	borrowed := m.lease != nil
+	if !borrowed {
+		if m.hasOvertaken() {
+			next := tx.nextAttempt()
+			next.queued = true
+			next.scopes = append(next.scopes, m.used...)
+			return nil, ErrRestart
 		}
-		m.stripes = append(m.stripes[:0], tx.held...)
+		m.startLease(Origin{Kind: "commands"})
 	}
 
+	long := &LongTx{m, m.lease, borrowed}
 	long.lease.longDone = make(chan struct{})
 	long.Leave()
 	return long, nil
 }
 
-// hasOvertaken reports whether a starving caller waits for a key that the transaction has used.
+// hasOvertaken reports whether a starving caller waits for a key that the transaction has used without waiting its
+// turn.
 func (m *multiTx) hasOvertaken() bool {
+	if p := m.tx.retry; p != nil && p.queued {
+		return false
+	}
 	a := claimant{ticket: math.MaxUint64, long: true}
 	_, blocked := a.blocker(m.used...)
 	return blocked
@@ -59,7 +94,6 @@ func (m *multiTx) hasOvertaken() bool {
 // if it may use others.
 func (g *LongTx) Enter(key []byte) {
 	g.lease.mu.Lock()
-	g.multi.oneCommand = true
 	if key != nil {
 		g.multi.lockStripe(g.lease.eng.stripe(HashOf(key)))
 	} else {
@@ -70,27 +104,20 @@ func (g *LongTx) Enter(key []byte) {
 // Leave unlocks the stripes after a command.
 func (g *LongTx) Leave() {
 	g.multi.unlockStripes()
-	g.multi.oneCommand = false
 	g.lease.mu.Unlock()
 }
 
 // End returns the transaction to its locking state before BeginLong.
 func (g *LongTx) End() {
 	l := g.lease
-	m := g.multi
 	l.mu.Lock()
 	close(l.longDone)
 	l.longDone = nil
 	if g.borrowed {
-		m.lockStripes()
-		return
+		g.multi.lockStripes()
+	} else {
+		g.multi.endLease()
 	}
-
-	m.addWanted()
-	m.used = m.scopes(m.used[:0])
-	l.claim()
-	l.mu.Unlock()
-	l.End()
 }
 
 // ScriptBusy reports whether a script or function that is running on the engine has exceeded busy-reply-threshold. It

@@ -41,7 +41,7 @@ func TestSlowScriptDoesNotOvertakeWaiter(t *testing.T) {
 		script, err := tx.BeginLong()
 		script.End()
 		tx.Commit()
-		require.NoError(t, cmp.Or(err, l.Rollback()))
+		require.NoError(t, cmp.Or(err, errOf(l.Rollback())))
 		require.Zero(t, short)
 		require.ErrorIs(t, overtook, ErrRestart)
 		require.Equal(t, firstPatience-2*starvationThreshold, time.Since(start))

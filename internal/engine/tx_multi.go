@@ -3,23 +3,17 @@ package engine
 import "slices"
 
 // A multiTx is a transaction that may run several commands, as EXEC, a script or user code does. It always has an undo
-// log. It may unlock its stripes between commands, so it cannot use the Tx of a stripe.
+// log. It may get a lease and unlock its stripes, so it cannot use the Tx of a stripe.
 type multiTx struct {
 	tx   Tx
-	used []scope // the keys used without a lease, which BeginLong reserves
+	used []scope // the keys used without a lease, which startLease reserves
 
-	queued bool // the transaction has respected the queues of its first keys, so it may become long
+	lease    *Lease // nil while the transaction relies on its locks alone
+	reserved []*reservation
+	stripes  []*stripe // in lock order; includes the stripes of reserved
 
-	// The hash of a key that the transaction has and whose stripe is locked, if hasLast is set. Most commands look up
-	// one key repeatedly.
-	last    uint64
-	hasLast bool
-
-	lease      *Lease // nil while the transaction relies on its locks alone
-	reserved   []*reservation
-	stripes    []*stripe // in lock order; includes the stripes of reserved
-	unlocked   bool      // the stripes in tx.held are not locked
-	oneCommand bool      // the stripes are locked for a single command
+	seen   keyTimes // see tx_time.go
+	memory leaseMemory
 }
 
 func (e *Engine) newMultiTx() *multiTx {
@@ -28,7 +22,6 @@ func (e *Engine) newMultiTx() *multiTx {
 		m = new(multiTx)
 		m.tx.eng = e
 		m.tx.multi = m
-		m.tx.held = m.tx.one[:]
 	}
 	return m
 }
@@ -42,20 +35,9 @@ func (m *multiTx) free() {
 	if cap(m.used) > maxRetainedScopes {
 		m.used = nil
 	}
-	if m.tx.want != nil || m.tx.conflicts != nil {
-		m.tx.want = nil
-		m.tx.conflicts = nil
-	}
-	m.queued = false
-	m.hasLast = false
-	m.unlocked = false
-	m.oneCommand = false
+	m.tx.retry = nil
 	m.tx.eng.multiTxPool.Put(m)
 }
-
-// start initializes the transaction of a lease. It is called with the first reservation, because the journal may be
-// replaced until then.
-func (m *multiTx) start() { m.tx.init(options{reader: m.tx.reader, keepUndo: true}) }
 
 // lease returns the lease of the transaction, or nil if it has none.
 func (tx *Tx) lease() *Lease {
@@ -65,12 +47,27 @@ func (tx *Tx) lease() *Lease {
 	return tx.multi.lease
 }
 
+// use keeps other callers from c, which must be available, until the transaction ends.
+func (m *multiTx) use(c scope) {
+	if m.lease != nil {
+		m.addStripe(c.stripe)
+		m.reserve(c)
+
+		// Every change is preceded by this call, so the lease is charged for all of them.
+		c.stripe.reserved.editor = m
+		return
+	}
+
+	// Most commands look up the same few keys repeatedly. Other duplicates are harmless.
+	const recent = 4
+	if !slices.Contains(m.used[max(len(m.used)-recent, 0):], c) {
+		m.used = append(m.used, c)
+	}
+}
+
 // reserve adds c, which must be available, to the lease unless that holds it already. m.stripes must have its stripe.
 func (m *multiTx) reserve(c scope) {
 	if c.stripe.reserved == nil || !c.heldBy(m.lease) {
-		if c.shared {
-			c = c.forLease()
-		}
 		m.reserved = append(m.reserved, c.grant(m.lease))
 	}
 }
@@ -79,7 +76,6 @@ func (m *multiTx) reserve(c scope) {
 // awaits one of them, or the engine is closed.
 func (m *multiTx) reserveUncontended(keys []Key) bool {
 	e := m.tx.eng
-	ok := true
 	for i := range keys {
 		m.addStripe(e.stripe(keys[i].Hash))
 	}
@@ -87,15 +83,13 @@ func (m *multiTx) reserveUncontended(keys []Key) bool {
 		lockYielding(m.stripes)
 	}
 
+	ok := !e.closed.Load()
 	for i := 0; ok && i < len(keys); i++ {
 		if t := e.stripe(keys[i].Hash).reserved; t != nil {
 			ok = t.whole.idle() && t.find(keys[i].Hash) == nil
 		}
 	}
-	ok = ok && !e.closed.Load()
-
 	if ok {
-		m.start()
 		for i := range keys {
 			m.reserve(e.keyScope(keys[i].Hash, m.tx.reader))
 		}
@@ -107,84 +101,59 @@ func (m *multiTx) reserveUncontended(keys []Key) bool {
 // scopes appends the reserved scopes to list.
 func (m *multiTx) scopes(list []scope) []scope {
 	for _, x := range m.reserved {
-		c := x.scope(m.lease)
-		c.shared = c.shared || m.tx.reader
-		list = append(list, c)
+		list = append(list, x.scope(x.writer != m.lease))
 	}
 	return list
 }
 
 func (m *multiTx) addStripe(s *stripe) { m.stripes = insertStripe(m.stripes, s) }
 
-// addWanted adds the stripe that the transaction has failed to lock, if any, to those that lockStripes locks.
-func (m *multiTx) addWanted() {
-	if m.tx.want != nil {
-		m.addStripe(m.tx.want)
-		m.tx.want = nil
-	}
-}
-
-// lockStripe locks s for a command of the lease.
+// lockStripe locks s for a command of the lease, which must have no stripe locked.
 func (m *multiTx) lockStripe(s *stripe) {
 	s.lockSpinning()
-	m.tx.held = m.tx.held[:1]
-	m.unlocked = false
-	m.tx.held[0] = s
+	m.tx.held = append(m.tx.held, s)
+	m.tx.loadReceivers()
 }
 
-// lockStripes locks all stripes of the lease.
+// lockStripes locks all stripes of the lease, and first unlocks any that are locked, to keep the lock order.
 func (m *multiTx) lockStripes() {
-	held := m.tx.held[:0]
+	m.unlockStripes()
+	if len(m.stripes) == 0 { // a transaction without keys still needs a lock for its state
+		m.addStripe(m.tx.eng.all[0])
+	}
+
 	if len(m.reserved) == 0 {
-		held = append(held, m.stripes...)
-		lockYielding(held)
+		lockYielding(m.stripes)
 	} else {
 		for _, s := range m.stripes {
 			s.lockSpinning()
-			held = append(held, s)
 		}
 	}
-	m.tx.held = held
-	m.unlocked = false
+	m.setHeld(m.stripes)
 }
 
-// unlockStripes unlocks the stripes after a command of the lease, unless they are unlocked already.
-func (m *multiTx) unlockStripes() {
-	if m.unlocked {
-		return
+// setHeld records that the stripes in set have been locked for the lease, which had none.
+func (m *multiTx) setHeld(set []*stripe) {
+	for _, s := range set {
+		m.tx.held = append(m.tx.held, s)
 	}
+	m.tx.loadReceivers()
+}
+
+// unlockStripes unlocks the stripes that the lease has locked, if any.
+func (m *multiTx) unlockStripes() {
 	for _, s := range m.tx.held {
+		// Unlocking would publish the number of keys, which must wait for the commit.
 		if s.moving {
 			m.tx.takeCounts(s)
-			if s.reserved != nil {
-				s.reserved.moved = s.reserved.writers > 0
-			}
+		}
+		if t := s.reserved; t != nil {
+			t.editor = nil
+			t.moved = t.moved || (s.moving && t.writers > 0)
 		}
 		s.unlock()
 	}
-	m.unlocked = true
-	m.hasLast = false
-	m.tx.all = false
-}
-
-// relock locks the stripes again if BeginRead has unlocked them.
-func (tx *Tx) relock() {
-	if m := tx.multi; m != nil && m.unlocked {
-		lockStripes(tx.held)
-		m.unlocked = false
-	}
-}
-
-// use keeps other callers from c, which must be available, until the transaction ends.
-func (m *multiTx) use(c scope) {
-	m.last = c.hash
-	m.hasLast = !c.whole
-	if m.lease != nil {
-		m.addStripe(c.stripe)
-		m.reserve(c)
-	} else if !slices.Contains(m.used[max(len(m.used)-4, 0):], c) {
-		m.used = append(m.used, c)
-	}
+	m.tx.held = m.tx.held[:0]
 }
 
 // A Progress describes the changes and messages of a transaction so far. It is comparable.

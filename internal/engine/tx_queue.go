@@ -16,7 +16,12 @@ import (
 //
 // A single command or a short script is too short to delay a waiter, so it ignores the queues. A caller that may hold
 // its keys for long can overtake a waiter only until that waiter is starving, much as with sync.Mutex. Strict order
-// would cost a goroutine switch for each contended transaction.
+// would cost a goroutine switch for each contended transaction. Readers do not conflict, so a reader never waits behind
+// another one.
+//
+// When a holder or a waiter leaves, the oldest waiter that no longer has to wait for that key is woken. It passes the
+// wakeup on in every case: when it leaves the queue, and also if it must sleep again. Waking one at a time keeps the
+// order, and does not wake a thousand waiters for a key that only one of them can have.
 //
 // A lease that discovers another key already holds keys. It avoids deadlock by the wait-die rule: it waits only for
 // younger leases, and otherwise restarts with its old ticket. The oldest lease can therefore always wait.
@@ -57,6 +62,7 @@ type request struct {
 
 	wakeup chan struct{} // signaled when the request may be able to proceed
 	places []place
+	slow   <-chan time.Time // fires when it is time to log a warning
 }
 
 // A place is the position of a request in the queue of one reservation.
@@ -64,6 +70,23 @@ type place struct {
 	request    *request
 	in         *reservation
 	prev, next *place
+	shared     bool // the request only reads these keys
+	awake      bool // the request is running or has been woken, and will pass the wakeup on
+}
+
+// isBlocked reports whether the request of p has to wait for the keys of this queue.
+func (p *place) isBlocked() bool {
+	_, blocked := p.request.blocker(p.in.scope(p.shared))
+	return blocked
+}
+
+// wake wakes the request of p.
+func (p *place) wake() {
+	p.awake = true
+	select {
+	case p.request.wakeup <- struct{}{}:
+	default:
+	}
 }
 
 // requestQueue is a list of requests, oldest first.
@@ -71,12 +94,25 @@ type requestQueue struct {
 	first, last *place
 	moved       time.Time // when first became the first, in real time even if the engine's clock is stopped
 	starving    uint64    // requests up to this ticket have waited for a slow holder
+	short       int       // the number of requests that ignore the order of the queue
+	holding     int       // the number of requests that hold other keys
+}
+
+// count adds delta to the counts that include r.
+func (q *requestQueue) count(r *request, delta int) {
+	if !r.long {
+		q.short += delta
+	}
+	if r.holding {
+		q.holding += delta
+	}
 }
 
 // newTicket returns a ticket that is younger than all earlier ones.
 func (e *Engine) newTicket() uint64 { return e.tickets.Add(1) }
 
 func (q *requestQueue) insert(p *place, now time.Time) {
+	q.count(p.request, 1)
 	p.prev = q.last
 	p.next = nil
 	if q.last != nil && q.last.request.ticket > p.request.ticket { // a request that returns is usually among the oldest
@@ -103,6 +139,7 @@ func (q *requestQueue) insert(p *place, now time.Time) {
 }
 
 func (q *requestQueue) remove(p *place) {
+	q.count(p.request, -1)
 	if p.prev == nil {
 		q.first = p.next
 		if q.first != nil {
@@ -127,46 +164,53 @@ func (q *requestQueue) advance() {
 	q.moved = now
 }
 
-// wake wakes the first request in each queue that overlaps with x. That request wakes the next one when it leaves.
-//
-// If onlyHolders is set, x has a new holder or waiter. No request can proceed because of that, but one that holds other
-// keys must check whether it may still wait.
-func (x *reservation) wake(onlyHolders bool) {
-	if !x.whole {
-		x.queue.wakeFirst(onlyHolders)
-		x.stripe.reserved.whole.queue.wakeFirst(onlyHolders)
-		return
-	}
-	x.scope(nil).overlapping(func(y *reservation) bool {
-		y.queue.wakeFirst(onlyHolders)
+// eachQueue calls f with the queue of each reservation that has a key in common with x.
+func (x *reservation) eachQueue(f func(*requestQueue)) {
+	x.scope(false).overlapping(func(y *reservation) bool {
+		f(&y.queue)
 		return false
 	})
 }
 
-func (q *requestQueue) wakeFirst(onlyHolders bool) {
-	if p := q.first; p != nil && (p.request.holding || !onlyHolders) {
-		select {
-		case p.request.wakeup <- struct{}{}:
-		default:
+// wakeFrom wakes the first request from p on that need not wait for the keys of q. It ignores the request except.
+func (q *requestQueue) wakeFrom(p *place, except *request) {
+	for ; p != nil; p = p.next {
+		switch {
+		case p.request == except:
+		case p.awake:
+			return
+		case !p.isBlocked():
+			p.wake()
+			return
+		case !p.shared && q.short == 0: // all others must follow this writer
+			return
 		}
 	}
 }
 
-// mustFollow reports whether the queue of x has a request that a must not overtake.
-func (a *claimant) mustFollow(x *reservation) bool {
-	q := &x.queue
-	if q.first == nil || q.first.request.ticket >= a.ticket {
-		return false
-	}
-	return a.queued || q.first.request.ticket <= q.starving || time.Since(q.moved) >= starvationThreshold
+// wakeHolders is called when x has a new holder or waiter. No request can proceed because of that, but those that hold
+// other keys must check whether they may still wait.
+func (x *reservation) wakeHolders() {
+	x.eachQueue(func(q *requestQueue) {
+		left := q.holding
+		for p := q.first; left > 0; p = p.next {
+			if p.request.holding {
+				p.wake()
+				left--
+			}
+		}
+	})
 }
 
-// mode returns c in the mode in which a would get it.
-func (a *claimant) mode(c scope) scope {
-	if a.lease != nil && c.shared {
-		return c.forLease()
+// mustFollow reports whether the queue of x has a request that a must not overtake. shared is set if a only reads.
+func (a *claimant) mustFollow(x *reservation, shared bool) bool {
+	q := &x.queue
+	for p := q.first; p != nil && p.request.ticket < a.ticket; p = p.next {
+		if !shared || !p.shared {
+			return a.queued || p.request.ticket <= q.starving || time.Since(q.moved) >= starvationThreshold
+		}
 	}
-	return c
+	return false
 }
 
 // blocker reports whether a has to wait for any of the scopes, and returns the smallest scope that shows it. It prefers
@@ -176,11 +220,10 @@ func (a *claimant) blocker(scopes ...scope) (at scope, blocked bool) {
 		if c.stripe.reserved == nil {
 			continue
 		}
-		c = a.mode(c)
 		x := c.conflict(a.lease)
 		held := x != nil
 		if !held && !blocked && a.long {
-			x = c.overlapping(a.mustFollow)
+			x = c.overlapping(func(x *reservation) bool { return a.mustFollow(x, c.shared) })
 		}
 		if x == nil {
 			continue
@@ -220,7 +263,6 @@ func (a *claimant) spin(locks []*stripe, scopes []scope) bool {
 func (r *request) mustRestart(scopes []scope) bool {
 	older := func(l *Lease) bool { return l != nil && l.ticket < r.ticket }
 	return r.holding && slices.ContainsFunc(scopes, func(c scope) bool {
-		c = r.mode(c)
 		return c.overlapping(func(x *reservation) bool {
 			if older(x.writer) {
 				return true
@@ -228,7 +270,7 @@ func (r *request) mustRestart(scopes []scope) bool {
 			if !c.shared && slices.ContainsFunc(x.readers, older) {
 				return true
 			}
-			return r.mustFollow(x)
+			return r.mustFollow(x, c.shared)
 		}) != nil
 	})
 }
@@ -239,6 +281,7 @@ func (r *request) wait(ctx context.Context) error {
 	if !r.queued {
 		r.queued = true
 		r.wakeup = make(chan struct{}, 1)
+		r.slow = r.locks[0].eng.slowWaitTimer()
 	}
 	if len(r.scopes) == 1 && !r.scopes[0].whole {
 		_, _, err := r.waitFor(ctx, r.scopes, 0)
@@ -287,16 +330,53 @@ func (r *request) waitFor(ctx context.Context, scopes []scope, d time.Duration) 
 
 // sleep unlocks the stripes until r is woken, the timeout fires or ctx is done.
 func (r *request) sleep(ctx context.Context, timeout <-chan time.Time) (late bool, err error) {
+	// r may have been woken for keys that it cannot use. A later waiter may be able to.
+	for i := range r.places {
+		if p := &r.places[i]; p.awake {
+			p.awake = false
+			p.in.queue.wakeFrom(p.next, r)
+		}
+	}
+
+	slow := false
 	unlockStripes(r.locks)
-	defer lockStripes(r.locks)
 	select {
 	case <-r.wakeup:
-		return false, nil
 	case <-timeout:
-		return true, nil
+		late = true
+	case <-r.slow:
+		slow = true
 	case <-ctx.Done():
-		return false, ctx.Err()
 	}
+	lockStripes(r.locks)
+
+	for i := range r.places {
+		r.places[i].awake = true
+	}
+	if slow {
+		r.warn(ctx)
+	}
+
+	// The context decides even if the keys have become free too, so that a call has no effect after its deadline.
+	return late, ctx.Err()
+}
+
+// warn logs the lease that keeps r waiting. If r only waits for its turn, the warning is postponed.
+func (r *request) warn(ctx context.Context) {
+	e := r.locks[0].eng
+	for _, c := range r.scopes {
+		x := c.conflict(r.lease)
+		if x == nil {
+			continue
+		}
+		task := "write"
+		if c.shared {
+			task = "read"
+		}
+		e.warnOfSlowLease(ctx, x.conflict(r.lease, c.shared), task)
+		return
+	}
+	r.slow = e.slowWaitTimer()
 }
 
 // moveTo adds r to the queues of the scopes, and removes it from its previous queues.
@@ -305,11 +385,13 @@ func (r *request) moveTo(scopes []scope) {
 	now := time.Now()
 	for i, c := range scopes {
 		x := c.reservation()
-		x.wake(true)
-		places[i] = place{request: r, in: x}
+		x.wakeHolders()
+		places[i] = place{request: r, in: x, shared: c.shared, awake: true}
 		x.queue.insert(&places[i], now)
 		x.stripe.reserved.waiting++
 	}
+
+	// r leaves last, so that no younger waiter is woken for a key that r still needs.
 	r.leave()
 	r.places = places
 }

@@ -34,27 +34,6 @@ func (e *Engine) appendScopes(list []scope, keys []Key, all, shared bool) []scop
 	return list
 }
 
-// forLease returns c in the mode in which a lease must reserve it. Reading a hash deletes its expired fields, so a hash
-// with field TTLs cannot be shared.
-func (c scope) forLease() scope {
-	for db := 0; c.shared && db < len(c.stripe.spaces); db++ {
-		if sp := c.stripe.spaces[db]; sp != nil && sp.fieldTTLs > 0 {
-			c.shared = !c.whole && !sp.keys.hasFieldTTLs(c.hash)
-		}
-	}
-	return c
-}
-
-// hasFieldTTLs reports whether a key with the given hash has fields with a TTL.
-func (x *index) hasFieldTTLs(hash uint64) bool {
-	for at := x.words.First(hash); at.Found(); at = x.words.Next(at, hash) {
-		if e := x.entry(at.Ref()); !e.packed() && e.asObject().fieldTTL {
-			return true
-		}
-	}
-	return false
-}
-
 // A reservation has the leases that hold a key or a whole stripe, and the callers that wait for it.
 type reservation struct {
 	stripe  *stripe
@@ -105,6 +84,14 @@ type reservations struct {
 	buckets []*reservation // chains; the length is a power of two
 	spare   *reservation   // the last one that was removed, or nil
 	whole   reservation
+
+	editor *multiTx // the lease that has locked the stripe and may change its keys, or nil; see stripe.charge
+	freer  *Lease   // a lease that has freed memory here, which becomes available at its commit, or nil
+
+	// If unevictable is not nil, every key that this configuration would evict is reserved, and blocker is the hash of
+	// one of them. That spares each write of a full store a search through all keys.
+	unevictable *Config
+	blocker     uint64
 }
 
 const minBuckets = 4
@@ -228,7 +215,7 @@ func (t *reservations) conflicts(hash uint64, shared bool) bool {
 }
 
 // isShared reports whether a lease has reserved a key for reading. The key must then not be deleted even if it has
-// expired, because the lease's clock stands still.
+// expired, because the lease may have seen it before.
 func (s *stripe) isShared(hash uint64) bool {
 	if s.reserved == nil {
 		return false
@@ -280,19 +267,24 @@ func (c scope) grant(l *Lease) *reservation {
 		c.stripe.reserved.writers++
 	}
 	if c.stripe.reserved.waiting > 0 {
-		x.wake(true)
+		x.wakeHolders()
 	}
 	return x
 }
 
-// scope returns the scope that l holds through x.
-func (x *reservation) scope(l *Lease) scope { return scope{x.stripe, x.hash, x.whole, x.writer != l} }
+// scope returns the keys of x in the given mode.
+func (x *reservation) scope(shared bool) scope { return scope{x.stripe, x.hash, x.whole, shared} }
 
 // release undoes one grant to l.
 func (x *reservation) release(l *Lease) {
+	t := x.stripe.reserved
+	t.editor = nil
+	t.unevictable = nil
+	if t.freer == l {
+		t.freer = nil
+	}
 	if x.writer == l {
 		x.writer = nil
-		t := x.stripe.reserved
 		t.writers--
 		t.moved = t.moved && t.writers > 0
 	} else {
@@ -309,7 +301,7 @@ func (x *reservation) release(l *Lease) {
 func (x *reservation) vacated() {
 	t := x.stripe.reserved
 	if t.waiting > 0 && x.writer == nil {
-		x.wake(false)
+		x.eachQueue(func(q *requestQueue) { q.wakeFrom(q.first, nil) })
 	}
 	if !x.whole && x.idle() {
 		t.remove(x)

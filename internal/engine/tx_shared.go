@@ -99,6 +99,7 @@ func (x *sharedTx) end() {
 func (tx *Tx) random() *rand.Rand {
 	x := tx.shared
 	if x == nil {
+		tx.EndRead()
 		return tx.held[0].random()
 	}
 	if x.rng == nil {

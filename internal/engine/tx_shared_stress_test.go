@@ -93,7 +93,7 @@ func (g *register) read(tx *Tx) (number int64, parts int, err error) {
 		ent.ZSet().Each(0, true, func(m zset.Entry) bool { return see(m.Member[2:]) })
 	case Hash:
 		h, err := tx.LiveHash(ent)
-		if err != nil || h == nil {
+		if err != nil || !h.Exists() {
 			return 0, 0, err
 		}
 		h.Each(func(_, v []byte) bool { return see(v) })

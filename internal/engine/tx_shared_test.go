@@ -107,7 +107,7 @@ func TestSharedReaderRestartsToExpire(t *testing.T) {
 			require.EqualValues(t, 1, n)
 			require.EqualValues(t, 1, e.Len(0))
 		} else {
-			require.EqualValues(t, 2, n, "a replica must hide expired fields without a restart")
+			require.EqualValues(t, 1, n, "a replica must hide expired fields without a restart")
 			require.EqualValues(t, 2, e.Len(0))
 		}
 		require.NoError(t, err)

@@ -1,6 +1,24 @@
 package engine
 
-import "context"
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"runtime"
+	"time"
+)
+
+// This file warns of a transaction that holds up other work. The waiter logs the warning, so a transaction for which
+// no caller waits needs no timer.
+
+// slowWait is the time after which a caller that waits for a transaction logs a warning.
+const slowWait = 2 * time.Second
+
+// An Origin identifies the transaction of a lease in the log.
+type Origin struct {
+	Kind string  // such as "update" or "view"
+	Func uintptr // the entry point of the user's function, or 0
+}
 
 // taskKey is the context key under which WithTask stores its name.
 type taskKey struct{}
@@ -9,4 +27,30 @@ type taskKey struct{}
 // that work, the warning in the log includes the name.
 func WithTask(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, taskKey{}, name)
+}
+
+// slowWaitTimer returns a channel that fires after slowWait, or nil if the engine has no log.
+func (e *Engine) slowWaitTimer() <-chan time.Time {
+	if e.log == nil {
+		return nil
+	}
+	return time.After(slowWait)
+}
+
+// warnOfSlowLease logs that holder has kept a caller waiting. task describes the caller, unless its ctx has a name.
+func (e *Engine) warnOfSlowLease(ctx context.Context, holder *Lease, task string) {
+	if name, ok := ctx.Value(taskKey{}).(string); ok {
+		task = name
+	}
+	args := []any{"blocked", task, "for", slowWait, "kind", holder.Origin.Kind}
+
+	at := ""
+	if f := runtime.FuncForPC(holder.Origin.Func); f != nil {
+		file, line := f.FileLine(holder.Origin.Func)
+		at = fmt.Sprintf("%s:%d", file, line)
+		args = append(args, "func", at)
+	}
+
+	// Each task has its own rate limit, so that many waiting writes cannot hide a stalled replication.
+	e.log.Emit("blocked "+task+at, slog.LevelWarn, "transaction blocks other work", args...)
 }

@@ -109,13 +109,11 @@ func (tx *Tx) editHash(k Key) (*stripe, *Entry, error) {
 	if e == nil || tx.replaying {
 		return s, e, err
 	}
-	if at := e.Hash().NextDeadline(); at == 0 || at >= tx.expiryCutoff() {
-		return s, e, err
+	if !tx.hasExpiredFields(e) {
+		return s, e, nil
 	}
 
-	if _, err := tx.LiveHash(e); err != nil {
-		return nil, nil, err
-	}
+	tx.expireAllFields(s, e)
 	tx.nextEvent = eventName
 	if tx.mode == writing {
 		tx.mode = writingFound // edit has already recorded the access
@@ -264,7 +262,7 @@ func (tx *Tx) expireFields(s *stripe, e *Entry) int {
 
 	k := e.asObject().asKey()
 	var gone [][]byte
-	e.Hash().Expired(tx.expiryCutoff(), func(f string) bool {
+	e.Hash().Expired(tx.keyCutoff(k.Hash, k.DB), func(f string) bool {
 		gone = append(gone, []byte(f))
 		return len(gone) < expiryBatch
 	})
@@ -281,24 +279,42 @@ func (tx *Tx) expireFields(s *stripe, e *Entry) int {
 	return len(gone)
 }
 
-// LiveHash deletes the expired fields of the hash e and returns the hash, or nil if no field remains. On a replica
-// it deletes nothing, and the caller must check each field's TTL.
-func (tx *Tx) LiveHash(e *Entry) (*hash.Hash, error) {
-	h := e.Hash()
-	if tx.eng.replica.Load() {
-		return h, nil
+// hasExpiredFields reports whether the hash e has a field that has expired.
+func (tx *Tx) hasExpiredFields(e *Entry) bool {
+	obj := e.asObject()
+	if !obj.fieldTTL {
+		return false
 	}
-	s := tx.eng.stripe(e.asObject().hash)
-	for at := h.NextDeadline(); at != 0 && at < tx.expiryCutoff(); at = h.NextDeadline() {
-		if tx.shared != nil {
-			return nil, ErrRestart
-		}
+	return e.Hash().NextDeadline() < tx.keyCutoff(obj.hash, obj.space.db)
+}
+
+// expireAllFields deletes the expired fields of the hash e, and its key if no field remains.
+func (tx *Tx) expireAllFields(s *stripe, e *Entry) {
+	for e.linked() && tx.hasExpiredFields(e) {
 		tx.expireFields(s, e)
-		if !e.linked() {
-			return nil, nil
-		}
 	}
-	return h, nil
+}
+
+// LiveHash returns the unexpired fields of the hash e. It deletes the others, or hides them, in the cases in which a
+// lookup deletes or hides an expired key. It may return ErrRestart.
+func (tx *Tx) LiveHash(e *Entry) (hash.Live, error) {
+	if tx.replaying || !tx.hasExpiredFields(e) {
+		return e.Hash().Live(0), nil
+	}
+
+	k := e.asObject().asKey()
+	s := tx.eng.stripe(k.Hash)
+	if !tx.mayExpire(s, k.Hash, false) {
+		return e.Hash().Live(tx.keyCutoff(k.Hash, k.DB)), nil
+	}
+	if err := tx.needExclusive(); err != nil {
+		return hash.Live{}, err
+	}
+	tx.expireAllFields(s, e)
+	if !e.linked() {
+		return hash.Live{}, nil
+	}
+	return e.Hash().Live(0), nil
 }
 
 var hashOperations = [...]operation{

@@ -34,11 +34,6 @@ func (tx *Tx) PutRaw(k Key, value []byte, deadline int64) error {
 	return tx.putString(k, value, deadline, formRaw)
 }
 
-// CopyString stores a copy of the string entry src at k, with the same TTL and encoding. (COPY)
-func (tx *Tx) CopyString(k Key, src *Entry) error {
-	return tx.putString(k, src.Bytes(), src.Deadline(), src.form())
-}
-
 // BuildString stores a raw-encoded string of length bytes at key, replacing a value of any type. It produces the
 // string in consecutive pieces, by calling the callback write with a buffer to fill and the piece's offset.
 //

@@ -234,6 +234,7 @@ func (c *conn) keysOf(m *multi) (keys []engine.Key) {
 // tryExec makes one attempt to run the queued commands, unless a watched key has changed. It returns
 // engine.ErrRestart if a command needs a key that could not be locked; the whole queue must then run again.
 func (c *conn) tryExec(tx *engine.Tx, m *multi) error {
+	tx.FreezeClock()
 	c.bind(tx)
 	defer c.unbind()
 	stale, err := tx.Stale(c.watches.on(c.eng))

@@ -127,6 +127,7 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 		ExtraKeys:    how.ExtraKeys,
 		Kind:         how.Kind,
 		WakeOnDelete: how.WakeOnDelete,
+		ReadOnly:     cmd.Meta().Flags.Has(command.ReadOnly),
 		Try: func(tx *engine.Tx) error {
 			tx.SetTracker(c.tracker)
 			parked.err = c.serveParked(tx, cmd, argv, call, &parked.out)

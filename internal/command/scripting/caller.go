@@ -86,7 +86,7 @@ func (c *Caller) Run(ctx context.Context, t *command.Target, s *lua.Script) (rep
 	} else {
 		err = t.Tx.Run(ctx, runner.Undo, c.Keys, func(tx *engine.Tx) error {
 			c.client.WriteErr = cmp.Or(t.Tx.Check(runner.Writes), t.Tx.DiskFull())
-			c.client.OOM = t.Tx.Check(runner.Grows) == engine.ErrNoMemory
+			c.client.OOM = t.Tx.OutOfMemory()
 			return c.runInTx(tx, s)
 		})
 	}

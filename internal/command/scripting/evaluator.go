@@ -157,6 +157,7 @@ func (e *Evaluator) RollbackErr() error {
 
 // Run runs the script once in tx. It returns engine.ErrRestart if the script must run again with more locks.
 func (e *Evaluator) Run(tx *engine.Tx) error {
+	tx.FreezeClock()
 	e.tx = tx
 	e.abortErr = nil
 	e.wrote = false
@@ -228,6 +229,7 @@ func (e *Evaluator) Execute(argv [][]byte, proto int) []byte {
 	e.out.Reset()
 	e.out.Proto = proto
 	cmd, ran, err := e.call(argv)
+	e.tx.EndRead() // the next command may use the transaction without a lookup
 	e.afterSlow = ran && !cmd.Meta().Flags.Has(command.Fast)
 	switch {
 	case err == engine.ErrRestart || err == errKilled:

@@ -173,11 +173,6 @@ func run(ctx context.Context, tx *engine.Tx, keys []engine.Key, work Work) (poin
 
 		old := tx
 		tx = nil
-		if old.WantsLease() {
-			e := old.Engine()
-			old.Abandon()
-			return runLeased(ctx, e, keys, work)
-		}
 		if tx, err = old.RestartCtx(ctx, keys...); err != nil {
 			return point, err
 		}

@@ -12,8 +12,7 @@ type Session struct {
 	lease       *engine.Lease
 	draft       Draft // set instead of lease in a remote transaction
 	readOnly    bool
-	full        bool  // memory was exhausted at the start, so no call may add data
-	limited     bool  // the store has a memory limit, and the transaction has not added data yet
+	full        bool  // memory was exhausted when the current script began
 	diskFull    error // the error for calls that add data, if the disk was full at the start
 	mustRestart bool  // the transaction must rerun, even if user code drops ErrRestart
 	err         error // the error for all later calls
@@ -21,8 +20,11 @@ type Session struct {
 
 // RunKey runs work, a command that uses only the given key, in the session's transaction, which stays open.
 func (s *Session) RunKey(ctx context.Context, n Needs, key *engine.Key, work Work) error {
-	if err := s.Check(n); err != nil || s.draft != nil || s.mustCheckMemory(n) {
-		return s.Run(ctx, n, []engine.Key{*key}, work)
+	if s.draft != nil {
+		return s.Run(ctx, n, nil, work)
+	}
+	if err := s.Check(n); err != nil {
+		return err
 	}
 	if err := ctx.Err(); err != nil {
 		return err
@@ -31,6 +33,10 @@ func (s *Session) RunKey(ctx context.Context, n Needs, key *engine.Key, work Wor
 	tx, err := s.lease.EnterKey(ctx, key)
 	if err != nil {
 		return s.result(err)
+	}
+	if n.Has(Grows) && tx.OverLimit() {
+		s.lease.Leave()
+		return s.Run(ctx, n, []engine.Key{*key}, work)
 	}
 	return s.run(ctx, tx, work)
 }
@@ -48,33 +54,39 @@ func (s *Session) Run(ctx context.Context, n Needs, keys []engine.Key, work Work
 		return err
 	}
 
-	tx, err := s.lease.Enter(ctx, keys, n.Has(AllKeys), n.Has(Undo))
-	if err == nil && s.mustCheckMemory(n) {
-		tx, err = s.ensureMemory(ctx, tx, n, keys)
-	}
+	tx, err := s.enter(ctx, n, keys)
 	if err != nil {
 		return s.result(err)
 	}
 	return s.run(ctx, tx, work)
 }
 
-// mustCheckMemory reports whether a call with the requirements n is the first that adds data to a store with a limit.
-func (s *Session) mustCheckMemory(n Needs) bool { return s.limited && n.Has(Grows) }
+// enter enters the lease for work with the requirements n, and makes room for any data that the work may add.
+//
+// The limit is checked for each call, because any number of transactions can be between two writes. It is checked under
+// the lock, for the reason that [engine.Tx.OverLimit] gives.
+func (s *Session) enter(ctx context.Context, n Needs, keys []engine.Key) (*engine.Tx, error) {
+	script := n.Has(Undo) && !s.readOnly
+	s.full = false
+	for {
+		tx, err := s.lease.Enter(ctx, keys, n.Has(AllKeys))
+		if err != nil {
+			return nil, err
+		}
+		mayGrow := n.Has(Grows) || (script && !s.full)
+		if !mayGrow || !tx.OverLimit() {
+			return tx, nil
+		}
 
-// ensureMemory evicts keys if other writers have filled the store since the transaction began. Any number of
-// transactions can be running, so the check at their start does not bound the excess.
-func (s *Session) ensureMemory(ctx context.Context, tx *engine.Tx, n Needs, keys []engine.Key) (_ *engine.Tx, err error) {
-	e := tx.Engine()
-	for freed := true; freed && err == nil && tx.OverLimit(); {
+		// Eviction locks arbitrary stripes, and would deadlock on those of this call.
 		s.lease.Leave()
-		if freed, err = e.EvictUnreserved(); err == nil {
-			tx, err = s.lease.Enter(ctx, keys, n.Has(AllKeys), n.Has(Undo))
+		err = s.lease.AwaitMemory(ctx)
+		if err == engine.ErrNoMemory && !n.Has(Grows) {
+			s.full = true // the script runs, because it may only read or delete
+		} else if err != nil {
+			return nil, err
 		}
 	}
-
-	s.limited = err != nil
-	s.full = err == engine.ErrNoMemory
-	return tx, err
 }
 
 // run runs work in tx, which the caller has entered, and leaves the lease.
@@ -89,6 +101,7 @@ func (s *Session) run(ctx context.Context, tx *engine.Tx, work Work) (err error)
 
 	before := tx.Progress()
 	for err == nil {
+		tx.BeginCall()
 		err = work(tx)
 		if err != engine.ErrRestart || tx.Progress() != before {
 			break
@@ -114,13 +127,14 @@ func (s *Session) Check(n Needs) error {
 		return engine.ErrRestart
 	case s.readOnly && n.Has(Writes):
 		return engine.ErrReadOnly
-	case s.full && n.Has(Grows):
-		return engine.ErrNoMemory
 	case n.Has(Grows):
 		return s.diskFull
 	}
 	return nil
 }
+
+// OutOfMemory reports whether the store was full when the running work, which has the requirement Undo, began.
+func (s *Session) OutOfMemory() bool { return s.full }
 
 // DiskFull returns the error for calls that add data if the disk was full when the session began, or nil.
 func (s *Session) DiskFull() error { return s.diskFull }

@@ -12,6 +12,7 @@ import (
 type Options struct {
 	ReadOnly bool
 	Watch    *engine.Watch // keys that must be unchanged, or nil
+	Func     uintptr       // the entry point of the user's function, for the log
 }
 
 // Func is user code that runs as a transaction. Its context identifies calls that are made inside the transaction
@@ -62,13 +63,12 @@ func (t *Transaction) Update(ctx context.Context, e *engine.Engine, keys []engin
 	inner := t.lease.Init(ctx, e)
 	defer lease.End()
 
-	full, err := begin(ctx, lease, e, keys, p.ReadOnly)
+	lease.Origin = engine.Origin{Kind: p.Kind(), Func: p.Func}
+	err := lease.Begin(keys, p.ReadOnly)
 	for s := &t.first; err == nil; s = new(Session) {
 		s.lease = lease
 		s.readOnly = p.ReadOnly
-		s.full = full
 		s.diskFull = rejected
-		s.limited = e.Config().MaxMemory != 0
 		if err = s.try(inner, p.Watch, fn); err != engine.ErrRestart {
 			return s.end(ctx, e, err)
 		}
@@ -77,61 +77,13 @@ func (t *Transaction) Update(ctx context.Context, e *engine.Engine, keys []engin
 	return err
 }
 
-// begin starts the lease's transaction on keys. Unless the transaction is read-only, it first evicts keys to get
-// within MaxMemory. If nothing more can be evicted, it starts the transaction anyway and returns full == true.
-func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, keys []engine.Key, readOnly bool) (full bool, err error) {
-	if readOnly || e.Config().MaxMemory == 0 {
-		return false, lease.Begin(keys, readOnly)
-	}
-
-	for {
-		err := e.AwaitMemory(ctx)
-		full = err == engine.ErrNoMemory
-		if err != nil && !full {
-			return false, err
-		}
-		if err := lease.Begin(keys, false); err != nil || full || !e.OverLimit() {
-			return full, err
-		}
-		if err := lease.Rollback(); err != nil {
-			return full, err
-		}
-	}
-}
-
-// runLeased runs work, a read-only command on keys, under a shared lease. See [engine.Tx.BeginRead].
-func runLeased(
-	ctx context.Context, e *engine.Engine, keys []engine.Key, work Work,
-) (point engine.CommitPoint, err error) {
-	lease, _ := e.Lease(ctx)
-	defer lease.End()
-
-	err = lease.Begin(keys, true)
-	for err == nil {
-		s := Session{lease: lease}
-		err = s.try(ctx, nil, func(context.Context, *Session) error { return s.Run(context.Background(), 0, keys, work) })
-		if err == engine.ErrRestart {
-			err = lease.Restart()
-			continue
-		}
-
-		tx, closed := lease.Claim()
-		if closed != nil {
-			return point, closed
-		}
-		tx.Guard(func() { point = tx.Commit() })
-		break
-	}
-	return point, err
-}
-
 // try runs fn once. It returns engine.ErrRestart if it has to run again.
 func (s *Session) try(ctx context.Context, w *engine.Watch, fn Func) (err error) {
 	returned := false
 	defer func() {
 		s.err = engine.ErrTxDone
 		if !returned {
-			_ = s.lease.Rollback()
+			_, _ = s.lease.Rollback()
 		}
 	}()
 
@@ -154,7 +106,7 @@ func (s *Session) checkWatch(ctx context.Context, w *engine.Watch) error {
 	if w == nil {
 		return nil
 	}
-	tx, err := s.lease.Enter(ctx, w.Keys(), false, false)
+	tx, err := s.lease.Enter(ctx, w.Keys(), false)
 	if err != nil {
 		return err
 	}
@@ -169,17 +121,17 @@ func (s *Session) checkWatch(ctx context.Context, w *engine.Watch) error {
 // end commits the transaction and waits for durability. It rolls back instead if err is not nil, ctx is done, or
 // the engine has failed.
 func (s *Session) end(ctx context.Context, e *engine.Engine, err error) error {
-	tx, closed := s.lease.Claim()
+	if err == nil && ctx.Err() == nil {
+		point, err := s.lease.Commit()
+		if err != nil {
+			return err
+		}
+		return e.AwaitCommit(ctx, point)
+	}
+
+	point, closed := s.lease.Rollback()
 	if closed != nil {
 		return closed
 	}
-
-	var point engine.CommitPoint
-	if err != nil || ctx.Err() != nil || e.Failure() != nil {
-		err = cmp.Or(e.Failure(), err, ctx.Err())
-		tx.Guard(func() { point = tx.Rollback() })
-		return AwaitCommit(ctx, e, point, err)
-	}
-	tx.Guard(func() { point = tx.Commit() })
-	return e.AwaitCommit(ctx, point)
+	return AwaitCommit(ctx, e, point, cmp.Or(e.Failure(), err, ctx.Err()))
 }
