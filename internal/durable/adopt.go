@@ -22,7 +22,7 @@ func Adopt(ctx context.Context, e *engine.Engine, m *Manager, newData *engine.En
 	if m != nil {
 		return m.adopt(ctx, newData, target, onSwitch)
 	}
-	return replace(e, newData, func(tx *engine.Tx) (int64, error) {
+	return replace(ctx, e, newData, func(tx *engine.Tx) (int64, error) {
 		onSwitch(tx)
 		return target.Position, nil
 	})
@@ -30,11 +30,14 @@ func Adopt(ctx context.Context, e *engine.Engine, m *Manager, newData *engine.En
 
 // replace calls onSwitch with the whole store locked. If onSwitch succeeds and newData is not nil, it then replaces
 // the data of e with that of newData.
-func replace(e, newData *engine.Engine, onSwitch func(*engine.Tx) (position int64, err error)) error {
+func replace(ctx context.Context, e, newData *engine.Engine, onSwitch func(*engine.Tx) (position int64, err error)) error {
 	if newData == nil {
-		tx := e.Begin(nil, true, false)
+		tx, err := e.BeginKeyless(ctx, true)
+		if err != nil {
+			return err
+		}
 		defer tx.End()
-		_, err := onSwitch(tx)
+		_, err = onSwitch(tx)
 		return err
 	}
 
@@ -70,7 +73,7 @@ func (m *Manager) adopt(ctx context.Context, other *engine.Engine, to Target, at
 		// is locked, so that readers do not wait for the disk. A record or a flush that begins in between causes a
 		// retry.
 		m.journal.flushIf(func() bool { return true }, true)
-		err = replace(m.eng, other, func(tx *engine.Tx) (int64, error) {
+		err = replace(ctx, m.eng, other, func(tx *engine.Tx) (int64, error) {
 			// This is the only step that can fail, so it comes first: a retry must find nothing changed.
 			if !m.journal.rebase(to.History, to.Position) {
 				return 0, errRetry

@@ -34,7 +34,7 @@ func ReplaceIf(ctx context.Context, e *engine.Engine, m *Manager, other *engine.
 	if m != nil {
 		return m.replaceData(ctx, other, check)
 	}
-	return replace(e, other, func(tx *engine.Tx) (int64, error) { return tx.Position() + 1, check() })
+	return replace(ctx, e, other, func(tx *engine.Tx) (int64, error) { return tx.Position() + 1, check() })
 }
 
 // LoadTemp loads a snapshot into a new temporary engine, for use with Replace. Keys do not expire while they are in

@@ -113,13 +113,14 @@ func (tx *Tx) ReplInfo() []byte {
 	return nil
 }
 
-// ForceReplInfo makes the transaction produce a record even though it changes no data, so that the replication ID
-// and offset reach the log.
+// ForceReplInfo immediately produces a record that changes no data, so that the replication ID and offset reach the
+// log. The transaction must not have changed anything, and keeps its stripes.
 func (tx *Tx) ForceReplInfo() {
 	tx.logEffect(Key{}, effect.SetReplInfo, nil, nil)
 
-	// Counting a removal makes Commit write the record without treating the transaction as a write.
+	// Counting a removal makes publish write the record without treating the transaction as a write.
 	tx.removals++
+	tx.publish()
 }
 
 // Replaced notifies Redis-protocol replication (the Propagator) that all data has been replaced. The transaction must

@@ -126,8 +126,10 @@ func (tx *Tx) commitPoint(wrote bool) CommitPoint {
 
 // Attach passes every later record to the given journal, and returns the position of the last transaction before
 // them. At most one journal is attached; nil detaches it.
+//
+// Attach has no context, so it is only for an engine without user transactions. Other callers use [Tx.Attach].
 func (e *Engine) Attach(to Journal) (position int64) {
-	tx := e.beginAll(false)
+	tx, _ := e.BeginKeyless(context.Background(), true)
 	defer tx.Commit()
 	return tx.Attach(to)
 }

@@ -14,6 +14,9 @@ import (
 	"github.com/residedb/reside/internal/repl/propagate"
 )
 
+// task names this package's work in the log.
+const task = "replication"
+
 // A Node holds the replication state of one engine: its role, replication IDs, backlog and replicas. It is safe for
 // concurrent use.
 type Node struct {
@@ -166,7 +169,7 @@ func (n *Node) Stale() bool { return n.stale.Load() }
 // inBackground runs f in a new goroutine, unless n is closed. n.mu must be held.
 func (n *Node) inBackground(f func()) {
 	if !n.closed {
-		n.work.Go(n.eng.Contained("replication", f))
+		n.work.Go(n.eng.Contained(task, f))
 	}
 }
 
@@ -178,7 +181,7 @@ func (n *Node) after(d time.Duration, f func()) *time.Timer {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.inBackground(func() {
-			err := n.eng.Contain("replication", func() error {
+			err := n.eng.Contain(task, func() error {
 				f()
 				return nil
 			})
@@ -189,9 +192,10 @@ func (n *Node) after(d time.Duration, f func()) *time.Timer {
 	})
 }
 
-// runExclusive runs work in a transaction that locks the whole store.
+// runExclusive runs work in a transaction that locks the whole store. It does not wait for Views, so work must not
+// change any key.
 func (n *Node) runExclusive(ctx context.Context, work runner.Work) error {
-	_, err := runner.Run(ctx, n.eng, runner.AllKeys, nil, work)
+	_, err := runner.Run(ctx, n.eng, runner.AllKeys|runner.ReadOnly, nil, work)
 	return err
 }
 
@@ -220,6 +224,6 @@ func (n *Node) Close() {
 	// The stopped timer may have had an offset to persist. Without that offset, the replicas would be ahead after a
 	// restart and need a full sync. closed keeps a PING from moving it again.
 	if !wasClosed {
-		n.PersistReplInfo()
+		_ = n.PersistReplInfo(context.Background()) // a closed engine has no transaction to wait for
 	}
 }

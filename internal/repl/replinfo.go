@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"context"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -129,48 +130,47 @@ func (n *Node) persistIfLogging() {
 	n.persistTimer = nil
 	n.mu.Unlock()
 	if n.manager.LogOn() {
-		n.PersistReplInfo()
+		_ = n.PersistReplInfo(engine.WithTask(n.eng.Context(), task)) // after a failure, Close persists it
 	}
 }
 
 // PersistReplInfo saves the replication ID and offset by committing a record that holds them. It does nothing if
-// they have not changed since the last record.
+// they have not changed since the last record. It fails only if ctx is done while it waits for a transaction.
 //
 // If the store has no log, they reach the disk with the next snapshot instead. The record counts as an unsaved
 // change, which makes Close take a final snapshot if there are save rules.
-func (n *Node) PersistReplInfo() {
-	// moved is cleared before the commit, so that a later change sets it again. n.mu must be released before the
-	// transaction begins, because the commit calls AppendReplInfo.
+func (n *Node) PersistReplInfo(ctx context.Context) error {
+	// n.mu must be released before the transaction begins, because the commit calls AppendReplInfo.
 	n.mu.Lock()
 	wanted := n.moved && (n.on || n.ids.Idle) && n.manager != nil
-	on := n.on
-	n.moved = false
+	all := !n.on
 	n.mu.Unlock()
 	if !wanted {
-		return
+		return nil
 	}
 
 	// Without a stream the transaction locks the whole store, as SetPropagating requires.
-	tx := n.eng.Begin(nil, !on, false)
-	if !on { // only a propagated record carries the replication state
-		tx.SetPropagating(true)
-		defer n.stopPropagating()
+	tx, err := n.eng.BeginKeyless(ctx, all)
+	if err != nil {
+		return err
 	}
-	tx.ForceReplInfo()
-	tx.Commit()
-}
+	defer tx.End()
 
-// stopPropagating stops the engine from sending records to n. It does nothing if the replication stream is active,
-// because the stream needs those records.
-func (n *Node) stopPropagating() {
-	// A replica may have started the stream since the caller looked. That needs the whole store, so n.on is read only
-	// once the store is locked.
-	tx := n.eng.Begin(nil, true, false)
-	defer tx.Commit()
+	// moved is cleared before the record is written, so that a later change sets it again. A replica may have started
+	// the stream during the wait, but that cannot happen while a stripe is locked.
 	n.mu.Lock()
+	n.moved = false
 	on := n.on
 	n.mu.Unlock()
-	if !on {
+
+	// Only a propagated record carries the replication state.
+	temporary := all && !on
+	if temporary {
+		tx.SetPropagating(true)
+	}
+	tx.ForceReplInfo()
+	if temporary {
 		tx.SetPropagating(false)
 	}
+	return nil
 }

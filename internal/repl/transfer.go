@@ -69,7 +69,7 @@ func (n *Node) joinTransfer(replica *Replica) {
 
 	i := slices.IndexFunc(n.transfers, func(t *transfer) bool { return t.transferFormat == format })
 	if i < 0 {
-		ctx, cancel := context.WithCancel(context.Background())
+		ctx, cancel := context.WithCancel(engine.WithTask(context.Background(), task))
 		t := &transfer{transferFormat: format, node: n, cancel: cancel, ready: make(chan struct{})}
 		delay := max(n.config.SyncDelay, minSyncDelay)
 		i = len(n.transfers)
@@ -104,7 +104,7 @@ func (t *transfer) run(ctx context.Context, delay time.Duration) {
 	// Copy may return while a call of Create or Write is still running. Those calls use t.ready, t.file and the pipes,
 	// so the cleanup waits for over.
 	over := make(chan struct{})
-	err := t.node.eng.Contain("replication", func() error {
+	err := t.node.eng.Contain(task, func() error {
 		_, err := durable.Copy(ctx, t.node.eng, t.onSnapshot, t, func() { close(over) })
 		return err
 	})
@@ -188,13 +188,16 @@ func (t *transfer) onSnapshot(tx *engine.Tx) (history string) {
 }
 
 // Create implements durable.Backend. It returns a writer that encodes the snapshot as an RDB file for the replicas.
-func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+func (t *transfer) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	// The check precedes the first byte of the reply, so that the replicas receive the reason as an error reply.
 	if err := t.checkVersion(about); err != nil {
 		return nil, err
 	}
 	if m := t.node.manager; m != nil && m.LogOn() {
-		t.node.PersistReplInfo() // the ID must be logged before a replica learns it
+		// The ID must be logged before a replica learns it.
+		if err := t.node.PersistReplInfo(ctx); err != nil {
+			return nil, err
+		}
 	}
 
 	// A write to a pipe blocks until the replica's sender reads it, so ready must be closed before the first one. A

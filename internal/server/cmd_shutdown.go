@@ -96,7 +96,7 @@ func (s *Server) persistFinalState(a shutdownArgs) error {
 	if s.persist == nil {
 		return nil
 	}
-	s.repl.PersistReplInfo()
+	_ = s.repl.PersistReplInfo(s.ctx) // after a failure, closing the store persists it
 	return s.persist.Finish(s.ctx, lastSave(a), a.force)
 }
 

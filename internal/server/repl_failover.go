@@ -133,7 +133,7 @@ func (s *Server) stepDown(ctx context.Context, f repl.Failover) (l *repl.Link, e
 	defer cancel()
 	l, err = s.repl.StepDown(wait, s.following, f.To)
 	if err == context.DeadlineExceeded && f.Force {
-		_, err = runner.Run(ctx, s.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
+		_, err = runner.Run(ctx, s.eng, runner.AllKeys|runner.ReadOnly, nil, func(tx *engine.Tx) error {
 			l = s.repl.Follow(s.following, tx, f.To, repl.Part{})
 			return nil
 		})

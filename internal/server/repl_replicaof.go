@@ -18,6 +18,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/repl/replica"
 )
@@ -87,10 +88,21 @@ func (c *conn) replicaOf(a primaryArgs) (string, error) {
 	case st.Link != nil && st.Link.Phase != repl.Ended && strings.EqualFold(st.Link.Address, address):
 		return "OK Already connected to specified master", nil
 	}
-	return "OK", c.withAllKeys(func(tx *engine.Tx) {
+
+	follow := func(tx *engine.Tx) error {
 		s.unblockAll(tx)
-		s.runLink(s.repl.Follow(s.following, tx, address, repl.Part{}), nil)
-	})
+		link := s.repl.Follow(s.following, tx, address, repl.Part{})
+		s.runLink(link, nil)
+		return nil
+	}
+	if c.tx != nil {
+		return "OK", follow(c.tx)
+	}
+
+	// The change of role affects no key, so it need not wait for Views.
+	point, err := c.transact(runner.AllKeys|runner.ReadOnly, nil, follow)
+	c.addCommitPoint(point)
+	return "OK", err
 }
 
 // unblockAll unblocks all clients with an UNBLOCKED error, because the store is becoming a replica.

@@ -39,7 +39,7 @@ func Demote(ctx context.Context, s *store.Store, o Options) error {
 		return err
 	}
 	var link *repl.Link
-	_, err := runner.Run(ctx, e, runner.AllKeys, nil, func(tx *engine.Tx) error {
+	_, err := runner.Run(ctx, e, runner.AllKeys|runner.ReadOnly, nil, func(tx *engine.Tx) error {
 		if r.Status().Failover != repl.NoFailover {
 			return ErrFailingOver
 		}

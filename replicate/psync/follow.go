@@ -58,7 +58,7 @@ func Follow(ctx context.Context, s *store.Store, o Options) error {
 		return err
 	}
 	var link *repl.Link
-	_, err := runner.Run(ctx, e, runner.AllKeys, nil, func(tx *engine.Tx) error {
+	_, err := runner.Run(ctx, e, runner.AllKeys|runner.ReadOnly, nil, func(tx *engine.Tx) error {
 		if !e.Replica() {
 			return replicate.ErrNotFollower
 		}

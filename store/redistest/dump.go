@@ -1,6 +1,7 @@
 package redistest
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -94,7 +95,7 @@ func dumpKeys(s *store.Store, e expiryFormat) []dumpedKey {
 // eachEntry calls f for every key in s, inside a single transaction.
 func eachEntry(s *store.Store, f func(db int, now int64, e *engine.Entry)) {
 	eng := bridge.Engine(s)
-	tx := eng.Begin(nil, true, false)
+	tx, _ := eng.BeginKeyless(context.Background(), true) // the context is never done
 	defer tx.Commit()
 	for db := range eng.Databases() {
 		_ = tx.EachEntry(db, func(e *engine.Entry) error {

@@ -31,6 +31,9 @@ type Feed struct {
 	prevEnd     int64     // last position of the previous history
 }
 
+// task names this package's work in the log.
+const task = "replication"
+
 // Defaults of replicate.Backlog.
 const (
 	backlogBytes = 1 << 20
@@ -52,7 +55,7 @@ func New(e *engine.Engine, history string, limits replicate.Backlog) *Feed {
 func (f *Feed) enter(ctx context.Context) error {
 	// connect needs the whole store, whose locks precede usersMu. They are therefore taken before it is known whether
 	// the feed is on.
-	tx, err := f.eng.BeginCtx(ctx, nil, true, false)
+	tx, err := f.eng.ReadCtx(ctx, nil, true)
 	if err != nil {
 		return err
 	}
@@ -84,7 +87,7 @@ func (f *Feed) leave() {
 
 	// stopIfUnused locks the store and then usersMu, so it cannot run on this goroutine.
 	if f.limits.Keep < 0 {
-		f.stopping.Go(f.eng.Contained("replication", f.stopIfUnused))
+		f.stopping.Go(f.eng.Contained(task, f.stopIfUnused))
 		return
 	}
 	f.timer = f.eng.Clock().AfterFunc(f.limits.Keep, func() {
@@ -92,14 +95,15 @@ func (f *Feed) leave() {
 		f.usersMu.Lock()
 		defer f.usersMu.Unlock()
 		if !f.closed {
-			f.stopping.Go(f.eng.Contained("replication", f.stopIfUnused))
+			f.stopping.Go(f.eng.Contained(task, f.stopIfUnused))
 		}
 	})
 }
 
 // stopIfUnused stops collecting records and frees the backlog if the feed's reference count is zero.
 func (f *Feed) stopIfUnused() {
-	tx := f.eng.Begin(nil, true, false)
+	// The wait needs no cancellation: it is in the background, and closing the engine ends all transactions.
+	tx, _ := f.eng.BeginKeyless(engine.WithTask(context.Background(), task), true)
 	defer tx.End()
 	f.usersMu.Lock()
 	defer f.usersMu.Unlock()

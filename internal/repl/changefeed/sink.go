@@ -98,7 +98,10 @@ func (s *Sink) detach(ctx context.Context, promote bool) error {
 
 	// The feed's ID and the role change in one transaction, so that no follower receives a local write under the old
 	// ID.
-	tx := s.eng.Begin(nil, true, false)
+	tx, err := s.eng.ReadCtx(ctx, nil, true)
+	if err != nil {
+		return err
+	}
 	defer tx.End()
 	if promote && s.eng.Partial() {
 		return engine.ErrPartialReplica

@@ -108,7 +108,7 @@ func (b *Backend) SetUser(name, password string) {
 
 // Seed reseeds the generator used by commands that choose at random.
 func (b *Backend) Seed(seed uint64) {
-	_, _ = runner.Run(context.Background(), b.eng, runner.AllKeys, nil, func(tx *engine.Tx) error { // the engine is never closed
+	_, _ = runner.Run(context.Background(), b.eng, runner.AllKeys|runner.ReadOnly, nil, func(tx *engine.Tx) error { // the engine is never closed
 		tx.Reseed(seed)
 		return nil
 	})
