@@ -45,7 +45,7 @@ func (l *aofLoader) applyBatch(commands []aof.Command) error {
 	if len(commands) == 1 && !l.needsTx(commands[0].Args) {
 		return l.apply(nil, commands[0])
 	}
-	_, err := runner.Run(context.Background(), l.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
+	_, err := runner.Run(l.ctx, l.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
 		for _, c := range commands {
 			if err := l.apply(tx, c); err != nil {
 				return err
@@ -86,9 +86,9 @@ func (l *aofLoader) apply(tx *engine.Tx, c aof.Command) error {
 func (l *aofLoader) do(tx *engine.Tx, argv [][]byte) error {
 	switch {
 	case l.omitted.Affects(argv):
-		return l.omitted.Do(l.run, tx, argv)
+		return l.omitted.Do(l.ctx, l.run, tx, argv)
 	case l.scripts == nil || !replay.IsScript(argv):
-		err := l.run.Do(tx, argv)
+		err := l.run.Do(l.ctx, tx, argv)
 		if err == aof.ErrUnknown && l.omit(tx, argv) && !l.skip { // with skip, the caller counts the command
 			return nil
 		}

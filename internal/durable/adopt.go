@@ -41,7 +41,7 @@ func replace(ctx context.Context, e, newData *engine.Engine, onSwitch func(*engi
 		return err
 	}
 
-	err := e.SwapDataAt(newData, onSwitch)
+	err := e.SwapDataAt(ctx, newData, onSwitch)
 
 	// After errRetry the caller tries again with the same newData, so it must stay open.
 	if err != nil && err != errRetry {

@@ -26,9 +26,12 @@ func Merge(ctx context.Context, e *engine.Engine, m *Manager, in persist.Snapsho
 // MergeTemp adds the keys of temp, an engine created by LoadTemp or NewTemp, to e. The other parameters and the
 // result are those of Merge. It closes temp, even on error.
 func MergeTemp(ctx context.Context, e *engine.Engine, m *Manager, temp *engine.Engine, keepExisting bool, onProgress func(keys int)) (skipped int64, err error) {
-	// A swap produces no log records, so a persistent store must add the keys through transactions.
-	if m == nil {
-		if err = e.SwapDataAt(temp, requireEmpty); err != errNotEmpty {
+	// A swap produces no log records, so a persistent store must add the keys through transactions. A swap
+	// also waits for all transactions, so it is not attempted if the store already has keys.
+	if m == nil && !hasKeys(e) {
+		err = e.SwapDataAt(ctx, temp, requireEmpty)
+		if err != errNotEmpty {
+			temp.Close()
 			return 0, err
 		}
 	}
@@ -38,6 +41,16 @@ func MergeTemp(ctx context.Context, e *engine.Engine, m *Manager, temp *engine.E
 		err = m.WaitDurable(ctx, e.Position())
 	}
 	return skipped, err
+}
+
+// hasKeys reports whether any database of e has a key.
+func hasKeys(e *engine.Engine) bool {
+	for db := range e.Databases() {
+		if e.Len(db) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // requireEmpty is a callback for SwapDataAt that allows the swap only if the engine has no keys and no function

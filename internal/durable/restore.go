@@ -70,15 +70,19 @@ func (m *Manager) replaceData(ctx context.Context, other *engine.Engine, check f
 
 	// The log is suspended from the swap until the snapshot is durable. Without the pause, writes in that time would
 	// be rejected with ErrDisk.
-	release := m.eng.PauseWrites()
+	release, err := m.eng.PauseWritesCtx(ctx)
+	if err != nil {
+		other.Close()
+		return err
+	}
 	defer release()
 
 	// The pause stops neither expiration nor writes that were already admitted. They can add records between the flush
 	// and the swap, and rebase then asks for a retry.
-	err := errRetry
+	err = errRetry
 	for err == errRetry && ctx.Err() == nil {
 		m.journal.flushIf(func() bool { return true }, true)
-		err = m.eng.SwapDataAt(other, func(tx *engine.Tx) (int64, error) {
+		err = m.eng.SwapDataAt(ctx, other, func(tx *engine.Tx) (int64, error) {
 			// The check comes first, because only a snapshot can restart the log once rebase has suspended it.
 			if err := check(); err != nil {
 				return 0, err
@@ -144,9 +148,12 @@ func (m *Manager) Reload(ctx context.Context) error {
 
 	// Each change between the snapshot and the swap forces a retry, so a busy store might never finish without the
 	// pause.
-	release := m.eng.PauseWrites()
+	release, err := m.eng.PauseWritesCtx(ctx)
+	if err != nil {
+		return err
+	}
 	defer release()
-	err := errRetry
+	err = errRetry
 	for err == errRetry {
 		err = m.reload(ctx)
 	}
@@ -174,7 +181,7 @@ func (m *Manager) reload(ctx context.Context) error {
 
 	// A change since the snapshot would be lost in the swap, so sameAs refuses it. At the same position the data is
 	// the same, and the log continues without a rebase.
-	if err = m.eng.SwapDataAt(other, sameAs(in.About().Position)); err != nil {
+	if err = m.eng.SwapDataAt(ctx, other, sameAs(in.About().Position)); err != nil {
 		other.Close()
 	}
 	return err

@@ -130,7 +130,10 @@ func (m *Manager) save(ctx context.Context, how pace, why reason) error {
 		},
 	}
 	about, err := m.takeContained(ctx, &job)
-	if err == nil || ctx.Err() == nil {
+
+	// A caller that gives up, for example while the snapshot waits for a transaction, says nothing about the disk.
+	gaveUp := err != nil && ctx.Err() != nil
+	if !gaveUp {
 		m.health.record(err)
 	}
 
@@ -144,14 +147,14 @@ func (m *Manager) save(ctx context.Context, how pace, why reason) error {
 	// The journal may be buffering records for this snapshot, and their writers may be waiting for it.
 	if err != nil {
 		if detach := m.journal.abortRepair(err); detach {
-			m.eng.Attach(nil)
+			m.detachUnused(ctx)
 		}
 	}
 
 	m.withStatus(func(s *status) { s.end(about.Position, m.eng.Now(), err) })
 	if errors.Is(err, asynclog.ErrInternal) {
 		m.refuseAfterPanic(err)
-	} else if err == nil || why != foreground {
+	} else if err == nil || (why != foreground && !gaveUp) {
 		m.updateDiskError(err)
 	}
 

@@ -18,8 +18,9 @@ func (m *Manager) LogOn() bool {
 // Enabling waits for any snapshot in progress, and then takes a snapshot from which the log continues. Until that
 // snapshot is durable, writes do not wait for the log.
 //
-// Disabling leaves the log's files in place. An error means that the disk has failed and the log is incomplete. The
-// log is disabled regardless, and its failure no longer causes writes to be rejected.
+// Disabling leaves the log's files in place, and has no effect if ctx is done while it waits for a transaction. Any
+// other error means that the disk has failed and the log is incomplete. The log is then disabled regardless, and its
+// failure no longer causes writes to be rejected.
 func (m *Manager) SetLog(ctx context.Context, on bool) error {
 	switch {
 	case m.ctx.Err() != nil:
@@ -30,7 +31,9 @@ func (m *Manager) SetLog(ctx context.Context, on bool) error {
 		return nil
 	case !on:
 		// The journal is detached first, so that the final flush of stop includes every record that it has received.
-		m.eng.Attach(nil)
+		if err := m.detachIf(ctx, func() bool { return true }); err != nil {
+			return err
+		}
 		_, err := m.journal.stop()
 		m.clearLogError()
 		return err
@@ -46,4 +49,27 @@ func (m *Manager) SetLog(ctx context.Context, on bool) error {
 
 	// The log lacks the changes made while it was off, so it can only continue from a new snapshot.
 	return m.save(ctx, fullSpeed, openingLog)
+}
+
+// detachIf locks the whole store, and detaches the journal from the engine if cond then reports true.
+func (m *Manager) detachIf(ctx context.Context, cond func() bool) error {
+	tx, err := m.eng.BeginKeyless(ctx, true)
+	if err != nil {
+		return err
+	}
+	defer tx.End()
+	if cond() {
+		tx.Attach(nil)
+	}
+	return nil
+}
+
+// detachUnused detaches the journal after the log has failed to start. If ctx is done while it waits for a transaction,
+// it finishes in the background.
+func (m *Manager) detachUnused(ctx context.Context) {
+	// A later call may have enabled the log by the time that the store is locked.
+	unused := func() bool { return !m.LogOn() }
+	if err := m.detachIf(ctx, unused); err != nil {
+		m.background(func(ctx context.Context) { _ = m.detachIf(ctx, unused) }) // fails only if m is closed
+	}
 }

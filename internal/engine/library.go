@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -132,11 +133,14 @@ func (l *loader) loadLibrary(ef *effect.Effect) error {
 
 // mergeLibraries adds the function libraries in src to e in one transaction. If keepExisting is set, an existing
 // library of the same name is not replaced.
-func (e *Engine) mergeLibraries(src Libraries, keepExisting bool) error {
+func (e *Engine) mergeLibraries(ctx context.Context, src Libraries, keepExisting bool) error {
 	if len(src) == 0 {
 		return nil
 	}
-	tx := e.beginAll(true)
+	tx, err := e.BeginCtx(ctx, nil, true, true)
+	if err != nil {
+		return err
+	}
 	for _, l := range src {
 		if keepExisting && tx.Libraries().Find(l.Name) != nil {
 			continue

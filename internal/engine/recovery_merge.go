@@ -27,7 +27,7 @@ func (e *Engine) Merge(ctx context.Context, src *Engine, keepExisting bool, prog
 	if err := e.RequireFeatureLevel(src.FeatureLevel()); err != nil {
 		return 0, err
 	}
-	if err := e.mergeLibraries(src.Libraries(), keepExisting); err != nil {
+	if err := e.mergeLibraries(ctx, src.Libraries(), keepExisting); err != nil {
 		return 0, err
 	}
 

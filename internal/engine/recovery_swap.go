@@ -1,5 +1,7 @@
 package engine
 
+import "context"
+
 // NewTemp returns an empty engine with the same options and configuration as e, in which to load data for SwapData
 // or Merge. Its active expiration is off.
 func (e *Engine) NewTemp() *Engine {
@@ -33,39 +35,56 @@ func (e *Engine) newEmpty(clock Clock) *Engine {
 //
 // SwapData returns ErrSnapshotInProgress if src has an open snapshot, ErrIncompatible if the engines differ in
 // stripes or databases, and ErrFeatureLevel if the level of src exceeds the limit of e. O(stripes * databases).
-func (e *Engine) SwapData(src *Engine) error { return e.SwapDataAt(src, nil) }
+//
+// SwapData has no context, so it is only for an engine without user transactions.
+func (e *Engine) SwapData(src *Engine) error { return e.SwapDataAt(context.Background(), src, nil) }
 
-// SwapDataAt replaces the data of e with that of src, as SwapData does. If getPosition is not nil, it is called
-// with all stripes held, and its result becomes e's last sequence number. If getPosition fails, no data is
-// changed, but e's feature level may have risen. getPosition must not panic.
-func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, err error)) error {
+// SwapDataAt replaces the data of e with that of src, as SwapData does. It waits for all transactions of e, and changes
+// nothing if ctx is done first. If getPosition is not nil, it is called with all stripes held, and its result becomes
+// e's last sequence number. If getPosition fails or panics, no data is changed, but e's feature level may have risen.
+// After an error src is still open.
+func (e *Engine) SwapDataAt(ctx context.Context, src *Engine, getPosition func(*Tx) (position int64, err error)) error {
 	if len(e.stripes) != len(src.stripes) || len(e.counts) != len(src.counts) {
 		return ErrIncompatible
-	}
-	if err := e.RequireFeatureLevel(src.FeatureLevel()); err != nil {
-		return err
 	}
 
 	// A snapshot of src would go on reading the spaces under the locks of src, while e changes them under its own.
 	select {
 	case src.snapshotSem <- struct{}{}:
+		defer func() { <-src.snapshotSem }()
 	default:
 		return ErrSnapshotInProgress
 	}
 
-	// The swap cannot be undone, so getPosition, the last step that can fail, runs before the first change.
-	tx := e.beginAll(false)
-	other := src.beginAll(false)
-	position := other.Position()
+	if err := e.swapData(ctx, src, getPosition); err != nil {
+		return err
+	}
+	src.Close()
+	return nil
+}
+
+// swapData implements SwapDataAt in one transaction.
+func (e *Engine) swapData(ctx context.Context, src *Engine, getPosition func(*Tx) (int64, error)) error {
+	tx, err := e.begin(ctx, &plan{all: true})
+	if err != nil {
+		return err
+	}
+	defer tx.End()
+
+	// The swap cannot be undone, so the steps that can fail run before the first change.
+	if err := e.RequireFeatureLevel(src.FeatureLevel()); err != nil {
+		return err
+	}
+	position := src.Position()
 	if getPosition != nil {
-		var err error
-		if position, err = getPosition(tx); err != nil {
-			other.unlock()
-			tx.unlock()
-			<-src.snapshotSem
+		position, err = getPosition(tx)
+		if err != nil {
 			return err
 		}
 	}
+
+	other := src.beginAll(false) // src is not in use, so this never waits
+	defer other.unlock()
 
 	// signalAll marks only keys that exist. This call covers the keys that the swap removes, and the second one those
 	// that it adds.
@@ -92,7 +111,6 @@ func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, 
 	if !reloaded {
 		tx.Replaced()
 	}
-	other.unlock()
 
 	tx.signalAll()
 	e.timer.arm(tx.nextExpiry())
@@ -100,10 +118,6 @@ func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, 
 	// Commit would skip publish, because no mutator has run. Serving a blocked command can produce a record, so this
 	// must follow the new position and the notifications.
 	tx.publish()
-	tx.unlock()
-
-	// Close locks the stripes of src, so it must follow other.unlock.
-	src.Close()
 	return nil
 }
 

@@ -129,8 +129,13 @@ func NewApplier(e *Engine) *Applier { return &Applier{eng: e} }
 // Apply applies rec atomically, locking only the stripes of its keys. The replica assigns its own next sequence
 // number, regardless of rec.Seq, and logs the same effects byte for byte. If the record is invalid, Apply returns
 // ErrMalformed and changes nothing. It does not retain rec.
-func (a *Applier) Apply(rec Record) error {
-	tx, err := a.eng.BeginCtx(context.Background(), []Key{a.firstKey(rec)}, false, true)
+//
+// Apply has no context, so it is only for an engine without user transactions.
+func (a *Applier) Apply(rec Record) error { return a.ApplyCtx(context.Background(), rec) }
+
+// ApplyCtx is like Apply, but fails and changes nothing if ctx is done while a lease has reserved one of the keys.
+func (a *Applier) ApplyCtx(ctx context.Context, rec Record) error {
+	tx, err := a.eng.BeginCtx(ctx, []Key{a.firstKey(rec)}, false, true)
 	if err != nil {
 		return err
 	}
@@ -146,7 +151,10 @@ func (a *Applier) Apply(rec Record) error {
 		if err != ErrRestart {
 			break
 		}
-		tx = tx.Restart()
+		tx, err = tx.RestartCtx(ctx)
+		if err != nil {
+			return err
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("record %d: %w", rec.Seq, err)

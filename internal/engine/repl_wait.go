@@ -1,6 +1,9 @@
 package engine
 
-import "context"
+import (
+	"context"
+	"runtime"
+)
 
 // This file has the ways in which replication and persistence wait for user transactions.
 
@@ -10,4 +13,29 @@ import "context"
 // It fails only if ctx is done while it waits. Unlike ReadCtx, it works on a closed engine.
 func (e *Engine) BeginKeyless(ctx context.Context, all bool) (*Tx, error) {
 	return e.begin(ctx, &plan{all: all, reader: true})
+}
+
+// PauseWritesCtx is like [Engine.PauseWrites], but fails if ctx is done while another pause is in effect. The holder of
+// that pause may be waiting for a transaction.
+func (e *Engine) PauseWritesCtx(ctx context.Context) (release func(), err error) {
+	for !e.writePauseMu.TryLock() {
+		other := e.writePause.Load()
+		if other == nil { // the other pause is just beginning or ending
+			runtime.Gosched()
+			continue
+		}
+		select {
+		case <-*other:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+
+	held := make(chan struct{})
+	e.writePause.Store(&held)
+	return func() {
+		e.writePause.Store(nil)
+		close(held)
+		e.writePauseMu.Unlock()
+	}, nil
 }

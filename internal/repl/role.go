@@ -37,7 +37,7 @@ func (n *Node) followAs(ctx context.Context, tx *engine.Tx, address string, part
 		state:    LinkState{Address: address},
 		detached: !n.eng.Replica() || n.Sink == nil,
 	}
-	link.ctx, link.cancel = context.WithCancelCause(ctx)
+	link.ctx, link.cancel = context.WithCancelCause(engine.WithTask(ctx, task))
 
 	// The store is locked, so the old link is between two transactions, and its next BeginApply fails.
 	if n.link != nil {

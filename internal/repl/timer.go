@@ -57,7 +57,10 @@ func (n *Node) tick() {
 	// The first check avoids locking the whole store at every tick. The second is needed because a replica may have
 	// joined while the store was being locked.
 	if n.backlogExpired() {
-		_ = n.runExclusive(context.Background(), func(tx *engine.Tx) error {
+		// A replica that joins needs the ticks, so a slow transaction must not stop them. The next tick tries again.
+		ctx, cancel := context.WithTimeout(context.Background(), tickInterval)
+		defer cancel()
+		_ = n.runExclusive(ctx, func(tx *engine.Tx) error {
 			if n.backlogExpired() {
 				n.stopStream(tx)
 			}

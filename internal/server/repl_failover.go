@@ -127,7 +127,11 @@ func (s *Server) mayFailOver(f repl.Failover) error {
 // stepDown pauses all writes, including those of the embedding program, until a replica has caught up. It then
 // makes the store a replica of that replica, and returns the new link.
 func (s *Server) stepDown(ctx context.Context, f repl.Failover) (l *repl.Link, err error) {
-	defer s.eng.PauseWrites()()
+	resume, err := s.eng.PauseWritesCtx(ctx)
+	if err != nil {
+		return nil, context.Cause(ctx)
+	}
+	defer resume()
 	defer s.repl.Quiesce()()
 	wait, cancel := context.WithTimeout(ctx, cmp.Or(f.Timeout, maxWaitSeconds*time.Second))
 	defer cancel()

@@ -6,8 +6,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/resp"
 )
 
 // holdView starts a View of key, which lasts until end is called or the test ends.
@@ -50,4 +52,56 @@ func TestRolesChangeBesideViews(t *testing.T) {
 	b.Await("role", "slave")
 	require.NoError(t, b.store.Promote(t.Context()))
 	b.Must("SET other 3")
+}
+
+func TestFollowHonorsContextDuringView(t *testing.T) {
+	t.Parallel()
+	p := inMemory(t)
+	r := serve(t, newFollower(t), resp.Options{})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := background(func() error { return psync.Follow(ctx, r.store, psync.Options{Address: p.Addr}) })
+	r.CatchUp(p.Node)
+
+	end := holdView(t, r.store, "k")
+	p.Must("SET k v")
+	require.Equal(t, "0", p.Must("WAIT 1 200"))
+	cancel()
+	r.Until("Follow has returned", func() bool { return len(ended) > 0 })
+	require.ErrorIs(t, <-ended, context.Canceled)
+
+	end()
+	require.Equal(t, "0", r.Must("EXISTS k"))
+	background(func() error { return psync.Follow(t.Context(), r.store, psync.Options{Address: p.Addr}) })
+	requireSame(t, p.Node, r.Node)
+	require.Equal(t, "1 full, 1 partial", syncs(p.Node))
+}
+
+// TestReplicaRecoversFromView checks that a replica converges after a View during which its primary has dropped it, and
+// that it acknowledges nothing that the View holds back.
+func TestReplicaRecoversFromView(t *testing.T) {
+	t.Parallel()
+	primaries := map[string]func(testing.TB) *oracle.Node{
+		"Reside": func(t testing.TB) *oracle.Node { return inMemory(t).Node },
+		"Redis":  func(t testing.TB) *oracle.Node { return redis(t) },
+	}
+	for name, start := range primaries {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := start(t)
+			p.Must("CONFIG SET repl-timeout 2 repl-ping-replica-period 1")
+			r := replicaOf(t, p)
+			r.Must("CONFIG SET repl-timeout 2")
+
+			end := holdView(t, r.store, "k")
+			p.Must("SET k v")
+			require.Equal(t, "0", p.Must("WAIT 1 3000"))
+			p.Must("CLIENT KILL TYPE replica")
+			p.Until("the replica has reconnected", func() bool { return p.Number("sync_partial_ok") > 0 })
+
+			end()
+			requireSame(t, p, r.Node)
+			require.Equal(t, 1, p.Number("sync_full"))
+		})
+	}
 }

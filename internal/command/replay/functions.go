@@ -14,7 +14,7 @@ import (
 
 // function replays a FUNCTION subcommand. It stores only the library sources; they are compiled when a function is
 // first called.
-func (r *Runner) function(tx *engine.Tx, argv [][]byte) (err error) {
+func (r *Runner) function(ctx context.Context, tx *engine.Tx, argv [][]byte) (err error) {
 	if len(argv) < 2 {
 		return aof.ErrUnknown
 	}
@@ -42,7 +42,7 @@ func (r *Runner) function(tx *engine.Tx, argv [][]byte) (err error) {
 	if tx != nil {
 		return change(tx)
 	}
-	_, err = runner.Run(context.Background(), r.eng, runner.AllKeys, nil, change)
+	_, err = runner.Run(ctx, r.eng, runner.AllKeys, nil, change)
 	return err
 }
 

@@ -47,20 +47,20 @@ func (r *Runner) Select(db int) { r.db = db }
 func (r *Runner) DB() int { return r.db }
 
 // Do runs a command in tx, or in a new transaction if tx is nil. It returns aof.ErrUnknown for an unsupported
-// command.
-func (r *Runner) Do(tx *engine.Tx, argv [][]byte) error {
+// command. ctx limits the wait of a new transaction for its keys.
+func (r *Runner) Do(ctx context.Context, tx *engine.Tx, argv [][]byte) error {
 	r.out.Reset()
 	switch {
 	case Is(argv[0], "select"):
 		return r.selectDB(argv[1:])
 	case Is(argv[0], "function"):
-		return r.function(tx, argv)
+		return r.function(ctx, tx, argv)
 	case Is(argv[0], "cluster"):
-		return r.cluster(tx, argv)
+		return r.cluster(ctx, tx, argv)
 	case Is(argv[0], "trimslots"):
-		return r.trimSlots(tx, argv)
+		return r.trimSlots(ctx, tx, argv)
 	case Is(argv[0], "msetex"):
-		return r.msetex(tx, argv)
+		return r.msetex(ctx, tx, argv)
 	}
 	cmd, call, err := r.decode(argv)
 	if err != nil {
@@ -74,7 +74,7 @@ func (r *Runner) Do(tx *engine.Tx, argv [][]byte) error {
 	if tx != nil {
 		err = r.runInTx(tx, call, now)
 	} else {
-		err = r.runInNewTx(call, cmd.Needs, now)
+		err = r.runInNewTx(ctx, call, cmd.Needs, now)
 	}
 	if err == engine.ErrEmpty {
 		err = nil
@@ -184,8 +184,8 @@ func (r *Runner) runInTx(tx *engine.Tx, call command.Keyed, now int64) error {
 }
 
 // runInNewTx runs call in a transaction of its own, with the transaction's clock set to now.
-func (r *Runner) runInNewTx(call command.Keyed, needs runner.Needs, now int64) error {
-	_, err := runner.Run(context.Background(), r.eng, needs&(runner.AllKeys|runner.Undo), r.walker.Keys, func(tx *engine.Tx) error {
+func (r *Runner) runInNewTx(ctx context.Context, call command.Keyed, needs runner.Needs, now int64) error {
+	_, err := runner.Run(ctx, r.eng, needs&(runner.AllKeys|runner.Undo), r.walker.Keys, func(tx *engine.Tx) error {
 		if r.Before != nil {
 			if err := r.Before(); err != nil {
 				return err

@@ -12,7 +12,7 @@ import (
 
 // trimSlots replays TRIMSLOTS RANGES n first last [first last ...], with which a Redis cluster node deletes the keys
 // of the slots that it has migrated.
-func (r *Runner) trimSlots(tx *engine.Tx, argv [][]byte) error {
+func (r *Runner) trimSlots(ctx context.Context, tx *engine.Tx, argv [][]byte) error {
 	if len(argv) < 5 || len(argv)%2 == 0 {
 		return arg.ErrArity("trimslots")
 	}
@@ -30,15 +30,15 @@ func (r *Runner) trimSlots(tx *engine.Tx, argv [][]byte) error {
 			trimmed[slot] = true
 		}
 	}
-	return r.flushSlots(tx, func(slot int) bool { return trimmed[slot] })
+	return r.flushSlots(ctx, tx, func(slot int) bool { return trimmed[slot] })
 }
 
 // flushSlots deletes from all databases the keys whose slot is selected, in tx or, if tx is nil, in a new
 // transaction. O(keys), because the engine has no index by slot.
-func (r *Runner) flushSlots(tx *engine.Tx, selected func(slot int) bool) error {
+func (r *Runner) flushSlots(ctx context.Context, tx *engine.Tx, selected func(slot int) bool) error {
 	if tx == nil {
-		_, err := runner.Run(context.Background(), r.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
-			return r.flushSlots(tx, selected)
+		_, err := runner.Run(ctx, r.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
+			return r.flushSlots(ctx, tx, selected)
 		})
 		return err
 	}

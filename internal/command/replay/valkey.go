@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"context"
 	"slices"
 	"strconv"
 
@@ -88,7 +89,7 @@ func FilterMSetEx(argv [][]byte, keep func(key []byte) bool) ([][]byte, error) {
 }
 
 // msetex runs MSETEX as one SET for each key.
-func (r *Runner) msetex(tx *engine.Tx, argv [][]byte) error {
+func (r *Runner) msetex(ctx context.Context, tx *engine.Tx, argv [][]byte) error {
 	pairs, options, err := splitMSetEx(argv)
 	if err != nil {
 		return err
@@ -96,7 +97,7 @@ func (r *Runner) msetex(tx *engine.Tx, argv [][]byte) error {
 	set := append([][]byte{[]byte("SET"), nil, nil}, slices.DeleteFunc(slices.Clone(options), isCondition)...)
 	for pair := range slices.Chunk(pairs, 2) {
 		set[1], set[2] = pair[0], pair[1]
-		if err := r.Do(tx, set); err != nil {
+		if err := r.Do(ctx, tx, set); err != nil {
 			return err
 		}
 	}
@@ -105,7 +106,7 @@ func (r *Runner) msetex(tx *engine.Tx, argv [][]byte) error {
 
 // cluster replays a CLUSTER subcommand. SETSLOT and SYNCSLOTS leave the data unchanged, because the keys of a
 // migrating slot are added and deleted by ordinary commands.
-func (r *Runner) cluster(tx *engine.Tx, argv [][]byte) error {
+func (r *Runner) cluster(ctx context.Context, tx *engine.Tx, argv [][]byte) error {
 	switch {
 	case len(argv) < 3:
 		return aof.ErrUnknown
@@ -118,5 +119,5 @@ func (r *Runner) cluster(tx *engine.Tx, argv [][]byte) error {
 	if !ok {
 		return arg.ErrNotInt
 	}
-	return r.flushSlots(tx, func(s int) bool { return int64(s) == slot })
+	return r.flushSlots(ctx, tx, func(s int) bool { return int64(s) == slot })
 }

@@ -38,6 +38,8 @@ const defaultTimeout = time.Minute
 // Replicate sends the engine's data to a follower, and then every later record. It runs until the follower fails or
 // is too slow, or until ctx is done, in which case it returns ctx.Err().
 func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate.Options) error {
+	ctx = engine.WithTask(ctx, task)
+
 	// The feed must be collecting before a snapshot begins, or the follower would miss the records after it.
 	if err := f.enter(ctx); err != nil {
 		return err

@@ -227,7 +227,7 @@ func (s *Sink) append(ctx context.Context, records []persist.Record) error {
 			return fmt.Errorf("%w: got record %d after record %d, but positions must be consecutive",
 				replicate.ErrGap, r.Position, s.position)
 		}
-		if err := s.apply.Apply(engine.Record{Seq: r.Position, Clock: r.Clock, Effects: r.Effects}); err != nil {
+		if err := s.apply.ApplyCtx(ctx, engine.Record{Seq: r.Position, Clock: r.Clock, Effects: r.Effects}); err != nil {
 			return err
 		}
 

@@ -233,9 +233,9 @@ func (c *follower) apply(ctx context.Context, tx *engine.Tx, argv [][]byte) (key
 	case isCommand(own, "eval"):
 		return nil, c.scripts.Eval(ctx, tx, own)
 	case c.link.Part.Skip && tx != nil && c.omitted.Affects(own):
-		return nil, c.omitted.Do(c.run, tx, own)
+		return nil, c.omitted.Do(ctx, c.run, tx, own)
 	}
-	return nil, c.run.Do(tx, own)
+	return nil, c.run.Do(ctx, tx, own)
 }
 
 // changesNothing reports whether argv is a control command that does not change data. That includes SCRIPT: Redis 6

@@ -37,7 +37,7 @@ func (c *follower) applyUnknown(ctx context.Context, db int) error {
 		switch {
 		case changesNothing(argv):
 		case isCommand(argv, "select"):
-			err = c.run.Do(nil, argv)
+			err = c.run.Do(ctx, nil, argv)
 		default:
 			if _, _, unknown := filterCommand(&c.link.Part, c.run, argv); unknown == aof.ErrUnknown {
 				skipped[i], err = c.omittedBy(ctx, argv)

@@ -143,7 +143,7 @@ func (h *host) Do(argv [][]byte, _ int) []byte {
 	if h.answer(argv, &out) {
 		return out.Buf
 	}
-	switch err := h.run.Do(h.tx, argv); {
+	switch err := h.run.Do(h.Context, h.tx, argv); {
 	case err == engine.ErrRestart || err == aof.ErrUnknown:
 		h.abort = err
 	case err != nil:

@@ -14,6 +14,7 @@
 package omit
 
 import (
+	"context"
 	"errors"
 	"hash/maphash"
 	"slices"
@@ -99,7 +100,7 @@ func isKeepTTL(word []byte) bool { return replay.Is(word, "keepttl") }
 
 // Do runs in tx a command for which Affects is true. If the command would omit a key that Allow rejects, it returns
 // an error that matches rdb.ErrUnsupported.
-func (o *Keys) Do(run *replay.Runner, tx *engine.Tx, argv [][]byte) error {
+func (o *Keys) Do(ctx context.Context, run *replay.Runner, tx *engine.Tx, argv [][]byte) error {
 	switch {
 	case is(argv[0], "set"):
 		if slices.ContainsFunc(argv[3:], isKeepTTL) {
@@ -108,11 +109,11 @@ func (o *Keys) Do(run *replay.Runner, tx *engine.Tx, argv [][]byte) error {
 			}
 		}
 		options := slices.DeleteFunc(slices.Clone(argv[3:]), func(w []byte) bool { return is(w, "xx") })
-		return run.Do(tx, slices.Concat(argv[:3], options))
+		return run.Do(ctx, tx, slices.Concat(argv[:3], options))
 	case is(argv[0], "msetex"):
-		return o.msetex(run, tx, argv)
+		return o.msetex(ctx, run, tx, argv)
 	case is(argv[0], "restore", "restore-asking"):
-		return o.restore(run, tx, argv)
+		return o.restore(ctx, run, tx, argv)
 	}
 	_, keys, err := run.KeysInDatabases(argv)
 	if err != nil {
@@ -123,11 +124,11 @@ func (o *Keys) Do(run *replay.Runner, tx *engine.Tx, argv [][]byte) error {
 	} else if err != nil {
 		return err
 	}
-	return run.Do(tx, argv)
+	return run.Do(ctx, tx, argv)
 }
 
 // msetex runs an MSETEX command that may have the option KEEPTTL.
-func (o *Keys) msetex(run *replay.Runner, tx *engine.Tx, argv [][]byte) error {
+func (o *Keys) msetex(ctx context.Context, run *replay.Runner, tx *engine.Tx, argv [][]byte) error {
 	var keys []engine.Key
 	all, err := replay.FilterMSetEx(argv, func(key []byte) bool {
 		keys = append(keys, engine.KeyOf(key).In(run.DB()))
@@ -139,12 +140,12 @@ func (o *Keys) msetex(run *replay.Runner, tx *engine.Tx, argv [][]byte) error {
 	if err != nil {
 		return err
 	}
-	return run.Do(tx, argv)
+	return run.Do(ctx, tx, argv)
 }
 
 // restore runs RESTORE, and omits the key if the payload has an unsupported type.
-func (o *Keys) restore(run *replay.Runner, tx *engine.Tx, argv [][]byte) error {
-	err := run.Do(tx, argv)
+func (o *Keys) restore(ctx context.Context, run *replay.Runner, tx *engine.Tx, argv [][]byte) error {
+	err := run.Do(ctx, tx, argv)
 	if err != command.ErrBadPayload {
 		return err
 	}
