@@ -47,6 +47,11 @@
 // [Options.Timeout]. The context of its call is then canceled, and Replicate returns [ErrTooSlow] or, if
 // [Options.Resync] is set, restarts with a snapshot.
 //
+// A store's Follower is not too slow while it waits for one of that store's transactions, such as a View of a key
+// that a record changes. The timeout starts again after the wait, and if the follower falls too far behind before it
+// has caught up, the stream restarts with a snapshot. The store reports the wait through the context of the call, so
+// a Follower that wraps it must pass on that context or one derived from it. The report does not cross a connection.
+//
 // # Durability
 //
 // A record is sent to followers under the same rule as a reply to a client: with the sync policy "always", it is
@@ -103,8 +108,9 @@ type Options struct {
 	// Resync restarts the stream with a snapshot when the follower is too slow, instead of returning ErrTooSlow. The
 	// default is false.
 	Resync bool
-	// Timeout limits each call to the follower, including the write of one snapshot chunk. It
-	// corresponds to Redis's repl-timeout, and must not be negative. The default is one minute.
+	// Timeout limits each call to the follower, including the write of one snapshot chunk. It is suspended while a
+	// store's Follower waits for a transaction. It corresponds to Redis's repl-timeout, and must not be negative. The
+	// default is one minute.
 	Timeout time.Duration
 
 	// Again is the former name of Resync. Either field enables the option.

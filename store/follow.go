@@ -14,7 +14,8 @@ import (
 // reason.
 //
 // Several followers may replicate concurrently, and a follower that is a store may have followers of its own.
-// Writers never wait for a follower.
+// Writers never wait for a follower. A View on a follower in the same process can delay replication, but does not
+// end it.
 func (s *Store) Replicate(ctx context.Context, f replicate.Follower, o replicate.Options) error {
 	if err := runner.Check(ctx, s.eng); err != nil {
 		return err

@@ -32,13 +32,15 @@ func Adopt(ctx context.Context, e *engine.Engine, m *Manager, newData *engine.En
 // the data of e with that of newData.
 func replace(ctx context.Context, e, newData *engine.Engine, onSwitch func(*engine.Tx) (position int64, err error)) error {
 	if newData == nil {
-		tx, err := e.BeginKeyless(ctx, true)
-		if err != nil {
+		return engine.Attempt(ctx, func(ctx context.Context) error {
+			tx, err := e.BeginKeyless(ctx, true)
+			if err != nil {
+				return err
+			}
+			defer tx.End()
+			_, err = onSwitch(tx)
 			return err
-		}
-		defer tx.End()
-		_, err = onSwitch(tx)
-		return err
+		})
 	}
 
 	err := e.SwapDataAt(ctx, newData, onSwitch)

@@ -42,7 +42,7 @@ func (e *Engine) SwapData(src *Engine) error { return e.SwapDataAt(context.Backg
 // SwapDataAt replaces the data of e with that of src, as SwapData does. It waits for all transactions of e, and changes
 // nothing if ctx is done first. If getPosition is not nil, it is called with all stripes held, and its result becomes
 // e's last sequence number. If getPosition fails or panics, no data is changed, but e's feature level may have risen.
-// After an error src is still open.
+// After an error src is still open. A wait calls the [WaitHook] of ctx.
 func (e *Engine) SwapDataAt(ctx context.Context, src *Engine, getPosition func(*Tx) (position int64, err error)) error {
 	if len(e.stripes) != len(src.stripes) || len(e.counts) != len(src.counts) {
 		return ErrIncompatible
@@ -56,7 +56,8 @@ func (e *Engine) SwapDataAt(ctx context.Context, src *Engine, getPosition func(*
 		return ErrSnapshotInProgress
 	}
 
-	if err := e.swapData(ctx, src, getPosition); err != nil {
+	err := Attempt(ctx, func(ctx context.Context) error { return e.swapData(ctx, src, getPosition) })
+	if err != nil {
 		return err
 	}
 	src.Close()

@@ -134,7 +134,12 @@ func NewApplier(e *Engine) *Applier { return &Applier{eng: e} }
 func (a *Applier) Apply(rec Record) error { return a.ApplyCtx(context.Background(), rec) }
 
 // ApplyCtx is like Apply, but fails and changes nothing if ctx is done while a lease has reserved one of the keys.
+// A wait calls the [WaitHook] of ctx.
 func (a *Applier) ApplyCtx(ctx context.Context, rec Record) error {
+	return Attempt(ctx, func(ctx context.Context) error { return a.apply(ctx, rec) })
+}
+
+func (a *Applier) apply(ctx context.Context, rec Record) error {
 	tx, err := a.eng.BeginCtx(ctx, []Key{a.firstKey(rec)}, false, true)
 	if err != nil {
 		return err

@@ -77,3 +77,23 @@ func TestSwapDataAtUnlocksAfterPanic(t *testing.T) {
 	require.True(t, exists(t, e, key("old")))
 	require.NoError(t, e.SwapData(src))
 }
+
+func TestWaitHookRunsOnlyForWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEngine(t, Options{Stripes: 1})
+		var waits []time.Duration
+		ctx := WithWaitHook(t.Context(), func(ctx context.Context, wait func(context.Context) error) error {
+			start := time.Now()
+			err := wait(ctx)
+			waits = append(waits, time.Since(start))
+			return err
+		})
+		time.AfterFunc(time.Minute, holdShared(t, e, key("held")))
+
+		require.NoError(t, NewApplier(e).ApplyCtx(ctx, recordOf(t, "a", "b")))
+		require.Empty(t, waits)
+		require.NoError(t, NewApplier(e).ApplyCtx(ctx, recordOf(t, "a", "held")))
+		require.NoError(t, e.SwapDataAt(ctx, e.NewTemp(), nil))
+		require.Equal(t, []time.Duration{time.Minute}, waits)
+	})
+}

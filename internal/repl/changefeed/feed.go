@@ -174,7 +174,7 @@ func (f *Feed) Record(r engine.Record) {
 	first := f.log.first()
 	for _, s := range f.senders {
 		if s.next < first {
-			s.abort(replicate.ErrTooSlow)
+			s.fellBehind()
 		}
 		s.wakeUp()
 	}
@@ -191,7 +191,9 @@ func (f *Feed) trim() {
 func (f *Feed) slowest() int64 {
 	p := f.log.next
 	for _, s := range f.senders {
-		p = min(p, s.next)
+		if !s.aborted {
+			p = min(p, s.next)
+		}
 	}
 	return p
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
@@ -21,7 +22,7 @@ import (
 type sender struct {
 	feed    *Feed
 	to      replicate.Follower
-	timeout time.Duration
+	timeout watchdog
 	busy    *sync.WaitGroup // follower calls in progress
 	cancel  context.CancelCauseFunc
 	wake    chan struct{} // signaled when there is something new to send
@@ -30,7 +31,16 @@ type sender struct {
 	next    int64  // next position to read
 	history string // history ID that the follower knows
 	aborted bool   // the stream cannot continue
+	delayed bool   // the follower has waited for a transaction of its own, and has not caught up since
+	resync  bool   // the stream must end with errDelayed
 }
+
+// errDelayed means that a stream must restart because the backlog has dropped records that a transaction on the follower
+// kept it from applying.
+var errDelayed = asynclog.Errorf("replicate: stream must restart: a transaction on the follower delayed it by more than Backlog.Lag")
+
+// delayWarning is how long a follower waits for a transaction before the primary logs it.
+const delayWarning = 2 * time.Second
 
 // defaultTimeout is the default of replicate.Options.Timeout.
 const defaultTimeout = time.Minute
@@ -56,7 +66,7 @@ func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate
 		if err != errReplaced && !f.eng.Closed() {
 			f.logEvent(to, slog.LevelWarn, "follower lost", "error", err)
 		}
-		restart := err == errReplaced || (o.Resync && err == replicate.ErrTooSlow)
+		restart := err == errReplaced || err == errDelayed || (o.Resync && err == replicate.ErrTooSlow)
 		if !restart {
 			return err
 		}
@@ -79,12 +89,14 @@ func (f *Feed) logEvent(of replicate.Follower, level slog.Level, message string,
 func (f *Feed) stream(ctx context.Context, to replicate.Follower, timeout time.Duration, busy *sync.WaitGroup) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	s := &sender{feed: f, to: to, timeout: timeout, busy: busy, cancel: cancel, wake: make(chan struct{}, 1)}
+	s := &sender{feed: f, to: to, busy: busy, cancel: cancel, wake: make(chan struct{}, 1)}
+	s.timeout = watchdog{clock: f.eng.Clock(), timeout: timeout, expire: func() { cancel(replicate.ErrTooSlow) }}
 	defer f.remove(s)
 	stop := f.untilClosed(cancel)
 	defer stop()
 
-	err := s.run(ctx)
+	// The hook travels in the context, so it also reaches a store behind a Follower that wraps it.
+	err := s.run(engine.WithWaitHook(ctx, s.awaitFollower))
 	if cause := context.Cause(ctx); cause != nil {
 		return cause // the follower's error is only a consequence
 	}
@@ -135,6 +147,37 @@ func (s *sender) abort(why error) {
 	}
 }
 
+// fellBehind ends the stream because the backlog has dropped records that the sender needs. The feed's mu must be held.
+func (s *sender) fellBehind() {
+	if !s.delayed {
+		s.abort(replicate.ErrTooSlow)
+		return
+	}
+
+	// The current call is not canceled. A new snapshot would only wait for the same transaction, and be out of date
+	// again by the time that it ends.
+	s.aborted = true
+	s.resync = true
+	s.feed.eng.Acks().Leave(s)
+}
+
+// awaitFollower is the engine.WaitHook of the stream. It runs while the follower waits for a transaction of its own,
+// which does not count as being slow.
+func (s *sender) awaitFollower(ctx context.Context, wait func(context.Context) error) error {
+	f := s.feed
+	f.mu.Lock()
+	s.delayed = true
+	f.mu.Unlock()
+
+	s.timeout.suspend()
+	defer s.timeout.resume()
+	warning := f.eng.Clock().AfterFunc(delayWarning, func() {
+		f.logEvent(s.to, slog.LevelWarn, "follower delayed by a transaction")
+	})
+	defer warning.Stop()
+	return wait(ctx)
+}
+
 // wakeUp wakes the sender if it is waiting for records.
 func (s *sender) wakeUp() {
 	select {
@@ -176,16 +219,9 @@ func (s *sender) call(ctx context.Context, f func() error) (abandoned bool, err 
 	s.busy.Add(1)
 	call := ctxcall.Go(func() error {
 		defer s.busy.Done()
-		return s.withTimeout(f)
+		return s.timeout.run(f)
 	})
 	return call.Wait(ctx)
-}
-
-// withTimeout runs the follower call f, and cancels the stream with ErrTooSlow if f exceeds the timeout.
-func (s *sender) withTimeout(f func() error) error {
-	timer := s.feed.eng.Clock().AfterFunc(s.timeout, func() { s.cancel(replicate.ErrTooSlow) })
-	defer timer.Stop()
-	return f()
 }
 
 // resume reports whether a follower in the given state can continue without a snapshot, because the backlog has all
@@ -234,6 +270,8 @@ func (s *sender) step(ctx context.Context) error {
 		return s.sendContinue(ctx, v.first-1)
 	case ok:
 		return s.append(ctx, v)
+	case s.mustResync():
+		return errDelayed
 	}
 
 	// wake buffers one signal, so a record that was added since read is not missed.
@@ -242,6 +280,13 @@ func (s *sender) step(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	return ctx.Err()
+}
+
+// mustResync reports whether the stream must restart with a snapshot; see fellBehind.
+func (s *sender) mustResync() bool {
+	s.feed.mu.Lock()
+	defer s.feed.mu.Unlock()
+	return s.resync
 }
 
 // read returns the next records to send. If renamed is true, the follower must first be told of a new history ID.
@@ -266,6 +311,7 @@ func (s *sender) read() (records view, renamed, ok bool) {
 		upTo = f.prevEnd
 	}
 	if s.next > upTo {
+		s.delayed = false
 		return records, false, false
 	}
 
@@ -306,7 +352,7 @@ func (p followerBackend) Create(ctx context.Context, about persist.Snapshot) (w 
 	if err := p.feed.eng.AwaitCommit(ctx, engine.CommitPoint{Position: about.Position}); err != nil {
 		return nil, err
 	}
-	err = p.withTimeout(func() (err error) {
+	err = p.timeout.run(func() (err error) {
 		w, err = p.to.Create(ctx, about)
 		return err
 	})
@@ -322,7 +368,7 @@ type writer struct {
 }
 
 func (w *writer) Write(c persist.Chunk) error {
-	return w.withTimeout(func() error { return w.to.Write(c) })
+	return w.timeout.run(func() error { return w.to.Write(c) })
 }
 
 // Commit commits the snapshot on the follower. If the stream has been canceled, it aborts the snapshot instead.
@@ -330,7 +376,7 @@ func (w *writer) Commit() error {
 	if err := w.ctx.Err(); err != nil {
 		return errors.Join(err, w.Abort())
 	}
-	err := w.withTimeout(w.to.Commit)
+	err := w.timeout.run(w.to.Commit)
 
 	// Until the commit, the follower still has its old data and must not count for WAIT.
 	if err == nil {
@@ -339,4 +385,4 @@ func (w *writer) Commit() error {
 	return err
 }
 
-func (w *writer) Abort() error { return w.withTimeout(w.to.Abort) }
+func (w *writer) Abort() error { return w.timeout.run(w.to.Abort) }
