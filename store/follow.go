@@ -43,6 +43,9 @@ func (s *Store) Follower() replicate.Follower { return s.sink.Follower() }
 // Promote may be called again. A store that is in memory only, or that follows a Redis server, needs no snapshot,
 // and Promote is O(1).
 //
+// Promote waits for transactions that may write, but not for Views. The store loses any records that a View has kept
+// it from applying. If ctx is done first, the store remains a follower and its stream continues.
+//
 // Promote returns replicate.ErrNotFollower if the store is not a follower, and ErrPartialReplica if it replicates
 // only a subset of its primary's keys.
 //

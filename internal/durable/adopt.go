@@ -17,7 +17,8 @@ type Target struct {
 // locked. There must be no concurrent writes.
 //
 // If m is not nil, Adopt returns when the switch is durable. If Adopt fails after calling onSwitch, the switch has
-// happened but is not durable yet. If it fails earlier, e's data is unchanged and newData is closed.
+// happened but is not durable yet. If it fails earlier, e's data is unchanged, and the caller must
+// close newData or pass it to Adopt again.
 func Adopt(ctx context.Context, e *engine.Engine, m *Manager, newData *engine.Engine, target Target, onSwitch func(*engine.Tx)) error {
 	if m != nil {
 		return m.adopt(ctx, newData, target, onSwitch)
@@ -43,31 +44,22 @@ func replace(ctx context.Context, e, newData *engine.Engine, onSwitch func(*engi
 		})
 	}
 
-	err := e.SwapDataAt(ctx, newData, onSwitch)
-
-	// After errRetry the caller tries again with the same newData, so it must stay open.
-	if err != nil && err != errRetry {
-		newData.Close()
-	}
-	return err
+	return e.SwapDataAt(ctx, newData, onSwitch)
 }
 
 func (m *Manager) adopt(ctx context.Context, other *engine.Engine, to Target, at func(*engine.Tx)) error {
 	// The save lock is held until the new data is saved. Otherwise a snapshot of the old data could commit after the
 	// switch, and the log would be trimmed at a position of the old history.
 	if err := m.acquire(ctx); err != nil {
-		closeIfNotNil(other)
 		return err
 	}
 	defer m.release()
 	if m.snaps == nil {
-		closeIfNotNil(other)
 		return ErrNoBackend
 	}
 	err := errRetry
 	for err == errRetry {
 		if ctx.Err() != nil {
-			closeIfNotNil(other)
 			return ctx.Err()
 		}
 

@@ -31,6 +31,7 @@ func Replace(ctx context.Context, e *engine.Engine, m *Manager, temp *engine.Eng
 // ReplaceIf atomically replaces all data of e with that of the temporary engine other, as Replace does, but first
 // calls check with the whole store locked. If check returns an error, nothing is replaced.
 func ReplaceIf(ctx context.Context, e *engine.Engine, m *Manager, other *engine.Engine, check func() error) error {
+	defer other.Close()
 	if m != nil {
 		return m.replaceData(ctx, other, check)
 	}
@@ -63,7 +64,6 @@ func (m *Manager) replaceData(ctx context.Context, other *engine.Engine, check f
 	// The save lock keeps a snapshot of the old data from committing after the swap. It is taken before the pause, so
 	// that writers do not wait for a snapshot in progress.
 	if err := m.acquire(ctx); err != nil {
-		other.Close()
 		return err
 	}
 	defer m.release()
@@ -72,7 +72,6 @@ func (m *Manager) replaceData(ctx context.Context, other *engine.Engine, check f
 	// be rejected with ErrDisk.
 	release, err := m.eng.PauseWritesCtx(ctx)
 	if err != nil {
-		other.Close()
 		return err
 	}
 	defer release()
@@ -94,7 +93,6 @@ func (m *Manager) replaceData(ctx context.Context, other *engine.Engine, check f
 		err = ctx.Err()
 	}
 	if err != nil {
-		other.Close()
 		return err
 	}
 

@@ -2,7 +2,9 @@ package changefeed
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
@@ -18,8 +20,10 @@ type Sink struct {
 	feed    *Feed
 	apply   *engine.Applier
 
+	contended chan struct{} // asks the holder of sem to release it; see yield
+
 	sem      chan struct{} // lock for the fields below
-	stream   int           // number of the only stream that may use the sink
+	stream   int64         // number of the only stream that may use the sink
 	known    bool          // the feed's history ID came from a primary
 	position int64
 }
@@ -28,13 +32,14 @@ type Sink struct {
 // if the data in e belongs to the history ID of f, so that a stream can resume without a snapshot.
 func NewSink(e *engine.Engine, m *durable.Manager, f *Feed, known bool) *Sink {
 	return &Sink{
-		eng:      e,
-		manager:  m,
-		feed:     f,
-		apply:    engine.NewApplier(e),
-		sem:      make(chan struct{}, 1),
-		known:    known,
-		position: e.Position(),
+		eng:       e,
+		manager:   m,
+		feed:      f,
+		apply:     engine.NewApplier(e),
+		contended: make(chan struct{}),
+		sem:       make(chan struct{}, 1),
+		known:     known,
+		position:  e.Position(),
 	}
 }
 
@@ -44,15 +49,42 @@ func (s *Sink) acquire(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	select {
-	case s.sem <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
+	for {
+		select {
+		case s.sem <- struct{}{}:
+			return nil
+		case s.contended <- struct{}{}:
+			// The holder is waiting for a transaction, and will now release the lock.
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
 }
 
 func (s *Sink) release() { <-s.sem }
+
+// errYielded means that a call of a stream has stopped waiting for a transaction, and must be repeated.
+var errYielded = errors.New("replicate: internal signal: another caller needs the follower")
+
+// yield is the engine.WaitHook of a stream that holds the lock of s. It ends the wait with errYielded if another caller
+// needs the lock. Otherwise Promote and a newer stream would have to wait for a View too.
+func (s *Sink) yield(ctx context.Context, wait func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		select {
+		case <-s.contended:
+			cancel(errYielded)
+		case <-ctx.Done():
+		}
+	}()
+
+	err := wait(ctx)
+	if errors.Is(err, context.Canceled) && context.Cause(ctx) == errYielded {
+		return errYielded
+	}
+	return err
+}
 
 // state returns the follower's history and position, or the zero State if it has no data from a primary.
 func (s *Sink) state() replicate.State {
@@ -64,7 +96,7 @@ func (s *Sink) state() replicate.State {
 
 // Promote makes the follower a primary: streams can no longer change it, and it accepts writes. It retains its data
 // and position under a new history ID. For a persistent store, Promote returns when the change is durable. It
-// returns replicate.ErrNotFollower if the store is not a follower.
+// returns replicate.ErrNotFollower if the store is not a follower. After any other error, the current stream continues.
 func (s *Sink) Promote(ctx context.Context) error { return s.detach(ctx, true) }
 
 // Detach stops streams of package replicate from changing the store, and gives the store a new history ID. Unlike
@@ -81,15 +113,17 @@ func (s *Sink) detach(ctx context.Context, promote bool) error {
 		return replicate.ErrNotFollower
 	}
 
-	// The current stream is superseded first, so that it stays stopped even if a later step fails.
-	s.stream++
-	if !promote && !s.known {
-		return nil
+	// The store already has a new primary, so the current stream must stay stopped even if a later step fails.
+	if !promote {
+		s.stream++
+		if !s.known {
+			return nil
+		}
 	}
 
 	// The new ID must be durable before the store makes records of its own. Otherwise a restart would find them under
 	// the primary's ID, and the store could resume with different data. This step locks the store itself, so it
-	// precedes the transaction.
+	// precedes the transaction. If the store stays a follower after all, restoreHistory reverts it.
 	if s.manager != nil {
 		if err := EnsureLocalHistory(ctx, s.eng, s.manager); err != nil {
 			return err
@@ -106,6 +140,7 @@ func (s *Sink) detach(ctx context.Context, promote bool) error {
 	if promote && s.eng.Partial() {
 		return engine.ErrPartialReplica
 	}
+	s.stream++
 	s.known = false
 	s.feed.Rename(replicate.NewHistory(), tx.Position())
 	if promote {
@@ -123,13 +158,22 @@ func EnsureLocalHistory(ctx context.Context, e *engine.Engine, m *durable.Manage
 	return durable.Adopt(ctx, e, m, nil, to, func(*engine.Tx) {})
 }
 
+// restoreHistory gives the persisted data the primary's history ID again, if a failed Promote has replaced it. Records
+// under the local ID would be durable, but the store could not resume from them after a restart.
+func (s *Sink) restoreHistory(ctx context.Context) error {
+	if s.manager == nil || replicate.IsHistory(s.manager.History()) {
+		return nil
+	}
+	return durable.Adopt(ctx, s.eng, s.manager, nil, durable.Target(s.state()), func(*engine.Tx) {})
+}
+
 // Follower returns a replicate.Follower that applies a stream to the engine of s. It serves one stream at a time.
 func (s *Sink) Follower() replicate.Follower { return &sinkFollower{sink: s} }
 
 // sinkFollower adapts a Sink to replicate.Follower.
 type sinkFollower struct {
 	sink   *Sink
-	stream int // number of the current stream
+	stream atomic.Int64 // number of the current stream
 }
 
 // State begins a new stream, which supersedes the previous one, and returns the follower's history and position.
@@ -146,44 +190,49 @@ func (i *sinkFollower) State(ctx context.Context) (at replicate.State, err error
 	// The previous stream is superseded under the same lock as the position is read, so that it cannot move the
 	// position that the new stream will resume from.
 	s.stream++
-	i.stream = s.stream
+	i.stream.Store(s.stream)
 	return s.state(), nil
 }
 
-// acquire takes the lock of the follower's Sink. It fails if the store is closed or promoted, or if a newer stream
-// has superseded this one.
-func (i *sinkFollower) acquire(ctx context.Context) error {
-	if err := i.sink.acquire(ctx); err != nil {
-		return err
-	}
+// do calls step with the lock of the follower's Sink held. It fails if the store is closed or promoted, or if a newer
+// stream has superseded this one. While step waits for a transaction, do may lend the lock to another caller. It then
+// calls step again.
+func (i *sinkFollower) do(ctx context.Context, step func(context.Context) error) error {
+	s := i.sink
+	ctx = engine.WithTask(ctx, task)
+	ctx = engine.WithWaitHook(ctx, s.yield)
 
-	// The check follows the lock, because a promotion or a new stream may have come first during the wait.
-	err := i.allowed()
-	if err != nil {
-		i.sink.release()
+	// The number is read only once, because a newer stream may use the same sinkFollower.
+	stream := i.stream.Load()
+	for {
+		err := s.doOnce(ctx, stream, step)
+		if !errors.Is(err, errYielded) {
+			return err
+		}
 	}
-	return err
 }
 
-func (i *sinkFollower) allowed() error {
+func (s *Sink) doOnce(ctx context.Context, stream int64, step func(context.Context) error) error {
+	if err := s.acquire(ctx); err != nil {
+		return err
+	}
+	defer s.release()
+
+	// The checks follow the lock, because a promotion or a new stream may have come first during the wait.
 	switch {
-	case i.sink.eng.Closed():
+	case s.eng.Closed():
 		return engine.ErrClosed
-	case !i.sink.eng.Replica():
+	case !s.eng.Replica():
 		return replicate.ErrNotFollower
-	case i.stream != i.sink.stream:
+	case stream != s.stream:
 		return replicate.ErrSuperseded
 	}
-	return nil
+	return step(ctx)
 }
 
 // Continue resumes the stream at the follower's position, and adopts the history ID at.History.
 func (i *sinkFollower) Continue(ctx context.Context, at replicate.State) error {
-	if err := i.acquire(ctx); err != nil {
-		return err
-	}
-	defer i.sink.release()
-	return i.sink.rename(ctx, at)
+	return i.do(ctx, func(ctx context.Context) error { return i.sink.rename(ctx, at) })
 }
 
 func (s *Sink) rename(ctx context.Context, at replicate.State) error {
@@ -205,11 +254,14 @@ func (s *Sink) rename(ctx context.Context, at replicate.State) error {
 
 // Append applies records to the store. They must follow its position without a gap.
 func (i *sinkFollower) Append(ctx context.Context, records []persist.Record) error {
-	if err := i.acquire(ctx); err != nil {
+	s := i.sink
+	return i.do(ctx, func(ctx context.Context) error {
+		// If the call is repeated, it must skip the records that it has applied.
+		before := s.position
+		err := s.append(ctx, records)
+		records = records[s.position-before:]
 		return err
-	}
-	defer i.sink.release()
-	return i.sink.append(ctx, records)
+	})
 }
 
 func (s *Sink) append(ctx context.Context, records []persist.Record) error {
@@ -217,6 +269,9 @@ func (s *Sink) append(ctx context.Context, records []persist.Record) error {
 	if !s.known || gap {
 		return fmt.Errorf("%w: got record %d, but the follower needs a snapshot or the record directly after %d",
 			replicate.ErrGap, firstOf(records), s.position)
+	}
+	if err := s.restoreHistory(ctx); err != nil {
+		return err
 	}
 	if err := s.eng.AdmitRecord(ctx); err != nil {
 		return err

@@ -16,10 +16,10 @@ import (
 
 // Create begins receiving a snapshot, which is loaded into a temporary engine.
 func (i *sinkFollower) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
-	if err := i.acquire(ctx); err != nil {
+	// A stream that may not use the store learns so before it sends the snapshot.
+	if err := i.do(ctx, func(context.Context) error { return nil }); err != nil {
 		return nil, err
 	}
-	defer i.sink.release()
 
 	e := i.sink.eng
 	switch {
@@ -109,20 +109,15 @@ func (r *snapshotLoader) Commit() error {
 	if !first {
 		return err
 	}
-
-	// The Sink was not locked during the transfer. acquire checks again that the store has not been promoted or taken
-	// over by another stream, whose data this snapshot would overwrite.
-	if err == nil {
-		err = r.inlet.acquire(r.ctx)
-	}
+	defer r.temp.Close()
 	if err != nil {
-		r.temp.Close()
 		return err
 	}
-	defer r.inlet.sink.release()
 
+	// The Sink was not locked during the transfer. do checks again that the store has not been promoted or taken over
+	// by another stream, whose data this snapshot would overwrite.
 	target := durable.Target{History: r.about.History, Position: r.about.Position}
-	return r.inlet.sink.replaceData(r.ctx, r.temp, target)
+	return r.inlet.do(r.ctx, func(ctx context.Context) error { return r.inlet.sink.replaceData(ctx, r.temp, target) })
 }
 
 // Abort discards the loaded data.
