@@ -3,12 +3,14 @@ package store_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
 )
 
 // exportOf returns an RDB file with one key.
@@ -56,5 +58,47 @@ func TestImportDoesNotWaitForOtherKeys(t *testing.T) {
 		require.Zero(t, duration(t, func() error {
 			return errorOf(s.Import(t.Context(), exportOf(t, "other"), store.ImportOptions{}))
 		}))
+	})
+}
+
+func TestWaitingRestoreDoesNotStopWriters(t *testing.T) {
+	inMemoryAndOnDisk(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		source := newPrimary(t, store.Options{})
+		put(t, source, "restored")
+		backup := backupOf(t, source)
+		end := hold(t, s.View, "k")
+		restored := make(chan error, 1)
+		go func() { restored <- s.Restore(t.Context(), backup) }()
+
+		for range 3 {
+			time.Sleep(time.Minute)
+			require.NoError(t, errorOf(types.NewCounter(s, "other").Incr(within(t, time.Second))))
+			if err := s.Save(within(t, time.Second)); !errors.Is(err, store.ErrNoBackend) {
+				require.NoError(t, err)
+			}
+		}
+
+		end()
+		require.NoError(t, <-restored)
+		require.Equal(t, digest(t, source), digest(t, s))
+	})
+}
+
+func TestRestoreOutlastsOverlappingViews(t *testing.T) {
+	inMemoryAndOnDisk(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		backup := backupOf(t, s)
+		views, stop := context.WithCancel(t.Context())
+		defer time.Sleep(time.Minute)
+		defer stop()
+		for _, key := range []string{"a", "b"} {
+			repeat(func() error {
+				return s.View(views, func(context.Context, *store.Tx) error {
+					time.Sleep(time.Second)
+					return nil
+				}, key)
+			})
+			time.Sleep(time.Second / 2)
+		}
+		require.NoError(t, s.Restore(within(t, 5*time.Minute), backup))
 	})
 }

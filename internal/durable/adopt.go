@@ -20,13 +20,18 @@ type Target struct {
 // happened but is not durable yet. If it fails earlier, e's data is unchanged, and the caller must
 // close newData or pass it to Adopt again.
 func Adopt(ctx context.Context, e *engine.Engine, m *Manager, newData *engine.Engine, target Target, onSwitch func(*engine.Tx)) error {
-	if m != nil {
-		return m.adopt(ctx, newData, target, onSwitch)
+	if m == nil {
+		return replace(ctx, e, newData, func(tx *engine.Tx) (int64, error) {
+			onSwitch(tx)
+			return target.Position, nil
+		})
 	}
-	return replace(ctx, e, newData, func(tx *engine.Tx) (int64, error) {
-		onSwitch(tx)
-		return target.Position, nil
-	})
+
+	// A new ID alone waits only for writers, as a snapshot does. retrySwap would wait for Views too.
+	if newData == nil {
+		return m.adopt(ctx, nil, target, onSwitch)
+	}
+	return m.retrySwap(ctx, func(ctx context.Context) error { return m.adopt(ctx, newData, target, onSwitch) })
 }
 
 // replace calls onSwitch with the whole store locked. If onSwitch succeeds and newData is not nil, it then replaces

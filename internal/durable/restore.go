@@ -33,7 +33,7 @@ func Replace(ctx context.Context, e *engine.Engine, m *Manager, temp *engine.Eng
 func ReplaceIf(ctx context.Context, e *engine.Engine, m *Manager, other *engine.Engine, check func() error) error {
 	defer other.Close()
 	if m != nil {
-		return m.replaceData(ctx, other, check)
+		return m.retrySwap(ctx, func(ctx context.Context) error { return m.replaceData(ctx, other, check) })
 	}
 	return replace(ctx, e, other, func(tx *engine.Tx) (int64, error) { return tx.Position() + 1, check() })
 }
@@ -139,6 +139,11 @@ func (m *Manager) Reload(ctx context.Context) error {
 	if m.snaps == nil {
 		return ErrNoBackend
 	}
+	return m.retrySwap(ctx, m.pauseAndReload)
+}
+
+// pauseAndReload implements Reload, unless a transaction holds up the swap.
+func (m *Manager) pauseAndReload(ctx context.Context) error {
 	if err := m.tryAcquire(); err != nil {
 		return err
 	}

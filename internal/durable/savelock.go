@@ -2,6 +2,8 @@ package durable
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	"github.com/residedb/reside/internal/engine"
 )
@@ -49,6 +51,50 @@ func (m *Manager) releaseIfClosed() error {
 }
 
 func (m *Manager) release() { <-m.saveSem }
+
+// firstSwapWait is how long the first attempt to replace the data waits for transactions.
+const firstSwapWait = 100 * time.Millisecond
+
+// errHeld means that an attempt to replace the data has given up waiting for a transaction, without effect.
+var errHeld = errors.New("durable: internal signal: retry replacing the data when the running transactions have ended")
+
+// retrySwap calls attempt, which takes the save lock and replaces the engine's data, until it is not held up by a
+// transaction. An attempt blocks snapshots and writers, so its wait is limited, and a slow transaction is awaited
+// between attempts instead. The limit doubles each time, so that a series of transactions cannot starve the caller.
+func (m *Manager) retrySwap(ctx context.Context, attempt func(context.Context) error) error {
+	for limit := firstSwapWait; ; limit *= 2 {
+		err := attempt(engine.WithWaitHook(ctx, limitWait(limit)))
+		if !errors.Is(err, errHeld) {
+			return err
+		}
+		if err := engine.Attempt(ctx, m.awaitTransactions); err != nil {
+			return err
+		}
+	}
+}
+
+// limitWait returns a hook that ends a wait with errHeld after the duration limit.
+func limitWait(limit time.Duration) engine.WaitHook {
+	return func(ctx context.Context, wait func(context.Context) error) error {
+		ctx, cancel := context.WithTimeoutCause(ctx, limit, errHeld)
+		defer cancel()
+		err := wait(ctx)
+		if errors.Is(err, context.DeadlineExceeded) && context.Cause(ctx) == errHeld {
+			return errHeld
+		}
+		return err
+	}
+}
+
+// awaitTransactions waits until no transaction holds a key.
+func (m *Manager) awaitTransactions(ctx context.Context) error {
+	tx, err := m.eng.BeginCtx(ctx, nil, true, false)
+	if err != nil {
+		return err
+	}
+	tx.Commit()
+	return nil
+}
 
 // saveForeground takes a snapshot at full speed. The caller must hold the save lock. If m is closed meanwhile, the
 // snapshot is canceled and the error is ErrClosed; Close then persists the final state.

@@ -16,7 +16,7 @@ func (e *Engine) BeginKeyless(ctx context.Context, all bool) (*Tx, error) {
 	return e.begin(ctx, &plan{all: all, reader: true})
 }
 
-// A WaitHook surrounds a step of replication that has to wait for a lease. It must call wait once, with ctx or a context
+// A WaitHook surrounds a step that has to wait for a lease. It must call wait once, with ctx or a context
 // derived from it. wait returns when the step is complete, or has given up without effect. The hook's result becomes
 // that of the step.
 type WaitHook func(ctx context.Context, wait func(context.Context) error) error
