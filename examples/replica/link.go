@@ -11,6 +11,7 @@ import (
 
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/replicate"
+	"github.com/residedb/reside/store"
 )
 
 // request is a call of a replicate.Follower method, as sent over the connection.
@@ -115,6 +116,25 @@ func (w *linkWriter) Commit() error {
 func (w *linkWriter) Abort() error {
 	_, _ = w.call(context.WithoutCancel(w.ctx), request{Call: "abort"})
 	return nil
+}
+
+// Stream replicates primary over a connection from dial, until ctx is done or an error occurs.
+//
+// The primary cannot tell a remote follower that waits for one of its own transactions, such as a long View, from one
+// that is stuck. Stream therefore reconnects after replicate.ErrTooSlow. The peer must serve the new connection at
+// once, because the old one stays blocked until the new stream supersedes it.
+func Stream(ctx context.Context, primary *store.Store, dial func() (net.Conn, error)) error {
+	for {
+		conn, err := dial()
+		if err != nil {
+			return err
+		}
+		err = primary.Replicate(ctx, NewLink(conn), replicate.Options{})
+		_ = conn.Close()
+		if !errors.Is(err, replicate.ErrTooSlow) {
+			return err
+		}
+	}
 }
 
 // Serve applies the requests of a Link to the follower f until the connection is closed.

@@ -20,7 +20,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -78,21 +77,26 @@ func syncOnce(ctx context.Context, primary, follower *store.Store) error {
 	defer ends.Wait()
 	defer cancel()
 	ends.Go(func() {
-		if conn, err := listener.Accept(); err == nil {
-			_ = Serve(ctx, conn, follower.Follower())
-			_ = conn.Close()
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			ends.Go(func() {
+				_ = Serve(ctx, conn, follower.Follower())
+				_ = conn.Close()
+			})
 		}
 	})
-	conn, err := net.Dial("tcp", listener.Addr().String())
-	if err != nil {
-		return errors.Join(err, listener.Close())
-	}
-	ends.Go(func() {
-		_ = primary.Replicate(ctx, NewLink(conn), replicate.Options{})
-		_ = conn.Close()
-	})
+	dial := func() (net.Conn, error) { return net.Dial("tcp", listener.Addr().String()) }
+	ended := make(chan error, 1)
+	ends.Go(func() { ended <- Stream(ctx, primary, dial) })
 	for follower.Position() < primary.Position() {
-		time.Sleep(time.Millisecond)
+		select {
+		case err := <-ended:
+			return errors.Join(err, listener.Close())
+		case <-time.After(time.Millisecond):
+		}
 	}
 	return listener.Close()
 }

@@ -2,6 +2,8 @@ package main
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"net"
 	"os"
 	"os/exec"
@@ -9,11 +11,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/replicate/replicatetest"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
 )
 
 func TestRun(t *testing.T) {
@@ -39,6 +44,40 @@ func TestLink(t *testing.T) {
 			require.NoError(t, s.Close())
 		})
 		return replicatetest.Subject{Follower: NewLink(here), Digest: s.Digest}
+	})
+}
+
+func TestStreamOutlastsView(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		primary := store.New(store.Options{})
+		follower := store.New(store.Options{Follower: true})
+		ctx, cancel := context.WithCancel(t.Context())
+		var ends sync.WaitGroup
+		dial := func() (net.Conn, error) {
+			here, there := net.Pipe()
+			ends.Go(func() { _ = Serve(ctx, there, follower.Follower()) })
+			return here, nil
+		}
+		ends.Go(func() { _ = Stream(ctx, primary, dial) })
+		synctest.Wait()
+
+		ends.Go(func() {
+			_ = follower.View(ctx, func(context.Context, *store.Tx) error {
+				time.Sleep(10*time.Minute + 30*time.Second)
+				return nil
+			}, "visits")
+		})
+		synctest.Wait()
+		for range 12 {
+			_, err := types.NewCounter(primary, "visits").Incr(ctx)
+			require.NoError(t, err)
+			time.Sleep(time.Minute)
+		}
+		require.Equal(t, primary.Position(), follower.Position())
+
+		cancel()
+		ends.Wait()
+		require.NoError(t, errors.Join(primary.Close(), follower.Close()))
 	})
 }
 
