@@ -105,3 +105,27 @@ func TestReplicaRecoversFromView(t *testing.T) {
 		})
 	}
 }
+
+// TestPrimaryPingsDuringUpdate checks that an Update that keeps the backlog from expiring does not stop the primary's
+// timer, which a returning replica depends on.
+func TestPrimaryPingsDuringUpdate(t *testing.T) {
+	t.Parallel()
+	p := inMemory(t)
+	p.Must("CONFIG SET repl-backlog-ttl 1 repl-ping-replica-period 1")
+	r := serve(t, newFollower(t), resp.Options{})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := background(func() error { return psync.Follow(ctx, r.store, psync.Options{Address: p.Addr}) })
+	r.CatchUp(p.Node)
+
+	require.NoError(t, p.store.Update(t.Context(), func(context.Context, *store.Tx) error {
+		cancel()
+		<-ended
+		p.Must("WAIT 2 1500") // outlasts repl-backlog-ttl
+		background(func() error { return psync.Follow(t.Context(), r.store, psync.Options{Address: p.Addr}) })
+		p.Await("connected_slaves", "1")
+		before := p.Number("master_repl_offset")
+		p.Until("a ping", func() bool { return p.Number("master_repl_offset") > before })
+		return nil
+	}, "k"))
+}
