@@ -238,3 +238,37 @@ func TestEvictionReachesAllCopies(t *testing.T) {
 		return !slices.ContainsFunc(s.Nodes, func(n cluster.NodeStatus) bool { return n.Memory < limit*9/10 || n.Memory > limit*11/10 })
 	})
 }
+
+// TestLocalViewDelaysNothing checks that a View on a node's copies holds up neither the application of entries nor a
+// change of leader.
+func TestLocalViewDelaysNothing(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 3, nil)
+	writeKeys(t, c.Nodes[0].Store(), 1)
+	var views sync.WaitGroup
+	defer views.Wait()
+	held, release := context.WithCancel(t.Context())
+	defer release()
+	for _, node := range c.Nodes {
+		read := make(chan struct{})
+		signal := sync.OnceFunc(func() { close(read) })
+		views.Go(func() {
+			_ = node.Local().View(held, func(ctx context.Context, tx *store.Tx) error {
+				_, _, err := types.NewString[int](tx, "key:0").Get(ctx)
+				signal()
+				<-held.Done()
+				return err
+			}, "key:0")
+		})
+		<-read
+	}
+
+	c.Kill(c.Leader(0))
+	require.NoError(t, numberedKey(c.Running()[0].Store(), 0).Set(t.Context(), 7))
+	for _, node := range c.Running() {
+		require.Eventually(t, func() bool {
+			n, _, _ := numberedKey(node.Local(), 0).Get(t.Context())
+			return n == 7
+		}, testenv.HangTimeout, time.Millisecond)
+	}
+}
