@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -69,6 +70,7 @@ func TestWaitingRestoreDoesNotStopWriters(t *testing.T) {
 		end := hold(t, s.View, "k")
 		restored := make(chan error, 1)
 		go func() { restored <- s.Restore(t.Context(), backup) }()
+		synctest.Wait()
 
 		for range 3 {
 			time.Sleep(time.Minute)
