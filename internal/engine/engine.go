@@ -23,6 +23,10 @@ type Options struct {
 
 	Log         *asynclog.Log // the default is no logging
 	ExactExpiry bool          // expire keys and fields at their deadline; in Redis they live through that millisecond
+
+	// KeepSeenKeys makes the whole life of the engine count as one transaction of user code: a key or field does not
+	// expire once it has been seen or set. It is for the copies of a remote transaction, which one goroutine uses.
+	KeepSeenKeys bool
 }
 
 // Engine is a set of databases. It is safe for concurrent use.
@@ -43,6 +47,7 @@ type Engine struct {
 	disabledErr error // see Disable
 
 	expiryOffset int64     // 1 with Options.ExactExpiry, otherwise 0
+	seen         *keyTimes // nil without Options.KeepSeenKeys
 	wall         WallClock // the clock if it is a WallClock, otherwise nil
 	systemClock  bool      // the clock is SystemClock
 	realTime     bool      // likewise, and the engine is not in a testing/synctest bubble
@@ -147,6 +152,9 @@ func New(opts Options) *Engine {
 
 	if opts.ExactExpiry {
 		eng.expiryOffset = 1
+	}
+	if opts.KeepSeenKeys {
+		eng.seen = new(keyTimes)
 	}
 	eng.wall, _ = opts.Clock.(WallClock)
 	_, eng.systemClock = opts.Clock.(SystemClock)

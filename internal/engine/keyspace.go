@@ -272,7 +272,7 @@ func (tx *Tx) SwapDB(a, b int) error {
 	tx.undoKeys = nil // the names now refer to other keys
 	tx.swapDB(a, b)
 	if tx.runsUserCode() {
-		tx.multi.seen.swapDB(a, b)
+		tx.seenTimes().swapDB(a, b)
 	}
 	if tx.keepUndo {
 		tx.onUndo(func() { tx.swapDB(a, b) })

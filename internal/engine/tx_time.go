@@ -41,16 +41,26 @@ func (tx *Tx) keyCutoff(hash uint64, db int) int64 {
 	if !tx.runsUserCode() {
 		return tx.expiryCutoff()
 	}
-	return tx.multi.firstSeen(hash, db) + tx.eng.expiryOffset
+	return tx.firstSeen(hash, db) + tx.eng.expiryOffset
 }
 
 // runsUserCode reports whether the transaction's time advances between its commands.
-func (tx *Tx) runsUserCode() bool { return tx.multi != nil && tx.multi.seen.enabled }
+func (tx *Tx) runsUserCode() bool {
+	return tx.eng.seen != nil || (tx.multi != nil && tx.multi.seen.enabled)
+}
+
+// seenTimes returns the times of the keys of a transaction that runs user code.
+func (tx *Tx) seenTimes() *keyTimes {
+	if tx.eng.seen != nil {
+		return tx.eng.seen
+	}
+	return &tx.multi.seen
+}
 
 // keepAlive keeps e, the entry of k, and its unexpired fields from expiring until the transaction ends.
 func (tx *Tx) keepAlive(k Key, e *Entry) {
 	if tx.runsUserCode() && e.dueAt() != 0 {
-		tx.multi.firstSeen(k.Hash, k.DB)
+		tx.firstSeen(k.Hash, k.DB)
 	}
 }
 
@@ -58,8 +68,7 @@ func (tx *Tx) keepAlive(k Key, e *Entry) {
 // since the transaction first saw them.
 func (tx *Tx) inheritTime(dst, src Key) {
 	if tx.runsUserCode() {
-		m := tx.multi
-		m.seen.set(seenID{dst.Hash, dst.DB}, m.firstSeen(src.Hash, src.DB))
+		tx.seenTimes().set(seenID{dst.Hash, dst.DB}, tx.firstSeen(src.Hash, src.DB))
 	}
 }
 
@@ -78,23 +87,24 @@ type seenID struct {
 const wholeStripe = -1
 
 // firstSeen returns the time of the first call for the key with the given hash in db.
-func (m *multiTx) firstSeen(hash uint64, db int) int64 {
+func (tx *Tx) firstSeen(hash uint64, db int) int64 {
+	seen := tx.seenTimes()
 	id := seenID{hash, db}
-	if at, ok := m.seen.times[id]; ok {
+	if at, ok := seen.times[id]; ok {
 		return at
 	}
 
 	// The keys of a reserved stripe share one time, so that a scan needs no memory for each key.
-	s := m.tx.eng.stripe(hash)
-	if (scope{stripe: s, whole: true, shared: true}).heldBy(m.lease) {
-		id = seenID{uint64(s.index), wholeStripe}
-		if at, ok := m.seen.times[id]; ok {
+	whole := scope{stripe: tx.eng.stripe(hash), whole: true, shared: true}
+	if l := tx.lease(); l != nil && tx.eng.seen == nil && whole.heldBy(l) {
+		id = seenID{uint64(whole.stripe.index), wholeStripe}
+		if at, ok := seen.times[id]; ok {
 			return at
 		}
 	}
 
-	now := m.tx.Now()
-	m.seen.set(id, now)
+	now := tx.Now()
+	seen.set(id, now)
 	return now
 }
 

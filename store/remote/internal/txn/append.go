@@ -27,6 +27,9 @@ func (t *Tx) Append(ctx context.Context, a command.Appends) (existing []byte, er
 			return existing, err
 		}
 	}
+	if err := t.refreshClock(ctx); err != nil {
+		return nil, err
+	}
 	t.notices = append(t.notices, notice{a.Channel, len(t.queue)})
 	t.queue = append(t.queue, a.Commands(t.local.clock.now.UnixMilli())...)
 	return nil, nil

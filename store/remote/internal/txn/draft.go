@@ -37,6 +37,9 @@ func (t *Tx) Begin(ctx context.Context) (_ *engine.Engine, err error) {
 		return nil, err
 	}
 	if !t.call.prepared {
+		if err := t.refreshClock(ctx); err != nil {
+			return nil, err
+		}
 		for _, k := range t.keys {
 			t.guardCopies(k)
 			if k.part != nil {

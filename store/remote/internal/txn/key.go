@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
@@ -86,26 +85,18 @@ func (t *Tx) load(ctx context.Context, names []engine.Key, overwrite bool) (keys
 }
 
 // introduce registers keys with the transaction's connection, which needs them to choose the cluster node. It sends
-// commands, which may be empty, in one round trip and returns their replies. The first call in a transaction also
-// fetches the server's time and sets the local engine's clock to it.
+// commands, which may be empty, in one round trip and returns their replies. It also sets the local engine's clock,
+// against which the TTLs in those replies are checked.
 func (t *Tx) introduce(ctx context.Context, keys []*key, commands []Args) ([]reply.Value, error) {
 	names := make([]engine.Key, len(keys))
 	for i, k := range keys {
 		names[i] = engine.KeyOf(k.origin).In(k.DB)
 	}
-	clock := &t.local.clock
-	if clock.synced {
-		return t.roundTrip(ctx, names, commands)
+	// Without commands there is no round trip, which the time is worth only once.
+	if len(commands) == 0 && !t.local.clock.readAt.IsZero() {
+		return t.roundTrip(ctx, names, nil)
 	}
-	replies, err := t.roundTrip(ctx, names, append(commands, stringArgs("TIME")))
-	if err != nil {
-		return nil, err
-	}
-	if now := replies[len(commands)]; now.Kind == reply.Array {
-		clock.now = time.Unix(parseInt(now.At(0).Text), 1000*parseInt(now.At(1).Text))
-	}
-	clock.synced = true
-	return replies[:len(commands)], nil
+	return t.roundTripWithTime(ctx, names, commands)
 }
 
 // describeLua returns the type, length and approximate size of KEYS[1], its DUMP payload if that has at most ARGV[1]
@@ -254,7 +245,14 @@ func (t *Tx) download(ctx context.Context, keys []*key) error {
 func (t *Tx) replaceStub(k *key, payload []byte) error {
 	deadline, err := t.local.exec(cmd("PEXPIRETIME", k.B))
 	if err == nil {
-		err = t.local.restore(k.Key, payload, max(deadline.N, 0))
+		err = t.local.restore(k.Key, payload, 0)
+	}
+	if err == nil && deadline.N > 0 {
+		// RESTORE would delete the key if the TTL has elapsed since the transaction saw or set it.
+		err = t.local.run(func(tx *engine.Tx) error {
+			_, err := tx.SetDeadline(k.Key, deadline.N)
+			return err
+		})
 	}
 	for i := 0; i < len(k.replay) && err == nil; i++ {
 		w := slices.Clone(k.replay[i])

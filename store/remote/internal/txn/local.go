@@ -17,26 +17,16 @@ type local struct {
 	eng     *engine.Engine
 	db      int
 	scratch int // a database that handles cannot select
-	clock   frozenClock
+	clock   serverClock
 	table   func() *command.Table
 	walker  arg.Walker
 	direct  bool   // a command of the transaction's own is running, for which every key counts as loaded
 	effects []byte // those of the last call or command
 }
 
-// frozenClock shows the server's time at the transaction's first round trip, so that no key expires locally.
-type frozenClock struct {
-	now    time.Time
-	synced bool
-}
-
-func (c *frozenClock) Now() time.Time                               { return c.now }
-func (c *frozenClock) AfterFunc(time.Duration, func()) engine.Timer { return c }
-func (c *frozenClock) Stop() bool                                   { return true }
-
 func newLocal(db int, table func() *command.Table) *local {
-	l := &local{db: db, scratch: max(db+1, 16), clock: frozenClock{now: time.Now()}, table: table}
-	l.eng = engine.New(engine.Options{Stripes: 1, Databases: l.scratch + 1, Clock: &l.clock})
+	l := &local{db: db, scratch: max(db+1, 16), clock: serverClock{now: time.Now()}, table: table}
+	l.eng = engine.New(engine.Options{Stripes: 1, Databases: l.scratch + 1, Clock: &l.clock, KeepSeenKeys: true})
 	l.eng.Attach(l.eng.Tap(func(r engine.Record) { l.effects = append(l.effects, r.Effects...) }))
 	return l
 }

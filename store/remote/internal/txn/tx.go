@@ -106,6 +106,11 @@ func (t *Tx) Do(ctx context.Context, q *command.Request) (reply.Value, error) {
 }
 
 func (t *Tx) doKeys(ctx context.Context, q *command.Request) (reply.Value, error) {
+	if dependsOnTime(q) {
+		if err := t.refreshClock(ctx); err != nil {
+			return reply.Value{}, err
+		}
+	}
 	if v, err := t.doPending(ctx, q); err != errNeedsCopy {
 		return v, err
 	}
