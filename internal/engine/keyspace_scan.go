@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -199,7 +200,7 @@ func (e *Engine) pick(db, i int) (*stripe, *Entry) {
 
 // Dump returns all keys and values as sorted text, so that tests can compare two engines.
 func (e *Engine) Dump() string {
-	tx := e.beginAll(false)
+	tx, _ := e.BeginKeyless(context.Background(), true)
 	defer tx.End()
 	var lines []string
 	for db := range e.counts {

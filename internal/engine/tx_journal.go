@@ -361,14 +361,8 @@ func (e *Engine) runOnChange() {
 // Admit continue, and so do expiration and eviction. If writes are already paused, PauseWrites blocks until that
 // pause has been released.
 func (e *Engine) PauseWrites() (release func()) {
-	e.writePauseMu.Lock()
-	held := make(chan struct{})
-	e.writePause.Store(&held)
-	return func() {
-		e.writePause.Store(nil)
-		close(held)
-		e.writePauseMu.Unlock()
-	}
+	release, _ = e.PauseWritesCtx(context.Background())
+	return release
 }
 
 // DiskError returns the error set by SetDiskError, or nil if there is none.

@@ -153,7 +153,7 @@ func (a *standalone) start() error {
 	if n.simulated() {
 		n.servers[n.self] = s
 	}
-	_, err = runner.Run(s.ctx, s.eng, runner.AllKeys, nil, n.checkKeys)
+	_, err = runner.Run(s.ctx, s.eng, runner.AllKeys|runner.ReadOnly, nil, n.checkKeys)
 	return err
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -189,7 +190,7 @@ func keysInSlot(c *conn, a slotArgs) ([][]byte, error) {
 // scanSlot returns the first a.count keys in a.slot and the total number of keys in it. It scans all keys, because
 // an index by slot would slow down every write.
 func scanSlot(c *conn, a slotArgs) (keys [][]byte, n int64, err error) {
-	refused := c.withAllKeys(func(tx *engine.Tx) {
+	refused := c.withAllKeysAs(runner.ReadOnly, func(tx *engine.Tx) {
 		err = tx.EachEntry(0, func(e *engine.Entry) error {
 			if int64(cluster.KeySlot(e.Key())) == a.slot {
 				n++

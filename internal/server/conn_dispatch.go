@@ -356,12 +356,15 @@ func (c *conn) accessTime(flags command.Flags) uint32 {
 
 // withAllKeys runs f in a transaction that locks the whole store. During EXEC it uses the client's current
 // transaction.
-func (c *conn) withAllKeys(f func(tx *engine.Tx)) error {
+func (c *conn) withAllKeys(f func(tx *engine.Tx)) error { return c.withAllKeysAs(0, f) }
+
+// withAllKeysAs is like withAllKeys for work that has the further requirements n.
+func (c *conn) withAllKeysAs(n runner.Needs, f func(tx *engine.Tx)) error {
 	if c.tx != nil {
 		f(c.tx)
 		return nil
 	}
-	m, err := c.transact(runner.AllKeys, nil, func(tx *engine.Tx) error {
+	m, err := c.transact(runner.AllKeys|n, nil, func(tx *engine.Tx) error {
 		f(tx)
 		return nil
 	})
