@@ -171,9 +171,10 @@ func (j *journal) Lock() {
 func (j *journal) Unlock() { j.mu.Unlock() }
 
 // Now returns the timestamp for the next record, in Unix milliseconds. Records that are flushed together share one
-// clock reading. While the log is not running, records may be buffered for minutes, so each gets its own reading.
+// clock reading, which is normally at most writeDelay old. Behind a slow write, or while the log is not running,
+// records may be buffered for minutes, so each gets its own reading.
 func (j *journal) Now() int64 {
-	if len(j.buffer.records) == 0 || j.state != running {
+	if len(j.buffer.records) == 0 || j.busy || j.state != running {
 		j.now = j.clock.Now().UnixMilli()
 	}
 	return j.now
