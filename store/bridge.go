@@ -67,11 +67,9 @@ func withMemoryBackends(d Durability) Durability {
 	return d
 }
 
-// fakeOptions returns o adapted to a test fake: the store uses only four lock stripes, and deletes keys exactly at
-// their expiration time.
+// fakeOptions returns o adapted to a test fake: the store uses only four lock stripes.
 func fakeOptions(o Options) Options {
 	o.stripes = 4
-	o.punctual = true
 	return o
 }
 

@@ -284,7 +284,7 @@ func newEngine(o Options) *engine.Engine {
 		Clock:       o.Clock,
 		Seed:        o.Seed,
 		Replica:     o.Follower,
-		ExactExpiry: o.punctual,
+		ExactExpiry: true,
 		Log:         o.log(),
 	})
 	e.Configure(func(c *engine.Config) {

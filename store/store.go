@@ -75,8 +75,7 @@ type Options struct {
 	// own text, and may contain keys and values. The default is false.
 	LogScripts bool
 
-	stripes  int  // see bridge.FakeOptions
-	punctual bool // see bridge.FakeOptions
+	stripes int // see bridge.FakeOptions
 }
 
 // A Policy selects the keys to evict when MaxMemory is reached. It is a uint8 with these methods:

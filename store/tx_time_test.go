@@ -32,6 +32,25 @@ func setField(ctx context.Context, db store.DB, field string, ttl time.Duration)
 
 var setForMinute = script.New[string](`return redis.call('set', KEYS[1], 1, 'ex', 60)`)
 
+func TestKeyIsGoneOnceItsTTLHasElapsed(t *testing.T) {
+	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		ctx := t.Context()
+		key := types.NewCounter(s, "k")
+		require.NoError(t, cmp.Or(key.SetFor(ctx, 1, time.Minute), setField(ctx, s, "f", time.Minute)))
+		for _, want := range []bool{true, false} {
+			if want {
+				time.Sleep(time.Minute - time.Nanosecond)
+			} else {
+				time.Sleep(time.Nanosecond)
+			}
+			_, found, err := key.Get(ctx)
+			require.NoError(t, err)
+			require.Equal(t, want, found)
+			require.Equal(t, want, must(types.NewHash[string, int](s, "h").Has(ctx, "f")))
+		}
+	})
+}
+
 func TestTTLCountsFromItsCall(t *testing.T) {
 	forEachClockUse(t, func(t *testing.T, s *store.Store) {
 		require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {

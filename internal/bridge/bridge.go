@@ -54,7 +54,7 @@ func Fork(s *store.Store, clock store.Clock, d store.Durability) (*store.Store, 
 func MemoryBackends(d store.Durability) store.Durability { return store.InMemory(d) }
 
 // FakeOptions returns o adapted to a test fake. The store has few stripes, which makes it cheap to create but less
-// concurrent, and it deletes keys exactly at their expiration time.
+// concurrent.
 func FakeOptions(o store.Options) store.Options { return store.Small(o) }
 
 // Node returns the cluster node that s belongs to, or nil.
