@@ -60,9 +60,11 @@ type ScanOptions struct {
 }
 
 // Scan returns an iterator over the keys of the database, in unspecified order. It reads them in batches, and holds
-// no lock while the loop body runs. A key that exists throughout the scan is yielded at least once, and possibly
-// more often. A key that is added or deleted during the scan may or may not be yielded. An error ends the
-// iteration. O(n) for a full scan.
+// no lock while the loop body runs. A key that exists throughout the scan is yielded exactly once. A key that is
+// added or deleted during the scan may or may not be yielded. An error ends the iteration. O(n) for a full scan.
+//
+// A remote store or a cluster may yield a key again after a reconnection, a failover or a slot migration. A Redis
+// server may also repeat keys when its hash table shrinks.
 //
 // Redis: SCAN
 func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, error] {

@@ -82,7 +82,7 @@ func (tx *Tx) WithExpired(f func()) {
 }
 
 // Scan visits a few keys of db, and calls fn with each unexpired entry whose key satisfies match. It returns the next
-// cursor, or 0 at the end. A key that exists throughout a full scan is visited at least once, regardless of
+// cursor, or 0 at the end. A key that exists throughout a full scan is visited exactly once, regardless of
 // concurrent changes. (SCAN)
 func (tx *Tx) Scan(db int, cursor uint64, match func(key []byte) bool, fn func(*Entry)) (uint64, error) {
 	numStripes := uint64(len(tx.eng.stripes))

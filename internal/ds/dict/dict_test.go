@@ -382,14 +382,37 @@ func BenchmarkMeet(b *testing.B) {
 // scanned adapts a Dict to dstest.Scanner.
 type scanned struct{ Dict }
 
-func (s *scanned) Add(name []byte)    { s.Put(name, Hash(name), nil) }
-func (s *scanned) Remove(name []byte) { s.Delete(name, Hash(name)) }
+func (s *scanned) Add(name []byte)    { s.Put(name, s.Hash(name), nil) }
+func (s *scanned) Remove(name []byte) { s.Delete(name, s.Hash(name)) }
 func (s *scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
 	return s.Dict.Scan(cursor, func(name, _, _ []byte) { emit(slices.Clone(name)) })
 }
 
 func TestScanGuarantees(t *testing.T) {
-	dstest.CheckScan(t, func() dstest.Scanner { return new(scanned) })
+	for name, hash := range map[string]func([]byte) uint64{"even": Hash, "crowd": crowd} {
+		t.Run(name, func(t *testing.T) {
+			dstest.CheckScan(t, func() dstest.Scanner { return &scanned{Dict{Layout: Layout{Hash: hash}}} })
+		})
+	}
+}
+
+// A cursor that was returned before a segment was resized can point into the middle of a bucket.
+func TestScanStartsAtCursorInsideBucket(t *testing.T) {
+	// The greatest tags all have the last home slot, so most of them are in the overflow list.
+	const first, end = 1<<32 - 100, 1 << 32
+	var x Index
+	for tag := uint64(first); tag < end; tag++ {
+		x.Insert(tag, slab.Ref(tag))
+	}
+	require.NotEmpty(t, x.one.overflow)
+
+	for cursor := uint64(first); cursor < end; cursor++ {
+		var tags []uint64
+		next := x.Scan(cursor, func(r slab.Ref) { tags = append(tags, uint64(r)) })
+		require.Zero(t, next)
+		require.Equal(t, cursor, slices.Min(tags))
+		require.Len(t, tags, int(end-cursor))
+	}
 }
 
 func TestPickIsUniform(t *testing.T) {

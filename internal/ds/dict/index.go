@@ -167,8 +167,7 @@ func (x *Index) AppendGroup(items []Item, i int) []Item {
 	return items
 }
 
-// Scan performs one step of a SCAN-style iteration. It calls emit with the references in the hash bucket that
-// cursor selects, and returns the next cursor, or 0 when the scan is complete.
+// Scan is like Dict.Scan, but calls emit with references.
 func (x *Index) Scan(cursor uint64, emit func(slab.Ref)) (next uint64) {
 	return x.scan(cursor, func(w word) { emit(w.ref()) })
 }

@@ -3,7 +3,8 @@ package dict
 import "slices"
 
 // Scan performs one step of a SCAN-style iteration. It calls emit with the entries in the hash bucket that cursor
-// selects, and returns the next cursor, or 0 when the scan is complete. emit must not modify the dict.
+// selects, from the cursor on, and returns the next cursor, or 0 when the scan is complete. emit must not modify the
+// dict.
 func (d *Dict) Scan(cursor uint64, emit func(key, value, meta []byte)) (next uint64) {
 	return d.scan(cursor, func(w word) { emit(d.parse(d.block(w.ref()))) })
 }
@@ -15,11 +16,14 @@ func (x *segments) scan(cursor uint64, visit func(word)) (next uint64) {
 	from := uint32(cursor)
 	s := x.segmentFor(from)
 	home := s.home(from)
+
+	// If the segment has been resized since the previous step, the cursor may be in the middle of a bucket. The smaller
+	// tags of that bucket have been visited, so both loops skip them.
 	for i := s.lowerBound(from); i < len(s.words) && s.words[i] != 0 && s.home(s.words[i].tag()) == home; i++ {
 		visit(s.words[i])
 	}
 	for _, w := range s.overflow {
-		if s.home(w.tag()) == home {
+		if w.tag() >= from && s.home(w.tag()) == home {
 			visit(w)
 		}
 	}

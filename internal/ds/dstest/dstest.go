@@ -99,22 +99,24 @@ type Scanner interface {
 }
 
 // CheckScan tests the SCAN guarantee on containers created by newOne: a full scan must return every element that
-// exists throughout it. Between calls it adds and removes other elements, so that the container grows and shrinks.
+// exists throughout it exactly once. Between calls it adds and removes other elements, so that the container grows
+// and shrinks.
 func CheckScan(t *testing.T, newOne func() Scanner) {
 	for seed := range uint64(8) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		c := newOne()
-		unseen := map[string]bool{}
+		var stay []string
 		for i := range 50 + r.IntN(300) {
 			name := fmt.Sprintf("stays%d", i)
-			unseen[name] = true
+			stay = append(stay, name)
 			c.Add([]byte(name))
 		}
+		visits := map[string]int{}
 		size := 0
 		goal := r.IntN(5000)
 		var cursor uint64
 		for calls := 0; calls == 0 || cursor != 0; calls++ {
-			cursor = c.Scan(cursor, func(name []byte) { delete(unseen, string(name)) })
+			cursor = c.Scan(cursor, func(name []byte) { visits[string(name)]++ })
 			if r.IntN(20) == 0 {
 				goal = r.IntN(5000)
 			}
@@ -123,8 +125,16 @@ func CheckScan(t *testing.T, newOne func() Scanner) {
 				t.Fatal("scan did not finish within 1,000,000 calls")
 			}
 		}
-		if len(unseen) > 0 {
-			t.Fatalf("seed %d: scan missed %d elements that existed throughout", seed, len(unseen))
+		checkVisitedOnce(t, stay, visits)
+	}
+}
+
+// checkVisitedOnce checks that a scan has returned each of names exactly once.
+func checkVisitedOnce(t *testing.T, names []string, visits map[string]int) {
+	t.Helper()
+	for _, name := range names {
+		if n := visits[name]; n != 1 {
+			t.Fatalf("scan returned %q %d times, want once", name, n)
 		}
 	}
 }
