@@ -9,8 +9,8 @@ import (
 
 // All returns an iterator over the fields and their values, in unspecified order. It reads them in batches and
 // holds no lock while the loop body runs, so the body may modify the hash. A field that exists throughout the
-// iteration is yielded at least once, and possibly more often. A field that is added or removed meanwhile may or
-// may not be yielded. An error ends the iteration. O(n).
+// iteration is yielded exactly once, except that a remote store may repeat it; see [store.Store.Scan]. A field that
+// is added or removed meanwhile may or may not be yielded. An error ends the iteration. O(n).
 //
 // Redis: HSCAN
 func (h Hash[F, V]) All(ctx context.Context) iter.Seq2[Pair[F, V], error] { return h.Scan(ctx, "") }

@@ -54,7 +54,7 @@ func byField(list []pair) map[string]string {
 }
 
 // TestHashIterationWithWrites grows and shrinks the hash in the loop body. Every field that exists throughout must
-// be yielded at least once.
+// be yielded.
 func TestHashIterationWithWrites(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	h, list := numbered(t, s, 2000)

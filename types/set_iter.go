@@ -8,9 +8,9 @@ import (
 )
 
 // All returns an iterator over the members, in unspecified order. It reads them in batches and holds no lock while
-// the loop body runs, so the body may modify the set. A member that exists throughout the iteration is yielded at
-// least once, and possibly more often. A member that is added or removed meanwhile may or may not be yielded. An
-// error ends the iteration. O(n).
+// the loop body runs, so the body may modify the set. A member that exists throughout the iteration is yielded
+// exactly once, except that a remote store may repeat it; see [store.Store.Scan]. A member that is added or removed
+// meanwhile may or may not be yielded. An error ends the iteration. O(n).
 //
 // Redis: SSCAN
 func (s Set[T]) All(ctx context.Context) iter.Seq2[T, error] { return s.Scan(ctx, "") }

@@ -59,6 +59,36 @@ func TestSetIteratorWithWritesInTheBody(t *testing.T) {
 	}
 }
 
+// The loop body replaces the set with a part of itself, which is small enough for a compact encoding.
+func TestSetIteratorYieldsMembersOnceIfTheEncodingChanges(t *testing.T) {
+	s := newStore(t)
+	ctx := t.Context()
+	set := types.NewSet[string](s, "set")
+	retained := types.NewSet[string](s, "retained")
+	want := map[string]int{}
+	for i := range 1000 {
+		member := fmt.Sprint("m", i)
+		_, err := set.Add(ctx, member)
+		require.NoError(t, err)
+		if i < 100 {
+			_, err = retained.Add(ctx, member)
+			require.NoError(t, err)
+			want[member] = 1
+		}
+	}
+
+	visits := map[string]int{}
+	for member, err := range set.All(ctx) {
+		require.NoError(t, err)
+		if want[member] != 0 {
+			visits[member]++
+		}
+		_, err = set.StoreInter(ctx, set, retained)
+		require.NoError(t, err)
+	}
+	require.Equal(t, want, visits)
+}
+
 func TestSetIteratorEndsEarly(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	set := setsByEncoding(t, s)["hashtable"]

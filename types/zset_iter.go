@@ -57,8 +57,9 @@ func zrangePage(ctx context.Context, h *rawHandle, a *command.ZRangeArgs, take f
 
 // Scan returns an iterator over the members whose encodings match a glob pattern, in unspecified order; see
 // [store.Store.Keys]. An empty pattern matches all members. It reads in batches and holds no lock while the loop
-// body runs. A member that exists throughout the iteration is yielded at least once, and possibly more often. A
-// member that is added or removed meanwhile may or may not be yielded. An error ends the iteration. O(n).
+// body runs. A member that exists throughout the iteration is yielded exactly once, except that a remote store may
+// repeat it; see [store.Store.Scan]. A member that is added or removed meanwhile may or may not be yielded. An error
+// ends the iteration. O(n).
 //
 // Redis: ZSCAN
 func (z ZSet[T]) Scan(ctx context.Context, pattern string) iter.Seq2[Scored[T], error] {

@@ -36,7 +36,9 @@
 // # Scanning
 //
 // The cursor is a tag: all smaller tags have been visited. Its meaning does not depend on how segments were split
-// or merged between calls, so an entry that exists throughout the scan is visited exactly once.
+// or merged between calls, so an entry that exists throughout the scan is visited exactly once. The
+// same holds if the scan continues in another dict with the same hash function, or in a container that skips the keys
+// for which Scanned is true.
 //
 // # Batching
 //

@@ -9,8 +9,17 @@ func (d *Dict) Scan(cursor uint64, emit func(key, value, meta []byte)) (next uin
 	return d.scan(cursor, func(w word) { emit(d.parse(d.block(w.ref()))) })
 }
 
+// cursorLimit is greater than every cursor that a scan returns.
+const cursorLimit = 1 << 32
+
+// Scanned reports whether a scan that has reached cursor has passed key, in a dict that uses Hash. With it, a container
+// can finish a scan in another encoding. It returns false for a cursor that no scan returns.
+func Scanned(cursor uint64, key []byte) bool {
+	return cursor != 0 && cursor < cursorLimit && uint32(Hash(key)) < uint32(cursor)
+}
+
 func (x *segments) scan(cursor uint64, visit func(word)) (next uint64) {
-	if x.count == 0 || cursor >= 1<<32 {
+	if x.count == 0 || cursor >= cursorLimit {
 		return 0
 	}
 	from := uint32(cursor)

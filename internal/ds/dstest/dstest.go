@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 )
 
@@ -126,6 +127,34 @@ func CheckScan(t *testing.T, newOne func() Scanner) {
 			}
 		}
 		checkVisitedOnce(t, stay, visits)
+	}
+}
+
+// CheckScanAcrossEncodings tests a scan that begins in one container and ends in another with the same elements, as
+// happens when a value is converted or replaced. It adds a few integers to both containers, which must be empty, and
+// switches to the second after each possible number of steps.
+func CheckScanAcrossEncodings(t *testing.T, before, after Scanner) {
+	var names []string
+	for i := range 100 {
+		name := strconv.Itoa(i)
+		names = append(names, name)
+		before.Add([]byte(name))
+		after.Add([]byte(name))
+	}
+	for switchAt := 1; ; switchAt++ {
+		visits := map[string]int{}
+		visit := func(name []byte) { visits[string(name)]++ }
+		cursor := before.Scan(0, visit)
+		for step := 1; step < switchAt && cursor != 0; step++ {
+			cursor = before.Scan(cursor, visit)
+		}
+		if cursor == 0 {
+			return
+		}
+		for cursor != 0 {
+			cursor = after.Scan(cursor, visit)
+		}
+		checkVisitedOnce(t, names, visits)
 	}
 }
 

@@ -169,6 +169,12 @@ func TestScanGuarantees(t *testing.T) {
 	dstest.CheckScan(t, func() dstest.Scanner { return scanned{new(Hash)} })
 }
 
+func TestScanContinuesInPackedEncoding(t *testing.T) {
+	table := new(Hash)
+	table.grow()
+	dstest.CheckScanAcrossEncodings(t, scanned{table}, scanned{new(Hash)})
+}
+
 func TestAtIsUniform(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, lim := range []Limits{DefaultLimits(), {}} {

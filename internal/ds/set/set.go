@@ -222,13 +222,15 @@ func (s *Set) Join(other *Set, shared bool, fn func(b []byte) bool) {
 }
 
 // Scan calls fn with a batch of members and returns the next cursor, or 0 when the scan is complete. The compact
-// encodings return all members in one call.
+// encodings return all remaining members in one call. Their cursor is 0 unless the scan began in a hash table.
 func (s *Set) Scan(cursor uint64, fn func(b []byte)) uint64 {
 	if s.form == hashtable {
 		return s.big.Scan(cursor, func(b, _, _ []byte) { fn(b) })
 	}
 	s.Each(func(b []byte) bool {
-		fn(b)
+		if !dict.Scanned(cursor, b) {
+			fn(b)
+		}
 		return true
 	})
 	return 0

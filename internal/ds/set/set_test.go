@@ -162,6 +162,16 @@ func TestScanGuarantees(t *testing.T) {
 
 func (s scanned) Scan(cursor uint64, emit func(name []byte)) uint64 { return s.Set.Scan(cursor, emit) }
 
+func TestScanContinuesInCompactEncodings(t *testing.T) {
+	for _, compact := range []form{intset, listpack} {
+		t.Run(forms[compact], func(t *testing.T) {
+			table := new(Set)
+			table.convert(hashtable)
+			dstest.CheckScanAcrossEncodings(t, scanned{table}, scanned{&Set{form: compact}})
+		})
+	}
+}
+
 func TestAtIsUniform(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, lim := range []Limits{{Intset: 512}, {Packed: 128, MaxSize: 64}, {}} {

@@ -243,13 +243,15 @@ func (z *ZSet) At(i int) Entry {
 }
 
 // Scan calls fn with a batch of entries and returns the next cursor, or 0 when the scan is complete. The small
-// encoding returns all entries in one call.
+// encoding returns all remaining entries in one call. Its cursor is 0 unless the scan began in the large encoding.
 func (z *ZSet) Scan(cursor uint64, fn func(Entry)) uint64 {
 	if z.big != nil {
 		return z.big.names.Scan(cursor, func(member, _, meta []byte) { fn(Entry{scoreOf(meta), member}) })
 	}
 	for i := range z.small.items {
-		fn(z.small.items[i].entry())
+		if e := z.small.items[i].entry(); !dict.Scanned(cursor, e.Member) {
+			fn(e)
+		}
 	}
 	return 0
 }

@@ -334,6 +334,12 @@ func TestScanGuarantees(t *testing.T) {
 	dstest.CheckScan(t, func() dstest.Scanner { return scanned{new(ZSet)} })
 }
 
+func TestScanContinuesInSmallEncoding(t *testing.T) {
+	large := new(ZSet)
+	large.grow()
+	dstest.CheckScanAcrossEncodings(t, scanned{large}, scanned{new(ZSet)})
+}
+
 func TestAtIsUniform(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, lim := range []Limits{DefaultLimits(), {}} {
