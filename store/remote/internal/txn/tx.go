@@ -118,6 +118,9 @@ func (t *Tx) doKeys(ctx context.Context, q *command.Request) (reply.Value, error
 	if err != nil {
 		return reply.Value{}, err
 	}
+	if continuesOnServer(q) {
+		return t.continueScan(ctx, q, keys[0])
+	}
 	if sources := sourcesOf(q, keys); !allCopied(sources) {
 		if canForward(q, keys) {
 			return t.forward(ctx, q)
@@ -161,6 +164,9 @@ func (t *Tx) forward(ctx context.Context, q *command.Request) (reply.Value, erro
 	replies, err := t.read(ctx, commands...)
 	if err != nil {
 		return reply.Value{}, err
+	}
+	if q.Scan != nil {
+		q.Scan.Conn = ownConn
 	}
 	return single(replies), nil
 }
