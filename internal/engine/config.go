@@ -22,7 +22,7 @@ type Config struct {
 	MaxMemory    int64 // limit for all entries in bytes; 0 means no limit
 	ScriptMemory int64 // limit for one script in bytes; 0 means DefaultBudget
 	Policy       Policy
-	NoEvict      []string // glob patterns of keys that are never evicted; see also alwaysProtected
+	NoEvict      []string // glob patterns of keys that are never evicted; see also package protected
 	Samples      int      // entries sampled for each eviction
 	LFULogFactor int
 	LFUDecay     int // minutes

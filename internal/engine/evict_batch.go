@@ -186,7 +186,7 @@ func (b *batch) sample(s *stripe, config *Config, n int) {
 // Reading a key can cost a cache miss, so only the victims are checked until one of them is protected. The following
 // batches of s check all samples, because protected keys that are never used would otherwise displace the victims.
 func (b *batch) victims(s *stripe, c *Config, n int) []sampled {
-	protected := func(x sampled) bool { return c.Protects(x.entry.Key()) }
+	protected := func(x sampled) bool { return c.protectsEntry(x.entry) }
 	if !s.sawProtected {
 		best := b.highest(n)
 		victims := slices.DeleteFunc(best, protected)

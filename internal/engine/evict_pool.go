@@ -200,7 +200,7 @@ func (s *stripe) sample(c *Config, n int, fn func(*space, *Entry) (more bool)) {
 	protected := 0
 	for total > n {
 		sp, e := s.candidate(c, s.random().IntN(total))
-		if !c.Protects(e.Key()) {
+		if !c.protectsEntry(e) {
 			fn(sp, e)
 			n--
 			protected = 0
@@ -243,7 +243,7 @@ func (sp *space) allCandidates(c *Config, fn func(*space, *Entry) (more bool)) b
 
 	found := false
 	for e := range sp.eligible(c.Policy) {
-		if c.Protects(e.Key()) {
+		if c.protectsEntry(e) {
 			continue
 		}
 		found = true

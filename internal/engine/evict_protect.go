@@ -1,19 +1,20 @@
 package engine
 
 import (
-	"bytes"
 	"slices"
 	"sync/atomic"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/ds/dict"
+	"github.com/residedb/reside/internal/engine/protected"
 )
 
-// This file protects keys from eviction by name.
+// This file protects keys from eviction: those that package protected declares, and those that match Config.NoEvict.
+// Only the name and the data type of a key matter, and neither changes while its entry is in a space.
 //
-// Eviction checks the names of the keys that it samples, so protection costs a write nothing. Sampling becomes slow
-// where nearly all keys are protected. Such a space gets an evictableSet, which eviction samples instead.
+// Eviction checks the keys that it samples, so protection costs a write nothing. Sampling becomes slow where nearly all
+// keys are protected. Such a space gets an evictableSet, which eviction samples instead.
 
 // Evicts reports whether a full store evicts keys that have a TTL, or that have none, unless they are protected.
 func (c *Config) Evicts(hasTTL bool) bool {
@@ -24,36 +25,20 @@ func (c *Config) Evicts(hasTTL bool) bool {
 func (e *Engine) EvictionWarnings() *atomic.Value { return &e.evictionWarnings }
 
 // mayEvict reports whether e is unprotected and the policy applies to it.
-func (c *Config) mayEvict(e *Entry) bool { return c.Policy.mayEvict(e) && !c.Protects(e.Key()) }
+func (c *Config) mayEvict(e *Entry) bool { return c.Policy.mayEvict(e) && !c.protectsEntry(e) }
 
-// Protects reports whether key is never evicted.
-func (c *Config) Protects(key []byte) bool {
-	if alwaysProtected(key) {
+// protectsEntry reports whether e is never evicted.
+func (c *Config) protectsEntry(e *Entry) bool { return c.Protects(e.Key(), e.Kind()) }
+
+// Protects reports whether key is never evicted while it holds a value of the given kind.
+func (c *Config) Protects(key []byte, kind Kind) bool {
+	if protected.Match(key, uint8(kind)) {
 		return true
 	}
 	for _, pattern := range c.NoEvict {
 		if p := unsafe.Slice(unsafe.StringData(pattern), len(pattern)); glob.All(p) || glob.Match(p, key) {
 			return true
 		}
-	}
-	return false
-}
-
-// alwaysProtected reports whether key belongs to a queue, <prefix>queue:{<tag>}:<suffix>, or is the fencing token
-// counter of locks, <prefix>lock:{<tag>}:token. The last byte decides for most other keys.
-func alwaysProtected(key []byte) bool {
-	i := len(key) - 1
-	for i > 0 && 'a' <= key[i] && key[i] <= 'z' && len(key)-i <= len("scheduled") {
-		i--
-	}
-	if i < len("lock:{}") || key[i] != ':' || key[i-1] != '}' {
-		return false
-	}
-	switch string(key[i+1:]) {
-	case "ready", "scheduled", "running", "leases", "dead", "errors", "meta", "unique", "deadmeta", "state", "paused":
-		return bytes.Contains(key, []byte("queue:{"))
-	case "token":
-		return bytes.Contains(key, []byte("lock:{"))
 	}
 	return false
 }

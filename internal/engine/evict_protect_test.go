@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -37,18 +36,15 @@ func checkEvictable(t testing.TB, sp *space) {
 
 func TestProtectedNames(t *testing.T) {
 	c := &Config{NoEvict: []string{"lock:*", "id:[0-9]"}}
-	for suffix := range strings.FieldsSeq("ready scheduled running leases dead errors meta unique deadmeta state paused") {
-		require.True(t, c.Protects([]byte("queue:{%}:"+suffix)), suffix)
-		require.True(t, c.Protects([]byte("{shop}:queue:{a{b}:"+suffix)), suffix)
+	for _, name := range []string{"lock:", "lock:a", "id:7"} {
+		require.True(t, c.Protects([]byte(name), String), name)
+		require.True(t, c.Protects([]byte(name), Stream), name)
 	}
-	for _, name := range []string{"reside:lock:{12}:token", "shop:reside:lock:{floor4}:token", "lock:", "lock:a", "id:7"} {
-		require.True(t, c.Protects([]byte(name)), name)
-	}
-	for _, name := range []string{"", "}:ready", "ready", "user:{1}:meta", "user:{1}:token", "queue:{a}:", "queue:{a}:token",
-		"queue:{a}:readyx", "queue:{a}:xscheduled", "queue:{a}ready", "queue:a:ready", "reside:lock:{1}:waiting:k", "id:77"} {
-		require.False(t, c.Protects([]byte(name)), name)
-	}
-	require.True(t, (&Config{NoEvict: []string{"*"}}).Protects(nil))
+	require.False(t, c.Protects([]byte("id:77"), String))
+	require.False(t, c.Protects(nil, String))
+	require.True(t, c.Protects([]byte("queue:{a}:ready"), List))
+	require.False(t, c.Protects([]byte("queue:{a}:ready"), String))
+	require.True(t, (&Config{NoEvict: []string{"*"}}).Protects(nil, String))
 }
 
 // oneIn returns key i of a keyspace in which only every n'th key is unprotected.
@@ -56,7 +52,7 @@ func oneIn(n, i int) Key {
 	if i%n == 0 {
 		return largeKey(i).In(i / n & 1)
 	}
-	return key("queue:{%d}:meta", i)
+	return key("queue:{%d}:paused", i)
 }
 
 func newProtectedEngine(t *testing.T, p Policy, n int) (*Engine, *fakeClock) {
@@ -145,7 +141,10 @@ func TestEvictableSetFollowsChanges(t *testing.T) {
 		put(t, e, "kept")
 		sp := e.stripes[0].space(0)
 		sp.buildEvictable(e.Config())
-		pick := func() Key { return key("%s%d", []string{"kept", "key"}[r.IntN(2)], r.IntN(6)) }
+
+		// The third name is protected only for a hash, and the fourth only for a string.
+		formats := []string{"kept%d", "key%d", "queue:{%d}:meta", "queue:{%d}:paused"}
+		pick := func() Key { return key(formats[r.IntN(len(formats))], r.IntN(4)) }
 		for range 2000 {
 			tx := e.Begin(nil, true, true)
 			for range 3 { // a change may fail, because its key is missing or has another type
@@ -183,7 +182,7 @@ func BenchmarkSetAmongProtectedKeys(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			e := newEngine(b, Options{})
 			for i := range 200_000 {
-				putUntil(b, e, string(key("queue:{%d}:meta", i).B), 0)
+				putUntil(b, e, string(key("queue:{%d}:paused", i).B), 0)
 			}
 			e.Configure(func(c *Config) { c.Policy, c.MaxMemory = AllKeysLRU, e.Memory()+room })
 			for i := 0; b.Loop(); i++ {

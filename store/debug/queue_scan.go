@@ -1,13 +1,13 @@
 package debug
 
 import (
-	"bytes"
 	"context"
 	"strings"
 	"time"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/protected"
 )
 
 // The limits on the search for the keys of queues.
@@ -116,7 +116,7 @@ func (s *queueScan) remoteBatch(ctx context.Context, found func(engine.QueueName
 		return len(s.shards) == 0, nil
 	}
 	db := s.target.DB
-	pattern := []byte("*" + queueMark + "*}:*")
+	pattern := []byte("*" + protected.Queue + "*}:*")
 	at := &command.Target{DB: db, Remote: s.shards[0]}
 	page, err := command.ValueKeys(ctx, at, command.Scan, nil, command.ScanArgs{
 		DB: db, Cursor: s.cursor, Count: scanBatch, HasCount: true, Match: pattern, HasMatch: true,
@@ -137,9 +137,7 @@ func (s *queueScan) remoteBatch(ctx context.Context, found func(engine.QueueName
 	return len(s.shards) == 0, nil
 }
 
-// The format of a queue's keys; see package queue.
-const queueMark = "queue:{"
-
+// The format of the hash tag in a queue's keys; see package queue.
 var (
 	tagEscaper   = strings.NewReplacer("%", "%25", "}", "%7D")
 	tagUnescaper = strings.NewReplacer("%25", "%", "%7D", "}")
@@ -150,22 +148,17 @@ func parseQueueKey(db int, key []byte) (name engine.QueueName, ok bool) {
 	if len(key) > maxSearchedKey {
 		return name, false
 	}
-	end := bytes.LastIndexByte(key, '}')
-	switch string(key[max(end, 0):]) {
-	case "}:ready", "}:scheduled", "}:running", "}:dead", "}:paused":
+	parsed, _ := protected.Queue.Parse(key)
+	switch parsed.Suffix {
+	case protected.Ready, protected.Scheduled, protected.Running, protected.Dead, protected.Paused:
 	default:
 		return name, false
 	}
-	from := bytes.LastIndexByte(key[:end], '}') + 1 // a tag has no closing brace
-	i := bytes.Index(key[from:end], []byte(queueMark))
-	if i < 0 {
-		return name, false
-	}
-	tag := string(key[from+i+len(queueMark) : end])
-	name = engine.QueueName{DB: db, Prefix: string(key[:from+i])}
+	tag := string(parsed.Tag)
+	name = engine.QueueName{DB: db, Prefix: string(parsed.Prefix)}
 	if tag == "%" {
 		return name, true
 	}
 	name.Name = tagUnescaper.Replace(tag)
-	return name, tag != "" && tagEscaper.Replace(name.Name) == tag
+	return name, tagEscaper.Replace(name.Name) == tag
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/engine/protected"
 )
 
 // channel receives the key of each released lock that has waiters.
@@ -12,6 +13,12 @@ const channel = "reside:lock:released"
 
 // floors is the number of floors in a local store. A single one would serialize the acquisitions of all locks.
 const floors = 16
+
+// The text before the hash tag of a lock's keys, and the text after the hash tag of a counter.
+const (
+	nameStart  = string(protected.Lock)
+	counterEnd = "}:" + protected.Token
+)
 
 // names holds the names of a lock's keys, each with the prefix. The package comment describes them.
 type names struct{ prefix, key, counter, floor, waiting, queue string }
@@ -24,21 +31,25 @@ func newNames(prefix, key string) names {
 	var buf [10]byte
 	tag := string(strconv.AppendInt(buf[:0], int64(cluster.Tag(slot)), 10))
 	floor := strconv.Itoa(slot % floors)
-	all := prefix + "reside:lock:{" + tag + "}:token" + prefix + "reside:lock:{floor" + floor + "}:token" + // one allocation
-		prefix + "reside:lock:{" + tag + "}:waiting:" + key + prefix + "reside:lock:{" + tag + "}:queue:" + key
+
+	// The names share one allocation.
+	all := prefix + nameStart + tag + counterEnd +
+		prefix + nameStart + "floor" + floor + counterEnd +
+		prefix + nameStart + tag + "}:waiting:" + key +
+		prefix + nameStart + tag + "}:queue:" + key
 	next := func(size int) (name string) {
 		name, all = all[:len(prefix)+size], all[len(prefix)+size:]
 		return name
 	}
-	n.counter = next(len("reside:lock:{}:token") + len(tag))
-	n.floor = next(len("reside:lock:{floor}:token") + len(floor))
-	n.waiting = next(len("reside:lock:{}:waiting:") + len(tag) + len(key))
+	n.counter = next(len(nameStart+counterEnd) + len(tag))
+	n.floor = next(len(nameStart+"floor"+counterEnd) + len(floor))
+	n.waiting = next(len(nameStart+"}:waiting:") + len(tag) + len(key))
 	n.queue = all
 	return n
 }
 
 func (n names) turn() string {
-	return strings.TrimSuffix(n.counter, "token") + "turn:" + n.key[len(n.prefix):]
+	return strings.TrimSuffix(n.counter, protected.Token) + "turn:" + n.key[len(n.prefix):]
 }
 
 func (n names) channel() string { return n.prefix + channel }

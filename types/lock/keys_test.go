@@ -7,7 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/cluster"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/engine/protected"
 )
 
 func TestSlotKeysAreInTheKeysSlot(t *testing.T) {
@@ -49,7 +50,7 @@ func TestSlotKeyNames(t *testing.T) {
 		}, n)
 		require.Equal(t, p+"reside:lock:{7}:turn:job:{7}", n.turn())
 		for _, name := range []string{n.counter, n.floor} {
-			require.True(t, new(engine.Config).Protects([]byte(name)), "expected %s not to be evictable", name)
+			require.True(t, protected.Match([]byte(name), effect.String), "expected %s not to be evictable", name)
 		}
 	}
 }

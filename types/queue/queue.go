@@ -15,6 +15,7 @@ import (
 	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -118,11 +119,8 @@ func newQueue(s *store.Store, name string, o Options) queue {
 	if o.Backoff == nil {
 		o.Backoff = defaultBackoff
 	}
-	p := o.Prefix + "queue:{" + cmp.Or(tagEscaper.Replace(name), "%") + "}:" // Redis ignores an empty hash tag
-	keys := make([]string, len(keySuffixes))
-	for i, suffix := range keySuffixes {
-		keys[i] = p + suffix
-	}
+	tag := cmp.Or(tagEscaper.Replace(name), "%") // Redis ignores an empty hash tag
+	keys := protected.Queue.Names(o.Prefix, tag)
 	client, _ := bridge.Target(s).Client()
 	return queue{
 		store: s, eng: bridge.Engine(s), db: bridge.Target(s).DB, name: name, keys: keys, opts: o,

@@ -6,12 +6,7 @@ package queue
 // write needs memory. Scripts stop reading records after maxBytes, and hold at most two copies of a record, so that
 // every job that Add accepts fits the limit on a script's memory.
 
-// keySuffixes lists the ends of the names of a queue's keys, in the order of the scripts' KEYS.
-var keySuffixes = []string{
-	"ready", "scheduled", "running", "leases", "meta", "paused", "dead", "errors", "unique", "deadmeta", "state",
-}
-
-// Indexes into queue.keys.
+// Indexes into queue.keys, which are the scripts' KEYS. Package protected declares the keys and their order.
 const (
 	readyKey = iota
 	scheduledKey

@@ -10,6 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/store"
 )
 
@@ -28,11 +29,25 @@ type use struct {
 // rules are the settings that decide which keys a store evicts.
 type rules struct {
 	config   *engine.Config
-	protects bool // the store is Reside's, and protects keys by name
+	protects bool // the store is Reside's, and protects some keys
 }
 
-func (r rules) evicts(key string, hasTTL bool) bool {
-	return r.config.Evicts(hasTTL) && (!r.protects || !r.config.Protects(bytesOf(key)))
+// evicts reports whether a full store may evict key, which belongs to subj.
+func (r rules) evicts(subj subject, key string, hasTTL bool) bool {
+	if !r.config.Evicts(hasTTL) {
+		return false
+	}
+	return !r.protects || !r.config.Protects(bytesOf(key), subj.typeOf(key))
+}
+
+// typeOf returns the data type of key, which belongs to s.
+func (s subject) typeOf(key string) engine.Kind {
+	// The user chooses the name of a lock's key, so the name says nothing about its type.
+	if s.kind == "lock" {
+		return engine.String
+	}
+	declared, _ := protected.Queue.Parse(bytesOf(key))
+	return engine.Kind(declared.Kind)
 }
 
 func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
@@ -77,7 +92,7 @@ func Warn(s *store.Store, kind, name, key string, hasTTL bool) {
 		}
 		r = *known
 	}
-	if r.evicts(key, hasTTL) && !covers(&w.warned, subj) {
+	if r.evicts(subj, key, hasTTL) && !covers(&w.warned, subj) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.warn(r, subj, name)

@@ -37,6 +37,14 @@ func TestWarnsOnceAboutUnprotectedKeys(t *testing.T) {
 	require.NotContains(t, log.String(), "secret")
 }
 
+func TestWarnsAboutLockThatIsNamedLikeQueueKey(t *testing.T) {
+	var log oracle.LogBuffer
+	s := store.New(store.Options{MaxMemory: 1 << 20, Eviction: store.AllKeysLRU, Logger: log.Logger()})
+	evictable.Warn(s, "lock", "", "queue:{mail}:running", true)
+	require.NoError(t, s.Close())
+	require.Equal(t, 1, log.Count("lock's keys"))
+}
+
 func TestWarningsAreBounded(t *testing.T) {
 	var log oracle.LogBuffer
 	s := store.New(store.Options{MaxMemory: 1 << 20, Eviction: store.AllKeysLRU, Logger: log.Logger()})

@@ -29,7 +29,7 @@ func (w *warnings) await(remote command.Remote, db int, who subject, u use) {
 }
 
 func (w *warnings) check(r rules, who subject, u use) {
-	if r.evicts(u.key, u.hasTTL) {
+	if r.evicts(who, u.key, u.hasTTL) {
 		w.warn(r, who, u.name)
 	}
 }
