@@ -3,13 +3,11 @@ package vfs
 import (
 	"errors"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
 	"sync"
 	"sync/atomic"
-	"syscall"
 )
 
 // ErrReplaced is returned when a locked directory, or a file that is in use there, is no longer at its path. Data
@@ -17,17 +15,14 @@ import (
 var ErrReplaced = errors.New("data file or directory was removed, moved or replaced while in use")
 
 // A lockFile is a locked file. Closing it releases the lock.
-type lockFile interface {
-	io.Closer
-	Stat() (fs.FileInfo, error)
-}
+type lockFile = openFile
 
 // A lockedDir is the state of an osFS that holds a lock. A nil *lockedDir tracks and checks nothing.
 type lockedDir struct {
-	root              *os.Root
-	lockPath          string
-	dirInfo, lockInfo fs.FileInfo
-	hasLinks          atomic.Bool // sizes are not checked, because a file may be resized under another name
+	root          *os.Root
+	lockPath      string
+	dirID, lockID identity
+	hasLinks      atomic.Bool // sizes are not checked, because a file may be resized under another name
 
 	namesMu sync.Mutex // see lockNames
 	mu      sync.Mutex // guards files and their fields; never held during I/O
@@ -48,8 +43,8 @@ func (d *osFS) Lock(name string) (io.Closer, error) {
 	}
 	l := &lockedDir{root: root, lockPath: filepath.Join(d.dir, name), files: map[string]*trackedFile{}}
 	held := &osLock{d, l, file}
-	if l.dirInfo, err = root.Stat("."); err == nil {
-		l.lockInfo, err = file.Stat()
+	if l.dirID, err = identify(openRoot{root}); err == nil {
+		l.lockID, err = identify(file)
 	}
 	if err != nil {
 		return nil, errors.Join(err, held.Close())
@@ -68,6 +63,7 @@ type osLock struct {
 // Close releases the lock.
 func (l *osLock) Close() error {
 	l.fs.locked.CompareAndSwap(l.dir, nil)
+	l.dir.untrackAll()
 	return errors.Join(l.file.Close(), l.dir.root.Close())
 }
 
@@ -77,40 +73,13 @@ func (l *lockedDir) checkLock() error {
 	if l == nil || runtime.GOOS == "windows" { // Windows lets no program move or remove them
 		return nil
 	}
-	if isReplaced(l.root.Name(), l.dirInfo, anySize) {
+	if l.dirID.isReplaced(l.root.Name(), anySize) {
 		return pathError("check", l.root.Name(), ErrReplaced)
 	}
-	if isReplaced(l.lockPath, l.lockInfo, anySize) {
+	if l.lockID.isReplaced(l.lockPath, anySize) {
 		return pathError("check", l.lockPath, ErrReplaced)
 	}
 	return nil
-}
-
-// anySize is the expected size of a file whose size is not checked.
-const anySize = -1
-
-// isReplaced reports whether path is known not to name the file want, or that file has an unexpected size.
-func isReplaced(path string, want fs.FileInfo, size int64) bool {
-	got, err := statIdentity(path)
-	if err != nil {
-		return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
-	}
-	resized := size != anySize && got.Size() != size
-	return !os.SameFile(got, want) || resized
-}
-
-// statIdentity is like os.Stat. On Windows, os.Stat may report a stale size, and leaves it to os.SameFile to read the
-// file's identity, which cannot report an error.
-func statIdentity(path string) (fs.FileInfo, error) {
-	if runtime.GOOS != "windows" {
-		return os.Stat(path)
-	}
-	f, err := os.OpenInRoot(filepath.Split(path))
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = f.Close() }() // nothing was written
-	return f.Stat()
 }
 
 // lockedDirOf returns the state of d's lock, or nil unless d is a locked directory of the operating system.

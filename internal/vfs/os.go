@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync/atomic"
 )
@@ -93,8 +94,12 @@ func (d *osFS) Create(name string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.untrack(name) // an earlier file of that name, which another program removed
-	return &osFile{file: f, tracked: l.track(name, f)}, nil
+	l.untrack(name).release() // an earlier file of that name, which another program removed
+	tracked, err := l.track(name)
+	if err != nil {
+		return nil, errors.Join(err, f.Close(), h.Remove(name))
+	}
+	return &osFile{file: f, tracked: tracked}, nil
 }
 
 // create creates the named file, which must not exist.
@@ -127,7 +132,11 @@ func (d *osFS) Open(name string) (File, error) {
 			return nil, readOnly
 		}
 	}
-	return &osFile{file: f, readOnly: readOnly, tracked: l.track(name, f)}, nil
+	tracked, err := l.track(name)
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return &osFile{file: f, readOnly: readOnly, tracked: tracked}, nil
 }
 
 // openToRead opens the named file read-only. Unlike an os.Root, it follows a symbolic link out of the directory.
@@ -144,7 +153,7 @@ func (d *osFS) Remove(name string) error {
 		return err
 	}
 	defer l.lockNames()()
-	l.untrack(name)
+	l.untrack(name).release() // NFS and FUSE would only hide a file that is still open
 	return retry(func() error { return h.Remove(name) })
 }
 
@@ -157,10 +166,19 @@ func (d *osFS) Rename(from, to string) error {
 	defer l.lockNames()()
 	moved := l.untrack(from)
 	replaced := l.untrack(to)
+
+	// SMB cannot replace an open file, and FUSE does not replace it atomically.
+	replaced.release()
 	if err := retry(func() error { return h.Rename(from, to) }); err != nil {
 		moved.trackAs(from)
+		replaced.reopen(to)
 		replaced.trackAs(to)
 		return err
+	}
+
+	// Windows holds no descriptor, and on FAT a file's ID is the location of its directory entry.
+	if runtime.GOOS == "windows" {
+		moved.reopen(to)
 	}
 	moved.trackAs(to)
 	return nil

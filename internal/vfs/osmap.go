@@ -24,9 +24,13 @@ func (d *osFS) Map(name string, from, size int) (memory []byte, done io.Closer, 
 	if err != nil {
 		return nil, nil, err
 	}
-	defer func() { _ = f.Close() }()    // the mapping outlives the descriptor
-	l.track(name, f).endResize(anySize) // Guarded detects a truncation
-	if memory, done, err = mapEnd(f, from, size); err == nil {
+	defer func() { _ = f.Close() }() // the mapping outlives the descriptor
+	tracked, err := l.track(name)
+	if err == nil {
+		tracked.endResize(anySize) // Guarded detects a truncation
+		memory, done, err = mapEnd(f, from, size)
+	}
+	if err == nil {
 		return memory, done, nil
 	}
 	if from == 0 {

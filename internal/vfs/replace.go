@@ -34,7 +34,7 @@ func replaceFile(path string, managed bool, write func(io.Writer) error) error {
 
 	target := followLinks(path)
 	if old != nil {
-		if info, err := os.Stat(target); !old.Mode().IsRegular() || err != nil || !os.SameFile(old, info) {
+		if !old.Mode().IsRegular() || !leadsTo(path, target) {
 			return writeInPlace(path, write)
 		}
 	}
@@ -137,6 +137,22 @@ func followLinks(path string) string {
 		}
 		path = to
 	}
+}
+
+// leadsTo reports whether target, the result of followLinks, is a name of the regular file at path.
+func leadsTo(path, target string) bool {
+	if path == target {
+		return true
+	}
+
+	// The file is held open, so that its inode number cannot change during the comparison.
+	f, err := os.Open(path)
+	if err == nil {
+		defer func() { _ = f.Close() }() // nothing was written
+	}
+	linked, linkErr := os.Stat(path)
+	named, nameErr := os.Stat(target)
+	return linkErr == nil && nameErr == nil && os.SameFile(linked, named)
 }
 
 // writeInPlace overwrites a file that cannot be replaced.
