@@ -1,41 +1,59 @@
 package dump
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"sort"
 )
 
 // parser reads JSON records, which may be separated by any white space or be the elements of an array.
+//
+// It finds the boundaries of the records itself. The errors of a json.Decoder, their offsets and the input that the
+// decoder has consumed by then differ between versions of Go.
 type parser struct {
-	text    *lineCounter
-	json    *json.Decoder
-	inArray bool
+	in     *bufio.Reader
+	line   int // the number of the line that contains the next byte
+	state  parserState
+	object []byte // the buffer of readObject
 }
 
+// A parserState tells where a parser is in relation to an array of records.
+type parserState int
+
+const (
+	outsideArray parserState = iota
+	afterBracket
+	afterElement
+	afterComma
+)
+
 func newParser(text io.Reader) *parser {
-	n := &lineCounter{Reader: text, line: 1}
-	return &parser{text: n, json: json.NewDecoder(n)}
+	return &parser{in: bufio.NewReaderSize(text, 64<<10), line: 1}
 }
 
 // next returns the next record and the number of the line on which it begins. It returns io.EOF after the last
 // record.
 func (p *parser) next() (l record, at int, err error) {
-	for p.atBracket() {
-		if _, err := p.json.Token(); err != nil {
-			return l, 0, p.withLineNumber(err)
+	first, err := p.skipToValue()
+	if err != nil {
+		return l, 0, err
+	}
+	at = p.line
+	if first != '{' {
+		var value json.RawMessage
+		if err := json.NewDecoder(p.in).Decode(&value); err != nil {
+			return l, 0, withLineNumber(at, err)
 		}
-		p.inArray = !p.inArray
+		return l, at, fmt.Errorf("expected a JSON object, got %s", kindOf(value))
 	}
-	var object json.RawMessage
-	if err := p.json.Decode(&object); err != nil {
-		return l, 0, p.withLineNumber(err)
-	}
-	at = p.text.at(p.json.InputOffset() - int64(len(object)))
-	if object[0] != '{' {
-		return l, at, fmt.Errorf("expected a JSON object, got %s", kindOf(object))
+
+	object, readErr := p.readObject()
+	if readErr != nil || !json.Valid(object) {
+		return l, 0, p.explain(object, at, readErr)
 	}
 	if err = checkUnambiguous(object); err == nil {
 		err = unmarshal(object, &l)
@@ -43,81 +61,101 @@ func (p *parser) next() (l record, at int, err error) {
 	return l, at, err
 }
 
-// atBracket reports whether the parser must read a bracket next, rather than a record. Outside a JSON array of
-// records, that is the case if the next token is "[". Inside one, it is the case if the array has no more elements.
-func (p *parser) atBracket() bool {
-	more := p.json.More()
-	if p.inArray {
-		return !more
+// skipToValue skips white space and the punctuation of arrays of records. It returns the first byte of the next value,
+// and leaves it unread.
+func (p *parser) skipToValue() (byte, error) {
+	for {
+		c, err := p.in.ReadByte()
+		switch {
+		case err == io.EOF && p.state != outsideArray:
+			return 0, withLineNumber(p.line, io.ErrUnexpectedEOF)
+		case err != nil:
+			return 0, err
+		case c == '\n':
+			p.line++
+		case c == ' ', c == '\t', c == '\r':
+		case c == '[' && p.state == outsideArray:
+			p.state = afterBracket
+		case c == ']' && (p.state == afterBracket || p.state == afterElement):
+			p.state = outsideArray
+		case c == ',' && p.state == afterElement:
+			p.state = afterComma
+		case p.state == afterElement:
+			return 0, fmt.Errorf("line %d: invalid character %q after array element", p.line, c)
+		case p.state == outsideArray:
+			return c, p.in.UnreadByte()
+		default:
+			p.state = afterElement
+			return c, p.in.UnreadByte()
+		}
 	}
-	rest := p.json.Buffered()
-	next := []byte{' '}
-	for n := 1; n > 0 && next[0] <= ' '; {
-		n, _ = rest.Read(next)
+}
+
+// readObject reads up to the brace that closes the next object, without validating it. It stops early at a line break
+// in a string, which is never valid. After an error it returns the bytes read so far. The result is valid until the
+// next call.
+func (p *parser) readObject() ([]byte, error) {
+	p.object = p.object[:0]
+	depth := 0
+	var inString, escaped bool
+	for {
+		c, err := p.in.ReadByte()
+		if err != nil {
+			return p.object, err
+		}
+		p.object = append(p.object, c)
+		switch {
+		case c == '\n':
+			p.line++
+			if inString {
+				return p.object, nil
+			}
+		case escaped:
+			escaped = false
+		case c == '"':
+			inString = !inString
+		case inString:
+			escaped = c == '\\'
+		case c == '{':
+			depth++
+		case c == '}':
+			depth--
+			if depth == 0 {
+				return p.object, nil
+			}
+		}
 	}
-	return next[0] == '['
+}
+
+// explain returns the first problem of an invalid or incomplete object that begins on the given line. The parameter
+// readErr is the error of readObject.
+func (p *parser) explain(object []byte, line int, readErr error) error {
+	// The first invalid byte ends the shortest prefix that cannot be completed.
+	invalid := sort.Search(len(object), func(i int) bool { return checkPrefix(object[:i+1]) != nil })
+	switch {
+	case invalid < len(object):
+		line += bytes.Count(object[:invalid], []byte("\n"))
+		return withLineNumber(line, checkPrefix(object))
+	case readErr != nil && readErr != io.EOF:
+		return readErr
+	}
+	return withLineNumber(p.line, io.ErrUnexpectedEOF)
+}
+
+// checkPrefix returns an error unless b is a JSON value or the start of one.
+func checkPrefix(b []byte) error {
+	err := json.NewDecoder(bytes.NewReader(b)).Decode(new(json.RawMessage))
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return nil
+	}
+	return err
 }
 
 // withLineNumber adds the line number to a JSON syntax error or an unexpected end of input. It returns other errors
 // unchanged.
-func (p *parser) withLineNumber(err error) error {
-	var syntax *json.SyntaxError
-	truncated := err == io.ErrUnexpectedEOF || (err == io.EOF && p.inArray)
-	if errors.As(err, &syntax) {
-		truncated = syntax.Error() == "unexpected end of JSON input" // since Go 1.27
+func withLineNumber(line int, err error) error {
+	if err == io.ErrUnexpectedEOF || errors.As(err, new(*json.SyntaxError)) {
+		return fmt.Errorf("line %d: %w", line, err)
 	}
-	if truncated {
-		return fmt.Errorf("line %d: %w", p.text.at(p.text.read), io.ErrUnexpectedEOF)
-	}
-	if syntax == nil {
-		return err
-	}
-
-	// The error's offset depends on the version of Go, and so does whether the decoder has consumed the separator
-	// before the record. So the record is parsed again by itself.
-	rest, _ := io.ReadAll(p.json.Buffered()) // reading memory cannot fail
-	rest = bytes.TrimLeft(rest, " \t\r\n")
-	if p.inArray {
-		rest = bytes.TrimPrefix(rest, []byte(","))
-	}
-	offset := p.text.read - int64(len(rest))
-	again := json.NewDecoder(bytes.NewReader(rest)).Decode(new(json.RawMessage))
-	if errors.As(again, &syntax) {
-		offset += syntax.Offset - 1
-	}
-	return fmt.Errorf("line %d: %w", p.text.at(offset), err)
-}
-
-// lineCounter is a reader that maps byte offsets to line numbers.
-type lineCounter struct {
-	io.Reader
-	read int64   // bytes read so far
-	ends []int64 // offsets of the newlines that at has not yet passed
-	line int     // the number of the line that ends[0] ends
-}
-
-// Read implements io.Reader and records the offsets of newlines.
-func (n *lineCounter) Read(b []byte) (int, error) {
-	got, err := n.Reader.Read(b)
-	for i := 0; ; i++ {
-		end := bytes.IndexByte(b[i:got], '\n')
-		if end < 0 {
-			break
-		}
-		i += end
-		n.ends = append(n.ends, n.read+int64(i))
-	}
-	n.read += int64(got)
-	return got, err
-}
-
-// at returns the number of the line that contains offset. Offsets must not decrease from one call to the next.
-func (n *lineCounter) at(offset int64) int {
-	passed := 0
-	for passed < len(n.ends) && n.ends[passed] < offset {
-		passed++
-	}
-	n.ends = n.ends[passed:]
-	n.line += passed
-	return n.line
+	return err
 }

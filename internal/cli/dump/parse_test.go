@@ -1,0 +1,69 @@
+package dump
+
+import (
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/stretchr/testify/require"
+)
+
+// parseAll returns the lines on which the records of in begin, and the error that ends them.
+func parseAll(in io.Reader) (lines []int, err error) {
+	p := newParser(in)
+	for {
+		_, at, err := p.next()
+		if err != nil {
+			return lines, err
+		}
+		lines = append(lines, at)
+	}
+}
+
+func TestParserFindsRecords(t *testing.T) {
+	for text, want := range map[string][]int{
+		"":                                  nil,
+		"[\n]":                              nil,
+		"{}{}\r\n\t{\n}\n{}":                {1, 1, 2, 4},
+		"[\n{}\n,\n{}]\n[{}] {}":            {2, 4, 5, 5},
+		`{"key":"}\"{\\"}` + "\n{}":         {1, 2},
+		`{"value":{"a":[{},"]"]}}` + "\n{}": {1, 2},
+	} {
+		lines, err := parseAll(strings.NewReader(text))
+		require.Equal(t, io.EOF, err, text)
+		require.Equal(t, want, lines, text)
+	}
+}
+
+func TestParserReportsLineOfError(t *testing.T) {
+	for text, want := range map[string]string{
+		"[":                            "line 1: unexpected EOF",
+		"[\n{}\n":                      "line 3: unexpected EOF",
+		"[{},\n":                       "line 2: unexpected EOF",
+		"{\n\"key\":\"a":               "line 2: unexpected EOF",
+		"{\n\"value\":tr":              "line 2: unexpected EOF",
+		"[{}\n{}]":                     "line 2: invalid character '{'",
+		"[{},\n]":                      "line 2: invalid character ']'",
+		"[\n,{}]":                      "line 2: invalid character ','",
+		"{}\n]":                        "line 2: invalid character ']'",
+		"{}\ntext":                     "line 2: invalid character 'e'",
+		"{\"key\":\"a\"\n{}\n{}\n":     "line 2: invalid character '{'",
+		"\n{\"key\":\"a}\n{}\n":        "line 2: invalid character '\\n'",
+		"{\n\"value\":[1,\n\n2}\n\n{}": "line 4: invalid character '}'",
+		"{\"key\":\n\"\\x\"\n}":        "line 2: invalid",
+		"[[]]":                         "got array",
+	} {
+		_, err := parseAll(iotest.OneByteReader(strings.NewReader(text)))
+		require.ErrorContains(t, err, want, text)
+	}
+}
+
+func TestParserReturnsReadError(t *testing.T) {
+	failure := errors.New("read failed")
+	for _, text := range []string{"", "[", "{}", `{"key":"a`, "[{},", `"a`} {
+		_, err := parseAll(io.MultiReader(strings.NewReader(text), iotest.ErrReader(failure)))
+		require.ErrorIs(t, err, failure, text)
+	}
+}
