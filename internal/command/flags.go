@@ -41,9 +41,8 @@ const (
 var flagNames = [...]string{"write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking", "loading", "stale",
 	"skip_monitor", "skip_slowlog", "asking", "fast", "no_auth", "may_replicate", "no_mandatory_keys", "no_async_loading", "no_multi", "allow_busy"}
 
-// Names returns the names of the flags that COMMAND INFO reports.
-func (f Flags) Names() []string {
-	var names []string
+// AppendNames appends the names of the flags that COMMAND INFO reports to names.
+func (f Flags) AppendNames(names []string) []string {
 	for i, n := range flagNames {
 		if f&(1<<i) != 0 && n != "may_replicate" {
 			names = append(names, n)

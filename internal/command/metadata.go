@@ -1,9 +1,11 @@
 package command
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // groupCategories maps a command group to the ACL category that it implies.
@@ -35,9 +37,9 @@ func AllCategories() []string {
 		"pubsub", "admin", "fast", "slow", "blocking", "dangerous", "connection", "transaction", "scripting", "json", "bloom"}
 }
 
-// ShownFlags returns the flag names that COMMAND INFO reports for the command.
-func (n *Named) ShownFlags() []string {
-	names := n.Meta().Flags.Names()
+// AppendShownFlags appends the flag names that COMMAND INFO reports for the command to names.
+func (n *Named) AppendShownFlags(names []string) []string {
+	names = n.Meta().Flags.AppendNames(names)
 	if _, _, _, movable := n.KeyRange(); movable {
 		names = append(names, "movablekeys")
 	}
@@ -98,13 +100,16 @@ var tips = map[string]string{
 
 const latencyReports = "latency|doctor latency|graph latency|histogram latency|history latency|latest"
 
-// Tips returns the command's tips for COMMAND INFO, sorted.
-func (i *Info) Tips() (list []string) {
-	for tip, names := range tips {
-		if slices.Contains(strings.Fields(names), i.Name) {
-			list = append(list, tip)
+// tipsByCommand returns the sorted tips of each command that has any. Most programs never need them.
+var tipsByCommand = sync.OnceValue(func() map[string][]string {
+	byCommand := map[string][]string{}
+	for _, tip := range slices.Sorted(maps.Keys(tips)) {
+		for name := range strings.FieldsSeq(tips[tip]) {
+			byCommand[name] = append(byCommand[name], tip)
 		}
 	}
-	slices.Sort(list)
-	return list
-}
+	return byCommand
+})
+
+// Tips returns the command's tips for COMMAND INFO, sorted. The caller must not modify them.
+func (i *Info) Tips() []string { return tipsByCommand()[i.Name] }

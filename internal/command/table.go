@@ -120,8 +120,13 @@ func (t *Table) All() []*Named { return t.list }
 
 // Top returns the top-level commands that clients can call, in definition order.
 func (t *Table) Top() []*Named {
-	return slices.SortedFunc(maps.Values(t.called), func(a, b *Named) int { return a.ID - b.ID })
+	list := slices.AppendSeq(make([]*Named, 0, len(t.called)), maps.Values(t.called))
+	slices.SortFunc(list, func(a, b *Named) int { return a.ID - b.ID })
+	return list
 }
+
+// TopLen returns the number of commands that Top returns.
+func (t *Table) TopLen() int { return len(t.called) }
 
 // Enabled reports whether n is a command that clients can call under some name, or a subcommand of one. n may be nil.
 func (t *Table) Enabled(n *Named) bool {
@@ -134,7 +139,7 @@ func (t *Table) Enabled(n *Named) bool {
 
 // Subcommands returns the subcommands of n, sorted by name.
 func (n *Named) Subcommands() []*Named {
-	list := slices.Collect(maps.Values(n.Subs))
+	list := slices.AppendSeq(make([]*Named, 0, len(n.Subs)), maps.Values(n.Subs))
 	slices.SortFunc(list, func(a, b *Named) int { return strings.Compare(a.Meta().Name, b.Meta().Name) })
 	return list
 }

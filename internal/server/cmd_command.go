@@ -24,7 +24,7 @@ func commandDefs() []command.Command {
 		command.DefineSession(commandInfo("command", "2.8.13", "Describes all commands."), (*command.RestArgs).Walk,
 			func(c *conn, _ command.RestArgs) (replyFunc, error) { return c.describeCommands(nil), nil }, &funcCodec),
 		command.DefineSession(commandInfo("command|count", "2.8.13", "Counts the commands."), (*command.NoArgs).Walk,
-			func(c *conn, _ command.NoArgs) (int64, error) { return int64(len(c.srv.table.Top())), nil }, &reply.Int),
+			func(c *conn, _ command.NoArgs) (int64, error) { return int64(c.srv.table.TopLen()), nil }, &reply.Int),
 		command.DefineSession(commandInfo("command|info", "2.8.13", "Describes some commands, or all."), (*namesArgs).walk,
 			func(c *conn, a namesArgs) (replyFunc, error) { return c.describeCommands(a.names), nil }, &funcCodec),
 		command.DefineSession(commandInfo("command|docs", "7.0.0", "Documents some commands, or all."), (*namesArgs).walk,
@@ -78,17 +78,20 @@ func (c *conn) describeCommands(names [][]byte) replyFunc {
 	}
 }
 
+// usualFlags is a capacity for lists of flag names. A slice of constant capacity stays on the stack.
+const usualFlags = 16
+
 func putCommand(w *wire.Writer, n *command.Named) {
 	m := n.Meta()
 	first, last, step, _ := n.KeyRange()
 	w.Array(10)
 	w.BulkString(m.Name)
 	w.Int(int64(n.Spec.Arity))
-	putWords(w, n.ShownFlags(), "")
+	putWords(w, n.AppendShownFlags(make([]string, 0, usualFlags)), "")
 	w.Int(int64(first))
 	w.Int(int64(last))
 	w.Int(int64(step))
-	putWords(w, m.Categories(), "@")
+	putWords(w, n.Categories, "@")
 	tips := m.Tips()
 	w.Set(len(tips))
 	for _, tip := range tips {
@@ -115,7 +118,7 @@ func putWords(w *wire.Writer, words []string, before string) {
 func putKeySpec(w *wire.Writer, k *arg.KeySpec) {
 	w.Map(3)
 	w.BulkString("flags")
-	putWords(w, k.Flags.Names(), "")
+	putWords(w, k.Flags.AppendNames(make([]string, 0, usualFlags)), "")
 	if k.Unknown {
 		putSearch(w, "begin_search", "unknown")
 		putSearch(w, "find_keys", "unknown")
@@ -193,23 +196,25 @@ func (a *filterArgs) describe(w *arg.Walker) {
 	w.End()
 }
 
-func (a *filterArgs) fits(m *command.Info) bool {
+// fits reports whether n passes the filter. The parameter category is a.value in lower case.
+func (a *filterArgs) fits(n *command.Named, category string) bool {
 	switch {
 	case a.module:
 		return false
 	case a.category:
-		return slices.Contains(m.Categories(), lower(a.value))
+		return slices.Contains(n.Categories, category)
 	case a.match:
-		return glob.MatchFold(a.value, []byte(m.Name))
+		return glob.MatchFold(a.value, []byte(n.Meta().Name))
 	}
 	return true
 }
 
 func (c *conn) listCommands(a filterArgs) ([][]byte, error) {
 	names := [][]byte{}
+	category := lower(a.value)
 	for _, n := range c.srv.table.All() {
-		if m := n.Meta(); a.fits(m) && c.srv.table.Enabled(n) {
-			names = append(names, []byte(m.Name))
+		if a.fits(n, category) && c.srv.table.Enabled(n) {
+			names = append(names, []byte(n.Meta().Name))
 		}
 	}
 	return names, nil

@@ -239,7 +239,7 @@ func TestCommandInfoMatchesList(t *testing.T) {
 		assert.Equal(t, l.group, m.Group, l.name)
 		assert.Equal(t, l.since, m.Since, l.name)
 		assert.Equal(t, l.arity, fmt.Sprint(n.Spec.Arity), "arity of %s", l.name)
-		assert.Equal(t, visibleFlags(l.flags), sortedWords(n.Meta().Flags.Names(), "movablekeys"), "flags of %s", l.name)
+		assert.Equal(t, visibleFlags(l.flags), sortedWords(n.Meta().Flags.AppendNames(nil), "movablekeys"), "flags of %s", l.name)
 		keys := strings.ReplaceAll(l.keys, "UPDATE+ACCESS", "ACCESS+UPDATE") // COMMAND uses this order
 		assert.Equal(t, keys, keysText(n.Spec.Keys), "keys of %s", l.name)
 	}
@@ -260,7 +260,7 @@ func sortedWords(words []string, without ...string) string {
 func keysText(keys []arg.KeySpec) string {
 	var parts []string
 	for _, k := range keys {
-		flags := strings.ToUpper(strings.Join(k.Flags.Names(), "+"))
+		flags := strings.ToUpper(strings.Join(k.Flags.AppendNames(nil), "+"))
 		switch {
 		case k.Unknown:
 			parts = append(parts, "?:?:"+flags)

@@ -47,7 +47,7 @@ func (c *conn) commandKeys(argv [][]byte, flags bool) (replyFunc, error) {
 			}
 			w.Bulk(argv[k.at])
 			if flags {
-				putWords(w, k.flags.Names(), "")
+				putWords(w, k.flags.AppendNames(nil), "")
 			}
 		}
 	}, nil

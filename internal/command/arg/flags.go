@@ -20,9 +20,8 @@ const (
 
 var keyFlagNames = [...]string{"RO", "RW", "OW", "RM", "access", "update", "insert", "delete", "not_key", "incomplete", "variable_flags"}
 
-// Names returns the names of the flags as COMMAND INFO spells them.
-func (f KeyFlags) Names() []string {
-	var names []string
+// AppendNames appends the names of the flags, as COMMAND INFO spells them, to names.
+func (f KeyFlags) AppendNames(names []string) []string {
 	for i, n := range keyFlagNames {
 		if f&(1<<i) != 0 {
 			names = append(names, n)
