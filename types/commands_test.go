@@ -1,6 +1,7 @@
 package types_test
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"go/ast"
@@ -9,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -21,6 +23,9 @@ import (
 var update = flag.Bool("update", false, "write the table of commands in doc.go anew")
 
 // wireOnly lists the commands that have no method, with the alternative for a Go program.
+//
+// An alternative refers to a method by the command that the method runs, as in {xdel}, because a method's name is
+// easily mistaken for another's. If that command has several methods, one is selected as in {xack Group.Ack}.
 var wireOnly = map[string]string{
 	"object":                "see its subcommands",
 	"object|help":           "this table",
@@ -30,7 +35,7 @@ var wireOnly = map[string]string{
 	"pfselftest":            "no method: internal to Redis's tests",
 	"xinfo":                 "see its subcommands",
 	"xinfo|help":            "this table",
-	"xinfo|stream":          "in part: Stream.Len",
+	"xinfo|stream":          "in part: {xlen}",
 	"xgroup":                "see its subcommands",
 	"xgroup|help":           "this table",
 	"xgroup|createconsumer": "no method: a consumer is created with its first message",
@@ -40,40 +45,40 @@ var wireOnly = map[string]string{
 	"pubsub|numpat":         "no method: for server administration",
 	"pubsub|shardchannels":  "no method: for server administration",
 	"pubsub|shardnumsub":    "no method: for server administration",
-	"spublish":              "use Topic.Publish: a store has no shards",
+	"spublish":              "use {publish}: a store has no shards",
 	"xsetid":                "no method: used for replication",
 	"xidmprecord":           "no method: used for replication",
 	"xcfgset":               "no method: configures idempotent XADD, which is for clients that retry",
-	"xdelex":                "use Stream.Delete, or Stream.TrimAcknowledged",
-	"xackdel":               "use Message.Ack, and Stream.Delete or Stream.TrimAcknowledged",
-	"xnack":                 "use Message.Release",
-	"digest":                "no method: String.CompareAndSwap compares the value itself",
-	"bf.insert":             "use BloomFilter.Reserve and BloomFilter.AddEach",
-	"bf.info":               "in part: BloomFilter.Len",
+	"xdelex":                "use {xdel}, which acts as KEEPREF does",
+	"xackdel":               "use {xack Group.Ack} and {xdel}, which act as KEEPREF does",
+	"xnack":                 "use {xclaim Message.Release}",
+	"digest":                "no method: {set String.CompareAndSwap} compares the value itself",
+	"bf.insert":             "use {bf.reserve} and {bf.madd}",
+	"bf.info":               "in part: {bf.card}",
 	"bf.debug":              "no method: for debugging",
-	"bf.scandump":           "use Store.DumpKey",
-	"bf.loadchunk":          "use Store.RestoreKey",
-	"json.forget":           "use Document.Delete",
-	"json.mget":             "use Document.Get in a transaction",
-	"json.mset":             "use Document.Set in a transaction",
-	"json.clear":            "use Document.Set",
-	"json.toggle":           "use Document.Get and Set in a transaction",
-	"json.strappend":        "use Document.Get and Set in a transaction",
-	"json.nummultby":        "use Document.Get and Set in a transaction",
-	"json.numpowby":         "use Document.Get and Set in a transaction",
-	"json.arrinsert":        "use Document.Get and Set in a transaction",
-	"json.arrpop":           "use Document.Get and Delete in a transaction",
-	"json.arrtrim":          "use Document.Delete with a slice in the path",
-	"json.arrlen":           "use Document.Append with no elements",
-	"json.arrindex":         "use Document.Get",
-	"json.objkeys":          "use Document.Get",
-	"json.objlen":           "use Document.Get",
-	"json.strlen":           "use Document.Get",
-	"json.resp":             "use Document.Get",
+	"bf.scandump":           "use {dump}",
+	"bf.loadchunk":          "use {restore} with the result of {dump}",
+	"json.forget":           "use {json.del}",
+	"json.mget":             "use {json.get Document.Get} in a transaction",
+	"json.mset":             "use {json.set} in a transaction",
+	"json.clear":            "use {json.set} with an empty value",
+	"json.toggle":           "use {json.get Document.Get} and {json.set} in a transaction",
+	"json.strappend":        "use {json.get Document.Get} and {json.set} in a transaction",
+	"json.nummultby":        "use {json.get Document.Get} and {json.set} in a transaction",
+	"json.numpowby":         "use {json.get Document.Get} and {json.set} in a transaction",
+	"json.arrinsert":        "use {json.get Document.Get} and {json.set} in a transaction",
+	"json.arrpop":           "use {json.get Document.Get} and {json.del} with the element's path, in a transaction",
+	"json.arrtrim":          "use {json.del} with paths that select the elements outside the range",
+	"json.arrlen":           "use {json.arrappend} with no elements",
+	"json.arrindex":         "use {json.get Document.Get}",
+	"json.objkeys":          "use {json.get Document.Get}",
+	"json.objlen":           "use {json.get Document.Get}",
+	"json.strlen":           "use {json.get Document.Get}",
+	"json.resp":             "use {json.get Document.Get}",
 	"json.debug":            "see its subcommands",
 	"json.debug|help":       "this table",
-	"json.debug|memory":     "use Store.MemoryUsage",
-	"increx":                "use Counter.Add and Expire in a transaction",
+	"json.debug|memory":     "use {memory|usage}",
+	"increx":                "use {incrby} and {expire store.Store.Expire} in a transaction",
 }
 
 // TestCommandsTable checks that the command table in the package documentation matches the "Redis:" lines of the
@@ -88,23 +93,65 @@ func TestCommandsTable(t *testing.T) {
 			}
 		}
 	}
+	rows := maps.Clone(methods)
+	for name, alternative := range wireOnly {
+		require.NotNil(t, table.Find(name), "wireOnly must list only existing commands, but has %s", name)
+		require.Empty(t, methods[name], "%s has a method; remove it from wireOnly", name)
+		text, err := expand(alternative, methods)
+		require.NoError(t, err, name)
+		rows[name] = []string{"(" + text + ")"}
+	}
 	for _, n := range table.All() {
 		name := n.Meta().Name
-		if wireOnly[name] != "" {
-			methods[name] = []string{"(" + wireOnly[name] + ")"}
-		}
-		require.NotEmpty(t, methods[name], "no method's doc comment names the command %s", name)
+		require.NotEmpty(t, rows[name], "no method's doc comment names the command %s", name)
 	}
 	have, err := os.ReadFile("doc.go")
 	require.NoError(t, err)
 	introduction, shown, ok := strings.Cut(string(have), tableHeading)
 	require.True(t, ok)
-	want := render(methods)
+	want := render(rows)
 	if *update {
 		require.NoError(t, os.WriteFile("doc.go", []byte(introduction+tableHeading+want), 0o644))
 		return
 	}
 	require.Equal(t, want, shown, "doc.go is out of date; run go test ./types -run TestCommandsTable -update")
+}
+
+var (
+	methodReference = regexp.MustCompile(`\{[^}]*\}`)
+	methodName      = regexp.MustCompile(`\w\.[A-Z]\w*`)
+)
+
+// expand replaces the references in an alternative of wireOnly by the names of methods. The parameter methods has the
+// methods of each command.
+func expand(alternative string, methods map[string][]string) (string, error) {
+	if methodName.MatchString(methodReference.ReplaceAllString(alternative, "")) {
+		return "", fmt.Errorf("%q names a method without its command", alternative)
+	}
+	var errs []error
+	text := methodReference.ReplaceAllStringFunc(alternative, func(reference string) string {
+		cmd, selected, _ := strings.Cut(strings.Trim(reference, "{}"), " ")
+		candidates := methods[cmd]
+		if selected == "" && len(candidates) == 1 {
+			return candidates[0]
+		}
+		if !slices.Contains(candidates, selected) {
+			errs = append(errs, fmt.Errorf("%s must select one of %q", reference, candidates))
+		}
+		return selected
+	})
+	return text, errors.Join(errs...)
+}
+
+func TestAlternativesNameOnlyMethodsOfTheirCommands(t *testing.T) {
+	methods := map[string][]string{"xdel": {"Stream.Remove"}, "xack": {"Group.Ack", "Message.Ack"}}
+	text, err := expand("use {xack Group.Ack} and {xdel}", methods)
+	require.NoError(t, err)
+	require.Equal(t, "use Group.Ack and Stream.Remove", text)
+	for _, wrong := range []string{"use Stream.Delete", "use {xdel Stream.Delete}", "use {xack}", "use {xdelex}"} {
+		_, err := expand(wrong, methods)
+		require.Error(t, err, wrong)
+	}
 }
 
 // tableHeading precedes the table in doc.go.

@@ -83,11 +83,11 @@
 //	BF.EXISTS            BloomFilter.Contains
 //	BF.INFO              (in part: BloomFilter.Len)
 //	BF.INSERT            (use BloomFilter.Reserve and BloomFilter.AddEach)
-//	BF.LOADCHUNK         (use Store.RestoreKey)
+//	BF.LOADCHUNK         (use store.Store.RestoreKey with the result of store.Store.DumpKey)
 //	BF.MADD              BloomFilter.AddEach
 //	BF.MEXISTS           BloomFilter.ContainsEach
 //	BF.RESERVE           BloomFilter.Reserve
-//	BF.SCANDUMP          (use Store.DumpKey)
+//	BF.SCANDUMP          (use store.Store.DumpKey)
 //	BITCOUNT             Bitmap.Count, Bitmap.CountRange, String.CountBits, String.CountBitsInBytes
 //	BITFIELD             BitField.Add, BitField.Get, BitField.Set
 //	BITFIELD_RO          BitField.Get
@@ -166,18 +166,18 @@
 //	INCR                 Counter.Incr
 //	INCRBY               Counter.Add
 //	INCRBYFLOAT          Counter.AddFloat
-//	INCREX               (use Counter.Add and Expire in a transaction)
+//	INCREX               (use Counter.Add and store.Store.Expire in a transaction)
 //	INFO                 store.Store.PersistenceStatus, store.Store.ReplicationStatus, store.Store.Stats
 //	JSON.ARRAPPEND       Document.Append
 //	JSON.ARRINDEX        (use Document.Get)
-//	JSON.ARRINSERT       (use Document.Get and Set in a transaction)
+//	JSON.ARRINSERT       (use Document.Get and Document.Set in a transaction)
 //	JSON.ARRLEN          (use Document.Append with no elements)
-//	JSON.ARRPOP          (use Document.Get and Delete in a transaction)
-//	JSON.ARRTRIM         (use Document.Delete with a slice in the path)
-//	JSON.CLEAR           (use Document.Set)
+//	JSON.ARRPOP          (use Document.Get and Document.Delete with the element's path, in a transaction)
+//	JSON.ARRTRIM         (use Document.Delete with paths that select the elements outside the range)
+//	JSON.CLEAR           (use Document.Set with an empty value)
 //	JSON.DEBUG           (see its subcommands)
 //	JSON.DEBUG HELP      (this table)
-//	JSON.DEBUG MEMORY    (use Store.MemoryUsage)
+//	JSON.DEBUG MEMORY    (use store.Store.MemoryUsage)
 //	JSON.DEL             Document.Delete
 //	JSON.FORGET          (use Document.Delete)
 //	JSON.GET             Document.Get, Document.Values
@@ -185,15 +185,15 @@
 //	JSON.MGET            (use Document.Get in a transaction)
 //	JSON.MSET            (use Document.Set in a transaction)
 //	JSON.NUMINCRBY       Document.Add
-//	JSON.NUMMULTBY       (use Document.Get and Set in a transaction)
-//	JSON.NUMPOWBY        (use Document.Get and Set in a transaction)
+//	JSON.NUMMULTBY       (use Document.Get and Document.Set in a transaction)
+//	JSON.NUMPOWBY        (use Document.Get and Document.Set in a transaction)
 //	JSON.OBJKEYS         (use Document.Get)
 //	JSON.OBJLEN          (use Document.Get)
 //	JSON.RESP            (use Document.Get)
 //	JSON.SET             Document.Set
-//	JSON.STRAPPEND       (use Document.Get and Set in a transaction)
+//	JSON.STRAPPEND       (use Document.Get and Document.Set in a transaction)
 //	JSON.STRLEN          (use Document.Get)
-//	JSON.TOGGLE          (use Document.Get and Set in a transaction)
+//	JSON.TOGGLE          (use Document.Get and Document.Set in a transaction)
 //	JSON.TYPE            Document.Exists
 //	KEYS                 store.Store.Keys
 //	LCS                  LCS
@@ -291,13 +291,13 @@
 //	UNWATCH              store.Watch.Close
 //	WATCH                store.Store.Watch
 //	XACK                 Group.Ack, Message.Ack
-//	XACKDEL              (use Message.Ack, and Stream.Delete or Stream.TrimAcknowledged)
+//	XACKDEL              (use Group.Ack and Stream.Remove, which act as KEEPREF does)
 //	XADD                 Stream.Add, Stream.AddAs, Stream.AddCapped
 //	XAUTOCLAIM           Group.Messages
 //	XCFGSET              (no method: configures idempotent XADD, which is for clients that retry)
 //	XCLAIM               Message.Keep, Message.Release
 //	XDEL                 Stream.Remove
-//	XDELEX               (use Stream.Delete, or Stream.TrimAcknowledged)
+//	XDELEX               (use Stream.Remove, which acts as KEEPREF does)
 //	XGROUP               (see its subcommands)
 //	XGROUP CREATE        Group.Create
 //	XGROUP CREATECONSUMER (no method: a consumer is created with its first message)
