@@ -141,6 +141,10 @@ func followLinks(path string) string {
 
 // leadsTo reports whether target, the result of followLinks, is a name of the regular file at path.
 func leadsTo(path, target string) bool {
+	// On macOS and BSD, /dev/stdout leads to an entry of /dev/fd, which is neither a link nor replaceable.
+	if filepath.Dir(target) == "/dev/fd" {
+		return false
+	}
 	if path == target {
 		return true
 	}
@@ -162,10 +166,28 @@ func writeInPlace(path string, write func(io.Writer) error) error {
 		return err
 	}
 	err = write(f)
+	return errors.Join(err, syncRegular(f), f.Close())
+}
 
-	// A pipe cannot be synced.
-	if syncErr := f.Sync(); !errors.Is(syncErr, syscall.EINVAL) && !errors.Is(syncErr, errors.ErrUnsupported) {
-		err = errors.Join(err, syncErr)
+// A syncer is the part of an os.File that syncRegular uses.
+type syncer interface {
+	Stat() (fs.FileInfo, error)
+	Sync() error
+}
+
+// syncRegular syncs f if it is a regular file. For pipes, terminals and other devices, each system has its own errors.
+func syncRegular(f syncer) error {
+	info, err := f.Stat()
+	if err != nil {
+		return err
 	}
-	return errors.Join(err, f.Close())
+	if !info.Mode().IsRegular() {
+		return nil
+	}
+
+	// Some file systems, such as /proc, cannot sync regular files either.
+	if err := f.Sync(); !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	return nil
 }
