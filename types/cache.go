@@ -38,7 +38,7 @@ func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache
 	c := &Cache[K, V]{cache: cache.New(bridge.Target(s).Engine, o.internal()), weighted: o.Weigh != nil, codec: o.Codec}
 	if o.InvalidationTopic != "" {
 		var err error
-		if c.peers, err = joinPeers[K](s, o.InvalidationTopic, c.cache); err != nil {
+		if c.peers, err = joinPeers[K](s, o.InvalidationTopic, c.cache, cache.Weak(c.cache)); err != nil {
 			c.cache.Close()
 			return nil, err
 		}
@@ -135,9 +135,13 @@ func (c *Cache[K, V]) Resize(maxEntries int, maxWeight int64) error {
 	return nil
 }
 
-// Close closes the cache and releases its memory, which the store otherwise retains until it is closed. It calls
-// [CacheOptions].OnRemove for the remaining values before it returns, whereas closing the store does so in the
-// background. Later calls fail with [store.ErrClosed]. Close may be called more than once.
+// Close closes the cache and releases its memory. It calls [CacheOptions].OnRemove for the remaining values before it
+// returns, whereas closing the store does so in the background. Later calls fail with [store.ErrClosed]. Close may be
+// called more than once.
+//
+// A cache that the program drops without closing it is garbage collected. If it has OnRemove, that happens once its
+// values with a TTL have expired, and OnRemove is then called for the others. If such a cache is also reachable from
+// its own options or values, it is retained until it or the store is closed.
 //
 // If invalidations have not been published yet, Close waits for up to two seconds, and then drops them and returns
 // [ErrInvalidation].

@@ -25,7 +25,7 @@ var ErrInvalidation = errors.New("reside: the cache was changed, but other cache
 // cachePeers exchanges invalidations with the other caches of a topic. A message is the sender's ID, followed either by
 // keyTag and an encoded key, or by nothing to invalidate all keys. Any other message also invalidates all keys.
 type cachePeers[K comparable] struct {
-	local localCache[K]
+	local cache.Untyped
 	eng   *engine.Engine
 	topic rawHandle
 	keys  cache.KeyCodec[K]
@@ -38,16 +38,6 @@ type cachePeers[K comparable] struct {
 	retried chan struct{} // closed when they have been published; nil if there are none
 }
 
-// localCache is the part of a cache.Cache that does not depend on the type of its values.
-type localCache[K comparable] interface {
-	Delete(K) bool
-	Clear()
-	Context() context.Context
-	Err() error
-	Warn(message string, args ...any)
-	Contain(task string, f func()) (returned bool)
-}
-
 const (
 	peersTask         = "cache invalidation"
 	keyTag            = 'k'
@@ -56,8 +46,11 @@ const (
 	invalidationWait  = time.Second // the longest time for which a write waits for the store
 )
 
-// joinPeers subscribes to the topic, and applies its messages to local until that cache is closed.
-func joinPeers[K comparable](s *store.Store, topic string, local localCache[K]) (*cachePeers[K], error) {
+// joinPeers subscribes to the topic, and applies its messages to local until that cache is closed or collected. The
+// parameter ref is the result of cache.Weak for that cache.
+func joinPeers[K comparable](
+	s *store.Store, topic string, local cache.Untyped, ref func() cache.Untyped,
+) (*cachePeers[K], error) {
 	keys, err := cache.NewKeyCodec[K]()
 	if err != nil {
 		return nil, fmt.Errorf("%w: CacheOptions: InvalidationTopic: %w", store.ErrOptions, err)
@@ -65,60 +58,92 @@ func joinPeers[K comparable](s *store.Store, topic string, local localCache[K]) 
 	eng, _ := bridge.Target(s).Client()
 	p := &cachePeers[K]{local: local, eng: eng, topic: open(s, topic, describe[[]byte]()).raw, keys: keys}
 	_, _ = rand.Read(p.id[:]) // never fails
-	messages := subscribe(local.Context(), &p.topic, pubsub.Channel)
-	if messages.err != nil {
-		return nil, fmt.Errorf("reside: cannot subscribe to the cache's invalidation topic: %w", messages.err)
+	l := &peerListener{ctx: local.Context(), local: ref, topic: p.topic, id: p.id}
+	l.deleteKey = func(local cache.Untyped, encoded []byte) bool {
+		key, ok := keys.Decode(encoded)
+		if ok {
+			local.(interface{ Delete(K) bool }).Delete(key)
+		}
+		return ok
 	}
-	go local.Contain(peersTask, func() { p.listen(messages) })
+	if err := l.start(eng); err != nil {
+		return nil, err
+	}
 	return p, nil
 }
 
+// A peerListener receives the messages for a cachePeers. It is separate, because its goroutine must not keep the cache
+// alive.
+type peerListener struct {
+	ctx   context.Context      // done when the cache is closed or collected
+	local func() cache.Untyped // see cache.Weak
+	topic rawHandle
+	id    [16]byte
+
+	// deleteKey deletes a key from the cache. It reports false if the key cannot be decoded.
+	deleteKey func(local cache.Untyped, encoded []byte) bool
+}
+
+// start subscribes to the topic, and then listens in the background.
+func (l *peerListener) start(eng *engine.Engine) error {
+	messages := subscribe(l.ctx, &l.topic, pubsub.Channel)
+	if messages.err != nil {
+		return fmt.Errorf("reside: cannot subscribe to the cache's invalidation topic: %w", messages.err)
+	}
+	go eng.Contained(peersTask, func() { l.listen(messages) })()
+	return nil
+}
+
 // listen applies messages until the cache is closed. If the subscription ends earlier, it subscribes again.
-func (p *cachePeers[K]) listen(messages *subscriber) {
+func (l *peerListener) listen(messages *subscriber) {
 	for {
 		for m, err := range messages.each {
-			if !p.local.Contain(peersTask, func() { p.receive(m.payload, err) }) { // UnmarshalBinary is user code
-				p.local.Clear()
+			local := l.local()
+			if local == nil {
+				return
+			}
+			if !local.Contain(peersTask, func() { l.receive(local, m.payload, err) }) { // UnmarshalBinary is user code
+				local.Clear()
 			}
 		}
-		if !p.pause() {
+		if !pauseRetry(l.ctx) {
 			return
 		}
-		messages = subscribe(p.local.Context(), &p.topic, pubsub.Channel)
-		if messages.err == nil {
-			p.local.Clear()
+		messages = subscribe(l.ctx, &l.topic, pubsub.Channel)
+		if local := l.local(); local != nil && messages.err == nil {
+			local.Clear()
 		}
 	}
 }
 
-// receive applies a message. An error, such as a gap, invalidates all keys.
-func (p *cachePeers[K]) receive(message []byte, err error) {
+// receive applies a message to local. An error, such as a gap, invalidates all keys.
+func (l *peerListener) receive(local cache.Untyped, message []byte, err error) {
 	var gap *store.GapError
 	switch {
-	case p.local.Err() != nil: // Close removes the entries
+	case local.Err() != nil: // Close removes the entries
 		return
 	case errors.As(err, &gap):
-		p.local.Warn("cleared, because invalidations may have been missed", "dropped", gap.Lost)
+		local.Warn("cleared, because invalidations may have been missed", "dropped", gap.Lost)
 	case err != nil:
-		p.local.Warn("cleared, because invalidations cannot be received", "error", err)
-	case bytes.HasPrefix(message, p.id[:]):
+		local.Warn("cleared, because invalidations cannot be received", "error", err)
+	case bytes.HasPrefix(message, l.id[:]):
 		return
-	case len(message) > len(p.id) && message[len(p.id)] == keyTag:
-		if key, ok := p.keys.Decode(message[len(p.id)+1:]); ok {
-			p.local.Delete(key)
+	case len(message) > len(l.id) && message[len(l.id)] == keyTag:
+		if l.deleteKey(local, message[len(l.id)+1:]) {
 			return
 		}
-		p.local.Warn("cleared, because an invalidation has a key of another type")
+		local.Warn("cleared, because an invalidation has a key of another type")
 	}
-	p.local.Clear()
+	local.Clear()
 }
 
-// pause waits before a retry, in real time as an outage does. It reports whether the cache is still open.
-func (p *cachePeers[K]) pause() bool {
-	ctx, cancel := context.WithTimeout(p.local.Context(), invalidationRetry)
+// pauseRetry waits before a retry, in real time as an outage does. It reports whether the cache, whose context is life,
+// is still open.
+func pauseRetry(life context.Context) bool {
+	ctx, cancel := context.WithTimeout(life, invalidationRetry)
 	defer cancel()
 	<-ctx.Done()
-	return p.local.Context().Err() == nil
+	return life.Err() == nil
 }
 
 // warnUnpublished logs that a message could not be published.
@@ -214,7 +239,7 @@ func (p *cachePeers[K]) retry() {
 				continue
 			}
 			p.warnUnpublished(err)
-			if !p.pause() {
+			if !pauseRetry(ctx) {
 				p.warnDropped()
 				return
 			}

@@ -60,7 +60,7 @@ type Cache[K comparable, V any] struct {
 	readers    readers[K, V]
 	opts       Options[K, V]
 	life       context.Context
-	cancel     context.CancelFunc
+	lifetime   *lifetime
 	closeOnce  sync.Once
 	sweeper    sweeper
 	restores   atomic.Int32 // running calls of Restore
@@ -120,9 +120,10 @@ func New[K comparable, V any](eng *engine.Engine, opts Options[K, V]) *Cache[K, 
 	c.setLimits(opts.MaxEntries, opts.MaxWeight)
 	c.sweeper.soonest.Store(never)
 	c.sweeper.due.Store(never)
-	c.life, c.cancel = context.WithCancel(eng.Context())
-	eng.AddCache(c)
-	context.AfterFunc(c.life, func() { c.Contain("closing a cache", c.Close) })
+	c.sweeper.sweepTimer = new(sweepTimer)
+	c.lifetime = &lifetime{weak: Weak(c), timer: c.sweeper.sweepTimer, onRemove: opts.OnRemove != nil}
+	c.life, c.lifetime.cancel = context.WithCancel(eng.Context())
+	c.lifetime.start(c.life, eng, c)
 	return c
 }
 
@@ -133,9 +134,7 @@ func parts(entries, minSize int) int { return 1 << bits.Len(uint(min(entries/min
 func (c *Cache[K, V]) Close() {
 	c.closeOnce.Do(func() {
 		c.closed.Store(true)
-		c.eng.RemoveCache(c)
-		c.cancel()
-		c.sweeper.stop()
+		c.lifetime.end(c)
 		c.Clear()
 	})
 }

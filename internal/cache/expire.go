@@ -4,11 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/residedb/reside/internal/engine"
 )
 
 // expiryFor returns the time at which ttl elapses, in Unix milliseconds, or never if ttl is 0. It shortens ttl by a
@@ -94,9 +91,8 @@ type sweeper struct {
 	soonest atomic.Int64 // no entry expires before this time, except while a sweep runs
 	due     atomic.Int64 // likewise, but always valid; see removeExpired
 
-	sync.Mutex
-	timer engine.Timer
-	last  int64 // time of the last sweep
+	*sweepTimer       // its lock guards last too
+	last        int64 // time of the last sweep
 }
 
 // sweepGap is the minimum interval between two sweeps, in milliseconds.
@@ -115,20 +111,10 @@ func (c *Cache[K, V]) sweepAt(at int64) {
 	if at >= s.soonest.Load() || c.closed.Load() {
 		return
 	}
-	if s.timer != nil {
-		s.timer.Stop()
-	}
+	s.stopLocked()
 	s.soonest.Store(at)
 	start := max(at, min(s.last, c.eng.Now())+sweepGap)
-	s.timer = c.eng.At(start, func() { c.Contain("cache expiration", c.onTimer) })
-}
-
-func (s *sweeper) stop() {
-	s.Lock()
-	defer s.Unlock()
-	if s.timer != nil {
-		s.timer.Stop()
-	}
+	s.timer = c.eng.At(start, c.lifetime.sweepFunc(c))
 }
 
 // onTimer sweeps all shards if a sweep is due, and schedules the next sweep.
@@ -136,6 +122,7 @@ func (c *Cache[K, V]) onTimer() {
 	s := &c.sweeper
 	now := c.eng.Now()
 	s.Lock()
+	s.stopLocked()
 	next := s.soonest.Swap(never)
 	if next <= now {
 		s.last = now

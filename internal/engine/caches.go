@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -29,31 +28,36 @@ type CacheSummary struct {
 type caches struct {
 	mu    sync.Mutex
 	added int64
-	order map[Cache]int64
+	refs  map[int64]func() Cache // by the value of added
 }
 
-// AddCache registers c, which must be comparable.
-func (e *Engine) AddCache(c Cache) {
+// AddCache registers a cache until remove is called. The function ref returns the cache, or nil if it has been garbage
+// collected. The engine holds no other reference to the cache.
+func (e *Engine) AddCache(ref func() Cache) (remove func()) {
 	e.caches.mu.Lock()
 	defer e.caches.mu.Unlock()
-	if e.caches.order == nil {
-		e.caches.order = map[Cache]int64{}
+	if e.caches.refs == nil {
+		e.caches.refs = map[int64]func() Cache{}
 	}
 	e.caches.added++
-	e.caches.order[c] = e.caches.added
-}
-
-// RemoveCache unregisters c, if it is registered.
-func (e *Engine) RemoveCache(c Cache) {
-	e.caches.mu.Lock()
-	defer e.caches.mu.Unlock()
-	delete(e.caches.order, c)
+	id := e.caches.added
+	e.caches.refs[id] = ref
+	return func() {
+		e.caches.mu.Lock()
+		defer e.caches.mu.Unlock()
+		delete(e.caches.refs, id)
+	}
 }
 
 // Caches returns the registered caches, oldest first.
 func (e *Engine) Caches() []Cache {
 	e.caches.mu.Lock()
 	defer e.caches.mu.Unlock()
-	order := e.caches.order
-	return slices.SortedFunc(maps.Keys(order), func(a, b Cache) int { return cmp.Compare(order[a], order[b]) })
+	var all []Cache
+	for _, id := range slices.Sorted(maps.Keys(e.caches.refs)) {
+		if c := e.caches.refs[id](); c != nil {
+			all = append(all, c)
+		}
+	}
+	return all
 }
