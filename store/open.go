@@ -116,6 +116,10 @@ type Recovered = durable.Found
 // Store.Recovered reports that. Other corruption is returned as a *persist.CorruptionError with the file and
 // offset, unless Durability.Repair is set. Only one store at a time can use a directory; for another, Open returns
 // persist.ErrLocked. On a full disk Open succeeds, and writes fail with ErrDisk until there is room.
+//
+// The name dir is a plain path. If no such directory exists and the name looks like something else, such as ":memory:",
+// a URL or "~/data", Open creates nothing and returns an error that matches fs.ErrInvalid. The same applies if dir or
+// one of its parents is a file. For a store in memory, use [New].
 func Open(dir string, o Options) (*Store, error) { return OpenContext(context.Background(), dir, o) }
 
 // OpenContext is like Open, but gives up when ctx is done.
@@ -123,16 +127,23 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	if dir == "" {
 		return nil, fmt.Errorf(`reside: cannot open the store: the directory name is empty; use "." for the working directory: %w`, os.ErrInvalid)
 	}
+	remedies := vfs.Remedies{
+		Memory: "use store.New for a store in memory",
+		Server: "use package store/remote to connect to it",
+	}
+	if err := vfs.CheckDirPath(dir, remedies); err != nil {
+		return nil, fmt.Errorf("reside: cannot open the store: %w", err)
+	}
 	dir, err := filepath.Abs(dir)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("reside: cannot open the store: %w", err)
 	}
 	if err := vfs.RejectNodeDir(dir); err != nil {
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
 	}
 	fs, err := vfs.OS(dir)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("reside: cannot create the store's directory %q: %w", dir, err)
 	}
 	s, err := openIn(ctx, fs, o)
 	switch {

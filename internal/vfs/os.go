@@ -25,12 +25,16 @@ type osFS struct {
 }
 
 // OS returns an FS for the operating system directory dir, which it durably creates, with its parents, if
-// necessary. If dir is read-only, its files can be read and modifications fail.
+// necessary. If dir is read-only, its files can be read and modifications fail. It rejects the paths that
+// [CheckDirPath] rejects.
 //
 // While the FS holds a lock, it uses the directory that it locked, whatever happens to the path. If the directory or
 // the lock file is no longer at its path, modifications and syncs fail with ErrReplaced. Files must not stay open
 // while that lock is taken or released.
 func OS(dir string) (FS, error) {
+	if err := CheckDirPath(dir, Remedies{}); err != nil {
+		return nil, err
+	}
 	dir, err := filepath.Abs(dir) // the working directory may change later
 	if err != nil {
 		return nil, err

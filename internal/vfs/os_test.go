@@ -39,8 +39,16 @@ func TestOSRejectsFilePath(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	for _, dir := range []string{file, filepath.Join(file, "b")} {
 		_, err := vfs.OS(dir)
-		require.Error(t, err)
+		require.ErrorIs(t, err, fs.ErrExist)
+		require.ErrorContains(t, err, "is not a directory")
 	}
+}
+
+func TestOSRejectsURL(t *testing.T) {
+	t.Chdir(t.TempDir())
+	_, err := vfs.OS("s3://bucket/archive")
+	require.ErrorIs(t, err, fs.ErrInvalid)
+	require.NoDirExists(t, "s3:")
 }
 
 func TestOSIgnoresSubdirectories(t *testing.T) {

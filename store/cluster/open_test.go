@@ -57,6 +57,8 @@ func TestInvalidOptions(t *testing.T) {
 		`Addr is "0.0.0.0:0"`:      func(o *cluster.Options) { o.Addr = "0.0.0.0:0" },
 		`invalid address "a,b"`:    func(o *cluster.Options) { o.Peers = cluster.List("a,b") },
 		`invalid address "noport"`: func(o *cluster.Options) { o.Peers = cluster.DNS("noport") },
+		"leave Dir empty":          func(o *cluster.Options) { o.Dir = ":memory:" },
+		"only a shell expands":     func(o *cluster.Options) { o.Dir = "~/node" },
 		"PeerTLS requires":         func(o *cluster.Options) { o.PeerTLS = new(tls.Config) },
 	} {
 		o := singleNode()

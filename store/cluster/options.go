@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/cluster/internal/node"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
@@ -143,6 +144,10 @@ func (o *Options) check() error {
 		return errors.New("cluster: Options.Server must not have ReplicaOf, Cluster or ConfigFile")
 	case o.PeerTLS != nil && o.Server.TLS == nil:
 		return errors.New("cluster: Options.PeerTLS requires Options.Server.TLS")
+	}
+	remedies := vfs.Remedies{Memory: "leave Dir empty to keep the data in memory"}
+	if err := vfs.CheckDirPath(o.Dir, remedies); err != nil {
+		return fmt.Errorf("cluster: cannot use Options.Dir: %w", err)
 	}
 	return o.Server.Check()
 }

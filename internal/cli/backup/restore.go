@@ -15,6 +15,7 @@ import (
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store"
 )
@@ -37,6 +38,9 @@ func open(c *console.Console, name string) (*file.Input, error) {
 
 // Restore creates a store in dir from the named backup. dir must be new or empty.
 func Restore(ctx context.Context, con *console.Console, name, dir string) error {
+	if err := vfs.CheckDirPath(dir, vfs.Remedies{}); err != nil {
+		return fmt.Errorf("cannot restore: %w", err)
+	}
 	if err := cmp.Or(datadir.RejectNode(dir), checkEmpty(dir)); err != nil {
 		return err
 	}

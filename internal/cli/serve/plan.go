@@ -17,6 +17,7 @@ import (
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -73,6 +74,13 @@ func NewPlan(c *console.Console, args []string) (*Plan, error) {
 		return nil, err
 	}
 	p.planStore()
+	remedies := vfs.Remedies{
+		Memory: `omit dir and set save to "" to keep the data in memory`,
+		Server: "use replicaof to follow it",
+	}
+	if err := vfs.CheckDirPath(p.Dir, remedies); err != nil {
+		return nil, console.Usagef("cannot use dir: %v", err)
+	}
 	p.warn()
 	return p, nil
 }

@@ -225,6 +225,22 @@ func TestDryRunAgreesWithStart(t *testing.T) {
 	sh.ok("serve --dir new --unixsocket s --dry-run") // as before a restart
 }
 
+func TestMistakenDirectoryIsNotCreated(t *testing.T) {
+	sh := newShell(t)
+	for dir, want := range map[string]string{
+		":memory:":          "no special meaning",
+		"~/data":            "only a shell expands",
+		"redis://localhost": "is a URL",
+	} {
+		sh.requireOutput(exitUsage, "serve --dry-run --dir "+dir, want)
+		sh.requireOutput(exitUsage, "serve --port 0 --unixsocket s --dir "+dir, want)
+		sh.requireOutput(exitFailure, "restore backup.rsnap "+dir, want)
+	}
+	files, err := os.ReadDir(sh.dir)
+	require.NoError(t, err)
+	require.Empty(t, files)
+}
+
 func TestQuotedArgumentsAreSplitAgain(t *testing.T) {
 	sh := newShell(t)
 	for line, rules := range map[string]string{`save "''"`: "0", `save '""'`: "0", `save "'1' 2"`: "2"} {
