@@ -21,7 +21,7 @@ func reserve(t *testing.T, s *store.Store, key string) (release func()) {
 	lease, _ := bridge.Engine(s).Lease(context.Background())
 	require.NoError(t, lease.Begin([]engine.Key{engine.StringKey(key)}, false))
 	return func() {
-		_ = lease.Rollback()
+		_, _ = lease.Rollback()
 		lease.End()
 	}
 }

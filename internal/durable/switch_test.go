@@ -17,7 +17,7 @@ func reserveFor(t *testing.T, e *engine.Engine, d time.Duration) {
 	lease, _ := e.Lease(context.Background())
 	require.NoError(t, lease.Begin([]engine.Key{engine.StringKey("held")}, false))
 	time.AfterFunc(d, func() {
-		_ = lease.Rollback()
+		_, _ = lease.Rollback()
 		lease.End()
 	})
 }

@@ -14,7 +14,7 @@ func holdShared(t *testing.T, e *Engine, k Key) (release func()) {
 	lease, _ := e.Lease(context.Background())
 	require.NoError(t, lease.Begin([]Key{k}, true))
 	return func() {
-		_ = lease.Rollback()
+		_, _ = lease.Rollback()
 		lease.End()
 	}
 }
