@@ -48,17 +48,26 @@ func TestTTLInSlowUpdateCountsFromItsCall(t *testing.T) {
 	}
 }
 
+// TestKeySetInSlowUpdateStaysUntilCommit goes on using a key and a field after the TTLs that it has set have elapsed.
 func TestKeySetInSlowUpdateStaysUntilCommit(t *testing.T) {
 	t.Parallel()
-	s := open(t, remote.Options{}, oracle.StartRedis(t))
+	s := open(t, remote.Options{}, served(t))
+	short := types.HSetOptions{Expiry: types.After(time.Millisecond)}
 	require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
-		list := types.NewList[int](tx, "k")
-		must(list.PushBack(ctx, 1))
-		must(tx.Expire(ctx, "k", time.Millisecond))
+		for _, key := range []string{"expires", "extended", "renamed"} {
+			must(types.NewList[int](tx, key).PushBack(ctx, 1))
+			must(tx.Expire(ctx, key, time.Millisecond))
+		}
+		h := types.NewHash[string, int](tx, "hash")
+		must(h.SetWith(ctx, short, types.Pair[string, int]{Key: "expires"}, types.Pair[string, int]{Key: "extended"}))
 		awaitServerTime(t, s, 50*time.Millisecond)
-		require.NoError(t, types.NewString[int](tx, "other").SetFor(ctx, 1, time.Hour))
-		require.EqualValues(t, 2, must(list.PushBack(ctx, 2)))
+
+		must(tx.Expire(ctx, "extended", time.Hour))
+		must(h.ExpireFields(ctx, time.Hour, store.Always, "extended"))
+		require.NoError(t, tx.Rename(ctx, "renamed", "new"))
+		require.EqualValues(t, 2, must(types.NewList[int](tx, "expires").PushBack(ctx, 2)))
 		return nil
 	}))
-	require.Zero(t, must(s.Exists(t.Context(), "k")), "expected the key to have expired by the commit")
+	require.ElementsMatch(t, []string{"extended", "hash"}, must(s.Keys(t.Context(), "*")))
+	require.Equal(t, []string{"extended"}, must(types.NewHash[string, int](s, "hash").Fields(t.Context())))
 }

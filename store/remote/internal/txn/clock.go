@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -72,29 +73,66 @@ func dependsOnTime(q *command.Request) bool {
 	}
 }
 
-// repeatExpirations returns a PEXPIREAT for each written key whose TTL may elapse before the commit. The server deletes
-// such a key as soon as the queue sets that TTL, and a later write in the queue would create it again without one.
-func (t *Tx) repeatExpirations() (commands []Args) {
-	const commitTime = time.Second // generous, because a needless PEXPIREAT changes nothing
+// deferExpirations keeps the queue from losing data to TTLs that elapse before the commit. The server deletes a key or
+// field as soon as it receives such a TTL, but the later commands were computed with that data still there. These TTLs
+// are therefore extended where they are, and set at the end of the queue.
+func (t *Tx) deferExpirations() {
+	const margin = time.Second // for the commit's way to the server
 	clock := &t.local.clock
-	commit := clock.now.Add(time.Since(clock.readAt) + commitTime).UnixMilli()
+	limit := clock.now.Add(time.Since(clock.readAt) + margin).UnixMilli()
 
-	// A key whose last command sets the TTL needs none, and a second one would send another keyspace event.
-	complete := map[string]bool{}
-	for _, w := range t.queue {
-		complete[string(w[keyIndex(w)])] = nameOf(w) == "set" || nameOf(w) == "pexpireat"
+	deferred := false
+	usedLater := map[string]bool{}
+	for _, w := range slices.Backward(t.queue) {
+		if i := expirationIndex(w); i > 0 && usedLater[string(w[1])] && parseInt(w[i]) <= limit {
+			w[i] = formatInt(limit + time.Hour.Milliseconds())
+			deferred = true
+		}
+		usedLater[string(w[keyIndex(w)])] = true
+	}
+	if !deferred {
+		return
 	}
 
+	// A TTL may have moved with its key, so the local copies tell which ones remain to be set.
 	_ = t.local.run(func(tx *engine.Tx) error {
-		for name, k := range t.keys {
-			if !k.written || complete[name] {
-				continue
-			}
-			if e, _ := tx.LookupNoEffects(k.Key); e != nil && e.Deadline() != 0 && e.Deadline() <= commit {
-				commands = append(commands, cmd("PEXPIREAT", k.B, formatInt(e.Deadline())))
+		for _, k := range t.keys {
+			if k.loaded {
+				e, _ := tx.LookupNoEffects(k.Key)
+				t.queueExpirations(k, e, limit)
 			}
 		}
 		return nil
 	})
-	return commands
+}
+
+// expirationIndex returns the index of the expiration time in the queued command w, or 0 if it sets none.
+func expirationIndex(w Args) int {
+	switch name := nameOf(w); {
+	case name == "pexpireat", name == "hpexpireat":
+		return 2
+	case name == "set" && len(w) == 5: // SET key value PXAT time
+		return 4
+	}
+	return 0
+}
+
+// queueExpirations queues the commands that set the expiration times of e, the local entry of k, up to limit. e may be
+// nil.
+func (t *Tx) queueExpirations(k *key, e *engine.Entry, limit int64) {
+	if e == nil {
+		return
+	}
+	if e.Kind() == engine.Hash {
+		h := e.Hash()
+		h.Expired(limit+1, func(name string) bool {
+			field := []byte(name)
+			at := formatInt(h.Deadline(field))
+			t.queue = append(t.queue, cmd("HPEXPIREAT", k.B, at, []byte("FIELDS"), []byte("1"), field))
+			return true
+		})
+	}
+	if at := e.Deadline(); at != 0 && at <= limit {
+		t.queue = append(t.queue, cmd("PEXPIREAT", k.B, formatInt(at)))
+	}
 }

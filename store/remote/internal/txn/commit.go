@@ -86,9 +86,7 @@ func (t *Tx) Writes() []Args { return t.queue }
 // Commit returns the commands that the caller must send between MULTI and EXEC to validate the transaction and
 // apply its writes. Pass the reply of EXEC to [Tx.Committed] to learn whether it succeeded.
 func (t *Tx) Commit() ([]Args, error) {
-	if len(t.queue) > 0 {
-		t.queue = append(t.queue, t.repeatExpirations()...)
-	}
+	t.deferExpirations()
 	if len(t.guards) == 0 || len(t.queue) == 0 {
 		return append(t.Validate(), t.queue...), nil
 	}
