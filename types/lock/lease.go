@@ -89,8 +89,8 @@ func (l *Lease) bind(ctx context.Context) context.Context {
 func (l *Lease) Token() int64 { return l.token }
 
 // Release cancels the lease's context, frees the lock and wakes its waiters. It does so even if ctx is done. It waits
-// for a remote server for at most the TTL. Once ctx is done or the lease is lost, it retries for only one second. If
-// Release fails, the lock expires.
+// for a remote server for at most the TTL. Once ctx is done or the lease is lost, it retries, or waits for a transaction
+// that holds the lock's key, for only one second. If Release fails, the lock expires.
 //
 // The error matches [ErrLost] if the lease was lost, so the work may not have been exclusive. Release never frees the
 // lock of another holder. A second call, or a call on the nil lease of a failed attempt, does nothing and returns nil.

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/evictable"
 	"github.com/residedb/reside/internal/bridge/scripterr"
@@ -189,15 +190,31 @@ func (l *Lock) renew(ctx context.Context, value string) error {
 
 // release deletes the key, even if ctx is done. It returns ErrLost if the key does not have the given value.
 func (l *Lock) release(callerCtx context.Context, value string) error {
-	ctx := context.WithoutCancel(callerCtx)
-	if l.remote {
-		ctx = command.WithRetryLimit(ctx, func(elapsed time.Duration) bool {
-			return elapsed > time.Second && callerCtx.Err() != nil
-		})
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, l.ttl) // by then the key has expired
-		defer cancel()
+	if !l.remote {
+		return l.releaseLocally(callerCtx, value)
 	}
+	ctx := command.WithRetryLimit(context.WithoutCancel(callerCtx), func(elapsed time.Duration) bool {
+		return elapsed > time.Second && callerCtx.Err() != nil
+	})
+	ctx, cancel := context.WithTimeout(ctx, l.ttl) // by then the key has expired
+	defer cancel()
+	return l.runRelease(ctx, value)
+}
+
+// releaseLocally is release for a store in this process, where a transaction may hold the key. If that lasts for more
+// than ctxcall.Grace after ctx is done, the release continues in the background.
+func (l *Lock) releaseLocally(ctx context.Context, value string) error {
+	// The first attempt needs no goroutine. It has no effect if it gives up, unless it was waiting for the disk.
+	err := l.runRelease(ctx, value)
+	gaveUp := ctx.Err() != nil && errors.Is(err, ctx.Err()) && !errors.Is(err, store.ErrNotDurable)
+	if !gaveUp {
+		return err
+	}
+	return ctxcall.Do(ctx, func() error { return l.runRelease(context.WithoutCancel(ctx), value) })
+}
+
+// runRelease runs releaseScript, and repeats it once if its outcome is unknown.
+func (l *Lock) runRelease(ctx context.Context, value string) error {
 	keys := []string{l.key, l.waiting}
 	args := append(make([]any, 0, 2), value)
 	if l.prefix != "" {

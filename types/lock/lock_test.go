@@ -194,6 +194,26 @@ func subscribers(t *testing.T, s *store.Store) int64 {
 	return n
 }
 
+func TestReleaseBehindTransactionHonorsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(t, nil)
+		lease := mustTry(t, s, "k")
+		outside, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		require.NoError(t, s.View(t.Context(), func(context.Context, *store.Tx) error {
+			start := time.Now()
+			require.ErrorIs(t, lease.Release(outside), context.DeadlineExceeded)
+			require.Equal(t, 2*time.Second, time.Since(start))
+			return nil
+		}, "k"))
+
+		synctest.Wait()
+		n, err := s.Exists(t.Context(), "k")
+		require.NoError(t, err)
+		require.Zero(t, n, "expected the release to finish in the background")
+	})
+}
+
 func TestReleaseOfNilLease(t *testing.T) {
 	require.NoError(t, (*lock.Lease)(nil).Release(t.Context()))
 }

@@ -107,7 +107,7 @@ func layers() []row {
 		{"internal/bridge/scriptrun", []string{"internal/bridge", "internal/bridge/codec", "internal/bridge/scripterr", "types", "store", "internal/command", "internal/command/scripting",
 			"internal/command/arg", "internal/command/replay/eval", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
 		{"store/script", []string{"internal/bridge/scripterr", "internal/bridge/scriptrun", "store", "internal/server"}},
-		{"types/lock", []string{"internal/bridge/evictable", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "internal/engine/protected", "types", "store", "internal/bridge/scriptrun", "internal/cluster"}},
+		{"types/lock", []string{"internal/base/ctxcall", "internal/bridge/evictable", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "internal/engine/protected", "types", "store", "internal/bridge/scriptrun", "internal/cluster"}},
 		{"types/limiter", []string{"internal/base/ctxcall", "internal/cluster", "internal/command", "internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "internal/bridge/scriptrun"}},
 		{"types/queue/internal/cron", nil},
 		{"types/queue", []string{xxhash, "internal/bridge/evictable", "types/queue/internal/cron", "internal/engine/runner", "internal/engine/protected", "internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "internal/bridge/scriptrun", "internal/command", "internal/engine"}},
