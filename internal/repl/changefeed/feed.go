@@ -102,6 +102,10 @@ func (f *Feed) leave() {
 
 // stopIfUnused stops collecting records and frees the backlog if the feed's reference count is zero.
 func (f *Feed) stopIfUnused() {
+	if !f.isOn() {
+		return
+	}
+
 	// The wait needs no cancellation: it is in the background, and closing the engine ends all transactions.
 	tx, _ := f.eng.BeginKeyless(engine.WithTask(context.Background(), task), true)
 	defer tx.End()

@@ -18,7 +18,7 @@ type Sink struct {
 	eng     *engine.Engine
 	manager *durable.Manager // nil if the store is not persistent
 	feed    *Feed
-	apply   *engine.Applier
+	apply   engine.Applier
 
 	contended chan struct{} // asks the holder of sem to release it; see yield
 
@@ -35,7 +35,7 @@ func NewSink(e *engine.Engine, m *durable.Manager, f *Feed, known bool) *Sink {
 		eng:       e,
 		manager:   m,
 		feed:      f,
-		apply:     engine.NewApplier(e),
+		apply:     *engine.NewApplier(e),
 		contended: make(chan struct{}),
 		sem:       make(chan struct{}, 1),
 		known:     known,
