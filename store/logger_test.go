@@ -235,6 +235,24 @@ func TestLogsTransactionThatBlocksOtherWork(t *testing.T) {
 	}
 }
 
+func TestLogsTransactionThatOutlastsTimeouts(t *testing.T) {
+	for d, want := range map[time.Duration]int{time.Second: 0, time.Minute: 1} {
+		withLogger(t, func(t *testing.T, h *oracle.LogBuffer) {
+			s := store.New(store.Options{Logger: h.Logger()})
+			defer time.Sleep(time.Hour)
+			defer func() { _ = s.Close() }()
+			begin(func() error { return holdFor(s.View, d, secret) })
+			for range 3 {
+				ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+				require.ErrorIs(t, types.NewCounter(s, secret).Set(ctx, 1), context.DeadlineExceeded)
+				cancel()
+			}
+			time.Sleep(30 * time.Second)
+			requireLogged(t, h, want, "blocked=write for=2s kind=view")
+		})
+	}
+}
+
 // holdFor holds keys for d, in a transaction that does not use them.
 func holdFor(run transactor, d time.Duration, keys ...string) error {
 	return run(context.Background(), func(context.Context, *store.Tx) error {

@@ -49,6 +49,7 @@ func (l *Lease) AwaitMemory(ctx context.Context) error {
 
 // awaitMemory implements AwaitMemory. l is the caller's lease or nil, and credit is the memory that l has freed.
 func (e *Engine) awaitMemory(ctx context.Context, l *Lease, credit int64) error {
+	isOther := func(h *Lease) bool { return h != l }
 	var changed <-chan struct{}
 	var slow <-chan time.Time
 	for {
@@ -74,10 +75,13 @@ func (e *Engine) awaitMemory(ctx context.Context, l *Lease, credit int64) error 
 		case <-changed:
 			changed = e.memoryChange()
 		case <-slow:
-			if holder := e.findHolder(func(h *Lease) bool { return h != l }); holder != nil {
-				e.warnOfSlowLease(ctx, holder, "eviction")
+			if h := e.findHolder(isOther); h.lease != nil {
+				e.warnOfSlowLease(h.lease, "eviction")
 			}
 		case <-ctx.Done():
+			if h := e.findHolder(isOther); h.lease != nil {
+				e.warnLater(ctx, h, "eviction")
+			}
 		case <-e.Done():
 		}
 		if err := cmp.Or(ctx.Err(), e.Err()); err != nil {
@@ -94,25 +98,28 @@ func (v *evictor) mayWait(l *Lease) bool {
 	defer v.mu.Unlock()
 
 	e := l.eng
-	ok := e.findHolder(func(h *Lease) bool { return h != l && !h.waiting.Load() }) != nil
+	ok := e.findHolder(func(h *Lease) bool { return h != l && !h.waiting.Load() }).lease != nil
 	if wasWaiting := l.waiting.Swap(ok); ok && !wasWaiting {
 		e.wakeMemoryWaiters()
 	}
 	return ok
 }
 
-// findHolder returns a lease that satisfies match and keeps memory from being freed, or nil. It considers one lease for
-// each stripe.
-func (e *Engine) findHolder(match func(*Lease) bool) *Lease {
+// findHolder returns the hold of a lease that satisfies match and keeps memory from being freed, or the zero hold. It
+// considers one lease for each stripe.
+func (e *Engine) findHolder(match func(*Lease) bool) (found hold) {
 	c := e.config.Load()
 	for _, s := range e.all {
-		var holder *Lease
-		s.inspect(func() { holder = cmp.Or(s.wholeHolder(), s.evictionBlocker(c), s.freer()) })
-		if holder != nil && match(holder) {
-			return holder
+		s.inspect(func() {
+			if l := cmp.Or(s.wholeHolder(), s.evictionBlocker(c), s.freer()); l != nil && match(l) {
+				found = newHold(s, l)
+			}
+		})
+		if found.lease != nil {
+			break
 		}
 	}
-	return nil
+	return found
 }
 
 // freer returns a lease that has freed memory in s without committing, or nil.

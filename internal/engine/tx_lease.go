@@ -28,6 +28,7 @@ type Lease struct {
 	ticket   uint64       // see claimant
 	ended    atomic.Bool
 	waiting  atomic.Bool   // the lease waits for keys or memory
+	warned   atomic.Bool   // a warning about the lease has been logged or scheduled
 	releases atomic.Uint32 // the number of times that the lease has released its keys
 
 	mu       sync.Mutex    // guards the fields below

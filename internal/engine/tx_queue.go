@@ -353,29 +353,38 @@ func (r *request) sleep(ctx context.Context, timeout <-chan time.Time) (late boo
 	for i := range r.places {
 		r.places[i].awake = true
 	}
-	if slow {
-		r.warn(ctx)
-	}
 
 	// The context decides even if the keys have become free too, so that a call has no effect after its deadline.
-	return late, ctx.Err()
+	err = ctx.Err()
+	if slow || err != nil {
+		r.warn(ctx, slow)
+	}
+	return late, err
 }
 
-// warn logs the lease that keeps r waiting. If r only waits for its turn, the warning is postponed.
-func (r *request) warn(ctx context.Context) {
+// warn logs the lease that keeps r waiting: at once if r has waited for slowWait, and otherwise if the lease lasts.
+func (r *request) warn(ctx context.Context, slow bool) {
 	e := r.locks[0].eng
 	for _, c := range r.scopes {
 		x := c.conflict(r.lease)
 		if x == nil {
 			continue
 		}
+
+		holder := x.conflict(r.lease, c.shared)
 		task := "write"
 		if c.shared {
 			task = "read"
 		}
-		e.warnOfSlowLease(ctx, x.conflict(r.lease, c.shared), task)
+		if slow {
+			e.warnOfSlowLease(holder, taskOf(ctx, task))
+		} else {
+			e.warnLater(ctx, newHold(c.stripe, holder), task)
+		}
 		return
 	}
+
+	// r only waits for its turn, but may meet a slow holder later.
 	r.slow = e.slowWaitTimer()
 }
 

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// This file warns of a transaction that holds up other work. The waiter logs the warning, so a transaction for which
+// This file warns of a transaction that holds up other work. A waiter logs the warning, so a transaction for which
 // no caller waits needs no timer.
 
 // slowWait is the time after which a caller that waits for a transaction logs a warning.
@@ -37,11 +37,32 @@ func (e *Engine) slowWaitTimer() <-chan time.Time {
 	return time.After(slowWait)
 }
 
-// warnOfSlowLease logs that holder has kept a caller waiting. task describes the caller, unless its ctx has a name.
-func (e *Engine) warnOfSlowLease(ctx context.Context, holder *Lease, task string) {
-	if name, ok := ctx.Value(taskKey{}).(string); ok {
-		task = name
+// warnLater is called when a caller has given up waiting for the lease of h. It logs a warning if the lease
+// still has its keys after slowWait. A service whose timeouts are shorter than that would otherwise get none.
+func (e *Engine) warnLater(ctx context.Context, h hold, task string) {
+	holder := h.lease
+	if e.log == nil || ctx.Err() == errWouldWait || holder.warned.Swap(true) {
+		return
 	}
+	task = taskOf(ctx, task) // a server reuses its context for the next command
+	time.AfterFunc(slowWait, e.Contained("logging", func() {
+		if holder.releases.Load() == h.releases {
+			e.warnOfSlowLease(holder, task)
+		}
+	}))
+}
+
+// taskOf returns the name that WithTask has stored in ctx, or else fallback.
+func taskOf(ctx context.Context, fallback string) string {
+	if name, ok := ctx.Value(taskKey{}).(string); ok {
+		return name
+	}
+	return fallback
+}
+
+// warnOfSlowLease logs that holder has kept the given task waiting.
+func (e *Engine) warnOfSlowLease(holder *Lease, task string) {
+	holder.warned.Store(true)
 	args := []any{"blocked", task, "for", slowWait, "kind", holder.Origin.Kind}
 
 	at := ""

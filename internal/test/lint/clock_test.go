@@ -18,6 +18,7 @@ func clockExceptions() map[string]string {
 		"store/redistest/clock.go":                "measures how long a test's clock has not been advanced",
 		"internal/command/scripting/evaluator.go": "how long a script has run; only its effects are replicated",
 		"internal/engine/clock.go":                "the default clock",
+		"internal/engine/tx_slow.go":              "warns of long waits, even if the engine's clock is stopped",
 		"internal/engine/tx_queue.go":             "measures how long callers wait, even if the engine's clock is stopped",
 		"internal/engine/snapshot_yield.go":       "shares the processor with other goroutines",
 		"store/tx_random_calls_test.go":           "makes real transactions slow enough that their waiters starve",
