@@ -23,7 +23,8 @@ type Point struct {
 	// Position selects the state after the transaction with that position.
 	Position int64
 	// Time selects the state before the first transaction that is later than Time by the store's clock. If the
-	// clock was set back, transactions after that one may have earlier times; they are not applied.
+	// clock was set back, transactions after that one may have earlier times; they are not applied. Times are
+	// whole milliseconds. Single writes that the log flushes together, within about 10 ms, have the time of the first.
 	Time time.Time
 }
 

@@ -60,7 +60,7 @@ func (s *Store) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 }
 
 // View is like Update for a read-only transaction. A write inside it fails with ErrReadOnly. It shares its keys
-// with reads, snapshots and other Views, and delays only writes, Updates, scripts, EXEC and, on a follower,
+// with reads, snapshots and other Views, and delays only calls that may write and, on a follower,
 // replication.
 func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
 	p := runner.Options{ReadOnly: true, Func: fn.entry()}

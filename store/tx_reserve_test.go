@@ -38,6 +38,8 @@ func numbered(prefix string, n int) (keys []string) {
 
 var incrKey = script.New[int64](`return redis.call('incr', KEYS[1])`)
 
+var countKey = script.New[int64]("#!lua flags=no-writes\nreturn redis.call('exists', KEYS[1])")
+
 // TestWhichCallsWait checks the table in README.md. The slow transactions use the key "held".
 func TestWhichCallsWait(t *testing.T) {
 	type call func(ctx context.Context, s *store.Store, key string) error
@@ -64,6 +66,9 @@ func TestWhichCallsWait(t *testing.T) {
 		}},
 		{"script", always, never, func(ctx context.Context, s *store.Store, key string) error {
 			return errorOf(incrKey.Run(ctx, s, []string{key}))
+		}},
+		{"read-only script", forUpdate, never, func(ctx context.Context, s *store.Store, key string) error {
+			return errorOf(countKey.Run(ctx, s, []string{key}))
 		}},
 		{"len", never, never, func(ctx context.Context, s *store.Store, _ string) error { s.Stats(); return errorOf(s.Len(ctx)) }},
 		{"keys", forUpdate, forUpdate, func(ctx context.Context, s *store.Store, _ string) error { return errorOf(s.Keys(ctx, "*")) }},

@@ -241,6 +241,8 @@ func TestFollowerHidesExpiredFields(t *testing.T) {
 		requireOnlyKeptField(t, follower)
 		time.Sleep(time.Hour)
 		require.Empty(t, must(types.NewHash[string, int](follower, "h").Fields(t.Context())))
+		require.Zero(t, must(follower.Exists(t.Context(), "h")))
+		require.Empty(t, must(follower.Keys(t.Context(), "*")))
 		require.Equal(t, size, follower.Stats().Memory)
 	})
 }

@@ -49,7 +49,8 @@
 //  1. Time. A TTL counts from the call that sets it, and a key is gone once its TTL has elapsed: up to 1 ms early with
 //     [Options.ExactExpiry], and up to 1 ms late without. A key that had expired before a transaction obtained it is
 //     missing. Keys and fields that the transaction has seen or set stay until its end. A log record has the time of
-//     its commit. A script or EXEC has a frozen clock from the moment that it has its keys. See tx_time.go.
+//     its commit, though single commands may share a recent reading (see [Journal]). A script or EXEC has a frozen
+//     clock from the moment that it has its keys. See tx_time.go.
 //  2. A read never changes a key that a View holds, or a replica's data. There it hides expired keys and fields, which
 //     it deletes elsewhere. So a read never waits for a View, and a snapshot starts beside Views.
 //  3. No waiter sleeps while it could proceed in its turn. A new View may wait behind a writer, so that writers do not

@@ -66,11 +66,14 @@ func (tx *Tx) visible(e *Entry, db int) bool {
 	switch {
 	case tx.replaying:
 		return true
-	case tx.runsUserCode() && e.dueAt() != 0: // only then is the key's hash worth computing
-		cutoff := tx.keyCutoff(e.KeyHash(), db)
-		return at == 0 || cutoff <= at
+	case e.hasFieldTTLs() && tx.hidesHash(e, false):
+		return false
+	case at == 0:
+		return true
+	case tx.runsUserCode(): // only then is the key's hash worth computing
+		return tx.keyCutoff(e.KeyHash(), db) <= at
 	}
-	return at == 0 || tx.expiryCutoff() <= at
+	return tx.expiryCutoff() <= at
 }
 
 // WithExpired calls f, during which the transaction sees expired keys that have not been deleted yet.

@@ -172,12 +172,10 @@ func (tx *Tx) lookupLive(s *stripe, k Key, edited bool) (*Entry, error) {
 	if e == nil || tx.replaying {
 		return e, nil
 	}
-	at := e.Deadline()
-	if at == 0 {
-		tx.keepAlive(k, e) // its fields may have TTLs
-		return e, nil
-	}
-	if tx.keyCutoff(k.Hash, k.DB) <= at {
+	if at := e.Deadline(); at == 0 || tx.keyCutoff(k.Hash, k.DB) <= at {
+		if e.hasFieldTTLs() && tx.hidesHash(e, edited) {
+			return nil, nil
+		}
 		return e, nil
 	}
 
@@ -197,6 +195,8 @@ func (tx *Tx) mayExpire(s *stripe, hash uint64, edited bool) bool {
 	e := tx.eng
 	switch {
 	case s.isShared(hash): // a View may have seen the key before it expired, or may be reading it without the lock
+		return false
+	case tx.retry != nil && tx.retry.willShare:
 		return false
 	case e.replica.Load(): // the primary sends the deletion
 		return edited && e.writable.Load()

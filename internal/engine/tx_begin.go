@@ -63,6 +63,10 @@ type plan struct {
 	multi  bool // use a multiTx
 	queued bool // wait behind starving callers, because the transaction is known to become long
 
+	// willShare is set if a reader is known to need a lease. It then hides expired keys instead of deleting them, because
+	// other readers would see the deletions before the commit.
+	willShare bool
+
 	// The further stripes and keys that earlier attempts have failed to get; see tx_restart.go.
 	stripes   []*stripe
 	scopes    []scope
@@ -92,6 +96,11 @@ func (e *Engine) ReadCtx(ctx context.Context, keys []Key, all bool) (*Tx, error)
 		return e.beginKey(ctx, keys[0].Hash, true)
 	}
 	return e.beginChecked(ctx, &plan{keys: keys, all: all, reader: true})
+}
+
+// ReadManyCtx is like ReadCtx for several commands, as in a script or EXEC.
+func (e *Engine) ReadManyCtx(ctx context.Context, keys []Key, all bool) (*Tx, error) {
+	return e.beginChecked(ctx, &plan{keys: keys, all: all, reader: true, multi: true})
 }
 
 func (e *Engine) beginChecked(ctx context.Context, p *plan) (*Tx, error) {

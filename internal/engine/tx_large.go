@@ -40,14 +40,13 @@ func (tx *Tx) BeginRead(coll Collection, n int) error {
 		return nil
 	}
 
-	// The Tx of a stripe cannot be used once that stripe is unlocked.
-	if m == nil {
-		tx.nextAttempt().multi = true
+	switch {
+	case m == nil: // the Tx of a stripe cannot be used once that stripe is unlocked
+		next := tx.nextAttempt()
+		next.multi = true
+		next.willShare = true
 		return ErrRestart
-	}
-
-	// A reservation for reading would expose the uncommitted deletion of an expired key.
-	if tx.removals == 0 {
+	case tx.retry != nil && tx.retry.multi: // a script or EXEC keeps its locks between its commands
 		m.startLease(Origin{Kind: "read"})
 		m.unlockStripes()
 	}

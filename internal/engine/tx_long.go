@@ -55,7 +55,8 @@ type LongTx struct {
 // returns nil unless the transaction began with undo.
 //
 // Most scripts are short, so they overtake all waiters, as single commands do. If this one has overtaken a starving
-// waiter, BeginLong returns ErrRestart, and the restarted transaction waits its turn.
+// waiter, BeginLong returns ErrRestart, and the restarted transaction waits its turn. A read-only script also
+// restarts if it has deleted an expired key.
 func (tx *Tx) BeginLong() (*LongTx, error) {
 	m := tx.multi
 	if m == nil {
@@ -64,6 +65,10 @@ func (tx *Tx) BeginLong() (*LongTx, error) {
 
 	borrowed := m.lease != nil
 	if !borrowed {
+		if tx.reader && tx.removals > 0 {
+			tx.nextAttempt().willShare = true
+			return nil, ErrRestart
+		}
 		if m.hasOvertaken() {
 			next := tx.nextAttempt()
 			next.queued = true

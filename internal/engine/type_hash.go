@@ -288,6 +288,17 @@ func (tx *Tx) hasExpiredFields(e *Entry) bool {
 	return e.Hash().NextDeadline() < tx.keyCutoff(obj.hash, obj.space.db)
 }
 
+// hasFieldTTLs reports whether e is a hash that has a field with a TTL.
+func (e *Entry) hasFieldTTLs() bool { return !e.packed() && e.asObject().fieldTTL }
+
+// hidesHash reports whether e, a hash with field TTLs, counts as missing: all of its fields have expired, and the
+// transaction must not delete them. edited is as for mayExpire.
+func (tx *Tx) hidesHash(e *Entry, edited bool) bool {
+	obj := e.asObject()
+	live := e.Hash().Live(tx.keyCutoff(obj.hash, obj.space.db))
+	return !live.Exists() && !tx.mayExpire(tx.eng.stripe(obj.hash), obj.hash, edited)
+}
+
 // expireAllFields deletes the expired fields of the hash e, and its key if no field remains.
 func (tx *Tx) expireAllFields(s *stripe, e *Entry) {
 	for e.linked() && tx.hasExpiredFields(e) {

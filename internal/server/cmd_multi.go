@@ -191,7 +191,11 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 func (c *conn) execQueue(m *multi) error {
 	db := c.db
 	keys := append(c.keysOf(m), c.watches.on(c.eng).Keys()...)
-	done, err := c.transact(m.flags.Needs()|runner.Undo, keys, func(tx *engine.Tx) error {
+	needs := m.flags.Needs() | runner.Undo
+	if !slices.ContainsFunc(m.queue, mayChangeState) {
+		needs |= runner.NoWrites
+	}
+	done, err := c.transact(needs, keys, func(tx *engine.Tx) error {
 		c.out.Truncate(c.mark)
 		c.shown.restart()
 		c.update(func() { c.db = db })
@@ -213,6 +217,11 @@ func (c *conn) execQueue(m *multi) error {
 	}
 	c.trimTracked()
 	return nil
+}
+
+// mayChangeState reports whether q may do more than read keys. PFCOUNT, for example, stores its result.
+func mayChangeState(q queued) bool {
+	return q.cmd.Meta().Flags&(command.ReadOnly|command.MayReplicate) != command.ReadOnly
 }
 
 // keysOf returns the keys of all queued commands. It skips commands that cannot be decoded; they fail when they

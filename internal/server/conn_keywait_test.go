@@ -55,6 +55,29 @@ func (k *keyWaitTest) requireUnchanged() {
 	k.admin.do("LLEN k\r\nDBSIZE", ":1\r\n:1\r\n")
 }
 
+func TestReadOnlyScriptsAndExecDoNotWaitForView(t *testing.T) {
+	k := newKeyWaitTest(t)
+	view, _ := k.s.eng.Lease(t.Context())
+	defer view.End()
+	require.NoError(t, view.Begin([]engine.Key{engine.StringKey("k")}, true))
+
+	k.client.do("MULTI\r\nLLEN k\r\nDBSIZE\r\nEXEC", "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n:1\r\n")
+	k.client.do(`EVAL_RO "return redis.call('LLEN', 'k')" 0`, ":1\r\n")
+
+	// This script meets an expired key before it becomes slow, and then shares its keys with the View.
+	tx := k.s.eng.LockAll()
+	tx.SetActiveExpire(false)
+	tx.Commit()
+	k.admin.do("SET old 1 PX 1", "+OK\r\n")
+	set := k.s.eng.Now()
+	until(t, func() bool { return k.s.eng.Now() > set+1 })
+	k.client.do(`EVAL_RO "local n = redis.call('EXISTS', 'old', 'k') for i = 1, 3e6 do end return n" 0`, ":1\r\n")
+	require.EqualValues(t, 2, k.s.eng.Len(0), "expected the slow script to hide the expired key")
+
+	_, err := view.Rollback()
+	require.NoError(t, err)
+}
+
 var blockingLines = []string{"BLPOP k 0", "BLMOVE k other LEFT LEFT 0", "BLMPOP 0 2 other k LEFT", "XREAD BLOCK 0 STREAMS k $"}
 
 func TestDisconnectEndsBlockingCommandThatWaitsForKey(t *testing.T) {

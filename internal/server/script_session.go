@@ -35,7 +35,7 @@ func (c *conn) evaluate(j scripting.Job) error {
 		return c.attemptScript(e, c.tx)
 	}
 	mark := c.out.Len()
-	m, err := c.transact(runner.Undo, j.Keys, func(tx *engine.Tx) error {
+	m, err := c.transact(e.Needs(), j.Keys, func(tx *engine.Tx) error {
 		c.out.Truncate(mark)
 		c.shown.restart()
 		c.bind(tx)

@@ -25,7 +25,7 @@ type DeadLetter[T any] struct {
 
 // listDeadScript takes the start of a lexicographical range and a count. It returns the first dead letters in the
 // range, each followed by its metadata.
-var listDeadScript = scriptrun.New(luaStart + `
+var listDeadScript = scriptrun.NewReadOnly(luaStart + `
 local page, from, size = {}, ARGV[1], 0
 while #page < 2 * ARGV[2] and size < maxBytes do
 	local letter = call('ZRANGEBYLEX', dead, from, '+', 'LIMIT', '0', '1')[1]

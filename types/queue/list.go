@@ -98,7 +98,7 @@ type item struct {
 //
 // A search reads the list backward, because claims move the remaining jobs forward. The cursor of a sorted set is a
 // score and the number of members with that score that have been read.
-var pageScript = scriptrun.New(luaStart + `
+var pageScript = scriptrun.NewReadOnly(luaStart + `
 local key, when, id, count, cursor, skip = KEYS[ARGV[1] + 1], ARGV[2], ARGV[3], ARGV[4] + 0, ARGV[5], ARGV[6] + 0
 local page, size, errorsAt, lastErrors = {'', 0}, 0
 

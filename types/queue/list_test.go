@@ -139,3 +139,26 @@ func TestPause(t *testing.T) {
 		requireNoKeys(t, s)
 	})
 }
+
+func TestInspectionDoesNotWaitForView(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "jobs", Options{})
+		_, err := q.Add(t.Context(), 1)
+		require.NoError(t, err)
+
+		outside, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		require.NoError(t, s.View(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+			_, err := tx.Len(ctx) // reserves all keys
+			require.NoError(t, err)
+			for _, err := range q.Jobs(outside, Ready) {
+				require.NoError(t, err)
+			}
+			for _, err := range q.Dead(outside) {
+				require.NoError(t, err)
+			}
+			_, err = q.Stats(outside)
+			return err
+		}))
+	})
+}

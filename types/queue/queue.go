@@ -173,7 +173,7 @@ type Stats struct {
 }
 
 // statsScript returns the fields of Stats.
-var statsScript = scriptrun.New(luaStart + luaFirst + `
+var statsScript = scriptrun.NewReadOnly(luaStart + luaFirst + `
 local due, expired = call('ZCOUNT', scheduled, '-inf', now), call('ZCOUNT', leases, '-inf', now)
 local oldest = math.min(now, firstAdded(), due > 0 and firstScore(scheduled) or now, firstScore(leases))
 return {

@@ -38,6 +38,21 @@ func New(source string) *Script {
 	}
 }
 
+// NewReadOnly is like New for a script that only reads. In this process it runs as if it had the flag no-writes, so it
+// waits neither for a View nor for memory. A remote server receives the source unchanged.
+func NewReadOnly(source string) *Script {
+	s := New(source)
+	compile := s.compiled
+	s.compiled = sync.OnceValues(func() (*lua.Script, error) {
+		compiled, err := compile()
+		if err == nil {
+			compiled.Flags |= lua.NoWrites
+		}
+		return compiled, err
+	})
+	return s
+}
+
 // Run runs s on db, which is a store or a transaction, and decodes its result into a T. The script may call only the
 // commands of [scripting.DataCaller]. If the script fails, the error is a [*scripterr.Error].
 func Run[T any](ctx context.Context, db store.DB, s *Script, keys []string, args ...any) (result T, err error) {

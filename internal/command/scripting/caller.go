@@ -84,7 +84,7 @@ func (c *Caller) Run(ctx context.Context, t *command.Target, s *lua.Script) (rep
 	if t.Tx == nil {
 		err = c.runInNewTx(ctx, s)
 	} else {
-		err = t.Tx.Run(ctx, runner.Undo, c.Keys, func(tx *engine.Tx) error {
+		err = t.Tx.Run(ctx, scriptNeeds(s.Flags&lua.NoWrites != 0), c.Keys, func(tx *engine.Tx) error {
 			c.client.WriteErr = cmp.Or(t.Tx.Check(runner.Writes), t.Tx.DiskFull())
 			c.client.OOM = t.Tx.OutOfMemory()
 			return c.runInTx(tx, s)
@@ -120,7 +120,7 @@ func (c *Caller) runInNewTx(ctx context.Context, s *lua.Script) (scriptErr error
 		}
 	}
 	var rolledBack engine.CommitPoint
-	m, err := runner.Run(ctx, eng, runner.Undo, c.Keys, func(tx *engine.Tx) error {
+	m, err := runner.Run(ctx, eng, scriptNeeds(s.Flags&lua.NoWrites != 0), c.Keys, func(tx *engine.Tx) error {
 		err := c.runInTx(tx, s)
 		if err == nil || err == engine.ErrRestart {
 			return err

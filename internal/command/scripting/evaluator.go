@@ -10,6 +10,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/wire"
 )
@@ -136,6 +137,16 @@ func (e *Evaluator) HasFlag(f lua.Flags) bool {
 // ReadOnly reports whether the script or function may not write, because it was invoked by a command such as
 // EVAL_RO or declares the no-writes flag.
 func (e *Evaluator) ReadOnly() bool { return e.job.ReadOnly || e.HasFlag(lua.NoWrites) }
+
+// Needs returns the requirements of the script's transaction.
+func (e *Evaluator) Needs() runner.Needs { return scriptNeeds(e.ReadOnly()) }
+
+func scriptNeeds(readOnly bool) runner.Needs {
+	if readOnly {
+		return runner.Undo | runner.NoWrites
+	}
+	return runner.Undo
+}
 
 // Keys returns the KEYS of the running script.
 func (e *Evaluator) Keys() [][]byte { return e.keys }

@@ -29,6 +29,7 @@ const (
 	SharedRead                    // only reads, so other readers may share the key's lock
 	DeletesKeys                   // only deletes whole keys
 	ReadOnly                      // is one command that only reads, and so does not wait for a View
+	NoWrites                      // is several commands that all only read, and so does not wait for a View
 )
 
 // Has reports whether n includes any flag in x.
@@ -131,9 +132,12 @@ func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work
 
 	var tx *engine.Tx
 	var err error
-	if n&(ReadOnly|Writes|Undo) == ReadOnly {
+	switch {
+	case n&(ReadOnly|Writes|Undo) == ReadOnly:
 		tx, err = e.ReadCtx(ctx, keys, n.Has(AllKeys))
-	} else {
+	case n.Has(NoWrites):
+		tx, err = e.ReadManyCtx(ctx, keys, n.Has(AllKeys))
+	default:
 		tx, err = e.BeginCtx(ctx, keys, n.Has(AllKeys), n.Has(Undo))
 	}
 	if err != nil {

@@ -66,7 +66,7 @@ func (s *Session) Run(ctx context.Context, n Needs, keys []engine.Key, work Work
 // The limit is checked for each call, because any number of transactions can be between two writes. It is checked under
 // the lock, for the reason that [engine.Tx.OverLimit] gives.
 func (s *Session) enter(ctx context.Context, n Needs, keys []engine.Key) (*engine.Tx, error) {
-	script := n.Has(Undo) && !s.readOnly
+	script := n.Has(Undo) && !n.Has(NoWrites) && !s.readOnly
 	s.full = false
 	for {
 		tx, err := s.lease.Enter(ctx, keys, n.Has(AllKeys))
