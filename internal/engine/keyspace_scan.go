@@ -205,13 +205,20 @@ func (e *Engine) pick(db, i int) (*stripe, *Entry) {
 func (e *Engine) Dump() string {
 	tx, _ := e.BeginKeyless(context.Background(), true)
 	defer tx.End()
+
+	// The result must not depend on the engine's role, but a replica hides a hash whose fields have all expired.
+	cutoff := tx.expiryCutoff()
 	var lines []string
-	for db := range e.counts {
-		_ = tx.EachEntry(db, func(ent *Entry) error {
-			lines = append(lines, ent.dump(db))
-			return nil
-		})
-	}
+	tx.WithExpired(func() {
+		for db := range e.counts {
+			_ = tx.EachEntry(db, func(ent *Entry) error {
+				if ent.liveAt(cutoff) {
+					lines = append(lines, ent.dump(db))
+				}
+				return nil
+			})
+		}
+	})
 	slices.Sort(lines)
 	return strings.Join(lines, "\n")
 }
