@@ -134,9 +134,7 @@ func (m *multiTx) lockStripes() {
 
 // setHeld records that the stripes in set have been locked for the lease, which had none.
 func (m *multiTx) setHeld(set []*stripe) {
-	for _, s := range set {
-		m.tx.held = append(m.tx.held, s)
-	}
+	m.tx.held = append(m.tx.held, set...)
 	m.tx.loadReceivers()
 }
 

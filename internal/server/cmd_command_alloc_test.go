@@ -18,7 +18,7 @@ func TestStaticRepliesAreCheap(t *testing.T) {
 	_, addr := start(t, Options{})
 	nc, err := net.Dial("tcp", addr)
 	require.NoError(t, err)
-	defer nc.Close()
+	defer func() { _ = nc.Close() }()
 	replies := bufio.NewReader(nc)
 
 	for line, limit := range map[string]float64{
