@@ -10,11 +10,17 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/base/invariants"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestStaticRepliesAreCheap limits the allocations of replies that describe the server's fixed tables. Cluster clients
 // send COMMAND when they start, and redis-cli sends COMMAND DOCS.
 func TestStaticRepliesAreCheap(t *testing.T) {
+	if testenv.Race(true, false) || invariants.Enabled {
+		t.Skip("the race detector and the invariants tag add allocations")
+	}
 	_, addr := start(t, Options{})
 	nc, err := net.Dial("tcp", addr)
 	require.NoError(t, err)
