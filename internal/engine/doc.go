@@ -43,8 +43,8 @@
 //
 // # Time, waiting and memory
 //
-// The following rules hold too. The invariants build asserts them (tx_invariants.go), and TestRandomTransactions in
-// package store checks them from outside.
+// The following rules hold too. The invariants build asserts the first five (tx_invariants.go), and
+// TestRandomTransactions in package store checks them from outside.
 //
 //  1. Time. A TTL counts from the call that sets it, and a key is gone once its TTL has elapsed: up to 1 ms early with
 //     [Options.ExactExpiry], and up to 1 ms late without. A key that had expired before a transaction obtained it is

@@ -196,7 +196,7 @@ func (tx *Tx) mayExpire(s *stripe, hash uint64, edited bool) bool {
 	switch {
 	case s.isShared(hash): // a View may have seen the key before it expired, or may be reading it without the lock
 		return false
-	case tx.retry != nil && tx.retry.willShare:
+	case tx.retry != nil && tx.retry.willShare: // other readers would see the deletion before the commit
 		return false
 	case e.replica.Load(): // the primary sends the deletion
 		return edited && e.writable.Load()

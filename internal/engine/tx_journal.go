@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"context"
+	"runtime"
 	"sync"
 	"sync/atomic"
 )
@@ -363,6 +364,31 @@ func (e *Engine) runOnChange() {
 func (e *Engine) PauseWrites() (release func()) {
 	release, _ = e.PauseWritesCtx(context.Background())
 	return release
+}
+
+// PauseWritesCtx is like [Engine.PauseWrites], but fails if ctx is done while another pause is in effect. The holder of
+// that pause may be waiting for a transaction.
+func (e *Engine) PauseWritesCtx(ctx context.Context) (release func(), err error) {
+	for !e.writePauseMu.TryLock() {
+		other := e.writePause.Load()
+		if other == nil { // the other pause is just beginning or ending
+			runtime.Gosched()
+			continue
+		}
+		select {
+		case <-*other:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+
+	held := make(chan struct{})
+	e.writePause.Store(&held)
+	return func() {
+		e.writePause.Store(nil)
+		close(held)
+		e.writePauseMu.Unlock()
+	}, nil
 }
 
 // DiskError returns the error set by SetDiskError, or nil if there is none.
