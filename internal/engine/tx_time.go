@@ -44,6 +44,10 @@ func (tx *Tx) keyCutoff(hash uint64, db int) int64 {
 	return tx.firstSeen(hash, db) + tx.eng.expiryOffset
 }
 
+// TimeOf returns the time, in Unix milliseconds, with which the transaction compares the TTLs of k and of its elements.
+// It does not change until the transaction ends.
+func (tx *Tx) TimeOf(k Key) int64 { return tx.keyCutoff(k.Hash, k.DB) - tx.eng.expiryOffset }
+
 // runsUserCode reports whether the transaction's time advances between its commands.
 func (tx *Tx) runsUserCode() bool {
 	return tx.eng.seen != nil || (tx.multi != nil && tx.multi.seen.enabled)

@@ -137,11 +137,8 @@ func (s *queueScan) remoteBatch(ctx context.Context, found func(engine.QueueName
 	return len(s.shards) == 0, nil
 }
 
-// The format of the hash tag in a queue's keys; see package queue.
-var (
-	tagEscaper   = strings.NewReplacer("%", "%25", "}", "%7D")
-	tagUnescaper = strings.NewReplacer("%25", "%", "%7D", "}")
-)
+// tagUnescaper is the inverse of [protected.Tag].
+var tagUnescaper = strings.NewReplacer("%25", "%", "%7D", "}")
 
 // parseQueueKey returns the queue to which a key of database db belongs, if it holds jobs or marks a pause.
 func parseQueueKey(db int, key []byte) (name engine.QueueName, ok bool) {
@@ -160,5 +157,5 @@ func parseQueueKey(db int, key []byte) (name engine.QueueName, ok bool) {
 		return name, true
 	}
 	name.Name = tagUnescaper.Replace(tag)
-	return name, tagEscaper.Replace(name.Name) == tag
+	return name, protected.Tag(name.Name) == tag
 }

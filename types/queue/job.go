@@ -6,13 +6,11 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"reflect"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/residedb/reside/internal/bridge/codec"
 	"github.com/residedb/reside/types"
 )
 
@@ -108,22 +106,6 @@ func ensureIs(err, kind error) error {
 		return err
 	}
 	return codecError{kind, err}
-}
-
-// defaultCodec encodes values as the handles of package types do.
-type defaultCodec[T any] struct{}
-
-func (defaultCodec[T]) Append(dst []byte, v T) ([]byte, error) {
-	if reflect.TypeFor[T]().Kind() == reflect.Interface { // the encoding must not depend on the dynamic type
-		boxed := v
-		return codec.Append(dst, &boxed)
-	}
-	return codec.Append(dst, v)
-}
-
-func (defaultCodec[T]) Decode(b []byte) (v T, err error) {
-	err = codec.Decode(b, reflect.ValueOf(&v).Elem())
-	return v, err
 }
 
 // millis returns d in milliseconds, rounded up. It returns 0 if d is negative.

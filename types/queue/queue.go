@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/bridge/codec"
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/command"
@@ -94,8 +95,6 @@ type queue struct {
 	shared *atomic.Value // holds a *engine.QueueCounts once the queue has been used
 }
 
-var tagEscaper = strings.NewReplacer("%", "%25", "}", "%7D")
-
 // New returns a handle for the queue with the given name. It does not access the store. Values are encoded as in
 // package types. If o is invalid, Run fails with store.ErrOptions.
 func New[T any](s *store.Store, name string, o Options) *Queue[T] {
@@ -106,7 +105,7 @@ func New[T any](s *store.Store, name string, o Options) *Queue[T] {
 func NewCodec[T any](s *store.Store, name string, c types.Codec[T], o Options) *Queue[T] {
 	q := &Queue[T]{untyped: newQueue(s, name, o), codec: c}
 	if c == nil {
-		q.codec = defaultCodec[T]{}
+		q.codec = codec.Default[T]{}
 		q.untyped.checksFields = isStruct(reflect.TypeFor[T]())
 	}
 	return q
@@ -119,8 +118,7 @@ func newQueue(s *store.Store, name string, o Options) queue {
 	if o.Backoff == nil {
 		o.Backoff = defaultBackoff
 	}
-	tag := cmp.Or(tagEscaper.Replace(name), "%") // Redis ignores an empty hash tag
-	keys := protected.Queue.Names(o.Prefix, tag)
+	keys := protected.Queue.Names(o.Prefix, protected.Tag(name))
 	client, _ := bridge.Target(s).Client()
 	return queue{
 		store: s, eng: bridge.Engine(s), db: bridge.Target(s).DB, name: name, keys: keys, opts: o,

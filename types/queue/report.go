@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/residedb/reside/internal/bridge/codec"
 	"github.com/residedb/reside/internal/bridge/evictable"
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/engine"
@@ -120,7 +121,7 @@ func (q *queue) warnUnknownFields(l *lease, encode encodeFunc) {
 	if err != nil || string(again) == l.payload {
 		return
 	}
-	var fields defaultCodec[map[string]any]
+	var fields codec.Default[map[string]any]
 	had, err1 := fields.Decode([]byte(l.payload))
 	has, err2 := fields.Decode(again)
 	maps.DeleteFunc(had, func(name string, value any) bool {

@@ -18,3 +18,21 @@ func Decode(b []byte, v reflect.Value) error { return types.DecodeAny(b, v) }
 
 // DecodeFields decodes alternating field names and values into v, a struct or a map, as a Stream decodes an entry.
 func DecodeFields(pairs [][]byte, v reflect.Value) error { return types.DecodeFields(pairs, v) }
+
+// Default is a types.Codec with the encoding that handles use if they have no codec.
+type Default[T any] struct{}
+
+// Append appends the encoding of v to dst.
+func (Default[T]) Append(dst []byte, v T) ([]byte, error) {
+	if reflect.TypeFor[T]().Kind() == reflect.Interface { // the encoding must not depend on the dynamic type
+		boxed := v
+		return Append(dst, &boxed)
+	}
+	return Append(dst, v)
+}
+
+// Decode decodes a value from b. An UnmarshalBinary method of T may retain b.
+func (Default[T]) Decode(b []byte) (v T, err error) {
+	err = Decode(b, reflect.ValueOf(&v).Elem())
+	return v, err
+}

@@ -1,4 +1,4 @@
-// Package evictable warns if a store could evict the keys of a queue or a lock.
+// Package evictable warns if a store could evict the keys of a queue, a table or a lock.
 package evictable
 
 import (
@@ -17,7 +17,7 @@ import (
 // maxSubjects limits the warnings of one store.
 const maxSubjects = 64
 
-// A subject is a queue, or all locks. Each gets at most one warning.
+// A subject is a queue, a table, or all locks. Each gets at most one warning.
 type subject struct{ kind, name string }
 
 // A use is the key of a subject.
@@ -46,7 +46,11 @@ func (s subject) typeOf(key string) engine.Kind {
 	if s.kind == "lock" {
 		return engine.String
 	}
-	declared, _ := protected.Queue.Parse(bytesOf(key))
+	family := protected.Queue
+	if s.kind == "table" {
+		family = protected.Table
+	}
+	declared, _ := family.Parse(bytesOf(key))
 	return engine.Kind(declared.Kind)
 }
 
@@ -62,8 +66,8 @@ type warnings struct {
 	mu      sync.Mutex // serializes changes; the maps are copied on write
 }
 
-// Warn logs a warning if s could evict key, which belongs to the given kind of handle: "queue" or "lock". It warns once
-// for each queue name and once for all locks. The name is logged unless it is empty; the key is not.
+// Warn logs a warning if s could evict key, which belongs to the given kind of handle: "queue", "table" or "lock".
+// It warns once for each queue or table, and once for all locks. The name is logged unless it is empty; the key is not.
 //
 // Warn does not block, and after its first call for a subject it does not allocate. A remote store is asked for its
 // settings once, in the background.
@@ -74,7 +78,7 @@ func Warn(s *store.Store, kind, name, key string, hasTTL bool) {
 		return
 	}
 	subj := subject{kind: kind}
-	if kind == "queue" {
+	if kind != "lock" {
 		subj.name = name
 	}
 	r := rules{e.Config(), true}
@@ -140,7 +144,7 @@ func (w *warnings) warn(r rules, subj subject, name string) {
 	switch {
 	case r.protects:
 		remedy = "add a pattern for its keys to the option NoEvict (CONFIG: no-evict-keys)"
-	case subj.kind == "queue" && r.config.Evicts(false):
+	case subj.kind != "lock" && r.config.Evicts(false):
 		remedy += " or a volatile policy"
 	}
 	var args []any

@@ -115,7 +115,7 @@ func encode(c *scripting.Caller, db int, keys []string, args []any) (err error) 
 
 // runRemote runs s on a remote server, with the keys and arguments of c. A failed script is not rolled back there.
 func runRemote(ctx context.Context, at *command.Target, s *Script, c *scripting.Caller, decode func([]byte) error) error {
-	v, err := command.Eval(ctx, at, s.remote, c.Keys, c.Args)
+	v, err := command.Eval(ctx, at, s.remote, c.Keys, c.Args, command.EvalOptions{})
 	if v.Kind == reply.Error {
 		return scripterr.New(string(v.Text), err)
 	}

@@ -191,6 +191,16 @@ func (z *ZSet) AppendFrom(list []Entry, score float64, orEqual bool, n int, forw
 	if orEqual == forward {
 		s.edge = -1
 	}
+	return z.appendFrom(list, s, n, forward)
+}
+
+// AppendFromMember appends to list up to n entries that are not less than (score, member) in ascending order or, if
+// forward is false, that are less in descending order. The member need not exist. O(log Len + n).
+func (z *ZSet) AppendFromMember(list []Entry, score float64, member []byte, n int, forward bool) []Entry {
+	return z.appendFrom(list, searchKey{score: score, member: member}, n, forward)
+}
+
+func (z *ZSet) appendFrom(list []Entry, s searchKey, n int, forward bool) []Entry {
 	if z.big != nil {
 		return z.big.order.appendFrom(list, s, n, forward)
 	}

@@ -17,6 +17,7 @@ package protected
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"github.com/residedb/reside/internal/effect"
 )
@@ -28,6 +29,7 @@ type Family string
 const (
 	Queue Family = "queue:{"
 	Lock  Family = "reside:lock:{"
+	Table Family = "reside:table:{"
 )
 
 // The suffixes that other packages refer to. Packages queue and lock describe the contents of the keys.
@@ -64,6 +66,10 @@ var keys = [...]Key{
 
 	// The fencing token counters. The other keys of a lock are temporary.
 	{Lock, Token, effect.String},
+
+	// A table's script receives its keys in this order.
+	{Table, "records", effect.Hash},
+	{Table, "order", effect.ZSet},
 }
 
 // kindsByLastByte has a bit for the data type of each declared key, at the last byte of its suffix.
@@ -93,6 +99,16 @@ func Match(name []byte, kind uint8) bool {
 		}
 	}
 	return false
+}
+
+var tagEscaper = strings.NewReplacer("%", "%25", "}", "%7D")
+
+// Tag returns the tag for the name that a user has given to a queue or a table. Different names have different tags.
+func Tag(name string) string {
+	if name == "" {
+		return "%" // Redis ignores an empty hash tag
+	}
+	return tagEscaper.Replace(name)
 }
 
 // Names returns the names of the keys of f that have the given prefix and tag, in the order of the table.

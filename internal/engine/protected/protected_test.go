@@ -11,7 +11,7 @@ import (
 func TestDeclaredNamesMatchOnlyWithTheirType(t *testing.T) {
 	for _, prefix := range []string{"", "shop:", "play", "{shop}:", "queue:{a}:", "}"} {
 		for _, tag := range []string{"%", "7", "floor4", "a{b", "queue:{"} {
-			for _, family := range []Family{Queue, Lock} {
+			for _, family := range []Family{Queue, Lock, Table} {
 				for _, name := range family.Names(prefix, tag) {
 					parsed, ok := family.Parse([]byte(name))
 					require.True(t, ok, name)
