@@ -21,6 +21,7 @@ type zsetPart struct {
 	scores  map[string]float64 // the server's scores of the fetched members
 	changed map[string]bool    // the members that the transaction has written
 	ranks   map[int64]scored   // the server's members by rank, as far as they were fetched
+	lex     bool               // all scores on the server are known to be 0
 }
 
 type scored struct {
@@ -33,7 +34,13 @@ func compareScored(a, b scored) int {
 }
 
 func newZSetPart(e elements) *zsetPart {
-	return &zsetPart{e, e.unfetched, map[string]float64{}, map[string]bool{}, map[int64]scored{}}
+	return &zsetPart{
+		elements: e,
+		stored:   e.unfetched,
+		scores:   map[string]float64{},
+		changed:  map[string]bool{},
+		ranks:    map[int64]scored{},
+	}
 }
 
 func (p *zsetPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
@@ -59,7 +66,14 @@ func (p *zsetPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, 
 	case "zcount":
 		from, to, err := p.scoreRanks(ctx, t, k, w[2], w[3])
 		return integer(to - from), err
-	case "zrange", "zpopmin", "zpopmax", "zremrangebyrank", "zremrangebyscore":
+	case "zlexcount":
+		return p.lexCount(ctx, t, k, w[2], w[3])
+	case "zrange":
+		if index(w[4:], "BYLEX") >= 0 {
+			return p.lexRange(ctx, t, k, w)
+		}
+		return p.doRange(ctx, t, k, w)
+	case "zpopmin", "zpopmax", "zremrangebyrank", "zremrangebyscore":
 		return p.doRange(ctx, t, k, w)
 	}
 	return reply.Value{}, errNeedsCopy
@@ -245,8 +259,6 @@ func (p *zsetPart) ranksOf(ctx context.Context, t *Tx, k *key, w Args) (from, to
 		if len(w) > 2 {
 			to = min(parseInt(w[2]), length)
 		}
-	case index(w[4:], "BYLEX") >= 0:
-		err = errNeedsCopy
 	case name == "zremrangebyscore" || index(w[4:], "BYSCORE") >= 0:
 		from, to, err = p.limitedScoreRanks(ctx, t, k, w, reverse)
 		return from, to, reverse, err
