@@ -128,8 +128,9 @@ func (c *Copies) serves(i *Info) bool {
 	return i.Flags&(ReadOnly|Blocking) == ReadOnly
 }
 
-// read calls work on the copy that holds keys. done is false if the call has to be sent to the leader instead.
-func (c *Copies) read(ctx context.Context, def *Base, keys []engine.Key, work runner.Work) (done bool, err error) {
+// Read calls work, which must only read, on the copy that holds keys. done is false if the call has to be sent to the
+// leader instead.
+func (c *Copies) Read(ctx context.Context, needs runner.Needs, keys []engine.Key, work runner.Work) (done bool, err error) {
 	e := c.engineOf(keys)
 	if e == nil || e.Partial() {
 		return false, nil
@@ -144,9 +145,9 @@ func (c *Copies) read(ctx context.Context, def *Base, keys []engine.Key, work ru
 		return work(tx)
 	}
 	if len(keys) == 1 {
-		_, err = runner.RunKey(ctx, e, def.needs, keys[0], ifComplete)
+		_, err = runner.RunKey(ctx, e, needs, keys[0], ifComplete)
 	} else {
-		_, err = runner.Run(ctx, e, def.needs, keys, ifComplete)
+		_, err = runner.Run(ctx, e, needs, keys, ifComplete)
 	}
 	return err != engine.ErrKeyNotReplicated, WithKeys(err, keys...)
 }

@@ -51,6 +51,9 @@ func hincrBy(tx *engine.Tx, a HIncrByArgs) (int64, error) {
 	return n, err
 }
 
+// HIncrByInTx runs HINCRBY in tx.
+func HIncrByInTx(tx *engine.Tx, a HIncrByArgs) (int64, error) { return hincrBy(tx, a) }
+
 // HIncrByFast is the fast path of HINCRBY. It returns the new value. If ok is false, as it is whenever the command
 // would fail, the caller must run the command in a transaction instead.
 func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, f []byte, by int64) (n int64, m engine.CommitPoint, ok bool) {

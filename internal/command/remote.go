@@ -86,6 +86,7 @@ type Request struct {
 	Span       tracing.Span // nil unless the call is traced
 
 	ReturnsOnTimeout bool // a blocking command is not sent again after a timeout, and the reply is null
+	FailsOnReplica   bool // a script that a replica refuses fails at once, instead of waiting for a failover
 }
 
 // A RemoteScan is the state that a scan on a remote server keeps between pages.
@@ -194,7 +195,7 @@ func (t *Target) beginRemote(ctx context.Context, def *Base, keys []engine.Key, 
 		if continuesRemoteScan(args) {
 			return false, nil
 		}
-		return c.read(ctx, def, keys, work)
+		return c.Read(ctx, def.needs, keys, work)
 	}
 	client, _ := t.Client()
 	switch {

@@ -14,6 +14,8 @@ import (
 // A Lua is a script to run on a remote server.
 type Lua struct {
 	Source, SHA string
+	ReadOnly    bool // it is sent with EVALSHA_RO, which needs no write permission
+	Timed       bool // the last element of its reply is the server's time
 	user        bool
 }
 
@@ -62,15 +64,40 @@ func (c *remoteCall) eval(s *Lua, args ...[]byte) (reply.Value, error) {
 	}
 	c.Script = s
 	c.Blocking = false
-	return c.add("evalsha", append(argv, args...)...).do()
+	name := "evalsha"
+	if s.ReadOnly {
+		name = "evalsha_ro"
+	}
+	return c.add(name, append(argv, args...)...).do()
 }
 
+// EvalOptions control where a script runs. The zero value runs it on the primary, and waits through a failover.
+type EvalOptions struct {
+	Stale          bool // a read-only script may run on a replica
+	FailsOnReplica bool // see Request
+}
+
+// The descriptions of a call of a script.
+var (
+	evalInfo         = Info{Name: "eval", Flags: Write}
+	evalReadOnlyInfo = Info{Name: "eval_ro"}
+	evalStaleInfo    = Info{Name: "eval_ro", Flags: ReadOnly}
+)
+
 // Eval runs s on t's remote server.
-func Eval(ctx context.Context, t *Target, s *Lua, keys []engine.Key, args [][]byte) (reply.Value, error) {
-	if t.Engine.InTx(ctx) {
+func Eval(ctx context.Context, t *Target, s *Lua, keys []engine.Key, args [][]byte, o EvalOptions) (reply.Value, error) {
+	if client, _ := t.Client(); client.InTx(ctx) {
 		return reply.Value{}, engine.ErrInTx
 	}
-	c := newRemoteCall(ctx, t, &Info{Name: "eval", Flags: Write}, keys)
+	info := &evalInfo
+	switch {
+	case s.ReadOnly && o.Stale:
+		info = &evalStaleInfo
+	case s.ReadOnly:
+		info = &evalReadOnlyInfo
+	}
+	c := newRemoteCall(ctx, t, info, keys)
 	defer remoteCalls.Put(c)
+	c.FailsOnReplica = o.FailsOnReplica
 	return c.eval(s, args...)
 }

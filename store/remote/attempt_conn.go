@@ -13,6 +13,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/replay"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/store"
 )
 
 // An attemptConn is a connection with the settings of one attempt. All errors of its methods are of type *failure.
@@ -183,13 +184,22 @@ func (l attemptConn) exec(ctx context.Context, commands [][][]byte) (reply.Value
 func isError(v reply.Value) bool { return v.Kind == reply.Error }
 
 // eval runs the script of a request, and sends its source if the server does not have it.
-func (l attemptConn) eval(ctx context.Context, script *command.Lua, args [][]byte) (reply.Value, error) {
+func (l attemptConn) eval(ctx context.Context, q *command.Request) (reply.Value, error) {
+	script := q.Script
+	args := q.Commands[0]
 	v, err := l.send(ctx, args)
 	if isError(v) && bytes.HasPrefix(v.Text, []byte("NOSCRIPT")) && !script.Raised(v.Text) {
-		v, err = l.send(ctx, append(stringArgs("EVAL", script.Source), args[2:]...))
+		name := "EVAL"
+		if script.ReadOnly {
+			name = "EVAL_RO"
+		}
+		v, err = l.send(ctx, append(stringArgs(name, script.Source), args[2:]...))
 	}
 	if !isError(v) {
 		return v, err
+	}
+	if q.FailsOnReplica && bytes.HasPrefix(v.Text, []byte("READONLY ")) {
+		return v, &failure{outcome: refused, err: store.ErrReplica}
 	}
 	if text, ok := script.Returned(v.Text); ok {
 		v.Text = text

@@ -164,7 +164,7 @@ func (l attemptConn) run(ctx context.Context, q *command.Request) (reply.Value, 
 	case len(q.Commands) > 1:
 		return l.exec(ctx, q.Commands)
 	case q.Script != nil:
-		return l.eval(ctx, q.Script, q.Commands[0])
+		return l.eval(ctx, q)
 	case q.Scan != nil:
 		return l.scan(ctx, q)
 	}

@@ -162,6 +162,10 @@ func (p *mirror) repeat(ctx context.Context, q *command.Request, v reply.Value, 
 	case err != nil && failed != nil && bytes.Equal(codeOf(v), codeOf(got)):
 		return nil
 	case err == nil && failed == nil:
+		if q.Script != nil && q.Script.Timed {
+			want.Elems = want.Elems[:max(len(want.Elems)-1, 0)]
+			got.Elems = got.Elems[:max(len(got.Elems)-1, 0)]
+		}
 		if slices.Contains(incomparable, q.Info.Name) || canonical(q.Info, want) == canonical(q.Info, got) {
 			return nil
 		}
