@@ -111,6 +111,11 @@ func layers() []row {
 		{"types/limiter", []string{"internal/base/ctxcall", "internal/cluster", "internal/command", "internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "internal/bridge/scriptrun"}},
 		{"types/queue/internal/cron", nil},
 		{"types/queue", []string{xxhash, "internal/bridge/evictable", "types/queue/internal/cron", "internal/engine/runner", "internal/engine/protected", "internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "internal/bridge/scriptrun", "internal/command", "internal/engine"}},
+		{"types/table/internal/tuple", nil},
+		{"types/table/internal/storage", []string{"types/table/internal/tuple", "internal/command", "internal/command/arg", "internal/command/reply",
+			"internal/ds/...", "internal/engine", "internal/engine/protected", "internal/engine/runner"}},
+		{"types/table", []string{"types/table/internal/storage", "types/table/internal/tuple", "internal/bridge", "internal/bridge/codec",
+			"internal/bridge/evictable", "internal/bridge/scripterr", "internal/command", "internal/engine", "internal/msgpack", "types", "store"}},
 		{"store/debug", []string{"internal/sharding", "internal/bridge", "store", "replicate/psync", "internal/server", "internal/engine", "internal/engine/protected",
 			"internal/base/glob", "internal/ds/...", "internal/command", "internal/command/arg", "types", "types/queue"}},
 		{"store/remote/internal/txn", []string{"internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/event",
@@ -129,11 +134,11 @@ func layers() []row {
 			"go.etcd.io/raft/v3/...", "github.com/urfave/cli/v3"}}, // in its own module
 		{"examples/backup", []string{"internal/cli/...", "store"}},
 		{"examples/dump", []string{"internal/cli/...", "store"}},
-		{"examples/...", []string{"types", "types/limiter", "types/queue", "store", "store/resp", "store/redistest",
+		{"examples/...", []string{"types", "types/limiter", "types/queue", "types/table", "store", "store/resp", "store/redistest",
 			"store/remote", "store/cluster/...", "store/debug", "persist/...", "replicate/...", "*"}},
 		{"internal/test/interop/peer", []string{"types", "types/limiter", "types/lock", "types/queue", "store", "store/remote"}},
-		{"internal/test/interop/...", []string{"types", "store", "store/resp", "store/redistest", "store/remote", "internal/test/oracle", "*"}},
-		{"internal/bench/...", []string{"types", "types/limiter", "store", "store/resp", "persist/...", "internal/...", "*"}}, // a separate module; imports the peers and the measured packages
+		{"internal/test/interop/...", []string{"types", "types/table", "store", "store/resp", "store/redistest", "store/remote", "internal/test/oracle", "*"}},
+		{"internal/bench/...", []string{"types", "types/limiter", "types/table", "store", "store/resp", "persist/...", "internal/...", "*"}}, // a separate module; imports the peers and the measured packages
 	}
 }
 

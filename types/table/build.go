@@ -1,0 +1,328 @@
+package table
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// This file brings an index up to date.
+//
+// Every write depends on the stored schema. Once an index is in it, each writer therefore gives its record either the
+// index's entries or, if it lacks the index, a place among the index's pending records. That leaves two kinds of
+// records without entries: the older ones, which a build visits in the order of their keys, and the pending ones.
+//
+// Both are indexed in batches. One step reads a batch, the index function runs without a lock, and another step
+// rewrites the records that are unchanged. The others have been dealt with by their writers.
+
+// A builder rewrites the entries of stored records.
+type builder struct {
+	*call
+	position int          // of the declared index to compute, or notDeclared
+	mode     storage.Mode // of the steps that write
+	strict   bool         // a duplicate, or a record that cannot be indexed, is an error
+	batches  int          // the number of batches that it may still write
+}
+
+// An oldRecord is a record of a batch.
+type oldRecord struct {
+	key     []byte
+	stored  storage.Record // a copy, with only Raw and Value
+	values  *indexValues   // nil if they are not computed
+	changed bool           // it has changed since it was read
+}
+
+func (h handle) newBuilder(position int, mode storage.Mode) builder {
+	b := builder{call: h.begin(), position: position, mode: mode, batches: math.MaxInt}
+	b.claimed = map[string][]byte{}
+	b.unique.caughtUp = true
+	return b
+}
+
+// catchUp builds the declared index at the given position if necessary, and indexes its pending records. mode is 0 or
+// storage.Optional.
+func (h handle) catchUp(ctx context.Context, position int, mode storage.Mode) error {
+	b := h.newBuilder(position, mode|storage.Writes|storage.Grows)
+	defer b.end()
+	if !h.inTx() {
+		// A transaction must not wait here, because the holder may be waiting for the transaction's keys.
+		select {
+		case h.catchingUp <- struct{}{}:
+			defer func() { <-h.catchingUp }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	} else if h.target.Remote != nil {
+		b.batches = 2 // more would amount to downloading the table
+	}
+
+	err := b.build(ctx)
+	if err == nil {
+		err = b.indexPending(ctx)
+	}
+	if err != nil && h.inTx() {
+		h.catchUpLater(position)
+	}
+	return err
+}
+
+// cannotWrite reports whether err means that the caller may read but not write, at least for now.
+func cannotWrite(err error) bool {
+	for _, cause := range []error{store.ErrReplica, store.ErrReadOnly, store.ErrNoMemory, store.ErrDisk, store.ErrNoReplicas} {
+		if errors.Is(err, cause) {
+			return true
+		}
+	}
+	return storage.Denied(err)
+}
+
+// explainCatchUp returns the error of a query whose index has failed to catch up with the error err.
+func (t *table) explainCatchUp(position int, err error) error {
+	if !cannotWrite(err) {
+		return err
+	}
+	return errorf(ErrIndexNotReady, "the index %q is not up to date, and this call cannot update it: %w",
+		t.indexes[position].name, err)
+}
+
+// beginBatch forgets the reads of the last batch, and counts the new one.
+func (b *builder) beginBatch() error {
+	b.endTx()
+	if b.batches == 0 {
+		return errorf(ErrIndexNotReady, "the index %q is too far behind to be updated in a transaction on a server; "+
+			"it is being updated in the background", b.indexes[b.position].name)
+	}
+	return nil
+}
+
+// build adds the index to the stored schema and indexes the existing records, as far as that has not been done.
+func (b *builder) build(ctx context.Context) error {
+	for {
+		if err := b.beginBatch(); err != nil {
+			return err
+		}
+		var x *storedIndex
+		var progress, last []byte
+		var records []oldRecord
+		err := b.run(ctx, 0, func() (err error) {
+			x = b.schema.stored[b.position]
+			if x == nil || !x.Building {
+				return nil
+			}
+			progress = bytes.Clone(b.tx.Field(storage.ProgressField(x.Section)))
+			records, last, err = b.readBatch(storage.Keys, progress)
+			return err
+		})
+
+		switch {
+		case err != nil:
+		case x == nil:
+			err = b.register(ctx)
+		case x.Building:
+			err = b.buildBatch(ctx, x.Section, records, progress, last)
+		default:
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// register adds the index to the stored schema, unless another process has done that.
+func (b *builder) register(ctx context.Context) error {
+	return b.run(ctx, b.mode, func() error {
+		if b.schema.stored[b.position] != nil {
+			return nil
+		}
+		changed := b.schema.clone()
+		if err := changed.add(b.indexes[b.position], true); err != nil {
+			return err
+		}
+		b.tx.SetSchema(changed.encode())
+		return nil
+	})
+}
+
+// buildBatch indexes records, which follow the position progress, and advances the build of the index in the given
+// section to the position last. If last is nil, it completes the build.
+func (b *builder) buildBatch(ctx context.Context, s storage.Section, records []oldRecord, progress, last []byte) error {
+	if err := b.compute(records); err != nil {
+		return err
+	}
+	field := storage.ProgressField(s)
+	return b.writeBatch(ctx, func() error {
+		x := b.schema.stored[b.position]
+		if x == nil || x.Section != s || !x.Building || !bytes.Equal(b.tx.Field(field), progress) {
+			return nil // another process has built this batch, or dropped the index
+		}
+		if last != nil {
+			b.tx.SetField(field, last)
+			return b.rewrite(records)
+		}
+		changed := b.schema.clone()
+		changed.Indexes[changed.find(x.Name)].Building = false
+		b.tx.SetSchema(changed.encode())
+		b.tx.DeleteField(field)
+		return b.rewrite(records)
+	})
+}
+
+// indexPending indexes the records that were pending when it was called.
+func (b *builder) indexPending(ctx context.Context) error {
+	// A record stays pending if, say, its TTL changes at the wrong moment. So a pass that has skipped one is repeated.
+	const maxPasses = 3
+	b.strict = false
+	for range maxPasses {
+		skipped, err := b.rewriteSection(ctx, func() (storage.Section, bool) {
+			if x := b.schema.built(b.position); x != nil {
+				return x.pending(), true
+			}
+			return 0, false
+		})
+		if !skipped || err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rewriteSection rewrites the records of all members of a section. Each step gets the section from sectionOf, which
+// reports false if it no longer exists. skipped reports whether a record was skipped because it had changed.
+func (b *builder) rewriteSection(ctx context.Context, sectionOf func() (storage.Section, bool)) (skipped bool, _ error) {
+	var after []byte
+	for {
+		if err := b.beginBatch(); err != nil {
+			return false, err
+		}
+		var records []oldRecord
+		var last []byte
+		err := b.run(ctx, 0, func() (err error) {
+			records = nil
+			last = nil
+			if section, ok := sectionOf(); ok {
+				records, last, err = b.readBatch(section, after)
+			}
+			return err
+		})
+		if err != nil || len(records) == 0 {
+			return skipped, err
+		}
+
+		if err := b.compute(records); err != nil {
+			return false, err
+		}
+		if err := b.writeBatch(ctx, func() error { return b.rewrite(records) }); err != nil {
+			return false, err
+		}
+		for i := range records {
+			skipped = skipped || records[i].changed
+		}
+		if last == nil {
+			return skipped, nil
+		}
+		after = last
+	}
+}
+
+// readBatch returns the records of the members of s that follow the position after, which may be nil. It also returns
+// the position of the last member that it has read, or nil if that ends the section.
+func (b *builder) readBatch(s storage.Section, after []byte) (records []oldRecord, last []byte, err error) {
+	var rest interval
+	if after != nil {
+		rest.skipThrough(string(after), false)
+	}
+	low, high := b.tx.Bounds(s, rest.low, rest.high)
+	size := 0
+	seen := map[string]bool{} // a record can have several members
+	for i, member := range b.tx.Members(storage.Span{Low: low, High: high, Limit: batchSize, Prefetch: true}) {
+		_, position := storage.CutSection(member)
+		_, key := storage.SplitMember(position)
+		r := b.tx.Record(key)
+		if !r.Exists() {
+			err = errNoRecord
+		} else if !seen[string(key)] {
+			seen[string(key)] = true
+			raw := bytes.Clone(r.Raw)
+			stored := storage.Record{Raw: raw, Value: raw[len(raw)-len(r.Value):]}
+			records = append(records, oldRecord{key: bytes.Clone(key), stored: stored})
+		}
+
+		size += len(r.Raw)
+		if i == batchSize-1 || size >= storage.MaxPrefetch {
+			return records, bytes.Clone(position), err
+		}
+	}
+	return records, nil, err
+}
+
+// compute runs the index function on records. Unless b is strict, a record that cannot be indexed gets no values. It
+// then stays or becomes pending, so that the queries on the index report the error.
+func (b *builder) compute(records []oldRecord) error {
+	if b.position == notDeclared {
+		return nil
+	}
+	all := make([]indexValues, len(records))
+	for i := range records {
+		err := b.extract(records[i].stored.Value, b.position, &all[i])
+		if err == nil {
+			records[i].values = &all[i]
+		} else if b.strict {
+			return fmt.Errorf("a stored record cannot be indexed: %w", err)
+		}
+	}
+	return nil
+}
+
+// writeBatch runs a step that calls rewrite, and logs the duplicates that it has tolerated.
+func (b *builder) writeBatch(ctx context.Context, step func() error) error {
+	b.batches--
+	b.unique.tolerate = !b.strict
+	err := b.run(ctx, b.mode, func() error {
+		clear(b.claimed)
+		b.unique.duplicates = 0
+		return step()
+	})
+	if err == nil && b.unique.duplicates > 0 {
+		const message = "table: a process that lacks a unique index has stored duplicates"
+		b.client.Log().Emit(message+b.name, slog.LevelWarn, message,
+			"table", b.name, "index", b.indexes[b.position].name, "records", b.unique.duplicates)
+	}
+	return err
+}
+
+// rewrite queues the writes that give each unchanged record the entries for the current schema.
+func (b *builder) rewrite(records []oldRecord) (first error) {
+	for i := range records {
+		r := &records[i]
+		if r.changed { // it is not read again, so that a record that changes all the time cannot hold up the others
+			continue
+		}
+		old := b.tx.Record(r.key)
+		if !bytes.Equal(old.Raw, r.stored.Raw) {
+			r.changed = true
+			continue
+		}
+		if !b.tx.Live(&old) {
+			b.tx.Delete(r.key, &old)
+			continue
+		}
+
+		b.entries = b.schema.appendKeptEntries(b.entries[:0], old.Entries, b.position, r.values)
+		if bytes.Equal(b.entries, old.Entries) {
+			continue
+		}
+		b.tx.Replace(r.key, &old, &storage.Record{Deadline: old.Deadline, Entries: b.entries, Value: old.Value})
+		// The loop continues after an error, so that on a server one round trip fetches all that it reads.
+		if err := b.checkUnique(r.key, old.Entries, b.entries); first == nil {
+			first = err
+		}
+	}
+	return first
+}

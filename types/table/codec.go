@@ -1,0 +1,107 @@
+package table
+
+import (
+	"encoding"
+	"errors"
+	"reflect"
+	"unsafe"
+
+	"github.com/residedb/reside/internal/bridge/codec"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+// A recordCodec encodes and decodes the records of a table.
+type recordCodec[V any] struct {
+	custom    types.Codec[V] // nil for the default encoding
+	isMsgpack bool           // the default encoding is known to be MessagePack, which has a faster path
+}
+
+// isPlainStruct reports whether t is a struct that the handles of package types encode as MessagePack.
+func isPlainStruct(t reflect.Type) bool {
+	return t.Kind() == reflect.Struct && !t.Implements(reflect.TypeFor[encoding.BinaryMarshaler]())
+}
+
+// encode appends the encoding of v to dst.
+func encode[V any](c recordCodec[V], dst []byte, v V) (b []byte, err error) {
+	switch {
+	case c.custom != nil:
+		b, err = encodeCustom(c.custom, dst, v)
+	case c.isMsgpack:
+		b, err = msgpack.AppendValue(dst, v)
+	default:
+		b, err = codec.Default[V]{}.Append(dst, v)
+	}
+	if err != nil || len(b) > maxRecordLen {
+		return dst, encodeError(reflect.TypeFor[V](), err)
+	}
+	return b, nil
+}
+
+// maxRecordLen is the size of the largest encoded record. It leaves room for the index entries in a field's value.
+const maxRecordLen = engine.MaxString / 2
+
+func encodeCustom[V any](c types.Codec[V], dst []byte, v V) (b []byte, err error) {
+	defer msgpack.Recover(&err)
+	return c.Append(dst, v)
+}
+
+// decode decodes a record, and does not retain b.
+func decode[V any](c recordCodec[V], b []byte) (v V, err error) {
+	switch {
+	case c.custom != nil:
+		v, err = decodeCustom(c.custom, b)
+	case c.isMsgpack:
+		v, err = msgpack.Value[V](b)
+	default:
+		v, err = codec.Default[V]{}.Decode(append([]byte{}, b...))
+	}
+	if err != nil {
+		var zero V
+		return zero, valueError(types.ErrDecode, "decode a stored record as", reflect.TypeFor[V](), err)
+	}
+	return v, nil
+}
+
+func decodeCustom[V any](c types.Codec[V], b []byte) (v V, err error) {
+	defer msgpack.Recover(&err)
+	return c.Decode(b)
+}
+
+// encodeError returns the error for a record of type t that the codec has rejected or, if cause is nil, is too long.
+func encodeError(t reflect.Type, cause error) error {
+	if cause == nil || cause == msgpack.ErrTooLong || cause == store.ErrTooLong {
+		return errorf(store.ErrTooLong, "the encoded record is longer than 256 MiB")
+	}
+	return valueError(types.ErrEncode, "encode the", t, cause)
+}
+
+// valueError returns an error that matches kind and cause. It shows the text of cause only if that is known not to
+// contain a stored value.
+func valueError(kind error, action string, t reflect.Type, cause error) error {
+	text := "cannot " + action + " " + t.String()
+	var why *msgpack.Error
+	if errors.As(cause, &why) {
+		text += ": " + why.Error()
+	}
+	return &detailedError{kind, msgpack.Explain(text, cause)}
+}
+
+// decodeKey decodes a stored key into the variable at p.
+func (t *table) decodeKey(key []byte, p unsafe.Pointer) error {
+	if !t.key.Decode(key, p) {
+		return errorf(types.ErrDecode, "a stored key does not fit the type %s", t.key.Type())
+	}
+	return nil
+}
+
+// duplicate returns the error for a conflict with the record that has the given key. index is "" if the keys are equal.
+func (t *table) duplicate(index string, key []byte) error {
+	decoded := reflect.New(t.key.Type())
+	if err := t.decodeKey(key, decoded.UnsafePointer()); err != nil {
+		return err
+	}
+	return &DuplicateError{Index: index, Key: decoded.Elem().Interface()}
+}

@@ -1,0 +1,105 @@
+package table
+
+import (
+	"context"
+
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// count returns the number of entries that q selects.
+func (h handle) count(ctx context.Context, q Query) (n int64, err error) {
+	c := h.begin()
+	if err = c.beginScan(q, storage.Stale); err == nil {
+		n, err = c.countEntries(ctx)
+	}
+	if err != nil {
+		n = 0
+	} else if c.query.limit > 0 {
+		n = min(n, int64(c.query.limit))
+	}
+	return n, c.finish("count", err)
+}
+
+func (c *call) countEntries(ctx context.Context) (n int64, err error) {
+	var known bool
+	err = c.readIndex(ctx, func(section storage.Section) error {
+		n = c.tx.Count(c.tx.Bounds(section, c.selected.low, c.selected.high))
+		var expired int64
+		expired, known = c.countExpired()
+		n -= expired
+		return nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	if !known {
+		return c.countByScan(ctx)
+	}
+	rows, err := c.appendPending(c.rows[:0], c.selected.contains)
+	return n + int64(len(rows)), err
+}
+
+// countExpired returns the number of selected entries whose records have expired, but have not been reclaimed yet.
+// known is false if there are too many such records in the table to read them.
+func (c *call) countExpired() (n int64, known bool) {
+	cutoff := c.tx.Overdue()
+	if cutoff == 0 {
+		return 0, true
+	}
+	low, high := c.tx.ExpiredBefore(cutoff)
+	if c.query.index == nil && c.selected == (interval{}) {
+		return c.tx.Count(low, high), true
+	}
+
+	members := c.tx.Members(storage.Span{Low: low, High: high, Limit: batchSize + 1, Prefetch: true})
+	if len(members) > batchSize {
+		return 0, false
+	}
+	size := 0
+	for _, member := range members {
+		if size >= storage.MaxPrefetch {
+			return 0, false
+		}
+		_, key := storage.SplitMember(member)
+		r := c.tx.Record(key)
+		n += c.countSelected(key, &r)
+		size += len(r.Raw)
+	}
+	return n, true
+}
+
+// countSelected returns the number of stored entries of r, the record with the given key, that the query selects.
+func (c *call) countSelected(key []byte, r *storage.Record) (n int64) {
+	selects := func(value []byte) bool {
+		c.field = storage.AppendMember(c.field[:0], value, key)
+		return c.selected.contains(c.field)
+	}
+	if c.query.index == nil {
+		if selects(nil) {
+			return 1
+		}
+		return 0
+	}
+
+	x := c.schema.stored[c.position]
+	if x == nil { // it has been dropped since the query read it
+		return 0
+	}
+	for entry, rest := r.Entries.Between(x.Section, x.Section).Cut(); entry != nil; entry, rest = rest.Cut() {
+		if _, value := storage.CutSection(entry); selects(value) {
+			n++
+		}
+	}
+	return n
+}
+
+// countByScan counts the selected entries by reading them.
+func (c *call) countByScan(ctx context.Context) (n int64, err error) {
+	for {
+		r, err := c.next(ctx)
+		if r == nil {
+			return n, err
+		}
+		n++
+	}
+}

@@ -1,0 +1,90 @@
+package table
+
+import (
+	"context"
+	"slices"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// drop deletes the table's keys. It does not read the schema, so that it works on a table that cannot be used.
+func (h handle) drop(ctx context.Context) error {
+	c := h.begin()
+	err := c.runUnchecked(ctx, storage.Writes, func() error {
+		c.tx.Header()
+		c.tx.Drop()
+		return nil
+	})
+	return c.finish("drop", err)
+}
+
+// dropIndex drops the stored index with the given name, which must not be declared.
+func (h handle) dropIndex(ctx context.Context, name string) (existed bool, err error) {
+	if slices.ContainsFunc(h.indexes, func(x *index) bool { return x.name == name }) {
+		err = errorf(store.ErrOptions, "the index %q would be built again; open the table without it", name)
+	} else if existed, err = h.unregister(ctx, name, false); err == nil {
+		err = h.removeDropped(ctx, 0)
+	}
+	return existed, h.wrap("drop index", err)
+}
+
+// unregister moves the index with the given name to the dropped ones, and reports whether it existed. If onlyBuilding
+// is set, it leaves an index whose build is complete.
+func (h handle) unregister(ctx context.Context, name string, onlyBuilding bool) (existed bool, err error) {
+	c := h.begin()
+	defer c.end()
+	err = c.run(ctx, storage.Writes, func() error {
+		i := c.schema.find(name)
+		existed = i >= 0 && c.schema.exists
+		if !existed || (onlyBuilding && !c.schema.Indexes[i].Building) {
+			return nil
+		}
+		section := c.schema.Indexes[i].Section
+		changed := c.schema.clone()
+		changed.Indexes = slices.Delete(changed.Indexes, i, i+1)
+		changed.Dropped = append(changed.Dropped, section)
+		c.tx.SetSchema(changed.encode())
+		c.tx.DeleteField(storage.ProgressField(section))
+		return nil
+	})
+	return existed && !failed(err), err
+}
+
+// removeDropped removes the entries of all dropped indexes. mode is 0 or storage.Optional.
+func (h handle) removeDropped(ctx context.Context, mode storage.Mode) error {
+	b := h.newBuilder(notDeclared, mode|storage.Writes)
+	defer b.end()
+	if err := b.run(ctx, 0, func() error { return nil }); err != nil {
+		return err
+	}
+	if h.inTx() && h.target.Remote != nil {
+		// The transaction would download every record. The entries are unused, and the next Open removes them.
+		return nil
+	}
+
+	for _, dropped := range b.schema.Dropped {
+		// Any rewrite of a record omits the entries of dropped indexes, so the skipped records have none either.
+		for section := dropped; section < dropped+sectionsPerIndex; section++ {
+			_, err := b.rewriteSection(ctx, func() (storage.Section, bool) {
+				return section, slices.Contains(b.schema.Dropped, dropped)
+			})
+			if err != nil {
+				return err
+			}
+		}
+
+		err := b.run(ctx, b.mode, func() error {
+			if i := slices.Index(b.schema.Dropped, dropped); i >= 0 {
+				changed := b.schema.clone()
+				changed.Dropped = slices.Delete(changed.Dropped, i, i+1)
+				b.tx.SetSchema(changed.encode())
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,66 @@
+package table
+
+import (
+	"errors"
+	"fmt"
+)
+
+// Errors of tables. Test for them with [errors.Is]. A call can also fail with the errors of package store, and with
+// types.ErrEncode and types.ErrDecode.
+var (
+	// ErrDuplicate is matched by a [*DuplicateError].
+	ErrDuplicate = errors.New("table: duplicate key or value of a unique index")
+	// ErrCursor is returned for a cursor that [Table.Page] has not returned for the same index.
+	ErrCursor = errors.New("table: invalid cursor")
+	// ErrSchema is returned if the stored table has another key type, or an index with the same name but another
+	// definition, or if a later version of this package has changed its format.
+	ErrSchema = errors.New("table: the stored table has another definition")
+	// ErrIndexNotReady is returned by a query on an index that lacks records, if the call cannot add them because it
+	// cannot write, as on a replica or in a View. It ends once a process that has the index and can write has used it.
+	ErrIndexNotReady = errors.New("table: the index is not up to date")
+	// ErrCorrupt is returned if one of the table's keys has been evicted, deleted or changed by other means.
+	ErrCorrupt = errors.New("table: the stored table is corrupt")
+)
+
+// A DuplicateError reports that a record exists with the same key, or with the same value of a unique index. The call
+// has changed nothing.
+type DuplicateError struct {
+	Index string // the name of the index, or "" if the keys are equal
+	Key   any    // the key of the other record; it has the table's key type
+}
+
+// Error returns a message that names the index. It contains no key or value.
+func (e *DuplicateError) Error() string {
+	if e.Index == "" {
+		return "a record with this key exists"
+	}
+	return fmt.Sprintf("two records have the same value in the unique index %q", e.Index)
+}
+
+// Is reports whether target is [ErrDuplicate].
+func (e *DuplicateError) Is(target error) bool { return target == ErrDuplicate }
+
+// A detailedError is one of the sentinel errors with a more precise message.
+type detailedError struct {
+	kind   error
+	detail error
+}
+
+// errorf returns an error that matches kind, and whose message is only the formatted text.
+func errorf(kind error, format string, args ...any) error {
+	return &detailedError{kind, fmt.Errorf(format, args...)}
+}
+
+func (e *detailedError) Error() string   { return e.detail.Error() }
+func (e *detailedError) Unwrap() []error { return []error{e.kind, e.detail} }
+
+// Errors of a table that has lost a part of its data.
+var (
+	errRecordsLost = errorf(ErrCorrupt, "the key with its records was evicted or deleted; restore a backup, or call Drop")
+	errOrderLost   = errorf(ErrCorrupt, "the key with its indexes was evicted or deleted; Open rebuilds it")
+	errNoRecord    = errorf(ErrCorrupt, "an index refers to a record that was deleted by other means; "+
+		"delete the table's key that ends in :order, so that Open rebuilds it")
+)
+
+// errBehind is returned by a step that needs an index to be brought up to date first.
+var errBehind = errors.New("table: internal signal: the index must catch up")

@@ -1,0 +1,91 @@
+package table
+
+import (
+	"context"
+	"time"
+	"unsafe"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// expire sets the TTL of the record with the key at p, and reports whether the record exists.
+func (h handle) expire(ctx context.Context, p unsafe.Pointer, ttl time.Duration) (found bool, err error) {
+	if ttl <= 0 {
+		return false, h.wrap("expire", errTTL)
+	}
+	c := h.begin()
+	if err = c.setKey(p); err == nil {
+		// As in Redis, a full store accepts a TTL, which is a way to free memory.
+		err = c.run(ctx, storage.Writes, func() error {
+			old := c.tx.Record(c.key)
+			if found = c.tx.Live(&old); found {
+				c.entries = c.schema.appendKeptEntries(c.entries[:0], old.Entries, notDeclared, nil)
+				c.tx.Replace(c.key, &old, &storage.Record{Deadline: c.deadline(ttl), Entries: c.entries, Value: old.Value})
+			}
+			return nil
+		})
+	}
+	return found && !failed(err), c.finish("expire", err)
+}
+
+// ttl returns the remaining TTL of the record with the key at p.
+func (h handle) ttl(ctx context.Context, p unsafe.Pointer) (ttl time.Duration, ok bool, err error) {
+	c := h.begin()
+	var millis int64
+	if err = c.setKey(p); err == nil {
+		err = c.run(ctx, storage.Stale, func() error {
+			r := c.tx.Record(c.key)
+			if ok = r.Deadline != 0 && c.tx.Live(&r); ok {
+				millis = max(r.Deadline-c.tx.Now(), 0) // a transaction keeps a record beyond its expiration time
+			}
+			return nil
+		})
+	}
+	if err != nil || !ok {
+		return 0, false, c.finish("TTL", err)
+	}
+	c.end()
+	return command.DurationOf(millis), true, nil
+}
+
+// reclaim deletes one batch of expired records, and returns their number. more reports whether the batch was full.
+func (h handle) reclaim(ctx context.Context) (n int, more bool, err error) {
+	c := h.begin()
+	defer c.end()
+	var cutoff int64
+	err = c.run(ctx, 0, func() error {
+		cutoff = c.tx.Overdue()
+		return nil
+	})
+	if err != nil || cutoff == 0 {
+		return 0, false, err
+	}
+
+	// With a fixed cutoff, records that are written meanwhile do not change the step's reads.
+	err = c.run(ctx, storage.Writes|storage.Optional, func() error {
+		n = 0
+		size := 0
+		low, high := c.tx.ExpiredBefore(cutoff)
+		for _, member := range c.tx.Members(storage.Span{Low: low, High: high, Limit: batchSize, Prefetch: true}) {
+			if size >= storage.MaxPrefetch {
+				break
+			}
+			_, key := storage.SplitMember(member)
+			r := c.tx.Record(key)
+			if r.Deadline != 0 && r.Deadline < cutoff {
+				c.tx.Delete(key, &r)
+			} else { // the record was changed by other means
+				c.tx.RemoveMember(member)
+			}
+			size += len(r.Raw)
+			n++
+		}
+		more = n == batchSize || size >= storage.MaxPrefetch
+		return nil
+	})
+	if failed(err) {
+		return 0, false, err
+	}
+	return n, more, err
+}

@@ -1,0 +1,283 @@
+package storage
+
+import (
+	"bytes"
+	"context"
+	"unsafe"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/ds/hash"
+	"github.com/residedb/reside/internal/ds/zset"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
+)
+
+// A localSource reads the keys of an engine in this process, which a transaction has locked.
+type localSource struct {
+	tx      *Tx
+	locked  *engine.Tx
+	records *hash.Hash // nil if the key does not exist
+	order   *zset.ZSet // likewise
+	entries []zset.Entry
+}
+
+// needs returns the requirements of a step with the flags m.
+func (m Mode) needs() runner.Needs {
+	switch {
+	case m&Grows != 0:
+		return runner.Writes | runner.Grows
+	case m&Writes != 0:
+		return runner.Writes
+	}
+	return runner.ReadOnly
+}
+
+func (tx *Tx) runLocal(ctx context.Context, mode Mode, step func() error) error {
+	return tx.target.Run(ctx, mode.needs(), tx.keys[:], func(locked *engine.Tx) error {
+		return tx.runLocked(locked, step)
+	})
+}
+
+// runOnCopy runs step on a cluster node's copy of the table. done is false if it has to run on the leader instead.
+func (tx *Tx) runOnCopy(ctx context.Context, mode Mode, step func() error) (done bool, err error) {
+	copies, ok := tx.target.Remote.(*command.Copies)
+	if !ok || mode != Stale || tx.target.DB != 0 {
+		return false, nil
+	}
+	return copies.Read(ctx, runner.ReadOnly, tx.keys[:], func(locked *engine.Tx) error {
+		return tx.runLocked(locked, step)
+	})
+}
+
+func (tx *Tx) runLocked(locked *engine.Tx, step func() error) error {
+	l := &tx.local
+	defer l.close()
+	if err := l.open(tx, locked); err != nil {
+		return err
+	}
+	tx.source = l
+	tx.time = 0
+
+	err := tx.try(step)
+	if tx.nextExpiry != 0 {
+		l.readTime() // for Expiry
+	}
+	if err != nil || tx.isEmpty() {
+		return err
+	}
+	return l.apply(&tx.batch)
+}
+
+func (l *localSource) open(tx *Tx, locked *engine.Tx) error {
+	l.tx = tx
+	l.locked = locked
+	records, err := lookup(locked, tx.keys[recordsKey], engine.Hash)
+	if err != nil {
+		return err
+	}
+	order, err := lookup(locked, tx.keys[orderKey], engine.ZSet)
+	if records != nil {
+		l.records = records.Hash()
+	}
+	if order != nil {
+		l.order = order.ZSet()
+	}
+	return err
+}
+
+// lookup returns the entry of k, or nil. It records no access, because a table is never evicted.
+func lookup(locked *engine.Tx, k engine.Key, kind engine.Kind) (*engine.Entry, error) {
+	e, err := locked.LookupNoEffects(k)
+	if e != nil && e.Kind() != kind {
+		return nil, engine.ErrWrongType
+	}
+	return e, err
+}
+
+// close drops the references to the engine, so that a pooled Tx does not keep its data alive.
+func (l *localSource) close() {
+	l.locked = nil
+	l.records = nil
+	l.order = nil
+	clear(l.entries)
+	l.entries = l.entries[:0]
+}
+
+// read returns the entries that were appended to l.entries, and keeps their memory for close to clear.
+func (l *localSource) read(all []zset.Entry) []zset.Entry {
+	appended := all[len(l.entries):]
+	l.entries = all
+	return appended
+}
+
+func (l *localSource) header() (schema []byte, marked bool, nextExpiry int64) {
+	if l.order != nil {
+		// The marker and the earliest expiration time are the first two members.
+		first := l.read(l.order.Append(l.entries, 0, 2, true))
+		marked = bytes.Equal(first[0].Member, marker)
+		nextExpiry = deadlineOf(first[len(first)-1].Member)
+	}
+	return l.field(schemaField), marked, nextExpiry
+}
+
+func (l *localSource) field(name []byte) []byte {
+	if l.records == nil {
+		return nil
+	}
+	value, _ := l.records.Get(name)
+	return value
+}
+
+func (l *localSource) numFields() int64 {
+	if l.records == nil {
+		return 0
+	}
+	return int64(l.records.Len())
+}
+
+func (l *localSource) members(dst [][]byte, s Span) [][]byte {
+	if l.order == nil {
+		return dst
+	}
+	start := s.Low
+	if s.Reverse {
+		start = s.High
+	}
+	// Finding the end of the span costs less than reading many members beyond it.
+	const fewMembers = 32
+	if s.Limit > fewMembers {
+		s.Limit = int(min(int64(s.Limit), l.count(s.Low, s.High)))
+	}
+	for _, e := range l.read(l.order.AppendFromMember(l.entries, 0, start, s.Limit, !s.Reverse)) {
+		if s.endsBefore(e.Member) {
+			break
+		}
+		dst = append(dst, e.Member)
+	}
+	return dst
+}
+
+// endsBefore reports whether member is beyond the end of s, in the direction of s.
+func (s *Span) endsBefore(member []byte) bool {
+	if s.Reverse {
+		return bytes.Compare(member, s.Low) < 0
+	}
+	return bytes.Compare(member, s.High) >= 0
+}
+
+func (l *localSource) count(low, high []byte) int64 {
+	if l.order == nil {
+		return 0
+	}
+	return int64(max(l.order.CountBefore(0, high, false)-l.order.CountBefore(0, low, false), 0))
+}
+
+// readTime sets the time with which TTLs are compared. It stays the same throughout a user's transaction, so that a
+// record does not expire between two of its calls.
+func (l *localSource) readTime() {
+	if l.tx.time == 0 {
+		l.tx.time = expiryTime(l.locked, l.tx.keys[recordsKey])
+	}
+}
+
+// expiryTime returns the time with which locked compares the TTLs of the records in k. It is the time of day, which
+// remote clients of the same store get from TIME.
+func expiryTime(locked *engine.Tx, k engine.Key) int64 { return locked.TimeOf(k) + locked.Skew() }
+
+func (l *localSource) now() int64 {
+	l.readTime()
+	return l.locked.Wall()
+}
+
+func (l *localSource) expired(deadline int64) bool {
+	l.readTime()
+	return deadline <= l.tx.time
+}
+
+// apply makes the writes of b. The keys are locked and have the right types, so only the first write can fail.
+func (l *localSource) apply(b *batch) (err error) {
+	locked := l.locked
+	records := l.tx.keys[recordsKey]
+	order := l.tx.keys[orderKey]
+	if b.drop {
+		if _, err := locked.Unlink(order); err != nil {
+			return err
+		}
+		_, err = locked.Unlink(records)
+		return err
+	}
+
+	if len(b.removed) > 0 {
+		_, err = locked.ZSetRemove(order, b.removed...)
+	}
+	if len(b.deleted) > 0 && err == nil {
+		_, err = locked.HashDelete(records, b.deleted...)
+	}
+	if len(b.added) > 0 && err == nil {
+		err = addMembers(locked, order, b.added)
+	}
+	if len(b.pairs) > 0 && err == nil {
+		_, err = locked.HashPut(records, b.pairs...)
+	}
+	if b.increment != 0 && err == nil {
+		l.tx.counter, err = command.HIncrByInTx(locked, command.HIncrByArgs{Key: records, Field: counterField, By: b.increment})
+	}
+	return err
+}
+
+func addMembers(locked *engine.Tx, k engine.Key, members [][]byte) error {
+	return locked.ZSetPut(k, func(*zset.ZSet) (member []byte, score float64, ok bool) {
+		if len(members) == 0 {
+			return nil, 0, false
+		}
+		member = members[0]
+		members = members[1:]
+		return member, 0, true
+	})
+}
+
+// GetFast is the fast path for reading the value of one record, which it appends to dst. field is the section Keys
+// followed by the record's key. If handled is false, the caller must run a step instead.
+func (t *Table) GetFast(
+	ctx context.Context, target *command.Target, field, dst []byte,
+) (value []byte, found, handled bool, err error) {
+	if target.Remote != nil {
+		if _, ok := target.Remote.(*command.Copies); !ok || target.DB != 0 {
+			return dst, false, false, nil
+		}
+		target = target.ForKey(unsafeString(t.records.B))
+	}
+	if target.Tx != nil {
+		return dst, false, false, nil
+	}
+
+	e := target.Engine
+	key := t.records.In(target.DB)
+	guard, records, ok := e.Acquire(ctx, &key, engine.Hash, 0)
+	if !ok {
+		return dst, false, false, nil
+	}
+	if records == nil { // only a step can tell a new table from one that has lost its records
+		guard.Cancel()
+		return dst, false, false, nil
+	}
+	var r Record
+	raw, found := records.(*hash.Hash).Get(field)
+	if found && !r.parse(raw) {
+		guard.Cancel()
+		return dst, false, false, nil
+	}
+	value = append(dst, r.Value...)
+	position := guard.Release()
+
+	// A custom clock is user code, so it is read without the lock. A step handles an expired record, and reclaims it.
+	if r.Deadline != 0 && r.Deadline <= e.WallMillis() {
+		return dst, false, false, nil
+	}
+	if position != 0 || e.Observed() {
+		err = e.FinishFastRead(ctx, &key, position)
+	}
+	return value, found, true, err
+}
+
+func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

@@ -1,0 +1,248 @@
+// Package storage runs the steps of a table's operations atomically, wherever the table is stored.
+//
+// A step is a Go function that reads through a [Tx] and queues writes in it. The same function runs in three ways:
+//
+//	local.go    in the process, under the locks of the table's two keys
+//	script.go   on a server: optimistically, with its reads as the conditions of a script that applies its writes
+//	draft.go    in a transaction on a server, whose WATCH makes the reads consistent
+//
+// A step may run several times, and on a server it first runs on guessed data. It must therefore reset its results at
+// its start, and they count only once [Tx.Run] has returned. A step may hold locks, so it must not call user code. Its
+// reads do not see its own writes, and their results are valid only until it returns.
+package storage
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/protected"
+)
+
+// ErrMalformed is returned by a step that has read a record or a member that is not in the stored format.
+var ErrMalformed = errors.New("a record or an index entry is malformed")
+
+// A Table identifies the keys of a table. It is safe for concurrent use.
+type Table struct {
+	records, order engine.Key // in database 0
+
+	// schema is the value of schemaField that a server last returned, which is the guess for the next step.
+	schema atomic.Pointer[[]byte]
+}
+
+// NewTable returns the Table with the given key prefix and name.
+func NewTable(prefix, name string) *Table {
+	names := protected.Table.Names(prefix, protected.Tag(name))
+	return &Table{records: engine.StringKey(names[0]), order: engine.StringKey(names[1])}
+}
+
+// Keys returns the names of the hash and of the sorted set.
+func (t *Table) Keys() []string { return []string{string(t.records.B), string(t.order.B)} }
+
+// A Mode is a set of flags that describe a step.
+type Mode uint8
+
+// The flags of a step. A step with none reads the latest data.
+const (
+	Stale    Mode = 1 << iota // it only reads, and may use a replica or a cluster node's copy
+	Writes                    // it may write
+	Grows                     // its writes are rejected if the store is full
+	Optional                  // on a server that is a replica, it fails instead of waiting for a failover
+)
+
+// A Span selects members of the sorted set.
+type Span struct {
+	Low, High []byte // the members are in [Low, High)
+	Reverse   bool
+	Limit     int  // must be positive
+	Prefetch  bool // the step will read the members' records, until their size reaches MaxPrefetch
+}
+
+// MaxPrefetch is the size in bytes after which a step must read no further records of a span. It bounds the time for
+// which a step holds locks, and the size of a server's reply. table.lua repeats it.
+const MaxPrefetch = 4 << 20
+
+// A source serves the reads of a step.
+type source interface {
+	// header returns the value of schemaField, whether marker exists, and the earliest expiration time or 0.
+	header() (schema []byte, marked bool, nextExpiry int64)
+	field(name []byte) []byte
+	numFields() int64
+	members(dst [][]byte, s Span) [][]byte
+	count(low, high []byte) int64
+	now() int64
+	expired(deadline int64) bool
+}
+
+// A Tx runs steps on one table. On a server, the reads of one step are the guesses for the next. A Tx is not safe for
+// concurrent use.
+type Tx struct {
+	table  *Table
+	target *command.Target
+	keys   [2]engine.Key // the hash and the sorted set
+
+	source source
+	local  localSource
+	script scriptSource
+
+	// The state of one run of a step.
+	batch
+	err        error // the first failure of a read
+	nextExpiry int64
+	found      [][]byte // the memory for the results of Members
+
+	time    int64 // see Expiry
+	counter int64 // see Counter
+}
+
+// Indexes into Tx.keys.
+const (
+	recordsKey = iota
+	orderKey
+)
+
+var txPool = sync.Pool{New: func() any { return new(Tx) }}
+
+// Begin returns a Tx for table t at the given target. The caller must call [Tx.End].
+func Begin(target *command.Target, t *Table) *Tx {
+	tx := txPool.Get().(*Tx)
+	tx.table = t
+	tx.target = target
+	tx.keys[recordsKey] = t.records.In(target.DB)
+	tx.keys[orderKey] = t.order.In(target.DB)
+	return tx
+}
+
+// End releases tx.
+func (tx *Tx) End() {
+	tx.reset()
+	tx.table = nil
+	tx.target = nil
+	tx.source = nil
+	tx.script = scriptSource{}
+	tx.time = 0
+	if cap(tx.buf) <= maxPooledBytes {
+		txPool.Put(tx)
+	}
+}
+
+// maxPooledBytes is the size of the largest buffer that is returned to a pool.
+const maxPooledBytes = 64 << 10
+
+// reset prepares tx for a run of a step.
+func (tx *Tx) reset() {
+	tx.batch.reset()
+	tx.err = nil
+	tx.nextExpiry = 0
+	clear(tx.found)
+	tx.found = tx.found[:0]
+}
+
+// Run runs step atomically. It applies the step's writes unless the step fails.
+func (tx *Tx) Run(ctx context.Context, mode Mode, step func() error) error {
+	switch {
+	case tx.target.Remote == nil:
+		return tx.runLocal(ctx, mode, step)
+	case tx.target.Tx != nil:
+		return tx.runDraft(ctx, mode, step)
+	}
+	if done, err := tx.runOnCopy(ctx, mode, step); done {
+		return err
+	}
+	return tx.runScript(ctx, mode, step)
+}
+
+// try runs step once. A failed read takes precedence over the step's own error, which may follow from it.
+func (tx *Tx) try(step func() error) error {
+	tx.reset()
+	err := step()
+	if tx.err != nil {
+		return tx.err
+	}
+	return err
+}
+
+// fail records the failure of a read, unless err is nil.
+func (tx *Tx) fail(err error) {
+	if tx.err == nil {
+		tx.err = err
+	}
+}
+
+// Header returns the schema, which is nil if there is none, and reports whether the sorted set has its marker. Every step
+// must call it, because it also checks the types of both keys before any write.
+func (tx *Tx) Header() (schema []byte, marked bool) {
+	schema, marked, tx.nextExpiry = tx.source.header()
+	return schema, marked
+}
+
+// Field returns the value of a field of the hash, or nil if it does not exist.
+func (tx *Tx) Field(name []byte) []byte { return tx.source.field(name) }
+
+// NumFields returns the number of fields of the hash.
+func (tx *Tx) NumFields() int64 { return tx.source.numFields() }
+
+// HasCounter reports whether the hash has the field that Increment changes.
+func (tx *Tx) HasCounter() bool { return tx.Field(counterField) != nil }
+
+// Record returns the record with the given key, even if it has expired.
+func (tx *Tx) Record(key []byte) (r Record) {
+	start := len(tx.buf)
+	raw := tx.source.field(tx.recordField(key))
+	tx.buf = tx.buf[:start]
+	if raw != nil && !r.parse(raw) {
+		tx.fail(ErrMalformed)
+	}
+	return r
+}
+
+// Live reports whether r exists and has not expired.
+func (tx *Tx) Live(r *Record) bool {
+	if r.Deadline == 0 {
+		return r.Exists()
+	}
+	return !tx.source.expired(r.Deadline)
+}
+
+// Members returns the members that s selects, in its order.
+func (tx *Tx) Members(s Span) [][]byte {
+	start := len(tx.found)
+	tx.found = tx.source.members(tx.found, s)
+	return tx.found[start:]
+}
+
+// Count returns the number of members in [low, high).
+func (tx *Tx) Count(low, high []byte) int64 { return tx.source.count(low, high) }
+
+// Now returns the time from which a new TTL counts, in Unix milliseconds.
+func (tx *Tx) Now() int64 { return tx.source.now() }
+
+// Overdue returns 0 if no stored record has expired. Otherwise it returns the first time, in Unix milliseconds, that
+// has not been reached. The step must have called Header.
+func (tx *Tx) Overdue() (cutoff int64) {
+	if tx.nextExpiry == 0 || !tx.source.expired(tx.nextExpiry) {
+		return 0
+	}
+	return tx.time + 1
+}
+
+// Expiry returns the earliest expiration time in the table after the last step, or 0 if no record has a TTL. due
+// reports whether that time has been reached.
+func (tx *Tx) Expiry() (next int64, due bool) {
+	next = earliest(tx.nextExpiry, tx.firstDeadline)
+	return next, next != 0 && next <= tx.time
+}
+
+// earliest returns the earlier of two expiration times, of which 0 means none.
+func earliest(a, b int64) int64 {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
+}
+
+// Counter returns the counter of IDs after a step that has called Increment.
+func (tx *Tx) Counter() int64 { return tx.counter }

@@ -1,0 +1,262 @@
+package table
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"sync/atomic"
+	"unicode/utf8"
+
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/bridge/evictable"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/table/internal/storage"
+	"github.com/residedb/reside/types/table/internal/tuple"
+)
+
+// Options configures a table with records of type V.
+type Options[V any] struct {
+	// Prefix is prepended to the names of the table's keys, such as "shop:" for an ACL user who is limited to shop:*.
+	// A table with another prefix is another table. The default is "".
+	Prefix string
+
+	// Codec encodes the records. The default is the encoding of package types, which is MessagePack for a struct.
+	Codec types.Codec[V]
+}
+
+// Open returns the table with the given name, with keys of type K, records of type V, and the given indexes. The first
+// write creates the table. Keep the result for as long as the store; it need not be closed.
+//
+// If the stored table lacks one of the indexes, Open builds it from the existing records, in O(n log n). Other
+// goroutines and processes can use the table meanwhile, and an interrupted build resumes in the next Open. If the
+// records violate a new unique index, Open discards the index and returns a [*DuplicateError].
+//
+// Open needs no permission to write. Where it cannot build an index, as on a replica, it succeeds, and queries on that
+// index fail with [ErrIndexNotReady] until another process has built it.
+//
+// Open returns [ErrSchema] if the type of the keys has changed, or an index has changed but its name has not. It finds
+// a changed function by running it on a sample of the records, so it can miss a change that affects few of them.
+func Open[K, V any](ctx context.Context, s *store.Store, name string, indexes ...Indexer[V]) (*Table[K, V], error) {
+	return OpenWith[K](ctx, s, name, Options[V]{}, indexes...)
+}
+
+// OpenWith is like [Open], but takes options.
+func OpenWith[K, V any](
+	ctx context.Context, s *store.Store, name string, o Options[V], indexes ...Indexer[V],
+) (*Table[K, V], error) {
+	codec := recordCodec[V]{custom: o.Codec, isMsgpack: isPlainStruct(reflect.TypeFor[V]())}
+	declared := make([]*index, len(indexes))
+	extractors := make([]extractor[V], len(indexes))
+	for i, x := range indexes {
+		if x != nil {
+			declared[i], extractors[i] = x.definition()
+		}
+	}
+
+	// The functions get the decoded record, not the caller's, so that the entries are the same when they are computed
+	// again from a stored record. A codec may omit fields or round times.
+	t := &table{name: name, indexes: declared}
+	t.extract = func(encoded []byte, position int, out *indexValues) error {
+		record, err := decode(codec, encoded)
+		if err != nil {
+			return err
+		}
+		for i, extract := range extractors {
+			if position == allIndexes || position == i {
+				out.begin(declared[i], i)
+				extract(record, out)
+				out.end()
+			}
+		}
+		return out.err
+	}
+
+	h, err := t.open(ctx, s, o.Prefix, reflect.TypeFor[K]())
+	if err != nil {
+		return nil, t.wrap("open", err)
+	}
+	return &Table[K, V]{h, codec}, nil
+}
+
+// open completes t, and prepares the stored table for it.
+func (t *table) open(ctx context.Context, s *store.Store, prefix string, key reflect.Type) (h handle, err error) {
+	if t.key, err = tuple.For(key); err != nil {
+		return h, errorf(store.ErrOptions, "key: %w", err)
+	}
+	if err := checkIndexes(t.indexes); err != nil {
+		return h, err
+	}
+	if t.initial, err = t.initialSchema(); err != nil {
+		return h, err
+	}
+	t.storage = storage.NewTable(prefix, t.name)
+	t.home = bridge.Target(s)
+	t.client, _ = t.home.Client()
+	t.catchingUp = make(chan struct{}, 1)
+	t.maintenance.behind = make([]atomic.Bool, len(t.indexes))
+	evictable.Warn(s, "table", t.name, t.storage.Keys()[0], false)
+
+	h = handle{t, t.home}
+	state, err := h.inspect(ctx, storage.Stale)
+	if err == errOrderLost {
+		if err := h.rebuildOrder(ctx, s); err != nil {
+			return h, errorf(ErrCorrupt, "the key with its indexes was evicted or deleted, and cannot be rebuilt: %w", err)
+		}
+		state, err = h.inspect(ctx, 0)
+	}
+	if err == nil {
+		err = h.checkSample(&state)
+	}
+	if err != nil {
+		return h, err
+	}
+
+	// A process that cannot write can still use the keys and the other indexes, and remove records from a full store.
+	err = h.prepare(ctx, &state)
+	if cannotWrite(err) {
+		h.logFailure(err)
+		return h, nil
+	}
+	return h, err
+}
+
+func checkIndexes(indexes []*index) error {
+	for i, x := range indexes {
+		switch {
+		case x == nil:
+			return errorf(store.ErrOptions, "index %d is nil, or does not come from NewIndex", i+1)
+		case x.err != nil:
+			return x.err
+		case x.name == "" || !utf8.ValidString(x.name):
+			return errorf(store.ErrOptions, "the name of index %d is empty or not UTF-8", i+1)
+		case slices.ContainsFunc(indexes[:i], func(other *index) bool { return other.name == x.name }):
+			return errorf(store.ErrOptions, "two indexes have the name %q", x.name)
+		}
+	}
+	return nil
+}
+
+// An inspection is the state of a stored table when it is opened.
+type inspection struct {
+	schema  *schema
+	behind  []int            // the positions of the declared indexes that lack records
+	overdue bool             // a record has expired
+	sample  []storage.Record // copies, with only Entries and Value
+}
+
+// sampleSize is the number of records that are checked at each end of the keys and of each index.
+const sampleSize = 16
+
+func (h handle) inspect(ctx context.Context, mode storage.Mode) (state inspection, err error) {
+	c := h.begin()
+	defer c.end()
+	err = c.run(ctx, mode, func() error {
+		state = inspection{schema: c.schema, overdue: c.tx.Overdue() != 0}
+		state.sample = c.appendSample(nil, storage.Keys)
+		for position, x := range c.schema.stored {
+			if x == nil || x.Building || c.hasPending(x) {
+				state.behind = append(state.behind, position)
+			}
+			if x != nil {
+				state.sample = c.appendSample(state.sample, x.Section)
+			}
+		}
+		return nil
+	})
+	return state, err
+}
+
+// appendSample appends the first and the last records of s.
+func (c *call) appendSample(sample []storage.Record, s storage.Section) []storage.Record {
+	low, high := c.tx.Bounds(s, "", "")
+	for _, reverse := range []bool{false, true} {
+		size := 0
+		for _, member := range c.tx.Members(storage.Span{Low: low, High: high, Reverse: reverse, Limit: sampleSize, Prefetch: true}) {
+			if size >= storage.MaxPrefetch {
+				break
+			}
+			_, key := storage.SplitMember(member)
+			if r := c.tx.Record(key); r.Exists() {
+				sample = append(sample, storage.Record{Entries: bytes.Clone(r.Entries), Value: bytes.Clone(r.Value)})
+				size += len(r.Raw)
+			}
+		}
+	}
+	return sample
+}
+
+// checkSample returns an error if an index function gives a sampled record other entries than it has.
+func (t *table) checkSample(state *inspection) error {
+	var values indexValues
+	for position, x := range state.schema.stored {
+		if x == nil {
+			continue
+		}
+		for _, r := range state.sample {
+			stored := r.Entries.Between(x.Section, x.Section)
+			isPending := len(r.Entries.Between(x.pending(), x.pending())) > 0
+			if isPending || (x.Building && len(stored) == 0) {
+				continue
+			}
+			values.reset()
+			if err := t.extract(r.Value, position, &values); err != nil {
+				continue // a query that returns the record reports this
+			}
+			if !bytes.Equal(values.appendEntries(nil, position, x.Section), stored) {
+				return errChangedIndex(t.indexes[position], "was built by a function that gives other values")
+			}
+		}
+	}
+	return nil
+}
+
+// prepare does the work that an inspection has found.
+func (h handle) prepare(ctx context.Context, state *inspection) error {
+	// A short-lived process may end before its background work has run. This also makes room in a full store.
+	const maxBatches = 16
+	for i := 0; state.overdue && i < maxBatches; i++ {
+		var err error
+		if _, state.overdue, err = h.reclaim(ctx); err != nil {
+			return err
+		}
+	}
+	if len(state.schema.Dropped) > 0 {
+		if err := h.removeDropped(ctx, storage.Optional); err != nil {
+			return err
+		}
+	}
+	for _, position := range state.behind {
+		if err := h.buildNew(ctx, position); err != nil {
+			return fmt.Errorf("build the index %q: %w", h.indexes[position].name, err)
+		}
+	}
+	return nil
+}
+
+// buildNew is like catchUp, but fails if an index that is still being built does not suit the stored records.
+func (h handle) buildNew(ctx context.Context, position int) error {
+	b := h.newBuilder(position, storage.Optional|storage.Writes|storage.Grows)
+	defer b.end()
+	b.strict = true
+	err := b.build(ctx)
+	if err == nil {
+		return b.indexPending(ctx)
+	}
+
+	// The next attempt may come with a corrected function, whose entries must not be mixed with these.
+	unsuitable := []error{ErrDuplicate, types.ErrEncode, types.ErrDecode, store.ErrTooLong}
+	if slices.ContainsFunc(unsuitable, func(cause error) bool { return errors.Is(err, cause) }) {
+		_, cleanup := h.unregister(ctx, h.indexes[position].name, true)
+		if cleanup == nil {
+			cleanup = h.removeDropped(ctx, storage.Optional)
+		}
+		if cleanup != nil {
+			h.logFailure(cleanup)
+		}
+	}
+	return err
+}

@@ -1,0 +1,103 @@
+package table
+
+import (
+	"bytes"
+	"context"
+	"unsafe"
+
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// get reads the record with the key at p into c.value.
+func (c *call) get(ctx context.Context, p unsafe.Pointer) (found bool, err error) {
+	if err := c.setKey(p); err != nil {
+		return false, err
+	}
+	var handled bool
+	c.value, found, handled, err = c.storage.GetFast(ctx, c.target, c.field, c.value[:0])
+	if handled {
+		c.checkExpiry()
+		return found, err
+	}
+
+	err = c.runUnchecked(ctx, storage.Stale, func() error {
+		// A record can be read even if the sorted set is lost.
+		if _, _, err := c.readSchema(c.tx); err != nil {
+			return err
+		}
+		r := c.tx.Record(c.key)
+		found = c.tx.Live(&r)
+		c.value = append(c.value[:0], r.Value...)
+		return nil
+	})
+	return found, err
+}
+
+// first returns the first row that q selects, or nil.
+func (c *call) first(ctx context.Context, q Query) (*row, error) {
+	if err := c.beginScan(q, storage.Stale); err != nil {
+		return nil, err
+	}
+
+	// A process that lacks a unique index can have stored a duplicate. Returning one of the two would hide it.
+	isUnique := c.query.exact && c.query.index != nil && c.indexes[c.position].unique
+	if !isUnique {
+		c.setLimit(1)
+		return c.next(ctx)
+	}
+	c.setLimit(2)
+	first, err := c.next(ctx)
+	if first == nil || c.exhausted() {
+		return first, err
+	}
+	first = &row{key: bytes.Clone(first.key), value: bytes.Clone(first.value)} // the next batch reuses the memory
+	second, err := c.next(ctx)
+	if second != nil {
+		err = c.duplicate(c.query.index.name, second.key)
+	}
+	return first, err
+}
+
+// each calls f with each row that q selects, until f returns false.
+func (c *call) each(ctx context.Context, q Query, f func(*row) bool) error {
+	if err := c.beginScan(q, storage.Stale); err != nil {
+		return err
+	}
+	for {
+		r, err := c.next(ctx)
+		if r == nil || !f(r) {
+			return err
+		}
+	}
+}
+
+// defaultPageSize is the number of rows of a page whose query has no limit.
+const defaultPageSize = 100
+
+// page calls add with each row of the page that q selects, and returns the cursor of the next page.
+func (c *call) page(ctx context.Context, q Query, add func(*row) error) (cursor string, err error) {
+	if err := c.beginScan(q, storage.Stale); err != nil {
+		return "", err
+	}
+	size := c.query.limit
+	if size == 0 {
+		size = defaultPageSize
+	}
+	c.setLimit(max(size+1, size)) // one more row shows whether another page follows; the sum may overflow
+
+	for n := 0; ; n++ {
+		r, err := c.next(ctx)
+		if r == nil {
+			return "", err
+		}
+		if n == size {
+			return c.query.cursor(c.field), nil
+		}
+		if n == size-1 {
+			c.field = append(c.field[:0], r.position...) // the next batch reuses the row's memory
+		}
+		if err := add(r); err != nil {
+			return "", err
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package table
+
+import (
+	"context"
+	"errors"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// rebuildOrder restores the sorted set from the entries that are stored with the records. No process writes to the
+// table until the marker is back, so the records do not change meanwhile.
+func (h handle) rebuildOrder(ctx context.Context, s *store.Store) error {
+	c := h.begin()
+	defer c.end()
+	var keys [][]byte
+	for field, err := range types.NewHash[[]byte, []byte](s, h.storage.Keys()[0]).ScanFields(ctx, "") {
+		if err != nil {
+			return err
+		}
+		if section, key := storage.CutSection(field); section == storage.Keys {
+			keys = append(keys, key)
+		}
+		if len(keys) == batchSize {
+			if err := c.restoreMembers(ctx, keys); err != nil {
+				return err
+			}
+			keys = keys[:0]
+		}
+	}
+	if err := c.restoreMembers(ctx, keys); err != nil {
+		return err
+	}
+
+	return c.runUnmarked(ctx, func() error {
+		// The sorted set may have been evicted again.
+		if c.tx.Count(c.tx.Bounds(storage.Keys, "", "")) != c.numRecordFields() {
+			return errors.New("it was deleted again during the rebuild")
+		}
+		c.tx.Mark()
+		return nil
+	})
+}
+
+// runUnmarked runs step, unless another process has completed the rebuild.
+func (c *call) runUnmarked(ctx context.Context, step func() error) error {
+	c.endTx()
+	return c.runUnchecked(ctx, storage.Writes|storage.Grows|storage.Optional, func() (err error) {
+		var marked bool
+		c.schema, marked, err = c.readSchema(c.tx)
+		if err != nil || marked {
+			return err
+		}
+		return step()
+	})
+}
+
+// restoreMembers adds the members of the records with the given keys.
+func (c *call) restoreMembers(ctx context.Context, keys [][]byte) error {
+	return c.runUnmarked(ctx, func() error {
+		for _, key := range keys {
+			if r := c.tx.Record(key); r.Exists() {
+				c.tx.AddMembers(key, &r)
+			}
+		}
+		return nil
+	})
+}
+
+// numRecordFields returns the number of fields of the hash that hold records.
+func (c *call) numRecordFields() int64 {
+	n := c.tx.NumFields() - 1 // the schema
+	if c.tx.HasCounter() {
+		n--
+	}
+	for _, x := range c.schema.Indexes {
+		if c.tx.Field(storage.ProgressField(x.Section)) != nil {
+			n--
+		}
+	}
+	return n
+}

@@ -1,0 +1,258 @@
+package table
+
+import (
+	"bytes"
+	"context"
+	"math"
+	"slices"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// Numbers of records that one step handles. They bound the time for which it holds locks or occupies a server.
+const (
+	firstScanBatch = 32 // of a query without a limit, whose loop may end early
+	maxScanBatch   = 1024
+	batchSize      = 256 // of removals, builds and other maintenance
+)
+
+// A row is a copy of a record, at one of its places in the order of a query.
+type row struct{ position, key, value []byte }
+
+// A scanner runs a query one batch at a time. Each batch continues from a position, so the table may change in between.
+type scanner struct {
+	scan
+	rows    []row  // the current batch
+	pending []row  // the pending records of the index as of that batch, without positions
+	copies  []byte // the memory of the rows
+}
+
+// A scan is the progress of a query.
+type scan struct {
+	query    query
+	position int // of the query's index among the declared indexes; unused for a query on the keys
+	mode     storage.Mode
+	selected interval // all positions of the query
+	rest     interval // those after the current batch
+	atEnd    bool     // rest has no entry
+	taken    int      // the number of rows of the batch that have been returned
+	left     int      // the number of rows that the limit still allows
+	size     int      // the number of entries to read for the next batch
+}
+
+// beginScan prepares c to run q. The reads have the given mode.
+func (c *call) beginScan(q Query, mode storage.Mode) (err error) {
+	if q == nil {
+		return errZeroRange
+	}
+	c.query = q.untyped()
+	if err := c.query.check(); err != nil {
+		return err
+	}
+	if c.position, err = c.positionOf(&c.query); err != nil {
+		return err
+	}
+
+	c.mode = mode
+	c.selected = c.query.remaining()
+	c.rest = c.selected
+	c.rows = c.rows[:0]
+	c.left = math.MaxInt
+	c.size = firstScanBatch
+	if c.query.limit > 0 {
+		c.setLimit(c.query.limit)
+	}
+	return nil
+}
+
+// positionOf returns the position of the index of q among the declared indexes, or 0 for a query on the keys.
+func (t *table) positionOf(q *query) (int, error) {
+	if q.index == nil {
+		if q.codec != t.key {
+			return 0, errorf(store.ErrOptions, "the query is for keys of type %s, not %s", q.codec.Type(), t.key.Type())
+		}
+		return 0, nil
+	}
+	for position, x := range t.indexes {
+		if x.name == q.index.name && x.codec == q.codec {
+			return position, nil
+		}
+	}
+	return 0, errorf(store.ErrOptions, "the index %q was not passed to Open", q.index.name)
+}
+
+func (c *call) setLimit(n int) {
+	c.left = n
+	c.size = min(n, maxScanBatch)
+}
+
+// exhausted reports whether the scan is known to have no more rows.
+func (c *call) exhausted() bool { return c.left == 0 || (c.atEnd && c.taken == len(c.rows)) }
+
+// next returns the next row, which is valid until the following call. It returns nil at the end and after an error.
+func (c *call) next(ctx context.Context) (*row, error) {
+	for !c.exhausted() {
+		if c.taken < len(c.rows) {
+			c.taken++
+			c.left--
+			return &c.rows[c.taken-1], nil
+		}
+		if err := c.fill(ctx, c.size); err != nil {
+			return nil, err
+		}
+		// If another batch is needed, the scan is a long one or has met expired records.
+		c.size = min(16*c.size, maxScanBatch)
+	}
+	return nil, nil
+}
+
+// takeRows returns the rest of the current batch, within the limit.
+func (c *call) takeRows() []row {
+	rows := c.rows[c.taken:]
+	rows = rows[:min(len(rows), c.left)]
+	c.taken += len(rows)
+	c.left -= len(rows)
+	return rows
+}
+
+// fill reads the next batch from up to n entries. The batch may be empty even if more follow.
+func (c *call) fill(ctx context.Context, n int) error {
+	c.endTx()
+	var last []byte
+	err := c.readIndex(ctx, func(section storage.Section) (err error) {
+		low, high := c.tx.Bounds(section, c.rest.low, c.rest.high)
+		c.rows, last, err = c.readRows(c.rows[:0], storage.Span{Low: low, High: high, Reverse: c.query.reverse, Limit: n})
+		return err
+	})
+	if err != nil {
+		c.rows = c.rows[:0]
+		return err
+	}
+
+	c.taken = 0
+	c.atEnd = last == nil
+	covered := c.rest
+	if !c.atEnd && (len(c.rows) < c.left || len(c.pending) > 0) {
+		c.rest.skipThrough(string(last), c.query.reverse)
+	}
+	if len(c.pending) == 0 {
+		return nil
+	}
+
+	// The batch gets the pending records whose entries belong among those that it has read.
+	c.rows, err = c.appendPending(c.rows, func(position []byte) bool {
+		return covered.contains(position) && (c.atEnd || !c.rest.contains(position))
+	})
+	slices.SortFunc(c.rows, func(a, b row) int { return bytes.Compare(a.position, b.position) })
+	if c.query.reverse {
+		slices.Reverse(c.rows)
+	}
+	return err
+}
+
+// readRows appends copies of the unexpired records of the members that span selects. It returns the position of the
+// last member that it has examined, or nil if it has reached the end of the span.
+func (c *call) readRows(rows []row, span storage.Span) (_ []row, last []byte, err error) {
+	span.Prefetch = true
+	members := c.tx.Members(span)
+	size := 0
+	for i, member := range members {
+		_, position := storage.CutSection(member)
+		_, key := storage.SplitMember(position)
+		r := c.tx.Record(key)
+		if !r.Exists() {
+			err = errNoRecord // on a server, this may be a guess that the remaining reads should be checked with
+		} else if c.tx.Live(&r) {
+			rows = append(rows, c.copyRow(position, r.Value))
+		}
+
+		size += len(r.Raw)
+		if i == span.Limit-1 || size >= storage.MaxPrefetch {
+			return rows, c.copy(position), err
+		}
+	}
+	return rows, nil, err
+}
+
+// copy returns a copy of b in c.copies. It stays valid when that grows, because it then refers to the old array.
+func (c *call) copy(b []byte) []byte {
+	start := len(c.copies)
+	c.copies = append(c.copies, b...)
+	return c.copies[start:len(c.copies):len(c.copies)]
+}
+
+func (c *call) copyRow(position, value []byte) row {
+	r := row{position: c.copy(position), value: c.copy(value)}
+	_, r.key = storage.SplitMember(r.position)
+	return r
+}
+
+// readIndex runs step with the section that the query reads. In the same step it reads the index's pending records into
+// c.pending. If there are too many, or the index has not been built, it brings the index up to date and tries again.
+func (c *call) readIndex(ctx context.Context, step func(storage.Section) error) error {
+	// Processes that lack the index may add pending records faster than this call indexes them.
+	const maxCatchUps = 10
+	for catchUps := 0; ; catchUps++ {
+		err := c.run(ctx, c.mode, func() error {
+			c.copies = c.copies[:0]
+			c.pending = c.pending[:0]
+			if c.query.index == nil {
+				return step(storage.Keys)
+			}
+			x := c.schema.built(c.position)
+			if x == nil {
+				return errBehind
+			}
+			if err := c.readPending(x); err != nil {
+				return err
+			}
+			return step(x.Section)
+		})
+		if err == nil && len(c.pending) > 0 {
+			c.catchUpLater(c.position)
+		}
+		if err != errBehind {
+			return err
+		}
+
+		if catchUps == maxCatchUps {
+			return errorf(ErrIndexNotReady, "too many records have not been added to the index %q", c.query.index.name)
+		}
+		if err := c.catchUp(ctx, c.position, storage.Optional); err != nil {
+			return c.explainCatchUp(c.position, err)
+		}
+		c.mode &^= storage.Stale // a replica may not have received the new entries yet
+	}
+}
+
+// readPending reads the pending records of x into c.pending, or returns errBehind if there are too many.
+func (c *call) readPending(x *storedIndex) (err error) {
+	if !c.hasPending(x) {
+		return nil
+	}
+	low, high := c.tx.Bounds(x.pending(), "", "")
+	var more []byte
+	c.pending, more, err = c.readRows(c.pending, storage.Span{Low: low, High: high, Limit: batchSize + 1})
+	if more != nil {
+		return errBehind
+	}
+	return err
+}
+
+// appendPending computes the entries of the records in c.pending, and appends a row for each selected one. A query thus
+// sees the writes of processes that lack its index, even where it cannot write.
+func (c *call) appendPending(rows []row, selected func(position []byte) bool) ([]row, error) {
+	for _, r := range c.pending {
+		c.values.reset()
+		if err := c.extract(r.value, c.position, &c.values); err != nil {
+			return rows[:0], err
+		}
+		for _, v := range c.values.list {
+			if position := storage.AppendMember(nil, v.value, r.key); selected(position) {
+				rows = append(rows, row{position, r.key, r.value})
+			}
+		}
+	}
+	return rows, nil
+}

@@ -1,0 +1,205 @@
+package table
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// formatVersion is the version of the stored format.
+const formatVersion = 1
+
+// A storedSchema is the definition of a table that all its processes share. It is stored as JSON.
+type storedSchema struct {
+	Version int               `json:"version"`
+	Key     string            `json:"key"`               // the shape of the keys
+	Indexes []storedIndex     `json:"indexes,omitempty"` // in the order of their sections
+	Dropped []storage.Section `json:"dropped,omitempty"` // the indexes whose entries are still being removed
+	Next    storage.Section   `json:"next"`              // for the next index; sections are not reused
+}
+
+// A storedIndex is the definition of an index.
+type storedIndex struct {
+	Name     string          `json:"name"`
+	Type     string          `json:"type"` // the shape of the values
+	Unique   bool            `json:"unique,omitempty"`
+	Section  storage.Section `json:"section"`
+	Building bool            `json:"building,omitempty"` // records that are older than the index may lack their entries
+}
+
+// sectionsPerIndex is the number of sections of an index: one for its entries, and one for its pending records.
+const sectionsPerIndex = 2
+
+// pending returns the section of the records whose entries are unknown, because their writer lacked the index.
+func (x *storedIndex) pending() storage.Section { return x.Section + 1 }
+
+// clone returns a copy of s that can be changed.
+func (s *storedSchema) clone() *storedSchema {
+	c := *s
+	c.Indexes = slices.Clone(s.Indexes)
+	c.Dropped = slices.Clone(s.Dropped)
+	return &c
+}
+
+// add adds the index x.
+func (s *storedSchema) add(x *index, building bool) error {
+	if s.Next+sectionsPerIndex > storage.MaxSection {
+		return errorf(store.ErrOptions, "index %q: the table has had too many indexes", x.name)
+	}
+	s.Indexes = append(s.Indexes, storedIndex{x.name, x.codec.Shape(), x.unique, s.Next, building})
+	s.Next += sectionsPerIndex
+	return nil
+}
+
+// find returns the position in s.Indexes of the index with the given name, or -1.
+func (s *storedSchema) find(name string) int {
+	return slices.IndexFunc(s.Indexes, func(x storedIndex) bool { return x.Name == name })
+}
+
+func (s *storedSchema) encode() []byte {
+	raw, _ := json.Marshal(s) // all its types can be encoded
+	return raw
+}
+
+// valid reports whether all sections of s are in their range, and those of the indexes ascend.
+func (s *storedSchema) valid() bool {
+	first := storage.FirstIndex
+	for _, x := range s.Indexes {
+		if x.Section < first || x.Section >= storage.MaxSection {
+			return false
+		}
+		first = x.Section + sectionsPerIndex
+	}
+	outOfRange := func(section storage.Section) bool { return section < storage.FirstIndex || section >= s.Next }
+	return first <= s.Next && s.Next <= storage.MaxSection && !slices.ContainsFunc(s.Dropped, outOfRange)
+}
+
+// A schema is a storedSchema that is matched with the indexes that this process has declared. It is immutable.
+type schema struct {
+	storedSchema
+	raw    []byte
+	exists bool // false for the schema that the first write to an empty table will store
+
+	declared []int          // for each of Indexes, its position among the declared indexes, or notDeclared
+	stored   []*storedIndex // for each declared index, its element of Indexes, or nil
+}
+
+const notDeclared = -2
+
+// initialSchema returns the schema of t while nothing is stored.
+func (t *table) initialSchema() (*schema, error) {
+	stored := storedSchema{Version: formatVersion, Key: t.key.Shape(), Next: storage.FirstIndex}
+	for _, x := range t.indexes {
+		if err := stored.add(x, false); err != nil {
+			return nil, err
+		}
+	}
+	return t.parseSchema(stored.encode())
+}
+
+// parseSchema decodes a stored schema, and checks that t matches it. The result retains raw.
+func (t *table) parseSchema(raw []byte) (*schema, error) {
+	s := &schema{raw: raw, stored: make([]*storedIndex, len(t.indexes))}
+	err := json.Unmarshal(raw, &s.storedSchema)
+	switch {
+	case s.Version > formatVersion:
+		return nil, errorf(ErrSchema, "it has the format version %d, which needs a later version of Reside", s.Version)
+	case err != nil || s.Version != formatVersion || !s.valid():
+		return nil, errorf(ErrCorrupt, "its schema is malformed")
+	case s.Key != t.key.Shape():
+		return nil, errorf(ErrSchema, "its keys are stored as (%s), but %s is (%s); copy the records to a new table",
+			s.Key, t.key.Type(), t.key.Shape())
+	}
+
+	s.declared = slices.Repeat([]int{notDeclared}, len(s.Indexes))
+	for position, x := range t.indexes {
+		i := s.find(x.name)
+		if i < 0 {
+			continue
+		}
+		stored := &s.Indexes[i]
+		if stored.Type != x.codec.Shape() {
+			return nil, errChangedIndex(x, "has values of another type")
+		}
+		if stored.Unique != x.unique {
+			return nil, errChangedIndex(x, "differs in whether it is unique")
+		}
+		s.declared[i] = position
+		s.stored[position] = stored
+	}
+	return s, nil
+}
+
+func errChangedIndex(x *index, difference string) error {
+	return errorf(ErrSchema, "the stored index %q %s; give the changed index a new name", x.name, difference)
+}
+
+// readSchema returns the current schema. marked is false if the sorted set is missing or incomplete.
+func (t *table) readSchema(tx *storage.Tx) (s *schema, marked bool, err error) {
+	raw, marked := tx.Header()
+	if raw == nil {
+		// Redis evicts whole keys, and the first write creates both. So if one has data, the other has lost its own.
+		if marked || tx.Count(storage.Meta.Append(nil), storage.MaxSection.Append(nil)) > 0 {
+			return nil, false, errRecordsLost
+		}
+		if tx.NumFields() > 0 {
+			return nil, false, errorf(ErrCorrupt, "the key %q holds other data", t.storage.Keys()[0])
+		}
+		return t.initial, true, nil
+	}
+
+	if s = t.latest.Load(); s != nil && bytes.Equal(s.raw, raw) {
+		return s, marked, nil
+	}
+	if s, err = t.parseSchema(bytes.Clone(raw)); err != nil {
+		return nil, false, err
+	}
+	s.exists = true
+	t.latest.Store(s)
+	return s, marked, nil
+}
+
+// built returns the stored form of the declared index at the given position, or nil if that has not been built.
+func (s *schema) built(position int) *storedIndex {
+	if x := s.stored[position]; x != nil && !x.Building {
+		return x
+	}
+	return nil
+}
+
+// appendEntries appends the entries of a record with the given values for all declared indexes. The record becomes
+// pending for the other indexes.
+func (s *schema) appendEntries(dst storage.Entries, values *indexValues) storage.Entries {
+	for i := range s.Indexes {
+		x := &s.Indexes[i]
+		if s.declared[i] == notDeclared {
+			dst = dst.Append(x.pending(), nil)
+		} else {
+			dst = values.appendEntries(dst, s.declared[i], x.Section)
+		}
+	}
+	return dst
+}
+
+// appendKeptEntries appends the entries of a record whose value does not change, and which has had the entries old. If
+// values is not nil, it replaces the entries of the declared index at the given position. The entries of dropped
+// indexes are omitted.
+func (s *schema) appendKeptEntries(dst, old storage.Entries, position int, values *indexValues) storage.Entries {
+	for i := range s.Indexes {
+		x := &s.Indexes[i]
+		kept := old.Between(x.Section, x.pending())
+		switch {
+		case values != nil && s.declared[i] == position:
+			dst = values.appendEntries(dst, position, x.Section)
+		case len(kept) == 0 && x.Building:
+			// A build skips the records that change under it, so each rewrite must leave entries or a pending record.
+			dst = dst.Append(x.pending(), nil)
+		default:
+			dst = append(dst, kept...)
+		}
+	}
+	return dst
+}

@@ -1,0 +1,244 @@
+package table
+
+import (
+	"context"
+	"iter"
+	"time"
+	"unsafe"
+
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// A Table holds records of type V, in the order of their keys of type K. It is safe for concurrent use.
+//
+// In the complexities below, n is the number of records. A write takes the given time for each index entry that it
+// changes.
+type Table[K, V any] struct {
+	handle handle
+	codec  recordCodec[V]
+}
+
+// In returns a copy of t whose calls run in the transaction tx. Pass [Table.Keys] to Update or View, so that the
+// transaction's function need not run again.
+func (t *Table[K, V]) In(tx store.DB) *Table[K, V] {
+	return &Table[K, V]{handle{t.handle.table, bridge.Target(tx)}, t.codec}
+}
+
+// Keys returns the names of the store's keys that hold the table. They never change.
+func (t *Table[K, V]) Keys() []string { return t.handle.storage.Keys() }
+
+// ByKey returns the query for all records, in the order of their keys.
+func (t *Table[K, V]) ByKey() Range[K] { return Range[K]{query{codec: t.handle.key}} }
+
+// Get returns the record with the given key. ok is false if there is none. O(1).
+func (t *Table[K, V]) Get(ctx context.Context, key K) (record V, ok bool, err error) {
+	c := t.handle.begin()
+	ok, err = c.get(ctx, unsafe.Pointer(&key))
+	if ok && err == nil {
+		record, err = decode(t.codec, c.value)
+	}
+	return record, ok && err == nil, c.finish("get", err)
+}
+
+// First returns the first record that q selects, with its key. ok is false if there is none. O(log n).
+//
+// It is the way to look a record up by a unique index, as in First(ctx, byEmail.Equal(email)). If two records have that
+// value, because a process without the index has stored one, First returns a [*DuplicateError].
+func (t *Table[K, V]) First(ctx context.Context, q Query) (row types.Pair[K, V], ok bool, err error) {
+	c := t.handle.begin()
+	r, err := c.first(ctx, q)
+	if r != nil && err == nil {
+		row, err = decodeRow(t, r)
+	}
+	return row, r != nil && err == nil, c.finish("first", err)
+}
+
+func decodeRow[K, V any](t *Table[K, V], r *row) (pair types.Pair[K, V], err error) {
+	if err = t.handle.decodeKey(r.key, unsafe.Pointer(&pair.Key)); err == nil {
+		pair.Value, err = decode(t.codec, r.value)
+	}
+	return pair, err
+}
+
+// Range returns an iterator over the records that q selects, with their keys. O(log n + results).
+//
+// It reads the records in batches, and holds no lock while the loop body runs, so the body may change the table. A
+// record that does not change is yielded exactly once. A record that changes during the loop may be yielded in its old
+// or its new state and, if it moves within the order, twice or not at all.
+//
+// If a record cannot be decoded, Range yields its key with the error, and continues. Any other error ends the loop.
+func (t *Table[K, V]) Range(ctx context.Context, q Query) iter.Seq2[types.Pair[K, V], error] {
+	return func(yield func(types.Pair[K, V], error) bool) {
+		c := t.handle.begin()
+		err := c.each(ctx, q, func(r *row) bool {
+			pair, err := decodeRow(t, r)
+			return yield(pair, c.wrap("range", err))
+		})
+		if err = c.finish("range", err); err != nil {
+			yield(types.Pair[K, V]{}, err)
+		}
+	}
+}
+
+// Page returns the records that q selects, up to its limit, or up to 100 if it has none. If more follow, next is a
+// cursor for [Range.After]; otherwise it is empty. O(log n + results).
+//
+// A cursor consists of URL-safe characters. It marks a place in the order, so it does not expire, and stays valid if
+// records are added or removed. It is not encrypted: it reveals the key and the index value of the page's last record.
+func (t *Table[K, V]) Page(ctx context.Context, q Query) (rows []types.Pair[K, V], next string, err error) {
+	c := t.handle.begin()
+	next, err = c.page(ctx, q, func(r *row) error {
+		if rows == nil {
+			rows = make([]types.Pair[K, V], 0, len(c.rows))
+		}
+		pair, err := decodeRow(t, r)
+		rows = append(rows, pair)
+		return err
+	})
+	if err != nil {
+		rows = nil
+	}
+	return rows, next, c.finish("page", err)
+}
+
+// Count returns the number of records that Range would yield for q. O(log n), but O(log n + results) while hundreds of
+// expired records have yet to be reclaimed.
+func (t *Table[K, V]) Count(ctx context.Context, q Query) (int64, error) {
+	return t.handle.count(ctx, q)
+}
+
+// Len returns the number of records. O(log n).
+func (t *Table[K, V]) Len(ctx context.Context) (int64, error) { return t.handle.count(ctx, t.ByKey()) }
+
+// Set stores a record under key. It replaces any record with that key, and removes its TTL. If the record would violate
+// a unique index, Set returns a [*DuplicateError]. O(log n).
+func (t *Table[K, V]) Set(ctx context.Context, key K, record V) error {
+	return set(ctx, t, key, record, setOptions{})
+}
+
+// SetFor is like Set, but the record expires after ttl, which must be positive.
+func (t *Table[K, V]) SetFor(ctx context.Context, key K, record V, ttl time.Duration) error {
+	return set(ctx, t, key, record, setOptions{hasTTL: true, ttl: ttl})
+}
+
+// Insert is like Set, but also returns a [*DuplicateError] if a record with that key exists.
+func (t *Table[K, V]) Insert(ctx context.Context, key K, record V) error {
+	return set(ctx, t, key, record, setOptions{insert: true})
+}
+
+// InsertFor is like Insert, but the record expires after ttl, which must be positive.
+func (t *Table[K, V]) InsertFor(ctx context.Context, key K, record V, ttl time.Duration) error {
+	return set(ctx, t, key, record, setOptions{insert: true, hasTTL: true, ttl: ttl})
+}
+
+func set[K, V any](ctx context.Context, t *Table[K, V], key K, record V, o setOptions) (err error) {
+	c := t.handle.begin()
+	if c.value, err = encode(t.codec, c.value[:0], record); err == nil {
+		err = c.set(ctx, unsafe.Pointer(&key), o)
+	}
+	return c.finish(o.op(), err)
+}
+
+// InsertMany inserts all rows or, if one fails, none. It takes one round trip and one entry of the log. Other calls on
+// the table wait for it, so split a bulk load into calls of about 1,000 rows. O(log n) for each row.
+func (t *Table[K, V]) InsertMany(ctx context.Context, rows ...types.Pair[K, V]) error {
+	c := t.handle.begin()
+	records := make([]newRecord, len(rows))
+	for i := range rows {
+		value, err := encode(t.codec, c.value[:0], rows[i].Value)
+		if err == nil {
+			c.value = value
+			records[i], err = c.newRecord(unsafe.Pointer(&rows[i].Key))
+		}
+		if err != nil {
+			return c.finish("insert", err)
+		}
+	}
+	return c.finish("insert", c.insertMany(ctx, records))
+}
+
+// Add inserts a record under a generated key, and returns the key. K must be an integer type. newRecord receives the
+// key, so that the record can contain it; it is called again if that key turns out to be in use. O(log n).
+//
+// Generated keys ascend from 1, or from the greatest key in the table, and are not reused when their records are
+// removed. A failed call may leave a gap.
+func (t *Table[K, V]) Add(ctx context.Context, newRecord func(key K) V) (key K, err error) {
+	c := t.handle.begin()
+	for taken := false; ; taken = true {
+		if err = c.nextID(ctx, unsafe.Pointer(&key), taken); err != nil {
+			break
+		}
+		if c.value, err = encode(t.codec, c.value[:0], newRecord(key)); err == nil {
+			err = c.set(ctx, unsafe.Pointer(&key), setOptions{insert: true})
+		}
+		if !isKeyTaken(err) {
+			break
+		}
+	}
+	return key, c.finish("add", err)
+}
+
+// Update atomically changes the record with the given key, and keeps its TTL. It calls change with a copy of the
+// record, and stores the copy unless change returns an error, which Update then returns as it is. If there is no such
+// record, Update returns store.ErrNoSuchKey. O(log n).
+//
+// change runs without a lock. If another writer has changed the record meanwhile, it runs again on the new one, so it
+// should have no other effects. After 30 seconds of such conflicts, Update returns store.ErrChanged.
+func (t *Table[K, V]) Update(ctx context.Context, key K, change func(record *V) error) error {
+	c := t.handle.begin()
+	var conflicts storage.Backoff
+	err := c.beginUpdate(ctx, unsafe.Pointer(&key))
+	for again := err == nil; again; {
+		var record V
+		if record, err = decode(t.codec, c.copies); err != nil {
+			break
+		}
+		if err := change(&record); err != nil {
+			c.end()
+			return err
+		}
+		if c.value, err = encode(t.codec, c.value[:0], record); err != nil {
+			break
+		}
+		again, err = c.commitUpdate(ctx, &conflicts)
+	}
+	return c.finish("update", err)
+}
+
+// Expire sets the TTL of the record with the given key, and reports whether the record exists. ttl must be positive.
+// O(log n).
+func (t *Table[K, V]) Expire(ctx context.Context, key K, ttl time.Duration) (bool, error) {
+	return t.handle.expire(ctx, unsafe.Pointer(&key), ttl)
+}
+
+// TTL returns the remaining time to live of the record with the given key. ok is false if the record does not exist or
+// has no TTL. O(1).
+func (t *Table[K, V]) TTL(ctx context.Context, key K) (d time.Duration, ok bool, err error) {
+	return t.handle.ttl(ctx, unsafe.Pointer(&key))
+}
+
+// Remove removes the record with the given key, and reports whether it existed. It works in a full store. O(log n).
+func (t *Table[K, V]) Remove(ctx context.Context, key K) (bool, error) {
+	return t.handle.remove(ctx, unsafe.Pointer(&key))
+}
+
+// RemoveRange removes the records that q selects, and returns their number, also together with an error. It works in a
+// full store. It removes them in batches, between which other calls run; in a transaction it is atomic. O(log n) for
+// each record.
+func (t *Table[K, V]) RemoveRange(ctx context.Context, q Query) (int64, error) {
+	return t.handle.removeRange(ctx, q)
+}
+
+// DropIndex removes the stored index with the given name, and reports whether it existed. t must have been opened
+// without that index. A process that still has the index builds it again when it needs it, so drop an index only after
+// the last such process has ended. If DropIndex is interrupted, the next Open finishes it. O(n log n).
+func (t *Table[K, V]) DropIndex(ctx context.Context, name string) (bool, error) {
+	return t.handle.dropIndex(ctx, name)
+}
+
+// Drop deletes the table with all its records and indexes, and resets its generated keys. t remains usable, as an empty
+// table. O(1).
+func (t *Table[K, V]) Drop(ctx context.Context) error { return t.handle.drop(ctx) }

@@ -1,0 +1,118 @@
+package table
+
+import (
+	"bytes"
+	"context"
+
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// uniqueness is the state of a call's checks of unique indexes.
+type uniqueness struct {
+	// caughtUp is set once the call has indexed the pending records. Those that are pending afterward were written
+	// concurrently by a process that lacks the index, so it cannot be enforced against them anyway.
+	caughtUp bool
+
+	// If tolerate is set, a duplicate is counted instead of rejected, because its record is already stored.
+	tolerate   bool
+	duplicates int
+}
+
+// requireUniqueIndexes returns errBehind unless all declared unique indexes have been built.
+func (c *call) requireUniqueIndexes() error {
+	for position, x := range c.indexes {
+		if x.unique && c.schema.built(position) == nil {
+			return errBehind
+		}
+	}
+	return nil
+}
+
+// catchUpUnique brings the declared unique indexes up to date, once for each call.
+func (c *call) catchUpUnique(ctx context.Context) error {
+	if c.unique.caughtUp {
+		return errorf(ErrIndexNotReady, "a unique index was dropped during the call")
+	}
+	c.unique.caughtUp = true
+	for position, x := range c.indexes {
+		if !x.unique {
+			continue
+		}
+		if err := c.catchUp(ctx, position, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkUnique checks the entries in unique indexes that the record with the given key gains.
+func (c *call) checkUnique(key []byte, old, entries storage.Entries) error {
+	var first error
+	for i := range c.schema.Indexes {
+		x := &c.schema.Indexes[i]
+		if !x.Unique {
+			continue
+		}
+		for entry, rest := entries.Between(x.Section, x.Section).Cut(); entry != nil; entry, rest = rest.Cut() {
+			if old.Skip(entry) {
+				continue
+			}
+			// The loop continues after an error, so that on a server one round trip fetches all that it reads.
+			if err := c.checkEntry(x, key, entry); first == nil {
+				first = err
+			}
+		}
+	}
+	return first
+}
+
+// checkEntry returns an error if a record with another key has the given entry of x.
+func (c *call) checkEntry(x *storedIndex, key, entry []byte) error {
+	other := c.findOther(key, entry)
+	if c.claimed != nil && other == nil {
+		other = c.claimed[string(entry)]
+		c.claimed[string(entry)] = key
+	}
+	switch {
+	case !c.unique.caughtUp && c.hasPending(x):
+		return errBehind
+	case other == nil:
+		return nil
+	case c.unique.tolerate:
+		c.unique.duplicates++
+		return nil
+	}
+	return c.duplicate(x.Name, other)
+}
+
+// findOther returns the key of another record that has the given entry, or nil. It deletes such records that have
+// expired, because a clock that is set back would revive them.
+func (c *call) findOther(key, entry []byte) []byte {
+	low, high := c.tx.Prefixed(entry)
+	// There is rarely more than one record.
+	for limit := 2; ; limit *= 8 {
+		members := c.tx.Members(storage.Span{Low: low, High: high, Limit: limit, Prefetch: true})
+		for _, member := range members {
+			_, other := storage.SplitMember(member)
+			if bytes.Equal(other, key) {
+				continue
+			}
+			r := c.tx.Record(other)
+			if c.tx.Live(&r) {
+				return other
+			}
+			if r.Exists() {
+				c.tx.Delete(other, &r)
+			}
+		}
+		if len(members) < limit {
+			return nil
+		}
+	}
+}
+
+// hasPending reports whether x has pending records.
+func (c *call) hasPending(x *storedIndex) bool {
+	low, high := c.tx.Bounds(x.pending(), "", "")
+	return len(c.tx.Members(storage.Span{Low: low, High: high, Limit: 1})) > 0
+}
