@@ -3,6 +3,7 @@ package dict
 import (
 	"unsafe"
 
+	"github.com/residedb/reside/internal/base/prefetch"
 	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/ds/slab"
 )
@@ -50,6 +51,26 @@ func (d *Dict) Find(key []byte, hash uint64) Match {
 		}
 	}
 	return d.search(key, tag)
+}
+
+// PrefetchSlots prefetches the first slots that a lookup of hash reads.
+func (d *Dict) PrefetchSlots(hash uint64) {
+	s := d.segmentFor(uint32(hash))
+	if i := s.home(uint32(hash)); i < len(s.words) {
+		prefetch.Range(&s.words[i], 65)
+	}
+}
+
+// PrefetchEntry prefetches the first n bytes of the entry that a lookup of hash will most likely find. It reads the
+// slots, so call PrefetchSlots earlier if there is other work to do in between.
+func (d *Dict) PrefetchEntry(hash uint64, n int) {
+	tag := uint32(hash)
+	s := d.segmentFor(tag)
+	if i := s.home(tag); i+8 <= len(s.words) {
+		if w := nearest((*[8]word)(unsafe.Pointer(&s.words[i])), tag); w.tag() == tag && w != 0 {
+			prefetch.Range(d.heap.Start(w.ref()), n)
+		}
+	}
 }
 
 // match returns the entry that w refers to if it has the given key. Otherwise two keys have the same tag, and match

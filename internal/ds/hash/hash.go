@@ -55,6 +55,40 @@ func (h *Hash) Get(field []byte) (value []byte, ok bool) {
 	return m.Value(), m.Found()
 }
 
+// recordSize is the number of bytes of a field and its value that GetRecord and Prefetch load in advance.
+const recordSize = 192
+
+// GetRecord is like Get for a value of a few cache lines that the caller will read whole. It loads them all at once.
+func (h *Hash) GetRecord(field []byte) (value []byte, ok bool) {
+	if h.table == nil {
+		return h.Get(field)
+	}
+	hash := dict.Hash(field)
+	h.table.PrefetchEntry(hash, recordSize)
+	m := h.table.Find(field, hash)
+	return m.Value(), m.Found()
+}
+
+// MaxPrefetch is the number of fields that Prefetch handles, which is about the number of cache misses that a processor
+// can have outstanding.
+const MaxPrefetch = 16
+
+// Prefetch warms the CPU cache for upcoming reads of fields, so that their cache misses overlap.
+func (h *Hash) Prefetch(fields [][]byte) {
+	if h.table == nil {
+		return
+	}
+	hashes := make([]uint64, 0, MaxPrefetch)
+	for _, field := range fields[:min(len(fields), MaxPrefetch)] {
+		hash := dict.Hash(field)
+		h.table.PrefetchSlots(hash)
+		hashes = append(hashes, hash)
+	}
+	for _, hash := range hashes {
+		h.table.PrefetchEntry(hash, recordSize)
+	}
+}
+
 // Fit prepares the hash for storing the given fields and values: if any of them is longer than lim.MaxSize, it
 // converts the hash from the packed encoding to a hash table.
 func (h *Hash) Fit(lim Limits, parts ...[]byte) {

@@ -2,6 +2,7 @@ package zset
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"unsafe"
 
@@ -143,10 +144,23 @@ func (t *tree) member(r *node, i int) []byte {
 	return m[:size:size]
 }
 
-// compare compares the member at index i of r with other, like bytes.Compare. For a long member it compares the
-// prefix stored in the node first, and reads the full text from the dict only on a tie.
-func (t *tree) compare(r *node, i int, other []byte) int {
+// headOf returns the first eight bytes of member, padded with zeros, as a number that has their order.
+func headOf(member []byte) uint64 {
+	if len(member) >= 8 {
+		return binary.BigEndian.Uint64(member)
+	}
+	var padded [8]byte
+	copy(padded[:], member)
+	return binary.BigEndian.Uint64(padded[:])
+}
+
+// compare compares the member at index i of r with other, like bytes.Compare. head must be headOf(other). For a long
+// member it compares the prefix stored in the node first, and reads the full text from the dict only on a tie.
+func (t *tree) compare(r *node, i int, other []byte, head uint64) int {
 	m := &r.names(i + 1)[i]
+	if own := binary.BigEndian.Uint64(m[:]); own != head { // a short name is padded with zeros too
+		return cmp.Compare(own, head)
+	}
 	if size := r.sizes(i + 1)[i]; size != long {
 		return bytes.Compare(m[:size], other)
 	}

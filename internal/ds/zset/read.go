@@ -61,6 +61,42 @@ func (t *tree) appendFrom(list []Entry, s searchKey, n int, forward bool) []Entr
 	return t.read(list, w, l, at, n, forward)
 }
 
+// appendLex implements [ZSet.AppendLex]. Unlike a range of ranks, it needs only one search.
+func (t *tree) appendLex(list [][]byte, low, high []byte, n int, forward bool) [][]byte {
+	if t.root == nil {
+		return list
+	}
+	start := searchKey{member: low}
+	end := high
+	step := 1
+	if !forward {
+		start.member = high
+		end = low
+		step = -1
+	}
+	var scratch [typicalHeight]pathStep
+	w, l := t.descend(scratch[:0], start)
+	at := t.search(l, start, false)
+	if !forward {
+		at--
+	}
+
+	head := headOf(end)
+	for ; n > 0; n-- {
+		if at < 0 || at == int(l.count) {
+			if l, at = w.next(forward); l == nil {
+				break
+			}
+		}
+		if isBelow := t.compare(l, at, end, head) < 0; isBelow != forward {
+			break
+		}
+		list = append(list, t.member(l, at))
+		at += step
+	}
+	return list
+}
+
 // read appends up to n entries to list, starting at index at of leaf l and continuing into adjacent leaves. w is
 // the path to l.
 func (t *tree) read(list []Entry, w treePath, l *node, at, n int, forward bool) []Entry {

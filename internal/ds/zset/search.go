@@ -1,5 +1,7 @@
 package zset
 
+import "github.com/residedb/reside/internal/base/prefetch"
+
 // searchKey is a position in the sort order: by score, then by member. If edge is -1 or 1, the position is before
 // or after all members with that score.
 type searchKey struct {
@@ -12,11 +14,20 @@ type searchKey struct {
 // It compares members only among equal scores.
 func (t *tree) search(r *node, s searchKey, inclusive bool) int {
 	scores := r.scores(int(r.count))
+	if allEqual(scores, s.score) {
+		return t.searchTies(r, len(scores), s, inclusive)
+	}
 	hi := upperBound(scores, s.score)
 	if hi == 0 || scores[hi-1] != s.score {
 		return hi
 	}
 	return t.searchTies(r, hi, s, inclusive)
+}
+
+// allEqual reports whether the sorted slice scores, which must not be empty, consists only of score. That is the case
+// in a set that is ordered by its members.
+func allEqual(scores []float64, score float64) bool {
+	return scores[0] == score && scores[len(scores)-1] == score
 }
 
 // searchTies returns the number of entries of r that are less than s, or less than or equal to s if inclusive is
@@ -30,9 +41,17 @@ func (t *tree) searchTies(r *node, hi int, s searchKey, inclusive bool) int {
 	if s.edge < 0 {
 		return lo
 	}
+
+	// Each step of the search would otherwise wait for its own cache miss. The upper levels are in the cache anyway.
+	const namesPerLine = 4
+	if r.height <= 1 && hi-lo > namesPerLine {
+		prefetch.Range(&r.names(hi)[lo], (hi-lo)*inline)
+		prefetch.Value(&r.sizes(hi)[lo])
+	}
+	head := headOf(s.member)
 	for lo < hi {
 		mid := int(uint(lo+hi) / 2)
-		if c := t.compare(r, mid, s.member); c < 0 || (c == 0 && inclusive) {
+		if c := t.compare(r, mid, s.member, head); c < 0 || (c == 0 && inclusive) {
 			lo = mid + 1
 		} else {
 			hi = mid
@@ -53,7 +72,10 @@ func (t *tree) find(l *node, s searchKey) int {
 // child returns the index of the child of b whose range contains s.
 func (t *tree) child(b *branch, s *searchKey) int {
 	scores := b.scores(int(b.count))
-	i := upperBound(scores, s.score)
+	i := len(scores)
+	if !allEqual(scores, s.score) {
+		i = upperBound(scores, s.score)
+	}
 	if i > 0 && scores[i-1] == s.score {
 		i = t.searchTies(&b.node, i, *s, true)
 	}

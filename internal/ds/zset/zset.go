@@ -191,16 +191,6 @@ func (z *ZSet) AppendFrom(list []Entry, score float64, orEqual bool, n int, forw
 	if orEqual == forward {
 		s.edge = -1
 	}
-	return z.appendFrom(list, s, n, forward)
-}
-
-// AppendFromMember appends to list up to n entries that are not less than (score, member) in ascending order or, if
-// forward is false, that are less in descending order. The member need not exist. O(log Len + n).
-func (z *ZSet) AppendFromMember(list []Entry, score float64, member []byte, n int, forward bool) []Entry {
-	return z.appendFrom(list, searchKey{score: score, member: member}, n, forward)
-}
-
-func (z *ZSet) appendFrom(list []Entry, s searchKey, n int, forward bool) []Entry {
 	if z.big != nil {
 		return z.big.order.appendFrom(list, s, n, forward)
 	}
@@ -209,6 +199,24 @@ func (z *ZSet) appendFrom(list []Entry, s searchKey, n int, forward bool) []Entr
 		i--
 	}
 	return z.small.append(list, i, n, forward)
+}
+
+// AppendLex appends to list up to n members in [low, high), in ascending or descending order. All members must have the
+// score 0. O(log Len + n).
+func (z *ZSet) AppendLex(list [][]byte, low, high []byte, n int, forward bool) [][]byte {
+	if z.big != nil {
+		return z.big.order.appendLex(list, low, high, n, forward)
+	}
+	first := z.small.rank(searchKey{member: low}, false)
+	end := z.small.rank(searchKey{member: high}, false)
+	for i := range min(n, end-first) {
+		at := first + i
+		if !forward {
+			at = end - 1 - i
+		}
+		list = append(list, z.small.items[at].entry().Member)
+	}
+	return list
 }
 
 // batch is the number of entries that Each fetches at a time.
