@@ -33,9 +33,9 @@ type builder struct {
 // An oldRecord is a record of a batch.
 type oldRecord struct {
 	key     []byte
-	stored  storage.Record // a copy, with only Raw and Value
-	values  *indexValues   // nil if they are not computed
-	changed bool           // it has changed since it was read
+	stored  storage.Record
+	values  *indexValues // nil if they are not computed
+	changed bool         // it has changed since it was read
 }
 
 func (h handle) newBuilder(position int, mode storage.Mode) builder {
@@ -116,7 +116,7 @@ func (b *builder) build(ctx context.Context) error {
 				return nil
 			}
 			progress = bytes.Clone(b.tx.Field(storage.ProgressField(x.Section)))
-			records, last, err = b.readBatch(storage.Keys, progress)
+			records, last, err = b.readBatch(region{section: storage.Keys}, progress)
 			return err
 		})
 
@@ -180,11 +180,11 @@ func (b *builder) indexPending(ctx context.Context) error {
 	const maxPasses = 3
 	b.strict = false
 	for range maxPasses {
-		skipped, err := b.rewriteSection(ctx, func() (storage.Section, bool) {
+		skipped, err := b.rewriteRegion(ctx, func() (region, bool) {
 			if x := b.schema.built(b.position); x != nil {
-				return x.pending(), true
+				return pendingRegion(x.Section), true
 			}
-			return 0, false
+			return region{}, false
 		})
 		if !skipped || err != nil {
 			return err
@@ -193,9 +193,21 @@ func (b *builder) indexPending(ctx context.Context) error {
 	return nil
 }
 
-// rewriteSection rewrites the records of all members of a section. Each step gets the section from sectionOf, which
-// reports false if it no longer exists. skipped reports whether a record was skipped because it had changed.
-func (b *builder) rewriteSection(ctx context.Context, sectionOf func() (storage.Section, bool)) (skipped bool, _ error) {
+// A region is a range of the positions in a section.
+type region struct {
+	section storage.Section
+	interval
+}
+
+// pendingRegion returns the region of the pending records of the index with section s.
+func pendingRegion(s storage.Section) region {
+	from, to := storage.PendingRange(s)
+	return region{storage.Pending, interval{from, to}}
+}
+
+// rewriteRegion rewrites the records of all members of a region. Each step gets the region from current, which reports
+// false if it no longer exists. skipped reports whether a record was skipped because it had changed.
+func (b *builder) rewriteRegion(ctx context.Context, current func() (region, bool)) (skipped bool, _ error) {
 	var after []byte
 	for {
 		if err := b.beginBatch(); err != nil {
@@ -206,8 +218,8 @@ func (b *builder) rewriteSection(ctx context.Context, sectionOf func() (storage.
 		err := b.run(ctx, 0, func() (err error) {
 			records = nil
 			last = nil
-			if section, ok := sectionOf(); ok {
-				records, last, err = b.readBatch(section, after)
+			if r, ok := current(); ok {
+				records, last, err = b.readBatch(r, after)
 			}
 			return err
 		})
@@ -231,14 +243,13 @@ func (b *builder) rewriteSection(ctx context.Context, sectionOf func() (storage.
 	}
 }
 
-// readBatch returns the records of the members of s that follow the position after, which may be nil. It also returns
-// the position of the last member that it has read, or nil if that ends the section.
-func (b *builder) readBatch(s storage.Section, after []byte) (records []oldRecord, last []byte, err error) {
-	var rest interval
+// readBatch returns the records of the members of rest that follow the position after, which may be nil. It also returns
+// the position of the last member that it has read, or nil if that ends the region.
+func (b *builder) readBatch(rest region, after []byte) (records []oldRecord, last []byte, err error) {
 	if after != nil {
 		rest.skipThrough(string(after), false)
 	}
-	low, high := b.tx.Bounds(s, rest.low, rest.high)
+	low, high := b.tx.Bounds(rest.section, rest.low, rest.high)
 	size := 0
 	seen := map[string]bool{} // a record can have several members
 	for i, member := range b.tx.Members(storage.Span{Low: low, High: high, Limit: batchSize, Prefetch: true}) {
@@ -249,9 +260,7 @@ func (b *builder) readBatch(s storage.Section, after []byte) (records []oldRecor
 			err = errNoRecord
 		} else if !seen[string(key)] {
 			seen[string(key)] = true
-			raw := bytes.Clone(r.Raw)
-			stored := storage.Record{Raw: raw, Value: raw[len(raw)-len(r.Value):]}
-			records = append(records, oldRecord{key: bytes.Clone(key), stored: stored})
+			records = append(records, oldRecord{key: bytes.Clone(key), stored: r.Clone()})
 		}
 
 		size += len(r.Raw)

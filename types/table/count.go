@@ -85,7 +85,7 @@ func (c *call) countSelected(key []byte, r *storage.Record) (n int64) {
 	if x == nil { // it has been dropped since the query read it
 		return 0
 	}
-	for entry, rest := r.Entries.Between(x.Section, x.Section).Cut(); entry != nil; entry, rest = rest.Cut() {
+	for entry, rest := r.Entries.In(x.Section).Cut(); entry != nil; entry, rest = rest.Cut() {
 		if _, value := storage.CutSection(entry); selects(value) {
 			n++
 		}

@@ -37,18 +37,19 @@
 //
 //	0 "schema"       JSON: the version (1), the encoding of the keys, and each index's name, encoding and section
 //	0 "id"           the last generated key, in decimal
-//	0 "build" S      the last member of section 2, without that section, that the build of index S has reached
-//	2 key            a record
+//	0 "build" S      the last member of section 3, without that section, that the build of index S has reached
+//	3 key            a record
 //
-// A record is its expiration time in Unix milliseconds or 0, the length of its entries, the entries, and the output of
-// the codec. An entry is its length, a section and a value. The time and the lengths are unsigned varints, and the
-// entries ascend. The sorted set has these members, where n is the length of the key as two big-endian bytes:
+// A record is its expiration time in Unix milliseconds or 0, the length of the codec's output, that output, and its
+// entries in ascending order. An entry is its length and then the start of one of the record's members, "1 S" or
+// "S value". The time and the lengths are unsigned varints. The sorted set has these members, where n is the length of
+// the key as two big-endian bytes:
 //
 //	0                marks the set as complete
-//	1 time key n     a record with a TTL; time is its expiration time as an integer
-//	2 key n          a record
-//	S value key n    a record's entry in the index with the even section S, which is at least 4
-//	S+1 key n        a pending record of that index: its writer lacked the index, and stored this entry instead
+//	1 S key n        a pending record of index S: its writer lacked the index
+//	2 time key n     a record with a TTL; time is its expiration time as an integer
+//	3 key n          a record
+//	S value key n    a record's entry in the index with section S, which is at least 4
 //
 // Keys and values are encoded so that their bytes have their order:
 //

@@ -65,10 +65,8 @@ func (h handle) removeDropped(ctx context.Context, mode storage.Mode) error {
 
 	for _, dropped := range b.schema.Dropped {
 		// Any rewrite of a record omits the entries of dropped indexes, so the skipped records have none either.
-		for section := dropped; section < dropped+sectionsPerIndex; section++ {
-			_, err := b.rewriteSection(ctx, func() (storage.Section, bool) {
-				return section, slices.Contains(b.schema.Dropped, dropped)
-			})
+		for _, r := range []region{{section: dropped}, pendingRegion(dropped)} {
+			_, err := b.rewriteRegion(ctx, func() (region, bool) { return r, slices.Contains(b.schema.Dropped, dropped) })
 			if err != nil {
 				return err
 			}

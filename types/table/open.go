@@ -143,9 +143,9 @@ func checkIndexes(indexes []*index) error {
 // An inspection is the state of a stored table when it is opened.
 type inspection struct {
 	schema  *schema
-	behind  []int            // the positions of the declared indexes that lack records
-	overdue bool             // a record has expired
-	sample  []storage.Record // copies, with only Entries and Value
+	behind  []int // the positions of the declared indexes that lack records
+	overdue bool  // a record has expired
+	sample  []storage.Record
 }
 
 // sampleSize is the number of records that are checked at each end of the keys and of each index.
@@ -158,7 +158,7 @@ func (h handle) inspect(ctx context.Context, mode storage.Mode) (state inspectio
 		state = inspection{schema: c.schema, overdue: c.tx.Overdue() != 0}
 		state.sample = c.appendSample(nil, storage.Keys)
 		for position, x := range c.schema.stored {
-			if x == nil || x.Building || c.hasPending(x) {
+			if x == nil || x.Building || c.tx.HasPending(x.Section) {
 				state.behind = append(state.behind, position)
 			}
 			if x != nil {
@@ -181,7 +181,7 @@ func (c *call) appendSample(sample []storage.Record, s storage.Section) []storag
 			}
 			_, key := storage.SplitMember(member)
 			if r := c.tx.Record(key); r.Exists() {
-				sample = append(sample, storage.Record{Entries: bytes.Clone(r.Entries), Value: bytes.Clone(r.Value)})
+				sample = append(sample, r.Clone())
 				size += len(r.Raw)
 			}
 		}
@@ -197,9 +197,8 @@ func (t *table) checkSample(state *inspection) error {
 			continue
 		}
 		for _, r := range state.sample {
-			stored := r.Entries.Between(x.Section, x.Section)
-			isPending := len(r.Entries.Between(x.pending(), x.pending())) > 0
-			if isPending || (x.Building && len(stored) == 0) {
+			stored := r.Entries.In(x.Section)
+			if r.Entries.IsPending(x.Section) || (x.Building && len(stored) == 0) {
 				continue
 			}
 			values.reset()

@@ -228,10 +228,11 @@ func (c *call) readIndex(ctx context.Context, step func(storage.Section) error) 
 
 // readPending reads the pending records of x into c.pending, or returns errBehind if there are too many.
 func (c *call) readPending(x *storedIndex) (err error) {
-	if !c.hasPending(x) {
+	if !c.tx.HasPending(x.Section) {
 		return nil
 	}
-	low, high := c.tx.Bounds(x.pending(), "", "")
+	from, to := storage.PendingRange(x.Section)
+	low, high := c.tx.Bounds(storage.Pending, from, to)
 	var more []byte
 	c.pending, more, err = c.readRows(c.pending, storage.Span{Low: low, High: high, Limit: batchSize + 1})
 	if more != nil {

@@ -30,12 +30,6 @@ type storedIndex struct {
 	Building bool            `json:"building,omitempty"` // records that are older than the index may lack their entries
 }
 
-// sectionsPerIndex is the number of sections of an index: one for its entries, and one for its pending records.
-const sectionsPerIndex = 2
-
-// pending returns the section of the records whose entries are unknown, because their writer lacked the index.
-func (x *storedIndex) pending() storage.Section { return x.Section + 1 }
-
 // clone returns a copy of s that can be changed.
 func (s *storedSchema) clone() *storedSchema {
 	c := *s
@@ -46,11 +40,11 @@ func (s *storedSchema) clone() *storedSchema {
 
 // add adds the index x.
 func (s *storedSchema) add(x *index, building bool) error {
-	if s.Next+sectionsPerIndex > storage.MaxSection {
+	if s.Next >= storage.MaxSection {
 		return errorf(store.ErrOptions, "index %q: the table has had too many indexes", x.name)
 	}
 	s.Indexes = append(s.Indexes, storedIndex{x.name, x.codec.Shape(), x.unique, s.Next, building})
-	s.Next += sectionsPerIndex
+	s.Next++
 	return nil
 }
 
@@ -71,7 +65,7 @@ func (s *storedSchema) valid() bool {
 		if x.Section < first || x.Section >= storage.MaxSection {
 			return false
 		}
-		first = x.Section + sectionsPerIndex
+		first = x.Section + 1
 	}
 	outOfRange := func(section storage.Section) bool { return section < storage.FirstIndex || section >= s.Next }
 	return first <= s.Next && s.Next <= storage.MaxSection && !slices.ContainsFunc(s.Dropped, outOfRange)
@@ -174,12 +168,12 @@ func (s *schema) built(position int) *storedIndex {
 // pending for the other indexes.
 func (s *schema) appendEntries(dst storage.Entries, values *indexValues) storage.Entries {
 	for i := range s.Indexes {
-		x := &s.Indexes[i]
 		if s.declared[i] == notDeclared {
-			dst = dst.Append(x.pending(), nil)
-		} else {
-			dst = values.appendEntries(dst, s.declared[i], x.Section)
+			dst = dst.AppendPending(s.Indexes[i].Section)
 		}
+	}
+	for i := range s.Indexes {
+		dst = values.appendEntries(dst, s.declared[i], s.Indexes[i].Section)
 	}
 	return dst
 }
@@ -188,17 +182,19 @@ func (s *schema) appendEntries(dst storage.Entries, values *indexValues) storage
 // values is not nil, it replaces the entries of the declared index at the given position. The entries of dropped
 // indexes are omitted.
 func (s *schema) appendKeptEntries(dst, old storage.Entries, position int, values *indexValues) storage.Entries {
-	for i := range s.Indexes {
-		x := &s.Indexes[i]
-		kept := old.Between(x.Section, x.pending())
-		switch {
-		case values != nil && s.declared[i] == position:
+	replaces := func(i int) bool { return values != nil && s.declared[i] == position }
+	for i, x := range s.Indexes {
+		// A build skips the records that change under it, so each rewrite must leave entries or a pending record.
+		mayLackEntries := x.Building && len(old.In(x.Section)) == 0
+		if !replaces(i) && (mayLackEntries || old.IsPending(x.Section)) {
+			dst = dst.AppendPending(x.Section)
+		}
+	}
+	for i, x := range s.Indexes {
+		if replaces(i) {
 			dst = values.appendEntries(dst, position, x.Section)
-		case len(kept) == 0 && x.Building:
-			// A build skips the records that change under it, so each rewrite must leave entries or a pending record.
-			dst = dst.Append(x.pending(), nil)
-		default:
-			dst = append(dst, kept...)
+		} else {
+			dst = append(dst, old.In(x.Section)...)
 		}
 	}
 	return dst

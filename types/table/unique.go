@@ -53,7 +53,7 @@ func (c *call) checkUnique(key []byte, old, entries storage.Entries) error {
 		if !x.Unique {
 			continue
 		}
-		for entry, rest := entries.Between(x.Section, x.Section).Cut(); entry != nil; entry, rest = rest.Cut() {
+		for entry, rest := entries.In(x.Section).Cut(); entry != nil; entry, rest = rest.Cut() {
 			if old.Skip(entry) {
 				continue
 			}
@@ -74,7 +74,7 @@ func (c *call) checkEntry(x *storedIndex, key, entry []byte) error {
 		c.claimed[string(entry)] = key
 	}
 	switch {
-	case !c.unique.caughtUp && c.hasPending(x):
+	case !c.unique.caughtUp && c.tx.HasPending(x.Section):
 		return errBehind
 	case other == nil:
 		return nil
@@ -109,10 +109,4 @@ func (c *call) findOther(key, entry []byte) []byte {
 			return nil
 		}
 	}
-}
-
-// hasPending reports whether x has pending records.
-func (c *call) hasPending(x *storedIndex) bool {
-	low, high := c.tx.Bounds(x.pending(), "", "")
-	return len(c.tx.Members(storage.Span{Low: low, High: high, Limit: 1})) > 0
 }

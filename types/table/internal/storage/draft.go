@@ -36,13 +36,10 @@ func (tx *Tx) runDraft(ctx context.Context, mode Mode, step func() error) error 
 	return d.apply(&tx.batch)
 }
 
-func (d *draftSource) header() (schema []byte, marked bool, nextExpiry int64) {
-	first := d.members(nil, Span{Low: Meta.Append(nil), High: (Expiry + 1).Append(nil), Limit: 2})
-	if len(first) > 0 {
-		marked = bytes.Equal(first[0], marker)
-		nextExpiry = deadlineOf(first[len(first)-1])
-	}
-	return d.field(schemaField), marked, nextExpiry
+func (d *draftSource) header() header {
+	var first [2][]byte
+	copy(first[:], d.members(nil, Span{Low: Meta.Append(nil), High: Keys.Append(nil), Limit: len(first)}))
+	return readHeader(d, first[0], first[1])
 }
 
 func (d *draftSource) field(name []byte) []byte {

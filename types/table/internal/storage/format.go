@@ -18,9 +18,10 @@ type Section rune
 // The sections.
 const (
 	Meta       Section = 0 // the marker in the sorted set, and the fields that are not records
-	Expiry     Section = 1 // the records with a TTL, by expiration time
-	Keys       Section = 2 // the records
-	FirstIndex Section = 4 // each index has two consecutive sections from here on
+	Pending    Section = 1 // by index, the records whose entries are unknown because their writer lacked the index
+	Expiry     Section = 2 // the records with a TTL, by expiration time
+	Keys       Section = 3 // the records
+	FirstIndex Section = 4 // each index has a section from here on
 
 	// MaxSection is the last number before the surrogates, which UTF-8 cannot encode.
 	MaxSection Section = 0xd7ff
@@ -46,6 +47,9 @@ func CutSection(b []byte) (Section, []byte) {
 	r, size := utf8.DecodeRune(b)
 	return Section(r), b[size:]
 }
+
+// PendingRange returns the range [from, to) of the section Pending that belongs to the index with section s.
+func PendingRange(s Section) (from, to string) { return string(rune(s)), string(rune(s + 1)) }
 
 // MaxKeyLen is the maximum length of an encoded key.
 const MaxKeyLen = math.MaxUint16
@@ -91,18 +95,24 @@ func deadlineOf(member []byte) int64 {
 type Record struct {
 	Raw      []byte // the whole value, which the other fields alias; nil unless the record was read
 	Deadline int64  // the expiration time in Unix milliseconds, or 0
-	Entries  Entries
 	Value    []byte // as the codec has encoded it
+	Entries  Entries
 }
 
 // Exists reports whether r was read from the table. It may have expired.
 func (r *Record) Exists() bool { return r.Raw != nil }
 
+// Clone returns a copy of r, which must exist.
+func (r *Record) Clone() (c Record) {
+	c.parse(bytes.Clone(r.Raw))
+	return c
+}
+
 func (r *Record) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(r.Deadline))
-	dst = binary.AppendUvarint(dst, uint64(len(r.Entries)))
-	dst = append(dst, r.Entries...)
-	return append(dst, r.Value...)
+	dst = binary.AppendUvarint(dst, uint64(len(r.Value)))
+	dst = append(dst, r.Value...)
+	return append(dst, r.Entries...)
 }
 
 // parse sets r to the record that is encoded in raw, and reports whether raw is valid.
@@ -111,11 +121,11 @@ func (r *Record) parse(raw []byte) bool {
 	if size <= 0 || deadline > math.MaxInt64 {
 		return false
 	}
-	entries, value, ok := cutCounted(raw[size:])
+	value, entries, ok := cutCounted(raw[size:])
 	if !ok {
 		return false
 	}
-	*r = Record{Raw: raw, Deadline: int64(deadline), Entries: entries, Value: value}
+	*r = Record{Raw: raw, Deadline: int64(deadline), Value: value, Entries: entries}
 	return true
 }
 
@@ -145,17 +155,29 @@ func (e Entries) Cut() (entry []byte, rest Entries) {
 	return entry, rest
 }
 
-// Between returns the entries whose sections are in [first, last].
-func (e Entries) Between(first, last Section) Entries {
+// AppendPending appends the entry that makes the record pending for the index with section s.
+func (e Entries) AppendPending(s Section) Entries {
+	var buf [utf8.UTFMax]byte
+	return e.Append(Pending, s.Append(buf[:0]))
+}
+
+// IsPending reports whether the record is pending for the index with section s.
+func (e Entries) IsPending(s Section) bool {
+	var buf [1 + utf8.UTFMax]byte
+	return e.Skip(s.Append(Pending.Append(buf[:0])))
+}
+
+// In returns the entries in section s.
+func (e Entries) In(s Section) Entries {
 	start := 0
 	end := 0
 	for entry, rest := e.Cut(); entry != nil; entry, rest = rest.Cut() {
 		section, _ := CutSection(entry)
-		if section > last {
+		if section > s {
 			break
 		}
 		end = len(e) - len(rest)
-		if section < first {
+		if section < s {
 			start = end
 		}
 	}

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"bytes"
 	"context"
 	"unsafe"
 
@@ -18,7 +17,6 @@ type localSource struct {
 	locked  *engine.Tx
 	records *hash.Hash // nil if the key does not exist
 	order   *zset.ZSet // likewise
-	entries []zset.Entry
 }
 
 // needs returns the requirements of a step with the flags m.
@@ -99,32 +97,21 @@ func (l *localSource) close() {
 	l.locked = nil
 	l.records = nil
 	l.order = nil
-	clear(l.entries)
-	l.entries = l.entries[:0]
 }
 
-// read returns the entries that were appended to l.entries, and keeps their memory for close to clear.
-func (l *localSource) read(all []zset.Entry) []zset.Entry {
-	appended := all[len(l.entries):]
-	l.entries = all
-	return appended
-}
-
-func (l *localSource) header() (schema []byte, marked bool, nextExpiry int64) {
+func (l *localSource) header() header {
+	var first [2]zset.Entry
 	if l.order != nil {
-		// The marker and the earliest expiration time are the first two members.
-		first := l.read(l.order.Append(l.entries, 0, 2, true))
-		marked = bytes.Equal(first[0].Member, marker)
-		nextExpiry = deadlineOf(first[len(first)-1].Member)
+		l.order.Append(first[:0], 0, len(first), true)
 	}
-	return l.field(schemaField), marked, nextExpiry
+	return readHeader(l, first[0].Member, first[1].Member)
 }
 
 func (l *localSource) field(name []byte) []byte {
 	if l.records == nil {
 		return nil
 	}
-	value, _ := l.records.Get(name)
+	value, _ := l.records.GetRecord(name)
 	return value
 }
 
@@ -139,30 +126,25 @@ func (l *localSource) members(dst [][]byte, s Span) [][]byte {
 	if l.order == nil {
 		return dst
 	}
-	start := s.Low
-	if s.Reverse {
-		start = s.High
-	}
-	// Finding the end of the span costs less than reading many members beyond it.
-	const fewMembers = 32
-	if s.Limit > fewMembers {
-		s.Limit = int(min(int64(s.Limit), l.count(s.Low, s.High)))
-	}
-	for _, e := range l.read(l.order.AppendFromMember(l.entries, 0, start, s.Limit, !s.Reverse)) {
-		if s.endsBefore(e.Member) {
-			break
-		}
-		dst = append(dst, e.Member)
+	start := len(dst)
+	dst = l.order.AppendLex(dst, s.Low, s.High, s.Limit, !s.Reverse)
+	if found := dst[start:]; s.Prefetch && len(found) > 1 && l.records != nil {
+		l.prefetch(found)
 	}
 	return dst
 }
 
-// endsBefore reports whether member is beyond the end of s, in the direction of s.
-func (s *Span) endsBefore(member []byte) bool {
-	if s.Reverse {
-		return bytes.Compare(member, s.Low) < 0
+// prefetch warms the CPU cache for the records of the first members.
+func (l *localSource) prefetch(members [][]byte) {
+	b := &l.tx.batch
+	start := len(b.buf)
+	fields := make([][]byte, 0, hash.MaxPrefetch)
+	for _, member := range members[:min(len(members), hash.MaxPrefetch)] {
+		_, key := SplitMember(member)
+		fields = append(fields, b.recordField(key))
 	}
-	return bytes.Compare(member, s.High) >= 0
+	l.records.Prefetch(fields)
+	b.buf = b.buf[:start]
 }
 
 func (l *localSource) count(low, high []byte) int64 {
@@ -262,7 +244,7 @@ func (t *Table) GetFast(
 		return dst, false, false, nil
 	}
 	var r Record
-	raw, found := records.(*hash.Hash).Get(field)
+	raw, found := records.(*hash.Hash).GetRecord(field)
 	if found && !r.parse(raw) {
 		guard.Cancel()
 		return dst, false, false, nil

@@ -170,9 +170,12 @@ func (s *scriptSource) number(r read) int64 {
 	return n
 }
 
-func (s *scriptSource) header() (schema []byte, marked bool, nextExpiry int64) {
-	marked = slices.Equal(s.first(markerRead), marker)
-	return s.first(schemaRead), marked, deadlineOf(s.first(expiryRead))
+func (s *scriptSource) header() header {
+	return header{
+		schema:     s.first(schemaRead),
+		marked:     slices.Equal(s.first(markerRead), marker),
+		nextExpiry: deadlineOf(s.first(expiryRead)),
+	}
 }
 
 func (s *scriptSource) field(name []byte) []byte {

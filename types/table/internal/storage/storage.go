@@ -12,6 +12,7 @@
 package storage
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"sync"
@@ -65,10 +66,33 @@ type Span struct {
 // which a step holds locks, and the size of a server's reply. table.lua repeats it.
 const MaxPrefetch = 4 << 20
 
+// A header is the part of a table that every step reads.
+type header struct {
+	schema     []byte
+	marked     bool
+	noPending  bool  // the section Pending is known to be empty
+	nextExpiry int64 // the earliest expiration time, or 0
+}
+
+// readHeader reads a header from s, given the first two members of the sorted set, or fewer if it has no more. These
+// are usually all that it needs.
+func readHeader(s source, first, second []byte) header {
+	h := header{schema: s.field(schemaField), marked: bytes.Equal(first, marker)}
+	section, _ := CutSection(second)
+	h.noPending = h.marked && section != Pending
+	if section == Pending {
+		second = nil
+		for _, member := range s.members(nil, Span{Low: Expiry.Append(nil), High: (Expiry + 1).Append(nil), Limit: 1}) {
+			second = member
+		}
+	}
+	h.nextExpiry = deadlineOf(second)
+	return h
+}
+
 // A source serves the reads of a step.
 type source interface {
-	// header returns the value of schemaField, whether marker exists, and the earliest expiration time or 0.
-	header() (schema []byte, marked bool, nextExpiry int64)
+	header() header
 	field(name []byte) []byte
 	numFields() int64
 	members(dst [][]byte, s Span) [][]byte
@@ -92,6 +116,7 @@ type Tx struct {
 	batch
 	err        error // the first failure of a read
 	nextExpiry int64
+	noPending  bool
 	found      [][]byte // the memory for the results of Members
 
 	time    int64 // see Expiry
@@ -137,6 +162,7 @@ func (tx *Tx) reset() {
 	tx.batch.reset()
 	tx.err = nil
 	tx.nextExpiry = 0
+	tx.noPending = false
 	clear(tx.found)
 	tx.found = tx.found[:0]
 }
@@ -175,8 +201,20 @@ func (tx *Tx) fail(err error) {
 // Header returns the schema, which is nil if there is none, and reports whether the sorted set has its marker. Every step
 // must call it, because it also checks the types of both keys before any write.
 func (tx *Tx) Header() (schema []byte, marked bool) {
-	schema, marked, tx.nextExpiry = tx.source.header()
-	return schema, marked
+	h := tx.source.header()
+	tx.nextExpiry = h.nextExpiry
+	tx.noPending = h.noPending
+	return h.schema, h.marked
+}
+
+// HasPending reports whether the index with section s has pending records.
+func (tx *Tx) HasPending(s Section) bool {
+	if tx.noPending {
+		return false
+	}
+	from, to := PendingRange(s)
+	low, high := tx.Bounds(Pending, from, to)
+	return len(tx.Members(Span{Low: low, High: high, Limit: 1})) > 0
 }
 
 // Field returns the value of a field of the hash, or nil if it does not exist.

@@ -45,7 +45,7 @@ local function prefetch(list, members)
 			return
 		end
 		local keyLength = 256 * string.byte(member, -2) + string.byte(member, -1)
-		local field = '\2' .. string.sub(member, -2 - keyLength, -3)
+		local field = '\3' .. string.sub(member, -2 - keyLength, -3)
 		local value = call('HGET', records, field)
 		list[#list + 1] = field
 		list[#list + 1] = value or 0
