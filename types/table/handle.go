@@ -56,6 +56,7 @@ type call struct {
 	key    []byte
 	value  []byte // an encoded record
 	values indexValues
+	match  storage.Match
 
 	entries storage.Entries   // memory for the entries of the record that is being written
 	claimed map[string][]byte // the keys by unique entry, in a step that writes several records; otherwise nil
@@ -83,7 +84,7 @@ func (c *call) end() {
 	c.claimed = nil
 	c.unique = uniqueness{}
 	c.scan = scan{}
-	if cap(c.value)+cap(c.values.buf)+cap(c.copies) <= maxPooledBytes {
+	if cap(c.value)+cap(c.match.Value)+cap(c.values.buf)+cap(c.copies) <= maxPooledBytes {
 		callPool.Put(c)
 	}
 }

@@ -41,6 +41,9 @@ func (c *call) first(ctx context.Context, q Query) (*row, error) {
 
 	// A process that lacks a unique index can have stored a duplicate. Returning one of the two would hide it.
 	isUnique := c.query.exact && c.query.index != nil && c.indexes[c.position].unique
+	if r, handled, err := c.firstFast(ctx, isUnique); handled {
+		return r, err
+	}
 	if !isUnique {
 		c.setLimit(1)
 		return c.next(ctx)
@@ -56,6 +59,34 @@ func (c *call) first(ctx context.Context, q Query) (*row, error) {
 		err = c.duplicate(c.query.index.name, second.key)
 	}
 	return first, err
+}
+
+// firstFast is the fast path of first. It assumes that the schema has not changed since the last step.
+func (c *call) firstFast(ctx context.Context, isUnique bool) (_ *row, handled bool, err error) {
+	s := c.latest.Load()
+	if s == nil {
+		return nil, false, nil
+	}
+	lookup := storage.Lookup{
+		Schema: s.raw, Section: storage.Keys, From: c.rest.low, To: c.rest.high, Reverse: c.query.reverse, Unique: isUnique,
+	}
+	if c.query.index != nil {
+		x := s.built(c.position)
+		if x == nil {
+			return nil, false, nil
+		}
+		lookup.Section = x.Section
+	}
+
+	if handled, err = c.storage.FirstFast(ctx, c.target, &lookup, &c.match); !handled {
+		return nil, false, nil
+	}
+	c.checkExpiry()
+	if !c.match.Found {
+		return nil, true, err
+	}
+	c.rows = append(c.rows, row{key: c.match.Key, value: c.match.Value})
+	return &c.rows[0], true, err
 }
 
 // each calls f with each row that q selects, until f returns false.

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"context"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/ds/hash"
@@ -217,49 +216,3 @@ func addMembers(locked *engine.Tx, k engine.Key, members [][]byte) error {
 		return member, 0, true
 	})
 }
-
-// GetFast is the fast path for reading the value of one record, which it appends to dst. field is the section Keys
-// followed by the record's key. If handled is false, the caller must run a step instead.
-func (t *Table) GetFast(
-	ctx context.Context, target *command.Target, field, dst []byte,
-) (value []byte, found, handled bool, err error) {
-	if target.Remote != nil {
-		if _, ok := target.Remote.(*command.Copies); !ok || target.DB != 0 {
-			return dst, false, false, nil
-		}
-		target = target.ForKey(unsafeString(t.records.B))
-	}
-	if target.Tx != nil {
-		return dst, false, false, nil
-	}
-
-	e := target.Engine
-	key := t.records.In(target.DB)
-	guard, records, ok := e.Acquire(ctx, &key, engine.Hash, 0)
-	if !ok {
-		return dst, false, false, nil
-	}
-	if records == nil { // only a step can tell a new table from one that has lost its records
-		guard.Cancel()
-		return dst, false, false, nil
-	}
-	var r Record
-	raw, found := records.(*hash.Hash).GetRecord(field)
-	if found && !r.parse(raw) {
-		guard.Cancel()
-		return dst, false, false, nil
-	}
-	value = append(dst, r.Value...)
-	position := guard.Release()
-
-	// A custom clock is user code, so it is read without the lock. A step handles an expired record, and reclaims it.
-	if r.Deadline != 0 && r.Deadline <= e.WallMillis() {
-		return dst, false, false, nil
-	}
-	if position != 0 || e.Observed() {
-		err = e.FinishFastRead(ctx, &key, position)
-	}
-	return value, found, true, err
-}
-
-func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

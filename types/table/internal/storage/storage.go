@@ -77,10 +77,8 @@ type header struct {
 // readHeader reads a header from s, given the first two members of the sorted set, or fewer if it has no more. These
 // are usually all that it needs.
 func readHeader(s source, first, second []byte) header {
-	h := header{schema: s.field(schemaField), marked: bytes.Equal(first, marker)}
-	section, _ := CutSection(second)
-	h.noPending = h.marked && section != Pending
-	if section == Pending {
+	h := header{schema: s.field(schemaField), marked: bytes.Equal(first, marker), noPending: isComplete(first, second)}
+	if section, _ := CutSection(second); section == Pending {
 		second = nil
 		for _, member := range s.members(nil, Span{Low: Expiry.Append(nil), High: (Expiry + 1).Append(nil), Limit: 1}) {
 			second = member
@@ -88,6 +86,12 @@ func readHeader(s source, first, second []byte) header {
 	}
 	h.nextExpiry = deadlineOf(second)
 	return h
+}
+
+// isComplete reports whether a sorted set that starts with these members has its marker, and no pending records.
+func isComplete(first, second []byte) bool {
+	section, _ := CutSection(second)
+	return bytes.Equal(first, marker) && section != Pending
 }
 
 // A source serves the reads of a step.
