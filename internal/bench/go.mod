@@ -6,19 +6,25 @@ require (
 	github.com/VictoriaMetrics/fastcache v1.13.2
 	github.com/bits-and-blooms/bloom/v3 v3.7.2
 	github.com/google/btree v1.1.3
+	github.com/hashicorp/go-memdb v1.3.5
 	github.com/maypok86/otter/v2 v2.4.0
 	github.com/puzpuzpuz/xsync/v4 v4.5.0
 	github.com/residedb/reside v0.1.0
 	github.com/stretchr/testify v1.12.1
 	github.com/tidwall/btree v1.8.2
 	github.com/tidwall/buntdb v1.3.0
+	go.etcd.io/bbolt v1.4.3
 	golang.org/x/arch v0.24.0
 	golang.org/x/perf v0.0.0-20260709024250-82a0b07e230d
 	golang.org/x/time v0.14.0
 	gonum.org/v1/plot v0.17.0
 )
 
-require github.com/bits-and-blooms/bitset v1.24.4 // indirect
+require (
+	github.com/bits-and-blooms/bitset v1.24.4 // indirect
+	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
+	github.com/hashicorp/golang-lru v0.5.4 // indirect
+)
 
 require (
 	codeberg.org/go-fonts/liberation v0.5.0 // indirect

@@ -30,7 +30,8 @@ const (
 	ofDurables       = "durables" // persistence
 	ofConfigurations = "configurations"
 	ofEveryday       = "everyday"
-	ofPauses         = "pauses" // calls beside slow calls
+	ofPauses         = "pauses"  // calls beside slow calls
+	ofRecords        = "records" // package types/table
 )
 
 // headlinesPart names the generated section of the project's README.
@@ -42,7 +43,7 @@ type page map[string]results
 // readStored reads the results files in dir.
 func readStored(dir string) (page, error) {
 	p := page{}
-	names := []string{ofHandles, ofServers, ofMemory, ofGC, ofDurables, ofConfigurations, ofEveryday, ofPauses}
+	names := []string{ofHandles, ofServers, ofMemory, ofGC, ofDurables, ofConfigurations, ofEveryday, ofPauses, ofRecords}
 	for _, name := range names {
 		r, err := readResults(filepath.Join(dir, name+".txt"))
 		if err != nil {
@@ -81,6 +82,8 @@ func part(name string, r results) string {
 		body = everydayTable(r)
 	case ofPauses:
 		body = pausesTable(r)
+	case ofRecords:
+		body = recordsTable(r)
 	}
 	return r.caption(name) + body
 }
@@ -100,6 +103,8 @@ func (r results) scale(name string) string {
 	switch name {
 	case ofHandles, ofConfigurations, ofPauses:
 		return fmt.Sprintf("%d elements, %s", n, turns)
+	case ofRecords:
+		return fmt.Sprintf("%d records, %s", n, turns)
 	case ofEveryday:
 		return fmt.Sprintf("%d calls per run, %s", n, turns)
 	case ofMemory:

@@ -1,0 +1,240 @@
+package bench
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/go-memdb"
+	"github.com/tidwall/buntdb"
+	bolt "go.etcd.io/bbolt"
+
+	"github.com/residedb/reside/store"
+	tables "github.com/residedb/reside/types/table"
+)
+
+// The peers that only tables are compared with.
+const (
+	memdbPeer = "go-memdb"
+	boltPeer  = "bbolt"
+)
+
+// An accountPeer is a way to open an empty accountTable.
+type accountPeer struct {
+	name string
+	open func() accountTable
+}
+
+func accountPeers() []accountPeer {
+	return []accountPeer{
+		{reside, openResideAccounts}, {memdbPeer, openMemDBAccounts}, {bunt, openBuntAccounts}, {boltPeer, openBoltAccounts},
+	}
+}
+
+type ownerTime struct {
+	owner   string
+	created int64
+}
+
+type resideAccounts struct {
+	store    *store.Store
+	accounts *tables.Table[string, account]
+	emails   *tables.Index[string, account]
+	owners   *tables.Index[ownerTime, account]
+}
+
+func openResideAccounts() accountTable {
+	t := &resideAccounts{
+		store:  store.New(store.Options{}),
+		emails: tables.NewIndex("email", func(a account) string { return a.Email }).Unique(),
+		owners: tables.NewIndex("owner", func(a account) ownerTime { return ownerTime{a.Owner, a.Created} }),
+	}
+	t.accounts = noError(tables.Open[string, account](background, t.store, "accounts", t.emails, t.owners))
+	return t
+}
+
+func (t *resideAccounts) put(a account)         { check(t.accounts.Set(background, a.ID, a)) }
+func (t *resideAccounts) get(id string) account { return mustFind(t.accounts.Get(background, id)) }
+func (t *resideAccounts) close()                { check(t.store.Close()) }
+
+func (t *resideAccounts) byEmail(email string) account {
+	return mustFind(t.accounts.First(background, t.emails.Equal(email))).Value
+}
+
+func (t *resideAccounts) page(owner string) (n int) {
+	for _, err := range t.accounts.Range(background, t.owners.Prefix(owner).Limit(recordsPerPage)) {
+		check(err)
+		n++
+	}
+	return n
+}
+
+// memDBAccounts stores pointers, so its reads neither copy nor decode.
+type memDBAccounts struct{ db *memdb.MemDB }
+
+func openMemDBAccounts() accountTable {
+	byOwner := &memdb.CompoundIndex{Indexes: []memdb.Indexer{
+		&memdb.StringFieldIndex{Field: "Owner"}, &memdb.IntFieldIndex{Field: "Created"},
+	}}
+	schema := &memdb.TableSchema{Name: "accounts", Indexes: map[string]*memdb.IndexSchema{
+		"id":    {Name: "id", Unique: true, Indexer: &memdb.StringFieldIndex{Field: "ID"}},
+		"email": {Name: "email", Unique: true, Indexer: &memdb.StringFieldIndex{Field: "Email"}},
+		"owner": {Name: "owner", Indexer: byOwner},
+	}}
+	return memDBAccounts{noError(memdb.NewMemDB(&memdb.DBSchema{Tables: map[string]*memdb.TableSchema{"accounts": schema}}))}
+}
+
+func (t memDBAccounts) put(a account) {
+	// The strings of a real record are its own, and count toward its memory.
+	a.ID = strings.Clone(a.ID)
+	a.Email = strings.Clone(a.Email)
+	a.Owner = strings.Clone(a.Owner)
+	a.Name = strings.Clone(a.Name)
+	tx := t.db.Txn(true)
+	check(tx.Insert("accounts", &a))
+	tx.Commit()
+}
+
+func (t memDBAccounts) first(index, value string) account {
+	return *noError(t.db.Txn(false).First("accounts", index, value)).(*account)
+}
+
+func (t memDBAccounts) get(id string) account        { return t.first("id", id) }
+func (t memDBAccounts) byEmail(email string) account { return t.first("email", email) }
+func (t memDBAccounts) close()                       {}
+
+func (t memDBAccounts) page(owner string) (n int) {
+	rows := noError(t.db.Txn(false).LowerBound("accounts", "owner", owner, int64(0)))
+	for n < recordsPerPage && rows.Next() != nil {
+		n++
+	}
+	return n
+}
+
+func decodeAccount(text []byte) (a account) {
+	check(json.Unmarshal(text, &a))
+	return a
+}
+
+// buntAccounts stores JSON, from which buntdb derives the indexes. It does not enforce uniqueness.
+type buntAccounts struct{ db *buntdb.DB }
+
+func openBuntAccounts() accountTable {
+	db := noError(buntdb.Open(":memory:"))
+	check(db.CreateIndex("email", "*", buntdb.IndexJSONCaseSensitive("Email")))
+	check(db.CreateIndex("owner", "*", buntdb.IndexJSONCaseSensitive("Owner"), buntdb.IndexJSON("Created")))
+	return buntAccounts{db}
+}
+
+func (t buntAccounts) put(a account) {
+	text := string(noError(json.Marshal(a)))
+	check(t.db.Update(func(tx *buntdb.Tx) error {
+		_, _, err := tx.Set(strings.Clone(a.ID), text, nil)
+		return err
+	}))
+}
+
+func (t buntAccounts) get(id string) (a account) {
+	check(t.db.View(func(tx *buntdb.Tx) error {
+		a = decodeAccount([]byte(noError(tx.Get(id))))
+		return nil
+	}))
+	return a
+}
+
+// read decodes up to limit accounts from pivot on, and returns the last one and their number.
+func (t buntAccounts) read(index, pivot string, limit int) (last account, n int) {
+	check(t.db.View(func(tx *buntdb.Tx) error {
+		return tx.AscendGreaterOrEqual(index, pivot, func(_, text string) bool {
+			last = decodeAccount([]byte(text))
+			n++
+			return n < limit
+		})
+	}))
+	return last, n
+}
+
+func (t buntAccounts) byEmail(email string) account {
+	a, _ := t.read("email", `{"Email":"`+email+`"}`, 1)
+	return a
+}
+
+func (t buntAccounts) page(owner string) int {
+	_, n := t.read("owner", `{"Owner":"`+owner+`"}`, recordsPerPage)
+	return n
+}
+
+func (t buntAccounts) close() { check(t.db.Close()) }
+
+// boltAccounts stores JSON, and has a bucket for each index. It does not sync its file.
+type boltAccounts struct {
+	db                       *bolt.DB
+	accounts, emails, owners []byte // the names of the buckets
+}
+
+func openBoltAccounts() accountTable {
+	dir := noError(os.MkdirTemp("", "bench"))
+	db := noError(bolt.Open(filepath.Join(dir, "bolt"), 0o600, &bolt.Options{NoSync: true}))
+	t := boltAccounts{db, []byte("accounts"), []byte("emails"), []byte("owners")}
+	check(db.Update(func(tx *bolt.Tx) error {
+		for _, name := range [][]byte{t.accounts, t.emails, t.owners} {
+			noError(tx.CreateBucket(name))
+		}
+		return nil
+	}))
+	return t
+}
+
+func (t boltAccounts) put(a account) {
+	id := []byte(a.ID)
+	text := noError(json.Marshal(a))
+	check(t.db.Update(func(tx *bolt.Tx) error {
+		// The benchmark's updates change no indexed field.
+		if tx.Bucket(t.accounts).Get(id) == nil {
+			check(tx.Bucket(t.emails).Put([]byte(a.Email), id))
+			entry := binary.BigEndian.AppendUint64([]byte(a.Owner+"\x00"), uint64(a.Created))
+			check(tx.Bucket(t.owners).Put(slices.Concat(entry, id), id))
+		}
+		return tx.Bucket(t.accounts).Put(id, text)
+	}))
+}
+
+func (t boltAccounts) get(id string) (a account) {
+	check(t.db.View(func(tx *bolt.Tx) error {
+		a = decodeAccount(tx.Bucket(t.accounts).Get([]byte(id)))
+		return nil
+	}))
+	return a
+}
+
+func (t boltAccounts) byEmail(email string) (a account) {
+	check(t.db.View(func(tx *bolt.Tx) error {
+		a = decodeAccount(tx.Bucket(t.accounts).Get(tx.Bucket(t.emails).Get([]byte(email))))
+		return nil
+	}))
+	return a
+}
+
+func (t boltAccounts) page(owner string) (n int) {
+	check(t.db.View(func(tx *bolt.Tx) error {
+		accounts := tx.Bucket(t.accounts)
+		cursor := tx.Bucket(t.owners).Cursor()
+		prefix := []byte(owner + "\x00")
+		for entry, id := cursor.Seek(prefix); n < recordsPerPage && bytes.HasPrefix(entry, prefix); entry, id = cursor.Next() {
+			decodeAccount(accounts.Get(id))
+			n++
+		}
+		return nil
+	}))
+	return n
+}
+
+func (t boltAccounts) close() {
+	dir := filepath.Dir(t.db.Path())
+	check(t.db.Close())
+	check(os.RemoveAll(dir))
+}

@@ -1,0 +1,77 @@
+package bench
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
+)
+
+// TestRecordOps is a smoke test of the tables, whose operations check their own results.
+func TestRecordOps(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
+	accounts := newAccounts(smokeSize)
+	var all []sample
+	for _, peer := range accountPeers() {
+		all = append(all, measureRecords(peer.name, peer.open, accounts, wallClock())...)
+	}
+	require.Len(t, roundTrip(t, all).samples, len(accountPeers())*len(recordRows()))
+}
+
+// TestRecordRatios checks the table and the floors with synthetic timings.
+func TestRecordRatios(t *testing.T) {
+	var r results
+	for peer, ns := range map[string]float64{reside: 100, memdbPeer: 900, bunt: 250, boltPeer: 400, largeReside: 210} {
+		r.samples = append(r.samples, sample{"Records", everydayKeys(opInsertRecord, peer), 1, []value{{ns, cpuUnit}}})
+	}
+	require.Contains(t, recordsTable(r), "| Insert | 100 ns | 900 ns | 250 ns | 400 ns | go-memdb, buntdb, bbolt | 2.5 | 2.1 |")
+	require.Equal(t, []string{
+		"Insert: the ratio is 2.50, not 3.00",
+		"Insert: ten times the size costs 2.10 times as much",
+	}, recordsFloors(r))
+}
+
+// TestRecordsTable measures tables beside their peers, prints the results, and checks their floors.
+func TestRecordsTable(t *testing.T) {
+	if !*tableFlag {
+		t.Skip("measures for minutes; run with -table")
+	}
+	var r results
+	for range *turnsFlag {
+		// The large table follows the normal one, because the machine's speed drifts.
+		for _, peer := range accountPeers() {
+			if selectedPeer(peer.name) {
+				r.samples = append(r.samples, measureRecords(peer.name, peer.open, newAccounts(recordCount), processorTime)...)
+			}
+			if peer.name == reside && selectedPeer(largeReside) {
+				r.samples = append(r.samples, measureRecords(largeReside, peer.open, newAccounts(10*recordCount), processorTime)...)
+			}
+		}
+	}
+	report(t, ofRecords, r, *turnsFlag)
+	for _, broken := range recordsFloors(r) {
+		t.Error(broken)
+	}
+}
+
+// BenchmarkRecords reports the figures of each implementation. One iteration fills a table and runs all operations.
+func BenchmarkRecords(b *testing.B) {
+	size := recordCount
+	if testing.Short() {
+		size = smokeSize
+	}
+	accounts := newAccounts(size)
+	for _, peer := range accountPeers() {
+		b.Run(path(keyed("peer", peer.name)), func(b *testing.B) {
+			var r results
+			for b.Loop() {
+				r.samples = append(r.samples, measureRecords(peer.name, peer.open, accounts, processorTime)...)
+			}
+			b.ReportMetric(0, "ns/op")
+			for _, row := range recordRows() {
+				b.ReportMetric(median(r.pick(row.unit, keyed("op", row.op))), slug(row.op)+"-"+row.unit)
+			}
+		})
+	}
+}
