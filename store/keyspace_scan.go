@@ -5,6 +5,7 @@ import (
 	"iter"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/command"
 )
 
@@ -52,11 +53,17 @@ func (k keyspace) Keys(ctx context.Context, pattern string) (keys []string, err 
 	return keys, err
 }
 
-// ScanOptions select the keys that Scan yields. The zero value selects all keys.
+// ScanOptions select the keys that Scan yields. A key must satisfy all of Prefix, Match and Type. The zero value
+// selects all keys.
 type ScanOptions struct {
 	Match string // a glob pattern, as for Keys; the default is all keys
 	Type  Type   // the type of the values; the default is all types
 	Batch int    // roughly how many keys are examined per lock acquisition; the default is 64
+
+	// Prefix selects the keys that begin with it. It is literal: *, ?, [ and \ are ordinary bytes. Match still applies
+	// to the whole key. A scan with a prefix examines every key of the database, so it is O(n) and unordered too;
+	// package types/table has ordered listing. The default is all keys.
+	Prefix string
 }
 
 // Scan returns an iterator over the keys of the database, in unspecified order. It reads them in batches, and holds
@@ -73,9 +80,17 @@ func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, err
 	if o.Batch <= 0 {
 		a.Count = 64
 	}
+
+	// SCAN takes only one pattern. If the prefix needs it, Match is applied to the results.
+	var filter []byte
+	if o.Prefix != "" {
+		filter = a.Match
+		a.Match = glob.Prefix(o.Prefix)
+		a.HasMatch = true
+	}
 	return func(yield func(string, error) bool) {
 		if k.tgt.Remote == nil || k.tgt.Tx != nil {
-			scanOne(ctx, k.tgt, a, yield)
+			scanOne(ctx, k.tgt, a, filter, yield)
 			return
 		}
 		for shard, err := range k.tgt.Remote.Shards(ctx) {
@@ -85,15 +100,16 @@ func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, err
 			}
 			a := a
 			a.Remote = &command.RemoteScan{Tracer: k.tgt.Tracer()}
-			if !scanOne(ctx, &command.Target{DB: k.tgt.DB, Remote: shard}, a, yield) {
+			if !scanOne(ctx, &command.Target{DB: k.tgt.DB, Remote: shard}, a, filter, yield) {
 				return
 			}
 		}
 	}
 }
 
-// scanOne yields the keys of one engine or remote shard. It reports whether the iteration should continue.
-func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, yield func(string, error) bool) bool {
+// scanOne yields the keys of one engine or remote shard that also match the pattern filter, unless that is empty. It
+// reports whether the iteration should continue.
+func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, filter []byte, yield func(string, error) bool) bool {
 	for {
 		page, err := command.ValueKeys(ctx, at, command.Scan, nil, a)
 		if err != nil {
@@ -101,6 +117,9 @@ func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, yield 
 			return false
 		}
 		for _, b := range page.Items {
+			if len(filter) > 0 && !glob.Match(filter, b) {
+				continue
+			}
 			if !yield(string(b), nil) {
 				return false
 			}

@@ -8,6 +8,18 @@ package glob
 // All reports whether pattern is exactly "*".
 func All(pattern []byte) bool { return string(pattern) == "*" }
 
+// Prefix returns a pattern that matches the strings that begin with prefix, whose bytes are all literal.
+func Prefix(prefix string) []byte {
+	pattern := make([]byte, 0, len(prefix)+1)
+	for _, c := range []byte(prefix) {
+		if c == '*' || c == '?' || c == '[' || c == '\\' {
+			pattern = append(pattern, '\\')
+		}
+		pattern = append(pattern, c)
+	}
+	return append(pattern, '*')
+}
+
 // Match reports whether all of s matches the pattern. It takes at most
 // len(pattern)*len(s) steps.
 func Match(pattern, s []byte) bool { return match(pattern, s, false) }

@@ -105,6 +105,19 @@ var scenarios = map[string]Scenario{
 		note(z.AddMany(ctx, types.Scored[string]{Member: "a"}, types.Scored[string]{Member: "b"}))
 		note(z.Range(ctx, types.ByMember(types.ExclMember("a"), types.InclMember("c"))))
 	},
+	"scans with a prefix": func(ctx context.Context, s *store.Store, note func(...any)) {
+		prefixes := []string{"a", "a*", "a?", "a[b]", "a[", `a\`, "a\xff", "{a}", "{a*}"}
+		for _, prefix := range prefixes {
+			note(types.NewString[int](s, prefix+"1").Set(ctx, 1))
+			note(types.NewList[int](s, prefix+"b2").PushBack(ctx, 2))
+		}
+		for _, prefix := range prefixes {
+			for _, o := range []store.ScanOptions{{}, {Match: "*1"}, {Type: store.ListType}} {
+				o.Prefix = prefix
+				note(slices.Compact(slices.Sorted(slices.Values(collect(s.Scan(ctx, o))))))
+			}
+		}
+	},
 	"payloads and TTLs": func(ctx context.Context, s *store.Store, note func(...any)) {
 		must(types.NewList[string](s, "from").PushBack(ctx, "a"))
 		payload := value(s.DumpKey(ctx, "from"))
