@@ -47,8 +47,8 @@ func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache
 }
 
 // Get returns the value of a key. On a miss it calls the cache's loader, if it has one, and waits for the result
-// until ctx is done. ok is false if neither the cache nor the source has the key. A hit on a fresh entry takes no
-// lock and does not allocate. O(1).
+// until ctx is done. ok is false if neither the cache nor the source has the key. A hit on a fresh entry does not
+// allocate, and takes no lock unless [CacheOptions].LRU is set. O(1).
 func (c *Cache[K, V]) Get(ctx context.Context, key K) (v V, ok bool, err error) {
 	e, _, err := c.cache.Get(ctx, key, nil)
 	if e == nil {

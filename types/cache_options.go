@@ -25,15 +25,20 @@ var ErrLoadCycle = cache.ErrLoadCycle
 // indefinitely. TTLs have a resolution of one millisecond.
 type CacheOptions[K comparable, V any] struct {
 	// MaxEntries limits the number of entries. When the cache is full, it removes expired entries, or else evicts the
-	// entry that was used least frequently in the recent past (TinyLFU). The limits are exceeded only by the entries of
-	// calls in progress. The default is no limit.
+	// entry that was used least frequently in the recent past (TinyLFU), unless LRU is set. The limits are exceeded only
+	// by the entries of calls in progress. The default is no limit.
 	MaxEntries int
-	// MaxWeight limits the total weight of the entries, as computed by Weigh. A new entry that is far heavier than
-	// average is evicted at once, unless its key is requested as often as the keys that it would displace. The default
-	// is no limit.
+	// MaxWeight limits the total weight of the entries, as computed by Weigh. Without LRU, a new entry that is far
+	// heavier than average is evicted at once, unless its key is requested as often as the keys that it would displace.
+	// The default is no limit.
 	MaxWeight int64
 	// Weigh returns the weight of an entry, in any unit. A weight below 1 counts as 1. The default weight is 1.
 	Weigh func(key K, v V) int64
+	// LRU makes a full cache evict the least recently used entry. Choose it if the newest keys must stay cached
+	// however rarely they are read. The order is exact, and covers the whole cache: every hit and every stored value
+	// counts as a use, including a background refresh. In return, all hits and writes take one mutex, each entry needs
+	// 16 more bytes, and a scan of many keys evicts the popular ones. The default is false, which selects TinyLFU.
+	LRU bool
 	// TTL is the time to live of entries that are loaded or set without one. The default is no expiration.
 	TTL time.Duration
 	// Load fetches the value of a key that Get does not find. It returns ok == false if the source has no such key.
@@ -125,7 +130,7 @@ func invalidLimits(maxEntries int, maxWeight int64, weighted bool) string {
 // internal converts o to the options of package cache.
 func (o *CacheOptions[K, V]) internal() cache.Options[K, V] {
 	in := cache.Options[K, V]{
-		Name: o.Name, MaxEntries: o.MaxEntries, MaxWeight: o.MaxWeight, Weigh: o.Weigh,
+		Name: o.Name, MaxEntries: o.MaxEntries, MaxWeight: o.MaxWeight, Weigh: o.Weigh, LRU: o.LRU,
 		TTL: o.TTL, Jitter: o.Jitter, IdleTTL: o.IdleTTL, Stale: o.Stale, NegativeTTL: o.NegativeTTL,
 		Load: o.LoadWithTTL, LoadTimeout: o.LoadTimeout, MaxRefreshes: o.MaxRefreshes, RefreshBackoff: o.RefreshBackoff,
 	}

@@ -28,7 +28,7 @@ func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer) (saved int, err err
 
 // Restore adds the entries that [Cache.Save] wrote to r, and returns their number. Call it right after NewCache. The
 // entries expire at their original times, so the time since Save counts against their TTLs. If not all fit, Restore
-// prefers the most frequently used, and evicts nothing. It publishes no invalidation. O(n).
+// prefers those that the saved cache would have evicted last, and evicts nothing. It publishes no invalidation. O(n).
 //
 // Restore skips a key that the cache has written, loaded or deleted since it was created, and all keys after a Clear
 // or after hundreds of removals. It cannot know of earlier changes to the source, however. maxStale limits the harm:

@@ -8,6 +8,9 @@
 // policy, then a shard. User code never runs under either lock. Concurrent misses for a key share one load
 // (singleflight).
 //
+// Options.LRU replaces the policy's decisions with those of one lruList. Its lock comes last in the lock order, and a
+// hit takes it.
+//
 // The package does not wrap a library such as otter, because expiration must follow the engine's clock and timers,
 // which tests replace, and loads and events must end with the engine. It also shares package tinylfu with the
 // keyspace's eviction, and its adaptive window gives a better hit ratio on workloads that favor recent keys. See
@@ -32,6 +35,7 @@ type Options[K comparable, V any] struct {
 	MaxEntries     int
 	MaxWeight      int64
 	Weigh          func(K, V) int64
+	LRU            bool
 	TTL            time.Duration
 	Jitter         float64
 	IdleTTL        time.Duration
@@ -52,6 +56,7 @@ type Cache[K comparable, V any] struct {
 	seed       maphash.Seed
 	shards     []shard[K, V] // the length is a power of two
 	policies   []policy      // the length is a power of two, and at most that of shards
+	lru        *lruList      // nil without Options.LRU
 	lookups    []lookups
 	closed     atomic.Bool
 	filled     atomic.Bool // a limit has been exceeded at least once
@@ -101,7 +106,10 @@ func New[K comparable, V any](eng *engine.Engine, opts Options[K, V]) *Cache[K, 
 	if opts.MaxEntries > 0 {
 		shards = parts(opts.MaxEntries, minShardSize)
 	}
-	if opts.MaxEntries > 0 && opts.Weigh == nil { // a heavy entry would take its space from one policy's entries
+
+	// With several policies, a heavy entry would take its space from only one policy's entries, and LRU would not be
+	// exact.
+	if opts.MaxEntries > 0 && opts.Weigh == nil && !opts.LRU {
 		policies = parts(opts.MaxEntries, minPolicySize)
 	}
 
@@ -115,6 +123,10 @@ func New[K comparable, V any](eng *engine.Engine, opts Options[K, V]) *Cache[K, 
 	for i := range c.shards {
 		c.shards[i].table.Store(newTable[K, V](1))
 		c.shards[i].policy = &c.policies[i*policies/shards]
+	}
+
+	if opts.LRU {
+		c.lru = newLRUList()
 	}
 
 	c.setLimits(opts.MaxEntries, opts.MaxWeight)
@@ -224,7 +236,11 @@ func (c *Cache[K, V]) access(hash uint64, key K) (*Entry[K, V], Origin) {
 		return nil, Miss
 	}
 
-	shard.touch(e)
+	if c.lru == nil {
+		shard.touch(e)
+	} else {
+		c.lru.moveToFront(e.access.Load(), hash)
+	}
 	if e.freshUntil == never && c.opts.IdleTTL <= 0 {
 		return e, Fresh
 	}

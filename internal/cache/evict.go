@@ -19,7 +19,7 @@ type policy struct {
 	_                  [40]byte // readers do not share a cache line with the lock
 
 	sync.Mutex
-	size        int    // number of entries when the cache was last full
+	size        int    // number of entries when the cache was last full; 0 with Options.LRU
 	windowTicks uint32 // length of the window, in tinylfu ticks
 	victim      uint64
 	rejections  uint // consecutive evictions of candidates instead of victims
@@ -56,6 +56,16 @@ func (c *Cache[K, V]) admit(write *write[K, V]) {
 	policy := c.shardFor(entry.hash).policy
 	policy.Lock()
 	defer policy.Unlock()
+
+	if c.lru != nil {
+		for c.overLimit(write) {
+			victim := leastRecent(c, entry.hash)
+			if evicted := c.evict(write, policy, victim, false); !evicted {
+				break
+			}
+		}
+		return
+	}
 
 	if hash, ok := policy.window.oldest(); ok {
 		c.prefetch(hash) // the miss overlaps with that of the ghost set
@@ -191,7 +201,13 @@ func (c *Cache[K, V]) displaces(p *policy, candidate, victim *Entry[K, V], heavy
 // Normally victim samples about sampleSize entries. If the entry that the previous call chose is still in the
 // cache, victim saves work by comparing only that entry with the next few, or with none unless search is set.
 // Sampling stops early at an entry that scores higher than a new key that was used once.
+//
+// With Options.LRU, victim instead returns the least recently used entry.
 func (c *Cache[K, V]) victim(policy *policy, spareHash uint64, search bool) *Entry[K, V] {
+	if c.lru != nil {
+		return leastRecent(c, spareHash)
+	}
+
 	worst := c.byHash(policy.victim, spareHash)
 	left := 1
 	if worst == nil {

@@ -177,9 +177,15 @@ func (c *Cache[K, V]) putRestored(e *Entry[K, V]) (stored bool) {
 	untouched := old == nil && !removed && !shard.allRemoved && !loading && shard.computes[e.Key] == nil
 	if untouched {
 		if err := c.put(&w, shard, e); err == nil {
-			e.access.Store(shard.moment.Load()<<8 | count)
 			stored = true
 		}
+	}
+	switch {
+	case !stored:
+	case c.lru != nil:
+		c.lru.moveToBack(e.access.Load()) // the file begins with the entry that would be evicted last
+	default:
+		e.access.Store(shard.moment.Load()<<8 | count)
 	}
 	shard.Unlock()
 	c.finish(&w)

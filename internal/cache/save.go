@@ -74,6 +74,10 @@ func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer, enc Encoding[K, V])
 
 // rank returns the unexpired values, with the one that would be evicted last at the front.
 func (c *Cache[K, V]) rank() []ranked[K, V] {
+	if c.lru != nil {
+		return rankByRecency(c)
+	}
+
 	all := make([]ranked[K, V], 0, max(c.entries.Load(), 0))
 	for i := range c.shards {
 		shard := &c.shards[i]
@@ -89,5 +93,19 @@ func (c *Cache[K, V]) rank() []ranked[K, V] {
 
 	all = slices.DeleteFunc(all, func(x ranked[K, V]) bool { return x.entry.Absent || c.freshness(x.entry) == Miss })
 	slices.SortFunc(all, func(a, b ranked[K, V]) int { return cmp.Compare(a.score, b.score) })
+	return all
+}
+
+// rankByRecency implements rank for a cache with Options.LRU. Such a cache does not count accesses, so each entry has
+// the count of a new key.
+func rankByRecency[K comparable, V any](c *Cache[K, V]) []ranked[K, V] {
+	hashes := c.lru.hashes()
+	all := make([]ranked[K, V], 0, len(hashes))
+	for _, hash := range hashes {
+		e, _ := c.shardFor(hash).table.Load().find(hash, nil)
+		if e != nil && !e.Absent && c.freshness(e) != Miss {
+			all = append(all, ranked[K, V]{entry: e, count: 1})
+		}
+	}
 	return all
 }

@@ -15,7 +15,7 @@ type Entry[K comparable, V any] struct {
 	queued     bool          // a refresh is waiting for its turn; guarded by the shard lock
 	failures   uint8         // consecutive failed refreshes; guarded by the shard lock
 	staleCut   uint8         // shortens the stale period by this many 255ths; see limitExpiry
-	access     atomic.Uint32 // see package tinylfu
+	access     atomic.Uint32 // see package tinylfu; with Options.LRU, the index of the entry's lruNode
 	hash       uint64
 	freshUntil int64        // end of the TTL, in Unix milliseconds
 	idleUntil  atomic.Int64 // end of Options.IdleTTL, in Unix milliseconds; unused without that option

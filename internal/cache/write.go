@@ -103,9 +103,16 @@ func (c *Cache[K, V]) put(write *write[K, V], shard *shard[K, V], entry *Entry[K
 			t.noteExpiry(at, c.expiresAt(entry))
 		}
 		c.recordRemoval(write, shard, Replaced, old)
+		if c.lru != nil {
+			c.lru.moveToFront(entry.access.Load(), entry.hash)
+		}
 	} else {
-		now := shard.moment.Load()
-		entry.access.Store(tinylfu.Moment(now).Touch(now<<8, maxFrequency))
+		if c.lru == nil {
+			now := shard.moment.Load()
+			entry.access.Store(tinylfu.Moment(now).Touch(now<<8, maxFrequency))
+		} else {
+			entry.access.Store(c.lru.pushFront(entry.hash))
+		}
 		at = t.add(entry)
 		t.noteExpiry(at, c.expiresAt(entry))
 		shard.count++
@@ -230,6 +237,10 @@ func (c *Cache[K, V]) Clear() {
 // recordRemoval accounts for the removal of e from the shard and notifies the cache's subscribers. If e had already
 // expired, it reports Expired in place of the given reason. It returns the reason that it reported.
 func (c *Cache[K, V]) recordRemoval(w *write[K, V], shard *shard[K, V], reason Change, e *Entry[K, V]) Change {
+	if c.lru != nil && reason != Replaced { // the entry that replaces e has taken over its node
+		c.lru.remove(e.access.Load())
+	}
+
 	switch {
 	case reason == Expired || c.freshness(e) == Miss:
 		reason = Expired
