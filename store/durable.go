@@ -32,8 +32,11 @@ var (
 )
 
 // Recovered describes the snapshot and log that were loaded when the store was opened. It returns the zero value
-// for a store without persistence.
+// for a store without persistence, unless OpenReadOnly returned that store.
 func (s *Store) Recovered() Recovered {
+	if s.recovered != nil {
+		return *s.recovered
+	}
 	if s.persistence == nil {
 		return Recovered{}
 	}
@@ -188,7 +191,7 @@ func (s *Store) Restore(ctx context.Context, r io.Reader) error {
 		return err
 	}
 	if s.eng.Replica() {
-		return ErrReplica
+		return s.eng.ReplicaError()
 	}
 	in, err := snapshot.NewReader(ctxcall.Reader(ctx, r), snapshot.Options{Name: "backup"})
 	if err != nil {

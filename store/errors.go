@@ -28,7 +28,7 @@ var (
 	ErrInternal = asynclog.ErrInternal
 	// ErrTxDone is returned when a Tx is used after its function has returned, or a Watch after it has ended.
 	ErrTxDone = engine.ErrTxDone
-	// ErrReadOnly is returned by a write inside View.
+	// ErrReadOnly is returned by a write inside View, and by a write to a store from OpenReadOnly.
 	ErrReadOnly = engine.ErrReadOnly
 	// ErrReplica is returned by a write to a follower.
 	ErrReplica = engine.ErrReplica

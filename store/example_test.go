@@ -38,6 +38,34 @@ func ExampleOpen() {
 	// 2 <nil>
 }
 
+// This example reads a directory that another store, which could be in another process, has open.
+func ExampleOpenReadOnly() {
+	ctx := context.Background()
+	dir, _ := os.MkdirTemp("", "")
+	defer func() { _ = os.RemoveAll(dir) }()
+	service, err := store.Open(dir, store.Options{})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer func() { _ = service.Close() }()
+	fmt.Println(types.NewString[string](service, "status").Set(ctx, "running"))
+
+	report, err := store.OpenReadOnly(ctx, dir, store.Options{})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer func() { _ = report.Close() }()
+	status := types.NewString[string](report, "status")
+	fmt.Println(status.Get(ctx))
+	fmt.Println(errors.Is(status.Set(ctx, "stopped"), store.ErrReadOnly))
+	// Output:
+	// <nil>
+	// running true <nil>
+	// true
+}
+
 // This example transfers money between two accounts atomically.
 func ExampleStore_Update() {
 	ctx, s := context.Background(), store.New(store.Options{})

@@ -94,7 +94,7 @@ func (s *Store) Import(ctx context.Context, r io.Reader, o ImportOptions) (repor
 		return report, err
 	}
 	if s.eng.Replica() {
-		return report, ErrReplica
+		return report, s.eng.ReplicaError()
 	}
 	if o.Replace && o.KeepExisting {
 		return report, ErrOptions

@@ -74,7 +74,7 @@ func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFRe
 	}
 	switch {
 	case s.eng.Replica():
-		return AOFReport{}, ErrReplica
+		return AOFReport{}, s.eng.ReplicaError()
 	case o.Replace && o.KeepExisting:
 		return AOFReport{}, ErrOptions
 	}

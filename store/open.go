@@ -50,6 +50,10 @@ type Durability struct {
 	// Repair allows opening a store whose log is corrupt, by discarding the records from the corruption onward. The
 	// affected files are preserved under other names, and Store.Recovered reports the loss. The default is false.
 	Repair bool
+	// LockTimeout is how long Open waits for a directory that another store has open, as during a restart in which
+	// the old process is still closing it. It is measured by the system clock, and must not be negative. The default
+	// is 0, which makes Open fail at once.
+	LockTimeout time.Duration
 	// Progress is called periodically while the store is being opened. The default is nil.
 	Progress func(Progress)
 	// Archive receives every completed log segment, for point-in-time recovery with OpenPast. A segment is not
@@ -115,31 +119,22 @@ type Recovered = durable.Found
 // If the log ends in the middle of a transaction, as it may after a power failure, Open truncates it there, and
 // Store.Recovered reports that. Other corruption is returned as a *persist.CorruptionError with the file and
 // offset, unless Durability.Repair is set. Only one store at a time can use a directory; for another, Open returns
-// persist.ErrLocked. On a full disk Open succeeds, and writes fail with ErrDisk until there is room.
+// persist.ErrLocked, after waiting for Durability.LockTimeout. [OpenReadOnly] needs no lock. On a full disk Open
+// succeeds, and writes fail with ErrDisk until there is room.
 //
 // The name dir is a plain path. If no such directory exists and the name looks like something else, such as ":memory:",
 // a URL or "~/data", Open creates nothing and returns an error that matches fs.ErrInvalid. The same applies if dir or
 // one of its parents is a file. For a store in memory, use [New].
 func Open(dir string, o Options) (*Store, error) { return OpenContext(context.Background(), dir, o) }
 
-// OpenContext is like Open, but gives up when ctx is done.
+// OpenContext is like Open, but gives up when ctx is done, also while it waits for the directory's lock.
 func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
-	if dir == "" {
-		return nil, fmt.Errorf(`reside: cannot open the store: the directory name is empty; use "." for the working directory: %w`, os.ErrInvalid)
+	if o.Durability.LockTimeout < 0 {
+		return nil, fmt.Errorf("%w: Durability.LockTimeout is negative", ErrOptions)
 	}
-	remedies := vfs.Remedies{
-		Memory: "use store.New for a store in memory",
-		Server: "use package store/remote to connect to it",
-	}
-	if err := vfs.CheckDirPath(dir, remedies); err != nil {
-		return nil, fmt.Errorf("reside: cannot open the store: %w", err)
-	}
-	dir, err := filepath.Abs(dir)
+	dir, err := resolveDir(dir)
 	if err != nil {
-		return nil, fmt.Errorf("reside: cannot open the store: %w", err)
-	}
-	if err := vfs.RejectNodeDir(dir); err != nil {
-		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
+		return nil, err
 	}
 	fs, err := vfs.OS(dir)
 	if err != nil {
@@ -151,8 +146,9 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; restore a backup, or repair a corrupt log "+
 			"with Durability.Repair or \"reside fix\"", dir, err)
 	case errors.Is(err, persist.ErrLocked):
-		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; stop that one, or see store/DEPLOYMENT.md "+
-			"for ways to share data between processes", dir, err)
+		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; stop that one, wait for it with "+
+			"Durability.LockTimeout, read a copy with OpenReadOnly, or see store/DEPLOYMENT.md for ways to share data "+
+			"between processes", dir, err)
 	case errors.Is(err, os.ErrPermission):
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; the process's user must be able to write "+
 			"the directory and read its files", dir, err)
@@ -162,6 +158,28 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	s.persistence.manager.Dir = dir
 	s.persistence.manager.NoMappedTail = o.Durability.NoMappedTail
 	return s, nil
+}
+
+// resolveDir returns the absolute path of dir, or the reason why dir cannot be the directory of a store.
+func resolveDir(dir string) (string, error) {
+	if dir == "" {
+		return "", fmt.Errorf(`reside: cannot open the store: the directory name is empty; use "." for the working directory: %w`, os.ErrInvalid)
+	}
+	remedies := vfs.Remedies{
+		Memory: "use store.New for a store in memory",
+		Server: "use package store/remote to connect to it",
+	}
+	if err := vfs.CheckDirPath(dir, remedies); err != nil {
+		return "", fmt.Errorf("reside: cannot open the store: %w", err)
+	}
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return "", fmt.Errorf("reside: cannot open the store: %w", err)
+	}
+	if err := vfs.RejectNodeDir(dir); err != nil {
+		return "", fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
+	}
+	return dir, nil
 }
 
 // OpenBackend opens a store that is persisted in the custom backends Durability.Snapshots and Durability.Log
@@ -180,12 +198,33 @@ func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 // lockName is the name of the lock file that reserves a directory for one store.
 const lockName = "LOCK"
 
+// lockInterval is the time between attempts to lock a directory.
+const lockInterval = 25 * time.Millisecond
+
+// lockDir locks the directory fs, and waits up to timeout for another store to unlock it. It polls, because a blocking
+// system call could not be canceled.
+func lockDir(ctx context.Context, fs vfs.FS, timeout time.Duration) (io.Closer, error) {
+	began := time.Now()
+	for {
+		lock, err := fs.Lock(lockName)
+		if !errors.Is(err, vfs.ErrLocked) {
+			return lock, err
+		}
+		left := timeout - time.Since(began)
+		if left <= 0 {
+			return nil, persist.ErrLocked
+		}
+		select {
+		case <-time.After(min(left, lockInterval)):
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%w: %w", ctx.Err(), persist.ErrLocked)
+		}
+	}
+}
+
 // openIn locks the directory fs and opens the store in it. Tests call it through go:linkname.
 func openIn(ctx context.Context, fs vfs.FS, opts Options) (*Store, error) {
-	lock, err := fs.Lock(lockName)
-	if errors.Is(err, vfs.ErrLocked) {
-		return nil, persist.ErrLocked
-	}
+	lock, err := lockDir(ctx, fs, opts.Durability.LockTimeout)
 	if err != nil {
 		return nil, err
 	}

@@ -2,12 +2,15 @@ package store_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -78,8 +81,41 @@ func TestOpenRejectsLockedDirectory(t *testing.T) {
 	_, err := store.Open(dir, store.Options{})
 	require.ErrorIs(t, err, persist.ErrLocked)
 	require.ErrorContains(t, err, strconv.Quote(dir))
+	require.ErrorContains(t, err, "OpenReadOnly")
 	require.NoError(t, s.Close())
 	require.NoError(t, open(t, dir, store.Durability{}).Close())
+}
+
+func TestOpenWaitsForLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		holder := open(t, dir, store.Durability{})
+		put(t, holder, "key")
+		o := store.Options{Durability: store.Durability{LockTimeout: 3 * time.Second}}
+
+		began := time.Now()
+		_, err := store.Open(dir, o)
+		require.ErrorIs(t, err, persist.ErrLocked)
+		require.Equal(t, 3*time.Second, time.Since(began))
+
+		began = time.Now()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err = store.OpenContext(ctx, dir, o)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Equal(t, time.Second, time.Since(began))
+
+		_, err = store.Open(dir, store.Options{Durability: store.Durability{LockTimeout: -1}})
+		require.ErrorIs(t, err, store.ErrOptions)
+
+		closed := make(chan error)
+		time.AfterFunc(time.Second, func() { closed <- holder.Close() })
+		s, err := store.Open(dir, o)
+		require.NoError(t, <-closed)
+		require.NoError(t, err)
+		require.Equal(t, int64(1), s.Position())
+		require.NoError(t, s.Close())
+	})
 }
 
 // TestBackupAndRestore checks that a backup reproduces an in-memory or a persistent store, and that restoring a

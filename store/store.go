@@ -124,7 +124,8 @@ type Store struct {
 	keyspace
 	eng         *engine.Engine
 	persistence *persistence    // nil if the store is in memory only
-	origin      *durable.Origin // set only for a store returned by OpenPast
+	origin      *durable.Origin // set only for a store returned by OpenPast or OpenReadOnly
+	recovered   *Recovered      // set only for a store returned by OpenReadOnly
 	feed        *changefeed.Feed
 	sink        *changefeed.Sink
 

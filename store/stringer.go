@@ -2,8 +2,8 @@ package store
 
 import "fmt"
 
-// String describes the store without revealing its data: its location, whether it is a follower, and the selected
-// database if that is not 0.
+// String describes the store without revealing its data: its location, whether it is a follower or read-only, and
+// the selected database if that is not 0.
 func (s *Store) String() string {
 	text := "store.Store"
 	switch {
@@ -16,7 +16,10 @@ func (s *Store) String() string {
 	default:
 		text += " in a custom backend"
 	}
-	if s.eng.Replica() {
+	switch {
+	case s.eng.Frozen():
+		text += ", read-only"
+	case s.eng.Replica():
 		text += ", a follower"
 	}
 	return text + dbSuffix(s.tgt.DB)

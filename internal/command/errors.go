@@ -37,6 +37,8 @@ func ErrorText(err error) string {
 		return "OOM command not allowed when used memory > 'maxmemory'."
 	case err == engine.ErrReplica:
 		return "READONLY You can't write against a read only replica."
+	case err == engine.ErrFrozen:
+		return "READONLY You can't write against a store that was opened read-only."
 	case errors.Is(err, engine.ErrUnknown):
 		return "UNKNOWN The shard lost its leader, and the command may or may not have taken effect"
 	case errors.Is(err, engine.ErrFeatureLevel):

@@ -53,7 +53,7 @@ func ParseError(text string) error {
 		ErrNoMember, ErrNotHyperLogLog, ErrCorruptHyperLogLog, ErrDB, ErrSameObject, ErrIndex, ErrNaN, errIDSmall, errEntryLarge, errNeedStream, ErrBusyGroup,
 		errIDZero, errExhausted, errNoIdleTime, errNoFrequency, errSortNumber, ErrNotStrings, ErrLCSMemory, errRange, engine.ErrFeatureLevel,
 		errNoDocument, errJSONSize, errJSONReply, errJSONDepth, errJSONWork, errJSONRoot, errJSONStatic, errJSONIndex, errJSONNaN, errJSONOverflow,
-		ErrFilterFull, errFilterLimit, errFilterSize, ErrFilterExists, errRateRange, errCapacity,
+		ErrFilterFull, errFilterLimit, errFilterSize, ErrFilterExists, errRateRange, errCapacity, engine.ErrFrozen,
 	} {
 		if known := ErrorText(err); known == text || "ERR "+known == text { // the client adds ERR to a text without a code
 			return err

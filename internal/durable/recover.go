@@ -15,6 +15,17 @@ import (
 	"github.com/residedb/reside/persist/rdb"
 )
 
+// Load loads the data of opts.Snapshots and opts.Log into eng as Open does, but does not persist eng. Of the other
+// options it uses only Progress. The engine must be empty and not yet in use. After an error it must be discarded.
+func Load(ctx context.Context, eng *engine.Engine, opts Options) (Origin, Found, error) {
+	m := &Manager{eng: eng, snaps: opts.Snapshots, log: opts.Log}
+	m.setHistory("")
+	recovery := eng.Recover()
+	err := m.recover(ctx, recovery, opts.Progress)
+	endErr := recovery.End(nil)
+	return Origin{History: m.History(), Position: m.status.opened}, m.found, errors.Join(err, endErr)
+}
+
 // recover loads the newest snapshot into the engine and replays the log records after it.
 func (m *Manager) recover(ctx context.Context, r *engine.Recovery, progress func(Progress)) (err error) {
 	if progress == nil {

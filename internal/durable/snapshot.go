@@ -196,7 +196,7 @@ func (b *throttle) pause() {
 type Origin struct {
 	History  string
 	Position int64
-	Clock    int64 // the time of the data, in Unix ms
+	Clock    int64 // the time of the data, in Unix ms; set only by OpenPast
 }
 
 // historyAt returns the history ID for a snapshot at position: o.History if the data has not changed since it was

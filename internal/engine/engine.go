@@ -67,6 +67,7 @@ type Engine struct {
 	diskErr  atomic.Pointer[error]  // see SetDiskError
 	replErr  atomic.Pointer[error]  // see SetReplError
 	leadErr  error                  // see LeadReadOnly
+	frozen   bool                   // see Freeze
 	behind   atomic.Bool            // see SetBehind
 
 	propagator atomic.Pointer[Propagator]

@@ -28,6 +28,8 @@ var (
 	ErrTxDone = errors.New("reside: transaction or watch has already ended")
 	// ErrReadOnly is returned for a write in a read-only transaction.
 	ErrReadOnly = errors.New("reside: write in a read-only transaction: use Update instead of View")
+	// ErrFrozen is returned for an attempt to change the data or the role of a frozen engine. It matches ErrReadOnly.
+	ErrFrozen error = frozenError{}
 	// ErrClosed is returned when the engine is closed.
 	ErrClosed = errors.New("reside: the store is closed")
 	// ErrInconsistent is returned when the engine has closed itself because a panic interrupted a change. It
@@ -65,6 +67,14 @@ var (
 	// ErrMalformed is returned when an effect is invalid for its operation or for the current data.
 	ErrMalformed = errors.New("reside: log record or snapshot contains a malformed or inapplicable change")
 )
+
+type frozenError struct{}
+
+func (frozenError) Error() string {
+	return "reside: the store was opened read-only: use Open instead of OpenReadOnly to change its data"
+}
+
+func (frozenError) Unwrap() error { return ErrReadOnly }
 
 // WrongTypeRemedy is the advice that ends the message of a wrong-type error.
 const WrongTypeRemedy = "use a handle of the key's type, or delete the key"

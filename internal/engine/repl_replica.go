@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 
@@ -10,6 +11,25 @@ import (
 
 // Replica reports whether the engine is a replica.
 func (e *Engine) Replica() bool { return e.replica.Load() }
+
+// Freeze marks a replica as a fixed copy, whose writes fail with ErrFrozen. It must be called after the data has
+// been loaded, and before the engine is used. Code that would promote a replica or give it a primary must check Frozen
+// first.
+func (e *Engine) Freeze() {
+	e.frozen = true
+	e.demoted = true // the mutators then also stop a caller that does not use Admit
+}
+
+// Frozen reports whether Freeze has been called.
+func (e *Engine) Frozen() bool { return e.frozen }
+
+// ReplicaError returns the error with which the engine rejects writes while it is a replica.
+func (e *Engine) ReplicaError() error {
+	if e.frozen {
+		return ErrFrozen
+	}
+	return cmp.Or(e.leadErr, ErrReplica)
+}
 
 // Promote turns a replica into a primary, which accepts writes and expires and evicts keys itself. The transaction
 // must hold all stripes.
@@ -80,8 +100,8 @@ func (tx *Tx) Finish(f func() error) error {
 	return f()
 }
 
-// AllowWrites sets whether the engine accepts writes while it is a replica.
-func (e *Engine) AllowWrites(yes bool) { e.writable.Store(yes) }
+// AllowWrites sets whether the engine accepts writes while it is a replica. A frozen engine never does.
+func (e *Engine) AllowWrites(yes bool) { e.writable.Store(yes && !e.frozen) }
 
 func (e *Engine) readOnly() bool { return e.replica.Load() && !e.writable.Load() }
 

@@ -253,7 +253,7 @@ func (tx *Tx) edit(key Key, kind Kind) (*stripe, *Entry, error) {
 	tx.nextEvent = event.None
 	tx.phase |= editing
 	if tx.eng.demoted && tx.Demoted() {
-		return nil, nil, ErrReplica
+		return nil, nil, tx.eng.ReplicaError()
 	}
 
 	s, err := tx.need(key.Hash)

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"runtime"
 	"sync"
@@ -149,7 +148,7 @@ func (e *Engine) Logging() bool { return e.journal.to.Load() != nil }
 // ErrReplica on a read-only replica. The caller must not hold a transaction.
 func (e *Engine) Admit(ctx context.Context) error {
 	if e.readOnly() {
-		return cmp.Or(e.leadErr, ErrReplica)
+		return e.ReplicaError()
 	}
 	if err := e.replErr.Load(); err != nil {
 		return *err

@@ -80,6 +80,8 @@ func (c *conn) replicaOf(a primaryArgs) (string, error) {
 		return "", errFailingOver
 	case err != nil:
 		return "", err
+	case s.eng.Frozen():
+		return "", engine.ErrFrozen
 	case address == "":
 		c.sock.HandOver()
 		return "OK", s.repl.Promote(s.ctx, c.tx)

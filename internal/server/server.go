@@ -389,6 +389,9 @@ func (s *Server) Start(dial replica.Dial) error {
 	if err != nil || address == "" {
 		return err
 	}
+	if s.eng.Frozen() {
+		return engine.ErrFrozen
+	}
 	_, err = runner.Run(s.ctx, s.eng, runner.AllKeys|runner.ReadOnly, nil, func(tx *engine.Tx) error {
 		s.firstLink.Store(s.repl.FollowAs(s.following, tx, address, repl.Part{}, repl.Configured))
 		return nil

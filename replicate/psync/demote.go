@@ -38,6 +38,9 @@ func Demote(ctx context.Context, s *store.Store, o Options) error {
 	if err := cmp.Or(runner.Check(ctx, e), o.check(e.Databases()), o.checkDemotion(), checkStandalone(r)); err != nil {
 		return err
 	}
+	if e.Frozen() {
+		return engine.ErrFrozen
+	}
 	var link *repl.Link
 	_, err := runner.Run(ctx, e, runner.AllKeys|runner.ReadOnly, nil, func(tx *engine.Tx) error {
 		if r.Status().Failover != repl.NoFailover {

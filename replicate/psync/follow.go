@@ -43,6 +43,7 @@ type CommandError = replica.CommandError
 //   - ctx.Err(), when ctx is done
 //   - replicate.ErrNotFollower, if the store is not a follower or has been promoted
 //   - replicate.ErrSuperseded, if another link has taken over the store
+//   - store.ErrReadOnly, if the store was opened read-only
 //   - store.ErrClosed, if the store is closed
 //   - [ErrRefused], if the server denies access
 //   - store.ErrDB, if the server uses a database that the store does not have
@@ -56,6 +57,9 @@ func Follow(ctx context.Context, s *store.Store, o Options) error {
 	e := bridge.Engine(s)
 	if err := cmp.Or(ctx.Err(), o.check(e.Databases())); err != nil {
 		return err
+	}
+	if e.Frozen() {
+		return engine.ErrFrozen
 	}
 	var link *repl.Link
 	_, err := runner.Run(ctx, e, runner.AllKeys|runner.ReadOnly, nil, func(tx *engine.Tx) error {

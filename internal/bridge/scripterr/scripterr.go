@@ -10,6 +10,7 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 )
@@ -35,6 +36,8 @@ func Reword(err error, keys string) error {
 		return &rewordedError{store.ErrNoMemory.Error(), err}
 	case errors.Is(err, store.ErrReplica):
 		return &rewordedError{store.ErrReplica.Error(), err}
+	case errors.Is(err, engine.ErrFrozen):
+		return &rewordedError{engine.ErrFrozen.Error(), err}
 	}
 	text := command.TrimScriptPosition(strings.TrimPrefix(raised.Code+" "+raised.Text, "ERR "))
 	return &rewordedError{"reside: " + strings.Replace(text, "ACL failure in script: ", "NOPERM ", 1), err}
@@ -45,7 +48,7 @@ func Reword(err error, keys string) error {
 func ForLog(err error) error {
 	for _, known := range []error{
 		store.ErrWrongType, store.ErrNoMemory, store.ErrReplica, store.ErrNoReplicas, store.ErrDisk, store.ErrClosed,
-		store.ErrInTx, store.ErrTooLong, sharding.ErrUnavailable,
+		store.ErrInTx, store.ErrTooLong, sharding.ErrUnavailable, engine.ErrFrozen,
 	} {
 		if errors.Is(err, known) {
 			return asynclog.Errorf("%v", known)

@@ -105,6 +105,9 @@ func (s *Sink) Promote(ctx context.Context) error { return s.detach(ctx, true) }
 func (s *Sink) Detach(ctx context.Context) error { return s.detach(ctx, false) }
 
 func (s *Sink) detach(ctx context.Context, promote bool) error {
+	if s.eng.Frozen() {
+		return engine.ErrFrozen
+	}
 	if err := s.acquire(ctx); err != nil {
 		return err
 	}
@@ -179,6 +182,9 @@ type sinkFollower struct {
 // State begins a new stream, which supersedes the previous one, and returns the follower's history and position.
 func (i *sinkFollower) State(ctx context.Context) (at replicate.State, err error) {
 	s := i.sink
+	if s.eng.Frozen() {
+		return at, engine.ErrFrozen
+	}
 	if err := s.acquire(ctx); err != nil {
 		return at, err
 	}
@@ -222,6 +228,8 @@ func (s *Sink) doOnce(ctx context.Context, stream int64, step func(context.Conte
 	switch {
 	case s.eng.Closed():
 		return engine.ErrClosed
+	case s.eng.Frozen():
+		return engine.ErrFrozen
 	case !s.eng.Replica():
 		return replicate.ErrNotFollower
 	case stream != s.stream:

@@ -103,7 +103,7 @@ func layers() []row {
 		{"types", []string{"internal/bridge", "store", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
 		{"internal/bridge/codec", []string{"types"}},
 		{"internal/bridge/evictable", []string{"internal/bridge", "internal/command", "internal/command/reply", "internal/engine", "internal/engine/protected", "store"}},
-		{"internal/bridge/scripterr", []string{"internal/bridge", "internal/command", "internal/command/arg", "internal/sharding", "store"}},
+		{"internal/bridge/scripterr", []string{"internal/bridge", "internal/command", "internal/command/arg", "internal/engine", "internal/sharding", "store"}},
 		{"internal/bridge/scriptrun", []string{"internal/bridge", "internal/bridge/codec", "internal/bridge/scripterr", "types", "store", "internal/command", "internal/command/scripting",
 			"internal/command/arg", "internal/command/replay/eval", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
 		{"store/script", []string{"internal/bridge/scripterr", "internal/bridge/scriptrun", "store", "internal/server"}},

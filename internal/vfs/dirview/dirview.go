@@ -52,6 +52,9 @@ type View struct {
 // past the copy.
 const maxRecopies = 4
 
+// maxTailCopy limits the bytes that Open copies of a log tail. A store never reads or writes that many.
+const maxTailCopy = 64 << 20
+
 // Open opens the files of the store in dir for reading. The returned View includes everything that was written to
 // them before the call.
 func Open(ctx context.Context, dir string) (*View, error) {
@@ -105,7 +108,7 @@ func (v *View) pin(dir, name string, copies map[string][]byte) error {
 	p := pinned{f, info, v}
 	if isTail, _ := filepath.Match(TailBuffers, name); isTail {
 		if copies[name] == nil {
-			copies[name] = make([]byte, info.Size())
+			copies[name] = make([]byte, min(info.Size(), maxTailCopy))
 			if _, err := io.ReadFull(f, copies[name]); err != nil {
 				return err
 			}
@@ -123,6 +126,17 @@ func (v *View) Close() {
 	for _, f := range v.open {
 		_ = f.Close()
 	}
+}
+
+// Changed reports whether a file of the view has been written, deleted or replaced in dir since it was opened.
+func (v *View) Changed(dir string) bool {
+	for name, p := range v.files {
+		now, err := os.Stat(filepath.Join(dir, name))
+		if err != nil || !os.SameFile(now, p.info) || now.Size() != p.info.Size() || !now.ModTime().Equal(p.info.ModTime()) {
+			return true
+		}
+	}
+	return false
 }
 
 // Size returns the total size of the files in bytes.

@@ -1,0 +1,93 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/vfs/dirview"
+	"github.com/residedb/reside/persist/appendlog"
+	"github.com/residedb/reside/persist/snapshot"
+)
+
+// OpenReadOnly returns a point-in-time copy, in memory, of the persistent store in dir. It takes no lock and creates or
+// changes no file, so it works while another process has the store open, and without write permission. It holds no file
+// open after it returns. O(size of the files).
+//
+// The copy has whole transactions only, and includes every write that was acknowledged before the call. There are two
+// exceptions: with SyncNever it may lack the last milliseconds, and with NoLog it has only the last snapshot. It
+// never receives later writes; call OpenReadOnly again to see them.
+//
+// The copy is a follower without a primary. Reads hide keys and fields once their TTL has elapsed, but nothing deletes
+// them, so Len still counts those keys and Position does not change. Backup, Export and Replicate work. Writes,
+// Update, Restore, Import, Promote and replication into the copy fail with an error that matches ErrReadOnly.
+//
+// The Options of the store's writer may be passed as they are. OpenReadOnly ignores Follower, the memory limit, and all
+// of Durability but Progress; in particular, it never repairs a log. It returns ErrOptions if Durability has custom
+// backends.
+//
+// If dir does not exist, or has neither a snapshot nor a log, the error matches fs.ErrNotExist. Corruption and invalid
+// names are reported as by [Open].
+func OpenReadOnly(ctx context.Context, dir string, o Options) (*Store, error) {
+	if o.Durability.Snapshots != nil || o.Durability.Log != nil {
+		return nil, fmt.Errorf("%w: OpenReadOnly reads only files, not Durability.Snapshots or Durability.Log", ErrOptions)
+	}
+	dir, err := resolveDir(dir)
+	if err != nil {
+		return nil, err
+	}
+
+	// A follower neither expires nor evicts keys, so the data stays that of the directory.
+	o.Follower = true
+	o.MaxMemory = 0
+	for attempt := 1; ; attempt++ {
+		s, retry, err := loadCopy(ctx, dir, o)
+		if err == nil {
+			return s, nil
+		}
+		if !retry || attempt == maxCopyAttempts {
+			return nil, fmt.Errorf("reside: cannot open the store in %q read-only: %w", dir, err)
+		}
+	}
+}
+
+// maxCopyAttempts limits how often OpenReadOnly reads a directory, because the files of a running store keep changing
+// even if one of them is corrupt.
+const maxCopyAttempts = 3
+
+// loadCopy makes one attempt to load the store in dir into a frozen store. After an error, retry reports whether a
+// concurrent writer may have caused it.
+//
+// The view keeps the files readable when a log rewrite deletes them. It cannot protect against a writer that starts
+// meanwhile, which truncates a torn segment and recreates the log tail under the same name.
+func loadCopy(ctx context.Context, dir string, o Options) (s *Store, retry bool, err error) {
+	files, err := dirview.Open(ctx, dir)
+	if err != nil {
+		return nil, errors.Is(err, fs.ErrNotExist), err
+	}
+	defer files.Close()
+	if len(files.Names(dirview.Snapshots, dirview.Segments)) == 0 {
+		return nil, false, fmt.Errorf("the directory has no snapshot and no log: %w", fs.ErrNotExist)
+	}
+
+	e := newEngine(o)
+	log := appendlog.Open(files.Dir(), appendlog.Options{})
+	origin, recovered, err := durable.Load(ctx, e, durable.Options{
+		Snapshots: snapshot.Dir(files.Dir(), snapshot.Options{}),
+		Log:       log,
+		Progress:  o.Durability.Progress,
+	})
+	if err = errors.Join(err, log.Close()); err != nil {
+		e.Close()
+		e.Log().Close()
+		return nil, !errors.Is(err, ErrDB) && files.Changed(dir), err
+	}
+
+	e.Freeze()
+	s = newStore(e, nil, o.Backlog)
+	s.origin = &origin
+	s.recovered = &recovered
+	return s, false, nil
+}
