@@ -141,7 +141,8 @@ func TestOpenReadOnlyRetriesWhenWriterStarts(t *testing.T) {
 }
 
 func TestReadOnlyStoreRejectsWrites(t *testing.T) {
-	ctx := t.Context()
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.HangTimeout)
+	defer cancel()
 	dir, want := filledDir(t)
 	s := openReadOnly(t, dir, store.Options{})
 	var backup, exported bytes.Buffer
