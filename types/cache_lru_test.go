@@ -193,7 +193,7 @@ func TestCacheLRUSurvivesConcurrentUse(t *testing.T) {
 			for step := 1; step <= 30_000; step++ {
 				key := random.IntN(2 * size)
 				switch {
-				case step%10_000 == 0:
+				case step%10_000 == 5000:
 					assert.NoError(t, c.Clear(ctx))
 				case step%7 == 0:
 					_, _ = c.Delete(ctx, key)
