@@ -195,33 +195,6 @@ func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 	return s, nil
 }
 
-// lockName is the name of the lock file that reserves a directory for one store.
-const lockName = "LOCK"
-
-// lockInterval is the time between attempts to lock a directory.
-const lockInterval = 25 * time.Millisecond
-
-// lockDir locks the directory fs, and waits up to timeout for another store to unlock it. It polls, because a blocking
-// system call could not be canceled.
-func lockDir(ctx context.Context, fs vfs.FS, timeout time.Duration) (io.Closer, error) {
-	began := time.Now()
-	for {
-		lock, err := fs.Lock(lockName)
-		if !errors.Is(err, vfs.ErrLocked) {
-			return lock, err
-		}
-		left := timeout - time.Since(began)
-		if left <= 0 {
-			return nil, persist.ErrLocked
-		}
-		select {
-		case <-time.After(min(left, lockInterval)):
-		case <-ctx.Done():
-			return nil, fmt.Errorf("%w: %w", ctx.Err(), persist.ErrLocked)
-		}
-	}
-}
-
 // openIn locks the directory fs and opens the store in it. Tests call it through go:linkname.
 func openIn(ctx context.Context, fs vfs.FS, opts Options) (*Store, error) {
 	lock, err := lockDir(ctx, fs, opts.Durability.LockTimeout)

@@ -13,6 +13,7 @@ import (
 // reason.
 func clockExceptions() map[string]string {
 	return map[string]string{
+		"store/open_lock.go":                      "waits for another process, even if the store's clock is stopped",
 		"store/redistest/bubble.go":               "lets virtual time pass at the end of a synctest bubble",
 		"store/redistest/check.go":                "timeout for the goroutines of a closed fake to exit",
 		"store/redistest/clock.go":                "measures how long a test's clock has not been advanced",
