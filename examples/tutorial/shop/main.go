@@ -30,7 +30,10 @@ func run() (err error) {
 
 	mux := http.NewServeMux()
 	serveCarts(mux, s)
-	stopWorkers := serveOrders(mux, s)
+	stopWorkers, err := serveOrders(ctx, mux, s)
+	if err != nil {
+		return err
+	}
 	defer stopWorkers()
 	if err := servePrices(mux, s); err != nil {
 		return err

@@ -35,7 +35,7 @@ var (
 )
 
 // expectOutput defines the shell function that replaces the tutorial's calls of curl. The page waits with sleep, which
-// may be too short on a busy machine, so the function repeats a refused connection and the read of a job's result.
+// may be too short on a busy machine, so the function repeats a refused connection and a read of an unshipped order.
 const expectOutput = `
 expect() {
 	local want=$1 got status
@@ -43,7 +43,7 @@ expect() {
 	while true; do
 		got=$(curl -s --noproxy '*' "$@") && status=0 || status=$?
 		[[ $got != "$want" ]] || return 0
-		[[ $status == 7 || $* == */shipped && $got == 0 ]] || break
+		[[ $status == 7 || ${got/placed/shipped} == "$want" ]] || break
 		command sleep 0.1
 	done
 	echo "curl $*: got \"$got\" and status $status, want \"$want\""
@@ -105,6 +105,7 @@ func TestTutorialProgram(t *testing.T) {
 	for _, file := range files {
 		got[filepath.Base(file)] = readFile(t, tutorialProgram+"/"+filepath.Base(file))
 	}
+	delete(got, "orders_test.go") // the page only links to it
 	require.Equal(t, want, got, "run this test with -update")
 }
 
