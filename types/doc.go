@@ -27,7 +27,8 @@
 // has the same operations for keys of any type. The table at the end maps Redis commands to methods.
 //
 // [Cache] is not a handle. It is an in-process cache of Go values, without encoding, in front of a slow source.
-// The packages lock, limiter and queue below this one provide a lock, a rate limiter and a job queue.
+// The packages table, lock, limiter and queue below this one provide ordered records with indexes, a lock, a rate
+// limiter and a job queue.
 //
 // # Encoding
 //
