@@ -56,9 +56,8 @@ func (e *detailedError) Unwrap() []error { return []error{e.kind, e.detail} }
 
 // Errors of a table that has lost a part of its data.
 var (
-	errRecordsLost = errorf(ErrCorrupt, "the key with its records was evicted or deleted; restore a backup, or call Drop")
-	errOrderLost   = errorf(ErrCorrupt, "the key with its indexes was evicted or deleted; Open rebuilds it")
-	errNoRecord    = errorf(ErrCorrupt, "an index refers to a record that was deleted by other means; "+
+	errOrderLost = errorf(ErrCorrupt, "the key with its indexes was evicted or deleted; Open rebuilds it")
+	errNoRecord  = errorf(ErrCorrupt, "an index refers to a record that was deleted by other means; "+
 		"delete the table's key that ends in :order, so that Open rebuilds it")
 )
 

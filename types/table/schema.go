@@ -137,7 +137,8 @@ func (t *table) readSchema(tx *storage.Tx) (s *schema, marked bool, err error) {
 	if raw == nil {
 		// Redis evicts whole keys, and the first write creates both. So if one has data, the other has lost its own.
 		if marked || tx.Count(storage.Meta.Append(nil), storage.MaxSection.Append(nil)) > 0 {
-			return nil, false, errRecordsLost
+			return nil, false, errorf(ErrCorrupt, "the key with its records was evicted or deleted; "+
+				"restore a backup, or delete the key %q to start with an empty table", t.storage.Keys()[1])
 		}
 		if tx.NumFields() > 0 {
 			return nil, false, errorf(ErrCorrupt, "the key %q holds other data", t.storage.Keys()[0])

@@ -164,7 +164,7 @@ func (t *Table[K, V]) InsertMany(ctx context.Context, rows ...types.Pair[K, V]) 
 // key, so that the record can contain it; it is called again if that key turns out to be in use. O(log n).
 //
 // Generated keys ascend from 1, or from the greatest key in the table, and are not reused when their records are
-// removed. A failed call may leave a gap.
+// removed. A failed call may leave a gap. If the outcome on a server is unknown, key is the one to check.
 func (t *Table[K, V]) Add(ctx context.Context, newRecord func(key K) V) (key K, err error) {
 	c := t.handle.begin()
 	for taken := false; ; taken = true {

@@ -46,6 +46,7 @@ func TestFunctionsInUserPackages(t *testing.T) {
 		"others":  1500,
 		"cache":   1050,
 		"jobs":    450,
+		"records": 780,
 	} {
 		t.Run(name, func(t *testing.T) {
 			compiled := functions(t, runGo(t, "list", "-export", "-f={{.Export}}", "./testdata/"+name))
@@ -73,6 +74,7 @@ func TestDependencies(t *testing.T) {
 	for name, forbidden := range map[string][]string{
 		"store":         {"net", "runtime/cgo", server, lua},
 		"types":         {"net", "runtime/cgo", server, lua},
+		"types/table":   {"net", "runtime/cgo", server, lua},
 		"types/lock":    {"net", "runtime/cgo", server},
 		"types/queue":   {"net", "runtime/cgo", server},
 		"types/limiter": {server}, // has HTTP middleware
