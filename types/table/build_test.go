@@ -225,9 +225,10 @@ func TestManyIndexesOverTime(t *testing.T) {
 	for i := range 130 {
 		indexes = append(indexes, table.NewIndex(fmt.Sprint(i), func(u User) string { return u.Team }))
 	}
-	u := open(t, s, indexes...)
+	open(t, s, indexes...)
 	fill(t, open(t, s, indexes[:64]...), 4)
+	u := open(t, s, indexes...)
 	for i := range 130 {
-		require.Equal(t, []int64{3, 1, 4, 2}, keys(t, u, indexes[i].(table.Query)), "index %d", i)
+		require.Equal(t, []int64{1, 4}, keys(t, u, indexes[i].(*table.Index[string, User]).Equal("t1")), "index %d", i)
 	}
 }

@@ -3,6 +3,7 @@ package hash
 import (
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 	"unsafe"
 
@@ -188,4 +189,27 @@ func TestAtIsUniform(t *testing.T) {
 		}
 		dstest.Uniform(t, counts, 50)
 	}
+}
+
+func TestGetRecordAndPrefetch(t *testing.T) {
+	h := new(Hash)
+	var fields [][]byte
+	for i := range 2000 {
+		field := []byte(strconv.Itoa(i))
+		fields = append(fields, field)
+		h.Prefetch(fields[max(i-2*MaxPrefetch, 0):])
+		_, found := h.GetRecord(field)
+		require.False(t, found)
+		h.Put(field, field, DefaultLimits())
+		value, _ := h.GetRecord(field)
+		require.Equal(t, field, value)
+	}
+
+	// A hash table that has become empty has no slots.
+	for _, field := range fields {
+		h.Delete(field)
+	}
+	h.Prefetch(fields)
+	_, found := h.GetRecord(fields[0])
+	require.False(t, found)
 }
