@@ -57,6 +57,9 @@ func (t *Tx) doPartial(ctx context.Context, req *command.Request, keys []*key) (
 	if req.Info.Name == "xreadgroup" || req.Info.Name == "xautoclaim" || req.Info.Name == "xclaim" {
 		return t.doDelivery(ctx, req, keys[0])
 	}
+	if isLexRangeScript(req) {
+		return t.doLexRangeScript(ctx, req, keys[0])
+	}
 	if req.Script != nil {
 		return reply.Value{}, errNeedsCopy
 	}

@@ -6,12 +6,29 @@ import (
 	"math"
 	"slices"
 
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/wire"
 )
 
 // This file serves lexicographic ranges of a sorted set that has no copy. They are defined only if all scores are
 // equal. The stub's placeholder has the score 0, which is also the usual choice, so other sets are downloaded.
+
+// isLexRangeScript reports whether req is a ZRANGE with BYLEX, which a handle sends as a script to get the scores too.
+// The script's key and arguments are those of the command.
+func isLexRangeScript(req *command.Request) bool {
+	return req.Script != nil && req.Info.Name == "zrange" && index(req.Commands[0][6:], "BYLEX") >= 0
+}
+
+// doLexRangeScript computes the reply to such a script.
+func (t *Tx) doLexRangeScript(ctx context.Context, req *command.Request, k *key) (reply.Value, error) {
+	members, err := t.step(ctx, k, cmd("ZRANGE", k.B, req.Commands[0][4:]...))
+	result := array()
+	for _, member := range members.Elems {
+		result.Elems = append(result.Elems, member, bulk(wire.AppendDouble(nil, 0)))
+	}
+	return result, err
+}
 
 // readLex sends the read w to the server, or returns errNeedsCopy unless all scores are 0.
 func (p *zsetPart) readLex(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
@@ -112,9 +129,6 @@ func (p *zsetPart) lexRange(ctx context.Context, t *Tx, k *key, w Args) (reply.V
 	result := array()
 	for _, member := range merged[min(skip, length):min(wanted, length)] {
 		result.Elems = append(result.Elems, bulk(member))
-		if index(w[4:], "WITHSCORES") >= 0 {
-			result.Elems = append(result.Elems, bulk(wire.AppendDouble(nil, 0)))
-		}
 	}
 	return result, err
 }
