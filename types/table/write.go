@@ -200,7 +200,11 @@ func (c *call) increment(ctx context.Context, n int64) (int64, error) {
 		c.tx.Increment(n)
 		return nil
 	})
-	return c.tx.Counter(), err
+	if failed(err) {
+		return 0, err
+	}
+	// Replicas receive writes in order, so the confirmation of the record covers the counter.
+	return c.tx.Counter(), nil
 }
 
 // lastID returns the greatest key of a table with integer keys, or 0 if it is empty.

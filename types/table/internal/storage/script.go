@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha1"
 	_ "embed"
@@ -86,12 +87,13 @@ func (tx *Tx) runScript(ctx context.Context, mode Mode, step func() error) error
 	s.begin(tx)
 	tx.source = s
 	var conflicts Backoff
+	var unconfirmed error // of the last round trip
 	for {
 		s.beginRun()
 		err := tx.try(step)
 		writes := err == nil && !tx.isEmpty()
 		if !writes && !s.guessed {
-			return err
+			return cmp.Or(err, unconfirmed)
 		}
 
 		// Without other clients, a step needs at most two round trips.
@@ -101,9 +103,12 @@ func (tx *Tx) runScript(ctx context.Context, mode Mode, step func() error) error
 			}
 		}
 		committed, err := s.send(ctx, mode, writes && !s.needsTime)
-		if committed || err != nil {
+
+		// The error for too few replicas says that the step has run, so it must not end one that has yet to write.
+		if committed || (err != nil && !command.Unconfirmed(err)) {
 			return err
 		}
+		unconfirmed = err
 	}
 }
 
