@@ -1,0 +1,137 @@
+package table
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/replicate"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/cluster"
+	"github.com/residedb/reside/store/cluster/clustertest"
+	"github.com/residedb/reside/store/remote"
+	"github.com/residedb/reside/types/table"
+)
+
+// A call that waited for the replica to become a primary would take hours, and make the test time out.
+func TestRemoteStoreOnReplica(t *testing.T) {
+	eachRedis(t, func(t *testing.T, server string) {
+		primary := oracle.NodeAt(t, startServer(t, server, "--repl-diskless-sync-delay", "0"))
+		replica := oracle.NodeAt(t, startServer(t, server))
+		replica.Follow(primary.Addr)
+		catchUp := func() { replica.CatchUp(primary) }
+		catchUp()
+		reader := closeLater(t, remote.New(remote.Options{
+			Addresses: []string{replica.Addr}, Timeout: testenv.HangTimeout, RetryTimeout: longTTL,
+		}))
+		checkReader(t, connect(t, remote.Options{}, primary.Addr), reader, catchUp, nil)
+	}, "reside")
+}
+
+func TestFollower(t *testing.T) {
+	t.Parallel()
+	primary := closeLater(t, store.New(store.Options{}))
+	follower := closeLater(t, store.New(store.Options{Follower: true}))
+	var replicating sync.WaitGroup
+	replicating.Go(func() { _ = primary.Replicate(t.Context(), follower.Follower(), replicate.Options{}) })
+	t.Cleanup(replicating.Wait)
+
+	catchUp := func() { require.NoError(t, awaitCopy(t.Context(), primary, follower)) }
+	catchUp()
+	checkReader(t, primary, follower, catchUp, func(err error) { require.ErrorIs(t, err, store.ErrReplica) })
+}
+
+func TestReadFromReplicas(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	ctx := t.Context()
+	c := oracle.StartCluster(t, "", 1, 1, "--cluster-node-timeout", "3600000")
+	primary := oracle.NodeAt(t, c.Addrs[0])
+	replica := oracle.NodeAt(t, c.Addrs[1])
+	writer := connect(t, remote.Options{}, primary.Addr)
+	filledUsers(t, writer, overBatch)
+	storeExpired(t, writer, 1001, 1010)
+	replica.CatchUp(primary)
+
+	s := connect(t, remote.Options{ReadFromReplicas: true}, c.Addrs...)
+	users := openUsers(t, s, byEmail, byTeam)
+	replica.CatchUp(primary)
+	primary.Must("CONFIG RESETSTAT")
+	requireUsers(t, users, overBatch)
+	require.NotContains(t, primary.Must("INFO commandstats"), "eval", "expected only the replica to run queries")
+
+	// Writes and builds must read from the primary, so they work while the replica is behind.
+	replica.Must("CLIENT PAUSE 3600000 WRITE")
+	users = openUsers(t, s, byEmail, byTeam, byVisits)
+	require.NoError(t, users.Insert(ctx, -1, newUser(-1)))
+	require.NoError(t, users.Update(ctx, -1, visit))
+	require.ErrorIs(t, users.Insert(ctx, -2, newUser(-1)), table.ErrDuplicate)
+	require.EqualValues(t, overBatch, must(users.Len(ctx)), "expected the replica's count")
+	require.EqualValues(t, -1, found(users.First(ctx, byVisits.Equal(1))).Key)
+	replica.Must("CLIENT UNPAUSE")
+}
+
+func TestLocalReadsNeedNoLeader(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := clustertest.Start(t, 3, func(_ int, o *cluster.Options) { o.RetryTimeout = testenv.HangTimeout })
+	follower := (c.Leader("") + 1) % 3
+	node := c.Node(follower)
+
+	// An election can leave the outcome of a write unknown.
+	fill := func(ctx context.Context) error {
+		users, err := table.Open[int64](ctx, node.Store(), "users", byEmail, byTeam)
+		for id := int64(1); id <= 11 && err == nil; id++ {
+			err = users.SetFor(ctx, id, newUser(id), longTTL)
+		}
+		if err != nil {
+			return err
+		}
+		if _, err := users.Expire(ctx, 11, shortTTL); err != nil {
+			return err
+		}
+		return errors.Join(awaitExpiry(ctx, node.Store()), awaitCopy(ctx, node.Store(), node.Local()))
+	}
+	err := fill(t.Context())
+	for errors.Is(err, cluster.ErrUnknown) {
+		err = fill(t.Context())
+	}
+	require.NoError(t, err)
+	users := openUsers(t, node.Local(), byEmail, byTeam)
+
+	c.Isolate(follower)
+	requireUsers(t, users, 10)
+	require.Positive(t, found(users.TTL(t.Context(), 1)))
+	require.Zero(t, found(users.Get(t.Context(), 11)))
+}
+
+// A write that too few replicas have confirmed has still been made on the primary, and returns its result.
+func TestUnconfirmedWrites(t *testing.T) {
+	t.Parallel()
+	testenv.TimeSensitive(t, 100*time.Millisecond, func(t testing.TB, timeout time.Duration) {
+		ctx := t.Context()
+		addr := oracle.StartRedis(t)
+		s := closeLater(t, remote.New(remote.Options{Addresses: []string{addr}, Wait: 1, Timeout: timeout}))
+		users, err := table.Open[int64](ctx, s, "users", byEmail, byTeam)
+		require.NoError(t, err)
+		require.ErrorIs(t, users.InsertMany(ctx, newUsers(1, 7)...), remote.ErrUnknown)
+
+		for _, want := range []bool{true, false} {
+			existed, err := users.Remove(ctx, 7)
+			require.ErrorIs(t, err, remote.ErrUnknown)
+			require.Equal(t, want, existed)
+		}
+		id, err := users.Add(ctx, newUser)
+		require.ErrorIs(t, err, remote.ErrUnknown)
+		require.EqualValues(t, 7, id)
+		got, err := collect(ctx, users, byEmail)
+		require.NoError(t, err)
+		require.Equal(t, newUsers(1, 7), got)
+	})
+}

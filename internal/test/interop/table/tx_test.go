@@ -1,0 +1,110 @@
+package table
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/remote"
+	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/queue"
+	"github.com/residedb/reside/types/table"
+)
+
+func TestTransactionDoesNotDownloadTable(t *testing.T) {
+	eachServer(t, func(t *testing.T, addr string) {
+		const n = 3000 // each key has about 200 KB
+		var m meter
+		s := connect(t, remote.Options{Dial: m.dial, MaxTxKeySize: 8 << 10}, addr)
+		users := filledUsers(t, s, n)
+		requireFewBytes := func(name string, run func(context.Context, store.TxFunc, ...string) error, f func(context.Context, *userTable)) {
+			trips, bytes := m.measure(func() {
+				require.NoError(t, run(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+					f(ctx, users.In(tx))
+					return nil
+				}, users.Keys()...))
+			})
+			t.Logf("%s: %d round trips, %d bytes", name, trips, bytes)
+			require.Less(t, bytes, int64(40_000), name)
+		}
+
+		moved := userRow{Key: 7, Value: user{Email: "moved", Team: "team8"}}
+		check := func(ctx context.Context, users *userTable) {
+			require.EqualValues(t, n-3, must(users.Len(ctx)))
+			require.EqualValues(t, n/10-2, must(users.Count(ctx, byTeam.Equal("team7"))))
+			require.Equal(t, moved, found(users.First(ctx, byTeam.Equal("team8"))))
+			require.Equal(t, moved, found(users.First(ctx, byEmail.Equal("moved"))))
+			require.Equal(t, newUsers(27, 27), must(collect(ctx, users, byTeam.Equal("team7").Limit(1))))
+			require.Equal(t, newUsers(n+1, n+1), must(collect(ctx, users, byEmail.Below("moved").Reverse().Limit(1))))
+			require.Positive(t, found(users.TTL(ctx, 7)))
+		}
+		requireFewBytes("Update", s.Update, func(ctx context.Context, users *userTable) {
+			require.NoError(t, users.SetFor(ctx, moved.Key, moved.Value, longTTL))
+			require.ErrorIs(t, users.Insert(ctx, -1, moved.Value), table.ErrDuplicate)
+			require.True(t, must(users.Remove(ctx, 17)))
+			require.EqualValues(t, 3, must(users.RemoveRange(ctx, users.ByKey().To(3))))
+			require.EqualValues(t, n+1, must(users.Add(ctx, newUser)))
+			check(ctx, users)
+		})
+		requireFewBytes("View", s.View, check)
+		check(t.Context(), users)
+
+		requireFewBytes("one Insert", s.Update, func(ctx context.Context, users *userTable) {
+			require.NoError(t, users.Insert(ctx, -1, newUser(-1)))
+		})
+		requireFewBytes("Drop", s.Update, func(ctx context.Context, users *userTable) {
+			require.NoError(t, users.Drop(ctx))
+			require.NoError(t, users.InsertMany(ctx, newUsers(1, 10)...))
+		})
+		requireUsers(t, users, 10)
+	})
+}
+
+func TestTransactionWithHandleAndJob(t *testing.T) {
+	eachServer(t, func(t *testing.T, addr string) {
+		const n = 500
+		ctx := t.Context()
+		s := connect(t, remote.Options{MaxTxKeySize: 8 << 10}, addr)
+		users := filledUsers(t, s, n)
+		mail := queue.New[int64](s, "mail", queue.Options{})
+		signUp := func(result error) error {
+			return s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
+				id := must(users.In(tx).Add(ctx, newUser))
+				must(types.NewList[int64](tx, "signups").PushBack(ctx, id))
+				must(mail.In(tx).Add(ctx, id))
+				return result
+			})
+		}
+		requireSignUps := func(want int64) {
+			requireUsers(t, users, n+want)
+			require.Equal(t, want, must(types.NewList[int64](s, "signups").Len(ctx)))
+			require.EqualValues(t, want, must(mail.Stats(ctx)).Ready)
+		}
+
+		require.ErrorIs(t, signUp(errRollback), errRollback)
+		requireSignUps(0)
+		require.NoError(t, signUp(nil))
+		requireSignUps(1)
+	})
+}
+
+func TestTransactionRunsAgainAfterConflict(t *testing.T) {
+	eachServer(t, func(t *testing.T, addr string) {
+		s := connect(t, remote.Options{MaxTxKeySize: 8 << 10}, addr)
+		users := filledUsers(t, s, 500)
+		other := openUsers(t, connect(t, remote.Options{}, addr), byEmail, byTeam)
+		attempts := 0
+		err := s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+			attempts++
+			err := users.In(tx).Insert(ctx, -1, newUser(501))
+			if attempts == 1 {
+				require.NoError(t, other.Insert(t.Context(), 501, newUser(501)))
+			}
+			return err
+		}, users.Keys()...)
+		require.ErrorIs(t, err, table.ErrDuplicate)
+		requireUsers(t, users, 501)
+	})
+}
