@@ -304,9 +304,15 @@ func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 func (h handle) removeRange(ctx context.Context, q Query) (removed int64, err error) {
 	c := h.begin()
 	err = c.beginScan(q, 0)
+	bounded := c.query.index == nil || c.query.limit == 0
 	for err == nil && !c.exhausted() {
 		if err = c.fill(ctx, batchSize); err != nil {
 			break
+		}
+		if !bounded && !c.atEnd && len(c.rows) < c.left {
+			bounded = true
+			err = c.boundByLimit(ctx)
+			continue
 		}
 		var n int64
 		n, err = c.removeRows(ctx, c.takeRows())
@@ -315,6 +321,35 @@ func (h handle) removeRange(ctx context.Context, q Query) (removed int64, err er
 		}
 	}
 	return removed, c.finish("remove range", err)
+}
+
+// boundByLimit reads up to the scan's limit, and restarts the scan with a range that ends there. A removal cannot count
+// toward the limit across batches, because it also removes the later entries of a record that has several.
+func (c *call) boundByLimit(ctx context.Context) error {
+	var last []byte
+	for {
+		r, err := c.next(ctx)
+		if err != nil {
+			return err
+		}
+		if r == nil {
+			break
+		}
+		last = append(last[:0], r.position...)
+	}
+	if last == nil {
+		return nil
+	}
+
+	if c.query.reverse {
+		c.selected.raiseLow(string(last))
+	} else {
+		c.selected.lowerHigh(string(last) + "\x00")
+	}
+	c.rest = c.selected
+	c.atEnd = false
+	c.setLimit(c.query.limit)
+	return nil
 }
 
 // removeRows removes the records of rows, except those that have left the scan's range since they were read.
