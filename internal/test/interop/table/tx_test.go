@@ -15,7 +15,7 @@ import (
 
 func TestTransactionDoesNotDownloadTable(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
-		const n = 3000 // each key has about 200 KB
+		const n = 5000 // each key has over 300 KB
 		var m meter
 		s := connect(t, remote.Options{Dial: m.dial, MaxTxKeySize: 8 << 10}, addr)
 		users := filledUsers(t, s, n)
@@ -27,7 +27,7 @@ func TestTransactionDoesNotDownloadTable(t *testing.T) {
 				}, users.Keys()...))
 			})
 			t.Logf("%s: %d round trips, %d bytes", name, trips, bytes)
-			require.Less(t, bytes, int64(40_000), name)
+			require.Less(t, bytes, int64(60_000), name)
 		}
 
 		moved := userRow{Key: 7, Value: user{Email: "moved", Team: "team8"}}
