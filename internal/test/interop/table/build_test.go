@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/types/table"
 )
 
-// TestBuildDuringWrites builds two indexes while clients without them change one hot record, and random others.
+// TestBuildDuringWrites builds two indexes while clients without them change one hot record and random others.
 func TestBuildDuringWrites(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		ctx := t.Context()

@@ -2,12 +2,10 @@ package table
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"os/exec"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -169,16 +167,8 @@ func awaitCopy(ctx context.Context, primary, replica *store.Store) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, testenv.HangTimeout)
-	defer cancel()
-	for {
+	return poll(ctx, func() (bool, error) {
 		got, _, err := types.NewString[int64](replica, "barrier").Get(ctx)
-		if err != nil {
-			return fmt.Errorf("wait for the replica: %w", err)
-		}
-		if got >= want {
-			return nil
-		}
-		time.Sleep(time.Millisecond)
-	}
+		return got >= want, err
+	})
 }

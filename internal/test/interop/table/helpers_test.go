@@ -30,16 +30,37 @@ const (
 // awaitExpiry waits until each shortTTL that has been set has elapsed on the clock of s.
 func awaitExpiry(ctx context.Context, s *store.Store) error {
 	start, err := s.Now(ctx)
-	for now := start; err == nil && now.Sub(start) <= shortTTL; now, err = s.Now(ctx) {
-		time.Sleep(shortTTL)
+	if err != nil {
+		return err
 	}
-	return err
+	return poll(ctx, func() (bool, error) {
+		now, err := s.Now(ctx)
+		return now.Sub(start) > shortTTL, err
+	})
+}
+
+// poll calls done until it reports true or fails.
+func poll(ctx context.Context, done func() (bool, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, testenv.HangTimeout)
+	defer cancel()
+	ticker := time.NewTicker(time.Millisecond)
+	defer ticker.Stop()
+	for {
+		if ok, err := done(); ok || err != nil {
+			return err
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
 
 // newerServers are the other servers of the long form.
 var newerServers = []string{"redis-8.8", "valkey-9.1"}
 
-// eachRedis calls test in a parallel subtest for each real server, with a name for startServer.
+// eachRedis calls test in a parallel subtest with the name of each real server, and with the names in more.
 func eachRedis(t *testing.T, test func(t *testing.T, server string), more ...string) {
 	t.Parallel()
 	for _, server := range append(append([]string{"redis"}, more...), testenv.Long(newerServers, nil)...) {

@@ -273,23 +273,23 @@ type conflict struct {
 	key   value
 }
 
-// conflicts returns the reasons why it cannot be stored under key.
-func (m *model) conflicts(key value, it item, insert bool) (found []conflict) {
+// conflicts returns the conflicts of a write that stores the given item under key.
+func (m *model) conflicts(key value, it item, insert bool) (list []conflict) {
 	if insert && m.has(key) {
-		found = append(found, conflict{"", key})
+		list = append(list, conflict{"", key})
 	}
 	for other, r := range m.records {
 		if other == key {
 			continue
 		}
 		if r.Email == it.Email {
-			found = append(found, conflict{"email", other})
+			list = append(list, conflict{"email", other})
 		}
 		if slices.ContainsFunc(r.Codes, func(code int64) bool { return slices.Contains(it.Codes, code) }) {
-			found = append(found, conflict{"codes", other})
+			list = append(list, conflict{"codes", other})
 		}
 	}
-	return found
+	return list
 }
 
 // members returns the size of the sorted set of a table that has all indexes, and no pending or expired records.

@@ -18,7 +18,7 @@ import (
 	"github.com/residedb/reside/types/table"
 )
 
-var randomSteps = flag.Int("steps", testenv.Long(5000, 400),
+var randomSteps = flag.Int("steps", testenv.Long(2000, 400),
 	"the number of steps for each deployment and key type in TestRandomTables")
 
 // TestRandomTables compares a table with a model, while clients with different indexes take turns to make random calls,

@@ -56,17 +56,17 @@ func TestReadFromReplicas(t *testing.T) {
 	replica := oracle.NodeAt(t, c.Addrs[1])
 	writer := connect(t, remote.Options{}, primary.Addr)
 	filledUsers(t, writer, overBatch)
-	storeExpired(t, writer, 1001, 1010)
 	replica.CatchUp(primary)
 
 	s := connect(t, remote.Options{ReadFromReplicas: true}, c.Addrs...)
 	users := openUsers(t, s, byEmail, byTeam)
-	replica.CatchUp(primary)
 	primary.Must("CONFIG RESETSTAT")
 	requireUsers(t, users, overBatch)
 	require.NotContains(t, primary.Must("INFO commandstats"), "eval", "expected only the replica to run queries")
 
 	// Writes and builds must read from the primary, so they work while the replica is behind.
+	storeExpired(t, writer, 1001, 1010)
+	replica.CatchUp(primary)
 	replica.Must("CLIENT PAUSE 3600000 WRITE")
 	users = openUsers(t, s, byEmail, byTeam, byVisits)
 	require.NoError(t, users.Insert(ctx, -1, newUser(-1)))
@@ -85,8 +85,9 @@ func TestLocalReadsNeedNoLeader(t *testing.T) {
 	node := c.Node(follower)
 
 	// An election can leave the outcome of a write unknown.
-	fill := func(ctx context.Context) error {
-		users, err := table.Open[int64](ctx, node.Store(), "users", byEmail, byTeam)
+	var users *userTable
+	fill := func(ctx context.Context) (err error) {
+		users, err = table.Open[int64](ctx, node.Local(), "users", byEmail, byTeam)
 		for id := int64(1); id <= 11 && err == nil; id++ {
 			err = users.SetFor(ctx, id, newUser(id), longTTL)
 		}
@@ -103,7 +104,6 @@ func TestLocalReadsNeedNoLeader(t *testing.T) {
 		err = fill(t.Context())
 	}
 	require.NoError(t, err)
-	users := openUsers(t, node.Local(), byEmail, byTeam)
 
 	c.Isolate(follower)
 	requireUsers(t, users, 10)

@@ -92,7 +92,9 @@ func TestRoundTrips(t *testing.T) {
 const numWriters = 4
 
 // concurrently calls work in a goroutine for each of numWriters clients.
-func concurrently(t *testing.T, addr string, work func(ctx context.Context, writer int64, users *userTable, m *meter) error) {
+func concurrently(
+	t *testing.T, addr string, work func(ctx context.Context, writer int64, users *userTable, m *meter) error,
+) {
 	var calls []func() error
 	for writer := range int64(numWriters) {
 		users, m := meteredUsers(t, addr)

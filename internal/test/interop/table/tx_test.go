@@ -19,7 +19,8 @@ func TestTransactionDoesNotDownloadTable(t *testing.T) {
 		var m meter
 		s := connect(t, remote.Options{Dial: m.dial, MaxTxKeySize: 8 << 10}, addr)
 		users := filledUsers(t, s, n)
-		requireFewBytes := func(name string, run func(context.Context, store.TxFunc, ...string) error, f func(context.Context, *userTable)) {
+		type runner func(context.Context, store.TxFunc, ...string) error
+		requireFewBytes := func(name string, run runner, f func(context.Context, *userTable)) {
 			trips, bytes := m.measure(func() {
 				require.NoError(t, run(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 					f(ctx, users.In(tx))
