@@ -44,7 +44,7 @@ func exampleUsers(ctx context.Context, s *store.Store) *table.Table[int64, User]
 func Example() {
 	ctx := context.Background()
 	s := store.New(store.Options{})
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 
 	users, err := table.Open[int64, User](ctx, s, "users", byEmail, byTeam)
 	must(err)
@@ -72,7 +72,7 @@ func Example() {
 func ExampleTable_Page() {
 	ctx := context.Background()
 	s := store.New(store.Options{})
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 	users := exampleUsers(ctx, s)
 
 	cursor := "" // a web service takes it from the URL
@@ -93,7 +93,7 @@ func ExampleTable_Page() {
 func ExampleTable_Add() {
 	ctx := context.Background()
 	s := store.New(store.Options{})
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 	users := exampleUsers(ctx, s)
 
 	id, err := users.Add(ctx, func(id int64) User {
@@ -106,7 +106,7 @@ func ExampleTable_Add() {
 func ExampleTable_Update() {
 	ctx := context.Background()
 	s := store.New(store.Options{})
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 	users := exampleUsers(ctx, s)
 
 	must(users.Update(ctx, 2, func(u *User) error {
@@ -120,7 +120,7 @@ func ExampleTable_Update() {
 func ExampleTable_In() {
 	ctx := context.Background()
 	s := store.New(store.Options{})
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 	users := exampleUsers(ctx, s)
 	tokens, err := table.Open[string, int64](ctx, s, "tokens")
 	must(err)

@@ -49,9 +49,9 @@ func (t *Table) GetFast(
 		guard.Cancel()
 		return dst, false, false, nil
 	}
-	value = append(dst, r.Value...)
+	dst = append(dst, r.Value...)
 	handled, err = finishFast(ctx, e, &key, guard.Release(), r.Deadline)
-	return value, found, handled, err
+	return dst, found, handled, err
 }
 
 // finishFast ends a fast path that has released its locks. It has read data as of the given log position, and a record
