@@ -133,6 +133,7 @@ func (c *call) fill(ctx context.Context, n int) error {
 	c.taken = 0
 	c.atEnd = last == nil
 	covered := c.rest
+	// A batch that reaches the limit is the last, and spares the copy of its position.
 	if !c.atEnd && (len(c.rows) < c.left || len(c.pending) > 0) {
 		c.rest.skipThrough(string(last), c.query.reverse)
 	}
@@ -162,7 +163,7 @@ func (c *call) readRows(rows []row, span storage.Span) (_ []row, last []byte, er
 		_, key := storage.SplitMember(position)
 		r := c.tx.Record(key)
 		if !r.Exists() {
-			err = errNoRecord // on a server, this may be a guess that the remaining reads should be checked with
+			err = errNoRecord // the loop continues, so that on a server one round trip checks all guesses
 		} else if c.tx.Live(&r) {
 			rows = append(rows, c.copyRow(position, r.Value))
 		}

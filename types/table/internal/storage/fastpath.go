@@ -93,15 +93,17 @@ func (t *Table) FirstFast(ctx context.Context, target *command.Target, l *Lookup
 	// Acquire never waits, so the order of the two locks does not matter.
 	recordsKey := t.records.In(target.DB)
 	recordsGuard, records, _ := e.Acquire(ctx, &recordsKey, engine.Hash, 0)
+	defer recordsGuard.Cancel() // also if the next call reads a custom clock that panics
 	orderKey := t.order.In(target.DB)
 	orderGuard, order, _ := e.Acquire(ctx, &orderKey, engine.ZSet, 0)
+	defer orderGuard.Cancel()
+
 	var deadline int64
 	if records != nil && order != nil {
 		deadline, handled = m.find(records.(*hash.Hash), order.(*zset.ZSet), l)
 	}
 	orderGuard.Cancel() // the call counts as one hit
 	if !handled {
-		recordsGuard.Cancel()
 		return false, nil
 	}
 

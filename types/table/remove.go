@@ -1,0 +1,102 @@
+package table
+
+import (
+	"bytes"
+	"context"
+	"unsafe"
+
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// remove removes the record with the key at p, and reports whether it existed.
+func (h handle) remove(ctx context.Context, p unsafe.Pointer) (existed bool, err error) {
+	c := h.begin()
+	if err = c.setKey(p); err == nil {
+		err = c.run(ctx, storage.Writes, func() error {
+			old := c.tx.Record(c.key)
+			existed = c.tx.Live(&old)
+			if old.Exists() {
+				c.tx.Delete(c.key, &old)
+			}
+			return nil
+		})
+	}
+	return existed && !failed(err), c.finish("remove", err)
+}
+
+// removeRange removes the records that q selects, one batch at a time.
+func (h handle) removeRange(ctx context.Context, q Query) (removed int64, err error) {
+	c := h.begin()
+	err = c.beginScan(q, 0)
+	// Only an index can have several entries for a record; see boundByLimit.
+	bounded := c.query.index == nil || c.query.limit == 0
+	for err == nil && !c.exhausted() {
+		if err = c.fill(ctx, batchSize); err != nil {
+			break
+		}
+		if !bounded && !c.atEnd && len(c.rows) < c.left {
+			bounded = true
+			err = c.boundByLimit(ctx)
+			continue
+		}
+		var n int64
+		n, err = c.removeRows(ctx, c.takeRows())
+		if !failed(err) {
+			removed += n
+		}
+	}
+	return removed, c.finish("remove range", err)
+}
+
+// boundByLimit reads up to the scan's limit, and restarts the scan with a range that ends there. A removal cannot count
+// toward the limit across batches, because it also removes the later entries of a record that has several.
+func (c *call) boundByLimit(ctx context.Context) error {
+	var last []byte
+	for {
+		r, err := c.next(ctx)
+		if err != nil {
+			return err
+		}
+		if r == nil {
+			break
+		}
+		last = append(last[:0], r.position...)
+	}
+	if last == nil {
+		return nil
+	}
+
+	if c.query.reverse {
+		c.selected.raiseLow(string(last))
+	} else {
+		c.selected.lowerHigh(string(last) + "\x00")
+	}
+	c.rest = c.selected
+	c.atEnd = false
+	c.setLimit(c.query.limit)
+	return nil
+}
+
+// removeRows removes the records of rows, except those that have left the scan's range since they were read.
+func (c *call) removeRows(ctx context.Context, rows []row) (n int64, err error) {
+	if len(rows) == 0 {
+		return 0, nil
+	}
+	removed := make(map[string]bool, len(rows))
+	err = c.run(ctx, storage.Writes, func() error {
+		clear(removed)
+		for i := range rows {
+			key := rows[i].key
+			r := c.tx.Record(key)
+			if removed[string(key)] || !c.tx.Live(&r) {
+				continue
+			}
+			if bytes.Equal(r.Value, rows[i].value) || c.countSelected(key, &r) > 0 {
+				c.tx.Delete(key, &r)
+				removed[string(key)] = true
+			}
+		}
+		return nil
+	})
+	return int64(len(removed)), err
+}
