@@ -7,6 +7,7 @@ import (
 	"github.com/residedb/reside/internal/ds/hash"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine/event"
+	"github.com/residedb/reside/internal/engine/protected"
 )
 
 // Hash returns the value of an entry of kind Hash.
@@ -137,6 +138,11 @@ func (tx *Tx) hashPut(key Key, op effect.Op, pairs [][]byte) (int, error) {
 		op = effect.HashPut // there is no TTL to preserve
 	}
 	fields.Fit(lim, pairs...)
+
+	// A new index makes every record of a table longer, so no block that it frees would be used again.
+	if fields.Fragmented() && isTable(key) {
+		fields.StartCompaction()
+	}
 	for i := 0; i < len(pairs); i += 2 {
 		if tx.keepUndo {
 			tx.undoField(entry, pairs[i])
@@ -157,6 +163,11 @@ func (tx *Tx) hashPut(key Key, op effect.Op, pairs [][]byte) (int, error) {
 		tx.recordDeadlines(key, fields, pairs)
 	}
 	return added, nil
+}
+
+func isTable(k Key) bool {
+	_, ok := protected.Table.Parse(k.B)
+	return ok
 }
 
 // recordDeadlines logs a HashDeadline effect for each field in pairs that still has a TTL after its value was set.

@@ -170,6 +170,13 @@ func (d *Dict) compactStep() bool {
 	return true
 }
 
+// Fragmented reports whether much of the dict's memory is in free blocks, and no compaction is in progress.
+func (d *Dict) Fragmented() bool { return !d.heap.Compacting() && d.heap.Fragmented() }
+
+// StartCompaction starts a compaction, which the following writes carry out. The dict must be Fragmented. By itself it
+// compacts only when it is mostly empty, because a compaction slows writes down.
+func (d *Dict) StartCompaction() { d.heap.StartCompaction() }
+
 // Bytes returns the memory used by the dict, in bytes. O(1).
 func (d *Dict) Bytes() int64 {
 	if d == nil {

@@ -89,6 +89,12 @@ func (h *Hash) Prefetch(fields [][]byte) {
 	}
 }
 
+// Fragmented reports whether a compaction would free much memory, as it does after all values have changed their size.
+func (h *Hash) Fragmented() bool { return h.table != nil && h.table.Fragmented() }
+
+// StartCompaction starts a compaction of a Fragmented hash, which the following writes carry out.
+func (h *Hash) StartCompaction() { h.table.StartCompaction() }
+
 // Fit prepares the hash for storing the given fields and values: if any of them is longer than lim.MaxSize, it
 // converts the hash from the packed encoding to a hash table.
 func (h *Hash) Fit(lim Limits, parts ...[]byte) {
