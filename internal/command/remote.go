@@ -56,6 +56,7 @@ type RemoteStats struct {
 type RemoteTx struct {
 	DB       int
 	Keys     []engine.Key // to load before Func runs
+	Watched  []engine.Key // likewise, but they are already watched
 	ReadOnly bool
 	Func     func(*Target) error
 }

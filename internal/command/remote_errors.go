@@ -62,6 +62,9 @@ func ParseError(text string) error {
 	if strings.HasPrefix(text, "ERR member ") && strings.HasSuffix(text, " does not exist") { // GEOSEARCH of Valkey 9
 		return ErrNoMember
 	}
+	if strings.HasPrefix(text, "OOM allow-oom flag is not set") { // a full server refuses a script with a shebang
+		return engine.ErrNoMemory
+	}
 	var e arg.Error
 	e.Code, e.Text, _ = strings.Cut(text, " ")
 	switch {

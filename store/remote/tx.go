@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote/internal/txn"
@@ -85,7 +86,7 @@ func (s *servers) transact(ctx context.Context, p command.RemoteTx, hook commitH
 func (c *txConn) attempt(ctx context.Context, config txn.Config, p command.RemoteTx) (result, err error) {
 	t := txn.New(config, c, c.db, p.ReadOnly)
 	defer t.Close()
-	if err := t.Load(ctx, p.Keys); err != nil {
+	if err := t.Load(ctx, p.Watched, p.Keys); err != nil {
 		return nil, cmp.Or(t.Err(), err)
 	}
 	result = p.Func(t.Target())
@@ -144,7 +145,7 @@ func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Args, wri
 		}
 	}
 	sent := c.conn.gate.begin()
-	v, err := c.conn.exec(ctx, commands)
+	v, err := c.exec(ctx, t, commands, writes)
 	c.conn.gate.end(sent, writes, err)
 	if err == nil {
 		if !t.Committed(v) {
@@ -161,6 +162,24 @@ func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Args, wri
 		return unknown(f.err) // after an error inside EXEC, the other commands have run
 	}
 	return err
+}
+
+// exec runs the commands that end t, and returns the reply of EXEC or its equivalent.
+//
+// A full Redis 7.0 rejects every command after MULTI, but a table must still allow reads and removals. The commands of
+// a transaction that uses one are a single script, so it is sent alone where that is as good.
+func (c *txConn) exec(ctx context.Context, t *txn.Tx, commands []txn.Args, writes bool) (reply.Value, error) {
+	if !t.UsesTable() || (writes && c.conn.watching) {
+		return c.conn.exec(ctx, commands)
+	}
+	v, err := c.conn.do(ctx, commands[0])
+	if err == nil && c.conn.watching {
+		// If the watched keys are unchanged now, they were so when the script checked its guards.
+		if unchanged, err := c.conn.exec(ctx, nil); err != nil || !unchanged.NotNull() {
+			return unchanged, err
+		}
+	}
+	return reply.Value{Kind: reply.Array, Elems: []reply.Value{v}}, err
 }
 
 // redirectedKeys returns the keys that the transaction's next attempt must access first. f is the failure of the

@@ -77,7 +77,7 @@ func (w *watch) Close() {
 func (w *watch) Update(ctx context.Context, p command.RemoteTx) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	p.Keys = slices.Concat(w.tx.keys, p.Keys) // loading them detects a change before the function runs
+	p.Watched = slices.Clone(w.tx.keys) // loading them detects a change before the function runs
 	result, err := w.tx.attempt(ctx, w.tx.watchConfig, p)
 	if err != nil {
 		if f := failureOf(err); f.retryable(false) { // nothing was written, and the watch is lost

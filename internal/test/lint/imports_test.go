@@ -119,7 +119,7 @@ func layers() []row {
 		{"store/debug", []string{"internal/sharding", "internal/bridge", "store", "replicate/psync", "internal/server", "internal/engine", "internal/engine/protected",
 			"internal/base/glob", "internal/ds/...", "internal/command", "internal/command/arg", "types", "types/queue"}},
 		{"store/remote/internal/txn", []string{"internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/event",
-			"internal/command/replay", "internal/repl/propagate", "internal/engine/runner", "internal/wire"}},
+			"internal/command/replay", "internal/repl/propagate", "internal/engine/protected", "internal/engine/runner", "internal/wire"}},
 		{"store/remote", []string{"internal/sharding", "internal/bridge", "store/remote/internal/txn", "store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/event", "internal/base/glob", "internal/pubsub",
 			"internal/command/replay", "internal/repl/propagate", "internal/wire/bufconn", "internal/base/asynclog", "internal/engine/runner", "internal/cluster", "internal/wire/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
 		{"store/metrics/...", []string{"internal/sharding", "internal/base/ctxcall", "internal/bridge", "internal/command", "internal/command/arg",

@@ -9,12 +9,16 @@ import (
 )
 
 // A guard is a condition on a stream's consumer groups that must still hold at the commit. With the query "HGET field"
-// it is a condition on one field of a hash instead.
+// it is a condition on one field of a hash instead. If its digest starts with commandGuard, the query is any read-only
+// command without its key.
 type guard struct {
 	key    []byte
 	query  Args // the arguments of XPENDING after the key, a name for that group's position, or none for all groups
 	digest []byte
 }
+
+// commandGuard marks the digest of a command's result. commitLua repeats it.
+const commandGuard = "="
 
 // observeLua defines observe, which returns the digest of a guard and the reply of its XPENDING.
 // A digest covers the IDs, owners and delivery counts of pending entries, but not their idle times.
@@ -56,10 +60,18 @@ func observeCommand(key []byte, query Args) Args {
 // guards, the guards (digest, key, query) and the commands, each preceded by its number of arguments.
 //
 // A script cannot be undone, so it checks all commands before it runs the first.
-const commitLua = observeLua + `local at = 2
+const commitLua = observeLua + `local function observeCommand(key, name, ...)
+ local result = redis.call(name, key, ...)
+ if type(result) == 'number' then result = string.format('%d', result) end
+ if type(result) ~= 'table' then result = {result or nil} end
+ for i, element in ipairs(result) do result[i] = #element .. ':' .. element end
+ return '=' .. redis.sha1hex(table.concat(result))
+end
+local at = 2
 for _ = 1, tonumber(ARGV[1]) do
- local n = tonumber(ARGV[at])
- if observe(unpack(ARGV, at + 2, at + n)) ~= ARGV[at + 1] then return 0 end
+ local n, digest = tonumber(ARGV[at]), ARGV[at + 1]
+ local check = digest:sub(1, 1) == '=' and observeCommand or observe
+ if check(unpack(ARGV, at + 2, at + n)) ~= digest then return 0 end
  at = at + n + 1
 end
 local function each(f)
@@ -91,7 +103,11 @@ func (t *Tx) Commit() ([]Args, error) {
 		return append(t.Validate(), t.queue...), nil
 	}
 	// The shebang makes the server refuse the script as a whole if it cannot write.
-	script := t.guardedScript("EVAL", "#!lua\n"+commitLua)
+	shebang := "#!lua flags=allow-oom\n"
+	if slices.ContainsFunc(t.queue, t.mayGrow) {
+		shebang = "#!lua\n"
+	}
+	script := t.guardedScript("EVAL", shebang+commitLua)
 	for _, w := range t.queue {
 		pieces, err := split(w)
 		if err != nil {
@@ -104,8 +120,14 @@ func (t *Tx) Commit() ([]Args, error) {
 	return []Args{script}, nil
 }
 
-// Validate returns the commands, to be sent between MULTI and EXEC, that check that the consumer groups read by the
-// transaction are unchanged. Unlike [Tx.Commit], it omits the transaction's writes.
+// mayGrow reports whether a full server rejects the command w.
+func (t *Tx) mayGrow(w Args) bool {
+	named, _ := t.config.Commands().FindCalled(w)
+	return named == nil || named.Meta().Flags.Has(command.DenyOOM)
+}
+
+// Validate returns the commands, to be sent between MULTI and EXEC, that check the transaction's guards. Unlike
+// [Tx.Commit], it omits the transaction's writes.
 func (t *Tx) Validate() []Args {
 	if len(t.guards) == 0 {
 		return nil
@@ -143,7 +165,7 @@ func split(w Args) (pieces []Args, err error) {
 	case name == "zadd" || name == "geoadd":
 		header = len(w) - len(skipFlags(w[2:]))
 	case !slices.Contains([]string{"hset", "hdel", "sadd", "srem", "zrem", "lpush", "rpush", "lpushx", "rpushx", "xdel"}, name):
-		return nil, fmt.Errorf("%w: %s has %d arguments, too many for the Lua script that commits a transaction that uses a consumer group or adds a unique job", command.ErrRemoteUnsupported, w[0], len(w)-1)
+		return nil, fmt.Errorf("%w: %s has %d arguments, too many for the Lua script that commits a transaction that uses a table or a consumer group, or adds a unique job", command.ErrRemoteUnsupported, w[0], len(w)-1)
 	}
 	for args := range slices.Chunk(w[header:], maxScriptArgs-2) { // a multiple of 2 and 3 keeps pairs and triples whole
 		pieces = append(pieces, slices.Concat(w[:header], args))

@@ -24,4 +24,9 @@
 //
 // [Tx.Append] queues writes whose results the caller does not need, such as adding a job to a queue. It checks the
 // types of their keys, but does not watch them.
+//
+// # Tables
+//
+// A table has many writers, so a transaction that watched its keys would hardly ever commit. Package table therefore
+// reads them unwatched, records a guard for each result, and queues its writes itself; see [command.Guarder].
 package txn

@@ -17,6 +17,7 @@ type key struct {
 	engine.Key
 	value
 	typeChecked bool // by [Tx.Append]
+	state       any  // see [Tx.State]
 }
 
 // value is the part of a key's state that RENAME moves.

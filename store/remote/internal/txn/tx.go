@@ -9,6 +9,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
@@ -79,10 +80,15 @@ func (t *Tx) Close() {
 	t.local.eng.Close()
 }
 
-// Load watches and prefetches keys in one round trip, before the user's transaction function accesses them.
-func (t *Tx) Load(ctx context.Context, keys []engine.Key) error {
-	_, err := t.load(ctx, keys, false)
-	return err
+// Load watches and prefetches keys in one round trip, before the user's transaction function accesses them. It omits
+// the keys of tables, which use guards instead, unless they are among those that are watched already.
+func (t *Tx) Load(ctx context.Context, watched, keys []engine.Key) error {
+	for _, k := range keys {
+		if _, isTable := protected.Table.Parse(k.B); !isTable {
+			watched = append(watched, k)
+		}
+	}
+	return t.WatchKeys(ctx, watched)
 }
 
 // Do handles the request q, made by a typed handle inside the transaction. It returns [command.ErrLocal] if the

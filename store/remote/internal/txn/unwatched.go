@@ -1,0 +1,89 @@
+package txn
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha1"
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// This file implements [command.Guarder].
+
+// State implements [command.Guarder].
+func (t *Tx) State(name engine.Key) (*any, error) {
+	k, err := t.lookup(name)
+	switch {
+	case t.err != nil:
+		return nil, t.err
+	case err != nil:
+		return nil, err
+	case k.written:
+		return nil, fmt.Errorf("%w: a transaction cannot use a table after it has changed the key %q by other means",
+			command.ErrRemoteUnsupported, k.B)
+	}
+	return &k.state, nil
+}
+
+// EvalUnwatched implements [command.Guarder].
+func (t *Tx) EvalUnwatched(ctx context.Context, s *command.Lua, keys []engine.Key, args [][]byte) (reply.Value, error) {
+	operands := Args{formatInt(int64(len(keys)))}
+	for _, k := range keys {
+		if _, err := t.lookup(k); err != nil { // the commit script must declare it
+			return reply.Value{}, err
+		}
+		operands = append(operands, k.B)
+	}
+	operands = append(operands, args...)
+
+	replies, err := t.roundTrip(ctx, keys, []Args{append(stringArgs("EVALSHA_RO", s.SHA), operands...)})
+	if err == nil && replies[0].Kind == reply.Error && bytes.HasPrefix(replies[0].Text, []byte("NOSCRIPT")) {
+		replies, err = t.roundTrip(ctx, nil, []Args{append(stringArgs("EVAL_RO", s.Source), operands...)})
+	}
+	if err == nil {
+		err = firstError(replies)
+	}
+	if err != nil {
+		return reply.Value{}, err
+	}
+	return replies[0], nil
+}
+
+// Guard implements [command.Guarder].
+func (t *Tx) Guard(w Args, result [][]byte) {
+	h := sha1.New()
+	for _, element := range result {
+		fmt.Fprintf(h, "%d:%s", len(element), element)
+	}
+	w = clone(w)
+	digest := hex.AppendEncode([]byte(commandGuard), h.Sum(nil))
+	t.guards = append(t.guards, guard{key: w[1], query: slices.Concat(w[:1], w[2:]), digest: digest})
+}
+
+// UsesTable reports whether Guard has been called.
+func (t *Tx) UsesTable() bool {
+	return slices.ContainsFunc(t.guards, func(g guard) bool { return bytes.HasPrefix(g.digest, []byte(commandGuard)) })
+}
+
+// Conflict implements [command.Guarder].
+func (t *Tx) Conflict() error { return t.conflict() }
+
+// Queue implements [command.Guarder].
+func (t *Tx) Queue(w Args) { t.queue = append(t.queue, clone(w)) }
+
+// WatchKeys implements [command.Guarder].
+func (t *Tx) WatchKeys(ctx context.Context, keys []engine.Key) error {
+	_, err := t.load(ctx, keys, false)
+	return err
+}
+
+// Watches implements [command.Guarder].
+func (t *Tx) Watches(name engine.Key) bool {
+	k := t.keys[string(name.B)]
+	return k != nil && k.loaded
+}
