@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
@@ -37,9 +38,10 @@ func TestInterruptedBuildResumes(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 
 	calls := 0
-	u := open(t, s, hookedEmail(func(User) { calls++ }))
+	index := hookedEmail(func(User) { calls++ })
+	u := open(t, s, index)
 	require.Less(t, calls, 1000, "the build must not start over")
-	require.Equal(t, keys(t, u, u.ByKey()), keys(t, u, byEmail))
+	require.Equal(t, keys(t, u, u.ByKey()), keys(t, u, index))
 }
 
 func TestBuildIncludesConcurrentWrites(t *testing.T) {
@@ -47,7 +49,7 @@ func TestBuildIncludesConcurrentWrites(t *testing.T) {
 	old := open(t, s)
 	fill(t, old, 600)
 	written := false
-	u := open(t, s, hookedEmail(func(u User) {
+	index := hookedEmail(func(u User) {
 		if u.Email != user(300).Email || written {
 			return
 		}
@@ -58,9 +60,31 @@ func TestBuildIncludesConcurrentWrites(t *testing.T) {
 		require.NoError(t, errorOf(old.Expire(t.Context(), 301, time.Hour)))
 		require.NoError(t, errorOf(old.Remove(t.Context(), 302)))
 		require.NoError(t, old.Set(t.Context(), 600, User{Email: "z"}))
-	}))
-	require.Equal(t, []int64{1, 299, 600}, keys(t, u, byEmail.From("x")))
-	require.ElementsMatch(t, keys(t, u, u.ByKey()), keys(t, u, byEmail))
+	})
+	u := open(t, s, index)
+	require.Equal(t, []int64{1, 299, 600}, keys(t, u, index.From("x")))
+	require.ElementsMatch(t, keys(t, u, u.ByKey()), keys(t, u, index))
+}
+
+func TestBuildNeedsLittleExtraMemory(t *testing.T) {
+	testenv.Sequential(t)
+	built := newStore(t, store.Options{})
+	fill(t, open(t, built, byEmail), 20_000)
+	open(t, built, byEmail, byTeam)
+	direct := newStore(t, store.Options{})
+	fill(t, open(t, direct, byEmail, byTeam), 20_000)
+	require.Less(t, float64(built.Stats().Memory), 1.12*float64(direct.Stats().Memory))
+}
+
+func TestIndexThatDoesNotFitIsDiscarded(t *testing.T) {
+	s := newStore(t, store.Options{MaxMemory: 2 << 20})
+	u := open(t, s, byEmail)
+	n := int64(0)
+	for ; s.Stats().Memory < 1800<<10; n++ {
+		require.NoError(t, u.Insert(t.Context(), n, user(n)))
+	}
+	require.ErrorIs(t, errorOf(table.Open[int64](t.Context(), s, "users", byEmail, byTeam)), store.ErrNoMemory)
+	require.NoError(t, u.Insert(t.Context(), n, user(n)), "the old release must have room again")
 }
 
 func TestQueriesIncludePendingRecords(t *testing.T) {

@@ -2,6 +2,7 @@ package table_test
 
 import (
 	"context"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
 )
 
@@ -54,9 +56,9 @@ func TestExpiredRecordsDoNotBlockWrites(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		u := open(t, s, byEmail)
 		for id := range int64(5) {
-			require.NoError(t, u.InsertFor(t.Context(), id, user(id), time.Second))
+			require.NoError(t, u.InsertFor(t.Context(), id, user(id), time.Millisecond))
 		}
-		pass(time.Second)
+		pass(time.Millisecond)
 
 		// The transaction keeps the background work out.
 		require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
@@ -112,31 +114,56 @@ func TestRecordDoesNotExpireDuringATransaction(t *testing.T) {
 	})
 }
 
-func TestAnyUseReclaimsExpiredRecords(t *testing.T) {
-	for name, use := range map[string]func(t *testing.T, s *store.Store, u *users){
-		"Get": func(t *testing.T, _ *store.Store, u *users) { require.NoError(t, errorOf2(u.Get(t.Context(), 0))) },
-		"First": func(t *testing.T, _ *store.Store, u *users) {
-			require.NoError(t, errorOf2(u.First(t.Context(), byEmail)))
-		},
-		"Set":  func(t *testing.T, _ *store.Store, u *users) { require.NoError(t, u.Set(t.Context(), 0, user(0))) },
-		"Open": func(t *testing.T, s *store.Store, _ *users) { open(t, s) },
-		"View": func(t *testing.T, s *store.Store, u *users) {
-			require.NoError(t, s.View(t.Context(), func(ctx context.Context, tx *store.Tx) error { return errorOf(u.In(tx).Len(ctx)) }))
-		},
+func TestOpenTableReclaimsExpiredRecords(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		u := open(t, s, byEmail)
+		require.NoError(t, u.SetFor(t.Context(), 0, user(0), time.Hour))
+		for id := int64(1); id < 1000; id++ {
+			require.NoError(t, u.SetFor(t.Context(), id, user(id), time.Minute))
+		}
+		pass(time.Minute)
+		fields, _ := stored(t, s, u)
+		require.EqualValues(t, 2, fields)
+		pass(time.Hour)
+		fields, members := stored(t, s, u)
+		require.Equal(t, [2]int64{1, 1}, [2]int64{fields, members})
+	})
+}
+
+func TestTimerDoesNotKeepATableAlive(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		require.NoError(t, open(t, s).SetFor(t.Context(), 1, user(1), time.Minute))
+		runtime.GC()
+		pass(time.Hour)
+		records := types.NewHash[string, string](s, "reside:table:{users}:records")
+		n, err := records.Len(t.Context())
+		require.NoError(t, err)
+		require.EqualValues(t, 2, n)
+
+		fields, _ := stored(t, s, open(t, s))
+		require.EqualValues(t, 1, fields, "Open must reclaim the record before it returns")
+	})
+}
+
+func TestCallsReclaimAfterAPromotion(t *testing.T) {
+	for name, use := range map[string]func(ctx context.Context, u *users) error{
+		"Get":   func(ctx context.Context, u *users) error { return errorOf2(u.Get(ctx, 0)) },
+		"First": func(ctx context.Context, u *users) error { return errorOf2(u.First(ctx, byEmail)) },
+		"Set":   func(ctx context.Context, u *users) error { return u.Set(ctx, 0, user(0)) },
 	} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
-				u := open(t, s, byEmail)
-				require.NoError(t, u.Set(t.Context(), 0, user(0)))
-				for id := int64(1); id < 1000; id++ {
-					require.NoError(t, u.SetFor(t.Context(), id, user(id), time.Second))
-				}
-				pass(time.Second)
-				use(t, s, u)
-				synctest.Wait()
-				fields, members := stored(t, s, u)
-				require.Equal(t, [2]int64{2, 3}, [2]int64{fields, members})
-			})
+		bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+			primary := open(t, s, byEmail)
+			require.NoError(t, primary.Set(t.Context(), 0, user(0)))
+			require.NoError(t, primary.SetFor(t.Context(), 1, user(1), time.Second))
+			follower := follow(t, s)
+			u := open(t, follower, byEmail)
+			pass(time.Minute)
+
+			require.NoError(t, follower.Promote(t.Context()))
+			require.NoError(t, use(t.Context(), u), name)
+			synctest.Wait()
+			fields, _ := stored(t, follower, u)
+			require.EqualValues(t, 2, fields, name)
 		})
 	}
 }
@@ -145,10 +172,10 @@ func TestStoreFullOfExpiredRecordsAcceptsWrites(t *testing.T) {
 	bubble(t, store.Options{MaxMemory: 1 << 20}, func(t *testing.T, s *store.Store) {
 		u := open(t, s, byEmail)
 		n := int64(0)
-		for u.InsertFor(t.Context(), n, user(n), time.Second) == nil {
+		for u.InsertFor(t.Context(), n, user(n), time.Millisecond) == nil {
 			n++
 		}
-		pass(time.Second)
+		pass(time.Millisecond) // before the background work starts
 		require.NoError(t, u.Insert(t.Context(), n, user(n)))
 	})
 }
@@ -156,8 +183,8 @@ func TestStoreFullOfExpiredRecordsAcceptsWrites(t *testing.T) {
 func TestReclaimingDoesNotHoldUpViews(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		u := open(t, s)
-		require.NoError(t, u.SetFor(t.Context(), 1, user(1), time.Second))
-		pass(time.Second)
+		require.NoError(t, u.SetFor(t.Context(), 1, user(1), time.Millisecond))
+		pass(time.Millisecond)
 		count := func(ctx context.Context, tx *store.Tx) error { return errorOf(u.In(tx).Len(ctx)) }
 		require.NoError(t, s.View(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 			require.NoError(t, count(ctx, tx))

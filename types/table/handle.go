@@ -46,6 +46,14 @@ type handle struct {
 
 func (h handle) inTx() bool { return h.target.Tx != nil }
 
+// outsideTx returns a handle for the same database that is not in a transaction.
+func (h handle) outsideTx() handle {
+	if h.inTx() {
+		h.target = h.home.WithDB(h.target.DB)
+	}
+	return h
+}
+
 // A call is the state of one call of a method. It is pooled.
 type call struct {
 	handle
@@ -89,6 +97,12 @@ func (c *call) end() {
 	}
 }
 
+func (c *call) beginTx() {
+	if c.tx == nil {
+		c.tx = storage.Begin(c.target, c.storage)
+	}
+}
+
 // endTx forgets the reads of the call's steps, which a Tx on a server keeps as guesses.
 func (c *call) endTx() {
 	if c.tx != nil {
@@ -123,11 +137,11 @@ func (c *call) run(ctx context.Context, mode storage.Mode, step func() error) er
 
 // runUnchecked is like run for a step that reads the header itself.
 func (c *call) runUnchecked(ctx context.Context, mode storage.Mode, step func() error) error {
-	if c.tx == nil {
-		c.tx = storage.Begin(c.target, c.storage)
-	}
+	c.beginTx()
 	err := c.tx.Run(ctx, mode, step)
-	c.noteExpiry(c.tx.Expiry())
+	if err == nil || ctx.Err() == nil { // otherwise the step may not have run
+		c.noteExpiry(c.tx.Expiry())
+	}
 	return err
 }
 

@@ -16,17 +16,17 @@ func (c *call) nextID(ctx context.Context, p unsafe.Pointer, taken bool) error {
 	if !c.table.key.IsInteger() {
 		return errorf(store.ErrOptions, "generated keys are integers, but the key type is %s", c.table.key.Type())
 	}
-	id, err := c.increment(ctx, 1)
+	id, existed, err := c.increment(ctx)
 	if err != nil {
 		return err
 	}
 
 	// A table that has had no generated ID may have been filled by other calls, as in an import.
-	isFirst := id == 1 && c.schema.exists
+	isFirst := id == 1 && existed
 	if taken || isFirst {
 		last, err := c.lastID(ctx)
 		if err == nil && last >= id {
-			id, err = c.increment(ctx, last-id+1)
+			id, err = c.incrementBeyond(ctx, last)
 		}
 		if err != nil {
 			return err
@@ -38,16 +38,44 @@ func (c *call) nextID(ctx context.Context, p unsafe.Pointer, taken bool) error {
 	return nil
 }
 
-func (c *call) increment(ctx context.Context, n int64) (int64, error) {
+// writeCounter runs a step that changes only the counter of IDs.
+//
+// In a transaction on a server it does so at once, outside the transaction, as SQL databases do. Otherwise all
+// transactions that add a record would conflict.
+func (c *call) writeCounter(ctx context.Context, step func(c *call)) (counter int64, existed bool, _ error) {
+	c.beginTx()
+	if c.tx.IsUnwatched() {
+		c = c.outsideTx().begin()
+		defer c.end()
+		ctx = c.client.WithoutTx(ctx)
+	}
 	err := c.write(ctx, func() error {
-		c.tx.Increment(n)
+		step(c)
 		return nil
 	})
 	if failed(err) {
-		return 0, err
+		return 0, false, err
 	}
 	// Replicas receive writes in order, so the confirmation of the record covers the counter.
-	return c.tx.Counter(), nil
+	return c.tx.Counter(), c.schema.exists, nil
+}
+
+// increment returns the next ID, and reports whether the table existed.
+func (c *call) increment(ctx context.Context) (id int64, existed bool, _ error) {
+	return c.writeCounter(ctx, func(c *call) { c.tx.Increment(1) })
+}
+
+// incrementBeyond returns a new ID that is greater than last.
+func (c *call) incrementBeyond(ctx context.Context, last int64) (id int64, err error) {
+	_, _, err = c.writeCounter(ctx, func(c *call) {
+		if c.tx.StoredCounter() < last { // another caller may have raised it already
+			c.tx.SetCounter(last)
+		}
+	})
+	if err == nil {
+		id, _, err = c.increment(ctx)
+	}
+	return id, err
 }
 
 // lastID returns the greatest key of a table with integer keys, or 0 if it is empty.

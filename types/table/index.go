@@ -87,6 +87,7 @@ func (x *Index[I, V]) Unique() *Index[I, V] {
 type index struct {
 	name   string
 	unique bool
+	origin *index       // the index itself, or the one that it is a unique copy of
 	codec  *tuple.Codec // nil if err is set
 	err    error        // why the type of the values cannot be used
 }
@@ -94,6 +95,7 @@ type index struct {
 // indexQuery returns the query for all entries of a new index.
 func indexQuery(name string, values reflect.Type) query {
 	x := &index{name: name}
+	x.origin = x
 	x.codec, x.err = tuple.For(values)
 	if x.err != nil {
 		x.err = errorf(store.ErrOptions, "index %q: %w", name, x.err)

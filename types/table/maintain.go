@@ -4,45 +4,102 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"github.com/residedb/reside/internal/bridge/scripterr"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types/table/internal/storage"
 )
 
-// Pauses between two runs of the maintenance. They are in real time, because a test's clock may stand still.
+// The shortest pauses between two runs of the maintenance.
 const (
 	maintenancePause = 250 * time.Millisecond
 	failurePause     = 5 * time.Second
 )
 
-// maintenance is the state of a table's background work: reclaiming expired records, and indexing pending ones. A call
-// that notices such work starts a goroutine, which ends when the work is done or the store is closed. An idle table
-// thus has no goroutine or timer, and needs no Close method.
+// maintenance is the state of a table's background work: reclaiming expired records, and indexing pending ones. It runs
+// in a goroutine, which a call or a timer starts and which ends when the work is done. The timer does not keep the table
+// alive, so a table needs no Close method.
 type maintenance struct {
 	nextExpiry atomic.Int64  // the earliest expiration time that a call has seen, or 0
 	behind     []atomic.Bool // for each declared index, whether it should catch up
-	running    atomic.Bool
-	notBefore  atomic.Pointer[time.Time] // nil before the first run
+	scheduled  atomic.Int64  // the expiration time for which the timer is set, or 0
+
+	running   atomic.Bool
+	notBefore atomic.Pointer[time.Time] // for calls, in real time because a test's clock may stand still; may be nil
+
+	mu     sync.Mutex
+	timer  engine.Timer // nil if none is set
+	skew   int64        // how far the clock of the TTLs is ahead of the client's, in milliseconds
+	failed bool         // the last run has failed, as it does on a replica, so only a call starts the next
 }
 
-// noteExpiry records the results of storage.Tx.Expiry, and has expired records reclaimed.
-func (h handle) noteExpiry(next int64, due bool) {
-	if h.maintenance.nextExpiry.Load() != next {
-		h.maintenance.nextExpiry.Store(next)
+// noteExpiry records the results of storage.Tx.Expiry, and has the records reclaimed that have expired or will.
+func (h handle) noteExpiry(next, now int64) {
+	m := &h.maintenance
+	if m.nextExpiry.Load() != next {
+		m.nextExpiry.Store(next)
 	}
-	if due {
+	if next == 0 || now == 0 {
+		return
+	}
+	if next <= now {
 		h.startMaintenance()
 	}
+	if scheduled := m.scheduled.Load(); scheduled == 0 || next < scheduled {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.skew = now - h.client.Now()
+		h.schedule(next)
+	}
 }
 
-// checkExpiry takes the place of noteExpiry after a fast path, which does not read the expiration times.
+// checkExpiry takes the place of noteExpiry after a fast path, which does not read the expiration times. It matters
+// only after a failure, when no timer is set.
 func (h handle) checkExpiry() {
 	if next := h.maintenance.nextExpiry.Load(); next != 0 && next <= h.client.WallMillis() {
 		h.startMaintenance()
 	}
+}
+
+// schedule sets the timer for the expiration time next, which may be 0 for none. The caller must hold the mutex.
+func (t *table) schedule(next int64) {
+	m := &t.maintenance
+	m.scheduled.Store(next)
+	if m.timer != nil {
+		m.timer.Stop()
+		m.timer = nil
+	}
+	if next != 0 && !m.failed {
+		t.setTimer(max(next-m.skew, t.client.Now()+maintenancePause.Milliseconds()))
+	}
+}
+
+// setTimer has the maintenance run at the given time of the client's clock. The caller must hold the mutex.
+func (t *table) setTimer(at int64) {
+	ref := weak.Make(t)
+	var timer engine.Timer
+	timer = t.client.At(at, t.client.Contained("maintaining a table", func() {
+		t := ref.Value()
+		if t == nil || t.client.Err() != nil {
+			return
+		}
+		m := &t.maintenance
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		switch {
+		case m.timer != timer: // it has been replaced
+		case t.client.Now() < at:
+			t.setTimer(at)
+		default:
+			handle{t, t.home}.startMaintenanceNow()
+		}
+	}))
+	t.maintenance.timer = timer
 }
 
 // catchUpLater has the declared index at the given position brought up to date.
@@ -52,31 +109,41 @@ func (h handle) catchUpLater(position int) {
 }
 
 func (h handle) startMaintenance() {
-	m := &h.maintenance
-	if at := m.notBefore.Load(); at != nil && time.Now().Before(*at) {
-		return
+	if at := h.maintenance.notBefore.Load(); at == nil || !time.Now().Before(*at) {
+		h.startMaintenanceNow()
 	}
+}
+
+func (h handle) startMaintenanceNow() {
+	m := &h.maintenance
 	if m.running.Load() || !m.running.CompareAndSwap(false, true) {
 		return
 	}
-
-	outside := h
-	if h.inTx() {
-		outside.target = h.home.WithDB(h.target.DB)
-	}
+	outside := h.outsideTx()
 	go h.client.Contained("maintaining a table", func() {
-		pause := failurePause
-		defer func() { // also after a panic of an index function
-			next := time.Now().Add(pause)
-			m.notBefore.Store(&next)
-			m.running.Store(false)
-		}()
-		if err := outside.maintain(h.client.Context()); err != nil {
+		failed := true
+		defer func() { outside.endMaintenance(failed) }() // also after a panic of an index function
+		err := outside.maintain(h.client.Context())
+		if failed = err != nil; failed {
 			outside.logFailure(err)
-		} else {
-			pause = maintenancePause
 		}
 	})()
+}
+
+func (t *table) endMaintenance(failed bool) {
+	m := &t.maintenance
+	pause := maintenancePause
+	if failed {
+		pause = failurePause
+	}
+	notBefore := time.Now().Add(pause)
+	m.notBefore.Store(&notBefore)
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.running.Store(false)
+	m.failed = failed
+	t.schedule(m.nextExpiry.Load())
 }
 
 // maintain does all background work that is due.
@@ -107,7 +174,7 @@ func (h handle) reclaimPromptly(ctx context.Context) (more bool, err error) {
 		defer cancel()
 	}
 	_, more, err = h.reclaim(ctx)
-	if err == context.DeadlineExceeded && h.target.Remote == nil {
+	if errors.Is(err, context.DeadlineExceeded) && h.target.Remote == nil {
 		return false, nil
 	}
 	return more, err

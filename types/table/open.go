@@ -33,7 +33,8 @@ type Options[V any] struct {
 //
 // If the stored table lacks one of the indexes, Open builds it from the existing records, in O(n log n). Other
 // goroutines and processes can use the table meanwhile, and an interrupted build resumes in the next Open. If the
-// records violate a new unique index, Open discards the index and returns a [*DuplicateError].
+// records violate a new unique index, or the store has no room for it, Open discards the index and returns a
+// [*DuplicateError] or store.ErrNoMemory.
 //
 // Open needs no permission to write. Where it cannot build an index, as on a replica, it succeeds, and queries on that
 // index fail with [ErrIndexNotReady] until another process has built it.
@@ -117,7 +118,7 @@ func (t *table) open(ctx context.Context, s *store.Store, prefix string, key ref
 
 	// A process that cannot write can still use the keys and the other indexes, and remove records from a full store.
 	err = h.prepare(ctx, &state)
-	if cannotWrite(err) {
+	if cannotWrite(err) && !errors.Is(err, errDiscarded) {
 		h.logFailure(err)
 		return h, nil
 	}
@@ -246,16 +247,21 @@ func (h handle) buildNew(ctx context.Context, position int) error {
 		return b.indexPending(ctx)
 	}
 
-	// The next attempt may come with a corrected function, whose entries must not be mixed with these.
-	unsuitable := []error{ErrDuplicate, types.ErrEncode, types.ErrDecode, store.ErrTooLong}
-	if slices.ContainsFunc(unsuitable, func(cause error) bool { return errors.Is(err, cause) }) {
-		_, cleanup := h.unregister(ctx, h.indexes[position].name, true)
-		if cleanup == nil {
-			cleanup = h.removeDropped(ctx, storage.Optional)
-		}
-		if cleanup != nil {
-			h.logFailure(cleanup)
-		}
+	// The next attempt may come with a corrected function, whose entries must not be mixed with these. And an index
+	// that does not fit must not take the memory that other writers need.
+	unsuitable := []error{ErrDuplicate, types.ErrEncode, types.ErrDecode, store.ErrTooLong, store.ErrNoMemory}
+	if !slices.ContainsFunc(unsuitable, func(cause error) bool { return errors.Is(err, cause) }) {
+		return err
 	}
-	return err
+	_, cleanup := h.unregister(ctx, h.indexes[position].name, true)
+	if cleanup == nil {
+		cleanup = h.removeDropped(ctx, storage.Optional)
+	}
+	if cleanup != nil {
+		h.logFailure(cleanup)
+	}
+	return &detailedError{errDiscarded, err}
 }
+
+// errDiscarded marks the error of a build that has been undone.
+var errDiscarded = errors.New("table: the new index has been discarded")

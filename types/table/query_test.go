@@ -154,6 +154,8 @@ func TestInvalidQueriesFail(t *testing.T) {
 		"other key type":  {other.ByKey(), store.ErrOptions},
 		"wrong prefix":    {byTeam.Prefix(7), store.ErrOptions},
 		"too many fields": {byTeam.Prefix("a", "b", "c"), store.ErrOptions},
+		"whole struct":    {byTeam.Prefix(TeamName{Team: "a"}), store.ErrOptions},
+		"same name":       {table.NewIndex("score", func(User) float64 { return 1 }), store.ErrOptions},
 		"limit":           {byTeam.Limit(0), store.ErrCount},
 		"NaN":             {byScore.From(math.NaN()), types.ErrEncode},
 		"long bound":      {byTeam.From(TeamName{Team: strings.Repeat("x", 1<<16)}), store.ErrTooLong},

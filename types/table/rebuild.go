@@ -71,7 +71,7 @@ func (c *call) restoreMembers(ctx context.Context, keys [][]byte) error {
 // numRecordFields returns the number of fields of the hash that hold records.
 func (c *call) numRecordFields() int64 {
 	n := c.tx.NumFields() - 1 // the schema
-	if c.tx.HasCounter() {
+	if c.tx.StoredCounter() != 0 {
 		n--
 	}
 	for _, x := range c.schema.Indexes {

@@ -75,11 +75,11 @@ func (t *table) positionOf(q *query) (int, error) {
 		return 0, nil
 	}
 	for position, x := range t.indexes {
-		if x.name == q.index.name && x.codec == q.codec {
+		if x.origin == q.index.origin {
 			return position, nil
 		}
 	}
-	return 0, errorf(store.ErrOptions, "the index %q was not passed to Open", q.index.name)
+	return 0, errorf(store.ErrOptions, "this index %q was not passed to Open", q.index.name)
 }
 
 func (c *call) setLimit(n int) {

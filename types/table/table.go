@@ -3,6 +3,7 @@ package table
 import (
 	"context"
 	"iter"
+	"reflect"
 	"time"
 	"unsafe"
 
@@ -163,8 +164,9 @@ func (t *Table[K, V]) InsertMany(ctx context.Context, rows ...types.Pair[K, V]) 
 // Add inserts a record under a generated key, and returns the key. K must be an integer type. newRecord receives the
 // key, so that the record can contain it; it is called again if that key turns out to be in use. O(log n).
 //
-// Generated keys ascend from 1, or from the greatest key in the table, and are not reused when their records are
-// removed. A failed call may leave a gap. If the outcome on a server is unknown, key is the one to check.
+// Generated keys ascend, and are not reused when their records are removed. They start at 1, and continue after the
+// greatest key if the first Add finds records, or a later one finds its key in use. A call that fails or is rolled back
+// may leave a gap. If the outcome on a server is unknown, key is the one to check.
 func (t *Table[K, V]) Add(ctx context.Context, newRecord func(key K) V) (key K, err error) {
 	c := t.handle.begin()
 	for taken := false; ; taken = true {
@@ -187,6 +189,9 @@ func (t *Table[K, V]) Add(ctx context.Context, newRecord func(key K) V) (key K, 
 //
 // change runs without a lock. If another writer has changed the record meanwhile, it runs again on the new one, so it
 // should have no other effects. After 30 seconds of such conflicts, Update returns store.ErrChanged.
+//
+// With the default codec, Update keeps the stored fields that the struct V lacks, such as those of a later release of
+// the program. That does not apply to the fields of nested structs.
 func (t *Table[K, V]) Update(ctx context.Context, key K, change func(record *V) error) error {
 	c := t.handle.begin()
 	var conflicts storage.Backoff
@@ -202,6 +207,11 @@ func (t *Table[K, V]) Update(ctx context.Context, key K, change func(record *V) 
 		}
 		if c.value, err = encode(t.codec, c.value[:0], record); err != nil {
 			break
+		}
+		if t.codec.custom == nil {
+			if err = c.keepUnknownFields(reflect.TypeFor[V]()); err != nil {
+				break
+			}
 		}
 		again, err = c.commitUpdate(ctx, &conflicts)
 	}

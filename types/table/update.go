@@ -3,9 +3,12 @@ package table
 import (
 	"bytes"
 	"context"
+	"encoding"
 	"errors"
+	"reflect"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types/table/internal/storage"
 )
@@ -28,6 +31,20 @@ func (c *call) beginUpdate(ctx context.Context, p unsafe.Pointer) error {
 		c.copies = append(c.copies[:0], old.Value...)
 		return nil
 	})
+}
+
+// keepUnknownFields adds to c.value the fields of the record in c.copies that the type t lacks. Both have the default
+// encoding.
+func (c *call) keepUnknownFields(t reflect.Type) error {
+	if t.Implements(reflect.TypeFor[encoding.BinaryMarshaler]()) {
+		return nil
+	}
+	merged, err := msgpack.KeepUnknownFields(c.value, c.copies, t)
+	if err != nil {
+		return encodeError(t, err)
+	}
+	c.value = merged
+	return nil
 }
 
 // commitUpdate stores c.value, provided that the record is still the one in c.copies. Otherwise it reads the record

@@ -207,14 +207,32 @@ func TestFullStoreKeepsTablesAndAllowsRemovals(t *testing.T) {
 	require.ErrorIs(t, u.Insert(t.Context(), n, user(n)), store.ErrNoMemory)
 	require.Len(t, keys(t, u, byEmail), int(n))
 
-	u = open(t, s, byEmail, byTag)
-	require.ErrorIs(t, errorOf(u.Count(t.Context(), byTag)), table.ErrIndexNotReady)
+	u = open(t, s, byEmail)
 	require.NoError(t, errorOf(u.Expire(t.Context(), 0, time.Hour)))
 	require.NoError(t, errorOf(u.Remove(t.Context(), 1)))
 	require.NoError(t, errorOf(u.DropIndex(t.Context(), "team")))
 	require.NoError(t, errorOf(u.RemoveRange(t.Context(), u.ByKey().From(10))))
 	require.NoError(t, u.Insert(t.Context(), n, user(n)))
-	require.Empty(t, keys(t, u, byTag))
+}
+
+func TestUpdateKeepsTheFieldsOfALaterRelease(t *testing.T) {
+	type oldUser struct {
+		Name string   `msgpack:",omitempty"`
+		List []string `msgpack:"List,alias:Tags"`
+	}
+	s := newStore(t, store.Options{})
+	u := open(t, s, byEmail)
+	old, err := table.Open[int64, oldUser](t.Context(), s, "users")
+	require.NoError(t, err)
+	pointers, err := table.Open[int64, *oldUser](t.Context(), s, "users")
+	require.NoError(t, err)
+
+	require.NoError(t, u.Set(t.Context(), 1, User{"Ada", "core", "ada@example.com", []string{"a"}}))
+	require.NoError(t, old.Update(t.Context(), 1, func(u *oldUser) error { *u = oldUser{}; return nil }))
+	require.NoError(t, pointers.Update(t.Context(), 1, func(**oldUser) error { return nil }))
+	got, _, err := u.First(t.Context(), byEmail.Equal("ada@example.com"))
+	require.NoError(t, err)
+	require.Equal(t, User{Team: "core", Email: "ada@example.com"}, got.Value, "only the known fields must be cleared")
 }
 
 // secondsCodec stores times to the second, and panics on the zero time.

@@ -32,18 +32,20 @@ func TestFullServerRejectsWrites(t *testing.T) {
 		before := dump(admin, filledUsers(t, s, 20))
 		makeFull(admin)
 
-		users := openUsers(t, s, byEmail, byTeam, byVisits)
+		users := openUsers(t, s, byEmail, byTeam)
+		insert := func(ctx context.Context, tx *store.Tx) error { return users.In(tx).Insert(ctx, 21, newUser(21)) }
 		for name, err := range map[string]error{
-			"Set":        users.Set(ctx, 1, newUser(21)),
-			"SetFor":     users.SetFor(ctx, 1, newUser(21), longTTL),
-			"Insert":     users.Insert(ctx, 21, newUser(21)),
-			"InsertMany": users.InsertMany(ctx, newUsers(21, 30)...),
-			"Add":        errOf(users.Add(ctx, newUser)),
-			"Update":     users.Update(ctx, 1, visit),
+			"Set":              users.Set(ctx, 1, newUser(21)),
+			"SetFor":           users.SetFor(ctx, 1, newUser(21), longTTL),
+			"Insert":           users.Insert(ctx, 21, newUser(21)),
+			"InsertMany":       users.InsertMany(ctx, newUsers(21, 30)...),
+			"Add":              errOf(users.Add(ctx, newUser)),
+			"Update":           users.Update(ctx, 1, visit),
+			"in a transaction": s.Update(ctx, insert),
+			"new index":        errOf(table.Open[int64](ctx, s, "users", byVisits)),
 		} {
 			require.ErrorIs(t, err, store.ErrNoMemory, name)
 		}
-		require.ErrorIs(t, errOf(users.Count(ctx, byVisits)), table.ErrIndexNotReady)
 		requireUsers(t, users, 20)
 		require.Equal(t, before, dump(admin, users))
 	})
@@ -67,7 +69,14 @@ func TestFullServerAllowsRemovals(t *testing.T) {
 		require.True(t, must(openUsers(t, s).DropIndex(ctx, "visits")))
 		requireStored(overBatch)
 		require.True(t, must(users.Remove(ctx, overBatch)))
-		require.EqualValues(t, overBatch-12, must(users.RemoveRange(ctx, byEmail.Above(newUser(11).Email))))
+		require.NoError(t, s.View(ctx, func(ctx context.Context, tx *store.Tx) error {
+			must(tx.Exists(ctx, "watched"))
+			return errOf(users.In(tx).Len(ctx))
+		}))
+		require.NoError(t, s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
+			return errOf(users.In(tx).Remove(ctx, overBatch-1))
+		}))
+		require.EqualValues(t, overBatch-13, must(users.RemoveRange(ctx, byEmail.Above(newUser(11).Email))))
 		requireStored(11)
 
 		require.True(t, must(users.Expire(ctx, 11, shortTTL)))

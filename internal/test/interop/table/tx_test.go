@@ -2,6 +2,9 @@ package table
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -72,7 +75,9 @@ func TestTransactionWithHandleAndJob(t *testing.T) {
 		mail := queue.New[int64](s, "mail", queue.Options{})
 		signUp := func(result error) error {
 			return s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
-				id := must(users.In(tx).Add(ctx, newUser))
+				// A rollback does not return a generated key, which the check of the rows would notice.
+				id := int64(n + 1)
+				require.NoError(t, users.In(tx).Insert(ctx, id, newUser(id)))
 				must(types.NewList[int64](tx, "signups").PushBack(ctx, id))
 				must(mail.In(tx).Add(ctx, id))
 				return result
@@ -107,5 +112,108 @@ func TestTransactionRunsAgainAfterConflict(t *testing.T) {
 		}, users.Keys()...)
 		require.ErrorIs(t, err, table.ErrDuplicate)
 		requireUsers(t, users, 501)
+	})
+}
+
+func TestTransactionConflictsOnlyWithWhatItHasRead(t *testing.T) {
+	eachServer(t, func(t *testing.T, addr string) {
+		s := connect(t, remote.Options{}, addr)
+		users := filledUsers(t, s, 2000)
+		other := openUsers(t, connect(t, remote.Options{}, addr), byEmail, byTeam)
+		must(other.Add(t.Context(), newUser))
+
+		type calls func(ctx context.Context, users *userTable) error
+		add := func(ctx context.Context, users *userTable) error { return errOf(users.Add(ctx, newUser)) }
+		visiting := func(id int64) calls {
+			return func(ctx context.Context, users *userTable) error { return users.Update(ctx, id, visit) }
+		}
+		reading := func(q table.Query) calls {
+			return func(ctx context.Context, users *userTable) error { return errOf(collect(ctx, users, q)) }
+		}
+		count := func(ctx context.Context, users *userTable) error { return errOf(users.Len(ctx)) }
+		for name, c := range map[string]struct {
+			inside, outside calls
+			attempts        int
+		}{
+			"both add":                   {add, add, 1},
+			"other record":               {visiting(1), visiting(2), 1},
+			"same record":                {visiting(1), visiting(1), 2},
+			"record beside a range":      {reading(byEmail.Limit(5)), visiting(6), 1},
+			"record in a range":          {reading(byEmail.Limit(5)), visiting(5), 2},
+			"new record in a range":      {reading(byEmail.Reverse().Limit(5)), add, 2},
+			"count":                      {count, add, 2},
+			"record beside a long range": {reading(users.ByKey().To(1900)), visiting(2000), 2},
+			"record early in a long one": {reading(users.ByKey().To(1900)), visiting(1), 2},
+		} {
+			for _, writes := range []bool{false, true} {
+				attempts := 0
+				require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+					attempts++
+					err := c.inside(ctx, users.In(tx))
+					if writes && err == nil {
+						err = users.In(tx).Update(ctx, 1950, visit)
+					}
+					if attempts == 1 {
+						require.NoError(t, c.outside(t.Context(), other), name)
+					}
+					return err
+				}, users.Keys()...), name)
+				require.Equal(t, c.attempts, attempts, name)
+			}
+		}
+		require.Equal(t, 8, found(users.Get(t.Context(), 1)).Visits, "no update may be lost")
+	})
+}
+
+// TestAddInWatchingTransaction checks that a transaction does not conflict with its own generated key.
+func TestAddInWatchingTransaction(t *testing.T) {
+	eachServer(t, func(t *testing.T, addr string) {
+		s := connect(t, remote.Options{}, addr)
+		users := filledUsers(t, s, 2000)
+		attempts := 0
+		add := func(ctx context.Context, tx *store.Tx) error {
+			attempts++
+			require.LessOrEqual(t, attempts, 2)
+			return errOf(users.In(tx).Add(ctx, newUser))
+		}
+		require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+			must(collect(ctx, users.In(tx), byEmail))
+			return add(ctx, tx)
+		}))
+
+		watch := must(s.Watch(t.Context(), users.Keys()...))
+		defer watch.Close()
+		require.NoError(t, watch.Update(t.Context(), add))
+		requireUsers(t, users, 2002)
+	})
+}
+
+func TestTransactionCannotMixTableAndKeys(t *testing.T) {
+	eachServer(t, func(t *testing.T, addr string) {
+		s := connect(t, remote.Options{}, addr)
+		users := filledUsers(t, s, 10)
+		err := s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+			must(tx.Delete(ctx, users.Keys()...))
+			return users.In(tx).Set(ctx, 1, newUser(1))
+		})
+		require.ErrorIs(t, err, store.ErrRemote)
+		requireUsers(t, users, 10)
+	})
+}
+
+func TestConcurrentFirstAddsStayNearTheGreatestKey(t *testing.T) {
+	eachServer(t, func(t *testing.T, addr string) {
+		const n, adders = 1000, 32
+		users := filledUsers(t, connect(t, remote.Options{}, addr), n)
+		ids := make([]int64, adders)
+		errs := make([]error, adders)
+		var wg sync.WaitGroup
+		for i := range ids {
+			wg.Go(func() { ids[i], errs[i] = users.Add(t.Context(), newUser) })
+		}
+		wg.Wait()
+		require.NoError(t, errors.Join(errs...))
+		require.Greater(t, slices.Min(ids), int64(n))
+		require.LessOrEqual(t, slices.Max(ids), int64(n+2*adders))
 	})
 }

@@ -103,6 +103,9 @@ func (b *batch) RemoveMember(member []byte) {
 // Increment adds n to the counter of IDs. Unlike a read and a write, it does not conflict with other clients.
 func (b *batch) Increment(n int64) { b.increment = n }
 
+// SetCounter sets the counter of IDs.
+func (b *batch) SetCounter(n int64) { b.SetField(counterField, formatInt(n)) }
+
 // Drop deletes both keys.
 func (b *batch) Drop() { b.drop = true }
 

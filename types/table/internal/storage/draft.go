@@ -3,163 +3,281 @@ package storage
 import (
 	"bytes"
 	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/ds/zset"
 	"github.com/residedb/reside/internal/engine"
 )
 
-// A draftSource reads through a user's transaction on a server. It sends only commands for which that transaction
-// does not download a large key.
-type draftSource struct {
-	tx         *Tx
-	ctx        context.Context
-	prefetched map[string][]byte // by field
+// This file runs a step in a user's transaction on a server.
+//
+// The step reads as it does outside a transaction, but each result that it relies on becomes a guard, which the commit
+// checks. Its writes are queued for the commit, and are laid over the server's data for later steps. The transaction
+// thus conflicts only with writers of the records and ranges that it has read.
+
+// maxGuards is the number of guards from which a transaction watches the table's keys instead. That bounds its memory
+// and the work of its commit.
+const maxGuards = 1024
+
+// maxClockAge is the age from which a reading of the server's clock is too old for a new TTL.
+const maxClockAge = 10 * time.Millisecond
+
+// A draft is the state of a table in one attempt of a transaction.
+type draft struct {
+	server scriptSource
+	guards int
+
+	time   int64     // the server's time at the first read, with which TTLs are compared
+	latest int64     // its time at the latest read
+	readAt time.Time // when that was, by the local clock
+
+	// The transaction's writes.
+	dropped        bool              // the server's data is gone
+	fields         map[string][]byte // nil for a deleted field
+	added, removed zset.ZSet         // members that the server lacks, and members that it has
+}
+
+// draftOf returns the draft of the table with the given keys in the transaction g.
+func draftOf(g command.Guarder, keys [2]engine.Key) (*draft, error) {
+	if _, err := g.State(keys[orderKey]); err != nil {
+		return nil, err
+	}
+	state, err := g.State(keys[recordsKey])
+	if err != nil {
+		return nil, err
+	}
+	if *state == nil {
+		*state = &draft{fields: map[string][]byte{}}
+	}
+	return (*state).(*draft), nil
+}
+
+// IsUnwatched reports whether tx is in a transaction on a server to which another client's increment of the counter
+// makes no difference.
+func (tx *Tx) IsUnwatched() bool {
+	g, ok := tx.target.Remote.(command.Guarder)
+	if !ok || tx.target.Tx.Check(Writes.needs()) != nil || g.Watches(tx.keys[recordsKey]) {
+		return false
+	}
+	d, err := draftOf(g, tx.keys)
+	return err == nil && !d.dropped
 }
 
 func (tx *Tx) runDraft(ctx context.Context, mode Mode, step func() error) error {
 	if err := tx.target.Tx.Check(mode.needs()); err != nil {
 		return err
 	}
-	d := &draftSource{tx: tx, ctx: ctx, prefetched: map[string][]byte{}}
-	tx.source = d
-	tx.time = 0
-	err := tx.try(func() error {
-		err := step()
-		if tx.nextExpiry != 0 {
-			d.readTime() // for Expiry
-		}
+	if err := ctx.Err(); err != nil {
 		return err
-	})
+	}
+	g := tx.target.Remote.(command.Guarder)
+	d, err := draftOf(g, tx.keys)
+	if err == nil && d.guards >= maxGuards {
+		err = g.WatchKeys(ctx, tx.keys[:])
+	}
 	if err != nil {
 		return err
 	}
-	return d.apply(&tx.batch)
-}
 
-func (d *draftSource) header() header {
-	var first [2][]byte
-	copy(first[:], d.members(nil, Span{Low: Meta.Append(nil), High: Keys.Append(nil), Limit: len(first)}))
-	return readHeader(d, first[0], first[1])
-}
+	tx.draft = d
+	tx.source = d
+	s := &d.server
+	s.begin(tx)
+	var conflicts Backoff
+	for {
+		s.beginRun()
+		tx.time = d.time
+		err := tx.try(step)
+		if err == nil {
+			d.resolveIncrement(tx)
+		}
+		if !s.guessed && !s.needsTime {
+			d.pin(g, tx.keys) // an error depends on the reads too
+			if err == nil {
+				d.apply(g, tx)
+			}
+			return err
+		}
 
-func (d *draftSource) field(name []byte) []byte {
-	if _, ok := d.prefetched[string(name)]; !ok {
-		d.prefetch([][]byte{name})
+		if err := s.pace(ctx, &conflicts); err != nil {
+			return err
+		}
+		if err := d.fetch(ctx, g, tx.keys[:]); err != nil {
+			return err
+		}
 	}
-	return d.prefetched[string(name)]
 }
 
-func (d *draftSource) prefetch(names [][]byte) {
-	if len(names) == 0 || d.tx.err != nil {
+// resolveIncrement replaces an increment by a read and a write, because the caller needs its result now.
+func (d *draft) resolveIncrement(tx *Tx) {
+	if tx.increment == 0 {
 		return
 	}
-	key := d.tx.keys[recordsKey]
-	args := command.FieldsArgs{Key: key, Fields: names}
-	d.tx.fail(command.Do(d.ctx, d.tx.target, command.HMGet, key, args, func(values [][]byte) error {
-		for i, value := range values {
-			d.prefetched[string(names[i])] = bytes.Clone(value)
-		}
-		return nil
-	}))
+	tx.counter = tx.StoredCounter() + tx.increment
+	tx.SetCounter(tx.counter)
+	tx.increment = 0
 }
 
-func (d *draftSource) numFields() int64 {
-	key := d.tx.keys[recordsKey]
-	n, err := command.Value(d.ctx, d.tx.target, command.HLen, key, command.KeyArgs{Key: key})
-	d.tx.fail(err)
-	return n
-}
-
-func (d *draftSource) rangeArgs(low, high []byte) command.ZRangeArgs {
-	args := command.ZRangeArgs{Key: d.tx.keys[orderKey]}
-	args.SetLex(command.LexBound{B: low}, command.LexBound{B: high, Open: true})
-	return args
-}
-
-func (d *draftSource) members(dst [][]byte, s Span) [][]byte {
-	if d.tx.err != nil {
-		return dst
+// fetch makes one round trip with the reads of the last run.
+func (d *draft) fetch(ctx context.Context, g command.Guarder, keys []engine.Key) error {
+	v, err := g.EvalUnwatched(ctx, readScript(), keys, d.server.appendReads(nil))
+	if err != nil {
+		return convertError(err)
 	}
-	args := d.rangeArgs(s.Low, s.High)
-	args.Rev = s.Reverse
-	args.HasLimit = true
-	args.Count = int64(s.Limit)
-	var fields [][]byte
-	d.tx.fail(command.Do(d.ctx, d.tx.target, command.ZRange, args.Key, args, func(found command.Scores) error {
-		for _, e := range found.Entries {
-			dst = append(dst, bytes.Clone(e.Member))
-			if _, key := SplitMember(e.Member); s.Prefetch && key != nil {
-				fields = append(fields, append(Keys.Append(nil), key...))
+	if !d.server.receiveAnswers(v) {
+		return g.Conflict()
+	}
+	d.latest = timeOf(v)
+	d.readAt = time.Now()
+	if d.time == 0 {
+		d.time = d.latest
+	}
+	return nil
+}
+
+// pin pins the answers that the last run has used.
+func (d *draft) pin(g command.Guarder, keys [2]engine.Key) {
+	watched := g.Watches(keys[recordsKey]) && g.Watches(keys[orderKey])
+	for _, a := range d.server.used {
+		if a.pinned {
+			continue
+		}
+		a.pinned = true
+		a.kept = !watched || a.read == schemaRead || a.read == markerRead || a.read == expiryRead
+
+		// An expiration time that another client sets is after d.time, so it makes no difference.
+		if !watched && a.read != expiryRead {
+			d.guards++
+			g.Guard(a.command(keys), a.values)
+		}
+	}
+}
+
+// forget drops the answers that can be read again under a watch, so that a long scan does not retain the table.
+func (d *draft) forget() {
+	maps.DeleteFunc(d.server.answers, func(_ read, a *answer) bool { return !a.kept })
+}
+
+// command returns the command that table.lua runs for r.
+func (r read) command(keys [2]engine.Key) [][]byte {
+	build := func(name string, key int, operands ...string) [][]byte {
+		command := [][]byte{[]byte(name), keys[key].B}
+		for _, operand := range operands {
+			command = append(command, []byte(operand))
+		}
+		return command
+	}
+	low := "[" + r.low
+	high := "(" + r.high
+	switch strings.TrimSuffix(r.kind, "+") {
+	case "field":
+		return build("HGET", recordsKey, r.low)
+	case "fields":
+		return build("HLEN", recordsKey)
+	case "count":
+		return build("ZLEXCOUNT", orderKey, low, high)
+	case "reverse":
+		return build("ZRANGE", orderKey, high, low, "BYLEX", "REV", "LIMIT", "0", strconv.Itoa(r.limit))
+	}
+	return build("ZRANGE", orderKey, low, high, "BYLEX", "LIMIT", "0", strconv.Itoa(r.limit))
+}
+
+// apply queues the writes of tx for the commit, and records them for later reads.
+func (d *draft) apply(g command.Guarder, tx *Tx) {
+	b := &tx.batch
+	b.eachCommand(func(name string, key int, operands [][]byte) {
+		g.Queue(append([][]byte{[]byte(name), tx.keys[key].B}, operands...))
+	})
+	if b.drop {
+		d.dropped = true
+		clear(d.fields)
+		d.added = zset.ZSet{}
+		d.removed = zset.ZSet{}
+	}
+
+	// A step removes only members that exist, and adds only those that then do not. But it may name one twice.
+	slices.SortFunc(b.removed, bytes.Compare)
+	for i, member := range b.removed {
+		isRepeated := i > 0 && bytes.Equal(member, b.removed[i-1])
+		if !isRepeated && !d.added.Remove(member) {
+			d.removed.Put(member, 0, zset.DefaultLimits())
+		}
+	}
+	for _, member := range b.added {
+		if !d.removed.Remove(member) {
+			d.added.Put(member, 0, zset.DefaultLimits())
+		}
+	}
+	for _, name := range b.deleted {
+		d.fields[string(name)] = nil
+	}
+	for pair := range slices.Chunk(b.pairs, 2) {
+		d.fields[string(pair[0])] = bytes.Clone(pair[1])
+	}
+}
+
+func (d *draft) header() (h header) {
+	if !d.dropped {
+		h = d.server.header()
+	}
+	h.schema = d.field(schemaField)
+	if _, added := d.added.Score(marker); added {
+		h.marked = true
+	}
+	return h
+}
+
+func (d *draft) field(name []byte) []byte {
+	if value, written := d.fields[string(name)]; written || d.dropped {
+		return value
+	}
+	return d.server.field(name)
+}
+
+// numFields ignores the transaction's writes. It is only used on a table that has no schema, and so has had none.
+func (d *draft) numFields() int64 {
+	if d.dropped {
+		return 0
+	}
+	return d.server.numFields()
+}
+
+func (d *draft) count(low, high []byte) int64 {
+	n := countLex(&d.added, low, high) - countLex(&d.removed, low, high)
+	if d.dropped {
+		return n
+	}
+	return n + d.server.count(low, high)
+}
+
+func (d *draft) members(dst [][]byte, s Span) [][]byte {
+	all := d.added.AppendLex(nil, s.Low, s.High, s.Limit, !s.Reverse)
+	if !d.dropped {
+		wider := s
+		wider.Limit += int(countLex(&d.removed, s.Low, s.High))
+		for _, member := range d.server.members(nil, wider) {
+			if _, removed := d.removed.Score(member); !removed {
+				all = append(all, member)
 			}
 		}
-		return nil
-	}))
-	d.prefetch(fields)
-	return dst
+	}
+	slices.SortFunc(all, bytes.Compare)
+	if s.Reverse {
+		slices.Reverse(all)
+	}
+	return append(dst, all[:min(len(all), s.Limit)]...)
 }
 
-func (d *draftSource) count(low, high []byte) int64 {
-	args := d.rangeArgs(low, high)
-	n, err := command.Value(d.ctx, d.tx.target, command.ZLexCount, args.Key, args)
-	d.tx.fail(err)
-	return n
+func (d *draft) now() int64 {
+	if !d.server.current && time.Since(d.readAt) > maxClockAge {
+		d.server.needsTime = true
+	}
+	return d.latest
 }
 
-// now returns the server's time, which the engine with the transaction's copies follows.
-func (d *draftSource) now() (now int64) {
-	d.tx.fail(d.tx.target.Tx.Run(d.ctx, 0, nil, func(copies *engine.Tx) error {
-		d.tx.time = expiryTime(copies, d.tx.keys[recordsKey])
-		now = copies.Wall()
-		return nil
-	}))
-	return now
-}
-
-func (d *draftSource) readTime() {
-	if d.tx.time == 0 {
-		d.now()
-	}
-}
-
-func (d *draftSource) expired(deadline int64) bool {
-	d.readTime()
-	return deadline <= d.tx.time
-}
-
-// apply queues the writes of b in the transaction. A failed round trip ends the transaction, so it cannot commit a
-// part of them. Only ctx could interrupt them otherwise.
-func (d *draftSource) apply(b *batch) (err error) {
-	if b.isEmpty() {
-		return nil
-	}
-	ctx := context.WithoutCancel(d.ctx)
-	target := d.tx.target
-	records := d.tx.keys[recordsKey]
-	order := d.tx.keys[orderKey]
-	if b.drop {
-		_, err = command.ValueKeys(ctx, target, command.Unlink, d.tx.keys[:], command.KeysArgs{Keys: d.tx.keys[:]})
-		return err
-	}
-
-	if len(b.removed) > 0 {
-		_, err = command.Value(ctx, target, command.ZRem, order, command.MembersArgs{Key: order, Members: b.removed})
-	}
-	if len(b.deleted) > 0 && err == nil {
-		_, err = command.Value(ctx, target, command.HDel, records, command.FieldsArgs{Key: records, Fields: b.deleted})
-	}
-	if len(b.added) > 0 && err == nil {
-		args := command.ZAddArgs{Key: order}
-		for _, member := range b.added {
-			args.Members = append(args.Members, command.Scored{Member: member})
-		}
-		_, err = command.Value(ctx, target, command.ZAdd, order, args)
-	}
-	if len(b.pairs) > 0 && err == nil {
-		_, err = command.Value(ctx, target, command.HSet, records, command.HSetArgs{Key: records, Pairs: b.pairs})
-	}
-	if b.increment != 0 && err == nil {
-		args := command.HIncrByArgs{Key: records, Field: counterField, By: b.increment}
-		d.tx.counter, err = command.Value(ctx, target, command.HIncrBy, records, args)
-	}
-	return err
-}
+func (d *draft) expired(deadline int64) bool { return deadline <= d.time }

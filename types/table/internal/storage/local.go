@@ -150,20 +150,22 @@ func (l *localSource) count(low, high []byte) int64 {
 	if l.order == nil {
 		return 0
 	}
-	return int64(max(l.order.CountBefore(0, high, false)-l.order.CountBefore(0, low, false), 0))
+	return countLex(l.order, low, high)
+}
+
+// countLex returns the number of members of z in [low, high).
+func countLex(z *zset.ZSet, low, high []byte) int64 {
+	return int64(max(z.CountBefore(0, high, false)-z.CountBefore(0, low, false), 0))
 }
 
 // readTime sets the time with which TTLs are compared. It stays the same throughout a user's transaction, so that a
 // record does not expire between two of its calls.
 func (l *localSource) readTime() {
 	if l.tx.time == 0 {
-		l.tx.time = expiryTime(l.locked, l.tx.keys[recordsKey])
+		// It is the time of day, which remote clients of the same store get from TIME.
+		l.tx.time = l.locked.TimeOf(l.tx.keys[recordsKey]) + l.locked.Skew()
 	}
 }
-
-// expiryTime returns the time with which locked compares the TTLs of the records in k. It is the time of day, which
-// remote clients of the same store get from TIME.
-func expiryTime(locked *engine.Tx, k engine.Key) int64 { return locked.TimeOf(k) + locked.Skew() }
 
 func (l *localSource) now() int64 {
 	l.readTime()

@@ -65,6 +65,11 @@ type answer struct {
 	values [][]byte
 	trip   int // the round trip that has returned or confirmed values; 0 for a guess
 	run    int // the last run of a step that has used it
+
+	// In a user's transaction, an answer that a step has relied on is pinned: it holds from then on, because either a
+	// guard or a watch makes the transaction conflict if it changes.
+	pinned bool
+	kept   bool // it stays after the end of the call
 }
 
 // A scriptSource serves reads from the answers of a server.
@@ -73,6 +78,8 @@ type scriptSource struct {
 	answers map[read]*answer
 	trip    int  // the number of the latest round trip
 	current bool // that round trip was made for the running step
+
+	firstRun int // of the running step
 
 	// The state of one run of a step.
 	run        int
@@ -96,11 +103,8 @@ func (tx *Tx) runScript(ctx context.Context, mode Mode, step func() error) error
 			return cmp.Or(err, unconfirmed)
 		}
 
-		// Without other clients, a step needs at most two round trips.
-		if s.run > 2 {
-			if err := conflicts.Wait(ctx); err != nil {
-				return err
-			}
+		if err := s.pace(ctx, &conflicts); err != nil {
+			return err
 		}
 		committed, err := s.send(ctx, mode, writes && !s.needsTime)
 
@@ -112,14 +116,19 @@ func (tx *Tx) runScript(ctx context.Context, mode Mode, step func() error) error
 	}
 }
 
+// pace is called before each round trip. Without other clients a step needs at most two, so further ones are conflicts.
+func (s *scriptSource) pace(ctx context.Context, conflicts *Backoff) error {
+	if s.run-s.firstRun < 2 {
+		return nil
+	}
+	return conflicts.Wait(ctx)
+}
+
 // begin prepares s for a step. The answers for earlier steps become guesses.
 func (s *scriptSource) begin(tx *Tx) {
 	s.tx = tx
 	s.current = false
-	s.run = 0
-	for _, a := range s.answers {
-		a.run = 0
-	}
+	s.firstRun = s.run + 1
 	if s.answers != nil {
 		return
 	}
@@ -156,7 +165,8 @@ func (s *scriptSource) ask(r read) [][]byte {
 		a.run = s.run
 		s.used = append(s.used, a)
 	}
-	if !s.current || a.trip != s.trip {
+	isFresh := s.current && a.trip == s.trip
+	if !isFresh && !a.pinned {
 		s.guessed = true
 	}
 	return a.values
@@ -272,72 +282,97 @@ func (a *answer) expected() []byte {
 const maxArguments = 1000
 
 func appendWrites(args [][]byte, b *batch) [][]byte {
-	add := func(name string, key int, operands [][]byte) {
+	b.eachCommand(func(name string, key int, operands [][]byte) {
 		args = append(args, []byte(name), formatInt(int64(key+1)), formatInt(int64(len(operands))))
 		args = append(args, operands...)
-	}
-	addAll := func(name string, key int, operands [][]byte) {
+	})
+	return args
+}
+
+// eachCommand calls f with the commands that make the writes of b. key is an index into Tx.keys.
+func (b *batch) eachCommand(f func(name string, key int, operands [][]byte)) {
+	inChunks := func(name string, key int, operands [][]byte) {
 		for chunk := range slices.Chunk(operands, maxArguments) {
-			add(name, key, chunk)
+			f(name, key, chunk)
 		}
 	}
 
 	if b.drop {
-		add("UNLINK", orderKey, nil)
-		add("UNLINK", recordsKey, nil)
+		f("UNLINK", orderKey, nil)
+		f("UNLINK", recordsKey, nil)
 	}
-	addAll("ZREM", orderKey, b.removed)
-	addAll("HDEL", recordsKey, b.deleted)
+	inChunks("ZREM", orderKey, b.removed)
+	inChunks("HDEL", recordsKey, b.deleted)
 	zero := []byte("0")
 	scored := make([][]byte, 0, 2*len(b.added))
 	for _, member := range b.added {
 		scored = append(scored, zero, member)
 	}
-	addAll("ZADD", orderKey, scored)
-	addAll("HSET", recordsKey, b.pairs)
+	inChunks("ZADD", orderKey, scored)
+	inChunks("HSET", recordsKey, b.pairs)
 	if b.increment != 0 {
-		add("HINCRBY", recordsKey, [][]byte{counterField, formatInt(b.increment)})
+		f("HINCRBY", recordsKey, [][]byte{counterField, formatInt(b.increment)})
 	}
-	return args
 }
 
 func formatInt(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
-// receive records the results in the script's reply.
+// receive records the script's reply outside a transaction.
 func (s *scriptSource) receive(v reply.Value, mode Mode) {
 	tx := s.tx
+	tx.counter, _ = strconv.ParseInt(string(v.At(3).Text), 10, 64) // it is empty without an increment
+
+	// A read keeps its first time. Otherwise the spans that it derives from the time would change with each round trip.
+	if !s.current || mode&Writes != 0 {
+		tx.time = timeOf(v)
+	}
+	s.receiveAnswers(v)
+
+	changesSchema := tx.drop || tx.schema != nil
+	if changesSchema && v.At(0).N == 1 {
+		tx.table.setSchema(tx.schema)
+	}
+	tx.nextExpiry = deadlineOf(s.first(expiryRead))
+}
+
+// timeOf returns the server's time in the script's reply.
+func timeOf(v reply.Value) int64 { return v.At(4).N }
+
+// receiveAnswers records the results of the reads in the script's reply. ok is false if a pinned one has changed.
+func (s *scriptSource) receiveAnswers(v reply.Value) (ok bool) {
 	s.trip++
+	s.current = true
+	ok = true
 	for i, a := range s.used {
-		if result := v.At(1).At(i); result.Kind == reply.Array {
-			a.values = reply.Bulks.Get(result)
-		}
 		a.trip = s.trip
+		switch result := v.At(1).At(i); {
+		case result.Kind != reply.Array: // it is as expected
+		case !a.pinned:
+			a.values = reply.Bulks.Get(result)
+		case a.read != expiryRead:
+			ok = false
+		}
 	}
 	for pair := range slices.Chunk(v.At(2).Elems, 2) {
 		a := s.answer(read{kind: "field", low: string(pair[0].Text)})
+		if a.pinned {
+			continue
+		}
 		a.values = nil
 		if value := pair[len(pair)-1]; value.Kind == reply.String {
 			a.values = [][]byte{value.Text}
 		}
 		a.trip = s.trip
 	}
-	tx.counter, _ = strconv.ParseInt(string(v.At(3).Text), 10, 64) // it is empty without an increment
+	s.tx.table.setSchema(s.first(schemaRead))
+	return ok
+}
 
-	// A read keeps its first time. Otherwise the spans that it derives from the time would change with each round trip.
-	if !s.current || mode&Writes != 0 {
-		tx.time = v.At(4).N
+// setSchema sets the guess for the stored schema.
+func (t *Table) setSchema(schema []byte) {
+	if known := t.schema.Load(); known == nil || !slices.Equal(*known, schema) {
+		t.schema.Store(&schema)
 	}
-	s.current = true
-
-	schema := s.first(schemaRead)
-	changesSchema := tx.drop || tx.schema != nil
-	if changesSchema && v.At(0).N == 1 {
-		schema = tx.schema
-	}
-	if known := tx.table.schema.Load(); known == nil || !slices.Equal(*known, schema) {
-		tx.table.schema.Store(&schema)
-	}
-	tx.nextExpiry = deadlineOf(s.first(expiryRead))
 }
 
 // convertError returns the store's error for a server's refusal of a script, whose text differs between versions.

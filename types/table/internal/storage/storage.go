@@ -4,7 +4,7 @@
 //
 //	local.go    in the process, under the locks of the table's two keys
 //	script.go   on a server: optimistically, with its reads as the conditions of a script that applies its writes
-//	draft.go    in a transaction on a server, whose WATCH makes the reads consistent
+//	draft.go    in a transaction on a server, with its reads as conditions of the commit
 //
 // A step may run several times, and on a server it first runs on guessed data. It must therefore reset its results at
 // its start, and they count only once [Tx.Run] has returned. A step may hold locks, so it must not call user code. Its
@@ -15,6 +15,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"strconv"
 	"sync"
 	"sync/atomic"
 
@@ -115,6 +116,7 @@ type Tx struct {
 	source source
 	local  localSource
 	script scriptSource
+	draft  *draft // nil outside a transaction on a server
 
 	// The state of one run of a step.
 	batch
@@ -147,6 +149,10 @@ func Begin(target *command.Target, t *Table) *Tx {
 
 // End releases tx.
 func (tx *Tx) End() {
+	if tx.draft != nil {
+		tx.draft.forget()
+		tx.draft = nil
+	}
 	tx.reset()
 	tx.table = nil
 	tx.target = nil
@@ -227,8 +233,11 @@ func (tx *Tx) Field(name []byte) []byte { return tx.source.field(name) }
 // NumFields returns the number of fields of the hash.
 func (tx *Tx) NumFields() int64 { return tx.source.numFields() }
 
-// HasCounter reports whether the hash has the field that Increment changes.
-func (tx *Tx) HasCounter() bool { return tx.Field(counterField) != nil }
+// StoredCounter returns the counter of IDs, or 0 if the hash does not have it.
+func (tx *Tx) StoredCounter() int64 {
+	n, _ := strconv.ParseInt(string(tx.Field(counterField)), 10, 64)
+	return n
+}
 
 // Record returns the record with the given key, even if it has expired.
 func (tx *Tx) Record(key []byte) (r Record) {
@@ -271,12 +280,9 @@ func (tx *Tx) Overdue() (cutoff int64) {
 	return tx.time + 1
 }
 
-// Expiry returns the earliest expiration time in the table after the last step, or 0 if no record has a TTL. due
-// reports whether that time has been reached.
-func (tx *Tx) Expiry() (next int64, due bool) {
-	next = earliest(tx.nextExpiry, tx.firstDeadline)
-	return next, next != 0 && next <= tx.time
-}
+// Expiry returns the earliest expiration time in the table after the last step, or 0 if no record has a TTL. If there
+// is one, now is the time of that step.
+func (tx *Tx) Expiry() (next, now int64) { return earliest(tx.nextExpiry, tx.firstDeadline), tx.time }
 
 // earliest returns the earlier of two expiration times, of which 0 means none.
 func earliest(a, b int64) int64 {

@@ -151,6 +151,9 @@ func (c *Codec) AppendPrefix(dst []byte, leading []any) ([]byte, error) {
 		if err != nil {
 			return dst, err
 		}
+		if part == c && c.typ.Kind() == reflect.Struct && len(c.fields) > 1 {
+			return dst, fmt.Errorf("the prefix is a whole %s; pass its first fields, or use Equal", c.typ)
+		}
 		var matches bool
 		if rest, matches = strings.CutPrefix(rest, part.shape+","); !matches {
 			return dst, fmt.Errorf("argument %d of the prefix has type %s, but the fields of %s are (%s)",
