@@ -32,6 +32,9 @@ func TestAppendLex(t *testing.T) {
 		}
 		slices.SortFunc(all, bytes.Compare)
 
+		first, second := z.FirstTwo()
+		require.True(t, slices.EqualFunc(append(slices.Clip(all), nil, nil)[:2], [][]byte{first, second}, bytes.Equal))
+
 		for range 500 {
 			low, high := word(), word()
 			first, _ := slices.BinarySearchFunc(all, low, bytes.Compare)

@@ -1,6 +1,10 @@
 package zset
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/residedb/reside/internal/base/prefetch"
+)
 
 // rank returns the number of entries less than s, or less than or equal to s if inclusive is true.
 func (t *tree) rank(s searchKey, inclusive bool) (rank int) {
@@ -66,29 +70,44 @@ func (t *tree) appendLex(list [][]byte, low, high []byte, n int, forward bool) [
 	if t.root == nil {
 		return list
 	}
-	start := searchKey{member: low}
+	start := low
 	end := high
 	step := 1
 	if !forward {
-		start.member = high
-		end = low
+		start, end = end, start
 		step = -1
 	}
+
+	// This is descend without the scores.
 	var scratch [typicalHeight]pathStep
-	w, l := t.descend(scratch[:0], start)
-	at := t.search(l, start, false)
+	w := treePath(scratch[:0])
+	head := headOf(start)
+	l := t.root
+	for l.height > 0 {
+		b := l.branch()
+		i := max(t.searchMembers(l, 0, int(l.count), start, head, true)-1, 0)
+		w = append(w, pathStep{b, i})
+		l = b.kids[i]
+		if b.height == 1 {
+			// Each step of the leaf's search would otherwise wait for its own cache miss.
+			prefetch.Range(l, nodeHeaderSize+entrySize*typicalLeafEntries)
+		}
+	}
+	at := t.searchMembers(l, 0, int(l.count), start, head, false)
 	if !forward {
 		at--
 	}
 
-	head := headOf(end)
+	head = headOf(end)
 	for ; n > 0; n-- {
 		if at < 0 || at == int(l.count) {
 			if l, at = w.next(forward); l == nil {
 				break
 			}
 		}
-		if isBelow := t.compare(l, at, end, head) < 0; isBelow != forward {
+		own := l.names(at + 1)[at].head()
+		isBelow := own < head || (own == head && t.compareTails(l, at, end) < 0)
+		if isBelow != forward {
 			break
 		}
 		list = append(list, t.member(l, at))

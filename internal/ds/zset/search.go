@@ -1,6 +1,10 @@
 package zset
 
-import "github.com/residedb/reside/internal/base/prefetch"
+import (
+	"math/bits"
+
+	"github.com/residedb/reside/internal/base/prefetch"
+)
 
 // searchKey is a position in the sort order: by score, then by member. If edge is -1 or 1, the position is before
 // or after all members with that score.
@@ -48,10 +52,31 @@ func (t *tree) searchTies(r *node, hi int, s searchKey, inclusive bool) int {
 		prefetch.Range(&r.names(hi)[lo], (hi-lo)*inline)
 		prefetch.Value(&r.sizes(hi)[lo])
 	}
-	head := headOf(s.member)
+	return t.searchMembers(r, lo, hi, s.member, headOf(s.member), inclusive)
+}
+
+// searchMembers is the binary search of searchTies, among the entries [lo, hi) of r. head must be headOf(member).
+func (t *tree) searchMembers(r *node, lo, hi int, member []byte, head uint64, inclusive bool) int {
+	// The heads alone usually decide. This search on them has no branch to mispredict.
+	names := r.names(hi)
+	for n := hi - lo; n > 1; n -= n / 2 {
+		_, less := bits.Sub64(names[lo+n/2-1].head(), head, 0)
+		lo += n / 2 & -int(less)
+	}
+	if lo < hi && names[lo].head() < head {
+		lo++
+	}
+	if lo == hi || names[lo].head() != head {
+		return lo
+	}
+
 	for lo < hi {
 		mid := int(uint(lo+hi) / 2)
-		if c := t.compare(r, mid, s.member, head); c < 0 || (c == 0 && inclusive) {
+		c := 1
+		if names[mid].head() == head {
+			c = t.compareTails(r, mid, member)
+		}
+		if c < 0 || (c == 0 && inclusive) {
 			lo = mid + 1
 		} else {
 			hi = mid

@@ -201,6 +201,23 @@ func (z *ZSet) AppendFrom(list []Entry, score float64, orEqual bool, n int, forw
 	return z.small.append(list, i, n, forward)
 }
 
+// FirstTwo returns the first two members, or nil in place of those that do not exist. O(log Len).
+func (z *ZSet) FirstTwo() (first, second []byte) {
+	if z.big != nil && z.big.order.root != nil {
+		t := &z.big.order
+		l := t.root
+		for l.height > 0 {
+			l = l.branch().kids[0]
+		}
+		if l.count >= 2 {
+			return t.member(l, 0), t.member(l, 1)
+		}
+	}
+	var entries [2]Entry
+	z.Append(entries[:0], 0, len(entries), true)
+	return entries[0].Member, entries[1].Member
+}
+
 // AppendLex appends to list up to n members in [low, high), in ascending or descending order. All members must have the
 // score 0. O(log Len + n).
 func (z *ZSet) AppendLex(list [][]byte, low, high []byte, n int, forward bool) [][]byte {
