@@ -75,7 +75,11 @@ func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (int, error) {
 			return i, nil
 		}
 		r.at += len(s.key)
-		if s.kind != reflect.Invalid {
+		if s.kind == reflect.String && r.shareText {
+			if r.decodeShared((*string)(unsafe.Add(base, s.offset))) {
+				continue
+			}
+		} else if s.kind != reflect.Invalid {
 			if size := decodeFast(s.kind, b[len(s.key):], unsafe.Add(base, s.offset)); size > 0 {
 				r.at += size
 				continue
@@ -86,6 +90,24 @@ func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (int, error) {
 		}
 	}
 	return n, nil
+}
+
+// decodeShared decodes a short string as a part of r.text, and reports whether the next value is one.
+func (r *reader) decodeShared(p *string) bool {
+	text, size := shortText(r.buf[r.at:])
+	if size == 0 {
+		return false
+	}
+	r.at += size
+	if len(text) == 0 { // it must not retain the others
+		*p = ""
+		return true
+	}
+	if r.text == "" {
+		r.text = string(r.buf)
+	}
+	*p = r.text[r.at-len(text) : r.at]
+	return true
 }
 
 // decodeFast decodes the value at the start of b into p, which points to a value of the given kind. It returns the

@@ -1,6 +1,7 @@
 package msgpack
 
 import (
+	"bytes"
 	"math"
 	"math/rand/v2"
 	"reflect"
@@ -70,6 +71,11 @@ func checkFastPath(t *testing.T, b []byte) {
 		return
 	}
 	again := have.canonical(t)
+	input := bytes.Clone(b)
+	shared, err := SharedValue[scalars](input)
+	require.NoError(t, err)
+	clear(input) // the result must not alias it
+	require.Equal(t, again, shared.canonical(t), "%x", b)
 	require.Equal(t, want.canonical(t), again, "%x", b)
 	var theirs scalars
 	require.NoError(t, msgpack.Unmarshal(again, &theirs))

@@ -27,6 +27,9 @@ type reader struct {
 	delegated bool // dec has consumed part of the input
 	shared    bool // buf is a copy, which unmarshal methods may have retained
 
+	shareText bool   // the strings in struct fields may share one allocation
+	text      string // that allocation, a copy of buf; empty until it is needed
+
 	elements     int64 // sum of the declared lengths of all arrays and maps
 	budget       int64 // bytes that may still be allocated
 	preallocated int64 // bytes allocated on the basis of declared lengths

@@ -11,9 +11,18 @@ type slot[T any] struct {
 // Value decodes b as a T and does not retain b. Normally it allocates only the memory that the result points to.
 // The exception is a T that contains a type with both pointers and an unmarshal method. Such a method may retain
 // its input or its receiver, so Value cannot reuse their memory and allocates them for each call.
-func Value[T any](b []byte) (v T, err error) {
+func Value[T any](b []byte) (v T, err error) { return value[T](b, false) }
+
+// maxSharedText is the size of the largest encoding whose strings SharedValue puts into one allocation.
+const maxSharedText = 256
+
+// SharedValue is like Value, but the strings of a small struct share one allocation, which each of them keeps alive.
+func SharedValue[T any](b []byte) (v T, err error) { return value[T](b, len(b) <= maxSharedText) }
+
+func value[T any](b []byte, shareText bool) (v T, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
+	k.reader.shareText = shareText
 	s := slotOf[T](k)
 	if s.at == nil {
 		s.at = new(T)
