@@ -56,7 +56,7 @@ func frequentCalls(t testing.TB, n int) ([]account, []frequentCall) {
 		require.NoError(t, accounts.Insert(ctx, all[i].ID, all[i]))
 	}
 
-	const perRecord = 4 // its strings
+	const perRecord = 1 // its strings share one allocation
 	return all, []frequentCall{
 		{"Get", perRecord, func(a *account) error {
 			_, _, err := accounts.Get(ctx, a.ID)

@@ -54,7 +54,7 @@ func decode[V any](c recordCodec[V], b []byte) (v V, err error) {
 	case c.custom != nil:
 		v, err = decodeCustom(c.custom, b)
 	case c.isMsgpack:
-		v, err = msgpack.Value[V](b)
+		v, err = msgpack.SharedValue[V](b)
 	default:
 		v, err = codec.Default[V]{}.Decode(append([]byte{}, b...))
 	}

@@ -15,6 +15,8 @@ import (
 
 // A Table holds records of type V, in the order of their keys of type K. It is safe for concurrent use.
 //
+// The strings of a small record that is read share one allocation, of at most 256 bytes, which each keeps alive.
+//
 // In the complexities below, n is the number of records. A write takes the given time for each index entry that it
 // changes.
 type Table[K, V any] struct {

@@ -122,10 +122,8 @@ func (m *Match) find(records *hash.Hash, order *zset.ZSet, l *Lookup) (deadline 
 	}
 	members := order.AppendLex(make([][]byte, 0, 2), low, high, limit, !l.Reverse)
 
-	var first [2]zset.Entry
-	order.Append(first[:0], 0, len(first), true)
 	schema, _ := records.Get(schemaField)
-	if !isComplete(first[0].Member, first[1].Member) || !bytes.Equal(schema, l.Schema) || len(members) > 1 {
+	if !isComplete(order.FirstTwo()) || !bytes.Equal(schema, l.Schema) || len(members) > 1 {
 		return 0, false
 	}
 	if m.Found = len(members) == 1; !m.Found {

@@ -99,11 +99,11 @@ func (l *localSource) close() {
 }
 
 func (l *localSource) header() header {
-	var first [2]zset.Entry
+	var first, second []byte
 	if l.order != nil {
-		l.order.Append(first[:0], 0, len(first), true)
+		first, second = l.order.FirstTwo()
 	}
-	return readHeader(l, first[0].Member, first[1].Member)
+	return readHeader(l, first, second)
 }
 
 func (l *localSource) field(name []byte) []byte {

@@ -23,6 +23,10 @@ func (c *Codec) Decode(b []byte, p unsafe.Pointer) (ok bool) {
 func (f field) decode(b []byte, p unsafe.Pointer) (rest []byte, ok bool) {
 	switch f.kind {
 	case kindString:
+		if end := plainLen(b); end < len(b) && b[end] == terminator { // the usual case, in which nothing is escaped
+			*(*string)(p) = string(b[:end])
+			return b[end+1:], true
+		}
 		var text []byte
 		text, rest, ok = cutString(b)
 		*(*string)(p) = unsafe.String(unsafe.SliceData(text), len(text))
@@ -54,6 +58,16 @@ func (f field) decode(b []byte, p unsafe.Pointer) (rest []byte, ok bool) {
 	}
 	copy(unsafe.Slice((*byte)(p), f.size), b)
 	return b[f.size:], true
+}
+
+// plainLen returns the number of bytes at the start of b that are neither a terminator nor an escape.
+func plainLen(b []byte) int {
+	for i, c := range b {
+		if c <= escape {
+			return i
+		}
+	}
+	return len(b)
 }
 
 // cutString returns a copy of the string at the start of b, and the bytes after it.
