@@ -104,7 +104,7 @@ func (r results) scale(name string) string {
 	case ofHandles, ofConfigurations, ofPauses:
 		return fmt.Sprintf("%d elements, %s", n, turns)
 	case ofRecords:
-		return fmt.Sprintf("%d records, %s", n, turns)
+		return fmt.Sprintf("%d records, %s", recordCount, turns)
 	case ofEveryday:
 		return fmt.Sprintf("%d calls per run, %s", n, turns)
 	case ofMemory:

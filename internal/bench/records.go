@@ -153,7 +153,7 @@ func recordsTable(r results) string {
 			b.WriteString(" | " + row.cell(r, peer))
 		}
 		best, growth := row.ratios(r)
-		fmt.Fprintf(&b, " | %s | %.1f | %.1f |\n", strings.Join(row.peers, ", "), best, growth)
+		fmt.Fprintf(&b, " | %s | %.2f | %.2f |\n", strings.Join(row.peers, ", "), best, growth)
 	}
 	return b.String()
 }

@@ -25,7 +25,7 @@ func TestRecordRatios(t *testing.T) {
 	for peer, ns := range map[string]float64{reside: 100, memdbPeer: 900, bunt: 250, boltPeer: 400, largeReside: 210} {
 		r.samples = append(r.samples, sample{"Records", everydayKeys(opInsertRecord, peer), 1, []value{{ns, cpuUnit}}})
 	}
-	require.Contains(t, recordsTable(r), "| Insert | 100 ns | 900 ns | 250 ns | 400 ns | go-memdb, buntdb, bbolt | 2.5 | 2.1 |")
+	require.Contains(t, recordsTable(r), "| Insert | 100 ns | 900 ns | 250 ns | 400 ns | go-memdb, buntdb, bbolt | 2.50 | 2.10 |")
 	require.Equal(t, []string{
 		"Insert: the ratio is 2.50, not 3.00",
 		"Insert: ten times the size costs 2.10 times as much",
@@ -38,14 +38,17 @@ func TestRecordsTable(t *testing.T) {
 		t.Skip("measures for minutes; run with -table")
 	}
 	var r results
+	measure := func(name string, open func() accountTable, n int) {
+		r.samples = append(r.samples, measureRecords(name, open, newAccounts(n), processorTime)...)
+	}
 	for range *turnsFlag {
-		// The large table follows the normal one, because the machine's speed drifts.
+		// The machine's speed drifts, so the closest comparisons are next to Reside's run, which comes first.
+		if selectedPeer(largeReside) {
+			measure(largeReside, openResideAccounts, 10*recordCount)
+		}
 		for _, peer := range accountPeers() {
 			if selectedPeer(peer.name) {
-				r.samples = append(r.samples, measureRecords(peer.name, peer.open, newAccounts(recordCount), processorTime)...)
-			}
-			if peer.name == reside && selectedPeer(largeReside) {
-				r.samples = append(r.samples, measureRecords(largeReside, peer.open, newAccounts(10*recordCount), processorTime)...)
+				measure(peer.name, peer.open, recordCount)
 			}
 		}
 	}
