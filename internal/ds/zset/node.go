@@ -156,9 +156,9 @@ func headOf(member []byte) uint64 {
 // head returns headOf the member, since a short name is padded with zeros too.
 func (m *name) head() uint64 { return binary.BigEndian.Uint64(m[:]) }
 
-// compareTails compares the member at index i of r with other, which has the same head, like bytes.Compare. For a long
-// member it compares the prefix stored in the node first, and reads the full text from the dict only on a tie.
-func (t *tree) compareTails(r *node, i int, other []byte) int {
+// compare compares the member at index i of r with other, like bytes.Compare. For a long member it compares the
+// prefix stored in the node first, and reads the full text from the dict only on a tie.
+func (t *tree) compare(r *node, i int, other []byte) int {
 	m := &r.names(i + 1)[i]
 	if size := r.sizes(i + 1)[i]; size != long {
 		return bytes.Compare(m[:size], other)

@@ -106,7 +106,7 @@ func (t *tree) appendLex(list [][]byte, low, high []byte, n int, forward bool) [
 			}
 		}
 		own := l.names(at + 1)[at].head()
-		isBelow := own < head || (own == head && t.compareTails(l, at, end) < 0)
+		isBelow := own < head || (own == head && t.compare(l, at, end) < 0)
 		if isBelow != forward {
 			break
 		}

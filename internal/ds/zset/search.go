@@ -45,6 +45,12 @@ func (t *tree) searchTies(r *node, hi int, s searchKey, inclusive bool) int {
 	if s.edge < 0 {
 		return lo
 	}
+	if lo == hi-1 { // the usual case in a set with distinct scores
+		if c := t.compare(r, lo, s.member); c < 0 || (c == 0 && inclusive) {
+			return hi
+		}
+		return lo
+	}
 
 	// Each step of the search would otherwise wait for its own cache miss. The upper levels are in the cache anyway.
 	const namesPerLine = 4
@@ -74,7 +80,7 @@ func (t *tree) searchMembers(r *node, lo, hi int, member []byte, head uint64, in
 		mid := int(uint(lo+hi) / 2)
 		c := 1
 		if names[mid].head() == head {
-			c = t.compareTails(r, mid, member)
+			c = t.compare(r, mid, member)
 		}
 		if c < 0 || (c == 0 && inclusive) {
 			lo = mid + 1
