@@ -124,7 +124,8 @@ func (h handle) startMaintenanceNow() {
 		failed := true
 		defer func() { outside.endMaintenance(failed) }() // also after a panic of an index function
 		err := outside.maintain(h.client.Context())
-		if failed = err != nil; failed {
+		failed = err != nil
+		if failed {
 			outside.logFailure(err)
 		}
 	})()
@@ -139,6 +140,8 @@ func (t *table) endMaintenance(failed bool) {
 	notBefore := time.Now().Add(pause)
 	m.notBefore.Store(&notBefore)
 
+	// A timer that has fired during this run has started nothing, so it is always set again. running is cleared first,
+	// or the new timer could be lost in the same way.
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.running.Store(false)

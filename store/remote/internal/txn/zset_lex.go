@@ -154,7 +154,10 @@ func (p *zsetPart) collect(
 		if int64(len(v.Elems)) < n {
 			break
 		}
-		if offset += n; !written && !t.mayFetch(int64(len(members))) && int64(len(members)) < wanted {
+		offset += n
+
+		found := int64(len(members))
+		if !written && found < wanted && !t.mayFetch(found) {
 			return nil, errNeedsCopy
 		}
 	}
