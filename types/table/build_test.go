@@ -108,9 +108,11 @@ func TestQueriesIncludePendingRecords(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []int64{6, 7, 8, 9, 10}, keys(t, replica, byEmail.After(cursor).Limit(5)))
 
-		// A process that can write also indexes them.
+		// A process that can write also indexes them, even if its background work has only just run.
+		require.NoError(t, errorOf(u.Expire(t.Context(), 1, time.Second)))
+		pass(time.Second)
 		require.NoError(t, errorOf(u.Count(t.Context(), byEmail)))
-		synctest.Wait()
+		pass(time.Second)
 		pending, err := types.NewZSet[string](s, u.Keys()[1]).Count(t.Context(), types.ByMember(types.InclMember("\x01"), types.ExclMember("\x02")))
 		require.NoError(t, err)
 		require.Zero(t, pending)

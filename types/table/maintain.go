@@ -66,7 +66,8 @@ func (h handle) checkExpiry() {
 	}
 }
 
-// schedule sets the timer for the expiration time next, which may be 0 for none. The caller must hold the mutex.
+// schedule sets the timer for an index that is behind, or else for the expiration time next, which may be 0 for none.
+// The caller must hold the mutex.
 func (t *table) schedule(next int64) {
 	m := &t.maintenance
 	m.scheduled.Store(next)
@@ -74,9 +75,23 @@ func (t *table) schedule(next int64) {
 		m.timer.Stop()
 		m.timer = nil
 	}
-	if next != 0 && !m.failed {
-		t.setTimer(max(next-m.skew, t.client.Now()+maintenancePause.Milliseconds()))
+	soon := t.client.Now() + maintenancePause.Milliseconds()
+	switch {
+	case m.failed:
+	case m.anyBehind():
+		t.setTimer(soon)
+	case next != 0:
+		t.setTimer(max(next-m.skew, soon))
 	}
+}
+
+func (m *maintenance) anyBehind() bool {
+	for i := range m.behind {
+		if m.behind[i].Load() {
+			return true
+		}
+	}
+	return false
 }
 
 // setTimer has the maintenance run at the given time of the client's clock. The caller must hold the mutex.
@@ -104,7 +119,13 @@ func (t *table) setTimer(at int64) {
 
 // catchUpLater has the declared index at the given position brought up to date.
 func (h handle) catchUpLater(position int) {
-	h.maintenance.behind[position].Store(true)
+	m := &h.maintenance
+	if !m.behind[position].Swap(true) {
+		// No run starts now if one is in progress or has just ended, and no later call may come.
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		h.schedule(m.nextExpiry.Load())
+	}
 	h.startMaintenance()
 }
 
