@@ -107,15 +107,29 @@ func TestQueriesIncludePendingRecords(t *testing.T) {
 		_, cursor, err := replica.Page(t.Context(), byEmail.Limit(5))
 		require.NoError(t, err)
 		require.Equal(t, []int64{6, 7, 8, 9, 10}, keys(t, replica, byEmail.After(cursor).Limit(5)))
+	})
+}
 
-		// A process that can write also indexes them, even if its background work has only just run.
-		require.NoError(t, errorOf(u.Expire(t.Context(), 1, time.Second)))
-		pass(time.Second)
-		require.NoError(t, errorOf(u.Count(t.Context(), byEmail)))
-		pass(time.Second)
-		pending, err := types.NewZSet[string](s, u.Keys()[1]).Count(t.Context(), types.ByMember(types.InclMember("\x01"), types.ExclMember("\x02")))
-		require.NoError(t, err)
-		require.Zero(t, pending)
+func TestQueryHasPendingRecordsIndexed(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		u := open(t, s, byEmail)
+		fill(t, u, 1)
+		old := open(t, s)
+		order := types.NewZSet[string](s, u.Keys()[1])
+		pending := func() int64 {
+			n, err := order.Count(t.Context(), types.ByMember(types.InclMember("\x01"), types.ExclMember("\x02")))
+			require.NoError(t, err)
+			return n
+		}
+
+		// The second query comes during the pause that follows the first one's background work.
+		for _, wait := range []time.Duration{0, time.Second} {
+			require.NoError(t, old.Set(t.Context(), 1, user(1)))
+			require.EqualValues(t, 1, pending())
+			require.NoError(t, errorOf(u.Count(t.Context(), byEmail)))
+			pass(wait)
+			require.Zero(t, pending())
+		}
 	})
 }
 
