@@ -50,6 +50,7 @@ type conn struct {
 	endpoint
 	servers *servers
 	client  rueidis.Client
+	hangup  *hangupDetector
 	raw     net.Conn // below TLS, where closing never blocks
 	id      uint64   // unique in the store
 	mode    string   // from HELLO: "standalone" or "cluster"; empty if unknown
@@ -112,6 +113,7 @@ func (c *conn) open(ctx context.Context, invalidate func([]rueidis.RedisMessage)
 	if c.raw, err = servers.dial(ctx, c.addr); err != nil {
 		return err
 	}
+	c.hangup = newHangupDetector(c.raw)
 	nc := c.raw
 	if servers.opts.TLS != nil {
 		if nc, err = transport.Secure(ctx, nc, c.addr, servers.opts.TLS); err != nil {

@@ -33,6 +33,9 @@ func (s *servers) acquire(ctx context.Context, db int, keys []engine.Key, prev *
 func (s *servers) acquireAt(ctx context.Context, db int, r route) (_ *dedicated, err error) {
 	e := endpoint{r.addr, db, exclusive}
 	c := s.pool.takeIdle(e)
+	for c != nil && c.retireIfHungUp() {
+		c = s.pool.takeIdle(e)
+	}
 	if c != nil && time.Since(c.idleSince) > probeAfter {
 		// A firewall may have dropped the connection silently. Any reply will do, even NOPERM.
 		if _, err := (attemptConn{conn: c}).send(ctx, stringArgs("PING")); err != nil {

@@ -107,6 +107,9 @@ func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (rep
 
 func (s *servers) attemptShared(ctx context.Context, q *command.Request, e endpoint, r route) (reply.Value, error) {
 	c, err := s.sharedConn(ctx, e)
+	if err == nil && writes(q) && c.retireIfHungUp() { // a read can be retried even after it was sent
+		c, err = s.sharedConn(ctx, e)
+	}
 	if err == nil {
 		err = s.calls.enter()
 	}

@@ -50,6 +50,9 @@ type peerConn struct {
 	broken   bool // data has been dropped; guarded by from.mu
 }
 
+// NetConn lets the node's store check whether the peer has closed the socket, as it does outside tests.
+func (c *peerConn) NetConn() net.Conn { return c.Conn }
+
 func (c *peerConn) drops() bool {
 	c.from.mu.Lock()
 	defer c.from.mu.Unlock()

@@ -132,6 +132,9 @@ func (c *Cluster) Kill(i int) {
 	c.listeners[i].sever()
 	<-c.Nodes[i].Done()
 	_ = c.Nodes[i].Close()
+
+	// A store checks for a closed connection once per millisecond. An earlier write could fail with ErrUnknown.
+	time.Sleep(time.Millisecond)
 }
 
 // Close stops all nodes at once.
