@@ -2,7 +2,7 @@ module github.com/residedb/reside/store/miniredis
 
 go 1.25.0
 
-require github.com/residedb/reside v0.0.0-20270101210334-663b8500c946
+require github.com/residedb/reside v0.0.0-20270101225655-b89c45629b6b
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
