@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 
+	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types/table/internal/storage"
 )
@@ -73,7 +74,10 @@ func (h handle) catchUp(ctx context.Context, position int, mode storage.Mode) er
 }
 
 // cannotWrite reports whether err means that the caller may read but not write, at least for now.
-func cannotWrite(err error) bool {
+func (t *table) cannotWrite(err error) bool {
+	if t.readsCopy() && errors.Is(err, sharding.ErrUnavailable) {
+		return true
+	}
 	for _, cause := range []error{store.ErrReplica, store.ErrReadOnly, store.ErrNoMemory, store.ErrDisk, store.ErrNoReplicas} {
 		if errors.Is(err, cause) {
 			return true
@@ -84,7 +88,7 @@ func cannotWrite(err error) bool {
 
 // explainCatchUp returns the error of a query whose index has failed to catch up with the error err.
 func (t *table) explainCatchUp(position int, err error) error {
-	if !cannotWrite(err) {
+	if !t.cannotWrite(err) {
 		return err
 	}
 	return errorf(ErrIndexNotReady, "the index %q is not up to date, and this call cannot update it: %w",

@@ -38,6 +38,12 @@ type table struct {
 	maintenance maintenance
 }
 
+// readsCopy reports whether the table was opened on a cluster node's local store, whose reads need no leader.
+func (t *table) readsCopy() bool {
+	_, ok := t.home.Remote.(*command.Copies)
+	return ok
+}
+
 // A handle is a table together with the store or transaction in which its calls run.
 type handle struct {
 	*table

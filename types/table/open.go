@@ -118,7 +118,7 @@ func (t *table) open(ctx context.Context, s *store.Store, prefix string, key ref
 
 	// A process that cannot write can still use the keys and the other indexes, and remove records from a full store.
 	err = h.prepare(ctx, &state)
-	if cannotWrite(err) && !errors.Is(err, errDiscarded) {
+	if t.cannotWrite(err) && !errors.Is(err, errDiscarded) {
 		h.logFailure(err)
 		return h, nil
 	}
@@ -216,6 +216,13 @@ func (t *table) checkSample(state *inspection) error {
 
 // prepare does the work that an inspection has found.
 func (h handle) prepare(ctx context.Context, state *inspection) error {
+	// A node's copy is readable without a leader, so Open does not wait for work that queries do without. They start it
+	// in the background.
+	needsBuild := slices.ContainsFunc(state.behind, func(position int) bool { return state.schema.built(position) == nil })
+	if h.readsCopy() && !needsBuild && len(state.schema.Dropped) == 0 {
+		return nil
+	}
+
 	// A short-lived process may end before its background work has run. This also makes room in a full store.
 	const maxBatches = 16
 	for i := 0; state.overdue && i < maxBatches; i++ {

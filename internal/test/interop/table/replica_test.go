@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/replicate"
@@ -109,6 +110,55 @@ func TestLocalReadsNeedNoLeader(t *testing.T) {
 	requireUsers(t, users, 10)
 	require.Positive(t, found(users.TTL(t.Context(), 1)))
 	require.Zero(t, found(users.Get(t.Context(), 11)))
+}
+
+func TestOpenOnLocalNeedsNoLeader(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := clustertest.Start(t, 3, func(_ int, o *cluster.Options) { o.RetryTimeout = testenv.HangTimeout })
+	follower := (c.Leader("") + 1) % 3
+	node := c.Node(follower)
+
+	// The record 10 is left pending. An election can leave the outcome of a write unknown.
+	fill := func(ctx context.Context) error {
+		users, err := table.Open[int64](ctx, node.Store(), "users", byEmail, byTeam)
+		for id := int64(1); id < 10 && err == nil; id++ {
+			err = users.Set(ctx, id, newUser(id))
+		}
+		if err != nil {
+			return err
+		}
+		return openUsers(t, node.Store()).Set(ctx, 10, newUser(10))
+	}
+	err := fill(t.Context())
+	for errors.Is(err, cluster.ErrUnknown) {
+		err = fill(t.Context())
+	}
+	require.NoError(t, err)
+	require.Eventually(t, func() bool {
+		return must(openUsers(t, node.Local()).Len(t.Context())) == 10
+	}, testenv.HangTimeout, time.Millisecond)
+
+	c.Kill((follower + 1) % 3)
+	c.Kill((follower + 2) % 3)
+	require.Eventually(t, func() bool { return node.Status().Shards[0].Leader == "" }, testenv.HangTimeout, time.Millisecond)
+	waited := false
+	ctx := command.WithRetryLimit(t.Context(), func(time.Duration) bool {
+		waited = true
+		return true
+	})
+
+	users, err := table.Open[int64](ctx, node.Local(), "users", byEmail, byTeam)
+	require.NoError(t, err)
+	require.False(t, waited, "only a build may wait for a leader")
+	requireUsers(t, users, 10)
+
+	users, err = table.Open[int64](ctx, node.Local(), "users", byEmail, byTeam, byVisits)
+	require.NoError(t, err)
+	requireUsers(t, users, 10)
+	_, err = users.Count(ctx, byVisits)
+	require.ErrorIs(t, err, table.ErrIndexNotReady)
+	require.ErrorIs(t, err, cluster.ErrUnavailable)
 }
 
 // A write that too few replicas have confirmed has still been made on the primary, and returns its result.
