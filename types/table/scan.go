@@ -79,7 +79,8 @@ func (t *table) positionOf(q *query) (int, error) {
 			return position, nil
 		}
 	}
-	return 0, errorf(store.ErrOptions, "this index %q was not passed to Open", q.index.name)
+	return 0, errorf(store.ErrOptions, "the query's index %q was not passed to Open; use the same variable in both places",
+		q.index.name)
 }
 
 func (c *call) setLimit(n int) {
