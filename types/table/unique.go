@@ -34,11 +34,19 @@ func (c *call) catchUpUnique(ctx context.Context) error {
 		return errorf(ErrIndexNotReady, "a unique index was dropped during the call")
 	}
 	c.unique.caughtUp = true
+
+	// A transaction that read the pending records would conflict with every write of a process that lacks the index.
+	// If one of them is a duplicate, its new entry changes the range that checkEntry has read, so it is not missed.
+	h := c.handle
+	if c.requireUniqueIndexes() == nil && c.tx.CanIndexOutside() {
+		h = c.outsideTx()
+		ctx = c.client.WithoutTx(ctx)
+	}
 	for position, x := range c.indexes {
 		if !x.unique {
 			continue
 		}
-		if err := c.catchUp(ctx, position, 0); err != nil {
+		if err := h.catchUp(ctx, position, 0); err != nil {
 			return err
 		}
 	}
@@ -74,7 +82,7 @@ func (c *call) checkEntry(x *storedIndex, key, entry []byte) error {
 		c.claimed[string(entry)] = key
 	}
 	switch {
-	case !c.unique.caughtUp && c.tx.HasPending(x.Section):
+	case !c.unique.caughtUp && c.tx.HadPending(x.Section):
 		return errBehind
 	case other == nil:
 		return nil

@@ -165,6 +165,54 @@ func TestTransactionConflictsOnlyWithWhatItHasRead(t *testing.T) {
 	})
 }
 
+func TestTransactionBesideWriterWithoutIndex(t *testing.T) {
+	eachServer(t, func(t *testing.T, addr string) {
+		s := connect(t, remote.Options{}, addr)
+		users := filledUsers(t, s, 10)
+		old := openUsers(t, connect(t, remote.Options{}, addr))
+		last := int64(10)
+		addPending := func() {
+			last++
+			require.NoError(t, old.Insert(t.Context(), last, newUser(last)))
+		}
+		insert := func(id int64, u user) (attempts int, err error) {
+			err = s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+				attempts++
+				require.LessOrEqual(t, attempts, 2, "unrelated pending records must not cause conflicts")
+				defer addPending()
+				return users.In(tx).Insert(ctx, id, u)
+			})
+			return attempts, err
+		}
+
+		// The first insertion finds no pending record, and the others find one.
+		require.Equal(t, 1, must(insert(-1, newUser(-1))))
+		require.Equal(t, 1, must(insert(-2, newUser(-2))))
+		require.ErrorIs(t, errOf(insert(-3, newUser(last))), table.ErrDuplicate)
+
+		// A record that the transaction itself has left pending counts too.
+		err := s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+			require.NoError(t, old.In(tx).Insert(ctx, -4, newUser(-4)))
+			return users.In(tx).Insert(ctx, -5, newUser(-4))
+		})
+		require.ErrorIs(t, err, table.ErrDuplicate)
+
+		// A query must conflict, because the server cannot tell whether a pending record is in its range.
+		users = openUsers(t, s, byEmail, byTeam)
+		next := byEmail.Equal(newUser(last + 1).Email)
+		var counts []int64
+		require.NoError(t, s.View(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+			n, err := users.In(tx).Count(ctx, next)
+			counts = append(counts, n)
+			if len(counts) == 1 {
+				addPending()
+			}
+			return err
+		}))
+		require.EqualValues(t, 1, counts[len(counts)-1])
+	})
+}
+
 // TestAddInWatchingTransaction checks that a transaction does not conflict with its own generated key.
 func TestAddInWatchingTransaction(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {

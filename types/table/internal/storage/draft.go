@@ -68,6 +68,17 @@ func (tx *Tx) IsUnwatched() bool {
 	return err == nil && !d.dropped
 }
 
+// CanIndexOutside reports whether tx is in a transaction on a server whose pending records can be indexed by calls
+// outside it. Such calls do not see the schema or the pending records that the transaction has written.
+func (tx *Tx) CanIndexOutside() bool {
+	if tx.draft == nil || !tx.IsUnwatched() {
+		return false
+	}
+	_, changedSchema := tx.draft.fields[string(schemaField)]
+	low, high := tx.Bounds(Pending, "", "")
+	return !changedSchema && countLex(&tx.draft.added, low, high) == 0
+}
+
 func (tx *Tx) runDraft(ctx context.Context, mode Mode, step func() error) error {
 	if err := tx.target.Tx.Check(mode.needs()); err != nil {
 		return err
@@ -149,9 +160,7 @@ func (d *draft) pin(g command.Guarder, keys [2]engine.Key) {
 		}
 		a.pinned = true
 		a.kept = !watched || a.read == schemaRead || a.read == markerRead || a.read == expiryRead
-
-		// An expiration time that another client sets is after d.time, so it makes no difference.
-		if !watched && a.read != expiryRead {
+		if !watched && !a.unguarded {
 			d.guards++
 			g.Guard(a.command(keys), a.values)
 		}

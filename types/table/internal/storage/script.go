@@ -48,6 +48,7 @@ type read struct {
 	kind      string
 	low, high string // low is also the name of a field
 	limit     int
+	unguarded bool // a user's transaction keeps the first result, and does not conflict if it changes
 }
 
 // The reads of the header.
@@ -55,8 +56,9 @@ var (
 	schemaRead = read{kind: "field", low: string(schemaField)}
 	markerRead = read{kind: "forward", low: string(rune(Meta)), high: string(rune(Meta + 1)), limit: 1}
 
-	// expiryRead is not a condition, because every write with a TTL may change its result.
-	expiryRead = read{kind: "forward", low: string(rune(Expiry)), high: string(rune(Expiry + 1)), limit: 1}
+	// expiryRead is not a condition, because every write with a TTL may change its result. To a transaction that
+	// makes no difference, since another client's new expiration time is after the transaction's time.
+	expiryRead = read{kind: "forward", low: string(rune(Expiry)), high: string(rune(Expiry + 1)), limit: 1, unguarded: true}
 )
 
 // An answer is the result of a read.
@@ -204,7 +206,7 @@ func (s *scriptSource) count(low, high []byte) int64 {
 }
 
 func (s *scriptSource) members(dst [][]byte, span Span) [][]byte {
-	r := read{kind: "forward", low: string(span.Low), high: string(span.High), limit: span.Limit}
+	r := read{kind: "forward", low: string(span.Low), high: string(span.High), limit: span.Limit, unguarded: span.unguarded}
 	if span.Reverse {
 		r.kind = "reverse"
 	}
@@ -349,7 +351,7 @@ func (s *scriptSource) receiveAnswers(v reply.Value) (ok bool) {
 		case result.Kind != reply.Array: // it is as expected
 		case !a.pinned:
 			a.values = reply.Bulks.Get(result)
-		case a.read != expiryRead:
+		case !a.unguarded:
 			ok = false
 		}
 	}

@@ -61,6 +61,8 @@ type Span struct {
 	Reverse   bool
 	Limit     int  // must be positive
 	Prefetch  bool // the step will read the members' records, until their size reaches MaxPrefetch
+
+	unguarded bool // see Tx.HadPending
 }
 
 // MaxPrefetch is the size in bytes after which a step must read no further records of a span. It bounds the time for
@@ -218,13 +220,18 @@ func (tx *Tx) Header() (schema []byte, marked bool) {
 }
 
 // HasPending reports whether the index with section s has pending records.
-func (tx *Tx) HasPending(s Section) bool {
+func (tx *Tx) HasPending(s Section) bool { return tx.anyPending(s, false) }
+
+// HadPending is like HasPending, but a transaction on a server does not conflict if the result changes.
+func (tx *Tx) HadPending(s Section) bool { return tx.anyPending(s, true) }
+
+func (tx *Tx) anyPending(s Section, unguarded bool) bool {
 	if tx.noPending {
 		return false
 	}
 	from, to := PendingRange(s)
 	low, high := tx.Bounds(Pending, from, to)
-	return len(tx.Members(Span{Low: low, High: high, Limit: 1})) > 0
+	return len(tx.Members(Span{Low: low, High: high, Limit: 1, unguarded: unguarded})) > 0
 }
 
 // Field returns the value of a field of the hash, or nil if it does not exist.
