@@ -2,7 +2,7 @@ module github.com/residedb/reside/store/miniredis
 
 go 1.25.0
 
-require github.com/residedb/reside v0.0.0-20270101225655-b89c45629b6b
+require github.com/residedb/reside v0.0.0-20270101231250-1df25a6be484
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
