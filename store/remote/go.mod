@@ -6,7 +6,6 @@ require (
 	github.com/redis/rueidis v1.0.79
 	github.com/residedb/reside v0.0.0-20270101231250-1df25a6be484
 	github.com/stretchr/testify v1.11.1
-	golang.org/x/sys v0.47.0
 )
 
 require (
@@ -17,5 +16,6 @@ require (
 	github.com/pmezard/go-difflib v1.0.0 // indirect
 	github.com/vmihailenco/msgpack/v5 v5.4.1 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
+	golang.org/x/sys v0.47.0 // indirect
 	gopkg.in/yaml.v3 v3.0.1 // indirect
 )
