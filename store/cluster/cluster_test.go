@@ -264,7 +264,8 @@ func TestLocalViewDelaysNothing(t *testing.T) {
 	}
 
 	c.Kill(c.Leader(0))
-	require.NoError(t, numberedKey(c.Running()[0].Store(), 0).Set(t.Context(), 7))
+	next := c.Nodes[c.Leader(0)] // on Windows, a write before the election could go to the closed connection
+	require.NoError(t, numberedKey(next.Store(), 0).Set(t.Context(), 7))
 	for _, node := range c.Running() {
 		require.Eventually(t, func() bool {
 			n, _, _ := numberedKey(node.Local(), 0).Get(t.Context())
