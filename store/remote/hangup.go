@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// hangupInterval is how long a socket that was found open is not checked again. It saves a loop of writes most of the
-// system calls. A write that follows a close this soon could also have crossed it on the network.
+// hangupInterval is the minimum time between two polls of an open socket, so that a loop of writes makes few extra
+// system calls. It is about a network's latency, during which a close cannot be detected anyway.
 const hangupInterval = time.Millisecond
 
 // retireIfHungUp retires an idle connection that the server has closed, and reports whether it did.

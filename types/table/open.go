@@ -216,8 +216,8 @@ func (t *table) checkSample(state *inspection) error {
 
 // prepare does the work that an inspection has found.
 func (h handle) prepare(ctx context.Context, state *inspection) error {
-	// A node's copy is readable without a leader, so Open does not wait for work that queries do without. They start it
-	// in the background.
+	// A node's copy must stay readable without a leader. Queries are correct despite expired and pending records, so
+	// Open leaves those to the background maintenance.
 	needsBuild := slices.ContainsFunc(state.behind, func(position int) bool { return state.schema.built(position) == nil })
 	if h.readsCopy() && !needsBuild && len(state.schema.Dropped) == 0 {
 		return nil

@@ -36,7 +36,8 @@ func (c *call) catchUpUnique(ctx context.Context) error {
 	c.unique.caughtUp = true
 
 	// A transaction that read the pending records would conflict with every write of a process that lacks the index.
-	// If one of them is a duplicate, its new entry changes the range that checkEntry has read, so it is not missed.
+	// They are therefore indexed outside it. A duplicate among them is still found: its new entry changes the range
+	// that checkEntry has read, so the transaction runs again.
 	h := c.handle
 	if c.requireUniqueIndexes() == nil && c.tx.CanIndexOutside() {
 		h = c.outsideTx()
@@ -82,7 +83,7 @@ func (c *call) checkEntry(x *storedIndex, key, entry []byte) error {
 		c.claimed[string(entry)] = key
 	}
 	switch {
-	case !c.unique.caughtUp && c.tx.HadPending(x.Section):
+	case !c.unique.caughtUp && c.tx.HasPendingUnguarded(x.Section):
 		return errBehind
 	case other == nil:
 		return nil

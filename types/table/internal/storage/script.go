@@ -56,8 +56,8 @@ var (
 	schemaRead = read{kind: "field", low: string(schemaField)}
 	markerRead = read{kind: "forward", low: string(rune(Meta)), high: string(rune(Meta + 1)), limit: 1}
 
-	// expiryRead is not a condition, because every write with a TTL may change its result. To a transaction that
-	// makes no difference, since another client's new expiration time is after the transaction's time.
+	// expiryRead is not a condition, because every write with a TTL may change its result. It needs no guard either,
+	// because an expiration time that another client sets is after the transaction's time.
 	expiryRead = read{kind: "forward", low: string(rune(Expiry)), high: string(rune(Expiry + 1)), limit: 1, unguarded: true}
 )
 

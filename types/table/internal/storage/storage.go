@@ -62,7 +62,7 @@ type Span struct {
 	Limit     int  // must be positive
 	Prefetch  bool // the step will read the members' records, until their size reaches MaxPrefetch
 
-	unguarded bool // see Tx.HadPending
+	unguarded bool // see Tx.HasPendingUnguarded
 }
 
 // MaxPrefetch is the size in bytes after which a step must read no further records of a span. It bounds the time for
@@ -222,8 +222,8 @@ func (tx *Tx) Header() (schema []byte, marked bool) {
 // HasPending reports whether the index with section s has pending records.
 func (tx *Tx) HasPending(s Section) bool { return tx.anyPending(s, false) }
 
-// HadPending is like HasPending, but a transaction on a server does not conflict if the result changes.
-func (tx *Tx) HadPending(s Section) bool { return tx.anyPending(s, true) }
+// HasPendingUnguarded is like HasPending, but a transaction on a server does not conflict if the result changes.
+func (tx *Tx) HasPendingUnguarded(s Section) bool { return tx.anyPending(s, true) }
 
 func (tx *Tx) anyPending(s Section, unguarded bool) bool {
 	if tx.noPending {
