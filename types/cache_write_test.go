@@ -162,6 +162,34 @@ func TestCacheResize(t *testing.T) {
 	}
 }
 
+// TestCacheResizeAccountsForExpiredEntries shrinks a cache that needs no eviction once its expired entries are gone.
+func TestCacheResizeAccountsForExpiredEntries(t *testing.T) {
+	for _, lru := range []bool{false, true} {
+		removed := map[int]types.CacheEventKind{}
+		options := intOptions{
+			MaxEntries: 4, MaxWeight: 100, Weigh: weighValue, LRU: lru,
+			OnRemove: func(key, _ int, reason types.CacheEventKind) { removed[key] = reason },
+		}
+		withCache(t, options, func(t *testing.T, c *intCache) {
+			// Sweeps are a second apart, so the one that removes key 1 leaves key 2 to Resize.
+			require.NoError(t, c.Set(t.Context(), 1, 10, 100*time.Millisecond))
+			require.NoError(t, c.Set(t.Context(), 2, 20, 200*time.Millisecond))
+			setKeys(t, c, 3, 4)
+			time.Sleep(300 * time.Millisecond)
+			synctest.Wait()
+			require.EqualValues(t, 3, c.Stats().Entries)
+
+			require.NoError(t, c.Resize(2, 100))
+			assert.Equal(t, map[int]types.CacheEventKind{1: types.CacheExpired, 2: types.CacheExpired}, removed)
+			assert.EqualValues(t, 2, c.Stats().Entries)
+			assert.EqualValues(t, 2, c.Stats().Weight)
+
+			setKeys(t, c, 5)
+			assert.Len(t, sortedKeys(c), 2, "the cache must keep its capacity")
+		})
+	}
+}
+
 // TestCacheOnRemoveIsCalledOnce gives a cache values in every possible way, also while it is being closed, and checks
 // that each one is released exactly once.
 func TestCacheOnRemoveIsCalledOnce(t *testing.T) {

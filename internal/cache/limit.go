@@ -20,10 +20,12 @@ func (c *Cache[K, V]) overLimit(w *write[K, V]) bool {
 	return n > c.maxEntries.Load() || n+c.extra.Load()+w.extra > c.maxWeight.Load()
 }
 
-// shrink evicts entries from all policies in turn until the cache is within its limits. It spares the entry that w
-// has stored.
+// shrink removes expired entries, and then evicts entries from all policies in turn, until the cache is within its
+// limits. It spares the entry that w has stored, and commits w.
 func (c *Cache[K, V]) shrink(w *write[K, V]) {
 	c.removeExpired(w)
+	c.commit(w)
+
 	var spared uint64
 	if w.stored != nil {
 		spared = w.stored.hash
