@@ -202,7 +202,8 @@ func TestNoLoopInvalidatesExpiredKeys(t *testing.T) {
 	_, addr := start(t, Options{Debug: true})
 	c := dial3(t, addr, "NOLOOP")
 	c.do("DEBUG SET-ACTIVE-EXPIRE 0", "+OK\r\n")
-	c.do("SET k v PX 1\r\nEXISTS k", "+OK\r\n:1\r\n") // pipelined, so both see the same time
+	// The commands of a transaction see the same time, so the key cannot expire before it is tracked.
+	c.do("MULTI\r\nSET k v PX 1\r\nEXISTS k\r\nEXEC", "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n:1\r\n")
 	until(t, func() bool { return strings.Contains(c.ask("PTTL k"), ":-2") })
 	require.Equal(t, pushOf("k"), c.read())
 }

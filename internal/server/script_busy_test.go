@@ -58,7 +58,7 @@ func TestScriptKillUnblocksWaiters(t *testing.T) {
 	looping.send("EVAL \"while true do end\" 1 k\r\n")
 	until(t, s.scriptHoldsKey)
 	waiting.send("INCR k\r\n")
-	until(t, func() bool { return strings.Contains(killer.ask("CLIENT LIST"), "cmd=incr") })
+	until(t, s.clientWaitsForKey)
 	killer.do("SCRIPT KILL", "+OK\r\n")
 	require.Contains(t, looping.read(), "killed by user")
 	waiting.want(":1\r\n")
@@ -90,7 +90,7 @@ func TestWaitersReceiveBusyError(t *testing.T) {
 				looping.send("EVAL \"while true do end\" 1 k\r\n")
 				until(t, s.scriptHoldsKey)
 				waiting.send(c.asks + "\r\n")
-				until(t, func() bool { return strings.Contains(admin.ask("CLIENT LIST"), "cmd="+name+" ") })
+				until(t, s.clientWaitsForKey) // a script that is still running could exceed the threshold itself
 				s.configure(func(s *settings) { s.busyAfter = 1 })
 				waiting.want(c.hears)
 				admin.do("SCRIPT KILL", "+OK\r\n")
@@ -124,6 +124,11 @@ func TestBusyScriptLocksMoreKeys(t *testing.T) {
 	slow.want(":1\r\n")
 	other.do("DBSIZE", ":200\r\n")
 	other.do("MGET k1 k100", "*2\r\n$1\r\n1\r\n$1\r\n1\r\n")
+}
+
+// clientWaitsForKey reports whether the current command of any client has had to wait for a reserved key.
+func (s *Server) clientWaitsForKey() bool {
+	return slices.ContainsFunc(s.clients(), func(c *conn) bool { return c.keyWait.waited() })
 }
 
 // scriptHoldsKey reports whether a script runs and the key "k" is locked. A script counts as running before it has
