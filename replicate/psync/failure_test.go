@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -31,7 +32,19 @@ import (
 
 // followRecording makes s follow a fake primary that sends text and then disconnects. If hold is not nil, the
 // primary disconnects only when hold is closed. It returns the first error of the link.
-func followRecording(t *testing.T, s *store.Store, text string, hold <-chan struct{}) (first error) {
+func followRecording(t *testing.T, s *store.Store, text string, hold <-chan struct{}) error {
+	return firstLinkError(t, s, func() net.Conn {
+		here, there := net.Pipe()
+		go func() { _, _ = io.Copy(io.Discard, there) }()
+		return recording{here, strings.NewReader(handshakeReplies + text), hold}
+	})
+}
+
+// handshakeReplies is what a primary sends before its reply to PSYNC.
+const handshakeReplies = "-ERR Unrecognized REPLCONF option: version\r\n+OK\r\n"
+
+// firstLinkError makes s follow the primary that dial connects to, and returns the first error of the link.
+func firstLinkError(t *testing.T, s *store.Store, dial func() net.Conn) (first error) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	err := psync.Follow(ctx, s, psync.Options{Address: "played", Changed: func(st psync.Status) {
@@ -40,9 +53,7 @@ func followRecording(t *testing.T, s *store.Store, text string, hold <-chan stru
 			cancel()
 		}
 	}, Dial: func(context.Context, string, string) (net.Conn, error) {
-		here, there := net.Pipe()
-		go func() { _, _ = io.Copy(io.Discard, there) }()
-		return recording{here, strings.NewReader("-ERR Unrecognized REPLCONF option: version\r\n+OK\r\n" + text), hold}, nil
+		return dial(), nil
 	}})
 	if first == nil {
 		return err
@@ -125,6 +136,31 @@ func TestUnsupportedStreamIsReported(t *testing.T) {
 		}
 		require.Equal(t, "1", n.Must("GET k"))
 	}
+}
+
+// slowCloser is a connection whose Close returns only after the calls that it has interrupted. It needs virtual time.
+type slowCloser struct{ net.Conn }
+
+func (c slowCloser) Close() error {
+	defer time.Sleep(time.Millisecond)
+	return c.Conn.Close()
+}
+
+// TestInterruptedAckDoesNotHideCause checks the error of a link that fails while it is sending an acknowledgement.
+func TestInterruptedAckDoesNotHideCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		here, there := net.Pipe()
+		go func() { _, _ = io.Copy(io.Discard, there) }()
+		go func() {
+			_, _ = io.WriteString(there, handshakeReplies+fullSyncReply("REDIS0009", ""))
+			synctest.Wait()
+			_ = there.SetReadDeadline(time.Now())
+			time.Sleep(2 * time.Second) // the next acknowledgement blocks
+			_, _ = io.WriteString(there, "*1\r\n$1\r\ntoo long\r\n")
+		}()
+		err := firstLinkError(t, newFollower(t), func() net.Conn { return slowCloser{here} })
+		require.ErrorIs(t, err, psync.ErrProtocol)
+	})
 }
 
 // TestOldDataIsServedDuringFullSync also checks that the replica reports offset 0 meanwhile, so that Sentinel does

@@ -225,6 +225,9 @@ func (c *follower) connect(ctx context.Context) (followed bool, err error) {
 	}
 	defer sess.Close()
 
+	// Closing the connection makes the session's goroutines fail, so the real cause must be recorded first.
+	defer func() { sess.cancel(err) }()
+
 	sess.onRead = c.link.Received
 	c.link.Update(func(state *repl.LinkState) {
 		state.Address = address
