@@ -286,4 +286,4 @@ func (e *weightError) Error() string {
 	return fmt.Sprintf("reside: cache entry weight %d exceeds MaxWeight %d", e.weight, e.limit)
 }
 
-func (e *weightError) Unwrap() error { return engine.ErrNoMemory }
+func (e *weightError) Unwrap() error { return engine.ErrOversized }

@@ -24,6 +24,8 @@ var (
 	ErrInTx = errors.New("reside: call inside a transaction would deadlock: use handle.In(tx) or the methods of tx")
 	// ErrNoMemory is returned when MaxMemory is reached and no key can be evicted.
 	ErrNoMemory = errors.New("reside: write rejected: the memory limit (MaxMemory, or a server's maxmemory) is reached and no key can be evicted; raise the limit, choose an eviction policy, split a large Update, or drain the queues and tables, which are never evicted")
+	// ErrOversized is the kind of ErrNoMemory that freeing memory does not cure: one value or script exceeds a limit.
+	ErrOversized = fmt.Errorf("%w", ErrNoMemory)
 	// ErrTxDone is returned when a transaction is used after it has ended.
 	ErrTxDone = errors.New("reside: transaction or watch has already ended")
 	// ErrReadOnly is returned for a write in a read-only transaction.

@@ -71,7 +71,7 @@ var (
 	errCalledArity   = arg.Errf("Wrong number of args calling Redis command from script")
 	errCalledWrites  = arg.Errf("Write commands are not allowed from read-only scripts.")
 	errCalledStale   = arg.Errf("Can not execute the command on a stale replica")
-	errCalledReply   = arg.Error{Code: "OOM", Text: "script rolled back: the reply of a command exceeds script-memory-limit", Kind: engine.ErrNoMemory}
+	errCalledReply   = arg.Error{Code: "OOM", Text: "script rolled back: the reply of a command exceeds script-memory-limit", Kind: engine.ErrOversized}
 	errScriptWrites  = arg.Errf("Can not execute a script with write flag using *_ro command.")
 	errScriptReplica = arg.Error{Code: "READONLY", Text: "Can not run script with write flag on readonly replica.", Kind: engine.ErrReplica}
 	errScriptMemory  = arg.Error{Code: "OOM", Text: "allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'", Kind: engine.ErrNoMemory}

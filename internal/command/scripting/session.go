@@ -15,7 +15,7 @@ const DefaultBusyThreshold = 5000
 
 var (
 	errUndoSize = arg.Error{
-		Code: "OOM", Kind: engine.ErrNoMemory,
+		Code: "OOM", Kind: engine.ErrOversized,
 		Text: "transaction rolled back: its undo log exceeds script-memory-limit",
 	}
 	errGrowth = arg.Error{
