@@ -10,6 +10,13 @@ type Appender interface {
 	Append(ctx context.Context, a Appends) (existing []byte, err error)
 }
 
+// A FieldGuarder is an [Appender] whose writes can depend on one field of a hash.
+type FieldGuarder interface {
+	// GuardField returns the value of a hash field, or nil if it does not exist. It sees the HSETs that Append has
+	// queued. If another client changes the field before the commit, the transaction has a conflict.
+	GuardField(ctx context.Context, db int, key, field string) ([]byte, error)
+}
+
 // Appends is a group of writes that succeed whatever their keys contain, provided that the keys have the right
 // types. EXEC does not roll back, so the writes must be plain commands, whose permissions the server checks first.
 type Appends struct {

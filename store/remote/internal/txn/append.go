@@ -23,9 +23,11 @@ func (t *Tx) Append(ctx context.Context, a command.Appends) (existing []byte, er
 		return nil, err
 	}
 	if a.UniqueKey != "" {
-		if existing, err := t.expectNoField(ctx, []byte(a.UniqueKey), []byte(a.UniqueField)); existing != nil || err != nil {
+		existing, guards, err := t.readField(ctx, []byte(a.UniqueKey), []byte(a.UniqueField))
+		if existing != nil || err != nil {
 			return existing, err
 		}
+		t.guards = append(t.guards, guards...)
 	}
 	if err := t.refreshClock(ctx); err != nil {
 		return nil, err
@@ -33,6 +35,16 @@ func (t *Tx) Append(ctx context.Context, a command.Appends) (existing []byte, er
 	t.notices = append(t.notices, notice{a.Channel, len(t.queue)})
 	t.queue = append(t.queue, a.Commands(t.local.clock.now.UnixMilli())...)
 	return nil, nil
+}
+
+// GuardField implements [command.FieldGuarder].
+func (t *Tx) GuardField(ctx context.Context, db int, key, field string) ([]byte, error) {
+	if err := t.checkTypes(ctx, db, map[string]string{key: "hash"}); err != nil {
+		return nil, err
+	}
+	value, guards, err := t.readField(ctx, []byte(key), []byte(field))
+	t.guards = append(t.guards, guards...)
+	return value, err
 }
 
 // checkTypes returns an error if a key exists with another type than the given one. It does not watch the keys, and
@@ -66,21 +78,23 @@ func (t *Tx) checkTypes(ctx context.Context, db int, types map[string]string) er
 	return err
 }
 
-// expectNoField returns the value of a hash field that exists on the server, or that a queued HSET will set.
-// Otherwise it returns nil, and makes the commit fail if the field exists by then.
-func (t *Tx) expectNoField(ctx context.Context, key, field []byte) ([]byte, error) {
-	for _, w := range t.queue {
+// readField returns the value of a hash field that a queued HSET will set or that exists on the server, or nil. If it
+// has asked the server, it also returns the guard that holds while the answer stays the same.
+func (t *Tx) readField(ctx context.Context, key, field []byte) (value []byte, guards []guard, err error) {
+	for _, w := range slices.Backward(t.queue) {
 		if len(w) == 4 && bytes.Equal(w[2], field) && bytes.Equal(w[1], key) && nameOf(w) == "hset" {
-			return w[3], nil
+			return w[3], nil, nil
 		}
 	}
 	query := Args{[]byte("HGET"), field}
 	v, err := t.readOne(ctx, observeCommand(key, query))
-	if err != nil || v.At(1).NotNull() {
-		return v.At(1).Text, err
+	if err != nil {
+		return nil, nil, err
 	}
-	t.guards = append(t.guards, guard{key, query, v.At(0).Text})
-	return nil, nil
+	if v.At(1).NotNull() {
+		value = v.At(1).Text
+	}
+	return value, []guard{{key, query, v.At(0).Text}}, nil
 }
 
 // Notices returns the PUBLISH commands to send after the commit, given the reply of EXEC.
