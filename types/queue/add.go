@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -26,6 +26,14 @@ type JobOptions struct {
 	// UniqueID prevents a second job with the same UniqueID from being added while this one is waiting or running.
 	// The ID is free again when the job has succeeded, is canceled or becomes a dead letter. The default is none.
 	UniqueID string
+
+	// Rerun adds the job even if the job with its UniqueID is running, and holds it until that job has succeeded, is
+	// canceled or becomes a dead letter. A waiting job with the UniqueID still makes it a duplicate. Either way, an
+	// attempt starts after the call, as a job that reacts to a change needs. The default is false.
+	Rerun bool
+
+	// Limit is the rate at which the jobs with the same [Limit.Key] start. The default is no limit.
+	Limit Limit
 
 	// Timeout replaces the workers' [Options.Timeout] for this job. The default is zero, which keeps that option.
 	Timeout time.Duration
@@ -68,8 +76,8 @@ type Tx[T any] struct {
 // In returns a handle that adds jobs inside the transaction tx, so that they exist only if the transaction commits.
 //
 // In the process, add them last in a slow transaction, because from then on the queue's other users wait for it. On a
-// remote store, adding a job causes no conflict, unless another client adds a job with the same unique ID. On a
-// cluster, the transaction's other keys need the queue's hash tag.
+// remote store, adding a job causes no conflict, unless another client adds a job with the same unique ID, or, with
+// [JobOptions.Rerun], that job changes its state. On a cluster, the transaction's other keys need the queue's hash tag.
 func (q *Queue[T]) In(tx *store.Tx) Tx[T] { return Tx[T]{q, tx.Select(q.untyped.db)} }
 
 // Add is like [Queue.Add].
@@ -89,9 +97,18 @@ func (t Tx[T]) AddWith(ctx context.Context, v T, o JobOptions) (id string, err e
 
 // A newJob is a job that is about to be added.
 type newJob struct {
-	id, uniqueID, metadata string
-	delay                  int64 // in milliseconds
-	payload                []byte
+	id       string
+	payload  []byte
+	delay    int64 // in milliseconds
+	metadata string
+	uniqueID string
+	rerun    bool
+	limit    string // the score of its rate limit, or ""
+}
+
+// appendArgs appends the arguments of the function addJob in add_job.lua.
+func (j *newJob) appendArgs(args []any) []any {
+	return append(args, j.id, j.payload, j.delay, j.metadata, j.uniqueID, j.rerun, j.limit)
 }
 
 // record returns the job's record, given the time in Unix milliseconds.
@@ -104,17 +121,33 @@ func (j *newJob) record(now int64) []byte {
 // An encodeFunc returns the encoding of one job's value.
 type encodeFunc func() ([]byte, error)
 
-// prepare checks and encodes a job.
-func (q *queue) prepare(o JobOptions, encode encodeFunc) (j newJob, err error) {
-	j = newJob{id: newID(q.eng.Clock().Now()), uniqueID: o.UniqueID, delay: millis(o.Delay)}
-	j.metadata = metadata{uniqueID: o.UniqueID, timeout: o.Timeout, headers: encodeHeaders(o.Headers)}.encode()
+// newJob checks o, and returns a job without an ID and a value.
+func (o *JobOptions) newJob() (newJob, error) {
+	limit, err := o.Limit.encode()
+	m := metadata{uniqueID: o.UniqueID, timeout: o.Timeout, limit: limit, headers: encodeHeaders(o.Headers)}
+	j := newJob{delay: millis(o.Delay), metadata: m.encode(), uniqueID: o.UniqueID, rerun: o.Rerun}
+	j.limit, _, _ = strings.Cut(limit, ",")
 	switch {
+	case err != nil:
+		return j, fmt.Errorf("%w: %w", store.ErrOptions, err)
 	case o.Timeout < 0:
 		return j, fmt.Errorf("%w: Timeout must not be negative", store.ErrOptions)
+	case o.Rerun && o.UniqueID == "":
+		return j, fmt.Errorf("%w: Rerun needs a UniqueID", store.ErrOptions)
 	case len(j.metadata) > maxMetadata:
 		return j, fmt.Errorf("%w: UniqueID and Headers have %d bytes, but the limit is %d",
 			store.ErrOptions, len(j.metadata), maxMetadata)
 	}
+	return j, nil
+}
+
+// prepare checks and encodes a job.
+func (q *queue) prepare(o JobOptions, encode encodeFunc) (newJob, error) {
+	j, err := o.newJob()
+	if err != nil {
+		return j, err
+	}
+	j.id = newID(q.eng.Clock().Now())
 	if j.payload, err = encode(); err != nil {
 		return j, ensureIs(err, types.ErrEncode)
 	}
@@ -126,7 +159,7 @@ func (q *queue) prepare(o JobOptions, encode encodeFunc) (j newJob, err error) {
 func (q *queue) checkSize(size int) error {
 	if limit := q.eng.ScriptMemory() / 3; int64(size) > limit && bridge.Target(q.store).Remote == nil {
 		return fmt.Errorf("%w: the job has %d bytes, but store.Options.MaxScriptMemory allows only %d",
-			store.ErrNoMemory, size, limit)
+			engine.ErrOversized, size, limit)
 	}
 	return nil
 }
@@ -143,13 +176,9 @@ func (q *queue) add(ctx context.Context, db store.DB, o JobOptions, encode encod
 		id, err = q.addInRemoteTx(ctx, at, j)
 	case at.Remote == nil && j.metadata == "":
 		err = q.addDirectly(ctx, db, &j)
-	case j.metadata == "" && j.delay == 0:
-		_, err = runRepeatable[int64](ctx, db, addReadyScript, q.keys[:readyKey+1], j.id, j.payload)
 	default:
-		keys := q.keys[:uniqueKey+1]
-		id, err = runRepeatable[string](ctx, db, addScript, keys, j.id, j.payload, j.delay, j.metadata, j.uniqueID)
+		id, err = q.addByScript(ctx, db, &j)
 	}
-	id, _, _ = strings.Cut(id, " ")
 	switch {
 	case id != "" && id != j.id:
 		return id, q.annotate("add", ErrDuplicate)
@@ -161,34 +190,18 @@ func (q *queue) add(ctx context.Context, db store.DB, o JobOptions, encode encod
 	return "", q.wrap("add", err)
 }
 
-// luaAdd defines the function that adds a job. If the unique ID is taken, it returns the entry of the unique key
-// instead. Its reads check the types of the keys that it writes last, and recognize a repeated call.
-const luaAdd = luaSchedule + `
-local function add(id, value, delay, metadata, uniqueID)
-	local existing = uniqueID ~= '' and call('HGET', unique, uniqueID)
-	if existing then return existing end
-	if metadata ~= '' and call('HEXISTS', meta, id) == 1 then return '' end
-	local record, due = id .. ' 0 ' .. now .. ' ' .. value, now + delay
-	if due > now then
-		schedule(record, due)
-	elseif call('RPUSH', ready, record) == 1 then
-		redis.pcall('PUBLISH', ready, '')
-	end
-	if metadata ~= '' then call('HSET', meta, id, metadata) end
-	if uniqueID ~= '' then call('HSET', unique, uniqueID, id .. ' ' .. due) end
-	return ''
-end
-`
-
-// addScript takes the arguments of luaAdd's function.
-var addScript = scriptrun.New(luaStart + luaAdd + `return add(unpack(ARGV))`)
-
-// addReadyScript is the fast path of addScript. It takes an ID and an encoded value, and needs only the first key. It
-// computes the time as a string, because Redis is slow to format numbers.
-var addReadyScript = scriptrun.New(`
-local time = redis.call('TIME')
-local now = time[1] .. string.sub('00000' .. time[2], -6, -4)
-if redis.call('RPUSH', KEYS[1], ARGV[1] .. ' 0 ' .. now .. ' ' .. ARGV[2]) == 1 then
-	redis.pcall('PUBLISH', KEYS[1], '')
-end
-return 0`)
+// addByScript adds a job. If its unique ID is in use, it returns the existing job's ID instead.
+func (q *queue) addByScript(ctx context.Context, db store.DB, j *newJob) (existing string, err error) {
+	// Each key and argument costs the server time, so the script gets only those that the job needs.
+	keys := q.keys[:readyKey+1]
+	args := []any{j.id, j.payload}
+	if j.metadata != "" || j.delay > 0 {
+		keys = q.keys[:uniqueKey+1]
+		args = j.appendArgs(nil)
+	}
+	if j.limit != "" {
+		keys = q.keys
+	}
+	duplicate, err := onlyRow(addScript.runRepeatable(ctx, db, keys, args...))
+	return duplicate.text("existing"), err
+}

@@ -2,7 +2,9 @@ package queue
 
 import (
 	"context"
+	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
@@ -11,7 +13,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// This file makes the same changes as addScript, without a script.
+// This file makes the same changes as add_job.lua, without a script.
 
 // addDirectly adds a job without metadata to an in-process store. It is several times faster than the script.
 func (q *queue) addDirectly(ctx context.Context, db store.DB, j *newJob) error {
@@ -36,39 +38,82 @@ func (q *queue) addDirectly(ctx context.Context, db store.DB, j *newJob) error {
 }
 
 // addInRemoteTx queues the writes of a job in a remote transaction, where a script or a handle would watch the
-// queue's keys. If the unique ID is taken, it returns the entry of the unique key instead.
+// queue's keys. If the unique ID is in use, it returns the existing job's ID instead.
 func (q *queue) addInRemoteTx(ctx context.Context, at *command.Target, job newJob) (existing string, err error) {
 	if err := at.Tx.Check(runner.Writes); err != nil {
 		return "", err
 	}
-	appends := command.Appends{DB: at.DB, Channel: q.keys[readyKey], Types: map[string]string{q.keys[readyKey]: "list"}}
-	if job.delay > 0 {
-		appends.Types = map[string]string{q.keys[scheduledKey]: "zset"}
-	}
-	if job.metadata != "" {
-		appends.Types[q.keys[metaKey]] = "hash"
-	}
-	if job.uniqueID != "" {
-		appends.Types[q.keys[uniqueKey]] = "hash"
+	appends := command.Appends{DB: at.DB, Channel: q.keys[readyKey], Types: map[string]string{}}
+	runningEntry := ""
+	if job.rerun {
+		// If a waiting job starts before the commit, it does not see the transaction's writes. The guard then makes
+		// the transaction run again.
+		guarder, ok := at.Remote.(command.FieldGuarder)
+		if !ok {
+			return "", fmt.Errorf("%w: Rerun in a transaction needs a newer module store/remote", store.ErrRemote)
+		}
+		entry, err := guarder.GuardField(ctx, at.DB, q.keys[uniqueKey], job.uniqueID)
+		existing, running := parseUniqueEntry(string(entry))
+		if err != nil || (existing != "" && !running) {
+			return existing, err
+		}
+		runningEntry = string(entry)
+	} else if job.uniqueID != "" {
 		appends.UniqueKey = q.keys[uniqueKey]
 		appends.UniqueField = job.uniqueID
 	}
-	appends.Commands = func(now int64) [][][]byte {
-		due := strconv.FormatInt(now+job.delay, 10)
-		commands := [][][]byte{append(arguments("RPUSH", q.keys[readyKey]), job.record(now))}
-		if job.delay > 0 {
-			commands[0] = append(arguments("ZADD", q.keys[scheduledKey], due), commands[0][2])
-		}
-		if job.metadata != "" {
-			commands = append(commands, arguments("HSET", q.keys[metaKey], job.id, job.metadata))
-		}
-		if job.uniqueID != "" {
-			commands = append(commands, arguments("HSET", q.keys[uniqueKey], job.uniqueID, job.id+" "+due))
-		}
-		return commands
+
+	appends.Commands = func(now int64) [][][]byte { return q.addCommands(&job, now, runningEntry) }
+	for _, c := range appends.Commands(0) {
+		name, key := string(c[0]), string(c[1])
+		appends.Types[key] = keyTypes[name]
 	}
 	entry, err := at.Remote.(command.Appender).Append(ctx, appends)
-	return string(entry), err
+	existing, _ = parseUniqueEntry(string(entry))
+	return existing, err
+}
+
+// keyTypes has the type of the key of each command that adds a job.
+var keyTypes = map[string]string{"RPUSH": "list", "ZADD": "zset", "HSET": "hash"}
+
+// parseUniqueEntry returns the ID of the latest job in the entry of a unique ID, and whether that job is running.
+func parseUniqueEntry(entry string) (id string, running bool) {
+	holder, rest, _ := strings.Cut(entry, " ")
+	location, rest, _ := strings.Cut(rest, " ")
+	if next, _, _ := strings.Cut(rest, " "); next != "" {
+		return next, false
+	}
+	return holder, strings.HasPrefix(location, "@")
+}
+
+// addCommands returns the commands that add a job at the given time. runningEntry is the entry of its unique ID if it
+// must wait for a running job, and otherwise empty.
+func (q *queue) addCommands(j *newJob, now int64, runningEntry string) [][][]byte {
+	var commands [][][]byte
+	var put [][]byte // lacks the record
+	due := strconv.FormatInt(now+j.delay, 10)
+	entry := j.id + " " + due
+	switch {
+	case runningEntry != "":
+		put = arguments("ZADD", q.keys[scheduledKey], strconv.FormatInt(heldScore, 10))
+		entry = runningEntry + " " + entry
+	case j.delay > 0:
+		put = arguments("ZADD", q.keys[scheduledKey], due)
+	case j.limit != "":
+		commands = append(commands, arguments("ZADD", q.keys[limitsKey], "LT", due, j.limit))
+		put = arguments("ZADD", q.keys[scheduledKey], j.limit)
+		entry = j.id + " " + j.limit
+	default:
+		put = arguments("RPUSH", q.keys[readyKey])
+	}
+	commands = append(commands, append(put, j.record(now)))
+	if j.metadata != "" {
+		commands = append(commands, arguments("HSET", q.keys[metaKey], j.id, j.metadata))
+	}
+	if j.uniqueID != "" {
+		commands = append(commands, arguments("HSET", q.keys[uniqueKey], j.uniqueID, entry))
+	}
+	return commands
 }
 
 func arguments(words ...string) [][]byte {

@@ -1,111 +1,112 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
-	"strings"
-
-	"github.com/residedb/reside/internal/bridge/scriptrun"
+	"strconv"
 )
-
-// lookupScript takes a unique ID, and returns its entry in the unique key.
-var lookupScript = scriptrun.New(luaStart + `return call('HGET', unique, ARGV[1])`)
-
-// cancelScript takes the index of a key, a member of it, and the ID and unique ID of its job. It deletes the job, and
-// returns whether it was still in that key. Without a member it deletes only the metadata.
-var cancelScript = scriptrun.New(luaStart + luaForget + luaTidy + `
-local key, member = KEYS[ARGV[1] + 1], ARGV[2]
-if member ~= '' and (key == ready and call('LREM', key, '0', member) or call('ZREM', key, member)) == 0 then
-	return 0
-end
-if key == leases then
-	call('HDEL', running, member)
-	redis.pcall('PUBLISH', ready, member)
-end
-forget(ARGV[3], ARGV[4])
-tidy()
-return 1`)
 
 // Cancel deletes the waiting or running job with the given [Job.ID] or [JobOptions.UniqueID], and reports whether
 // there was one. The context of a running job is canceled with [ErrCanceled], but Cancel does not wait for its handler.
 // A worker that misses the message cancels the context with [ErrLeaseLost] when it next renews the lease.
 //
-// Cancel takes O(log n) for the unique ID of a job that has not been due yet, or of no job. Otherwise it searches the
-// queue in small batches, which is O(n).
+// A unique ID also cancels the job that [JobOptions.Rerun] holds for it.
+//
+// Cancel takes O(log n) for a unique job that is delayed or running, and for a unique ID of no job. Otherwise it
+// searches the queue, which is O(n) and takes a round trip for every 20,000 jobs. To cancel many, use [Queue.CancelAll].
 func (q *Queue[T]) Cancel(ctx context.Context, id string) (found bool, err error) {
 	return q.untyped.cancel(ctx, id)
 }
 
 func (q *queue) cancel(ctx context.Context, id string) (found bool, err error) {
-	entry, err := runRepeatable[string](ctx, q.store, lookupScript, q.keys, id)
-	if err != nil || (entry == "" && !isJobID(id)) {
-		return false, q.wrap("cancel", err)
+	var targets []any
+	if isJobID(id) {
+		targets = []any{id, ""}
 	}
-	// A job moves from the ready list to the leases, and then between those and the scheduled jobs. The second round
-	// finds a job that has moved during the first.
-	sources := []source{{key: readyKey}, {key: leasesKey}, {key: scheduledKey}, {key: leasesKey}, {key: scheduledKey}}
-	jobID, due, _ := strings.Cut(entry, " ")
-	if entry == "" {
-		jobID = id
-	} else {
-		sources = append([]source{{key: scheduledKey, when: due}}, sources...)
-	}
-	for _, src := range append(sources, source{key: leasesKey}) {
-		src.id = jobID
-		if found, err := q.cancelIn(ctx, src); found || err != nil {
-			return found, q.wrap("cancel", err)
-		}
-	}
-	if entry != "" { // the job has just ended, or the entry is orphaned
-		_, err = runRepeatable[bool](ctx, q.store, cancelScript, q.keys, readyKey, "", jobID, id)
-	}
-	return false, q.wrap("cancel", err)
+	n, err := q.deleteJobs(ctx, id, "", targets)
+	return n > 0, q.wrap("cancel", err)
 }
 
-// cancelIn deletes the first job of a source, and reports whether there was one.
-func (q *queue) cancelIn(ctx context.Context, src source) (found bool, err error) {
-	for it, err := range q.scan(ctx, src) {
-		if err != nil {
-			return false, err
+// CancelAll cancels the waiting and running jobs for which match returns true, as [Queue.Cancel] does, and returns
+// their number. If match is nil, it cancels all jobs. It is O(n), and takes two round trips for every 1,000 jobs.
+//
+// match may be called more than once for a job. A job that cannot be decoded is skipped, and the error then matches
+// types.ErrDecode. CancelAll is not atomic: workers continue to start jobs, and it can miss a job that is added
+// meanwhile or, in a long queue, one that is retried several times meanwhile. [Queue.Pause] prevents the latter.
+func (q *Queue[T]) CancelAll(ctx context.Context, match func(Entry[T]) bool) (n int, err error) {
+	return q.untyped.cancelAll(ctx, func(it *item) (bool, error) {
+		if match == nil {
+			return true, nil
 		}
-		return scriptrun.Run[bool](ctx, q.store, cancelScript, q.keys, src.key, it.member, it.id, it.uniqueID)
+		entry, err := decodeEntry(q, it)
+		return err == nil && match(entry), err
+	})
+}
+
+func (q *queue) cancelAll(ctx context.Context, match func(*item) (bool, error)) (n int, err error) {
+	// A job leaves the ready list for good, but then moves between the leases and the scheduled jobs. The second
+	// listing finds a job that has moved between two pages of the first.
+	listings := []listing{
+		{size: maxPageSize, sources: []string{"ready", "unleased", "leased", "scheduled"}},
+		{size: maxPageSize, sources: []string{"leased", "scheduled"}},
 	}
-	return false, nil
+	var skipped error
+	for _, l := range listings {
+		for len(l.sources) > 0 {
+			page, err := q.nextPage(ctx, &l)
+			if err != nil {
+				return n, q.wrap("cancel", err)
+			}
+			var targets []any
+			readyIndex := int64(-1)
+			for i := range page {
+				matches, err := match(&page[i])
+				skipped = cmp.Or(skipped, err)
+				if matches {
+					targets = append(targets, page[i].id, page[i].location)
+					readyIndex = max(readyIndex, page[i].index)
+				}
+			}
+			if len(targets) == 0 {
+				continue
+			}
+			deleted, err := q.deleteJobs(ctx, "", strconv.FormatInt(readyIndex, 10), targets)
+			n += deleted
+			if err != nil {
+				return n, q.wrap("cancel", err)
+			}
+		}
+	}
+	return n, skipped
+}
+
+// deleteJobs runs cancel.lua, which describes the arguments, until its search is complete. It returns the number of
+// deleted jobs.
+func (q *queue) deleteJobs(ctx context.Context, uniqueID, readyIndex string, targets []any) (n int, err error) {
+	cursor := row{"readyIndex", readyIndex}
+	for {
+		args := []any{uniqueID, cursor.text("readyIndex"), cursor.text("score"), cursor.text("previous")}
+		rows, err := q.walk(ctx, cancelScript.run, append(args, targets...)...)
+		targets = nil
+		for _, r := range rows {
+			switch r.kind() {
+			case "deleted":
+				n++
+			case "pending":
+				targets = append(targets, r.text("pending"), "")
+			default:
+				cursor = r
+			}
+		}
+		if err != nil || len(targets) == 0 {
+			return n, err
+		}
+	}
 }
 
 // isJobID reports whether id has the form of a result of newID.
 func isJobID(id string) bool {
 	_, err := hex.DecodeString(id)
 	return len(id) == idLength && err == nil
-}
-
-// pauseScript takes whether to pause. Its first write is a deletion, so that it works on a full store.
-var pauseScript = scriptrun.New(luaStart + `
-call('DEL', paused)
-if ARGV[1] == '1' then
-	call('SET', paused, now)
-else
-	redis.pcall('PUBLISH', ready, '')
-end
-return 0`)
-
-// Pause makes the workers of all processes stop claiming jobs until [Queue.Resume] is called. Running jobs continue,
-// and jobs can still be added. The state is stored with the queue. O(1).
-func (q *Queue[T]) Pause(ctx context.Context) error {
-	return q.untyped.pause(ctx)
-}
-
-func (q *queue) pause(ctx context.Context) error {
-	_, err := runRepeatable[int](ctx, q.store, pauseScript, q.keys, true)
-	return q.wrap("pause", err)
-}
-
-// Resume undoes [Queue.Pause]. O(1).
-func (q *Queue[T]) Resume(ctx context.Context) error {
-	return q.untyped.resume(ctx)
-}
-
-func (q *queue) resume(ctx context.Context) error {
-	_, err := runRepeatable[int](ctx, q.store, pauseScript, q.keys, false)
-	return q.wrap("resume", err)
 }

@@ -1,14 +1,13 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/residedb/reside/internal/bridge/scriptrun"
 )
 
 // ErrDead is passed to [Options.OnError] when a job becomes a dead letter. The error names the job's ID, and also
@@ -23,19 +22,6 @@ type DeadLetter[T any] struct {
 	LastError string    // the message of the last attempt's error, truncated to 1 KiB, or to 64 bytes in a full store
 }
 
-// listDeadScript takes the start of a lexicographical range and a count. It returns the first dead letters in the
-// range, each followed by its metadata.
-var listDeadScript = scriptrun.NewReadOnly(luaStart + `
-local page, from, size = {}, ARGV[1], 0
-while #page < 2 * ARGV[2] and size < maxBytes do
-	local letter = call('ZRANGEBYLEX', dead, from, '+', 'LIMIT', '0', '1')[1]
-	if not letter then break end
-	local id = string.match(letter, '^[^ ]*')
-	page[#page + 1], page[#page + 2] = letter, call('HGET', deadmeta, id) or ''
-	from, size = '[' .. id .. '!', size + #letter
-end
-return page`)
-
 // Dead returns an iterator over the dead letters, in about the order in which the jobs were added. It reads them in
 // small batches, and the loop may requeue or delete them.
 //
@@ -43,32 +29,63 @@ return page`)
 // matches types.ErrDecode, and continues. Any other error ends the iteration.
 func (q *Queue[T]) Dead(ctx context.Context) iter.Seq2[DeadLetter[T], error] {
 	return func(yield func(DeadLetter[T], error) bool) {
-		err := q.untyped.eachDead(ctx, func(s stored, failed time.Time, lastError string) bool {
-			job, err := q.decode(&s)
-			return yield(DeadLetter[T]{job, failed, lastError}, q.untyped.wrap("read dead letter "+s.id, err))
-		})
+		err := q.untyped.eachDead(ctx, func(l *letter) bool { return yield(decodeLetter(q, l)) })
 		if err != nil {
-			yield(DeadLetter[T]{}, err)
+			yield(DeadLetter[T]{}, q.untyped.wrap("list dead letters", err))
 		}
 	}
 }
 
-// eachDead calls visit for each dead letter, until visit returns false.
-func (q *queue) eachDead(ctx context.Context, visit func(s stored, failed time.Time, lastError string) bool) error {
-	from := "-"
-	for {
-		page, err := runRepeatable[[]string](ctx, q.store, listDeadScript, q.keys, from, 100)
-		if err != nil || len(page) == 0 {
-			return q.wrap("list dead letters", err)
-		}
-		for i := 0; i < len(page); i += 2 {
-			s, failed, lastError := parseDeadLetter(page[i], page[i+1])
-			if !visit(s, failed, lastError) {
-				return nil
-			}
-			from = "[" + s.id + "!" // the character after the space that ends the ID
+// RecentDead is like [Queue.Dead], but begins with the latest failure. It scans all dead letters before it yields the
+// first, and again after every 32,768.
+func (q *Queue[T]) RecentDead(ctx context.Context) iter.Seq2[DeadLetter[T], error] {
+	return func(yield func(DeadLetter[T], error) bool) {
+		err := q.untyped.eachRecentDead(ctx, maxSorted, func(l *letter) bool { return yield(decodeLetter(q, l)) })
+		if err != nil {
+			yield(DeadLetter[T]{}, q.untyped.wrap("list dead letters", err))
 		}
 	}
+}
+
+// A letter is a dead letter whose value is encoded.
+type letter struct {
+	stored
+	failed    time.Time
+	lastError string
+}
+
+func decodeLetter[T any](q *Queue[T], l *letter) (DeadLetter[T], error) {
+	job, err := q.decode(&l.stored)
+	return DeadLetter[T]{job, l.failed, l.lastError}, q.untyped.wrap("read dead letter "+l.id, err)
+}
+
+// eachDead calls visit for each dead letter, until visit returns false.
+func (q *queue) eachDead(ctx context.Context, visit func(*letter) bool) error {
+	from := "-"
+	for {
+		rows, err := q.walk(ctx, readDeadScript.runRepeatable, "page", from)
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+		for _, r := range rows {
+			l := letterOf(r)
+			if !visit(l) {
+				return nil
+			}
+			from = rangeAfter(l.id)
+		}
+	}
+}
+
+// rangeAfter returns the start of the lexicographical range that follows a dead letter.
+func rangeAfter(id string) string {
+	return "[" + id + "!" // the character after the space that ends the ID
+}
+
+// letterOf parses a row of dead_read.lua.
+func letterOf(r row) *letter {
+	s, failed, lastError := parseDeadLetter(r.text("letter"), r.text("metadata"))
+	return &letter{s, failed, lastError}
 }
 
 // parseDeadLetter parses a member of the dead key and its metadata.
@@ -86,22 +103,6 @@ func parseDeadLetter(member, metadata string) (s stored, failed time.Time, lastE
 	return s, time.UnixMilli(ms), lastError
 }
 
-// removeDeadScript takes an ID, and optionally a record, metadata and a unique ID with which it requeues the job. It
-// returns 1 if the dead letter existed, 0 if it did not, and -1 if another job has the unique ID.
-var removeDeadScript = scriptrun.New(luaStart + luaSchedule + `
-local id, record, metadata, uniqueID = unpack(ARGV)
-if record and uniqueID ~= '' and call('HEXISTS', unique, uniqueID) == 1 then return -1 end
-if string.find(id, ' ', 1, true) or call('ZREMRANGEBYLEX', dead, '[' .. id .. ' ', '(' .. id .. '!') == 0 then
-	return 0
-end
-call('HDEL', deadmeta, id)
-if record then
-	schedule(record, now)
-	if metadata ~= '' then call('HSET', meta, id, metadata) end
-	if uniqueID ~= '' then call('HSET', unique, uniqueID, id .. ' ' .. now) end
-end
-return 1`)
-
 // Requeue makes the dead letter with the given ID ready again, starting at attempt 1. It reports whether the dead
 // letter existed. If another job has its unique ID, the dead letter stays, and the error matches [ErrDuplicate].
 // O(log n).
@@ -110,23 +111,76 @@ func (q *Queue[T]) Requeue(ctx context.Context, id string) (found bool, err erro
 }
 
 func (q *queue) requeue(ctx context.Context, id string) (found bool, err error) {
-	page, err := runRepeatable[[]string](ctx, q.store, listDeadScript, q.keys, "["+id+" ", 1)
-	if err != nil || len(page) == 0 {
+	r, err := onlyRow(q.walk(ctx, readDeadScript.runRepeatable, "get", id))
+	if err != nil || r.kind() != "letter" {
 		return false, q.wrap("requeue", err)
 	}
-	s, _, _ := parseDeadLetter(page[0], page[1])
-	switch {
-	case s.id != id:
-		return false, nil
-	case s.corrupt:
+	l := letterOf(r)
+	if l.corrupt {
 		return true, q.wrap("requeue", errCorrupt)
 	}
-	record := id + " 0 " + strconv.FormatInt(s.added, 10) + " " + s.payload
-	n, err := scriptrun.Run[int](ctx, q.store, removeDeadScript, q.keys, id, record, page[1], s.uniqueID)
-	if n < 0 {
-		err = ErrDuplicate
+	n, duplicates, err := q.revive(ctx, []*letter{l})
+	if duplicates {
+		return true, q.wrap("requeue", ErrDuplicate)
 	}
-	return n != 0, q.wrap("requeue", err)
+	return n > 0, q.wrap("requeue", err)
+}
+
+// RequeueAll requeues the dead letters for which match returns true, as [Queue.Requeue] does, and returns their number.
+// If match is nil, it requeues all of them. It is not atomic, and takes two round trips for every 256 dead letters.
+//
+// It skips a dead letter that cannot be decoded or whose unique ID is in use. The error then describes one of them, and
+// matches types.ErrDecode or [ErrDuplicate].
+func (q *Queue[T]) RequeueAll(ctx context.Context, match func(DeadLetter[T]) bool) (n int, err error) {
+	return q.untyped.requeueAll(ctx, func(l *letter) (bool, error) {
+		if match == nil && !l.corrupt {
+			return true, nil
+		}
+		d, err := decodeLetter(q, l)
+		return err == nil && match(d), err
+	})
+}
+
+func (q *queue) requeueAll(ctx context.Context, match func(*letter) (bool, error)) (n int, err error) {
+	var skipped error
+	from := "-"
+	for {
+		rows, err := q.walk(ctx, readDeadScript.runRepeatable, "page", from)
+		if err != nil || len(rows) == 0 {
+			return n, cmp.Or(q.wrap("requeue", err), skipped)
+		}
+		var letters []*letter
+		for _, r := range rows {
+			l := letterOf(r)
+			matches, err := match(l)
+			skipped = cmp.Or(skipped, err)
+			if matches {
+				letters = append(letters, l)
+			}
+			from = rangeAfter(l.id)
+		}
+		requeued, duplicates, err := q.revive(ctx, letters)
+		n += requeued
+		if err != nil {
+			return n, q.wrap("requeue", err)
+		}
+		if duplicates {
+			skipped = cmp.Or(skipped, q.wrap("requeue", ErrDuplicate))
+		}
+	}
+}
+
+// revive requeues dead letters in one call. It returns their number, and whether it has skipped any as duplicates.
+func (q *queue) revive(ctx context.Context, letters []*letter) (n int, duplicates bool, err error) {
+	if len(letters) == 0 {
+		return 0, false, nil
+	}
+	args := []any{"requeue"}
+	for _, l := range letters {
+		args = append(args, l.id, truncate(l.lastError, maxWaitingText))
+	}
+	r, err := onlyRow(writeDeadScript.run(ctx, q.store, q.keys, args...))
+	return int(r.number("requeued")), r.number("duplicates") > 0, err
 }
 
 // DeleteDead deletes the dead letter with the given ID, and reports whether it existed. O(log n).
@@ -135,6 +189,6 @@ func (q *Queue[T]) DeleteDead(ctx context.Context, id string) (found bool, err e
 }
 
 func (q *queue) deleteDead(ctx context.Context, id string) (found bool, err error) {
-	n, err := scriptrun.Run[int](ctx, q.store, removeDeadScript, q.keys, id)
-	return n > 0, q.wrap("delete dead letter", err)
+	r, err := onlyRow(writeDeadScript.run(ctx, q.store, q.keys, "delete", id))
+	return r.flag("deleted"), q.wrap("delete dead letter", err)
 }

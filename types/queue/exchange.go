@@ -3,104 +3,19 @@ package queue
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge/scripterr"
-	"github.com/residedb/reside/internal/bridge/scriptrun"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
 // This file implements a pool's call to the store.
 
 var errSlowReply = asynclog.Errorf("reside: the store took more than half of Options.Lease to reply")
-
-// A request holds the arguments of exchangeScript, except the lease time.
-type request struct {
-	wanted     int      // the number of jobs to claim
-	prefix     string   // the unique prefix for the names of new leases
-	lostPrefix string   // if leases with this prefix exist, they are renewed and returned instead of new ones
-	scan       bool     // whether to consider scheduled jobs and expired leases
-	results    []result // the actions to apply first
-}
-
-// A response is the result of exchangeScript.
-type response struct {
-	drained bool          // fewer jobs were ready than wanted
-	wait    time.Duration // until the next job is due or the next lease expires; negative if the script did not scan
-	full    bool          // the store had no memory for the results
-	lost    []string      // the names of the leases that had ended before their actions
-	expired []*lease      // the new leases of jobs whose leases had expired
-	claimed []*lease
-}
-
-// send runs exchangeScript, or its fast path.
-func (q *queue) send(ctx context.Context, r request) (response, error) {
-	const fixed = 7
-	args := make([]any, fixed, fixed+len(r.results))
-	for _, res := range r.results {
-		if res.plainAck() {
-			args = append(args, res.name)
-		}
-	}
-	acks := len(args) - fixed
-	for _, res := range r.results {
-		if res.action == actionRenew {
-			args = append(args, res.name)
-		}
-	}
-	copy(args, []any{millis(q.opts.Lease), r.wanted, r.prefix, acks, len(args) - fixed - acks, r.lostPrefix, r.scan})
-	for _, res := range r.results {
-		if !res.plainAck() && res.action != actionRenew {
-			args = res.appendArgs(args)
-		}
-	}
-	code := exchangeScript
-	keys := q.keys
-	if acks == len(r.results) && r.lostPrefix == "" && !r.scan {
-		code = ackAndClaimScript
-		keys = keys[:pausedKey+1]
-	}
-	reply, err := scriptrun.Run[[]string](ctx, q.store, code, keys, args...)
-	if err != nil {
-		return response{}, err
-	}
-	return parseResponse(reply), nil
-}
-
-// plainAck reports whether r only deletes a job that has no metadata.
-func (r result) plainAck() bool { return r.action == actionAck && !r.hasMetadata }
-
-// parseResponse parses six numbers, the lost leases, the name and record of each new lease, and their metadata, if any.
-func parseResponse(reply []string) response {
-	var n [6]int
-	for i := range n {
-		n[i], _ = strconv.Atoi(reply[i])
-	}
-	lost := n[3]
-	expired := n[4]
-	all := n[5]
-	pairs, metadata := reply[6+lost:], reply[6+lost+2*all:]
-	leases := make([]*lease, all)
-	for i := range leases {
-		meta := ""
-		if len(metadata) > 0 {
-			meta = metadata[i]
-		}
-		l := &lease{name: pairs[2*i], stored: parseRecord(pairs[2*i+1], meta)}
-		leases[i] = l
-		if l.corrupt { // the record becomes the value of a dead letter
-			l.id = l.name
-		}
-	}
-	return response{
-		drained: n[0] == 0, wait: time.Duration(n[1]) * time.Millisecond, full: n[2] == 1,
-		lost: reply[6 : 6+lost], expired: leases[:expired], claimed: leases[expired:],
-	}
-}
 
 // nextBatch returns the results for the next call, and whether they are so large that the call must claim no jobs.
 func (p *pool) nextBatch(now time.Time) (batch []result, large bool) {
@@ -124,6 +39,12 @@ func (p *pool) nextBatch(now time.Time) (batch []result, large bool) {
 func (p *pool) exchange(now time.Time) {
 	batch, large := p.nextBatch(now)
 	req := request{wanted: p.free(), scan: !now.Before(p.scanAt), results: batch}
+	req.repair = req.scan && !now.Before(p.repairAt)
+	req.limitedFirst = p.limitedFirst
+	req.expiredBy = math.MinInt64
+	if !now.Before(p.takeOverAt) {
+		req.expiredBy = p.lastScan
+	}
 	switch {
 	case large:
 		req.wanted = 0
@@ -137,7 +58,8 @@ func (p *pool) exchange(now time.Time) {
 	heartbeat := len(p.running) == 0 || !now.Before(p.renewAt)
 	if heartbeat {
 		for _, l := range p.running {
-			if l.timer != nil {
+			// The lease of a handler that an outage has canceled is renewed too. If it expired, the attempt would count.
+			if l.timer != nil || l.sawOutage {
 				req.results = append(req.results, result{lease: l, action: actionRenew})
 			}
 		}
@@ -158,17 +80,23 @@ func (p *pool) exchange(now time.Time) {
 		if ctx.Err() == nil { // an earlier error, or ErrShutdownTimeout, says more than a cancellation
 			p.backOff(err)
 		}
+		if p.failures > 1 || p.isSlow(now) { // a single lost reply is not an outage
+			p.noteOutage()
+		}
 		return
 	}
 	p.failures = 0
 	p.lastErr = nil
 	p.unconfirmed = p.unconfirmed && large
 	p.drained = reply.drained
-	if reply.wait >= 0 {
-		p.scanAt = now.Add(min(reply.wait, pollInterval))
+	if reply.scanned {
+		p.scanned(now, req, reply)
 	}
 	p.confirmed(batch, reply)
 	p.results = slices.Delete(p.results, 0, len(batch))
+	if p.isSlow(now) {
+		p.noteOutage()
+	}
 	for _, l := range reply.expired {
 		p.results = append(p.results, p.queue.expired(l, len(reply.expired) == 1))
 	}
@@ -176,6 +104,19 @@ func (p *pool) exchange(now time.Time) {
 		p.renewed(now, reply.lost)
 	}
 	p.startAll(now, reply.claimed)
+}
+
+// scanned plans the next scan, after one that was sent at the given time.
+func (p *pool) scanned(sent time.Time, req request, reply response) {
+	p.lastScan = reply.now
+	untilTakeOver := max(reply.untilExpiry, p.takeOverAt.Sub(sent))
+	p.scanAt = sent.Add(min(reply.untilDue, untilTakeOver, pollInterval))
+	if req.repair {
+		p.repairAt = sent.Add(pollInterval)
+	}
+	if len(reply.claimed)%2 == 1 { // the script alternates with each job
+		p.limitedFirst = !p.limitedFirst
+	}
 }
 
 // confirmed processes the results that the store has received.
@@ -216,6 +157,7 @@ func (p *pool) renewed(sent time.Time, lost []string) {
 	}
 	for _, l := range p.running {
 		if l.stopTimer() {
+			l.sawOutage = false // the attempt has survived it
 			p.startTimer(l, sent)
 		}
 	}
@@ -224,8 +166,8 @@ func (p *pool) renewed(sent time.Time, lost []string) {
 // startAll starts the handlers for the jobs that were claimed by a call sent at the given time.
 func (p *pool) startAll(sent time.Time, claimed []*lease) {
 	if len(claimed) > 0 && p.stopCtx.Err() == nil && p.clock.Now().Sub(sent) > p.queue.opts.Lease/2 {
-		p.unconfirmed = true                   // the leases may be about to expire, so the next call renews them first
-		if p.clock == (engine.SystemClock{}) { // otherwise a test has probably advanced the clock
+		p.unconfirmed = true // the leases may be about to expire, so the next call renews them first
+		if p.isSlow(sent) {
 			p.queue.reportStore("claim jobs", errSlowReply)
 		}
 		return
@@ -237,7 +179,7 @@ func (p *pool) startAll(sent time.Time, claimed []*lease) {
 			continue
 		case l.crashed && p.suspect != nil: // if one of the two crashed the process again, both would die
 			delay := backoff(1, p.queue.opts.Lease/6, pollInterval)
-			p.results = append(p.results, result{lease: l, action: actionRetry, delay: delay, text: expiredError{}.Error()})
+			p.results = append(p.results, result{lease: l, action: actionRetry, delay: delay})
 			continue
 		case l.crashed:
 			p.suspect = l

@@ -22,6 +22,9 @@ type Job[T any] struct {
 	Added    time.Time // when the job was added, by the store's clock
 	UniqueID string    // see JobOptions
 
+	// Scheduled is the time of the [Schedule] for which the job was added. It is zero unless [Queue.Repeat] added it.
+	Scheduled time.Time
+
 	headers string
 }
 
@@ -86,6 +89,7 @@ func (q *Queue[T]) decode(s *stored) (Job[T], error) {
 		return Job[T]{ID: s.id}, errCorrupt
 	}
 	job := Job[T]{ID: s.id, Attempt: s.failures, Added: time.UnixMilli(s.added), UniqueID: s.uniqueID, headers: s.headers}
+	job.Scheduled = s.scheduledTime()
 	v, err := q.codec.Decode([]byte(s.payload))
 	if err != nil {
 		return job, ensureIs(err, types.ErrDecode)

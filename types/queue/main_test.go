@@ -2,6 +2,7 @@ package queue
 
 import (
 	"context"
+	"math"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -126,7 +127,7 @@ func claim[T any](t *testing.T, q *Queue[T], prefix string) stored {
 	t.Helper()
 	other := q.untyped
 	other.opts.Lease = time.Second
-	for r := (request{wanted: 1, prefix: prefix, scan: true}); ; {
+	for r := (request{wanted: 1, prefix: prefix, scan: true, expiredBy: math.MaxInt64}); ; {
 		reply, err := other.send(t.Context(), r)
 		require.NoError(t, err)
 		if len(reply.claimed) > 0 {

@@ -9,10 +9,12 @@ import (
 
 // metadata is the part of a job that is stored outside its record. Most jobs have none.
 type metadata struct {
-	uniqueID string
-	timeout  time.Duration
-	headers  string // encoded as a URL's query, so that a Job is comparable
-	crashed  bool   // a lease has expired, and the next attempt is the last
+	uniqueID  string
+	timeout   time.Duration
+	limit     string // see Limit.encode
+	scheduled int64  // see Job.Scheduled; in Unix milliseconds, or 0
+	headers   string // encoded as a URL's query, so that a Job is comparable
+	crashed   bool   // a lease has expired, and the next attempt is the last
 }
 
 // maxMetadata is the size limit of a job's encoded metadata.
@@ -21,7 +23,7 @@ const maxMetadata = 16 << 10
 // headerPrefix distinguishes the headers from the other parameters of encoded metadata.
 const headerPrefix = "h."
 
-// encode returns m as a URL's query, with the headers last. The result is empty if m is zero.
+// encode returns m as a URL's query, with the unique ID first and the headers last. The result is empty if m is zero.
 func (m metadata) encode() string {
 	var parts []string
 	if m.uniqueID != "" {
@@ -29,6 +31,12 @@ func (m metadata) encode() string {
 	}
 	if m.timeout != 0 {
 		parts = append(parts, "timeout="+strconv.FormatInt(millis(m.timeout), 10))
+	}
+	if m.limit != "" {
+		parts = append(parts, "limit="+m.limit)
+	}
+	if m.scheduled != 0 {
+		parts = append(parts, "scheduled="+strconv.FormatInt(m.scheduled, 10))
 	}
 	if m.crashed {
 		parts = append(parts, "crashed=1")
@@ -50,12 +58,23 @@ func parseMetadata(text string) (m metadata) {
 		case "timeout":
 			ms, _ := strconv.ParseInt(value, 10, 64)
 			m.timeout = time.Duration(min(max(ms, 0), maxTimeout.Milliseconds())) * time.Millisecond
+		case "limit":
+			m.limit = value
+		case "scheduled":
+			m.scheduled, _ = strconv.ParseInt(value, 10, 54)
 		case "crashed":
 			m.crashed = true
 		}
 	}
 	m.headers = text
 	return m
+}
+
+func (m metadata) scheduledTime() time.Time {
+	if m.scheduled == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(m.scheduled)
 }
 
 // maxTimeout replaces longer timeouts, so that sums of durations cannot overflow.

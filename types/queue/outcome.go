@@ -3,7 +3,6 @@ package queue
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -60,11 +59,12 @@ const decodeGrace = time.Hour
 // A result is an action that ends a lease.
 type result struct {
 	*lease
-	action  string
-	delay   time.Duration // of actionRetry
-	counted bool          // the attempt has failed, so the job needs a new record
-	err     error         // the reason why the attempt failed
-	text    string        // the message of err
+	action    string
+	delay     time.Duration // of actionRetry
+	counted   bool          // the attempt has failed, so the job needs a new record
+	excusable bool          // an outage of the store would explain the failure
+	err       error         // the reason why the attempt failed
+	text      string        // the message of err
 }
 
 // outcome returns the result of an attempt whose handler returned err. cause is that of the handler's context.
@@ -85,8 +85,16 @@ func (q *queue) outcome(l *lease, err, cause error) result {
 	case cause == ErrTimeout:
 		q.counts().TimedOut.Add(1)
 		err = fmt.Errorf("%w after %v: %w", ErrTimeout, q.timeout(l), err)
+	case cause == ErrLeaseLost && !errors.Is(err, ErrLeaseLost):
+		err = fmt.Errorf("%w: %w", ErrLeaseLost, err)
 	}
-	return q.failed(l, err, q.opts.Backoff)
+	permanent := errors.As(err, new(permanentError))
+	if !permanent && blamesStore(err) {
+		return q.awaitStore(l, err)
+	}
+	r := q.failed(l, err, q.opts.Backoff)
+	r.excusable = !permanent
+	return r
 }
 
 // failed returns the result of an attempt that counts as failed.
@@ -129,27 +137,4 @@ func (q *queue) expired(l *lease, alone bool) result {
 		window := min(min(q.opts.Lease, time.Hour)<<min(attempt-1, 20), time.Hour)
 		return time.Duration(random() % uint64(window))
 	})
-}
-
-// appendArgs appends the arguments of the function finish of exchangeScript.
-func (r result) appendArgs(args []any) []any {
-	metadata := ""
-	parameter := strconv.FormatInt(millis(r.delay), 10)
-	text := truncate(r.text, maxWaitingText)
-	data := ""
-	header := r.id + " " + strconv.Itoa(r.failures+1) + " " + strconv.FormatInt(r.added, 10) + " "
-	switch m := r.metadata; {
-	case r.action == actionBury:
-		m.crashed = false
-		metadata = m.encode()
-		parameter = header
-		text = strconv.Quote(r.text)
-		data = r.payload
-	case r.counted && m.crashed:
-		metadata = m.encode()
-		data = header + r.payload
-	case r.counted:
-		data = header + r.payload
-	}
-	return append(args, r.name, r.action, r.id, r.uniqueID, metadata, parameter, text, data)
 }

@@ -30,6 +30,7 @@ type lease struct {
 	cancel    context.CancelCauseFunc // cancels the handler
 	timer     store.Timer             // cancels the handler when the lease expires; nil if the lease is lost
 	lost      atomic.Bool             // the lease could not be renewed
+	sawOutage bool                    // the pool has failed to reach the store since the last renewal in time
 	undecoded bool                    // the handler was not called, because the value cannot be decoded
 	span      tracing.Span            // of the attempt; nil unless the store has a tracer
 
@@ -79,6 +80,14 @@ type pool struct {
 	fullUntil time.Time // until when new dead letters get short errors, because the store was full
 	failures  int       // the number of consecutive failed calls
 	lastErr   error     // the error of the last call
+
+	// A call takes over only the leases that had expired by the previous scan. If a store hangs and runs the call much
+	// later, it must not take over the leases whose heartbeats have been waiting too.
+	lastScan   int64     // the store's time, in Unix milliseconds
+	takeOverAt time.Time // when the pool may take over leases again; see reconnectGrace
+
+	repairAt     time.Time // when to look for orphaned jobs
+	limitedFirst bool      // whether the next job should be one with a rate limit
 
 	shutdownErr error // ErrShutdownTimeout if the timeout has interrupted a handler
 }
@@ -190,6 +199,9 @@ func (p *pool) finish(r result) {
 	}
 	if r.action == actionRelease {
 		p.shutdownErr = ErrShutdownTimeout
+	}
+	if r.sawOutage {
+		p.excuse(&r)
 	}
 	r.stopTimer()
 	r.cancel(context.Cause(p.workCtx)) // workCtx is done before its children are

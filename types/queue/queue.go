@@ -3,7 +3,6 @@ package queue
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -13,8 +12,6 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/codec"
 	"github.com/residedb/reside/internal/bridge/scripterr"
-	"github.com/residedb/reside/internal/bridge/scriptrun"
-	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/store"
@@ -38,7 +35,7 @@ type Options struct {
 	MaxAttempts int
 
 	// MaxDead and MaxDeadAge limit the number of dead letters and the time since they failed. Run deletes those beyond
-	// MaxDead in about the order in which they failed, and checks MaxDeadAge every minute. The default is no limit.
+	// MaxDead in the order in which they failed, and checks MaxDeadAge every minute. The default is no limit.
 	MaxDead    int
 	MaxDeadAge time.Duration
 
@@ -144,40 +141,19 @@ func (q *queue) reword(err error) error {
 	return scripterr.Reword(err, fmt.Sprintf("one of the keys %.100q", pattern))
 }
 
-// runRepeatable runs a script that is safe to repeat, and repeats it once if its outcome is unknown.
-func runRepeatable[R any](
-	ctx context.Context, s store.DB, code *scriptrun.Script, keys []string, args ...any,
-) (R, error) {
-	result, err := scriptrun.Run[R](ctx, s, code, keys, args...)
-	if errors.Is(err, command.ErrUnknown) {
-		if result, err := scriptrun.Run[R](ctx, s, code, keys, args...); err == nil {
-			return result, nil
-		}
-	}
-	return result, err
-}
-
 // Stats is a point-in-time view of a queue.
 type Stats struct {
 	Ready   int64 // jobs that wait for a worker, including those whose lease has expired
-	Delayed int64 // jobs that are not due yet, including retries
+	Delayed int64 // jobs that are not due yet, including retries, or that wait for a Limit or a unique ID
 	Running int64 // jobs with a valid lease
 	Dead    int64 // dead letters
 
-	// OldestAge is how long the oldest ready job has been ready. It is zero if no job is ready.
+	// OldestAge is how long the oldest ready job has been ready, or how long a [Limit] has allowed a job to start. It
+	// is zero if no job waits for a worker.
 	OldestAge time.Duration
 
 	Paused bool // see [Queue.Pause]
 }
-
-// statsScript returns the fields of Stats.
-var statsScript = scriptrun.NewReadOnly(luaStart + luaFirst + `
-local due, expired = call('ZCOUNT', scheduled, '-inf', now), call('ZCOUNT', leases, '-inf', now)
-local oldest = math.min(now, firstAdded(), due > 0 and firstScore(scheduled) or now, firstScore(leases))
-return {
-	call('LLEN', ready) + due + expired, call('ZCARD', scheduled) - due, call('ZCARD', leases) - expired,
-	call('ZCARD', dead), now - oldest, call('EXISTS', paused),
-}`)
 
 // Stats returns the depth of the queue and the age of its oldest ready job. O(log n).
 func (q *Queue[T]) Stats(ctx context.Context) (Stats, error) {
@@ -185,10 +161,16 @@ func (q *Queue[T]) Stats(ctx context.Context) (Stats, error) {
 }
 
 func (q *queue) stats(ctx context.Context) (Stats, error) {
-	n, err := runRepeatable[[]int64](ctx, q.store, statsScript, q.keys[:deadKey+1])
+	r, err := onlyRow(statsScript.runRepeatable(ctx, q.store, q.keys))
 	if err != nil {
 		return Stats{}, q.wrap("stats", err)
 	}
-	age := time.Duration(n[4]) * time.Millisecond
-	return Stats{Ready: n[0], Delayed: n[1], Running: n[2], Dead: n[3], OldestAge: age, Paused: n[5] == 1}, nil
+	return Stats{
+		Ready:     r.number("ready"),
+		Delayed:   r.number("delayed"),
+		Running:   r.number("running"),
+		Dead:      r.number("dead"),
+		OldestAge: r.duration("oldestAge"),
+		Paused:    r.flag("paused"),
+	}, nil
 }

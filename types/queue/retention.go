@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"strconv"
 	"sync/atomic"
 	"time"
 
-	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/store"
 )
 
@@ -20,94 +18,34 @@ const sweepInterval = time.Minute
 
 // A job needs more memory as a dead letter than in the ready list. In a full store, shorter errors make up for that.
 const (
-	shortErrorText   = 64               // the bytes of an error that are retained; luaShorten repeats it
+	shortErrorText   = 64               // the bytes of an error that are retained; write.lua repeats it
 	shortenPerLetter = 8                // the older errors that are shortened for each new dead letter
 	fullPeriod       = 10 * time.Minute // how long new errors are short after the store was last full
 )
-
-// limitDeadScript takes the start of a lexicographical range and MaxDead, and deletes a batch of the dead letters over
-// that limit. It returns their number, and the start of the next batch if there is one. The letters are sorted by the
-// time added, so it chooses among the first 256 those that failed first.
-var limitDeadScript = scriptrun.New(luaStart + `
-local excess, ids, failed, from, size = call('ZCARD', dead) - ARGV[2], {}, {}, ARGV[1], 0
-while excess > 0 and #ids < 256 and size < maxBytes do
-	local letter = call('ZRANGEBYLEX', dead, from, '+', 'LIMIT', '0', '1')[1]
-	if not letter then break end
-	local id, at = string.match(letter, '^([^ ]*) ?%d* ?%d* ?(%d*)')
-	ids[#ids + 1], failed[id], from, size = id, tonumber(at) or 0, '[' .. id .. '!', size + #letter
-end
-table.sort(ids, function(a, b) return failed[a] < failed[b] or failed[a] == failed[b] and a < b end)
-local deleted = 0
-for i = 1, math.min(excess, math.ceil(#ids / 2)) do
-	deleted = deleted + call('ZREMRANGEBYLEX', dead, '[' .. ids[i], '(' .. ids[i] .. '!')
-	call('HDEL', deadmeta, ids[i])
-end
-return {deleted, deleted > 0 and deleted < excess and '-' or nil}`)
-
-// expireDeadScript is like limitDeadScript, but takes MaxDeadAge. A letter's time added precedes its time failed, so
-// the search ends at the first that was added later.
-var expireDeadScript = scriptrun.New(luaStart + `
-local from, cutoff, deleted, size = ARGV[1], now - ARGV[2], 0, 0
-for _ = 1, 256 do
-	local letter = call('ZRANGEBYLEX', dead, from, '+', 'LIMIT', '0', '1')[1]
-	if not letter then return {deleted} end
-	local id, added, failed = string.match(letter, '^([^ ]*) ?%d* ?(%d*) ?(%d*)')
-	if (tonumber(failed) or now) <= cutoff then
-		deleted = deleted + call('ZREM', dead, letter)
-		call('HDEL', deadmeta, id)
-	elseif (tonumber(added) or 0) > cutoff then
-		return {deleted}
-	end
-	from, size = '[' .. id .. '!', size + #letter
-	if size >= maxBytes then break end
-end
-return {deleted, from}`)
-
-// shortenDeadScript takes the start of a lexicographical range and a count. It shortens the errors of that many dead
-// letters, looking at one batch at most, and returns the start of the rest. It skips letters with large values.
-var shortenDeadScript = scriptrun.New(luaStart + luaShorten + `
-local from, wanted, size = ARGV[1], ARGV[2] + 0, 0
-for _ = 1, math.min(4 * wanted, 4096) do
-	local letter = call('ZRANGEBYLEX', dead, from, '+', 'LIMIT', '0', '1')[1]
-	if not letter then return '-' end
-	local header, text, value = string.match(letter, '^([^ ]+ %d+ %d+ %d+ )([^\n]*)()')
-	if header and #letter < 65536 and shorten(text) ~= text then
-		call('ZREM', dead, letter)
-		call('ZADD', dead, '0', header .. shorten(text) .. string.sub(letter, value))
-		wanted = wanted - 1
-	end
-	from, size = '[' .. string.match(letter, '^[^ ]*') .. '!', size + #letter
-	if wanted == 0 or size >= maxBytes then break end
-end
-return from`)
 
 // A janitor applies the limits on dead letters for a pool, in its own goroutine, so that heartbeats do not wait for it.
 type janitor struct {
 	buried chan struct{} // signals new dead letters
 	debt   atomic.Int64  // the number of errors to shorten
+
+	// These fields belong to the janitor's goroutine.
+	shortenFrom string    // the start of the lexicographical range of the dead letters to shorten next
+	oldest      []failure // the dead letters to delete next; new ones fail later, so one scan serves many deletions
 }
 
 // sweep runs the pool's janitor until ctx is done.
 func (p *pool) sweep(ctx context.Context) {
 	o := p.queue.opts
-	shortenFrom := "-"
 	timer := alarm{clock: p.clock, rang: make(chan struct{}, 1)}
 	defer timer.stop()
 	sweepAt := p.clock.Now()
 	for {
-		var age time.Duration
+		var err error
 		if now := p.clock.Now(); o.MaxDeadAge > 0 && !now.Before(sweepAt) {
-			age = o.MaxDeadAge
+			err = p.queue.expireDead(ctx)
 			sweepAt = now.Add(max(min(o.MaxDeadAge, sweepInterval), time.Second))
 		}
-		err := cmp.Or(p.queue.trimDead(ctx, expireDeadScript, "MaxDeadAge", millis(age)),
-			p.queue.trimDead(ctx, limitDeadScript, "MaxDead", int64(o.MaxDead)))
-		if n := p.janitor.debt.Swap(0); n > 0 && err == nil {
-			var next string
-			if next, err = scriptrun.Run[string](ctx, p.queue.store, shortenDeadScript, p.queue.keys, shortenFrom, n); err == nil {
-				shortenFrom = next
-			}
-		}
+		err = cmp.Or(err, p.janitor.limitDead(ctx, p.queue), p.janitor.shortenErrors(ctx, p.queue))
 		if err != nil && ctx.Err() == nil && !errors.Is(err, store.ErrClosed) {
 			p.queue.reportStore("limit dead letters", err)
 		}
@@ -123,24 +61,67 @@ func (p *pool) sweep(ctx context.Context) {
 	}
 }
 
-// trimDead runs limitDeadScript or expireDeadScript to the end, unless limit is zero.
-func (q *queue) trimDead(ctx context.Context, code *scriptrun.Script, option string, limit int64) error {
-	if limit <= 0 {
-		return nil
-	}
-	from := "-"
-	for {
-		reply, err := runRepeatable[[]string](ctx, q.store, code, q.keys, from, limit)
+// expireDead applies Options.MaxDeadAge.
+func (q *queue) expireDead(ctx context.Context) error {
+	for from := "-"; from != ""; {
+		r, err := onlyRow(writeDeadScript.runRepeatable(ctx, q.store, q.keys, "expire", from, millis(q.opts.MaxDeadAge)))
 		if err != nil {
 			return err
 		}
-		if n, _ := strconv.Atoi(reply[0]); n > 0 {
-			q.log(slog.LevelInfo, "dead letters deleted", "option", option, "count", n)
-		}
-		if len(reply) == 1 {
-			break
-		}
-		from = reply[1]
+		q.logDeleted("MaxDeadAge", r.number("deleted"))
+		from = r.text("rest")
 	}
 	return nil
+}
+
+// limitDead applies Options.MaxDead.
+func (j *janitor) limitDead(ctx context.Context, q *queue) error {
+	if q.opts.MaxDead == 0 {
+		return nil
+	}
+	mayScan := true
+	for count := 4; ; count = min(4*count, maxBatch) { // usually one dead letter is too many
+		args := []any{"limit", q.opts.MaxDead}
+		for _, f := range j.oldest[:min(len(j.oldest), count)] {
+			args = append(args, f.id, f.at)
+		}
+		r, err := onlyRow(writeDeadScript.runRepeatable(ctx, q.store, q.keys, args...))
+		if err != nil {
+			return err
+		}
+		q.logDeleted("MaxDead", r.number("deleted"))
+		j.oldest = j.oldest[r.number("used"):]
+		mayScan = mayScan || r.number("deleted") > 0
+		switch {
+		case r.flag("done"):
+			return nil
+		case len(j.oldest) > 0:
+			continue
+		case !mayScan: // another pool is doing the work, or the remaining letters are corrupt
+			return nil
+		}
+		if j.oldest, err = q.sortDead(ctx, oldestFirst, nil, maxSorted); err != nil {
+			return err
+		}
+		mayScan = false
+	}
+}
+
+// shortenErrors shortens as many errors of dead letters as the janitor owes.
+func (j *janitor) shortenErrors(ctx context.Context, q *queue) error {
+	n := j.debt.Swap(0)
+	if n == 0 {
+		return nil
+	}
+	r, err := onlyRow(writeDeadScript.run(ctx, q.store, q.keys, "shorten", cmp.Or(j.shortenFrom, "-"), n))
+	if err == nil {
+		j.shortenFrom = r.text("rest")
+	}
+	return err
+}
+
+func (q *queue) logDeleted(option string, n int64) {
+	if n > 0 {
+		q.log(slog.LevelInfo, "dead letters deleted", "option", option, "count", n)
+	}
 }

@@ -1,10 +1,26 @@
 package queue
 
-// This file holds the Lua code that the package's scripts share. The package comment describes the keys.
+import (
+	"context"
+	"embed"
+	"errors"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/residedb/reside/internal/bridge/scripterr"
+	"github.com/residedb/reside/internal/bridge/scriptrun"
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/store"
+)
+
+// This file loads and runs the scripts in the directory lua. They follow these rules:
 //
-// Unless a script adds a job, its first write is a deletion, because a full store rejects a script only if its first
-// write needs memory. Scripts stop reading records after maxBytes, and hold at most two copies of a record, so that
-// every job that Add accepts fits the limit on a script's memory.
+//   - Unless a script adds a job, its first write is a deletion, because a full store rejects a script only if its
+//     first write needs memory.
+//   - A script stops collecting records after maxBytes, and holds at most two copies of a record, so that every job
+//     that Add accepts fits the limit on a script's memory.
+//   - A reply is a list of rows.
 
 // Indexes into queue.keys, which are the scripts' KEYS. Package protected declares the keys and their order.
 const (
@@ -13,76 +29,124 @@ const (
 	runningKey
 	leasesKey
 	metaKey
-	pausedKey // the last key of the fast path
+	pausedKey
+	uniqueKey // the last key of the fast path
 	deadKey
 	errorsKey
-	uniqueKey
+	deadMetaKey
+	stateKey
+	limitsKey
 )
 
-// maxBytes is the size of the records after which a call reads or sends no more. luaStart repeats it.
-const maxBytes = 1 << 20
+// base.lua repeats these constants.
+const (
+	maxBytes  = 1 << 20 // the size of the records after which a call reads or sends no more
+	heldScore = 1 << 52 // the score of the jobs that wait for a unique ID; greater scores identify rate limits
+)
 
-// luaStart names the keys and reads the time.
-const luaStart = `
-local ready, scheduled, running, leases, meta, paused, dead, errors, unique, deadmeta, state = unpack(KEYS)
-local call, maxBytes = redis.call, 1048576
-local time = call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-`
+//go:embed lua/*.lua
+var luaFiles embed.FS
 
-// luaSchedule defines the function that makes a job wait until it is due. Workers have a timer for the first
-// scheduled job, so they need a message only if the new job precedes it. If an ACL denies the message, they poll.
-const luaSchedule = `
-local function schedule(record, due)
-	call('ZADD', scheduled, due, record)
-	if call('ZRANK', scheduled, record) == 0 then
-		redis.pcall('PUBLISH', ready, '')
-	end
-end
-`
+// Redis's Lua has no modules, so each script lists the files whose functions it uses before its own.
+var (
+	addScript          = load(scriptrun.New, "add_job", "add")
+	repeatScript       = load(scriptrun.New, "add_job", "repeat")
+	exchangeScript     = load(scriptrun.New, "record", "read", "write", "lease", "next_job", "exchange")
+	fastExchangeScript = load(scriptrun.New, "record", "lease", "exchange_fast")
+	cancelScript       = load(scriptrun.New, "record", "read", "write", "cancel")
+	writeDeadScript    = load(scriptrun.New, "record", "read", "write", "dead_write")
+	pauseScript        = load(scriptrun.New, "pause")
+	listScript         = load(scriptrun.NewReadOnly, "record", "read", "list")
+	readDeadScript     = load(scriptrun.NewReadOnly, "record", "read", "dead_read")
+	statsScript        = load(scriptrun.NewReadOnly, "record", "read", "stats")
+	schedulesScript    = load(scriptrun.NewReadOnly, "schedules")
+)
 
-// luaFirst defines functions that return the earliest time in a key, or infinity if the key is empty.
-const luaFirst = `
-local function firstScore(key)
-	return tonumber(call('ZRANGE', key, '0', '0', 'WITHSCORES')[2] or math.huge)
-end
+// A script returns a Lua script, which it loads on first use.
+type script func() *scriptrun.Script
 
-local function firstAdded()
-	return tonumber(string.match(call('LINDEX', ready, '0') or '', '^[^ ]+ %d+ (%d+) ') or math.huge)
-end
-`
+// load returns the script that consists of base.lua and the named files.
+func load(newScript func(source string) *scriptrun.Script, names ...string) script {
+	return sync.OnceValue(func() *scriptrun.Script {
+		var source []byte
+		for _, name := range append([]string{"base"}, names...) {
+			text, err := luaFiles.ReadFile("lua/" + name + ".lua")
+			if err != nil {
+				panic(err) // the files are embedded
+			}
+			source = append(source, text...)
+		}
+		return newScript(string(source))
+	})
+}
 
-// luaForget defines the function that deletes a job's metadata and frees its unique ID.
-const luaForget = `
-local function forget(id, uniqueID)
-	call('HDEL', meta, id)
-	if uniqueID ~= '' and string.match(call('HGET', unique, uniqueID) or '', '^[^ ]*') == id then
-		call('HDEL', unique, uniqueID)
-	end
-end
-`
+// run runs the script and returns its reply.
+func (s script) run(ctx context.Context, db store.DB, keys []string, args ...any) ([]row, error) {
+	return scriptrun.Run[[]row](ctx, db, s(), keys, args...)
+}
 
-// luaTidy defines the function that deletes metadata whose jobs are gone. An error has the score of its job, so it is
-// obsolete once no scheduled job is due by then. Other metadata is orphaned only by older versions and by hand.
-const luaTidy = `
-local function tidy()
-	if call('EXISTS', errors, meta, unique, deadmeta) == 0 then return end
-	if call('EXISTS', scheduled) == 0 then
-		call('DEL', errors)
-		if call('EXISTS', ready, running) == 0 then call('DEL', meta, unique) end
-	elseif call('EXISTS', errors) == 1 then
-		call('ZREMRANGEBYSCORE', errors, '-inf', '(' .. call('ZRANGE', scheduled, '0', '0', 'WITHSCORES')[2])
-	end
-	if call('EXISTS', dead) == 0 then call('DEL', deadmeta) end
-end
-`
+// runRepeatable runs a script that is safe to repeat, and repeats it once if its outcome is unknown.
+func (s script) runRepeatable(ctx context.Context, db store.DB, keys []string, args ...any) ([]row, error) {
+	rows, err := s.run(ctx, db, keys, args...)
+	if errors.Is(err, command.ErrUnknown) {
+		if rows, err := s.run(ctx, db, keys, args...); err == nil {
+			return rows, nil
+		}
+	}
+	return rows, err
+}
 
-// luaShorten defines the function that cuts a quoted error to about 64 bytes, and not within a character or an escape
-// sequence.
-const luaShorten = `
-local function shorten(quoted)
-	if #quoted <= 70 then return quoted end
-	local text = string.gsub(string.sub(quoted, 1, 65), '\\[^ ]*$', '')
-	return string.gsub(text, '[\192-\255][\128-\191]*$', '') .. '..."'
-end
-`
+// A runFunc is the method run or runRepeatable of a script.
+type runFunc func(ctx context.Context, db store.DB, keys []string, args ...any) ([]row, error)
+
+// walk runs a script whose first argument is the number of records that it may read at once. Large records that follow
+// small ones can exceed the script's memory, so after such an error the script runs again, and reads one at a time.
+func (q *queue) walk(ctx context.Context, run runFunc, args ...any) ([]row, error) {
+	args = append([]any{maxBatch}, args...)
+	rows, err := run(ctx, q.store, q.keys, args...)
+	if errors.Is(err, store.ErrNoMemory) || errors.As(err, new(*scripterr.Error)) {
+		args[0] = 1
+		return run(ctx, q.store, q.keys, args...)
+	}
+	return rows, err
+}
+
+// A row is a part of a script's reply. It alternates between names and values. Its methods return the zero value for a
+// missing name.
+type row []string
+
+// onlyRow returns the row of a reply that has one.
+func onlyRow(rows []row, err error) (row, error) {
+	if len(rows) == 0 {
+		return nil, err
+	}
+	return rows[0], err
+}
+
+// kind returns the row's first name.
+func (r row) kind() string {
+	if len(r) == 0 {
+		return ""
+	}
+	return r[0]
+}
+
+func (r row) text(name string) string {
+	for i := 0; i+1 < len(r); i += 2 {
+		if r[i] == name {
+			return r[i+1]
+		}
+	}
+	return ""
+}
+
+func (r row) flag(name string) bool { return r.text(name) == "1" }
+
+func (r row) number(name string) int64 {
+	n, _ := strconv.ParseInt(r.text(name), 10, 64)
+	return n
+}
+
+func (r row) duration(name string) time.Duration {
+	return time.Duration(r.number(name)) * time.Millisecond
+}

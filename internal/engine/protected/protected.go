@@ -58,11 +58,13 @@ var keys = [...]Key{
 	{Queue, "leases", effect.ZSet},
 	{Queue, "meta", effect.Hash},
 	{Queue, Paused, effect.String},
+	{Queue, "unique", effect.Hash},
 	{Queue, Dead, effect.ZSet},
 	{Queue, "errors", effect.ZSet},
-	{Queue, "unique", effect.Hash},
 	{Queue, "deadmeta", effect.Hash},
 	{Queue, "state", effect.Hash},
+	{Queue, "limits", effect.ZSet},
+	{Queue, "buckets", effect.ZSet},
 
 	// The fencing token counters. The other keys of a lock are temporary.
 	{Lock, Token, effect.String},

@@ -1,0 +1,48 @@
+package queue
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// A Limit is a rate limit for the jobs of a queue that have the same key. It holds across all processes, and each
+// attempt takes one token.
+//
+// A job that waits for its limit occupies no worker, and counts as delayed until it starts. The jobs of one key start
+// in about the order in which they were added. Keys take turns with each other and with the jobs that have no limit.
+// A job keeps the limit that it was added with, so a new rate applies once the key's earlier jobs have started.
+type Limit struct {
+	// Key identifies the jobs that share the limit, such as those of one tenant. It may be empty.
+	Key string
+
+	// Rate is the number of attempts that may start every Per. It must be positive.
+	Rate int
+
+	// Per is the period of Rate. It must be at least one millisecond. The default is one second.
+	Per time.Duration
+
+	// Burst is the number of attempts that may start at once after an idle time. The default is Rate.
+	Burst int
+}
+
+// encode returns the limit's score, rate, period and burst, separated by commas. The result is empty if l is zero.
+func (l Limit) encode() (string, error) {
+	per := cmp.Or(l.Per, time.Second)
+	switch {
+	case l == Limit{}:
+		return "", nil
+	case l.Rate <= 0 || l.Burst < 0:
+		return "", errors.New("Limit.Rate must be positive, and Limit.Burst must not be negative")
+	case per < time.Millisecond: // probably a number without a unit
+		return "", fmt.Errorf("Limit.Per is %v, but must be at least 1ms", per)
+	}
+	// The score is an integer that a float64 holds exactly. The hash is cryptographic, because a tenant may choose
+	// its key.
+	sum := sha256.Sum256([]byte(l.Key))
+	score := heldScore + 1 + binary.BigEndian.Uint64(sum[:])%heldScore
+	return fmt.Sprintf("%d,%d,%d,%d", score, l.Rate, millis(per), cmp.Or(l.Burst, l.Rate)), nil
+}

@@ -1,0 +1,100 @@
+-- This file chooses the next job to run, among the ready list, the scheduled jobs and the jobs with a rate limit.
+
+-- skipsLeft bounds the steps of a script that yield no job.
+local skipsLeft = 1000
+
+-- limitsDue is false if no rate limit can have a job to run.
+local limitsDue = true
+
+-- takeToken takes a token from the bucket of a rate limit, whose parameters are in a job's metadata. It returns whether
+-- there was one, and the time of the next one. The state of a bucket is the time at which it is full.
+local function takeToken(limit, metadata)
+	local _, rate, period, burst = limitOf(metadata)
+	if not rate then
+		return true, now -- the metadata is lost
+	end
+	local interval = period / rate
+	local slack = (burst - 1) * interval
+	local fullAt = math.max(now, tonumber(call('ZSCORE', buckets, limit) or now))
+	-- A bucket is never emptier than empty, even if the limit was raised or the clock was set back.
+	fullAt = math.min(fullAt, now + slack + interval + 1)
+	local taken = math.floor(fullAt - slack) <= now
+	if taken then
+		fullAt = fullAt + interval
+	end
+	call('ZADD', buckets, fullAt, limit)
+	return taken, math.max(now, math.floor(fullAt - slack))
+end
+
+-- popLimited removes the first job of the rate limit that has waited longest, and returns its record, or nil.
+local function popLimited()
+	while limitsDue and skipsLeft > 0 do
+		local limit = firstBetween(limits, '-inf', nowText)
+		if not limit then
+			limitsDue = false
+			break
+		end
+		call('ZREM', limits, limit)
+		local record = firstBetween(scheduled, limit, limit)
+		if record then
+			local taken, nextToken = takeToken(limit, metadataOf(idOf(record)))
+			if not taken or call('ZCOUNT', scheduled, limit, limit) > 1 then
+				call('ZADD', limits, nextToken, limit)
+			end
+			if taken then
+				call('ZREM', scheduled, record)
+				return record
+			end
+		end
+		skipsLeft = skipsLeft - 1
+	end
+	return nil
+end
+
+-- popScheduled removes the first job that was due by the given time, and returns its record, or nil. A job with a rate
+-- limit joins the others of that limit instead.
+local function popScheduled(dueBy)
+	while skipsLeft > 0 do
+		local record, score = firstBetween(scheduled, '-inf', dueBy)
+		if not record then
+			break
+		end
+		local id = idOf(record)
+		local limit = limitOf(metadataOf(id))
+		local lastError = takeError(id, score)
+		call('ZREMRANGEBYRANK', scheduled, '0', '0')
+		if lastError then
+			call('HSET', meta, id .. ' error', lastError)
+		end
+		if not limit then
+			return record
+		end
+		putScheduled(record, limit)
+		call('ZADD', limits, 'LT', nowText, limit)
+		limitsDue = true
+		skipsLeft = skipsLeft - math.max(1, #record / 10000)
+	end
+	return nil
+end
+
+-- jobSource returns a function that removes the next job and returns its record. Jobs with and without a rate limit
+-- take turns, so that a backlog of one kind does not delay the other.
+local function jobSource(limitedFirst)
+	-- A scheduled job precedes the ready list only if it became due first, so that neither can starve the other.
+	local dueBy = call('ZCOUNT', scheduled, '-inf', nowText) > 0 and math.min(now, firstAdded())
+
+	local function popUnlimited()
+		local record = dueBy and popScheduled(dueBy)
+		if record then
+			return record
+		end
+		dueBy = false
+		return call('LPOP', ready)
+	end
+
+	return function()
+		local record = limitedFirst and popLimited()
+		limitedFirst = not limitedFirst
+		return record or popUnlimited() or popLimited()
+	end
+end

@@ -1,0 +1,65 @@
+package queue
+
+import (
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/sharding"
+	"github.com/residedb/reside/store"
+)
+
+// This file keeps a full or unreachable store from using up the attempts of jobs.
+
+// reconnectGrace is how long a pool leaves expired leases alone after an outage, so that their own pools can renew or
+// end them first. It exceeds a pool's longest backoff plus retryLimit. Both are shorter with a short lease.
+const reconnectGrace = 5 * time.Second
+
+// blamesStore reports whether a handler's error says that a store is full or unavailable.
+func blamesStore(err error) bool {
+	if errors.Is(err, engine.ErrOversized) { // waiting does not help
+		return false
+	}
+	return errors.Is(err, store.ErrNoMemory) || errors.Is(err, store.ErrDisk) || errors.Is(err, sharding.ErrUnavailable)
+}
+
+// awaitStore returns the result of an attempt whose error blames the store. The attempt's number does not grow, so the
+// delay grows with the job's age instead.
+func (q *queue) awaitStore(l *lease, err error) result {
+	age := q.eng.Clock().Now().Sub(time.UnixMilli(l.added))
+	delay := max(q.opts.Backoff(l.failures+1), backoff(1, max(age, firstRetryDelay), time.Minute))
+	r := result{lease: l, action: actionRetry, delay: delay, err: err, text: truncate(err.Error(), maxErrorText)}
+	q.reportFailure(r)
+	return r
+}
+
+// isSlow reports whether a call that was sent at the given time has taken so long that leases may have expired. It is
+// false under a test clock, which has probably been advanced.
+func (p *pool) isSlow(sent time.Time) bool {
+	return p.clock == (engine.SystemClock{}) && p.clock.Now().Sub(sent) > p.queue.opts.Lease/2
+}
+
+// noteOutage records that the pool could not reach the store. It excuses the attempts that are running, and those
+// whose results have not been stored.
+func (p *pool) noteOutage() {
+	p.takeOverAt = p.clock.Now().Add(min(reconnectGrace, p.queue.opts.Lease+retryLimit))
+	for _, l := range p.running {
+		l.sawOutage = true
+	}
+	for i := range p.results {
+		p.excuse(&p.results[i])
+	}
+}
+
+// excuse makes a failed attempt not count, unless its error is permanent or the attempt was another pool's.
+func (p *pool) excuse(r *result) {
+	if !r.excusable {
+		return
+	}
+	r.counted = false
+	if r.action == actionBury {
+		r.action = actionRetry
+		p.queue.logAttempt(*r, slog.LevelWarn, "job failed", "job", r.id, "attempt", r.failures+1, "retry_in", r.delay)
+	}
+}
