@@ -87,7 +87,10 @@ func TestInvalidJobChangesNothing(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{})
 		long := strings.Repeat("x", maxMetadata)
-		for _, o := range []JobOptions{{Timeout: -1}, {UniqueID: long}, {Headers: map[string]string{"a": long}}} {
+		for _, o := range []JobOptions{
+			{Timeout: -1}, {UniqueID: long}, {Headers: map[string]string{"a": long}}, {Rerun: true},
+			{Limit: Limit{Key: "a"}}, {Limit: Limit{Rate: 1, Per: 60}}, {Limit: Limit{Rate: 1, Burst: -1}},
+		} {
 			_, err := q.AddWith(t.Context(), 1, o)
 			require.ErrorIs(t, err, store.ErrOptions)
 		}
@@ -163,7 +166,7 @@ func TestLargestJob(t *testing.T) {
 }
 
 func FuzzParseRecord(f *testing.F) {
-	f.Add("id 1 2 3 \"error\"\nvalue", "unique=a+b&timeout=5&crashed=1&h.a=b")
+	f.Add("id 1 2 3 \"error\"\nvalue", "unique=a+b&timeout=5&limit=7,1,1000,1&scheduled=9&crashed=1&h.a=b")
 	f.Add("", "timeout=99999999999999999999&unique=%&h.%=;")
 	f.Fuzz(func(t *testing.T, record, meta string) {
 		s := parseRecord(record, meta)

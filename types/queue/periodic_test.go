@@ -104,6 +104,7 @@ func TestRepeatRejectsInvalidSchedule(t *testing.T) {
 			{Name: "a", Cron: "0 0 30 2 *"}, {Name: "a", Every: time.Hour, Location: time.UTC},
 			{Name: "a", Every: time.Hour, Job: JobOptions{Timeout: -1}},
 		} {
+			require.ErrorIs(t, schedule.Validate(), store.ErrOptions, "%+v", schedule)
 			require.ErrorIs(t, New[int](s, "q", Options{}).Repeat(t.Context(), schedule, 7), store.ErrOptions, "%+v", schedule)
 		}
 		requireNoKeys(t, s)

@@ -3,6 +3,7 @@ package queue
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -83,4 +84,51 @@ func TestErrorsDoNotOverfillStore(t *testing.T) {
 			}
 		})
 	}
+}
+
+// buryInReverse makes n dead letters that have failed in the reverse order of their values and IDs.
+func buryInReverse(t *testing.T, q *Queue[int], n int) {
+	for i := range n {
+		addWith(t, q, i, JobOptions{Delay: time.Duration(n-i) * time.Millisecond})
+	}
+	start(t, q, 1, bury)
+	pass(time.Minute)
+}
+
+func TestMaxDeadGoesByTimeOfFailure(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{MaxDead: 300})
+		buryInReverse(t, q, 700)
+		dead := deadLetters(t, q)
+		require.Len(t, dead, 300)
+		require.Equal(t, 299, dead[299].Value)
+	})
+}
+
+func TestRecentDeadBeginsWithLatestFailure(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		buryInReverse(t, q, 300)
+		add(t, q, 300)
+		var want, got []string
+		for _, d := range deadLetters(t, q) {
+			want = append(want, d.ID)
+		}
+		want = slices.Concat(want[300:], want[:300])
+
+		require.NoError(t, q.untyped.eachRecentDead(t.Context(), 70, func(l *letter) bool {
+			got = append(got, l.id)
+			return true
+		}))
+		require.Equal(t, want, got)
+
+		got = nil
+		for d, err := range q.RecentDead(t.Context()) {
+			require.NoError(t, err)
+			got = append(got, d.ID)
+			_, err = q.DeleteDead(t.Context(), want[300])
+			require.NoError(t, err)
+		}
+		require.Equal(t, want[:300], got)
+	})
 }

@@ -87,7 +87,7 @@ func TestStaleActionsAreIgnored(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{})
 		apply := func(name, action string) (lost []string) {
-			l := &lease{name: name, stored: stored{hasMetadata: name == "b1"}} // the second attempt has a last error
+			l := &lease{name: name, stored: stored{hasMetadata: name == "b1"}} // the retry has a last error
 			reply, err := q.untyped.send(t.Context(), request{results: []result{{lease: l, action: action}}})
 			require.NoError(t, err)
 			return reply.lost

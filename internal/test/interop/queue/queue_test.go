@@ -102,6 +102,7 @@ func TestBackends(t *testing.T) {
 			"ShutdownTimeout": testShutdownTimeout, "Transaction": testTransaction, "Names": testNames,
 			"BusyTransactions": testBusyTransactions, "UniqueInTransaction": testUniqueInTransaction,
 			"ListPauseAndCancel": testListPauseAndCancel, "Retention": testRetention, "Repeat": testRepeat,
+			"Limit": testLimit,
 		} {
 			t.Run(name, func(t *testing.T) { test(t, b) })
 		}

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"context"
+	"errors"
 	"regexp"
 	"strings"
 	"testing"
@@ -204,6 +205,46 @@ func TestLostReplies(t *testing.T) {
 				require.Equal(t, attempt, receive(t, jobs).Attempt)
 			}
 			require.Equal(t, queue.Stats{Dead: 1}, depth(t, q))
+		})
+	}
+}
+
+// TestOutageUsesNoAttempts lets the leases of several processes expire during an outage. Whichever reconnects first,
+// only the job of a process that has died loses an attempt.
+func TestOutageUsesNoAttempts(t *testing.T) {
+	t.Parallel()
+	for _, fault := range []redistest.Fault{
+		{Error: redistest.Loading}, {Cut: redistest.CutBefore}, {Command: "EVALSHA", Delay: 45 * time.Second},
+	} {
+		withFake(t, func(t *testing.T, fake *redistest.Server, open func() *store.Store) {
+			o := queue.Options{MaxAttempts: 1}
+			q := queue.New[int](open(), "q", o)
+			jobs := make(chan queue.Job[int], 100)
+			dying := open()
+			for i, s := range []*store.Store{dying, open(), open(), open()} {
+				add(t, q, i)
+				start(t, queue.New[int](s, "q", o), 1, func(ctx context.Context, job queue.Job[int]) error {
+					err := hold(jobs)(ctx, job)
+					if job.Value == 3 && errors.Is(context.Cause(ctx), queue.ErrLeaseLost) {
+						time.Sleep(2 * time.Minute) // it returns long after the outage
+					}
+					return err
+				})
+				receive(t, jobs)
+			}
+			start(t, q, 1, hold(jobs))
+			synctest.Wait()
+			require.NoError(t, dying.Close())
+			outage := fake.Fault(fault)
+			time.Sleep(45 * time.Second)
+			outage.Remove()
+			time.Sleep(5 * time.Minute)
+
+			require.Equal(t, queue.Stats{Running: 3, Dead: 1}, depth(t, q), "%+v", fault)
+			for _, e := range list(t, q, queue.Running) {
+				require.NotZero(t, e.Value)
+				require.Contains(t, e.LastError, "lease was lost")
+			}
 		})
 	}
 }
