@@ -32,9 +32,12 @@
 //
 //	add a job together with other writes     Queue.In
 //	add a job only once, or with headers     Queue.AddWith
+//	run a job once more after a change       JobOptions.Rerun
+//	limit the rate of each tenant's jobs     JobOptions.Limit
 //	add a job every hour, or by cron         Queue.Repeat
 //	postpone a job from its handler          Snooze
 //	inspect, cancel or hold jobs             Queue.Jobs, Queue.Cancel, Queue.Pause
+//	work with many jobs at once              Queue.AddMany, Queue.CancelAll, Queue.RequeueAll
 //
 // Each failed attempt is logged to the store's logger, with the names of the queue and the job and the handler's
 // error. Similar errors are logged up to 10 times a minute. Strings of the job that the error quotes are masked, but
@@ -66,8 +69,19 @@
 //     or finished job runs again. Set remote.Options.Wait to the number of replicas, so that Add succeeds only after
 //     all of them have the job.
 //   - Reside's stores and servers never evict a queue. Under an allkeys policy Redis can evict all jobs unnoticed, so
-//     the queue warns of such a policy when it is first used. When the store is full, Add fails with
-//     [store.ErrNoMemory] or [store.ErrDisk], and workers continue to drain the queue.
+//     the queue warns of such a policy when it is first used.
+//
+// # A full or unreachable store
+//
+// When the store is full, Add fails with [store.ErrNoMemory] or [store.ErrDisk], and workers continue to drain the
+// queue. With the handler's context, locks, limiters and caches keep working; store/LIMITS.md says how far they can
+// exceed the memory limit.
+//
+// A failed attempt does not count toward MaxAttempts if its error matches one of those two or cluster.ErrUnavailable,
+// so wrap the store's errors with %w. The job is retried after a delay that grows to a minute, for as long as it takes.
+// Nor does an attempt count if it fails while its worker cannot reach the store. A [Permanent] error always counts, and
+// so does an expired lease that another process finds before the worker has reconnected. A process that has seen the
+// outage too gives the worker a few seconds.
 //
 // # Time
 //
@@ -89,15 +103,26 @@
 //	leases     sorted set  lease names, scored by expiration time
 //	dead       sorted set  "<ID> <attempts> <time added> <time failed> <quoted error>\n<encoded value>", with score 0
 //
-// The other keys are optional. Version e38dd3c ignores them, so it can share a queue until you use job options,
-// tracing or Pause. Metadata is a URL's query with the parameters unique, timeout, crashed and h.<header>.
+// The other keys are optional. Metadata is a URL's query with the parameters unique, timeout, limit, scheduled, crashed
+// and h.<header>. A job's location is its score, or "@" and the name of its lease.
 //
 //	meta       hash        ID -> metadata of a waiting or running job
+//	                       "<ID> error" -> last error of a job that runs or waits for its limit
+//	                       "<ID> location" -> where a job has moved while Cancel searches for it
 //	deadmeta   hash        ID -> metadata of a dead letter
-//	unique     hash        unique ID -> "<ID> <first due time>"
+//	unique     hash        unique ID -> "<ID> <location>", and " <ID> <due time>" of a job that Rerun holds
 //	errors     sorted set  "<ID> <last error>", scored by the job's due time
+//	limits     sorted set  rate limits with waiting jobs, scored by the time of their next token
+//	buckets    sorted set  rate limits, scored by the time at which their token bucket is full
 //	paused     string      the time of Pause
 //	state      hash        "repeat:<schedule>" -> "<time of its last job> <specification>"
+//	                       "schedule:<schedule>" -> "<time started> <time changed> <next time> <specification>"
+//
+// A job that Rerun holds has the score 2^52 in scheduled. A rate limit is identified by a greater number, a hash of its
+// key, which is also the score of its due jobs.
+//
+// Version 342697c6 can share a queue until you use Limit or Rerun, and version e38dd3c until you use job options,
+// tracing or Pause. Neither runs the jobs with those scores, so drain them before you downgrade.
 //
 // Workers subscribe to the channel that has the name of the ready key. A message is empty, or the name of a canceled
 // lease.

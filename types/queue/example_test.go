@@ -121,7 +121,39 @@ func ExampleQueue_Repeat() {
 	}
 	reports := queue.New[string](s, "reports", queue.Options{})
 	schedule := queue.Schedule{Name: "sales", Cron: "30 9 * * mon-fri", Location: berlin}
-	if err := reports.Repeat(ctx, schedule, "sales"); err != nil {
+	if err := schedule.Validate(); err != nil {
 		log.Panic(err)
 	}
+	go func() {
+		if err := reports.Repeat(ctx, schedule, "sales"); err != nil {
+			log.Print(err)
+		}
+	}()
+	err = reports.Run(ctx, 1, func(_ context.Context, job queue.Job[string]) error {
+		fmt.Println(job.Value, "report for", job.Scheduled.In(berlin).Format(time.DateOnly))
+		return nil
+	})
+	if err != nil {
+		log.Panic(err)
+	}
+}
+
+// Each tenant receives up to 10 webhooks a second. When a tenant leaves, its webhooks are canceled.
+func ExampleQueue_AddMany() {
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	ctx := context.Background()
+
+	type Webhook struct{ Tenant, Event string }
+	webhooks := queue.New[Webhook](s, "webhooks", queue.Options{})
+	batch := []Webhook{{"acme", "created"}, {"acme", "paid"}, {"globex", "created"}}
+	ids, err := webhooks.AddMany(ctx, batch, func(w Webhook) queue.JobOptions {
+		return queue.JobOptions{Limit: queue.Limit{Key: w.Tenant, Rate: 10}}
+	})
+	fmt.Println(len(ids), err)
+
+	fmt.Println(webhooks.CancelAll(ctx, func(e queue.Entry[Webhook]) bool { return e.Value.Tenant == "acme" }))
+	// Output:
+	// 3 <nil>
+	// 2 <nil>
 }
