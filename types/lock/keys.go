@@ -8,7 +8,7 @@ import (
 	"github.com/residedb/reside/internal/engine/protected"
 )
 
-// channel receives the key of each released lock that has waiters.
+// channel receives the key of each released lock that has waiters. release.lua has it as a literal.
 const channel = "reside:lock:released"
 
 // floors is the number of floors in a local store. A single one would serialize the acquisitions of all locks.

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// counterTTL is how long a counter in a local store remains after the clock has passed its token. The scripts have it
+// counterTTL is how long a counter in a local store remains after the clock has passed its token. token.lua has it
 // as a literal.
 const counterTTL = 24 * time.Hour
 

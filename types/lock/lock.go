@@ -149,7 +149,7 @@ func (l *Lock) acquireIfFree(ctx context.Context, yield bool) (*Lease, error) {
 	return lease, err
 }
 
-// acquire makes one attempt by calling take, which returns the result of an acquireScript. If the lock is not acquired,
+// acquire makes one attempt by calling take, which returns a reply like that of turnScript. If the lock is not acquired,
 // acquire returns the delay that the script has requested before the next attempt, or 0. Each attempt has its own
 // value, so that a delayed request cannot affect a later lease.
 func (l *Lock) acquire(ctx context.Context, take func(value string) (int64, error)) (*Lease, time.Duration, error) {
