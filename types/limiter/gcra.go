@@ -7,7 +7,6 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/store"
 )
 
@@ -22,47 +21,6 @@ import (
 
 // magic begins every state, so that an unrelated string is not overwritten. The scripts have it as a literal.
 const magic = 0xB7C1
-
-// takeScript adds a cost to the debt of KEYS[1], unless the debt exceeds a maximum. ARGV[1] holds the cost, the maximum
-// and the denominator of fractions. The script returns the resulting state, which begins with 0 instead of magic if the
-// cost was not added. request.decide must give the same results.
-var takeScript = scriptrun.New(`
-local cost, costFrac, max, maxFrac, denom = struct.unpack('<ddddd', ARGV[1])
-local time = redis.call('TIME')
-local now = time[1] * 1000000 + time[2]
-local state = redis.call('GET', KEYS[1])
-local magic, at, debt, frac = 0xB7C1, now, 0, 0
-if state then
-	if #state == 26 then
-		magic, at, debt, frac = struct.unpack('<Hddd', state)
-	end
-	if #state ~= 26 or magic ~= 0xB7C1 then
-		return redis.error_reply('ERR the key holds a string that is not the state of a limiter')
-	end
-	if now > at then
-		debt = debt - (now - at)
-	end
-	if debt < 0 then
-		debt, frac = 0, 0
-	elseif frac >= denom then -- the limit has changed
-		debt, frac = debt + 1, 0
-	end
-end
-local granted = debt < max or debt == max and frac <= maxFrac
-if granted then
-	debt, frac = debt + cost, frac + costFrac
-	if frac >= denom then
-		debt, frac = debt + 1, frac - denom
-	end
-end
-if granted and cost + costFrac > 0 or now < at then -- after the clock has gone back, the debt decreases from now on
-	state = struct.pack('<Hddd', magic, now, debt, frac)
-	redis.call('SET', KEYS[1], state, 'PX', string.format('%d', debt / 1000 + 2))
-	if granted then
-		return state
-	end
-end
-return struct.pack('<Hddd', granted and magic or 0, now, debt, frac)`)
 
 // These bounds keep the numbers in the scripts below 2^53.
 const (

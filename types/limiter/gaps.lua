@@ -1,0 +1,44 @@
+-- Reads a key's state and maintains its gaps, which gaps.go describes. This file is prepended to refund.lua and
+-- claim.lua. A time is two numbers: Unix microseconds and a fraction.
+
+local magic = 0xB7C1
+local stateFormat = '<Hddd'
+local stateSize = 26
+local gapFormat = '>dddd'
+
+local key = KEYS[1]
+local gaps = KEYS[2]
+
+-- readState returns the current time, the time at which the bucket is full and its fraction, and the time of the last
+-- write. It returns nil if the key does not hold a state.
+local function readState()
+	local stored = redis.call('GET', key)
+	if not stored or #stored ~= stateSize then
+		return nil
+	end
+	local storedMagic, writtenAt, debt, frac = struct.unpack(stateFormat, stored)
+	if storedMagic ~= magic then
+		return nil
+	end
+	local time = redis.call('TIME')
+	local now = math.max(time[1] * 1000000 + time[2], writtenAt)
+	return now, writtenAt + debt, frac, writtenAt
+end
+
+local function before(a, aFrac, b, bFrac)
+	return a < b or (a == b and aFrac < bFrac)
+end
+
+-- pruneGaps deletes the gaps that are in the past, or that end after the state and so belong to a deleted one.
+local function pruneGaps(now, full)
+	if redis.call('EXISTS', gaps) == 1 then
+		redis.call('ZREMRANGEBYSCORE', gaps, '-inf', now - 1)
+		redis.call('ZREMRANGEBYSCORE', gaps, full + 1, '+inf')
+	end
+end
+
+-- addGap adds a gap. debt is the microseconds until the bucket is full, after which no gap is needed.
+local function addGap(from, fromFrac, to, toFrac, debt)
+	redis.call('ZADD', gaps, to, struct.pack(gapFormat, from, fromFrac, to, toFrac))
+	redis.call('PEXPIRE', gaps, string.format('%d', debt / 1000 + 2))
+end

@@ -1,0 +1,49 @@
+-- Frees the range of a canceled waiter. It follows gaps.lua.
+--
+-- KEYS are the state and its gaps.
+--
+-- ARGV[1] is four doubles: the start and the end of the range.
+--
+-- The reply is the debt in microseconds if the range has become a gap, and otherwise 0.
+
+local from, fromFrac, to, toFrac = struct.unpack('<dddd', ARGV[1])
+
+local now, full, fullFrac, writtenAt = readState()
+if not now then
+	return 0
+end
+pruneGaps(now, full)
+if to < now or before(full, fullFrac, to, toFrac) then
+	return 0
+end
+
+-- Gaps are scored by their ends, so the one after the range needs a second query.
+local neighbors = redis.call('ZRANGEBYSCORE', gaps, from, to)
+neighbors[#neighbors + 1] = redis.call('ZRANGEBYSCORE', gaps, to + 1, '+inf', 'LIMIT', 0, 1)[1]
+for _, gap in ipairs(neighbors) do
+	local gapFrom, gapFromFrac, gapTo, gapToFrac = struct.unpack(gapFormat, gap)
+	if gapTo == from and gapToFrac == fromFrac then
+		from = gapFrom
+		fromFrac = gapFromFrac
+		redis.call('ZREM', gaps, gap)
+	elseif gapFrom == to and gapFromFrac == toFrac then
+		to = gapTo
+		toFrac = gapToFrac
+		redis.call('ZREM', gaps, gap)
+	end
+end
+
+if before(to, toFrac, full, fullFrac) then
+	local debt = full - now
+	addGap(from, fromFrac, to, toFrac, debt)
+	return debt
+end
+
+-- No waiter comes after the range, so it can be deducted from the debt.
+if from < now then
+	redis.call('DEL', key)
+else
+	local state = struct.pack(stateFormat, magic, writtenAt, from - writtenAt, fromFrac)
+	redis.call('SET', key, state, 'PX', string.format('%d', (from - now) / 1000 + 2))
+end
+return 0

@@ -1,0 +1,25 @@
+package limiter
+
+import (
+	_ "embed" // for the scripts
+
+	"github.com/residedb/reside/internal/bridge/scriptrun"
+)
+
+// Each file describes its keys, its arguments and its reply.
+var (
+	//go:embed take.lua
+	takeSource string
+	//go:embed gaps.lua
+	gapsSource string
+	//go:embed refund.lua
+	refundSource string
+	//go:embed claim.lua
+	claimSource string
+)
+
+var (
+	takeScript   = scriptrun.New(takeSource)
+	refundScript = scriptrun.New(gapsSource + refundSource)
+	claimScript  = scriptrun.New(gapsSource + claimSource)
+)
