@@ -34,6 +34,14 @@
 // The tokens of a canceled Wait that has other waiters after it are listed in a sorted set with a TTL. Its name is that
 // of the string followed by ":canceled", and by a number if that is needed to put both in one cluster slot.
 //
+// # A full store
+//
+// When the store is full, a call that would take tokens fails with [store.ErrNoMemory] or [store.ErrDisk].
+//
+// A call with the context of a queue's handler may exceed the store's limit, so that the queue can drain. Each call of
+// Queue.Run may have 1,000 such keys and locks at a time, plus 4 for each worker. A key counts until its bucket is
+// full, and once more for every 128 bytes of its name. Calls for further keys fail until then.
+//
 // # Errors
 //
 // After an error, such as remote.ErrUnknown, the tokens may have been taken. The call is not repeated. Failures that no

@@ -33,7 +33,17 @@ func (l *Limiter) refund(ctx context.Context, key string, r reservation) error {
 		return nil
 	}
 	args := pack(nil, r.before.full(), r.before.debt.frac, r.after.full(), r.after.debt.frac)
-	_, err := scriptrun.Run[int64](ctx, l.store, refundScript, l.gapKeys(key), args)
+	keys := l.gapKeys(key)
+	_, err := scriptrun.Run[int64](ctx, l.store, refundScript, keys, args)
+	if err == nil || !isFull(err) {
+		return err
+	}
+	room := l.reserveRoom(ctx, l.prefix+key)
+	if !room.Granted() {
+		return err
+	}
+	debt, err := scriptrun.Run[int64](ctx, l.store, refundScript, keys, args, true)
+	freeRoom(room, err, debt, r.after.debt.micros)
 	return err
 }
 

@@ -37,7 +37,20 @@ func (l *Limiter) take(ctx context.Context, key string, q request) (after state,
 // runScript is like take, but always uses takeScript.
 func (l *Limiter) runScript(ctx context.Context, key string, q request) (after state, granted bool, err error) {
 	args := pack(make([]byte, 0, 40), q.cost.micros, q.cost.frac, q.maxDebt.micros, q.maxDebt.frac, q.denom)
-	reply, err := scriptrun.Run[string](ctx, l.store, takeScript, []string{key}, args)
+	keys := []string{key}
+	after, granted, err = decodeReply(scriptrun.Run[string](ctx, l.store, takeScript, keys, args))
+	if err == nil || !isFull(err) {
+		return after, granted, err
+	}
+	if room := l.reserveRoom(ctx, key); room.Granted() {
+		after, granted, err = decodeReply(scriptrun.Run[string](ctx, l.store, takeScript, keys, args, true))
+		freeRoom(room, err, after.debt.micros, q.cost.micros)
+	}
+	return after, granted, err
+}
+
+// decodeReply decodes the results of takeScript.
+func decodeReply(reply string, err error) (after state, granted bool, _ error) {
 	if err != nil || len(reply) != stateSize {
 		return state{}, false, cmp.Or(err, types.ErrDecode)
 	}

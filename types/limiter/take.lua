@@ -4,7 +4,7 @@
 -- KEYS is the state.
 --
 -- ARGV[1] is five doubles: the cost and the maximum, each in microseconds and a fraction, and the denominator of
--- fractions.
+-- fractions. If ARGV[2] is present, the script proceeds even if the store is full.
 --
 -- The reply is the resulting state. It begins with 0 instead of the magic number if the cost was not added.
 
@@ -14,6 +14,7 @@ local stateSize = 26
 
 local key = KEYS[1]
 local cost, costFrac, max, maxFrac, denom = struct.unpack('<ddddd', ARGV[1])
+local overcommit = ARGV[2]
 
 local time = redis.call('TIME')
 local now = time[1] * 1000000 + time[2]
@@ -56,6 +57,10 @@ local charged = granted and cost + costFrac > 0
 if charged or now < writtenAt then
 	local state = struct.pack(stateFormat, magic, now, debt, frac)
 	local ttl = string.format('%d', debt / 1000 + 2)
+	if overcommit then
+		-- A full store checks only a script's first write, and accepts one that adds no data.
+		redis.call('PEXPIRE', key, ttl)
+	end
 	redis.call('SET', key, state, 'PX', ttl)
 	if granted then
 		return state

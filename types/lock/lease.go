@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/store"
 )
@@ -26,7 +27,8 @@ type Lease struct {
 	lock   *Lock
 	value  string
 	token  int64
-	values context.Context // the context of Try or Wait
+	values context.Context        // the context of Try or Wait
+	room   overcommit.Reservation // granted if the lock was taken in a full store
 
 	mu       sync.Mutex
 	deadline time.Time                // the end of the lease, unless it is renewed
@@ -40,8 +42,10 @@ type Lease struct {
 }
 
 // newLease returns the lease for a key whose TTL was set by a request sent at the given time.
-func newLease(ctx context.Context, lock *Lock, value string, token int64, sent, now time.Time) *Lease {
-	l := &Lease{lock: lock, value: value, token: token, values: ctx}
+func newLease(
+	ctx context.Context, lock *Lock, value string, token int64, room overcommit.Reservation, sent, now time.Time,
+) *Lease {
+	l := &Lease{lock: lock, value: value, token: token, values: ctx, room: room}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.extend(sent, now)
@@ -103,7 +107,7 @@ func (l *Lease) Release(ctx context.Context) error {
 	l.released = true
 	ended := l.endIfInvalid()
 	if !ended {
-		l.end(context.Canceled)
+		l.stop(context.Canceled)
 	}
 	l.mu.Unlock()
 	if again {
@@ -115,7 +119,9 @@ func (l *Lease) Release(ctx context.Context) error {
 		l.lock.releaseIfHeld(ctx, l.value) // a lost lease may still own the key
 		return l.cause
 	}
-	return l.lock.wrap("release", l.lock.release(ctx, l.value))
+	err := l.lock.release(ctx, l.value)
+	l.lock.freeRoom(l.room, err)
+	return l.lock.wrap("release", err)
 }
 
 // extend records that a request sent at the given time has set the key's TTL, and schedules the next renewal. The
@@ -207,8 +213,14 @@ func (l *Lease) endIfInvalid() (ended bool) {
 	return true
 }
 
-// end cancels the context and stops the timers. The caller must hold l.mu, and the lease must not have ended.
+// end is stop for a lease that has not been released, and whose key may therefore remain until it expires.
 func (l *Lease) end(cause error) {
+	l.stop(cause)
+	l.room.End(l.lock.ttl)
+}
+
+// stop cancels the context and stops the timers. The caller must hold l.mu, and the lease must not have ended.
+func (l *Lease) stop(cause error) {
 	l.cause = cause
 	if l.ctx != nil {
 		l.ctx.cancel(cause)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/ctxcall"
+	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/evictable"
 	"github.com/residedb/reside/internal/bridge/scripterr"
@@ -90,7 +91,7 @@ func (l *Lock) Try(ctx context.Context) (lease *Lease, ok bool, err error) {
 // with the waiters for all other locks.
 func (l *Lock) Wait(ctx context.Context) (lease *Lease, err error) {
 	err = l.check(ctx)
-	if err == nil && !hasWaiters(l) {
+	if err == nil && queueOf(l) == nil {
 		lease, err = l.acquireIfFree(ctx, true)
 	}
 	if lease == nil && err == nil {
@@ -140,24 +141,36 @@ func (l *Lock) check(ctx context.Context) error {
 // acquireIfFree makes one attempt without joining the queue, and returns nil if the lock is held. If yield is true, it
 // also returns nil if the lock has waiters.
 func (l *Lock) acquireIfFree(ctx context.Context, yield bool) (*Lease, error) {
-	lease, _, err := l.acquire(ctx, func(value string) (int64, error) {
-		if token, ok, err := l.takeLocally(ctx, value, yield); ok {
+	var room overcommit.Reservation
+	lease, _, err := l.acquire(ctx, &room, func(a attempt) (int64, error) {
+		if token, ok, err := l.takeLocally(ctx, a.value, yield); ok {
 			return token, err
 		}
-		return l.takeByScript(ctx, value, yield)
+		return l.takeByScript(ctx, a, yield)
 	})
+	room.End(0)
 	return lease, err
 }
 
-// acquire makes one attempt by calling take, which returns a reply like that of turnScript. If the lock is not acquired,
+// acquire makes one attempt by calling take, which returns a reply as turnScript does. If the lock is not acquired,
 // acquire returns the delay that the script has requested before the next attempt, or 0. Each attempt has its own
 // value, so that a delayed request cannot affect a later lease.
-func (l *Lock) acquire(ctx context.Context, take func(value string) (int64, error)) (*Lease, time.Duration, error) {
+//
+// If the store is full, acquire may set *room, which the caller must pass to its further attempts and then end.
+func (l *Lock) acquire(
+	ctx context.Context, room *overcommit.Reservation, take func(attempt) (int64, error),
+) (*Lease, time.Duration, error) {
 	value := rand.Text()
 	sent := l.eng.Clock().Now()
-	token, err := take(value)
+	token, err := take(attempt{value: value, overcommit: room.Granted()})
+	if err != nil && !room.Granted() && isFull(err) {
+		*room = l.reserveRoom(ctx)
+		if room.Granted() {
+			token, err = take(attempt{value: value, overcommit: true})
+		}
+	}
 	if err != nil && scripterr.MayHaveWritten(l.store, err) {
-		l.abandon(value)
+		l.abandon(value, room.Clone())
 	}
 	if err != nil || token <= 0 {
 		return nil, time.Duration(-token) * time.Millisecond, err
@@ -167,12 +180,12 @@ func (l *Lock) acquire(ctx context.Context, take func(value string) (int64, erro
 	if now.Sub(sent) > l.ttl/2 { // the call was slow or was retried, so little or none of the lease is left
 		sent = now
 		if err := l.renew(ctx, value); err != nil {
-			l.abandon(value)
+			l.abandon(value, room.Clone())
 			return nil, 0, err
 		}
 		now = l.eng.Clock().Now()
 	}
-	return newLease(ctx, l, value, token, sent, now), 0, nil
+	return newLease(ctx, l, value, token, room.Clone(), sent, now), 0, nil
 }
 
 // validity returns how long a lease is valid after the request that set the TTL was sent. The margin is Redlock's: 1%
@@ -232,10 +245,12 @@ func (l *Lock) runRelease(ctx context.Context, value string) error {
 	return err
 }
 
-// abandon releases, in the background, a lock that a failed attempt may have acquired.
-func (l *Lock) abandon(value string) {
+// abandon releases, in the background, a lock that a failed attempt may have acquired. It then ends room.
+func (l *Lock) abandon(value string, room overcommit.Reservation) {
 	go l.eng.Contained("lock release", func() {
-		if err := l.release(context.Background(), value); !errors.Is(err, ErrLost) {
+		err := l.release(context.Background(), value)
+		l.freeRoom(room, err)
+		if !errors.Is(err, ErrLost) {
 			l.log("lock: cannot undo a failed attempt", err)
 		}
 	})()

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
@@ -50,16 +51,20 @@ type waiter struct {
 	arrived time.Time
 	head    chan struct{} // closed when the waiter is the first of its queue
 	tried   bool
+	room    overcommit.Reservation // granted once the waiter has found the store full
 }
 
 func (l *Lock) database() database { return database{l.eng, bridge.Target(l.store).DB, l.prefix} }
 
-// hasWaiters reports whether l's lock has a queue.
-func hasWaiters(l *Lock) bool {
+// queueOf returns the queue of l's lock, or nil if this process has no waiters for it.
+func queueOf(l *Lock) *queue {
 	listeners.Lock()
 	defer listeners.Unlock()
 	ln := listeners.m[l.database()]
-	return ln != nil && ln.queues[l.key] != nil
+	if ln == nil {
+		return nil
+	}
+	return ln.queues[l.key]
 }
 
 // waitInQueue waits until the caller is at the head of the lock's queue, and then until it acquires the lock.
@@ -77,8 +82,14 @@ func (l *Lock) waitInQueue(ctx context.Context) (*Lease, error) {
 		return nil, ctx.Err()
 	}
 	for {
-		if lease, err := l.acquireOrSleep(ctx, q, w); lease != nil || err != nil {
-			return lease, err
+		lease, err := l.acquireOrSleep(ctx, q, w)
+		if err != nil {
+			w.room.End(l.waitersTTL()) // the waiting flag remains
+			return nil, err
+		}
+		if lease != nil {
+			w.room.End(0)
+			return lease, nil
 		}
 		w.tried = true
 	}
