@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -61,6 +62,7 @@ func (q *queue) run(ctx context.Context, workers int, attempt attemptFunc) error
 		return q.wrap("run", err)
 	}
 	q.register()
+	ctx = overcommit.With(ctx, workers)
 	p := newPool(q, workers, attempt)
 	listenCtx, stopListening := context.WithCancel(tracing.Background(ctx))
 	var background sync.WaitGroup

@@ -1,0 +1,336 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+	_ "unsafe" // for go:linkname
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/interop/backend"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/cluster"
+	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/limiter"
+	"github.com/residedb/reside/types/lock"
+	"github.com/residedb/reside/types/queue"
+)
+
+//go:linkname openIn github.com/residedb/reside/store.openIn
+func openIn(ctx context.Context, fs vfs.FS, o store.Options) (*store.Store, error)
+
+// A fullStore is a store that a test can fill.
+type fullStore struct {
+	*store.Store
+	fill    func() // makes the store so full that finished jobs do not make room
+	errFull error
+}
+
+func fullMemory(t *testing.T) fullStore {
+	s := backend.Memory(t).Open(t)
+	return fullStore{s, func() { s.SetMaxMemory(1, store.NoEviction) }, store.ErrNoMemory}
+}
+
+func fullServer(t *testing.T, addr string) fullStore {
+	s := backend.Backend{Addrs: []string{addr}}.Open(t)
+	return fullStore{s, func() { oracle.NodeAt(t, addr).Must("CONFIG SET maxmemory 1") }, store.ErrNoMemory}
+}
+
+func fullRaft(t *testing.T) fullStore {
+	const limit = 1 << 20
+	o := cluster.Options{Addr: "127.0.0.1:0", Size: 1, Secret: "for this test only", MaxMemory: limit}
+	node, err := cluster.Open(t.Context(), o)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = node.Close() })
+	s := node.Store()
+	return fullStore{s, func() { addBallast(t, s, limit*3/4) }, store.ErrNoMemory}
+}
+
+func fullDisk(t *testing.T) fullStore {
+	disk := vfs.NewMem()
+	disk.SetLimit(16 << 20)
+	s, err := openIn(t.Context(), disk, store.Options{})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = s.Close() })
+	return fullStore{s, func() { addBallast(t, s, 100_000) }, store.ErrDisk}
+}
+
+// addBallast adds incompressible values of the given size until s rejects one.
+func addBallast(t *testing.T, s *store.Store, size int) {
+	value := make([]byte, size)
+	random := testenv.Rand(t, 0)
+	for key := 0; ; key++ {
+		for i := range value {
+			value[i] = byte(random.Uint32())
+		}
+		if types.NewString[[]byte](s, strconv.Itoa(key)).Set(t.Context(), value) != nil {
+			return
+		}
+	}
+}
+
+func TestHandlersInFullStore(t *testing.T) {
+	t.Parallel()
+	for kind, open := range map[string]func(*testing.T) fullStore{
+		"memory":    fullMemory,
+		"disk":      fullDisk,
+		"raft":      fullRaft,
+		"redis":     func(t *testing.T) fullStore { return fullServer(t, oracle.StartRedis(t)) },
+		"redis-8.8": func(t *testing.T) fullStore { return fullServer(t, oracle.StartOther(t, "redis-8.8")) },
+	} {
+		for name, test := range map[string]func(*testing.T, fullStore){
+			"contended lock": testFullContendedLock,
+			"refunds":        testFullRefunds,
+			"many locks":     testFullManyLocks,
+			"many buckets":   testFullManyBuckets,
+		} {
+			t.Run(kind+"/"+name, func(t *testing.T) { test(t, open(t)) })
+		}
+	}
+}
+
+// drain adds jobs, fills the store, and checks that each job succeeds at its first attempt.
+func (s fullStore) drain(t *testing.T, jobs, workers int, handler func(context.Context) error) {
+	q := queue.New[int](s.Store, "q", patient())
+	for i := range jobs {
+		add(t, q, i)
+	}
+	s.fill()
+	results := make(chan error, jobs)
+	stop := start(t, q, workers, func(ctx context.Context, _ queue.Job[int]) error {
+		results <- handler(ctx)
+		return nil
+	})
+	for range jobs {
+		require.NoError(t, receive(t, results))
+	}
+	require.NoError(t, stop())
+	require.Zero(t, depth(t, q))
+}
+
+// handlerContext fills the store, and returns the context of a handler that runs until the test ends.
+func (s fullStore) handlerContext(t *testing.T) context.Context {
+	q := queue.New[int](s.Store, "q", patient())
+	add(t, q, 0)
+	s.fill()
+	contexts := make(chan context.Context, 1)
+	start(t, q, 1, func(ctx context.Context, _ queue.Job[int]) error {
+		contexts <- ctx
+		<-t.Context().Done()
+		return nil
+	})
+	return receive(t, contexts)
+}
+
+func (s fullStore) count(t *testing.T, pattern string) int {
+	keys, err := s.Keys(t.Context(), pattern)
+	require.NoError(t, err)
+	return len(keys)
+}
+
+// oneWorkerBudget is the number of keys that a Run with one worker may add to a full store.
+const oneWorkerBudget = 1004
+
+func testFullContendedLock(t *testing.T, s fullStore) {
+	// Waiters neither poll nor see the lock expire, so each release must wake them.
+	l := lock.New(s.Store, "shared", lock.Options{TTL: time.Hour, PollInterval: time.Hour})
+	rate, err := limiter.New(s.Store, "rate:", limiter.Limit{Rate: 1000, Burst: 1})
+	require.NoError(t, err)
+	var holders, lastToken atomic.Int64
+	s.drain(t, 50, 8, func(ctx context.Context) error {
+		return l.Do(ctx, func(ctx context.Context, token int64) error {
+			defer holders.Add(-1)
+			if holders.Add(1) > 1 || lastToken.Swap(token) >= token {
+				return errors.New("expected one holder, and increasing tokens")
+			}
+			return rate.Wait(ctx, "tenant")
+		})
+	})
+}
+
+func testFullRefunds(t *testing.T, s fullStore) {
+	ctx := s.handlerContext(t)
+	rate, err := limiter.New(s.Store, "rate:", limiter.Limit{Rate: 1, Per: time.Hour})
+	require.NoError(t, err)
+	awaitDebt := func(hours time.Duration) {
+		require.Eventually(t, func() bool {
+			r, err := rate.AllowN(ctx, "k", 0)
+			return err == nil && r.ResetAfter.Round(time.Hour) == hours*time.Hour
+		}, hangTimeout, time.Millisecond)
+	}
+	wait := func(debt time.Duration) (cancel func()) {
+		ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
+		done := make(chan error, 1)
+		go func() { done <- rate.Wait(ctx, "k") }()
+		awaitDebt(debt)
+		return func() {
+			stop()
+			require.ErrorIs(t, receive(t, done), context.Canceled)
+		}
+	}
+	require.NoError(t, rate.Wait(ctx, "k"))
+	cancelFirst := wait(2)
+	cancelSecond := wait(3)
+	cancelThird := wait(4)
+	cancelThird() // reduces the debt
+	awaitDebt(3)
+	cancelFirst() // leaves a gap
+	cancelSecond()
+	awaitDebt(1)
+}
+
+func testFullManyLocks(t *testing.T, s fullStore) {
+	ctx := s.handlerContext(t)
+	try := func(ctx context.Context, i int) (*lock.Lease, error) {
+		lease, _, err := lock.New(s.Store, "held:"+strconv.Itoa(i), lock.Options{TTL: time.Hour}).Try(ctx)
+		return lease, err
+	}
+	_, err := try(t.Context(), 0)
+	require.ErrorIs(t, err, s.errFull, "expected only handlers to exceed the limit")
+
+	var last *lock.Lease
+	for i := range oneWorkerBudget {
+		last, err = try(ctx, i)
+		require.NoError(t, err)
+	}
+	for i := range 50 {
+		_, err = try(ctx, oneWorkerBudget+i)
+		require.ErrorIs(t, err, s.errFull)
+		require.NoError(t, last.Release(ctx))
+		last, err = try(ctx, oneWorkerBudget+i)
+		require.NoError(t, err, "expected a release to make room")
+	}
+	require.Equal(t, oneWorkerBudget, s.count(t, "held:*"))
+}
+
+func testFullManyBuckets(t *testing.T, s fullStore) {
+	ctx := s.handlerContext(t)
+	rate, err := limiter.New(s.Store, "rate:", limiter.Limit{Rate: 2, Per: time.Hour})
+	require.NoError(t, err)
+	_, err = rate.Allow(t.Context(), "0")
+	require.ErrorIs(t, err, s.errFull, "expected only handlers to exceed the limit")
+
+	for i := range 3 * oneWorkerBudget {
+		_, err = rate.Allow(ctx, strconv.Itoa(i))
+	}
+	require.ErrorIs(t, err, s.errFull)
+	require.Equal(t, oneWorkerBudget, s.count(t, "rate:*"))
+	for _, want := range []bool{true, false} {
+		r, err := rate.Allow(ctx, "0")
+		require.NoError(t, err)
+		require.Equal(t, want, r.Allowed)
+	}
+}
+
+func TestLeaseIsRenewedInFullRedis(t *testing.T) {
+	t.Parallel()
+	addr := oracle.StartRedis(t)
+	s := fullServer(t, addr)
+	ctx := s.handlerContext(t)
+	server := oracle.NodeAt(t, addr)
+	server.Until("a lease is renewed", func() bool {
+		err := lock.New(s.Store, "k", lock.Options{TTL: 600 * time.Millisecond}).Do(ctx,
+			func(ctx context.Context, _ int64) error {
+				expiry := server.Must("PEXPIRETIME k")
+				server.Until("the TTL changes", func() bool { return server.Must("PEXPIRETIME k") != expiry })
+				return ctx.Err()
+			})
+		return err == nil // a busy machine can lose a lease
+	})
+}
+
+func TestBacklogThatFillsStoreDrains(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit = 1 << 20
+		s := backend.Memory(t).Open(t)
+		s.SetMaxMemory(limit, store.NoEviction)
+		q := queue.New[string](s, "q", patient())
+		rate, err := limiter.New(s, "rate:", limiter.Limit{Rate: 1})
+		require.NoError(t, err)
+		body := strings.Repeat("x", 10_000)
+		for err == nil {
+			_, err = q.Add(t.Context(), body)
+		}
+		require.ErrorIs(t, err, store.ErrNoMemory)
+
+		start(t, q, 8, func(ctx context.Context, job queue.Job[string]) error {
+			return lock.New(s, job.ID, lock.Options{}).Do(ctx, func(ctx context.Context, _ int64) error {
+				time.Sleep(time.Minute) // longer than the TTL
+				return rate.Wait(ctx, "tenant")
+			})
+		})
+		time.Sleep(time.Hour)
+		require.Zero(t, depth(t, q))
+		require.Zero(t, q.Counts().Failed)
+		add(t, q, body)
+	})
+}
+
+// TestBudgetOfFullStoreRecovers checks that keys count while they may exist, and no longer.
+func TestBudgetOfFullStoreRecovers(t *testing.T) {
+	for name, use := range map[string]func(ctx context.Context, s *store.Store, key string) error{
+		"bucket": func(ctx context.Context, s *store.Store, key string) error {
+			rate, _ := limiter.New(s, "", limiter.Limit{Rate: 1})
+			return rate.Wait(ctx, key)
+		},
+		"lost lease": func(ctx context.Context, s *store.Store, key string) error {
+			_, err := lock.New(s, key, lock.Options{}).Wait(ctx)
+			_, _ = s.Delete(ctx, key)
+			return err
+		},
+		"canceled waiter": func(ctx context.Context, s *store.Store, key string) error {
+			l := lock.New(s, key, lock.Options{})
+			return l.Do(ctx, func(ctx context.Context, _ int64) error {
+				ctx, cancel := context.WithTimeout(ctx, time.Millisecond)
+				defer cancel()
+				if _, err := l.Wait(ctx); !errors.Is(err, context.DeadlineExceeded) {
+					return fmt.Errorf("expected a timeout: %w", err)
+				}
+				return nil
+			})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := fullMemory(t)
+				ctx := s.handlerContext(t)
+				long := strings.Repeat("x", 99*128) // counts as 100 keys
+				for round := range 3 {
+					for i := range 10 {
+						require.NoError(t, use(ctx, s.Store, fmt.Sprint(long, round, i)))
+					}
+					require.ErrorIs(t, use(ctx, s.Store, long), store.ErrNoMemory)
+					time.Sleep(time.Minute)
+				}
+			})
+		})
+	}
+}
+
+func TestCountersInFullStoreAreBounded(t *testing.T) {
+	t.Parallel()
+	s := fullMemory(t)
+	use := func(ctx context.Context, tenant int) error {
+		o := lock.Options{Prefix: fmt.Sprintf("%01000d:", tenant)}
+		return lock.New(s.Store, "k", o).Do(ctx, func(context.Context, int64) error { return nil })
+	}
+	require.NoError(t, use(t.Context(), -1))
+	ctx := s.handlerContext(t)
+	var err error
+	for tenant := range 3000 {
+		err = use(ctx, tenant)
+	}
+	require.ErrorIs(t, err, store.ErrNoMemory)
+	require.Less(t, s.Stats().Memory, int64(3<<20))
+	require.NoError(t, use(ctx, -1), "expected existing counters to remain usable")
+}
