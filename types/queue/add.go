@@ -171,13 +171,17 @@ func (q *queue) add(ctx context.Context, db store.DB, o JobOptions, encode encod
 		return "", q.wrap("add", err)
 	}
 	q.register()
-	switch at := bridge.Target(db); {
+	at := bridge.Target(db)
+	switch {
 	case at.Remote != nil && at.Tx != nil:
 		id, err = q.addInRemoteTx(ctx, at, j)
 	case at.Remote == nil && j.metadata == "":
 		err = q.addDirectly(ctx, db, &j)
 	default:
-		id, err = q.addByScript(ctx, db, &j)
+		id, err = q.addByScript(ctx, db, addScript, &j)
+	}
+	if err != nil && at.Tx == nil && q.reserveRoom(ctx, err, j) {
+		id, err = q.addByScript(ctx, db, overcommitScript, &j)
 	}
 	switch {
 	case id != "" && id != j.id:
@@ -191,7 +195,7 @@ func (q *queue) add(ctx context.Context, db store.DB, o JobOptions, encode encod
 }
 
 // addByScript adds a job. If its unique ID is in use, it returns the existing job's ID instead.
-func (q *queue) addByScript(ctx context.Context, db store.DB, j *newJob) (existing string, err error) {
+func (q *queue) addByScript(ctx context.Context, db store.DB, s script, j *newJob) (existing string, err error) {
 	// Each key and argument costs the server time, so the script gets only those that the job needs.
 	keys := q.keys[:readyKey+1]
 	args := []any{j.id, j.payload}
@@ -202,6 +206,6 @@ func (q *queue) addByScript(ctx context.Context, db store.DB, j *newJob) (existi
 	if j.limit != "" {
 		keys = q.keys
 	}
-	duplicate, err := onlyRow(addScript.runRepeatable(ctx, db, keys, args...))
+	duplicate, err := onlyRow(s.runRepeatable(ctx, db, keys, args...))
 	return duplicate.text("existing"), err
 }

@@ -46,6 +46,9 @@ func (q *queue) addMany(ctx context.Context, n int, describe func(i int) (JobOpt
 			args = batch[i].appendArgs(args)
 		}
 		duplicates, err := addScript.runRepeatable(ctx, q.store, q.keys, args...)
+		if q.reserveRoom(ctx, err, batch...) {
+			duplicates, err = overcommitScript.runRepeatable(ctx, q.store, q.keys, args...)
+		}
 		if err != nil {
 			return ids, q.wrap("add", err)
 		}
@@ -64,10 +67,9 @@ func (q *queue) addMany(ctx context.Context, n int, describe func(i int) (JobOpt
 
 // firstBatch returns the first of jobs, and as many of the following ones as fit in the same call.
 func (q *queue) firstBatch(jobs []newJob) []newJob {
-	const overhead = 200 // about the memory of a job's other arguments in a script
 	room := min(maxBytes, q.eng.ScriptMemory()/4)
 	for i := range jobs {
-		room -= int64(len(jobs[i].payload) + len(jobs[i].metadata) + overhead)
+		room -= jobs[i].size()
 		if i == maxAddBatch || room < 0 {
 			return jobs[:max(i, 1)]
 		}

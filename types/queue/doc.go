@@ -74,8 +74,8 @@
 // # A full or unreachable store
 //
 // When the store is full, Add fails with [store.ErrNoMemory] or [store.ErrDisk], and workers continue to drain the
-// queue. With the handler's context, locks, limiters and caches keep working; store/LIMITS.md says how far they can
-// exceed the memory limit.
+// queue. With the handler's context, locks, limiters and caches keep working, and so does adding a job outside a
+// transaction. store/LIMITS.md says how far they can exceed the store's limit. A handler's other writes fail.
 //
 // A failed attempt does not count toward MaxAttempts if its error matches one of those two or cluster.ErrUnavailable,
 // so wrap the store's errors with %w. The job is retried after a delay that grows to a minute, for as long as it takes.

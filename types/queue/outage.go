@@ -7,7 +7,6 @@ import (
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
-	"github.com/residedb/reside/store"
 )
 
 // This file keeps a full or unreachable store from using up the attempts of jobs.
@@ -18,10 +17,7 @@ const reconnectGrace = 5 * time.Second
 
 // blamesStore reports whether a handler's error says that a store is full or unavailable.
 func blamesStore(err error) bool {
-	if errors.Is(err, engine.ErrOversized) { // waiting does not help
-		return false
-	}
-	return errors.Is(err, store.ErrNoMemory) || errors.Is(err, store.ErrDisk) || errors.Is(err, sharding.ErrUnavailable)
+	return isFull(err) || errors.Is(err, sharding.ErrUnavailable)
 }
 
 // awaitStore returns the result of an attempt whose error blames the store. The attempt's number does not grow, so the

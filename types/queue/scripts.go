@@ -50,6 +50,7 @@ var luaFiles embed.FS
 // Redis's Lua has no modules, so each script lists the files whose functions it uses before its own.
 var (
 	addScript          = load(scriptrun.New, "add_job", "add")
+	overcommitScript   = load(scriptrun.New, "overcommit", "add_job", "add")
 	repeatScript       = load(scriptrun.New, "add_job", "repeat")
 	exchangeScript     = load(scriptrun.New, "record", "read", "write", "lease", "next_job", "exchange")
 	fastExchangeScript = load(scriptrun.New, "record", "lease", "exchange_fast")

@@ -52,6 +52,9 @@ func With(ctx context.Context, workers int) context.Context {
 	return context.WithValue(ctx, contextKey{}, b)
 }
 
+// HasBudget reports whether ctx is derived from a result of With.
+func HasBudget(ctx context.Context) bool { return ctx.Value(contextKey{}) != nil }
+
 // A budget has two accounts for each store that was found full.
 type budget struct {
 	maxKeys int

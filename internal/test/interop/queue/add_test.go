@@ -194,3 +194,40 @@ func TestRoundTripsAmongManyJobs(t *testing.T) {
 	requireTrips("CancelAll", 2*len(ids)/1000+2)
 	requireNoKeys(t, s, "q")
 }
+
+// TestHandlersAddJobsToFullStore checks that a backlog drains whose jobs add larger jobs to another queue, and that
+// those do not pile up while that queue has no worker.
+func TestHandlersAddJobsToFullStore(t *testing.T) {
+	t.Parallel()
+	for _, b := range []backend.Backend{backend.Memory(t), backend.Redis(t)} {
+		s := b.Open(t)
+		first := queue.New[int](s, "first", patient())
+		second := queue.New[[]byte](s, "second", patient())
+		const jobs = 8
+		for i := range jobs {
+			add(t, first, i)
+		}
+		if len(b.Addrs) > 0 {
+			oracle.NodeAt(t, b.Addrs[0]).Must("CONFIG SET maxmemory 1")
+		} else {
+			s.SetMaxMemory(1, store.NoEviction)
+		}
+		start(t, first, 1, func(ctx context.Context, job queue.Job[int]) (err error) {
+			value := make([]byte, 60<<10)
+			if job.Value%2 == 0 {
+				_, err = second.Add(ctx, value)
+			} else {
+				_, err = second.AddMany(ctx, [][]byte{value}, nil)
+			}
+			return err
+		})
+		require.Eventually(t, func() bool { return first.Counts().Failed > 0 }, hangTimeout, time.Millisecond)
+		require.Equal(t, queue.Stats{Ready: 5}, depth(t, second))
+
+		done := make(chan queue.Job[[]byte], jobs)
+		start(t, second, 1, sendTo(done, nil))
+		for range jobs {
+			receive(t, done)
+		}
+	}
+}
