@@ -81,7 +81,7 @@
 // so wrap the store's errors with %w. The job is retried after a delay that grows to a minute, for as long as it takes.
 // Nor does an attempt count if it fails while its worker cannot reach the store. A [Permanent] error always counts, and
 // so does an expired lease that another process finds before the worker has reconnected. A process that has seen the
-// outage too gives the worker a few seconds.
+// outage too gives the worker up to 30 seconds.
 //
 // # Time
 //

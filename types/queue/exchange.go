@@ -65,6 +65,9 @@ func (p *pool) exchange(now time.Time) {
 		}
 	}
 
+	if p.failures == 0 {
+		p.firstTry = now
+	}
 	ctx := p.callCtx
 	if p.idle() {
 		ctx = p.idleCtx

@@ -11,9 +11,9 @@ import (
 
 // This file keeps a full or unreachable store from using up the attempts of jobs.
 
-// reconnectGrace is how long a pool leaves expired leases alone after an outage, so that their own pools can renew or
-// end them first. It exceeds a pool's longest backoff plus retryLimit. Both are shorter with a short lease.
-const reconnectGrace = 5 * time.Second
+// After an outage, a pool leaves expired leases alone, so that their own pools can renew or end them first. Clients
+// back off for longer the longer an outage lasts, so the pool waits for twice its duration, up to maxReconnectGrace.
+const maxReconnectGrace = 30 * time.Second
 
 // blamesStore reports whether a handler's error says that a store is full or unavailable.
 func blamesStore(err error) bool {
@@ -39,7 +39,11 @@ func (p *pool) isSlow(sent time.Time) bool {
 // noteOutage records that the pool could not reach the store. It excuses the attempts that are running, and those
 // whose results have not been stored.
 func (p *pool) noteOutage() {
-	p.takeOverAt = p.clock.Now().Add(min(reconnectGrace, p.queue.opts.Lease+retryLimit))
+	now := p.clock.Now()
+	grace := min(2*now.Sub(p.firstTry), maxReconnectGrace)
+	if until := now.Add(grace); until.After(p.takeOverAt) {
+		p.takeOverAt = until
+	}
 	for _, l := range p.running {
 		l.sawOutage = true
 	}

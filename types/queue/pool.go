@@ -79,12 +79,13 @@ type pool struct {
 	retryAt   time.Time // when the backoff after a failed call ends
 	fullUntil time.Time // until when new dead letters get short errors, because the store was full
 	failures  int       // the number of consecutive failed calls
+	firstTry  time.Time // when the first of them was sent, or else the last call
 	lastErr   error     // the error of the last call
 
 	// A call takes over only the leases that had expired by the previous scan. If a store hangs and runs the call much
 	// later, it must not take over the leases whose heartbeats have been waiting too.
 	lastScan   int64     // the store's time, in Unix milliseconds
-	takeOverAt time.Time // when the pool may take over leases again; see reconnectGrace
+	takeOverAt time.Time // when the pool may take over leases again; see maxReconnectGrace
 
 	repairAt     time.Time // when to look for orphaned jobs
 	limitedFirst bool      // whether the next job should be one with a rate limit

@@ -94,7 +94,7 @@ func testRepeat(t *testing.T, b backend.Backend) {
 	cancel()
 	var last int64
 	for _, e := range list(t, q, queue.Ready) {
-		interval := e.Added.UnixMilli() / every.Milliseconds()
+		interval := e.Scheduled.UnixMilli() / every.Milliseconds()
 		require.Greater(t, interval, last)
 		last = interval
 	}
