@@ -30,7 +30,8 @@ type Cache[K comparable, V any] struct {
 
 // NewCache returns an empty cache. Unlike a handle, a Cache holds its own entries, so create it once and reuse it.
 // Invalid options cause [store.ErrOptions]. With an InvalidationTopic, NewCache returns once it has subscribed, or
-// with the reason why it could not; a remote store tries for remote.Options.RetryTimeout.
+// with the reason why it could not; a remote store tries for remote.Options.RetryTimeout. See also
+// [CacheOptions].SubscribeInBackground.
 func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache[K, V], error) {
 	if fault := o.invalid(); fault != "" {
 		return nil, fmt.Errorf("%w: CacheOptions: %s", store.ErrOptions, fault)
@@ -38,7 +39,8 @@ func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache
 	c := &Cache[K, V]{cache: cache.New(bridge.Target(s).Engine, o.internal()), weighted: o.Weigh != nil, codec: o.Codec}
 	if o.InvalidationTopic != "" {
 		var err error
-		if c.peers, err = joinPeers[K](s, o.InvalidationTopic, c.cache, cache.Weak(c.cache)); err != nil {
+		c.peers, err = joinPeers[K](s, o.InvalidationTopic, o.SubscribeInBackground, c.cache, cache.Weak(c.cache))
+		if err != nil {
 			c.cache.Close()
 			return nil, err
 		}

@@ -52,6 +52,8 @@ func TestDroppedCacheIsCollected(t *testing.T) {
 		"plain": {},
 		"TTL":   {ttl: time.Hour},
 		"peers": {options: blobOptions{InvalidationTopic: "users"}},
+
+		"background": {options: blobOptions{InvalidationTopic: "users", SubscribeInBackground: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newStore(t)

@@ -44,12 +44,16 @@ const (
 	maxUnsent         = 1024 // more messages are replaced by one that invalidates all keys
 	invalidationRetry = time.Second
 	invalidationWait  = time.Second // the longest time for which a write waits for the store
+
+	subscribeWait       = 500 * time.Millisecond // see CacheOptions.SubscribeInBackground
+	firstSubscribeRetry = 100 * time.Millisecond
+	maxSubscribeRetry   = 5 * time.Second
 )
 
 // joinPeers subscribes to the topic, and applies its messages to local until that cache is closed or collected. The
 // parameter ref is the result of cache.Weak for that cache.
 func joinPeers[K comparable](
-	s *store.Store, topic string, local cache.Untyped, ref func() cache.Untyped,
+	s *store.Store, topic string, background bool, local cache.Untyped, ref func() cache.Untyped,
 ) (*cachePeers[K], error) {
 	keys, err := cache.NewKeyCodec[K]()
 	if err != nil {
@@ -66,7 +70,12 @@ func joinPeers[K comparable](
 		}
 		return ok
 	}
-	if err := l.start(eng); err != nil {
+	if background {
+		err = l.startInBackground(eng, local)
+	} else {
+		err = l.start(eng)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return p, nil
@@ -88,10 +97,73 @@ type peerListener struct {
 func (l *peerListener) start(eng *engine.Engine) error {
 	messages := subscribe(l.ctx, &l.topic, pubsub.Channel)
 	if messages.err != nil {
-		return fmt.Errorf("reside: cannot subscribe to the cache's invalidation topic: %w", messages.err)
+		return fmt.Errorf("reside: cannot subscribe to the cache's invalidation topic: %w; "+
+			"set CacheOptions.SubscribeInBackground to start without the subscription", messages.err)
 	}
 	go eng.Contained(peersTask, func() { l.listen(messages) })()
 	return nil
+}
+
+// startInBackground is like start, but waits for at most subscribeWait, and fails only if local is closed. Because of
+// the wait, the cache of a healthy store has no reason to clear itself, which would undo a Restore.
+func (l *peerListener) startInBackground(eng *engine.Engine, local cache.Untyped) error {
+	waiting, stopWaiting := context.WithTimeout(l.ctx, subscribeWait)
+	defer stopWaiting()
+
+	// The channel is unbuffered, so a completed send proves that the program does not have the cache yet.
+	subscribed := make(chan struct{})
+	go eng.Contained(peersTask, func() {
+		messages := l.subscribeWithRetry()
+		if messages == nil {
+			return
+		}
+		select {
+		case subscribed <- struct{}{}:
+		case <-waiting.Done():
+			l.clearMissed()
+		}
+		l.listen(messages)
+	})()
+
+	select {
+	case <-subscribed:
+	case <-waiting.Done():
+		l.warn("started without a subscription to invalidations; values may be outdated")
+	}
+	return local.Err()
+}
+
+// subscribeWithRetry tries to subscribe until it succeeds. It returns nil if the cache is closed first.
+func (l *peerListener) subscribeWithRetry() *subscriber {
+	for delay := firstSubscribeRetry; ; delay = min(2*delay, maxSubscribeRetry) {
+		messages := subscribe(l.ctx, &l.topic, pubsub.Channel)
+		if messages.err == nil {
+			return messages
+		}
+		l.warn("cannot subscribe to invalidations; retrying", "error", loggable(messages.err))
+
+		// Without jitter, processes that started together would also clear their caches together.
+		jitter := delay / 2 * time.Duration(l.id[0]) / 256 // the ID is random, even in a store with a seed
+		if !pauseRetry(l.ctx, delay-jitter) {
+			return nil
+		}
+	}
+}
+
+// clearMissed clears a cache that has been in use without a subscription. It must be called after subscribing, so that
+// each invalidation either precedes the clearing or is received.
+func (l *peerListener) clearMissed() {
+	if local := l.local(); local != nil && local.Err() == nil {
+		local.Clear()
+		local.Warn("subscribed and cleared, because invalidations may have been missed")
+	}
+}
+
+// warn logs a message, unless the cache is closed.
+func (l *peerListener) warn(message string, args ...any) {
+	if local := l.local(); local != nil && local.Err() == nil {
+		local.Warn(message, args...)
+	}
 }
 
 // listen applies messages until the cache is closed. If the subscription ends earlier, it subscribes again.
@@ -106,13 +178,13 @@ func (l *peerListener) listen(messages *subscriber) {
 				local.Clear()
 			}
 		}
-		if !pauseRetry(l.ctx) {
+		if !pauseRetry(l.ctx, invalidationRetry) {
 			return
 		}
-		messages = subscribe(l.ctx, &l.topic, pubsub.Channel)
-		if local := l.local(); local != nil && messages.err == nil {
-			local.Clear()
+		if messages = l.subscribeWithRetry(); messages == nil {
+			return
 		}
+		l.clearMissed()
 	}
 }
 
@@ -139,20 +211,30 @@ func (l *peerListener) receive(local cache.Untyped, message []byte, err error) {
 
 // pauseRetry waits before a retry, in real time as an outage does. It reports whether the cache, whose context is life,
 // is still open.
-func pauseRetry(life context.Context) bool {
-	ctx, cancel := context.WithTimeout(life, invalidationRetry)
+func pauseRetry(life context.Context, delay time.Duration) bool {
+	ctx, cancel := context.WithTimeout(life, delay)
 	defer cancel()
 	<-ctx.Done()
 	return life.Err() == nil
 }
 
+// loggable prepares an error of the store for the log, which withholds the text of errors that it does not know.
+func loggable(err error) error {
+	for _, known := range []error{store.ErrNoMemory, store.ErrReplica, store.ErrNoReplicas, store.ErrDisk} {
+		if errors.Is(err, known) {
+			return asynclog.Errorf("%v", known)
+		}
+	}
+	if reply := (arg.Error{}); errors.As(err, &reply) {
+		return asynclog.Errorf("%s", reply.Code) // its text may name the topic or the user
+	}
+	return err
+}
+
 // warnUnpublished logs that a message could not be published.
 func (p *cachePeers[K]) warnUnpublished(err error) {
-	if reply := (arg.Error{}); errors.As(err, &reply) {
-		err = asynclog.Errorf("%s", reply.Code) // its text may name the topic or the user
-	}
 	if p.local.Err() == nil {
-		p.local.Warn("cannot publish an invalidation; retrying", "error", err)
+		p.local.Warn("cannot publish an invalidation; retrying", "error", loggable(err))
 	}
 }
 
@@ -239,7 +321,7 @@ func (p *cachePeers[K]) retry() {
 				continue
 			}
 			p.warnUnpublished(err)
-			if !pauseRetry(ctx) {
+			if !pauseRetry(ctx, invalidationRetry) {
 				p.warnDropped()
 				return
 			}
