@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -125,4 +126,30 @@ func TestCacheRemovesExpiredEntriesBeforeEvicting(t *testing.T) {
 			require.Equal(t, n/2, cachedKeys(c))
 		})
 	}
+}
+
+func TestCacheSpreadsRetriesOfRefreshes(t *testing.T) {
+	const n = 400
+	var loads atomic.Int64
+	fail := func(context.Context, int) (int, bool, error) {
+		loads.Add(1)
+		return 0, false, io.ErrClosedPipe
+	}
+	o := intOptions{Load: fail, Stale: time.Hour, RefreshBackoff: time.Minute, Jitter: 0.5}
+	withCache(t, o, func(t *testing.T, c *intCache) {
+		loadsAfter := func(d time.Duration) int {
+			time.Sleep(d)
+			for key := range n {
+				_, _, _ = c.Get(t.Context(), key)
+			}
+			synctest.Wait()
+			return int(loads.Swap(0))
+		}
+		for key := range n {
+			require.NoError(t, c.Set(t.Context(), key, 1, time.Second))
+		}
+		require.Equal(t, n, loadsAfter(time.Second))
+		require.Zero(t, loadsAfter(30*time.Second))
+		require.InDelta(t, n/2, loadsAfter(15*time.Second), n/4)
+	})
 }

@@ -64,7 +64,8 @@ type CacheOptions[K comparable, V any] struct {
 	// Load or LoadWithTTL if one is set, and otherwise with LoadMany. The default is to load each key separately.
 	LoadMany func(ctx context.Context, keys []K) (map[K]Loaded[V], error)
 	// Jitter, from 0 to 1, shortens each TTL by a random fraction of up to Jitter, so that entries that were stored
-	// together do not expire together. The default is 0.
+	// together do not expire together. It also shortens RefreshBackoff, and the time that the maxStale of
+	// [Cache.Restore] leaves to each entry. The default is 0.
 	Jitter float64
 	// IdleTTL makes an entry expire once it has not been read or written for this long, even if its TTL has not
 	// passed. Each read then consults the clock. The default is no such expiration.

@@ -261,3 +261,24 @@ func TestCacheSaveNeedsCodecForLossyTypes(t *testing.T) {
 	_, err = old.Save(ctx, io.Discard)
 	require.ErrorIs(t, err, store.ErrClosed)
 }
+
+func TestCacheRestoreSpreadsExpirations(t *testing.T) {
+	const n = 1000
+	for _, o := range []intOptions{{}, {TTL: time.Hour}, {TTL: time.Hour, Stale: time.Hour}} {
+		synctest.Test(t, func(t *testing.T) {
+			o.Jitter = 0.5
+			file := savedInts(t, o, n)
+			time.Sleep(4 * time.Minute)
+			c := cacheOn(t, newStore(t), o)
+			restoreInto(t, c, file, 5*time.Minute)
+			time.Sleep(30 * time.Second)
+			require.Equal(t, n, cachedKeys(c), "Jitter must shorten only the remaining time")
+			for range 30 {
+				before := cachedKeys(c)
+				time.Sleep(time.Second)
+				require.Less(t, before-cachedKeys(c), n/10)
+			}
+			require.Zero(t, cachedKeys(c), "no entry may outlive maxStale")
+		})
+	}
+}

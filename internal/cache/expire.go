@@ -14,10 +14,15 @@ func (c *Cache[K, V]) expiryFor(ttl time.Duration) int64 {
 	if ttl == 0 {
 		return never
 	}
-	if c.opts.Jitter > 0 {
-		ttl -= time.Duration(rand.Float64() * c.opts.Jitter * float64(ttl))
+	return c.eng.Now() + shorten(millis(ttl), c.opts.Jitter)
+}
+
+// shorten returns the duration ms, reduced by a random fraction of up to jitter. A positive duration stays positive.
+func shorten(ms int64, jitter float64) int64 {
+	if jitter == 0 || ms <= 0 {
+		return ms
 	}
-	return c.eng.Now() + millis(ttl)
+	return ms - int64(rand.Float64()*jitter*float64(ms))
 }
 
 // millis returns the positive duration d in milliseconds, rounded up.

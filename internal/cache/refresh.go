@@ -137,5 +137,6 @@ func (c *Cache[K, V]) backOff(shard *shard[K, V], hash uint64, key K) {
 		shard.retryAt = map[*Entry[K, V]]int64{}
 	}
 	e.failures = min(e.failures+1, maxBackoffDoublings+1)
-	shard.retryAt[e] = c.eng.Now() + millis(cmp.Or(c.opts.RefreshBackoff, time.Second))<<(e.failures-1)
+	delay := millis(cmp.Or(c.opts.RefreshBackoff, time.Second)) << (e.failures - 1)
+	shard.retryAt[e] = c.eng.Now() + shorten(delay, c.opts.Jitter)
 }

@@ -131,8 +131,15 @@ func (s *restore[K, V]) add(rec *record) error {
 		return nil
 	}
 
+	staleUntil := s.local(rec.staleUntil)
+	if staleUntil > s.limit {
+		// All entries share the limit, so it needs jitter of its own. Only the remaining time is shortened, because
+		// otherwise many entries would have expired at once after a long downtime.
+		now := cache.eng.Now()
+		staleUntil = now + shorten(s.limit-now, cache.opts.Jitter)
+	}
 	entry := new(Entry[K, V])
-	cache.limitExpiry(entry, s.local(rec.freshUntil), min(s.local(rec.staleUntil), s.limit))
+	cache.limitExpiry(entry, s.local(rec.freshUntil), staleUntil)
 	if cache.opts.IdleTTL > 0 {
 		entry.idleUntil.Store(min(s.local(rec.idleUntil), s.savedAt+millis(cache.opts.IdleTTL)))
 	}
