@@ -58,6 +58,10 @@ type Options struct {
 	// logged. It must be safe for concurrent use and must not block. The default is to log them to store.Options.Logger
 	// or remote.Options.Logger. Without a logger, only panics are logged, to slog.Default.
 	OnError func(error)
+
+	// LogJobData logs the errors of handlers as they are. The default is to replace the strings and byte slices of the
+	// job's value, its unique ID and the values of its headers with "***".
+	LogJobData bool
 }
 
 const minLease = 10 * time.Millisecond

@@ -64,10 +64,15 @@ func (q *queue) logKind(kind string, level slog.Level, message string, args ...a
 
 // logAttempt logs a message about a failed attempt. A frequent error does not use up the rate limit of a rare one.
 func (q *queue) logAttempt(r result, level slog.Level, message string, args ...any) {
-	if q.eng.Log() != nil {
-		text := r.logText()
-		q.logKind(kindOf(text), level, message, append(args, "error", text)...)
+	if q.eng.Log() == nil {
+		return
 	}
+	text := r.text
+	if !q.opts.LogJobData {
+		text = r.logText()
+	}
+	args = append(args, "error", text)
+	q.logKind(kindOf(text), level, message, append(args, r.traceArgs()...)...)
 }
 
 // report passes an error from which the queue recovers to Options.OnError, or logs it.
@@ -88,6 +93,7 @@ func (q *queue) reportStore(op string, err error) {
 // reportFailure counts a failed attempt, and logs it if the job will be retried.
 func (q *queue) reportFailure(r result) {
 	q.counts().Failed.Add(1)
+	q.traceExpired(r)
 	if r.action == actionRetry {
 		q.logAttempt(r, slog.LevelWarn, "job failed", "job", r.id, "attempt", r.failures+1, "retry_in", r.delay)
 	}
@@ -130,6 +136,7 @@ func (q *queue) warnUnknownFields(l *lease, encode encodeFunc) {
 	})
 	if len(had) > 0 && err1 == nil && err2 == nil {
 		names := truncate(strings.Join(slices.Sorted(maps.Keys(had)), ","), maxWaitingText)
-		q.log(slog.LevelWarn, "job has fields that its type lacks", "job", l.id, "fields", names)
+		args := append([]any{"job", l.id, "fields", names}, l.traceArgs()...)
+		q.log(slog.LevelWarn, "job has fields that its type lacks", args...)
 	}
 }

@@ -3,6 +3,7 @@ package queue
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/store"
@@ -41,4 +42,57 @@ func (l *lease) endSpan(err error) {
 		err = tracing.ErrPanic
 	}
 	l.span.End(err)
+}
+
+// traceExpired records a span for an attempt whose lease has expired, because a worker that dies exports none.
+func (q *queue) traceExpired(r result) {
+	if r.span == nil && errors.As(r.err, new(expiredError)) {
+		q.eng.Contained("queue tracer", func() {
+			q.startSpan(context.Background(), r.lease)
+			r.endSpan(r.err)
+		})()
+	}
+}
+
+// traceArgs returns the log attributes that name the attempt's trace, or else the trace that added the job.
+func (l *lease) traceArgs() []any {
+	attempt := tracing.TraceID(l.span)
+	origin := l.originTraceID()
+	switch {
+	case attempt == "" && origin == "":
+		return nil
+	case attempt == "" || attempt == origin:
+		return []any{"trace_id", origin}
+	case origin == "":
+		return []any{"trace_id", attempt}
+	}
+	return []any{"trace_id", attempt, "linked_trace_id", origin}
+}
+
+// originTraceID returns the trace ID in the job's traceparent header, or "".
+func (s *stored) originTraceID() string {
+	headers := decodeHeaders(s.headers)
+	if id := parseTraceparent(headers["traceparent"]); id != "" {
+		return id
+	}
+	return parseTraceparent(headers["Traceparent"]) // as copied from an http.Header
+}
+
+// parseTraceparent returns the trace ID of a W3C Trace Context header, or "" if the header is invalid.
+func parseTraceparent(header string) string {
+	fields := strings.SplitN(header, "-", 5)
+	for i, size := range []int{2, 32, 16, 2} {
+		if i >= len(fields) || len(fields[i]) != size || strings.Trim(fields[i], "0123456789abcdef") != "" {
+			return ""
+		}
+	}
+	version := fields[0]
+	if version == "ff" || (version == "00" && len(fields) > 4) { // later versions may add fields
+		return ""
+	}
+	traceID, spanID := fields[1], fields[2]
+	if strings.Trim(traceID, "0") == "" || strings.Trim(spanID, "0") == "" {
+		return ""
+	}
+	return traceID
 }

@@ -35,6 +35,15 @@ type Span interface {
 	End(err error)
 }
 
+// TraceID returns the ID of the trace that s belongs to, or "" if s is nil or has none. The method that provides it is
+// not part of Span, because older versions of package oteltrace lack it.
+func TraceID(s Span) string {
+	if s, ok := s.(interface{ TraceID() string }); ok {
+		return s.TraceID()
+	}
+	return ""
+}
+
 // A Load describes a call of a cache's loader.
 type Load struct {
 	Cache   string // the cache's name, or ""

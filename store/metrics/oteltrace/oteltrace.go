@@ -13,6 +13,8 @@
 //     attributes reside.cache.name, reside.cache.keys (a count) and reside.cache.refresh.
 //   - An attempt of a job is named "process" and the name of its queue. It begins a new trace, which is linked to the
 //     span that added the job, and has the attribute reside.job.attempt. Instrument the stores of both processes.
+//     The process that finds an expired lease adds a failed span for that attempt. The queue's log records name the
+//     attempt's trace as trace_id, and the trace that added the job as linked_trace_id.
 //
 // Other attributes follow OpenTelemetry's semantic conventions for databases and messaging. Spans contain no keys and
 // no values. Since the text of an error may quote both, a failed span has only the attribute error.type. A missing

@@ -41,6 +41,14 @@ func (s span) SetServer(addr string) {
 
 func (s span) SetRuns(n int) { s.otel.SetAttributes(attribute.Int("reside.transaction.runs", n)) }
 
+// TraceID returns the ID of the span's trace for log records, or "" if it has none.
+func (s span) TraceID() string {
+	if id := s.otel.SpanContext().TraceID(); id.IsValid() {
+		return id.String()
+	}
+	return ""
+}
+
 func (s span) End(err error) {
 	if err != nil && s.otel.IsRecording() {
 		kind := errorType(err)
@@ -60,6 +68,7 @@ var knownErrors = []struct {
 }{
 	{tracing.ErrPanic, "panic"},
 	{queue.ErrTimeout, "queue.ErrTimeout"},
+	{queue.ErrLeaseLost, "queue.ErrLeaseLost"},
 	{types.ErrDecode, "types.ErrDecode"},
 	{command.ErrUnknown, "remote.ErrUnknown"},
 	{sharding.ErrUnavailable, "cluster.ErrUnavailable"},
