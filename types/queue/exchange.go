@@ -205,7 +205,7 @@ func (p *pool) startTimer(l *lease, requested time.Time) {
 func (p *pool) lose(l *lease) {
 	l.lost.Store(true)
 	l.cancel(ErrLeaseLost)
-	p.queue.reportStore("renew a lease", leaseLostError{l.id})
+	p.queue.reportStore("renew a lease", leaseLostError{l.id}, l.traceArgs()...)
 }
 
 // A leaseLostError is an ErrLeaseLost that names the job, and whose message may be logged.

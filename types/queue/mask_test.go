@@ -222,3 +222,21 @@ func TestRecordsCarryTraceIDOfHeader(t *testing.T) {
 		}
 	})
 }
+
+func TestLostLeaseAndPanicCarryTraceID(t *testing.T) {
+	var log logWriter
+	bubble(t, store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		addWith(t, q, 1, JobOptions{Headers: map[string]string{"traceparent": sampleTraceparent}})
+		start(t, q, 1, func(ctx context.Context, _ Job[int]) error {
+			<-ctx.Done()
+			panic("canceled")
+		})
+		_, err := s.Delete(t.Context(), q.untyped.keys...)
+		require.NoError(t, err)
+		pass(time.Minute)
+		records := strings.Join(log.take(), "")
+		require.Regexp(t, "cannot renew a lease.* trace_id="+sampleTraceID, records)
+		require.Regexp(t, "panic contained.* trace_id="+sampleTraceID, records)
+	})
+}

@@ -33,6 +33,7 @@ type lease struct {
 	sawOutage bool                    // the pool has failed to reach the store since the last renewal in time
 	undecoded bool                    // the handler was not called, because the value cannot be decoded
 	span      tracing.Span            // of the attempt; nil unless the store has a tracer
+	traceID   atomic.Value            // the trace ID of span, as a string; a lease can be lost while its span starts
 
 	// These fields belong to the worker once the job has been dispatched.
 	ctx    context.Context // the handler's context

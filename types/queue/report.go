@@ -75,19 +75,19 @@ func (q *queue) logAttempt(r result, level slog.Level, message string, args ...a
 	q.logKind(kindOf(text), level, message, append(args, r.traceArgs()...)...)
 }
 
-// report passes an error from which the queue recovers to Options.OnError, or logs it.
-func (q *queue) report(op string, err error) {
+// report passes an error from which the queue recovers to Options.OnError, or logs it with attrs.
+func (q *queue) report(op string, err error, attrs ...any) {
 	if q.opts.OnError == nil {
-		q.log(slog.LevelWarn, "cannot "+op, "error", scripterr.ForLog(err))
+		q.log(slog.LevelWarn, "cannot "+op, append([]any{"error", scripterr.ForLog(err)}, attrs...)...)
 		return
 	}
 	q.eng.Contained("queue OnError", func() { q.opts.OnError(q.annotate(op, err)) })()
 }
 
 // reportStore is like report, for an error of the store.
-func (q *queue) reportStore(op string, err error) {
+func (q *queue) reportStore(op string, err error, attrs ...any) {
 	q.counts().StoreErrors.Add(1)
-	q.report(op, q.reword(err))
+	q.report(op, q.reword(err), attrs...)
 }
 
 // reportFailure counts a failed attempt, and logs it if the job will be retried.

@@ -29,6 +29,7 @@ func (q *queue) startSpan(ctx context.Context, l *lease) context.Context {
 			j.ID = l.id
 		}
 		ctx, l.span = t.StartJob(ctx, j)
+		l.traceID.Store(tracing.TraceID(l.span))
 	}
 	return ctx
 }
@@ -56,7 +57,7 @@ func (q *queue) traceExpired(r result) {
 
 // traceArgs returns the log attributes that name the attempt's trace, or else the trace that added the job.
 func (l *lease) traceArgs() []any {
-	attempt := tracing.TraceID(l.span)
+	attempt, _ := l.traceID.Load().(string)
 	origin := l.originTraceID()
 	switch {
 	case attempt == "" && origin == "":

@@ -58,7 +58,7 @@ func (p *pool) work(l *lease) {
 	err := errGoexit
 	defer func() {
 		if v := recover(); v != nil {
-			err = p.queue.recovered(l.id, v)
+			err = p.queue.recovered(l, v)
 		}
 		cause := context.Cause(l.ctx)
 		switch {
@@ -88,7 +88,7 @@ func (p *pool) settle(l *lease, decide func() result) {
 	res := result{lease: l, action: actionRetry}
 	defer func() {
 		if v := recover(); v != nil {
-			res = p.queue.failed(l, p.queue.recovered(l.id, v), defaultBackoff)
+			res = p.queue.failed(l, p.queue.recovered(l, v), defaultBackoff)
 		}
 		defer func() { p.finished <- res }() // even if the tracer panics
 		l.endSpan(res.err)
@@ -97,12 +97,12 @@ func (p *pool) settle(l *lease, decide func() result) {
 }
 
 // recovered reports a panic, and returns it as an error. It must be called by the deferred function that recovered v.
-func (q *queue) recovered(id string, v any) error {
+func (q *queue) recovered(l *lease, v any) error {
 	err := panicError{fmt.Sprintf("panic: %v\n\n%s", v, debug.Stack()), "panic: " + asynclog.DescribePanic(v)}
 	if q.opts.OnError == nil {
-		q.eng.Log().EmitPanic(fmt.Sprintf("handler of queue %.100q", q.name), v)
+		q.eng.Log().EmitPanic(fmt.Sprintf("handler of queue %.100q", q.name), v, l.traceArgs()...)
 	} else {
-		q.report("run job "+id, err)
+		q.report("run job "+l.id, err)
 	}
 	return err
 }

@@ -51,14 +51,15 @@ func (l *Log) Panic(task string, value any) *PanicError {
 	return &PanicError{task, value}
 }
 
-// EmitPanic is like Panic, but only logs the panic, also in a test binary.
-func (l *Log) EmitPanic(task string, value any) {
+// EmitPanic is like Panic, but only logs the panic, also in a test binary. It adds attrs to the record.
+func (l *Log) EmitPanic(task string, value any, attrs ...any) {
 	cause := value
 	stack := debug.Stack()
 	if p, ok := value.(forwardedPanic); ok {
 		cause, stack = p.Origin()
 	}
 	args := []any{"task", task, "panic", DescribePanic(cause), "stack", withoutArguments(stack)}
+	args = append(args, attrs...)
 	if l == nil {
 		slog.Error("reside: panic contained", args...)
 	} else {
