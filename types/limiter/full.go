@@ -2,22 +2,15 @@ package limiter
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/internal/bridge/scripterr"
 )
 
 // This file lets a queue's handlers use a limiter in a full store; see package overcommit. claim.lua deletes before it
 // adds, so a full store accepts it from every caller.
-
-// isFull reports whether a call has had no effect, and may have been rejected for lack of memory or disk space.
-func isFull(err error) bool {
-	rejected := errors.Is(err, store.ErrNoMemory) || errors.Is(err, store.ErrDisk)
-	return rejected && !errors.Is(err, store.ErrNotDurable)
-}
 
 // reserveRoom reserves the state with the given name, and its gaps, in the budget of ctx.
 func (l *Limiter) reserveRoom(ctx context.Context, name string) overcommit.Reservation {
@@ -28,7 +21,7 @@ func (l *Limiter) reserveRoom(ctx context.Context, name string) overcommit.Reser
 // freeRoom ends the reservation for a script that has returned err. debt is the key's debt in microseconds after a
 // success, and estimate replaces it if the outcome is unknown.
 func freeRoom(room overcommit.Reservation, err error, debt, estimate int64) {
-	if isFull(err) {
+	if scripterr.IsFull(err) {
 		room.End(0)
 		return
 	}

@@ -7,18 +7,11 @@ import (
 
 	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
 
 // This file lets a queue's handlers take locks in a full store; see package overcommit. Renewals, releases and
 // withdrawals add no data, so a full store accepts them from every caller.
-
-// isFull reports whether a call has had no effect, and may have been rejected for lack of memory or disk space.
-func isFull(err error) bool {
-	rejected := errors.Is(err, store.ErrNoMemory) || errors.Is(err, store.ErrDisk)
-	return rejected && !errors.Is(err, store.ErrNotDurable)
-}
 
 // reserveRoom reserves the lock's keys in the budget of ctx. The result covers the lock and the keys of its waiters.
 func (l *Lock) reserveRoom(ctx context.Context) overcommit.Reservation {

@@ -163,7 +163,7 @@ func (l *Lock) acquire(
 	value := rand.Text()
 	sent := l.eng.Clock().Now()
 	token, err := take(attempt{value: value, overcommit: room.Granted()})
-	if err != nil && !room.Granted() && isFull(err) {
+	if err != nil && !room.Granted() && scripterr.IsFull(err) {
 		*room = l.reserveRoom(ctx)
 		if room.Granted() {
 			token, err = take(attempt{value: value, overcommit: true})

@@ -146,8 +146,8 @@ func TestMaskKeepsUnrelatedText(t *testing.T) {
 
 func TestMaskOfLargeJobKeepsCommonWords(t *testing.T) {
 	for _, filler := range [][]string{
-		{strings.Repeat("x", maxSearchedBytes)},
-		slices.Repeat([]string{"xy"}, maxSearchedStrings),
+		{strings.Repeat("x", 1<<20)},         // too many bytes
+		slices.Repeat([]string{"xy"}, 1<<14), // too many strings
 	} {
 		got := packedJob(t, append(filler, "ada")).mask("greet ada [97 100 97]: status 503: connection refused")
 		require.Equal(t, "*** *** [*** *** ***]: status 503: connection refused", got)
@@ -169,7 +169,7 @@ func FuzzMask(f *testing.F) {
 	f.Fuzz(func(t *testing.T, payload, text string) {
 		job := stored{payload: payload}
 		require.True(t, utf8.ValidString(job.mask(truncate(text, maxErrorText))))
-		if len(payload) >= minFragment && payload == truncate(payload, maxErrorText) {
+		if len(payload) >= 3 && payload == truncate(payload, maxErrorText) {
 			require.Equal(t, "***", job.mask(payload))
 		}
 		require.Contains(t, []int{0, len(sampleTraceID)}, len(parseTraceparent(text)))

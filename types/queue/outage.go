@@ -5,8 +5,10 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
+	"github.com/residedb/reside/store"
 )
 
 // This file keeps a full or unreachable store from using up the attempts of jobs.
@@ -17,7 +19,7 @@ const maxReconnectGrace = 30 * time.Second
 
 // blamesStore reports whether a handler's error says that a store is full or unavailable.
 func blamesStore(err error) bool {
-	return isFull(err) || errors.Is(err, sharding.ErrUnavailable)
+	return scripterr.IsFull(err) || errors.Is(err, store.ErrNotDurable) || errors.Is(err, sharding.ErrUnavailable)
 }
 
 // awaitStore returns the result of an attempt whose error blames the store. The attempt's number does not grow, so the

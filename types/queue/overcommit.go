@@ -2,11 +2,9 @@ package queue
 
 import (
 	"context"
-	"errors"
 
 	"github.com/residedb/reside/internal/base/overcommit"
-	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/internal/bridge/scripterr"
 )
 
 // This file lets a handler add jobs to a full store. Otherwise a backlog of jobs that each add the next step of their
@@ -19,17 +17,9 @@ const (
 
 func (j *newJob) size() int64 { return int64(len(j.payload) + len(j.metadata) + jobOverhead) }
 
-// isFull reports whether err means that a store has rejected a write for lack of memory or disk space.
-func isFull(err error) bool {
-	if errors.Is(err, engine.ErrOversized) || errors.Is(err, store.ErrNotDurable) {
-		return false
-	}
-	return errors.Is(err, store.ErrNoMemory) || errors.Is(err, store.ErrDisk)
-}
-
 // reserveRoom reports whether jobs that could not be added because of err may exceed the store's limit.
 func (q *queue) reserveRoom(ctx context.Context, err error, jobs ...newJob) bool {
-	if !isFull(err) || !overcommit.HasBudget(ctx) {
+	if !scripterr.IsFull(err) || !overcommit.HasBudget(ctx) {
 		return false
 	}
 	var size int64

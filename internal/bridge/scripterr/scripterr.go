@@ -21,6 +21,15 @@ func MayHaveWritten(s *store.Store, err error) bool {
 	return bridge.Target(s).Remote == nil || errors.Is(err, command.ErrUnknown) || errors.As(err, new(*Error))
 }
 
+// IsFull reports whether err means that a store has rejected a write for lack of memory or disk space, and may accept
+// it later.
+func IsFull(err error) bool {
+	if errors.Is(err, engine.ErrOversized) || errors.Is(err, store.ErrNotDurable) {
+		return false
+	}
+	return errors.Is(err, store.ErrNoMemory) || errors.Is(err, store.ErrDisk)
+}
+
 // Reword wraps err in an error whose message suits a caller that does not know of the script. The message omits the
 // script's SHA1 and line. keys describes the script's keys. Reword returns nil if err is nil.
 func Reword(err error, keys string) error {
