@@ -30,7 +30,7 @@ func decode(c clipped, raw bool) decoded {
 	isText := utf8.Valid(b) && bytes.IndexByte(b, 0) < 0
 	switch {
 	case !raw && isText && isJSON(b, omitted > 0):
-		omitted += p.json(b)
+		omitted += p.json(b, 0)
 		b = p.out
 		format = "JSON"
 	case isText:
@@ -89,9 +89,8 @@ func isJSON(b []byte, partial bool) bool {
 }
 
 // json indents b, for which isJSON has reported true, and returns the number of bytes that did not fit. Unlike
-// json.Indent, it limits the depth and the size of the result.
-func (p *printer) json(b []byte) (left int) {
-	depth := 0
+// json.Indent, it limits the depth and the size of the result. depth is the number of containers around b.
+func (p *printer) json(b []byte, depth int) (left int) {
 	opened := false
 	for len(b) > 0 && !p.full() {
 		token := b[:jsonTokenLen(b)]
@@ -117,6 +116,8 @@ func (p *printer) json(b []byte) (left int) {
 				p.newline(depth)
 			case ':':
 				p.write(" ")
+			case '"':
+				p.base64(token, depth)
 			}
 		}
 		opened = c == '{' || c == '['

@@ -162,7 +162,18 @@ func (p *printer) item(b []byte, depth int) (rest []byte, ok bool) {
 	if p.full() {
 		return b, false
 	}
-	it, b, err := readItem(b)
+	it, rest, err := readItem(b)
+	if it.kind == binaryItem {
+		if data, ok := readable(it.data, err != nil); ok {
+			p.write("bytes(")
+			if left := p.text(data, err != nil, depth); left > 0 {
+				return b[len(b)-len(rest)-left:], false
+			}
+			p.write(")")
+			return rest, err == nil
+		}
+	}
+	b = rest
 	if it.kind != arrayItem && it.kind != mapItem {
 		if err == nil || it.kind == stringItem || it.kind == binaryItem {
 			p.write(it.scalar())

@@ -1,6 +1,8 @@
 package debug
 
 import (
+	"encoding/hex"
+	"encoding/json"
 	"math"
 	"strings"
 	"testing"
@@ -77,10 +79,50 @@ func TestDecodeClippedValue(t *testing.T) {
 	}
 }
 
+func TestDecodeShowsReadableBytesAsText(t *testing.T) {
+	type webhook struct{ Body []byte }
+	for body, want := range map[string]string{
+		"name=Zoë&plan=pro\r\n": `"name=Zoë&plan=pro\r\n"`,
+		`{"paid":[1,true]}`:     `{ "paid": [ 1, true ] }`,
+		`{"broken":"), "a`:      `"{\"broken\":\"), \"a"`,
+		"invoice\u202efdp.exe":  `"invoice\u202efdp.exe"`,
+		"control\x01character":  "",
+		"invalid UTF-8 \xc3":    "",
+	} {
+		value := webhook{[]byte(body)}
+		wantPacked := hex.EncodeToString(value.Body)
+		wantJSON := string(must(json.Marshal(value.Body)))
+		if want != "" {
+			wantPacked = want
+			wantJSON += " = base64(" + want + ")"
+		}
+		got := decode(clip([]byte(packedValue(value)), maxString), false)
+		require.Equal(t, `{ "Body": bytes(`+wantPacked+`) }`, got.Text.compact())
+		got = decode(clip(must(json.Marshal(value)), maxString), false)
+		require.Equal(t, `{ "Body": `+wantJSON+` }`, got.Text.compact())
+	}
+
+	t.Run("clipped anywhere", func(t *testing.T) {
+		for body, want := range map[string]string{`{"a":"`: `({ "a": "€€`, "a=": `("a=€€`} {
+			value := webhook{[]byte(body + strings.Repeat("€", 100))}
+			for limit := 40; limit < 60; limit++ {
+				require.Contains(t, decode(clip([]byte(packedValue(value)), limit), false).Text.compact(), want)
+				require.Contains(t, decode(clip(must(json.Marshal(value)), limit), false).Text.compact(), want)
+			}
+		}
+	})
+	t.Run("strings that resemble base64", func(t *testing.T) {
+		const value = `[ "", "QUJD", "subscription", "0123456789abcdef" ]`
+		require.Equal(t, value, decode(clip([]byte(value), maxString), false).Text.compact())
+	})
+}
+
 func FuzzDecode(f *testing.F) {
 	for _, seed := range append([]string{
 		strings.Repeat("[", maxDepth) + strings.Repeat("1,", 1000) + "1" + strings.Repeat("]", maxDepth),
 		strings.Repeat("\x91", maxDepth-1) + "\xdc\x03\xe8" + strings.Repeat("\xc0", 1000),
+		packedValue([][]byte{[]byte("[[[[[[[[" + strings.Repeat("1,", 1000) + "1]]]]]]]]"), []byte("text")}),
+		`["eyJwYWlkIjpbMSx0cnVlXX0="]`,
 		"\x92\xc7\x00", "\x91\xc9\xff\xff\xff\xff",
 	}, hostile...) {
 		f.Add([]byte(seed), uint16(len(seed)))
