@@ -2,12 +2,15 @@ package debug
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"image/color"
 	"image/png"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,22 +21,31 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types/queue"
 )
 
 var chromium = flag.String("chromium", "", "the Chromium `program` with which to run TestBrowser")
 
-// browse runs headless Chromium with args, and returns its output. The browser can reach only the loopback address.
-func browse(t *testing.T, args ...string) string {
+// browserCommand returns a command for headless Chromium. The browser can reach only the loopback address, which also
+// has all names that end in .test.
+func browserCommand(t *testing.T, args ...string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
+	t.Cleanup(cancel)
 	profile := must(os.MkdirTemp("", "reside-chromium")) //nolint:usetesting // child processes may still write to it
-	defer func() { _ = os.RemoveAll(profile) }()
-	cmd := exec.CommandContext(ctx, *chromium, append([]string{
+	t.Cleanup(func() { _ = os.RemoveAll(profile) })
+	return exec.CommandContext(ctx, *chromium, append([]string{
 		"--headless", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars", "--user-data-dir=" + profile,
 		"--no-sandbox", // the sandbox refuses to run as root, as in a container
 		"--disable-background-networking", "--disable-component-update", "--no-first-run", "--no-proxy-server",
-		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--enable-logging=stderr",
+		"--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--enable-logging=stderr",
 	}, args...)...)
+}
+
+// browse runs Chromium with args, and returns its output.
+func browse(t *testing.T, args ...string) string {
+	cmd := browserCommand(t, args...)
 	var log strings.Builder
 	cmd.Stderr, cmd.WaitDelay = &log, time.Minute
 	out, err := cmd.Output()
@@ -87,6 +99,7 @@ func TestBrowser(t *testing.T) {
 			require.Contains(t, plain(dom), hostile[0], path)
 		}
 	})
+	t.Run("forms", testBrowserForms)
 	t.Run("style sheet applies", func(t *testing.T) {
 		for scheme, want := range map[string]color.RGBA{
 			lightScheme: {0xf5, 0xf6, 0xf8, 0xff}, darkScheme: {0x0f, 0x12, 0x18, 0xff},
@@ -97,4 +110,54 @@ func TestBrowser(t *testing.T) {
 			require.Equal(t, want, color.RGBAModel.Convert(image.At(2, 400)), "unexpected background color")
 		}
 	})
+}
+
+func testBrowserForms(t *testing.T) {
+	s := newStore(t, store.Options{})
+	h := newHandler(t, s, manage)
+	q := queue.New[string](s, "q", queue.Options{})
+	direct := httptest.NewServer(http.StripPrefix("/debug/", h))
+	t.Cleanup(direct.Close)
+	proxy := httptest.NewServer(http.StripPrefix("/proxy", &httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(must(url.Parse(direct.URL))) },
+	}))
+	t.Cleanup(proxy.Close)
+	// This site even has the token, so only the check of the origin can reject its form.
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, `<!doctype html><form method="post" action="%s"><input name="token" value="%s">
+			<button name="action" value="pause">Send</button></form>`, r.FormValue("to"), h.token)
+	}))
+	t.Cleanup(other.Close)
+	named := func(address, host string) string { return strings.Replace(address, "127.0.0.1", host, 1) }
+
+	for name, base := range map[string]string{
+		"loopback":                 direct.URL + "/debug/",
+		"without Sec-Fetch-Site":   named(direct.URL, "reside.test") + "/debug/",
+		"proxy that rewrites Host": proxy.URL + "/proxy/debug/",
+	} {
+		t.Run(name, func(t *testing.T) {
+			require.NoError(t, s.FlushAll(t.Context()))
+			must(q.Add(t.Context(), "failure"))
+			bury(t, q, errors.New)
+			b := startBrowser(t)
+			b.resize(360, 800)
+			b.open(strings.Replace(base, "://", "://user:"+manage.Password+"@", 1))
+			page := base + queueLink("q")
+			b.open(page)
+			require.Equal(t, true, b.eval("document.documentElement.scrollWidth <= innerWidth"))
+			require.Contains(t, b.submit("Retry"), "The job will run again")
+			require.Contains(t, b.eval("location.href"), base+"?")
+			b.open(page + "&state=ready")
+			b.click("Cancel")
+			require.Contains(t, b.submit("Cancel and delete this job"), "The job was canceled")
+			require.Contains(t, b.submit("Pause queue"), "The queue was paused")
+			require.Contains(t, b.submit("Resume queue"), "The queue was resumed")
+
+			for _, host := range []string{"127.0.0.1", "reside.test", "other.test"} {
+				b.open(named(other.URL, host) + "/?to=" + url.QueryEscape(page))
+				require.Contains(t, b.submit("Send"), "The form was sent from another origin", host)
+			}
+			require.Zero(t, must(q.Stats(t.Context())))
+		})
+	}
 }

@@ -1,4 +1,4 @@
-// Package debug serves a read-only web page about a store: plots of its load, its memory by type and key prefix, slow
+// Package debug serves a web page about a store: plots of its load, its memory by type and key prefix, slow
 // calls, persistence, replication, clients, caches, queues with their jobs, and a key browser.
 //
 //	h := debug.NewHandler(s, debug.Options{ShowKeys: true})
@@ -6,16 +6,19 @@
 //	mux.Handle("/debug/reside/", h)
 //
 // Importing the package registers nothing and collects nothing. The page needs no JavaScript and no internet access.
-// It shows keys and values only if [Options] allow it. Like net/http/pprof, it belongs on an internal address.
+// It shows keys and values only if [Options] allow it, and is read-only unless [Options.ManageQueues] is set. Like
+// net/http/pprof, it belongs on an internal address.
 package debug
 
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
@@ -24,7 +27,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Options configure a [Handler]. The zero value shows neither keys nor values, and needs no password.
+// Options configure a [Handler]. The zero value is read-only, shows neither keys nor values, and needs no password.
 type Options struct {
 	// ShowKeys enables the key browser, and shows key prefixes, the biggest keys, the keys of slow typed calls and the
 	// names that clients have given themselves. It also shows the prefixes of queues, the unique IDs of jobs, and the
@@ -41,6 +44,10 @@ type Options struct {
 	// disk, but not the time for which a blocking call waits for data. A negative value disables the list. RESP
 	// servers have their own threshold, slowlog-log-slower-than. The default is 10 ms.
 	SlowThreshold time.Duration
+	// ManageQueues adds buttons that retry a dead letter, cancel a waiting or running job, and pause or resume a queue.
+	// The handler rejects forms from other origins, and logs each action to the store's logger. Without Password, the
+	// page stays read-only. The default is false.
+	ManageQueues bool
 }
 
 const (
@@ -63,6 +70,10 @@ type Handler struct {
 	slow      slowCalls
 	queues    *queueMonitor
 
+	token       string // a secret in every form, which other sites cannot read
+	outcomes    recentOutcomes
+	actionCount atomic.Uint64
+
 	closeOnce  sync.Once
 	closed     chan struct{}
 	stopQueues context.CancelFunc
@@ -75,7 +86,7 @@ func NewHandler(s *store.Store, o Options) *Handler {
 	o.ShowValues = o.ShowValues && o.ShowKeys
 	o.SlowThreshold = cmp.Or(o.SlowThreshold, defaultSlowThreshold)
 	h := &Handler{
-		store: s, eng: bridge.Engine(s), opts: o, node: bridge.Node(s),
+		store: s, eng: bridge.Engine(s), opts: o, node: bridge.Node(s), token: rand.Text(),
 		remote: bridge.Target(s).Remote != nil, defaultDB: bridge.Target(s).DB,
 		renders: make(chan struct{}, maxRenders), closed: make(chan struct{}), queues: newQueueMonitor(s),
 	}
@@ -98,7 +109,7 @@ func (h *Handler) Close() error {
 	return nil
 }
 
-// ServeHTTP implements [http.Handler]. It accepts only GET and HEAD.
+// ServeHTTP implements [http.Handler]. It accepts GET and HEAD, and with [Options.ManageQueues] also POST.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header := w.Header()
 	header.Set("Content-Security-Policy", assets().policy)
@@ -111,9 +122,20 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "This page needs a password.", http.StatusUnauthorized)
 		return
 	}
+	allowed := "GET, HEAD"
+	if h.managesQueues() {
+		allowed += ", POST"
+		// Over plain HTTP, browsers omit Sec-Fetch-Site, so only the header Origin identifies the page's own forms.
+		// With the policy no-referrer, that header would be "null".
+		header.Set("Referrer-Policy", "same-origin")
+		if r.Method == http.MethodPost {
+			h.serveAction(w, r)
+			return
+		}
+	}
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		header.Set("Allow", "GET, HEAD")
-		http.Error(w, "This page is read-only.", http.StatusMethodNotAllowed)
+		header.Set("Allow", allowed)
+		http.Error(w, cmp.Or(h.readOnlyReason(), "The method is not allowed."), http.StatusMethodNotAllowed)
 		return
 	}
 	select {

@@ -51,7 +51,12 @@ type jobsView struct {
 	Exhausted         bool  // a limit has ended the reading
 	ReadErr           *text // or nil
 	All, First, Next  string
+	ReadOnly          string // why the page has no forms, or ""
+	token             string
 }
+
+// Form returns the fields of a form. The template calls it.
+func (v *jobsView) Form(action, jobID string) form { return form{v.token, action, jobID} }
 
 type stateChoice struct {
 	Name, Title, Link string
@@ -60,7 +65,8 @@ type stateChoice struct {
 
 type jobRow struct {
 	ID, UniqueID, LastError text
-	ErrorRest               text // the lines of the last error after the first, such as a stack trace
+	ErrorRest               text   // the lines of the last error after the first, such as a stack trace
+	ActionID                string // the ID for forms; "" if the job has no valid one
 	Attempt                 int
 	Added, At               time.Time
 	Corrupt                 bool
@@ -71,23 +77,35 @@ type jobRow struct {
 
 type header struct{ Name, Value text }
 
-// jobs returns one page of the jobs that a queue has in one state.
-func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
-	id, err1 := number(q, "id", 16)
-	from, err2 := number(q, "from", 10)
-	cause, err3 := number(q, "cause", 16)
-	if err := cmp.Or(err1, err2, err3); err != nil {
+// selectedQueue returns the queue that the query q selects.
+func (h *Handler) selectedQueue(q url.Values) (*queueState, error) {
+	id, err := number(q, "id", 16)
+	if err != nil {
 		return nil, err
-	}
-	if len(q.Get("q")) > maxPattern {
-		return nil, badParameter("q")
 	}
 	queues := h.queues.report().queues
 	i := slices.IndexFunc(queues, func(q queueState) bool { return q.id() == id })
 	if i < 0 {
 		return nil, message(http.StatusNotFound, "There is no such queue", "The tab Queues lists the known ones.")
 	}
-	view := h.newJobsView(&queues[i], q)
+	return &queues[i], nil
+}
+
+// jobs returns one page of the jobs that a queue has in one state.
+func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
+	from, err1 := number(q, "from", 10)
+	cause, err2 := number(q, "cause", 16)
+	if err := cmp.Or(err1, err2); err != nil {
+		return nil, err
+	}
+	if len(q.Get("q")) > maxPattern {
+		return nil, badParameter("q")
+	}
+	state, err := h.selectedQueue(q)
+	if err != nil {
+		return nil, err
+	}
+	view := h.newJobsView(state, q)
 	if !slices.ContainsFunc(view.States, func(s stateChoice) bool { return s.Name == view.State }) {
 		return nil, badParameter("state")
 	}
@@ -96,7 +114,7 @@ func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
 	}
 	ctx, cancel := limitCalls(ctx, jobsTimeout)
 	defer cancel()
-	more := h.readJobs(view, jobsOf(ctx, h.queues.open(queues[i].name), view.State), from, cause)
+	more := h.readJobs(view, jobsOf(ctx, h.queues.open(state.name), view.State), from, cause)
 
 	first := view.All
 	if view.Search != "" {
@@ -119,7 +137,7 @@ func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
 func (h *Handler) newJobsView(state *queueState, q url.Values) *jobsView {
 	v := &jobsView{
 		queueRow: h.queueRowOf(state), ID: strconv.FormatUint(state.id(), 16), Search: q.Get("q"),
-		ShowValues: h.opts.ShowValues,
+		ShowValues: h.opts.ShowValues, ReadOnly: h.readOnlyReason(), token: h.token,
 	}
 	link := v.Link + "&state="
 	v.States = []stateChoice{
@@ -229,6 +247,9 @@ func (h *Handler) jobRowOf(j job) jobRow {
 	row := jobRow{
 		ID: lineOf(j.ID), UniqueID: lineOf(j.UniqueID), LastError: errorLines(first), ErrorRest: errorLines(rest),
 		Attempt: j.Attempt, Added: j.Added, At: j.at, Corrupt: j.corrupt,
+	}
+	if isJobID(j.ID) {
+		row.ActionID = j.ID
 	}
 	if !h.opts.ShowValues || j.corrupt {
 		return row

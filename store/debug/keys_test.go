@@ -223,6 +223,9 @@ func hostileStore(t *testing.T) (h *Handler, queries []string) {
 		must(s.Exists(ctx, text))
 		must(types.NewHash[string, string](s, "hash").Set(ctx, text, text))
 	}
+	for i, text := range hostile {
+		must(types.NewHash[int, [][]byte](s, "hash").Set(ctx, i, [][]byte{[]byte(text)}))
+	}
 	q := queue.New[string](s, hostile[0], queue.Options{Prefix: hostile[1]})
 	for _, text := range hostile {
 		must(q.AddWith(ctx, text, queue.JobOptions{UniqueID: text, Headers: map[string]string{text: text}}))

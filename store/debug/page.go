@@ -55,6 +55,7 @@ type page struct {
 	Tabs     []tab
 	Refresh  bool
 	Problems []problem
+	Outcome  *outcome // of the action that has redirected to the page, or nil
 
 	Message  *messageError
 	Cluster  *clusterView
@@ -96,7 +97,7 @@ type fact struct{ Label, Value string }
 
 // render returns the status and the HTML of the page that the query q selects.
 func (h *Handler) render(ctx context.Context, q url.Values) (status int, body []byte, err error) {
-	p := &page{Name: cmp.Or(q.Get("page"), "overview")}
+	p := &page{Name: cmp.Or(q.Get("page"), "overview"), Outcome: h.outcomes.selected(q)}
 	p.Message = h.unavailable()
 	if p.Message == nil {
 		p.Tabs = tabs

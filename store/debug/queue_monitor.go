@@ -100,11 +100,7 @@ func (m *queueMonitor) update(ctx context.Context, scan bool) {
 	case m.updating <- struct{}{}:
 		defer func() { <-m.updating }()
 	default:
-		select {
-		case m.updating <- struct{}{}:
-			<-m.updating
-		case <-ctx.Done():
-		}
+		m.awaitUpdate(ctx)
 		return
 	}
 	client, _ := bridge.Target(m.store).Client()
@@ -124,6 +120,15 @@ func (m *queueMonitor) update(ctx context.Context, scan bool) {
 		m.last.Lock()
 		defer m.last.Unlock()
 		m.last.queueReport = r
+	}
+}
+
+// awaitUpdate waits until the running update, if any, has ended or ctx is done.
+func (m *queueMonitor) awaitUpdate(ctx context.Context) {
+	select {
+	case m.updating <- struct{}{}:
+		<-m.updating
+	case <-ctx.Done():
 	}
 }
 

@@ -91,6 +91,65 @@ func TestPageExplainsDeadLetterOfAnotherProcess(t *testing.T) {
 	})
 }
 
+// openForm opens the page of the only queue of s. submit posts a form from it, and returns the resulting page.
+func openForm(t *testing.T, s *store.Store) (submit func(fields string) string) {
+	h := debug.NewHandler(s, debug.Options{Password: "sesame", ManageQueues: true})
+	t.Cleanup(func() { _ = h.Close() })
+	send := func(method, query, body string) *httptest.ResponseRecorder {
+		r := httptest.NewRequest(method, "/"+query, strings.NewReader(body))
+		r.SetBasicAuth("", "sesame")
+		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, r)
+		return w
+	}
+	get := func(query string) string { return send(http.MethodGet, query, "").Body.String() }
+	link := "?page=queue&" + regexp.MustCompile(`id=[0-9a-f]+`).FindString(get("?page=queues"))
+	token := regexp.MustCompile(`name="token" value="(\w+)"`).FindStringSubmatch(get(link))[1]
+	return func(fields string) string {
+		w := send(http.MethodPost, link, fields+"&token="+token)
+		require.Equal(t, http.StatusSeeOther, w.Code)
+		return get(w.Header().Get("Location"))
+	}
+}
+
+func TestPageManagesQueueOfAnotherProcess(t *testing.T) {
+	check := func(t *testing.T, producer, viewer *store.Store) {
+		id, err := queue.New[int](producer, "q", queue.Options{Prefix: "shop:"}).Add(t.Context(), 1)
+		require.NoError(t, err)
+		submit := openForm(t, viewer)
+		require.Contains(t, submit("action=pause"), "Resume queue")
+		require.Contains(t, submit("action=cancel&job="+id), "The job was canceled")
+		require.Contains(t, submit("action=cancel&job="+id), "The job was not found")
+	}
+	backend.Each(t, func(t *testing.T, b backend.Backend) { check(t, b.Open(t), b.Open(t)) })
+	t.Run("node", func(t *testing.T) {
+		c := clustertest.Start(t, 3, nil)
+		check(t, c.Node(0).Store(), c.Node(1).Local())
+	})
+}
+
+func TestPageReportsFailedAction(t *testing.T) {
+	for want, fault := range map[string]redistest.Fault{
+		"It may have taken effect": {Delay: time.Minute},
+		"The store is unavailable": {Error: redistest.Loading},
+		"The store is a replica":   {Command: "evalsha", Error: redistest.ReadOnly},
+		"memory is full":           {Command: "evalsha", Error: redistest.OutOfMemory},
+	} {
+		t.Run(want, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				fake := redistest.New(t, redistest.Options{})
+				s := connect(t, fake, remote.Options{})
+				_, err := queue.New[int](s, "q", queue.Options{}).Add(t.Context(), 1)
+				require.NoError(t, err)
+				submit := openForm(t, s)
+				fake.Fault(fault)
+				require.Contains(t, submit("action=pause"), want)
+			})
+		})
+	}
+}
+
 func TestDeadLetterReachesLoggerOfRemoteStore(t *testing.T) {
 	var log strings.Builder
 	logger := slog.New(slog.NewTextHandler(&log, nil))
