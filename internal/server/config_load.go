@@ -87,7 +87,7 @@ func (o *Options) renames() map[string]string {
 
 // programDirectives lists the directives that reside serve implements, and that another program has its own settings for.
 var programDirectives = strings.Fields(`bind port unixsocket unixsocketperm pidfile logfile supervised
-	dbfilename appendfilename appenddirname debug-page debug-page-password debug-page-show`)
+	dbfilename appendfilename appenddirname debug-page debug-page-password debug-page-show debug-page-manage-queues`)
 
 const programReason = "the program that embeds the server chooses its addresses, files and log"
 

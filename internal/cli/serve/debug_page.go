@@ -18,9 +18,10 @@ import (
 
 // debugPage configures the debug page.
 type debugPage struct {
-	addr     string        // "" disables the page
-	shown    debug.Options // only ShowKeys and ShowValues are set
-	password string
+	addr         string        // "" disables the page
+	shown        debug.Options // only ShowKeys and ShowValues are set
+	password     string
+	manageQueues bool
 }
 
 // shownData maps the values of debug-page-show to the page's options.
@@ -34,10 +35,14 @@ func (d *debugPage) setAddr(v string) error {
 	return nil
 }
 
-// planDebugPage returns an error if other machines could open the debug page without a password.
+// planDebugPage returns an error if other machines could open the debug page without a password, or if it
+// should manage queues without one.
 func (p *Plan) planDebugPage() error {
 	if p.page.addr == "" && (p.page.password != "" || p.page.shown.ShowKeys) {
 		p.console.Notef("warning: there is no debug page, because debug-page is not set")
+	}
+	if p.page.manageQueues && p.page.password == "" {
+		return p.last["debug-page-manage-queues"].Invalid(errors.New("requires debug-page-password"))
 	}
 	if host, _, _ := net.SplitHostPort(p.page.addr); host != "" && !IsLoopbackHost(host) && p.page.password == "" {
 		return p.last["debug-page"].Invalid(errors.New("an address other than loopback requires debug-page-password"))
@@ -73,6 +78,7 @@ func (p *Plan) serveDebugPage(l net.Listener, s *store.Store) (stop func()) {
 	}
 	options := p.page.shown
 	options.Password = p.page.password
+	options.ManageQueues = p.page.manageQueues
 	fmt.Fprintf(p.Out, "The debug page is at http://%s/\n", l.Addr())
 	return DebugPage(l, s, options, p.Store.Logger)
 }

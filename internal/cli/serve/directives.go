@@ -53,9 +53,10 @@ func (p *Plan) directives() map[string]directive {
 		"log-scripts": choice(&p.Store.LogScripts, yesNo),
 		"supervised":  choice(&p.supervised, supervisors),
 
-		"debug-page":          p.page.setAddr,
-		"debug-page-password": text(&p.page.password),
-		"debug-page-show":     choice(&p.page.shown, shownData),
+		"debug-page":               p.page.setAddr,
+		"debug-page-password":      text(&p.page.password),
+		"debug-page-show":          choice(&p.page.shown, shownData),
+		"debug-page-manage-queues": choice(&p.page.manageQueues, yesNo),
 	}
 	maps.Copy(all, p.networkDirectives(&p.network))
 	return all

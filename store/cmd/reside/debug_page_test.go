@@ -5,6 +5,7 @@ package main
 import (
 	"io"
 	"net/http"
+	"regexp"
 	"syscall"
 	"testing"
 
@@ -49,6 +50,20 @@ func TestServeDebugPage(t *testing.T) {
 	require.NotContains(t, s.stop(syscall.SIGTERM)+sh.read("log"), "s3cret")
 }
 
+func TestServeDebugPageManagesQueues(t *testing.T) {
+	sh := newShell(t)
+	for flags, want := range map[string]string{"": "is read-only", " --debug-page-manage-queues yes": "Resume queue"} {
+		addr := "127.0.0.1:" + sh.freePort()
+		s := sh.serve("--logfile log --debug-page " + addr + " --debug-page-password s3cret" + flags)
+		s.do("SET queue:{mail}:paused 1")
+		_, body := sh.fetch("http://"+addr+"/?page=queues", "", "s3cret")
+		id := regexp.MustCompile(`id=[0-9a-f]+`).FindString(body)
+		_, body = sh.fetch("http://"+addr+"/?page=queue&"+id, "", "s3cret")
+		require.Contains(t, body, want)
+		s.stop(syscall.SIGTERM)
+	}
+}
+
 func TestServeRefusesUnsafeDebugPage(t *testing.T) {
 	sh := newShell(t)
 	for flags, want := range map[string]string{
@@ -57,6 +72,8 @@ func TestServeRefusesUnsafeDebugPage(t *testing.T) {
 		"--debug-page example.com:8080": "requires debug-page-password",
 		"--debug-page 8080":             "must be an address such as :8080",
 		"--debug-page-show everything":  "must be one of keys, no, values",
+
+		"--debug-page :8080 --debug-page-manage-queues yes": "requires debug-page-password",
 	} {
 		sh.requireOutput(2, "serve --dry-run "+flags, want)
 	}
