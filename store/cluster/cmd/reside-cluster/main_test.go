@@ -69,6 +69,8 @@ func TestUsageErrors(t *testing.T) {
 		"serve --size 1 --auto-recover --dir d": "--auto-recover can lose acknowledged writes",
 		"serve --tls":                           "requires --tls-cert-file",
 		"serve --debug-page 0.0.0.0:0":          "requires a password",
+
+		"serve --debug-page :0 --debug-page-manage-queues": "requires --debug-page and a password",
 	} {
 		expect(t, exitUsage, want, append(strings.Fields(args), "--addr", ":0")...)
 	}
@@ -121,6 +123,19 @@ func TestAdministration(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, page.Body.Close())
 	require.Equal(t, http.StatusOK, page.StatusCode)
+}
+
+func TestDebugPageManagesQueues(t *testing.T) {
+	t.Setenv(secretEnv, testcluster.Secret)
+	t.Setenv(passwordEnv, "sesame")
+	node := startServer(t, "--size", "1", "--debug-page", ":0", "--debug-page-manage-queues")
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodOptions, node.URL, nil)
+	require.NoError(t, err)
+	r.SetBasicAuth("", "sesame")
+	reply, err := http.DefaultClient.Do(r)
+	require.NoError(t, err)
+	require.NoError(t, reply.Body.Close())
+	require.Contains(t, reply.Header.Get("Allow"), http.MethodPost)
 }
 
 func TestOtherFormatsNameConvert(t *testing.T) {

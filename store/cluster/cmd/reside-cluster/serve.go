@@ -28,6 +28,7 @@ type server struct {
 	*app
 	opts                                                              cluster.Options
 	peers, listen, maxMemory, policy, noEvict, passwordFile, pageAddr string
+	manageQueues                                                      bool
 }
 
 func (a *app) serve() *cli.Command {
@@ -71,6 +72,8 @@ func (a *app) serve() *cli.Command {
 		&cli.StringFlag{Name: "tls-ca-cert-file", Usage: "require certificates from the authority in `FILE`",
 			Destination: &a.caFile},
 		&cli.StringFlag{Name: "debug-page", Usage: "serve the debug page on `host:port`", Destination: &srv.pageAddr},
+		&cli.BoolFlag{Name: "debug-page-manage-queues", Usage: "let the debug page retry and cancel jobs and pause " +
+			"queues; requires a password", Destination: &srv.manageQueues},
 	)
 }
 
@@ -96,6 +99,8 @@ func (s *server) configure() (err error) {
 	switch host, _, _ := net.SplitHostPort(s.pageAddr); {
 	case host != "" && !serve.IsLoopbackHost(host) && opts.Server.Password == "":
 		return errors.New("--debug-page beyond loopback requires a password")
+	case s.manageQueues && (s.pageAddr == "" || opts.Server.Password == ""):
+		return errors.New("--debug-page-manage-queues requires --debug-page and a password")
 	case s.tls != nil && s.certFile == "":
 		return errors.New("serving TLS requires --tls-cert-file and --tls-key-file")
 	case min(opts.Size, opts.Shards, opts.Copies) < 1:
@@ -137,7 +142,8 @@ func (s *server) run(ctx context.Context, _ string) (err error) {
 
 	log := s.opts.Logger
 	if page != nil {
-		stopPage := serve.DebugPage(page, node.Store(), debug.Options{Password: s.opts.Server.Password}, log)
+		options := debug.Options{Password: s.opts.Server.Password, ManageQueues: s.manageQueues}
+		stopPage := serve.DebugPage(page, node.Store(), options, log)
 		defer stopPage()
 		log.Info("serving the debug page", "url", "http://"+page.Addr().String()+"/")
 	}
