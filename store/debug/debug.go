@@ -31,7 +31,7 @@ import (
 type Options struct {
 	// ShowKeys enables the key browser, and shows key prefixes, the biggest keys, the keys of slow typed calls and the
 	// names that clients have given themselves. It also shows the prefixes of queues, the unique IDs of jobs, and the
-	// names of queues that this program does not use. The default is false.
+	// names of queues that this program does not use and of their schedules. The default is false.
 	ShowKeys bool
 	// ShowValues also shows values, including hash fields and set members, and the texts that can contain them: the
 	// arguments of slow commands, the headers of jobs, and error messages. It has no effect without ShowKeys. The

@@ -24,7 +24,8 @@ const (
 	maxJobsRead  = 100_000
 	maxJobBytes  = 64 << 20
 	jobsTimeout  = 5 * time.Second
-	causesSample = 5000 // dead letters whose errors are summarized
+	sortTimeout  = 2 * time.Second // the part of jobsTimeout for ordering the dead letters
+	causesSample = 5000            // dead letters whose errors are summarized
 	maxCauses    = 10
 	maxHeaders   = 16 // of one job
 )
@@ -43,6 +44,8 @@ type jobsView struct {
 	States            []stateChoice
 	TimeTitle         string
 	ShowValues        bool
+	Schedules         *schedulesView // or nil
+	Unsorted          bool           // the dead letters are in the order in which they were added
 	Causes            []causeRow
 	Summarized        int64 // dead letters that Causes covers
 	Jobs              []jobRow
@@ -68,7 +71,7 @@ type jobRow struct {
 	ErrorRest               text   // the lines of the last error after the first, such as a stack trace
 	ActionID                string // the ID for forms; "" if the job has no valid one
 	Attempt                 int
-	Added, At               time.Time
+	Added, Scheduled, At    time.Time
 	Corrupt                 bool
 	Value                   *decoded // nil if it is hidden
 	Headers                 []header
@@ -114,7 +117,9 @@ func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
 	}
 	ctx, cancel := limitCalls(ctx, jobsTimeout)
 	defer cancel()
-	more := h.readJobs(view, jobsOf(ctx, h.queues.open(state.name), view.State), from, cause)
+	view.Schedules = h.schedules(ctx, state)
+	view.Unsorted = view.State == "dead" && q.Has("unsorted")
+	more := h.readJobs(view, jobsOf(ctx, h.queues.open(state.name), view), from, cause)
 
 	first := view.All
 	if view.Search != "" {
@@ -129,6 +134,9 @@ func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
 	}
 	if more {
 		view.Next = first + "&from=" + strconv.FormatUint(from+jobsPerPage, 10)
+		if view.Unsorted { // a change of the order would skip some jobs and repeat others
+			view.Next += "&unsorted"
+		}
 	}
 	return view, nil
 }
@@ -154,8 +162,8 @@ func (h *Handler) newJobsView(state *queueState, q url.Values) *jobsView {
 	return v
 }
 
-// jobsOf returns the jobs of q in the named state. An error ends the iteration.
-func jobsOf(ctx context.Context, q *queue.Queue[clipped], state string) iter.Seq2[job, error] {
+// jobsOf returns the jobs of q in the state of view. An error ends the iteration.
+func jobsOf(ctx context.Context, q *queue.Queue[clipped], view *jobsView) iter.Seq2[job, error] {
 	return func(yield func(job, error) bool) {
 		emit := func(j job, err error) bool {
 			j.corrupt = errors.Is(err, types.ErrDecode)
@@ -164,16 +172,51 @@ func jobsOf(ctx context.Context, q *queue.Queue[clipped], state string) iter.Seq
 			}
 			return yield(j, err) && err == nil
 		}
-		if state == "dead" {
-			q.Dead(ctx)(func(d queue.DeadLetter[clipped], err error) bool {
+		if view.State == "dead" {
+			view.deadLetters(ctx, q)(func(d queue.DeadLetter[clipped], err error) bool {
 				return emit(job{Job: d.Job, at: d.Failed, lastError: d.LastError}, err)
 			})
 			return
 		}
 		states := map[string]queue.State{"ready": queue.Ready, "delayed": queue.Delayed, "running": queue.Running}
-		q.Jobs(ctx, states[state])(func(e queue.Entry[clipped], err error) bool {
+		q.Jobs(ctx, states[view.State])(func(e queue.Entry[clipped], err error) bool {
 			return emit(job{Job: e.Job, at: e.Due, lastError: e.LastError}, err)
 		})
+	}
+}
+
+// A deadLister lists the dead letters of a queue.
+type deadLister interface {
+	Dead(ctx context.Context) iter.Seq2[queue.DeadLetter[clipped], error]
+	RecentDead(ctx context.Context) iter.Seq2[queue.DeadLetter[clipped], error]
+}
+
+// deadLetters returns the dead letters of q, the latest failure first unless v.Unsorted is set. It sets v.Unsorted if
+// ordering them takes longer than sortTimeout.
+func (v *jobsView) deadLetters(ctx context.Context, q deadLister) iter.Seq2[queue.DeadLetter[clipped], error] {
+	if v.Unsorted {
+		return q.Dead(ctx)
+	}
+	return func(yield func(queue.DeadLetter[clipped], error) bool) {
+		// A deadline would also limit the reads that follow the first result.
+		sortCtx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		timer := time.AfterFunc(sortTimeout, cancel)
+		defer timer.Stop()
+		first := true
+		for d, err := range q.RecentDead(sortCtx) {
+			if first && !timer.Stop() {
+				v.Unsorted = true
+				break
+			}
+			first = false
+			if !yield(d, err) {
+				return
+			}
+		}
+		if v.Unsorted {
+			q.Dead(ctx)(yield)
+		}
 	}
 }
 
@@ -246,7 +289,7 @@ func (h *Handler) jobRowOf(j job) jobRow {
 	first, rest, _ := strings.Cut(j.lastError, "\n")
 	row := jobRow{
 		ID: lineOf(j.ID), UniqueID: lineOf(j.UniqueID), LastError: errorLines(first), ErrorRest: errorLines(rest),
-		Attempt: j.Attempt, Added: j.Added, At: j.at, Corrupt: j.corrupt,
+		Attempt: j.Attempt, Added: j.Added, Scheduled: j.Scheduled, At: j.at, Corrupt: j.corrupt,
 	}
 	if isJobID(j.ID) {
 		row.ActionID = j.ID

@@ -232,6 +232,7 @@ func hostileStore(t *testing.T) (h *Handler, queries []string) {
 	}
 	bury(t, q, errors.New)
 	addForeign(t, s, hostile[1]+"queue:{"+hostile[0]+"}:ready", hostile[0])
+	addForeignSchedule(t, s, hostile[1]+"queue:{"+hostile[0]+"}:state", hostile[0])
 	jobs := (&queueState{name: engine.QueueName{Prefix: hostile[1], Name: hostile[0]}}).link()
 	return h, []string{
 		"?page=queues", jobs, jobs + "&state=ready", jobs + "&q=" + url.QueryEscape(hostile[1]),

@@ -109,7 +109,7 @@ func (m *queueMonitor) update(ctx context.Context, scan bool) {
 	}
 	if scan {
 		ctx, cancel := limitCalls(ctx, queueTimeout)
-		m.scan.step(ctx, scanBudget, func(name engine.QueueName) { m.add(name, false) })
+		m.scan.step(ctx, scanBudget, m.addFound)
 		cancel()
 	}
 	r := queueReport{overflow: m.overflow, scan: m.scan}
@@ -132,19 +132,25 @@ func (m *queueMonitor) awaitUpdate(ctx context.Context) {
 	}
 }
 
-// add begins to monitor a queue. If the list is full, a queue that was found by its keys replaces one that has none.
-func (m *queueMonitor) add(name engine.QueueName, used bool) {
-	if q := m.queues[name]; q != nil {
-		q.used = q.used || used
-		return
-	}
-	if len(m.queues) == maxRows && !used {
+// addFound begins to monitor the queue of a key. If the list is full, the queue replaces an empty one, unless the key
+// holds only schedules. Many such queues would otherwise take every free row before the scan reaches a queue with jobs.
+func (m *queueMonitor) addFound(key queueKey) {
+	if len(m.queues) == maxRows && m.queues[key.queue] == nil && key.suffix != stateSuffix {
 		for _, q := range m.queues {
 			if !q.read.IsZero() && q.stats == (queue.Stats{}) {
 				delete(m.queues, q.name)
 				break
 			}
 		}
+	}
+	m.add(key.queue, false)
+}
+
+// add begins to monitor a queue, if the list has room.
+func (m *queueMonitor) add(name engine.QueueName, used bool) {
+	if q := m.queues[name]; q != nil {
+		q.used = q.used || used
+		return
 	}
 	m.overflow = m.overflow || len(m.queues) == maxRows
 	if len(m.queues) < maxRows {

@@ -33,8 +33,8 @@ type queueScan struct {
 	err           error     // of the last step
 }
 
-// step examines up to budget keys, unless the scan is pausing, and calls found with the queue of each matching key.
-func (s *queueScan) step(ctx context.Context, budget int64, found func(engine.QueueName)) {
+// step examines up to budget keys, unless the scan is pausing, and calls found with each matching key.
+func (s *queueScan) step(ctx context.Context, budget int64, found func(queueKey)) {
 	if !s.running {
 		if time.Now().Before(s.resume) {
 			return
@@ -76,9 +76,9 @@ func (s *queueScan) status() string {
 		formatDuration(rest.Round(time.Second))
 }
 
-func (s *queueScan) localBatch(_ context.Context, found func(engine.QueueName)) (done bool, err error) {
+func (s *queueScan) localBatch(_ context.Context, found func(queueKey)) (done bool, err error) {
 	e := s.target.Engine
-	var names []engine.QueueName
+	var names []queueKey
 	if e.Len(s.db) == 0 {
 		s.cursor = 0
 	} else {
@@ -103,7 +103,7 @@ func (s *queueScan) localBatch(_ context.Context, found func(engine.QueueName)) 
 
 // remoteBatch sends one SCAN. Unlike Store.Scan it does not restart on a new connection, because a queue that it misses
 // is found by the next scan.
-func (s *queueScan) remoteBatch(ctx context.Context, found func(engine.QueueName)) (done bool, err error) {
+func (s *queueScan) remoteBatch(ctx context.Context, found func(queueKey)) (done bool, err error) {
 	if s.shards == nil {
 		_, client := s.target.Client()
 		for shard, err := range client.Shards(ctx) {
@@ -140,22 +140,31 @@ func (s *queueScan) remoteBatch(ctx context.Context, found func(engine.QueueName
 // tagUnescaper is the inverse of [protected.Tag].
 var tagUnescaper = strings.NewReplacer("%25", "%", "%7D", "}")
 
-// parseQueueKey returns the queue to which a key of database db belongs, if it holds jobs or marks a pause.
-func parseQueueKey(db int, key []byte) (name engine.QueueName, ok bool) {
+// stateSuffix is the suffix of the key that holds the schedules of a queue.
+const stateSuffix = "state"
+
+// A queueKey is the parsed name of a queue's key.
+type queueKey struct {
+	queue  engine.QueueName
+	suffix string
+}
+
+// parseQueueKey parses the name of a key of database db, if it holds jobs or schedules, or marks a pause.
+func parseQueueKey(db int, key []byte) (name queueKey, ok bool) {
 	if len(key) > maxSearchedKey {
 		return name, false
 	}
 	parsed, _ := protected.Queue.Parse(key)
 	switch parsed.Suffix {
-	case protected.Ready, protected.Scheduled, protected.Running, protected.Dead, protected.Paused:
+	case protected.Ready, protected.Scheduled, protected.Running, protected.Dead, protected.Paused, stateSuffix:
 	default:
 		return name, false
 	}
 	tag := string(parsed.Tag)
-	name = engine.QueueName{DB: db, Prefix: string(parsed.Prefix)}
+	name = queueKey{engine.QueueName{DB: db, Prefix: string(parsed.Prefix)}, parsed.Suffix}
 	if tag == "%" {
 		return name, true
 	}
-	name.Name = tagUnescaper.Replace(tag)
-	return name, protected.Tag(name.Name) == tag
+	name.queue.Name = tagUnescaper.Replace(tag)
+	return name, protected.Tag(name.queue.Name) == tag
 }

@@ -159,6 +159,9 @@ var queueChecks = []struct {
 func backlogOf(q *queueState) string {
 	s := fmt.Sprintf("Ready jobs: %s. The oldest has waited %s.",
 		formatCount(q.stats.Ready), formatDuration(q.stats.OldestAge))
+	if q.stats.Ready == 0 {
+		s = "A rate-limited job has waited " + formatDuration(q.stats.OldestAge) + " for a worker."
+	}
 	if q.stats.Paused {
 		s += " The queue is paused."
 	}
@@ -184,6 +187,9 @@ func (h *Handler) queueProblems() (all []problem) {
 					name := h.queueName(q)
 					p := warning(check.title, "Queue "+name[:min(len(name), maxListedKey)]+". "+detail)
 					p.Link = q.link() + "&state=" + check.state
+					if check.state == "ready" && q.stats.Ready == 0 { // rate-limited jobs are listed as delayed
+						p.Link = q.link() + "&state=delayed"
+					}
 					all = append(all, p)
 				}
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"html"
+	"iter"
 	"net/http"
 	"regexp"
 	"strings"
@@ -118,14 +119,109 @@ func TestDeadLettersAreGroupedPagedAndSearched(t *testing.T) {
 	require.Contains(t, plain(get(t, h, "")),
 		"A queue has dead letters. Queue q. Jobs that are no longer retried: 120.")
 	page := get(t, h, queueLink("q"))
-	require.Contains(t, plain(page), "90 order 1 was refused 30 user u0 is unknown")
+	require.Regexp(t, `90 order \d+ was refused 30 user u\d+ is unknown`, plain(page))
 	const id = `\b[0-9a-f]{28}\b`
-	require.Equal(t, ids, matches(id, allPages(t, h, queueLink("q"))))
+	require.ElementsMatch(t, ids, matches(id, allPages(t, h, queueLink("q"))))
 	unknown := allPages(t, h, html.UnescapeString(causeLink.FindAllStringSubmatch(page, -1)[1][1]))
 	require.Len(t, matches(id, unknown), 30)
 	require.Empty(t, matches("refused", unknown))
 	require.Len(t, matches(id, allPages(t, h, queueLink("q")+"&q=was+refused")), 90)
 	require.Equal(t, ids[119:], matches(id, allPages(t, h, queueLink("q")+"&q="+ids[119])))
+}
+
+func TestLatestDeadLettersComeFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(t, store.Options{})
+		h := newHandler(t, s, showAll)
+		q := queue.New[string](s, "q", queue.Options{})
+		added := make([]string, 60)
+		latestFirst := make([]string, len(added))
+		for i := range added {
+			rank := i * 7 % len(added)
+			delay := time.Minute - time.Duration(rank)*time.Second
+			added[i] = must(q.AddWith(t.Context(), "", queue.JobOptions{Delay: delay}))
+			latestFirst[rank] = added[i]
+		}
+		work(t, q, func(context.Context, queue.Job[string]) error { return queue.Permanent(errors.New("failure")) })
+		time.Sleep(62 * time.Second)
+		const id = `\b[0-9a-f]{28}\b`
+		require.Equal(t, latestFirst, matches(id, allPages(t, h, queueLink("q"))))
+		unsorted := allPages(t, h, queueLink("q")+"&unsorted")
+		require.Equal(t, added, matches(id, unsorted))
+		require.Contains(t, unsorted[0], "took too long")
+	})
+}
+
+// slowLister is a deadLister whose RecentDead takes the given time for each of its two dead letters.
+type slowLister time.Duration
+
+func (slowLister) Dead(ctx context.Context) iter.Seq2[queue.DeadLetter[clipped], error] {
+	return func(yield func(queue.DeadLetter[clipped], error) bool) {
+		yield(queue.DeadLetter[clipped]{LastError: "old"}, ctx.Err())
+	}
+}
+
+func (l slowLister) RecentDead(ctx context.Context) iter.Seq2[queue.DeadLetter[clipped], error] {
+	return func(yield func(queue.DeadLetter[clipped], error) bool) {
+		for range 2 {
+			select {
+			case <-time.After(time.Duration(l)):
+			case <-ctx.Done():
+			}
+			if !yield(queue.DeadLetter[clipped]{LastError: "recent"}, ctx.Err()) {
+				return
+			}
+		}
+	}
+}
+
+func TestSlowOrderingOfDeadLettersIsAbandoned(t *testing.T) {
+	for delay, want := range map[time.Duration][]string{sortTimeout - 1: {"recent", "recent"}, time.Hour: {"old"}} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), jobsTimeout)
+			defer cancel()
+			var view jobsView
+			var got []string
+			for d, err := range view.deadLetters(ctx, slowLister(delay)) {
+				require.NoError(t, err)
+				got = append(got, d.LastError)
+			}
+			require.Equal(t, want, got)
+			require.Equal(t, delay > sortTimeout, view.Unsorted)
+		})
+	}
+}
+
+func TestRateLimitedJobs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(t, store.Options{})
+		h := loggedIn(newHandler(t, s, manage))
+		q := queue.New[int](s, "q", queue.Options{})
+		must(q.AddWith(t.Context(), 1, queue.JobOptions{Limit: queue.Limit{Rate: 1}}))
+		time.Sleep(61 * time.Second)
+		page := get(t, h, queueLink("q"))
+		require.Regexp(t, "A rate-limited job has waited 1 min 1 s .* Oldest ready 1 min 1 s .* Waits for its rate",
+			plain(page))
+		require.Contains(t, page, `state=delayed">Details`)
+		require.Contains(t, plain(get(t, h, "?page=queues")), "q 0 0 – 1 min 1 s 1")
+		require.Contains(t, press(t, h, queueLink("q"), "Cancel"), "The job was canceled")
+	})
+}
+
+func TestRunningJobShowsLastError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(t, store.Options{})
+		q := queue.New[int](s, "q", queue.Options{Backoff: func(int) time.Duration { return time.Second }})
+		must(q.Add(t.Context(), 1))
+		work(t, q, func(_ context.Context, j queue.Job[int]) error {
+			if j.Attempt > 1 {
+				<-t.Context().Done()
+			}
+			return errors.New("try later")
+		})
+		time.Sleep(3 * time.Second)
+		require.Contains(t, get(t, newHandler(t, s, showAll), queueLink("q")+"&state=running"), "try later")
+	})
 }
 
 func TestReadingJobsIsBounded(t *testing.T) {
@@ -252,7 +348,7 @@ func TestParseQueueKey(t *testing.T) {
 		must(queue.New[int](s, want.Name, queue.Options{Prefix: want.Prefix}).Add(t.Context(), 1))
 		got, ok := parseQueueKey(0, []byte(must(s.Keys(t.Context(), "*"))[0]))
 		require.True(t, ok, want)
-		require.Equal(t, want, got)
+		require.Equal(t, want, got.queue)
 	}
 	for _, key := range []string{
 		"", "}:ready", "queue:{}:ready", "queue:{a}:leases", "queue:{a}b}:dead", "queue:{%x}:dead", "queues:{a}:ready",
@@ -299,7 +395,7 @@ func TestScanIsIncrementalAndRests(t *testing.T) {
 		}
 		addForeign(t, s.Select(15), "queue:{q}:ready", "")
 		scan, found := queueScan{target: bridge.Target(s)}, 0
-		step := func() { scan.step(t.Context(), 3000, func(engine.QueueName) { found++ }) }
+		step := func() { scan.step(t.Context(), 3000, func(queueKey) { found++ }) }
 		step()
 		require.InDelta(t, 3000, scan.examined, 200)
 		for range 20 {

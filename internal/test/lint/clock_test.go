@@ -27,6 +27,7 @@ func clockExceptions() map[string]string {
 		"internal/engine/engine.go":               "the default seed of a stripe's random source",
 		"internal/engine/observe.go":              "how long a call has taken, for diagnostics",
 		"store/debug/history.go":                  "the time axis of the plots",
+		"store/debug/jobs.go":                     "the time limit of a request",
 		"store/debug/queue_monitor.go":            "the times of the samples of a backlog",
 		"store/debug/queue_scan.go":               "the pause between scans, which limits real work",
 		"types/table/internal/storage/draft.go":   "the age of a reading of a server's clock",
