@@ -45,7 +45,7 @@ type modelJob struct {
 // can let them stall at any point.
 type model struct {
 	t       *testing.T
-	rand    *rand.Rand
+	random  *rand.Rand
 	store   *store.Store
 	queue   *Queue[int]
 	janitor janitor
@@ -63,7 +63,7 @@ func TestModel(t *testing.T) {
 	for round := range testenv.Long(300, testenv.Short(10, 3)) {
 		random := testenv.Rand(t, round)
 		bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
-			m := &model{t: t, rand: random, store: s, nextStart: map[string]time.Time{}}
+			m := &model{t: t, random: random, store: s, nextStart: map[string]time.Time{}}
 			m.queue = New[int](s, "q", Options{
 				MaxAttempts: modelAttempts, MaxDead: modelMaxDead, MaxDeadAge: modelDeadAge, Lease: modelLease,
 				Backoff: func(int) time.Duration { return modelBackoff },
@@ -86,7 +86,7 @@ func TestModel(t *testing.T) {
 	}
 }
 
-func (m *model) oneIn(n int) bool { return m.rand.IntN(n) == 0 }
+func (m *model) oneIn(n int) bool { return m.random.IntN(n) == 0 }
 
 func (m *model) filter(match func(*modelJob) bool) []*modelJob {
 	return slices.DeleteFunc(slices.Clone(m.jobs), func(j *modelJob) bool { return !match(j) })
@@ -139,11 +139,11 @@ func (m *model) add() {
 		j.options.Delay = 5 * time.Second
 	}
 	if m.oneIn(2) {
-		j.options.UniqueID = "a+b c&%" + strconv.Itoa(m.rand.IntN(3))
+		j.options.UniqueID = "a+b c&%" + strconv.Itoa(m.random.IntN(3))
 		j.options.Rerun = !m.oneIn(4)
 	}
 	if m.oneIn(4) {
-		j.options.Limit = Limit{Key: strconv.Itoa(m.rand.IntN(2)), Rate: 1, Per: modelInterval}
+		j.options.Limit = Limit{Key: strconv.Itoa(m.random.IntN(2)), Rate: 1, Per: modelInterval}
 	}
 	j.at = time.Now().Add(j.options.Delay)
 
@@ -175,7 +175,7 @@ func (m *model) canStart(j *modelJob) bool {
 }
 
 func (m *model) claim() {
-	r := request{wanted: 1 + m.rand.IntN(2), scan: !m.oneIn(4), repair: m.oneIn(2), limitedFirst: m.oneIn(2)}
+	r := request{wanted: 1 + m.random.IntN(2), scan: !m.oneIn(4), repair: m.oneIn(2), limitedFirst: m.oneIn(2)}
 	r.expiredBy = math.MaxInt64
 	reply := m.send(r)
 	if r.scan && m.find(m.canStart) != nil {
@@ -236,7 +236,7 @@ func (m *model) finish() {
 	if len(m.leases) == 0 {
 		return
 	}
-	i := m.rand.IntN(len(m.leases))
+	i := m.random.IntN(len(m.leases))
 	l := m.leases[i]
 	m.leases = slices.Delete(m.leases, i, i+1)
 	j := m.leasedAs(l.name)
@@ -247,7 +247,7 @@ func (m *model) finish() {
 	q := &m.queue.untyped
 	failed := errors.New("error " + strconv.Itoa(m.serial))
 	var res result
-	switch m.rand.IntN(8) {
+	switch m.random.IntN(8) {
 	case 0, 1:
 		res = q.outcome(l, nil, nil)
 		m.delete(j)
@@ -269,7 +269,7 @@ func (m *model) finish() {
 		j.lastError = store.ErrNoMemory.Error()
 		m.postpone(j, modelBackoff)
 	}
-	for range 1 + m.rand.IntN(2) { // a pool repeats a call whose reply was lost
+	for range 1 + m.random.IntN(2) { // a pool repeats a call whose reply was lost
 		m.send(request{results: []result{res}})
 	}
 }
@@ -278,7 +278,7 @@ func (m *model) renew() {
 	if len(m.leases) == 0 {
 		return
 	}
-	l := m.leases[m.rand.IntN(len(m.leases))]
+	l := m.leases[m.random.IntN(len(m.leases))]
 	reply := m.send(request{results: []result{{lease: l, action: actionRenew}}})
 	j := m.leasedAs(l.name)
 	require.Equal(m.t, j == nil, len(reply.lost) == 1)
@@ -299,7 +299,7 @@ func (m *model) cancel() {
 		m.delete(want...)
 		return
 	}
-	target := m.jobs[m.rand.IntN(len(m.jobs))]
+	target := m.jobs[m.random.IntN(len(m.jobs))]
 	id := target.id
 	if target.options.UniqueID != "" && m.oneIn(2) {
 		id = target.options.UniqueID
@@ -313,7 +313,7 @@ func (m *model) requeue() {
 	if len(m.jobs) == 0 {
 		return
 	}
-	j := m.jobs[m.rand.IntN(len(m.jobs))]
+	j := m.jobs[m.random.IntN(len(m.jobs))]
 	found, err := m.queue.Requeue(m.t.Context(), j.id)
 	require.Equal(m.t, j.state == "dead", found)
 	if found && m.withUniqueID(j.options.UniqueID, "waiting", "running") != nil {
@@ -340,7 +340,7 @@ func (m *model) sweep() {
 	pass(time.Millisecond) // the order of failures within a millisecond is unspecified
 }
 
-func (m *model) advance() { pass(time.Duration(m.rand.IntN(6)) * time.Second) }
+func (m *model) advance() { pass(time.Duration(m.random.IntN(6)) * time.Second) }
 
 func (m *model) toggle() { m.set(m.oneIn(8), m.oneIn(4)) }
 

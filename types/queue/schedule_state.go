@@ -100,7 +100,7 @@ func describeSpec(spec string) string {
 
 // A ScheduleStatus describes a schedule that [Queue.Repeat] has started, in any process.
 type ScheduleStatus struct {
-	Name string
+	Name string    // see Schedule
 	Spec string    // for display, such as "every 5m0s" or "0 3 * * * Europe/Berlin"
 	Last time.Time // when it last added or skipped a job; zero if it has not
 	Next time.Time // when it is due; in the past if no process runs it, and zero if unknown
