@@ -38,9 +38,9 @@
 //
 // When the store is full, a call that would take tokens fails with [store.ErrNoMemory] or [store.ErrDisk].
 //
-// A call with the context of a queue's handler may exceed the store's limit, so that the queue can drain. Each call of
-// Queue.Run may have 1,000 such keys and locks at a time, plus 4 for each worker. A key counts until its bucket is
-// full, and once more for every 128 bytes of its name. Calls for further keys fail until then.
+// A call with the context of a queue's handler may exceed the store's limit, so that the queue can drain;
+// store/LIMITS.md says how far. A key counts until its bucket is full. To limit the rate of jobs, prefer queue.Limit,
+// which occupies no worker.
 //
 // # Errors
 //

@@ -67,10 +67,9 @@
 // When the store is full, Try, Wait and Do fail with [store.ErrNoMemory] or [store.ErrDisk]. Leases are still renewed
 // and released. Waiters poll if the server refuses their subscription, as a full Redis 8.8 does.
 //
-// A call with the context of a queue's handler may exceed the store's limit, so that the queue can drain. Each call of
-// Queue.Run may have 1,000 such locks and limiter keys at a time, plus 4 for each worker. A key counts once more for
-// every 128 bytes of its name. Each Run may also add 17,000 counters. They outlive their locks, so allow 2 MB for the
-// counters of each prefix, or give the prefix a hash tag.
+// A call with the context of a queue's handler may exceed the store's limit, so that the queue can drain;
+// store/LIMITS.md says how far. Counters outlive their locks, so allow 2 MB for those of each prefix, or give
+// the prefix a hash tag.
 //
 // # Tests
 //

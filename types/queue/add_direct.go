@@ -65,8 +65,8 @@ func (q *queue) addInRemoteTx(ctx context.Context, at *command.Target, job newJo
 
 	appends.Commands = func(now int64) [][][]byte { return q.addCommands(&job, now, runningEntry) }
 	for _, c := range appends.Commands(0) {
-		name, key := string(c[0]), string(c[1])
-		appends.Types[key] = keyTypes[name]
+		name, key := c[0], c[1]
+		appends.Types[string(key)] = keyTypes[string(name)]
 	}
 	entry, err := at.Remote.(command.Appender).Append(ctx, appends)
 	existing, _ = parseUniqueEntry(string(entry))

@@ -58,9 +58,9 @@
 // # Guarantees
 //
 // Delivery is at least once. A job runs again if its worker dies before the result is stored. It can even run twice
-// at the same time, if a worker stalls for longer than its lease, a handler ignores its timeout or [Queue.Add] loses a
-// reply. Make handlers idempotent, for example by using [Job.ID] as an idempotency key. The result of an attempt is
-// ignored once the job has been taken from its worker.
+// at the same time, if a worker stalls for longer than its lease, a canceled handler is slow to return or [Queue.Add]
+// loses a reply. So can two jobs with one unique ID. Make handlers idempotent, for example by using [Job.ID] as an
+// idempotency key. The result of an attempt is ignored once the job has been taken from its worker.
 //
 // A job is as durable as any other write to the store:
 //
@@ -83,7 +83,7 @@
 // so wrap the store's errors with %w. The job is retried after a delay that grows to a minute, for as long as it takes.
 // Nor does an attempt count if it fails while its worker cannot reach the store. A [Permanent] error always counts, and
 // so does an expired lease that another process finds before the worker has reconnected. A process that has seen the
-// outage too gives the worker up to 30 seconds.
+// outage too gives the worker up to 30 seconds, and one that has just started gives it five.
 //
 // # Time
 //

@@ -108,6 +108,33 @@ func ExampleQueue_AddWith() {
 	// true <nil>
 }
 
+// A document is indexed after every change, but many changes share one job.
+func ExampleJobOptions_rerun() {
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	ctx := context.Background()
+
+	reindex := queue.New[string](s, "reindex", queue.Options{})
+	save := func(key, text string) error {
+		return s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
+			if err := types.NewString[string](tx, key).Set(ctx, text); err != nil {
+				return err
+			}
+			_, err := reindex.In(tx).AddWith(ctx, key, queue.JobOptions{UniqueID: key, Rerun: true})
+			if errors.Is(err, queue.ErrDuplicate) {
+				return nil // the waiting job will read the new text
+			}
+			return err
+		})
+	}
+	fmt.Println(save("doc:7", "draft"), save("doc:7", "final"))
+	stats, _ := reindex.Stats(ctx)
+	fmt.Println(stats.Ready, "job")
+	// Output:
+	// <nil> <nil>
+	// 1 job
+}
+
 // Every instance of a service runs this code, and one of them adds the job on each working day.
 func ExampleQueue_Repeat() {
 	s := store.New(store.Options{})

@@ -127,7 +127,7 @@ func (p *pool) confirmed(results []result, reply response) {
 	for _, r := range results {
 		switch {
 		case r.action == actionAck:
-			p.queue.freeRoom(&r.stored)
+			p.freeRoom(&r.stored)
 		case r.action == actionRetry:
 			p.scanAt = time.Time{} // the pool does not depend on a message for its own retries
 		case r.action == actionBury && !slices.Contains(reply.lost, r.name):

@@ -58,8 +58,9 @@ func newID(now time.Time) string {
 // stored is a job's record, parsed, with its metadata.
 type stored struct {
 	metadata
-	hasMetadata bool
-	corrupt     bool // the record cannot be parsed, and is the payload
+	hasMetadata  bool
+	metadataSize int
+	corrupt      bool // the record cannot be parsed, and is the payload
 
 	id       string
 	failures int
@@ -77,7 +78,10 @@ func parseRecord(record, meta string) stored {
 	if !ok || id == "" || err1 != nil || err2 != nil {
 		return stored{id: id, corrupt: true, payload: record}
 	}
-	return stored{parseMetadata(meta), meta != "", false, id, int(n), int64(ms), rest}
+	return stored{
+		metadata: parseMetadata(meta), hasMetadata: meta != "", metadataSize: len(meta),
+		id: id, failures: int(n), added: int64(ms), payload: rest,
+	}
 }
 
 var errCorrupt = fmt.Errorf("%w: the job's record is corrupt", types.ErrDecode)

@@ -12,8 +12,10 @@ import (
 // A Limit is a rate limit for the jobs of a queue that have the same key. It holds across all processes, and each
 // attempt takes one token.
 //
-// A job that waits for its limit occupies no worker, and counts as delayed until it starts. The jobs of one key start
-// in about the order in which they were added. Keys take turns with each other and with the jobs that have no limit.
+// A job that waits for its limit occupies no worker. It counts as delayed until it starts, so watch [Stats.OldestAge]
+// to detect a lack of workers. The jobs of one key start in about the order in which they were added. Keys take turns
+// with each other and with the jobs that have no limit.
+//
 // A job keeps the limit that it was added with, so a new rate applies once the key's earlier jobs have started.
 type Limit struct {
 	// Key identifies the jobs that share the limit, such as those of one tenant. It may be empty.

@@ -89,10 +89,11 @@ func TestCanceledBacklogDoesNotDelayNewJobs(t *testing.T) {
 		addRange(t, q, 100, JobOptions{Limit: Limit{Rate: 1, Per: time.Hour}})
 		var got recorder[int]
 		start(t, q, 1, recordValues(&got))
-		n, err := q.CancelAll(t.Context(), nil)
+		addWith(t, q, -1, JobOptions{Limit: Limit{Rate: 1}})
+		pass(time.Second)
+		n, err := q.CancelAll(t.Context(), func(e Entry[int]) bool { return e.Value >= 0 })
 		require.NoError(t, err)
 		require.Equal(t, 99, n)
-		addWith(t, q, -1, JobOptions{Limit: Limit{Rate: 1}})
 		pass(2 * time.Second)
 		require.Equal(t, []int{0, -1}, got.take())
 	})

@@ -105,6 +105,22 @@ func TestCancelByUniqueID(t *testing.T) {
 	})
 }
 
+func TestCancelDuringShutdown(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		var causes, results recorder[error]
+		q := New[int](s, "q", Options{})
+		id := add(t, q, 1)
+		stop := start(t, q, 1, recordCause(&causes))
+		go func() { results.add(stop()) }()
+		pass(time.Second)
+		requireCancel(t, q, id, true)
+		got := causes.take()
+		pass(time.Minute)
+		require.Equal(t, []error{ErrCanceled}, got)
+		require.Equal(t, []error{nil}, results.take())
+	})
+}
+
 func TestCancelFreesOrphanedUniqueID(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{})

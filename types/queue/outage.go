@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
@@ -16,6 +17,15 @@ import (
 // After an outage, a pool leaves expired leases alone, so that their own pools can renew or end them first. Clients
 // back off for longer the longer an outage lasts, so the pool waits for twice its duration, up to maxReconnectGrace.
 const maxReconnectGrace = 30 * time.Second
+
+// startGrace returns how long a new pool leaves expired leases alone. Its process may have started because a server
+// has just come back, before the other pools have noticed.
+func (q *queue) startGrace() time.Duration {
+	if bridge.Target(q.store).Remote == nil || q.eng.Clock() != (engine.SystemClock{}) {
+		return 0
+	}
+	return min(q.opts.Lease/6, pollInterval)
+}
 
 // blamesStore reports whether a handler's error says that a store is full or unavailable.
 func blamesStore(err error) bool {

@@ -39,15 +39,13 @@ func (q *queue) reserveRoom(ctx context.Context, err error, jobs ...newJob) bool
 }
 
 // freeRoom accounts for a job that has been deleted.
-func (q *queue) freeRoom(s *stored) {
-	count := q.client.OvercommittedJobs()
+func (p *pool) freeRoom(s *stored) {
+	size := int64(len(s.payload) + s.metadataSize + jobOverhead)
+	overcommit.Credit(p.stopCtx, size)
+	count := p.queue.client.OvercommittedJobs()
 	for {
 		old := count.Load()
-		if old == 0 {
-			return
-		}
-		size := int64(len(s.payload) + len(s.encode()) + jobOverhead)
-		if count.CompareAndSwap(old, max(old-size, 0)) {
+		if old == 0 || count.CompareAndSwap(old, max(old-size, 0)) {
 			return
 		}
 	}

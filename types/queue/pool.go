@@ -98,13 +98,14 @@ func newPool(q *queue, workers int, attempt attemptFunc) *pool {
 	clock := q.eng.Clock()
 	return &pool{
 		queue: q, clock: clock, workers: workers, attempt: attempt,
-		wake:     make(chan struct{}, 1),
-		finished: make(chan result, workers),
-		tasks:    make(chan func()),
-		canceled: make(chan string, maxBatch),
-		janitor:  janitor{buried: make(chan struct{}, 1)},
-		alarm:    alarm{clock: clock, rang: make(chan struct{}, 1)},
-		running:  make(map[string]*lease),
+		wake:       make(chan struct{}, 1),
+		finished:   make(chan result, workers),
+		tasks:      make(chan func()),
+		canceled:   make(chan string, maxBatch),
+		janitor:    janitor{buried: make(chan struct{}, 1)},
+		alarm:      alarm{clock: clock, rang: make(chan struct{}, 1)},
+		running:    make(map[string]*lease),
+		takeOverAt: clock.Now().Add(q.startGrace()),
 	}
 }
 

@@ -31,7 +31,8 @@ type Options struct {
 	// default is no limit.
 	Timeout time.Duration
 
-	// MaxAttempts is the number of failed attempts after which a job becomes a dead letter. The default is 20.
+	// MaxAttempts is the number of failed attempts after which a job becomes a dead letter. A job can run more often
+	// than that, because of shutdowns and outages. The default is 20.
 	MaxAttempts int
 
 	// MaxDead and MaxDeadAge limit the number of dead letters and the time since they failed. Run deletes those beyond

@@ -64,7 +64,8 @@ func (q *queue) run(ctx context.Context, workers int, attempt attemptFunc) error
 	q.register()
 	ctx = overcommit.With(ctx, workers)
 	p := newPool(q, workers, attempt)
-	listenCtx, stopListening := context.WithCancel(tracing.Background(ctx))
+	// Jobs can be canceled, and become dead letters, until the shutdown is complete.
+	listenCtx, stopListening := context.WithCancel(tracing.Background(context.WithoutCancel(ctx)))
 	var background sync.WaitGroup
 	background.Go(q.eng.Contained("queue subscription", func() { p.listen(listenCtx) }))
 	background.Go(q.eng.Contained("queue retention", func() { p.sweep(listenCtx) }))

@@ -13,6 +13,7 @@ import (
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,6 +25,8 @@ const (
 	maxCounters = 17_000
 	// bytesPerKey is the length of name for which a key counts once more.
 	bytesPerKey = 128
+	// keyMemory is about the memory of a key with a short name.
+	keyMemory = 100
 )
 
 // Forever is the TTL of a key that does not expire.
@@ -55,9 +58,21 @@ func With(ctx context.Context, workers int) context.Context {
 // HasBudget reports whether ctx is derived from a result of With.
 func HasBudget(ctx context.Context) bool { return ctx.Value(contextKey{}) != nil }
 
+// Credit records that a deleted job has freed size bytes. Keys of that size no longer count toward the budget of ctx,
+// so a backlog drains even if each job leaves a key with a long TTL.
+func Credit(ctx context.Context, size int64) {
+	// Credit accumulates while the store has room too, so it is limited to the size of the budget.
+	if b, ok := ctx.Value(contextKey{}).(*budget); ok {
+		if room := int64(b.maxKeys) - b.credit.Load(); room > 0 {
+			b.credit.Add(min(size/keyMemory, room))
+		}
+	}
+}
+
 // A budget has two accounts for each store that was found full.
 type budget struct {
 	maxKeys int
+	credit  atomic.Int64 // the number of keys whose memory has been freed elsewhere
 
 	mu       sync.Mutex
 	accounts map[accountID]*account
@@ -108,6 +123,21 @@ func (a *account) sweep(now time.Time) {
 	maps.DeleteFunc(a.entries, func(_ Key, e *entry) bool { return a.reclaim(e, now) })
 }
 
+// spend uses credit to remove entries without reservations, until the account has room for cost. The caller must hold
+// a.mu.
+func (a *account) spend(credit *atomic.Int64, cost int) {
+	for key, e := range a.entries {
+		if a.free >= cost || credit.Load() <= 0 {
+			return
+		}
+		if e.reservations == 0 {
+			credit.Add(-int64(key.cost()))
+			a.free += key.cost()
+			delete(a.entries, key)
+		}
+	}
+}
+
 // reclaim reports whether the caller must remove e, and if so returns its cost to the account. The caller must hold
 // a.mu.
 func (a *account) reclaim(e *entry, now time.Time) bool {
@@ -143,6 +173,7 @@ func Reserve(ctx context.Context, key Key) Reservation {
 	if e == nil {
 		if key.cost() > a.free {
 			a.sweep(now)
+			a.spend(&b.credit, key.cost())
 		}
 		if key.cost() > a.free {
 			return Reservation{}

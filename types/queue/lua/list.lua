@@ -21,9 +21,11 @@ local function emit(record, location, index, due, lastError)
 	return #reply >= tonumber(count) or replySize >= maxBytes
 end
 
+local hasErrors = call('EXISTS', errors) == 1
+
 local function emitScheduled(record, score)
 	local id = idOf(record)
-	local member = findMember(errors, score, id)
+	local member = hasErrors and findMember(errors, score, id)
 	return emit(record, score, -1, score, member and string.sub(member, #id + 2))
 end
 

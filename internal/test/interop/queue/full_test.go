@@ -162,13 +162,13 @@ func testFullRefunds(t *testing.T, s fullStore) {
 	ctx := s.handlerContext(t)
 	rate, err := limiter.New(s.Store, "rate:", limiter.Limit{Rate: 1, Per: time.Hour})
 	require.NoError(t, err)
-	awaitDebt := func(hours time.Duration) {
+	awaitDebt := func(hours int) {
 		require.Eventually(t, func() bool {
 			r, err := rate.AllowN(ctx, "k", 0)
-			return err == nil && r.ResetAfter.Round(time.Hour) == hours*time.Hour
+			return err == nil && r.ResetAfter.Round(time.Hour) == time.Duration(hours)*time.Hour
 		}, hangTimeout, time.Millisecond)
 	}
-	wait := func(debt time.Duration) (cancel func()) {
+	wait := func(debt int) (cancel func()) {
 		ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 		done := make(chan error, 1)
 		go func() { done <- rate.Wait(ctx, "k") }()
@@ -273,6 +273,17 @@ func TestBacklogThatFillsStoreDrains(t *testing.T) {
 		require.Zero(t, depth(t, q))
 		require.Zero(t, q.Counts().Failed)
 		add(t, q, body)
+	})
+}
+
+func TestFinishedJobsMakeRoomForLongLivedKeys(t *testing.T) {
+	t.Parallel()
+	s := fullMemory(t)
+	daily, err := limiter.New(s.Store, "rate:", limiter.Limit{Rate: 1, Per: 24 * time.Hour})
+	require.NoError(t, err)
+	var tenant atomic.Int64
+	s.drain(t, 4*oneWorkerBudget, 4, func(ctx context.Context) error {
+		return daily.Wait(ctx, strconv.FormatInt(tenant.Add(1), 10))
 	})
 }
 

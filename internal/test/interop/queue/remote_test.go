@@ -238,6 +238,9 @@ func TestOutageUsesNoAttempts(t *testing.T) {
 			outage := fake.Fault(fault)
 			time.Sleep(45 * time.Second)
 			outage.Remove()
+			if fault.Delay == 0 { // otherwise the earlier calls are still delayed
+				start(t, queue.New[int](open(), "q", o), 1, hold(jobs)) // it knows nothing of the outage
+			}
 			time.Sleep(5 * time.Minute)
 
 			require.Equal(t, queue.Stats{Running: 3, Dead: 1}, depth(t, q), "%+v", fault)

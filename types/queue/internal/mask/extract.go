@@ -61,7 +61,7 @@ func (d *jobStrings) addKey(key string, depth int) {
 // addJSON adds the strings in doc, and reports whether doc is a JSON object, array or string.
 func (d *jobStrings) addJSON(doc string, depth int) bool {
 	doc = strings.TrimSpace(doc)
-	if doc == "" || !strings.Contains(`{["`, doc[:1]) || !json.Valid([]byte(doc)) {
+	if doc == "" || !strings.ContainsAny(doc[:1], `{["`) || !json.Valid([]byte(doc)) {
 		return false
 	}
 	for !d.full() {
