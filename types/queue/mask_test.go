@@ -2,6 +2,7 @@ package queue
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -59,7 +60,7 @@ var maskedSecrets = []string{
 func printedForms(secret string) []string {
 	forms := []string{
 		url.QueryEscape(secret), url.PathEscape(secret), url.QueryEscape(url.QueryEscape(secret)),
-		fmt.Sprintf("%q", fmt.Sprintf("%q", secret)),
+		fmt.Sprintf("%q", fmt.Sprintf("%q", secret)), `"` + base64.StdEncoding.EncodeToString([]byte(secret)) + `"`,
 	}
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q", "%+q", "%x", "%X", "% x", "%#x", "% #x"} {
 		forms = append(forms, fmt.Sprintf(verb, secret), fmt.Sprintf(verb, []byte(secret)))
@@ -133,12 +134,13 @@ func TestMaskKeepsUnrelatedText(t *testing.T) {
 		`{"invoice":"overdue"}`, map[string]int{"alice": 1},
 	})
 	for text, want := range map[string]string{
-		"status 503: connection refused": "status 503: connection refused",
-		"warehouse is busy":              "warehouse is busy",
-		"near warehouse said":            "near ***",
-		"invoice is overdue":             "invoice is ***",
-		"card ending in 4567":            "card ending in ***",
-		"{Mode:use Scores:map[alice:1]}": "{Mode:*** Scores:map[***:1]}",
+		"status 503: connection refused":  "status 503: connection refused",
+		`Post "http://h:1/T0/k?a=b": EOF`: `Post "http://h:1/***": EOF`,
+		"warehouse is busy":               "warehouse is busy",
+		"near warehouse said":             "near ***",
+		"invoice is overdue":              "invoice is ***",
+		"card ending in 4567":             "card ending in ***",
+		"{Mode:use Scores:map[alice:1]}":  "{Mode:*** Scores:map[***:1]}",
 	} {
 		require.Equal(t, want, job.mask(text))
 	}

@@ -58,6 +58,8 @@ type Options struct {
 	// handlers, and [ErrDead]. It does not receive the error of an attempt that will be retried, which is always
 	// logged. It must be safe for concurrent use and must not block. The default is to log them to store.Options.Logger
 	// or remote.Options.Logger. Without a logger, only panics are logged, to slog.Default.
+	//
+	// The errors are not masked, so those of panics and dead letters can contain a job's data.
 	OnError func(error)
 
 	// LogJobData logs the errors of handlers as they are. The default is to replace the strings and byte slices of the

@@ -1,6 +1,7 @@
 package mask
 
 import (
+	"encoding/base64"
 	"encoding/hex"
 	"regexp"
 	"strconv"
@@ -54,4 +55,23 @@ func decodeDump(dump string, base int) (head, tail string) {
 	}
 	size := min(max(len(fromStart)-1, minFragment), probeSize)
 	return string(fromStart[:size]), string(fromEnd[len(fromEnd)-size:])
+}
+
+var base64Text = regexp.MustCompile(`[A-Za-z0-9+/]{4,}=*`)
+
+// hideBase64 masks the bytes of sources that are printed as package json prints a byte slice.
+func (v messageView) hideBase64(sources ...string) {
+	for _, at := range base64Text.FindAllStringIndex(v.text, -1) {
+		start, end := at[0], at[1]
+		if end-start < 2*probeSize && !strings.HasSuffix(v.text[:start], `"`) { // probably a word
+			continue
+		}
+		whole := min(end-start, 2*probeSize) / 4 * 4
+		head, err := base64.StdEncoding.DecodeString(v.text[start : start+whole])
+		for _, source := range sources {
+			if err == nil && v.spend(len(source)) && strings.Contains(source, string(head)) {
+				v.hide(start, end)
+			}
+		}
+	}
 }

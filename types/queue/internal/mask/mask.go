@@ -4,13 +4,15 @@
 //   - a whole string, or its beginning;
 //   - two consecutive words of a string;
 //   - one word of a string, unless it is a lower-case word of a sentence, which any message may contain;
-//   - bytes of a string that are printed as numbers.
+//   - bytes of a string that are printed as numbers or in base64;
+//   - the path and the query of any URL, which are often secret even if the job has only their ID.
 //
 // The message is also searched with its Go and URL escapes decoded. Common words of error messages do not match part of
 // a string, so "status 503" remains readable although the job has a URL that ends in /status.
 package mask
 
 import (
+	"regexp"
 	"strings"
 )
 
@@ -51,6 +53,8 @@ func Message(text string, truncated bool, payload string, others []string) strin
 		v.hideFragments(values)
 	}
 	message.hideDumps(values, payload)
+	message.hideBase64(values, payload)
+	message.hideURLs()
 	if *message.budget < 0 {
 		message.hideUncommon()
 	}
@@ -161,6 +165,16 @@ func (v messageView) hideFragments(values string) {
 		if !ordinary && v.spend(len(values)) && strings.Contains(values, word) {
 			v.hide(start, end)
 		}
+	}
+}
+
+// httpURL matches a URL. Its submatch follows the host.
+var httpURL = regexp.MustCompile(`(?i)https?://[^\s"/?]+[/?]([^\s"]*[^\s":,])`)
+
+// hideURLs masks the paths and the queries of URLs.
+func (v messageView) hideURLs() {
+	for _, at := range httpURL.FindAllStringSubmatchIndex(v.text, -1) {
+		v.hide(at[2], at[3])
 	}
 }
 
