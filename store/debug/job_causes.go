@@ -22,6 +22,7 @@ func publicCause(lastError string) string {
 	for _, c := range [][2]string{
 		{"lease expired", "The lease expired: the worker died or stalled."},
 		{queue.ErrTimeout.Error(), "The attempt timed out."},
+		{queue.ErrLeaseLost.Error(), "The worker could not renew its lease."},
 		{"panic: ", "The handler panicked."},
 		{types.ErrDecode.Error(), "The worker could not decode the job's value."},
 	} {
@@ -35,10 +36,14 @@ func publicCause(lastError string) string {
 // numbers matches the words that have a digit, such as counts, IDs and addresses.
 var numbers = regexp.MustCompile(`\w*\d\w*`)
 
-// causeID returns a nonzero number that is the same for errors whose first lines differ only in numbers.
+// httpStatus matches the status code of a failed request, which tells one cause from another.
+var httpStatus = regexp.MustCompile(`(?i:status|code|http)\W+[345]\d\d\b`)
+
+// causeID returns a nonzero number that is the same for errors whose first lines differ only in numbers other
+// than an HTTP status.
 func causeID(lastError string) uint64 {
 	line, _, _ := strings.Cut(lastError[:min(len(lastError), maxText)], "\n")
-	return engine.HashString(numbers.ReplaceAllString(line, "0")) | 1
+	return engine.HashString(numbers.ReplaceAllString(line, "0")+httpStatus.FindString(line)) | 1
 }
 
 // A causeRow is a group of dead letters with similar errors.

@@ -425,3 +425,8 @@ func TestFailingJobsAreAProblem(t *testing.T) {
 		require.NotContains(t, get(t, h, ""), "Most attempts")
 	})
 }
+
+func TestCausesDifferByHTTPStatus(t *testing.T) {
+	require.Equal(t, causeID("post order 404: status 500"), causeID("post order 7: status 500"))
+	require.NotEqual(t, causeID("post order 7: status 404"), causeID("post order 7: status 500"))
+}
