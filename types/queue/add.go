@@ -179,6 +179,8 @@ func (q *queue) add(ctx context.Context, db store.DB, o JobOptions, encode encod
 		id, err = q.addInRemoteTx(ctx, at, j)
 	case at.Remote == nil && j.metadata == "":
 		err = q.addDirectly(ctx, db, &j)
+	case j.metadata == "" && j.delay == 0:
+		_, err = fastAddScript.runRepeatable(ctx, db, q.keys[:readyKey+1], j.id, j.payload)
 	default:
 		id, err = q.addByScript(ctx, db, addScript, &j)
 	}
@@ -198,16 +200,10 @@ func (q *queue) add(ctx context.Context, db store.DB, o JobOptions, encode encod
 
 // addByScript adds a job. If its unique ID is in use, it returns the existing job's ID instead.
 func (q *queue) addByScript(ctx context.Context, db store.DB, s script, j *newJob) (existing string, err error) {
-	// Each key and argument costs the server time, so the script gets only those that the job needs.
-	keys := q.keys[:readyKey+1]
-	args := []any{j.id, j.payload}
-	if j.metadata != "" || j.delay > 0 {
-		keys = q.keys[:uniqueKey+1]
-		args = j.appendArgs(nil)
-	}
+	keys := q.keys[:uniqueKey+1] // each key costs the server time
 	if j.limit != "" {
 		keys = q.keys
 	}
-	duplicate, err := onlyRow(s.runRepeatable(ctx, db, keys, args...))
+	duplicate, err := onlyRow(s.runRepeatable(ctx, db, keys, j.appendArgs(nil)...))
 	return duplicate.text("existing"), err
 }

@@ -78,10 +78,18 @@ func parseRecord(record, meta string) stored {
 	if !ok || id == "" || err1 != nil || err2 != nil {
 		return stored{id: id, corrupt: true, payload: record}
 	}
-	return stored{
-		metadata: parseMetadata(meta), hasMetadata: meta != "", metadataSize: len(meta),
-		id: id, failures: int(n), added: int64(ms), payload: rest,
+	s := stored{id: id, failures: int(n), added: int64(ms), payload: rest}
+	if meta != "" {
+		s.setMetadata(meta)
 	}
+	return s
+}
+
+// setMetadata records that the job has fields in the key meta. text is empty if it has only a last error there.
+func (s *stored) setMetadata(text string) {
+	s.metadata = parseMetadata(text)
+	s.hasMetadata = true
+	s.metadataSize = len(text)
 }
 
 var errCorrupt = fmt.Errorf("%w: the job's record is corrupt", types.ErrDecode)

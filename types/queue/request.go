@@ -2,6 +2,7 @@ package queue
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -46,12 +47,14 @@ type response struct {
 
 // send runs the script, or its fast path.
 func (q *queue) send(ctx context.Context, r request) (response, error) {
-	acks := make([]any, 0, len(r.results))
+	// Most requests only acknowledge jobs, so those leases go straight into the arguments.
+	const common = 3
+	args := append(make([]any, 0, common+len(r.results)), millis(q.opts.Lease), r.wanted, r.prefix)
 	var renewals, actions []any
 	for _, res := range r.results {
 		switch {
 		case res.action == actionAck && !res.hasMetadata:
-			acks = append(acks, res.name)
+			args = append(args, res.name)
 		case res.action == actionRenew:
 			renewals = append(renewals, res.name)
 		default:
@@ -59,15 +62,13 @@ func (q *queue) send(ctx context.Context, r request) (response, error) {
 		}
 	}
 
-	args := []any{millis(q.opts.Lease), r.wanted, r.prefix}
+	acks := args[common:]
 	if len(acks) == len(r.results) && r.lostPrefix == "" && !r.scan {
-		rows, err := fastExchangeScript.run(ctx, q.store, q.keys[:uniqueKey+1], append(args, acks...)...)
+		rows, err := fastExchangeScript.run(ctx, q.store, q.keys[:uniqueKey+1], args...)
 		return parseResponse(rows), err
 	}
-	args = append(args, r.lostPrefix, r.scan, r.repair, r.limitedFirst, r.expiredBy, len(acks), len(renewals))
-	args = append(args, acks...)
-	args = append(args, renewals...)
-	args = append(args, actions...)
+	options := []any{r.lostPrefix, r.scan, r.repair, r.limitedFirst, r.expiredBy, len(acks), len(renewals)}
+	args = slices.Concat(args[:common], options, acks, renewals, actions)
 	rows, err := exchangeScript.run(ctx, q.store, q.keys, args...)
 	return parseResponse(rows), err
 }
@@ -92,12 +93,20 @@ func (r result) appendArgs(args []any) []any {
 }
 
 func parseResponse(rows []row) (resp response) {
+	var latest []*lease // of the last row of jobs
 	for _, r := range rows {
 		switch r.kind() {
 		case "claimed":
-			resp.claimed = append(resp.claimed, parseLease(r))
+			latest = parseLeases(r[1:])
+			resp.claimed = append(resp.claimed, latest...)
 		case "expired":
-			resp.expired = append(resp.expired, parseLease(r))
+			latest = parseLeases(r[1:])
+			resp.expired = append(resp.expired, latest...)
+		case "metadata":
+			name := r.text("lease")
+			if i := slices.IndexFunc(latest, func(l *lease) bool { return l.name == name }); i >= 0 && !latest[i].corrupt {
+				latest[i].setMetadata(r.text("metadata"))
+			}
 		case "lost":
 			resp.lost = append(resp.lost, r.text("lost"))
 		case "drained":
@@ -114,13 +123,16 @@ func parseResponse(rows []row) (resp response) {
 	return resp
 }
 
-func parseLease(r row) *lease {
-	l := &lease{name: r.text(r.kind()), stored: parseRecord(r.text("record"), r.text("metadata"))}
-	if r.flag("hasError") { // the error of a running job is stored with the metadata
-		l.hasMetadata = true
+// parseLeases parses the name and the record of each lease.
+func parseLeases(pairs []string) []*lease {
+	leases := make([]*lease, len(pairs)/2)
+	for i := range leases {
+		name, record := pairs[2*i], pairs[2*i+1]
+		l := &lease{name: name, stored: parseRecord(record, "")}
+		if l.corrupt { // the record becomes the value of a dead letter
+			l.id = name
+		}
+		leases[i] = l
 	}
-	if l.corrupt { // the record becomes the value of a dead letter
-		l.id = l.name
-	}
-	return l
+	return leases
 }

@@ -49,28 +49,29 @@ var luaFiles embed.FS
 
 // Redis's Lua has no modules, so each script lists the files whose functions it uses before its own.
 var (
-	addScript          = load(scriptrun.New, "add_job", "add")
-	overcommitScript   = load(scriptrun.New, "overcommit", "add_job", "add")
-	repeatScript       = load(scriptrun.New, "add_job", "repeat")
-	exchangeScript     = load(scriptrun.New, "record", "read", "write", "lease", "next_job", "exchange")
-	fastExchangeScript = load(scriptrun.New, "record", "lease", "exchange_fast")
-	cancelScript       = load(scriptrun.New, "record", "read", "write", "cancel")
-	writeDeadScript    = load(scriptrun.New, "record", "read", "write", "dead_write")
-	pauseScript        = load(scriptrun.New, "pause")
-	listScript         = load(scriptrun.NewReadOnly, "record", "read", "list")
-	readDeadScript     = load(scriptrun.NewReadOnly, "record", "read", "dead_read")
-	statsScript        = load(scriptrun.NewReadOnly, "record", "read", "stats")
-	schedulesScript    = load(scriptrun.NewReadOnly, "schedules")
+	addScript          = load(scriptrun.New, "base", "add_job", "add")
+	fastAddScript      = load(scriptrun.New, "add_fast")
+	overcommitScript   = load(scriptrun.New, "base", "overcommit", "add_job", "add")
+	repeatScript       = load(scriptrun.New, "base", "add_job", "repeat")
+	exchangeScript     = load(scriptrun.New, "base", "record", "read", "write", "lease", "next_job", "exchange")
+	fastExchangeScript = load(scriptrun.New, "base", "record", "exchange_fast")
+	cancelScript       = load(scriptrun.New, "base", "record", "read", "write", "cancel")
+	writeDeadScript    = load(scriptrun.New, "base", "record", "read", "write", "dead_write")
+	pauseScript        = load(scriptrun.New, "base", "pause")
+	listScript         = load(scriptrun.NewReadOnly, "base", "record", "read", "list")
+	readDeadScript     = load(scriptrun.NewReadOnly, "base", "record", "read", "dead_read")
+	statsScript        = load(scriptrun.NewReadOnly, "base", "record", "read", "stats")
+	schedulesScript    = load(scriptrun.NewReadOnly, "base", "schedules")
 )
 
 // A script returns a Lua script, which it loads on first use.
 type script func() *scriptrun.Script
 
-// load returns the script that consists of base.lua and the named files.
+// load returns the script that consists of the named files.
 func load(newScript func(source string) *scriptrun.Script, names ...string) script {
 	return sync.OnceValue(func() *scriptrun.Script {
 		var source []byte
-		for _, name := range append([]string{"base"}, names...) {
+		for _, name := range names {
 			text, err := luaFiles.ReadFile("lua/" + name + ".lua")
 			if err != nil {
 				panic(err) // the files are embedded
@@ -83,7 +84,7 @@ func load(newScript func(source string) *scriptrun.Script, names ...string) scri
 
 // run runs the script and returns its reply.
 func (s script) run(ctx context.Context, db store.DB, keys []string, args ...any) ([]row, error) {
-	return scriptrun.Run[[]row](ctx, db, s(), keys, args...)
+	return scriptrun.RunRows[row](ctx, db, s(), keys, args...)
 }
 
 // runRepeatable runs a script that is safe to repeat, and repeats it once if its outcome is unknown.

@@ -39,6 +39,36 @@ func decodeFast(b []byte, p any) (ok bool, err error) {
 	return false, nil
 }
 
+// decodeRows decodes the reply in b for RunRows, without reflection.
+func decodeRows[Row ~[]string](b []byte) ([]Row, error) {
+	list, b := wire.CutToken(b)
+	switch {
+	case list.Kind == wire.KindError:
+		return nil, scripterr.New(string(list.Text), nil)
+	case list.Len < 0:
+		return nil, nil
+	case list.Kind != wire.KindArray:
+		return nil, types.ErrDecode
+	}
+	rows := make([]Row, list.Len)
+	for i := range rows {
+		var token wire.Token
+		if token, b = wire.CutToken(b); token.Kind != wire.KindArray {
+			return nil, types.ErrDecode
+		}
+		rows[i] = make(Row, max(token.Len, 0))
+		for j := range rows[i] {
+			if token, b = wire.CutToken(b); token.Kind == wire.KindArray || token.Kind == wire.KindError {
+				return nil, types.ErrDecode
+			}
+			if token.Len >= 0 {
+				rows[i][j] = string(token.Text)
+			}
+		}
+	}
+	return rows, nil
+}
+
 // decodeAny decodes the reply in b into the zero value that p points to.
 func decodeAny(b []byte, p any) error {
 	_, err := read(b, reflect.ValueOf(p).Elem())

@@ -60,6 +60,17 @@ func Run[T any](ctx context.Context, db store.DB, s *Script, keys []string, args
 	return result, err
 }
 
+// RunRows is like Run for a result that is nil or a list of lists of scalars, but faster. A nil scalar becomes "".
+func RunRows[Row ~[]string](
+	ctx context.Context, db store.DB, s *Script, keys []string, args ...any,
+) (rows []Row, err error) {
+	err = RunWith(ctx, scripting.DataCaller, db, s, keys, args, func(b []byte) (err error) {
+		rows, err = decodeRows[Row](b)
+		return err
+	})
+	return rows, err
+}
+
 // RunWith is like Run, but obtains its Caller from callerFor, and passes the script's reply in RESP2 to decode, which
 // must not retain it.
 func RunWith(

@@ -1,11 +1,10 @@
--- This file defines addJob. add_direct.go makes the same changes without a script.
+-- This file defines addJob. add_fast.lua and add_direct.go must make the same changes.
 
--- addJob adds a job. If another job has the unique ID, it returns that job's ID instead. The arguments after the value
--- may be nil for a job without options.
+-- addJob adds a job. If another job has the unique ID, it returns that job's ID instead.
 local function addJob(id, value, delay, metadata, uniqueID, rerun, limit)
-	local due = now + (delay or 0)
-	local hasMetadata = metadata and metadata ~= ''
-	local isUnique = hasMetadata and uniqueID ~= ''
+	local due = now + delay
+	local hasMetadata = metadata ~= ''
+	local isUnique = uniqueID ~= ''
 
 	-- A server does not roll a script back, so these reads also check the types of the keys that are written last.
 	if hasMetadata and call('HEXISTS', meta, id) == 1 then
@@ -24,7 +23,7 @@ local function addJob(id, value, delay, metadata, uniqueID, rerun, limit)
 	end
 
 	-- Workers have a timer for the first job, so they need a message only if the new job may precede it.
-	local record = id .. ' 0 ' .. nowText .. ' ' .. value
+	local record = id .. ' 0 ' .. now .. ' ' .. value
 	local location = due
 	local isFirst = false
 	if entry then
@@ -32,8 +31,8 @@ local function addJob(id, value, delay, metadata, uniqueID, rerun, limit)
 	elseif due > now then
 		call('ZADD', scheduled, due, record)
 		isFirst = call('ZRANK', scheduled, record) == 0
-	elseif hasMetadata and limit ~= '' then
-		isFirst = call('ZADD', limits, 'LT', 'CH', nowText, limit) == 1
+	elseif limit ~= '' then
+		isFirst = call('ZADD', limits, 'LT', 'CH', now, limit) == 1
 		call('ZADD', scheduled, limit, record)
 		location = limit
 	else

@@ -1,4 +1,5 @@
--- This file begins every script. The package comment describes the keys, and scripts.go the rules for scripts.
+-- This file names the keys and reads the time. The package comment describes the keys, and scripts.go the rules
+-- for scripts.
 
 -- A fast path receives only the keys that it uses, so the last names can be nil.
 local ready, scheduled, running, leases, meta, paused, unique, dead, errors, deadmeta, state, limits, buckets =
@@ -12,7 +13,6 @@ local maxBytes = 1048576
 -- heldScore is the score of the jobs that wait for a unique ID. Greater scores identify rate limits.
 local heldScore = '4503599627370496'
 
--- The time is in Unix milliseconds. It is computed as a string, because Redis is slow to format numbers.
+-- now is in Unix milliseconds.
 local time = call('TIME')
-local nowText = time[1] .. string.sub('00000' .. time[2], -6, -4)
-local now = tonumber(nowText)
+local now = time[1] * 1000 + math.floor(time[2] / 1000)

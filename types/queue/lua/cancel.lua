@@ -153,7 +153,7 @@ local function cleanUp(id)
 	local limit = limitOf(metadataOf(id))
 	if limit and call('ZCOUNT', scheduled, limit, limit) == 0 then
 		call('ZREM', limits, limit)
-	elseif limit and call('ZADD', limits, 'LT', 'CH', nowText, limit) == 1 then
+	elseif limit and call('ZADD', limits, 'LT', 'CH', now, limit) == 1 then
 		notify('') -- the next job may have a higher rate
 	end
 	forget(id, uniqueID)

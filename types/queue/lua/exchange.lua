@@ -33,7 +33,7 @@ local function bury(id, metadata, lastError, header, value)
 	if full then
 		lastError = shorten(lastError)
 	end
-	call('ZADD', dead, '0', header .. nowText .. ' ' .. lastError .. '\n' .. value)
+	call('ZADD', dead, '0', header .. now .. ' ' .. lastError .. '\n' .. value)
 	if metadata ~= '' then
 		call('HSET', deadmeta, id, metadata)
 	end
@@ -80,9 +80,9 @@ local function reclaim()
 	local found = 0
 	for _, name in ipairs(call('ZREVRANGE', leases, '0', '9999')) do
 		if string.sub(name, 1, #lostPrefix) == lostPrefix and renew(name) then
-			describe('claimed', name, call('HGET', running, name), true)
+			report({'claimed', name, call('HGET', running, name)}, true)
 			found = found + 1
-			if found == tonumber(wanted) then
+			if found == wanted then
 				break
 			end
 		end
@@ -101,7 +101,8 @@ local function takeOverExpired()
 			call('HDEL', running, old)
 			call('HSET', running, name, record)
 			call('ZADD', leases, expiry, name)
-			describe('expired', name, record, true)
+			report({'expired', name, record}, true)
+			replySize = replySize + #record
 		end
 		if replySize >= maxBytes then
 			break
@@ -128,13 +129,13 @@ local function repairOrphans()
 	-- There can be many rate limits, so each call checks that of one job, which the time selects.
 	local limited = call('ZCOUNT', scheduled, '(' .. heldScore, '(+inf')
 	if limited > 0 then
-		local random = tonumber(string.sub(redis.sha1hex(nowText), 1, 7), 16)
+		local random = tonumber(string.sub(redis.sha1hex(tostring(now)), 1, 7), 16)
 		local rank = call('ZCOUNT', scheduled, '-inf', heldScore) + random % limited
 		local _, score = unpack(call('ZRANGE', scheduled, rank, rank, 'WITHSCORES'))
 		local limit = string.format('%.0f', score)
 		if not call('ZSCORE', limits, limit) then
 			call('ZREM', limits, limit) -- for a full store
-			call('ZADD', limits, nowText, limit)
+			call('ZADD', limits, now, limit)
 		end
 	end
 end
@@ -178,14 +179,14 @@ for i = firstAction, #ARGV, 8 do
 end
 
 local reclaimed = lostPrefix ~= '' and reclaim()
-if not reclaimed and wanted ~= '0' then
+if not reclaimed and wanted > 0 then
 	if call('EXISTS', paused) == 1 then
 		table.insert(reply, {'drained', true})
 		addWaits(math.huge, math.huge)
 	elseif scan == '1' then
 		scanAndClaim()
 	else
-		claim(call('EXISTS', meta) == 1, call, 'LPOP', ready)
+		claim(call('EXISTS', meta) == 1, popReady)
 	end
 end
 if scan == '1' or hasActions then

@@ -1,51 +1,54 @@
--- This file has the part of exchange.lua that its fast path shares.
+-- This file has the functions of exchange.lua that claim and acknowledge jobs.
 
 -- ARGV begins with the duration of a lease, the number of jobs to claim, and a unique prefix for new leases' names.
-local leaseTime, wanted, prefix = unpack(ARGV, 1, 3)
-local expiry = string.format('%d', now + leaseTime)
+local leaseTime, wanted, prefix = ARGV[1], tonumber(ARGV[2]), ARGV[3]
+local expiry = (now + leaseTime) .. '' -- formatted once for all leases
 
 local reply = {}
 local replySize = 0 -- of its records
 
--- describe adds a job to the reply. kind says how the pool has obtained its lease.
-local function describe(kind, name, record, hasMetadata)
-	local row = {kind, name, 'record', record}
-	if hasMetadata then
-		local id = idOf(record)
-		local metadata, lastError = unpack(call('HMGET', meta, id, id .. ' error'))
-		locateUnique(id, metadata or '', '@' .. name)
-		row = {kind, name, 'record', record, 'metadata', metadata, 'hasError', lastError ~= false}
+-- report adds a row of jobs to the reply: how the pool has obtained them, and then the lease name and
+-- the record of each. A row with metadata follows for each job that has any.
+local function report(jobs, hasMetadata)
+	reply[#reply + 1] = jobs
+	if not hasMetadata then
+		return
 	end
-	reply[#reply + 1] = row
-	replySize = replySize + #record
+	for i = 2, #jobs, 2 do
+		local name, id = jobs[i], idOf(jobs[i + 1])
+		local metadata, lastError = unpack(call('HMGET', meta, id, id .. ' error'))
+		if metadata or lastError then
+			locateUnique(id, metadata or '', '@' .. name)
+			reply[#reply + 1] = {'metadata', metadata, 'lease', name}
+		end
+	end
 end
 
--- claim leases the wanted number of jobs. pop(...) must remove the next job from its key and return its record.
-local function claim(hasMetadata, pop, ...)
-	local records = {} -- the arguments of HSET
+local function popReady()
+	return call('LPOP', ready)
+end
+
+-- claim leases the wanted number of jobs. pop removes the next job and returns its record.
+local function claim(hasMetadata, pop)
+	local jobs = {'claimed'}
 	local scores = {} -- the arguments of ZADD
-	local size = replySize
-	for i = 1, tonumber(wanted) do
-		if size >= maxBytes then
-			break
-		end
-		local record = pop(...)
+	local count = 0
+	while count < wanted and replySize < maxBytes do
+		local record = pop()
 		if not record then
 			reply[#reply + 1] = {'drained', true}
 			break
 		end
-		local name = prefix .. i
-		records[2 * i - 1], records[2 * i] = name, record
-		scores[2 * i - 1], scores[2 * i] = expiry, name
-		size = size + #record
+		count = count + 1
+		local name = prefix .. count
+		jobs[2 * count], jobs[2 * count + 1] = name, record
+		scores[2 * count - 1], scores[2 * count] = expiry, name
+		replySize = replySize + #record
 	end
-	if #records == 0 then
-		return
-	end
-	call('HSET', running, unpack(records))
-	call('ZADD', leases, unpack(scores))
-	for i = 1, #records, 2 do
-		describe('claimed', records[i], records[i + 1], hasMetadata)
+	if count > 0 then
+		call('HSET', running, unpack(jobs, 2))
+		call('ZADD', leases, unpack(scores))
+		report(jobs, hasMetadata)
 	end
 end
 

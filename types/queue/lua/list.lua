@@ -89,7 +89,7 @@ local function listUnleased()
 	local names = unleased()
 	table.sort(names)
 	for _, name in ipairs(names) do
-		if name > position and emitRunning(name, nowText) then
+		if name > position and emitRunning(name, now) then
 			return name, '', ''
 		end
 	end
@@ -99,11 +99,11 @@ end
 local sources = {
 	ready = listReady,
 	unleased = listUnleased,
-	due = function() return listSorted(scheduled, '-inf', nowText, emitScheduled) end,
-	delayed = function() return listSorted(scheduled, '(' .. nowText, '+inf', emitScheduled) end,
+	due = function() return listSorted(scheduled, '-inf', now, emitScheduled) end,
+	delayed = function() return listSorted(scheduled, '(' .. now, '+inf', emitScheduled) end,
 	scheduled = function() return listSorted(scheduled, '-inf', '+inf', emitScheduled) end,
-	expired = function() return listSorted(leases, '-inf', nowText, emitRunning) end,
-	running = function() return listSorted(leases, '(' .. nowText, '+inf', emitRunning) end,
+	expired = function() return listSorted(leases, '-inf', now, emitRunning) end,
+	running = function() return listSorted(leases, '(' .. now, '+inf', emitRunning) end,
 	leased = function() return listSorted(leases, '-inf', '+inf', emitRunning) end,
 }
 

@@ -29,7 +29,7 @@ end
 -- popLimited removes the first job of the rate limit that has waited longest, and returns its record, or nil.
 local function popLimited()
 	while limitsDue and skipsLeft > 0 do
-		local limit = firstBetween(limits, '-inf', nowText)
+		local limit = firstBetween(limits, '-inf', now)
 		if not limit then
 			limitsDue = false
 			break
@@ -70,7 +70,7 @@ local function popScheduled(dueBy)
 			return record
 		end
 		putScheduled(record, limit)
-		call('ZADD', limits, 'LT', nowText, limit)
+		call('ZADD', limits, 'LT', now, limit)
 		limitsDue = true
 		skipsLeft = skipsLeft - math.max(1, #record / 10000)
 	end
@@ -81,7 +81,7 @@ end
 -- take turns, so that a backlog of one kind does not delay the other.
 local function jobSource(limitedFirst)
 	-- A scheduled job precedes the ready list only if it became due first, so that neither can starve the other.
-	local dueBy = call('ZCOUNT', scheduled, '-inf', nowText) > 0 and math.min(now, firstAdded())
+	local dueBy = call('ZCOUNT', scheduled, '-inf', now) > 0 and math.min(now, firstAdded())
 
 	local function popUnlimited()
 		local record = dueBy and popScheduled(dueBy)
@@ -89,7 +89,7 @@ local function jobSource(limitedFirst)
 			return record
 		end
 		dueBy = false
-		return call('LPOP', ready)
+		return popReady()
 	end
 
 	return function()

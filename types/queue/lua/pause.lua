@@ -4,7 +4,7 @@ local pause = ARGV[1] == '1'
 
 call('DEL', paused) -- also before SET, for a full store
 if pause then
-	call('SET', paused, nowText)
+	call('SET', paused, now)
 else
 	redis.pcall('PUBLISH', ready, '')
 end

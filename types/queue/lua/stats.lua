@@ -1,8 +1,8 @@
 -- Returns one row with the fields of Stats.
 
-local due = call('ZCOUNT', scheduled, '-inf', nowText)
+local due = call('ZCOUNT', scheduled, '-inf', now)
 local claimed = call('HLEN', running)
-local leased = math.min(claimed, call('ZCOUNT', leases, '(' .. nowText, '+inf'))
+local leased = math.min(claimed, call('ZCOUNT', leases, '(' .. now, '+inf'))
 
 local oldest = math.min(now, firstAdded(), firstScore(leases), firstScore(limits))
 if due > 0 then

@@ -73,7 +73,7 @@ local function tidy()
 	if call('EXISTS', errors, meta, unique, deadmeta, buckets) == 0 then
 		return
 	end
-	call('ZREMRANGEBYSCORE', buckets, '-inf', nowText)
+	call('ZREMRANGEBYSCORE', buckets, '-inf', now)
 	if call('EXISTS', scheduled) == 0 then
 		call('DEL', errors)
 		if call('EXISTS', ready, running) == 0 then

@@ -90,7 +90,7 @@ func addEveryKind(t *testing.T, way string, s *store.Store) []string {
 	return lines
 }
 
-// TestWaysToAddAgree compares the script, the in-process fast path and the commands of a remote transaction.
+// TestWaysToAddAgree compares the script, its two fast paths and the commands of a remote transaction.
 func TestWaysToAddAgree(t *testing.T) {
 	t.Parallel()
 	var want []string
