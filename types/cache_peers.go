@@ -104,17 +104,22 @@ func (l *peerListener) start(eng *engine.Engine) error {
 	return nil
 }
 
-// startInBackground is like start, but waits for at most subscribeWait, and fails only if local is closed. Because of
-// the wait, the cache of a healthy store has no reason to clear itself, which would undo a Restore.
+// startInBackground is like start, but waits for at most subscribeWait, and fails only if local is closed or the
+// store's options are invalid. Because of the wait, the cache of a healthy store has no reason to clear itself, which
+// would undo a Restore.
 func (l *peerListener) startInBackground(eng *engine.Engine, local cache.Untyped) error {
 	waiting, stopWaiting := context.WithTimeout(l.ctx, subscribeWait)
 	defer stopWaiting()
 
 	// The channel is unbuffered, so a completed send proves that the program does not have the cache yet.
 	subscribed := make(chan struct{})
+	invalid := make(chan error, 1)
 	go eng.Contained(peersTask, func() {
-		messages := l.subscribeWithRetry()
-		if messages == nil {
+		messages, err := l.subscribeWithRetry()
+		if err != nil {
+			if errors.Is(err, store.ErrOptions) {
+				invalid <- err
+			}
 			return
 		}
 		select {
@@ -127,25 +132,27 @@ func (l *peerListener) startInBackground(eng *engine.Engine, local cache.Untyped
 
 	select {
 	case <-subscribed:
+	case err := <-invalid:
+		return fmt.Errorf("reside: cannot subscribe to the cache's invalidation topic: %w", err)
 	case <-waiting.Done():
 		l.warn("started without a subscription to invalidations; values may be outdated")
 	}
 	return local.Err()
 }
 
-// subscribeWithRetry tries to subscribe until it succeeds. It returns nil if the cache is closed first.
-func (l *peerListener) subscribeWithRetry() *subscriber {
+// subscribeWithRetry tries to subscribe until it succeeds, the cache is closed, or the store's options prove invalid.
+func (l *peerListener) subscribeWithRetry() (*subscriber, error) {
 	for delay := firstSubscribeRetry; ; delay = min(2*delay, maxSubscribeRetry) {
 		messages := subscribe(l.ctx, &l.topic, pubsub.Channel)
-		if messages.err == nil {
-			return messages
+		if messages.err == nil || errors.Is(messages.err, store.ErrOptions) {
+			return messages, messages.err
 		}
 		l.warn("cannot subscribe to invalidations; retrying", "error", loggable(messages.err))
 
 		// Without jitter, processes that started together would also clear their caches together.
 		jitter := delay / 2 * time.Duration(l.id[0]) / 256 // the ID is random, even in a store with a seed
 		if !pauseRetry(l.ctx, delay-jitter) {
-			return nil
+			return nil, l.ctx.Err()
 		}
 	}
 }
@@ -181,7 +188,8 @@ func (l *peerListener) listen(messages *subscriber) {
 		if !pauseRetry(l.ctx, invalidationRetry) {
 			return
 		}
-		if messages = l.subscribeWithRetry(); messages == nil {
+		var err error
+		if messages, err = l.subscribeWithRetry(); err != nil {
 			return
 		}
 		l.clearMissed()

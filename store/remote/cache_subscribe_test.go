@@ -130,3 +130,12 @@ func TestCacheStartsOnFullRedis(t *testing.T) {
 	oracle.NodeAt(t, addr).Must("CONFIG SET maxmemory 0")
 	until(t, func() bool { return c.Stats().Entries == 0 })
 }
+
+func TestBackgroundSubscriptionReportsInvalidOptions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := remote.New(remote.Options{})
+		defer func() { _ = s.Close() }()
+		_, err := types.NewCache(s, types.CacheOptions[int, int]{InvalidationTopic: "users", SubscribeInBackground: true})
+		require.ErrorContains(t, err, "Addresses is empty")
+	})
+}

@@ -58,11 +58,14 @@ type servers struct {
 func newServers(o Options, clock store.Clock) *servers {
 	o, bad := o.withURLs()
 	s := &servers{
-		opts: o.withDefaults(), optionsErr: cmp.Or(bad, o.check()), confirming: make(chan struct{}, maxConfirming),
+		opts: o.withDefaults(), confirming: make(chan struct{}, maxConfirming),
 		calls:    inFlight{drained: make(chan struct{})},
 		topology: topology{stale: make(chan struct{}, 1)},
 		pool:     pool{all: map[*conn]struct{}{}, shared: map[endpoint]*sharedConn{}, idle: map[endpoint][]*conn{}},
 		reads:    replicaReads{pinned: map[string]int{}, avoided: map[string]time.Time{}},
+	}
+	if err := cmp.Or(bad, o.check()); err != nil {
+		s.optionsErr = optionsError{err}
 	}
 	if o.Logger != nil {
 		s.log = asynclog.New(o.Logger, -1, errSilent, errNotPrimary, errRetired, errUnreachable, net.ErrClosed,
@@ -77,6 +80,12 @@ func newServers(o Options, clock store.Clock) *servers {
 	}
 	return s
 }
+
+// An optionsError describes invalid Options. It matches store.ErrOptions, so that callers do not retry.
+type optionsError struct{ error }
+
+func (e optionsError) Unwrap() error      { return e.error }
+func (optionsError) Is(target error) bool { return target == store.ErrOptions }
 
 // serversOf returns the Redis client behind s if s was created by this package, and nil otherwise.
 func serversOf(s *store.Store) *servers {
