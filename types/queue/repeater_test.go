@@ -17,7 +17,8 @@ import (
 // An offsetClock is a system clock that can be set.
 type offsetClock struct{ offset atomic.Int64 }
 
-func (c *offsetClock) Now() time.Time                                  { return time.Now().Add(time.Duration(c.offset.Load())) }
+func (c *offsetClock) Now() time.Time { return time.Now().Add(time.Duration(c.offset.Load())) }
+
 func (c *offsetClock) AfterFunc(d time.Duration, f func()) store.Timer { return time.AfterFunc(d, f) }
 
 // scheduleTest runs test, which starts on a Saturday at midnight, and returns the jobs' scheduled times and the log.
