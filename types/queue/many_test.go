@@ -60,6 +60,7 @@ func TestLargeJobsAfterSmallOnes(t *testing.T) {
 }
 
 func TestLoopOverJobsMayCancelThem(t *testing.T) {
+	testenv.Sequential(t)
 	for state, delay := range map[State]time.Duration{Ready: 0, Delayed: time.Hour} {
 		for every := 1; every <= 3; every++ {
 			bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
@@ -93,6 +94,7 @@ func snoozeAll[T any](t *testing.T, q *Queue[T], n int, delay time.Duration) {
 }
 
 func TestCancelAllFindsJobsThatMove(t *testing.T) {
+	testenv.Sequential(t)
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{})
 		const jobs = 2*maxPageSize + 2

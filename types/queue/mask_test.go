@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/bridge/codec"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
@@ -74,6 +75,7 @@ func unmaskedData(masked string) string {
 }
 
 func TestMaskHidesPrintedForms(t *testing.T) {
+	testenv.Sequential(t)
 	const suffix = ": status 503: connection refused"
 	for _, secret := range maskedSecrets {
 		for place, job := range jobsHolding(t, secret) {
@@ -88,6 +90,7 @@ func TestMaskHidesPrintedForms(t *testing.T) {
 }
 
 func TestMaskHidesTruncatedStrings(t *testing.T) {
+	testenv.Sequential(t)
 	for _, secret := range maskedSecrets {
 		job := packedJob(t, []string{secret})
 		for _, form := range printedForms(secret) {

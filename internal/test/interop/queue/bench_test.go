@@ -21,12 +21,12 @@ type peer struct {
 	run func(workers int, handler func()) (stop func() error)
 }
 
-func residePeer(b *testing.B, on backend.Backend) peer {
+func residePeer(b *testing.B, on backend.Backend, o queue.JobOptions) peer {
 	q := queue.New[[]byte](on.Open(b), "bench", queue.Options{})
 	ctx := b.Context()
 	return peer{
 		add: func(payload []byte) error {
-			_, err := q.Add(ctx, payload)
+			_, err := q.AddWith(ctx, payload, o)
 			return err
 		},
 		run: func(workers int, handler func()) func() error {
@@ -97,13 +97,16 @@ func (p peer) process(b *testing.B, g int) {
 
 // BenchmarkQueue measures adding and processing jobs. g is the number of producers or workers.
 func BenchmarkQueue(b *testing.B) {
+	var plain queue.JobOptions
+	limited := queue.JobOptions{Limit: queue.Limit{Rate: 1e6}} // the rate is never reached
 	peers := []struct {
 		name string
 		open func(*testing.B) peer
 	}{
 		{"asynq", asynqPeer},
-		{"reside_on_redis", func(b *testing.B) peer { return residePeer(b, backend.Redis(b)) }},
-		{"reside", func(b *testing.B) peer { return residePeer(b, backend.Memory(b)) }},
+		{"reside_on_redis", func(b *testing.B) peer { return residePeer(b, backend.Redis(b), plain) }},
+		{"limited_on_redis", func(b *testing.B) peer { return residePeer(b, backend.Redis(b), limited) }},
+		{"reside", func(b *testing.B) peer { return residePeer(b, backend.Memory(b), plain) }},
 	}
 	for _, op := range []struct {
 		name    string
