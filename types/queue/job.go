@@ -85,7 +85,7 @@ func parseRecord(record, meta string) stored {
 	return s
 }
 
-// setMetadata records that the job has fields in the key meta. text is empty if it has only a last error there.
+// setMetadata records that the job may have fields in the key meta. text is empty if it has no metadata.
 func (s *stored) setMetadata(text string) {
 	s.metadata = parseMetadata(text)
 	s.hasMetadata = true

@@ -270,7 +270,7 @@ func (m *model) finish() {
 		m.postpone(j, modelBackoff)
 	}
 	for range 1 + m.random.IntN(2) { // a pool repeats a call whose reply was lost
-		m.send(request{results: []result{res}})
+		m.send(request{results: []result{res}, scan: m.oneIn(2)})
 	}
 }
 

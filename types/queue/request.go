@@ -47,30 +47,48 @@ type response struct {
 
 // send runs the script, or its fast path.
 func (q *queue) send(ctx context.Context, r request) (response, error) {
-	// Most requests only acknowledge jobs, so those leases go straight into the arguments.
-	const common = 3
-	args := append(make([]any, 0, common+len(r.results)), millis(q.opts.Lease), r.wanted, r.prefix)
-	var renewals, actions []any
+	onlyAcks := !slices.ContainsFunc(r.results, func(res result) bool { return res.action != actionAck })
+	if onlyAcks && r.lostPrefix == "" && !r.scan {
+		rows, err := q.sendFast(ctx, r)
+		if len(rows) == 0 || rows[0].kind() != "declined" {
+			return parseResponse(rows, false), err
+		}
+	}
+
+	var acks, metadataAcks, renewals, actions []any
 	for _, res := range r.results {
 		switch {
 		case res.action == actionAck && !res.hasMetadata:
-			args = append(args, res.name)
+			acks = append(acks, res.name)
+		case res.action == actionAck:
+			metadataAcks = append(metadataAcks, res.name, res.id, res.uniqueID)
 		case res.action == actionRenew:
 			renewals = append(renewals, res.name)
 		default:
 			actions = res.appendArgs(actions)
 		}
 	}
-
-	acks := args[common:]
-	if len(acks) == len(r.results) && r.lostPrefix == "" && !r.scan {
-		rows, err := fastExchangeScript.run(ctx, q.store, q.keys[:uniqueKey+1], args...)
-		return parseResponse(rows), err
+	options := []any{
+		millis(q.opts.Lease), r.wanted, r.prefix, r.lostPrefix, r.scan, r.repair, r.limitedFirst, r.expiredBy,
+		len(acks), len(metadataAcks), len(renewals),
 	}
-	options := []any{r.lostPrefix, r.scan, r.repair, r.limitedFirst, r.expiredBy, len(acks), len(renewals)}
-	args = slices.Concat(args[:common], options, acks, renewals, actions)
+	args := slices.Concat(options, acks, metadataAcks, renewals, actions)
 	rows, err := exchangeScript.run(ctx, q.store, q.keys, args...)
-	return parseResponse(rows), err
+	return parseResponse(rows, true), err
+}
+
+// sendFast runs exchange_fast.lua.
+func (q *queue) sendFast(ctx context.Context, r request) ([]row, error) {
+	args := append(make([]any, 0, 4+len(r.results)), millis(q.opts.Lease), r.wanted, r.prefix, len(r.results))
+	for _, res := range r.results {
+		args = append(args, res.name)
+	}
+	for _, res := range r.results {
+		if res.hasMetadata {
+			args = append(args, res.id, res.uniqueID)
+		}
+	}
+	return fastExchangeScript.run(ctx, q.store, q.keys[:uniqueKey+1], args...)
 }
 
 // appendArgs appends the arguments of the script's function finish.
@@ -92,7 +110,9 @@ func (r result) appendArgs(args []any) []any {
 	return append(args, r.name, r.action, r.id, millis(r.delay), metadata, lastError, header, value)
 }
 
-func parseResponse(rows []row) (resp response) {
+// parseResponse parses a reply. mayHaveErrors is false if all jobs come from the ready list. Any other job may have its
+// last error in the key meta, which acknowledging it must delete.
+func parseResponse(rows []row, mayHaveErrors bool) (resp response) {
 	var latest []*lease // of the last row of jobs
 	for _, r := range rows {
 		switch r.kind() {
@@ -103,9 +123,10 @@ func parseResponse(rows []row) (resp response) {
 			latest = parseLeases(r[1:])
 			resp.expired = append(resp.expired, latest...)
 		case "metadata":
-			name := r.text("lease")
-			if i := slices.IndexFunc(latest, func(l *lease) bool { return l.name == name }); i >= 0 && !latest[i].corrupt {
-				latest[i].setMetadata(r.text("metadata"))
+			for i, text := range r[1:] {
+				if l := latest[i]; !l.corrupt && (text != "" || mayHaveErrors) {
+					l.setMetadata(text)
+				}
 			}
 		case "lost":
 			resp.lost = append(resp.lost, r.text("lost"))

@@ -86,13 +86,13 @@ func TestExpiredLeases(t *testing.T) {
 func TestStaleActionsAreIgnored(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{})
+		id := add(t, q, 7)
 		apply := func(name, action string) (lost []string) {
-			l := &lease{name: name, stored: stored{hasMetadata: name == "b1"}} // the retry has a last error
+			l := &lease{name: name, stored: stored{id: id, hasMetadata: name == "b1"}} // the retry has a last error
 			reply, err := q.untyped.send(t.Context(), request{results: []result{{lease: l, action: action}}})
 			require.NoError(t, err)
 			return reply.lost
 		}
-		add(t, q, 7)
 		claim(t, q, "a")
 		pass(time.Second)
 		claim(t, q, "b")

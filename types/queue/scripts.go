@@ -113,8 +113,8 @@ func (q *queue) walk(ctx context.Context, run runFunc, args ...any) ([]row, erro
 	return rows, err
 }
 
-// A row is a part of a script's reply. It alternates between names and values. Its methods return the zero value for a
-// missing name.
+// A row is a part of a script's reply. Most rows alternate between names and values, and the others are a name and a
+// list. The methods return the zero value for a missing name.
 type row []string
 
 // onlyRow returns the row of a reply that has one.

@@ -3,11 +3,14 @@
 --
 -- The script is safe to repeat. A lease's name is never reused, so an action on a lease that has ended has no effect.
 
-local lostPrefix, scan, repair, limitedFirst, expiredBy, acks, renewals = unpack(ARGV, 4, 10)
+local lostPrefix, scan, repair, limitedFirst, expiredBy = unpack(ARGV, 4, 8)
 
--- The names of the leases to acknowledge and to renew follow, and then the arguments of finish for each other action.
-local firstAck = 11
-local firstRenewal = firstAck + acks
+-- Four lists follow, after the lengths of the first three. They hold the arguments of acknowledge,
+-- acknowledgeWithMetadata, renew and finish.
+local acks, metadataAcks, renewals = unpack(ARGV, 9, 11)
+local firstAck = 12
+local firstMetadataAck = firstAck + acks
+local firstRenewal = firstMetadataAck + metadataAcks
 local firstAction = firstRenewal + renewals
 local hasActions = firstAction <= #ARGV
 
@@ -56,17 +59,15 @@ local function retry(id, metadata, lastError, record, delay)
 	end
 end
 
--- finish applies an action that ends a lease, and reports whether the lease existed. header and value are empty unless
+-- finish retries, releases or buries a job, and reports whether its lease existed. header and value are empty unless
 -- the job needs a new record.
 local function finish(name, action, id, delay, metadata, lastError, header, value)
-	local unchanged = action ~= 'ack' and header == '' and call('HGET', running, name)
+	local unchanged = header == '' and call('HGET', running, name)
 	call('ZREM', leases, name)
 	if call('HDEL', running, name) == 0 then
 		return false
 	end
-	if action == 'ack' then
-		forget(id)
-	elseif action == 'bury' then
+	if action == 'bury' then
 		bury(id, metadata, lastError, header, value)
 	else
 		retry(id, metadata, lastError, unchanged or header .. value, delay)
@@ -154,10 +155,12 @@ local function scanAndClaim()
 	end
 	takeOverExpired()
 	if replySize < maxBytes then
-		claim(call('EXISTS', meta, errors) > 0, jobSource(limitedFirst == '1'))
+		local hasMetadata = call('EXISTS', meta, errors) > 0
+		claim(hasMetadata, jobSource(limitedFirst == '1', hasMetadata))
 	end
-	if replySize >= maxBytes then
-		addWaits(now, math.huge) -- reading another record could exceed the script's memory
+	-- After large jobs, reading another record could exceed the script's memory.
+	if dueLeft > 0 or replySize >= maxBytes then
+		addWaits(now, math.huge)
 	else
 		addWaits(math.min(firstScore(scheduled), firstScore(limits)), firstScore(leases))
 	end
@@ -166,7 +169,8 @@ end
 if full then
 	table.insert(reply, {'full', true})
 end
-acknowledge(firstAck, firstRenewal - 1)
+acknowledge(firstAck, firstMetadataAck - 1)
+acknowledgeWithMetadata(firstMetadataAck, firstRenewal - 1)
 for i = firstRenewal, firstAction - 1 do
 	if not renew(ARGV[i]) then
 		table.insert(reply, {'lost', ARGV[i]})

@@ -1,8 +1,42 @@
--- The fast path of exchange.lua. It claims jobs from the ready list, and acknowledges the leases that are named after
--- its first three arguments. It repeats lease.lua without functions, which every call would have to create.
+-- The fast path of exchange.lua. It only claims jobs from the ready list and acknowledges jobs. It repeats lease.lua
+-- without functions, which every call would have to create.
+--
+-- ARGV begins as for lease.lua. The number of leases to acknowledge and their names follow, and then the ID and the
+-- unique ID of each of their jobs that has metadata. In an unusual case the script changes nothing and declines.
 
 local leaseTime, wanted, prefix = ARGV[1], ARGV[2] + 0, ARGV[3]
+local firstAck = 5
+local lastAck = 4 + ARGV[4]
 local expiry = (now + leaseTime) .. '' -- formatted once for all leases
+
+if #ARGV > lastAck then
+	for _, score in ipairs(call('ZMSCORE', leases, unpack(ARGV, firstAck, lastAck))) do
+		if not score then
+			return {{'declined', true}} -- the job's next attempt may need the metadata
+		end
+	end
+	local fields = {}
+	local uniqueIDs = {}
+	local holders = {}
+	for i = lastAck + 1, #ARGV, 2 do
+		local id, uniqueID = ARGV[i], ARGV[i + 1]
+		fields[#fields + 1] = id
+		fields[#fields + 1] = id .. ' error'
+		if uniqueID ~= '' then
+			uniqueIDs[#uniqueIDs + 1] = uniqueID
+			holders[#holders + 1] = id
+		end
+	end
+	if #uniqueIDs > 0 then
+		for i, entry in ipairs(call('HMGET', unique, unpack(uniqueIDs))) do
+			if string.match(entry or '', '^([^ ]*) [^ ]*$') ~= holders[i] then
+				return {{'declined', true}} -- another job has the unique ID, or waits for it
+			end
+		end
+		call('HDEL', unique, unpack(uniqueIDs))
+	end
+	call('HDEL', meta, unpack(fields))
+end
 
 -- Usually neither key exists, so one call checks both.
 local eitherExists = call('EXISTS', meta, paused) > 0
@@ -30,22 +64,14 @@ end
 if #scores > 0 then
 	call('HSET', running, unpack(jobs, 2))
 	call('ZADD', leases, unpack(scores))
-end
-
-if eitherExists then
-	for i = 2, #jobs, 2 do
-		local name, id = jobs[i], idOf(jobs[i + 1])
-		local metadata = call('HGET', meta, id)
-		if metadata then
-			locateUnique(id, metadata, '@' .. name)
-			table.insert(reply, {'metadata', metadata, 'lease', name})
-		end
+	if eitherExists then
+		table.insert(reply, {'metadata', unpack(noteLeases(jobs))})
 	end
 end
 
 -- This comes last, so that the keys of running jobs are not deleted and created again.
-if #ARGV > 3 then
-	call('ZREM', leases, unpack(ARGV, 4))
-	call('HDEL', running, unpack(ARGV, 4))
+if lastAck >= firstAck then
+	call('ZREM', leases, unpack(ARGV, firstAck, lastAck))
+	call('HDEL', running, unpack(ARGV, firstAck, lastAck))
 end
 return reply

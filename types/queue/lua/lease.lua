@@ -8,19 +8,11 @@ local reply = {}
 local replySize = 0 -- of its records
 
 -- report adds a row of jobs to the reply: how the pool has obtained them, and then the lease name and
--- the record of each. A row with metadata follows for each job that has any.
+-- the record of each. If the queue has any metadata, a row with that of each job follows.
 local function report(jobs, hasMetadata)
 	reply[#reply + 1] = jobs
-	if not hasMetadata then
-		return
-	end
-	for i = 2, #jobs, 2 do
-		local name, id = jobs[i], idOf(jobs[i + 1])
-		local metadata, lastError = unpack(call('HMGET', meta, id, id .. ' error'))
-		if metadata or lastError then
-			locateUnique(id, metadata or '', '@' .. name)
-			reply[#reply + 1] = {'metadata', metadata, 'lease', name}
-		end
+	if hasMetadata then
+		table.insert(reply, {'metadata', unpack(noteLeases(jobs))})
 	end
 end
 
@@ -57,5 +49,27 @@ local function acknowledge(first, last)
 	if first <= last then
 		call('ZREM', leases, unpack(ARGV, first, last))
 		call('HDEL', running, unpack(ARGV, first, last))
+	end
+end
+
+-- acknowledgeWithMetadata deletes the jobs whose lease names, IDs and unique IDs are in a range of ARGV.
+local function acknowledgeWithMetadata(first, last)
+	local names = {}
+	local fields = {}
+	for i = first, last, 3 do
+		local name, id, uniqueID = ARGV[i], ARGV[i + 1], ARGV[i + 2]
+		-- If the lease has ended, the job's next attempt still needs the metadata.
+		if call('HDEL', running, name) == 1 then
+			names[#names + 1] = name
+			fields[#fields + 1] = id
+			fields[#fields + 1] = id .. ' error'
+			if uniqueID ~= '' then
+				freeUniqueID(id, uniqueID)
+			end
+		end
+	end
+	if #names > 0 then
+		call('ZREM', leases, unpack(names))
+		call('HDEL', meta, unpack(fields))
 	end
 end

@@ -3,6 +3,9 @@
 -- skipsLeft bounds the steps of a script that yield no job.
 local skipsLeft = 1000
 
+-- dueLeft is the number of scheduled jobs that precede the ready list.
+local dueLeft = 0
+
 -- limitsDue is false if no rate limit can have a job to run.
 local limitsDue = true
 
@@ -51,18 +54,18 @@ local function popLimited()
 	return nil
 end
 
--- popScheduled removes the first job that was due by the given time, and returns its record, or nil. A job with a rate
--- limit joins the others of that limit instead.
-local function popScheduled(dueBy)
-	while skipsLeft > 0 do
-		local record, score = firstBetween(scheduled, '-inf', dueBy)
-		if not record then
-			break
+-- popScheduled removes the first of the due jobs, and returns its record, or nil. A job with a rate limit joins the
+-- others of that limit instead. hasMetadata is false if the queue has neither metadata nor errors.
+local function popScheduled(hasMetadata)
+	while dueLeft > 0 and skipsLeft > 0 do
+		dueLeft = dueLeft - 1
+		local record, score = unpack(call('ZPOPMIN', scheduled))
+		if not hasMetadata then
+			return record
 		end
 		local id = idOf(record)
 		local limit = limitOf(metadataOf(id))
 		local lastError = takeError(id, score)
-		call('ZREMRANGEBYRANK', scheduled, '0', '0')
 		if lastError then
 			call('HSET', meta, id .. ' error', lastError)
 		end
@@ -79,22 +82,21 @@ end
 
 -- jobSource returns a function that removes the next job and returns its record. Jobs with and without a rate limit
 -- take turns, so that a backlog of one kind does not delay the other.
-local function jobSource(limitedFirst)
-	-- A scheduled job precedes the ready list only if it became due first, so that neither can starve the other.
-	local dueBy = call('ZCOUNT', scheduled, '-inf', now) > 0 and math.min(now, firstAdded())
-
-	local function popUnlimited()
-		local record = dueBy and popScheduled(dueBy)
-		if record then
-			return record
-		end
-		dueBy = false
-		return popReady()
+local function jobSource(limitedFirst, hasMetadata)
+	if call('ZCOUNT', scheduled, '-inf', now) > 0 then
+		-- A scheduled job precedes the ready list only if it became due first, so that neither can starve the other.
+		dueLeft = call('ZCOUNT', scheduled, '-inf', math.min(now, firstAdded()))
 	end
+	if hasMetadata then
+		-- A server does not roll a script back, so a key of another type must stop it before it removes a job.
+		call('HLEN', meta)
+		call('ZCARD', errors)
+	end
+	limitsDue = call('ZCARD', limits) > 0
 
 	return function()
 		local record = limitedFirst and popLimited()
 		limitedFirst = not limitedFirst
-		return record or popUnlimited() or popLimited()
+		return record or popScheduled(hasMetadata) or popReady() or popLimited()
 	end
 end

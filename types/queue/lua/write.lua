@@ -10,7 +10,11 @@ local function putScheduled(record, score)
 	local id = idOf(record)
 	call('ZADD', scheduled, score, record)
 	local metadata, searched = unpack(call('HMGET', meta, id, id .. ' location'))
-	locateUnique(id, metadata or '', score)
+	local uniqueID = metadata and uniqueIDOf(metadata)
+	local entry = uniqueID and relocate(call('HGET', unique, uniqueID), id, score)
+	if entry then
+		call('HSET', unique, uniqueID, entry)
+	end
 	if searched then
 		call('HSET', meta, id .. ' location', score)
 	end
@@ -48,14 +52,8 @@ local function unhold(record, uniqueID, due)
 	schedule(record, due, '')
 end
 
--- forget deletes the metadata of a job that has ended, and frees its unique ID or passes it to the next job. uniqueID
--- is needed only if the metadata may be missing.
-local function forget(id, uniqueID)
-	uniqueID = uniqueIDOf(metadataOf(id)) or uniqueID
-	call('HDEL', meta, id, id .. ' error', id .. ' location')
-	if not uniqueID then
-		return
-	end
+-- freeUniqueID frees the unique ID of a job that has ended, or passes it to the next job.
+local function freeUniqueID(id, uniqueID)
 	local entry = readUnique(uniqueID)
 	if entry.holder == id then
 		call('HDEL', unique, uniqueID)
@@ -65,6 +63,16 @@ local function forget(id, uniqueID)
 		end
 	elseif entry.nextID == id then
 		call('HSET', unique, uniqueID, entry.holder .. ' ' .. entry.location)
+	end
+end
+
+-- forget deletes the metadata of a job that has ended, and frees its unique ID. uniqueID is needed only if the metadata
+-- may be missing.
+local function forget(id, uniqueID)
+	uniqueID = uniqueIDOf(metadataOf(id)) or uniqueID
+	call('HDEL', meta, id, id .. ' error', id .. ' location')
+	if uniqueID then
+		freeUniqueID(id, uniqueID)
 	end
 end
 
