@@ -42,7 +42,7 @@
 // Each failed attempt is logged to the store's logger, with the names of the queue and the job and the handler's
 // error. Similar errors are logged up to 10 times a minute. Unless [Options.LogJobData] is set, the job's strings, byte
 // slices, unique ID and headers are masked in the error, even if they are escaped, and so are the paths and queries of
-// all URLs. The job's numbers, single lower-case words from its sentences, and other data, such as hashes, are not. A
+// HTTP URLs. The job's numbers, single lower-case words from its sentences, and other data, such as hashes, are not. A
 // record has a trace_id if the store has a tracer or the job has a traceparent header. The debug page (store/debug)
 // shows the jobs, their errors and the schedules, and can retry, cancel and pause. store/metrics has metrics and traces.
 //

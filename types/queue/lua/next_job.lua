@@ -91,6 +91,8 @@ local function jobSource(limitedFirst, hasMetadata)
 		-- A server does not roll a script back, so a key of another type must stop it before it removes a job.
 		call('HLEN', meta)
 		call('ZCARD', errors)
+		call('ZCARD', buckets)
+		call('HLEN', unique)
 	end
 	limitsDue = call('ZCARD', limits) > 0
 
