@@ -112,7 +112,7 @@ func layers() []row {
 		{"types/limiter", []string{"internal/base/overcommit", "internal/base/ctxcall", "internal/cluster", "internal/command", "internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "internal/bridge/scriptrun"}},
 		{"types/queue/internal/cron", nil},
 		{"types/queue/internal/mask", nil},
-		{"types/queue", []string{"internal/base/overcommit", xxhash, "internal/bridge/evictable", "types/queue/internal/...", "internal/sharding", "internal/engine/runner", "internal/engine/protected", "internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "internal/bridge/scriptrun", "internal/command", "internal/engine"}},
+		{"types/queue", []string{"internal/base/overcommit", xxhash, "internal/bridge/evictable", "types/queue/internal/cron", "types/queue/internal/mask", "internal/sharding", "internal/engine/runner", "internal/engine/protected", "internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "internal/bridge/scriptrun", "internal/command", "internal/engine"}},
 		{"types/table/internal/tuple", nil},
 		{"types/table/internal/storage", []string{"types/table/internal/tuple", "internal/command", "internal/command/arg", "internal/command/reply",
 			"internal/ds/...", "internal/engine", "internal/engine/protected", "internal/engine/runner"}},
