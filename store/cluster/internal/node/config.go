@@ -42,6 +42,8 @@ type Config struct {
 
 	// NewAddr means that the system has chosen Addr, so that no cluster can be trying to connect to it.
 	NewAddr bool
+	// Version is the version of the module, for the status.
+	Version string
 	// MaxLevel is the highest feature level that the node supports.
 	MaxLevel uint64
 	// HandoverTimeout is how long a closing node waits for progress.

@@ -271,6 +271,7 @@ func (g *group) report() protocol.Copy {
 		Busy:        g.unsynced > 0 || g.data.backlog.Load() > maxBacklog/4,
 	}
 	c.Corruption = g.corruption
+	c.Level = uint64(g.data.eng.FeatureLevel())
 	if l := g.lead; l != nil {
 		c.Serving = l.phase == serving
 		c.Incoming = l.incoming

@@ -53,6 +53,8 @@ func (n *Node) extension() protocol.Extension {
 		Unreliable:  n.now < n.stall.unreliableUntil,
 		Level:       n.level(),
 		Published:   n.broker.sent,
+		Revision:    protocol.Revision,
+		Version:     n.cfg.Version,
 	}
 	if n.now < n.stall.listedUntil {
 		e.Stall = n.stall.cause

@@ -19,13 +19,29 @@ type Extension struct {
 	Level       uint64   // the highest feature level of its copies
 	Published   uint64   // the sequence number of its last published message
 	Departing   []NodeID // the reachable nodes that it knows to be closing or leaving
+
+	// Revision counts the groups of fields that were appended later. Those that the sender lacks are zero.
+	Revision int
+
+	// These need revision 1.
+	Version   string // of the sender's module, for operators
+	HasBackup bool   // the node is configured to found its cluster from a backup
+	Restoring bool   // it is loading that backup, or waits for a majority to store it
+	Empty     bool   // it has no directory, has never been ready, and would lose nothing by a restart
 }
+
+// Revision is the newest revision of an Extension.
+const Revision = 1
 
 // A CopyExtension holds the fields that protocol version 2 adds to a Copy.
 type CopyExtension struct {
 	Corruption string // the reason why the member no longer takes part in Raft, or empty
 	Routed     bool   // the node reaches a leader of the shard
 	Sent       uint64 // on a leader, the bytes of snapshots that it has sent, not counting repetitions
+
+	// These need revision 1.
+	Probation bool   // on a leader, Incoming has caught up, and gets its vote when its probation ends
+	Level     uint64 // the feature level of the copy
 }
 
 func (r *Report) walkExtension(c *codec) {
@@ -43,7 +59,25 @@ func (r *Report) walkExtension(c *codec) {
 			c.flag(&p.Routed)
 			c.numbers(&p.Sent)
 		}
+
+		// Revision 0 ends here, without a number.
+		if r.Revision > 0 || (c.decoding && len(c.buf) > 0) {
+			bounded(c, &r.Revision, 1, math.MaxInt32)
+			r.walkRevision1(c)
+		}
 	})
+}
+
+func (r *Report) walkRevision1(c *codec) {
+	c.text(&r.Version)
+	c.flag(&r.HasBackup)
+	c.flag(&r.Restoring)
+	c.flag(&r.Empty)
+	for i := range r.Copies {
+		p := &r.Copies[i]
+		c.flag(&p.Probation)
+		bounded(c, &p.Level, 0, math.MaxInt32)
+	}
 }
 
 // Version1 returns the report that makes a node of protocol version 1 treat the sender as nearly as possible as r asks.
