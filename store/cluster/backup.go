@@ -207,7 +207,7 @@ func (n *Node) writeCopy(ctx context.Context, shard int, w io.Writer) error {
 
 // Restore writes the contents of a backup to the cluster, which must have no keys and no other writers. It first loads
 // the whole backup into this process's memory, so a corrupt one changes nothing. It is not atomic: after any other
-// failure, flush the cluster and call it again.
+// failure, flush the cluster and call it again. To restore before the first write, use [Options.InitialBackup].
 func (n *Node) Restore(ctx context.Context, r io.Reader) error {
 	if _, err := backup.Restore(ctx, n.store, r, false); err != nil {
 		return fmt.Errorf("cluster: cannot restore the backup: %w", err)

@@ -24,6 +24,7 @@ import (
 // Open starts a node, and waits until it has founded or joined a cluster. The first Size nodes must therefore be opened
 // concurrently. A node that restarts from its directory does not wait for its peers. ctx applies only to Open; if it is
 // done first, the error says why the node was still waiting.
+// With [Options.InitialBackup], ctx must leave time for the restore.
 //
 // The stores can be used at once: their calls wait for the election of a leader. See also [Node.Ready].
 func Open(ctx context.Context, o Options) (*Node, error) {
@@ -104,6 +105,9 @@ func (n *Node) load(ctx context.Context) (err error) {
 		Rand:            rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		Go:              n.tasks.Go,
 		OnGap:           func() { n.server.DropSubscribers() }, // n.server is not set yet
+	}
+	if opts.InitialBackup != nil {
+		cfg.LoadBackup = n.loadInitialBackup
 	}
 
 	var stored disk.Contents

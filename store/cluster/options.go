@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"strings"
@@ -48,6 +49,16 @@ type Options struct {
 	// Dir is the directory in which the node stores its copies. Each write is synced there before the node
 	// acknowledges it. The default is to store them only in memory.
 	Dir string
+	// InitialBackup opens the backup that a new cluster starts with, such as one from [Node.Backup]. Only the node that
+	// founds the cluster calls it, so it never affects an existing cluster. Set it on all nodes that may vote. It must
+	// return when ctx is done. If there is no backup yet, it may return nil and no error, and the cluster starts empty.
+	//
+	// [Open] waits until a majority has stored the data. If the backup cannot be read, it fails on the founding node,
+	// and the others keep waiting. The default is to start empty.
+	InitialBackup func(ctx context.Context) (io.ReadCloser, error)
+	// MaxBackupAge is the age above which InitialBackup is rejected. It is required without Dir, because such nodes found
+	// a new cluster whenever all of them restart, which must not bring back a forgotten backup. The default is no limit.
+	MaxBackupAge time.Duration
 
 	// Timeout is how long a leader may be silent before another is elected, at least 50 ms. It should be the same on
 	// all nodes, and ten times the round-trip time or more. The default is 1 second.
@@ -58,7 +69,8 @@ type Options struct {
 	// election timeouts.
 	ReplaceAfter time.Duration
 	// AutoRecover makes a shard that has had no majority for ReplaceAfter restart from its best reachable copy, or
-	// empty, as with [Node.Recover]. It must be set on every node, and cannot be combined with Dir.
+	// empty, as with [Node.Recover]. It must be set on every node, and cannot be combined with Dir. Size nodes then
+	// also found a cluster after ReplaceAfter although other peers do not answer.
 	//
 	// It is meant for caches, and is unsafe for locks and jobs: it gives up linearizability under a partition. Each
 	// side then accepts writes, and when the sides meet, those of all but one are lost. The default is false.
@@ -136,8 +148,11 @@ func (o *Options) check() error {
 		return errors.New("cluster: Options.Peers is not set; for a single node, set Size to 1")
 	case o.Timeout < minTimeout:
 		return fmt.Errorf("cluster: Options.Timeout is %v, but must be at least %v", o.Timeout, minTimeout)
-	case o.ReplaceAfter < 0 || o.MaxMemory < 0:
-		return errors.New("cluster: Options.ReplaceAfter and Options.MaxMemory must not be negative")
+	case o.ReplaceAfter < 0 || o.MaxMemory < 0 || o.MaxBackupAge < 0:
+		return errors.New("cluster: Options.MaxBackupAge, Options.ReplaceAfter and Options.MaxMemory must not be negative")
+	case o.InitialBackup != nil && o.Dir == "" && !o.NonVoter && o.MaxBackupAge == 0:
+		return errors.New("cluster: Options.InitialBackup without Options.Dir requires Options.MaxBackupAge, " +
+			"because the backup is restored whenever all nodes restart")
 	case o.AutoRecover && o.Dir != "":
 		return errors.New("cluster: Options.AutoRecover can lose acknowledged writes, so it cannot be combined with Options.Dir")
 	case o.Server.ReplicaOf != "" || o.Server.Cluster != nil || o.Server.ConfigFile != "":

@@ -23,6 +23,10 @@ var ErrNotEmpty = errors.New("the cluster is not empty; flush it first")
 
 var errTooLarge = errors.New("the backup does not fit in the cluster's memory limit")
 
+func databaseError(db int) error {
+	return fmt.Errorf("the backup has keys in database %d, but a cluster has only database 0", db)
+}
+
 // Restore loads a backup into memory, which verifies it, and then writes its keys and function libraries to dst, the
 // remote store of a cluster. The cluster must be empty unless flush is set, in which case its keys and libraries are
 // deleted once the backup is verified. Restore returns the number of keys.
@@ -67,23 +71,31 @@ func (r *restorer) load(ctx context.Context, backup io.Reader) (err error) {
 	eng := bridge.Engine(r.src)
 	for db := 1; db < eng.Databases(); db++ {
 		if eng.Len(db) > 0 {
-			return fmt.Errorf("the backup has keys in database %d, but a cluster has only database 0", db)
+			return databaseError(db)
 		}
 	}
-	if err := r.checkLibraries(ctx); err != nil {
-		return fmt.Errorf("the backup's function libraries cannot be loaded: %w", err)
+	if err := checkLibraries(ctx, eng.Libraries()); err != nil {
+		return err
 	}
 	r.keys, err = r.src.Keys(ctx, "*")
 	return err
 }
 
-// checkLibraries loads the function libraries into src again, with the checks of FUNCTION RESTORE. Libraries that come
-// from different shards may register the same function.
-func (r *restorer) checkLibraries(ctx context.Context) error {
-	e := bridge.Engine(r.src)
+// checkLibraries applies the checks of FUNCTION RESTORE to the function libraries of a backup. Libraries that come from
+// different shards may register the same function.
+func checkLibraries(ctx context.Context, stored engine.Libraries) error {
+	e := engine.New(engine.Options{Databases: 1, Stripes: 1})
+	defer e.Close()
+	if err := loadLibraries(ctx, e, stored); err != nil {
+		return fmt.Errorf("the backup's function libraries cannot be loaded: %w", err)
+	}
+	return nil
+}
+
+func loadLibraries(ctx context.Context, e *engine.Engine, stored engine.Libraries) error {
 	registry := scripting.NewRegistry(e)
 	var libraries []*scripting.Library
-	for _, l := range e.Libraries() {
+	for _, l := range stored {
 		compiled, err := registry.CompileLibrary(l.Source, true)
 		if err != nil {
 			return err

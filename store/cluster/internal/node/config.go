@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"io"
 	"math/rand/v2"
 
@@ -23,7 +24,7 @@ const (
 	forgetAfter    = 60 * ElectionTimeout    // after this silence, a node that has no copy is forgotten
 	stallTimeout   = 10 * ElectionTimeout    // limits a round, a write to the disk, and an attempt to found a cluster
 	balanceDelay   = ElectionTimeout / 2     // how long the cluster must be healthy before each step of balancing
-	probation      = 30 * ElectionTimeout    // how long a node must be up before balancing lets a majority depend on it
+	probation      = 30 * ElectionTimeout    // how long a node must be up before a majority may depend on it
 	foundingDelay  = ElectionTimeout * 4 / 5 // how long the nodes of an existing cluster may take to connect to a known address
 )
 
@@ -50,6 +51,8 @@ type Config struct {
 	HandoverTimeout Ticks
 	// ReplaceAfter returns how long a node may be unreachable before its copies are replaced.
 	ReplaceAfter func(durable bool) Ticks
+	// LoadBackup, if not nil, loads the initial data of a new cluster into one empty engine per shard.
+	LoadBackup func(ctx context.Context, shards []*engine.Engine) error
 	// RetainBytes is the size of the applied entries that each shard keeps in memory for lagging followers.
 	RetainBytes int64
 	// CheckpointBytes is the least growth of the log on disk that causes new snapshots, if the disk has room.

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/store/cluster/internal/disk"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 	"github.com/residedb/reside/store/cluster/internal/transport"
 )
@@ -17,6 +19,8 @@ import (
 // the others accept it. A node commits to a cluster once Size nodes have accepted it, and the cluster becomes active
 // once Size nodes have committed. A node commits only once, and Size is more than half of the nodes, so even nodes
 // with different lists of seeds activate only one cluster.
+//
+// See restore.go for a cluster that starts from a backup, and rejoin.go for a node that changes its cluster.
 
 // Errors for a node that cannot belong to the cluster of its peers.
 var (
@@ -29,6 +33,10 @@ type founding struct {
 	abandoned uint64 // the last proposal that timed out
 	saving    bool   // a new identity is being written
 	joining   bool   // see protocol.Report
+	belonged  Ticks  // the last time at which the node had no reason to leave its cluster
+
+	// left holds, for each cluster that the node has left, its next member ID in each shard.
+	left map[uint64][]uint64
 }
 
 // loadIdentity sets the node's identity from its stored form, or creates one if stored is empty.
@@ -72,6 +80,8 @@ func (n *Node) found() {
 		n.enter(protocol.Active, best.Cluster)
 	case n.cfg.NonVoter:
 		// The node must not count toward Size, so it waits for an active cluster.
+	case own.Phase == protocol.Committed && n.awaitsSource():
+		// Until the source is Active, the shards would seem to have lost all of their copies.
 	case own.Phase != protocol.Searching && n.countInPhase(own.Phase) >= own.Cluster.Size:
 		n.enter(own.Phase+1, own.Cluster)
 	case own.Phase == protocol.Committed:
@@ -98,8 +108,7 @@ func (n *Node) bestOffer() (best *protocol.Report) {
 	for _, seed := range n.peers.seeds {
 		r, err := n.checkSeed(seed)
 		switch {
-		case err != nil, r.Phase == protocol.Searching:
-		case r.Phase == protocol.Proposed && r.Cluster.ID == n.founding.abandoned:
+		case err != nil, !n.acceptable(r):
 		case best != nil && best.Phase == protocol.Active:
 			if r.Phase == protocol.Active && len(r.Peers) > len(best.Peers) {
 				best = r
@@ -109,6 +118,27 @@ func (n *Node) bestOffer() (best *protocol.Report) {
 		}
 	}
 	return best
+}
+
+// acceptable reports whether the sender of r offers a cluster that this node may join.
+func (n *Node) acceptable(r *protocol.Report) bool {
+	switch {
+	case r.Phase == protocol.Searching, ending(r):
+		return false
+	case r.Empty && n.founding.left[r.Cluster.ID] != nil:
+		return false // the sender is about to leave that cluster too
+	case r.Phase == protocol.Proposed:
+		skipsBackup := n.cfg.LoadBackup != nil && r.Cluster.Source() == 0
+		return !skipsBackup && r.Cluster.ID != n.founding.abandoned
+	}
+	return true
+}
+
+// ending reports whether the sender of r and all members that it reaches are closing. They do not wait for a node that
+// joins now, which would be left in a cluster without voters.
+func ending(r *protocol.Report) bool {
+	// A report of protocol version 1 lists no departing nodes, and shows a NonVoter as closing.
+	return r.State != protocol.Up && len(r.Departing) == len(r.Peers)
 }
 
 // countInPhase returns the number of nodes, including this one, that have reached a phase in this node's cluster.
@@ -132,37 +162,54 @@ func (n *Node) propose() {
 
 	for _, p := range n.peers.list {
 		if p.reachable {
-			if r, err := n.checkSeed(p.probe()); err == nil && r.Phase == protocol.Active {
+			if r, err := n.checkSeed(p.probe()); err == nil && r.Phase == protocol.Active && n.acceptable(r) {
 				n.enter(protocol.Active, r.Cluster)
 				return
 			}
 		}
 	}
 
-	if founders[0] != n.id {
-		return
-	}
-
 	// A cluster that knows this address gets time to connect, or the node would found an empty one beside it.
 	if n.now < foundingDelay && !n.cfg.NewAddr {
 		return
 	}
+	if proposer(founders).Node != n.id {
+		return
+	}
 
 	// The first voters are chosen among the founders, and should have disks if there are enough of those.
-	durable := slices.DeleteFunc(slices.Clone(founders), func(id protocol.NodeID) bool {
-		if id == n.id {
-			return n.cfg.Dir == nil
-		}
-		return !n.peer(id).report.Durable
-	})
+	durable := slices.DeleteFunc(slices.Clone(founders), func(r *protocol.Report) bool { return !r.Durable })
 	if len(durable) >= n.cfg.Copies {
 		founders = durable
 	}
 
 	c := n.identity.Cluster
-	c.ID = n.cfg.Rand.Uint64() | 1 // 0 means no cluster
-	c.Founders = founders[:min(len(founders), protocol.MaxNodes)]
+	limit := protocol.MaxNodes
+	var source protocol.NodeID
+	if n.cfg.LoadBackup != nil {
+		// The backup is loaded first, so that no node commits to a cluster that cannot start.
+		if loaded := n.loadBackup(); !loaded {
+			return
+		}
+		source = n.id
+		c.Founders = []protocol.NodeID{source}
+		limit = n.cfg.Copies
+	}
+	for _, r := range founders {
+		if r.Node != source && len(c.Founders) < limit {
+			c.Founders = append(c.Founders, r.Node)
+		}
+	}
+
+	slices.Sort(c.Founders)
+	c.SetNewID(n.cfg.Rand, n.cfg.Front.Clock().Now(), source)
 	n.enter(protocol.Proposed, c)
+}
+
+// proposer returns the first of the founders that has a backup, or else the first of all.
+func proposer(founders []*protocol.Report) *protocol.Report {
+	i := slices.IndexFunc(founders, func(r *protocol.Report) bool { return r.HasBackup })
+	return founders[max(i, 0)]
 }
 
 // probe describes a peer that has reported as if it were a seed.
@@ -172,140 +219,81 @@ func (p *peer) probe() transport.Probe {
 
 var errFounding = errors.New("waiting for the other nodes to accept the new cluster")
 
-// founders returns the sorted IDs of the nodes that can found a cluster, or the reason why they cannot yet.
-func (n *Node) founders() ([]protocol.NodeID, error) {
+// founders returns the nodes that can found a cluster, sorted by ID, or the reason why they cannot yet.
+func (n *Node) founders() ([]*protocol.Report, error) {
 	if n.cfg.NonVoter {
 		return nil, n.awaitingVoters()
 	}
+	if n.now == 0 { // the seeds are read at the first tick
+		return nil, errors.New("the node is starting, and has not read the list of peers yet")
+	}
 
-	ids := []protocol.NodeID{n.id}
+	founders := []*protocol.Report{n.Topology().self}
 	errs := []error{n.peers.seedsErr}
+	var ignored []error
 	for _, seed := range n.peers.seeds {
-		switch r, err := n.checkSeed(seed); {
+		r, err := n.checkSeed(seed)
+		switch {
+		case err != nil && n.mayIgnore(seed):
+			ignored = append(ignored, err)
 		case err != nil:
 			errs = append(errs, err)
+		case ending(r):
+			return nil, fmt.Errorf("waiting for peer %s to stop, because all nodes of its cluster are closing", seed.Addr)
 		case r.Phase != protocol.Searching:
 			return nil, errFounding
-		case !r.NonVoter && !slices.Contains(ids, r.Node):
-			ids = append(ids, r.Node)
+		case r.NonVoter:
+		case n.cfg.LoadBackup != nil && r.Revision == 0:
+			return nil, fmt.Errorf("peer %s is too old to found a cluster from a backup; upgrade it", seed.Addr)
+		case !slices.Contains(founders, r):
+			founders = append(founders, r)
 		}
 	}
 
 	// A silent seed may belong to an existing cluster, even if the other seeds are enough to found a new one.
 	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("a new cluster needs an answer from every peer: %w", err)
+		return nil, fmt.Errorf("%w: %w", errSilentPeer, err)
+	}
+	if len(founders) < n.cfg.Size {
+		err := fmt.Errorf("a new cluster needs %d nodes (Size), but the list of peers has only %d that may vote, "+
+			"including this one", n.cfg.Size, len(founders))
+		return nil, errors.Join(err, errors.Join(ignored...))
 	}
 
-	if n.now == 0 { // the seeds are read at the first tick
-		return nil, errors.New("the node is starting, and has not read the list of peers yet")
-	}
-	if len(ids) < n.cfg.Size {
-		return nil, fmt.Errorf("a new cluster needs %d nodes (Size), but the list of peers has only %d that may vote, including this one",
-			n.cfg.Size, len(ids))
-	}
-
-	slices.Sort(ids)
-	return ids, nil
+	slices.SortFunc(founders, func(a, b *protocol.Report) int { return cmp.Compare(a.Node, b.Node) })
+	return founders, nil
 }
 
-// awaitingVoters returns the reason why a node that must not vote has not joined a cluster.
-func (n *Node) awaitingVoters() error {
-	errs := []error{errors.New("no peer is in a cluster yet, and a node with NonVoter does not found one"), n.peers.seedsErr}
-	for _, seed := range n.peers.seeds {
-		_, err := n.checkSeed(seed)
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
-}
+var errSilentPeer = errors.New("a new cluster needs an answer from every peer")
 
-var errNoAnswer = errors.New("no answer yet")
-
-// checkSeed returns the report of a seed, or the reason why this node cannot be in a cluster with it.
-func (n *Node) checkSeed(seed transport.Probe) (*protocol.Report, error) {
-	if seed.Node == 0 {
-		return nil, fmt.Errorf("peer %s: %w", seed.Addr, cmp.Or(seed.Err, errNoAnswer))
-	}
-
-	p := n.peer(protocol.NodeID(seed.Node))
-	own := n.identity
-	switch {
-	case !p.reachable:
-		return nil, fmt.Errorf("peer %s: %w; it must be able to connect to this node at %s", seed.Addr, errNoAnswer, n.cfg.Addr)
-	case own.Phase == protocol.Active && p.report.Phase == protocol.Active && p.report.Cluster.ID != own.Cluster.ID:
-		return nil, fmt.Errorf("%w: this node is in cluster %016x, but peer %s is in cluster %016x; "+
-			"correct the list of peers, or start the misplaced node with an empty directory",
-			ErrOtherCluster, own.Cluster.ID, seed.Addr, p.report.Cluster.ID)
-	case n.divergedShard(p.report) >= 0:
-		return nil, fmt.Errorf("%w: this node and peer %s have recovered shard %d separately; "+
-			"stop all nodes with the unwanted data, and then start them with empty directories",
-			ErrOtherCluster, seed.Addr, n.divergedShard(p.report))
-	}
-	return p.report, cmp.Or(n.checkOptions("peer "+seed.Addr, p.report.Cluster), n.checkLevel(p.report))
-}
-
-// misconfigured reports whether err, a result of checkSeed, lasts until an operator corrects one of the two nodes.
-func misconfigured(err error) bool {
-	return slices.ContainsFunc([]error{ErrMismatch, ErrOtherCluster, transport.ErrSecret, transport.ErrVersion, transport.ErrTLS},
-		func(target error) bool { return errors.Is(err, target) })
-}
-
-// Admission is the progress of a node's attempt to join its peers.
-type Admission struct {
-	Waiting   error   // the reason why the node has not joined yet, or nil
-	Rejected  error   // a conflict with most seeds, which shows that this node is the misconfigured one
-	conflicts []error // the misconfigurations between this node and each seed
-}
-
-func (n *Node) admission() (result Admission) {
-	pending := n.now == 0 || n.peers.seedsErr != nil
-	accepted := false
-	for _, seed := range n.peers.seeds {
-		r, err := n.checkSeed(seed)
-		if errors.Is(err, errNoAnswer) {
-			pending = true
-		}
-		if err == nil && r.Phase == protocol.Active {
-			accepted = true
-		}
-		if err != nil && misconfigured(err) {
-			result.conflicts = append(result.conflicts, err)
-		}
-	}
-
-	switch {
-	case !accepted && 2*len(result.conflicts) > len(n.peers.seeds):
-		result.Rejected = result.conflicts[0]
-	case n.identity.Phase != protocol.Active:
-		_, err := n.founders()
-		result.Waiting = cmp.Or(err, errFounding)
-	case pending && n.now < 3*ElectionTimeout: // a restarted node does not depend on its peers, but they may reject it
-		result.Waiting = errNoAnswer
-	}
-
-	// These conflicts are added after the decision, so that a misconfigured node that connects to this one shows up in
-	// the status but cannot get this one rejected.
-	for _, p := range n.peers.list {
-		if len(n.peers.seeds) == 0 && p.reachable && !n.inCluster(p) {
-			if _, err := n.checkSeed(p.probe()); misconfigured(err) {
-				result.conflicts = append(result.conflicts, err)
-			}
-		}
-	}
-	return result
-}
-
-// logWaiting occasionally logs the reason why the node has not joined a cluster.
-func (n *Node) logWaiting() {
-	if err := n.Topology().Waiting; err != nil && n.now%stallTimeout == 3*ElectionTimeout {
-		n.log(slog.LevelWarn, "waiting to join a cluster", "reason", err.Error())
-	}
+// mayIgnore reports whether a cluster may be founded without an answer from seed. A peer that rejects the handshake is
+// running and may have data, and the two clusters could never converge.
+func (n *Node) mayIgnore(seed transport.Probe) bool {
+	// The time does not count per address, because the pods of a bad release keep coming and going.
+	return n.cfg.AutoRecover && seed.Err != nil && n.now-n.peers.rejectedAt > n.cfg.ReplaceAfter(false)
 }
 
 // enter changes the node's phase and cluster. A commitment is persisted before it is reported.
 func (n *Node) enter(phase protocol.Phase, c protocol.Cluster) {
+	var backup []*engine.Engine
+	if phase == protocol.Active && c.Source() == n.id && n.founding.left[c.ID] == nil {
+		if loaded := n.loadBackup(); !loaded {
+			return
+		}
+		backup = n.restore.data
+	}
+
 	id := protocol.Identity{Node: n.id, Phase: phase, Cluster: c}
 	n.founding.saving = true
-	n.spawn(func() error {
+	n.spawn(func() (err error) {
+		// The data is saved first, because an Active node does not read the backup again.
+		var restored map[int]*disk.Shard
+		if backup != nil {
+			if restored, err = n.saveBackup(c, backup); err != nil {
+				return fmt.Errorf("cluster: cannot save the data of the backup: %w", err)
+			}
+		}
+
 		// A node that forgot its commitment in a crash could commit to a second cluster. One that forgot that it was
 		// Active would join again, and reset its logs and votes under the same member IDs.
 		if n.cfg.Dir != nil && phase >= protocol.Committed {
@@ -313,23 +301,36 @@ func (n *Node) enter(phase protocol.Phase, c protocol.Cluster) {
 				return err
 			}
 		}
-		n.post(func() { n.setIdentity(id) })
+		n.post(func() { n.setIdentity(id, restored) })
 		return nil
 	})
 }
 
-func (n *Node) setIdentity(id protocol.Identity) {
+// setIdentity completes enter. restored is the result of saveBackup, or nil.
+func (n *Node) setIdentity(id protocol.Identity, restored map[int]*disk.Shard) {
+	if n.identity.Phase == protocol.Active {
+		n.leaveCluster()
+	}
+
 	n.identity = id
-	n.stale = true
 	n.changed = true
 	n.founding.saving = false
 	n.founding.since = max(n.now, 1)
+	n.founding.belonged = n.now
 
 	if id.Phase == protocol.Active {
 		n.founding.joining = true
 		n.log(slog.LevelInfo, "joined the cluster", "cluster", fmt.Sprintf("%016x", id.Cluster.ID), "node", n.id.String())
-		if err := n.startGroups(n.ctx, nil); err != nil {
+		if restored == nil {
+			n.restore.data = nil // the cluster has its own data
+		}
+		if err := n.startGroups(n.ctx, restored); err != nil {
 			n.Fail(err)
 		}
+		n.restore.data = nil
 	}
+
+	// The new groups must not see the topology of the former cluster. It stays stale, so that founding goes on at once.
+	n.refresh()
+	n.stale = true
 }

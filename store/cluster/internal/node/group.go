@@ -275,6 +275,7 @@ func (g *group) report() protocol.Copy {
 	if l := g.lead; l != nil {
 		c.Serving = l.phase == serving
 		c.Incoming = l.incoming
+		c.Probation = l.probation
 		c.Progress = l.progress
 		c.Sent = l.sentBytes()
 	}

@@ -18,16 +18,20 @@ import (
 
 // startGroups creates the node's member of each shard, from its stored state if there is any.
 func (n *Node) startGroups(ctx context.Context, stored map[int]*disk.Shard) error {
-	for shard, initial := range plan.Initial(n.identity.Cluster) {
+	c := &n.identity.Cluster
+	n.restore.uncommitted = c.Source() != 0 && slices.Contains(c.Founders, n.id)
+	for shard, initial := range plan.Initial(*c) {
 		s := stored[shard]
 		if s == nil {
 			// After a crash before the first write, the same member ID is safe to use again: its votes and
 			// acknowledgements were all waiting for that write.
-			s = n.firstMember(initial.Voters)
+			s = n.newMember(shard, initial.Voters)
 		}
 
 		// The copy runs its jobs in order, so the snapshot is in place before Raft replays the entries after it.
-		if s.Snapshot.Meta.Index > 0 {
+		if n.restore.data != nil {
+			n.copies[shard].install(n.restore.data[shard])
+		} else if s.Snapshot.Meta.Index > 0 {
 			data, err := n.copies[shard].loadFile(ctx, s.Snapshot.File)
 			if err != nil {
 				return fmt.Errorf("cluster: cannot load shard %d: %w", shard, err)
@@ -84,7 +88,18 @@ func (n *Node) AwaitReplay(ctx context.Context) error {
 	return nil
 }
 
-// firstMember returns the initial state of the node's member of a shard that was founded with the given voters.
+// newMember returns the state with which the node joins a shard that was founded with the given voters.
+func (n *Node) newMember(shard int, voters []protocol.NodeID) *disk.Shard {
+	if next := n.founding.left[n.identity.Cluster.ID]; next != nil {
+		return &disk.Shard{Member: next[shard]}
+	}
+	if n.identity.Cluster.Source() != 0 {
+		return &disk.Shard{Member: n.id.FirstMember()} // even a voter gets its data from the source
+	}
+	return n.firstMember(voters)
+}
+
+// firstMember returns the initial state of the node's member of an empty shard with the given voters.
 func (n *Node) firstMember(voters []protocol.NodeID) *disk.Shard {
 	s := &disk.Shard{Member: n.id.FirstMember()}
 	if slices.Contains(voters, n.id) {

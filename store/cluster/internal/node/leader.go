@@ -37,6 +37,7 @@ type leadership struct {
 
 	successor   uint64               // the member that leadership is transferred to
 	incoming    uint64               // see protocol.Copy
+	probation   bool                 // see protocol.CopyExtension
 	changeIndex uint64               // the entry of the last proposed membership change
 	followers   map[uint64]*follower // by member
 	progress    []protocol.Progress
@@ -141,8 +142,9 @@ func (l *leadership) abandon(reason string) {
 // whenIdle is called when Raft has no more output, so that l.last is the true end of the log.
 func (l *leadership) whenIdle() {
 	// The fork needs the whole log, not only the committed part. The rest will be committed ahead of the fork's
-	// records, which would then be replayed on other data than they were computed from.
-	if l.phase == catchingUp && l.applied == l.last {
+	// records, which would then be replayed on other data than they were computed from. An unfinished restore may
+	// start over, which would lose the writes to the shards that it has finished.
+	if l.phase == catchingUp && l.applied == l.last && !l.node.restore.uncommitted {
 		l.startFork(nil)
 	}
 

@@ -101,6 +101,7 @@ func (l *leadership) reconcile(topo *Topology) {
 
 	// Demotions come before the steps of a move, which may take long or never finish.
 	l.chooseIncoming(topo)
+	l.checkProbation(topo)
 	if demoted := l.demote(l.expendable(topo)...); demoted {
 		return
 	}
@@ -111,7 +112,7 @@ func (l *leadership) reconcile(topo *Topology) {
 	case l.incoming != 0 && !isMember(&l.config, l.incoming):
 		// As a voter, the empty member would count toward the size of the majority before it can store entries.
 		l.change(pb.ConfChangeSingle{Type: pb.ConfChangeAddLearnerNode, NodeID: l.incoming})
-	case l.incoming != 0 && l.caughtUp(l.incoming):
+	case l.incoming != 0 && l.caughtUp(l.incoming) && !l.probation:
 		l.promote(topo)
 	default:
 		if adjusted := l.adjustLearners(topo); adjusted {
@@ -245,9 +246,14 @@ func (l *leadership) promote(t *Topology) {
 	changes := []pb.ConfChangeSingle{{Type: pb.ConfChangeAddNode, NodeID: l.incoming}}
 	args := []any{"shard", l.shard, "node", protocol.NodeOf(l.incoming).String()}
 	inMemory := !t.node(protocol.NodeOf(l.incoming)).Durable
-	switch out := l.surplus(t, inMemory); {
-	case len(l.config.Voters) < l.node.cfg.Copies:
-	case inMemory && t.node(protocol.NodeOf(out)).Durable:
+	out := l.surplus(t, inMemory)
+	leavesDisk := inMemory && t.node(protocol.NodeOf(out)).Durable
+
+	// Beside a lost voter, a young one would enlarge the majority and become essential to it.
+	replacesLost := t.lost(l.shard, out) && !leavesDisk && l.risksMajority(t)
+	switch {
+	case len(l.config.Voters) < l.node.cfg.Copies && !replacesLost:
+	case leavesDisk:
 		// A vote never moves from a disk to memory, where a restart would lose acknowledged writes.
 		l.incoming = 0
 		l.node.changed = true

@@ -42,11 +42,13 @@ type Node struct {
 	changed         bool // the node's own report must also be sent
 	stopped         bool
 	wasReady        bool
+	youngMajority   bool // see logYoungMajority
 	refusesVersion1 bool
 	exports         int
 	viewChanged     chan struct{}
 	counters        counters
 	founding        founding
+	restore         restore
 	handover        handover
 	stall           stall
 	peers           peers
@@ -69,6 +71,12 @@ func New(ctx context.Context, cfg Config, stored disk.Contents) (*Node, error) {
 	}
 
 	n.id = n.identity.Node
+	if n.identity.Phase != protocol.Active && len(stored.Shards) > 0 {
+		if err := n.discardUnfinishedRestore(stored.Shards); err != nil {
+			return nil, err
+		}
+	}
+
 	n.broker.node = n
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	cfg.Front.SetBroker(&n.broker)
@@ -243,7 +251,10 @@ func (n *Node) tick() {
 	}
 
 	n.enforceLevel(n.Topology())
-	n.autoRecover(n.Topology())
+	if leaving := n.rejoin(n.Topology()); !leaving {
+		n.autoRecover(n.Topology())
+	}
+	n.logYoungMajority(n.Topology())
 	n.logUnready(n.Topology())
 	if n.identity.Phase != protocol.Active {
 		n.found()
@@ -308,7 +319,13 @@ func (n *Node) Barrier(ctx context.Context, shard int) error {
 
 	// The buffer keeps the loop and the copy from blocking if this call has given up.
 	done := make(chan error, 1)
-	n.post(func() { n.groups[shard].addBarrier(done) })
+	n.post(func() {
+		if len(n.groups) == 0 { // the node has left its cluster
+			done <- engine.ErrNotLeader
+			return
+		}
+		n.groups[shard].addBarrier(done)
+	})
 	select {
 	case err := <-done:
 		return err

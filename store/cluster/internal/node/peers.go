@@ -13,11 +13,12 @@ import (
 
 // peers is a node's knowledge of other nodes, including those outside its cluster.
 type peers struct {
-	list      []*peer  // sorted by ID
-	addrs     []string // the addresses that the network connects to
-	seeds     []transport.Probe
-	seedsErr  error
-	reportSeq uint64
+	list       []*peer  // sorted by ID
+	addrs      []string // the addresses that the network connects to
+	seeds      []transport.Probe
+	seedsErr   error
+	rejectedAt Ticks // the last time at which a seed had rejected the handshake, or 0
+	reportSeq  uint64
 }
 
 type peer struct {
@@ -26,6 +27,7 @@ type peer struct {
 	report     *protocol.Report // nil until one arrives
 	reachable  bool
 	connected  bool        // frames can be sent to it
+	since      Ticks       // the time of the first report of its run
 	seen       Ticks       // the time of its last report, or of its discovery
 	healthy    Ticks       // the same, for a report without a fault
 	published  uint64      // the sequence number of its last published message
@@ -93,6 +95,7 @@ func (n *Node) handleReport(peer *peer, run uint64, report *protocol.Report) {
 		n.setReachable(peer, false)
 		n.broker.checkLast(peer)
 		peer.run = run
+		peer.since = n.now
 		peer.published = 0
 		peer.retired = false
 		peer.readyFirst = report.WasReady || !report.Extended
@@ -103,6 +106,9 @@ func (n *Node) handleReport(peer *peer, run uint64, report *protocol.Report) {
 
 	if peer.report != nil && report.State != peer.report.State {
 		n.changed = true // a closing node waits for an acknowledgement
+	}
+	if peer.report != nil && report.Cluster.ID != peer.report.Cluster.ID && !report.Durable {
+		peer.applied = nil // the marks belong to the logs of the cluster that it has left
 	}
 	peer.report = report
 	peer.seen = n.now
@@ -191,6 +197,9 @@ func (n *Node) connect() {
 		id := protocol.NodeID(probe.Node)
 		if id != n.id && slices.Contains(seeds, addr) {
 			ps.seeds = append(ps.seeds, probe)
+			if transport.Rejected(probe.Err) {
+				ps.rejectedAt = n.now
+			}
 		}
 		if id != n.id && id != 0 {
 			n.peer(id).version = probe.Version

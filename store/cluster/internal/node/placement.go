@@ -16,11 +16,39 @@ func (t *Topology) wantedVoters() int {
 // staying. With three or more, any one node can then be lost.
 func (t *Topology) complete() bool {
 	wanted := t.wantedVoters()
+	return t.intact() && !slices.ContainsFunc(t.shards, func(s shardInfo) bool { return len(s.config.Voters) < wanted })
+}
+
+// repaired is like complete, but accepts a shard with fewer voters if no node can be given a vote now, as after the
+// cluster was scaled down.
+func (t *Topology) repaired() bool {
+	if t.starting() || !t.intact() {
+		return t.complete()
+	}
+	possible := min(t.self.Cluster.Copies, t.countNodes((*nodeInfo).eligible))
+	for shard := range t.shards {
+		s := &t.shards[shard]
+		voters := len(s.config.Voters)
+		if voters >= possible {
+			continue
+		}
+
+		// A newcomer waits for the end of a probation only if the shard will then survive the loss of more nodes.
+		gainsTolerance := (possible-1)/2 > (voters-1)/2
+		newcomer := !isVoter(&s.config, t.self.Copies[shard].Member)
+		if !s.leader.Probation || (newcomer && gainsTolerance) {
+			return false
+		}
+	}
+	return true
+}
+
+// intact reports whether every shard has a leader, and all of its voters are caught up and staying.
+func (t *Topology) intact() bool {
 	for shard := range t.shards {
 		s := &t.shards[shard]
 		voters := s.config.Voters
-		if s.leader == nil || len(s.config.VotersOutgoing) > 0 || len(voters) < wanted ||
-			t.count(shard, voters, (*nodeInfo).up) < len(voters) {
+		if s.leader == nil || len(s.config.VotersOutgoing) > 0 || t.count(shard, voters, (*nodeInfo).up) < len(voters) {
 			return false
 		}
 
@@ -66,7 +94,7 @@ func (t *Topology) newPlacement() *plan.Placement {
 		Nodes:      t.selectNodes((*nodeInfo).eligible),
 		InMemory:   t.selectNodes(func(n *nodeInfo) bool { return !n.Durable }),
 		Young:      t.selectNodes(func(n *nodeInfo) bool { return n.Young }),
-		Unreliable: t.selectNodes(func(n *nodeInfo) bool { return n.Unreliable }),
+		Unreliable: t.selectNodes(func(n *nodeInfo) bool { return n.Unreliable || n.Added }),
 	}
 
 	for shard := range t.shards {

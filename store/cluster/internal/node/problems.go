@@ -23,6 +23,9 @@ func (t *Topology) problems() []string {
 	}
 
 	var list problemList
+	if t.restore != nil {
+		list.addf("%v", t.restore)
+	}
 	for _, err := range t.conflicts {
 		list.addf("%v", err)
 	}
@@ -97,6 +100,8 @@ func (t *Topology) shardProblems(list *problemList, shard int) {
 		list.addf("shard %d has had no reachable leader for ten election timeouts", shard)
 	case t.now-info.inSync > stallTimeout:
 		list.addf("the copy of shard %d at %s has not caught up for ten election timeouts", shard, t.straggler(shard).Addr)
+	case info.leader != nil && info.leader.Probation && len(info.config.Voters) >= t.self.Cluster.Size:
+		// The shard is growing, and has lost no voter.
 	case info.leader != nil && len(info.config.Voters) < t.wantedVoters():
 		list.addf("shard %d has only %d of %d voters", shard, len(info.config.Voters), t.wantedVoters())
 	}
@@ -120,7 +125,9 @@ func (t *Topology) Outage(shard int) string {
 		return "this node has stopped"
 	case len(t.shards) == 0:
 		return "this node has not joined a cluster yet"
-	case t.shards[shard].leader != nil || t.starting() || t.hasMajority(shard, (*nodeInfo).healthy):
+	case t.shards[shard].leader != nil || t.starting() || t.restore == errRestoring:
+		return ""
+	case t.hasMajority(shard, (*nodeInfo).healthy):
 		return ""
 	case t.superseded(shard):
 		return "it has been recovered, and this node has not joined the new group"

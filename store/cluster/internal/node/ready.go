@@ -24,7 +24,7 @@ func (n *Node) updateReadiness(t *Topology) {
 	}
 
 	// The two changes below are independent. The report in t has already been built, so each is made there too.
-	if n.founding.joining && t.complete() {
+	if n.founding.joining && t.repaired() {
 		n.founding.joining = false
 		t.self.Joining = false
 		n.changed = true
@@ -32,6 +32,7 @@ func (n *Node) updateReadiness(t *Topology) {
 	if !n.wasReady && t.hasOwnCopies() && n.mayBecomeReady(t) {
 		n.wasReady = true
 		t.self.WasReady = true
+		t.self.Empty = false
 		n.changed = true
 		if !t.self.Durable && !t.self.NonVoter && t.placement().Shards[0].Disks >= n.cfg.Copies {
 			n.log(slog.LevelWarn, "this node has no directory, so it cannot take the votes of the others; set Dir or NonVoter")
@@ -47,12 +48,19 @@ func (n *Node) logUnready(t *Topology) {
 	if problems := t.problems(); len(problems) > 0 {
 		n.log(slog.LevelWarn, "node is not ready yet", "problems", strings.Join(problems, "; "))
 	}
+
+	// The node cannot tell crashed peers from a partition, so it must not end that wait by claiming to be ready.
+	if t.self.Durable && len(t.selectShards(t.majorityLost)) > 0 {
+		n.log(slog.LevelWarn, "node cannot become ready without a majority; if the other pods of a StatefulSet keep "+
+			"crashing after a rollback, delete them, because Kubernetes waits for this one before it replaces them",
+			"command", "kubectl delete pods -l app=NAME")
+	}
 }
 
 // mayBecomeReady reports false while readiness would let a rolling restart go on although a voter is missing. If no
 // peer was ready before this node started, the whole cluster has restarted, and its majority must get requests.
 func (n *Node) mayBecomeReady(t *Topology) bool {
-	if n.cfg.NonVoter || t.complete() {
+	if n.cfg.NonVoter || t.repaired() {
 		return true
 	}
 
@@ -76,7 +84,7 @@ func (t *Topology) hasOwnCopies() bool {
 		s := &t.shards[shard]
 
 		// Routed implies that s.leader is not nil.
-		if !own.Routed || own.Corruption != "" || s.leader.Incoming == own.Member {
+		if !own.Routed || own.Corruption != "" || (s.leader.Incoming == own.Member && !s.leader.Probation) {
 			return false
 		}
 		// A leader of protocol version 1 gives no copy to a node that must not vote.

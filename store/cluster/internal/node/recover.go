@@ -24,8 +24,15 @@ type Loss struct {
 
 func (t *Topology) majorityLost(shard int) bool {
 	// A recovery beside a working group splits the shard, so any sign of such a group counts against a loss.
-	return !t.starting() && t.shards[shard].leader == nil && !t.hasMajority(shard, isReachable) &&
+	return !t.starting() && t.shards[shard].leader == nil && !t.canElect(shard) &&
 		!t.servedElsewhere(shard) && !t.superseded(shard)
+}
+
+// canElect reports whether a majority of a shard's voters is reachable, and one of them has data. Voters lack data only
+// during the start from a backup.
+func (t *Topology) canElect(shard int) bool {
+	hasLog := func(n *nodeInfo) bool { return n.reachable && n.Copies[shard].LastIndex > 0 }
+	return t.hasMajority(shard, isReachable) && t.count(shard, t.shards[shard].config.Voters, hasLog) > 0
 }
 
 // Losses returns the shards that have lost their majority.
@@ -72,7 +79,7 @@ func (t *Topology) autoRecover() bool {
 
 // autoRecover restarts the shards that have been without a majority for too long, and whose best copy is on this node.
 func (n *Node) autoRecover(t *Topology) {
-	if !t.autoRecover() || t.countNodes((*nodeInfo).eligible) == 0 {
+	if !t.autoRecover() || t.restore != nil || t.countNodes((*nodeInfo).eligible) == 0 {
 		return
 	}
 	for _, l := range t.Losses() {
@@ -92,6 +99,9 @@ func (t *Topology) superseded(shard int) bool {
 
 // Recovered reports whether the shard of a loss is being served again, and whether that is due to a recovery.
 func (t *Topology) Recovered(l Loss) (serving, recovered bool) {
+	if len(t.shards) == 0 { // the node is founding another cluster
+		return false, false
+	}
 	s := &t.shards[l.Shard]
 	if other := t.conflicting(l.Shard); other != nil && t.now-s.united > stallTimeout+yieldDelay { // this node does not yield
 		return true, true
@@ -116,6 +126,9 @@ func (t *Topology) Decided() bool {
 // The caller must not change losses afterwards.
 func (n *Node) Recover(losses []Loss) {
 	n.post(func() {
+		if len(n.groups) == 0 { // the node has left its cluster
+			return
+		}
 		for _, l := range losses {
 			if l.Survivor != n.id {
 				m := protocol.Message{Kind: protocol.KindRecover, Shard: l.Shard, Epoch: l.epoch}

@@ -55,6 +55,9 @@ func (n *Node) extension() protocol.Extension {
 		Published:   n.broker.sent,
 		Revision:    protocol.Revision,
 		Version:     n.cfg.Version,
+		HasBackup:   n.cfg.LoadBackup != nil,
+		Restoring:   n.restore.loading || n.restore.data != nil || n.restore.uncommitted,
+		Empty:       n.empty(),
 	}
 	if n.now < n.stall.listedUntil {
 		e.Stall = n.stall.cause

@@ -69,7 +69,8 @@ func (g *group) sendSnapshot(msg pb.Message) {
 
 // ReceiveSnapshot reads a snapshot from a peer, saves it if the node has a directory, and passes it to Raft.
 func (n *Node) ReceiveSnapshot(from protocol.NodeID, r io.Reader) error {
-	m, err := n.readSnapshotMessage(from, r)
+	self := n.Topology().self
+	m, err := readSnapshotMessage(self, from, r)
 	if err != nil {
 		return err
 	}
@@ -87,7 +88,12 @@ func (n *Node) ReceiveSnapshot(from protocol.NodeID, r io.Reader) error {
 		received.file, err = n.cfg.Dir.SaveSnapshot(load)
 	}
 	if err == nil {
-		n.post(func() { n.groups[m.Shard].offerSnapshot(&m, &received) })
+		n.post(func() {
+			// A node in memory may have left the cluster during the transfer.
+			if len(n.groups) > 0 && n.identity.Cluster.ID == self.Cluster.ID {
+				n.groups[m.Shard].offerSnapshot(&m, &received)
+			}
+		})
 	}
 	return err
 }
@@ -95,7 +101,7 @@ func (n *Node) ReceiveSnapshot(from protocol.NodeID, r io.Reader) error {
 // ErrNoMember is returned for a snapshot that is addressed to a member that this node does not have.
 var ErrNoMember = errors.New("cluster: the snapshot is for another member")
 
-func (n *Node) readSnapshotMessage(from protocol.NodeID, r io.Reader) (msg protocol.Message, err error) {
+func readSnapshotMessage(self *protocol.Report, from protocol.NodeID, r io.Reader) (msg protocol.Message, err error) {
 	var size uint16
 	if err := binary.Read(r, binary.BigEndian, &size); err != nil {
 		return msg, err
@@ -110,7 +116,7 @@ func (n *Node) readSnapshotMessage(from protocol.NodeID, r io.Reader) (msg proto
 		header = h
 		msg = *decoded
 	})
-	switch self := n.Topology().self; {
+	switch {
 	case err != nil || msg.Raft.Snapshot == nil:
 		return msg, protocol.ErrMalformed
 	case header.Cluster != self.Cluster.ID || msg.Shard >= len(self.Copies) ||

@@ -25,6 +25,7 @@ type Topology struct {
 	nodes     []*nodeInfo // sorted by ID
 	shards    []shardInfo // empty until the node is Active
 	stopped   error       // the reason why the node has stopped, or nil
+	restore   error       // the reason why the start from a backup has not finished, or nil
 	unsettled Ticks       // the last time at which the cluster was not settled
 	meshed    Ticks       // the last time at which all nodes reached each other
 	attached  Ticks       // the last time at which the node was not cut off
@@ -66,6 +67,7 @@ type shardInfo struct {
 	applied uint64         // the highest index that any member has applied
 	config  pb.ConfState   // the members as of applied
 	leader  *protocol.Copy // nil if no reachable node serves the shard
+	began   Ticks          // when this node entered the epoch, or started
 	served  Ticks          // the last time at which it had a leader
 	inSync  Ticks          // the last time at which it had no straggler
 	quorate Ticks          // the last time at which it had not lost its majority
@@ -116,6 +118,14 @@ func (n *Node) refresh() {
 	}
 	n.addSilentMembers(topo)
 
+	n.trackRestore(topo)
+	if topo.restoring() {
+		topo.restore = n.restoreProblem()
+	}
+	if topo.joined > 0 { // a restarted node does not wait for its peers
+		topo.Waiting = cmp.Or(topo.Waiting, topo.restore)
+	}
+
 	if topo.fullMesh() {
 		topo.meshed = n.now
 	}
@@ -165,17 +175,19 @@ func (n *Node) addNodes(topo *Topology) {
 
 func (t *Topology) updateTimes(shard int, old *Topology) {
 	info := &t.shards[shard]
+	info.began = t.now
 	info.served = t.now
 	info.inSync = t.now
 	info.quorate = t.now
 	info.united = t.now
 
 	// A new epoch starts with fresh times. The outage of the old one must not count toward another recovery.
-	if shard >= len(old.shards) || old.shards[shard].epoch != info.epoch {
+	if shard >= len(old.shards) || old.ClusterID() != t.ClusterID() || old.shards[shard].epoch != info.epoch {
 		return
 	}
 
 	was := &old.shards[shard]
+	info.began = was.began
 	if info.leader == nil {
 		info.served = was.served
 	} else if t.straggler(shard) != nil {

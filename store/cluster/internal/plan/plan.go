@@ -98,8 +98,12 @@ func (p *Placement) durable() bool { return len(p.Nodes)-common(p.Nodes, p.InMem
 
 // risky reports whether a vote for the node could make the majority of s depend on young nodes.
 func (p *Placement) risky(s Shard, id protocol.NodeID) bool {
-	return slices.Contains(p.Young, id) && 2*(common(s.Voters, p.Young)+1) >= p.Copies
+	voters := min(len(s.Voters)+1, p.Copies)
+	return slices.Contains(p.Young, id) && 2*(common(s.Voters, p.Young)+1) >= voters
 }
+
+// Risky reports whether a vote for the node could make the majority of a shard depend on young nodes.
+func (p *Placement) Risky(shard int, id protocol.NodeID) bool { return p.risky(p.Shards[shard], id) }
 
 // emptiest returns the node with the fewest copies that satisfies ok and could become a voter of s, or 0. Among equals
 // it prefers a learner, which has the data already.

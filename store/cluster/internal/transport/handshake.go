@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -26,6 +27,18 @@ var (
 	errNotPeer  = asynclog.Errorf("the other side is not a cluster node: check the address")
 	errProtocol = asynclog.Errorf("the peer violated the cluster protocol")
 )
+
+// A rejection is the failure of a handshake with a running cluster node.
+type rejection struct{ error }
+
+func (r rejection) Unwrap() error { return r.error }
+
+// Rejected reports whether err, the error of a [Probe], comes from a running node, as for a wrong secret or certificate.
+// Otherwise the address may be dead, even if a proxy accepts its connections.
+func Rejected(err error) bool {
+	return errors.As(err, new(rejection)) || errors.Is(err, ErrSecret) || errors.Is(err, ErrVersion) ||
+		errors.Is(err, errSeveralNodes)
+}
 
 const (
 	magic         = "\xf5RESIDE\n"
@@ -80,6 +93,16 @@ func (h *handshake) dial(addr string, greeting hello) (node uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
+
+	node, err = h.authenticate(addr, ours, theirs, greeting)
+	if err != nil {
+		return 0, rejection{err}
+	}
+	return node, nil
+}
+
+// authenticate continues dial after the exchange of preambles.
+func (h *handshake) authenticate(addr string, ours, theirs []byte, greeting hello) (node uint64, err error) {
 	if err := h.negotiate(ours, theirs); err != nil {
 		return 0, err
 	}
