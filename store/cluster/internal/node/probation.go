@@ -16,18 +16,19 @@ import (
 func (l *leadership) risksMajority(t *Topology) bool {
 	id := protocol.NodeOf(l.incoming)
 	voters := len(l.config.Voters)
-	if voters < l.node.cfg.Copies {
-		// One more than an even number of voters needs no larger majority.
-		if voters%2 == 0 {
-			return false
-		}
-
-		// The nodes that were waiting for a recovery take the places of the lost voters.
-		if l.epoch != 0 && l.node.peer(id).since < t.shards[l.shard].began {
-			return false
-		}
+	switch {
+	case voters >= l.node.cfg.Copies:
+		return t.placement().Risky(l.shard, id)
+	case !t.node(id).Young:
+		return false
+	case voters%2 == 0:
+		return false // one more voter needs no larger majority
+	case l.epoch != 0 && l.node.peer(id).since < t.shards[l.shard].began:
+		return false // the node was waiting for the recovery, and takes the place of a lost voter
 	}
-	return t.placement().Risky(l.shard, id)
+
+	proven := t.count(l.shard, l.config.Voters, func(n *nodeInfo) bool { return n.up() && !n.Young })
+	return 2*proven <= voters+1
 }
 
 // checkProbation holds back the vote of the incoming member if it is risky, and is not for a handover or a repair.

@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
 
-var runs = flag.Int("runs", 0, "the number of seeds that TestSimulation and TestDeployments try")
+var runs = flag.Int("runs", 0, "the number of seeds that each randomized simulation tries")
 
 // TestSimulation injects random faults from the founding on. To repeat a run, set RESIDE_SEED to its name and pass
 // -runs 1.

@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"hash"
@@ -37,6 +38,7 @@ type simOptions struct {
 	replaceAfter          Ticks
 	diskSize              int64 // 0 for no limit
 	checkpointBytes       int64
+	size                  int // 0 for a majority of nodes, and at least three if there are that many
 }
 
 type sim struct {
@@ -56,7 +58,8 @@ type sim struct {
 	cut    map[[2]*machine]bool
 	filter func(from, to *machine, m *protocol.Message) bool // reports false to drop the frame; may be nil
 
-	digests map[[3]uint64]engine.Digest // by shard, epoch and index
+	digests  map[[4]uint64]engine.Digest // by cluster, shard, epoch and index
+	warnings *warnings                   // nil unless the test has called recordWarnings
 	workload
 }
 
@@ -81,6 +84,8 @@ type machine struct {
 
 	durable, nonVoter bool
 	maxLevel          uint64
+	loadBackup        func(context.Context, []*engine.Engine) error
+	dialError         error // the result of connecting to the machine while it runs no node, or nil for errUnreachable
 	minVersion        int
 	stopAt            time.Duration // when a closing node plans to stop, or 0
 
@@ -90,9 +95,10 @@ type machine struct {
 // simulate runs a test with stopped machines, and checks the history of its calls. It returns a hash of all frames.
 func simulate(t *testing.T, seed uint64, o simOptions, test func(*sim)) (trace uint64) {
 	o.nodes, o.shards, o.copies = cmp.Or(o.nodes, 3), cmp.Or(o.shards, 1), cmp.Or(o.copies, 3)
+	o.size = cmp.Or(o.size, max(o.nodes/2+1, min(o.nodes, 3)))
 	o.replaceAfter = cmp.Or(o.replaceAfter, 3*ElectionTimeout)
 	s := &sim{simOptions: o, rng: rand.New(rand.NewPCG(seed, 0)), trace: fnv.New64(), cut: map[[2]*machine]bool{}}
-	s.digests = map[[3]uint64]engine.Digest{}
+	s.digests = map[[4]uint64]engine.Digest{}
 	synctest.Test(t, func(t *testing.T) {
 		s.t = t
 		defer s.each((*machine).crash)
@@ -212,9 +218,10 @@ func (m *machine) start() {
 	}
 	s, p := m.sim, &process{machine: m}
 	cfg := Config{
-		Addr: m.addr, Size: max(s.nodes/2+1, min(s.nodes, 3)), Shards: s.shards, Copies: s.copies, Everywhere: s.everywhere,
+		Addr: m.addr, Size: s.size, Shards: s.shards, Copies: s.copies, Everywhere: s.everywhere,
 		ReplaceAfter: s.replacementDelay, RetainBytes: 2000, CheckpointBytes: cmp.Or(s.checkpointBytes, 4000),
-		Front: engine.New(engine.Options{Databases: 1, Stripes: 1, Clock: p}), Network: p, Go: p.spawn,
+		Front:   engine.New(engine.Options{Databases: 1, Stripes: 1, Clock: p, Log: s.newLog()}),
+		Network: p, Go: p.spawn, LoadBackup: m.loadBackup,
 		Rand: rand.New(rand.NewPCG(s.rng.Uint64(), 0)), OnGap: func() { m.gaps++ },
 		NonVoter: m.nonVoter, AutoRecover: s.autoRecover, MaxLevel: m.maxLevel, HandoverTimeout: 20 * ElectionTimeout,
 	}
@@ -358,7 +365,7 @@ func (p *process) tick() {
 func (m *machine) compareCopies() {
 	s := m.sim
 	for _, g := range m.groups {
-		at := [3]uint64{uint64(g.shard), g.epoch, g.applied.index}
+		at := [4]uint64{m.identity.Cluster.ID, uint64(g.shard), g.epoch, g.applied.index}
 		if g.suspended() || g.applied.index == 0 {
 			continue
 		}
@@ -367,7 +374,7 @@ func (m *machine) compareCopies() {
 				defer snap.Close()
 				digest, err := snap.Digest(s.t.Context())
 				if want, ok := s.digests[at]; err != nil || ok && digest != want {
-					s.t.Fatalf("copies differ at shard, epoch and index %v (%v):\n%s", at, err, s)
+					s.t.Fatalf("copies differ at cluster, shard, epoch and index %v (%v):\n%s", at, err, s)
 				}
 				s.digests[at] = digest
 			}
@@ -420,6 +427,11 @@ func (p *process) reach(match func(*machine) bool) *machine {
 func (p *process) Probe(addr string) transport.Probe {
 	if to := p.reach(func(m *machine) bool { return m.addr == addr }); to != nil {
 		return transport.Probe{Addr: addr, Node: uint64(to.id), Version: transport.Version}
+	}
+	for _, m := range p.sim.machines {
+		if m.addr == addr && m.dialError != nil {
+			return transport.Probe{Addr: addr, Err: m.dialError}
+		}
 	}
 	return transport.Probe{Addr: addr, Err: errUnreachable}
 }
