@@ -1,12 +1,14 @@
 package cluster
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"log/slog"
 	"time"
 
 	"github.com/residedb/reside/internal/base/ctxcall"
+	"github.com/residedb/reside/internal/durable/decompress"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store/cluster/internal/backup"
@@ -25,7 +27,11 @@ func (n *Node) loadInitialBackup(ctx context.Context, shards []*engine.Engine) e
 	}
 	defer func() { _ = file.Close() }() // the checksums show whether all of it was read
 
-	in, err := snapshot.NewReader(ctxcall.Reader(ctx, file), snapshot.Options{Name: "the backup"})
+	plain, err := decompress.Reader(bufio.NewReaderSize(ctxcall.Reader(ctx, file), 64<<10), "the backup")
+	if err != nil {
+		return err
+	}
+	in, err := snapshot.NewReader(plain, snapshot.Options{Name: "the backup"})
 	if err != nil {
 		return err
 	}

@@ -49,9 +49,9 @@ type Options struct {
 	// Dir is the directory in which the node stores its copies. Each write is synced there before the node
 	// acknowledges it. The default is to store them only in memory.
 	Dir string
-	// InitialBackup opens the backup that a new cluster starts with, such as one from [Node.Backup]. Only the node that
-	// founds the cluster calls it, so it never affects an existing cluster. Set it on all nodes that may vote. It must
-	// return when ctx is done. If there is no backup yet, it may return nil and no error, and the cluster starts empty.
+	// InitialBackup opens the backup that a new cluster starts with, which may be compressed with gzip or zstd. Only the
+	// node that founds the cluster calls it, so it never affects an existing cluster. Set it on all nodes that may vote.
+	// It must return when ctx is done. If there is no backup yet, it may return nil and no error to start empty.
 	//
 	// [Open] waits until a majority has stored the data. If the backup cannot be read, it fails on the founding node,
 	// and the others keep waiting. The default is to start empty.

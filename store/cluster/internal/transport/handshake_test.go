@@ -63,6 +63,7 @@ func TestHandshakeConfigurations(t *testing.T) {
 					return
 				}
 				require.ErrorContains(t, a.Probe("b:1").Err, c.err)
+				require.True(t, Rejected(a.Probe("b:1").Err))
 				_, err := a.Open(t.Context(), "b:1", 0)
 				require.ErrorContains(t, err, c.err)
 			})
@@ -82,6 +83,12 @@ func (c scriptedConn) Write(b []byte) (int, error) { return c.w.Write(b) }
 
 func scripted(r io.Reader, w io.Writer) *handshake {
 	return &handshake{config: &Config{Secret: secret}, versions: versionRange{1, Version}, conn: scriptedConn{r: r, w: w}}
+}
+
+func TestProxyWithoutNodeIsNoRejection(t *testing.T) {
+	_, err := scripted(bytes.NewReader(nil), io.Discard).dial("", hello{})
+	require.Error(t, err)
+	require.False(t, Rejected(err))
 }
 
 func TestVersionRangesMustOverlap(t *testing.T) {
