@@ -96,7 +96,7 @@ func (a *XAddArgs) findRetry(tx *engine.Tx, s *stream.Stream) (id stream.ID, isR
 	case tx.Replaying():
 		return id, true, nil
 	}
-	return id, false, tx.Engine().RequireFeatureLevel(effect.StreamRemember.Level())
+	return id, false, tx.RequireFeatureLevel(effect.StreamRemember.Level())
 }
 
 // remember records that producer has added the entry id to the existing stream at k under the idempotent ID iid.

@@ -109,6 +109,7 @@ type Engine struct {
 	snapshotState
 
 	level       atomic.Uint64 // a levelState
+	levelGuard  *levelGuard   // nil unless the engine leads and its level can still rise
 	busyScripts atomic.Int64  // see ScriptBusy
 
 	log    *asynclog.Log

@@ -210,7 +210,7 @@ func (tx *Tx) Replace(key Key, kind Kind, coll Collection, deadline int64) error
 		return err
 	}
 	form := kind.collectionType().form(coll)
-	if err := tx.eng.RequireFeatureLevel(effect.ValueLevel(int64(kind), form)); err != nil {
+	if err := tx.RequireFeatureLevel(effect.ValueLevel(int64(kind), form)); err != nil {
 		return err
 	}
 

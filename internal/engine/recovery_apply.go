@@ -48,7 +48,7 @@ func (tx *Tx) Apply(ef *effect.Effect) error {
 		return ErrMalformed
 	}
 
-	if err := tx.eng.RequireFeatureLevel(ef.Level()); err != nil {
+	if err := tx.RequireFeatureLevel(ef.Level()); err != nil {
 		return err
 	}
 	return op.run(tx, KeyOf(ef.Key).In(ef.DB), ef)

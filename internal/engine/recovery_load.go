@@ -45,7 +45,7 @@ func (l *loader) load(ef *effect.Effect) error {
 	if err := l.eng.checkDB(int64(ef.DB)); err != nil {
 		return err
 	}
-	if err := l.eng.RequireFeatureLevel(ef.Level()); err != nil {
+	if err := l.eng.RaiseFeatureLevel(ef.Level()); err != nil {
 		return err
 	}
 	switch ef.Op {

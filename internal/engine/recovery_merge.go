@@ -24,7 +24,7 @@ func (e *Engine) Merge(ctx context.Context, src *Engine, keepExisting bool, prog
 	defer src.Close()
 
 	// The level is checked first, so that data that is too new is rejected before any of it has been merged.
-	if err := e.RequireFeatureLevel(src.FeatureLevel()); err != nil {
+	if err := e.checkLevel(src.FeatureLevel()); err != nil {
 		return 0, err
 	}
 	if err := e.mergeLibraries(ctx, src.Libraries(), keepExisting); err != nil {

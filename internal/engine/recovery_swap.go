@@ -73,7 +73,7 @@ func (e *Engine) swapData(ctx context.Context, src *Engine, getPosition func(*Tx
 	defer tx.End()
 
 	// The swap cannot be undone, so the steps that can fail run before the first change.
-	if err := e.RequireFeatureLevel(src.FeatureLevel()); err != nil {
+	if err := e.RaiseFeatureLevel(src.FeatureLevel()); err != nil {
 		return err
 	}
 	position := src.Position()

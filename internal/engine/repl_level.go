@@ -12,8 +12,11 @@ import (
 // [effect.MaxLevel].
 //
 // The engine checks the level of a value's kind, and of each effect that it applies or loads. A mutator checks the
-// level of its own effect, as ListInsert does. An op that calls several mutators, and a fast path, must call
-// RequireFeatureLevel before their first change.
+// level of its own effect, as ListInsert does. An op that calls several mutators must call RequireFeatureLevel before
+// its first change. A fast path must not record an effect above the level of the value that it changes.
+//
+// On a leader, these checks do not raise the level, because the transaction may still fail, change nothing or be rolled
+// back. Only its record does. The limit can fall in between, so it is checked again then.
 
 // A levelState holds a feature level and its limit in one word, so that they are compared and changed atomically.
 type levelState uint64
@@ -25,8 +28,8 @@ func packLevel(level, limit int) uint64 { return uint64(min(limit, noLevelLimit)
 func (s levelState) level() int { return int(uint32(s)) }
 func (s levelState) limit() int { return int(s >> 32) }
 
-// FeatureLevel returns the highest feature level that the engine has granted, applied or loaded. It is at least 1, and
-// never falls, even if a transaction is rolled back or the data is replaced. A fork inherits the level, but not its
+// FeatureLevel returns the highest feature level that the engine has used. On a leader, only recorded effects count. It
+// is at least 1, and never falls, even if the data is deleted or replaced. A fork inherits the level, but not its
 // limit.
 func (e *Engine) FeatureLevel() int { return levelState(e.level.Load()).level() }
 
@@ -46,8 +49,49 @@ func (e *Engine) LimitFeatureLevel(limit int) bool {
 	}
 }
 
-// RequireFeatureLevel raises the feature level to at least level, or returns ErrFeatureLevel if that exceeds the limit.
-func (e *Engine) RequireFeatureLevel(level int) error {
+// RequireFeatureLevel returns ErrFeatureLevel if the transaction may not use the given feature level. After it has
+// succeeded, it does so until the transaction ends, so that a lower limit cannot stop a command between two changes.
+func (tx *Tx) RequireFeatureLevel(level int) error {
+	if level <= 1 { // the rest is separate so that this check is inlined
+		return nil
+	}
+	return tx.grantLevel(level)
+}
+
+func (tx *Tx) grantLevel(level int) error {
+	e := tx.eng
+	if e.levelGuard == nil {
+		return e.raiseLevel(level) // there may be no record to derive the level from
+	}
+	if level <= max(e.FeatureLevel(), int(tx.newLevel)) {
+		return nil
+	}
+	if err := e.checkLevel(level); err != nil {
+		return err
+	}
+	tx.newLevel = uint8(level)
+	return nil
+}
+
+// commitLevel raises the feature level to that of the transaction's effects. The caller must commit if it succeeds, and
+// roll back otherwise. It spares the leader a dropped record.
+func (tx *Tx) commitLevel() error {
+	if tx.newLevel == 0 {
+		return nil
+	}
+	return tx.eng.raiseLevel(highestLevel(new(effect.Reader), tx.log))
+}
+
+// checkLevel returns ErrFeatureLevel if level exceeds the limit.
+func (e *Engine) checkLevel(level int) error {
+	if level > levelState(e.level.Load()).limit() {
+		return ErrFeatureLevel
+	}
+	return nil
+}
+
+// RaiseFeatureLevel raises the feature level to at least level, or returns ErrFeatureLevel if that exceeds the limit.
+func (e *Engine) RaiseFeatureLevel(level int) error {
 	if level <= 1 { // the rest is separate so that this check is inlined
 		return nil
 	}
@@ -73,8 +117,24 @@ func (e *Engine) raiseLevel(level int) error {
 
 func (k Kind) level() int { return effect.KindLevel(int64(k)) }
 
-// A levelGuard protects a leader's journal from code that fails to call RequireFeatureLevel. At the first effect above
-// the granted level, it fails the engine, and drops that record and all later ones.
+// highestLevel returns the feature level that the encoded effects need. It decodes them with in.
+func highestLevel(in *effect.Reader, effects []byte) int {
+	level := 1
+	in.Reset(effects)
+	for ef, ok := in.Next(); ok; ef, ok = in.Next() {
+		level = max(level, ef.Level())
+	}
+	return level
+}
+
+// ExceededFeatureLimit reports whether a leader has dropped a record that was above the limit of its feature level. The
+// engine then has changes that its journal lacks. It fails all calls, and must be discarded.
+func (e *Engine) ExceededFeatureLimit() bool {
+	return e.levelGuard != nil && e.levelGuard.dropped.Load()
+}
+
+// A levelGuard raises a leader's feature level to that of each record. If a record exceeds the limit, the guard drops
+// it and all later ones.
 type levelGuard struct {
 	Journal
 	eng     *Engine
@@ -82,33 +142,34 @@ type levelGuard struct {
 	dropped atomic.Bool
 }
 
-// guardLevel wraps a journal in a levelGuard, unless all levels have been granted.
+// guardLevel wraps a journal in a levelGuard, unless all levels are in use.
 func (e *Engine) guardLevel(to Journal) Journal {
 	if !effect.AnyAbove(e.FeatureLevel()) {
 		return to
 	}
-	return &levelGuard{Journal: to, eng: e}
+	e.levelGuard = &levelGuard{Journal: to, eng: e}
+	return e.levelGuard
 }
 
 // Record implements Journal.
 func (g *levelGuard) Record(r Record) {
-	g.in.Reset(r.Effects)
-	for ef, ok := g.in.Next(); ok; ef, ok = g.in.Next() {
-		if ef.Level() > g.eng.FeatureLevel() {
-			g.dropped.Store(true)
-			g.eng.fail()
-		}
+	// Later records may depend on the dropped change, so the other members could not apply them correctly.
+	if g.dropped.Load() {
+		return
 	}
+	level := highestLevel(&g.in, r.Effects)
 
 	// The reader still points into the effects, and would keep a large buffer alive.
 	if len(r.Effects) > maxRetainedBytes {
 		g.in = effect.Reader{}
 	}
 
-	// Later records may depend on the dropped change, so the other members could not apply them correctly.
-	if !g.dropped.Load() {
-		g.Journal.Record(r)
+	if err := g.eng.RaiseFeatureLevel(level); err != nil {
+		g.dropped.Store(true)
+		g.eng.SetReplError(ErrNotLeader) // unlike ErrUnknown from AwaitCommit, this lets later writes be retried
+		return
 	}
+	g.Journal.Record(r)
 }
 
 // AwaitCommit implements Journal. It fails if the caller may have made or seen a dropped change.

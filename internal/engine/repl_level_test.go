@@ -37,12 +37,12 @@ func TestFeatureLevelNeverExceedsLimit(t *testing.T) {
 		require.Equal(t, level, e.FeatureLevel())
 		limited := make(chan bool)
 		go func() { limited <- e.LimitFeatureLevel(level) }()
-		granted := e.RequireFeatureLevel(level+1) == nil
+		granted := e.RaiseFeatureLevel(level+1) == nil
 		require.NotEqual(t, granted, <-limited)
 		require.True(t, e.LimitFeatureLevel(level+2))
-		require.NoError(t, e.RequireFeatureLevel(level+1))
-		require.NoError(t, e.RequireFeatureLevel(level))
-		require.ErrorIs(t, e.RequireFeatureLevel(level+3), ErrFeatureLevel)
+		require.NoError(t, e.RaiseFeatureLevel(level+1))
+		require.NoError(t, e.RaiseFeatureLevel(level))
+		require.ErrorIs(t, e.RaiseFeatureLevel(level+3), ErrFeatureLevel)
 	}
 }
 
@@ -71,18 +71,75 @@ func TestFeatureLevelFollowsData(t *testing.T) {
 	}
 }
 
-func TestUngrantedEffectFailsFork(t *testing.T) {
-	t.Cleanup(effect.OverrideLevel(effect.SetAdd, effect.Stream, 2))
-	e, log := newEngine(t, Options{}), new(recorder)
+// newLeader returns a leading engine at feature level 1 that has the stream "s", and the records that it makes.
+func newLeader(t *testing.T) (*Engine, *recorder) {
+	e := newEngine(t, Options{})
+	change(t, e, func(tx *Tx) error { return tx.StreamAdd(key("s"), stream.ID{Ms: 1}, bytesOf("f", "v")...) })
+	log := new(recorder)
 	e.Lead(e.Tap(log.sink), nil, nil)
-	put(t, e, "before")
-	tx := e.BeginKey(key("set"))
-	_, err := tx.SetAdd(key("set"), []byte("m"))
-	m := tx.Commit()
+	return e, log
+}
+
+func useLevel2(tx *Tx) error { return tx.StreamWindow(key("s"), stream.DefaultWindow()) }
+
+func TestRollbackKeepsFeatureLevelOfLeader(t *testing.T) {
+	e, _ := newLeader(t)
+	tx := e.Begin(nil, true, true)
+	require.NoError(t, useLevel2(tx))
+	tx.Rollback()
+	require.Equal(t, 1, e.FeatureLevel())
+
+	change(t, e, useLevel2)
+	require.Equal(t, 2, e.FeatureLevel())
+}
+
+func TestRecordAboveLoweredLimitIsDropped(t *testing.T) {
+	e, log := newLeader(t)
+	tx := e.BeginKey(key("s"))
+	require.NoError(t, tx.RequireFeatureLevel(2))
+	limited := e.LimitFeatureLevel(1)
+	err := useLevel2(tx)
+	point := tx.Commit()
+	require.True(t, limited)
+	require.NoError(t, err, "a command must not stop between two changes")
+
+	require.True(t, e.ExceededFeatureLimit())
+	require.ErrorIs(t, e.AwaitCommit(t.Context(), point), ErrUnknown)
+	require.ErrorIs(t, e.AwaitCommit(t.Context(), CommitPoint{Position: point.Position}), ErrNotLeader)
+	require.ErrorIs(t, e.Admit(t.Context()), ErrNotLeader)
+	put(t, e, "after")
+	require.Empty(t, log.records)
+	require.Equal(t, 1, e.FeatureLevel())
+}
+
+func TestLeaseAboveLoweredLimitIsRolledBack(t *testing.T) {
+	e, log := newLeader(t)
+	lease, _ := e.Lease(t.Context())
+	defer lease.End()
+	require.NoError(t, lease.Begin(nil, false))
+	tx, err := lease.Enter(t.Context(), []Key{key("s")}, false)
 	require.NoError(t, err)
-	require.ErrorIs(t, e.AwaitCommit(t.Context(), m), ErrUnknown)
-	require.ErrorIs(t, e.AwaitCommit(t.Context(), CommitPoint{Position: m.Position}), ErrNotLeader)
-	require.ErrorIs(t, e.Failure(), ErrInconsistent)
+	require.NoError(t, useLevel2(tx))
+	lease.Leave()
+
+	limited := e.LimitFeatureLevel(1)
+	_, err = lease.Commit()
+	require.True(t, limited)
+	require.ErrorIs(t, err, ErrFeatureLevel)
+	require.Equal(t, 1, loaded(t, Options{}, exported(t, e)).FeatureLevel())
 	put(t, e, "after")
 	require.Len(t, log.records, 1)
+}
+
+func TestEitherRecordOrLowerLimitSucceeds(t *testing.T) {
+	for range 100 {
+		e, log := newLeader(t)
+		limited := make(chan bool)
+		go func() { limited <- e.LimitFeatureLevel(1) }()
+		tx := e.BeginKey(key("s"))
+		_ = useLevel2(tx)
+		tx.Commit()
+		require.Equal(t, <-limited, len(log.records) == 0)
+		require.Equal(t, 1+len(log.records), e.FeatureLevel())
+	}
 }

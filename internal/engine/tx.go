@@ -34,6 +34,7 @@ type Tx struct {
 	multi      *multiTx   // set if the transaction may run several commands
 	retry      *plan      // what this and earlier attempts have failed to get, or nil; see ErrRestart
 	flushAll   bool       // see MarkFlushAll
+	newLevel   uint8      // a feature level above the leader's that the transaction may use, or 0
 	addedKeys  bool       // added has changed
 	skipStats  bool       // lookups count as neither hits nor misses
 	oldKind    Kind       // the type that the current mutator found; set only if there are listeners and isNew is false
@@ -272,7 +273,7 @@ func (tx *Tx) edit(key Key, kind Kind) (*stripe, *Entry, error) {
 	if entry != nil && kind != None && entry.Kind() != kind {
 		return nil, nil, WrongType(entry, kind)
 	}
-	if err := tx.eng.RequireFeatureLevel(kind.level()); err != nil {
+	if err := tx.RequireFeatureLevel(kind.level()); err != nil {
 		return nil, nil, err
 	}
 	if err := tx.lockWaiterKeys(s, key); err != nil {

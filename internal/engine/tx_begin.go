@@ -271,10 +271,11 @@ func (tx *Tx) clearState(o options) {
 	if tx.stamp != 0 {
 		tx.stamp = 0
 	}
-	if tx.tracker != nil || tx.retry != nil || tx.flushAll {
+	if tx.tracker != nil || tx.retry != nil || tx.flushAll || tx.newLevel != 0 {
 		tx.tracker = nil
 		tx.retry = nil
 		tx.flushAll = false
+		tx.newLevel = 0
 	}
 }
 

@@ -10,7 +10,8 @@ import (
 // locked until the commit or the rollback is complete, so no other caller sees a state in between.
 
 // Commit commits the transaction and releases its keys. The caller must pass the result to [Engine.AwaitCommit]. If the
-// engine has been closed, Commit fails, and the changes have been rolled back.
+// engine has been closed, or no longer allows the feature level of the changes, Commit fails, and the changes have
+// been rolled back.
 func (l *Lease) Commit() (point CommitPoint, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -20,7 +21,11 @@ func (l *Lease) Commit() (point CommitPoint, err error) {
 
 	// The check needs the stripes. Close waits for a transaction that holds them, but cannot find a lease without keys.
 	tx := l.claim()
-	if err := l.eng.Err(); err != nil {
+	err = l.eng.Err()
+	if err == nil {
+		err = tx.commitLevel()
+	}
+	if err != nil {
 		tx.Guard(func() { tx.Rollback() })
 		return point, err
 	}

@@ -189,7 +189,7 @@ func (tx *Tx) ListInsert(k Key, at int, after bool, pivot, v []byte) (int, error
 // listInsert inserts blobs[0] before index i and returns the new length. blobs are the arguments of
 // effect.ListInsert.
 func (tx *Tx) listInsert(k Key, i int, blobs ...[]byte) (int, error) {
-	if err := tx.eng.RequireFeatureLevel(effect.ListInsert.Level()); err != nil {
+	if err := tx.RequireFeatureLevel(effect.ListInsert.Level()); err != nil {
 		return 0, err
 	}
 	v := blobs[0]

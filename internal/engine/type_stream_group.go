@@ -156,7 +156,7 @@ func (tx *Tx) StreamRelease(k Key, group []byte, entries ...stream.Pending) erro
 	if err != nil || g == nil || len(entries) == 0 {
 		return err
 	}
-	if err := tx.eng.RequireFeatureLevel(effect.StreamRelease.Level()); err != nil {
+	if err := tx.RequireFeatureLevel(effect.StreamRelease.Level()); err != nil {
 		return err
 	}
 	if tx.needsUndo(k) {

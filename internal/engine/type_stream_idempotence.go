@@ -12,7 +12,7 @@ func (tx *Tx) StreamWindow(k Key, w stream.Window) error {
 	if err != nil || e == nil {
 		return err
 	}
-	if err := tx.eng.RequireFeatureLevel(effect.StreamWindow.Level()); err != nil {
+	if err := tx.RequireFeatureLevel(effect.StreamWindow.Level()); err != nil {
 		return err
 	}
 

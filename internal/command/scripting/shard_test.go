@@ -166,3 +166,29 @@ func TestCommandsCannotBypassFeatureLevel(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandsWithoutEffectsKeepFeatureLevel(t *testing.T) {
+	payload := startLeader(t).do("JSON.SET j $ 1\n" +
+		`EVAL "return (redis.call('DUMP','j'):gsub('.', function(c) return ('\\\\x%02x'):format(c:byte()) end))" 1 j`)
+	for _, direct := range []string{
+		"XADD full IDMP p i * f v", "XADD none NOMKSTREAM IDMP p i * f v", "XCFGSET none IDMP-DURATION 5",
+		"XNACK full g FAIL IDS 1 1-1", "JSON.SET j $ 1 XX", "JSON.SET j $.a 1", "JSON.DEL j", "JSON.MSET j $ 1 full $ 1",
+		"BF.INSERT b NOCREATE ITEMS a", `RESTORE full 0 "` + payload + `"`, `RESTORE j 1 "` + payload + `" ABSTTL`,
+	} {
+		for _, format := range []string{"%s", "MULTI\n%s\nEXEC", `EVAL "return redis.call(unpack(ARGV))" 0 %s`} {
+			l := startLeader(t)
+			l.do("XADD full 18446744073709551615-18446744073709551615 f v\nXGROUP CREATE full g 0")
+			commands := fmt.Sprintf(format, direct)
+			l.send(commands)
+			_, err := l.in.ReadString('\n') // reply would skip a null
+			require.NoError(t, err)
+			l.in.Reset(l.conn)
+			require.EqualValues(t, 2, l.records.Load(), commands)
+			require.Equal(t, 1, l.fork.FeatureLevel(), commands)
+
+			require.True(t, l.fork.LimitFeatureLevel(1))
+			refusal := l.do(fmt.Sprintf(format, "XCFGSET full IDMP-DURATION 5"))
+			require.ErrorIs(t, command.ParseError(refusal[1:]), engine.ErrFeatureLevel, commands)
+		}
+	}
+}
