@@ -364,6 +364,8 @@ func (l *leadership) failure(t *Topology) string {
 	case l.fork.Failure() != nil:
 		// The fork may hold a partial change that no record describes.
 		return "a panic interrupted a write"
+	case l.fork.ExceededFeatureLimit():
+		return "an older node appeared during the first use of a feature that it lacks"
 	case !l.journal.InFlight():
 	case waited > stallTimeout, waited > ElectionTimeout && !t.hasMajority(l.shard, (*nodeInfo).healthy):
 		return "no majority stored them in time"
