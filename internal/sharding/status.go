@@ -24,6 +24,9 @@ type NodeStatus struct {
 	Leads   int    // the number of shards that it leads
 	Keys    int64  // the keys in its copies
 	Memory  int64  // the accounted bytes of its copies
+
+	Version         string // the version of its module store/cluster, or "(devel)"; empty if it has not reported one
+	MaxFeatureLevel int    // the highest feature level that it supports; 0 if unknown
 }
 
 // ShardStatus describes a shard.
@@ -35,6 +38,8 @@ type ShardStatus struct {
 	Keys      int64
 	Members   []MemberStatus
 	MovingTo  string // the ID of a node that is receiving a copy in order to become a voter, or empty
+
+	FeatureLevel int // nodes with a lower MaxFeatureLevel are refused; 0 if unknown
 }
 
 // MemberStatus describes one copy of a shard.

@@ -7,7 +7,7 @@ import (
 	"github.com/residedb/reside/internal/sharding"
 )
 
-// clusterView is the page of a store that belongs to a cluster node. Other nodes supply the IDs, addresses and states.
+// clusterView is the page of a store that belongs to a cluster node. Other nodes supply its texts.
 type clusterView struct {
 	ID           text
 	Tiles        []fact
@@ -21,6 +21,8 @@ type nodeRow struct {
 	Self, Durable   bool
 	Copies, Leads   int
 	Keys, Memory    int64
+	Version         text
+	MaxFeatureLevel int
 }
 
 type shardRow struct {
@@ -28,6 +30,7 @@ type shardRow struct {
 	Leader, MovingTo    *text // nil for none
 	Term                uint64
 	Keys                int64
+	FeatureLevel        int
 	Members             []memberRow
 }
 
@@ -45,6 +48,7 @@ func (h *Handler) fillCluster(page *page, status sharding.Status) {
 		view.Nodes = append(view.Nodes, nodeRow{
 			ID: lineOf(n.ID), Addr: lineOf(n.Addr), State: lineOf(n.State), Self: n.ID == status.Self, Durable: n.Durable,
 			Copies: n.Copies, Leads: n.Leads, Keys: n.Keys, Memory: n.Memory,
+			Version: lineOf(cmp.Or(n.Version, "–")), MaxFeatureLevel: n.MaxFeatureLevel,
 		})
 		if n.State == "up" {
 			up++
@@ -87,7 +91,7 @@ func clusterProblems(s sharding.Status) (all []problem) {
 
 func shardRowOf(s sharding.ShardStatus, nodes []sharding.NodeStatus) shardRow {
 	row := shardRow{
-		FirstSlot: s.FirstSlot, LastSlot: s.LastSlot, Term: s.Term, Keys: s.Keys,
+		FirstSlot: s.FirstSlot, LastSlot: s.LastSlot, Term: s.Term, Keys: s.Keys, FeatureLevel: s.FeatureLevel,
 		Leader: nodeName(s.Leader, nodes), MovingTo: nodeName(s.MovingTo, nodes),
 	}
 	for _, m := range s.Members {

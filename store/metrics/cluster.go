@@ -15,6 +15,8 @@ type cluster struct {
 	leaderless, degraded, moving int // shards
 	keys                         int64
 	ownLag, maxLag               uint64
+	featureLevel                 int
+	versions                     map[string]bool // of the reachable nodes
 }
 
 // clusterOf returns the summary for the node that s belongs to. ok is false if there is none, or if s is closed.
@@ -24,12 +26,15 @@ func clusterOf(s *store.Store) (c cluster, ok bool) {
 		return c, false
 	}
 	c.Status = node.Status()
+	c.versions = map[string]bool{}
 	for _, n := range c.Nodes {
 		if n.ID == c.Self {
 			c.self = n
 		}
 		if n.State == "unreachable" {
 			c.unreachable++
+		} else if n.State != "closed" {
+			c.versions[n.Version] = true
 		}
 	}
 	for _, shard := range c.Shards {
@@ -40,6 +45,7 @@ func clusterOf(s *store.Store) (c cluster, ok bool) {
 
 func (c *cluster) add(shard sharding.ShardStatus) {
 	c.keys += shard.Keys
+	c.featureLevel = max(c.featureLevel, shard.FeatureLevel)
 	if shard.Leader == "" {
 		c.leaderless++
 	}
@@ -82,6 +88,12 @@ var clusterMetrics = []metricDef[cluster]{
 		func(c cluster) float64 { return float64(c.keys) }},
 	{Metric{"reside.cluster.max_lag", Gauge, "{entry}", "Committed log entries that the cluster's slowest copy lacks."},
 		func(c cluster) float64 { return float64(c.maxLag) }},
+	{Metric{"reside.cluster.versions", Gauge, "{version}", "Different versions of Reside among the reachable nodes."},
+		func(c cluster) float64 { return float64(len(c.versions)) }},
+	{Metric{"reside.cluster.feature_level", Gauge, "{level}", "The highest feature level of any shard."},
+		func(c cluster) float64 { return float64(c.featureLevel) }},
+	{Metric{"reside.cluster.node.max_feature_level", Gauge, "{level}", "The highest feature level that this node supports."},
+		func(c cluster) float64 { return float64(c.self.MaxFeatureLevel) }},
 	{Metric{"reside.cluster.node.copies", Gauge, "{shard}", "Shards that this node stores."},
 		func(c cluster) float64 { return float64(c.self.Copies) }},
 	{Metric{"reside.cluster.node.led_shards", Gauge, "{shard}", "Shards that this node leads."},

@@ -27,9 +27,13 @@ func (fixedNode) View() *sharding.View      { return &sharding.View{Shards: make
 func (fixedNode) Status() sharding.Status {
 	return sharding.Status{
 		Self: "a", Ready: true, Problems: []string{"x", "y"}, LeaderChanges: 4, SnapshotsSent: 5, SnapshotsReceived: 6,
-		Nodes: []sharding.NodeStatus{{ID: "a", State: "up", Copies: 3, Leads: 2}, {ID: "b", State: "unreachable"}},
+		Nodes: []sharding.NodeStatus{
+			{ID: "a", State: "up", Copies: 3, Leads: 2, Version: "v2", MaxFeatureLevel: 3},
+			{ID: "b", State: "unreachable", Version: "v1"},
+			{ID: "c", State: "up"},
+		},
 		Shards: []sharding.ShardStatus{
-			{Leader: "a", Keys: 10, MovingTo: "b", Members: []sharding.MemberStatus{{Node: "b", Lag: 9}}},
+			{Leader: "a", Keys: 10, FeatureLevel: 2, MovingTo: "b", Members: []sharding.MemberStatus{{Node: "b", Lag: 9}}},
 			{Leader: "a", Keys: 20, Members: []sharding.MemberStatus{{Node: "a", Voter: true, CaughtUp: true, Lag: 7}}},
 			{Members: []sharding.MemberStatus{{Node: "a", Voter: true}, {Node: "b", Voter: true}}},
 		},
@@ -43,11 +47,12 @@ func TestCluster(t *testing.T) {
 	s := bridge.NewRemote(fixedNode{data: bridge.Engine(data)}, engine.New(engine.Options{}), 0)
 	source := metrics.Store("s", s)
 	require.Subset(t, read(source), values{
-		"keyspace.keys": 3, "remote.calls": 1, "cluster.ready": 1, "cluster.problems": 2, "cluster.nodes": 2,
+		"keyspace.keys": 3, "remote.calls": 1, "cluster.ready": 1, "cluster.problems": 2, "cluster.nodes": 3,
 		"cluster.unreachable_nodes": 1, "cluster.shards": 3, "cluster.leaderless_shards": 1,
 		"cluster.degraded_shards": 1, "cluster.moving_shards": 1, "cluster.keys": 30, "cluster.max_lag": 9,
 		"cluster.node.copies": 3, "cluster.node.led_shards": 2, "cluster.node.lag": 7, "cluster.leader_changes": 4,
 		"cluster.snapshots_sent": 5, "cluster.snapshots_received": 6,
+		"cluster.versions": 2, "cluster.feature_level": 2, "cluster.node.max_feature_level": 3,
 	})
 	require.NoError(t, s.Close())
 	require.Equal(t, values{"up": 0}, read(source))

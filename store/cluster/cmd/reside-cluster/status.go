@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 
@@ -41,20 +42,22 @@ func (s status) String() string {
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "cluster %s, seen from node %s (ready: %t)\n", cmp.Or(s.Cluster, "-"), s.Self, s.Ready)
 
-	fmt.Fprintln(w, "\nNODE\tADDRESS\tSTATE\tDISK\tCOPIES\tLEADS\tKEYS\tMEMORY")
+	fmt.Fprintln(w, "\nNODE\tADDRESS\tSTATE\tDISK\tCOPIES\tLEADS\tKEYS\tMEMORY\tMAX-LEVEL\tVERSION")
 	for _, n := range s.Nodes {
 		if n.Addr == "" { // it has never reported
-			fmt.Fprintf(w, "%s\t-\t%s\t-\t%d\t-\t-\t-\n", n.ID, n.State, n.Copies)
+			fmt.Fprintf(w, "%s\t-\t%s\t-\t%d\t-\t-\t-\t-\t-\n", n.ID, n.State, n.Copies)
 			continue
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%t\t%d\t%d\t%d\t%.1f MiB\n",
-			n.ID, n.Addr, n.State, n.Durable, n.Copies, n.Leads, n.Keys, float64(n.Memory)/(1<<20))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%t\t%d\t%d\t%d\t%.1f MiB\t%s\t%s\n",
+			n.ID, n.Addr, n.State, n.Durable, n.Copies, n.Leads, n.Keys, float64(n.Memory)/(1<<20),
+			level(n.MaxFeatureLevel), cmp.Or(n.Version, "-"))
 	}
 
-	fmt.Fprintln(w, "\nSHARD\tSLOTS\tLEADER\tTERM\tKEYS\tMEMBERS")
+	fmt.Fprintln(w, "\nSHARD\tSLOTS\tLEADER\tTERM\tKEYS\tLEVEL\tMEMBERS")
 	for i, shard := range s.Shards {
-		fmt.Fprintf(w, "%d\t%d-%d\t%s\t%d\t%d\t%s\n",
-			i, shard.FirstSlot, shard.LastSlot, cmp.Or(shard.Leader, "-"), shard.Term, shard.Keys, members(shard))
+		fmt.Fprintf(w, "%d\t%d-%d\t%s\t%d\t%d\t%s\t%s\n",
+			i, shard.FirstSlot, shard.LastSlot, cmp.Or(shard.Leader, "-"), shard.Term, shard.Keys,
+			level(shard.FeatureLevel), members(shard))
 	}
 	_ = w.Flush() // a strings.Builder does not fail
 
@@ -62,6 +65,14 @@ func (s status) String() string {
 		text.WriteString("\nproblem: " + problem)
 	}
 	return strings.TrimSpace(text.String())
+}
+
+// level formats a feature level, which is 0 in the status of an older node.
+func level(n int) string {
+	if n == 0 {
+		return "-"
+	}
+	return strconv.Itoa(n)
 }
 
 func members(s cluster.ShardStatus) string {

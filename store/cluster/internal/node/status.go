@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"fmt"
+	"math"
 
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
@@ -51,6 +52,9 @@ func (t *Topology) nodeStatus(node *nodeInfo) sharding.NodeStatus {
 		State:   node.state(),
 		Durable: node.Durable,
 		Copies:  t.copiesOn(node.Node),
+
+		Version:         node.Version,
+		MaxFeatureLevel: int(min(node.Effects, math.MaxInt32)),
 	}
 	for shard := range t.shards[:min(len(t.shards), len(node.Copies))] {
 		c := &node.Copies[shard]
@@ -75,6 +79,11 @@ func (t *Topology) shardStatus(shard int) sharding.ShardStatus {
 		if c == leader || bestWithoutLeader {
 			status.Term = c.Term
 			status.Keys = c.Keys
+		}
+
+		// Older versions do not report the level, and nodes without a copy know it only from the members.
+		if c != nil && c.Level > 0 {
+			status.FeatureLevel = int(t.level(shard))
 		}
 		p := leader.ProgressOf(member)
 		status.Members = append(status.Members, sharding.MemberStatus{
