@@ -95,6 +95,7 @@ func (n *Node) load(ctx context.Context) (err error) {
 		NonVoter:        opts.NonVoter,
 		AutoRecover:     opts.AutoRecover,
 		NewAddr:         n.newAddr,
+		Version:         node.ModuleVersion(),
 		MaxLevel:        uint64(effect.MaxLevel),
 		HandoverTimeout: max(node.Ticks(handoverTimeout/opts.tick()), 5*node.ElectionTimeout),
 		ReplaceAfter:    opts.replaceAfter,
