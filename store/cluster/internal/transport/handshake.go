@@ -213,7 +213,7 @@ func (h *handshake) negotiate(dialer, acceptor []byte) error {
 
 // startTLS continues the handshake on c, and binds the proofs to its session.
 func (h *handshake) startTLS(c *tls.Conn) error {
-	if err := c.Handshake(); err != nil {
+	if err := handshakeTLS(c); err != nil {
 		return fmt.Errorf("TLS handshake: %w", err)
 	}
 	state := c.ConnectionState()

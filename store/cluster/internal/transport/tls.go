@@ -1,7 +1,12 @@
 package transport
 
 import (
+	"bytes"
+	"cmp"
+	"context"
 	"crypto/tls"
+	"errors"
+	"io"
 	"net"
 )
 
@@ -23,16 +28,57 @@ func peerTLS(server, client *tls.Config) (accept, dial *tls.Config) {
 			CipherSuites:       accept.CipherSuites,
 			CurvePreferences:   accept.CurvePreferences,
 			GetClientCertificate: func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-				return serverCertificate(accept, r)
+				return ownCertificate(r.Context(), accept)
 			},
 		}
 	}
 	return accept, dial
 }
 
-// serverCertificate returns the certificate that c presents to a client that names no host.
-func serverCertificate(c *tls.Config, r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-	hello := &tls.ClientHelloInfo{SignatureSchemes: r.SignatureSchemes, SupportedVersions: []uint16{r.Version}}
+// connKey is the context key of the connection on which a TLS handshake runs.
+type connKey struct{}
+
+func handshakeTLS(c *tls.Conn) error {
+	return c.HandshakeContext(context.WithValue(context.Background(), connKey{}, c.NetConn()))
+}
+
+var errHelloOnly = errors.New("TLS handshake stopped after the client's hello")
+
+// ownCertificate returns the certificate that server presents to a client that names no host. ctx must be that of
+// handshakeTLS.
+//
+// The server's callbacks may use all of a ClientHelloInfo, including its context, which only package tls can set. They
+// therefore run in a handshake in memory, which ends after its first message.
+func ownCertificate(ctx context.Context, server *tls.Config) (*tls.Certificate, error) {
+	conn, _ := ctx.Value(connKey{}).(net.Conn)
+	var message bytes.Buffer
+	client := &tls.Config{InsecureSkipVerify: true}
+	_ = tls.Client(memoryConn{conn, new(bytes.Buffer), &message}, client).Handshake() // fails for lack of an answer
+
+	var cert *tls.Certificate
+	stopAtHello := &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (_ *tls.Config, err error) {
+		cert, err = serverCertificate(server, hello)
+		return nil, cmp.Or(err, errHelloOnly)
+	}}
+	err := tls.Server(memoryConn{conn, &message, io.Discard}, stopAtHello).Handshake()
+	if !errors.Is(err, errHelloOnly) {
+		return nil, err
+	}
+	return cert, nil
+}
+
+// A memoryConn has the addresses of a connection, but its own input and output.
+type memoryConn struct {
+	net.Conn
+	in  io.Reader
+	out io.Writer
+}
+
+func (c memoryConn) Read(b []byte) (int, error)  { return c.in.Read(b) }
+func (c memoryConn) Write(b []byte) (int, error) { return c.out.Write(b) }
+
+// serverCertificate returns the certificate with which c answers hello, which names no host.
+func serverCertificate(c *tls.Config, hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	if c.GetConfigForClient != nil {
 		current, err := c.GetConfigForClient(hello)
 		if err != nil {
