@@ -52,7 +52,7 @@ var limits = map[string]limit{
 	"import-mode":              {"no", "not supported: keys expire and are evicted during an import too"},
 	"rdma-port":                {"0", "RDMA is not supported"},
 	"tls-auth-clients-user":    {"off", "not supported: clients must authenticate with AUTH or HELLO"},
-	"tls-auto-reload-interval": {"0", "not supported: send SIGHUP to reload the certificates"},
+	"tls-auto-reload-interval": {"0", "not supported: without this directive, reside serve reloads changed certificates"},
 }
 
 // An UnsupportedError rejects a value that is valid in Redis, but requests a behavior that Reside cannot provide.

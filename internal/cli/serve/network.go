@@ -99,9 +99,7 @@ func (n *network) loadTLS() (configs *tlsConfigs, name string, err error) {
 		if configs.server, err = n.files.Server(); err != nil {
 			return nil, "tls-port", err
 		}
-		// With its own ticket keys, a new configuration does not resume the sessions that an older CA has admitted.
-		configs.server.WrapSession = configs.server.EncryptTicket
-		configs.server.UnwrapSession = configs.server.DecryptTicket
+		IsolateSessions(configs.server)
 	}
 	if n.replicationTLS {
 		files := n.files
@@ -122,10 +120,10 @@ func (n *network) loadTLS() (configs *tlsConfigs, name string, err error) {
 
 // reloadTLS is like loadTLS, for a running server. It rejects pipes and devices, which could block forever.
 func (n *network) reloadTLS() (*tlsConfigs, error) {
-	for _, path := range []string{n.files.Cert, n.files.Key, n.files.CA, n.clientFiles.Cert, n.clientFiles.Key} {
+	for _, path := range n.tlsFiles() {
 		info, err := os.Stat(path)
 		irregular := err == nil && !info.Mode().IsRegular()
-		if n.usesTLS() && (path == "-" || irregular) {
+		if path == "-" || irregular {
 			return nil, fmt.Errorf("%s is not a regular file", path)
 		}
 	}
@@ -136,4 +134,10 @@ func (n *network) reloadTLS() (*tlsConfigs, error) {
 	return c, nil
 }
 
-func (n *network) usesTLS() bool { return n.tlsPort != 0 || n.replicationTLS }
+// tlsFiles returns the names of the TLS files, or nil if TLS is off.
+func (n *network) tlsFiles() []string {
+	if n.tlsPort == 0 && !n.replicationTLS {
+		return nil
+	}
+	return []string{n.files.Cert, n.files.Key, n.files.CA, n.clientFiles.Cert, n.clientFiles.Key}
+}

@@ -42,6 +42,7 @@ type Plan struct {
 	level            slog.LevelVar
 	supervised       bool
 	page             debugPage
+	reloader         *TLSReloader
 
 	mu        sync.Mutex // guards the fields below while the server runs
 	network   network
@@ -132,6 +133,10 @@ func (p *Plan) applyValue(l redisconf.Line, trial *server.Server) error {
 // planNetwork checks the addresses and loads the certificates.
 func (p *Plan) planNetwork() error {
 	p.socket.Perm = cmp.Or(p.socket.Perm, resp.SocketPerm)
+	p.reloader = NewTLSReloader(p.tlsFiles, p.reloadTLS)
+	p.reloader.OnlyOnHangup = slices.ContainsFunc(p.config.Lines, func(l redisconf.Line) bool {
+		return l.Name == "tls-auto-reload-interval" // its only supported value is 0
+	})
 	configs, name, err := p.network.loadTLS()
 	if err != nil {
 		err = p.last[name].Invalid(err)

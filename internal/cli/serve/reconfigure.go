@@ -82,18 +82,19 @@ func (p *Plan) relisten(next *network, configs *tlsConfigs, param string) error 
 	return errPort
 }
 
-// reloadTLS rereads the certificates, if there are any. After a failure, the previous ones stay in use.
-func (p *Plan) reloadTLS() {
+func (p *Plan) tlsFiles() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.network.usesTLS() {
-		return
-	}
+	return p.network.tlsFiles()
+}
+
+// reloadTLS rereads the certificates. After a failure, the previous ones stay in use.
+func (p *Plan) reloadTLS() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	configs, err := p.network.reloadTLS()
-	if err != nil {
-		p.Store.Logger.Warn("cannot reload the TLS certificates; the previous ones stay in use", "error", err)
-		return
+	if err == nil {
+		p.listeners.configs.Store(configs)
 	}
-	p.listeners.configs.Store(configs)
-	p.Store.Logger.Info("TLS certificates reloaded")
+	return err
 }

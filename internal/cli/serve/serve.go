@@ -9,8 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
@@ -31,8 +29,7 @@ type Options struct {
 // Run runs the configured server until a client sends SHUTDOWN or a signal arrives on stop. Canceling ctx
 // interrupts only the loading of the data.
 func (p *Plan) Run(ctx context.Context, stop <-chan os.Signal) error {
-	hangup := make(chan os.Signal, 1)
-	signal.Notify(hangup, syscall.SIGHUP) // never stopped, or SIGHUP could end the process during the final snapshot
+	hangups := Hangups()
 	if p.inDir(p.logFile) || p.inDir(p.socket.Socket) {
 		_, _ = vfs.OS(p.Dir) // creates the directory; its first use reports a failure
 	}
@@ -76,7 +73,9 @@ func (p *Plan) Run(ctx context.Context, stop <-chan os.Signal) error {
 	if err == nil {
 		defer p.writePID()()
 		stopPage := p.serveDebugPage(page, s)
-		err = p.serve(srv, stop, hangup)
+		stopReloads := p.reloader.Start(hangups, p.Store.Logger)
+		err = p.serve(srv, stop)
+		stopReloads()
 		stopPage()
 	}
 	if err = errors.Join(err, srv.Close(), s.Close()); err == nil {
@@ -89,7 +88,7 @@ func newServer(s *store.Store, o resp.Options) *server.Server {
 	return server.New(bridge.Engine(s), bridge.Persistence(s), server.Options(o))
 }
 
-func (p *Plan) serve(srv *server.Server, stop, hangup <-chan os.Signal) error {
+func (p *Plan) serve(srv *server.Server, stop <-chan os.Signal) error {
 	if limit := srv.MaxClients(); limit < p.Resp.MaxClients {
 		fmt.Fprintf(p.Out, "No more than %d clients at a time, not %d: the system allows too few open files "+
 			"(ulimit -n)\n", limit, p.Resp.MaxClients)
@@ -107,8 +106,6 @@ func (p *Plan) serve(srv *server.Server, stop, hangup <-chan os.Signal) error {
 			}
 			p.notify("STOPPING=1")
 			return err
-		case <-hangup:
-			p.reloadTLS()
 		case sig := <-stop:
 			err := p.terminate(srv, sig, stop)
 			if !errors.Is(err, server.ErrShutdownAborted) {

@@ -119,7 +119,7 @@ func TestFailedBindRestoresListeners(t *testing.T) {
 
 func TestConfigSetTLS(t *testing.T) {
 	sh := newShell(t)
-	sh.write("redis.conf", "")
+	sh.write("redis.conf", "tls-auto-reload-interval 0\n")
 	s, port, first := sh.serve("redis.conf"), sh.freePort(), sh.writeCertificate()
 	s.fails("CONFIG SET tls-port "+port, "Unable to update TLS configuration")
 	s.do("CONFIG SET tls-port " + port + " " + tlsFiles)
@@ -144,7 +144,7 @@ func TestConfigSetTLS(t *testing.T) {
 	require.True(t, sh.dialTLS(port, second).answers())
 }
 
-func TestHangupReloadsCertificates(t *testing.T) {
+func TestServeReloadsCertificates(t *testing.T) {
 	sh := newShell(t)
 	port, first := sh.freePort(), sh.writeCertificate()
 	first.ClientSessionCache = tls.NewLRUClientSessionCache(1)
@@ -175,6 +175,10 @@ func TestHangupReloadsCertificates(t *testing.T) {
 	awaitLog("certificates reloaded")
 	require.True(t, sh.dialTLS(port, second).answers())
 	require.False(t, sh.dialTLS(port, first).answers(), "the old session must not be resumed")
+
+	third := sh.writeCertificate()
+	awaitLog("certificates reloaded")
+	require.True(t, sh.dialTLS(port, third).answers(), "a change must be noticed without a signal")
 	require.True(t, old.answers())
 }
 
