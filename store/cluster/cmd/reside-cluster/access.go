@@ -9,10 +9,12 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync/atomic"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/internal/cli/serve"
 )
 
 const secretEnv = "RESIDE_SECRET"
@@ -24,8 +26,10 @@ type access struct {
 	certFile, keyFile, caFile string
 
 	// Set by load:
-	secret string
-	tls    *tls.Config // a server's configuration, or nil
+	secret     string
+	tls        *tls.Config                // a server's configuration, or nil
+	currentTLS atomic.Pointer[tls.Config] // the configuration that tls delegates to
+	reloader   *serve.TLSReloader         // nil without TLS
 }
 
 func (a *access) flags() []cli.Flag {
@@ -51,9 +55,25 @@ func (a *access) load() (err error) {
 		return errors.New("no secret: set $" + secretEnv + " or --secret-file")
 	}
 	if a.useTLS || a.certFile != "" || a.keyFile != "" || a.caFile != "" {
-		a.tls = new(tls.Config)
-		return errors.Join(a.loadCertificate(), a.loadCA())
+		a.reloader = serve.NewTLSReloader(a.tlsFiles, a.loadTLS)
+		a.tls = &tls.Config{
+			GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return a.currentTLS.Load(), nil },
+		}
+		return a.loadTLS()
 	}
+	return nil
+}
+
+func (a *access) tlsFiles() []string { return []string{a.certFile, a.keyFile, a.caFile} }
+
+// loadTLS reads the TLS files. If all are valid, it uses them for later connections.
+func (a *access) loadTLS() error {
+	c := new(tls.Config)
+	if err := errors.Join(a.loadCertificate(c), a.loadCA(c)); err != nil {
+		return err
+	}
+	serve.IsolateSessions(c)
+	a.currentTLS.Store(c)
 	return nil
 }
 
@@ -70,7 +90,7 @@ func readSecret(name, env string) (string, error) {
 	return string(text), err
 }
 
-func (a *access) loadCertificate() error {
+func (a *access) loadCertificate(c *tls.Config) error {
 	if a.certFile == "" && a.keyFile == "" {
 		return nil
 	}
@@ -83,18 +103,18 @@ func (a *access) loadCertificate() error {
 		return err
 	}
 	pair, err := tls.X509KeyPair(cert, key)
-	a.tls.Certificates = []tls.Certificate{pair}
+	c.Certificates = []tls.Certificate{pair}
 	return err
 }
 
-func (a *access) loadCA() error {
+func (a *access) loadCA(c *tls.Config) error {
 	if a.caFile == "" {
 		return nil
 	}
-	a.tls.ClientCAs = x509.NewCertPool()
-	a.tls.ClientAuth = tls.RequireAndVerifyClientCert
+	c.ClientCAs = x509.NewCertPool()
+	c.ClientAuth = tls.RequireAndVerifyClientCert
 	certs, err := file.ReadText(a.caFile, os.Stdin)
-	if err == nil && !a.tls.ClientCAs.AppendCertsFromPEM(certs) {
+	if err == nil && !c.ClientCAs.AppendCertsFromPEM(certs) {
 		err = fmt.Errorf("%s has no PEM certificate", a.caFile)
 	}
 	return err

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -29,12 +30,14 @@ type server struct {
 	opts                                                              cluster.Options
 	peers, listen, maxMemory, policy, noEvict, passwordFile, pageAddr string
 	manageQueues                                                      bool
+
+	hangups <-chan os.Signal
 }
 
 func (a *app) serve() *cli.Command {
 	srv := &server{app: a}
 	opts := &srv.opts
-	return a.command("serve", "run a node until SIGINT or SIGTERM", srv.run,
+	cmd := a.command("serve", "run a node until SIGINT or SIGTERM", srv.run,
 		&cli.StringFlag{Name: "peers", Usage: "the nodes, as `host:port,...` or dns:name:port",
 			Destination: &srv.peers},
 		&cli.StringFlag{Name: "listen", Usage: "listen on `host:port` instead of --addr", Destination: &srv.listen},
@@ -75,6 +78,14 @@ func (a *app) serve() *cli.Command {
 		&cli.BoolFlag{Name: "debug-page-manage-queues", Usage: "let the debug page retry and cancel jobs and pause " +
 			"queues; requires a password", Destination: &srv.manageQueues},
 	)
+
+	// The action would be too late, because reading the secret from a pipe can take any time.
+	cmd.Before = func(ctx context.Context, _ *cli.Command) (context.Context, error) {
+		srv.hangups = serve.Hangups()
+		signal.Ignore(syscall.SIGPIPE) // a hangup may also end the process that reads the log
+		return ctx, nil
+	}
+	return cmd
 }
 
 // configure completes s.opts.
@@ -131,6 +142,12 @@ func (s *server) run(ctx context.Context, _ string) (err error) {
 		if s.opts.Listener, err = resp.Listen(s.listen); err != nil {
 			return err
 		}
+	}
+
+	// Open may be waiting for peers that refuse the current certificate.
+	if s.reloader != nil {
+		stopReloads := s.reloader.Start(s.hangups, s.opts.Logger)
+		defer stopReloads()
 	}
 
 	handover, stop := untilSecondSignal()
