@@ -2,7 +2,7 @@
 // together hold one keyspace:
 //
 //	node, err := cluster.Open(ctx, cluster.Options{
-//		Addr:   podIP + ":7379",
+//		Addr:   net.JoinHostPort(podIP, "7379"),
 //		Peers:  cluster.DNS("shop-peers:7379"),
 //		Secret: os.Getenv("RESIDE_SECRET"),
 //	})

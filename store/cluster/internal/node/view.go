@@ -105,7 +105,7 @@ func (n *Node) logRoutes(old, v *sharding.View) {
 		switch was := old.Shards[shard]; {
 		case r.Leader != cluster.None && (was.Leader == cluster.None || old.Nodes[was.Leader] != v.Nodes[r.Leader]):
 			n.counters.leaderChanges++
-			n.log(slog.LevelInfo, "shard has a new leader", "shard", shard, "address", v.Nodes[r.Leader].Addr())
+			n.log(slog.LevelInfo, "shard has a new leader", "shard", shard, "address", v.Nodes[r.Leader].DialAddr())
 		case r.Down != "" && r.Down != was.Down && n.state == protocol.Up:
 			n.log(slog.LevelError, "shard is unavailable", "shard", shard, "reason", r.Down)
 		}
