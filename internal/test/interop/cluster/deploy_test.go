@@ -94,14 +94,20 @@ func failingRelease(o *orchestrator, mayCrash func()) {
 	o.remove(3, 6)
 }
 
-// release is the oldest released commit that has package store/cluster.
-const release = "e38dd3c"
+// releases are the released commits that have package store/cluster.
+var releases = []string{"e38dd3c", "342697c6"}
 
 // TestUpgradeAndRollback restarts one node at a time, as a StatefulSet does. Each version opens the other's directories.
+// It then replaces the nodes as a Deployment does, so that each version joins the other and takes over its copies.
 func TestUpgradeAndRollback(t *testing.T) {
 	skipWithoutKeys(t)
-	released := buildRelease(t)
-	orchestrate(t, layout{Config: Config{Shards: 3}, program: released}, func(o *orchestrator) {
+	for _, release := range releases {
+		t.Run(release, func(t *testing.T) { upgradeAndRollBack(t, buildRelease(t, release)) })
+	}
+}
+
+func upgradeAndRollBack(t *testing.T, released string) {
+	orchestrate(t, layout{Config: Config{Shards: 3, ReplaceAfter: 10 * time.Second}, program: released}, func(o *orchestrator) {
 		roll := func() {
 			for i := range o.nodes {
 				o.terminate(i)
@@ -114,11 +120,17 @@ func TestUpgradeAndRollback(t *testing.T) {
 		o.run("upgrade", roll)
 		o.program = released
 		o.run("rollback", roll)
+
+		surge := func() { rollingUpdate(o, func() {}) }
+		o.program = ""
+		o.run("upgrade with a surge", surge)
+		o.program = released
+		o.run("rollback with a surge", surge)
 	})
 }
 
 // buildRelease returns the release's test binary of this package. It is optimized, because it must hold -keys keys.
-func buildRelease(t *testing.T) string {
+func buildRelease(t *testing.T, release string) string {
 	dir := t.TempDir()
 	archive, program := filepath.Join(dir, "release.tar"), filepath.Join(dir, "node")
 	for _, args := range [][]string{
