@@ -74,7 +74,7 @@ func layers() []row {
 		{"persist/snapshot", []string{"persist/...", "internal/vfs/...", xxhash, msgpack, s2}},
 		{"internal/repl/propagate", []string{"internal/effect", "internal/wire", "internal/ds/..."}},
 		{"internal/engine", []string{"internal/ds/...", "internal/effect", "internal/engine/protected", "internal/engine/event", "internal/base/ctxcall", "internal/base/glob", "internal/engine/bravo", "internal/pubsub", "internal/ds/tinylfu", xxhash}},
-		{"internal/durable/decompress", []string{"persist", "github.com/klauspost/compress/..."}},
+		{"internal/durable/decompress", []string{"persist/...", "github.com/klauspost/compress/..."}},
 		{"internal/durable", []string{"internal/effect", "internal/engine", "internal/base/ctxcall", "internal/vfs/...", "persist/..."}},
 		{"internal/cache", []string{"internal/engine", "internal/base/ctxcall", "internal/pubsub", "internal/ds/tinylfu"}},
 		{"internal/engine/runner", []string{"internal/engine"}},

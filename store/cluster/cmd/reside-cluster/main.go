@@ -69,11 +69,16 @@ func (a *app) report(ctx context.Context, err error) int {
 
 // optionName matches the options and methods in the errors of package cluster that have a flag.
 var optionName = regexp.MustCompile(`\b(Options\.(Addr|Peers|Timeout|MaxMemory|ReplaceAfter|Secret|Dir)|` +
-	`(Options\.)?(Size|Shards|Copies|NonVoter|AutoRecover)|Node\.BackupStale)\b`)
+	`(Options\.)?(Size|Shards|Copies|NonVoter|AutoRecover|InitialBackup|MaxBackupAge)|Node\.BackupStale)\b`)
 
 // irregularFlags has the replacements that are not just the option's name in lower case.
 var irregularFlags = map[string]string{
-	"ReplaceAfter": "--replace-after", "Secret": "the secret", "NonVoter": "--non-voter", "AutoRecover": "--auto-recover",
+	"InitialBackup":    "--initial-backup",
+	"MaxBackupAge":     "--max-backup-age",
+	"ReplaceAfter":     "--replace-after",
+	"Secret":           "the secret",
+	"NonVoter":         "--non-voter",
+	"AutoRecover":      "--auto-recover",
 	"Node.BackupStale": "--allow-stale",
 }
 

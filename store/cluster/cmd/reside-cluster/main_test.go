@@ -68,6 +68,7 @@ func TestUsageErrors(t *testing.T) {
 		"serve --size 1 --maxmemory big":        "invalid memory size",
 		"serve --size 1 --auto-recover --dir d": "--auto-recover can lose acknowledged writes",
 		"serve --tls":                           "requires --tls-cert-file",
+		"serve --size 1 --initial-backup b":     "--initial-backup without --dir requires --max-backup-age",
 		"serve --debug-page 0.0.0.0:0":          "requires a password",
 
 		"serve --debug-page :0 --debug-page-manage-queues": "requires --debug-page and a password",
@@ -153,4 +154,16 @@ func TestOtherFormatsNameConvert(t *testing.T) {
 		require.NoError(t, os.WriteFile("dump", []byte("REDIS0003\xff"), 0o600))
 		expect(t, exitFailure, "reside convert", "restore", "dump")
 	})
+}
+
+func TestServeStartsFromBackup(t *testing.T) {
+	testenv.Slow(t)
+	t.Setenv(secretEnv, testcluster.Secret)
+	node := testcluster.Start(t, 1, nil).Nodes[0]
+	require.NoError(t, types.NewString[string](node.Store(), "k").Set(t.Context(), "v"))
+	file := filepath.Join(t.TempDir(), "today.backup.zst")
+	expect(t, 0, "", "backup", "--addr", node.Addr(), file)
+
+	restored := startServer(t, "--size", "1", "--initial-backup", file, "--max-backup-age", "1h")
+	expect(t, exitFailure, "the cluster is not empty", "restore", "--addr", restored.Address, file)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"os"
@@ -29,6 +30,7 @@ type server struct {
 	*app
 	opts                                                              cluster.Options
 	peers, listen, maxMemory, policy, noEvict, passwordFile, pageAddr string
+	initialBackup                                                     string
 	manageQueues                                                      bool
 
 	hangups <-chan os.Signal
@@ -53,6 +55,10 @@ func (a *app) serve() *cli.Command {
 			Destination: &opts.NonVoter},
 		&cli.StringFlag{Name: "dir", Usage: "store the data in `DIR`",
 			DefaultText: "memory only", Destination: &opts.Dir},
+		&cli.StringFlag{Name: "initial-backup", Usage: "start a new cluster with the backup in `FILE`",
+			Destination: &srv.initialBackup},
+		&cli.DurationFlag{Name: "max-backup-age", Usage: "reject an older --initial-backup; required without --dir",
+			DefaultText: "no limit", Destination: &opts.MaxBackupAge},
 		&cli.DurationFlag{Name: "timeout", Usage: "the election timeout",
 			Value: time.Second, Destination: &opts.Timeout},
 		&cli.DurationFlag{Name: "replace-after", Usage: "how long a node may be unreachable before its copies are replaced",
@@ -102,6 +108,9 @@ func (s *server) configure() (err error) {
 		opts.Peers = cluster.DNS(name)
 	} else if s.peers != "" {
 		opts.Peers = cluster.List(strings.Fields(strings.ReplaceAll(s.peers, ",", " "))...)
+	}
+	if s.initialBackup != "" {
+		opts.InitialBackup = func(context.Context) (io.ReadCloser, error) { return os.Open(s.initialBackup) }
 	}
 	if opts.Server.Password, err = readSecret(s.passwordFile, passwordEnv); err != nil {
 		return err

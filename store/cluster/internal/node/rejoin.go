@@ -54,9 +54,10 @@ func (n *Node) olderCluster() (oldest *protocol.Report) {
 			continue
 		}
 
-		// A cluster that does not serve may be about to end, and would take the working one with it.
+		// A cluster that does not serve may be about to end, and would take the working one with it. The node keeps
+		// its feature level, which would stop a peer that lacks it.
 		serves := r.State == protocol.Up && !slices.ContainsFunc(r.Copies, func(c protocol.Copy) bool { return !c.Routed })
-		if serves && r.Cluster.Before(best) {
+		if serves && r.Effects >= n.level() && r.Cluster.Before(best) {
 			oldest = r
 			best = &r.Cluster
 		}

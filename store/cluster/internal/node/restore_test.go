@@ -142,6 +142,7 @@ func TestReleaseRestoresBackupAfterAllPodsAreDeleted(t *testing.T) {
 	forSeeds(t, 3, simOptions{}, func(t *testing.T, s *sim) {
 		s.watchRestore()
 		c := newController(s, defaultStrategy, withBackup)
+		c.startDelay = s.upTo(2 * time.Second)
 		c.delete(c.pods...)
 		c.awaitRollout()
 		s.requireOneCluster()

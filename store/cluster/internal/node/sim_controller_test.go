@@ -28,10 +28,11 @@ var (
 type controller struct {
 	*sim
 	strategy
-	replicas int
-	current  *release
-	pods     []*pod // of a StatefulSet, by ordinal; of a Deployment, oldest first
-	prepare  func(*machine)
+	replicas   int
+	current    *release
+	pods       []*pod // of a StatefulSet, by ordinal; of a Deployment, oldest first
+	prepare    func(*machine)
+	startDelay time.Duration // the least time between the creation of a pod and its start
 }
 
 type pod struct {
@@ -106,7 +107,7 @@ func (c *controller) reconcileDeployment() {
 }
 
 func (c *controller) newPod() *pod {
-	p := &pod{machine: c.addMachine(), release: c.current, startAt: c.now + c.upTo(2*time.Second)}
+	p := &pod{machine: c.addMachine(), release: c.current, startAt: c.now + c.startDelay + c.upTo(2*time.Second)}
 	if c.prepare != nil {
 		c.prepare(p.machine)
 	}

@@ -137,7 +137,7 @@ func TestReleaseThatCrashesEverywhere(t *testing.T) {
 			c := newController(s, documentedStrategy, nil)
 			s.do(incr)
 			s.acceptLoss()
-			c.crashEverywhere(25 * time.Second)
+			c.crashEverywhere([]time.Duration{simTick, 25 * time.Second}[s.rng.IntN(2)])
 			c.awaitRollout()
 			s.requireOneCluster()
 		})
@@ -184,6 +184,7 @@ func TestReleaseServesAfterAllPodsAreDeleted(t *testing.T) {
 		s.do(incr)
 		s.acceptLoss()
 		s.exportTime = s.upTo(s.upTo(time.Second) + 1)
+		c.startDelay = s.upTo(2 * time.Second) // so that new pods also meet old ones that have handed over
 		c.delete(c.pods...)
 		c.awaitRollout()
 		s.requireOneCluster()

@@ -279,6 +279,8 @@ func (m *machine) beginClose(done func(error)) {
 			done(nil)
 			return
 		case !n.Topology().MayStop():
+		case m.stopAt == 0 && n.Topology().Others() == 0:
+			m.stopAt = s.now // there is no node to redirect calls to
 		case m.stopAt == 0:
 			m.stopAt = s.now + 2*simTick + s.upTo(s.upTo(2*time.Second)+1)
 		case s.now >= m.stopAt:
