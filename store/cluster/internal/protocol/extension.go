@@ -42,6 +42,10 @@ type CopyExtension struct {
 	// These need revision 1.
 	Probation bool   // on a leader, Incoming has caught up, and gets its vote when its probation ends
 	Level     uint64 // the feature level of the copy
+
+	Diverged      bool     // the copy is quarantined, and is retained until an operator recovers the shard
+	ChecksumStart uint64   // see History.Start; 0 if the checksum is unknown
+	Checksum      Checksum // may lag behind Applied
 }
 
 func (r *Report) walkExtension(c *codec) {
@@ -77,6 +81,9 @@ func (r *Report) walkRevision1(c *codec) {
 		p := &r.Copies[i]
 		c.flag(&p.Probation)
 		bounded(c, &p.Level, 0, math.MaxInt32)
+		c.flag(&p.Diverged)
+		c.numbers(&p.ChecksumStart)
+		p.Checksum.walk(c)
 	}
 }
 

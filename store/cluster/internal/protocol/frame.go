@@ -48,6 +48,10 @@ const (
 	// These need protocol version 2.
 	KindExtendedReport // Report, with its Extension
 	KindApplied        // Shard, Epoch, Raft.To, Raft.Index: the receiver's member has once applied that index
+
+	// These need a receiver that reports revision 1.
+	KindHistory // Shard, Epoch, Raft.To, Raft.Context: a History; Raft.Reject: the receiver is ahead of its leader
+	KindDiscard // Shard, Epoch, Raft.To: asks the receiver to delete that member's diverged copy
 )
 
 // A Message is one item of a frame.
@@ -125,7 +129,7 @@ func detach(entries []pb.Entry, frameSize int) {
 }
 
 func (m *Message) walk(c *codec) {
-	bounded(c, &m.Kind, KindRaft, KindApplied)
+	bounded(c, &m.Kind, KindRaft, KindDiscard)
 	switch m.Kind {
 	case KindRaft, KindRecover:
 		bounded(c, &m.Shard, 0, MaxShards-1)
@@ -136,6 +140,13 @@ func (m *Message) walk(c *codec) {
 	case KindApplied:
 		bounded(c, &m.Shard, 0, MaxShards-1)
 		c.numbers(&m.Epoch, &m.Raft.To, &m.Raft.Index)
+	case KindHistory, KindDiscard:
+		bounded(c, &m.Shard, 0, MaxShards-1)
+		c.numbers(&m.Epoch, &m.Raft.To)
+		if m.Kind == KindHistory {
+			c.flag(&m.Raft.Reject)
+			c.bytes(&m.Raft.Context)
+		}
 	case KindReport, KindExtendedReport:
 		if c.decoding {
 			m.Report = new(Report)

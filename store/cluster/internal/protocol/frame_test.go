@@ -34,10 +34,26 @@ func samples() []Message {
 		{Kind: KindRecover, Shard: 255, Epoch: 1 << 40},
 		{Kind: KindApplied, Shard: 1, Epoch: 2, Raft: pb.Message{To: to, Index: 3}},
 		{Kind: KindExtendedReport, Report: &Report{
-			Identity:  Identity{sender, Active, Cluster{1, 3, 1, 3, []NodeID{7}}},
-			Extension: Extension{true, true, false, true, false, true, true, "stall", 2, 3, []NodeID{9}},
-			Copies:    []Copy{{Member: from, CopyExtension: CopyExtension{"corrupt", true, 4}}},
+			Identity: Identity{sender, Active, Cluster{1, 3, 1, 3, []NodeID{7}}},
+			Extension: Extension{
+				Extended: true, NonVoter: true, Young: true, WasReady: true, Unreliable: true,
+				Stall: "stall", Level: 2, Published: 3, Departing: []NodeID{9},
+			},
+			Copies: []Copy{{Member: from, CopyExtension: CopyExtension{Corruption: "corrupt", Routed: true, Sent: 4}}},
 		}},
+		{Kind: KindExtendedReport, Report: &Report{
+			Identity: Identity{sender, Active, Cluster{1, 3, 1, 3, []NodeID{7}}},
+			Extension: Extension{
+				Extended: true, Revision: 1, Version: "v1", HasBackup: true, Restoring: true, Empty: true,
+			},
+			Copies: []Copy{{Member: from, CopyExtension: CopyExtension{
+				Probation: true, Level: 2, Diverged: true, ChecksumStart: 3, Checksum: Checksum{4, 5, 1 << 63},
+			}}},
+		}},
+		{Kind: KindHistory, Shard: 1, Epoch: 2, Raft: pb.Message{
+			To: to, Reject: true, Context: sampleHistory().Encode(),
+		}},
+		{Kind: KindDiscard, Shard: 1, Epoch: 2, Raft: pb.Message{To: to}},
 	}
 }
 
@@ -61,7 +77,7 @@ func TestRoundTrip(t *testing.T) {
 }
 
 func TestLaterVersionsCanExtendReports(t *testing.T) {
-	m := samples()[7]
+	m := samples()[8]
 	frame := append(encode(m), 1, 2, 3)
 	frame[len(encode(Message{Kind: KindReport, Report: m.Report}))] += 3 // the length of the extension
 	got, err := decode(samples()[0].Append(frame))
