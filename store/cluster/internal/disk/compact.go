@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/residedb/reside/persist"
 )
@@ -156,7 +157,7 @@ func (d *Dir) readEntries(ids []int) (map[int]*Shard, error) {
 // snapshot on Windows, remains listed.
 func (d *Dir) removeGarbage() {
 	d.garbage = slices.DeleteFunc(d.garbage, func(file string) bool {
-		if file == "" || d.inUse(file) {
+		if d.inUse(file) {
 			return true
 		}
 		err := d.fs.Remove(file)
@@ -165,8 +166,12 @@ func (d *Dir) removeGarbage() {
 }
 
 func (d *Dir) inUse(file string) bool {
-	for _, s := range d.shards {
-		if s.Snapshot.File == file {
+	snapshot := strings.TrimSuffix(file, sumsSuffix)
+	for id, s := range d.shards {
+		if s.Snapshot.File == snapshot {
+			return true
+		}
+		if isQuarantine(file) && slices.Contains(quarantineNames(id, s.Member), file) {
 			return true
 		}
 	}

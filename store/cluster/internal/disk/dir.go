@@ -110,16 +110,26 @@ func (d *Dir) write(updates []Update) error {
 	for _, u := range updates {
 		s := d.shard(u.Shard)
 		if u.Reset || u.Snapshot != nil {
-			d.garbage = append(d.garbage, s.Snapshot.File)
+			d.retireSnapshot(s.Snapshot.File)
 			d.compactDue = true
 		}
+		if u.Reset && s.Member != 0 {
+			d.garbage = append(d.garbage, quarantineNames(u.Shard, s.Member)...)
+		}
 		if u.hasStaleSnapshot(s.Snapshot.Meta.Index) {
-			d.garbage = append(d.garbage, u.Snapshot.File)
+			d.retireSnapshot(u.Snapshot.File)
 			u.Snapshot = nil
 		}
 		s.record(&u, after)
 	}
 	return nil
+}
+
+// retireSnapshot lists the files of a snapshot as garbage.
+func (d *Dir) retireSnapshot(file string) {
+	if file != "" {
+		d.garbage = append(d.garbage, file, file+sumsSuffix)
+	}
 }
 
 // shard returns the index of a shard, which it creates if necessary.

@@ -8,6 +8,8 @@
 //	NODE                          the manifest
 //	raft-log-<...>.rlog           a log segment, in the format of package appendlog
 //	raft-snapshot-<number>.rsnap  a snapshot, whose contents are opaque to this package
+//	<snapshot>.sums               optional: opaque checksums of the log up to that snapshot, and their CRC-32C
+//	raft-quarantine-<...>         an empty file whose name has a shard, its member in hexadecimal, and a reason
 //	raft-conflict-<epoch>         an empty file that records a conflict with that epoch, in hexadecimal
 //
 // Each file is created with the suffix ".tmp", synced and renamed. The prefix "raft-" keeps a standalone store and its

@@ -113,6 +113,10 @@ func (d *Dir) load(ctx context.Context, files []string, contents *Contents) erro
 			persist.ErrCorrupt, d.position, manifest.position)
 	}
 
+	for id, s := range contents.Shards {
+		s.Quarantine = findQuarantine(files, id, s.Member)
+	}
+
 	// Only the final state must be complete. Older batches may name snapshots and entries that have been deleted.
 	return checkShards(contents.Shards, files)
 }
@@ -173,10 +177,11 @@ func missingEntries(shard int) error {
 func (d *Dir) cleanUp(files []string) {
 	for _, file := range files {
 		name, temp := strings.CutSuffix(file, tempSuffix)
+		base := strings.TrimSuffix(name, sumsSuffix)
 
 		// Unused files count too, or a new snapshot could get a name that is listed as garbage.
-		d.lastSnapshot.Store(max(d.lastSnapshot.Load(), snapshotNumber(name)))
-		switch data := isSegment(name) || isSnapshot(name); {
+		d.lastSnapshot.Store(max(d.lastSnapshot.Load(), snapshotNumber(base)))
+		switch data := isSegment(name) || isSnapshot(base) || isQuarantine(name); {
 		case temp && (data || name == manifestName):
 			_ = d.fs.Remove(file)
 		case data:

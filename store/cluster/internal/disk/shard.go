@@ -34,6 +34,7 @@ type Shard struct {
 	Snapshot      Snapshot
 	State         pb.HardState
 	Entries       []pb.Entry // the entries after the snapshot
+	Quarantine    Quarantine // see AddQuarantine
 }
 
 // apply applies u to s, except for u.Entries.

@@ -51,5 +51,6 @@ func (d *Dir) OpenSnapshot(file string) (io.ReadCloser, error) {
 func (d *Dir) Discard(file string) {
 	if isSnapshot(file) {
 		_ = d.fs.Remove(file) // Open removes a leftover file
+		_ = d.fs.Remove(file + sumsSuffix)
 	}
 }
