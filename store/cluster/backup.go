@@ -48,7 +48,7 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 // BackupStale is like [Node.Backup], but needs no majority and no free disk space. If the leader of a shard does not
 // answer within a few election timeouts, it saves the shard's most advanced reachable copy instead. It returns the
 // indexes of those shards in Status.Shards. They may lack any number of acknowledged writes, which the backup itself
-// does not record.
+// does not record. A quarantined copy is saved only if no other is reachable.
 //
 // BackupStale never omits a shard. If one has no reachable copy, it writes nothing, and the error matches
 // [ErrUnavailable].
@@ -190,10 +190,21 @@ func (n *Node) requestShard(
 	return r, nil
 }
 
-// writeCopy writes a snapshot of this node's copy of a shard.
-func (n *Node) writeCopy(ctx context.Context, shard int, w io.Writer) error {
+// writeCopy writes a snapshot of this node's copy of a shard. If stale is set, the copy may be quarantined.
+func (n *Node) writeCopy(ctx context.Context, shard int, stale bool, w io.Writer) error {
 	var discarded bool
 	data := n.core.Copy(shard)
+	if data.Partial() && stale {
+		fork, err := n.core.ForkQuarantined(ctx, shard)
+		if err != nil {
+			return err
+		}
+		if fork != nil {
+			defer fork.Close()
+			data = fork
+		}
+	}
+
 	snap, err := data.SnapshotWith(ctx, func(*engine.Tx) { discarded = data.Partial() })
 	if err != nil {
 		return err

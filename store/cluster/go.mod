@@ -3,6 +3,7 @@ module github.com/residedb/reside/store/cluster
 go 1.25.0
 
 require (
+	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/residedb/reside v0.0.0-20270102064733-2e0fe34cb53c
 	github.com/stretchr/testify v1.11.1
 	github.com/urfave/cli/v3 v3.11.0
@@ -12,7 +13,6 @@ require (
 
 require (
 	github.com/anishathalye/porcupine v1.3.1 // indirect
-	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/davecgh/go-spew v1.1.1 // indirect
 	github.com/google/btree v1.1.3 // indirect
 	github.com/klauspost/compress v1.20.2 // indirect

@@ -88,7 +88,7 @@ func (n *Node) answer(ctx context.Context, s transport.Service, request []byte, 
 				return err
 			}
 		}
-		return n.writeCopy(ctx, shard, out)
+		return n.writeCopy(ctx, shard, s == rpc.ShardCopy, out)
 	case rpc.Status:
 		return json.NewEncoder(out).Encode(n.Status())
 	case rpc.Leave:

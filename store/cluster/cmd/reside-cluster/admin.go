@@ -192,18 +192,23 @@ func (r recovery) String() string {
 		if s.From == "" {
 			lines[i] = fmt.Sprintf("Shard %d had no reachable copy, and is now empty.", s.Shard)
 		}
+		if s.Discarded > 0 {
+			lines[i] = fmt.Sprintf("Shard %d continues from node %s. Quarantined copies discarded: %d.",
+				s.Shard, s.From, s.Discarded)
+		}
 	}
 	return strings.Join(lines, "\n")
 }
 
 func (a *app) recover() *cli.Command {
 	var accepted bool
-	return a.admin("recover", "restart the shards that have lost their majority for good", func(ctx context.Context, s *session) error {
+	const usage = "restart the shards that have lost their majority for good, and end quarantines"
+	return a.admin("recover", usage, func(ctx context.Context, s *session) error {
 		if !accepted {
 			for _, problem := range s.status.Problems {
 				a.Notef("problem: %s", problem)
 			}
-			return console.UsageError("recovery discards the writes that only the missing nodes have; " +
+			return console.UsageError("recovery discards the writes that only missing or quarantined copies have; " +
 				"start all nodes that still have data, and then pass --accept-data-loss")
 		}
 		shards, err := rpc.Get[[]cluster.RecoveredShard](ctx, s.Client, a.addr, rpc.Recover)

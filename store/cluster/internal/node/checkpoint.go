@@ -25,7 +25,9 @@ type checkpoints struct {
 func (n *Node) usage() (data, unsaved int64) {
 	for _, g := range n.groups {
 		data += g.data.eng.Memory()
-		unsaved += g.snapshots.unsaved
+		if !g.suspended() {
+			unsaved += g.snapshots.unsaved
+		}
 	}
 	return data, unsaved
 }
@@ -81,6 +83,16 @@ func (n *Node) mustAwaitCheckpoint(bytes int64) bool {
 
 // checkpointing reports whether a snapshot is due and expected to succeed.
 func (g *group) checkpointing() bool { return g.snapshots.due && !g.suspended() && !g.saveFails() }
+
+// checkpointNewStart requests a snapshot if the checksums have adopted another start. A restart would otherwise undo
+// that, just when the copy must be compared.
+func (g *group) checkpointNewStart() {
+	s := &g.snapshots
+	start, _ := g.sums.latest()
+	if g.node.cfg.Dir != nil && start != s.savedStart && g.applied.index > s.saved {
+		s.due = true
+	}
+}
 
 // checkpoint saves a snapshot if one is due.
 func (g *group) checkpoint() {

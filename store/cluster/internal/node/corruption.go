@@ -5,6 +5,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/residedb/reside/store/cluster/internal/disk"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 	"github.com/residedb/reside/store/cluster/internal/transport"
 )
@@ -13,14 +14,20 @@ import (
 // looks intact. But a member applies only synced entries, so its log can never end before an index that it has once
 // reported as applied. Peers remember that index, ignore a member that falls short of it, and tell it so.
 //
-// Such a member, and one whose applied entries contradict the leader's log, is quarantined: it stops voting and
-// serving, and keeps its files. The leader removes it, which needs a majority of the others, and adds the node again.
+// Such a member is quarantined: it stops voting and serving, even after a restart, and keeps its files. The leader
+// removes it, which needs a majority of the others, and adds the node again.
+//
+// A member whose applied entries contradict the leader's log (see also compare.go) is quarantined and removed too. But
+// it may have acknowledged writes that the majority has lost, so only a recovery deletes its copy.
 
 // Reasons for a quarantine.
 const (
 	lostEntries = "it lacks log entries that it has acknowledged"
 	diverged    = "its log has diverged from the leader's"
 )
+
+const divergedRemedy = "either side may have writes that the other lacks; recover the cluster to discard this copy, " +
+	"or first stop the nodes with the other copies to back it up or to continue from it"
 
 // A highWater is the highest applied index that a member has reported.
 type highWater struct{ member, epoch, applied uint64 }
@@ -113,20 +120,86 @@ func (g *group) checkLog(m *pb.Message) {
 	}
 }
 
+// quarantine suspends the member. One that has lost entries may later turn out to have diverged too.
 func (g *group) quarantine(reason string) {
-	if g.suspended() {
+	if g.recovering || g.corruption == reason || g.corruption == diverged {
 		return
 	}
 
-	g.node.log(slog.LevelError, "copy is corrupt, and neither votes nor serves until it is replaced", "shard", g.shard, "reason", reason)
+	args := []any{"shard", g.shard, "reason", reason}
+	if reason == diverged {
+		args = append(args, "remedy", divergedRemedy)
+	}
+	g.node.log(slog.LevelError, "copy is corrupt, and neither votes nor serves until it is replaced", args...)
 
-	// A suspended member no longer runs checkLeadership, so its fork would stay in the view with its calls waiting.
-	g.endLeadership()
+	if g.corruption == "" {
+		// Comparisons and backups need all committed entries, both now and after a restart.
+		if g.applied.index < g.replayEnd {
+			g.advance()
+		}
+		g.storeCommit()
+
+		// A suspended member no longer runs checkLeadership, so its fork would stay in the view with its calls waiting.
+		g.endLeadership()
+
+		// Local reads must not see the data, but a recovery may find no better copy.
+		g.data.hide()
+	}
 	g.corruption = reason
 	g.node.changed = true
+	g.storeQuarantine()
+}
 
-	// Local reads must not see the data, but a recovery may find no better copy.
-	g.data.hide()
+// A quarantineRecord is the state of the file that makes a quarantine survive a restart.
+type quarantineRecord struct {
+	stored  string // the reason that is on disk
+	writing bool
+	retryAt Ticks
+}
+
+// restoreQuarantine resumes a quarantine from before the node's start, if there is one.
+func (g *group) restoreQuarantine(q disk.Quarantine) {
+	switch q {
+	case disk.RolledBack:
+		g.record.stored = lostEntries
+	case disk.Diverged:
+		g.record.stored = diverged
+	default:
+		return
+	}
+	g.quarantine(g.record.stored)
+}
+
+// storeQuarantine records the quarantine in the background, unless it is on disk or an attempt has just failed.
+func (g *group) storeQuarantine() {
+	n := g.node
+	r := &g.record
+	reason := g.corruption
+	if n.cfg.Dir == nil || r.stored == reason || r.writing || n.now < r.retryAt {
+		return
+	}
+
+	q := disk.RolledBack
+	if reason == diverged {
+		q = disk.Diverged
+	}
+	r.writing = true
+	n.spawn(func() error {
+		err := n.cfg.Dir.AddQuarantine(g.shard, g.member, q)
+		n.post(func() {
+			r.writing = false
+			if err == nil {
+				r.stored = reason
+				return
+			}
+			if r.retryAt == 0 {
+				n.log(slog.LevelError, "cannot record the quarantine; repair the disk before this node restarts",
+					"shard", g.shard, "error", err)
+			}
+			r.retryAt = n.now + ElectionTimeout/2
+		})
+		return nil
+	})
 }
 
 // corruption returns the reason why a member is quarantined, or the empty string.

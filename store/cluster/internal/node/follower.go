@@ -17,6 +17,7 @@ type follower struct {
 	resendAt  Ticks  // when those entries may be sent again
 
 	confirmed uint64 // the last read-only round that it confirmed in time
+	compared  bool   // it has accepted an append, and so needs no history; see attachHistory
 
 	failures   int // consecutive snapshots that failed
 	snapshotAt Ticks

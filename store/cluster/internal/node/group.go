@@ -38,9 +38,15 @@ type group struct {
 
 	unchallenged Ticks // the last time at which the group had a majority, or no node was in another epoch
 
+	sums           *checksums // of the entries that the copy has applied
+	replayEnd      uint64     // the commit index with which the member started
+	removalChecked uint64     // the index up to which the log matches one that has removed the member
+	record         quarantineRecord
+
 	corruption string // see quarantine
 	touched    bool   // Raft may have output
 	recovering bool   // see beginRecovery
+	appliedAll bool   // a recovery has submitted the rest of the log to the copy
 	replaced   bool   // the node has a newer member of the shard
 }
 
@@ -69,10 +75,13 @@ func (g *group) receive(msg *pb.Message) {
 	// The check must come before Raft sees the message. Raft panics at a commit index beyond its log, and acknowledges
 	// an append below its commit index without comparing any entries.
 	g.checkLog(msg)
-	if g.suspended() {
+	if g.suspended() || !g.checkAttached(msg) {
 		return
 	}
 
+	if msg.Type == pb.MsgAppResp && g.lead != nil && msg.Term == g.lead.term {
+		g.lead.follower(msg.From).compared = !msg.Reject
+	}
 	if msg.Type == pb.MsgHeartbeatResp && g.lead != nil {
 		g.lead.noteConfirmation(msg)
 	}
@@ -182,7 +191,7 @@ func (g *group) apply(entries []pb.Entry) {
 		}
 	}
 
-	g.data.apply(entries)
+	g.data.applyAndSum(entries, g.sums)
 	g.applied.advance(entries)
 	g.snapshots.unsaved += sizeOf(entries)
 }
@@ -200,6 +209,9 @@ func (g *group) deliver(responses []pb.Message) {
 
 func (g *group) send(m *pb.Message) {
 	if g.lead != nil && !g.lead.shouldSend(m) {
+		return
+	}
+	if m.Type == pb.MsgApp && !g.attachHistory(m) {
 		return
 	}
 
@@ -227,13 +239,15 @@ func (g *group) reportUnreachable(id protocol.NodeID) {
 
 func (g *group) tick(topo *Topology) {
 	g.touched = true
+	g.compareReports(topo)
+	g.storeQuarantine()
 
 	// The first two cases apply to a suspended member too, or a quarantined one would never be replaced. Both replace
 	// g, which must not touch the copy or the disk afterwards: those belong to the new member.
 	switch s := &topo.shards[g.shard]; {
 	case g.yield(topo):
 		return
-	case g.obsolete(s):
+	case g.obsolete(s) && g.mayDelete(topo):
 		g.discard(s.epoch)
 		return
 	case g.recovering:
@@ -251,6 +265,7 @@ func (g *group) tick(topo *Topology) {
 	}
 
 	g.log.compact()
+	g.checkpointNewStart()
 	g.checkpoint()
 	g.storeIdleCommit()
 }
@@ -271,6 +286,8 @@ func (g *group) report() protocol.Copy {
 		Busy:        g.unsynced > 0 || g.data.backlog.Load() > maxBacklog/4,
 	}
 	c.Corruption = g.corruption
+	c.Diverged = g.corruption == diverged
+	c.ChecksumStart, c.Checksum = g.sums.latest()
 	c.Level = uint64(g.data.eng.FeatureLevel())
 	if l := g.lead; l != nil {
 		c.Serving = l.phase == serving

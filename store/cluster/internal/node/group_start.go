@@ -40,6 +40,9 @@ func (n *Node) startGroups(ctx context.Context, stored map[int]*disk.Shard) erro
 		}
 
 		g := n.newGroup(shard, s)
+		if stored[shard] != nil && s.Snapshot.File != "" {
+			g.restoreHistory(protocol.DecodeHistory(n.cfg.Dir.Sums(s.Snapshot.File)))
+		}
 		n.groups = append(n.groups, g)
 		if stored[shard] == nil {
 			n.persist(write{group: g, update: resetTo(shard, s)})
@@ -50,6 +53,7 @@ func (n *Node) startGroups(ctx context.Context, stored map[int]*disk.Shard) erro
 			if len(g.config.Voters) > 1 || n.identity.Cluster.Size > 1 {
 				g.voteAt = ElectionTimeout // a peer may know that the directory has been rolled back
 			}
+			g.restoreQuarantine(s.Quarantine)
 		}
 
 		g.campaignAt += g.voteAt
@@ -138,10 +142,12 @@ func (n *Node) newGroup(shard int, stored *disk.Shard) *group {
 		epoch:   stored.Epoch,
 		data:    n.copies[shard],
 		state:   stored.State,
+		sums:    new(checksums),
 		touched: true,
 	}
 	g.log = raftLog{MemoryStorage: raft.NewMemoryStorage(), group: g}
 	g.stored = stored.State
+	g.replayEnd = stored.State.Commit
 	g.unchallenged = n.now
 	g.campaignAt = n.now + ElectionTimeout/2 + n.jitter()
 
@@ -211,6 +217,9 @@ func (g *group) nextMember() uint64 {
 
 // obsolete reports whether the removal of g from its shard is committed.
 func (g *group) obsolete(s *shardInfo) bool {
+	if g.corruption == diverged { // the members that have removed it may be the ones that lost writes
+		return false
+	}
 	if g.corruption != "" { // its own log says nothing about the age of another's
 		return s.leader != nil && s.leader.Term >= g.state.Term && !isMember(&s.leader.Config, g.member)
 	}

@@ -48,6 +48,12 @@ func (t *Topology) Losses() (losses []Loss) {
 				continue
 			}
 
+			// The lengths of diverged logs do not show which is right. The operator chooses the quarantined side by
+			// stopping the other.
+			if node.Copies[shard].Diverged && t.hasIntactCopy(shard) {
+				continue
+			}
+
 			// Logs are ranked as in an election, not by their applied index: a member may hold acknowledged writes
 			// that it does not know to be committed.
 			c := &node.Copies[shard]
@@ -114,8 +120,8 @@ func (t *Topology) Survives(l Loss) bool { return t.node(l.Survivor).reachable }
 
 // Decided reports whether each shard either is being served or has lost its majority.
 func (t *Topology) Decided() bool {
-	for shard, s := range t.shards {
-		if (s.leader == nil || !t.hasMajority(shard, isReachable)) && !t.majorityLost(shard) {
+	for shard := range t.shards {
+		if !t.working(shard) && !t.majorityLost(shard) {
 			return false
 		}
 	}
@@ -162,7 +168,10 @@ func (g *group) beginRecovery() {
 		// A copy that has never had data rejects all keys until something is installed.
 		g.data.install(g.data.eng.NewTemp())
 	}
-	g.data.apply(g.log.unapplied())
+	if !g.appliedAll {
+		g.appliedAll = true
+		g.data.apply(g.log.unapplied())
+	}
 }
 
 // continueRecovery saves the copy and then starts the new group. Only then do other nodes learn of the new epoch.
@@ -170,7 +179,7 @@ func (g *group) continueRecovery() {
 	n := g.node
 	restart := func(saved disk.Snapshot) {
 		// The majority may have returned while the snapshot was saved.
-		if g.cancelRecovery() {
+		if !g.recovering || g.cancelRecovery() {
 			n.discardFile(saved.File)
 			return
 		}
@@ -203,7 +212,7 @@ func (g *group) continueRecovery() {
 }
 
 // cancelRecovery reports whether the other voters have regained a majority, and so may acknowledge new writes. In that
-// case it discards the copy, which has applied uncommitted entries.
+// case it discards the copy, which has applied uncommitted entries. A diverged copy returns to its quarantine instead.
 func (g *group) cancelRecovery() bool {
 	t := g.node.Topology()
 
@@ -212,19 +221,100 @@ func (g *group) cancelRecovery() bool {
 	if t.shards[g.shard].leader == nil && !t.hasMajority(g.shard, reachablePeer) {
 		return false
 	}
+	if g.corruption == diverged {
+		g.recovering = false
+		g.data.hide()
+		return true
+	}
 	g.discard(g.epoch)
 	return true
 }
 
+// hasIntactCopy reports whether a reachable node has a copy of a shard that is not quarantined.
+func (t *Topology) hasIntactCopy(shard int) bool {
+	return slices.ContainsFunc(t.nodes, func(node *nodeInfo) bool {
+		_, c := t.copyOf(shard, t.memberOn(shard, node.Node))
+		return node.reachable && c != nil && c.Applied > 0
+	})
+}
+
 // BestCopy returns the address of the reachable node that has applied the most of a shard's log, or the empty string
-// if no reachable node has a copy.
+// if no reachable node has a copy. Quarantined copies count only if there are no others.
 func (t *Topology) BestCopy(shard int) (addr string) {
 	var applied uint64
+	intact := t.hasIntactCopy(shard)
 	for _, node := range t.nodes {
-		if _, c := t.copyOf(shard, t.memberOn(shard, node.Node)); c != nil && node.reachable && c.Applied > applied {
+		if !node.reachable || t.memberOn(shard, node.Node) == 0 {
+			continue
+		}
+
+		// A node of revision 0 cannot read its quarantined copy.
+		c := &node.Copies[shard]
+		usable := c.Corruption == "" || (!intact && node.Revision >= 1)
+		if usable && c.Applied > applied {
 			addr = node.Addr
 			applied = c.Applied
 		}
 	}
 	return addr
+}
+
+// A Divergence describes a diverged copy of a shard that works without it.
+type Divergence struct {
+	Shard         int
+	Leader        protocol.NodeID
+	member, epoch uint64
+}
+
+// working reports whether a shard has a leader and a reachable majority.
+func (t *Topology) working(shard int) bool {
+	return t.shards[shard].leader != nil && t.hasMajority(shard, isReachable)
+}
+
+// Divergences returns the reachable diverged copies of the working shards.
+func (t *Topology) Divergences() (list []Divergence) {
+	for shard, s := range t.shards {
+		for _, node := range t.nodes {
+			member := t.memberOn(shard, node.Node)
+			if node.reachable && member != 0 && node.Copies[shard].Diverged && t.working(shard) {
+				list = append(list, Divergence{shard, protocol.NodeOf(s.leader.Member), member, s.epoch})
+			}
+		}
+	}
+	return list
+}
+
+// Discarded reports whether a diverged copy has been deleted.
+func (t *Topology) Discarded(d Divergence) bool {
+	copies := t.node(protocol.NodeOf(d.member)).Copies
+	return len(copies) > 0 && copies[d.Shard].Member > d.member && !copies[d.Shard].Busy
+}
+
+// Discard asks the nodes of diverged copies to delete them. The requests may be lost, and are safe to repeat. The
+// caller must not change list afterwards.
+func (n *Node) Discard(list []Divergence) {
+	n.post(func() {
+		for _, d := range list {
+			if id := protocol.NodeOf(d.member); id != n.id {
+				m := protocol.Message{Kind: protocol.KindDiscard, Shard: d.Shard, Epoch: d.epoch}
+				m.Raft.To = d.member
+				n.send(n.peer(id), transport.Control, &m)
+			} else if d.Shard < len(n.groups) {
+				n.groups[d.Shard].discardDiverged(d.member)
+			}
+		}
+	})
+}
+
+// discardDiverged deletes the diverged copy of the given member, if this node, too, finds the shard working.
+func (g *group) discardDiverged(member uint64) {
+	n := g.node
+	if g.member != member || g.corruption != diverged || g.recovering || !n.Topology().working(g.shard) {
+		return
+	}
+	n.log(slog.LevelWarn, "discarding a quarantined copy for a recovery", "shard", g.shard)
+	g.discard(g.epoch)
+
+	// This makes the new member busy until a restart can no longer bring the quarantine back.
+	n.groups[g.shard].storeCommit()
 }

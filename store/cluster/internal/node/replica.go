@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -74,12 +75,18 @@ func (r *replica) run() error {
 }
 
 // apply submits the records in entries.
-func (r *replica) apply(entries []pb.Entry) {
+func (r *replica) apply(entries []pb.Entry) { r.applyAndSum(entries, nil) }
+
+// applyAndSum is like apply, and also adds the entries to sums unless that is nil.
+func (r *replica) applyAndSum(entries []pb.Entry, sums *checksums) {
 	size := sizeOf(entries)
 	r.backlog.Add(size)
 	r.submit(func() error {
 		defer r.backlog.Add(-size)
 		for i := range entries {
+			if sums != nil {
+				sums.add(&entries[i])
+			}
 			if err := r.applyEntry(&entries[i]); err != nil {
 				return fmt.Errorf("cannot apply log entry %d, which may come from a newer version: %w", entries[i].Index, err)
 			}
@@ -146,3 +153,30 @@ func (r *replica) hide() {
 }
 
 func (r *replica) unhide() { r.submit(func() error { return r.serve(r.hidden) }) }
+
+// ForkQuarantined returns a fork of this node's copy of a shard if that is quarantined, and otherwise nil. The caller
+// must close the fork.
+func (n *Node) ForkQuarantined(ctx context.Context, shard int) (*engine.Engine, error) {
+	// The buffer keeps the copy from blocking if this call has given up. A fork is needed because a recovery may take
+	// the hidden data away.
+	done := make(chan *engine.Engine, 1)
+	r := n.copies[shard]
+	n.post(func() {
+		r.submit(func() error {
+			if r.hidden != nil {
+				done <- r.hidden.Fork(r.eng.Clock())
+			}
+			close(done)
+			return nil
+		})
+	})
+
+	select {
+	case fork := <-done:
+		return fork, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-n.ctx.Done():
+		return nil, context.Cause(n.ctx)
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store/cluster/internal/disk"
+	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
 
 // snapshots is the state of a group's snapshots.
@@ -25,6 +26,7 @@ type snapshots struct {
 	failure     string // the reason why the last export failed, or empty
 	due         bool   // a checkpoint is wanted
 	saved       uint64 // the index of the snapshot on disk
+	savedStart  uint64 // the start of the checksums beside it
 	unsaved     int64  // bytes of the applied entries after that snapshot
 	retryFree   int64  // the free space at which a failed save is repeated before saveAt
 	received    *receivedSnapshot
@@ -43,6 +45,7 @@ func (g *group) restore(meta pb.SnapshotMetadata) {
 	g.snapshots.saved = meta.Index
 	g.configEntry = g.applied
 	g.snapshots.unsaved = 0
+	g.restoreHistory(protocol.History{})
 }
 
 func (g *group) canExport() bool {
@@ -111,9 +114,13 @@ func (g *group) saveSnapshot(done func(disk.Snapshot)) {
 	// the file lacks.
 	saved := disk.Snapshot{Meta: g.metadata()}
 	g.snapshots.saveAt = 0
+	history := g.exportHistory(0)
 	g.export("save a snapshot", func(snap *engine.Snapshot) (err error) {
 		saved.File, err = n.cfg.Dir.SaveSnapshot(func(w io.Writer) error { return n.WriteSnapshot(w, snap) })
-		return err
+		if err != nil {
+			return err
+		}
+		return n.cfg.Dir.SaveSums(saved.File, history.Encode())
 	}, func(err error) {
 		switch {
 		case err == engine.ErrSnapshotInProgress:
@@ -125,6 +132,7 @@ func (g *group) saveSnapshot(done func(disk.Snapshot)) {
 			// An update that named the file would give the new member the old one's data.
 			n.discardFile(saved.File)
 		default:
+			g.snapshots.savedStart = history.Start
 			done(saved)
 		}
 	})

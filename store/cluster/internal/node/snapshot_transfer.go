@@ -17,11 +17,14 @@ import (
 // A snapshot travels on a connection of its own:
 //
 //	length of the frame (2 bytes, big-endian), frame with one MsgSnap, data in the format of package snapshot
+//
+// The Context of the MsgSnap holds the history of the log up to the snapshot, unless the sender has no checksums.
 
 // A receivedSnapshot is the data of a MsgSnap that Raft has not accepted yet.
 type receivedSnapshot struct {
-	data *engine.Engine
-	file string // empty without a directory
+	data    *engine.Engine
+	file    string // empty without a directory
+	history protocol.History
 }
 
 func (g *group) sendSnapshot(msg pb.Message) {
@@ -39,9 +42,12 @@ func (g *group) sendSnapshot(msg pb.Message) {
 	// the receiver would apply those entries twice.
 	msg.Snapshot = &pb.Snapshot{Metadata: g.metadata()}
 	envelope := protocol.Message{Kind: protocol.KindRaft, Shard: g.shard, Epoch: g.epoch, Raft: msg}
-	frame := envelope.Append(node.header().Append(nil))
+	header := node.header()
+	history := g.exportHistory(msg.To)
 
 	g.export("send a snapshot", func(snap *engine.Snapshot) error {
+		envelope.Raft.Context = history.Encode()
+		frame := envelope.Append(header.Append(nil))
 		return node.cfg.Network.SendSnapshot(to.Addr, func(w io.Writer) error {
 			length := binary.BigEndian.AppendUint16(nil, uint16(len(frame)))
 			if _, err := w.Write(append(length, frame...)); err != nil {
@@ -77,7 +83,8 @@ func (n *Node) ReceiveSnapshot(from protocol.NodeID, r io.Reader) error {
 
 	// The data is decoded and saved before Raft sees the message. Raft drops its log when it accepts a snapshot, and
 	// could not go back if the transfer then failed.
-	var received receivedSnapshot
+	received := receivedSnapshot{history: protocol.DecodeHistory(m.Raft.Context)}
+	received.history.Member = m.Raft.To
 	load := func(file io.Writer) (err error) {
 		received.data, err = n.copies[m.Shard].load(n.ctx, io.TeeReader(r, file), "snapshot from "+from.String())
 		return err
@@ -86,6 +93,9 @@ func (n *Node) ReceiveSnapshot(from protocol.NodeID, r io.Reader) error {
 		err = load(io.Discard)
 	} else {
 		received.file, err = n.cfg.Dir.SaveSnapshot(load)
+		if err == nil {
+			err = n.cfg.Dir.SaveSums(received.file, received.history.Encode())
+		}
 	}
 	if err == nil {
 		n.post(func() {
@@ -162,6 +172,7 @@ func (g *group) acceptSnapshot(meta pb.SnapshotMetadata, u *disk.Update) (instal
 		// The keys are counted first, because the job that install submits takes the data away.
 		n.log(slog.LevelInfo, "snapshot received", "shard", g.shard, "keys", received.data.Len(0))
 		g.restore(meta)
+		g.restoreHistory(received.history)
 		g.data.install(received.data)
 		n.counters.snapshotsReceived++
 		n.changed = true
