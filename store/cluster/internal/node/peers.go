@@ -83,6 +83,10 @@ func (n *Node) handleMessage(p *peer, h protocol.Header, m *protocol.Message) {
 		n.groups[m.Shard].beginRecovery()
 	case m.Kind == protocol.KindApplied:
 		n.groups[m.Shard].checkHighWater(&m.Raft)
+	case m.Kind == protocol.KindHistory:
+		n.groups[m.Shard].receiveHistory(p.id, &m.Raft)
+	case m.Kind == protocol.KindDiscard:
+		n.groups[m.Shard].discardDiverged(m.Raft.To)
 	case m.Raft.Type != pb.MsgSnap && p.trusts(h.Run, m): // a snapshot arrives together with its data
 		n.groups[m.Shard].receive(&m.Raft)
 	}

@@ -102,7 +102,9 @@ func (t *Topology) newPlacement() *plan.Placement {
 		placed := &placement.Shards[shard]
 		placed.Voters = t.staying(shard, s.config.Voters)
 		placed.Learners = t.staying(shard, s.config.Learners)
-		placed.Excluded = t.selectNodes(func(n *nodeInfo) bool { return n.reachable && t.memberOn(shard, n.Node) == 0 })
+		placed.Excluded = t.selectNodes(func(n *nodeInfo) bool {
+			return n.reachable && (t.memberOn(shard, n.Node) == 0 || n.Copies[shard].Diverged)
+		})
 		for _, member := range s.config.Voters {
 			if t.node(protocol.NodeOf(member)).Durable {
 				placed.Disks++

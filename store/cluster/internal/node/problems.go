@@ -62,7 +62,9 @@ func (t *Topology) nodeProblems(list *problemList, node *nodeInfo) {
 		list.addf("%s lacks AutoRecover, so the option has no effect on the other nodes", name)
 	}
 	for shard, c := range node.Copies {
-		if c.Corruption != "" {
+		if c.Diverged {
+			list.addf("%s has a quarantined copy of shard %d: %s; %s", name, shard, c.Corruption, divergedRemedy)
+		} else if c.Corruption != "" {
 			list.addf("%s has a corrupt copy of shard %d, which waits for a majority to replace it: %s", name, shard, c.Corruption)
 		}
 	}
