@@ -88,6 +88,7 @@ func TestDivergedCopyStopsServing(t *testing.T) {
 			s.run(simTick)
 			require.Zero(t, a.Copy(0).Len(0))
 			s.filter, s.history = nil, nil
+			s.discardDiverged(b)
 			s.verify()
 		})
 	}
