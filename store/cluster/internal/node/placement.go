@@ -26,6 +26,10 @@ func (t *Topology) repaired() bool {
 		return t.complete()
 	}
 	possible := min(t.self.Cluster.Copies, t.countNodes((*nodeInfo).eligible))
+	if t.self.Durable {
+		// A vote on a disk stays with a node that restarts, so a rolling restart would stop a shard that has shrunk.
+		possible = t.wantedVoters()
+	}
 	for shard := range t.shards {
 		s := &t.shards[shard]
 		voters := len(s.config.Voters)
