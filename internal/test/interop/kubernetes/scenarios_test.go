@@ -28,7 +28,7 @@ func TestManifests(t *testing.T) {
 		{"rollout", both, threeZones, rollOut},
 		{"scale", both, oneZone, scale},
 		{"drain", both, noZones, drain},
-		{"min-domains", []workload{memory}, noZones, drainWithMinDomains},
+		{"shared-host", []workload{memory}, noZones, drainSharedHost},
 		{"bad-release", all, oneZone, stopBadRelease},
 		{"all-dead", all, noZones, rollBackDeadPods},
 		{"all-flapping", all, noZones, rollBackFlappingPods},
@@ -71,9 +71,13 @@ func scale(n *namespace) {
 	n.client.requireNoFailures()
 }
 
-// drain drains two hosts in turn, as an upgrade of Kubernetes does. The second has two voters, so only the
+// drainSharedHost drains two hosts in turn without minDomains. The second has two voters, so only the
 // PodDisruptionBudget protects the majority.
-func drain(n *namespace) {
+func drainSharedHost(n *namespace) {
+	const patch = `[{"op":"remove","path":"/spec/template/spec/topologySpreadConstraints/0/minDomains"}]`
+	n.kubectl("patch %s/shop --type=json --patch=%s", n.workload.kind, patch)
+	n.settle()
+
 	for range 2 {
 		host := n.busiestHost()
 		n.kubectl("drain %s", host)
@@ -87,12 +91,8 @@ func drain(n *namespace) {
 	n.client.requireNoFailures()
 }
 
-// drainWithMinDomains checks the manual's way to keep two pods from sharing a host.
-func drainWithMinDomains(n *namespace) {
-	const patch = `[{"op":"add","path":"/spec/template/spec/topologySpreadConstraints/0/minDomains","value":3}]`
-	n.kubectl("patch %s/shop --type=json --patch=%s", n.workload.kind, patch)
-	n.settle()
-
+// drain drains one of three hosts. Its pod must wait for it instead of sharing a host with another voter.
+func drain(n *namespace) {
 	host := n.busiestHost()
 	n.kubectl("drain %s", host)
 	n.awaitPods("a pending pod", 1, func(p pod) bool {
