@@ -4,11 +4,13 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -83,6 +85,34 @@ func (n *Node) backupStale(ctx context.Context, w io.Writer, report func(stale [
 	}
 
 	if err := report(stale); err != nil {
+		return err
+	}
+	return n.merge(w, shards)
+}
+
+// backupQuarantined implements rpc.BackupQuarantined. It needs no node to be stopped, which would move copies.
+func (n *Node) backupQuarantined(ctx context.Context, w io.Writer) (err error) {
+	ctx, cancel := n.backupContext(ctx)
+	defer cancel()
+
+	diverged := n.core.Topology().DivergedShards()
+	if len(diverged) == 0 {
+		return errors.New("cluster: the node has no diverged copy; the status names the nodes that have one")
+	}
+
+	shards := make([]io.Reader, n.opts.Shards)
+	for shard := range shards {
+		if slices.Contains(diverged, shard) {
+			shards[shard], err = n.requestShard(ctx, n.opts.Addr, rpc.ShardCopy, shard, idleTimeout)
+		} else {
+			shards[shard], err = n.openLeader(ctx, shard, time.Now().Add(n.failoverTime()), idleTimeout)
+		}
+		if err != nil {
+			return fmt.Errorf("cluster: cannot back up shard %d: %w", shard, err)
+		}
+	}
+
+	if err := json.NewEncoder(w).Encode(diverged); err != nil {
 		return err
 	}
 	return n.merge(w, shards)

@@ -23,8 +23,8 @@ type RecoveredShard struct {
 // returns those shards once they are available. A healthy cluster is not affected.
 //
 // Recover also ends the quarantine of copies that have diverged from their leader. It deletes them, with the writes
-// that only they have, unless no other copy is reachable. To continue from a quarantined copy, first stop the nodes
-// that have the others.
+// that only they have, unless no other copy is reachable. Save them first with
+// "reside-cluster backup --quarantined".
 //
 // Recover loses the acknowledged writes that only the missing nodes have. Call it only when they are stopped and their
 // data is lost for good, and after starting all nodes that still have data. The missing nodes should return only with
@@ -37,6 +37,10 @@ func (n *Node) Recover(ctx context.Context) ([]RecoveredShard, error) {
 	}
 
 	losses := decided.Losses()
+	if err := decided.Restoring(); err != nil && slices.ContainsFunc(losses, func(l node.Loss) bool { return l.Empty }) {
+		return nil, fmt.Errorf("cluster: cannot recover, because shards would start without the backup: %w", err)
+	}
+
 	var shards []RecoveredShard
 	var lastRequest node.Ticks
 	_, err = n.await(ctx, func(t *node.Topology) bool {

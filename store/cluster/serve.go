@@ -97,6 +97,8 @@ func (n *Node) answer(ctx context.Context, s transport.Service, request []byte, 
 		return n.Backup(ctx, out)
 	case rpc.BackupStale:
 		return n.backupStale(ctx, out, func(stale []int) error { return json.NewEncoder(out).Encode(stale) })
+	case rpc.BackupQuarantined:
+		return n.backupQuarantined(ctx, out)
 	case rpc.Recover:
 		shards, err := n.Recover(ctx)
 		if err != nil {

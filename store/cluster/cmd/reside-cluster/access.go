@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/urfave/cli/v3"
 
@@ -72,8 +74,29 @@ func (a *access) loadTLS() error {
 	if err := errors.Join(a.loadCertificate(c), a.loadCA(c)); err != nil {
 		return err
 	}
+	if a.currentTLS.Load() != nil && len(c.Certificates) > 0 {
+		if err := checkRenewal(c.Certificates[0].Leaf, c.ClientCAs != nil, time.Now()); err != nil {
+			return fmt.Errorf("%s: %w", a.certFile, err)
+		}
+	}
 	serve.IsolateSessions(c)
 	a.currentTLS.Store(c)
+	return nil
+}
+
+// checkRenewal returns an error if clients or peers would reject cert. Established connections would hide that until a
+// node restarts. mutual means that peers verify it as a client certificate.
+func checkRenewal(cert *x509.Certificate, mutual bool, now time.Time) error {
+	if cert == nil { // GODEBUG=x509keypairleaf=0
+		return nil
+	}
+	if now.Before(cert.NotBefore) || now.After(cert.NotAfter) {
+		return fmt.Errorf("the certificate is valid only from %v to %v", cert.NotBefore, cert.NotAfter)
+	}
+	forClients := func(u x509.ExtKeyUsage) bool { return u == x509.ExtKeyUsageAny || u == x509.ExtKeyUsageClientAuth }
+	if mutual && len(cert.ExtKeyUsage) > 0 && !slices.ContainsFunc(cert.ExtKeyUsage, forClients) {
+		return errors.New("the certificate does not allow client authentication, which peers require")
+	}
 	return nil
 }
 

@@ -86,7 +86,7 @@ type backupResult struct {
 }
 
 func (a *app) backup() *cli.Command {
-	var allowStale bool
+	var allowStale, quarantined bool
 	return a.admin("backup FILE", "save all shards to a file", func(ctx context.Context, session *session) error {
 		switch ext := strings.ToLower(filepath.Ext(file.TrimCompressionExt(session.arg))); ext {
 		case ".rdb", ".json", ".jsonl", ".ndjson":
@@ -94,7 +94,17 @@ func (a *app) backup() *cli.Command {
 				"write a .backup file, and use reside convert to create a %s file from it", session.arg, ext)
 		}
 
-		result, err := a.saveBackup(ctx, session, allowStale)
+		service := rpc.Backup
+		switch {
+		case allowStale && quarantined:
+			return console.UsageError("--allow-stale and --quarantined cannot be combined")
+		case allowStale:
+			service = rpc.BackupStale
+		case quarantined:
+			service = rpc.BackupQuarantined
+		}
+
+		result, err := a.saveBackup(ctx, session, service)
 		if err != nil && ctx.Err() != nil {
 			return errors.New("interrupted; no backup was written")
 		}
@@ -116,15 +126,15 @@ func (a *app) backup() *cli.Command {
 		Name:        "allow-stale",
 		Usage:       "save a shard that has no leader from its best reachable copy",
 		Destination: &allowStale,
+	}, &cli.BoolFlag{
+		Name:        "quarantined",
+		Usage:       "save this node's diverged copies instead of their leaders' data",
+		Destination: &quarantined,
 	})
 }
 
 // saveBackup requests a backup, and verifies it while it writes the file.
-func (a *app) saveBackup(ctx context.Context, session *session, allowStale bool) (result backupResult, err error) {
-	service := rpc.Backup
-	if allowStale {
-		service = rpc.BackupStale
-	}
+func (a *app) saveBackup(ctx context.Context, session *session, service transport.Service) (result backupResult, err error) {
 	session.Idle = 2 * time.Minute
 	response, err := session.Open(ctx, a.addr, service, nil)
 	if err != nil {
@@ -136,7 +146,7 @@ func (a *app) saveBackup(ctx context.Context, session *session, allowStale bool)
 	if _, err := in.Peek(1); err != nil {
 		return result, a.requestError("backup", err)
 	}
-	if allowStale {
+	if service != rpc.Backup {
 		line, err := in.ReadSlice('\n')
 		if err = cmp.Or(err, json.Unmarshal(line, &result.Stale)); err != nil {
 			return result, a.requestError("backup", err)

@@ -94,7 +94,7 @@ func (s *splitter) checkMemory(shard int) error {
 	// A full cluster may be slightly above its limit, and must be able to start from its own backup.
 	share := s.maxMemory / int64(len(s.engines))
 	if s.maxMemory > 0 && s.engines[shard].Memory()-share > share/4 {
-		return fmt.Errorf("%w: shard %d exceeds its share of %d bytes; raise MaxMemory", errTooLarge, shard, share)
+		return fmt.Errorf("%w: shard %d exceeds its share of %d bytes; raise Options.MaxMemory", errTooLarge, shard, share)
 	}
 	return nil
 }

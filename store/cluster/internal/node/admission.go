@@ -117,8 +117,13 @@ func (n *Node) admission() (result Admission) {
 // foundingProblem returns the reason why a node that is not Active has not founded a cluster.
 func (n *Node) foundingProblem() error {
 	founders, err := n.founders()
-	if err == nil && proposer(founders).Restoring {
+	loading := err == nil && proposer(founders).Restoring
+	saving := errors.Is(err, errFounding) && n.identity.Cluster.Source() != 0
+	if loading || saving {
 		return errRestoring
+	}
+	if errors.Is(err, errSilentPeer) && n.cfg.AutoRecover {
+		err = fmt.Errorf("%w; with AutoRecover, dead addresses are ignored after ReplaceAfter", err)
 	}
 
 	// A peer that has failed to load the backup is silent now, which is only the symptom.

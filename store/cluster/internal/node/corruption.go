@@ -26,8 +26,8 @@ const (
 	diverged    = "its log has diverged from the leader's"
 )
 
-const divergedRemedy = "either side may have writes that the other lacks; recover the cluster to discard this copy, " +
-	"or first stop the nodes with the other copies to back it up or to continue from it"
+const divergedRemedy = "either side may have writes that the other lacks; save this copy with " +
+	"reside-cluster backup --quarantined, and then recover the cluster to discard it"
 
 // A highWater is the highest applied index that a member has reported.
 type highWater struct{ member, epoch, applied uint64 }
@@ -130,7 +130,7 @@ func (g *group) quarantine(reason string) {
 	if reason == diverged {
 		args = append(args, "remedy", divergedRemedy)
 	}
-	g.node.log(slog.LevelError, "copy is corrupt, and neither votes nor serves until it is replaced", args...)
+	g.node.log(slog.LevelError, "copy is corrupt or has diverged, and is quarantined: it neither votes nor serves", args...)
 
 	if g.corruption == "" {
 		// Comparisons and backups need all committed entries, both now and after a restart.

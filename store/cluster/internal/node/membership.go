@@ -160,6 +160,12 @@ func (l *leadership) successors(t *Topology) (ids []protocol.NodeID) {
 // resign starts to hand the shard over, and reports false if there is no successor.
 func (l *leadership) resign(t *Topology) bool {
 	candidates := l.successors(t)
+
+	// The crash of a leader fails the calls in progress, so a new node leads only if no other can.
+	isNew := func(id protocol.NodeID) bool { return t.node(id).Added }
+	if proven := slices.DeleteFunc(slices.Clone(candidates), isNew); len(proven) > 0 {
+		candidates = proven
+	}
 	if len(candidates) > 0 {
 		l.handOver(t.memberOn(l.shard, t.placement().Successor(l.shard, candidates)))
 	}
@@ -280,7 +286,10 @@ func (l *leadership) shrink(t *Topology) {
 
 	if out := l.surplus(t, keepDisks); out == l.member {
 		// A leader that is demoted steps down at once, which would fail the calls in progress.
-		l.resign(t)
+		// The other voters may be slower to store the change than a new node, which must not lead for that reason.
+		if !t.node(l.node.id).eligible() || t.votersAgree(l.shard, &l.config) {
+			l.resign(t)
+		}
 	} else {
 		l.demote(out)
 	}

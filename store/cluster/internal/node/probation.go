@@ -42,6 +42,10 @@ func (l *leadership) checkProbation(t *Topology) {
 	}
 
 	waiting := hold && l.caughtUp(l.incoming)
+	if waiting && !l.probation {
+		l.node.log(slog.LevelInfo, "node gets its vote after its probation of 30 election timeouts",
+			"shard", l.shard, "node", protocol.NodeOf(l.incoming).String())
+	}
 	if waiting != l.probation {
 		l.probation = waiting
 		l.node.changed = true

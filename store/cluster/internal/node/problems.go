@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -65,7 +66,8 @@ func (t *Topology) nodeProblems(list *problemList, node *nodeInfo) {
 		if c.Diverged {
 			list.addf("%s has a quarantined copy of shard %d: %s; %s", name, shard, c.Corruption, divergedRemedy)
 		} else if c.Corruption != "" {
-			list.addf("%s has a corrupt copy of shard %d, which waits for a majority to replace it: %s", name, shard, c.Corruption)
+			list.addf("%s has a corrupt copy of shard %d, which is quarantined until a majority replaces it: %s",
+				name, shard, c.Corruption)
 		}
 	}
 }
@@ -104,6 +106,9 @@ func (t *Topology) shardProblems(list *problemList, shard int) {
 		list.addf("the copy of shard %d at %s has not caught up for ten election timeouts", shard, t.straggler(shard).Addr)
 	case info.leader != nil && info.leader.Probation && len(info.config.Voters) >= t.self.Cluster.Size:
 		// The shard is growing, and has lost no voter.
+	case info.leader != nil && info.leader.Probation:
+		list.addf("shard %d has only %d of %d voters until the probation of a new node ends",
+			shard, len(info.config.Voters), t.wantedVoters())
 	case info.leader != nil && len(info.config.Voters) < t.wantedVoters():
 		list.addf("shard %d has only %d of %d voters", shard, len(info.config.Voters), t.wantedVoters())
 	}
@@ -125,6 +130,8 @@ func (t *Topology) Outage(shard int) string {
 	switch {
 	case t.stopped != nil:
 		return "this node has stopped"
+	case len(t.shards) == 0 && errors.Is(t.Waiting, errRestoring):
+		return errRestoring.Error()
 	case len(t.shards) == 0:
 		return "this node has not joined a cluster yet"
 	case t.shards[shard].leader != nil || t.starting() || t.restore == errRestoring:
@@ -134,7 +141,8 @@ func (t *Topology) Outage(shard int) string {
 	case t.superseded(shard):
 		return "it has been recovered, and this node has not joined the new group"
 	case len(t.shards[shard].config.Voters) == 0:
-		return "no reachable node has a copy"
+		return "no reachable node has a copy; start one that has, recover the cluster, " +
+			"or stop all nodes and start them empty to found a new one"
 	}
 
 	if reason := t.diskOutage(shard); reason != "" {
@@ -144,6 +152,9 @@ func (t *Topology) Outage(shard int) string {
 	config := &t.shards[shard].config
 	voters := slices.Concat(config.Voters, config.LearnersNext)
 	remedy := "start the missing nodes or, if their data is lost, recover the cluster"
+	if slices.ContainsFunc(voters, func(member uint64) bool { return t.corruption(shard, member) != "" }) {
+		remedy = "quarantined copies do not count; start any missing nodes, or recover the cluster"
+	}
 	if t.autoRecover() && t.countNodes((*nodeInfo).eligible) > 0 {
 		remedy = "it will recover by itself after ReplaceAfter"
 	}

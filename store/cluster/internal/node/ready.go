@@ -50,7 +50,7 @@ func (n *Node) logUnready(t *Topology) {
 	}
 
 	// The node cannot tell crashed peers from a partition, so it must not end that wait by claiming to be ready.
-	if t.self.Durable && len(t.selectShards(t.majorityLost)) > 0 {
+	if t.self.Durable && t.restore == nil && len(t.selectShards(t.majorityLost)) > 0 {
 		n.log(slog.LevelWarn, "node cannot become ready without a majority; if the other pods of a StatefulSet keep "+
 			"crashing after a rollback, delete them, because Kubernetes waits for this one before it replaces them",
 			"command", "kubectl delete pods -l app=NAME")

@@ -8,12 +8,13 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/residedb/reside/store/cluster/internal/protocol"
+	"github.com/residedb/reside/store/cluster/internal/transport"
 )
 
 // A node without a directory leaves its cluster in two cases. For the cluster, that is the same as a crash.
 //
 //   - The cluster has ended before the node got any data. The node then searches again, as it would after a restart.
-//   - With AutoRecover, one of its seeds is in an older cluster, which the node then joins.
+//   - With AutoRecover, the node meets an older cluster, which it then joins.
 
 // rejoin leaves the cluster if one of these cases has lasted for yieldDelay. It reports whether one applies.
 func (n *Node) rejoin(t *Topology) (leaving bool) {
@@ -40,17 +41,35 @@ func (n *Node) rejoin(t *Topology) (leaving bool) {
 	return true
 }
 
-// olderCluster returns the report of a seed whose cluster should absorb this node, or nil. Other peers do not count,
-// because a node of an unrelated cluster may have taken the address of a former member.
+// youngerCluster returns the value of protocol.Extension.Younger.
+func (n *Node) youngerCluster() uint64 {
+	if !n.cfg.AutoRecover {
+		return 0
+	}
+	for _, seed := range n.peers.seeds {
+		if r := n.reportOf(seed); r != nil && r.Phase == protocol.Active && n.identity.Cluster.Before(&r.Cluster) {
+			return r.Cluster.ID
+		}
+	}
+	return 0
+}
+
+// olderCluster returns the report of a peer whose cluster should absorb this node, or nil.
 func (n *Node) olderCluster() (oldest *protocol.Report) {
 	if !n.cfg.AutoRecover {
 		return nil
 	}
 
 	best := &n.identity.Cluster
-	for _, seed := range n.peers.seeds {
-		r := n.reportOf(seed)
-		if r == nil || r.Phase != protocol.Active || !r.AutoRecover || n.checkCompatible(seed.Addr, r) != nil {
+	for _, p := range n.peers.list {
+		r := p.report
+		if !p.reachable || r.Phase != protocol.Active || !r.AutoRecover || n.checkCompatible(r.Addr, r) != nil {
+			continue
+		}
+
+		// One side must list the other. Otherwise a node of an unrelated cluster has the address of a former member.
+		isSeed := slices.ContainsFunc(n.peers.seeds, func(seed transport.Probe) bool { return seed.Node == uint64(p.id) })
+		if !isSeed && r.Younger != n.identity.Cluster.ID {
 			continue
 		}
 

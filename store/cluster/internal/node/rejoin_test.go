@@ -144,16 +144,22 @@ func TestCachesConvergeOnOlderCluster(t *testing.T) {
 	})
 }
 
-func TestCacheDoesNotJoinClusterOutsideItsSeeds(t *testing.T) {
+func TestCachesConvergeOnlyIfOneListsTheOther(t *testing.T) {
 	scenario(t, simOptions{autoRecover: true}, func(t *testing.T, s *sim) {
+		older := slices.Clone(s.machines)
 		younger := s.foundBeside()
-		for _, m := range younger {
-			m.seeds = []string{younger[0].addr}
-		}
 		id := younger[0].identity.Cluster.ID
 		clear(s.cut)
+		s.run(time.Second) // long enough to learn each other's addresses
+		for i := range older {
+			older[i].seeds = []string{older[0].addr}
+			younger[i].seeds = []string{younger[0].addr}
+		}
 		s.run(20 * time.Second)
 		require.Equal(t, id, younger[1].identity.Cluster.ID)
+
+		older[0].seeds = []string{younger[0].addr}
+		s.requireOneCluster()
 	})
 }
 

@@ -58,6 +58,7 @@ func (n *Node) extension() protocol.Extension {
 		HasBackup:   n.cfg.LoadBackup != nil,
 		Restoring:   n.restore.loading || n.restore.data != nil || n.restore.uncommitted,
 		Empty:       n.empty(),
+		Younger:     n.youngerCluster(),
 	}
 	if n.now < n.stall.listedUntil {
 		e.Stall = n.stall.cause

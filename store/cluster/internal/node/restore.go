@@ -147,8 +147,8 @@ func (n *Node) trackRestore(t *Topology) {
 	}
 }
 
-// restoring reports whether the cluster waits for its backup to be committed.
-func (t *Topology) restoring() bool {
+// awaitsRestore reports whether the cluster waits for its backup to be committed.
+func (t *Topology) awaitsRestore() bool {
 	served := slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool { return n.WasReady })
 	if t.self.Cluster.Source() == 0 || len(t.shards) == 0 || served {
 		return false
@@ -156,17 +156,17 @@ func (t *Topology) restoring() bool {
 	return slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool { return n.reachable && n.Restoring })
 }
 
+// Restoring returns the reason why the start from a backup has not finished, or nil if none is in progress.
+func (t *Topology) Restoring() error { return t.restore }
+
 // restoreProblem returns the reason why a cluster that is restoring does not serve.
-func (n *Node) restoreProblem() error {
-	source := n.identity.Cluster.Source()
-	if source == n.id || n.peer(source).reachable {
+func (t *Topology) restoreProblem() error {
+	// Empty nodes in memory start over by themselves.
+	if !t.self.Durable || len(t.selectShards(t.majorityLost)) == 0 {
 		return errRestoring
 	}
-	if n.cfg.Dir == nil {
-		return fmt.Errorf("%w: node %s, which has loaded it, is unreachable", errRestoring, source)
-	}
-	return fmt.Errorf("%w: node %s, which has loaded it, is unreachable; start it again or, if its directory is lost, "+
-		"start all nodes with empty directories", errRestoring, source)
+	return fmt.Errorf("%w: nodes that began the restore are missing; start them again or, if a directory is lost, "+
+		"stop all nodes and then start them with empty directories", errRestoring)
 }
 
 // awaitsSource reports whether the source is running, but still saving the backup.

@@ -148,3 +148,24 @@ func TestReleaseRestoresBackupAfterAllPodsAreDeleted(t *testing.T) {
 		s.requireOneCluster()
 	})
 }
+
+func TestRestoreNamesRemedyForLostDirectories(t *testing.T) {
+	for _, loseSource := range []bool{true, false} {
+		simulate(t, testenv.Seed(t), simOptions{durable: true}, func(s *sim) {
+			s.exportTime = 10 * time.Second
+			s.each(withBackup)
+			s.each((*machine).start)
+			s.run(3 * time.Second)
+			for _, m := range s.running() {
+				if (m.id == m.identity.Cluster.Source()) == loseSource {
+					m.wipe()
+					m.start()
+				}
+			}
+			s.run(10 * time.Second)
+			for _, m := range s.running() {
+				require.ErrorContains(s.t, m.Topology().Waiting, "start them with empty directories")
+			}
+		})
+	}
+}

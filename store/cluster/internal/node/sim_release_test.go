@@ -105,6 +105,22 @@ func TestReleaseThatCrashesInProbationStopsNoShard(t *testing.T) {
 	}
 }
 
+func TestReleaseLeadsNoShardDuringProbation(t *testing.T) {
+	forSeeds(t, 3, simOptions{nodes: 3, shards: 4}, func(t *testing.T, s *sim) {
+		s.found()
+		added := s.startMore(4)
+		for range 25 * ElectionTimeout {
+			s.run(simTick)
+			for _, m := range added {
+				for shard := range s.shards {
+					require.True(t, m.fork(shard) == nil, "%s leads shard %d", m.addr, shard)
+				}
+			}
+		}
+		require.NotZero(t, countVotes(added))
+	})
+}
+
 func TestReleaseRollsOutAfterScalingToOnePod(t *testing.T) {
 	forSeeds(t, 2, simOptions{}, func(t *testing.T, s *sim) {
 		c := newController(s, documentedStrategy, nil)

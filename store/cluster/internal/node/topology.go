@@ -119,8 +119,8 @@ func (n *Node) refresh() {
 	n.addSilentMembers(topo)
 
 	n.trackRestore(topo)
-	if topo.restoring() {
-		topo.restore = n.restoreProblem()
+	if topo.awaitsRestore() {
+		topo.restore = topo.restoreProblem()
 	}
 	if topo.joined > 0 { // a restarted node does not wait for its peers
 		topo.Waiting = cmp.Or(topo.Waiting, topo.restore)

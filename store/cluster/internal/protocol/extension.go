@@ -28,6 +28,7 @@ type Extension struct {
 	HasBackup bool   // the node is configured to found its cluster from a backup
 	Restoring bool   // it is loading that backup, or waits for a majority to store it
 	Empty     bool   // it has no directory, has never been ready, and would lose nothing by a restart
+	Younger   uint64 // with AutoRecover, the ID of a younger cluster among its seeds, or 0
 }
 
 // Revision is the newest revision of an Extension.
@@ -77,6 +78,7 @@ func (r *Report) walkRevision1(c *codec) {
 	c.flag(&r.HasBackup)
 	c.flag(&r.Restoring)
 	c.flag(&r.Empty)
+	c.numbers(&r.Younger)
 	for i := range r.Copies {
 		p := &r.Copies[i]
 		c.flag(&p.Probation)

@@ -44,7 +44,7 @@ func samples() []Message {
 		{Kind: KindExtendedReport, Report: &Report{
 			Identity: Identity{sender, Active, Cluster{1, 3, 1, 3, []NodeID{7}}},
 			Extension: Extension{
-				Extended: true, Revision: 1, Version: "v1", HasBackup: true, Restoring: true, Empty: true,
+				Extended: true, Revision: 1, Version: "v1", HasBackup: true, Restoring: true, Empty: true, Younger: 6,
 			},
 			Copies: []Copy{{Member: from, CopyExtension: CopyExtension{
 				Probation: true, Level: 2, Diverged: true, ChecksumStart: 3, Checksum: Checksum{4, 5, 1 << 63},

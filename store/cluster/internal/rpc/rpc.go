@@ -22,15 +22,16 @@ import (
 
 // The services of a node. Their numbers are part of the protocol.
 const (
-	Commands    transport.Service = iota + 1 // runs the calls of handles
-	Snapshot                                 // receives a Raft snapshot
-	ShardData                                // sends the shard whose number is the request's only byte; see package backup
-	Status                                   // sends the result of Node.Status as JSON
-	Leave                                    // calls Node.Leave
-	Backup                                   // sends the output of Node.Backup
-	Recover                                  // sends the result of Node.Recover as JSON
-	ShardCopy                                // like ShardData, but sends the node's copy, which may be stale
-	BackupStale                              // sends the stale shards of Node.BackupStale as a line of JSON, and then its output
+	Commands          transport.Service = iota + 1 // runs the calls of handles
+	Snapshot                                       // receives a Raft snapshot
+	ShardData                                      // sends the shard whose number is the request's only byte; see package backup
+	Status                                         // sends the result of Node.Status as JSON
+	Leave                                          // calls Node.Leave
+	Backup                                         // sends the output of Node.Backup
+	Recover                                        // sends the result of Node.Recover as JSON
+	ShardCopy                                      // like ShardData, but sends the node's copy, which may be stale
+	BackupStale                                    // sends the stale shards of Node.BackupStale as a line of JSON, and then its output
+	BackupQuarantined                              // like BackupStale, but the stale shards are the node's diverged copies
 )
 
 // A Client sends requests.

@@ -211,10 +211,17 @@ func (h *handshake) negotiate(dialer, acceptor []byte) error {
 	return nil
 }
 
+// A tlsError is the failure of a TLS handshake. Its text holds no stored data, so it implements asynclog.Public.
+type tlsError struct{ cause error }
+
+func (e tlsError) Error() string  { return "TLS handshake: " + e.cause.Error() }
+func (e tlsError) Public() string { return e.Error() }
+func (e tlsError) Unwrap() error  { return e.cause }
+
 // startTLS continues the handshake on c, and binds the proofs to its session.
 func (h *handshake) startTLS(c *tls.Conn) error {
 	if err := handshakeTLS(c); err != nil {
-		return fmt.Errorf("TLS handshake: %w", err)
+		return tlsError{err}
 	}
 	state := c.ConnectionState()
 	key, err := state.ExportKeyingMaterial(exporterLabel, nil, sha256.Size)
