@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.79
-	github.com/residedb/reside v0.0.0-20270102064727-d8a2d7652a77
+	github.com/residedb/reside v0.0.0-20270102091344-fb303f77d8b5
 	github.com/stretchr/testify v1.11.1
 )
 
