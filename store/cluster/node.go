@@ -58,7 +58,8 @@ func (n *Node) String() string { return fmt.Sprintf("cluster node %s at %s", n.c
 
 // Ready is for readiness probes. It reports true once the node reaches all leaders and has the copies that it is meant
 // to have. A node that starts beside ready peers also waits until no voter is missing, so that a rolling restart does
-// not go on to the next node too early. [Options.NonVoter] skips that wait.
+// not go on to the next node too early. [Options.NonVoter] skips that wait. When one node grows to three, the new ones
+// also wait for their votes, which they get after 30 election timeouts.
 //
 // After that, Ready reports false only while the node is cut off from a shard that other nodes may be using, and once
 // it leaves, closes or fails. The loss of one node therefore does not take the others out of service.

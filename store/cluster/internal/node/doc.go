@@ -29,7 +29,7 @@
 // By 1 and 2, replay gives the state that the leader computed. By 3, each reply was true at some moment during its
 // call. By 4 and 5, Raft's assumptions hold. By 6, a key has one log. No clock enters the argument. Only
 // [Node.Recover] overrides these rules. A directory that was rolled back breaks 4, which corruption.go and compare.go
-// detect.
+// detect. A node that changes its cluster (see rejoin.go) counts as crashed in the one that it leaves.
 //
 // # Reports
 //
