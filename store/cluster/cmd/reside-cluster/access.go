@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -32,6 +33,9 @@ type access struct {
 	tls        *tls.Config                // a server's configuration, or nil
 	currentTLS atomic.Pointer[tls.Config] // the configuration that tls delegates to
 	reloader   *serve.TLSReloader         // nil without TLS
+
+	certWarning error // why the first certificate may be rejected
+	clientsOnly bool  // peers would reject the current certificate, which does not matter to a single node
 }
 
 func (a *access) flags() []cli.Flag {
@@ -74,8 +78,8 @@ func (a *access) loadTLS() error {
 	if err := errors.Join(a.loadCertificate(c), a.loadCA(c)); err != nil {
 		return err
 	}
-	if a.currentTLS.Load() != nil && len(c.Certificates) > 0 {
-		if err := checkRenewal(c.Certificates[0].Leaf, c.ClientCAs != nil, time.Now()); err != nil {
+	if len(c.Certificates) > 0 {
+		if err := a.checkCertificate(c); err != nil {
 			return fmt.Errorf("%s: %w", a.certFile, err)
 		}
 	}
@@ -84,18 +88,51 @@ func (a *access) loadTLS() error {
 	return nil
 }
 
-// checkRenewal returns an error if clients or peers would reject cert. Established connections would hide that until a
-// node restarts. mutual means that peers verify it as a client certificate.
-func checkRenewal(cert *x509.Certificate, mutual bool, now time.Time) error {
-	if cert == nil { // GODEBUG=x509keypairleaf=0
-		return nil
+// checkCertificate returns an error if clients or peers would reject the renewed certificate of c. Established
+// connections would hide that until a node restarts. For the first certificate, it only sets a.certWarning.
+func (a *access) checkCertificate(c *tls.Config) error {
+	chain, err := x509.ParseCertificates(slices.Concat(c.Certificates[0].Certificate...))
+	if err == nil {
+		err = checkValidity(chain[0], time.Now())
 	}
+	var peerErr error
+	if err == nil && c.ClientCAs != nil {
+		peerErr = checkForPeers(chain, c.ClientCAs)
+	}
+
+	switch {
+	case a.currentTLS.Load() == nil:
+		if cause := cmp.Or(err, peerErr); cause != nil {
+			a.certWarning = fmt.Errorf("%s: %w", a.certFile, cause)
+		}
+	case err != nil:
+		return err
+	case peerErr != nil && !a.clientsOnly:
+		return peerErr
+	}
+	a.clientsOnly = peerErr != nil
+	return nil
+}
+
+func checkValidity(cert *x509.Certificate, now time.Time) error {
 	if now.Before(cert.NotBefore) || now.After(cert.NotAfter) {
 		return fmt.Errorf("the certificate is valid only from %v to %v", cert.NotBefore, cert.NotAfter)
 	}
-	forClients := func(u x509.ExtKeyUsage) bool { return u == x509.ExtKeyUsageAny || u == x509.ExtKeyUsageClientAuth }
-	if mutual && len(cert.ExtKeyUsage) > 0 && !slices.ContainsFunc(cert.ExtKeyUsage, forClients) {
-		return errors.New("the certificate does not allow client authentication, which peers require")
+	return nil
+}
+
+// checkForPeers verifies chain as a peer that trusts roots verifies a client certificate.
+func checkForPeers(chain []*x509.Certificate, roots *x509.CertPool) error {
+	opts := x509.VerifyOptions{
+		Roots:         roots,
+		Intermediates: x509.NewCertPool(),
+		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}
+	for _, cert := range chain[1:] {
+		opts.Intermediates.AddCert(cert)
+	}
+	if _, err := chain[0].Verify(opts); err != nil {
+		return fmt.Errorf("peers would reject the certificate for client authentication: %w", err)
 	}
 	return nil
 }
@@ -126,8 +163,11 @@ func (a *access) loadCertificate(c *tls.Config) error {
 		return err
 	}
 	pair, err := tls.X509KeyPair(cert, key)
+	if err != nil {
+		return fmt.Errorf("%s and %s: %w", a.certFile, a.keyFile, err)
+	}
 	c.Certificates = []tls.Certificate{pair}
-	return err
+	return nil
 }
 
 func (a *access) loadCA(c *tls.Config) error {

@@ -150,3 +150,25 @@ func TestServeReloadsCertificates(t *testing.T) {
 	// The new node knows only the new authority, and joining needs a connection in each direction.
 	startChild(t, append(files, "--peers", addr)...).await(`"serving"`)
 }
+
+func TestServeChecksCertificateAgainstCA(t *testing.T) {
+	own := filepath.Join(t.TempDir(), "own")
+	ca := filepath.Join(t.TempDir(), "ca")
+	issue(t, own)
+	issue(t, ca)
+	node := startChild(t, "--size", "1",
+		"--tls-cert-file", own+"/crt", "--tls-key-file", own+"/key", "--tls-ca-cert-file", ca+"/crt")
+	node.await(own + "/crt: peers would reject")
+
+	// A single node may have a CA only for its clients, and must still be able to renew.
+	issue(t, own)
+	node.await("certificates reloaded")
+
+	cert, err := os.ReadFile(own + "/crt")
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(ca+"/crt", cert, 0o600))
+	node.await("certificates reloaded")
+
+	issue(t, own)
+	node.await(`stay in use","error":"` + own + "/crt: peers would reject")
+}

@@ -153,6 +153,10 @@ func (s *server) run(ctx context.Context, _ string) (err error) {
 		}
 	}
 
+	if s.certWarning != nil {
+		s.opts.Logger.Warn("the TLS certificate may be unusable", "error", s.certWarning)
+	}
+
 	// Open may be waiting for peers that refuse the current certificate.
 	if s.reloader != nil {
 		stopReloads := s.reloader.Start(s.hangups, s.opts.Logger)

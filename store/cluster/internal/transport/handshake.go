@@ -126,6 +126,8 @@ func (h *handshake) readWelcome() (node uint64, err error) {
 	switch {
 	case n > 0 && b[0] == refused:
 		return 0, ErrSecret
+	case err != nil && h.config.ClientTLS != nil:
+		return 0, tlsError{err} // in TLS 1.3, only the first read shows that the certificate was rejected
 	case err != nil:
 		return 0, err
 	case !hmac.Equal(b[welcomeSize:], h.prove(roleAcceptor, b[:welcomeSize])):

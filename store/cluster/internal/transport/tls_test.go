@@ -3,11 +3,14 @@ package transport
 import (
 	"crypto/tls"
 	"errors"
+	"log/slog"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/base/asynclog"
 )
 
 func TestCertificateCallbacksServeBothDirections(t *testing.T) {
@@ -44,4 +47,14 @@ func TestCertificateCallbacksServeBothDirections(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestLogNamesRejectedCertificate(t *testing.T) {
+	ours := mutualTLS(t)
+	theirs := mutualTLS(t)
+	simulate(t, func(t *testing.T, n *network) {
+		a, _ := n.pair(Config{ServerTLS: ours}, Config{ServerTLS: theirs})
+		log := asynclog.New(slog.Default(), -1)
+		require.Contains(t, log.Cause(a.Probe("b:1").Err), "unknown certificate authority")
+	})
 }
