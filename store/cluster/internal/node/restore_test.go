@@ -108,6 +108,15 @@ func TestOneFounderWithBackupIsEnough(t *testing.T) {
 	}
 }
 
+func TestRestoreLogsNoError(t *testing.T) {
+	simulate(t, testenv.Seed(t), simOptions{durable: true}, func(s *sim) {
+		s.recordWarnings()
+		s.each(withBackup)
+		s.found()
+		require.NotContains(s.t, s.warnings.String(), "level=ERROR")
+	})
+}
+
 func TestBackupIsNotRestoredOverLivingCluster(t *testing.T) {
 	for _, durable := range []bool{false, true} {
 		scenario(t, simOptions{durable: durable}, func(t *testing.T, s *sim) {

@@ -107,7 +107,11 @@ func (n *Node) logRoutes(old, v *sharding.View) {
 			n.counters.leaderChanges++
 			n.log(slog.LevelInfo, "shard has a new leader", "shard", shard, "address", v.Nodes[r.Leader].DialAddr())
 		case r.Down != "" && r.Down != was.Down && n.state == protocol.Up:
-			n.log(slog.LevelError, "shard is unavailable", "shard", shard, "reason", r.Down)
+			level := slog.LevelError
+			if n.identity.Phase != protocol.Active {
+				level = slog.LevelInfo // the node is still starting, and may be waiting for a backup
+			}
+			n.log(level, "shard is unavailable", "shard", shard, "reason", r.Down)
 		}
 	}
 }
