@@ -226,5 +226,6 @@ func (a *app) recover() *cli.Command {
 			return a.requestError("recover", err)
 		}
 		return a.Print(recovery{shards})
-	}, &cli.BoolFlag{Name: "accept-data-loss", Usage: "confirm that the missing nodes will not return", Destination: &accepted})
+	}, &cli.BoolFlag{Name: "accept-data-loss", Destination: &accepted,
+		Usage: "confirm that missing nodes will not return, and that diverged copies may be deleted"})
 }

@@ -27,7 +27,8 @@ const (
 )
 
 const divergedRemedy = "either side may have writes that the other lacks; save this copy with " +
-	"reside-cluster backup --quarantined, and then recover the cluster to discard it"
+	"reside-cluster backup --quarantined --addr NODE FILE, and then recover the cluster to discard it, " +
+	"or start a new cluster from that file to keep it"
 
 // A highWater is the highest applied index that a member has reported.
 type highWater struct{ member, epoch, applied uint64 }
