@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -114,6 +115,11 @@ func (h *handshake) authenticate(addr string, ours, theirs []byte, greeting hell
 	}
 
 	if err := h.send(roleDialer, greeting.encode()); err != nil {
+		if h.config.ClientTLS != nil {
+			// A peer that has closed the connection may have sent an alert that names the cause.
+			_, readErr := h.readWelcome()
+			err = cmp.Or(readErr, err)
+		}
 		return 0, err
 	}
 	return h.readWelcome()
