@@ -2,17 +2,14 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/urfave/cli/v3"
 
@@ -35,7 +32,7 @@ type access struct {
 	reloader   *serve.TLSReloader         // nil without TLS
 
 	certWarning error // why the first certificate may be rejected
-	clientsOnly bool  // peers would reject the current certificate, which does not matter to a single node
+	peersAccept bool  // the current certificate passed all checks when it was loaded
 }
 
 func (a *access) flags() []cli.Flag {
@@ -85,55 +82,6 @@ func (a *access) loadTLS() error {
 	}
 	serve.IsolateSessions(c)
 	a.currentTLS.Store(c)
-	return nil
-}
-
-// checkCertificate returns an error if clients or peers would reject the renewed certificate of c. Established
-// connections would hide that until a node restarts. For the first certificate, it only sets a.certWarning.
-func (a *access) checkCertificate(c *tls.Config) error {
-	chain, err := x509.ParseCertificates(slices.Concat(c.Certificates[0].Certificate...))
-	if err == nil {
-		err = checkValidity(chain[0], time.Now())
-	}
-	var peerErr error
-	if err == nil && c.ClientCAs != nil {
-		peerErr = checkForPeers(chain, c.ClientCAs)
-	}
-
-	switch {
-	case a.currentTLS.Load() == nil:
-		if cause := cmp.Or(err, peerErr); cause != nil {
-			a.certWarning = fmt.Errorf("%s: %w", a.certFile, cause)
-		}
-	case err != nil:
-		return err
-	case peerErr != nil && !a.clientsOnly:
-		return peerErr
-	}
-	a.clientsOnly = peerErr != nil
-	return nil
-}
-
-func checkValidity(cert *x509.Certificate, now time.Time) error {
-	if now.Before(cert.NotBefore) || now.After(cert.NotAfter) {
-		return fmt.Errorf("the certificate is valid only from %v to %v", cert.NotBefore, cert.NotAfter)
-	}
-	return nil
-}
-
-// checkForPeers verifies chain as a peer that trusts roots verifies a client certificate.
-func checkForPeers(chain []*x509.Certificate, roots *x509.CertPool) error {
-	opts := x509.VerifyOptions{
-		Roots:         roots,
-		Intermediates: x509.NewCertPool(),
-		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
-	}
-	for _, cert := range chain[1:] {
-		opts.Intermediates.AddCert(cert)
-	}
-	if _, err := chain[0].Verify(opts); err != nil {
-		return fmt.Errorf("peers would reject the certificate for client authentication: %w", err)
-	}
 	return nil
 }
 

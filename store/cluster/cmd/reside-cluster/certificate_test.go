@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/ed25519"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"testing"
@@ -43,4 +44,19 @@ func TestCheckForPeers(t *testing.T) {
 	require.NoError(t, checkForPeers([]*x509.Certificate{leaf, intermediate}, roots))
 	require.ErrorContains(t, checkForPeers([]*x509.Certificate{leaf}, roots), "unknown authority")
 	require.ErrorContains(t, checkForPeers([]*x509.Certificate{serverOnly}, roots), "key usage")
+}
+
+func TestExpiredCertificateCanBeRenewedOutsideClientCA(t *testing.T) {
+	public, private, err := ed25519.GenerateKey(rand.Reader)
+	require.NoError(t, err)
+	var a access
+	for _, remaining := range []time.Duration{-time.Hour, time.Hour} {
+		template := &x509.Certificate{NotAfter: time.Now().Add(remaining)}
+		der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+		require.NoError(t, err)
+		c := &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}}}, ClientCAs: x509.NewCertPool()}
+		require.NoError(t, a.checkCertificate(c))
+		a.currentTLS.Store(c)
+	}
+	require.ErrorContains(t, a.certWarning, "valid only from")
 }
