@@ -2,6 +2,7 @@ package bench
 
 import (
 	"flag"
+	stdmaps "maps"
 	"math"
 	"regexp"
 	"slices"
@@ -33,6 +34,18 @@ const shortSize = 1 << 14
 // selectedPeer reports whether -peers selects the named implementation. Reside is always selected.
 func selectedPeer(name string) bool {
 	return name == reside || regexp.MustCompile(*peersFlag).MatchString(name)
+}
+
+// selectedRows returns the expression of -contests. Without that flag, it matches exactly the given names.
+func selectedRows(defaults ...string) *regexp.Regexp {
+	if *onlyFlag != "" {
+		return regexp.MustCompile(*onlyFlag)
+	}
+	var quoted []string
+	for _, name := range defaults {
+		quoted = append(quoted, regexp.QuoteMeta(name))
+	}
+	return regexp.MustCompile("^(" + strings.Join(quoted, "|") + ")$")
 }
 
 // selectedDepths returns the pipeline depths that -pipeline selects.
@@ -72,12 +85,14 @@ func TestWorkloads(t *testing.T) {
 	}
 }
 
-// TestTable measures every workload, prints the table, and checks Reside's performance floors.
+// TestTable measures the workloads that have performance floors, or those that -contests selects. It prints the table
+// and checks the floors.
 func TestTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("measures for minutes; run with -table")
 	}
-	d, only := newData(*sizeFlag), regexp.MustCompile(*onlyFlag)
+	d := newData(*sizeFlag)
+	only := selectedRows(slices.Collect(stdmaps.Keys(minRatios()))...)
 	clock := wallClock()
 	if *cpuFlag {
 		clock = processorTime

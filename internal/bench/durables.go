@@ -60,13 +60,30 @@ func durableImpls() []durableImpl {
 	return []durableImpl{{reside, openReside}, {bunt, openBuntFile}}
 }
 
-// fillKeys sets all keys, using the given number of goroutines.
-func (k durableData) fillKeys(to durableDB, goroutines int) {
+// Names of the measurements that several files refer to.
+const (
+	loadWork       = "load"
+	recoverWork    = "recover from the log"
+	setEverySecond = "set, log everysec"
+	setAlways      = "set, log always"
+)
+
+// syncedFraction divides the number of keys when each write waits for an fsync.
+const syncedFraction = 10
+
+// writeRate calls set for all keys from durableWriters goroutines, and returns the number of calls per second.
+func (k durableData) writeRate(set func(key, value string)) float64 {
+	took := ms(func() { k.fillKeys(set, durableWriters) })
+	return float64(k.count) / took * 1000
+}
+
+// fillKeys calls set for all keys, using the given number of goroutines.
+func (k durableData) fillKeys(set func(key, value string), goroutines int) {
 	var all sync.WaitGroup
 	for g := range goroutines {
 		all.Go(func() {
 			for i := g; i < k.count; i += goroutines {
-				to.set(k.keys.at(i), k.value(i))
+				set(k.keys.at(i), k.value(i))
 			}
 		})
 	}
@@ -202,8 +219,8 @@ func durableKeys(work string, n int, peer string) []keyValue {
 func durableWorks() []struct{ work, unit string } {
 	return []struct{ work, unit string }{
 		{"save", "ms"}, {"save while written to", "ms"}, {"writers during it", "%"}, {"snapshot", "MB"},
-		{"load", "ms"}, {"write an RDB file", "ms"}, {"read an RDB file", "ms"}, {"recover from the log", "ms"}, {"rewrite the log", "ms"},
-		{"set, log no", "op/s"}, {"set, log everysec", "op/s"}, {"set, log always", "op/s"},
+		{loadWork, "ms"}, {"write an RDB file", "ms"}, {"read an RDB file", "ms"}, {recoverWork, "ms"}, {"rewrite the log", "ms"},
+		{"set, log no", "op/s"}, {setEverySecond, "op/s"}, {setAlways, "op/s"},
 		{"SET of 50 clients, everysec", "op/s"}, {"SET of 50 clients, always", "op/s"},
 		{"SET of 50 clients, pipelines of 16, everysec", "op/s"}, {"SET of 50 clients, pipelines of 16, always", "op/s"},
 	}
@@ -212,7 +229,7 @@ func durableWorks() []struct{ work, unit string } {
 // durableTable formats the persistence results as a Markdown table.
 func durableTable(r results) string {
 	var b strings.Builder
-	peers := []string{reside, redisPeer, bunt, "raw write"}
+	peers := []string{reside, redisPeer, bunt, levelPeer, boltPeer, "raw write"}
 	b.WriteString("| Operation | Keys | Unit | " + strings.Join(peers, " | ") + " |\n|---|---|---|" + strings.Repeat("---|", len(peers)) + "\n")
 	for _, keys := range r.distinct("keys") {
 		n, _ := strconv.Atoi(keys)

@@ -100,7 +100,7 @@ func (k durableData) measureRedis(dir string, port int) (all []sample) {
 	add("snapshot", float64(sizeOf(dir, "dump.rdb"))/1e6, "MB")
 	process.stop()
 	process = startRedisIn(dir, port, false)
-	add("load", process.loadTime(), "ms")
+	add(loadWork, process.loadTime(), "ms")
 	add("read an RDB file", process.loadTime(), "ms")
 	process.stop()
 
@@ -110,7 +110,7 @@ func (k durableData) measureRedis(dir string, port int) (all []sample) {
 	time.Sleep(100 * time.Millisecond) // let the server's cron flush the AOF buffer
 	process.stop()
 	process = startRedisIn(dir, port, true)
-	add("recover from the log", process.loadTime(), "ms")
+	add(recoverWork, process.loadTime(), "ms")
 	add("rewrite the log", ms(func() {
 		process.do("BGREWRITEAOF")
 		for process.rewriting() {

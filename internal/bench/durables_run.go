@@ -35,7 +35,7 @@ func emptyDir(dir, name string) string {
 // measureSnapshots measures saving and loading a snapshot, and passes each result to the callback add.
 func (k durableData) measureSnapshots(p durableImpl, dir string, add func(work string, v float64, unit string)) {
 	s := p.open(dir, false, "no")
-	k.fillKeys(s, 2)
+	k.fillKeys(s.set, 2)
 	runtime.GC()
 	add("save", ms(func() { s.save(dir) }), "ms")
 	if r, ok := s.(resideDB); ok {
@@ -56,7 +56,7 @@ func (k durableData) measureSnapshots(p durableImpl, dir string, add func(work s
 	}
 	s = nil
 	debug.FreeOSMemory() // start without spare heap, as a new process would
-	add("load", ms(func() { s = p.open(dir, false, "no") }), "ms")
+	add(loadWork, ms(func() { s = p.open(dir, false, "no") }), "ms")
 	s.close()
 }
 
@@ -103,18 +103,17 @@ func (k durableData) measureLog(p durableImpl, dir string, add func(work string,
 	for _, synced := range []string{"everysec", "always", "no"} { // recovery uses the last log
 		part := k
 		if synced == "always" {
-			part.count /= 10
+			part.count /= syncedFraction
 		}
 		check(os.RemoveAll(dir))
 		s := p.open(emptyDir(dir, ""), true, synced)
-		took := ms(func() { part.fillKeys(s, 50) })
-		add("set, log "+synced, float64(part.count)/took*1000, "op/s")
+		add("set, log "+synced, part.writeRate(s.set), "op/s")
 		s.close()
 		runtime.GC()
 	}
 	var s durableDB
 	debug.FreeOSMemory()
-	add("recover from the log", ms(func() { s = p.open(dir, true, "no") }), "ms")
+	add(recoverWork, ms(func() { s = p.open(dir, true, "no") }), "ms")
 	add("rewrite the log", ms(s.rewrite), "ms")
 	s.close()
 	runtime.GC()

@@ -38,6 +38,7 @@ func measureDurables(t *testing.T, n, turns int) results {
 	k := newDurableData(n)
 	for range turns {
 		r.samples = append(r.samples, k.measureEmbedded(t.TempDir())...)
+		r.samples = append(r.samples, k.measureOnDisk(t.TempDir())...)
 		r.samples = append(r.samples, k.measureRedis(t.TempDir(), oracle.FreePort(t))...)
 	}
 	return r
@@ -163,17 +164,20 @@ func TestDurables(t *testing.T) {
 			require.Len(t, r.pick(w.unit, durableKeys(w.work, 10_000, reside)...), 1, w.work)
 		}
 	}
+	for _, peer := range []string{boltPeer, levelPeer} {
+		require.Len(t, r.pick("ms", durableKeys(loadWork, 10_000, peer)...), 1, peer)
+		require.Len(t, r.pick("op/s", durableKeys(setAlways, 10_000, peer)...), 1, peer)
+	}
 	require.Contains(t, durableTable(r), "| load | 10000 | ms |")
 }
 
-// TestDurableTable compares snapshots and logs with those of redis-server and buntdb, and checks Reside's targets.
+// TestDurableTable compares snapshots and logs with other databases, and checks Reside's targets.
 func TestDurableTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("measures for minutes; run with -table")
 	}
 	r := measureDurables(t, 1_000_000, *turnsFlag)
 	r.samples = append(r.samples, measureServedRows(t)...)
-	r.samples = append(r.samples, measureDurables(t, 5_000_000, 1).samples...)
 	report(t, ofDurables, r, *turnsFlag)
 	require.Empty(t, slowDurables(r))
 }

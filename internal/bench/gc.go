@@ -44,7 +44,7 @@ func collectorTime() float64 {
 
 // collections fills each of the named implementations with strings and measures one garbage collection.
 func collections(d data, names ...string) (all []sample) {
-	for _, e := range stringWorkload().impls {
+	for _, e := range append(stringWorkload().impls, fastcacheStrings()) {
 		if slices.Contains(names, e.name) {
 			end := fillFirst(e, d)
 			took := collectionTime()
@@ -77,7 +77,7 @@ func gcLimit(n int) time.Duration {
 // gcTable formats the garbage collection results as a Markdown table.
 func gcTable(r results) string {
 	var b strings.Builder
-	peers := []string{reside, oneMap, manyMap, syncMap, xsyncV4, bunt}
+	peers := []string{reside, oneMap, manyMap, syncMap, xsyncV4, bunt, fastcachePeer}
 	b.WriteString("| CPU time (ms) | " + strings.Join(peers, " | ") + " |\n|---|" + strings.Repeat("---|", len(peers)) + "\n")
 	for _, keys := range r.distinct("keys") {
 		n, _ := strconv.Atoi(keys)

@@ -25,15 +25,12 @@ func collectionOf(r results, n int, peer string) time.Duration {
 	return time.Duration(median(r.pick("cpu-ms/gc", gcKeysOf(n, peer)...)) * float64(time.Millisecond))
 }
 
-// TestCollectionTable measures garbage collections with up to five million keys.
+// TestCollectionTable measures garbage collections with five million keys.
 func TestCollectionTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("fills gigabytes; run with -table")
 	}
-	var r results
-	for _, n := range []int{gcKeys / 25, gcKeys} {
-		r.samples = append(r.samples, collections(newData(n), reside, oneMap, manyMap, syncMap, xsyncV4, bunt)...)
-	}
+	r := results{samples: collections(newData(gcKeys), reside, fastcachePeer, oneMap, xsyncV4, bunt)}
 	report(t, ofGC, r, 1)
 	require.LessOrEqual(t, collectionOf(r, gcKeys, reside), gcLimit(gcKeys))
 }

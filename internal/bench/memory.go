@@ -133,12 +133,15 @@ func (w memoryWorkload) maxBytesPerKey(s memoryMeter, d data) (worst float64) {
 	return worst
 }
 
+// shortString is the name of the workload of 16-byte strings.
+const shortString = "string of 16 B"
+
 // memoryWorkloads returns all memory workloads.
 func memoryWorkloads() []memoryWorkload {
 	const one = math.MaxInt // puts all elements in one key
 	number := func(f float64) string { return strconv.FormatFloat(f, 'g', -1, 64) }
 	return []memoryWorkload{
-		{"string of 16 B", 1, 66, stringImpls(stringSteps),
+		{shortString, 1, 66, stringImpls(stringSteps),
 			func(d data, i int) []string { return []string{"SET", d.keys.at(i), d.values.at(i)} }},
 		{"string of 64 B", 1, 114, stringImpls(longStringSteps),
 			func(d data, i int) []string { return []string{"SET", d.keys.at(i), d.long(i)} }},
@@ -171,12 +174,15 @@ func longStringSteps(m stringMap, d data) []step {
 }
 
 // meters returns a meter for each implementation, including the redis-server at address redis unless that is "". It
-// omits the sharded map, which uses as much memory as a single map.
+// omits the sharded map, which uses as much memory as a single map, and sync.Map, which uses more.
 func (w memoryWorkload) meters(redis string) (list []memoryMeter) {
 	for _, e := range w.impls {
-		if e.name != manyMap {
+		if e.name != manyMap && e.name != syncMap {
 			list = append(list, onHeap(e))
 		}
+	}
+	if w.name == shortString {
+		list = append(list, inFastcache())
 	}
 	if redis != "" {
 		list = append(list, inRedis(redis, w.command))
@@ -199,7 +205,7 @@ func memoryKeys(name, peer string) []keyValue {
 // memoryTable formats the memory results as a Markdown table.
 func memoryTable(r results) string {
 	var b strings.Builder
-	peers := []string{reside, oneMap, syncMap, xsyncV4, bunt, googleTree, redisPeer}
+	peers := []string{reside, oneMap, xsyncV4, bunt, googleTree, fastcachePeer, redisPeer}
 	b.WriteString("| Item (bytes) | " + strings.Join(peers, " | ") + " |\n|---|" + strings.Repeat("---|", len(peers)) + "\n")
 	for _, w := range memoryWorkloads() {
 		if len(r.pick("B/key", memoryKeys(w.name, reside)...)) == 0 { // added after the results were stored

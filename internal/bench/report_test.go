@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -25,7 +26,7 @@ const storedDir = "testdata"
 func report(t *testing.T, name string, r results, turns int) {
 	t.Helper()
 	require.NotEmpty(t, r.samples, "-contests selects no rows")
-	r.about = append(about(), keyValue{"turns", strconv.Itoa(turns)})
+	r.about = append(about(), keyValue{"commit", headCommit()}, keyValue{"turns", strconv.Itoa(turns)})
 	fmt.Println(part(name, r))
 	if *updateFlag {
 		require.NoError(t, write(filepath.Join(storedDir, name+".txt"), []byte(r.String())))
@@ -82,6 +83,15 @@ func about() []keyValue {
 		{"gib", gib(procLine("/proc/meminfo", "MemTotal"))},
 		{"go", runtime.Version()},
 	}
+}
+
+// headCommit returns the abbreviated hash of the checked-out commit, or "?" outside a repository.
+func headCommit() string {
+	hash, err := exec.Command("git", "rev-parse", "--short=8", "HEAD").Output()
+	if err != nil {
+		return "?"
+	}
+	return strings.TrimSpace(string(hash))
 }
 
 // here returns today's date and a description of this machine.

@@ -209,11 +209,13 @@ func TestServerFloors(t *testing.T) {
 }
 
 // TestServerTable compares Reside's server with redis-server, prints the table, and checks the throughput floors.
+// Without -contests, it measures only the published tests.
 func TestServerTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("measures for minutes; run with -table")
 	}
-	list, only := startServers(t), regexp.MustCompile(*onlyFlag)
+	list := startServers(t)
+	only := selectedRows("SET", "GET", "ZADD", "XADD", lockScript, slidingWindowScript)
 	var duels []serverComparison
 	var r results
 	for _, pipeline := range selectedDepths(t) {
