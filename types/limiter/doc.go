@@ -8,7 +8,8 @@
 //		// Try again after result.RetryAfter.
 //	}
 //
-// [Limiter.Wait] blocks instead, and [Limiter.Middleware] limits an HTTP handler.
+// [Limiter.Wait] blocks instead, and [Limiter.Middleware] limits an HTTP handler. The README of this package leads from
+// a first use to production.
 //
 // # Algorithm
 //
@@ -25,22 +26,10 @@
 // # Keys
 //
 // A key's state is a 26-byte string, whose name is the limiter's prefix followed by the key. It expires when the bucket
-// is full. A denied call writes nothing, except once after the clock has gone back.
-//
-// Deleting the string refills the bucket. So does eviction, and a failover or restart can forget recent events. Give
-// each limit its own prefix. If you change a limit, existing buckets are full at the same time as before the change,
-// unless you set [Limit.InKey].
+// is full, and deleting it refills the bucket. A denied call writes nothing, except once after the clock has gone back.
 //
 // The tokens of a canceled Wait that has other waiters after it are listed in a sorted set with a TTL. Its name is that
 // of the string followed by ":canceled", and by a number if that is needed to put both in one cluster slot.
-//
-// # A full store
-//
-// When the store is full, a call that would take tokens fails with [store.ErrNoMemory] or [store.ErrDisk].
-//
-// A call with the context of a queue's handler may exceed the store's limit, so that the queue can drain;
-// store/LIMITS.md says how far. A key counts until its bucket is full. To limit the rate of jobs, prefer queue.Limit,
-// which occupies no worker.
 //
 // # Errors
 //

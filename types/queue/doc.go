@@ -9,6 +9,8 @@
 //		return send(ctx, job.Value)
 //	})
 //
+// The README of this package leads from a first use to production.
+//
 // # Life cycle of a job
 //
 //	Add, AddAfter --> waiting --claim--> running --success--> deleted
@@ -26,72 +28,38 @@
 // A finished job takes no memory. Idle workers write nothing. They wait for a pub/sub message or for the next due
 // time, and poll every five seconds in case a message was lost.
 //
-// # In production
-//
-// Set [Options.Timeout], so that a hung job frees its worker, and [Options.MaxDead] or [Options.MaxDeadAge]. Then:
-//
-//	add a job together with other writes     Queue.In
-//	add a job only once, or with headers     Queue.AddWith
-//	run a job once more after a change       JobOptions.Rerun
-//	limit the rate of each tenant's jobs     JobOptions.Limit
-//	add a job every hour, or by cron         Queue.Repeat
-//	postpone a job from its handler          Snooze
-//	inspect, cancel or hold jobs             Queue.Jobs, Queue.Cancel, Queue.Pause
-//	work with many jobs at once              Queue.AddMany, Queue.CancelAll, Queue.RequeueAll
-//
-// Each failed attempt is logged to the store's logger, with the names of the queue and the job and the handler's
-// error. Similar errors are logged up to 10 times a minute. Unless [Options.LogJobData] is set, the job's strings, byte
-// slices, unique ID and headers are masked in the error, even if they are escaped, and so are the paths and queries of
-// HTTP URLs. The job's numbers, single lower-case words from its sentences, and other data, such as hashes, are not. A
-// record has a trace_id if the store has a tracer or the job has a traceparent header. The debug page (store/debug)
-// shows the jobs, their errors and the schedules, and can retry, cancel and pause. store/metrics has metrics and traces.
-//
-// A deployment may change the type of the jobs, provided that the new type can also decode the old jobs. A worker
-// that cannot decode a job leaves it for other workers, with a delay of 5 to 60 seconds. This counts as a failed
-// attempt only once the job is an hour old. A field that the worker's type lacks is dropped, with a warning in the log,
-// so give a renamed field its old name in a msgpack tag.
-//
-// A job that crashes its process costs the jobs that were running with it an attempt. To separate them, jobs whose
-// leases expire together are retried at random times within [Options.Lease]. That period doubles with each attempt, up
-// to an hour, and each Run starts only one such job at a time that is on its last attempt.
+// Due times and leases follow the store's clock, which for a remote store is the server's.
 //
 // # Guarantees
 //
 // Delivery is at least once. A job runs again if its worker dies before the result is stored. It can even run twice
 // at the same time, if a worker stalls for longer than its lease, a canceled handler is slow to return or [Queue.Add]
-// loses a reply. So can two jobs with one unique ID. Make handlers idempotent, for example by using [Job.ID] as an
-// idempotency key. The result of an attempt is ignored once the job has been taken from its worker.
+// loses a reply. So can two jobs with one unique ID. The result of an attempt is ignored once the job has been taken
+// from its worker.
 //
-// A job is as durable as any other write to the store:
+// # Counting attempts
 //
-//   - A crash loses the writes that the sync policy (Redis: appendonly and appendfsync) had not yet persisted.
-//   - If Redis crashes while it writes a script's changes to its AOF, a later restart can apply half of them, which
-//     loses jobs. Set aof-load-truncated to no, and repair such a file with redis-check-aof --fix.
-//   - Redis replicates asynchronously, so a failover can undo the latest writes: an added job is lost, and a running
-//     or finished job runs again. Set remote.Options.Wait to the number of replicas, so that Add succeeds only after
-//     all of them have the job.
-//   - Reside's stores and servers never evict a queue. Under an allkeys policy Redis can evict all jobs unnoticed, so
-//     the queue warns of such a policy when it is first used.
+// A failed attempt does not count toward MaxAttempts if its error matches [store.ErrNoMemory], [store.ErrDisk] or
+// cluster.ErrUnavailable. The job is retried after a delay that grows to a minute, for as long as it takes. Nor does an
+// attempt count if it fails while its worker cannot reach the store.
 //
-// # A full or unreachable store
+// A [Permanent] error always counts, and so does an expired lease that another process finds before the worker has
+// reconnected. A process that has seen the outage too gives the worker up to 30 seconds, and one that has just started
+// gives it five.
 //
-// When the store is full, Add fails with [store.ErrNoMemory] or [store.ErrDisk], and workers continue to drain the
-// queue. With the handler's context, locks, limiters and caches keep working, and so does adding a job outside a
-// transaction. store/LIMITS.md says how far they can exceed the store's limit. A handler's other writes fail.
+// A job that crashes its process costs the jobs that were running with it an attempt. To separate them, jobs whose
+// leases expire together are retried at random times within [Options.Lease]. That period doubles with each attempt, up
+// to an hour, and each Run starts only one such job at a time that is on its last attempt.
 //
-// A failed attempt does not count toward MaxAttempts if its error matches one of those two or cluster.ErrUnavailable,
-// so wrap the store's errors with %w. The job is retried after a delay that grows to a minute, for as long as it takes.
-// Nor does an attempt count if it fails while its worker cannot reach the store. A [Permanent] error always counts, and
-// so does an expired lease that another process finds before the worker has reconnected. A process that has seen the
-// outage too gives the worker up to 30 seconds, and one that has just started gives it five.
+// # Logging
 //
-// # Time
+// Each failed attempt is logged to the store's logger, with the names of the queue and the job and the handler's
+// error. Similar errors are logged up to 10 times a minute. A record has a trace_id if the store has a tracer or the
+// job has a traceparent header.
 //
-// Due times and leases follow the store's clock, which for a remote store is the server's. In a test, set
-// [store.Options.Clock] to a redistest.Clock and advance it to make delayed jobs and retries due. A retry is
-// scheduled shortly after its handler has returned, so wait until [Queue.Stats] counts it as delayed before you
-// advance the clock. Advancing it by a whole lease at once expires the leases of running jobs, as a stalled process
-// would.
+// Unless [Options.LogJobData] is set, the job's strings, byte slices, unique ID and headers are masked in the error,
+// even if they are escaped, and so are the paths and queries of HTTP URLs. The job's numbers, single lower-case words
+// from its sentences, and other data, such as hashes, are not.
 //
 // # Stored format
 //

@@ -9,7 +9,7 @@
 //	for row, err := range users.Range(ctx, byTeam.Prefix("core").Limit(20)) { ... }
 //
 // Each write changes a record and its index entries atomically. The README of this package leads from a first use to
-// changes of indexes and deployments.
+// production.
 //
 // # Keys
 //
