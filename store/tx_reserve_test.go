@@ -40,7 +40,7 @@ var incrKey = script.New[int64](`return redis.call('incr', KEYS[1])`)
 
 var countKey = script.New[int64]("#!lua flags=no-writes\nreturn redis.call('exists', KEYS[1])")
 
-// TestWhichCallsWait checks the table in README.md. The slow transactions use the key "held".
+// TestWhichCallsWait checks the tables in README.md and LIMITS.md. The slow transactions use the key "held".
 func TestWhichCallsWait(t *testing.T) {
 	type call func(ctx context.Context, s *store.Store, key string) error
 	const never, forUpdate, always = 0, 1, 2
