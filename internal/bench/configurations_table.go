@@ -39,7 +39,7 @@ func configurationTimes(r results) string {
 				bare := configurationKeys(op.name, bareConfig, workers)
 				for _, c := range configurations() {
 					keys := configurationKeys(op.name, c.name, workers)
-					b.WriteString(" " + formatMedian("%.0f", r.pick(unit, keys...)))
+					b.WriteString(" " + figure("%.0f", median(r.pick(unit, keys...))))
 					if c.name != bareConfig {
 						b.WriteString(figure(" (%.2f)", r.ratio(unit, keys, bare)))
 					}
@@ -54,13 +54,13 @@ func configurationTimes(r results) string {
 
 // configurationRatios returns the table of the cost of a TTL and of the speedup with 4 goroutines.
 func configurationRatios(r results) string {
-	var rows []summaryRow
+	var rows []ratioRow
 	add := func(title, unit, op string, workers int, baseOp string, baseWorkers int) {
 		ratio := func(config string) float64 {
 			return r.ratio(unit, configurationKeys(op, config, workers), configurationKeys(baseOp, config, baseWorkers))
 		}
 		if !math.IsNaN(ratio(bareConfig)) {
-			rows = append(rows, summaryRow{title, func(config string) string { return figure("%.2f", ratio(config)) }})
+			rows = append(rows, ratioRow{title, func(config string) string { return figure("%.2f", ratio(config)) }})
 		}
 	}
 	add("CPU time of Set with TTL over Set, 1 goroutine", cpuUnit, opSetTTL, 1, opSet, 1)
@@ -75,5 +75,28 @@ func configurationRatios(r results) string {
 	for _, c := range configurations() {
 		names = append(names, c.name)
 	}
-	return summaryTable("Ratio", names, rows)
+	return ratioTable("Ratio", names, rows)
+}
+
+// ratioRow is a row of the table of ratios. Its cell function returns the figure for one configuration.
+type ratioRow struct {
+	title string
+	cell  func(config string) string
+}
+
+// ratioTable formats rows as a Markdown table with one column for each configuration that has a figure.
+func ratioTable(heading string, configs []string, rows []ratioRow) string {
+	configs = slices.DeleteFunc(slices.Clone(configs), func(config string) bool {
+		return !slices.ContainsFunc(rows, func(row ratioRow) bool { return row.cell(config) != "" })
+	})
+	var b strings.Builder
+	fmt.Fprintf(&b, "| %s | %s |\n|---|%s\n", heading, strings.Join(configs, " | "), strings.Repeat("---|", len(configs)))
+	for _, row := range rows {
+		b.WriteString("| " + row.title)
+		for _, config := range configs {
+			b.WriteString(" | " + row.cell(config))
+		}
+		b.WriteString(" |\n")
+	}
+	return b.String()
 }

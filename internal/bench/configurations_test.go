@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -58,7 +59,8 @@ func TestConfigurationTable(t *testing.T) {
 	only := regexp.MustCompile(*onlyFlag)
 	ops := slices.DeleteFunc(storeOps(), func(op storeOp) bool { return !selects(only, op.name) })
 	all := measureConfigurations(ops, newData(configurationSize), *turnsFlag, processorTime)
-	report(t, ofConfigurations, results{samples: all}, *turnsFlag)
+	require.NotEmpty(t, all, "-contests selects no rows")
+	fmt.Println(configurationTables(results{samples: all}))
 }
 
 // BenchmarkConfigurations measures each operation in each configuration.

@@ -30,7 +30,7 @@ func TestNoCopyPeersAllocateLess(t *testing.T) {
 	}
 }
 
-// TestNoCopyPeersAreReported checks that the documents and the plot show the peers that do not copy.
+// TestNoCopyPeersAreReported checks that the documents show the peers that do not copy.
 func TestNoCopyPeersAreReported(t *testing.T) {
 	var r results
 	for _, workers := range []int{1, 4} {
@@ -40,9 +40,6 @@ func TestNoCopyPeersAreReported(t *testing.T) {
 		}
 	}
 	require.Contains(t, part(ofHandles, r), "| string: get, hit | 1 | 100 | 120 (1.2) / 70 (0.7) |")
-	require.Contains(t, handlesSummary(r), "| Get a string, 1 goroutine | 100 ns | 120 ns | 70 ns |\n")
-	require.Contains(t, page{ofHandles: r}.headlineTable(), "| 100 ns | 120 ns (70 ns without copying) |")
-	svg, err := throughputBars(r).draw(light)
-	require.NoError(t, err)
-	require.Contains(t, string(svg), noCopy(oneMap))
+	require.Contains(t, page{ofHandles: r}.handlesTable(), "| String: get | 100 ns | map, RWMutex, no copy: 70 ns (0.70) |")
+	require.Contains(t, page{ofHandles: r}.headlineTable(), "| 100 ns | map, RWMutex, no copy: 70 ns | 1.4× slower |")
 }

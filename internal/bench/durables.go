@@ -68,6 +68,9 @@ const (
 	setAlways      = "set, log always"
 )
 
+// durableCount is the number of keys of the published measurements.
+const durableCount = 1_000_000
+
 // syncedFraction divides the number of keys when each write waits for an fsync.
 const syncedFraction = 10
 
@@ -229,7 +232,7 @@ func durableWorks() []struct{ work, unit string } {
 // durableTable formats the persistence results as a Markdown table.
 func durableTable(r results) string {
 	var b strings.Builder
-	peers := []string{reside, redisPeer, bunt, levelPeer, boltPeer, "raw write"}
+	peers := []string{reside, redisPeer, bunt, pebblePeer, boltPeer, "raw write"}
 	b.WriteString("| Operation | Keys | Unit | " + strings.Join(peers, " | ") + " |\n|---|---|---|" + strings.Repeat("---|", len(peers)) + "\n")
 	for _, keys := range r.distinct("keys") {
 		n, _ := strconv.Atoi(keys)
@@ -256,7 +259,7 @@ func durableCell(r results, work string, n int, peer, unit string) string {
 	if len(all) == 0 {
 		return ""
 	}
-	text := figure("%.0f", median(all))
+	text := brief(median(all))
 	if peer == reside || len(own) != len(all) {
 		return text
 	}
@@ -268,5 +271,5 @@ func durableCell(r results, work string, n int, peer, unit string) string {
 		}
 		ratios = append(ratios, ratio)
 	}
-	return text + figure(" (%.2g)", median(ratios))
+	return text + formatRatio(median(ratios))
 }

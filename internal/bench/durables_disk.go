@@ -4,32 +4,34 @@ import (
 	"path/filepath"
 	"runtime/debug"
 
-	"github.com/syndtr/goleveldb/leveldb"
-	"github.com/syndtr/goleveldb/leveldb/opt"
-	"github.com/syndtr/goleveldb/leveldb/util"
+	"github.com/cockroachdb/pebble"
 	bolt "go.etcd.io/bbolt"
 )
 
 // This file measures the databases that keep their data on disk. They take no snapshots, and load nothing when they
 // are opened.
 
-const levelPeer = "goleveldb"
+const pebblePeer = "pebble"
 
 // durableWriters is the number of goroutines that write to a database at once.
 const durableWriters = 50
 
-// measureOnDisk runs the persistence measurements once for bbolt and goleveldb.
-func (k durableData) measureOnDisk(dir string) []sample {
+// measureOnDisk runs the persistence measurements once for bbolt and pebble.
+func (k durableData) measureOnDisk(dir string) (all []sample) {
+	add := func(work, peer string, v float64, unit string) {
+		all = append(all, durableSample(work, k.count, peer, v, unit))
+	}
 	synced := k
 	synced.count /= syncedFraction
-	return []sample{
-		durableSample(setAlways, k.count, boltPeer, synced.boltWriteRate(emptyDir(dir, boltPeer)), "op/s"),
-		durableSample(loadWork, k.count, boltPeer, k.boltOpenTime(emptyDir(dir, boltPeer)), "ms"),
-		durableSample(setAlways, k.count, levelPeer, synced.levelWriteRate(emptyDir(dir, levelPeer), true), "op/s"),
-		// goleveldb has no periodic fsync, so it runs without one.
-		durableSample(setEverySecond, k.count, levelPeer, k.levelWriteRate(emptyDir(dir, levelPeer), false), "op/s"),
-		durableSample(loadWork, k.count, levelPeer, k.levelOpenTime(filepath.Join(dir, levelPeer)), "ms"),
-	}
+	add(setAlways, boltPeer, synced.boltWriteRate(emptyDir(dir, boltPeer)), "op/s")
+	add(loadWork, boltPeer, k.boltOpenTime(emptyDir(dir, boltPeer)), "ms")
+	add(setAlways, pebblePeer, synced.pebbleWriteRate(emptyDir(dir, pebblePeer), pebble.Sync), "op/s")
+
+	// pebble has no periodic fsync, so it runs without one.
+	filled := emptyDir(dir, pebblePeer)
+	add(setEverySecond, pebblePeer, k.pebbleWriteRate(filled, pebble.NoSync), "op/s")
+	add(loadWork, pebblePeer, k.pebbleOpenTime(filled), "ms")
+	return all
 }
 
 // boltBucket is the name of the bucket that holds the keys.
@@ -82,24 +84,36 @@ func (k durableData) boltOpenTime(dir string) float64 {
 	return took
 }
 
-// levelWriteRate returns the number of writes per second in a new database. Concurrent writes share an fsync.
-func (k durableData) levelWriteRate(dir string, sync bool) float64 {
-	db := noError(leveldb.OpenFile(dir, nil))
-	options := &opt.WriteOptions{Sync: sync}
-	rate := k.writeRate(func(key, value string) { check(db.Put([]byte(key), []byte(value), options)) })
-	// Compaction empties the journal, as a snapshot empties Reside's log.
-	check(db.CompactRange(util.Range{}))
+func openPebble(dir string) *pebble.DB {
+	// With the default memtable of 4 MiB, the writers would often wait for flushes.
+	return noError(pebble.Open(dir, &pebble.Options{MemTableSize: 64 << 20, Logger: quietLogger{pebble.DefaultLogger}}))
+}
+
+// quietLogger discards pebble's informational messages.
+type quietLogger struct{ pebble.Logger }
+
+func (quietLogger) Infof(string, ...any) {}
+
+// pebbleWriteRate returns the number of writes per second in a new database. Concurrent writes share an fsync.
+func (k durableData) pebbleWriteRate(dir string, options *pebble.WriteOptions) float64 {
+	db := openPebble(dir)
+	rate := k.writeRate(func(key, value string) { check(db.Set([]byte(key), []byte(value), options)) })
+	// A flush empties the write-ahead log, as a snapshot empties Reside's log.
+	check(db.Flush())
 	check(db.Close())
 	return rate
 }
 
-// levelOpenTime returns the milliseconds that it takes to open the filled database in dir and read a key.
-func (k durableData) levelOpenTime(dir string) float64 {
-	var db *leveldb.DB
+// pebbleOpenTime returns the milliseconds that it takes to open the filled database in dir and read a key.
+func (k durableData) pebbleOpenTime(dir string) float64 {
+	var db *pebble.DB
 	debug.FreeOSMemory()
 	took := ms(func() {
-		db = noError(leveldb.OpenFile(dir, nil))
-		must(string(noError(db.Get([]byte(k.keys.at(0)), nil))) == k.value(0))
+		db = openPebble(dir)
+		value, closer, err := db.Get([]byte(k.keys.at(0)))
+		check(err)
+		must(string(value) == k.value(0))
+		check(closer.Close())
 	})
 	check(db.Close())
 	return took

@@ -96,11 +96,11 @@ const minWritePercent = 40
 // that of SAVE on an idle redis-server in the same run.
 func slowSaves(r results) (broken []string) {
 	for work, most := range map[string]float64{"save": 0.25, "save while written to": 1.6} {
-		if ratio := r.ratio("ms", durableKeys(work, 1_000_000, reside), durableKeys("save", 1_000_000, redisPeer)); ratio > most {
+		if ratio := r.ratio("ms", durableKeys(work, durableCount, reside), durableKeys("save", durableCount, redisPeer)); ratio > most {
 			broken = append(broken, fmt.Sprintf("%s: %.2f times redis-server's time, more than %.2f", work, ratio, most))
 		}
 	}
-	if speed := median(r.pick("%", durableKeys("writers during it", 1_000_000, reside)...)); speed < minWritePercent {
+	if speed := median(r.pick("%", durableKeys("writers during it", durableCount, reside)...)); speed < minWritePercent {
 		broken = append(broken, fmt.Sprintf("writers keep %.0f %% of their speed during a snapshot", speed))
 	}
 	return broken
@@ -113,7 +113,7 @@ func TestSaveLimits(t *testing.T) {
 	}
 	oracle.LookPath(t, "redis-server")
 	var r results
-	k := newDurableData(1_000_000)
+	k := newDurableData(durableCount)
 	for range *turnsFlag {
 		k.measureSnapshots(durableImpl{reside, openReside}, t.TempDir(), func(work string, v float64, unit string) {
 			r.samples = append(r.samples, durableSample(work, k.count, reside, v, unit))
@@ -164,7 +164,7 @@ func TestDurables(t *testing.T) {
 			require.Len(t, r.pick(w.unit, durableKeys(w.work, 10_000, reside)...), 1, w.work)
 		}
 	}
-	for _, peer := range []string{boltPeer, levelPeer} {
+	for _, peer := range []string{boltPeer, pebblePeer} {
 		require.Len(t, r.pick("ms", durableKeys(loadWork, 10_000, peer)...), 1, peer)
 		require.Len(t, r.pick("op/s", durableKeys(setAlways, 10_000, peer)...), 1, peer)
 	}
@@ -176,7 +176,7 @@ func TestDurableTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("measures for minutes; run with -table")
 	}
-	r := measureDurables(t, 1_000_000, *turnsFlag)
+	r := measureDurables(t, durableCount, *turnsFlag)
 	r.samples = append(r.samples, measureServedRows(t)...)
 	report(t, ofDurables, r, *turnsFlag)
 	require.Empty(t, slowDurables(r))
@@ -186,19 +186,19 @@ func TestDurableTable(t *testing.T) {
 func slowDurables(r results) []string {
 	broken := slowSaves(r)
 	for work, most := range maxDurableMillis() {
-		own, redis := median(r.pick("ms", durableKeys(work, 1_000_000, reside)...)), median(r.pick("ms", durableKeys(work, 1_000_000, redisPeer)...))
+		own, redis := median(r.pick("ms", durableKeys(work, durableCount, reside)...)), median(r.pick("ms", durableKeys(work, durableCount, redisPeer)...))
 		if own > most.own && own > most.own/most.peer*redis {
 			broken = append(broken, fmt.Sprintf("%s: %.0f ms, and redis-server %.0f ms", work, own, redis))
 		}
 	}
 	for work, least := range minDurableRates() {
-		own, other := median(r.pick("op/s", durableKeys(work, 1_000_000, reside)...)), median(r.pick("op/s", durableKeys(work, 1_000_000, bunt)...))
+		own, other := median(r.pick("op/s", durableKeys(work, durableCount, reside)...)), median(r.pick("op/s", durableKeys(work, durableCount, bunt)...))
 		if own < least.own && own < least.own/least.peer*other {
 			broken = append(broken, fmt.Sprintf("%s: %.0f a second, and buntdb %.0f", work, own, other))
 		}
 	}
 	for work, least := range minRDBSpeedups() {
-		own, redis := median(r.pick("ms", durableKeys(work, 1_000_000, reside)...)), median(r.pick("ms", durableKeys(work, 1_000_000, redisPeer)...))
+		own, redis := median(r.pick("ms", durableKeys(work, durableCount, reside)...)), median(r.pick("ms", durableKeys(work, durableCount, redisPeer)...))
 		if own*least > redis {
 			broken = append(broken, fmt.Sprintf("%s: %.0f ms, and redis-server %.0f ms", work, own, redis))
 		}

@@ -77,7 +77,7 @@ func gcLimit(n int) time.Duration {
 // gcTable formats the garbage collection results as a Markdown table.
 func gcTable(r results) string {
 	var b strings.Builder
-	peers := []string{reside, oneMap, manyMap, syncMap, xsyncV4, bunt, fastcachePeer}
+	peers := []string{reside, fastcachePeer, oneMap, xsyncV4, bunt}
 	b.WriteString("| CPU time (ms) | " + strings.Join(peers, " | ") + " |\n|---|" + strings.Repeat("---|", len(peers)) + "\n")
 	for _, keys := range r.distinct("keys") {
 		n, _ := strconv.Atoi(keys)

@@ -3,81 +3,91 @@ package bench
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 )
 
-// headline is a row of the table in the project's README: a description, and the figures for Reside, a locked map
-// and redis-server. A missing figure is "".
+// A headline is a row of the table in the project's README. It compares Reside with the best peer that was measured.
 type headline struct {
-	what    string
-	figures [3]string
+	work string
+	comparison
+	familiar string // another peer, which gives the reader a sense of scale; may be ""
 }
 
-// headlines returns the rows of the README table, computed from the stored results.
+// headlines returns the rows of the README's table.
 func (p page) headlines() []headline {
-	handles, collections := p[ofHandles], p[ofGC]
-	timed := func(workload, step string) [3]string {
-		ns := func(format, peer string) string {
-			return formatMedian(format, handles.pick(wallUnit, handleKeys(workload, step, 1, peer)...))
-		}
-		uncopied := ns(" (%.0f ns without copying)", noCopy(oneMap))
-		return [3]string{ns("%.0f ns", reside), ns("%.0f ns", oneMap) + uncopied}
-	}
-	weight := func(peer string) string {
-		return formatMedian("%.0f bytes", p[ofMemory].pick("B/key", memoryKeys("string of 16 B", peer)...))
-	}
-	most := 0
-	for _, keys := range collections.distinct("keys") {
-		n, _ := strconv.Atoi(keys)
-		most = max(most, n)
-	}
-	collection := func(peer string) string {
-		return brief(median(collections.pick("cpu-ms/gc", gcKeysOf(most, peer)...))) + " ms"
-	}
-	served := func(command string, server int) string {
-		var thousands []float64
-		for _, speed := range p[ofServers].pick("req/s", serverComparison{serverRun: serverRun{pipeline: 1}}.keys(command, server)...) {
-			thousands = append(thousands, speed/1000)
-		}
-		return formatMedian("%.0f thousand/s", thousands)
-	}
-	evicting := func(format, peer string) string {
-		return formatMedian(format, p[ofEveryday].pick(cpuUnit, everydayKeys(opEvictingSet, peer)...))
-	}
+	strs := stringWorkload().name
+	cache := liveWorkloads()[0].name
 	return []headline{
-		{fmt.Sprintf("`Get` of a random key among %d strings", handles.elements()),
-			timed(stringWorkload().name, "get, hit")},
-		{"`PopFront` from a list (the Go map stores the list as a slice)",
-			timed(listWorkload().name, "pop front, copied")},
-		{"Memory per 16-byte key with a 16-byte value", [3]string{weight(reside), weight(oneMap), weight(redisPeer)}},
-		{fmt.Sprintf("CPU time of one garbage collection with %d keys", most), [3]string{collection(reside), collection(oneMap)}},
-		{"CPU time of a 200-byte write with a TTL to a full LRU cache",
-			[3]string{evicting("%.0f ns", reside) + evicting(" (fastcache, without TTLs or LRU: %.0f ns)", fastcachePeer)}},
-		{"GET over TCP (redis-benchmark, 50 clients)", [3]string{served("GET", resideServer), "", served("GET", redisServer)}},
-		{"SET over TCP (redis-benchmark, 50 clients)", [3]string{served("SET", resideServer), "", served("SET", redisServer)}},
+		{"Read a string among 200,000", p.handles(strs, "get, hit", 1), bunt},
+		{"Overwrite a string, 4 goroutines", p.handles(strs, "set existing", 4), oneMap},
+		{"Add to a full `types.Cache`", p.handles(cache, "set and evict", 1), ""},
+		{"Add 200 bytes with a TTL to a full LRU store", p.operation(ofEveryday, opEvictingSet, cpuUnit), ""},
+		{"Insert a record with two indexes", p.operation(ofRecords, opInsertRecord, cpuUnit), boltPeer},
+		{"Find a record by a unique index", p.operation(ofRecords, opFindRecord, cpuUnit), boltPeer},
+		{"Read ten records by an index", p.operation(ofRecords, opPageRecords, cpuUnit), boltPeer},
+		{"Logged writes, 50 goroutines", p.durable(setEverySecond, "op/s"), bunt},
+		{"Writes with fsync, 50 goroutines", p.durable(setAlways, "op/s"), boltPeer},
+		{"Restart with a million keys", p.restart(), redisPeer},
+		{"Memory per 16-byte key and value", p.memory(shortString), redisPeer},
+		{"Memory per record with two indexes", p.operation(ofRecords, opRecordMemory, recordBytesUnit), memdbPeer},
+		{"One garbage collection, 5 million keys", p.collection(), oneMap},
 	}
 }
 
-// formatMedian formats the median of all with format. It returns "" if all is empty.
-func formatMedian(format string, all []float64) string { return figure(format, median(all)) }
+// peers returns the names of all peers that have a result in the row's unit.
+func (h headline) peers() []string {
+	all := slices.Concat(handlePeers(), noCopyPeers(), []string{fastcachePeer, memdbPeer, pebblePeer, redisPeer})
+	if h.isSize() {
+		return all // bbolt's data is in a mapped file, which the size of the heap omits
+	}
+	return append(all, boltPeer)
+}
 
-// headlineTable formats the headlines as a Markdown table, followed by the date and machine of the measurements.
+// headlineTable formats the headlines as a Markdown table, followed by the commit and the machine.
 func (p page) headlineTable() string {
 	var b strings.Builder
-	b.WriteString("| Measurement | Reside | Go map with an RWMutex | redis-server |\n|---|---|---|---|\n")
+	b.WriteString("| Work | Reside | Best peer | Reside is | For scale |\n|---|---|---|---|---|\n")
 	for _, h := range p.headlines() {
-		fmt.Fprintf(&b, "| %s | %s |\n", h.what, strings.Join(h.figures[:], " | "))
+		best := h.best(h.peers())
+		familiar := h.familiar
+		if familiar == best {
+			familiar = ""
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n",
+			h.work, h.figure(reside), h.namedFigure(best), h.verdict(best), h.namedFigure(familiar))
 	}
-	var dates, machines []string
-	for _, name := range []string{ofHandles, ofMemory, ofGC, ofServers, ofEveryday} {
-		date, machine, _ := strings.Cut(p[name].machine(), ": ")
-		dates = append(dates, date)
-		machines = append(machines, machine)
-	}
-	slices.Sort(dates)
-	slices.Sort(machines)
-	fmt.Fprintf(&b, "\nMeasured between %s and %s, with %s.\n",
-		dates[0], dates[len(dates)-1], strings.Join(slices.Compact(machines), "; and with "))
-	return b.String()
+	return b.String() + "\n" + p.origin()
+}
+
+// handles compares one step of a workload.
+func (p page) handles(workload, step string, workers int) comparison {
+	keys := func(peer string) []keyValue { return handleKeys(workload, step, workers, peer) }
+	return comparison{p[ofHandles], wallUnit, keys}
+}
+
+// operation compares an everyday operation or an operation on records.
+func (p page) operation(measurement, op, unit string) comparison {
+	return comparison{p[measurement], unit, func(peer string) []keyValue { return everydayKeys(op, peer) }}
+}
+
+func (p page) durable(work, unit string) comparison {
+	return comparison{p[ofDurables], unit, func(peer string) []keyValue { return durableKeys(work, durableCount, peer) }}
+}
+
+// restart compares Reside's slower way to start, from the log alone, with opening a database that stays on disk.
+func (p page) restart() comparison {
+	return comparison{p[ofDurables], "ms", func(peer string) []keyValue {
+		if peer == boltPeer || peer == pebblePeer {
+			return durableKeys(loadWork, durableCount, peer)
+		}
+		return durableKeys(recoverWork, durableCount, peer)
+	}}
+}
+
+func (p page) memory(workload string) comparison {
+	return comparison{p[ofMemory], "B/key", func(peer string) []keyValue { return memoryKeys(workload, peer) }}
+}
+
+func (p page) collection() comparison {
+	return comparison{p[ofGC], "cpu-ms/gc", func(peer string) []keyValue { return gcKeysOf(gcKeys, peer) }}
 }

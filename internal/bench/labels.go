@@ -2,7 +2,7 @@ package bench
 
 import "regexp"
 
-// label returns the text that tables and plots show for a benchmark. A benchmark's name is its key in the stored
+// label returns the text that tables show for a benchmark. A benchmark's name is its key in the stored
 // results, so the name stays fixed and only the label changes.
 func label(name string) string {
 	if text, ok := labels()[name]; ok {

@@ -10,32 +10,29 @@ import (
 // The documents that have generated parts, relative to this directory.
 const (
 	ownPage       = "README.md"       // the measurements page
-	handlesPage   = "HANDLES.md"      // the full table of the typed handles
 	projectReadme = "../../README.md" // the project's README, which quotes a few figures
 )
 
 // generatedDocuments lists the documents that have generated parts.
-func generatedDocuments() []string { return []string{ownPage, handlesPage, projectReadme} }
-
-// plotsDir is the directory of the generated plots.
-const plotsDir = "plots"
+func generatedDocuments() []string { return []string{ownPage, projectReadme} }
 
 // Names of the measurements. Each has a results file of that name and a section on the measurements page.
 const (
-	ofHandles = "handles"
-	ofServers = "servers"
-	ofMemory  = "memory"
-	ofGC      = "gc"
-
-	ofDurables       = "durables" // persistence
-	ofConfigurations = "configurations"
-	ofEveryday       = "everyday"
-	ofPauses         = "pauses"  // calls beside slow calls
-	ofRecords        = "records" // package types/table
+	ofHandles  = "handles"
+	ofServers  = "servers"
+	ofMemory   = "memory"
+	ofGC       = "gc"
+	ofDurables = "durables" // persistence
+	ofEveryday = "everyday"
+	ofPauses   = "pauses"  // calls beside slow calls
+	ofRecords  = "records" // package types/table
 )
 
-// headlinesPart names the generated section of the project's README.
-const headlinesPart = "headlines"
+// Names of the generated sections that are not measurements.
+const (
+	headlinesPart = "headlines" // in the project's README
+	originPart    = "origin"    // on the measurements page
+)
 
 // page holds the stored results by measurement name. The documents are generated from it.
 type page map[string]results
@@ -43,7 +40,7 @@ type page map[string]results
 // readStored reads the results files in dir.
 func readStored(dir string) (page, error) {
 	p := page{}
-	names := []string{ofHandles, ofServers, ofMemory, ofGC, ofDurables, ofConfigurations, ofEveryday, ofPauses, ofRecords}
+	names := []string{ofHandles, ofServers, ofMemory, ofGC, ofDurables, ofEveryday, ofPauses, ofRecords}
 	for _, name := range names {
 		r, err := readResults(filepath.Join(dir, name+".txt"))
 		if err != nil {
@@ -54,9 +51,27 @@ func readStored(dir string) (page, error) {
 	return p, nil
 }
 
-// machine returns the date of the results and a description of the machine.
+// machine describes the machine on which the results were measured.
 func (r results) machine() string {
-	return fmt.Sprintf("%s: %s CPUs (%s), %s GiB, %s", r.config("date"), r.config("cpus"), r.config("cpu"), r.config("gib"), r.config("go"))
+	return fmt.Sprintf("%s CPUs (%s), %s GiB, %s", r.config("cpus"), r.config("cpu"), r.config("gib"), r.config("go"))
+}
+
+// origin returns a sentence that names the commit, the date and the machine of the results.
+func (p page) origin() string {
+	r := p[ofHandles]
+	return fmt.Sprintf("Measured at commit %s on %s, with %s.\n", r.config("commit"), r.config("date"), r.machine())
+}
+
+// checkOrigin returns an error unless all results are from one commit and one kind of machine, as origin claims.
+func (p page) checkOrigin() error {
+	describe := func(r results) string { return "commit " + r.config("commit") + " and " + r.machine() }
+	want := describe(p[ofHandles])
+	for name, r := range p {
+		if got := describe(r); got != want {
+			return fmt.Errorf("bench: %s was measured with %s, but %s with %s: measure everything again", name, got, ofHandles, want)
+		}
+	}
+	return nil
 }
 
 // part returns the Markdown section for the named measurement, or "" if there are no results.
@@ -71,13 +86,11 @@ func part(name string, r results) string {
 	case ofServers:
 		body = serverTable(serverComparisonsOf(r))
 	case ofMemory:
-		body = picture("memory", "Bytes per key, by data type, for Reside and its peers") + "\n" + memoryTable(r)
+		body = memoryTable(r)
 	case ofGC:
 		body = gcTable(r)
 	case ofDurables:
 		body = durableTable(r)
-	case ofConfigurations:
-		body = configurationTables(r)
 	case ofEveryday:
 		body = everydayTable(r)
 	case ofPauses:
@@ -88,9 +101,10 @@ func part(name string, r results) string {
 	return r.caption(name) + body
 }
 
-// caption states when, on which machine and at which scale a measurement was made.
+// caption returns the line above the table of the named measurement.
 func (r results) caption(name string) string {
-	return "Measured on " + r.machine() + "; " + r.scale(name) + ".\n\n"
+	scale := r.scale(name)
+	return strings.ToUpper(scale[:1]) + scale[1:] + ":\n\n"
 }
 
 // scale describes the element count and the number of runs of the named measurement.
@@ -101,7 +115,7 @@ func (r results) scale(name string) string {
 	}
 	n := r.elements()
 	switch name {
-	case ofHandles, ofConfigurations, ofPauses:
+	case ofHandles, ofPauses:
 		return fmt.Sprintf("%d elements, %s", n, turns)
 	case ofRecords:
 		return fmt.Sprintf("%d records, %s", recordCount, turns)
@@ -113,45 +127,20 @@ func (r results) scale(name string) string {
 	return turns
 }
 
-// picture returns HTML that shows the named plot in the reader's theme, with words as its alt text.
-func picture(name, words string) string {
-	src := func(g theme) string { return plotsDir + "/" + plotFile(name, g) }
-	return fmt.Sprintf("<picture><source media=\"(prefers-color-scheme: dark)\" srcset=%q><img alt=%q src=%q></picture>\n",
-		src(dark), words, src(light))
-}
-
-func plotFile(name string, g theme) string { return name + "-" + string(g) + ".svg" }
-
-// plots renders all plots and returns them by file name.
-func (p page) plots() (map[string][]byte, error) {
-	files := map[string][]byte{}
-	for name, b := range map[string]bars{"throughput": throughputBars(p[ofHandles]), "memory": memoryBars(p[ofMemory])} {
-		for _, g := range []theme{light, dark} {
-			svg, err := b.draw(g)
-			if err != nil {
-				return nil, err
-			}
-			files[plotFile(name, g)] = svg
-		}
-	}
-	return files, nil
-}
-
 // parts returns the generated sections of a document by name.
 func (p page) parts(document string) map[string]string {
-	switch document {
-	case projectReadme:
+	if document == projectReadme {
 		return map[string]string{headlinesPart: p.headlineTable()}
-	case handlesPage:
-		return map[string]string{ofHandles: part(ofHandles, p[ofHandles])}
 	}
-	parts := p.summaries()
-	for name, r := range p {
+	parts := map[string]string{
+		originPart: p.origin(),
+		ofHandles:  p[ofHandles].caption(ofHandles) + p.handlesTable(),
+	}
+	for name := range p {
 		if name != ofHandles {
-			parts[name] = part(name, r)
+			parts[name] = part(name, p.published(name))
 		}
 	}
-	parts[ofHandles] = p[ofHandles].caption(ofHandles) + picture("throughput", "Operations per second for Reside and its peers")
 	return parts
 }
 
@@ -173,7 +162,7 @@ func fill(text string, parts map[string]string) (string, error) {
 
 func mark(name string) string { return "<!-- " + name + ", generated -->" }
 
-// write regenerates the documents and the plots.
+// write regenerates the documents.
 func (p page) write() error {
 	for _, document := range generatedDocuments() {
 		old, err := os.ReadFile(document)
@@ -185,15 +174,6 @@ func (p page) write() error {
 			return fmt.Errorf("%s: %w", document, err)
 		}
 		if err := write(document, []byte(text)); err != nil {
-			return err
-		}
-	}
-	plots, err := p.plots()
-	if err != nil {
-		return err
-	}
-	for file, svg := range plots {
-		if err := write(filepath.Join(plotsDir, file), svg); err != nil {
 			return err
 		}
 	}

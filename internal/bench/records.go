@@ -59,7 +59,7 @@ const (
 // A recordRow is a row of the table of results.
 type recordRow struct {
 	op, unit string
-	peers    []string // Reside is compared with the best of these
+	peers    []string // the floor applies to the best of these
 	floor    float64  // the minimum ratio of that peer's figure to Reside's
 }
 
@@ -145,28 +145,30 @@ func (row recordRow) ratios(r results) (best, growth float64) {
 // recordsTable formats the measurements of tables as a Markdown table.
 func recordsTable(r results) string {
 	var b strings.Builder
-	b.WriteString("| Operation | Reside | go-memdb | buntdb | bbolt | Compared with | Ratio | At 10 times the size |\n")
-	b.WriteString("|---|---|---|---|---|---|---|---|\n")
+	b.WriteString("| Operation | Reside | go-memdb | buntdb | bbolt | At 10 times the size |\n")
+	b.WriteString("|---|---|---|---|---|---|\n")
 	for _, row := range recordRows() {
 		b.WriteString("| " + row.op)
 		for _, peer := range []string{reside, memdbPeer, bunt, boltPeer} {
 			b.WriteString(" | " + row.cell(r, peer))
 		}
-		best, growth := row.ratios(r)
-		fmt.Fprintf(&b, " | %s | %.2f | %.2f |\n", strings.Join(row.peers, ", "), best, growth)
+		_, growth := row.ratios(r)
+		fmt.Fprintf(&b, " | %.2f |\n", growth)
 	}
 	return b.String()
 }
 
+// cell formats the figure of Reside or a peer. A peer's is followed by its ratio to Reside's.
 func (row recordRow) cell(r results, peer string) string {
-	figure := median(r.pick(row.unit, everydayKeys(row.op, peer)...))
+	c := page{ofRecords: r}.operation(ofRecords, row.op, row.unit)
+	ratio := c.advantage(peer)
 	switch {
-	case math.IsNaN(figure), row.unit == recordBytesUnit && peer == boltPeer: // its data is in a mapped file
+	case math.IsNaN(ratio), c.isSize() && peer == boltPeer: // its data is in a mapped file
 		return ""
-	case row.unit == recordBytesUnit:
-		return fmt.Sprintf("%.0f B", figure)
+	case peer == reside:
+		return c.figure(peer)
 	}
-	return fmt.Sprintf("%.0f ns", figure)
+	return c.figure(peer) + formatRatio(ratio)
 }
 
 // recordsFloors returns a message for each measured row that is below its floor, or grows too much.

@@ -25,7 +25,7 @@ func TestRecordRatios(t *testing.T) {
 	for peer, ns := range map[string]float64{reside: 100, memdbPeer: 900, bunt: 250, boltPeer: 400, largeReside: 210} {
 		r.samples = append(r.samples, sample{"Records", everydayKeys(opInsertRecord, peer), 1, []value{{ns, cpuUnit}}})
 	}
-	require.Contains(t, recordsTable(r), "| Insert | 100 ns | 900 ns | 250 ns | 400 ns | go-memdb, buntdb, bbolt | 2.50 | 2.10 |")
+	require.Contains(t, recordsTable(r), "| Insert | 100 ns | 900 ns (9.0) | 250 ns (2.5) | 400 ns (4.0) | 2.10 |")
 	require.Equal(t, []string{
 		"Insert: the ratio is 2.50, not 3.00",
 		"Insert: ten times the size costs 2.10 times as much",

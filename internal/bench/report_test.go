@@ -16,9 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var updateFlag = flag.Bool("update", false, "regenerate the documents' figures and plots; with -table, first store the new results in testdata")
+var updateFlag = flag.Bool("update", false, "regenerate the documents' figures; with -table, first store the new results in testdata")
 
-// storedDir is the directory of the results from which documents and plots are generated.
+// storedDir is the directory of the results from which documents are generated.
 const storedDir = "testdata"
 
 // report prints the results of the given number of runs. With -update, it also stores them and regenerates the
@@ -26,7 +26,7 @@ const storedDir = "testdata"
 func report(t *testing.T, name string, r results, turns int) {
 	t.Helper()
 	require.NotEmpty(t, r.samples, "-contests selects no rows")
-	r.about = append(about(), keyValue{"commit", headCommit()}, keyValue{"turns", strconv.Itoa(turns)})
+	r.about = append(about(), keyValue{"commit", libraryCommit()}, keyValue{"turns", strconv.Itoa(turns)})
 	fmt.Println(part(name, r))
 	if *updateFlag {
 		require.NoError(t, write(filepath.Join(storedDir, name+".txt"), []byte(r.String())))
@@ -36,10 +36,11 @@ func report(t *testing.T, name string, r results, turns int) {
 	}
 }
 
-// TestReadme checks that the generated sections and plots match the stored results.
+// TestReadme checks that the generated sections match the stored results, and that these are from one run.
 func TestReadme(t *testing.T) {
 	p, err := readStored(storedDir)
 	require.NoError(t, err)
+	require.NoError(t, p.checkOrigin())
 	if *updateFlag {
 		require.NoError(t, p.write())
 	}
@@ -51,13 +52,13 @@ func TestReadme(t *testing.T) {
 		requireGenerated(t, document, want, string(text))
 		require.Empty(t, regexp.MustCompile(`[\d.]+e\+\d+`).FindString(want), "%s: a figure has an exponent", document)
 	}
-	plots, err := p.plots()
-	require.NoError(t, err)
-	for file, svg := range plots {
-		drawn, err := os.ReadFile(filepath.Join(plotsDir, file))
-		require.NoError(t, err)
-		requireGenerated(t, file, string(svg), string(drawn))
-	}
+}
+
+func TestResultsOfDifferentOriginsAreRejected(t *testing.T) {
+	at := func(commit, cpu string) results { return results{about: []keyValue{{"commit", commit}, {"cpu", cpu}}} }
+	require.NoError(t, page{ofHandles: at("a", "x"), ofGC: at("a", "x")}.checkOrigin())
+	require.Error(t, page{ofHandles: at("a", "x"), ofGC: at("b", "x")}.checkOrigin())
+	require.Error(t, page{ofHandles: at("a", "x"), ofGC: at("a", "y")}.checkOrigin())
 }
 
 // requireGenerated fails the test at the first line where the file's content got differs from want.
@@ -85,16 +86,17 @@ func about() []keyValue {
 	}
 }
 
-// headCommit returns the abbreviated hash of the checked-out commit, or "?" outside a repository.
-func headCommit() string {
-	hash, err := exec.Command("git", "rev-parse", "--short=8", "HEAD").Output()
+// libraryCommit returns the abbreviated hash of the last commit that changed Go or Lua files outside this module, or "?"
+// outside a repository. Adding a peer or editing a page therefore does not invalidate the other results.
+func libraryCommit() string {
+	hash, err := exec.Command("git", "log", "-1", "--format=%h", "--abbrev=8", "--", ":/*.go", ":/*.lua", ":!.").Output()
 	if err != nil {
 		return "?"
 	}
 	return strings.TrimSpace(string(hash))
 }
 
-// here returns today's date and a description of this machine.
+// here describes this machine.
 func here() string { return results{about: about()}.machine() }
 
 // procLine returns the value of the named field in a Linux /proc file, or "?" if it is missing.

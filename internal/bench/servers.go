@@ -180,11 +180,11 @@ func (d serverComparison) slow() (broken []string) {
 }
 
 // serverTable formats comparisons as a Markdown table. It shows thousands of requests per second, Reside's speedup
-// in parentheses, and each server's CPU time.
+// in parentheses, and the CPU time of Reside and redis-server.
 func serverTable(duels []serverComparison) string {
 	var b strings.Builder
-	b.WriteString("| Command | Pipeline depth | Reside | redis-server | Valkey 8.1 | No-op server | Reside CPU | redis-server CPU | Valkey CPU | No-op CPU |\n" +
-		"|---|---|---|---|---|---|---|---|---|---|\n")
+	b.WriteString("| Command | Pipeline depth | Reside | redis-server | Valkey 8.1 | No-op server | Reside CPU | redis-server CPU |\n" +
+		"|---|---|---|---|---|---|---|---|\n")
 	for _, d := range duels {
 		for _, test := range d.tests {
 			if len(d.speed[resideServer][test]) == 0 { // added after the results were stored
@@ -193,9 +193,9 @@ func serverTable(duels []serverComparison) string {
 			speed := func(i int) string { return inThousands(median(d.speed[i][test])) }
 			cpu := func(i int) string { return figure("%.2f", median(d.spent[i][test])*1e6) }
 			beside := func(i int) string { return speed(i) + figure(" (%.2f)", d.ratio(test, i)) }
-			fmt.Fprintf(&b, "| %s | %d | %s | %s | %s | %s | %s | %s | %s | %s |\n", label(test), d.pipeline, speed(resideServer),
+			fmt.Fprintf(&b, "| %s | %d | %s | %s | %s | %s | %s | %s |\n", label(test), d.pipeline, speed(resideServer),
 				beside(redisServer), beside(valkeyServer), beside(bareServer),
-				cpu(resideServer), cpu(redisServer), cpu(valkeyServer), cpu(bareServer))
+				cpu(resideServer), cpu(redisServer))
 		}
 	}
 	return b.String()

@@ -32,7 +32,8 @@ func TestExamplesRunWithRemoteConstructor(t *testing.T) {
 	text := regexp.MustCompile("(?s)```go\n(.*?)```").FindSubmatch(must(os.ReadFile("../../README.md")))[1]
 	require.NoError(t, os.WriteFile(first, text, 0o600))
 	program := build(t, first, remoteOverlay(t, first, addr))
-	require.Equal(t, "{Ada} true <nil>\n1 <nil>\n{Ada} true <nil>\n2 <nil>\n", output(program)+output(program))
+	require.Equal(t, "[{1 {ada tea}}] <nil>\n", output(program))
+	require.Equal(t, "[{2 {ada tea}} {1 {ada tea}}] <nil>\n", output(program))
 
 	const quickstart, cache = "../../examples/quickstart", "../../examples/cache"
 	require.Equal(t, output(build(t, quickstart, "-overlay=")), output(build(t, quickstart, remoteOverlay(t, quickstart+"/main.go", addr))))
@@ -51,14 +52,21 @@ func TestExamplesRunWithRemoteConstructor(t *testing.T) {
 		require.Equal(t, http.StatusOK, answer.StatusCode)
 		require.Equal(t, missed, answer.Header.Get("X-Cache") == "miss")
 	}
-	require.Subset(t, must(s.Keys(t.Context(), "*")), []string{"visits", "busiest"})
+	require.Subset(t, must(s.Keys(t.Context(), "*")), []string{"queue:{orders}:ready", "busiest"})
 }
 
-// remoteOverlay returns a go build -overlay flag that makes file import package remote and call remote.New instead
-// of store.New.
+// remoteOverlay returns a go build -overlay flag that makes file import package remote and call its constructors
+// instead of those of package store.
 func remoteOverlay(t *testing.T, file, addr string) (flag string) {
-	text := strings.Replace(string(must(os.ReadFile(file))), `reside/store"`, `reside/store/remote"`, 1)
-	text = regexp.MustCompile(`store\.New\(.*`).ReplaceAllString(text, fmt.Sprintf("remote.New(remote.Options{Addresses: []string{%q}})", addr))
+	options := fmt.Sprintf("remote.Options{Addresses: []string{%q}}", addr)
+	text := string(must(os.ReadFile(file)))
+	text = regexp.MustCompile(`store\.New\(.*`).ReplaceAllString(text, "remote.New("+options+")")
+	text = regexp.MustCompile(`store\.Open\(.*`).ReplaceAllString(text, "remote.Open(ctx, "+options+")")
+	imports := `reside/store/remote"`
+	if strings.Contains(text, "*store.Tx") {
+		imports += `; "github.com/residedb/reside/store"`
+	}
+	text = strings.Replace(text, `reside/store"`, imports, 1)
 	changed, overlay := filepath.Join(t.TempDir(), "main.go"), filepath.Join(t.TempDir(), "overlay")
 	require.NoError(t, os.WriteFile(changed, []byte(text), 0o600))
 	require.NoError(t, os.WriteFile(overlay, must(json.Marshal(map[string]any{"Replace": map[string]string{file: changed}})), 0o600))

@@ -20,22 +20,25 @@ var shellCode = regexp.MustCompile("(?s)```sh\n(.*?)```")
 // and runs the first program.
 func TestFirstProgram(t *testing.T) {
 	text := readFile(t, "README.md")
-	run := userModule(t, "main.go", goCode.FindStringSubmatch(text)[1])
-	require.Equal(t, "{Ada} true <nil>\n1 <nil>\n", run(shellCode.FindStringSubmatch(text)[1]))
+	run := userDirectory(t, "main.go", goCode.FindStringSubmatch(text)[1])
+	_, installation, _ := strings.Cut(text, "\n## Installation\n")
+	require.Equal(t, "[{1 {ada tea}}] <nil>\n", run(shellCode.FindStringSubmatch(installation)[1]))
+	require.Equal(t, "[{2 {ada tea}} {1 {ada tea}}] <nil>\n", run("go run ."), "expected the first run's order to persist")
 }
 
 // TestReplaceMiniredis follows the instructions of store/miniredis in a module that requires the original. The
 // module's test uses a command that the original lacks.
 func TestReplaceMiniredis(t *testing.T) {
-	run := userModule(t, "user_test.go", readFile(t, "internal/test/interop/dropin/testdata/user_test.go"))
+	run := userDirectory(t, "user_test.go", readFile(t, "internal/test/interop/dropin/testdata/user_test.go"))
+	run("go mod init example.com/user")
 	run("go mod edit -require github.com/alicebob/miniredis/v2@v2.41.0")
 	run(shellCode.FindStringSubmatch(readFile(t, "store/miniredis/README.md"))[1])
 	require.Contains(t, run("go test -v"), "--- PASS: TestUser")
 }
 
-// userModule creates a module with one file outside the workspace. The result runs one go command per line in that
-// module, with this repository as the clone, and returns the output of the last.
-func userModule(t *testing.T, name, source string) (run func(commands string) string) {
+// userDirectory creates a directory with one file outside the workspace. The result runs one go command per line in that
+// directory, with this repository as the clone, and returns the output of the last.
+func userDirectory(t *testing.T, name, source string) (run func(commands string) string) {
 	testenv.SkipShort(t, "runs the go command")
 	clone, err := filepath.Abs(root)
 	require.NoError(t, err)
@@ -58,6 +61,5 @@ func userModule(t *testing.T, name, source string) (run func(commands string) st
 		}
 		return string(out)
 	}
-	run("go mod init example.com/user")
 	return run
 }
