@@ -145,6 +145,9 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	case errors.Is(err, persist.ErrCorrupt):
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; restore a backup, or repair a corrupt log "+
 			"with Durability.Repair or \"reside fix\"", dir, err)
+	case errors.Is(err, persist.ErrLocked) && o.Durability.LockTimeout > 0:
+		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; waited %v, so stop that one or raise "+
+			"Durability.LockTimeout", dir, err, o.Durability.LockTimeout)
 	case errors.Is(err, persist.ErrLocked):
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; stop that one, wait for it with "+
 			"Durability.LockTimeout, read a copy with OpenReadOnly, or see store/DEPLOYMENT.md for ways to share data "+

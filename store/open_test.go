@@ -96,6 +96,7 @@ func TestOpenWaitsForLock(t *testing.T) {
 		began := time.Now()
 		_, err := store.Open(dir, o)
 		require.ErrorIs(t, err, persist.ErrLocked)
+		require.ErrorContains(t, err, "waited 3s")
 		require.Equal(t, 3*time.Second, time.Since(began))
 
 		began = time.Now()
