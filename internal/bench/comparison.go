@@ -36,6 +36,33 @@ func (c comparison) best(peers []string) (name string) {
 	return name
 }
 
+// medianRun returns the comparison of only the run in which Reside's advantage over peer is the median. Its figures
+// agree with that advantage, whereas the medians of the figures can come from different runs.
+func (c comparison) medianRun(peer string) comparison {
+	distance := func(run comparison) float64 { return math.Abs(run.advantage(peer) - c.advantage(peer)) }
+	best := c.run(0)
+	for turn := range c.results.pick(c.unit, c.keys(reside)...) {
+		if run := c.run(turn); distance(run) < distance(best) {
+			best = run
+		}
+	}
+	return best
+}
+
+// run returns the comparison of the run with the given index.
+func (c comparison) run(turn int) comparison {
+	var one results
+	seen := map[string]int{}
+	for _, s := range c.results.samples {
+		name := path(s.keys...)
+		if seen[name] == turn {
+			one.samples = append(one.samples, s)
+		}
+		seen[name]++
+	}
+	return comparison{one, c.unit, c.keys}
+}
+
 // figure formats the median result of Reside or a peer, with its unit.
 func (c comparison) figure(peer string) string {
 	v := median(c.results.pick(c.unit, c.keys(peer)...))

@@ -31,6 +31,17 @@ func TestHeadlineUsesBestPeer(t *testing.T) {
 	}
 }
 
+func TestMedianRunAgreesWithVerdict(t *testing.T) {
+	c := compare(cpuUnit, nil)
+	for _, run := range [][2]float64{{100, 500}, {200, 200}, {400, 800}} {
+		next := compare(cpuUnit, map[string]float64{reside: run[0], bunt: run[1]})
+		c.results.samples = append(c.results.samples, next.results.samples...)
+	}
+	require.Equal(t, "2.0× faster", c.verdict(bunt))
+	require.Equal(t, "400 ns", c.medianRun(bunt).figure(reside))
+	require.Equal(t, "800 ns", c.medianRun(bunt).figure(bunt))
+}
+
 func TestSmallDifferenceIsTie(t *testing.T) {
 	for ns, want := range map[float64]string{76: "1.3× slower", 78: "a tie", 129: "a tie", 131: "1.3× faster"} {
 		require.Equal(t, want, compare(cpuUnit, map[string]float64{reside: 100, bunt: ns}).verdict(bunt))

@@ -65,7 +65,7 @@ func (p page) duplicates(documents map[string]string) (found []string) {
 	for name, text := range documents {
 		byHand := generated.ReplaceAllString(text, "")
 		for _, h := range p.headlines() {
-			figure := h.figure(reside)
+			figure := h.medianRun(h.best(h.peers())).figure(reside)
 			if regexp.MustCompile(`(^|[^\d.,])` + regexp.QuoteMeta(figure) + `\b`).MatchString(byHand) {
 				found = append(found, name+": "+figure)
 			}

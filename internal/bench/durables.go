@@ -64,6 +64,7 @@ func durableImpls() []durableImpl {
 const (
 	loadWork       = "load"
 	recoverWork    = "recover from the log"
+	openTableWork  = "open a table"
 	setEverySecond = "set, log everysec"
 	setAlways      = "set, log always"
 )
@@ -108,12 +109,16 @@ func syncOf(synced string) store.Sync {
 }
 
 func openReside(dir string, logged bool, synced string) durableDB {
-	s, err := store.Open(dir, store.Options{Durability: store.Durability{
-		NoLog: !logged, Sync: syncOf(synced), Save: []store.SaveRule{}, GrowthPercent: -1,
-	}})
-	check(err)
-	return resideDB{s}
+	durability := store.Durability{NoLog: !logged, Sync: syncOf(synced), Save: []store.SaveRule{}}
+	if !rewritesLog(synced) {
+		durability.GrowthPercent = -1
+	}
+	return resideDB{noError(store.Open(dir, store.Options{Durability: durability}))}
 }
+
+// rewritesLog reports whether a database with the given fsync policy rewrites its log automatically, as it does by
+// default. The log that is written without fsync is not rewritten, because the measurement of recovery replays it.
+func rewritesLog(synced string) bool { return synced == "everysec" || synced == "always" }
 
 func (r resideDB) set(key, value string) {
 	check(types.NewString[string](r.Store, key).Set(context.Background(), value))
@@ -163,7 +168,11 @@ func openBuntFile(dir string, logged bool, synced string) durableDB {
 	db, err := buntdb.Open(filepath.Join(dir, buntFile))
 	check(err)
 	policy := map[string]buntdb.SyncPolicy{"": buntdb.Never, "no": buntdb.Never, "everysec": buntdb.EverySecond, "always": buntdb.Always}[synced]
-	check(db.SetConfig(buntdb.Config{SyncPolicy: policy, AutoShrinkDisabled: true}))
+	var config buntdb.Config
+	check(db.ReadConfig(&config))
+	config.SyncPolicy = policy
+	config.AutoShrinkDisabled = !rewritesLog(synced)
+	check(db.SetConfig(config))
 	return buntFileDB{db}
 }
 
@@ -223,6 +232,7 @@ func durableWorks() []struct{ work, unit string } {
 	return []struct{ work, unit string }{
 		{"save", "ms"}, {"save while written to", "ms"}, {"writers during it", "%"}, {"snapshot", "MB"},
 		{loadWork, "ms"}, {"write an RDB file", "ms"}, {"read an RDB file", "ms"}, {recoverWork, "ms"}, {"rewrite the log", "ms"},
+		{openTableWork, "ms"},
 		{"set, log no", "op/s"}, {setEverySecond, "op/s"}, {setAlways, "op/s"},
 		{"SET of 50 clients, everysec", "op/s"}, {"SET of 50 clients, always", "op/s"},
 		{"SET of 50 clients, pipelines of 16, everysec", "op/s"}, {"SET of 50 clients, pipelines of 16, always", "op/s"},

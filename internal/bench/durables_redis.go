@@ -29,7 +29,10 @@ func startRedisSynced(dir string, port int, logged bool, synced string) *redisPr
 	log, err := os.OpenFile(filepath.Join(dir, "server.log"), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o640)
 	check(err)
 	cmd := exec.Command("redis-server", "--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--save", "", "--dir", dir,
-		"--appendonly", map[bool]string{true: "yes", false: "no"}[logged], "--appendfsync", synced, "--auto-aof-rewrite-percentage", "0")
+		"--appendonly", map[bool]string{true: "yes", false: "no"}[logged], "--appendfsync", synced)
+	if !rewritesLog(synced) {
+		cmd.Args = append(cmd.Args, "--auto-aof-rewrite-percentage", "0")
+	}
 	cmd.Stdout = log
 	check(cmd.Start())
 	check(log.Close())

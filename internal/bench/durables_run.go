@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/residedb/reside/store"
 )
 
 // measureEmbedded runs the persistence measurements once for each embedded database. The directory dir must be on
@@ -22,6 +24,26 @@ func (k durableData) measureEmbedded(dir string) (all []sample) {
 	}
 	all = append(all, durableSample("save", k.count, "raw write", ms(func() { k.rawWrite(dir) }), "ms"))
 	return all
+}
+
+// measureTableOpen inserts n records into a table in dir, with the default options. It then measures what each run of
+// a command-line tool costs: opening the store and the table, and reading a record.
+func measureTableOpen(dir string, n int) sample {
+	open := func() accountTable { return openAccountsIn(noError(store.Open(dir, store.Options{}))) }
+	accounts := newAccounts(n)
+	t := open()
+	for _, a := range accounts {
+		t.put(a)
+	}
+	t.close()
+
+	debug.FreeOSMemory()
+	took := ms(func() {
+		t = open()
+		must(t.byEmail(accounts[0].Email) == accounts[0])
+	})
+	t.close()
+	return durableSample(openTableWork, n, reside, took, "ms")
 }
 
 // emptyDir creates or empties the subdirectory name of dir and returns its path.

@@ -21,16 +21,16 @@ func (p page) headlines() []headline {
 		{"Read a string among 200,000", p.handles(strs, "get, hit", 1), bunt},
 		{"Overwrite a string, 4 goroutines", p.handles(strs, "set existing", 4), oneMap},
 		{"Add to a full `types.Cache`", p.handles(cache, "set and evict", 1), ""},
-		{"Add 200 bytes with a TTL to a full LRU store", p.operation(ofEveryday, opEvictingSet, cpuUnit), ""},
-		{"Insert a record with two indexes", p.operation(ofRecords, opInsertRecord, cpuUnit), boltPeer},
-		{"Find a record by a unique index", p.operation(ofRecords, opFindRecord, cpuUnit), boltPeer},
-		{"Read ten records by an index", p.operation(ofRecords, opPageRecords, cpuUnit), boltPeer},
-		{"Logged writes, 50 goroutines", p.durable(setEverySecond, "op/s"), bunt},
-		{"Writes with fsync, 50 goroutines", p.durable(setAlways, "op/s"), boltPeer},
-		{"Restart with a million keys", p.restart(), redisPeer},
+		{"Add 200 bytes with a TTL to a full LRU store (CPU)", p.operation(ofEveryday, opEvictingSet, cpuUnit), ""},
+		{"Insert a record with two indexes (CPU)", p.operation(ofRecords, opInsertRecord, cpuUnit), boltPeer},
+		{"Find a record by a unique index (CPU)", p.operation(ofRecords, opFindRecord, cpuUnit), boltPeer},
+		{"Read ten records by an index (CPU)", p.operation(ofRecords, opPageRecords, cpuUnit), boltPeer},
+		{"Writes to a directory, 50 goroutines", p.durable(setEverySecond, "op/s"), bunt},
+		{"The same, each waiting for fsync", p.durable(setAlways, "op/s"), boltPeer},
+		{"Restart from the log of a million keys", p.restart(), redisPeer},
 		{"Memory per 16-byte key and value", p.memory(shortString), redisPeer},
 		{"Memory per record with two indexes", p.operation(ofRecords, opRecordMemory, recordBytesUnit), memdbPeer},
-		{"One garbage collection, 5 million keys", p.collection(), oneMap},
+		{"One garbage collection, 5 million keys (CPU)", p.collection(), oneMap},
 	}
 }
 
@@ -46,15 +46,16 @@ func (h headline) peers() []string {
 // headlineTable formats the headlines as a Markdown table, followed by the commit and the machine.
 func (p page) headlineTable() string {
 	var b strings.Builder
-	b.WriteString("| Work | Reside | Best peer | Reside is | For scale |\n|---|---|---|---|---|\n")
+	b.WriteString("| Work | Reside | Best peer | Reside is | Another peer |\n|---|---|---|---|---|\n")
 	for _, h := range p.headlines() {
 		best := h.best(h.peers())
 		familiar := h.familiar
 		if familiar == best {
 			familiar = ""
 		}
+		run := h.medianRun(best)
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n",
-			h.work, h.figure(reside), h.namedFigure(best), h.verdict(best), h.namedFigure(familiar))
+			h.work, run.figure(reside), run.namedFigure(best), run.verdict(best), run.namedFigure(familiar))
 	}
 	return b.String() + "\n" + p.origin()
 }

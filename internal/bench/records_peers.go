@@ -47,9 +47,12 @@ type resideAccounts struct {
 	owners   *tables.Index[ownerTime, account]
 }
 
-func openResideAccounts() accountTable {
+func openResideAccounts() accountTable { return openAccountsIn(store.New(store.Options{})) }
+
+// openAccountsIn opens the table in s, which is closed with the table.
+func openAccountsIn(s *store.Store) accountTable {
 	t := &resideAccounts{
-		store:  store.New(store.Options{}),
+		store:  s,
 		emails: tables.NewIndex("email", func(a account) string { return a.Email }).Unique(),
 		owners: tables.NewIndex("owner", func(a account) ownerTime { return ownerTime{a.Owner, a.Created} }),
 	}

@@ -86,14 +86,20 @@ func about() []keyValue {
 	}
 }
 
-// libraryCommit returns the abbreviated hash of the last commit that changed Go or Lua files outside this module, or "?"
-// outside a repository. Adding a peer or editing a page therefore does not invalidate the other results.
+// libraryCommit returns the abbreviated hash of the last commit that changed the library's code, with a "+" if that
+// code has uncommitted changes. Adding a peer, a test or a page therefore does not invalidate the other results. It
+// returns "?" outside a repository.
 func libraryCommit() string {
-	hash, err := exec.Command("git", "log", "-1", "--format=%h", "--abbrev=8", "--", ":/*.go", ":/*.lua", ":!.").Output()
+	library := []string{"--", ":/*.go", ":/*.lua", ":/*.s", ":!/*_test.go", ":!/*/doc.go", ":!/internal/bench"}
+	hash, err := exec.Command("git", append([]string{"log", "-1", "--format=%h", "--abbrev=8"}, library...)...).Output()
 	if err != nil {
 		return "?"
 	}
-	return strings.TrimSpace(string(hash))
+	commit := strings.TrimSpace(string(hash))
+	if exec.Command("git", append([]string{"diff", "--quiet", "HEAD"}, library...)...).Run() != nil {
+		commit += "+"
+	}
+	return commit
 }
 
 // here describes this machine.

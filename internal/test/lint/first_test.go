@@ -36,8 +36,8 @@ func TestReplaceMiniredis(t *testing.T) {
 	require.Contains(t, run("go test -v"), "--- PASS: TestUser")
 }
 
-// userDirectory creates a directory with one file outside the workspace. The result runs one go command per line in that
-// directory, with this repository as the clone, and returns the output of the last.
+// userDirectory creates a directory with one file outside the workspace. The result runs one go command per line in
+// that directory, with this repository as the clone, and returns the output of the last.
 func userDirectory(t *testing.T, name, source string) (run func(commands string) string) {
 	testenv.SkipShort(t, "runs the go command")
 	clone, err := filepath.Abs(root)
