@@ -25,10 +25,10 @@ func (p page) headlines() []headline {
 		{"Insert a record with two indexes (CPU)", p.operation(ofRecords, opInsertRecord, cpuUnit), boltPeer},
 		{"Find a record by a unique index (CPU)", p.operation(ofRecords, opFindRecord, cpuUnit), boltPeer},
 		{"Read ten records by an index (CPU)", p.operation(ofRecords, opPageRecords, cpuUnit), boltPeer},
-		{"Writes to a directory, 50 goroutines", p.durable(setEverySecond, "op/s"), bunt},
+		{"Persistent writes, 50 goroutines", p.durable(setEverySecond, "op/s"), bunt},
 		{"The same, each waiting for fsync", p.durable(setAlways, "op/s"), boltPeer},
 		{"Restart from the log of a million keys", p.restart(), redisPeer},
-		{"Memory per 16-byte key and value", p.memory(shortString), redisPeer},
+		{"Memory per 16-byte key with a 16-byte value", p.memory(shortString), redisPeer},
 		{"Memory per record with two indexes", p.operation(ofRecords, opRecordMemory, recordBytesUnit), memdbPeer},
 		{"One garbage collection, 5 million keys (CPU)", p.collection(), oneMap},
 	}
