@@ -264,22 +264,10 @@ func durableTable(r results) string {
 // operation named work with n keys. For a database other than Reside, it adds in parentheses the factor by which
 // Reside is better.
 func durableCell(r results, work string, n int, peer, unit string) string {
-	all := r.pick(unit, durableKeys(work, n, peer)...)
-	own := r.pick(unit, durableKeys(work, n, reside)...)
-	if len(all) == 0 {
-		return ""
-	}
-	text := brief(median(all))
-	if peer == reside || len(own) != len(all) {
+	c := comparison{r, unit, func(peer string) []keyValue { return durableKeys(work, n, peer) }}
+	text := brief(median(r.pick(unit, c.keys(peer)...)))
+	if text == "" || peer == reside {
 		return text
 	}
-	var ratios []float64
-	for i := range all {
-		ratio := all[i] / own[i]
-		if unit == "op/s" {
-			ratio = 1 / ratio
-		}
-		ratios = append(ratios, ratio)
-	}
-	return text + formatRatio(median(ratios))
+	return text + formatRatio(c.advantage(peer))
 }
