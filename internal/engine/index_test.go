@@ -212,9 +212,19 @@ func TestSetManyFastCompactsHeap(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	putUntil(t, e, "first", 0) // the fast path does not create a database
 	heap := &e.stripes[0].spaces[0].keys.heap
+
+	// The fast path declines a key whose 32-bit tag another key has, and the hash seed differs in each process.
+	var keys []Key
+	tags := map[uint32]bool{uint32(key("first").Hash): true}
+	for i := range 20_000 {
+		if k := key("%d", i); !tags[uint32(k.Hash)] {
+			tags[uint32(k.Hash)] = true
+			keys = append(keys, k)
+		}
+	}
 	setAll := func(value []byte) {
-		for i := range 20_000 {
-			_, ok := e.SetManyFast(t.Context(), []Pair{{key("%d", i), value}}, 0)
+		for _, k := range keys {
+			_, ok := e.SetManyFast(t.Context(), []Pair{{k, value}}, 0)
 			require.True(t, ok)
 		}
 	}
