@@ -47,7 +47,7 @@ jobs:
           path: |
             ~/.cache/go-build
             ~/go/pkg/mod
-            .bin
+            ~/.cache/reside-tools
           key: ${{ matrix.part }}-${{ hashFiles('**/go.sum', '.ci/run', '.ci/servers', '.ci/platforms') }}
       - run: sudo apt-get update -q && sudo apt-get install -qy redis-server redis-tools redis-sentinel prometheus-redis-exporter
       - if: matrix.part == 'kubernetes'

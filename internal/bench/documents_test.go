@@ -32,7 +32,7 @@ func documents(t *testing.T) map[string]string {
 		switch {
 		case err != nil:
 			return err
-		case d.Name() == ".git" || d.Name() == ".bin":
+		case d.Name() == ".git":
 			if d.IsDir() {
 				return fs.SkipDir
 			}

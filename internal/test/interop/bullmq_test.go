@@ -4,7 +4,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,8 +18,7 @@ func nodeProgram(t *testing.T, args ...string) *exec.Cmd {
 	if err != nil {
 		t.Skip("node is not installed")
 	}
-	packages, err := filepath.Abs("../../../.bin/bullmq/node_modules")
-	require.NoError(t, err)
+	packages := testenv.ToolPath("bullmq/node_modules")
 	if _, err := os.Stat(packages); err != nil {
 		require.Empty(t, os.Getenv("CI"), "%v: .ci/node installs it", err)
 		t.Skip(".ci/node has not been run")

@@ -36,16 +36,16 @@ func (f *file) at(p token.Pos, format string, args ...any) string {
 // root is the repository root, relative to this package.
 const root = "../../.."
 
-// walkTree calls fn for every file in the repository, except those in .git and .bin.
+// walkTree calls fn for every file in the repository, except those in .git.
 func walkTree(t *testing.T, fn func(name string)) {
 	t.Helper()
 	require.NoError(t, filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && (d.Name() == ".git" || d.Name() == ".bin"):
+		case d.IsDir() && d.Name() == ".git":
 			return filepath.SkipDir
-		case d.Name() == ".git" || d.Name() == ".bin": // a file or a link in a linked worktree
+		case d.Name() == ".git": // a file in a linked worktree
 			return nil
 		case !d.IsDir():
 			name, err := filepath.Rel(root, p)

@@ -5,12 +5,13 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"runtime"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // StartRedis starts a real redis-server on a free loopback port, without persistence, and stops it when the test
@@ -49,17 +50,11 @@ func StartOtherWithFile(t testing.TB, name, file string, args ...string) (addr s
 // OtherPath returns the path of a server that .ci/servers fetches, or "" if it is missing.
 func OtherPath(t testing.TB, name string) (path string) {
 	t.Helper()
-	dir, err := os.Getwd()
-	if err != nil {
-		t.Fatal(err)
+	path = testenv.ToolPath("servers/" + name)
+	if _, err := os.Stat(path); err != nil || runtime.GOOS != "linux" {
+		return ""
 	}
-	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		path = filepath.Join(dir, ".bin", "servers", name)
-		if _, err := os.Stat(path); err == nil && runtime.GOOS == "linux" {
-			return path
-		}
-	}
-	return ""
+	return path
 }
 
 func start(t testing.TB, bin, file string, args []string) (addr string) {

@@ -16,11 +16,13 @@ import (
 	"github.com/hibiken/asynq"
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
-const (
-	python      = "../../../../.bin/python/bin/python"
-	nodeModules = "../../../../.bin/clients/node_modules"
+var (
+	python      = testenv.ToolPath("python/bin/python")
+	nodeModules = testenv.ToolPath("clients/node_modules")
 
 	// reloadInterval is how often go-redis reloads the slots. It does not reload them when a node is unreachable.
 	reloadInterval = time.Second
