@@ -13,6 +13,8 @@
 //	formats.backup    a store with a queue, a lock and a limiter, if the release has them
 //	metadata.backup   a paused queue with job options and a schedule, since 342697c6
 //	cache.bin         the result of Cache.Save, since 342697c6
+//	tables.backup     tables with each encoding of keys and each kind of index, since f0640083
+//	limits.backup     a queue with jobs that wait for Limit and Rerun, since f0640083
 //
 // The module store/cluster has samples and tests of its own, in the files named released_test.go.
 package compat

@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"testing"
@@ -18,28 +17,17 @@ var sampleHeaders = map[string]string{"request id": "a&b=ü"}
 
 // TestQueueMetadata continues to use the optional keys of each released version's queue.
 func TestQueueMetadata(t *testing.T) {
-	for _, sample := range samples(t, "metadata.backup", metadataSample) {
-		for name, test := range map[string]func(formats, *testing.T){
-			"retry":       formats.useRetry,
-			"dead letter": formats.useDeadLetter,
-			"schedule":    formats.useSchedule,
-		} {
-			t.Run(releaseOf(sample)+"/"+name, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					f := newFormats(t)
-					require.NoError(t, f.store.Restore(t.Context(), open(t, sample)))
-					f.awaitStats(t, queue.Stats{Delayed: 1, Dead: 1, Paused: true})
-					test(f, t)
-				})
-			})
-		}
-	}
+	useSamples(t, samples(t, "metadata.backup", metadataSample), map[string]func(formats, *testing.T){
+		"stats":       func(f formats, t *testing.T) { f.awaitStats(t, queue.Stats{Delayed: 1, Dead: 1, Paused: true}) },
+		"retry":       formats.useRetry,
+		"dead letter": formats.useDeadLetter,
+		"schedule":    formats.useSchedule,
+	})
 }
 
 // metadataSample returns a backup of a paused queue with a schedule, and with a retry and a dead letter that have all
 // job options.
-func metadataSample(t *testing.T) []byte {
-	var backup bytes.Buffer
+func metadataSample(t *testing.T) (backup []byte) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFormats(t)
 		for _, subject := range []string{"retry", "dead"} {
@@ -56,10 +44,9 @@ func metadataSample(t *testing.T) []byte {
 		f.awaitStats(t, queue.Stats{Delayed: 1, Dead: 1})
 		f.runSchedule(t)
 		require.NoError(t, f.queue.Pause(t.Context()))
-		_, err := f.store.Backup(t.Context(), &backup)
-		require.NoError(t, err)
+		backup = f.backup(t)
 	})
-	return backup.Bytes()
+	return backup
 }
 
 // runSchedule runs an hourly schedule until it waits for its next time.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -60,19 +61,33 @@ func samples(t *testing.T, name string, newSample func(*testing.T) []byte) []str
 
 func releaseOf(sample string) string { return filepath.Base(filepath.Dir(sample)) }
 
-// TestStoredFormats continues to use the queue, lock and limiter of each released version.
-func TestStoredFormats(t *testing.T) {
-	for _, sample := range samples(t, "formats.backup", formatsSample) {
-		for name, test := range map[string]func(formats, *testing.T){
-			"queue": formats.useQueue, "lock": formats.useLock, "limiter": formats.useLimiter,
-		} {
+// useSamples runs each test on a store that is restored from each sample, in a synctest bubble.
+func useSamples(t *testing.T, backups []string, tests map[string]func(formats, *testing.T)) {
+	for _, sample := range backups {
+		for name, test := range tests {
 			t.Run(releaseOf(sample)+"/"+name, func(t *testing.T) {
-				f := newFormats(t)
-				require.NoError(t, f.store.Restore(t.Context(), open(t, sample)))
-				test(f, t)
+				synctest.Test(t, func(t *testing.T) {
+					f := newFormats(t)
+					require.NoError(t, f.store.Restore(t.Context(), open(t, sample)))
+					test(f, t)
+				})
 			})
 		}
 	}
+}
+
+func (f formats) backup(t *testing.T) []byte {
+	var backup bytes.Buffer
+	_, err := f.store.Backup(t.Context(), &backup)
+	require.NoError(t, err)
+	return backup.Bytes()
+}
+
+// TestStoredFormats continues to use the queue, lock and limiter of each released version.
+func TestStoredFormats(t *testing.T) {
+	useSamples(t, samples(t, "formats.backup", formatsSample), map[string]func(formats, *testing.T){
+		"queue": formats.useQueue, "lock": formats.useLock, "limiter": formats.useLimiter,
+	})
 }
 
 // formatsSample returns a backup with a job in each state, a held lock and a partly empty bucket.
@@ -98,10 +113,7 @@ func formatsSample(t *testing.T) []byte {
 	f.awaitStats(t, queue.Stats{Running: 1, Dead: 1})
 	add("ready", 0)
 	add("delayed", 2*time.Hour)
-	var backup bytes.Buffer
-	_, err = f.store.Backup(ctx, &backup)
-	require.NoError(t, err)
-	return backup.Bytes()
+	return f.backup(t)
 }
 
 // runWorker runs one worker until the test ends.

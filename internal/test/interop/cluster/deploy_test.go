@@ -95,7 +95,7 @@ func failingRelease(o *orchestrator, mayCrash func()) {
 }
 
 // releases are the released commits that have package store/cluster.
-var releases = []string{"e38dd3c", "342697c6"}
+var releases = []string{"e38dd3c", "342697c6", "f0640083"}
 
 // TestUpgradeAndRollback restarts one node at a time, as a StatefulSet does. Each version opens the other's directories.
 // It then replaces the nodes as a Deployment does, so that each version joins the other and takes over its copies.

@@ -70,9 +70,33 @@ func version2() []Message {
 	return messages
 }
 
+// revision1 is like version1 for the fields that revision 1 of an Extension adds, and for the checksums in a MsgApp.
+func revision1() []Message {
+	appended := version1()[0]
+	history := History{Member: 26, Epoch: 27, Start: 28, Checksums: []Checksum{{Index: 29, Term: 4, Sum: 1 << 63}}}
+	appended.Raft.Context = history.Encode()
+
+	reports := version2()[1:]
+	for i, m := range reports {
+		r := m.Report
+		r.Revision = 1
+		r.Version = "v0.1.0"
+		r.HasBackup = i == 0
+		r.Restoring = i == 1
+		r.Empty = i == 2
+		r.Younger = 30
+		r.Copies[0].CopyExtension = CopyExtension{
+			Probation: i == 3, Level: 3, Diverged: i == 4, ChecksumStart: 31, Checksum: Checksum{Index: 32, Term: 33, Sum: 34},
+		}
+	}
+	return append(reports, appended)
+}
+
 func TestReleasedFrames(t *testing.T) { checkFrames(t, "frame.bin", version1()) }
 
 func TestReleasedFramesOfVersion2(t *testing.T) { checkFrames(t, "frame2.bin", version2()) }
+
+func TestReleasedFramesOfRevision1(t *testing.T) { checkFrames(t, "frame2r1.bin", revision1()) }
 
 // checkFrames checks that this version and the released ones can decode each other's frames.
 func checkFrames(t *testing.T, name string, want []Message) {
