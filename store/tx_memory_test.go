@@ -14,7 +14,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types"
@@ -208,30 +207,4 @@ func TestUpdatesDoNotDeadlockOnMemory(t *testing.T) {
 			})
 		})
 	}
-}
-
-// TestCallsBesideReservedCacheAreCheap reserves all keys of a cache that is above its limit. The cost of another call
-// must not depend on their number.
-func TestCallsBesideReservedCacheAreCheap(t *testing.T) {
-	cost := func(n int) (d time.Duration) {
-		s := store.New(store.Options{})
-		defer func() { _ = s.Close() }()
-		outside := t.Context()
-		keys := numbered("k", n)
-		put(t, s, keys...)
-		require.NoError(t, s.View(outside, func(context.Context, *store.Tx) error {
-			s.SetMaxMemory(s.Stats().Memory/2, store.AllKeysLRU)
-			must(s.Type(outside, "other")) // the first call has to search all keys
-			d = testenv.CPUCost(t, func() {
-				for range 100 {
-					must(s.Type(outside, "other"))
-				}
-			})
-			return nil
-		}, keys...))
-		return d
-	}
-
-	// A search of all keys would cost at least 16 times as much. Without one, the larger store costs up to 7 times.
-	require.Less(t, cost(160_000), 12*cost(10_000))
 }

@@ -122,13 +122,16 @@ func documentOf(size int) map[string]int {
 	return members
 }
 
-func TestDocumentSetCostsTheSameInLargeDocument(t *testing.T) {
-	cost := func(size int) time.Duration {
-		s, ctx := newStore(t), t.Context()
-		require.NoError(t, types.NewDocument[map[string]int](s, "k").Set(ctx, documentOf(size)))
-		n := types.NewDocumentPath[int](s, "k", "$.n")
-		require.NoError(t, n.Set(ctx, 1))
-		return testenv.CPUCost(t, func() { _ = n.Set(ctx, 2) })
-	}
-	require.Less(t, cost(1<<20), 10*cost(1<<10))
+func TestDocumentSetDoesNotCopyLargeDocument(t *testing.T) {
+	const size, calls = 1 << 20, 200
+	s := newStore(t)
+	require.NoError(t, types.NewDocument[map[string]int](s, "k").Set(t.Context(), documentOf(size)))
+	n := types.NewDocumentPath[int](s, "k", "$.n")
+	require.NoError(t, n.Set(t.Context(), 1))
+	allocated := testenv.Allocated(func() {
+		for i := range calls {
+			require.NoError(t, n.Set(t.Context(), i))
+		}
+	})
+	require.Less(t, allocated/calls, int64(size/50))
 }

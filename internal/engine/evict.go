@@ -144,6 +144,7 @@ type evictor struct {
 	rng       *rand.Rand
 	skipped   hold // a lease whose keys the last sample has skipped, if its lease is not nil
 	overdraft overdraft
+	examined  int64 // the keys that sampleStripe has examined, for tests
 }
 
 // mustEvict reports whether the entries exceed MaxMemory plus the overdraft, the excess allowed for keys that cannot be

@@ -193,3 +193,29 @@ func TestEmptyDebtEndsWithLease(t *testing.T) {
 	require.ErrorIs(t, e.Evict(), ErrNoMemory)
 	require.Zero(t, e.Len(0), "expected the key to be evicted after the lease")
 }
+
+// TestEvictionSearchesReservedKeysOnce reserves all keys of an engine that is above its limit. Every call then tries to
+// evict, and its cost must not depend on the number of keys.
+func TestEvictionSearchesReservedKeysOnce(t *testing.T) {
+	e := fullOfColdKeys(t, AllKeysLRU)
+	keys := make([]Key, coldKeys)
+	for i := range keys {
+		keys[i] = key("cold%05d", i)
+	}
+	l, _ := e.Lease(t.Context())
+	require.NoError(t, l.Begin(keys, true))
+	defer func() {
+		require.NoError(t, errOf(l.Rollback()))
+		l.End()
+	}()
+
+	e.Configure(func(c *Config) { c.MaxMemory /= 2 })
+	require.NoError(t, e.Evict())
+	first := e.evictor.examined
+	require.GreaterOrEqual(t, first, int64(coldKeys))
+	for range 10 {
+		require.False(t, exists(t, e, key("other")))
+		require.NoError(t, e.Evict())
+	}
+	require.Equal(t, first, e.evictor.examined)
+}

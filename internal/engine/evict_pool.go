@@ -83,6 +83,7 @@ func (v *evictor) sampleStripe(config *Config, s *stripe, n int) (seen int) {
 	var reserved uint64 // the hash of a skipped key, if skipped is set
 	skipped := false
 	offer := func(sp *space, ent *Entry) (more bool) {
+		v.examined++
 		if k := sp.keyOf(ent); !whole && s.isReserved(k.Hash, false) {
 			reserved = k.Hash
 			skipped = true

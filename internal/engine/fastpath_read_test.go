@@ -200,13 +200,14 @@ func TestOptimisticReadsAreConsistent(t *testing.T) {
 	if *longFlag {
 		d = time.Minute
 	}
-	testenv.TimeSensitive(t, d, func(attempt testing.TB, d time.Duration) {
-		wrong, looks := newReadHarness(t, 200).run(t, d, false)
-		if wrong != "" {
-			t.Errorf("inconsistent read of %s", wrong)
-		}
-		require.Greater(attempt, looks, int64(10_000))
-	})
+	// A busy machine needs several rounds for enough reads.
+	deadline := time.Now().Add(testenv.HangTimeout)
+	for reads := int64(0); reads < 10_000; {
+		require.True(t, time.Now().Before(deadline), "expected optimistic reads to succeed")
+		wrong, n := newReadHarness(t, 200).run(t, d, false)
+		require.Empty(t, wrong, "expected consistent reads")
+		reads += n
+	}
 
 	wrong, _ := newReadHarness(t, 200).run(t, testenv.HangTimeout, true)
 	require.NotEmpty(t, wrong, "the control run must detect an inconsistent read")

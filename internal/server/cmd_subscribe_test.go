@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -93,17 +92,16 @@ func TestPublisherWithoutReplies(t *testing.T) {
 }
 
 func TestSubscriberHasNoIdleTimeout(t *testing.T) {
-	testenv.TimeSensitive(t, 50*time.Millisecond, func(t testing.TB, timeout time.Duration) {
-		_, addr := start(t, Options{Timeout: timeout})
-		c, silent := dial(t, addr), dial(t, addr)
-		c.ask("SUBSCRIBE a")
-		require.Empty(t, silent.readUntilClosed())
-		silent = dial(t, addr)
-		require.Empty(t, silent.readUntilClosed())
-		require.Equal(t, `["pong" ""]`, c.ask("PING"))
-		c.ask("UNSUBSCRIBE")
-		require.Empty(t, c.readUntilClosed())
-	})
+	t.Parallel()
+	_, addr := start(t, Options{Timeout: testenv.RealTimeout})
+	c, silent := dial(t, addr), dial(t, addr)
+	c.ask("SUBSCRIBE a")
+	require.Empty(t, silent.readUntilClosed())
+	silent = dial(t, addr)
+	require.Empty(t, silent.readUntilClosed())
+	require.Equal(t, `["pong" ""]`, c.ask("PING"))
+	c.ask("UNSUBSCRIBE")
+	require.Empty(t, c.readUntilClosed())
 }
 
 // TestNoMessageAfterUnsubscribe checks that, with concurrent publishers, no message follows the reply that ends a

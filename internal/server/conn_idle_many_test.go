@@ -51,7 +51,7 @@ func runIdleClients(addr string) error {
 
 // startIdleClients runs the idle clients in a child process and waits until they are connected. leave disconnects
 // them.
-func startIdleClients(t *testing.T, addr string) (leave func()) {
+func startIdleClients(t testing.TB, addr string) (leave func()) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
 	cmd.Env, cmd.Stderr = append(os.Environ(), idleClientsEnv+"="+addr), os.Stderr
@@ -70,15 +70,14 @@ func startIdleClients(t *testing.T, addr string) (leave func()) {
 	}
 }
 
-// TestManyIdleConnections checks that 10,000 idle connections use bounded memory each and do not slow other
-// clients.
+// TestManyIdleConnections checks that 10,000 idle connections use bounded memory each, and that the commands of
+// another client do not wake them up.
 func TestManyIdleConnections(t *testing.T) {
 	testenv.SkipShort(t, "connects 10,000 times")
 	each := int64(7_500)
 	s, addr := start(t, Options{MaxClients: 2 * numIdleClients})
 	p := dial(t, addr)
-	ping := func() { p.do("PING", "+PONG\r\n") }
-	alone := testenv.CPUCost(t, ping)
+	p.do("PING", "+PONG\r\n")
 	before := heap()
 	leave := startIdleClients(t, addr)
 	require.Equal(t, numIdleClients+1, s.connected())
@@ -89,11 +88,37 @@ func TestManyIdleConnections(t *testing.T) {
 	}
 	require.Less(t, bytes, each)
 
-	require.Less(t, testenv.CPUCost(t, ping), 20*alone)
+	const pings = 1000
+	reads := s.stats.reads.Load()
+	wakeups := testenv.Wakeups(func() {
+		for range pings {
+			p.do("PING", "+PONG\r\n")
+		}
+	})
+	require.Less(t, wakeups/pings, int64(numIdleClients/20))
+	require.Less(t, s.stats.reads.Load()-reads, int64(numIdleClients))
+
 	p.send("CLIENT LIST\r\n")
 	require.Greater(t, len(p.bulk()), numIdleClients*100)
 	leave()
 	until(t, func() bool { return s.connected() == 1 })
 	// The memory is released, except for the goroutine descriptors that the Go runtime retains for reuse.
 	until(t, func() bool { return (heap()-before)/numIdleClients < 1<<10 })
+}
+
+// BenchmarkPingBesideIdleConnections measures a round trip, which idle connections should not slow down.
+func BenchmarkPingBesideIdleConnections(b *testing.B) {
+	for _, idle := range []int{0, numIdleClients} {
+		b.Run(fmt.Sprint("idle=", idle), func(b *testing.B) {
+			_, addr := start(b, Options{MaxClients: 2 * numIdleClients})
+			if idle > 0 {
+				leave := startIdleClients(b, addr)
+				defer leave()
+			}
+			p := dial(b, addr)
+			for b.Loop() {
+				p.do("PING", "+PONG\r\n")
+			}
+		})
+	}
 }

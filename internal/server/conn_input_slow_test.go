@@ -51,24 +51,24 @@ func TestSlowSenders(t *testing.T) {
 // TestTimeoutOfSlowSenders checks that the idle timeout disconnects a client that stops in the middle of a command.
 // As in Redis, a client that keeps sending single bytes is not idle.
 func TestTimeoutOfSlowSenders(t *testing.T) {
-	testenv.TimeSensitive(t, 400*time.Millisecond, func(t testing.TB, timeout time.Duration) {
-		_, addr := start(t, Options{Timeout: timeout})
-		stops, goes := dial(t, addr), dial(t, addr)
-		command := wireCommand("ECHO", strings.Repeat("x", 20))
-		var end sync.WaitGroup
-		defer end.Wait()
-		end.Go(func() {
-			stops.send(command[:len(command)-1])
-			require.Empty(t, stops.readUntilClosed())
-		})
-		ticker := time.NewTicker(timeout / 10)
-		defer ticker.Stop()
-		began := time.Now()
-		dribble(t, []*peer{goes}, command, func(int) { <-ticker.C })
-		require.Greater(t, time.Since(began), 2*timeout)
-		goes.want("$20\r\n" + strings.Repeat("x", 20) + "\r\n")
-		require.Empty(t, goes.readUntilClosed(), "the client must time out once it stops sending")
+	t.Parallel()
+	const timeout = testenv.RealTimeout
+	_, addr := start(t, Options{Timeout: timeout})
+	stops, goes := dial(t, addr), dial(t, addr)
+	command := wireCommand("ECHO", strings.Repeat("x", 20))
+	var end sync.WaitGroup
+	defer end.Wait()
+	end.Go(func() {
+		stops.send(command[:len(command)-1])
+		require.Empty(t, stops.readUntilClosed())
 	})
+	ticker := time.NewTicker(timeout / 30)
+	defer ticker.Stop()
+	began := time.Now()
+	dribble(t, []*peer{goes}, command, func(int) { <-ticker.C })
+	require.Greater(t, time.Since(began), timeout)
+	goes.want("$20\r\n" + strings.Repeat("x", 20) + "\r\n")
+	require.Empty(t, goes.readUntilClosed(), "the client must time out once it stops sending")
 }
 
 // TestSlowSenderWithoutPassword checks that the limit of 10 short arguments before authentication also applies to a

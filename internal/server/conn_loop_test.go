@@ -44,14 +44,13 @@ func TestLoopIsHandedOverBeforeAWait(t *testing.T) {
 
 // TestLoopIsHandedOverBeforeDebugSleep checks that another client can subscribe during the sleep.
 func TestLoopIsHandedOverBeforeDebugSleep(t *testing.T) {
-	testenv.TimeSensitive(t, 100*time.Millisecond, func(t testing.TB, sleep time.Duration) {
-		s, addr := startInOneLoop(t, Options{Debug: true})
-		p, other := dial(t, addr), dial(t, addr)
-		p.send(fmt.Sprintf("DEBUG SLEEP %g\r\nPUBLISH awake now\r\n", sleep.Seconds()))
-		until(t, func() bool { return s.stats.received.Load() > 0 })
-		other.ask("SUBSCRIBE awake")
-		p.want("+OK\r\n:1\r\n")
-	})
+	t.Parallel()
+	s, addr := startInOneLoop(t, Options{Debug: true})
+	p, other := dial(t, addr), dial(t, addr)
+	p.send(fmt.Sprintf("DEBUG SLEEP %g\r\nPUBLISH awake now\r\n", testenv.RealTimeout.Seconds()))
+	until(t, func() bool { return s.stats.received.Load() > 0 })
+	other.ask("SUBSCRIBE awake")
+	p.want("+OK\r\n:1\r\n")
 }
 
 // TestReaderDoesNotWaitForWriterSync checks that a reader gets its reply while the reply to a writer in the same

@@ -148,17 +148,16 @@ func TestClosedConnectionsAreCollected(t *testing.T) {
 // TestIdleTimeoutStartsAfterCommand checks that a command that runs longer than the idle timeout does not
 // disconnect its client.
 func TestIdleTimeoutStartsAfterCommand(t *testing.T) {
-	testenv.TimeSensitive(t, 100*time.Millisecond, func(t testing.TB, timeout time.Duration) {
-		s, p, release := startBlocked(t, Options{Timeout: timeout})
-		line := s.clients()[0].sock
-		until(t, func() bool {
-			_, err := line.TryRead(nil)
-			return err == os.ErrDeadlineExceeded
-		})
-		release()
-		p.do("PING", "$1\r\nx\r\n+PONG\r\n")
-		require.Empty(t, p.readUntilClosed(), "the client must time out once it is idle")
+	t.Parallel()
+	s, p, release := startBlocked(t, Options{Timeout: testenv.RealTimeout})
+	line := s.clients()[0].sock
+	until(t, func() bool {
+		_, err := line.TryRead(nil)
+		return err == os.ErrDeadlineExceeded
 	})
+	release()
+	p.do("PING", "$1\r\nx\r\n+PONG\r\n")
+	require.Empty(t, p.readUntilClosed(), "the client must time out once it is idle")
 }
 
 // TestQueryLimitOfPipelinedTransaction checks that the query limit applies when all commands of a transaction are

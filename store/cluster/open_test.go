@@ -10,7 +10,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
@@ -84,13 +83,11 @@ func TestOpenAndCloseLeaveNoGoroutine(t *testing.T) {
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	o := singleNode()
 	o.Size, o.Peers = 3, cluster.List()
-	testenv.TimeSensitive(t, 100*time.Millisecond, func(t testing.TB, timeout time.Duration) {
-		ctx, cancel := context.WithTimeout(t.Context(), timeout)
-		defer cancel()
-		_, err := cluster.Open(ctx, o)
-		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.ErrorContains(t, err, "needs 3 nodes")
-	})
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.RealTimeout)
+	defer cancel()
+	_, err := cluster.Open(ctx, o)
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.ErrorContains(t, err, "needs 3 nodes")
 
 	c := testcluster.Start(t, 3, nil)
 	writeKeys(t, c.Nodes[0].Store(), 10)

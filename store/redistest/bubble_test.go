@@ -107,15 +107,12 @@ func TestLocalhostInBubbles(t *testing.T) {
 // A periodic timer in the fake would make it slow.
 func TestVirtualDayIsFast(t *testing.T) {
 	const day = 24 * time.Hour
-	cost := func(idle time.Duration) time.Duration {
-		return testenv.CPUCost(t, func() {
-			synctest.Test(t, func(t *testing.T) {
-				passDay(t, day)
-				time.Sleep(idle)
-			})
-		})
-	}
-	require.Less(t, cost(300*day), 20*cost(0), "idle days should cost no processor time")
+	synctest.Test(t, func(t *testing.T) {
+		passDay(t, day)
+		const idleHours = 300 * 24
+		wakeups := testenv.Wakeups(func() { time.Sleep(idleHours * time.Hour) })
+		require.Less(t, wakeups, int64(idleHours), "expected less than one wakeup per idle hour")
+	})
 }
 
 func passDay(t *testing.T, day time.Duration) {

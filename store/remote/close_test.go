@@ -100,17 +100,15 @@ func TestCloseAwaitsSentWrites(t *testing.T) {
 
 func TestCloseGivesUpAfterTimeout(t *testing.T) {
 	t.Parallel()
-	testenv.TimeSensitive(t, 2*time.Second, func(t testing.TB, timeout time.Duration) {
-		server, link, s := behindProxy(t, remote.Options{Timeout: timeout})
-		errs := make(chan error)
-		go func() { _, err := types.NewList[string](s, "jobs").WaitPopFront(t.Context()); errs <- err }()
-		until(t, func() bool { return must(server.Blocked()) == 1 })
-		link.Stall(true)
-		require.NoError(t, s.Close())
-		err := <-errs
-		require.True(t, errors.Is(err, store.ErrClosed) || errors.Is(err, remote.ErrUnknown), err)
-		require.Zero(t, s.Stats().Remote.Connections)
-	})
+	server, link, s := behindProxy(t, remote.Options{Timeout: testenv.RealTimeout})
+	errs := make(chan error)
+	go func() { _, err := types.NewList[string](s, "jobs").WaitPopFront(t.Context()); errs <- err }()
+	until(t, func() bool { return must(server.Blocked()) == 1 })
+	link.Stall(true)
+	require.NoError(t, s.Close())
+	err := <-errs
+	require.True(t, errors.Is(err, store.ErrClosed) || errors.Is(err, remote.ErrUnknown), err)
+	require.Zero(t, s.Stats().Remote.Connections)
 }
 
 func TestCloseInsideTransaction(t *testing.T) {

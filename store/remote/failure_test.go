@@ -57,17 +57,15 @@ func TestRetriesReadsAndUnsentWrites(t *testing.T) {
 
 func TestUnresponsiveServerTimesOut(t *testing.T) {
 	t.Parallel()
-	testenv.TimeSensitive(t, time.Second, func(t testing.TB, timeout time.Duration) {
-		_, link, s := behindProxy(t, remote.Options{Timeout: timeout, RetryTimeout: -1})
-		link.Stall(true)
-		_, err := types.NewCounter(s, "n").Incr(t.Context())
-		require.ErrorIs(t, err, remote.ErrUnknown)
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-		defer cancel()
-		_, _, err = types.NewCounter(s, "n").Get(ctx)
-		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.NotErrorIs(t, err, remote.ErrUnknown)
-	})
+	_, link, s := behindProxy(t, remote.Options{Timeout: testenv.RealTimeout, RetryTimeout: -1})
+	link.Stall(true)
+	_, err := types.NewCounter(s, "n").Incr(t.Context())
+	require.ErrorIs(t, err, remote.ErrUnknown)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer cancel()
+	_, _, err = types.NewCounter(s, "n").Get(ctx)
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.NotErrorIs(t, err, remote.ErrUnknown)
 }
 
 // TestCanceledWaitsLoseNoElement checks blocking pops whose context is canceled just as an element arrives.

@@ -7,13 +7,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
-	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
 )
@@ -65,12 +66,17 @@ func answers(t testing.TB, s *store.Store, key string) bool {
 // TestNearCacheHonorsMaxStale checks that the cache is dropped within MaxStale when the server is unresponsive,
 // even if readers keep requesting other keys.
 func TestNearCacheHonorsMaxStale(t *testing.T) {
-	t.Parallel()
-	testenv.TimeSensitive(t, 6*time.Second, func(t testing.TB, stale time.Duration) {
-		server, link, s := behindProxy(t, nearOptions(stale))
-		server.Must("SET near:k 1")
+	synctest.Test(t, func(t *testing.T) {
+		const stale = 6 * time.Second
+		fake := redistest.New(t, redistest.Options{})
+		require.NoError(t, types.NewCounter(fake.Store(), "near:k").Set(t.Context(), 1))
+		o := nearOptions(stale)
+		o.Dial = fake.Dial
+		s := open(t, o, serviceAddr)
 		value(types.NewCounter(s, "near:k").Get(t.Context()))
-		link.Stall(true)
+
+		fake.Fault(redistest.Fault{Delay: time.Hour})
+		require.True(t, answers(t, s, "near:k"), "expected the key to be cached")
 		for i, began := 0, time.Now(); s.Stats().Memory > 0; i++ {
 			require.Less(t, time.Since(began), stale)
 			answers(t, s, fmt.Sprint("near:", i))

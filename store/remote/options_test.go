@@ -24,29 +24,27 @@ import (
 
 func TestCredentialsAreAskedForEachConnection(t *testing.T) {
 	t.Parallel()
-	testenv.TimeSensitive(t, time.Second, func(t testing.TB, timeout time.Duration) {
-		server, ctx := oracle.NodeAt(t, oracle.StartRedis(t)), t.Context()
-		server.Must("ACL SETUSER app on >one allkeys +@all")
-		var password atomic.Value
-		password.Store("one")
-		errExpired := errors.New("token expired")
-		s := open(t, remote.Options{RetryTimeout: timeout, Credentials: func(context.Context) (string, string, error) {
-			if password.Load() == "" {
-				return "", "", errExpired
-			}
-			return "app", password.Load().(string), nil
-		}}, server.Addr)
-		for _, next := range []string{"two", ""} {
-			password.Store(next)
-			server.Must("ACL SETUSER app resetpass >two")
-			require.Equal(t, "1", server.Must("CLIENT KILL USER app"))
-			if _, err := s.Len(ctx); next == "" {
-				require.ErrorIs(t, err, errExpired)
-			} else {
-				require.NoError(t, err)
-			}
+	server, ctx := oracle.NodeAt(t, oracle.StartRedis(t)), t.Context()
+	server.Must("ACL SETUSER app on >one allkeys +@all")
+	var password atomic.Value
+	password.Store("one")
+	errExpired := errors.New("token expired")
+	s := open(t, remote.Options{RetryTimeout: testenv.RealTimeout, Credentials: func(context.Context) (string, string, error) {
+		if password.Load() == "" {
+			return "", "", errExpired
 		}
-	})
+		return "app", password.Load().(string), nil
+	}}, server.Addr)
+	for _, next := range []string{"two", ""} {
+		password.Store(next)
+		server.Must("ACL SETUSER app resetpass >two")
+		require.Equal(t, "1", server.Must("CLIENT KILL USER app"))
+		if _, err := s.Len(ctx); next == "" {
+			require.ErrorIs(t, err, errExpired)
+		} else {
+			require.NoError(t, err)
+		}
+	}
 }
 
 // logBuffer collects the lines of a logger.

@@ -211,35 +211,33 @@ func removals() map[string]removal {
 // cannot be satisfied.
 func TestUnconfirmedPopReturnsItsValue(t *testing.T) {
 	t.Parallel()
-	testenv.TimeSensitive(t, 4*time.Second, func(t testing.TB, timeout time.Duration) {
-		server := servers.NodeAt(t, servers.StartOther(t, "redis-8.0"))
-		s, ctx := open(t, remote.Options{Wait: 1, Timeout: timeout}, server.Addr), t.Context()
-		var all sync.WaitGroup
-		defer all.Wait()
-		check := func(name string, take func() ([]string, error)) {
-			all.Go(func() {
-				got, err := take()
-				assert.ErrorIs(t, err, remote.ErrUnknown, name)
-				assert.Equal(t, []string{"v"}, got, name)
-			})
-		}
-		for name, r := range removals() {
-			server.Must(r.fill)
-			check(name, func() ([]string, error) { return r.take(ctx, s, name) })
-		}
-		check("script", func() ([]string, error) { return script.New[[]string]("return {'v'}").Run(ctx, s, nil) })
-		server.Must("XGROUP CREATE stream g 0 MKSTREAM")
-		server.Must("XADD stream * value v")
-		server.Must("XADD stream * value v")
-		check("Messages", func() (got []string, last error) {
-			for m, err := range types.NewStream[string](s, "stream").Group("g").Messages(ctx, "worker") {
-				if last != nil { // the loop has continued after the first error
-					return []string{m.V}, err
-				}
-				last = err
-			}
-			return nil, last
+	server := servers.NodeAt(t, servers.StartOther(t, "redis-8.0"))
+	s, ctx := open(t, remote.Options{Wait: 1, Timeout: 2 * testenv.RealTimeout}, server.Addr), t.Context()
+	var all sync.WaitGroup
+	defer all.Wait()
+	check := func(name string, take func() ([]string, error)) {
+		all.Go(func() {
+			got, err := take()
+			assert.ErrorIs(t, err, remote.ErrUnknown, name)
+			assert.Equal(t, []string{"v"}, got, name)
 		})
+	}
+	for name, r := range removals() {
+		server.Must(r.fill)
+		check(name, func() ([]string, error) { return r.take(ctx, s, name) })
+	}
+	check("script", func() ([]string, error) { return script.New[[]string]("return {'v'}").Run(ctx, s, nil) })
+	server.Must("XGROUP CREATE stream g 0 MKSTREAM")
+	server.Must("XADD stream * value v")
+	server.Must("XADD stream * value v")
+	check("Messages", func() (got []string, last error) {
+		for m, err := range types.NewStream[string](s, "stream").Group("g").Messages(ctx, "worker") {
+			if last != nil { // the loop has continued after the first error
+				return []string{m.V}, err
+			}
+			last = err
+		}
+		return nil, last
 	})
 }
 

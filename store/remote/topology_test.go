@@ -64,9 +64,7 @@ func TestWaitCoversAWriteThatChangesNothing(t *testing.T) {
 			}
 			d.replicas[0].Must("CLIENT PAUSE 600000 WRITE")
 			d.primary.Must("SADD paid order")
-			testenv.TimeSensitive(t, 2*time.Second, func(t testing.TB, timeout time.Duration) {
-				require.ErrorContains(t, add(timeout), "only 0 of the 1 required replicas")
-			})
+			require.ErrorContains(t, add(testenv.RealTimeout), "only 0 of the 1 required replicas")
 			d.replicas[0].Must("CLIENT UNPAUSE")
 			require.NoError(t, add(time.Minute))
 			require.Equal(t, "1", d.primary.Must("DBSIZE"))

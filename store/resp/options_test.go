@@ -88,17 +88,16 @@ func TestMaxClients(t *testing.T) {
 }
 
 func TestTimeoutEndsIdleClients(t *testing.T) {
-	testenv.TimeSensitive(t, 50*time.Millisecond, func(t testing.TB, timeout time.Duration) {
-		_, addr := start(t, Options{Timeout: timeout})
-		blocked, half, idle := dial(t, addr), dial(t, addr), dial(t, addr)
-		blocked.send("BLPOP k 0\r\n")
-		half.send("*1\r\n$4\r\nPI")
-		idle.do("PING", "+PONG\r\n")
-		require.Empty(t, idle.readUntilClosed())
-		require.Empty(t, half.readUntilClosed(), "a client with an incomplete command must time out")
-		dial(t, addr).do("RPUSH k v", ":1\r\n")
-		blocked.want("*2\r\n$1\r\nk\r\n$1\r\nv\r\n")
-	})
+	t.Parallel()
+	_, addr := start(t, Options{Timeout: testenv.RealTimeout})
+	blocked, half, idle := dial(t, addr), dial(t, addr), dial(t, addr)
+	blocked.send("BLPOP k 0\r\n")
+	half.send("*1\r\n$4\r\nPI")
+	idle.do("PING", "+PONG\r\n")
+	require.Empty(t, idle.readUntilClosed())
+	require.Empty(t, half.readUntilClosed(), "a client with an incomplete command must time out")
+	dial(t, addr).do("RPUSH k v", ":1\r\n")
+	blocked.want("*2\r\n$1\r\nk\r\n$1\r\nv\r\n")
 }
 
 func TestMaxQuery(t *testing.T) {
@@ -140,17 +139,16 @@ func requestLargeReplies(p *peer, times int) {
 }
 
 func TestOutputSoft(t *testing.T) {
-	testenv.TimeSensitive(t, 50*time.Millisecond, func(t testing.TB, timeout time.Duration) {
-		_, addr := start(t, Options{OutputSoft: 1000, OutputTime: timeout})
-		p := dial(t, addr)
-		requestLargeReplies(p, 1000)
-		other := dial(t, addr)
-		until(t, func() bool { return other.info("connected_clients") == "1" })
-		quick := dial(t, addr)
-		for range 20 {
-			quick.do("GET big", "$50000\r\n"+strings.Repeat("x", 50000)+"\r\n")
-		}
-	})
+	t.Parallel()
+	_, addr := start(t, Options{OutputSoft: 1000, OutputTime: testenv.RealTimeout})
+	p := dial(t, addr)
+	requestLargeReplies(p, 1000)
+	other := dial(t, addr)
+	until(t, func() bool { return other.info("connected_clients") == "1" })
+	quick := dial(t, addr)
+	for range 20 {
+		quick.do("GET big", "$50000\r\n"+strings.Repeat("x", 50000)+"\r\n")
+	}
 }
 
 func TestBadOptions(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -461,28 +460,38 @@ func TestNoOpPutDoesNotCompact(t *testing.T) {
 // prefix. It checks that few words overflow and that lookups do not become linear.
 func TestInsertTagsInOrder(t *testing.T) {
 	const n, step = 1 << 17, 1 << 9
-	fill := func(tagOf func(i uint32) uint32) time.Duration {
-		var x Index
-		took := testenv.CPUCost(t, func() {
-			x = Index{}
-			for i := range uint32(n) {
-				x.First(uint64(tagOf(i)))
-				x.Insert(uint64(tagOf(i)), slab.Ref(i+1))
-			}
-		})
-		require.Less(t, x.maxOverflow, 200, "too many index words overflowed")
-		for i := range uint32(n) {
-			if at := x.First(uint64(tagOf(i))); !at.Found() || at.Ref() != slab.Ref(i+1) {
-				t.Fatal(i, "was not found")
-			}
+	var x Index
+	longest := 0
+	for i := range uint64(n) {
+		x.Insert(i*step, slab.Ref(i+1))
+		if i%1000 == 0 {
+			at := x.First(i * step)
+			require.LessOrEqual(t, len(at.segment.words), maxWords)
+			require.LessOrEqual(t, slotsRead(&x, i*step), 2*maxLinearProbe)
+			longest = max(longest, at.index-at.segment.home(uint32(i*step)))
 		}
-		return took
 	}
-	mixed, sorted := time.Hour, time.Hour
-	for range 2 {
-		mixed = min(mixed, fill(func(i uint32) uint32 { return i * 0x9e3779b1 }))
-		sorted = min(sorted, fill(func(i uint32) uint32 { return i * step }))
+	require.Greater(t, longest, 10*maxLinearProbe, "expected the input to cause long probe sequences")
+	require.Less(t, x.maxOverflow, 200, "too many index words overflowed")
+	for i := range uint64(n) {
+		if at := x.First(i * step); !at.Found() || at.Ref() != slab.Ref(i+1) {
+			t.Fatal(i, "was not found")
+		}
 	}
-	t.Log(mixed, sorted)
-	require.Less(t, sorted, 8*mixed)
+}
+
+// slotsRead counts the slots that a lookup or an insertion of hash reads on the way to its own. A slot is read if
+// emptying it changes the result of the search.
+func slotsRead(x *Index, hash uint64) (n int) {
+	at := x.First(hash)
+	s := at.segment
+	bound := s.lowerBound(uint32(hash))
+	for i, w := range s.words {
+		s.words[i] = 0
+		if x.First(hash) != at || s.lowerBound(uint32(hash)) != bound {
+			n++
+		}
+		s.words[i] = w
+	}
+	return n
 }

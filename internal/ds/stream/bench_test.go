@@ -4,11 +4,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
 // long returns a stream of n entries, all delivered to a group and not acknowledged.
@@ -38,24 +37,41 @@ var calls = map[string]func(s *Stream, id ID){
 	},
 }
 
-// TestLongStreamsAreNotSlower detects linear costs by the CPU time of each operation on two streams, one 1000 times
-// as long as the other.
-func TestLongStreamsAreNotSlower(t *testing.T) {
-	testenv.Slow(t)
-	const short, times = 500, 1000
-	streams := map[int]*Stream{short * times: long(short * times)}
-	r := testenv.Rand(t, 0)
-	for name, call := range calls {
-		cost := func(n int) time.Duration {
-			return testenv.CPUCost(t, func() {
-				for range 100 {
-					call(streams[n], ID{uint64(r.IntN(n)+1) * 10, 0})
-				}
-			})
-		}
-		streams[short] = long(short)
-		require.Less(t, cost(short*times), cost(short)*times/20, name)
+// TestCallsReadOnlyNearbyEntries detects linear costs. It replaces the blocks and runs by nil, except near one ID and
+// at the end of the stream, so that a call panics if it reads any others.
+func TestCallsReadOnlyNearbyEntries(t *testing.T) {
+	const n, margin = 100_000, 2000
+	isFar := func(id ID) bool {
+		i := int(id.Ms / 10)
+		nearMiddle := n/2-margin < i && i < n/2+margin
+		return !nearMiddle && i < n-margin
 	}
+	s := long(n)
+	g := s.Groups()[0]
+	replaceItems(t, s.older, func(b treeItem) (treeItem, bool) { return treeItem{id: b.id}, isFar(b.id) })
+	for _, list := range []*pendingList{&g.pending, &g.Consumer([]byte("c")).runs} {
+		replaceItems(t, list.older, func(r stretch) (stretch, bool) { return stretch{from: r.from}, isFar(r.from) })
+	}
+
+	for name, call := range calls {
+		for i := range uint64(300) { // enough to cross the ends of blocks and runs
+			require.NotPanics(t, func() { call(s, ID{(n/2 + i) * 10, 0}) }, name)
+		}
+	}
+}
+
+// replaceItems replaces the items of a tree for which replace reports true. These must be nearly all.
+func replaceItems[T any](t *testing.T, ref btreeref.Ref[T], replace func(T) (T, bool)) {
+	tree := btreeref.Get(ref)
+	replaced := 0
+	tree.Clone().Ascend(func(item T) bool {
+		if replacement, ok := replace(item); ok {
+			tree.ReplaceOrInsert(replacement)
+			replaced++
+		}
+		return true
+	})
+	require.Greater(t, replaced, tree.Len()*9/10)
 }
 
 // BenchmarkStream operates on the last thousand entries, as consumers that follow a stream do. Older entries of a

@@ -141,21 +141,19 @@ func TestRueidisCache(t *testing.T) {
 // knows its TTL.
 func TestRueidisCacheOfExpiringKeys(t *testing.T) {
 	eachServer(t, "", func(t *testing.T, addr string) {
-		testenv.TimeSensitive(t, 200*time.Millisecond, func(t testing.TB, ttl time.Duration) {
-			c := newCachingClient(t, addr)
-			c.doPlain("CONFIG", "RESETSTAT")
-			c.doPlain("SET", "k", "v", "PX", strconv.FormatInt(ttl.Milliseconds(), 10))
-			c.get("k", "v", false)
-			c.get("k", "v", true)
-			c.awaitInvalidation("k")
-			c.get("k", "", false)
-			c.doPlain("SET", "k", "v")
-			c.awaitInvalidation("k")
-			c.get("k", "v", false)
-			c.doPlain("PEXPIRE", "k", "50")
-			c.awaitInvalidation("k")
-			require.Equal(t, 3, c.calls("get"))
-		})
+		c := newCachingClient(t, addr)
+		c.doPlain("CONFIG", "RESETSTAT")
+		c.doPlain("SET", "k", "v", "PX", strconv.FormatInt(testenv.RealTimeout.Milliseconds(), 10))
+		c.get("k", "v", false)
+		c.get("k", "v", true)
+		c.awaitInvalidation("k")
+		c.get("k", "", false)
+		c.doPlain("SET", "k", "v")
+		c.awaitInvalidation("k")
+		c.get("k", "v", false)
+		c.doPlain("PEXPIRE", "k", "50")
+		c.awaitInvalidation("k")
+		require.Equal(t, 3, c.calls("get"))
 	})
 }
 

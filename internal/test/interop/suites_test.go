@@ -3,7 +3,6 @@ package interop
 import (
 	"encoding/json"
 	"flag"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -36,13 +35,11 @@ func TestSuitesOfLibraries(t *testing.T) {
 			t.Parallel()
 			source := readSource(t, moduleDir(t, suite.module), suite.file)
 			require.Equal(t, 1, strings.Count(source, suite.address))
-			testenv.TimeSensitive(t, 500*time.Millisecond, func(attempt testing.TB, ttl time.Duration) {
-				source := strings.Replace(source, suite.address, suite.start(t), 1)
-				if strings.HasSuffix(suite.module, "/redislock") { // its locks last from 5 to 50 ms
-					source = strings.ReplaceAll(source, "time.Millisecond", fmt.Sprintf("time.Duration(%d)", ttl/50))
-				}
-				runSuite(attempt, map[string]string{"suite_test.go": source})
-			})
+			source = strings.Replace(source, suite.address, suite.start(t), 1)
+			if strings.HasSuffix(suite.module, "/redislock") { // its shortest TTL is 5 ms, and also limits the request
+				source = strings.ReplaceAll(source, "time.Millisecond", "time.Second/5")
+			}
+			runSuite(t, map[string]string{"suite_test.go": source})
 		})
 	}
 }

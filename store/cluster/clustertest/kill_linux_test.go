@@ -3,7 +3,6 @@ package clustertest_test
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -15,16 +14,14 @@ import (
 
 func TestWriteAfterKillWaitsForNextLeader(t *testing.T) {
 	t.Parallel()
-	testenv.TimeSensitive(t, time.Second, func(t testing.TB, timeout time.Duration) {
-		c := clustertest.Start(t, 3, func(_ int, o *cluster.Options) { o.Timeout = timeout })
-		leader := c.Leader("k")
-		counter := types.NewCounter(c.Node((leader+1)%3).Store(), "k")
-		ctx := context.Background() // with it, no goroutine reads the connection to the leader between calls
-		require.NoError(t, counter.Set(ctx, 1))
+	c := clustertest.Start(t, 3, func(_ int, o *cluster.Options) { o.Timeout = testenv.RealTimeout })
+	leader := c.Leader("k")
+	counter := types.NewCounter(c.Node((leader+1)%3).Store(), "k")
+	ctx := context.Background() // with it, no goroutine reads the connection to the leader between calls
+	require.NoError(t, counter.Set(ctx, 1))
 
-		c.Kill(leader)
-		n, err := counter.Incr(ctx)
-		require.NoError(t, err)
-		require.EqualValues(t, 2, n)
-	})
+	c.Kill(leader)
+	n, err := counter.Incr(ctx)
+	require.NoError(t, err)
+	require.EqualValues(t, 2, n)
 }

@@ -164,24 +164,22 @@ func TestOpenOnLocalNeedsNoLeader(t *testing.T) {
 // A write that too few replicas have confirmed has still been made on the primary, and returns its result.
 func TestUnconfirmedWrites(t *testing.T) {
 	t.Parallel()
-	testenv.TimeSensitive(t, 100*time.Millisecond, func(t testing.TB, timeout time.Duration) {
-		ctx := t.Context()
-		addr := oracle.StartRedis(t)
-		s := closeLater(t, remote.New(remote.Options{Addresses: []string{addr}, Wait: 1, Timeout: timeout}))
-		users, err := table.Open[int64](ctx, s, "users", byEmail, byTeam)
-		require.NoError(t, err)
-		require.ErrorIs(t, users.InsertMany(ctx, newUsers(1, 7)...), remote.ErrUnknown)
+	ctx := t.Context()
+	addr := oracle.StartRedis(t)
+	s := closeLater(t, remote.New(remote.Options{Addresses: []string{addr}, Wait: 1, Timeout: testenv.RealTimeout}))
+	users, err := table.Open[int64](ctx, s, "users", byEmail, byTeam)
+	require.NoError(t, err)
+	require.ErrorIs(t, users.InsertMany(ctx, newUsers(1, 7)...), remote.ErrUnknown)
 
-		for _, want := range []bool{true, false} {
-			existed, err := users.Remove(ctx, 7)
-			require.ErrorIs(t, err, remote.ErrUnknown)
-			require.Equal(t, want, existed)
-		}
-		id, err := users.Add(ctx, newUser)
+	for _, want := range []bool{true, false} {
+		existed, err := users.Remove(ctx, 7)
 		require.ErrorIs(t, err, remote.ErrUnknown)
-		require.EqualValues(t, 7, id)
-		got, err := collect(ctx, users, byEmail)
-		require.NoError(t, err)
-		require.Equal(t, newUsers(1, 7), got)
-	})
+		require.Equal(t, want, existed)
+	}
+	id, err := users.Add(ctx, newUser)
+	require.ErrorIs(t, err, remote.ErrUnknown)
+	require.EqualValues(t, 7, id)
+	got, err := collect(ctx, users, byEmail)
+	require.NoError(t, err)
+	require.Equal(t, newUsers(1, 7), got)
 }
