@@ -32,6 +32,7 @@ func layers() []row {
 		{"internal/test/propagation", nil}, // tests only
 		{"internal/test/lint", nil},
 		{"internal/test/footprint", nil},
+		{"internal/test/changed", nil},
 		{"internal/test/typecheck", nil},
 		{"internal/test/compat", nil},   // tests only
 		{"internal/test/aoftest", nil},  // for tests
