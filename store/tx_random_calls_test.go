@@ -189,6 +189,14 @@ func ignore(err error, expected ...error) error {
 	return err
 }
 
+// ignoreLogTimeout returns err unless it reports that a write was applied, and then timed out waiting for the log.
+func ignoreLogTimeout(err error) error {
+	if errors.Is(err, store.ErrNotDurable) {
+		return ignore(err, context.DeadlineExceeded)
+	}
+	return err
+}
+
 // command runs one command on counters, outside a transaction.
 func (w *worker) command(ctx context.Context) error {
 	return w.record(func(h *history.Transaction) error {
@@ -274,7 +282,8 @@ func (w *worker) waitForToken(ctx context.Context) error {
 		_, err = lists[0].WaitMove(short, lists[1], types.Front, types.Back)
 		return ignore(err, context.DeadlineExceeded)
 	case 1:
-		if _, _, err = types.WaitPopFirst(short, types.Front, 1, lists[:2]...); err != nil {
+		_, _, err = types.WaitPopFirst(short, types.Front, 1, lists[:2]...)
+		if ignoreLogTimeout(err) != nil {
 			return ignore(err, context.DeadlineExceeded)
 		}
 	default: // must not miss a wakeup

@@ -107,7 +107,7 @@ func (w *worker) writeWithTimeout(ctx context.Context) error {
 	err := w.record(func(h *history.Transaction) error {
 		n, err := addTo(ctx, w.s, key, 1)
 		h.Writes = []history.Version{{Key: key, N: n}}
-		return err
+		return ignoreLogTimeout(err)
 	})
 	if deadline, _ := ctx.Deadline(); w.virtual && time.Now().After(deadline) {
 		return errors.New("a write has waited beyond its deadline")
