@@ -4,7 +4,6 @@ package engine
 
 import (
 	"os"
-	"os/exec"
 	"regexp"
 	"strconv"
 	"testing"
@@ -31,13 +30,7 @@ func peakRSS(t *testing.T) int64 {
 // during marking as live, so the peak would depend on the load of the machine.
 func TestPeakRSS(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
-	const child = "RESIDE_TEST_PEAK_RSS"
-	if os.Getenv(child) == "" {
-		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestPeakRSS$", "-test.v")
-		cmd.Env = append(os.Environ(), child+"=1", "GOGC=100", "GOMEMLIMIT=off", "GODEBUG=gcstoptheworld=2")
-		out, err := cmd.CombinedOutput()
-		require.NoError(t, err, "%s", out)
-		t.Logf("%s", out)
+	if ranInChild(t, "GOGC=100", "GOMEMLIMIT=off", "GODEBUG=gcstoptheworld=2") {
 		return
 	}
 	limit := testenv.Long[int64](256<<20, 32<<20)

@@ -1,13 +1,31 @@
 package engine
 
 import (
+	"os"
+	"os/exec"
 	"runtime"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 )
+
+// ranInChild runs the calling top-level test in a new process with additional environment variables, and reports true.
+// In that process it reports false.
+func ranInChild(t *testing.T, env ...string) bool {
+	const child = "RESIDE_TEST_CHILD"
+	if os.Getenv(child) != "" {
+		return false
+	}
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
+	cmd.Env = slices.Concat(os.Environ(), env, []string{child + "=1"})
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	t.Logf("%s", out)
+	return true
+}
 
 // heapOf returns the growth of the live heap, in bytes, caused by f.
 func heapOf(f func()) int64 {

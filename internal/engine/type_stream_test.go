@@ -3,7 +3,6 @@ package engine
 import (
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"testing"
 
@@ -200,6 +199,10 @@ func (o streamShape) fill(tx *Tx) error {
 func TestStreamMemoryFollowsTheHeap(t *testing.T) {
 	testenv.Sequential(t)
 	testenv.Slow(t)
+	// The garbage of earlier tests could be freed during a measurement.
+	if ranInChild(t) {
+		return
+	}
 	const tolerance = 0.12
 	for _, o := range []streamShape{
 		{keys: 5000, entries: 1},
@@ -218,15 +221,10 @@ func TestStreamMemoryFollowsTheHeap(t *testing.T) {
 		{keys: 1, entries: 20_000, producers: 20_000},
 		{keys: 1000, entries: 5, producers: 1},
 	} {
-		var ratio float64
-		for try := 0; try < 3 && math.Abs(ratio-1) > tolerance; try++ { // garbage of earlier tests may be freed late
-			e := newEngine(t, Options{Stripes: 1})
-			before := heapInUse()
-			change(t, e, o.fill)
-			heap := heapInUse() - before
-			ratio = float64(e.Memory()) / float64(heap)
-			t.Logf("%+v: %d bytes for each key, %.2f of that accounted", o, heap/int64(o.keys), ratio)
-		}
+		e := newEngine(t, Options{Stripes: 1})
+		heap := heapOf(func() { change(t, e, o.fill) })
+		ratio := float64(e.Memory()) / float64(heap)
+		t.Logf("%+v: %d bytes for each key, %.2f of that accounted", o, heap/int64(o.keys), ratio)
 		require.InDelta(t, 1, ratio, tolerance, "%+v", o)
 	}
 }
