@@ -53,6 +53,7 @@ func newRemote(far command.Remote, copies *engine.Engine, db int) *Store {
 	s := newStore(e, nil, replicate.Backlog{})
 	e.Disable(ErrRemote)
 	s.tgt = &command.Target{Engine: copies, DB: db, Remote: far}
+	s.enableReclaim()
 	return s
 }
 

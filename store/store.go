@@ -146,6 +146,7 @@ func newStore(e *engine.Engine, k *persistence, b replicate.Backlog) *Store {
 	s.sink = changefeed.NewSink(e, k.managerOrNil(), s.feed, known)
 	s.repl = repl.Of(e, k.managerOrNil())
 	s.repl.Sink = s.sink
+	s.enableReclaim()
 	return s
 }
 

@@ -39,9 +39,11 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 	}
 	var result error
 	waiter := &engine.Waiter{Keys: spec.Keys, ExtraKeys: spec.ExtraKeys, Kind: spec.Kind, WakeOnDelete: spec.WakeOnDelete, Try: func(tx *engine.Tx) error {
+		result = nil
 		if def.Flags.Has(DenyOOM) && tx.Engine().Full() { // memory ran out while the caller waited
-			result = engine.ErrNoMemory
-		} else {
+			result = runner.Overcommit(ctx, tx.Engine(), engine.ErrNoMemory)
+		}
+		if result == nil {
 			result = work(tx)
 		}
 		return result

@@ -106,6 +106,7 @@ type Engine struct {
 	acks          Acks
 	caches        caches
 	queues        queues
+	reclaimer     reclaimer
 	snapshotState
 
 	level       atomic.Uint64 // a levelState

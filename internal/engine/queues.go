@@ -25,8 +25,6 @@ const maxQueues = 1000
 type queues struct {
 	mu     sync.Mutex
 	counts map[QueueName]*QueueCounts
-
-	overcommitted atomic.Int64
 }
 
 // AddQueue registers a queue if it is new, and returns its counters. Once maxQueues are registered, each call for
@@ -56,6 +54,3 @@ func (e *Engine) Queues() []QueueName {
 		return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(a.Prefix, b.Prefix), cmp.Compare(a.Name, b.Name))
 	})
 }
-
-// OvercommittedJobs returns the counter with which package queue limits the jobs that handlers add to a full store.
-func (e *Engine) OvercommittedJobs() *atomic.Int64 { return &e.queues.overcommitted }

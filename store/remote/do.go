@@ -187,11 +187,8 @@ func (s *servers) attemptDedicated(ctx context.Context, req *command.Request, r 
 	return value, d.confirm(ctx, req.Keys)
 }
 
-// run sends a non-blocking request as a transaction, a script, a scan or a single command.
-func (l attemptConn) run(ctx context.Context, q *command.Request) (reply.Value, error) {
-	if ctx.Done() != nil && removes(q) && ctx.Err() == nil {
-		ctx = context.WithoutCancel(ctx) // Timeout still limits the wait
-	}
+// sendRequest sends a non-blocking request as a transaction, a script, a scan or a single command.
+func (l attemptConn) sendRequest(ctx context.Context, q *command.Request) (reply.Value, error) {
 	switch {
 	case len(q.Commands) > 1:
 		return l.exec(ctx, q.Commands)

@@ -55,6 +55,7 @@ type servers struct {
 	serverLogin, sentinelLogin atomic.Bool // a login has succeeded
 
 	documentLocks sync.Map // see lockDocument
+	overcommitted overcommitted
 
 	// The store's knowledge of the servers' restrictions:
 	serverName atomic.Pointer[string] // the name to try first: see serverNames

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
@@ -59,15 +60,23 @@ func (s *servers) transact(ctx context.Context, config txn.Config, p command.Rem
 		retryTimeout = conflictRetryTimeout
 	}
 	var pauses backoff
+	var full error
 	for attempts := 1; ; attempts++ {
 		var result error
 		var last *txConn
 		err := s.retry(ctx, policy{}, func(prev *failure) (err error) {
-			last = &txConn{servers: s, db: p.DB, prev: prev, hook: hook, keys: last.redirectedKeys(prev)}
+			last = &txConn{servers: s, db: p.DB, prev: prev, hook: hook, full: full, keys: last.redirectedKeys(prev)}
 			defer last.release()
 			result, err = last.attempt(ctx, config, p)
 			return s.explain(err, last.keys)
 		})
+		if err != nil && full == nil && isFull(err) {
+			s.local.StartReclaim(p.DB)
+			if overcommit.Enabled(ctx) { // the refused commit has ended the watch, so the function must run again
+				full = err
+				continue
+			}
+		}
 		switch {
 		case err != store.ErrChanged:
 			return s.count.call(cmp.Or(err, result))
@@ -106,7 +115,19 @@ func (c *txConn) attempt(ctx context.Context, config txn.Config, p command.Remot
 // readOnly is true it does not wait, because a read-only transaction changes no keys: at most it publishes
 // messages.
 func (c *txConn) commit(ctx context.Context, t *txn.Tx, readOnly bool) error {
-	commands, err := t.Commit()
+	if c.full != nil && c.conn != nil {
+		if t.MayGrow() {
+			done, ok := c.conn.overcommit(ctx, c.full, t.Writes())
+			defer done()
+			if !ok {
+				return c.full
+			}
+		}
+		if err := c.replaceWatch(ctx, t); err != nil {
+			return err
+		}
+	}
+	commands, err := t.Commit(c.full != nil)
 	if err != nil {
 		return err
 	}
@@ -132,6 +153,21 @@ func (c *txConn) commit(ctx context.Context, t *txn.Tx, readOnly bool) error {
 		return commit()
 	}
 	return c.hook(&command.Request{Info: &transaction, DB: c.db, Keys: c.keys, Commands: t.Writes()}, commit)
+}
+
+// replaceWatch replaces the watch of t with guards if it can, so that the commit needs no MULTI.
+func (c *txConn) replaceWatch(ctx context.Context, t *txn.Tx) error {
+	if !c.conn.watching {
+		return nil
+	}
+	if ok, err := t.GuardWatchedKeys(ctx); !ok {
+		return err
+	}
+	unchanged, err := c.conn.exec(ctx, nil)
+	if err == nil && !unchanged.NotNull() {
+		return store.ErrChanged
+	}
+	return err
 }
 
 // finish ends the transaction t by sending commands between MULTI and EXEC. It returns store.ErrChanged after a
@@ -171,10 +207,12 @@ func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Args, wri
 
 // exec runs the commands that end t, and returns the reply of EXEC or its equivalent.
 //
-// A full Redis 7.0 rejects every command after MULTI, but a table must still allow reads and removals. The commands of
-// a transaction that uses one are a single script, so it is sent alone where that is as good.
+// A full Redis 7.0 rejects every command after MULTI, but a table must still allow reads and removals, and a queue's
+// handlers must still write. The commands of such a transaction are a single script, so it is sent alone where that is
+// as good.
 func (c *txConn) exec(ctx context.Context, t *txn.Tx, commands []txn.Args, writes bool) (reply.Value, error) {
-	if !t.UsesTable() || (writes && c.conn.watching) {
+	isScript := t.UsesTable() || (c.full != nil && writes)
+	if !isScript || (writes && c.conn.watching) {
 		return c.conn.exec(ctx, commands)
 	}
 	v, err := c.conn.do(ctx, commands[0])

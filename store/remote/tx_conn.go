@@ -19,6 +19,7 @@ type txConn struct {
 	db   int
 	prev *failure   // of the previous attempt, or nil
 	hook commitHook // may be nil
+	full error      // with which a full server has refused a write, if the commit must use an allowance; otherwise nil
 
 	conn  *dedicated // nil before the first round trip
 	keys  []engine.Key

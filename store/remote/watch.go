@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
@@ -77,7 +78,12 @@ func (w *watch) Close() {
 func (w *watch) Update(ctx context.Context, p command.RemoteTx) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	p.Watched = slices.Clone(w.tx.keys) // loading them detects a change before the function runs
+	p.Watched = slices.Clone(w.tx.keys)              // loading them detects a change before the function runs
+	if overcommit.Enabled(ctx) && w.tx.conn != nil { // the function cannot run again after a refused commit
+		if err := w.tx.conn.checkRoom(ctx, w.tx.keys); isFull(err) {
+			w.tx.full = err
+		}
+	}
 	result, err := w.tx.attempt(ctx, w.tx.watchConfig, p)
 	if err != nil {
 		if f := failureOf(err); f.retryable(false) { // nothing was written, and the watch is lost

@@ -3,7 +3,6 @@ package limiter
 import (
 	"context"
 
-	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/types"
@@ -36,15 +35,6 @@ func (l *Limiter) refund(ctx context.Context, key string, r reservation) error {
 	args := pack(nil, r.before.full(), r.before.debt.frac, r.after.full(), r.after.debt.frac)
 	keys := l.gapKeys(key)
 	_, err := scriptrun.Run[int64](ctx, l.store, refundScript, keys, args)
-	if err == nil || !scripterr.IsFull(err) {
-		return err
-	}
-	room := l.reserveRoom(ctx, l.prefix+key)
-	if !room.Granted() {
-		return err
-	}
-	debt, err := scriptrun.Run[int64](ctx, l.store, refundScript, keys, args, true)
-	freeRoom(room, err, debt, r.after.debt.micros)
 	return err
 }
 

@@ -2,13 +2,9 @@
 --
 -- KEYS are the state and its gaps.
 --
--- ARGV[1] is four doubles: the start and the end of the range. If ARGV[2] is present, the script proceeds even if the
--- store is full.
---
--- The reply is the debt in microseconds if the range has become a gap, and otherwise 0.
+-- ARGV[1] is four doubles: the start and the end of the range. The reply is 0.
 
 local from, fromFrac, to, toFrac = struct.unpack('<dddd', ARGV[1])
-local overcommit = ARGV[2]
 
 local now, full, fullFrac, writtenAt = readState()
 if not now then
@@ -17,11 +13,6 @@ end
 pruneGaps(now, full)
 if to < now or before(full, fullFrac, to, toFrac) then
 	return 0
-end
-
--- A full store checks only a script's first write, and accepts a deletion. No gap is an empty string.
-if overcommit then
-	redis.call('ZREM', gaps, '')
 end
 
 -- Gaps are scored by their ends, so the one after the range needs a second query.
@@ -41,9 +32,8 @@ for _, gap in ipairs(neighbors) do
 end
 
 if before(to, toFrac, full, fullFrac) then
-	local debt = full - now
-	addGap(from, fromFrac, to, toFrac, debt)
-	return debt
+	addGap(from, fromFrac, to, toFrac, full - now)
+	return 0
 end
 
 -- No waiter comes after the range, so it can be deducted from the debt.

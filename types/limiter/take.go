@@ -5,7 +5,6 @@ import (
 	"context"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
@@ -39,15 +38,7 @@ func (l *Limiter) take(ctx context.Context, key string, q request) (after state,
 func (l *Limiter) runScript(ctx context.Context, key string, q request) (after state, granted bool, err error) {
 	args := pack(make([]byte, 0, 40), q.cost.micros, q.cost.frac, q.maxDebt.micros, q.maxDebt.frac, q.denom)
 	keys := []string{key}
-	after, granted, err = decodeReply(scriptrun.Run[string](ctx, l.store, takeScript, keys, args))
-	if err == nil || !scripterr.IsFull(err) {
-		return after, granted, err
-	}
-	if room := l.reserveRoom(ctx, key); room.Granted() {
-		after, granted, err = decodeReply(scriptrun.Run[string](ctx, l.store, takeScript, keys, args, true))
-		freeRoom(room, err, after.debt.micros, q.cost.micros)
-	}
-	return after, granted, err
+	return decodeReply(scriptrun.Run[string](ctx, l.store, takeScript, keys, args))
 }
 
 // decodeReply decodes the results of takeScript.

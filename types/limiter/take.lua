@@ -4,7 +4,7 @@
 -- KEYS is the state.
 --
 -- ARGV[1] is five doubles: the cost and the maximum, each in microseconds and a fraction, and the denominator of
--- fractions. If ARGV[2] is present, the script proceeds even if the store is full.
+-- fractions.
 --
 -- The reply is the resulting state. It begins with 0 instead of the magic number if the cost was not added.
 
@@ -14,7 +14,6 @@ local stateSize = 26
 
 local key = KEYS[1]
 local cost, costFrac, max, maxFrac, denom = struct.unpack('<ddddd', ARGV[1])
-local overcommit = ARGV[2]
 
 local time = redis.pcall('TIME')
 if time.err then
@@ -63,10 +62,6 @@ local charged = granted and cost + costFrac > 0
 if charged or now < writtenAt then
 	local state = struct.pack(stateFormat, magic, now, debt, frac)
 	local ttl = string.format('%d', debt / 1000 + 2)
-	if overcommit then
-		-- A full store checks only a script's first write, and accepts one that adds no data.
-		redis.call('PEXPIRE', key, ttl)
-	end
 	redis.call('SET', key, state, 'PX', ttl)
 	if granted then
 		return state

@@ -27,8 +27,7 @@ type Lease struct {
 	lock   *Lock
 	value  string
 	token  int64
-	values context.Context        // the context of Try or Wait
-	room   overcommit.Reservation // granted if the lock was taken in a full store
+	values context.Context // the context of Try or Wait
 
 	mu       sync.Mutex
 	deadline time.Time                // the end of the lease, unless it is renewed
@@ -42,10 +41,8 @@ type Lease struct {
 }
 
 // newLease returns the lease for a key whose TTL was set by a request sent at the given time.
-func newLease(
-	ctx context.Context, lock *Lock, value string, token int64, room overcommit.Reservation, sent, now time.Time,
-) *Lease {
-	l := &Lease{lock: lock, value: value, token: token, values: ctx, room: room}
+func newLease(ctx context.Context, lock *Lock, value string, token int64, sent, now time.Time) *Lease {
+	l := &Lease{lock: lock, value: value, token: token, values: ctx}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.extend(sent, now)
@@ -120,7 +117,13 @@ func (l *Lease) Release(ctx context.Context) error {
 		return l.cause
 	}
 	err := l.lock.release(ctx, l.value)
-	l.lock.freeRoom(l.room, err)
+
+	// A full Redis 8.8 refuses SUBSCRIBE, so each handover between two workers of a queue would take a poll interval.
+	if l.lock.remote && overcommit.Enabled(l.values) {
+		if q := queueOf(l.lock); q != nil {
+			q.notify()
+		}
+	}
 	return l.lock.wrap("release", err)
 }
 
@@ -160,7 +163,7 @@ func (l *Lease) renew() {
 		l.extend(sent, eng.Clock().Now())
 	case errors.Is(err, ErrLost):
 		l.lock.log(leaseLost, errKeyLost)
-		l.end(fmt.Errorf("%w: key %q has expired, or was deleted or overwritten", ErrLost, l.lock.key))
+		l.stop(fmt.Errorf("%w: key %q has expired, or was deleted or overwritten", ErrLost, l.lock.key))
 	default:
 		l.lock.log("lock: cannot renew a lease", err)
 		l.renewErr = reword(err)
@@ -197,7 +200,7 @@ func (l *Lease) endIfInvalid() (ended bool) {
 		return true
 	}
 	if err := l.lock.eng.Err(); err != nil {
-		l.end(err)
+		l.stop(err)
 		return true
 	}
 	// The monotonic clock stops while the machine is suspended, so the wall clock is checked too.
@@ -209,14 +212,8 @@ func (l *Lease) endIfInvalid() (ended bool) {
 	if l.renewErr != nil {
 		cause = fmt.Errorf("%w: %w", cause, l.renewErr)
 	}
-	l.end(cause)
-	return true
-}
-
-// end is stop for a lease that has not been released, and whose key may therefore remain until it expires.
-func (l *Lease) end(cause error) {
 	l.stop(cause)
-	l.room.End(l.lock.ttl)
+	return true
 }
 
 // stop cancels the context and stops the timers. The caller must hold l.mu, and the lease must not have ended.

@@ -34,11 +34,11 @@ func TestTakeLocallyMatchesScript(t *testing.T) {
 			}
 		}
 		yield := random.IntN(2) == 0
-		want, err := lua.takeByScript(ctx, attempt{value: "v", overcommit: random.IntN(2) == 0}, yield)
+		want, err := lua.takeByScript(ctx, "v", yield)
 		require.NoError(t, err)
 		got, ok, err := native.takeLocally(ctx, "v", yield)
 		if !ok {
-			got, err = native.takeByScript(ctx, attempt{value: "v"}, yield)
+			got, err = native.takeByScript(ctx, "v", yield)
 		} else if got > 0 {
 			taken++
 		}

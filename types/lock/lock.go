@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/ctxcall"
-	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/evictable"
 	"github.com/residedb/reside/internal/bridge/scripterr"
@@ -141,36 +140,24 @@ func (l *Lock) check(ctx context.Context) error {
 // acquireIfFree makes one attempt without joining the queue, and returns nil if the lock is held. If yield is true, it
 // also returns nil if the lock has waiters.
 func (l *Lock) acquireIfFree(ctx context.Context, yield bool) (*Lease, error) {
-	var room overcommit.Reservation
-	lease, _, err := l.acquire(ctx, &room, func(a attempt) (int64, error) {
-		if token, ok, err := l.takeLocally(ctx, a.value, yield); ok {
+	lease, _, err := l.acquire(ctx, func(value string) (int64, error) {
+		if token, ok, err := l.takeLocally(ctx, value, yield); ok {
 			return token, err
 		}
-		return l.takeByScript(ctx, a, yield)
+		return l.takeByScript(ctx, value, yield)
 	})
-	room.End(0)
 	return lease, err
 }
 
 // acquire makes one attempt by calling take, which returns a reply as turnScript does. If the lock is not acquired,
 // acquire returns the delay that the script has requested before the next attempt, or 0. Each attempt has its own
 // value, so that a delayed request cannot affect a later lease.
-//
-// If the store is full, acquire may set *room, which the caller must pass to its further attempts and then end.
-func (l *Lock) acquire(
-	ctx context.Context, room *overcommit.Reservation, take func(attempt) (int64, error),
-) (*Lease, time.Duration, error) {
+func (l *Lock) acquire(ctx context.Context, take func(value string) (int64, error)) (*Lease, time.Duration, error) {
 	value := rand.Text()
 	sent := l.eng.Clock().Now()
-	token, err := take(attempt{value: value, overcommit: room.Granted()})
-	if err != nil && !room.Granted() && scripterr.IsFull(err) {
-		*room = l.reserveRoom(ctx)
-		if room.Granted() {
-			token, err = take(attempt{value: value, overcommit: true})
-		}
-	}
+	token, err := take(value)
 	if err != nil && scripterr.MayHaveWritten(l.store, err) {
-		l.abandon(value, room.Clone())
+		l.abandon(value)
 	}
 	if err != nil || token <= 0 {
 		return nil, time.Duration(-token) * time.Millisecond, err
@@ -180,12 +167,12 @@ func (l *Lock) acquire(
 	if now.Sub(sent) > l.ttl/2 { // the call was slow or was retried, so little or none of the lease is left
 		sent = now
 		if err := l.renew(ctx, value); err != nil {
-			l.abandon(value, room.Clone())
+			l.abandon(value)
 			return nil, 0, err
 		}
 		now = l.eng.Clock().Now()
 	}
-	return newLease(ctx, l, value, token, room.Clone(), sent, now), 0, nil
+	return newLease(ctx, l, value, token, sent, now), 0, nil
 }
 
 // validity returns how long a lease is valid after the request that set the TTL was sent. The margin is Redlock's: 1%
@@ -245,11 +232,10 @@ func (l *Lock) runRelease(ctx context.Context, value string) error {
 	return err
 }
 
-// abandon releases, in the background, a lock that a failed attempt may have acquired. It then ends room.
-func (l *Lock) abandon(value string, room overcommit.Reservation) {
+// abandon releases, in the background, a lock that a failed attempt may have acquired.
+func (l *Lock) abandon(value string) {
 	go l.eng.Contained("lock release", func() {
 		err := l.release(context.Background(), value)
-		l.freeRoom(room, err)
 		if !errors.Is(err, ErrLost) {
 			l.log("lock: cannot undo a failed attempt", err)
 		}

@@ -31,24 +31,18 @@ var (
 	releaseScript  = scriptrun.New(releaseSource)
 )
 
-// An attempt is one request to take a lock.
-type attempt struct {
-	value      string // of the lock's key
-	overcommit bool   // take the lock even if the store is full
-}
-
 // run runs s, which is tryScript or turnScript. It adds the keys and arguments that the two have in common.
-func (l *Lock) run(ctx context.Context, s *scriptrun.Script, a attempt, keys []string, args ...any) (int64, error) {
+func (l *Lock) run(ctx context.Context, s *scriptrun.Script, value string, keys []string, args ...any) (int64, error) {
 	keys = append(append(make([]string, 0, 8), l.key, l.counter), keys...)
-	args = append(append(make([]any, 0, 12), a.value, l.ttl.Milliseconds()), args...)
+	args = append(append(make([]any, 0, 12), value, l.ttl.Milliseconds()), args...)
 	hasFloor := !l.remote
 	if hasFloor {
 		keys = append(keys, l.floor)
 	}
 
 	// Each argument costs a server time, so the optional ones are omitted if possible.
-	if hasFloor || a.overcommit {
-		args = append(args, len(l.prefix), hasFloor, a.overcommit)
+	if hasFloor {
+		args = append(args, len(l.prefix), hasFloor)
 	} else if l.prefix != "" {
 		args = append(args, len(l.prefix))
 	}
@@ -56,9 +50,9 @@ func (l *Lock) run(ctx context.Context, s *scriptrun.Script, a attempt, keys []s
 }
 
 // takeByScript takes the lock if it is free. If yield is true, it must also have no waiters.
-func (l *Lock) takeByScript(ctx context.Context, a attempt, yield bool) (int64, error) {
+func (l *Lock) takeByScript(ctx context.Context, value string, yield bool) (int64, error) {
 	if yield {
-		return l.run(ctx, tryScript, a, []string{l.queue})
+		return l.run(ctx, tryScript, value, []string{l.queue})
 	}
-	return l.run(ctx, tryScript, a, nil)
+	return l.run(ctx, tryScript, value, nil)
 }

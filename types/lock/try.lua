@@ -5,7 +5,6 @@
 -- ARGV is the lease's random value and the TTL in milliseconds, and optionally:
 --   3  the length of the prefix
 --   4  1 if KEYS end with the floor
---   5  1 to proceed even if the store is full
 --
 -- The reply is the fencing token, or 0 if the lock was not taken.
 
@@ -16,7 +15,6 @@ local value = ARGV[1]
 local ttl = ARGV[2]
 local prefixLength = ARGV[3]
 local hasFloor = ARGV[4] == '1'
-local overcommit = ARGV[5] == '1'
 
 local floor
 if hasFloor then
@@ -28,14 +26,6 @@ end
 
 if queue and redis.call('EXISTS', queue) == 1 then
 	return 0
-end
-
--- A full store checks only a script's first write, and accepts a deletion, even of a missing key.
-if overcommit then
-	if redis.call('GET', lock) then
-		return 0
-	end
-	redis.call('DEL', lock)
 end
 
 -- The option GET makes SET fail if the key is not a string.

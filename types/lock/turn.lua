@@ -15,7 +15,6 @@
 -- and optionally:
 --   9   the length of the prefix
 --   10  1 if KEYS end with the floor
---   11  1 to proceed even if the store is full
 --
 -- The reply is the fencing token. If the lock was not taken, it is 0, or the negated number of milliseconds after which
 -- the caller should try again.
@@ -35,7 +34,6 @@ local nextAge = tonumber(ARGV[6])
 local poll = math.max(tonumber(ARGV[7]), 250)
 local channel = ARGV[8]
 local prefixLength = ARGV[9]
-local overcommit = ARGV[11] == '1'
 
 local waitersTTL = 20 * poll
 local refreshBelow = 3 * poll
@@ -90,11 +88,6 @@ local function checkTurn(oldHead)
 	end
 	redis.call('DEL', turn)
 	return head, 0
-end
-
--- A full store checks only a script's first write, and accepts a deletion. No entry has an empty name.
-if overcommit then
-	redis.call('ZREM', queue, '')
 end
 
 local oldHead = firstEntry()

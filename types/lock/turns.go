@@ -41,8 +41,8 @@ func (l *Lock) acquireInTurn(ctx context.Context, q *queue, w *waiter) (*Lease, 
 	if next != nil {
 		nextAge = age(next)
 	}
-	lease, delay, err := l.acquire(ctx, &w.room, func(a attempt) (int64, error) {
-		return l.run(ctx, turnScript, a, []string{l.queue, l.turn(), l.waiting},
+	lease, delay, err := l.acquire(ctx, func(value string) (int64, error) {
+		return l.run(ctx, turnScript, value, []string{l.queue, l.turn(), l.waiting},
 			q.entry, !w.tried, age(w), nextAge, l.poll.Milliseconds(), l.channel())
 	})
 	q.enrolled = lease == nil || next != nil

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
@@ -51,7 +50,6 @@ type waiter struct {
 	arrived time.Time
 	head    chan struct{} // closed when the waiter is the first of its queue
 	tried   bool
-	room    overcommit.Reservation // granted once the waiter has found the store full
 }
 
 func (l *Lock) database() database { return database{l.eng, bridge.Target(l.store).DB, l.prefix} }
@@ -84,11 +82,9 @@ func (l *Lock) waitInQueue(ctx context.Context) (*Lease, error) {
 	for {
 		lease, err := l.acquireOrSleep(ctx, q, w)
 		if err != nil {
-			w.room.End(l.waitersTTL()) // the waiting flag remains
 			return nil, err
 		}
 		if lease != nil {
-			w.room.End(0)
 			return lease, nil
 		}
 		w.tried = true

@@ -108,6 +108,11 @@ type newJob struct {
 	limit    string // the score of its rate limit, or ""
 }
 
+// jobOverhead is about the memory of a job without its value and metadata.
+const jobOverhead = 200
+
+func (j *newJob) size() int64 { return int64(len(j.payload) + len(j.metadata) + jobOverhead) }
+
 // appendArgs appends the arguments of the function addJob in add_job.lua.
 func (j *newJob) appendArgs(args []any) []any {
 	return append(args, j.id, j.payload, j.delay, j.metadata, j.uniqueID, j.rerun, j.limit)
@@ -182,10 +187,7 @@ func (q *queue) add(ctx context.Context, db store.DB, o JobOptions, encode encod
 	case j.metadata == "" && j.delay == 0:
 		_, err = fastAddScript.runRepeatable(ctx, db, q.keys[:readyKey+1], j.id, j.payload)
 	default:
-		id, err = q.addByScript(ctx, db, addScript, &j)
-	}
-	if err != nil && at.Tx == nil && q.reserveRoom(ctx, err, j) {
-		id, err = q.addByScript(ctx, db, overcommitScript, &j)
+		id, err = q.addByScript(ctx, db, &j)
 	}
 	switch {
 	case id != "" && id != j.id:
@@ -199,11 +201,11 @@ func (q *queue) add(ctx context.Context, db store.DB, o JobOptions, encode encod
 }
 
 // addByScript adds a job. If its unique ID is in use, it returns the existing job's ID instead.
-func (q *queue) addByScript(ctx context.Context, db store.DB, s script, j *newJob) (existing string, err error) {
+func (q *queue) addByScript(ctx context.Context, db store.DB, j *newJob) (existing string, err error) {
 	keys := q.keys[:uniqueKey+1] // each key costs the server time
 	if j.limit != "" {
 		keys = q.keys
 	}
-	duplicate, err := onlyRow(s.runRepeatable(ctx, db, keys, j.appendArgs(nil)...))
+	duplicate, err := onlyRow(addScript.runRepeatable(ctx, db, keys, j.appendArgs(nil)...))
 	return duplicate.text("existing"), err
 }

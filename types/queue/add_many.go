@@ -46,9 +46,6 @@ func (q *queue) addMany(ctx context.Context, n int, describe func(i int) (JobOpt
 			args = batch[i].appendArgs(args)
 		}
 		duplicates, err := addScript.runRepeatable(ctx, q.store, q.keys, args...)
-		if q.reserveRoom(ctx, err, batch...) {
-			duplicates, err = overcommitScript.runRepeatable(ctx, q.store, q.keys, args...)
-		}
 		if err != nil {
 			return ids, q.wrap("add", err)
 		}

@@ -126,8 +126,6 @@ func (p *pool) scanned(sent time.Time, req request, reply response) {
 func (p *pool) confirmed(results []result, reply response) {
 	for _, r := range results {
 		switch {
-		case r.action == actionAck:
-			p.freeRoom(&r.stored)
 		case r.action == actionRetry:
 			p.scanAt = time.Time{} // the pool does not depend on a message for its own retries
 		case r.action == actionBury && !slices.Contains(reply.lost, r.name):

@@ -58,9 +58,8 @@ func newID(now time.Time) string {
 // stored is a job's record, parsed, with its metadata.
 type stored struct {
 	metadata
-	hasMetadata  bool
-	metadataSize int
-	corrupt      bool // the record cannot be parsed, and is the payload
+	hasMetadata bool
+	corrupt     bool // the record cannot be parsed, and is the payload
 
 	id       string
 	failures int
@@ -89,7 +88,6 @@ func parseRecord(record, meta string) stored {
 func (s *stored) setMetadata(text string) {
 	s.metadata = parseMetadata(text)
 	s.hasMetadata = true
-	s.metadataSize = len(text)
 }
 
 var errCorrupt = fmt.Errorf("%w: the job's record is corrupt", types.ErrDecode)

@@ -18,8 +18,9 @@ func TestFullStoreUsesNoAttempts(t *testing.T) {
 		q := New[int](s, "q", Options{MaxAttempts: 1})
 		add(t, q, 7)
 		s.SetMaxMemory(1, store.NoEviction)
-		start(t, q, 1, func(ctx context.Context, _ Job[int]) error {
-			if err := types.NewString[int](s, "result").Set(ctx, 1); err != nil {
+		start(t, q, 1, func(context.Context, Job[int]) error {
+			// The handler's own context would let the write exceed the limit.
+			if err := types.NewString[int](s, "result").Set(t.Context(), 1); err != nil {
 				return fmt.Errorf("save: %w", err)
 			}
 			return nil

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
@@ -71,7 +72,7 @@ func (s Schedule) times() (func(time.Time) time.Time, error) {
 // Repeat adds a job with the value v at each time of the schedule s, until ctx is done. It then returns nil. Call it in
 // a goroutine of every instance of your service: for each time, only one of them adds the job.
 //
-// If times have passed while no process called Repeat, or while the store was down or full, one job is added for all of
+// If times have passed while no process called Repeat, or while the store was down, one job is added for all of
 // them, and its [Job.Scheduled] is the latest. A changed schedule starts at its next time, after a job for the first
 // time that the old one has missed, if any. While processes run both, the times of both add jobs. If the store's clock
 // is set back by over a minute, the schedule continues from the new time, so it can repeat a time. Missed times,
@@ -99,6 +100,7 @@ func (q *queue) repeat(ctx context.Context, s Schedule, encode encodeFunc) error
 	timer := alarm{clock: q.eng.Clock(), rang: make(chan struct{}, 1)}
 	defer timer.stop()
 	callCtx := command.WithRetryLimit(tracing.Background(ctx), func(d time.Duration) bool { return d > retryLimit })
+	callCtx = overcommit.With(callCtx) // the job may be the one that frees a full store
 	failures := 0
 	for {
 		began := timer.clock.Now()

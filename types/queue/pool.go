@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -114,7 +115,7 @@ func (p *pool) run(ctx context.Context) (err error) {
 	var cancelWork, cancelCalls, cancelIdle context.CancelCauseFunc
 	p.stopCtx = ctx
 	p.callCtx, cancelCalls = context.WithCancelCause(context.WithoutCancel(ctx))
-	p.workCtx, cancelWork = context.WithCancelCause(p.callCtx)
+	p.workCtx, cancelWork = context.WithCancelCause(overcommit.With(p.callCtx))
 	defer func() {
 		cancelCalls(err)
 		close(p.tasks)

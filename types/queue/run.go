@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -62,7 +61,6 @@ func (q *queue) run(ctx context.Context, workers int, attempt attemptFunc) error
 		return q.wrap("run", err)
 	}
 	q.register()
-	ctx = overcommit.With(ctx, workers)
 	p := newPool(q, workers, attempt)
 	// Jobs can be canceled, and become dead letters, until the shutdown is complete.
 	listenCtx, stopListening := context.WithCancel(tracing.Background(context.WithoutCancel(ctx)))

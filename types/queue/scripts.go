@@ -51,7 +51,6 @@ var luaFiles embed.FS
 var (
 	addScript          = load(scriptrun.New, "base", "add_job", "add")
 	fastAddScript      = load(scriptrun.New, "add_fast")
-	overcommitScript   = load(scriptrun.New, "base", "overcommit", "add_job", "add")
 	repeatScript       = load(scriptrun.New, "base", "add_job", "repeat")
 	exchangeScript     = load(scriptrun.New, "base", "record", "read", "write", "lease", "next_job", "exchange")
 	fastExchangeScript = load(scriptrun.New, "base", "record", "exchange_fast")

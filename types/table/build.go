@@ -331,7 +331,13 @@ func (b *builder) rewrite(records []oldRecord) (first error) {
 		if bytes.Equal(b.entries, old.Entries) {
 			continue
 		}
-		b.tx.Replace(r.key, &old, &storage.Record{Deadline: old.Deadline, Entries: b.entries, Value: old.Value})
+		indexed := storage.Record{Deadline: old.Deadline, Entries: b.entries, Value: old.Value}
+		if len(indexed.Entries) > len(old.Entries) { // an index can be dropped from a record of any size
+			if err := b.checkSize(r.key, &indexed); err != nil {
+				return err
+			}
+		}
+		b.tx.Replace(r.key, &old, &indexed)
 		// The loop continues after an error, so that on a server one round trip fetches all that it reads.
 		if err := b.checkUnique(r.key, old.Entries, b.entries); first == nil {
 			first = err

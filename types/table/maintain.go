@@ -204,10 +204,14 @@ func (h handle) reclaimPromptly(ctx context.Context) (more bool, err error) {
 	return more, err
 }
 
+// isReader reports whether err means that the process may only read the table.
+func isReader(err error) bool {
+	return errors.Is(err, store.ErrReplica) || errors.Is(err, store.ErrReadOnly) || storage.Denied(err)
+}
+
 // logFailure logs a failure of work that no caller has asked for, unless it is normal for a reader or a closed store.
 func (h handle) logFailure(err error) {
-	isReader := errors.Is(err, store.ErrReplica) || errors.Is(err, store.ErrReadOnly) || storage.Denied(err)
-	if isReader || h.client.Context().Err() != nil || errors.Is(err, store.ErrClosed) {
+	if isReader(err) || h.client.Context().Err() != nil || errors.Is(err, store.ErrClosed) {
 		return
 	}
 	const message = "table: expired records or indexes cannot be maintained"

@@ -100,6 +100,10 @@ func (t *table) open(ctx context.Context, s *store.Store, prefix string, key ref
 	t.catchingUp = make(chan struct{}, 1)
 	t.maintenance.behind = make([]atomic.Bool, len(t.indexes))
 	evictable.Warn(s, "table", t.name, t.storage.Keys()[0], false)
+	if t.home.Remote == nil && t.client.Config().Evicts(true) {
+		// This store would evict live keys for the expired records of other tables, long before it rejected a write.
+		t.client.StartReclaim(t.home.DB)
+	}
 
 	h = handle{t, t.home}
 	state, err := h.inspect(ctx, storage.Stale)

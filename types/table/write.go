@@ -3,10 +3,10 @@ package table
 import (
 	"bytes"
 	"context"
-	"errors"
 	"time"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types/table/internal/storage"
@@ -15,6 +15,7 @@ import (
 // write runs step, which may add data. It creates the table if necessary. If step needs the unique indexes to catch
 // up, or the store is full of expired records, write deals with that and runs it again.
 func (c *call) write(ctx context.Context, step func() error) error {
+	waited := false
 	for {
 		err := c.run(ctx, storage.Writes|storage.Grows, func() error {
 			clear(c.claimed)
@@ -29,12 +30,16 @@ func (c *call) write(ctx context.Context, step func() error) error {
 				continue
 			}
 		}
-		if err == nil || !errors.Is(err, store.ErrNoMemory) {
+		if err == nil || !scripterr.IsFull(err) {
 			return err
 		}
-		if n, _, _ := c.reclaim(ctx); n == 0 {
+		if n, _, _ := c.reclaim(ctx); n > 0 {
+			continue
+		}
+		if waited || !c.awaitReclaim(ctx) {
 			return err
 		}
+		waited = true
 	}
 }
 
@@ -46,6 +51,9 @@ func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 func (c *call) put(key []byte, old, r *storage.Record, values *indexValues) error {
 	c.entries = c.schema.appendEntries(c.entries[:0], values)
 	r.Entries = c.entries
+	if err := c.checkSize(key, r); err != nil {
+		return err
+	}
 	if err := c.requireUniqueIndexes(); err != nil {
 		return err
 	}

@@ -2,77 +2,73 @@ package overcommit
 
 import (
 	"context"
-	"strconv"
-	"strings"
-	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
-type fakeStore struct{ elapsed time.Duration }
-
-func (s *fakeStore) Wall() time.Time { return time.Unix(1e9, 0).Add(s.elapsed) }
-
-// exhaust reserves keys like the given one until the budget is used up, and returns their number.
-func exhaust(ctx context.Context, like Key, ttl time.Duration) (n int) {
-	for ; n < 2*maxCounters; n++ {
-		key := like
-		key.Name += strconv.Itoa(n)
-		r := Reserve(ctx, key)
-		if !r.Granted() {
-			break
-		}
-		r.End(ttl)
+// grow adds 1 KiB to u for as long as ctx allows it, and returns the growth.
+func grow(ctx context.Context, u *Usage) int64 {
+	before := u.Size
+	for Allow(ctx, "store", *u) {
+		u.Size += 1 << 10
 	}
-	return n
+	return u.Size - before
 }
 
-func TestLimits(t *testing.T) {
-	s := new(fakeStore)
-	require.Zero(t, exhaust(t.Context(), Key{Store: s}, Forever))
-
-	ctx := With(t.Context(), 10)
-	require.Equal(t, 1040, exhaust(ctx, Key{Store: s}, Forever))
-	require.Equal(t, 1040, exhaust(ctx, Key{Store: s}, Forever), "expected the same keys to cost nothing more")
-	require.Zero(t, exhaust(ctx, Key{Store: s, DB: 1}, Forever))
-	require.Equal(t, 17_000, exhaust(ctx, Key{Store: s, Counter: true}, Forever))
-	require.Equal(t, 104, exhaust(ctx, Key{Store: new(fakeStore), Name: strings.Repeat("x", 9*128)}, Forever))
+func TestContextWithoutAllowance(t *testing.T) {
+	require.False(t, Enabled(t.Context()))
+	require.False(t, Allow(t.Context(), "store", Usage{Size: 2, Limit: 1}))
 }
 
-func TestKeyCountsUntilReservationsEndAndItExpires(t *testing.T) {
-	s := new(fakeStore)
-	ctx := With(t.Context(), 0)
-	first := Reserve(ctx, Key{Store: s, Name: "held"})
-	second := first.Clone()
-	third := first.Clone()
-	first.End(0)
-	require.Equal(t, 999, exhaust(ctx, Key{Store: s, Name: "a"}, time.Hour))
-	s.elapsed += time.Hour
-	require.Equal(t, 999, exhaust(ctx, Key{Store: s, Name: "b"}, time.Hour))
-
-	second.End(time.Minute)
-	third.End(time.Second)
-	s.elapsed += time.Minute - 1
-	require.Zero(t, exhaust(ctx, Key{Store: s, Name: "c"}, time.Hour))
-	s.elapsed++
-	require.Equal(t, 1, exhaust(ctx, Key{Store: s, Name: "c"}, time.Hour))
-}
-
-func TestConcurrentReservationsLeaveNothing(t *testing.T) {
-	s := new(fakeStore)
-	ctx := With(t.Context(), 0)
-	var wg sync.WaitGroup
-	for range 8 {
-		wg.Go(func() {
-			for i := range 1000 {
-				r := Reserve(ctx, Key{Store: s, Name: strconv.Itoa(i % 3)})
-				r.Clone().End(0)
-				r.End(0)
+func TestGrowthInOneYear(t *testing.T) {
+	for _, tc := range []struct {
+		name  string
+		usage Usage
+		want  int64
+	}{
+		{"small limit", Usage{Size: 1000 + 1, Limit: 1000}, 1<<20 + 13*extension},
+		{"large limit", Usage{Size: 1<<30 + 1, Limit: 1 << 30}, 16<<20 + 13*extension},
+		{"lowered limit", Usage{Size: 1 << 30, Limit: 1000}, 13 * extension},
+		{"full disk", Usage{Size: 1000}, 13 * extension},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx := With(t.Context())
+			var total int64
+			for range 365 * 24 {
+				total += grow(ctx, &tc.usage)
+				time.Sleep(time.Hour)
 			}
+			require.Equal(t, tc.want, total, tc.name)
 		})
 	}
-	wg.Wait()
-	require.Equal(t, 1000, exhaust(ctx, Key{Store: s, Name: "a"}, Forever))
+}
+
+func TestExtensionPassesGrowthOfOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := With(t.Context())
+		u := Usage{Size: 10 << 20, Limit: 1 << 20}
+		require.True(t, Allow(ctx, "store", u))
+
+		u.Size *= 2
+		require.False(t, Allow(ctx, "store", u))
+		require.True(t, Allow(ctx, "other store", u))
+		time.Sleep(firstDelay)
+		require.EqualValues(t, extension, grow(ctx, &u))
+	})
+}
+
+func TestCeilingFollowsShrinkingStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := With(t.Context())
+		u := Usage{Size: 100 << 20, Limit: 1 << 20}
+		grow(ctx, &u)
+		u.Size = 10 << 20
+		require.EqualValues(t, minMargin, grow(ctx, &u))
+
+		u.Size = u.Limit + 1
+		require.EqualValues(t, minMargin+extension, grow(ctx, &u), "expected the delay to be reset")
+	})
 }

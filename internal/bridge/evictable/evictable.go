@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/store"
@@ -64,6 +65,19 @@ type warnings struct {
 	// pending holds the first use of each subject while server is nil.
 	pending atomic.Pointer[map[subject]use]
 	mu      sync.Mutex // serializes changes; the maps are copied on write
+}
+
+// MaxMemory returns the memory limit of the store of t, or 0 if it has none. The limit of a server is that which Warn
+// has found, or 0 until then.
+func MaxMemory(t *command.Target) int64 {
+	e, remote := t.Client()
+	if remote == nil {
+		return e.Config().MaxMemory
+	}
+	if known := warningsOf(e).server.Load(); known != nil {
+		return known.config.MaxMemory
+	}
+	return 0
 }
 
 // Warn logs a warning if s could evict key, which belongs to the given kind of handle: "queue", "table" or "lock".

@@ -115,7 +115,7 @@ func (c *Caller) runInNewTx(ctx context.Context, s *lua.Script) (scriptErr error
 		} else {
 			client.AwaitMemory(ctx, eng)
 			if client.WriteErr == nil {
-				client.WriteErr = eng.Admit(ctx)
+				client.WriteErr = runner.Overcommit(ctx, eng, eng.Admit(ctx))
 			}
 		}
 	}

@@ -292,7 +292,8 @@ func (e *Evaluator) call(argv [][]byte) (cmd *command.Named, ran bool, err error
 
 // checkCall returns an error if the script may not call a command with flags f.
 func (e *Evaluator) checkCall(f command.Flags) error {
-	grows := !e.wrote && f.Has(command.DenyOOM) // a script that has written must be able to finish
+	// A script that has written must be able to finish.
+	needsRoom := !e.wrote && f.Has(command.DenyOOM) && !e.HasFlag(lua.AllowOOM)
 	switch writes := f.Has(command.Write); {
 	case e.client.remote && f.Has(command.WholeStore):
 		return command.ErrRemoteUnsupported
@@ -300,9 +301,9 @@ func (e *Evaluator) checkCall(f command.Flags) error {
 		return errCalledStale
 	case f.Has(command.Write|command.MayReplicate) && e.ReadOnly():
 		return errCalledWrites
-	case writes && e.writeErr != nil && (grows || !engine.OnlyGrowth(e.writeErr)):
+	case writes && e.writeErr != nil && (needsRoom || !engine.OnlyGrowth(e.writeErr)):
 		return e.writeErr
-	case e.oom && grows && !e.HasFlag(lua.AllowOOM):
+	case e.oom && needsRoom:
 		return engine.ErrNoMemory
 	case writes && !e.client.state.beginWrite():
 		return errKilled

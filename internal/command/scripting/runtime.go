@@ -11,6 +11,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/wire"
 )
@@ -94,7 +95,7 @@ type Client struct {
 // returning it, because the script may still be allowed to start. It sets c.OOM if not enough memory can be freed,
 // and c.WriteErr if ctx is done while eviction waits for another transaction.
 func (c *Client) AwaitMemory(ctx context.Context, eng *engine.Engine) {
-	err := eng.AwaitMemory(ctx)
+	err := runner.Overcommit(ctx, eng, eng.AwaitMemory(ctx))
 	c.OOM = err == engine.ErrNoMemory
 	if !c.OOM {
 		c.WriteErr = err

@@ -60,7 +60,7 @@ func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 	if e.Config().MaxMemory != 0 {
 		if !n.Has(Grows) {
 			e.TryEvict()
-		} else if err := e.Evict(); err != nil {
+		} else if err := e.Evict(); err != nil && Overcommit(ctx, e, err) != nil {
 			return err
 		}
 	}
@@ -69,7 +69,7 @@ func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 		return nil
 	}
 	if err := e.Admit(ctx); err != nil && !n.ExemptFrom(err) {
-		return err
+		return Overcommit(ctx, e, err)
 	}
 	return nil
 }
@@ -154,7 +154,7 @@ func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work
 // is tx. But if the work adds data, and other writers have used up the memory that Admit freed, it ends tx, evicts
 // again, and returns a new transaction on the same keys.
 func ensureMemory(ctx context.Context, tx *engine.Tx, n Needs, keys []engine.Key) (*engine.Tx, error) {
-	if !n.Has(Grows) || !tx.OverLimit() {
+	if !n.Has(Grows) || !tx.OverLimit() || mayExceedLimit(ctx, tx.Engine()) {
 		return tx, nil
 	}
 	return tx.AwaitMemory(ctx, keys...)

@@ -68,19 +68,25 @@ func (s *Session) Run(ctx context.Context, n Needs, keys []engine.Key, work Work
 func (s *Session) enter(ctx context.Context, n Needs, keys []engine.Key) (*engine.Tx, error) {
 	script := n.Has(Undo) && !n.Has(NoWrites) && !s.readOnly
 	s.full = false
+	overcommitted := false
 	for {
 		tx, err := s.lease.Enter(ctx, keys, n.Has(AllKeys))
 		if err != nil {
 			return nil, err
 		}
 		mayGrow := n.Has(Grows) || (script && !s.full)
-		if !mayGrow || !tx.OverLimit() {
+		if !mayGrow || overcommitted || !tx.OverLimit() {
 			return tx, nil
 		}
 
 		// Eviction locks arbitrary stripes, and would deadlock on those of this call.
+		e := tx.Engine()
 		s.lease.Leave()
 		err = s.lease.AwaitMemory(ctx)
+		if err != nil {
+			err = Overcommit(ctx, e, err)
+			overcommitted = err == nil
+		}
 		if err == engine.ErrNoMemory && !n.Has(Grows) {
 			s.full = true // the script runs, because it may only read or delete
 		} else if err != nil {

@@ -53,7 +53,7 @@ func (t *Transaction) IsFirst(s *Session) bool { return s == &t.first }
 func (t *Transaction) Update(ctx context.Context, e *engine.Engine, keys []engine.Key, p Options, fn Func) error {
 	rejected := Admit(ctx, e, 0)
 	if rejected == nil && !p.ReadOnly {
-		rejected = e.Admit(ctx)
+		rejected = Overcommit(ctx, e, e.Admit(ctx))
 	}
 	if rejected != nil && !engine.OnlyGrowth(rejected) {
 		return rejected

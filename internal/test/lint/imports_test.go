@@ -78,7 +78,7 @@ func layers() []row {
 		{"internal/durable/decompress", []string{"persist/...", "github.com/klauspost/compress/..."}},
 		{"internal/durable", []string{"internal/effect", "internal/engine", "internal/base/ctxcall", "internal/vfs/...", "persist/..."}},
 		{"internal/cache", []string{"internal/engine", "internal/base/ctxcall", "internal/pubsub", "internal/ds/tinylfu"}},
-		{"internal/engine/runner", []string{"internal/engine"}},
+		{"internal/engine/runner", []string{"internal/engine", "internal/base/overcommit"}},
 		{"internal/command/arg", []string{"internal/engine"}},
 		{"internal/command/reply", []string{"internal/wire"}},
 		{"internal/sharding", []string{"internal/cluster", "internal/engine"}},

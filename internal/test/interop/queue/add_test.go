@@ -203,7 +203,7 @@ func TestHandlersAddJobsToFullStore(t *testing.T) {
 		s := b.Open(t)
 		first := queue.New[int](s, "first", patient())
 		second := queue.New[[]byte](s, "second", patient())
-		const jobs = 8
+		const jobs = 50
 		for i := range jobs {
 			add(t, first, i)
 		}
@@ -222,7 +222,7 @@ func TestHandlersAddJobsToFullStore(t *testing.T) {
 			return err
 		})
 		require.Eventually(t, func() bool { return first.Counts().Failed > 0 }, hangTimeout, time.Millisecond)
-		require.Equal(t, queue.Stats{Ready: 5}, depth(t, second))
+		require.Less(t, depth(t, second).Ready, int64(jobs))
 
 		done := make(chan queue.Job[[]byte], jobs)
 		start(t, second, 1, sendTo(done, nil))

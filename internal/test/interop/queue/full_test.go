@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -20,6 +21,7 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/cluster"
+	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/limiter"
 	"github.com/residedb/reside/types/lock"
@@ -65,6 +67,18 @@ func fullDisk(t *testing.T) fullStore {
 	return fullStore{s, func() { addBallast(t, s, 100_000) }, store.ErrDisk}
 }
 
+// fullServedDisk returns a client of a server whose disk the test can fill.
+func fullServedDisk(t *testing.T) fullStore {
+	s := fullDisk(t)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	server := resp.NewServer(s.Store, resp.Options{})
+	go func() { _ = server.Serve(listener) }()
+	t.Cleanup(func() { _ = server.Close() })
+	s.Store = backend.Backend{Addrs: []string{listener.Addr().String()}}.Open(t)
+	return s
+}
+
 // addBallast adds incompressible values of the given size until s rejects one.
 func addBallast(t *testing.T, s *store.Store, size int) {
 	value := make([]byte, size)
@@ -82,17 +96,20 @@ func addBallast(t *testing.T, s *store.Store, size int) {
 func TestHandlersInFullStore(t *testing.T) {
 	t.Parallel()
 	for kind, open := range map[string]func(*testing.T) fullStore{
-		"memory":    fullMemory,
-		"disk":      fullDisk,
-		"raft":      fullRaft,
-		"redis":     func(t *testing.T) fullStore { return fullServer(t, oracle.StartRedis(t)) },
-		"redis-8.8": func(t *testing.T) fullStore { return fullServer(t, oracle.StartOther(t, "redis-8.8")) },
+		"memory":      fullMemory,
+		"disk":        fullDisk,
+		"served disk": fullServedDisk,
+		"raft":        fullRaft,
+		"redis":       func(t *testing.T) fullStore { return fullServer(t, oracle.StartRedis(t)) },
+		"redis-8.8":   func(t *testing.T) fullStore { return fullServer(t, oracle.StartOther(t, "redis-8.8")) },
 	} {
 		for name, test := range map[string]func(*testing.T, fullStore){
 			"contended lock": testFullContendedLock,
 			"refunds":        testFullRefunds,
-			"many locks":     testFullManyLocks,
-			"many buckets":   testFullManyBuckets,
+			"writes":         testFullWrites,
+			"transactions":   testFullTransactions,
+			"net growth":     testFullNetGrowth,
+			"schedule":       testFullSchedule,
 		} {
 			t.Run(kind+"/"+name, func(t *testing.T) { test(t, open(t)) })
 		}
@@ -131,15 +148,6 @@ func (s fullStore) handlerContext(t *testing.T) context.Context {
 	})
 	return receive(t, contexts)
 }
-
-func (s fullStore) count(t *testing.T, pattern string) int {
-	keys, err := s.Keys(t.Context(), pattern)
-	require.NoError(t, err)
-	return len(keys)
-}
-
-// oneWorkerBudget is the number of keys that a Run with one worker may add to a full store.
-const oneWorkerBudget = 1004
 
 func testFullContendedLock(t *testing.T, s fullStore) {
 	// Waiters neither poll nor see the lock expire, so each release must wake them.
@@ -187,49 +195,6 @@ func testFullRefunds(t *testing.T, s fullStore) {
 	cancelFirst() // leaves a gap
 	cancelSecond()
 	awaitDebt(1)
-}
-
-func testFullManyLocks(t *testing.T, s fullStore) {
-	ctx := s.handlerContext(t)
-	try := func(ctx context.Context, i int) (*lock.Lease, error) {
-		lease, _, err := lock.New(s.Store, "held:"+strconv.Itoa(i), lock.Options{TTL: time.Hour}).Try(ctx)
-		return lease, err
-	}
-	_, err := try(t.Context(), 0)
-	require.ErrorIs(t, err, s.errFull, "expected only handlers to exceed the limit")
-
-	var last *lock.Lease
-	for i := range oneWorkerBudget {
-		last, err = try(ctx, i)
-		require.NoError(t, err)
-	}
-	for i := range 50 {
-		_, err = try(ctx, oneWorkerBudget+i)
-		require.ErrorIs(t, err, s.errFull)
-		require.NoError(t, last.Release(ctx))
-		last, err = try(ctx, oneWorkerBudget+i)
-		require.NoError(t, err, "expected a release to make room")
-	}
-	require.Equal(t, oneWorkerBudget, s.count(t, "held:*"))
-}
-
-func testFullManyBuckets(t *testing.T, s fullStore) {
-	ctx := s.handlerContext(t)
-	rate, err := limiter.New(s.Store, "rate:", limiter.Limit{Rate: 2, Per: time.Hour})
-	require.NoError(t, err)
-	_, err = rate.Allow(t.Context(), "0")
-	require.ErrorIs(t, err, s.errFull, "expected only handlers to exceed the limit")
-
-	for i := range 3 * oneWorkerBudget {
-		_, err = rate.Allow(ctx, strconv.Itoa(i))
-	}
-	require.ErrorIs(t, err, s.errFull)
-	require.Equal(t, oneWorkerBudget, s.count(t, "rate:*"))
-	for _, want := range []bool{true, false} {
-		r, err := rate.Allow(ctx, "0")
-		require.NoError(t, err)
-		require.Equal(t, want, r.Allowed)
-	}
 }
 
 func TestLeaseIsRenewedInFullRedis(t *testing.T) {
@@ -282,66 +247,26 @@ func TestFinishedJobsMakeRoomForLongLivedKeys(t *testing.T) {
 	daily, err := limiter.New(s.Store, "rate:", limiter.Limit{Rate: 1, Per: 24 * time.Hour})
 	require.NoError(t, err)
 	var tenant atomic.Int64
-	s.drain(t, 4*oneWorkerBudget, 4, func(ctx context.Context) error {
+	s.drain(t, 4000, 4, func(ctx context.Context) error {
 		return daily.Wait(ctx, strconv.FormatInt(tenant.Add(1), 10))
 	})
 }
 
-// TestBudgetOfFullStoreRecovers checks that keys count while they may exist, and no longer.
-func TestBudgetOfFullStoreRecovers(t *testing.T) {
-	for name, use := range map[string]func(ctx context.Context, s *store.Store, key string) error{
-		"bucket": func(ctx context.Context, s *store.Store, key string) error {
-			rate, _ := limiter.New(s, "", limiter.Limit{Rate: 1})
-			return rate.Wait(ctx, key)
-		},
-		"lost lease": func(ctx context.Context, s *store.Store, key string) error {
-			_, err := lock.New(s, key, lock.Options{}).Wait(ctx)
-			_, _ = s.Delete(ctx, key)
-			return err
-		},
-		"canceled waiter": func(ctx context.Context, s *store.Store, key string) error {
-			l := lock.New(s, key, lock.Options{})
-			return l.Do(ctx, func(ctx context.Context, _ int64) error {
-				ctx, cancel := context.WithTimeout(ctx, time.Millisecond)
-				defer cancel()
-				if _, err := l.Wait(ctx); !errors.Is(err, context.DeadlineExceeded) {
-					return fmt.Errorf("expected a timeout: %w", err)
+func TestExpiredKeysRestoreAllowance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := fullMemory(t)
+		ctx := s.handlerContext(t)
+		rate, err := limiter.New(s.Store, strings.Repeat("x", 10_000), limiter.Limit{Rate: 1})
+		require.NoError(t, err)
+		for round := range 3 {
+			for i := range 200 {
+				_, err = rate.Allow(ctx, fmt.Sprint(round, i))
+				if i < 100 {
+					require.NoError(t, err)
 				}
-				return nil
-			})
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				s := fullMemory(t)
-				ctx := s.handlerContext(t)
-				long := strings.Repeat("x", 99*128) // counts as 100 keys
-				for round := range 3 {
-					for i := range 10 {
-						require.NoError(t, use(ctx, s.Store, fmt.Sprint(long, round, i)))
-					}
-					require.ErrorIs(t, use(ctx, s.Store, long), store.ErrNoMemory)
-					time.Sleep(time.Minute)
-				}
-			})
-		})
-	}
-}
-
-func TestCountersInFullStoreAreBounded(t *testing.T) {
-	t.Parallel()
-	s := fullMemory(t)
-	use := func(ctx context.Context, tenant int) error {
-		o := lock.Options{Prefix: fmt.Sprintf("%01000d:", tenant)}
-		return lock.New(s.Store, "k", o).Do(ctx, func(context.Context, int64) error { return nil })
-	}
-	require.NoError(t, use(t.Context(), -1))
-	ctx := s.handlerContext(t)
-	var err error
-	for tenant := range 3000 {
-		err = use(ctx, tenant)
-	}
-	require.ErrorIs(t, err, store.ErrNoMemory)
-	require.Less(t, s.Stats().Memory, int64(3<<20))
-	require.NoError(t, use(ctx, -1), "expected existing counters to remain usable")
+			}
+			require.ErrorIs(t, err, store.ErrNoMemory)
+			time.Sleep(2 * time.Second)
+		}
+	})
 }

@@ -104,6 +104,21 @@ func TestWriteToFullServerReclaimsRecords(t *testing.T) {
 	})
 }
 
+func TestFullServerReclaimsUnopenedTables(t *testing.T) {
+	eachServer(t, func(t *testing.T, addr string) {
+		admin := oracle.NodeAt(t, addr)
+		earlier := connect(t, remote.Options{}, addr)
+		records := filledUsers(t, earlier, 10).Keys()[0]
+		storeExpired(t, earlier, 11, 20)
+		require.NoError(t, earlier.Close())
+
+		s := connect(t, remote.Options{}, addr)
+		makeFull(admin)
+		require.ErrorIs(t, types.NewString[int](s, "k").Set(t.Context(), 1), store.ErrNoMemory)
+		admin.Until("the expired records are deleted", func() bool { return admin.Must("HLEN", records) == "11" })
+	})
+}
+
 func TestLostKey(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		ctx := t.Context()

@@ -17,7 +17,7 @@ type guard struct {
 	digest []byte
 }
 
-// commandGuard marks the digest of a command's result. commitLua repeats it.
+// commandGuard marks the digest of a command's result. The scripts repeat it.
 const commandGuard = "="
 
 // observeLua defines observe, which returns the digest of a guard and the reply of its XPENDING.
@@ -56,18 +56,21 @@ func observeCommand(key []byte, query Args) Args {
 	return eval(observeLua+`return {observe(KEYS[1], unpack(ARGV))}`, key, query...)
 }
 
-// commitLua returns 0 if a guard does not hold. Otherwise it runs the commands and returns 1. ARGV is the number of
-// guards, the guards (digest, key, query) and the commands, each preceded by its number of arguments.
-//
-// A script cannot be undone, so it checks all commands before it runs the first.
-const commitLua = observeLua + `local function observeCommand(key, name, ...)
+// observeCommandLua defines observeCommand, which returns the digest of a command's result.
+const observeCommandLua = `local function observeCommand(key, name, ...)
  local result = redis.call(name, key, ...)
  if type(result) == 'number' then result = string.format('%d', result) end
  if type(result) ~= 'table' then result = {result or nil} end
  for i, element in ipairs(result) do result[i] = #element .. ':' .. element end
  return '=' .. redis.sha1hex(table.concat(result))
 end
-local at = 2
+`
+
+// commitLua returns 0 if a guard does not hold. Otherwise it runs the commands and returns 1. ARGV is the number of
+// guards, the guards (digest, key, query) and the commands, each preceded by its number of arguments.
+//
+// A script cannot be undone, so it checks all commands before it runs the first.
+const commitLua = observeLua + observeCommandLua + `local at = 2
 for _ = 1, tonumber(ARGV[1]) do
  local n, digest = tonumber(ARGV[at]), ARGV[at + 1]
  local check = digest:sub(1, 1) == '=' and observeCommand or observe
@@ -96,15 +99,16 @@ const maxScriptArgs = 3002
 func (t *Tx) Writes() []Args { return t.queue }
 
 // Commit returns the commands that the caller must send between MULTI and EXEC to validate the transaction and
-// apply its writes. Pass the reply of EXEC to [Tx.Committed] to learn whether it succeeded.
-func (t *Tx) Commit() ([]Args, error) {
+// apply its writes. Pass the reply of EXEC to [Tx.Committed] to learn whether it succeeded. If allowOOM is true,
+// any writes are one script, which a full server accepts.
+func (t *Tx) Commit(allowOOM bool) ([]Args, error) {
 	t.deferExpirations()
-	if len(t.guards) == 0 || len(t.queue) == 0 {
+	if len(t.queue) == 0 || (len(t.guards) == 0 && !allowOOM) {
 		return append(t.Validate(), t.queue...), nil
 	}
 	// The shebang makes the server refuse the script as a whole if it cannot write.
 	shebang := "#!lua flags=allow-oom\n"
-	if slices.ContainsFunc(t.queue, t.mayGrow) {
+	if !allowOOM && t.MayGrow() {
 		shebang = "#!lua\n"
 	}
 	script := t.guardedScript("EVAL", shebang+commitLua)
@@ -120,10 +124,12 @@ func (t *Tx) Commit() ([]Args, error) {
 	return []Args{script}, nil
 }
 
-// mayGrow reports whether a full server rejects the command w.
-func (t *Tx) mayGrow(w Args) bool {
-	named, _ := t.config.Commands().FindCalled(w)
-	return named == nil || named.Meta().Flags.Has(command.DenyOOM)
+// MayGrow reports whether a full server rejects one of the transaction's writes.
+func (t *Tx) MayGrow() bool {
+	return slices.ContainsFunc(t.queue, func(w Args) bool {
+		named, _ := t.config.Commands().FindCalled(w)
+		return named == nil || named.Meta().Flags.Has(command.DenyOOM)
+	})
 }
 
 // Validate returns the commands, to be sent between MULTI and EXEC, that check the transaction's guards. Unlike

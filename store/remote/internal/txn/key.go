@@ -139,6 +139,7 @@ func (t *Tx) describe(ctx context.Context, keys []*key) error {
 		commands[0] = append(commands[0], k.B)
 		commands = append(commands, cmd("PEXPIRETIME", k.B), eval(describeLua, k.B, formatInt(t.config.Small)))
 	}
+	t.watched = append(t.watched, commands[0][1:]...)
 	replies, err := t.introduce(ctx, keys, commands)
 	for i := 0; i < len(keys) && err == nil; i++ {
 		deadline, described := replies[1+2*i], replies[2+2*i]

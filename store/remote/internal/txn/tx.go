@@ -51,6 +51,7 @@ type Tx struct {
 	session *runner.Session
 
 	keys    map[string]*key
+	watched [][]byte
 	queue   []Args
 	guards  []guard
 	notices []notice

@@ -36,8 +36,11 @@ type Table struct {
 }
 
 // NewTable returns the Table with the given key prefix and name.
-func NewTable(prefix, name string) *Table {
-	names := protected.Table.Names(prefix, protected.Tag(name))
+func NewTable(prefix, name string) *Table { return TableWithTag(prefix, protected.Tag(name)) }
+
+// TableWithTag returns the Table whose keys have the given prefix and hash tag.
+func TableWithTag(prefix, tag string) *Table {
+	names := protected.Table.Names(prefix, tag)
 	return &Table{records: engine.StringKey(names[0]), order: engine.StringKey(names[1])}
 }
 

@@ -1,0 +1,85 @@
+package engine
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// This file schedules the search for expired data that the engine cannot see, because its TTLs are part of a value.
+
+// A search visits all keys, so the pause after it is a multiple of its duration.
+const (
+	minReclaimPause    = time.Second
+	reclaimPauseFactor = 100
+	freedPauseFactor   = 4 // after a search that has deleted data, which accounts for most of its time
+)
+
+type reclaimer struct {
+	search func(db int) (freed bool) // nil for none
+
+	mu        sync.Mutex
+	done      chan struct{} // nil unless a search is running
+	freed     bool          // the result of the last search
+	notBefore time.Time
+}
+
+// SetReclaimer sets the function that StartReclaim runs, unless it is set. The first call must precede any write.
+func (e *Engine) SetReclaimer(search func(db int) (freed bool)) {
+	if e.reclaimer.search == nil {
+		e.reclaimer.search = search
+	}
+}
+
+// StartReclaim starts a search for expired data in the background, unless one is running or has ended recently. For the
+// engine of a remote store, db is the database to search. The caller may hold any lock.
+func (e *Engine) StartReclaim(db int) {
+	r := &e.reclaimer
+	if r.search == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.done == nil && !time.Now().Before(r.notBefore) {
+		r.done = make(chan struct{})
+		go e.Contained("reclaiming expired records", func() { r.run(db) })()
+	}
+}
+
+func (r *reclaimer) run(db int) {
+	began := time.Now()
+	freed := false
+	defer func() { // also after a panic
+		pause := reclaimPauseFactor * time.Since(began)
+		if freed {
+			pause = freedPauseFactor * time.Since(began)
+		}
+
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.notBefore = time.Now().Add(max(pause, minReclaimPause))
+		r.freed = freed
+		close(r.done)
+		r.done = nil
+	}()
+	freed = r.search(db)
+}
+
+// AwaitReclaim waits until no search is running or ctx is done. It reports whether the latest search may have freed
+// memory. The caller must not hold a transaction.
+func (e *Engine) AwaitReclaim(ctx context.Context) bool {
+	r := &e.reclaimer
+	r.mu.Lock()
+	done := r.done
+	freed := r.freed
+	r.mu.Unlock()
+	if done == nil {
+		return freed
+	}
+
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+	return true
+}
