@@ -17,6 +17,7 @@ const (
 
 type reclaimer struct {
 	search func(db int) (freed bool) // nil for none
+	clock  SystemClock               // not the engine's, which may stand still or jump, and must not be called under a lock
 
 	mu        sync.Mutex
 	done      chan struct{} // nil unless a search is running
@@ -40,24 +41,25 @@ func (e *Engine) StartReclaim(db int) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.done == nil && !time.Now().Before(r.notBefore) {
+	if r.done == nil && !r.clock.Now().Before(r.notBefore) {
 		r.done = make(chan struct{})
 		go e.Contained("reclaiming expired records", func() { r.run(db) })()
 	}
 }
 
 func (r *reclaimer) run(db int) {
-	began := time.Now()
+	began := r.clock.Now()
 	freed := false
 	defer func() { // also after a panic
-		pause := reclaimPauseFactor * time.Since(began)
+		took := r.clock.Now().Sub(began)
+		pause := reclaimPauseFactor * took
 		if freed {
-			pause = freedPauseFactor * time.Since(began)
+			pause = freedPauseFactor * took
 		}
 
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.notBefore = time.Now().Add(max(pause, minReclaimPause))
+		r.notBefore = r.clock.Now().Add(max(pause, minReclaimPause))
 		r.freed = freed
 		close(r.done)
 		r.done = nil

@@ -95,7 +95,7 @@ func layers() []row {
 		{"internal/repl/replica", []string{"internal/ds/...", "internal/command", "internal/command/arg", "internal/durable", "internal/effect", "internal/engine", "internal/command/replay", "internal/command/replay/eval", "internal/command/replay/omit", "internal/repl/propagate", "internal/repl", "internal/engine/runner", "internal/wire/transport", "internal/wire", "internal/vfs/...", "persist/..."}},
 		{"internal/server", []string{"internal/sharding", "internal/acl", "internal/base/splitargs", "internal/cluster", "internal/command", "internal/command/scripting", "persist/...", "internal/ds/...", "internal/command/arg", "internal/command/reply", "internal/durable", "internal/engine", "internal/lua", "internal/engine/runner", "internal/wire/transport", "internal/wire", "internal/engine/event", "internal/base/glob", "internal/pubsub",
 			"internal/repl/propagate", "internal/repl", "internal/repl/replica", "internal/base/redisconf", "internal/vfs/..."}},
-		{"store", []string{"internal/command", "internal/command/replay", "internal/command/replay/omit", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/runner", "internal/ds/...", "internal/effect",
+		{"store", []string{"internal/engine/protected", "internal/command", "internal/command/replay", "internal/command/replay/omit", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/runner", "internal/ds/...", "internal/effect",
 			"internal/engine/event", "internal/base/glob", "internal/pubsub", "internal/vfs/...", "internal/wire", "internal/durable", "internal/repl/changefeed", "internal/repl", "internal/base/ctxcall", "persist/...", "replicate/...", xxhash}},
 		{"internal/bridge", []string{"internal/sharding", "store", "internal/command", "internal/durable", "internal/engine", "internal/repl"}},
 		{"store/resp", []string{"internal/bridge", "internal/cluster", "store", "internal/server", "internal/command", "internal/wire/transport"}},
@@ -111,7 +111,7 @@ func layers() []row {
 			"internal/command/arg", "internal/command/replay/eval", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
 		{"store/script", []string{"internal/bridge/scripterr", "internal/bridge/scriptrun", "store", "internal/server"}},
 		{"types/lock", []string{"internal/base/overcommit", "internal/base/ctxcall", "internal/bridge/evictable", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "internal/engine/protected", "types", "store", "internal/bridge/scriptrun", "internal/cluster"}},
-		{"types/limiter", []string{"internal/base/overcommit", "internal/base/ctxcall", "internal/cluster", "internal/command", "internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "internal/bridge/scriptrun"}},
+		{"types/limiter", []string{"internal/base/ctxcall", "internal/cluster", "internal/command", "internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "internal/bridge/scriptrun"}},
 		{"types/queue/internal/cron", nil},
 		{"types/queue/internal/mask", nil},
 		{"types/queue", []string{"internal/base/overcommit", xxhash, "internal/bridge/evictable", "types/queue/internal/cron", "types/queue/internal/mask", "internal/sharding", "internal/engine/runner", "internal/engine/protected", "internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "internal/bridge/scriptrun", "internal/command", "internal/engine"}},
@@ -125,7 +125,7 @@ func layers() []row {
 			"internal/base/glob", "internal/ds/...", "internal/command", "internal/command/arg", "types", "types/queue"}},
 		{"store/remote/internal/txn", []string{"internal/ds/...", "internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/event",
 			"internal/command/replay", "internal/repl/propagate", "internal/engine/protected", "internal/engine/runner", "internal/wire"}},
-		{"store/remote", []string{"internal/sharding", "internal/bridge", "store/remote/internal/txn", "store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/event", "internal/base/glob", "internal/pubsub",
+		{"store/remote", []string{"internal/base/overcommit", "internal/sharding", "internal/bridge", "store/remote/internal/txn", "store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/event", "internal/base/glob", "internal/pubsub",
 			"internal/command/replay", "internal/repl/propagate", "internal/wire/bufconn", "internal/base/asynclog", "internal/engine/runner", "internal/cluster", "internal/wire/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
 		{"store/metrics/...", []string{"internal/sharding", "internal/base/ctxcall", "internal/bridge", "internal/command", "internal/command/arg",
 			"types", "types/queue", "store", "replicate/psync", "*"}}, // in its own module
