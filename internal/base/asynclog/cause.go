@@ -61,7 +61,7 @@ func (l *Log) parts(list []string, err error) []string {
 	if inner := errors.Unwrap(err); inner != nil {
 		return l.parts(list, inner)
 	}
-	for _, known := range l.known {
+	for _, known := range slices.Concat(l.known, standard) {
 		if errors.Is(err, known) {
 			return append(list, known.Error())
 		}

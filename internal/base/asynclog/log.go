@@ -1,6 +1,9 @@
 // Package asynclog passes a store's log records to the program's slog.Logger, with rate limiting and without stored
 // data. Callers may log while holding any lock: the handler runs in a separate goroutine, which exists only while
 // records are queued.
+//
+// If the program has set no logger, a Log is in default mode, and writes errors and warnings to slog.Default. A healthy
+// program must print nothing, so a warning that needs no action has the level [Routine] or [Retrying].
 package asynclog
 
 import (
@@ -24,7 +27,7 @@ const (
 type Log struct {
 	Scripts bool // log the output of scripts, which may contain values; set before first use
 
-	handler slog.Handler
+	handler slog.Handler // nil in default mode
 	slow    time.Duration
 	known   []error
 
@@ -32,37 +35,76 @@ type Log struct {
 	closed  bool
 	began   time.Time // start of the current period
 	topics  map[string]*topic
-	timer   *time.Timer // ends a period in which records were suppressed
-	queue   []slog.Record
+	armed   bool // a timer will end the period, because records were suppressed
+	queue   []record
 	dropped int
 	drained chan struct{} // closed when the queue is empty; nil while the drain goroutine is not running
+
+	retrying map[string]time.Time // by topic: when default mode next logs a Retrying record
+	stacks   map[callStack]bool   // the calls that Misuse has seen
+	misuses  map[string]bool      // the messages and call sites that Misuse has logged
+}
+
+// A record is a log record with its destination, because slog.Default can change while the record waits.
+type record struct {
+	slog.Record
+	handler slog.Handler
 }
 
 // topic is the rate-limiting state of one subject in the current period.
 type topic struct {
 	count int
-	last  slog.Record
+	last  record
 }
 
-// New returns a Log that writes to logger. The parameter slow is the duration from which a transaction is logged as
-// slow; a negative value disables timing. The parameter known lists errors whose texts are safe to log.
+// New returns a Log that writes to logger, or a Log in default mode if logger is nil. The parameter slow is the
+// duration from which a transaction is logged as slow; a negative value disables timing. The parameter known lists
+// errors whose texts are safe to log.
 func New(logger *slog.Logger, slow time.Duration, known ...error) *Log {
-	return &Log{handler: logger.Handler(), slow: slow, known: slices.Concat(known, standard), topics: map[string]*topic{}}
+	if logger == PanicsOnly {
+		return nil
+	}
+	l := &Log{slow: slow, known: known}
+	if logger != nil {
+		l.handler = logger.Handler()
+	}
+	return l
 }
 
 // Emit logs a message. Messages with the same topicName share a rate limit. The args are as for slog.Logger.Log,
 // except that errors are formatted by l.Cause, which omits text that may contain stored data.
 func (l *Log) Emit(topicName string, level slog.Level, message string, args ...any) {
-	if l == nil {
+	if !l.Enabled(level) {
 		return
 	}
+	if level == Retrying && l.IsDefault() && !l.keepsFailing(topicName) {
+		return
+	}
+	if level == Routine || level == Retrying {
+		level = slog.LevelWarn
+	}
+	l.emit(topicName, level, message, args...)
+}
+
+// newRecord returns a record without attributes. In default mode, its message says that it comes from Reside.
+func (l *Log) newRecord(level slog.Level, message string) record {
+	handler := l.handler
+	if l.IsDefault() {
+		handler = slog.Default().Handler()
+		message = "reside: " + message
+	}
+	return record{slog.NewRecord(time.Now(), level, message, 0), handler}
+}
+
+// emit is like Emit, but does not filter by level.
+func (l *Log) emit(topicName string, level slog.Level, message string, args ...any) {
 	args = slices.Clone(args)
 	for i, arg := range args {
 		if err, ok := arg.(error); ok {
 			args[i] = l.Cause(err)
 		}
 	}
-	r := slog.NewRecord(time.Now(), level, message, 0)
+	r := l.newRecord(level, message)
 	r.Add(args...)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -73,9 +115,13 @@ func (l *Log) Emit(topicName string, level slog.Level, message string, args ...a
 
 // admit queues r for the log handler, or suppresses it if the messages with this topicName have exceeded their rate
 // limit. l.mu must be held.
-func (l *Log) admit(topicName string, r slog.Record) {
-	if r.Time.Sub(l.began) >= period {
+func (l *Log) admit(topicName string, r record) {
+	// The time can go backward if a store is used both inside and outside a synctest bubble.
+	if r.Time.Sub(l.began).Abs() >= period {
 		l.endPeriod()
+	}
+	if l.topics == nil {
+		l.topics = map[string]*topic{}
 	}
 	if l.topics[topicName] == nil && len(l.topics) >= maxTopics {
 		topicName = ""
@@ -91,13 +137,20 @@ func (l *Log) admit(topicName string, r slog.Record) {
 		return
 	}
 	t.last = r
-	if l.timer == nil {
-		l.timer = time.AfterFunc(period-time.Since(l.began), func() {
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			l.endPeriod()
-		})
+	if l.armed {
+		return
 	}
+
+	// The timer is never stopped, because that is fatal outside the synctest bubble that has started it.
+	l.armed = true
+	began := l.began
+	time.AfterFunc(period-time.Since(began), func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.began.Equal(began) {
+			l.endPeriod()
+		}
+	})
 }
 
 // endPeriod ends the current rate-limiting period and starts a new one. For each topic that exceeded its limit, it
@@ -110,15 +163,12 @@ func (l *Log) endPeriod() {
 		}
 	}
 	clear(l.topics)
-	if l.timer != nil {
-		l.timer.Stop()
-	}
 	l.began = time.Now()
-	l.timer = nil
+	l.armed = false
 }
 
 // push queues r for the handler, dropping the oldest record if the queue is full. l.mu must be held.
-func (l *Log) push(r slog.Record) {
+func (l *Log) push(r record) {
 	l.queue = append(l.queue, r)
 	if len(l.queue) > maxQueued {
 		l.queue = l.queue[1:]
@@ -137,19 +187,19 @@ func (l *Log) drain() {
 		if !ok {
 			return
 		}
-		if l.handler.Enabled(ctx, r.Level) {
-			_ = l.handler.Handle(ctx, r) // ignored, as in slog.Logger
+		if r.handler.Enabled(ctx, r.Level) {
+			_ = r.handler.Handle(ctx, r.Record) // ignored, as in slog.Logger
 		}
 	}
 }
 
 // pop removes and returns the next record. If ok is false, the queue is empty and the drain goroutine must exit.
-func (l *Log) pop() (r slog.Record, ok bool) {
+func (l *Log) pop() (r record, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
 	case l.dropped > 0:
-		r = slog.NewRecord(time.Now(), slog.LevelWarn, "log records dropped: handler too slow", 0)
+		r = l.newRecord(slog.LevelWarn, "log records dropped: handler too slow")
 		r.Add("skipped", l.dropped)
 		l.dropped = 0
 	case len(l.queue) > 0:

@@ -60,11 +60,19 @@ func (l *Log) EmitPanic(task string, value any, attrs ...any) {
 	}
 	args := []any{"task", task, "panic", DescribePanic(cause), "stack", withoutArguments(stack)}
 	args = append(args, attrs...)
-	if l == nil {
+	closedDefault := l.IsDefault() && l.isClosed()
+	if l == nil || closedDefault {
 		slog.Error("reside: panic contained", args...)
-	} else {
-		l.Emit("panic "+task, slog.LevelError, "panic contained", args...)
+		return
 	}
+	l.Emit("panic "+task, slog.LevelError, "panic contained", args...)
+	l.FlushDefault()
+}
+
+func (l *Log) isClosed() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.closed
 }
 
 // DescribePanic returns the text of a runtime error, and only the type of any other value.

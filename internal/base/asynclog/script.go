@@ -11,6 +11,6 @@ const maxScriptText = 1024
 // Script logs a message that a script passed to redis.log, if l.Scripts is set.
 func (l *Log) Script(level slog.Level, text string) {
 	if l != nil && l.Scripts {
-		l.Emit("script "+level.String(), level, "script called redis.log", "text", strings.Clone(text[:min(len(text), maxScriptText)]))
+		l.emit("script "+level.String(), level, "script called redis.log", "text", strings.Clone(text[:min(len(text), maxScriptText)]))
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // Timing reports whether transactions are timed.
-func (l *Log) Timing() bool { return l != nil && l.slow >= 0 }
+func (l *Log) Timing() bool { return l != nil && l.slow >= 0 && l.handler != slog.DiscardHandler }
 
 // A Stopwatch times a transaction. It uses the system clock, because a test clock may jump.
 type Stopwatch struct {
@@ -28,17 +28,17 @@ func (s Stopwatch) Stop(kind string) {
 		return
 	}
 	args := []any{"kind", kind, "took", took}
-	at := caller()
+	at := Caller()
 	if at != "" {
 		args = append(args, "caller", at)
 	}
 	s.log.Emit(kind+at, slog.LevelWarn, "slow transaction", args...)
 }
 
-// caller returns the file and line at which the program called the library, or "" in a goroutine that the library
+// Caller returns the file and line at which the program called the library, or "" in a goroutine that the library
 // started.
-func caller() string {
-	var stack [32]uintptr
+func Caller() string {
+	var stack [64]uintptr
 	frames := runtime.CallersFrames(stack[:runtime.Callers(2, stack[:])])
 	for more := true; more; {
 		var f runtime.Frame

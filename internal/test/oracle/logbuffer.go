@@ -1,9 +1,11 @@
 package oracle
 
 import (
+	"log"
 	"log/slog"
 	"strings"
 	"sync"
+	"testing"
 )
 
 // LogBuffer collects log output, one line per record. It is safe for concurrent use.
@@ -31,3 +33,18 @@ func (h *LogBuffer) String() string {
 
 // Count returns the number of occurrences of text in the logged output.
 func (h *LogBuffer) Count(text string) int { return strings.Count(h.String(), text) }
+
+// DefaultLog collects the output of slog.Default until t ends. t must not be parallel.
+func DefaultLog(t testing.TB) *LogBuffer {
+	logger := slog.Default()
+	output := log.Writer()
+	flags := log.Flags()
+	t.Cleanup(func() {
+		slog.SetDefault(logger)
+		log.SetOutput(output) // SetDefault redirects package log, but does not restore it
+		log.SetFlags(flags)
+	})
+	h := new(LogBuffer)
+	slog.SetDefault(h.Logger())
+	return h
+}
