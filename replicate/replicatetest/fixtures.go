@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
@@ -55,7 +56,7 @@ func newFixtures(ctx context.Context) (m *fixtures, err error) {
 // newHistory runs a random workload on a new store and records it. It runs stepsBefore operations, captures a
 // snapshot, and then captures the records of stepsAfter further operations.
 func newHistory(ctx context.Context, seed uint64, stepsBefore, stepsAfter int) (*history, error) {
-	s := store.New(store.Options{Seed: 1})
+	s := store.New(store.Options{Seed: 1, Logger: asynclog.PanicsOnly})
 	p := program{rand.New(rand.NewPCG(seed, 21)), s}
 	t := &recorder{history: history{digests: map[int64]string{}}}
 	err := p.run(ctx, stepsBefore)

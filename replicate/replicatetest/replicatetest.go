@@ -17,6 +17,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
@@ -51,7 +52,7 @@ func TestFollower(t *testing.T, newFollower func(t *testing.T) Subject) {
 // chunks and then applying records. The chunks of each part must be in order. about.History must be an ID from
 // [replicate.NewHistory], as it is in the snapshots that a follower receives. O(total size).
 func DigestOf(ctx context.Context, about persist.Snapshot, chunks []persist.Chunk, records []persist.Record) (string, error) {
-	s := store.New(store.Options{Follower: true, Databases: about.Databases})
+	s := store.New(store.Options{Follower: true, Databases: about.Databases, Logger: asynclog.PanicsOnly})
 	f := s.Follower()
 	_, err := f.State(ctx)
 	if err == nil {

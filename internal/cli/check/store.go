@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/file"
@@ -69,6 +70,7 @@ func fixStore(ctx context.Context, c *console.Console, dir string) (Result, erro
 		return store.OpenContext(ctx, dir, store.Options{
 			Databases:  databases,
 			Follower:   true,
+			Logger:     asynclog.PanicsOnly,
 			Durability: store.Durability{Repair: true, GrowthPercent: -1},
 		})
 	})

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
@@ -45,6 +46,7 @@ func Create(ctx context.Context, dir string, o store.Options, fill func(*store.S
 	if err := errors.Join(lock.Close(), os.RemoveAll(tmp)); err != nil { // left by a killed process
 		return err
 	}
+	o.Logger = asynclog.PanicsOnly
 	s, err := store.OpenContext(ctx, tmp, o)
 	if err == nil {
 		err = errors.Join(fill(s), s.Close())

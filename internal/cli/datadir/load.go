@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/cli/file"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
@@ -37,6 +39,7 @@ func (v *View) load(ctx context.Context, at store.Point, o store.Options, archiv
 		return nil, err
 	}
 	archives = append(archives, v)
+	o.Logger = cmp.Or(o.Logger, asynclog.PanicsOnly)
 	s, err := file.OpenSized(ctx, func(databases int) (*store.Store, error) {
 		defer v.Metered("reading")()
 		var base io.Reader

@@ -10,6 +10,7 @@ import (
 	"io"
 	"path/filepath"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/file"
@@ -47,7 +48,7 @@ func (o *Options) Load(ctx context.Context, name string) (*store.Store, error) {
 
 // load reads a file into a new in-memory store with the given number of databases.
 func (o *Options) load(ctx context.Context, name string, databases int) (*store.Store, error) {
-	s := store.New(store.Options{Databases: databases})
+	s := store.New(store.Options{Databases: databases, Logger: asynclog.PanicsOnly})
 	if err := o.Read(ctx, s, name); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/file"
 	"github.com/residedb/reside/internal/wire/client"
@@ -46,7 +47,8 @@ type merger struct {
 
 // merged returns an in-memory store with the keys of all named files, and only as many databases as they need.
 func (o *Options) merged(ctx context.Context, names []string, rule Rule) (*store.Store, error) {
-	m := merger{Options: o, rule: rule, all: store.New(store.Options{Databases: o.Databases}), libraries: map[string]string{}}
+	all := store.New(store.Options{Databases: o.Databases, Logger: asynclog.PanicsOnly})
+	m := merger{Options: o, rule: rule, all: all, libraries: map[string]string{}}
 	for _, name := range names {
 		if err := m.add(ctx, name); err != nil {
 			return nil, errors.Join(err, m.all.Close())

@@ -6,6 +6,7 @@ import (
 	"io"
 	"sync"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store"
@@ -28,7 +29,7 @@ func resized(ctx context.Context, s *store.Store, databases int) (*store.Store, 
 		return err
 	})
 	after := piped(func(w io.Writer) error { return relabel(w, before, databases) })
-	to := store.New(store.Options{Databases: databases})
+	to := store.New(store.Options{Databases: databases, Logger: asynclog.PanicsOnly})
 	if err := errors.Join(to.Restore(ctx, after), after.Close(), before.Close()); err != nil {
 		return nil, errors.Join(err, to.Close())
 	}

@@ -40,7 +40,7 @@ func (p *Plan) openOrImport(ctx context.Context) (st *store.Store, err error) {
 	}
 	o := p.Store // writable for the import, and saved once
 	o.Follower = false
-	o.Durability = store.Durability{NoLog: !p.appendOnly}
+	o.Durability = store.Durability{}
 	if p.Dir == "" {
 		st = store.New(o)
 		if err := p.importFile(ctx, st, left[0]); err != nil {
@@ -48,7 +48,7 @@ func (p *Plan) openOrImport(ctx context.Context) (st *store.Store, err error) {
 		}
 		return st, nil
 	}
-	o.Logger = nil
+	o.Durability.NoLog = !p.appendOnly
 	if err := datadir.Create(ctx, p.Dir, o, func(s *store.Store) error { return p.importFile(ctx, s, left[0]) }); err != nil {
 		return nil, err
 	}

@@ -12,7 +12,9 @@ import (
 // Open opens the store in o.Dir, or in memory if that is empty. It prints the progress of recovery to o.Out.
 func (o *Options) Open(ctx context.Context) (*store.Store, error) {
 	if o.Dir == "" {
-		return store.New(o.Store), nil
+		inMemory := o.Store
+		inMemory.Durability = store.Durability{}
+		return store.New(inMemory), nil
 	}
 	o.Store.Durability.Progress = progress(o.Out, time.Now())
 	return store.OpenContext(ctx, o.Dir, o.Store)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/base/redisconf"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/cli/conf"
@@ -92,7 +93,7 @@ func NewPlan(c *console.Console, args []string) (*Plan, error) {
 
 // applyLines applies all lines of the configuration. It validates the server's parameters on a temporary server.
 func (p *Plan) applyLines() error {
-	s := store.New(store.Options{})
+	s := store.New(store.Options{Logger: asynclog.PanicsOnly})
 	trial := newServer(s, resp.Options{})
 	err := p.config.Apply(func(l redisconf.Line) error {
 		p.last[l.Name] = l

@@ -34,7 +34,7 @@ type Cluster struct {
 //
 // If configure is not nil, Start calls it once for each node to adjust its options, in which Peers, Secret and Size are
 // already set. Addr, Listener and Dial are ignored. For a node that keeps its data across a restart, set Dir to
-// t.TempDir().
+// t.TempDir(). The nodes log only panics, unless configure changes Logger.
 func Start(t testing.TB, n int, configure func(node int, o *cluster.Options)) *Cluster {
 	t.Helper()
 	if n < 1 {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/file"
 	"github.com/residedb/reside/persist/snapshot"
@@ -174,7 +175,9 @@ func (a *app) restore() *cli.Command {
 		}
 
 		dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return s.Dial(ctx, addr, rpc.Commands) }
-		dst := remote.New(remote.Options{Addresses: []string{a.addr}, Dial: dial, Timeout: time.Minute})
+		dst := remote.New(remote.Options{
+			Addresses: []string{a.addr}, Dial: dial, Timeout: time.Minute, Logger: asynclog.PanicsOnly,
+		})
 		keys, err := backup.Restore(ctx, dst, in, flush)
 		if errors.Is(err, backup.ErrNotEmpty) {
 			err = errors.New("the cluster is not empty; pass --flush to delete its keys and function libraries")

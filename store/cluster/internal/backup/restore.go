@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/scripting"
@@ -39,7 +40,7 @@ func Restore(ctx context.Context, dst *store.Store, backup io.Reader, flush bool
 		return 0, ErrNotEmpty
 	}
 
-	r := &restorer{dst: dst, src: store.New(store.Options{})}
+	r := &restorer{dst: dst, src: store.New(store.Options{Logger: asynclog.PanicsOnly})}
 	defer func() { err = errors.Join(err, r.src.Close()) }()
 	if err := r.load(ctx, backup); err != nil {
 		return 0, err

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/store/cluster"
 )
 
@@ -48,6 +49,7 @@ func Start(t testing.TB, n int, configure func(*cluster.Options)) *Cluster {
 
 func (c *Cluster) reserve(size int) int {
 	o := cluster.Options{Secret: Secret, Peers: c.Peers, Size: min(size, 3), Timeout: time.Second}
+	o.Logger = asynclog.PanicsOnly // Kill and Close look like crashes
 	if c.configure != nil {
 		c.configure(&o)
 	}
