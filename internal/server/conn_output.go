@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/residedb/reside/internal/command"
@@ -38,6 +39,7 @@ func (c *conn) flush() bool {
 	}
 	limit := c.outputLimit()
 	if limit.hard > 0 && n+c.sock.Buffered() > limit.hard {
+		c.logSlowReader()
 		c.abortConn()
 		return false
 	}
@@ -178,4 +180,10 @@ func (c *conn) failReplies(text string) {
 		c.srv.stats.fail(text)
 		c.out.Error(text)
 	}
+}
+
+// logSlowReader logs that the client is disconnected because its unread replies and messages exceed the hard limit.
+func (c *conn) logSlowReader() {
+	c.srv.eng.Log().Emit("output limit", slog.LevelWarn,
+		"client disconnected: unread output exceeds client-output-buffer-limit", "client", c.id)
 }

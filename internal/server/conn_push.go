@@ -108,6 +108,7 @@ func (c *conn) enforcePushLimit(lane pushLane) {
 	waiting := c.sock.Buffered()
 	limit := c.srv.settings.Load().output[pubsubClass]
 	if limit.hard > 0 && min(p.pushed, waiting)+int64(p.out.Len()) > limit.hard {
+		c.logSlowReader()
 		c.disconnect()
 	} else if lane == published && limit.soft > 0 && waiting > limit.soft {
 		c.sock.EnforceSoftLimit(limit.soft, limit.within)

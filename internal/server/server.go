@@ -196,7 +196,7 @@ func (s *Server) Serve(l net.Listener) error {
 	if portOf(l.Addr()) != 0 {
 		s.startFirstLink()
 	}
-	err := transport.Accept(l, s.shutting, s.ServeConn)
+	err := transport.Accept(l, s.shutting, s.eng.Log(), s.ServeConn)
 	if s.Closing() {
 		return ErrClosed
 	}

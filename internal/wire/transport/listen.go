@@ -2,16 +2,18 @@ package transport
 
 import (
 	"errors"
+	"log/slog"
 	"net"
 	"syscall"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/base/neterr"
 )
 
-// Accept calls handle for each connection that l accepts. It retries temporary errors with exponential backoff. It
-// returns the listener's error if that is permanent, or if done is closed during a backoff.
-func Accept(l net.Listener, done <-chan struct{}, handle func(net.Conn)) error {
+// Accept calls handle for each connection that l accepts. It logs temporary errors, and retries with exponential
+// backoff. It returns the listener's error if that is permanent, or if done is closed during a backoff.
+func Accept(l net.Listener, done <-chan struct{}, log *asynclog.Log, handle func(net.Conn)) error {
 	wait := minBackoff
 	for {
 		nc, err := l.Accept()
@@ -23,6 +25,9 @@ func Accept(l net.Listener, done <-chan struct{}, handle func(net.Conn)) error {
 			return err
 		default:
 			wait = min(2*wait, maxBackoff)
+			if wait == maxBackoff { // a single failure may be the fault of one client
+				log.Emit("accept", slog.LevelWarn, "cannot accept connections", "error", err)
+			}
 		}
 	}
 }

@@ -8,8 +8,12 @@ import (
 	"runtime"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // flakyListener returns the next error of errs before each connection.
@@ -39,7 +43,7 @@ var acceptErrors = []error{
 // accept runs Accept in a goroutine, closes each connection, and sends Accept's result on the returned channel.
 func accept(l net.Listener, over <-chan struct{}) (ended <-chan error) {
 	result := make(chan error, 1)
-	go func() { result <- Accept(l, over, func(nc net.Conn) { _ = nc.Close() }) }()
+	go func() { result <- Accept(l, over, nil, func(nc net.Conn) { _ = nc.Close() }) }()
 	return result
 }
 
@@ -108,4 +112,29 @@ func TestCloseListenerReleasesAddress(t *testing.T) {
 		default:
 		}
 	}
+}
+
+func TestDefaultLogHasFailingAccept(t *testing.T) {
+	log := oracle.DefaultLog(t)
+	for failures, logged := range map[int]int{3: 0, 8: 1} {
+		before := log.Count("cannot accept connections")
+		synctest.Test(t, func(t *testing.T) {
+			require.ErrorIs(t, Accept(&exhaustedListener{failures: failures}, nil, asynclog.New(nil, -1), nil), net.ErrClosed)
+		})
+		require.Equal(t, before+logged, log.Count("cannot accept connections"))
+	}
+}
+
+// An exhaustedListener lacks file descriptors a number of times in a row, and is then closed.
+type exhaustedListener struct {
+	net.Listener
+	failures int
+}
+
+func (l *exhaustedListener) Accept() (net.Conn, error) {
+	if l.failures == 0 {
+		return nil, net.ErrClosed
+	}
+	l.failures--
+	return nil, syscall.EMFILE
 }

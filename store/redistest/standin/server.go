@@ -68,7 +68,7 @@ func NewServer(b *Backend, l net.Listener, h Hook) *Server {
 		s.bare = true
 	}
 	if l != nil {
-		s.running.Go(func() { _ = transport.Accept(l, s.closed, s.ServeConn) })
+		s.running.Go(func() { _ = transport.Accept(l, s.closed, nil, s.ServeConn) })
 	}
 	return s
 }

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"os"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	wire "github.com/residedb/reside/internal/wire/transport"
 )
 
@@ -43,7 +43,7 @@ func (t *Transport) Serve(l net.Listener) error {
 	defer context.AfterFunc(t.ctx, closeListener)()
 
 	silent := make(chan struct{}, maxSilent)
-	err := wire.Accept(l, t.ctx.Done(), func(c net.Conn) {
+	err := wire.Accept(l, t.ctx.Done(), t.config.Log, func(c net.Conn) {
 		silent <- struct{}{}
 		t.running.Add(1)
 		go func() {
@@ -122,7 +122,7 @@ func (t *Transport) authenticate(c net.Conn) (*handshake, hello, error) {
 	greeting, err := h.accept()
 	_ = c.SetDeadline(time.Time{})
 	if err != nil && !errors.Is(err, io.EOF) && !t.isClosed() {
-		t.config.Log.Emit("peer refused", slog.LevelWarn, "refused a peer's connection",
+		t.config.Log.Emit("peer refused", asynclog.WarnIf(isMisconfigured(err)), "refused a peer's connection",
 			"addr", fmt.Sprint(c.RemoteAddr()), "error", err)
 	}
 	return h, greeting, err

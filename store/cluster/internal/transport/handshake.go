@@ -252,3 +252,10 @@ func (h *handshake) send(role byte, message []byte) error {
 	_, err := h.conn.Write(append(message, h.prove(role, message)...))
 	return err
 }
+
+// isMisconfigured reports whether a connection has failed because of the nodes' settings or versions. Other failures
+// are normal while nodes start and stop.
+func isMisconfigured(err error) bool {
+	return errors.Is(err, ErrSecret) || errors.Is(err, ErrVersion) || errors.Is(err, ErrTLS) ||
+		errors.As(err, new(*tls.CertificateVerificationError))
+}

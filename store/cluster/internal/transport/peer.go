@@ -2,9 +2,10 @@ package transport
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"time"
+
+	"github.com/residedb/reside/internal/base/asynclog"
 )
 
 // A Probe is the state of the connection to an address. Node and Err are both zero until the first attempt ends.
@@ -84,7 +85,7 @@ func (t *Transport) maintain(ctx context.Context, peer *peer) {
 
 		if cause := t.config.Log.Cause(err); cause != logged {
 			logged = cause
-			t.config.Log.Emit("peer unreachable", slog.LevelWarn, "peer is unreachable",
+			t.config.Log.Emit("peer unreachable", asynclog.WarnIf(isMisconfigured(err)), "peer is unreachable",
 				"addr", peer.addr, "error", err)
 		}
 
