@@ -1,9 +1,11 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
@@ -67,9 +69,10 @@ func withMemoryBackends(d Durability) Durability {
 	return d
 }
 
-// fakeOptions returns o adapted to a test fake: the store uses only four lock stripes.
+// fakeOptions returns o adapted to a test fake: the store uses only four lock stripes, and has no default log.
 func fakeOptions(o Options) Options {
 	o.stripes = 4
+	o.Logger = cmp.Or(o.Logger, asynclog.PanicsOnly)
 	return o
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/replicate"
 )
 
-// defaultSlowTransaction is the default of Options.SlowTransaction.
+// defaultSlowTransaction is the default of Options.SlowTransaction in a store with a Logger.
 const defaultSlowTransaction = 100 * time.Millisecond
 
 // publicErrors are the errors whose texts contain no user data, and so may be logged.
@@ -30,12 +30,15 @@ var publicErrors = []error{
 	replicate.ErrGap, replicate.ErrNotFollower, replicate.ErrSuperseded, replicate.ErrTooSlow,
 }
 
-// log returns the asynchronous log that writes to o.Logger, or nil if there is no Logger.
+// log returns the asynchronous log that writes to o.Logger, or to slog.Default if there is no Logger.
 func (o *Options) log() *asynclog.Log {
+	slow := defaultSlowTransaction
 	if o.Logger == nil {
-		return nil
+		slow = -1
 	}
-	l := asynclog.New(o.Logger, cmp.Or(o.SlowTransaction, defaultSlowTransaction), publicErrors...)
-	l.Scripts = o.LogScripts
+	l := asynclog.New(o.Logger, cmp.Or(o.SlowTransaction, slow), publicErrors...)
+	if l != nil {
+		l.Scripts = o.LogScripts
+	}
 	return l
 }

@@ -229,7 +229,7 @@ func TestLogsTransactionThatBlocksOtherWork(t *testing.T) {
 				requireLogged(t, h, 0, "transaction blocks other work")
 				time.Sleep(30 * time.Second)
 				requireLogged(t, h, 1, "blocked="+task+" for=2s kind=update")
-				requireLogged(t, h, 1, "logger_test.go:")
+				require.Regexp(t, `func=[^=]*logger_test.go:`, h.String())
 			})
 		})
 	}

@@ -79,6 +79,7 @@ func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ..
 		message = "log ends before the requested time: the store was idle, or later segments are missing"
 	}
 	e.Log().Emit("recovery", level, message, "position", from.Position, "as_of", time.UnixMilli(from.Clock).UTC())
+	e.Log().FlushDefault()
 	s := newStore(e, nil, o.Backlog)
 	s.origin = &from
 	return s, nil

@@ -3,6 +3,7 @@ package store
 import (
 	"fmt"
 	"log/slog"
+	"reflect"
 	"time"
 
 	"github.com/residedb/reside/internal/command"
@@ -60,18 +61,20 @@ type Options struct {
 	// Backlog limits the records that the store retains in memory while it has followers. The defaults are
 	// described at replicate.Backlog.
 	Backlog replicate.Backlog
-	// Durability configures persistence for a store opened with Open or OpenBackend. New ignores it.
+	// Durability configures persistence for a store opened with Open or OpenBackend. New ignores it, and logs a
+	// warning.
 	Durability Durability
 	// Logger receives messages about recovery, disk failures and their end, slow transactions and replication
 	// links, including those of the store's servers. Messages never contain keys, values or passwords. The handler
 	// is called from a goroutine that holds no lock, so it may use the store. Only Open and Close wait for it, for
-	// at most a second. The default is to log nothing, except that contained panics go to slog.Default.
+	// at most a second. A logger with slog.DiscardHandler turns logging off. The default is to send errors, and the
+	// warnings that call for action, to slog.Default; see store/MONITORING.md.
 	Logger *slog.Logger
 	// SlowTransaction is the duration above which an Update, a View, an EXEC or a script is logged as slow. It is
 	// measured by the system clock and includes the wait for locks. A negative value disables these messages. The
-	// default is 100 ms.
+	// default is 100 ms with a Logger, and otherwise no timing.
 	SlowTransaction time.Duration
-	// LogScripts also sends the output of redis.log in scripts and functions to Logger. That output is the script's
+	// LogScripts also sends the output of redis.log in scripts and functions to the log. That output is the script's
 	// own text, and may contain keys and values. The default is false.
 	LogScripts bool
 
@@ -150,7 +153,13 @@ func newStore(e *engine.Engine, k *persistence, b replicate.Backlog) *Store {
 }
 
 // New returns an empty store without persistence. Use [Open] for a persistent one. New starts no goroutine.
-func New(o Options) *Store { return newStore(newEngine(o), nil, o.Backlog) }
+func New(o Options) *Store {
+	e := newEngine(o)
+	if !reflect.ValueOf(o.Durability).IsZero() {
+		e.Log().Misuse("store.New ignores Options.Durability, so no data is persisted", "use store.Open or store.OpenBackend")
+	}
+	return newStore(e, nil, o.Backlog)
+}
 
 // Close stops the store's background work and waits for calls in progress. Later calls fail with ErrClosed. So does
 // an Update whose function has not yet returned, and its changes are rolled back.

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -135,7 +136,7 @@ func (l *peerListener) startInBackground(eng *engine.Engine, local cache.Untyped
 	case err := <-invalid:
 		return fmt.Errorf("reside: cannot subscribe to the cache's invalidation topic: %w", err)
 	case <-waiting.Done():
-		l.warn("started without a subscription to invalidations; values may be outdated")
+		l.log(asynclog.Routine, "started without a subscription to invalidations; values may be outdated")
 	}
 	return local.Err()
 }
@@ -147,7 +148,7 @@ func (l *peerListener) subscribeWithRetry() (*subscriber, error) {
 		if messages.err == nil || errors.Is(messages.err, store.ErrOptions) {
 			return messages, messages.err
 		}
-		l.warn("cannot subscribe to invalidations; retrying", "error", loggable(messages.err))
+		l.log(slog.LevelWarn, "cannot subscribe to invalidations; retrying", "error", loggable(messages.err))
 
 		// Without jitter, processes that started together would also clear their caches together.
 		jitter := delay / 2 * time.Duration(l.id[0]) / 256 // the ID is random, even in a store with a seed
@@ -162,14 +163,14 @@ func (l *peerListener) subscribeWithRetry() (*subscriber, error) {
 func (l *peerListener) clearMissed() {
 	if local := l.local(); local != nil && local.Err() == nil {
 		local.Clear()
-		local.Warn("subscribed and cleared, because invalidations may have been missed")
+		local.Log(asynclog.Routine, "subscribed and cleared, because invalidations may have been missed")
 	}
 }
 
-// warn logs a message, unless the cache is closed.
-func (l *peerListener) warn(message string, args ...any) {
+// log logs a message, unless the cache is closed.
+func (l *peerListener) log(level slog.Level, message string, args ...any) {
 	if local := l.local(); local != nil && local.Err() == nil {
-		local.Warn(message, args...)
+		local.Log(level, message, args...)
 	}
 }
 
@@ -203,16 +204,17 @@ func (l *peerListener) receive(local cache.Untyped, message []byte, err error) {
 	case local.Err() != nil: // Close removes the entries
 		return
 	case errors.As(err, &gap):
-		local.Warn("cleared, because invalidations may have been missed", "dropped", gap.Lost)
+		level := asynclog.WarnIf(gap.Lost > 0) // otherwise the store has only reconnected
+		local.Log(level, "cleared, because invalidations may have been missed", "dropped", gap.Lost)
 	case err != nil:
-		local.Warn("cleared, because invalidations cannot be received", "error", err)
+		local.Log(slog.LevelWarn, "cleared, because invalidations cannot be received", "error", err)
 	case bytes.HasPrefix(message, l.id[:]):
 		return
 	case len(message) > len(l.id) && message[len(l.id)] == keyTag:
 		if l.deleteKey(local, message[len(l.id)+1:]) {
 			return
 		}
-		local.Warn("cleared, because an invalidation has a key of another type")
+		local.Log(slog.LevelWarn, "cleared, because an invalidation has a key of another type")
 	}
 	local.Clear()
 }
@@ -240,15 +242,17 @@ func loggable(err error) error {
 }
 
 // warnUnpublished logs that a message could not be published.
-func (p *cachePeers[K]) warnUnpublished(err error) {
+func (p *cachePeers[K]) warnUnpublished(level slog.Level, err error) {
 	if p.local.Err() == nil {
-		p.local.Warn("cannot publish an invalidation; retrying", "error", loggable(err))
+		p.local.Log(level, "cannot publish an invalidation; retrying", "error", loggable(err))
 	}
 }
 
 // warnDropped logs, once, that the unsent messages will never be published.
 func (p *cachePeers[K]) warnDropped() {
-	p.dropped.Do(func() { p.local.Warn("closed with unpublished invalidations; other caches may be outdated") })
+	p.dropped.Do(func() {
+		p.local.Log(slog.LevelWarn, "closed with unpublished invalidations; other caches may be outdated")
+	})
 }
 
 // invalidate removes key from the other caches.
@@ -276,14 +280,14 @@ func (p *cachePeers[K]) publish(ctx context.Context, message []byte) error {
 		if _, err = publish(ctx, &p.topic, operand{data: message}); err == nil {
 			return nil
 		}
-		p.warnUnpublished(err)
+		p.warnUnpublished(asynclog.Routine, err) // the caller receives it too
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.unsent = append(p.unsent, message)
 	if len(p.unsent) > maxUnsent {
 		p.unsent = [][]byte{p.id[:]}
-		p.local.Warn("too many invalidations are unpublished; the other caches will be cleared")
+		p.local.Log(slog.LevelWarn, "too many invalidations are unpublished; the other caches will be cleared")
 	}
 	if p.retried == nil {
 		p.retried = make(chan struct{})
@@ -328,7 +332,7 @@ func (p *cachePeers[K]) retry() {
 				batch = batch[1:]
 				continue
 			}
-			p.warnUnpublished(err)
+			p.warnUnpublished(slog.LevelWarn, err)
 			if !pauseRetry(ctx, invalidationRetry) {
 				p.warnDropped()
 				return

@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"log/slog"
 	"runtime"
 	"sync"
 	"weak"
@@ -26,7 +27,7 @@ type Untyped interface {
 	Close()
 	Context() context.Context
 	Err() error
-	Warn(message string, args ...any)
+	Log(level slog.Level, message string, args ...any)
 	Contain(task string, f func()) (returned bool)
 	onTimer()
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -331,7 +332,7 @@ func (c *Cache[K, V]) storeLoaded(write *write[K, V], ref loadRef[K, V]) {
 		if err := c.put(write, shard, entry); err != nil {
 			c.release(write, entry, Evicted)
 			if c.Err() == nil {
-				c.Warn("a loaded value is not cached, because its weight exceeds MaxWeight", "weight", entry.weight)
+				c.Log(slog.LevelWarn, "a loaded value is not cached, because its weight exceeds MaxWeight", "weight", entry.weight)
 			}
 		}
 	}

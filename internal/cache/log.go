@@ -1,8 +1,12 @@
 package cache
 
 import (
+	"context"
+	"errors"
 	"log/slog"
 	"reflect"
+
+	"github.com/residedb/reside/internal/base/asynclog"
 )
 
 // Name returns Options.Name, or else the type of the cache.
@@ -13,12 +17,12 @@ func (c *Cache[K, V]) Name() string {
 	return "Cache[" + reflect.TypeFor[K]().String() + ", " + reflect.TypeFor[V]().String() + "]"
 }
 
-// Warn logs a failure that no caller may learn of. Each message of each cache has its own rate limit.
-func (c *Cache[K, V]) Warn(message string, args ...any) {
-	if log := c.eng.Log(); log != nil {
+// Log logs a failure that no caller may learn of. Each message of each cache has its own rate limit.
+func (c *Cache[K, V]) Log(level slog.Level, message string, args ...any) {
+	if log := c.eng.Log(); log.Enabled(level) {
 		name := c.Name()
 		args = append([]any{"cache", name}, args...)
-		log.Emit("cache "+name+": "+message, slog.LevelWarn, "cache: "+message, args...)
+		log.Emit("cache "+name+": "+message, level, "cache: "+message, args...)
 	}
 }
 
@@ -41,8 +45,9 @@ func (c *Cache[K, V]) logFailure(l *load[K, V]) {
 	switch {
 	case c.Err() != nil:
 	case l.refresh:
-		c.Warn("background refresh failed", "keys", len(l.keys), "error", l.err)
+		c.Log(slog.LevelWarn, "background refresh failed", "keys", len(l.keys), "error", l.err)
 	case l.abandoned.Load():
-		c.Warn("load failed after its caller had returned", "keys", len(l.keys), "error", l.err)
+		level := asynclog.WarnIf(!errors.Is(l.err, context.Canceled))
+		c.Log(level, "load failed after its caller had returned", "keys", len(l.keys), "error", l.err)
 	}
 }

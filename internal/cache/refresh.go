@@ -3,6 +3,7 @@ package cache
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -48,7 +49,7 @@ func (c *Cache[K, V]) queueRefresh(ctx context.Context, stale []*Entry[K, V], lo
 	job := refresh[K, V]{ctx: c.eng.WithoutTx(ctx), loader: loader, entries: slices.Clip(due)}
 	if queued := c.enqueue(job); !queued {
 		c.dequeued(due, nil)
-		c.Warn("background refresh skipped: too many are waiting; raise MaxRefreshes")
+		c.Log(slog.LevelWarn, "background refresh skipped: too many are waiting; raise MaxRefreshes")
 	}
 }
 

@@ -3,8 +3,8 @@ package command
 import (
 	"cmp"
 	"errors"
-	"log/slog"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
@@ -199,7 +199,7 @@ func orNone(has bool, n int64) int64 {
 func decodePayload(tx *engine.Tx, payload []byte) (v rdb.Value, obj engine.Collection, err error) {
 	v, err = rdb.ReadPayload(payload)
 	if v.Newer {
-		tx.Engine().Log().Emit("payload", slog.LevelWarn, "DUMP payload has a newer RDB version than Reside knows")
+		tx.Engine().Log().Emit("payload", asynclog.Routine, "DUMP payload has a newer RDB version than Reside knows")
 	}
 	switch {
 	case errors.Is(err, rdb.ErrPayload):

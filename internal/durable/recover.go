@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"runtime"
 	"sync"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/persist"
@@ -119,7 +119,7 @@ func load(ctx context.Context, e *engine.Engine, r *engine.Recovery, in persist.
 // warnIfNewer logs a warning if in reads an RDB file of a later version than package rdb knows.
 func warnIfNewer(e *engine.Engine, in persist.SnapshotReader) {
 	if r, ok := in.(interface{ Report() rdb.Report }); ok && r.Report().Newer {
-		e.Log().Emit("rdb", slog.LevelWarn, "RDB file has a newer version than Reside knows", "version", r.Report().Version)
+		e.Log().Emit("rdb", asynclog.Routine, "RDB file has a newer version than Reside knows", "version", r.Report().Version)
 	}
 }
 

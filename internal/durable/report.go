@@ -60,13 +60,13 @@ func (r *reporting) Put(ctx context.Context, name string, content io.Reader) err
 // logUnfinished logs the incomplete snapshot files left by a crash, before they are removed.
 func (m *Manager) logUnfinished() {
 	dir, ok := m.snaps.(*snapshot.Directory)
-	if !ok || m.eng.Log() == nil {
+	if !ok || !m.eng.Log().Enabled(asynclog.Routine) {
 		return
 	}
 	files, _ := dir.List() // recovery reports the same error
 	for _, f := range files {
 		if f.Unfinished {
-			m.eng.Log().Emit("unfinished", slog.LevelWarn, "incomplete snapshot file ignored", "file", f.Name, "bytes", f.Size)
+			m.eng.Log().Emit("unfinished", asynclog.Routine, "incomplete snapshot file ignored", "file", f.Name, "bytes", f.Size)
 		}
 	}
 }
@@ -84,7 +84,7 @@ func (m *Manager) logRecovery(took time.Duration) {
 			"file", d.File, "offset", d.Offset, "dropped_bytes", d.Dropped)
 	}
 	if log.Torn > 0 {
-		logger.Emit("recovery", slog.LevelWarn, "incomplete write removed from the append-only log",
+		logger.Emit("recovery", asynclog.Routine, "incomplete write removed from the append-only log",
 			"bytes", log.Torn, "first_lost_position", log.Lost)
 	}
 

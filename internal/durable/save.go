@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
@@ -198,8 +199,16 @@ func (m *Manager) advance(position int64) error {
 	m.journal.skipOverflow(position)
 
 	// A failure to delete old records does not fail the snapshot. The next snapshot tries again.
-	_ = m.journal.withLog(func(log persist.Log) error { return log.Trim(position) })
+	m.trimLog(position)
 	return nil
+}
+
+// trimLog deletes the log records up to position, and logs a failure.
+func (m *Manager) trimLog(position int64) {
+	err := m.journal.withLog(func(log persist.Log) error { return log.Trim(position) })
+	if err != nil {
+		m.eng.Log().Emit("trim", slog.LevelWarn, "cannot delete old records of the append-only log", "error", err)
+	}
 }
 
 // updateDiskError takes the result of a snapshot. A success makes the engine accept writes again. A failure makes

@@ -8,7 +8,6 @@ import (
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/vfs"
-	"github.com/residedb/reside/persist"
 )
 
 // This file contains the ways in which a spaceMonitor frees disk space.
@@ -43,7 +42,7 @@ func (s *spaceMonitor) sweep(ctx context.Context) {
 	for _, f := range files[:obsolete] {
 		_ = m.files.fs.Remove(f.Name) // the next snapshot tries again
 	}
-	_ = m.journal.withLog(func(log persist.Log) error { return log.Trim(m.found.Snapshot.Position) })
+	m.trimLog(m.found.Snapshot.Position)
 }
 
 // makeRoom handles a disk that has no room for more writes. Writers wait while a rewrite may help. Otherwise they are

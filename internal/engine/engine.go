@@ -125,6 +125,8 @@ type Engine struct {
 	slowPath  atomic.Int64  // conditions that force the slow path: leases, closed, disabled, behind, miss listeners
 	tickets   atomic.Uint64 // see newTicket
 	_         [64]byte
+
+	warnedFull atomic.Int64 // when warnFull last logged, in Unix nanoseconds
 }
 
 // New returns an empty engine. It starts no goroutine and no timer.

@@ -38,9 +38,14 @@ func (e *Engine) evict() (reserved bool, err error) {
 		return false, nil
 	}
 	if !e.canEvict(c) {
+		e.warnFull(c)
 		return false, ErrNoMemory
 	}
-	return e.evictor.run(e, c)
+	reserved, err = e.evictor.run(e, c)
+	if err == ErrNoMemory {
+		e.warnFull(c)
+	}
+	return reserved, err
 }
 
 // overLimit reports whether the entries exceed MaxMemory. It reports false if there is no limit or eviction is

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"runtime"
 	"time"
+
+	"github.com/residedb/reside/internal/base/asynclog"
 )
 
 // This file warns of a transaction that holds up other work. A waiter logs the warning, so a transaction for which
@@ -13,6 +15,9 @@ import (
 
 // slowWait is the time after which a caller that waits for a transaction logs a warning.
 const slowWait = 2 * time.Second
+
+const slowLeaseRemedy = "shorten the transaction; if it waits for itself, " +
+	"use handle.In(tx) and the context that its function receives"
 
 // An Origin identifies the transaction of a lease in the log.
 type Origin struct {
@@ -31,7 +36,7 @@ func WithTask(ctx context.Context, name string) context.Context {
 
 // slowWaitTimer returns a channel that fires after slowWait, or nil if the engine has no log.
 func (e *Engine) slowWaitTimer() <-chan time.Time {
-	if e.log == nil {
+	if !e.log.Enabled(slog.LevelWarn) {
 		return nil
 	}
 	return time.After(slowWait)
@@ -41,7 +46,7 @@ func (e *Engine) slowWaitTimer() <-chan time.Time {
 // still has its keys after slowWait. A service whose timeouts are shorter than that would otherwise get none.
 func (e *Engine) warnLater(ctx context.Context, h hold, task string) {
 	holder := h.lease
-	if e.log == nil || ctx.Err() == errWouldWait || holder.warned.Swap(true) {
+	if !e.log.Enabled(slog.LevelWarn) || ctx.Err() == errWouldWait || holder.warned.Swap(true) {
 		return
 	}
 	task = taskOf(ctx, task) // a server reuses its context for the next command
@@ -70,6 +75,12 @@ func (e *Engine) warnOfSlowLease(holder *Lease, task string) {
 		file, line := f.FileLine(holder.Origin.Func)
 		at = fmt.Sprintf("%s:%d", file, line)
 		args = append(args, "func", at)
+	}
+	if waiter := asynclog.Caller(); waiter != "" {
+		args = append(args, "caller", waiter)
+	}
+	if at != "" {
+		args = append(args, "remedy", slowLeaseRemedy)
 	}
 
 	// Each task has its own rate limit, so that many waiting writes cannot hide a stalled replication.

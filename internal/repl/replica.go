@@ -282,7 +282,9 @@ func errAt(address string, err error) error { return fmt.Errorf("%s: %w", addres
 // logLost logs that the replica was disconnected, unless that was expected. Node.mu must be held.
 func (p *Replica) logLost() {
 	if !p.node.eng.Closed() && (p.why != nil || !p.RDBOnly) {
-		p.log(slog.LevelWarn, "replica lost", "error", cmp.Or(p.why, errDisconnected))
+		why := cmp.Or(p.why, errDisconnected)
+		routine := slices.Contains([]error{errDisconnected, errRenamed, errReplaced, errVersionChanged}, why)
+		p.log(asynclog.WarnIf(!routine), "replica lost", "error", why)
 	}
 }
 

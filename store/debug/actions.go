@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
@@ -95,7 +96,7 @@ func (h *Handler) serveAction(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		m := message(http.StatusInternalServerError, "The action has failed", "The program's log has the details.")
 		errors.As(err, &m)
-		h.eng.Log().Emit("debug page form", slog.LevelWarn, "debug page: form rejected",
+		h.eng.Log().Emit("debug page form", asynclog.Routine, "debug page: form rejected",
 			"reason", m.Title, "client", r.RemoteAddr)
 		http.Error(w, m.Title+". "+m.Text, m.status)
 		return
@@ -157,7 +158,7 @@ func (h *Handler) perform(r *http.Request, f form) (outcome, error) {
 		args = append(args, "job", f.Job)
 	}
 	if err != nil && !errors.Is(err, queue.ErrDuplicate) {
-		level = slog.LevelWarn
+		level = asynclog.Routine // the page shows the failure
 		args = append(args, "error", err)
 	}
 	topic := "debug page action " + strconv.FormatUint(h.actionCount.Add(1)%actionTopics, 10)

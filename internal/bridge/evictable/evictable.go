@@ -74,7 +74,7 @@ type warnings struct {
 func Warn(s *store.Store, kind, name, key string, hasTTL bool) {
 	t := bridge.Target(s)
 	e, remote := t.Client()
-	if e.Log() == nil {
+	if !e.Log().Enabled(slog.LevelWarn) {
 		return
 	}
 	subj := subject{kind: kind}

@@ -64,7 +64,9 @@ func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate
 			return ctx.Err()
 		}
 		if err != errReplaced && !f.eng.Closed() {
-			f.logEvent(to, slog.LevelWarn, "follower lost", "error", err)
+			stopped := errors.Is(err, engine.ErrClosed) || errors.Is(err, replicate.ErrNotFollower) ||
+				errors.Is(err, replicate.ErrSuperseded)
+			f.logEvent(to, asynclog.WarnIf(!stopped), "follower lost", "error", err)
 		}
 		restart := err == errReplaced || err == errDelayed || (o.Resync && err == replicate.ErrTooSlow)
 		if !restart {

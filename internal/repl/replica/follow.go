@@ -67,6 +67,7 @@ type follower struct {
 // Run replicates from the primary of link, reconnecting as needed, until the link ends. It returns the reason.
 func Run(link *repl.Link, o Options) error {
 	follower := newFollower(link, o)
+	defer follower.eng.Log().Resolved("primary") // the next link starts without failures
 	ctx := link.Context()
 	var retry backoff
 	var unapplied *CommandError // the reason for the pending full sync, if there is one

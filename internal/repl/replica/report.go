@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/repl"
@@ -19,16 +20,27 @@ import (
 // logUp logs that the link to the primary is up.
 func (c *follower) logUp() {
 	c.cause = ""
+	c.eng.Log().Resolved("primary")
 	c.eng.Log().Emit("primary", slog.LevelInfo, "link to primary up", "primary", c.address, "offset", c.link.ReplInfo().Offset)
 }
 
-// logDown logs why the link is down and when the next attempt starts. It logs a repeated cause only once.
+// logDown logs why the link is down and when the next attempt starts. A program's own logger receives a repeated cause
+// only once. The default log needs every attempt, to tell an outage from a restart.
 func (c *follower) logDown(err error, wait time.Duration) {
-	if cause := c.causeOf(err); cause != c.cause && !errors.Is(err, errCaughtUp) {
-		c.cause = cause
-		c.eng.Log().Emit("primary", slog.LevelWarn, "link to primary down",
-			"primary", c.address, "error", cause, "retry_in", wait)
+	log := c.eng.Log()
+	cause := c.causeOf(err)
+	repeated := cause == c.cause && !log.IsDefault()
+	if repeated || errors.Is(err, errCaughtUp) {
+		return
 	}
+	c.cause = cause
+
+	// A stream that cannot be applied may never look like an outage, because each full sync brings the link up again.
+	level := asynclog.Retrying
+	if errors.As(err, new(*CommandError)) || errors.Is(err, ErrProtocol) {
+		level = slog.LevelWarn
+	}
+	log.Emit("primary", level, "link to primary down", "primary", c.address, "error", cause, "retry_in", wait)
 }
 
 // logEnd logs that the link has ended permanently because of err.
