@@ -12,6 +12,10 @@ import (
 // A Tx is a transaction in progress. It has the same key operations as a Store, and a handle joins it with its In
 // method. A Tx is valid until the function that received it returns; later calls fail with ErrTxDone. It is not
 // safe for concurrent use.
+//
+// A handle that joins a transaction operates on the transaction's store and database; only a queue retains its own
+// database. If that changes where the handle's data is, In logs a warning, once for each call site. To redirect a
+// handle on purpose, pass the result of [Tx.Select] to In.
 type Tx struct{ keyspace }
 
 // A TxFunc is the body of a transaction. It must access the store through tx or through handles that have joined
@@ -123,6 +127,7 @@ func (s *Store) transactRemotely(ctx context.Context, fn TxFunc, names []string,
 
 func (s *Store) remoteTx(ctx context.Context, fn TxFunc, names []string, readOnly bool) command.RemoteTx {
 	return command.RemoteTx{DB: s.tgt.DB, Keys: s.keys(names), ReadOnly: readOnly, Func: func(at *command.Target) error {
+		at.Owner = s.tgt
 		return fn(ctx, &Tx{keyspace{at}})
 	}}
 }

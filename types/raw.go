@@ -44,9 +44,14 @@ func openCodec[T any](db store.DB, key string, c Codec[T]) handle {
 }
 
 // in returns a copy of the handle that operates on tx, with the same codecs.
-func (h rawHandle) in(tx store.DB) handle {
+func (h rawHandle) in(tx store.DB) handle { return h.withTarget(bridge.Join(h.tgt, tx)) }
+
+// inAnyDB is like in for a topic, which all databases share.
+func (h rawHandle) inAnyDB(tx store.DB) handle { return h.withTarget(bridge.JoinAnyDB(h.tgt, tx)) }
+
+func (h rawHandle) withTarget(to *command.Target) handle {
 	custom := h.customCodecs()
-	h.tgt = bridge.Target(tx)
+	h.tgt = to
 	if custom != nil {
 		return h.withCodecs(custom)
 	}

@@ -30,7 +30,7 @@ func NewTopicCodec[T any](db store.DB, name string, c Codec[T]) Topic[T] {
 
 // In returns a copy of the handle that operates inside the transaction tx. Its messages are sent when the
 // transaction commits, and are discarded if it is rolled back.
-func (t Topic[T]) In(tx store.DB) Topic[T] { return Topic[T]{t.handle.raw.in(tx)} }
+func (t Topic[T]) In(tx store.DB) Topic[T] { return Topic[T]{t.handle.raw.inAnyDB(tx)} }
 
 // Name returns the name of the channel.
 func (t Topic[T]) Name() string { return t.handle.Key() }

@@ -16,10 +16,12 @@ type Target struct {
 	// Remote is nil unless the keys are stored on a remote server. In that case Engine holds the near cache or, in
 	// a transaction, copies of the keys that the transaction uses. See also [Copies].
 	Remote Remote
+	// Owner is the target of the remote store that has begun Tx. It is nil in all other cases.
+	Owner *Target
 }
 
 // WithDB returns a copy of t that uses database db.
-func (t *Target) WithDB(db int) *Target { return &Target{t.Engine, t.Tx, db, t.Remote} }
+func (t *Target) WithDB(db int) *Target { return &Target{t.Engine, t.Tx, db, t.Remote, t.Owner} }
 
 // Needs returns what the transaction runner must provide for a command with flags f: permission to write, free
 // memory, or a lock on all keys.

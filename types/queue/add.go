@@ -80,7 +80,12 @@ type Tx[T any] struct {
 // remote store, adding a job causes no conflict, unless another client adds a job with the same unique ID, or, with
 // [JobOptions.Rerun], that job changes its state. On a cluster, the transaction's other keys need the queue's hash
 // tag.
-func (q *Queue[T]) In(tx *store.Tx) Tx[T] { return Tx[T]{q, tx.Select(q.untyped.db)} }
+func (q *Queue[T]) In(tx *store.Tx) Tx[T] { return Tx[T]{q, q.untyped.in(tx)} }
+
+func (q *queue) in(tx *store.Tx) store.DB {
+	bridge.JoinAnyDB(bridge.Target(q.store), tx)
+	return tx.Select(q.db)
+}
 
 // Add is like [Queue.Add].
 func (t Tx[T]) Add(ctx context.Context, v T) (id string, err error) {

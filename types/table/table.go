@@ -27,8 +27,13 @@ type Table[K, V any] struct {
 // In returns a copy of t whose calls run in the transaction tx. Pass [Table.Keys] to Update or View, so that the
 // transaction's function need not run again.
 func (t *Table[K, V]) In(tx store.DB) *Table[K, V] {
-	return &Table[K, V]{handle{t.handle.table, bridge.Target(tx)}, t.codec}
+	return &Table[K, V]{t.handle.in(tx), t.codec}
 }
+
+// in is not inlined, so that Table.In can be, and its result need not be allocated.
+//
+//go:noinline
+func (h handle) in(tx store.DB) handle { return handle{h.table, bridge.Join(h.target, tx)} }
 
 // Keys returns the names of the store's keys that hold the table. They never change.
 func (t *Table[K, V]) Keys() []string { return t.handle.storage.Keys() }

@@ -1,0 +1,53 @@
+package bridge
+
+import (
+	"cmp"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/store"
+)
+
+// Join returns the target of db, for the In method of a handle whose target is home. It logs a warning if db is a
+// transaction of an unrelated store or of another database. home is nil for a zero handle.
+func Join(home *command.Target, db store.DB) *command.Target {
+	to := Target(db)
+	if home != nil && (home.Engine != to.Engine || home.DB != to.DB) {
+		checkJoin(home, db, home.DB == to.DB)
+	}
+	return to
+}
+
+// JoinAnyDB is like Join for a handle that does not depend on the transaction's database.
+func JoinAnyDB(home *command.Target, db store.DB) *command.Target {
+	to := Target(db)
+	if home != nil && home.Engine != to.Engine {
+		checkJoin(home, db, true)
+	}
+	return to
+}
+
+func checkJoin(home *command.Target, db store.DB, sameDB bool) {
+	// A store or the result of Tx.Select is an explicit choice.
+	to := Target(db)
+	if _, selected := db.(*store.TxView); selected || to.Tx == nil {
+		return
+	}
+
+	// The transaction's store gets the warning, because the handle's may have been closed.
+	homeEngine, homeRemote := cmp.Or(home.Owner, home).Client()
+	txEngine, txRemote := cmp.Or(to.Owner, to).Client()
+	switch {
+	case homeEngine != txEngine && !sameServers(homeRemote, txRemote):
+		txEngine.Log().Misuse("In received a transaction of another store, so the handle operates on that store",
+			"create the handle on the store that runs the transaction")
+	case !sameDB:
+		txEngine.Log().Misuse("In received a transaction of another database, so the handle operates on that database",
+			"pass tx.Select(db) to In")
+	}
+}
+
+// sameServers reports whether two clients, which may be nil, are known to reach the same data.
+func sameServers(a, b command.Remote) bool {
+	client, ok := a.(interface{ SameServers(command.Remote) bool })
+	return ok && client.SameServers(b)
+}
