@@ -88,6 +88,9 @@ func (p *pool) exchange(now time.Time) {
 		}
 		return
 	}
+	if p.failures > 0 {
+		p.queue.eng.Log().Resolved(p.queue.logTopic("cannot " + opUpdateJobs))
+	}
 	p.failures = 0
 	p.lastErr = nil
 	p.unconfirmed = p.unconfirmed && large
@@ -148,7 +151,7 @@ func (p *pool) backOff(err error) {
 	limit := min(p.queue.opts.Lease/6, 2*time.Second) // a heartbeat gets several tries
 	p.retryAt = p.clock.Now().Add(backoff(p.failures, firstRetryDelay, limit))
 	if !errors.Is(err, store.ErrClosed) {
-		p.queue.reportStore("update jobs", err)
+		p.queue.reportStore(opUpdateJobs, err)
 	}
 }
 

@@ -27,6 +27,24 @@ func (r result) logText() string {
 	return r.mask(r.text)
 }
 
+// category describes the attempt's error without any text from the handler or the codec.
+func (r result) category() string {
+	var panicked panicError
+	switch {
+	case errors.As(r.err, &panicked):
+		return panicked.public
+	case r.text == expiredError{}.Error():
+		return r.text
+	case r.undecoded:
+		return "the job cannot be decoded"
+	case errors.Is(r.err, ErrTimeout):
+		return "the handler timed out"
+	case blamesStore(r.err):
+		return "a store is full or unavailable"
+	}
+	return "the handler's error is withheld; set the store's Logger to log it"
+}
+
 // mask replaces the job's data in text, which has at most maxErrorText bytes, with "***".
 func (s *stored) mask(text string) string {
 	others := slices.AppendSeq([]string{s.uniqueID}, maps.Values(decodeHeaders(s.headers)))

@@ -2,7 +2,6 @@ package queue
 
 import (
 	"errors"
-	"log/slog"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
@@ -72,6 +71,6 @@ func (p *pool) excuse(r *result) {
 	r.counted = false
 	if r.action == actionBury {
 		r.action = actionRetry
-		p.queue.logAttempt(*r, slog.LevelWarn, "job failed", "job", r.id, "attempt", r.failures+1, "retry_in", r.delay)
+		p.queue.logRetry(*r)
 	}
 }

@@ -30,6 +30,8 @@ type lease struct {
 	cancel    context.CancelCauseFunc // cancels the handler
 	timer     store.Timer             // cancels the handler when the lease expires; nil if the lease is lost
 	lost      atomic.Bool             // the lease could not be renewed
+	abandoned atomic.Bool             // the attempt has timed out, and has ended without its handler
+	returned  atomic.Bool             // that handler has returned since
 	sawOutage bool                    // the pool has failed to reach the store since the last renewal in time
 	undecoded bool                    // the handler was not called, because the value cannot be decoded
 	span      tracing.Span            // of the attempt; nil unless the store has a tracer
@@ -55,8 +57,10 @@ type pool struct {
 	canceled chan string   // the names of leases whose jobs were canceled, in any pool
 	alarm    alarm
 	janitor  janitor
+	watchdog watchdog
 
 	abandoned atomic.Int64 // the handlers that still run although their attempts have timed out
+	sampled   atomic.Bool  // see checksNextJob
 
 	stopCtx context.Context // done when the pool must stop claiming jobs
 	workCtx context.Context // the parent of the handlers' contexts; done after the shutdown timeout
@@ -104,6 +108,7 @@ func newPool(q *queue, workers int, attempt attemptFunc) *pool {
 		canceled:   make(chan string, maxBatch),
 		janitor:    janitor{buried: make(chan struct{}, 1)},
 		alarm:      alarm{clock: clock, rang: make(chan struct{}, 1)},
+		watchdog:   watchdog{handlers: make(map[*lease]observation)},
 		running:    make(map[string]*lease),
 		takeOverAt: clock.Now().Add(q.startGrace()),
 	}
@@ -122,6 +127,7 @@ func (p *pool) run(ctx context.Context) (err error) {
 		for _, l := range p.running {
 			l.stopTimer()
 		}
+		p.queue.eng.Log().FlushDefault()
 	}()
 	p.callCtx = command.WithRetryLimit(tracing.Background(p.callCtx), func(d time.Duration) bool { return d > retryLimit })
 	p.idleCtx, cancelIdle = context.WithCancelCause(p.callCtx)
@@ -147,6 +153,7 @@ func (p *pool) run(ctx context.Context) (err error) {
 			return cmp.Or(errors.Join(p.shutdownErr, p.lastErr), ErrShutdownTimeout)
 		}
 		now := p.clock.Now()
+		p.inspect(now)
 		next := p.nextCall()
 		if next.After(now) {
 			p.wait(next)
@@ -197,6 +204,9 @@ func (p *pool) finish(r result) {
 		return
 	}
 	delete(p.running, r.name)
+	if r.abandoned.Load() {
+		p.watchdog.observe(r.lease, true, p.clock.Now())
+	}
 	if p.suspect == r.lease {
 		p.suspect = nil
 	}

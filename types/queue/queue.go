@@ -55,15 +55,15 @@ type Options struct {
 	ShutdownTimeout time.Duration
 
 	// OnError receives the errors from which Run and Repeat recover: failed calls to the store, lost leases, panics of
-	// handlers, and [ErrDead]. It does not receive the error of an attempt that will be retried, which is always
-	// logged. It must be safe for concurrent use and must not block. The default is to log them to store.Options.Logger
-	// or remote.Options.Logger. Without a logger, only panics are logged, to slog.Default.
+	// handlers, and [ErrDead]. It does not receive the error of an attempt that will be retried, which is only
+	// logged. It must be safe for concurrent use and must not block. The default is to log them; see
+	// store.Options.Logger.
 	//
 	// The errors are not masked, so those of panics and dead letters can contain a job's data.
 	OnError func(error)
 
 	// LogJobData logs the errors of handlers as they are. The default is to replace the strings and byte slices of the
-	// job's value, its unique ID and the values of its headers with "***".
+	// job's value, its unique ID and the values of its headers with "***", or to omit the text if the store has no Logger.
 	LogJobData bool
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge/codec"
 	"github.com/residedb/reside/internal/bridge/evictable"
 	"github.com/residedb/reside/internal/bridge/scripterr"
@@ -57,28 +58,62 @@ func (q *queue) log(level slog.Level, message string, args ...any) {
 
 // logKind is like log, but each kind of the message has its own rate limit.
 func (q *queue) logKind(kind string, level slog.Level, message string, args ...any) {
-	if log := q.eng.Log(); log != nil {
-		log.Emit(q.keys[readyKey]+message+kind, level, "queue: "+message, append([]any{"queue", q.name}, args...)...)
+	if slices.Contains(routineMessages, message) {
+		level = asynclog.Routine
 	}
+	if log := q.eng.Log(); log.Enabled(level) {
+		log.Emit(q.logTopic(message)+kind, level, "queue: "+message, append([]any{"queue", q.name}, args...)...)
+	}
+}
+
+// routineMessages are the warnings about schedules that a deployment, a restart or a slow job causes.
+var routineMessages = []string{
+	"schedule changed",
+	"schedule is late: one job is added for its missed times",
+	"periodic job skipped: the previous one has not finished",
+}
+
+func (q *queue) logTopic(message string) string { return q.keys[readyKey] + message }
+
+// routineFailures is the number of failed attempts of a job that the default log omits. It reports the later ones,
+// because a job can take hours to become a dead letter.
+const routineFailures = 4
+
+// logRetry logs a failed attempt of a job that will be retried.
+func (q *queue) logRetry(r result) {
+	level := asynclog.WarnIf(r.failures >= routineFailures || scripterr.IsFull(r.err))
+	q.logAttempt(r, level, "job failed", "job", r.id, "attempt", r.failures+1, "retry_in", r.delay)
 }
 
 // logAttempt logs a message about a failed attempt. A frequent error does not use up the rate limit of a rare one.
 func (q *queue) logAttempt(r result, level slog.Level, message string, args ...any) {
-	if q.eng.Log() == nil {
+	if !q.eng.Log().Enabled(level) {
 		return
 	}
-	text := r.text
-	if !q.opts.LogJobData {
+	var text string
+	switch {
+	case q.opts.LogJobData:
+		text = r.text
+	case q.eng.Log().IsDefault():
+		text = r.category()
+	default:
 		text = r.logText()
 	}
 	args = append(args, "error", text)
 	q.logKind(kindOf(text), level, message, append(args, r.traceArgs()...)...)
 }
 
+// opUpdateJobs names a pool's call to the store. It gives up after retryLimit, so it fails even in a short failover.
+const opUpdateJobs = "update jobs"
+
 // report passes an error from which the queue recovers to Options.OnError, or logs it with attrs.
 func (q *queue) report(op string, err error, attrs ...any) {
 	if q.opts.OnError == nil {
-		q.log(slog.LevelWarn, "cannot "+op, append([]any{"error", scripterr.ForLog(err)}, attrs...)...)
+		level := asynclog.WarnIf(!scripterr.IsOutage(q.store, err))
+		if op == opUpdateJobs {
+			level = asynclog.Retrying
+		}
+		q.log(level, "cannot "+op, append([]any{"error", scripterr.ForLog(err)}, attrs...)...)
 		return
 	}
 	q.eng.Contained("queue OnError", func() { q.opts.OnError(q.annotate(op, err)) })()
@@ -95,7 +130,7 @@ func (q *queue) reportFailure(r result) {
 	q.counts().Failed.Add(1)
 	q.traceExpired(r)
 	if r.action == actionRetry {
-		q.logAttempt(r, slog.LevelWarn, "job failed", "job", r.id, "attempt", r.failures+1, "retry_in", r.delay)
+		q.logRetry(r)
 	}
 }
 
@@ -117,12 +152,22 @@ func isStruct(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct
 }
 
+// checksNextJob reports whether to call warnUnknownFields for a job. That encodes the job again, so for the default log
+// a pool checks only one job per inspection.
+func (p *pool) checksNextJob() bool {
+	log := p.queue.eng.Log()
+	if !p.queue.checksFields || !log.Enabled(slog.LevelWarn) {
+		return false
+	}
+	if !log.IsDefault() {
+		return true
+	}
+	return !p.sampled.Load() && !p.sampled.Swap(true)
+}
+
 // warnUnknownFields logs the fields of a job that decoding it into a struct has dropped, as after a field was renamed.
 // encode encodes that struct. The job still runs, because a field may have been removed on purpose.
 func (q *queue) warnUnknownFields(l *lease, encode encodeFunc) {
-	if !q.checksFields || q.eng.Log() == nil {
-		return
-	}
 	again, err := encode()
 	if err != nil || string(again) == l.payload {
 		return

@@ -75,7 +75,9 @@ func (p *pool) work(l *lease) {
 // beginHandler starts the timeout of a job that has been decoded, and returns its handler's context. encode encodes
 // the decoded value.
 func (p *pool) beginHandler(l *lease, encode encodeFunc) context.Context {
-	p.queue.warnUnknownFields(l, encode)
+	if p.checksNextJob() {
+		p.queue.warnUnknownFields(l, encode)
+	}
 	if timeout := p.queue.timeout(l); timeout > 0 {
 		l.ctx, l.inTime = p.limit(l.ctx, l, timeout)
 	}
@@ -127,6 +129,7 @@ func (p *pool) limit(ctx context.Context, l *lease, timeout time.Duration) (_ co
 		if p.abandoned.Add(1) > maxAbandoned {
 			p.queue.report("replace a worker", errTooManyAbandoned)
 		}
+		l.abandoned.Store(true)
 		cause := context.Cause(ctx)
 		p.settle(l, func() result { return p.queue.outcome(l, errAbandoned, cause) })
 	}))
@@ -135,6 +138,7 @@ func (p *pool) limit(ctx context.Context, l *lease, timeout time.Duration) (_ co
 		if abandon.Stop() {
 			return true
 		}
+		l.returned.Store(true)
 		p.abandoned.Add(-1)
 		signal(p.alarm.rang) // the pool may have a free worker again
 		return false

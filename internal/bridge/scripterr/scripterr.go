@@ -4,7 +4,10 @@ package scripterr
 
 import (
 	"errors"
+	"io"
+	"os"
 	"strings"
+	"syscall"
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge"
@@ -28,6 +31,20 @@ func IsFull(err error) bool {
 		return false
 	}
 	return errors.Is(err, store.ErrNoMemory) || errors.Is(err, store.ErrDisk)
+}
+
+// IsOutage reports whether a call has failed because s could not reach a server or a shard's leader. A store logs a
+// lasting outage itself.
+func IsOutage(s *store.Store, err error) bool {
+	if bridge.Target(s).Remote == nil {
+		return false
+	}
+	for _, outage := range []error{sharding.ErrUnavailable, command.ErrUnknown, io.EOF, os.ErrDeadlineExceeded} {
+		if errors.Is(err, outage) {
+			return true
+		}
+	}
+	return errors.As(err, new(syscall.Errno))
 }
 
 // Reword wraps err in an error whose message suits a caller that does not know of the script. The message omits the
