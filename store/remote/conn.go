@@ -15,6 +15,7 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/store"
 )
@@ -109,6 +110,7 @@ func (s *servers) connectAs(ctx context.Context, e endpoint, l *login, invalidat
 	if err == nil {
 		c.loggedIn().Store(true)
 		s.count.dials.Add(1)
+		s.log.Resolved(cannotConnect + e.addr)
 		s.logEvent(slog.LevelDebug, "connected", e.addr)
 		return c, nil
 	}
@@ -118,7 +120,7 @@ func (s *servers) connectAs(ctx context.Context, e endpoint, l *login, invalidat
 	f := c.dialFailure(err, limited.Err() != nil) // which is not the caller's deadline
 	f.beforeLogin = c.lifetime == nil || strings.Contains(f.err.Error(), tooManyClients)
 	s.count.dialFailures.Add(1)
-	s.logEvent(slog.LevelWarn, "cannot connect", e.addr, "error", f.err)
+	s.logEvent(asynclog.Retrying, cannotConnect, e.addr, "error", f.err)
 	s.refreshSoon()
 	return nil, f
 }
@@ -276,7 +278,7 @@ func (c *conn) close(cause error) {
 		return
 	}
 	if cause != errRetired && cause != store.ErrClosed && cause != context.Canceled && cause != context.DeadlineExceeded {
-		c.servers.logEvent(slog.LevelWarn, "connection lost", c.addr, "error", cause)
+		c.servers.logEvent(asynclog.Routine, "connection lost", c.addr, "error", cause)
 		c.servers.refreshSoon()
 	}
 }

@@ -2,11 +2,12 @@ package remote
 
 import (
 	"io"
-	"log/slog"
 	"net"
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/residedb/reside/internal/base/asynclog"
 )
 
 // hangupInterval is the minimum time between two polls of an open socket, so that a loop of writes makes few extra
@@ -22,7 +23,7 @@ func (c *conn) retireIfHungUp() bool {
 	if c.active.Load() > 0 || !c.hangup.detect() {
 		return false
 	}
-	c.servers.logEvent(slog.LevelWarn, "connection lost", c.addr, "error", io.EOF)
+	c.servers.logEvent(asynclog.Routine, "connection lost", c.addr, "error", io.EOF)
 	c.servers.refreshSoon()
 	c.retire() // unlike close, this lets a concurrent call read a reply that has already arrived
 	return true

@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/sharding"
@@ -180,7 +181,7 @@ func (c *conn) demoted() {
 		return
 	}
 	if c.role == "master" {
-		c.servers.logEvent(slog.LevelWarn, "server is no longer a primary", c.addr)
+		c.servers.logEvent(asynclog.Routine, "server is no longer a primary", c.addr)
 		c.servers.retire(c.addr)
 	}
 	c.retire()

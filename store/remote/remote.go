@@ -65,7 +65,8 @@ type Options struct {
 	// The default is 30 seconds.
 	CredentialsInterval time.Duration
 	// Logger receives lost connections and failovers, and at the debug level new connections and redirects.
-	// Repeated records are summarized. No record has a key, a value or a password. The default is no logging.
+	// Repeated records are summarized. No record has a key, a value or a password. The default is to send errors, and
+	// the warnings that call for action, to slog.Default, as for store.Options.Logger.
 	Logger *slog.Logger
 	// Dial opens a network connection, to which the store adds TLS. The default is a [net.Dialer] with TCP keep-alive.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,6 +15,8 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/wire/bufconn"
@@ -32,7 +35,8 @@ import (
 //	attemptConn  sends commands, and classifies their replies                               attempt_conn.go
 type servers struct {
 	opts       Options
-	optionsErr error // the error in the options
+	optionsErr error  // the error in the options
+	location   string // identifies the servers; "" if Options.Dial decides where the addresses lead
 	local      *engine.Engine
 	near       *near           // nil for none
 	log        *asynclog.Log   // nil for none
@@ -76,10 +80,10 @@ func newServers(o Options, clock store.Clock) *servers {
 	if err := cmp.Or(bad, o.check()); err != nil {
 		s.optionsErr = optionsError{err}
 	}
-	if o.Logger != nil {
-		s.log = asynclog.New(o.Logger, -1, errSilent, errNotPrimary, errRetired, errUnreachable, net.ErrClosed,
-			ErrUnknown)
+	if o.Dial == nil {
+		s.location = strings.Join(s.opts.Addresses, ",") + " " + o.Sentinel
 	}
+	s.log = asynclog.New(o.Logger, -1, errSilent, errNotPrimary, errRetired, errUnreachable, net.ErrClosed, ErrUnknown)
 	s.lifetime, s.cancel = context.WithCancel(context.Background())
 	s.local = engine.New(engine.Options{Replica: true, Databases: max(o.Database+1, 16), Log: s.log, Clock: clock})
 	s.local.SetKeyFilter(func(db int, key []byte) bool { return s.near != nil && s.near.knownMissing(db, key) })
@@ -115,6 +119,7 @@ func connectTo(st *store.Store) (s *servers, release func()) {
 	s = newServers(Options{
 		Addresses:    []string{"process"},
 		RetryTimeout: -1,
+		Logger:       asynclog.PanicsOnly,
 		Timeout:      time.Minute,
 		Dial: func(context.Context, string, string) (net.Conn, error) {
 			here, there := bufconn.New(bufconn.Options{Client: addr, Server: addr})
@@ -133,6 +138,21 @@ func (s *servers) String() string {
 	return strings.Join(redacted(s.opts.Addresses), ", ")
 }
 
+// SameServers reports whether client is known to reach the same data as s: both belong to nodes of one cluster, or both
+// dial the same addresses.
+func (s *servers) SameServers(client command.Remote) bool {
+	other, ok := client.(*servers)
+	if !ok {
+		return false
+	}
+	if s.embedded != nil && other.embedded != nil {
+		view := s.Node().View()
+		self := view.Nodes[view.Self].ID
+		return slices.ContainsFunc(other.Node().View().Nodes, func(n cluster.Node) bool { return n.ID == self })
+	}
+	return s.location != "" && s.location == other.location
+}
+
 // ping connects to a primary, without retries. It returns the underlying error, not a *failure.
 func (s *servers) ping(ctx context.Context) error {
 	r, err := s.route(ctx, s.opts.Database, nil, nil)
@@ -145,10 +165,24 @@ func (s *servers) ping(ctx context.Context) error {
 	return nil
 }
 
+// The messages of failures that are retried. A message and an address form a topic of the log.
+const (
+	cannotConnect   = "cannot connect"
+	cannotRefresh   = "cannot refresh the topology"
+	cannotSubscribe = "cannot subscribe again"
+)
+
 // logEvent logs an event about the server at addr. The log summarizes repeated events, and omits error texts that
 // could hold data.
 func (s *servers) logEvent(level slog.Level, message, addr string, args ...any) {
-	if s.log == nil || !s.opts.Logger.Enabled(s.lifetime, level) {
+	// A cluster node reports its peers itself, and knows which of them have closed on purpose.
+	if level == asynclog.Retrying && s.embedded != nil {
+		level = asynclog.Routine
+	}
+	if !s.log.Enabled(level) {
+		return
+	}
+	if level <= slog.LevelInfo && !s.opts.Logger.Enabled(s.lifetime, level) {
 		return
 	}
 	for i, a := range args {

@@ -41,7 +41,8 @@ func (d Difference) String() string {
 // the same key are serialized. Results that depend on randomness, time or encoding are not compared, but a key that
 // expires between the two calls counts as a difference.
 func Shadow(s, shadow *store.Store, report func(Difference)) *store.Store {
-	p := &mirror{report: report, empty: newServers(Options{Database: bridge.Target(s).DB}, nil)}
+	o := Options{Database: bridge.Target(s).DB, Logger: bridge.Engine(s).Log().Logger()}
+	p := &mirror{report: report, empty: newServers(o, nil)}
 	p.servers, p.release[0] = connectTo(s)
 	p.shadow, p.release[1] = connectTo(shadow)
 	return bridge.NewRemote(p, p.empty.local, bridge.Target(s).DB)

@@ -3,12 +3,12 @@ package remote
 import (
 	"cmp"
 	"context"
-	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/redis/rueidis"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
@@ -130,10 +130,11 @@ func (s *subscription) maintain(ctx context.Context, c *conn, gap func()) {
 		for {
 			var err error
 			if c, err = s.begin(ctx, policy{endless: true}, report); err == nil {
+				s.log.Resolved(cannotSubscribe + s.String())
 				break
 			}
 			if ctx.Err() == nil {
-				s.logEvent(slog.LevelWarn, "cannot subscribe again", s.String(), "error", err)
+				s.logEvent(asynclog.Retrying, cannotSubscribe, s.String(), "error", err)
 			}
 			if !s.sleep(ctx, time.Second) {
 				return

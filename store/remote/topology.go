@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
@@ -192,7 +192,7 @@ func (s *servers) install(l *layout, n uint64) {
 	}
 	for _, g := range old.groups {
 		if !l.isPrimary(g.primary) {
-			s.logEvent(slog.LevelWarn, "primary replaced", g.primary, "primaries", l.primaries())
+			s.logEvent(asynclog.Routine, "primary replaced", g.primary, "primaries", l.primaries())
 			s.retire(g.primary)
 		}
 		for _, addr := range g.replicas {
@@ -239,10 +239,11 @@ func (s *servers) maintain() {
 		}
 		if _, err := s.refresh(s.lifetime); err == nil {
 			pause = refreshGap
+			s.log.Resolved(cannotRefresh + s.String())
 		} else {
 			pause = min(2*pause, time.Second)
 			if !errors.Is(err, context.Canceled) {
-				s.logEvent(slog.LevelWarn, "cannot refresh the topology", s.String(), "error", err)
+				s.logEvent(asynclog.Retrying, cannotRefresh, s.String(), "error", err)
 			}
 		}
 		s.sleep(s.lifetime, pause)

@@ -1,0 +1,64 @@
+package remote_test
+
+import (
+	"context"
+	"net"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/redistest"
+	"github.com/residedb/reside/store/remote"
+	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/queue"
+)
+
+func TestDefaultLogHasUnreachableServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := oracle.DefaultLog(t)
+		refuse := func(context.Context, string, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
+		s := remote.New(remote.Options{Addresses: []string{"server:6379"}, Dial: refuse})
+		q := queue.New[int](s, "mail", queue.Options{})
+		var background sync.WaitGroup
+		defer background.Wait()
+		defer func() { require.NoError(t, s.Close()) }()
+		background.Go(func() { _ = q.Run(t.Context(), 1, func(context.Context, queue.Job[int]) error { return nil }) })
+		background.Go(func() { _ = q.Repeat(t.Context(), queue.Schedule{Name: "report", Every: time.Second}, 1) })
+
+		time.Sleep(9 * time.Second)
+		require.Empty(t, log.String(), "a restart of the server must not be logged")
+		time.Sleep(50 * time.Second)
+		require.Equal(t, 1, log.Count("reside: cannot connect"))
+		require.Equal(t, 1, log.Count("reside: queue: cannot update jobs"))
+	})
+}
+
+func TestInWarnsOfOtherServer(t *testing.T) {
+	log := new(oracle.LogBuffer)
+	connect := func(server *redistest.Server) *store.Store {
+		s := remote.New(remote.Options{Addresses: []string{server.Addr()}, Logger: log.Logger()})
+		t.Cleanup(func() { _ = s.Close() })
+		return s
+	}
+	server := redistest.New(t, redistest.Options{})
+	s := connect(server)
+	require.NoError(t, s.Update(t.Context(), func(_ context.Context, tx *store.Tx) error {
+		types.NewCounter(s, "n").In(tx).In(tx)
+		types.NewCounter(connect(server), "n").In(tx)
+		types.NewCounter(s.Select(1), "n").In(tx)
+		types.NewCounter(connect(redistest.New(t, redistest.Options{})), "n").In(tx)
+		types.NewCounter(store.New(store.Options{}), "n").In(tx)
+		return nil
+	}))
+	require.Eventually(t, func() bool { return log.Count("another store") >= 2 }, testenv.HangTimeout, time.Millisecond)
+	require.NoError(t, s.Close())
+	require.Equal(t, 1, log.Count("another database"))
+	require.Equal(t, 2, log.Count("another store"))
+}
