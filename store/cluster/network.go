@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/wire/bufconn"
 	"github.com/residedb/reside/store/cluster/internal/node"
 	"github.com/residedb/reside/store/cluster/internal/rpc"
@@ -70,10 +71,22 @@ func (w *network) followPeers() {
 		}
 		select {
 		case <-time.After(interval):
-			_ = w.resolve(n.core.Context())
+			_ = w.resolve(n.core.Context()) // the seeds have the error
+			w.logSeeds()
 		case <-n.Done():
 			return
 		}
+	}
+}
+
+// logSeeds logs a failure of the last call of Options.Peers.
+func (w *network) logSeeds() {
+	const message = "Options.Peers failed"
+	log := w.node.front.Log()
+	if _, err := w.Seeds(); err != nil && w.node.Err() == nil {
+		log.Emit(message, asynclog.Retrying, message, "error", err)
+	} else {
+		log.Resolved(message)
 	}
 }
 

@@ -88,7 +88,7 @@ type Options struct {
 	// applies, so it should be the same on all nodes. The default is no patterns.
 	NoEvict []string
 	// Logger receives changes of members and leaders, moves and failures, but no keys, values or secrets. The default
-	// is to log nothing.
+	// is to send errors, and the warnings that call for action, to slog.Default, as for store.Options.Logger.
 	Logger *slog.Logger
 	// Clock provides the time for TTLs, locks, caches, limiters and queues, for tests. Elections do not use it. The
 	// default is the system clock.

@@ -31,7 +31,7 @@ type Config struct {
 	// Clock provides the time for locks, caches, limiters and queues. It must be the clock by which the keys expire.
 	// The default is the system clock.
 	Clock store.Clock
-	// Logger receives messages about lost connections. The default is no logging.
+	// Logger receives messages about lost connections. The default is as in remote.Options.
 	Logger *slog.Logger
 }
 

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 	"github.com/residedb/reside/store/cluster/internal/transport"
 )
@@ -147,5 +147,6 @@ func (n *Node) logWaiting() {
 		args = append(args, "remedy", "if all other pods keep crashing, so that the data is lost, "+
 			"run kubectl scale --replicas 0 on the workload, and scale it up again")
 	}
-	n.log(slog.LevelWarn, "waiting to join a cluster", args...)
+	overdue := n.now > stallTimeout && !errors.Is(err, errRestoring)
+	n.log(asynclog.WarnIf(overdue), "waiting to join a cluster", args...)
 }

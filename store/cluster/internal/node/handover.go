@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
 
@@ -208,15 +209,16 @@ func (n *Node) logUnavoidable(t *Topology) {
 		return s.atRisk && isVoter(&s.config, own.Member) && !t.needed(shard) && (others || own.Keys > 0)
 	})
 
+	// These also occur when a whole cluster is shut down. Nodes that keep running report the outage.
 	list := fmt.Sprint(shards)
 	switch {
 	case len(shards) == 0:
 	case others && t.self.Durable:
-		n.log(slog.LevelWarn, "shards have no majority without this node, and no node with a directory can take over", "shards", list)
+		n.log(asynclog.Routine, "shards have no majority without this node, and no node with a directory can take over", "shards", list)
 	case others:
-		n.log(slog.LevelWarn, "shards have no majority without this node, and no node can take over", "shards", list)
+		n.log(asynclog.Routine, "shards have no majority without this node, and no node can take over", "shards", list)
 	case !t.self.Durable:
-		n.log(slog.LevelWarn, "discarding data, because this node has no directory and no other node stays", "shards", list)
+		n.log(asynclog.Routine, "discarding data, because this node has no directory and no other node stays", "shards", list)
 	}
 }
 

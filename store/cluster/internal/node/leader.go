@@ -4,11 +4,11 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"log/slog"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store/cluster/internal/journal"
@@ -135,7 +135,7 @@ func (g *group) endLeadership() {
 
 // abandon ends the leadership although the member is still Raft's leader.
 func (l *leadership) abandon(reason string) {
-	l.node.log(slog.LevelWarn, "uncommitted calls failed", "shard", l.shard, "reason", reason)
+	l.node.log(asynclog.Routine, "uncommitted calls failed", "shard", l.shard, "reason", reason)
 	l.endLeadership()
 }
 

@@ -42,7 +42,8 @@ type Node struct {
 	changed         bool // the node's own report must also be sent
 	stopped         bool
 	wasReady        bool
-	youngMajority   bool // see logYoungMajority
+	available       Ticks // when logLastingOutage last found no outage
+	youngMajority   bool  // see logYoungMajority
 	refusesVersion1 bool
 	exports         int
 	viewChanged     chan struct{}
@@ -256,6 +257,7 @@ func (n *Node) tick() {
 	}
 	n.logYoungMajority(n.Topology())
 	n.logUnready(n.Topology())
+	n.logLastingOutage()
 	if n.identity.Phase != protocol.Active {
 		n.found()
 		n.logWaiting()

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log/slog"
 	"strings"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/persist"
@@ -80,10 +80,13 @@ func (g *group) export(action string, consume func(*engine.Snapshot) error, done
 		s.exporting = false
 		s.failure = ""
 		node.exports--
+		if err == nil {
+			node.cfg.Front.Log().Resolved("cannot " + action)
+		}
 		if err != nil && err != engine.ErrSnapshotInProgress { // otherwise a backup is running
 			s.failure = "cannot " + action + ": " + err.Error()
 			s.failedAt = node.now
-			node.log(slog.LevelWarn, "cannot "+action, "shard", g.shard, "error", err.Error())
+			node.log(asynclog.Retrying, "cannot "+action, "shard", g.shard, "error", err.Error())
 		}
 		done(err)
 	}

@@ -106,12 +106,34 @@ func (n *Node) logRoutes(old, v *sharding.View) {
 		case r.Leader != cluster.None && (was.Leader == cluster.None || old.Nodes[was.Leader] != v.Nodes[r.Leader]):
 			n.counters.leaderChanges++
 			n.log(slog.LevelInfo, "shard has a new leader", "shard", shard, "address", v.Nodes[r.Leader].DialAddr())
-		case r.Down != "" && r.Down != was.Down && n.state == protocol.Up:
+		case r.Down != "" && r.Down != was.Down && n.state == protocol.Up && !n.cfg.Front.Log().IsDefault():
 			level := slog.LevelError
 			if n.identity.Phase != protocol.Active {
 				level = slog.LevelInfo // the node is still starting, and may be waiting for a backup
 			}
 			n.log(level, "shard is unavailable", "shard", shard, "reason", r.Down)
+		}
+	}
+}
+
+// logLastingOutage periodically reports unavailable shards to the default log. Unlike logRoutes, it ignores the short
+// outages that occur when all nodes start or stop within seconds of each other.
+func (n *Node) logLastingOutage() {
+	if !n.cfg.Front.Log().IsDefault() {
+		return
+	}
+	routes := n.View().Shards
+	down := slices.ContainsFunc(routes, func(r sharding.Route) bool { return r.Down != "" })
+	if !down || n.state != protocol.Up || n.identity.Phase != protocol.Active {
+		n.available = n.now
+		return
+	}
+	if (n.now-n.available)%(6*stallTimeout) != stallTimeout {
+		return
+	}
+	for shard, r := range routes {
+		if r.Down != "" {
+			n.log(slog.LevelError, "shard is unavailable", "shard", shard, "reason", r.Down)
 		}
 	}
 }
