@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"io"
-	"log/slog"
 	"os"
 
 	"github.com/residedb/reside/store"
@@ -16,7 +15,6 @@ func open(ctx context.Context) (*store.Store, io.Closer, error) {
 		Peers:  cluster.List("127.0.0.1:7381", "127.0.0.1:7382", "127.0.0.1:7383"),
 		Secret: os.Getenv("SECRET"),
 		Dir:    "data-" + os.Getenv("NODE"),
-		Logger: slog.Default(),
 	})
 	if err != nil {
 		return nil, nil, err
