@@ -134,16 +134,17 @@ type Event struct {
 // ErrGap matches the error that reports lost events, or lost messages of a types.Topic. That error is a *GapError.
 var ErrGap = errors.New("reside: events or messages were dropped")
 
-// A GapError takes the place of events or messages that were dropped, because the subscriber was too slow or its
-// connection to a server was interrupted. State derived from earlier events must be read again.
+// A GapError takes the place of events or messages that were dropped, because the subscriber was too slow, its
+// connection to a server was interrupted, or all data was replaced. State derived from earlier events must be read
+// again.
 type GapError struct {
-	Lost int64 // the number dropped for a slow subscriber; 0 after an interrupted connection, where it is unknown
+	Lost int64 // the number dropped for a slow subscriber; otherwise 0, because the number is unknown
 }
 
 // Error returns a message that says why events or messages were lost, and how many if that is known.
 func (e *GapError) Error() string {
 	if e.Lost == 0 {
-		return "reside: messages may have been lost: the connection to the server was interrupted"
+		return "reside: events or messages may have been lost: the connection was interrupted or all data was replaced"
 	}
 	return fmt.Sprintf("reside: subscriber too slow: events or messages dropped: %d", e.Lost)
 }

@@ -57,8 +57,11 @@ type Events struct {
 // their place. A subscription slows down only the writes whose events it selects, by pattern and by
 // [EventOptions.Names].
 //
-// The local store of a cluster node reports the changes that the node applies to its copies. It omits other shards,
-// and changes that a copy receives as part of a snapshot.
+// If all data is replaced at once, as by Restore, an atomic Import or a replica's full sync, subscribers receive a
+// GapError instead of events.
+//
+// The local store of a cluster node reports the changes that the node applies to its copies, and omits other shards.
+// It reports a GapError when a copy is replaced by a snapshot or removed.
 //
 // Events waits for transactions in progress. Inside a transaction it returns ErrInTx.
 //
@@ -127,6 +130,9 @@ func (o *EventOptions) filter(db int, pattern string) *engine.EventFilter {
 func (e *Events) enqueue(list []engine.Event, f *engine.EventFilter) {
 	e.queue.Lock()
 	defer e.queue.Unlock()
+	if list == nil {
+		e.queue.Add(0) // a zero Event marks the replacement of all data
+	}
 	for i := range list {
 		if ev := &list[i]; f.Selects(ev.Name, ev.DB, []byte(ev.Key)) {
 			if at := e.queue.Add(ev.Memory); at != nil {
@@ -140,7 +146,8 @@ func (e *Events) enqueue(list []engine.Event, f *engine.EventFilter) {
 // buffer is empty.
 func (e *Events) dequeue() (ev Event, err error, ok bool) {
 	ev, lost, ok := e.queue.Take()
-	if lost > 0 {
+	replaced := ok && ev.Name == event.None
+	if lost > 0 || replaced {
 		err = &GapError{lost}
 	}
 	return ev, err, ok

@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -476,4 +477,32 @@ func TestEventsCloseInsideTransaction(t *testing.T) {
 		e.Close()
 		return nil
 	}))
+}
+
+func TestEventsReportReplacedData(t *testing.T) {
+	ctx := t.Context()
+	s := store.New(store.Options{})
+	defer func() { require.NoError(t, s.Close()) }()
+	var empty, full bytes.Buffer
+	_, err := s.Backup(ctx, &empty)
+	require.NoError(t, err)
+	put(t, s, "a")
+	_, err = s.Backup(ctx, &full)
+	require.NoError(t, err)
+	e := listen(t, s, "e*", store.EventOptions{Names: []store.EventName{store.EventSet}})
+
+	// The second restore replaces no keys with no keys, which is not a gap.
+	put(t, s, "early")
+	for _, backup := range [][]byte{empty.Bytes(), empty.Bytes(), full.Bytes()} {
+		require.NoError(t, s.Restore(ctx, bytes.NewReader(backup)))
+	}
+	put(t, s, "end")
+
+	require.Equal(t, "early", next(t, e).Key)
+	for range 2 {
+		ev, err := e.Next(ctx)
+		require.Equal(t, &store.GapError{}, err)
+		require.Zero(t, ev)
+	}
+	require.Equal(t, "end", next(t, e).Key)
 }

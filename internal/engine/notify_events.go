@@ -133,15 +133,20 @@ func (tx *Tx) deliverEvents() {
 	if len(tx.events) == 0 {
 		return
 	}
-	if tx.listeners != nil {
-		for _, s := range tx.listeners.list {
-			if s.listener != nil {
-				s.listener(tx.events)
-			}
-		}
-	}
+	tx.callListeners(tx.events)
 	for i := range tx.events {
 		tx.eng.send(&tx.events[i])
 	}
 	tx.events = resetSlice(tx.events)
+}
+
+func (tx *Tx) callListeners(events []Event) {
+	if tx.listeners == nil {
+		return
+	}
+	for _, s := range tx.listeners.list {
+		if s.listener != nil {
+			s.listener(events)
+		}
+	}
 }

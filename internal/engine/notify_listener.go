@@ -9,7 +9,8 @@ import (
 )
 
 // A Listener receives the events of each transaction, in order, at commit and while the keys are still locked. It
-// must not retain the slice, must return quickly, and must not call the engine.
+// must not retain the slice, must return quickly, and must not call the engine. A nil slice means that SwapData has
+// replaced all keys.
 type Listener func([]Event)
 
 // An EventFilter selects keyspace events. The engine does not build an event that no listener's filter selects.

@@ -31,7 +31,7 @@ func (e *Engine) newEmpty(clock Clock) *Engine {
 // its own and produces no log record.
 //
 // Watches on keys that existed before or exist now become dirty, waiters on keys that now exist are served, and
-// trackers are notified that all keys may have changed. Open snapshots of e continue with the old data.
+// trackers and listeners are notified that all keys may have changed. Open snapshots of e continue with the old data.
 //
 // SwapData returns ErrSnapshotInProgress if src has an open snapshot, ErrIncompatible if the engines differ in
 // stripes or databases, and ErrFeatureLevel if the level of src exceeds the limit of e. O(stripes * databases).
@@ -94,7 +94,9 @@ func (e *Engine) swapData(ctx context.Context, src *Engine, getPosition func(*Tx
 	for i := range e.stripes {
 		e.stripes[i].takeData(&src.stripes[i])
 	}
+	anyKeys := false
 	for db := range e.counts {
+		anyKeys = anyKeys || e.Len(db) > 0 || src.Len(db) > 0
 		e.counts[db].Store(src.counts[db].Swap(0))
 	}
 	e.libraries.Store(src.libraries.Load())
@@ -111,6 +113,9 @@ func (e *Engine) swapData(ctx context.Context, src *Engine, getPosition func(*Tx
 	tx.notifyReplaced()
 	if !reloaded {
 		tx.Replaced()
+	}
+	if anyKeys {
+		tx.callListeners(nil)
 	}
 
 	tx.signalAll()

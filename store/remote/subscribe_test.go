@@ -29,7 +29,7 @@ func TestTopicLeavesDeadPrimaryWithoutReplica(t *testing.T) {
 	d.primary.kill()
 	_, err, _ := next()
 	require.ErrorIs(t, err, store.ErrGap)
-	require.EqualError(t, err, "reside: messages may have been lost: the connection to the server was interrupted")
+	require.EqualError(t, err, "reside: events or messages may have been lost: the connection was interrupted or all data was replaced")
 
 	publisher := open(t, d.options, d.options.Addresses...) // Open needs only one live node
 	other := types.NewTopic[string](publisher, tag)
