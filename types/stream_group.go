@@ -39,7 +39,7 @@ func (g Group[T]) In(tx store.DB) Group[T] {
 // Retry returns a copy of the handle whose consumers also claim messages that have been pending for longer than the
 // duration after, because their consumer may have failed. The parameter tries limits how often a message is
 // delivered; zero means no limit. A message that has reached the limit stays pending: [Group.Pending] lists it, and
-// [Group.Ack] removes it.
+// [Group.Ack] removes it. Consumers log a warning about the newest such message.
 func (g Group[T]) Retry(after time.Duration, tries int64) Group[T] {
 	g.raw.retryAfter = max(after, time.Millisecond)
 	g.raw.tries = tries

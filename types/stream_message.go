@@ -98,7 +98,8 @@ func (g *rawGroup) claimArgs(consumer []byte) command.ClaimArgs {
 // consumers have abandoned. While it waits, it writes nothing. O(log n) per message.
 //
 // A message is delivered only when the loop is ready for it, so a slow consumer receives fewer. No lock is held
-// while the loop body runs.
+// while the loop body runs. A pending message whose entry has been trimmed or deleted cannot be delivered again, so it
+// is acknowledged and a warning is logged.
 //
 // An entry that cannot be decoded is yielded with ErrDecode and can be acknowledged; the iteration continues. Any
 // other error ends it: the context's error, ErrClosed, ErrNoGroup, or ErrOptions for the name "reside:released".

@@ -1,10 +1,13 @@
 package types_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -229,4 +232,23 @@ func TestTrimAcknowledged(t *testing.T) {
 	trims(0)
 	require.NoError(t, errorOf(x.Add(ctx, 1)))
 	trims(0)
+}
+
+func TestDeliveryLimitIsLoggedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		s := store.New(store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		t.Cleanup(func() { require.NoError(t, s.Close()) })
+		stream := types.NewStream[int](s, "s")
+		_, err := stream.Add(t.Context(), 1)
+		require.NoError(t, err)
+		g := stream.Group("g").Retry(time.Second, 2)
+		_, err = g.Create(t.Context(), types.EntryID{})
+		require.NoError(t, err)
+		got := consume(t, g, "ada")
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		require.Len(t, got, 2)
+		require.Equal(t, 1, strings.Count(log.String(), "delivery limit"))
+	})
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
@@ -24,6 +26,10 @@ type receiver struct {
 
 	released     atomic.Bool // the group may have released messages
 	nextReleased int64       // when a remote store is next asked for them, in Unix milliseconds
+
+	// Every search can find the same messages again, so only those with higher IDs than these are logged.
+	loggedDeleted, loggedExhausted command.EntryID
+	loggedDenial                   bool // of XPENDING
 }
 
 const (
@@ -37,12 +43,14 @@ const (
 // A delivery holds at most one message that has not been decoded yet.
 type delivery struct {
 	entries
-	tries int64
+	tries   int64
+	deleted []command.EntryID // pending messages that could not be claimed, because their entries were deleted
 }
 
 func (d *delivery) takeClaimed(c command.Claimed) error {
 	d.take(c.Entries)
 	d.tries = c.Deliveries
+	d.deleted = append(d.deleted, c.Deleted...)
 	return nil
 }
 
@@ -67,6 +75,9 @@ func (r *receiver) next(ctx context.Context) (delivery, error) {
 		if failed(err) {
 			return delivery{}, err
 		}
+		for _, id := range got.deleted {
+			r.logDeleted(id)
+		}
 		if len(got.ids) == 0 {
 			continue
 		}
@@ -77,6 +88,7 @@ func (r *receiver) next(ctx context.Context) (delivery, error) {
 			return got, err
 		}
 		// The entry was deleted, so there is nothing to deliver.
+		r.logDeleted(command.EntryID(got.ids[0]))
 		_, err = r.group.ack(ctx, r.claims.Consumer, got.ids)
 		if err != nil && !errors.Is(err, command.ErrUnknown) {
 			return delivery{}, err
@@ -106,6 +118,7 @@ func (r *receiver) claimReleased(ctx context.Context, got *delivery) error {
 	if t.Remote != nil {
 		r.nextReleased = t.Engine.Now() + releasedInterval
 		if t.Tx == nil { // an ACL may deny XPENDING; the next read reports or outlasts any other failure
+			r.logIfDenied(err)
 			err = nil
 		}
 	}
@@ -189,16 +202,54 @@ func (r *receiver) claim(ctx context.Context, got *delivery) error {
 		HasCount:      true,
 		Count:         1,
 		MaxScanned:    claimScanLimit,
+		OnlyIdle:      true,
 		MaxDeliveries: r.group.tries,
 	}
 	a.MinIdle = r.group.retryAfter.Milliseconds()
 	a.SetStart(r.claimCursor)
 	err := command.Do(ctx, r.group.stream.tgt, command.XAutoClaim, a.Key, a, func(c command.Claimed) error {
 		r.claimCursor = c.Next
+		r.logExhausted(c.Exhausted)
 		return got.takeClaimed(c)
 	})
 	if r.claimCursor == (command.EntryID{}) {
 		r.nextClaim = r.group.stream.tgt.Engine.Now() + a.MinIdle
 	}
 	return err
+}
+
+func (r *receiver) logDeleted(id command.EntryID) {
+	if r.loggedDeleted.Before(id) {
+		r.loggedDeleted = id
+		r.warn("stream: a message was trimmed or deleted before it was acknowledged",
+			"id", id.String(), "remedy", "retain more entries, or trim with Stream.TrimAcknowledged")
+	}
+}
+
+func (r *receiver) logExhausted(id command.EntryID) {
+	if r.loggedExhausted.Before(id) {
+		r.loggedExhausted = id
+		r.warn("stream: an unacknowledged message has reached its delivery limit",
+			"id", id.String(), "remedy", "list such messages with Group.Pending, and remove them with Group.Ack")
+	}
+}
+
+// logIfDenied warns once if err, the result of XPENDING, is a denial by the server's ACL.
+func (r *receiver) logIfDenied(err error) {
+	if err == nil || r.loggedDenial {
+		return
+	}
+	var reply arg.Error
+	if errors.As(err, &reply) && reply.Code == "NOPERM" {
+		r.loggedDenial = true
+		r.warn("stream: the server denies XPENDING, so Ack does not check the owner and released messages are missed",
+			"remedy", "add +xpending to the ACL user")
+	}
+}
+
+// warn logs a message with the name of the group. It omits the stream's key.
+func (r *receiver) warn(message string, args ...any) {
+	client, _ := r.group.stream.tgt.Client()
+	args = append([]any{"group", r.group.name}, args...)
+	client.Log().Emit(message+r.group.name, slog.LevelWarn, message, args...)
 }

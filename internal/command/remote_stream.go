@@ -143,31 +143,46 @@ func (a *XClaimArgs) remote(c *remoteCall) (Claimed, error) {
 	}
 	c.ReturnsOld = true
 	v, err := c.eval(claimOwnedScript, a.Group, a.Consumer, a.ids[0].Append(nil), a.Owner)
+	if v.N == -1 {
+		return Claimed{Deleted: []stream.ID{a.ids[0]}}, err
+	}
 	return Claimed{Entries: getEntries(v), Deliveries: getDeliveries(v)}, err
 }
 
+// claimOwnedScript returns the reply of XCLAIM. Without JUSTID, it returns -1 if the entry has been deleted.
 var claimOwnedScript = NewLua(`local p = redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], ARGV[3], 1, ARGV[4])[1]
 if not p then return {} end
 local got = redis.call('XCLAIM', KEYS[1], ARGV[1], ARGV[2], 0, ARGV[3], unpack(ARGV, 5))
+if not got[1] and not ARGV[5] then return -1 end
 if type(got[1]) == 'table' then got[1][3] = p[4] + 1 end
 return got`)
 
 // remote emulates XAUTOCLAIM on a remote server with a script that claims at most one entry.
 func (a *XAutoClaimArgs) remote(c *remoteCall) (Claimed, error) {
 	v, err := c.eval(autoClaimScript, a.Group, a.Consumer, a.start.Append(nil), formatInt(a.MaxScanned), formatInt(a.MinIdle), formatInt(a.MaxDeliveries))
-	return Claimed{Next: getID(v.At(0)), Entries: getEntries(v.At(1)), Deliveries: getDeliveries(v.At(1))}, err
+	return Claimed{
+		Next:       getID(v.At(0)),
+		Entries:    getEntries(v.At(1)),
+		Deliveries: getDeliveries(v.At(1)),
+		Deleted:    reply.Each(getID)(v.At(2)),
+		Exhausted:  getID(v.At(3)),
+	}, err
 }
 
 // autoClaimScript also claims entries that XNACK has released, whose idle time is -1.
 var autoClaimScript = NewLua(`local looks, idle, tries, got = tonumber(ARGV[4]), tonumber(ARGV[5]), tonumber(ARGV[6]), {}
+local deleted, exhausted = {}, '0-0'
 for i, p in ipairs(redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], '+', looks + 1)) do
- if got[1] or i > looks then return {p[1], got} end
- if (p[3] < 0 or p[3] >= idle) and (tries <= 0 or p[4] < tries) then
-  got = redis.call('XCLAIM', KEYS[1], ARGV[1], ARGV[2], ARGV[5], p[1])
-  if got[1] then got[1][3] = math.min(p[4] + 1, 2^53) end
+ if got[1] or i > looks then return {p[1], got, deleted, exhausted} end
+ local abandoned = p[3] < 0 or p[3] >= idle
+ if abandoned and tries > 0 and p[4] >= tries then
+  exhausted = p[1]
+ elseif abandoned then
+  got = redis.call('XCLAIM', KEYS[1], ARGV[1], ARGV[2], 0, p[1])
+  if got[1] then got[1][3] = math.min(p[4] + 1, 2^53) else table.insert(deleted, p[1]) end
  end
 end
-return {'0-0', got}`)
+return {'0-0', got, deleted, exhausted}`)
 
 func (a *LagArgs) remote(c *remoteCall) (lag int64, err error) {
 	v, err := c.eval(lagScript, a.Group)

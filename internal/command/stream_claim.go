@@ -25,7 +25,8 @@ type Claimed struct {
 	Entries Entries     // without fields for JUSTID
 	Deleted []stream.ID // pending IDs whose entries have been deleted from the stream
 
-	Deliveries int64 // the delivery count of the last of Entries
+	Deliveries int64     // the delivery count of the last of Entries
+	Exhausted  stream.ID // the last idle entry that XAUTOCLAIM skipped because of MaxDeliveries, or 0-0
 
 	delivered []stream.Pending
 	justID    bool
@@ -263,6 +264,7 @@ type XAutoClaimArgs struct {
 	// These fields are set only by the typed API.
 	MaxDeliveries int64 // skip entries delivered at least this many times; 0 means no limit
 	MaxScanned    int64 // the maximum number of pending entries to scan; 0 means 10*Count
+	OnlyIdle      bool  // leave a deleted entry pending until it is idle, because its consumer may still acknowledge it
 
 	start stream.ID
 }
@@ -329,11 +331,16 @@ func xautoclaim(tx *engine.Tx, args XAutoClaimArgs) (result Claimed, err error) 
 			return false
 		}
 		left--
+		idle := isIdle(tx, p, args.MinIdle)
+		if args.OnlyIdle && !idle {
+			return true
+		}
 		switch {
 		case !hasEntry(s, p.ID):
 			result.Deleted = append(result.Deleted, p.ID)
-		case !isIdle(tx, p, args.MinIdle), args.MaxDeliveries > 0 && p.Count >= args.MaxDeliveries:
-		default:
+		case idle && args.MaxDeliveries > 0 && p.Count >= args.MaxDeliveries:
+			result.Exhausted = p.ID
+		case idle:
 			p.Time = tx.Wall()
 			args.claim(&result, s, p)
 		}

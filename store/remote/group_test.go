@@ -2,6 +2,7 @@ package remote_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -89,4 +90,76 @@ func TestNowIsTimeOfServer(t *testing.T) {
 	fake := redistest.New(t, redistest.Options{Store: store.Options{Clock: clock}})
 	s := open(t, remote.Options{Dial: fake.Dial}, "fake:6379")
 	require.Equal(t, clock.Now(), must(s.Now(t.Context())))
+}
+
+func TestConsumerLogsMessagesThatItGivesUp(t *testing.T) {
+	const deleted, exhausted = "deleted before it was acknowledged", "reached its delivery limit"
+	redis := oracle.StartRedis(t)
+	for name, tt := range map[string]struct {
+		consumer      string
+		idle, tries   int
+		release, trim bool
+		want          string
+	}{
+		"trimmed backlog":      {consumer: "ada", trim: true, want: deleted},
+		"trimmed and released": {consumer: "bob", release: true, trim: true, want: deleted},
+		"trimmed and idle":     {consumer: "bob", idle: 1e7, trim: true, want: deleted},
+		"trimmed in progress":  {consumer: "bob", trim: true},
+		"last try failed":      {consumer: "bob", idle: 1e7, tries: 3, want: exhausted},
+		"last try in progress": {consumer: "bob", tries: 3},
+	} {
+		for _, where := range []string{"local", "remote"} {
+			t.Run(name+"/"+where, func(t *testing.T) {
+				var log oracle.LogBuffer
+				var s *store.Store
+				ctx := t.Context()
+				addr := redis
+				if where == "local" {
+					s = store.New(store.Options{Logger: log.Logger(), SlowTransaction: -1})
+					addr = serveStore(t, s)
+				} else {
+					s = open(t, remote.Options{Logger: log.Logger()}, addr)
+				}
+				server := oracle.NodeAt(t, addr)
+				server.Must("FLUSHALL")
+				stream := types.NewStream[int](s, "secret")
+				g := stream.Group("g").Retry(time.Hour, 3)
+				must(g.Create(ctx, types.EntryID{}))
+				must(stream.Add(ctx, 1))
+				second := must(stream.Add(ctx, 2))
+				held := must(firstOf(g.Messages(ctx, "ada")))
+				server.Must(fmt.Sprintf("XCLAIM secret g ada 0 %v IDLE %d RETRYCOUNT %d", held.ID, tt.idle, tt.tries))
+				if tt.release {
+					require.True(t, must(held.Release(ctx)))
+				}
+				if tt.trim {
+					server.Must("XTRIM secret MAXLEN 1")
+				}
+
+				require.Equal(t, second, must(firstOf(g.Messages(ctx, tt.consumer))).ID)
+				require.Equal(t, tt.want != deleted, must(held.Ack(ctx)))
+				require.NoError(t, s.Close())
+				require.NotContains(t, log.String(), "secret")
+				if tt.want == "" {
+					require.NotContains(t, log.String(), "WARN")
+					return
+				}
+				require.Equal(t, 1, log.Count("WARN"))
+				require.Contains(t, log.String(), tt.want+`" group=g id=`+held.ID.String())
+			})
+		}
+	}
+}
+
+func TestConsumerLogsDeniedXPending(t *testing.T) {
+	var log oracle.LogBuffer
+	addr := served(t)
+	oracle.NodeAt(t, addr).Must("ACL SETUSER default -xpending")
+	s := open(t, remote.Options{Logger: log.Logger()}, addr)
+	stream := types.NewStream[int](s, "s")
+	must(stream.Add(t.Context(), 1))
+	must(stream.Group("g").Create(t.Context(), types.EntryID{}))
+	must(firstOf(stream.Group("g").Messages(t.Context(), "ada")))
+	require.NoError(t, s.Close())
+	require.Equal(t, 1, log.Count("denies XPENDING"))
 }

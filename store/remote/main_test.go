@@ -30,8 +30,10 @@ func open(t testing.TB, o remote.Options, addrs ...string) *store.Store {
 	return s
 }
 
-func served(t testing.TB) (addr string) {
-	srv := resp.NewServer(local(t), resp.Options{})
+func served(t testing.TB) (addr string) { return serveStore(t, local(t)) }
+
+func serveStore(t testing.TB, s *store.Store) (addr string) {
+	srv := resp.NewServer(s, resp.Options{})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	go func() { _ = srv.Serve(l) }()
