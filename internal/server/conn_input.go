@@ -215,6 +215,7 @@ func (c *conn) watchDisconnect(noTimeout bool) (stop func(), gone <-chan bool) {
 	c.keepTimedArgs()
 	left := make(chan bool, 1)
 	return c.idleTimeout.readUntilError(noTimeout, c.in.ReadAhead, func(err error) {
+		c.logQueryLimit(err)
 		left <- err == io.EOF || err == io.ErrUnexpectedEOF
 	}), left
 }

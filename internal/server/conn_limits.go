@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"log/slog"
 	"math"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/wire"
 )
 
 // This file limits the memory that one client can make the server allocate. store/LIMITS.md lists all limits.
@@ -70,6 +72,15 @@ func (c *conn) dropReply() {
 		return
 	}
 	c.writeError(c.errReplySize())
+}
+
+// logQueryLimit logs that the client is disconnected, if a read has failed with err because of the query buffer limit.
+// The client receives no reply that would explain it.
+func (c *conn) logQueryLimit(err error) {
+	if errors.Is(err, wire.ErrQueryLimit) {
+		c.srv.eng.Log().Emit("query limit", slog.LevelWarn, "client disconnected: input exceeds client-query-buffer-limit",
+			"client", c.id, "addr", c.addr())
+	}
 }
 
 // checkGrowth returns an OOM error if tx, the transaction of a script or EXEC, uses too much memory. The caller must

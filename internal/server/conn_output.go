@@ -14,6 +14,7 @@ import (
 // reportProtocolError flushes the pending replies after a failed read, followed by an error reply if err is a
 // protocol error.
 func (c *conn) reportProtocolError(err error) {
+	c.logQueryLimit(err)
 	var bad *wire.ProtocolError
 	if errors.As(err, &bad) {
 		c.out.Error("ERR " + bad.Error())
@@ -45,7 +46,7 @@ func (c *conn) flush() bool {
 	}
 	err := c.send()
 	if limit.soft > 0 && c.sock.Buffered() > limit.soft {
-		c.sock.EnforceSoftLimit(limit.soft, limit.within)
+		c.sock.EnforceSoftLimit(limit.soft, limit.within, c.logSlowReader)
 	}
 	if c.set.clientMemory != 0 && c.sock.Buffered() > 0 {
 		c.enforceClientMemory()
@@ -182,7 +183,7 @@ func (c *conn) failReplies(text string) {
 	}
 }
 
-// logSlowReader logs that the client is disconnected because its unread replies and messages exceed the hard limit.
+// logSlowReader logs that the client is disconnected because its unread replies and messages exceed a limit.
 func (c *conn) logSlowReader() {
 	c.srv.eng.Log().Emit("output limit", slog.LevelWarn,
 		"client disconnected: unread output exceeds client-output-buffer-limit", "client", c.id)

@@ -111,7 +111,7 @@ func (c *conn) enforcePushLimit(lane pushLane) {
 		c.logSlowReader()
 		c.disconnect()
 	} else if lane == published && limit.soft > 0 && waiting > limit.soft {
-		c.sock.EnforceSoftLimit(limit.soft, limit.within)
+		c.sock.EnforceSoftLimit(limit.soft, limit.within, c.logSlowReader)
 	}
 }
 

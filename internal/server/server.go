@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"encoding/hex"
 	"errors"
+	"log/slog"
 	"maps"
 	"net"
 	"slices"
@@ -247,6 +248,7 @@ func (s *Server) register(c *conn) (refusal string) {
 	}
 	if !c.trusted && int64(len(s.conns)-s.peers) >= s.settings.Load().maxClients {
 		s.stats.rejected.Add(1)
+		s.eng.Log().Emit("maxclients", slog.LevelWarn, "client refused: maxclients is reached", "clients", len(s.conns)-s.peers)
 		return "-ERR max number of clients reached\r\n"
 	}
 	if !c.trusted && s.protects(c.sock.RemoteAddr()) {

@@ -66,9 +66,9 @@ func TestSoftLimitClosesSlowConn(t *testing.T) {
 	eachConn(t, func(t *testing.T, c *Conn, client net.Conn) {
 		_, err := c.Write(make([]byte, 30<<20))
 		require.NoError(t, err)
-		c.EnforceSoftLimit(c.Buffered(), time.Nanosecond) // exactly at the limit is allowed
+		c.EnforceSoftLimit(c.Buffered(), time.Nanosecond, func() {}) // exactly at the limit is allowed
 		over := c.NotifyDrained(0)
-		c.EnforceSoftLimit(1000, time.Millisecond)
+		c.EnforceSoftLimit(1000, time.Millisecond, func() {})
 		<-over
 		_, err = c.Write([]byte("more"))
 		require.Error(t, err)
@@ -83,7 +83,7 @@ func TestSoftLimitTimerStopsAfterDrain(t *testing.T) {
 		const size = 30 << 20
 		_, err := c.Write(make([]byte, size))
 		require.NoError(t, err)
-		c.EnforceSoftLimit(1000, testTimeout)
+		c.EnforceSoftLimit(1000, testTimeout, func() {})
 		_, err = io.CopyN(io.Discard, client, size)
 		require.NoError(t, err)
 		until(t, func() bool {

@@ -134,13 +134,17 @@ func (c *Conn) NotifyDrained(n int64) <-chan struct{} {
 	return c.drained
 }
 
-// EnforceSoftLimit closes the connection after d, unless the unsent bytes drop to soft or fewer before then.
-func (c *Conn) EnforceSoftLimit(soft int64, d time.Duration) {
+// EnforceSoftLimit closes the connection after d, unless the unsent bytes drop to soft or fewer before then. It
+// calls exceeded just before it closes the connection.
+func (c *Conn) EnforceSoftLimit(soft int64, d time.Duration, exceeded func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.softTimer == nil && c.waiting.Load() > soft {
 		c.soft = soft
-		c.softTimer = time.AfterFunc(d, func() { _ = c.Conn.Close() })
+		c.softTimer = time.AfterFunc(d, func() {
+			exceeded()
+			_ = c.Conn.Close()
+		})
 	}
 }
 
