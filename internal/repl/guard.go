@@ -183,11 +183,18 @@ func (n *Node) expireRefusals() {
 	if !n.behind {
 		return
 	}
+	isAhead := func(x refused) bool { return x.ahead }
+	wasAhead := slices.ContainsFunc(n.refused, isAhead) // false if an operator has told the replica to sync anyway
 	n.refused = slices.DeleteFunc(n.refused, func(x refused) bool { return time.Since(x.asked) > n.refusalTTL() })
-	if slices.ContainsFunc(n.refused, func(x refused) bool { return x.ahead }) {
+	if slices.ContainsFunc(n.refused, isAhead) {
 		// The guard has dropped all replicas, so scheduleTick does not arrange the next check.
 		n.wakeAt(time.Now().Add(tickInterval))
 		return
+	}
+	if wasAhead {
+		n.eng.Log().Emit("guard timeout", slog.LevelError,
+			"data-loss guard timed out: the store serves again without the lost writes",
+			"remedy", "back up the replica that has them before it syncs again")
 	}
 	n.releaseGuard()
 }

@@ -22,12 +22,19 @@ const refusedAsAhead = "this replica has data that this master has lost"
 
 // lostPrimary returns a primary that restarted empty, the replica that it rejects, and the proxy between them.
 func lostPrimary(t *testing.T) (p, r *node, link *oracle.Proxy) {
-	old, p, r := inMemory(t), inMemory(t), inMemory(t)
+	p = inMemory(t)
+	r, link = replicaAheadOf(t, p)
+	return p, r, link
+}
+
+// replicaAheadOf returns a replica that has a write that the empty primary p has lost, and the proxy between them.
+func replicaAheadOf(t *testing.T, p *node) (r *node, link *oracle.Proxy) {
+	old, r := inMemory(t), inMemory(t)
 	old.Must("SET precious 1")
 	link = behindProxy(t, old.Node, r.Node)
 	link.Route(p.Addr)
 	r.Await("master_link_error", refusedAsAhead)
-	return p, r, link
+	return r, link
 }
 
 func code(reply string) string { return strings.Fields(reply)[0] }
@@ -101,9 +108,13 @@ func TestGuardIsReleased(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p, r, link := lostPrimary(t)
+			var log oracle.LogBuffer
+			p := serve(t, store.New(store.Options{Logger: log.Logger()}), resp.Options{})
+			r, link := replicaAheadOf(t, p)
 			release(p, r, link)
 			r.CatchUp(p.Node)
+			p.Until("the release is logged", func() bool { return log.Count("guard deactivated") > 0 })
+			require.Zero(t, log.Count("guard timed out"))
 			p.Must("SET k v")
 			requireSame(t, p.Node, r.Node)
 		})
@@ -112,7 +123,9 @@ func TestGuardIsReleased(t *testing.T) {
 
 func TestGuardHoldsOnlyWhileTheReplicaAsks(t *testing.T) {
 	t.Parallel()
-	p, r, link := lostPrimary(t)
+	var log oracle.LogBuffer
+	p := serve(t, store.New(store.Options{Logger: log.Logger()}), resp.Options{})
+	r, link := replicaAheadOf(t, p)
 	p.Must("CONFIG SET repl-timeout 1")
 	link.Route("")
 	p.Until("the primary accepts writes", func() bool { return p.Ask("SET k v") == "+OK" })
@@ -120,6 +133,8 @@ func TestGuardHoldsOnlyWhileTheReplicaAsks(t *testing.T) {
 	link.Route(p.Addr)
 	p.Await("master_behind_replica", "1")
 	require.Equal(t, "1", r.Must("GET precious"))
+	p.Until("both activations are logged", func() bool { return log.Count("guard activated") >= 2 })
+	require.Contains(t, log.String(), `ERROR msg="data-loss guard timed out`)
 }
 
 func TestGuardIsOffByConfigFile(t *testing.T) {
