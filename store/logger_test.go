@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -142,6 +143,40 @@ func TestLogsArchiveFailure(t *testing.T) {
 		requireLogged(t, h, 1, "log archive works again")
 		require.NoError(t, s.Close())
 	})
+}
+
+func TestLogsArchiveGap(t *testing.T) {
+	for _, archive := range []persist.Archive{nil, appendlog.DirectoryArchive(vfs.NewMem())} {
+		withLogger(t, func(t *testing.T, h *oracle.LogBuffer) {
+			gaps := 0
+			if archive != nil {
+				gaps = 1
+			}
+			ctx := t.Context()
+			disk := vfs.NewFaults(vfs.NewMem())
+			s, err := store.Open(t.TempDir(), store.Options{Logger: h.Logger(), Durability: store.Durability{
+				Sync: store.SyncAlways, Archive: archive, Log: appendlog.Open(disk, appendlog.Options{Archive: archive}),
+			}})
+			require.NoError(t, err)
+			defer func() { require.NoError(t, s.Close()) }()
+			put(t, s, secret)
+			require.NoError(t, s.Save(ctx))
+			var backup bytes.Buffer
+			_, err = s.Backup(ctx, &backup)
+			require.NoError(t, err)
+			requireLogged(t, h, 0, "take a new backup")
+
+			disk.Inject(func(vfs.Call) error { return syscall.EIO })
+			require.ErrorIs(t, types.NewString[int](s, secret).Set(ctx, 1), store.ErrNotDurable)
+			time.Sleep(time.Minute)
+			disk.Inject(nil)
+			time.Sleep(time.Minute)
+			requireLogged(t, h, gaps, `ERROR msg="archived log may have a gap`)
+
+			require.NoError(t, s.Restore(ctx, &backup))
+			requireLogged(t, h, gaps, `WARN msg="archived log may have a gap`)
+		})
+	}
 }
 
 func taking(d time.Duration) store.TxFunc {

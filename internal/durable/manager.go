@@ -139,6 +139,7 @@ func newManager(e *engine.Engine, o Options) *Manager {
 	m.journal.onFlush = m.onFlush
 	m.health = health{log: e.Log(), component: "snapshot"}
 	m.journal.health = health{log: e.Log(), component: "append-only log"}
+	m.journal.archived = o.Retention.Archive
 
 	if dir, ok := o.Snapshots.(*snapshot.Directory); ok && o.InDir {
 		m.space = newSpaceMonitor(m, dir, o.Retention)
