@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/redis/rueidis"
 
@@ -26,6 +27,7 @@ type CopyOptions struct {
 	Replace bool
 	// Cutover is called once, when the copy has caught up except for concurrent writes. It should stop the writers,
 	// or pause them until Copy returns. The default is to wait for a round of copying during which no key changes.
+	// Copy logs a warning if the source still changes a minute after the copy has stopped gaining on it.
 	Cutover func(context.Context) error
 	// Progress is called periodically with the number of keys copied so far. A key that is copied again counts
 	// again. The default is no reporting.
@@ -66,6 +68,7 @@ func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
 	if err := c.listen(ctx); err != nil {
 		return err
 	}
+	c.logMissingLibraries(ctx)
 	return c.run(ctx)
 }
 
@@ -87,6 +90,9 @@ type copier struct {
 	nodes    []string
 	epoch    uint64  // of the survey that found nodes
 	trackers []*conn // one for each node
+
+	firstStall  time.Time // when a round first copied no fewer keys than the one before it
+	loggedStall bool
 
 	mu      sync.Mutex
 	all     bool                // every key may have changed
@@ -152,6 +158,9 @@ func (c *copier) run(ctx context.Context) error {
 			}
 		case quiet && n == 0:
 			return c.sameNodes(ctx)
+		}
+		if stalled {
+			c.logIfEndless()
 		}
 		last = n
 	}

@@ -1,0 +1,59 @@
+package remote
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/command"
+)
+
+// logIfEndless is called after each round that has not gained on the source. It warns once, a minute after the first.
+func (c *copier) logIfEndless() {
+	if c.firstStall.IsZero() {
+		c.firstStall = time.Now()
+	}
+	if !c.loggedStall && time.Since(c.firstStall) >= time.Minute {
+		c.loggedStall = true
+		c.warn("copy cannot finish while the source keeps changing", "remedy", "stop all writers in CopyOptions.Cutover")
+	}
+}
+
+// logMissingLibraries warns if the source has function libraries that the destination lacks. They are not copied,
+// because they belong to the whole server and not to one database.
+func (c *copier) logMissingLibraries(ctx context.Context) {
+	names, err := c.from.libraryNames(ctx)
+	if err != nil || len(names) == 0 { // many servers lack or deny FUNCTION
+		return
+	}
+	present, _ := c.to.libraryNames(ctx)
+	names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(present, name) })
+	if len(names) > 0 {
+		c.warn("copy omits the source's function libraries", "libraries", names,
+			"remedy", "load them into the destination with FUNCTION LOAD")
+	}
+}
+
+// libraryNames returns the sorted names of the function libraries on all primaries.
+func (s *servers) libraryNames(ctx context.Context) (names []string, err error) {
+	// Do would count a refusal as a failed call of the program.
+	v, err := s.dispatch(ctx, &command.Request{
+		Info:     &command.Info{Name: "function|list"},
+		DB:       s.opts.Database,
+		Commands: [][][]byte{stringArgs("FUNCTION", "LIST")},
+	})
+	for _, library := range v.Elems {
+		names = append(names, string(field(library, "library_name").Text))
+	}
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
+
+// warn writes to the log of the source.
+func (c *copier) warn(message string, args ...any) {
+	client, _ := bridge.Target(c.src).Client()
+	client.Log().Emit(message, slog.LevelWarn, message, args...)
+	client.Log().FlushDefault()
+}
