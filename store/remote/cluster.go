@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command/reply"
 )
@@ -168,6 +169,12 @@ func (s *servers) migrationsFrom(ctx context.Context, l *layout, addr string) (f
 	v, err := attemptConn{conn: c}.doStrings(ctx, "CLUSTER", "NODES")
 	if err != nil && failureOf(err).transient {
 		return nil, err
+	}
+	if isDisabled(v) && !s.noNodes.Swap(true) {
+		// The user can change an ACL, but cannot enable a command that a managed service has removed.
+		code, _ := codeAndText(v)
+		s.logEvent(asynclog.WarnIf(code == "NOPERM"),
+			"the server denies CLUSTER NODES, so scans and copies may miss keys while slots migrate", addr)
 	}
 	for _, m := range migrating.FindAllStringSubmatch(string(v.Text), -1) {
 		if to := c.nodeAddress(l, string(v.Text), m[2]); to != "" {

@@ -191,3 +191,16 @@ func TestShadowReportsTheFirstDifference(t *testing.T) {
 	require.EqualValues(t, 51, must(n.Incr(ctx)))
 	require.Equal(t, []string{`get ["n"]: the results differ`}, told)
 }
+
+func TestDeniedClusterNodesIsLoggedOnce(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	var log oracle.LogBuffer
+	addr := oracle.StartCluster(t, "", 1, 0).Addrs[0]
+	oracle.NodeAt(t, addr).Must("ACL SETUSER default -cluster|nodes")
+	s := open(t, remote.Options{Logger: log.Logger()}, addr)
+	must(s.Len(t.Context()))
+	must(s.Len(t.Context()))
+	require.NoError(t, s.Close())
+	require.Equal(t, 1, log.Count("denies CLUSTER NODES"))
+}

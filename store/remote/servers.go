@@ -64,6 +64,7 @@ type servers struct {
 	serverName atomic.Pointer[string] // the name to try first: see serverNames
 	onlyRESP2  atomic.Bool            // a server has declined RESP3, so subscriptions use a feed
 	hasWait    atomic.Bool            // a server has accepted WAIT
+	noNodes    atomic.Bool            // a refusal of CLUSTER NODES has been logged
 	clock      clockFallback
 }
 
