@@ -69,7 +69,7 @@ const (
 // Calls of Compute and SetIfAbsent for one key run one at a time, so f must not make such a call for its own key.
 // If ctx is done while a call waits for its turn, the call changes nothing and returns the context's error. Nothing
 // else waits for f: readers get the old value, and a Set, Delete or Clear counts as having happened after Compute. If
-// f panics, the key is unchanged.
+// f panics, the key is unchanged. A call that has waited for ten seconds logs a warning.
 func (c *Cache[K, V]) Compute(
 	ctx context.Context, key K, ttl time.Duration, f func(old V, ok bool) (V, ComputeOp),
 ) (v V, ok bool, err error) {

@@ -3,6 +3,7 @@ package cache
 import (
 	"context"
 	"hash/maphash"
+	"log/slog"
 	"time"
 )
 
@@ -35,7 +36,7 @@ func (c *Cache[K, V]) Compute(
 
 	hash := maphash.Comparable(c.seed, key)
 	shard := c.shardFor(hash)
-	running, err := shard.beginCompute(ctx, key)
+	running, err := c.beginCompute(ctx, shard, key)
 	if err != nil {
 		return nil, err
 	}
@@ -63,8 +64,12 @@ func (c *Cache[K, V]) Compute(
 	return entry, nil
 }
 
+// longComputeWait is how long a Compute waits for its turn before it logs a warning.
+const longComputeWait = 10 * time.Second
+
 // beginCompute waits until no Compute of key is running, and registers a new one.
-func (p *shard[K, V]) beginCompute(ctx context.Context, key K) (*compute, error) {
+func (c *Cache[K, V]) beginCompute(ctx context.Context, p *shard[K, V], key K) (*compute, error) {
+	var late <-chan time.Time
 	for {
 		p.Lock()
 		other := p.computes[key]
@@ -75,8 +80,14 @@ func (p *shard[K, V]) beginCompute(ctx context.Context, key K) (*compute, error)
 			other.done = make(chan struct{})
 		}
 		p.Unlock()
+		if late == nil {
+			late = time.After(longComputeWait)
+		}
 		select {
 		case <-other.done:
+		case <-late:
+			c.Log(slog.LevelWarn, "a call is still waiting for a Compute of the same key", "waited", longComputeWait,
+				"remedy", "the function of Compute must not call Compute or SetIfAbsent for its own key")
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
