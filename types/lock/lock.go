@@ -95,6 +95,7 @@ func (l *Lock) Wait(ctx context.Context) (lease *Lease, err error) {
 		lease, err = l.acquireIfFree(ctx, true)
 	}
 	if lease == nil && err == nil {
+		defer l.warnIfNested(ctx)()
 		lease, err = l.waitInQueue(ctx)
 	}
 	return lease, l.wrap("acquire", err)
