@@ -3,9 +3,12 @@ package limiter
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"net/http"
 	"net/netip"
 	"strconv"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
@@ -49,7 +52,8 @@ func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
 	case o.Timeout < time.Millisecond:
 		return misconfigured("HTTPOptions.Timeout is " + o.Timeout.String() + ", but must be at least 1ms")
 	}
-	if o.Key == nil {
+	defaultKey := o.Key == nil
+	if defaultKey {
 		o.Key = KeyByIP
 	}
 	if o.Denied == nil {
@@ -60,13 +64,16 @@ func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
 	if o.OnError == nil {
 		o.OnError = func(*http.Request, error) bool { return false }
 	}
-	return &middleware{l, next, o}
+	return &middleware{limiter: l, next: next, HTTPOptions: o, defaultKey: defaultKey}
 }
 
 type middleware struct {
 	limiter *Limiter
 	next    http.Handler
 	HTTPOptions
+
+	defaultKey  bool
+	loggedProxy atomic.Bool
 }
 
 func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -93,8 +100,37 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if result.Allowed {
 		m.next.ServeHTTP(w, r)
 	} else {
+		m.logIfProxied(r)
 		m.Denied.ServeHTTP(w, r)
 	}
+}
+
+// logIfProxied warns once if the default key of the denied request r is the address of a proxy.
+func (m *middleware) logIfProxied(r *http.Request) {
+	if !m.defaultKey || m.loggedProxy.Load() || !isProxied(r) || m.loggedProxy.Swap(true) {
+		return
+	}
+	const message = "limiter: denied a request from a proxy, whose clients all share one bucket"
+	l := m.limiter
+	bridge.Engine(l.store).Log().Emit(message+l.prefix, slog.LevelWarn, message,
+		"limit", l.prefix, "remedy", "set HTTPOptions.Key")
+}
+
+// isProxied reports whether a peer in a private network has forwarded r for another address.
+func isProxied(r *http.Request) bool {
+	clients := cmp.Or(r.Header.Get("X-Forwarded-For"), r.Header.Get("X-Real-Ip"), r.Header.Get("Forwarded"))
+	if clients == "" {
+		return false
+	}
+	peer, err := netip.ParseAddrPort(r.RemoteAddr)
+	if err != nil {
+		return false
+	}
+
+	// Other middleware may have copied the client's address from the header to r.RemoteAddr.
+	addr := peer.Addr().Unmap()
+	private := addr.IsPrivate() || addr.IsLoopback()
+	return private && !strings.Contains(clients, addr.String())
 }
 
 // serveUnchecked serves or rejects a request whose limit could not be checked.

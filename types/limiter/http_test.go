@@ -2,8 +2,10 @@ package limiter_test
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -157,5 +159,37 @@ func TestKeyByIP(t *testing.T) {
 	} {
 		r := &http.Request{RemoteAddr: addr, Header: http.Header{"X-Forwarded-For": {"192.0.2.9"}}}
 		require.Equal(t, want, limiter.KeyByIP(r))
+	}
+}
+
+func TestMiddlewareLogsProxy(t *testing.T) {
+	for name, tt := range map[string]struct {
+		peer, header       string
+		key                func(*http.Request) string
+		requests, warnings int
+	}{
+		"private proxy":     {"10.0.0.1:80", "X-Forwarded-For", nil, 3, 1},
+		"loopback proxy":    {"[::1]:80", "X-Real-IP", nil, 3, 1},
+		"nothing denied":    {"10.0.0.1:80", "X-Forwarded-For", nil, 1, 0},
+		"no proxy":          {"10.0.0.1:80", "Other", nil, 3, 0},
+		"public client":     {"192.0.2.1:80", "X-Forwarded-For", nil, 3, 0},
+		"rewritten address": {"10.9.9.9:0", "X-Forwarded-For", nil, 3, 0},
+		"explicit key":      {"10.0.0.1:80", "X-Forwarded-For", limiter.KeyByIP, 3, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var log strings.Builder
+			s := store.New(store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+			l, err := limiter.New(s, "ip:", limiter.Limit{Rate: 1})
+			require.NoError(t, err)
+			h := l.Middleware(respond(http.StatusOK), limiter.HTTPOptions{Key: tt.key})
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
+			r.RemoteAddr = tt.peer
+			r.Header.Set(tt.header, "10.9.9.9")
+			for range tt.requests {
+				h.ServeHTTP(httptest.NewRecorder(), r)
+			}
+			require.NoError(t, s.Close())
+			require.Equal(t, tt.warnings, strings.Count(log.String(), "share one bucket"), name)
+		})
 	}
 }
