@@ -2,10 +2,12 @@
 package backup
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"sync"
 
 	"github.com/residedb/reside/internal/base/asynclog"
@@ -16,7 +18,8 @@ import (
 )
 
 // Merge combines the snapshots of all shards into one. It reads them concurrently, so that no sender waits for the
-// others. Each function library is taken from the lowest-numbered shard that has it. log receives panics.
+// others. Each function library is taken from the lowest-numbered shard that has it. log receives panics, and a
+// warning for each other version.
 func Merge(to io.Writer, shards []io.Reader, log *asynclog.Log) error {
 	about := persist.Snapshot{History: replicate.NewHistory(), Databases: 1}
 	readers := make([]*snapshot.Reader, len(shards))
@@ -58,7 +61,7 @@ func Merge(to io.Writer, shards []io.Reader, log *asynclog.Log) error {
 		return err
 	}
 
-	if err := writeLibraries(out, copiers); err != nil {
+	if err := writeLibraries(out, copiers, log); err != nil {
 		return err
 	}
 	return out.Close()
@@ -111,14 +114,18 @@ func (c *copier) extractLibraries(effects []byte) (rest []byte, err error) {
 }
 
 // writeLibraries writes each function library in the version of the first shard that has it.
-func writeLibraries(to *snapshot.Writer, shards []copier) error {
-	written := map[string]bool{}
-	for _, shard := range shards {
+func writeLibraries(to *snapshot.Writer, shards []copier, log *asynclog.Log) error {
+	written := map[string][]byte{}
+	for i, shard := range shards {
 		for _, l := range shard.libraries {
-			if written[l.name] {
+			if first, ok := written[l.name]; ok {
+				if !bytes.Equal(first, l.effect) {
+					log.Emit("backup library", slog.LevelWarn, "backup omits a shard's different version of a function library",
+						"library", l.name, "shard", i, "remedy", "load one version on all shards with FUNCTION LOAD REPLACE")
+				}
 				continue
 			}
-			written[l.name] = true
+			written[l.name] = l.effect
 			if err := to.Write(persist.Chunk{Effects: l.effect}); err != nil {
 				return err
 			}

@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/persist"
@@ -94,4 +97,16 @@ func TestRestoreWithFlushDeletesLibraries(t *testing.T) {
 	_, err = backup.Restore(ctx, dst, backupWith(t, 1, "new"), true)
 	require.NoError(t, err)
 	require.Equal(t, []string{source("new", 1)}, stored())
+}
+
+func TestMergeLogsOmittedLibraryVersion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out bytes.Buffer
+		log := asynclog.New(slog.New(slog.NewTextHandler(&out, nil)), -1)
+		shards := []io.Reader{backupWith(t, 1, "a", "b"), backupWith(t, 1, "a"), backupWith(t, 2, "b", "c")}
+		require.NoError(t, backup.Merge(io.Discard, shards, log))
+		log.Close()
+		require.Equal(t, 1, strings.Count(out.String(), "WARN"))
+		require.Contains(t, out.String(), "library=b shard=2")
+	})
 }
