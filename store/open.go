@@ -31,7 +31,8 @@ type Durability struct {
 	NoLog bool
 	// NoMappedTail makes SyncEverySecond pass each write to the operating system with a system call instead of
 	// through a memory-mapped file. That is slower, and equally durable. Set it on network file systems and on disks
-	// that may stall; see the README of package persist. The default is false.
+	// that may stall; see the README of package persist. On Linux it is implied for NFS, SMB and CephFS. The default is
+	// false.
 	NoMappedTail bool
 	// Save lists the rules that trigger automatic snapshots (Redis: save). An empty, non-nil list disables them.
 	// The default is DefaultSave() if the log is disabled, and no rules otherwise.

@@ -3,6 +3,7 @@
 package vfs
 
 import (
+	"errors"
 	"io"
 	"io/fs"
 	"os"
@@ -14,6 +15,10 @@ func (d *osFS) Map(name string, from, size int) (memory []byte, done io.Closer, 
 	h, l, err := d.modify("map", name)
 	if err != nil {
 		return nil, nil, err
+	}
+	// A page fault that waits for a file server would stop the whole program at the next garbage collection.
+	if from == 0 && onNetwork(d.dir) {
+		return nil, nil, pathError("map", name, errors.ErrUnsupported)
 	}
 	var f *os.File
 	if from == 0 {
