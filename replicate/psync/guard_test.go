@@ -20,13 +20,6 @@ import (
 
 const refusedAsAhead = "this replica has data that this master has lost"
 
-// lostPrimary returns a primary that restarted empty, the replica that it rejects, and the proxy between them.
-func lostPrimary(t *testing.T) (p, r *node, link *oracle.Proxy) {
-	p = inMemory(t)
-	r, link = replicaAheadOf(t, p)
-	return p, r, link
-}
-
 // replicaAheadOf returns a replica that has a write that the empty primary p has lost, and the proxy between them.
 func replicaAheadOf(t *testing.T, p *node) (r *node, link *oracle.Proxy) {
 	old, r := inMemory(t), inMemory(t)
