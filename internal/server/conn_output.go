@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/residedb/reside/internal/command"
@@ -13,6 +14,7 @@ import (
 // reportProtocolError flushes the pending replies after a failed read, followed by an error reply if err is a
 // protocol error.
 func (c *conn) reportProtocolError(err error) {
+	c.logQueryLimit(err)
 	var bad *wire.ProtocolError
 	if errors.As(err, &bad) {
 		c.out.Error("ERR " + bad.Error())
@@ -38,12 +40,13 @@ func (c *conn) flush() bool {
 	}
 	limit := c.outputLimit()
 	if limit.hard > 0 && n+c.sock.Buffered() > limit.hard {
+		c.logSlowReader()
 		c.abortConn()
 		return false
 	}
 	err := c.send()
 	if limit.soft > 0 && c.sock.Buffered() > limit.soft {
-		c.sock.EnforceSoftLimit(limit.soft, limit.within)
+		c.sock.EnforceSoftLimit(limit.soft, limit.within, c.logSlowReader)
 	}
 	if c.set.clientMemory != 0 && c.sock.Buffered() > 0 {
 		c.enforceClientMemory()
@@ -178,4 +181,10 @@ func (c *conn) failReplies(text string) {
 		c.srv.stats.fail(text)
 		c.out.Error(text)
 	}
+}
+
+// logSlowReader logs that the client is disconnected because its unread replies and messages exceed a limit.
+func (c *conn) logSlowReader() {
+	c.srv.eng.Log().Emit("output limit", slog.LevelWarn,
+		"client disconnected: unread output exceeds client-output-buffer-limit", "client", c.id)
 }
