@@ -2,8 +2,9 @@ package queue
 
 import (
 	"context"
-	"log/slog"
 	"time"
+
+	"github.com/residedb/reside/internal/base/asynclog"
 )
 
 // maxClockSkew is how far a schedule's last time may be in the future, as after a failover. Up to that, waiting is
@@ -26,6 +27,7 @@ type step struct {
 	scheduled time.Time // the time to add a job for, or zero
 	warning   string    // the message to log, or ""
 	details   []any     // its attributes
+	routine   bool      // a deployment or a restart causes the warning, so it needs no action
 }
 
 // addIfDue adds a copy of r.job if the schedule is due, and returns the time until it is due next. Processes compete
@@ -39,10 +41,11 @@ func (q *queue) addIfDue(ctx context.Context, r *repeater) (time.Duration, error
 			return 0, err
 		}
 		if reply.flag("updated") && proposed.warning != "" {
-			q.logKind(r.name, slog.LevelWarn, proposed.warning, append([]any{"schedule", r.name}, proposed.details...)...)
+			level := asynclog.WarnIf(!proposed.routine)
+			q.logKind(r.name, level, proposed.warning, append([]any{"schedule", r.name}, proposed.details...)...)
 		}
 		if reply.flag("duplicate") {
-			q.logKind(r.name, slog.LevelWarn, "periodic job skipped: the previous one has not finished", "schedule", r.name)
+			q.logKind(r.name, asynclog.Routine, "periodic job skipped: the previous one has not finished", "schedule", r.name)
 		}
 
 		now := time.UnixMilli(reply.number("now"))
@@ -101,6 +104,7 @@ func (r *repeater) plan(s scheduleState, now time.Time) (_ step, wait time.Durat
 	st := step{state: s, scheduled: r.latestTime(due, now)}
 	if st.scheduled.After(due) || now.Sub(due) > time.Minute {
 		st.warning = "schedule is late: one job is added for its missed times"
+		st.routine = true
 		st.details = []any{"first", due, "last", st.scheduled}
 	}
 	return st, 0
@@ -118,6 +122,7 @@ func (r *repeater) replace(s scheduleState, now time.Time) step {
 	newDue := r.next(now)
 	st := step{
 		warning: "schedule changed",
+		routine: true,
 		details: []any{"old", describeSpec(s.spec), "old_due", oldDue, "new", describeSpec(r.spec), "new_due", newDue},
 	}
 	// Unless a job is added, last stays, so that a process with the old specification misses no time either.

@@ -58,19 +58,9 @@ func (q *queue) log(level slog.Level, message string, args ...any) {
 
 // logKind is like log, but each kind of the message has its own rate limit.
 func (q *queue) logKind(kind string, level slog.Level, message string, args ...any) {
-	if slices.Contains(routineMessages, message) {
-		level = asynclog.Routine
-	}
 	if log := q.eng.Log(); log.Enabled(level) {
 		log.Emit(q.logTopic(message)+kind, level, "queue: "+message, append([]any{"queue", q.name}, args...)...)
 	}
-}
-
-// routineMessages are the warnings about schedules that a deployment, a restart or a slow job causes.
-var routineMessages = []string{
-	"schedule changed",
-	"schedule is late: one job is added for its missed times",
-	"periodic job skipped: the previous one has not finished",
 }
 
 func (q *queue) logTopic(message string) string { return q.keys[readyKey] + message }
