@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/residedb/reside/internal/vfs"
@@ -136,26 +137,39 @@ func closeAll(files []file) (err error) {
 	return err
 }
 
-// findManifest returns the name of the only manifest in the directory. It ignores temp-*.manifest files, which
-// Redis has not finished writing.
+// findManifest returns the name of the only manifest in the directory. It ignores those that Redis has not finished
+// writing.
 func findManifest(from vfs.FS) (found string, err error) {
 	names, err := from.List()
 	if err != nil {
 		return "", err
 	}
 	for _, n := range names {
-		switch {
-		case !strings.EqualFold(filepath.Ext(n), manifestSuffix) || strings.HasPrefix(n, "temp"):
-		case found != "":
-			return "", fmt.Errorf("aof: the directory has two manifests, %q and %q: open one of them", found, n)
-		default:
-			found = n
+		if !strings.EqualFold(filepath.Ext(n), manifestSuffix) || isUnfinished(n, names) {
+			continue
 		}
+		if found != "" {
+			return "", fmt.Errorf("aof: the directory has two manifests, %q and %q: open one of them", found, n)
+		}
+		found = n
 	}
 	if found == "" {
 		return "", fmt.Errorf("aof: directory has no manifest (pass the appenddirname directory of Redis 7, or the AOF file of an older Redis): %w", os.ErrNotExist)
 	}
 	return found, nil
+}
+
+// isUnfinished reports whether a manifest is the temporary copy of another, whose name Redis prefixes with "temp-".
+// appendfilename may have that prefix too, but then it is also the start of the base and incremental files' names.
+func isUnfinished(manifest string, names []string) bool {
+	if !strings.HasPrefix(manifest, "temp-") {
+		return false
+	}
+	stem := manifest[:len(manifest)-len(manifestSuffix)] + "."
+	return !slices.ContainsFunc(names, func(name string) bool {
+		rest, ok := strings.CutPrefix(name, stem)
+		return ok && (strings.Contains(rest, ".base.") || strings.Contains(rest, ".incr."))
+	})
 }
 
 // isManifestFile reports whether the named file is a manifest, judging by its extension or its first line.

@@ -76,3 +76,21 @@ func TestOpenRetriesAfterRewrite(t *testing.T) {
 	require.Equal(t, "0", string(all[0].Args[2]))
 	require.NoError(t, r.Close())
 }
+
+func TestOpenIgnoresOnlyUnfinishedManifests(t *testing.T) {
+	for _, name := range []string{"appendonly.aof", "templates.aof", "temp-data.aof"} {
+		manifest := "file " + name + ".1.incr.aof seq 1 type i\n"
+		d := inMemory(t, map[string]string{
+			name + ".manifest":           manifest,
+			name + ".1.incr.aof":         "*2\r\n$3\r\nDEL\r\n$1\r\nk\r\n",
+			"temp-" + name + ".manifest": manifest[:10],
+			"temp-" + name + ".incr":     "",
+		})
+		r, err := aof.OpenIn(d, "", aof.Options{})
+		require.NoError(t, err, name)
+		commands, err := r.Next()
+		require.NoError(t, err)
+		require.Len(t, commands, 1)
+		require.NoError(t, r.Close())
+	}
+}
