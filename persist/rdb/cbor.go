@@ -113,7 +113,7 @@ func (d *cborDecoder) value(depth int) {
 	case major == cborTag:
 		d.typedArray(n)
 	case major == cborSimple && size >= 2:
-		d.float(n, size)
+		d.float(floatFromBits(n, size))
 	case major == cborSimple && 20 <= n && n <= 22:
 		d.out = append(d.out, [...]string{"false", "true", "null"}[n-20]...)
 	default:
@@ -133,25 +133,8 @@ func (d *cborDecoder) sequence(brackets string, n uint64, element func()) {
 	d.out = append(d.out, brackets[1])
 }
 
-// float appends the IEEE 754 number of size bytes that has the given bits.
-func (d *cborDecoder) float(bits uint64, size int) {
-	f := math.Float64frombits(bits)
-	exponent := int(bits >> 10 & 31)
-	fraction := float64(bits & 1023)
-	switch {
-	case size == 4:
-		f = float64(math.Float32frombits(uint32(bits)))
-	case size != 2:
-	case exponent == 31:
-		f = math.NaN()
-	case exponent == 0:
-		f = math.Ldexp(fraction, -24)
-	default:
-		f = math.Ldexp(1024+fraction, exponent-25)
-	}
-	if size == 2 && bits>>15 != 0 {
-		f = -f
-	}
+// float appends f, which must be finite.
+func (d *cborDecoder) float(f float64) {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
 		d.err = errCBOR
 		return
@@ -174,9 +157,9 @@ func (d *cborDecoder) typedArray(tag uint64) {
 		unused := 64 - 8*size
 		switch {
 		case tag == tagBFloat16:
-			d.float(bits<<16, 4)
+			d.float(bfloat16.shortest(floatFromBits(bits<<16, 4)))
 		case tag&tagFloat != 0:
-			d.float(bits, size)
+			d.float(elementFromBits(bits, size))
 		case tag&tagSigned != 0:
 			d.out = strconv.AppendInt(d.out, int64(bits<<unused)>>unused, 10)
 		default:
