@@ -431,10 +431,11 @@ type snapshotState struct {
 	lastSnapshotID  uint32        // written under all stripes
 }
 
-// prepareWrite saves the packed string e for the open snapshot before it is overwritten in place.
-func (sp *space) prepareWrite(k Key, e *Entry) {
+// prepareWrite saves the packed string e for the open snapshot before it is overwritten in place. It returns false
+// if the snapshot shares the string's block, which must then be replaced instead.
+func (sp *space) prepareWrite(k Key, e *Entry) bool {
 	at, _ := sp.keys.find(k.B, k.Hash)
-	sp.keys.heap.PrepareWrite(at.Ref(), e.length())
+	return sp.keys.heap.PrepareWrite(at.Ref(), e.length())
 }
 
 // Export encodes one part (a disjoint subset of the keys) of the snapshot as chunks of effects, which

@@ -109,8 +109,8 @@ func (s *stripe) pack(k Key, e *Entry, spec packedSpec, value []byte) *Entry {
 		return s.replace(k, spec, value)
 	}
 
-	if sp := s.space(k.DB); sp.snapshot != nil {
-		sp.prepareWrite(k, e)
+	if sp := s.space(k.DB); sp.snapshot != nil && !sp.prepareWrite(k, e) {
+		return s.replace(k, spec, value)
 	}
 	s.overwrite(e, value, spec.valueLen, spec.form)
 	if spec.deadline != 0 {

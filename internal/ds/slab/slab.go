@@ -55,8 +55,10 @@ const (
 
 	largeBit Ref = 1 << 31
 	eraBit   Ref = 1 << 30
-	maxUnit      = 1 << 30
 )
+
+// maxUnit is the number of units that a Ref can address. Beyond it, every new block is a large one. Tests lower it.
+var maxUnit = 1 << 30
 
 // Free is the first byte of a free block. An allocated block must never begin with it.
 const Free = 0xff
