@@ -82,6 +82,7 @@
 //	meta       hash        ID -> metadata of a waiting or running job
 //	                       "<ID> error" -> last error of a job that runs or waits for its limit
 //	                       "<ID> location" -> where a job has moved while Cancel searches for it
+//	                       "<limit> backlog" -> time since which a rate limit's jobs have lacked workers
 //	deadmeta   hash        ID -> metadata of a dead letter
 //	unique     hash        unique ID -> "<ID> <location>", and " <ID> <due time>" of a job that Rerun holds
 //	errors     sorted set  "<ID> <last error>", scored by the job's due time

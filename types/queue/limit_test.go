@@ -98,3 +98,63 @@ func TestCanceledBacklogDoesNotDelayNewJobs(t *testing.T) {
 		require.Equal(t, []int{0, -1}, got.take())
 	})
 }
+
+func TestOldestAgeGrowsOnlyIfLimitedJobsLackWorkers(t *testing.T) {
+	for name, c := range map[string]struct {
+		limit   Limit
+		workers int
+		want    time.Duration
+	}{
+		"too few workers":               {Limit{Rate: 1000}, 1, time.Minute},
+		"too few workers without burst": {Limit{Rate: 1000, Burst: 1}, 1, time.Minute},
+		"enough workers":                {Limit{Rate: 2}, 20, 0},
+		"enough workers without burst":  {Limit{Rate: 2, Burst: 1}, 20, 0},
+		"one worker is enough":          {Limit{Rate: 1, Per: 10 * time.Second}, 1, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+				q := New[int](s, "q", Options{})
+				for _, c.limit.Key = range []string{"a", "b", "c"} {
+					addRange(t, q, 200, JobOptions{Limit: c.limit})
+				}
+				start(t, q, c.workers, sleepSecond)
+				pass(time.Minute + time.Second/4)
+				require.InDelta(t, c.want, oldestAge(t, q), float64(3*time.Second))
+			})
+		})
+	}
+}
+
+func TestOldestAgeFallsWhenWorkersReachTheLimit(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		addRange(t, q, 500, JobOptions{Limit: Limit{Rate: 5}})
+		start(t, q, 1, sleepSecond)
+		pass(time.Minute)
+		require.Equal(t, time.Minute, oldestAge(t, q))
+
+		stop := start(t, q, 10, sleepSecond)
+		pass(10 * time.Second)
+		require.Zero(t, oldestAge(t, q))
+
+		// The time for which the limit has held the jobs back does not count afterward either.
+		require.NoError(t, stop())
+		pass(20 * time.Second)
+		require.InDelta(t, 20*time.Second, oldestAge(t, q), float64(5*time.Second))
+
+		pass(10 * time.Minute)
+		requireNoKeys(t, s)
+	})
+}
+
+func sleepSecond(context.Context, Job[int]) error {
+	busy(time.Second)
+	return nil
+}
+
+func oldestAge(t *testing.T, q *Queue[int]) time.Duration {
+	t.Helper()
+	stats, err := q.Stats(t.Context())
+	require.NoError(t, err)
+	return stats.OldestAge
+}

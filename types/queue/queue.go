@@ -155,8 +155,8 @@ type Stats struct {
 	Running int64 // jobs with a valid lease
 	Dead    int64 // dead letters
 
-	// OldestAge is how long the oldest ready job has been ready, or how long a [Limit] has allowed a job to start. It
-	// is zero if no job waits for a worker.
+	// OldestAge is how long the oldest job has waited for a worker, or zero if none does. It includes jobs with a
+	// [Limit] while the workers are slower than that limit, although they count as delayed.
 	OldestAge time.Duration
 
 	Paused bool // see [Queue.Pause]

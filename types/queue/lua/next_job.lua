@@ -10,11 +10,12 @@ local dueLeft = 0
 local limitsDue = true
 
 -- takeToken takes a token from the bucket of a rate limit, whose parameters are in a job's metadata. It returns whether
--- there was one, and the time of the next one. The state of a bucket is the time at which it is full.
+-- there was one, the time of the next one, and the time between two. The state of a bucket is the time at which it is
+-- full.
 local function takeToken(limit, metadata)
 	local _, rate, period, burst = limitOf(metadata)
 	if not rate then
-		return true, now -- the metadata is lost
+		return true, now, 0 -- the metadata is lost
 	end
 	local interval = period / rate
 	local slack = (burst - 1) * interval
@@ -26,13 +27,13 @@ local function takeToken(limit, metadata)
 		fullAt = fullAt + interval
 	end
 	call('ZADD', buckets, fullAt, limit)
-	return taken, math.max(now, math.floor(fullAt - slack))
+	return taken, math.max(now, math.floor(fullAt - slack)), interval
 end
 
 -- popLimited removes the first job of the rate limit that has waited longest, and returns its record, or nil.
 local function popLimited()
 	while limitsDue and skipsLeft > 0 do
-		local limit = firstBetween(limits, '-inf', now)
+		local limit, allowedAt = firstBetween(limits, '-inf', now)
 		if not limit then
 			limitsDue = false
 			break
@@ -40,9 +41,19 @@ local function popLimited()
 		call('ZREM', limits, limit)
 		local record = firstBetween(scheduled, limit, limit)
 		if record then
-			local taken, nextToken = takeToken(limit, metadataOf(idOf(record)))
-			if not taken or call('ZCOUNT', scheduled, limit, limit) > 1 then
+			local taken, nextToken, interval = takeToken(limit, metadataOf(idOf(record)))
+			local jobsLeft = not taken or call('ZCOUNT', scheduled, limit, limit) > 1
+			if jobsLeft then
 				call('ZADD', limits, nextToken, limit)
+			end
+
+			-- The score in limits decides whose turn it is, so it cannot also tell Stats how long the jobs have lacked
+			-- a worker. They lack one if a token is left, or if this job has started so late that one was wasted.
+			local lacksWorkers = jobsLeft and taken and (nextToken <= now or now - allowedAt > interval)
+			if lacksWorkers then
+				call('HSETNX', meta, limit .. ' backlog', allowedAt)
+			else
+				call('HDEL', meta, limit .. ' backlog')
 			end
 			if taken then
 				call('ZREM', scheduled, record)

@@ -22,10 +22,14 @@ local function firstScore(key)
 	return tonumber(score or math.huge)
 end
 
+-- addedAt returns the time at which the job with a record was added, or infinity if the record is empty or corrupt.
+local function addedAt(record)
+	return tonumber(string.match(record, '^[^ ]+ %d+ (%d+) ') or math.huge)
+end
+
 -- firstAdded returns the time at which the first job of the ready list was added, or infinity.
 local function firstAdded()
-	local record = call('LINDEX', ready, '0') or ''
-	return tonumber(string.match(record, '^[^ ]+ %d+ (%d+) ') or math.huge)
+	return addedAt(call('LINDEX', ready, '0') or '')
 end
 
 -- firstBetween returns the first member of a sorted set in a range of scores, and its score.
