@@ -13,7 +13,7 @@ func (p *Replica) fullSync() error {
 	t := p.from
 	defer p.release()
 
-	// The transfer's result and position may be read only after this wait.
+	// The transfer's result and offset may be read only after this wait.
 	if err := p.awaitSnapshot(); err != nil {
 		return err
 	}
@@ -25,7 +25,7 @@ func (p *Replica) fullSync() error {
 
 	// The snapshot may include writes that the log does not have yet. If the replica received them first, a crash
 	// would leave it ahead of its primary.
-	if err := p.awaitCommit(t.position); err != nil {
+	if err := p.awaitLog(); err != nil {
 		return err
 	}
 	if _, err := io.CopyBuffer(sender{p}, p.framed(), make([]byte, sendBytes)); err != nil {

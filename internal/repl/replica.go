@@ -160,13 +160,29 @@ func (p *Replica) Serve() {
 }
 
 func (p *Replica) answer() error {
-	switch {
-	case p.from != nil:
+	if p.from != nil {
 		return p.fullSync()
-	case p.NewID:
-		return p.sendLine("+CONTINUE %s%s", p.history, p.suffix(p.ancestry))
 	}
-	return p.sendLine("+CONTINUE")
+	if !p.NewID {
+		return p.sendLine("+CONTINUE")
+	}
+	if err := p.awaitLog(); err != nil {
+		return err
+	}
+	return p.sendLine("+CONTINUE %s%s", p.history, p.suffix(p.ancestry))
+}
+
+// awaitLog waits until the replication ID and all writes so far are as durable as the sync policy requires. It must
+// precede a reply that announces the ID. Otherwise the node could forget that ID in a power failure, and its data-loss
+// guard would then conclude that the replica has writes that were lost.
+func (p *Replica) awaitLog() error {
+	n := p.node
+	if n.manager != nil && n.manager.LogOn() {
+		if err := n.PersistReplInfo(p.ctx); err != nil {
+			return err
+		}
+	}
+	return p.awaitCommit(n.eng.Latest().Position)
 }
 
 // suffix returns the text to append to the PSYNC reply: a space and the encoded ancestry, which lists the primary's

@@ -163,10 +163,14 @@ func (n *Node) PersistReplInfo(ctx context.Context) error {
 	}
 	defer tx.End()
 
-	// moved is cleared before the record is written, so that a later change sets it again. A replica may have started
-	// the stream during the wait, but that cannot happen while a stripe is locked.
+	// With a log, AppendReplInfo clears moved. If that happened earlier, a concurrent call could return before the record
+	// exists. Without a log it is cleared before the commit, so that a later change sets it again.
+	logged := n.manager.LogOn()
 	n.mu.Lock()
-	n.moved = false
+	if !logged {
+		n.moved = false
+	}
+	// A replica may have started the stream during the wait, but that cannot happen while a stripe is locked.
 	on := n.on
 	n.mu.Unlock()
 

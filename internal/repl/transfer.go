@@ -31,7 +31,6 @@ type transfer struct {
 	err        error
 	at         effect.ReplInfo
 	ancestry   Ancestry
-	position   int64
 	functions  bool
 	moduleKeys bool
 	file       *os.File // nil in a diskless sync
@@ -176,7 +175,6 @@ func (t *transfer) onSnapshot(tx *engine.Tx) (history string) {
 	// The offset is read and the replicas are attached while the store is locked, so every write is either in the
 	// snapshot or in the stream after it, and never in both.
 	t.at = effect.ReplInfo{ID: node.ids.ID, Offset: node.log.end, DB: node.db}
-	t.position = tx.Position()
 	t.functions = len(node.eng.Libraries()) > 0
 	t.moduleKeys = tx.HasModuleKeys()
 	for _, p := range node.replicas {
@@ -188,16 +186,10 @@ func (t *transfer) onSnapshot(tx *engine.Tx) (history string) {
 }
 
 // Create implements durable.Backend. It returns a writer that encodes the snapshot as an RDB file for the replicas.
-func (t *transfer) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	// The check precedes the first byte of the reply, so that the replicas receive the reason as an error reply.
 	if err := t.checkVersion(about); err != nil {
 		return nil, err
-	}
-	if m := t.node.manager; m != nil && m.LogOn() {
-		// The ID must be logged before a replica learns it.
-		if err := t.node.PersistReplInfo(ctx); err != nil {
-			return nil, err
-		}
 	}
 
 	// A write to a pipe blocks until the replica's sender reads it, so ready must be closed before the first one. A

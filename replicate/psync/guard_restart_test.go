@@ -1,6 +1,8 @@
 package psync_test
 
 import (
+	"log/slog"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -8,7 +10,10 @@ import (
 
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/resp"
 )
 
 // persistence holds the two ways in which a directory records a node's history.
@@ -82,4 +87,35 @@ func TestReplicaThatRestartedEmptyHasPriorityZero(t *testing.T) {
 	require.Equal(t, "0", r.Info("slave_priority"))
 	link.Route(p.Addr)
 	r.Await("slave_priority", "100")
+}
+
+// TestAnnouncedIDSurvivesPowerFailure cuts the power of a primary that has just given a replica a new replication ID,
+// first in a full sync and then in a partial one.
+func TestAnnouncedIDSurvivesPowerFailure(t *testing.T) {
+	open := func(disk *vfs.Mem) *node {
+		d := store.Durability{Sync: store.SyncAlways, Log: appendlog.Open(disk, appendlog.Options{})}
+		s, err := store.OpenBackend(t.Context(), store.Options{Durability: d, Logger: slog.New(slog.DiscardHandler)})
+		require.NoError(t, err)
+		return serve(t, s, resp.Options{})
+	}
+	for seed := range uint64(8) {
+		disk := vfs.NewMem()
+		p := open(disk)
+		p.Must("SET precious 1")
+		r := inMemory(t)
+		link := oracle.StartProxy(t, p.Addr)
+		r.Follow(link.Addr)
+		r.Await("master_link_status", "up")
+
+		for range 2 {
+			r.Await("master_replid", p.Info("master_replid"))
+			announced := r.Info("master_replid")
+			link.Route("")
+			disk = disk.Crash(rand.New(rand.NewPCG(seed, 0)))
+			p = open(disk)
+			require.Equal(t, announced, p.Info("master_replid2"))
+			link.Route(p.Addr)
+		}
+		requireSame(t, p.Node, r.Node)
+	}
 }
