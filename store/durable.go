@@ -106,6 +106,8 @@ func (s *Store) RewriteLog() error {
 //	Written int64 // position of the last record written to the log
 //	Durable int64 // position of the last record synced to disk
 //
+//	ArchiveErr error // why the last upload to Durability.Archive failed, or nil; the store retries it
+//
 // The fields of an Outcome are:
 //
 //	Count int64         // number of successful attempts

@@ -58,7 +58,8 @@ type Durability struct {
 	// Progress is called periodically while the store is being opened. The default is nil.
 	Progress func(Progress)
 	// Archive receives every completed log segment, for point-in-time recovery with OpenPast. A segment is not
-	// deleted before it has been archived. The default is no archive.
+	// deleted before it has been archived. A failure is logged, appears in PersistenceStatus and is retried. The
+	// default is no archive.
 	Archive persist.Archive
 	// Snapshots and Log are custom storage backends, such as a blob store, that replace the files in a directory.
 	// See OpenBackend and package persist. The default is files.
@@ -211,17 +212,23 @@ func openIn(ctx context.Context, fs vfs.FS, opts Options) (*Store, error) {
 	if d.Snapshots == nil {
 		d.Snapshots = snapshot.Dir(fs, snapshot.Options{Keep: d.KeepSnapshots})
 	}
+	var archive *durable.MonitoredArchive
+	if d.Archive != nil {
+		archive = durable.MonitorArchive(d.Archive, e.Log())
+		d.Archive = archive
+	}
 	if d.Log == nil {
 		d.Log = appendlog.Open(fs, appendlog.Options{
 			Repair:       d.Repair,
 			NoMappedTail: d.NoMappedTail,
-			Archive:      durable.Reporting(d.Archive, e.Log()),
+			Archive:      d.Archive,
 			AfterFunc:    opts.afterFunc(),
 		})
 	}
 	backends := d.managerOptions()
 	backends.Dir = fs
 	backends.InDir = inDir
+	backends.Archive = archive
 	backends.Retention = durable.Retention{Snapshots: d.KeepSnapshots, Archive: d.Archive != nil}
 	s, err := open(ctx, e, opts, backends, lock)
 	if err != nil {
@@ -310,6 +317,7 @@ func newEngine(o Options) *engine.Engine {
 		Databases:   o.Databases,
 		Clock:       o.Clock,
 		Seed:        o.Seed,
+		Repeatable:  o.Seed != 0,
 		Replica:     o.Follower,
 		ExactExpiry: true,
 		Log:         o.log(),

@@ -52,7 +52,9 @@ type Options struct {
 	// If the system clock jumps forward or the machine wakes from sleep, overdue keys expire within one second. If
 	// it jumps backward, keys live that much longer, because expiration times are wall-clock times.
 	Clock Clock
-	// Seed makes random choices, such as those of RandomKey, repeatable. The default is a random seed.
+	// Seed makes the choices of RandomKey, and those among up to 10,000 elements of a collection, the same in every
+	// run. They then take O(n) time. Eviction and the order of unordered results still vary. The default is a random
+	// seed.
 	Seed uint64
 	// Follower makes the store a read-only replica that is changed only by replication. Writes fail with ErrReplica
 	// until Promote is called. A follower hides expired keys, but leaves deleting and evicting keys to its primary.

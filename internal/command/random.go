@@ -98,11 +98,16 @@ func (a *SampleArgs) putPicks(tx *engine.Tx, out *wire.Writer, c slotted, put pu
 	} else {
 		out.Array(n)
 	}
+	if n == 0 {
+		return
+	}
+
+	p := newPicker(tx, c)
 	for ; n > 0 && !out.Overflowed(); n-- {
 		if nested {
 			out.Array(2)
 		}
-		put(out, pick(tx, c), a.With)
+		put(out, p.next(), a.With)
 	}
 }
 
@@ -160,18 +165,44 @@ func pick(tx *engine.Tx, c slotted) int {
 	}
 }
 
+// A picker chooses elements with repetition.
+type picker struct {
+	tx    *engine.Tx
+	c     slotted
+	slots []int // the occupied slots, if the choices must be repeatable
+}
+
+func newPicker(tx *engine.Tx, c slotted) picker {
+	p := picker{tx: tx, c: c}
+	if needsRanks(tx, c) {
+		p.slots = shuffled(tx, c)
+	}
+	return p
+}
+
+// next returns the slot of a uniformly random element.
+func (p picker) next() int {
+	if p.slots != nil {
+		return p.slots[p.tx.IntN(len(p.slots))]
+	}
+	return pick(p.tx, p.c)
+}
+
 // picks chooses a.Count random elements of c, or one if there is no count, and returns their slots (indexes in c's
 // storage). As in SRANDMEMBER, a negative count allows repetitions.
 func (a *SampleArgs) picks(tx *engine.Tx, c slotted) ([]int, error) {
 	switch {
+	case (!a.HasCount || a.Count == 1) && needsRanks(tx, c):
+		return []int{firstRanked(tx, c)}, nil
 	case !a.HasCount:
 		return []int{pick(tx, c)}, nil
 	case a.Count < -MaxPicks:
 		return nil, errRange
 	case a.Count < 0:
 		list := make([]int, -a.Count)
+		p := newPicker(tx, c)
 		for i := range list {
-			list[i] = pick(tx, c)
+			list[i] = p.next()
 		}
 		return list, nil
 	}
@@ -181,6 +212,9 @@ func (a *SampleArgs) picks(tx *engine.Tx, c slotted) ([]int, error) {
 // sampleDistinct returns the slots (indexes in c's storage) of k distinct, uniformly random elements of c. Their
 // order is random unless k is c.Len().
 func sampleDistinct(tx *engine.Tx, c slotted, k int) []int {
+	if needsRanks(tx, c) {
+		return shuffled(tx, c)[:k]
+	}
 	n := c.Len()
 	if k <= n/3 {
 		return rejectionSample(tx, c, k)

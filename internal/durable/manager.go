@@ -30,6 +30,7 @@ type Options struct {
 	Dir       vfs.FS
 	InDir     bool
 	Retention Retention
+	Archive   *MonitoredArchive // the archive of Log, or nil
 
 	// Progress, if not nil, is called periodically while Open loads data.
 	Progress func(Progress)
@@ -93,7 +94,8 @@ type Manager struct {
 	history atomic.Pointer[string] // changed only with the whole store locked
 	config  atomic.Pointer[Config]
 	found   Found
-	health  health // of the snapshot backend
+	health  health            // of the snapshot backend
+	archive *MonitoredArchive // nil for none
 	loaded  atomic.Pointer[Loaded]
 
 	saveSem   chan struct{} // the save lock; see tryAcquire
@@ -140,6 +142,7 @@ func newManager(e *engine.Engine, o Options) *Manager {
 	m.health = health{log: e.Log(), component: "snapshot"}
 	m.journal.health = health{log: e.Log(), component: "append-only log"}
 	m.journal.archived = o.Retention.Archive
+	m.archive = o.Archive
 
 	if dir, ok := o.Snapshots.(*snapshot.Directory); ok && o.InDir {
 		m.space = newSpaceMonitor(m, dir, o.Retention)

@@ -37,24 +37,37 @@ func (h *health) record(err error) {
 	}
 }
 
-// Reporting returns an archive that forwards its calls to the given one, and logs when that archive fails or
-// recovers. If the archive or the logger is nil, Reporting returns the given archive itself.
-func Reporting(a persist.Archive, to *asynclog.Log) persist.Archive {
-	if a == nil || to == nil {
-		return a
-	}
-	return &reporting{a, health{log: to, component: "log archive"}}
-}
-
-type reporting struct {
+// A MonitoredArchive forwards its calls to another archive, and reports that one's failures in the log and in Status.
+type MonitoredArchive struct {
 	archive persist.Archive
 	health  health
+	err     atomic.Pointer[error] // of the last call
 }
 
-func (r *reporting) Put(ctx context.Context, name string, content io.Reader) error {
-	err := r.archive.Put(ctx, name, content)
-	r.health.record(err)
+// MonitorArchive returns a MonitoredArchive for a.
+func MonitorArchive(a persist.Archive, to *asynclog.Log) *MonitoredArchive {
+	return &MonitoredArchive{archive: a, health: health{log: to, component: "log archive"}}
+}
+
+// Put implements persist.Archive.
+func (m *MonitoredArchive) Put(ctx context.Context, name string, content io.Reader) error {
+	err := m.archive.Put(ctx, name, content)
+	if ctx.Err() == nil { // otherwise the store is closing
+		m.err.Store(&err)
+	}
+	m.health.record(err)
 	return err
+}
+
+// lastError returns the result of the last upload. m may be nil.
+func (m *MonitoredArchive) lastError() error {
+	if m == nil {
+		return nil
+	}
+	if err := m.err.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // logUnfinished logs the incomplete snapshot files left by a crash, before they are removed.

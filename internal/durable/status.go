@@ -28,6 +28,8 @@ type Status struct {
 	Waiting int   // bytes of records buffered for the log
 	Written int64 // last position written to the log
 	Durable int64 // last position synced to disk
+
+	ArchiveErr error // why the last upload of a segment failed, or nil
 }
 
 // Outcome summarizes the results of snapshots or of log rewrites.
@@ -72,6 +74,7 @@ func (m *Manager) describe(position int64) Status {
 	if s.LogOn {
 		s.LogSize = m.logSize()
 	}
+	s.ArchiveErr = m.archive.lastError()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.status.describe(&s, m.eng.Now())

@@ -24,6 +24,9 @@ type Options struct {
 	Log         *asynclog.Log // the default is no logging
 	ExactExpiry bool          // expire keys and fields at their deadline; in Redis they live through that millisecond
 
+	// Repeatable makes random choices among keys and elements depend only on Seed and on the calls; see Tx.Repeatable.
+	Repeatable bool
+
 	// KeepSeenKeys makes the whole life of the engine count as one transaction of user code: a key or field does not
 	// expire once it has been seen or set. It is for the copies of a remote transaction, which one goroutine uses.
 	KeepSeenKeys bool
@@ -31,18 +34,19 @@ type Options struct {
 
 // Engine is a set of databases. It is safe for concurrent use.
 type Engine struct {
-	stripes  []stripe
-	seqlocks []Seqlock // one per stripe
-	all      []*stripe // pointers to the stripes, in lock order
-	shift    uint      // hash >> shift is the stripe's index
-	clock    Clock
-	counts   []atomic.Int64 // number of committed keys per database
-	replica  atomic.Bool    // see Options
-	seed     uint64
-	closed   atomic.Bool
-	failed   atomic.Bool     // see fail; set before closed
-	ctx      context.Context // canceled by Close
-	cancel   context.CancelFunc
+	stripes    []stripe
+	seqlocks   []Seqlock // one per stripe
+	all        []*stripe // pointers to the stripes, in lock order
+	shift      uint      // hash >> shift is the stripe's index
+	clock      Clock
+	counts     []atomic.Int64 // number of committed keys per database
+	replica    atomic.Bool    // see Options
+	seed       uint64
+	repeatable bool // see Options
+	closed     atomic.Bool
+	failed     atomic.Bool     // see fail; set before closed
+	ctx        context.Context // canceled by Close
+	cancel     context.CancelFunc
 
 	disabledErr error // see Disable
 
@@ -143,14 +147,15 @@ func New(opts Options) *Engine {
 	}
 
 	eng := &Engine{
-		stripes:   make([]stripe, opts.Stripes),
-		seqlocks:  make([]Seqlock, opts.Stripes),
-		readStats: newReadCounters(),
-		shift:     uint(64 - bits.TrailingZeros(uint(opts.Stripes))),
-		clock:     opts.Clock,
-		counts:    make([]atomic.Int64, opts.Databases),
-		seed:      opts.Seed,
-		log:       opts.Log,
+		stripes:    make([]stripe, opts.Stripes),
+		seqlocks:   make([]Seqlock, opts.Stripes),
+		readStats:  newReadCounters(),
+		shift:      uint(64 - bits.TrailingZeros(uint(opts.Stripes))),
+		clock:      opts.Clock,
+		counts:     make([]atomic.Int64, opts.Databases),
+		seed:       opts.Seed,
+		repeatable: opts.Repeatable,
+		log:        opts.Log,
 	}
 	eng.ctx, eng.cancel = context.WithCancel(context.Background())
 	eng.ctx.Done() // create the channel now, so that it is in the engine's synctest bubble

@@ -156,7 +156,7 @@ func (tx *Tx) RandomEntry(db int) (*Entry, error) {
 		return nil, err
 	}
 	for total := tx.Len(db); total > 0; total = tx.Len(db) {
-		s, e := tx.eng.pick(db, tx.IntN(int(total)))
+		s, e := tx.pick(db, tx.IntN(int(total)))
 		if tx.visible(e, db) {
 			return e, nil
 		}
@@ -170,14 +170,15 @@ func (tx *Tx) RandomEntry(db int) (*Entry, error) {
 	return nil, nil
 }
 
-// randomLive returns a random unexpired entry of db by reservoir sampling, or nil if there is none. RandomEntry
-// falls back to it when it may not delete expired keys.
+// randomLive returns a random unexpired entry of db, or nil if there is none. RandomEntry falls back to it when it
+// may not delete expired keys.
 func (tx *Tx) randomLive(db int) (found *Entry, err error) {
-	n := 0
+	order := tx.RandomOrder()
+	var lowest uint64
 	err = tx.EachEntry(db, func(e *Entry) error {
-		n++
-		if tx.IntN(n) == 0 {
+		if rank := order.Rank(e.Key()); found == nil || rank < lowest {
 			found = e
+			lowest = rank
 		}
 		return nil
 	})
@@ -186,9 +187,9 @@ func (tx *Tx) randomLive(db int) (found *Entry, err error) {
 
 // pick returns a random entry of db and its stripe. i must be a random number less than the number of keys in db;
 // it selects the stripe.
-func (e *Engine) pick(db, i int) (*stripe, *Entry) {
-	for j := range e.stripes {
-		sp := e.stripes[j].space(db)
+func (tx *Tx) pick(db, i int) (*stripe, *Entry) {
+	for _, s := range tx.eng.all {
+		sp := s.space(db)
 		if sp == nil {
 			continue
 		}
@@ -196,7 +197,7 @@ func (e *Engine) pick(db, i int) (*stripe, *Entry) {
 			i -= n
 			continue
 		}
-		return &e.stripes[j], sp.keys.pick(e.stripes[j].random())
+		return s, tx.pickEntry(s, sp)
 	}
 	panic("engine: key count of the database does not match its stripes")
 }

@@ -21,6 +21,7 @@ func (e *Engine) newEmpty(clock Clock) *Engine {
 		Databases:   len(e.counts),
 		Clock:       clock,
 		Seed:        e.seed,
+		Repeatable:  e.repeatable,
 		Replica:     e.replica.Load(),
 		ExactExpiry: e.expiryOffset != 0,
 	})
