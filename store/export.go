@@ -36,7 +36,7 @@ func (s *Store) Export(ctx context.Context, w io.Writer, o ExportOptions) (repor
 	if err := runner.Check(ctx, s.eng); err != nil {
 		return report, err
 	}
-	if to.opts.Keep, err = o.filter(); err != nil {
+	if to.opts.Keep, err = o.filter(s.eng.Log()); err != nil {
 		return report, err
 	}
 	_, err = durable.Export(ctx, s.eng, s.persistence.managerOrNil(), s.origin, to)

@@ -3,53 +3,14 @@ package store
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"slices"
 
 	"github.com/residedb/reside/internal/base/ctxcall"
-	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/durable"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 )
-
-// A Selection selects keys by name and type. The zero value selects all keys.
-type Selection struct {
-	// Match is a glob pattern, as for Store.Keys. The default is all names.
-	Match string
-	// Types lists the types of values to select. The default is all types.
-	Types []Type
-}
-
-// filter returns the selection as a predicate for package rdb, or nil if it selects all keys.
-func (s *Selection) filter() (func(db int, key []byte, kind rdb.Kind) bool, error) {
-	for _, t := range s.Types {
-		if !slices.Contains(engine.KindNames(), string(t)) {
-			return nil, fmt.Errorf("%w: unknown type %q in Selection.Types", ErrOptions, t)
-		}
-	}
-	if s.Match == "" && len(s.Types) == 0 {
-		return nil, nil
-	}
-	pattern := []byte(s.Match)
-	return func(_ int, key []byte, kind rdb.Kind) bool {
-		if len(s.Types) > 0 && !slices.Contains(s.Types, Type(kind.String())) {
-			return false
-		}
-		return len(pattern) == 0 || glob.Match(pattern, key)
-	}, nil
-}
-
-// excludesUnsupported reports whether the selection excludes the named key if its type is not supported.
-func (s *Selection) excludesUnsupported(name []byte) bool {
-	if len(s.Types) > 0 {
-		return true
-	}
-	return s.Match != "" && !glob.Match([]byte(s.Match), name)
-}
 
 // ImportOptions configure Import. The zero value adds all keys of the file to the store.
 type ImportOptions struct {
@@ -87,6 +48,10 @@ type ImportReport struct {
 // during this phase, only some keys are added. With Replace, or if the store is empty and has no persistence, all
 // keys are added atomically and without events.
 //
+// A table or a queue is added atomically. A table, a queue's jobs and its dead letters each count as one value: they
+// replace the existing ones entirely or, with KeepExisting, are skipped if there are any. The fencing counters of locks
+// are never lowered, except by Replace.
+//
 // If r stalls, Import returns at most a second after ctx is done; one last call to r.Read may then still be in
 // progress.
 func (s *Store) Import(ctx context.Context, r io.Reader, o ImportOptions) (report ImportReport, err error) {
@@ -100,7 +65,7 @@ func (s *Store) Import(ctx context.Context, r io.Reader, o ImportOptions) (repor
 		return report, ErrOptions
 	}
 	ro := rdb.Options{Name: "import", Skip: o.Skip}
-	if ro.Keep, err = o.filter(); err != nil {
+	if ro.Keep, err = o.filter(s.eng.Log()); err != nil {
 		return report, err
 	}
 	if !o.Expired {
@@ -117,7 +82,7 @@ func (s *Store) Import(ctx context.Context, r io.Reader, o ImportOptions) (repor
 	if o.Replace {
 		err = durable.Restore(ctx, s.eng, s.persistence.managerOrNil(), from)
 	} else {
-		report.Kept, err = durable.Merge(ctx, s.eng, s.persistence.managerOrNil(), from, o.KeepExisting, func(int) {})
+		report.Kept, err = durable.Merge(ctx, s.eng, s.persistence.managerOrNil(), from, o.mergeOptions(o.KeepExisting))
 	}
 	report.Report = in.Report()
 	o.Progress(report.Report)

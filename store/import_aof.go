@@ -83,7 +83,7 @@ func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFRe
 	case o.Replace && o.KeepExisting:
 		return AOFReport{}, ErrOptions
 	}
-	wanted, err := o.filter()
+	wanted, err := o.filter(s.eng.Log())
 	if err != nil {
 		return AOFReport{}, err
 	}
@@ -98,7 +98,7 @@ func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFRe
 	case err == nil && o.Replace:
 		err = durable.Replace(ctx, s.eng, s.persistence.managerOrNil(), i.temp)
 	case err == nil:
-		i.report.Kept, err = durable.MergeTemp(ctx, s.eng, s.persistence.managerOrNil(), i.temp, o.KeepExisting, func(int) {})
+		i.report.Kept, err = durable.MergeTemp(ctx, s.eng, s.persistence.managerOrNil(), i.temp, o.mergeOptions(o.KeepExisting))
 	case i.temp != nil:
 		i.temp.Close()
 	}

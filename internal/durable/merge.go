@@ -11,21 +11,20 @@ import (
 // errNotEmpty means that the engine already has keys or function libraries.
 var errNotEmpty = errors.New("durable: internal signal: the store is not empty, so the snapshot must be merged into its data instead of replacing it")
 
-// Merge reads and verifies a complete snapshot, and then adds its keys to e. A key that already exists is
-// overwritten or, if keepExisting is set, counted in skipped. onProgress is called with the number of keys in each
-// merged batch. If e is empty and not persistent, all keys are added atomically.
-func Merge(ctx context.Context, e *engine.Engine, m *Manager, in persist.SnapshotReader, keepExisting bool, onProgress func(keys int)) (skipped int64, err error) {
+// Merge reads and verifies a complete snapshot, and then adds its keys to e as [engine.Engine.Merge] does. If e is
+// empty and not persistent, all keys are added atomically.
+func Merge(ctx context.Context, e *engine.Engine, m *Manager, in persist.SnapshotReader, o engine.MergeOptions) (skipped int64, err error) {
 	// The whole snapshot is loaded first, so that corruption near its end cannot leave e partly changed.
 	other, err := LoadTemp(ctx, e, in, nil)
 	if err != nil {
 		return 0, err
 	}
-	return MergeTemp(ctx, e, m, other, keepExisting, onProgress)
+	return MergeTemp(ctx, e, m, other, o)
 }
 
 // MergeTemp adds the keys of temp, an engine created by LoadTemp or NewTemp, to e. The other parameters and the
 // result are those of Merge. It closes temp, even on error.
-func MergeTemp(ctx context.Context, e *engine.Engine, m *Manager, temp *engine.Engine, keepExisting bool, onProgress func(keys int)) (skipped int64, err error) {
+func MergeTemp(ctx context.Context, e *engine.Engine, m *Manager, temp *engine.Engine, o engine.MergeOptions) (skipped int64, err error) {
 	// A swap produces no log records, so a persistent store must add the keys through transactions. A swap
 	// also waits for all transactions, so it is not attempted if the store already has keys.
 	if m == nil && !hasKeys(e) {
@@ -36,7 +35,7 @@ func MergeTemp(ctx context.Context, e *engine.Engine, m *Manager, temp *engine.E
 		}
 	}
 
-	skipped, err = e.Merge(ctx, temp, keepExisting, onProgress)
+	skipped, err = e.Merge(ctx, temp, o)
 	if err == nil && m != nil && m.LogOn() && m.Policy() == Always {
 		err = m.WaitDurable(ctx, e.Position())
 	}

@@ -56,7 +56,7 @@ func TestMergeLibraries(t *testing.T) {
 		change(t, e, func(tx *Tx) error { return tx.PutLibrary(&Library{"a", []byte("old")}) })
 		from := e.NewTemp()
 		putLibraries(t, from, "a", "b")
-		_, err := e.Merge(t.Context(), from, keep, func(int) {})
+		_, err := e.Merge(t.Context(), from, MergeOptions{KeepExisting: keep})
 		require.NoError(t, err)
 		require.Equal(t, []string{want, "b: source of b"}, libraries(e))
 	}

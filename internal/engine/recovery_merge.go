@@ -2,22 +2,32 @@ package engine
 
 import (
 	"context"
+	"strconv"
 
 	"github.com/residedb/reside/internal/engine/event"
+	"github.com/residedb/reside/internal/engine/protected"
 )
 
-// mergeBatchSize is the number of keys that Merge moves in one transaction.
+// mergeBatchSize is the number of unrelated keys that Merge moves in one transaction.
 const mergeBatchSize = 64
 
+// MergeOptions configure Merge. The zero value overwrites existing keys and libraries.
+type MergeOptions struct {
+	// KeepExisting skips the keys and libraries that exist.
+	KeepExisting bool
+	// Selected reports whether the source would have a key if its file had it. The default is true for all keys.
+	Selected func(db int, name []byte, kind Kind) bool
+}
+
 // Merge moves the keys and function libraries of src into e, and closes src. src must come from NewTemp and must
-// not be in use. Each key or library replaces an existing one of the same name or, if keepExisting is set, is
-// skipped. Merge returns the number of skipped keys.
+// not be in use. Merge returns the number of skipped keys.
 //
-// Keys move in small transactions, so other callers can run meanwhile. After each transaction, Merge calls progress
-// with the number of keys in it. On error, the keys merged so far remain. Merge returns ErrIncompatible if the
-// engines differ in stripes or databases. O(keys), regardless of the size of collections.
-func (e *Engine) Merge(ctx context.Context, src *Engine, keepExisting bool, progress func(keys int)) (skipped int64, err error) {
-	// With equal numbers of stripes, the keys of one stripe of src also share a stripe in e, as mergeBatch requires.
+// Keys move in small transactions, so other callers can run meanwhile. Those of one table or queue move in the same
+// transaction, and each [protected.Group] is overwritten or skipped as a whole. On error, the keys merged so far remain.
+// Merge returns ErrIncompatible if the engines differ in stripes or databases. O(keys), regardless of the size of
+// collections.
+func (e *Engine) Merge(ctx context.Context, src *Engine, o MergeOptions) (skipped int64, err error) {
+	// With equal numbers of stripes, the keys of one stripe of src also share a stripe in e, so a batch locks only one.
 	if len(e.stripes) != len(src.stripes) || len(e.counts) != len(src.counts) {
 		return 0, ErrIncompatible
 	}
@@ -27,21 +37,20 @@ func (e *Engine) Merge(ctx context.Context, src *Engine, keepExisting bool, prog
 	if err := e.checkLevel(src.FeatureLevel()); err != nil {
 		return 0, err
 	}
-	if err := e.mergeLibraries(ctx, src.Libraries(), keepExisting); err != nil {
+	if err := e.mergeLibraries(ctx, src.Libraries(), o.KeepExisting); err != nil {
 		return 0, err
 	}
 
 	// src is read without locks: the caller does not use it, and its active expiration is off.
+	m := merger{MergeOptions: o, dst: e, src: src, moved: map[*Entry]bool{}}
 	for i := range src.stripes {
 		s := &src.stripes[i]
 		for _, sp := range s.spaces {
 			if sp == nil {
 				continue
 			}
-			n, err := e.mergeSpace(ctx, sp, keepExisting, progress)
-			skipped += n
-			if err != nil {
-				return skipped, err
+			if err := m.mergeSpace(ctx, sp); err != nil {
+				return m.skipped, err
 			}
 		}
 
@@ -52,90 +61,222 @@ func (e *Engine) Merge(ctx context.Context, src *Engine, keepExisting bool, prog
 		s.viewStale = true
 		s.seqlock().view.Store(nil)
 	}
-	return skipped, nil
+	return m.skipped, nil
 }
 
-func (e *Engine) mergeSpace(ctx context.Context, sp *space, keep bool, done func(keys int)) (skipped int64, err error) {
-	entries := make([]*Entry, 0, mergeBatchSize)
-	keys := make([]Key, 0, mergeBatchSize)
-	span := sp.keys.span()
-	for at := 0; at < span; {
-		entries = entries[:0]
-		keys = keys[:0]
-		for ; at < span && len(entries) < mergeBatchSize; at++ {
-			if entry := sp.keys.at(at); entry != nil {
-				entries = append(entries, entry)
-				keys = append(keys, sp.keyOf(entry))
+// A merger holds the state of a call to Merge.
+type merger struct {
+	MergeOptions
+	dst, src *Engine
+	moved    map[*Entry]bool // entries that have moved with their table or queue before their own turn
+	skipped  int64
+}
+
+// A mergeItem is one key of a transaction of Merge.
+type mergeItem struct {
+	key   Key
+	entry *Entry // in the source; nil for a key of a group that the source lacks
+	kind  Kind
+}
+
+func (m *merger) mergeSpace(ctx context.Context, sp *space) error {
+	batch := make([]mergeItem, 0, mergeBatchSize)
+	for entry := range sp.keys.all() {
+		if m.moved[entry] {
+			delete(m.moved, entry)
+			continue
+		}
+
+		key := sp.keyOf(entry)
+		if protected.Match(key.B, uint8(entry.Kind())) {
+			if groups := protected.Groups(key.B); groups != nil {
+				if err := m.mergeGroups(ctx, key.DB, groups); err != nil {
+					return err
+				}
+				delete(m.moved, entry)
+				continue
 			}
 		}
 
-		n, err := e.mergeBatch(ctx, entries, keys, keep)
-		skipped += n
-		if err != nil {
-			return skipped, err
+		batch = append(batch, mergeItem{key, entry, entry.Kind()})
+		if len(batch) == mergeBatchSize {
+			if err := m.mergeBatch(ctx, batch); err != nil {
+				return err
+			}
+			batch = batch[:0]
 		}
-		done(len(keys))
 	}
-	return skipped, nil
+	return m.mergeBatch(ctx, batch)
 }
 
-// mergeBatch stores entries from another engine under the given keys, in one transaction. They must all belong to
-// one stripe. If keepExisting is set, it skips the keys that already exist, and returns their number.
-func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, keepExisting bool) (skipped int64, err error) {
+// mergeBatch moves unrelated keys in one transaction.
+func (m *merger) mergeBatch(ctx context.Context, batch []mergeItem) error {
+	if len(batch) == 0 {
+		return nil
+	}
+	groups := make([][]mergeItem, len(batch))
+	for i := range batch {
+		groups[i] = batch[i : i+1]
+	}
+	return m.commit(ctx, groups)
+}
+
+// mergeGroups moves a table or a queue in one transaction. It is called for the first of its keys that Merge finds, so
+// the stripes of the others have not been released.
+func (m *merger) mergeGroups(ctx context.Context, db int, groups []protected.Group) error {
+	var present [][]mergeItem
+	for _, group := range groups {
+		var items []mergeItem
+		inSource := false
+		for _, member := range group {
+			item := mergeItem{key: StringKey(member.Name).In(db), kind: Kind(member.Kind)}
+			item.entry = m.find(item.key, item.kind)
+			if item.entry != nil {
+				m.moved[item.entry] = true
+				inSource = true
+			}
+			if m.Selected == nil || m.Selected(db, item.key.B, item.kind) {
+				items = append(items, item)
+			}
+		}
+		if inSource {
+			present = append(present, items)
+		}
+	}
+	return m.commit(ctx, present)
+}
+
+// find returns the source's entry of k if it has the given kind, and otherwise nil.
+func (m *merger) find(k Key, kind Kind) *Entry {
+	sp := m.src.stripe(k.Hash).space(k.DB)
+	if sp == nil {
+		return nil
+	}
+	if _, entry := sp.keys.find(k.B, k.Hash); entry != nil && entry.Kind() == kind {
+		return entry
+	}
+	return nil
+}
+
+// commit stores groups of keys in one transaction.
+func (m *merger) commit(ctx context.Context, groups [][]mergeItem) error {
+	e := m.dst
 	if e.Closed() {
-		return 0, e.Err()
+		return e.Err()
 	}
 
 	// Both waits come before the transaction. Admit may block for long, and eviction may need this batch's stripe.
 	if err := e.Admit(ctx); err != nil {
-		return 0, err
+		return err
 	}
 	if e.Config().MaxMemory != 0 {
 		if err := e.AwaitMemory(ctx); err != nil {
-			return 0, err
+			return err
 		}
 	}
 
+	keys := make([]Key, 0, len(groups))
+	for _, group := range groups {
+		for _, item := range group {
+			keys = append(keys, item.key)
+		}
+	}
 	tx, err := e.BeginCtx(ctx, keys, false, true)
 	for err == nil {
-		tx.Guard(func() { skipped, err = tx.mergeKeys(keys, entries, keepExisting) })
+		tx.Guard(func() { err = m.store(tx, groups) })
 		if err != ErrRestart {
-			return skipped, err
+			return err
 		}
 
 		// A client that is blocked on one of the keys also needs a stripe that was busy.
 		tx, err = tx.RestartCtx(ctx, keys...)
 	}
-	return 0, err
+	return err
 }
 
-// mergeKeys calls mergeKey for each key. It ends the transaction unless it returns ErrRestart.
-func (tx *Tx) mergeKeys(keys []Key, entries []*Entry, keepExisting bool) (skipped int64, err error) {
-	for i, k := range keys {
-		n, err := tx.mergeKey(k, entries[i], keepExisting)
+// store calls storeGroup for each group. It ends the transaction unless it returns ErrRestart.
+func (m *merger) store(tx *Tx, groups [][]mergeItem) error {
+	var skipped int64
+	for _, group := range groups {
+		n, err := m.storeGroup(tx, group)
 		if err == ErrRestart {
-			return 0, err
+			return err
 		}
 		if err != nil {
 			tx.Rollback()
-			return 0, err
+			return err
 		}
 		skipped += n
 	}
 	tx.Commit()
-	return skipped, nil
+	m.skipped += skipped
+	return nil
 }
 
-// mergeKey stores the value of e, an entry of another engine, at k. If keepExisting is set and k exists, it changes
-// nothing and returns 1.
-func (tx *Tx) mergeKey(k Key, e *Entry, keepExisting bool) (skipped int64, err error) {
-	if keepExisting {
-		if old, err := tx.LookupNoEffects(k); old != nil || err != nil {
-			return 1, err
+// storeGroup makes the keys of a group equal to those in the source. If KeepExisting is set and one of them exists, it
+// instead returns the number of the source's keys in the group.
+func (m *merger) storeGroup(tx *Tx, group []mergeItem) (skipped int64, err error) {
+	if m.KeepExisting {
+		exists := false
+		for _, item := range group {
+			old, err := tx.LookupNoEffects(item.key)
+			if err != nil {
+				return 0, err
+			}
+			exists = exists || item.replaces(old)
+			if item.entry != nil {
+				skipped++
+			}
+		}
+		if exists {
+			return skipped, nil
 		}
 	}
-	if e.Kind() == String {
-		return 0, tx.As(event.Restore).putString(k, e.Bytes(), e.Deadline(), e.form())
+
+	for _, item := range group {
+		if err := item.store(tx); err != nil {
+			return 0, err
+		}
 	}
-	return 0, tx.As(event.Restore).Replace(k, e.Kind(), e.Collection(), e.Deadline())
+	return 0, nil
+}
+
+// replaces reports whether old, which may be nil, is in the item's way. A key that only has the name of a member of a
+// group, and not its type, belongs to the program.
+func (item mergeItem) replaces(old *Entry) bool {
+	return old != nil && (item.entry != nil || old.Kind() == item.kind)
+}
+
+// store gives the item's key the source's value, or deletes the key if the source lacks it.
+func (item mergeItem) store(tx *Tx) error {
+	k := item.key
+	e := item.entry
+	if e == nil {
+		old, err := tx.LookupNoEffects(k)
+		if err == nil && item.replaces(old) {
+			_, err = tx.Delete(k)
+		}
+		return err
+	}
+	if e.Kind() != String {
+		return tx.As(event.Restore).Replace(k, e.Kind(), e.Collection(), e.Deadline())
+	}
+
+	// With a lower counter, a lock could issue a fencing token again.
+	if _, isCounter := protected.Lock.Parse(k.B); isCounter {
+		old, err := tx.LookupNoEffects(k)
+		if err != nil || counterValue(old) > counterValue(e) {
+			return err
+		}
+	}
+	return tx.As(event.Restore).putString(k, e.Bytes(), e.Deadline(), e.form())
+}
+
+// counterValue returns the number in a string, or 0 if e is nil or holds something else.
+func counterValue(e *Entry) float64 {
+	if e == nil || e.Kind() != String {
+		return 0
+	}
+	n, _ := strconv.ParseFloat(string(e.Bytes()), 64)
+	return n
 }

@@ -23,7 +23,7 @@ func TestMergeRestartsForBlockedClient(t *testing.T) {
 	// A wait for a mutex cannot be observed. If the stripe is released too early, the test passes.
 	busy := e.BeginKey(keys[0])
 	time.AfterFunc(200*time.Millisecond, func() { busy.Commit() })
-	_, err := e.Merge(t.Context(), src, false, func(int) {})
+	_, err := e.Merge(t.Context(), src, MergeOptions{})
 	require.NoError(t, err)
 	require.True(t, exists(t, e, keys[1]))
 }

@@ -57,7 +57,7 @@ func TestFeatureLevelFollowsData(t *testing.T) {
 		"fork":      func(e *Engine) error { return e.SwapData(src.Fork(src.clock)) },
 		"snapshot":  func(e *Engine) error { return e.SwapData(loaded(t, Options{}, exported(t, src))) },
 		"merge": func(e *Engine) error {
-			_, err := e.Merge(t.Context(), src.Fork(src.clock), false, func(int) {})
+			_, err := e.Merge(t.Context(), src.Fork(src.clock), MergeOptions{})
 			return err
 		},
 	} {

@@ -9,6 +9,7 @@ import (
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/internal/wire/client"
 	"github.com/residedb/reside/store"
 )
@@ -87,11 +88,58 @@ func (m *merger) mergeStore(ctx context.Context, src *store.Store, name string) 
 	for _, db := range file.InUse(src) {
 		in := src.Select(db)
 		keys, err := m.sorted(ctx, in)
-		for i := 0; i < len(keys) && err == nil; i++ {
-			err = m.mergeKey(ctx, name, db, in, keys[i])
+		if err != nil {
+			return err
+		}
+
+		merged := map[string]bool{} // the groups, by the name of their first member
+		for _, key := range keys {
+			if group := protected.GroupOf([]byte(key)); group == nil {
+				err = m.mergeKey(ctx, name, db, in, key)
+			} else if !merged[group[0].Name] {
+				merged[group[0].Name] = true
+				err = m.mergeGroup(ctx, name, db, in, group, keys)
+			}
+			if err != nil {
+				return err
+			}
 			meter.Add(1)
 		}
+	}
+	return nil
+}
+
+// mergeGroup is like mergeKey for keys of a table or a queue, which must all come from the same input. selected has the
+// sorted names of src's selected keys.
+func (m *merger) mergeGroup(ctx context.Context, name string, db int, src *store.Store, group protected.Group, selected []string) error {
+	to := m.all.Select(db)
+	var incoming, existing []string
+	for _, member := range group {
+		if _, found := slices.BinarySearch(selected, member.Name); found {
+			incoming = append(incoming, member.Name)
+		}
+		n, err := to.Exists(ctx, member.Name)
 		if err != nil {
+			return err
+		}
+		if n > 0 {
+			existing = append(existing, member.Name)
+		}
+	}
+
+	// With the same keys on both sides, the rule selects the same input for all of those that differ.
+	if len(existing) > 0 && !slices.Equal(existing, incoming) {
+		m.conflicts++
+		difference := &console.Difference{DB: db, Key: console.Text(incoming[0]), Why: "its table or queue has other keys"}
+		if err := m.Print(conflict{File: name, Difference: difference}); err != nil || m.rule != Last {
+			return err
+		}
+		if _, err := to.Delete(ctx, existing...); err != nil {
+			return err
+		}
+	}
+	for _, key := range incoming {
+		if err := m.mergeKey(ctx, name, db, src, key); err != nil {
 			return err
 		}
 	}

@@ -11,7 +11,8 @@
 // known about a key that was loaded from a file or written by a remote client. A program's own key with the same form
 // and type is therefore protected too.
 //
-// To protect another key, add it to the table. Never remove or change a row: released versions write these keys.
+// To protect another key, add it to the table, and to its [Group] if it has one. Never remove or change a row: released
+// versions write these keys.
 package protected
 
 import (

@@ -106,6 +106,19 @@ func TestMerge(t *testing.T) {
 	}
 }
 
+func TestMergeTakesQueueFromOneInput(t *testing.T) {
+	sh := newShell(t)
+	sh.write("one.jsonl", `{"key":"queue:{q}:ready","type":"list","value":["one"]}`)
+	sh.write("two.jsonl", `{"key":"queue:{q}:ready","type":"list","value":["one"]}
+		{"key":"queue:{q}:running","type":"hash","value":[["lease","two"]]}`)
+	out, _ := sh.exits(exitNo, "merge one.jsonl two.jsonl -o all.rdb")
+	require.Contains(t, out, "its table or queue has other keys")
+	for rule, input := range map[string]string{"first": "one.jsonl", "last": "two.jsonl"} {
+		sh.ok("merge one.jsonl two.jsonl -o all.rdb --on-conflict " + rule)
+		sh.ok("diff all.rdb " + input)
+	}
+}
+
 // TestAOFWithPreambleUnderAnyName checks that commands after RDB data are read, although neither the file's name nor
 // its header says that it is an AOF.
 func TestAOFWithPreambleUnderAnyName(t *testing.T) {
