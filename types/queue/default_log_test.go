@@ -94,3 +94,29 @@ func TestDefaultLogOmitsRestartedSchedule(t *testing.T) {
 	})
 	require.Empty(t, log.String())
 }
+
+func TestDefaultLogHasUndecodableJobAfterDeployment(t *testing.T) {
+	log := oracle.DefaultLog(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := store.New(store.Options{})
+		add(t, New[string](s, "mail", Options{}), "hunter2")
+		start(t, New[struct{ To int }](s, "mail", Options{}), 1, func(context.Context, Job[struct{ To int }]) error { return nil })
+		pass(routineUndecodable)
+		require.Empty(t, log.String())
+		pass(2 * time.Minute)
+		require.Contains(t, log.String(), "the job cannot be decoded")
+		require.NotContains(t, log.String(), "hunter2")
+	})
+}
+
+func TestDefaultLogHasExpiredLease(t *testing.T) {
+	log := oracle.DefaultLog(t)
+	synctest.Test(t, func(t *testing.T) {
+		q := New[int](store.New(store.Options{}), "mail", Options{})
+		add(t, q, 1)
+		claim(t, q, "crashed")
+		start(t, q, 1, func(context.Context, Job[int]) error { return nil })
+		pass(time.Minute)
+		require.Equal(t, 1, log.Count("the worker died or stalled"))
+	})
+}

@@ -57,8 +57,9 @@
 // error. Similar errors are logged up to 10 times a minute. A record has a trace_id if the store has a tracer or the
 // job has a traceparent header.
 //
-// If the store has no Logger, slog.Default receives dead letters, hung handlers, and a job's failures from the fifth
-// on. These records omit the handler's error, unless [Options.LogJobData] is set.
+// If the store has no Logger, slog.Default receives dead letters, hung handlers, expired leases, failures in a full
+// store, jobs that cannot be decoded after five minutes, and a job's other failures from the fifth on. These records omit
+// the handler's error, unless [Options.LogJobData] is set.
 //
 // Unless [Options.LogJobData] is set, the job's strings, byte slices, unique ID and headers are masked in the error,
 // even if they are escaped, and so are the paths and queries of HTTP URLs. The job's numbers, single lower-case words

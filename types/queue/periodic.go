@@ -75,8 +75,8 @@ func (s Schedule) times() (func(time.Time) time.Time, error) {
 // If times have passed while no process called Repeat, or while the store was down, one job is added for all of
 // them, and its [Job.Scheduled] is the latest. A changed schedule starts at its next time, after a job for the first
 // time that the old one has missed, if any. While processes run both, the times of both add jobs. If the store's clock
-// is set back by over a minute, the schedule continues from the new time, so it can repeat a time. Missed times,
-// changes and such steps of the clock are logged.
+// is set back by over a minute, the schedule continues from the new time, so it can repeat a time. Such steps
+// are logged, and so are missed times and changes if the store has a Logger.
 //
 // The store's errors are handled as in [Queue.Run]. If s is invalid, the error is that of [Schedule.Validate].
 func (q *Queue[T]) Repeat(ctx context.Context, s Schedule, v T) error {

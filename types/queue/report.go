@@ -1,12 +1,14 @@
 package queue
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge/codec"
@@ -69,9 +71,15 @@ func (q *queue) logTopic(message string) string { return q.keys[readyKey] + mess
 // because a job can take hours to become a dead letter.
 const routineFailures = 4
 
+// routineUndecodable is the age up to which the default log omits a job that cannot be decoded. During a deployment,
+// another worker soon takes it.
+const routineUndecodable = 5 * time.Minute
+
 // logRetry logs a failed attempt of a job that will be retried.
 func (q *queue) logRetry(r result) {
-	level := asynclog.WarnIf(r.failures >= routineFailures || scripterr.IsFull(r.err))
+	stuck := r.undecoded && q.eng.Clock().Now().Sub(time.UnixMilli(r.added)) > routineUndecodable
+	workerDied := errors.As(r.err, new(expiredError))
+	level := asynclog.WarnIf(r.failures >= routineFailures || stuck || workerDied || scripterr.IsFull(r.err))
 	q.logAttempt(r, level, "job failed", "job", r.id, "attempt", r.failures+1, "retry_in", r.delay)
 }
 
