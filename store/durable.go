@@ -127,7 +127,7 @@ func (s *Store) PersistenceStatus() PersistenceStatus {
 }
 
 // WithSync returns a context that makes a write wait until it is synced to disk, regardless of Durability.Sync. It
-// has no effect on a store without an append log.
+// has no effect on a store without an append log, for which Sync returns an error. A remote store logs a warning.
 func WithSync(ctx context.Context) context.Context { return durable.WithSync(ctx) }
 
 // Position returns the sequence number of the last transaction that changed the store. Such transactions are

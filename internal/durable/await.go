@@ -25,6 +25,9 @@ func WithSync(ctx context.Context) context.Context {
 // syncRequested is set once WithSync has been called. Until then, a write need not search its context.
 var syncRequested atomic.Bool
 
+// WantsSync reports whether ctx comes from WithSync.
+func WantsSync(ctx context.Context) bool { return syncRequested.Load() && ctx.Value(syncKey{}) != nil }
+
 // AwaitCommit waits until the commit point m is on disk or has been passed to the operating system, as the sync
 // policy or WithSync requires.
 func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
@@ -44,7 +47,7 @@ func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 func (j *journal) awaitLog(ctx context.Context, point engine.CommitPoint) error {
 	mode := waitPolicy
 	switch policy := Policy(j.policy.Load()); {
-	case point.Wrote && syncRequested.Load() && ctx.Value(syncKey{}) != nil:
+	case point.Wrote && WantsSync(ctx):
 		mode = waitExplicit
 	case policy == Never:
 		return j.checkLogged(point)

@@ -120,7 +120,11 @@ func (s *servers) connectAs(ctx context.Context, e endpoint, l *login, invalidat
 	f := c.dialFailure(err, limited.Err() != nil) // which is not the caller's deadline
 	f.beforeLogin = c.lifetime == nil || strings.Contains(f.err.Error(), tooManyClients)
 	s.count.dialFailures.Add(1)
-	s.logEvent(asynclog.Retrying, cannotConnect, e.addr, "error", f.err)
+	level := asynclog.Retrying
+	if err == errNoRESP3 || errors.Is(err, errNoTracking) {
+		level = asynclog.Routine // the server is reachable, and the near cache or Copy reports this
+	}
+	s.logEvent(level, cannotConnect, e.addr, "error", f.err)
 	s.refreshSoon()
 	return nil, f
 }

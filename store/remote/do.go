@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
@@ -26,6 +28,7 @@ func (s *servers) Do(ctx context.Context, q *command.Request) (reply.Value, erro
 			return reply.Value{}, fmt.Errorf("%w: all keys of a call must be in the same database", store.ErrRemote)
 		}
 	}
+	s.warnOfSync(ctx)
 	if s.near != nil && q.Info.Flags.Has(command.Write) {
 		s.near.drop(q.Keys)
 		defer s.near.drop(q.Keys)
@@ -35,6 +38,15 @@ func (s *servers) Do(ctx context.Context, q *command.Request) (reply.Value, erro
 		return s.doRejectedPath(ctx, q)
 	}
 	return v, s.count.call(err)
+}
+
+// warnOfSync logs a warning if ctx comes from store.WithSync, as after a program has moved from a directory to a server.
+// A cluster node commits by its own rules.
+func (s *servers) warnOfSync(ctx context.Context) {
+	if durable.WantsSync(ctx) && s.embedded == nil && !s.warnedOfSync.Swap(true) {
+		s.log.Emit("sync", slog.LevelWarn, "store.WithSync has no effect on a remote store",
+			"remedy", "set appendfsync always on the server, or use Options.Wait")
+	}
 }
 
 // dispatch runs a request on the node of its keys, or on several nodes of a cluster.

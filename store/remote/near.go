@@ -3,7 +3,9 @@ package remote
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/residedb/reside/internal/base/glob"
+	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 )
@@ -28,6 +31,7 @@ type near struct {
 
 	hits, misses atomic.Int64 // counted by Fetch; the engine counts the other hits
 	pausedUntil  atomic.Int64 // Unix nanoseconds; no key is fetched before this time
+	warned       atomic.Bool  // see warnIfRefused
 }
 
 // entry is a key that is cached or being fetched. If it is invalidated during the fetch, the result is discarded.
@@ -113,6 +117,7 @@ func (n *near) fetch(ctx context.Context, k engine.Key) {
 	defer close(e.fetched)
 	began := time.Now()
 	im, err := n.download(ctx, k, began)
+	n.warnIfRefused(err)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	switch name := string(k.B); {
@@ -125,6 +130,22 @@ func (n *near) fetch(ctx context.Context, k engine.Key) {
 		e.copied = im.restoreInto(n.local, k) == nil // a key that cannot be cached retains its entry, so it is not fetched again
 	}
 	n.evict()
+}
+
+// warnIfRefused logs a warning the first time that the server refuses what the cache needs. No caller sees that error,
+// because the read goes to the server instead.
+func (n *near) warnIfRefused(err error) {
+	refused := errors.Is(err, errNoTracking) || errors.Is(err, errors.ErrUnsupported) || isDenied(err)
+	if refused && !n.warned.Swap(true) {
+		n.log.Emit("near cache", slog.LevelWarn, "near cache is off: it needs RESP3, CLIENT TRACKING, DUMP and PTTL",
+			"error", loggable(err))
+	}
+}
+
+// isDenied reports whether err means that the ACL user may not run a command.
+func isDenied(err error) bool {
+	var replyErr arg.Error
+	return errors.As(err, &replyErr) && replyErr.Code == "NOPERM" && strings.Contains(replyErr.Text, "to run the")
 }
 
 // getOrCreate returns the cache entry for name. first reports whether the entry is new, in which case the caller

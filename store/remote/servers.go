@@ -62,11 +62,12 @@ type servers struct {
 	overcommitted overcommitted
 
 	// The store's knowledge of the servers' restrictions:
-	serverName atomic.Pointer[string] // the name to try first: see serverNames
-	onlyRESP2  atomic.Bool            // a server has declined RESP3, so subscriptions use a feed
-	hasWait    atomic.Bool            // a server has accepted WAIT
-	noNodes    atomic.Bool            // a refusal of CLUSTER NODES has been logged
-	clock      clockFallback
+	serverName   atomic.Pointer[string] // the name to try first: see serverNames
+	onlyRESP2    atomic.Bool            // a server has declined RESP3, so subscriptions use a feed
+	hasWait      atomic.Bool            // a server has accepted WAIT
+	noNodes      atomic.Bool            // a refusal of CLUSTER NODES has been logged
+	warnedOfSync atomic.Bool            // see warnOfSync
+	clock        clockFallback
 }
 
 // newServers returns a client whose handles use clock, or the system clock if it is nil.

@@ -55,6 +55,7 @@ func (s *servers) Transact(ctx context.Context, p command.RemoteTx) error {
 // transact runs the optimistic transaction p, and retries it after each conflict until it commits or fails for
 // another reason.
 func (s *servers) transact(ctx context.Context, config txn.Config, p command.RemoteTx, hook commitHook) error {
+	s.warnOfSync(ctx)
 	retryTimeout := s.opts.RetryTimeout
 	if retryTimeout < 0 {
 		retryTimeout = conflictRetryTimeout
