@@ -123,7 +123,15 @@ func (s *Server) startAccess() error {
 	if a == nil {
 		return nil
 	}
-	return errors.Join(CheckRenames(a.RenamedCommands), a.addUsers(&s.users, s.settings.Load().password))
+	password := s.settings.Load().password
+	if err := errors.Join(CheckRenames(a.RenamedCommands), a.addUsers(&s.users, password)); err != nil {
+		return err
+	}
+	if ignoresPassword(&s.users, password) {
+		s.eng.Log().Emit("password", slog.LevelWarn, "Options.Password has no effect, because the ACL defines the user default",
+			"remedy", "change the password in that user's rules")
+	}
+	return nil
 }
 
 // aclFile returns the path of the ACL file, or "" if there is none.

@@ -96,8 +96,16 @@ func RequiresAuth(a ACL, password string) (bool, error) {
 // OverridesPassword reports whether requirepass is set, but a defines the default user so that it has no effect.
 func OverridesPassword(a ACL, password string) bool {
 	g, err := newUsers(a, password)
+	return err == nil && ignoresPassword(g, password)
+}
+
+// ignoresPassword reports whether password is set, but is not what admits a client as the default user.
+func ignoresPassword(g *acl.Registry, password string) bool {
+	if password == "" {
+		return false
+	}
 	r := g.Default().Rules()
-	return err == nil && password != "" && (r.NoPassword() || !r.Accepts([]byte(password)))
+	return r.NoPassword() || !r.Accepts([]byte(password))
 }
 
 // UserSetting returns the user directives that CONFIG REWRITE must put into the configuration file. inherited holds
