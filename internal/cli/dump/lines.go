@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/store"
 )
@@ -21,6 +22,9 @@ var (
 
 // writeLines writes a JSON record for each selected key of s to w, with the delimiters of f.
 func (o *Options) writeLines(ctx context.Context, s *store.Store, w io.Writer, f frame) error {
+	if o.Match+o.Type == "" { // a selection has no libraries
+		o.noteCount(int64(len(bridge.Engine(s).Libraries())), "function libraries, which JSON files cannot hold")
+	}
 	out := bufio.NewWriter(w)
 	before := f.begin
 	err := o.each(ctx, "writing", s, func(db int, in *store.Store, key string) error {

@@ -49,8 +49,10 @@ func TestRDBVersion(t *testing.T) {
 	}
 	library := `FUNCTION LOAD "#!lua name=lib\nredis.register_function('f', function() return 1 end)"`
 	sh.serveFilled().do(library)
-	_, warning := sh.exits(0, "convert data old.rdb --rdb-version 9")
-	require.Contains(t, warning, "left out: 1 function libraries")
+	for _, output := range []string{"old.rdb --rdb-version 9", "keys.jsonl"} {
+		_, warning := sh.exits(0, "convert data "+output)
+		require.Contains(t, warning, "left out: 1 function libraries")
+	}
 
 	before := sh.files(".")
 	sh.requireOutput(exitUsage, "convert queue.aof new.rdb --rdb-version 7", "between 9 and 14")
