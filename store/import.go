@@ -38,7 +38,7 @@ type ImportReport struct {
 }
 
 // Import reads an RDB file of Redis 2.4 or later, or of Valkey, and adds its keys to the store. A file of a newer
-// version than Reside knows is read with a warning; see rdb.Report.Newer. O(size of the file).
+// version than Reside knows is read if it can be; see rdb.Report.Newer. O(size of the file).
 //
 // Import reads and verifies the whole file before it changes anything, so the file's data is in memory twice for a
 // while. The store is unchanged if the file is corrupt (a *persist.CorruptionError with the offset), if a value is

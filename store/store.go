@@ -20,7 +20,8 @@ type Options struct {
 	Databases int
 	// MaxMemory limits the accounted size of all keys and values, in bytes (Redis: maxmemory). Keys are evicted
 	// before a write runs. The store can exceed the limit by less than 1 percent plus the data of up to 64
-	// concurrent writes, which is under 2 percent if values are small relative to the limit.
+	// concurrent writes, which is under 2 percent if values are small relative to the limit. A queue's handlers may
+	// exceed it further; see store/LIMITS.md.
 	//
 	// Keys that a running transaction or script has reserved cannot be evicted. If it has reserved all evictable keys,
 	// the store may exceed the limit by another sixteenth until it ends; beyond that, writes wait for it as long as
@@ -68,8 +69,8 @@ type Options struct {
 	Durability Durability
 	// Logger receives messages about recovery, disk failures and their end, slow transactions and replication
 	// links, including those of the store's servers. Messages never contain keys, values or passwords. The handler
-	// is called from a goroutine that holds no lock, so it may use the store. Only Open and Close wait for it, for
-	// at most a second. A logger with slog.DiscardHandler turns logging off. The default is to send errors, and the
+	// is called from a goroutine that holds no lock, so it may use the store. Open and Close wait for it, for at
+	// most a second. A logger with slog.DiscardHandler turns logging off. The default is to send errors, and the
 	// warnings that call for action, to slog.Default; see store/MONITORING.md.
 	Logger *slog.Logger
 	// SlowTransaction is the duration above which an Update, a View, an EXEC or a script is logged as slow. It is

@@ -102,8 +102,8 @@ type CacheOptions[K comparable, V any] struct {
 	// Codec encodes values for [Cache.Save] and [Cache.Restore]. The default is the encoding of a [String].
 	Codec Codec[V]
 	// SubscribeInBackground lets NewCache succeed while the store is unreachable or refuses the subscription to
-	// InvalidationTopic. NewCache waits for up to half a second. If the cache has not subscribed by then, it logs a
-	// warning and keeps trying. It works meanwhile, but misses invalidations, so set a TTL. Once it has subscribed, it
+	// InvalidationTopic. NewCache waits for up to half a second. If the cache has not subscribed by then, it keeps
+	// trying and logs failures. It works meanwhile, but misses invalidations, so set a TTL. Once it has subscribed, it
 	// clears itself, including restored entries and loads in progress. The default is false: NewCache fails.
 	SubscribeInBackground bool
 }

@@ -66,7 +66,7 @@ const handoverTimeout = 20 * time.Second
 // Close stops the node gracefully. It first hands over the leadership of its shards. A node without a directory also
 // hands over its copies. A node with a directory does so only for shards that would otherwise lose their majority, and
 // only to other nodes with directories. If no node can take over, as when the whole cluster stops, Close does not wait,
-// and logs a warning if that loses data or leaves running nodes without a majority.
+// and warns Options.Logger if that loses data or leaves running nodes without a majority. Those nodes log the outage.
 //
 // Close gives up after 20 seconds without progress, and then returns [ErrHandover] if a shard is left without a
 // majority. It also returns an error if files in the directory have been removed or replaced. In any case the node has

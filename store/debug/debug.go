@@ -45,8 +45,8 @@ type Options struct {
 	// servers have their own threshold, slowlog-log-slower-than. The default is 10 ms.
 	SlowThreshold time.Duration
 	// ManageQueues adds buttons that retry a dead letter, cancel a waiting or running job, and pause or resume a queue.
-	// The handler rejects forms from other origins, and logs each action to the store's logger. Without Password, the
-	// page stays read-only. The default is false.
+	// The handler rejects forms from other origins, and logs each action if the store has a Logger. Without Password,
+	// the page stays read-only. The default is false.
 	ManageQueues bool
 }
 

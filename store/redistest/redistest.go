@@ -94,8 +94,8 @@ import (
 
 // Options configures a fake. The zero value gives an empty store with no limits and no password.
 type Options struct {
-	// Store configures the underlying store. Its Seed defaults to 1, so random choices are the same in every run of
-	// a test. Without a Logger, it logs only panics.
+	// Store configures the underlying store. Its Seed defaults to 1, which makes random choices repeatable.
+	// Without a Logger, it logs only panics.
 	Store store.Options
 	// Server configures the RESP server, for example with a password or with ACL users.
 	Server resp.Options
