@@ -13,7 +13,7 @@ import (
 
 // incomparable lists the commands whose replies may differ between two servers with the same data.
 var incomparable = strings.Fields("exec publish pubsub|numsub scan sscan hscan zscan randomkey srandmember hrandfield zrandmember " +
-	"pttl pexpiretime hpttl hpexpiretime xpending xinfo|consumers xinfo|groups time " +
+	"pttl pexpiretime hpttl hpexpiretime xpending xinfo|consumers xinfo|groups time info " +
 	"dump memory|usage object|encoding object|idletime object|freq")
 
 // unordered maps each command whose reply has no defined order to the number of array elements per item.

@@ -38,7 +38,7 @@ func TestEvictionWarnings(t *testing.T) {
 				return log.Count("lock's keys") > 0
 			})
 			require.Zero(t, testing.AllocsPerRun(100, use))
-			require.EqualValues(t, 1, s.Stats().Remote.Calls)
+			require.EqualValues(t, 2, s.Stats().Remote.Calls)
 			require.NoError(t, s.Close())
 			require.Equal(t, tt.queues, log.Count("queue=mail"), log.String())
 			require.Equal(t, 1, log.Count("lock's keys"))
