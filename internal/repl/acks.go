@@ -119,8 +119,7 @@ func (n *Node) goodReplicas() (count int) {
 	return count
 }
 
-// broadcast wakes the goroutines that wait for a change in the role, the link or the replicas' state.
-// n.mu must be held.
+// broadcast wakes the goroutines that wait for a change in the replicas' state. n.mu must be held.
 func (n *Node) broadcast() {
 	if n.changed != nil {
 		close(n.changed)
@@ -142,7 +141,8 @@ func (n *Node) Quiesce() (resume func()) {
 	}
 }
 
-// await blocks until cond returns true or ctx is done. It calls cond with n.mu held, after each broadcast.
+// await blocks until cond returns true or ctx is done. It calls cond with n.mu held, after each change in the
+// replicas' state.
 func (n *Node) await(ctx context.Context, cond func() bool) error {
 	for {
 		// The channel is taken under the same lock as cond runs, so that a change after the check is not missed.

@@ -3,14 +3,12 @@ package repl
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/replicate"
 )
 
 // A Link is a replica's handle for applying its primary's snapshot and commands to the store. A store has at most
@@ -157,43 +155,6 @@ func (l *Link) end(why error) {
 		s.Err = why
 		s.Disconnect = nil
 	})
-}
-
-// AwaitFollowing waits until the store is a replica that has synced and is applying its primary's stream. If the link
-// is given up first, it returns the cause.
-func (n *Node) AwaitFollowing(ctx context.Context) error {
-	var result error
-	err := n.await(ctx, func() bool {
-		switch {
-		case n.closed:
-			result = engine.ErrClosed
-			return true
-		case !n.eng.Replica():
-			result = replicate.ErrNotFollower
-			return true
-		case n.link == nil:
-			return false
-		}
-
-		state := &n.link.state
-		if state.Phase != Ended {
-			return state.Phase == Following
-		}
-
-		// The program has stopped this link itself, and may be about to start the next one.
-		if errors.Is(state.Err, context.Canceled) || errors.Is(state.Err, replicate.ErrSuperseded) {
-			return false
-		}
-		result = state.Err
-		return true
-	})
-	if err == nil {
-		return result
-	}
-	if link := n.Status().Link; link != nil && link.Phase != Ended && link.Err != nil {
-		return fmt.Errorf("%w; the last attempt to sync failed: %w", err, link.Err)
-	}
-	return err
 }
 
 // ReplInfo returns the store's replication ID, offset and selected database. The ID is "" if the store has no

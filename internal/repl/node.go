@@ -164,7 +164,6 @@ func (n *Node) updateAccess() {
 	n.eng.SetReplError(writeErr)
 	n.eng.AllowWrites(n.link != nil && n.config.Writable)
 	n.stale.Store(n.link != nil && n.link.state.Phase != Following && !n.config.ServeStale)
-	n.broadcast()
 }
 
 // Stale reports whether the store is a replica that must not serve clients, because its link is down and ServeStale
@@ -216,7 +215,6 @@ func (n *Node) Close() {
 	if n.link != nil {
 		n.link.end(engine.ErrClosed)
 	}
-	n.broadcast()
 	for _, t := range []*time.Timer{n.ticker, n.persistTimer} {
 		if t != nil {
 			t.Stop()

@@ -2,7 +2,7 @@
 // production data from its own memory, through typed handles, without network round trips.
 //
 //	s := store.New(store.Options{Follower: true})
-//	go func() { done <- psync.Follow(ctx, s, psync.Options{Address: "redis:6379"}) }()
+//	err := psync.Start(ctx, s, psync.Options{Address: "redis:6379"})
 //
 // To choose between a replica and the other deployments, see store/DEPLOYMENT.md in the repository.
 //

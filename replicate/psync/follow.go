@@ -3,7 +3,9 @@ package psync
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
@@ -79,6 +81,57 @@ func Follow(ctx context.Context, s *store.Store, o Options) error {
 	}
 	err = replica.Run(link, up)
 	return cmp.Or(ctx.Err(), err)
+}
+
+// Start runs [Follow] in the background, and waits until s has completed its first sync. Before that, a new copy reports
+// every key as missing. A copy that resumes from its directory may still have changes to catch up on.
+//
+// ctx limits only this wait. Once Start has returned nil, the link lasts until the store is closed or promoted, or
+// another link takes over. If the link is given up later, the store logs the cause, and [StatusOf] reports it.
+//
+// If Start fails, the link has ended. The error is that of Follow or, if ctx is done, wraps that of ctx and the reason
+// why the last connection failed.
+func Start(ctx context.Context, s *store.Store, o Options) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+
+	synced := make(chan struct{})
+	markSynced := sync.OnceFunc(func() { close(synced) })
+	var lastFailure error // read only after the link has ended
+	changed := o.Changed
+	o.Changed = func(st Status) {
+		if st.Phase == Connecting && st.Err != nil {
+			lastFailure = st.Err
+		}
+		if changed != nil {
+			changed(st)
+		}
+		if st.Phase == Following {
+			markSynced()
+		}
+	}
+
+	linkCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
+	ended := make(chan error, 1)
+	go func() {
+		defer stop()
+		ended <- bridge.Engine(s).Contain("replication", func() error { return Follow(linkCtx, s, o) })
+	}()
+
+	select {
+	case <-synced:
+		return nil
+	case err := <-ended:
+		return err
+	case <-ctx.Done():
+	}
+	stop()
+	<-ended
+	if lastFailure != nil {
+		return fmt.Errorf("%w; the last attempt to sync failed: %w", ctx.Err(), lastFailure)
+	}
+	return ctx.Err()
 }
 
 // Confirm accepts a store's data as correct, even if its replicas have writes that it has lost. A store that

@@ -28,13 +28,3 @@ func WaitDurable(ctx context.Context, s *store.Store, n int) (int, error) {
 	count, err := r.AwaitAcks(ctx, &r.Synced, int64(n))
 	return int(count), err
 }
-
-// WaitFollowing waits until s has the data of its primary and is in the phase [Following]. Before its first sync, a new
-// copy reports every key as missing. [Follow] may be called before or after WaitFollowing, in another goroutine.
-//
-// If ctx is done first, the error wraps that of ctx and the reason why the last connection failed. If the link is given
-// up, WaitFollowing returns the same error as Follow, such as [ErrRefused]. It returns replicate.ErrNotFollower if the
-// store is a primary or is promoted meanwhile, and [store.ErrClosed] if it is closed.
-func WaitFollowing(ctx context.Context, s *store.Store) error {
-	return bridge.Replication(s).AwaitFollowing(ctx)
-}
