@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/cespare/xxhash/v2"
@@ -44,6 +45,32 @@ func TestSeedRepeatsChoicesInEveryProcess(t *testing.T) {
 		record(zset.Sample(ctx, 3))
 	}
 	require.Equal(t, uint64(0xef9c365fadda35e5), choices.Sum64())
+}
+
+func TestLargeChoiceDoesNotShiftLaterOnes(t *testing.T) {
+	ctx := t.Context()
+	popAfterLargeChoice := func(prefix string) []string {
+		s := store.New(store.Options{Seed: 1})
+		defer func() { require.NoError(t, s.Close()) }()
+		members := make([]string, 20_000)
+		for i := range members {
+			members[i] = fmt.Sprint(prefix, i) // other names occupy other slots, as in another process
+		}
+		set := types.NewSet[string](s, "set")
+		_, err := set.Add(ctx, members...)
+		require.NoError(t, err)
+		_, err = set.PopN(ctx, 1000)
+		require.NoError(t, err)
+
+		_, err = s.Delete(ctx, "set")
+		require.NoError(t, err)
+		_, err = set.Add(ctx, strings.Split("abcdefghijklmnopqrstuvwxyz", "")...)
+		require.NoError(t, err)
+		popped, err := set.PopN(ctx, 8)
+		require.NoError(t, err)
+		return popped
+	}
+	require.Equal(t, popAfterLargeChoice("first"), popAfterLargeChoice("second"))
 }
 
 func TestSeededChoicesAreUniform(t *testing.T) {

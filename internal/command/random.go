@@ -158,8 +158,12 @@ type slotted interface {
 
 // pick returns the slot (the index in c's storage) of a uniformly random element of c, which must not be empty.
 func pick(tx *engine.Tx, c slotted) int {
+	span := c.Span()
+	if span == c.Len() {
+		return tx.IntN(span)
+	}
 	for {
-		if i := tx.IntN(c.Span()); c.Has(i) {
+		if i := tx.RandomSlot(span); c.Has(i) {
 			return i
 		}
 	}

@@ -1,6 +1,10 @@
 package engine
 
-import "github.com/cespare/xxhash/v2"
+import (
+	"math/rand/v2"
+
+	"github.com/cespare/xxhash/v2"
+)
 
 // This file makes random choices repeatable. The slots of a hash table depend on a secret of the process, which prevents
 // hash flooding, so a seeded generator alone does not repeat a choice among them.
@@ -10,6 +14,15 @@ const maxRepeatable = 10_000
 
 // Repeatable reports whether a random choice among the n entries of a hash table must ignore their slots.
 func (tx *Tx) Repeatable(n int) bool { return tx.eng.repeatable && n <= maxRepeatable }
+
+// RandomSlot returns a random number below span, to probe a hash table for an occupied slot.
+func (tx *Tx) RandomSlot(span int) int {
+	// The number of probes differs between processes, and would shift all later results of a seeded generator.
+	if tx.eng.repeatable {
+		return rand.IntN(span)
+	}
+	return tx.IntN(span)
+}
 
 // A RandomOrder is a pseudorandom order of byte strings that is the same in every process.
 type RandomOrder struct{ salt uint64 }
@@ -29,7 +42,11 @@ func (o RandomOrder) Rank(name []byte) uint64 {
 // pickEntry returns a uniformly random entry of sp, which belongs to s and must not be empty.
 func (tx *Tx) pickEntry(s *stripe, sp *space) (first *Entry) {
 	if !tx.Repeatable(sp.keys.len()) {
-		return sp.keys.pick(s.random())
+		for {
+			if e := sp.keys.at(tx.RandomSlot(sp.keys.span())); e != nil {
+				return e
+			}
+		}
 	}
 
 	order := RandomOrder{s.random().Uint64()}

@@ -26,6 +26,7 @@ func clockExceptions() map[string]string {
 		"store/tx_random_calls_test.go":           "makes real transactions slow enough that their waiters starve",
 		"internal/engine/clock_other.go":          "the default clock",
 		"internal/engine/engine.go":               "the default seed of a stripe's random source",
+		"internal/engine/random.go":               "a choice that cannot be repeated must not advance a seeded source",
 		"internal/engine/observe.go":              "how long a call has taken, for diagnostics",
 		"store/debug/history.go":                  "the time axis of the plots",
 		"store/debug/jobs.go":                     "the time limit of a request",
