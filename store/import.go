@@ -44,13 +44,13 @@ type ImportReport struct {
 // while. The store is unchanged if the file is corrupt (a *persist.CorruptionError with the offset), if a value is
 // too long (ErrTooLong), or if ctx is done during reading.
 //
-// The keys are then added in batches while the store remains in use, each with an EventRestore. If ctx is done
-// during this phase, only some keys are added. With Replace, or if the store is empty and has no persistence, all
-// keys are added atomically and without events.
+// The keys are then added in batches while the store remains in use, each with an EventRestore. If ctx is done or the
+// store becomes full during this phase, only some keys are added. With Replace, or if the store is empty and has no
+// persistence, all keys are added atomically and without events.
 //
-// A table or a queue is added atomically. A table, a queue's jobs and its dead letters each count as one value: they
-// replace the existing ones entirely or, with KeepExisting, are skipped if there are any. The fencing counters of locks
-// are never lowered, except by Replace.
+// A table or a queue is added in one transaction. A table with its ID counter, a queue's jobs, and its dead letters each
+// count as one value: if the file has that value, it replaces the existing one entirely or, with KeepExisting, is skipped.
+// The fencing counters of locks are never lowered, except by Replace.
 //
 // If r stalls, Import returns at most a second after ctx is done; one last call to r.Read may then still be in
 // progress.

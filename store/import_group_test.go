@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -81,7 +82,8 @@ func TestImportTreatsGroupsAsOneValue(t *testing.T) {
 		},
 		"partial selection": {
 			o:     store.ImportOptions{Selection: store.Selection{Types: []store.Type{store.ListType}}},
-			want:  []string{"reside:table:{t}:order old", q + "dead old", q + "leases old", q + "ready new", q + "scheduled old"},
+			want:  []string{"reside:table:{t}:order old", q + "dead old", q + "leases old", q + "scheduled old"},
+			kept:  1,
 			warns: true,
 		},
 	} {
@@ -148,4 +150,39 @@ func TestImportNeverLowersFencingCounter(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
+}
+
+func TestImportRejectsTableAboveMemoryLimit(t *testing.T) {
+	from := emptyStore(t, store.Options{})
+	putGrouped(t, from, strings.Repeat("new", 20_000), "reside:table:{t}:records", "reside:table:{t}:order")
+	file, _ := exportRDB(t, from, store.ExportOptions{})
+
+	s := emptyStore(t, store.Options{MaxMemory: 100_000, Eviction: store.AllKeysLRU})
+	putGrouped(t, s, "old", "other")
+	_, err := s.Import(t.Context(), bytes.NewReader(file), store.ImportOptions{})
+	require.ErrorIs(t, err, store.ErrNoMemory)
+	require.Equal(t, []string{"other old"}, origins(t, s))
+}
+
+// cancelAtWrite is a context that is canceled once a store has passed a position.
+type cancelAtWrite struct {
+	context.Context
+	s        *store.Store
+	position int64
+}
+
+func (c cancelAtWrite) Err() error {
+	if c.s.Position() > c.position {
+		return context.Canceled
+	}
+	return nil
+}
+
+func TestImportStopsBetweenBatchesWhenCanceled(t *testing.T) {
+	file, exported := exportRDB(t, filled(t), store.ExportOptions{})
+	s := emptyStore(t, store.Options{})
+	putGrouped(t, s, "old", "other")
+	_, err := s.Import(cancelAtWrite{t.Context(), s, s.Position()}, bytes.NewReader(file), store.ImportOptions{})
+	require.ErrorIs(t, err, context.Canceled)
+	require.Less(t, len(origins(t, s)), int(exported.Keys)/2)
 }

@@ -15,7 +15,8 @@ import (
 
 // A Selection selects keys by name and type. The zero value selects all keys.
 //
-// A table or a queue has keys of several types. If only some of them are selected, the store logs a warning.
+// A table or a queue has keys of several types. If only some of them are selected, the store logs a warning, and an
+// import does not mix them with the others of an existing table or queue.
 type Selection struct {
 	// Match is a glob pattern, as for Store.Keys. The default is all names.
 	Match string

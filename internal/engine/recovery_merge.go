@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 
 	"github.com/residedb/reside/internal/engine/event"
@@ -15,7 +16,8 @@ const mergeBatchSize = 64
 type MergeOptions struct {
 	// KeepExisting skips the keys and libraries that exist.
 	KeepExisting bool
-	// Selected reports whether the source would have a key if its file had it. The default is true for all keys.
+	// Selected reports whether the source would have a key if its file had it. A group is skipped if one of its
+	// existing keys is not selected. The default is true for all keys.
 	Selected func(db int, name []byte, kind Kind) bool
 }
 
@@ -74,9 +76,10 @@ type merger struct {
 
 // A mergeItem is one key of a transaction of Merge.
 type mergeItem struct {
-	key   Key
-	entry *Entry // in the source; nil for a key of a group that the source lacks
-	kind  Kind
+	key      Key
+	entry    *Entry // in the source; nil for a key of a group that the source lacks
+	kind     Kind   // the declared type of a key of a group
+	excluded bool   // by MergeOptions.Selected, so the key must not change
 }
 
 func (m *merger) mergeSpace(ctx context.Context, sp *space) error {
@@ -98,7 +101,7 @@ func (m *merger) mergeSpace(ctx context.Context, sp *space) error {
 			}
 		}
 
-		batch = append(batch, mergeItem{key, entry, entry.Kind()})
+		batch = append(batch, mergeItem{key: key, entry: entry})
 		if len(batch) == mergeBatchSize {
 			if err := m.mergeBatch(ctx, batch); err != nil {
 				return err
@@ -125,6 +128,7 @@ func (m *merger) mergeBatch(ctx context.Context, batch []mergeItem) error {
 // the stripes of the others have not been released.
 func (m *merger) mergeGroups(ctx context.Context, db int, groups []protected.Group) error {
 	var present [][]mergeItem
+	var size int64
 	for _, group := range groups {
 		var items []mergeItem
 		inSource := false
@@ -134,14 +138,19 @@ func (m *merger) mergeGroups(ctx context.Context, db int, groups []protected.Gro
 			if item.entry != nil {
 				m.moved[item.entry] = true
 				inSource = true
+				size += item.entry.size()
 			}
-			if m.Selected == nil || m.Selected(db, item.key.B, item.kind) {
-				items = append(items, item)
-			}
+			item.excluded = m.Selected != nil && !m.Selected(db, item.key.B, item.kind)
+			items = append(items, item)
 		}
 		if inSource {
 			present = append(present, items)
 		}
+	}
+
+	// These keys are never evicted, so they would evict all others, and then block all writes.
+	if limit := m.dst.Config().MaxMemory; limit > 0 && size > limit {
+		return fmt.Errorf("a table or a queue of %d bytes exceeds the memory limit of %d: %w", size, limit, ErrOversized)
 	}
 	return m.commit(ctx, present)
 }
@@ -163,6 +172,9 @@ func (m *merger) commit(ctx context.Context, groups [][]mergeItem) error {
 	e := m.dst
 	if e.Closed() {
 		return e.Err()
+	}
+	if err := ctx.Err(); err != nil {
+		return err
 	}
 
 	// Both waits come before the transaction. Admit may block for long, and eviction may need this batch's stripe.
@@ -213,24 +225,25 @@ func (m *merger) store(tx *Tx, groups [][]mergeItem) error {
 	return nil
 }
 
-// storeGroup makes the keys of a group equal to those in the source. If KeepExisting is set and one of them exists, it
+// storeGroup makes the keys of a group equal to those in the source. If one of them exists and must not change, it
 // instead returns the number of the source's keys in the group.
 func (m *merger) storeGroup(tx *Tx, group []mergeItem) (skipped int64, err error) {
-	if m.KeepExisting {
-		exists := false
-		for _, item := range group {
-			old, err := tx.LookupNoEffects(item.key)
-			if err != nil {
-				return 0, err
-			}
-			exists = exists || item.replaces(old)
-			if item.entry != nil {
-				skipped++
-			}
+	keep := false
+	for _, item := range group {
+		if item.entry != nil {
+			skipped++
 		}
-		if exists {
-			return skipped, nil
+		if !m.KeepExisting && !item.excluded {
+			continue
 		}
+		old, err := tx.LookupNoEffects(item.key)
+		if err != nil {
+			return 0, err
+		}
+		keep = keep || item.replaces(old)
+	}
+	if keep {
+		return skipped, nil
 	}
 
 	for _, item := range group {

@@ -74,6 +74,9 @@ func (o *Options) save(ctx context.Context, outFile string, load func() (*store.
 	if err := o.drop(ctx, s); err != nil {
 		return err
 	}
+	if err := o.noteSplitGroup(ctx, s); err != nil {
+		return err
+	}
 	err = file.Save(outFile, o.Console, func(w io.Writer) error { return write(ctx, s, w) })
 	if err != nil || outFile == "-" || !o.JSON {
 		return err

@@ -119,6 +119,11 @@ func TestMergeTakesQueueFromOneInput(t *testing.T) {
 		sh.ok("merge one.jsonl two.jsonl -o all.rdb --on-conflict " + rule)
 		sh.ok("diff all.rdb " + input)
 	}
+
+	_, warning := sh.exits(0, "convert two.jsonl part.rdb --type hash")
+	require.Contains(t, warning, "without the other keys of its table or queue")
+	_, warning = sh.exits(0, "convert two.jsonl whole.rdb --match queue:*")
+	require.Empty(t, warning)
 }
 
 // TestAOFWithPreambleUnderAnyName checks that commands after RDB data are read, although neither the file's name nor
