@@ -9,7 +9,6 @@ import (
 
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/replicate/psync"
-	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
 
@@ -36,7 +35,7 @@ func TestStartReturnsErrorsOfFollowAndCanBeRetried(t *testing.T) {
 	p := inMemory(t)
 	p.Must("CONFIG SET requirepass secret")
 	s := newFollower(t)
-	require.ErrorIs(t, psync.Start(t.Context(), s, psync.Options{}), store.ErrOptions)
+	require.ErrorContains(t, psync.Start(t.Context(), s, psync.Options{}), "Options.Address")
 	require.ErrorIs(t, psync.Start(t.Context(), s, psync.Options{Address: p.Addr, Password: "wrong"}), psync.ErrRefused)
 	require.NoError(t, psync.Start(t.Context(), s, psync.Options{Address: p.Addr, Password: "secret"}))
 }
