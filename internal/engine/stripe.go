@@ -334,6 +334,23 @@ func (s *stripe) account(obj *object, mem int64) {
 	if d := mem - obj.mem; d != 0 {
 		obj.mem = mem
 		s.addMemory(obj.space, d)
+		if mem >= largeCollection {
+			s.limitSlack(obj)
+		}
+	}
+}
+
+// largeCollection is a size below which all memory of a collection is accounted.
+const largeCollection = 64 << 10
+
+// limitSlack keeps the memory of a shrinking collection close to its accounted size, if the engine has a limit.
+func (s *stripe) limitSlack(obj *object) {
+	// A value that is shared with a fork must not be written.
+	if s.eng.config.Load().MaxMemory == 0 || obj.shared {
+		return
+	}
+	if c, ok := obj.coll.(interface{ CompactEagerly() }); ok {
+		c.CompactEagerly()
 	}
 }
 

@@ -50,8 +50,6 @@
 package dict
 
 import (
-	"unsafe"
-
 	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/ds/slab"
 )
@@ -62,6 +60,8 @@ type Dict struct {
 	Layout
 	heap slab.Heap
 	segments
+	peak  int64 // the most bytes that the heap has used before a free, since the last compaction began
+	eager bool  // see CompactEagerly
 }
 
 // Layout describes the contents of an entry besides its key. It must be set before the first Put.
@@ -140,7 +140,7 @@ func (d *Dict) Delete(key []byte, hash uint64) bool {
 	if !m.Found() {
 		return false
 	}
-	d.heap.Free(m.Ref, m.size())
+	d.free(m.Ref, m.size())
 	d.remove(d.slotOf(wordOf(uint32(hash), m.Ref)))
 	if d.count == 0 {
 		d.heap.Clear()
@@ -149,38 +149,4 @@ func (d *Dict) Delete(key []byte, hash uint64) bool {
 	}
 	d.compactStep()
 	return true
-}
-
-// compactStep performs one step of incremental compaction if the dict's slab heap needs it: it moves the entries
-// out of one memory chunk and updates the index. It reports whether entries may have moved.
-func (d *Dict) compactStep() bool {
-	if !d.heap.NeedsCompaction() {
-		return false
-	}
-	if !d.heap.Compacting() {
-		d.heap.StartCompaction()
-	}
-	d.heap.Evacuate(d.lengthOf, func(from, to slab.Ref, b []byte) {
-		tag := uint32(d.hashOf(b))
-		d.slotOf(wordOf(tag, from)).set(wordOf(tag, to))
-		if d.Moved != nil {
-			d.Moved(from, to)
-		}
-	})
-	return true
-}
-
-// Fragmented reports whether much of the dict's memory is in free blocks, and no compaction is in progress.
-func (d *Dict) Fragmented() bool { return !d.heap.Compacting() && d.heap.Fragmented() }
-
-// StartCompaction starts a compaction, which the following writes carry out. The dict must be Fragmented. By itself it
-// compacts only when it is mostly empty, because a compaction slows writes down.
-func (d *Dict) StartCompaction() { d.heap.StartCompaction() }
-
-// Bytes returns the memory used by the dict, in bytes. O(1).
-func (d *Dict) Bytes() int64 {
-	if d == nil {
-		return 0
-	}
-	return int64(unsafe.Sizeof(*d)) + d.heap.Reserved() + d.bytes()
 }

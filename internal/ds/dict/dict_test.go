@@ -445,15 +445,15 @@ func TestNoOpPutDoesNotCompact(t *testing.T) {
 	for i := 0; !d.heap.Compacting(); i++ {
 		d.Delete(key(i), Hash(key(i)))
 	}
-	before := d.Bytes()
+	before := d.heap.Reserved()
 	for range 200 {
 		d.Put(key(n-1), Hash(key(n-1)), nil)
 	}
-	require.Equal(t, before, d.Bytes())
+	require.Equal(t, before, d.heap.Reserved())
 	for i := range 20 {
 		d.Put(key(n+i), Hash(key(n+i)), nil)
 	}
-	require.Less(t, d.Bytes(), before)
+	require.Less(t, d.heap.Reserved(), before)
 }
 
 // TestInsertTagsInOrder fills an index in the scan order of a dict with 8 million keys, so that all tags share a

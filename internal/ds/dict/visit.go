@@ -61,7 +61,7 @@ func (d *Dict) realloc(w word, key, value []byte) (ref slab.Ref, meta []byte) {
 	ref, meta = d.alloc(key, value)
 	k, v, was := d.parse(d.block(w.ref()))
 	copy(meta, was)
-	d.heap.Free(w.ref(), d.length(len(k), len(v)))
+	d.free(w.ref(), d.length(len(k), len(v)))
 	d.slotOf(w).set(wordOf(w.tag(), ref))
 	return ref, meta
 }

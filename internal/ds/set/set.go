@@ -62,6 +62,9 @@ func (s *Set) Bytes() int64 {
 	return int64(unsafe.Sizeof(*s)) + int64(cap(s.ints))*8 + s.small.Bytes() + s.big.Bytes()
 }
 
+// CompactEagerly calls [dict.Dict.CompactEagerly] if the set is a hash table.
+func (s *Set) CompactEagerly() { s.big.CompactEagerly() }
+
 // Buckets returns the number of slots in the hash table, or 0 for the compact encodings.
 func (s *Set) Buckets() int { return s.big.Buckets() }
 

@@ -61,6 +61,13 @@ func (z *ZSet) Bytes() int64 {
 	return n
 }
 
+// CompactEagerly calls [dict.Dict.CompactEagerly] if the set has the large encoding.
+func (z *ZSet) CompactEagerly() {
+	if z.big != nil {
+		z.big.names.CompactEagerly()
+	}
+}
+
 // Buckets returns the number of slots in the hash table, or 0 for the small encoding.
 func (z *ZSet) Buckets() int {
 	if z.big != nil {

@@ -1,0 +1,74 @@
+package dict
+
+import (
+	"unsafe"
+
+	"github.com/residedb/reside/internal/ds/slab"
+)
+
+// This file accounts for a dict's memory, and compacts it.
+
+// countedSlack is the number of bytes that removals can free before Bytes shrinks. A small dict thus counts in full.
+const countedSlack = 64 << 10
+
+// Bytes returns the memory used by the dict, in bytes. It omits what removals have freed beyond countedSlack, although
+// only a compaction releases that. Otherwise a full store would not gain room until most of a large dict is gone. O(1).
+func (d *Dict) Bytes() int64 {
+	if d == nil {
+		return 0
+	}
+	return int64(unsafe.Sizeof(*d)) + d.heap.Reserved() - d.freed() + d.bytes()
+}
+
+// freed returns the number of bytes that Bytes omits. Unused memory of other origins, such as the ends of chunks, may
+// remain after a compaction, so it counts.
+func (d *Dict) freed() int64 {
+	held := d.heap.Reserved()
+	if !d.heap.Compacting() {
+		held = min(held, d.peak)
+	}
+	return max(held-d.heap.Used()-countedSlack, 0)
+}
+
+// free frees the block ref of n bytes.
+func (d *Dict) free(ref slab.Ref, n int) {
+	d.peak = max(d.peak, d.heap.Used())
+	d.heap.Free(ref, n)
+}
+
+// CompactEagerly makes d compact as soon as the memory that Bytes omits exceeds a sixth of that in use. By default it
+// waits until it is mostly empty, because a compaction slows writes down. d may be nil.
+func (d *Dict) CompactEagerly() {
+	if d != nil {
+		d.eager = true
+	}
+}
+
+// compactStep performs one step of incremental compaction if the dict's slab heap needs it: it moves the entries
+// out of one memory chunk and updates the index. It reports whether entries may have moved.
+func (d *Dict) compactStep() bool {
+	shrunk := d.eager && d.freed() > d.heap.Used()/6 && !d.heap.Visited()
+	if !shrunk && !d.heap.NeedsCompaction() {
+		return false
+	}
+	if !d.heap.Compacting() {
+		d.StartCompaction()
+	}
+	d.heap.Evacuate(d.lengthOf, func(from, to slab.Ref, b []byte) {
+		tag := uint32(d.hashOf(b))
+		d.slotOf(wordOf(tag, from)).set(wordOf(tag, to))
+		if d.Moved != nil {
+			d.Moved(from, to)
+		}
+	})
+	return true
+}
+
+// Fragmented reports whether much of the dict's memory is in free blocks, and no compaction is in progress.
+func (d *Dict) Fragmented() bool { return !d.heap.Compacting() && d.heap.Fragmented() }
+
+// StartCompaction starts a compaction, which the following writes carry out. The dict must be Fragmented.
+func (d *Dict) StartCompaction() {
+	d.peak = 0
+	d.heap.StartCompaction()
+}
