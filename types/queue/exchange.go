@@ -190,7 +190,11 @@ func (p *pool) startAll(sent time.Time, claimed []*lease) {
 		case l.crashed:
 			p.suspect = l
 		}
-		l.ctx, l.cancel = context.WithCancelCause(p.workCtx)
+		parent := p.workCtx
+		if l.scheduled != 0 {
+			parent = p.periodicCtx
+		}
+		l.ctx, l.cancel = context.WithCancelCause(parent)
 		p.running[l.name] = l
 		p.startTimer(l, sent)
 		p.dispatch(func() { p.work(l) })

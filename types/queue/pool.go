@@ -66,7 +66,10 @@ type pool struct {
 	stopCtx context.Context // done when the pool must stop claiming jobs
 	workCtx context.Context // the parent of the handlers' contexts; done after the shutdown timeout
 	callCtx context.Context // for calls to the store; done releaseTimeout after workCtx
-	idleCtx context.Context // replaces callCtx while the pool is idle; done idleTimeout after stopCtx
+
+	// periodicCtx is workCtx with its own allowance in a full store, so that jobs that add data cannot starve a purge.
+	periodicCtx context.Context
+	idleCtx     context.Context // replaces callCtx while the pool is idle; done idleTimeout after stopCtx
 
 	stopping, timedOut bool // whether stopCtx and workCtx were done at the start of the current step
 
@@ -121,6 +124,7 @@ func (p *pool) run(ctx context.Context) (err error) {
 	p.stopCtx = ctx
 	p.callCtx, cancelCalls = context.WithCancelCause(context.WithoutCancel(ctx))
 	p.workCtx, cancelWork = context.WithCancelCause(overcommit.With(p.callCtx))
+	p.periodicCtx = overcommit.With(p.workCtx)
 	defer func() {
 		cancelCalls(err)
 		close(p.tasks)

@@ -193,3 +193,59 @@ func TestFullStoreDrainsAfterOutage(t *testing.T) {
 		require.NoError(t, s.Update(t.Context(), place))
 	})
 }
+
+// Each job frees more in one table than it adds to another. The backlog is far larger than the margin.
+func TestFullStoreDrainsJobsThatMoveData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := backend.Memory(t).Open(t)
+		s.SetMaxMemory(16<<20, store.NoEviction)
+		orders, err := table.Open[int64, string](t.Context(), s, "orders")
+		require.NoError(t, err)
+		receipts, err := table.Open[int64, string](t.Context(), s, "receipts")
+		require.NoError(t, err)
+		archiving := queue.New[int64](s, "archiving", queue.Options{})
+		order := strings.Repeat("x", 4000)
+		var placed int64
+		place := func(ctx context.Context, tx *store.Tx) error {
+			_, err := archiving.In(tx).Add(ctx, placed)
+			return errors.Join(err, orders.In(tx).Insert(ctx, placed, order))
+		}
+		for s.Update(t.Context(), place) == nil {
+			placed++
+		}
+
+		start(t, archiving, 4, func(ctx context.Context, job queue.Job[int64]) error {
+			return s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
+				_, err := orders.In(tx).Remove(ctx, job.Value)
+				return errors.Join(err, receipts.In(tx).Set(ctx, job.Value, order[:3000]))
+			})
+		})
+		time.Sleep(time.Second)
+		require.Equal(t, queue.Counts{Succeeded: placed}, archiving.Counts())
+		require.NoError(t, s.Update(t.Context(), place))
+	})
+}
+
+func TestPeriodicJobWritesAfterOtherJobsHaveUsedAllowance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := fullMemory(t)
+		q := queue.New[int](s.Store, "chores", queue.Options{})
+		_, err := q.Add(t.Context(), 0)
+		require.NoError(t, err)
+		s.fill()
+
+		periodic := make(chan error, 1)
+		start(t, q, 1, func(ctx context.Context, job queue.Job[int]) error {
+			if job.Scheduled.IsZero() {
+				s.fillAllowance(ctx, t)
+			} else {
+				periodic <- types.NewString[int](s, "purging").Set(ctx, 1)
+			}
+			return nil
+		})
+		ctx, stop := context.WithTimeout(t.Context(), 1500*time.Millisecond)
+		defer stop()
+		require.NoError(t, q.Repeat(ctx, queue.Schedule{Name: "purge", Every: time.Second}, 1))
+		require.NoError(t, receive(t, periodic))
+	})
+}
