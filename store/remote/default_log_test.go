@@ -95,3 +95,24 @@ func TestDefaultLogHasIgnoredWithSync(t *testing.T) {
 		require.Equal(t, 1, log.Count("WithSync has no effect"), name)
 	}
 }
+
+func TestDefaultLogHasTransactionThatConflictsWithItself(t *testing.T) {
+	log := oracle.DefaultLog(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := remote.New(remote.Options{Addresses: []string{"server:6379"}, Dial: redistest.New(t, redistest.Options{}).Dial})
+		defer func() { require.NoError(t, s.Close()) }()
+		outer, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		n := types.NewCounter(s, "n")
+		err := s.Update(outer, func(ctx context.Context, tx *store.Tx) error {
+			if _, _, err := n.In(tx).Get(ctx); err != nil {
+				return err
+			}
+			_, err := n.Incr(outer)
+			return err
+		})
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+	})
+	require.Equal(t, 1, log.Count("transaction keeps conflicting"))
+	require.Contains(t, log.String(), "default_log_test.go")
+}

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
@@ -28,6 +30,8 @@ const (
 	defaultMaxTxKeySize = 8 << 20
 	// conflictRetryTimeout limits the retries of a transaction after conflicts if Options.RetryTimeout is negative.
 	conflictRetryTimeout = 30 * time.Second
+	// longConflict is the time after which a transaction that keeps conflicting is logged.
+	longConflict = 5 * time.Second
 )
 
 // configureTransactions initializes s.txConfig, used by Store.Update, and s.watchConfig, used by Watch.Update. They
@@ -62,6 +66,7 @@ func (s *servers) transact(ctx context.Context, config txn.Config, p command.Rem
 	}
 	var pauses backoff
 	var full error
+	warned := false
 	for attempts := 1; ; attempts++ {
 		var result error
 		var last *txConn
@@ -84,9 +89,22 @@ func (s *servers) transact(ctx context.Context, config txn.Config, p command.Rem
 		case pauses.elapsed() > retryTimeout:
 			return s.count.call(fmt.Errorf("remote: transaction abandoned after %d conflicts: %w", attempts, err))
 		}
+		if !warned && pauses.elapsed() > longConflict {
+			warned = true
+			s.warnOfConflicts(attempts)
+		}
 		s.count.retries.Add(1)
 		s.sleep(ctx, pauses.next()) // if it is interrupted, retry reports the reason
 	}
+}
+
+// warnOfConflicts logs a transaction that keeps conflicting. If its caller's context ends first, the error does not
+// show that.
+func (s *servers) warnOfConflicts(attempts int) {
+	const message = "transaction keeps conflicting"
+	caller := asynclog.Caller()
+	s.log.Emit(message+caller, slog.LevelWarn, message, "caller", caller, "attempts", attempts,
+		"remedy", "shorten the transaction; if it changes its own keys from outside, use handle.In(tx)")
 }
 
 // attempt runs the transaction function p.Func once. It then commits the writes or, if the function failed or was
