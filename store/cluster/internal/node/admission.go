@@ -144,8 +144,8 @@ func (n *Node) logWaiting() {
 
 	args := []any{"reason", err.Error()}
 	if errors.Is(err, errSilentPeer) && n.now > stallTimeout && n.cfg.Dir == nil && !n.cfg.AutoRecover {
-		args = append(args, "remedy", "if all other pods keep crashing, so that the data is lost, "+
-			"run kubectl scale --replicas 0 on the workload, and scale it up again")
+		args = append(args, "remedy", "start the other nodes; if they all keep crashing, so that the data is lost, "+
+			"stop all nodes, as with kubectl scale --replicas 0, and start them again")
 	}
 	overdue := n.now > stallTimeout && !errors.Is(err, errRestoring)
 	n.log(asynclog.WarnIf(overdue), "waiting to join a cluster", args...)
