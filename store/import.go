@@ -48,9 +48,9 @@ type ImportReport struct {
 // store becomes full during this phase, only some keys are added. With Replace, or if the store is empty and has no
 // persistence, all keys are added atomically and without events.
 //
-// A table or a queue is added in one transaction. A table with its ID counter, a queue's jobs, and its dead letters each
-// count as one value: if the file has that value, it replaces the existing one entirely or, with KeepExisting, is skipped.
-// The fencing counters of locks are never lowered, except by Replace.
+// A table or a queue is added in one transaction. A table with its ID counter, a queue's jobs, and its dead letters
+// each count as one value: if the file has that value, it replaces the existing one entirely or, with KeepExisting, is
+// skipped. The fencing counters of locks are never lowered, except by Replace.
 //
 // If r stalls, Import returns at most a second after ctx is done; one last call to r.Read may then still be in
 // progress.

@@ -58,8 +58,8 @@
 // job has a traceparent header.
 //
 // If the store has no Logger, slog.Default receives dead letters, hung handlers, expired leases, failures in a full
-// store, jobs that cannot be decoded after five minutes, and a job's other failures from the fifth on. These records omit
-// the handler's error, unless [Options.LogJobData] is set.
+// store, jobs that cannot be decoded after five minutes, and a job's other failures from the fifth on. These records
+// omit the handler's error, unless [Options.LogJobData] is set.
 //
 // Unless [Options.LogJobData] is set, the job's strings, byte slices, unique ID and headers are masked in the error,
 // even if they are escaped, and so are the paths and queries of HTTP URLs. The job's numbers, single lower-case words
