@@ -60,8 +60,8 @@ type Dict struct {
 	Layout
 	heap slab.Heap
 	segments
-	peak  int64 // the most bytes that the heap has used before a free, since the last compaction began
-	eager bool  // see CompactEagerly
+	released int64 // the bytes of all blocks freed since the last compaction began
+	eager    bool  // see CompactEagerly
 }
 
 // Layout describes the contents of an entry besides its key. It must be set before the first Put.

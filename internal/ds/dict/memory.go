@@ -20,20 +20,21 @@ func (d *Dict) Bytes() int64 {
 	return int64(unsafe.Sizeof(*d)) + d.heap.Reserved() - d.freed() + d.bytes()
 }
 
-// freed returns the number of bytes that Bytes omits. Unused memory of other origins, such as the ends of chunks, may
-// remain after a compaction, so it counts.
+// freed returns the number of bytes that Bytes omits. The ends of chunks are unused even after a compaction, so only
+// frees can raise that number. One compaction therefore never causes the next.
 func (d *Dict) freed() int64 {
-	held := d.heap.Reserved()
+	unused := d.heap.Reserved() - d.heap.Used()
 	if !d.heap.Compacting() {
-		held = min(held, d.peak)
+		unused = min(unused, d.released)
 	}
-	return max(held-d.heap.Used()-countedSlack, 0)
+	return max(unused-countedSlack, 0)
 }
 
 // free frees the block ref of n bytes.
 func (d *Dict) free(ref slab.Ref, n int) {
-	d.peak = max(d.peak, d.heap.Used())
+	used := d.heap.Used()
 	d.heap.Free(ref, n)
+	d.released += used - d.heap.Used()
 }
 
 // CompactEagerly makes d compact as soon as the memory that Bytes omits exceeds a sixth of that in use. By default it
@@ -69,6 +70,6 @@ func (d *Dict) Fragmented() bool { return !d.heap.Compacting() && d.heap.Fragmen
 
 // StartCompaction starts a compaction, which the following writes carry out. The dict must be Fragmented.
 func (d *Dict) StartCompaction() {
-	d.peak = 0
+	d.released = 0
 	d.heap.StartCompaction()
 }
