@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -396,6 +397,11 @@ func (m *model) check() {
 		unseen[j.id] = j
 		fields[j.id] = j.state != "dead"
 		fields[j.id+" error"] = j.state != "dead"
+		if j.state == "waiting" && j.options.Limit.Key != "" {
+			encoded, _ := j.options.Limit.encode()
+			limit, _, _ := strings.Cut(encoded, ",")
+			fields[limit+" backlog"] = true
+		}
 	}
 	counts := map[State]int64{}
 	see := func(state State, job Job[int], failures int, lastError string) {

@@ -48,9 +48,10 @@ local function retry(id, metadata, lastError, record, delay)
 		lastError = call('HGET', meta, id .. ' error') or ''
 	end
 	if full then
-		-- The job needs more memory than it did in the ready list. Dropping errors makes up for that.
+		-- The job needs more memory than it did in the ready list. Dropping errors makes up for that. If only one
+		-- were dropped, the next retry's error would fill the store again.
 		lastError = ''
-		call('ZREMRANGEBYRANK', errors, '-1', '-1')
+		call('ZREMRANGEBYRANK', errors, '-64', '-1')
 	end
 	schedule(record, now + delay, lastError)
 	call('HDEL', meta, id .. ' error')
