@@ -60,7 +60,7 @@ func (l *loader) load(ef *effect.Effect) error {
 	old := l.stripe.lookup(k)
 	switch {
 	case ef.Op == effect.Extend:
-		return l.extend(old, ef.Blobs)
+		return l.extend(k, old, ef.Blobs)
 	case old != nil:
 		// The index does not check for duplicates, and would hold two entries for the key.
 		return fmt.Errorf("duplicate key in snapshot: %w", ErrMalformed)
@@ -154,6 +154,7 @@ func (l *loader) build(key Key, ef *effect.Effect) error {
 		var coll Collection
 		coll, left, err = assemble(typ, ef.Blobs, length, encoding, l.limits)
 		if err == nil {
+			encodeTable(key, coll)
 			obj = typ.newObject(coll)
 		}
 	}
@@ -197,8 +198,8 @@ func (l *loader) takeRemaining(obj *object) int64 {
 	return left
 }
 
-// extend appends the elements in parts to the partially loaded entry e.
-func (l *loader) extend(e *Entry, parts [][]byte) (err error) {
+// extend appends the elements in parts to the partially loaded entry e of key.
+func (l *loader) extend(key Key, e *Entry, parts [][]byte) (err error) {
 	if e == nil || e.packed() {
 		return ErrMalformed
 	}
@@ -216,7 +217,12 @@ func (l *loader) extend(e *Entry, parts [][]byte) (err error) {
 	if obj.coll == nil {
 		left, err = obj.appendPieces(parts, left)
 	} else {
-		left, err = addElements(obj.Kind().collectionType(), obj.coll, parts, left, l.limits)
+		typ := obj.Kind().collectionType()
+		form := typ.form(obj.coll)
+		left, err = addElements(typ, obj.coll, parts, left, l.limits)
+		if typ.form(obj.coll) != form { // an RDB file does not say in advance that a sorted set is large
+			encodeTable(key, obj.coll)
+		}
 	}
 	if err != nil {
 		return err

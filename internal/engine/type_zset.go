@@ -52,7 +52,11 @@ func (zsetKind) add(coll Collection, parts [][]byte, lim *Limits) (n int, ok boo
 		return 0, false
 	}
 	z := coll.(*zset.ZSet)
-	for i := 0; i < len(parts); i += 2 {
+	loaded := 0
+	if hasZeroScores(parts) {
+		loaded = len(parts) - len(z.AppendSorted(parts, 2))
+	}
+	for i := loaded; i < len(parts); i += 2 {
 		if len(parts[i+1]) != 8 {
 			return 0, false
 		}
@@ -65,6 +69,25 @@ func (zsetKind) add(coll Collection, parts [][]byte, lim *Limits) (n int, ok boo
 		}
 	}
 	return len(parts) / 2, true
+}
+
+// hasZeroScores reports whether all elements in parts have the score +0.
+func hasZeroScores(parts [][]byte) bool {
+	for i := 1; i < len(parts); i += 2 {
+		if len(parts[i]) != 8 || binary.BigEndian.Uint64(parts[i]) != 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// encodeTable converts coll, the value of key, to the lexicographic encoding if it is the large sorted set of a table.
+// It must be called when such a value is new or has just become large. Other sorted sets do not get that encoding,
+// because their users expect ZSCORE, and the first score other than 0, to take constant or logarithmic time.
+func encodeTable(key Key, coll Collection) {
+	if z, ok := coll.(*zset.ZSet); ok && z.Large() && isTable(key) {
+		z.UseLex()
+	}
 }
 
 func (zsetKind) each(coll Collection, emit func(parts ...[]byte)) {
@@ -106,6 +129,7 @@ func (tx *Tx) ZSetPut(key Key, nextMember func(z *zset.ZSet) (member []byte, sco
 		z = new(zset.ZSet)
 	}
 
+	wasLarge := z.Large()
 	lim := tx.Limits().ZSet
 	scores := make([]int64, 0, 8)
 	members := make([][]byte, 0, 8)
@@ -129,6 +153,9 @@ func (tx *Tx) ZSetPut(key Key, nextMember func(z *zset.ZSet) (member []byte, sco
 		members = append(members, m)
 	}
 
+	if !wasLarge {
+		encodeTable(key, z)
+	}
 	if len(members) > 0 {
 		tx.recordChange(s, key, entry, effect.ZSetPut, scores, members...)
 	}

@@ -35,5 +35,21 @@
 // When compaction moves a long member, the dict notifies the tree, which finds the entry by score and member and
 // updates the reference. The smallest entries in branches are kept exact, so no branch holds a dangling reference.
 //
+// # The lexicographic encoding
+//
+// A table orders its records and index entries in one large set whose scores are all 0. Such a set needs neither
+// scores nor a dict, and takes about half the memory without them. It is a counted B+tree whose leaves hold the
+// members themselves, packed into about a kilobyte:
+//
+//	branch   | offsets | separator separator ... |      shortest prefixes that divide the children
+//	         | child child child ...             |      up to 64, each with its number of members
+//	leaf     | offsets | member member member ... |     a long member has a leaf to itself
+//
+// A lookup is O(log n), and any other score converts the set back in O(n). A set therefore has this encoding only
+// after [ZSet.UseLex]. Commands cannot tell the encodings apart, except by the order of a scan and of random choices.
+//
+// A Visit shares the nodes copy-on-write, and returns the members in order, so that a snapshot can be loaded without
+// a search for each member.
+//
 // A ZSet is not safe for concurrent use. The zero value is an empty set.
 package zset

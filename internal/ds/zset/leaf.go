@@ -11,9 +11,6 @@ var leafCapacities = [...]int{15, 25, 35, 45, 60}
 // maxLeafEntries is the maximum number of entries in a leaf.
 const maxLeafEntries = 60
 
-// typicalLeafEntries is the capacity of most leaves after random insertions.
-const typicalLeafEntries = 45
-
 // leafCapacity returns the smallest leaf capacity that holds n entries.
 func leafCapacity(n int) int {
 	for _, capacity := range leafCapacities {

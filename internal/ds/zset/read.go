@@ -1,10 +1,6 @@
 package zset
 
-import (
-	"slices"
-
-	"github.com/residedb/reside/internal/base/prefetch"
-)
+import "slices"
 
 // rank returns the number of entries less than s, or less than or equal to s if inclusive is true.
 func (t *tree) rank(s searchKey, inclusive bool) (rank int) {
@@ -63,57 +59,6 @@ func (t *tree) appendFrom(list []Entry, s searchKey, n int, forward bool) []Entr
 		at--
 	}
 	return t.read(list, w, l, at, n, forward)
-}
-
-// appendLex implements [ZSet.AppendLex]. Unlike a range of ranks, it needs only one search.
-func (t *tree) appendLex(list [][]byte, low, high []byte, n int, forward bool) [][]byte {
-	if t.root == nil {
-		return list
-	}
-	start := low
-	end := high
-	step := 1
-	if !forward {
-		start, end = end, start
-		step = -1
-	}
-
-	// This is descend without the scores.
-	var scratch [typicalHeight]pathStep
-	w := treePath(scratch[:0])
-	head := headOf(start)
-	l := t.root
-	for l.height > 0 {
-		b := l.branch()
-		i := max(t.searchMembers(l, 0, int(l.count), start, head, true)-1, 0)
-		w = append(w, pathStep{b, i})
-		l = b.kids[i]
-		if b.height == 1 {
-			// Each step of the leaf's search would otherwise wait for its own cache miss.
-			prefetch.Range(l, nodeHeaderSize+entrySize*typicalLeafEntries)
-		}
-	}
-	at := t.searchMembers(l, 0, int(l.count), start, head, false)
-	if !forward {
-		at--
-	}
-
-	head = headOf(end)
-	for ; n > 0; n-- {
-		if at < 0 || at == int(l.count) {
-			if l, at = w.next(forward); l == nil {
-				break
-			}
-		}
-		own := l.names(at + 1)[at].head()
-		isBelow := own < head || (own == head && t.compare(l, at, end) < 0)
-		if isBelow != forward {
-			break
-		}
-		list = append(list, t.member(l, at))
-		at += step
-	}
-	return list
 }
 
 // read appends up to n entries to list, starting at index at of leaf l and continuing into adjacent leaves. w is

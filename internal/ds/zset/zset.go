@@ -21,7 +21,9 @@ func DefaultLimits() Limits { return Limits{Packed: 128, MaxSize: 64} }
 // ZSet is a set of members ordered by score, and then lexicographically.
 type ZSet struct {
 	small small
-	big   *big // nil while the set is small
+	// At most one of the large encodings is in use. Both are nil while the set is small.
+	big *big
+	lex *lexTree
 }
 
 // Entry is a member and its score. Member is valid until the set is modified.
@@ -46,6 +48,9 @@ func New(n, longest int, lim Limits) *ZSet {
 
 // Len returns the number of members.
 func (z *ZSet) Len() int {
+	if z.lex != nil {
+		return z.lex.root.count
+	}
 	if z.big != nil {
 		return z.big.order.count
 	}
@@ -58,17 +63,20 @@ func (z *ZSet) Bytes() int64 {
 	if z.big != nil {
 		n += int64(unsafe.Sizeof(*z.big)) + z.big.names.Bytes() + z.big.order.bytes()
 	}
+	if z.lex != nil {
+		n += int64(unsafe.Sizeof(*z.lex)) + z.lex.bytes
+	}
 	return n
 }
 
-// CompactEagerly calls [dict.Dict.CompactEagerly] if the set has the large encoding.
+// CompactEagerly calls [dict.Dict.CompactEagerly] if the set has a hash table.
 func (z *ZSet) CompactEagerly() {
 	if z.big != nil {
 		z.big.names.CompactEagerly()
 	}
 }
 
-// Buckets returns the number of slots in the hash table, or 0 for the small encoding.
+// Buckets returns the number of slots in the hash table, or 0 if the encoding has none.
 func (z *ZSet) Buckets() int {
 	if z.big != nil {
 		return z.big.names.Buckets()
@@ -76,13 +84,16 @@ func (z *ZSet) Buckets() int {
 	return 0
 }
 
-// Score returns the score of member. O(1).
+// Score returns the score of member. O(1), or O(log n) in the lexicographic encoding.
 func (z *ZSet) Score(member []byte) (score float64, ok bool) {
 	if z.big != nil {
 		if m := z.big.names.Find(member, dict.Hash(member)); m.Found() {
 			return scoreOf(m.Meta()), true
 		}
 		return 0, false
+	}
+	if z.lex != nil {
+		return 0, z.lex.has(member)
 	}
 	if i := z.small.find(member); i >= 0 {
 		return z.small.items[i].score, true
@@ -91,8 +102,14 @@ func (z *ZSet) Score(member []byte) (score float64, ok bool) {
 }
 
 // Put sets member's score, which must not be NaN. It returns the previous score and reports whether the member
-// existed. O(log n).
+// existed. O(log n), but O(n) if it ends the lexicographic encoding.
 func (z *ZSet) Put(member []byte, score float64, lim Limits) (old float64, had bool) {
+	if z.lex != nil {
+		if isPositiveZero(score) {
+			return 0, !z.lex.add(member)
+		}
+		z.leaveLex()
+	}
 	if z.big == nil {
 		tooMany := len(z.small.items) >= lim.Packed && z.small.find(member) < 0
 		if tooMany || len(member) > lim.MaxSize {
@@ -105,9 +122,19 @@ func (z *ZSet) Put(member []byte, score float64, lim Limits) (old float64, had b
 	return z.small.put(member, score)
 }
 
+// AppendSorted is a fast way to load a set in the lexicographic encoding. It adds list[0], list[stride],
+// list[2*stride] and so on with the score 0, as long as each is greater than all members. It returns the rest of list,
+// which is all of it for another encoding. O(1) per member.
+func (z *ZSet) AppendSorted(list [][]byte, stride int) [][]byte {
+	if z.lex == nil {
+		return list
+	}
+	return z.lex.appendSorted(list, stride)
+}
+
 // Expect preallocates space for n more members if they fit the small encoding.
 func (z *ZSet) Expect(n int, lim Limits) {
-	if z.big == nil && z.Len()+n <= lim.Packed {
+	if !z.Large() && z.Len()+n <= lim.Packed {
 		z.small.items = slices.Grow(z.small.items, n)
 	}
 }
@@ -116,6 +143,9 @@ func (z *ZSet) Expect(n int, lim Limits) {
 func (z *ZSet) Remove(member []byte) bool {
 	if z.big != nil {
 		return z.big.remove(member)
+	}
+	if z.lex != nil {
+		return z.lex.remove(member)
 	}
 	return z.small.remove(member)
 }
@@ -129,7 +159,7 @@ func (z *ZSet) RemoveRange(first, last int) {
 
 // Rank returns the zero-based rank of member. ok is false if it does not exist. O(log n).
 func (z *ZSet) Rank(member []byte) (rank int, ok bool) {
-	if z.big == nil {
+	if !z.Large() {
 		i := z.small.find(member)
 		return i, i >= 0
 	}
@@ -137,13 +167,16 @@ func (z *ZSet) Rank(member []byte) (rank int, ok bool) {
 	if !ok {
 		return 0, false
 	}
-	return z.big.order.rank(searchKey{score: score, member: member}, false), true
+	return z.rank(searchKey{score: score, member: member}, false), true
 }
 
 // rank returns the number of entries less than s, or less than or equal to s if inclusive is true.
 func (z *ZSet) rank(s searchKey, inclusive bool) int {
 	if z.big != nil {
 		return z.big.order.rank(s, inclusive)
+	}
+	if z.lex != nil {
+		return z.lex.rank(s, inclusive)
 	}
 	return z.small.rank(s, inclusive)
 }
@@ -187,6 +220,9 @@ func (z *ZSet) Append(list []Entry, i, n int, forward bool) []Entry {
 	if z.big != nil {
 		return z.big.order.append(list, i, n, forward)
 	}
+	if z.lex != nil {
+		return z.lex.append(list, i, n, forward)
+	}
 	return z.small.append(list, i, n, forward)
 }
 
@@ -201,23 +237,18 @@ func (z *ZSet) AppendFrom(list []Entry, score float64, orEqual bool, n int, forw
 	if z.big != nil {
 		return z.big.order.appendFrom(list, s, n, forward)
 	}
-	i := z.small.rank(s, false)
+	i := z.rank(s, false)
 	if !forward {
 		i--
 	}
-	return z.small.append(list, i, n, forward)
+	return z.Append(list, i, n, forward)
 }
 
 // FirstTwo returns the first two members, or nil in place of those that do not exist. O(log Len).
 func (z *ZSet) FirstTwo() (first, second []byte) {
-	if z.big != nil && z.big.order.root != nil {
-		t := &z.big.order
-		l := t.root
-		for l.height > 0 {
-			l = l.branch().kids[0]
-		}
-		if l.count >= 2 {
-			return t.member(l, 0), t.member(l, 1)
+	if z.lex != nil {
+		if leaf := z.lex.firstLeaf(); leaf.count >= 2 {
+			return leaf.strings.at(0), leaf.strings.at(1)
 		}
 	}
 	var entries [2]Entry
@@ -226,19 +257,19 @@ func (z *ZSet) FirstTwo() (first, second []byte) {
 }
 
 // AppendLex appends to list up to n members in [low, high), in ascending or descending order. All members must have the
-// score 0. O(log Len + n).
+// score 0. O(log Len + n) in the lexicographic encoding, and otherwise O(n log Len).
 func (z *ZSet) AppendLex(list [][]byte, low, high []byte, n int, forward bool) [][]byte {
-	if z.big != nil {
-		return z.big.order.appendLex(list, low, high, n, forward)
+	if z.lex != nil {
+		return z.lex.appendLex(list, low, high, n, forward)
 	}
-	first := z.small.rank(searchKey{member: low}, false)
-	end := z.small.rank(searchKey{member: high}, false)
+	first := z.rank(searchKey{member: low}, false)
+	end := z.rank(searchKey{member: high}, false)
 	for i := range min(n, end-first) {
 		at := first + i
 		if !forward {
 			at = end - 1 - i
 		}
-		list = append(list, z.small.items[at].entry().Member)
+		list = append(list, z.ByRank(at).Member)
 	}
 	return list
 }
@@ -269,25 +300,32 @@ func (z *ZSet) Span() int {
 	if z.big != nil {
 		return z.big.names.Span()
 	}
-	return len(z.small.items)
+	return z.Len()
 }
 
 // Has reports whether slot i, in [0, Span), holds an entry.
 func (z *ZSet) Has(i int) bool { return z.big == nil || z.big.names.Has(i) }
 
-// At returns the entry in slot i, which must be occupied. Slot numbers are unrelated to ranks. O(1).
+// At returns the entry in slot i, which must be occupied. Slot numbers need not be ranks. O(1), or O(log n) in the
+// lexicographic encoding.
 func (z *ZSet) At(i int) Entry {
 	if z.big == nil {
-		return z.small.items[i].entry()
+		return z.ByRank(i)
 	}
 	member, _, meta := z.big.names.At(i)
 	return Entry{scoreOf(meta), member}
 }
 
 // Scan calls fn with a batch of entries and returns the next cursor, or 0 when the scan is complete. The small
-// encoding returns all remaining entries in one call. Its cursor is 0 unless the scan began in the large encoding.
+// encoding returns all remaining entries in one call. Its cursor is 0 unless the scan began in a large encoding.
 func (z *ZSet) Scan(cursor uint64, fn func(Entry)) uint64 {
+	if z.lex != nil {
+		return z.lex.scan(cursor, fn)
+	}
 	if z.big != nil {
+		if isLexCursor(cursor) {
+			cursor = 0 // the orders of the encodings are unrelated, so the scan starts again
+		}
 		return z.big.names.Scan(cursor, func(member, _, meta []byte) { fn(Entry{scoreOf(meta), member}) })
 	}
 	for i := range z.small.items {
@@ -302,6 +340,9 @@ func (z *ZSet) Scan(cursor uint64, fn func(Entry)) uint64 {
 func (z *ZSet) Clone() *ZSet {
 	if z.big != nil {
 		return &ZSet{big: z.big.clone()}
+	}
+	if z.lex != nil {
+		return &ZSet{lex: z.lex.clone()}
 	}
 	return &ZSet{small: small{slices.Clone(z.small.items), z.small.names}}
 }

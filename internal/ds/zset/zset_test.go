@@ -123,10 +123,13 @@ func check(t *testing.T, z *ZSet, m twin) {
 		require.Equal(t, below(false), z.CountBelow(s, false), "members with a score below %v", s)
 		require.Equal(t, below(true), z.CountBelow(s, true), "members with a score of at most %v", s)
 	}
-	if z.big != nil {
+	switch {
+	case z.big != nil:
 		require.Equal(t, z.Len(), z.big.names.Len())
 		checkTree(t, &z.big.order)
-	} else {
+	case z.lex != nil:
+		checkLex(t, z.lex)
+	default:
 		require.EqualValues(t, names, z.small.names)
 	}
 }
