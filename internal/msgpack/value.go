@@ -13,11 +13,11 @@ type slot[T any] struct {
 // its input or its receiver, so Value cannot reuse their memory and allocates them for each call.
 func Value[T any](b []byte) (v T, err error) { return value[T](b, false) }
 
-// maxSharedText is the size of the largest encoding whose strings SharedValue puts into one allocation.
-const maxSharedText = 256
+// MaxSharedText is the size of the largest encoding whose strings SharedValue puts into one allocation.
+const MaxSharedText = 256
 
 // SharedValue is like Value, but the strings of a small struct share one allocation, which each of them keeps alive.
-func SharedValue[T any](b []byte) (v T, err error) { return value[T](b, len(b) <= maxSharedText) }
+func SharedValue[T any](b []byte) (v T, err error) { return value[T](b, len(b) <= MaxSharedText) }
 
 func value[T any](b []byte, shareText bool) (v T, err error) {
 	k := statePool.Get().(*state)

@@ -17,6 +17,16 @@ import (
 type recordCodec[V any] struct {
 	custom    types.Codec[V] // nil for the default encoding
 	isMsgpack bool           // the default encoding is known to be MessagePack, which has a faster path
+	flat      msgpack.Flat   // a still faster one for decoding; zero unless isMsgpack is set and custom is nil
+}
+
+func newRecordCodec[V any](custom types.Codec[V]) recordCodec[V] {
+	t := reflect.TypeFor[V]()
+	c := recordCodec[V]{custom: custom, isMsgpack: isPlainStruct(t)}
+	if c.isMsgpack && custom == nil {
+		c.flat = msgpack.FlatFor(t)
+	}
+	return c
 }
 
 // isPlainStruct reports whether t is a struct that the handles of package types encode as MessagePack.
@@ -50,6 +60,9 @@ func encodeCustom[V any](c types.Codec[V], dst []byte, v V) (b []byte, err error
 
 // decode decodes a record, and does not retain b.
 func decode[V any](c recordCodec[V], b []byte) (v V, err error) {
+	if c.flat.Accepts(b) && c.flat.Decode(string(b), unsafe.Pointer(&v)) {
+		return v, nil
+	}
 	switch {
 	case c.custom != nil:
 		v, err = decodeCustom(c.custom, b)
@@ -95,6 +108,20 @@ func (t *table) decodeKey(key []byte, p unsafe.Pointer) error {
 		return errorf(types.ErrDecode, "a stored key does not fit the type %s", t.key.Type())
 	}
 	return nil
+}
+
+// decodeFlatRow is the fast path for decoding r into the zero variables at key and value. The strings of both share one
+// allocation. If it reports false, it may have changed the variables.
+func (t *table) decodeFlatRow(flat msgpack.Flat, r *row, key, value unsafe.Pointer) bool {
+	n := len(r.key)
+	if !flat.Accepts(r.value) || n+len(r.value) > msgpack.MaxSharedText {
+		return false
+	}
+	buf := make([]byte, n+len(r.value))
+	copy(buf, r.key)
+	copy(buf[n:], r.value)
+	text := unsafe.String(unsafe.SliceData(buf), len(buf))
+	return flat.Decode(text[n:], value) && t.key.DecodeShared(text[:n], key)
 }
 
 // duplicate returns the error for a conflict with the record that has the given key. index is "" if the keys are equal.

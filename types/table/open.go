@@ -49,7 +49,7 @@ func Open[K, V any](ctx context.Context, s *store.Store, name string, indexes ..
 func OpenWith[K, V any](
 	ctx context.Context, s *store.Store, name string, o Options[V], indexes ...Indexer[V],
 ) (*Table[K, V], error) {
-	codec := recordCodec[V]{custom: o.Codec, isMsgpack: isPlainStruct(reflect.TypeFor[V]())}
+	codec := newRecordCodec(o.Codec)
 	declared := make([]*index, len(indexes))
 	extractors := make([]extractor[V], len(indexes))
 	for i, x := range indexes {

@@ -206,15 +206,16 @@ const checksumLen = 4
 func (q *query) checksum(position []byte) uint32 {
 	var name []byte
 	if q.index != nil {
-		name = []byte(q.index.name)
+		name = unsafe.Slice(unsafe.StringData(q.index.name), len(q.index.name))
 	}
 	return crc32.Update(crc32.ChecksumIEEE(name), crc32.IEEETable, position)
 }
 
-// cursor returns the cursor that continues after position.
+// cursor returns the cursor that continues after position. It may overwrite the spare capacity of position.
 func (q *query) cursor(position []byte) string {
-	b := append(make([]byte, 0, len(position)+checksumLen), position...)
-	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, q.checksum(position)))
+	b := binary.BigEndian.AppendUint32(position, q.checksum(position))
+	text := base64.RawURLEncoding.AppendEncode(nil, b)
+	return unsafe.String(unsafe.SliceData(text), len(text))
 }
 
 func (q query) withCursor(cursor string) query {

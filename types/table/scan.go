@@ -156,25 +156,24 @@ func (c *call) fill(ctx context.Context, n int) error {
 // readRows appends copies of the unexpired records of the members that span selects. It returns the position of the
 // last member that it has examined, or nil if it has reached the end of the span.
 func (c *call) readRows(rows []row, span storage.Span) (_ []row, last []byte, err error) {
-	span.Prefetch = true
-	members := c.tx.Members(span)
+	examined := 0
 	size := 0
-	for i, member := range members {
-		_, position := storage.CutSection(member)
-		_, key := storage.SplitMember(position)
-		r := c.tx.Record(key)
+	c.tx.EachRecord(span, func(position []byte, r *storage.Record) bool {
 		if !r.Exists() {
 			err = errNoRecord // the loop continues, so that on a server one round trip checks all guesses
-		} else if c.tx.Live(&r) {
+		} else if c.tx.Live(r) {
 			rows = append(rows, c.copyRow(position, r.Value))
 		}
 
+		examined++
 		size += len(r.Raw)
-		if i == span.Limit-1 || size >= storage.MaxPrefetch {
-			return rows, c.copy(position), err
+		if examined == span.Limit || size >= storage.MaxPrefetch {
+			last = c.copy(position)
+			return false
 		}
-	}
-	return rows, nil, err
+		return true
+	})
+	return rows, last, err
 }
 
 // copy returns a copy of b in c.copies. It stays valid when that grows, because it then refers to the old array.

@@ -15,7 +15,8 @@ import (
 
 // A Table holds records of type V, in the order of their keys of type K. It is safe for concurrent use.
 //
-// The strings of a small record that is read share one allocation, of at most 256 bytes, which each keeps alive.
+// The strings of a small record that is read, and of its key, share one allocation of at most 256 bytes, which each
+// keeps alive.
 //
 // In the complexities below, n is the number of records. A write takes the given time for each index entry that it
 // changes.
@@ -59,16 +60,22 @@ func (t *Table[K, V]) First(ctx context.Context, q Query) (row types.Pair[K, V],
 	c := t.handle.begin()
 	r, err := c.first(ctx, q)
 	if r != nil && err == nil {
-		row, err = decodeRow(t, r)
+		err = decodeRow(t, r, &row)
 	}
 	return row, r != nil && err == nil, c.finish("first", err)
 }
 
-func decodeRow[K, V any](t *Table[K, V], r *row) (pair types.Pair[K, V], err error) {
-	if err = t.handle.decodeKey(r.key, unsafe.Pointer(&pair.Key)); err == nil {
-		pair.Value, err = decode(t.codec, r.value)
+// decodeRow decodes r into pair, which must be zero.
+func decodeRow[K, V any](t *Table[K, V], r *row, pair *types.Pair[K, V]) (err error) {
+	if t.handle.decodeFlatRow(t.codec.flat, r, unsafe.Pointer(&pair.Key), unsafe.Pointer(&pair.Value)) {
+		return nil
 	}
-	return pair, err
+	*pair = types.Pair[K, V]{}
+	if err := t.handle.decodeKey(r.key, unsafe.Pointer(&pair.Key)); err != nil {
+		return err
+	}
+	pair.Value, err = decode(t.codec, r.value)
+	return err
 }
 
 // Range returns an iterator over the records that q selects, with their keys. O(log n + results).
@@ -82,8 +89,11 @@ func (t *Table[K, V]) Range(ctx context.Context, q Query) iter.Seq2[types.Pair[K
 	return func(yield func(types.Pair[K, V], error) bool) {
 		c := t.handle.begin()
 		err := c.each(ctx, q, func(r *row) bool {
-			pair, err := decodeRow(t, r)
-			return yield(pair, c.wrap("range", err))
+			var pair types.Pair[K, V]
+			if err := decodeRow(t, r, &pair); err != nil {
+				return yield(pair, c.wrap("range", err))
+			}
+			return yield(pair, nil)
 		})
 		if err = c.finish("range", err); err != nil {
 			yield(types.Pair[K, V]{}, err)
@@ -102,9 +112,8 @@ func (t *Table[K, V]) Page(ctx context.Context, q Query) (rows []types.Pair[K, V
 		if rows == nil {
 			rows = make([]types.Pair[K, V], 0, len(c.rows))
 		}
-		pair, err := decodeRow(t, r)
-		rows = append(rows, pair)
-		return err
+		rows = append(rows, types.Pair[K, V]{})
+		return decodeRow(t, r, &rows[len(rows)-1])
 	})
 	if err != nil {
 		rows = nil

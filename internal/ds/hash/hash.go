@@ -78,17 +78,35 @@ const MaxPrefetch = 16
 
 // Prefetch warms the CPU cache for upcoming reads of fields, so that their cache misses overlap.
 func (h *Hash) Prefetch(fields [][]byte) {
+	if h.table != nil {
+		h.prefetch(fields[:min(len(fields), MaxPrefetch)], new([MaxPrefetch]uint64))
+	}
+}
+
+// prefetch implements Prefetch for a hash table, and stores the hashes of the fields.
+func (h *Hash) prefetch(fields [][]byte, hashes *[MaxPrefetch]uint64) {
+	for i, field := range fields {
+		hashes[i] = dict.Hash(field)
+		h.table.PrefetchSlots(hashes[i])
+	}
+	for _, hash := range hashes[:len(fields)] {
+		h.table.PrefetchEntry(hash, recordSize)
+	}
+}
+
+// GetRecords replaces each of up to MaxPrefetch fields by its value, or by nil if it does not exist. Unlike those of
+// GetRecord, their cache misses overlap.
+func (h *Hash) GetRecords(fields [][]byte) {
 	if h.table == nil {
+		for i, field := range fields {
+			fields[i], _ = h.Get(field)
+		}
 		return
 	}
-	hashes := make([]uint64, 0, MaxPrefetch)
-	for _, field := range fields[:min(len(fields), MaxPrefetch)] {
-		hash := dict.Hash(field)
-		h.table.PrefetchSlots(hash)
-		hashes = append(hashes, hash)
-	}
-	for _, hash := range hashes {
-		h.table.PrefetchEntry(hash, recordSize)
+	var hashes [MaxPrefetch]uint64
+	h.prefetch(fields, &hashes)
+	for i, field := range fields {
+		fields[i] = h.table.Find(field, hashes[i]).Value()
 	}
 }
 

@@ -135,15 +135,43 @@ func (l *localSource) members(dst [][]byte, s Span) [][]byte {
 
 // prefetch warms the CPU cache for the records of the first members.
 func (l *localSource) prefetch(members [][]byte) {
+	l.records.Prefetch(l.firstFields(members, new([hash.MaxPrefetch][]byte)))
+}
+
+// firstFields stores in fields the names of the records of the first members, and returns the part that it has used.
+// The names are valid until the step's buffer is next used.
+func (l *localSource) firstFields(members [][]byte, fields *[hash.MaxPrefetch][]byte) [][]byte {
 	b := &l.tx.batch
 	start := len(b.buf)
-	fields := make([][]byte, 0, hash.MaxPrefetch)
-	for _, member := range members[:min(len(members), hash.MaxPrefetch)] {
+	n := min(len(members), len(fields))
+	for i, member := range members[:n] {
 		_, key := SplitMember(member)
-		fields = append(fields, b.recordField(key))
+		fields[i] = b.recordField(key)
 	}
-	l.records.Prefetch(fields)
 	b.buf = b.buf[:start]
+	return fields[:n]
+}
+
+// eachRecord implements [Tx.EachRecord]. It looks the records up in batches, so that their cache misses overlap.
+func (l *localSource) eachRecord(members [][]byte, f func(position []byte, r *Record) bool) {
+	r := &l.tx.record
+	var batch [hash.MaxPrefetch][]byte
+	for len(members) > 0 {
+		values := l.firstFields(members, &batch)
+		l.records.GetRecords(values)
+		for i, raw := range values {
+			if !r.parse(raw) {
+				*r = Record{}
+				if raw != nil {
+					l.tx.fail(ErrMalformed)
+				}
+			}
+			if _, position := CutSection(members[i]); !f(position, r) {
+				return
+			}
+		}
+		members = members[len(values):]
+	}
 }
 
 func (l *localSource) count(low, high []byte) int64 {

@@ -129,6 +129,7 @@ type Tx struct {
 	nextExpiry int64
 	noPending  bool
 	found      [][]byte // the memory for the results of Members
+	record     Record   // the argument of EachRecord's function
 
 	time    int64 // see Expiry
 	counter int64 // see Counter
@@ -162,6 +163,7 @@ func (tx *Tx) End() {
 	tx.table = nil
 	tx.target = nil
 	tx.source = nil
+	tx.record = Record{}
 	tx.script = scriptSource{}
 	tx.time = 0
 	if cap(tx.buf) <= maxPooledBytes {
@@ -258,6 +260,24 @@ func (tx *Tx) Record(key []byte) (r Record) {
 		tx.fail(ErrMalformed)
 	}
 	return r
+}
+
+// EachRecord calls f with the members that s selects, without their sections, and with their records, until f returns
+// false. f must do so once the size of the records has reached MaxPrefetch. The record is valid only during the call.
+func (tx *Tx) EachRecord(s Span, f func(position []byte, r *Record) bool) {
+	if tx.source == &tx.local && tx.local.records != nil {
+		tx.local.eachRecord(tx.Members(s), f)
+		return
+	}
+	s.Prefetch = true
+	for _, member := range tx.Members(s) {
+		_, position := CutSection(member)
+		_, key := SplitMember(position)
+		tx.record = tx.Record(key)
+		if !f(position, &tx.record) {
+			return
+		}
+	}
 }
 
 // Live reports whether r exists and has not expired.

@@ -19,6 +19,17 @@ func (c *Codec) Decode(b []byte, p unsafe.Pointer) (ok bool) {
 	return len(b) == 0
 }
 
+// DecodeShared is like Decode, but if the type is a string, the result may be a substring of text.
+func (c *Codec) DecodeShared(text string, p unsafe.Pointer) (ok bool) {
+	b := unsafe.Slice(unsafe.StringData(text), len(text))
+	end := len(b) - 1
+	if f := &c.fields[0]; len(c.fields) == 1 && f.kind == kindString && plainLen(b) == end && b[end] == terminator {
+		*(*string)(unsafe.Add(p, f.offset)) = text[:end]
+		return true
+	}
+	return c.Decode(b, p)
+}
+
 // decode decodes the field at the start of b into the variable at p.
 func (f field) decode(b []byte, p unsafe.Pointer) (rest []byte, ok bool) {
 	switch f.kind {
