@@ -23,6 +23,7 @@ type Recovery struct {
 
 	mu         sync.Mutex // a leaf lock
 	unfinished map[*object]int64
+	readers    sync.Pool // of *effect.Reader, whose buffers for the elements of a chunk are larger than the chunk
 
 	replay
 }
@@ -30,6 +31,7 @@ type Recovery struct {
 // Recover begins a recovery. Nothing else may use the engine until [Recovery.End].
 func (e *Engine) Recover() *Recovery {
 	r := &Recovery{eng: e, unfinished: map[*object]int64{}}
+	r.readers.New = func() any { return new(effect.Reader) }
 
 	// A key whose TTL has passed by now may still be changed or made persistent by a later record. Deleting it early
 	// would lose its value, and the deletion would take the next record's sequence number.
@@ -46,6 +48,7 @@ func (e *Engine) Recover() *Recovery {
 // expire. Nothing can change the data before that call, so onEnd can attach a journal that misses no change.
 func (r *Recovery) End(onEnd func(tx *Tx)) error {
 	r.lockAll()
+	r.batches.applyAll()
 	err := r.checkComplete()
 	if err == nil && onEnd != nil {
 		onEnd(r.tx)
@@ -123,6 +126,7 @@ const compactEvery = 256
 type replay struct {
 	tx       *Tx // holds all stripes once replay has begun
 	in       effect.Reader
+	batches  batches
 	records  int
 	replInfo effect.ReplInfo
 }
@@ -158,8 +162,10 @@ func (r *Recovery) run(rec Record) error {
 	endsWithReplInfo := false
 	changes := tx.changes
 	for ef, ok := r.in.Next(); ok; ef, ok = r.in.Next() {
-		if err := tx.Apply(ef); err != nil {
-			return err
+		if !r.batches.collect(tx, ef) {
+			if err := tx.Apply(ef); err != nil {
+				return err
+			}
 		}
 		endsWithReplInfo = r.replInfo.Update(ef)
 	}

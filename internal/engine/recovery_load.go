@@ -19,7 +19,9 @@ func (r *Recovery) Load(effects []byte) error {
 
 	l := loader{recovery: r, eng: r.eng, limits: &r.eng.Config().Limits}
 	defer l.unlockStripe()
-	in := effect.NewReader(effects)
+	in := r.readers.Get().(*effect.Reader)
+	defer r.readers.Put(in)
+	in.Reset(effects)
 	for ef, ok := in.Next(); ok; ef, ok = in.Next() {
 		if err := l.load(ef); err != nil {
 			return fmt.Errorf("key %q of database %d: %w", ef.Key, ef.DB, err)
@@ -152,9 +154,8 @@ func (l *loader) build(key Key, ef *effect.Effect) error {
 		left, err = obj.appendPieces(ef.Blobs, length)
 	} else {
 		var coll Collection
-		coll, left, err = assemble(typ, ef.Blobs, length, encoding, l.limits)
+		coll, left, err = assemble(key, typ, ef.Blobs, length, encoding, l.limits)
 		if err == nil {
-			encodeTable(key, coll)
 			obj = typ.newObject(coll)
 		}
 	}
@@ -237,11 +238,14 @@ func (l *loader) extend(key Key, e *Entry, parts [][]byte) (err error) {
 
 // assemble starts building a collection of n elements while a snapshot is loaded. parts holds its first elements,
 // as byte strings. assemble returns the collection and the number of elements still expected, or ErrMalformed for a
-// duplicate element.
-func assemble(typ collectionType, parts [][]byte, n, form int64, lim *Limits) (coll Collection, left int64, err error) {
+// duplicate element. key only helps to choose the encoding, and may be zero.
+func assemble(
+	key Key, typ collectionType, parts [][]byte, n, form int64, lim *Limits,
+) (coll Collection, left int64, err error) {
 	if coll, err = typ.build(parts, form, lim); err != nil {
 		return nil, 0, err
 	}
+	encodeTable(key, coll)
 	left, err = addElements(typ, coll, parts, n, lim)
 	return coll, left, err
 }
@@ -254,7 +258,7 @@ func (tx *Tx) Assemble(kind Kind, parts [][]byte, form int64) (Collection, error
 	if len(parts) == 0 || typ == nil {
 		return nil, ErrMalformed
 	}
-	coll, _, err := assemble(typ, parts, int64(len(parts)), form, tx.Limits())
+	coll, _, err := assemble(Key{}, typ, parts, int64(len(parts)), form, tx.Limits())
 	return coll, err
 }
 

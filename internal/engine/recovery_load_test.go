@@ -145,11 +145,11 @@ func TestAssembleMatchesIncrementalAdds(t *testing.T) {
 			for kind := List; kind <= Hash; kind++ {
 				t.Run(fmt.Sprintf("%s of %d, %d bytes each", kind, n, long), func(t *testing.T) {
 					parts, of := elementsOf(kind, n, long), kind.collectionType()
-					all, left, err := assemble(of, parts, int64(len(parts)), 0, &lim)
+					all, left, err := assemble(Key{}, of, parts, int64(len(parts)), 0, &lim)
 					require.NoError(t, err)
 					require.Zero(t, left/int64(len(parts)))
 					each := len(parts) / n
-					one, _, err := assemble(of, parts[:each], int64(len(parts)), 0, &lim)
+					one, _, err := assemble(Key{}, of, parts[:each], int64(len(parts)), 0, &lim)
 					require.NoError(t, err)
 					for at := each; at < len(parts); at += each {
 						_, err := addElements(of, one, parts[at:at+each], int64(len(parts)), &lim)
