@@ -46,7 +46,10 @@ type Durability struct {
 	// Unless they are disabled, the log is rewritten earlier if the disk is small. The defaults are 100 and 64 MiB.
 	GrowthPercent int
 	GrowthBytes   int64
-	// KeepSnapshots is the number of snapshots retained in the directory. The default is 1.
+	// NoCloseSnapshot keeps Store.Close from taking a snapshot that shortens the next Open. So does a negative
+	// GrowthPercent. The default is false.
+	NoCloseSnapshot bool
+	// KeepSnapshots is the number of snapshots that a rewrite retains in the directory. The default is 1.
 	KeepSnapshots int
 	// Repair allows opening a store whose log is corrupt, by discarding the records from the corruption onward. The
 	// affected files are preserved under other names, and Store.Recovered reports the loss. The default is false.
@@ -271,6 +274,7 @@ func (d *Durability) managerOptions() durable.Options {
 			GrowthPercent:    d.GrowthPercent,
 			GrowthMinSize:    d.GrowthBytes,
 			IgnoreSaveErrors: d.IgnoreSaveErrors || d.GoOn,
+			NoCloseSnapshot:  d.NoCloseSnapshot,
 		},
 	}
 	if d.Save == nil && o.LogOff {

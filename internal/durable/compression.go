@@ -6,5 +6,6 @@ import "github.com/residedb/reside/persist/snapshot"
 func (m *Manager) SetCompression(on bool) {
 	if dir, ok := m.snaps.(*snapshot.Directory); ok {
 		dir.SetCompression(on)
+		m.uncompressed.Store(!on)
 	}
 }

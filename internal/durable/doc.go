@@ -56,6 +56,8 @@
 // committed atomically. A new log segment starts at the snapshot's position, and the earlier segments are deleted
 // once the snapshot is durable. SAVE, log rewriting and the repair of a failed log are therefore one operation.
 //
+// The exception is the snapshot with which Close shortens the next Open. It leaves the earlier files in place.
+//
 // Save rules (Redis's save setting) use one timer or wait for the next change, so an idle store is never polled.
 //
 // # Recovery

@@ -2,7 +2,9 @@ package durable
 
 import (
 	"context"
+	"fmt"
 	"io/fs"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -58,6 +60,22 @@ func (d *dataFiles) needs(name string) bool {
 
 func isSegment(name string) bool { return strings.HasSuffix(name, ".rlog") }
 
+// logStart returns the position after which the log's files have the records of the current history. It returns
+// math.MaxInt64 if there are none.
+func (m *Manager) logStart() int64 {
+	names, _ := m.files.fs.List()
+	start := int64(math.MaxInt64)
+	for _, name := range names {
+		var number, position int64
+		var rest string
+		_, err := fmt.Sscanf(name, "log-%d-%d-%s", &number, &position, &rest)
+		if err == nil && rest == m.History()+".rlog" {
+			start = min(start, position)
+		}
+	}
+	return start
+}
+
 func isSnapshot(name string) bool {
 	matched, _ := path.Match(snapshot.Pattern, name)
 	return matched
@@ -94,7 +112,12 @@ const maxSegments = 32
 // limitSegments rewrites the log if it has too many segments. It waits, because the program may exit at once.
 func (m *Manager) limitSegments(ctx context.Context) {
 	log, ok := m.log.(*appendlog.Log)
-	if !ok || m.files.fs == nil || m.found.Log.Records < maxSegments/2 || !m.LogOn() || m.Config().GrowthPercent == 0 {
+	if !ok || m.files.fs == nil || !m.LogOn() || m.Config().GrowthPercent == 0 {
+		return
+	}
+
+	// The records before a snapshot that Close has taken count too, although Open has not replayed them.
+	if records := m.status.opened - m.logStart(); records < maxSegments/2 {
 		return
 	}
 

@@ -49,6 +49,8 @@ type Config struct {
 	// IgnoreSaveErrors keeps accepting writes after a snapshot has failed. By default, if there are save rules,
 	// writes are rejected until a snapshot succeeds.
 	IgnoreSaveErrors bool
+	// NoCloseSnapshot keeps Close from taking a snapshot that only shortens the next Open.
+	NoCloseSnapshot bool
 }
 
 // A Rule triggers a snapshot when at least Changes transactions have been committed and at least After has elapsed
@@ -107,6 +109,7 @@ type Manager struct {
 	retrying        atomic.Bool // see refuseAfterPanic
 	skipFinalSave   atomic.Bool // Close must not take a snapshot
 	saved           atomic.Bool // a snapshot exists
+	uncompressed    atomic.Bool // see SetCompression
 	finishMu        sync.Mutex  // held by Finish
 	backupMu        sync.Mutex  // held by SaveBackupFile
 	mu              sync.Mutex
@@ -286,7 +289,7 @@ func (m *Manager) AwaitDurable(ctx context.Context, position int64) error {
 
 // Close stops background work, waits for operations in progress, and makes all changes durable. It syncs the log
 // or, if the log has failed, takes a snapshot. If the log is disabled, it takes a final snapshot when there are
-// save rules and unsaved changes.
+// save rules and unsaved changes. It may also take one to shorten the next Open; see saveForNextOpen.
 //
 // The engine must already reject new calls. The journal stays attached, so that writers still waiting for it
 // receive their result. Close may be called more than once.
@@ -318,7 +321,11 @@ func (m *Manager) close() error {
 	}
 
 	// Closing the log does not sync it, and must not overlap with a flush. stop takes care of both.
+	working := !m.journal.failed()
 	log, err := m.journal.stop()
+	if working && err == nil && replaced == nil {
+		m.saveForNextOpen(log)
+	}
 	closeErr := log.Close()
 	return errors.Join(cmp.Or(replaced, err), closeErr)
 }

@@ -120,6 +120,7 @@ func (m *Manager) save(ctx context.Context, how pace, why reason) error {
 	_ = m.checkFiles() // this snapshot replaces lost files, or fails too
 
 	m.withStatus(func(s *status) { s.begin(why, m.eng.Now()) })
+	var recorded int64
 	job := snapshotJob{
 		eng:          m.eng,
 		how:          how,
@@ -127,6 +128,7 @@ func (m *Manager) save(ctx context.Context, how pace, why reason) error {
 		counts:       &m.status.counts,
 		onSnapshot: func(tx *engine.Tx) string {
 			m.onSnapshot(tx, why)
+			recorded = m.journal.readMeter().recorded
 			return m.History()
 		},
 	}
@@ -152,7 +154,12 @@ func (m *Manager) save(ctx context.Context, how pace, why reason) error {
 		}
 	}
 
-	m.withStatus(func(s *status) { s.end(about.Position, m.eng.Now(), err) })
+	m.withStatus(func(s *status) {
+		s.end(about.Position, m.eng.Now(), err)
+		if err == nil {
+			s.recorded = recorded
+		}
+	})
 	if errors.Is(err, asynclog.ErrInternal) {
 		m.refuseAfterPanic(err)
 	} else if err == nil || (why != foreground && !gaveUp) {

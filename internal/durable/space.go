@@ -47,6 +47,7 @@ type spaceMonitor struct {
 	snapshotSize int64
 	sizedAfter   chan struct{} // the value of saving for which snapshotSize is valid
 	last         attempt
+	swept        bool // sweep has nothing more to delete
 }
 
 func newSpaceMonitor(m *Manager, snaps *snapshot.Directory, r Retention) *spaceMonitor {
@@ -214,6 +215,7 @@ func completeSnapshots(dir *snapshot.Directory) []snapshot.File {
 // a rewrite.
 func (s *spaceMonitor) check(ctx context.Context, release func()) {
 	j := s.manager.journal
+	s.sweep(ctx)
 	usage, ok := s.measure(ctx)
 
 	// A log that has run out of space is restarted first. That changes the files, so the budget needs a new

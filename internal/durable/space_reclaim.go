@@ -20,14 +20,28 @@ type attempt struct {
 	pause               time.Duration // until another attempt is worthwhile under the same conditions
 }
 
-// sweep deletes the files that the last snapshot replaced, if space is short. They remain if the previous process died
-// just after that snapshot. sweep must be called before the store is used.
+// sweep deletes the files that the snapshot loaded by Open has replaced, if space is short. They remain if Close took
+// that snapshot, or if the previous process died just after it. Unlike a rewrite, sweep needs no free space.
 func (s *spaceMonitor) sweep(ctx context.Context) {
 	m := s.manager
-	if m.found.Snapshot == nil || !m.LogOn() || m.Config().GrowthPercent == 0 {
+	if s.swept || m.found.Snapshot == nil || !m.LogOn() || m.Config().GrowthPercent == 0 {
 		return
 	}
 	if u, ok := s.measure(ctx); !ok || !u.needsRewrite() {
+		return
+	}
+
+	// A later snapshot may have a lower position, so none must be taken before the log is trimmed.
+	s.rewriting.Store(true)
+	defer s.rewriting.Store(false)
+	if err := m.tryAcquire(); err != nil {
+		return
+	}
+	defer m.release()
+	s.swept = true
+	superseded := m.History() != m.found.Snapshot.History
+	m.withStatus(func(s *status) { superseded = superseded || s.save.Count+s.rewrite.Count > 0 })
+	if superseded {
 		return
 	}
 

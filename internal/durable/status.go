@@ -105,6 +105,7 @@ type status struct {
 	failed    int64 // time at which the last snapshot failed, in Unix ms; 0 if it succeeded
 	lastClock int64 // last clock reading, in Unix ms
 	base      int64 // size of the last snapshot in bytes
+	recorded  int64 // the journal's meter at that snapshot; negative if Open has replayed records after it
 	lost      bool  // that snapshot's file is gone
 	rejecting bool  // writes are rejected until a snapshot succeeds, so no further change can meet a rule
 

@@ -200,3 +200,6 @@ func (c *Chunks) Flush() error {
 
 // SetBuffer makes c write the next chunk into buf. The caller takes ownership of the bytes last passed to Emit.
 func (c *Chunks) SetBuffer(buf []byte) { c.buf = buf }
+
+// Buffer returns the empty buffer that c would use after Flush, for another Chunks. c must not be used afterwards.
+func (c *Chunks) Buffer() []byte { return c.buf }

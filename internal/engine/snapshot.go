@@ -50,6 +50,7 @@ type Snapshot struct {
 	id       uint32
 	parts    []*snapshotPart
 	yielders sync.Pool // of *yielder; a time slice can span several parts
+	buffers  sync.Pool // of *[]byte, for chunks; growing a new one for each part would allocate more than the data
 }
 
 // Item describes a key in a snapshot.
@@ -155,6 +156,7 @@ func (e *Engine) takeSnapshot(ctx context.Context, onSnapshot func(*Tx)) (snap *
 	// would repeat or miss a transaction.
 	snap = &Snapshot{Position: tx.Position(), Libraries: e.Libraries(), eng: e, id: e.lastSnapshotID}
 	snap.yielders.New = func() any { return newYielder() }
+	snap.buffers.New = func() any { return new([]byte) }
 	for i := range e.stripes {
 		s := &e.stripes[i]
 		p := &snapshotPart{stripe: s}
@@ -447,6 +449,8 @@ func (sp *space) prepareWrite(k Key, e *Entry) bool {
 // other error from emit ends the export.
 func (c *Snapshot) Export(ctx context.Context, part int, emit func(keys int, effects []byte) error) error {
 	var out exporter
+	buffer := c.buffers.Get().(*[]byte)
+	out.SetBuffer(*buffer)
 	out.Emit = func(keys int, effects []byte) error {
 		err := emit(keys, effects)
 		if err == ErrChunkRetained {
@@ -472,7 +476,12 @@ func (c *Snapshot) Export(ctx context.Context, part int, emit func(keys int, eff
 	if err := c.VisitPart(ctx, part, &out); err != nil {
 		return err
 	}
-	return out.Flush()
+	if err := out.Flush(); err != nil {
+		return err // emit may have left a call running that still reads the buffer
+	}
+	*buffer = out.Buffer()
+	c.buffers.Put(buffer)
+	return nil
 }
 
 // ErrChunkRetained is returned by the emit function of Export to take ownership of a chunk. Export then continues
