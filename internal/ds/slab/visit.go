@@ -96,9 +96,10 @@ func (v *Visit) Next(used Blocks, n int) (read Blocks, more bool) {
 	return read, more || len(read.large) > 0
 }
 
-// recycle keeps one buffer of a batch that the caller has finished with, for reuse by the next batch.
+// recycle keeps one buffer of a batch that the caller has finished with, for reuse by the next batch. The last one is
+// the largest, so it soon holds a whole batch.
 func (v *Visit) recycle(used Blocks) {
-	if p := used.first; p != nil {
+	if p := used.last; p != nil {
 		p.bytes = p.bytes[:0]
 		p.next = nil
 		v.spare = p
