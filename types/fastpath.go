@@ -2,10 +2,10 @@ package types
 
 import (
 	"context"
-	"strconv"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -21,25 +21,7 @@ type valueRef struct {
 func refTo[T any](p *T) valueRef { return valueRef{unsafe.Pointer(p), unsafe.Sizeof(*p)} }
 
 // A numberBuffer holds the decimal text of any int64.
-type numberBuffer [20]byte
-
-// format returns the decimal text of n in b. For most numbers it saves the copy that strconv makes.
-func (b *numberBuffer) format(n int64) []byte {
-	if n <= 0 || n >= 1e14 {
-		return strconv.AppendInt(b[:0], n, 10)
-	}
-	i := len(b)
-	for u := uint64(n); u > 0; u /= 100 {
-		pair := uint32(u % 100)
-		i -= 2
-		b[i] = '0' + byte(pair/10)
-		b[i+1] = '0' + byte(pair%10)
-	}
-	if b[i] == '0' { // n has an odd number of digits
-		i++
-	}
-	return b[i:]
-}
+type numberBuffer = short.Decimal
 
 // hasFastBytes reports whether fastBytes supports d's format. Other formats reach a command's fast path through
 // command.Value.
@@ -49,16 +31,17 @@ func (d descriptor) hasFastBytes() bool { return d.isVerbatim() || d.format() ==
 // byte slice, and is in number for an integer. ok is false for other formats, for a value that is too long, and if h
 // is in a transaction.
 func (h *rawHandle) fastBytes(d descriptor, v valueRef, number *numberBuffer) (b []byte, ok bool) {
+	if d == stringDescriptor {
+		return h.stringBytes(d, v)
+	}
 	if h.tgt.Tx != nil || d.size() != v.size {
 		return nil, false
 	}
 	switch d.format() {
-	case formatString:
-		b = unsafeBytes(*(*string)(v.ptr))
 	case formatBytes:
 		b = *(*[]byte)(v.ptr)
 	case formatInt:
-		b = number.format(loadInt(d, v.ptr))
+		b = number.Format(loadInt(d, v.ptr))
 	default:
 		return nil, false
 	}
@@ -112,5 +95,8 @@ func (h *rawHandle) finishWrite(ctx context.Context, call engine.CallTimer, m en
 //
 //go:noinline
 func (h *rawHandle) awaitWrite(ctx context.Context, call engine.CallTimer, m engine.CommitPoint) error {
+	if !call.Active() {
+		return h.tgt.Engine.AwaitCommit(ctx, m)
+	}
 	return h.tgt.Engine.FinishFastWrite(ctx, call, h.keyAt(new(engine.Key)), m)
 }

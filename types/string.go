@@ -100,6 +100,13 @@ func (s String[T]) Set(ctx context.Context, v T) error {
 //
 // Redis: SET with PX; SETEX, PSETEX
 func (s String[T]) SetFor(ctx context.Context, v T, d time.Duration) error {
+	h := &s.raw
+	if b, ok := h.fastBytes(h.descriptor(), refTo(&v), new(numberBuffer)); ok && d > 0 {
+		call := h.tgt.Engine.StartFastWrite()
+		if m, ok := h.tgt.Engine.SetFast(ctx, h.keyAt(new(engine.Key)), b, command.MillisOf(d), 0); ok {
+			return h.finishWrite(ctx, call, m)
+		}
+	}
 	_, err := s.SetWith(ctx, v, SetOptions{Expiry: After(d)})
 	return err
 }

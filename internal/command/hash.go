@@ -169,7 +169,13 @@ func AcquireField(ctx context.Context, e *engine.Engine, k *engine.Key, accessTi
 	if obj == nil {
 		return nil, l, ok
 	}
-	return field(obj.(*hash.Hash).Live(0), f), l, true
+
+	// Acquire declines a hash with an expired field.
+	value, found := obj.(*hash.Hash).Get(f)
+	if !found {
+		return nil, l, true
+	}
+	return nonNil(value), l, true
 }
 
 func hgetFast(ctx context.Context, e *engine.Engine, a *FieldArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {

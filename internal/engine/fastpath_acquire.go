@@ -22,27 +22,68 @@ type ReadGuard struct {
 func (e *Engine) Acquire(
 	ctx context.Context, k *Key, kind Kind, second uint32,
 ) (guard ReadGuard, coll Collection, ok bool) {
-	guard = e.acquire(ctx, k, second)
-	if guard.entry == nil {
-		return guard, nil, guard.stripe != nil
+	if ctxDone(ctx) {
+		return ReadGuard{}, nil, false
+	}
+	if e.slowPath.Load() != 0 && e.needsTx(ctx) {
+		return ReadGuard{}, nil, false
 	}
 
-	// An object that is not in the expiry heap has neither a TTL nor field TTLs, so the clock need not be read.
-	// Expired data and a wrong type are left to a transaction, which can delete the former and report the latter.
-	if guard.entry.flags == entryFlags(kind) {
-		if obj := guard.entry.asObject(); obj.heapPos == 0 || e.readable(obj.dueAt()) {
-			return guard, obj.coll, true
+	// The time is read before locking, because a custom clock that panicked would leave the stripe locked.
+	if second == 0 && e.config.Load().Policy.tracksReads() {
+		second = max(uint32(e.coarseNow()/1000), 1)
+	}
+
+	// A shared reader need not check for leases: the gate opens only while the stripe has no reservations, and a
+	// lease closes it in order to make one.
+	s := e.stripe(k.Hash)
+	var readers *bravo.Readers
+	if s.gate.IsOpen() {
+		readers = s.gate.TryRLock()
+	}
+	if readers == nil {
+		if !s.gate.TryLockRaw() {
+			return ReadGuard{}, nil, false
+		}
+
+		// Both conditions are stable only under the mutex. If the gate is open, the mutex is not an exclusive lock.
+		// If the key is reserved for writing, it may hold uncommitted changes.
+		if s.gate.IsOpen() || s.isReserved(k.Hash, true) {
+			s.gate.Unlock()
+			return ReadGuard{}, nil, false
 		}
 	}
-	guard.Cancel()
-	return guard, nil, false
+
+	var ent *Entry
+	if sp := s.space(k.DB); sp != nil {
+		ent = sp.keys.get(k)
+	}
+	switch {
+	case ent == nil:
+		// A key that is missing from a partial copy, or is too long, may call for an error instead of a miss.
+		if !e.Partial() && len(k.B) <= MaxString {
+			return ReadGuard{s, readers, nil, second}, nil, true
+		}
+	case kind == anyValue: // AcquireString checks the entry
+		return ReadGuard{s, readers, ent, second}, nil, true
+	case ent.flags == entryFlags(kind):
+		// An object that is not in the expiry heap has neither a TTL nor field TTLs, so the clock need not be read.
+		if obj := ent.asObject(); obj.heapPos == 0 || e.readable(obj.dueAt()) {
+			return ReadGuard{s, readers, ent, second}, obj.coll, true
+		}
+	}
+
+	// Expired data and a wrong type are left to a transaction, which can delete the former and report the latter.
+	declined := ReadGuard{stripe: s, readers: readers}
+	declined.Cancel()
+	return ReadGuard{}, nil, false
 }
 
 // AcquireString is like Acquire for a string. It declines one that is too long to be packed, unless long is set.
 func (e *Engine) AcquireString(
 	ctx context.Context, k *Key, second uint32, long bool,
 ) (guard ReadGuard, value []byte, ok bool) {
-	guard = e.acquire(ctx, k, second)
+	guard, _, _ = e.Acquire(ctx, k, anyValue, second)
 	ent := guard.entry
 	if ent == nil {
 		return guard, nil, guard.stripe != nil
@@ -60,55 +101,6 @@ func (e *Engine) AcquireString(
 // readable reports whether a key with the given expiration time is known to be live. Like fastWritable, it reads only
 // the system clock.
 func (e *Engine) readable(deadline int64) bool { return e.systemClock && e.liveAt(deadline, 0) }
-
-// acquire tries to lock the stripe of key without blocking, and looks up the entry. If the fast path does not apply,
-// it returns the zero ReadGuard.
-func (e *Engine) acquire(ctx context.Context, key *Key, second uint32) ReadGuard {
-	if ctxDone(ctx) {
-		return ReadGuard{}
-	}
-	if e.slowPath.Load() != 0 && e.needsTx(ctx) {
-		return ReadGuard{}
-	}
-
-	// The time is read before locking, because a custom clock that panicked would leave the stripe locked.
-	if second == 0 && e.config.Load().Policy.tracksReads() {
-		second = max(uint32(e.coarseNow()/1000), 1)
-	}
-
-	// A shared reader need not check for leases: the gate opens only while the stripe has no reservations, and a
-	// lease closes it in order to make one.
-	s := e.stripe(key.Hash)
-	var readers *bravo.Readers
-	if s.gate.IsOpen() {
-		readers = s.gate.TryRLock()
-	}
-	if readers == nil {
-		if !s.gate.TryLockRaw() {
-			return ReadGuard{}
-		}
-
-		// Both conditions are stable only under the mutex. If the gate is open, the mutex is not an exclusive lock.
-		// If the key is reserved for writing, it may hold uncommitted changes.
-		if s.gate.IsOpen() || s.isReserved(key.Hash, true) {
-			s.gate.Unlock()
-			return ReadGuard{}
-		}
-	}
-
-	var ent *Entry
-	if sp := s.space(key.DB); sp != nil {
-		_, ent = sp.keys.find(key.B, key.Hash)
-	}
-
-	// A key that is missing from a partial copy, or is too long, may call for an error instead of a miss.
-	if ent == nil && (e.Partial() || len(key.B) > MaxString) {
-		guard := ReadGuard{stripe: s, readers: readers}
-		guard.Cancel()
-		return ReadGuard{}
-	}
-	return ReadGuard{s, readers, ent, second}
-}
 
 // Cancel releases the lock without counting a hit or a miss. It does nothing after Release, so it can be deferred to
 // unlock the stripe in a panic.

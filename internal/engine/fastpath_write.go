@@ -171,13 +171,13 @@ func (s *stripe) commitLog() {
 func (e *Engine) lockFast(
 	ctx context.Context, key *Key, kind Kind, name event.Name, create bool, now int64,
 ) (WriteGuard, *Entry) {
-	s := e.stripe(key.Hash)
 	if ctxDone(ctx) {
 		return WriteGuard{}, nil
 	}
 	if e.slowPath.Load() != 0 && e.needsTx(ctx) {
 		return WriteGuard{}, nil
 	}
+	s := e.stripe(key.Hash)
 	if !s.gate.TryLockRaw() {
 		return WriteGuard{}, nil
 	}
@@ -185,7 +185,6 @@ func (e *Engine) lockFast(
 	// Starting a snapshot, attaching a journal and demoting the engine all need this stripe, so they are checked
 	// under its lock. If checked before, the write could alter a snapshot, miss the log, or change a replica.
 	sp := s.fastSpace(key.DB)
-	logging := e.Logging()
 	if sp == nil || s.isReserved(key.Hash, false) || s.observed(key) {
 		return s.decline()
 	}
@@ -194,11 +193,12 @@ func (e *Engine) lockFast(
 	if e.blocksWrites() || !e.withinLimit() {
 		return s.decline()
 	}
+	logging := e.Logging()
 	if logging && !e.journalAdmits() {
 		return s.decline()
 	}
 
-	_, old := sp.keys.find(key.B, key.Hash)
+	old := sp.keys.get(key)
 	if old == nil {
 		if !create || len(key.B) > maxPackedKey || e.Partial() {
 			return s.decline()

@@ -3,9 +3,9 @@ package engine
 import (
 	"context"
 	"slices"
-	"strconv"
 
 	"github.com/residedb/reside/internal/ds/dict"
+	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine/event"
 )
@@ -94,9 +94,12 @@ func (s *stripe) put(k *Key, old *Entry, value []byte, deadline int64, second ui
 	case !old.fits(len(value), deadline):
 		s.replace(*k, packedSpec{k.B, len(value), deadline, formAuto, old.access}, value)
 	default:
-		// Unlike in pack, the block need not be saved, because fastSpace has ruled out a snapshot. overwrite must
-		// come first: it makes the seqlock version odd, on which moveDeadline relies.
-		s.overwrite(old, value, len(value), formAuto)
+		// Unlike in pack, the block need not be saved, because fastSpace has ruled out a snapshot. The value must
+		// come first: beginOverwrite makes the seqlock version odd, on which moveDeadline relies.
+		s.beginOverwrite()
+		old.valueLen = uint16(len(value))
+		old.setForm(formAuto)
+		short.Copy(old.slice(old.keyOffset()+int(old.keyLen), len(value)), value)
 		if deadline != 0 {
 			s.moveDeadline(k.DB, old, deadline)
 		}
@@ -125,7 +128,7 @@ func (e *Engine) IncrByFast(
 	ok = ok && -maxFastIncr < delta && delta < maxFastIncr
 	if ok {
 		sum += delta
-		text := strconv.AppendInt(make([]byte, 0, 20), sum, 10)
+		text := new(short.Decimal).Format(sum)
 
 		// Both put and the effect replace the TTL, so they must repeat the old one.
 		guard.stripe.put(k, old, text, deadline, second)

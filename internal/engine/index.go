@@ -46,6 +46,24 @@ func (x *index) find(key []byte, hash uint64) (dict.Slot, *Entry) {
 	return dict.Slot{}, nil
 }
 
+// get returns the entry for k, or nil. It is faster than find, because the first reference nearly always decides.
+func (x *index) get(k *Key) *Entry {
+	switch r := x.words.FirstRef(k.Hash); {
+	case r == 0:
+		return nil
+	case r >= objectRef:
+		if obj := x.objects[r-objectRef]; obj.key == string(k.B) {
+			return &obj.Entry
+		}
+	default:
+		if e := entryIn(x.heap.Block(r)); short.Equal(e.slice(e.keyOffset(), int(e.keyLen)), k.B) {
+			return e
+		}
+	}
+	_, e := x.find(k.B, k.Hash) // another key has the same 32 bits of hash
+	return e
+}
+
 // addObject inserts obj, whose key must not be in the index. Amortized O(1).
 func (x *index) addObject(obj *object) {
 	obj.slot = x.freeSlot()

@@ -133,10 +133,14 @@ func (tx *Tx) End() {
 // Guard must be deferred by a function that calls Release. If that function panics before Release, Guard closes the
 // engine as inconsistent and unlocks the stripe.
 func (c *WriteGuard) Guard() {
-	if c.stripe != nil {
-		c.stripe.eng.fail()
-		c.Cancel()
+	if c.stripe != nil { // the rest is separate so that this check is inlined
+		c.fail()
 	}
+}
+
+func (c *WriteGuard) fail() {
+	c.stripe.eng.fail()
+	c.Cancel()
 }
 
 // Cancel unlocks the stripe without recording an access, for a caller that has changed nothing and will use a

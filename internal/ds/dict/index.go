@@ -62,6 +62,25 @@ func (x *Index) First(hash uint64) Slot {
 	return firstFrom(s, i, tag)
 }
 
+// FirstRef returns the reference in the slot that First returns, or 0 if there is none. O(1).
+func (x *Index) FirstRef(hash uint64) slab.Ref {
+	tag := uint32(hash)
+	s := x.segmentFor(tag)
+	i := s.home(tag)
+	for _, w := range s.words[i:min(i+maxLinearProbe, len(s.words))] {
+		if w.tag() == tag && w != 0 {
+			return w.ref()
+		}
+		if !w.before(tag) && len(s.overflow) == 0 {
+			return 0
+		}
+	}
+	if at := x.First(hash); at.Found() {
+		return at.Ref()
+	}
+	return 0
+}
+
 // firstFrom returns the first slot of segment s that holds the 32-bit hash tag, searching from slot i, or the zero
 // Slot if there is none. It is the slow path of Index.First, for long probe sequences.
 func firstFrom(s *segment, i int, tag uint32) Slot {

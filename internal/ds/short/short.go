@@ -1,6 +1,6 @@
-// Package short compares and copies byte strings that are usually short. Its functions are inlined, and handle 8 to
-// 16 bytes as two overlapping words. A call of the runtime's memequal or memmove would cost more than the work itself,
-// because the caller must save its registers.
+// Package short compares, copies and formats byte strings that are usually short. Equal and Copy are inlined, and
+// handle 8 to 16 bytes as two overlapping words. A call of the runtime's memequal or memmove would cost more than the
+// work itself, because the caller must save its registers.
 package short
 
 import "encoding/binary"

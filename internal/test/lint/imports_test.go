@@ -32,6 +32,7 @@ func layers() []row {
 		{"internal/test/propagation", nil}, // tests only
 		{"internal/test/lint", nil},
 		{"internal/test/footprint", nil},
+		{"internal/test/instructions", nil}, // tests only
 		{"internal/test/changed", nil},
 		{"internal/test/typecheck", nil},
 		{"internal/test/compat", nil},   // tests only
@@ -103,7 +104,7 @@ func layers() []row {
 		{"store/redistest/standin", []string{"internal/server", "internal/engine", "internal/base/glob", "internal/pubsub", "internal/wire/bufconn", "internal/engine/runner", "internal/wire/transport", "internal/wire"}},
 		{"store/miniredis/...", []string{"store/redistest/standin"}}, // a separate module, which may be used under miniredis's path
 		{"replicate/psync", []string{"internal/bridge", "store", "internal/engine", "internal/repl", "internal/engine/runner", "internal/repl/replica", "replicate/..."}},
-		{"types", []string{"internal/bridge", "store", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
+		{"types", []string{"internal/bridge", "store", "internal/ds/short", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
 		{"internal/bridge/codec", []string{"types"}},
 		{"internal/bridge/evictable", []string{"internal/bridge", "internal/command", "internal/command/reply", "internal/engine", "internal/engine/protected", "store"}},
 		{"internal/bridge/scripterr", []string{"internal/bridge", "internal/command", "internal/command/arg", "internal/engine", "internal/sharding", "store"}},

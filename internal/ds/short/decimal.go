@@ -1,0 +1,24 @@
+package short
+
+import "strconv"
+
+// A Decimal holds the decimal text of any int64.
+type Decimal [20]byte
+
+// Format returns the decimal text of n in b. For most numbers it saves the copy that strconv makes.
+func (b *Decimal) Format(n int64) []byte {
+	if n <= 0 || n >= 1e14 {
+		return strconv.AppendInt(b[:0], n, 10)
+	}
+	i := len(b)
+	for u := uint64(n); u > 0; u /= 100 {
+		pair := uint32(u % 100)
+		i -= 2
+		b[i] = '0' + byte(pair/10)
+		b[i+1] = '0' + byte(pair%10)
+	}
+	if b[i] == '0' { // n has an odd number of digits
+		i++
+	}
+	return b[i:]
+}

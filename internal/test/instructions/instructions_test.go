@@ -1,0 +1,172 @@
+package instructions
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+var (
+	valgrind = flag.String("valgrind", "", "the Valgrind program; without it, the test is skipped")
+	callName = flag.String("call", "", "internal: run this call instead of the tests")
+	repeats  = flag.Int("repeats", 0, "internal: the number of times to run -call")
+)
+
+// A call is a call on data that fits in the processor's cache.
+type call struct {
+	name    string
+	ceiling int // instructions on amd64, with the Go version of go.work; 5 to 10 percent above the last measurement
+	run     func(key string) error
+}
+
+func calls(s *store.Store) []call {
+	ctx := context.Background()
+	counter := types.NewCounter(s, "counter")
+	hash := types.NewHash[string, string](s, "hash")
+	list := types.NewList[string](s, "list")
+	set := types.NewSet[string](s, "set")
+	zset := types.NewZSet[string](s, "zset")
+	get := func(key string) error {
+		_, _, err := types.NewString[string](s, key).Get(ctx)
+		return err
+	}
+
+	return []call{
+		{"string set", 930, func(key string) error { return types.NewString[string](s, key).Set(ctx, key) }},
+		{"string set with TTL", 1160, func(key string) error {
+			return types.NewString[string](s, key).SetFor(ctx, key, time.Hour)
+		}},
+		{"string get", 760, get},
+		{"string get, missing", 500, func(key string) error { return get(key[1:]) }},
+		{"counter incr", 1060, func(string) error {
+			_, err := counter.Incr(ctx)
+			return err
+		}},
+		{"hash set", 1210, func(key string) error {
+			_, err := hash.Set(ctx, key, key)
+			return err
+		}},
+		{"hash get", 1030, func(key string) error {
+			_, _, err := hash.Get(ctx, key)
+			return err
+		}},
+		{"list push and pop", 2090, func(key string) error {
+			if _, err := list.PushBack(ctx, key); err != nil {
+				return err
+			}
+			_, _, err := list.PopFront(ctx)
+			return err
+		}},
+		{"set add", 1030, func(key string) error {
+			_, err := set.Add(ctx, key)
+			return err
+		}},
+		{"set contains", 750, func(key string) error {
+			_, err := set.Contains(ctx, key)
+			return err
+		}},
+		{"zset add", 1000, func(key string) error {
+			_, err := zset.Add(ctx, key, 1)
+			return err
+		}},
+		{"zset score", 770, func(key string) error {
+			_, _, err := zset.Score(ctx, key)
+			return err
+		}},
+	}
+}
+
+// runCall fills a store, and then makes the named call n times.
+func runCall(name string, n int) error {
+	ctx := context.Background()
+	s := store.New(store.Options{})
+	keys := make([]string, 1024)
+	for i := range keys {
+		keys[i] = fmt.Sprintf("key:%012d", i)
+	}
+
+	var selected call
+	for _, c := range calls(s) {
+		if c.name == name {
+			selected = c
+		}
+		if strings.Contains(c.name, "TTL") {
+			continue // the other calls are measured on keys without one
+		}
+		for _, key := range keys {
+			if err := c.run(key); err != nil {
+				return err
+			}
+		}
+	}
+	if _, err := types.NewList[string](s, "list").PushBack(ctx, keys...); err != nil {
+		return err
+	}
+
+	for i := range n {
+		if err := selected.run(keys[i%len(keys)]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if *callName == "" {
+		os.Exit(m.Run())
+	}
+	if err := runCall(*callName, *repeats); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+var totalPattern = regexp.MustCompile(`I +refs: +([\d,]+)`)
+
+// count returns the number of instructions of a process that makes the named call n times.
+func count(t *testing.T, name string, n int) int64 {
+	cmd := exec.CommandContext(t.Context(), *valgrind, "--tool=cachegrind", "--cache-sim=no",
+		"--cachegrind-out-file="+os.DevNull, os.Args[0], "-call", name, "-repeats", strconv.Itoa(n))
+	// The collector and the scheduler would add instructions that depend on timing.
+	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=off", "GODEBUG=asyncpreemptoff=1")
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	match := totalPattern.FindSubmatch(out)
+	require.NotNil(t, match, "%s", out)
+	total, err := strconv.ParseInt(strings.ReplaceAll(string(match[1]), ",", ""), 10, 64)
+	require.NoError(t, err)
+	return total
+}
+
+func TestInstructionsPerCall(t *testing.T) {
+	if *valgrind == "" || runtime.GOARCH != "amd64" {
+		t.Skip("needs -valgrind, on amd64")
+	}
+	const n = 200_000
+	setup := count(t, "none", 0)
+	s := store.New(store.Options{})
+	defer s.Close()
+	for _, c := range calls(s) {
+		t.Run(c.name, func(t *testing.T) {
+			// Each process has its own hash seeds, and an unlucky one makes the probes for a key longer.
+			total := min(count(t, c.name, n), count(t, c.name, n), count(t, c.name, n))
+			perCall := int((total - setup) / n)
+			t.Logf("%d instructions; the ceiling is %d", perCall, c.ceiling)
+			require.LessOrEqual(t, perCall, c.ceiling)
+		})
+	}
+}
