@@ -62,11 +62,12 @@ func durableImpls() []durableImpl {
 
 // Names of the measurements that several files refer to.
 const (
-	loadWork       = "load"
-	recoverWork    = "recover from the log"
-	openTableWork  = "open a table"
-	setEverySecond = "set, log everysec"
-	setAlways      = "set, log always"
+	loadWork         = "load"
+	recoverWork      = "recover from the log"
+	openTableWork    = "open a table"
+	recoverTableWork = "open a table after a kill"
+	setEverySecond   = "set, log everysec"
+	setAlways        = "set, log always"
 )
 
 // durableCount is the number of keys of the published measurements.
@@ -232,7 +233,7 @@ func durableWorks() []struct{ work, unit string } {
 	return []struct{ work, unit string }{
 		{"save", "ms"}, {"save while written to", "ms"}, {"writers during it", "%"}, {"snapshot", "MB"},
 		{loadWork, "ms"}, {"write an RDB file", "ms"}, {"read an RDB file", "ms"}, {recoverWork, "ms"}, {"rewrite the log", "ms"},
-		{openTableWork, "ms"},
+		{openTableWork, "ms"}, {recoverTableWork, "ms"},
 		{"set, log no", "op/s"}, {setEverySecond, "op/s"}, {setAlways, "op/s"},
 		{"SET of 50 clients, everysec", "op/s"}, {"SET of 50 clients, always", "op/s"},
 		{"SET of 50 clients, pipelines of 16, everysec", "op/s"}, {"SET of 50 clients, pipelines of 16, always", "op/s"},

@@ -26,24 +26,31 @@ func (k durableData) measureEmbedded(dir string) (all []sample) {
 	return all
 }
 
-// measureTableOpen inserts n records into a table in dir, with the default options. It then measures what each run of
-// a command-line tool costs: opening the store and the table, and reading a record.
-func measureTableOpen(dir string, n int) sample {
-	open := func() accountTable { return openAccountsIn(noError(store.Open(dir, store.Options{}))) }
+// measureTableOpen inserts n records into a table in dir. It then measures what each run of a command-line tool costs:
+// opening the store and the table, and reading a record. The table is opened from the log, as after a kill, and then
+// from the snapshot that Close has taken.
+func measureTableOpen(dir string, n int) (all []sample) {
+	open := func(d store.Durability) accountTable {
+		return openAccountsIn(noError(store.Open(dir, store.Options{Durability: d})))
+	}
 	accounts := newAccounts(n)
-	t := open()
+	t := open(store.Durability{NoCloseSnapshot: true})
 	for _, a := range accounts {
 		t.put(a)
 	}
 	t.close()
 
-	debug.FreeOSMemory()
-	took := ms(func() {
-		t = open()
-		must(t.byEmail(accounts[0].Email) == accounts[0])
-	})
-	t.close()
-	return durableSample(openTableWork, n, reside, took, "ms")
+	for _, work := range []string{recoverTableWork, openTableWork} {
+		t = nil
+		debug.FreeOSMemory()
+		took := ms(func() {
+			t = open(store.Durability{})
+			must(t.byEmail(accounts[0].Email) == accounts[0])
+		})
+		t.close()
+		all = append(all, durableSample(work, n, reside, took, "ms"))
+	}
+	return all
 }
 
 // emptyDir creates or empties the subdirectory name of dir and returns its path.

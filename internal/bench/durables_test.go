@@ -39,7 +39,7 @@ func measureDurables(t *testing.T, n, turns int) results {
 	for range turns {
 		r.samples = append(r.samples, k.measureEmbedded(t.TempDir())...)
 		r.samples = append(r.samples, k.measureOnDisk(t.TempDir())...)
-		r.samples = append(r.samples, measureTableOpen(t.TempDir(), min(n, recordCount)))
+		r.samples = append(r.samples, measureTableOpen(t.TempDir(), min(n, recordCount))...)
 		r.samples = append(r.samples, k.measureRedis(t.TempDir(), oracle.FreePort(t))...)
 	}
 	return r

@@ -18,7 +18,7 @@ func (p page) published(name string) results {
 			"Evicting set, mixed sizes and TTLs", "Update two keys", "Limiter, 1000 keys", "Cache miss with a loader")
 	case ofDurables:
 		return r.only("work", "save", "writers during it", "snapshot", loadWork, recoverWork, openTableWork,
-			setEverySecond, setAlways)
+			recoverTableWork, setEverySecond, setAlways)
 	}
 	return r
 }

@@ -20,21 +20,33 @@ type account struct {
 	Created                int64
 }
 
+// fieldSum receives what account.use has read, so that the compiler cannot omit the reads.
+var fieldSum int
+
+// use reads all fields of a, as a caller would. Otherwise a peer that returns pointers would not even load the record.
+func (a *account) use() {
+	fieldSum += int(a.ID[0]) + int(a.Email[0]) + int(a.Owner[0]) + int(a.Name[0]) + int(a.Created)
+}
+
 // newAccounts returns n accounts in random order of all three indexes. Each owner has about 100.
 func newAccounts(n int) []account {
 	all := make([]account, n)
-	owners := uint32(n / 100)
 	for i := range all {
-		h := uint32(i) * 2654435761
-		all[i] = account{
-			ID:      fmt.Sprintf("%08x%08x", h, i),
-			Email:   fmt.Sprintf("u%08x@example.com", h),
-			Owner:   fmt.Sprintf("team%04d", h%owners),
-			Name:    "Ada Example",
-			Created: 1.8e18 + int64(i)*1000,
-		}
+		all[i] = newAccount(i, n)
 	}
 	return all
+}
+
+// newAccount returns element i of newAccounts(n).
+func newAccount(i, n int) account {
+	h := uint32(i) * 2654435761
+	return account{
+		ID:      fmt.Sprintf("%08x%08x", h, i),
+		Email:   fmt.Sprintf("u%08x@example.com", h),
+		Owner:   fmt.Sprintf("team%04d", h%uint32(n/100)),
+		Name:    "Ada Example",
+		Created: 1.8e18 + int64(i)*1000,
+	}
 }
 
 // An accountTable is an implementation of a table of accounts. Its methods panic if they fail.
@@ -43,6 +55,7 @@ type accountTable interface {
 	get(id string) account
 	byEmail(email string) account
 	page(owner string) int // reads the first recordsPerPage accounts of an owner, and returns their number
+	scan() int             // reads all accounts in the order of their keys, and returns their number
 	close()
 }
 
@@ -53,6 +66,7 @@ const (
 	opGetRecord    = "Get by key"
 	opFindRecord   = "Get by a unique index"
 	opPageRecords  = "A page of ten"
+	opScanRecords  = "Scan, per record"
 	opRecordMemory = "Heap per record"
 )
 
@@ -72,8 +86,9 @@ func recordRows() []recordRow {
 		{opUpdateRecord, cpuUnit, all, 8},
 		{opGetRecord, cpuUnit, []string{memdbPeer}, 1.3},
 		{opFindRecord, cpuUnit, []string{memdbPeer}, 0.7},
-		{opPageRecords, cpuUnit, []string{bunt, boltPeer}, 2},
-		{opRecordMemory, recordBytesUnit, []string{memdbPeer}, 3},
+		{opPageRecords, cpuUnit, all, 1 / 2.0},
+		{opScanRecords, cpuUnit, all, 1 / 1.3},
+		{opRecordMemory, recordBytesUnit, []string{memdbPeer}, 4.6},
 	}
 }
 
@@ -128,6 +143,14 @@ func measureRecords(peer string, open func() accountTable, accounts []account, c
 		must(t.byEmail(a.Email).ID == a.ID)
 	})
 	measure(opPageRecords, n/5, func(int) { must(t.page(random().Owner) == recordsPerPage) })
+
+	const scans = 3
+	runtime.GC()
+	began := cpuTime()
+	for range scans {
+		must(t.scan() == n)
+	}
+	add(opScanRecords, value{float64(cpuTime()-began) / float64(scans*n), cpuUnit})
 	return all
 }
 

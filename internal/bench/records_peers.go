@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -68,9 +69,16 @@ func (t *resideAccounts) byEmail(email string) account {
 	return mustFind(t.accounts.First(background, t.emails.Equal(email))).Value
 }
 
-func (t *resideAccounts) page(owner string) (n int) {
-	for _, err := range t.accounts.Range(background, t.owners.Prefix(owner).Limit(recordsPerPage)) {
+func (t *resideAccounts) page(owner string) int {
+	return t.read(t.owners.Prefix(owner).Limit(recordsPerPage))
+}
+
+func (t *resideAccounts) scan() int { return t.read(t.accounts.ByKey()) }
+
+func (t *resideAccounts) read(q tables.Query) (n int) {
+	for row, err := range t.accounts.Range(background, q) {
 		check(err)
+		row.Value.use()
 		n++
 	}
 	return n
@@ -110,10 +118,22 @@ func (t memDBAccounts) get(id string) account        { return t.first("id", id) 
 func (t memDBAccounts) byEmail(email string) account { return t.first("email", email) }
 func (t memDBAccounts) close()                       {}
 
-func (t memDBAccounts) page(owner string) (n int) {
-	rows := noError(t.db.Txn(false).LowerBound("accounts", "owner", owner, int64(0)))
-	for n < recordsPerPage && rows.Next() != nil {
-		n++
+func (t memDBAccounts) page(owner string) int {
+	return readMemDB(noError(t.db.Txn(false).LowerBound("accounts", "owner", owner, int64(0))), recordsPerPage)
+}
+
+func (t memDBAccounts) scan() int {
+	return readMemDB(noError(t.db.Txn(false).Get("accounts", "id")), math.MaxInt)
+}
+
+// readMemDB reads up to limit accounts, and returns their number.
+func readMemDB(rows memdb.ResultIterator, limit int) (n int) {
+	for ; n < limit; n++ {
+		row := rows.Next()
+		if row == nil {
+			break
+		}
+		row.(*account).use()
 	}
 	return n
 }
@@ -168,6 +188,11 @@ func (t buntAccounts) byEmail(email string) account {
 
 func (t buntAccounts) page(owner string) int {
 	_, n := t.read("owner", `{"Owner":"`+owner+`"}`, recordsPerPage)
+	return n
+}
+
+func (t buntAccounts) scan() int {
+	_, n := t.read("", "", math.MaxInt)
 	return n
 }
 
@@ -232,6 +257,17 @@ func (t boltAccounts) page(owner string) (n int) {
 			n++
 		}
 		return nil
+	}))
+	return n
+}
+
+func (t boltAccounts) scan() (n int) {
+	check(t.db.View(func(tx *bolt.Tx) error {
+		return tx.Bucket(t.accounts).ForEach(func(_, text []byte) error {
+			decodeAccount(text)
+			n++
+			return nil
+		})
 	}))
 	return n
 }
