@@ -42,6 +42,7 @@ func runIndex(t *testing.T, program []byte, hash func([]byte) uint64) {
 		value, had := twin[string(name)]
 		_, e := x.find(name, hash(name))
 		require.Equal(t, had, e != nil)
+		require.True(t, e == x.get(&Key{B: name, Hash: hash(name)}))
 		switch {
 		case !had:
 			v := bytes.Repeat(p.Word(), 1+p.Int(2)*p.Int(300))

@@ -56,17 +56,17 @@ func frequentCalls(t testing.TB, n int) ([]account, []frequentCall) {
 		require.NoError(t, accounts.Insert(ctx, all[i].ID, all[i]))
 	}
 
-	const perRecord = 1 // its strings share one allocation
+	const perRecord = 1 // its strings, and those of its key, share one allocation
 	return all, []frequentCall{
 		{"Get", perRecord, func(a *account) error {
 			_, _, err := accounts.Get(ctx, a.ID)
 			return err
 		}},
-		{"First", perRecord + 3, func(a *account) error { // also the key, the bounds and the query
+		{"First", perRecord + 2, func(a *account) error { // also the bounds and the query
 			_, _, err := accounts.First(ctx, accountEmails.Equal(a.Email))
 			return err
 		}},
-		{"Range", 10*(perRecord+1) + 6, func(a *account) (err error) {
+		{"Range", 10*perRecord + 6, func(a *account) (err error) {
 			for _, err = range accounts.Range(ctx, accountOwners.Prefix(a.Owner).Limit(10)) {
 				if err != nil {
 					break

@@ -22,6 +22,17 @@ func requireGroups(t *testing.T, x *Index, want []Item) {
 		len(want), len(got))
 }
 
+// requireFirstRef checks that FirstRef agrees with First.
+func requireFirstRef(t *testing.T, x *Index, hash uint64) {
+	var want slab.Ref
+	if at := x.First(hash); at.Found() {
+		want = at.Ref()
+	}
+	if got := x.FirstRef(hash); got != want {
+		t.Fatalf("FirstRef(%#x) = %d, want %d", hash, got, want)
+	}
+}
+
 // TestItemsAreFoundByGroupAndSlot grows and empties an index. The run with few distinct hashes fills overflow lists.
 func TestItemsAreFoundByGroupAndSlot(t *testing.T) {
 	for _, hashes := range []uint64{1 << 32, 30} {
@@ -38,7 +49,9 @@ func TestItemsAreFoundByGroupAndSlot(t *testing.T) {
 			check()
 			hash, ref := ^(r.Uint64N(hashes) * (1 << 32 / hashes)), n<<31|(n+1)
 			x.Prefetch(hash)
+			requireFirstRef(t, &x, hash)
 			x.Insert(hash, ref)
+			requireFirstRef(t, &x, hash)
 			items = append(items, ItemOf(hash, ref))
 			require.Equal(t, hash&(1<<32-1), items[n].Hash())
 		}
@@ -46,6 +59,7 @@ func TestItemsAreFoundByGroupAndSlot(t *testing.T) {
 			at := x.SlotOf(items[0])
 			require.Equal(t, items[0].Ref(), at.Ref())
 			x.Remove(at)
+			requireFirstRef(t, &x, items[0].Hash())
 			items = items[1:]
 			check()
 		}

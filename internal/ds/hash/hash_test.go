@@ -203,6 +203,10 @@ func TestGetRecordAndPrefetch(t *testing.T) {
 		h.Put(field, field, DefaultLimits())
 		value, _ := h.GetRecord(field)
 		require.Equal(t, field, value)
+
+		batch := [][]byte{fields[i/2], []byte("missing"), field}
+		h.GetRecords(batch)
+		require.Equal(t, [][]byte{fields[i/2], nil, field}, batch)
 	}
 
 	// A hash table that has become empty has no slots.

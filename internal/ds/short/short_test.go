@@ -2,6 +2,8 @@ package short
 
 import (
 	"bytes"
+	"math"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,6 +33,14 @@ func TestCopyAllowsOverlap(t *testing.T) {
 			Copy(got[to:to+n], got[from:from+n])
 			copy(want[to:], text[from:from+n])
 			require.Equal(t, want, got, "%d bytes to offset %d", n, to)
+		}
+	}
+}
+
+func TestDecimalEqualsStrconv(t *testing.T) {
+	for power := int64(1); power < 1e18; power *= 10 {
+		for _, n := range []int64{power - 1, power, power + 1, 7 * power, -power, math.MinInt64, math.MaxInt64} {
+			require.Equal(t, strconv.FormatInt(n, 10), string(new(Decimal).Format(n)))
 		}
 	}
 }

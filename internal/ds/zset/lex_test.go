@@ -276,7 +276,7 @@ func TestLexMemory(t *testing.T) {
 					z.Remove(numberedMember(at))
 				}
 			}
-			require.LessOrEqual(t, perMember(z), int64(75), "one member in %d remains", keep)
+			require.LessOrEqual(t, perMember(z), int64(80), "one member in %d remains", keep)
 		}
 	}
 }

@@ -37,6 +37,11 @@ func requireOrder[T any](t *testing.T, values ...T) {
 		var got T
 		require.True(t, codecOf[T](t).Decode(b, unsafe.Pointer(&got)), "%v", v)
 		require.Equal(t, v, got)
+
+		var shared T
+		require.True(t, codecOf[T](t).DecodeShared(string(b), unsafe.Pointer(&shared)), "%v", v)
+		require.Equal(t, v, shared)
+		require.False(t, codecOf[T](t).DecodeShared(string(b[:len(b)-1]), unsafe.Pointer(&shared)), "%v", v)
 	}
 }
 
