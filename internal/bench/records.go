@@ -20,12 +20,9 @@ type account struct {
 	Created                int64
 }
 
-// fieldSum receives what account.use has read, so that the compiler cannot omit the reads.
-var fieldSum int
-
 // use reads all fields of a, as a caller would. Otherwise a peer that returns pointers would not even load the record.
 func (a *account) use() {
-	fieldSum += int(a.ID[0]) + int(a.Email[0]) + int(a.Owner[0]) + int(a.Name[0]) + int(a.Created)
+	must(a.ID[0] != 0 && a.Email[0] != 0 && a.Owner[0] != 0 && a.Name[0] != 0 && a.Created != 0)
 }
 
 // newAccounts returns n accounts in random order of all three indexes. Each owner has about 100.

@@ -90,7 +90,7 @@ func (r run) insert(i int, s []byte) run {
 	n := r.len()
 	at := r.offset(i)
 	growth := offsetSize + len(s)
-	dst := r
+	var dst run
 	if size := len(r) + growth; size <= cap(r) {
 		dst = r[:size]
 	} else {

@@ -159,7 +159,7 @@ func TestInstructionsPerCall(t *testing.T) {
 	const n = 200_000
 	setup := count(t, "none", 0)
 	s := store.New(store.Options{})
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 	for _, c := range calls(s) {
 		t.Run(c.name, func(t *testing.T) {
 			// Each process has its own hash seeds, and an unlucky one makes the probes for a key longer.
