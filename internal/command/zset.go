@@ -180,6 +180,7 @@ func ZAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 	}
 	defer c.Guard()
 	z := obj.(*zset.ZSet)
+	wasLarge := z.Large()
 	lim := e.Config().Limits.ZSet
 	for i := range members {
 		p := &members[i]
@@ -188,6 +189,9 @@ func ZAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 		if !had || old != p.Score {
 			c.Record(k, effect.ZSetPut, []int64{int64(math.Float64bits(p.Score))}, p.Member)
 		}
+	}
+	if !wasLarge && z.Large() {
+		engine.EncodeTable(*k, z)
 	}
 	return r, c.Release(), true
 }

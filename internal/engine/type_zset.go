@@ -81,10 +81,10 @@ func hasZeroScores(parts [][]byte) bool {
 	return true
 }
 
-// encodeTable converts coll, the value of key, to the lexicographic encoding if it is the large sorted set of a table.
+// EncodeTable converts coll, the value of key, to the lexicographic encoding if it is the large sorted set of a table.
 // It must be called when such a value is new or has just become large. Other sorted sets do not get that encoding,
 // because their users expect ZSCORE, and the first score other than 0, to take constant or logarithmic time.
-func encodeTable(key Key, coll Collection) {
+func EncodeTable(key Key, coll Collection) {
 	if z, ok := coll.(*zset.ZSet); ok && z.Large() && isTable(key) {
 		z.UseLex()
 	}
@@ -154,7 +154,7 @@ func (tx *Tx) ZSetPut(key Key, nextMember func(z *zset.ZSet) (member []byte, sco
 	}
 
 	if !wasLarge {
-		encodeTable(key, z)
+		EncodeTable(key, z)
 	}
 	if len(members) > 0 {
 		tx.recordChange(s, key, entry, effect.ZSetPut, scores, members...)

@@ -15,6 +15,7 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
+	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
 )
 
@@ -71,6 +72,20 @@ func TestClientsSeeOrdinarySortedSet(t *testing.T) {
 		got := node.Ask(strings.ReplaceAll(line, " K", " "+order))
 		require.Equal(t, want, strings.ReplaceAll(got, order, "general"), line)
 	}
+}
+
+// TestSortedSetFromSingleCommandsIsCompact adds the members as the import of an AOF does.
+func TestSortedSetFromSingleCommandsIsCompact(t *testing.T) {
+	s := newStore(t, store.Options{})
+	usage := func(key string) int64 {
+		before := s.Stats().Memory
+		for i := range 1000 {
+			_, err := types.NewZSet[string](s, key).Add(t.Context(), newAccount(i).Email, 0)
+			require.NoError(t, err)
+		}
+		return s.Stats().Memory - before
+	}
+	require.Less(t, usage("reside:table:{a}:order"), usage("general")*2/3)
 }
 
 func TestClientsScanAndSampleSortedSet(t *testing.T) {
