@@ -147,6 +147,8 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	}
 	s, err := openIn(ctx, fs, o)
 	switch {
+	case errors.As(err, new(*durable.CloseSnapshotError)): // it has its own remedy
+		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
 	case errors.Is(err, persist.ErrCorrupt):
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; restore a backup, or repair a corrupt log "+
 			"with Durability.Repair or \"reside fix\"", dir, err)

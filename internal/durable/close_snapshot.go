@@ -2,6 +2,7 @@ package durable
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"math"
 	"runtime"
@@ -33,6 +34,28 @@ const (
 
 // closeCreatorSuffix ends the snapshot.Options.Creator of a snapshot that Close has taken.
 const closeCreatorSuffix = " (Close)"
+
+// A CloseSnapshotError is the corruption of a snapshot that Close has taken. Restoring a backup is then the wrong remedy,
+// because it would lose writes that the log still has.
+type CloseSnapshotError struct{ Err error }
+
+// Error returns the cause and the remedy.
+func (e *CloseSnapshotError) Error() string {
+	return e.Err.Error() + "; Close took this snapshot only to shorten the next start, so move the newest snapshot " +
+		"out of the directory to recover from the log, and restore a backup only if that fails"
+}
+
+// Unwrap returns Err.
+func (e *CloseSnapshotError) Unwrap() error { return e.Err }
+
+// ExplainSnapshotError returns err, the result of reading the newest snapshot, as a *CloseSnapshotError if it is one.
+// creator is the snapshot's snapshot.Options.Creator.
+func ExplainSnapshotError(err error, creator string) error {
+	if errors.Is(err, persist.ErrCorrupt) && strings.HasSuffix(creator, closeCreatorSuffix) {
+		return &CloseSnapshotError{err}
+	}
+	return err
+}
 
 // saveForNextOpen takes a snapshot if that clearly shortens the next Open. log must be complete and durable, and the
 // journal must have stopped.

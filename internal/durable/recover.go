@@ -13,6 +13,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
+	"github.com/residedb/reside/persist/snapshot"
 )
 
 // Load loads the data of opts.Snapshots and opts.Log into eng as Open does, but does not persist eng. Of the other
@@ -32,18 +33,18 @@ func (m *Manager) recover(ctx context.Context, r *engine.Recovery, progress func
 		progress = func(Progress) {}
 	}
 
-	var snapshot int64
+	var saved int64
 	if m.snaps != nil {
-		if snapshot, err = m.loadNewest(ctx, r, progress); err != nil {
+		if saved, err = m.loadNewest(ctx, r, progress); err != nil {
 			return err
 		}
 	}
 
 	// The snapshot determines the history and the position from which the log is read. The log is replayed even if it
 	// will stay disabled, because it may hold writes that the snapshot lacks.
-	position := snapshot
+	position := saved
 	if m.log != nil {
-		if position, err = m.replay(ctx, r, snapshot, progress); err != nil {
+		if position, err = m.replay(ctx, r, saved, progress); err != nil {
 			return err
 		}
 	}
@@ -52,7 +53,7 @@ func (m *Manager) recover(ctx context.Context, r *engine.Recovery, progress func
 	if m.History() == "" {
 		m.setHistory(newHistory(0))
 	}
-	m.status.init(snapshot, position, m.eng.Now())
+	m.status.init(saved, position, m.eng.Now())
 	return nil
 }
 
@@ -69,6 +70,9 @@ func (m *Manager) loadNewest(ctx context.Context, r *engine.Recovery, progress f
 	about := in.About()
 	warnIfNewer(m.eng, in)
 	err = load(ctx, m.eng, r, in, progress)
+	if file, ok := in.(*snapshot.FileReader); ok {
+		err = ExplainSnapshotError(err, file.Creator())
+	}
 	m.setHistory(about.History)
 	m.found.Snapshot = &about
 	m.saved.Store(true)

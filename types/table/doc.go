@@ -65,6 +65,6 @@
 // The first write creates both keys, and neither becomes empty, so the loss of one is always detected.
 //
 // A Reside store keeps the sorted set in a compact form, without scores or a hash table. Clients see an ordinary sorted
-// set, but ZSCORE takes O(log n), and ZSCAN may start again, and so repeat members, if about a thousand other scans
-// of the set have begun since its last step.
+// set, but ZSCORE takes O(log n), and ZSCAN repeats members in rare cases, as Redis allows: it starts again if the
+// key is replaced or gets another score, or if about a thousand other scans of it have begun since its last step.
 package table

@@ -20,9 +20,12 @@ type Result struct {
 	OK      bool     `json:"ok"`      // the data is intact, or has been repaired
 	Records int64    `json:"records"` // number of complete commands or transactions
 	Problem string   `json:"problem,omitzero"`
-	File    string   `json:"file,omitzero"` // the file that Fix truncates; empty if truncation cannot help
-	Offset  int64    `json:"offset"`        // the offset at which Fix truncates File
-	Kept    []string `json:"kept,omitzero"` // files that hold the removed data
+	File    string   `json:"file,omitzero"`    // the file that Fix truncates; empty if truncation cannot help
+	Offset  int64    `json:"offset"`           // the offset at which Fix truncates File
+	Kept    []string `json:"kept,omitzero"`    // files that hold the removed data
+	Warning string   `json:"warning,omitzero"` // a problem that affects only earlier states of a store
+
+	hasRemedy bool // Problem says what to do
 }
 
 // String describes the result in one or two lines.
@@ -30,6 +33,10 @@ func (r Result) String() string {
 	switch {
 	case r.Kept != nil:
 		return fmt.Sprintf("%s\nfixed: %s was cut at offset %d, and the rest is kept in %s", r.Problem, r.File, r.Offset, strings.Join(r.Kept, ", "))
+	case r.OK && r.Warning != "":
+		return r.Warning
+	case r.hasRemedy:
+		return r.Problem
 	case r.OK:
 		return fmt.Sprintf("all is well: %d records", r.Records)
 	case r.File == "":

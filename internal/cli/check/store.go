@@ -11,6 +11,7 @@ import (
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 )
@@ -28,8 +29,10 @@ func Store(ctx context.Context, c *console.Console, dir string) (result Result, 
 	}
 	corruption := new(persist.CorruptionError)
 	result.Records = report.Position
+	result.Warning = report.Warning()
 	if err != nil {
 		result.Problem = err.Error()
+		result.hasRemedy = errors.As(err, new(*durable.CloseSnapshotError))
 		errors.As(err, &corruption)
 	}
 	for _, s := range report.Segments {

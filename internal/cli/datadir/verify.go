@@ -1,11 +1,13 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
 
+	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
@@ -53,7 +55,7 @@ func (v *View) Verify(ctx context.Context) (report Report, err error) {
 		report.Snapshots = append(report.Snapshots, s)
 	}
 	if err != nil {
-		return report, fmt.Errorf("verify the newest snapshot: %w", err)
+		return report, fmt.Errorf("verify the newest snapshot: %w", durable.ExplainSnapshotError(err, newest.Creator))
 	}
 	segments, err := appendlog.Verify(ctx, v, newest.About.History, newest.About.Position)
 	report.OK = err == nil
@@ -81,10 +83,29 @@ func (r Report) String() string {
 	for _, s := range r.Segments {
 		add("%s  positions %d to %d, %d bytes, %d torn at the end: %s", s.Name, s.First, s.Last, s.Bytes, s.Torn, s.Problem)
 	}
-	if r.OK {
+	if warning := r.Warning(); warning != "" {
+		add("%s", warning)
+	} else if r.OK {
 		add("all is well, up to position %d", r.Position)
 	}
 	return strings.Join(lines, "\n")
+}
+
+// Warning describes the first problem in a file that is needed only for earlier moments. It returns "" if there is
+// none, or if the store cannot be opened.
+func (r Report) Warning() string {
+	var problem string
+	for _, s := range r.Snapshots {
+		problem = cmp.Or(problem, s.Problem)
+	}
+	for _, s := range r.Segments {
+		problem = cmp.Or(problem, s.Problem)
+	}
+	if !r.OK || problem == "" {
+		return ""
+	}
+	return fmt.Sprintf("warning: the data is intact, up to position %d, but reside past may not reach every earlier "+
+		"moment: %s", r.Position, problem)
 }
 
 // IsCorruption reports whether err is about corrupt, missing or mismatched data, as opposed to an I/O error.

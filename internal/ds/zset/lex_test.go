@@ -252,6 +252,24 @@ func TestLexHugeMembers(t *testing.T) {
 	check(t, z, want)
 }
 
+func TestLongMemberGetsItsOwnLeaf(t *testing.T) {
+	for at := range 10 {
+		z := numbered(10)
+		z.Put(append(numberedMember(at), make([]byte, 2*lexLeafBytes)...), 0, Limits{})
+		checkLex(t, z.lex)
+	}
+}
+
+func TestLongSeparatorSplitsBranch(t *testing.T) {
+	for _, at := range []int{0, 250, 499} {
+		z := numbered(500)
+		long := append(numberedMember(at), make([]byte, lexBranchBytes)...)
+		z.Put(long, 0, Limits{})
+		z.Put(append(long, 1), 0, Limits{})
+		checkLex(t, z.lex)
+	}
+}
+
 // TestLexMemory checks the bytes per member, which has 33 of its own, after several patterns of writes.
 func TestLexMemory(t *testing.T) {
 	const n = 50_000

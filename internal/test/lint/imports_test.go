@@ -134,7 +134,7 @@ func layers() []row {
 		{"internal/test/history", []string{"types", "store", "store/script", "github.com/anishathalye/porcupine"}},
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
 		{"internal/cli/...", []string{"store/debug", "internal/bridge", "types", "store", "store/resp", "persist/...", "internal/server", "internal/base/redisconf", "internal/base/splitargs", "internal/vfs/...", "internal/wire", "internal/wire/client",
-			"internal/durable/decompress", "internal/base/glob", "internal/engine", "internal/engine/protected", "internal/msgpack", "github.com/klauspost/compress/...", "golang.org/x/text/..."}},
+			"internal/durable", "internal/durable/decompress", "internal/base/glob", "internal/engine", "internal/engine/protected", "internal/msgpack", "github.com/klauspost/compress/...", "golang.org/x/text/..."}},
 		{"store/cmd/reside", []string{"internal/base/redisconf", "internal/cli/...", "internal/wire/client", "github.com/urfave/cli/v3"}},
 		{"store/cluster/...", []string{xxhash, "internal/...", "persist/...", "replicate/...", "store", "store/debug", "store/remote", "store/resp",
 			"go.etcd.io/raft/v3/...", "github.com/urfave/cli/v3"}}, // in its own module

@@ -19,6 +19,8 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/store"
 )
 
 // TestReadOnly checks that the reading commands modify no file, even if opening the store would repair its log.
@@ -255,4 +257,37 @@ func TestDirectoryOfClusterNodeIsRefused(t *testing.T) {
 			require.Equal(t, before, sh.files("."))
 		})
 	}
+}
+
+// TestCorruptionAroundCloseSnapshot corrupts first the log that the snapshot has made unnecessary, and then the snapshot.
+func TestCorruptionAroundCloseSnapshot(t *testing.T) {
+	sh := newShell(t)
+	s := sh.serve("--dir data --appendonly yes")
+	s.do("SET first 1", "SET large "+strings.Repeat("x", 2<<20), "SET last 1")
+	s.stop(syscall.SIGTERM)
+	sh.ok("past data early --position 1")
+	corrupt := func(name string) (restore func()) {
+		intact := sh.read(name)
+		sh.write(name, intact[:len(intact)-100]+"XXXX"+intact[len(intact)-96:])
+		return func() { sh.write(name, intact) }
+	}
+
+	restore := corrupt(sh.find("data/log-*-" + strings.Repeat("0", 19) + "-*.rlog"))
+	for _, command := range []string{"verify", "inspect", "check"} {
+		sh.requireOutput(0, command+" data", "warning: the data is intact")
+		require.NotContains(t, sh.ok(command+" data"), "all is well")
+	}
+	restore()
+
+	snapshot := sh.find("data/*.rsnap")
+	corrupt(snapshot)
+	const remedy = "move the newest snapshot out of the directory"
+	for _, command := range []string{"verify", "check", "fix"} {
+		sh.requireOutput(exitNo, command+" data", remedy)
+	}
+	_, err := store.Open(sh.path("data"), store.Options{})
+	require.ErrorIs(t, err, persist.ErrCorrupt)
+	require.ErrorContains(t, err, remedy)
+	require.NoError(t, os.Remove(sh.path(snapshot)))
+	require.Equal(t, "1\n", sh.ok("get data last"))
 }
