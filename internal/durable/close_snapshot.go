@@ -35,8 +35,8 @@ const (
 // closeCreatorSuffix ends the snapshot.Options.Creator of a snapshot that Close has taken.
 const closeCreatorSuffix = " (Close)"
 
-// A CloseSnapshotError is the corruption of a snapshot that Close has taken. Restoring a backup is then the wrong remedy,
-// because it would lose writes that the log still has.
+// A CloseSnapshotError is the corruption of a snapshot that Close has taken. Restoring a backup is then the wrong
+// remedy, because it would lose writes that the log still has.
 type CloseSnapshotError struct{ Err error }
 
 // Error returns the cause and the remedy.
@@ -91,7 +91,8 @@ func (m *Manager) wantsCloseSnapshot() bool {
 	unsaved := m.journal.readMeter().recorded
 	m.withStatus(func(s *status) { unsaved -= s.recorded })
 	memory := m.eng.Memory()
-	return unsaved >= max(minReplayBytes, memory/minReplayShare) && memory <= maxCloseSnapshotBytes && m.eng.Failure() == nil
+	isLong := unsaved >= max(minReplayBytes, memory/minReplayShare)
+	return isLong && memory <= maxCloseSnapshotBytes && m.eng.Failure() == nil
 }
 
 // hasRoomForCloseSnapshot reports whether another snapshot leaves so much room that the next Open retains the old files.

@@ -44,8 +44,9 @@ func (f Flat) headerLen(b []byte) int {
 	return 0
 }
 
-// Decode decodes text, which f must accept, into the zero struct at p. Its strings become substrings of text. Decode reports
-// whether text has the form that Append produces. If not, the caller must discard the struct, and use [SharedValue].
+// Decode decodes text, which f must accept, into the zero struct at p. Its strings become substrings of text. Decode
+// reports whether text has the form that Append produces. If not, the caller must discard the struct, and use
+// [SharedValue].
 func (f Flat) Decode(text string, p unsafe.Pointer) bool {
 	b := unsafe.Slice(unsafe.StringData(text), len(text))
 	at := f.headerLen(b)

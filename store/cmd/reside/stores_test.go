@@ -259,7 +259,7 @@ func TestDirectoryOfClusterNodeIsRefused(t *testing.T) {
 	}
 }
 
-// TestCorruptionAroundCloseSnapshot corrupts first the log that the snapshot has made unnecessary, and then the snapshot.
+// TestCorruptionAroundCloseSnapshot corrupts first the log before the snapshot, and then the snapshot.
 func TestCorruptionAroundCloseSnapshot(t *testing.T) {
 	sh := newShell(t)
 	s := sh.serve("--dir data --appendonly yes")
