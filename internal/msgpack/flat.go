@@ -8,7 +8,7 @@ import (
 // A Flat is a fast path for decoding a struct whose fields are all strings, numbers, bools or times. It needs neither
 // reflection nor a pooled state. The zero Flat accepts no input.
 type Flat struct {
-	fields []fastField
+	record *record // a pointer, so that the types that contain a Flat stay comparable
 }
 
 // FlatFor returns the Flat for t, or the zero Flat if t is not such a struct.
@@ -16,7 +16,7 @@ func FlatFor(t reflect.Type) Flat {
 	k := statePool.Get().(*state)
 	defer statePool.Put(k)
 	c, ok := k.coderFor(t).(*record)
-	if !ok || c.asArray || c.duplicate != "" {
+	if !ok || c.asArray || c.duplicate != "" || len(c.fields) == 0 {
 		return Flat{}
 	}
 	for _, f := range c.fastFields {
@@ -24,18 +24,18 @@ func FlatFor(t reflect.Type) Flat {
 			return Flat{}
 		}
 	}
-	return Flat{c.fastFields}
+	return Flat{c}
 }
 
 // Accepts reports whether b is short enough for its strings to share one allocation, and starts as the encoding of a
 // struct with all its fields does.
 func (f Flat) Accepts(b []byte) bool {
-	return len(f.fields) > 0 && len(b) <= MaxSharedText && f.headerLen(b) > 0
+	return f.record != nil && len(b) <= MaxSharedText && f.headerLen(b) > 0
 }
 
 // headerLen returns the length of the map header at the start of b, or 0 unless it has one entry for each field.
 func (f Flat) headerLen(b []byte) int {
-	switch n := len(f.fields); {
+	switch n := len(f.record.fastFields); {
 	case n < 16 && len(b) > 0 && b[0] == codeFixedDict|byte(n):
 		return 1
 	case n < 256 && len(b) > 2 && b[0] == codeDict16 && b[1] == 0 && b[2] == byte(n):
@@ -50,8 +50,9 @@ func (f Flat) headerLen(b []byte) int {
 func (f Flat) Decode(text string, p unsafe.Pointer) bool {
 	b := unsafe.Slice(unsafe.StringData(text), len(text))
 	at := f.headerLen(b)
-	for i := range f.fields {
-		field := &f.fields[i]
+	fields := f.record.fastFields
+	for i := range fields {
+		field := &fields[i]
 		end := at + len(field.key)
 		if end >= len(text) || text[at:end] != field.key {
 			return false
