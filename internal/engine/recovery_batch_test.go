@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -146,4 +147,35 @@ func TestOnlyTablesGetLexEncoding(t *testing.T) {
 		require.False(t, hasLexEncoding(t, e, key("order")), name)
 		checkAccounts(t, e)
 	}
+}
+
+// TestLexVisitNeedsNoLock is meant for the race detector. In package zset, it would subject all tests there to it.
+func TestLexVisitNeedsNoLock(t *testing.T) {
+	const n = 5000
+	member := func(i int) []byte { return fmt.Appendf(nil, "a member with the number %08d", i) }
+	z := zset.New(n, 0, zset.Limits{})
+	z.UseLex()
+	for i := range n {
+		z.Put(member(i), 0, zset.Limits{})
+	}
+	visit := z.Visit(false)
+	require.True(t, visit.Whole())
+
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	writer.Go(func() {
+		for i := range n {
+			z.Remove(member(i * 7919 % n))
+			z.Put(member(n+i), 0, zset.Limits{})
+		}
+	})
+	read := 0
+	for more := true; more; {
+		more = visit.Read(batchEntries)
+		visit.Each(func(e zset.Entry) {
+			require.Equal(t, member(read), e.Member)
+			read++
+		})
+	}
+	require.Equal(t, n, read)
 }

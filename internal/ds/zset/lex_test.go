@@ -6,7 +6,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -297,27 +296,6 @@ func TestLexMemory(t *testing.T) {
 			require.LessOrEqual(t, perMember(z), int64(80), "one member in %d remains", keep)
 		}
 	}
-}
-
-// TestLexVisitNeedsNoLock is meant for the race detector.
-func TestLexVisitNeedsNoLock(t *testing.T) {
-	const n = 20_000
-	z := numbered(n)
-	want := cloneEntries(z)
-	visit := z.Visit(false)
-	require.True(t, visit.Whole())
-
-	var writer sync.WaitGroup
-	writer.Go(func() {
-		for i := range n {
-			z.Remove(numberedMember(i * 7919 % n))
-			z.Put(numberedMember(n+i), 0, Limits{})
-		}
-	})
-	got := visited(visit)
-	writer.Wait()
-	requireEntries(t, want, got)
-	checkLex(t, z.lex)
 }
 
 // scannedLex adapts a set in the lexicographic encoding to dstest.Scanner.
