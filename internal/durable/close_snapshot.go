@@ -15,9 +15,9 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// This file implements the snapshot that Close takes so that the next Open need not replay the log. It is only a cache:
-// the log is already durable, so a failure loses nothing. It also deletes no history, because a restart often follows
-// a mistake that the operator wants to undo. The earlier snapshot and the log remain until the next rewrite.
+// This file implements the snapshot that Close takes so that the next Open need not replay the log. The log is already
+// durable, so a failure to take it loses nothing. It deletes no history, because a restart often follows a mistake that
+// the operator wants to undo. The earlier snapshot and the log remain until the next rewrite.
 
 // The conditions for a snapshot at Close.
 const (

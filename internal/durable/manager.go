@@ -321,7 +321,7 @@ func (m *Manager) close() error {
 	}
 
 	// Closing the log does not sync it, and must not overlap with a flush. stop takes care of both.
-	working := !m.journal.failed()
+	working := !m.journal.failed() // stop resets the state, and returns no error for a full disk that has lost nothing
 	log, err := m.journal.stop()
 	if working && err == nil && replaced == nil {
 		m.saveForNextOpen(log)

@@ -128,7 +128,7 @@ func (m *Manager) save(ctx context.Context, how pace, why reason) error {
 		counts:       &m.status.counts,
 		onSnapshot: func(tx *engine.Tx) string {
 			m.onSnapshot(tx, why)
-			recorded = m.journal.readMeter().recorded
+			recorded = m.journal.readMeter().recorded // the store is locked, so it counts exactly the saved records
 			return m.History()
 		},
 	}

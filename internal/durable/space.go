@@ -43,7 +43,7 @@ type spaceMonitor struct {
 	next    chan struct{} // closed after the next check; nil if none is requested
 	saving  chan struct{} // closed when the latest snapshot has ended
 
-	// Only checks use these fields.
+	// Only checks use these fields, and Open before the first check.
 	snapshotSize int64
 	sizedAfter   chan struct{} // the value of saving for which snapshotSize is valid
 	last         attempt

@@ -31,7 +31,8 @@ func (s *spaceMonitor) sweep(ctx context.Context) {
 		return
 	}
 
-	// A later snapshot may have a lower position, so none must be taken before the log is trimmed.
+	// After a full sync, a later snapshot may have a lower position, and trimming would delete records that it needs.
+	// The save lock keeps one from being taken meanwhile. The flag makes Save wait instead of returning ErrSaving.
 	s.rewriting.Store(true)
 	defer s.rewriting.Store(false)
 	if err := m.tryAcquire(); err != nil {
