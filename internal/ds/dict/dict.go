@@ -61,6 +61,7 @@ type Dict struct {
 	heap slab.Heap
 	segments
 	released int64 // the bytes of all blocks freed since the last compaction began
+	debt     int32 // the bytes that compaction has moved ahead of its pace; see compactStep
 	eager    bool  // see CompactEagerly
 }
 
@@ -104,7 +105,7 @@ func (d *Dict) Buckets() int {
 func (d *Dict) Put(key []byte, hash uint64, value []byte) (meta []byte, added bool) {
 	m := d.Find(key, hash)
 	if !m.Found() {
-		d.compactStep()
+		d.compactStep(len(key) + len(value))
 		ref, meta := d.alloc(key, value)
 		clear(meta)
 		d.insert(wordOf(uint32(hash), ref))
@@ -113,7 +114,7 @@ func (d *Dict) Put(key []byte, hash uint64, value []byte) (meta []byte, added bo
 	old := int(m.value.count)
 	fits := old == len(value) || d.fits(len(key), old, len(value))
 	if !fits || !d.heap.PrepareWrite(m.Ref, m.size()) {
-		if d.compactStep() {
+		if d.compactStep(len(key) + len(value)) {
 			m = d.Find(key, hash)
 		}
 		_, meta = d.realloc(wordOf(uint32(hash), m.Ref), key, value)
@@ -140,13 +141,14 @@ func (d *Dict) Delete(key []byte, hash uint64) bool {
 	if !m.Found() {
 		return false
 	}
-	d.free(m.Ref, m.size())
+	size := m.size()
+	d.free(m.Ref, size)
 	d.remove(d.slotOf(wordOf(uint32(hash), m.Ref)))
 	if d.count == 0 {
 		d.heap.Clear()
 		*d = Dict{Layout: d.Layout}
 		return true
 	}
-	d.compactStep()
+	d.compactStep(size)
 	return true
 }

@@ -450,7 +450,7 @@ func TestNoOpPutDoesNotCompact(t *testing.T) {
 		d.Put(key(n-1), Hash(key(n-1)), nil)
 	}
 	require.Equal(t, before, d.heap.Reserved())
-	for i := range 20 {
+	for i := range 200 {
 		d.Put(key(n+i), Hash(key(n+i)), nil)
 	}
 	require.Less(t, d.heap.Reserved(), before)

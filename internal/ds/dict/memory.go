@@ -45,9 +45,17 @@ func (d *Dict) CompactEagerly() {
 	}
 }
 
-// compactStep performs one step of incremental compaction if the dict's slab heap needs it: it moves the entries
-// out of one memory chunk and updates the index. It reports whether entries may have moved.
-func (d *Dict) compactStep() bool {
+// A compaction moves compactionRatio bytes for each byte that is written or deleted. An entry counts as at least
+// minPacedSize bytes.
+const (
+	compactionRatio = 16
+	minPacedSize    = 32
+)
+
+// compactStep is called for each write or deletion of an entry of about size bytes. If the dict's slab heap needs it,
+// it performs one step of incremental compaction: it moves the entries out of one memory chunk and updates the index. It
+// reports whether entries may have moved.
+func (d *Dict) compactStep(size int) bool {
 	shrunk := d.eager && d.freed() > d.heap.Used()/6 && !d.heap.Visited()
 	if !shrunk && !d.heap.NeedsCompaction() {
 		return false
@@ -55,7 +63,15 @@ func (d *Dict) compactStep() bool {
 	if !d.heap.Compacting() {
 		d.StartCompaction()
 	}
+
+	// With a step for each write, a command that writes a few hundred entries would move tens of megabytes.
+	if earned := compactionRatio * int64(max(size, minPacedSize)); earned < int64(d.debt) {
+		d.debt -= int32(earned)
+		return false
+	}
+	d.debt = 0
 	d.heap.Evacuate(d.lengthOf, func(from, to slab.Ref, b []byte) {
+		d.debt += int32(len(b))
 		tag := uint32(d.hashOf(b))
 		d.slotOf(wordOf(tag, from)).set(wordOf(tag, to))
 		if d.Moved != nil {

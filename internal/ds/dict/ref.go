@@ -5,7 +5,7 @@ import "github.com/residedb/reside/internal/ds/slab"
 // Add inserts key, which must not exist, with an empty value and zeroed meta bytes. It returns the entry's
 // reference and meta bytes. Amortized O(1).
 func (d *Dict) Add(key []byte, hash uint64) (ref slab.Ref, meta []byte) {
-	d.compactStep()
+	d.compactStep(len(key))
 	ref, meta = d.alloc(key, nil)
 	clear(meta)
 	d.insert(wordOf(uint32(hash), ref))
