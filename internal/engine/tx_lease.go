@@ -221,10 +221,10 @@ func (l *Lease) wait(ctx context.Context, scopes []scope) error {
 	m := l.tx
 	req := &request{
 		claimant: l.claimant(),
-		holding:  len(m.reserved) > 0,
 		scopes:   scopes,
 		locks:    slices.Clone(m.tx.held),
 	}
+	req.holding = len(m.reserved) > 0
 	ctx, cancel := l.waitContext(ctx)
 	defer cancel()
 

@@ -293,6 +293,10 @@ func (x *reservation) release(l *Lease) {
 		x.readers[last] = nil
 		x.readers = x.readers[:last]
 	}
+	if t.waiting > 0 {
+		youngest := l.eng.tickets.Load()
+		x.eachQueue(func(q *requestQueue) { q.released = youngest })
+	}
 	x.vacated()
 }
 
