@@ -332,6 +332,9 @@ func newEngine(o Options) *engine.Engine {
 		c.MaxMemory = o.MaxMemory
 		c.Policy = o.Eviction
 		c.ScriptMemory = o.MaxScriptMemory
+		if o.MaxTableHistory > 0 {
+			c.MaxHistory = o.MaxTableHistory
+		}
 		c.NoEvict = slices.Clone(o.NoEvict)
 	})
 	return e

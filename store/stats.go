@@ -1,6 +1,9 @@
 package store
 
-import "github.com/residedb/reside/internal/engine"
+import (
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
+)
 
 // Stats holds the counters and current gauges of a store.
 type Stats struct {
@@ -13,6 +16,8 @@ type Stats struct {
 	Panics  int64 // panics that were contained; see Options.Logger
 
 	Remote RemoteStats // zero unless the store was opened by package remote
+
+	TableHistory int64 // bytes of the changes that are retained for readers of tables; see Options.MaxTableHistory
 }
 
 // RemoteStats counts the calls and connections of a store opened by package remote.
@@ -42,6 +47,12 @@ func (s *Store) Stats() Stats {
 		Waiting: t.Waiting,
 		Memory:  s.tgt.Engine.Memory(),
 		Panics:  s.eng.Panics(),
+	}
+	stats.TableHistory = s.tgt.Engine.HistoryMemory()
+	if copies, ok := s.tgt.Remote.(*command.Copies); ok {
+		for _, e := range copies.Engines() {
+			stats.TableHistory += e.HistoryMemory()
+		}
 	}
 	if s.tgt.Remote != nil {
 		stats.Remote = RemoteStats(s.tgt.Remote.Stats())

@@ -48,6 +48,10 @@ type Options struct {
 	// EXEC; see store/LIMITS.md. The default is twice MaxMemory, between 64 MiB and 1 GiB, and 1 GiB without
 	// MaxMemory (CONFIG: script-memory-limit).
 	MaxScriptMemory int64
+	// MaxTableHistory limits the bytes of the changes that the store retains for the snapshots, Changes loops and
+	// committed reads of all tables (package types/table). They do not count toward MaxMemory. Beyond the limit, the
+	// reader that is furthest behind fails with table.ErrHistoryLost; no write fails or waits. The default is 64 MiB.
+	MaxTableHistory int64
 	// Clock replaces the system clock, for tests. The default is the system clock.
 	//
 	// If the system clock jumps forward or the machine wakes from sleep, overdue keys expire within one second. If

@@ -11,7 +11,8 @@ import (
 // All returns an iterator over the members, in ascending order of score. It reads them in batches and holds no lock
 // while the loop body runs, so the body may modify the set. A member whose score does not change is yielded exactly
 // once. A member that is added, removed or rescored meanwhile is yielded whenever the iterator reaches its
-// position. An error ends the iteration. O(n) in total, plus O(log n) per batch.
+// position, so use Scan for a loop that raises scores. An error ends the iteration. O(n) in total, plus O(log n) per
+// batch.
 //
 // Redis: ZRANGE
 func (z ZSet[T]) All(ctx context.Context) iter.Seq2[Scored[T], error] {

@@ -22,6 +22,7 @@ import (
 type Config struct {
 	MaxMemory    int64 // limit for all entries in bytes; 0 means no limit
 	ScriptMemory int64 // limit for one script in bytes; 0 means DefaultBudget
+	MaxHistory   int64 // limit for the histories of all tables in bytes
 	Policy       Policy
 	NoEvict      []string // glob patterns of keys that are never evicted; see also package protected
 	Samples      int      // entries sampled for each eviction
@@ -38,7 +39,14 @@ type Config struct {
 
 // DefaultConfig returns a Config with Redis's defaults.
 func DefaultConfig() *Config {
-	return &Config{Samples: 5, LFULogFactor: 10, LFUDecay: 1, Limits: DefaultLimits(), Bloom: bloom.DefaultParams()}
+	return &Config{
+		MaxHistory:   DefaultMaxHistory,
+		Samples:      5,
+		LFULogFactor: 10,
+		LFUDecay:     1,
+		Limits:       DefaultLimits(),
+		Bloom:        bloom.DefaultParams(),
+	}
 }
 
 // Config returns the current configuration. The caller must not modify it.

@@ -34,12 +34,14 @@
 //  1. The stripe lock guards all stored data, except that a large read of a reserved collection needs no lock. No
 //     goroutine waits for a reservation while it holds a lock.
 //  2. Every path to a key checks its reservation: transactions, fast paths, expiration, eviction and the serving of
-//     blocked commands. A transaction checks its declared keys before it begins, so they never cause a restart.
+//     blocked commands. A transaction checks its declared keys before it begins, so they never cause a restart. Only
+//     a [Version] ignores reservations.
 //  3. The seqlock version stays odd while a key of its stripe is reserved for writing. Key counts and function libraries
 //     are published at commit.
-//  4. A lease locks its stripes before it releases its keys, and commits or rolls back under those locks.
+//  4. A lease locks its stripes before it releases its keys, and completes its commit or rollback under those locks.
 //  5. Work on all keys waits for all leases or, if it changes no key, for those that write.
-//  6. Waiters are served by age, and a lease that holds keys waits only for younger ones; see tx_queue.go.
+//  6. Single commands are served first, and other waiters by age. A lease that holds keys waits only for younger ones;
+//     see tx_queue.go.
 //
 // # Time, waiting and memory
 //
@@ -119,6 +121,7 @@
 // A write also declines if:
 //
 //   - the key is reserved or has a watcher, waiter or tracker, or a listener has selected the write's event for it;
+//   - the key belongs to a table, and may need a history;
 //   - the store is over MaxMemory, writes are paused or rejected, or the journal applies backpressure;
 //   - a snapshot has yet to finish the stripe, or the stripe is in shared mode or has no table for the database;
 //   - the value is shared with a fork, or is a hash with field TTLs;
@@ -172,12 +175,18 @@
 // A [Recovery] loads those chunks and then replays the later records. All keys of a chunk are in one stripe, whose
 // table stays in the CPU cache, so chunks load several times as fast as records replay.
 //
+// # Histories
+//
+// The keys of a table can be read as they were at an earlier moment ([Engine.Pin]), without waiting for leases, and their
+// later commits can be followed ([Version.Next]). The comment of the type history has the design and its invariants.
+//
 // # Files
 //
 //	tx_         locking, restarts, time, commit, undo log, journal, leases and reservations, shared reads
 //	type_       the data types and their mutators
 //	fastpath_   reads and writes without a Tx
 //	snapshot_   copy-on-write snapshots, digests, forks
+//	history_    earlier versions of a table's keys
 //	recovery_   loading chunks, replaying records, merging and swapping data
 //	notify_     events, WATCH, blocked callers, client tracking
 //	repl_       hooks for replication, the replica role, and the leader of a shard

@@ -132,6 +132,7 @@ type Engine struct {
 	_         [64]byte
 
 	warnedFull atomic.Int64 // when warnFull last logged, in Unix nanoseconds
+	histories  historyBudget
 }
 
 // New returns an empty engine. It starts no goroutine and no timer.

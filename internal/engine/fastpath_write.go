@@ -5,6 +5,7 @@ import (
 
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine/event"
+	"github.com/residedb/reside/internal/engine/protected"
 )
 
 // This file implements the write fast path. It updates a key under the stripe lock, without a Tx, and passes the
@@ -238,8 +239,15 @@ func (s *stripe) fastSpace(db int) *space {
 	return nil
 }
 
-// observed reports whether k has a watcher, waiter or tracker.
-func (s *stripe) observed(k *Key) bool { return s.interest != nil && s.interest.observes(k) }
+// observed reports whether k has a watcher, waiter or tracker, or may need a history.
+func (s *stripe) observed(k *Key) bool { return (s.interest != nil || s.recording) && s.hasObserver(k) }
+
+func (s *stripe) hasObserver(k *Key) bool {
+	if s.recording && protected.MayBeTable(k.B) {
+		return true
+	}
+	return s.interest != nil && s.interest.observes(k)
+}
 
 // Pseudo-kinds for lockFast. No entry has these kinds.
 const (

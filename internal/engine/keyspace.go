@@ -20,6 +20,9 @@ func (tx *Tx) recordRemoval(s *stripe, k Key, e *Entry, reason event.Name) {
 	if tx.listeners != nil {
 		tx.notifyRemoval(reason, e, k)
 	}
+	if tx.mayRecord(s) {
+		tx.recordOp(s, &k, effect.Delete)
+	}
 	tx.logEffect(k, effect.Delete, nil, nil)
 	tx.signalModified(s, k)
 }
@@ -114,6 +117,8 @@ func (tx *Tx) Rename(src, dst Key) (bool, error) {
 	tx.move(s, src, e, dstStripe, dst)
 
 	tx.changes++
+	tx.recordOp(s, &src, effect.Rename)
+	tx.recordOp(dstStripe, &dst, effect.Rename)
 	tx.logEffect(src, effect.Rename, []int64{int64(dst.DB)}, [][]byte{dst.B})
 	tx.signalModified(s, src)
 	tx.signalModified(dstStripe, dst)
@@ -239,6 +244,7 @@ func (tx *Tx) FlushDB(db int) (int64, error) {
 
 	tx.phase |= editing
 	n := tx.Len(db)
+	tx.recordReplacement(db)
 	tx.untrackAll()
 	tx.undoKeys = nil // the names now refer to other keys
 	for i := range tx.eng.stripes {
@@ -271,6 +277,8 @@ func (tx *Tx) SwapDB(a, b int) error {
 	tx.phase |= editing
 	tx.untrackAll()
 	tx.undoKeys = nil // the names now refer to other keys
+	tx.recordReplacement(a)
+	tx.recordReplacement(b)
 	tx.swapDB(a, b)
 	if tx.runsUserCode() {
 		tx.seenTimes().swapDB(a, b)

@@ -11,9 +11,9 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// history runs random transactions, some of them rolled back, while the clock advances. It returns the engine and
+// randomRecords runs random transactions, some of them rolled back, while the clock advances. It returns the engine and
 // its records.
-func history(t testing.TB, seed uint64, transactions int) (*Engine, *recorder) {
+func randomRecords(t testing.TB, seed uint64, transactions int) (*Engine, *recorder) {
 	clock := newFakeClock()
 	e, log := newEngine(t, Options{Clock: clock, Stripes: 8, Databases: 3}), new(recorder)
 	e.Configure(func(c *Config) { c.Limits = smallLimits })
@@ -41,7 +41,7 @@ func history(t testing.TB, seed uint64, transactions int) (*Engine, *recorder) {
 func TestReplayMatchesOriginal(t *testing.T) {
 	testenv.Sequential(t)
 	for seed := range uint64(testenv.Short(10, 3)) {
-		e, log := history(t, seed, 300)
+		e, log := randomRecords(t, seed, 300)
 		o := Options{Stripes: 2, Databases: 3, Clock: e.Clock()}
 		f := newEngine(t, o)
 		f.Configure(func(c *Config) { c.Limits = smallLimits })
@@ -215,7 +215,7 @@ func TestReplayReleasesMemory(t *testing.T) {
 
 // FuzzReplay checks that Replay never panics, keeps the accounting correct, and agrees with Apply.
 func FuzzReplay(f *testing.F) {
-	_, log := history(f, 1, 40)
+	_, log := randomRecords(f, 1, 40)
 	for _, rec := range log.records {
 		if len(rec.Effects) < 4<<10 {
 			f.Add(rec.Effects)

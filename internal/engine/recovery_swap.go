@@ -92,6 +92,7 @@ func (e *Engine) swapData(ctx context.Context, src *Engine, getPosition func(*Tx
 	// that it adds.
 	tx.untrackAll()
 	tx.signalAll()
+	tx.recordReplacement(allDatabases)
 	for i := range e.stripes {
 		e.stripes[i].takeData(&src.stripes[i])
 	}

@@ -47,8 +47,8 @@ func (e *Engine) LeadReadOnly(to Journal, b Broker, log *asynclog.Log, reason er
 // LeadPosition is the position of an engine after [Engine.Lead].
 const LeadPosition = 1
 
-// InheritConfig gives e the configuration of parent, with an equal share of its MaxMemory among the given number of
-// engines.
+// InheritConfig gives e the configuration of parent, with an equal share of its MaxMemory and MaxHistory among the
+// given number of engines.
 func (e *Engine) InheritConfig(parent *Engine, shares int) {
 	e.Configure(func(c *Config) {
 		// The TinyLFU state is guarded by the stripes of its engine, so it must not be shared with the parent.
@@ -56,6 +56,7 @@ func (e *Engine) InheritConfig(parent *Engine, shares int) {
 		*c = *parent.Config()
 		c.frequencies = own
 		c.ScriptMemory = parent.ScriptMemory()
+		c.MaxHistory /= int64(shares)
 		if c.MaxMemory > 0 {
 			c.MaxMemory = max(c.MaxMemory/int64(shares), 1)
 		}

@@ -124,16 +124,17 @@ func (e *Engine) Partial() bool { return e.keyFilter.Load() != nil }
 // checkKeyFilter returns ErrKeyNotReplicated if the missing key k is outside the subset that a partial replica
 // copies.
 func (tx *Tx) checkKeyFilter(k Key) error {
-	has := tx.eng.keyFilter.Load()
-	if has == nil || tx.replaying {
+	if tx.replaying || tx.eng.copiesKey(k) {
 		return nil
 	}
+	return ErrKeyNotReplicated
+}
 
+// copiesKey reports whether the engine would have k if its primary did.
+func (e *Engine) copiesKey(k Key) bool {
 	// Passing k.B itself to a function value would make the keys of all lookups escape to the heap.
-	if !(*has)(k.DB, bytes.Clone(k.B)) {
-		return ErrKeyNotReplicated
-	}
-	return nil
+	has := e.keyFilter.Load()
+	return has == nil || (*has)(k.DB, bytes.Clone(k.B))
 }
 
 // Applier applies a primary's records to a replica that is being read concurrently. It is not safe for concurrent

@@ -28,11 +28,13 @@ type stripe struct {
 	index    int32
 
 	sawProtected bool // the last batch of eviction found a protected key
+	recording    bool // the keys of tables may need a history; see history.go
 
 	tx         Tx // used by the exclusive holder that began here; starts a cache line
 	rng        *rand.Rand
 	contention bravo.Contention
 	idleTable  *reservations // the memory for reserved
+	histories  stripeHistories
 }
 
 // A space holds the keys of one database in one stripe. FLUSHDB and SWAPDB move spaces, not entries.

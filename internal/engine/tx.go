@@ -36,6 +36,7 @@ type Tx struct {
 	flushAll   bool       // see MarkFlushAll
 	newLevel   uint8      // a feature level above the leader's that the transaction may use, or 0
 	addedKeys  bool       // added has changed
+	recorded   bool       // histories must be ended
 	skipStats  bool       // lookups count as neither hits nor misses
 	oldKind    Kind       // the type that the current mutator found; set only if there are listeners and isNew is false
 	tracker    *Tracker   // the client's tracker, or nil
@@ -47,8 +48,9 @@ type Tx struct {
 
 	libraries *Libraries // nil unless the transaction has changed them
 	added     []int64    // keys added to each database, if addedKeys is set; see commitCounts
+	histories []*history // those of the keys that the transaction has changed
 
-	_ [48]byte // pads the stripe to whole cache lines
+	_ [32]byte // pads the stripe to whole cache lines
 }
 
 // options holds the settings with which a transaction begins. With at most four fields, it stays in registers.

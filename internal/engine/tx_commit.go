@@ -29,6 +29,9 @@ func (tx *Tx) recordChange(s *stripe, k Key, e *Entry, op effect.Op, ints []int6
 		tx.checkChange(s, k)
 	}
 	tx.changes++
+	if tx.mayRecord(s) {
+		tx.recordOp(s, &k, op)
+	}
 	tx.recordModification(e)
 	tx.keepAlive(k, e)
 	if !e.packed() {
@@ -137,6 +140,9 @@ func (tx *Tx) Commit() (point CommitPoint) {
 func (tx *Tx) seal() {
 	tx.commitLibraries()
 	tx.assignSeq()
+	if tx.recorded {
+		tx.endHistories(true)
+	}
 	tx.deliverEvents()
 }
 
@@ -174,8 +180,7 @@ func (tx *Tx) notifyModified() {
 // Rollback undoes all changes and releases the stripes. The transaction must have begun with undo, or have changed
 // nothing.
 func (tx *Tx) Rollback() (point CommitPoint) {
-	tx.endLease() // of a large read
-	tx.undoAll()
+	tx.endLeaseAndUndo()
 	if tx.logging {
 		point = tx.commitPoint(false)
 	}
@@ -202,17 +207,25 @@ func (tx *Tx) undoAll() {
 		return
 	}
 
-	for i := len(tx.undo) - 1; i >= 0; i-- {
-		tx.revert(&tx.undo[i])
-	}
+	tx.revertFrom(0)
 	tx.reset()
 	tx.modified = resetSlice(tx.modified)
 	tx.phase = 0
 }
 
+// revertFrom runs the undo records from index first on, in reverse.
+func (tx *Tx) revertFrom(first int) {
+	for i := len(tx.undo) - 1; i >= first; i-- {
+		tx.revert(&tx.undo[i])
+	}
+}
+
 // reset clears the transaction's undo log, effects, events and counters. It keeps tx.modified, whose watchers and
 // waiters are still to be notified.
 func (tx *Tx) reset() {
+	if tx.recorded { // seal has ended those of a commit
+		tx.endHistories(false)
+	}
 	if len(tx.undo) != 0 {
 		tx.undo = resetSlice(tx.undo)
 		tx.undoMemory = tx.undoMemory[:0]

@@ -1,13 +1,15 @@
 package engine
 
 import (
+	"runtime"
 	"slices"
 
 	"github.com/residedb/reside/internal/base/invariants"
 )
 
 // This file ends the transaction of a lease. The lease locks its stripes before it releases its keys, and keeps them
-// locked until the commit or the rollback is complete, so no other caller sees a state in between.
+// locked until the commit or the rollback is complete, so no other caller sees a state in between. A large rollback
+// does most of its work before that, while the reservations protect its keys.
 
 // Commit commits the transaction and releases its keys. The caller must pass the result to [Engine.AwaitCommit]. If the
 // engine has been closed, or no longer allows the feature level of the changes, Commit fails, and the changes have
@@ -96,14 +98,55 @@ func (l *Lease) rollback() CommitPoint {
 
 	// The changes are undone before the release, while the lease is still charged for them. Otherwise other writers
 	// would see the memory of deleted keys as free until those are restored.
-	for _, x := range m.reserved {
-		x.stripe.reserved.editor = m
-	}
 	tx.Guard(func() {
 		defer l.release()
-		tx.undoAll()
+		m.undoInBatches()
 	})
 	return tx.Rollback()
+}
+
+// undoBatch is the number of undo records that a lease reverts before it lets other callers have its stripes.
+const undoBatch = 256
+
+// undoInBatches is like undoAll for a lease, whose stripes are locked before and after the call.
+func (m *multiTx) undoInBatches() {
+	tx := &m.tx
+	for {
+		for _, x := range m.reserved {
+			x.stripe.reserved.editor = m
+		}
+
+		// Taking the locks again costs time for each key, so a lease with many keys takes larger steps.
+		rest := len(tx.undo) - max(undoBatch, len(m.reserved)/16)
+		if rest <= 0 || tx.eng.failed.Load() {
+			break
+		}
+		for _, h := range tx.histories {
+			h.reverting = true
+		}
+		tx.phase |= ending
+		tx.revertFrom(rest)
+		clear(tx.undo[rest:])
+		tx.undo = tx.undo[:rest]
+
+		m.unlockStripes()
+		runtime.Gosched() // a caller that the unlock has woken needs time to take the lock
+		m.lockStripes()
+	}
+	tx.undoAll()
+}
+
+// endLeaseAndUndo reverts all changes of a transaction that is not a user's, and leaves its stripes locked. A slow script
+// has ended its lease before its caller knows whether it has failed, so it needs a new one for a large rollback.
+func (tx *Tx) endLeaseAndUndo() {
+	tx.endLease()
+	if m := tx.multi; m != nil && m.wasLong && len(tx.undo) > undoBatch {
+		m.startLease(Origin{Kind: "commands"})
+		defer m.endLease()
+		m.undoInBatches()
+		return
+	}
+	tx.undoAll()
 }
 
 // claim locks the stripes of the reserved keys, and those that their blocked commands need. It releases the keys, and

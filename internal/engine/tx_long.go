@@ -52,14 +52,14 @@ type LongTx struct {
 
 // BeginLong unlocks the transaction's stripes while it runs a slow script, and reserves its keys instead. Until the
 // caller calls End on the result, it may use the transaction only between Enter and Leave. BeginLong does nothing and
-// returns nil unless the transaction began with undo.
+// returns nil if the transaction began without undo, or applies a primary's commands.
 //
 // Most scripts are short, so they overtake all waiters, as single commands do. If this one has overtaken a starving
 // waiter, BeginLong returns ErrRestart, and the restarted transaction waits its turn. A read-only script also
 // restarts if it has deleted an expired key.
 func (tx *Tx) BeginLong() (*LongTx, error) {
 	m := tx.multi
-	if m == nil {
+	if m == nil || tx.replaying {
 		return nil, nil
 	}
 
@@ -76,6 +76,7 @@ func (tx *Tx) BeginLong() (*LongTx, error) {
 			return nil, ErrRestart
 		}
 		m.startLease(Origin{Kind: "commands"})
+		m.wasLong = true
 	}
 
 	long := &LongTx{m, m.lease, borrowed}

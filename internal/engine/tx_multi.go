@@ -12,8 +12,9 @@ type multiTx struct {
 	reserved []*reservation
 	stripes  []*stripe // in lock order; includes the stripes of reserved
 
-	seen   keyTimes // see tx_time.go
-	memory leaseMemory
+	seen    keyTimes // see tx_time.go
+	memory  leaseMemory
+	wasLong bool // a slow script has unlocked the stripes
 }
 
 func (e *Engine) newMultiTx() *multiTx {
@@ -35,6 +36,7 @@ func (m *multiTx) free() {
 	if cap(m.used) > maxRetainedScopes {
 		m.used = nil
 	}
+	m.wasLong = false
 	m.tx.retry = nil
 	m.tx.eng.multiTxPool.Put(m)
 }

@@ -57,8 +57,7 @@ func (tx *Tx) RestartCtx(ctx context.Context, keys ...Key) (*Tx, error) {
 }
 
 func (tx *Tx) restart(ctx context.Context, keys []Key) (*Tx, error) {
-	tx.endLease()
-	tx.Guard(tx.undoAll)
+	tx.Guard(tx.endLeaseAndUndo)
 
 	// Another goroutine may reuse the Tx once it is unlocked, so everything is read from it first. The time is not
 	// carried over, because the wait can be long.

@@ -143,7 +143,11 @@ func (tx *Tx) hashPut(key Key, op effect.Op, pairs [][]byte) (int, error) {
 	if fields.Fragmented() && isTable(key) {
 		fields.StartCompaction()
 	}
+	history := tx.recorder(s, &key)
 	for i := 0; i < len(pairs); i += 2 {
+		if history != nil {
+			history.record(pairs[i], fieldValue(fields, pairs[i]), orPresent(pairs[i+1]))
+		}
 		if tx.keepUndo {
 			tx.undoField(entry, pairs[i])
 		}
@@ -163,6 +167,15 @@ func (tx *Tx) hashPut(key Key, op effect.Op, pairs [][]byte) (int, error) {
 		tx.recordDeadlines(key, fields, pairs)
 	}
 	return added, nil
+}
+
+// fieldValue returns the value of a field, which is nil only if the field is missing.
+func fieldValue(h *hash.Hash, field []byte) []byte {
+	value, exists := h.Get(field)
+	if !exists {
+		return nil
+	}
+	return orPresent(value)
 }
 
 func isTable(k Key) bool {
@@ -228,9 +241,14 @@ func (tx *Tx) HashDelete(k Key, fields ...[]byte) (int, error) {
 
 func (tx *Tx) deleteFields(s *stripe, e *Entry, fields [][]byte) (removed int) {
 	h := e.Hash()
+	k := e.asObject().asKey()
 	for _, f := range fields {
-		if _, ok := h.Get(f); !ok {
+		old, ok := h.Get(f)
+		if !ok {
 			continue
+		}
+		if history := tx.recorder(s, &k); history != nil {
+			history.record(f, orPresent(old), nil)
 		}
 		if tx.keepUndo {
 			tx.undoField(e, f)

@@ -142,6 +142,9 @@ func (tx *Tx) ZSetPut(key Key, nextMember func(z *zset.ZSet) (member []byte, sco
 			entry = tx.create(s, key, ZSet, z)
 		}
 		old, existed := z.Put(m, score, lim)
+		if history := tx.recorder(s, &key); history != nil {
+			history.recordMember(m, score, old, existed)
+		}
 		switch {
 		case !tx.needsUndo(key):
 		case existed:
@@ -179,8 +182,12 @@ func (tx *Tx) ZSetRemove(k Key, members ...[]byte) (int, error) {
 			}
 			tx.logInverseOf(e, undoPutScore, m, int64(math.Float64bits(score)))
 		}
-		if z.Remove(m) {
-			removed++
+		if !z.Remove(m) {
+			continue
+		}
+		removed++
+		if history := tx.recorder(s, &k); history != nil {
+			history.record(m, present, nil)
 		}
 	}
 

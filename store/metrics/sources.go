@@ -72,11 +72,13 @@ func keyspaceOf(s *store.Store) keyspace {
 		k.keys += e.Len(db)
 	}
 	if node := bridge.Node(s); node != nil {
+		k.TableHistory = 0 // that of a local store has the copies already
 		for shard := range node.View().Shards {
 			e := node.Copy(shard)
 			stats := e.Stats()
 			k.keys += e.Len(0)
 			k.Memory += e.Memory()
+			k.TableHistory += e.HistoryMemory()
 			k.Hits += stats.Hits
 			k.Misses += stats.Misses
 			k.Panics += e.Panics()

@@ -28,6 +28,8 @@ var keyspaceMetrics = []metricDef[keyspace]{
 		func(s keyspace) float64 { return float64(s.Waiting) }},
 	{Metric{"reside.memory.usage", Gauge, Bytes, "Estimated memory used by all keys and their values."},
 		func(s keyspace) float64 { return float64(s.Memory) }},
+	{Metric{"reside.table.history", Gauge, Bytes, "Memory of the changes retained for snapshots and watchers of tables."},
+		func(s keyspace) float64 { return float64(s.TableHistory) }},
 	{Metric{"reside.memory.limit", Gauge, Bytes, "The memory limit (MaxMemory), or 0 if there is none."},
 		func(s keyspace) float64 { return float64(s.limit) }},
 }

@@ -8,8 +8,8 @@
 //	ada, ok, err := users.First(ctx, byEmail.Equal("ada@example.com"))
 //	for row, err := range users.Range(ctx, byTeam.Prefix("core").Limit(20)) { ... }
 //
-// Each write changes a record and its index entries atomically. The README of this package leads from a first use to
-// production.
+// Each write changes a record and its index entries atomically. A [Snapshot] reads one state while writes continue, and
+// [Table.Changes] follows them. The README of this package leads from a first use to production.
 //
 // # Keys
 //

@@ -16,8 +16,12 @@ var (
 	// definition, or if a later version of this package has changed its format.
 	ErrSchema = errors.New("table: the stored table has another definition")
 	// ErrIndexNotReady is returned by a query on an index that lacks records, if the call cannot add them because it
-	// cannot write, as on a replica or in a View. It ends once a process that has the index and can write has used it.
+	// cannot write, as on a replica, in a View or in a snapshot. It ends once a process that has the index and can write
+	// has used it.
 	ErrIndexNotReady = errors.New("table: the index is not up to date")
+	// ErrHistoryLost is returned by a read of a [Snapshot], and by [Table.Changes], if the changes since it began exceed
+	// store.Options.MaxTableHistory, or if the table has been replaced as a whole. The caller can start again.
+	ErrHistoryLost = errors.New("table: the history that the reader needs is lost")
 	// ErrCorrupt is returned if one of the table's keys has been evicted, deleted or changed by other means.
 	ErrCorrupt = errors.New("table: the stored table is corrupt")
 )

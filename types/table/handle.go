@@ -26,6 +26,7 @@ type table struct {
 	client  *engine.Engine  // is closed with that store, and has its log
 	key     *tuple.Codec
 	indexes []*index // the declared indexes
+	loops   *loopSet // those that a write may affect
 
 	// extract decodes a record, and adds to out its values for the declared index at the given position, or for
 	// allIndexes. It runs user code.
@@ -44,16 +45,18 @@ func (t *table) readsCopy() bool {
 	return ok
 }
 
-// A handle is a table together with the store or transaction in which its calls run.
+// A handle is a table together with the store, transaction or snapshot in which its calls run.
 type handle struct {
 	*table
-	target *command.Target
+	target   *command.Target
+	snapshot *storage.Snapshot // nil outside a snapshot
 }
 
 func (h handle) inTx() bool { return h.target.Tx != nil }
 
-// outsideTx returns a handle for the same database that is not in a transaction.
+// outsideTx returns a handle for the same database that is neither in a transaction nor in a snapshot.
 func (h handle) outsideTx() handle {
+	h.snapshot = nil
 	if h.inTx() {
 		h.target = h.home.WithDB(h.target.DB)
 	}
@@ -77,6 +80,7 @@ type call struct {
 	unique  uniqueness
 
 	scanner
+	loop loop
 }
 
 var callPool = sync.Pool{New: func() any { return new(call) }}
@@ -106,6 +110,7 @@ func (c *call) end() {
 func (c *call) beginTx() {
 	if c.tx == nil {
 		c.tx = storage.Begin(c.target, c.storage)
+		c.tx.Snapshot = c.snapshot
 	}
 }
 
@@ -144,8 +149,16 @@ func (c *call) run(ctx context.Context, mode storage.Mode, step func() error) er
 // runUnchecked is like run for a step that reads the header itself.
 func (c *call) runUnchecked(ctx context.Context, mode storage.Mode, step func() error) error {
 	c.beginTx()
+	if c.snapshot == noSnapshot {
+		return errNotInSnapshot
+	}
 	err := c.tx.Run(ctx, mode, step)
-	if err == nil || ctx.Err() == nil { // otherwise the step may not have run
+	if c.snapshot != nil {
+		return explainSnapshot(err)
+	}
+
+	mayNotHaveRun := err != nil && ctx.Err() != nil
+	if !mayNotHaveRun && !c.tx.ReadSnapshot() {
 		c.noteExpiry(c.tx.Expiry())
 	}
 	return err

@@ -65,12 +65,14 @@ func NewOptionalIndex[I, V any](name string, value func(V) (I, bool)) *Index[I, 
 // NewMultiIndex returns an index with an entry for each distinct value of a record, such as each of its tags. A query
 // that selects several entries of a record yields and counts the record once for each.
 func NewMultiIndex[I, V any](name string, values func(V) []I) *Index[I, V] {
-	return newIndex[I](name, func(record V, out *indexValues) {
+	x := newIndex[I](name, func(record V, out *indexValues) {
 		all := values(record)
 		for i := range all {
 			out.add(unsafe.Pointer(&all[i]))
 		}
 	})
+	x.query.index.multi = true
+	return x
 }
 
 func newIndex[I, V any](name string, extract extractor[V]) *Index[I, V] {
@@ -87,6 +89,7 @@ func (x *Index[I, V]) Unique() *Index[I, V] {
 type index struct {
 	name   string
 	unique bool
+	multi  bool         // a record can have several entries
 	origin *index       // the index itself, or the one that it is a unique copy of
 	codec  *tuple.Codec // nil if err is set
 	err    error        // why the type of the values cannot be used

@@ -111,7 +111,7 @@ func (t *table) setTimer(at int64) {
 		case t.client.Now() < at:
 			t.setTimer(at)
 		default:
-			handle{t, t.home}.startMaintenanceNow()
+			handle{t, t.home, nil}.startMaintenanceNow()
 		}
 	}))
 	t.maintenance.timer = timer

@@ -26,6 +26,12 @@ type Options[V any] struct {
 
 	// Codec encodes the records. The default is the encoding of package types, which is MessagePack for a struct.
 	Codec types.Codec[V]
+
+	// ReadCommitted lets reads outside a transaction return the last committed and durable records at once, instead of
+	// waiting for an open Update or for the fsync of a write. A read during an Update then returns the record from before
+	// it, and misses one that has expired even if that Update renews it. Reads on a server never wait for an Update, so
+	// the option makes no difference there. The default is false.
+	ReadCommitted bool
 }
 
 // Open returns the table with the given name, with keys of type K, records of type V, and the given indexes. The first
@@ -76,7 +82,7 @@ func OpenWith[K, V any](
 		return out.err
 	}
 
-	h, err := t.open(ctx, s, o.Prefix, reflect.TypeFor[K]())
+	h, err := t.open(ctx, s, o.Prefix, o.ReadCommitted, reflect.TypeFor[K]())
 	if err != nil {
 		return nil, t.wrap("open", err)
 	}
@@ -84,7 +90,9 @@ func OpenWith[K, V any](
 }
 
 // open completes t, and prepares the stored table for it.
-func (t *table) open(ctx context.Context, s *store.Store, prefix string, key reflect.Type) (h handle, err error) {
+func (t *table) open(
+	ctx context.Context, s *store.Store, prefix string, readCommitted bool, key reflect.Type,
+) (h handle, err error) {
 	if t.key, err = tuple.For(key); err != nil {
 		return h, errorf(store.ErrOptions, "key: %w", err)
 	}
@@ -97,6 +105,10 @@ func (t *table) open(ctx context.Context, s *store.Store, prefix string, key ref
 	t.storage = storage.NewTable(prefix, t.name)
 	t.home = bridge.Target(s)
 	t.client, _ = t.home.Client()
+	t.loops = loopsOf(t.storage.Name())
+	if readCommitted {
+		t.storage.SetReadCommitted(t.home)
+	}
 	t.catchingUp = make(chan struct{}, 1)
 	t.maintenance.behind = make([]atomic.Bool, len(t.indexes))
 	evictable.Warn(s, "table", t.name, t.storage.Keys()[0], false)
@@ -105,7 +117,7 @@ func (t *table) open(ctx context.Context, s *store.Store, prefix string, key ref
 		t.client.StartReclaim(t.home.DB)
 	}
 
-	h = handle{t, t.home}
+	h = handle{t, t.home, nil}
 	state, err := h.inspect(ctx, storage.Stale)
 	if err == errOrderLost {
 		if err := h.rebuildOrder(ctx, s); err != nil {

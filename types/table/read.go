@@ -13,19 +13,24 @@ func (c *call) get(ctx context.Context, p unsafe.Pointer) (found bool, err error
 	if err := c.setKey(p); err != nil {
 		return false, err
 	}
-	var handled bool
-	c.value, found, handled, err = c.storage.GetFast(ctx, c.target, c.field, c.value[:0])
-	if handled {
-		c.checkExpiry()
-		return found, err
+	if c.snapshot == nil {
+		var handled bool
+		c.value, found, handled, err = c.storage.GetFast(ctx, c.target, c.field, c.value[:0])
+		if handled {
+			c.checkExpiry()
+			return found, err
+		}
 	}
 
 	err = c.runUnchecked(ctx, storage.Stale, func() error {
-		// A record can be read even if the sorted set is lost.
-		if _, _, err := c.readSchema(c.tx); err != nil {
-			return err
-		}
+		// A record can be read even if the sorted set is lost. Like the fast path, a snapshot that has the record does not
+		// read the header, for which it would have to index the changes of that set.
 		r := c.tx.Record(c.key)
+		if !r.Exists() || !c.tx.ReadSnapshot() {
+			if _, _, err := c.readSchema(c.tx); err != nil {
+				return err
+			}
+		}
 		found = c.tx.Live(&r)
 		c.value = append(c.value[:0], r.Value...)
 		return nil
@@ -64,7 +69,7 @@ func (c *call) first(ctx context.Context, q Query) (*row, error) {
 // firstFast is the fast path of first. It assumes that the schema has not changed since the last step.
 func (c *call) firstFast(ctx context.Context, isUnique bool) (_ *row, handled bool, err error) {
 	s := c.latest.Load()
-	if s == nil {
+	if s == nil || c.snapshot != nil {
 		return nil, false, nil
 	}
 	lookup := storage.Lookup{
@@ -94,12 +99,26 @@ func (c *call) each(ctx context.Context, q Query, f func(*row) bool) error {
 	if err := c.beginScan(q, storage.Stale); err != nil {
 		return err
 	}
-	for {
-		r, err := c.next(ctx)
-		if r == nil || !f(r) {
+	for !c.exhausted() {
+		if err := c.advance(ctx); err != nil {
 			return err
 		}
+		rows := c.takeRows()
+
+		// A change cannot move a record in the order of the keys or in a snapshot, nor into a batch that has been read.
+		if c.query.index != nil && c.snapshot == nil && !c.exhausted() {
+			if !c.eachTracked(rows, f) {
+				return nil
+			}
+			continue
+		}
+		for i := range rows {
+			if !f(&rows[i]) {
+				return nil
+			}
+		}
 	}
+	return nil
 }
 
 // defaultPageSize is the number of rows of a page whose query has no limit.

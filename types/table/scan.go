@@ -39,6 +39,10 @@ type scan struct {
 	taken    int      // the number of rows of the batch that have been returned
 	left     int      // the number of rows that the limit still allows
 	size     int      // the number of entries to read for the next batch
+
+	// changed has the keys of the records that a loop's body has written when it was given them. Each has the positions
+	// at which the loop may still yield the record, because it had them before.
+	changed map[string][]string
 }
 
 // beginScan prepares c to run q. The reads have the given mode.
@@ -99,13 +103,20 @@ func (c *call) next(ctx context.Context) (*row, error) {
 			c.left--
 			return &c.rows[c.taken-1], nil
 		}
-		if err := c.fill(ctx, c.size); err != nil {
+		if err := c.advance(ctx); err != nil {
 			return nil, err
 		}
-		// If another batch is needed, the scan is a long one or has met expired records.
-		c.size = min(16*c.size, maxScanBatch)
 	}
 	return nil, nil
+}
+
+// advance reads the next batch of a query whose caller may stop at any row.
+func (c *call) advance(ctx context.Context) error {
+	err := c.fill(ctx, c.size)
+
+	// If another batch is needed, the scan is a long one or has met expired records.
+	c.size = min(16*c.size, maxScanBatch)
+	return err
 }
 
 // takeRows returns the rest of the current batch, within the limit.
@@ -131,6 +142,7 @@ func (c *call) fill(ctx context.Context, n int) error {
 		return err
 	}
 
+	c.omitMoved()
 	c.taken = 0
 	c.atEnd = last == nil
 	covered := c.rest
@@ -146,6 +158,7 @@ func (c *call) fill(ctx context.Context, n int) error {
 	c.rows, err = c.appendPending(c.rows, func(position []byte) bool {
 		return covered.contains(position) && (c.atEnd || !c.rest.contains(position))
 	})
+	c.omitMoved()
 	slices.SortFunc(c.rows, func(a, b row) int { return bytes.Compare(a.position, b.position) })
 	if c.query.reverse {
 		slices.Reverse(c.rows)
@@ -217,6 +230,10 @@ func (c *call) readIndex(ctx context.Context, step func(storage.Section) error) 
 			return err
 		}
 
+		if c.snapshot != nil {
+			c.catchUpLater(c.position)
+			return errorf(ErrIndexNotReady, "the index %q was not up to date when the snapshot was taken", c.query.index.name)
+		}
 		if catchUps == maxCatchUps {
 			return errorf(ErrIndexNotReady, "too many records have not been added to the index %q", c.query.index.name)
 		}

@@ -34,7 +34,7 @@ func (t *Table[K, V]) In(tx store.DB) *Table[K, V] {
 // in is not inlined, so that Table.In can be, and its result need not be allocated.
 //
 //go:noinline
-func (h handle) in(tx store.DB) handle { return handle{h.table, bridge.Join(h.target, tx)} }
+func (h handle) in(tx store.DB) handle { return handle{h.table, bridge.Join(h.target, tx), nil} }
 
 // Keys returns the names of the store's keys that hold the table. They never change.
 func (t *Table[K, V]) Keys() []string { return t.handle.storage.Keys() }
@@ -81,8 +81,10 @@ func decodeRow[K, V any](t *Table[K, V], r *row, pair *types.Pair[K, V]) (err er
 // Range returns an iterator over the records that q selects, with their keys. O(log n + results).
 //
 // It reads the records in batches, and holds no lock while the loop body runs, so the body may change the table. A
-// record that does not change is yielded exactly once. A record that changes during the loop may be yielded in its old
-// or its new state and, if it moves within the order, twice or not at all.
+// record that does not change is yielded exactly once. If the body changes the record that it was given, through any
+// Table in this process, that change does not make the loop yield the record again; the loop remembers its key. Any
+// other record that changes during the loop may be yielded in its old or its new state and, if it moves within the
+// order, twice or not at all. To read one state, use a [Snapshot].
 //
 // If a record cannot be decoded, Range yields its key with the error, and continues. Any other error ends the loop.
 func (t *Table[K, V]) Range(ctx context.Context, q Query) iter.Seq2[types.Pair[K, V], error] {

@@ -49,6 +49,7 @@ func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 // put queues the writes that store a record with the given values for all declared indexes. old is the stored record
 // with the same key, which may have expired or be missing.
 func (c *call) put(key []byte, old, r *storage.Record, values *indexValues) error {
+	c.loops.noteWrite(key)
 	c.entries = c.schema.appendEntries(c.entries[:0], values)
 	r.Entries = c.entries
 	if err := c.checkSize(key, r); err != nil {

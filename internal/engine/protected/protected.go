@@ -104,6 +104,16 @@ func Match(name []byte, kind uint8) bool {
 	return false
 }
 
+// MayBeTable reports whether name ends as that of a table's key does. It is much faster than Parse.
+func MayBeTable(name []byte) bool {
+	const records, order = "}:records", "}:order"
+	n := len(name)
+	if n < len(records) {
+		return false
+	}
+	return string(name[n-len(records):]) == records || string(name[n-len(order):]) == order
+}
+
 var tagEscaper = strings.NewReplacer("%", "%25", "}", "%7D")
 
 // Tag returns the tag for the name that a user has given to a queue or a table. Different names have different tags.

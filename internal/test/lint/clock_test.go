@@ -20,6 +20,7 @@ func clockExceptions() map[string]string {
 		"internal/command/scripting/evaluator.go": "how long a script has run; only its effects are replicated",
 		"internal/engine/clock.go":                "the default clock",
 		"internal/engine/evict_log.go":            "limits the rate of a warning, as the log does",
+		"internal/engine/history.go":              "frees idle histories, even if the engine's clock is stopped",
 		"internal/engine/tx_slow.go":              "warns of long waits, even if the engine's clock is stopped",
 		"internal/engine/tx_queue.go":             "measures how long callers wait, even if the engine's clock is stopped",
 		"internal/engine/snapshot_yield.go":       "shares the processor with other goroutines",

@@ -52,6 +52,19 @@ func (b *batch) recordField(key []byte) []byte {
 	return b.keep(append(Keys.Append(b.buf), key...))
 }
 
+// recordFields stores in fields the names of the records of the first members, and returns the part that it has used.
+// The names are valid until the buffer is next used.
+func (b *batch) recordFields(members, fields [][]byte) [][]byte {
+	start := len(b.buf)
+	n := min(len(members), len(fields))
+	for i, member := range members[:n] {
+		_, key := SplitMember(member)
+		fields[i] = b.recordField(key)
+	}
+	b.buf = b.buf[:start]
+	return fields[:n]
+}
+
 // Bounds returns the bounds of the members of s whose remaining bytes are in [from, to). An empty to stands for the end
 // of the section.
 func (b *batch) Bounds(s Section, from, to string) (low, high []byte) {

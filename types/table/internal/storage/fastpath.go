@@ -3,7 +3,6 @@ package storage
 import (
 	"bytes"
 	"context"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/ds/hash"
@@ -14,8 +13,8 @@ import (
 // This file implements the fast paths for reading one record in this process. They lock the keys without a transaction.
 // In any unusual case they report that they have not handled the call, and the caller must run a step instead.
 
-// engineOf returns the engine from which a fast path may read t, or nil if there is none.
-func (t *Table) engineOf(target *command.Target) *engine.Engine {
+// EngineOf returns the engine in this process that has t, or nil if there is none or target is in a transaction.
+func (t *Table) EngineOf(target *command.Target) *engine.Engine {
 	if target.Tx != nil {
 		return nil
 	}
@@ -23,7 +22,7 @@ func (t *Table) engineOf(target *command.Target) *engine.Engine {
 		return target.Engine
 	}
 	if _, ok := target.Remote.(*command.Copies); ok && target.DB == 0 {
-		return target.ForKey(unsafe.String(unsafe.SliceData(t.records.B), len(t.records.B))).Engine
+		return target.ForKey(t.Name()).Engine
 	}
 	return nil
 }
@@ -32,7 +31,7 @@ func (t *Table) engineOf(target *command.Target) *engine.Engine {
 func (t *Table) GetFast(
 	ctx context.Context, target *command.Target, field, dst []byte,
 ) (value []byte, found, handled bool, err error) {
-	e := t.engineOf(target)
+	e := t.EngineOf(target)
 	if e == nil {
 		return dst, false, false, nil
 	}
@@ -50,19 +49,24 @@ func (t *Table) GetFast(
 		return dst, false, false, nil
 	}
 	dst = append(dst, r.Value...)
-	handled, err = finishFast(ctx, e, &key, guard.Release(), r.Deadline)
+	handled, err = t.finishFast(ctx, e, &key, guard.Release(), r.Deadline)
 	return dst, found, handled, err
 }
 
 // finishFast ends a fast path that has released its locks. It has read data as of the given log position, and a record
 // with the given expiration time.
-func finishFast(ctx context.Context, e *engine.Engine, key *engine.Key, position, deadline int64) (handled bool, _ error) {
+func (t *Table) finishFast(
+	ctx context.Context, e *engine.Engine, key *engine.Key, position, deadline int64,
+) (handled bool, _ error) {
 	// A custom clock is user code, so it is read without a lock. A step has an expired record reclaimed.
 	if deadline != 0 && deadline <= e.WallMillis() {
 		return false, nil
 	}
 	if position == 0 && !e.Observed() {
 		return true, nil
+	}
+	if t.readCommitted && e.MustWait(engine.CommitPoint{Position: position}) {
+		return false, nil
 	}
 	return true, e.FinishFastRead(ctx, key, position)
 }
@@ -85,7 +89,7 @@ type Match struct {
 
 // FirstFast runs l, and stores the result in m.
 func (t *Table) FirstFast(ctx context.Context, target *command.Target, l *Lookup, m *Match) (handled bool, err error) {
-	e := t.engineOf(target)
+	e := t.EngineOf(target)
 	if e == nil {
 		return false, nil
 	}
@@ -108,7 +112,7 @@ func (t *Table) FirstFast(ctx context.Context, target *command.Target, l *Lookup
 	}
 
 	// Every write of a record changes the hash, so its position covers the sorted set too.
-	return finishFast(ctx, e, &recordsKey, recordsGuard.Release(), deadline)
+	return t.finishFast(ctx, e, &recordsKey, recordsGuard.Release(), deadline)
 }
 
 // find copies the record that l selects into m, and returns its expiration time. ok is false if a step is needed.

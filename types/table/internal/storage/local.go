@@ -135,40 +135,17 @@ func (l *localSource) members(dst [][]byte, s Span) [][]byte {
 
 // prefetch warms the CPU cache for the records of the first members.
 func (l *localSource) prefetch(members [][]byte) {
-	l.records.Prefetch(l.firstFields(members, new([hash.MaxPrefetch][]byte)))
-}
-
-// firstFields stores in fields the names of the records of the first members, and returns the part that it has used.
-// The names are valid until the step's buffer is next used.
-func (l *localSource) firstFields(members [][]byte, fields *[hash.MaxPrefetch][]byte) [][]byte {
-	b := &l.tx.batch
-	start := len(b.buf)
-	n := min(len(members), len(fields))
-	for i, member := range members[:n] {
-		_, key := SplitMember(member)
-		fields[i] = b.recordField(key)
-	}
-	b.buf = b.buf[:start]
-	return fields[:n]
+	l.records.Prefetch(l.tx.recordFields(members, make([][]byte, hash.MaxPrefetch)))
 }
 
 // eachRecord implements [Tx.EachRecord]. It looks the records up in batches, so that their cache misses overlap.
 func (l *localSource) eachRecord(members [][]byte, f func(position []byte, r *Record) bool) {
-	r := &l.tx.record
 	var batch [hash.MaxPrefetch][]byte
 	for len(members) > 0 {
-		values := l.firstFields(members, &batch)
+		values := l.tx.recordFields(members, batch[:])
 		l.records.GetRecords(values)
-		for i, raw := range values {
-			if !r.parse(raw) {
-				*r = Record{}
-				if raw != nil {
-					l.tx.fail(ErrMalformed)
-				}
-			}
-			if _, position := CutSection(members[i]); !f(position, r) {
-				return
-			}
+		if !l.tx.yieldRecords(members, values, f) {
+			return
 		}
 		members = members[len(values):]
 	}

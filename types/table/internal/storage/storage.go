@@ -1,10 +1,11 @@
 // Package storage runs the steps of a table's operations atomically, wherever the table is stored.
 //
-// A step is a Go function that reads through a [Tx] and queues writes in it. The same function runs in three ways:
+// A step is a Go function that reads through a [Tx] and queues writes in it. The same function runs in four ways:
 //
-//	local.go    in the process, under the locks of the table's two keys
-//	script.go   on a server: optimistically, with its reads as the conditions of a script that applies its writes
-//	draft.go    in a transaction on a server, with its reads as conditions of the commit
+//	local.go      in the process, under the locks of the table's two keys
+//	snapshot.go   in the process, on an earlier version of the keys, if it only reads
+//	script.go     on a server: optimistically, with its reads as the conditions of a script that applies its writes
+//	draft.go      in a transaction on a server, with its reads as conditions of the commit
 //
 // A step may run several times, and on a server it first runs on guessed data. It must therefore reset its results at
 // its start, and they count only once [Tx.Run] has returned. A step may hold locks, so it must not call user code. Its
@@ -18,6 +19,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -30,6 +32,7 @@ var ErrMalformed = errors.New("a record or an index entry is malformed")
 // A Table identifies the keys of a table. It is safe for concurrent use.
 type Table struct {
 	records, order engine.Key // in database 0
+	readCommitted  bool       // see SetReadCommitted
 
 	// schema is the value of schemaField that a server last returned, which is the guess for the next step.
 	schema atomic.Pointer[[]byte]
@@ -46,6 +49,9 @@ func TableWithTag(prefix, tag string) *Table {
 
 // Keys returns the names of the hash and of the sorted set.
 func (t *Table) Keys() []string { return []string{string(t.records.B), string(t.order.B)} }
+
+// Name returns the name of the hash, which identifies the table in its database.
+func (t *Table) Name() string { return unsafe.String(unsafe.SliceData(t.records.B), len(t.records.B)) }
 
 // A Mode is a set of flags that describe a step.
 type Mode uint8
@@ -118,8 +124,12 @@ type Tx struct {
 	target *command.Target
 	keys   [2]engine.Key // the hash and the sorted set
 
+	// If Snapshot is not nil, the steps read it, and must be Stale.
+	Snapshot *Snapshot
+
 	source source
 	local  localSource
+	past   snapshotSource
 	script scriptSource
 	draft  *draft // nil outside a transaction on a server
 
@@ -159,7 +169,11 @@ func (tx *Tx) End() {
 		tx.draft.forget()
 		tx.draft = nil
 	}
+	if tx.past.snapshot != nil {
+		tx.past.release()
+	}
 	tx.reset()
+	tx.Snapshot = nil
 	tx.table = nil
 	tx.target = nil
 	tx.source = nil
@@ -186,8 +200,18 @@ func (tx *Tx) reset() {
 
 // Run runs step atomically. It applies the step's writes unless the step fails.
 func (tx *Tx) Run(ctx context.Context, mode Mode, step func() error) error {
+	if tx.Snapshot != nil {
+		if mode != Stale {
+			return engine.ErrReadOnly
+		}
+		return tx.runSnapshot(ctx, tx.Snapshot, step)
+	}
+
 	switch {
 	case tx.target.Remote == nil:
+		if mode == Stale && tx.table.readCommitted && tx.target.Tx == nil {
+			return tx.runCommitted(ctx, step)
+		}
 		return tx.runLocal(ctx, mode, step)
 	case tx.target.Tx != nil:
 		return tx.runDraft(ctx, mode, step)
@@ -269,6 +293,10 @@ func (tx *Tx) EachRecord(s Span, f func(position []byte, r *Record) bool) {
 		tx.local.eachRecord(tx.Members(s), f)
 		return
 	}
+	if tx.source == &tx.past {
+		tx.past.eachRecord(tx.Members(s), f)
+		return
+	}
 	s.Prefetch = true
 	for _, member := range tx.Members(s) {
 		_, position := CutSection(member)
@@ -278,6 +306,24 @@ func (tx *Tx) EachRecord(s Span, f func(position []byte, r *Record) bool) {
 			return
 		}
 	}
+}
+
+// yieldRecords passes the first members to the function of EachRecord, with their records in values. It reports whether
+// f has always returned true.
+func (tx *Tx) yieldRecords(members, values [][]byte, f func(position []byte, r *Record) bool) bool {
+	r := &tx.record
+	for i, raw := range values {
+		if !r.parse(raw) {
+			*r = Record{}
+			if raw != nil {
+				tx.fail(ErrMalformed)
+			}
+		}
+		if _, position := CutSection(members[i]); !f(position, r) {
+			return false
+		}
+	}
+	return true
 }
 
 // Live reports whether r exists and has not expired.

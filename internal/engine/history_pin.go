@@ -1,0 +1,283 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"sync/atomic"
+)
+
+// This file opens and closes the readers of histories, and delivers commits to them.
+
+// Errors of a Version whose history is lost.
+var (
+	ErrHistoryExceeded = errors.New("reside: the changes since the reader began exceed the budget for histories")
+	ErrHistoryReplaced = errors.New("reside: the key has been deleted or replaced since the reader began")
+)
+
+// A Version is the state of a table's hash or sorted set at one moment. Its methods fail with ErrTxDone after Close.
+// They are safe for concurrent use, except for Next.
+type Version struct {
+	history *history
+	offset  int64
+	closed  atomic.Bool
+}
+
+// TryRead is like ReadCtx, but returns nil if the read would have to wait for a lease or for durability. The caller
+// must have called CheckBegin.
+func (e *Engine) TryRead(keys []Key) (*Tx, error) {
+	var local [2]*stripe
+	set := sortStripes(e.stripesOf(local[:0], keys))
+	lockStripes(set)
+	for i := range keys {
+		s := e.stripe(keys[i].Hash)
+		if s.isReserved(keys[i].Hash, true) || e.withholds(s.seq) {
+			unlockStripes(set)
+			return nil, nil
+		}
+	}
+	tx := &set[0].tx
+	tx.init(options{reader: true})
+	tx.held = append(tx.emptyHeld(), set...)
+	return tx.unlessClosed(nil)
+}
+
+// KeepUnsynced prepares keys, which belong to tables, for calls of Pin that omit unsynced commits. Otherwise the first
+// such call may have to wait.
+func (e *Engine) KeepUnsynced(keys []Key) {
+	if !e.Logging() {
+		return
+	}
+	for i := range keys {
+		s := e.stripe(keys[i].Hash)
+		s.inspect(s.keepUnsynced)
+	}
+}
+
+func (s *stripe) keepUnsynced() {
+	if !s.histories.keepsUnsynced {
+		s.histories.keepsUnsynced = true
+		s.histories.unrecorded = s.seq
+		s.updateRecording()
+	}
+}
+
+// Pin returns the committed versions of keys, which belong to tables, at one moment. It waits only for a lease that has
+// made an opaque change, and for durability. If omitUnsynced is set, it usually avoids the latter by choosing the
+// moment before the first commit that is not durable. The caller must close each version. O(1) per key.
+func (e *Engine) Pin(ctx context.Context, keys []Key, omitUnsynced bool) ([]Version, error) {
+	var local [8]*stripe
+	set := sortStripes(e.stripesOf(local[:0], keys))
+	lockStripes(set)
+	if slices.ContainsFunc(keys, e.hasOpaqueChange) {
+		if err := e.await(ctx, set, e.appendScopes(nil, keys, false, true), false); err != nil {
+			return nil, err
+		}
+	}
+
+	versions, position, err := e.pinLocked(set, keys, omitUnsynced)
+	if err != nil {
+		return nil, err
+	}
+	if err := e.AwaitCommit(ctx, CommitPoint{Position: position}); err != nil {
+		for i := range versions {
+			versions[i].Close()
+		}
+		return nil, err
+	}
+	return versions, nil
+}
+
+// hasOpaqueChange reports whether a lease may have changed k, whose stripe is locked, without describing the change.
+func (e *Engine) hasOpaqueChange(k Key) bool {
+	s := e.stripe(k.Hash)
+	h := s.findHistory(&k)
+	return s.histories.replacing || (h != nil && h.isOpaque())
+}
+
+// pinLocked implements Pin, and unlocks set. It also returns the position for which the caller must wait.
+func (e *Engine) pinLocked(set []*stripe, keys []Key, omitUnsynced bool) (_ []Version, position int64, _ error) {
+	defer unlockStripes(set)
+	if err := e.Err(); err != nil {
+		return nil, 0, err
+	}
+	for _, k := range keys {
+		if e.Partial() && e.stripe(k.Hash).lookup(k) == nil && !e.copiesKey(k) {
+			return nil, 0, ErrKeyNotReplicated
+		}
+	}
+
+	for _, s := range set {
+		position = max(position, s.seq)
+	}
+	omitFrom := int64(math.MaxInt64)
+	if omitUnsynced && e.withholds(position) {
+		if first, ok := e.firstUnsynced(keys); ok {
+			omitFrom = first
+			position = 0
+		}
+	}
+
+	versions := make([]Version, len(keys))
+	for i := range keys {
+		s := e.stripe(keys[i].Hash)
+		h := s.findHistory(&keys[i])
+		if h == nil {
+			h = s.addHistory(&keys[i])
+		}
+		v := &versions[i]
+		v.history = h
+		v.offset = h.committedEnd()
+		if at := slices.IndexFunc(h.unsynced, func(c unsyncedCommit) bool { return c.position >= omitFrom }); at >= 0 {
+			v.offset = h.unsynced[at].offset
+		}
+		h.hadReaders = true
+		h.addPin(v.offset, 1)
+	}
+	return versions, position, nil
+}
+
+// firstUnsynced returns the position of the first commit to the locked keys that is not durable, or math.MaxInt64. ok is
+// false if their histories may lack such a commit.
+func (e *Engine) firstUnsynced(keys []Key) (position int64, ok bool) {
+	ok = true
+	for i := range keys {
+		s := e.stripe(keys[i].Hash)
+		s.keepUnsynced()
+
+		// s.seq is the lower one if the positions have been reset.
+		if e.MustWait(CommitPoint{Position: min(s.histories.unrecorded, s.seq)}) {
+			ok = false
+		}
+	}
+
+	// An fsync may end during this loop. All keys must then omit the same commits, so they share one position.
+	position = math.MaxInt64
+	for i := range keys {
+		h := e.stripe(keys[i].Hash).findHistory(&keys[i])
+		if h == nil {
+			continue
+		}
+		at := slices.IndexFunc(h.unsynced, func(c unsyncedCommit) bool { return e.withholds(c.position) })
+		if at >= 0 {
+			position = min(position, h.unsynced[at].position)
+			ok = ok && h.unsynced[at].offset >= h.start.Load()
+		}
+	}
+	return position, ok
+}
+
+// Close releases the history that v needs. It may be called more than once.
+func (v *Version) Close() {
+	if v.closed.Swap(true) {
+		return
+	}
+	h := v.history
+	h.stripe.lock()
+	defer h.stripe.unlock()
+
+	// A history without pins may have been dropped.
+	if len(h.pins) > 0 {
+		h.addPin(v.offset, -1)
+		h.trim()
+	}
+}
+
+// check returns the reason why v cannot be read, or nil. The caller must hold the stripe.
+func (v *Version) check() error {
+	h := v.history
+	if err := h.eng.Err(); err != nil {
+		return err
+	}
+	switch {
+	case v.closed.Load():
+		return ErrTxDone
+	case v.offset < h.replacedAt:
+		return ErrHistoryReplaced
+	case v.offset < h.start.Load():
+		return ErrHistoryExceeded
+	}
+	return nil
+}
+
+// explain returns the reason why v could not read an entry of its log, which has failed with err.
+func (v *Version) explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	v.history.stripe.inspect(func() { err = cmp.Or(v.check(), err) })
+	return err
+}
+
+// Next waits for the next commit that changes the key, and until it is durable. It then advances v past that commit,
+// and returns its changes in their order. The caller must not modify their bytes.
+func (v *Version) Next(ctx context.Context) ([]Change, error) {
+	h := v.history
+	for {
+		last, err := v.awaitTransaction(ctx)
+		if err != nil {
+			return nil, err
+		}
+		var changes []Change
+		var marker historyEntry
+		next, err := h.eachEntry(v.offset, last, func(x *historyEntry) bool {
+			if x.kind != changeEntry {
+				marker = *x
+				return false
+			}
+			changes = append(changes, x.Change)
+			return true
+		})
+		if err != nil {
+			return nil, v.explain(err)
+		}
+
+		h.stripe.inspect(func() {
+			if err = v.check(); err == nil {
+				h.addPin(next, 1)
+				h.addPin(v.offset, -1)
+				v.offset = next
+				h.trim()
+			}
+		})
+		if err != nil {
+			return nil, err
+		}
+		if marker.kind == commitMarker && len(changes) > 0 {
+			return changes, h.eng.AwaitCommit(ctx, CommitPoint{Position: marker.position})
+		}
+	}
+}
+
+// awaitTransaction waits until a transaction after v has ended, and returns the last chunk of the log.
+func (v *Version) awaitTransaction(ctx context.Context) (last historyChunk, err error) {
+	h := v.history
+	for {
+		if err := ctx.Err(); err != nil {
+			return last, err
+		}
+		var ended chan struct{}
+		h.stripe.inspect(func() {
+			err = v.check()
+			last = h.last()
+			if h.committedEnd() > v.offset {
+				return
+			}
+			if h.ended == nil {
+				h.ended = make(chan struct{})
+			}
+			ended = h.ended
+		})
+		if err != nil || ended == nil {
+			return last, err
+		}
+
+		select {
+		case <-ended:
+		case <-ctx.Done():
+		case <-h.eng.Done():
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package table
+
+import (
+	"bytes"
+	"context"
+	"iter"
+	"unsafe"
+
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// A Change is a record before and after a transaction.
+type Change[K, V any] struct {
+	Key K  // the key of the record
+	Old *V // nil if the record was inserted
+	New *V // nil if the record was removed, or has expired
+}
+
+// Changes returns an iterator over the transactions that change the table's records. It first calls load, unless that is
+// nil, with a snapshot of the table, which is valid until load returns. It then yields each later transaction once it is
+// as durable as for a read, in order and without a gap. A single write is a transaction too.
+//
+// A batch has one change for each record whose encoded value differs after the transaction, and is never empty. A new
+// TTL is therefore not a change. An expired record is reported when it is deleted or replaced.
+//
+// Writers never wait for load or for the loop body, both of which may write to the table. If the consumer falls too far
+// behind, or the table is replaced as a whole, the loop ends with [ErrHistoryLost]; call Changes again to start over.
+// Every other error ends the loop too: that of load, as it is, that of ctx, and a record that cannot be decoded.
+//
+// Changes works in the same stores as [NewSnapshot].
+func (t *Table[K, V]) Changes(ctx context.Context, load func(*Table[K, V]) error) iter.Seq2[[]Change[K, V], error] {
+	return func(yield func([]Change[K, V], error) bool) {
+		loadTyped := func(h handle) error {
+			if load == nil {
+				return nil
+			}
+			return load(&Table[K, V]{h, t.codec})
+		}
+		err := t.handle.watch(ctx, loadTyped, func(changes []storage.Change) (more bool, err error) {
+			batch := make([]Change[K, V], len(changes))
+			for i := range changes {
+				if err := decodeChange(t, &changes[i], &batch[i]); err != nil {
+					return false, err
+				}
+			}
+			return yield(batch, nil), nil
+		})
+		if err != nil {
+			yield(nil, err)
+		}
+	}
+}
+
+// decodeChange decodes c into out, which must be zero.
+func decodeChange[K, V any](t *Table[K, V], c *storage.Change, out *Change[K, V]) (err error) {
+	if err := t.handle.decodeKey(c.Key, unsafe.Pointer(&out.Key)); err != nil {
+		return err
+	}
+	if out.Old, err = decodeOptional(t.codec, c.Old); err != nil {
+		return err
+	}
+	out.New, err = decodeOptional(t.codec, c.New)
+	return err
+}
+
+// decodeOptional returns the record that is encoded in b, or nil if b is nil.
+func decodeOptional[V any](c recordCodec[V], b []byte) (*V, error) {
+	if b == nil {
+		return nil, nil
+	}
+	if c.custom != nil { // other readers share b, and the codec might decode it in place
+		b = bytes.Clone(b)
+	}
+	record, err := decode(c, b)
+	return &record, err
+}
+
+// watch calls load with a snapshot, and then deliver with each later transaction, until that fails or returns false.
+func (h handle) watch(
+	ctx context.Context, load func(handle) error, deliver func([]storage.Change) (more bool, err error),
+) error {
+	const op = "changes"
+	id, err := h.locate()
+	if err != nil {
+		return h.wrap(op, err)
+	}
+	snapshot, feed, err := storage.NewFeed(ctx, id.engine, h.storage, id.db)
+	if err != nil {
+		return h.wrap(op, err)
+	}
+	defer feed.Close()
+	defer snapshot.Close() // in case load panics
+
+	if err := load(handle{h.table, h.target, snapshot}); err != nil {
+		return err
+	}
+	snapshot.Close()
+
+	for {
+		changes, err := feed.Next(ctx)
+		if err != nil {
+			return h.wrap(op, explainHistory(err))
+		}
+		if more, err := deliver(changes); !more {
+			return h.wrap(op, err)
+		}
+	}
+}

@@ -1,0 +1,228 @@
+package storage
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/ds/hash"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
+)
+
+// This file runs a step that only reads on an earlier version of a table in this process. That version does not change,
+// so the step is atomic although it holds no lock between its reads.
+
+// A Snapshot is a table at one moment. It is safe for concurrent use.
+type Snapshot struct {
+	records, order *engine.Version
+	time           int64 // with which TTLs are compared, in Unix milliseconds
+
+	header atomic.Pointer[header] // nil until a step has read it
+}
+
+// NewSnapshots returns snapshots of tables, which are in e, at the same moment. The table at each index is in the
+// database at that index of dbs. The caller must close each snapshot.
+func NewSnapshots(ctx context.Context, e *engine.Engine, tables []*Table, dbs []int) ([]Snapshot, error) {
+	keys := make([]engine.Key, 0, 2*len(tables))
+	omitUnsynced := true
+	for i, t := range tables {
+		keys = append(keys, t.records.In(dbs[i]), t.order.In(dbs[i]))
+		omitUnsynced = omitUnsynced && t.readCommitted
+	}
+	versions, now, err := pin(ctx, e, keys, omitUnsynced)
+	if err != nil {
+		return nil, err
+	}
+	all := make([]Snapshot, len(tables))
+	for i := range all {
+		all[i].init(versions[2*i:], now)
+	}
+	return all, nil
+}
+
+// pin returns the versions of keys, and their time.
+func pin(
+	ctx context.Context, e *engine.Engine, keys []engine.Key, omitUnsynced bool,
+) (_ []engine.Version, now int64, _ error) {
+	if err := runner.Admit(ctx, e, runner.ReadOnly); err != nil {
+		return nil, 0, err
+	}
+	versions, err := e.Pin(ctx, keys, omitUnsynced)
+	if err != nil {
+		return nil, 0, err
+	}
+
+	// With an earlier time, a record that was reclaimed in between would be missing before it has expired.
+	return versions, e.WallMillis(), nil
+}
+
+func (s *Snapshot) init(versions []engine.Version, now int64) {
+	s.records = &versions[recordsKey]
+	s.order = &versions[orderKey]
+	s.time = now
+}
+
+// Close releases the history that s needs. Later steps fail with engine.ErrTxDone.
+func (s *Snapshot) Close() {
+	s.records.Close()
+	s.order.Close()
+}
+
+// IsHistoryLost reports whether err means that a snapshot or a feed can no longer be read.
+func IsHistoryLost(err error) bool {
+	return errors.Is(err, engine.ErrHistoryExceeded) || errors.Is(err, engine.ErrHistoryReplaced)
+}
+
+// SetReadCommitted makes the Stale steps that run at target outside a transaction avoid waiting for other transactions,
+// and for their durability. It must be called before t is used.
+func (t *Table) SetReadCommitted(target *command.Target) {
+	t.readCommitted = true
+	if target.Remote == nil {
+		target.Engine.KeepUnsynced([]engine.Key{t.records.In(target.DB), t.order.In(target.DB)})
+	}
+}
+
+// runCommitted runs a step that only reads on the latest committed and durable data.
+func (tx *Tx) runCommitted(ctx context.Context, step func() error) error {
+	e := tx.target.Engine
+	if err := runner.Admit(ctx, e, runner.ReadOnly); err != nil {
+		return err
+	}
+	call := e.StartCall()
+	defer call.StopKeys(tx.keys[:])
+
+	locked, err := e.TryRead(tx.keys[:])
+	if err != nil {
+		return err
+	}
+	if locked != nil {
+		locked.Guard(func() { err = tx.runLocked(locked, step) })
+		locked.Commit()
+		return command.WithKeys(err, tx.keys[:]...)
+	}
+
+	versions, now, err := pin(ctx, e, tx.keys[:], true)
+	if err != nil {
+		return command.WithKeys(err, tx.keys[:]...)
+	}
+	s := new(Snapshot)
+	s.init(versions, now)
+	defer s.Close()
+	err = tx.runSnapshot(ctx, s, step)
+	if !IsHistoryLost(err) {
+		return command.WithKeys(err, tx.keys[:]...)
+	}
+
+	// A read outside a snapshot must not fail for its history, so it waits as it would without the option.
+	s.Close()
+	return tx.runLocal(ctx, Stale, step)
+}
+
+func (tx *Tx) runSnapshot(ctx context.Context, s *Snapshot, step func() error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	p := &tx.past
+	p.tx = tx
+	p.ctx = ctx
+	p.snapshot = s
+	p.buf = p.buf[:0]
+	tx.source = p
+	tx.time = s.time
+	return tx.try(step)
+}
+
+// ReadSnapshot reports whether the last step has read a snapshot, which may be older than the table.
+func (tx *Tx) ReadSnapshot() bool { return tx.source == &tx.past }
+
+// A snapshotSource serves the reads of a step from a snapshot. After a failure its results are empty.
+type snapshotSource struct {
+	tx       *Tx
+	ctx      context.Context // of the step
+	snapshot *Snapshot
+	buf      []byte // the memory of the results
+}
+
+// release drops the references to the call and the snapshot, so that a pooled Tx does not keep them alive.
+func (p *snapshotSource) release() {
+	p.ctx = nil
+	p.snapshot = nil
+	if cap(p.buf) > maxPooledBytes*8 { // enough for a batch of a scan
+		p.buf = nil
+	}
+}
+
+func (p *snapshotSource) header() header {
+	if h := p.snapshot.header.Load(); h != nil {
+		return *h
+	}
+	var firstTwo [2][]byte
+	copy(firstTwo[:], p.members(nil, Span{High: MaxSection.Append(nil), Limit: len(firstTwo)}))
+	h := readHeader(p, firstTwo[0], firstTwo[1])
+	if p.tx.err == nil {
+		h.schema = bytes.Clone(h.schema)
+		p.snapshot.header.Store(&h)
+	}
+	return h
+}
+
+func (p *snapshotSource) field(name []byte) []byte {
+	if p.tx.err != nil {
+		return nil
+	}
+	values, err := p.snapshot.records.Fields(p.ctx, make([][]byte, 0, 1), [][]byte{name}, &p.buf)
+	if err != nil {
+		p.tx.fail(err)
+		return nil
+	}
+	return values[0]
+}
+
+// eachRecord implements [Tx.EachRecord]. It reads many records with each acquisition of the lock.
+func (p *snapshotSource) eachRecord(members [][]byte, f func(position []byte, r *Record) bool) {
+	tx := p.tx
+	var fields, values [4 * hash.MaxPrefetch][]byte
+	for used := len(p.buf); len(members) > 0; p.buf = p.buf[:used] {
+		found, err := p.snapshot.records.Fields(p.ctx, values[:0], tx.recordFields(members, fields[:]), &p.buf)
+		if err != nil {
+			tx.fail(err)
+			return
+		}
+		if !tx.yieldRecords(members, found, f) {
+			return
+		}
+		members = members[len(found):]
+	}
+}
+
+func (p *snapshotSource) numFields() int64 {
+	n, err := p.snapshot.records.NumFields(p.ctx)
+	p.tx.fail(err)
+	return n
+}
+
+func (p *snapshotSource) members(dst [][]byte, s Span) [][]byte {
+	if p.tx.err != nil {
+		return dst
+	}
+	r := engine.LexRange{Low: s.Low, High: s.High, Reverse: s.Reverse, Limit: s.Limit}
+	found, err := p.snapshot.order.Members(p.ctx, dst, r, &p.buf)
+	if err != nil {
+		p.tx.fail(err)
+		return dst
+	}
+	return found
+}
+
+func (p *snapshotSource) count(low, high []byte) int64 {
+	n, err := p.snapshot.order.Count(p.ctx, low, high)
+	p.tx.fail(err)
+	return n
+}
+
+func (p *snapshotSource) now() int64 { return p.snapshot.time }
+
+func (p *snapshotSource) expired(deadline int64) bool { return deadline <= p.snapshot.time }
