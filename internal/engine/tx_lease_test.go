@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -223,4 +224,117 @@ func TestBlockedReadIsServedDuringView(t *testing.T) {
 	served := !e.Cancel(w)
 	require.NoError(t, errOf(view.Rollback()))
 	require.True(t, served)
+}
+
+// holdKeys reserves keys for d, as an Update that takes that long does.
+func holdKeys(t *testing.T, e *Engine, d time.Duration, keys ...Key) {
+	l, _ := e.Lease(t.Context())
+	defer l.End()
+	require.NoError(t, l.Begin(keys, false))
+	time.Sleep(d)
+	_, err := l.Commit()
+	require.NoError(t, err)
+}
+
+func TestCommandWaitsOnlyForHolder(t *testing.T) {
+	const hold = 4 * time.Millisecond
+	for _, keys := range [][]Key{{key("a")}, {key("a"), key("b")}} {
+		synctest.Test(t, func(t *testing.T) {
+			e := newEngine(t, Options{})
+			var wg sync.WaitGroup
+			for range 20 {
+				wg.Go(func() { holdKeys(t, e, hold, keys...) })
+				synctest.Wait()
+			}
+			for range 10 {
+				time.Sleep(time.Millisecond)
+				start := time.Now()
+				var commands sync.WaitGroup
+				for range 3 {
+					commands.Go(func() { e.Begin(keys, false, false).Commit() })
+				}
+				commands.Wait()
+				require.LessOrEqual(t, time.Since(start), hold)
+			}
+			wg.Wait()
+		})
+	}
+}
+
+// A command also waits in the queue of a key that is free, if it needs another one that is not.
+func TestBlockedCommandDoesNotDelayOlderLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEngine(t, Options{})
+		var wg sync.WaitGroup
+		wg.Go(func() { holdKeys(t, e, time.Hour, key("slow")) })
+		wg.Go(func() { holdKeys(t, e, time.Millisecond, key("a")) })
+		synctest.Wait()
+		wg.Go(func() {
+			start := time.Now()
+			holdKeys(t, e, 0, key("a"))
+			require.Equal(t, time.Millisecond, time.Since(start))
+		})
+		synctest.Wait()
+		wg.Go(func() { e.Begin([]Key{key("a"), key("slow")}, false, false).Commit() })
+		wg.Wait()
+	})
+}
+
+func TestLargeRollbackUnlocksStripes(t *testing.T) {
+	// fill logs many undo records. Their rollback starts a command on another key of the stripe, and yields to it.
+	fill := func(tx *Tx, overlapped *bool) {
+		done := make(chan struct{})
+		require.NoError(t, tx.PutString(key("k"), nil, 0))
+		for i := range 1000 * undoBatch {
+			tx.onUndo(func() {
+				if i%(undoBatch/2) == 0 && !*overlapped {
+					select {
+					case <-done:
+						*overlapped = true
+					case <-time.After(2 * time.Millisecond): // a mutex is handed to a waiter after a millisecond
+					}
+				}
+			})
+		}
+		e := tx.eng
+		tx.onUndo(func() {
+			go func() {
+				e.BeginKey(key("other")).Commit()
+				close(done)
+			}()
+		})
+	}
+
+	t.Run("Update", func(t *testing.T) {
+		e := newEngine(t, Options{Stripes: 1})
+		l, _ := e.Lease(t.Context())
+		defer l.End()
+		require.NoError(t, l.Begin(nil, false))
+		tx, err := l.Enter(t.Context(), []Key{key("k")}, false)
+		require.NoError(t, err)
+		var overlapped bool
+		fill(tx, &overlapped)
+		l.Leave()
+		_, err = l.Rollback()
+		require.NoError(t, err)
+		require.True(t, overlapped)
+		require.False(t, exists(t, e, key("k")))
+		checkAccounts(t, e)
+	})
+
+	t.Run("slow script", func(t *testing.T) {
+		e := newEngine(t, Options{Stripes: 1})
+		tx := e.Begin([]Key{key("k")}, false, true)
+		long, err := tx.BeginLong()
+		require.NoError(t, err)
+		long.Enter(nil)
+		var overlapped bool
+		fill(tx, &overlapped)
+		long.Leave()
+		long.End()
+		tx.Rollback()
+		require.True(t, overlapped)
+		require.False(t, exists(t, e, key("k")))
+		checkAccounts(t, e)
+	})
 }

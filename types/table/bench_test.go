@@ -74,6 +74,14 @@ func frequentCalls(t testing.TB, n int) ([]account, []frequentCall) {
 			}
 			return err
 		}},
+		{"GetInNewSnapshot", perRecord + 12, func(a *account) error {
+			snap, err := table.NewSnapshot(ctx, accounts)
+			if err == nil {
+				_, _, err = accounts.At(snap).Get(ctx, a.ID)
+			}
+			snap.Close()
+			return err
+		}},
 		{"Set", perRecord, func(a *account) error { return accounts.Set(ctx, a.ID, *a) }},
 		{"RemoveAndInsert", perRecord, func(a *account) error {
 			if _, err := accounts.Remove(ctx, a.ID); err != nil {
@@ -109,4 +117,60 @@ func BenchmarkTable(b *testing.B) {
 			}
 		})
 	}
+}
+
+// BenchmarkHistory compares calls with and without a snapshot, since which a tenth of the records have changed.
+func BenchmarkHistory(b *testing.B) {
+	ctx := b.Context()
+	n := testenv.Short(100_000, 1000)
+	accounts, err := table.Open[int, account](ctx, newStore(b, store.Options{}), "accounts", accountOwners)
+	require.NoError(b, err)
+	version := 0
+	set := func(key int) {
+		version++
+		if err := accounts.Set(ctx, key, newAccount(version)); err != nil {
+			b.Fatal(err)
+		}
+	}
+	for key := range n {
+		set(key)
+	}
+	snap, err := table.NewSnapshot(ctx, accounts)
+	require.NoError(b, err)
+	for key := 0; key < n; key += 10 {
+		set(key)
+	}
+
+	scan := func(t *table.Table[int, account]) func(*testing.B) {
+		return func(b *testing.B) {
+			for b.Loop() {
+				for _, err := range t.Range(ctx, accountOwners) {
+					if err != nil {
+						b.Fatal(err)
+					}
+				}
+			}
+		}
+	}
+	b.Run("Scan/current", scan(accounts))
+	b.Run("Scan/snapshot", scan(accounts.At(snap)))
+	snap.Close()
+
+	b.Run("Set/alone", func(b *testing.B) {
+		for b.Loop() {
+			set(version % n)
+		}
+	})
+	b.Run("Set/snapshot", func(b *testing.B) {
+		var snap *table.Snapshot
+		for i := 0; b.Loop(); i++ {
+			if i%10_000 == 0 { // stay within the budget
+				snap.Close()
+				snap, err = table.NewSnapshot(ctx, accounts)
+				require.NoError(b, err)
+			}
+			set(version % n)
+		}
+		snap.Close()
+	})
 }

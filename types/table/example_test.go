@@ -138,3 +138,47 @@ func ExampleTable_In() {
 	// true
 	// 0 <nil>
 }
+
+func ExampleNewSnapshot() {
+	ctx := context.Background()
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	users := exampleUsers(ctx, s)
+
+	snap, err := table.NewSnapshot(ctx, users)
+	must(err)
+	defer snap.Close()
+	_, err = users.RemoveRange(ctx, byTeam.Prefix("core"))
+	must(err)
+
+	before, err := users.At(snap).Len(ctx)
+	must(err)
+	now, err := users.Len(ctx)
+	must(err)
+	fmt.Println(before, now)
+	// Output: 3 1
+}
+
+func ExampleTable_Changes() {
+	ctx := context.Background()
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	users := exampleUsers(ctx, s)
+
+	load := func(snapshot *table.Table[int64, User]) error {
+		// Another goroutine could make this write. The snapshot lacks it, so the loop receives it.
+		must(users.Set(ctx, 4, User{Name: "Edsger", Email: "edsger@example.com"}))
+
+		n, err := snapshot.Len(ctx)
+		fmt.Println(n, "users")
+		return err
+	}
+	for changes, err := range users.Changes(ctx, load) {
+		must(err)
+		fmt.Println(changes[0].Key, changes[0].Old, changes[0].New.Name)
+		break
+	}
+	// Output:
+	// 3 users
+	// 4 <nil> Edsger
+}

@@ -446,14 +446,41 @@ func TestNoOpPutDoesNotCompact(t *testing.T) {
 		d.Delete(key(i), Hash(key(i)))
 	}
 	before := d.heap.Reserved()
-	for range 200 {
+	for range 1000 {
 		d.Put(key(n-1), Hash(key(n-1)), nil)
 	}
 	require.Equal(t, before, d.heap.Reserved())
-	for i := range 200 {
+	for i := range 1000 {
 		d.Put(key(n+i), Hash(key(n+i)), nil)
 	}
 	require.Less(t, d.heap.Reserved(), before)
+}
+
+func TestCompactionIsPaced(t *testing.T) {
+	moved := 0
+	d := Dict{Layout: Layout{Moved: func(_, _ slab.Ref) { moved++ }}}
+	key := func(i int) []byte { return fmt.Appendf(nil, "member-%0100d", i) }
+	for i := range 200_000 {
+		d.Put(key(i), Hash(key(i)), nil)
+	}
+	order := rand.New(rand.NewPCG(1, 1)).Perm(200_000)
+	deleteNext := func() {
+		d.Delete(key(order[0]), Hash(key(order[0])))
+		order = order[1:]
+	}
+	for !d.heap.Compacting() {
+		deleteNext()
+	}
+
+	const batch = 256
+	for range batch {
+		deleteNext()
+	}
+	require.Less(t, moved, 2*compactionRatio*batch)
+	for range d.Len() / (compactionRatio / 2) {
+		deleteNext()
+	}
+	require.False(t, d.heap.Compacting(), "expected the compaction to end")
 }
 
 // TestInsertTagsInOrder fills an index in the scan order of a dict with 8 million keys, so that all tags share a

@@ -215,6 +215,8 @@ type model struct {
 	records map[value]modelRecord
 	lastID  int64 // the last key that Add has returned
 	serial  int   // makes the keys and emails of bulk loads distinct
+
+	replacements int // the number of times that the table has been dropped or restored
 }
 
 type modelRecord struct {
@@ -224,7 +226,11 @@ type modelRecord struct {
 
 func newModel() *model { return &model{records: map[value]modelRecord{}} }
 
-func (m *model) clone() *model { return &model{maps.Clone(m.records), m.lastID, m.serial} }
+func (m *model) clone() *model {
+	c := *m
+	c.records = maps.Clone(m.records)
+	return &c
+}
 
 func (m *model) has(key value) bool {
 	_, ok := m.records[key]

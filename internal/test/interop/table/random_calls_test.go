@@ -189,6 +189,7 @@ func (c *caller[K]) write(ctx context.Context) error {
 	}
 	clear(c.model.records)
 	c.model.lastID = 0
+	c.model.replacements++
 	return c.table.Drop(ctx)
 }
 
