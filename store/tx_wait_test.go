@@ -71,6 +71,8 @@ func duration(t *testing.T, f func() error) time.Duration {
 
 func errorOf[T any](_ T, err error) error { return err }
 
+// TestWaiterOutlastsOnlyEarlierTransactions makes a call while one transaction runs and two wait. Only another
+// transaction has to wait for all three.
 func TestWaiterOutlastsOnlyEarlierTransactions(t *testing.T) {
 	for name, call := range map[string]func(ctx context.Context, s *store.Store) error{
 		"command":  func(ctx context.Context, s *store.Store) error { return errorOf(types.NewCounter(s, "a").Incr(ctx)) },
@@ -86,7 +88,11 @@ func TestWaiterOutlastsOnlyEarlierTransactions(t *testing.T) {
 				for range 3 {
 					repeat(func() error { return incrFor(s, slowTx, "a") })
 				}
-				require.Equal(t, 3*slowTx, duration(t, func() error { return call(t.Context(), s) }))
+				want := slowTx
+				if name == "update" || name == "unlisted key" {
+					want = 3 * slowTx
+				}
+				require.Equal(t, want, duration(t, func() error { return call(t.Context(), s) }))
 			})
 		})
 	}

@@ -178,7 +178,7 @@
 // # Histories
 //
 // The keys of a table can be read as they were at an earlier moment ([Engine.Pin]), without waiting for leases, and their
-// later commits can be followed ([Version.Next]). The comment of the type history has the design and its invariants.
+// later commits can be followed ([Version.Follow]). The comment of the type history has the design and its invariants.
 //
 // # Files
 //

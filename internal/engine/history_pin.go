@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 )
 
-// This file opens and closes the readers of histories, and delivers commits to them.
+// This file opens and closes the readers of histories.
 
 // Errors of a Version whose history is lost.
 var (
@@ -18,7 +18,7 @@ var (
 )
 
 // A Version is the state of a table's hash or sorted set at one moment. Its methods fail with ErrTxDone after Close.
-// They are safe for concurrent use, except for Next.
+// They are safe for concurrent use.
 type Version struct {
 	history *history
 	offset  int64
@@ -209,75 +209,4 @@ func (v *Version) explain(err error) error {
 	}
 	v.history.stripe.inspect(func() { err = cmp.Or(v.check(), err) })
 	return err
-}
-
-// Next waits for the next commit that changes the key, and until it is durable. It then advances v past that commit,
-// and returns its changes in their order. The caller must not modify their bytes.
-func (v *Version) Next(ctx context.Context) ([]Change, error) {
-	h := v.history
-	for {
-		last, err := v.awaitTransaction(ctx)
-		if err != nil {
-			return nil, err
-		}
-		var changes []Change
-		var marker historyEntry
-		next, err := h.eachEntry(v.offset, last, func(x *historyEntry) bool {
-			if x.kind != changeEntry {
-				marker = *x
-				return false
-			}
-			changes = append(changes, x.Change)
-			return true
-		})
-		if err != nil {
-			return nil, v.explain(err)
-		}
-
-		h.stripe.inspect(func() {
-			if err = v.check(); err == nil {
-				h.addPin(next, 1)
-				h.addPin(v.offset, -1)
-				v.offset = next
-				h.trim()
-			}
-		})
-		if err != nil {
-			return nil, err
-		}
-		if marker.kind == commitMarker && len(changes) > 0 {
-			return changes, h.eng.AwaitCommit(ctx, CommitPoint{Position: marker.position})
-		}
-	}
-}
-
-// awaitTransaction waits until a transaction after v has ended, and returns the last chunk of the log.
-func (v *Version) awaitTransaction(ctx context.Context) (last historyChunk, err error) {
-	h := v.history
-	for {
-		if err := ctx.Err(); err != nil {
-			return last, err
-		}
-		var ended chan struct{}
-		h.stripe.inspect(func() {
-			err = v.check()
-			last = h.last()
-			if h.committedEnd() > v.offset {
-				return
-			}
-			if h.ended == nil {
-				h.ended = make(chan struct{})
-			}
-			ended = h.ended
-		})
-		if err != nil || ended == nil {
-			return last, err
-		}
-
-		select {
-		case <-ended:
-		case <-ctx.Done():
-		case <-h.eng.Done():
-		}
-	}
 }

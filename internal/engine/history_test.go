@@ -234,3 +234,32 @@ func TestPinRejectsKeysOutsidePartialCopy(t *testing.T) {
 	_, err := e.Pin(t.Context(), tableKeys, false)
 	require.ErrorIs(t, err, ErrKeyNotReplicated)
 }
+
+func TestCursorReadsBacklogWithoutLock(t *testing.T) {
+	const commits = 5000
+	e := newEngine(t, Options{Stripes: 1})
+	versions := pinTable(t, e)
+	versions[1].Close()
+	defer versions[0].Close()
+	for i := range commits {
+		change(t, e, func(tx *Tx) error {
+			putElement(t, tx, element(i), element(i))
+			return nil
+		})
+	}
+
+	cursor := versions[0].Follow()
+	read := func(first, end int) {
+		for i := first; i < end; i++ {
+			changes, err := cursor.Next(t.Context())
+			if err != nil || len(changes) != 1 || !bytes.Equal(changes[0].New, element(i)) {
+				t.Fatalf("commit %d: got %q, %v", i, changes, err)
+			}
+		}
+	}
+	read(0, 1)
+	retained := e.HistoryMemory()
+	e.all[0].inspect(func() { read(1, commits*3/4) })
+	read(commits*3/4, commits)
+	require.Less(t, e.HistoryMemory(), retained/2, "expected the cursor to release what it has read")
+}

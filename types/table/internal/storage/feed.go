@@ -11,6 +11,7 @@ import (
 // A Feed delivers the transactions that change the records of a table. It is not safe for concurrent use.
 type Feed struct {
 	records *engine.Version
+	commits engine.Cursor
 
 	// The consumer knows the records that were live in the snapshot, and those that the feed has delivered since. The
 	// latter can have an expiration time before start too, as on a replica that lags.
@@ -30,7 +31,8 @@ func NewFeed(ctx context.Context, e *engine.Engine, t *Table, db int) (*Snapshot
 	}
 	s := new(Snapshot)
 	s.init(versions, now)
-	return s, &Feed{records: &versions[2], start: now, deliveredEarly: map[string]bool{}}, nil
+	records := &versions[2]
+	return s, &Feed{records: records, commits: records.Follow(), start: now, deliveredEarly: map[string]bool{}}, nil
 }
 
 // Close releases the history that f needs.
@@ -40,7 +42,7 @@ func (f *Feed) Close() { f.records.Close() }
 // The caller must not modify their bytes.
 func (f *Feed) Next(ctx context.Context) ([]Change, error) {
 	for {
-		fields, err := f.records.Next(ctx)
+		fields, err := f.commits.Next(ctx)
 		if err != nil {
 			return nil, err
 		}
