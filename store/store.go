@@ -50,7 +50,8 @@ type Options struct {
 	MaxScriptMemory int64
 	// MaxTableHistory limits the bytes of the changes that the store retains for the snapshots, Changes loops and
 	// committed reads of all tables (package types/table). They do not count toward MaxMemory. Beyond the limit, the
-	// reader that is furthest behind fails with table.ErrHistoryLost; no write fails or waits. The default is 64 MiB.
+	// reader that is furthest behind fails with table.ErrHistoryLost; no write fails or waits. The default, also for a
+	// negative value, is 64 MiB.
 	MaxTableHistory int64
 	// Clock replaces the system clock, for tests. The default is the system clock.
 	//

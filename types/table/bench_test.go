@@ -74,7 +74,7 @@ func frequentCalls(t testing.TB, n int) ([]account, []frequentCall) {
 			}
 			return err
 		}},
-		{"GetInNewSnapshot", perRecord + 12, func(a *account) error {
+		{"GetInNewSnapshot", perRecord + 13, func(a *account) error {
 			snap, err := table.NewSnapshot(ctx, accounts)
 			if err == nil {
 				_, _, err = accounts.At(snap).Get(ctx, a.ID)

@@ -29,8 +29,9 @@ type Options[V any] struct {
 
 	// ReadCommitted lets reads outside a transaction return the last committed and durable records at once, instead of
 	// waiting for an open Update or for the fsync of a write. A read during an Update then returns the record from before
-	// it, and misses one that has expired even if that Update renews it. Reads on a server never wait for an Update, so
-	// the option makes no difference there. The default is false.
+	// it, and misses one that has expired even if that Update renews it. Such a read costs as much as in a snapshot; see
+	// [Table.At]. Reads on a server never wait for an Update, so the option makes no difference there. The default is
+	// false.
 	ReadCommitted bool
 }
 

@@ -64,8 +64,8 @@ func NewSnapshot(ctx context.Context, tables ...AnyTable) (*Snapshot, error) {
 		h := t.untypedHandle()
 		id, err := h.locate()
 		if err == nil && i > 0 && id.engine != s.tables[0].engine {
-			err = errorf(errors.ErrUnsupported, "it is in another store or shard than the table %.100q; "+
-				"on a cluster, give both an Options.Prefix with the same hash tag", tables[0].untypedHandle().name)
+			err = errorf(errors.ErrUnsupported, "it is in another store or shard than the table %.100q; open both in one "+
+				"store and, on a cluster, with the same hash tag in Options.Prefix", tables[0].untypedHandle().name)
 		}
 		if err != nil {
 			return nil, h.wrap("snapshot", err)
@@ -102,7 +102,7 @@ func (h handle) locate() (tableID, error) {
 }
 
 // Close releases the changes that the store retains for s. Later reads fail with store.ErrTxDone. Close may be called
-// more than once, and on a nil snapshot.
+// more than once, and on a nil snapshot. The garbage collector eventually closes a snapshot that is unreachable.
 func (s *Snapshot) Close() {
 	if s == nil {
 		return
@@ -112,18 +112,18 @@ func (s *Snapshot) Close() {
 	}
 }
 
-// At returns a copy of t that reads s. Its writes fail with store.ErrReadOnly, and all its calls fail with
-// store.ErrOptions if s lacks the table. An index that was not up to date at the snapshot's moment causes
-// [ErrIndexNotReady].
+// At returns a copy of t that reads s, instead of any transaction or snapshot that t is in. Its writes fail with
+// store.ErrReadOnly, and all its calls fail with store.ErrOptions if s lacks the table. An index that was not up to date
+// at the snapshot's moment causes [ErrIndexNotReady].
 //
-// Count and Len also take time in proportion to the number of changes since that moment, and so does a query for the
-// entries that were added to its range meanwhile.
+// Count and Len also take time in proportion to the number of changes since that moment. Other queries take time to skip
+// the entries that have been added to their range.
 func (t *Table[K, V]) At(s *Snapshot) *Table[K, V] { return &Table[K, V]{t.handle.at(s), t.codec} }
 
 // noSnapshot is the snapshot of a handle for which At has not found the table.
 var noSnapshot = new(storage.Snapshot)
 
-var errNotInSnapshot = errorf(store.ErrOptions, "the table was not passed to NewSnapshot")
+var errNotInSnapshot = errorf(store.ErrOptions, "the snapshot is nil, or the table was not passed to NewSnapshot")
 
 // at is not inlined for the same reason as in.
 //
@@ -158,7 +158,7 @@ func explainHistory(err error) error {
 	switch {
 	case errors.Is(err, engine.ErrHistoryExceeded):
 		return errorf(ErrHistoryLost, "the changes since the reader began exceed store.Options.MaxTableHistory; "+
-			"start again, and read faster or raise the limit")
+			"start again, and raise the limit if readers must outlast bulk writes or the build of an index")
 	case errors.Is(err, engine.ErrHistoryReplaced):
 		return errorf(ErrHistoryLost, "the table has been replaced since the reader began, "+
 			"as by Drop, Flush, Restore or a full sync; start again")

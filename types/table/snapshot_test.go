@@ -317,8 +317,26 @@ func TestBudgetEndsOldestReader(t *testing.T) {
 
 		snap.Close()
 		pass(time.Minute)
-		require.Less(t, s.Stats().TableHistory, int64(budget/100), "expected the lost changes to be freed")
+		require.Zero(t, s.Stats().TableHistory, "expected the lost snapshot to retain nothing")
+		require.ErrorIs(t, errorOf2(forgotten.Get(t.Context(), 1)), table.ErrHistoryLost)
 	})
+}
+
+func TestUnreachableSnapshotIsClosed(t *testing.T) {
+	s := newStore(t, store.Options{})
+	u := open(t, s)
+	snap, err := table.NewSnapshot(t.Context(), u)
+	require.NoError(t, err)
+	old := u.At(snap)
+	fill(t, u, 1)
+	for range 3 {
+		runtime.GC()
+		require.Empty(t, keys(t, old, old.ByKey()), "expected the result of At to keep the snapshot open")
+	}
+	require.Eventually(t, func() bool {
+		runtime.GC()
+		return s.Stats().TableHistory == 0
+	}, testenv.HangTimeout, time.Millisecond)
 }
 
 func TestReadersWaitForUpdateBeyondBudget(t *testing.T) {

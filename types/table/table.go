@@ -26,7 +26,7 @@ type Table[K, V any] struct {
 }
 
 // In returns a copy of t whose calls run in the transaction tx. Pass [Table.Keys] to Update or View, so that the
-// transaction's function need not run again.
+// transaction's function need not run again. The copy does not read any snapshot that t is in.
 func (t *Table[K, V]) In(tx store.DB) *Table[K, V] {
 	return &Table[K, V]{t.handle.in(tx), t.codec}
 }

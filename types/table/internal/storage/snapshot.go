@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"runtime"
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/command"
@@ -20,7 +21,9 @@ type Snapshot struct {
 	records, order *engine.Version
 	time           int64 // with which TTLs are compared, in Unix milliseconds
 
-	header atomic.Pointer[header] // nil until a step has read it
+	header  atomic.Pointer[header] // nil until a step has read it
+	lost    atomic.Pointer[error]  // nil until a step has found that a history is lost
+	cleanup runtime.Cleanup        // closes the versions if the snapshot is forgotten
 }
 
 // NewSnapshots returns snapshots of tables, which are in e, at the same moment. The table at each index is in the
@@ -38,9 +41,17 @@ func NewSnapshots(ctx context.Context, e *engine.Engine, tables []*Table, dbs []
 	}
 	all := make([]Snapshot, len(tables))
 	for i := range all {
-		all[i].init(versions[2*i:], now)
+		s := &all[i]
+		s.init(versions[2*i:], now)
+		s.cleanup = runtime.AddCleanup(s, closeVersions, versions[2*i:2*i+2])
 	}
 	return all, nil
+}
+
+func closeVersions(versions []engine.Version) {
+	for i := range versions {
+		versions[i].Close()
+	}
 }
 
 // pin returns the versions of keys, and their time.
@@ -67,6 +78,7 @@ func (s *Snapshot) init(versions []engine.Version, now int64) {
 
 // Close releases the history that s needs. Later steps fail with engine.ErrTxDone.
 func (s *Snapshot) Close() {
+	s.cleanup.Stop()
 	s.records.Close()
 	s.order.Close()
 }
@@ -117,7 +129,6 @@ func (tx *Tx) runCommitted(ctx context.Context, step func() error) error {
 	}
 
 	// A read outside a snapshot must not fail for its history, so it waits as it would without the option.
-	s.Close()
 	return tx.runLocal(ctx, Stale, step)
 }
 
@@ -132,7 +143,18 @@ func (tx *Tx) runSnapshot(ctx context.Context, s *Snapshot, step func() error) e
 	p.buf = p.buf[:0]
 	tx.source = p
 	tx.time = s.time
-	return tx.try(step)
+	err := tx.try(step)
+
+	// The snapshot is of no use without one key, so the store need not retain the history of the other.
+	if IsHistoryLost(err) {
+		cause := err
+		s.lost.CompareAndSwap(nil, &cause)
+		s.Close()
+	}
+	if lost := s.lost.Load(); lost != nil && err == engine.ErrTxDone {
+		return *lost
+	}
+	return err
 }
 
 // ReadSnapshot reports whether the last step has read a snapshot, which may be older than the table.
