@@ -12,7 +12,7 @@ import (
 
 // A history records the changes to one key of a table, so that readers can see an earlier state of it.
 //
-// Writers change the key in place, and append each element's old and new value to a log. A reader pins an offset of
+// Writers change the key in place, and append each changed element with its old value to a log. A reader pins an offset of
 // that log. It reads the current data, and then undoes the changes after its offset (history_read.go):
 //
 //	start     pinned                          begin           end
@@ -43,11 +43,13 @@ type history struct {
 	// The transaction that is changing the key.
 	open      bool
 	opaque    bool
+	omitted   bool  // some of its new values are not in the log; see record
 	reverting bool  // it is being rolled back, so the current data has only some of its changes
 	begin     int64 // the offset of its first change
 
 	pins       []pin            // by offset
 	unsynced   []unsyncedCommit // oldest first
+	followed   bool             // a Cursor may read the log
 	hadReaders bool             // the history and its log must not be reused
 	replacedAt int64            // the offset after the last opaque commit
 	ended      chan struct{}    // closed when a transaction ends; nil unless a reader waits
@@ -85,10 +87,9 @@ func (s *stripe) findHistory(k *Key) *history {
 	return nil
 }
 
-// addHistory returns a new history for k, which must have none.
-func (s *stripe) addHistory(k *Key) *history {
-	h := s.histories.spare
-	s.histories.spare = nil
+// addHistory returns a new history for k, which must have none. It reuses the memory of spare, which may be nil.
+func (s *stripe) addHistory(k *Key, spare *history) *history {
+	h := spare
 	if h == nil {
 		h = &history{stripe: s}
 		h.eng = s.eng
@@ -110,13 +111,12 @@ func (h *history) drop() {
 	s.histories.list = list[:last]
 	s.updateRecording()
 
-	isReusable := !h.hadReaders && h.tailOffset == 0 && h.start.Load() == 0
-	if !isReusable || cap(h.tail) > minChunk {
+	if h.hadReaders {
 		h.discardAll()
 		return
 	}
-	h.charge(-cap(h.tail))
-	h.tail = h.tail[:0]
+	h.reset()
+	h.replacedAt = 0
 	s.histories.spare = h
 }
 
@@ -146,7 +146,8 @@ func (tx *Tx) findRecorder(s *stripe, k *Key) *history {
 		if !mayUnlock && !mayBeUnsynced {
 			return nil
 		}
-		h = s.addHistory(k)
+		h = s.addHistory(k, s.histories.spare)
+		s.histories.spare = nil
 	}
 	tx.openHistory(h)
 	return h
@@ -167,9 +168,36 @@ func (h *history) isOpaque() bool { return h.open && (h.opaque || h.begin < h.st
 
 // record logs a change of the open transaction. A nil value stands for a missing element.
 func (h *history) record(name, old, value []byte) {
-	if !h.isOpaque() {
-		h.appendChange(name, old, value)
+	if h.isOpaque() {
+		return
 	}
+
+	// Only a cursor needs the bytes of a new value, which are half of the log.
+	if len(value) > 0 && !h.mayBeFollowed() {
+		value = present
+		h.omitted = true
+	}
+	h.appendChange(name, old, value)
+}
+
+// mayBeFollowed reports whether a cursor may read the open transaction. A new one can start before an unsynced commit.
+func (h *history) mayBeFollowed() bool { return h.followed || h.stripe.histories.keepsUnsynced }
+
+// recordOmitted logs the final values of the fields that the open transaction has set, for a cursor that has started
+// during it. Other readers ignore these entries, because each follows an earlier change of its field.
+func (h *history) recordOmitted() {
+	ent := h.stripe.lookup(h.key)
+	if ent == nil {
+		return
+	}
+
+	// If this fails, the budget has made the transaction opaque.
+	_, _ = h.eachEntry(h.begin, h.last(), func(x *historyEntry) bool {
+		if value := fieldValue(ent.Hash(), x.Name); value != nil {
+			h.record(x.Name, present, value)
+		}
+		return true
+	})
 }
 
 // recordMember logs that a member has been given a score. If it existed, old is its previous one.
@@ -182,7 +210,7 @@ func (h *history) recordMember(member []byte, score, old float64, existed bool) 
 	}
 }
 
-// present is the value of a member of a sorted set.
+// present is the value of a member of a sorted set, and stands for a value that the log omits.
 var present = []byte{}
 
 // orPresent returns b, the name or the value of an existing element, as a slice that is not nil.
@@ -230,6 +258,7 @@ func (tx *Tx) endHistories(committed bool) {
 		}
 		h.open = false
 		h.opaque = false
+		h.omitted = false
 		h.reverting = false
 		if h.ended != nil {
 			close(h.ended)
@@ -254,6 +283,9 @@ func (tx *Tx) endHistories(committed bool) {
 // commit ends the open transaction in the log.
 func (h *history) commit() {
 	s := h.stripe
+	if h.omitted && h.mayBeFollowed() && !h.isOpaque() {
+		h.recordOmitted()
+	}
 	if h.isOpaque() {
 		h.discardAll()
 		if h.opaque {

@@ -61,7 +61,7 @@ const (
 // The capacity of a tail grows with its log, because the budget cannot reclaim it.
 const (
 	minChunk = 1 << 10
-	maxChunk = 16 << 10
+	maxChunk = maxRetainedBytes
 )
 
 func (l *historyLog) end() int64 { return l.tailOffset + int64(len(l.tail)) }
@@ -77,7 +77,7 @@ func (l *historyLog) appendChange(name, old, value []byte) {
 	tail = appendPart(tail, orPresent(name))
 	tail = appendPart(tail, old)
 	l.tail = appendPart(tail, value)
-	if len(l.tail) > maxChunk {
+	if cap(l.tail) > maxChunk {
 		l.seal()
 	}
 }
@@ -241,6 +241,19 @@ func (l *historyLog) discardAll() {
 	l.tailOffset = l.end() + 1
 	l.tail = nil
 	l.discardBefore(l.tailOffset)
+}
+
+// reset empties the log of a history that has had no reader. Its tail is kept for reuse, but no longer charged.
+func (l *historyLog) reset() {
+	tail := l.tail[:0]
+	if l.tailOffset == 0 && l.start.Load() == 0 {
+		l.charge(-cap(tail))
+	} else {
+		l.discardAll()
+		l.tailOffset = 0
+		l.start.Store(0)
+	}
+	l.tail = tail
 }
 
 // last returns the tail as it is now. Its end is that of the log. The caller must hold the stripe.

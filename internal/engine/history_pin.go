@@ -64,10 +64,17 @@ func (s *stripe) keepUnsynced() {
 	}
 }
 
+// PinOptions configure Pin.
+type PinOptions struct {
+	// OmitUnsynced chooses the moment before the first commit that is not durable, so that Pin rarely waits for one.
+	OmitUnsynced bool
+	// Follow allows calls of [Version.Follow].
+	Follow bool
+}
+
 // Pin returns the committed versions of keys, which belong to tables, at one moment. It waits only for a lease that has
-// made an opaque change, and for durability. If omitUnsynced is set, it usually avoids the latter by choosing the
-// moment before the first commit that is not durable. The caller must close each version. O(1) per key.
-func (e *Engine) Pin(ctx context.Context, keys []Key, omitUnsynced bool) ([]Version, error) {
+// made an opaque change, and for durability. The caller must close each version. O(1) per key.
+func (e *Engine) Pin(ctx context.Context, keys []Key, o PinOptions) ([]Version, error) {
 	var local [8]*stripe
 	set := sortStripes(e.stripesOf(local[:0], keys))
 	lockStripes(set)
@@ -77,7 +84,7 @@ func (e *Engine) Pin(ctx context.Context, keys []Key, omitUnsynced bool) ([]Vers
 		}
 	}
 
-	versions, position, err := e.pinLocked(set, keys, omitUnsynced)
+	versions, position, err := e.pinLocked(set, keys, o)
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +105,7 @@ func (e *Engine) hasOpaqueChange(k Key) bool {
 }
 
 // pinLocked implements Pin, and unlocks set. It also returns the position for which the caller must wait.
-func (e *Engine) pinLocked(set []*stripe, keys []Key, omitUnsynced bool) (_ []Version, position int64, _ error) {
+func (e *Engine) pinLocked(set []*stripe, keys []Key, o PinOptions) (_ []Version, position int64, _ error) {
 	defer unlockStripes(set)
 	if err := e.Err(); err != nil {
 		return nil, 0, err
@@ -113,7 +120,7 @@ func (e *Engine) pinLocked(set []*stripe, keys []Key, omitUnsynced bool) (_ []Ve
 		position = max(position, s.seq)
 	}
 	omitFrom := int64(math.MaxInt64)
-	if omitUnsynced && e.withholds(position) {
+	if o.OmitUnsynced && e.withholds(position) {
 		if first, ok := e.firstUnsynced(keys); ok {
 			omitFrom = first
 			position = 0
@@ -125,7 +132,7 @@ func (e *Engine) pinLocked(set []*stripe, keys []Key, omitUnsynced bool) (_ []Ve
 		s := e.stripe(keys[i].Hash)
 		h := s.findHistory(&keys[i])
 		if h == nil {
-			h = s.addHistory(&keys[i])
+			h = s.addHistory(&keys[i], nil)
 		}
 		v := &versions[i]
 		v.history = h
@@ -134,6 +141,7 @@ func (e *Engine) pinLocked(set []*stripe, keys []Key, omitUnsynced bool) (_ []Ve
 			v.offset = h.unsynced[at].offset
 		}
 		h.hadReaders = true
+		h.followed = h.followed || o.Follow
 		h.addPin(v.offset, 1)
 	}
 	return versions, position, nil

@@ -37,7 +37,7 @@ func putElement(t *testing.T, tx *Tx, name, value []byte) {
 }
 
 func pinTable(t *testing.T, e *Engine) []Version {
-	versions, err := e.Pin(t.Context(), tableKeys, false)
+	versions, err := e.Pin(t.Context(), tableKeys, PinOptions{})
 	require.NoError(t, err)
 	return versions
 }
@@ -231,15 +231,15 @@ func TestScoreEndsVersion(t *testing.T) {
 func TestPinRejectsKeysOutsidePartialCopy(t *testing.T) {
 	e := newEngine(t, Options{})
 	e.SetKeyFilter(func(int, []byte) bool { return false })
-	_, err := e.Pin(t.Context(), tableKeys, false)
+	_, err := e.Pin(t.Context(), tableKeys, PinOptions{})
 	require.ErrorIs(t, err, ErrKeyNotReplicated)
 }
 
 func TestCursorReadsBacklogWithoutLock(t *testing.T) {
-	const commits = 5000
+	const commits = 50_000
 	e := newEngine(t, Options{Stripes: 1})
-	versions := pinTable(t, e)
-	versions[1].Close()
+	versions, err := e.Pin(t.Context(), tableKeys[:1], PinOptions{Follow: true})
+	require.NoError(t, err)
 	defer versions[0].Close()
 	for i := range commits {
 		change(t, e, func(tx *Tx) error {

@@ -123,6 +123,24 @@ func TestChangesAgreesWithLoadOnExpiredRecords(t *testing.T) {
 	})
 }
 
+func TestChangesStartsDuringUpdate(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		u := open(t, s)
+		fill(t, u, 2)
+		var take func() []string
+		require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+			in := u.In(tx)
+			for id := int64(1); id <= 4; id++ {
+				require.NoError(t, in.Set(ctx, id, User{Name: "a"}))
+			}
+			require.NoError(t, errorOf(in.Remove(ctx, 2)))
+			take = watch(t, u)
+			return in.Set(ctx, 3, User{Name: "b"})
+		}, u.Keys()...))
+		require.Equal(t, []string{"1:n0001>a 2:n0002> 3:>b 4:>a"}, take())
+	})
+}
+
 func TestChangesWaitsForFsync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u := openCommitted(t, openSlow(t), "users")
@@ -146,7 +164,7 @@ func TestSlowWatcherFails(t *testing.T) {
 		require.Equal(t, "0:>n0000", describe(changes, err))
 
 		for range 8 {
-			rewrite(t, u, budget/4)
+			rewrite(t, u, budget/8)
 			require.NotContains(t, strings.Join(prompt(), ""), "table")
 		}
 		require.LessOrEqual(t, s.Stats().TableHistory, int64(budget))

@@ -86,7 +86,10 @@ func TestRangeKeepsEarlierEntriesOfChangedRecord(t *testing.T) {
 }
 
 func TestRangeRemembersOnlyItsOwnRecords(t *testing.T) {
-	const n = 5000
+	if testenv.Race(true, false) {
+		t.Skip("the race detector makes sync.Pool drop items")
+	}
+	const n = 20_000
 	byValue := table.NewIndex("value", func(value int) int { return value })
 	numbers, err := table.Open[int](t.Context(), newStore(t, store.Options{}), "numbers", byValue)
 	require.NoError(t, err)
@@ -103,9 +106,6 @@ func TestRangeRemembersOnlyItsOwnRecords(t *testing.T) {
 				}
 			}
 		})
-	}
-	if testenv.Race(true, false) {
-		t.Skip("the race detector makes sync.Pool drop items")
 	}
 	allocated(byValue)
 	require.Less(t, allocated(byValue), allocated(numbers.ByKey())+n*40)

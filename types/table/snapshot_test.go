@@ -290,9 +290,9 @@ func TestSnapshotMisuse(t *testing.T) {
 	require.ErrorIs(t, errorOf(later.Len(ctx)), store.ErrClosed)
 }
 
-// rewrite replaces the record with the key 1 until about the given number of bytes of history have been written.
+// rewrite replaces the record with the key 1 until its old values amount to about the given number of bytes.
 func rewrite(t *testing.T, u *users, bytes int) {
-	for i := range bytes / 2000 {
+	for i := range bytes / 1000 {
 		require.NoError(t, u.Set(t.Context(), 1, User{Name: fmt.Sprint(i), Team: strings.Repeat("x", 950)}))
 	}
 }
@@ -345,8 +345,9 @@ func TestReadersWaitForUpdateBeyondBudget(t *testing.T) {
 		u := openCommitted(t, s, "users")
 		for _, records := range []int64{1, 100} {
 			require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
-				for id := range records {
-					require.NoError(t, u.In(tx).Set(ctx, id, User{Name: strings.Repeat("x", 2*budget/int(records))}))
+				large := User{Name: strings.Repeat("x", 2*budget/int(records))}
+				for i := range 2 * records { // the second write of each record retains the first
+					require.NoError(t, u.In(tx).Set(ctx, i%records, large))
 				}
 				require.LessOrEqual(t, s.Stats().TableHistory, int64(budget))
 				require.True(t, waits(t, func(ctx context.Context) error { return errorOf2(u.Get(ctx, 0)) }))

@@ -35,7 +35,7 @@ func NewSnapshots(ctx context.Context, e *engine.Engine, tables []*Table, dbs []
 		keys = append(keys, t.records.In(dbs[i]), t.order.In(dbs[i]))
 		omitUnsynced = omitUnsynced && t.readCommitted
 	}
-	versions, now, err := pin(ctx, e, keys, omitUnsynced)
+	versions, now, err := pin(ctx, e, keys, engine.PinOptions{OmitUnsynced: omitUnsynced})
 	if err != nil {
 		return nil, err
 	}
@@ -56,12 +56,12 @@ func closeVersions(versions []engine.Version) {
 
 // pin returns the versions of keys, and their time.
 func pin(
-	ctx context.Context, e *engine.Engine, keys []engine.Key, omitUnsynced bool,
+	ctx context.Context, e *engine.Engine, keys []engine.Key, o engine.PinOptions,
 ) (_ []engine.Version, now int64, _ error) {
 	if err := runner.Admit(ctx, e, runner.ReadOnly); err != nil {
 		return nil, 0, err
 	}
-	versions, err := e.Pin(ctx, keys, omitUnsynced)
+	versions, err := e.Pin(ctx, keys, o)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -116,7 +116,7 @@ func (tx *Tx) runCommitted(ctx context.Context, step func() error) error {
 		return command.WithKeys(err, tx.keys[:]...)
 	}
 
-	versions, now, err := pin(ctx, e, tx.keys[:], true)
+	versions, now, err := pin(ctx, e, tx.keys[:], engine.PinOptions{OmitUnsynced: true})
 	if err != nil {
 		return command.WithKeys(err, tx.keys[:]...)
 	}
