@@ -31,7 +31,8 @@ func main() {
 		log.Fatal(err)
 	}
 
-	fmt.Printf("Open http://%[1]s and run:\n  curl -X PUT -d Hello %[1]s/notes/ada\n  curl -X DELETE %[1]s/notes/ada\n", *addr)
+	fmt.Printf("Open http://%s and run:\n", *addr)
+	fmt.Printf("  curl -X PUT -d Hello %[1]s/notes/ada\n  curl -X DELETE %[1]s/notes/ada\n", *addr)
 	server := http.Server{Addr: *addr, Handler: handler(board), ReadHeaderTimeout: time.Minute}
 	log.Fatal(server.ListenAndServe())
 }

@@ -177,8 +177,9 @@
 //
 // # Histories
 //
-// The keys of a table can be read as they were at an earlier moment ([Engine.Pin]), without waiting for leases, and their
-// later commits can be followed ([Version.Follow]). The comment of the type history has the design and its invariants.
+// The keys of a table can be read as they were at an earlier moment ([Engine.Pin]), without waiting for leases, and
+// their later commits can be followed ([Version.Follow]). The comment of the type history has the design and its
+// invariants.
 //
 // # Files
 //

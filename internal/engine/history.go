@@ -12,8 +12,8 @@ import (
 
 // A history records the changes to one key of a table, so that readers can see an earlier state of it.
 //
-// Writers change the key in place, and append each changed element with its old value to a log. A reader pins an offset of
-// that log. It reads the current data, and then undoes the changes after its offset (history_read.go):
+// Writers change the key in place, and append each changed element with its old value to a log. A reader pins an offset
+// of that log. It reads the current data, and then undoes the changes after its offset (history_read.go):
 //
 //	start     pinned                          begin           end
 //	  | ... commit | changes commit | changes abort | changes ... |

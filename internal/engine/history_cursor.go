@@ -13,13 +13,13 @@ type Cursor struct {
 	last    historyChunk // the last chunk of the log when end was read
 }
 
-// Follow returns a cursor that starts at v, which must have been pinned with the option Follow. From then on, v must only
-// be closed, which also ends the cursor.
+// Follow returns a cursor that starts at v, which must have been pinned with the option Follow. From then on, v must
+// only be closed, which also ends the cursor.
 func (v *Version) Follow() Cursor { return Cursor{version: v, next: v.offset, end: v.offset} }
 
-// Next waits for the next commit that changes the key, and until it is durable. It returns the commit's changes in their
-// order. Of the changes to one field, only the first is sure to have the old value, and only the last the new one. The
-// caller must not modify their bytes.
+// Next waits for the next commit that changes the key, and until it is durable. It returns the commit's changes in
+// their order. Of the changes to one field, only the first is sure to have the old value, and only the last the new
+// one. The caller must not modify their bytes.
 func (c *Cursor) Next(ctx context.Context) ([]Change, error) {
 	h := c.version.history
 	for {
@@ -72,8 +72,8 @@ func (c *Cursor) awaitTransaction(ctx context.Context) error {
 	}
 }
 
-// refresh releases the history that c has read, looks for further transactions, and unlocks the stripe. If there are none,
-// it returns a channel that is closed when one ends.
+// refresh releases the history that c has read, looks for further transactions, and unlocks the stripe. If there are
+// none, it returns a channel that is closed when one ends.
 func (c *Cursor) refresh() (ended <-chan struct{}, _ error) {
 	v := c.version
 	h := v.history

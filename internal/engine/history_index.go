@@ -50,8 +50,8 @@ const maxPrivateIndex = 2 << 10
 // indexBatch is the number of changes that a reader indexes before it charges them, and lets other readers proceed.
 const indexBatch = 256
 
-// indexUpTo returns an index of the changes from v to at least the end of last. It returns nil if there are none. The key
-// holds a value of the given kind.
+// indexUpTo returns an index of the changes from v to at least the end of last. It returns nil if there are none. The
+// key holds a value of the given kind.
 func (v *Version) indexUpTo(last historyChunk, kind Kind) (*historyIndex, error) {
 	l := &v.history.historyLog
 	end := last.end()

@@ -73,8 +73,8 @@ func (l *historyLog) appendChange(name, old, value []byte) {
 	if size > cap(l.tail)-len(l.tail) && !l.grow(size) {
 		return
 	}
-	tail := append(l.tail, changeEntry)
-	tail = appendPart(tail, orPresent(name))
+	l.tail = append(l.tail, changeEntry)
+	tail := appendPart(l.tail, orPresent(name))
 	tail = appendPart(tail, old)
 	l.tail = appendPart(tail, value)
 	if cap(l.tail) > maxChunk {
@@ -260,7 +260,8 @@ func (l *historyLog) reset() {
 func (l *historyLog) last() historyChunk { return historyChunk{data: l.tail, offset: l.tailOffset} }
 
 // eachEntry calls f with the entries from offset to the end of last, an earlier result of that method, until f returns
-// false. It returns the offset after the last of them. It does not need the stripe, which a busy writer rarely releases.
+// false. It returns the offset after the last of them. It does not need the stripe, which a busy writer rarely
+// releases.
 func (l *historyLog) eachEntry(offset int64, last historyChunk, f func(*historyEntry) bool) (next int64, _ error) {
 	var x historyEntry
 	for offset < last.end() {

@@ -147,8 +147,8 @@ func (e *Engine) pinLocked(set []*stripe, keys []Key, o PinOptions) (_ []Version
 	return versions, position, nil
 }
 
-// firstUnsynced returns the position of the first commit to the locked keys that is not durable, or math.MaxInt64. ok is
-// false if their histories may lack such a commit.
+// firstUnsynced returns the position of the first commit to the locked keys that is not durable, or math.MaxInt64. ok
+// is false if their histories may lack such a commit.
 func (e *Engine) firstUnsynced(keys []Key) (position int64, ok bool) {
 	ok = true
 	for i := range keys {

@@ -243,7 +243,8 @@ func copyMembers(dst [][]byte, z *zset.ZSet, r LexRange, n int, buf *[]byte) (_ 
 	return dst, len(dst)-first < n
 }
 
-// undoMembers replaces list[first:], which are all current members in r, by at least r.Limit of those at offset, or all.
+// undoMembers replaces list[first:], which are all current members in r, by at least r.Limit of those at offset, or
+// all.
 func (x *historyIndex) undoMembers(list [][]byte, first int, r LexRange, offset int64) [][]byte {
 	x.mu.RLock()
 	defer x.mu.RUnlock()

@@ -136,8 +136,8 @@ func (m *multiTx) undoInBatches() {
 	tx.undoAll()
 }
 
-// endLeaseAndUndo reverts all changes of a transaction that is not a user's, and leaves its stripes locked. A slow script
-// has ended its lease before its caller knows whether it has failed, so it needs a new one for a large rollback.
+// endLeaseAndUndo reverts all changes of a transaction that is not a user's, and leaves its stripes locked. A slow
+// script has ended its lease before its caller knows whether it has failed, so it needs a new one for a large rollback.
 func (tx *Tx) endLeaseAndUndo() {
 	tx.endLease()
 	if m := tx.multi; m != nil && m.wasLong && len(tx.undo) > undoBatch {

@@ -238,12 +238,13 @@ func holdKeys(t *testing.T, e *Engine, d time.Duration, keys ...Key) {
 
 func TestCommandWaitsOnlyForHolder(t *testing.T) {
 	const hold = 4 * time.Millisecond
-	for _, keys := range [][]Key{{key("a")}, {key("a"), key("b")}} {
+	keys := []Key{key("a"), key("b")}
+	for _, c := range []struct{ held, needed []Key }{{keys[:1], keys[:1]}, {keys, keys}, {keys, keys[:1]}, {keys, keys[1:]}} {
 		synctest.Test(t, func(t *testing.T) {
 			e := newEngine(t, Options{})
 			var wg sync.WaitGroup
 			for range 20 {
-				wg.Go(func() { holdKeys(t, e, hold, keys...) })
+				wg.Go(func() { holdKeys(t, e, hold, c.held...) })
 				synctest.Wait()
 			}
 			for range 10 {
@@ -251,7 +252,7 @@ func TestCommandWaitsOnlyForHolder(t *testing.T) {
 				start := time.Now()
 				var commands sync.WaitGroup
 				for range 3 {
-					commands.Go(func() { e.Begin(keys, false, false).Commit() })
+					commands.Go(func() { e.Begin(c.needed, false, false).Commit() })
 				}
 				commands.Wait()
 				require.LessOrEqual(t, time.Since(start), hold)

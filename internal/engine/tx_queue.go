@@ -16,8 +16,8 @@ import (
 // and waits only for the current holders.
 //
 // A single command or a short script is too short to delay a waiter, so it ignores the queues. If it has to wait for a
-// holder, it goes before all long waiters, which let it run when that holder leaves. A caller that may hold its keys for
-// long can overtake a waiter only until that waiter is starving, much as with sync.Mutex. Strict order would cost a
+// holder, it goes before all long waiters, which let it run when that holder leaves. A caller that may hold its keys
+// for long can overtake a waiter only until that waiter is starving, much as with sync.Mutex. Strict order would cost a
 // goroutine switch for each contended transaction. Readers do not conflict, so a reader never waits behind another one.
 //
 // When a holder or a waiter leaves, the first waiter that no longer has to wait for that key is woken. It passes the

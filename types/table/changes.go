@@ -16,9 +16,9 @@ type Change[K, V any] struct {
 	New *V // nil if the record was removed, or has expired
 }
 
-// Changes returns an iterator over the transactions that change the table's records. It first calls load, unless that is
-// nil, with a snapshot of the table, which is valid until load returns. It then yields each later transaction once it is
-// as durable as for a read, in order and without a gap. A single write is a transaction too.
+// Changes returns an iterator over the transactions that change the table's records. It first calls load, unless that
+// is nil, with a snapshot of the table, which is valid until load returns. It then yields each later transaction once
+// it is as durable as for a read, in order and without a gap. A single write is a transaction too.
 //
 // A batch has one change for each record whose encoded value differs after the transaction, and is never empty. A new
 // TTL is therefore not a change. An expired record is reported when it is deleted or replaced.

@@ -200,7 +200,8 @@ func TestChangesEnds(t *testing.T) {
 
 		numbers, err := table.Open[int64, int](t.Context(), s, "users")
 		require.NoError(t, err)
-		require.ErrorIs(t, firstError(t.Context(), func(*users) error { return numbers.Set(t.Context(), 2, 7) }), types.ErrDecode)
+		storeNumber := func(*users) error { return numbers.Set(t.Context(), 2, 7) }
+		require.ErrorIs(t, firstError(t.Context(), storeNumber), types.ErrDecode)
 
 		rewrite(t, u, 10_000)
 		require.Zero(t, s.Stats().TableHistory, "expected each loop to release its history")

@@ -12,9 +12,10 @@ import (
 
 // This file keeps a Range over an index from meeting its own writes (the Halloween problem).
 //
-// The body may write through any Table, even one of another store, as when it reads a replica and writes to the primary.
-// So the loop publishes the row that it has yielded to all tables in the process, and a write of that key marks the row.
-// The loop then omits the entries that the record has gained. It needs memory only for the marked records.
+// The body may write through any Table, even one of another store, as when it reads a replica and writes to the
+// primary. So the loop publishes the row that it has yielded to all tables in the process, and a write of that key
+// marks the row. The loop then omits the entries that the record has gained. It needs memory only for the marked
+// records.
 
 // A loopSet holds the running loops of the tables whose names have the same hash. A write to the same key of another
 // table at most makes a loop omit a record that it has yielded, and that has moved since.
@@ -72,8 +73,8 @@ func (s *loopSet) mark(key []byte) {
 	}
 }
 
-// eachTracked calls f with each of rows, and adds the records that f has written to c.changed. It stops and reports false
-// if f returns false.
+// eachTracked calls f with each of rows, and adds the records that f has written to c.changed. It stops and reports
+// false if f returns false.
 func (c *call) eachTracked(rows []row, f func(*row) bool) (more bool) {
 	if len(rows) == 0 {
 		return true

@@ -13,7 +13,9 @@ import (
 )
 
 // visits runs a loop that calls body with each record, and returns the number of times that it has yielded each key.
-func visits(ctx context.Context, t *testing.T, u *users, q table.Query, body func(id int64, old User) error) map[int64]int {
+func visits(
+	ctx context.Context, t *testing.T, u *users, q table.Query, body func(id int64, old User) error,
+) map[int64]int {
 	t.Helper()
 	counts := map[int64]int{}
 	for row, err := range u.Range(ctx, q) {

@@ -14,8 +14,9 @@ import (
 // use.
 //
 // Writers and replication never wait for a snapshot. Instead the store retains the changes since its moment, up to
-// store.Options.MaxTableHistory for all tables. Beyond that, the reads of the oldest snapshot fail with [ErrHistoryLost].
-// They also do once the table has been replaced as a whole, as by Drop, Flush, Restore or a replica's full sync.
+// store.Options.MaxTableHistory for all tables. Beyond that, the reads of the oldest snapshot fail with
+// [ErrHistoryLost]. They also do once the table has been replaced as a whole, as by Drop, Flush, Restore or a replica's
+// full sync.
 type Snapshot struct {
 	tables []tableID
 	parts  []storage.Snapshot // by index in tables
@@ -33,7 +34,6 @@ type AnyTable interface {
 	untypedHandle() handle
 }
 
-//nolint:unused // the linter misses its use through the interface
 func (t *Table[K, V]) untypedHandle() handle {
 	if t == nil {
 		return handle{}
@@ -113,11 +113,11 @@ func (s *Snapshot) Close() {
 }
 
 // At returns a copy of t that reads s, instead of any transaction or snapshot that t is in. Its writes fail with
-// store.ErrReadOnly, and all its calls fail with store.ErrOptions if s lacks the table. An index that was not up to date
-// at the snapshot's moment causes [ErrIndexNotReady].
+// store.ErrReadOnly, and all its calls fail with store.ErrOptions if s lacks the table. An index that was not up to
+// date at the snapshot's moment causes [ErrIndexNotReady].
 //
-// Count and Len also take time in proportion to the number of changes since that moment. Other queries take time to skip
-// the entries that have been added to their range.
+// Count and Len also take time in proportion to the number of changes since that moment. Other queries take time to
+// skip the entries that have been added to their range.
 func (t *Table[K, V]) At(s *Snapshot) *Table[K, V] { return &Table[K, V]{t.handle.at(s), t.codec} }
 
 // noSnapshot is the snapshot of a handle for which At has not found the table.

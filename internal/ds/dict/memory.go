@@ -53,8 +53,8 @@ const (
 )
 
 // compactStep is called for each write or deletion of an entry of about size bytes. If the dict's slab heap needs it,
-// it performs one step of incremental compaction: it moves the entries out of one memory chunk and updates the index. It
-// reports whether entries may have moved.
+// it performs one step of incremental compaction: it moves the entries out of one memory chunk and updates the index.
+// It reports whether entries may have moved.
 func (d *Dict) compactStep(size int) bool {
 	shrunk := d.eager && d.freed() > d.heap.Used()/6 && !d.heap.Visited()
 	if !shrunk && !d.heap.NeedsCompaction() {

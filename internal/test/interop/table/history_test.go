@@ -540,7 +540,8 @@ func TestSnapshotNeedsOneShard(t *testing.T) {
 	})
 	tables := func(prefix string) (all []table.AnyTable) {
 		for i := range 10 {
-			all = append(all, must(table.OpenWith[int](ctx, c.Node(0).Local(), fmt.Sprint(i), table.Options[int]{Prefix: prefix})))
+			o := table.Options[int]{Prefix: prefix}
+			all = append(all, must(table.OpenWith[int](ctx, c.Node(0).Local(), fmt.Sprint(i), o)))
 		}
 		return all
 	}

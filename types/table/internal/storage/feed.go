@@ -22,7 +22,8 @@ type Feed struct {
 // A Change is the encoded value of a record before and after a transaction. A missing record is nil.
 type Change struct{ Key, Old, New []byte }
 
-// NewFeed returns a snapshot of t in database db of e, and a feed of all later transactions. The caller must close both.
+// NewFeed returns a snapshot of t in database db of e, and a feed of all later transactions. The caller must close
+// both.
 func NewFeed(ctx context.Context, e *engine.Engine, t *Table, db int) (*Snapshot, *Feed, error) {
 	keys := []engine.Key{t.records.In(db), t.order.In(db), t.records.In(db)}
 	versions, now, err := pin(ctx, e, keys, engine.PinOptions{OmitUnsynced: t.readCommitted, Follow: true})
