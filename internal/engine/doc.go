@@ -40,8 +40,8 @@
 //     are published at commit.
 //  4. A lease locks its stripes before it releases its keys, and completes its commit or rollback under those locks.
 //  5. Work on all keys waits for all leases or, if it changes no key, for those that write.
-//  6. Single commands are served first, and other waiters by age. A lease that holds keys waits only for younger ones;
-//     see tx_queue.go.
+//  6. Waiters are served by age, except that single commands go first. A lease that holds keys waits only for younger
+//     ones; see tx_queue.go.
 //
 // # Time, waiting and memory
 //

@@ -60,6 +60,10 @@ func (s *stripe) checkWaiters() {
 		return
 	}
 	scope{stripe: s, whole: true}.overlapping(func(x *reservation) bool {
+		if x.queue.favor.current != nil {
+			return false
+		}
+
 		// A waiter that is awake passes the wakeup on to those after it.
 		for p := x.queue.first; p != nil && !p.awake; p = p.next {
 			// A waiter for several keys may be waiting for another one.

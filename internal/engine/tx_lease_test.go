@@ -262,6 +262,25 @@ func TestCommandWaitsOnlyForHolder(t *testing.T) {
 	}
 }
 
+func TestCommandsAndShortLeasesTakeTurns(t *testing.T) {
+	const hold = minFavor / 4
+	synctest.Test(t, func(t *testing.T) {
+		e := newEngine(t, Options{})
+		var wg sync.WaitGroup
+		for range 40 {
+			wg.Go(func() { holdKeys(t, e, hold, key("a")) })
+			synctest.Wait()
+		}
+		for _, want := range []time.Duration{hold, minFavor, minFavor} {
+			start := time.Now()
+			e.BeginKey(key("a")).Commit()
+			require.Equal(t, want, time.Since(start))
+			synctest.Wait()
+		}
+		wg.Wait()
+	})
+}
+
 // A command also waits in the queue of a key that is free, if it needs another one that is not.
 func TestBlockedCommandDoesNotDelayOlderLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

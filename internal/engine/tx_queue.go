@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"runtime"
@@ -15,14 +14,17 @@ import (
 // queues while it holds nothing. The queues are sorted by ticket, so the oldest waiter is first in all of its queues
 // and waits only for the current holders.
 //
-// A single command or a short script is too short to delay a waiter, so it ignores the queues. If it has to wait for a
-// holder, it goes before all long waiters, which let it run when that holder leaves. A caller that may hold its keys
-// for long can overtake a waiter only until that waiter is starving, much as with sync.Mutex. Strict order would cost a
-// goroutine switch for each contended transaction. Readers do not conflict, so a reader never waits behind another one.
+// A single command or a short script is too short to delay a waiter, so it ignores the queues. A caller that may hold
+// its keys for long can overtake a waiter only until that waiter is starving, much as with sync.Mutex. Strict order
+// would cost a goroutine switch for each contended transaction. Readers do not conflict, so a reader never waits behind
+// another one.
 //
-// When a holder or a waiter leaves, the first waiter that no longer has to wait for that key is woken. It passes the
+// When a holder or a waiter leaves, the oldest waiter that no longer has to wait for that key is woken. It passes the
 // wakeup on in every case: when it leaves the queue, and also if it must sleep again. Waking one at a time keeps the
 // order, and does not wake a thousand waiters for a key that only one of them can have.
+//
+// A command that has had to wait for a holder must not also wait for the leases in the queue. So when a holder leaves,
+// the commands are woken first; see tx_queue_favor.go.
 //
 // A lease that discovers another key already holds keys. It avoids deadlock by the wait-die rule: it waits only for
 // younger leases, and otherwise restarts with its old ticket. The oldest lease can therefore always wait.
@@ -90,85 +92,66 @@ func (p *place) wake() {
 	}
 }
 
-// requestQueue is a list of requests: first the short ones and then the long ones, each oldest first.
+// requestQueue is a list of requests, oldest first.
 type requestQueue struct {
 	first, last *place
-	lastShort   *place    // nil if all requests are long
-	moved       time.Time // when a request last became the next to be served, in real time even if the clock is stopped
+	moved       time.Time // when first became the first, in real time even if the engine's clock is stopped
 	starving    uint64    // requests up to this ticket have waited for a slow holder
-	released    uint64    // the youngest ticket when a holder last left
+	short       int       // the number of requests that ignore the order of the queue
 	holding     int       // the number of requests that hold other keys
+	favor       favor
+}
+
+// count adds delta to the counts that include r.
+func (q *requestQueue) count(r *request, delta int) {
+	if !r.long {
+		q.short += delta
+	}
+	if r.holding {
+		q.holding += delta
+	}
 }
 
 // newTicket returns a ticket that is younger than all earlier ones.
 func (e *Engine) newTicket() uint64 { return e.tickets.Add(1) }
 
-// firstLong returns the oldest long request, or nil.
-func (q *requestQueue) firstLong() *place {
-	if q.lastShort == nil {
-		return q.first
-	}
-	return q.lastShort.next
-}
-
-// oldestTicket returns the ticket of the oldest request. The queue must not be empty.
-func (q *requestQueue) oldestTicket() uint64 {
-	return min(q.first.request.ticket, cmp.Or(q.firstLong(), q.first).request.ticket)
-}
-
 func (q *requestQueue) insert(p *place, now time.Time) {
-	r := p.request
-	if r.holding {
-		q.holding++
-	}
-	if q.first == nil {
-		q.moved = now
-	}
-
-	// p belongs between the ends of its part of the queue.
-	next := q.first
-	last := q.lastShort
-	if r.long {
-		next = q.firstLong()
-		last = q.last
-	}
-	p.prev = last
-	if last != nil && last.request.long == r.long && last.request.ticket > r.ticket {
-		// A request that returns is usually among the oldest.
-		for next.request.ticket < r.ticket {
-			next = next.next
-		}
-		p.prev = next.prev
-	} else if !r.long {
-		q.lastShort = p
-	}
-
-	if p.prev == nil {
+	q.count(p.request, 1)
+	p.prev = q.last
+	p.next = nil
+	if q.last != nil && q.last.request.ticket > p.request.ticket { // a request that returns is usually among the oldest
 		p.next = q.first
-		q.first = p
-	} else {
-		p.next = p.prev.next
-		p.prev.next = p
+		for p.next.request.ticket < p.request.ticket {
+			p.next = p.next.next
+		}
+		p.prev = p.next.prev
 	}
+
 	if p.next == nil {
 		q.last = p
 	} else {
 		p.next.prev = p
 	}
+	if p.prev == nil {
+		if q.first == nil {
+			q.moved = now
+		}
+		q.first = p
+	} else {
+		p.prev.next = p
+	}
 }
 
 func (q *requestQueue) remove(p *place) {
-	if p.request.holding {
-		q.holding--
-	}
-
-	// Short requests must not count as progress for the long ones, which newcomers could otherwise overtake forever.
-	wasNext := p == cmp.Or(q.firstLong(), q.first)
-	if p == q.lastShort {
-		q.lastShort = p.prev
+	q.count(p.request, -1)
+	if q.favor.current == p {
+		q.favorFrom(p.next)
 	}
 	if p.prev == nil {
 		q.first = p.next
+		if q.first != nil {
+			q.advance()
+		}
 	} else {
 		p.prev.next = p.next
 	}
@@ -177,16 +160,13 @@ func (q *requestQueue) remove(p *place) {
 	} else {
 		p.next.prev = p.prev
 	}
-	if wasNext && q.first != nil {
-		q.advance()
-	}
 }
 
-// advance records that the next request has left, and that others remain.
+// advance records that the first request has left, and that others remain.
 func (q *requestQueue) advance() {
 	now := time.Now()
 	if now.Sub(q.moved) >= slowHolder {
-		q.starving = max(q.last.request.ticket, cmp.Or(q.lastShort, q.last).request.ticket)
+		q.starving = q.last.request.ticket
 	}
 	q.moved = now
 }
@@ -201,6 +181,9 @@ func (x *reservation) eachQueue(f func(*requestQueue)) {
 
 // wakeFrom wakes the first request from p on that need not wait for the keys of q. It ignores the request except.
 func (q *requestQueue) wakeFrom(p *place, except *request) {
+	if q.favor.current != nil { // it passes the wakeup on
+		return
+	}
 	for ; p != nil; p = p.next {
 		switch {
 		case p.request == except:
@@ -209,7 +192,7 @@ func (q *requestQueue) wakeFrom(p *place, except *request) {
 		case !p.isBlocked():
 			p.wake()
 			return
-		case !p.shared && p.request.long: // all others must follow this writer
+		case !p.shared && q.short == 0: // all others must follow this writer
 			return
 		}
 	}
@@ -233,26 +216,13 @@ func (x *reservation) wakeHolders() {
 func (a *claimant) mustFollow(x *reservation, c scope) bool {
 	q := &x.queue
 
-	// A lease that holds keys would have to restart for a younger request. And a wakeup is passed on only within a queue.
-	yields := a.queued && !a.holding && x.whole == c.whole
-	for p := q.first; p != nil; p = p.next {
-		r := p.request
-		isOlder := r.ticket < a.ticket
-		if r.long && !isOlder {
-			return false
-		}
-		if c.shared && p.shared {
-			continue
-		}
-
-		if isOlder {
-			return a.queued || q.oldestTicket() <= q.starving || time.Since(q.moved) >= starvationThreshold
-		}
-
-		// A younger command goes first only if it has waited for the last holder and is about to run. Commands that wait
-		// for other keys therefore cannot starve a.
-		if yields && p.awake && r.ticket <= q.released {
-			return true
+	// A lease that holds keys would have to restart for a favored command. And a wakeup is passed on only within a queue.
+	if q.favor.current != nil && a.queued && !a.holding && x.whole == c.whole {
+		return true
+	}
+	for p := q.first; p != nil && p.request.ticket < a.ticket; p = p.next {
+		if !c.shared || !p.shared {
+			return a.queued || p.request.ticket <= q.starving || time.Since(q.moved) >= starvationThreshold
 		}
 	}
 	return false
@@ -377,10 +347,18 @@ func (r *request) waitFor(ctx context.Context, scopes []scope, d time.Duration) 
 func (r *request) sleep(ctx context.Context, timeout <-chan time.Time) (late bool, err error) {
 	// r may have been woken for keys that it cannot use. A later waiter may be able to.
 	for i := range r.places {
-		if p := &r.places[i]; p.awake {
-			p.awake = false
-			p.in.queue.wakeFrom(p.next, r)
+		p := &r.places[i]
+		if !p.awake {
+			continue
 		}
+		p.awake = false
+		q := &p.in.queue
+		next := p.next
+		if q.favor.current == p {
+			q.favorFrom(next)
+			next = q.first // the older requests have not had their turn
+		}
+		q.wakeFrom(next, r)
 	}
 
 	slow := false

@@ -293,9 +293,8 @@ func (x *reservation) release(l *Lease) {
 		x.readers[last] = nil
 		x.readers = x.readers[:last]
 	}
-	if t.waiting > 0 {
-		youngest := l.eng.tickets.Load()
-		x.eachQueue(func(q *requestQueue) { q.released = youngest })
+	if t.waiting > 0 && x.writer == nil {
+		x.eachQueue((*requestQueue).startFavor)
 	}
 	x.vacated()
 }

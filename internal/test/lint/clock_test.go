@@ -23,6 +23,7 @@ func clockExceptions() map[string]string {
 		"internal/engine/history.go":              "frees idle histories, even if the engine's clock is stopped",
 		"internal/engine/tx_slow.go":              "warns of long waits, even if the engine's clock is stopped",
 		"internal/engine/tx_queue.go":             "measures how long callers wait, even if the engine's clock is stopped",
+		"internal/engine/tx_queue_favor.go":       "shares a key between commands and transactions",
 		"internal/engine/snapshot_yield.go":       "shares the processor with other goroutines",
 		"store/tx_random_calls_test.go":           "makes real transactions slow enough that their waiters starve",
 		"internal/engine/clock_other.go":          "the default clock",
