@@ -228,6 +228,17 @@ func (v *Version) Members(ctx context.Context, dst [][]byte, r LexRange, buf *[]
 	}
 }
 
+// CurrentLast returns a copy of the last member that r selects in the current sorted set, or nil. It estimates where r
+// ends in v. O(log n).
+func (v *Version) CurrentLast(ctx context.Context, r LexRange) (member []byte, err error) {
+	_, err = v.readCurrent(ctx, ZSet, false, func(coll Collection) {
+		if coll != nil {
+			member = bytes.Clone(coll.(*zset.ZSet).NthLex(r.Low, r.High, r.Limit, !r.Reverse))
+		}
+	})
+	return member, err
+}
+
 // copyMembers appends copies of up to n members of z in r, and reports whether they are all that r has.
 func copyMembers(dst [][]byte, z *zset.ZSet, r LexRange, n int, buf *[]byte) (_ [][]byte, atEnd bool) {
 	first := len(dst)

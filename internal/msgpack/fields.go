@@ -8,10 +8,11 @@ import (
 
 // field is an encoded struct field, possibly promoted from an embedded struct.
 type field struct {
-	name  string
-	path  []int
-	omit  bool // omitempty
-	coder coder
+	name    string
+	path    []int
+	omit    bool // omitempty
+	aliased bool // the decoder also accepts an earlier name
+	coder   coder
 }
 
 // in returns the field's value in the struct v. If it encounters a nil embedded pointer, it allocates the embedded
@@ -130,7 +131,7 @@ func (l *layout) add(f reflect.StructField) {
 		return
 	}
 	l.refers = l.refers || tag.has("intern")
-	one := &field{tag.name, f.Index, l.omit || tag.has("omitempty"), l.kit.coderFor(f.Type)}
+	one := &field{tag.name, f.Index, l.omit || tag.has("omitempty"), tag.has("alias"), l.kit.coderFor(f.Type)}
 	if f.Anonymous && !tag.has("noinline") && l.embed(f, one) {
 		return
 	}
@@ -166,7 +167,7 @@ func (l *layout) embed(structField reflect.StructField, one *field) bool {
 	free := func(name string) bool { return !l.own[name] && l.known[name] == nil }
 	fits := !slices.ContainsFunc(inner.fields, func(f *field) bool { return !free(f.name) })
 	outer := func(in *field) *field {
-		return &field{in.name, append(slices.Clone(one.path), in.path...), in.omit, in.coder}
+		return &field{in.name, append(slices.Clone(one.path), in.path...), in.omit, in.aliased, in.coder}
 	}
 	if fits {
 		for _, in := range inner.fields {

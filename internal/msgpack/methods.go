@@ -118,6 +118,10 @@ func isNil(v reflect.Value) bool {
 }
 
 func (c *marshaler) decode(r *reader, v reflect.Value) error {
+	stored := r.peek()
+	if stored != octets && stored != text && stored != null {
+		return c.decodeByKind(r, v)
+	}
 	if c.keeps && !r.shared {
 		r.buf = bytes.Clone(r.buf)
 		r.shared = true
@@ -126,13 +130,37 @@ func (c *marshaler) decode(r *reader, v reflect.Value) error {
 	if err != nil || b == nil {
 		return err
 	}
+
+	// The output of a method is stored as bytes. A string was stored while the field had that type, so it is text.
 	p := v.Addr().Interface()
-	if c.text {
-		err = p.(encoding.TextUnmarshaler).UnmarshalText(b)
-	} else {
-		err = p.(encoding.BinaryUnmarshaler).UnmarshalBinary(b)
+	parser, hasText := p.(encoding.TextUnmarshaler)
+	if c.text || (hasText && stored == text) {
+		return methodError(c.typ, parser.UnmarshalText(b))
 	}
-	return methodError(c.typ, err)
+	return methodError(c.typ, p.(encoding.BinaryUnmarshaler).UnmarshalBinary(b))
+}
+
+// decodeByKind decodes a value that was stored before the type gained its methods.
+func (c *marshaler) decodeByKind(r *reader, v reflect.Value) error {
+	plain := r.kit.methodless[c.typ]
+	if plain == nil {
+		plain = r.kit.byKind(c.typ)
+		r.kit.methodless[c.typ] = plain
+	}
+
+	// The map of another struct must not be read as a zero value.
+	fits := true
+	switch plain := plain.(type) {
+	case *opaque, *libraryCoder:
+		fits = false
+	case *record:
+		fits = r.peek() == dict && !plain.hasUnknownName(r)
+	}
+	if fits {
+		return plain.decode(r, v)
+	}
+	_, err := r.octets(c.typ)
+	return err
 }
 
 // marshalOnlyCoder is the coder of a type that has a marshal method but no unmarshal method. It accepts only a
@@ -161,6 +189,15 @@ func (c *marshalOnlyCoder) encode(w *writer, v reflect.Value) error {
 	}
 	w.octets(b)
 	return nil
+}
+
+// isVerbatim reports whether the type is a string or a byte slice, whose method may return the value unchanged.
+func (c *marshalOnlyCoder) isVerbatim() bool {
+	switch c.plain.(type) {
+	case str, byteSlice:
+		return true
+	}
+	return false
 }
 
 func (c *marshalOnlyCoder) refuse() error {

@@ -82,16 +82,22 @@ var ErrTooLong = errors.New("encoded value exceeds 512 MiB")
 // state holds the reusable buffers for one call, and the cache of coders. States are pooled, so the garbage
 // collector frees the cache when the package is idle.
 type state struct {
-	known  map[reflect.Type]coder
-	bare   map[reflect.Type]coder // coders for AppendBinary, which ignore other methods
-	slots  map[reflect.Type]any   // each value is a *slot[T]
-	last   any                    // the most recently used slot
-	writer writer
-	reader reader
+	known      map[reflect.Type]coder
+	bare       map[reflect.Type]coder // coders for AppendBinary, which ignore other methods
+	methodless map[reflect.Type]coder // coders that ignore all methods of their types
+	slots      map[reflect.Type]any   // each value is a *slot[T]
+	last       any                    // the most recently used slot
+	writer     writer
+	reader     reader
 }
 
 var statePool = sync.Pool{New: func() any {
-	k := &state{known: map[reflect.Type]coder{}, bare: map[reflect.Type]coder{}, slots: map[reflect.Type]any{}}
+	k := &state{
+		known:      map[reflect.Type]coder{},
+		bare:       map[reflect.Type]coder{},
+		methodless: map[reflect.Type]coder{},
+		slots:      map[reflect.Type]any{},
+	}
 	k.writer.kit = k
 	k.reader.kit = k
 	return k

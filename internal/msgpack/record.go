@@ -119,7 +119,7 @@ func (c *record) decodeNamed(r *reader, v reflect.Value, n int) error {
 		} else {
 			f = c.known[string(name)]
 		}
-		if f == nil {
+		if f == nil || f.isOverridden(v) {
 			if err := r.skip(); err != nil {
 				return err
 			}
@@ -130,6 +130,32 @@ func (c *record) decodeNamed(r *reader, v reflect.Value, n int) error {
 		}
 	}
 	return nil
+}
+
+// isOverridden reports whether the field has an alias, and has received a value under one of its names.
+//
+// A struct has both names if a release that knows only the alias has updated it. That release has written the alias
+// first, with a zero unless it has set the field, and has kept the other name with its outdated value.
+func (f *field) isOverridden(v reflect.Value) bool {
+	if !f.aliased {
+		return false
+	}
+	at, ok := f.in(v, false)
+	return ok && !at.IsZero()
+}
+
+// hasUnknownName reports whether the next value is a map with a name that c lacks. It does not advance r.
+func (c *record) hasUnknownName(r *reader) bool {
+	n, isMap, rest, _ := CutHeader(r.buf[r.at:])
+	for ; isMap && n > 0; n-- {
+		var key []byte
+		key, rest = CutValue(rest)
+		if c.known[string(TextOf(key))] == nil {
+			return true
+		}
+		_, rest = CutValue(rest)
+	}
+	return false
 }
 
 // decodeList decodes an array of n elements into the fields of v by position. n must be 0 or the number of fields.

@@ -209,10 +209,13 @@ func (timeCoder) decode(r *reader, v reflect.Value) error {
 		return err
 	}
 	t, ok := r.time(h)
+	if h.kind == text { // the field was a string
+		ok = t.UnmarshalText(r.bytes(h)) == nil
+	}
 	if !ok {
 		return mismatch(v.Type(), h)
 	}
-	*address[time.Time](v) = t
+	*address[time.Time](v) = t.UTC()
 	return nil
 }
 

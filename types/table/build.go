@@ -10,6 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table/internal/storage"
 )
 
@@ -27,7 +28,8 @@ type builder struct {
 	*call
 	position int          // of the declared index to compute, or notDeclared
 	mode     storage.Mode // of the steps that write
-	strict   bool         // a duplicate, or a record that cannot be indexed, is an error
+	strict   bool         // a duplicate, or a value that cannot be encoded, is an error
+	skipped  int          // the number of records that it could not decode
 	batches  int          // the number of batches that it may still write
 }
 
@@ -146,7 +148,8 @@ func (b *builder) register(ctx context.Context) error {
 			return nil
 		}
 		changed := b.schema.clone()
-		if err := changed.add(b.indexes[b.position], true); err != nil {
+		x := b.indexes[b.position]
+		if err := changed.add(x.name, x.codec.Shape(), x.unique, true); err != nil {
 			return err
 		}
 		b.tx.SetSchema(changed.encode())
@@ -275,8 +278,8 @@ func (b *builder) readBatch(rest region, after []byte) (records []oldRecord, las
 	return records, nil, err
 }
 
-// compute runs the index function on records. Unless b is strict, a record that cannot be indexed gets no values. It
-// then stays or becomes pending, so that the queries on the index report the error.
+// compute runs the index function on records. A record that cannot be indexed gets no values, so that it stays or
+// becomes pending. If b is strict, that applies only to as many undecodable records as a query can read.
 func (b *builder) compute(records []oldRecord) error {
 	if b.position == notDeclared {
 		return nil
@@ -286,11 +289,27 @@ func (b *builder) compute(records []oldRecord) error {
 		err := b.extract(records[i].stored.Value, b.position, &all[i])
 		if err == nil {
 			records[i].values = &all[i]
-		} else if b.strict {
-			return fmt.Errorf("a stored record cannot be indexed: %w", err)
+			continue
 		}
+		b.skipped++
+		isTolerated := errors.Is(err, types.ErrDecode) && b.skipped < batchSize
+		if b.strict && !isTolerated {
+			return fmt.Errorf("a stored record cannot be indexed: %w", b.recordError(records[i].key, err))
+		}
+		b.warnUnindexed(b.position, err)
 	}
 	return nil
+}
+
+// warnUnindexed logs that a record is missing from the declared index at the given position, because of err.
+func (t *table) warnUnindexed(position int, err error) {
+	const message = "table: queries on an index omit a record that cannot be indexed"
+	if t.maintenance.unindexed[position].Swap(true) {
+		return
+	}
+	t.client.Log().Emit(message+t.name, slog.LevelWarn, message, "table", t.name, "index", t.indexes[position].name,
+		"error", err.Error(), "remedy", "replace or remove the record; a Range over the whole index yields its key")
+	t.client.Log().FlushDefault()
 }
 
 // writeBatch runs a step that calls rewrite, and logs the duplicates that it has tolerated.

@@ -195,7 +195,7 @@ func TestFailedBuildLeavesNoIndex(t *testing.T) {
 	require.Len(t, keys(t, open(t, s, corrected), corrected.Prefix("0001@EX")), 2)
 }
 
-func TestRecordThatCannotBeIndexedFailsQueriesUntilItIsCorrected(t *testing.T) {
+func TestRecordThatCannotBeIndexedIsReportedUntilItIsCorrected(t *testing.T) {
 	s := newStore(t, store.Options{})
 	u := open(t, s, byEmail)
 	fill(t, u, 1)

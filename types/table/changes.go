@@ -25,7 +25,8 @@ type Change[K, V any] struct {
 //
 // Writers never wait for load or for the loop body, both of which may write to the table. If the consumer falls too far
 // behind, or the table is replaced as a whole, the loop ends with [ErrHistoryLost]; call Changes again to start over.
-// Every other error ends the loop too: that of load, as it is, that of ctx, and a record that cannot be decoded.
+// The errors of load, as it is, and of ctx end the loop too. If the old or the new state of a record cannot be decoded,
+// Changes yields the transaction's other changes, if any, together with a [*RecordError], and continues.
 //
 // Changes works in the same stores as [NewSnapshot].
 func (t *Table[K, V]) Changes(ctx context.Context, load func(*Table[K, V]) error) iter.Seq2[[]Change[K, V], error] {
@@ -36,14 +37,18 @@ func (t *Table[K, V]) Changes(ctx context.Context, load func(*Table[K, V]) error
 			}
 			return load(&Table[K, V]{h, t.codec})
 		}
-		err := t.handle.watch(ctx, loadTyped, func(changes []storage.Change) (more bool, err error) {
-			batch := make([]Change[K, V], len(changes))
+		err := t.handle.watch(ctx, loadTyped, func(changes []storage.Change) (more bool) {
+			batch := make([]Change[K, V], 0, len(changes))
+			var unreadable recordErrors
 			for i := range changes {
-				if err := decodeChange(t, &changes[i], &batch[i]); err != nil {
-					return false, err
+				var change Change[K, V]
+				if err := decodeChange(t, &changes[i], &change); err != nil {
+					unreadable.add(t.handle.recordError(changes[i].Key, err))
+					continue
 				}
+				batch = append(batch, change)
 			}
-			return yield(batch, nil), nil
+			return yield(batch, t.handle.wrap("changes", unreadable.err()))
 		})
 		if err != nil {
 			yield(nil, err)
@@ -75,10 +80,8 @@ func decodeOptional[V any](c recordCodec[V], b []byte) (*V, error) {
 	return &record, err
 }
 
-// watch calls load with a snapshot, and then deliver with each later transaction, until that fails or returns false.
-func (h handle) watch(
-	ctx context.Context, load func(handle) error, deliver func([]storage.Change) (more bool, err error),
-) error {
+// watch calls load with a snapshot, and then deliver with each later transaction, until that returns false.
+func (h handle) watch(ctx context.Context, load func(handle) error, deliver func([]storage.Change) (more bool)) error {
 	const op = "changes"
 	id, err := h.locate()
 	if err != nil {
@@ -101,8 +104,8 @@ func (h handle) watch(
 		if err != nil {
 			return h.wrap(op, explainHistory(err))
 		}
-		if more, err := deliver(changes); !more {
-			return h.wrap(op, err)
+		if !deliver(changes) {
+			return nil
 		}
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
 )
 
@@ -197,11 +196,6 @@ func TestChangesEnds(t *testing.T) {
 		}
 		require.ErrorIs(t, firstError(ctx, keep), context.DeadlineExceeded)
 		require.ErrorIs(t, errorOf(loaded.Len(t.Context())), store.ErrTxDone)
-
-		numbers, err := table.Open[int64, int](t.Context(), s, "users")
-		require.NoError(t, err)
-		storeNumber := func(*users) error { return numbers.Set(t.Context(), 2, 7) }
-		require.ErrorIs(t, firstError(t.Context(), storeNumber), types.ErrDecode)
 
 		rewrite(t, u, 10_000)
 		require.Zero(t, s.Stats().TableHistory, "expected each loop to release its history")

@@ -4,6 +4,7 @@ import (
 	"encoding"
 	"errors"
 	"reflect"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/bridge/codec"
@@ -11,6 +12,7 @@ import (
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/table/internal/layout"
 )
 
 // A recordCodec encodes and decodes the records of a table.
@@ -18,11 +20,14 @@ type recordCodec[V any] struct {
 	custom    types.Codec[V] // nil for the default encoding
 	isMsgpack bool           // the default encoding is known to be MessagePack, which has a faster path
 	flat      msgpack.Flat   // a still faster one for decoding; zero unless isMsgpack is set and custom is nil
+
+	// laterNames holds a layout if a later release has renamed fields of V with an alias.
+	laterNames *atomic.Pointer[layout.Layout]
 }
 
-func newRecordCodec[V any](custom types.Codec[V]) recordCodec[V] {
+func newRecordCodec[V any](custom types.Codec[V], laterNames *atomic.Pointer[layout.Layout]) recordCodec[V] {
 	t := reflect.TypeFor[V]()
-	c := recordCodec[V]{custom: custom, isMsgpack: isPlainStruct(t)}
+	c := recordCodec[V]{custom: custom, isMsgpack: isPlainStruct(t), laterNames: laterNames}
 	if c.isMsgpack && custom == nil {
 		c.flat = msgpack.FlatFor(t)
 	}
@@ -62,6 +67,9 @@ func encodeCustom[V any](c types.Codec[V], dst []byte, v V) (b []byte, err error
 func decode[V any](c recordCodec[V], b []byte) (v V, err error) {
 	if c.flat.Accepts(b) && c.flat.Decode(string(b), unsafe.Pointer(&v)) {
 		return v, nil
+	}
+	if later := c.laterNames.Load(); later != nil {
+		b = later.Rename(b)
 	}
 	switch {
 	case c.custom != nil:

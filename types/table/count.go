@@ -10,18 +10,36 @@ import (
 func (h handle) count(ctx context.Context, q Query) (n int64, err error) {
 	c := h.begin()
 	if err = c.beginScan(q, storage.Stale); err == nil {
-		n, err = c.countEntries(ctx)
+		n, err = c.countRows(ctx)
 	}
 	if err != nil {
 		n = 0
-	} else if c.query.limit > 0 {
-		n = min(n, int64(c.query.limit))
 	}
-	return n, c.finish("count", err)
+	return n, c.finishScan("count", err)
 }
 
-func (c *call) countEntries(ctx context.Context) (n int64, err error) {
-	var known bool
+// countRows returns the number of rows of a scan that has just begun.
+func (c *call) countRows(ctx context.Context) (int64, error) {
+	if c.query.filter != nil {
+		return c.countByScan(ctx)
+	}
+	n, known, err := c.countEntries(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if !known {
+		return c.countByScan(ctx)
+	}
+	n = min(max(n-int64(c.skip), 0), int64(c.left))
+
+	// The scan is in the state of one that has returned these rows; see missed.
+	c.atEnd = true
+	c.left -= int(n)
+	return n, nil
+}
+
+// countEntries returns the number of entries in c.selected. known is false if only a scan can tell.
+func (c *call) countEntries(ctx context.Context) (n int64, known bool, err error) {
 	err = c.readIndex(ctx, func(section storage.Section) error {
 		n = c.tx.Count(c.tx.Bounds(section, c.selected.low, c.selected.high))
 		var expired int64
@@ -29,14 +47,10 @@ func (c *call) countEntries(ctx context.Context) (n int64, err error) {
 		n -= expired
 		return nil
 	})
-	if err != nil {
-		return 0, err
+	if err != nil || !known {
+		return 0, false, err
 	}
-	if !known {
-		return c.countByScan(ctx)
-	}
-	rows, err := c.appendPending(c.rows[:0], c.selected.contains)
-	return n + int64(len(rows)), err
+	return n + int64(len(c.appendPending(c.rows[:0], c.selected.contains))), true, nil
 }
 
 // countExpired returns the number of selected entries whose records have expired, but have not been reclaimed yet.

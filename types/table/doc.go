@@ -23,7 +23,7 @@
 //	a struct of these  by its first field, then its second, and so on; unexported fields count too
 //
 // An encoded key or value has at most 65,535 bytes. A later release of a program may replace a type by one with the
-// same encoding, such as int32 by int64, but must not reorder the fields of a struct.
+// same encoding, such as int32 by int64. To reorder the fields of a key, use [Migrate].
 //
 // # Stored format
 //
@@ -39,6 +39,11 @@
 //	0 "id"           the last generated key, in decimal
 //	0 "build" S      the last member of section 3, without that section, that the build of index S has reached
 //	3 key            a record
+//
+// The schema may also have "types": the codecs, the names of the key's fields, the kind of each stored field by its path,
+// aliases, and the fingerprints of the types that have matched. The source of a migration may have "migrated_to" and
+// "migrated_changed". These only serve checks, and may be missing. The state of a migration is an index with an empty
+// name and no entries. Its encoding is the source's name, and its build's progress is a member of the source.
 //
 // A record is its expiration time in Unix milliseconds or 0, the length of the codec's output, that output, and its
 // entries in ascending order. An entry is its length and then the start of one of the record's members, "1 S" or

@@ -36,7 +36,7 @@ func (h handle) unregister(ctx context.Context, name string, onlyBuilding bool) 
 	defer c.end()
 	err = c.run(ctx, storage.Writes, func() error {
 		i := c.schema.find(name)
-		existed = i >= 0 && c.schema.exists
+		existed = i >= 0 && c.schema.exists && name != migrationName
 		if !existed || (onlyBuilding && !c.schema.Indexes[i].Building) {
 			return nil
 		}

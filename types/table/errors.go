@@ -3,6 +3,7 @@ package table
 import (
 	"errors"
 	"fmt"
+	"reflect"
 )
 
 // Errors of tables. Test for them with [errors.Is]. A call can also fail with the errors of package store, and with
@@ -13,7 +14,8 @@ var (
 	// ErrCursor is returned for a cursor that [Table.Page] has not returned for the same index.
 	ErrCursor = errors.New("table: invalid cursor")
 	// ErrSchema is returned if the stored table has another key type, or an index with the same name but another
-	// definition, or if a later version of this package has changed its format.
+	// definition, or if a later version of this package has changed its format. With [Options.Strict], Open also
+	// returns it for a record type that can lose data.
 	ErrSchema = errors.New("table: the stored table has another definition")
 	// ErrIndexNotReady is returned by a query on an index that lacks records, if the call cannot add them because it
 	// cannot write, as on a replica, in a View or in a snapshot. It ends once a process that has the index and can write
@@ -43,6 +45,61 @@ func (e *DuplicateError) Error() string {
 
 // Is reports whether target is [ErrDuplicate].
 func (e *DuplicateError) Is(target error) bool { return target == ErrDuplicate }
+
+// A RecordError reports a stored record that cannot be decoded, indexed or migrated. [Table.Set] can replace the record,
+// and [Table.Remove] can remove it. If a call has met several, its error wraps the first 100.
+type RecordError struct {
+	Key any   // the key of the record; it has the table's key type, and is nil if the stored key does not fit that
+	Err error // the cause
+}
+
+// Error returns the message of the cause. It does not contain the key.
+func (e *RecordError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *RecordError) Unwrap() error { return e.Err }
+
+// recordError returns the error of the record with the given encoded key, or nil if err is nil.
+func (t *table) recordError(key []byte, err error) error {
+	if err == nil {
+		return nil
+	}
+	return t.newRecordError(key, err)
+}
+
+func (t *table) newRecordError(key []byte, err error) *RecordError {
+	decoded := reflect.New(t.key.Type())
+	if !t.key.Decode(key, decoded.UnsafePointer()) {
+		return &RecordError{Err: err}
+	}
+	return &RecordError{Key: decoded.Elem().Interface(), Err: err}
+}
+
+// recordErrors holds the errors of the first records that a call could not decode.
+type recordErrors []error
+
+const maxRecordErrors = 100
+
+func (e *recordErrors) add(err error) {
+	if len(*e) < maxRecordErrors {
+		*e = append(*e, err)
+	}
+}
+
+// err returns e as an error, or nil if it is empty.
+func (e recordErrors) err() error {
+	switch len(e) {
+	case 0:
+		return nil
+	case 1:
+		return e[0]
+	}
+	several := e // so that the other cases do not allocate
+	return &several
+}
+
+func (e *recordErrors) Error() string   { return (*e)[0].Error() + "; other records have failed too" }
+func (e *recordErrors) Unwrap() []error { return *e }
 
 // A detailedError is one of the sentinel errors with a more precise message.
 type detailedError struct {

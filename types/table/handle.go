@@ -29,14 +29,20 @@ type table struct {
 	loops   *loopSet // those that a write may affect
 
 	// extract decodes a record, and adds to out its values for the declared index at the given position, or for
-	// allIndexes. It runs user code.
+	// allIndexes. For notDeclared, it only decodes. It runs user code.
 	extract func(record []byte, position int, out *indexValues) error
 
+	// recode decodes a record, and encodes it again. It runs user code.
+	recode func(record []byte) ([]byte, error)
+
+	types   recordTypes
 	initial *schema
 	latest  atomic.Pointer[schema] // spares most calls the parsing of the stored schema
 
 	catchingUp  chan struct{} // a semaphore, so that concurrent calls do not index the same records
 	maintenance maintenance
+
+	warnedMigrated atomic.Bool
 }
 
 // readsCopy reports whether the table was opened on a cluster node's local store, whose reads need no leader.

@@ -13,8 +13,8 @@ import (
 // nextID stores in the key at p an ID that has not been generated before. If taken is set, the previous ID was the key
 // of a record, and the new one is greater than all keys.
 func (c *call) nextID(ctx context.Context, p unsafe.Pointer, taken bool) error {
-	if !c.table.key.IsInteger() {
-		return errorf(store.ErrOptions, "generated keys are integers, but the key type is %s", c.table.key.Type())
+	if err := c.checkIntegerKey(); err != nil {
+		return err
 	}
 	id, existed, err := c.increment(ctx)
 	if err != nil {
@@ -67,15 +67,54 @@ func (c *call) increment(ctx context.Context) (id int64, existed bool, _ error) 
 
 // incrementBeyond returns a new ID that is greater than last.
 func (c *call) incrementBeyond(ctx context.Context, last int64) (id int64, err error) {
-	_, _, err = c.writeCounter(ctx, func(c *call) {
-		if c.tx.StoredCounter() < last { // another caller may have raised it already
+	if err := c.raiseCounter(ctx, last); err != nil {
+		return 0, err
+	}
+	id, _, err = c.increment(ctx)
+	return id, err
+}
+
+// raiseCounter sets the counter of IDs to last, unless it is greater.
+func (c *call) raiseCounter(ctx context.Context, last int64) error {
+	_, _, err := c.writeCounter(ctx, func(c *call) {
+		if c.tx.StoredCounter() < last {
 			c.tx.SetCounter(last)
 		}
 	})
-	if err == nil {
-		id, _, err = c.increment(ctx)
+	return err
+}
+
+// reserveIDs raises the counter of IDs to the key at p.
+func (h handle) reserveIDs(ctx context.Context, p unsafe.Pointer) error {
+	c := h.begin()
+	return c.finish("reserve IDs", c.reserveIDs(ctx, p))
+}
+
+func (c *call) reserveIDs(ctx context.Context, p unsafe.Pointer) error {
+	if err := c.checkIntegerKey(); err != nil {
+		return err
 	}
-	return id, err
+	if err := c.setKey(p); err != nil {
+		return err
+	}
+	reserved, _, fits := tuple.CutInt(c.key)
+	if !fits || reserved == math.MaxInt64 {
+		return errorf(store.ErrOverflow, "there is no ID after the given one")
+	}
+
+	// Only a table without a counter starts after its greatest key, so the new counter must cover that key.
+	last, err := c.lastID(ctx)
+	if err != nil {
+		return err
+	}
+	return c.raiseCounter(ctx, max(reserved, last))
+}
+
+func (t *table) checkIntegerKey() error {
+	if !t.key.IsInteger() {
+		return errorf(store.ErrOptions, "generated keys are integers, but the key type is %s", t.key.Type())
+	}
+	return nil
 }
 
 // lastID returns the greatest key of a table with integer keys, or 0 if it is empty.

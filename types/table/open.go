@@ -33,6 +33,15 @@ type Options[V any] struct {
 	// [Table.At]. Reads on a server never wait for an Update, so the option makes no difference there. The default is
 	// false.
 	ReadCommitted bool
+
+	// Strict makes Open return [ErrSchema] instead of logging a warning if the record type can lose data. A type that has
+	// matched the table before gets only the warning, so that an earlier release can restart or be rolled back to. The
+	// default is false.
+	Strict bool
+
+	// Accept lists the differences from the stored table that are intended, separated by spaces. Each warning or error
+	// of Open names the word to add, such as "Phone" for a field that was removed. The default is "".
+	Accept string
 }
 
 // Open returns the table with the given name, with keys of type K, records of type V, and the given indexes. The first
@@ -48,6 +57,10 @@ type Options[V any] struct {
 //
 // Open returns [ErrSchema] if the type of the keys has changed, or an index has changed but its name has not. It finds
 // a changed function by running it on a sample of the records, so it can miss a change that affects few of them.
+//
+// Open also compares V and the codec with the types that have written the records. It logs a warning for a stored field
+// that V lacks or has with a type that may not read it, for another codec, and for a part of V that the codec does not
+// store. See [Options.Strict] and [Options.Accept].
 func Open[K, V any](ctx context.Context, s *store.Store, name string, indexes ...Indexer[V]) (*Table[K, V], error) {
 	return OpenWith[K](ctx, s, name, Options[V]{}, indexes...)
 }
@@ -56,7 +69,8 @@ func Open[K, V any](ctx context.Context, s *store.Store, name string, indexes ..
 func OpenWith[K, V any](
 	ctx context.Context, s *store.Store, name string, o Options[V], indexes ...Indexer[V],
 ) (*Table[K, V], error) {
-	codec := newRecordCodec(o.Codec)
+	t := &table{name: name}
+	codec := newRecordCodec(o.Codec, &t.types.laterNames)
 	declared := make([]*index, len(indexes))
 	extractors := make([]extractor[V], len(indexes))
 	for i, x := range indexes {
@@ -67,7 +81,7 @@ func OpenWith[K, V any](
 
 	// The functions get the decoded record, not the caller's, so that the entries are the same when they are computed
 	// again from a stored record. A codec may omit fields or round times.
-	t := &table{name: name, indexes: declared}
+	t.indexes = declared
 	t.extract = func(encoded []byte, position int, out *indexValues) error {
 		record, err := decode(codec, encoded)
 		if err != nil {
@@ -82,6 +96,14 @@ func OpenWith[K, V any](
 		}
 		return out.err
 	}
+	t.recode = func(encoded []byte) ([]byte, error) {
+		record, err := decode(codec, encoded)
+		if err != nil {
+			return nil, err
+		}
+		return encode(codec, nil, record)
+	}
+	t.types.init(reflect.TypeFor[V](), reflect.TypeOf(o.Codec), o.Strict, o.Accept)
 
 	h, err := t.open(ctx, s, o.Prefix, o.ReadCommitted, reflect.TypeFor[K]())
 	if err != nil {
@@ -100,6 +122,7 @@ func (t *table) open(
 	if err := checkIndexes(t.indexes); err != nil {
 		return h, err
 	}
+	t.types.fingerprint = t.types.layout.Fingerprint(t.key.Names())
 	if t.initial, err = t.initialSchema(); err != nil {
 		return h, err
 	}
@@ -112,6 +135,7 @@ func (t *table) open(
 	}
 	t.catchingUp = make(chan struct{}, 1)
 	t.maintenance.behind = make([]atomic.Bool, len(t.indexes))
+	t.maintenance.unindexed = make([]atomic.Bool, len(t.indexes))
 	evictable.Warn(s, "table", t.name, t.storage.Keys()[0], false)
 	if t.home.Remote == nil && t.client.Config().Evicts(true) {
 		// This store would evict live keys for the expired records of other tables, long before it rejected a write.
@@ -126,10 +150,14 @@ func (t *table) open(
 		}
 		state, err = h.inspect(ctx, 0)
 	}
-	if err == nil {
-		err = h.checkSample(&state)
-	}
 	if err != nil {
+		return h, err
+	}
+	// A changed type also changes the values of indexes, and its error names the cause.
+	if err := h.checkTypes(&state); err != nil {
+		return h, err
+	}
+	if err := h.checkSample(&state); err != nil {
 		return h, err
 	}
 
@@ -139,7 +167,11 @@ func (t *table) open(
 		h.logFailure(err)
 		return h, nil
 	}
-	return h, err
+	if err != nil {
+		return h, err
+	}
+	h.storeTypes(ctx, &state)
+	return h, nil
 }
 
 func checkIndexes(indexes []*index) error {
@@ -163,7 +195,7 @@ type inspection struct {
 	schema  *schema
 	behind  []int // the positions of the declared indexes that lack records
 	overdue bool  // a record has expired
-	sample  []storage.Record
+	sample  []oldRecord
 }
 
 // sampleSize is the number of records that are checked at each end of the keys and of each index.
@@ -189,7 +221,7 @@ func (h handle) inspect(ctx context.Context, mode storage.Mode) (state inspectio
 }
 
 // appendSample appends the first and the last records of s.
-func (c *call) appendSample(sample []storage.Record, s storage.Section) []storage.Record {
+func (c *call) appendSample(sample []oldRecord, s storage.Section) []oldRecord {
 	low, high := c.tx.Bounds(s, "", "")
 	for _, reverse := range []bool{false, true} {
 		size := 0
@@ -198,9 +230,11 @@ func (c *call) appendSample(sample []storage.Record, s storage.Section) []storag
 				break
 			}
 			_, key := storage.SplitMember(member)
-			if r := c.tx.Record(key); r.Exists() {
-				sample = append(sample, r.Clone())
-				size += len(r.Raw)
+			r := c.tx.Record(key)
+			size += len(r.Raw)
+			isSampled := slices.ContainsFunc(sample, func(other oldRecord) bool { return bytes.Equal(other.key, key) })
+			if r.Exists() && !isSampled {
+				sample = append(sample, oldRecord{key: bytes.Clone(key), stored: r.Clone()})
 			}
 		}
 	}
@@ -214,14 +248,15 @@ func (t *table) checkSample(state *inspection) error {
 		if x == nil {
 			continue
 		}
-		for _, r := range state.sample {
+		for i := range state.sample {
+			r := &state.sample[i].stored
 			stored := r.Entries.In(x.Section)
 			if r.Entries.IsPending(x.Section) || (x.Building && len(stored) == 0) {
 				continue
 			}
 			values.reset()
 			if err := t.extract(r.Value, position, &values); err != nil {
-				continue // a query that returns the record reports this
+				continue // checkTypes has reported this
 			}
 			if !bytes.Equal(values.appendEntries(nil, position, x.Section), stored) {
 				return errChangedIndex(t.indexes[position], "was built by a function that gives other values")

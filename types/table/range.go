@@ -11,7 +11,8 @@ import (
 	"github.com/residedb/reside/types/table/internal/tuple"
 )
 
-// A Query selects records of a table, and their order. It is a [Range] of any type, or an [*Index].
+// A Query selects records of a table, and their order. It is a [Range] of any type, an [*Index], or the result of
+// [Table.Filter].
 type Query interface {
 	untyped() query
 }
@@ -44,10 +45,14 @@ func (r Range[T]) Below(v T) Range[T] { return Range[T]{r.query.compare(below, u
 // Prefix selects values by their start. If T is a string or a byte slice, these are the values that begin with the
 // argument. If T is a struct, they are those whose first fields are equal to the arguments, so Prefix("ada") does not
 // select the owner "adam". Any integer type can be given for an integer field.
-func (r Range[T]) Prefix(leading ...any) Range[T] { return Range[T]{r.query.prefix(leading)} }
+func (r Range[T]) Prefix(leading ...any) Range[T] { return Range[T]{r.query.prefix(leading, false)} }
 
-// Reverse returns the range in the opposite order. It does not change which values are selected, except that Limit
-// and After apply in the final order.
+// StartsWith is like Prefix, but the last argument is the start of its field, which must be a string or a byte slice.
+// StartsWith("ada", "/docs/") thus selects the values of the owner "ada" whose second field begins with "/docs/".
+func (r Range[T]) StartsWith(leading ...any) Range[T] { return Range[T]{r.query.prefix(leading, true)} }
+
+// Reverse returns the range in the opposite order. It does not change which values are selected, except that Limit,
+// Offset and After apply in the final order.
 func (r Range[T]) Reverse() Range[T] {
 	r.query.reverse = !r.query.reverse
 	return r
@@ -55,6 +60,10 @@ func (r Range[T]) Reverse() Range[T] {
 
 // Limit selects at most the first n entries. If n is not positive, the query fails with store.ErrCount.
 func (r Range[T]) Limit(n int) Range[T] { return Range[T]{r.query.withLimit(n)} }
+
+// Offset omits the first n entries, before Limit applies. It has no effect together with a cursor, which already is
+// past those entries. If n is negative, the query fails with store.ErrCount. O(log n), but O(offset) with a filter.
+func (r Range[T]) Offset(n int) Range[T] { return Range[T]{r.query.withOffset(n)} }
 
 // After continues after the page for which [Table.Page] has returned cursor. An empty cursor starts at the beginning.
 // The cursor may come from an untrusted client: it cannot widen the range, and an invalid one causes [ErrCursor].
@@ -68,8 +77,10 @@ type query struct {
 	index *index       // nil for the keys
 	codec *tuple.Codec // of the bounds; nil only in a zero Range, or if err is set
 	interval
-	after   string // the position of the cursor, or ""
-	limit   int    // 0 for none
+	filter  *filter // nil for none
+	after   string  // the position of the cursor, or ""
+	limit   int     // 0 for none
+	offset  int
 	reverse bool
 	exact   bool // all selected entries have the same value
 	err     error
@@ -96,6 +107,15 @@ func (v *interval) skipThrough(position string, reverse bool) {
 		v.lowerHigh(position)
 	} else {
 		v.raiseLow(position + "\x00")
+	}
+}
+
+// endAt removes the positions from v that follow position in the given direction.
+func (v *interval) endAt(position string, reverse bool) {
+	if reverse {
+		v.raiseLow(position)
+	} else {
+		v.lowerHigh(position + "\x00")
 	}
 }
 
@@ -173,12 +193,12 @@ func prefixInterval(prefix []byte) (low, high string) {
 	return both[:len(prefix)], both[len(prefix):]
 }
 
-func (q query) prefix(leading []any) query {
+func (q query) prefix(leading []any, partial bool) query {
 	if q.err = q.check(); q.err != nil {
 		return q
 	}
 	var short [64]byte
-	encoded, err := q.codec.AppendPrefix(short[:0], leading)
+	encoded, err := q.codec.AppendPrefix(short[:0], leading, partial)
 	switch {
 	case err == tuple.ErrNaN:
 		q.err = errorf(types.ErrEncode, "cannot encode the prefix: %w", err)
@@ -197,6 +217,14 @@ func (q query) withLimit(n int) query {
 		q.err = errorf(store.ErrCount, "the limit must be positive")
 	}
 	q.limit = n
+	return q
+}
+
+func (q query) withOffset(n int) query {
+	if n < 0 && q.err == nil {
+		q.err = errorf(store.ErrCount, "the offset must not be negative")
+	}
+	q.offset = n
 	return q
 }
 

@@ -44,6 +44,11 @@ func (c *call) first(ctx context.Context, q Query) (*row, error) {
 		return nil, err
 	}
 
+	if c.mayOmit() {
+		c.setLimit(1)
+		return c.next(ctx)
+	}
+
 	// A process that lacks a unique index can have stored a duplicate. Returning one of the two would hide it.
 	isUnique := c.query.exact && c.query.index != nil && c.indexes[c.position].unique
 	if r, handled, err := c.firstFast(ctx, isUnique); handled {
@@ -94,7 +99,7 @@ func (c *call) firstFast(ctx context.Context, isUnique bool) (_ *row, handled bo
 	return &c.rows[0], true, err
 }
 
-// each calls f with each row that q selects, until f returns false.
+// each calls f with each row that q selects, until f returns false. That includes the rows that a filter cannot decode.
 func (c *call) each(ctx context.Context, q Query, f func(*row) bool) error {
 	if err := c.beginScan(q, storage.Stale); err != nil {
 		return err
@@ -103,17 +108,25 @@ func (c *call) each(ctx context.Context, q Query, f func(*row) bool) error {
 		if err := c.advance(ctx); err != nil {
 			return err
 		}
-		rows := c.takeRows()
+		rows := c.rows
+		visit := f
+		if c.mayOmit() {
+			c.taken = len(rows)
+			visit = func(r *row) bool { return c.visitAccepted(r, f) }
+		} else {
+			rows = c.takeRows()
+		}
 
 		// A change cannot move a record in the order of the keys or in a snapshot, nor into a batch that has been read.
 		if c.query.index != nil && c.snapshot == nil && !c.exhausted() {
-			if !c.eachTracked(rows, f) {
+			if !c.eachTracked(rows, visit) {
 				return nil
 			}
 			continue
 		}
 		for i := range rows {
-			if !f(&rows[i]) {
+			if !visit(&rows[i]) {
+				c.left = 0 // see missed
 				return nil
 			}
 		}
@@ -124,7 +137,8 @@ func (c *call) each(ctx context.Context, q Query, f func(*row) bool) error {
 // defaultPageSize is the number of rows of a page whose query has no limit.
 const defaultPageSize = 100
 
-// page calls add with each row of the page that q selects, and returns the cursor of the next page.
+// page calls add with each row of the page that q selects, and returns the cursor of the next page. It leaves the errors
+// of add in c.unreadable.
 func (c *call) page(ctx context.Context, q Query, add func(*row) error) (cursor string, err error) {
 	if err := c.beginScan(q, storage.Stale); err != nil {
 		return "", err
@@ -136,18 +150,47 @@ func (c *call) page(ctx context.Context, q Query, add func(*row) error) (cursor 
 	c.setLimit(max(size+1, size)) // one more row shows whether another page follows; the sum may overflow
 
 	for n := 0; ; n++ {
+		reported := len(c.unreadable)
 		r, err := c.next(ctx)
 		if r == nil {
 			return "", err
 		}
 		if n == size {
+			c.unreadable = c.unreadable[:reported] // the others belong to the next page
 			return c.query.cursor(c.field), nil
 		}
 		if n == size-1 {
 			c.field = append(c.field[:0], r.position...) // the next batch reuses the row's memory
 		}
 		if err := add(r); err != nil {
-			return "", err
+			c.unreadable.add(err)
 		}
 	}
+}
+
+// all calls add with each row that q selects. It leaves the errors of add in c.unreadable.
+func (c *call) all(ctx context.Context, q Query, add func(*row) error) error {
+	if err := c.beginScan(q, storage.Stale); err != nil {
+		return err
+	}
+	for {
+		r, err := c.next(ctx)
+		if r == nil {
+			return err
+		}
+		if err := add(r); err != nil {
+			c.unreadable.add(c.recordError(r.key, err))
+		}
+	}
+}
+
+// finishScan is like finish, but if err is nil, it returns the errors of the records that could not be decoded.
+func (c *call) finishScan(op string, err error) error {
+	if err != nil {
+		return c.finish(op, err)
+	}
+	for _, missed := range c.missed() {
+		c.unreadable.add(missed)
+	}
+	return c.finish(op, c.unreadable.err())
 }

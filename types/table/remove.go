@@ -3,6 +3,7 @@ package table
 import (
 	"bytes"
 	"context"
+	"slices"
 	"unsafe"
 
 	"github.com/residedb/reside/types/table/internal/storage"
@@ -34,18 +35,17 @@ func (h handle) removeRange(ctx context.Context, q Query) (removed int64, err er
 		if err = c.fill(ctx, batchSize); err != nil {
 			break
 		}
-		if !bounded && !c.atEnd && len(c.rows) < c.left {
+		mayContinue := !c.atEnd && (len(c.rows) < c.left || c.mayOmit())
+		if !bounded && mayContinue {
 			bounded = true
 			err = c.boundByLimit(ctx)
 			continue
 		}
 		var n int64
-		n, err = c.removeRows(ctx, c.takeRows())
-		if !failed(err) {
-			removed += n
-		}
+		n, err = c.removeMatching(ctx, c.takeRows())
+		removed += n
 	}
-	return removed, c.finish("remove range", err)
+	return removed, c.finishScan("remove range", err)
 }
 
 // boundByLimit reads up to the scan's limit, and restarts the scan with a range that ends there. A removal cannot count
@@ -66,37 +66,56 @@ func (c *call) boundByLimit(ctx context.Context) error {
 		return nil
 	}
 
-	if c.query.reverse {
-		c.selected.raiseLow(string(last))
-	} else {
-		c.selected.lowerHigh(string(last) + "\x00")
-	}
+	c.selected.endAt(string(last), c.query.reverse)
+	c.unreadable = nil // the scan meets them again
 	c.rest = c.selected
 	c.atEnd = false
 	c.setLimit(c.query.limit)
 	return nil
 }
 
-// removeRows removes the records of rows, except those that have left the scan's range since they were read.
-func (c *call) removeRows(ctx context.Context, rows []row) (n int64, err error) {
-	if len(rows) == 0 {
-		return 0, nil
+// removeMatching removes the records of rows that the query still selects, and returns their number.
+func (c *call) removeMatching(ctx context.Context, rows []row) (removed int64, _ error) {
+	// The filter cannot run under the lock, so it gets a changed record again. One that keeps changing is left.
+	const maxAttempts = 3
+	for attempt := 0; attempt < maxAttempts && len(rows) > 0; attempt++ {
+		n, changed, err := c.removeRows(ctx, rows)
+		if !failed(err) {
+			removed += n
+		}
+		if err != nil {
+			return removed, err
+		}
+		rows = slices.DeleteFunc(changed, func(r row) bool { return !c.accept(&r) })
 	}
+	return removed, nil
+}
+
+// removeRows removes the records of rows, except those that have left the scan's range since they were read. If the
+// query has a filter, it does not remove a record that has changed, but returns its new state.
+func (c *call) removeRows(ctx context.Context, rows []row) (n int64, changed []row, err error) {
 	removed := make(map[string]bool, len(rows))
 	err = c.run(ctx, storage.Writes, func() error {
 		clear(removed)
+		changed = nil
 		for i := range rows {
 			key := rows[i].key
 			r := c.tx.Record(key)
 			if removed[string(key)] || !c.tx.Live(&r) {
 				continue
 			}
-			if bytes.Equal(r.Value, rows[i].value) || c.countSelected(key, &r) > 0 {
-				c.tx.Delete(key, &r)
-				removed[string(key)] = true
+			isUnchanged := bytes.Equal(r.Value, rows[i].value)
+			if !isUnchanged && c.countSelected(key, &r) == 0 {
+				continue
 			}
+			if !isUnchanged && c.query.filter != nil {
+				changed = append(changed, row{key: key, value: bytes.Clone(r.Value)})
+				continue
+			}
+			c.tx.Delete(key, &r)
+			removed[string(key)] = true
 		}
 		return nil
 	})
-	return int64(len(removed)), err
+	return int64(len(removed)), changed, err
 }

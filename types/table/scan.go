@@ -38,7 +38,12 @@ type scan struct {
 	atEnd    bool     // rest has no entry
 	taken    int      // the number of rows of the batch that have been returned
 	left     int      // the number of rows that the limit still allows
+	skip     int      // the number of rows that the offset has yet to omit
+	sought   bool     // seek has run
 	size     int      // the number of entries to read for the next batch
+
+	unreadable recordErrors   // of the records that the scan has passed
+	unindexed  []*RecordError // of the pending records that the last batch could not place
 
 	// changed has the keys of the records that a loop's body has written when it was given them. Each has the positions
 	// at which the loop may still yield the record, because it had them before.
@@ -58,7 +63,14 @@ func (c *call) beginScan(q Query, mode storage.Mode) (err error) {
 		return err
 	}
 
+	if f := c.query.filter; f != nil && f.table != c.table {
+		return errOtherFilter
+	}
+
 	c.mode = mode
+	if c.query.after == "" {
+		c.skip = c.query.offset
+	}
 	c.selected = c.query.remaining()
 	c.rest = c.selected
 	c.rows = c.rows[:0]
@@ -90,6 +102,9 @@ func (t *table) positionOf(q *query) (int, error) {
 func (c *call) setLimit(n int) {
 	c.left = n
 	c.size = min(n, maxScanBatch)
+	if c.query.filter != nil {
+		c.size = max(c.size, firstScanBatch)
+	}
 }
 
 // exhausted reports whether the scan is known to have no more rows.
@@ -98,17 +113,24 @@ func (c *call) exhausted() bool { return c.left == 0 || (c.atEnd && c.taken == l
 // next returns the next row, which is valid until the following call. It returns nil at the end and after an error.
 func (c *call) next(ctx context.Context) (*row, error) {
 	for !c.exhausted() {
-		if c.taken < len(c.rows) {
-			c.taken++
-			c.left--
-			return &c.rows[c.taken-1], nil
+		if c.taken == len(c.rows) {
+			if err := c.advance(ctx); err != nil {
+				return nil, err
+			}
+			continue
 		}
-		if err := c.advance(ctx); err != nil {
-			return nil, err
+		r := &c.rows[c.taken]
+		c.taken++
+		if !c.mayOmit() || c.accept(r) {
+			c.left--
+			return r, nil
 		}
 	}
 	return nil, nil
 }
+
+// expectedRows returns the number of rows that the current batch can still give, with the one that next has returned.
+func (c *call) expectedRows() int { return 1 + min(len(c.rows)-c.taken, c.left) }
 
 // advance reads the next batch of a query whose caller may stop at any row.
 func (c *call) advance(ctx context.Context) error {
@@ -121,6 +143,9 @@ func (c *call) advance(ctx context.Context) error {
 
 // takeRows returns the rest of the current batch, within the limit.
 func (c *call) takeRows() []row {
+	if c.mayOmit() {
+		return c.takeAccepted()
+	}
 	rows := c.rows[c.taken:]
 	rows = rows[:min(len(rows), c.left)]
 	c.taken += len(rows)
@@ -130,6 +155,12 @@ func (c *call) takeRows() []row {
 
 // fill reads the next batch from up to n entries. The batch may be empty even if more follow.
 func (c *call) fill(ctx context.Context, n int) error {
+	if c.skip > 0 {
+		if err := c.seek(ctx); err != nil {
+			return err
+		}
+		n = min(n+min(c.skip, maxScanBatch), maxScanBatch)
+	}
 	c.endTx()
 	var last []byte
 	err := c.readIndex(ctx, func(section storage.Section) (err error) {
@@ -147,7 +178,8 @@ func (c *call) fill(ctx context.Context, n int) error {
 	c.atEnd = last == nil
 	covered := c.rest
 	// A batch that reaches the limit is the last, and spares the copy of its position.
-	if !c.atEnd && (len(c.rows) < c.left || len(c.pending) > 0) {
+	reachesLimit := len(c.rows) >= c.left && len(c.pending) == 0 && !c.mayOmit()
+	if !c.atEnd && !reachesLimit {
 		c.rest.skipThrough(string(last), c.query.reverse)
 	}
 	if len(c.pending) == 0 {
@@ -155,7 +187,7 @@ func (c *call) fill(ctx context.Context, n int) error {
 	}
 
 	// The batch gets the pending records whose entries belong among those that it has read.
-	c.rows, err = c.appendPending(c.rows, func(position []byte) bool {
+	c.rows = c.appendPending(c.rows, func(position []byte) bool {
 		return covered.contains(position) && (c.atEnd || !c.rest.contains(position))
 	})
 	c.omitMoved()
@@ -163,7 +195,7 @@ func (c *call) fill(ctx context.Context, n int) error {
 	if c.query.reverse {
 		slices.Reverse(c.rows)
 	}
-	return err
+	return nil
 }
 
 // readRows appends copies of the unexpired records of the members that span selects. It returns the position of the
@@ -211,6 +243,7 @@ func (c *call) readIndex(ctx context.Context, step func(storage.Section) error) 
 		err := c.run(ctx, c.mode, func() error {
 			c.copies = c.copies[:0]
 			c.pending = c.pending[:0]
+			c.unindexed = nil
 			if c.query.index == nil {
 				return step(storage.Keys)
 			}
@@ -223,9 +256,6 @@ func (c *call) readIndex(ctx context.Context, step func(storage.Section) error) 
 			}
 			return step(x.Section)
 		})
-		if err == nil && len(c.pending) > 0 {
-			c.catchUpLater(c.position)
-		}
 		if err != errBehind {
 			return err
 		}
@@ -253,7 +283,8 @@ func (c *call) readPending(x *storedIndex) (err error) {
 	low, high := c.tx.Bounds(storage.Pending, from, to)
 	var more []byte
 	c.pending, more, err = c.readRows(c.pending, storage.Span{Low: low, High: high, Limit: batchSize + 1})
-	if more != nil {
+	// A large record ends the read, even if it is the only one. It stays pending if it cannot be indexed.
+	if more != nil && (len(c.pending) > batchSize || c.tx.Count(low, high) > int64(len(c.pending))) {
 		return errBehind
 	}
 	return err
@@ -261,17 +292,33 @@ func (c *call) readPending(x *storedIndex) (err error) {
 
 // appendPending computes the entries of the records in c.pending, and appends a row for each selected one. A query thus
 // sees the writes of processes that lack its index, even where it cannot write.
-func (c *call) appendPending(rows []row, selected func(position []byte) bool) ([]row, error) {
+//
+// A record that cannot be indexed has no place in the order, so it goes to c.unindexed. It stays pending for a
+// release that can read it.
+func (c *call) appendPending(rows []row, selected func(position []byte) bool) []row {
 	for _, r := range c.pending {
 		c.values.reset()
 		if err := c.extract(r.value, c.position, &c.values); err != nil {
-			return rows[:0], err
+			c.warnUnindexed(c.position, err)
+			c.unindexed = append(c.unindexed, c.newRecordError(r.key, err))
+			continue
 		}
+		c.catchUpLater(c.position)
 		for _, v := range c.values.list {
 			if position := storage.AppendMember(nil, v.value, r.key); selected(position) {
 				rows = append(rows, row{position, r.key, r.value})
 			}
 		}
 	}
-	return rows, nil
+	return rows
+}
+
+// missed returns the errors of the records that could not be indexed, if the scan has read its whole index to the end.
+// A narrower query most likely does not select them, and must not fail for them.
+func (c *call) missed() []*RecordError {
+	hasEnded := c.atEnd && c.taken == len(c.rows) && c.left > 0
+	if !hasEnded || c.query.interval != (interval{}) {
+		return nil
+	}
+	return c.unindexed
 }

@@ -3,9 +3,11 @@ package table
 import (
 	"bytes"
 	"encoding/json"
+	"reflect"
 	"slices"
 
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types/table/internal/layout"
 	"github.com/residedb/reside/types/table/internal/storage"
 )
 
@@ -19,6 +21,11 @@ type storedSchema struct {
 	Indexes []storedIndex     `json:"indexes,omitempty"` // in the order of their sections
 	Dropped []storage.Section `json:"dropped,omitempty"` // the indexes whose entries are still being removed
 	Next    storage.Section   `json:"next"`              // for the next index; sections are not reused
+
+	// Older versions of this package drop the following when they change the indexes.
+	Types           *layout.Description `json:"types,omitempty"`
+	MigratedTo      string              `json:"migrated_to,omitempty"`      // the table that has a copy of the records
+	MigratedChanged bool                `json:"migrated_changed,omitempty"` // this table has been written since
 }
 
 // A storedIndex is the definition of an index.
@@ -38,12 +45,12 @@ func (s *storedSchema) clone() *storedSchema {
 	return &c
 }
 
-// add adds the index x.
-func (s *storedSchema) add(x *index, building bool) error {
+// add adds an index.
+func (s *storedSchema) add(name, shape string, unique, building bool) error {
 	if s.Next >= storage.MaxSection {
-		return errorf(store.ErrOptions, "index %q: the table has had too many indexes", x.name)
+		return errorf(store.ErrOptions, "index %q: the table has had too many indexes", name)
 	}
-	s.Indexes = append(s.Indexes, storedIndex{x.name, x.codec.Shape(), x.unique, s.Next, building})
+	s.Indexes = append(s.Indexes, storedIndex{name, shape, unique, s.Next, building})
 	s.Next++
 	return nil
 }
@@ -77,21 +84,27 @@ type schema struct {
 	raw    []byte
 	exists bool // false for the schema that the first write to an empty table will store
 
-	declared []int          // for each of Indexes, its position among the declared indexes, or notDeclared
+	// onWrite is the schema that a write by this process must store, or nil if that is already the stored one.
+	onWrite []byte
+
+	declared []int          // for each of Indexes, its position among the declared indexes, notDeclared or notAnIndex
 	stored   []*storedIndex // for each declared index, its element of Indexes, or nil
 }
 
-const notDeclared = -2
+const (
+	notDeclared = -2
+	notAnIndex  = -3 // the state of a migration; see migrate.go
+)
 
 // initialSchema returns the schema of t while nothing is stored.
 func (t *table) initialSchema() (*schema, error) {
 	stored := storedSchema{Version: formatVersion, Key: t.key.Shape(), Next: storage.FirstIndex}
 	for _, x := range t.indexes {
-		if err := stored.add(x, false); err != nil {
+		if err := stored.add(x.name, x.codec.Shape(), x.unique, false); err != nil {
 			return nil, err
 		}
 	}
-	return t.parseSchema(stored.encode())
+	return t.parseSchema(stored.encode()) // it lacks the types, so its onWrite is set
 }
 
 // parseSchema decodes a stored schema, and checks that t matches it. The result retains raw.
@@ -104,11 +117,17 @@ func (t *table) parseSchema(raw []byte) (*schema, error) {
 	case err != nil || s.Version != formatVersion || !s.valid():
 		return nil, errorf(ErrCorrupt, "its schema is malformed")
 	case s.Key != t.key.Shape():
-		return nil, errorf(ErrSchema, "its keys are stored as (%s), but %s is (%s); copy the records to a new table",
-			s.Key, t.key.Type(), t.key.Shape())
+		return nil, errorf(ErrSchema, "its keys are stored as (%s), but %s is (%s); copy the records to a new table "+
+			"with Migrate", s.Key, t.key.Type(), t.key.Shape())
+	}
+	if err := t.checkKeyOrder(s.Types); err != nil {
+		return nil, err
 	}
 
 	s.declared = slices.Repeat([]int{notDeclared}, len(s.Indexes))
+	if i := s.find(migrationName); i >= 0 {
+		s.declared[i] = notAnIndex
+	}
 	for position, x := range t.indexes {
 		i := s.find(x.name)
 		if i < 0 {
@@ -124,7 +143,19 @@ func (t *table) parseSchema(raw []byte) (*schema, error) {
 		s.declared[i] = position
 		s.stored[position] = stored
 	}
+
+	if written := t.afterWrite(&s.storedSchema); !reflect.DeepEqual(written, &s.storedSchema) {
+		s.onWrite = written.encode()
+	}
 	return s, nil
+}
+
+// afterWrite returns a copy of s that records a write by this process.
+func (t *table) afterWrite(s *storedSchema) *storedSchema {
+	written := s.clone()
+	written.Types = t.describe(s.Types)
+	written.MigratedChanged = s.MigratedTo != ""
+	return written
 }
 
 func errChangedIndex(x *index, difference string) error {
@@ -153,6 +184,7 @@ func (t *table) readSchema(tx *storage.Tx) (s *schema, marked bool, err error) {
 		return nil, false, err
 	}
 	s.exists = true
+	t.types.laterNames.Store(t.types.layout.WithLaterNames(s.Types))
 	t.latest.Store(s)
 	return s, marked, nil
 }
@@ -187,7 +219,8 @@ func (s *schema) appendKeptEntries(dst, old storage.Entries, position int, value
 	for i, x := range s.Indexes {
 		// A build skips the records that change under it, so each rewrite must leave entries or a pending record.
 		mayLackEntries := x.Building && len(old.In(x.Section)) == 0
-		if !replaces(i) && (mayLackEntries || old.IsPending(x.Section)) {
+		staysPending := mayLackEntries || old.IsPending(x.Section)
+		if staysPending && !replaces(i) && s.declared[i] != notAnIndex {
 			dst = dst.AppendPending(x.Section)
 		}
 	}

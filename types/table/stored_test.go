@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -41,6 +42,9 @@ var (
 const (
 	recordsKey = "reside:table:{t}:records"
 	orderKey   = "reside:table:{t}:order"
+
+	// storedTypes is an optional part of the schema. If a fingerprint changed, Options.Strict would prevent a rollback.
+	storedTypes = `"types":{"codecs":["plain"],"fields":{"":"string"},"checked":["5abcf0f3"]}`
 )
 
 func TestStoredFormat(t *testing.T) {
@@ -57,7 +61,9 @@ func TestStoredFormat(t *testing.T) {
 			require.NoError(t, err)
 			fields[pair.Key] = pair.Value
 		}
-		require.Equal(t, storedFields, fields)
+		want := maps.Clone(storedFields)
+		want["\x00schema"] = strings.TrimSuffix(want["\x00schema"], "}") + "," + storedTypes + "}"
+		require.Equal(t, want, fields)
 		members, err := types.NewZSet[string](s, orderKey).Range(t.Context(), types.ByRank(0, -1))
 		require.NoError(t, err)
 		require.Len(t, members, len(storedMembers))

@@ -3,20 +3,21 @@ package table
 import (
 	"context"
 	"iter"
-	"reflect"
 	"time"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
-	"github.com/residedb/reside/types/table/internal/storage"
 )
 
 // A Table holds records of type V, in the order of their keys of type K. It is safe for concurrent use.
 //
 // The strings of a small record that is read, and of its key, share one allocation of at most 256 bytes, which each
 // keeps alive.
+//
+// A record that cannot be decoded causes a [*RecordError], which has its key. First, Page, Values, Count and RemoveRange
+// return that error together with their results for the other records.
 //
 // In the complexities below, n is the number of records. A write takes the given time for each index entry that it
 // changes.
@@ -42,12 +43,30 @@ func (t *Table[K, V]) Keys() []string { return t.handle.storage.Keys() }
 // ByKey returns the query for all records, in the order of their keys.
 func (t *Table[K, V]) ByKey() Range[K] { return Range[K]{query{codec: t.handle.key}} }
 
+// Filter returns the query for those records of q for which keep returns true. The filter applies before the offset and
+// the limit of q, and the query takes time for each record that it has to test. It works with t and with the results
+// of its methods In and At.
+//
+// keep receives a copy of the record, and runs without a lock. It may be called more than once for a record.
+func (t *Table[K, V]) Filter(q Query, keep func(record V) bool) Query {
+	if keep == nil {
+		return t.handle.filter(q, nil)
+	}
+	codec := t.codec
+	return t.handle.filter(q, func(encoded []byte) (bool, error) {
+		record, err := decode(codec, encoded)
+		return err == nil && keep(record), err
+	})
+}
+
 // Get returns the record with the given key. ok is false if there is none. O(1).
 func (t *Table[K, V]) Get(ctx context.Context, key K) (record V, ok bool, err error) {
 	c := t.handle.begin()
 	ok, err = c.get(ctx, unsafe.Pointer(&key))
 	if ok && err == nil {
-		record, err = decode(t.codec, c.value)
+		if record, err = decode(t.codec, c.value); err != nil {
+			err = c.recordError(c.key, err)
+		}
 	}
 	return record, ok && err == nil, c.finish("get", err)
 }
@@ -62,7 +81,7 @@ func (t *Table[K, V]) First(ctx context.Context, q Query) (row types.Pair[K, V],
 	if r != nil && err == nil {
 		err = decodeRow(t, r, &row)
 	}
-	return row, r != nil && err == nil, c.finish("first", err)
+	return row, r != nil && err == nil, c.finishScan("first", err)
 }
 
 // decodeRow decodes r into pair, which must be zero.
@@ -72,10 +91,10 @@ func decodeRow[K, V any](t *Table[K, V], r *row, pair *types.Pair[K, V]) (err er
 	}
 	*pair = types.Pair[K, V]{}
 	if err := t.handle.decodeKey(r.key, unsafe.Pointer(&pair.Key)); err != nil {
-		return err
+		return t.handle.recordError(r.key, err)
 	}
 	pair.Value, err = decode(t.codec, r.value)
-	return err
+	return t.handle.recordError(r.key, err)
 }
 
 // Range returns an iterator over the records that q selects, with their keys. O(log n + results).
@@ -97,8 +116,16 @@ func (t *Table[K, V]) Range(ctx context.Context, q Query) iter.Seq2[types.Pair[K
 			}
 			return yield(pair, nil)
 		})
+		missed := c.missed()
 		if err = c.finish("range", err); err != nil {
 			yield(types.Pair[K, V]{}, err)
+			return
+		}
+		for _, e := range missed {
+			key, _ := e.Key.(K)
+			if !yield(types.Pair[K, V]{Key: key}, t.handle.wrap("range", e)) {
+				return
+			}
 		}
 	}
 }
@@ -112,19 +139,43 @@ func (t *Table[K, V]) Page(ctx context.Context, q Query) (rows []types.Pair[K, V
 	c := t.handle.begin()
 	next, err = c.page(ctx, q, func(r *row) error {
 		if rows == nil {
-			rows = make([]types.Pair[K, V], 0, len(c.rows))
+			rows = make([]types.Pair[K, V], 0, c.expectedRows())
 		}
 		rows = append(rows, types.Pair[K, V]{})
-		return decodeRow(t, r, &rows[len(rows)-1])
+		err := decodeRow(t, r, &rows[len(rows)-1])
+		if err != nil {
+			rows = rows[:len(rows)-1]
+		}
+		return err
 	})
 	if err != nil {
 		rows = nil
 	}
-	return rows, next, c.finish("page", err)
+	return rows, next, c.finishScan("page", err)
 }
 
-// Count returns the number of records that Range would yield for q. O(log n), but O(log n + results) while hundreds of
-// expired records have yet to be reclaimed.
+// Values returns all records that q selects, without their keys. Like Range, it reads them in batches, so it can miss or
+// repeat a record that moves meanwhile. O(log n + results).
+func (t *Table[K, V]) Values(ctx context.Context, q Query) (records []V, err error) {
+	c := t.handle.begin()
+	err = c.all(ctx, q, func(r *row) error {
+		if records == nil {
+			records = make([]V, 0, c.expectedRows())
+		}
+		record, err := decode(t.codec, r.value)
+		if err == nil {
+			records = append(records, record)
+		}
+		return err
+	})
+	if err != nil {
+		records = nil
+	}
+	return records, c.finishScan("values", err)
+}
+
+// Count returns the number of records that Range would yield for q. O(log n), but it has to read the records if q has a
+// filter, or while hundreds of expired records have yet to be reclaimed.
 func (t *Table[K, V]) Count(ctx context.Context, q Query) (int64, error) {
 	return t.handle.count(ctx, q)
 }
@@ -201,6 +252,13 @@ func (t *Table[K, V]) Add(ctx context.Context, newRecord func(key K) V) (key K, 
 	return key, c.finish("add", err)
 }
 
+// ReserveIDs makes Add generate only keys that are greater than last, and than all current keys. Call it after an import
+// with the last ID of the old database, so that the IDs of its removed records are not used again. It never lowers the
+// counter. O(log n).
+func (t *Table[K, V]) ReserveIDs(ctx context.Context, last K) error {
+	return t.handle.reserveIDs(ctx, unsafe.Pointer(&last))
+}
+
 // Update atomically changes the record with the given key, and keeps its TTL. It calls change with a copy of the
 // record, and stores the copy unless change returns an error, which Update then returns as it is. If there is no such
 // record, Update returns store.ErrNoSuchKey. O(log n).
@@ -208,32 +266,17 @@ func (t *Table[K, V]) Add(ctx context.Context, newRecord func(key K) V) (key K, 
 // change runs without a lock. If another writer has changed the record meanwhile, it runs again on the new one, so it
 // should have no other effects. After 30 seconds of such conflicts, Update returns store.ErrChanged.
 //
-// With the default codec, Update keeps the stored fields that the struct V lacks, such as those of a later release of
-// the program. That does not apply to the fields of nested structs.
+// With MessagePack or JSON, Update keeps the stored fields that V lacks, such as those of a later release of the
+// program, also in nested structs. An element of a slice keeps them only if it is unchanged. Update erases a field that
+// V omits with the tag "-".
 func (t *Table[K, V]) Update(ctx context.Context, key K, change func(record *V) error) error {
-	c := t.handle.begin()
-	var conflicts storage.Backoff
-	err := c.beginUpdate(ctx, unsafe.Pointer(&key))
-	for again := err == nil; again; {
-		var record V
-		if record, err = decode(t.codec, c.copies); err != nil {
-			break
-		}
-		if err := change(&record); err != nil {
-			c.end()
-			return err
-		}
-		if c.value, err = encode(t.codec, c.value[:0], record); err != nil {
-			break
-		}
-		if t.codec.custom == nil {
-			if err = c.keepUnknownFields(reflect.TypeFor[V]()); err != nil {
-				break
-			}
-		}
-		again, err = c.commitUpdate(ctx, &conflicts)
-	}
-	return c.finish("update", err)
+	return runUpdate(ctx, t, key, update{}, func(record *V, _ bool) error { return change(record) })
+}
+
+// Upsert is like Update, but if there is no record with the given key, it calls change with a zero record and
+// exists == false, and inserts the result without a TTL.
+func (t *Table[K, V]) Upsert(ctx context.Context, key K, change func(record *V, exists bool) error) error {
+	return runUpdate(ctx, t, key, update{mayInsert: true}, change)
 }
 
 // Expire sets the TTL of the record with the given key, and reports whether the record exists. ttl must be positive.
@@ -254,8 +297,8 @@ func (t *Table[K, V]) Remove(ctx context.Context, key K) (bool, error) {
 }
 
 // RemoveRange removes the records that q selects, and returns their number, also together with an error. It works in a
-// full store. It removes them in batches, between which other calls run; in a transaction it is atomic. O(log n) for
-// each record.
+// full store. It removes them in batches, between which other calls run; in a transaction it is atomic. It never
+// removes a record that has stopped matching q. O(log n) for each record.
 func (t *Table[K, V]) RemoveRange(ctx context.Context, q Query) (int64, error) {
 	return t.handle.removeRange(ctx, q)
 }

@@ -3,12 +3,9 @@ package table
 import (
 	"bytes"
 	"context"
-	"encoding"
 	"errors"
-	"reflect"
 	"unsafe"
 
-	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types/table/internal/storage"
 )
@@ -18,14 +15,56 @@ var errNotFound = errorf(store.ErrNoSuchKey, "no record has this key")
 // errConflict is returned by a step that finds that a record has changed since it was read.
 var errConflict = errors.New("table: internal signal: the record has changed")
 
-// beginUpdate reads the record with the key at p into c.copies.
-func (c *call) beginUpdate(ctx context.Context, p unsafe.Pointer) error {
+// An update is the state of a call that reads, changes and writes one record. The call has the record in c.copies.
+type update struct {
+	mayInsert bool
+	exists    bool // as of the last read
+	conflicts storage.Backoff
+}
+
+func (u *update) op() string {
+	if u.mayInsert {
+		return "upsert"
+	}
+	return "update"
+}
+
+// runUpdate implements Update and Upsert. It returns the error of change as it is.
+func runUpdate[K, V any](ctx context.Context, t *Table[K, V], key K, u update, change func(*V, bool) error) error {
+	c := t.handle.begin()
+	if err := c.beginUpdate(ctx, unsafe.Pointer(&key), &u); err != nil {
+		return c.finish(u.op(), err)
+	}
+	for {
+		var record V
+		var err error
+		if u.exists {
+			if record, err = decode(t.codec, c.copies); err != nil {
+				return c.finish(u.op(), c.recordError(c.key, err))
+			}
+		}
+		if err := change(&record, u.exists); err != nil {
+			c.end()
+			return err
+		}
+		if c.value, err = encode(t.codec, c.value[:0], record); err != nil {
+			return c.finish(u.op(), err)
+		}
+		if again, err := c.commitUpdate(ctx, &u); !again {
+			return c.finish(u.op(), err)
+		}
+	}
+}
+
+// beginUpdate reads the record with the key at p.
+func (c *call) beginUpdate(ctx context.Context, p unsafe.Pointer, u *update) error {
 	if err := c.setKey(p); err != nil {
 		return err
 	}
 	return c.run(ctx, 0, func() error {
 		old := c.tx.Record(c.key)
-		if !c.tx.Live(&old) {
+		u.exists = c.tx.Live(&old)
+		if !u.exists && !u.mayInsert {
 			return errNotFound
 		}
 		c.copies = append(c.copies[:0], old.Value...)
@@ -33,37 +72,42 @@ func (c *call) beginUpdate(ctx context.Context, p unsafe.Pointer) error {
 	})
 }
 
-// keepUnknownFields adds to c.value the fields of the record in c.copies that the type t lacks. Both have the default
-// encoding.
-func (c *call) keepUnknownFields(t reflect.Type) error {
-	if t.Implements(reflect.TypeFor[encoding.BinaryMarshaler]()) {
-		return nil
+// keepUnknownFields adds to c.value the fields of the record in c.copies that the record type lacks.
+func (c *call) keepUnknownFields() {
+	stored := c.types.withOwnNames(c.copies)
+	if c.types.layout.Unknown(stored) == nil {
+		return
 	}
-	merged, err := msgpack.KeepUnknownFields(c.value, c.copies, t)
-	if err != nil {
-		return encodeError(t, err)
-	}
-	c.value = merged
-	return nil
+	decoded, _ := c.recode(stored) // without it, only the elements of lists lose their unknown fields
+	c.value = c.types.layout.KeepUnknown(c.value, decoded, stored)
 }
 
-// commitUpdate stores c.value, provided that the record is still the one in c.copies. Otherwise it reads the record
-// into c.copies again, and reports that the caller must repeat its change.
-func (c *call) commitUpdate(ctx context.Context, conflicts *storage.Backoff) (again bool, err error) {
+// commitUpdate stores c.value, provided that the record is still the one that was read. Otherwise it reads the record
+// again, and reports that the caller must repeat its change.
+func (c *call) commitUpdate(ctx context.Context, u *update) (again bool, err error) {
+	if u.exists {
+		c.keepUnknownFields()
+	}
 	if err := c.extractAll(c.value, &c.values); err != nil {
 		return false, err
 	}
 	var current []byte
+	var exists bool
 	err = c.write(ctx, func() error {
 		old := c.tx.Record(c.key)
-		if !c.tx.Live(&old) {
+		exists = c.tx.Live(&old)
+		if !exists && !u.mayInsert {
 			return errNotFound
 		}
-		if !bytes.Equal(old.Value, c.copies) {
+		if exists != u.exists || (exists && !bytes.Equal(old.Value, c.copies)) {
 			current = bytes.Clone(old.Value)
 			return errConflict
 		}
-		return c.put(c.key, &old, &storage.Record{Deadline: old.Deadline, Value: c.value}, &c.values)
+		changed := storage.Record{Value: c.value}
+		if exists {
+			changed.Deadline = old.Deadline
+		}
+		return c.put(c.key, &old, &changed, &c.values)
 	})
 	if err != errConflict {
 		return false, err
@@ -74,6 +118,7 @@ func (c *call) commitUpdate(ctx context.Context, conflicts *storage.Backoff) (ag
 		return false, errorf(store.ErrChanged, "the function has changed its own record through the table")
 	}
 	c.copies = current
-	err = conflicts.Wait(ctx)
+	u.exists = exists
+	err = u.conflicts.Wait(ctx)
 	return err == nil, err
 }

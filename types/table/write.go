@@ -3,12 +3,14 @@ package table
 import (
 	"bytes"
 	"context"
+	"errors"
 	"time"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table/internal/storage"
 )
 
@@ -20,11 +22,16 @@ func (c *call) write(ctx context.Context, step func() error) error {
 		err := c.run(ctx, storage.Writes|storage.Grows, func() error {
 			clear(c.claimed)
 			if !c.schema.exists {
-				c.tx.SetSchema(c.schema.raw)
 				c.tx.Mark()
+			}
+			if c.schema.onWrite != nil {
+				c.tx.SetSchema(c.schema.onWrite)
 			}
 			return step()
 		})
+		if err == nil && c.schema.MigratedTo != "" {
+			c.warnMigrated(c.schema.MigratedTo)
+		}
 		if err == errBehind {
 			if err = c.catchUpUnique(ctx); err == nil {
 				continue
@@ -71,13 +78,18 @@ func (c *call) put(key []byte, old, r *storage.Record, values *indexValues) erro
 	return c.checkUnique(key, nil, r.Entries)
 }
 
-// extractAll sets values to those of an encoded record for all declared indexes.
+// extractAll sets values to those of a newly encoded record for all declared indexes. It fails if the record could not
+// be read back.
 func (t *table) extractAll(record []byte, values *indexValues) error {
 	values.reset()
-	if len(t.indexes) == 0 {
+	if len(t.indexes) == 0 && !t.types.layout.Fallible {
 		return nil
 	}
-	return t.extract(record, allIndexes, values)
+	err := t.extract(record, allIndexes, values)
+	if err != nil && errors.Is(err, types.ErrDecode) {
+		return errorf(types.ErrEncode, "the record could not be read back: %w", err)
+	}
+	return err
 }
 
 // setOptions are the variants of a call that stores one record.
@@ -130,6 +142,7 @@ func (c *call) set(ctx context.Context, p unsafe.Pointer, o setOptions) error {
 type newRecord struct {
 	key, value []byte
 	values     indexValues
+	deadline   int64
 }
 
 // newRecord returns a copy of the record in c.value, with the key at p.
@@ -158,15 +171,21 @@ func (c *call) insertMany(ctx context.Context, records []newRecord) error {
 
 	c.claimed = map[string][]byte{}
 	return c.write(ctx, func() error {
-		var first error
-		for i := range records {
-			// The loop continues after an error, so that on a server one round trip fetches all that it reads.
-			if err := c.insertOne(&records[i]); first == nil {
-				first = err
-			}
-		}
-		return first
+		_, err := c.insertAll(records)
+		return err
 	})
+}
+
+// insertAll queues the insertion of records, whose keys must differ. If one fails, it returns its index and its error.
+func (c *call) insertAll(records []newRecord) (failed int, first error) {
+	for i := range records {
+		// The loop continues after an error, so that on a server one round trip fetches all that it reads.
+		if err := c.insertOne(&records[i]); first == nil {
+			failed = i
+			first = err
+		}
+	}
+	return failed, first
 }
 
 func (c *call) insertOne(r *newRecord) error {
@@ -174,5 +193,5 @@ func (c *call) insertOne(r *newRecord) error {
 	if c.tx.Live(&old) {
 		return c.duplicate("", r.key)
 	}
-	return c.put(r.key, &old, &storage.Record{Value: r.value}, &r.values)
+	return c.put(r.key, &old, &storage.Record{Deadline: r.deadline, Value: r.value}, &r.values)
 }

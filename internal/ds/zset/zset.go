@@ -274,6 +274,20 @@ func (z *ZSet) AppendLex(list [][]byte, low, high []byte, n int, forward bool) [
 	return list
 }
 
+// NthLex returns the last member that AppendLex would append, or nil. n must be positive. O(log Len).
+func (z *ZSet) NthLex(low, high []byte, n int, forward bool) []byte {
+	first := z.rank(searchKey{member: low}, false)
+	end := z.rank(searchKey{member: high}, false)
+	n = min(n, end-first)
+	if n <= 0 {
+		return nil
+	}
+	if forward {
+		return z.ByRank(first + n - 1).Member
+	}
+	return z.ByRank(end - n).Member
+}
+
 // batch is the number of entries that Each fetches at a time.
 const batch = 32
 

@@ -282,6 +282,13 @@ func (d *draft) members(dst [][]byte, s Span) [][]byte {
 	return append(dst, all[:min(len(all), s.Limit)]...)
 }
 
+func (d *draft) last(s Span) []byte {
+	if d.dropped {
+		return d.added.NthLex(s.Low, s.High, s.Limit, !s.Reverse)
+	}
+	return d.server.last(s)
+}
+
 func (d *draft) now() int64 {
 	if !d.server.current && time.Since(d.readAt) > maxClockAge {
 		d.server.needsTime = true

@@ -158,6 +158,13 @@ func (l *localSource) count(low, high []byte) int64 {
 	return countLex(l.order, low, high)
 }
 
+func (l *localSource) last(s Span) []byte {
+	if l.order == nil {
+		return nil
+	}
+	return l.order.NthLex(s.Low, s.High, s.Limit, !s.Reverse)
+}
+
 // countLex returns the number of members of z in [low, high).
 func countLex(z *zset.ZSet, low, high []byte) int64 {
 	return int64(max(z.CountBefore(0, high, false)-z.CountBefore(0, low, false), 0))

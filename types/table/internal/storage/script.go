@@ -216,6 +216,14 @@ func (s *scriptSource) members(dst [][]byte, span Span) [][]byte {
 	return append(dst, s.ask(r)...)
 }
 
+func (s *scriptSource) last(span Span) []byte {
+	r := read{kind: "last forward", low: string(span.Low), high: string(span.High), limit: span.Limit, unguarded: true}
+	if span.Reverse {
+		r.kind = "last reverse"
+	}
+	return s.first(r)
+}
+
 func (s *scriptSource) now() int64 {
 	if !s.current {
 		s.needsTime = true

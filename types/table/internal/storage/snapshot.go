@@ -226,12 +226,15 @@ func (p *snapshotSource) numFields() int64 {
 	return n
 }
 
+func (s Span) lexRange() engine.LexRange {
+	return engine.LexRange{Low: s.Low, High: s.High, Reverse: s.Reverse, Limit: s.Limit}
+}
+
 func (p *snapshotSource) members(dst [][]byte, s Span) [][]byte {
 	if p.tx.err != nil {
 		return dst
 	}
-	r := engine.LexRange{Low: s.Low, High: s.High, Reverse: s.Reverse, Limit: s.Limit}
-	found, err := p.snapshot.order.Members(p.ctx, dst, r, &p.buf)
+	found, err := p.snapshot.order.Members(p.ctx, dst, s.lexRange(), &p.buf)
 	if err != nil {
 		p.tx.fail(err)
 		return dst
@@ -243,6 +246,12 @@ func (p *snapshotSource) count(low, high []byte) int64 {
 	n, err := p.snapshot.order.Count(p.ctx, low, high)
 	p.tx.fail(err)
 	return n
+}
+
+func (p *snapshotSource) last(s Span) []byte {
+	member, err := p.snapshot.order.CurrentLast(p.ctx, s.lexRange())
+	p.tx.fail(err)
+	return member
 }
 
 func (p *snapshotSource) now() int64 { return p.snapshot.time }

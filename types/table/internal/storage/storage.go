@@ -113,6 +113,7 @@ type source interface {
 	numFields() int64
 	members(dst [][]byte, s Span) [][]byte
 	count(low, high []byte) int64
+	last(s Span) []byte
 	now() int64
 	expired(deadline int64) bool
 }
@@ -343,6 +344,11 @@ func (tx *Tx) Members(s Span) [][]byte {
 
 // Count returns the number of members in [low, high).
 func (tx *Tx) Count(low, high []byte) int64 { return tx.source.count(low, high) }
+
+// EstimateLast returns the last member that s selects, or nil if there is none, in O(log n). It ignores the writes of a
+// transaction on a server and, in a snapshot, sees the later changes. Such a transaction does not conflict if the result
+// changes. The caller must check the result's rank with Count.
+func (tx *Tx) EstimateLast(s Span) []byte { return tx.source.last(s) }
 
 // Now returns the time from which a new TTL counts, in Unix milliseconds.
 func (tx *Tx) Now() int64 { return tx.source.now() }

@@ -16,6 +16,21 @@ local function nextArgument()
 	return ARGV[position]
 end
 
+-- readLast returns the last of the first limit members in [low, high). It goes by rank, because LIMIT with an offset
+-- takes linear time.
+local function readLast(low, high, limit, reverse)
+	local size = call('ZLEXCOUNT', order, '[' .. low, '(' .. high)
+	if size == 0 then
+		return {}
+	end
+	local offset = math.min(tonumber(limit), size) - 1
+	if reverse then
+		offset = size - 1 - offset
+	end
+	local rank = string.format('%d', call('ZLEXCOUNT', order, '-', '(' .. low) + offset)
+	return call('ZRANGE', order, rank, rank)
+end
+
 -- read returns the result of a read as a list of strings.
 local function read(kind, low, high, limit)
 	if kind == 'field' then
@@ -24,6 +39,8 @@ local function read(kind, low, high, limit)
 		return {string.format('%d', call('HLEN', records))}
 	elseif kind == 'count' then
 		return {string.format('%d', call('ZLEXCOUNT', order, '[' .. low, '(' .. high))}
+	elseif kind == 'last forward' or kind == 'last reverse' then
+		return readLast(low, high, limit, kind == 'last reverse')
 	elseif kind == 'reverse' or kind == 'reverse+' then
 		return call('ZRANGE', order, '(' .. high, '[' .. low, 'BYLEX', 'REV', 'LIMIT', '0', limit)
 	end

@@ -55,7 +55,8 @@ func (f field) name() string {
 // A Codec encodes and decodes the values of one Go type. It is immutable.
 type Codec struct {
 	typ    reflect.Type
-	fields []field // nested structs are flattened
+	fields []field  // nested structs are flattened
+	names  []string // of the fields, if the type is a struct
 	shape  string
 }
 
@@ -68,7 +69,7 @@ func For(t reflect.Type) (*Codec, error) {
 	}
 
 	c := &Codec{typ: t}
-	if err := c.addFields(t, 0); err != nil {
+	if err := c.addFields(t, "", 0); err != nil {
 		return nil, err
 	}
 	if len(c.fields) == 0 {
@@ -83,8 +84,8 @@ func For(t reflect.Type) (*Codec, error) {
 	return c, nil
 }
 
-// addFields adds the scalars of a value of type t that is at the given offset.
-func (c *Codec) addFields(t reflect.Type, offset uintptr) error {
+// addFields adds the scalars of a value of type t that has the given name and offset.
+func (c *Codec) addFields(t reflect.Type, name string, offset uintptr) error {
 	f := field{offset: offset, size: t.Size()}
 	switch k := t.Kind(); {
 	case k == reflect.String:
@@ -104,22 +105,26 @@ func (c *Codec) addFields(t reflect.Type, offset uintptr) error {
 	case k == reflect.Struct && t.ConvertibleTo(reflect.TypeFor[time.Time]()):
 		f.kind = kindTime
 	case k == reflect.Struct:
-		return c.addStruct(t, offset)
+		return c.addStruct(t, name, offset)
 	default:
 		return fmt.Errorf("type %s has no order; use strings, byte slices, byte arrays, numbers, bools, times, "+
 			"or a struct of these", t)
 	}
 	c.fields = append(c.fields, f)
+	if name != "" {
+		c.names = append(c.names, name)
+	}
 	return nil
 }
 
-func (c *Codec) addStruct(t reflect.Type, offset uintptr) error {
+func (c *Codec) addStruct(t reflect.Type, name string, offset uintptr) error {
 	for i := range t.NumField() {
 		member := t.Field(i)
 		if member.Name == "_" {
 			continue
 		}
-		if err := c.addFields(member.Type, offset+member.Offset); err != nil {
+		path := strings.TrimPrefix(name+"."+member.Name, ".")
+		if err := c.addFields(member.Type, path, offset+member.Offset); err != nil {
 			return fmt.Errorf("field %s of %s: %w", member.Name, t, err)
 		}
 	}
@@ -132,17 +137,21 @@ func (c *Codec) Type() reflect.Type { return c.typ }
 // Shape describes the encoding, as in "string,time". Two types have the same encoding if they have the same shape.
 func (c *Codec) Shape() string { return c.shape }
 
+// Names returns the names of a struct's fields in their order, as in "Owner" and "Place.City", or nil for other types.
+func (c *Codec) Names() []string { return c.names }
+
 // IsInteger reports whether the codec's type is an integer type.
 func (c *Codec) IsInteger() bool { return c.shape == "int" && c.typ.Kind() != reflect.Struct }
 
 func (c *Codec) isString() bool { return c.shape == "string" && c.typ.Kind() != reflect.Struct }
 
-// AppendPrefix appends the bytes with which the encodings of some values start. If the codec's type is a string or a
-// byte slice, these are the values that start with leading[0]. Otherwise they are those whose first fields are equal
-// to leading.
-func (c *Codec) AppendPrefix(dst []byte, leading []any) ([]byte, error) {
+// AppendPrefix appends the bytes with which the encodings of some values start: those whose first fields are equal to
+// leading. If partial is set, or the codec's type is a string or a byte slice, the last of these fields need only start
+// with its text.
+func (c *Codec) AppendPrefix(dst []byte, leading []any, partial bool) ([]byte, error) {
 	// The comma lets the last field be matched like the others.
 	rest := c.shape + ","
+	endsWithText := false
 	for i, v := range leading {
 		if v == nil {
 			return dst, errors.New("a prefix must not be nil")
@@ -151,7 +160,7 @@ func (c *Codec) AppendPrefix(dst []byte, leading []any) ([]byte, error) {
 		if err != nil {
 			return dst, err
 		}
-		if part == c && c.typ.Kind() == reflect.Struct && len(c.fields) > 1 {
+		if part == c && !partial && c.typ.Kind() == reflect.Struct && len(c.fields) > 1 {
 			return dst, fmt.Errorf("the prefix is a whole %s; pass its first fields, or use Equal", c.typ)
 		}
 		var matches bool
@@ -159,6 +168,7 @@ func (c *Codec) AppendPrefix(dst []byte, leading []any) ([]byte, error) {
 			return dst, fmt.Errorf("argument %d of the prefix has type %s, but the fields of %s are (%s)",
 				i+1, part.typ, c.typ, c.shape)
 		}
+		endsWithText = strings.HasSuffix(part.shape, "string")
 
 		if text, ok := v.(string); ok { // the common case needs no copy
 			dst = appendString(dst, text)
@@ -170,7 +180,10 @@ func (c *Codec) AppendPrefix(dst []byte, leading []any) ([]byte, error) {
 			return dst, err
 		}
 	}
-	if len(leading) > 0 && c.isString() {
+	if partial && !endsWithText {
+		return dst, errors.New("the last argument of StartsWith must be a string or a byte slice")
+	}
+	if len(leading) > 0 && (partial || c.isString()) {
 		dst = dst[:len(dst)-1] // without the terminator, longer strings match too
 	}
 	return dst, nil

@@ -141,7 +141,7 @@ func TestValuesThatDoNotFitAreNotDecoded(t *testing.T) {
 
 func TestPrefix(t *testing.T) {
 	prefix := func(c *Codec, leading ...any) []byte {
-		b, err := c.AppendPrefix(nil, leading)
+		b, err := c.AppendPrefix(nil, leading, false)
 		require.NoError(t, err)
 		return b
 	}
@@ -154,7 +154,7 @@ func TestPrefix(t *testing.T) {
 	require.Equal(t, prefix(c, "a", 2), prefix(c, pair{owner: "a", N: 2}))
 
 	for _, leading := range [][]any{{1}, {"a", "b"}, {"a", 1, true, true}, {nil}, {new(string)}} {
-		_, err := c.AppendPrefix(nil, leading)
+		_, err := c.AppendPrefix(nil, leading, false)
 		require.Error(t, err, "%v", leading)
 	}
 }

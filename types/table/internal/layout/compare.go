@@ -1,0 +1,195 @@
+package layout
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A Problem is a way in which a type can lose or misread data.
+type Problem struct {
+	// Text says what the problem is.
+	Text string
+	// Remedy says what the program can do.
+	Remedy string
+	// Token is the word in Options.Accept that acknowledges the problem.
+	Token string
+}
+
+// newProblem returns a problem whose last remedy is to accept it. otherRemedies is "", or ends with a conjunction.
+func newProblem(text, otherRemedies, token string) Problem {
+	return Problem{text, fmt.Sprintf("%sadd %q to Options.Accept", otherRemedies, token), token}
+}
+
+// subject returns the name of the part at path for a message.
+func subject(path string) string {
+	if path == "" {
+		return "the record"
+	}
+	return "the field " + path
+}
+
+func tokenOf(path string) string {
+	if path == "" {
+		return "record"
+	}
+	return path
+}
+
+const migrate = "copy the records to a new table with Migrate"
+
+// CompareKey returns the problem of a key type whose fields have the given names, if one has changed its position.
+func (d *Description) CompareKey(names []string) (_ Problem, found bool) {
+	for i, name := range d.Key {
+		if at := slices.Index(names, name); at >= 0 && at != i {
+			text := fmt.Sprintf("the keys are stored as (%s), but the key type has (%s), so a key would find another record",
+				strings.Join(d.Key, ", "), strings.Join(names, ", "))
+			remedies := "restore the order, or " + migrate + ", or, if only the names have changed, "
+			return newProblem(text, remedies, "key="+strings.Join(names, "+")), true
+		}
+	}
+	return Problem{}, false
+}
+
+// CompareCodec returns the problem of records that another codec has written. d may be nil.
+func (l *Layout) CompareCodec(d *Description) (_ Problem, found bool) {
+	if d == nil {
+		return Problem{}, false
+	}
+	for _, codec := range d.Codecs {
+		if codec != l.codec {
+			text := fmt.Sprintf("records are stored with the codec %s, but this type uses %s", codec, l.codec)
+			remedies := "restore the codec, or " + migrate + ", or, if the codec reads them, "
+			return newProblem(text, remedies, "codec="+l.codec), true
+		}
+	}
+	return Problem{}, false
+}
+
+// CompareFields returns the problems of reading the fields in d, which may be nil, and those at the given paths.
+func (l *Layout) CompareFields(d *Description, sampled []string) (problems []Problem) {
+	stored := map[string]string{}
+	for _, path := range sampled {
+		stored[path] = ""
+	}
+	if d != nil {
+		maps.Copy(stored, d.Fields)
+	}
+
+	for _, path := range slices.Sorted(maps.Keys(stored)) {
+		p, found := l.compareField(path, stored[path])
+		if found && !slices.Contains(problems, p) { // the fields of a missing struct have the same problem
+			problems = append(problems, p)
+		}
+	}
+	return problems
+}
+
+// compareField returns the problem of reading a field that has been stored with the given kinds.
+func (l *Layout) compareField(path, kinds string) (_ Problem, found bool) {
+	n, missing, ok := l.resolve(path)
+	if !ok {
+		return Problem{}, false
+	}
+	if missing != "" {
+		return l.missingField(n, missing)
+	}
+	for kind := range strings.SplitSeq(kinds, "|") {
+		if kind != "" && !l.reads(n, kind) {
+			text := fmt.Sprintf("%s is stored as %s, but is now %s", subject(path), kind, n.kind)
+			remedies := "restore its type, or " + migrate + ", or, if the new type reads all stored values, "
+			return newProblem(text, remedies, tokenOf(path)+"="+n.kind), true
+		}
+	}
+	return Problem{}, false
+}
+
+// missingField returns the problem of a stored field that the struct n lacks.
+func (l *Layout) missingField(n *node, path string) (_ Problem, found bool) {
+	all := steps(path)
+	name := unescape(all[len(all)-1])
+
+	// A program may add the tag json:"-" only to hide a field from its clients.
+	if l.codec == codecMsgpack && l.excludes(n, name) {
+		return Problem{}, false
+	}
+	text := fmt.Sprintf("%s is stored, but %s lacks it, so Set erases it", subject(path), l.typ)
+	remedies := "restore it, or " + migrate + ", or, if it was removed or the codec still reads it, "
+	if l.isSelfDescribing() {
+		remedies = fmt.Sprintf("if it was renamed, give it the tag %s:%q; if it was split or moved, %s; if it was removed, ",
+			l.codec, name, migrate)
+	}
+	return newProblem(text, remedies, path), true
+}
+
+// resolve returns the node at path. If a struct lacks a field, it returns that struct, and the path of the field as
+// missing. ok is false if the path leads into a part that has another kind now.
+func (l *Layout) resolve(path string) (n *node, missing string, ok bool) {
+	n = l.root
+	walked := ""
+	for _, step := range steps(path) {
+		switch {
+		case step == elemStep:
+			n = n.elem
+			walked += step
+		case step == keyStep:
+			n = n.key
+			walked += step
+		case n.names == nil:
+			n = nil
+		default:
+			walked = join(walked, string(unescape(step)))
+			f := l.find(n, unescape(step))
+			if f == nil {
+				return n, walked, true
+			}
+			n = f.node
+		}
+		if n == nil {
+			return nil, "", false
+		}
+	}
+	return n, "", true
+}
+
+// reads reports whether each value of the stored kind is decoded to an equal value of n.
+func (l *Layout) reads(n *node, stored string) bool {
+	switch {
+	case stored == n.kind, widens(stored, n.kind), n.bareKind != "" && (stored == n.bareKind || widens(stored, n.bareKind)):
+		return true
+	case n.kind == kindList:
+		return l.isSelfDescribing() && strings.HasPrefix(stored, "array")
+	case n.kind == kindAny: // JSON would round a large integer
+		return l.codec == codecMsgpack
+	}
+	isText := func(kind string) bool { return kind == kindString || kind == kindBytes }
+	isVerbatim := l.codec == codecMsgpack || l.codec == codecPlain
+	return isVerbatim && isText(n.kind) && (isText(stored) || strings.HasPrefix(stored, kindBytes))
+}
+
+// widens reports whether from and to are kinds of numbers, and to can represent each value of from.
+func widens(from, to string) bool {
+	fromClass, fromBits := splitNumber(from)
+	toClass, toBits := splitNumber(to)
+	switch {
+	case fromClass == "" || toClass == "":
+		return false
+	case fromClass == toClass:
+		return fromBits <= toBits
+	case fromClass == "float" || toClass == "uint":
+		return false
+	}
+	return fromBits < toBits // an unsigned integer needs a sign bit, and a float an exponent
+}
+
+// splitNumber splits a kind such as "int32". class is "" if the kind is not a number.
+func splitNumber(kind string) (class string, bits int) {
+	class = strings.TrimRight(kind, "0123456789")
+	if class != "int" && class != "uint" && class != "float" {
+		return "", 0
+	}
+	bits, _ = strconv.Atoi(kind[len(class):])
+	return class, bits
+}

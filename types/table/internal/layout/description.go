@@ -1,0 +1,197 @@
+package layout
+
+import (
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// A Description describes the types with which a table's records have been written. It is a part of the stored schema.
+// Its maps and slices must not be modified.
+type Description struct {
+	// Codecs has the names of the encodings.
+	Codecs []string `json:"codecs"`
+	// Key has the names of the fields of the key, if that is a struct.
+	Key []string `json:"key,omitempty"`
+	// Fields has the kinds of each part of a record, separated by "|", by its path. The record itself has the path "".
+	Fields map[string]string `json:"fields"`
+	// Aliases has the earlier name of each renamed field, by its path.
+	Aliases map[string]string `json:"aliases,omitempty"`
+	// Checked has the fingerprints of the latest types that matched the table when they were opened, oldest first.
+	Checked []string `json:"checked,omitempty"`
+}
+
+// Limits for the size of a description. Each call on a server compares the schema.
+const (
+	maxPaths   = 256 // for one type; deeper fields are checked only in the sample
+	maxChecked = 32
+)
+
+// A path consists of the names of fields, separated by dots, and of these steps.
+const (
+	elemStep = "[]"    // an element of a list, or a value of a map
+	keyStep  = "[key]" // a key of a map
+)
+
+// join returns the path of the field with the given name in the struct at path.
+func join(path, name string) string {
+	if path == "" {
+		return escape(name)
+	}
+	return path + "." + escape(name)
+}
+
+// steps splits a path.
+func steps(path string) []string {
+	return strings.FieldsFunc(strings.ReplaceAll(path, "[", ".["), func(r rune) bool { return r == '.' })
+}
+
+// escape replaces the bytes of name that have a meaning in a path or a token, or in a terminal, by %XX.
+func escape(name string) string {
+	var b strings.Builder
+	for len(name) > 0 {
+		r, size := utf8.DecodeRuneInString(name)
+		if unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("_-$@", r) {
+			b.WriteString(name[:size])
+		} else {
+			for _, c := range []byte(name[:size]) {
+				fmt.Fprintf(&b, "%%%02X", c)
+			}
+		}
+		name = name[size:]
+	}
+	return b.String()
+}
+
+// unescape is the inverse of escape.
+func unescape(step string) []byte {
+	var name []byte
+	for i := 0; i < len(step); i++ {
+		c := step[i]
+		if c == '%' && i+2 < len(step) {
+			_, _ = fmt.Sscanf(step[i+1:i+3], "%X", &c) // a malformed name matches no field
+			i += 2
+		}
+		name = append(name, c)
+	}
+	return name
+}
+
+// flatten sets l.kinds and l.aliases. It visits the outer fields first, and does not enter a type within itself.
+func (l *Layout) flatten() {
+	type visit struct {
+		path  string
+		node  *node
+		outer []*node
+	}
+	l.kinds = map[string]string{}
+	l.aliases = map[string]string{}
+	for queue := []visit{{"", l.root, nil}}; len(queue) > 0 && len(l.kinds) < maxPaths; queue = queue[1:] {
+		v := queue[0]
+		l.kinds[v.path] = v.node.kind
+		if slices.Contains(v.outer, v.node) {
+			continue
+		}
+
+		outer := append(slices.Clip(v.outer), v.node)
+		if v.node.key != nil {
+			queue = append(queue, visit{v.path + keyStep, v.node.key, outer})
+		}
+		if v.node.elem != nil {
+			queue = append(queue, visit{v.path + elemStep, v.node.elem, outer})
+		}
+		for _, f := range v.node.fields {
+			queue = append(queue, visit{join(v.path, f.name), f.node, outer})
+		}
+		for name, f := range v.node.names {
+			if name != f.name {
+				l.aliases[join(v.path, f.name)] = escape(name)
+			}
+		}
+	}
+}
+
+// Fingerprint identifies the record type together with the given names of the key's fields.
+func (l *Layout) Fingerprint(key []string) string {
+	text := fmt.Sprint(l.codec, indirect(l.typ).Name(), key, l.kinds) // fmt sorts the map
+	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text)))
+}
+
+// HasChecked reports whether the types with the given fingerprint have matched the table before. d may be nil.
+func (d *Description) HasChecked(fingerprint string) bool {
+	return d != nil && slices.Contains(d.Checked, fingerprint)
+}
+
+// WithoutFields returns d for a table that has no records.
+func (d *Description) WithoutFields() *Description {
+	return &Description{Key: d.Key, Checked: d.Checked}
+}
+
+// Add returns the union of d, which may be nil, and l. key has the names of the key's fields. fingerprint is "" unless
+// the types have matched the table.
+func (d *Description) Add(l *Layout, key []string, fingerprint string) *Description {
+	sum := &Description{Key: key, Fields: map[string]string{}}
+	if d != nil {
+		*sum = *d
+		sum.Fields = map[string]string{}
+		maps.Copy(sum.Fields, d.Fields)
+	}
+	if fingerprint != "" && !sum.HasChecked(fingerprint) {
+		sum.Key = key
+		sum.Checked = append(slices.Clone(sum.Checked[max(len(sum.Checked)-maxChecked+1, 0):]), fingerprint)
+	}
+	if !slices.Contains(sum.Codecs, l.codec) {
+		sum.Codecs = append(slices.Clone(sum.Codecs), l.codec)
+	}
+
+	for path, kind := range l.kinds {
+		stored, ok := sum.Fields[path]
+		if !ok {
+			sum.Fields[path] = kind
+		} else if !slices.Contains(strings.Split(stored, "|"), kind) {
+			sum.Fields[path] = stored + "|" + kind
+		}
+	}
+	if len(l.aliases) > 0 {
+		// The stored alias wins, or two writers with different ones would replace it in turn.
+		stored := sum.Aliases
+		sum.Aliases = maps.Clone(l.aliases)
+		maps.Copy(sum.Aliases, stored)
+	}
+	return sum
+}
+
+// WithLaterNames returns a layout that also has the names which later releases have given the fields of l, or nil if
+// there are none. After a rollback, its method Rename lets the type read the records of those releases.
+func (l *Layout) WithLaterNames(d *Description) *Layout {
+	if d == nil || len(d.Aliases) == 0 || l.codec != codecMsgpack {
+		return nil
+	}
+	later := build(l.typ, l.codec)
+	found := false
+
+	// A field can be renamed twice, or within a renamed struct, so one name may lead to another.
+	for again := true; again; {
+		again = false
+		for path, alias := range d.Aliases {
+			outer, name, _ := later.resolve(path)
+			if outer == nil || outer.names == nil || name != path {
+				continue
+			}
+			last := steps(path)[len(steps(path))-1]
+			if f := outer.names[string(unescape(alias))]; f != nil && !later.excludes(outer, unescape(last)) {
+				outer.names[string(unescape(last))] = f
+				again = true
+				found = true
+			}
+		}
+	}
+	if !found {
+		return nil
+	}
+	return later
+}

@@ -1,0 +1,153 @@
+package layout
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/residedb/reside/internal/msgpack"
+)
+
+// This file has the rules of encoding/json.
+
+// quoted stands for the type of a number or bool with the option "string", which is stored within a JSON string.
+type quoted string
+
+// jsonForm returns the form of t in JSON.
+func jsonForm(t reflect.Type) msgpack.Form {
+	switch {
+	case has[json.Marshaler](t):
+		return msgpack.Form{Methods: codecJSON}
+	case has[encoding.TextMarshaler](t):
+		isParsed := has[encoding.TextUnmarshaler](t) || has[json.Unmarshaler](t) || t.Kind() == reflect.String
+		return msgpack.Form{Methods: "text", OneWay: !isParsed}
+	case t.Kind() == reflect.Struct:
+		return msgpack.Form{Fields: jsonFields(t)}
+	}
+	return msgpack.Form{}
+}
+
+// jsonName returns the name in the tag of f, or else its Go name.
+func jsonName(f reflect.StructField) string {
+	if name := taggedName(f); name != "" {
+		return name
+	}
+	return f.Name
+}
+
+func taggedName(f reflect.StructField) string {
+	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+	return name
+}
+
+// jsonFields returns the fields of the struct t that are stored, with those of its embedded structs.
+func jsonFields(t reflect.Type) (fields []msgpack.StructField) {
+	taken := map[string]bool{} // the names at lesser depths, which hide the others
+	visited := map[reflect.Type]bool{}
+	for structs := []reflect.Type{t}; len(structs) > 0; {
+		var candidates []reflect.StructField
+		candidates, structs = jsonLevel(structs, visited)
+		for _, f := range candidates {
+			name := jsonName(f)
+			if taken[name] {
+				continue
+			}
+			taken[name] = true
+			if winner, ok := dominantField(candidates, name); ok {
+				fields = append(fields, msgpack.StructField{Name: name, Written: name, Type: jsonType(winner)})
+			}
+		}
+	}
+	return fields
+}
+
+// jsonLevel returns the named fields of structs, and the structs that these embed.
+func jsonLevel(structs []reflect.Type, visited map[reflect.Type]bool) (named []reflect.StructField, embedded []reflect.Type) {
+	for _, t := range structs {
+		visited[t] = true
+	}
+	for _, t := range structs {
+		for i := range t.NumField() {
+			f := t.Field(i)
+			embedsStruct := f.Anonymous && indirect(f.Type).Kind() == reflect.Struct
+			if f.Tag.Get("json") == "-" || (!f.IsExported() && !embedsStruct) {
+				continue
+			}
+			if !embedsStruct || taggedName(f) != "" {
+				named = append(named, f)
+			} else if !visited[indirect(f.Type)] {
+				embedded = append(embedded, indirect(f.Type))
+			}
+		}
+	}
+	return named, embedded
+}
+
+// dominantField returns the only field with the given name, or else the only one that has it from a tag.
+func dominantField(fields []reflect.StructField, name string) (_ reflect.StructField, ok bool) {
+	rivals := slices.DeleteFunc(slices.Clone(fields), func(f reflect.StructField) bool { return jsonName(f) != name })
+	if len(rivals) > 1 {
+		rivals = slices.DeleteFunc(rivals, func(f reflect.StructField) bool { return taggedName(f) == "" })
+	}
+	if len(rivals) != 1 {
+		return reflect.StructField{}, false
+	}
+	return rivals[0], true
+}
+
+func jsonType(f reflect.StructField) reflect.Type {
+	options := strings.Split(f.Tag.Get("json"), ",")[1:]
+	if slices.Contains(options, "string") && indirect(f.Type).Kind() <= reflect.Float64 {
+		return reflect.TypeFor[quoted]()
+	}
+	return f.Type
+}
+
+// cutJSON splits b after its first value, and omits the white space and the separators before that. value is nil at the
+// end of an object or array. b must be valid JSON; otherwise the results are arbitrary parts of it.
+func cutJSON(b []byte) (value, rest []byte) {
+	b = bytes.TrimLeft(b, " \t\r\n,:")
+	depth := 0
+	for i := 0; i < len(b); i++ {
+		switch b[i] {
+		case '"':
+			for i++; i < len(b) && b[i] != '"'; i++ {
+				if b[i] == '\\' {
+					i++
+				}
+			}
+		case '{', '[':
+			depth++
+		case '}', ']':
+			if depth == 0 {
+				return nonEmpty(b[:i]), b[i:]
+			}
+			depth--
+		case ' ', '\t', '\r', '\n', ',', ':':
+			if depth == 0 {
+				return b[:i], b[i:]
+			}
+		}
+	}
+	return nonEmpty(b), nil
+}
+
+func nonEmpty(b []byte) []byte {
+	if len(b) == 0 {
+		return nil
+	}
+	return b
+}
+
+// unquoteJSON returns the text of a JSON string.
+func unquoteJSON(value []byte) []byte {
+	if len(value) >= 2 && bytes.IndexByte(value, '\\') < 0 {
+		return value[1 : len(value)-1]
+	}
+	var text string
+	_ = json.Unmarshal(value, &text) // a malformed name matches no field
+	return []byte(text)
+}

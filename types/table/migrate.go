@@ -1,0 +1,274 @@
+package table
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"unsafe"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// Migrate copies each record of from to the empty table to, with the key and the value that convert returns for it. It
+// also copies the TTLs and the counter of generated keys. The tables may be in different stores. O(n log n).
+//
+// Call it at each start of the program, before any other use of to. It returns nil once all records have been copied,
+// and from then on does nothing, even if from has changed or has been dropped. Only dropping to makes it start again. It
+// continues after a kill or an error, and several processes may call it at once, so convert may run more than once for
+// a record. convert runs without a lock.
+//
+// All writers of from must have stopped, because later changes are not copied. The records of from stay until you
+// [Table.Drop] it, so the store needs room for both tables.
+//
+// If a record cannot be decoded, converted or inserted, Migrate stops with a [*RecordError] that has its key in from.
+// It wraps a [*DuplicateError] if two records get the same key. Migrate returns [ErrSchema] if to has other records,
+// or has been migrated from a table with another name.
+func Migrate[K, V, FromK, FromV any](
+	ctx context.Context, to *Table[K, V], from *Table[FromK, FromV], convert func(FromK, FromV) (K, V, error),
+) error {
+	if to == nil || from == nil || convert == nil {
+		return errorf(store.ErrOptions, "table: migrate: a table or the function is nil")
+	}
+	return migrate(ctx, to.handle, from.handle, func(c *call, old *oldRecord) (_ newRecord, err error) {
+		var oldKey FromK
+		if err := from.handle.decodeKey(old.key, unsafe.Pointer(&oldKey)); err != nil {
+			return newRecord{}, err
+		}
+		oldValue, err := decode(from.codec, old.stored.Value)
+		if err != nil {
+			return newRecord{}, err
+		}
+		key, value, err := convert(oldKey, oldValue)
+		if err != nil {
+			return newRecord{}, err
+		}
+		if c.value, err = encode(to.codec, c.value[:0], value); err != nil {
+			return newRecord{}, err
+		}
+		return c.newRecord(unsafe.Pointer(&key))
+	})
+}
+
+// The state of a migration is stored in the new table, as an index with the name migrationName and no entries. Its type
+// is the name of the source. It is being built until the migration has finished, and its progress is a position in the
+// source. Older versions of this package preserve exactly these parts of a table.
+//
+// Each batch is inserted together with its progress, on the condition that no other process has advanced that.
+const migrationName = ""
+
+// A migration is the state of a call of Migrate.
+type migration struct {
+	to      *call
+	from    builder
+	convert func(to *call, old *oldRecord) (newRecord, error)
+}
+
+// A migrationState is the stored state of a migration.
+type migrationState struct {
+	started, finished bool
+	progress          []byte // the last position in the source that has been copied, or nil
+}
+
+func migrate(ctx context.Context, to, from handle, convert func(*call, *oldRecord) (newRecord, error)) error {
+	m := migration{to.begin(), from.newBuilder(notDeclared, 0), convert}
+	defer m.from.end()
+	m.to.claimed = map[string][]byte{}
+	if from.snapshot != nil {
+		m.from.mode = storage.Stale
+	}
+	return m.to.finish("migrate", m.run(ctx))
+}
+
+func (m *migration) run(ctx context.Context) error {
+	if m.to.client == m.from.client && m.to.id() == m.from.id() {
+		return errorf(store.ErrOptions, "the source is the same table; open the new one with another name")
+	}
+
+	// A process that cannot write needs to learn only that the migration has finished.
+	state, err := m.loadState(ctx, storage.Stale)
+	if err != nil {
+		return err
+	}
+	for isFirst := true; !state.finished; isFirst = false {
+		if isFirst {
+			if err := m.start(ctx); err != nil {
+				return err
+			}
+			m.markSource(ctx)
+		} else if err := m.copyBatch(ctx, state.progress); err != nil {
+			return err
+		}
+
+		if state, err = m.loadState(ctx, 0); err != nil {
+			return err
+		}
+		if !state.started {
+			return errorf(ErrSchema, "the table was dropped during the migration")
+		}
+	}
+	m.checkSource(ctx)
+	return nil
+}
+
+func (m *migration) loadState(ctx context.Context, mode storage.Mode) (state migrationState, err error) {
+	m.to.endTx()
+	err = m.to.run(ctx, mode, func() (err error) {
+		state, err = m.readState()
+		return err
+	})
+	return state, err
+}
+
+// readState returns the state in a step on the new table.
+func (m *migration) readState() (migrationState, error) {
+	s := m.to.schema
+	i := s.find(migrationName)
+	if i < 0 {
+		return migrationState{}, nil
+	}
+	x := &s.Indexes[i]
+	if x.Type != m.source() {
+		return migrationState{}, errorf(ErrSchema, "it has been migrated from the table %.100q, not from %.100q",
+			x.Type, m.from.name)
+	}
+	progress := bytes.Clone(m.to.tx.Field(storage.ProgressField(x.Section)))
+	return migrationState{started: true, finished: !x.Building, progress: progress}, nil
+}
+
+// source returns the name of the source as it is read back from JSON, which replaces each byte that is not UTF-8.
+func (m *migration) source() string { return string([]rune(m.from.name)) }
+
+// start stores the state of a new migration, unless there is one.
+func (m *migration) start(ctx context.Context) error {
+	records, _, _, err := m.readBatch(ctx, nil)
+	if err != nil {
+		return err
+	}
+	c := m.to
+	return c.write(ctx, func() error {
+		if state, err := m.readState(); err != nil || state.started {
+			return err
+		}
+		if len(records) > 0 && c.tx.Count(c.tx.Bounds(storage.Keys, "", "")) > 0 {
+			return errorf(ErrSchema, "it already has records that do not come from the table %.100q; "+
+				"drop it, or migrate to a table with another name", m.from.name)
+		}
+		changed := c.afterWrite(&c.schema.storedSchema)
+		if err := changed.add(migrationName, m.source(), false, true); err != nil {
+			return err
+		}
+		c.tx.SetSchema(changed.encode())
+		return nil
+	})
+}
+
+// readBatch returns the unexpired records of the source that follow the position after, and its counter of IDs. last is
+// the position of the last record that it has read, or nil at the end.
+func (m *migration) readBatch(ctx context.Context, after []byte) (records []oldRecord, last []byte, counter int64, err error) {
+	b := &m.from
+	b.endTx()
+	err = b.run(ctx, b.mode, func() (err error) {
+		counter = b.tx.StoredCounter()
+		records, last, err = b.readBatch(region{section: storage.Keys}, after)
+		records = slices.DeleteFunc(records, func(r oldRecord) bool { return !b.tx.Live(&r.stored) })
+		return err
+	})
+	return records, last, counter, b.wrap("read", err)
+}
+
+// copyBatch copies the records that follow progress, unless another process has done so.
+func (m *migration) copyBatch(ctx context.Context, progress []byte) error {
+	records, last, counter, err := m.readBatch(ctx, progress)
+	if err != nil {
+		return err
+	}
+	c := m.to
+	converted := make([]newRecord, len(records))
+	keys := make(map[string]bool, len(records))
+	for i := range records {
+		converted[i], err = m.convert(c, &records[i])
+		if err == nil && keys[string(converted[i].key)] {
+			err = c.duplicate("", converted[i].key)
+		}
+		if err != nil {
+			return m.from.recordError(records[i].key, err)
+		}
+		converted[i].deadline = records[i].stored.Deadline
+		keys[string(converted[i].key)] = true
+	}
+
+	return c.write(ctx, func() error {
+		state, err := m.readState()
+		isCurrent := state.started && !state.finished && bytes.Equal(state.progress, progress)
+		if err != nil || !isCurrent {
+			return err
+		}
+		m.advance(last)
+		if c.table.key.IsInteger() && c.tx.StoredCounter() < counter {
+			c.tx.SetCounter(counter)
+		}
+
+		i, err := c.insertAll(converted)
+		if errors.Is(err, ErrDuplicate) || errors.Is(err, store.ErrTooLong) {
+			return m.from.recordError(records[i].key, err)
+		}
+		return err
+	})
+}
+
+// advance queues the write of the progress. If last is nil, it finishes the migration.
+func (m *migration) advance(last []byte) {
+	c := m.to
+	i := c.schema.find(migrationName)
+	field := storage.ProgressField(c.schema.Indexes[i].Section)
+	if last != nil {
+		c.tx.SetField(field, last)
+		return
+	}
+	changed := c.afterWrite(&c.schema.storedSchema)
+	changed.Indexes[i].Building = false
+	c.tx.SetSchema(changed.encode())
+	c.tx.DeleteField(field)
+}
+
+// markSource notes the migration in the schema of the source, so that a process that still writes there is warned. It
+// ignores a failure, because the source may be read-only.
+func (m *migration) markSource(ctx context.Context) {
+	c := m.from.call
+	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
+	defer cancel()
+	_ = c.run(ctx, storage.Writes|storage.Optional, func() error {
+		if c.schema.exists {
+			changed := c.schema.clone()
+			changed.MigratedTo = m.to.name
+			changed.MigratedChanged = false
+			c.tx.SetSchema(changed.encode())
+		}
+		return nil
+	})
+}
+
+// checkSource logs a warning if the source has been written since the migration last started or continued.
+func (m *migration) checkSource(ctx context.Context) {
+	c := m.from.call
+	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
+	defer cancel()
+	err := c.run(ctx, storage.Stale, func() error { return nil })
+	if err == nil && c.schema.MigratedChanged {
+		c.warnMigrated(c.schema.MigratedTo)
+	}
+}
+
+// warnMigrated logs, once, that t has changes which the table with the given name may lack.
+func (t *table) warnMigrated(to string) {
+	if t.warnedMigrated.Swap(true) {
+		return
+	}
+	const message = "table: a table has been written after Migrate began to copy it, so the copy may lack changes"
+	t.client.Log().Emit(message+t.name, slog.LevelWarn, message, "table", t.name, "copy", to,
+		"remedy", "stop its writers; then drop the copy to migrate again, or drop this table to keep the copy")
+	t.client.Log().FlushDefault()
+}

@@ -1,0 +1,196 @@
+package table
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"reflect"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/residedb/reside/types/table/internal/layout"
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// This file compares the types of a table with those that have written its records.
+//
+// The stored schema has the union of the fields of all writers, and a write adds its own if they are missing. It also has
+// the fingerprints of the types that Open has found to match. Such a type differs from the union only because of a later
+// release, which it could not know, so its differences are never errors.
+
+// recordTypes is what a table knows about its types.
+type recordTypes struct {
+	layout      *layout.Layout
+	fingerprint string
+	strict      bool
+	accepted    []string
+	matches     bool // Open has found no difference from the stored table that is not accepted
+
+	laterNames atomic.Pointer[layout.Layout] // see recordCodec
+}
+
+func (r *recordTypes) init(record, codec reflect.Type, strict bool, accept string) {
+	r.layout = layout.For(record, codec)
+	r.strict = strict
+	r.accepted = strings.Fields(strings.ReplaceAll(accept, ",", " "))
+}
+
+// accepts reports whether the options acknowledge p.
+func (r *recordTypes) accepts(p layout.Problem) bool { return slices.Contains(r.accepted, p.Token) }
+
+// withOwnNames returns a stored record without the names that later releases have given its fields.
+func (r *recordTypes) withOwnNames(record []byte) []byte {
+	if later := r.laterNames.Load(); later != nil {
+		return later.Rename(record)
+	}
+	return record
+}
+
+// describe returns the union of stored, which may be nil, and the table's types.
+func (t *table) describe(stored *layout.Description) *layout.Description {
+	fingerprint := ""
+	if t.types.matches {
+		fingerprint = t.types.fingerprint
+	}
+	return stored.Add(t.types.layout, t.key.Names(), fingerprint)
+}
+
+// checkKeyOrder returns an error if a field of the key has another position than in stored, which may be nil.
+func (t *table) checkKeyOrder(stored *layout.Description) error {
+	if stored == nil || stored.HasChecked(t.types.fingerprint) {
+		return nil
+	}
+	if p, found := stored.CompareKey(t.key.Names()); found && !t.types.accepts(p) {
+		return errorf(ErrSchema, "%s; %s", p.Text, p.Remedy)
+	}
+	return nil
+}
+
+// checkTypes logs how the table's types can lose data or, if the options say so, returns that as an error.
+func (t *table) checkTypes(state *inspection) error {
+	stored := state.schema.Types
+	isEarlier := stored.HasChecked(t.types.fingerprint)
+	differences, undecodable := t.compareTypes(state)
+	omitted := slices.DeleteFunc(slices.Clone(t.types.layout.Omitted), t.types.accepts)
+
+	// A few bad records must not keep a program from starting, unless they are the only sign of a changed type.
+	isUnreadable := len(undecodable) > 0 && (stored == nil || len(undecodable) == len(state.sample))
+	problems := slices.Concat(differences, omitted)
+	if len(undecodable) > 0 {
+		problems = append(problems, layout.Problem{
+			Text: fmt.Sprintf("%d of %d sampled records cannot be read: %v", len(undecodable), len(state.sample), undecodable[0]),
+			Remedy: "restore the earlier types and codec, or open the table without Options.Strict and replace or remove " +
+				"the records; a Range over ByKey yields their keys",
+		})
+	}
+
+	isFatal := len(omitted) > 0 || isUnreadable || (len(differences) > 0 && !isEarlier)
+	if t.types.strict && isFatal {
+		return problemsError(problems, undecodable)
+	}
+	for i, p := range problems {
+		if isEarlier && i < len(differences) {
+			p.Text += " (another release has written it since this type was first used)"
+		}
+		const message = "table: the record type can lose data"
+		t.client.Log().Emit(message+p.Text, slog.LevelWarn, message, "table", t.name, "problem", p.Text, "remedy", p.Remedy)
+	}
+	if len(problems) > 0 {
+		t.client.Log().FlushDefault()
+	}
+
+	// The cached schemas say what a write must store, which depends on this result.
+	t.types.matches = len(differences) == 0 && !isUnreadable
+	t.latest.Store(nil)
+	var err error
+	t.initial, err = t.initialSchema()
+	return err
+}
+
+// maxDifferences is the number of differences that Open reports.
+const maxDifferences = 50
+
+// compareTypes returns the differences from the stored types that are not accepted, and the errors of the sampled
+// records that cannot be decoded.
+func (t *table) compareTypes(state *inspection) (differences []layout.Problem, undecodable []error) {
+	if len(state.sample) == 0 {
+		return nil, nil
+	}
+	l := t.types.layout
+	if later := t.types.laterNames.Load(); later != nil {
+		l = later
+	}
+
+	// Older versions of this package store no types, so the records themselves are compared too.
+	var unknown []string
+	for _, r := range state.sample {
+		err := t.decodeKey(r.key, reflect.New(t.key.Type()).UnsafePointer())
+		if err == nil {
+			err = t.extract(r.stored.Value, notDeclared, new(indexValues))
+		}
+		if err != nil {
+			undecodable = append(undecodable, t.recordError(r.key, err))
+			continue
+		}
+		unknown = append(unknown, l.Unknown(r.stored.Value)...)
+	}
+
+	// The names and kinds of different codecs cannot be compared.
+	if p, found := l.CompareCodec(state.schema.Types); found && !t.types.accepts(p) {
+		return []layout.Problem{p}, undecodable
+	}
+	differences = slices.DeleteFunc(l.CompareFields(state.schema.Types, unknown), t.types.accepts)
+	return differences[:min(len(differences), maxDifferences)], undecodable
+}
+
+// problemsError returns an error that has a line for each problem, and wraps the first of undecodable.
+func problemsError(problems []layout.Problem, undecodable []error) error {
+	var text strings.Builder
+	text.WriteString("the record type can lose data:")
+	for _, p := range problems {
+		fmt.Fprintf(&text, "\n\t%s; %s", p.Text, p.Remedy)
+	}
+	err := errorf(ErrSchema, "%s", text.String())
+	if len(undecodable) > 0 {
+		return &detailedError{undecodable[0], err}
+	}
+	return err
+}
+
+// optionalTimeout is how long a step that serves only a later warning waits for a transaction or a failover.
+const optionalTimeout = time.Second
+
+// storeTypes adds matching types to the stored schema, so that they are known even if this process never writes. It
+// ignores a failure, because each write stores them too.
+func (h handle) storeTypes(ctx context.Context, state *inspection) {
+	if !h.types.matches || !state.schema.exists || h.readsCopy() {
+		return
+	}
+	describe := func(s *schema, isEmpty bool) (_ *layout.Description, changed bool) {
+		stored := s.Types
+		if isEmpty && stored != nil { // the fields of other types are in no record
+			stored = stored.WithoutFields()
+		}
+		described := h.describe(stored)
+		return described, !reflect.DeepEqual(described, s.Types)
+	}
+	if _, changed := describe(state.schema, len(state.sample) == 0); !changed {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
+	defer cancel()
+	c := h.begin()
+	defer c.end()
+	_ = c.run(ctx, storage.Writes|storage.Optional, func() error {
+		isEmpty := len(state.sample) == 0 && c.tx.Count(c.tx.Bounds(storage.Keys, "", "")) == 0
+		if described, changed := describe(c.schema, isEmpty); changed && c.schema.exists {
+			updated := c.schema.clone()
+			updated.Types = described
+			c.tx.SetSchema(updated.encode())
+		}
+		return nil
+	})
+}
