@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"net/netip"
 	"reflect"
 	"testing"
 	"time"
@@ -73,6 +74,16 @@ func TestChangedTypes(t *testing.T) {
 		{&was[*int]{}, &was[[]string]{}},
 		{&was[*int]{}, &was[Base]{}},
 		{&was[int]{3}, &was[*int]{&three}},
+		{&was[int]{2}, &was[grade]{2}},
+		{&was[bool]{true}, &was[grade]{}},
+		{&was[int]{2}, &was[big.Int]{}},
+		{&was[struct{ To int }]{struct{ To int }{2}}, &was[span]{span{To: 2}}},
+		{&was[was[int]]{was[int]{1}}, &was[span]{}},
+		{&was[was[int]]{was[int]{1}}, &was[netip.Addr]{}},
+		{&was[string]{"2001:db8::370:73"}, &was[netip.Addr]{netip.MustParseAddr("2001:db8::370:73")}},
+		{&was[string]{"not an address 1"}, &was[netip.Addr]{}},
+		{&was[string]{"1970-01-01T01:00:05.000000006+01:00"}, &was[time.Time]{at}},
+		{&was[string]{"yesterday"}, &was[time.Time]{}},
 		{&was[string]{"no"}, &was[error]{errors.New("no")}},
 		{&was[string]{"no"}, &was[fmt.Stringer]{}},
 		{&was[any]{5}, &was[any]{int64(5)}},
@@ -96,5 +107,31 @@ func TestChangedTypes(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, c.want, have.Interface())
 		})
+	}
+}
+
+// A grade is a number that has gained text methods.
+type grade int
+
+func (g grade) MarshalText() ([]byte, error) { return []byte{'A' + byte(g)}, nil }
+func (*grade) UnmarshalText([]byte) error    { return errors.New("the stored value is not text") }
+
+// A span is a struct that has gained text methods.
+type span struct{ From, To int }
+
+func (span) MarshalText() ([]byte, error) { return nil, nil }
+func (*span) UnmarshalText([]byte) error  { return errors.New("the stored value is not text") }
+
+func TestAliasOverridesTheNameThatAnOlderWriterHasKept(t *testing.T) {
+	type both struct{ Old, New int }
+	type renamed struct {
+		New int `msgpack:",alias:Old"`
+	}
+	for stored, want := range map[both]int{{Old: 9, New: 7}: 9, {Old: 0, New: 7}: 7} {
+		b, err := Append(nil, &stored)
+		require.NoError(t, err)
+		got, err := Value[renamed](b)
+		require.NoError(t, err)
+		require.Equal(t, want, got.New)
 	}
 }

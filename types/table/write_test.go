@@ -263,3 +263,26 @@ func TestIndexesSeeRecordsAsTheyAreStored(t *testing.T) {
 	require.ErrorIs(t, err, types.ErrEncode)
 	require.NotContains(t, err.Error(), "secret")
 }
+
+func TestReserveIDs(t *testing.T) {
+	ctx := t.Context()
+	s := newStore(t, store.Options{})
+	u := open(t, s)
+	add := func() int64 {
+		id, err := u.Add(ctx, user)
+		require.NoError(t, err)
+		return id
+	}
+	fill(t, u, 49)
+	require.NoError(t, errorOf(u.Remove(ctx, 6)))
+	require.NoError(t, u.ReserveIDs(ctx, 5))
+	require.EqualValues(t, 50, add())
+	require.NoError(t, u.ReserveIDs(ctx, 100))
+	require.NoError(t, u.ReserveIDs(ctx, 70))
+	require.EqualValues(t, 101, add())
+
+	require.ErrorIs(t, u.ReserveIDs(ctx, math.MaxInt64), store.ErrOverflow)
+	names, err := table.Open[string, int](ctx, s, "names")
+	require.NoError(t, err)
+	require.ErrorIs(t, names.ReserveIDs(ctx, "a"), store.ErrOptions)
+}

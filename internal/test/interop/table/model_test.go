@@ -114,7 +114,9 @@ type query struct {
 	text    string
 	accepts []func(value) bool
 	reverse bool
-	limit   int // 0 for none
+	keep    func(item) bool // nil for no filter
+	limit   int             // 0 for none
+	offset  int
 	after   func(cursor string) table.Query
 }
 
@@ -127,6 +129,12 @@ func drawQuery[T any](r *rand.Rand, d domain[T], all table.Range[T]) query {
 			all = all.Prefix(bound.Text)
 			q.text += fmt.Sprintf(".Prefix(%q)", bound.Text)
 			q.accepts = append(q.accepts, func(v value) bool { return d.hasPrefix(v.Text, bound.Text) })
+			continue
+		}
+		if d.hasPrefix != nil && r.IntN(8) == 0 {
+			all = all.StartsWith(bound.Text)
+			q.text += fmt.Sprintf(".StartsWith(%q)", bound.Text)
+			q.accepts = append(q.accepts, func(v value) bool { return strings.HasPrefix(v.Text, bound.Text) })
 			continue
 		}
 		c := pick(r, []struct {
@@ -153,6 +161,11 @@ func drawQuery[T any](r *rand.Rand, d domain[T], all table.Range[T]) query {
 		q.limit = pick(r, []int{1, 2, 3, 7, 40, 300})
 		q.text += fmt.Sprintf(".Limit(%d)", q.limit)
 		all = all.Limit(q.limit)
+	}
+	if r.IntN(3) == 0 {
+		q.offset = pick(r, []int{1, 5, 33, 40, 100, 290})
+		q.text += fmt.Sprintf(".Offset(%d)", q.offset)
+		all = all.Offset(q.offset)
 	}
 	q.after = func(cursor string) table.Query { return all.After(cursor) }
 	return q
@@ -248,6 +261,9 @@ func (m *model) selected(q query) []row {
 	type entry struct{ value, key value }
 	var entries []entry
 	for key, r := range m.records {
+		if q.keep != nil && !q.keep(r.item) {
+			continue
+		}
 		for _, v := range q.order.values(key, r.item) {
 			if !slices.ContainsFunc(q.accepts, func(accepts func(value) bool) bool { return !accepts(v) }) {
 				entries = append(entries, entry{v, key})
@@ -264,7 +280,7 @@ func (m *model) selected(q query) []row {
 	for i, e := range entries {
 		rows[i] = row{e.key, m.records[e.key].item}
 	}
-	return rows
+	return rows[min(q.offset, len(rows)):]
 }
 
 // limited returns the results of q.

@@ -65,6 +65,13 @@ func (c *caller[K]) drawQuery() query {
 	q := o.draw(c.Rand)
 	q.order = o
 	q.text = cmp.Or(o.name, "key") + q.text
+	if c.IntN(4) == 0 {
+		length := c.IntN(4)
+		unfiltered := q.after
+		q.keep = func(it item) bool { return len(it.Tags) >= length }
+		q.text += fmt.Sprintf(" with at least %d tags", length)
+		q.after = func(cursor string) table.Query { return c.table.Filter(unfiltered(cursor), q.keep) }
+	}
 	return q
 }
 
@@ -78,7 +85,7 @@ func (c *caller[K]) drawTTL() time.Duration {
 
 // read makes one random call that only reads.
 func (c *caller[K]) read(ctx context.Context) error {
-	switch c.IntN(10) {
+	switch c.IntN(11) {
 	case 0:
 		key := c.drawKey()
 		it, ok, err := c.table.Get(ctx, c.keys.typed(key))
@@ -98,6 +105,8 @@ func (c *caller[K]) read(ctx context.Context) error {
 		return c.count(ctx, c.drawQuery())
 	case 6, 7:
 		return c.pages(ctx, c.drawQuery())
+	case 8:
+		return c.values(ctx, c.drawQuery())
 	}
 	return c.scan(ctx, c.drawQuery())
 }
@@ -128,6 +137,15 @@ func (c *caller[K]) scan(ctx context.Context, q query) error {
 		got = append(got, c.row(p))
 	}
 	return compareRows("Range of "+q.text, c.model.limited(q), got, nil)
+}
+
+func (c *caller[K]) values(ctx context.Context, q query) error {
+	var want []item
+	for _, r := range c.model.limited(q) {
+		want = append(want, r.Item)
+	}
+	got, err := c.table.Values(ctx, q.after(""))
+	return compare("Values of "+q.text, want, got, err)
 }
 
 // pages reads the first few pages of q.
@@ -308,13 +326,20 @@ func (c *caller[K]) update(ctx context.Context) error {
 		return nil
 	}
 	call := fmt.Sprintf("Update(%#v, %#v)", key, it)
-	err := c.table.Update(ctx, c.keys.typed(key), func(stored *item) error {
-		err := compare("the old record", old.item, *stored, nil)
+	change := func(stored *item, found bool) error {
+		err := compare("the old record", []any{old.item, exists}, []any{*stored, found}, nil)
 		*stored = it
 		return err
-	})
-	if missing := errors.Is(err, store.ErrNoSuchKey); missing || (err == nil && !exists) {
-		return compare(call+": exists", exists, !missing, nil)
+	}
+	var err error
+	if c.IntN(3) == 0 {
+		call += " or insert"
+		err = c.table.Upsert(ctx, c.keys.typed(key), change)
+	} else {
+		err = c.table.Update(ctx, c.keys.typed(key), func(stored *item) error { return change(stored, true) })
+		if errors.Is(err, store.ErrNoSuchKey) {
+			return compare(call+": exists", exists, false, nil)
+		}
 	}
 	if err := c.checkConflict(call, conflicts, err); err != nil || conflicts != nil {
 		return err

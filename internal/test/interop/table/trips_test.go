@@ -77,6 +77,8 @@ func TestRoundTrips(t *testing.T) {
 			{"Page", 1, nextPage},
 			{"Page after a cursor", 1, nextPage},
 			{"Page of 1000", 1, func() error { return errOf2(users.Page(ctx, users.ByKey().Limit(1000))) }},
+			{"Page at an offset", 3, func() error { return errOf2(users.Page(ctx, byTeam.Offset(1000))) }},
+			{"Upsert of a new key", 2, func() error { return users.Upsert(ctx, -7, func(*user, bool) error { return nil }) }},
 			{"Drop", 1, func() error { return users.Drop(ctx) }},
 			{"Insert that creates the table", 2, func() error { return users.Insert(ctx, 1, newUser(1)) }},
 		} {

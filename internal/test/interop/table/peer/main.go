@@ -1,0 +1,56 @@
+// Peer changes the table "users" on a Redis server. The test of this directory runs a copy that .ci/promises has
+// compiled against a released version, so this file may use only the API of the oldest release that has tables.
+//
+// It opens the table with an index of its own, sets the Visits of record 1, and drops that index again.
+//
+// Usage:
+//
+//	peer ADDRESS
+package main
+
+import (
+	"context"
+	"log"
+	"os"
+
+	"github.com/residedb/reside/store/remote"
+	"github.com/residedb/reside/types/table"
+)
+
+type user struct {
+	Name   string
+	Visits int
+}
+
+// newVisits is the number that the peer stores.
+const newVisits = 1000
+
+func main() {
+	if len(os.Args) != 2 {
+		log.Fatal("usage: peer ADDRESS")
+	}
+	if err := run(context.Background(), os.Args[1]); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run(ctx context.Context, address string) error {
+	s := remote.New(remote.Options{Addresses: []string{address}})
+	defer func() { _ = s.Close() }()
+	users, err := table.Open[int64](ctx, s, "users", table.NewIndex("name", func(u user) string { return u.Name }))
+	if err != nil {
+		return err
+	}
+	err = users.Update(ctx, 1, func(u *user) error {
+		u.Visits = newVisits
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if users, err = table.Open[int64, user](ctx, s, "users"); err != nil {
+		return err
+	}
+	_, err = users.DropIndex(ctx, "name")
+	return err
+}

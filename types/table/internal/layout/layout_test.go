@@ -1,0 +1,274 @@
+package layout
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/big"
+	"net/netip"
+	"reflect"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/types"
+)
+
+func defaultLayout[T any]() *Layout { return For(reflect.TypeFor[T](), nil) }
+
+func jsonLayout[T any]() *Layout { return For(reflect.TypeFor[T](), reflect.TypeFor[types.JSON[T]]()) }
+
+func tokens(problems []Problem) (list []string) {
+	for _, p := range problems {
+		list = append(list, p.Token)
+	}
+	return list
+}
+
+type (
+	of[T any] struct{ F T }
+
+	Base struct{ ID int }
+
+	level int
+
+	tree struct {
+		Name     string
+		Children []*tree
+	}
+)
+
+func (l level) MarshalText() ([]byte, error) { return fmt.Append(nil, int(l)), nil }
+
+func (l *level) UnmarshalText(b []byte) error {
+	_, err := fmt.Sscan(string(b), (*int)(l))
+	return err
+}
+
+// The descriptions are stored, and a changed fingerprint would keep a strict program from being rolled back.
+func TestStoredDescription(t *testing.T) {
+	type record struct {
+		Base
+		Name  string `msgpack:"the.name,alias:Title"`
+		Tree  tree
+		Hosts map[netip.Addr][4]byte
+		At    *time.Time
+		Extra any
+	}
+	l := defaultLayout[record]()
+	key := []string{"User", "Document"}
+	raw, err := json.Marshal((*Description)(nil).Add(l, key, l.Fingerprint(key)))
+	require.NoError(t, err)
+	require.JSONEq(t, `{"codecs":["msgpack"],"key":["User","Document"],"aliases":{"the%2Ename":"Title"},"checked":["b7d66c23"],
+		"fields":{"":"struct","ID":"int64","the%2Ename":"string","At":"time","Extra":"any",
+		"Tree":"struct","Tree.Name":"string","Tree.Children":"list","Tree.Children[]":"struct",
+		"Hosts":"map","Hosts[key]":"binary:Addr","Hosts[]":"bytes4"}}`, string(raw))
+}
+
+func TestCompareFields(t *testing.T) {
+	type positional struct {
+		_msgpack struct{} `msgpack:",as_array"` //nolint:unused // it holds the tag
+		A, B     int
+	}
+	type swapped struct {
+		_msgpack struct{} `msgpack:",as_array"` //nolint:unused // it holds the tag
+		B, A     int
+	}
+	type hidden struct {
+		F int `json:"-"`
+	}
+	type stringed struct {
+		F int `json:",string"`
+	}
+	type lowerCase struct {
+		F int `json:"f"`
+	}
+	for _, c := range []struct {
+		before, after *Layout
+		want          []string
+	}{
+		{defaultLayout[of[int32]](), defaultLayout[of[*int]](), nil},
+		{defaultLayout[of[uint32]](), defaultLayout[of[int64]](), nil},
+		{defaultLayout[of[int32]](), defaultLayout[of[float64]](), nil},
+		{defaultLayout[of[int8]](), defaultLayout[of[level]](), nil},
+		{defaultLayout[of[[4]byte]](), defaultLayout[of[string]](), nil},
+		{defaultLayout[of[[2]int]](), defaultLayout[of[[]int]](), nil},
+		{defaultLayout[of[Base]](), defaultLayout[of[any]](), nil},
+		{defaultLayout[struct{ Base Base }](), defaultLayout[struct{ Base }](), nil},
+		{defaultLayout[tree](), defaultLayout[*tree](), nil},
+		{jsonLayout[of[int]](), jsonLayout[lowerCase](), nil},
+
+		{defaultLayout[of[int64]](), defaultLayout[of[float64]](), []string{"F=float64"}},
+		{defaultLayout[of[float64]](), defaultLayout[of[float32]](), []string{"F=float32"}},
+		{defaultLayout[of[float32]](), defaultLayout[of[int64]](), []string{"F=int64"}},
+		{defaultLayout[of[int8]](), defaultLayout[of[uint64]](), []string{"F=uint64"}},
+		{defaultLayout[of[uint64]](), defaultLayout[of[int64]](), []string{"F=int64"}},
+		{defaultLayout[of[level]](), defaultLayout[of[int]](), []string{"F=int64"}},
+		{defaultLayout[of[string]](), defaultLayout[of[netip.Addr]](), []string{"F=binary:Addr"}},
+		{defaultLayout[of[netip.Prefix]](), defaultLayout[of[netip.Addr]](), []string{"F=binary:Addr"}},
+		{defaultLayout[of[Base]](), defaultLayout[of[[]Base]](), []string{"F=list"}},
+		{defaultLayout[of[map[int]int]](), defaultLayout[of[map[string]bool]](), []string{"F[]=bool", "F[key]=string"}},
+		{defaultLayout[of[[]Base]](), defaultLayout[of[[]of[int]]](), []string{"F[].ID"}},
+		{defaultLayout[of[Base]](), defaultLayout[Base](), []string{"F"}},
+		{defaultLayout[struct{ Base }](), defaultLayout[struct{ Base Base }](), []string{"ID"}},
+		{defaultLayout[positional](), defaultLayout[swapped](), []string{"record=struct:B+A"}},
+		{defaultLayout[int](), defaultLayout[bool](), []string{"record=bool"}},
+		{jsonLayout[of[int]](), jsonLayout[hidden](), []string{"F"}},
+		{jsonLayout[of[int]](), jsonLayout[stringed](), []string{"F=string"}},
+		{jsonLayout[of[int]](), jsonLayout[of[level]](), []string{"F=text:level"}},
+		{jsonLayout[of[string]](), jsonLayout[of[[]byte]](), []string{"F=bytes"}},
+	} {
+		stored := (*Description)(nil).Add(c.before, nil, "")
+		require.Equal(t, c.want, tokens(c.after.CompareFields(stored, nil)), "%s to %s", c.before.typ, c.after.typ)
+	}
+}
+
+// A money has its amount only in JSON.
+type money struct {
+	Currency string
+	cents    int64
+}
+
+func (m money) MarshalJSON() ([]byte, error) { return json.Marshal(m.cents) }
+
+// An outputOnly cannot be parsed.
+type outputOnly int
+
+func (outputOnly) MarshalText() ([]byte, error) { return nil, nil }
+
+func TestOmitted(t *testing.T) {
+	//nolint:unused // the tests are about these fields
+	type (
+		counter  struct{ n int }
+		embedded struct {
+			counter
+			Name string
+		}
+		excluded struct {
+			sync.Mutex
+			_     int
+			cache []int  `msgpack:"-" json:"-"`
+			Done  func() `msgpack:"-" json:"-"`
+		}
+		event struct {
+			time.Time
+			Name string
+		}
+		Other struct{ ID int }
+		twice struct {
+			Base
+			Other
+		}
+	)
+	for _, c := range []struct {
+		layout *Layout
+		want   []string
+	}{
+		{defaultLayout[excluded](), nil},
+		{jsonLayout[excluded](), nil},
+		{defaultLayout[of[*big.Int]](), nil},
+		{defaultLayout[of[struct{ time.Time }]](), nil},
+		{defaultLayout[of[error]](), nil},
+		{defaultLayout[twice](), nil},
+		{jsonLayout[of[money]](), nil},
+
+		{defaultLayout[of[[]money]](), []string{"F[].cents"}},
+		{defaultLayout[embedded](), []string{"counter.n"}},
+		{jsonLayout[embedded](), []string{"n"}},
+		{defaultLayout[of[chan int]](), []string{"F"}},
+		{defaultLayout[of[fmt.Stringer]](), []string{"F"}},
+		{defaultLayout[of[outputOnly]](), []string{"F"}},
+		{jsonLayout[of[error]](), []string{"F"}},
+		{defaultLayout[event](), []string{"record"}},
+		{defaultLayout[of[event]](), []string{"F"}},
+		{jsonLayout[event](), []string{"record"}},
+		{jsonLayout[twice](), []string{"ID", "ID"}},
+	} {
+		require.Equal(t, c.want, tokens(c.layout.Omitted), "%s in %s", c.layout.typ, c.layout.codec)
+	}
+}
+
+func TestJSONFieldsAreThoseOfPackageJSON(t *testing.T) {
+	type Deep struct{ Name, Depth, Tie string }
+	type Left struct {
+		Deep
+		Tie, Tagged string
+	}
+	type right struct {
+		Tie   string
+		Other string `json:"Tagged"`
+	}
+	type record struct {
+		Left
+		right
+		Base `json:"base"`
+		Name string `json:",omitzero"`
+		Dash string `json:"-,"`
+		Skip string `json:"-"`
+	}
+	encoded, err := json.Marshal(record{Name: "set"})
+	require.NoError(t, err)
+	var want map[string]any
+	require.NoError(t, json.Unmarshal(encoded, &want))
+	require.ElementsMatch(t, slices.Collect(maps.Keys(want)), slices.Collect(maps.Keys(jsonLayout[record]().root.names)))
+}
+
+func TestDescriptionIsBounded(t *testing.T) {
+	type four[T any] struct{ A, B, C, D T }
+	l := defaultLayout[four[four[four[four[four[four[int]]]]]]]()
+	var d *Description
+	for i := range 100 {
+		d = d.Add(l, nil, fmt.Sprint(i))
+	}
+	require.Len(t, d.Fields, maxPaths)
+	require.Len(t, d.Checked, maxChecked)
+	require.True(t, d.HasChecked("99"))
+}
+
+// FuzzRecord checks that a record with other fields stays valid, and keeps its value.
+func FuzzRecord(f *testing.F) {
+	type record struct {
+		Name  string `msgpack:",alias:Title"`
+		Tree  *tree
+		Trees map[string]tree
+	}
+	sample := map[string]any{
+		"Title": "a", "Other": []any{1.5, "]"},
+		"Tree":  map[string]any{"Children": []any{map[string]any{"Age": 1}, nil}},
+		"Trees": map[string]any{`"`: map[string]any{"Name": `\`, "é": true}},
+	}
+	packed, err := msgpack.AppendValue(nil, sample)
+	require.NoError(f, err)
+	f.Add(packed)
+	indented, err := json.MarshalIndent(sample, " ", "\t")
+	require.NoError(f, err)
+	f.Add(indented)
+
+	codecs := map[*Layout]types.Codec[record]{
+		defaultLayout[record](): types.Strict[record]{}, jsonLayout[record](): types.JSON[record]{},
+	}
+	f.Fuzz(func(t *testing.T, stored []byte) {
+		for l, codec := range codecs {
+			unknown := l.Unknown(stored)
+			l.Rename(stored)
+			value, err := codec.Decode(stored)
+			if err != nil {
+				continue
+			}
+			encoded, err := codec.Append(nil, value)
+			require.NoError(t, err)
+			merged := l.KeepUnknown(encoded, encoded, stored)
+			got, err := codec.Decode(merged)
+			require.NoError(t, err)
+			require.Equal(t, value, got)
+			if string(stored) == string(packed) || string(stored) == string(indented) {
+				require.Subset(t, unknown, []string{"Other", "Tree.Children[].Age", "Trees[].é"})
+				require.ElementsMatch(t, unknown, l.Unknown(merged))
+			}
+		}
+	})
+}

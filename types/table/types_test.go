@@ -1,0 +1,412 @@
+package table_test
+
+import (
+	"bytes"
+	"encoding/gob"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/table"
+)
+
+// A logBuffer collects the log of a store.
+type logBuffer struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (l *logBuffer) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(b)
+}
+
+// newLoggedStore returns a store, and a function that closes it and returns its warnings.
+func newLoggedStore(t *testing.T) (_ *store.Store, warnings func() string) {
+	log := new(logBuffer)
+	handler := slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})
+	s := newStore(t, store.Options{Logger: slog.New(handler)})
+	return s, func() string {
+		require.NoError(t, s.Close())
+		return log.text.String()
+	}
+}
+
+// release opens the table "t" as one release of a program would.
+func release[V any](t *testing.T, s *store.Store, o table.Options[V]) *table.Table[int64, V] {
+	t.Helper()
+	opened, err := table.OpenWith[int64](t.Context(), s, "t", o)
+	require.NoError(t, err)
+	return opened
+}
+
+// put stores record under the key 1 of the table "t", with the default options.
+func put[V any](t *testing.T, s *store.Store, record V) {
+	t.Helper()
+	require.NoError(t, release(t, s, table.Options[V]{}).Set(t.Context(), 1, record))
+}
+
+// get returns the record with the key 1.
+func get[V any](t *testing.T, from *table.Table[int64, V]) V {
+	t.Helper()
+	record, ok, err := from.Get(t.Context(), 1)
+	require.NoError(t, err)
+	require.True(t, ok)
+	return record
+}
+
+// openStrictly returns the error of opening the table "t" with Options.Strict.
+func openStrictly[V any](t *testing.T, s *store.Store, accept string) error {
+	return errorOf(table.OpenWith[int64](t.Context(), s, "t", table.Options[V]{Strict: true, Accept: accept}))
+}
+
+// forgetTypes rewrites the schema of the table with the given keys as an older version of the package does.
+func forgetTypes(t *testing.T, s *store.Store, keys []string) {
+	t.Helper()
+	hash := types.NewHash[string, []byte](s, keys[0])
+	raw, _, err := hash.Get(t.Context(), "\x00schema")
+	require.NoError(t, err)
+	var schema struct {
+		Version int             `json:"version"`
+		Key     string          `json:"key"`
+		Indexes json.RawMessage `json:"indexes,omitempty"`
+		Next    int             `json:"next"`
+	}
+	require.NoError(t, json.Unmarshal(raw, &schema))
+	raw, err = json.Marshal(schema)
+	require.NoError(t, err)
+	require.NoError(t, errorOf(hash.Set(t.Context(), "\x00schema", raw)))
+}
+
+// A status is an enum that has gained text methods.
+type status int
+
+func (s status) MarshalText() ([]byte, error) { return fmt.Appendf(nil, "status %d", int(s)), nil }
+
+func (s *status) UnmarshalText(b []byte) error {
+	_, err := fmt.Sscanf(string(b), "status %d", (*int)(s))
+	return err
+}
+
+func TestChangedFieldIsNamed(t *testing.T) {
+	type before struct {
+		UserId int //nolint:staticcheck // the name that a later release corrects
+		Price  int64
+	}
+	type after struct {
+		UserID int
+		Price  int32
+	}
+	s, warnings := newLoggedStore(t)
+	put(t, s, before{7, 1234567})
+
+	err := openStrictly[after](t, s, "")
+	require.ErrorIs(t, err, table.ErrSchema)
+	require.ErrorContains(t, err, `the field UserId is stored, but table_test.after lacks it`)
+	require.ErrorContains(t, err, `msgpack:"UserId"`)
+	require.ErrorContains(t, err, `the field Price is stored as int64, but is now int32`)
+	require.ErrorContains(t, openStrictly[after](t, s, "UserId"), `add "Price=int32" to Options.Accept`)
+
+	// A release that has only been warned must not make the difference acceptable.
+	require.NoError(t, release(t, s, table.Options[after]{}).Set(t.Context(), 1, after{}))
+	require.ErrorContains(t, openStrictly[after](t, s, "Price=int32"), "UserId")
+	require.NoError(t, openStrictly[after](t, s, "UserId Price=int32"))
+
+	log := warnings()
+	require.Contains(t, log, "the field UserId is stored")
+	require.NotContains(t, log, "1234567")
+}
+
+func TestCompatibleChangesAreSilent(t *testing.T) {
+	type before struct {
+		Name   string
+		Age    int32
+		State  int
+		Secret string
+	}
+	type after struct {
+		FullName string `msgpack:",alias:Name"`
+		Age      *int64
+		State    status
+		Secret   string `msgpack:"-"`
+		Added    []time.Time
+		mu       sync.Mutex //nolint:unused // a lock has no state to store
+	}
+	s, warnings := newLoggedStore(t)
+	put(t, s, before{"ada", 36, 2, "secret"})
+	age := int64(36)
+	require.Equal(t, &after{FullName: "ada", Age: &age, State: 2}, get(t, release(t, s, table.Options[*after]{Strict: true})))
+	require.Empty(t, warnings())
+}
+
+func TestTypeOfAnEmptyTableCanChange(t *testing.T) {
+	s, warnings := newLoggedStore(t)
+	put(t, s, struct{ Old string }{"a"})
+	require.NoError(t, errorOf(release(t, s, table.Options[struct{ Old string }]{}).Remove(t.Context(), 1)))
+	put(t, s, struct{ New int }{1})
+	require.NoError(t, openStrictly[struct{ New, Newer int }](t, s, ""))
+	require.Empty(t, warnings())
+}
+
+func TestStrictAllowsARollback(t *testing.T) {
+	type first struct{ Name string }
+	type second struct{ Name, Email string }
+	type third struct{ Name, Email, Phone string }
+	s, warnings := newLoggedStore(t)
+	put(t, s, first{"ada"})
+	require.NoError(t, openStrictly[second](t, s, "")) // it never writes
+	put(t, s, third{"ada", "ada@example.com", "1815"})
+
+	require.NoError(t, openStrictly[first](t, s, ""))
+	require.NoError(t, openStrictly[second](t, s, ""))
+	require.ErrorContains(t, openStrictly[struct{ Name, Phone string }](t, s, ""), "the field Email")
+	require.Contains(t, warnings(), "the field Phone is stored, but table_test.second lacks it")
+}
+
+func TestWriterAddsItsTypeToATableThatAnotherHasCreated(t *testing.T) {
+	s := newStore(t, store.Options{Logger: discardLogger})
+	wide := release(t, s, table.Options[struct{ Name, Email string }]{})
+	narrow := release(t, s, table.Options[struct{ Name string }]{})
+	for key := range int64(100) {
+		require.NoError(t, narrow.Set(t.Context(), key, struct{ Name string }{}))
+	}
+	require.NoError(t, wide.Set(t.Context(), 50, struct{ Name, Email string }{})) // outside the sample
+	require.ErrorContains(t, openStrictly[struct{ Name, Phone string }](t, s, ""), "the field Email")
+}
+
+func TestSampleStandsInForMissingTypes(t *testing.T) {
+	type line struct{ Item string }
+	type before struct{ Lines []line }
+	s := newStore(t, store.Options{Logger: discardLogger})
+	put(t, s, before{[]line{{"tea"}}})
+	keys := []string{recordsKey}
+
+	forgetTypes(t, s, keys)
+	require.ErrorContains(t, openStrictly[struct{ Lines []struct{ Name string } }](t, s, ""), "the field Lines[].Item")
+	err := openStrictly[struct{ Lines string }](t, s, "")
+	require.ErrorContains(t, err, "1 of 1 sampled records cannot be read")
+	requireBadRecords(t, err, 1)
+
+	// Only the stored types can tell that this one might not read a record.
+	type narrower struct{ Lines [1]line }
+	require.NoError(t, openStrictly[before](t, s, ""))
+	require.ErrorContains(t, openStrictly[narrower](t, s, ""), "is stored as list")
+
+	running := release(t, s, table.Options[before]{})
+	forgetTypes(t, s, keys)
+	require.NoError(t, running.Set(t.Context(), 2, before{}))
+	require.ErrorContains(t, openStrictly[narrower](t, s, ""), "is stored as list")
+}
+
+func TestReorderedKeyIsRejected(t *testing.T) {
+	type before struct{ User, Document int64 }
+	type renamed struct{ User, File int64 }
+	type reordered struct{ Document, User int64 }
+	s := newStore(t, store.Options{})
+	openEarly, err := table.Open[reordered, string](t.Context(), s, "t")
+	require.NoError(t, err)
+	roles, err := table.Open[before, string](t.Context(), s, "t")
+	require.NoError(t, err)
+	require.NoError(t, roles.Set(t.Context(), before{1, 2}, "owner"))
+
+	require.ErrorIs(t, openEarly.Set(t.Context(), reordered{1, 2}, "guest"), table.ErrSchema)
+	require.NoError(t, errorOf(table.Open[renamed, string](t.Context(), s, "t")))
+	err = errorOf(table.Open[reordered, string](t.Context(), s, "t"))
+	require.ErrorIs(t, err, table.ErrSchema)
+	require.ErrorContains(t, err, `add "key=Document+User" to Options.Accept`)
+
+	require.NoError(t, errorOf(table.OpenWith[reordered](t.Context(), s, "t", table.Options[string]{Accept: "key=Document+User"})))
+	require.NoError(t, roles.Set(t.Context(), before{1, 3}, "owner"), "the earlier release must keep working")
+}
+
+func TestNarrowedKeyIsNamed(t *testing.T) {
+	s, warnings := newLoggedStore(t)
+	numbers := release(t, s, table.Options[string]{})
+	require.NoError(t, numbers.InsertMany(t.Context(), types.Pair[int64, string]{Key: 1}, types.Pair[int64, string]{Key: 1 << 40}))
+	require.NoError(t, errorOf(table.Open[int32, string](t.Context(), s, "t")))
+	require.Contains(t, warnings(), "a stored key does not fit the type int32")
+}
+
+// A gobCodec is a codec that package table does not know.
+type gobCodec[V any] struct{}
+
+func (gobCodec[V]) Append(dst []byte, v V) ([]byte, error) {
+	b := bytes.NewBuffer(dst)
+	err := gob.NewEncoder(b).Encode(v)
+	return b.Bytes(), err
+}
+
+func (gobCodec[V]) Decode(b []byte) (v V, err error) {
+	err = gob.NewDecoder(bytes.NewReader(b)).Decode(&v)
+	return v, err
+}
+
+func TestChangedCodecIsNamed(t *testing.T) {
+	s := newStore(t, store.Options{})
+	put(t, s, User{Name: "ada"})
+	openWith := func(codec types.Codec[User]) error {
+		return errorOf(table.OpenWith[int64](t.Context(), s, "t", table.Options[User]{Strict: true, Codec: codec}))
+	}
+	require.NoError(t, openWith(types.Strict[User]{}))
+	require.ErrorContains(t, openWith(&types.JSON[User]{}), "stored with the codec msgpack, but this type uses json")
+	require.ErrorContains(t, openWith(gobCodec[User]{}), "this type uses table_test.gobCodec")
+
+	// The text "5" is valid MessagePack for 53.
+	s = newStore(t, store.Options{})
+	put(t, s, 5)
+	require.ErrorContains(t, openStrictly[*int](t, s, ""), "stored with the codec plain")
+}
+
+func TestFieldsOfAnUnknownCodecAreCompared(t *testing.T) {
+	type before struct{ Name string }
+	type after struct{ Title string }
+	s := newStore(t, store.Options{})
+	require.NoError(t, release(t, s, table.Options[before]{Codec: gobCodec[before]{}}).Set(t.Context(), 1, before{"a"}))
+	_, err := table.OpenWith[int64](t.Context(), s, "t", table.Options[after]{Strict: true, Codec: gobCodec[after]{}})
+	require.ErrorContains(t, err, "the field Name is stored")
+}
+
+func TestPartThatIsNotStoredIsNamed(t *testing.T) {
+	type money struct {
+		Currency string
+		cents    int64 //nolint:unused // the field that would be lost
+	}
+	type order struct{ Total money }
+	s, warnings := newLoggedStore(t)
+	require.ErrorContains(t, openStrictly[order](t, s, ""), "the field Total.cents is unexported")
+	require.NoError(t, openStrictly[order](t, s, "Total.cents"))
+	release(t, s, table.Options[order]{})
+	require.Contains(t, warnings(), "Total.cents")
+}
+
+// A label encodes values that it cannot decode.
+type label string
+
+func (l label) MarshalText() ([]byte, error)  { return []byte(l), nil }
+func (l *label) UnmarshalText(b []byte) error { return new(netip.Addr).UnmarshalText(b) }
+
+func TestRecordThatCannotBeReadBackIsRejected(t *testing.T) {
+	type host struct{ Label label }
+	for _, codec := range []types.Codec[host]{nil, types.JSON[host]{}} {
+		hosts := release(t, newStore(t, store.Options{}), table.Options[host]{Codec: codec})
+		require.ErrorIs(t, hosts.Set(t.Context(), 1, host{"not an address"}), types.ErrEncode)
+		require.Empty(t, keys(t, hosts, hosts.ByKey()))
+	}
+}
+
+func TestUpdateKeepsNestedFieldsOfALaterRelease(t *testing.T) {
+	type oldPlace struct{ City string }
+	type place struct{ City, Zip string }
+	type older struct {
+		Name   string
+		Home   *oldPlace
+		Trips  []oldPlace
+		ByName map[string]oldPlace
+	}
+	type newer struct {
+		Name, Token string
+		Home        *place
+		Trips       []place
+		ByName      map[string]place
+	}
+	for name, codecs := range map[string]struct {
+		older types.Codec[older]
+		newer types.Codec[newer]
+	}{
+		"default": {},
+		"strict":  {types.Strict[older]{}, types.Strict[newer]{}},
+		"JSON":    {types.JSON[older]{}, types.JSON[newer]{}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newStore(t, store.Options{Logger: discardLogger})
+			later := release(t, s, table.Options[newer]{Codec: codecs.newer})
+			require.NoError(t, later.Set(t.Context(), 1, newer{
+				"ada", `a "secret"`, &place{"London", "W1"}, []place{{"Turin", "10100"}, {"Paris", "75000"}},
+				map[string]place{"work": {"Oxford", "OX1"}, "gone": {"Bath", "BA1"}},
+			}))
+			earlier := release(t, s, table.Options[older]{Codec: codecs.older})
+			require.NoError(t, earlier.Update(t.Context(), 1, func(o *older) error {
+				o.Name = "Ada"
+				o.Home.City = "Soho"
+				o.Trips = []oldPlace{{"Rome"}, o.Trips[0]}
+				delete(o.ByName, "gone")
+				return nil
+			}))
+			require.Equal(t, newer{
+				"Ada", `a "secret"`, &place{"Soho", "W1"}, []place{{"Rome", ""}, {"Turin", "10100"}},
+				map[string]place{"work": {"Oxford", "OX1"}},
+			}, get(t, later))
+		})
+	}
+}
+
+func TestUpdateErasesAnExcludedField(t *testing.T) {
+	type account struct{ Name, Token, Other string }
+	type public struct {
+		Name  string
+		Token string `msgpack:"-" json:"-"`
+	}
+	for _, isJSON := range []bool{false, true} {
+		var before table.Options[account]
+		var after table.Options[public]
+		if isJSON {
+			before.Codec = types.JSON[account]{}
+			after.Codec = types.JSON[public]{}
+		}
+		s := newStore(t, store.Options{Logger: discardLogger})
+		accounts := release(t, s, before)
+		require.NoError(t, accounts.Set(t.Context(), 1, account{"ada", "secret", "kept"}))
+		require.NoError(t, release(t, s, after).Update(t.Context(), 1, func(*public) error { return nil }))
+		require.Equal(t, account{"ada", "", "kept"}, get(t, accounts))
+	}
+}
+
+func TestRollbackReadsRenamedFields(t *testing.T) {
+	type first struct {
+		Visits int
+		Place  struct{ Zip string }
+	}
+	type second struct {
+		Count int `msgpack:",alias:Visits"`
+		Home  struct {
+			Code string `msgpack:",alias:Zip"`
+		} `msgpack:",alias:Place"`
+	}
+	s, warnings := newLoggedStore(t)
+	running := release(t, s, table.Options[first]{Strict: true})
+	require.NoError(t, running.Set(t.Context(), 1, first{Visits: 1}))
+	later := release(t, s, table.Options[second]{Strict: true})
+	require.NoError(t, later.Update(t.Context(), 1, func(r *second) error {
+		r.Count++
+		r.Home.Code = "W1"
+		return nil
+	}))
+
+	want := first{2, struct{ Zip string }{"W1"}}
+	require.Equal(t, want, get(t, running), "a running release must notice the alias")
+	require.Equal(t, want, get(t, release(t, s, table.Options[first]{Strict: true})))
+	require.NoError(t, running.Update(t.Context(), 1, func(r *first) error {
+		r.Visits -= 2
+		return nil
+	}))
+	require.Zero(t, get(t, later).Count)
+	require.Equal(t, "W1", get(t, later).Home.Code)
+	require.Empty(t, warnings())
+}
+
+func TestOpenOfTheSameTypeWritesNothing(t *testing.T) {
+	s := newStore(t, store.Options{})
+	fill(t, open(t, s, byEmail), 3)
+	before := digest(t, s)
+	open(t, s, byEmail)
+	require.Equal(t, before, digest(t, s))
+}

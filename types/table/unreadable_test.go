@@ -1,0 +1,183 @@
+package table_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/table"
+)
+
+// spoil stores records that cannot be decoded as a User, as a program with another type and no indexes would.
+func spoil(t *testing.T, s *store.Store, padding int, ids ...int64) {
+	t.Helper()
+	type other struct {
+		Name    float64
+		Padding string
+	}
+	others, err := table.Open[int64, other](t.Context(), s, "users")
+	require.NoError(t, err)
+	for _, id := range ids {
+		require.NoError(t, others.Set(t.Context(), id, other{1.5, strings.Repeat("x", padding)}))
+	}
+}
+
+// badKeys returns the keys of all RecordErrors in the tree of err.
+func badKeys(err error) (keys []int64) {
+	switch err := err.(type) { //nolint:errorlint // it walks the tree
+	case *table.RecordError:
+		return []int64{err.Key.(int64)}
+	case interface{ Unwrap() []error }:
+		for _, wrapped := range err.Unwrap() {
+			keys = append(keys, badKeys(wrapped)...)
+		}
+		return keys
+	case nil:
+		return nil
+	}
+	return badKeys(errors.Unwrap(err))
+}
+
+func requireBadRecords(t *testing.T, err error, keys ...int64) {
+	t.Helper()
+	require.Equal(t, keys, badKeys(err), "error: %v", err)
+	if len(keys) == 0 {
+		require.NoError(t, err)
+	}
+}
+
+func TestBadRecordHidesNoOther(t *testing.T) {
+	ctx := t.Context()
+	s := newStore(t, store.Options{Logger: discardLogger})
+	u := open(t, s)
+	fill(t, u, 6)
+	spoil(t, s, 0, 2, 3)
+
+	_, _, err := u.Get(ctx, 2)
+	requireBadRecords(t, err, 2)
+	require.ErrorIs(t, err, types.ErrDecode)
+	requireBadRecords(t, u.Update(ctx, 3, func(*User) error { return nil }), 3)
+	requireBadRecords(t, errorOf2(u.First(ctx, u.ByKey().From(2))), 2)
+
+	rows, next, err := u.Page(ctx, u.ByKey().Limit(3))
+	requireBadRecords(t, err, 2, 3)
+	require.Equal(t, []types.Pair[int64, User]{{Key: 1, Value: user(1)}}, rows)
+	rows, _, err = u.Page(ctx, u.ByKey().Limit(3).After(next))
+	require.NoError(t, err)
+	require.Len(t, rows, 3)
+
+	records, err := u.Values(ctx, u.ByKey())
+	requireBadRecords(t, err, 2, 3)
+	require.Equal(t, []User{user(1), user(4), user(5), user(6)}, records)
+
+	require.NoError(t, u.Set(ctx, 2, user(2)))
+	require.NoError(t, errorOf(u.Remove(ctx, 3)))
+	require.Equal(t, []int64{1, 2, 4, 5, 6}, keys(t, u, u.ByKey()))
+}
+
+func TestFilterPassesABadRecord(t *testing.T) {
+	ctx := t.Context()
+	s := newStore(t, store.Options{Logger: discardLogger})
+	u := open(t, s)
+	fill(t, u, 4)
+	spoil(t, s, 0, 2)
+	filter := func(q table.Query) table.Query { return u.Filter(q, func(User) bool { return true }) }
+
+	row, ok, err := u.First(ctx, filter(u.ByKey().From(2)))
+	requireBadRecords(t, err, 2)
+	require.True(t, ok)
+	require.EqualValues(t, 3, row.Key)
+
+	// Each way of paging reports the record once.
+	_, next, err := u.Page(ctx, filter(u.ByKey().Limit(1)))
+	require.NoError(t, err)
+	requireBadRecords(t, errorOf2(u.Page(ctx, filter(u.ByKey().Limit(1).After(next)))), 2)
+	requireBadRecords(t, errorOf2(u.Page(ctx, filter(u.ByKey().Limit(1).Offset(1)))), 2)
+	requireBadRecords(t, errorOf2(u.Page(ctx, filter(u.ByKey().Limit(1).Offset(2)))))
+
+	var yielded []string
+	for row, err := range u.Range(ctx, filter(u.ByKey().Limit(2))) {
+		yielded = append(yielded, fmt.Sprint(row.Key, badKeys(err)))
+	}
+	require.Equal(t, []string{"1 []", "2 [2]", "3 []"}, yielded)
+
+	n, err := u.Count(ctx, filter(u.ByKey()))
+	requireBadRecords(t, err, 2)
+	require.EqualValues(t, 3, n)
+	n, err = u.RemoveRange(ctx, filter(u.ByKey()))
+	requireBadRecords(t, err, 2)
+	require.EqualValues(t, 3, n)
+	requireBadRecords(t, errorOf2(u.Get(ctx, 2)), 2)
+}
+
+func TestIndexWorksBesideABadRecord(t *testing.T) {
+	for _, padding := range []int{0, 5 << 20} { // the second is larger than a batch
+		ctx := t.Context()
+		s, warnings := newLoggedStore(t)
+		fill(t, open(t, s, byEmail), 600)
+		spoil(t, s, padding, 300)
+		u := open(t, s, byEmail, byTeam)
+
+		require.Equal(t, []int64{7}, keys(t, u, byEmail.Equal(user(7).Email)))
+		require.Len(t, keys(t, u, byTeam.Prefix("t0")), 199)
+		requireDuplicate(t, u.Set(ctx, 601, user(7)), "email", 7)
+
+		// A query for the whole index reports the record at its end.
+		requireBadRecords(t, errorOf2(u.Page(ctx, byTeam)))
+		records, err := u.Values(ctx, byTeam)
+		requireBadRecords(t, err, 300)
+		require.Len(t, records, 599)
+		var last types.Pair[int64, User]
+		for last, err = range u.Range(ctx, byEmail) {
+		}
+		requireBadRecords(t, err, 300)
+		require.EqualValues(t, 300, last.Key)
+		for range u.Range(ctx, byEmail.Offset(598)) {
+			break // Range must not yield the error after this
+		}
+
+		require.NoError(t, u.Set(ctx, 300, user(300)))
+		require.Len(t, keys(t, u, byTeam), 600)
+		require.Equal(t, 2, strings.Count(warnings(), "omit a record that cannot be indexed"), "expected one for each index")
+	}
+}
+
+func TestIndexOfManyBadRecordsIsDiscarded(t *testing.T) {
+	s := newStore(t, store.Options{Logger: discardLogger})
+	var ids []int64
+	for id := range int64(300) {
+		ids = append(ids, id+1)
+	}
+	spoil(t, s, 0, ids...)
+	requireBadRecords(t, errorOf(table.Open[int64](t.Context(), s, "users", byTeam)), 256)
+}
+
+func TestStrictOpensBesideABadRecord(t *testing.T) {
+	s, warnings := newLoggedStore(t)
+	fill(t, open(t, s), 3)
+	spoil(t, s, 0, 1)
+	require.NoError(t, errorOf(table.OpenWith[int64](t.Context(), s, "users", table.Options[User]{Strict: true})))
+	require.Contains(t, warnings(), "1 of 3 sampled records cannot be read")
+}
+
+func TestChangesContinueAfterABadRecord(t *testing.T) {
+	s := newStore(t, store.Options{Logger: discardLogger})
+	u := open(t, s)
+	write := func(*users) error {
+		spoil(t, s, 0, 1)
+		return u.Set(t.Context(), 2, user(2))
+	}
+	var got []string
+	for changes, err := range u.Changes(t.Context(), write) {
+		got = append(got, fmt.Sprint(len(changes), badKeys(err)))
+		if err == nil {
+			break
+		}
+	}
+	require.Equal(t, []string{"0 [1]", "1 []"}, got)
+}
