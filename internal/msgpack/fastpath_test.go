@@ -72,7 +72,7 @@ func checkFastPath(t *testing.T, b []byte) {
 	}
 	again := have.canonical(t)
 	input := bytes.Clone(b)
-	shared, err := SharedValue[scalars](input)
+	shared, err := SharedValue[scalars](input, nil)
 	require.NoError(t, err)
 	clear(input) // the result must not alias it
 	require.Equal(t, again, shared.canonical(t), "%x", b)

@@ -27,6 +27,7 @@ type reader struct {
 	delegated bool // dec has consumed part of the input
 	shared    bool // buf is a copy, which unmarshal methods may have retained
 
+	skipped   bool   // a struct has lacked one of the stored fields
 	shareText bool   // the strings in struct fields may share one allocation
 	text      string // that allocation, a copy of buf; empty until it is needed
 

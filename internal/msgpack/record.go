@@ -120,6 +120,7 @@ func (c *record) decodeNamed(r *reader, v reflect.Value, n int) error {
 			f = c.known[string(name)]
 		}
 		if f == nil || f.isOverridden(v) {
+			r.skipped = true
 			if err := r.skip(); err != nil {
 				return err
 			}

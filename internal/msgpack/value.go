@@ -11,15 +11,18 @@ type slot[T any] struct {
 // Value decodes b as a T and does not retain b. Normally it allocates only the memory that the result points to.
 // The exception is a T that contains a type with both pointers and an unmarshal method. Such a method may retain
 // its input or its receiver, so Value cannot reuse their memory and allocates them for each call.
-func Value[T any](b []byte) (v T, err error) { return value[T](b, false) }
+func Value[T any](b []byte) (v T, err error) { return value[T](b, false, nil) }
 
 // MaxSharedText is the size of the largest encoding whose strings SharedValue puts into one allocation.
 const MaxSharedText = 256
 
 // SharedValue is like Value, but the strings of a small struct share one allocation, which each of them keeps alive.
-func SharedValue[T any](b []byte) (v T, err error) { return value[T](b, len(b) <= MaxSharedText) }
+// If skipped is not nil, SharedValue sets it to true if b has a field that T lacks.
+func SharedValue[T any](b []byte, skipped *bool) (v T, err error) {
+	return value[T](b, len(b) <= MaxSharedText, skipped)
+}
 
-func value[T any](b []byte, shareText bool) (v T, err error) {
+func value[T any](b []byte, shareText bool, skipped *bool) (v T, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
 	k.reader.shareText = shareText
@@ -29,6 +32,9 @@ func value[T any](b []byte, shareText bool) (v T, err error) {
 	}
 	if err = k.reader.read(b, s.coder, reflect.ValueOf(s.at).Elem()); err == nil {
 		v = *s.at
+	}
+	if skipped != nil && k.reader.skipped {
+		*skipped = true
 	}
 	s.clear(k.reader.shared || k.reader.delegated)
 	return v, err

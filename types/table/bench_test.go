@@ -74,6 +74,10 @@ func frequentCalls(t testing.TB, n int) ([]account, []frequentCall) {
 			}
 			return err
 		}},
+		{"ValuesAtOffset", 10*perRecord + 12, func(*account) error {
+			_, err := accounts.Values(ctx, accountEmails.Offset(n/2).Limit(10))
+			return err
+		}},
 		{"GetInNewSnapshot", perRecord + 13, func(a *account) error {
 			snap, err := table.NewSnapshot(ctx, accounts)
 			if err == nil {
@@ -83,6 +87,9 @@ func frequentCalls(t testing.TB, n int) ([]account, []frequentCall) {
 			return err
 		}},
 		{"Set", perRecord, func(a *account) error { return accounts.Set(ctx, a.ID, *a) }},
+		{"Update", 2*perRecord + 1, func(a *account) error { // also the record that the function gets
+			return accounts.Update(ctx, a.ID, func(*account) error { return nil })
+		}},
 		{"RemoveAndInsert", perRecord, func(a *account) error {
 			if _, err := accounts.Remove(ctx, a.ID); err != nil {
 				return err

@@ -42,7 +42,12 @@ func (t *Table[K, V]) Changes(ctx context.Context, load func(*Table[K, V]) error
 			var unreadable recordErrors
 			for i := range changes {
 				var change Change[K, V]
-				if err := decodeChange(t, &changes[i], &change); err != nil {
+				var skipped bool
+				err := decodeChange(t, &changes[i], &change, &skipped)
+				if skipped && t.handle.loadLaterNames(ctx) {
+					err = decodeChange(t, &changes[i], &change, nil)
+				}
+				if err != nil {
 					unreadable.add(t.handle.recordError(changes[i].Key, err))
 					continue
 				}
@@ -56,27 +61,27 @@ func (t *Table[K, V]) Changes(ctx context.Context, load func(*Table[K, V]) error
 	}
 }
 
-// decodeChange decodes c into out, which must be zero.
-func decodeChange[K, V any](t *Table[K, V], c *storage.Change, out *Change[K, V]) (err error) {
+// decodeChange decodes c into out. skipped is as for decode.
+func decodeChange[K, V any](t *Table[K, V], c *storage.Change, out *Change[K, V], skipped *bool) (err error) {
 	if err := t.handle.decodeKey(c.Key, unsafe.Pointer(&out.Key)); err != nil {
 		return err
 	}
-	if out.Old, err = decodeOptional(t.codec, c.Old); err != nil {
+	if out.Old, err = decodeOptional(t.codec, c.Old, skipped); err != nil {
 		return err
 	}
-	out.New, err = decodeOptional(t.codec, c.New)
+	out.New, err = decodeOptional(t.codec, c.New, skipped)
 	return err
 }
 
 // decodeOptional returns the record that is encoded in b, or nil if b is nil.
-func decodeOptional[V any](c recordCodec[V], b []byte) (*V, error) {
+func decodeOptional[V any](c recordCodec[V], b []byte, skipped *bool) (*V, error) {
 	if b == nil {
 		return nil, nil
 	}
 	if c.custom != nil { // other readers share b, and the codec might decode it in place
 		b = bytes.Clone(b)
 	}
-	record, err := decode(c, b)
+	record, err := decode(c, b, skipped)
 	return &record, err
 }
 

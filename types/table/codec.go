@@ -4,7 +4,6 @@ import (
 	"encoding"
 	"errors"
 	"reflect"
-	"sync/atomic"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/bridge/codec"
@@ -12,26 +11,12 @@ import (
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
-	"github.com/residedb/reside/types/table/internal/layout"
 )
 
 // A recordCodec encodes and decodes the records of a table.
 type recordCodec[V any] struct {
-	custom    types.Codec[V] // nil for the default encoding
-	isMsgpack bool           // the default encoding is known to be MessagePack, which has a faster path
-	flat      msgpack.Flat   // a still faster one for decoding; zero unless isMsgpack is set and custom is nil
-
-	// laterNames holds a layout if a later release has renamed fields of V with an alias.
-	laterNames *atomic.Pointer[layout.Layout]
-}
-
-func newRecordCodec[V any](custom types.Codec[V], laterNames *atomic.Pointer[layout.Layout]) recordCodec[V] {
-	t := reflect.TypeFor[V]()
-	c := recordCodec[V]{custom: custom, isMsgpack: isPlainStruct(t), laterNames: laterNames}
-	if c.isMsgpack && custom == nil {
-		c.flat = msgpack.FlatFor(t)
-	}
-	return c
+	custom types.Codec[V] // nil for the default encoding
+	types  *recordTypes
 }
 
 // isPlainStruct reports whether t is a struct that the handles of package types encode as MessagePack.
@@ -44,7 +29,7 @@ func encode[V any](c recordCodec[V], dst []byte, v V) (b []byte, err error) {
 	switch {
 	case c.custom != nil:
 		b, err = encodeCustom(c.custom, dst, v)
-	case c.isMsgpack:
+	case c.types.isStruct:
 		b, err = msgpack.AppendValue(dst, v)
 	default:
 		b, err = codec.Default[V]{}.Append(dst, v)
@@ -63,19 +48,18 @@ func encodeCustom[V any](c types.Codec[V], dst []byte, v V) (b []byte, err error
 	return c.Append(dst, v)
 }
 
-// decode decodes a record, and does not retain b.
-func decode[V any](c recordCodec[V], b []byte) (v V, err error) {
-	if c.flat.Accepts(b) && c.flat.Decode(string(b), unsafe.Pointer(&v)) {
+// decode decodes a record, and does not retain b. If skipped is not nil, decode sets it to true if the record is in
+// MessagePack, and has a field that V lacks.
+func decode[V any](c recordCodec[V], b []byte, skipped *bool) (v V, err error) {
+	if flat := c.types.flat; flat.Accepts(b) && flat.Decode(string(b), unsafe.Pointer(&v)) {
 		return v, nil
 	}
-	if later := c.laterNames.Load(); later != nil {
-		b = later.Rename(b)
-	}
+	b = c.types.withOwnNames(b)
 	switch {
+	case c.types.layout.IsMsgpack(): // also for types.Strict
+		v, err = msgpack.SharedValue[V](b, skipped)
 	case c.custom != nil:
 		v, err = decodeCustom(c.custom, b)
-	case c.isMsgpack:
-		v, err = msgpack.SharedValue[V](b)
 	default:
 		v, err = codec.Default[V]{}.Decode(append([]byte{}, b...))
 	}
@@ -118,9 +102,18 @@ func (t *table) decodeKey(key []byte, p unsafe.Pointer) error {
 	return nil
 }
 
+// checkRecord returns a *RecordError unless the given key and record can be decoded.
+func (t *table) checkRecord(key, record []byte) error {
+	if err := t.decodeKey(key, reflect.New(t.key.Type()).UnsafePointer()); err != nil {
+		return t.recordError(key, err)
+	}
+	return t.recordError(key, t.extract(record, notDeclared, new(indexValues)))
+}
+
 // decodeFlatRow is the fast path for decoding r into the zero variables at key and value. The strings of both share one
 // allocation. If it reports false, it may have changed the variables.
-func (t *table) decodeFlatRow(flat msgpack.Flat, r *row, key, value unsafe.Pointer) bool {
+func (t *table) decodeFlatRow(r *row, key, value unsafe.Pointer) bool {
+	flat := t.types.flat
 	n := len(r.key)
 	if !flat.Accepts(r.value) || n+len(r.value) > msgpack.MaxSharedText {
 		return false

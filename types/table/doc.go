@@ -41,8 +41,8 @@
 //	3 key            a record
 //
 // The schema may also have "types": the codecs, the names of the key's fields, the kind of each stored field by its path,
-// aliases, and the fingerprints of the types that have matched. The source of a migration may have "migrated_to" and
-// "migrated_changed". These only serve checks, and may be missing. The state of a migration is an index with an empty
+// aliases, and the fingerprints of the types that have matched. The source of a migration may have "copy", which says
+// whether it has changed since. Both may be missing. The state of a migration is an index with an empty
 // name and no entries. Its encoding is the source's name, and its build's progress is a member of the source.
 //
 // A record is its expiration time in Unix milliseconds or 0, the length of the codec's output, that output, and its

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"slices"
 	"time"
 
 	"github.com/residedb/reside/store"
@@ -181,4 +182,37 @@ func ExampleTable_Changes() {
 	// Output:
 	// 3 users
 	// 4 <nil> Edsger
+}
+
+func ExampleTable_Filter() {
+	ctx := context.Background()
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	users := exampleUsers(ctx, s)
+
+	hasTags := func(u User) bool { return len(u.Tags) > 0 }
+	list, err := users.Values(ctx, users.Filter(byEmail.Offset(1).Limit(10), hasTags))
+	must(err)
+	fmt.Println(len(list), list[0].Name)
+	// Output: 1 Grace
+}
+
+func ExampleMigrate() {
+	ctx := context.Background()
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	old := exampleUsers(ctx, s)
+
+	type Member struct {
+		Name    string
+		IsAdmin bool
+	}
+	members, err := table.OpenWith[string](ctx, s, "members", table.Options[Member]{Strict: true})
+	must(err)
+	must(table.Migrate(ctx, members, old, func(_ int64, u User) (string, Member, error) {
+		return u.Email, Member{u.Name, slices.Contains(u.Tags, "admin")}, nil
+	}))
+
+	fmt.Println(members.Get(ctx, "ada@example.com"))
+	// Output: {Ada true} true <nil>
 }

@@ -22,6 +22,7 @@ func (h handle) expire(ctx context.Context, p unsafe.Pointer, ttl time.Duration)
 			if found = c.tx.Live(&old); found {
 				c.entries = c.schema.appendKeptEntries(c.entries[:0], old.Entries, notDeclared, nil)
 				c.tx.Replace(c.key, &old, &storage.Record{Deadline: c.deadline(ttl), Entries: c.entries, Value: old.Value})
+				c.outdateCopy()
 			}
 			return nil
 		})

@@ -42,7 +42,7 @@ type table struct {
 	catchingUp  chan struct{} // a semaphore, so that concurrent calls do not index the same records
 	maintenance maintenance
 
-	warnedMigrated atomic.Bool
+	warnedOutdated atomic.Bool
 }
 
 // readsCopy reports whether the table was opened on a cluster node's local store, whose reads need no leader.
@@ -85,6 +85,8 @@ type call struct {
 	claimed map[string][]byte // the keys by unique entry, in a step that writes several records; otherwise nil
 	unique  uniqueness
 
+	migrates bool // the call is Migrate's, on the new table
+
 	scanner
 	loop loop
 }
@@ -106,6 +108,7 @@ func (c *call) end() {
 	c.handle = handle{}
 	c.schema = nil
 	c.claimed = nil
+	c.migrates = false
 	c.unique = uniqueness{}
 	c.scan = scan{}
 	if cap(c.value)+cap(c.match.Value)+cap(c.values.buf)+cap(c.copies) <= maxPooledBytes {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"unsafe"
 
@@ -20,12 +19,13 @@ import (
 // continues after a kill or an error, and several processes may call it at once, so convert may run more than once for
 // a record. convert runs without a lock.
 //
-// All writers of from must have stopped, because later changes are not copied. The records of from stay until you
-// [Table.Drop] it, so the store needs room for both tables.
+// All writers of from must have stopped, because later changes are not copied. If from has changed while a migration
+// was interrupted, Migrate starts over. Until it has finished, other writes to the new table fail with [ErrSchema]. The
+// records of from stay until you [Table.Drop] it, so the store needs room for both tables.
 //
 // If a record cannot be decoded, converted or inserted, Migrate stops with a [*RecordError] that has its key in from.
-// It wraps a [*DuplicateError] if two records get the same key. Migrate returns [ErrSchema] if to has other records,
-// or has been migrated from a table with another name.
+// It wraps a [*DuplicateError] if two records get the same key. Migrate returns [ErrSchema] if to has other records
+// or has been migrated from a table with another name, or if a migration into from has not finished.
 func Migrate[K, V, FromK, FromV any](
 	ctx context.Context, to *Table[K, V], from *Table[FromK, FromV], convert func(FromK, FromV) (K, V, error),
 ) error {
@@ -37,7 +37,7 @@ func Migrate[K, V, FromK, FromV any](
 		if err := from.handle.decodeKey(old.key, unsafe.Pointer(&oldKey)); err != nil {
 			return newRecord{}, err
 		}
-		oldValue, err := decode(from.codec, old.stored.Value)
+		oldValue, err := decode(from.codec, old.stored.Value, nil)
 		if err != nil {
 			return newRecord{}, err
 		}
@@ -59,6 +59,8 @@ func Migrate[K, V, FromK, FromV any](
 // Each batch is inserted together with its progress, on the condition that no other process has advanced that.
 const migrationName = ""
 
+var errMigrating = errorf(ErrSchema, "a migration into the table has not finished; call Migrate first")
+
 // A migration is the state of a call of Migrate.
 type migration struct {
 	to      *call
@@ -75,6 +77,7 @@ type migrationState struct {
 func migrate(ctx context.Context, to, from handle, convert func(*call, *oldRecord) (newRecord, error)) error {
 	m := migration{to.begin(), from.newBuilder(notDeclared, 0), convert}
 	defer m.from.end()
+	m.to.migrates = true
 	m.to.claimed = map[string][]byte{}
 	if from.snapshot != nil {
 		m.from.mode = storage.Stale
@@ -92,25 +95,48 @@ func (m *migration) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for isFirst := true; !state.finished; isFirst = false {
-		if isFirst {
-			if err := m.start(ctx); err != nil {
-				return err
-			}
-			m.markSource(ctx)
-		} else if err := m.copyBatch(ctx, state.progress); err != nil {
+	if state.started && !state.finished {
+		if state, err = m.discardIfOutdated(ctx); err != nil {
 			return err
 		}
+	}
 
+	for !state.finished {
+		if state.started {
+			err = m.copyBatch(ctx, state.progress)
+		} else {
+			err = m.start(ctx)
+		}
+		if err != nil {
+			return err
+		}
 		if state, err = m.loadState(ctx, 0); err != nil {
 			return err
-		}
-		if !state.started {
-			return errorf(ErrSchema, "the table was dropped during the migration")
 		}
 	}
 	m.checkSource(ctx)
 	return nil
+}
+
+// discardIfOutdated drops the new table if its migration is unfinished, and the source has changed since the start. It
+// returns the resulting state.
+func (m *migration) discardIfOutdated(ctx context.Context) (migrationState, error) {
+	if _, _, _, err := m.readBatch(ctx, nil); err != nil {
+		return migrationState{}, err
+	}
+	if m.from.schema.Copy.Outdated {
+		c := m.to
+		err := c.run(ctx, storage.Writes, func() error {
+			if c.schema.isMigrating {
+				c.tx.Drop()
+			}
+			return nil
+		})
+		if err != nil {
+			return migrationState{}, err
+		}
+	}
+	return m.loadState(ctx, 0)
 }
 
 func (m *migration) loadState(ctx context.Context, mode storage.Mode) (state migrationState, err error) {
@@ -171,6 +197,9 @@ func (m *migration) readBatch(ctx context.Context, after []byte) (records []oldR
 	b := &m.from
 	b.endTx()
 	err = b.run(ctx, b.mode, func() (err error) {
+		if b.schema.isMigrating {
+			return errMigrating
+		}
 		counter = b.tx.StoredCounter()
 		records, last, err = b.readBatch(region{section: storage.Keys}, after)
 		records = slices.DeleteFunc(records, func(r oldRecord) bool { return !b.tx.Live(&r.stored) })
@@ -181,6 +210,10 @@ func (m *migration) readBatch(ctx context.Context, after []byte) (records []oldR
 
 // copyBatch copies the records that follow progress, unless another process has done so.
 func (m *migration) copyBatch(ctx context.Context, progress []byte) error {
+	// The mark precedes the first read, so that it notes each change that the copy may lack.
+	if progress == nil {
+		m.markSource(ctx, func(storedCopy) storedCopy { return storedCopy{Started: true, Name: m.to.name} })
+	}
 	records, last, counter, err := m.readBatch(ctx, progress)
 	if err != nil {
 		return err
@@ -232,43 +265,4 @@ func (m *migration) advance(last []byte) {
 	changed.Indexes[i].Building = false
 	c.tx.SetSchema(changed.encode())
 	c.tx.DeleteField(field)
-}
-
-// markSource notes the migration in the schema of the source, so that a process that still writes there is warned. It
-// ignores a failure, because the source may be read-only.
-func (m *migration) markSource(ctx context.Context) {
-	c := m.from.call
-	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
-	defer cancel()
-	_ = c.run(ctx, storage.Writes|storage.Optional, func() error {
-		if c.schema.exists {
-			changed := c.schema.clone()
-			changed.MigratedTo = m.to.name
-			changed.MigratedChanged = false
-			c.tx.SetSchema(changed.encode())
-		}
-		return nil
-	})
-}
-
-// checkSource logs a warning if the source has been written since the migration last started or continued.
-func (m *migration) checkSource(ctx context.Context) {
-	c := m.from.call
-	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
-	defer cancel()
-	err := c.run(ctx, storage.Stale, func() error { return nil })
-	if err == nil && c.schema.MigratedChanged {
-		c.warnMigrated(c.schema.MigratedTo)
-	}
-}
-
-// warnMigrated logs, once, that t has changes which the table with the given name may lack.
-func (t *table) warnMigrated(to string) {
-	if t.warnedMigrated.Swap(true) {
-		return
-	}
-	const message = "table: a table has been written after Migrate began to copy it, so the copy may lack changes"
-	t.client.Log().Emit(message+t.name, slog.LevelWarn, message, "table", t.name, "copy", to,
-		"remedy", "stop its writers; then drop the copy to migrate again, or drop this table to keep the copy")
-	t.client.Log().FlushDefault()
 }

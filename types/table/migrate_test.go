@@ -118,6 +118,53 @@ func TestMigrationResumesAfterAnError(t *testing.T) {
 	require.Len(t, keys(t, contacts, byMailbox), 600)
 }
 
+func TestMigrationStartsOverIfTheSourceHasChanged(t *testing.T) {
+	ctx := t.Context()
+	for name, change := range map[string]func(*users) error{
+		"Set":         func(u *users) error { return u.Set(ctx, 1, user(1000)) },
+		"Remove":      func(u *users) error { return errorOf(u.Remove(ctx, 1)) },
+		"RemoveRange": func(u *users) error { return errorOf(u.RemoveRange(ctx, u.ByKey().To(1))) },
+		"Expire":      func(u *users) error { return errorOf(u.Expire(ctx, 1, time.Hour)) },
+	} {
+		s, warnings := newLoggedStore(t)
+		u := open(t, s)
+		fill(t, u, 300)
+		contacts := openContacts(t, s)
+		require.Error(t, table.Migrate(ctx, contacts, u, failAt(300)))
+		require.NoError(t, change(u))
+
+		converted := 0
+		require.NoError(t, table.Migrate(ctx, contacts, u, func(id int64, record User) (int64, contact, error) {
+			converted++
+			return toContact(id, record)
+		}))
+		require.Len(t, keys(t, u, u.ByKey()), converted, name)
+		require.Equal(t, keys(t, u, u.ByKey()), keys(t, contacts, contacts.ByKey()), name)
+		require.Empty(t, warnings(), name)
+	}
+}
+
+func TestUnfinishedCopyIsNeitherWrittenNorMigrated(t *testing.T) {
+	ctx := t.Context()
+	s := newStore(t, store.Options{})
+	u := open(t, s)
+	fill(t, u, 300)
+	contacts := openContacts(t, s)
+	require.Error(t, table.Migrate(ctx, contacts, u, failAt(300)))
+
+	require.ErrorIs(t, contacts.Set(ctx, 1000, contact{}), table.ErrSchema)
+	same := func(id int64, c contact) (int64, contact, error) { return id, c, nil }
+	require.ErrorIs(t, table.Migrate(ctx, release(t, s, table.Options[contact]{}), contacts, same), table.ErrSchema)
+}
+
+func TestSourceThatAppearsAfterItsMigrationIsLogged(t *testing.T) {
+	s, warnings := newLoggedStore(t)
+	require.NoError(t, table.Migrate(t.Context(), openContacts(t, s), open(t, s), neverConvert))
+	fill(t, open(t, s), 1)
+	require.NoError(t, table.Migrate(t.Context(), openContacts(t, s), open(t, s), neverConvert))
+	require.Contains(t, warnings(), "has changed since Migrate copied it")
+}
+
 func TestMigrationLeavesNoPendingRecords(t *testing.T) {
 	ctx := t.Context()
 	s := newStore(t, store.Options{})
@@ -204,7 +251,7 @@ func TestWriteToAMigratedTableIsLogged(t *testing.T) {
 		require.NoError(t, table.Migrate(t.Context(), openContacts(t, s), open(t, s), toContact))
 		fill(t, u, int64(3*writes))
 		require.NoError(t, table.Migrate(t.Context(), openContacts(t, s), open(t, s), neverConvert))
-		require.Equal(t, want, strings.Count(warnings(), "written after Migrate began"), "expected the writer and the next start")
+		require.Equal(t, want, strings.Count(warnings(), "has changed since Migrate copied it"), "expected the writer and the next start")
 	}
 }
 

@@ -70,7 +70,7 @@ func OpenWith[K, V any](
 	ctx context.Context, s *store.Store, name string, o Options[V], indexes ...Indexer[V],
 ) (*Table[K, V], error) {
 	t := &table{name: name}
-	codec := newRecordCodec(o.Codec, &t.types.laterNames)
+	codec := recordCodec[V]{o.Codec, &t.types}
 	declared := make([]*index, len(indexes))
 	extractors := make([]extractor[V], len(indexes))
 	for i, x := range indexes {
@@ -83,7 +83,7 @@ func OpenWith[K, V any](
 	// again from a stored record. A codec may omit fields or round times.
 	t.indexes = declared
 	t.extract = func(encoded []byte, position int, out *indexValues) error {
-		record, err := decode(codec, encoded)
+		record, err := decode(codec, encoded, nil)
 		if err != nil {
 			return err
 		}
@@ -97,7 +97,7 @@ func OpenWith[K, V any](
 		return out.err
 	}
 	t.recode = func(encoded []byte) ([]byte, error) {
-		record, err := decode(codec, encoded)
+		record, err := decode(codec, encoded, nil)
 		if err != nil {
 			return nil, err
 		}

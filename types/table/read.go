@@ -27,7 +27,8 @@ func (c *call) get(ctx context.Context, p unsafe.Pointer) (found bool, err error
 		// read the header, for which it would have to index the changes of that set.
 		r := c.tx.Record(c.key)
 		if !r.Exists() || !c.tx.ReadSnapshot() {
-			if _, _, err := c.readSchema(c.tx); err != nil {
+			var err error
+			if c.schema, _, err = c.readSchema(c.tx); err != nil {
 				return err
 			}
 		}
@@ -69,6 +70,24 @@ func (c *call) first(ctx context.Context, q Query) (*row, error) {
 		err = c.duplicate(c.query.index.name, second.key)
 	}
 	return first, err
+}
+
+// firstReadable is like first, but passes the records that cannot be decoded. It leaves their errors in c.unreadable.
+func (c *call) firstReadable(ctx context.Context, q Query) (*row, error) {
+	c.scan = scan{}
+	if err := c.beginScan(q, storage.Stale); err != nil {
+		return nil, err
+	}
+	for {
+		r, err := c.next(ctx)
+		if r == nil {
+			return nil, err
+		}
+		if err = c.checkRecord(r.key, r.value); err == nil {
+			return r, nil
+		}
+		c.unreadable.add(err)
+	}
 }
 
 // firstFast is the fast path of first. It assumes that the schema has not changed since the last step.

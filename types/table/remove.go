@@ -18,6 +18,7 @@ func (h handle) remove(ctx context.Context, p unsafe.Pointer) (existed bool, err
 			existed = c.tx.Live(&old)
 			if old.Exists() {
 				c.tx.Delete(c.key, &old)
+				c.outdateCopy()
 			}
 			return nil
 		})
@@ -114,6 +115,9 @@ func (c *call) removeRows(ctx context.Context, rows []row) (n int64, changed []r
 			}
 			c.tx.Delete(key, &r)
 			removed[string(key)] = true
+		}
+		if len(removed) > 0 {
+			c.outdateCopy()
 		}
 		return nil
 	})

@@ -23,9 +23,16 @@ type storedSchema struct {
 	Next    storage.Section   `json:"next"`              // for the next index; sections are not reused
 
 	// Older versions of this package drop the following when they change the indexes.
-	Types           *layout.Description `json:"types,omitempty"`
-	MigratedTo      string              `json:"migrated_to,omitempty"`      // the table that has a copy of the records
-	MigratedChanged bool                `json:"migrated_changed,omitempty"` // this table has been written since
+	Types *layout.Description `json:"types,omitempty"`
+	Copy  storedCopy          `json:"copy,omitzero"`
+}
+
+// A storedCopy says that a table is the source of a migration.
+type storedCopy struct {
+	Started  bool   `json:"started,omitempty"`
+	Finished bool   `json:"finished,omitempty"`
+	Outdated bool   `json:"outdated,omitempty"` // the source has changed since the start
+	Name     string `json:"name,omitempty"`     // of the new table
 }
 
 // A storedIndex is the definition of an index.
@@ -86,6 +93,8 @@ type schema struct {
 
 	// onWrite is the schema that a write by this process must store, or nil if that is already the stored one.
 	onWrite []byte
+	// isMigrating reports that a migration has yet to copy records into the table.
+	isMigrating bool
 
 	declared []int          // for each of Indexes, its position among the declared indexes, notDeclared or notAnIndex
 	stored   []*storedIndex // for each declared index, its element of Indexes, or nil
@@ -127,6 +136,7 @@ func (t *table) parseSchema(raw []byte) (*schema, error) {
 	s.declared = slices.Repeat([]int{notDeclared}, len(s.Indexes))
 	if i := s.find(migrationName); i >= 0 {
 		s.declared[i] = notAnIndex
+		s.isMigrating = s.Indexes[i].Building
 	}
 	for position, x := range t.indexes {
 		i := s.find(x.name)
@@ -154,7 +164,7 @@ func (t *table) parseSchema(raw []byte) (*schema, error) {
 func (t *table) afterWrite(s *storedSchema) *storedSchema {
 	written := s.clone()
 	written.Types = t.describe(s.Types)
-	written.MigratedChanged = s.MigratedTo != ""
+	written.Copy.Outdated = s.Copy.Started
 	return written
 }
 
@@ -184,7 +194,10 @@ func (t *table) readSchema(tx *storage.Tx) (s *schema, marked bool, err error) {
 		return nil, false, err
 	}
 	s.exists = true
-	t.types.laterNames.Store(t.types.layout.WithLaterNames(s.Types))
+	// The schema of an older snapshot must not remove the names that concurrent reads need.
+	if later := t.types.layout.WithLaterNames(s.Types); later != nil {
+		t.types.laterNames.Store(later)
+	}
 	t.latest.Store(s)
 	return s, marked, nil
 }

@@ -54,7 +54,7 @@ func (t *Table[K, V]) Filter(q Query, keep func(record V) bool) Query {
 	}
 	codec := t.codec
 	return t.handle.filter(q, func(encoded []byte) (bool, error) {
-		record, err := decode(codec, encoded)
+		record, err := decode(codec, encoded, nil)
 		return err == nil && keep(record), err
 	})
 }
@@ -63,12 +63,19 @@ func (t *Table[K, V]) Filter(q Query, keep func(record V) bool) Query {
 func (t *Table[K, V]) Get(ctx context.Context, key K) (record V, ok bool, err error) {
 	c := t.handle.begin()
 	ok, err = c.get(ctx, unsafe.Pointer(&key))
-	if ok && err == nil {
-		if record, err = decode(t.codec, c.value); err != nil {
-			err = c.recordError(c.key, err)
-		}
+	if !ok || err != nil {
+		return record, false, c.finish("get", err)
 	}
-	return record, ok && err == nil, c.finish("get", err)
+	var skipped bool
+	record, err = decode(t.codec, c.value, &skipped)
+	if skipped && c.schema == nil && t.handle.loadLaterNames(ctx) {
+		record, err = decode(t.codec, c.value, nil)
+	}
+	if err != nil {
+		return record, false, c.finish("get", c.recordError(c.key, err))
+	}
+	c.end()
+	return record, true, nil
 }
 
 // First returns the first record that q selects, with its key. ok is false if there is none. O(log n).
@@ -78,22 +85,25 @@ func (t *Table[K, V]) Get(ctx context.Context, key K) (record V, ok bool, err er
 func (t *Table[K, V]) First(ctx context.Context, q Query) (row types.Pair[K, V], ok bool, err error) {
 	c := t.handle.begin()
 	r, err := c.first(ctx, q)
-	if r != nil && err == nil {
-		err = decodeRow(t, r, &row)
+	if r != nil && err == nil && decodeRow(t, r, &row) != nil {
+		row = types.Pair[K, V]{}
+		if r, err = c.firstReadable(ctx, q); r != nil {
+			err = decodeRow(t, r, &row)
+		}
 	}
 	return row, r != nil && err == nil, c.finishScan("first", err)
 }
 
 // decodeRow decodes r into pair, which must be zero.
 func decodeRow[K, V any](t *Table[K, V], r *row, pair *types.Pair[K, V]) (err error) {
-	if t.handle.decodeFlatRow(t.codec.flat, r, unsafe.Pointer(&pair.Key), unsafe.Pointer(&pair.Value)) {
+	if t.handle.decodeFlatRow(r, unsafe.Pointer(&pair.Key), unsafe.Pointer(&pair.Value)) {
 		return nil
 	}
 	*pair = types.Pair[K, V]{}
 	if err := t.handle.decodeKey(r.key, unsafe.Pointer(&pair.Key)); err != nil {
 		return t.handle.recordError(r.key, err)
 	}
-	pair.Value, err = decode(t.codec, r.value)
+	pair.Value, err = decode(t.codec, r.value, nil)
 	return t.handle.recordError(r.key, err)
 }
 
@@ -162,7 +172,7 @@ func (t *Table[K, V]) Values(ctx context.Context, q Query) (records []V, err err
 		if records == nil {
 			records = make([]V, 0, c.expectedRows())
 		}
-		record, err := decode(t.codec, r.value)
+		record, err := decode(t.codec, r.value, nil)
 		if err == nil {
 			records = append(records, record)
 		}

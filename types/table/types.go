@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/types/table/internal/layout"
 	"github.com/residedb/reside/types/table/internal/storage"
 )
@@ -22,17 +23,25 @@ import (
 
 // recordTypes is what a table knows about its types.
 type recordTypes struct {
-	layout      *layout.Layout
+	layout   *layout.Layout
+	isStruct bool         // the default encoding is known to be MessagePack, which has a faster path
+	flat     msgpack.Flat // a still faster one for decoding; zero unless the records are in MessagePack
+
 	fingerprint string
 	strict      bool
 	accepted    []string
 	matches     bool // Open has found no difference from the stored table that is not accepted
 
-	laterNames atomic.Pointer[layout.Layout] // see recordCodec
+	// laterNames holds a layout once a later release has renamed a field with an alias.
+	laterNames atomic.Pointer[layout.Layout]
 }
 
 func (r *recordTypes) init(record, codec reflect.Type, strict bool, accept string) {
 	r.layout = layout.For(record, codec)
+	r.isStruct = isPlainStruct(record)
+	if r.layout.IsMsgpack() {
+		r.flat = msgpack.FlatFor(record)
+	}
 	r.strict = strict
 	r.accepted = strings.Fields(strings.ReplaceAll(accept, ",", " "))
 }
@@ -50,11 +59,21 @@ func (r *recordTypes) withOwnNames(record []byte) []byte {
 
 // describe returns the union of stored, which may be nil, and the table's types.
 func (t *table) describe(stored *layout.Description) *layout.Description {
-	fingerprint := ""
-	if t.types.matches {
-		fingerprint = t.types.fingerprint
+	described := stored.Add(t.types.layout, t.key.Names())
+	if !t.types.matches {
+		return described
 	}
-	return stored.Add(t.types.layout, t.key.Names(), fingerprint)
+	return described.WithChecked(t.types.fingerprint, t.key.Names())
+}
+
+// loadLaterNames reads the schema, for a read that has skipped it and has met a field that the record type lacks. It
+// reports whether decoding the record again may find that field, because a later release has renamed it. A failure
+// leaves the names as they are, and the next step reports it.
+func (h handle) loadLaterNames(ctx context.Context) bool {
+	c := h.begin()
+	defer c.end()
+	_ = c.run(ctx, storage.Stale, func() error { return nil })
+	return h.types.laterNames.Load() != nil
 }
 
 // checkKeyOrder returns an error if a field of the key has another position than in stored, which may be nil.
@@ -92,7 +111,8 @@ func (t *table) checkTypes(state *inspection) error {
 	}
 	for i, p := range problems {
 		if isEarlier && i < len(differences) {
-			p.Text += " (another release has written it since this type was first used)"
+			p.Remedy = fmt.Sprintf("this is expected after a rollback or during a deployment, because another release has "+
+				"written to the table; otherwise %s", p.Remedy)
 		}
 		const message = "table: the record type can lose data"
 		t.client.Log().Emit(message+p.Text, slog.LevelWarn, message, "table", t.name, "problem", p.Text, "remedy", p.Remedy)
@@ -126,12 +146,8 @@ func (t *table) compareTypes(state *inspection) (differences []layout.Problem, u
 	// Older versions of this package store no types, so the records themselves are compared too.
 	var unknown []string
 	for _, r := range state.sample {
-		err := t.decodeKey(r.key, reflect.New(t.key.Type()).UnsafePointer())
-		if err == nil {
-			err = t.extract(r.stored.Value, notDeclared, new(indexValues))
-		}
-		if err != nil {
-			undecodable = append(undecodable, t.recordError(r.key, err))
+		if err := t.checkRecord(r.key, r.stored.Value); err != nil {
+			undecodable = append(undecodable, err)
 			continue
 		}
 		unknown = append(unknown, l.Unknown(r.stored.Value)...)
@@ -162,18 +178,21 @@ func problemsError(problems []layout.Problem, undecodable []error) error {
 // optionalTimeout is how long a step that serves only a later warning waits for a transaction or a failover.
 const optionalTimeout = time.Second
 
-// storeTypes adds matching types to the stored schema, so that they are known even if this process never writes. It
-// ignores a failure, because each write stores them too.
+// storeTypes adds the fingerprint of matching types to the stored schema, so that they are known even if this process
+// never writes. It ignores a failure, because each write stores them too.
 func (h handle) storeTypes(ctx context.Context, state *inspection) {
 	if !h.types.matches || !state.schema.exists || h.readsCopy() {
 		return
 	}
-	describe := func(s *schema, isEmpty bool) (_ *layout.Description, changed bool) {
-		stored := s.Types
-		if isEmpty && stored != nil { // the fields of other types are in no record
-			stored = stored.WithoutFields()
+	describe := func(s *schema, isEmpty bool) (described *layout.Description, changed bool) {
+		switch {
+		case s.Types == nil: // only the sample has told what is stored
+			described = h.describe(nil)
+		case isEmpty: // the fields of other types are in no record
+			described = h.describe(s.Types.WithoutFields())
+		default: // its new fields are in no record yet
+			described = s.Types.WithChecked(h.types.fingerprint, h.key.Names())
 		}
-		described := h.describe(stored)
 		return described, !reflect.DeepEqual(described, s.Types)
 	}
 	if _, changed := describe(state.schema, len(state.sample) == 0); !changed {

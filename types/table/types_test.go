@@ -169,7 +169,14 @@ func TestStrictAllowsARollback(t *testing.T) {
 	require.NoError(t, openStrictly[first](t, s, ""))
 	require.NoError(t, openStrictly[second](t, s, ""))
 	require.ErrorContains(t, openStrictly[struct{ Name, Phone string }](t, s, ""), "the field Email")
-	require.Contains(t, warnings(), "the field Phone is stored, but table_test.second lacks it")
+	require.Regexp(t, "the field Phone is stored, but table_test.second lacks it.* expected after a rollback", warnings())
+}
+
+func TestFieldThatWasNeverWrittenCanBeRemoved(t *testing.T) {
+	s := newStore(t, store.Options{})
+	put(t, s, struct{ Name string }{"ada"})
+	require.NoError(t, openStrictly[struct{ Name, Fax string }](t, s, ""))
+	require.NoError(t, openStrictly[struct{ Name, Email string }](t, s, ""))
 }
 
 func TestWriterAddsItsTypeToATableThatAnotherHasCreated(t *testing.T) {
@@ -384,14 +391,22 @@ func TestRollbackReadsRenamedFields(t *testing.T) {
 	s, warnings := newLoggedStore(t)
 	running := release(t, s, table.Options[first]{Strict: true})
 	require.NoError(t, running.Set(t.Context(), 1, first{Visits: 1}))
+	watching := release(t, s, table.Options[first]{})
 	later := release(t, s, table.Options[second]{Strict: true})
-	require.NoError(t, later.Update(t.Context(), 1, func(r *second) error {
-		r.Count++
-		r.Home.Code = "W1"
-		return nil
-	}))
+	update := func(*table.Table[int64, first]) error {
+		return later.Update(t.Context(), 1, func(r *second) error {
+			r.Count++
+			r.Home.Code = "W1"
+			return nil
+		})
+	}
 
 	want := first{2, struct{ Zip string }{"W1"}}
+	for changes, err := range watching.Changes(t.Context(), update) {
+		require.NoError(t, err)
+		require.Equal(t, want, *changes[0].New)
+		break
+	}
 	require.Equal(t, want, get(t, running), "a running release must notice the alias")
 	require.Equal(t, want, get(t, release(t, s, table.Options[first]{Strict: true})))
 	require.NoError(t, running.Update(t.Context(), 1, func(r *first) error {

@@ -62,7 +62,11 @@ func TestBadRecordHidesNoOther(t *testing.T) {
 	requireBadRecords(t, err, 2)
 	require.ErrorIs(t, err, types.ErrDecode)
 	requireBadRecords(t, u.Update(ctx, 3, func(*User) error { return nil }), 3)
-	requireBadRecords(t, errorOf2(u.First(ctx, u.ByKey().From(2))), 2)
+	requireBadRecords(t, errorOf2(u.First(ctx, u.ByKey().Equal(2))), 2)
+	first, ok, err := u.First(ctx, u.ByKey().From(2))
+	requireBadRecords(t, err, 2, 3)
+	require.True(t, ok)
+	require.Equal(t, user(4), first.Value)
 
 	rows, next, err := u.Page(ctx, u.ByKey().Limit(3))
 	requireBadRecords(t, err, 2, 3)

@@ -39,7 +39,7 @@ func runUpdate[K, V any](ctx context.Context, t *Table[K, V], key K, u update, c
 		var record V
 		var err error
 		if u.exists {
-			if record, err = decode(t.codec, c.copies); err != nil {
+			if record, err = decode(t.codec, c.copies, nil); err != nil {
 				return c.finish(u.op(), c.recordError(c.key, err))
 			}
 		}

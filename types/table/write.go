@@ -21,6 +21,9 @@ func (c *call) write(ctx context.Context, step func() error) error {
 	for {
 		err := c.run(ctx, storage.Writes|storage.Grows, func() error {
 			clear(c.claimed)
+			if c.schema.isMigrating && !c.migrates {
+				return errMigrating
+			}
 			if !c.schema.exists {
 				c.tx.Mark()
 			}
@@ -29,8 +32,8 @@ func (c *call) write(ctx context.Context, step func() error) error {
 			}
 			return step()
 		})
-		if err == nil && c.schema.MigratedTo != "" {
-			c.warnMigrated(c.schema.MigratedTo)
+		if err == nil && c.schema.Copy.Finished {
+			c.warnOutdated(c.schema.Copy.Name)
 		}
 		if err == errBehind {
 			if err = c.catchUpUnique(ctx); err == nil {

@@ -96,12 +96,18 @@ func (l *Layout) compareField(path, kinds string) (_ Problem, found bool) {
 	if missing != "" {
 		return l.missingField(n, missing)
 	}
-	for kind := range strings.SplitSeq(kinds, "|") {
-		if kind != "" && !l.reads(n, kind) {
-			text := fmt.Sprintf("%s is stored as %s, but is now %s", subject(path), kind, n.kind)
-			remedies := "restore its type, or " + migrate + ", or, if the new type reads all stored values, "
-			return newProblem(text, remedies, tokenOf(path)+"="+n.kind), true
+	stored := strings.Split(kinds, "|")
+	for _, kind := range stored {
+		if kind == "" || l.reads(n, kind) {
+			continue
 		}
+		text := fmt.Sprintf("%s is stored as %s, but is now %s", subject(path), kind, n.kind)
+		remedies := "restore its type, or " + migrate + ", or, if the new type reads all stored values, "
+		if slices.Contains(stored, n.kind) {
+			text = fmt.Sprintf("%s has been stored both as %s and as %s", subject(path), kind, n.kind)
+			remedies = "replace the records that this type does not read, and then "
+		}
+		return newProblem(text, remedies, tokenOf(path)+"="+n.kind), true
 	}
 	return Problem{}, false
 }

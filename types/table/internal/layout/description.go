@@ -131,18 +131,24 @@ func (d *Description) WithoutFields() *Description {
 	return &Description{Key: d.Key, Checked: d.Checked}
 }
 
-// Add returns the union of d, which may be nil, and l. key has the names of the key's fields. fingerprint is "" unless
-// the types have matched the table.
-func (d *Description) Add(l *Layout, key []string, fingerprint string) *Description {
+// WithChecked returns d with the fingerprint of types that have matched the table. key has the names of the key's fields.
+func (d *Description) WithChecked(fingerprint string, key []string) *Description {
+	if d.HasChecked(fingerprint) {
+		return d
+	}
+	changed := *d
+	changed.Key = key
+	changed.Checked = append(slices.Clone(d.Checked[max(len(d.Checked)-maxChecked+1, 0):]), fingerprint)
+	return &changed
+}
+
+// Add returns the union of d and l. If d is nil, the result has the given names of the key's fields.
+func (d *Description) Add(l *Layout, key []string) *Description {
 	sum := &Description{Key: key, Fields: map[string]string{}}
 	if d != nil {
 		*sum = *d
 		sum.Fields = map[string]string{}
 		maps.Copy(sum.Fields, d.Fields)
-	}
-	if fingerprint != "" && !sum.HasChecked(fingerprint) {
-		sum.Key = key
-		sum.Checked = append(slices.Clone(sum.Checked[max(len(sum.Checked)-maxChecked+1, 0):]), fingerprint)
 	}
 	if !slices.Contains(sum.Codecs, l.codec) {
 		sum.Codecs = append(slices.Clone(sum.Codecs), l.codec)

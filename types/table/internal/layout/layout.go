@@ -105,8 +105,8 @@ func For(record, codec reflect.Type) *Layout {
 	return l
 }
 
-// Type returns the record type.
-func (l *Layout) Type() reflect.Type { return l.typ }
+// IsMsgpack reports whether the records are in MessagePack.
+func (l *Layout) IsMsgpack() bool { return l.codec == codecMsgpack }
 
 // codecName returns the name of a built-in encoding, or else that of the codec's type with its package.
 func codecName(record, codec reflect.Type) string {

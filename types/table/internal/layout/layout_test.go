@@ -61,7 +61,7 @@ func TestStoredDescription(t *testing.T) {
 	}
 	l := defaultLayout[record]()
 	key := []string{"User", "Document"}
-	raw, err := json.Marshal((*Description)(nil).Add(l, key, l.Fingerprint(key)))
+	raw, err := json.Marshal((*Description)(nil).Add(l, key).WithChecked(l.Fingerprint(key), key))
 	require.NoError(t, err)
 	require.JSONEq(t, `{"codecs":["msgpack"],"key":["User","Document"],"aliases":{"the%2Ename":"Title"},"checked":["b7d66c23"],
 		"fields":{"":"struct","ID":"int64","the%2Ename":"string","At":"time","Extra":"any",
@@ -122,7 +122,7 @@ func TestCompareFields(t *testing.T) {
 		{jsonLayout[of[int]](), jsonLayout[of[level]](), []string{"F=text:level"}},
 		{jsonLayout[of[string]](), jsonLayout[of[[]byte]](), []string{"F=bytes"}},
 	} {
-		stored := (*Description)(nil).Add(c.before, nil, "")
+		stored := (*Description)(nil).Add(c.before, nil)
 		require.Equal(t, c.want, tokens(c.after.CompareFields(stored, nil)), "%s to %s", c.before.typ, c.after.typ)
 	}
 }
@@ -222,7 +222,7 @@ func TestDescriptionIsBounded(t *testing.T) {
 	l := defaultLayout[four[four[four[four[four[four[int]]]]]]]()
 	var d *Description
 	for i := range 100 {
-		d = d.Add(l, nil, fmt.Sprint(i))
+		d = d.Add(l, nil).WithChecked(fmt.Sprint(i), nil)
 	}
 	require.Len(t, d.Fields, maxPaths)
 	require.Len(t, d.Checked, maxChecked)

@@ -1,0 +1,78 @@
+package table
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// This file detects changes to the source of a migration. The migration marks the source's schema, and the next write
+// notes there that the copy is outdated. A source that is read-only has no mark, and older versions of this package
+// ignore it.
+
+// markSource changes the mark in the source's schema, and reports whether it could.
+func (m *migration) markSource(ctx context.Context, change func(storedCopy) storedCopy) (ok bool) {
+	c := m.from.call
+	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
+	defer cancel()
+	err := c.run(ctx, storage.Writes|storage.Optional, func() error {
+		if c.schema.exists {
+			changed := c.schema.clone()
+			changed.Copy = change(changed.Copy)
+			c.tx.SetSchema(changed.encode())
+		}
+		return nil
+	})
+	return err == nil
+}
+
+// checkSource logs a warning if the source of a finished migration has records, and has changed since the start.
+func (m *migration) checkSource(ctx context.Context) {
+	c := m.from.call
+	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
+	defer cancel()
+	var hasRecords bool
+	err := c.run(ctx, storage.Stale, func() error {
+		hasRecords = c.tx.Count(c.tx.Bounds(storage.Keys, "", "")) > 0
+		return nil
+	})
+	if err != nil {
+		return
+	}
+
+	mark := c.schema.Copy
+	finish := func(current storedCopy) storedCopy {
+		// A writable source without a mark has been created since the migration, or an older version has changed it.
+		isOutdated := current.Outdated || (!current.Started && hasRecords)
+		mark = storedCopy{Started: true, Finished: true, Outdated: isOutdated, Name: m.to.name}
+		return mark
+	}
+	if c.schema.exists && !mark.Finished && !m.markSource(ctx, finish) {
+		return
+	}
+	if mark.Outdated && hasRecords {
+		c.warnOutdated(m.to.name)
+	}
+}
+
+// outdateCopy is called by a step that changes a record without call.write.
+func (c *call) outdateCopy() {
+	if c.schema.Copy.Started && !c.schema.Copy.Outdated {
+		changed := c.schema.clone()
+		changed.Copy.Outdated = true
+		c.tx.SetSchema(changed.encode())
+	}
+}
+
+// warnOutdated logs, once, that t has changes which the table with the given name lacks.
+func (t *table) warnOutdated(copyName string) {
+	if t.warnedOutdated.Swap(true) {
+		return
+	}
+	const message = "table: a table has changed since Migrate copied it, so the copy lacks those changes"
+	t.client.Log().Emit(message+t.name, slog.LevelWarn, message, "table", t.name, "copy", copyName,
+		"remedy", "stop its writers, copy the changes that you need, and drop it; if the copy has no changes of its own, "+
+			"you can instead drop the copy, so that Migrate runs again")
+	t.client.Log().FlushDefault()
+}
