@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	bolt "go.etcd.io/bbolt"
 
 	"github.com/residedb/reside/internal/test/testenv"
 )
@@ -77,4 +78,38 @@ func BenchmarkRecords(b *testing.B) {
 			}
 		})
 	}
+}
+
+// BenchmarkOffset reads a page that follows 2,000 entries of an index. bbolt steps over them without reading records.
+func BenchmarkOffset(b *testing.B) {
+	const offset = 2000
+	ours := openResideAccounts().(*resideAccounts)
+	defer ours.close()
+	theirs := openBoltAccounts().(boltAccounts)
+	defer theirs.close()
+	for _, a := range newAccounts(testenv.Short(20_000, 2*offset)) {
+		ours.put(a)
+		theirs.put(a)
+	}
+
+	b.Run(path(keyed("peer", reside)), func(b *testing.B) {
+		for b.Loop() {
+			must(ours.read(ours.owners.Offset(offset).Limit(recordsPerPage)) == recordsPerPage)
+		}
+	})
+	b.Run(path(keyed("peer", boltPeer)), func(b *testing.B) {
+		for b.Loop() {
+			check(theirs.db.View(func(tx *bolt.Tx) error {
+				accounts := tx.Bucket(theirs.accounts)
+				cursor := tx.Bucket(theirs.owners).Cursor()
+				cursor.First()
+				for i := 1; i < offset+recordsPerPage; i++ {
+					if _, id := cursor.Next(); i >= offset {
+						decodeAccount(accounts.Get(id))
+					}
+				}
+				return nil
+			}))
+		}
+	})
 }

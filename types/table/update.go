@@ -19,6 +19,7 @@ var errConflict = errors.New("table: internal signal: the record has changed")
 type update struct {
 	mayInsert bool
 	exists    bool // as of the last read
+	skipped   bool // see decode
 	conflicts storage.Backoff
 }
 
@@ -39,7 +40,7 @@ func runUpdate[K, V any](ctx context.Context, t *Table[K, V], key K, u update, c
 		var record V
 		var err error
 		if u.exists {
-			if record, err = decode(t.codec, c.copies, nil); err != nil {
+			if record, err = decode(t.codec, c.copies, &u.skipped); err != nil {
 				return c.finish(u.op(), c.recordError(c.key, err))
 			}
 		}
@@ -85,7 +86,8 @@ func (c *call) keepUnknownFields() {
 // commitUpdate stores c.value, provided that the record is still the one that was read. Otherwise it reads the record
 // again, and reports that the caller must repeat its change.
 func (c *call) commitUpdate(ctx context.Context, u *update) (again bool, err error) {
-	if u.exists {
+	mayHaveUnknown := u.skipped || !c.types.layout.IsMsgpack()
+	if u.exists && mayHaveUnknown {
 		c.keepUnknownFields()
 	}
 	if err := c.extractAll(c.value, &c.values); err != nil {

@@ -46,7 +46,7 @@ func TestFunctionsInUserPackages(t *testing.T) {
 		"others":  1500,
 		"cache":   1050,
 		"jobs":    450,
-		"records": 780,
+		"records": 830,
 	} {
 		t.Run(name, func(t *testing.T) {
 			compiled := functions(t, runGo(t, "list", "-export", "-f={{.Export}}", "./testdata/"+name))

@@ -10,6 +10,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 	"os"
 
@@ -45,7 +46,7 @@ func run(ctx context.Context, address string) error {
 		u.Visits = newVisits
 		return nil
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, table.ErrSchema) { // a version that knows migrations waits for their end
 		return err
 	}
 	if users, err = table.Open[int64, user](ctx, s, "users"); err != nil {
