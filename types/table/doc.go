@@ -40,10 +40,10 @@
 //	0 "build" S      the last member of section 3, without that section, that the build of index S has reached
 //	3 key            a record
 //
-// The schema may also have "types": the codecs, the names of the key's fields, the kind of each stored field by its path,
-// aliases, and the fingerprints of the types that have matched. The source of a migration may have "copy", which says
-// whether it has changed since. Both may be missing. The state of a migration is an index with an empty
-// name and no entries. Its encoding is the source's name, and its build's progress is a member of the source.
+// The schema may also have "types": the codecs, the names of the key's fields, the kinds of each stored field by its
+// path, aliases, and the fingerprints of the types that have matched. The source of a migration may have "copy", which
+// says whether it has changed since. The state of a migration is an index of the new table with an empty name and no
+// entries. Its encoding is the source's name, and its build's progress is a member of the source.
 //
 // A record is its expiration time in Unix milliseconds or 0, the length of the codec's output, that output, and its
 // entries in ascending order. An entry is its length and then the start of one of the record's members, "1 S" or

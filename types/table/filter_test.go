@@ -101,7 +101,7 @@ func TestOffsetReadsFewRecords(t *testing.T) {
 		require.NoError(t, errorOf(u.RemoveRange(ctx, u.ByKey().From(11).To(20))))
 		require.NoError(t, errorOf(u.Expire(ctx, 1, time.Millisecond)))
 		require.NoError(t, open(t, s).Set(ctx, 2, user(2))) // it becomes pending
-		time.Sleep(2 * time.Millisecond)
+		pass(2 * time.Millisecond)                          // too short for the record to be reclaimed
 
 		// A scan would fail at this record, because its entries remain.
 		require.NoError(t, errorOf(types.NewHash[string, string](s, u.Keys()[0]).Remove(ctx, "\x03\x82\x03\xe8")))

@@ -193,7 +193,9 @@ func (m *migration) start(ctx context.Context) error {
 
 // readBatch returns the unexpired records of the source that follow the position after, and its counter of IDs. last is
 // the position of the last record that it has read, or nil at the end.
-func (m *migration) readBatch(ctx context.Context, after []byte) (records []oldRecord, last []byte, counter int64, err error) {
+func (m *migration) readBatch(
+	ctx context.Context, after []byte,
+) (records []oldRecord, last []byte, counter int64, err error) {
 	b := &m.from
 	b.endTx()
 	err = b.run(ctx, b.mode, func() (err error) {

@@ -72,7 +72,7 @@ func (t *table) warnOutdated(copyName string) {
 	}
 	const message = "table: a table has changed since Migrate copied it, so the copy lacks those changes"
 	t.client.Log().Emit(message+t.name, slog.LevelWarn, message, "table", t.name, "copy", copyName,
-		"remedy", "stop its writers, copy the changes that you need, and drop it; if the copy has no changes of its own, "+
-			"you can instead drop the copy, so that Migrate runs again")
+		"remedy", "stop its writers, copy the changes that you need, and drop it; if the copy has no changes of "+
+			"its own, you can instead drop the copy, so that Migrate runs again")
 	t.client.Log().FlushDefault()
 }

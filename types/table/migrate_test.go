@@ -52,7 +52,7 @@ func TestMigrateCopiesRecordsTTLsAndTheCounter(t *testing.T) {
 		require.NoError(t, u.ReserveIDs(ctx, 700))
 		require.NoError(t, errorOf(u.Expire(ctx, 2, time.Hour)))
 		require.NoError(t, errorOf(u.Expire(ctx, 3, time.Millisecond)))
-		time.Sleep(time.Millisecond)
+		pass(time.Millisecond)
 
 		contacts := openContacts(t, s)
 		require.NoError(t, table.Migrate(ctx, contacts, u, failAt(3)))

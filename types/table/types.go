@@ -17,9 +17,9 @@ import (
 
 // This file compares the types of a table with those that have written its records.
 //
-// The stored schema has the union of the fields of all writers, and a write adds its own if they are missing. It also has
-// the fingerprints of the types that Open has found to match. Such a type differs from the union only because of a later
-// release, which it could not know, so its differences are never errors.
+// The stored schema has the union of the fields of all writers, and a write adds its own if they are missing. It also
+// has the fingerprints of the types that Open has found to match. Such a type differs from the union only because of a
+// later release, which it could not know, so its differences are never errors.
 
 // recordTypes is what a table knows about its types.
 type recordTypes struct {
@@ -48,6 +48,12 @@ func (r *recordTypes) init(record, codec reflect.Type, strict bool, accept strin
 
 // accepts reports whether the options acknowledge p.
 func (r *recordTypes) accepts(p layout.Problem) bool { return slices.Contains(r.accepted, p.Token) }
+
+// unaccepted returns the first problems that the options do not acknowledge.
+func (r *recordTypes) unaccepted(problems []layout.Problem) []layout.Problem {
+	problems = slices.DeleteFunc(slices.Clone(problems), r.accepts)
+	return problems[:min(len(problems), maxProblems)]
+}
 
 // withOwnNames returns a stored record without the names that later releases have given its fields.
 func (r *recordTypes) withOwnNames(record []byte) []byte {
@@ -87,50 +93,60 @@ func (t *table) checkKeyOrder(stored *layout.Description) error {
 	return nil
 }
 
+// maxProblems is the number of problems of each sort that Open reports.
+const maxProblems = 50
+
 // checkTypes logs how the table's types can lose data or, if the options say so, returns that as an error.
-func (t *table) checkTypes(state *inspection) error {
+func (t *table) checkTypes(state *inspection) (err error) {
 	stored := state.schema.Types
 	isEarlier := stored.HasChecked(t.types.fingerprint)
 	differences, undecodable := t.compareTypes(state)
-	omitted := slices.DeleteFunc(slices.Clone(t.types.layout.Omitted), t.types.accepts)
+	omitted := t.types.unaccepted(t.types.layout.Omitted)
+	if isEarlier {
+		for i, p := range differences {
+			differences[i].Remedy = "this is expected after a rollback or during a deployment, because another release " +
+				"has written to the table; otherwise " + p.Remedy
+		}
+	}
+	problems := slices.Concat(differences, omitted)
+	if len(undecodable) > 0 {
+		problems = append(problems, sampleProblem(undecodable, len(state.sample)))
+	}
 
 	// A few bad records must not keep a program from starting, unless they are the only sign of a changed type.
 	isUnreadable := len(undecodable) > 0 && (stored == nil || len(undecodable) == len(state.sample))
-	problems := slices.Concat(differences, omitted)
-	if len(undecodable) > 0 {
-		problems = append(problems, layout.Problem{
-			Text: fmt.Sprintf("%d of %d sampled records cannot be read: %v", len(undecodable), len(state.sample), undecodable[0]),
-			Remedy: "restore the earlier types and codec, or open the table without Options.Strict and replace or remove " +
-				"the records; a Range over ByKey yields their keys",
-		})
-	}
-
-	isFatal := len(omitted) > 0 || isUnreadable || (len(differences) > 0 && !isEarlier)
+	hasChanged := len(differences) > 0 && !isEarlier
+	isFatal := isUnreadable || hasChanged || len(omitted) > 0
 	if t.types.strict && isFatal {
 		return problemsError(problems, undecodable)
 	}
-	for i, p := range problems {
-		if isEarlier && i < len(differences) {
-			p.Remedy = fmt.Sprintf("this is expected after a rollback or during a deployment, because another release has "+
-				"written to the table; otherwise %s", p.Remedy)
-		}
-		const message = "table: the record type can lose data"
-		t.client.Log().Emit(message+p.Text, slog.LevelWarn, message, "table", t.name, "problem", p.Text, "remedy", p.Remedy)
-	}
-	if len(problems) > 0 {
-		t.client.Log().FlushDefault()
-	}
+	t.logProblems(problems)
 
 	// The cached schemas say what a write must store, which depends on this result.
 	t.types.matches = len(differences) == 0 && !isUnreadable
 	t.latest.Store(nil)
-	var err error
 	t.initial, err = t.initialSchema()
 	return err
 }
 
-// maxDifferences is the number of differences that Open reports.
-const maxDifferences = 50
+func sampleProblem(undecodable []error, sampled int) layout.Problem {
+	return layout.Problem{
+		Text: fmt.Sprintf("%d of %d sampled records cannot be read: %v", len(undecodable), sampled, undecodable[0]),
+		Remedy: "restore the earlier types and codec, or open the table without Options.Strict and replace or remove " +
+			"the records; a Range over ByKey yields their keys",
+	}
+}
+
+func (t *table) logProblems(problems []layout.Problem) {
+	const message = "table: the record type can lose data"
+	log := t.client.Log()
+	for _, p := range problems {
+		log.Emit(message+p.Text, slog.LevelWarn, message, "table", t.name, "problem", p.Text, "remedy", p.Remedy)
+	}
+	if len(problems) > 0 {
+		log.FlushDefault()
+	}
+}
 
 // compareTypes returns the differences from the stored types that are not accepted, and the errors of the sampled
 // records that cannot be decoded.
@@ -157,8 +173,7 @@ func (t *table) compareTypes(state *inspection) (differences []layout.Problem, u
 	if p, found := l.CompareCodec(state.schema.Types); found && !t.types.accepts(p) {
 		return []layout.Problem{p}, undecodable
 	}
-	differences = slices.DeleteFunc(l.CompareFields(state.schema.Types, unknown), t.types.accepts)
-	return differences[:min(len(differences), maxDifferences)], undecodable
+	return t.types.unaccepted(l.CompareFields(state.schema.Types, unknown)), undecodable
 }
 
 // problemsError returns an error that has a line for each problem, and wraps the first of undecodable.

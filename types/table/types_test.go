@@ -301,6 +301,10 @@ type label string
 func (l label) MarshalText() ([]byte, error)  { return []byte(l), nil }
 func (l *label) UnmarshalText(b []byte) error { return new(netip.Addr).UnmarshalText(b) }
 
+type unknownExtension struct{}
+
+func (unknownExtension) MarshalMsgpack() ([]byte, error) { return []byte("\xd4\x63\x00"), nil }
+
 func TestRecordThatCannotBeReadBackIsRejected(t *testing.T) {
 	type host struct{ Label label }
 	for _, codec := range []types.Codec[host]{nil, types.JSON[host]{}} {
@@ -308,6 +312,8 @@ func TestRecordThatCannotBeReadBackIsRejected(t *testing.T) {
 		require.ErrorIs(t, hosts.Set(t.Context(), 1, host{"not an address"}), types.ErrEncode)
 		require.Empty(t, keys(t, hosts, hosts.ByKey()))
 	}
+	values := release(t, newStore(t, store.Options{}), table.Options[[]any]{})
+	require.ErrorIs(t, values.Set(t.Context(), 1, []any{unknownExtension{}}), types.ErrEncode)
 }
 
 func TestUpdateKeepsNestedFieldsOfALaterRelease(t *testing.T) {

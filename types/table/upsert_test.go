@@ -35,7 +35,7 @@ func TestUpsert(t *testing.T) {
 
 		require.NoError(t, errorOf(counts.Expire(ctx, 1, time.Second)))
 		require.NoError(t, counts.Upsert(ctx, 1, increment))
-		time.Sleep(time.Second)
+		pass(time.Second)
 		require.NoError(t, counts.Upsert(ctx, 1, increment))
 		pass(time.Hour)
 		require.Equal(t, 1, get(t, counts), "an update keeps the TTL, and an insertion has none")

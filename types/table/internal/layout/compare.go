@@ -44,8 +44,8 @@ const migrate = "copy the records to a new table with Migrate"
 func (d *Description) CompareKey(names []string) (_ Problem, found bool) {
 	for i, name := range d.Key {
 		if at := slices.Index(names, name); at >= 0 && at != i {
-			text := fmt.Sprintf("the keys are stored as (%s), but the key type has (%s), so a key would find another record",
-				strings.Join(d.Key, ", "), strings.Join(names, ", "))
+			text := fmt.Sprintf("the keys are stored as (%s), but the key type has (%s), so keys would find other "+
+				"records", strings.Join(d.Key, ", "), strings.Join(names, ", "))
 			remedies := "restore the order, or " + migrate + ", or, if only the names have changed, "
 			return newProblem(text, remedies, "key="+strings.Join(names, "+")), true
 		}
@@ -72,7 +72,9 @@ func (l *Layout) CompareCodec(d *Description) (_ Problem, found bool) {
 func (l *Layout) CompareFields(d *Description, sampled []string) (problems []Problem) {
 	stored := map[string]string{}
 	for _, path := range sampled {
-		stored[path] = ""
+		if !d.isInMap(path) {
+			stored[path] = ""
+		}
 	}
 	if d != nil {
 		maps.Copy(stored, d.Fields)
@@ -85,6 +87,16 @@ func (l *Layout) CompareFields(d *Description, sampled []string) (problems []Pro
 		}
 	}
 	return problems
+}
+
+// isInMap reports whether the last name in path may be a key of a former map, which is the user's data. d may be nil.
+func (d *Description) isInMap(path string) bool {
+	if d == nil {
+		return false
+	}
+	outer := path[:max(strings.LastIndexByte(path, '.'), 0)]
+	kinds := strings.Split(d.Fields[outer], "|")
+	return slices.Contains(kinds, kindMap) || slices.Contains(kinds, kindAny)
 }
 
 // compareField returns the problem of reading a field that has been stored with the given kinds.
@@ -124,8 +136,8 @@ func (l *Layout) missingField(n *node, path string) (_ Problem, found bool) {
 	text := fmt.Sprintf("%s is stored, but %s lacks it, so Set erases it", subject(path), l.typ)
 	remedies := "restore it, or " + migrate + ", or, if it was removed or the codec still reads it, "
 	if l.isSelfDescribing() {
-		remedies = fmt.Sprintf("if it was renamed, give it the tag %s:%q; if it was split or moved, %s; if it was removed, ",
-			l.codec, name, migrate)
+		remedies = fmt.Sprintf("if it was renamed, give it the tag %s:%q; if it was split or moved, %s; "+
+			"if it was removed, ", l.codec, name, migrate)
 	}
 	return newProblem(text, remedies, path), true
 }
@@ -163,7 +175,7 @@ func (l *Layout) resolve(path string) (n *node, missing string, ok bool) {
 // reads reports whether each value of the stored kind is decoded to an equal value of n.
 func (l *Layout) reads(n *node, stored string) bool {
 	switch {
-	case stored == n.kind, widens(stored, n.kind), n.bareKind != "" && (stored == n.bareKind || widens(stored, n.bareKind)):
+	case stored == n.kind, widens(stored, n.kind), stored == n.bareKind, widens(stored, n.bareKind):
 		return true
 	case n.kind == kindList:
 		return l.isSelfDescribing() && strings.HasPrefix(stored, "array")

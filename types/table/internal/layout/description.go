@@ -131,7 +131,8 @@ func (d *Description) WithoutFields() *Description {
 	return &Description{Key: d.Key, Checked: d.Checked}
 }
 
-// WithChecked returns d with the fingerprint of types that have matched the table. key has the names of the key's fields.
+// WithChecked returns d with the fingerprint of types that have matched the table, and the names of their key's
+// fields.
 func (d *Description) WithChecked(fingerprint string, key []string) *Description {
 	if d.HasChecked(fingerprint) {
 		return d
@@ -172,12 +173,13 @@ func (d *Description) Add(l *Layout, key []string) *Description {
 }
 
 // WithLaterNames returns a layout that also has the names which later releases have given the fields of l, or nil if
-// there are none. After a rollback, its method Rename lets the type read the records of those releases.
+// there are none. After a rollback, its method Rename lets the type read the records of those releases. It runs no
+// user code.
 func (l *Layout) WithLaterNames(d *Description) *Layout {
-	if d == nil || len(d.Aliases) == 0 || l.codec != codecMsgpack {
+	if d == nil || len(d.Aliases) == 0 || l.codec != codecMsgpack || l.presumed {
 		return nil
 	}
-	later := build(l.typ, l.codec)
+	later := build(l.typ, l.codec, false)
 	found := false
 
 	// A field can be renamed twice, or within a renamed struct, so one name may lead to another.

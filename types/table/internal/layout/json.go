@@ -19,10 +19,10 @@ type quoted string
 // jsonForm returns the form of t in JSON.
 func jsonForm(t reflect.Type) msgpack.Form {
 	switch {
-	case has[json.Marshaler](t):
+	case has[json.Marshaler](t), has[json.Unmarshaler](t): // the latter may read other names than are written
 		return msgpack.Form{Methods: codecJSON}
-	case has[encoding.TextMarshaler](t):
-		isParsed := has[encoding.TextUnmarshaler](t) || has[json.Unmarshaler](t) || t.Kind() == reflect.String
+	case has[encoding.TextMarshaler](t), has[encoding.TextUnmarshaler](t):
+		isParsed := has[encoding.TextUnmarshaler](t) || t.Kind() == reflect.String
 		return msgpack.Form{Methods: "text", OneWay: !isParsed}
 	case t.Kind() == reflect.Struct:
 		return msgpack.Form{Fields: jsonFields(t)}
@@ -65,7 +65,9 @@ func jsonFields(t reflect.Type) (fields []msgpack.StructField) {
 }
 
 // jsonLevel returns the named fields of structs, and the structs that these embed.
-func jsonLevel(structs []reflect.Type, visited map[reflect.Type]bool) (named []reflect.StructField, embedded []reflect.Type) {
+func jsonLevel(
+	structs []reflect.Type, visited map[reflect.Type]bool,
+) (named []reflect.StructField, embedded []reflect.Type) {
 	for _, t := range structs {
 		visited[t] = true
 	}

@@ -1,8 +1,8 @@
 // Package layout describes how a codec stores a record type, and compares that with the records of other types.
 //
 // A [Layout] is a tree of the type's fields, under their stored names. A table stores the layouts of all its writers as
-// one [Description]. The package knows the rules of MessagePack and JSON. For any other codec, it assumes that the
-// exported fields are stored under their Go names.
+// one [Description]. The package knows the rules of MessagePack and JSON. For any other codec, and for a record type
+// with marshal methods, it assumes that the exported fields are stored under their Go names.
 package layout
 
 import (
@@ -43,9 +43,10 @@ type Layout struct {
 	// Fallible reports that code of the program takes part in decoding, so an encoded value may be unreadable.
 	Fallible bool
 
-	typ   reflect.Type
-	codec string
-	root  *node
+	typ      reflect.Type
+	codec    string
+	root     *node
+	presumed bool // the stored names are unknown, so the nodes have the Go names of the exported fields
 
 	kinds   map[string]string // by path; see Description.Fields
 	aliases map[string]string // see Description.Aliases
@@ -100,7 +101,7 @@ func For(record, codec reflect.Type) *Layout {
 	if l, ok := cache.Load(key); ok {
 		return l.(*Layout)
 	}
-	l := build(record, codecName(record, codec))
+	l := build(record, codecName(record, codec), true)
 	cache.Store(key, l)
 	return l
 }
@@ -171,30 +172,42 @@ func scalarKind(t reflect.Type) string {
 // A builder builds the nodes of a layout.
 type builder struct {
 	*Layout
-	nodes   map[reflect.Type]*node
-	checked map[reflect.Type]bool // the structs whose fields have been reported
+	nodes        map[reflect.Type]*node
+	checked      map[reflect.Type]bool // the structs whose fields have been reported
+	callsMethods bool                  // it may call marshal methods, to complete Omitted
 }
 
-func build(t reflect.Type, codec string) *Layout {
+func build(t reflect.Type, codec string, callsMethods bool) *Layout {
 	l := &Layout{typ: t, codec: codec}
+	b := builder{l, map[reflect.Type]*node{}, map[reflect.Type]bool{}, callsMethods}
 	switch codec {
 	case codecPlain:
 		l.root = &node{kind: scalarKind(t)}
 	case codecBinary:
-		l.root = &node{kind: codecBinary}
-		l.Fallible = true
-		l.checkPromoted(t, codecBinary, "")
-	default:
-		b := builder{l, map[reflect.Type]*node{}, map[reflect.Type]bool{}}
+		l.root = new(node)
+		b.setMethods(l.root, t, msgpack.Form{Methods: codecBinary}, "")
+	case codecMsgpack, codecJSON:
 		l.root = b.node(t, "")
-		l.Fallible = l.Fallible || !l.isSelfDescribing()
+	default:
+		l.presumed = true
+		l.Fallible = true
+		l.root = b.node(t, "")
+	}
+
+	if indirect(t).Kind() == reflect.Struct && l.root.names == nil && !l.presumed {
+		goFields := build(t, "", false).root
+		l.root.fields = goFields.fields
+		l.root.names = goFields.names
+		l.presumed = true
 	}
 	l.flatten()
 	return l
 }
 
-// isSelfDescribing reports whether the records are in MessagePack or JSON.
-func (l *Layout) isSelfDescribing() bool { return l.codec == codecMsgpack || l.codec == codecJSON }
+// isSelfDescribing reports whether the records are in MessagePack or JSON, with the names of the layout's fields.
+func (l *Layout) isSelfDescribing() bool {
+	return !l.presumed && (l.codec == codecMsgpack || l.codec == codecJSON)
+}
 
 // node returns the node of t, which first occurs at the given path.
 func (b builder) node(t reflect.Type, path string) *node {
@@ -285,7 +298,9 @@ func (b builder) setMethods(n *node, t reflect.Type, form msgpack.Form, path str
 	if form.OneWay {
 		b.omit(path, "has the type "+t.String()+", which has a marshal method but no unmarshal method", "add that method")
 	}
-	b.checkPromoted(t, form.Methods, path)
+	if b.callsMethods {
+		b.checkPromoted(t, form.Methods, path)
+	}
 }
 
 // setFields completes the node of the struct t.

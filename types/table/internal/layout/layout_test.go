@@ -121,6 +121,7 @@ func TestCompareFields(t *testing.T) {
 		{jsonLayout[of[int]](), jsonLayout[stringed](), []string{"F=string"}},
 		{jsonLayout[of[int]](), jsonLayout[of[level]](), []string{"F=text:level"}},
 		{jsonLayout[of[string]](), jsonLayout[of[[]byte]](), []string{"F=bytes"}},
+		{jsonLayout[money](), jsonLayout[legacy](), []string{"Currency"}},
 	} {
 		stored := (*Description)(nil).Add(c.before, nil)
 		require.Equal(t, c.want, tokens(c.after.CompareFields(stored, nil)), "%s to %s", c.before.typ, c.after.typ)
@@ -134,6 +135,22 @@ type money struct {
 }
 
 func (m money) MarshalJSON() ([]byte, error) { return json.Marshal(m.cents) }
+
+// A legacy may read other names than it writes.
+type legacy struct{ Name string }
+
+func (*legacy) UnmarshalJSON([]byte) error { return nil }
+
+func TestNamesThatAMethodMayReadAreNotUnknown(t *testing.T) {
+	require.Empty(t, jsonLayout[legacy]().Unknown([]byte(`{"title":"a"}`)))
+	require.Equal(t, []string{"G"}, jsonLayout[of[legacy]]().Unknown([]byte(`{"F":{"title":"a"},"G":1}`)))
+}
+
+func TestKeysOfAFormerMapAreNotReported(t *testing.T) {
+	stored := (*Description)(nil).Add(defaultLayout[of[map[string]int]](), nil)
+	problems := defaultLayout[of[Base]]().CompareFields(stored, []string{"F.ada@example%2Ecom"})
+	require.Equal(t, []string{"F=struct"}, tokens(problems))
+}
 
 // An outputOnly cannot be parsed.
 type outputOnly int

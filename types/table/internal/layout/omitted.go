@@ -14,7 +14,7 @@ import (
 
 // omit reports that the part at the given path is not stored. remedy may be "".
 func (l *Layout) omit(path, why, remedy string) {
-	if !l.isSelfDescribing() && l.codec != codecBinary {
+	if l.presumed {
 		return
 	}
 	if remedy != "" {
@@ -28,9 +28,9 @@ func (l *Layout) omit(path, why, remedy string) {
 
 // checkInterface reports an interface whose values could not be decoded.
 func (b builder) checkInterface(t reflect.Type, path string) {
+	b.Fallible = true // the dynamic type may have marshal methods
 	isStoredAsText := t == reflect.TypeFor[error]() && b.codec == codecMsgpack
 	if t.NumMethod() > 0 && !isStoredAsText {
-		b.Fallible = true
 		b.omit(path, "has the interface type "+t.String()+", which cannot be decoded", "use a concrete type")
 	}
 }
@@ -49,7 +49,7 @@ func (b builder) checkFields(n *node, t reflect.Type, path string, visited map[r
 			n.excluded = append(n.excluded, excludedNames(f, embedsStruct)...)
 			continue
 		}
-		if f.Name == "_" || f.Type.Size() == 0 || isLock(inner) {
+		if !hasData(f) {
 			continue
 		}
 
@@ -108,18 +108,22 @@ func excludedNames(f reflect.StructField, embedsStruct bool) []string {
 	return names
 }
 
-// isLock reports whether t is a lock, whose state nobody expects to be stored.
-func isLock(t reflect.Type) bool { return t.PkgPath() == "sync" && has[sync.Locker](t) }
+// hasData reports whether a program may expect the value of f to be stored.
+func hasData(f reflect.StructField) bool {
+	t := indirect(f.Type)
+	isLock := t.PkgPath() == "sync" && has[sync.Locker](t)
+	return f.Name != "_" && f.Type.Size() > 0 && !isLock
+}
 
 // checkPromoted reports a struct that has inherited its marshal method from an embedded field, and has other fields.
 // Reflection cannot tell where a method is declared, so it compares the outputs for zero values.
-func (l *Layout) checkPromoted(t reflect.Type, methods, path string) {
+func (b builder) checkPromoted(t reflect.Type, methods, path string) {
 	if t.Kind() != reflect.Struct {
 		return
 	}
 	var data []reflect.StructField
 	for i := range t.NumField() {
-		if f := t.Field(i); f.Name != "_" && f.Type.Size() > 0 && !isLock(f.Type) && f.Tag.Get(l.codec) != "-" {
+		if f := t.Field(i); hasData(f) && f.Tag.Get(b.codec) != "-" {
 			data = append(data, f)
 		}
 	}
@@ -135,7 +139,7 @@ func (l *Layout) checkPromoted(t reflect.Type, methods, path string) {
 		own, err := marshal(outer.Interface(), methods)
 		inherited, innerErr := marshal(inner.Interface(), methods)
 		if err == nil && innerErr == nil && own != nil && bytes.Equal(own, inherited) {
-			l.omit(path, "inherits the marshal method of the embedded "+f.Type.String()+", which omits its other fields",
+			b.omit(path, "inherits the marshal method of the embedded "+f.Type.String()+", which omits its other fields",
 				"give the embedded field a name")
 			return
 		}

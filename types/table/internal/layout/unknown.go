@@ -10,8 +10,11 @@ import (
 // This file handles the fields of a record that another release has written, and that this type lacks. Each record that
 // is passed in must be one that the codec can decode.
 
-// maxUnknown limits the names that are reported for a record. They could be the keys of a former map.
-const maxUnknown = 20
+// Limits for the names that are reported for a record. They could be the keys of a former map.
+const (
+	maxUnknown = 20
+	maxNameLen = 100
+)
 
 // Unknown returns the paths of the fields in record that decoding skips, except those that a tag omits.
 func (l *Layout) Unknown(record []byte) []string {
@@ -60,7 +63,7 @@ func (l *Layout) unknown(n *node, value []byte, depth int) (paths []string) {
 		}
 		if f == nil {
 			if !l.excludes(n, e.name) {
-				add("." + escape(string(e.name)))
+				add("." + escape(string(e.name[:min(len(e.name), maxNameLen)])))
 			}
 			continue
 		}

@@ -190,7 +190,7 @@ func serve[V any](p program, name, accept string, newRecord func(id int64) V) er
 		fmt.Println(id)
 
 		// Rewrite a record that may come from another release. A kill can have left a gap in the keys.
-		older, _, err := users.First(p.ctx, users.ByKey().From(id * 7919 % 10007 * id / 10007))
+		older, _, err := users.First(p.ctx, users.ByKey().From(id*7919%10007*id/10007))
 		if err != nil {
 			return err
 		}
