@@ -99,7 +99,7 @@ func (s *status) UnmarshalText(b []byte) error {
 
 func TestChangedFieldIsNamed(t *testing.T) {
 	type before struct {
-		UserId int //nolint:staticcheck // the name that a later release corrects
+		UserId int
 		Price  int64
 	}
 	type after struct {

@@ -224,7 +224,6 @@ func TestJSONFieldsAreThoseOfPackageJSON(t *testing.T) {
 		right
 		Base `json:"base"`
 		Name string `json:",omitzero"`
-		Dash string `json:"-,"`
 		Skip string `json:"-"`
 	}
 	encoded, err := json.Marshal(record{Name: "set"})

@@ -37,12 +37,12 @@ func TestMain(m *testing.M) {
 type (
 	first struct {
 		Name, Fax string
-		UserId    int64 //nolint:staticcheck // the name that a later release corrects
+		UserId    int64
 		Price     int64
 	}
 	added struct {
 		Name, Fax, Email string
-		UserId           int64 //nolint:staticcheck // likewise
+		UserId           int64
 		Price            int64
 	}
 	renamedByMistake struct {
