@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types/table/internal/layout"
@@ -91,10 +92,10 @@ type schema struct {
 	raw    []byte
 	exists bool // false for the schema that the first write to an empty table will store
 
-	// onWrite is the schema that a write by this process must store, or nil if that is already the stored one.
-	onWrite []byte
-	// isMigrating reports that a migration has yet to copy records into the table.
-	isMigrating bool
+	isMigrating bool // a migration has yet to copy records into the table
+
+	// onWrite returns the schema that a write by this process must store, or nil if that is already the stored one.
+	onWrite func() []byte
 
 	declared []int          // for each of Indexes, its position among the declared indexes, notDeclared or notAnIndex
 	stored   []*storedIndex // for each declared index, its element of Indexes, or nil
@@ -113,7 +114,7 @@ func (t *table) initialSchema() (*schema, error) {
 			return nil, err
 		}
 	}
-	return t.parseSchema(stored.encode()) // it lacks the types, so its onWrite is set
+	return t.parseSchema(stored.encode()) // it lacks the types, so the first write stores it
 }
 
 // parseSchema decodes a stored schema, and checks that t matches it. The result retains raw.
@@ -154,9 +155,14 @@ func (t *table) parseSchema(raw []byte) (*schema, error) {
 		s.stored[position] = stored
 	}
 
-	if written := t.afterWrite(&s.storedSchema); !reflect.DeepEqual(written, &s.storedSchema) {
-		s.onWrite = written.encode()
-	}
+	// The result depends on Open's check of the types, which follows the first read of the schema.
+	s.onWrite = sync.OnceValue(func() []byte {
+		written := t.afterWrite(&s.storedSchema)
+		if reflect.DeepEqual(written, &s.storedSchema) {
+			return nil
+		}
+		return written.encode()
+	})
 	return s, nil
 }
 

@@ -97,7 +97,7 @@ func (t *table) checkKeyOrder(stored *layout.Description) error {
 const maxProblems = 50
 
 // checkTypes logs how the table's types can lose data or, if the options say so, returns that as an error.
-func (t *table) checkTypes(state *inspection) (err error) {
+func (t *table) checkTypes(state *inspection) error {
 	stored := state.schema.Types
 	isEarlier := stored.HasChecked(t.types.fingerprint)
 	differences, undecodable := t.compareTypes(state)
@@ -121,12 +121,8 @@ func (t *table) checkTypes(state *inspection) (err error) {
 		return problemsError(problems, undecodable)
 	}
 	t.logProblems(problems)
-
-	// The cached schemas say what a write must store, which depends on this result.
 	t.types.matches = len(differences) == 0 && !isUnreadable
-	t.latest.Store(nil)
-	t.initial, err = t.initialSchema()
-	return err
+	return nil
 }
 
 func sampleProblem(undecodable []error, sampled int) layout.Problem {

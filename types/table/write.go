@@ -27,8 +27,8 @@ func (c *call) write(ctx context.Context, step func() error) error {
 			if !c.schema.exists {
 				c.tx.Mark()
 			}
-			if c.schema.onWrite != nil {
-				c.tx.SetSchema(c.schema.onWrite)
+			if written := c.schema.onWrite(); written != nil {
+				c.tx.SetSchema(written)
 			}
 			return step()
 		})
