@@ -169,21 +169,25 @@ func (m *migration) source() string { return string([]rune(m.from.name)) }
 
 // start stores the state of a new migration, unless there is one.
 func (m *migration) start(ctx context.Context) error {
-	records, _, _, err := m.readBatch(ctx, nil)
+	records, last, _, err := m.readBatch(ctx, nil)
 	if err != nil {
 		return err
 	}
+	isSourceEmpty := len(records) == 0 && last == nil
 	c := m.to
 	return c.write(ctx, func() error {
 		if state, err := m.readState(); err != nil || state.started {
 			return err
 		}
-		if len(records) > 0 && c.tx.Count(c.tx.Bounds(storage.Keys, "", "")) > 0 {
+		hasOwnRecords := c.tx.Count(c.tx.Bounds(storage.Keys, "", "")) > 0
+		if hasOwnRecords && !isSourceEmpty {
 			return errorf(ErrSchema, "it already has records that do not come from the table %.100q; "+
 				"drop it, or migrate to a table with another name", m.from.name)
 		}
+
+		// An unfinished migration may be discarded, so a table with records of its own must never have one.
 		changed := c.afterWrite(&c.schema.storedSchema)
-		if err := changed.add(migrationName, m.source(), false, true); err != nil {
+		if err := changed.add(migrationName, m.source(), false, !hasOwnRecords); err != nil {
 			return err
 		}
 		c.tx.SetSchema(changed.encode())
@@ -240,6 +244,10 @@ func (m *migration) copyBatch(ctx context.Context, progress []byte) error {
 		isCurrent := state.started && !state.finished && bytes.Equal(state.progress, progress)
 		if err != nil || !isCurrent {
 			return err
+		}
+		if progress != nil && !m.from.schema.exists {
+			return errorf(ErrSchema, "the table %.100q was dropped before all its records had been copied; "+
+				"restore it, or drop the unfinished copy", m.from.name)
 		}
 		m.advance(last)
 		if c.table.key.IsInteger() && c.tx.StoredCounter() < counter {

@@ -157,6 +157,26 @@ func TestUnfinishedCopyIsNeitherWrittenNorMigrated(t *testing.T) {
 	require.ErrorIs(t, table.Migrate(ctx, release(t, s, table.Options[contact]{}), contacts, same), table.ErrSchema)
 }
 
+func TestMigrationDoesNotFinishWithoutItsSource(t *testing.T) {
+	ctx := t.Context()
+	s := newStore(t, store.Options{})
+	u := open(t, s)
+	fill(t, u, 300)
+	contacts := openContacts(t, s)
+	require.Error(t, table.Migrate(ctx, contacts, u, failAt(300)))
+	require.NoError(t, u.Drop(ctx))
+	require.ErrorContains(t, table.Migrate(ctx, contacts, u, toContact), "dropped before all its records had been copied")
+}
+
+func TestMigrationOfNothingKeepsTheRecordsOfTheNewTable(t *testing.T) {
+	s := newStore(t, store.Options{})
+	contacts := openContacts(t, s)
+	require.NoError(t, contacts.Set(t.Context(), 1, contact{}))
+	require.NoError(t, table.Migrate(t.Context(), contacts, open(t, s), neverConvert))
+	require.NoError(t, contacts.Set(t.Context(), 2, contact{Mailbox: "ada"}))
+	require.Equal(t, []int64{1, 2}, keys(t, contacts, byMailbox))
+}
+
 func TestSourceThatAppearsAfterItsMigrationIsLogged(t *testing.T) {
 	s, warnings := newLoggedStore(t)
 	require.NoError(t, table.Migrate(t.Context(), openContacts(t, s), open(t, s), neverConvert))
