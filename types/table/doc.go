@@ -23,7 +23,8 @@
 //	a struct of these  by its first field, then its second, and so on; unexported fields count too
 //
 // An encoded key or value has at most 65,535 bytes. A later release of a program may replace a type by one with the
-// same encoding, such as int32 by int64. To reorder the fields of a key, use [Migrate].
+// same encoding, such as int32 by int64. Reordering the fields of a struct needs [Migrate] for a key, and a new name
+// for an index.
 //
 // # Stored format
 //

@@ -46,8 +46,8 @@ func (e *DuplicateError) Error() string {
 // Is reports whether target is [ErrDuplicate].
 func (e *DuplicateError) Is(target error) bool { return target == ErrDuplicate }
 
-// A RecordError reports a stored record that cannot be decoded, indexed or migrated. [Table.Set] can replace the record,
-// and [Table.Remove] can remove it. If a call has met several, its error wraps the first 100.
+// A RecordError reports a stored record that cannot be decoded, indexed or migrated. [Table.Set] can replace the
+// record, and [Table.Remove] can remove it. If a call has met several, its error wraps the first 100.
 type RecordError struct {
 	Key any   // the key of the record; it has the table's key type, and is nil if the stored key does not fit that
 	Err error // the cause

@@ -1,14 +1,12 @@
 package table
 
 import (
-	"context"
 	"slices"
 
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types/table/internal/storage"
 )
 
-// This file applies the filter and the offset of a query.
+// This file omits the rows that a query's filter rejects, and those of its offset that seek has not skipped.
 
 // A filter tests the encoded records of one table.
 type filter struct {
@@ -55,8 +53,8 @@ var errOtherFilter = errorf(store.ErrOptions, "the query comes from the method F
 // mayOmit reports whether the filter or the offset may omit further rows.
 func (s *scan) mayOmit() bool { return s.query.filter != nil || s.skip > 0 }
 
-// test applies the filter and the offset to the next row. It returns an error for a row after the offset that the filter
-// cannot decode. Such a row counts toward neither the offset nor the limit.
+// test applies the filter and the offset to the next row. It returns an error for a row after the offset that the
+// filter cannot decode. Such a row counts toward neither the offset nor the limit.
 func (c *call) test(r *row) (selected bool, _ error) {
 	if f := c.query.filter; f != nil {
 		matches, err := f.matches(r.value)
@@ -111,59 +109,4 @@ func (c *call) visitAccepted(r *row, f func(*row) bool) bool {
 	}
 	c.left--
 	return f(r) && c.left > 0
-}
-
-// maxScannedOffset is the offset up to which reading the omitted records is faster than a search by rank.
-const maxScannedOffset = 32
-
-// seek moves the start of a scan by as much of its offset as it can without reading records.
-//
-// A rank in the sorted set is only an estimate, because that has expired records, and lacks the pending ones and the
-// writes of a transaction on a server. So seek counts the entries up to that rank, and the scan reads the remainder.
-func (c *call) seek(ctx context.Context) error {
-	if c.sought || c.query.filter != nil || c.skip <= maxScannedOffset {
-		return nil
-	}
-	c.sought = true
-	whole := c.selected
-
-	rank := int64(c.skip)
-	for factor := int64(1); rank > 0; factor *= 2 {
-		last, err := c.estimatePosition(ctx, int(rank))
-		if last == "" {
-			return err
-		}
-		c.selected.endAt(last, c.query.reverse)
-		n, known, err := c.countEntries(ctx)
-		c.selected = whole
-		if !known {
-			return err
-		}
-
-		excess := n - int64(c.skip)
-		if excess <= 0 {
-			c.selected.skipThrough(last, c.query.reverse)
-			c.rest = c.selected
-			c.skip -= int(n)
-			return nil
-		}
-		rank -= factor * excess
-	}
-	return nil
-}
-
-// estimatePosition returns about the position of the entry with the given rank in c.selected, counted from 1, or of its
-// last entry. It returns "" if there seems to be none.
-func (c *call) estimatePosition(ctx context.Context, rank int) (position string, err error) {
-	err = c.readIndex(ctx, func(section storage.Section) error {
-		low, high := c.tx.Bounds(section, c.selected.low, c.selected.high)
-		member := c.tx.EstimateLast(storage.Span{Low: low, High: high, Reverse: c.query.reverse, Limit: rank})
-		_, rest := storage.CutSection(member)
-		position = string(rest)
-		return nil
-	})
-	if err != nil {
-		return "", err
-	}
-	return position, nil
 }

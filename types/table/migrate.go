@@ -15,9 +15,9 @@ import (
 // also copies the TTLs and the counter of generated keys. The tables may be in different stores. O(n log n).
 //
 // Call it at each start of the program, before any other use of to. It returns nil once all records have been copied,
-// and from then on does nothing, even if from has changed or has been dropped. Only dropping to makes it start again. It
-// continues after a kill or an error, and several processes may call it at once, so convert may run more than once for
-// a record. convert runs without a lock.
+// and from then on does nothing, even if from has changed or has been dropped. Only dropping to makes it start again.
+// It continues after a kill or an error, and several processes may call it at once, so convert may run more than once
+// for a record. convert runs without a lock.
 //
 // All writers of from must have stopped, because later changes are not copied. If from has changed while a migration
 // was interrupted, Migrate starts over. Until it has finished, other writes to the new table fail with [ErrSchema]. The
@@ -121,12 +121,13 @@ func (m *migration) run(ctx context.Context) error {
 // discardIfOutdated drops the new table if its migration is unfinished, and the source has changed since the start. It
 // returns the resulting state.
 func (m *migration) discardIfOutdated(ctx context.Context) (migrationState, error) {
-	if _, _, _, err := m.readBatch(ctx, nil); err != nil {
-		return migrationState{}, err
+	if err := m.from.run(ctx, m.from.mode, func() error { return nil }); err != nil {
+		return migrationState{}, m.from.wrap("read", err)
 	}
 	if m.from.schema.Copy.Outdated {
 		c := m.to
 		err := c.run(ctx, storage.Writes, func() error {
+			// Another process may have finished meanwhile, and its program may have written to the table.
 			if c.schema.isMigrating {
 				c.tx.Drop()
 			}
@@ -240,6 +241,7 @@ func (m *migration) copyBatch(ctx context.Context, progress []byte) error {
 	}
 
 	return c.write(ctx, func() error {
+		// A process that has finished first may have dropped the source, so the state is checked before the source.
 		state, err := m.readState()
 		isCurrent := state.started && !state.finished && bytes.Equal(state.progress, progress)
 		if err != nil || !isCurrent {

@@ -14,8 +14,6 @@ import (
 // markSource changes the mark in the source's schema, and reports whether it could.
 func (m *migration) markSource(ctx context.Context, change func(storedCopy) storedCopy) (ok bool) {
 	c := m.from.call
-	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
-	defer cancel()
 	err := c.run(ctx, storage.Writes|storage.Optional, func() error {
 		if c.schema.exists {
 			changed := c.schema.clone()

@@ -1,9 +1,11 @@
 package table_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -273,6 +275,26 @@ func TestWriteToAMigratedTableIsLogged(t *testing.T) {
 		require.NoError(t, table.Migrate(t.Context(), openContacts(t, s), open(t, s), neverConvert))
 		require.Equal(t, want, strings.Count(warnings(), "has changed since Migrate copied it"), "expected the writer and the next start")
 	}
+}
+
+func TestMigrationBesideALongViewIsNotReportedAsOutdated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, warnings := newLoggedStore(t)
+		u := open(t, s)
+		fill(t, u, 3)
+		contacts := openContacts(t, s)
+		viewed := make(chan error)
+		go func() {
+			viewed <- s.View(t.Context(), func(context.Context, *store.Tx) error {
+				<-time.After(1500 * time.Millisecond)
+				return nil
+			}, u.Keys()...)
+		}()
+		synctest.Wait()
+		require.NoError(t, table.Migrate(t.Context(), contacts, u, toContact))
+		require.NoError(t, <-viewed)
+		require.NotContains(t, warnings(), "has changed since Migrate copied it")
+	})
 }
 
 func TestReadOnlyStoreAcceptsAFinishedMigration(t *testing.T) {

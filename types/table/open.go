@@ -34,9 +34,9 @@ type Options[V any] struct {
 	// false.
 	ReadCommitted bool
 
-	// Strict makes Open return [ErrSchema] instead of logging a warning if the record type can lose data. A type that has
-	// matched the table before gets only the warning, so that an earlier release can restart or be rolled back to. The
-	// default is false.
+	// Strict makes Open return [ErrSchema] instead of logging a warning if the record type can lose data. To allow a
+	// rollback, a type that has matched the table before gets only the warning, unless it can read none of the sampled
+	// records. The default is false.
 	Strict bool
 
 	// Accept lists the differences from the stored table that are intended, separated by spaces. Each warning or error
@@ -78,10 +78,10 @@ func OpenWith[K, V any](
 			declared[i], extractors[i] = x.definition()
 		}
 	}
+	t.indexes = declared
 
 	// The functions get the decoded record, not the caller's, so that the entries are the same when they are computed
 	// again from a stored record. A codec may omit fields or round times.
-	t.indexes = declared
 	t.extract = func(encoded []byte, position int, out *indexValues) error {
 		record, err := decode(codec, encoded, nil)
 		if err != nil {

@@ -156,8 +156,8 @@ func (c *call) each(ctx context.Context, q Query, f func(*row) bool) error {
 // defaultPageSize is the number of rows of a page whose query has no limit.
 const defaultPageSize = 100
 
-// page calls add with each row of the page that q selects, and returns the cursor of the next page. It leaves the errors
-// of add in c.unreadable.
+// page calls add with each row of the page that q selects, and returns the cursor of the next page. It leaves the
+// errors of add in c.unreadable.
 func (c *call) page(ctx context.Context, q Query, add func(*row) error) (cursor string, err error) {
 	if err := c.beginScan(q, storage.Stale); err != nil {
 		return "", err

@@ -16,8 +16,8 @@ import (
 // The strings of a small record that is read, and of its key, share one allocation of at most 256 bytes, which each
 // keeps alive.
 //
-// A record that cannot be decoded causes a [*RecordError], which has its key. First, Page, Values, Count and RemoveRange
-// return that error together with their results for the other records.
+// A record that cannot be decoded causes a [*RecordError], which has its key. First, Page, Values, Count and
+// RemoveRange return that error together with their results for the other records.
 //
 // In the complexities below, n is the number of records. A write takes the given time for each index entry that it
 // changes.
@@ -164,8 +164,8 @@ func (t *Table[K, V]) Page(ctx context.Context, q Query) (rows []types.Pair[K, V
 	return rows, next, c.finishScan("page", err)
 }
 
-// Values returns all records that q selects, without their keys. Like Range, it reads them in batches, so it can miss or
-// repeat a record that moves meanwhile. O(log n + results).
+// Values returns all records that q selects, without their keys. Like Range, it reads them in batches, so it can miss
+// or repeat a record that moves meanwhile. O(log n + results).
 func (t *Table[K, V]) Values(ctx context.Context, q Query) (records []V, err error) {
 	c := t.handle.begin()
 	err = c.all(ctx, q, func(r *row) error {
@@ -262,9 +262,9 @@ func (t *Table[K, V]) Add(ctx context.Context, newRecord func(key K) V) (key K, 
 	return key, c.finish("add", err)
 }
 
-// ReserveIDs makes Add generate only keys that are greater than last, and than all current keys. Call it after an import
-// with the last ID of the old database, so that the IDs of its removed records are not used again. It never lowers the
-// counter. O(log n).
+// ReserveIDs makes Add generate only keys that are greater than last, and than all current keys. Call it after an
+// import with the last ID of the old database, so that the IDs of its removed records are not used again. It never
+// lowers the counter. O(log n).
 func (t *Table[K, V]) ReserveIDs(ctx context.Context, last K) error {
 	return t.handle.reserveIDs(ctx, unsafe.Pointer(&last))
 }

@@ -362,6 +362,20 @@ func TestUpdateKeepsNestedFieldsOfALaterRelease(t *testing.T) {
 	}
 }
 
+func TestUpdateKeepsAStructThatSeemsEmpty(t *testing.T) {
+	type older struct {
+		Home struct{ City string } `json:",omitzero"`
+	}
+	type place struct{ City, Zip string }
+	type newer struct{ Home place }
+	s := newStore(t, store.Options{Logger: discardLogger})
+	later := release(t, s, table.Options[newer]{Codec: types.JSON[newer]{}})
+	require.NoError(t, later.Set(t.Context(), 1, newer{place{Zip: "W1"}}))
+	earlier := release(t, s, table.Options[older]{Codec: types.JSON[older]{}})
+	require.NoError(t, earlier.Update(t.Context(), 1, func(*older) error { return nil }))
+	require.Equal(t, newer{place{Zip: "W1"}}, get(t, later))
+}
+
 func TestUpdateErasesAnExcludedField(t *testing.T) {
 	type account struct{ Name, Token, Other string }
 	type public struct {

@@ -79,7 +79,7 @@ func (c *call) keepUnknownFields() {
 	if c.types.layout.Unknown(stored) == nil {
 		return
 	}
-	decoded, _ := c.recode(stored) // without it, only the elements of lists lose their unknown fields
+	decoded, _ := c.recode(stored) // without it, only the parts that need a comparison lose their unknown fields
 	c.value = c.types.layout.KeepUnknown(c.value, decoded, stored)
 }
 

@@ -114,8 +114,14 @@ func (l *Layout) merge(n *node, changed, decoded, stored []byte, depth int) []by
 			entries[i].value = l.merge(child, e.value, beforeByName[string(e.name)], oldByName[string(e.name)], depth+1)
 		}
 	}
+	written := l.byName(n, entries)
 	for _, e := range old {
-		if l.child(n, e.name) == nil && !l.excludes(n, e.name) {
+		f := l.find(n, e.name)
+		isUnknown := n.names != nil && f == nil && !l.excludes(n, e.name)
+
+		// A tag can omit a struct whose known fields are empty, although its unknown ones are not.
+		isOmitted := f != nil && decoded != nil && beforeByName[f.name] == nil && written[f.name] == nil
+		if isUnknown || (isOmitted && l.unknown(f.node, e.value, depth+1) != nil) {
 			entries = append(entries, e)
 		}
 	}

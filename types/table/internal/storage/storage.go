@@ -346,8 +346,8 @@ func (tx *Tx) Members(s Span) [][]byte {
 func (tx *Tx) Count(low, high []byte) int64 { return tx.source.count(low, high) }
 
 // EstimateLast returns the last member that s selects, or nil if there is none, in O(log n). It ignores the writes of a
-// transaction on a server and, in a snapshot, sees the later changes. Such a transaction does not conflict if the result
-// changes. The caller must check the result's rank with Count.
+// transaction on a server and, in a snapshot, sees the later changes. Such a transaction does not conflict if the
+// result changes. The caller must check the result's rank with Count.
 func (tx *Tx) EstimateLast(s Span) []byte { return tx.source.last(s) }
 
 // Now returns the time from which a new TTL counts, in Unix milliseconds.

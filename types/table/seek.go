@@ -1,0 +1,64 @@
+package table
+
+import (
+	"context"
+
+	"github.com/residedb/reside/types/table/internal/storage"
+)
+
+// This file skips a long offset by rank.
+
+// maxScannedOffset is the offset up to which reading the omitted records is faster than a search by rank.
+const maxScannedOffset = 32
+
+// seek moves the start of a scan by as much of its offset as it can without reading records.
+//
+// A rank in the sorted set is only an estimate, because that has expired records, and lacks the pending ones and the
+// writes of a transaction on a server. So seek counts the entries up to that rank, and the scan reads the remainder.
+func (c *call) seek(ctx context.Context) error {
+	if c.sought || c.query.filter != nil || c.skip <= maxScannedOffset {
+		return nil
+	}
+	c.sought = true
+	whole := c.selected
+
+	rank := int64(c.skip)
+	for factor := int64(1); rank > 0; factor *= 2 {
+		last, err := c.estimatePosition(ctx, int(rank))
+		if last == "" {
+			return err
+		}
+		c.selected.endAt(last, c.query.reverse)
+		n, known, err := c.countEntries(ctx)
+		c.selected = whole
+		if !known {
+			return err
+		}
+
+		excess := n - int64(c.skip)
+		if excess <= 0 {
+			c.selected.skipThrough(last, c.query.reverse)
+			c.rest = c.selected
+			c.skip -= int(n)
+			return nil
+		}
+		rank -= factor * excess
+	}
+	return nil
+}
+
+// estimatePosition returns about the position of the entry with the given rank in c.selected, counted from 1, or of its
+// last entry. It returns "" if there seems to be none.
+func (c *call) estimatePosition(ctx context.Context, rank int) (position string, err error) {
+	err = c.readIndex(ctx, func(section storage.Section) error {
+		low, high := c.tx.Bounds(section, c.selected.low, c.selected.high)
+		member := c.tx.EstimateLast(storage.Span{Low: low, High: high, Reverse: c.query.reverse, Limit: rank})
+		_, rest := storage.CutSection(member)
+		position = string(rest)
+		return nil
+	})
+	if err != nil {
+		return "", err
+	}
+	return position, nil
+}
