@@ -72,6 +72,11 @@ func (s *Sentinel) Failover() {
 	})
 }
 
+// Notify publishes an event that changes no role, after which clients query the sentinel again.
+func (s *Sentinel) Notify() {
+	s.srv.eng.Publish(pubsub.Message{Channel: []byte("+replica-reconf-done"), Payload: []byte(s.name)})
+}
+
 // hostPort returns the address of n as Sentinel's events have it.
 func hostPort(n cluster.Node) string { return fmt.Sprint(n.Host, " ", n.Port) }
 

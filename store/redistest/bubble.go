@@ -68,6 +68,23 @@ func settleBubble(t testing.TB) {
 	})
 }
 
+// releaseSubscribers makes the clients in a testing/synctest bubble end their subscriptions to the sentinel, which is
+// about to be closed.
+//
+// go-redis's NewFailoverClusterClient leaves its subscription open after Close, and would reconnect until the bubble
+// panics. It ends the subscription only when a query to the sentinel fails, and it sends a query after each message.
+func (s *Sentinel) releaseSubscribers() {
+	if !engine.InSynctest() || s.server.closed.Load() {
+		return
+	}
+	// Virtual time passes only when all goroutines are blocked. The first sleep therefore waits for subscriptions that
+	// are on their way, and the second for the delivery of the message.
+	time.Sleep(time.Nanosecond)
+	s.server.Fault(Fault{Error: "ERR the sentinel is shutting down"})
+	s.monitor.Notify()
+	time.Sleep(time.Nanosecond)
+}
+
 // emptyPools empties every sync.Pool. The first collection only moves a pool's items to its victim cache.
 func emptyPools() {
 	runtime.GC()

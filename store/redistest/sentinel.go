@@ -73,6 +73,7 @@ func NewSentinel(t testing.TB, o SentinelOptions) *Sentinel {
 	if o.Ports {
 		s.addr = s.server.Addr()
 	}
+	t.Cleanup(s.Close)
 	return s
 }
 
@@ -111,6 +112,7 @@ func (s *Sentinel) DialCtx(ctx context.Context, address string, d *net.Dialer, c
 // Close closes the sentinel and all nodes, as Server.Close does.
 func (s *Sentinel) Close() {
 	s.server.t.Helper()
+	s.releaseSubscribers()
 	s.server.Close()
 	s.nodes.Close()
 }

@@ -150,3 +150,15 @@ func TestFakeFailoverLosesNoAcknowledgedWrite(t *testing.T) {
 		c.retry(t, func(found any) bool { return found == int64(1) }, "SISMEMBER", w.key, member)
 	}
 }
+
+// The client does not end its subscription in Close. After a pause, no pending reload of its state does so by chance.
+func TestIdleFailoverClusterClientLeavesBubble(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := redistest.Options{Server: resp.Options{Password: "data"}}
+		s := sentinelSetup{Sentinel: redistest.NewSentinel(t, redistest.SentinelOptions{Password: "watch", Node: node})}
+		reply, err := s.goRedis(t, redis.FailoverOptions{RouteRandomly: true})(t.Context(), "SET", "k", "v")
+		require.NoError(t, err)
+		require.Equal(t, "OK", reply)
+		time.Sleep(time.Second)
+	})
+}
