@@ -110,6 +110,7 @@ type Engine struct {
 	acks          Acks
 	caches        caches
 	queues        queues
+	tables        tables
 	reclaimer     reclaimer
 	snapshotState
 

@@ -9,9 +9,9 @@ import (
 	"math"
 
 	"github.com/residedb/reside/internal/sharding"
+	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
-	"github.com/residedb/reside/types/table/internal/storage"
 )
 
 // This file brings an index up to date.
@@ -113,7 +113,7 @@ func (b *builder) build(ctx context.Context) error {
 		if err := b.beginBatch(); err != nil {
 			return err
 		}
-		var x *storedIndex
+		var x *storage.Index
 		var progress, last []byte
 		var records []oldRecord
 		err := b.run(ctx, 0, func() (err error) {
@@ -147,12 +147,12 @@ func (b *builder) register(ctx context.Context) error {
 		if b.schema.stored[b.position] != nil {
 			return nil
 		}
-		changed := b.schema.clone()
+		changed := b.schema.Clone()
 		x := b.indexes[b.position]
-		if err := changed.add(x.name, x.codec.Shape(), x.unique, true); err != nil {
+		if err := addIndex(changed, x.name, x.codec.Shape(), x.unique, true); err != nil {
 			return err
 		}
-		b.tx.SetSchema(changed.encode())
+		b.tx.SetSchema(changed.Encode())
 		return nil
 	})
 }
@@ -173,9 +173,9 @@ func (b *builder) buildBatch(ctx context.Context, s storage.Section, records []o
 			b.tx.SetField(field, last)
 			return b.rewrite(records)
 		}
-		changed := b.schema.clone()
-		changed.Indexes[changed.find(x.Name)].Building = false
-		b.tx.SetSchema(changed.encode())
+		changed := b.schema.Clone()
+		changed.Indexes[changed.Find(x.Name)].Building = false
+		b.tx.SetSchema(changed.Encode())
 		b.tx.DeleteField(field)
 		return b.rewrite(records)
 	})

@@ -6,7 +6,7 @@ import (
 	"iter"
 	"unsafe"
 
-	"github.com/residedb/reside/types/table/internal/storage"
+	"github.com/residedb/reside/internal/table/storage"
 )
 
 // A Change is a record before and after a transaction.

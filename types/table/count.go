@@ -3,7 +3,7 @@ package table
 import (
 	"context"
 
-	"github.com/residedb/reside/types/table/internal/storage"
+	"github.com/residedb/reside/internal/table/storage"
 )
 
 // count returns the number of entries that q selects.

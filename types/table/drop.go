@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types/table/internal/storage"
 )
 
 // drop deletes the table's keys. It does not read the schema, so that it works on a table that cannot be used.
@@ -35,16 +35,16 @@ func (h handle) unregister(ctx context.Context, name string, onlyBuilding bool) 
 	c := h.begin()
 	defer c.end()
 	err = c.run(ctx, storage.Writes, func() error {
-		i := c.schema.find(name)
-		existed = i >= 0 && c.schema.exists && name != migrationName
+		i := c.schema.Find(name)
+		existed = i >= 0 && c.schema.exists && name != storage.MigrationName
 		if !existed || (onlyBuilding && !c.schema.Indexes[i].Building) {
 			return nil
 		}
 		section := c.schema.Indexes[i].Section
-		changed := c.schema.clone()
+		changed := c.schema.Clone()
 		changed.Indexes = slices.Delete(changed.Indexes, i, i+1)
 		changed.Dropped = append(changed.Dropped, section)
-		c.tx.SetSchema(changed.encode())
+		c.tx.SetSchema(changed.Encode())
 		c.tx.DeleteField(storage.ProgressField(section))
 		return nil
 	})
@@ -74,9 +74,9 @@ func (h handle) removeDropped(ctx context.Context, mode storage.Mode) error {
 
 		err := b.run(ctx, b.mode, func() error {
 			if i := slices.Index(b.schema.Dropped, dropped); i >= 0 {
-				changed := b.schema.clone()
+				changed := b.schema.Clone()
 				changed.Dropped = slices.Delete(changed.Dropped, i, i+1)
-				b.tx.SetSchema(changed.encode())
+				b.tx.SetSchema(changed.Encode())
 			}
 			return nil
 		})

@@ -4,13 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+
+	"github.com/residedb/reside/internal/engine"
 )
 
 // Errors of tables. Test for them with [errors.Is]. A call can also fail with the errors of package store, and with
 // types.ErrEncode and types.ErrDecode.
 var (
 	// ErrDuplicate is matched by a [*DuplicateError].
-	ErrDuplicate = errors.New("table: duplicate key or value of a unique index")
+	ErrDuplicate = engine.ErrDuplicate
 	// ErrCursor is returned for a cursor that [Table.Page] has not returned for the same index.
 	ErrCursor = errors.New("table: invalid cursor")
 	// ErrSchema is returned if the stored table has another key type, or an index with the same name but another

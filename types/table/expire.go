@@ -6,7 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/types/table/internal/storage"
+	"github.com/residedb/reside/internal/table/storage"
 )
 
 // expire sets the TTL of the record with the key at p, and reports whether the record exists.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/table/storage"
+	"github.com/residedb/reside/internal/table/tuple"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types/table/internal/storage"
-	"github.com/residedb/reside/types/table/internal/tuple"
 )
 
 // Go compiles the methods of a generic type again in each package that can reach the type. Those of Table therefore

@@ -5,9 +5,9 @@ import (
 	"math"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/table/storage"
+	"github.com/residedb/reside/internal/table/tuple"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types/table/internal/storage"
-	"github.com/residedb/reside/types/table/internal/tuple"
 )
 
 // nextID stores in the key at p an ID that has not been generated before. If taken is set, the previous ID was the key

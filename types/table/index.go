@@ -7,10 +7,10 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/table/storage"
+	"github.com/residedb/reside/internal/table/tuple"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
-	"github.com/residedb/reside/types/table/internal/storage"
-	"github.com/residedb/reside/types/table/internal/tuple"
 )
 
 // An Index orders records of type V by values of type I, which a function derives from each record. Records with the

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/types/table/internal/storage"
+	"github.com/residedb/reside/internal/table/storage"
 )
 
 // This file keeps a Range over an index from meeting its own writes (the Halloween problem).

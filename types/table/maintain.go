@@ -11,8 +11,8 @@ import (
 
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types/table/internal/storage"
 )
 
 // The shortest pauses between two runs of the maintenance.

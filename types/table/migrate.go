@@ -7,8 +7,8 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types/table/internal/storage"
 )
 
 // Migrate copies each record of from to the empty table to, with the key and the value that convert returns for it. It
@@ -52,12 +52,11 @@ func Migrate[K, V, FromK, FromV any](
 	})
 }
 
-// The state of a migration is stored in the new table, as an index with the name migrationName and no entries. Its type
-// is the name of the source. It is being built until the migration has finished, and its progress is a position in the
-// source. Older versions of this package preserve exactly these parts of a table.
+// The state of a migration is stored in the new table, as an index with the name storage.MigrationName and no entries.
+// Its type is the name of the source. It is being built until the migration has finished, and its progress is a
+// position in the source. Older versions of this package preserve exactly these parts of a table.
 //
 // Each batch is inserted together with its progress, on the condition that no other process has advanced that.
-const migrationName = ""
 
 var errMigrating = errorf(ErrSchema, "a migration into the table has not finished; call Migrate first")
 
@@ -152,7 +151,7 @@ func (m *migration) loadState(ctx context.Context, mode storage.Mode) (state mig
 // readState returns the state in a step on the new table.
 func (m *migration) readState() (migrationState, error) {
 	s := m.to.schema
-	i := s.find(migrationName)
+	i := s.Find(storage.MigrationName)
 	if i < 0 {
 		return migrationState{}, nil
 	}
@@ -187,11 +186,11 @@ func (m *migration) start(ctx context.Context) error {
 		}
 
 		// An unfinished migration may be discarded, so a table with records of its own must never have one.
-		changed := c.afterWrite(&c.schema.storedSchema)
-		if err := changed.add(migrationName, m.source(), false, !hasOwnRecords); err != nil {
+		changed := c.afterWrite(&c.schema.Schema)
+		if err := addIndex(changed, storage.MigrationName, m.source(), false, !hasOwnRecords); err != nil {
 			return err
 		}
-		c.tx.SetSchema(changed.encode())
+		c.tx.SetSchema(changed.Encode())
 		return nil
 	})
 }
@@ -219,7 +218,7 @@ func (m *migration) readBatch(
 func (m *migration) copyBatch(ctx context.Context, progress []byte) error {
 	// The mark precedes the first read, so that it notes each change that the copy may lack.
 	if progress == nil {
-		m.markSource(ctx, func(storedCopy) storedCopy { return storedCopy{Started: true, Name: m.to.name} })
+		m.markSource(ctx, func(storage.Copy) storage.Copy { return storage.Copy{Started: true, Name: m.to.name} })
 	}
 	records, last, counter, err := m.readBatch(ctx, progress)
 	if err != nil {
@@ -267,14 +266,14 @@ func (m *migration) copyBatch(ctx context.Context, progress []byte) error {
 // advance queues the write of the progress. If last is nil, it finishes the migration.
 func (m *migration) advance(last []byte) {
 	c := m.to
-	i := c.schema.find(migrationName)
+	i := c.schema.Find(storage.MigrationName)
 	field := storage.ProgressField(c.schema.Indexes[i].Section)
 	if last != nil {
 		c.tx.SetField(field, last)
 		return
 	}
-	changed := c.afterWrite(&c.schema.storedSchema)
+	changed := c.afterWrite(&c.schema.Schema)
 	changed.Indexes[i].Building = false
-	c.tx.SetSchema(changed.encode())
+	c.tx.SetSchema(changed.Encode())
 	c.tx.DeleteField(field)
 }

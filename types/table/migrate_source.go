@@ -4,7 +4,7 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/residedb/reside/types/table/internal/storage"
+	"github.com/residedb/reside/internal/table/storage"
 )
 
 // This file detects changes to the source of a migration. The migration marks the source's schema, and the next write
@@ -12,13 +12,13 @@ import (
 // ignore it.
 
 // markSource changes the mark in the source's schema, and reports whether it could.
-func (m *migration) markSource(ctx context.Context, change func(storedCopy) storedCopy) (ok bool) {
+func (m *migration) markSource(ctx context.Context, change func(storage.Copy) storage.Copy) (ok bool) {
 	c := m.from.call
 	err := c.run(ctx, storage.Writes|storage.Optional, func() error {
 		if c.schema.exists {
-			changed := c.schema.clone()
+			changed := c.schema.Clone()
 			changed.Copy = change(changed.Copy)
-			c.tx.SetSchema(changed.encode())
+			c.tx.SetSchema(changed.Encode())
 		}
 		return nil
 	})
@@ -40,10 +40,10 @@ func (m *migration) checkSource(ctx context.Context) {
 	}
 
 	mark := c.schema.Copy
-	finish := func(current storedCopy) storedCopy {
+	finish := func(current storage.Copy) storage.Copy {
 		// A writable source without a mark has been created since the migration, or an older version has changed it.
 		isOutdated := current.Outdated || (!current.Started && hasRecords)
-		mark = storedCopy{Started: true, Finished: true, Outdated: isOutdated, Name: m.to.name}
+		mark = storage.Copy{Started: true, Finished: true, Outdated: isOutdated, Name: m.to.name}
 		return mark
 	}
 	if c.schema.exists && !mark.Finished && !m.markSource(ctx, finish) {
@@ -57,9 +57,9 @@ func (m *migration) checkSource(ctx context.Context) {
 // outdateCopy is called by a step that changes a record without call.write.
 func (c *call) outdateCopy() {
 	if c.schema.Copy.Started && !c.schema.Copy.Outdated {
-		changed := c.schema.clone()
+		changed := c.schema.Clone()
 		changed.Copy.Outdated = true
-		c.tx.SetSchema(changed.encode())
+		c.tx.SetSchema(changed.Encode())
 	}
 }
 

@@ -12,10 +12,10 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/evictable"
+	"github.com/residedb/reside/internal/table/storage"
+	"github.com/residedb/reside/internal/table/tuple"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
-	"github.com/residedb/reside/types/table/internal/storage"
-	"github.com/residedb/reside/types/table/internal/tuple"
 )
 
 // Options configures a table with records of type V.
@@ -109,6 +109,7 @@ func OpenWith[K, V any](
 	if err != nil {
 		return nil, t.wrap("open", err)
 	}
+	t.register(o.Prefix)
 	return &Table[K, V]{h, codec}, nil
 }
 

@@ -6,9 +6,9 @@ import (
 	"hash/crc32"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/table/tuple"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
-	"github.com/residedb/reside/types/table/internal/tuple"
 )
 
 // A Query selects records of a table, and their order. It is a [Range] of any type, an [*Index], or the result of

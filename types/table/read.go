@@ -5,7 +5,7 @@ import (
 	"context"
 	"unsafe"
 
-	"github.com/residedb/reside/types/table/internal/storage"
+	"github.com/residedb/reside/internal/table/storage"
 )
 
 // get reads the record with the key at p into c.value.

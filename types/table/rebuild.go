@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
-	"github.com/residedb/reside/types/table/internal/storage"
 )
 
 // rebuildOrder restores the sorted set from the entries that are stored with the records. No process writes to the
@@ -35,7 +35,7 @@ func (h handle) rebuildOrder(ctx context.Context, s *store.Store) error {
 
 	return c.runUnmarked(ctx, func() error {
 		// The sorted set may have been evicted again.
-		if c.tx.Count(c.tx.Bounds(storage.Keys, "", "")) != c.numRecordFields() {
+		if c.tx.Count(c.tx.Bounds(storage.Keys, "", "")) != c.tx.NumRecords(&c.schema.Schema) {
 			return errors.New("it was deleted again during the rebuild")
 		}
 		c.tx.Mark()
@@ -66,18 +66,4 @@ func (c *call) restoreMembers(ctx context.Context, keys [][]byte) error {
 		}
 		return nil
 	})
-}
-
-// numRecordFields returns the number of fields of the hash that hold records.
-func (c *call) numRecordFields() int64 {
-	n := c.tx.NumFields() - 1 // the schema
-	if c.tx.StoredCounter() != 0 {
-		n--
-	}
-	for _, x := range c.schema.Indexes {
-		if c.tx.Field(storage.ProgressField(x.Section)) != nil {
-			n--
-		}
-	}
-	return n
 }

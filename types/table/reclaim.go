@@ -2,12 +2,11 @@ package table
 
 import (
 	"context"
-	"encoding/json"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/types/table/internal/storage"
+	"github.com/residedb/reside/internal/table/storage"
 )
 
 // This file deletes expired records. The maintenance does that for an open table, and a full store for all tables.
@@ -22,8 +21,7 @@ func reclaimStored(ctx context.Context, target *command.Target, prefix, tag stri
 	run := func(ctx context.Context, mode storage.Mode, step func() error) error {
 		return tx.Run(ctx, mode, func() error {
 			raw, marked := tx.Header()
-			var s storedSchema
-			if !marked || json.Unmarshal(raw, &s) != nil || s.Version != formatVersion {
+			if _, err := storage.ParseSchema(raw); !marked || err != nil {
 				return ErrSchema
 			}
 			return step()

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/residedb/reside/types/table/internal/storage"
+	"github.com/residedb/reside/internal/table/storage"
 )
 
 // remove removes the record with the key at p, and reports whether it existed.

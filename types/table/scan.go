@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types/table/internal/storage"
 )
 
 // Numbers of records that one step handles. They bound the time for which it holds locks or occupies a server.
@@ -275,7 +275,7 @@ func (c *call) readIndex(ctx context.Context, step func(storage.Section) error) 
 }
 
 // readPending reads the pending records of x into c.pending, or returns errBehind if there are too many.
-func (c *call) readPending(x *storedIndex) (err error) {
+func (c *call) readPending(x *storage.Index) (err error) {
 	if !c.tx.HasPending(x.Section) {
 		return nil
 	}

@@ -2,93 +2,17 @@ package table
 
 import (
 	"bytes"
-	"encoding/json"
 	"reflect"
 	"slices"
 	"sync"
 
+	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types/table/internal/layout"
-	"github.com/residedb/reside/types/table/internal/storage"
 )
 
-// formatVersion is the version of the stored format.
-const formatVersion = 1
-
-// A storedSchema is the definition of a table that all its processes share. It is stored as JSON.
-type storedSchema struct {
-	Version int               `json:"version"`
-	Key     string            `json:"key"`               // the shape of the keys
-	Indexes []storedIndex     `json:"indexes,omitempty"` // in the order of their sections
-	Dropped []storage.Section `json:"dropped,omitempty"` // the indexes whose entries are still being removed
-	Next    storage.Section   `json:"next"`              // for the next index; sections are not reused
-
-	// Older versions of this package drop the following when they change the indexes.
-	Types *layout.Description `json:"types,omitempty"`
-	Copy  storedCopy          `json:"copy,omitzero"`
-}
-
-// A storedCopy says that a table is the source of a migration.
-type storedCopy struct {
-	Started  bool   `json:"started,omitempty"`
-	Finished bool   `json:"finished,omitempty"`
-	Outdated bool   `json:"outdated,omitempty"` // the source has changed since the start
-	Name     string `json:"name,omitempty"`     // of the new table
-}
-
-// A storedIndex is the definition of an index.
-type storedIndex struct {
-	Name     string          `json:"name"`
-	Type     string          `json:"type"` // the shape of the values
-	Unique   bool            `json:"unique,omitempty"`
-	Section  storage.Section `json:"section"`
-	Building bool            `json:"building,omitempty"` // records that are older than the index may lack their entries
-}
-
-// clone returns a copy of s that can be changed.
-func (s *storedSchema) clone() *storedSchema {
-	c := *s
-	c.Indexes = slices.Clone(s.Indexes)
-	c.Dropped = slices.Clone(s.Dropped)
-	return &c
-}
-
-// add adds an index.
-func (s *storedSchema) add(name, shape string, unique, building bool) error {
-	if s.Next >= storage.MaxSection {
-		return errorf(store.ErrOptions, "index %q: the table has had too many indexes", name)
-	}
-	s.Indexes = append(s.Indexes, storedIndex{name, shape, unique, s.Next, building})
-	s.Next++
-	return nil
-}
-
-// find returns the position in s.Indexes of the index with the given name, or -1.
-func (s *storedSchema) find(name string) int {
-	return slices.IndexFunc(s.Indexes, func(x storedIndex) bool { return x.Name == name })
-}
-
-func (s *storedSchema) encode() []byte {
-	raw, _ := json.Marshal(s) // all its types can be encoded
-	return raw
-}
-
-// valid reports whether all sections of s are in their range, and those of the indexes ascend.
-func (s *storedSchema) valid() bool {
-	first := storage.FirstIndex
-	for _, x := range s.Indexes {
-		if x.Section < first || x.Section >= storage.MaxSection {
-			return false
-		}
-		first = x.Section + 1
-	}
-	outOfRange := func(section storage.Section) bool { return section < storage.FirstIndex || section >= s.Next }
-	return first <= s.Next && s.Next <= storage.MaxSection && !slices.ContainsFunc(s.Dropped, outOfRange)
-}
-
-// A schema is a storedSchema that is matched with the indexes that this process has declared. It is immutable.
+// A schema is a storage.Schema that is matched with the indexes that this process has declared. It is immutable.
 type schema struct {
-	storedSchema
+	storage.Schema
 	raw    []byte
 	exists bool // false for the schema that the first write to an empty table will store
 
@@ -97,8 +21,8 @@ type schema struct {
 	// onWrite returns the schema that a write by this process must store, or nil if that is already the stored one.
 	onWrite func() []byte
 
-	declared []int          // for each of Indexes, its position among the declared indexes, notDeclared or notAnIndex
-	stored   []*storedIndex // for each declared index, its element of Indexes, or nil
+	declared []int            // for each of Indexes, its position among the declared indexes, notDeclared or notAnIndex
+	stored   []*storage.Index // for each declared index, its element of Indexes, or nil
 }
 
 const (
@@ -106,27 +30,38 @@ const (
 	notAnIndex  = -3 // the state of a migration; see migrate.go
 )
 
+// addIndex adds an index to s.
+func addIndex(s *storage.Schema, name, shape string, unique, building bool) error {
+	if s.Next >= storage.MaxSection {
+		return errorf(store.ErrOptions, "index %q: the table has had too many indexes", name)
+	}
+	s.Indexes = append(s.Indexes, storage.Index{Name: name, Type: shape, Unique: unique, Section: s.Next, Building: building})
+	s.Next++
+	return nil
+}
+
 // initialSchema returns the schema of t while nothing is stored.
 func (t *table) initialSchema() (*schema, error) {
-	stored := storedSchema{Version: formatVersion, Key: t.key.Shape(), Next: storage.FirstIndex}
+	stored := storage.Schema{Version: storage.FormatVersion, Key: t.key.Shape(), Next: storage.FirstIndex}
 	for _, x := range t.indexes {
-		if err := stored.add(x.name, x.codec.Shape(), x.unique, false); err != nil {
+		if err := addIndex(&stored, x.name, x.codec.Shape(), x.unique, false); err != nil {
 			return nil, err
 		}
 	}
-	return t.parseSchema(stored.encode()) // it lacks the types, so the first write stores it
+	return t.parseSchema(stored.Encode()) // it lacks the types, so the first write stores it
 }
 
 // parseSchema decodes a stored schema, and checks that t matches it. The result retains raw.
 func (t *table) parseSchema(raw []byte) (*schema, error) {
-	s := &schema{raw: raw, stored: make([]*storedIndex, len(t.indexes))}
-	err := json.Unmarshal(raw, &s.storedSchema)
-	switch {
-	case s.Version > formatVersion:
-		return nil, errorf(ErrSchema, "it has the format version %d, which needs a later version of Reside", s.Version)
-	case err != nil || s.Version != formatVersion || !s.valid():
-		return nil, errorf(ErrCorrupt, "its schema is malformed")
-	case s.Key != t.key.Shape():
+	stored, err := storage.ParseSchema(raw)
+	if err == storage.ErrBadSchema {
+		return nil, errorf(ErrCorrupt, "%w", err)
+	}
+	if err != nil {
+		return nil, errorf(ErrSchema, "%w", err)
+	}
+	s := &schema{Schema: *stored, raw: raw, stored: make([]*storage.Index, len(t.indexes))}
+	if s.Key != t.key.Shape() {
 		return nil, errorf(ErrSchema, "its keys are stored as (%s), but %s is (%s); copy the records to a new table "+
 			"with Migrate", s.Key, t.key.Type(), t.key.Shape())
 	}
@@ -135,12 +70,12 @@ func (t *table) parseSchema(raw []byte) (*schema, error) {
 	}
 
 	s.declared = slices.Repeat([]int{notDeclared}, len(s.Indexes))
-	if i := s.find(migrationName); i >= 0 {
+	if i := s.Find(storage.MigrationName); i >= 0 {
 		s.declared[i] = notAnIndex
 		s.isMigrating = s.Indexes[i].Building
 	}
 	for position, x := range t.indexes {
-		i := s.find(x.name)
+		i := s.Find(x.name)
 		if i < 0 {
 			continue
 		}
@@ -157,18 +92,18 @@ func (t *table) parseSchema(raw []byte) (*schema, error) {
 
 	// The result depends on Open's check of the types, which follows the first read of the schema.
 	s.onWrite = sync.OnceValue(func() []byte {
-		written := t.afterWrite(&s.storedSchema)
-		if reflect.DeepEqual(written, &s.storedSchema) {
+		written := t.afterWrite(&s.Schema)
+		if reflect.DeepEqual(written, &s.Schema) {
 			return nil
 		}
-		return written.encode()
+		return written.Encode()
 	})
 	return s, nil
 }
 
 // afterWrite returns a copy of s that records a write by this process.
-func (t *table) afterWrite(s *storedSchema) *storedSchema {
-	written := s.clone()
+func (t *table) afterWrite(s *storage.Schema) *storage.Schema {
+	written := s.Clone()
 	written.Types = t.describe(s.Types)
 	written.Copy.Outdated = s.Copy.Started
 	return written
@@ -209,7 +144,7 @@ func (t *table) readSchema(tx *storage.Tx) (s *schema, marked bool, err error) {
 }
 
 // built returns the stored form of the declared index at the given position, or nil if that has not been built.
-func (s *schema) built(position int) *storedIndex {
+func (s *schema) built(position int) *storage.Index {
 	if x := s.stored[position]; x != nil && !x.Building {
 		return x
 	}

@@ -3,7 +3,7 @@ package table
 import (
 	"context"
 
-	"github.com/residedb/reside/types/table/internal/storage"
+	"github.com/residedb/reside/internal/table/storage"
 )
 
 // This file skips a long offset by rank.

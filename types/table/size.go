@@ -3,8 +3,8 @@ package table
 import (
 	"github.com/residedb/reside/internal/bridge/evictable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types/table/internal/storage"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types/table/internal/storage"
 )
 
 // A Snapshot holds one or several tables as they were at one moment. Read it with [Table.At]. It is safe for concurrent

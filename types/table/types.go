@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/msgpack"
-	"github.com/residedb/reside/types/table/internal/layout"
-	"github.com/residedb/reside/types/table/internal/storage"
+	"github.com/residedb/reside/internal/table/layout"
+	"github.com/residedb/reside/internal/table/storage"
 )
 
 // This file compares the types of a table with those that have written its records.
@@ -217,9 +217,9 @@ func (h handle) storeTypes(ctx context.Context, state *inspection) {
 	_ = c.run(ctx, storage.Writes|storage.Optional, func() error {
 		isEmpty := len(state.sample) == 0 && c.tx.Count(c.tx.Bounds(storage.Keys, "", "")) == 0
 		if described, changed := describe(c.schema, isEmpty); changed && c.schema.exists {
-			updated := c.schema.clone()
+			updated := c.schema.Clone()
 			updated.Types = described
-			c.tx.SetSchema(updated.encode())
+			c.tx.SetSchema(updated.Encode())
 		}
 		return nil
 	})

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 
-	"github.com/residedb/reside/types/table/internal/storage"
+	"github.com/residedb/reside/internal/table/storage"
 )
 
 // uniqueness is the state of a call's checks of unique indexes.
@@ -76,7 +76,7 @@ func (c *call) checkUnique(key []byte, old, entries storage.Entries) error {
 }
 
 // checkEntry returns an error if a record with another key has the given entry of x.
-func (c *call) checkEntry(x *storedIndex, key, entry []byte) error {
+func (c *call) checkEntry(x *storage.Index, key, entry []byte) error {
 	other := c.findOther(key, entry)
 	if c.claimed != nil && other == nil {
 		other = c.claimed[string(entry)]

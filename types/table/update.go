@@ -6,8 +6,8 @@ import (
 	"errors"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types/table/internal/storage"
 )
 
 var errNotFound = errorf(store.ErrNoSuchKey, "no record has this key")

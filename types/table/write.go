@@ -9,9 +9,9 @@ import (
 
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
-	"github.com/residedb/reside/types/table/internal/storage"
 )
 
 // write runs step, which may add data. It creates the table if necessary. If step needs the unique indexes to catch

@@ -12,7 +12,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/residedb/reside/internal/cli/console"
@@ -89,7 +88,7 @@ func (from Source) save(ctx context.Context, c *console.Console, point store.Poi
 	defer func() { _ = s.Close() }()
 	result := backupResult{File: outFile}
 	err = file.Save(outFile, c, func(w io.Writer) (err error) {
-		result.Position, err = Write(ctx, c, s, w)
+		result.Position, err = file.WriteBackup(ctx, c, s, w)
 		return err
 	})
 	if err != nil || outFile == "-" {
@@ -161,36 +160,4 @@ func (from Source) sameHistory(c *console.Console, v *datadir.View) bool {
 	base, baseErr := snapshot.NewReader(in, snapshot.Options{})
 	newest, err := snapshot.NewReader(v.Reader(names[len(names)-1]), snapshot.Options{})
 	return baseErr != nil || err != nil || base.About().History == newest.About().History
-}
-
-// Write writes a backup of s to w, like Store.Backup, and shows a progress bar on a terminal.
-func Write(ctx context.Context, c *console.Console, s *store.Store, w io.Writer) (position int64, err error) {
-	if !console.IsTerminal(c.Err) {
-		return s.Backup(ctx, w)
-	}
-	written, also := io.Pipe()
-	var counting sync.WaitGroup
-	counting.Go(func() {
-		countKeys(c, written)
-		_, _ = io.Copy(io.Discard, written)
-	})
-	defer counting.Wait()
-	defer func() { _ = also.Close() }()
-	return s.Backup(ctx, io.MultiWriter(w, also))
-}
-
-// countKeys shows the progress of a backup by reading the backup's bytes while they are being written. Progress is
-// measured in keys, because the backup's header gives the number of keys, whereas its size in bytes is not known in
-// advance.
-func countKeys(c *console.Console, written io.Reader) {
-	r, err := snapshot.NewReader(written, snapshot.Options{})
-	if err != nil {
-		return
-	}
-	m := c.Meter("writing", r.About().Keys)
-	defer m.End()
-	for err == nil {
-		_, err = r.Next()
-		m.Set(r.Counts().Keys)
-	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
-	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
 )
 
@@ -29,6 +28,7 @@ func Log(ctx context.Context, con *console.Console, dir string, after int64) err
 	}
 	sortByHistory(segments)
 	defer v.Metered("reading")()
+	d := describer{view: v, inLog: tableSet{}}
 	var corruption error
 	for i, segment := range segments {
 		last := segment.Last
@@ -39,7 +39,7 @@ func Log(ctx context.Context, con *console.Console, dir string, after int64) err
 			if e.Position <= after || e.Position > last {
 				return nil
 			}
-			effects, err := persist.Describe(e.Effects)
+			effects, err := d.describe(ctx, e.Effects)
 			return errors.Join(err, con.Print(record{segment.Name, e.Offset, e.Position, time.UnixMilli(e.Clock).UTC(), effects}))
 		})
 		if err != nil {

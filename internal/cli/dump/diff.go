@@ -41,7 +41,10 @@ func (o *Options) Diff(ctx context.Context, one, other string) error {
 				return err // it has just expired
 			}
 			answer = console.ErrDifferent
-			return o.Print(d)
+			if err := o.Print(d); err != nil || d.Why == "" {
+				return err
+			}
+			return o.diffRecords(ctx, db, s, against, key)
 		})
 	}
 	if err = side(console.First, first, second); err == nil {

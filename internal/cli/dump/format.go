@@ -7,7 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/residedb/reside/internal/cli/backup"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/file"
 	"github.com/residedb/reside/store"
@@ -50,7 +49,7 @@ func (o *Options) linesIn(f frame) format {
 }
 
 func (o *Options) backup(ctx context.Context, s *store.Store, w io.Writer) error {
-	_, err := backup.Write(ctx, o.Console, s, w)
+	_, err := file.WriteBackup(ctx, o.Console, s, w)
 	return err
 }
 

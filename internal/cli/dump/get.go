@@ -11,7 +11,7 @@ import (
 )
 
 // Get prints the value of key in database db of inFile. It prints a string unchanged and other types as JSON. If
-// structs is true, it prints MessagePack maps and arrays as JSON too.
+// structs is true, it prints MessagePack maps and arrays as JSON too, and the records of a table.
 func (o *Options) Get(ctx context.Context, inFile string, db int, key string, structs bool) error {
 	s, err := o.Load(ctx, inFile)
 	if err != nil {
@@ -22,7 +22,18 @@ func (o *Options) Get(ctx context.Context, inFile string, db int, key string, st
 	if db >= file.NumDatabases(s) {
 		return missing
 	}
-	l, ok, err := readRecord(ctx, db, s.Select(db), key)
+	l, ok, err := readHeader(ctx, db, s.Select(db), key)
+	if ok && structs {
+		l.Value, err = decodeTable(ctx, db, s.Select(db), key, l.Type)
+	}
+	if err != nil {
+		return err
+	}
+	if l.Value != nil {
+		return o.PrintRaw(l)
+	}
+
+	l, ok, err = readRecord(ctx, db, s.Select(db), key)
 	if !ok {
 		return cmp.Or(err, missing)
 	}

@@ -10,18 +10,18 @@ import (
 	"sort"
 )
 
-// parser reads JSON records, which may be separated by any white space or be the elements of an array.
+// A Parser reads JSON records, which may be separated by any white space or be the elements of an array.
 //
 // It finds the boundaries of the records itself. The errors of a json.Decoder, their offsets and the input that the
 // decoder has consumed by then differ between versions of Go.
-type parser struct {
+type Parser struct {
 	in     *bufio.Reader
 	line   int // the number of the line that contains the next byte
 	state  parserState
 	object []byte // the buffer of readObject
 }
 
-// A parserState tells where a parser is in relation to an array of records.
+// A parserState tells where a Parser is in relation to an array of records.
 type parserState int
 
 const (
@@ -31,39 +31,58 @@ const (
 	afterComma
 )
 
-func newParser(text io.Reader) *parser {
-	return &parser{in: bufio.NewReaderSize(text, 64<<10), line: 1}
+// NewParser returns a parser that reads text.
+func NewParser(text io.Reader) *Parser {
+	return &Parser{in: bufio.NewReaderSize(text, 64<<10), line: 1}
 }
 
 // next returns the next record and the number of the line on which it begins. It returns io.EOF after the last
 // record.
-func (p *parser) next() (l record, at int, err error) {
-	first, err := p.skipToValue()
-	if err != nil {
-		return l, 0, err
+func (p *Parser) next() (l record, at int, err error) {
+	object, at, err := p.NextObject()
+	if err != nil && !errors.As(err, new(notObjectError)) {
+		return l, 0, err // it has the number of its line
 	}
-	at = p.line
-	if first != '{' {
-		var value json.RawMessage
-		if err := json.NewDecoder(p.in).Decode(&value); err != nil {
-			return l, 0, withLineNumber(at, err)
-		}
-		return l, at, fmt.Errorf("expected a JSON object, got %s", kindOf(value))
+	if err == nil {
+		err = checkUnambiguous(object)
 	}
-
-	object, readErr := p.readObject()
-	if readErr != nil || !json.Valid(object) {
-		return l, 0, p.explain(object, at, readErr)
-	}
-	if err = checkUnambiguous(object); err == nil {
+	if err == nil {
 		err = unmarshal(object, &l)
 	}
 	return l, at, err
 }
 
+// A notObjectError names the type of a value that should be an object.
+type notObjectError string
+
+func (e notObjectError) Error() string { return "expected a JSON object, got " + string(e) }
+
+// NextObject returns the next JSON object, which is valid until the next call. It also returns the number of the line
+// on which that begins, or 0 after an error between objects. It returns io.EOF after the last object.
+func (p *Parser) NextObject() (object []byte, at int, err error) {
+	first, err := p.skipToValue()
+	if err != nil {
+		return nil, 0, err
+	}
+	at = p.line
+	if first != '{' {
+		var value json.RawMessage
+		if err := json.NewDecoder(p.in).Decode(&value); err != nil {
+			return nil, at, withLineNumber(at, err)
+		}
+		return nil, at, notObjectError(kindOf(value))
+	}
+
+	object, readErr := p.readObject()
+	if readErr != nil || !json.Valid(object) {
+		return nil, at, p.explain(object, at, readErr)
+	}
+	return object, at, nil
+}
+
 // skipToValue skips white space and the punctuation of arrays of records. It returns the first byte of the next value,
 // and leaves it unread.
-func (p *parser) skipToValue() (byte, error) {
+func (p *Parser) skipToValue() (byte, error) {
 	for {
 		c, err := p.in.ReadByte()
 		switch {
@@ -94,7 +113,7 @@ func (p *parser) skipToValue() (byte, error) {
 // readObject reads up to the brace that closes the next object, without validating it. It stops early at a line break
 // in a string, which is never valid. After an error it returns the bytes read so far. The result is valid until the
 // next call.
-func (p *parser) readObject() ([]byte, error) {
+func (p *Parser) readObject() ([]byte, error) {
 	p.object = p.object[:0]
 	depth := 0
 	var inString, escaped bool
@@ -129,7 +148,7 @@ func (p *parser) readObject() ([]byte, error) {
 
 // explain returns the first problem of an invalid or incomplete object that begins on the given line. The parameter
 // readErr is the error of readObject.
-func (p *parser) explain(object []byte, line int, readErr error) error {
+func (p *Parser) explain(object []byte, line int, readErr error) error {
 	// The first invalid byte ends the shortest prefix that cannot be completed.
 	invalid := sort.Search(len(object), func(i int) bool { return checkPrefix(object[:i+1]) != nil })
 	switch {

@@ -12,7 +12,7 @@ import (
 
 // parseAll returns the lines on which the records of in begin, and the error that ends them.
 func parseAll(in io.Reader) (lines []int, err error) {
-	p := newParser(in)
+	p := NewParser(in)
 	for {
 		_, at, err := p.next()
 		if err != nil {

@@ -24,7 +24,7 @@ type skipCounts struct {
 
 // readLines imports the JSON records in text into s, and reports any skipped data.
 func (o *Options) readLines(ctx context.Context, s *store.Store, text io.Reader) error {
-	in := newParser(text)
+	in := NewParser(text)
 	var left skipCounts
 	for {
 		l, at, err := in.next()

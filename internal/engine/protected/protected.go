@@ -41,6 +41,7 @@ const (
 	Paused    = "paused"
 	Dead      = "dead"
 	Token     = "token"
+	Records   = "records"
 )
 
 // A Key declares one of the keys of a family.
@@ -71,7 +72,7 @@ var keys = [...]Key{
 	{Lock, Token, effect.String},
 
 	// A table's script receives its keys in this order.
-	{Table, "records", effect.Hash},
+	{Table, Records, effect.Hash},
 	{Table, "order", effect.ZSet},
 }
 
@@ -122,6 +123,17 @@ func Tag(name string) string {
 		return "%" // Redis ignores an empty hash tag
 	}
 	return tagEscaper.Replace(name)
+}
+
+var tagUnescaper = strings.NewReplacer("%25", "%", "%7D", "}")
+
+// ParseTag is the inverse of Tag. ok is false if no name has the given tag.
+func ParseTag(tag string) (name string, ok bool) {
+	if tag == "%" {
+		return "", true
+	}
+	name = tagUnescaper.Replace(tag)
+	return name, Tag(name) == tag
 }
 
 // Names returns the names of the keys of f that have the given prefix and tag, in the order of the table.

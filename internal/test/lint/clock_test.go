@@ -34,9 +34,9 @@ func clockExceptions() map[string]string {
 		"store/debug/jobs.go":                     "the time limit of a request",
 		"store/debug/queue_monitor.go":            "the times of the samples of a backlog",
 		"store/debug/queue_scan.go":               "the pause between scans, which limits real work",
-		"types/table/internal/storage/draft.go":   "the age of a reading of a server's clock",
+		"internal/table/storage/draft.go":         "the age of a reading of a server's clock",
 		"types/table/maintain.go":                 "the pause between background runs, which limits real work",
-		"types/table/internal/storage/backoff.go": "the pauses between conflicting writers",
+		"internal/table/storage/backoff.go":       "the pauses between conflicting writers",
 		"internal/engine/evict.go":                "random start of the eviction search; evictions are logged",
 		"internal/engine/evict_access.go":         "the LFU counter is probabilistic by design and is not replicated",
 

@@ -12,8 +12,9 @@ import (
 
 // A Reply is a decoded RESP2 reply.
 type Reply struct {
-	Text  string  // content of a string or an integer
-	Items []Reply // elements of an array
+	Kind  wire.Kind // unless it is an error
+	Text  string    // content of a string or an integer
+	Items []Reply   // elements of an array
 	Null  bool
 	Err   error // a ServerError
 }
@@ -88,5 +89,5 @@ func convertReply(r wire.Reply[Reply]) (Reply, error) {
 	if r.Kind == wire.KindError {
 		return Reply{Err: ServerError(r.Text)}, nil
 	}
-	return Reply{Text: r.Text, Items: r.Items, Null: r.Null}, nil
+	return Reply{Kind: r.Kind, Text: r.Text, Items: r.Items, Null: r.Null}, nil
 }

@@ -26,7 +26,7 @@ func (a *app) command(synopsis, usage string, do func(ctx context.Context, args 
 		Action: func(ctx context.Context, c *cli.Command) error {
 			tooMany := c.NArg() > maxArgs && !strings.Contains(params, "...")
 			if c.NArg() < minArgs || tooMany {
-				return errors.New("usage: reside " + synopsis)
+				return errors.New(strings.TrimSpace("usage: " + c.FullName() + " " + params))
 			}
 			for i, param := range strings.Fields(params)[:minArgs] {
 				if c.Args().Get(i) == "" && param != "KEY" { // probably an unset shell variable
@@ -41,6 +41,10 @@ func (a *app) command(synopsis, usage string, do func(ctx context.Context, args 
 
 func textFlag(to *string, name, usage string) cli.Flag {
 	return &cli.StringFlag{Name: name, Usage: usage, Value: *to, Destination: to}
+}
+
+func boolFlag(to *bool, name, usage string) cli.Flag {
+	return &cli.BoolFlag{Name: name, Usage: usage, Destination: to}
 }
 
 // decimal makes integer flags base 10, so that 010 is not parsed as octal.

@@ -19,7 +19,7 @@ func (a *app) dataCommand(o *dump.Options, synopsis, usage string, do func(conte
 		}
 		return do(ctx, args)
 	}, append(flags,
-		&cli.BoolFlag{Name: "skip", Usage: "skip unsupported data, such as arrays and module values", Destination: &o.Skip},
+		boolFlag(&o.Skip, "skip", "skip unsupported data, such as arrays and module values"),
 		intFlag(&o.Databases, "databases", "the `number` of databases to read a file into; 0 means as many as it needs"))...)
 }
 

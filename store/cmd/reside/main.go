@@ -98,7 +98,7 @@ func (a *app) root() *cli.Command {
 		Description: "Exit codes: 0 success; 1 data differs, is missing or is corrupt; 2 invalid usage or configuration; 3 other failure.",
 		Flags:       []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "show each result as a line of JSON", Destination: &a.JSON}},
 		Commands: []*cli.Command{
-			a.serve(), a.get(), a.keys(), a.inspect(), a.backup(), a.verify(), a.restore(), a.past(), a.log(),
+			a.serve(), a.get(), a.keys(), a.table(), a.inspect(), a.backup(), a.verify(), a.restore(), a.past(), a.log(),
 			a.convert(), a.merge(), a.summary(), a.diff(), a.check(), a.fix(), a.compare(),
 			a.command("version", "show the version", func(context.Context, []string) error { return a.Print(buildVersion()) }),
 		},

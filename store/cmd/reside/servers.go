@@ -92,12 +92,19 @@ func (a *app) compare() *cli.Command {
 	},
 		matchFlag(&o.Match),
 		durationFlag(&o.Tolerance, "tolerance", "the allowed difference between expiration times"),
-		durationFlag(&o.Recheck, "recheck", "how long to wait before keys that differ are read again"),
-		durationFlag(&o.Timeout, "timeout", "how long to wait for a reply"),
-		textFlag(&files.CA, "cacert", "a `file` with the certificates to trust, instead of the system's"),
-		textFlag(&files.Cert, "cert", "a `file` with the client's certificate"),
-		textFlag(&files.Key, "key", "a `file` with the client's private key"))
+		durationFlag(&o.Recheck, "recheck", "how long to wait before keys that differ are read again"))
+	cmd.Flags = append(cmd.Flags, serverFlags(&o.Timeout, &files)...)
 	cmd.Description = `A server is host:port, unix:path or redis[s]://[user:password@]host[:port][/db].
 RESIDE_AUTH_FIRST and RESIDE_AUTH_SECOND keep passwords off the command line.`
 	return cmd
+}
+
+// serverFlags returns the flags that configure the connection to a server.
+func serverFlags(timeout *time.Duration, files *serve.TLSFiles) []cli.Flag {
+	return []cli.Flag{
+		durationFlag(timeout, "timeout", "how long to wait for a reply"),
+		textFlag(&files.CA, "cacert", "a `file` with the certificates to trust, instead of the system's"),
+		textFlag(&files.Cert, "cert", "a `file` with the client's certificate"),
+		textFlag(&files.Key, "key", "a `file` with the client's private key"),
+	}
 }

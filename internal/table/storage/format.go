@@ -6,7 +6,7 @@ import (
 	"math"
 	"unicode/utf8"
 
-	"github.com/residedb/reside/types/table/internal/tuple"
+	"github.com/residedb/reside/internal/table/tuple"
 )
 
 // This file implements the stored format, which the package comment of package table specifies.
@@ -32,8 +32,14 @@ var (
 	// marker is in the sorted set while that has the members of all records.
 	marker = []byte("\x00")
 
-	schemaField  = []byte("\x00schema")
-	counterField = []byte("\x00id")
+	schemaField  = []byte(SchemaField)
+	counterField = []byte(CounterField)
+)
+
+// The names of the fields that hold the schema and the counter of IDs.
+const (
+	SchemaField  = "\x00schema"
+	CounterField = "\x00id"
 )
 
 // ProgressField returns the name of the field that holds the last key that the build of an index has reached.
@@ -113,6 +119,12 @@ func (r *Record) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(r.Value)))
 	dst = append(dst, r.Value...)
 	return append(dst, r.Entries...)
+}
+
+// ParseRecord returns the record that is encoded in raw, and aliases it. ok is false if raw is malformed.
+func ParseRecord(raw []byte) (r Record, ok bool) {
+	ok = r.parse(raw)
+	return r, ok
 }
 
 // parse sets r to the record that is encoded in raw, and reports whether raw is valid.

@@ -160,6 +160,9 @@ func (b *batch) setRecord(key []byte, r *Record) {
 	b.SetField(name, b.keep(r.append(b.buf)))
 }
 
+// MembersOf returns all members that refer to r.
+func (b *batch) MembersOf(key []byte, r *Record) [][]byte { return b.appendMembers(nil, key, r) }
+
 // appendMembers appends all members that refer to r.
 func (b *batch) appendMembers(list [][]byte, key []byte, r *Record) [][]byte {
 	list = append(list, b.keep(AppendMember(Keys.Append(b.buf), nil, key)))

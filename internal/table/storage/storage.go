@@ -270,6 +270,20 @@ func (tx *Tx) Field(name []byte) []byte { return tx.source.field(name) }
 // NumFields returns the number of fields of the hash.
 func (tx *Tx) NumFields() int64 { return tx.source.numFields() }
 
+// NumRecords returns the number of fields of the hash that hold records. s is the table's schema.
+func (tx *Tx) NumRecords(s *Schema) int64 {
+	n := tx.NumFields() - 1 // the schema
+	if tx.StoredCounter() != 0 {
+		n--
+	}
+	for _, x := range s.Indexes {
+		if tx.Field(ProgressField(x.Section)) != nil {
+			n--
+		}
+	}
+	return n
+}
+
 // StoredCounter returns the counter of IDs, or 0 if the hash does not have it.
 func (tx *Tx) StoredCounter() int64 {
 	n, _ := strconv.ParseInt(string(tx.Field(counterField)), 10, 64)

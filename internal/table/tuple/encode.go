@@ -49,9 +49,7 @@ func (c *Codec) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
 		case kindBool:
 			dst = append(dst, *(*byte)(at))
 		case kindTime:
-			t := (*time.Time)(at)
-			dst = AppendInt(dst, t.Unix())
-			dst = binary.BigEndian.AppendUint32(dst, uint32(t.Nanosecond()))
+			dst = appendTime(dst, (*time.Time)(at))
 		case kindArray:
 			dst = append(dst, unsafe.Slice((*byte)(at), f.size)...)
 		}
@@ -86,6 +84,10 @@ func appendUint(dst []byte, n uint64) []byte {
 	length := byteLen(n)
 	dst = append(dst, byte(zeroTag+length))
 	return appendLowBytes(dst, n, length)
+}
+
+func appendTime(dst []byte, t *time.Time) []byte {
+	return binary.BigEndian.AppendUint32(AppendInt(dst, t.Unix()), uint32(t.Nanosecond()))
 }
 
 func byteLen(n uint64) int { return (bits.Len64(n) + 7) / 8 }

@@ -39,15 +39,15 @@ type field struct {
 func (f field) name() string {
 	switch f.kind {
 	case kindString, kindBytes:
-		return "string"
+		return String
 	case kindInt, kindUint:
-		return "int"
+		return Int
 	case kindFloat:
-		return "float"
+		return Float
 	case kindBool:
-		return "bool"
+		return Bool
 	case kindTime:
-		return "time"
+		return Time
 	}
 	return "[" + strconv.Itoa(int(f.size)) + "]byte"
 }

@@ -108,9 +108,9 @@ func jsonType(f reflect.StructField) reflect.Type {
 	return f.Type
 }
 
-// cutJSON splits b after its first value, and omits the white space and the separators before that. value is nil at the
+// CutJSON splits b after its first value, and omits the white space and the separators before that. value is nil at the
 // end of an object or array. b must be valid JSON; otherwise the results are arbitrary parts of it.
-func cutJSON(b []byte) (value, rest []byte) {
+func CutJSON(b []byte) (value, rest []byte) {
 	b = bytes.TrimLeft(b, " \t\r\n,:")
 	depth := 0
 	for i := 0; i < len(b); i++ {

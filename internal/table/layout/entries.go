@@ -48,9 +48,9 @@ func (l *Layout) open(n *node, value []byte) (c cursor, ok bool) {
 func (c *cursor) next() (e entry, ok bool) {
 	if c.isJSON {
 		if c.isMap {
-			e.key, c.rest = cutJSON(c.rest)
+			e.key, c.rest = CutJSON(c.rest)
 		}
-		e.value, c.rest = cutJSON(c.rest)
+		e.value, c.rest = CutJSON(c.rest)
 		if e.key != nil {
 			e.name = unquoteJSON(e.key)
 		}

@@ -1,0 +1,101 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+)
+
+// A TableName identifies a table of package types/table. The engine only lists the open tables, for the debug page.
+type TableName struct {
+	DB           int
+	Prefix, Name string
+}
+
+// Compare orders names by database, prefix and name.
+func (a TableName) Compare(b TableName) int {
+	return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(a.Prefix, b.Prefix), cmp.Compare(a.Name, b.Name))
+}
+
+// ErrDuplicate is table.ErrDuplicate. It is declared here, so that the debug page need not import that package.
+var ErrDuplicate = errors.New("table: duplicate key or value of a unique index")
+
+// A Table is a table that is open in this process, with its Go types.
+type Table interface {
+	// Replace replaces the encoded record old, which has the given encoded key, by value, and keeps its TTL. If old is
+	// nil, there must be no such record. If value is nil, Replace removes the record. It fails with runner.ErrChanged
+	// if the stored record differs from old. It runs user code.
+	Replace(ctx context.Context, key, old, value []byte) error
+}
+
+// The limits on the registered tables, and on the references to each.
+const (
+	maxTables    = 1000
+	maxTableRefs = 8
+)
+
+type tables struct {
+	mu       sync.Mutex
+	refs     map[TableName][]func() Table // oldest first
+	retained map[TableName]Table          // nil until RetainTables is called
+}
+
+// AddTable registers an open table, unless maxTables others are registered. The function ref returns the table, or nil
+// if it has been garbage collected.
+func (e *Engine) AddTable(name TableName, ref func() Table) {
+	t := &e.tables
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.refs == nil {
+		t.refs = map[TableName][]func() Table{}
+	}
+	refs, isKnown := t.refs[name]
+	if !isKnown && len(t.refs) == maxTables {
+		return
+	}
+	refs = slices.DeleteFunc(refs, func(ref func() Table) bool { return ref() == nil })
+	if len(refs) < maxTableRefs {
+		t.refs[name] = append(refs, ref)
+	}
+	if t.retained != nil {
+		t.retained[name] = t.find(name)
+	}
+}
+
+// RetainTables keeps one of each open table alive from now on, even if the program does not.
+func (e *Engine) RetainTables() {
+	t := &e.tables
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	retained := map[TableName]Table{}
+	for name := range t.refs {
+		retained[name] = t.find(name)
+	}
+	t.retained = retained
+}
+
+// Tables returns the names of the tables that have been opened, in no order.
+func (e *Engine) Tables() []TableName {
+	e.tables.mu.Lock()
+	defer e.tables.mu.Unlock()
+	return slices.Collect(maps.Keys(e.tables.refs))
+}
+
+// Table returns the open table with the given name that was opened first, or nil.
+func (e *Engine) Table(name TableName) Table {
+	e.tables.mu.Lock()
+	defer e.tables.mu.Unlock()
+	return e.tables.find(name)
+}
+
+func (t *tables) find(name TableName) Table {
+	for _, ref := range t.refs[name] {
+		if table := ref(); table != nil {
+			return table
+		}
+	}
+	return nil
+}

@@ -1,0 +1,116 @@
+package msgpack
+
+import (
+	"math"
+	"math/bits"
+	"time"
+)
+
+// This file reads and writes values one item at a time, for conversions that have no Go type.
+
+// A Kind is the type of an item.
+type Kind uint8
+
+// The kinds of items.
+const (
+	Nil       = Kind(null)
+	Bool      = Kind(truth)
+	Int       = Kind(signed) // only a negative number has this kind
+	Uint      = Kind(unsigned)
+	Float32   = Kind(single)
+	Float64   = Kind(double)
+	String    = Kind(text)
+	Bytes     = Kind(octets)
+	Array     = Kind(list)
+	Map       = Kind(dict)
+	Extension = Kind(extension)
+)
+
+// String returns the name of the kind with its article, as in "an integer".
+func (k Kind) String() string { return kind(k).String() }
+
+// An Item is a scalar, or the header of an array or a map.
+type Item struct {
+	Kind Kind
+	Type int8   // of an extension
+	Bits uint64 // the bits of a number or a bool, or the length of an array or a map
+	Data []byte // of a string, bytes or an extension
+}
+
+// CutItem splits b after its first item, whose data aliases b. ok is false if that is malformed.
+func CutItem(b []byte) (it Item, rest []byte, ok bool) {
+	r := reader{buf: b}
+	h, err := r.next()
+	if err != nil {
+		return Item{}, nil, false
+	}
+	it = Item{Kind: Kind(h.kind), Type: h.id, Bits: h.bits}
+	switch it.Kind {
+	case String, Bytes, Extension:
+		it.Data = r.bytes(h)
+	case Int:
+		if int64(it.Bits) >= 0 {
+			it.Kind = Uint
+		}
+	}
+	return it, b[r.at:], true
+}
+
+// Time returns the time in it. ok is false unless it is a timestamp.
+func (it Item) Time() (t time.Time, ok bool) {
+	if it.Kind != Extension || it.Type != -1 {
+		return t, false
+	}
+	return timeOf(it.Data)
+}
+
+// AppendItem appends the shortest encoding of it.
+func AppendItem(dst []byte, it Item) []byte {
+	w := writer{buf: dst}
+	switch it.Kind {
+	case Nil:
+		w.null()
+	case Bool:
+		w.truth(it.Bits != 0)
+	case Int:
+		w.signed(int64(it.Bits))
+	case Uint:
+		w.unsigned(it.Bits)
+	case Float32:
+		w.word(codeFloat, it.Bits, 4)
+	case Float64:
+		w.word(codeFloat+1, it.Bits, 8)
+	case String:
+		w.text(string(it.Data))
+	case Bytes:
+		w.octets(append([]byte{}, it.Data...)) // nil would be written as null
+	case Array:
+		w.list(int(it.Bits))
+	case Map:
+		w.dict(int(it.Bits))
+	case Extension:
+		w.extension(it.Type, it.Data)
+	}
+	return w.buf
+}
+
+// AppendTime appends the timestamp t.
+func AppendTime(dst []byte, t time.Time) []byte {
+	w := writer{buf: dst}
+	w.time(t)
+	return w.buf
+}
+
+func (w *writer) extension(id int8, data []byte) {
+	n := len(data)
+	switch {
+	case n > 0 && n <= 16 && n&(n-1) == 0:
+		w.buf = append(w.buf, codeFixedExt+byte(bits.TrailingZeros(uint(n))))
+	case n <= math.MaxUint8:
+		w.word(codeExt8, uint64(n), 1)
+	default:
+		w.long(codeExt8+1, n)
+	}
+	w.buf = append(w.buf, byte(id))
+	w.buf = append(w.buf, data...)
+}

@@ -1,0 +1,166 @@
+package layout
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/residedb/reside/internal/msgpack"
+)
+
+// This file checks a record that was written without its Go type against the stored description of that type.
+
+// Check returns an error if record has a field that none of the described types has, or a value that none of them can
+// read. It accepts what d does not describe. record must be valid in the named codec.
+func (d *Description) Check(codec string, record []byte) error {
+	if codec == codecMsgpack || codec == codecJSON {
+		return checker{d, &Layout{codec: codec}}.check("", record, 0)
+	}
+	kind := d.Fields[""]
+	isText := kind == "" || strings.Contains(kind, kindString) || strings.Contains(kind, kindBytes)
+	if _, err := strconv.ParseFloat(string(record), 64); err != nil && !isText && slices.Equal(d.Codecs, []string{codecPlain}) {
+		return fmt.Errorf("the record has the type %s, which is stored as a number", kind)
+	}
+	return nil
+}
+
+type checker struct {
+	*Description
+	layout *Layout // only its codec is set
+}
+
+// errKind is returned for a value that does not have the kind that was tried.
+var errKind = errors.New("layout: internal signal: another kind")
+
+func (c checker) check(path string, value []byte, depth int) error {
+	kinds, isDescribed := c.Fields[path]
+	it := c.item(value)
+	if !isDescribed || depth > maxDepth || it.Kind == msgpack.Nil {
+		return nil
+	}
+	err := errKind
+	for kind := range strings.SplitSeq(kinds, "|") {
+		switch failure := c.checkKind(path, kind, it, value, depth); {
+		case failure == nil:
+			return nil
+		case failure != errKind:
+			err = failure
+		}
+	}
+	if err == errKind {
+		return fmt.Errorf("%s has the type %s, which cannot hold the given value (%s)", subject(path), kinds, it.Kind)
+	}
+	return err
+}
+
+// item returns the first item of value.
+func (c checker) item(value []byte) msgpack.Item {
+	if c.layout.codec == codecMsgpack {
+		it, _, _ := msgpack.CutItem(value)
+		return it
+	}
+	switch value[0] {
+	case 'n':
+		return msgpack.Item{Kind: msgpack.Nil}
+	case 't', 'f':
+		return msgpack.Item{Kind: msgpack.Bool}
+	case '"':
+		return msgpack.Item{Kind: msgpack.String, Data: unquoteJSON(value)}
+	case '[':
+		return msgpack.Item{Kind: msgpack.Array}
+	case '{':
+		return msgpack.Item{Kind: msgpack.Map}
+	}
+	if n, err := strconv.ParseUint(string(value), 10, 64); err == nil {
+		return msgpack.Item{Kind: msgpack.Uint, Bits: n}
+	}
+	if n, err := strconv.ParseInt(string(value), 10, 64); err == nil {
+		return msgpack.Item{Kind: msgpack.Int, Bits: uint64(n)}
+	}
+	return msgpack.Item{Kind: msgpack.Float64}
+}
+
+// checkKind checks value, whose first item is it, against one of the kinds at path.
+func (c checker) checkKind(path, kind string, it msgpack.Item, value []byte, depth int) error {
+	name := strings.TrimRight(kind, "0123456789")
+	size, _ := strconv.Atoi(kind[len(name):])
+	isText := it.Kind == msgpack.String || it.Kind == msgpack.Bytes
+	fits := true
+	switch name {
+	case kindStruct, kindMap:
+		return c.checkEntries(path, &node{key: new(node)}, name == kindStruct, value, depth)
+	case kindList, "array":
+		return c.checkEntries(path, &node{elem: new(node)}, false, value, depth)
+	case "bool":
+		fits = it.Kind == msgpack.Bool
+	case "int":
+		limit := uint64(math.MaxInt64) >> max(64-size, 0)
+		fits = (it.Kind == msgpack.Uint && it.Bits <= limit) || (it.Kind == msgpack.Int && ^it.Bits <= limit)
+	case "uint":
+		fits = it.Kind == msgpack.Uint && it.Bits <= uint64(math.MaxUint64)>>max(64-size, 0)
+	case "float":
+		fits = slices.Contains([]msgpack.Kind{msgpack.Int, msgpack.Uint, msgpack.Float32, msgpack.Float64}, it.Kind)
+	case kindString:
+		fits = isText
+	case kindBytes:
+		fits = isText || it.Kind == msgpack.Array // JSON has an array for [N]byte
+	case kindTime:
+		_, fits = it.Time()
+		if it.Kind == msgpack.String {
+			fits = new(time.Time).UnmarshalText(it.Data) == nil
+		}
+	}
+	if !fits {
+		return errKind
+	}
+	return nil
+}
+
+// checkEntries checks the entries of value, which must be a container like n.
+func (c checker) checkEntries(path string, n *node, isStruct bool, value []byte, depth int) error {
+	entries, ok := c.layout.open(n, value)
+	if !ok {
+		return errKind
+	}
+	for e, ok := entries.next(); ok; e, ok = entries.next() {
+		inner := path + elemStep
+		if isStruct {
+			inner = join(path, string(e.name))
+			if err := c.checkName(path, inner); err != nil {
+				return err
+			}
+		}
+		if err := c.check(inner, e.value, depth+1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkName returns an error if the struct at the path outer is known to lack the field with the given path.
+func (c checker) checkName(outer, path string) error {
+	if _, ok := c.Fields[path]; ok || len(c.Fields) >= maxPaths {
+		return nil
+	}
+	prefix := strings.TrimPrefix(outer+".", ".")
+	var names []string
+	for _, other := range slices.Sorted(maps.Keys(c.Fields)) {
+		name, isInside := strings.CutPrefix(other, prefix)
+		if !isInside || name == "" || strings.ContainsAny(name, ".[") {
+			continue
+		}
+		if alias, ok := c.Aliases[other]; ok && prefix+alias == path {
+			return nil
+		}
+		names = append(names, name)
+	}
+	if len(names) == 0 { // a type is not described within itself
+		return nil
+	}
+	return fmt.Errorf("the table has no field %.200s; %s has %.500s", path, subject(outer), strings.Join(names, ", "))
+}

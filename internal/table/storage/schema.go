@@ -1,0 +1,94 @@
+package storage
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/residedb/reside/internal/table/layout"
+)
+
+// FormatVersion is the version of the stored format.
+const FormatVersion = 1
+
+// MigrationName is the name of the index that holds the state of a migration into its table. It has no entries.
+const MigrationName = ""
+
+// A Schema is the definition of a table that all its processes share. It is stored as JSON.
+type Schema struct {
+	Version int       `json:"version"`
+	Key     string    `json:"key"`               // the shape of the keys
+	Indexes []Index   `json:"indexes,omitempty"` // in the order of their sections
+	Dropped []Section `json:"dropped,omitempty"` // the indexes whose entries are still being removed
+	Next    Section   `json:"next"`              // for the next index; sections are not reused
+
+	// Older versions of package table drop the following when they change the indexes.
+	Types *layout.Description `json:"types,omitempty"`
+	Copy  Copy                `json:"copy,omitzero"`
+}
+
+// A Copy says that a table is the source of a migration.
+type Copy struct {
+	Started  bool   `json:"started,omitempty"`
+	Finished bool   `json:"finished,omitempty"`
+	Outdated bool   `json:"outdated,omitempty"` // the source has changed since the start
+	Name     string `json:"name,omitempty"`     // of the new table
+}
+
+// An Index is the definition of an index.
+type Index struct {
+	Name     string  `json:"name"`
+	Type     string  `json:"type"` // the shape of the values
+	Unique   bool    `json:"unique,omitempty"`
+	Section  Section `json:"section"`
+	Building bool    `json:"building,omitempty"` // records that are older than the index may lack their entries
+}
+
+// ErrBadSchema is returned by ParseSchema for a schema that no version has written.
+var ErrBadSchema = errors.New("its schema is malformed")
+
+// ParseSchema decodes a stored schema. It fails with ErrBadSchema, or with another error for a later format.
+func ParseSchema(raw []byte) (*Schema, error) {
+	s := new(Schema)
+	err := json.Unmarshal(raw, s)
+	if s.Version > FormatVersion {
+		return nil, fmt.Errorf("it has the format version %d, which needs a later version of Reside", s.Version)
+	}
+	if err != nil || s.Version != FormatVersion || !s.valid() {
+		return nil, ErrBadSchema
+	}
+	return s, nil
+}
+
+// valid reports whether all sections of s are in their range, and those of the indexes ascend.
+func (s *Schema) valid() bool {
+	first := FirstIndex
+	for _, x := range s.Indexes {
+		if x.Section < first || x.Section >= MaxSection {
+			return false
+		}
+		first = x.Section + 1
+	}
+	outOfRange := func(section Section) bool { return section < FirstIndex || section >= s.Next }
+	return first <= s.Next && s.Next <= MaxSection && !slices.ContainsFunc(s.Dropped, outOfRange)
+}
+
+// Clone returns a copy of s that can be changed.
+func (s *Schema) Clone() *Schema {
+	c := *s
+	c.Indexes = slices.Clone(s.Indexes)
+	c.Dropped = slices.Clone(s.Dropped)
+	return &c
+}
+
+// Find returns the position in s.Indexes of the index with the given name, or -1.
+func (s *Schema) Find(name string) int {
+	return slices.IndexFunc(s.Indexes, func(x Index) bool { return x.Name == name })
+}
+
+// Encode returns the stored form of s.
+func (s *Schema) Encode() []byte {
+	raw, _ := json.Marshal(s) // all its types can be encoded
+	return raw
+}

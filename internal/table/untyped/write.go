@@ -1,0 +1,127 @@
+package untyped
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/table/storage"
+	"github.com/residedb/reside/internal/table/tagged"
+)
+
+// maxRecordLen is the size of the largest encoded record, as in package table.
+const maxRecordLen = engine.MaxString / 2
+
+// CheckSize returns an error if r is too large for a table.
+func CheckSize(r Record) error {
+	if len(r.Key) > storage.MaxKeyLen {
+		return fmt.Errorf("the key is longer than %d bytes", storage.MaxKeyLen)
+	}
+	if len(r.Value) > maxRecordLen {
+		return errors.New("the record is longer than 256 MiB")
+	}
+	return nil
+}
+
+// CheckType returns an error if the schema shows that the programs which use t cannot read an encoded record, or would
+// ignore a part of it.
+func (t *Table) CheckType(codec tagged.Codec, value []byte) error {
+	types := t.Schema.Types
+	if types == nil || len(types.Codecs) == 0 {
+		return nil
+	}
+	if !slices.ContainsFunc(types.Codecs, func(name string) bool { return tagged.CodecNamed(name) == codec }) {
+		return fmt.Errorf("the record has the codec %s, but the table has %s", codec, t.Codec)
+	}
+	return types.Check(string(codec), value)
+}
+
+// write runs a step that changes records. It creates a new table, and records the change in the source of a migration.
+func (t *Table) write(ctx context.Context, mode storage.Mode, step func(*storage.Tx) error) error {
+	return t.run(ctx, storage.Writes|mode, func(tx *storage.Tx) error {
+		s := t.Schema
+		if i := s.Find(storage.MigrationName); i >= 0 && s.Indexes[i].Building {
+			return errors.New("a migration into the table has not finished")
+		}
+		if stored, _ := tx.Header(); stored == nil {
+			tx.Mark()
+			tx.SetSchema(s.Encode())
+		}
+		if s.Copy.Started && !s.Copy.Outdated {
+			outdated := s.Clone()
+			outdated.Copy.Outdated = true
+			tx.SetSchema(outdated.Encode())
+		}
+		return step(tx)
+	})
+}
+
+// put queues the writes that replace old, which may be missing or expired, by r.
+func (t *Table) put(tx *storage.Tx, old, r Record) error {
+	if old.Err != nil { // its entries are unknown, and would stay in the indexes
+		return old.Err
+	}
+	stored := storage.Record{Deadline: r.Deadline, Value: r.Value}
+	for _, x := range t.Schema.Indexes {
+		if x.Name != storage.MigrationName {
+			stored.Entries = stored.Entries.AppendPending(x.Section)
+		}
+	}
+	if old.Exists() {
+		tx.Replace(r.Key, &old.Record, &stored)
+	} else {
+		tx.Insert(r.Key, &stored)
+	}
+	return nil
+}
+
+// Put atomically stores records, whose keys must differ, and raises the counter of generated keys to counter.
+func (t *Table) Put(ctx context.Context, records []Record, counter int64) error {
+	return t.write(ctx, storage.Grows, func(tx *storage.Tx) error {
+		if counter > 0 && tx.StoredCounter() < counter {
+			tx.SetCounter(counter)
+		}
+		for _, r := range records {
+			if err := t.put(tx, readRecord(tx, r.Key), r); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// Update atomically replaces the value of a record by the result of change, and keeps its TTL. change receives a record
+// that may not exist. It runs in a step, so it may run several times, and must not retain its argument.
+func (t *Table) Update(ctx context.Context, key []byte, change func(old Record) (value []byte, _ error)) error {
+	return t.write(ctx, storage.Grows, func(tx *storage.Tx) (err error) {
+		r := liveRecord(tx, key)
+		if r.Err != nil {
+			return r.Err
+		}
+		if r.Value, err = change(r); err != nil {
+			return err
+		}
+		return t.put(tx, readRecord(tx, key), r)
+	})
+}
+
+// ErrNoRecord is returned by Remove for a record that does not exist.
+var ErrNoRecord = errors.New("the record does not exist")
+
+// Remove removes the record with the given key, and returns it. It works in a full store.
+func (t *Table) Remove(ctx context.Context, key []byte) (removed Record, err error) {
+	err = t.write(ctx, 0, func(tx *storage.Tx) error {
+		removed = liveRecord(tx, key).clone()
+		if removed.Err != nil {
+			return removed.Err
+		}
+		if !removed.Exists() {
+			return ErrNoRecord
+		}
+		tx.Delete(key, &removed.Record)
+		return nil
+	})
+	return removed, err
+}

@@ -1,0 +1,100 @@
+package table
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"weak"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/table/storage"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+// This file lets the debug page change a record through the table's types and indexes.
+
+// register lists t among the open tables of its store, without keeping it alive.
+func (t *table) register(prefix string) {
+	ref := weak.Make(t)
+	t.client.AddTable(engine.TableName{DB: t.home.DB, Prefix: prefix, Name: t.name}, func() engine.Table {
+		if t := ref.Value(); t != nil {
+			return replacer{t}
+		}
+		return nil
+	})
+}
+
+// A replacer implements [engine.Table].
+type replacer struct{ table *table }
+
+var errRecordChanged = errorf(store.ErrChanged, "the record has changed")
+
+// Replace implements [engine.Table].
+func (r replacer) Replace(ctx context.Context, key, old, value []byte) error {
+	c := handle{r.table, r.table.home, nil}.begin()
+	defer c.end()
+	readUnchanged := func() (storage.Record, error) {
+		stored := c.tx.Record(key)
+		exists := c.tx.Live(&stored)
+		if exists != (old != nil) || (exists && !bytes.Equal(stored.Value, old)) {
+			return stored, errRecordChanged
+		}
+		return stored, nil
+	}
+
+	if value == nil {
+		return c.run(ctx, storage.Writes, func() error {
+			stored, err := readUnchanged()
+			if err == nil && stored.Exists() {
+				c.tx.Delete(key, &stored)
+				c.outdateCopy()
+			}
+			return err
+		})
+	}
+
+	value, err := c.normalize(key, old, value)
+	if err != nil {
+		return err
+	}
+	if err := c.extractAll(value, &c.values); err != nil {
+		return err
+	}
+	return c.write(ctx, func() error {
+		stored, err := readUnchanged()
+		if err != nil {
+			return err
+		}
+		changed := storage.Record{Value: value}
+		if old != nil {
+			changed.Deadline = stored.Deadline
+		}
+		return c.put(key, &stored, &changed, &c.values)
+	})
+}
+
+// normalize returns value as the table's codec encodes it. The fields that the record type lacks are kept if the record
+// old has them too. Otherwise they are an error, because they are probably misspelled.
+func (t *table) normalize(key, old, value []byte) ([]byte, error) {
+	if err := t.checkRecord(key, value); err != nil {
+		return nil, err
+	}
+	normal, err := t.recode(value)
+	if err != nil {
+		return nil, err
+	}
+
+	var allowed []string
+	if old != nil && t.checkRecord(key, old) == nil {
+		allowed = t.types.layout.Unknown(t.types.withOwnNames(old))
+	}
+	value = t.types.withOwnNames(value)
+	for _, path := range t.types.layout.Unknown(value) {
+		if !slices.Contains(allowed, path) {
+			return nil, errorf(types.ErrDecode, "the record type has no field %s", path)
+		}
+	}
+	// Unlike nil, an empty result is a record.
+	return append([]byte{}, t.types.layout.KeepUnknown(normal, normal, value)...), nil
+}
