@@ -1,13 +1,14 @@
 // Package debug serves a web page about a store: plots of its load, its memory by type and key prefix, slow
-// calls, persistence, replication, clients, caches, queues with their jobs, and a key browser.
+// calls, persistence, replication, clients, caches, tables with their records, queues with their jobs, and a key
+// browser.
 //
 //	h := debug.NewHandler(s, debug.Options{ShowKeys: true})
 //	defer h.Close()
 //	mux.Handle("/debug/reside/", h)
 //
 // Importing the package registers nothing and collects nothing. The page needs no JavaScript and no internet access.
-// It shows keys and values only if [Options] allow it, and is read-only unless [Options.ManageQueues] is set. Like
-// net/http/pprof, it belongs on an internal address.
+// It shows keys and values only if [Options] allow it, and is read-only unless [Options.ManageQueues] or
+// [Options.ManageTables] is set. Like net/http/pprof, it belongs on an internal address.
 package debug
 
 import (
@@ -23,6 +24,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 )
@@ -30,12 +32,13 @@ import (
 // Options configure a [Handler]. The zero value is read-only, shows neither keys nor values, and needs no password.
 type Options struct {
 	// ShowKeys enables the key browser, and shows key prefixes, the biggest keys, the keys of slow typed calls and the
-	// names that clients have given themselves. It also shows the prefixes of queues, the unique IDs of jobs, and the
-	// names of queues that this program does not use and of their schedules. The default is false.
+	// names that clients have given themselves. It also shows the keys of records, the prefixes of queues and tables, the
+	// unique IDs of jobs, the names of queues and tables that this program does not use, and those of such queues'
+	// schedules. The default is false.
 	ShowKeys bool
-	// ShowValues also shows values, including hash fields and set members, and the texts that can contain them: the
-	// arguments of slow commands, the headers of jobs, and error messages. It has no effect without ShowKeys. The
-	// default is false.
+	// ShowValues also shows values, including records, hash fields and set members, and the texts that can contain
+	// them: the arguments of slow commands, the headers of jobs, and error messages. It has no effect without ShowKeys.
+	// The default is false.
 	ShowValues bool
 	// Password enables HTTP basic authentication, with any user name. Browsers send the password in the clear unless
 	// the page is served over TLS. The default is no authentication.
@@ -48,6 +51,11 @@ type Options struct {
 	// The handler rejects forms from other origins, and logs each action if the store has a Logger. Without Password,
 	// the page stays read-only. The default is false.
 	ManageQueues bool
+	// ManageTables adds forms that correct, remove or add one record of a table that is open in this process. A change
+	// goes through the table's Go type and indexes, keeps the TTL, fails if the record has changed since the form was
+	// loaded, and is logged as a warning. It has no effect without Password, ShowKeys and ShowValues. The default is
+	// false.
+	ManageTables bool
 }
 
 const (
@@ -69,6 +77,7 @@ type Handler struct {
 	history   history
 	slow      slowCalls
 	queues    *queueMonitor
+	tables    tableFinder
 
 	token       string // a secret in every form, which other sites cannot read
 	outcomes    recentOutcomes
@@ -90,6 +99,14 @@ func NewHandler(s *store.Store, o Options) *Handler {
 		remote: bridge.Target(s).Remote != nil, defaultDB: bridge.Target(s).DB,
 		renders: make(chan struct{}, maxRenders), closed: make(chan struct{}), queues: newQueueMonitor(s),
 	}
+	h.tables = tableFinder{
+		searching: make(chan struct{}, 1), found: map[engine.TableName]bool{},
+		scan: keyScan{target: bridge.Target(s), family: protected.Table},
+	}
+	if h.managesTables() {
+		client, _ := bridge.Target(s).Client()
+		client.RetainTables()
+	}
 	ctx, stop := context.WithCancel(h.eng.Context())
 	h.stopQueues = stop
 	h.collector.Go(h.eng.Contained("debug page statistics", func() { h.queues.run(ctx) }))
@@ -109,7 +126,7 @@ func (h *Handler) Close() error {
 	return nil
 }
 
-// ServeHTTP implements [http.Handler]. It accepts GET and HEAD, and with [Options.ManageQueues] also POST.
+// ServeHTTP implements [http.Handler]. It accepts GET and HEAD, and also POST if [Options] allow changes.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header := w.Header()
 	header.Set("Content-Security-Policy", assets().policy)
@@ -123,7 +140,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	allowed := "GET, HEAD"
-	if h.managesQueues() {
+	if h.managesQueues() || h.managesTables() {
 		allowed += ", POST"
 		// Over plain HTTP, browsers omit Sec-Fetch-Site, so only the header Origin identifies the page's own forms.
 		// With the policy no-referrer, that header would be "null".

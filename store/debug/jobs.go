@@ -59,7 +59,9 @@ type jobsView struct {
 }
 
 // Form returns the fields of a form. The template calls it.
-func (v *jobsView) Form(action, jobID string) form { return form{v.token, action, jobID} }
+func (v *jobsView) Form(action, jobID string) form {
+	return form{Token: v.token, Action: action, Job: jobID}
+}
 
 type stateChoice struct {
 	Name, Title, Link string

@@ -25,6 +25,8 @@ var (
 	pageHTML string
 	//go:embed queues.html
 	queuesHTML string
+	//go:embed tables.html
+	tablesHTML string
 	//go:embed style.css
 	styleCSS string
 )
@@ -43,13 +45,13 @@ var assets = sync.OnceValue(func() compiledAssets {
 			"style": func() template.CSS { return template.CSS(styleCSS) },
 			"bytes": formatBytes, "count": formatCount, "duration": formatDuration, "clock": formatClock,
 			"ratio": formatRatio,
-		}).Parse(pageHTML + queuesHTML)),
+		}).Parse(pageHTML + queuesHTML + tablesHTML)),
 		policy: "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(digest[:]) + "'; " +
 			"img-src data:; form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
 	}
 })
 
-// page is the data of the template. One of the fields from Message to Jobs is set.
+// page is the data of the template. One of the fields from Message to Record is set.
 type page struct {
 	Name     string // of the selected tab
 	Tabs     []tab
@@ -68,21 +70,28 @@ type page struct {
 	Key      *keyView
 	Queues   *queuesView
 	Jobs     *jobsView
+	Tables   *tablesView
+	Records  *recordsView
+	Record   *recordView
 }
 
 type tab struct{ Name, Title string }
 
-var queuesTab = tab{"queues", "Queues"}
+var (
+	tablesTab = tab{"tables", "Tables"}
+	queuesTab = tab{"queues", "Queues"}
+)
 
 var tabs = []tab{
 	{"overview", "Overview"}, {"memory", "Memory"}, {"slow", "Slow calls"}, {"clients", "Clients"}, {"keys", "Keys"},
-	queuesTab,
+	tablesTab, queuesTab,
 }
 
 // A messageError is a page that consists of an explanation.
 type messageError struct {
 	status      int
 	Title, Text string
+	Cause       text // follows Text
 	Facts       []fact
 }
 
@@ -147,15 +156,17 @@ func (h *Handler) fill(ctx context.Context, page *page, query url.Values) (err e
 		page.Key, err = h.key(query)
 	case "queues", "queue":
 		err = h.fillQueues(ctx, page, query)
+	case "tables", "table", "record":
+		err = h.fillTables(ctx, page, query)
 	default:
 		err = message(http.StatusNotFound, "There is no such page", "Choose one of the tabs above.")
 	}
 	return err
 }
 
-// fillRemote is like fill for a remote store or a cluster node, which have only an overview and queues.
+// fillRemote is like fill for a remote store or a cluster node, which have only an overview, tables and queues.
 func (h *Handler) fillRemote(ctx context.Context, p *page, q url.Values, forQueues bool) error {
-	p.Tabs = []tab{tabs[0], queuesTab}
+	p.Tabs = []tab{tabs[0], tablesTab, queuesTab}
 	p.Problems = h.queueProblems()
 	var status sharding.Status
 	if h.node != nil {
@@ -165,6 +176,9 @@ func (h *Handler) fillRemote(ctx context.Context, p *page, q url.Values, forQueu
 	}
 	if forQueues {
 		return h.fillQueues(ctx, p, q)
+	}
+	if p.Name == "tables" || p.Name == "table" || p.Name == "record" {
+		return h.fillTables(ctx, p, q)
 	}
 	p.Name = "overview"
 	if h.node == nil {

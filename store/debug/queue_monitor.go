@@ -11,6 +11,7 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types/queue"
 )
@@ -29,7 +30,7 @@ type queueMonitor struct {
 	last  lockedReport
 
 	updating chan struct{} // a mutex whose waiters can give up; it guards the following
-	scan     queueScan
+	scan     keyScan
 	queues   map[engine.QueueName]*queueState // at most maxRows
 	overflow bool                             // a queue did not fit
 }
@@ -56,7 +57,7 @@ type depth struct {
 type queueReport struct {
 	queues   []queueState
 	overflow bool
-	scan     queueScan
+	scan     keyScan
 }
 
 type lockedReport struct {
@@ -66,7 +67,7 @@ type lockedReport struct {
 
 func newQueueMonitor(s *store.Store) *queueMonitor {
 	return &queueMonitor{
-		store: s, updating: make(chan struct{}, 1), scan: queueScan{target: bridge.Target(s)},
+		store: s, updating: make(chan struct{}, 1), scan: keyScan{target: bridge.Target(s), family: protected.Queue},
 		queues: map[engine.QueueName]*queueState{},
 	}
 }
@@ -134,7 +135,11 @@ func (m *queueMonitor) awaitUpdate(ctx context.Context) {
 
 // addFound begins to monitor the queue of a key. If the list is full, the queue replaces an empty one, unless the key
 // holds only schedules. Many such queues would otherwise take every free row before the scan reaches a queue with jobs.
-func (m *queueMonitor) addFound(key queueKey) {
+func (m *queueMonitor) addFound(db int, name []byte) {
+	key, ok := parseQueueKey(db, name)
+	if !ok {
+		return
+	}
 	if len(m.queues) == maxRows && m.queues[key.queue] == nil && key.suffix != stateSuffix {
 		for _, q := range m.queues {
 			if !q.read.IsZero() && q.stats == (queue.Stats{}) {
@@ -211,4 +216,26 @@ func (clipCodec) Decode(b []byte) (clipped, error)             { return clip(b, 
 func limitCalls(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	ctx = command.WithRetryLimit(ctx, func(d time.Duration) bool { return d > queueRetryLimit })
 	return context.WithTimeout(ctx, timeout)
+}
+
+// stateSuffix is the suffix of the key that holds the schedules of a queue.
+const stateSuffix = "state"
+
+// A queueKey is the parsed name of a queue's key.
+type queueKey struct {
+	queue  engine.QueueName
+	suffix string
+}
+
+// parseQueueKey parses the name of a key of database db, if it holds jobs or schedules, or marks a pause.
+func parseQueueKey(db int, key []byte) (name queueKey, ok bool) {
+	parsed, _ := protected.Queue.Parse(key)
+	switch parsed.Suffix {
+	case protected.Ready, protected.Scheduled, protected.Running, protected.Dead, protected.Paused, stateSuffix:
+	default:
+		return name, false
+	}
+	name = queueKey{engine.QueueName{DB: db, Prefix: string(parsed.Prefix)}, parsed.Suffix}
+	name.queue.Name, ok = protected.ParseTag(string(parsed.Tag))
+	return name, ok
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -394,8 +395,8 @@ func TestScanIsIncrementalAndRests(t *testing.T) {
 			set(t, s, k, "v")
 		}
 		addForeign(t, s.Select(15), "queue:{q}:ready", "")
-		scan, found := queueScan{target: bridge.Target(s)}, 0
-		step := func() { scan.step(t.Context(), 3000, func(queueKey) { found++ }) }
+		scan, found := keyScan{target: bridge.Target(s), family: protected.Queue}, 0
+		step := func() { scan.step(t.Context(), 3000, func(int, []byte) { found++ }) }
 		step()
 		require.InDelta(t, 3000, scan.examined, 200)
 		for range 20 {

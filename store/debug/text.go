@@ -43,6 +43,15 @@ type text struct {
 	Omitted int64 // bytes that follow but are not shown
 }
 
+// String returns the shown part of t as plain text.
+func (t text) String() string {
+	var b strings.Builder
+	for _, s := range t.Spans {
+		b.WriteString(s.Text)
+	}
+	return b.String()
+}
+
 // A span is either literal text, or escape sequences such as \x00, which the page highlights so that they cannot be
 // confused with the same characters in the data.
 type span struct {

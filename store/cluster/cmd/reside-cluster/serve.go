@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -30,7 +31,7 @@ type server struct {
 	*app
 	opts                                                              cluster.Options
 	peers, listen, maxMemory, policy, noEvict, passwordFile, pageAddr string
-	initialBackup                                                     string
+	initialBackup, pageShow                                           string
 	manageQueues                                                      bool
 
 	hangups <-chan os.Signal
@@ -81,6 +82,8 @@ func (a *app) serve() *cli.Command {
 		&cli.StringFlag{Name: "tls-ca-cert-file", Usage: "require certificates from the authority in `FILE`",
 			Destination: &a.caFile},
 		&cli.StringFlag{Name: "debug-page", Usage: "serve the debug page on `host:port`", Destination: &srv.pageAddr},
+		&cli.StringFlag{Name: "debug-page-show", Usage: "the `DATA` that the debug page shows: no, keys or values",
+			Value: "no", Destination: &srv.pageShow},
 		&cli.BoolFlag{Name: "debug-page-manage-queues", Usage: "let the debug page retry and cancel jobs and pause " +
 			"queues; requires a password", Destination: &srv.manageQueues},
 	)
@@ -121,6 +124,8 @@ func (s *server) configure() (err error) {
 		return errors.New("--debug-page beyond loopback requires a password")
 	case s.manageQueues && (s.pageAddr == "" || opts.Server.Password == ""):
 		return errors.New("--debug-page-manage-queues requires --debug-page and a password")
+	case !slices.Contains([]string{"", "no", "keys", "values"}, s.pageShow):
+		return errors.New("--debug-page-show must be no, keys or values")
 	case s.tls != nil && s.certFile == "":
 		return errors.New("serving TLS requires --tls-cert-file and --tls-key-file")
 	case min(opts.Size, opts.Shards, opts.Copies) < 1:
@@ -172,7 +177,10 @@ func (s *server) run(ctx context.Context, _ string) (err error) {
 
 	log := s.opts.Logger
 	if page != nil {
-		options := debug.Options{Password: s.opts.Server.Password, ManageQueues: s.manageQueues}
+		options := debug.Options{
+			Password: s.opts.Server.Password, ManageQueues: s.manageQueues,
+			ShowKeys: s.pageShow == "keys" || s.pageShow == "values", ShowValues: s.pageShow == "values",
+		}
 		stopPage := serve.DebugPage(page, node.Store(), options, log)
 		defer stopPage()
 		log.Info("serving the debug page", "url", "http://"+page.Addr().String()+"/")

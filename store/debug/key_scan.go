@@ -1,8 +1,8 @@
 package debug
 
 import (
+	"bytes"
 	"context"
-	"strings"
 	"time"
 
 	"github.com/residedb/reside/internal/command"
@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/internal/engine/protected"
 )
 
-// The limits on the search for the keys of queues.
+// The limits on the search for the keys of queues and tables.
 const (
 	scanBudget = 100_000          // keys per step
 	scanBatch  = 1000             // keys per SCAN
@@ -18,10 +18,12 @@ const (
 	scanRetry  = 10 * time.Second // the shortest pause after a failed scan
 )
 
-// A queueScan searches the keyspace for queues that this process does not use. A scan takes several steps in a large
-// store, and is followed by a pause in proportion to its work. It is not safe for concurrent use.
-type queueScan struct {
+// A keyScan searches the keyspace for the keys of a package, such as the queues that this process does not use. A scan
+// takes several steps in a large store, and is followed by a pause in proportion to its work. It is not safe for
+// concurrent use.
+type keyScan struct {
 	target *command.Target
+	family protected.Family
 
 	running  bool
 	db       int              // of an in-process store: the database being scanned
@@ -34,12 +36,12 @@ type queueScan struct {
 }
 
 // step examines up to budget keys, unless the scan is pausing, and calls found with each matching key.
-func (s *queueScan) step(ctx context.Context, budget int64, found func(queueKey)) {
+func (s *keyScan) step(ctx context.Context, budget int64, found func(db int, key []byte)) {
 	if !s.running {
 		if time.Now().Before(s.resume) {
 			return
 		}
-		*s = queueScan{target: s.target, running: true, ended: s.ended}
+		*s = keyScan{target: s.target, family: s.family, running: true, ended: s.ended}
 	}
 	batch := s.localBatch
 	done := false
@@ -64,7 +66,7 @@ func (s *queueScan) step(ctx context.Context, budget int64, found func(queueKey)
 }
 
 // status describes the progress of the scan, as the predicate of a sentence.
-func (s *queueScan) status() string {
+func (s *keyScan) status() string {
 	rest := time.Until(s.resume)
 	switch {
 	case s.running || s.ended.IsZero():
@@ -76,16 +78,24 @@ func (s *queueScan) status() string {
 		formatDuration(rest.Round(time.Second))
 }
 
-func (s *queueScan) localBatch(_ context.Context, found func(queueKey)) (done bool, err error) {
+func (s *keyScan) matches(key []byte) bool {
+	if len(key) > maxSearchedKey {
+		return false
+	}
+	_, ok := s.family.Parse(key)
+	return ok
+}
+
+func (s *keyScan) localBatch(_ context.Context, found func(db int, key []byte)) (done bool, err error) {
 	e := s.target.Engine
-	var names []queueKey
+	var names [][]byte
 	if e.Len(s.db) == 0 {
 		s.cursor = 0
 	} else {
 		s.cursor, err = e.PeekScan(s.db, s.cursor, func(_ uint64, ent *engine.Entry) {
 			s.examined++
-			if name, ok := parseQueueKey(s.db, ent.Key()); ok {
-				names = append(names, name)
+			if key := ent.Key(); s.matches(key) {
+				names = append(names, bytes.Clone(key))
 			}
 		})
 		if err != nil && err != engine.ErrLeased {
@@ -93,7 +103,7 @@ func (s *queueScan) localBatch(_ context.Context, found func(queueKey)) (done bo
 		}
 	}
 	for _, name := range names {
-		found(name)
+		found(s.db, name)
 	}
 	if s.cursor == 0 {
 		s.db++
@@ -101,9 +111,9 @@ func (s *queueScan) localBatch(_ context.Context, found func(queueKey)) (done bo
 	return s.db == e.Databases(), nil
 }
 
-// remoteBatch sends one SCAN. Unlike Store.Scan it does not restart on a new connection, because a queue that it misses
+// remoteBatch sends one SCAN. Unlike Store.Scan it does not restart on a new connection, because a key that it misses
 // is found by the next scan.
-func (s *queueScan) remoteBatch(ctx context.Context, found func(queueKey)) (done bool, err error) {
+func (s *keyScan) remoteBatch(ctx context.Context, found func(db int, key []byte)) (done bool, err error) {
 	if s.shards == nil {
 		_, client := s.target.Client()
 		for shard, err := range client.Shards(ctx) {
@@ -116,7 +126,7 @@ func (s *queueScan) remoteBatch(ctx context.Context, found func(queueKey)) (done
 		return len(s.shards) == 0, nil
 	}
 	db := s.target.DB
-	pattern := []byte("*" + protected.Queue + "*}:*")
+	pattern := []byte("*" + s.family + "*}:*")
 	at := &command.Target{DB: db, Remote: s.shards[0]}
 	page, err := command.ValueKeys(ctx, at, command.Scan, nil, command.ScanArgs{
 		DB: db, Cursor: s.cursor, Count: scanBatch, HasCount: true, Match: pattern, HasMatch: true,
@@ -125,8 +135,8 @@ func (s *queueScan) remoteBatch(ctx context.Context, found func(queueKey)) (done
 		return false, err
 	}
 	for _, key := range page.Items {
-		if name, ok := parseQueueKey(db, key); ok {
-			found(name)
+		if s.matches(key) {
+			found(db, key)
 		}
 	}
 	s.examined += scanBatch
@@ -135,36 +145,4 @@ func (s *queueScan) remoteBatch(ctx context.Context, found func(queueKey)) (done
 		s.shards = s.shards[1:]
 	}
 	return len(s.shards) == 0, nil
-}
-
-// tagUnescaper is the inverse of [protected.Tag].
-var tagUnescaper = strings.NewReplacer("%25", "%", "%7D", "}")
-
-// stateSuffix is the suffix of the key that holds the schedules of a queue.
-const stateSuffix = "state"
-
-// A queueKey is the parsed name of a queue's key.
-type queueKey struct {
-	queue  engine.QueueName
-	suffix string
-}
-
-// parseQueueKey parses the name of a key of database db, if it holds jobs or schedules, or marks a pause.
-func parseQueueKey(db int, key []byte) (name queueKey, ok bool) {
-	if len(key) > maxSearchedKey {
-		return name, false
-	}
-	parsed, _ := protected.Queue.Parse(key)
-	switch parsed.Suffix {
-	case protected.Ready, protected.Scheduled, protected.Running, protected.Dead, protected.Paused, stateSuffix:
-	default:
-		return name, false
-	}
-	tag := string(parsed.Tag)
-	name = queueKey{engine.QueueName{DB: db, Prefix: string(parsed.Prefix)}, parsed.Suffix}
-	if tag == "%" {
-		return name, true
-	}
-	name.queue.Name = tagUnescaper.Replace(tag)
-	return name, protected.Tag(name.queue.Name) == tag
 }

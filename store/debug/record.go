@@ -1,0 +1,174 @@
+package debug
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"fmt"
+	"net/url"
+	"strings"
+	"unicode/utf16"
+
+	"github.com/residedb/reside/internal/table/tagged"
+	"github.com/residedb/reside/internal/table/untyped"
+)
+
+type recordView struct {
+	Table      tableRow
+	Key        text
+	Exists     bool
+	ShowValues bool
+	Tiles      []fact
+	Pending    bool
+	Note       string // why the value is not shown, or ""
+	Value      text
+
+	ReadOnly string // why there is no form, or ""
+	Token    string
+	Digest   string // of the record that the form changes; "" if it adds one
+	Draft    string // the text in the form
+	Rejected text   // the user's text after a conflict
+}
+
+// Lines returns the height of the form's text area.
+func (v *recordView) Lines() int { return min(max(strings.Count(v.Draft, "\n")+2, 6), 30) }
+
+// selectedRecord reads the record of t that q selects. It may not exist.
+func selectedRecord(ctx context.Context, t *untyped.Table, q url.Values) (untyped.Record, error) {
+	key, err := base64.RawURLEncoding.DecodeString(q.Get("key"))
+	if err != nil || len(key) == 0 || untyped.CheckSize(untyped.Record{Key: key}) != nil {
+		return untyped.Record{}, badParameter("key")
+	}
+	found, err := t.Get(ctx, key)
+	if err != nil {
+		return untyped.Record{}, err
+	}
+	return found[0], found[0].Err
+}
+
+// digestOf identifies the value of r. It returns "" if r does not exist.
+func digestOf(r untyped.Record) string {
+	if !r.Exists() {
+		return ""
+	}
+	sum := sha256.Sum256(r.Value)
+	return hex.EncodeToString(sum[:])
+}
+
+// record returns the page of one record. last is the outcome of the form that has led to it, or nil.
+func (h *Handler) record(ctx context.Context, t *untyped.Table, q url.Values, last *outcome) (*recordView, error) {
+	r, err := selectedRecord(ctx, t, q)
+	if err != nil {
+		return nil, err
+	}
+	v := &recordView{
+		Table: h.namedRow(t.Name), Key: clip(tagged.Plain(t.AppendKey(nil, r.Key)), maxShownKey).line(),
+		Exists: r.Exists(), ShowValues: h.opts.ShowValues, Pending: t.IsPending(r), ReadOnly: h.editError(t),
+	}
+	if v.Exists {
+		v.Tiles = []fact{{"Size", formatBytes(int64(len(r.Value)))}, {"TTL", "none"}}
+		if r.Deadline != 0 {
+			v.Tiles[1].Value = formatTTL(r.Deadline, t.Now())
+		}
+	}
+	if !v.ShowValues {
+		return v, nil
+	}
+
+	v.Draft = textOf(t, r)
+	if v.Exists && v.Draft == "" {
+		v.Note = "The record is too large for this page. Use reside table get."
+	}
+	v.Value = text{Spans: spans([]byte(v.Draft), true)}
+	if v.ReadOnly != "" {
+		return v, nil
+	}
+
+	v.Token = h.token
+	v.Digest = digestOf(r)
+	if last == nil || last.draft == "" || last.record != recordLink(t, r.Key) {
+		return v, nil
+	}
+	// The user's text must not replace a record that the user has not seen.
+	if last.digest == v.Digest {
+		v.Draft = last.draft
+	} else {
+		v.Rejected = text{Spans: spans([]byte(last.draft), true)}
+	}
+	return v, nil
+}
+
+// textOf returns the indented JSON form of r, or "" if r does not exist or is too large.
+func textOf(t *untyped.Table, r untyped.Record) string {
+	if !r.Exists() || len(r.Value) > maxRecord {
+		return ""
+	}
+	value, _ := t.Codec.AppendJSON(nil, r.Value)
+	indented, ok := indentRecord(value)
+	if !ok {
+		return ""
+	}
+	return string(indented)
+}
+
+// indentRecord indents compact JSON, and escapes its invisible characters. Unlike printer.json, it omits nothing, so
+// that the result can be edited. ok is false if that would be longer than maxRecord.
+func indentRecord(value []byte) (_ []byte, ok bool) {
+	p := printer{limit: maxRecord}
+	depth := 0
+	inlineFrom := 0 // the depth of the outermost container that stays on one line, or 0
+	for len(value) > 0 && !p.full() {
+		token := value[:jsonTokenLen(value)]
+		value = value[len(token):]
+		switch token[0] {
+		case '{', '[':
+			depth++
+			p.out = append(p.out, token...)
+			isShort := value[0] == '}' || value[0] == ']' || (token[0] == '{' && startsWithTag(value))
+			if inlineFrom == 0 && (isShort || depth > maxDepth) {
+				inlineFrom = depth
+			}
+			p.breakLine(depth, inlineFrom)
+		case '}', ']':
+			p.breakLine(depth-1, inlineFrom)
+			p.out = append(p.out, token...)
+			if inlineFrom == depth {
+				inlineFrom = 0
+			}
+			depth--
+		case ',':
+			p.write(",")
+			p.breakLine(depth, inlineFrom)
+		case ':':
+			p.write(": ")
+		default:
+			p.writeVisible(token)
+		}
+	}
+	return p.out, !p.full()
+}
+
+func startsWithTag(members []byte) bool {
+	return bytes.HasPrefix(members, []byte(`"$`)) && !bytes.HasPrefix(members, []byte(`"$map"`))
+}
+
+func (p *printer) breakLine(depth, inlineFrom int) {
+	if inlineFrom == 0 {
+		p.newline(depth)
+	}
+}
+
+// writeVisible writes a JSON token, with an escape sequence for each invisible character.
+func (p *printer) writeVisible(token []byte) {
+	for _, r := range string(token) {
+		if isVisible(r) {
+			p.write(string(r))
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			p.out = fmt.Appendf(p.out, `\u%04x`, unit)
+		}
+	}
+}
