@@ -23,12 +23,16 @@ func (a TableName) Compare(b TableName) int {
 // ErrDuplicate is table.ErrDuplicate. It is declared here, so that the debug page need not import that package.
 var ErrDuplicate = errors.New("table: duplicate key or value of a unique index")
 
-// A Table is a table that is open in this process, with its Go types.
+// A Table is a table that is open in this process, with its Go types. Its methods take encoded keys and records, of
+// which nil is a missing one. They run user code.
 type Table interface {
-	// Replace replaces the encoded record old, which has the given encoded key, by value, and keeps its TTL. If old is
-	// nil, there must be no such record. If value is nil, Replace removes the record. It fails with runner.ErrChanged
-	// if the stored record differs from old. It runs user code.
-	Replace(ctx context.Context, key, old, value []byte) error
+	// Normalize returns value, a new version of the record old, as the table's codec encodes it. It fails if the type
+	// cannot read value, or lacks one of its fields that old does not have.
+	Normalize(key, old, value []byte) ([]byte, error)
+
+	// Replace replaces the record old by value, and keeps its TTL. A new record gets the given expiration time, in
+	// Unix milliseconds or 0. Replace fails with runner.ErrChanged if the stored record differs from old.
+	Replace(ctx context.Context, key, old, value []byte, deadline int64) error
 }
 
 // The limits on the registered tables, and on the references to each.

@@ -38,7 +38,7 @@ type form struct {
 	Digest, Value string // for a record
 }
 
-var errInvalidForm = message(http.StatusBadRequest, "The form is invalid", "Nothing was changed.")
+var errInvalidForm = message(http.StatusBadRequest, "The form is invalid", "")
 
 // serveAction performs the action that r requests, and redirects to the page that had the form.
 func (h *Handler) serveAction(w http.ResponseWriter, r *http.Request) {
@@ -53,16 +53,29 @@ func (h *Handler) serveAction(w http.ResponseWriter, r *http.Request) {
 	})
 	if err != nil {
 		m := message(http.StatusInternalServerError, "The action has failed", "The program's log has the details.")
-		errors.As(err, &m)
+		isRejected := errors.As(err, &m)
 		h.eng.Log().Emit("debug page form", asynclog.Routine, "debug page: form rejected",
 			"reason", m.Title, "client", r.RemoteAddr)
-		http.Error(w, m.Title+". "+m.Text+m.Cause.String(), m.status)
+		http.Error(w, rejection(m, r.PostForm.Get("value"), isRejected), m.status)
 		return
 	}
 	query.Set("outcome", h.outcomes.add(result))
 	// http.Redirect would add the request's path, which is not the browser's behind http.StripPrefix or a proxy.
 	w.Header().Set("Location", "?"+query.Encode())
 	w.WriteHeader(http.StatusSeeOther)
+}
+
+// rejection returns the plain text for a form that has failed. It includes the user's text, which the browser does not
+// keep. isRejected reports that the action has not been tried.
+func rejection(m *messageError, userText string, isRejected bool) string {
+	text := strings.TrimSpace(m.Title + ". " + m.Text + m.Cause.String())
+	if isRejected {
+		text += "\nNothing was changed."
+	}
+	if userText != "" {
+		text += "\n\nYour text:\n\n" + userText
+	}
+	return text
 }
 
 // perform runs and logs the action that r requests. It returns an error only if it has not tried the action.
@@ -76,7 +89,7 @@ func (h *Handler) perform(w http.ResponseWriter, r *http.Request, forRecord bool
 		change = h.changeRecord
 	}
 	if !isAllowed {
-		return outcome{}, message(http.StatusForbidden, "Nothing was changed", "The page's options do not allow this action.")
+		return outcome{}, message(http.StatusForbidden, "The page's options do not allow this action", "")
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, limit)
 	f, err := h.readForm(r)
@@ -101,7 +114,7 @@ func (h *Handler) readForm(r *http.Request) (form, error) {
 	}
 	err := r.ParseForm()
 	if errors.As(err, new(*http.MaxBytesError)) {
-		return form{}, message(http.StatusRequestEntityTooLarge, "The form is too large", "Nothing was changed.")
+		return form{}, message(http.StatusRequestEntityTooLarge, "The form is too large", "")
 	}
 	field := r.PostForm.Get
 	f := form{Token: field("token"), Action: field("action"), Job: field("job"), Digest: field("digest"), Value: field("value")}
@@ -121,7 +134,7 @@ func checkOrigin(r *http.Request) error {
 	if protection.Check(r) == nil {
 		return nil
 	}
-	m := message(http.StatusForbidden, "The form was sent from another origin", "Nothing was changed.")
+	m := message(http.StatusForbidden, "The form was sent from another origin", "")
 	if r.Header.Get("Sec-Fetch-Site") != "" {
 		return m
 	}
@@ -150,9 +163,7 @@ type outcome struct {
 	Cause            text
 	summary          string // for the log
 	id               string
-
-	// The page of the record with this link shows draft, which was written for the value with this digest.
-	record, draft, digest string
+	record           recordState
 }
 
 // failureOf returns the outcome of an action for which the store has returned err.

@@ -100,6 +100,7 @@ func TestBrowser(t *testing.T) {
 		}
 	})
 	t.Run("forms", testBrowserForms)
+	t.Run("records", testBrowserRecords)
 	t.Run("style sheet applies", func(t *testing.T) {
 		for scheme, want := range map[string]color.RGBA{
 			lightScheme: {0xf5, 0xf6, 0xf8, 0xff}, darkScheme: {0x0f, 0x12, 0x18, 0xff},
@@ -160,4 +161,32 @@ func testBrowserForms(t *testing.T) {
 			require.Zero(t, must(q.Stats(t.Context())))
 		})
 	}
+}
+
+func testBrowserRecords(t *testing.T) {
+	s := newStore(t, store.Options{})
+	customers := addCustomers(t, s, 100)
+	want := customer{Email: "ada@x", Tags: append([]string{"</textarea>\r\n", strings.Repeat("long ", 100)}, hostile...)}
+	require.NoError(t, customers.Set(t.Context(), 7, want))
+	srv := httptest.NewServer(newHandler(t, s, manageTables))
+	t.Cleanup(srv.Close)
+
+	b := startBrowser(t)
+	b.resize(360, 800)
+	b.open(strings.Replace(srv.URL, "://", "://user:"+manage.Password+"@", 1))
+	const fits = "document.documentElement.scrollWidth <= innerWidth"
+	b.open(srv.URL + "/" + customersLink)
+	require.Equal(t, true, b.eval(fits))
+	b.eval(`document.forms[0].index.value = "4"; document.forms[0].q.value = "ada@x"`)
+	require.Contains(t, b.submit("Search"), "Records 1 to 1 of 1.")
+	b.navigate(func() { b.eval(`document.querySelector(".records a").click()`) })
+	require.Equal(t, true, b.eval(fits))
+
+	b.eval(`const area = document.querySelector("textarea"); area.value = area.value.replace('"Age": 0', '"Age": 36')`)
+	require.Contains(t, b.submit("Save record"), "The record was saved")
+	b.click("Remove")
+	require.Contains(t, b.submit("Remove this record"), "The record was removed")
+	require.Contains(t, b.submit("Undo the removal"), "The record was restored")
+	want.Age = 36
+	require.Equal(t, []customer{want}, must(customers.Values(t.Context(), byEmail.Equal("ada@x"))))
 }

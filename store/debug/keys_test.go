@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"html"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -22,6 +23,7 @@ import (
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/queue"
+	"github.com/residedb/reside/types/table"
 )
 
 // numbered returns the names prefix0 to prefix(n-1).
@@ -233,11 +235,19 @@ func hostileStore(t *testing.T) (h *Handler, queries []string) {
 	bury(t, q, errors.New)
 	addForeign(t, s, hostile[1]+"queue:{"+hostile[0]+"}:ready", hostile[0])
 	addForeignSchedule(t, s, hostile[1]+"queue:{"+hostile[0]+"}:state", hostile[0])
+	index := table.NewIndex(hostile[0], func(m map[string]string) string { return m[hostile[1]] })
+	records := must(table.OpenWith[string](ctx, s, hostile[0], table.Options[map[string]string]{Prefix: hostile[1]}, index))
+	for _, text := range hostile {
+		require.NoError(t, records.Set(ctx, text, map[string]string{text: text}))
+	}
+	rows := tableLink(0, []byte(records.Keys()[0]))
+	record := html.UnescapeString(regexp.MustCompile(`\?page=record[^"]*`).FindString(get(t, h, rows)))
 	jobs := (&queueState{name: engine.QueueName{Prefix: hostile[1], Name: hostile[0]}}).link()
 	return h, []string{
 		"?page=queues", jobs, jobs + "&state=ready", jobs + "&q=" + url.QueryEscape(hostile[1]),
 		"?page=overview", "?page=memory", "?page=slow", "?page=clients", "?page=keys", linkTo("hash"),
 		linkTo(hostile[0]), "?page=keys&q=" + url.QueryEscape(hostile[1]),
+		"?page=tables", rows, rows + "&q=" + url.QueryEscape(hostile[1]), record,
 	}
 }
 

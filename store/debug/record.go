@@ -25,11 +25,13 @@ type recordView struct {
 	Note       string // why the value is not shown, or ""
 	Value      text
 
-	ReadOnly string // why there is no form, or ""
-	Token    string
-	Digest   string // of the record that the form changes; "" if it adds one
-	Draft    string // the text in the form
-	Rejected text   // the user's text after a conflict
+	ReadOnly   string // why there is no form, or ""
+	Token      string
+	Digest     string // of the record that the form changes; "" if it adds one
+	Draft      string // the text in the form
+	CanRestore bool   // the record in Value has just been removed
+	CanUndo    bool   // the record is small enough to be retained after a removal
+	Rejected   text   // the user's text after a conflict
 }
 
 // Lines returns the height of the form's text area.
@@ -88,24 +90,48 @@ func (h *Handler) record(ctx context.Context, t *untyped.Table, q url.Values, la
 
 	v.Token = h.token
 	v.Digest = digestOf(r)
-	if last == nil || last.draft == "" || last.record != recordLink(t, r.Key) {
-		return v, nil
-	}
-	// The user's text must not replace a record that the user has not seen.
-	if last.digest == v.Digest {
-		v.Draft = last.draft
-	} else {
-		v.Rejected = text{Spans: spans([]byte(last.draft), true)}
+	v.CanUndo = len(r.Value) <= maxRecord
+	state := last.about(t, r)
+	switch {
+	case state.removed.Exists() && !r.Exists():
+		v.CanRestore = true
+		v.Value = text{Spans: spans([]byte(textOf(t, state.removed)), true)}
+	case state.draft != "" && state.digest == v.Digest:
+		v.Draft = state.draft
+	case state.draft != "": // it must not replace a record that the user has not seen
+		v.Rejected = text{Spans: spans([]byte(state.draft), true)}
+	case !r.Exists():
+		v.Draft = h.zeroText(t, r)
 	}
 	return v, nil
 }
 
-// textOf returns the indented JSON form of r, or "" if r does not exist or is too large.
-func textOf(t *untyped.Table, r untyped.Record) string {
-	if !r.Exists() || len(r.Value) > maxRecord {
+// zeroText returns the text of a record with the zero value of each field, or "" if the type has no fields.
+func (h *Handler) zeroText(t *untyped.Table, r untyped.Record) string {
+	empty, err := t.Codec.Encode([]byte("{}"))
+	if err != nil {
 		return ""
 	}
-	value, _ := t.Codec.AppendJSON(nil, r.Value)
+	zero, err := h.typed(t).Normalize(r.Key, nil, empty)
+	if err != nil {
+		return ""
+	}
+	return indentedValue(t, zero)
+}
+
+// textOf returns the indented JSON form of r, or "" if r does not exist or is too large.
+func textOf(t *untyped.Table, r untyped.Record) string {
+	if !r.Exists() {
+		return ""
+	}
+	return indentedValue(t, r.Value)
+}
+
+func indentedValue(t *untyped.Table, encoded []byte) string {
+	if len(encoded) > maxRecord {
+		return ""
+	}
+	value, _ := t.Codec.AppendJSON(nil, encoded)
 	indented, ok := indentRecord(value)
 	if !ok {
 		return ""

@@ -2,6 +2,7 @@ package debug
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/table/tagged"
 	"github.com/residedb/reside/internal/table/untyped"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -50,7 +52,7 @@ func (h *Handler) editError(t *untyped.Table) string {
 
 // changeRecord runs and logs the action of f. It returns an error only if it has not tried the action.
 func (h *Handler) changeRecord(ctx context.Context, r *http.Request, f form) (outcome, error) {
-	if f.Action != "save" && f.Action != "remove" {
+	if f.Action != "save" && f.Action != "remove" && f.Action != "restore" {
 		return outcome{}, errInvalidForm
 	}
 	t, err := h.selectedTable(ctx, r.URL.Query())
@@ -59,25 +61,36 @@ func (h *Handler) changeRecord(ctx context.Context, r *http.Request, f form) (ou
 	}
 	typed := h.typed(t)
 	if typed == nil {
-		return outcome{}, message(http.StatusConflict, "Nothing was changed", h.editError(t))
+		return outcome{}, message(http.StatusConflict, "The record cannot be changed", h.editError(t))
 	}
 	old, err := selectedRecord(ctx, t, r.URL.Query())
 	if err != nil {
 		return outcome{}, h.explainTable(err)
 	}
 
-	err = store.ErrChanged
-	if digestOf(old) == f.Digest {
-		err = replace(ctx, t, typed, old, f)
+	last := h.outcomes.selected(r.URL.Query()).about(t, old)
+	switch {
+	case digestOf(old) != f.Digest:
+		err = store.ErrChanged
+	case f.Action == "save":
+		err = save(ctx, t, typed, old, []byte(f.Value))
+	case f.Action == "remove":
+		err = typed.Replace(ctx, old.Key, old.Value, nil, 0)
+	case !last.removed.Exists():
+		return outcome{}, message(http.StatusGone, "The removal can no longer be undone", "")
+	default:
+		err = typed.Replace(ctx, old.Key, nil, last.removed.Value, last.removed.Deadline)
 	}
+
 	o := h.recordOutcome(f, err)
-	o.record = recordLink(t, old.Key)
-	if err != nil && f.Action == "save" {
-		o.draft = strings.ReplaceAll(f.Value, "\r\n", "\n")
-		o.digest = f.Digest
-	}
-	if err == nil && f.Action == "remove" { // so that the user can add the record again
-		o.draft = textOf(t, old)
+	o.record = recordState{link: recordLink(t, old.Key), digest: f.Digest}
+	switch {
+	case f.Action == "save" && err != nil:
+		o.record.draft = strings.ReplaceAll(f.Value, "\r\n", "\n")
+	case f.Action == "remove" && err == nil && len(old.Value) <= maxRecord:
+		o.record.removed = old
+	case f.Action == "restore" && err != nil: // the user may try again
+		o.record.removed = last.removed
 	}
 
 	// An error may name a part of the record, so only its kind is logged.
@@ -90,52 +103,116 @@ func (h *Handler) changeRecord(ctx context.Context, r *http.Request, f form) (ou
 	return o, nil
 }
 
+// A recordState is what an action leaves for the next page of its record.
+type recordState struct {
+	link    string         // of the record
+	draft   string         // the user's text, if it was not saved
+	digest  string         // of the record that draft was written for
+	removed untyped.Record // for an undo
+}
+
+// about returns the state that o, which may be nil, has for r.
+func (o *outcome) about(t *untyped.Table, r untyped.Record) recordState {
+	if o == nil || o.record.link != recordLink(t, r.Key) {
+		return recordState{}
+	}
+	return o.record
+}
+
 // A textError says why the text of a form is not a record.
 type textError string
 
 func (e textError) Error() string { return string(e) }
 
-// replace applies the action of f to the record old, provided that it is still stored.
-func replace(ctx context.Context, t *untyped.Table, typed engine.Table, old untyped.Record, f form) error {
-	if f.Action == "remove" {
-		return typed.Replace(ctx, old.Key, old.Value, nil)
-	}
-
-	source := []byte(f.Value)
-	if !utf8.Valid(source) {
-		return textError("the text is not UTF-8")
-	}
-	if err := json.Unmarshal(source, new(json.RawMessage)); err != nil {
-		line := 1
-		if syntax := new(json.SyntaxError); errors.As(err, &syntax) {
-			line += bytes.Count(source[:min(max(syntax.Offset-1, 0), int64(len(source)))], []byte("\n"))
-		}
-		return textError(fmt.Sprintf("the text is not JSON: line %d: %v", line, err))
+// save replaces the record old by the one in source, provided that old is still stored.
+func save(ctx context.Context, t *untyped.Table, typed engine.Table, old untyped.Record, source []byte) error {
+	if err := checkSyntax(source); err != nil {
+		return err
 	}
 	codec := t.Codec
+	var oldText []byte
 	if old.Exists() {
-		_, codec = t.Codec.AppendJSON(nil, old.Value)
+		oldText, codec = t.Codec.AppendJSON(nil, old.Value)
 	}
 	value, err := codec.Encode(source)
 	if err != nil {
 		return textError(err.Error())
 	}
-	return typed.Replace(ctx, old.Key, old.Value, value)
+
+	normal, err := typed.Normalize(old.Key, old.Value, value)
+	if err != nil {
+		// The stored types name the field, which a codec may not.
+		return textError(cmp.Or(t.CheckType(codec, value), err).Error())
+	}
+	if len(normal) > maxRecord {
+		return textError("it is larger than " + formatBytes(maxRecord))
+	}
+	if old.Exists() {
+		normalText, _ := codec.AppendJSON(nil, normal)
+		if path := omittedField(bytes.TrimSpace(source), oldText, normalText, 0); path != "" {
+			return textError("the text lacks the field " + path + "; to clear it, set it to null")
+		}
+	}
+	return typed.Replace(ctx, old.Key, old.Value, normal, 0)
+}
+
+func checkSyntax(source []byte) error {
+	if !utf8.Valid(source) {
+		return textError("the text is not UTF-8")
+	}
+	err := json.Unmarshal(source, new(json.RawMessage))
+	if err == nil {
+		return nil
+	}
+	line := 1
+	if syntax := new(json.SyntaxError); errors.As(err, &syntax) {
+		line += bytes.Count(source[:min(max(syntax.Offset-1, 0), int64(len(source)))], []byte("\n"))
+	}
+	return textError(fmt.Sprintf("the text is not JSON: line %d: %v", line, err))
+}
+
+// omittedField returns the path of a field that the JSON value edited lacks, although both the old and the normalized
+// value have it. Saving would silently set it to zero. It returns "" if there is none.
+func omittedField(edited, old, normal []byte, depth int) string {
+	if depth == maxDepth || (depth > 0 && string(edited) == "null") {
+		return ""
+	}
+	valuesOf := func(object []byte) map[string][]byte {
+		values := map[string][]byte{}
+		for _, f := range tagged.Fields(object) {
+			values[f.Name] = f.Value
+		}
+		return values
+	}
+	editedValues := valuesOf(edited)
+	oldValues := valuesOf(old)
+	for _, f := range tagged.Fields(normal) {
+		if oldValues[f.Name] == nil {
+			continue
+		}
+		if editedValues[f.Name] == nil {
+			return f.Name
+		}
+		if inner := omittedField(editedValues[f.Name], oldValues[f.Name], f.Value, depth+1); inner != "" {
+			return f.Name + "." + inner
+		}
+	}
+	return ""
 }
 
 func (h *Handler) recordOutcome(f form, err error) outcome {
+	const unchanged = "Nothing was changed"
 	switch {
-	case err == nil && f.Action == "remove":
-		return outcome{summary: "done", Title: "The record was removed", Done: true}
 	case err == nil:
-		return outcome{summary: "done", Title: "The record was saved", Done: true}
+		done := map[string]string{"save": "saved", "remove": "removed", "restore": "restored"}
+		return outcome{summary: "done", Title: "The record was " + done[f.Action], Done: true}
 	case errors.Is(err, store.ErrChanged):
-		return outcome{summary: "conflict", Title: "Nothing was changed",
-			Text: "The record has changed since the form was loaded. This page shows its current state."}
+		return outcome{summary: "conflict", Title: unchanged,
+			Text: "The record has changed, expired or been removed since the form was loaded."}
 	case errors.As(err, new(textError)), errors.Is(err, types.ErrDecode), errors.Is(err, types.ErrEncode):
-		return outcome{summary: "invalid", Title: "Nothing was changed", Text: "The record is invalid:", Cause: lineOf(err.Error())}
+		return outcome{summary: "invalid", Title: unchanged, Text: "The record is invalid:", Cause: lineOf(err.Error())}
 	case errors.Is(err, engine.ErrDuplicate):
-		return outcome{summary: "duplicate", Title: "Nothing was changed", Text: "With this change,", Cause: lineOf(err.Error())}
+		return outcome{summary: "duplicate", Title: unchanged, Text: "With this change,", Cause: lineOf(err.Error())}
 	}
 	return h.failureOf(err)
 }

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/residedb/reside/internal/table/tagged"
 	"github.com/residedb/reside/internal/table/untyped"
@@ -110,6 +111,9 @@ func (h *Handler) records(ctx context.Context, t *untyped.Table, q url.Values) (
 	}
 	return v, nil
 }
+
+// HasSpaces reports whether the search has white space around it, as pasted text often does.
+func (v *recordsView) HasSpaces() bool { return strings.TrimSpace(v.Search) != v.Search }
 
 func (v *recordsView) looksUpKey() bool {
 	return v.Index == "" && v.Search != "" && (v.Operator == "" || v.Operator == opEqual)

@@ -31,7 +31,7 @@ type replacer struct{ table *table }
 var errRecordChanged = errorf(store.ErrChanged, "the record has changed")
 
 // Replace implements [engine.Table].
-func (r replacer) Replace(ctx context.Context, key, old, value []byte) error {
+func (r replacer) Replace(ctx context.Context, key, old, value []byte, deadline int64) error {
 	c := handle{r.table, r.table.home, nil}.begin()
 	defer c.end()
 	readUnchanged := func() (storage.Record, error) {
@@ -54,10 +54,6 @@ func (r replacer) Replace(ctx context.Context, key, old, value []byte) error {
 		})
 	}
 
-	value, err := c.normalize(key, old, value)
-	if err != nil {
-		return err
-	}
 	if err := c.extractAll(value, &c.values); err != nil {
 		return err
 	}
@@ -66,7 +62,7 @@ func (r replacer) Replace(ctx context.Context, key, old, value []byte) error {
 		if err != nil {
 			return err
 		}
-		changed := storage.Record{Value: value}
+		changed := storage.Record{Deadline: deadline, Value: value}
 		if old != nil {
 			changed.Deadline = stored.Deadline
 		}
@@ -74,9 +70,9 @@ func (r replacer) Replace(ctx context.Context, key, old, value []byte) error {
 	})
 }
 
-// normalize returns value as the table's codec encodes it. The fields that the record type lacks are kept if the record
-// old has them too. Otherwise they are an error, because they are probably misspelled.
-func (t *table) normalize(key, old, value []byte) ([]byte, error) {
+// Normalize implements [engine.Table].
+func (r replacer) Normalize(key, old, value []byte) ([]byte, error) {
+	t := r.table
 	if err := t.checkRecord(key, value); err != nil {
 		return nil, err
 	}
@@ -85,6 +81,7 @@ func (t *table) normalize(key, old, value []byte) ([]byte, error) {
 		return nil, err
 	}
 
+	// An unknown field is misspelled, unless another release has stored it.
 	var allowed []string
 	if old != nil && t.checkRecord(key, old) == nil {
 		allowed = t.types.layout.Unknown(t.types.withOwnNames(old))

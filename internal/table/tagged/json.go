@@ -123,9 +123,11 @@ func AppendString(dst, s []byte) []byte {
 	return append(append(dst, s[start:]...), '"')
 }
 
-// Plain returns the text of a string or of a tagged scalar, without quotes or tag. It returns other JSON as it is.
+// Plain returns the text of a string or of a tagged scalar, without quotes or tag. It returns other JSON as it is, also
+// if it is in base64.
 func Plain(value []byte) []byte {
-	if _, content, ok := cutTag(value); ok && content[0] == '"' {
+	tag, content, isTagged := cutTag(value)
+	if isTagged && content[0] == '"' && tag != tagBase64 && tag != tagString && tag != tagKey {
 		value = content
 	}
 	if text, err := Unquote(value); err == nil {

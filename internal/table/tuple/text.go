@@ -87,9 +87,11 @@ func ParseHex(text string, n int) ([]byte, error) {
 
 // AppendText is the inverse of CutText. It also accepts a date, for midnight in UTC.
 func AppendText(dst []byte, name, text string) ([]byte, error) {
-	switch name {
-	case String:
+	if name == String {
 		return appendString(dst, text), nil
+	}
+	text = strings.TrimSpace(text)
+	switch name {
 	case Int:
 		if n, err := strconv.ParseInt(text, 10, 64); err == nil {
 			return AppendInt(dst, n), nil

@@ -33,7 +33,7 @@ func clockExceptions() map[string]string {
 		"store/debug/history.go":                  "the time axis of the plots",
 		"store/debug/jobs.go":                     "the time limit of a request",
 		"store/debug/queue_monitor.go":            "the times of the samples of a backlog",
-		"store/debug/queue_scan.go":               "the pause between scans, which limits real work",
+		"store/debug/key_scan.go":                 "the pause between scans, which limits real work",
 		"internal/table/storage/draft.go":         "the age of a reading of a server's clock",
 		"types/table/maintain.go":                 "the pause between background runs, which limits real work",
 		"internal/table/storage/backoff.go":       "the pauses between conflicting writers",

@@ -61,3 +61,11 @@ func TestProgress(t *testing.T) {
 		require.Regexp(t, `^\rreading \[ +\] +0%.*\rwriting \[=+ +\] +\d\d%, \w+s left.*\r +\r$`, string(shown), line)
 	}
 }
+
+func TestTableProgress(t *testing.T) {
+	sh := newCustomerShell(t, 300)
+	require.Regexp(t, `\rwriting \[ +\] +0%`, sh.onTerminal("table export data customers out.jsonl"))
+	require.Regexp(t, `\rchecking \[ +\] +0%`, sh.onTerminal("table verify data"))
+	shown := sh.onTerminal("table import data copy out.jsonl --allow-duplicates --allow-pending")
+	require.Regexp(t, `\rencoding \[.*\rchecking \[.*\rwriting \[.*\r +\r300 records written`, shown)
+}
