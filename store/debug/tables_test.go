@@ -195,7 +195,7 @@ func TestCorrectRecord(t *testing.T) {
 		before := stored()
 
 		for replacement, want := range map[string]string{
-			`"Emial": "new@x"`:      "the table has no field Emial",
+			`"Emial": "new@x"`:      `the record has no field "Emial"`,
 			`"Email": 5`:            "the field Email has the type string",
 			`"Age": 1`:              `"Age" occurs twice`,
 			`"Email": new@x`:        "the text is not JSON: line 2",
@@ -273,7 +273,7 @@ func TestCorrectionKeepsFieldsOfALaterRelease(t *testing.T) {
 	link := customerLink(t, h, "1")
 	result := follow(t, h, link, edited(t, get(t, h, link), "Save", "a@x", "b@x"))
 	require.Contains(t, draftIn(result), `"Age": 0`, "the type that was opened first encodes the record")
-	require.Contains(t, follow(t, h, link, edited(t, result, "Save", "Phone", "Fone")), "has no field Fone")
+	require.Contains(t, follow(t, h, link, edited(t, result, "Save", "Phone", "Fone")), "has no field &#34;Fone&#34;")
 	removal := post(h, link, formOf(t, result, "Remove this")).Header().Get("Location")
 	follow(t, h, removal, formOf(t, get(t, h, removal), "Undo"))
 	require.Equal(t, []later{{"b@x", "123"}}, must(other.Values(ctx, other.ByKey())))

@@ -91,6 +91,9 @@ func (from Source) save(ctx context.Context, c *console.Console, point store.Poi
 		result.Position, err = file.WriteBackup(ctx, c, s, w)
 		return err
 	})
+	if err == nil && result.Position == 0 && point != datadir.Now() {
+		c.Notef("warning: the store had no transaction at that point, so the result is empty")
+	}
 	if err != nil || outFile == "-" {
 		return err
 	}

@@ -36,7 +36,7 @@ func (o *Options) Import(ctx context.Context, place, table, inFile string, allow
 	}
 
 	var m importer
-	err = o.write(ctx, place, func(s source) error {
+	err = o.write(ctx, place, true, func(s source) error {
 		m = importer{source: s, name: s.name(table), allow: allow, input: inputName(inFile)}
 		return explain(m.name, m.run(ctx, objects))
 	})

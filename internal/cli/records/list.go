@@ -68,7 +68,7 @@ func (s source) summarize(ctx context.Context, name engine.TableName) (summary, 
 		return sum, err
 	}
 	sum.Key = t.KeyType()
-	sum.Codec = string(t.Codec)
+	sum.Codec = t.CodecName()
 	sum.Records = t.Len
 	for _, x := range t.Indexes {
 		sum.Indexes = append(sum.Indexes, indexSummary{x.Name, x.Type, x.Unique, x.Building, x.Entries, x.Pending})

@@ -60,12 +60,13 @@ func isServer(place string) bool {
 	return hasPort || strings.Contains(place, "://") || strings.HasPrefix(place, "unix:")
 }
 
-// write calls use with the store of a server or of a directory that is not in use.
-func (o *Options) write(ctx context.Context, place string, use func(source) error) error {
+// write calls use with the store of a server or of a directory that is not in use. If mayCreate is set, the directory
+// may be empty.
+func (o *Options) write(ctx context.Context, place string, mayCreate bool, use func(source) error) error {
 	if isServer(place) {
 		return o.onServer(place, use)
 	}
-	s, err := o.openDir(ctx, place)
+	s, err := o.openDir(ctx, place, mayCreate)
 	if err != nil {
 		return err
 	}
@@ -74,14 +75,19 @@ func (o *Options) write(ctx context.Context, place string, use func(source) erro
 }
 
 // openDir opens the store in dir in a way that deletes none of its history.
-func (o *Options) openDir(ctx context.Context, dir string) (*store.Store, error) {
+func (o *Options) openDir(ctx context.Context, dir string, mayCreate bool) (*store.Store, error) {
 	if _, err := os.Stat(dir); err != nil {
+		if mayCreate {
+			err = fmt.Errorf("%w; to import into a new store, create its directory", err)
+		}
 		return nil, err
 	}
 	if err := datadir.RejectNode(dir); err != nil {
 		return nil, err
 	}
-	if !datadir.IsStore(dir) {
+	entries, err := os.ReadDir(dir)
+	isNew := mayCreate && err == nil && len(entries) == 0
+	if !isNew && !datadir.IsStore(dir) {
 		return nil, console.Usagef("%s cannot be changed: it is neither a server nor the directory of a store", dir)
 	}
 	if err := datadir.CheckOwner(dir); err != nil {
@@ -93,7 +99,7 @@ func (o *Options) openDir(ctx context.Context, dir string) (*store.Store, error)
 	d := store.Durability{
 		GrowthPercent: -1,
 		KeepSnapshots: math.MaxInt32,
-		NoLog:         !datadir.Has(dir, datadir.Segments), // a log would stay enabled in reside serve
+		NoLog:         !isNew && !datadir.Has(dir, datadir.Segments), // a log would stay enabled in reside serve
 		Progress:      func(p store.Progress) { meter.Set(100 * p.Done / max(p.Total, p.Done, 1)) },
 	}
 	s, err := file.OpenSized(ctx, func(databases int) (*store.Store, error) {
@@ -139,6 +145,8 @@ func explain(name engine.TableName, err error) error {
 		return console.AnswerError(fmt.Sprintf("table %s does not exist; see reside table list", describe(name)))
 	case err == untyped.ErrNoRecord:
 		err = console.AnswerError(err.Error())
+	case errors.Is(err, store.ErrReplica):
+		err = errors.New("the store is a replica; write to its primary")
 	}
 	return fmt.Errorf("table %s: %w", describe(name), err)
 }

@@ -127,8 +127,10 @@ func (s *server) Do(ctx context.Context, q *command.Request) (reply.Value, error
 	switch {
 	case err != nil:
 		return reply.Value{}, err
-	case r.HasErrorPrefix("NOAUTH"):
+	case r.HasErrorPrefix("NOAUTH"), r.HasErrorPrefix("ERR Protocol error: unauthenticated"):
 		return reply.Value{}, fmt.Errorf("%s needs a password; set RESIDE_AUTH", s.address)
+	case q.Script != nil && r.HasErrorPrefix("ERR unknown command"):
+		return reply.Value{}, fmt.Errorf("%s lacks the command %s; tables need Redis 7.0 or later", s.address, words[0])
 	case r.Err != nil:
 		return reply.Value{}, command.ParseError(r.Err.Error())
 	}

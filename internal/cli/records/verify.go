@@ -25,6 +25,7 @@ type Report struct {
 	Pending  int64        `json:"pending"` // for the index that has the most
 	Problems []string     `json:"problems,omitzero"`
 	Warnings []string     `json:"warnings,omitzero"`
+	Remedy   string       `json:"remedy,omitzero"`
 }
 
 // String returns a line for the table, and one for each problem and warning.
@@ -40,6 +41,9 @@ func (r Report) String() string {
 	}
 	for _, problem := range r.Problems {
 		text += "\n  " + problem
+	}
+	if r.Remedy != "" {
+		text += "\n  " + r.Remedy
 	}
 	for _, warning := range r.Warnings {
 		text += "\n  warning: " + warning
@@ -116,9 +120,11 @@ func (s source) verify(ctx context.Context, name engine.TableName, r *Report) er
 	meter := s.Meter("checking", max(members, 1))
 	defer meter.End()
 	return t.Verify(ctx, func(f untyped.Finding) {
-		list := &r.Problems
-		if f.IsDuplicate {
-			list = &r.Warnings
+		list := &r.Warnings
+		if !f.IsDuplicate {
+			list = &r.Problems
+			r.Remedy = fmt.Sprintf("to rebuild the indexes from the records, delete the key %q and restart the program; "+
+				"import lost records from a backup", untyped.KeysOf(name)[1])
 		}
 		switch {
 		case len(*list) == maxFindings:

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -107,6 +108,9 @@ func changeValue(t *untyped.Table, old untyped.Record, patch []byte, replace boo
 	}
 
 	current, codec := t.Codec.AppendJSON(nil, old.Value)
+	if tagged.Fields(current) != nil && !bytes.HasPrefix(bytes.TrimSpace(patch), []byte("{")) {
+		return nil, console.UsageError("the value is not a JSON object; to replace the whole record, use --replace")
+	}
 	merged, err := tagged.Merge(current, patch)
 	if err != nil {
 		return nil, console.Usagef("invalid value: %v", err)
@@ -137,7 +141,7 @@ func (o *Options) writeOne(
 	ctx context.Context, place, table, keyText string, change func(*untyped.Table, []byte) (untyped.Record, error),
 ) error {
 	var show func() error
-	err := o.write(ctx, place, with(ctx, table, func(t *untyped.Table) error {
+	err := o.write(ctx, place, false, with(ctx, table, func(t *untyped.Table) error {
 		key, err := parseKey(t, keyText)
 		if err != nil {
 			return err

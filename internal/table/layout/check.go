@@ -1,6 +1,8 @@
 package layout
 
 import (
+	"bytes"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"maps"
@@ -53,7 +55,7 @@ func (c checker) check(path string, value []byte, depth int) error {
 		}
 	}
 	if err == errKind {
-		return fmt.Errorf("%s has the type %s, which cannot hold the given value (%s)", subject(path), kinds, it.Kind)
+		return fmt.Errorf("%s has the type %s, which the given value (%s) does not fit", subject(path), kinds, it.Kind)
 	}
 	return err
 }
@@ -82,7 +84,8 @@ func (c checker) item(value []byte) msgpack.Item {
 	if n, err := strconv.ParseInt(string(value), 10, 64); err == nil {
 		return msgpack.Item{Kind: msgpack.Int, Bits: uint64(n)}
 	}
-	return msgpack.Item{Kind: msgpack.Float64}
+	x, _ := strconv.ParseFloat(string(value), 64)
+	return msgpack.Item{Kind: msgpack.Float64, Bits: math.Float64bits(x)}
 }
 
 // checkKind checks value, whose first item is it, against one of the kinds at path.
@@ -90,12 +93,17 @@ func (c checker) checkKind(path, kind string, it msgpack.Item, value []byte, dep
 	name := strings.TrimRight(kind, "0123456789")
 	size, _ := strconv.Atoi(kind[len(name):])
 	isText := it.Kind == msgpack.String || it.Kind == msgpack.Bytes
+	if strings.HasPrefix(kind, "text:") || strings.HasPrefix(kind, codecBinary+":") { // only the type can parse the text
+		name = kindString
+	}
 	fits := true
 	switch name {
 	case kindStruct, kindMap:
-		return c.checkEntries(path, &node{key: new(node)}, name == kindStruct, value, depth)
-	case kindList, "array":
-		return c.checkEntries(path, &node{elem: new(node)}, false, value, depth)
+		return c.checkEntries(path, &node{kind: name, key: new(node)}, math.MaxInt, value, depth)
+	case kindList:
+		return c.checkEntries(path, &node{elem: new(node)}, math.MaxInt, value, depth)
+	case "array":
+		return c.checkEntries(path, &node{elem: new(node)}, size, value, depth)
 	case "bool":
 		fits = it.Kind == msgpack.Bool
 	case "int":
@@ -105,10 +113,13 @@ func (c checker) checkKind(path, kind string, it msgpack.Item, value []byte, dep
 		fits = it.Kind == msgpack.Uint && it.Bits <= uint64(math.MaxUint64)>>max(64-size, 0)
 	case "float":
 		fits = slices.Contains([]msgpack.Kind{msgpack.Int, msgpack.Uint, msgpack.Float32, msgpack.Float64}, it.Kind)
+		if x := math.Abs(math.Float64frombits(it.Bits)); size == 32 && it.Kind == msgpack.Float64 {
+			fits = !math.IsInf(float64(float32(x)), 0) || math.IsInf(x, 0)
+		}
 	case kindString:
 		fits = isText
 	case kindBytes:
-		fits = isText || it.Kind == msgpack.Array // JSON has an array for [N]byte
+		fits = it.Kind == msgpack.Array || (isText && c.isBytes(it.Data, size)) // JSON has an array for [N]byte
 	case kindTime:
 		_, fits = it.Time()
 		if it.Kind == msgpack.String {
@@ -121,19 +132,38 @@ func (c checker) checkKind(path, kind string, it msgpack.Item, value []byte, dep
 	return nil
 }
 
-// checkEntries checks the entries of value, which must be a container like n.
-func (c checker) checkEntries(path string, n *node, isStruct bool, value []byte, depth int) error {
-	entries, ok := c.layout.open(n, value)
+// isBytes reports whether a string can be read as size bytes or, if size is 0, as any number of them.
+func (c checker) isBytes(text []byte, size int) bool {
+	if c.layout.codec == codecMsgpack {
+		return size == 0 || len(text) <= size
+	}
+	_, err := base64.StdEncoding.AppendDecode(nil, text)
+	return size == 0 && err == nil
+}
+
+// checkEntries checks the entries of value, which must be a container like n with at most limit of them.
+func (c checker) checkEntries(path string, n *node, limit int, value []byte, depth int) error {
+	cursor, ok := c.layout.open(n, value)
 	if !ok {
 		return errKind
 	}
-	for e, ok := entries.next(); ok; e, ok = entries.next() {
+	entries := cursor.all()
+	if len(entries) > limit {
+		return fmt.Errorf("%s has at most %d elements", subject(path), limit)
+	}
+
+	for _, e := range entries {
 		inner := path + elemStep
-		if isStruct {
+		var err error
+		switch n.kind {
+		case kindStruct:
 			inner = join(path, string(e.name))
-			if err := c.checkName(path, inner); err != nil {
-				return err
-			}
+			err = c.checkName(path, inner, e.name)
+		case kindMap:
+			err = c.checkKey(path+keyStep, e, depth+1)
+		}
+		if err != nil {
+			return err
 		}
 		if err := c.check(inner, e.value, depth+1); err != nil {
 			return err
@@ -142,8 +172,19 @@ func (c checker) checkEntries(path string, n *node, isStruct bool, value []byte,
 	return nil
 }
 
-// checkName returns an error if the struct at the path outer is known to lack the field with the given path.
-func (c checker) checkName(outer, path string) error {
+// checkKey checks the key of an entry of a map.
+func (c checker) checkKey(path string, e entry, depth int) error {
+	err := c.check(path, e.key, depth)
+	if err != nil && c.layout.codec == codecJSON && isDecimal(e.name) { // JSON quotes an integer
+		return c.check(path, e.name, depth)
+	}
+	return err
+}
+
+func isDecimal(text []byte) bool { return len(text) > 0 && len(bytes.Trim(text, "-0123456789")) == 0 }
+
+// checkName returns an error if the struct at the path outer is known to lack the field with the given path and name.
+func (c checker) checkName(outer, path string, field []byte) error {
 	if _, ok := c.Fields[path]; ok || len(c.Fields) >= maxPaths {
 		return nil
 	}
@@ -162,5 +203,5 @@ func (c checker) checkName(outer, path string) error {
 	if len(names) == 0 { // a type is not described within itself
 		return nil
 	}
-	return fmt.Errorf("the table has no field %.200s; %s has %.500s", path, subject(outer), strings.Join(names, ", "))
+	return fmt.Errorf("%s has no field %.100q; it has %.500s", subject(outer), field, strings.Join(names, ", "))
 }

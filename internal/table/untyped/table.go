@@ -31,9 +31,6 @@ type CorruptionError string
 // Error implements the error interface.
 func (e CorruptionError) Error() string { return string(e) }
 
-// rebuild is the remedy for a sorted set that does not match the records.
-const rebuild = "delete the table's key that ends in :order, so that table.Open rebuilds it"
-
 // The ways in which a table can be corrupt as a whole.
 const (
 	errRecordsLost = CorruptionError("the key with its records was evicted or deleted; restore a backup, or delete the " +
@@ -46,7 +43,7 @@ const (
 // The ways in which one record can be corrupt.
 const (
 	errMalformed = CorruptionError("the record is malformed")
-	errNoRecord  = CorruptionError("an index refers to a record that was deleted by other means; " + rebuild)
+	errNoRecord  = CorruptionError("an index refers to a record that was deleted by other means")
 )
 
 // KeyPattern is a glob pattern for the keys of all tables.
@@ -202,6 +199,14 @@ func (t *Table) Now() int64 {
 // IsPending reports whether r is pending for one of the indexes of t.
 func (t *Table) IsPending(r Record) bool {
 	return slices.ContainsFunc(t.Indexes, func(x Index) bool { return r.Entries.IsPending(x.Section) })
+}
+
+// CodecName returns the names of the encodings with which records have been written.
+func (t *Table) CodecName() string {
+	if codecOf(t.Schema) == "" {
+		return string(t.Codec)
+	}
+	return strings.Join(t.Schema.Types.Codecs, ", ")
 }
 
 // KeyType returns the names and the encodings of the fields of a key, as in "Owner string, ID int".

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -89,7 +90,7 @@ func (f *fixture) collect(t *Table, q Query) (all []Record) {
 func (f *fixture) findings() (all []string) {
 	t := f.open()
 	require.NoError(f, t.Verify(f.ctx, func(found Finding) {
-		text, _, _ := strings.Cut(found.Text, ";")
+		text := found.Text
 		if found.Key != nil {
 			text = fmt.Sprintf("%s: %s", t.AppendKey(nil, found.Key), text)
 		}
@@ -293,28 +294,35 @@ func TestCheckTypeAgreesWithDecoding(t *testing.T) {
 		Map   map[string]bool
 		Any   any
 		Chain node
+		ByID  map[int]bool
+		Pair  [2]int
+		Bytes []byte
+		Addr  netip.Addr
 		New   int `msgpack:"New,alias:Old"`
 	}
 	accepted := []string{
 		`{}`, `null`, `{"Small":-128,"Count":65535}`, `{"Small":127}`, `{"Score":1,"OK":true,"Name":null}`,
 		`{"At":"2026-11-29T12:00:00Z"}`, `{"List":[1],"Map":{"x":true}}`, `{"Any":{"x":[1]}}`,
-		`{"Chain":{"Next":{"Next":{"Next":null}}}}`,
+		`{"Chain":{"Next":{"Next":{"Next":null}}}}`, `{"Pair":[1,2],"Bytes":"AAE="}`,
 	}
 	rejected := map[string]string{
-		`{"Small":128}`:     "the field Small has the type int8",
-		`{"Small":-129}`:    "the field Small has the type int8",
-		`{"Count":-1}`:      "the field Count has the type uint16",
-		`{"Count":65536}`:   "the field Count has the type uint16",
-		`{"Count":1.5}`:     "the field Count has the type uint16",
-		`{"Score":"1"}`:     "the field Score has the type float32",
-		`{"OK":1}`:          "the field OK has the type bool",
-		`{"Name":1}`:        "the field Name has the type string",
-		`{"At":"noon"}`:     "the field At has the type time",
-		`{"List":["a"]}`:    "the field List[] has the type int64",
-		`{"List":{}}`:       "the field List has the type list",
-		`{"Map":{"x":1}}`:   "the field Map[] has the type bool",
-		`"text"`:            "the record has the type struct",
-		`{"Inner":{"B":1}}`: "the table has no field Inner.B; the field Inner has A", // which decoding would ignore
+		`{"Small":128}`:       "the field Small has the type int8",
+		`{"Small":-129}`:      "the field Small has the type int8",
+		`{"Count":-1}`:        "the field Count has the type uint16",
+		`{"Count":65536}`:     "the field Count has the type uint16",
+		`{"Count":1.5}`:       "the field Count has the type uint16",
+		`{"Score":"1"}`:       "the field Score has the type float32",
+		`{"OK":1}`:            "the field OK has the type bool",
+		`{"Name":1}`:          "the field Name has the type string",
+		`{"At":"noon"}`:       "the field At has the type time",
+		`{"List":["a"]}`:      "the field List[] has the type int64",
+		`{"List":{}}`:         "the field List has the type list",
+		`{"Map":{"x":1}}`:     "the field Map[] has the type bool",
+		`"text"`:              "the record has the type struct",
+		`{"Inner":{"B":1}}`:   `the field Inner has no field "B"; it has A`, // which decoding would ignore
+		`{"Score":1e300}`:     "the field Score has the type float32",
+		`{"ByID":{"x":true}}`: "the field ByID[key] has the type int64",
+		`{"Addr":5}`:          "the field Addr has the type",
 	}
 
 	f := newFixture(t, 0)
@@ -338,7 +346,13 @@ func TestCheckTypeAgreesWithDecoding(t *testing.T) {
 			require.ErrorContains(t, checked, want, "%s: %s", name, text)
 			require.Equal(t, strings.Contains(want, "no field"), decoded == nil, "%s: %s", name, text)
 		}
-		checked, _ := try(`{"Old":1}`)
+		for text, isValid := range map[string]bool{`{"ByID":{"5":true}}`: name == tagged.JSON, `{"Bytes":"!!"}`: name != tagged.JSON} {
+			checked, decoded := try(text)
+			require.Equal(t, [2]bool{isValid, isValid}, [2]bool{checked == nil, decoded == nil}, "%s: %s", name, text)
+		}
+		checked, _ := try(`{"Pair":[1,2,3]}`)
+		require.ErrorContains(t, checked, "at most 2 elements")
+		checked, _ = try(`{"Old":1}`)
 		require.Equal(t, name == tagged.Msgpack, checked == nil, "only MessagePack has aliases")
 		require.ErrorContains(t, u.CheckType(tagged.Raw, nil), "the record has the codec raw")
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/residedb/reside/internal/table/storage"
 )
@@ -20,11 +21,11 @@ type Finding struct {
 
 // Verify checks that the members of the sorted set are exactly those that the records list. It cannot check that the
 // index functions would give those entries. It calls report for each finding, and progress with each number of members
-// that it has checked. Each batch is checked atomically, so the table may be in use. O(n log n).
+// that it has checked. The table may be in use. O(n log n).
 func (t *Table) Verify(ctx context.Context, report func(Finding), progress func(int)) error {
-	var unlisted int64
+	v := verifier{Table: t, report: report}
 	err := t.run(ctx, 0, func(tx *storage.Tx) error {
-		unlisted = tx.NumRecords(t.Schema) - tx.Count(tx.Bounds(storage.Keys, "", ""))
+		v.unlisted = tx.NumRecords(t.Schema) - tx.Count(tx.Bounds(storage.Keys, "", ""))
 		return nil
 	})
 	if err != nil {
@@ -33,66 +34,136 @@ func (t *Table) Verify(ctx context.Context, report func(Finding), progress func(
 
 	s := storage.Span{Low: storage.Pending.Append(nil), High: storage.MaxSection.Append(nil), Limit: BatchSize, Prefetch: true}
 	for {
-		var v verifier
-		var last []byte
-		err := t.run(ctx, 0, func(tx *storage.Tx) error {
-			v = verifier{Decoder: t.Decoder, tx: tx}
-			last = eachMember(tx, s, v.check)
-			return nil
-		})
+		checked, last, err := v.checkBatch(ctx, s)
 		if err != nil {
 			return err
 		}
-		for _, f := range v.findings {
-			report(f)
-		}
-		progress(v.members)
-		unlisted += v.missing
+		progress(checked)
 		if last == nil {
 			break
 		}
 		skipThrough(&s, last)
 	}
 
-	if unlisted > 0 {
-		report(Finding{Text: fmt.Sprintf("records that are missing from the order of the keys: %d; %s", unlisted, rebuild)})
+	if v.unlisted > 0 {
+		v.add(nil, "records that are missing from the order of the keys: %d", v.unlisted)
 	}
 	return nil
 }
 
-// A verifier checks one batch of members.
+// A verifier holds the state of Verify.
 type verifier struct {
-	Decoder
-	tx       *storage.Tx
-	previous []byte // the entry of the previous member
-	members  int
-	missing  int64 // the number of keys without a record
-	findings []Finding
+	*Table
+	report   func(Finding)
+	unlisted int64  // the number of records without a member in the section Keys
+	previous []byte // the last member of a unique index that has an unexpired record
 }
 
 func (v *verifier) add(key []byte, format string, args ...any) {
-	v.findings = append(v.findings, Finding{Key: bytes.Clone(key), Text: fmt.Sprintf(format, args...)})
+	v.report(Finding{Key: key, Text: fmt.Sprintf(format, args...)})
 }
 
-// check checks a member, which refers to r.
-func (v *verifier) check(member []byte, r Record) {
-	v.members++
-	entry, _ := storage.SplitMember(member)
+// A reference is a member with the record that it refers to.
+type reference struct {
+	member []byte
+	record Record
+	isLive bool
+}
+
+// checkBatch checks the first members of s. It returns their number, and the last unless it has reached the end of s.
+//
+// On a server, a step runs until it reads nothing new. One that read the members, their records and then the other
+// members of those would rarely end while the table is written. So each step's reads depend on at most one result.
+func (v *verifier) checkBatch(ctx context.Context, s storage.Span) (checked int, last []byte, err error) {
+	var references []reference
+	var expected [][]byte
+	err = v.run(ctx, 0, func(tx *storage.Tx) error {
+		references = references[:0]
+		expected = expected[:0]
+		last = eachMember(tx, s, func(member []byte, r Record) {
+			references = append(references, reference{bytes.Clone(member), r.clone(), tx.Live(&r.Record)})
+			if section, _ := storage.CutSection(member); section != storage.Keys || !r.Exists() {
+				return
+			}
+			for _, other := range tx.MembersOf(r.Key, &r.Record)[1:] { // the first is that of the key
+				expected = append(expected, bytes.Clone(other))
+			}
+		})
+		return nil
+	})
+	if err != nil {
+		return 0, nil, err
+	}
+	for _, r := range references {
+		v.checkReference(r)
+	}
+
+	// A record may have changed since the first step, so a missing member is checked again together with its record.
+	missing, err := v.selectMembers(ctx, expected, isMissing)
+	if err != nil {
+		return 0, nil, err
+	}
+	missing, err = v.selectMembers(ctx, missing, func(tx *storage.Tx, member []byte) bool {
+		entry, key := storage.SplitMember(member)
+		r := readRecord(tx, key)
+		return isMissing(tx, member) && lists(r, entry)
+	})
+	for _, member := range missing {
+		if entry, key := storage.SplitMember(member); err == nil && v.isInUse(entry) {
+			v.add(key, "%s lacks an entry of the record", v.describe(entry))
+		}
+	}
+	return len(references), last, err
+}
+
+func isMissing(tx *storage.Tx, member []byte) bool {
+	return tx.Count(member, append(member[:len(member):len(member)], 0)) == 0
+}
+
+// selectMembers returns the members for which keep reports true. A record can have many, so it takes several steps.
+func (v *verifier) selectMembers(
+	ctx context.Context, members [][]byte, keep func(*storage.Tx, []byte) bool,
+) (selected [][]byte, _ error) {
+	for batch := range slices.Chunk(members, BatchSize) {
+		start := len(selected)
+		err := v.run(ctx, 0, func(tx *storage.Tx) error {
+			selected = selected[:start]
+			for _, member := range batch {
+				if keep(tx, member) {
+					selected = append(selected, member)
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return selected, nil
+}
+
+// checkReference checks that the record of a member exists, and lists it.
+func (v *verifier) checkReference(ref reference) {
+	r := ref.record
+	entry, _ := storage.SplitMember(ref.member)
 	section, _ := storage.CutSection(entry)
 	switch {
 	case len(entry) == 0:
-		v.add(nil, "an index entry is malformed; %s", rebuild)
-	case section == storage.Keys:
-		v.checkRecord(r)
-	case r.Err != nil || !v.isInUse(entry): // the check of its key reports a malformed record
+		v.add(nil, "an index entry is malformed")
+	case section == storage.Keys && r.Err != nil:
+		v.add(r.Key, "%v", r.Err)
+	case section == storage.Keys && !r.Exists():
+		v.unlisted++ // the difference of the counts has hidden one
+		v.add(r.Key, "the record was deleted by other means")
+	case section == storage.Keys || r.Err != nil || !v.isInUse(entry):
+		return
 	case !r.Exists():
-		v.add(r.Key, "%s refers to a record that does not exist; %s", v.describe(entry), rebuild)
+		v.add(r.Key, "%s refers to a record that does not exist", v.describe(entry))
 	case !lists(r, entry):
-		v.add(r.Key, "%s has an entry that the record lacks; %s", v.describe(entry), rebuild)
-	default:
-		v.checkUnique(entry, r)
+		v.add(r.Key, "%s has an entry that the record lacks", v.describe(entry))
+	case ref.isLive:
+		v.checkUnique(section, ref.member)
 	}
-	v.previous = entry
 }
 
 // lists reports whether r should have a member with the given entry, which is not in the section Keys.
@@ -103,42 +174,18 @@ func lists(r Record, entry []byte) bool {
 	return r.Entries.Skip(entry)
 }
 
-// checkRecord checks that r, whose key is in the sorted set, exists and has all its other members.
-func (v *verifier) checkRecord(r Record) {
-	if r.Err != nil {
-		v.add(r.Key, "%v", r.Err)
-		return
-	}
-	if !r.Exists() {
-		v.missing++
-		v.add(r.Key, "the record was deleted by other means; restore it, or %s", rebuild)
-		return
-	}
-	for _, member := range v.tx.MembersOf(r.Key, &r.Record)[1:] { // the first is that of the key
-		entry, _ := storage.SplitMember(member)
-		if v.isInUse(entry) && v.tx.Count(member, append(member, 0)) == 0 {
-			v.add(r.Key, "%s lacks an entry of the record; %s", v.describe(entry), rebuild)
-		}
-	}
-}
-
-// checkUnique reports r if an earlier record has the same entry in a unique index.
-func (v *verifier) checkUnique(entry []byte, r Record) {
-	section, _ := storage.CutSection(entry)
+// checkUnique reports a member of a unique index that has the value of the previous one.
+func (v *verifier) checkUnique(section storage.Section, member []byte) {
 	x := v.index(section)
-	mayRepeat := v.previous == nil || bytes.Equal(entry, v.previous)
-	if x == nil || !x.Unique || !mayRepeat || !v.tx.Live(&r.Record) {
+	if x == nil || !x.Unique {
 		return
 	}
-	// The earlier member may be in the previous batch.
-	before := storage.Span{Low: entry, High: storage.AppendMember(nil, entry, r.Key), Reverse: true, Limit: 1, Prefetch: true}
-	for _, member := range v.tx.Members(before) {
-		_, key := storage.SplitMember(member)
-		if other := liveRecord(v.tx, key); other.Exists() {
-			text := fmt.Sprintf("it has the same value in the unique index %q as the record %s", x.Name, v.AppendKey(nil, key))
-			v.findings = append(v.findings, Finding{bytes.Clone(r.Key), text, true})
-		}
+	entry, key := storage.SplitMember(member)
+	if previous, other := storage.SplitMember(v.previous); bytes.Equal(previous, entry) {
+		text := fmt.Sprintf("it has the same value in the unique index %q as the record %s", x.Name, v.AppendKey(nil, other))
+		v.report(Finding{key, text, true})
 	}
+	v.previous = member
 }
 
 // indexOf returns the section of the index that entry belongs to, or is pending for.

@@ -29,7 +29,7 @@ func (a *app) command(synopsis, usage string, do func(ctx context.Context, args 
 				return errors.New(strings.TrimSpace("usage: " + c.FullName() + " " + params))
 			}
 			for i, param := range strings.Fields(params)[:minArgs] {
-				if c.Args().Get(i) == "" && param != "KEY" { // probably an unset shell variable
+				if c.Args().Get(i) == "" && param != "KEY" && param != "TABLE" { // probably an unset shell variable
 					return errors.New(param + " is empty")
 				}
 			}

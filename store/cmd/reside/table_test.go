@@ -4,19 +4,23 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"net"
 	"net/netip"
 	"os"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 	"unicode/utf16"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
 )
@@ -87,7 +91,7 @@ func TestTableReadsADirectoryInUse(t *testing.T) {
 		require.Regexp(t, `^customers: 12 records, [\d.]+ kB, key \(int\), codec msgpack
   unique index email \(string\): 12 values
   index city \(string, string\): 12 values
-a}b --prefix "shop:" --db 2: 1 record, [\d.]+ kB, key \(City string, Name string\), codec raw
+a}b --prefix "shop:" --db 2: 1 record, [\d.]+ kB, key \(City string, Name string\), codec plain
 $`, sh.ok("table list data"))
 		sh.requireOutput(0, "--json table list data", `{"name":"email","type":"string","unique":true,"building":false,"entries":12,"pending":0}`)
 		require.Equal(t, `{"key":["Bern","x"],"value":"5"}`+"\n", sh.ok(`table get data a}b '["Bern","x"]' --prefix shop: --db 2`))
@@ -152,7 +156,7 @@ func TestTableImportOfAnExportGivesEqualValues(t *testing.T) {
 		require.NoError(t, inJSON.Set(ctx, time.Unix(5, 6), customer{Name: "<Ada>"}))
 		require.NoError(t, custom.Set(ctx, "\x00\xff", "v"))
 	})
-	sh.inStore("copy", store.Durability{}, func(*store.Store) {})
+	require.NoError(t, os.Mkdir(sh.path("copy"), 0o700))
 	sh.ok("backup data data.backup")
 	for _, name := range []string{"rich", "json", "custom"} {
 		sh.ok("table export data.backup " + name + " " + name + ".jsonl.gz")
@@ -180,7 +184,7 @@ func TestTableOfAnEarlierRelease(t *testing.T) {
 	sh := newShell(t)
 	sh.write("old.backup", string(must(os.ReadFile("../../../internal/test/compat/testdata/f0640083/tables.backup"))))
 	sh.requireOutput(0, "verify old.backup", " 1 pending; records and indexes agree")
-	sh.inStore("copy", store.Durability{}, func(*store.Store) {})
+	require.NoError(t, os.Mkdir(sh.path("copy"), 0o700))
 	for line := range strings.Lines(sh.ok("--json table list old.backup")) {
 		var listed struct{ Table, Prefix string }
 		require.NoError(t, json.Unmarshal([]byte(line), &listed))
@@ -228,7 +232,7 @@ func TestTableImportNamesABadLineAndChangesNothing(t *testing.T) {
 		`{"key":2,"value":{}}`:                             "line 2: line 1 has the same key",
 		`{"key":3,"value":{},"ttl":5}`:                     `line 2: "ttl": a line has only`,
 		`{"key":3,"value":{},"expires":5}`:                 `line 2: "expires": invalid time`,
-		`{"key":3,"value":{"Nmae":"x"}}`:                   "line 2: the table has no field Nmae; the record has Address, Email, Name",
+		`{"key":3,"value":{"Nmae":"x"}}`:                   `line 2: the record has no field "Nmae"; it has Address, Email, Name`,
 		`{"key":3,"value":"x","codec":"raw"}`:              "line 2: the record has the codec raw",
 		`{"key":3,"value":"x","codec":"gob"}`:              `line 2: "value": the codec must be`,
 		"{\"key\":3,\"value\":{\"Name\":\"caf\xe9\"}}":     `line 2: "caf\xe9" is not UTF-8`,
@@ -265,6 +269,7 @@ func TestTableSetAndRemove(t *testing.T) {
 	sh.requireOutput(2, set+`1 '{"Name":"Ada"}'`, `the unique index "email" cannot be checked`)
 	sh.requireOutput(2, set+`1 '{"Name":5}'`, "the field Name has the type string")
 	sh.requireOutput(2, set+`1 Ada`, "the value is not JSON")
+	sh.requireOutput(2, set+`1 null --allow-duplicates`, "to replace the whole record, use --replace")
 	sh.requireOutput(1, set+`3 {}`, "to create it, use --replace")
 	require.Equal(t, lineOf(1), sh.ok("table get data customers 1"))
 
@@ -298,6 +303,7 @@ func TestTableWritesKeepTheHistoryOfADirectory(t *testing.T) {
 	sh.ok("table remove data customers 2")
 	require.NotContains(t, sh.ok("inspect data"), ".rsnap")
 
+	sh.requireOutput(0, "past data past.backup --time 2020-01-01T00:00:00Z", "the result is empty")
 	sh.ok("past data past.backup --position " + position)
 	sh.stdin = sh.ok("table get past.backup customers 2")
 	sh.requireOutput(0, "table import data customers - --allow-duplicates", "1 record written")
@@ -349,6 +355,7 @@ func TestVerifyFindsLostRecords(t *testing.T) {
 	for _, line := range []string{"verify data", "verify bad.backup", "verify -", "table verify " + s.addr} {
 		out, _ := sh.exits(1, line)
 		require.Contains(t, out, "table customers: corrupt\n  record 2: the record was deleted by other means", line)
+		require.Contains(t, out, `delete the key "reside:table:{customers}:order"`, line)
 		require.NotContains(t, out, "all is well", line)
 	}
 	sh.requireOutput(1, "--json verify data", `{"ok":false,`)
@@ -394,9 +401,45 @@ func TestTableOnReside(t *testing.T) {
 	})
 }
 
+// A step of verify whose reads depended on each other would be repeated for as long as the table changes.
+func TestTableVerifyOfABusyTable(t *testing.T) {
+	sh := newShell(t)
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	sh.addCustomers(s, 300)
+	customers := sh.customers(s)
+	hook := &changingHook{change: func(n int) {
+		for _, id := range []int{1, 300} {
+			assert.NoError(t, customers.SetFor(t.Context(), id, customer{Email: fmt.Sprint(id, "-", n)}, time.Hour))
+		}
+	}}
+	srv := resp.NewServer(s, resp.Options{Hook: hook})
+	defer func() { _ = srv.Close() }()
+	l := must(resp.Listen("127.0.0.1:0"))
+	go func() { _ = srv.Serve(l) }()
+	sh.requireOutput(0, "table verify "+l.Addr().String(), "300 records; records and indexes agree")
+	require.Less(t, hook.calls.Load(), int64(40))
+}
+
+// A changingHook calls change before each command.
+type changingHook struct {
+	change func(calls int)
+	calls  atomic.Int64
+}
+
+func (*changingHook) Connect(net.Addr) bool { return true }
+
+func (h *changingHook) Command(resp.Call) (v resp.Verdict) {
+	h.change(int(h.calls.Add(1)))
+	return v
+}
+
 func TestTableOnRedis(t *testing.T) {
 	sh := newShell(t)
-	checkTableCommands(sh, oracle.StartRedis(t))
+	addr := oracle.StartRedis(t)
+	checkTableCommands(sh, addr)
+	sh.dial(addr).do("CONFIG SET requirepass s3cret")
+	sh.requireOutput(3, "table get "+addr+" customers 1", "needs a password; set RESIDE_AUTH")
 }
 
 func TestTableOnRedisCluster(t *testing.T) {
