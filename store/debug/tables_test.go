@@ -195,7 +195,7 @@ func TestCorrectRecord(t *testing.T) {
 		before := stored()
 
 		for replacement, want := range map[string]string{
-			`"Emial": "new@x"`:      `the record has no field "Emial"`,
+			`"Mail": "new@x"`:      `the record has no field "Mail"`,
 			`"Email": 5`:            "the field Email has the type string",
 			`"Age": 1`:              `"Age" occurs twice`,
 			`"Email": new@x`:        "the text is not JSON: line 2",
@@ -244,7 +244,7 @@ func TestCorrectRecord(t *testing.T) {
 		synctest.Wait()
 		require.Contains(t, log.String(), `level=WARN msg="debug page: record action" action=save table=customers outcome=done client=`)
 		require.Contains(t, log.String(), "action=remove table=customers outcome=done")
-		require.NotRegexp(t, "@x|Emial", log.String())
+		require.NotRegexp(t, "@x|Mail", log.String())
 	})
 }
 

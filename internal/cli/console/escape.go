@@ -20,7 +20,12 @@ func isControl(r rune) bool {
 // escape replaces control characters with escapes like \u001b, and invalid UTF-8 with ones like \xff. Valid JSON
 // stays valid and keeps its meaning, unless it has a carriage return between tokens.
 func escape(b []byte) []byte {
-	if utf8.Valid(b) && !bytes.ContainsFunc(b, isControl) {
+	// Most output is printable ASCII, which needs no decoding.
+	rest := b
+	for len(rest) > 0 && ' ' <= rest[0] && rest[0] <= '~' {
+		rest = rest[1:]
+	}
+	if utf8.Valid(rest) && !bytes.ContainsFunc(rest, isControl) {
 		return b
 	}
 	out := make([]byte, 0, len(b)+16)

@@ -2,6 +2,7 @@ package layout
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -91,7 +92,7 @@ func (c checker) item(value []byte) msgpack.Item {
 // checkKind checks value, whose first item is it, against one of the kinds at path.
 func (c checker) checkKind(path, kind string, it msgpack.Item, value []byte, depth int) error {
 	name := strings.TrimRight(kind, "0123456789")
-	size, _ := strconv.Atoi(kind[len(name):])
+	size, _ := strconv.Atoi(cmp.Or(kind[len(name):], "0"))
 	isText := it.Kind == msgpack.String || it.Kind == msgpack.Bytes
 	if strings.HasPrefix(kind, "text:") || strings.HasPrefix(kind, codecBinary+":") { // only the type can parse the text
 		name = kindString
@@ -143,16 +144,16 @@ func (c checker) isBytes(text []byte, size int) bool {
 
 // checkEntries checks the entries of value, which must be a container like n with at most limit of them.
 func (c checker) checkEntries(path string, n *node, limit int, value []byte, depth int) error {
-	cursor, ok := c.layout.open(n, value)
+	entries, ok := c.layout.open(n, value)
 	if !ok {
 		return errKind
 	}
-	entries := cursor.all()
-	if len(entries) > limit {
-		return fmt.Errorf("%s has at most %d elements", subject(path), limit)
-	}
+	for e, ok := entries.next(); ok; e, ok = entries.next() {
+		if limit == 0 {
+			return fmt.Errorf("%s has too many elements for its array", subject(path))
+		}
+		limit--
 
-	for _, e := range entries {
 		inner := path + elemStep
 		var err error
 		switch n.kind {

@@ -52,6 +52,9 @@ func steps(path string) []string {
 
 // escape replaces the bytes of name that have a meaning in a path or a token, or in a terminal, by %XX.
 func escape(name string) string {
+	if !strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsLetter(r) }) {
+		return name
+	}
 	var b strings.Builder
 	for len(name) > 0 {
 		r, size := utf8.DecodeRuneInString(name)

@@ -100,7 +100,7 @@ func TestEncodeErrors(t *testing.T) {
 	deep := strings.Repeat(`{"a":`, maxDepth+1) + "1" + strings.Repeat("}", maxDepth+1)
 	for text, want := range map[string]string{
 		`{"A":{"B":{"$time":"noon"}}}`: `"A": "B": "$time": want a time such as 2026-11-29T12:00:00Z`,
-		`{"$tiem":"x"}`:                `"$tiem": unknown tag`,
+		`{"$date":"x"}`:                `"$date": unknown tag`,
 		`{"a":1,"a":2}`:                `"a" occurs twice`,
 		`"\ud83d"`:                     "invalid surrogate pair",
 		`1e999`:                        "range of a float64",

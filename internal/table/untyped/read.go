@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/tagged"
@@ -144,7 +145,7 @@ func skipThrough(s *storage.Span, member []byte) {
 	if s.Reverse {
 		s.High = member
 	} else {
-		s.Low = append(member[:len(member):len(member)], 0)
+		s.Low = slices.Concat(member, []byte{0})
 	}
 }
 

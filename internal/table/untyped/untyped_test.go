@@ -351,7 +351,7 @@ func TestCheckTypeAgreesWithDecoding(t *testing.T) {
 			require.Equal(t, [2]bool{isValid, isValid}, [2]bool{checked == nil, decoded == nil}, "%s: %s", name, text)
 		}
 		checked, _ := try(`{"Pair":[1,2,3]}`)
-		require.ErrorContains(t, checked, "at most 2 elements")
+		require.ErrorContains(t, checked, "too many elements")
 		checked, _ = try(`{"Old":1}`)
 		require.Equal(t, name == tagged.Msgpack, checked == nil, "only MessagePack has aliases")
 		require.ErrorContains(t, u.CheckType(tagged.Raw, nil), "the record has the codec raw")

@@ -117,7 +117,7 @@ func (v *verifier) checkBatch(ctx context.Context, s storage.Span) (checked int,
 }
 
 func isMissing(tx *storage.Tx, member []byte) bool {
-	return tx.Count(member, append(member[:len(member):len(member)], 0)) == 0
+	return tx.Count(member, slices.Concat(member, []byte{0})) == 0
 }
 
 // selectMembers returns the members for which keep reports true. A record can have many, so it takes several steps.

@@ -232,7 +232,7 @@ func TestTableImportNamesABadLineAndChangesNothing(t *testing.T) {
 		`{"key":2,"value":{}}`:                             "line 2: line 1 has the same key",
 		`{"key":3,"value":{},"ttl":5}`:                     `line 2: "ttl": a line has only`,
 		`{"key":3,"value":{},"expires":5}`:                 `line 2: "expires": invalid time`,
-		`{"key":3,"value":{"Nmae":"x"}}`:                   `line 2: the record has no field "Nmae"; it has Address, Email, Name`,
+		`{"key":3,"value":{"Nick":"x"}}`:                   `line 2: the record has no field "Nick"; it has Address, Email, Name`,
 		`{"key":3,"value":"x","codec":"raw"}`:              "line 2: the record has the codec raw",
 		`{"key":3,"value":"x","codec":"gob"}`:              `line 2: "value": the codec must be`,
 		"{\"key\":3,\"value\":{\"Name\":\"caf\xe9\"}}":     `line 2: "caf\xe9" is not UTF-8`,

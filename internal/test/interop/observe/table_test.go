@@ -45,7 +45,7 @@ func checkCorrection(t *testing.T, writer, viewer *store.Store) {
 	find := func(query, pattern string) string {
 		page := html.UnescapeString(send(http.MethodGet, query, "").Body.String())
 		m := regexp.MustCompile(pattern).FindStringSubmatch(page)
-		require.NotNil(t, m, "expected %s in: %s", pattern, page[strings.Index(page, "<main>"):])
+		require.NotNil(t, m, "expected %s in: %s", pattern, page)
 		return m[1]
 	}
 
