@@ -282,7 +282,7 @@ func TestCorrectionKeepsFieldsOfALaterRelease(t *testing.T) {
 func TestSavingKeepsEveryCharacter(t *testing.T) {
 	s := newStore(t, store.Options{})
 	customers := addCustomers(t, s, 0)
-	want := customer{Tags: append([]string{"</textarea>", "\r\n\u2028\U000e0001👩‍💻", "\xff"}, hostile...)}
+	want := customer{Tags: append([]string{"</textarea>", "\r\n\u202e\u200b\u2028\U000e0001👩‍💻", "\xff"}, hostile...)}
 	require.NoError(t, customers.Set(t.Context(), 1, want))
 	h := loggedIn(newHandler(t, s, manageTables))
 	link := customerLink(t, h, "1")
