@@ -32,8 +32,8 @@ import (
 // Options configure a [Handler]. The zero value is read-only, shows neither keys nor values, and needs no password.
 type Options struct {
 	// ShowKeys enables the key browser, and shows key prefixes, the biggest keys, the keys of slow typed calls and the
-	// names that clients have given themselves. It also shows the keys of records, the prefixes of queues and tables, the
-	// unique IDs of jobs, the names of queues and tables that this program does not use, and those of such queues'
+	// names that clients have given themselves. It also shows the keys of records, the prefixes of queues and tables,
+	// the unique IDs of jobs, the names of queues and tables that this program does not use, and those of such queues'
 	// schedules. The default is false.
 	ShowKeys bool
 	// ShowValues also shows values, including records, hash fields and set members, and the texts that can contain

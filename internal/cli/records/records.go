@@ -141,7 +141,7 @@ func explain(name engine.TableName, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case err == untyped.ErrNoTable:
+	case errors.Is(err, untyped.ErrNoTable):
 		return console.AnswerError(fmt.Sprintf("table %s does not exist; see reside table list", describe(name)))
 	case err == untyped.ErrNoRecord:
 		err = console.AnswerError(err.Error())

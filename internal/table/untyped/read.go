@@ -194,8 +194,8 @@ func (t *Table) Page(ctx context.Context, q Query, offset int64, limit int) (p P
 	return p, err
 }
 
-// Range returns an iterator over the records that q selects. It reads them in batches, so it can miss or repeat a record
-// that moves within an index meanwhile. O(log n + results).
+// Range returns an iterator over the records that q selects. It reads them in batches, so it can miss or repeat a
+// record that moves within an index meanwhile. O(log n + results).
 func (t *Table) Range(ctx context.Context, q Query) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		s := q.span(BatchSize)
