@@ -195,7 +195,7 @@ func TestCorrectRecord(t *testing.T) {
 		before := stored()
 
 		for replacement, want := range map[string]string{
-			`"Mail": "new@x"`:      `the record has no field "Mail"`,
+			`"Mail": "new@x"`:       `the record has no field "Mail"`,
 			`"Email": 5`:            "the field Email has the type string",
 			`"Age": 1`:              `"Age" occurs twice`,
 			`"Email": new@x`:        "the text is not JSON: line 2",
