@@ -118,12 +118,18 @@ func TestReadersFollowFakeSentinel(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			eachSentinelSetup(t, func(t *testing.T, s sentinelSetup) {
-				c := connect(t, s)
-				for i := range 3 {
-					s.Primary().Load(t, fmt.Sprint("SET k ", i))
+				read := func(c failoverClient, value string) {
+					s.Primary().Load(t, "SET k "+value)
 					c.retry(t, func(role any) bool { return role.([]any)[0] == "slave" }, "ROLE")
-					c.retry(t, func(v any) bool { return v == strconv.Itoa(i) }, "GET", "k")
+					c.retry(t, func(v any) bool { return v == value }, "GET", "k")
+				}
+				// Each failover gets a new client, because rueidis loses an event that arrives while it is still
+				// handling the previous one.
+				for i := range 2 {
+					c := connect(t, s)
+					read(c, fmt.Sprint("before", i))
 					s.Failover()
+					read(c, fmt.Sprint("after", i))
 				}
 			})
 		})
