@@ -21,13 +21,32 @@ import (
 // Check returns an error if record has a field that none of the described types has, or a value that none of them can
 // read. It accepts what d does not describe. record must be valid in the named codec.
 func (d *Description) Check(codec string, record []byte) error {
-	if codec == codecMsgpack || codec == codecJSON {
-		return checker{d, &Layout{codec: codec}}.check("", record, 0)
+	if codec != codecMsgpack && codec != codecJSON {
+		return d.checkPlain(record)
 	}
+	c := checker{d, &Layout{codec: codec}}
+
+	// Decoding would set every field to zero. A misspelled name in a jq filter gives null.
+	if d.Fields[""] == kindStruct && c.item(record).Kind == msgpack.Nil {
+		return errors.New("the record is null, but its type is a struct")
+	}
+	return c.check("", record, 0)
+}
+
+// checkPlain checks a record that may be a number or a bool in the default encoding, which is its decimal text.
+func (d *Description) checkPlain(record []byte) error {
 	kind := d.Fields[""]
 	isText := kind == "" || strings.Contains(kind, kindString) || strings.Contains(kind, kindBytes)
-	if _, err := strconv.ParseFloat(string(record), 64); err != nil && !isText && slices.Equal(d.Codecs, []string{codecPlain}) {
-		return fmt.Errorf("the record has the type %s, which is stored as a number", kind)
+	if isText || !slices.Equal(d.Codecs, []string{codecPlain}) {
+		return nil
+	}
+	_, err := strconv.ParseFloat(string(record), 64)
+	isInteger := strings.Contains(kind, "int") && !strings.Contains(kind, "float")
+	if err != nil || (isInteger && !isDecimal(record)) {
+		return fmt.Errorf("the record has the type %s, which the given value does not fit", kind)
+	}
+	if isInteger { // JSON has the same text for it
+		return checker{d, &Layout{codec: codecJSON}}.check("", record, 0)
 	}
 	return nil
 }

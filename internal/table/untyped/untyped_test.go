@@ -301,7 +301,7 @@ func TestCheckTypeAgreesWithDecoding(t *testing.T) {
 		New   int `msgpack:"New,alias:Old"`
 	}
 	accepted := []string{
-		`{}`, `null`, `{"Small":-128,"Count":65535}`, `{"Small":127}`, `{"Score":1,"OK":true,"Name":null}`,
+		`{}`, `{"Small":-128,"Count":65535}`, `{"Small":127}`, `{"Score":1,"OK":true,"Name":null}`,
 		`{"At":"2026-11-29T12:00:00Z"}`, `{"List":[1],"Map":{"x":true}}`, `{"Any":{"x":[1]}}`,
 		`{"Chain":{"Next":{"Next":{"Next":null}}}}`, `{"Pair":[1,2],"Bytes":"AAE="}`,
 	}
@@ -354,7 +354,19 @@ func TestCheckTypeAgreesWithDecoding(t *testing.T) {
 		require.ErrorContains(t, checked, "too many elements")
 		checked, _ = try(`{"Old":1}`)
 		require.Equal(t, name == tagged.Msgpack, checked == nil, "only MessagePack has aliases")
+		checked, _ = try(`null`)
+		require.ErrorContains(t, checked, "the record is null")
 		require.ErrorContains(t, u.CheckType(tagged.Raw, nil), "the record has the codec raw")
+	}
+}
+
+func TestCheckTypeOfPlainNumbers(t *testing.T) {
+	f := newFixture(t, 0)
+	require.NoError(t, must(table.Open[int, int8](f.ctx, f.store, "counts")).Set(f.ctx, 1, 1))
+	u := must(Open(f.ctx, f.store, engine.TableName{Name: "counts"}))
+	require.NoError(t, u.CheckType(tagged.Raw, []byte("-128")))
+	for _, text := range []string{"128", "1.5", "nan", "x", ""} {
+		require.ErrorContains(t, u.CheckType(tagged.Raw, []byte(text)), "the record has the type int8", text)
 	}
 }
 
