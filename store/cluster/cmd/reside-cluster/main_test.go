@@ -72,6 +72,7 @@ func TestUsageErrors(t *testing.T) {
 		"serve --debug-page 0.0.0.0:0":          "requires a password",
 
 		"serve --debug-page :0 --debug-page-manage-queues": "requires --debug-page and a password",
+		"serve --debug-page :0 --debug-page-show all":      "must be no, keys or values",
 	} {
 		expect(t, exitUsage, want, append(strings.Fields(args), "--addr", ":0")...)
 	}
@@ -137,6 +138,15 @@ func TestDebugPageManagesQueues(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, reply.Body.Close())
 	require.Contains(t, reply.Header.Get("Allow"), http.MethodPost)
+}
+
+func TestDebugPageShowsTables(t *testing.T) {
+	t.Setenv(secretEnv, testcluster.Secret)
+	node := startServer(t, "--size", "1", "--debug-page", ":0", "--debug-page-show", "keys")
+	reply, err := http.Get(node.URL + "?page=table")
+	require.NoError(t, err)
+	require.NoError(t, reply.Body.Close())
+	require.Equal(t, http.StatusBadRequest, reply.StatusCode, "without the flag, the page is forbidden")
 }
 
 func TestOtherFormatsNameConvert(t *testing.T) {
