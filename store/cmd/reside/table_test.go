@@ -290,6 +290,16 @@ func TestTableSetAndRemove(t *testing.T) {
 	require.NoDirExists(t, sh.path("missing"))
 }
 
+func TestTableDoesNotWriteToTheDirectoryOfAnotherUser(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can change the owner of a file")
+	}
+	sh := newCustomerShell(t, 1)
+	require.NoError(t, os.Chown(sh.path(sh.find("data/*.rlog")), 1234, -1))
+	sh.requireOutput(3, "table remove data customers 1", "belongs to the user with ID 1234")
+	require.Equal(t, lineOf(1), sh.ok("table get data customers 1"))
+}
+
 func TestTableWritesKeepTheHistoryOfADirectory(t *testing.T) {
 	sh := newShell(t)
 	// A log of this size would get a rewrite, or a snapshot at Close.
