@@ -169,12 +169,14 @@ func (a *XAutoClaimArgs) remote(c *remoteCall) (Claimed, error) {
 	}, err
 }
 
-// autoClaimScript also claims entries that XNACK has released, whose idle time is -1.
+// autoClaimScript also claims entries that XNACK has released, whose idle time is -1. The optional ARGV[7] replaces
+// the idle times: it lists the IDs of the abandoned entries, each between spaces.
 var autoClaimScript = NewLua(`local looks, idle, tries, got = tonumber(ARGV[4]), tonumber(ARGV[5]), tonumber(ARGV[6]), {}
 local deleted, exhausted = {}, '0-0'
 for i, p in ipairs(redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], '+', looks + 1)) do
  if got[1] or i > looks then return {p[1], got, deleted, exhausted} end
  local abandoned = p[3] < 0 or p[3] >= idle
+ if ARGV[7] then abandoned = string.find(ARGV[7], ' ' .. p[1] .. ' ', 1, true) end
  if abandoned and tries > 0 and p[4] >= tries then
   exhausted = p[1]
  elseif abandoned then

@@ -16,6 +16,7 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
 )
@@ -190,6 +191,42 @@ func TestShadowReportsTheFirstDifference(t *testing.T) {
 	require.EqualValues(t, 50, value(n.Get(ctx)))
 	require.EqualValues(t, 51, must(n.Incr(ctx)))
 	require.Equal(t, []string{`get ["n"]: the results differ`}, told)
+}
+
+// The two stores are never asked at the same instant, so a message can be idle for long enough in only one of them.
+func TestShadowClaimsTheMessagesThatTheStoreFindsIdle(t *testing.T) {
+	t.Parallel()
+	for name, aheadIndex := range map[string]int{"in the store": 0, "in the shadow": 1} {
+		t.Run(name, func(t *testing.T) {
+			ctx := t.Context()
+			var clocks [2]*redistest.Clock
+			var stores [2]*store.Store
+			for i := range stores {
+				clocks[i] = redistest.NewClock(time.Unix(1e9, 0))
+				stores[i] = store.New(store.Options{Clock: clocks[i]})
+				defer func() { _ = stores[i].Close() }()
+			}
+			s := remote.Shadow(stores[0], stores[1], func(d remote.Difference) { t.Error(d) })
+			defer func() { _ = s.Close() }()
+			stream := types.NewStream[int](s, "s")
+			group := stream.Group("g")
+			must(group.Create(ctx, types.EntryID{}))
+			require.NoError(t, stream.AddAs(ctx, types.EntryID{Ms: 1}, 1))
+			require.NoError(t, stream.AddAs(ctx, types.EntryID{Ms: 2}, 2))
+			next := func(g types.Group[int], consumer string) types.EntryID {
+				for m, err := range g.Messages(ctx, consumer) {
+					require.NoError(t, err)
+					return m.ID
+				}
+				return types.EntryID{}
+			}
+			next(group, "ada")
+
+			clocks[aheadIndex].Advance(2 * time.Hour)
+			want := types.EntryID{Ms: uint64(1 + aheadIndex)}
+			require.Equal(t, want, next(group.Retry(time.Hour, 0), "bob"))
+		})
+	}
 }
 
 func TestDeniedClusterNodesIsLoggedOnce(t *testing.T) {

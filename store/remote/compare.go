@@ -21,8 +21,8 @@ var unordered = map[string]int{"keys": 1, "smembers": 1, "sinter": 1, "sunion": 
 
 // deterministic prepares the request q to be repeated on the shadow store, the second store given to Shadow. v is
 // the main store's reply to q. It returns a request with the same effect, and the reply to expect from the shadow
-// store. SPOP becomes an SREM of the popped members, and XADD gets the ID that the main store generated. For other
-// requests it returns q and v unchanged.
+// store. SPOP becomes an SREM of the popped members, XADD gets the ID that the main store generated, and XAUTOCLAIM
+// gets the entries that the main store found idle. For other requests it returns q and v unchanged.
 func deterministic(q command.Request, v reply.Value) (_ command.Request, want reply.Value) {
 	args := slices.Clone(q.Commands[0])
 	switch name := q.Info.Name; {
@@ -36,11 +36,21 @@ func deterministic(q command.Request, v reply.Value) (_ command.Request, want re
 	case name == "xadd" && v.Kind == reply.String:
 		id := slices.IndexFunc(args[2:], func(w []byte) bool { return bytes.ContainsAny(w, "*-") })
 		args[2+id] = v.Text
+	case name == "xautoclaim" && q.Script != nil && len(v.Elems) > 0:
+		args = append(args, abandonedIDs(v))
 	default:
 		return q, v
 	}
 	q.Commands = [][][]byte{args}
 	return q, v
+}
+
+// abandonedIDs returns the IDs of the claimed, deleted and exhausted entries in v, the reply of the script that
+// emulates XAUTOCLAIM, in the form of that script's last argument.
+func abandonedIDs(v reply.Value) []byte {
+	ids := [][]byte{nil, v.At(1).At(0).At(0).Text, v.At(3).Text}
+	ids = append(ids, reply.Bulks.Get(v.At(2))...)
+	return bytes.Join(append(ids, nil), []byte(" "))
 }
 
 // canonical returns a normalized form of the reply v for comparison. It sorts unordered replies and reformats
