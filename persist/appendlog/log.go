@@ -25,6 +25,7 @@ type Log struct {
 
 	active *writer // nil if no segment is open for writing
 	begun  bool    // Begin succeeded and no call has failed since
+	cause  error   // why the last active segment was abandoned; nil once another one is active
 	used   bool    // Begin was called
 	closed bool
 	memory []byte   // buffer of the previous writer, for reuse
@@ -198,6 +199,7 @@ func (l *Log) seal() error {
 // that error, which pending syncs then return. Nothing can be appended until the next Begin.
 func (l *Log) abandon(why error) {
 	l.begun = false
+	l.cause = why
 	_ = l.active.close(why) // records not yet synced are never considered durable
 	l.release()
 }
@@ -244,6 +246,7 @@ func (l *Log) begin(pos position, contiguous bool) error {
 		l.removeSuperseded(hdr)
 	}
 	l.active = w
+	l.cause = nil
 	l.tail = nil
 	l.begun = true
 	l.known = pos

@@ -1,6 +1,7 @@
 package appendlog
 
 import (
+	"fmt"
 	"io/fs"
 	"sync/atomic"
 )
@@ -90,6 +91,9 @@ func (l *Log) ready() error {
 	switch {
 	case l.closed:
 		return fs.ErrClosed
+	case l.cause != nil:
+		// With a concurrent sync, this error may be reported before the one that it results from.
+		return fmt.Errorf("%w: %w", ErrBegin, l.cause)
 	case !l.begun:
 		return ErrBegin
 	}
