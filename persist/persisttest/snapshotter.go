@@ -2,12 +2,14 @@
 // manner of testing/slogtest:
 //
 //	func TestMine(t *testing.T) {
-//		bucket := newBucket(t)
-//		persisttest.TestSnapshotter(t, func() persist.Snapshotter { return mine.Open(bucket) })
+//		storage := newStorage(t)
+//		persisttest.TestSnapshotter(t, func() persist.Snapshotter { return mine.Open(storage) })
 //	}
 //
 // The function is called repeatedly and must always open the same storage, which is initially empty. Each call
 // simulates a new process: any work left unfinished by the previous instance is never completed.
+//
+// [TestSnapshotter], [TestLog] and [TestBucket] each check one interface. TestBucket uses several instances at once.
 package persisttest
 
 import (
