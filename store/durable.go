@@ -108,6 +108,11 @@ func (s *Store) RewriteLog() error {
 //
 //	ArchiveErr error // why the last upload to Durability.Archive failed, or nil; the store retries it
 //
+//	Backup.On       bool          // Durability.Backup is set
+//	Backup.Position int64         // position of the last transaction in the bucket
+//	Backup.Lag      time.Duration // age of the oldest write that the bucket may lack; 0 if it has all
+//	Backup.Err      error         // why the last upload or deletion failed, or nil; see Backup
+//
 // The fields of an Outcome are:
 //
 //	Count int64         // number of successful attempts

@@ -55,14 +55,17 @@ type Durability struct {
 	// affected files are preserved under other names, and Store.Recovered reports the loss. The default is false.
 	Repair bool
 	// LockTimeout is how long Open waits for a directory that another store has open, as during a restart in which
-	// the old process is still closing it. It is measured by the system clock, and must not be negative. The default
-	// is 0, which makes Open fail at once.
+	// the old process is still closing it. An empty directory waits as long for another store to close its Backup. It
+	// is measured by the system clock, and must not be negative. The default is 0, which makes Open fail at once.
 	LockTimeout time.Duration
 	// Progress is called periodically while the store is being opened. The default is nil.
 	Progress func(Progress)
-	// Archive receives every completed log segment, for point-in-time recovery with OpenPast. A segment is not
-	// deleted before it has been archived. A failure is logged, appears in PersistenceStatus and is retried. The
-	// default is no archive.
+	// Backup copies the store continuously to a bucket, and makes Open restore an empty directory from it. The default
+	// is no backup.
+	Backup Backup
+	// Archive receives every completed log segment, for point-in-time recovery with OpenPast. Store.Close completes the
+	// last one. A segment is not deleted before it has been archived. A failure is logged, appears in
+	// PersistenceStatus and is retried. The default is no archive.
 	Archive persist.Archive
 	// Snapshots and Log are custom storage backends, such as a blob store, that replace the files in a directory.
 	// See OpenBackend and package persist. The default is files.
@@ -125,7 +128,8 @@ type Recovered = durable.Found
 // Store.Recovered reports that. Other corruption is returned as a *persist.CorruptionError with the file and
 // offset, unless Durability.Repair is set. Only one store at a time can use a directory; for another, Open returns
 // persist.ErrLocked, after waiting for Durability.LockTimeout. [OpenReadOnly] needs no lock. On a full disk Open
-// succeeds, and writes fail with ErrDisk until there is room.
+// succeeds, and writes fail with ErrDisk until there is room. With Durability.Backup, Open first restores a directory
+// that has no data; see [Backup].
 //
 // The name dir is a plain path. If no such directory exists and the name looks like something else, such as ":memory:",
 // a URL or "~/data", Open creates nothing and returns an error that matches fs.ErrInvalid. The same applies if dir or
@@ -137,6 +141,9 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	if o.Durability.LockTimeout < 0 {
 		return nil, fmt.Errorf("%w: Durability.LockTimeout is negative", ErrOptions)
 	}
+	if err := o.Durability.checkBackup(); err != nil {
+		return nil, err
+	}
 	dir, err := resolveDir(dir)
 	if err != nil {
 		return nil, err
@@ -147,7 +154,7 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	}
 	s, err := openIn(ctx, fs, o)
 	switch {
-	case errors.As(err, new(*durable.CloseSnapshotError)): // it has its own remedy
+	case errors.As(err, new(*durable.CloseSnapshotError)), errors.As(err, new(*durable.RestoreError)): // own remedies
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
 	case errors.Is(err, persist.ErrCorrupt):
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; restore a backup, or repair a corrupt log "+
@@ -198,6 +205,9 @@ func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 	if o.Durability.Snapshots == nil && o.Durability.Log == nil {
 		return nil, ErrOptions
 	}
+	if err := o.Durability.checkBackup(); err != nil {
+		return nil, err
+	}
 	s, err := open(ctx, newEngine(o), o, o.Durability.managerOptions(), nil)
 	if err != nil {
 		return nil, fmt.Errorf("reside: cannot open the store: %w", err)
@@ -234,6 +244,7 @@ func openIn(ctx context.Context, fs vfs.FS, opts Options) (*Store, error) {
 	backends.Dir = fs
 	backends.InDir = inDir
 	backends.Archive = archive
+	backends.Backup = d.backupOptions()
 	backends.Retention = durable.Retention{Snapshots: d.KeepSnapshots, Archive: d.Archive != nil}
 	s, err := open(ctx, e, opts, backends, lock)
 	if err != nil {

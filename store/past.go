@@ -18,7 +18,7 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// A Point is a point in a store's past. Exactly one of its fields must be set.
+// A Point is a point in a store's past. At most one of its fields may be set, and OpenPast needs one.
 type Point struct {
 	// Position selects the state after the transaction with that position.
 	Position int64

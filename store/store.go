@@ -176,7 +176,11 @@ func New(o Options) *Store {
 // If Close returns nil for a persistent store, all writes are on disk: in the append log, or in a final snapshot if
 // the store has save rules. Close may be called more than once.
 //
-// If the next Open would have to replay a long log, Close also spends up to five seconds on a snapshot, unless
+// With Durability.Backup, Close spends up to five seconds on uploading the last writes and marking the backup as closed.
+// If that fails, the store is closed all the same, and the error matches ErrBackupIncomplete. Durability.Archive gets
+// five seconds for the last segment; its failure is only logged, and the next Open retries.
+//
+// If the next Open would have to replay a long log, Close then spends up to five seconds on a snapshot, unless
 // Durability.NoCloseSnapshot is set. That snapshot deletes no history, and its failure is only logged.
 func (s *Store) Close() error {
 	defer s.eng.Log().Close()

@@ -104,8 +104,7 @@ func (m *Manager) hasRoomForCloseSnapshot() bool {
 }
 
 func (m *Manager) takeCloseSnapshot(ctx context.Context, log persist.Log) error {
-	// With a segment that starts at the snapshot, Open need not read the earlier ones. It comes first, so that an
-	// archive can copy the completed segment meanwhile.
+	// With a segment that starts at the snapshot, Open need not read the earlier ones.
 	if err := log.Begin(m.History(), m.journal.durable.Load()); err != nil {
 		return err
 	}

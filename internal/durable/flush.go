@@ -211,18 +211,23 @@ func (j *journal) periodicSync() {
 		j.mu.Unlock()
 		return
 	}
-	mapped := j.mapped
+	concurrent := j.mapped != nil
 	j.mu.Unlock()
 
 	// The timer starts before the flush lock is taken, because waiting for a slow flush delays the sync too.
-	watch := j.clock.AfterFunc(syncInterval, func() { j.setOverdue(last) })
+	timer := j.clock.AfterFunc(syncInterval, func() { j.setOverdue(last) })
+	j.syncUpTo(last, concurrent)
+	timer.Stop()
+}
 
+// syncUpTo writes and syncs the records up to position, if the log is running. If concurrent is set, the log must be a
+// mappedLog, and flushes continue during the sync.
+func (j *journal) syncUpTo(position int64, concurrent bool) {
 	// A concurrent sync covers only the records that are in the log when it starts, so the buffer is written first.
-	j.flushIf(func() bool { return j.durable.Load() < last }, mapped == nil)
-	if mapped != nil {
+	j.flushIf(func() bool { return j.durable.Load() < position }, !concurrent)
+	if concurrent {
 		j.syncConcurrently()
 	}
-	watch.Stop()
 }
 
 // setOverdue applies backpressure: it makes new writes block until position is durable.
@@ -419,6 +424,9 @@ func (j *journal) rebase(history string, position int64) bool {
 		j.durable.Store(0)
 	}
 	j.seq = position
+	if j.watch != nil {
+		j.notify(j.clock.Now().UnixMilli())
+	}
 	return true
 }
 

@@ -57,6 +57,7 @@ type journal struct {
 	seq    int64      // position of the last record
 	buffer batch
 	meter  meter
+	watch  func(clock int64) // called once, at the next change; see syncAndWatch
 	_      [64]byte
 
 	log           *guardedLog
@@ -69,6 +70,7 @@ type journal struct {
 	releaseCh     chan struct{} // closed when the flush lock is released; nil if there are no waiters
 	state         state
 	err           error         // the failure, if the state is broken
+	fence         error         // why all writes are rejected, or nil
 	overdue       int64         // position whose sync is overdue, or 0
 	changeCh      chan struct{} // closed when the state that Admit waits for changes; nil if there are no waiters
 	timersOff     bool
@@ -186,6 +188,9 @@ func (j *journal) Record(r engine.Record) {
 	// A dropped record counts too. Otherwise await would take its position for a future one, and report no failure to
 	// its writer.
 	j.seq = r.Seq
+	if j.watch != nil {
+		j.notify(r.Clock)
+	}
 	if j.state == off || j.state == broken {
 		j.miss(r.Seq)
 		return
@@ -305,6 +310,8 @@ func waitClosed(ctx context.Context, closed <-chan struct{}) error {
 // if the write is rejected, or neither if the write may proceed. j.mu must be held.
 func (j *journal) checkAdmission() (wait <-chan struct{}, err error) {
 	switch {
+	case j.fence != nil:
+		return nil, j.fence
 	case j.state == broken || j.state == repairing:
 		return nil, fmt.Errorf("%w: %w", engine.ErrDisk, j.err)
 	case j.overdue == 0 && len(j.buffer.bytes) < j.maxBuffered:

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/vfs"
@@ -31,6 +32,7 @@ type Options struct {
 	InDir     bool
 	Retention Retention
 	Archive   *MonitoredArchive // the archive of Log, or nil
+	Backup    backup.Options    // if it has a Bucket, InDir must be set and LogOff must not
 
 	// Progress, if not nil, is called periodically while Open loads data.
 	Progress func(Progress)
@@ -87,18 +89,20 @@ type Manager struct {
 	// NoMappedTail reports that the log in Dir was opened without its memory-mapped tail. It is set like Dir.
 	NoMappedTail bool
 
-	eng     *engine.Engine
-	snaps   persist.Snapshotter
-	log     persist.Log
-	journal *journal
-	files   dataFiles
-	space   *spaceMonitor          // nil unless both backends are in the directory
-	history atomic.Pointer[string] // changed only with the whole store locked
-	config  atomic.Pointer[Config]
-	found   Found
-	health  health            // of the snapshot backend
-	archive *MonitoredArchive // nil for none
-	loaded  atomic.Pointer[Loaded]
+	eng       *engine.Engine
+	snaps     persist.Snapshotter
+	log       persist.Log
+	journal   *journal
+	files     dataFiles
+	space     *spaceMonitor          // nil unless both backends are in the directory
+	history   atomic.Pointer[string] // changed only with the whole store locked
+	config    atomic.Pointer[Config]
+	found     Found
+	hasMarker bool              // the directory had the marker file of a backup at Open
+	health    health            // of the snapshot backend
+	archive   *MonitoredArchive // nil for none
+	backup    *backupSource     // nil for none
+	loaded    atomic.Pointer[Loaded]
 
 	saveSem   chan struct{} // the save lock; see tryAcquire
 	closeOnce func() error  // calls close once
@@ -165,8 +169,17 @@ func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, erro
 	manager.logUnfinished()
 
 	began := time.Now()
+	isEmpty, err := manager.restoreIfEmpty(ctx, opts)
+	if err != nil {
+		return nil, err
+	}
 	recovery := eng.Recover()
-	err := manager.recover(ctx, recovery, opts.Progress)
+	err = manager.recover(ctx, recovery, opts.Progress)
+
+	// A conflict with the backup is detected before the log begins, so that it leaves the directory as it was.
+	if err == nil {
+		err = manager.connectBackup(ctx, isEmpty)
+	}
 
 	// The log begins only after a complete replay. A new segment supersedes all records after its position, so after a
 	// failed replay it would hide those that were not read.
@@ -205,6 +218,9 @@ func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, erro
 		_ = manager.space.await(ctx) // the check continues if ctx is done
 	}
 	manager.limitSegments(ctx)
+	if manager.backup != nil {
+		manager.backup.writer.Start()
+	}
 	manager.checkRules()
 	return manager, nil
 }
@@ -296,6 +312,15 @@ func (m *Manager) AwaitDurable(ctx context.Context, position int64) error {
 func (m *Manager) Close() error { return m.closeOnce() }
 
 func (m *Manager) close() error {
+	// The backup may need a snapshot or the repair of the log, which closeFiles cancels.
+	var backupErr error
+	if m.backup != nil {
+		backupErr = m.backup.writer.Close(engine.ErrClosed)
+	}
+	return errors.Join(m.closeFiles(), backupErr)
+}
+
+func (m *Manager) closeFiles() error {
 	// Canceling comes first, so that a snapshot in progress gives up the save lock early, and tasks that wait for that
 	// lock return. Otherwise work.Wait would never end.
 	m.stop()
@@ -324,6 +349,7 @@ func (m *Manager) close() error {
 	working := !m.journal.failed() // stop resets the state, and returns no error for a full disk that has lost nothing
 	log, err := m.journal.stop()
 	if working && err == nil && replaced == nil {
+		m.archiveLastSegment(log)
 		m.saveForNextOpen(log)
 	}
 	closeErr := log.Close()

@@ -3,14 +3,12 @@ package durable
 import (
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
 )
 
@@ -35,39 +33,6 @@ func (h *health) record(err error) {
 			h.log.Emit(h.component, slog.LevelError, h.component+" failed", "error", err)
 		}
 	}
-}
-
-// A MonitoredArchive forwards its calls to another archive, and reports that one's failures in the log and in Status.
-type MonitoredArchive struct {
-	archive persist.Archive
-	health  health
-	err     atomic.Pointer[error] // of the last call
-}
-
-// MonitorArchive returns a MonitoredArchive for a.
-func MonitorArchive(a persist.Archive, to *asynclog.Log) *MonitoredArchive {
-	return &MonitoredArchive{archive: a, health: health{log: to, component: "log archive"}}
-}
-
-// Put implements persist.Archive.
-func (m *MonitoredArchive) Put(ctx context.Context, name string, content io.Reader) error {
-	err := m.archive.Put(ctx, name, content)
-	if ctx.Err() == nil { // otherwise the store is closing
-		m.err.Store(&err)
-	}
-	m.health.record(err)
-	return err
-}
-
-// lastError returns the result of the last upload. m may be nil.
-func (m *MonitoredArchive) lastError() error {
-	if m == nil {
-		return nil
-	}
-	if err := m.err.Load(); err != nil {
-		return *err
-	}
-	return nil
 }
 
 // logUnfinished logs the incomplete snapshot files left by a crash, before they are removed.

@@ -33,8 +33,11 @@ func (m *Manager) Save(ctx context.Context) error {
 	}
 	err := m.tryAcquire()
 
-	// On a small disk, a rewrite is running most of the time, so Save would rarely succeed without waiting for it.
-	if err == ErrSaving && m.space != nil && m.space.rewriting.Load() {
+	// On a small disk, a rewrite is running most of the time, so Save would rarely succeed without waiting for it. A new
+	// backup takes its first snapshot just after Open, when a program does not expect one.
+	forSpace := m.space != nil && m.space.rewriting.Load()
+	forBackup := m.backup != nil && m.backup.saving.Load()
+	if err == ErrSaving && (forSpace || forBackup) {
 		err = m.acquire(ctx)
 	}
 	if err != nil {
@@ -215,6 +218,9 @@ func (m *Manager) trimLog(position int64) {
 	err := m.journal.withLog(func(log persist.Log) error { return log.Trim(position) })
 	if err != nil {
 		m.eng.Log().Emit("trim", slog.LevelWarn, "cannot delete old records of the append-only log", "error", err)
+	}
+	if m.backup != nil {
+		m.backup.onTrim()
 	}
 }
 

@@ -199,9 +199,16 @@ func (s *spaceMonitor) measure(ctx context.Context) (usage measurement, ok bool)
 		usage.log = s.manager.logSize()
 
 		// If a snapshot began meanwhile, the numbers may mix the old files with the new ones.
-		if latest() == saving {
-			return usage, true
+		if latest() != saving {
+			continue
 		}
+
+		// Files that only the backup needs must neither cause a rewrite nor make writers wait.
+		isShort := usage.needsRewrite() || usage.full() || usage.writes() <= usage.pending()
+		if backup := s.manager.backup; isShort && backup != nil && backup.releaseFiles() {
+			continue
+		}
+		return usage, true
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"time"
+
+	"github.com/residedb/reside/internal/backup"
 )
 
 // Status describes the state of a store's persistence.
@@ -30,6 +32,8 @@ type Status struct {
 	Durable int64 // last position synced to disk
 
 	ArchiveErr error // why the last upload of a segment failed, or nil
+
+	Backup backup.Status // the zero value if there is no continuous backup
 }
 
 // Outcome summarizes the results of snapshots or of log rewrites.
@@ -75,6 +79,9 @@ func (m *Manager) describe(position int64) Status {
 		s.LogSize = m.logSize()
 	}
 	s.ArchiveErr = m.archive.lastError()
+	if m.backup != nil {
+		s.Backup = m.backup.writer.Status()
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.status.describe(&s, m.eng.Now())

@@ -29,6 +29,8 @@ func (m *Manager) SetLog(ctx context.Context, on bool) error {
 		return ErrNoBackend
 	case on == m.LogOn():
 		return nil
+	case !on && m.backup != nil:
+		return errBackupNeedsLog
 	case !on:
 		// The journal is detached first, so that the final flush of stop includes every record that it has received.
 		if err := m.detachIf(ctx, func() bool { return true }); err != nil {

@@ -1,6 +1,7 @@
 package appendlog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -18,9 +19,11 @@ type archiver struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	work    sync.WaitGroup
+	retry   chan struct{}     // ends the pause between attempts
 	done    map[fileName]bool // archived segments; this and the fields below are guarded by log.mu
 	running bool
-	err     error // result of the last attempt
+	stopped chan struct{} // closed when the running goroutine has nothing more to do
+	err     error         // result of the last attempt
 }
 
 // Bounds of the exponential backoff between attempts. The delay doubles after each failure.
@@ -32,6 +35,7 @@ const (
 func (a *archiver) init(l *Log) {
 	a.log = l
 	a.done = map[fileName]bool{}
+	a.retry = make(chan struct{})
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 }
 
@@ -63,6 +67,7 @@ func (a *archiver) wake() {
 	defer a.log.mu.Unlock()
 	if _, ok := a.next(); ok && !a.running && a.ctx.Err() == nil {
 		a.running = true
+		a.stopped = make(chan struct{})
 		a.work.Go(a.run)
 	}
 }
@@ -109,6 +114,9 @@ func (a *archiver) take() (s segment, ok bool) {
 	// return.
 	s, ok = a.next()
 	a.running = ok
+	if !ok {
+		close(a.stopped)
+	}
 	return s, ok
 }
 
@@ -152,6 +160,9 @@ func (a *archiver) wait(pause time.Duration) bool {
 	select {
 	case <-over:
 		return true
+	case <-a.retry:
+		stop()
+		return true
 	case <-a.ctx.Done():
 		stop()
 		return false
@@ -175,6 +186,37 @@ func (l *Log) Archived() (waiting int, err error) {
 		}
 	}
 	return waiting, l.archive.err
+}
+
+// WaitArchived waits until all completed segments are archived. Meanwhile it retries a failed upload every second,
+// by the system clock. If ctx is done first, it returns the error of the last attempt, or else that of ctx.
+func (l *Log) WaitArchived(ctx context.Context) error {
+	a := &l.archive
+	l.mu.Lock()
+	running := a.running
+	stopped := a.stopped
+	l.mu.Unlock()
+	if !running {
+		return nil
+	}
+
+	// The archiver may be in the middle of a long pause. The channel is nil between retries.
+	retry := a.retry
+	var due <-chan time.Time
+	for {
+		select {
+		case <-stopped:
+			return nil
+		case retry <- struct{}{}:
+			retry = nil
+			due = time.After(minBackoff)
+		case <-due:
+			retry = a.retry
+		case <-ctx.Done():
+			_, err := l.Archived()
+			return cmp.Or(err, ctx.Err())
+		}
+	}
 }
 
 // ArchiveTo returns an archive that stores segments in the directory path, creating it if necessary.

@@ -18,9 +18,10 @@ type Log struct {
 	opts Options
 	size atomic.Int64
 
-	mu       sync.Mutex // guards segments, which the archiver also reads
+	mu       sync.Mutex // guards segments and retained, which the archiver and a backup also use
 	segments []segment  // all segments, by number; the last is being written if active is not nil
 	number   int64      // highest file number used so far
+	retained position   // see Retain
 	listed   bool
 
 	active *writer // nil if no segment is open for writing
@@ -36,13 +37,14 @@ type Log struct {
 	tailBufFiles []string    // names of all tail buffer files
 
 	archive archiver
+	cursor  cursor // used only by Read
 }
 
 // segment is a file of the log.
 type segment struct {
 	fileName
 	size     int64
-	released bool // trimmed: retained only until it is archived, and excluded from Size
+	released bool // trimmed: retained only for the archive or by Retain, and excluded from Size
 }
 
 // position identifies a point in a history.
@@ -408,9 +410,9 @@ func (l *Log) isObsolete(i int, position int64) bool {
 }
 
 // removeReleased deletes the segments that Trim has marked for deletion, oldest first, and stops at the first that
-// is not yet archived. The caller must hold l.mu.
+// is not yet archived or that Retain has asked for. The caller must hold l.mu.
 func (l *Log) removeReleased() error {
-	for len(l.segments) > 0 && l.segments[0].released && l.archive.has(l.segments[0].fileName) {
+	for len(l.segments) > 0 && l.segments[0].released && l.archive.has(l.segments[0].fileName) && !l.isRetained(0) {
 		if err := l.remove(0); err != nil {
 			return err
 		}
@@ -419,8 +421,8 @@ func (l *Log) removeReleased() error {
 	return nil
 }
 
-// Size returns the total size of the segments in bytes, excluding trimmed segments that are retained only for
-// archiving. It returns 0 until another method has read the directory.
+// Size returns the total size of the segments in bytes, excluding those that Trim has released but not yet
+// deleted. It returns 0 until another method has read the directory.
 func (l *Log) Size() int64 { return l.size.Load() }
 
 // Close closes the log without syncing it, and waits for the archiver to stop. If all records were synced, it

@@ -76,11 +76,7 @@ func (l *Log) replayChain(history string, after int64) ([]link, error) {
 		return nil, fmt.Errorf("%w: the log's history ID is %s, but the snapshot's is %s, so the log does not continue the snapshot",
 			persist.ErrHistory, last.history, history)
 	}
-	names := make([]fileName, len(l.segments))
-	for i, s := range l.segments {
-		names[i] = s.fileName
-	}
-	return chainOf(names, last.history, after)
+	return chainOf(l.names(), last.history, after)
 }
 
 // fixEnd prepares the end of the log for appending. It truncates an incomplete last write and, if Options.Repair is

@@ -1,0 +1,158 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync"
+
+	"github.com/residedb/reside/persist"
+)
+
+// This file finds and downloads the entries of a chain.
+
+// An object is an entry with its body.
+type object struct {
+	Entry
+	body []byte
+}
+
+// header returns the entry with the given sequence number, without downloading its body.
+func (c *client) header(ctx context.Context, sequence int64) (Entry, error) {
+	var e Entry
+	err := c.read(ctx, entryName(sequence), func(r io.Reader) (err error) {
+		e, err = readHeader(r, sequence)
+		return err
+	})
+	if err != nil {
+		return Entry{}, err
+	}
+	return e, nil
+}
+
+// object returns the entry with the given sequence number, and its body.
+func (c *client) object(ctx context.Context, sequence int64) (object, error) {
+	var o object
+	err := c.read(ctx, entryName(sequence), func(r io.Reader) (err error) {
+		if o.Entry, err = readHeader(r, sequence); err != nil {
+			return err
+		}
+		o.body, err = readBody(r, &o.Entry)
+		return err
+	})
+	if err != nil {
+		return object{}, err
+	}
+	return o, nil
+}
+
+// head returns the last entry of the chain, or the zero Entry if the bucket holds no backup.
+func (c *client) head(ctx context.Context) (Entry, error) {
+	snapshots, err := c.list(ctx, snapshotPrefix, "", parseSnapshotName)
+	if err != nil {
+		return Entry{}, err
+	}
+
+	// The entry before the one in a snapshot's name existed when that upload began, so earlier ones need no listing.
+	after := ""
+	if len(snapshots) > 0 {
+		next, _ := parseSnapshotName(snapshots[len(snapshots)-1])
+		after = entryName(max(next-2, 0))
+	}
+	entries, err := c.list(ctx, entryPrefix, after, parseEntryName)
+	switch {
+	case err != nil:
+		return Entry{}, err
+	case len(entries) == 0 && len(snapshots) > 0:
+		return Entry{}, corrupt(snapshots[len(snapshots)-1], 0, "the entries of this snapshot in log/ are missing")
+	case len(entries) == 0:
+		return Entry{}, nil
+	}
+	last, _ := parseEntryName(entries[len(entries)-1])
+	return c.header(ctx, last)
+}
+
+// search returns the last entry from first to last for which isLater is false, or the zero Entry if it finds none.
+// isLater should be false up to some entry, and true from then on. An entry that is missing or corrupt counts as later
+// if unreadableIsLater is set, so the result may then be too early. O(log n) requests.
+func (c *client) search(ctx context.Context, first, last int64, isLater func(*Entry) bool, unreadableIsLater bool) (Entry, error) {
+	var found Entry
+	for first <= last {
+		middle := first + (last-first)/2
+		e, err := c.header(ctx, middle)
+		unreadable := errors.Is(err, persist.ErrCorrupt)
+		switch {
+		case unreadable && unreadableIsLater:
+			last = middle - 1
+		case unreadable:
+			first = middle + 1
+		case err != nil:
+			return Entry{}, err
+		case isLater(&e):
+			last = middle - 1
+		default:
+			found = e
+			first = middle + 1
+		}
+	}
+	return found, nil
+}
+
+// parallelRequests is the number of entries that are downloaded or deleted at a time.
+const parallelRequests = 8
+
+// readAttempts is how often walk tries to download an entry, so that one failure in thousands does not end a restore.
+const readAttempts = 3
+
+// walk calls visit for the entries from first to last in order, and checks that each follows the one before.
+func (c *client) walk(ctx context.Context, first, last int64, visit func(*object) error) error {
+	var downloads sync.WaitGroup
+	defer downloads.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	type result struct {
+		object
+		err error
+	}
+	var pending []chan result
+	download := func(sequence int64) {
+		done := make(chan result, 1)
+		pending = append(pending, done)
+		downloads.Go(func() {
+			var r result
+			for range readAttempts {
+				r.object, r.err = c.object(ctx, sequence)
+				if r.err == nil || errors.Is(r.err, persist.ErrCorrupt) || errors.Is(r.err, errTimeout) {
+					break
+				}
+			}
+			done <- r
+		})
+	}
+
+	var previous Entry
+	for next := first; next <= last || len(pending) > 0; {
+		for ; next <= last && len(pending) < parallelRequests; next++ {
+			download(next)
+		}
+		r := <-pending[0]
+		pending = pending[1:]
+		if r.err != nil {
+			return r.err
+		}
+		if r.Sequence > first && !r.follows(&previous) {
+			return corrupt(r.Name(), 0, "the entry does not continue "+previous.Name())
+		}
+		if err := visit(&r.object); err != nil {
+			return err
+		}
+		previous = r.Entry
+	}
+	return nil
+}
+
+// follows reports whether e is the successor of previous.
+func (e *Entry) follows(previous *Entry) bool {
+	return e.Previous == previous.ID && (e.Kind == KindReset || e.After == previous.Position)
+}

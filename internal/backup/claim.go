@@ -1,0 +1,258 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"time"
+)
+
+// This file makes a Writer the only writer of its backup.
+
+const (
+	// watchedIntervals is the number of its intervals for which a backup must not change before it is taken over.
+	watchedIntervals = 3
+	// pollInterval is the time between checks of a backup that another store may be writing.
+	pollInterval = 500 * time.Millisecond
+)
+
+// errOvertaken means that another entry has been appended in the place of a claim, or after it.
+var errOvertaken = errors.New("backup: internal signal: look at the backup again, because it has changed")
+
+// Connect claims the backup for a directory that has data. It returns ErrConflict if the backup has been continued from
+// another directory. If the bucket cannot be reached, Connect returns nil, and Start goes on trying.
+func (w *Writer) Connect(ctx context.Context) error {
+	// Reconcile may have changed the marker since NewWriter.
+	marks, err := readMarker(w.dir)
+	if err != nil {
+		return err
+	}
+	w.marker = marks
+
+	limited, cancel := context.WithTimeoutCause(ctx, connectTimeout, errTimeout)
+	defer cancel()
+	err = w.resume(limited)
+	switch {
+	case err == nil, errors.Is(err, ErrConflict), errors.Is(err, errOverwrites):
+		return err
+	case ctx.Err() != nil:
+		return ctx.Err()
+	}
+	w.progress.setErr(&w.progress.uploadErr, err)
+	w.log.Emit("backup open", slog.LevelError, "cannot reach the backup: the store opens, and keeps trying", "error", err)
+	return nil
+}
+
+// resume claims the backup if it is new, or if its last entry comes from w's directory.
+func (w *Writer) resume(ctx context.Context) error {
+	for range maxMarks {
+		head, err := w.client.head(ctx)
+		if err != nil {
+			return err
+		}
+		isNew := head.Sequence == 0
+		if !isNew && !w.marker.names(&head) {
+			return errMismatch
+		}
+
+		hadBackup := len(w.marker) > 0
+		err = w.claim(ctx, &head, w.newClaim(&head))
+		if errors.Is(err, errOvertaken) {
+			continue // an earlier attempt of this directory may have arrived late
+		}
+		if err == nil && isNew {
+			w.logNew(hadBackup)
+		}
+		return err
+	}
+	return errStaleListing
+}
+
+func (w *Writer) logNew(hadBackup bool) {
+	if hadBackup {
+		w.log.Emit("backup new", slog.LevelWarn, "new backup: the bucket was empty, although this directory had a backup")
+		return
+	}
+	w.log.Emit("backup new", slog.LevelInfo, "new backup: the bucket was empty")
+}
+
+// A Restorer fills an empty directory from a backup.
+type Restorer interface {
+	// Load reads the data of plan into memory, in place of any earlier data. plan is nil for a new backup. Load returns
+	// the history ID under which the data will continue.
+	Load(ctx context.Context, plan *Plan) (history string, err error)
+	// Save writes the loaded data to the directory, atomically.
+	Save(ctx context.Context) error
+}
+
+// Restore claims the backup for a directory that has no data, and has to restore it. It fails if the bucket cannot be
+// reached, and returns an *InUseError if another store may be writing to it.
+func (w *Writer) Restore(ctx context.Context, to Restorer) error {
+	deadline := time.Now().Add(w.opts.Timeout)
+	for {
+		head, err := w.awaitRelease(ctx, deadline)
+		if err != nil {
+			return err
+		}
+
+		// The data is loaded first, so that a backup that cannot be restored stays as it is.
+		err = w.loadAndClaim(ctx, &head, to)
+		if errors.Is(err, errOvertaken) && time.Now().Before(deadline) {
+			continue
+		}
+		if errors.Is(err, errOvertaken) {
+			return &InUseError{Active: true}
+		}
+		if err != nil {
+			return err
+		}
+
+		if head.Sequence == 0 {
+			w.logNew(false)
+			return nil
+		}
+		if err := to.Save(ctx); err != nil {
+			w.release(ctx, &head)
+			return err
+		}
+		w.logRestored(&head)
+		return nil
+	}
+}
+
+// loadAndClaim loads the data of the chain that ends with head, which may be empty, and appends a claim.
+func (w *Writer) loadAndClaim(ctx context.Context, head *Entry, to Restorer) error {
+	var plan *Plan
+	if head.Sequence != 0 {
+		if !head.hasBase() {
+			return errNoSnapshot
+		}
+		plan = &Plan{client: w.client, Last: *head}
+	}
+	history, err := to.Load(ctx, plan)
+	if err != nil {
+		return fmt.Errorf("cannot restore from the backup: %w", err)
+	}
+
+	claim := w.newClaim(head)
+	claim.History = history
+	if plan == nil {
+		// An empty store needs no snapshot, so its backup is complete from the start.
+		claim.Clock = claim.Time
+		claim.Base = Snapshot{Clock: claim.Time, Entry: claim.Sequence, From: claim.Sequence}
+		claim.Oldest = claim.Base
+	}
+	return w.claim(ctx, head, claim)
+}
+
+// release closes the backup again after a failed restore, if it was closed before, so that the next attempt needs no
+// takeover. head is the entry before w's claim.
+func (w *Writer) release(ctx context.Context, head *Entry) {
+	if head.Kind != KindClose {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), CloseTimeout)
+	defer cancel()
+
+	// The marker is left out, because the disk may be full. Any directory may continue from this entry.
+	e := w.next(KindClose)
+	_, _ = w.create(ctx, &upload{e, e.encode(nil)}) // the caller reports the cause
+}
+
+func (w *Writer) logRestored(head *Entry) {
+	asOf := time.UnixMilli(head.Clock).UTC()
+	if head.Kind == KindClose {
+		w.log.Emit("backup restore", slog.LevelInfo, "restored from the backup", "position", head.Position, "as_of", asOf)
+		return
+	}
+	w.log.Emit("backup restore", slog.LevelWarn, "restored from a backup that was not closed: later writes may be lost",
+		"position", head.Position, "as_of", asOf)
+}
+
+// awaitRelease returns the last entry of the backup once an empty directory may continue it. It gives up at deadline,
+// unless it is watching a backup that w may take over.
+func (w *Writer) awaitRelease(ctx context.Context, deadline time.Time) (Entry, error) {
+	var seen Entry
+	var seenAt time.Time
+	active := false
+	for {
+		head, err := w.client.head(ctx)
+		if err != nil {
+			return Entry{}, fmt.Errorf("the directory is empty, and the backup cannot be read: %w", err)
+		}
+
+		// The marker names the head if this directory's last restore was interrupted.
+		if head.Sequence == 0 || head.Kind == KindClose || w.marker.names(&head) {
+			return head, nil
+		}
+		changed := head.ID != seen.ID
+		if changed {
+			active = seen.ID != ""
+			seen = head
+			seenAt = time.Now()
+		}
+
+		quiet := time.Since(seenAt) / watchedIntervals
+		if w.opts.TakeOver && quiet.Milliseconds() >= head.Interval {
+			return head, nil
+		}
+		mayTakeOver := w.opts.TakeOver && !(active && changed)
+		if !mayTakeOver && !time.Now().Before(deadline) {
+			return Entry{}, &InUseError{Written: time.UnixMilli(head.Time), Active: active}
+		}
+
+		select {
+		case <-time.After(pollInterval):
+		case <-ctx.Done():
+			return Entry{}, fmt.Errorf("%w: %w", ctx.Err(), &InUseError{Written: time.UnixMilli(head.Time), Active: active})
+		}
+	}
+}
+
+// newClaim returns a claim that follows head.
+func (w *Writer) newClaim(head *Entry) Entry {
+	e := head.next(KindClaim, w.source.Now())
+	e.Databases = w.source.Databases()
+	e.Interval = max(w.opts.Interval.Milliseconds(), 1)
+	e.Pruned = max(e.Pruned, 1)
+	return e
+}
+
+// claim appends the claim e to the chain that ends with head, and makes w its writer.
+func (w *Writer) claim(ctx context.Context, head *Entry, e Entry) error {
+	u, err := w.prepare(head, e, nil)
+	if err != nil {
+		return err
+	}
+	stored, err := w.create(ctx, u)
+	if err != nil {
+		return err
+	}
+	if stored.ID != e.ID {
+		return errOvertaken
+	}
+
+	// Some servers ignore the condition of a write.
+	err = w.client.create(ctx, u.Name(), bytes.NewReader(u.content), int64(len(u.content)))
+	if err == nil {
+		return errOverwrites
+	}
+	if !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+
+	// Since head was read, its writer may have appended entries and even deleted them, so that the name was free again.
+	last, err := w.client.head(ctx)
+	if err != nil {
+		return err
+	}
+	if last.ID != e.ID {
+		return errOvertaken
+	}
+	w.claimed = true
+	w.setHead(u.Entry)
+	return nil
+}

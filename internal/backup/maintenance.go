@@ -1,0 +1,240 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/residedb/reside/persist"
+)
+
+// This file uploads a Writer's periodic snapshots, and deletes the objects that have left the retention window.
+
+const (
+	// A snapshot is due when the newest one is as old as maxSnapshotAge or the retention, and when the entries after it
+	// outweigh both it and minSnapshotWeight.
+	maxSnapshotAge    = 24 * time.Hour
+	minSnapshotWeight = 64 << 20
+
+	// checkInterval is the time between checks that the newest snapshot still exists, while entries are appended.
+	checkInterval = time.Minute
+	// The pause after a failure doubles from checkInterval up to maxMaintenancePause.
+	maxMaintenancePause = time.Hour
+)
+
+// maintenance is the state of the work that runs beside the rounds, one task at a time.
+type maintenance struct {
+	done   chan taskResult // nil if no task is running
+	cancel context.CancelFunc
+	pruned atomic.Int64 // see Entry.Pruned; the task sets it
+
+	uploaded *periodicSnapshot // waits for its entry
+	checked  time.Time         // when the last check of the newest snapshot began
+	failed   time.Time         // when the last task failed
+	pause    time.Duration     // after that failure, or 0
+}
+
+func (m *maintenance) isRunning() bool { return m.done != nil }
+
+type taskResult struct {
+	uploaded *periodicSnapshot // or nil
+	err      error
+}
+
+// A periodicSnapshot is an uploaded snapshot of data that the chain has too.
+type periodicSnapshot struct {
+	base, oldest Snapshot
+	history      string
+	weight       int64 // of the entries before base
+}
+
+// startMaintenance starts a task if one is due. Unless maySnapshot is set, the task only deletes objects.
+func (w *Writer) startMaintenance(ctx context.Context, maySnapshot bool) {
+	m := &w.maintenance
+	head := w.head
+	if m.isRunning() || !head.hasBase() || time.Since(m.failed) < m.pause {
+		return
+	}
+
+	// Deleting comes first, because a store that is always due for a snapshot would otherwise never get to it. A failure
+	// to delete must not prevent snapshots either, so after one they come first.
+	var task func(context.Context) (*periodicSnapshot, error)
+	snapshotDue := maySnapshot && w.isSnapshotDue()
+	pruneDue := max(head.Pruned, m.pruned.Load()) < head.Oldest.From
+	switch {
+	case snapshotDue && (!pruneDue || m.pause > 0):
+		task = func(ctx context.Context) (*periodicSnapshot, error) { return w.uploadPeriodic(ctx, &head) }
+	case pruneDue:
+		task = func(ctx context.Context) (*periodicSnapshot, error) { return nil, w.prune(ctx, &head) }
+	case maySnapshot && time.Since(m.checked) >= checkInterval:
+		m.checked = time.Now()
+		task = func(ctx context.Context) (*periodicSnapshot, error) { return w.replaceMissingBase(ctx, &head) }
+	default:
+		return
+	}
+
+	ctx, m.cancel = context.WithCancel(ctx)
+	done := make(chan taskResult, 1)
+	m.done = done
+	go func() {
+		var r taskResult
+		r.err = contain(w.log, func() (err error) {
+			r.uploaded, err = task(ctx)
+			return err
+		})
+		done <- r
+	}()
+}
+
+func (w *Writer) isSnapshotDue() bool {
+	head := &w.head
+	if head.Weight >= max(minSnapshotWeight, head.Base.Size) {
+		return true
+	}
+
+	// The absolute value keeps the snapshots coming after the clock was set back.
+	age := time.Duration(w.source.Now()-head.Base.Clock) * time.Millisecond
+	return head.Position != head.Base.Position && age.Abs() >= min(maxSnapshotAge, w.opts.Retention)
+}
+
+// awaitMaintenance waits for the running task. It returns false if deadline fires first.
+func (w *Writer) awaitMaintenance(deadline <-chan time.Time) bool {
+	select {
+	case result := <-w.maintenance.done:
+		w.endMaintenance(result)
+		return true
+	case <-deadline:
+		return false
+	}
+}
+
+// stopMaintenance cancels the running task, if there is one, and discards its result.
+func (w *Writer) stopMaintenance() {
+	m := &w.maintenance
+	if m.isRunning() {
+		m.cancel()
+		<-m.done
+		m.done = nil
+	}
+}
+
+// endMaintenance records the result of the running task.
+func (w *Writer) endMaintenance(result taskResult) {
+	m := &w.maintenance
+	m.cancel()
+	m.done = nil
+	m.uploaded = result.uploaded
+	w.progress.setErr(&w.progress.maintenanceErr, result.err)
+	if result.err == nil {
+		m.pause = 0
+		return
+	}
+	m.failed = time.Now()
+	m.pause = min(max(2*m.pause, checkInterval), maxMaintenancePause)
+	w.log.Emit("backup maintenance", slog.LevelWarn, "backup cannot upload a snapshot or delete old objects, so it grows",
+		"error", result.err)
+}
+
+// uploadPeriodic uploads a snapshot that is not older than head.
+func (w *Writer) uploadPeriodic(ctx context.Context, head *Entry) (*periodicSnapshot, error) {
+	var u snapshotUpload
+	about, err := w.uploadSnapshot(ctx, &u, head.Sequence+1, false)
+	if err != nil {
+		return nil, err
+	}
+	u.From = head.Sequence + 1
+	u.Claim = head.lastClaim()
+	return &periodicSnapshot{u.Snapshot, w.oldestNeeded(ctx, head), about.History, head.Weight}, nil
+}
+
+// replaceMissingBase uploads a snapshot if another program has deleted the oldest objects that a restore from head
+// needs, as a bucket's lifecycle rule does. Otherwise the uploads would go on succeeding, and be useless.
+func (w *Writer) replaceMissingBase(ctx context.Context, head *Entry) (*periodicSnapshot, error) {
+	_, err := w.client.header(ctx, head.Base.From)
+	if err == nil && head.Base.Name != "" {
+		err = w.client.read(ctx, head.Base.Name, func(io.Reader) error { return nil })
+	}
+	if !errors.Is(err, persist.ErrCorrupt) {
+		return nil, nil // the rounds report an outage
+	}
+	w.log.Emit("backup missing", slog.LevelError, "objects of the backup are missing or corrupt: uploading a new snapshot",
+		"error", err)
+	return w.uploadPeriodic(ctx, head)
+}
+
+// oldestNeeded returns the snapshot that a restore of the first moment in the retention window starts from.
+func (w *Writer) oldestNeeded(ctx context.Context, head *Entry) Snapshot {
+	start := w.source.Now() - w.opts.Retention.Milliseconds()
+	if head.Oldest.Entry == head.Base.Entry {
+		return head.Oldest
+	}
+	isLater := func(e *Entry) bool { return e.Clock > start }
+	last, err := w.client.search(ctx, head.Oldest.Entry, head.Sequence, isLater, false)
+	if err != nil || last.Base.Entry < head.Oldest.Entry {
+		return head.Oldest // the next snapshot tries again
+	}
+	return last.Base
+}
+
+// prune deletes the snapshots and entries before head.Oldest, except for claims.
+func (w *Writer) prune(ctx context.Context, head *Entry) error {
+	// This includes snapshots whose entry was never written.
+	snapshots, err := w.client.list(ctx, snapshotPrefix, "", parseSnapshotName)
+	if err != nil {
+		return err
+	}
+	oldest, _ := parseSnapshotName(head.Oldest.Name)
+	for _, name := range snapshots {
+		if sequence, _ := parseSnapshotName(name); sequence >= oldest {
+			break
+		}
+		if err := w.client.delete(ctx, name); err != nil {
+			return err
+		}
+	}
+
+	first := max(head.Pruned, w.maintenance.pruned.Load())
+	claims, err := w.claimsSince(ctx, first, head.Oldest.Claim)
+	if err != nil {
+		return err
+	}
+	for first < head.Oldest.From {
+		end := min(first+parallelRequests, head.Oldest.From)
+		errs := make([]error, end-first)
+		var deletions sync.WaitGroup
+		for i := range errs {
+			if sequence := first + int64(i); !claims[sequence] {
+				deletions.Go(func() { errs[i] = w.client.delete(ctx, entryName(sequence)) })
+			}
+		}
+		deletions.Wait()
+		if err := cmp.Or(errs...); err != nil {
+			return err
+		}
+		first = end
+		w.maintenance.pruned.Store(first)
+	}
+	return nil
+}
+
+// claimsSince returns the sequence numbers of the claims from first up to the claim last.
+func (w *Writer) claimsSince(ctx context.Context, first, last int64) (map[int64]bool, error) {
+	claims := map[int64]bool{}
+	for last >= first {
+		claims[last] = true
+		e, err := w.client.header(ctx, last)
+		if errors.Is(err, persist.ErrCorrupt) {
+			break // the earlier claims cannot be found, and waiting for them would retain everything for ever
+		}
+		if err != nil {
+			return nil, err
+		}
+		last = e.Claim
+	}
+	return claims, nil
+}

@@ -1,0 +1,200 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+)
+
+// Status describes the state of a continuous backup.
+type Status struct {
+	On       bool          // the store has a backup
+	Position int64         // position of the last transaction in the bucket
+	Lag      time.Duration // age of the oldest write that is not known to be in the bucket, or 0
+	Err      error         // why the last upload or deletion failed, or nil
+}
+
+// progress tracks which writes are in the bucket. It never waits for the Writer's goroutines, so that a stall shows.
+//
+// The Writer uploads in rounds. A round covers the writes that precede its beginning.
+type progress struct {
+	mu       sync.Mutex
+	position int64
+	oldest   change // the oldest write that no finished round covers
+	next     change // the first write since the last round began
+	begun    int64  // number of rounds
+	finished int64  // the last round that has succeeded
+	current  int64  // a time at which the store had no later write than the bucket, in Unix ms, or 0
+	urgent   bool   // a caller waits for the next round
+
+	uploadErr, maintenanceErr error
+	stopped                   error         // why no more rounds will follow
+	advanced                  chan struct{} // closed when finished or stopped changes; nil if there are no waiters
+}
+
+// A change is the time of a write. The zero value means that there is no write.
+type change struct {
+	clock   int64     // by the store's clock, in Unix ms
+	noticed time.Time // by the system clock
+}
+
+func (c change) exists() bool { return !c.noticed.IsZero() }
+
+// assumeBehind records that the bucket may lack writes of an earlier process, whose times are unknown.
+func (p *progress) assumeBehind(now int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.oldest = change{now, time.Now()}
+	p.urgent = true
+}
+
+// onWrite records a write at the given time.
+func (p *progress) onWrite(clock int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.next.exists() {
+		p.next = change{clock, time.Now()}
+	}
+	if !p.oldest.exists() {
+		p.oldest = p.next
+		p.current = clock - 1
+	}
+}
+
+// due returns when the next round should begin. ok is false if there is nothing to upload.
+func (p *progress) due(interval time.Duration) (at time.Time, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.urgent {
+		interval = 0
+	}
+	return p.oldest.noticed.Add(interval), p.oldest.exists()
+}
+
+// hurry makes the next round due at once, if there is something to upload.
+func (p *progress) hurry() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.urgent = p.oldest.exists()
+}
+
+func (p *progress) beginRound() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.begun++
+	p.next = change{}
+	p.urgent = false
+}
+
+// onEntry records that e is the new end of the chain.
+func (p *progress) onEntry(e *Entry) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.position = e.Position
+	if e.Kind == KindRecords || e.Kind == KindReset {
+		p.oldest.clock = max(p.oldest.clock, e.Clock)
+	}
+}
+
+// finishRound records that the bucket has all writes that precede the last beginRound.
+func (p *progress) finishRound() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.finished = p.begun
+	clock := p.oldest.clock
+	p.oldest = p.next
+	if p.oldest.exists() {
+		p.current = p.oldest.clock - 1
+
+		// A snapshot may include writes that followed the round's beginning.
+		p.oldest.clock = max(p.oldest.clock, clock)
+	} else {
+		p.urgent = false
+	}
+	p.broadcast()
+}
+
+// currentUntil returns a time at which the store had no later write than the bucket, or 0 if none is known.
+func (p *progress) currentUntil() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.current
+}
+
+// setErr stores err in the field of p that to points to, and returns the previous error.
+func (p *progress) setErr(to *error, err error) (previous error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	previous = *to
+	*to = err
+	return previous
+}
+
+// stop makes waiting callers return err, unless an earlier call has given a reason.
+func (p *progress) stop(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.stopped = cmp.Or(p.stopped, err)
+	p.broadcast()
+}
+
+func (p *progress) broadcast() {
+	if p.advanced != nil {
+		close(p.advanced)
+		p.advanced = nil
+	}
+}
+
+func (p *progress) status(now int64) Status {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := Status{On: true, Position: p.position, Err: cmp.Or(p.uploadErr, p.maintenanceErr)}
+	if p.oldest.exists() {
+		// The lag is never 0 while a write is missing, even if the clock was set back.
+		s.Lag = time.Duration(max(now-p.oldest.clock, 1)) * time.Millisecond
+	}
+	return s
+}
+
+// await waits until the bucket has all writes so far. It calls wake when it needs another round.
+func (p *progress) await(ctx context.Context, wake func()) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if errors.Is(p.stopped, ErrConflict) {
+		return p.stopped
+	}
+	if !p.oldest.exists() {
+		return nil
+	}
+
+	// A round in progress may have begun before the caller's write.
+	round := p.begun + 1
+	p.urgent = true
+	wake()
+	for p.finished < round && p.oldest.exists() {
+		if p.stopped != nil {
+			return p.stopped
+		}
+		if ctx.Err() != nil && p.uploadErr != nil {
+			return fmt.Errorf("%w: %w", ctx.Err(), p.uploadErr)
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+
+		if p.advanced == nil {
+			p.advanced = make(chan struct{})
+		}
+		advanced := p.advanced
+		p.mu.Unlock()
+		select {
+		case <-advanced:
+		case <-ctx.Done():
+		}
+		p.mu.Lock()
+	}
+	return nil
+}

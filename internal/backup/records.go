@@ -1,0 +1,135 @@
+package backup
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"io"
+	"slices"
+
+	"github.com/klauspost/compress/s2"
+
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/appendlog"
+)
+
+const (
+	// maxBatchBytes is the uncompressed size at which a batch takes no more records.
+	maxBatchBytes = 16 << 20
+	// blockSize is the size of the pieces that are compressed separately.
+	blockSize = 256 << 10
+)
+
+// A batch builds the body of an entry from consecutive records.
+type batch struct {
+	body     bytes.Buffer
+	stream   *s2.Writer // writes to body
+	block    []byte     // encoded records that stream has yet to receive
+	size     int        // bytes that stream has received
+	position int64      // of the last record, or 0
+	clock    int64      // of the last record
+}
+
+// reset empties b. It retains only buffers of a fixed size.
+func (b *batch) reset() {
+	*b = batch{stream: b.stream, block: b.block[:0]}
+	if b.stream == nil {
+		b.stream = s2.NewWriter(nil, s2.WriterConcurrency(1), s2.WriterBlockSize(blockSize))
+	}
+	b.stream.Reset(&b.body)
+}
+
+// add adds records to b, and reports whether b has room for more.
+func (b *batch) add(records []persist.Record) bool {
+	for i := range records {
+		r := &records[i]
+		b.block = binary.AppendUvarint(b.block, uint64(len(r.Effects)))
+		b.block = binary.AppendVarint(b.block, r.Clock-b.clock)
+		b.position = r.Position
+		b.clock = r.Clock
+
+		// A large record is compressed in place.
+		if len(r.Effects) < blockSize {
+			b.block = append(b.block, r.Effects...)
+			continue
+		}
+		b.flush()
+		b.write(r.Effects)
+	}
+	b.flush()
+	return b.size < maxBatchBytes
+}
+
+func (b *batch) flush() {
+	b.write(b.block)
+	b.block = b.block[:0]
+}
+
+func (b *batch) write(p []byte) {
+	_, _ = b.stream.Write(p) // a bytes.Buffer does not fail
+	b.size += len(p)
+}
+
+// finish returns the body, and empties b.
+func (b *batch) finish() []byte {
+	_ = b.stream.Close() // a bytes.Buffer does not fail
+	body := b.body.Bytes()
+	b.reset()
+	return body
+}
+
+// A recordReader decodes the bodies of entries. The zero value is ready to use.
+type recordReader struct {
+	stream  *s2.Reader
+	in      *bufio.Reader // reads stream
+	effects []byte
+}
+
+// read calls apply for each record in body, which belongs to e. A record is valid only during the call.
+func (d *recordReader) read(e *Entry, body []byte, apply func(persist.Record) error) error {
+	if d.stream == nil {
+		d.stream = s2.NewReader(nil, s2.ReaderMaxBlockSize(blockSize))
+		d.in = bufio.NewReader(nil)
+	}
+	d.stream.Reset(bytes.NewReader(body))
+	d.in.Reset(d.stream)
+
+	r := persist.Record{Position: e.After}
+	for r.Position < e.Position {
+		if ok := d.next(&r); !ok {
+			return corrupt(e.Name(), 0, "the records are invalid, or end before the entry's position")
+		}
+		if err := apply(r); err != nil {
+			return err
+		}
+	}
+	if _, err := d.in.ReadByte(); err != io.EOF {
+		return corrupt(e.Name(), 0, "the records continue after the entry's position")
+	}
+	return nil
+}
+
+// next replaces *r with the record that follows it, and reports whether there is a valid one.
+func (d *recordReader) next(r *persist.Record) bool {
+	length, err := binary.ReadUvarint(d.in)
+	if err != nil || length > appendlog.MaxRecord {
+		return false
+	}
+	elapsed, err := binary.ReadVarint(d.in)
+	if err != nil {
+		return false
+	}
+
+	// The buffer grows with the data, so that a false length causes no large allocation.
+	d.effects = d.effects[:0]
+	for len(d.effects) < int(length) {
+		from := len(d.effects)
+		n := min(int(length)-from, max(from, blockSize))
+		d.effects = slices.Grow(d.effects, n)[:from+n]
+		if _, err := io.ReadFull(d.in, d.effects[from:]); err != nil {
+			return false
+		}
+	}
+	*r = persist.Record{Position: r.Position + 1, Clock: r.Clock + elapsed, Effects: d.effects}
+	return true
+}

@@ -1,0 +1,141 @@
+package durable
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/residedb/reside/internal/backup"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/appendlog"
+)
+
+// This file connects a store that is being opened to its continuous backup, and loads data from one.
+
+// A RestoreError is the reason why an empty directory could not be filled from its backup. The remedies for a
+// directory do not apply to it.
+type RestoreError struct{ Err error }
+
+// Error returns the text of Err.
+func (e *RestoreError) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *RestoreError) Unwrap() error { return e.Err }
+
+// restoreIfEmpty creates the backup's writer if opts asks for one, and then restores a directory that has no data. It
+// reports whether the directory had none.
+func (m *Manager) restoreIfEmpty(ctx context.Context, opts Options) (isEmpty bool, err error) {
+	if !opts.InDir {
+		return false, nil
+	}
+	names, err := opts.Dir.List()
+	if err != nil {
+		return false, err
+	}
+	m.hasMarker = slices.Contains(names, backup.MarkerName)
+	isEmpty = !slices.ContainsFunc(names, isSnapshot) && !slices.ContainsFunc(names, isSegment)
+	if opts.Backup.Bucket == nil {
+		return isEmpty, nil
+	}
+
+	m.backup = &backupSource{manager: m, log: m.log.(*appendlog.Log)}
+	m.backup.writer, err = backup.NewWriter(opts.Dir, m.backup, m.eng.Log(), opts.Backup)
+	if err != nil || !isEmpty {
+		return isEmpty, err
+	}
+
+	r := restorer{manager: m, progress: opts.Progress}
+	defer func() { closeIfNotNil(r.temp) }()
+	if err := m.backup.writer.Restore(ctx, &r); err != nil {
+		return true, &RestoreError{err}
+	}
+
+	// A new backup has no snapshot from which recovery would take the ID.
+	m.setHistory(r.origin.History)
+	return true, nil
+}
+
+// connectBackup is called when recovery has found the end of the data. It claims the backup, unless restoreIfEmpty has.
+func (m *Manager) connectBackup(ctx context.Context, wasEmpty bool) error {
+	if m.backup != nil && wasEmpty {
+		return nil
+	}
+	if m.hasMarker {
+		if err := backup.Reconcile(m.files.fs, m.History(), m.status.opened, wasEmpty); err != nil {
+			return err
+		}
+	}
+	if m.backup == nil {
+		return nil
+	}
+	return m.backup.writer.Connect(ctx)
+}
+
+// A restorer implements backup.Restorer. It loads the data into a temporary engine, in which no key expires, and saves
+// it as the directory's first snapshot. A crash therefore leaves the directory empty or complete.
+type restorer struct {
+	manager  *Manager
+	progress func(Progress) // may be nil
+	temp     *engine.Engine
+	origin   Origin
+}
+
+func (r *restorer) Load(ctx context.Context, plan *backup.Plan) (history string, err error) {
+	closeIfNotNil(r.temp)
+	r.temp = nil
+	r.origin = Origin{}
+	if plan != nil {
+		r.temp = r.manager.eng.NewTemp()
+		if r.origin, err = LoadBackup(ctx, r.temp, plan, r.progress); err != nil {
+			return "", err
+		}
+	}
+
+	// The old directory may have later records, so the data branches from its history. A follower's records are those of
+	// its primary wherever it runs, and it needs their ID to resume.
+	if !isFromPrimary(r.origin.History) {
+		r.origin.History = newHistory(0)
+	}
+	return r.origin.History, nil
+}
+
+func (r *restorer) Save(ctx context.Context) error {
+	_, err := Export(ctx, r.temp, nil, &r.origin, r.manager.snaps)
+	return err
+}
+
+// LoadBackup loads the data of plan into e. progress may be nil. The result's Clock is that of the last record, or of
+// the snapshot if no record follows it.
+//
+// The engine must be empty and not yet in use. After an error it must be discarded.
+func LoadBackup(ctx context.Context, e *engine.Engine, plan *backup.Plan, progress func(Progress)) (Origin, error) {
+	if progress == nil {
+		progress = func(Progress) {}
+	}
+	base := plan.Last.Base
+	from := Origin{History: plan.Last.History, Position: base.Position, Clock: base.Clock}
+
+	r := e.Recover()
+	err := plan.LoadSnapshot(ctx, func(in persist.SnapshotReader) error {
+		if in == nil {
+			return nil
+		}
+		if err := load(ctx, e, r, in, progress); err != nil {
+			return err
+		}
+		e.SetPosition(base.Position)
+		return nil
+	})
+	if err == nil {
+		err = plan.Replay(ctx, func(rec persist.Record) error {
+			from.Position = rec.Position
+			from.Clock = rec.Clock
+			if n := rec.Position - base.Position; n%progressInterval == 0 {
+				progress(Progress{"log", n, 0})
+			}
+			return r.Replay(engine.Record{Seq: rec.Position, Clock: rec.Clock, Effects: rec.Effects})
+		})
+	}
+	return from, errors.Join(err, r.End(nil))
+}

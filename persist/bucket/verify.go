@@ -1,0 +1,72 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/residedb/reside/internal/backup"
+	"github.com/residedb/reside/persist"
+)
+
+// A Report describes a continuous backup.
+type Report struct {
+	Oldest    time.Time // the earliest moment that can be opened
+	Newest    time.Time // the time of the last transaction
+	Position  int64     // the position of that transaction
+	Gaps      int       // periods between Oldest and Newest that cannot be opened
+	Closed    bool      // the last writer has closed the backup
+	Snapshots int       // snapshots read
+	Records   int64     // log records read
+}
+
+// Verify reads and checks every object of the backup in b that a restore of any retained moment needs. It changes
+// nothing, so the store that writes the backup may be running. Its memory use does not depend on the size of the
+// backup. O(size of the backup).
+//
+// It returns a *persist.CorruptionError for the first object that is corrupt or missing, and persist.ErrNoSnapshot if b
+// holds no backup.
+func Verify(ctx context.Context, b persist.Bucket) (Report, error) {
+	var report Report
+	err := backup.Retry(ctx, b, func(r *backup.Reader) error {
+		head := &r.Head
+		report = Report{
+			Newest:   time.UnixMilli(head.Clock).UTC(),
+			Position: head.Position,
+			Closed:   head.Kind == backup.KindClose,
+		}
+		return r.Walk(ctx, func(e *backup.Entry, records backup.Records) error {
+			if e.Sequence == head.Oldest.Entry {
+				report.Oldest = time.UnixMilli(e.Clock).UTC()
+			} else if e.Kind == backup.KindReset {
+				report.Gaps++
+			}
+
+			if e.Base.Entry == e.Sequence && e.Base.Name != "" {
+				if err := r.ReadSnapshot(ctx, e.Base, drain); err != nil {
+					return err
+				}
+				report.Snapshots++
+			}
+			return records(func(persist.Record) error {
+				report.Records++
+				return nil
+			})
+		})
+	})
+	return report, err
+}
+
+// drain reads and discards the chunks of a snapshot, which checks them.
+func drain(in persist.SnapshotReader) error {
+	for {
+		_, err := in.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}

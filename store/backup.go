@@ -1,0 +1,139 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/residedb/reside/internal/backup"
+	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/persist"
+)
+
+// Backup configures the continuous backup of a store. The store uploads its log and periodic snapshots in the
+// background, and no write waits for that. A failed upload is logged, appears in [Store.PersistenceStatus] and is
+// retried. A backup needs a store from [Open] with its append log and without custom backends.
+//
+// What Open does depends on the directory and the bucket:
+//
+//	Directory  Bucket                  Result
+//	any        empty                   starts a new backup
+//	empty      closed by Store.Close   restores the data, and continues the backup
+//	empty      not closed              persist.ErrLocked, unless TakeOver is set
+//	empty      unreachable             an error; the store never starts empty
+//	has data   last written from it    continues the backup
+//	has data   written from elsewhere  ErrBackupConflict
+//	has data   unreachable             opens within five seconds, and keeps trying
+//
+// A store that later finds another writer in its bucket rejects all writes with an error that matches
+// ErrBackupConflict and ErrDisk.
+type Backup struct {
+	// To receives the backup. Each store needs its own bucket or prefix. See bucket.Dir in package persist/bucket, and
+	// s3.Open in the module persist/s3. The default is nil, which disables the backup.
+	To persist.Bucket
+	// Interval is how long a write waits to be uploaded together with later ones. Each upload is one request. The loss
+	// of the machine loses the writes of one interval, plus the time of an upload. The default is one second.
+	Interval time.Duration
+	// Retention is how far back [OpenBackup] can go. Older objects are deleted while the store is written. The default
+	// is 7 days.
+	Retention time.Duration
+	// TakeOver lets an empty directory continue a backup that was not closed, as after the loss of a machine. Open first
+	// watches the backup for three of its intervals, and returns persist.ErrLocked if it changes. An idle store looks
+	// lost, so set TakeOver only where no other instance can be running. The default is false.
+	TakeOver bool
+}
+
+// Errors of a continuous backup.
+var (
+	// ErrBackupConflict is returned by Open and by writes when the bucket has been written from another directory, or
+	// has writes that this directory has lost.
+	ErrBackupConflict = backup.ErrConflict
+	// ErrBackupIncomplete is returned by Close when it could not upload the last writes and mark the backup as closed.
+	// The next Open of the directory uploads them. It is also returned for a backup whose first snapshot is missing.
+	ErrBackupIncomplete = backup.ErrIncomplete
+)
+
+// checkBackup returns ErrOptions if d.Backup is invalid, or conflicts with d's other fields.
+func (d *Durability) checkBackup() error {
+	switch b := d.Backup; {
+	case b.Interval < 0 || b.Retention < 0:
+		return fmt.Errorf("%w: Durability.Backup has a negative Interval or Retention", ErrOptions)
+	case b.To != nil && d.NoLog:
+		return fmt.Errorf("%w: Durability.Backup needs the append log, which NoLog disables", ErrOptions)
+	case b.To != nil && (d.Snapshots != nil || d.Log != nil):
+		return fmt.Errorf("%w: Durability.Backup needs the files of a directory, not custom backends", ErrOptions)
+	}
+	return nil
+}
+
+// backupOptions converts d.Backup to the options of its writer and fills in the defaults.
+func (d *Durability) backupOptions() backup.Options {
+	return backup.Options{
+		Bucket:    d.Backup.To,
+		Interval:  cmp.Or(d.Backup.Interval, time.Second),
+		Retention: cmp.Or(d.Backup.Retention, 7*24*time.Hour),
+		TakeOver:  d.Backup.TakeOver,
+		Timeout:   d.LockTimeout,
+	}
+}
+
+// SyncBackup waits until the continuous backup has all earlier writes. It starts an upload at once, which concurrent
+// callers share. While the bucket is unreachable it waits until ctx is done, and its error then includes the cause.
+//
+// It returns ErrNoBackend if the store has no Durability.Backup, and ErrBackupConflict if another store has taken the
+// backup over.
+func (s *Store) SyncBackup(ctx context.Context) error {
+	if err := runner.Check(ctx, s.eng); err != nil {
+		return err
+	}
+	if s.persistence == nil {
+		return durable.ErrNoBackup
+	}
+	return s.persistence.manager.SyncBackup(ctx)
+}
+
+// OpenBackup returns an in-memory store with the contents that the continuous backup in b had at p. The zero Point
+// selects the newest contents. OpenBackup only reads b, so the store that writes it may be running. It ignores
+// o.Durability. O(size of one snapshot and the log after it).
+//
+// It returns persist.ErrNoSnapshot if b holds no backup, and persist.ErrGap if p is before the retention window, in a gap,
+// or a position after the end. A later time selects the newest contents. To continue from the result, call Backup on it
+// and Restore that in a persistent store.
+func OpenBackup(ctx context.Context, b persist.Bucket, p Point, o Options) (*Store, error) {
+	to := backup.Point{Position: p.Position}
+	if !p.Time.IsZero() {
+		to.Time = max(p.Time.UnixMilli(), 1) // 0 would select the newest contents
+	}
+	hasBoth := to.Position != 0 && to.Time != 0
+	if b == nil || hasBoth || to.Position < 0 {
+		return nil, fmt.Errorf("%w: OpenBackup needs a bucket, and at most one of a positive Position and a Time", ErrOptions)
+	}
+
+	var s *Store
+	err := backup.Retry(ctx, b, func(r *backup.Reader) error {
+		plan, err := r.Plan(ctx, to)
+		if err != nil {
+			return err
+		}
+		o := o
+		o.Databases = cmp.Or(o.Databases, plan.Last.Databases)
+		e := newEngine(o)
+		from, err := durable.LoadBackup(ctx, e, &plan, nil)
+		if err != nil {
+			e.Close()
+			return err
+		}
+		e.Log().Emit("recovery", slog.LevelInfo, "past state loaded",
+			"position", from.Position, "as_of", time.UnixMilli(from.Clock).UTC())
+		s = newStore(e, nil, o.Backlog)
+		s.origin = &from
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("reside: cannot open the backup: %w", err)
+	}
+	return s, nil
+}
