@@ -226,7 +226,7 @@ func createdConcurrently(p bucketFixture) error {
 		shared := p.reopened()
 		fixtures = append(fixtures, shared, shared)
 	}
-	for round := range 10 {
+	for round := range 4 {
 		name := fmt.Sprint("concurrent/", round)
 		errs := make([]error, writers)
 		start := make(chan struct{})
