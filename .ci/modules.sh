@@ -2,9 +2,9 @@
 # shellcheck shell=bash
 
 module=github.com/residedb/reside
-dependents=(store/remote store/metrics store/miniredis) # the modules that users import and that require only the root
-nested=("${dependents[@]}" store/cluster)               # all modules that users import, except the root
-public=("$module"/{persist,replicate,store,types}/...)  # in the workspace, these match the packages of all five
+dependents=(store/{remote,metrics,miniredis} persist/s3) # the modules that users import and that require only the root
+nested=("${dependents[@]}" store/cluster)                # all modules that users import, except the root
+public=("$module"/{persist,replicate,store,types}/...)   # in the workspace, these match the packages of all six
 modcache=$(go env GOMODCACHE)
 
 # serve_head DIR makes the go command fetch Reside's modules from a new git repository in DIR, as it would fetch

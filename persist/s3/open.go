@@ -1,0 +1,164 @@
+package s3
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/persist"
+)
+
+const (
+	attempts    = 2 // of each request
+	dialTimeout = 5 * time.Second
+	roleTimeout = 5 * time.Second // of each request for role credentials, which no context limits
+)
+
+// Options configures the connection to the service. The zero value uses the environment.
+type Options struct {
+	// Endpoint is the URL of the service, such as "http://localhost:8333". The default is the environment variable
+	// AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL, or else Amazon S3.
+	Endpoint string
+
+	// Region is the region of the bucket. The default is the environment variable AWS_REGION or AWS_DEFAULT_REGION, or
+	// else the region that the service reports.
+	Region string
+
+	// AccessKey and SecretKey are static credentials, and must be set together. Temporary credentials also have a
+	// SessionToken. The default is to search the sources that the package comment lists.
+	AccessKey    string
+	SecretKey    string
+	SessionToken string
+
+	// Transport sends all HTTP requests, including those for role credentials. The default is a transport that uses
+	// the proxy in the environment, and waits five seconds for a connection.
+	Transport http.RoundTripper
+}
+
+// Open returns the bucket at url, which has the form "s3://bucket/prefix". The prefix is optional, may contain
+// slashes, and is not unescaped. Open sends no request, so the bucket's methods report wrong credentials and a missing
+// bucket. The result need not be closed.
+func Open(url string, o Options) (persist.Bucket, error) {
+	name, prefix, err := parseURL(url)
+	if err != nil {
+		return nil, err
+	}
+	client, err := newClient(o)
+	if err != nil {
+		return nil, err
+	}
+	return &bucket{client: client, name: name, prefix: prefix}, nil
+}
+
+// parseURL returns the bucket of an S3 URL, and its prefix, which is empty or ends with a slash. Its errors do not
+// quote the URL, which may contain a secret.
+func parseURL(text string) (name, prefix string, err error) {
+	rest, hasScheme := strings.CutPrefix(text, "s3://")
+	name, prefix, _ = strings.Cut(rest, "/")
+	switch {
+	case !hasScheme:
+		return "", "", errors.New("s3: the URL must be like s3://bucket/prefix; set a server's URL as the endpoint")
+	case strings.ContainsAny(name, ":@"):
+		return "", "", errors.New("s3: the URL must not contain credentials or a port; use options or the environment")
+	case strings.ContainsAny(rest, "?#"):
+		return "", "", errors.New("s3: the URL must not have a query or a fragment; use options or the environment")
+	case s3utils.CheckValidBucketName(name) != nil:
+		return "", "", errors.New("s3: the URL needs a bucket name of 3 to 63 letters, digits, dots and hyphens")
+	case prefix == "":
+		return name, "", nil
+	}
+
+	// Some servers and proxies clean paths, so that two such prefixes would share their objects.
+	prefix = strings.TrimSuffix(prefix, "/")
+	for element := range strings.SplitSeq(prefix, "/") {
+		if element == "" || element == "." || element == ".." {
+			return "", "", errors.New(`s3: the URL's prefix must not have an empty, "." or ".." element`)
+		}
+	}
+	return name, prefix + "/", nil
+}
+
+func newClient(o Options) (*minio.Core, error) {
+	const amazon = "https://s3.amazonaws.com"
+	text := cmp.Or(o.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), amazon)
+	endpoint, err := parseEndpoint(text)
+	if err != nil {
+		return nil, err
+	}
+	secure := endpoint.Scheme == "https"
+	if o.Transport == nil {
+		transport, err := minio.DefaultTransport(secure)
+		if err != nil {
+			return nil, fmt.Errorf("s3: %w", err)
+		}
+		transport.DialContext = (&net.Dialer{Timeout: dialTimeout}).DialContext
+		o.Transport = transport
+	}
+	creds, err := credentialsOf(o)
+	if err != nil {
+		return nil, err
+	}
+	client, err := minio.NewCore(endpoint.Host, &minio.Options{
+		Creds:      creds,
+		Secure:     secure,
+		Transport:  o.Transport,
+		Region:     cmp.Or(o.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
+		MaxRetries: attempts,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("s3: %w", err)
+	}
+	return client, nil
+}
+
+// parseEndpoint parses the URL of a service. Its errors do not quote the URL, which may contain a secret.
+func parseEndpoint(text string) (*url.URL, error) {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || !slices.Contains([]string{"http", "https"}, u.Scheme) {
+		return nil, errors.New("s3: the endpoint must be a URL like https://host or http://host:port")
+	}
+	if u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
+		return nil, errors.New("s3: the endpoint must not contain credentials, a path or a query")
+	}
+	return u, nil
+}
+
+func credentialsOf(o Options) (*credentials.Credentials, error) {
+	if o.AccessKey != "" && o.SecretKey != "" {
+		return credentials.NewStaticV4(o.AccessKey, o.SecretKey, o.SessionToken), nil
+	}
+	if o.AccessKey != "" || o.SecretKey != "" || o.SessionToken != "" {
+		return nil, errors.New("s3: static credentials need both AccessKey and SecretKey")
+	}
+	return credentials.New(&chain{credentials.Chain{Providers: []credentials.Provider{
+		&credentials.EnvAWS{},
+		&credentials.FileAWSCredentials{},
+		&credentials.IAM{Client: &http.Client{Transport: o.Transport, Timeout: roleTimeout}},
+	}}}), nil
+}
+
+var errNoCredentials = asynclog.Errorf("found no credentials in the environment, the shared file or a role; " +
+	"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+
+// A chain is a credentials.Chain that fails if it finds no credentials, instead of sending anonymous requests.
+type chain struct{ credentials.Chain }
+
+func (c *chain) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+	value, err := c.Chain.RetrieveWithCredContext(cc)
+	if err == nil && value.SignerType.IsAnonymous() {
+		return credentials.Value{}, errNoCredentials
+	}
+	return value, err
+}
