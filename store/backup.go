@@ -95,9 +95,12 @@ func (s *Store) SyncBackup(ctx context.Context) error {
 	return s.persistence.manager.SyncBackup(ctx)
 }
 
+// maxBackupDatabases limits the databases that OpenBackup allocates only because a backup says so.
+const maxBackupDatabases = 1 << 14
+
 // OpenBackup returns an in-memory store with the contents that the continuous backup in b had at p. The zero Point
 // selects the newest contents. OpenBackup only reads b, so the store that writes it may be running. It ignores
-// o.Durability. O(size of one snapshot and the log after it).
+// o.Durability, and the default of o.Databases is that store's. O(size of one snapshot and the log after it).
 //
 // It returns persist.ErrNoSnapshot if b holds no backup, and persist.ErrGap if p is before the retention window, in a gap,
 // or a position after the end. A later time selects the newest contents. To continue from the result, call Backup on it
@@ -119,7 +122,7 @@ func OpenBackup(ctx context.Context, b persist.Bucket, p Point, o Options) (*Sto
 			return err
 		}
 		o := o
-		o.Databases = cmp.Or(o.Databases, plan.Last.Databases)
+		o.Databases = cmp.Or(o.Databases, min(plan.Last.Databases, maxBackupDatabases))
 		e := newEngine(o)
 		from, err := durable.LoadBackup(ctx, e, &plan, nil)
 		if err != nil {

@@ -42,7 +42,7 @@ type Point struct {
 // older backup, OpenPast returns persist.ErrGap, or persist.ErrHistory if the store was restored into a new
 // directory. A position always refers to the history of the backup.
 //
-// An archive lacks the newest segment, and OpenPast cannot tell a missing end of the log from an idle store. It
+// An archive lacks the newest segment of an open store, and OpenPast cannot tell a missing end of the log from an idle store. It
 // therefore logs the time of the last transaction to o.Logger, with a warning if the log ends before p.
 func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ...fs.FS) (*Store, error) {
 	var in persist.SnapshotReader

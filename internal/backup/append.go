@@ -149,7 +149,12 @@ func (w *Writer) appendClose(ctx context.Context) error {
 	if err := w.confirm(ctx); err != nil || w.head.Kind == KindClose {
 		return err
 	}
-	return w.append(ctx, w.next(KindClose), nil)
+
+	// The entry needs no mark, so a full disk does not prevent it.
+	e := w.next(KindClose)
+	content := e.encode(nil)
+	w.unconfirmed = &upload{e, content}
+	return w.confirm(ctx)
 }
 
 // next returns a new entry that follows the head.

@@ -157,9 +157,7 @@ func (w *Writer) release(ctx context.Context, head *Entry) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), CloseTimeout)
 	defer cancel()
 
-	// The marker is left out, because the disk may be full. Any directory may continue from this entry.
-	e := w.next(KindClose)
-	_, _ = w.create(ctx, &upload{e, e.encode(nil)}) // the caller reports the cause
+	_ = w.appendClose(ctx) // the caller reports the cause
 }
 
 func (w *Writer) logRestored(head *Entry) {

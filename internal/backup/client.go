@@ -94,7 +94,7 @@ func (c *client) await(ctx context.Context, r request) error {
 		c.abandoned.Add(1)
 	}
 
-	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
+	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		return context.Cause(ctx)
 	}
 	return err

@@ -217,7 +217,7 @@ func parseHeader(header []byte, sequence int64) (Entry, error) {
 // isValid reports whether e's references lead backward, so that following them ends, and its other fields are usable.
 func (e *Entry) isValid() bool {
 	kinds := []Kind{KindClaim, KindRecords, KindSnapshot, KindReset, KindClose}
-	if !slices.Contains(kinds, e.Kind) || !isID(e.ID) || e.Size < 0 || e.Position < 0 {
+	if !slices.Contains(kinds, e.Kind) || !isID(e.ID) || min(e.Size, e.Position, e.After) < 0 || e.Databases < 0 {
 		return false
 	}
 	if e.Claim >= e.Sequence || e.Rewind > e.Sequence || e.Pruned < 0 {
@@ -225,6 +225,9 @@ func (e *Entry) isValid() bool {
 	}
 	movesPosition := e.Kind == KindRecords || e.Kind == KindReset
 	if !movesPosition && e.Position != e.After {
+		return false
+	}
+	if e.Kind == KindRecords && e.Position <= e.After {
 		return false
 	}
 	if !e.hasBase() {

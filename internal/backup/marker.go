@@ -36,6 +36,14 @@ func markOf(e *Entry) mark {
 	return m
 }
 
+// names reports whether k stands for e. A close entry changes no data, so the mark of its predecessor does too.
+func (k mark) names(e *Entry) bool {
+	if e.Kind == KindClose && k.id == e.Previous {
+		return true
+	}
+	return k.id == e.ID
+}
+
 // A marker is the content of the file MarkerName: the last confirmed entry, and the entries attempted since.
 type marker []mark
 
@@ -65,7 +73,7 @@ func readMarker(dir vfs.FS) (marker, error) {
 
 // names reports whether m has a mark for e.
 func (m marker) names(e *Entry) bool {
-	return slices.ContainsFunc(m, func(k mark) bool { return k.id == e.ID })
+	return slices.ContainsFunc(m, func(k mark) bool { return k.names(e) })
 }
 
 // with returns the marker for an attempt to append next to the chain that ends with head.
@@ -73,7 +81,7 @@ func (m marker) with(head, next *Entry) marker {
 	kept := slices.DeleteFunc(slices.Clone(m), func(k mark) bool {
 		// A claim of an earlier attempt may still arrive. After the first confirmed entry, none can succeed.
 		mayArrive := next.Kind == KindClaim && k.sequence > head.Sequence
-		return k.id != head.ID && !mayArrive
+		return !k.names(head) && !mayArrive
 	})
 	if len(kept) >= maxMarks {
 		kept = slices.Delete(kept, 1, 2)

@@ -1,0 +1,419 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/fstest"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/bucket"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+func TestOneRequestEachInterval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn := newCloud().connect()
+		s := open(t, vfs.NewMem(), options(conn))
+		sleep(time.Second)
+		before := conn.count()
+		require.NoError(t, keepWriting(s, 30*time.Second))
+		require.InDelta(t, 30, conn.count()-before, 3)
+		require.InDelta(t, 0.5, s.PersistenceStatus().Backup.Lag.Seconds(), 0.6)
+
+		sleep(2 * time.Second)
+		status := s.PersistenceStatus().Backup
+		require.True(t, status.On)
+		require.Equal(t, s.Position(), status.Position)
+		require.Zero(t, status.Lag)
+		before = conn.count()
+		require.NoError(t, s.SyncBackup(t.Context()))
+		sleep(30 * day)
+		require.Equal(t, before, conn.count(), "an idle store should send no requests")
+	})
+}
+
+func TestConcurrentSyncsShareUploads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn := newCloud().connect()
+		s := open(t, vfs.NewMem(), options(conn))
+		sleep(time.Second)
+		before := conn.count()
+		began := time.Now()
+		errs := make([]error, 50)
+		var writers sync.WaitGroup
+		for i := range errs {
+			writers.Go(func() {
+				err := types.NewString[string](s, fmt.Sprint(i)).Set(t.Context(), "x")
+				errs[i] = errors.Join(err, s.SyncBackup(t.Context()))
+			})
+		}
+		writers.Wait()
+		require.NoError(t, errors.Join(errs...))
+		require.LessOrEqual(t, conn.count()-before, 2)
+		require.LessOrEqual(t, time.Since(began), 2*latency)
+		requireBackup(t, conn.cloud, s)
+	})
+}
+
+func TestOutageIsReported(t *testing.T) {
+	for f, cause := range map[fate]string{refused: errNetwork.Error(), ignored: "does not respond"} {
+		synctest.Test(t, func(t *testing.T) {
+			conn := newCloud().connect()
+			o, log := withLog(options(conn))
+			s := open(t, vfs.NewMem(), o)
+			upload(t, s, "a", "1")
+
+			conn.always(f)
+			set(t, s, "secret key", "secret value")
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			err := s.SyncBackup(ctx)
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+			require.ErrorContains(t, err, cause)
+			status := s.PersistenceStatus().Backup
+			require.Equal(t, time.Minute, status.Lag)
+			require.Equal(t, int64(1), status.Position)
+			require.ErrorContains(t, status.Err, cause)
+			require.Contains(t, log.String(), "backup failed")
+			require.Contains(t, log.String(), "backup is behind")
+
+			conn.always(served)
+			sleep(time.Minute)
+			require.NoError(t, s.PersistenceStatus().Backup.Err)
+			require.Zero(t, s.PersistenceStatus().Backup.Lag)
+			require.Contains(t, log.String(), "backup works again")
+			require.NotContains(t, log.String(), "secret")
+			requireBackup(t, conn.cloud, s)
+		})
+	}
+}
+
+func TestLostRepliesCauseNoConflict(t *testing.T) {
+	for _, f := range []fate{replyLost, arrivesLate} {
+		synctest.Test(t, func(t *testing.T) {
+			conn := newCloud().connect()
+			disk := vfs.NewMem()
+			s := open(t, disk, options(conn))
+			conn.always(f)
+			set(t, s, "a", "1")
+			sleep(2 * time.Second)
+			set(t, s, "b", "2")
+
+			// The next process must recognize an entry that this one never saw confirmed.
+			conn.always(refused)
+			disk = disk.Kill()
+			sleep(lateness)
+			s = open(t, disk, options(conn.cloud))
+			require.NoError(t, s.SyncBackup(t.Context()))
+			require.Len(t, contents(t, s), 2)
+			requireBackup(t, conn.cloud, s)
+		})
+	}
+}
+
+func TestCloseDuringOutage(t *testing.T) {
+	for _, f := range []fate{refused, ignored} {
+		synctest.Test(t, func(t *testing.T) {
+			conn := newCloud().connect()
+			disk := vfs.NewMem()
+			s := open(t, disk, options(conn))
+			conn.always(f)
+			set(t, s, "a", "1")
+			waiting := make(chan error)
+			go func() { waiting <- s.SyncBackup(t.Context()) }()
+			synctest.Wait()
+
+			began := time.Now()
+			require.ErrorIs(t, s.Close(), store.ErrBackupIncomplete)
+			require.Equal(t, 5*time.Second, time.Since(began))
+			require.ErrorIs(t, <-waiting, store.ErrClosed)
+
+			require.NoError(t, open(t, disk, options(conn.cloud)).Close())
+			require.Equal(t, map[string]string{"a": "1"}, contents(t, open(t, vfs.NewMem(), options(conn.cloud))))
+		})
+	}
+}
+
+func TestBucketThatPanicsOrIgnoresItsContext(t *testing.T) {
+	t.Setenv(asynclog.ContainEnv, "1")
+	synctest.Test(t, func(t *testing.T) {
+		var fault atomic.Pointer[func()]
+		inject := func(f func()) { fault.Store(&f) }
+		inject(func() {})
+		c := newCloud()
+		s := open(t, vfs.NewMem(), options(beforeCreate{c, func() { (*fault.Load())() }}))
+
+		inject(func() { panic("bug") })
+		set(t, s, "a", "1")
+		sleep(time.Minute)
+		require.ErrorIs(t, s.PersistenceStatus().Backup.Err, store.ErrInternal)
+
+		var calls atomic.Int64
+		hung := make(chan struct{})
+		inject(func() {
+			calls.Add(1)
+			<-hung
+		})
+		sleep(time.Hour)
+		require.Equal(t, int64(32), calls.Load(), "hung calls should not pile up")
+
+		close(hung)
+		require.NoError(t, s.SyncBackup(t.Context()))
+		requireBackup(t, c, s)
+	})
+}
+
+// fill overwrites a few keys of s with the given number of bytes in all.
+func fill(t *testing.T, s *store.Store, bytes, valueSize int) {
+	t.Helper()
+	value := noise(1, valueSize)
+	for i := range bytes / valueSize {
+		set(t, s, fmt.Sprint(i%4), fmt.Sprint(i)+value)
+		sleep(10 * time.Millisecond)
+	}
+}
+
+func TestOutageLeavesNoGapWhileLogFits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn := newCloud().connect()
+		disk := vfs.NewMem()
+		o := options(conn)
+		o.Durability.GrowthBytes = 64 << 10
+		s := open(t, disk, o)
+		conn.always(refused)
+		fill(t, s, 1<<20, 4<<10)
+		require.Greater(t, s.PersistenceStatus().Rewrite.Count, int64(10))
+
+		// The next process retains the segments too.
+		require.ErrorIs(t, s.Close(), store.ErrBackupIncomplete)
+		s = open(t, disk, o)
+		fill(t, s, 1<<20, 4<<10)
+
+		conn.always(served)
+		require.NoError(t, s.SyncBackup(t.Context()))
+		report, err := bucket.Verify(t.Context(), conn.cloud)
+		require.NoError(t, err)
+		require.Equal(t, s.Position(), report.Records)
+		require.Less(t, diskBytes(t, disk), int64(1<<20), "uploaded segments should be deleted")
+	})
+}
+
+func TestOutageNeverFillsSmallDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn := newCloud().connect()
+		disk := vfs.NewMem()
+		disk.SetLimit(2 << 20)
+		o, log := withLog(options(conn))
+		s := open(t, disk, o)
+		upload(t, s, "a", "before")
+		before := time.Now()
+		sleep(time.Second)
+
+		conn.always(refused)
+		fill(t, s, 10<<20, 16<<10)
+		during := time.Now().Add(-3 * time.Second)
+		require.Contains(t, log.String(), "log deleted before its upload")
+
+		conn.always(served)
+		require.NoError(t, s.SyncBackup(t.Context()))
+		requireBackup(t, conn.cloud, s)
+		got, err := contentsAt(t, conn.cloud, store.Point{Time: before})
+		require.NoError(t, err)
+		require.Equal(t, map[string]string{"a": "before"}, got)
+		_, err = contentsAt(t, conn.cloud, store.Point{Time: during})
+		require.ErrorIs(t, err, persist.ErrGap)
+	})
+}
+
+func TestOutageRetainsLimitedLog(t *testing.T) {
+	testenv.SkipShort(t, "it writes 400 MiB")
+	testenv.Sequential(t)
+	synctest.Test(t, func(t *testing.T) {
+		conn := newCloud().connect()
+		disk := vfs.NewMem()
+		o := options(conn)
+		o.Durability.GrowthBytes = 8 << 20
+		s := open(t, disk, o)
+		conn.always(refused)
+		var most int64
+		for range 50 {
+			fill(t, s, 8<<20, 256<<10)
+			most = max(most, diskBytes(t, disk))
+		}
+		require.InDelta(t, 256<<20, most, 24<<20)
+	})
+}
+
+// TestStalledSnapshotUploadReleasesItsFile checks a snapshot that occupies the disk only because it is being uploaded.
+func TestStalledSnapshotUploadReleasesItsFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem()
+		disk.SetLimit(4 << 20)
+		s := open(t, disk, options(nil))
+		for i := range 16 {
+			set(t, s, fmt.Sprint("large", i), noise(uint64(i), 80<<10))
+		}
+		require.NoError(t, s.Close())
+
+		conn := newCloud().connect()
+		conn.inject(func(_, name string) fate {
+			if strings.HasPrefix(name, "snapshots/0") {
+				return ignored
+			}
+			return served
+		})
+		s = open(t, disk, options(conn))
+		fill(t, s, 4<<20, 16<<10)
+
+		conn.always(served)
+		require.NoError(t, s.SyncBackup(t.Context()))
+		requireBackup(t, conn.cloud, s)
+	})
+}
+
+func TestDiskFailureContinuesFromSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCloud()
+		faults := vfs.NewFaults(vfs.NewMem())
+		o := options(c)
+		o.Durability.Sync = store.SyncAlways
+		s := open(t, faults, o)
+		upload(t, s, "a", "1")
+
+		faults.Inject(vfs.Fail(syscall.EIO, vfs.OpWrite))
+		require.ErrorIs(t, types.NewString[string](s, "a").Set(t.Context(), "2"), store.ErrNotDurable)
+		sleep(time.Minute)
+		got, err := contentsAt(t, c, store.Point{})
+		require.NoError(t, err)
+		require.Equal(t, map[string]string{"a": "1"}, got, "a write that is not durable should not be uploaded")
+		require.Equal(t, time.Minute, s.PersistenceStatus().Backup.Lag)
+
+		faults.Inject(nil)
+		require.NoError(t, s.SyncBackup(t.Context()))
+		requireBackup(t, c, s)
+	})
+}
+
+func TestLongLogIsReplacedBySnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCloud()
+		s := open(t, vfs.NewMem(), options(c))
+		for i := range 2100 {
+			upload(t, s, "a", fmt.Sprint(i))
+			synctest.Wait()
+		}
+		require.Len(t, c.names("snapshots/"), 2)
+
+		conn := c.connect()
+		requireBackup(t, conn, s)
+		require.Less(t, conn.count(), 100, "a restore should read only the entries after the last snapshot")
+	})
+}
+
+func TestDeletedObjectsAreReplaced(t *testing.T) {
+	for _, prefix := range []string{"", "snapshots/", "log/"} {
+		synctest.Test(t, func(t *testing.T) {
+			_, disk := closedBackup(t)
+			c := newCloud()
+			o, log := withLog(options(c))
+			s := open(t, disk, o)
+			upload(t, s, "b", "2")
+
+			c.remove(c.names(prefix)...)
+			require.NoError(t, keepWriting(s, 70*time.Second))
+			require.NoError(t, s.SyncBackup(t.Context()))
+			require.Contains(t, log.String(), "objects of the backup are missing")
+			requireBackup(t, c, s)
+		})
+	}
+}
+
+func TestFailureToDeleteIsReportedAndStopsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn := newCloud().connect()
+		conn.inject(func(op, _ string) fate {
+			if op == "delete" {
+				return refused
+			}
+			return served
+		})
+		s := open(t, vfs.NewMem(), options(conn))
+		write := func(days int) {
+			for i := range 4 * days {
+				upload(t, s, "a", fmt.Sprint(i))
+				sleep(day / 4)
+			}
+		}
+		write(20)
+		require.ErrorContains(t, s.PersistenceStatus().Backup.Err, "cannot delete")
+		require.GreaterOrEqual(t, len(conn.cloud.names("snapshots/")), 16)
+
+		conn.always(served)
+		write(1)
+		require.NoError(t, s.PersistenceStatus().Backup.Err)
+		require.LessOrEqual(t, len(conn.cloud.names("snapshots/")), 9)
+	})
+}
+
+// A memoryArchive is a persist.Archive that fails while err is set.
+type memoryArchive struct {
+	files fstest.MapFS
+	err   error
+}
+
+func (a *memoryArchive) Put(_ context.Context, name string, content io.Reader) error {
+	if a.err != nil {
+		return a.err
+	}
+	b, err := io.ReadAll(content)
+	a.files[name] = &fstest.MapFile{Data: b}
+	return err
+}
+
+func TestCloseArchivesLastSegment(t *testing.T) {
+	for _, b := range []persist.Bucket{nil, newCloud()} {
+		synctest.Test(t, func(t *testing.T) {
+			disk := vfs.NewMem()
+			archive := &memoryArchive{files: fstest.MapFS{}}
+			o, log := withLog(options(b))
+			o.Durability.Archive = archive
+			requireArchived := func(position int64) {
+				past, err := store.OpenPast(t.Context(), nil, store.Point{Position: position}, options(nil), archive.files)
+				require.NoError(t, err)
+				require.Len(t, contents(t, past), int(position))
+				require.NoError(t, past.Close())
+			}
+			s := open(t, disk, o)
+			set(t, s, "a", "1")
+			require.NoError(t, s.Close())
+			requireArchived(1)
+
+			archive.err = errNetwork
+			s = open(t, disk, o)
+			set(t, s, "b", "2")
+			began := time.Now()
+			require.NoError(t, s.Close())
+			require.Equal(t, 5*time.Second, time.Since(began))
+			require.Contains(t, log.String(), "log archive lacks the last writes")
+
+			archive.err = nil
+			require.NoError(t, open(t, disk, o).Close())
+			requireArchived(2)
+		})
+	}
+}
