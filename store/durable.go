@@ -108,10 +108,14 @@ func (s *Store) RewriteLog() error {
 //
 //	ArchiveErr error // why the last upload to Durability.Archive failed, or nil; the store retries it
 //
-//	Backup.On       bool          // Durability.Backup is set
-//	Backup.Position int64         // position of the last transaction in the bucket
-//	Backup.Lag      time.Duration // age of the oldest write that the bucket may lack; 0 if it has all
-//	Backup.Err      error         // why the last upload or deletion failed, or nil; see Backup
+//	Backup backup.Status // state of the continuous backup
+//
+// The fields of Backup are:
+//
+//	On       bool          // Durability.Backup is set
+//	Position int64         // position of the last transaction in the bucket
+//	Lag      time.Duration // age of the oldest write that the bucket may lack; 0 if it has all
+//	Err      error         // why the last upload or deletion failed, or nil; only ErrBackupConflict is not retried
 //
 // The fields of an Outcome are:
 //
