@@ -41,8 +41,8 @@ type Backup struct {
 	// is 7 days.
 	Retention time.Duration
 	// TakeOver lets an empty directory continue a backup that was not closed, as after the loss of a machine. Open first
-	// watches the backup for three of its intervals, and returns persist.ErrLocked if it changes. An idle store looks
-	// lost, so set TakeOver only where no other instance can be running. The default is false.
+	// watches the backup for three of its intervals, at most a minute, and returns persist.ErrLocked if it changes. An
+	// idle store looks lost, so set TakeOver only where no other instance can be running. The default is false.
 	TakeOver bool
 }
 
@@ -124,7 +124,7 @@ func OpenBackup(ctx context.Context, b persist.Bucket, p Point, o Options) (*Sto
 		o := o
 		o.Databases = cmp.Or(o.Databases, min(plan.Last.Databases, maxBackupDatabases))
 		e := newEngine(o)
-		from, err := durable.LoadBackup(ctx, e, &plan, nil)
+		from, _, err := durable.LoadBackup(ctx, e, &plan, nil)
 		if err != nil {
 			e.Close()
 			return err

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"math"
 
-	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/persist"
 )
 
@@ -31,9 +30,10 @@ func (w *Writer) round(ctx context.Context) error {
 	}
 
 	w.progress.beginRound()
-	err := w.appendRecords(ctx, w.source.Sync())
+	end := w.source.Sync()
+	err := w.appendRecords(ctx, end)
 	if errors.Is(err, persist.ErrGap) {
-		err = w.appendReset(ctx)
+		err = w.appendReset(ctx, end)
 	}
 	if err != nil {
 		return err
@@ -81,67 +81,6 @@ func (w *Writer) appendRecords(ctx context.Context, end End) error {
 		}
 	}
 	return nil
-}
-
-// appendReset continues the chain from a new snapshot, because the log cannot.
-func (w *Writer) appendReset(ctx context.Context) error {
-	// A periodic snapshot may precede the gap, and the Source handles one snapshot at a time.
-	w.stopMaintenance()
-	w.maintenance.uploaded = nil
-
-	// The snapshot of an earlier attempt is reused, so that an outage does not cause one snapshot after another. It may
-	// precede the round, whose remaining records then follow it.
-	reused := w.reset.isBegun()
-	about, err := w.uploadSnapshot(ctx, &w.reset, w.head.Sequence+1, true)
-	if err != nil {
-		return err
-	}
-
-	e := w.next(KindReset)
-	e.Base = w.reset.Snapshot
-	e.Base.Entry = e.Sequence
-	e.Base.From = e.Sequence
-	e.Base.Claim = e.Claim
-	e.Until = max(e.Clock, w.progress.currentUntil())
-	e.History = about.History
-	e.Position = about.Position
-	e.Clock = about.Clock
-	e.Weight = 0
-	if e.Position < e.After {
-		e.Rewind = e.Sequence
-	}
-	if w.head.hasBase() {
-		e.Oldest = w.oldestNeeded(ctx, &w.head)
-		w.log.Emit("backup gap", asynclog.Routine, "backup continues from a new snapshot, and has a gap before it",
-			"from_position", e.After, "to_position", e.Position)
-	} else {
-		e.Oldest = e.Base
-	}
-
-	if err := w.append(ctx, e, nil); err != nil {
-		return err
-	}
-	if reused {
-		return errAgain
-	}
-	return nil
-}
-
-// appendSnapshot commits the periodic snapshot, if one has been uploaded. That snapshot precedes the round, so the
-// chain has all of its records.
-func (w *Writer) appendSnapshot(ctx context.Context) error {
-	uploaded := w.maintenance.uploaded
-	w.maintenance.uploaded = nil
-	if uploaded == nil || uploaded.history != w.head.History || uploaded.base.Position > w.head.Position {
-		return nil
-	}
-
-	e := w.next(KindSnapshot)
-	e.Base = uploaded.base
-	e.Base.Entry = e.Sequence
-	e.Oldest = uploaded.oldest
-	e.Weight -= uploaded.weight
-	return w.append(ctx, e, nil)
 }
 
 // appendClose marks the backup as closed, so that another directory can continue it.
@@ -218,39 +157,4 @@ func (w *Writer) setHead(e Entry) {
 	w.reset = snapshotUpload{} // it may be older than e
 	w.progress.onEntry(&e)
 	w.source.Retain(e.History, e.Position)
-}
-
-// A snapshotUpload is the state of a snapshot's upload between attempts.
-type snapshotUpload struct {
-	Snapshot
-	history string
-}
-
-func (u *snapshotUpload) isBegun() bool { return u.Name != "" }
-
-// uploadSnapshot takes a snapshot, uploads it, and describes it in *u. If *u is from a failed attempt, it uses the
-// store's newest snapshot instead. next is the sequence number of the next entry. If isReset is set, the log is
-// retained from the snapshot on.
-func (w *Writer) uploadSnapshot(ctx context.Context, u *snapshotUpload, next int64, isReset bool) (persist.Snapshot, error) {
-	f, err := w.source.OpenSnapshot(ctx, !u.isBegun())
-	if err != nil {
-		*u = snapshotUpload{}
-		return persist.Snapshot{}, err
-	}
-	defer func() { _ = f.Close() }() // nothing was written
-	about := f.About
-	if isReset {
-		w.source.Retain(about.History, about.Position)
-	}
-
-	// The same file gets the same name, so that a lost reply does not repeat the upload.
-	isSame := u.history == about.History && u.Position == about.Position && u.Clock == about.Clock && u.Size == f.Size
-	if !isSame {
-		u.history = about.History
-		u.Snapshot = Snapshot{Name: newSnapshotName(next), Size: f.Size, Position: about.Position, Clock: about.Clock}
-	}
-	if err := w.client.create(ctx, u.Name, f, f.Size); err != nil && !errors.Is(err, fs.ErrExist) {
-		return about, err
-	}
-	return about, nil
 }

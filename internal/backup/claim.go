@@ -13,8 +13,9 @@ import (
 // This file makes a Writer the only writer of its backup.
 
 const (
-	// watchedIntervals is the number of its intervals for which a backup must not change before it is taken over.
+	// A backup is taken over when it has not changed for watchedIntervals of its intervals, or for maxWatch.
 	watchedIntervals = 3
+	maxWatch         = time.Minute
 	// pollInterval is the time between checks of a backup that another store may be writing.
 	pollInterval = 500 * time.Millisecond
 )
@@ -41,7 +42,7 @@ func (w *Writer) Connect(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	}
-	w.progress.setErr(&w.progress.uploadErr, err)
+	w.progress.setUploadErr(err)
 	w.log.Emit("backup open", slog.LevelError, "cannot reach the backup: the store opens, and keeps trying", "error", err)
 	return nil
 }
@@ -193,11 +194,15 @@ func (w *Writer) awaitRelease(ctx context.Context, deadline time.Time) (Entry, e
 			seenAt = time.Now()
 		}
 
-		quiet := time.Since(seenAt) / watchedIntervals
-		if w.opts.TakeOver && quiet.Milliseconds() >= head.Interval {
+		quiet := time.Since(seenAt)
+		looksLost := quiet.Milliseconds()/watchedIntervals >= head.Interval || quiet >= maxWatch
+		if w.opts.TakeOver && looksLost {
 			return head, nil
 		}
-		mayTakeOver := w.opts.TakeOver && !(active && changed)
+
+		// A writer that was active may have died since, so watching goes on until the next change.
+		justWritten := active && changed
+		mayTakeOver := w.opts.TakeOver && !justWritten
 		if !mayTakeOver && !time.Now().Before(deadline) {
 			return Entry{}, &InUseError{Written: time.UnixMilli(head.Time), Active: active}
 		}

@@ -129,7 +129,7 @@ func (w *Writer) endMaintenance(result taskResult) {
 	m.cancel()
 	m.done = nil
 	m.uploaded = result.uploaded
-	w.progress.setErr(&w.progress.maintenanceErr, result.err)
+	w.progress.setMaintenanceErr(result.err)
 	if result.err == nil {
 		m.pause = 0
 		return
@@ -142,14 +142,17 @@ func (w *Writer) endMaintenance(result taskResult) {
 
 // uploadPeriodic uploads a snapshot that is not older than head.
 func (w *Writer) uploadPeriodic(ctx context.Context, head *Entry) (*periodicSnapshot, error) {
-	var u snapshotUpload
-	about, err := w.uploadSnapshot(ctx, &u, head.Sequence+1, false)
+	f, err := w.source.OpenSnapshot(ctx, true)
 	if err != nil {
+		return nil, err
+	}
+	var u snapshotUpload
+	if err := w.uploadSnapshot(ctx, f, &u, head.Sequence+1); err != nil {
 		return nil, err
 	}
 	u.From = head.Sequence + 1
 	u.Claim = head.lastClaim()
-	return &periodicSnapshot{u.Snapshot, w.oldestNeeded(ctx, head), about.History, head.Weight}, nil
+	return &periodicSnapshot{u.Snapshot, w.oldestNeeded(ctx, head), u.history, head.Weight}, nil
 }
 
 // replaceMissingBase uploads a snapshot if another program has deleted the oldest objects that a restore from head

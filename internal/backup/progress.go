@@ -124,13 +124,19 @@ func (p *progress) currentUntil() int64 {
 	return p.current
 }
 
-// setErr stores err in the field of p that to points to, and returns the previous error.
-func (p *progress) setErr(to *error, err error) (previous error) {
+// setUploadErr records the result of the last attempt to upload, and returns that of the one before.
+func (p *progress) setUploadErr(err error) (previous error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	previous = *to
-	*to = err
+	previous = p.uploadErr
+	p.uploadErr = err
 	return previous
+}
+
+func (p *progress) setMaintenanceErr(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.maintenanceErr = err
 }
 
 // stop makes waiting callers return err, unless an earlier call has given a reason.

@@ -306,7 +306,7 @@ func (w *Writer) watchForStall() (stop func()) {
 
 // report records the result of an attempt to upload.
 func (w *Writer) report(err error) {
-	previous := w.progress.setErr(&w.progress.uploadErr, err)
+	previous := w.progress.setUploadErr(err)
 	if err != nil {
 		w.log.Emit(logTopic, asynclog.Retrying, "backup failed, and is retried", "error", err)
 	} else if previous != nil {
@@ -319,7 +319,7 @@ func (w *Writer) report(err error) {
 func (w *Writer) fence(err error) {
 	w.source.Fence(err)
 	w.source.Retain("", 0)
-	w.progress.setErr(&w.progress.uploadErr, err)
+	w.progress.setUploadErr(err)
 	w.progress.stop(err)
 	w.log.Emit("backup conflict", slog.LevelError, "another store has continued the backup: writes are rejected")
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/backup"
+	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
@@ -23,46 +24,53 @@ func (e *RestoreError) Error() string { return e.Err.Error() }
 // Unwrap returns Err.
 func (e *RestoreError) Unwrap() error { return e.Err }
 
-// restoreIfEmpty creates the backup's writer if opts asks for one, and then restores a directory that has no data. It
-// reports whether the directory had none.
-func (m *Manager) restoreIfEmpty(ctx context.Context, opts Options) (isEmpty bool, err error) {
+// A dirState describes a store's directory before recovery.
+type dirState struct {
+	wasEmpty  bool             // it had no data
+	hasMarker bool             // it had the marker file of a backup
+	restored  *effect.ReplInfo // the replication state of the data that was restored into it, or nil
+}
+
+// restoreIfEmpty creates the backup's writer if opts asks for one, and then restores a directory that has no data.
+func (m *Manager) restoreIfEmpty(ctx context.Context, opts Options) (dir dirState, err error) {
 	if !opts.InDir {
-		return false, nil
+		return dir, nil
 	}
 	names, err := opts.Dir.List()
 	if err != nil {
-		return false, err
+		return dir, err
 	}
-	m.hasMarker = slices.Contains(names, backup.MarkerName)
-	isEmpty = !slices.ContainsFunc(names, isSnapshot) && !slices.ContainsFunc(names, isSegment)
+	dir.hasMarker = slices.Contains(names, backup.MarkerName)
+	dir.wasEmpty = !slices.ContainsFunc(names, isSnapshot) && !slices.ContainsFunc(names, isSegment)
 	if opts.Backup.Bucket == nil {
-		return isEmpty, nil
+		return dir, nil
 	}
 
 	m.backup = &backupSource{manager: m, log: m.log.(*appendlog.Log)}
 	m.backup.writer, err = backup.NewWriter(opts.Dir, m.backup, m.eng.Log(), opts.Backup)
-	if err != nil || !isEmpty {
-		return isEmpty, err
+	if err != nil || !dir.wasEmpty {
+		return dir, err
 	}
 
 	r := restorer{manager: m, progress: opts.Progress}
 	defer func() { closeIfNotNil(r.temp) }()
 	if err := m.backup.writer.Restore(ctx, &r); err != nil {
-		return true, &RestoreError{err}
+		return dir, &RestoreError{err}
 	}
 
 	// A new backup has no snapshot from which recovery would take the ID.
 	m.setHistory(r.origin.History)
-	return true, nil
+	dir.restored = &r.replInfo
+	return dir, nil
 }
 
 // connectBackup is called when recovery has found the end of the data. It claims the backup, unless restoreIfEmpty has.
-func (m *Manager) connectBackup(ctx context.Context, wasEmpty bool) error {
-	if m.backup != nil && wasEmpty {
+func (m *Manager) connectBackup(ctx context.Context, dir dirState) error {
+	if dir.restored != nil {
 		return nil
 	}
-	if m.hasMarker {
-		if err := backup.Reconcile(m.files.fs, m.History(), m.status.opened, wasEmpty); err != nil {
+	if dir.hasMarker {
+		if err := backup.Reconcile(m.files.fs, m.History(), m.status.opened, dir.wasEmpty); err != nil {
 			return err
 		}
 	}
@@ -79,15 +87,18 @@ type restorer struct {
 	progress func(Progress) // may be nil
 	temp     *engine.Engine
 	origin   Origin
+	replInfo effect.ReplInfo
 }
 
 func (r *restorer) Load(ctx context.Context, plan *backup.Plan) (history string, err error) {
 	closeIfNotNil(r.temp)
 	r.temp = nil
 	r.origin = Origin{}
+	r.replInfo = effect.ReplInfo{}
 	if plan != nil {
 		r.temp = r.manager.eng.NewTemp()
-		if r.origin, err = LoadBackup(ctx, r.temp, plan, r.progress); err != nil {
+		r.origin, r.replInfo, err = LoadBackup(ctx, r.temp, plan, r.progress)
+		if err != nil {
 			return "", err
 		}
 	}
@@ -101,15 +112,24 @@ func (r *restorer) Load(ctx context.Context, plan *backup.Plan) (history string,
 }
 
 func (r *restorer) Save(ctx context.Context) error {
-	_, err := Export(ctx, r.temp, nil, &r.origin, r.manager.snaps)
+	job := snapshotJob{eng: r.temp, how: fullSpeed, counts: new(counts), onSnapshot: historyFunc(nil, &r.origin)}
+
+	// Without the replication state, a primary could not tell that its replicas have later writes, and a partial replica
+	// would become a primary. A snapshot cannot mark an offset as outdated, so only this Open gets such a one.
+	if r.replInfo.ID != "" && !r.replInfo.Outdated {
+		job.replInfo = effect.AppendReplInfo(nil, r.replInfo)
+	}
+	_, err := job.run(ctx, r.manager.snaps)
 	return err
 }
 
-// LoadBackup loads the data of plan into e. progress may be nil. The result's Clock is that of the last record, or of
-// the snapshot if no record follows it.
+// LoadBackup loads the data of plan into e, and returns its origin and its replication state. progress may be nil. The
+// origin's Clock is that of the last record, or of the snapshot if no record follows it.
 //
 // The engine must be empty and not yet in use. After an error it must be discarded.
-func LoadBackup(ctx context.Context, e *engine.Engine, plan *backup.Plan, progress func(Progress)) (Origin, error) {
+func LoadBackup(
+	ctx context.Context, e *engine.Engine, plan *backup.Plan, progress func(Progress),
+) (Origin, effect.ReplInfo, error) {
 	if progress == nil {
 		progress = func(Progress) {}
 	}
@@ -137,5 +157,6 @@ func LoadBackup(ctx context.Context, e *engine.Engine, plan *backup.Plan, progre
 			return r.Replay(engine.Record{Seq: rec.Position, Clock: rec.Clock, Effects: rec.Effects})
 		})
 	}
-	return from, errors.Join(err, r.End(nil))
+	endErr := r.End(nil)
+	return from, r.ReplInfo(), errors.Join(err, endErr)
 }

@@ -89,20 +89,19 @@ type Manager struct {
 	// NoMappedTail reports that the log in Dir was opened without its memory-mapped tail. It is set like Dir.
 	NoMappedTail bool
 
-	eng       *engine.Engine
-	snaps     persist.Snapshotter
-	log       persist.Log
-	journal   *journal
-	files     dataFiles
-	space     *spaceMonitor          // nil unless both backends are in the directory
-	history   atomic.Pointer[string] // changed only with the whole store locked
-	config    atomic.Pointer[Config]
-	found     Found
-	hasMarker bool              // the directory had the marker file of a backup at Open
-	health    health            // of the snapshot backend
-	archive   *MonitoredArchive // nil for none
-	backup    *backupSource     // nil for none
-	loaded    atomic.Pointer[Loaded]
+	eng     *engine.Engine
+	snaps   persist.Snapshotter
+	log     persist.Log
+	journal *journal
+	files   dataFiles
+	space   *spaceMonitor          // nil unless both backends are in the directory
+	history atomic.Pointer[string] // changed only with the whole store locked
+	config  atomic.Pointer[Config]
+	found   Found
+	health  health            // of the snapshot backend
+	archive *MonitoredArchive // nil for none
+	backup  *backupSource     // nil for none
+	loaded  atomic.Pointer[Loaded]
 
 	saveSem   chan struct{} // the save lock; see tryAcquire
 	closeOnce func() error  // calls close once
@@ -169,7 +168,7 @@ func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, erro
 	manager.logUnfinished()
 
 	began := time.Now()
-	isEmpty, err := manager.restoreIfEmpty(ctx, opts)
+	dir, err := manager.restoreIfEmpty(ctx, opts)
 	if err != nil {
 		return nil, err
 	}
@@ -178,7 +177,7 @@ func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, erro
 
 	// A conflict with the backup is detected before the log begins, so that it leaves the directory as it was.
 	if err == nil {
-		err = manager.connectBackup(ctx, isEmpty)
+		err = manager.connectBackup(ctx, dir)
 	}
 
 	// The log begins only after a complete replay. A new segment supersedes all records after its position, so after a
@@ -197,7 +196,11 @@ func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, erro
 			tx.Attach(manager.journal)
 		}
 		if err == nil && opts.Opened != nil {
-			opts.Opened(manager, tx, recovery.ReplInfo())
+			replInfo := recovery.ReplInfo()
+			if dir.restored != nil {
+				replInfo = *dir.restored
+			}
+			opts.Opened(manager, tx, replInfo)
 		}
 	})
 	err = errors.Join(err, endErr)

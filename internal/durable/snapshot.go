@@ -20,6 +20,7 @@ type snapshotJob struct {
 	onSnapshot   func(*engine.Tx) (history string)
 	counts       *counts
 	withReplInfo bool   // include the replication ID and offset, because the store restarts from this snapshot
+	replInfo     []byte // the effect with that ID and offset, if withReplInfo is not set; may be nil
 	noTimeout    bool   // the backend enforces its own timeout
 	onDone       func() // optional; see returned
 }
@@ -68,7 +69,7 @@ func (t *snapshotJob) run(ctx context.Context, backend Backend) (about persist.S
 	// The history ID and the replication offset are read while the store is locked. With an offset that did not match
 	// the data, a replica that restarts from this snapshot would skip or repeat commands.
 	var history string
-	var replInfo []byte
+	replInfo := t.replInfo
 	snap, cutErr := t.eng.SnapshotWith(ctx, func(tx *engine.Tx) {
 		history = t.onSnapshot(tx)
 		if t.withReplInfo {

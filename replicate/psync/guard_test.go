@@ -5,13 +5,16 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
@@ -193,6 +196,30 @@ func TestGuardAfterRestartOfBoth(t *testing.T) {
 			require.Equal(t, "1", r.Must("GET precious"))
 		})
 	}
+}
+
+// TestGuardAfterRestoreFromBucket loses the primary's machine, and with it a write that only the replica has.
+func TestGuardAfterRestoreFromBucket(t *testing.T) {
+	t.Parallel()
+	backupTo := func(dir string) store.Durability {
+		return store.Durability{Backup: store.Backup{To: bucket.Dir(dir), Interval: time.Millisecond, TakeOver: true}}
+	}
+	live, earlier, restored := t.TempDir(), t.TempDir(), t.TempDir()
+	p := onDisk(t, t.TempDir(), "", backupTo(live))
+	link := oracle.StartProxy(t, p.Addr)
+	r := onDisk(t, t.TempDir(), link.Addr, store.Durability{})
+	p.Must("SET precious 0")
+	r.CatchUp(p.Node)
+	require.NoError(t, p.store.SyncBackup(t.Context()))
+	require.NoError(t, os.CopyFS(filepath.Join(earlier, "log"), os.DirFS(filepath.Join(live, "log"))))
+	p.Must("SET precious 1")
+	p.Must("WAIT 1 0")
+
+	p = onDisk(t, restored, "", backupTo(earlier))
+	require.Equal(t, "0", p.Must("GET precious"))
+	link.Route(p.Addr)
+	r.Await("master_link_error", refusedAsAhead)
+	require.Equal(t, "1", r.Must("GET precious"))
 }
 
 // TestGuardAfterUnsavedPromotion kills a primary whose only snapshot is from its time as a replica.

@@ -417,3 +417,21 @@ func TestCloseArchivesLastSegment(t *testing.T) {
 		})
 	}
 }
+
+func TestBackupStartsOnFullDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem()
+		s := open(t, disk, options(nil))
+		set(t, s, "large", noise(1, 1<<20))
+		require.NoError(t, s.Save(t.Context()))
+		set(t, s, "small", "1")
+		require.NoError(t, s.Close())
+
+		// No new snapshot fits.
+		disk.SetLimit(diskBytes(t, disk) + 256<<10)
+		c := newCloud()
+		s = open(t, disk, options(c))
+		require.NoError(t, s.SyncBackup(t.Context()))
+		requireBackup(t, c, s)
+	})
+}
