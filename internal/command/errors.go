@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 
+	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 )
@@ -64,6 +65,8 @@ func ErrorText(err error) string {
 		return "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. " +
 			"Commands that may modify the data set are disabled, because this instance is configured to report errors during writes " +
 			"if RDB snapshotting fails (stop-writes-on-bgsave-error option). Please check the Redis logs for details about the RDB error."
+	case errors.Is(err, backup.ErrConflict): // it also matches ErrDisk
+		return "MISCONF Another server has taken over the continuous backup, so this one accepts no more writes."
 	case errors.Is(err, engine.ErrDisk):
 		return "MISCONF Errors writing to the AOF file: " + rootCause(err)
 	case errors.Is(err, engine.ErrNotDurable):

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/durable"
 )
 
@@ -30,6 +31,14 @@ func (s *Server) persistenceConfig() (k persistenceConfig) {
 		k = *stored
 	}
 	return k
+}
+
+// backupStatus returns the state of the store's continuous backup.
+func (s *Server) backupStatus() backup.Status {
+	if s.persist == nil {
+		return backup.Status{}
+	}
+	return s.persist.StatusAt(0).Backup // it does not depend on the position
 }
 
 // applyPersistence applies the persistence configuration k. If k enables the log, it waits until logging has
@@ -140,6 +149,9 @@ func setLogged(d *draft, v string) error {
 	on, err := parseYesNo(v)
 	if err == nil && on && (d.srv.persist == nil || d.srv.persist.CanLog() != nil) {
 		err = errNoBackend
+	}
+	if err == nil && !on && d.srv.backupStatus().On {
+		err = errors.New("the continuous backup needs the append-only log")
 	}
 	d.persistence.logOn = on
 	return err

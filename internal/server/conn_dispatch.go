@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/scripting"
@@ -155,7 +156,8 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 }
 
 // mayStart returns an error if the state of the store does not allow cmd to be run or queued. For a write it may
-// wait for the disk. As in Redis, PING also fails while a disk error blocks writes.
+// wait for the disk. As in Redis, PING also fails while a disk error blocks writes. It does so too once another
+// store has taken over the backup.
 func (c *conn) mayStart(cmd *command.Named) error {
 	if c.eng.Unrestricted() {
 		return nil
@@ -179,6 +181,9 @@ func (c *conn) mayStart(cmd *command.Named) error {
 	case err == nil && c.srv.repl.Stale() && c.needsFreshData(cmd):
 		return scripting.ErrStale
 	case err == nil && cmd.ID == c.srv.pingID:
+		if err := c.srv.backupStatus().Err; errors.Is(err, backup.ErrConflict) {
+			return err
+		}
 		return c.eng.DiskError()
 	}
 	return err

@@ -39,6 +39,11 @@ func infoPersistence(report *report) {
 	if status.LogOn {
 		infoLogSize(report, status, rewriteNext)
 	}
+	if b := status.Backup; b.On {
+		report.line("reside_backup_status", okOrErr(b.Err))
+		report.line("reside_backup_lag_ms", b.Lag.Milliseconds())
+		report.line("reside_backup_position", b.Position)
+	}
 }
 
 var never = durable.Outcome{Took: -time.Millisecond}

@@ -21,7 +21,8 @@ const (
 	maxLinkLag       = 30 * time.Second // three pings of an idle primary
 	maxReplicaSilent = 10 * time.Second // a replica acknowledges every second
 	maxReplicaBehind = 16 << 20         // bytes
-	maxLoadErrors    = 0.1              // of a cache's loads
+	maxBackupLag     = time.Minute
+	maxLoadErrors    = 0.1 // of a cache's loads
 )
 
 // A problem is a state of the store that needs attention.
@@ -34,7 +35,8 @@ type problem struct {
 
 // problems returns the problems in s, the severe ones first.
 func (h *Handler) problems(s *status) []problem {
-	all := slices.Concat(h.diskProblems(s), h.replicationProblems(s.link), memoryProblems(s), usageProblems(s))
+	all := slices.Concat(h.diskProblems(s), h.backupProblems(s), h.replicationProblems(s.link),
+		memoryProblems(s), usageProblems(s))
 	severe := slices.DeleteFunc(slices.Clone(all), func(p problem) bool { return !p.Severe })
 	return append(severe, slices.DeleteFunc(all, func(p problem) bool { return p.Severe })...)
 }
@@ -59,6 +61,21 @@ func (h *Handler) diskProblems(s *status) (all []problem) {
 		if x.err != nil {
 			all = append(all, failure(x.title, h.errorText(x.err)))
 		}
+	}
+	return all
+}
+
+func (h *Handler) backupProblems(s *status) (all []problem) {
+	b := s.persistence.Backup
+	if errors.Is(b.Err, store.ErrBackupConflict) {
+		return []problem{failure("Writes are rejected", lineOf("Another store has taken over the continuous backup."))}
+	}
+	if b.Err != nil {
+		all = append(all, failure("The continuous backup has failed", h.errorText(b.Err)))
+	}
+	if b.Lag > maxBackupLag {
+		all = append(all, failure("The continuous backup is behind",
+			lineOf("It may lack the writes of the last "+formatDuration(b.Lag)+".")))
 	}
 	return all
 }

@@ -142,6 +142,9 @@ func persistenceFacts(s *status, now int64) []fact {
 		facts = append(facts, fact{"Log size", formatBytes(p.LogSize)},
 			fact{"Transactions not yet synced", formatCount(max(p.Position-p.Durable, 0))})
 	}
+	if p.Backup.On {
+		facts = append(facts, fact{"Backup lag", formatDuration(p.Backup.Lag)})
+	}
 	return facts
 }
 

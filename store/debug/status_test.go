@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strconv"
 	"strings"
 	"syscall"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -59,6 +61,26 @@ func TestFailedSaveIsAProblem(t *testing.T) {
 	require.Error(t, s.Save(t.Context()))
 	require.Contains(t, plain(get(t, h, "?page=memory")),
 		"Error: The last save failed. Cause: "+syscall.ENOSPC.Error())
+}
+
+func TestFailingBackupIsAProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		s := openStore(t, store.Durability{Backup: store.Backup{To: bucket.Dir(dir)}})
+		h := newHandler(t, s, Options{})
+		require.NoError(t, s.SyncBackup(t.Context()))
+		require.Contains(t, plain(get(t, h, "")), "Backup lag 0")
+		require.NotContains(t, get(t, h, ""), `role="alert"`)
+
+		require.NoError(t, os.Rename(dir, dir+".away"))
+		set(t, s, "k", "v")
+		time.Sleep(maxBackupLag / 2)
+		page := plain(get(t, h, ""))
+		require.Contains(t, page, "Error: The continuous backup has failed. The message is hidden")
+		require.NotContains(t, page, "is behind")
+		time.Sleep(maxBackupLag)
+		require.Contains(t, plain(get(t, h, "")), "Error: The continuous backup is behind")
+	})
 }
 
 func TestBrokenLinkIsAProblem(t *testing.T) {
@@ -106,6 +128,9 @@ func TestProblems(t *testing.T) {
 	replica := func(r psync.Replica) psync.Status {
 		return psync.Status{Offset: 1 << 30, Replicas: []psync.Replica{r}}
 	}
+	var fenced status
+	fenced.persistence.Backup.Err = store.ErrBackupConflict
+	fenced.persistence.Backup.Lag = time.Hour
 	for _, c := range []struct {
 		want   string
 		status status
@@ -116,6 +141,7 @@ func TestProblems(t *testing.T) {
 		{"Memory is near its limit", status{limit: 100, stats: store.Stats{Memory: 100}, policy: store.AllKeysLRU}},
 		{"Memory is full", status{limit: 100, stats: store.Stats{Memory: 100}}},
 		{"Writes are rejected because of a disk error", status{diskErr: failure}},
+		{"Writes are rejected", fenced},
 		{"The append log has failed", status{persistence: store.PersistenceStatus{LogErr: failure}}},
 		{"The store lags behind its primary", status{link: following(time.Minute)}},
 		{"The store has lost data that a replica has", status{link: psync.Status{Err: store.ErrBehind}}},

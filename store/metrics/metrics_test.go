@@ -2,6 +2,7 @@ package metrics_test
 
 import (
 	"context"
+	"os"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -17,6 +18,7 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist/appendlog"
+	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/replicate/psync"
@@ -102,6 +104,32 @@ func TestDisk(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Subset(t, read(source), values{"log.failed": 0, "snapshot.failed": 0, "log.unsynced_changes": 0})
 		require.NoError(t, s.Close())
+	})
+}
+
+func TestBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, without := newStore(t, store.Options{})
+		require.NotContains(t, read(without), "backup.lag")
+
+		dir := t.TempDir()
+		backup := store.Backup{To: bucket.Dir(dir)}
+		s, err := store.Open(t.TempDir(), store.Options{Durability: store.Durability{Backup: backup}})
+		require.NoError(t, err)
+		defer func() { require.NoError(t, s.Close()) }()
+		source := metrics.Store("s", s)
+		require.NoError(t, s.SyncBackup(t.Context()))
+
+		require.NoError(t, os.Rename(dir, dir+".away"))
+		require.NoError(t, types.NewString[int](s, "k").Set(t.Context(), 1))
+		time.Sleep(time.Minute)
+		failing := read(source)
+		require.NoError(t, os.Rename(dir+".away", dir))
+		require.Subset(t, failing, values{"backup.failed": 1, "backup.position": 0})
+		require.InDelta(t, 60, failing["backup.lag"], 1)
+
+		time.Sleep(time.Minute)
+		require.Subset(t, read(source), values{"backup.failed": 0, "backup.position": 1, "backup.lag": 0})
 	})
 }
 

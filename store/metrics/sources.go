@@ -20,6 +20,9 @@ func Store(name string, s *store.Store) Source {
 		storeGroup(s, keyspaceMetrics, keyspaceOf, nil),
 		storeGroup(s, snapshotMetrics, (*store.Store).PersistenceStatus, persistent),
 		storeGroup(s, logMetrics, (*store.Store).PersistenceStatus, func(k store.PersistenceStatus) bool { return k.LogOn }),
+		storeGroup(s, backupMetrics, (*store.Store).PersistenceStatus, func(k store.PersistenceStatus) bool {
+			return k.Backup.On
+		}),
 		storeGroup(s, followerMetrics, (*store.Store).ReplicationStatus, nil),
 		storeGroup(s, replicaMetrics, psync.StatusOf, nil),
 		storeGroup(s, linkMetrics, psync.StatusOf, func(l psync.Status) bool {

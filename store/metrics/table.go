@@ -66,6 +66,15 @@ var logMetrics = []metricDef[store.PersistenceStatus]{
 		func(s store.PersistenceStatus) float64 { return boolValue(s.ArchiveErr != nil) }},
 }
 
+var backupMetrics = []metricDef[store.PersistenceStatus]{
+	{Metric{"reside.backup.lag", Gauge, Seconds, "Age of the oldest write that the continuous backup may lack, or 0."},
+		func(s store.PersistenceStatus) float64 { return s.Backup.Lag.Seconds() }},
+	{Metric{"reside.backup.failed", Gauge, "", "1 if the backup's last upload or deletion failed."},
+		func(s store.PersistenceStatus) float64 { return boolValue(s.Backup.Err != nil) }},
+	{Metric{"reside.backup.position", Gauge, "{transaction}", "Position of the last transaction in the backup."},
+		func(s store.PersistenceStatus) float64 { return float64(s.Backup.Position) }},
+}
+
 var followerMetrics = []metricDef[store.ReplicationStatus]{
 	{Metric{"reside.replication.is_follower", Gauge, "", "1 for a follower or replica, 0 for a primary."},
 		func(s store.ReplicationStatus) float64 { return boolValue(s.Follower) }},
