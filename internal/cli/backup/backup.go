@@ -32,6 +32,8 @@ type Source struct {
 	Dir     string // the store's directory
 	Archive string // a directory with archived log segments
 	Base    string // a backup to start from, instead of a snapshot of Dir
+
+	Bucket persist.Bucket // a continuous backup, instead of all other fields
 }
 
 // ParsePoint returns the recovery point given either as a log position or as a time in timeText. Exactly one of the
@@ -60,12 +62,16 @@ func ParseTime(s string) (time.Time, error) {
 }
 
 // Past performs point-in-time recovery: it loads the store in src as it was at point, and writes a backup of that
-// state to outFile.
+// state to outFile. For a bucket, the zero point selects the newest state.
 func Past(ctx context.Context, c *console.Console, src Source, point store.Point, outFile string) error {
 	if point.Time.After(time.Now()) {
 		c.Notef("warning: the time is in the future, so the result has all transactions")
 	}
 	err := src.save(ctx, c, point, c.Logger(), outFile)
+	if src.Bucket != nil {
+		return err
+	}
+
 	var missing []string
 	if src.Base == "" {
 		missing = append(missing, "--base with an earlier backup")
@@ -110,12 +116,16 @@ func (t backupResult) String() string { return fmt.Sprintf("%s has position %d",
 
 // load returns an in-memory follower with the state of the source at the given point; see datadir.View.LoadAt.
 func (from Source) load(ctx context.Context, con *console.Console, at store.Point, log *slog.Logger) (*store.Store, error) {
+	if from.Bucket != nil {
+		return store.OpenBackup(ctx, from.Bucket, at, store.Options{Follower: true, Logger: log})
+	}
+
 	var logs []fs.FS
 	if from.Archive != "" {
 		if _, err := os.Stat(from.Archive); err != nil {
 			return nil, err
 		}
-		if err := datadir.RejectNode(from.Archive); err != nil {
+		if err := datadir.RejectForeign(from.Archive); err != nil {
 			return nil, err
 		}
 		logs = append(logs, os.DirFS(from.Archive))

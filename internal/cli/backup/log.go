@@ -28,7 +28,7 @@ func Log(ctx context.Context, con *console.Console, dir string, after int64) err
 	}
 	sortByHistory(segments)
 	defer v.Metered("reading")()
-	d := describer{view: v, inLog: tableSet{}}
+	d := describer{inLog: tableSet{}, addSnapshot: func(to tableSet) error { return to.addNewestSnapshot(ctx, v) }}
 	var corruption error
 	for i, segment := range segments {
 		last := segment.Last
@@ -39,7 +39,7 @@ func Log(ctx context.Context, con *console.Console, dir string, after int64) err
 			if e.Position <= after || e.Position > last {
 				return nil
 			}
-			effects, err := d.describe(ctx, e.Effects)
+			effects, err := d.describe(e.Effects)
 			return errors.Join(err, con.Print(record{segment.Name, e.Offset, e.Position, time.UnixMilli(e.Clock).UTC(), effects}))
 		})
 		if err != nil {
@@ -70,6 +70,9 @@ func sortByHistory(segments []appendlog.Report) {
 	})
 }
 
+// timeLayout formats the time of a transaction, which must be in UTC.
+const timeLayout = "2006-01-02T15:04:05.000Z"
+
 type record struct {
 	File     string    `json:"file"`
 	Offset   int64     `json:"offset"`
@@ -80,6 +83,6 @@ type record struct {
 
 // String returns a header line followed by one line for each effect.
 func (r record) String() string {
-	head := fmt.Sprintf("%s:%d  %d  %s", r.File, r.Offset, r.Position, r.Time.Format("2006-01-02T15:04:05.000Z"))
+	head := fmt.Sprintf("%s:%d  %d  %s", r.File, r.Offset, r.Position, r.Time.Format(timeLayout))
 	return strings.Join(append([]string{head}, r.Effects...), "\n    ")
 }

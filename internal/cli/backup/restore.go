@@ -22,6 +22,9 @@ import (
 
 // open opens a backup file, which may be compressed. It fails if the file is not a backup.
 func open(c *console.Console, name string) (*file.Input, error) {
+	if err := datadir.RejectBucket(name); err != nil {
+		return nil, err
+	}
 	in, err := file.OpenMetered(name, c)
 	if err != nil {
 		return nil, err
@@ -41,7 +44,7 @@ func Restore(ctx context.Context, con *console.Console, name, dir string) error 
 	if err := vfs.CheckDirPath(dir, vfs.Remedies{}); err != nil {
 		return fmt.Errorf("cannot restore: %w", err)
 	}
-	if err := cmp.Or(datadir.RejectNode(dir), checkEmpty(dir)); err != nil {
+	if err := cmp.Or(datadir.RejectForeign(dir), checkEmpty(dir)); err != nil {
 		return err
 	}
 	in, err := open(con, name)

@@ -12,6 +12,7 @@ import (
 	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/untyped"
+	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
 )
@@ -55,9 +56,14 @@ func (s tableSet) addSnapshot(ctx context.Context, in io.Reader) error {
 		return err
 	}
 	defer func() { _ = r.Close() }()
+	return s.addChunks(ctx, r.NextInto)
+}
+
+// addChunks adds the tables in the chunks that next returns until io.EOF. next may reuse its argument for the result.
+func (s tableSet) addChunks(ctx context.Context, next func(buf []byte) (persist.Chunk, error)) error {
 	var buf []byte
 	for ctx.Err() == nil {
-		chunk, err := r.NextInto(buf[:0])
+		chunk, err := next(buf[:0])
 		if err == io.EOF {
 			return nil
 		}
@@ -96,13 +102,13 @@ func mayHaveTables(ctx context.Context, v *datadir.View) (bool, error) {
 
 // A describer prints the effects in the log of a store.
 type describer struct {
-	view       *datadir.View
-	inLog      tableSet
-	inSnapshot tableSet // nil until it is needed
+	addSnapshot func(tableSet) error // adds the tables in the newest snapshot
+	inLog       tableSet
+	inSnapshot  tableSet // nil until it is needed
 }
 
 // describe returns a line for each effect, and for each record that an effect on a table has.
-func (d *describer) describe(ctx context.Context, effects []byte) (lines []string, _ error) {
+func (d *describer) describe(effects []byte) (lines []string, _ error) {
 	r := effect.NewReader(effects)
 	for e, ok := r.Next(); ok; e, ok = r.Next() {
 		name, isRecords, isTable := d.inLog.add(e)
@@ -110,15 +116,15 @@ func (d *describer) describe(ctx context.Context, effects []byte) (lines []strin
 		switch {
 		case isRecords && e.Op == effect.HashPut && len(e.Blobs)%2 == 0:
 			for pair := range slices.Chunk(e.Blobs, 2) {
-				lines = append(lines, string(d.decoder(ctx, name).AppendField(head, pair[0], pair[1])))
+				lines = append(lines, string(d.decoder(name).AppendField(head, pair[0], pair[1])))
 			}
 		case isRecords && e.Op == effect.HashDelete:
 			for _, field := range e.Blobs {
-				lines = append(lines, string(d.decoder(ctx, name).AppendField(head, field, nil)))
+				lines = append(lines, string(d.decoder(name).AppendField(head, field, nil)))
 			}
 		case isTable && (e.Op == effect.ZSetPut || e.Op == effect.ZSetRemove):
 			for _, member := range e.Blobs {
-				lines = append(lines, string(d.decoder(ctx, name).AppendMember(head, member)))
+				lines = append(lines, string(d.decoder(name).AppendMember(head, member)))
 			}
 		default:
 			lines = append(lines, e.String())
@@ -128,13 +134,13 @@ func (d *describer) describe(ctx context.Context, effects []byte) (lines []strin
 }
 
 // decoder returns the decoder for a table. It guesses the types if neither the log nor the snapshot has the schema.
-func (d *describer) decoder(ctx context.Context, name engine.TableName) untyped.Decoder {
+func (d *describer) decoder(name engine.TableName) untyped.Decoder {
 	if known := d.inLog[name]; known.Schema != nil {
 		return known
 	}
 	if d.inSnapshot == nil {
 		d.inSnapshot = tableSet{}
-		_ = d.inSnapshot.addNewestSnapshot(ctx, d.view) // the log must be readable without it
+		_ = d.addSnapshot(d.inSnapshot) // the log must be readable without it
 	}
 	return d.inSnapshot[name]
 }

@@ -34,7 +34,7 @@ func Lock(dir string) (io.Closer, error) {
 // is built in a temporary subdirectory, and its files are moved into place when they are complete. A concurrent
 // Open or a retry after a failure therefore never finds a partial store.
 func Create(ctx context.Context, dir string, o store.Options, fill func(*store.Store) error) error {
-	if err := RejectNode(dir); err != nil {
+	if err := RejectForeign(dir); err != nil {
 		return err
 	}
 	_, missing := os.Stat(dir)

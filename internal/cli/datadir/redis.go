@@ -12,10 +12,13 @@ import (
 // found no store there. The error suggests the data files and directories that path contains.
 func CheckAOF(path string) error {
 	const manifests = "*.[mM][aA][nN][iI][fF][eE][sS][tT]"
-	if !file.IsDir(path) || Has(path, manifests) {
+	if !file.IsDir(path) {
+		return RejectBucket(path)
+	}
+	if Has(path, manifests) {
 		return nil
 	}
-	if err := RejectNode(path); err != nil {
+	if err := RejectForeign(path); err != nil {
 		return err
 	}
 	var found []string

@@ -27,12 +27,12 @@ func Has(dir string, patterns ...string) bool { return len(Find(dir, patterns...
 // IsStore reports whether dir contains a snapshot or a log segment.
 func IsStore(dir string) bool { return Has(dir, Snapshots, Segments) }
 
-// RejectNode returns an error that names dir if it belongs to a cluster node.
-func RejectNode(dir string) error {
+// RejectForeign returns an error if dir belongs to a cluster node or is the bucket of a continuous backup.
+func RejectForeign(dir string) error {
 	if err := vfs.RejectNodeDir(dir); err != nil {
 		return fmt.Errorf("%s: %w", dir, err)
 	}
-	return nil
+	return RejectBucket(dir)
 }
 
 // View is a dirview.View that can show the progress of reads.
@@ -44,7 +44,7 @@ type View struct {
 // Open opens the files of the store in dir for reading. The returned View includes everything that was written to
 // them before the call.
 func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
-	if err := RejectNode(dir); err != nil {
+	if err := RejectForeign(dir); err != nil {
 		return nil, err
 	}
 	v, err := dirview.Open(ctx, dir)

@@ -82,7 +82,7 @@ func (o *Options) openDir(ctx context.Context, dir string, mayCreate bool) (*sto
 		}
 		return nil, err
 	}
-	if err := datadir.RejectNode(dir); err != nil {
+	if err := datadir.RejectForeign(dir); err != nil {
 		return nil, err
 	}
 	entries, err := os.ReadDir(dir)

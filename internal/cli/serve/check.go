@@ -28,6 +28,7 @@ func (p *Plan) Check(ctx context.Context) error {
 		}
 	}
 	blame("dir", p.checkDir(ctx))
+	blame("backup-to", p.checkBackup(ctx))
 	blame("logfile", p.checkFile(p.logFile))
 	blame("unixsocket", p.checkSocket(p.socket.Socket))
 	blame("bind", p.checkAddresses())
@@ -51,7 +52,7 @@ func (p *Plan) checkDir(ctx context.Context) error {
 		return err
 	}
 	if !datadir.IsStore(p.Dir) {
-		return datadir.RejectNode(p.Dir)
+		return datadir.RejectForeign(p.Dir)
 	}
 	v, err := datadir.Open(ctx, p.Dir, p.console)
 	if err == nil {
@@ -79,9 +80,7 @@ func (p *Plan) inDir(path string) bool {
 
 // isDir reports whether path names the data directory, which need not exist.
 func (p *Plan) isDir(path string) bool {
-	dir, _ := filepath.Abs(p.Dir)
-	abs, err := filepath.Abs(path)
-	return p.Dir != "" && err == nil && abs == dir
+	return p.Dir != "" && isSameDir(path, p.Dir)
 }
 
 // danglingTarget returns the target of the symbolic link at path if that target does not exist, and otherwise "".

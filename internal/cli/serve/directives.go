@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/residedb/reside/internal/base/redisconf"
 	"github.com/residedb/reside/internal/cli/file"
@@ -47,6 +48,11 @@ func (p *Plan) directives() map[string]directive {
 		"dbfilename":         text(&p.dumpName),
 		"appendfilename":     text(&p.aofName),
 		"appenddirname":      text(&p.aofDir),
+
+		"backup-to":        p.setBackupTo,
+		"backup-interval":  duration(&p.Store.Durability.Backup.Interval),
+		"backup-retention": duration(&p.Store.Durability.Backup.Retention),
+		"backup-take-over": choice(&p.Store.Durability.Backup.TakeOver, yesNo),
 
 		"pidfile":     p.path(&p.pidFile),
 		"logfile":     p.path(&p.logFile),
@@ -105,6 +111,17 @@ func number(to *int, low, high int) directive {
 			return fmt.Errorf("must be a number from %d to %d", low, high)
 		}
 		*to = n
+		return nil
+	}
+}
+
+func duration(to *time.Duration) directive {
+	return func(v string) error {
+		d, err := time.ParseDuration(v)
+		if err != nil || d <= 0 {
+			return errors.New("must be a positive duration, such as 500ms, 1s or 168h")
+		}
+		*to = d
 		return nil
 	}
 }

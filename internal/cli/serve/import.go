@@ -35,12 +35,15 @@ func (p *Plan) openOrImport(ctx context.Context) (st *store.Store, err error) {
 		}
 		return p.Open(ctx)
 	}
+	if err := p.checkImport(ctx, left[0]); err != nil {
+		return nil, err
+	}
 	for _, path := range left[1:] {
 		p.console.Notef("%s is not read: %s takes precedence", path, left[0])
 	}
 	o := p.Store // writable for the import, and saved once
 	o.Follower = false
-	o.Durability = store.Durability{}
+	o.Durability = store.Durability{} // only the final directory may claim the backup
 	if p.Dir == "" {
 		st = store.New(o)
 		if err := p.importFile(ctx, st, left[0]); err != nil {
@@ -48,7 +51,7 @@ func (p *Plan) openOrImport(ctx context.Context) (st *store.Store, err error) {
 		}
 		return st, nil
 	}
-	o.Durability.NoLog = !p.appendOnly
+	o.Durability.NoLog = p.Store.Durability.NoLog
 	if err := datadir.Create(ctx, p.Dir, o, func(s *store.Store) error { return p.importFile(ctx, s, left[0]) }); err != nil {
 		return nil, err
 	}

@@ -41,6 +41,7 @@ type Plan struct {
 	appendOnly, loadTruncated bool
 	dumpName, aofName, aofDir string
 	skip                      bool
+	backupTo                  string         // a path or a URL; empty without a continuous backup
 	engine                    *engine.Config // the result of params, which an import needs before the server exists
 
 	pidFile, logFile string
@@ -56,8 +57,8 @@ type Plan struct {
 
 // NewPlan parses and validates the arguments of redis-server. It warns of directives that have no effect, and
 // rejects those that Reside cannot honor. The error names every invalid line. NewPlan modifies no file and opens no
-// port.
-func NewPlan(c *console.Console, args []string) (*Plan, error) {
+// port. openURL opens the bucket if backup-to is a URL.
+func NewPlan(c *console.Console, args []string, openURL datadir.URLOpener) (*Plan, error) {
 	config, err := conf.Read(args, c.In)
 	if err != nil {
 		return nil, err
@@ -76,7 +77,8 @@ func NewPlan(c *console.Console, args []string) (*Plan, error) {
 			{Directive: redisconf.Directive{Name: "tls-port", Args: []string{"0"}}},
 		},
 	}
-	if err = errors.Join(p.applyLines(), p.planAccess(), p.planNetwork(), p.planDebugPage()); err != nil {
+	err = errors.Join(p.applyLines(), p.planAccess(), p.planNetwork(), p.planDebugPage(), p.planBackup(openURL))
+	if err != nil {
 		return nil, err
 	}
 	p.planStore()
@@ -86,6 +88,9 @@ func NewPlan(c *console.Console, args []string) (*Plan, error) {
 	}
 	if err := vfs.CheckDirPath(p.Dir, remedies); err != nil {
 		return nil, console.Usagef("cannot use dir: %v", err)
+	}
+	if err := datadir.RejectBucket(p.Dir); p.Dir != "" && err != nil {
+		return nil, console.Usagef("cannot use dir: %v, and backup-to restores it into an empty directory", err)
 	}
 	p.warn()
 	return p, nil
@@ -177,11 +182,13 @@ func (p *Plan) endpoints(n *network) []Endpoint {
 // Several such servers can thus run in one working directory.
 func (p *Plan) planStore() {
 	d := &p.Store.Durability
-	d.NoLog = !p.appendOnly
+
+	// p.appendOnly stays as configured, because it also says which of its files Redis would load.
+	d.NoLog = !p.appendOnly && p.backupTo == ""
 	if d.Save == nil {
 		d.Save = store.DefaultSave()
 	}
-	if p.config.Dir != "" || p.appendOnly || len(d.Save) > 0 || datadir.IsStore(".") {
+	if p.config.Dir != "" || !d.NoLog || len(d.Save) > 0 || datadir.IsStore(".") {
 		p.Dir = p.config.Path(".")
 	}
 }
@@ -196,8 +203,12 @@ func (p *Plan) warn() {
 	}
 	p.warnOfAccess()
 	if _, err := os.Stat(p.Dir); p.Dir != "" && errors.Is(err, fs.ErrNotExist) {
-		p.console.Notef("warning: the directory %s does not exist, so the server creates it and starts without "+
-			"data; if you expected data, check dir and that its volume is mounted", p.Dir)
+		start := "without data"
+		if p.backupTo != "" {
+			start = "from the backup, if there is one"
+		}
+		p.console.Notef("warning: the directory %s does not exist, so the server creates it and starts %s; if you "+
+			"expected data, check dir and that its volume is mounted", p.Dir, start)
 	}
 }
 
@@ -208,12 +219,14 @@ type Outline struct {
 	Dir        string   `json:"dir"`
 	AppendOnly bool     `json:"appendonly"`
 	SaveRules  int      `json:"save_rules"`
+	BackupTo   string   `json:"backup_to,omitzero"`
 }
 
 // Outline returns a summary of the plan. It must not be called while the server runs.
 func (p *Plan) Outline() Outline {
 	o := Outline{
-		Password: p.requiresAuth, Dir: p.Dir, AppendOnly: p.appendOnly, SaveRules: len(p.Store.Durability.Save),
+		Password: p.requiresAuth, Dir: p.Dir, BackupTo: p.backupTo,
+		AppendOnly: !p.Store.Durability.NoLog, SaveRules: len(p.Store.Durability.Save),
 	}
 	for _, d := range p.endpoints(&p.network) {
 		o.Listen = append(o.Listen, d.Addr+d.Socket)
@@ -228,6 +241,9 @@ func (o Outline) String() string {
 	if o.Dir != "" {
 		data = fmt.Sprintf("Data directory: %s (append-only log: %s, save rules: %d).",
 			o.Dir, map[bool]string{true: "on", false: "off"}[o.AppendOnly], o.SaveRules)
+	}
+	if o.BackupTo != "" {
+		data += " Continuous backup: " + o.BackupTo + "."
 	}
 	return fmt.Sprintf("The server listens on %s, %s a password. %s",
 		strings.Join(o.Listen, " and "), with[o.Password], data)

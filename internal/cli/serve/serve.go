@@ -62,9 +62,9 @@ func (p *Plan) Run(ctx context.Context, stop <-chan os.Signal) error {
 	if err != nil {
 		if ctx.Err() != nil { // a signal interrupted recovery
 			p.Store.Logger.Info("stopped while loading the data")
-			err = nil
+			return nil
 		}
-		return err
+		return p.explainInUse(err)
 	}
 	srv := newServer(s, p.Resp)
 	if p.skip { // Start needs it for the link to the primary

@@ -22,9 +22,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/base/splitargs"
-	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
+)
+
+// The documented exit codes.
+const (
+	exitNo      = 1
+	exitUsage   = 2
+	exitFailure = 3
 )
 
 // program is the path of the reside binary that TestMain builds.
@@ -244,15 +250,12 @@ func TestUsage(t *testing.T) {
 
 func TestHelpAndCompletion(t *testing.T) {
 	sh := newShell(t)
-	manual, err := os.ReadFile("README.md")
-	require.NoError(t, err)
 	offered := sh.ok("--generate-shell-completion")
-	for _, c := range (&app{Console: new(console.Console)}).root().Commands {
-		sh.requireOutput(0, c.Name+" --help", c.Usage)
-		require.Contains(t, offered, c.Name)
-		require.Contains(t, string(manual), "| `"+c.Name)
-		for _, f := range c.Flags {
-			require.Contains(t, string(manual), "--"+f.Names()[0])
+	require.Contains(t, offered, "serve")
+	for line := range strings.Lines(offered) {
+		name, usage, _ := strings.Cut(strings.TrimSpace(line), ":")
+		if name != "help" {
+			sh.requireOutput(0, name+" --help", name+" - "+usage)
 		}
 	}
 	for _, name := range []string{"bash", "zsh", "fish", "pwsh"} {

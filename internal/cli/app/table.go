@@ -1,4 +1,4 @@
-package main
+package app
 
 import (
 	"cmp"
@@ -33,7 +33,7 @@ reside table get monday.backup users 7 | reside table import localhost:6379 user
 				return cmp.Or(cli.ShowSubcommandHelp(c), errors.New("no command given"))
 			}
 			suggestion := cli.SuggestCommand(c.Commands, c.Args().First())
-			return fmt.Errorf("unknown command; did you mean %q? See reside table --help", suggestion)
+			return fmt.Errorf("unknown command; did you mean %q? See %s --help", suggestion, c.FullName())
 		},
 		OnUsageError: onUsageError,
 	}

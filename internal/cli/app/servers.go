@@ -1,4 +1,4 @@
-package main
+package app
 
 import (
 	"cmp"
@@ -40,7 +40,7 @@ func (a *app) serve() *cli.Command {
 		if given("--skip") || given("-skip") {
 			args = append(args, "--skip-unsupported=yes")
 		}
-		plan, err := serve.NewPlan(a.Console, args)
+		plan, err := serve.NewPlan(a.Console, args, a.openURL)
 		if err != nil {
 			return err
 		}

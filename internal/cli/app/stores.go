@@ -1,4 +1,4 @@
-package main
+package app
 
 import (
 	"context"
@@ -8,7 +8,10 @@ import (
 
 	"github.com/residedb/reside/internal/cli/backup"
 	"github.com/residedb/reside/internal/cli/check"
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/store"
 )
 
 func (a *app) inspect() *cli.Command {
@@ -24,7 +27,15 @@ func (a *app) backup() *cli.Command {
 }
 
 func (a *app) verify() *cli.Command {
-	return a.command("verify DIR|FILE", "check that a store can be opened, or a backup be restored", func(ctx context.Context, args []string) error {
+	const usage = "check that a store can be opened, or a backup be restored"
+	return a.command("verify DIR|FILE|BUCKET", usage, func(ctx context.Context, args []string) error {
+		if datadir.IsBucket(args[0]) {
+			b, err := datadir.OpenBucket(args[0], a.openURL)
+			if err != nil {
+				return err
+			}
+			return corruptionAsAnswer(backup.VerifyBucket(ctx, a.Console, b))
+		}
 		if file.IsDir(args[0]) {
 			return corruptionAsAnswer(backup.VerifyDir(ctx, a.Console, args[0]))
 		}
@@ -42,23 +53,46 @@ func (a *app) past() *cli.Command {
 	var from backup.Source
 	var position int64
 	var when string
-	return a.command("past DIR FILE", "write a backup of a store as of an earlier position or time", func(ctx context.Context, args []string) error {
-		at, err := backup.ParsePoint(position, when)
-		if err != nil {
+	positionOption := positionFlag(&position, "position", "the `number` of the last transaction to include")
+	timeOption := textFlag(&when, "time", "include transactions up to this `time`, such as 2026-11-29T12:00:00Z")
+	const usage = "write a backup of a store as of an earlier position or time"
+	return a.command("past DIR|BUCKET FILE", usage, func(ctx context.Context, args []string) (err error) {
+		isBucket := datadir.IsBucket(args[0])
+		wantsNewest := isBucket && !positionOption.IsSet() && !timeOption.IsSet()
+		var at store.Point
+		if !wantsNewest {
+			if at, err = backup.ParsePoint(position, when); err != nil {
+				return err
+			}
+		}
+		if !isBucket {
+			from.Dir = args[0]
+			return backup.Past(ctx, a.Console, from, at, args[1])
+		}
+		if from.Base != "" || from.Archive != "" {
+			return console.UsageError("--base and --archive do not apply to a continuous backup")
+		}
+		if from.Bucket, err = datadir.OpenBucket(args[0], a.openURL); err != nil {
 			return err
 		}
-		from.Dir = args[0]
 		return backup.Past(ctx, a.Console, from, at, args[1])
 	},
-		positionFlag(&position, "position", "the `number` of the last transaction to include"),
-		textFlag(&when, "time", "include transactions up to this `time`, such as 2026-11-29T12:00:00Z"),
+		positionOption, timeOption,
 		textFlag(&from.Archive, "archive", "a `directory` with archived log segments"),
 		textFlag(&from.Base, "base", "a `backup` to start from, instead of a snapshot in DIR"))
 }
 
 func (a *app) log() *cli.Command {
 	var after int64
-	return a.command("log DIR", "show the transactions in the log of a store", func(ctx context.Context, args []string) error {
+	const usage = "show the transactions in the log of a store"
+	return a.command("log DIR|BUCKET", usage, func(ctx context.Context, args []string) error {
+		if datadir.IsBucket(args[0]) {
+			b, err := datadir.OpenBucket(args[0], a.openURL)
+			if err != nil {
+				return err
+			}
+			return corruptionAsAnswer(backup.LogBucket(ctx, a.Console, b, after))
+		}
 		return corruptionAsAnswer(backup.Log(ctx, a.Console, args[0], after))
 	}, positionFlag(&after, "after", "show only transactions after this `position`"))
 }
