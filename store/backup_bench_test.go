@@ -18,14 +18,14 @@ import (
 )
 
 // BenchmarkBackup compares the throughput of one saturating writer with and without a continuous backup. An iteration
-// writes to each store in turn, and ends when the backup has caught up. Use -benchtime 5x.
+// writes to each store for ten seconds, and its time includes the wait until the backup has caught up. The bucket is on
+// the store's disk. Use -benchtime 3x.
 func BenchmarkBackup(b *testing.B) {
-	const writes = 3_000_000
 	random := make([]byte, 1<<20)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(random)
 	values := string(random)
 
-	measure := func(backup store.Backup) time.Duration {
+	measure := func(backup store.Backup) (perSecond float64) {
 		s, err := store.Open(b.TempDir(), store.Options{Durability: store.Durability{Backup: backup, NoCloseSnapshot: true}})
 		require.NoError(b, err)
 		keys := make([]types.String[string], 100_000)
@@ -34,27 +34,39 @@ func BenchmarkBackup(b *testing.B) {
 		}
 
 		began := time.Now()
-		for i := range writes {
-			at := i * 67 % (len(values) - 64)
-			if err := keys[i%len(keys)].Set(b.Context(), values[at:at+64]); err != nil {
-				b.Fatal(err)
+		ctx := b.Context()
+		at := 0
+		for time.Since(began) < 10*time.Second {
+			for _, key := range keys {
+				at = (at + 67) % (len(values) - 64)
+				if err := key.Set(ctx, values[at:at+64]); err != nil {
+					b.Fatal(err)
+				}
 			}
 		}
 		if backup.To != nil {
 			require.NoError(b, s.SyncBackup(b.Context()))
 		}
-		took := time.Since(began)
+		perSecond = float64(s.Position()) / time.Since(began).Seconds()
 		require.NoError(b, s.Close())
-		return took
+		return perSecond
 	}
 
-	var without, with time.Duration
+	var without, with float64
+	var gaps int
 	for b.Loop() {
 		without += measure(store.Backup{})
-		with += measure(store.Backup{To: bucket.Dir(b.TempDir())})
+		to := bucket.Dir(b.TempDir())
+		with += measure(store.Backup{To: to})
+
+		// A backup that skips records would be cheaper.
+		report, err := bucket.Verify(b.Context(), to)
+		require.NoError(b, err)
+		gaps += report.Gaps
 	}
-	b.ReportMetric(float64(b.N*writes)/without.Seconds(), "plain-writes/s")
-	b.ReportMetric(without.Seconds()/with.Seconds(), "ratio")
+	b.ReportMetric(without/float64(b.N), "plain-writes/s")
+	b.ReportMetric(with/without, "ratio")
+	b.ReportMetric(float64(gaps), "gaps")
 }
 
 // BenchmarkBackupMemory reports how much the live heap grows while a store uploads its first snapshot, and then as many

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"math"
 
@@ -15,8 +16,25 @@ import (
 // An upload is an entry and the content of its object.
 type upload struct {
 	Entry
-	content []byte
+	header, body []byte
 }
+
+func newUpload(e Entry, body []byte) *upload {
+	header := e.encode(body)
+	return &upload{e, header, body}
+}
+
+// ReadAt implements io.ReaderAt for the content.
+func (u *upload) ReadAt(b []byte, offset int64) (int, error) {
+	n, err := bytes.NewReader(u.header).ReadAt(b, offset)
+	if err != io.EOF {
+		return n, err
+	}
+	rest, err := bytes.NewReader(u.body).ReadAt(b[n:], offset+int64(n-len(u.header)))
+	return n + rest, err
+}
+
+func (u *upload) size() int64 { return int64(len(u.header) + len(u.body)) }
 
 // round uploads all writes so far, and then commits the periodic snapshot if one has been uploaded.
 func (w *Writer) round(ctx context.Context) error {
@@ -77,6 +95,7 @@ func (w *Writer) appendRecords(ctx context.Context, end End) error {
 		body := w.batch.finish()
 		e.Weight += int64(len(body))
 		if err := w.append(ctx, e, body); err != nil {
+			w.batch.release() // the body is sent again, and an abandoned request may read it at any later time
 			return err
 		}
 	}
@@ -90,9 +109,7 @@ func (w *Writer) appendClose(ctx context.Context) error {
 	}
 
 	// The entry needs no mark, so a full disk does not prevent it.
-	e := w.next(KindClose)
-	content := e.encode(nil)
-	w.unconfirmed = &upload{e, content}
+	w.unconfirmed = newUpload(w.next(KindClose), nil)
 	return w.confirm(ctx)
 }
 
@@ -115,13 +132,12 @@ func (w *Writer) append(ctx context.Context, e Entry, body []byte) error {
 
 // prepare encodes e, which follows head, and adds it to the directory's marker.
 func (w *Writer) prepare(head *Entry, e Entry, body []byte) (*upload, error) {
-	content := e.encode(body)
 	marks := w.marker.with(head, &e)
 	if err := marks.write(w.dir); err != nil {
 		return nil, err
 	}
 	w.marker = marks
-	return &upload{e, content}, nil
+	return newUpload(e, body), nil
 }
 
 // confirm uploads the entry that is not confirmed yet, if there is one, and makes it the head.
@@ -144,7 +160,7 @@ func (w *Writer) confirm(ctx context.Context) error {
 
 // create uploads u, and returns the entry that has its name now. That is another one if u has come too late.
 func (w *Writer) create(ctx context.Context, u *upload) (Entry, error) {
-	err := w.client.create(ctx, u.Name(), bytes.NewReader(u.content), int64(len(u.content)))
+	err := w.client.create(ctx, u.Name(), u, u.size())
 	if !errors.Is(err, fs.ErrExist) {
 		return u.Entry, err
 	}

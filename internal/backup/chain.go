@@ -133,7 +133,12 @@ func (c *client) walk(ctx context.Context, first, last int64, visit func(*object
 
 	var previous Entry
 	for next := first; next <= last || len(pending) > 0; {
-		for ; next <= last && len(pending) < parallelRequests; next++ {
+		// Latency matters only for small entries, and large ones would take much memory.
+		parallel := parallelRequests
+		if next == first || previous.Size > maxBatchBytes/parallelRequests {
+			parallel = 2
+		}
+		for ; next <= last && len(pending) < parallel; next++ {
 			download(next)
 		}
 		r := <-pending[0]

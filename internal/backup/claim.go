@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -239,7 +238,7 @@ func (w *Writer) claim(ctx context.Context, head *Entry, e Entry) error {
 	}
 
 	// Some servers ignore the condition of a write.
-	err = w.client.create(ctx, u.Name(), bytes.NewReader(u.content), int64(len(u.content)))
+	err = w.client.create(ctx, u.Name(), u, u.size())
 	if err == nil {
 		return errOverwrites
 	}

@@ -148,7 +148,7 @@ const (
 	maxHeaderSize = 64 << 10
 )
 
-// encode sets e's description of body, and returns the content of e's object.
+// encode sets e's description of body, and returns the bytes that precede body in e's object.
 func (e *Entry) encode(body []byte) []byte {
 	e.Size = int64(len(body))
 	e.Sum = xxhash.Sum64(body)
@@ -161,8 +161,7 @@ func (e *Entry) encode(body []byte) []byte {
 	b = binary.LittleEndian.AppendUint64(b, xxhash.Sum64(b))
 	b = binary.LittleEndian.AppendUint32(b, uint32(header.Len()))
 	b = append(b, header.Bytes()...)
-	b = binary.LittleEndian.AppendUint64(b, xxhash.Sum64(b))
-	return slices.Concat(b, body)
+	return binary.LittleEndian.AppendUint64(b, xxhash.Sum64(b))
 }
 
 // readHeader reads the header of the entry with the given sequence number, and leaves r at its body.
@@ -257,11 +256,11 @@ func readBody(r io.Reader, e *Entry) ([]byte, error) {
 	return body, nil
 }
 
-// readUpTo returns the next n bytes of r, or fewer at its end. A false n causes no large allocation. Unlike
+// readUpTo returns the next n bytes of r, or fewer at its end. A false n allocates at most maxBodyBytes. Unlike
 // io.ReadFull, it keeps a short object apart from a broken connection, which may return io.ErrUnexpectedEOF.
 func readUpTo(r io.Reader, n int64) ([]byte, error) {
 	var b bytes.Buffer
-	b.Grow(int(max(0, min(n, 1<<20))) + bytes.MinRead)
+	b.Grow(int(max(0, min(n, maxBodyBytes))) + bytes.MinRead)
 	_, err := b.ReadFrom(io.LimitReader(r, n))
 	return b.Bytes(), err
 }

@@ -3,10 +3,12 @@ package backup
 import (
 	"bytes"
 	"encoding/binary"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
@@ -38,7 +40,7 @@ func TestRecordsRoundTrip(t *testing.T) {
 	}
 	e, body := sample(want...)
 
-	in := bytes.NewReader(e.encode(body))
+	in := bytes.NewReader(append(e.encode(body), body...))
 	decoded, err := readHeader(in, e.Sequence)
 	require.NoError(t, err)
 	require.Equal(t, e, decoded)
@@ -105,7 +107,7 @@ func TestFalseLengthsAllocateLittle(t *testing.T) {
 		err = new(recordReader).read(&e, body, func(persist.Record) error { return nil })
 		require.ErrorIs(t, err, persist.ErrCorrupt)
 	})
-	require.Less(t, allocated, int64(4<<20))
+	require.Less(t, allocated, int64(2*maxBodyBytes))
 }
 
 func TestAddingRecordsDoesNotAllocate(t *testing.T) {
@@ -116,11 +118,18 @@ func TestAddingRecordsDoesNotAllocate(t *testing.T) {
 	require.Less(t, perBatch, float64(len(records))/100)
 }
 
+func TestUploadIsHeaderAndBody(t *testing.T) {
+	for _, body := range []string{"", "body"} {
+		u := &upload{header: []byte("header"), body: []byte(body)}
+		require.NoError(t, iotest.TestReader(io.NewSectionReader(u, 0, u.size()), []byte("header"+body)))
+	}
+}
+
 // FuzzEntry passes its input to the parsers behind the checksums, which random bytes would never get past.
 func FuzzEntry(f *testing.F) {
 	e, body := sample(persist.Record{Position: 8, Clock: 5, Effects: []byte("effects")})
 	content := e.encode(body)
-	f.Add(content[prefixSize+4:len(content)-len(body)-8], []byte("\x07\x0aeffects"))
+	f.Add(content[prefixSize+4:len(content)-8], []byte("\x07\x0aeffects"))
 	f.Add(content, body)
 
 	f.Fuzz(func(t *testing.T, header, records []byte) {

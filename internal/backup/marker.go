@@ -15,7 +15,7 @@ import (
 const MarkerName = "BACKUP"
 
 const (
-	markerTemp   = MarkerName + ".tmp"
+	markerTemp   = MarkerName + ".next" // on some file systems, BACKUP.tmp is the backup.tmp of package durable
 	markerHeader = "reside backup 1\n"
 	maxMarks     = 16 // a writer that cannot confirm its claims adds a mark for each attempt
 )

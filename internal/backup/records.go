@@ -18,6 +18,8 @@ const (
 	maxBatchBytes = 16 << 20
 	// blockSize is the size of the pieces that are compressed separately.
 	blockSize = 256 << 10
+	// maxBodyBytes is the size of the largest body without a large record.
+	maxBodyBytes = maxBatchBytes + 2*blockSize
 )
 
 // A batch builds the body of an entry from consecutive records.
@@ -30,9 +32,10 @@ type batch struct {
 	clock    int64      // of the last record
 }
 
-// reset empties b. It retains only buffers of a fixed size.
+// reset prepares b for the records of an entry. It overwrites the last body, unless release has been called.
 func (b *batch) reset() {
-	*b = batch{stream: b.stream, block: b.block[:0]}
+	*b = batch{body: b.body, stream: b.stream, block: b.block[:0]}
+	b.body.Reset()
 	if b.stream == nil {
 		b.stream = s2.NewWriter(nil, s2.WriterConcurrency(1), s2.WriterBlockSize(blockSize))
 	}
@@ -66,17 +69,22 @@ func (b *batch) flush() {
 }
 
 func (b *batch) write(p []byte) {
+	// Doubling would end far above the limit.
+	if b.body.Len() > maxBatchBytes/8 {
+		b.body.Grow(max(maxBodyBytes-b.body.Len(), 0))
+	}
 	_, _ = b.stream.Write(p) // a bytes.Buffer does not fail
 	b.size += len(p)
 }
 
-// finish returns the body, and empties b.
+// finish returns the body.
 func (b *batch) finish() []byte {
 	_ = b.stream.Close() // a bytes.Buffer does not fail
-	body := b.body.Bytes()
-	b.reset()
-	return body
+	return b.body.Bytes()
 }
+
+// release makes b drop the memory of its last body.
+func (b *batch) release() { b.body = bytes.Buffer{} }
 
 // A recordReader decodes the bodies of entries. The zero value is ready to use.
 type recordReader struct {

@@ -233,6 +233,8 @@ func (w *Writer) awaitRound() {
 		var due <-chan time.Time
 		if at, ok := w.progress.due(w.opts.Interval); ok {
 			due = time.After(time.Until(at))
+		} else {
+			w.batch.release()
 		}
 		select {
 		case <-w.wakeup:

@@ -3,6 +3,7 @@ package durable
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -126,6 +127,14 @@ type recordHeader struct {
 }
 
 func (b *batch) add(r *engine.Record) {
+	// Behind a slow sync a batch grows to many megabytes. append would grow it by a quarter at a time, and so copy it
+	// five times while the caller holds its keys.
+	if len(r.Effects) > cap(b.bytes)-len(b.bytes) {
+		b.bytes = slices.Grow(b.bytes, max(len(b.bytes), len(r.Effects)))
+	}
+	if len(b.records) == cap(b.records) {
+		b.records = slices.Grow(b.records, len(b.records))
+	}
 	b.bytes = append(b.bytes, r.Effects...)
 	b.records = append(b.records, recordHeader{r.Seq, r.Clock, len(b.bytes)})
 }
@@ -133,7 +142,7 @@ func (b *batch) add(r *engine.Record) {
 // logRecords returns the records in the form that persist.Log takes. They alias the batch's memory.
 func (b *batch) logRecords() []persist.Record {
 	from := 0
-	b.list = b.list[:0]
+	b.list = slices.Grow(b.list[:0], len(b.records))
 	for _, p := range b.records {
 		b.list = append(b.list, persist.Record{Position: p.seq, Clock: p.clock, Effects: b.bytes[from:p.end:p.end]})
 		from = p.end

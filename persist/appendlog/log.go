@@ -292,8 +292,8 @@ func (l *Log) remove(i int) error {
 	return nil
 }
 
-// Append implements persist.Log. It writes the records with a single system call and allocates only to grow its
-// buffer. O(bytes).
+// Append implements persist.Log. It writes up to 2 MiB of records with a single system call, and allocates only to
+// grow its buffer. O(bytes).
 func (l *Log) Append(records []persist.Record) error {
 	if err := l.ready(); err != nil {
 		return err

@@ -24,17 +24,26 @@ type writer struct {
 // maxRetainedBytes is the capacity of the largest write buffer that is reused between batches.
 const maxRetainedBytes = 4 << 20
 
-// write encodes the records and writes them with one system call.
+// maxWriteBytes is the size at which a batch is split into several system calls, so that the buffer can be reused.
+const maxWriteBytes = maxRetainedBytes / 2
+
+// write encodes the records and writes them, with one system call for each maxWriteBytes.
 func (w *writer) write(records []persist.Record) error {
 	// Each record states the durable position. The more recent it is, the more corruption recovery can tell from a
 	// torn tail.
 	w.updateDurable()
-	start := len(w.buf)
-	for i := range records {
-		w.buf = w.appendUnsealed(w.buf, &records[i], w.durable)
+	for len(records) > 0 {
+		start := len(w.buf)
+		for len(records) > 0 && len(w.buf) < maxWriteBytes {
+			w.buf = w.appendUnsealed(w.buf, &records[0], w.durable)
+			records = records[1:]
+		}
+		w.seal(w.buf[start:])
+		if err := w.flush(); err != nil {
+			return err
+		}
 	}
-	w.seal(w.buf[start:])
-	return w.flush()
+	return nil
 }
 
 // add buffers r and writes the buffer once it reaches blockSize. The caller must call flush after the last record.

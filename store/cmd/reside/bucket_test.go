@@ -251,7 +251,7 @@ func TestOtherCommandsRefuseABucket(t *testing.T) {
 func TestCommandsAcceptADirectoryWithABackup(t *testing.T) {
 	sh := newBucketShell(t)
 	sh.withBackup(func(s *store.Store) { sh.addCustomers(s, 2) })
-	sh.write("data/BACKUP.tmp", sh.read("data/BACKUP"))
+	sh.write("data/BACKUP.next", sh.read("data/BACKUP"))
 	for _, line := range []string{
 		"inspect data", "verify data", "log data", "check data", "fix data", "backup data x",
 		"past data x --position 1", "table remove data customers 1", "serve --dry-run --dir data" + toBucket,
