@@ -77,7 +77,6 @@ func TestExistingDataStartsNewBackup(t *testing.T) {
 			return served
 		})
 		s = open(t, disk, options(conn))
-		require.NoError(t, s.Save(t.Context()), "Save should wait for the backup's snapshot")
 		sleep(time.Minute)
 		_, err := openIn(t.Context(), vfs.NewMem(), withTakeOver(options(conn.cloud)))
 		require.ErrorIs(t, err, store.ErrBackupIncomplete)

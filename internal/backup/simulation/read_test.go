@@ -160,6 +160,25 @@ func TestMomentsBeforeCorruptionCanBeOpened(t *testing.T) {
 	})
 }
 
+func TestMomentsAfterCorruptionCanBeOpenedFromLaterSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCloud()
+		s := open(t, vfs.NewMem(), options(c))
+		for position := 1; position <= 24; position++ {
+			if position == 21 {
+				sleep(day) // the next write causes a snapshot
+			}
+			upload(t, s, "a", fmt.Sprint(position))
+			sleep(time.Second)
+		}
+
+		c.remove(c.names("log/")[5:18]...)
+		got, err := contentsAt(t, c, store.Point{Position: 22})
+		require.NoError(t, err)
+		require.Equal(t, "22", got["a"])
+	})
+}
+
 // A wrappedReads is a bucket that passes the content of each object through a function.
 type wrappedReads struct {
 	persist.Bucket

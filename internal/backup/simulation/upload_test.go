@@ -126,6 +126,37 @@ func TestLostRepliesCauseNoConflict(t *testing.T) {
 	}
 }
 
+func TestPowerFailureCannotTakeBackUpload(t *testing.T) {
+	for stream := range 10 {
+		rng := testenv.Rand(t, stream)
+		synctest.Test(t, func(t *testing.T) {
+			c := newCloud()
+			disk := vfs.NewMem()
+			o := options(c)
+			o.Durability.Sync = store.SyncNever
+			upload(t, open(t, disk, o), "a", "1")
+			require.Equal(t, map[string]string{"a": "1"}, contents(t, open(t, disk.Crash(rng), o)))
+		})
+	}
+}
+
+func TestSaveWaitsForSnapshotOfBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, disk := closedBackup(t)
+		faults := vfs.NewFaults(disk)
+		faults.Inject(func(c vfs.Call) error {
+			if c.Op == vfs.OpWrite && strings.HasPrefix(c.Name, "snapshot-") {
+				time.Sleep(time.Second)
+			}
+			return nil
+		})
+		s := open(t, faults, options(newCloud()))
+		synctest.Wait()
+		require.True(t, s.PersistenceStatus().Saving)
+		require.NoError(t, s.Save(t.Context()))
+	})
+}
+
 func TestCloseDuringOutage(t *testing.T) {
 	for _, f := range []fate{refused, ignored} {
 		synctest.Test(t, func(t *testing.T) {
@@ -278,7 +309,9 @@ func TestStalledSnapshotUploadReleasesItsFile(t *testing.T) {
 			return served
 		})
 		s = open(t, disk, options(conn))
+		began := time.Now()
 		fill(t, s, 4<<20, 16<<10)
+		require.Less(t, time.Since(began), 3*time.Second, "no write should wait for the upload's timeout")
 
 		conn.always(served)
 		require.NoError(t, s.SyncBackup(t.Context()))
