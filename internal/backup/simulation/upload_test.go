@@ -290,8 +290,8 @@ func TestOutageRetainsLimitedLog(t *testing.T) {
 	})
 }
 
-// TestStalledSnapshotUploadReleasesItsFile checks a snapshot that occupies the disk only because it is being uploaded.
-func TestStalledSnapshotUploadReleasesItsFile(t *testing.T) {
+// TestSlowSnapshotUploadReleasesItsFile checks a snapshot that occupies the disk only because it is being uploaded.
+func TestSlowSnapshotUploadReleasesItsFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
 		disk.SetLimit(4 << 20)
@@ -301,22 +301,31 @@ func TestStalledSnapshotUploadReleasesItsFile(t *testing.T) {
 		}
 		require.NoError(t, s.Close())
 
-		conn := newCloud().connect()
-		conn.inject(func(_, name string) fate {
-			if strings.HasPrefix(name, "snapshots/0") {
-				return ignored
-			}
-			return served
-		})
-		s = open(t, disk, options(conn))
-		began := time.Now()
+		b := &slowSnapshots{Bucket: newCloud()}
+		s = open(t, disk, options(b))
 		fill(t, s, 4<<20, 16<<10)
-		require.Less(t, time.Since(began), 3*time.Second, "no write should wait for the upload's timeout")
-
-		conn.always(served)
 		require.NoError(t, s.SyncBackup(t.Context()))
-		requireBackup(t, conn.cloud, s)
+		require.ErrorContains(t, b.readErr, "the disk has no room")
+		requireBackup(t, b, s)
 	})
+}
+
+// A slowSnapshots is a bucket that reads the first snapshot for an hour, or until that fails.
+type slowSnapshots struct {
+	persist.Bucket
+	once    sync.Once
+	readErr error
+}
+
+func (b *slowSnapshots) Create(ctx context.Context, name string, content io.ReaderAt, size int64) error {
+	if strings.HasPrefix(name, "snapshots/") {
+		b.once.Do(func() {
+			for began := time.Now(); b.readErr == nil && time.Since(began) < time.Hour; time.Sleep(time.Second) {
+				_, b.readErr = content.ReadAt(make([]byte, 1), 0)
+			}
+		})
+	}
+	return b.Bucket.Create(ctx, name, content, size)
 }
 
 func TestDiskFailureContinuesFromSnapshot(t *testing.T) {
