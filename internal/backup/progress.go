@@ -124,13 +124,13 @@ func (p *progress) currentUntil() int64 {
 	return p.current
 }
 
-// setUploadErr records the result of the last attempt to upload, and returns that of the one before.
-func (p *progress) setUploadErr(err error) (previous error) {
+// setUploadErr records the result of the last attempt to upload, and reports whether the one before had failed.
+func (p *progress) setUploadErr(err error) (wasFailing bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	previous = p.uploadErr
+	wasFailing = p.uploadErr != nil
 	p.uploadErr = err
-	return previous
+	return wasFailing
 }
 
 func (p *progress) setMaintenanceErr(err error) {

@@ -308,10 +308,10 @@ func (w *Writer) watchForStall() (stop func()) {
 
 // report records the result of an attempt to upload.
 func (w *Writer) report(err error) {
-	previous := w.progress.setUploadErr(err)
+	wasFailing := w.progress.setUploadErr(err)
 	if err != nil {
 		w.log.Emit(logTopic, asynclog.Retrying, "backup failed, and is retried", "error", err)
-	} else if previous != nil {
+	} else if wasFailing {
 		w.log.Resolved(logTopic)
 		w.log.Emit(logTopic, slog.LevelInfo, "backup works again")
 	}

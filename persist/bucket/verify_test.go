@@ -36,8 +36,8 @@ func TestVersion1(t *testing.T) {
 	}
 	require.Equal(t, want, report)
 
-	for hours, want := range map[time.Duration]string{0: "first", 24: "first", 25: "second", 26: "third", 27: "last"} {
-		at := store.Point{Time: began.Add(hours * time.Hour)}
+	for hours, want := range map[int]string{0: "first", 24: "first", 25: "second", 26: "third", 27: "last"} {
+		at := store.Point{Time: began.Add(time.Duration(hours) * time.Hour)}
 		s, err := store.OpenBackup(t.Context(), bucket.Dir(path), at, store.Options{})
 		require.NoError(t, err)
 		got, _, err := types.NewString[string](s, "key").Get(t.Context())
