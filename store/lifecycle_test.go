@@ -265,6 +265,7 @@ func TestAllMethodsHonorDeadline(t *testing.T) {
 	<-held
 	waitForNobody := map[string]bool{"*store.Store.Sync": true, "*store.Store.WaitDurable": true, "*store.Store.Promote": true, "*store.Store.ImportAOF": true, "*store.Store.Import": true, "*store.Store.Restore": true}
 	waitForNobody["*store.Store.Now"] = true // locks no key
+	waitForNobody["*store.Store.SyncBackup"] = true
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	var calls sync.WaitGroup

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"log/slog"
 	"math"
 
 	"github.com/residedb/reside/persist"
@@ -43,7 +44,7 @@ func (w *Writer) round(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := w.confirm(ctx); err != nil {
+	if err := w.confirm(ctx); err != nil || w.head.Kind == KindClose {
 		return err
 	}
 
@@ -104,8 +105,8 @@ func (w *Writer) appendRecords(ctx context.Context, end End) error {
 
 // appendClose marks the backup as closed, so that another directory can continue it.
 func (w *Writer) appendClose(ctx context.Context) error {
-	if err := w.confirm(ctx); err != nil || w.head.Kind == KindClose {
-		return err
+	if w.head.Kind == KindClose {
+		return nil // the round has confirmed an earlier attempt
 	}
 
 	// The entry needs no mark, so a full disk does not prevent it.
@@ -146,6 +147,9 @@ func (w *Writer) confirm(ctx context.Context) error {
 	if u == nil {
 		return nil
 	}
+	if err := w.checkHead(ctx); err != nil {
+		return err
+	}
 	stored, err := w.create(ctx, u)
 	if err != nil {
 		return err
@@ -156,6 +160,25 @@ func (w *Writer) confirm(ctx context.Context) error {
 	w.unconfirmed = nil
 	w.setHead(u.Entry)
 	return nil
+}
+
+// checkHead returns errAgain and gives up the claim if the bucket no longer has the head. The bucket may have been
+// emptied, or be the mount point of a volume that has gone or returned. An entry would succeed there, and be useless.
+func (w *Writer) checkHead(ctx context.Context) error {
+	stored, err := w.client.header(ctx, w.head.Sequence)
+	isGone := errors.Is(err, errMissing) || (err == nil && stored.ID != w.head.ID)
+	if !isGone {
+		return err
+	}
+
+	w.log.Emit("backup gone", slog.LevelError,
+		"the last upload is gone from the bucket: check that its volume is mounted, and that nothing deletes its objects")
+	w.stopMaintenance()
+	w.maintenance = maintenance{}
+	w.unconfirmed = nil
+	w.claimed = false
+	w.progress.assumeBehind(w.source.Now())
+	return errAgain
 }
 
 // create uploads u, and returns the entry that has its name now. That is another one if u has come too late.

@@ -72,6 +72,23 @@ func (c *client) head(ctx context.Context) (Entry, error) {
 	return c.header(ctx, last)
 }
 
+// checkExist returns errMissing unless all objects that a restore from head needs exist. It does not check their content.
+func (c *client) checkExist(ctx context.Context, head *Entry) error {
+	names, err := c.list(ctx, entryPrefix, entryName(head.Base.From-1), parseEntryName)
+	if err != nil {
+		return err
+	}
+	for i := range head.Sequence - head.Base.From + 1 {
+		if want := entryName(head.Base.From + i); i >= int64(len(names)) || names[i] != want {
+			return missing(want)
+		}
+	}
+	if head.Base.Name == "" {
+		return nil
+	}
+	return c.read(ctx, head.Base.Name, func(io.Reader) error { return nil })
+}
+
 // search returns the last entry from first to last for which isLater is false, or the zero Entry if it finds none.
 // isLater should be false up to some entry, and true from then on. An entry that is missing or corrupt counts as later
 // if unreadableIsLater is set, so the result may then be too early. O(log n) requests.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"slices"
 	"time"
 )
 
@@ -22,15 +23,16 @@ const (
 // errOvertaken means that another entry has been appended in the place of a claim, or after it.
 var errOvertaken = errors.New("backup: internal signal: look at the backup again, because it has changed")
 
-// Connect claims the backup for a directory that has data. It returns ErrConflict if the backup has been continued from
-// another directory. If the bucket cannot be reached, Connect returns nil, and Start goes on trying.
-func (w *Writer) Connect(ctx context.Context) error {
+// Connect claims the backup for a directory whose data ends at position. It returns ErrConflict if the backup has been
+// continued from another directory. If the bucket cannot be reached, Connect returns nil, and Start goes on trying.
+func (w *Writer) Connect(ctx context.Context, position int64) error {
 	// Reconcile may have changed the marker since NewWriter.
 	marks, err := readMarker(w.dir)
 	if err != nil {
 		return err
 	}
 	w.marker = marks
+	w.opened = position
 
 	limited, cancel := context.WithTimeoutCause(ctx, connectTimeout, errTimeout)
 	defer cancel()
@@ -54,30 +56,35 @@ func (w *Writer) resume(ctx context.Context) error {
 			return err
 		}
 		isNew := head.Sequence == 0
-		if !isNew && !w.marker.names(&head) {
-			return errMismatch
+		if !isNew && !w.marker.covers(&head) {
+			return mismatch(&head, w.opened)
 		}
 
-		hadBackup := len(w.marker) > 0
-		err = w.claim(ctx, &head, w.newClaim(&head))
+		// A retry repeats its claim, so that a long failure does not push the other marks out of the marker.
+		if w.nextClaim.ID == "" || w.nextClaim.Previous != head.ID {
+			w.nextClaim = w.newClaim(&head)
+		}
+		err = w.claim(ctx, &head, w.nextClaim)
 		if errors.Is(err, errOvertaken) {
 			continue // an earlier attempt of this directory may have arrived late
 		}
-		if err == nil && isNew {
-			w.logNew(hadBackup)
+		if err != nil {
+			return err
 		}
-		return err
+
+		w.nextClaim = Entry{}
+		hadBackup := slices.ContainsFunc(w.marker, func(k mark) bool { return k.history != noHistory })
+		if isNew && hadBackup {
+			w.logNew(slog.LevelWarn, "new backup: the bucket was empty, although this directory had a backup")
+		} else if isNew {
+			w.logNew(slog.LevelInfo, "new backup: the bucket was empty")
+		}
+		return nil
 	}
 	return errStaleListing
 }
 
-func (w *Writer) logNew(hadBackup bool) {
-	if hadBackup {
-		w.log.Emit("backup new", slog.LevelWarn, "new backup: the bucket was empty, although this directory had a backup")
-		return
-	}
-	w.log.Emit("backup new", slog.LevelInfo, "new backup: the bucket was empty")
-}
+func (w *Writer) logNew(level slog.Level, message string) { w.log.Emit("backup new", level, message) }
 
 // A Restorer fills an empty directory from a backup.
 type Restorer interface {
@@ -111,7 +118,12 @@ func (w *Writer) Restore(ctx context.Context, to Restorer) error {
 		}
 
 		if head.Sequence == 0 {
-			w.logNew(false)
+			// A caller that sets TakeOver may be expecting data, and have mistyped the bucket.
+			level := slog.LevelInfo
+			if w.opts.TakeOver {
+				level = slog.LevelWarn
+			}
+			w.logNew(level, "new backup: the bucket was empty, so the store starts without data")
 			return nil
 		}
 		if err := to.Save(ctx); err != nil {
@@ -137,6 +149,8 @@ func (w *Writer) loadAndClaim(ctx context.Context, head *Entry, to Restorer) err
 		return fmt.Errorf("cannot restore from the backup: %w", err)
 	}
 
+	// The directory has lost the data of its other marks.
+	w.marker = slices.DeleteFunc(w.marker, func(k mark) bool { return !k.covers(head) })
 	claim := w.newClaim(head)
 	claim.History = history
 	if plan == nil {
@@ -182,8 +196,8 @@ func (w *Writer) awaitRelease(ctx context.Context, deadline time.Time) (Entry, e
 			return Entry{}, fmt.Errorf("the directory is empty, and the backup cannot be read: %w", err)
 		}
 
-		// The marker names the head if this directory's last restore was interrupted.
-		if head.Sequence == 0 || head.Kind == KindClose || w.marker.names(&head) {
+		// The marker covers the head if this directory's last restore was interrupted.
+		if head.Sequence == 0 || head.Kind == KindClose || w.marker.covers(&head) {
 			return head, nil
 		}
 		changed := head.ID != seen.ID

@@ -13,7 +13,7 @@
 //  1. Only synced records and snapshots are uploaded, so a power failure cannot take back what the bucket has.
 //  2. No object is overwritten. An entry whose upload has failed is sent again unchanged before any other. If its name
 //     exists with its own ID, a reply was lost. Another ID means another writer, and fences this one for good.
-//  3. A directory continues a backup only if its marker file names the last entry. An entry is added to that file
+//  3. A directory continues a backup only if its marker file covers the last entry. An entry is added to that file
 //     before it is uploaded, and removed if the directory loses its records. A history ID and a position cannot detect
 //     a stale disk, because two copies of a directory reach the same position with different records.
 //  4. No write waits for the bucket. The store may drop the log that the writer has yet to read.
@@ -21,7 +21,8 @@
 //  6. Only objects that the last entry does not need are deleted, and claims never are. The entry after a writer's
 //     last one is its successor's claim, so deleting that would lift the fence of an idle writer.
 //  7. A reader checks every link of the chain that it uses. A backup without a snapshot never reads as an empty store.
-//  8. An idle writer sends no request, and every request has a timeout.
+//  8. An entry is created only after its predecessor has been seen in the bucket. Otherwise the writer claims anew.
+//  9. An idle writer sends no request, and every request has a timeout.
 //
 // Timers use the system clock, because they concern real servers. Times in entries come from the store's clock, as
 // those of its records do.

@@ -35,6 +35,7 @@ type Entry struct {
 	Sequence int64  `msgpack:"sequence"` // see entryName
 	ID       string `msgpack:"id"`       // random
 	Previous string `msgpack:"previous"` // ID of the entry before
+	Writer   string `msgpack:"writer"`   // ID of the newest claim, which may be this entry
 	Kind     Kind   `msgpack:"kind"`     // what the entry adds
 	Time     int64  `msgpack:"time"`     // when it was written, in Unix ms
 
@@ -88,6 +89,9 @@ func (e *Entry) next(kind Kind, now int64) Entry {
 	next.Sequence++
 	next.ID = newID()
 	next.Previous = e.ID
+	if kind == KindClaim {
+		next.Writer = next.ID
+	}
 	next.Kind = kind
 	next.Time = now
 	next.After = e.Position
@@ -216,7 +220,10 @@ func parseHeader(header []byte, sequence int64) (Entry, error) {
 // isValid reports whether e's references lead backward, so that following them ends, and its other fields are usable.
 func (e *Entry) isValid() bool {
 	kinds := []Kind{KindClaim, KindRecords, KindSnapshot, KindReset, KindClose}
-	if !slices.Contains(kinds, e.Kind) || !isID(e.ID) || min(e.Size, e.Position, e.After) < 0 || e.Databases < 0 {
+	if !slices.Contains(kinds, e.Kind) || !isID(e.ID) || !isID(e.Writer) {
+		return false
+	}
+	if min(e.Size, e.Position, e.After) < 0 || e.Databases < 0 {
 		return false
 	}
 	if e.Claim >= e.Sequence || e.Rewind > e.Sequence || e.Pruned < 0 {

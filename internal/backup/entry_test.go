@@ -24,7 +24,7 @@ func sample(records ...persist.Record) (Entry, []byte) {
 	b.add(records)
 	base := Snapshot{Name: newSnapshotName(2), Size: 100, Position: 5, Entry: 3, From: 2, Claim: 1}
 	e := Entry{
-		Sequence: 4, ID: newID(), Previous: newID(), Kind: KindRecords, History: strings.Repeat("0", 32),
+		Sequence: 4, ID: newID(), Previous: newID(), Writer: newID(), Kind: KindRecords, History: strings.Repeat("0", 32),
 		After: 7, Position: 7 + int64(len(records)), Base: base, Oldest: base, Claim: 1,
 	}
 	return e, b.finish()

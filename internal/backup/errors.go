@@ -18,8 +18,6 @@ var (
 )
 
 var (
-	errMismatch = fmt.Errorf("%w, or has writes that this one lacks; move this directory away to restore from the "+
-		"backup, or keep it and choose an empty bucket or prefix", ErrConflict)
 	errFenced = fmt.Errorf("%w, so this store accepts no more writes; its directory may have writes that the backup "+
 		"lacks", ErrConflict)
 	errNoSnapshot = fmt.Errorf("%w: its first snapshot has not been uploaded; let the store that has the data finish "+
@@ -33,6 +31,14 @@ var (
 	// errAgain is not reported. It is mostly the result of a failed log, which the store reports itself.
 	errAgain = errors.New("backup: internal signal: repeat the round, which has not reached the last write")
 )
+
+// mismatch returns the error for a directory that was opened at position, and whose marker does not cover head.
+func mismatch(head *Entry, position int64) error {
+	return fmt.Errorf("%w, or this one has lost writes or its file %s: the backup ends at position %d and %s, and the "+
+		"directory was opened at position %d; to keep the directory's data, choose an empty bucket or prefix; to "+
+		"restore the backup's data instead, move the directory away",
+		ErrConflict, MarkerName, head.Position, formatTime(head.Clock), position)
+}
 
 // An InUseError reports that the last writer of a backup has not closed it. It matches persist.ErrLocked.
 type InUseError struct {

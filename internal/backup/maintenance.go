@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -21,9 +20,11 @@ const (
 	maxSnapshotAge    = 24 * time.Hour
 	minSnapshotWeight = 64 << 20
 
-	// checkInterval is the time between checks that the newest snapshot still exists, while entries are appended.
-	checkInterval = time.Minute
-	// The pause after a failure doubles from checkInterval up to maxMaintenancePause.
+	// checkInterval is the time between checks that no needed object is missing, while entries are appended.
+	checkInterval = 10 * time.Minute
+
+	// The pause after a failure doubles between these bounds.
+	minMaintenancePause = time.Minute
 	maxMaintenancePause = time.Hour
 )
 
@@ -34,7 +35,7 @@ type maintenance struct {
 	pruned atomic.Int64 // see Entry.Pruned; the task sets it
 
 	uploaded *periodicSnapshot // waits for its entry
-	checked  time.Time         // when the last check of the newest snapshot began
+	checked  time.Time         // when the last check for missing objects began
 	failed   time.Time         // when the last task failed
 	pause    time.Duration     // after that failure, or 0
 }
@@ -73,7 +74,7 @@ func (w *Writer) startMaintenance(ctx context.Context, maySnapshot bool) {
 		task = func(ctx context.Context) (*periodicSnapshot, error) { return nil, w.prune(ctx, &head) }
 	case maySnapshot && time.Since(m.checked) >= checkInterval:
 		m.checked = time.Now()
-		task = func(ctx context.Context) (*periodicSnapshot, error) { return w.replaceMissingBase(ctx, &head) }
+		task = func(ctx context.Context) (*periodicSnapshot, error) { return w.replaceMissing(ctx, &head) }
 	default:
 		return
 	}
@@ -135,7 +136,7 @@ func (w *Writer) endMaintenance(result taskResult) {
 		return
 	}
 	m.failed = time.Now()
-	m.pause = min(max(2*m.pause, checkInterval), maxMaintenancePause)
+	m.pause = min(max(2*m.pause, minMaintenancePause), maxMaintenancePause)
 	w.log.Emit("backup maintenance", slog.LevelWarn, "backup cannot upload a snapshot or delete old objects, so it grows",
 		"error", result.err)
 }
@@ -155,17 +156,14 @@ func (w *Writer) uploadPeriodic(ctx context.Context, head *Entry) (*periodicSnap
 	return &periodicSnapshot{u.Snapshot, w.oldestNeeded(ctx, head), u.history, head.Weight}, nil
 }
 
-// replaceMissingBase uploads a snapshot if another program has deleted the oldest objects that a restore from head
-// needs, as a bucket's lifecycle rule does. Otherwise the uploads would go on succeeding, and be useless.
-func (w *Writer) replaceMissingBase(ctx context.Context, head *Entry) (*periodicSnapshot, error) {
-	_, err := w.client.header(ctx, head.Base.From)
-	if err == nil && head.Base.Name != "" {
-		err = w.client.read(ctx, head.Base.Name, func(io.Reader) error { return nil })
-	}
+// replaceMissing uploads a snapshot if another program has deleted an object that a restore from head needs, as a
+// bucket's lifecycle rule does. Otherwise the uploads would go on succeeding, and be useless.
+func (w *Writer) replaceMissing(ctx context.Context, head *Entry) (*periodicSnapshot, error) {
+	err := w.client.checkExist(ctx, head)
 	if !errors.Is(err, persist.ErrCorrupt) {
 		return nil, nil // the rounds report an outage
 	}
-	w.log.Emit("backup missing", slog.LevelError, "objects of the backup are missing or corrupt: uploading a new snapshot",
+	w.log.Emit("backup missing", slog.LevelError, "objects of the backup are missing: uploading a new snapshot",
 		"error", err)
 	return w.uploadPeriodic(ctx, head)
 }

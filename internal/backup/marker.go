@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -16,35 +17,35 @@ const MarkerName = "BACKUP"
 
 const (
 	markerTemp   = MarkerName + ".next" // on some file systems, BACKUP.tmp is the backup.tmp of package durable
+	noHistory    = "-"
 	markerHeader = "reside backup 1\n"
-	maxMarks     = 16 // a writer that cannot confirm its claims adds a mark for each attempt
+	maxMarks     = 24 // so that the file fits in one block of the disk
 )
 
 // A mark describes an entry that the directory has uploaded, or tried to.
 type mark struct {
-	sequence int64
-	id       string
-	position int64
-	history  string // "-" for none
+	sequence   int64
+	id, writer string
+	position   int64
+	history    string // or noHistory
 }
 
 func markOf(e *Entry) mark {
-	m := mark{e.Sequence, e.ID, e.Position, e.History}
-	if m.history == "" {
-		m.history = "-"
-	}
-	return m
+	return mark{e.Sequence, e.ID, e.Writer, e.Position, cmp.Or(e.History, noHistory)}
 }
 
-// names reports whether k stands for e. A close entry changes no data, so the mark of its predecessor does too.
-func (k mark) names(e *Entry) bool {
-	if e.Kind == KindClose && k.id == e.Previous {
-		return true
-	}
-	return k.id == e.ID
+// covers reports whether a directory with k has the data of e. That includes the earlier entries of k's writer, and a
+// close entry after k, which changes no data.
+func (k mark) covers(e *Entry) bool {
+	isEarlier := k.writer == e.Writer && k.sequence > e.Sequence
+	closesK := e.Kind == KindClose && k.id == e.Previous
+	return k.id == e.ID || isEarlier || closesK
 }
 
-// A marker is the content of the file MarkerName: the last confirmed entry, and the entries attempted since.
+// A marker is the content of the file MarkerName, oldest first. For each of the directory's recent claims it has the
+// last attempted entry, and the confirmed one before it.
+//
+// The earlier claims let the directory return to a backup that it has left, as when a volume is mounted again.
 type marker []mark
 
 // readMarker returns the marker of dir. It ignores lines that it cannot parse, which can only cause a conflict.
@@ -64,27 +65,39 @@ func readMarker(dir vfs.FS) (marker, error) {
 	var marks marker
 	for line := range strings.Lines(string(text)) {
 		var m mark
-		if _, err := fmt.Sscan(line, &m.sequence, &m.id, &m.position, &m.history); err == nil {
+		if _, err := fmt.Sscan(line, &m.sequence, &m.id, &m.writer, &m.position, &m.history); err == nil {
 			marks = append(marks, m)
 		}
 	}
 	return marks, nil
 }
 
-// names reports whether m has a mark for e.
-func (m marker) names(e *Entry) bool {
-	return slices.ContainsFunc(m, func(k mark) bool { return k.names(e) })
+// covers reports whether a directory with m has the data of e.
+func (m marker) covers(e *Entry) bool {
+	return slices.ContainsFunc(m, func(k mark) bool { return k.covers(e) })
+}
+
+// confirmed returns the mark of the last entry that is known to be in the bucket. m must not be empty.
+func (m marker) confirmed() mark {
+	last := len(m) - 1
+	if last > 0 && m[last-1].writer == m[last].writer {
+		return m[last-1]
+	}
+	return m[last] // a claim, which has the position of the entry before it
 }
 
 // with returns the marker for an attempt to append next to the chain that ends with head.
 func (m marker) with(head, next *Entry) marker {
-	kept := slices.DeleteFunc(slices.Clone(m), func(k mark) bool {
-		// A claim of an earlier attempt may still arrive. After the first confirmed entry, none can succeed.
-		mayArrive := next.Kind == KindClaim && k.sequence > head.Sequence
-		return !k.names(head) && !mayArrive
-	})
-	if len(kept) >= maxMarks {
-		kept = slices.Delete(kept, 1, 2)
+	kept := slices.DeleteFunc(slices.Clone(m), func(k mark) bool { return k.writer == next.Writer })
+	if next.Kind != KindClaim {
+		kept = append(kept, markOf(head))
+	}
+	for i := 0; len(kept) >= maxMarks && i < len(kept); {
+		if kept[i].covers(head) {
+			i++
+			continue
+		}
+		kept = slices.Delete(kept, i, i+1)
 	}
 	return append(kept, markOf(next))
 }
@@ -100,7 +113,7 @@ func (m marker) write(dir vfs.FS) error {
 	}
 	text := markerHeader
 	for _, k := range m {
-		text += fmt.Sprintln(k.sequence, k.id, k.position, k.history)
+		text += fmt.Sprintln(k.sequence, k.id, k.writer, k.position, k.history)
 	}
 	_, err = io.WriteString(f, text)
 	if err == nil {

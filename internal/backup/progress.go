@@ -43,11 +43,14 @@ type change struct {
 
 func (c change) exists() bool { return !c.noticed.IsZero() }
 
-// assumeBehind records that the bucket may lack writes of an earlier process, whose times are unknown.
+// assumeBehind records that the bucket may lack writes whose times are unknown, such as those of an earlier process.
 func (p *progress) assumeBehind(now int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.oldest = change{now, time.Now()}
+	if !p.oldest.exists() {
+		p.oldest = change{now, time.Now()}
+	}
+	p.current = 0
 	p.urgent = true
 }
 

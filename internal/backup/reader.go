@@ -80,8 +80,11 @@ func (r *Reader) Plan(ctx context.Context, p Point) (Plan, error) {
 	head := &r.Head
 	plan := Plan{client: r.client, point: p, Last: *head}
 	if p.Position > head.Position {
-		return Plan{}, fmt.Errorf("%w: the backup ends at position %d, but %d was requested",
-			persist.ErrGap, head.Position, p.Position)
+		err := fmt.Errorf("%w: the backup ends at position %d, but %d was requested", persist.ErrGap, head.Position, p.Position)
+		if head.Rewind > head.Oldest.Entry {
+			err = fmt.Errorf("%w; positions have started again at a restore, so select an earlier moment by its time", err)
+		}
+		return Plan{}, err
 	}
 	if !p.precedes(head.Position, head.Clock) {
 		return plan, nil

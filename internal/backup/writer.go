@@ -91,7 +91,9 @@ type Writer struct {
 
 	// The goroutine owns these fields, and before Start the caller does.
 	marker      marker
+	opened      int64 // the position of the directory's data when the store was opened
 	claimed     bool
+	nextClaim   Entry   // the claim of the last attempt that has failed, or the zero Entry
 	head        Entry   // the last confirmed entry
 	unconfirmed *upload // the entry after head, if its upload has failed
 	batch       batch
@@ -106,7 +108,8 @@ func NewWriter(dir vfs.FS, source Source, log *asynclog.Log, opts Options) (*Wri
 		return nil, err
 	}
 	if len(marks) > 0 {
-		source.Retain(marks[0].history, marks[0].position)
+		last := marks.confirmed()
+		source.Retain(last.history, last.position)
 	}
 	return &Writer{
 		opts:    opts,
@@ -215,7 +218,13 @@ func (w *Writer) run(ctx context.Context) error {
 			break
 		}
 	}
-	return w.retry(ctx, w.appendClose)
+	return w.retry(ctx, func(ctx context.Context) error {
+		// The round does nothing, unless the last attempt has found that the bucket has changed.
+		if err := w.round(ctx); err != nil {
+			return err
+		}
+		return w.appendClose(ctx)
+	})
 }
 
 func (w *Writer) isClosing() bool {

@@ -77,7 +77,7 @@ func (m *Manager) connectBackup(ctx context.Context, dir dirState) error {
 	if m.backup == nil {
 		return nil
 	}
-	return m.backup.writer.Connect(ctx)
+	return m.backup.writer.Connect(ctx, m.status.opened)
 }
 
 // A restorer implements backup.Restorer. It loads the data into a temporary engine, in which no key expires, and saves

@@ -37,6 +37,7 @@
 //
 //	sequence, id  of this entry
 //	previous      the ID of the entry before it
+//	writer        that of the newest claim, which may be this entry
 //	kind, time    its kind, and when it was written
 //	history       the history ID of the data; it may change at a claim or a reset
 //	after         the position before this entry
@@ -73,8 +74,8 @@
 //
 // # The marker file
 //
-// The file BACKUP in a store's directory names the last confirmed entry and those attempted since. It is synced before
-// each upload. The directory may continue a backup only if the file names the head, or the entry before a head of the
-// kind close. Its first line is "reside backup 1", and each other one has an entry's sequence number, ID, position and
-// history ID.
+// The file BACKUP in a store's directory lists the last entries that the directory has uploaded or attempted under each
+// of its recent claims. It is synced before each upload. The directory may continue a backup only if the file lists the
+// head, a later entry of the head's writer, or the entry before a head of the kind close. Its first line is "reside
+// backup 1", and each other one has an entry's sequence number, ID, writer, position and history ID.
 package bucket

@@ -3,6 +3,7 @@ package bucket
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -25,37 +26,61 @@ type Report struct {
 // nothing, so the store that writes the backup may be running. Its memory use does not depend on the size of the
 // backup. O(size of the backup).
 //
-// It returns a *persist.CorruptionError for the first object that is corrupt or missing, and persist.ErrNoSnapshot if b
-// holds no backup.
+// It returns persist.ErrNoSnapshot if b holds no backup, and a *persist.CorruptionError for an object that is
+// corrupt or missing. If the newest data can be restored all the same, the report describes the part of the backup from
+// the newest snapshot on. Otherwise it is zero.
 func Verify(ctx context.Context, b persist.Bucket) (Report, error) {
 	var report Report
-	err := backup.Retry(ctx, b, func(r *backup.Reader) error {
-		head := &r.Head
-		report = Report{
-			Newest:   time.UnixMilli(head.Clock).UTC(),
-			Position: head.Position,
-			Closed:   head.Kind == backup.KindClose,
+	err := backup.Retry(ctx, b, func(r *backup.Reader) (err error) {
+		report, err = verify(ctx, r)
+		if !errors.Is(err, persist.ErrCorrupt) {
+			return err
 		}
-		return r.Walk(ctx, func(e *backup.Entry, records backup.Records) error {
-			if e.Sequence == head.Oldest.Entry {
-				report.Oldest = time.UnixMilli(e.Clock).UTC()
-			} else if e.Kind == backup.KindReset {
-				report.Gaps++
-			}
 
-			if e.Base.Entry == e.Sequence && e.Base.Name != "" {
-				if err := r.ReadSnapshot(ctx, e.Base, drain); err != nil {
-					return err
-				}
-				report.Snapshots++
-			}
-			return records(func(persist.Record) error {
-				report.Records++
-				return nil
-			})
-		})
+		newest := *r
+		newest.Head.Oldest = r.Head.Base
+		newestErr := err
+		if r.Head.Oldest != r.Head.Base {
+			report, newestErr = verify(ctx, &newest)
+		}
+		switch {
+		case newestErr == nil:
+			return fmt.Errorf("%w; the data from %s on is intact", err, report.Oldest.Format(time.RFC3339Nano))
+		case errors.Is(newestErr, persist.ErrCorrupt):
+			return fmt.Errorf("%w; the newest data cannot be restored until the store uploads a snapshot, which it does "+
+				"once this object is missing", newestErr)
+		}
+		return err
 	})
 	return report, err
+}
+
+// verify checks the objects that r retains. After an error the report is zero.
+func verify(ctx context.Context, r *backup.Reader) (Report, error) {
+	head := &r.Head
+	report := Report{Newest: time.UnixMilli(head.Clock).UTC(), Position: head.Position, Closed: head.Kind == backup.KindClose}
+	err := r.Walk(ctx, func(e *backup.Entry, records backup.Records) error {
+		if e.Sequence == head.Oldest.Entry {
+			report.Oldest = time.UnixMilli(e.Clock).UTC()
+		} else if e.Kind == backup.KindReset {
+			report.Gaps++
+		}
+
+		if e.Base.Entry == e.Sequence && e.Base.Name != "" {
+			if err := r.ReadSnapshot(ctx, e.Base, drain); err != nil {
+				return err
+			}
+			report.Snapshots++
+		}
+		return records(func(persist.Record) error {
+			report.Records++
+			return nil
+		})
+	})
+	if err != nil {
+		return Report{}, err
+	}
+	return report, nil
 }
 
 // drain reads and discards the chunks of a snapshot, which checks them.

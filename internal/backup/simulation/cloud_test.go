@@ -140,6 +140,14 @@ func (c *cloud) clone() *cloud {
 	return &cloud{objects: maps.Clone(c.objects)}
 }
 
+// replaceWith gives c the objects of other.
+func (c *cloud) replaceWith(other *cloud) {
+	objects := other.clone().objects
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.objects = objects
+}
+
 // A fate is what happens to a request.
 type fate int
 

@@ -282,6 +282,22 @@ func TestStaleDiskIsRefused(t *testing.T) {
 	})
 }
 
+// TestEmptyStoreNeverReplacesOlderBackup checks a directory that loses its data while its bucket is not mounted.
+func TestEmptyStoreNeverReplacesOlderBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, disk := closedBackup(t)
+		removeFiles(t, disk, ".rlog")
+		o, log := withLog(withTakeOver(options(newCloud())))
+		require.NoError(t, open(t, disk, o).Close())
+		require.Regexp(t, "WARN.*the store starts without data", log.String())
+
+		_, err := openIn(t.Context(), disk, options(c))
+		require.ErrorIs(t, err, store.ErrBackupConflict)
+		require.ErrorContains(t, err, "the backup ends at position 1 and 2000-01-01T00:00:00Z")
+		require.ErrorContains(t, err, "the directory was opened at position 0")
+	})
+}
+
 // removeFiles removes the files whose names contain part.
 func removeFiles(t *testing.T, disk vfs.FS, part string) {
 	names, err := disk.List()
@@ -398,6 +414,9 @@ func TestFollowerKeepsItsBackupThroughPromotion(t *testing.T) {
 		got, err := contentsAt(t, c, store.Point{Position: 5})
 		require.NoError(t, err)
 		require.Equal(t, map[string]string{"before": "10", "a": "3"}, got)
+
+		_, err = contentsAt(t, c, store.Point{Position: 25})
+		require.ErrorContains(t, err, "select an earlier moment by its time")
 
 		require.NoError(t, follower.Promote(t.Context()))
 		upload(t, follower, "after", "1")

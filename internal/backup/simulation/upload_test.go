@@ -25,14 +25,14 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-func TestOneRequestEachInterval(t *testing.T) {
+func TestOneUploadEachInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := newCloud().connect()
 		s := open(t, vfs.NewMem(), options(conn))
 		sleep(time.Second)
 		before := conn.count()
 		require.NoError(t, keepWriting(s, 30*time.Second))
-		require.InDelta(t, 30, conn.count()-before, 3)
+		require.InDelta(t, 2*30, conn.count()-before, 6)
 		require.InDelta(t, 0.5, s.PersistenceStatus().Backup.Lag.Seconds(), 0.6)
 
 		sleep(2 * time.Second)
@@ -64,8 +64,8 @@ func TestConcurrentSyncsShareUploads(t *testing.T) {
 		}
 		writers.Wait()
 		require.NoError(t, errors.Join(errs...))
-		require.LessOrEqual(t, conn.count()-before, 2)
-		require.LessOrEqual(t, time.Since(began), 2*latency)
+		require.LessOrEqual(t, conn.count()-before, 2*2)
+		require.LessOrEqual(t, time.Since(began), 2*2*latency)
 		requireBackup(t, conn.cloud, s)
 	})
 }
@@ -109,7 +109,12 @@ func TestLostRepliesCauseNoConflict(t *testing.T) {
 			conn := newCloud().connect()
 			disk := vfs.NewMem()
 			s := open(t, disk, options(conn))
-			conn.always(f)
+			conn.inject(func(op, _ string) fate {
+				if op == "create" {
+					return f
+				}
+				return served
+			})
 			set(t, s, "a", "1")
 			sleep(2 * time.Second)
 			set(t, s, "b", "2")
@@ -368,19 +373,106 @@ func TestLongLogIsReplacedBySnapshot(t *testing.T) {
 }
 
 func TestDeletedObjectsAreReplaced(t *testing.T) {
-	for _, prefix := range []string{"", "snapshots/", "log/"} {
+	for name, pick := range map[string]func(*cloud) []string{
+		"snapshot":     func(c *cloud) []string { return c.names("snapshots/") },
+		"first entry":  func(c *cloud) []string { return c.names("log/")[1:2] },
+		"middle entry": func(c *cloud) []string { return c.names("log/")[3:4] },
+	} {
+		for _, restart := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/restart=%v", name, restart), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					_, disk := closedBackup(t)
+					c := newCloud()
+					o, log := withLog(options(c))
+					s := open(t, disk, o)
+					require.NoError(t, keepWriting(s, 5*time.Second))
+					c.remove(pick(c)...)
+					_, err := bucket.Verify(t.Context(), c)
+					require.ErrorContains(t, err, "the newest data cannot be restored")
+
+					if restart {
+						require.NoError(t, s.Close())
+						s = open(t, disk, o)
+					} else {
+						sleep(10 * time.Minute)
+					}
+					upload(t, s, "b", "2")
+					require.Contains(t, log.String(), "objects of the backup are missing")
+					requireBackup(t, c, s)
+					report, err := bucket.Verify(t.Context(), c)
+					require.ErrorIs(t, err, persist.ErrCorrupt)
+					require.ErrorContains(t, err, "on is intact")
+					require.Equal(t, s.Position(), report.Position)
+				})
+			})
+		}
+	}
+}
+
+func TestLostEndOfChainIsUploadedAgain(t *testing.T) {
+	for _, kept := range []int{0, 3} {
 		synctest.Test(t, func(t *testing.T) {
-			_, disk := closedBackup(t)
 			c := newCloud()
 			o, log := withLog(options(c))
-			s := open(t, disk, o)
-			upload(t, s, "b", "2")
-
-			c.remove(c.names(prefix)...)
-			require.NoError(t, keepWriting(s, 70*time.Second))
+			s := open(t, vfs.NewMem(), o)
+			require.NoError(t, keepWriting(s, 5*time.Second))
 			require.NoError(t, s.SyncBackup(t.Context()))
-			require.Contains(t, log.String(), "objects of the backup are missing")
-			requireBackup(t, c, s)
+			c.remove(c.names("")[kept:]...)
+
+			require.NoError(t, s.Close())
+			require.Contains(t, log.String(), "the last upload is gone")
+			require.Equal(t, map[string]string{"a": "49"}, contents(t, open(t, vfs.NewMem(), options(c))))
+		})
+	}
+}
+
+func TestCorruptEndOfChainIsReportedUntilDeleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCloud()
+		s := open(t, vfs.NewMem(), options(c))
+		upload(t, s, "a", "1")
+		last := c.names("log/")[1]
+		c.put(last, []byte("garbage"))
+		set(t, s, "b", "2")
+		sleep(time.Minute)
+		require.ErrorContains(t, s.PersistenceStatus().Backup.Err, last+" is corrupt")
+
+		c.remove(last)
+		require.NoError(t, s.SyncBackup(t.Context()))
+		requireBackup(t, c, s)
+	})
+}
+
+// TestVolumeIsUnmountedAndReturns checks a bucket that is an empty mount point for a while.
+func TestVolumeIsUnmountedAndReturns(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			path := newCloud()
+			disk := vfs.NewMem()
+			o, log := withLog(options(path))
+			s := open(t, disk, o)
+			require.NoError(t, keepWriting(s, 3*time.Second))
+			require.NoError(t, s.SyncBackup(t.Context()))
+
+			volume := path.clone()
+			path.remove(path.names("")...)
+			upload(t, s, "b", "unmounted")
+			require.Contains(t, log.String(), "check that its volume is mounted")
+			require.NoError(t, keepWriting(s, 10*time.Second))
+			require.NoError(t, s.SyncBackup(t.Context()))
+			requireBackup(t, path, s)
+
+			if restart {
+				require.NoError(t, s.Close())
+			}
+			path.replaceWith(volume)
+			if restart {
+				s = open(t, disk, o)
+			}
+			upload(t, s, "c", "mounted")
+			requireBackup(t, path, s)
+			_, err := bucket.Verify(t.Context(), path)
+			require.NoError(t, err)
 		})
 	}
 }

@@ -96,8 +96,12 @@ func (r bucketResult) String() string {
 	if r.Closed {
 		state = "closed"
 	}
-	summary := fmt.Sprintf("position %d, from %s to %s, %d gaps, %s",
-		r.Position, r.Oldest.Format(timeLayout), r.Newest.Format(timeLayout), r.Gaps, state)
+	gaps := "no gaps"
+	if r.Gaps > 0 {
+		gaps = fmt.Sprintf(`gaps: %d (see the command "log")`, r.Gaps)
+	}
+	summary := fmt.Sprintf("position %d, from %s to %s, %s, %s",
+		r.Position, r.Oldest.Format(timeLayout), r.Newest.Format(timeLayout), gaps, state)
 	if r.OK {
 		summary = "all is well: " + summary
 	}

@@ -34,11 +34,17 @@ func (p *Plan) planBackup(openURL datadir.URLOpener) error {
 	if isSameDir(p.backupTo, p.config.Path(".")) {
 		return p.last["backup-to"].Invalid("must not be the data directory; choose a directory on another disk")
 	}
+	isURL := datadir.IsURL(p.backupTo)
 	to, err := datadir.OpenBucket(p.backupTo, openURL)
 	if err != nil {
 		return p.last["backup-to"].Invalid(err)
 	}
 	p.Store.Durability.Backup.To = to
+
+	// Relative paths start at dir, so this is an easy mistake.
+	if inDir, err := filepath.Rel(p.config.Path("."), p.backupTo); err == nil && filepath.IsLocal(inDir) && !isURL {
+		p.console.Notef("warning: backup-to is inside the data directory, and would be moved or lost with it")
+	}
 	return nil
 }
 

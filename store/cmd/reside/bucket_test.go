@@ -72,6 +72,7 @@ func TestBackupDirectivesAreChecked(t *testing.T) {
 	} {
 		sh.requireOutput(exitUsage, "serve --dry-run "+args, why)
 	}
+	sh.requireOutput(0, "serve --dry-run --backup-to bucket", "is inside the data directory")
 	sh.requireOutput(0, `serve --dry-run --save "" --backup-to bucket --backup-retention 168h`,
 		"(append-only log: on, save rules: 0). Continuous backup: bucket.")
 	require.Len(t, sh.files("bucket"), 1)
@@ -161,7 +162,7 @@ func TestCommandsReadABucket(t *testing.T) {
 		sh.set(s, "a")
 		sh.set(s, "b")
 		require.NoError(t, s.SyncBackup(t.Context()))
-		sh.requireOutput(0, "verify bucket", "0 gaps, not closed")
+		sh.requireOutput(0, "verify bucket", "no gaps, not closed")
 
 		var saved bytes.Buffer
 		must(s.Backup(t.Context(), &saved))
@@ -171,7 +172,7 @@ func TestCommandsReadABucket(t *testing.T) {
 	})
 	before := sh.files("bucket")
 
-	require.Regexp(t, `^all is well: position \d+, from \S+Z to \S+Z, 1 gaps, closed\n$`, sh.ok("verify bucket"))
+	require.Regexp(t, `^all is well: position \d+, from \S+Z to \S+Z, gaps: 1 \(.*\), closed\n$`, sh.ok("verify bucket"))
 	sh.requireOutput(0, "verify bucket --json", `"gaps":1,"closed":true`)
 	sh.requireOutput(0, "past bucket newest", "as_of")
 	require.Equal(t, "a\nb\nc\n", sh.ok("keys newest"))

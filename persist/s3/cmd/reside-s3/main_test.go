@@ -109,7 +109,7 @@ func TestCommandsUseS3(t *testing.T) {
 	require.NoError(t, server.Process.Signal(syscall.SIGTERM))
 	require.NoError(t, server.Wait(), "%s", &log)
 
-	expect(0, "verify s3://backups/shop", "0 gaps, closed")
+	expect(0, "verify s3://backups/shop", "no gaps, closed")
 	expect(0, "log s3://backups/shop", "")
 	expect(0, "past s3://backups/shop newest", "as_of")
 	expect(0, "get newest k", "hello")
