@@ -103,9 +103,9 @@ const maxBackupDatabases = 1 << 14
 // selects the newest contents. OpenBackup only reads b, so the store that writes it may be running. It ignores
 // o.Durability, and the default of o.Databases is that store's. O(size of one snapshot and the log after it).
 //
-// It returns persist.ErrNoSnapshot if b holds no backup, and persist.ErrGap if p is before the retention window, in a gap,
-// or a position after the end. A later time selects the newest contents. To continue from the result, call Backup on it
-// and Restore that in a persistent store.
+// It returns persist.ErrNoSnapshot if b holds no backup, and persist.ErrGap if p is before the retention window, in a
+// gap, or a position after the end. A later time selects the newest contents. To continue from the result, call Backup
+// on it and Restore that in a persistent store.
 func OpenBackup(ctx context.Context, b persist.Bucket, p Point, o Options) (*Store, error) {
 	to := backup.Point{Position: p.Position}
 	if !p.Time.IsZero() {

@@ -72,7 +72,7 @@ func (c *client) head(ctx context.Context) (Entry, error) {
 	return c.header(ctx, last)
 }
 
-// checkExist returns errMissing unless all objects that a restore from head needs exist. It does not check their content.
+// checkExist returns errMissing unless all objects that a restore from head needs exist. It does not read them.
 func (c *client) checkExist(ctx context.Context, head *Entry) error {
 	names, err := c.list(ctx, entryPrefix, entryName(head.Base.From-1), parseEntryName)
 	if err != nil {
