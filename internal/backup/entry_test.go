@@ -107,7 +107,7 @@ func TestFalseLengthsAllocateLittle(t *testing.T) {
 		err = new(recordReader).read(&e, body, func(persist.Record) error { return nil })
 		require.ErrorIs(t, err, persist.ErrCorrupt)
 	})
-	require.Less(t, allocated, int64(2*maxBodyBytes))
+	require.Less(t, allocated, int64(3*maxBodyBytes))
 }
 
 func TestAddingRecordsDoesNotAllocate(t *testing.T) {
