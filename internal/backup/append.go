@@ -92,7 +92,7 @@ func (w *Writer) appendRecords(ctx context.Context, end End) error {
 		}
 		e := w.next(KindRecords)
 		e.Position = w.batch.position
-		e.Clock = w.batch.clock
+		e.Clock = max(e.Clock, w.batch.maxClock) // it must not decrease, because readers search by it
 		body := w.batch.finish()
 		e.Weight += int64(len(body))
 		if err := w.append(ctx, e, body); err != nil {
@@ -194,6 +194,6 @@ func (w *Writer) create(ctx context.Context, u *upload) (Entry, error) {
 func (w *Writer) setHead(e Entry) {
 	w.head = e
 	w.reset = snapshotUpload{} // it may be older than e
-	w.progress.onEntry(&e)
+	w.progress.onEntry(&e, w.source.Now())
 	w.source.Retain(e.History, e.Position)
 }

@@ -46,6 +46,9 @@ func (c *client) object(ctx context.Context, sequence int64) (object, error) {
 	return o, nil
 }
 
+// errNoEntries is the error of a bucket that has snapshots, but no chain.
+var errNoEntries = corrupt(entryPrefix, 0, "the bucket has snapshots, but their entries are missing")
+
 // head returns the last entry of the chain, or the zero Entry if the bucket holds no backup.
 func (c *client) head(ctx context.Context) (Entry, error) {
 	snapshots, err := c.list(ctx, snapshotPrefix, "", parseSnapshotName)
@@ -60,11 +63,16 @@ func (c *client) head(ctx context.Context) (Entry, error) {
 		after = entryName(max(next-2, 0))
 	}
 	entries, err := c.list(ctx, entryPrefix, after, parseEntryName)
+
+	// A snapshot may be ahead of the chain, as in a copy that was made while the backup was written.
+	if err == nil && len(entries) == 0 && after != "" {
+		entries, err = c.list(ctx, entryPrefix, "", parseEntryName)
+	}
 	switch {
 	case err != nil:
 		return Entry{}, err
 	case len(entries) == 0 && len(snapshots) > 0:
-		return Entry{}, corrupt(snapshots[len(snapshots)-1], 0, "the entries of this snapshot in log/ are missing")
+		return Entry{}, errNoEntries
 	case len(entries) == 0:
 		return Entry{}, nil
 	}

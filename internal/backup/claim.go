@@ -51,8 +51,9 @@ func (w *Writer) Connect(ctx context.Context, position int64) error {
 // resume claims the backup if it is new, or if its last entry comes from w's directory.
 func (w *Writer) resume(ctx context.Context) error {
 	for range maxMarks {
+		// Snapshots without entries are useless, so they need not keep the directory from starting a new backup.
 		head, err := w.client.head(ctx)
-		if err != nil {
+		if err != nil && !errors.Is(err, errNoEntries) {
 			return err
 		}
 		isNew := head.Sequence == 0
@@ -60,11 +61,17 @@ func (w *Writer) resume(ctx context.Context) error {
 			return mismatch(&head, w.opened)
 		}
 
-		// A retry repeats its claim, so that a long failure does not push the other marks out of the marker.
-		if w.nextClaim.ID == "" || w.nextClaim.Previous != head.ID {
+		// A retry repeats its claim, so that a long failure fills neither the bucket nor the marker with claims.
+		isRetry := w.nextClaim.ID != ""
+		switch {
+		case isRetry && w.nextClaim.ID == head.ID:
+			err = w.checkClaim(ctx, newUpload(head, nil))
+		case isRetry && w.nextClaim.Previous == head.ID:
+			err = w.claim(ctx, &head, w.nextClaim)
+		default:
 			w.nextClaim = w.newClaim(&head)
+			err = w.claim(ctx, &head, w.nextClaim)
 		}
-		err = w.claim(ctx, &head, w.nextClaim)
 		if errors.Is(err, errOvertaken) {
 			continue // an earlier attempt of this directory may have arrived late
 		}
@@ -73,6 +80,7 @@ func (w *Writer) resume(ctx context.Context) error {
 		}
 
 		w.nextClaim = Entry{}
+		isNew = w.head.Sequence == 1
 		hadBackup := slices.ContainsFunc(w.marker, func(k mark) bool { return k.history != noHistory })
 		if isNew && hadBackup {
 			w.logNew(slog.LevelWarn, "new backup: the bucket was empty, although this directory had a backup")
@@ -99,58 +107,55 @@ type Restorer interface {
 // reached, and returns an *InUseError if another store may be writing to it.
 func (w *Writer) Restore(ctx context.Context, to Restorer) error {
 	deadline := time.Now().Add(w.opts.Timeout)
-	for {
-		head, err := w.awaitRelease(ctx, deadline)
-		if err != nil {
+	var head Entry
+	for range maxMarks {
+		var err error
+		if head, err = w.awaitRelease(ctx, head, deadline); err != nil {
 			return err
 		}
 
 		// The data is loaded first, so that a backup that cannot be restored stays as it is.
-		err = w.loadAndClaim(ctx, &head, to)
-		if errors.Is(err, errOvertaken) && time.Now().Before(deadline) {
-			continue
-		}
-		if errors.Is(err, errOvertaken) {
-			return &InUseError{Active: true}
-		}
+		claim, err := w.load(ctx, &head, to)
 		if err != nil {
 			return err
 		}
-
-		if head.Sequence == 0 {
-			// A caller that sets TakeOver may be expecting data, and have mistyped the bucket.
-			level := slog.LevelInfo
-			if w.opts.TakeOver {
-				level = slog.LevelWarn
-			}
-			w.logNew(level, "new backup: the bucket was empty, so the store starts without data")
-			return nil
+		err = w.claim(ctx, &head, claim)
+		if errors.Is(err, errOvertaken) {
+			continue
 		}
-		if err := to.Save(ctx); err != nil {
-			w.release(ctx, &head)
+		if err == nil && head.Sequence != 0 {
+			err = to.Save(ctx)
+		}
+		if err != nil {
+			w.release(ctx, &head, &claim)
 			return err
 		}
 		w.logRestored(&head)
 		return nil
 	}
+	return errStaleListing
 }
 
-// loadAndClaim loads the data of the chain that ends with head, which may be empty, and appends a claim.
-func (w *Writer) loadAndClaim(ctx context.Context, head *Entry, to Restorer) error {
+// load loads the data of the chain that ends with head, which may be empty, and returns the claim to continue it with.
+func (w *Writer) load(ctx context.Context, head *Entry, to Restorer) (Entry, error) {
 	var plan *Plan
 	if head.Sequence != 0 {
 		if !head.hasBase() {
-			return errNoSnapshot
+			return Entry{}, errNoSnapshot
 		}
 		plan = &Plan{client: w.client, Last: *head}
 	}
 	history, err := to.Load(ctx, plan)
 	if err != nil {
-		return fmt.Errorf("cannot restore from the backup: %w", err)
+		return Entry{}, fmt.Errorf("cannot restore from the backup: %w", err)
 	}
 
-	// The directory has lost the data of its other marks.
-	w.marker = slices.DeleteFunc(w.marker, func(k mark) bool { return !k.covers(head) })
+	// The directory has lost the data of its other marks. The claim of an earlier attempt may still arrive.
+	w.marker = slices.DeleteFunc(w.marker, func(k mark) bool {
+		mayArrive := k.id == k.writer && k.sequence == head.Sequence+1 && k.position == head.Position
+		return !k.covers(head) && !mayArrive
+	})
+
 	claim := w.newClaim(head)
 	claim.History = history
 	if plan == nil {
@@ -159,22 +164,34 @@ func (w *Writer) loadAndClaim(ctx context.Context, head *Entry, to Restorer) err
 		claim.Base = Snapshot{Clock: claim.Time, Entry: claim.Sequence, From: claim.Sequence}
 		claim.Oldest = claim.Base
 	}
-	return w.claim(ctx, head, claim)
+	return claim, nil
 }
 
-// release closes the backup again after a failed restore, if it was closed before, so that the next attempt needs no
-// takeover. head is the entry before w's claim.
-func (w *Writer) release(ctx context.Context, head *Entry) {
-	if head.Kind != KindClose {
+// release closes the backup after a failed restore, unless it was open before, so that the next attempt needs no
+// takeover. claim follows head, and may not have been stored. The caller reports the failure.
+func (w *Writer) release(ctx context.Context, head, claim *Entry) {
+	if head.Sequence != 0 && head.Kind != KindClose {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), CloseTimeout)
 	defer cancel()
-
-	_ = w.appendClose(ctx) // the caller reports the cause
+	if stored, err := w.client.header(ctx, claim.Sequence); err == nil && stored.ID == claim.ID {
+		_, _ = w.create(ctx, newUpload(claim.next(KindClose, w.source.Now()), nil))
+	}
 }
 
+// logRestored logs that the directory has received the data of the chain that ends with head, which may be empty.
 func (w *Writer) logRestored(head *Entry) {
+	if head.Sequence == 0 {
+		// A caller that sets TakeOver may be expecting data, and have mistyped the bucket.
+		level := slog.LevelInfo
+		if w.opts.TakeOver {
+			level = slog.LevelWarn
+		}
+		w.logNew(level, "new backup: the bucket was empty, so the store starts without data")
+		return
+	}
+
 	asOf := time.UnixMilli(head.Clock).UTC()
 	if head.Kind == KindClose {
 		w.log.Emit("backup restore", slog.LevelInfo, "restored from the backup", "position", head.Position, "as_of", asOf)
@@ -185,10 +202,9 @@ func (w *Writer) logRestored(head *Entry) {
 }
 
 // awaitRelease returns the last entry of the backup once an empty directory may continue it. It gives up at deadline,
-// unless it is watching a backup that w may take over.
-func (w *Writer) awaitRelease(ctx context.Context, deadline time.Time) (Entry, error) {
-	var seen Entry
-	var seenAt time.Time
+// unless it is watching a backup that w may take over. seen is the result of the previous call, or the zero Entry.
+func (w *Writer) awaitRelease(ctx context.Context, seen Entry, deadline time.Time) (Entry, error) {
+	seenAt := time.Now()
 	active := false
 	for {
 		head, err := w.client.head(ctx)
@@ -250,9 +266,13 @@ func (w *Writer) claim(ctx context.Context, head *Entry, e Entry) error {
 	if stored.ID != e.ID {
 		return errOvertaken
 	}
+	return w.checkClaim(ctx, u)
+}
 
+// checkClaim makes w the writer of the backup if the stored claim u excludes all other writers.
+func (w *Writer) checkClaim(ctx context.Context, u *upload) error {
 	// Some servers ignore the condition of a write.
-	err = w.client.create(ctx, u.Name(), u, u.size())
+	err := w.client.create(ctx, u.Name(), u, u.size())
 	if err == nil {
 		return errOverwrites
 	}
@@ -260,12 +280,12 @@ func (w *Writer) claim(ctx context.Context, head *Entry, e Entry) error {
 		return err
 	}
 
-	// Since head was read, its writer may have appended entries and even deleted them, so that the name was free again.
+	// The previous writer may have appended entries meanwhile, and even deleted them, so that the name was free again.
 	last, err := w.client.head(ctx)
 	if err != nil {
 		return err
 	}
-	if last.ID != e.ID {
+	if last.ID != u.ID {
 		return errOvertaken
 	}
 	w.claimed = true

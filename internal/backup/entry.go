@@ -42,7 +42,7 @@ type Entry struct {
 	History   string `msgpack:"history"`   // of the data after this entry
 	Position  int64  `msgpack:"position"`  // of that data
 	After     int64  `msgpack:"after"`     // the position before this entry
-	Clock     int64  `msgpack:"clock"`     // time of its last record or reset, in Unix ms
+	Clock     int64  `msgpack:"clock"`     // latest time of any record or reset so far, in Unix ms
 	Until     int64  `msgpack:"until"`     // in a reset, the last time at which the previous data was current
 	Databases int    `msgpack:"databases"` // of the writer
 	Interval  int64  `msgpack:"interval"`  // of the writer, in ms

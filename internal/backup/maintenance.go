@@ -100,8 +100,10 @@ func (w *Writer) isSnapshotDue() bool {
 
 	// The absolute value keeps the snapshots coming after the clock was set back.
 	age := time.Duration(w.source.Now()-head.Base.Clock) * time.Millisecond
-	return head.Position != head.Base.Position && age.Abs() >= min(maxSnapshotAge, w.opts.Retention)
+	return head.Position != head.Base.Position && age.Abs() >= w.snapshotPeriod()
 }
+
+func (w *Writer) snapshotPeriod() time.Duration { return min(maxSnapshotAge, w.opts.Retention) }
 
 // awaitMaintenance waits for the running task. It returns false if deadline fires first.
 func (w *Writer) awaitMaintenance(deadline <-chan time.Time) bool {
@@ -143,6 +145,10 @@ func (w *Writer) endMaintenance(result taskResult) {
 
 // uploadPeriodic uploads a snapshot that is not older than head.
 func (w *Writer) uploadPeriodic(ctx context.Context, head *Entry) (*periodicSnapshot, error) {
+	// In a bucket that has changed, the upload would be wasted. The next round finds that out too.
+	if _, err := w.client.header(ctx, head.Sequence); errors.Is(err, errMissing) {
+		return nil, nil
+	}
 	f, err := w.source.OpenSnapshot(ctx, true)
 	if err != nil {
 		return nil, err
@@ -170,7 +176,17 @@ func (w *Writer) replaceMissing(ctx context.Context, head *Entry) (*periodicSnap
 
 // oldestNeeded returns the snapshot that a restore of the first moment in the retention window starts from.
 func (w *Writer) oldestNeeded(ctx context.Context, head *Entry) Snapshot {
-	start := w.source.Now() - w.opts.Retention.Milliseconds()
+	now := w.source.Now()
+	if head.Clock-now > time.Hour.Milliseconds() {
+		w.log.Emit("backup clock", slog.LevelWarn, "backup has writes from the future: check the clock; until that time, "+
+			"later moments can be opened only by position, and are not deleted", "time", time.UnixMilli(head.Clock).UTC())
+	}
+
+	// A clock that has jumped ahead would delete the whole window, so a long pause counts only from the next snapshot on.
+	if now-head.Base.Clock > 2*w.snapshotPeriod().Milliseconds() {
+		now = head.Base.Clock
+	}
+	start := now - w.opts.Retention.Milliseconds()
 	if head.Oldest.Entry == head.Base.Entry {
 		return head.Oldest
 	}

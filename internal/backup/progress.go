@@ -41,7 +41,14 @@ type change struct {
 	noticed time.Time // by the system clock
 }
 
-func (c change) exists() bool { return !c.noticed.IsZero() }
+func (c *change) exists() bool { return !c.noticed.IsZero() }
+
+// notBefore records that the writes before t are in the bucket.
+func (c *change) notBefore(t time.Time) {
+	if t.After(c.noticed) {
+		c.noticed = t
+	}
+}
 
 // assumeBehind records that the bucket may lack writes whose times are unknown, such as those of an earlier process.
 func (p *progress) assumeBehind(now int64) {
@@ -92,13 +99,16 @@ func (p *progress) beginRound() {
 	p.urgent = false
 }
 
-// onEntry records that e is the new end of the chain.
-func (p *progress) onEntry(e *Entry) {
+// onEntry records that e is the new end of the chain. now is the store's time.
+func (p *progress) onEntry(e *Entry, now int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.position = e.Position
-	if e.Kind == KindRecords || e.Kind == KindReset {
-		p.oldest.clock = max(p.oldest.clock, e.Clock)
+
+	// A long round reduces the lag with each entry. After the clock was set back, the entry's age is unknown.
+	hasData := e.Kind == KindRecords || e.Kind == KindReset
+	if hasData && p.oldest.exists() && e.Clock <= now {
+		p.oldest.notBefore(time.Now().Add(-time.Duration(now-e.Clock) * time.Millisecond))
 	}
 }
 
@@ -107,13 +117,13 @@ func (p *progress) finishRound() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.finished = p.begun
-	clock := p.oldest.clock
+	covered := p.oldest.noticed
 	p.oldest = p.next
 	if p.oldest.exists() {
 		p.current = p.oldest.clock - 1
 
 		// A snapshot may include writes that followed the round's beginning.
-		p.oldest.clock = max(p.oldest.clock, clock)
+		p.oldest.notBefore(covered)
 	} else {
 		p.urgent = false
 	}
@@ -157,13 +167,13 @@ func (p *progress) broadcast() {
 	}
 }
 
-func (p *progress) status(now int64) Status {
+func (p *progress) status() Status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := Status{On: true, Position: p.position, Err: cmp.Or(p.uploadErr, p.maintenanceErr)}
 	if p.oldest.exists() {
-		// The lag is never 0 while a write is missing, even if the clock was set back.
-		s.Lag = time.Duration(max(now-p.oldest.clock, 1)) * time.Millisecond
+		// The lag is never 0 while a write is missing.
+		s.Lag = max(time.Since(p.oldest.noticed).Truncate(time.Millisecond), time.Millisecond)
 	}
 	return s
 }

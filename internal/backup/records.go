@@ -30,6 +30,7 @@ type batch struct {
 	size     int        // bytes that stream has received
 	position int64      // of the last record, or 0
 	clock    int64      // of the last record
+	maxClock int64      // of all records
 }
 
 // reset prepares b for the records of an entry. It overwrites the last body, unless release has been called.
@@ -50,6 +51,7 @@ func (b *batch) add(records []persist.Record) bool {
 		b.block = binary.AppendVarint(b.block, r.Clock-b.clock)
 		b.position = r.Position
 		b.clock = r.Clock
+		b.maxClock = max(b.maxClock, r.Clock)
 
 		// A large record is compressed in place.
 		if len(r.Effects) < blockSize {

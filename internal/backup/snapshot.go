@@ -44,6 +44,10 @@ func (w *Writer) appendReset(ctx context.Context, end End) error {
 	w.stopMaintenance()
 	w.maintenance.uploaded = nil
 
+	// In a bucket that has changed, the upload would be wasted.
+	if err := w.checkHead(ctx); err != nil {
+		return err
+	}
 	f, err := w.openForReset(ctx)
 	if err != nil {
 		return err
@@ -62,7 +66,7 @@ func (w *Writer) appendReset(ctx context.Context, end End) error {
 	e.Until = max(e.Clock, w.progress.currentUntil())
 	e.History = about.History
 	e.Position = about.Position
-	e.Clock = about.Clock
+	e.Clock = max(e.Clock, about.Clock)
 	e.Weight = 0
 	if e.Position < e.After {
 		e.Rewind = e.Sequence

@@ -162,7 +162,7 @@ func (w *Writer) wake() {
 }
 
 // Status returns the state of the backup.
-func (w *Writer) Status() Status { return w.progress.status(w.source.Now()) }
+func (w *Writer) Status() Status { return w.progress.status() }
 
 // Sync waits until the bucket has all writes so far, or ctx is done.
 func (w *Writer) Sync(ctx context.Context) error { return w.progress.await(ctx, w.wake) }
@@ -296,12 +296,9 @@ func (w *Writer) watchForStall() (stop func()) {
 	done := make(chan struct{})
 	timer := time.AfterFunc(stallTimeout, func() {
 		for {
-			_ = contain(w.log, func() error { // the store's clock may panic
-				status := w.Status()
-				w.log.Emit("backup stall", slog.LevelWarn, "backup is behind: recent writes are only on this machine",
-					"lag", status.Lag, "position", status.Position)
-				return nil
-			})
+			status := w.Status()
+			w.log.Emit("backup stall", slog.LevelWarn, "backup is behind: recent writes are only on this machine",
+				"lag", status.Lag, "position", status.Position)
 			select {
 			case <-time.After(stallRepeat):
 			case <-done:

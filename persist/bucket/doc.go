@@ -10,7 +10,7 @@
 // are ignored.
 //
 // The entries form a chain, whose last entry is the head. To find it, list the snapshots, and then the entries from
-// the one before the last snapshot's sequence number on. There are five kinds of entries:
+// the one before the last snapshot's sequence number on, or all if there are none. There are five kinds of entries:
 //
 //	claim     a store has been opened, and is now the only writer
 //	records   the body holds the transactions from position after+1 to position
@@ -42,7 +42,7 @@
 //	history       the history ID of the data; it may change at a claim or a reset
 //	after         the position before this entry
 //	position      the position after it
-//	clock         the time of the last record or reset
+//	clock         the latest time of any record or reset so far
 //	until         in a reset, the last time at which the previous data is known to have been current
 //	databases     the number of the writer's databases
 //	interval      the time between the writer's uploads, in milliseconds

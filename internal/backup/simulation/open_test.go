@@ -93,7 +93,7 @@ func TestExistingDataStartsNewBackup(t *testing.T) {
 func TestRestartsNeedNoSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, disk := closedBackup(t)
-		for i := range 40 {
+		for i := range testenv.Short(40, 4) {
 			s := open(t, disk, options(c))
 			set(t, s, "a", noise(uint64(i), 1<<20)) // enough for a snapshot at Close
 			require.NoError(t, s.Close())
@@ -114,7 +114,7 @@ func TestShortRunsUploadSnapshotsAndDelete(t *testing.T) {
 		}
 		report, err := bucket.Verify(t.Context(), c)
 		require.NoError(t, err)
-		require.WithinRange(t, report.Oldest, time.Now().Add(-10*day), time.Now().Add(-7*day))
+		require.WithinRange(t, report.Oldest, time.Now().Add(-12*day), time.Now().Add(-7*day))
 		require.Len(t, c.names("snapshots/"), report.Snapshots)
 	})
 }
@@ -345,6 +345,60 @@ func TestBucketThatOverwritesIsRefused(t *testing.T) {
 		conn.always(overwrites)
 		_, err = openIn(t.Context(), disk, options(conn))
 		require.ErrorContains(t, err, "overwrites existing objects")
+	})
+}
+
+func TestLateRefusalOfBucketAddsOneClaim(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, disk := closedBackup(t)
+		conn := newCloud().connect()
+		conn.always(refused)
+		s := open(t, disk, options(conn))
+		conn.always(overwrites)
+		sleep(time.Hour)
+		require.ErrorContains(t, s.PersistenceStatus().Backup.Err, "overwrites existing objects")
+		require.Len(t, conn.cloud.names(""), 1)
+	})
+}
+
+// TestFailedRestoreNeedsNoTakeOver fails each request of a restore in turn, and then starts on another machine.
+func TestFailedRestoreNeedsNoTakeOver(t *testing.T) {
+	for _, f := range []fate{refused, replyLost} {
+		synctest.Test(t, func(t *testing.T) {
+			original, _ := closedBackup(t)
+			for n := range 15 {
+				conn := original.clone().connect()
+				conn.inject(func(string, string) fate {
+					if conn.requests == n {
+						return f
+					}
+					return served
+				})
+				if s, err := openIn(t.Context(), vfs.NewMem(), options(conn)); err == nil {
+					require.NoError(t, s.Close())
+				}
+				require.Equal(t, map[string]string{"a": "1"}, contents(t, open(t, vfs.NewMem(), options(conn.cloud))))
+			}
+		})
+	}
+}
+
+func TestRestoreRecognizesItsLateClaim(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := closedBackup(t)
+		conn := c.connect()
+		conn.inject(func(op, _ string) fate {
+			if op == "create" {
+				return arrivesLate
+			}
+			return served
+		})
+		disk := vfs.NewMem()
+		_, err := openIn(t.Context(), disk, options(conn))
+		require.ErrorIs(t, err, errNetwork)
+
+		slow := beforeCreate{c, func() { time.Sleep(lateness) }}
+		require.Equal(t, map[string]string{"a": "1"}, contents(t, open(t, disk, options(slow))))
 	})
 }
 

@@ -426,6 +426,30 @@ func TestLostEndOfChainIsUploadedAgain(t *testing.T) {
 	}
 }
 
+func TestSnapshotAheadOfChainHarmsNothing(t *testing.T) {
+	for _, kept := range []int{0, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCloud()
+			s := open(t, vfs.NewMem(), options(c))
+			require.NoError(t, keepWriting(s, 5*time.Second))
+			sleep(day)
+			upload(t, s, "b", "1")
+			synctest.Wait()
+			require.Len(t, c.names("snapshots/"), 1)
+
+			c.remove(c.names("log/")[kept:]...)
+			_, err := contentsAt(t, c, store.Point{})
+			if kept == 0 {
+				require.ErrorIs(t, err, persist.ErrCorrupt)
+			} else {
+				require.NoError(t, err)
+			}
+			upload(t, s, "c", "1")
+			requireBackup(t, c, s)
+		})
+	}
+}
+
 func TestCorruptEndOfChainIsReportedUntilDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()

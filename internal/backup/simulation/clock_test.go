@@ -1,0 +1,81 @@
+package simulation
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/store"
+)
+
+// A wrongClock differs from the system clock by an offset.
+type wrongClock struct{ offset atomic.Int64 }
+
+func (c *wrongClock) setOffset(d time.Duration) { c.offset.Store(int64(d)) }
+
+func (c *wrongClock) Now() time.Time { return time.Now().Add(time.Duration(c.offset.Load())) }
+
+func (c *wrongClock) AfterFunc(d time.Duration, f func()) store.Timer { return time.AfterFunc(d, f) }
+
+func TestBrieflyWrongClockDeletesNothing(t *testing.T) {
+	for _, offset := range []time.Duration{-30 * day, 30 * day} {
+		synctest.Test(t, func(t *testing.T) {
+			conn := newCloud().connect()
+			clock := new(wrongClock)
+			o, log := withLog(options(conn))
+			o.Clock = clock
+			s := open(t, vfs.NewMem(), o)
+			write := func(n int, pause time.Duration) {
+				for range n {
+					upload(t, s, "a", fmt.Sprint(s.Position()+1))
+					sleep(pause)
+				}
+			}
+			began := time.Now()
+			write(12, day/4)
+			clock.setOffset(offset)
+			write(30, time.Second)
+			clock.setOffset(0)
+			write(3, time.Second)
+
+			got, err := contentsAt(t, conn.cloud, store.Point{Time: began.Add(time.Minute)})
+			require.NoError(t, err)
+			require.Equal(t, "1", got["a"])
+			requireBackup(t, conn.cloud, s)
+			require.Contains(t, log.String(), "writes from the future")
+
+			conn.always(refused)
+			set(t, s, "b", "1")
+			clock.setOffset(offset)
+			sleep(time.Minute)
+			require.Equal(t, time.Minute, s.PersistenceStatus().Backup.Lag)
+		})
+	}
+}
+
+func TestTimeSelectsStateBeforeFirstLaterWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCloud()
+		clock := new(wrongClock)
+		o := options(c)
+		o.Clock = clock
+		s := open(t, vfs.NewMem(), o)
+		upload(t, s, "a", "good")
+		at := time.Now().Add(time.Minute)
+		sleep(2 * time.Minute)
+
+		// Both writes are in one entry.
+		set(t, s, "a", "bad")
+		sleep(100 * time.Millisecond)
+		clock.setOffset(-5 * time.Minute)
+		upload(t, s, "b", "later")
+		got, err := contentsAt(t, c, store.Point{Time: at})
+		require.NoError(t, err)
+		require.Equal(t, map[string]string{"a": "good"}, got)
+	})
+}
