@@ -397,7 +397,7 @@ func TestRestoreRecognizesItsLateClaim(t *testing.T) {
 		_, err := openIn(t.Context(), disk, options(conn))
 		require.ErrorIs(t, err, errNetwork)
 
-		slow := beforeCreate{c, func() { time.Sleep(lateness) }}
+		slow := beforeCreate{c, func() { time.Sleep(2 * lateness) }}
 		require.Equal(t, map[string]string{"a": "1"}, contents(t, open(t, disk, options(slow))))
 	})
 }
