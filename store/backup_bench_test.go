@@ -70,7 +70,7 @@ func BenchmarkBackup(b *testing.B) {
 }
 
 // BenchmarkBackupMemory reports how much the live heap grows while a store uploads its first snapshot, and then as many
-// bytes of log. Use -benchtime 1x.
+// bytes of log. plain-log-MB is for the same writes without a backup. Use -benchtime 1x.
 func BenchmarkBackupMemory(b *testing.B) {
 	for _, size := range []int{200e6, 2000e6} {
 		b.Run(fmt.Sprintf("MB=%d", size/1e6), func(b *testing.B) {
@@ -87,6 +87,7 @@ func BenchmarkBackupMemory(b *testing.B) {
 			s, err := store.Open(dir, store.Options{})
 			require.NoError(b, err)
 			fill(s, size)
+			b.ReportMetric(heapGrowth(func() { fill(s, 100) }), "plain-log-MB")
 			require.NoError(b, s.Close())
 
 			to := bucket.Dir(b.TempDir())
