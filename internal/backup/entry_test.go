@@ -34,7 +34,7 @@ func TestRecordsRoundTrip(t *testing.T) {
 	random := rand.NewChaCha8([32]byte{})
 	var want []persist.Record
 	for i, size := range []int{0, 1, blockSize - 1, blockSize, 3*blockSize + 1, 10} {
-		r := persist.Record{Position: 8 + int64(i), Clock: int64(1e12 - i%2*5000), Effects: make([]byte, size)}
+		r := persist.Record{Position: 8 + int64(i), Clock: 1e12 - int64(i%2*5000), Effects: make([]byte, size)}
 		_, _ = random.Read(r.Effects)
 		want = append(want, r)
 	}
