@@ -134,8 +134,12 @@ func TestCoroutineStacksCountAsMemory(t *testing.T) {
 			// A new goroutine's stack has the average size that the last garbage collection found. After a test
 			// with deep recursion, that is several megabytes, which StackInuse counts although they are unused.
 			runtime.GC()
+
+			// The runtime also caches such stacks of goroutines that have exited, so only the growth counts.
+			g.Do(nil, 0)
+			before := g.stack
 			require.ErrorContains(t, in.Run(t.Context(), g, s, nil, nil, &wire.Writer{}), "not enough memory")
-			require.Less(t, g.stack, testenv.Race[uint64](4*limit, 2*limit)) // the race detector enlarges frames
+			require.Less(t, g.stack-before, testenv.Race[uint64](4*limit, 2*limit)) // the race detector enlarges frames
 		})
 	}
 }
