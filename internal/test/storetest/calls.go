@@ -23,7 +23,7 @@ import (
 // These patterns match the methods, as Type.Method, whose results cannot be compared exactly.
 var (
 	inScenarios      = regexp.MustCompile(`\.(Follow|Messages)$|^Store\.(Update|View|Watch|Move|CopyTo|SwapDB|DumpKey|RestoreKey|Flush|FlushAll)$`)
-	localOnly        = regexp.MustCompile(`^Store\.(Save|Sync|WaitDurable|Digest|Backup|Restore|Events|EventsWith|Export|Import|ImportAOF|Replicate|Promote)$`)
+	localOnly        = regexp.MustCompile(`^Store\.(Save|Sync|SyncBackup|WaitDurable|Digest|Backup|Restore|Events|EventsWith|Export|Import|ImportAOF|Replicate|Promote)$`)
 	noOrder          = regexp.MustCompile(`^(Set|Hash)\.(All|Members|Inter|Union|Diff|Entries|Fields|Values)$|\.(Scan|ScanFields|Keys)$`)
 	nondeterministic = regexp.MustCompile(`\.(Random|RandomKey|Sample|SampleRepeating|MemoryUsage|Encoding|IdleTime)$|` + diverging.String())
 	diverging        = regexp.MustCompile(`^Set\.PopN?$|^Stream\.(Add|AddCapped)$`) // the stores diverge, so the key is deleted afterwards
