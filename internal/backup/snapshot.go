@@ -25,12 +25,14 @@ func (w *Writer) uploadSnapshot(ctx context.Context, f *File, u *snapshotUpload,
 	defer func() { _ = f.Close() }() // nothing was written
 	about := f.About
 
-	// The same file gets the same name, so that a lost reply does not repeat the upload.
+	// The same file gets the same name, so that a lost reply leaves no second copy.
 	isSame := u.history == about.History && u.Position == about.Position && u.Clock == about.Clock && u.Size == f.Size
 	if !isSame {
 		u.history = about.History
 		u.Snapshot = Snapshot{Name: newSnapshotName(next), Size: f.Size, Position: about.Position, Clock: about.Clock}
 	}
+
+	// The name is random, so an existing object is that of an earlier attempt.
 	if err := w.client.create(ctx, u.Name, f, f.Size); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}

@@ -31,9 +31,10 @@ type Source interface {
 	Databases() int
 	// Sync syncs the log and returns its end. The next write after that end must call Writer.OnWrite.
 	Sync() End
-	// Read is appendlog.Log.Read.
+	// Read calls apply with batches of the records of history from after+1 to upTo, until apply returns false. It returns
+	// persist.ErrGap if the log lacks the next record.
 	Read(history string, after, upTo int64, apply func([]persist.Record) bool) error
-	// Retain is appendlog.Log.Retain. The store may delete the records anyway.
+	// Retain asks the store to keep the log after a position, in place of the last call. It may delete it anyway.
 	Retain(history string, after int64)
 	// OpenSnapshot opens the newest snapshot. If fresh is set, it first takes one. The store may close the result early.
 	OpenSnapshot(ctx context.Context, fresh bool) (*File, error)
@@ -64,8 +65,8 @@ const (
 
 	// connectTimeout is how long a store with data waits for the bucket before it opens anyway.
 	connectTimeout = 5 * time.Second
-	// CloseTimeout is how long Close waits for the bucket, of which maintenance may take maintenanceTimeout.
-	CloseTimeout       = 5 * time.Second
+	// closeTimeout is how long Close waits for the bucket, of which maintenance may take maintenanceTimeout.
+	closeTimeout       = 5 * time.Second
 	maintenanceTimeout = 2 * time.Second
 	// A round that takes stallTimeout is logged, and again after each stallRepeat.
 	stallTimeout = 30 * time.Second
@@ -167,10 +168,10 @@ func (w *Writer) Status() Status { return w.progress.status() }
 // Sync waits until the bucket has all writes so far, or ctx is done.
 func (w *Writer) Sync(ctx context.Context) error { return w.progress.await(ctx, w.wake) }
 
-// Close uploads the remaining writes and marks the backup as closed. If that fails or takes longer than CloseTimeout, it
+// Close uploads the remaining writes and marks the backup as closed. If that fails or takes longer than closeTimeout, it
 // returns ErrIncomplete. Calls of Sync that still wait return closed. The store must accept no more writes.
 func (w *Writer) Close(closed error) error {
-	timeout := time.AfterFunc(CloseTimeout, w.cancel)
+	timeout := time.AfterFunc(closeTimeout, w.cancel)
 	close(w.closing)
 	err := <-w.result
 	timeout.Stop()
@@ -189,7 +190,7 @@ func (w *Writer) Close(closed error) error {
 	return fmt.Errorf("%w: it ends at position %d, and was not closed: %w", ErrIncomplete, status.Position, err)
 }
 
-var errCloseTimeout = asynclog.Errorf("the uploads took longer than %v", CloseTimeout)
+var errCloseTimeout = asynclog.Errorf("the uploads took longer than %v", closeTimeout)
 
 // run uploads in rounds until w is closed, fenced or canceled.
 func (w *Writer) run(ctx context.Context) error {

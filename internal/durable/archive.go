@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/bridge/logaccess"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/appendlog"
 )
 
 // A MonitoredArchive forwards its calls to another archive, and reports that one's failures in the log and in Status.
@@ -51,13 +51,13 @@ const closeArchiveTimeout = 5 * time.Second
 // archiveLastSegment completes the last segment of log, and waits until the archive has all segments. A failure is only
 // logged, because the next Open retries. The journal must have stopped.
 func (m *Manager) archiveLastSegment(log persist.Log) {
-	files, ok := log.(*appendlog.Log)
-	if !ok || m.archive == nil {
+	files := logaccess.Of(log)
+	if files == nil || m.archive == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), closeArchiveTimeout)
 	defer cancel()
-	err := m.eng.Contain(logTask, func() error { return files.Begin(m.History(), m.journal.durable.Load()) })
+	err := m.eng.Contain(logTask, func() error { return log.Begin(m.History(), m.journal.durable.Load()) })
 	if err == nil {
 		err = files.WaitArchived(ctx)
 	}

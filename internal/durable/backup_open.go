@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/backup"
+	"github.com/residedb/reside/internal/bridge/logaccess"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/appendlog"
 )
 
 // This file connects a store that is being opened to its continuous backup, and loads data from one.
@@ -46,7 +46,7 @@ func (m *Manager) restoreIfEmpty(ctx context.Context, opts Options) (dir dirStat
 		return dir, nil
 	}
 
-	m.backup = &backupSource{manager: m, log: m.log.(*appendlog.Log)}
+	m.backup = &backupSource{manager: m, log: logaccess.Of(m.log)}
 	m.backup.writer, err = backup.NewWriter(opts.Dir, m.backup, m.eng.Log(), opts.Backup)
 	if err != nil || !dir.wasEmpty {
 		return dir, err

@@ -11,9 +11,9 @@ import (
 
 	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/bridge/logaccess"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
 )
 
@@ -29,7 +29,7 @@ var (
 // A backupSource gives a backup.Writer access to a Manager's files, and keeps those that wait for it within the disk.
 type backupSource struct {
 	manager *Manager
-	log     *appendlog.Log
+	log     *logaccess.Methods
 	writer  *backup.Writer
 	saving  atomic.Bool                  // OpenSnapshot holds the save lock, or waits for it
 	upload  atomic.Pointer[uploadedFile] // the last result of OpenSnapshot
@@ -127,7 +127,7 @@ func (b *backupSource) openFile(file snapshot.File, about persist.Snapshot) (*ba
 
 // onTrim is called when a snapshot has made old log segments unnecessary for a restart.
 func (b *backupSource) onTrim() {
-	retained := b.log.Retained()
+	retained := b.log.RetainedSize()
 	if retained == 0 {
 		return
 	}
@@ -144,7 +144,7 @@ func (b *backupSource) onTrim() {
 
 // releaseFiles frees the disk space that only the backup uses, and reports whether there was any.
 func (b *backupSource) releaseFiles() bool {
-	if b.log.Retained() > 0 {
+	if b.log.RetainedSize() > 0 {
 		b.releaseLog()
 		return true
 	}

@@ -188,9 +188,9 @@ func (l *Log) Archived() (waiting int, err error) {
 	return waiting, l.archive.err
 }
 
-// WaitArchived waits until all completed segments are archived. Meanwhile it retries a failed upload every second,
+// waitArchived waits until all completed segments are archived. Meanwhile it retries a failed upload every second,
 // by the system clock. If ctx is done first, it returns the error of the last attempt, or else that of ctx.
-func (l *Log) WaitArchived(ctx context.Context) error {
+func (l *Log) waitArchived(ctx context.Context) error {
 	a := &l.archive
 	l.mu.Lock()
 	running := a.running

@@ -6,13 +6,24 @@ import (
 	"io/fs"
 	"slices"
 
+	"github.com/residedb/reside/internal/bridge/logaccess"
 	"github.com/residedb/reside/persist"
 )
 
 // This file lets a continuous backup read the log while it is written, and retains the segments that it has yet to
 // read.
 
-// A cursor is the place at which Read has stopped, so that the next call need not scan the segment from its start.
+func init() {
+	logaccess.Of = func(log persist.Log) *logaccess.Methods {
+		l, ok := log.(*Log)
+		if !ok {
+			return nil
+		}
+		return &logaccess.Methods{Read: l.read, Retain: l.retain, RetainedSize: l.retainedSize, WaitArchived: l.waitArchived}
+	}
+}
+
+// A cursor is the place at which read has stopped, so that the next call need not scan the segment from its start.
 type cursor struct {
 	name   fileName
 	offset int64
@@ -20,13 +31,13 @@ type cursor struct {
 	block  block // for reuse
 }
 
-// Read calls apply with consecutive batches of the records of history after position after, until apply returns false
+// read calls apply with consecutive batches of the records of history after position after, until apply returns false
 // or has received the record at upTo. The records up to upTo must have been appended, and a batch is valid only during
-// the call. Read returns persist.ErrGap if the log does not have the next record.
+// the call. read returns persist.ErrGap if the log does not have the next record.
 //
-// Read may be called concurrently with the other methods, but not with itself. O(size of the records) if it continues
+// read may be called concurrently with the other methods, but not with itself. O(size of the records) if it continues
 // the previous call, and otherwise O(size of their segments).
-func (l *Log) Read(history string, after, upTo int64, apply func([]persist.Record) (more bool)) error {
+func (l *Log) read(history string, after, upTo int64, apply func([]persist.Record) (more bool)) error {
 	l.mu.Lock()
 	names := l.names()
 	l.mu.Unlock()
@@ -91,19 +102,19 @@ func (l *Log) readSegment(segment link, after int64, apply func([]persist.Record
 	}
 }
 
-// Retain keeps Trim from deleting the records of history after position after, and all later ones. It replaces the
-// previous call, and deletes the segments that only that call has retained. An empty history retains nothing. Retain
+// retain keeps Trim from deleting the records of history after position after, and all later ones. It replaces the
+// previous call, and deletes the segments that only that call has retained. An empty history retains nothing. retain
 // may be called concurrently with the other methods, except Close.
-func (l *Log) Retain(history string, after int64) {
+func (l *Log) retain(history string, after int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.retained = position{history, after}
 	_ = l.removeReleased() // on failure, Trim retries
 }
 
-// Retained returns the size in bytes of the segments that Trim has not deleted because of Retain. It may be called
+// retainedSize returns the size in bytes of the segments that Trim has not deleted because of retain. It may be called
 // concurrently with the other methods.
-func (l *Log) Retained() (size int64) {
+func (l *Log) retainedSize() (size int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	retained := false
@@ -120,7 +131,7 @@ func (l *Log) Retained() (size int64) {
 	return size
 }
 
-// isRetained reports whether the i'th segment may have records that Retain has asked for. The caller must hold l.mu.
+// isRetained reports whether the i'th segment may have records that retain has asked for. The caller must hold l.mu.
 func (l *Log) isRetained(i int) bool {
 	supersedes := func(s segment) bool { return s.history == l.retained.history && s.position <= l.retained.at }
 	return l.segments[i].history == l.retained.history && !slices.ContainsFunc(l.segments[i+1:], supersedes)

@@ -12,9 +12,9 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// readRange returns copies of the records that Read yields.
+// readRange returns copies of the records that l.read yields.
 func readRange(l *Log, history string, after, upTo int64) (got []persist.Record, err error) {
-	err = l.Read(history, after, upTo, func(batch []persist.Record) bool {
+	err = l.read(history, after, upTo, func(batch []persist.Record) bool {
 		for _, r := range batch {
 			r.Effects = bytes.Clone(r.Effects)
 			got = append(got, r)
@@ -89,18 +89,18 @@ func TestRetainDelaysTrim(t *testing.T) {
 		appendSynced(t, l, records(last-9, last))
 		require.NoError(t, l.Begin(history, last))
 	}
-	l.Retain(history, 10)
+	l.retain(history, 10)
 	require.NoError(t, l.Trim(30))
 	require.Len(t, logs(t, d), 3)
-	require.Equal(t, int64(len(read(t, d, logs(t, d)[0]))+len(read(t, d, logs(t, d)[1]))), l.Retained())
+	require.Equal(t, int64(len(read(t, d, logs(t, d)[0]))+len(read(t, d, logs(t, d)[1]))), l.retainedSize())
 	got, err := readRange(l, history, 10, 30)
 	require.NoError(t, err)
 	require.Equal(t, records(11, 30), got)
 
-	l.Retain(history, 29)
+	l.retain(history, 29)
 	require.Len(t, logs(t, d), 2)
-	l.Retain("", 0)
+	l.retain("", 0)
 	require.Len(t, logs(t, d), 1)
-	require.Zero(t, l.Retained())
+	require.Zero(t, l.retainedSize())
 	require.NoError(t, l.Close())
 }

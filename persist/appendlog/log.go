@@ -21,7 +21,7 @@ type Log struct {
 	mu       sync.Mutex // guards segments and retained, which the archiver and a backup also use
 	segments []segment  // all segments, by number; the last is being written if active is not nil
 	number   int64      // highest file number used so far
-	retained position   // see Retain
+	retained position   // see retain
 	listed   bool
 
 	active *writer // nil if no segment is open for writing
@@ -37,14 +37,14 @@ type Log struct {
 	tailBufFiles []string    // names of all tail buffer files
 
 	archive archiver
-	cursor  cursor // used only by Read
+	cursor  cursor // used only by read
 }
 
 // segment is a file of the log.
 type segment struct {
 	fileName
 	size     int64
-	released bool // trimmed: retained only for the archive or by Retain, and excluded from Size
+	released bool // trimmed: retained only for the archive or by retain, and excluded from Size
 }
 
 // position identifies a point in a history.
@@ -410,7 +410,7 @@ func (l *Log) isObsolete(i int, position int64) bool {
 }
 
 // removeReleased deletes the segments that Trim has marked for deletion, oldest first, and stops at the first that
-// is not yet archived or that Retain has asked for. The caller must hold l.mu.
+// is not yet archived or that retain has asked for. The caller must hold l.mu.
 func (l *Log) removeReleased() error {
 	for len(l.segments) > 0 && l.segments[0].released && l.archive.has(l.segments[0].fileName) && !l.isRetained(0) {
 		if err := l.remove(0); err != nil {
