@@ -31,9 +31,10 @@ var byEmail = table.NewIndex("email", func(c customer) string { return c.Email }
 
 var manageTables = Options{Password: manage.Password, ShowKeys: true, ShowValues: true, ManageTables: true}
 
-// addCustomers returns a table with the customers 1 to n.
+// addCustomers returns a table with the customers 1 to n, which stays open until the test ends.
 func addCustomers(t testing.TB, s *store.Store, n int) *table.Table[int, customer] {
 	customers := must(table.Open[int, customer](t.Context(), s, "customers", byEmail))
+	t.Cleanup(func() { runtime.KeepAlive(customers) }) // the store has only a weak reference
 	for id := 1; id <= n; id++ {
 		require.NoError(t, customers.Set(t.Context(), id, customer{fmt.Sprintf("c%d@x", id), 1000 + id, []string{"a"}}))
 	}
