@@ -29,7 +29,7 @@ func engineOf(s *Store) *engine.Engine { return s.eng }
 
 // fork returns an independent copy of s that uses the given clock and the backends of d.
 func fork(s *Store, clock Clock, d Durability) (*Store, error) {
-	e := s.eng.Fork(clock)
+	e := s.eng.Fork(engine.AdaptClock(clock))
 	if d.Snapshots == nil && d.Log == nil {
 		return newStore(e, nil, replicate.Backlog{}), nil
 	}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"io"
+	"time"
 
+	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine/runner"
@@ -40,7 +42,7 @@ func (s *Store) Recovered() Recovered {
 	if s.persistence == nil {
 		return Recovered{}
 	}
-	return s.persistence.manager.Found()
+	return Recovered(s.persistence.manager.Found())
 }
 
 // Save takes a snapshot and returns when it is on disk. Writes continue meanwhile. It returns ErrSaving if another
@@ -82,47 +84,44 @@ func (s *Store) RewriteLog() error {
 	return s.persistence.manager.Rewrite()
 }
 
-// PersistenceStatus describes the state of a store's snapshots and append log. Its fields are:
-//
-//	History  string // ID of the sequence of transactions that positions refer to
-//	Position int64  // position of the last transaction
-//	LastSave int64  // Unix time in ms of the last completed snapshot, or of opening the store
-//	Changes  int64  // number of transactions since LastSave
-//
-//	Saving    bool          // a snapshot is in progress
-//	Rewriting bool          // the snapshot in progress is for a log rewrite
-//	Begun     time.Duration // time since the snapshot in progress started
-//	Keys      int64         // keys written so far to the current or last snapshot
-//	Total     int64         // keys in that snapshot
-//
-//	Save    Outcome // result of ordinary snapshots
-//	Rewrite Outcome // result of log rewrites
-//
-//	LogOn   bool  // the append log is enabled
-//	LogSize int64 // size of the log in bytes
-//	LogBase int64 // size in bytes of the snapshot that the log continues; 0 if unknown
-//	LogErr  error // the error that keeps the log from accepting records, or nil
-//	Waiting int   // bytes of records not yet written to the log
-//	Written int64 // position of the last record written to the log
-//	Durable int64 // position of the last record synced to disk
-//
-//	ArchiveErr error // why the last upload to Durability.Archive failed, or nil; the store retries it
-//
-//	Backup backup.Status // state of the continuous backup
-//
-// The fields of Backup are:
-//
-//	On       bool          // Durability.Backup is set
-//	Position int64         // position of the last transaction in the bucket
-//	Lag      time.Duration // age of the oldest write that the bucket may lack; 0 if it has all
-//	Err      error         // why the last upload or deletion failed, or nil; only ErrBackupConflict is not retried
-//
-// The fields of an Outcome are:
-//
-//	Count int64         // number of successful attempts
-//	Err   error         // error of the last attempt, or nil
-//	Took  time.Duration // duration of the last attempt; -1 ms if there was none
-type PersistenceStatus = durable.Status
+// PersistenceStatus describes the state of a store's snapshots and append log.
+type PersistenceStatus struct {
+	History  string // ID of the sequence of transactions that positions refer to
+	Position int64  // position of the last transaction
+	LastSave int64  // Unix time in ms of the last completed snapshot, or of opening the store
+	Changes  int64  // number of transactions since LastSave
+
+	Saving    bool          // a snapshot is in progress
+	Rewriting bool          // the snapshot in progress is for a log rewrite
+	Begun     time.Duration // time since the snapshot in progress started
+	Keys      int64         // keys written so far to the current or last snapshot
+	Total     int64         // keys in that snapshot
+
+	// Save is the result of ordinary snapshots, and Rewrite is that of log rewrites. Their fields are:
+	//
+	//	Count int64         // number of successful attempts
+	//	Err   error         // error of the last attempt, or nil
+	//	Took  time.Duration // duration of the last attempt; -1 ms if there was none
+	Save, Rewrite durable.Outcome
+
+	LogOn   bool  // the append log is enabled
+	LogSize int64 // size of the log in bytes
+	LogBase int64 // size in bytes of the snapshot that the log continues; 0 if unknown
+	LogErr  error // the error that keeps the log from accepting records, or nil
+	Waiting int   // bytes of records not yet written to the log
+	Written int64 // position of the last record written to the log
+	Durable int64 // position of the last record synced to disk
+
+	ArchiveErr error // why the last upload to Durability.Archive failed, or nil; the store retries it
+
+	// Backup is the state of the continuous backup. Its fields are:
+	//
+	//	On       bool          // Durability.Backup is set
+	//	Position int64         // position of the last transaction in the bucket
+	//	Lag      time.Duration // age of the oldest write that the bucket may lack; 0 if it has all
+	//	Err      error         // why the last upload or deletion failed, or nil; only ErrBackupConflict is not retried
+	Backup backup.Status
+}
 
 // PersistenceStatus returns the state of the store's snapshots and append log. It returns the zero value for a
 // store without persistence.
@@ -132,7 +131,7 @@ func (s *Store) PersistenceStatus() PersistenceStatus {
 	if s.persistence == nil {
 		return PersistenceStatus{}
 	}
-	return s.persistence.manager.Status()
+	return PersistenceStatus(s.persistence.manager.Status())
 }
 
 // WithSync returns a context that makes a write wait until it is synced to disk, regardless of Durability.Sync. It

@@ -117,7 +117,7 @@ func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) 
 // filter returns the engine's form of the selection.
 func (o *EventOptions) filter(db int, pattern string) *engine.EventFilter {
 	f := &engine.EventFilter{DB: db, AllDBs: o.AllDatabases, Pattern: []byte(pattern)}
-	for n := event.None + 1; n <= event.Last; n++ {
+	for n := EventName(event.None + 1); n <= EventName(event.Last); n++ {
 		rare := n == EventNew || n == EventKeyMiss || n == EventOverwritten || n == EventTypeChanged
 		byDefault := len(o.Names) == 0 && !rare
 		f.Names[n] = byDefault || slices.Contains(o.Names, n)
@@ -146,7 +146,7 @@ func (e *Events) enqueue(list []engine.Event, f *engine.EventFilter) {
 // buffer is empty.
 func (e *Events) dequeue() (ev Event, err error, ok bool) {
 	ev, lost, ok := e.queue.Take()
-	replaced := ok && ev.Name == event.None
+	replaced := ok && ev.Name == EventName(event.None)
 	if lost > 0 || replaced {
 		err = &GapError{lost}
 	}

@@ -195,7 +195,7 @@ func (i *aofImport) loadPreamble(e *engine.Engine) (err error) {
 		}
 		return s.Key == "" && i.wanted != nil // data without a key is not part of any selection
 	})
-	i.temp, err = durable.LoadTemp(i.ctx, e, p, i.opts.Progress)
+	i.temp, err = durable.LoadTemp(i.ctx, e, p, managerProgress(i.opts.Progress))
 	report := p.Report()
 	i.report.Snapshot = &report
 	return err

@@ -78,48 +78,71 @@ type Durability struct {
 	GoOn bool
 }
 
-// Sync is a policy for syncing the append log to disk. It is a uint8 with these methods:
-//
-//	String() string                  // Redis's name, such as "everysec"
-//	MarshalText() ([]byte, error)    // the same name
-//	UnmarshalText(name []byte) error // for flag.TextVar and configuration files
-type Sync = durable.Policy
+// Sync is a policy for syncing the append log to disk.
+type Sync uint8
+
+// String returns Redis's name of the policy, such as "everysec".
+func (s Sync) String() string { return durable.Policy(s).String() }
+
+// MarshalText implements [encoding.TextMarshaler]. It returns the same name as String.
+func (s Sync) MarshalText() ([]byte, error) { return durable.Policy(s).MarshalText() }
+
+// UnmarshalText implements [encoding.TextUnmarshaler], for flag.TextVar and configuration files. It accepts the names
+// that String returns.
+func (s *Sync) UnmarshalText(name []byte) error { return (*durable.Policy)(s).UnmarshalText(name) }
 
 // The sync policies.
 const (
 	// SyncEverySecond loses no acknowledged write when the process is killed. When the machine fails, it loses at
 	// most the last second of transactions, and never part of a transaction.
-	SyncEverySecond Sync = durable.EverySecond
+	SyncEverySecond Sync = Sync(durable.EverySecond)
 	// SyncAlways loses no acknowledged write. No result that reveals a write, not even that of a read, is returned
 	// before the write is on disk.
-	SyncAlways Sync = durable.Always
+	SyncAlways Sync = Sync(durable.Always)
 	// SyncNever leaves syncing to the operating system, which receives each write within milliseconds.
-	SyncNever Sync = durable.Never
+	SyncNever Sync = Sync(durable.Never)
 )
 
-// A SaveRule triggers a snapshot when both of its conditions hold:
-//
-//	After   time.Duration // at least this much time has passed since the last snapshot
-//	Changes int64         // at least this many transactions have changed the store since then
-type SaveRule = durable.Rule
+// A SaveRule triggers a snapshot when both of its conditions hold.
+type SaveRule struct {
+	After   time.Duration // at least this much time has passed since the last snapshot
+	Changes int64         // at least this many transactions have changed the store since then
+}
+
+// managerRules converts save rules for the persistence manager.
+func managerRules(rules []SaveRule) []durable.Rule {
+	var converted []durable.Rule
+	for _, r := range rules {
+		converted = append(converted, durable.Rule(r))
+	}
+	return converted
+}
 
 // DefaultSave returns Redis's default save rules, "3600 1 300 100 60 10000".
 func DefaultSave() []SaveRule {
 	return []SaveRule{{After: time.Hour, Changes: 1}, {After: 5 * time.Minute, Changes: 100}, {After: time.Minute, Changes: 10000}}
 }
 
-// Progress describes the progress of opening a store or of Store.ImportAOF. Its fields are:
-//
-//	Phase string // "snapshot" or "log"; for ImportAOF, "snapshot" or "commands"
-//	Done  int64  // snapshot keys, log records or bytes of commands read so far
-//	Total int64  // number of keys in the snapshot; 0 if unknown
-type Progress = durable.Progress
+// Progress describes the progress of opening a store or of [Store.ImportAOF].
+type Progress struct {
+	Phase string // "snapshot" or "log"; for ImportAOF, "snapshot" or "commands"
+	Done  int64  // snapshot keys, log records or bytes of commands read so far
+	Total int64  // number of keys in the snapshot; 0 if unknown
+}
 
-// Recovered describes the data that was loaded when a store was opened. Its fields are:
-//
-//	Snapshot *persist.Snapshot // metadata of the newest snapshot; nil if there was none
-//	Log      persist.Recovery  // the log records replayed after it, and any truncation or repair
-type Recovered = durable.Found
+// managerProgress converts a progress callback, which may be nil, for the persistence manager.
+func managerProgress(report func(Progress)) func(durable.Progress) {
+	if report == nil {
+		return nil
+	}
+	return func(p durable.Progress) { report(Progress(p)) }
+}
+
+// Recovered describes the data that was loaded when a store was opened.
+type Recovered struct {
+	Snapshot *persist.Snapshot // metadata of the newest snapshot; nil if there was none
+	Log      persist.Recovery  // the log records replayed after it, and any truncation or repair
+}
 
 // Open opens the persistent store in dir, creating the directory if necessary. It loads the newest snapshot and
 // replays the append log after it. O(size of the files).
@@ -279,11 +302,11 @@ func (d *Durability) managerOptions() durable.Options {
 		Snapshots: d.Snapshots,
 		Log:       d.Log,
 		LogOff:    d.NoLog || d.Log == nil,
-		Policy:    d.Sync,
-		Progress:  d.Progress,
+		Policy:    durable.Policy(d.Sync),
+		Progress:  managerProgress(d.Progress),
 		Opened:    repl.Resume,
 		Config: durable.Config{
-			Rules:            d.Save,
+			Rules:            managerRules(d.Save),
 			GrowthPercent:    d.GrowthPercent,
 			GrowthMinSize:    d.GrowthBytes,
 			IgnoreSaveErrors: d.IgnoreSaveErrors || d.GoOn,
@@ -291,7 +314,7 @@ func (d *Durability) managerOptions() durable.Options {
 		},
 	}
 	if d.Save == nil && o.LogOff {
-		o.Config.Rules = DefaultSave()
+		o.Config.Rules = managerRules(DefaultSave())
 	}
 	if o.Config.GrowthPercent == 0 {
 		o.Config.GrowthPercent = 100
@@ -332,7 +355,7 @@ func newEngine(o Options) *engine.Engine {
 	e := engine.New(engine.Options{
 		Stripes:     o.stripes,
 		Databases:   o.Databases,
-		Clock:       o.Clock,
+		Clock:       engine.AdaptClock(o.Clock),
 		Seed:        o.Seed,
 		Repeatable:  o.Seed != 0,
 		Replica:     o.Follower,
@@ -341,7 +364,7 @@ func newEngine(o Options) *engine.Engine {
 	})
 	e.Configure(func(c *engine.Config) {
 		c.MaxMemory = o.MaxMemory
-		c.Policy = o.Eviction
+		c.Policy = engine.Policy(o.Eviction)
 		c.ScriptMemory = o.MaxScriptMemory
 		if o.MaxTableHistory > 0 {
 			c.MaxHistory = o.MaxTableHistory

@@ -77,7 +77,7 @@ func loadCopy(ctx context.Context, dir string, o Options) (s *Store, retry bool,
 	origin, recovered, err := durable.Load(ctx, e, durable.Options{
 		Snapshots: snapshot.Dir(files.Dir(), snapshot.Options{}),
 		Log:       log,
-		Progress:  o.Durability.Progress,
+		Progress:  managerProgress(o.Durability.Progress),
 	})
 	if err = errors.Join(err, log.Close()); err != nil {
 		e.Close()
@@ -88,6 +88,6 @@ func loadCopy(ctx context.Context, dir string, o Options) (s *Store, retry bool,
 	e.Freeze()
 	s = newStore(e, nil, o.Backlog)
 	s.origin = &origin
-	s.recovered = &recovered
+	s.recovered = (*Recovered)(&recovered)
 	return s, false, nil
 }

@@ -158,12 +158,11 @@ func TestPanicInWriteKeepsFiles(t *testing.T) {
 }
 
 // trappedClock panics in Now.
-type trappedClock struct {
-	engine.SystemClock
-	*trap
-}
+type trappedClock struct{ *trap }
 
 func (c trappedClock) Now() time.Time { c.spring(); return time.Now() }
+
+func (trappedClock) AfterFunc(d time.Duration, f func()) store.Timer { return time.AfterFunc(d, f) }
 
 func TestSaveAfterPanicInBackground(t *testing.T) {
 	t.Setenv(asynclog.ContainEnv, "1")

@@ -71,6 +71,6 @@ func (s *Store) Stats() Stats {
 func (s *Store) SetMaxMemory(bytes int64, eviction Policy) {
 	s.eng.Configure(func(c *engine.Config) {
 		c.MaxMemory = bytes
-		c.Policy = eviction
+		c.Policy = engine.Policy(eviction)
 	})
 }

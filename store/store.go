@@ -89,45 +89,58 @@ type Options struct {
 	stripes int // see bridge.FakeOptions
 }
 
-// A Policy selects the keys to evict when MaxMemory is reached. It is a uint8 with these methods:
-//
-//	String() string                  // Redis's name, such as "allkeys-lru"
-//	MarshalText() ([]byte, error)    // the same name
-//	UnmarshalText(name []byte) error // for flag.TextVar and configuration files
-//	TracksUse() bool                 // whether the policy depends on access times or frequencies
-//	LFU() bool                       // whether accesses are counted, as Store.Frequency requires
-type Policy = engine.Policy
+// A Policy selects the keys to evict when MaxMemory is reached.
+type Policy uint8
+
+// String returns Redis's name of the policy, such as "allkeys-lru".
+func (p Policy) String() string { return engine.Policy(p).String() }
+
+// MarshalText implements [encoding.TextMarshaler]. It returns the same name as String.
+func (p Policy) MarshalText() ([]byte, error) { return engine.Policy(p).MarshalText() }
+
+// UnmarshalText implements [encoding.TextUnmarshaler], for flag.TextVar and configuration files. It accepts the names
+// that String returns.
+func (p *Policy) UnmarshalText(name []byte) error { return (*engine.Policy)(p).UnmarshalText(name) }
+
+// TracksUse reports whether the policy depends on access times or frequencies.
+func (p Policy) TracksUse() bool { return engine.Policy(p).TracksUse() }
+
+// LFU reports whether the policy counts accesses, as [Store.Frequency] requires.
+func (p Policy) LFU() bool { return engine.Policy(p).LFU() }
 
 // The eviction policies (Redis: maxmemory-policy). Redis does not have the TinyLFU policies. They remember evicted
 // keys for a while, so that a key that returns regains its access frequency. When some keys are more popular than
 // others, they have a higher hit ratio than the other policies, even if scans intervene. They use up to 8 bytes per
 // key in addition to MaxMemory.
 const (
-	NoEviction      Policy = engine.NoEviction      // evicts nothing; a write that needs memory fails with ErrNoMemory
-	AllKeysLRU      Policy = engine.AllKeysLRU      // evicts the least recently used key
-	AllKeysLFU      Policy = engine.AllKeysLFU      // evicts the least frequently used key
-	AllKeysRandom   Policy = engine.AllKeysRandom   // evicts a random key
-	AllKeysTinyLFU  Policy = engine.AllKeysTinyLFU  // like AllKeysLFU, but remembers the frequencies of evicted keys
-	VolatileLRU     Policy = engine.VolatileLRU     // like AllKeysLRU, among the keys with a TTL
-	VolatileLFU     Policy = engine.VolatileLFU     // like AllKeysLFU, among the keys with a TTL
-	VolatileRandom  Policy = engine.VolatileRandom  // like AllKeysRandom, among the keys with a TTL
-	VolatileTTL     Policy = engine.VolatileTTL     // evicts the key that expires next
-	VolatileTinyLFU Policy = engine.VolatileTinyLFU // like AllKeysTinyLFU, among the keys with a TTL
-	AllKeysLRM      Policy = engine.AllKeysLRM      // evicts the least recently modified key; reads do not count as accesses
-	VolatileLRM     Policy = engine.VolatileLRM     // like AllKeysLRM, among the keys with a TTL
+	NoEviction      Policy = Policy(engine.NoEviction)      // a write that needs memory fails with ErrNoMemory
+	AllKeysLRU      Policy = Policy(engine.AllKeysLRU)      // evicts the least recently used key
+	AllKeysLFU      Policy = Policy(engine.AllKeysLFU)      // evicts the least frequently used key
+	AllKeysRandom   Policy = Policy(engine.AllKeysRandom)   // evicts a random key
+	AllKeysTinyLFU  Policy = Policy(engine.AllKeysTinyLFU)  // like AllKeysLFU, but remembers evicted keys' frequencies
+	VolatileLRU     Policy = Policy(engine.VolatileLRU)     // like AllKeysLRU, among the keys with a TTL
+	VolatileLFU     Policy = Policy(engine.VolatileLFU)     // like AllKeysLFU, among the keys with a TTL
+	VolatileRandom  Policy = Policy(engine.VolatileRandom)  // like AllKeysRandom, among the keys with a TTL
+	VolatileTTL     Policy = Policy(engine.VolatileTTL)     // evicts the key that expires next
+	VolatileTinyLFU Policy = Policy(engine.VolatileTinyLFU) // like AllKeysTinyLFU, among the keys with a TTL
+	AllKeysLRM      Policy = Policy(engine.AllKeysLRM)      // evicts the least recently modified key, ignoring reads
+	VolatileLRM     Policy = Policy(engine.VolatileLRM)     // like AllKeysLRM, among the keys with a TTL
 )
 
-// A Clock provides the current time and timers. Tests can use redistest.Clock, which they advance manually. Clock
-// is an interface with these methods:
-//
-//	Now() time.Time
-//	AfterFunc(d time.Duration, f func()) Timer // calls f in its own goroutine after d
-type Clock = engine.Clock
+// A Clock provides the current time and timers. Tests can use redistest.Clock, which they advance manually. Its
+// methods are called concurrently.
+type Clock interface {
+	// Now returns the current time.
+	Now() time.Time
+	// AfterFunc calls f in its own goroutine after d has elapsed.
+	AfterFunc(d time.Duration, f func()) Timer
+}
 
-// A Timer is a pending call scheduled by a Clock. It is an interface with one method:
-//
-//	Stop() bool // cancels the call; returns false if the call has already been made
-type Timer = engine.Timer
+// A Timer is a pending call scheduled by a [Clock].
+type Timer interface {
+	// Stop cancels the call. It returns false if the call has already been made.
+	Stop() bool
+}
 
 // A Store is a set of numbered databases, of which one is selected. Create one with [New] or [Open]. It is safe for
 // concurrent use.

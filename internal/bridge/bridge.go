@@ -37,10 +37,10 @@ func NewRemote(remote command.Remote, nearCache *engine.Engine, db int) *store.S
 // clock. Network timeouts and retries still use the system clock.
 func WithClock(s *store.Store, clock store.Clock) *store.Store {
 	type client interface {
-		WithClock(store.Clock) *store.Store
+		WithClock(engine.Clock) *store.Store
 	}
 	_ = s.Close()
-	return Target(s).Remote.(client).WithClock(clock)
+	return Target(s).Remote.(client).WithClock(engine.AdaptClock(clock))
 }
 
 // Fork returns an independent copy of s that uses the given clock. The two share values until one changes them.

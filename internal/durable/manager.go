@@ -62,11 +62,11 @@ type Rule struct {
 	Changes int64
 }
 
-// Progress reports how much data has been loaded while a store is being opened.
+// Progress reports how much data has been loaded. The fields are documented at store.Progress.
 type Progress struct {
-	Phase string // "snapshot" or "log"
-	Done  int64  // snapshot keys or log records loaded so far
-	Total int64  // total keys or records, or 0 if unknown
+	Phase string
+	Done  int64
+	Total int64
 }
 
 // Persistence errors.
@@ -124,9 +124,10 @@ type Manager struct {
 	repairScheduled bool // a repair of the failed log is scheduled
 }
 
-// Found describes the snapshot and the log that were loaded when the store was opened.
+// Found describes the snapshot and the log that were loaded when the store was opened. The fields are documented at
+// store.Recovered.
 type Found struct {
-	Snapshot *persist.Snapshot // nil if there was no snapshot
+	Snapshot *persist.Snapshot
 	Log      persist.Recovery
 }
 

@@ -8,32 +8,32 @@ import (
 	"github.com/residedb/reside/internal/backup"
 )
 
-// Status describes the state of a store's persistence.
+// Status describes the state of a store's persistence. The fields are documented at store.PersistenceStatus.
 type Status struct {
-	History  string // ID of the sequence that the positions belong to
-	Position int64  // position of the last transaction
-	LastSave int64  // time of the last successful snapshot, or of opening the store, in Unix milliseconds
-	Changes  int64  // number of transactions since the last snapshot
+	History  string
+	Position int64
+	LastSave int64
+	Changes  int64
 
-	Saving    bool          // a snapshot is in progress
-	Rewriting bool          // the snapshot in progress is a log rewrite
-	Begun     time.Duration // time since the snapshot in progress began
-	Keys      int64         // keys written by the current or last snapshot
-	Total     int64         // total keys in that snapshot
+	Saving    bool
+	Rewriting bool
+	Begun     time.Duration
+	Keys      int64
+	Total     int64
 
-	Save, Rewrite Outcome // results of snapshots and of log rewrites
+	Save, Rewrite Outcome
 
 	LogOn   bool
-	LogSize int64 // size of the log in bytes
-	LogBase int64 // size in bytes of the snapshot that the log continues from, or 0 if unknown
-	LogErr  error // why the log rejects records, or nil
-	Waiting int   // bytes of records buffered for the log
-	Written int64 // last position written to the log
-	Durable int64 // last position synced to disk
+	LogSize int64
+	LogBase int64
+	LogErr  error
+	Waiting int
+	Written int64
+	Durable int64
 
-	ArchiveErr error // why the last upload of a segment failed, or nil
+	ArchiveErr error
 
-	Backup backup.Status // the zero value if there is no continuous backup
+	Backup backup.Status
 }
 
 // Outcome summarizes the results of snapshots or of log rewrites.

@@ -11,30 +11,23 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// Cluster describes a static cluster topology and identifies this server in it.
+// Cluster describes a static cluster topology and identifies this server in it. The exported fields are documented at
+// the Cluster type of package store/resp.
 type Cluster struct {
-	// Nodes lists all nodes. It must be the same on every server of the cluster.
-	Nodes []ClusterNode
-	// Self is the ID of this server.
-	Self string
-	// PartialCoverage allows keys to be served even if other slots have no owner (cluster-require-full-coverage
-	// no).
+	Nodes           []ClusterNode
+	Self            string
 	PartialCoverage bool
 
 	group      *Group // replaces Nodes in a simulated cluster
 	isSentinel bool   // the server is not a node of group, but its Sentinel
 }
 
-// A ClusterNode is a server in a cluster.
+// A ClusterNode is a server in a cluster. The fields are documented at the ClusterNode type of package store/resp.
 type ClusterNode struct {
-	// ID names the node. It consists of letters, digits, - and _. Redis uses 40 hexadecimal digits.
-	ID string
-	// Addr is the "host:port" at which clients and replicas reach the node.
-	Addr string
-	// ReplicaOf is the ID of the node's primary, or "" if the node is a primary.
+	ID        string
+	Addr      string
 	ReplicaOf string
-	// Slots lists the hash slots that the node owns. Only a primary may own slots.
-	Slots []SlotRange
+	Slots     []SlotRange
 }
 
 // A SlotRange is an inclusive range of hash slots.

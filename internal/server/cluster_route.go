@@ -126,7 +126,7 @@ func (sr *slotRouter) appendKeys(keys [][]byte, cmd *command.Named, argv [][]byt
 }
 
 func (sr *slotRouter) queuedKeys(exec *command.Named, argv [][]byte) (keys [][]byte) {
-	for cmd, words := range (Call{Args: argv, conn: sr.conn, cmd: exec}).each() {
+	for cmd, words := range (Call{Args: argv, Origin: CallOrigin{conn: sr.conn, cmd: exec}}).each() {
 		keys = sr.appendKeys(keys, cmd, words)
 	}
 	return keys

@@ -11,43 +11,37 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// A Hook observes clients and their commands before the server handles them, and may inject faults. Its methods are
-// called concurrently from the connections' goroutines, with no locks held. A client's next command waits until
-// they return.
+// A Hook observes clients and their commands before the server handles them, and may inject faults. It is documented
+// in package store/resp. The server calls its methods from the connections' goroutines, with no locks held.
 type Hook interface {
-	// Connect reports whether to accept a new connection. A rejected connection is closed immediately, with a reset
-	// on TCP.
 	Connect(remote net.Addr) bool
-	// Command decides what to do with a command. In MULTI it is called when each command is queued, and once more
-	// for EXEC.
 	Command(c Call) Verdict
 }
 
-// A Call is a command that a client has sent and that has not run yet.
+// A Call is a command that a client has sent and that has not run yet. It is documented in package store/resp.
 type Call struct {
-	ClientID   int64    // CLIENT ID
-	Remote     net.Addr // the client's address
-	ClientName string   // set by CLIENT SETNAME or HELLO SETNAME; "" if none
+	ClientID   int64
+	Remote     net.Addr
+	ClientName string
 	DB         int
-	Name       string   // lower case; a subcommand has the form "config|get"
-	Args       [][]byte // the command name and all arguments; valid until Command returns
-	Refused    string   // the error that the client gets regardless of the verdict; "" if none
+	Name       string
+	Args       [][]byte
+	Refused    string
 
+	Origin CallOrigin
+}
+
+// A CallOrigin holds the server's state that the methods of a Call need.
+type CallOrigin struct {
 	conn *conn
 	cmd  *command.Named // nil for an unknown command
 }
 
-// A Verdict tells the server what to do with a command. The zero value runs it normally. The fields combine: for
-// example, an error reply can be both delayed and cut off.
+// A Verdict tells the server what to do with a command. It is documented in package store/resp.
 type Verdict struct {
-	// Delay postpones the command, as measured by the store's clock. As on a slow server, the command runs even if
-	// the client has disconnected in the meantime.
 	Delay time.Duration
-	// Error, if set, is sent instead of running the command. It has the form "CODE text", without line breaks.
-	// Inside MULTI it aborts the transaction, as a queueing error does in Redis.
 	Error string
-	// Cut closes the connection at the given point.
-	Cut Cut
+	Cut   Cut
 }
 
 // A Cut is the point in a command at which the connection is closed.
@@ -65,7 +59,7 @@ const (
 // valid as long as Args is.
 func (c Call) Keys() (keys [][]byte) {
 	for cmd, argv := range c.each() {
-		for _, k := range c.conn.keysIn(cmd, argv) {
+		for _, k := range c.Origin.conn.keysIn(cmd, argv) {
 			keys = append(keys, argv[k.at])
 		}
 	}
@@ -75,10 +69,10 @@ func (c Call) Keys() (keys [][]byte) {
 // each yields the command with its arguments. For EXEC it then yields each queued command.
 func (c Call) each() func(yield func(*command.Named, [][]byte) bool) {
 	return func(yield func(*command.Named, [][]byte) bool) {
-		if c.cmd == nil || !c.cmd.Spec.CheckArity(len(c.Args)) || !yield(c.cmd, c.Args) {
+		if c.Origin.cmd == nil || !c.Origin.cmd.Spec.CheckArity(len(c.Args)) || !yield(c.Origin.cmd, c.Args) {
 			return
 		}
-		if m := c.conn.multi; m != nil && c.cmd.Meta().Flags.Has(command.RunsQueue) {
+		if m := c.Origin.conn.multi; m != nil && c.Origin.cmd.Meta().Flags.Has(command.RunsQueue) {
 			for _, q := range m.queue {
 				if !yield(q.cmd, q.argv) {
 					return
@@ -94,7 +88,7 @@ func (c Call) each() func(yield func(*command.Named, [][]byte) bool) {
 func (c Call) Refusable(err string) bool {
 	code, _, _ := strings.Cut(err, " ")
 	if code == "OOM" {
-		return c.cmd != nil && c.conn.needs(c.cmd).Has(runner.Grows)
+		return c.Origin.cmd != nil && c.Origin.conn.needs(c.Origin.cmd).Has(runner.Grows)
 	}
 	for cmd := range c.each() {
 		if refuses(code, cmd) {
@@ -161,7 +155,8 @@ func (c *conn) callHook(cmd *command.Named, argv [][]byte, refused error) (Cut, 
 
 // toHook returns the Call that describes a command to Options.Hook.
 func (c *conn) toHook(cmd *command.Named, argv [][]byte) Call {
-	call := Call{ClientID: c.id, Remote: c.net.RemoteAddr(), ClientName: c.name, DB: c.db, Args: argv, conn: c, cmd: cmd}
+	call := Call{ClientID: c.id, Remote: c.net.RemoteAddr(), ClientName: c.name, DB: c.db, Args: argv}
+	call.Origin = CallOrigin{conn: c, cmd: cmd}
 	if cmd != nil {
 		call.Name = cmd.Meta().Name
 	} else {
@@ -209,30 +204,28 @@ func refuse(nc net.Conn) {
 	_ = nc.Close()
 }
 
-// A ScriptHook is a Hook that also observes the commands that scripts call.
+// A ScriptHook is a Hook that also observes the commands that scripts call. It is documented in package store/resp.
 type ScriptHook interface {
 	Hook
-	// Called is called before a script runs a command. keys are the script's KEYS, and line is the line in the
-	// script, or 0 if unknown. A script that needs to lock another key restarts, and Called then sees its commands
-	// again. The script's keys are locked during the call, so using the store from Called deadlocks.
 	Called(c Call, keys [][]byte, line int)
 }
 
 // Elements returns the number of elements in the collection at key, which must be one of the command's keys. It
 // returns 0 for a string or a missing key. It may be called only until the hook's method returns.
 func (c Call) Elements(key []byte) (n int) {
+	conn := c.Origin.conn
 	look := func(tx *engine.Tx) error {
-		e, err := tx.LookupNoEffects(c.conn.key(key))
+		e, err := tx.LookupNoEffects(conn.key(key))
 		if e != nil {
 			n = elements(e)
 		}
 		return err
 	}
-	if tx := c.conn.tx; tx != nil {
+	if tx := conn.tx; tx != nil {
 		_ = look(tx) // if the key is not locked, the command itself restarts the script
 		return n
 	}
-	if _, err := runner.RunKey(c.conn.srv.ctx, c.conn.eng, runner.SharedRead, c.conn.key(key), look); err != nil {
+	if _, err := runner.RunKey(conn.srv.ctx, conn.eng, runner.SharedRead, conn.key(key), look); err != nil {
 		return 0
 	}
 	return n

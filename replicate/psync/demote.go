@@ -59,7 +59,7 @@ func Demote(ctx context.Context, s *store.Store, o Options) error {
 		up.Changed = func() { o.Changed(StatusOf(s)) }
 	}
 	err = replica.Run(link, up)
-	return cmp.Or(ctx.Err(), err)
+	return cmp.Or(ctx.Err(), publicError(err))
 }
 
 // checkDemotion rejects options with which a demoted primary could never connect, or could never be promoted again.

@@ -3,6 +3,7 @@ package psync
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -27,15 +28,41 @@ var (
 )
 
 // A CommandError describes a command from the server that the store cannot apply. The data stays as it was before
-// that command until a full sync replaces it. Status.Err holds the error meanwhile. Its fields are:
-//
-//	Name   string   // the command, such as "CF.ADD"
-//	Key    string   // in a partial copy, the key that depends on keys outside it; "*" for a whole database
-//	Offset int64    // offset in the server's stream
-//	Err    error    // the cause; store.ErrKeyNotReplicated if Key is set
-//
-// Its method Error() never includes values in the message, and Unwrap() returns Err.
-type CommandError = replica.CommandError
+// that command until a full sync replaces it. Status.Err holds the error meanwhile.
+type CommandError struct {
+	Name   string // the command, such as "CF.ADD"
+	Key    string // in a partial copy, the key that depends on keys outside it; "*" for a whole database
+	Offset int64  // offset in the server's stream
+	Err    error  // the cause; store.ErrKeyNotReplicated if Key is set
+}
+
+// Error returns the command's name, its offset and the cause. It never includes values.
+func (e *CommandError) Error() string { return (*replica.CommandError)(e).Error() }
+
+// Unwrap returns e.Err.
+func (e *CommandError) Unwrap() error { return e.Err }
+
+// publicError returns err, an error of a link, in a form that matches *CommandError if a command caused it.
+func publicError(err error) error {
+	var command *replica.CommandError
+	if !errors.As(err, &command) {
+		return err
+	}
+	if err == error(command) {
+		return (*CommandError)(command)
+	}
+	return linkError{err, (*CommandError)(command)}
+}
+
+// A linkError is an error of a link that has a CommandError among its causes. It is used as a value, so that two
+// conversions of one error are equal.
+type linkError struct {
+	err     error
+	command *CommandError
+}
+
+func (e linkError) Error() string   { return e.err.Error() }
+func (e linkError) Unwrap() []error { return []error{e.command, e.err} }
 
 // Follow makes s a replica of a server, and keeps it up to date until ctx is done. It reconnects automatically. The
 // store must have been created with store.Options.Follower; to make a primary follow a server, use [Demote].
@@ -80,7 +107,7 @@ func Follow(ctx context.Context, s *store.Store, o Options) error {
 		up.Changed = func() { o.Changed(StatusOf(s)) }
 	}
 	err = replica.Run(link, up)
-	return cmp.Or(ctx.Err(), err)
+	return cmp.Or(ctx.Err(), publicError(err))
 }
 
 // Start runs [Follow] in the background, and waits until s has completed its first sync. Before that, a new copy reports

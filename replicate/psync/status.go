@@ -67,7 +67,7 @@ func StatusOf(s *store.Store) Status {
 	if l := of.Link; l != nil {
 		st.Phase = Phase(l.Phase)
 		st.Address = l.Address
-		st.Err = l.Err
+		st.Err = publicError(l.Err)
 		st.Loaded = l.Loaded
 		st.Total = l.Total
 		st.Skipped = l.Skipped

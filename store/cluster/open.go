@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/bridge/respaccess"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/persist"
@@ -130,7 +131,7 @@ func (n *Node) load(ctx context.Context) (err error) {
 // connect starts accepting peers and clients.
 func (n *Node) connect(ctx context.Context) error {
 	opts := &n.opts
-	n.server = server.NewSharded(n.front, n.core, server.Options(opts.Server))
+	n.server = server.NewSharded(n.front, n.core, respaccess.Options(&opts.Server))
 	n.onClose(func() { _ = n.server.Close() })
 	if err := n.server.Start(n.network.dialCommands); err != nil {
 		return err

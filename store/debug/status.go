@@ -33,7 +33,8 @@ type status struct {
 func (h *Handler) readStatus() *status {
 	config := h.eng.Config()
 	s := &status{
-		stats: h.store.Stats(), limit: config.MaxMemory, policy: config.Policy, noVictim: h.eng.NothingToEvict(),
+		stats: h.store.Stats(), limit: config.MaxMemory, policy: store.Policy(config.Policy),
+		noVictim:   h.eng.NothingToEvict(),
 		persistent: bridge.Persistence(h.store) != nil, persistence: h.store.PersistenceStatus(),
 		diskErr: h.eng.DiskError(), feed: h.store.ReplicationStatus(), link: psync.StatusOf(h.store),
 		caches: *h.caches(),

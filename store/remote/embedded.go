@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 )
@@ -52,7 +53,7 @@ func (s *servers) Embed(n sharding.Node, electionTimeout time.Duration) {
 }
 
 // WithClock implements [bridge.WithClock].
-func (s *servers) WithClock(clock store.Clock) *store.Store { return newStore(s.opts, clock) }
+func (s *servers) WithClock(clock engine.Clock) *store.Store { return newStore(s.opts, clock) }
 
 // Node implements [sharding.Client].
 func (s *servers) Node() sharding.Node {

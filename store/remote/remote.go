@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -116,7 +117,7 @@ type Near struct {
 // sent.
 func New(o Options) *store.Store { return newStore(o, nil) }
 
-func newStore(o Options, clock store.Clock) *store.Store {
+func newStore(o Options, clock engine.Clock) *store.Store {
 	s := newServers(o, clock)
 	return bridge.NewRemote(s, s.local, max(s.opts.Database, 0))
 }

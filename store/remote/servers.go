@@ -74,7 +74,7 @@ type servers struct {
 }
 
 // newServers returns a client whose handles use clock, or the system clock if it is nil.
-func newServers(o Options, clock store.Clock) *servers {
+func newServers(o Options, clock engine.Clock) *servers {
 	o, bad := o.withURLs()
 	s := &servers{
 		opts: o.withDefaults(), confirming: make(chan struct{}, maxConfirming),

@@ -1,14 +1,14 @@
 package resp
 
-import "github.com/residedb/reside/internal/server"
+import (
+	"fmt"
+	"log/slog"
+
+	"github.com/residedb/reside/internal/server"
+)
 
 // ACL defines the users of a server and the names of its commands. It is read once, by NewServer; clients change
-// users with the ACL command. Its fields are:
-//
-//	Users           map[string]string // the rules of each user, by name (user)
-//	File            string            // an ACL file, for ACL LOAD and ACL SAVE; Users must then be empty (aclfile)
-//	AllChannels     bool              // new users may use all pub/sub channels (acl-pubsub-default allchannels)
-//	RenamedCommands map[string]string // new names of commands; an empty name disables a command (rename-command)
+// users with the ACL command.
 //
 // Rules have the syntax of ACL SETUSER, and may be quoted as in redis.conf:
 //
@@ -20,9 +20,21 @@ import "github.com/residedb/reside/internal/server"
 //
 // Unless Users or File defines the user named default, that user may do anything, and its password is
 // Options.Password. Permissions apply only to the server's clients, not to handles in the same program.
-//
-// Its methods show the names of users and commands, but no rules or new names:
-//
-//	Format(f fmt.State, verb rune) // implements fmt.Formatter
-//	LogValue() slog.Value          // implements slog.LogValuer
-type ACL = server.ACL
+type ACL struct {
+	// Users holds the rules of each user, by name (user). The default is no users other than default.
+	Users map[string]string
+	// File is the path of an ACL file, for ACL LOAD and ACL SAVE (aclfile). If it is set, Users must be empty. The
+	// default is no file.
+	File string
+	// AllChannels lets new users use all pub/sub channels (acl-pubsub-default allchannels). The default is false.
+	AllChannels bool
+	// RenamedCommands maps the names of commands to new names (rename-command). An empty name disables a command. The
+	// default is no renaming.
+	RenamedCommands map[string]string
+}
+
+// Format implements fmt.Formatter. It shows the names of users and commands, but no rules or new names.
+func (a ACL) Format(f fmt.State, verb rune) { server.ACL(a).Format(f, verb) }
+
+// LogValue implements slog.LogValuer. It omits secrets as Format does.
+func (a ACL) LogValue() slog.Value { return server.ACL(a).LogValue() }

@@ -99,11 +99,47 @@ type Options struct {
 	Cluster *Cluster
 }
 
+// internal converts o for package server.
+func (o *Options) internal() server.Options {
+	return server.Options{
+		Password:        o.Password,
+		MaxClients:      o.MaxClients,
+		Timeout:         o.Timeout,
+		MaxQuery:        o.MaxQuery,
+		MaxBulk:         o.MaxBulk,
+		MaxReply:        o.MaxReply,
+		MaxClientState:  o.MaxClientState,
+		OutputHard:      o.OutputHard,
+		OutputSoft:      o.OutputSoft,
+		OutputTime:      o.OutputTime,
+		TLS:             o.TLS,
+		Debug:           o.Debug,
+		Hook:            adaptHook(o.Hook),
+		ACL:             (*server.ACL)(o.ACL),
+		ProtectedMode:   o.ProtectedMode,
+		RedisVersion:    o.RedisVersion,
+		ReplicaOf:       o.ReplicaOf,
+		PrimaryUser:     o.PrimaryUser,
+		PrimaryPassword: o.PrimaryPassword,
+		PrimaryTLS:      o.PrimaryTLS,
+		ConfigFile:      o.ConfigFile,
+		Cluster:         o.Cluster.internal(),
+	}
+}
+
+// primary returns the address of the primary that a server with these options replicates at first, or "".
+func (o *Options) primary() (string, error) {
+	plain := *o
+	plain.Hook = nil // its adapter would be allocated in vain
+	converted := plain.internal()
+	return converted.Primary()
+}
+
 // Follows reports whether a server with these options starts as a replica, because of ReplicaOf, Cluster or
 // ConfigFile. If so, open its store with store.Options.Follower. Otherwise keys may expire in the store before
 // NewServer is called, which forces a full sync.
 func (o *Options) Follows() bool {
-	address, _ := (*server.Options)(o).Primary() // Check reports the error
+	address, _ := o.primary() // Check reports the error
 	return address != ""
 }
 
@@ -140,16 +176,18 @@ func (o *Options) Check() error {
 	if c := o.TLS; c != nil && len(c.Certificates) == 0 && c.GetCertificate == nil && c.GetConfigForClient == nil {
 		return errors.New("resp: Options.TLS has no certificate")
 	}
-	if _, _, err := net.SplitHostPort(o.ReplicaOf); err != nil && o.ReplicaOf != "" {
-		return fmt.Errorf("resp: Options.ReplicaOf: %w", err)
+	if o.ReplicaOf != "" {
+		if _, _, err := net.SplitHostPort(o.ReplicaOf); err != nil {
+			return fmt.Errorf("resp: Options.ReplicaOf: %w", err)
+		}
 	}
 	if _, err := server.ParseVersion(o.RedisVersion); err != nil {
 		return fmt.Errorf("resp: Options.RedisVersion %q %w", o.RedisVersion, err)
 	}
-	if err := server.CheckACL(o.ACL); err != nil {
+	if err := server.CheckACL((*server.ACL)(o.ACL)); err != nil {
 		return fmt.Errorf("resp: Options.ACL: %w", err)
 	}
-	_, err := (*server.Options)(o).Primary()
+	_, err := o.primary()
 	return err
 }
 
@@ -171,5 +209,9 @@ func ParseSave(s string) ([]store.SaveRule, error) {
 	if err != nil {
 		return nil, fmt.Errorf("resp: invalid save rules %q: use pairs of seconds and changes, such as 3600 1 300 100", s)
 	}
-	return rules, nil
+	converted := make([]store.SaveRule, len(rules))
+	for i, r := range rules {
+		converted[i] = store.SaveRule(r)
+	}
+	return converted, nil
 }

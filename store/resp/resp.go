@@ -47,7 +47,7 @@ var ErrServerClosed = server.ErrClosed
 // NewServer returns a server for s. It does not listen yet and starts no goroutine. Invalid options are reported by
 // Err, Serve and ListenAndServe.
 func NewServer(s *store.Store, o Options) *Server {
-	srv := &Server{server.New(bridge.Engine(s), bridge.Persistence(s), server.Options(o)), o.Check()}
+	srv := &Server{server.New(bridge.Engine(s), bridge.Persistence(s), o.internal()), o.Check()}
 	if srv.err == nil {
 		srv.err = srv.srv.Start(new(net.Dialer).DialContext)
 	}

@@ -3,15 +3,15 @@ package queue
 import (
 	"time"
 
-	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/internal/engine"
 )
 
 // An alarm signals a channel at a time on the store's clock. The signal may be spurious, so the receiver must check
 // the time.
 type alarm struct {
-	clock store.Clock
+	clock engine.Clock
 	rang  chan struct{}
-	timer store.Timer // nil if the alarm is not set
+	timer engine.Timer // nil if the alarm is not set
 }
 
 // set replaces the alarm's time.

@@ -29,7 +29,7 @@ type lease struct {
 	stored
 	name      string
 	cancel    context.CancelCauseFunc // cancels the handler
-	timer     store.Timer             // cancels the handler when the lease expires; nil if the lease is lost
+	timer     engine.Timer            // cancels the handler when the lease expires; nil if the lease is lost
 	lost      atomic.Bool             // the lease could not be renewed
 	abandoned atomic.Bool             // the attempt has timed out, and has ended without its handler
 	returned  atomic.Bool             // that handler has returned since
@@ -48,7 +48,7 @@ type lease struct {
 // without that goroutine.
 type pool struct {
 	queue   *queue
-	clock   store.Clock
+	clock   engine.Clock
 	workers int
 	attempt attemptFunc
 

@@ -104,9 +104,9 @@ func (p *Plan) applyLines() error {
 		p.last[l.Name] = l
 		switch l.Name {
 		case "user":
-			return p.users.Add(p.Resp.ACL, l)
+			return p.users.Add((*server.ACL)(p.Resp.ACL), l)
 		case "rename-command":
-			return server.AddRename(p.Resp.ACL, &p.config.Config, l)
+			return server.AddRename((*server.ACL)(p.Resp.ACL), &p.config.Config, l)
 		}
 		return p.applyValue(l, trial)
 	})

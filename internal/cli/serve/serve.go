@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/bridge/respaccess"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store"
@@ -91,7 +92,7 @@ func (p *Plan) Run(ctx context.Context, stop <-chan os.Signal) error {
 }
 
 func newServer(s *store.Store, o resp.Options) *server.Server {
-	return server.New(bridge.Engine(s), bridge.Persistence(s), server.Options(o))
+	return server.New(bridge.Engine(s), bridge.Persistence(s), respaccess.Options(&o))
 }
 
 func (p *Plan) serve(srv *server.Server, stop <-chan os.Signal) error {

@@ -19,10 +19,11 @@ var (
 	ErrProtocol = asynclog.Errorf("psync: server violated the Redis replication protocol")
 )
 
-// A CommandError describes a command from the primary that the store cannot apply.
+// A CommandError describes a command from the primary that the store cannot apply. The fields are documented at
+// psync.CommandError, to which that package converts it.
 type CommandError struct {
 	Name   string
-	Key    string // replicated key whose value depends on keys that are not replicated
+	Key    string
 	Offset int64
 	Err    error
 }

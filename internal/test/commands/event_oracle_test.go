@@ -184,7 +184,7 @@ func newEventListener(t *testing.T, s *store.Store) *eventListener {
 	o := store.EventOptions{AllDatabases: true, Buffer: 1 << 20}
 	for n := event.None + 1; n <= event.Last; n++ {
 		if n != event.Overwritten && n != event.TypeChanged { // the subscriber does not enable them
-			o.Names = append(o.Names, n)
+			o.Names = append(o.Names, store.EventName(n))
 		}
 	}
 	events, err := s.EventsWith(t.Context(), "*", o)
@@ -201,7 +201,7 @@ func (h *eventListener) drain(t *testing.T) (list []string) {
 		switch {
 		case e.Key != marker:
 			list = append(list, formatEvent(e.DB, e.Key, e.Name.String()))
-		case e.Name == event.Set:
+		case e.Name == store.EventSet:
 			return list
 		}
 	}

@@ -1,0 +1,11 @@
+// Package respaccess gives Reside's other packages access to the unexported parts of package store/resp, which sets
+// these variables when it is initialized. That package imports this one, so its types appear here as any.
+package respaccess
+
+import "github.com/residedb/reside/internal/server"
+
+// Options converts o, a *resp.Options, for package server.
+var Options func(o any) server.Options
+
+// Simulate makes c, a *resp.Cluster, stand for member, a node or the sentinel of a simulated cluster.
+var Simulate func(c any, member *server.Cluster)
