@@ -3,7 +3,6 @@ package lint
 import (
 	"go/ast"
 	"go/token"
-	"go/types"
 	"regexp"
 	"slices"
 	"strings"
@@ -166,93 +165,6 @@ func undescribedNames(f *file, of string, names []*ast.Ident, others, own string
 
 func hasWord(text, word string) bool {
 	return regexp.MustCompile(`\b` + regexp.QuoteMeta(word) + `\b`).MatchString(text)
-}
-
-// aliasRule requires the comment of a public alias to list all fields (with their types) and methods of the
-// internal type, because go doc shows only that comment.
-func aliasRule(all []*file) (findings []string) {
-	for _, f := range all {
-		if f.isTest() || !public(f.dir()) {
-			continue
-		}
-		for _, d := range f.ast.Decls {
-			g, ok := d.(*ast.GenDecl)
-			if !ok || g.Tok != token.TYPE {
-				continue
-			}
-			for _, s := range g.Specs {
-				t := s.(*ast.TypeSpec)
-				dir, name := aliased(f, t)
-				said := strings.Join(strings.Fields(g.Doc.Text()+t.Doc.Text()), " ") + " "
-				for _, part := range membersOf(all, dir, name) {
-					if !strings.Contains(said, part) {
-						findings = append(findings, f.at(t.Pos(), "the comment of %s, an alias of %s.%s, must list %q", t.Name, dir, name, part))
-					}
-				}
-			}
-		}
-	}
-	return findings
-}
-
-// aliased returns the package directory and name of the internal type that t aliases, or empty strings if t is not
-// such an alias.
-func aliased(f *file, t *ast.TypeSpec) (dir, name string) {
-	s, ok := t.Type.(*ast.SelectorExpr)
-	if !ok || !t.Assign.IsValid() || !t.Name.IsExported() {
-		return "", ""
-	}
-	dir, own := strings.CutPrefix(importNames(f)[s.X.(*ast.Ident).Name], module+"/")
-	if !own || public(dir) {
-		return "", ""
-	}
-	return dir, s.Sel.Name
-}
-
-// membersOf returns the exported fields and methods of the named type, in the form that an alias comment must
-// contain.
-func membersOf(all []*file, dir, name string) (parts []string) {
-	for _, f := range all {
-		if f.isTest() || f.dir() != dir {
-			continue
-		}
-		for _, d := range f.ast.Decls {
-			switch x := d.(type) {
-			case *ast.FuncDecl:
-				if x.Recv != nil && x.Name.IsExported() && receiver(x.Recv.List[0].Type) == name {
-					parts = append(parts, x.Name.Name+"(")
-				}
-			case *ast.GenDecl:
-				for _, s := range x.Specs {
-					if t, ok := s.(*ast.TypeSpec); ok && t.Name.Name == name {
-						parts = append(parts, declaredMembers(t.Type)...)
-					}
-				}
-			}
-		}
-	}
-	return parts
-}
-
-// declaredMembers returns the exported fields of a struct type or the methods of an interface type.
-func declaredMembers(t ast.Expr) (parts []string) {
-	switch x := t.(type) {
-	case *ast.StructType:
-		for _, p := range x.Fields.List {
-			for _, id := range p.Names {
-				if id.IsExported() {
-					parts = append(parts, id.Name+" "+types.ExprString(p.Type)+" ")
-				}
-			}
-		}
-	case *ast.InterfaceType:
-		for _, p := range x.Methods.List {
-			for _, id := range p.Names {
-				parts = append(parts, id.Name+"(")
-			}
-		}
-	}
-	return parts
 }
 
 // headerRule forbids license headers in Go files. The license is in LICENSE.

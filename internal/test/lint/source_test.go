@@ -102,7 +102,7 @@ func each(look func(f *file) []string) rule {
 func TestRules(t *testing.T) {
 	all := load(t)
 	for name, r := range map[string]rule{"imports": importsRule, "clock": clockRule, "docs": docsRule, "door": runnerRule,
-		"words": memberDocsRule, "seeds": seedRule, "time": wallTimeRule, "aliases": aliasRule,
+		"words": memberDocsRule, "seeds": seedRule, "time": wallTimeRule, "hidden": hiddenMembersRule,
 		"headers": headerRule, "examples": examplesRule, "race": sequentialRule} {
 		t.Run(name, func(t *testing.T) {
 			for _, finding := range r(all) {
@@ -142,9 +142,9 @@ type brokenRule struct {
 
 func brokenRules() []brokenRule {
 	one := func(name, text string) map[string]string { return map[string]string{name: text} }
-	alias := func(comment string) map[string]string {
+	exports := func(decl string) map[string]string {
 		return map[string]string{
-			"store/x.go":      "package store\nimport \"github.com/residedb/reside/internal/x\"\n" + comment + "\ntype T = x.T\n",
+			"store/x.go":      "package store\nimport \"github.com/residedb/reside/internal/x\"\n" + decl,
 			"internal/x/x.go": "package x\ntype T struct{ Size int; n int }\nfunc (t *T) Close() {}\nfunc (t *T) grow() {}\n",
 		}
 	}
@@ -180,9 +180,18 @@ func brokenRules() []brokenRule {
 		{"method of which nothing is said", memberDocsRule, one("types/x.go", "package types\n// I is one.\ntype I interface{ M() }\n"), "I.M"},
 		{"constant of which its group says nothing", memberDocsRule, one("persist/x.go", "package persist\n// What there is.\nconst (\n\tA = 1 // one\n\tB = 2\n)\n"), "B is exported, but no comment"},
 		{"field of an internal type", memberDocsRule, one("internal/x.go", "package x\n// T is one.\ntype T struct{ Size int }\n"), ""},
-		{"alias without a field", aliasRule, alias("// T is one. Size int64 is its bytes."), "\"Size int \""},
-		{"alias without a method", aliasRule, alias("// T is one. Size int is its bytes."), "\"Close(\""},
-		{"alias that says all", aliasRule, alias("// T is one:\n//\n//\tSize   int // bytes\n//\n// Close() ends it."), ""},
+		{"alias of an internal type", hiddenMembersRule, exports("type T = x.T"), "T is an alias"},
+		{"generic alias in a group", hiddenMembersRule, exports("type (T[V any] = x.G[V])"), "T is an alias"},
+		{"alias of an unexported type", hiddenMembersRule, exports("type T = t; type t int"), "T is an alias"},
+		{"alias of a public type", hiddenMembersRule, exports("type T = U; type U struct{ Size int }"), ""},
+		{"type defined as an internal struct", hiddenMembersRule, exports("type T x.T"), `"Size int"`},
+		{"embedded internal type", hiddenMembersRule, exports("type T struct{ *x.T }"), `"Close("`},
+		{"promoted field", hiddenMembersRule, exports("type T struct{ t }; type t struct{ N int }"), `"N int"`},
+		{"promoted method", hiddenMembersRule, exports("type T struct{ t }; type t int; func (t) M() {}"), ""},
+		{"embedded interface", hiddenMembersRule, exports("type T interface{ t }; type t interface{ M() }"), `"M("`},
+		{"unexported field", hiddenMembersRule, exports("type T struct{ t x.T }"), ""},
+		{"field of a hidden type", hiddenMembersRule, exports("type T struct{ F x.T }"), `must list "Size int"`},
+		{"field with a list", hiddenMembersRule, exports("type T struct{\n// Size int, Close()\nF x.T\n}"), ""},
 
 		{"transaction past the runner", runnerRule, one("internal/server/x.go", "package server\nfunc f(e interface{ BeginKey(int) }) { e.BeginKey(1) }\n"), "BeginKey"},
 		{"transaction of the runner", runnerRule, one("internal/engine/runner/x.go", "package runner\nfunc f(e interface{ BeginKey(int) }) { e.BeginKey(1) }\n"), ""},
