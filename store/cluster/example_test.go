@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// This example founds a cluster of three nodes, writes through one and reads through another. In production, each
+// This example bootstraps a cluster of three nodes, writes through one and reads through another. In production, each
 // instance of a service opens one node at a fixed port, and finds its peers with cluster.DNS.
 func ExampleOpen() {
 	ctx := context.Background()
@@ -25,7 +25,7 @@ func ExampleOpen() {
 		listeners, addrs = append(listeners, l), append(addrs, l.Addr().String())
 	}
 
-	// Open waits until the cluster is founded, so the first nodes must be opened concurrently.
+	// Open waits until the cluster is bootstrapped, so the first nodes must be opened concurrently.
 	nodes := make([]*cluster.Node, 3)
 	var wg sync.WaitGroup
 	for i := range nodes {

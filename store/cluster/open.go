@@ -22,10 +22,10 @@ import (
 	"github.com/residedb/reside/store/cluster/internal/transport"
 )
 
-// Open starts a node, and waits until it has founded or joined a cluster. The first Size nodes must therefore be opened
-// concurrently. A node that restarts from its directory does not wait for its peers. ctx applies only to Open; if it is
-// done first, the error says why the node was still waiting.
-// With [Options.InitialBackup], ctx must leave time for the restore.
+// Open starts a node, and waits until it has bootstrapped or joined a cluster. The first Size nodes must therefore be
+// opened concurrently. A node that restarts from its directory does not wait for its peers. ctx applies only to Open;
+// if it is done first, the error says why the node was still waiting. With [Options.InitialBackup], ctx must leave time
+// for the restore.
 //
 // The stores can be used at once: their calls wait for the election of a leader. See also [Node.Ready].
 func Open(ctx context.Context, o Options) (*Node, error) {

@@ -30,13 +30,13 @@ type Options struct {
 	// it must have at least 16 bytes. Surrounding white space is ignored.
 	Secret string
 
-	// Size is the number of nodes that are needed to found the cluster. It must be more than half of the nodes that
-	// start, so that they cannot found two clusters. The default is 3.
+	// Size is the number of nodes that are needed to bootstrap the cluster. It must be more than half of the nodes that
+	// start, so that they cannot bootstrap two clusters. The default is 3.
 	Size int
-	// Shards is the number of parts that the keyspace is divided into, at most 256. It is fixed at founding. With
+	// Shards is the number of parts that the keyspace is divided into, at most 256. It is fixed at bootstrap. With
 	// more than one, all keys of a call must have the same hash slot. The default is 1.
 	Shards int
-	// Copies is the number of voters of each shard, at most 9. It is fixed at founding. A shard is available while
+	// Copies is the number of voters of each shard, at most 9. It is fixed at bootstrap. A shard is available while
 	// a majority of them are. The default is 3.
 	Copies int
 	// Everywhere makes this node keep a non-voting copy of each shard of which it is not a voter, so that all reads
@@ -50,14 +50,15 @@ type Options struct {
 	// acknowledges it. The default is to store them only in memory.
 	Dir string
 	// InitialBackup opens the backup that a new cluster starts with, which may be compressed with gzip or zstd. Only the
-	// node that founds the cluster calls it, so it never affects an existing cluster. Set it on all nodes that may vote.
-	// It must return when ctx is done. If there is no backup yet, it may return nil and no error to start empty.
+	// node that bootstraps the cluster calls it, so it never affects an existing cluster. Set it on all nodes that may
+	// vote. It must return when ctx is done. If there is no backup yet, it may return nil and no error to start empty.
 	//
-	// [Open] waits until a majority has stored the data. If the backup cannot be read, it fails on the founding node,
-	// and the others keep waiting. The default is to start empty.
+	// [Open] waits until a majority has stored the data. If the backup cannot be read, it fails on the bootstrapping
+	// node, and the others keep waiting. The default is to start empty.
 	InitialBackup func(ctx context.Context) (io.ReadCloser, error)
-	// MaxBackupAge is the age above which InitialBackup is rejected. It is required without Dir, because such nodes found
-	// a new cluster whenever all of them restart, which must not bring back a forgotten backup. The default is no limit.
+	// MaxBackupAge is the age above which InitialBackup is rejected. It is required without Dir, because such nodes
+	// bootstrap a new cluster whenever all of them restart, which must not bring back a forgotten backup. The default
+	// is no limit.
 	MaxBackupAge time.Duration
 
 	// Timeout is how long a leader may be silent before another is elected, at least 50 ms. It should be the same on
@@ -65,12 +66,12 @@ type Options struct {
 	Timeout time.Duration
 	// ReplaceAfter is how long a node may be unreachable before its copies are recreated on other nodes. A node that
 	// joins ends the wait. The default is 10 seconds, and 10 minutes for a node that has a directory. Such a node also
-	// gets only 10 seconds if another was closed at the same time, or if it is not a founder and ran for less than 30
-	// election timeouts.
+	// gets only 10 seconds if another was closed at the same time, or if it is not one of the initial nodes and ran for
+	// less than 30 election timeouts.
 	ReplaceAfter time.Duration
 	// AutoRecover makes a shard that has had no majority for ReplaceAfter restart from its best reachable copy, or
 	// empty, as with [Node.Recover]. It must be set on every node, and cannot be combined with Dir. Size nodes then
-	// also found a cluster after ReplaceAfter although other peers do not answer.
+	// also bootstrap a cluster after ReplaceAfter although other peers do not answer.
 	//
 	// It is meant for caches, and is unsafe for locks and jobs: it gives up linearizability under a partition. Each
 	// side then accepts writes, and when the sides meet, those of all but one are lost. The default is false.

@@ -14,7 +14,7 @@ import (
 // Peers returns the "host:port" addresses of a cluster's nodes. A node calls it periodically, and it must return when
 // ctx is done. The result may include the calling node.
 //
-// To found a cluster, all of these nodes must answer, except with [Options.AutoRecover]. To join one, any member is
+// To bootstrap a cluster, all of these nodes must answer, except with [Options.AutoRecover]. To join one, any member is
 // enough: the node learns the other addresses from it.
 type Peers func(ctx context.Context) ([]string, error)
 

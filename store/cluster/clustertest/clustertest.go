@@ -30,7 +30,7 @@ type Cluster struct {
 	nodes *testcluster.Cluster
 }
 
-// Start founds a cluster of n nodes, and waits until all are ready.
+// Start bootstraps a cluster of n nodes, and waits until all are ready.
 //
 // If configure is not nil, Start calls it once for each node to adjust its options, in which Peers, Secret and Size are
 // already set. Addr, Listener and Dial are ignored. For a node that keeps its data across a restart, set Dir to

@@ -40,7 +40,7 @@ type fleet struct {
 	log         oracle.LogBuffer
 }
 
-// startFleet founds a cluster and waits until it has settled.
+// startFleet bootstraps a cluster and waits until it has settled.
 func startFleet(t testing.TB, l layout) *fleet {
 	testenv.SkipShort(t, "runs a cluster of processes")
 	f := &fleet{layout: l, t: t}

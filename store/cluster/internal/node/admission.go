@@ -15,7 +15,10 @@ import (
 
 // awaitingVoters returns the reason why a node that must not vote has not joined a cluster.
 func (n *Node) awaitingVoters() error {
-	errs := []error{errors.New("no peer is in a cluster yet, and a node with NonVoter does not found one"), n.peers.seedsErr}
+	errs := []error{
+		errors.New("no peer is in a cluster yet, and a node with NonVoter does not bootstrap one"),
+		n.peers.seedsErr,
+	}
 	for _, seed := range n.peers.seeds {
 		_, err := n.checkSeed(seed)
 		errs = append(errs, err)
@@ -97,7 +100,7 @@ func (n *Node) admission() (result Admission) {
 	case !accepted && 2*len(result.conflicts) > len(n.peers.seeds):
 		result.Rejected = result.conflicts[0]
 	case n.identity.Phase != protocol.Active:
-		result.Waiting = n.foundingProblem()
+		result.Waiting = n.bootstrapProblem()
 	case pending && n.now < 3*ElectionTimeout: // a restarted node does not depend on its peers, but they may reject it
 		result.Waiting = errNoAnswer
 	}
@@ -114,11 +117,11 @@ func (n *Node) admission() (result Admission) {
 	return result
 }
 
-// foundingProblem returns the reason why a node that is not Active has not founded a cluster.
-func (n *Node) foundingProblem() error {
-	founders, err := n.founders()
-	loading := err == nil && proposer(founders).Restoring
-	saving := errors.Is(err, errFounding) && n.identity.Cluster.Source() != 0
+// bootstrapProblem returns the reason why a node that is not Active has not bootstrapped a cluster.
+func (n *Node) bootstrapProblem() error {
+	initial, err := n.initialNodes()
+	loading := err == nil && proposer(initial).Restoring
+	saving := errors.Is(err, errBootstrapping) && n.identity.Cluster.Source() != 0
 	if loading || saving {
 		return errRestoring
 	}
@@ -132,7 +135,7 @@ func (n *Node) foundingProblem() error {
 			return fmt.Errorf("peer %s stopped while it was restoring the backup, and has the cause in its error: %w", r.Addr, err)
 		}
 	}
-	return cmp.Or(err, errFounding)
+	return cmp.Or(err, errBootstrapping)
 }
 
 // logWaiting occasionally logs the reason why the node has not joined a cluster.

@@ -40,7 +40,7 @@ func TestLogFitsSmallDisks(t *testing.T) {
 			s.each(func(m *machine) { require.Empty(t, m.writer.fault) })
 		}
 		s.each((*machine).crash)
-		s.found()
+		s.bootstrap()
 		s.verify()
 	})
 }

@@ -186,7 +186,7 @@ func TestRecoverFromDivergedCopy(t *testing.T) {
 			others[0].wipe()
 			others[1].wipe()
 			a.crash()
-			s.found()
+			s.bootstrap()
 			s.verify()
 		})
 	}

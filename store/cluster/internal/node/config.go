@@ -22,10 +22,11 @@ const (
 	reportInterval = ElectionTimeout / 3
 	peerTimeout    = ElectionTimeout * 3 / 2 // after this silence, a node is unreachable
 	forgetAfter    = 60 * ElectionTimeout    // after this silence, a node that has no copy is forgotten
-	stallTimeout   = 10 * ElectionTimeout    // limits a round, a write to the disk, and an attempt to found a cluster
+	stallTimeout   = 10 * ElectionTimeout    // limits a round, a write to the disk, and a cluster's bootstrap
 	balanceDelay   = ElectionTimeout / 2     // how long the cluster must be healthy before each step of balancing
 	probation      = 30 * ElectionTimeout    // how long a node must be up before a majority may depend on it
-	foundingDelay  = ElectionTimeout * 4 / 5 // how long the nodes of an existing cluster may take to connect to a known address
+	// bootstrapDelay is how long the nodes of an existing cluster may take to connect to a known address.
+	bootstrapDelay = ElectionTimeout * 4 / 5
 )
 
 const (

@@ -27,14 +27,14 @@ func TestFailingCheckpointDoesNotBlockRepair(t *testing.T) {
 		}
 		require.Contains(t, leader.Status().Problems[0], "cannot save a snapshot")
 		s.others(leader)[0].wipe()
-		s.found()
+		s.bootstrap()
 	})
 }
 
 func TestRepairAvoidsFailingSpare(t *testing.T) {
 	scenario(t, simOptions{durable: true}, func(t *testing.T, s *sim) {
 		leader, bad := s.leader(0), s.addMachine()
-		s.found()
+		s.bootstrap()
 		bad.faults.Inject(noRoomForSnapshots)
 		s.others(leader)[0].crash()
 		s.run(10 * time.Second)

@@ -92,9 +92,9 @@ func (n *Node) AwaitReplay(ctx context.Context) error {
 	return nil
 }
 
-// newMember returns the state with which the node joins a shard that was founded with the given voters.
+// newMember returns the state with which the node joins a shard that was bootstrapped with the given voters.
 func (n *Node) newMember(shard int, voters []protocol.NodeID) *disk.Shard {
-	if next := n.founding.left[n.identity.Cluster.ID]; next != nil {
+	if next := n.bootstrapping.left[n.identity.Cluster.ID]; next != nil {
 		return &disk.Shard{Member: next[shard]}
 	}
 	if n.identity.Cluster.Source() != 0 {

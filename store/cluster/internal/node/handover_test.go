@@ -116,7 +116,7 @@ func TestStoppingWholeClusterIsPrompt(t *testing.T) {
 					require.Less(t, s.now-start, 5*time.Second)
 				}
 				if durable {
-					s.found()
+					s.bootstrap()
 					s.verify()
 				}
 			})

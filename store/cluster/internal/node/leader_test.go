@@ -22,10 +22,10 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// scenario runs a test on a newly founded cluster with a reliable network.
+// scenario runs a test on a newly bootstrapped cluster with a reliable network.
 func scenario(t *testing.T, o simOptions, test func(*testing.T, *sim)) {
 	simulate(t, testenv.Seed(t), o, func(s *sim) {
-		s.found()
+		s.bootstrap()
 		test(s.t, s)
 	})
 }

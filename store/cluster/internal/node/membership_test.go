@@ -67,7 +67,7 @@ func TestReadyMeansMajorityCanRestart(t *testing.T) {
 	scenario(t, simOptions{nodes: 1, durable: true}, func(t *testing.T, s *sim) {
 		s.do(incr)
 		s.addMachine()
-		s.found()
+		s.bootstrap()
 		last := s.addMachine()
 		s.each(func(m *machine) { m.slow = 3 * simTick })
 		last.start()
@@ -97,7 +97,7 @@ func TestNewNodeReplacesMissingNodeAtOnce(t *testing.T) {
 func TestSpareNodeWaitsForMissingNode(t *testing.T) {
 	scenario(t, simOptions{durable: true, replaceAfter: math.MaxInt32}, func(t *testing.T, s *sim) {
 		spare := s.addMachine()
-		s.found()
+		s.bootstrap()
 		s.machines[0].crash()
 		for range 2 {
 			s.run(20 * time.Second)
@@ -186,7 +186,7 @@ func (s *sim) milestones() string {
 	return string(b)
 }
 
-func TestCrashAtEachStepOfFounding(t *testing.T) {
+func TestCrashAtEachStepOfBootstrap(t *testing.T) {
 	for victim := range 4 { // 3 stands for all nodes, with disks
 		t.Run(fmt.Sprint(victim), func(t *testing.T) {
 			atEachStep(t, simOptions{durable: victim == 3}, func(s *sim, advance func()) {
@@ -208,7 +208,7 @@ func TestCrashAtEachStepOfMove(t *testing.T) {
 	for victim, name := range []string{"leader", "source", "other voter", "target", "all"} {
 		t.Run(name, func(t *testing.T) {
 			atEachStep(t, simOptions{durable: name == "all"}, func(s *sim, advance func()) {
-				s.found()
+				s.bootstrap()
 				s.do(incr)
 				s.addMachine().start()
 				roles := append([]*machine{s.leader(0)}, s.others(s.leader(0))...)
@@ -225,7 +225,7 @@ func TestCrashAtEachStepOfMove(t *testing.T) {
 	}
 }
 
-func TestOverlappingSeedsFoundOneCluster(t *testing.T) {
+func TestOverlappingSeedsBootstrapOneCluster(t *testing.T) {
 	first := testenv.Seed(t)
 	for i := range uint64(testenv.Short(20, 3)) {
 		simulate(t, first+i, simOptions{nodes: 5}, func(s *sim) {
@@ -241,7 +241,7 @@ func TestOverlappingSeedsFoundOneCluster(t *testing.T) {
 	}
 }
 
-func TestNewNodesDoNotFoundWhilePeerIsSilent(t *testing.T) {
+func TestNewNodesDoNotBootstrapWhilePeerIsSilent(t *testing.T) {
 	simulate(t, testenv.Seed(t), simOptions{nodes: 4}, func(s *sim) {
 		for _, m := range s.machines[1:] {
 			m.start()
@@ -269,7 +269,7 @@ func TestElectionWithDifferentConfigurations(t *testing.T) {
 		scenario(t, simOptions{}, func(_ *testing.T, s *sim) {
 			leader, added := s.leader(0), s.addMachine()
 			removed := s.others(leader)[0]
-			s.found()
+			s.bootstrap()
 			ahead, changes := removed, 0 // leaving the joint configuration is an empty change
 			if promotion {
 				ahead, changes = added, 2

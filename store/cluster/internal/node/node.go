@@ -48,7 +48,7 @@ type Node struct {
 	exports         int
 	viewChanged     chan struct{}
 	counters        counters
-	founding        founding
+	bootstrapping   bootstrapState
 	restore         restore
 	handover        handover
 	stall           stall
@@ -202,10 +202,10 @@ func (n *Node) work(tick bool) {
 		n.advanceGroups()
 	}
 
-	// A new report may let the node found or join a cluster. This must precede flush, which clears n.stale. A new
+	// A new report may let the node bootstrap or join a cluster. This must precede flush, which clears n.stale. A new
 	// identity is saved by a task of its own, not by startWrite.
 	if n.stale && n.identity.Phase != protocol.Active {
-		n.found()
+		n.bootstrap()
 	}
 
 	// These come last, so that the output of all groups shares one sync and as few frames as possible.
@@ -259,7 +259,7 @@ func (n *Node) tick() {
 	n.logUnready(n.Topology())
 	n.logLastingOutage()
 	if n.identity.Phase != protocol.Active {
-		n.found()
+		n.bootstrap()
 		n.logWaiting()
 	}
 	if n.now%reportInterval == 0 {

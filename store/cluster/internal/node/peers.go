@@ -67,7 +67,7 @@ func (n *Node) handleFrame(from protocol.NodeID, frame []byte) {
 func (n *Node) handleMessage(p *peer, h protocol.Header, m *protocol.Message) {
 	switch {
 	case m.Report != nil:
-		// Reports are accepted from any cluster, because founding and the detection of conflicts depend on them.
+		// Reports are accepted from any cluster, because bootstrapping and the detection of conflicts depend on them.
 		n.handleReport(p, h.Run, m.Report)
 	case h.Cluster != n.identity.Cluster.ID:
 	case m.Kind == protocol.KindPublish, m.Kind == protocol.KindPublished:

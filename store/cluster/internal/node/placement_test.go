@@ -42,11 +42,11 @@ func TestMixedClusterKeepsWorking(t *testing.T) {
 	simulate(t, testenv.Seed(t), simOptions{shards: 2, durable: true}, func(s *sim) {
 		m := s.machines[0]
 		inMemory(m)
-		s.found()
+		s.bootstrap()
 		s.startLoad()
 		for _, stop := range []func(){m.close, m.crash, func() { s.each((*machine).crash) }} {
 			stop()
-			s.found()
+			s.bootstrap()
 			require.Equal(s.t, 2, m.votes())
 		}
 		s.join(1, nil)
@@ -107,7 +107,7 @@ func TestNonVoterNeverVotes(t *testing.T) {
 		for _, m := range nonVoters {
 			m.nonVoter = true
 		}
-		s.found()
+		s.bootstrap()
 		s.do(incr)
 		s.machines[2].crash()
 		s.machines[3].close()
@@ -123,7 +123,7 @@ func TestVoterThatRestartsAsNonVoterIsReplaced(t *testing.T) {
 		m := s.machines[0]
 		m.close()
 		m.nonVoter = true
-		s.found()
+		s.bootstrap()
 		require.Contains(t, m.problems(), "keeps its votes")
 		s.join(1, nil)
 		s.verify()
@@ -131,20 +131,20 @@ func TestVoterThatRestartsAsNonVoterIsReplaced(t *testing.T) {
 	})
 }
 
-func TestRestartedFounderRejoins(t *testing.T) {
+func TestRestartedInitialNodeRejoins(t *testing.T) {
 	scenario(t, simOptions{nodes: 1}, func(t *testing.T, s *sim) {
-		founder := s.machines[0]
-		founder.seeds = []string{}
+		first := s.machines[0]
+		first.seeds = []string{}
 		s.do(incr)
 		s.join(2, nil)
-		founder.crash()
-		s.isolate(founder)
+		first.crash()
+		s.isolate(first)
 		s.run(time.Second) // reports in flight are lost
-		founder.start()
+		first.start()
 		s.run(time.Second / 2) // the others wait this long before they connect again
-		require.Zero(t, founder.identity.Cluster.ID)
+		require.Zero(t, first.identity.Cluster.ID)
 		clear(s.cut)
 		s.verify()
-		require.False(t, slices.Contains(founder.identity.Cluster.Founders, founder.id))
+		require.False(t, slices.Contains(first.identity.Cluster.Founders, first.id))
 	})
 }

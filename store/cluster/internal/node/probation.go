@@ -8,8 +8,8 @@ import (
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
 
-// A node that is not a founder is young until it has run for the time of its probation. All young nodes may belong to
-// one bad release and crash together, so a shard lets its majority depend on them only to replace a voter.
+// A node other than the initial ones is young until it has run for the time of its probation. All young nodes may
+// belong to one bad release and crash together, so a shard lets its majority depend on them only to replace a voter.
 
 // risksMajority reports whether a vote for the incoming member would let young nodes stop a shard that can do without
 // them now.

@@ -142,7 +142,7 @@ func (t *Topology) Outage(shard int) string {
 		return "it has been recovered, and this node has not joined the new group"
 	case len(t.shards[shard].config.Voters) == 0:
 		return "no reachable node has a copy; start one that has, recover the cluster, " +
-			"or stop all nodes and start them empty to found a new one"
+			"or stop all nodes and start them empty to bootstrap a new one"
 	}
 
 	if reason := t.diskOutage(shard); reason != "" {

@@ -24,8 +24,8 @@ func (n *Node) updateReadiness(t *Topology) {
 	}
 
 	// The two changes below are independent. The report in t has already been built, so each is made there too.
-	if n.founding.joining && t.repaired() {
-		n.founding.joining = false
+	if n.bootstrapping.joining && t.repaired() {
+		n.bootstrapping.joining = false
 		t.self.Joining = false
 		n.changed = true
 	}

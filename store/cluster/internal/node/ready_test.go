@@ -47,7 +47,7 @@ func TestFailoverKeepsOthersReady(t *testing.T) {
 		for range 5 {
 			s.leader(0).crash()
 			s.requireReadyFor(5 * time.Second)
-			s.found()
+			s.bootstrap()
 		}
 	})
 }
@@ -74,7 +74,7 @@ func TestMissingVoterStopsOnlyRollingRestart(t *testing.T) {
 		s.run(time.Minute)
 		require.False(t, s.machines[0].Topology().Ready())
 		s.join(1, func(m *machine) { m.nonVoter = true })
-		s.found()
+		s.bootstrap()
 		s.verify()
 	})
 }

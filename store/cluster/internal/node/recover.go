@@ -10,9 +10,9 @@ import (
 	"github.com/residedb/reside/store/cluster/internal/transport"
 )
 
-// A shard that has lost its majority is recovered by founding a new Raft group, in a higher epoch, whose only voter
-// has the most advanced surviving copy. The other nodes yield to that epoch (see epoch.go), and the new leader adds
-// voters as usual.
+// A shard that has lost its majority is recovered by bootstrapping a new Raft group, in a higher epoch, whose only
+// voter has the most advanced surviving copy. The other nodes yield to that epoch (see epoch.go), and the new leader
+// adds voters as usual.
 
 // A Loss describes a shard that has lost its majority.
 type Loss struct {
@@ -104,7 +104,7 @@ func (t *Topology) superseded(shard int) bool {
 
 // Recovered reports whether the shard of a loss is being served again, and whether that is due to a recovery.
 func (t *Topology) Recovered(l Loss) (serving, recovered bool) {
-	if len(t.shards) == 0 { // the node is founding another cluster
+	if len(t.shards) == 0 { // the node is bootstrapping another cluster
 		return false, false
 	}
 	s := &t.shards[l.Shard]

@@ -115,7 +115,7 @@ func TestMajorityDoesNotYieldToRecovery(t *testing.T) {
 			require.Zero(t, roles[0].groups[0].epoch)
 			clear(s.cut)
 			alone.wipe()
-			s.found()
+			s.bootstrap()
 			s.verify()
 		})
 	}
@@ -147,7 +147,7 @@ func TestConflictsOutlastRestart(t *testing.T) {
 				s.run(20 * time.Second)
 			}
 			recovered[remaining].wipe()
-			s.found()
+			s.bootstrap()
 			require.Equal(t, "2", s.do(incr))
 		})
 	}
@@ -219,7 +219,7 @@ func TestAutoRecoveryConverges(t *testing.T) {
 	first := testenv.Seed(t)
 	for i := range uint64(cmp.Or(*runs, testenv.Short(10, 1))) {
 		simulate(t, first+i, simOptions{nodes: 5, shards: 2, autoRecover: true}, func(s *sim) {
-			s.found()
+			s.bootstrap()
 			s.loss = 0.02
 			for range 12 {
 				s.rng.Shuffle(s.nodes, func(i, j int) { s.machines[i], s.machines[j] = s.machines[j], s.machines[i] })

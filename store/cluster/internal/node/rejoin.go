@@ -18,24 +18,25 @@ import (
 
 // rejoin leaves the cluster if one of these cases has lasted for yieldDelay. It reports whether one applies.
 func (n *Node) rejoin(t *Topology) (leaving bool) {
-	if n.identity.Phase != protocol.Active || n.founding.saving {
+	if n.identity.Phase != protocol.Active || n.bootstrapping.saving {
 		return true
 	}
 
 	older := n.olderCluster()
 	if n.state != protocol.Up || (older == nil && !n.stranded(t)) {
-		n.founding.belonged = n.now
+		n.bootstrapping.belonged = n.now
 		return false
 	}
 
 	switch {
-	case n.now-n.founding.belonged <= yieldDelay:
+	case n.now-n.bootstrapping.belonged <= yieldDelay:
 	case older != nil:
 		n.log(slog.LevelWarn, "discarding data to join an older cluster, because of AutoRecover",
 			"cluster", fmt.Sprintf("%016x", older.Cluster.ID), "peer", older.Addr)
 		n.enter(protocol.Active, older.Cluster)
 	default:
-		n.log(slog.LevelWarn, "founding a new cluster, because the nodes with data have stopped and all others are empty")
+		n.log(slog.LevelWarn,
+			"bootstrapping a new cluster, because the nodes with data have stopped and all others are empty")
 		n.enter(protocol.Searching, n.cfg.searching(n.id).Cluster)
 	}
 	return true
@@ -84,7 +85,7 @@ func (n *Node) olderCluster() (oldest *protocol.Report) {
 	return oldest
 }
 
-// stranded reports whether a shard cannot serve, and the remaining nodes are all empty and could found a cluster.
+// stranded reports whether a shard cannot serve, and the remaining nodes are all empty and could bootstrap a cluster.
 func (n *Node) stranded(t *Topology) bool {
 	if !t.self.Empty || len(t.selectShards(t.majorityLost)) == 0 {
 		return false
@@ -98,7 +99,7 @@ func (n *Node) stranded(t *Topology) bool {
 		}
 	}
 
-	// Seeds that have left before this node count too, even if they have founded the next cluster by now.
+	// Seeds that have left before this node count too, even if they have bootstrapped the next cluster by now.
 	var voters []protocol.NodeID
 	if !n.cfg.NonVoter {
 		voters = append(voters, n.id)
@@ -145,10 +146,10 @@ func (n *Node) leaveCluster() {
 		g.data.discard()
 		g.replaced = true
 	}
-	if n.founding.left == nil {
-		n.founding.left = map[uint64][]uint64{}
+	if n.bootstrapping.left == nil {
+		n.bootstrapping.left = map[uint64][]uint64{}
 	}
-	n.founding.left[n.identity.Cluster.ID] = next
+	n.bootstrapping.left[n.identity.Cluster.ID] = next
 
 	// The unsent frames have the header of this cluster, so no message for the next one may be added to them.
 	n.sendFrames()

@@ -62,7 +62,7 @@ func (s *sim) strand() (old, added []*machine) {
 	return old, added
 }
 
-func TestEmptyNodesFoundAnewOnceEveryAddressAnswers(t *testing.T) {
+func TestEmptyNodesBootstrapAnewOnceEveryAddressAnswers(t *testing.T) {
 	scenario(t, simOptions{shards: 2}, func(t *testing.T, s *sim) {
 		old, added := s.strand()
 		s.run(30 * time.Second)
@@ -88,7 +88,7 @@ func TestEmptyNodesWithDirectoriesWaitForTheirCluster(t *testing.T) {
 	})
 }
 
-func TestFoundingBesideFailingAddress(t *testing.T) {
+func TestBootstrapBesideFailingAddress(t *testing.T) {
 	for _, test := range []struct {
 		name        string
 		autoRecover bool
@@ -113,8 +113,8 @@ func TestFoundingBesideFailingAddress(t *testing.T) {
 	}
 }
 
-// foundBeside founds a second cluster on new machines, which cannot reach the others.
-func (s *sim) foundBeside() []*machine {
+// bootstrapBeside bootstraps a second cluster on new machines, which cannot reach the others.
+func (s *sim) bootstrapBeside() []*machine {
 	added := s.startMore(s.nodes)
 	s.isolate(added...)
 	s.await("a second cluster", func() bool { return countReady(added) == len(added) })
@@ -123,9 +123,9 @@ func (s *sim) foundBeside() []*machine {
 
 func TestCachesConvergeOnOlderCluster(t *testing.T) {
 	forSeeds(t, 2, simOptions{autoRecover: true}, func(t *testing.T, s *sim) {
-		s.found()
+		s.bootstrap()
 		old := slices.Clone(s.machines)
-		younger := s.foundBeside()
+		younger := s.bootstrapBeside()
 		s.do(incr, old...)
 		s.acceptLoss()
 		s.do(incr, younger...)
@@ -147,7 +147,7 @@ func TestCachesConvergeOnOlderCluster(t *testing.T) {
 func TestCachesConvergeOnlyIfOneListsTheOther(t *testing.T) {
 	scenario(t, simOptions{autoRecover: true}, func(t *testing.T, s *sim) {
 		older := slices.Clone(s.machines)
-		younger := s.foundBeside()
+		younger := s.bootstrapBeside()
 		id := younger[0].identity.Cluster.ID
 		clear(s.cut)
 		s.run(time.Second) // long enough to learn each other's addresses

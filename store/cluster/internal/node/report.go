@@ -20,11 +20,11 @@ func (n *Node) report() *protocol.Report {
 		Fault:      n.writer.fault,
 		Copies:     make([]protocol.Copy, len(n.groups)),
 		Effects:    n.cfg.MaxLevel,
-		Joining:    n.founding.joining,
+		Joining:    n.bootstrapping.joining,
 		Extension:  n.extension(),
 	}
 
-	// Peers that have only accepted the cluster are listed too, so that founders with partial lists of seeds meet.
+	// Peers that have only accepted the cluster are listed too, so that initial nodes with partial lists of seeds meet.
 	for _, p := range n.peers.list {
 		accepted := p.reachable && n.inCluster(p) && p.report.Phase != protocol.Searching
 		if accepted && len(report.Peers) < protocol.MaxNodes {
@@ -42,13 +42,13 @@ func (n *Node) report() *protocol.Report {
 }
 
 func (n *Node) extension() protocol.Extension {
-	young := n.now-n.founding.since < probation && !slices.Contains(n.identity.Cluster.Founders, n.id)
+	young := n.now-n.bootstrapping.since < probation && !slices.Contains(n.identity.Cluster.Founders, n.id)
 	e := protocol.Extension{
 		Extended:    true,
 		NonVoter:    n.cfg.NonVoter,
 		AutoRecover: n.cfg.AutoRecover,
 		Young:       young,
-		Added:       young && n.founding.since > 0,
+		Added:       young && n.bootstrapping.since > 0,
 		WasReady:    n.wasReady,
 		Unreliable:  n.now < n.stall.unreliableUntil,
 		Level:       n.level(),

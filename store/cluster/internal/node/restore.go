@@ -14,23 +14,24 @@ import (
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
 
-// A cluster that starts from a backup has at most Copies founders, which are the voters of every shard. One of them,
-// the source, begins its logs with the data of the backup. The others begin as empty members, which vote but do not
-// campaign. The source is therefore elected, and Raft sends its data to the others as snapshots. The first entry after
-// a snapshot is committed only when a majority has both, and no shard serves before that has happened in all shards.
+// A cluster that starts from a backup has at most Copies initial nodes, which are the voters of every shard. One of
+// them, the source, begins its logs with the data of the backup. The others begin as empty members, which vote but do
+// not campaign. The source is therefore elected, and Raft sends its data to the others as snapshots. The first entry
+// after a snapshot is committed only when a majority has both, and no shard serves before that has happened in all
+// shards.
 //
 // A source that restarts before it is Active reads the backup again, and after that it continues from its directory.
-// If a source in memory is lost too early, the other nodes are empty and found another cluster; see rejoin.go.
+// If a source in memory is lost too early, the other nodes are empty and bootstrap another cluster; see rejoin.go.
 
 // restoredIndex is the index of the source's first snapshots. It differs from that of an empty cluster, so that Raft
-// cannot take the empty copy of a founder that has been downgraded for the same data.
+// cannot take the empty copy of an initial node that has been downgraded for the same data.
 const restoredIndex = 2
 
 // restore is the state of a node's start from a backup.
 type restore struct {
 	loading     bool
 	data        []*engine.Engine // by shard; nil unless the backup is loaded and not yet installed
-	uncommitted bool             // the node is a founder, and does not know that a majority has the data
+	uncommitted bool             // this is an initial node, and it does not know that a majority has the data
 }
 
 var errRestoring = errors.New("waiting for the backup to be restored")
@@ -133,8 +134,8 @@ func (n *Node) trackRestore(t *Topology) {
 		return
 	}
 
-	// Members are replaced only after the restore. A founder that restarts later may lack a shard whose voters are all
-	// down, and must still serve the others.
+	// Members are replaced only after the restore. An initial node that restarts later may lack a shard whose voters
+	// are all down, and must still serve the others.
 	n.restore.uncommitted = slices.ContainsFunc(n.groups, func(g *group) bool {
 		return g.member == n.id.FirstMember() && max(t.shards[g.shard].applied, g.state.Commit) <= restoredIndex
 	})

@@ -98,12 +98,12 @@ func TestNoShardServesBeforeAllAreRestored(t *testing.T) {
 	})
 }
 
-func TestOneFounderWithBackupIsEnough(t *testing.T) {
+func TestOneInitialNodeWithBackupIsEnough(t *testing.T) {
 	for i := range 4 {
 		simulate(t, testenv.Seed(t), simOptions{nodes: 4, shards: 2}, func(s *sim) {
 			withBackup(s.machines[i])
 			s.watchRestore()
-			s.found()
+			s.bootstrap()
 		})
 	}
 }
@@ -112,7 +112,7 @@ func TestRestoreLogsNoError(t *testing.T) {
 	simulate(t, testenv.Seed(t), simOptions{durable: true}, func(s *sim) {
 		s.recordWarnings()
 		s.each(withBackup)
-		s.found()
+		s.bootstrap()
 		require.NotContains(s.t, s.warnings.String(), "level=ERROR")
 	})
 }
@@ -130,7 +130,7 @@ func TestBackupIsNotRestoredOverLivingCluster(t *testing.T) {
 	}
 }
 
-func TestBadBackupFoundsNoCluster(t *testing.T) {
+func TestBadBackupBootstrapsNoCluster(t *testing.T) {
 	simulate(t, testenv.Seed(t), simOptions{durable: true}, func(s *sim) {
 		s.each(func(m *machine) {
 			m.loadBackup = func(context.Context, []*engine.Engine) error { return errors.New("corrupt") }
@@ -143,7 +143,7 @@ func TestBadBackupFoundsNoCluster(t *testing.T) {
 
 		s.each(withBackup)
 		s.watchRestore()
-		s.found()
+		s.bootstrap()
 	})
 }
 

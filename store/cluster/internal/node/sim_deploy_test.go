@@ -45,7 +45,7 @@ func TestDeployments(t *testing.T) {
 }
 
 func deploy(s *sim, run func(*orchestrator), crash bool) {
-	s.found()
+	s.bootstrap()
 	s.startLoad()
 	s.exportTime = s.upTo(s.upTo(4*time.Second) + 1)
 	o := &orchestrator{sim: s, pods: slices.Clone(s.machines), extraCrash: crash}

@@ -19,7 +19,7 @@ import (
 
 var runs = flag.Int("runs", 0, "the number of seeds that each randomized simulation tries")
 
-// TestSimulation injects random faults from the founding on. To repeat a run, set RESIDE_SEED to its name and pass
+// TestSimulation injects random faults from the bootstrap on. To repeat a run, set RESIDE_SEED to its name and pass
 // -runs 1.
 func TestSimulation(t *testing.T) {
 	first := testenv.Seed(t)

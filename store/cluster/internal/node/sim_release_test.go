@@ -107,7 +107,7 @@ func TestReleaseThatCrashesInProbationStopsNoShard(t *testing.T) {
 
 func TestReleaseLeadsNoShardDuringProbation(t *testing.T) {
 	forSeeds(t, 3, simOptions{nodes: 3, shards: 4}, func(t *testing.T, s *sim) {
-		s.found()
+		s.bootstrap()
 		added := s.startMore(4)
 		for range 25 * ElectionTimeout {
 			s.run(simTick)

@@ -172,7 +172,7 @@ func (s *sim) settle() {
 	})
 }
 
-func (s *sim) found() {
+func (s *sim) bootstrap() {
 	s.t.Helper()
 	s.each((*machine).start)
 	s.settle()

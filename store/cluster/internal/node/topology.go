@@ -93,12 +93,12 @@ func (n *Node) refresh() {
 		Admission: n.admission(),
 		Changed:   make(chan struct{}),
 		now:       n.now,
-		joined:    n.founding.since,
+		joined:    n.bootstrapping.since,
 		self:      n.report(),
 		stopped:   context.Cause(n.ctx),
 		shards:    make([]shardInfo, len(n.groups)),
 		unsettled: old.unsettled,
-		meshed:    max(old.meshed, n.founding.since),
+		meshed:    max(old.meshed, n.bootstrapping.since),
 		attached:  old.attached,
 	}
 	topo.placement = sync.OnceValue(topo.newPlacement)

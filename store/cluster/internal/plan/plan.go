@@ -44,8 +44,8 @@ type load map[protocol.NodeID]int
 
 func (l load) compare(a, b protocol.NodeID) int { return cmp.Compare(l[a], l[b]) }
 
-// Initial returns the voters and the preferred leader of each shard in a new cluster. Every founder computes the first
-// Raft configuration from it, so its voters must never change between versions.
+// Initial returns the voters and the preferred leader of each shard in a new cluster. Every initial node computes the
+// first Raft configuration from it, so its voters must never change between versions.
 func Initial(c protocol.Cluster) []Shard {
 	shards := make([]Shard, c.Shards)
 	leads := load{}

@@ -11,7 +11,7 @@ type Extension struct {
 	Extended    bool // false in a report of version 1, whose other fields here are zero
 	NonVoter    bool
 	AutoRecover bool
-	Young       bool     // the node is not a founder, and has started only recently
+	Young       bool     // the node joined after the bootstrap, and has started only recently
 	Added       bool     // it is young, and has started without data
 	WasReady    bool     // it has been ready since it started
 	Unreliable  bool     // it has stalled as a leader, so balancing gives it no leadership
@@ -25,7 +25,7 @@ type Extension struct {
 
 	// These need revision 1.
 	Version   string // of the sender's module, for operators
-	HasBackup bool   // the node is configured to found its cluster from a backup
+	HasBackup bool   // the node is configured to bootstrap its cluster from a backup
 	Restoring bool   // it is loading that backup, or waits for a majority to store it
 	Empty     bool   // it has no directory, has never been ready, and would lose nothing by a restart
 	Younger   uint64 // with AutoRecover, the ID of a younger cluster among its seeds, or 0

@@ -120,7 +120,7 @@ func TestInvalidMessages(t *testing.T) {
 		"membership change": func(m *pb.Message, _ *Report) { m.Entries[1].Data = []byte{0xff} },
 		"other node":        func(_ *pb.Message, r *Report) { r.Node++ },
 		"missing copy":      func(_ *pb.Message, r *Report) { r.Cluster.Shards++ },
-		"no founders":       func(_ *pb.Message, r *Report) { r.Cluster.Founders = nil },
+		"no initial nodes":  func(_ *pb.Message, r *Report) { r.Cluster.Founders = nil },
 		"state":             func(_ *pb.Message, r *Report) { r.State = Closed + 1 },
 	} {
 		messages := samples()

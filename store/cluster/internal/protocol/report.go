@@ -48,7 +48,7 @@ func (id NodeID) FirstMember() uint64 { return uint64(id)<<generationBits | 1 }
 // NodeOf returns the node that stores the given member.
 func NodeOf(member uint64) NodeID { return NodeID(member >> generationBits) }
 
-// A Phase is a node's progress in founding or joining a cluster.
+// A Phase is a node's progress in bootstrapping or joining a cluster.
 type Phase uint8
 
 // The phases, in order.
@@ -59,11 +59,11 @@ const (
 	Active                 // Size nodes have committed to the cluster, and Raft runs
 )
 
-// A Cluster holds the settings that are fixed at founding.
+// A Cluster holds the settings that are fixed at bootstrap.
 type Cluster struct {
 	ID                   uint64 // 0 while the node is Searching
 	Size, Shards, Copies int
-	Founders             []NodeID // sorted; determines the first members of each shard
+	Founders             []NodeID // the initial nodes, sorted; determines the first members of each shard
 }
 
 // An Identity says which node this is, and to which cluster it belongs. It is persisted.

@@ -32,8 +32,8 @@ type Cluster struct {
 	listeners []*listener
 }
 
-// Start founds a cluster of n nodes and waits until all are ready. If configure is not nil, it adjusts the options of
-// each node.
+// Start bootstraps a cluster of n nodes and waits until all are ready. If configure is not nil, it adjusts the options
+// of each node.
 func Start(t testing.TB, n int, configure func(*cluster.Options)) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, configure: configure}

@@ -28,7 +28,7 @@ var (
 	ErrOtherCluster = errors.New("cluster: the node's data belongs to another cluster")
 )
 
-type founding struct {
+type bootstrapState struct {
 	since     Ticks  // the time of the last change of phase, or 0 if there was none
 	abandoned uint64 // the last proposal that timed out
 	saving    bool   // a new identity is being written
@@ -68,12 +68,12 @@ func (n *Node) checkOptions(source string, c protocol.Cluster) error {
 		ErrMismatch, n.cfg.Shards, n.cfg.Copies, source, c.Shards, c.Copies)
 }
 
-// found takes the next step toward an active cluster, if one is possible.
-func (n *Node) found() {
+// bootstrap takes the next step toward an active cluster, if one is possible.
+func (n *Node) bootstrap() {
 	own := n.identity
 	best := n.bestOffer()
 	switch {
-	case n.founding.saving:
+	case n.bootstrapping.saving:
 		// n.identity is about to change. A second step from the old one could commit the node to two clusters.
 	case best != nil && best.Phase == protocol.Active:
 		// Only one cluster becomes active, so even a node that has committed to another one joins it.
@@ -91,9 +91,9 @@ func (n *Node) found() {
 		n.enter(protocol.Proposed, best.Cluster)
 	case own.Phase == protocol.Searching:
 		n.propose()
-	case n.now-n.founding.since > stallTimeout:
+	case n.now-n.bootstrapping.since > stallTimeout:
 		// Peers may still offer the proposal, and the node would accept it again at once.
-		n.founding.abandoned = own.Cluster.ID
+		n.bootstrapping.abandoned = own.Cluster.ID
 		n.enter(protocol.Searching, n.cfg.searching(n.id).Cluster)
 	}
 }
@@ -125,11 +125,11 @@ func (n *Node) acceptable(r *protocol.Report) bool {
 	switch {
 	case r.Phase == protocol.Searching, ending(r):
 		return false
-	case r.Empty && n.founding.left[r.Cluster.ID] != nil:
+	case r.Empty && n.bootstrapping.left[r.Cluster.ID] != nil:
 		return false // the sender is about to leave that cluster too
 	case r.Phase == protocol.Proposed:
 		skipsBackup := n.cfg.LoadBackup != nil && r.Cluster.Source() == 0
-		return !skipsBackup && r.Cluster.ID != n.founding.abandoned
+		return !skipsBackup && r.Cluster.ID != n.bootstrapping.abandoned
 	}
 	return true
 }
@@ -152,10 +152,10 @@ func (n *Node) countInPhase(phase protocol.Phase) int {
 	return count
 }
 
-// propose founds a cluster if this node is the one to do so. If a member of a cluster has connected to it, the founders
-// have restarted without their data, and it joins that cluster instead.
+// propose bootstraps a cluster if this node is the one to do so. If a member of a cluster has connected to it, the
+// initial nodes have restarted without their data, and it joins that cluster instead.
 func (n *Node) propose() {
-	founders, err := n.founders()
+	initial, err := n.initialNodes()
 	if err != nil {
 		return
 	}
@@ -169,18 +169,18 @@ func (n *Node) propose() {
 		}
 	}
 
-	// A cluster that knows this address gets time to connect, or the node would found an empty one beside it.
-	if n.now < foundingDelay && !n.cfg.NewAddr {
+	// A cluster that knows this address gets time to connect, or the node would bootstrap an empty one beside it.
+	if n.now < bootstrapDelay && !n.cfg.NewAddr {
 		return
 	}
-	if proposer(founders).Node != n.id {
+	if proposer(initial).Node != n.id {
 		return
 	}
 
-	// The first voters are chosen among the founders, and should have disks if there are enough of those.
-	durable := slices.DeleteFunc(slices.Clone(founders), func(r *protocol.Report) bool { return !r.Durable })
+	// The first voters are chosen among the initial nodes, and should have disks if there are enough of those.
+	durable := slices.DeleteFunc(slices.Clone(initial), func(r *protocol.Report) bool { return !r.Durable })
 	if len(durable) >= n.cfg.Copies {
-		founders = durable
+		initial = durable
 	}
 
 	c := n.identity.Cluster
@@ -195,7 +195,7 @@ func (n *Node) propose() {
 		c.Founders = []protocol.NodeID{source}
 		limit = n.cfg.Copies
 	}
-	for _, r := range founders {
+	for _, r := range initial {
 		if r.Node != source && len(c.Founders) < limit {
 			c.Founders = append(c.Founders, r.Node)
 		}
@@ -206,10 +206,10 @@ func (n *Node) propose() {
 	n.enter(protocol.Proposed, c)
 }
 
-// proposer returns the first of the founders that has a backup, or else the first of all.
-func proposer(founders []*protocol.Report) *protocol.Report {
-	i := slices.IndexFunc(founders, func(r *protocol.Report) bool { return r.HasBackup })
-	return founders[max(i, 0)]
+// proposer returns the first of the initial nodes that has a backup, or else the first of all.
+func proposer(initial []*protocol.Report) *protocol.Report {
+	i := slices.IndexFunc(initial, func(r *protocol.Report) bool { return r.HasBackup })
+	return initial[max(i, 0)]
 }
 
 // probe describes a peer that has reported as if it were a seed.
@@ -217,10 +217,10 @@ func (p *peer) probe() transport.Probe {
 	return transport.Probe{Addr: p.report.Addr, Node: uint64(p.id)}
 }
 
-var errFounding = errors.New("waiting for the other nodes to accept the new cluster")
+var errBootstrapping = errors.New("waiting for the other nodes to accept the new cluster")
 
-// founders returns the nodes that can found a cluster, sorted by ID, or the reason why they cannot yet.
-func (n *Node) founders() ([]*protocol.Report, error) {
+// initialNodes returns the nodes that can bootstrap a cluster, sorted by ID, or the reason why they cannot yet.
+func (n *Node) initialNodes() ([]*protocol.Report, error) {
 	if n.cfg.NonVoter {
 		return nil, n.awaitingVoters()
 	}
@@ -228,7 +228,7 @@ func (n *Node) founders() ([]*protocol.Report, error) {
 		return nil, errors.New("the node is starting, and has not read the list of peers yet")
 	}
 
-	founders := []*protocol.Report{n.Topology().self}
+	initial := []*protocol.Report{n.Topology().self}
 	errs := []error{n.peers.seedsErr}
 	var ignored []error
 	for _, seed := range n.peers.seeds {
@@ -241,33 +241,33 @@ func (n *Node) founders() ([]*protocol.Report, error) {
 		case ending(r):
 			return nil, fmt.Errorf("waiting for peer %s to stop, because all nodes of its cluster are closing", seed.Addr)
 		case r.Phase != protocol.Searching:
-			return nil, errFounding
+			return nil, errBootstrapping
 		case r.NonVoter:
 		case n.cfg.LoadBackup != nil && r.Revision == 0:
-			return nil, fmt.Errorf("peer %s is too old to found a cluster from a backup; upgrade it", seed.Addr)
-		case !slices.Contains(founders, r):
-			founders = append(founders, r)
+			return nil, fmt.Errorf("peer %s is too old to bootstrap a cluster from a backup; upgrade it", seed.Addr)
+		case !slices.Contains(initial, r):
+			initial = append(initial, r)
 		}
 	}
 
-	// A silent seed may belong to an existing cluster, even if the other seeds are enough to found a new one.
+	// A silent seed may belong to an existing cluster, even if the other seeds are enough to bootstrap a new one.
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("%w: %w", errSilentPeer, err)
 	}
-	if len(founders) < n.cfg.Size {
+	if len(initial) < n.cfg.Size {
 		err := fmt.Errorf("a new cluster needs %d nodes (Size), but the list of peers has only %d that may vote, "+
-			"including this one", n.cfg.Size, len(founders))
+			"including this one", n.cfg.Size, len(initial))
 		return nil, errors.Join(err, errors.Join(ignored...))
 	}
 
-	slices.SortFunc(founders, func(a, b *protocol.Report) int { return cmp.Compare(a.Node, b.Node) })
-	return founders, nil
+	slices.SortFunc(initial, func(a, b *protocol.Report) int { return cmp.Compare(a.Node, b.Node) })
+	return initial, nil
 }
 
 var errSilentPeer = errors.New("a new cluster needs an answer from every peer")
 
-// mayIgnore reports whether a cluster may be founded without an answer from seed. A peer that rejects the handshake is
-// running and may have data, and the two clusters could never converge.
+// mayIgnore reports whether a cluster may be bootstrapped without an answer from seed. A peer that rejects the
+// handshake is running and may have data, and the two clusters could never converge.
 func (n *Node) mayIgnore(seed transport.Probe) bool {
 	// The time does not count per address, because the pods of a bad release keep coming and going.
 	return n.cfg.AutoRecover && seed.Err != nil && n.now-n.peers.rejectedAt > n.cfg.ReplaceAfter(false)
@@ -276,7 +276,7 @@ func (n *Node) mayIgnore(seed transport.Probe) bool {
 // enter changes the node's phase and cluster. A commitment is persisted before it is reported.
 func (n *Node) enter(phase protocol.Phase, c protocol.Cluster) {
 	var backup []*engine.Engine
-	if phase == protocol.Active && c.Source() == n.id && n.founding.left[c.ID] == nil {
+	if phase == protocol.Active && c.Source() == n.id && n.bootstrapping.left[c.ID] == nil {
 		if loaded := n.loadBackup(); !loaded {
 			return
 		}
@@ -284,7 +284,7 @@ func (n *Node) enter(phase protocol.Phase, c protocol.Cluster) {
 	}
 
 	id := protocol.Identity{Node: n.id, Phase: phase, Cluster: c}
-	n.founding.saving = true
+	n.bootstrapping.saving = true
 	n.spawn(func() (err error) {
 		// The data is saved first, because an Active node does not read the backup again.
 		var restored map[int]*disk.Shard
@@ -314,12 +314,12 @@ func (n *Node) setIdentity(id protocol.Identity, restored map[int]*disk.Shard) {
 
 	n.identity = id
 	n.changed = true
-	n.founding.saving = false
-	n.founding.since = max(n.now, 1)
-	n.founding.belonged = n.now
+	n.bootstrapping.saving = false
+	n.bootstrapping.since = max(n.now, 1)
+	n.bootstrapping.belonged = n.now
 
 	if id.Phase == protocol.Active {
-		n.founding.joining = true
+		n.bootstrapping.joining = true
 		n.log(slog.LevelInfo, "joined the cluster", "cluster", fmt.Sprintf("%016x", id.Cluster.ID), "node", n.id.String())
 		if restored == nil {
 			n.restore.data = nil // the cluster has its own data
@@ -330,7 +330,8 @@ func (n *Node) setIdentity(id protocol.Identity, restored map[int]*disk.Shard) {
 		n.restore.data = nil
 	}
 
-	// The new groups must not see the topology of the former cluster. It stays stale, so that founding goes on at once.
+	// The new groups must not see the topology of the former cluster. It stays stale, so that bootstrapping goes on at
+	// once.
 	n.refresh()
 	n.stale = true
 }
