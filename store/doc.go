@@ -10,6 +10,9 @@
 // written through the typed handles of package types. A Store is safe for concurrent use. Errors may wrap the
 // package's error variables to name the key, so test for them with [errors.Is].
 //
+// Other packages build on a Store: types/table stores records with secondary indexes, types/queue runs background
+// jobs, types/lock provides locks with leases, and types/limiter limits rates.
+//
 // # Transactions
 //
 // [Store.Update] runs a function as a transaction. The function reads and changes several keys atomically, and an

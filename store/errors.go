@@ -50,7 +50,9 @@ var (
 	ErrRemote = command.ErrRemoteUnsupported
 	// ErrEmpty is returned when a blocking call finds no element inside a transaction, where it cannot block.
 	ErrEmpty = engine.ErrEmpty
-	// ErrChanged is returned by Watch.Update when a watched key has changed.
+	// ErrChanged is returned by Watch.Update when a watched key has changed. A transaction on a remote store and a
+	// write to a table (package types/table) return it when they give up after repeated conflicts with other writers.
+	// Inside a transaction, a table also returns it if the function passed to its Update writes the same record.
 	ErrChanged = runner.ErrChanged
 )
 
@@ -104,6 +106,8 @@ var (
 	ErrNoKeys = errors.New("reside: operation requires at least one key")
 	// ErrIndex is returned when an index is outside the list.
 	ErrIndex error = command.ErrIndex
-	// ErrTooLong is returned when a string, a key or an element would be longer than 512 MiB.
+	// ErrTooLong is returned when a string, a key or an element would be longer than 512 MiB. A table (package
+	// types/table) has lower limits: 64 KiB for a key or an index value, 256 MiB for an encoded record, and 64 MiB for
+	// all index entries of a record.
 	ErrTooLong = engine.ErrTooLong
 )

@@ -39,9 +39,9 @@ type Options struct {
 	// Eviction selects the keys to evict when MaxMemory is reached. The default is NoEviction.
 	Eviction Policy
 	// NoEvict lists glob patterns, as for Keys, of keys that are never evicted, such as "lock:*". They apply to all
-	// databases (CONFIG: no-evict-keys). The keys of queues and the fencing token counters of locks are always
-	// protected. A protected key still expires, and counts toward MaxMemory. If only protected keys remain, writes
-	// that add data fail with ErrNoMemory. The default is no patterns.
+	// databases (CONFIG: no-evict-keys). The keys of queues and tables, and the fencing token counters of locks, are
+	// always protected. A protected key still expires, and counts toward MaxMemory. If only protected keys remain,
+	// writes that add data fail with ErrNoMemory. The default is no patterns.
 	NoEvict []string
 	// MaxScriptMemory limits the bytes that running Lua scripts and functions may hold. The same limit applies
 	// separately to a server's script cache, to the function libraries, and to the undo log of a script or

@@ -103,11 +103,12 @@ type Options struct {
 	Commands int
 	// Lint selects the client mistakes that fail the test. The default is none.
 	Lint Lint
-	// Version is the version of Redis that the fake imitates, such as "6.2" or "7.4.1". It must be 6.0 or later. The
-	// fake reports that version, and rejects the commands, subcommands and options that it lacks. A version without a
-	// patch number has the commands of its last patch release. From 8.0 on, JSON commands read their paths as Redis 8.8
-	// does, and not as RFC 9535 specifies. Load and Store are not restricted. By default the fake accepts all commands
-	// of Reside, and reports Server.RedisVersion.
+	// Version limits the fake to the features of a version of Redis, such as "6.2" or "7.4.1". It must be 6.0 or later.
+	// The fake reports that version, and rejects the commands, subcommands and options that it lacks. A version without
+	// a patch number has the commands of its last patch release. The remaining commands behave as they do without
+	// Version, with one exception: from 8.0 on, JSON commands read their paths as Redis 8.8 does, and not as RFC 9535
+	// specifies. Load and Store are not restricted. By default the fake accepts all commands of Reside, and reports
+	// Server.RedisVersion.
 	Version string
 }
 

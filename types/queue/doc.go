@@ -40,8 +40,9 @@
 // # Counting attempts
 //
 // A failed attempt does not count toward MaxAttempts if its error matches [store.ErrNoMemory], [store.ErrDisk] or
-// cluster.ErrUnavailable. The job is retried after a delay that grows to a minute, for as long as it takes. Nor does an
-// attempt count if it fails while its worker cannot reach the store.
+// cluster.ErrUnavailable. The job is retried for as long as it takes. The delay is that of Options.Backoff for the same
+// attempt or one that grows with the job's age to at most a minute, whichever is longer. Nor does an attempt count if
+// it fails while its worker cannot reach the store.
 //
 // A [Permanent] error always counts, and so does an expired lease that another process finds before the worker has
 // reconnected. A process that has seen the outage too gives the worker up to 30 seconds, and one that has just started
