@@ -50,7 +50,7 @@ jobs:
             ~/.cache/reside-tools
           key: ${{ matrix.part }}-${{ hashFiles('**/go.sum', '.ci/run', '.ci/servers', '.ci/platforms') }}
       - run: sudo apt-get update -q && sudo apt-get install -qy redis-server redis-tools redis-sentinel prometheus-redis-exporter
-      - if: matrix.part == 'kubernetes' || matrix.part == 's3'
+      - if: matrix.part == 'kubernetes' || matrix.part == 's3' || matrix.part == 'sqlite'
         uses: mamba-org/setup-micromamba@v2
       - run: .ci/run $TIER ${{ matrix.part }}
 

@@ -17,7 +17,7 @@ import (
 
 var (
 	tableFlag = flag.Bool("table", false, "run the full measurements, print their tables and check the performance floors")
-	turnsFlag = flag.Int("turns", 5, "with -table: number of runs of each implementation")
+	turnsFlag = flag.Int("turns", 5, "with -table: least number of runs of each implementation")
 	sizeFlag  = flag.Int("size", 200_000, "with -table: number of elements in each workload of TestTable")
 	cpuFlag   = flag.Bool("cputime", false, "measure process CPU time instead of wall time, for use on a busy machine")
 	onlyFlag  = flag.String("contests", "", "with -table: regular expression that selects the rows by name")
@@ -97,21 +97,21 @@ func TestTable(t *testing.T) {
 	if *cpuFlag {
 		clock = processorTime
 	}
-	var all []measurement
+	var r results
 	for _, c := range workloads() {
-		c.impls = slices.DeleteFunc(c.impls, func(e impl) bool { return !selectedPeer(e.name) })
+		if !selects(only, c.name) {
+			continue
+		}
 		for _, workers := range []int{1, 4} {
-			if selects(only, c.name) {
-				all = append(all, measure(c, runConfig{d, workers, clock}, *turnsFlag))
-			}
+			r.samples = append(r.samples, repeat(ofHandles, *turnsFlag, func(selected func(string) bool) []sample {
+				some := c
+				some.impls = slices.DeleteFunc(slices.Clone(c.impls), func(e impl) bool { return !selected(e.name) })
+				return measure(some, runConfig{d, workers, clock}, 1).samples(d.count)
+			})...)
 		}
 	}
-	var r results
-	for _, m := range all {
-		r.samples = append(r.samples, m.samples(d.count)...)
-	}
 	report(t, ofHandles, r, *turnsFlag)
-	for _, broken := range floors(all) {
+	for _, broken := range floors(measurementsOf(r)) {
 		t.Error(broken)
 	}
 }

@@ -3,6 +3,7 @@ package bench
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -36,39 +37,66 @@ func (c comparison) best(peers []string) (name string) {
 	return name
 }
 
-// medianRun returns the comparison of only the run in which Reside's advantage over peer is the median. Its figures
-// agree with that advantage, whereas the medians of the figures can come from different runs.
-func (c comparison) medianRun(peer string) comparison {
-	distance := func(run comparison) float64 { return math.Abs(run.advantage(peer) - c.advantage(peer)) }
-	best := c.run(0)
-	for turn := range c.results.pick(c.unit, c.keys(reside)...) {
-		if run := c.run(turn); distance(run) < distance(best) {
-			best = run
-		}
+// advantageRange returns a 90% confidence interval of the advantage over peer, which includes the advantage itself.
+// With fewer than five runs, it covers all of them and has less confidence.
+func (c comparison) advantageRange(peer string) (low, high float64) {
+	own := c.results.pick(c.unit, c.keys(reside)...)
+	other := c.results.pick(c.unit, c.keys(peer)...)
+	if strings.HasSuffix(c.unit, "/s") {
+		own, other = other, own
 	}
-	return best
+	// Consecutive runs found the machine at a similar speed, so each pair of them is one observation.
+	ratios := make([]float64, min(len(own), len(other)))
+	for run := range ratios {
+		ratios[run] = other[run] / own[run]
+	}
+	slices.Sort(ratios)
+	skip := outliers(len(ratios))
+	advantage := c.advantage(peer)
+	return min(advantage, ratios[skip]), max(advantage, ratios[len(ratios)-1-skip])
 }
 
-// run returns the comparison of the run with the given index.
-func (c comparison) run(turn int) comparison {
-	var one results
-	seen := map[string]int{}
-	for _, s := range c.results.samples {
-		name := path(s.keys...)
-		if seen[name] == turn {
-			one.samples = append(one.samples, s)
+// outliers returns how many of n sorted observations can be dropped at each end, so that the others still enclose the
+// true median with a probability of 90%. The number of observations below that median has a binomial distribution.
+func outliers(n int) int {
+	exactly := math.Pow(0.5, float64(n)) // the probability that k observations are below the median
+	atMost := exactly
+	for k := 1; ; k++ {
+		exactly *= float64(n-k+1) / float64(k)
+		atMost += exactly
+		if atMost > 0.05 {
+			return k - 1
 		}
-		seen[name]++
 	}
-	return comparison{one, c.unit, c.keys}
 }
 
-// figure formats the median result of Reside or a peer, with its unit.
+// stable reports whether the runs agree that Reside is better than peer, that it is worse, or that they tie.
+func (c comparison) stable(peer string) bool {
+	low, high := c.advantageRange(peer)
+	return outcome(low) == outcome(high)
+}
+
+// outcome returns +1 if an advantage means that Reside is better, -1 if it is worse, and 0 for a tie.
+func outcome(advantage float64) int {
+	switch {
+	case advantage >= tieFactor:
+		return +1
+	case advantage <= 1/tieFactor:
+		return -1
+	}
+	return 0
+}
+
+// figure formats the median result of Reside or a peer, with its unit. It returns "" if there is none.
 func (c comparison) figure(peer string) string {
 	v := median(c.results.pick(c.unit, c.keys(peer)...))
 	switch {
+	case math.IsNaN(v):
+		return ""
 	case c.isSize():
 		return fmt.Sprintf("%.0f B", v)
+	case c.unit == "MB", c.unit == "%":
+		return significant(v) + " " + c.unit
 	case c.unit == "op/s":
 		return significant(v/1000) + "k/s"
 	case strings.Contains(c.unit, "ms"):
@@ -85,20 +113,53 @@ func (c comparison) namedFigure(peer string) string {
 	return peer + ": " + c.figure(peer)
 }
 
-// verdict says in words how Reside compares with peer.
+// verdict says in words how Reside compares with peer. If that is not stable, it gives the range.
 func (c comparison) verdict(peer string) string {
+	if c.stable(peer) {
+		return c.describe(c.advantage(peer))
+	}
+	low, high := c.advantageRange(peer)
+	return c.describe(low) + " to " + c.describe(high)
+}
+
+// describe puts an advantage into words.
+func (c comparison) describe(advantage float64) string {
 	better, worse := "faster", "slower"
 	if c.isSize() {
 		better, worse = "smaller", "larger"
 	}
-	advantage := c.advantage(peer)
-	switch {
-	case advantage >= tieFactor:
+	switch outcome(advantage) {
+	case +1:
 		return significant(advantage) + "× " + better
-	case advantage <= 1/tieFactor:
+	case -1:
 		return significant(1/advantage) + "× " + worse
 	}
 	return "a tie"
+}
+
+// A tableRow is a row of a comparisonTable.
+type tableRow struct {
+	title string
+	comparison
+}
+
+// comparisonTable formats a Markdown table with a column for Reside and for each peer. It omits the rows in which Reside
+// was not measured.
+func comparisonTable(rows []tableRow, peers ...string) string {
+	var b strings.Builder
+	b.WriteString("| Operation | Reside | " + strings.Join(peers, " | ") + " |\n")
+	b.WriteString("|---|---|" + strings.Repeat("---|", len(peers)) + "\n")
+	for _, row := range rows {
+		if row.figure(reside) == "" {
+			continue
+		}
+		b.WriteString("| " + row.title + " | " + row.figure(reside))
+		for _, peer := range peers {
+			b.WriteString(" | " + row.figure(peer) + formatRatio(row.advantage(peer)))
+		}
+		b.WriteString(" |\n")
+	}
+	return b.String()
 }
 
 func (c comparison) isSize() bool { return strings.HasPrefix(c.unit, "B/") }
@@ -126,9 +187,12 @@ func formatNanoseconds(ns float64) string {
 	return significant(ns) + " s"
 }
 
-// formatRatio formats the ratio that follows a peer's figure in a table.
+// formatRatio formats the ratio that follows a peer's figure in a table. It returns "" for NaN.
 func formatRatio(ratio float64) string {
-	if ratio < 0.01 {
+	switch {
+	case math.IsNaN(ratio):
+		return ""
+	case ratio < 0.01:
 		return " (<0.01)"
 	}
 	return " (" + significant(ratio) + ")"

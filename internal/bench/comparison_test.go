@@ -22,24 +22,31 @@ func TestHeadlineUsesBestPeer(t *testing.T) {
 		{cpuUnit, "bbolt: 100 ns", "10× slower"},
 		{"ms", "bbolt: 100 ms", "10× slower"},
 		{"op/s", "buntdb: 4.0k/s", "4.0× slower"},
-		{recordBytesUnit, "go-memdb: 500 B", "2.0× larger"},
+		{recordBytesUnit, "bbolt: 100 B", "10× larger"},
 	} {
-		h := headline{comparison: compare(c.unit, figures)}
-		best := h.best(h.peers())
+		h := tableRow{comparison: compare(c.unit, figures)}
+		best := h.bestPeer()
 		require.Equal(t, c.best, h.namedFigure(best))
 		require.Equal(t, c.verdict, h.verdict(best))
 	}
 }
 
-func TestMedianRunAgreesWithVerdict(t *testing.T) {
-	c := compare(cpuUnit, nil)
-	for _, run := range [][2]float64{{100, 500}, {200, 200}, {400, 800}} {
-		next := compare(cpuUnit, map[string]float64{reside: run[0], bunt: run[1]})
-		c.results.samples = append(c.results.samples, next.results.samples...)
+func TestUnstableVerdictIsRange(t *testing.T) {
+	for unit, want := range map[string]string{cpuUnit: "a tie to 5.0× faster", "op/s": "5.0× slower to a tie"} {
+		c := compare(unit, nil)
+		for _, run := range [][2]float64{{100, 500}, {200, 200}, {400, 800}} {
+			next := compare(unit, map[string]float64{reside: run[0], bunt: run[1]})
+			c.results.samples = append(c.results.samples, next.results.samples...)
+		}
+		require.Equal(t, want, c.verdict(bunt))
 	}
-	require.Equal(t, "2.0× faster", c.verdict(bunt))
-	require.Equal(t, "400 ns", c.medianRun(bunt).figure(reside))
-	require.Equal(t, "800 ns", c.medianRun(bunt).figure(bunt))
+}
+
+// TestOutliers checks the critical values of the two-sided sign test at a level of 0.1.
+func TestOutliers(t *testing.T) {
+	for n, want := range map[int]int{1: 0, 2: 0, 5: 0, 7: 0, 8: 1, 10: 1, 11: 2, 15: 3, 20: 5, 25: 7} {
+		require.Equal(t, want, outliers(n), "%d observations", n)
+	}
 }
 
 func TestSmallDifferenceIsTie(t *testing.T) {

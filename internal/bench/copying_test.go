@@ -41,5 +41,5 @@ func TestNoCopyPeersAreReported(t *testing.T) {
 	}
 	require.Contains(t, part(ofHandles, r), "| string: get, hit | 1 | 100 | 120 (1.2) / 70 (0.7) |")
 	require.Contains(t, page{ofHandles: r}.handlesTable(), "| String: get | 100 ns | map, RWMutex, no copy: 70 ns (0.70) |")
-	require.Contains(t, page{ofHandles: r}.headlineTable(), "| 100 ns | map, RWMutex, no copy: 70 ns | 1.4× slower |")
+	require.Contains(t, page{ofHandles: r}.headlineTables(), "| 100 ns | map, RWMutex, no copy: 70 ns | 1.4× slower |")
 }

@@ -21,7 +21,7 @@ func TestFiguresAreNotDuplicated(t *testing.T) {
 	require.Empty(t, p.duplicates(all))
 
 	row := tableRows(p.parts(ownPage)[ofMemory])[1]
-	all["copy.md"] = row + "\nA collection takes " + p.collection().figure(reside) + ".\n"
+	all["copy.md"] = row + "\nA collection takes " + collectionOf(p[ofGC], gcKeys).figure(reside) + ".\n"
 	require.Len(t, p.duplicates(all), 2)
 }
 
@@ -65,7 +65,7 @@ func (p page) duplicates(documents map[string]string) (found []string) {
 	for name, text := range documents {
 		byHand := generated.ReplaceAllString(text, "")
 		for _, h := range p.headlines() {
-			figure := h.medianRun(h.best(h.peers())).figure(reside)
+			figure := h.figure(reside)
 			if regexp.MustCompile(`(^|[^\d.,])` + regexp.QuoteMeta(figure) + `\b`).MatchString(byHand) {
 				found = append(found, name+": "+figure)
 			}

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -64,7 +63,6 @@ func durableImpls() []durableImpl {
 const (
 	loadWork         = "load"
 	recoverWork      = "recover from the log"
-	openTableWork    = "open a table"
 	recoverTableWork = "open a table after a kill"
 	setEverySecond   = "set, log everysec"
 	setAlways        = "set, log always"
@@ -233,7 +231,7 @@ func durableWorks() []struct{ work, unit string } {
 	return []struct{ work, unit string }{
 		{"save", "ms"}, {"save while written to", "ms"}, {"writers during it", "%"}, {"snapshot", "MB"},
 		{loadWork, "ms"}, {"write an RDB file", "ms"}, {"read an RDB file", "ms"}, {recoverWork, "ms"}, {"rewrite the log", "ms"},
-		{openTableWork, "ms"}, {recoverTableWork, "ms"},
+		{recoverTableWork, "ms"},
 		{"set, log no", "op/s"}, {setEverySecond, "op/s"}, {setAlways, "op/s"},
 		{"SET of 50 clients, everysec", "op/s"}, {"SET of 50 clients, always", "op/s"},
 		{"SET of 50 clients, pipelines of 16, everysec", "op/s"}, {"SET of 50 clients, pipelines of 16, always", "op/s"},
@@ -242,33 +240,17 @@ func durableWorks() []struct{ work, unit string } {
 
 // durableTable formats the persistence results as a Markdown table.
 func durableTable(r results) string {
-	var b strings.Builder
-	peers := []string{reside, redisPeer, bunt, pebblePeer, boltPeer, "raw write"}
-	b.WriteString("| Operation | Keys | Unit | " + strings.Join(peers, " | ") + " |\n|---|---|---|" + strings.Repeat("---|", len(peers)) + "\n")
+	var rows []tableRow
 	for _, keys := range r.distinct("keys") {
 		n, _ := strconv.Atoi(keys)
 		for _, w := range durableWorks() {
-			if len(r.pick(w.unit, durableKeys(w.work, n, reside)...)) == 0 {
-				continue
+			title := label(w.work)
+			if n != durableCount {
+				title += ", " + keys + " keys"
 			}
-			fmt.Fprintf(&b, "| %s | %d | %s", label(w.work), n, w.unit)
-			for _, peer := range peers {
-				b.WriteString(" | " + durableCell(r, w.work, n, peer, w.unit))
-			}
-			b.WriteString(" |\n")
+			c := comparison{r, w.unit, func(peer string) []keyValue { return durableKeys(w.work, n, peer) }}
+			rows = append(rows, tableRow{title, c})
 		}
 	}
-	return b.String()
-}
-
-// durableCell formats one cell of the persistence table: the median result of the database named peer for the
-// operation named work with n keys. For a database other than Reside, it adds in parentheses the factor by which
-// Reside is better.
-func durableCell(r results, work string, n int, peer, unit string) string {
-	c := comparison{r, unit, func(peer string) []keyValue { return durableKeys(work, n, peer) }}
-	text := brief(median(r.pick(unit, c.keys(peer)...)))
-	if text == "" || peer == reside {
-		return text
-	}
-	return text + formatRatio(c.advantage(peer))
+	return comparisonTable(rows, redisPeer, bunt, pebblePeer, boltPeer, "raw write")
 }

@@ -16,22 +16,14 @@ const pebblePeer = "pebble"
 // durableWriters is the number of goroutines that write to a database at once.
 const durableWriters = 50
 
-// measureOnDisk runs the persistence measurements once for bbolt and pebble.
-func (k durableData) measureOnDisk(dir string) (all []sample) {
-	add := func(work, peer string, v float64, unit string) {
-		all = append(all, durableSample(work, k.count, peer, v, unit))
-	}
-	synced := k
-	synced.count /= syncedFraction
-	add(setAlways, boltPeer, synced.boltWriteRate(emptyDir(dir, boltPeer)), "op/s")
-	add(loadWork, boltPeer, k.boltOpenTime(emptyDir(dir, boltPeer)), "ms")
-	add(setAlways, pebblePeer, synced.pebbleWriteRate(emptyDir(dir, pebblePeer), pebble.Sync), "op/s")
-
-	// pebble has no periodic fsync, so it runs without one.
+// measureOnDisk measures once how long bbolt and pebble take to open.
+func (k durableData) measureOnDisk(dir string) []sample {
 	filled := emptyDir(dir, pebblePeer)
-	add(setEverySecond, pebblePeer, k.pebbleWriteRate(filled, pebble.NoSync), "op/s")
-	add(loadWork, pebblePeer, k.pebbleOpenTime(filled), "ms")
-	return all
+	k.pebbleWriteRate(filled, pebble.NoSync)
+	return []sample{
+		durableSample(loadWork, k.count, boltPeer, k.boltOpenTime(emptyDir(dir, boltPeer)), "ms"),
+		durableSample(loadWork, k.count, pebblePeer, k.pebbleOpenTime(filled), "ms"),
+	}
 }
 
 // boltBucket is the name of the bucket that holds the keys.

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cockroachdb/pebble"
+
 	"github.com/residedb/reside/store"
 )
 
@@ -26,31 +28,28 @@ func (k durableData) measureEmbedded(dir string) (all []sample) {
 	return all
 }
 
-// measureTableOpen inserts n records into a table in dir. It then measures what each run of a command-line tool costs:
-// opening the store and the table, and reading a record. The table is opened from the log, as after a kill, and then
-// from the snapshot that Close has taken.
-func measureTableOpen(dir string, n int) (all []sample) {
-	open := func(d store.Durability) accountTable {
-		return openAccountsIn(noError(store.Open(dir, store.Options{Durability: d})))
+// measureTableRecovery inserts n records into a table in dir. It then measures opening the table from the log alone,
+// as after a kill, and reading a record.
+func measureTableRecovery(dir string, n int) sample {
+	open := func() accountTable {
+		durability := store.Durability{NoCloseSnapshot: true}
+		return openAccountsIn(noError(store.Open(dir, store.Options{Durability: durability})))
 	}
 	accounts := newAccounts(n)
-	t := open(store.Durability{NoCloseSnapshot: true})
+	t := open()
 	for _, a := range accounts {
 		t.put(a)
 	}
 	t.close()
 
-	for _, work := range []string{recoverTableWork, openTableWork} {
-		t = nil
-		debug.FreeOSMemory()
-		took := ms(func() {
-			t = open(store.Durability{})
-			must(t.byEmail(accounts[0].Email) == accounts[0])
-		})
-		t.close()
-		all = append(all, durableSample(work, n, reside, took, "ms"))
-	}
-	return all
+	t = nil
+	debug.FreeOSMemory()
+	took := ms(func() {
+		t = open()
+		must(t.byEmail(accounts[0].Email) == accounts[0])
+	})
+	t.close()
+	return durableSample(recoverTableWork, n, reside, took, "ms")
 }
 
 // emptyDir creates or empties the subdirectory name of dir and returns its path.
@@ -127,19 +126,42 @@ func (k durableData) saveUnderLoad(db resideDB) (took, speed float64) {
 	return took, during / alone
 }
 
+// measureWriteRates measures the writes per second of each selected database with an fsync policy. The speed of the
+// disk drifts, so Reside and its closest peers run one after the other.
+func (k durableData) measureWriteRates(dir, synced string, selected func(peer string) bool) (all []sample) {
+	part := k
+	if synced == "always" {
+		part.count /= syncedFraction
+	}
+	measure := func(peer string, rate func(dir string) float64) {
+		if selected(peer) {
+			runtime.GC()
+			all = append(all, durableSample("set, log "+synced, k.count, peer, rate(emptyDir(dir, "writes")), "op/s"))
+		}
+	}
+	if synced == "always" {
+		measure(boltPeer, part.boltWriteRate)
+		measure(pebblePeer, func(dir string) float64 { return part.pebbleWriteRate(dir, pebble.Sync) })
+	} else {
+		// pebble has no periodic fsync, so it runs without one.
+		measure(pebblePeer, func(dir string) float64 { return part.pebbleWriteRate(dir, pebble.NoSync) })
+	}
+	for _, p := range durableImpls() {
+		measure(p.name, func(dir string) float64 { return part.loggedWriteRate(p, dir, synced) })
+	}
+	return all
+}
+
+// loggedWriteRate returns the number of writes per second in a new database with a log.
+func (k durableData) loggedWriteRate(p durableImpl, dir, synced string) float64 {
+	s := p.open(dir, true, synced)
+	defer s.close()
+	return k.writeRate(s.set)
+}
+
 // measureLog measures writing, replaying and rewriting the log, and passes each result to the callback add.
 func (k durableData) measureLog(p durableImpl, dir string, add func(work string, v float64, unit string)) {
-	for _, synced := range []string{"everysec", "always", "no"} { // recovery uses the last log
-		part := k
-		if synced == "always" {
-			part.count /= syncedFraction
-		}
-		check(os.RemoveAll(dir))
-		s := p.open(emptyDir(dir, ""), true, synced)
-		add("set, log "+synced, part.writeRate(s.set), "op/s")
-		s.close()
-		runtime.GC()
-	}
+	add("set, log no", k.loggedWriteRate(p, dir, "no"), "op/s")
 	var s durableDB
 	debug.FreeOSMemory()
 	add(recoverWork, ms(func() { s = p.open(dir, true, "no") }), "ms")

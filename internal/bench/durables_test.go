@@ -39,8 +39,13 @@ func measureDurables(t *testing.T, n, turns int) results {
 	for range turns {
 		r.samples = append(r.samples, k.measureEmbedded(t.TempDir())...)
 		r.samples = append(r.samples, k.measureOnDisk(t.TempDir())...)
-		r.samples = append(r.samples, measureTableOpen(t.TempDir(), min(n, recordCount))...)
+		r.samples = append(r.samples, measureTableRecovery(t.TempDir(), min(n, recordCount)))
 		r.samples = append(r.samples, k.measureRedis(t.TempDir(), oracle.FreePort(t))...)
+	}
+	dir := t.TempDir()
+	for _, synced := range []string{"everysec", "always"} {
+		measure := func(selected func(string) bool) []sample { return k.measureWriteRates(dir, synced, selected) }
+		r.samples = append(r.samples, repeat(ofDurables, turns, measure)...)
 	}
 	return r
 }
@@ -169,7 +174,7 @@ func TestDurables(t *testing.T) {
 		require.Len(t, r.pick("ms", durableKeys(loadWork, 10_000, peer)...), 1, peer)
 		require.Len(t, r.pick("op/s", durableKeys(setAlways, 10_000, peer)...), 1, peer)
 	}
-	require.Contains(t, durableTable(r), "| load | 10000 | ms |")
+	require.Contains(t, durableTable(r), "| Load, 10000 keys | ")
 }
 
 // TestDurableTable compares snapshots and logs with other databases, and checks Reside's targets.

@@ -123,7 +123,7 @@ func everydayKeys(op, peer string) []keyValue {
 	return []keyValue{keyed("op", op), keyed("peer", peer)}
 }
 
-// figures returns the median nanoseconds per call of both sides, and the median ratio of the peer's time to Reside's.
+// figures returns the median nanoseconds per call of both sides, and the ratio of the peer's time to Reside's.
 // They are NaN if the operation was not measured.
 func (op everydayOp) figures(r results) (ours, theirs, ratio float64) {
 	unit := cpuUnit
@@ -138,10 +138,11 @@ func (op everydayOp) figures(r results) (ours, theirs, ratio float64) {
 // everydayTable formats the measured operations as a Markdown table.
 func everydayTable(r results) string {
 	var b strings.Builder
-	b.WriteString("| Operation | Reside | Peer | Peer's time | Ratio |\n|---|---|---|---|---|\n")
+	b.WriteString("| Operation | Reside | Peer |\n|---|---|---|\n")
 	for _, op := range everydayOps() {
 		if ours, theirs, ratio := op.figures(r); ours >= 0 {
-			fmt.Fprintf(&b, "| %s | %.0f ns | %s | %.0f ns | %.2f |\n", op.name, ours, op.peer, theirs, ratio)
+			fmt.Fprintf(&b, "| %s | %s | %s: %s%s |\n",
+				op.name, formatNanoseconds(ours), op.peer, formatNanoseconds(theirs), formatRatio(ratio))
 		}
 	}
 	return b.String()

@@ -35,8 +35,8 @@ func TestEverydayRatios(t *testing.T) {
 	add(opEvictingSet, fastcachePeer, 100, 100)
 	require.Len(t, everydayFloors(r), 1)
 	require.Equal(t, []string{
-		"| " + opEvictingSet + " | 1000 ns | fastcache | 100 ns | 0.10 |",
-		"| " + parallel + " | 100 ns | Reside with 1 goroutine | 200 ns | 2.00 |",
+		"| " + opEvictingSet + " | 1.0 µs | fastcache: 100 ns (0.10) |",
+		"| " + parallel + " | 100 ns | Reside with 1 goroutine: 200 ns (2.0) |",
 	}, tableRows(everydayTable(r)))
 }
 
@@ -49,7 +49,8 @@ func TestEverydayTable(t *testing.T) {
 	var r results
 	for _, op := range everydayOps() {
 		if selects(only, op.name) {
-			r.samples = append(r.samples, op.measure(d, processorTime)...)
+			measure := func(func(string) bool) []sample { return op.measure(d, processorTime) }
+			r.samples = append(r.samples, repeat(ofEveryday, 1, measure)...)
 		}
 	}
 	report(t, ofEveryday, r, timedRounds)

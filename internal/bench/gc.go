@@ -1,13 +1,11 @@
 package bench
 
 import (
-	"fmt"
 	"math"
 	"runtime"
 	"runtime/metrics"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -74,18 +72,20 @@ func gcLimit(n int) time.Duration {
 	return baseGCTime + maxGCTime*time.Duration(n)/gcKeys
 }
 
+// gcPeers returns the peers of the published measurement.
+func gcPeers() []string { return []string{fastcachePeer, oneMap, xsyncV4, bunt} }
+
+// collectionOf compares one garbage collection with n keys.
+func collectionOf(r results, n int) comparison {
+	return comparison{r, "cpu-ms/gc", func(peer string) []keyValue { return gcKeysOf(n, peer) }}
+}
+
 // gcTable formats the garbage collection results as a Markdown table.
 func gcTable(r results) string {
-	var b strings.Builder
-	peers := []string{reside, fastcachePeer, oneMap, xsyncV4, bunt}
-	b.WriteString("| CPU time (ms) | " + strings.Join(peers, " | ") + " |\n|---|" + strings.Repeat("---|", len(peers)) + "\n")
+	var rows []tableRow
 	for _, keys := range r.distinct("keys") {
 		n, _ := strconv.Atoi(keys)
-		fmt.Fprintf(&b, "| one collection, %d keys", n)
-		for _, peer := range peers {
-			b.WriteString(" | " + brief(median(r.pick("cpu-ms/gc", gcKeysOf(n, peer)...))))
-		}
-		b.WriteString(" |\n")
+		rows = append(rows, tableRow{"One collection, " + keys + " keys (CPU)", collectionOf(r, n)})
 	}
-	return b.String()
+	return comparisonTable(rows, gcPeers()...)
 }

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -16,12 +17,12 @@ func TestCollections(t *testing.T) {
 	testenv.SkipShort(t, "runs benchmarks")
 	const n = 200_000
 	r := roundTrip(t, collections(newData(n), reside, oneMap))
-	require.Less(t, collectionOf(r, n, reside), collectionOf(r, n, oneMap))
-	require.Contains(t, gcTable(r), "| one collection, 200000 keys | ")
+	require.Less(t, medianCollection(r, n, reside), medianCollection(r, n, oneMap))
+	require.Contains(t, gcTable(r), "| One collection, 200000 keys (CPU) | ")
 }
 
-// collectionOf returns the median garbage collection time recorded for peer with n keys.
-func collectionOf(r results, n int, peer string) time.Duration {
+// medianCollection returns the median garbage collection time recorded for peer with n keys.
+func medianCollection(r results, n int, peer string) time.Duration {
 	return time.Duration(median(r.pick("cpu-ms/gc", gcKeysOf(n, peer)...)) * float64(time.Millisecond))
 }
 
@@ -30,9 +31,14 @@ func TestCollectionTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("fills gigabytes; run with -table")
 	}
-	r := results{samples: collections(newData(gcKeys), reside, fastcachePeer, oneMap, xsyncV4, bunt)}
-	report(t, ofGC, r, 1)
-	require.LessOrEqual(t, collectionOf(r, gcKeys, reside), gcLimit(gcKeys))
+	d := newData(gcKeys)
+	var r results
+	r.samples = repeat(ofGC, *turnsFlag, func(selected func(string) bool) []sample {
+		names := slices.DeleteFunc(append(gcPeers(), reside), func(name string) bool { return !selected(name) })
+		return collections(d, names...)
+	})
+	report(t, ofGC, r, *turnsFlag)
+	require.LessOrEqual(t, medianCollection(r, gcKeys, reside), gcLimit(gcKeys))
 }
 
 func BenchmarkCollection(b *testing.B) {

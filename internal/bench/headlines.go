@@ -6,58 +6,76 @@ import (
 	"strings"
 )
 
-// A headline is a row of the table in the project's README. It compares Reside with the best peer that was measured.
-type headline struct {
-	work string
-	comparison
-	familiar string // another peer, which gives the reader a sense of scale; may be ""
-}
+// This file selects the rows of the project's README, its headlines. Each compares Reside with the best peer that was
+// measured.
 
-// headlines returns the rows of the README's table.
-func (p page) headlines() []headline {
+// headlines returns the rows of both tables.
+func (p page) headlines() []tableRow { return append(p.memoryHeadlines(), p.directoryHeadlines()...) }
+
+// memoryHeadlines returns the rows that compare a store in memory with maps, caches and in-memory databases.
+func (p page) memoryHeadlines() []tableRow {
 	strs := stringWorkload().name
 	cache := liveWorkloads()[0].name
-	return []headline{
-		{"Read a string among 200,000", p.handles(strs, "get, hit", 1), bunt},
-		{"Overwrite a string, 4 goroutines", p.handles(strs, "set existing", 4), oneMap},
-		{"Add to a full `types.Cache`", p.handles(cache, "set and evict", 1), ""},
-		{"Add 200 bytes with a TTL to a full LRU store (CPU)", p.operation(ofEveryday, opEvictingSet, cpuUnit), ""},
-		{"Insert a record with two indexes (CPU)", p.operation(ofRecords, opInsertRecord, cpuUnit), boltPeer},
-		{"Find a record by a unique index (CPU)", p.operation(ofRecords, opFindRecord, cpuUnit), boltPeer},
-		{"Read ten records by an index (CPU)", p.operation(ofRecords, opPageRecords, cpuUnit), boltPeer},
-		{"Persistent writes, 50 goroutines", p.durable(setEverySecond, "op/s"), bunt},
-		{"The same, each waiting for fsync", p.durable(setAlways, "op/s"), boltPeer},
-		{"Restart from the log of a million keys", p.restart(), redisPeer},
-		{"Memory per 16-byte key with a 16-byte value", p.memory(shortString), redisPeer},
-		{"Memory per record with two indexes", p.operation(ofRecords, opRecordMemory, recordBytesUnit), memdbPeer},
-		{"One garbage collection, 5 million keys (CPU)", p.collection(), oneMap},
+	records := p[ofRecords]
+	return []tableRow{
+		{"Read a string among 200,000", p.handles(strs, "get, hit", 1)},
+		{"Overwrite a string, 4 goroutines", p.handles(strs, "set existing", 4)},
+		{"Add to a full `types.Cache`", p.handles(cache, "set and evict", 1)},
+		{"Add 200 bytes with a TTL to a full LRU store (CPU)", operationOf(p[ofEveryday], opEvictingSet, cpuUnit)},
+		{"Insert a record with two indexes (CPU)", operationOf(records, opInsertRecord, cpuUnit)},
+		{"Find a record by a unique index (CPU)", operationOf(records, opFindRecord, cpuUnit)},
+		{"Read ten records by an index (CPU)", operationOf(records, opPageRecords, cpuUnit)},
+		{"Memory per 16-byte key with a 16-byte value", p.memory(shortString)},
+		{"Memory per record with two indexes", operationOf(records, opRecordMemory, recordBytesUnit)},
+		{"One garbage collection, 5 million keys (CPU)", collectionOf(p[ofGC], gcKeys)},
 	}
 }
 
-// peers returns the names of all peers that have a result in the row's unit.
-func (h headline) peers() []string {
-	all := slices.Concat(handlePeers(), noCopyPeers(), []string{fastcachePeer, memdbPeer, pebblePeer, redisPeer})
-	if h.isSize() {
-		return all // bbolt's data is in a mapped file, which the size of the heap omits
+// directoryHeadlines returns the rows that compare a store in a directory with durable databases.
+func (p page) directoryHeadlines() []tableRow {
+	records := p[ofDurableRecords]
+	return []tableRow{
+		{"Insert a record with two indexes (CPU)", operationOf(records, opInsertRecord, cpuUnit)},
+		{"Get a record by key (CPU)", operationOf(records, opGetRecord, cpuUnit)},
+		{"Read ten records by an index (CPU)", operationOf(records, opPageRecords, cpuUnit)},
+		{"Count by an unindexed field, per record (CPU)", operationOf(records, opCountRecords, cpuUnit)},
+		{"Open 100,000 records", operationOf(records, opOpenRecords, "ms")},
+		{"Write keys, 50 goroutines", p.durable(setEverySecond, "op/s")},
+		{"The same, each waiting for fsync", p.durable(setAlways, "op/s")},
+		{"Restart from the log of a million keys", p.restart()},
 	}
-	return append(all, boltPeer)
 }
 
-// headlineTable formats the headlines as a Markdown table, followed by the commit and the machine.
-func (p page) headlineTable() string {
-	var b strings.Builder
-	b.WriteString("| Work | Reside | Best peer | Reside is | Another peer |\n|---|---|---|---|---|\n")
+// bestPeer returns the best of the peers that were measured for the row, or "" if there is none.
+func (h tableRow) bestPeer() string {
+	others := []string{fastcachePeer, memdbPeer, pebblePeer, redisPeer, boltPeer, sqliteCgo, sqlitePureGo}
+	return h.best(slices.Concat(handlePeers(), noCopyPeers(), others))
+}
+
+// unstablePeers returns the best peer of each headline that has results but no stable verdict.
+func (p page) unstablePeers() (names []string) {
 	for _, h := range p.headlines() {
-		best := h.best(h.peers())
-		familiar := h.familiar
-		if familiar == best {
-			familiar = ""
+		if best := h.bestPeer(); best != "" && !h.stable(best) {
+			names = append(names, best)
 		}
-		run := h.medianRun(best)
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n",
-			h.work, run.figure(reside), run.namedFigure(best), run.verdict(best), run.namedFigure(familiar))
 	}
-	return b.String() + "\n" + p.origin()
+	return names
+}
+
+// headlineTables formats the headlines as two Markdown tables.
+func (p page) headlineTables() string {
+	return headlineTable("In memory", p.memoryHeadlines()) + "\n" + headlineTable("In a directory", p.directoryHeadlines())
+}
+
+func headlineTable(title string, rows []tableRow) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "| %s | Reside | Best peer | Reside is |\n|---|---|---|---|\n", title)
+	for _, h := range rows {
+		if best := h.bestPeer(); best != "" {
+			fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", h.title, h.figure(reside), h.namedFigure(best), h.verdict(best))
+		}
+	}
+	return b.String()
 }
 
 // handles compares one step of a workload.
@@ -66,9 +84,9 @@ func (p page) handles(workload, step string, workers int) comparison {
 	return comparison{p[ofHandles], wallUnit, keys}
 }
 
-// operation compares an everyday operation or an operation on records.
-func (p page) operation(measurement, op, unit string) comparison {
-	return comparison{p[measurement], unit, func(peer string) []keyValue { return everydayKeys(op, peer) }}
+// operationOf compares an everyday operation or an operation on records.
+func operationOf(r results, op, unit string) comparison {
+	return comparison{r, unit, func(peer string) []keyValue { return everydayKeys(op, peer) }}
 }
 
 func (p page) durable(work, unit string) comparison {
@@ -87,8 +105,4 @@ func (p page) restart() comparison {
 
 func (p page) memory(workload string) comparison {
 	return comparison{p[ofMemory], "B/key", func(peer string) []keyValue { return memoryKeys(workload, peer) }}
-}
-
-func (p page) collection() comparison {
-	return comparison{p[ofGC], "cpu-ms/gc", func(peer string) []keyValue { return gcKeysOf(gcKeys, peer) }}
 }

@@ -80,24 +80,15 @@ func (m measurement) read(r results, implIdx int) (turns []result) {
 
 // ns returns an implementation's median time for a step, in nanoseconds per element.
 func (m measurement) ns(implIdx, step int) float64 {
-	return m.median(implIdx, func(turn int) float64 { return m.runs[implIdx][turn].ns[step] })
-}
-
-// ratio returns the median over all runs of an implementation's time divided by Reside's. Reside is implementation
-// 0.
-func (m measurement) ratio(implIdx, step int) float64 {
-	return m.median(implIdx, func(turn int) float64 {
-		return m.runs[implIdx][turn].ns[step] / m.runs[0][turn].ns[step]
-	})
-}
-
-func (m measurement) median(implIdx int, of func(turn int) float64) float64 {
 	var all []float64
-	for turn := range m.runs[implIdx] {
-		all = append(all, of(turn))
+	for _, run := range m.runs[implIdx] {
+		all = append(all, run.ns[step])
 	}
 	return median(all)
 }
+
+// ratio returns an implementation's median time divided by Reside's. Reside is implementation 0.
+func (m measurement) ratio(implIdx, step int) float64 { return m.ns(implIdx, step) / m.ns(0, step) }
 
 // median returns the median of all, or NaN if all is empty.
 func median(all []float64) float64 {

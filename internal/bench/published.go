@@ -17,8 +17,8 @@ func (p page) published(name string) results {
 		return r.only("op", "Get 200 B into a buffer", opEvictingSet, "Evicting set of 2000 B, LRU",
 			"Evicting set, mixed sizes and TTLs", "Update two keys", "Limiter, 1000 keys", "Cache miss with a loader")
 	case ofDurables:
-		return r.only("work", "save", "writers during it", "snapshot", loadWork, recoverWork, openTableWork,
-			recoverTableWork, setEverySecond, setAlways)
+		return r.only("work", "save", "writers during it", "snapshot", loadWork, recoverWork, recoverTableWork,
+			setEverySecond, setAlways)
 	}
 	return r
 }

@@ -25,7 +25,9 @@ const (
 	ofDurables = "durables" // persistence
 	ofEveryday = "everyday"
 	ofPauses   = "pauses"  // calls beside slow calls
-	ofRecords  = "records" // package types/table
+	ofRecords  = "records" // package types/table, in memory
+
+	ofDurableRecords = "sqlite" // package types/table, in a directory
 )
 
 // Names of the generated sections that are not measurements.
@@ -40,7 +42,7 @@ type page map[string]results
 // readStored reads the results files in dir.
 func readStored(dir string) (page, error) {
 	p := page{}
-	names := []string{ofHandles, ofServers, ofMemory, ofGC, ofDurables, ofEveryday, ofPauses, ofRecords}
+	names := []string{ofHandles, ofServers, ofMemory, ofGC, ofDurables, ofEveryday, ofPauses, ofRecords, ofDurableRecords}
 	for _, name := range names {
 		r, err := readResults(filepath.Join(dir, name+".txt"))
 		if err != nil {
@@ -97,6 +99,8 @@ func part(name string, r results) string {
 		body = pausesTable(r)
 	case ofRecords:
 		body = recordsTable(r)
+	case ofDurableRecords:
+		body = durableRecordsTable(r)
 	}
 	return r.caption(name) + body
 }
@@ -109,7 +113,7 @@ func (r results) caption(name string) string {
 
 // scale describes the element count and the number of runs of the named measurement.
 func (r results) scale(name string) string {
-	turns := "median of " + r.config("turns") + " runs"
+	turns := "median of at least " + r.config("turns") + " runs"
 	if r.config("turns") == "1" {
 		turns = "one run"
 	}
@@ -117,7 +121,7 @@ func (r results) scale(name string) string {
 	switch name {
 	case ofHandles, ofPauses:
 		return fmt.Sprintf("%d elements, %s", n, turns)
-	case ofRecords:
+	case ofRecords, ofDurableRecords:
 		return fmt.Sprintf("%d records, %s", recordCount, turns)
 	case ofEveryday:
 		return fmt.Sprintf("%d calls per run, %s", n, turns)
@@ -130,7 +134,7 @@ func (r results) scale(name string) string {
 // parts returns the generated sections of a document by name.
 func (p page) parts(document string) map[string]string {
 	if document == projectReadme {
-		return map[string]string{headlinesPart: p.headlineTable()}
+		return map[string]string{headlinesPart: p.headlineTables()}
 	}
 	parts := map[string]string{
 		originPart: p.origin(),

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"runtime"
-	"strings"
 	"time"
 )
 
@@ -77,7 +76,7 @@ type recordRow struct {
 const recordBytesUnit = "B/record"
 
 func recordRows() []recordRow {
-	all := []string{memdbPeer, bunt, boltPeer}
+	all := []string{memdbPeer, bunt}
 	return []recordRow{
 		{opInsertRecord, cpuUnit, all, 3},
 		{opUpdateRecord, cpuUnit, all, 8},
@@ -96,59 +95,88 @@ const (
 	maxGrowth   = 2
 )
 
-// measureRecords fills a new table with accounts, and returns a sample for each operation.
-func measureRecords(peer string, open func() accountTable, accounts []account, cpuTime func() time.Duration) []sample {
-	var all []sample
-	n := len(accounts)
-	add := func(op string, v value) {
-		all = append(all, sample{"Records", everydayKeys(op, peer), n, []value{v}})
-	}
-	measure := func(op string, calls int, call func(i int)) {
-		runtime.GC()
-		before := cpuTime()
-		for i := range calls {
-			call(i)
-		}
-		add(op, value{float64(cpuTime()-before) / float64(calls), cpuUnit})
-	}
-	// Each operation starts elsewhere, so that it does not find the records of the last one in the processor's cache.
-	picks := uint32(0)
-	random := func() *account {
-		picks++
-		return &accounts[picks*2654435761%uint32(n)]
-	}
+// A recordRun collects the samples of one implementation.
+type recordRun struct {
+	peer     string
+	accounts []account
+	cpuTime  func() time.Duration
+	samples  []sample
+	picks    uint32 // the number of calls of random
+}
 
+func (r *recordRun) add(op string, v float64, unit string) {
+	r.samples = append(r.samples, sample{"Records", everydayKeys(op, r.peer), len(r.accounts), []value{{v, unit}}})
+}
+
+// measure adds a sample with the CPU time of work, divided by its number of calls or records.
+func (r *recordRun) measure(op string, count int, work func()) {
+	runtime.GC()
+	before := r.cpuTime()
+	work()
+	r.add(op, float64(r.cpuTime()-before)/float64(count), cpuUnit)
+}
+
+// measureCalls measures the given number of calls, each for a random account.
+func (r *recordRun) measureCalls(op string, calls int, call func(*account)) {
+	r.measure(op, calls, func() {
+		for range calls {
+			call(r.random())
+		}
+	})
+}
+
+// random returns the next account of a sequence that all operations share. Each operation therefore starts elsewhere,
+// and does not find the records of the last one in the processor's cache.
+func (r *recordRun) random() *account {
+	r.picks++
+	return &r.accounts[r.picks*2654435761%uint32(len(r.accounts))]
+}
+
+// measureScans measures scan, which must visit all accounts and return their number.
+func (r *recordRun) measureScans(op string, scan func() int) {
+	const scans = 3
+	r.measure(op, scans*len(r.accounts), func() {
+		for range scans {
+			must(scan() == len(r.accounts))
+		}
+	})
+}
+
+// measureInserts fills the empty table t.
+func (r *recordRun) measureInserts(t accountTable) {
+	r.measure(opInsertRecord, len(r.accounts), func() {
+		for _, a := range r.accounts {
+			t.put(a)
+		}
+	})
+}
+
+// measureUpdatesAndReads measures the operations on the filled table t.
+func (r *recordRun) measureUpdatesAndReads(t accountTable) {
+	n := len(r.accounts)
+	r.measureCalls(opUpdateRecord, n/5, func(a *account) {
+		renamed := *a
+		renamed.Name = "Bob Example"
+		t.put(renamed)
+	})
+	r.measureCalls(opGetRecord, n, func(a *account) { must(t.get(a.ID).ID == a.ID) })
+	r.measureCalls(opFindRecord, n, func(a *account) { must(t.byEmail(a.Email).ID == a.ID) })
+	r.measureCalls(opPageRecords, n/5, func(a *account) { must(t.page(a.Owner) == recordsPerPage) })
+	r.measureScans(opScanRecords, t.scan)
+}
+
+// measureRecords fills a new table in memory with accounts, and returns a sample for each operation.
+func measureRecords(peer string, open func() accountTable, accounts []account, cpuTime func() time.Duration) []sample {
+	r := &recordRun{peer: peer, accounts: accounts, cpuTime: cpuTime}
 	runtime.GC() // empties the pools of the previous table
 	before := heap()
 	t := open()
 	defer t.close()
-	measure(opInsertRecord, n, func(i int) { t.put(accounts[i]) })
+	r.measureInserts(t)
 	runtime.GC()
-	add(opRecordMemory, value{float64(heap()-before) / float64(n), recordBytesUnit})
-
-	measure(opUpdateRecord, n/5, func(int) {
-		a := *random()
-		a.Name = "Bob Example"
-		t.put(a)
-	})
-	measure(opGetRecord, n, func(int) {
-		a := random()
-		must(t.get(a.ID).ID == a.ID)
-	})
-	measure(opFindRecord, n, func(int) {
-		a := random()
-		must(t.byEmail(a.Email).ID == a.ID)
-	})
-	measure(opPageRecords, n/5, func(int) { must(t.page(random().Owner) == recordsPerPage) })
-
-	const scans = 3
-	runtime.GC()
-	began := cpuTime()
-	for range scans {
-		must(t.scan() == n)
-	}
-	add(opScanRecords, value{float64(cpuTime()-began) / float64(scans*n), cpuUnit})
-	return all
+	r.add(opRecordMemory, float64(heap()-before)/float64(len(accounts)), recordBytesUnit)
+	r.measureUpdatesAndReads(t)
+	return r.samples
 }
 
 // ratios returns the ratio of the best peer's figure to Reside's, and that of the large table's. They are NaN if the
@@ -162,33 +190,13 @@ func (row recordRow) ratios(r results) (best, growth float64) {
 	return best, r.ratio(row.unit, everydayKeys(row.op, largeReside), own)
 }
 
-// recordsTable formats the measurements of tables as a Markdown table.
+// recordsTable formats the measurements of tables in memory as a Markdown table.
 func recordsTable(r results) string {
-	var b strings.Builder
-	b.WriteString("| Operation | Reside | go-memdb | buntdb | bbolt | At 10 times the size |\n")
-	b.WriteString("|---|---|---|---|---|---|\n")
+	var rows []tableRow
 	for _, row := range recordRows() {
-		b.WriteString("| " + row.op)
-		for _, peer := range []string{reside, memdbPeer, bunt, boltPeer} {
-			b.WriteString(" | " + row.cell(r, peer))
-		}
-		_, growth := row.ratios(r)
-		fmt.Fprintf(&b, " | %.2f |\n", growth)
+		rows = append(rows, tableRow{row.op, operationOf(r, row.op, row.unit)})
 	}
-	return b.String()
-}
-
-// cell formats the figure of Reside or a peer. A peer's is followed by its ratio to Reside's.
-func (row recordRow) cell(r results, peer string) string {
-	c := page{ofRecords: r}.operation(ofRecords, row.op, row.unit)
-	ratio := c.advantage(peer)
-	switch {
-	case math.IsNaN(ratio), c.isSize() && peer == boltPeer: // its data is in a mapped file
-		return ""
-	case peer == reside:
-		return c.figure(peer)
-	}
-	return c.figure(peer) + formatRatio(ratio)
+	return comparisonTable(rows, memdbPeer, bunt, largeReside)
 }
 
 // recordsFloors returns a message for each measured row that is below its floor, or grows too much.

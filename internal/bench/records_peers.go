@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
 	tables "github.com/residedb/reside/types/table"
 )
 
@@ -24,16 +24,14 @@ const (
 	boltPeer  = "bbolt"
 )
 
-// An accountPeer is a way to open an empty accountTable.
+// An accountPeer is a way to open an empty accountTable in memory.
 type accountPeer struct {
 	name string
 	open func() accountTable
 }
 
 func accountPeers() []accountPeer {
-	return []accountPeer{
-		{reside, openResideAccounts}, {memdbPeer, openMemDBAccounts}, {bunt, openBuntAccounts}, {boltPeer, openBoltAccounts},
-	}
+	return []accountPeer{{reside, openResideAccounts}, {memdbPeer, openMemDBAccounts}, {bunt, openBuntAccounts}}
 }
 
 type ownerTime struct {
@@ -51,7 +49,7 @@ type resideAccounts struct {
 func openResideAccounts() accountTable { return openAccountsIn(store.New(store.Options{})) }
 
 // openAccountsIn opens the table in s, which is closed with the table.
-func openAccountsIn(s *store.Store) accountTable {
+func openAccountsIn(s *store.Store) *resideAccounts {
 	t := &resideAccounts{
 		store:  s,
 		emails: tables.NewIndex("email", func(a account) string { return a.Email }).Unique(),
@@ -74,6 +72,19 @@ func (t *resideAccounts) page(owner string) int {
 }
 
 func (t *resideAccounts) scan() int { return t.read(t.accounts.ByKey()) }
+
+func (t *resideAccounts) insertAll(accounts []account) {
+	rows := make([]types.Pair[string, account], len(accounts))
+	for i, a := range accounts {
+		rows[i] = types.Pair[string, account]{Key: a.ID, Value: a}
+	}
+	check(t.accounts.InsertMany(background, rows...))
+}
+
+func (t *resideAccounts) count(name string) int {
+	named := t.accounts.Filter(t.accounts.ByKey(), func(a account) bool { return a.Name == name })
+	return int(noError(t.accounts.Count(background, named)))
+}
 
 func (t *resideAccounts) read(q tables.Query) (n int) {
 	for row, err := range t.accounts.Range(background, q) {
@@ -198,36 +209,44 @@ func (t buntAccounts) scan() int {
 
 func (t buntAccounts) close() { check(t.db.Close()) }
 
-// boltAccounts stores JSON, and has a bucket for each index. It does not sync its file.
+// boltAccounts stores JSON, and has a bucket for each index.
 type boltAccounts struct {
 	db                       *bolt.DB
-	accounts, emails, owners []byte // the names of the buckets
+	update                   func(func(*bolt.Tx) error) error // db.Update or db.Batch
+	accounts, emails, owners []byte                           // the names of the buckets
 }
 
-func openBoltAccounts() accountTable {
-	dir := noError(os.MkdirTemp("", "bench"))
-	db := noError(bolt.Open(filepath.Join(dir, "bolt"), 0o600, &bolt.Options{NoSync: true}))
-	t := boltAccounts{db, []byte("accounts"), []byte("emails"), []byte("owners")}
+func openBoltAccounts(dir string, o directoryOptions) durableAccountTable {
+	db := noError(bolt.Open(filepath.Join(dir, "bolt"), 0o600, &bolt.Options{NoSync: !o.synced}))
+	t := boltAccounts{db, db.Update, []byte("accounts"), []byte("emails"), []byte("owners")}
+	if o.concurrent {
+		db.MaxBatchSize = durableWriters // a batch commits once all writers have joined it, instead of after 10 ms
+		t.update = db.Batch
+	}
 	check(db.Update(func(tx *bolt.Tx) error {
 		for _, name := range [][]byte{t.accounts, t.emails, t.owners} {
-			noError(tx.CreateBucket(name))
+			noError(tx.CreateBucketIfNotExists(name))
 		}
 		return nil
 	}))
 	return t
 }
 
-func (t boltAccounts) put(a account) {
-	id := []byte(a.ID)
-	text := noError(json.Marshal(a))
-	check(t.db.Update(func(tx *bolt.Tx) error {
-		// The benchmark's updates change no indexed field.
-		if tx.Bucket(t.accounts).Get(id) == nil {
-			check(tx.Bucket(t.emails).Put([]byte(a.Email), id))
-			entry := binary.BigEndian.AppendUint64([]byte(a.Owner+"\x00"), uint64(a.Created))
-			check(tx.Bucket(t.owners).Put(slices.Concat(entry, id), id))
+func (t boltAccounts) put(a account) { t.insertAll([]account{a}) }
+
+func (t boltAccounts) insertAll(accounts []account) {
+	check(t.update(func(tx *bolt.Tx) error {
+		for _, a := range accounts {
+			id := []byte(a.ID)
+			// The benchmark's updates change no indexed field.
+			if tx.Bucket(t.accounts).Get(id) == nil {
+				check(tx.Bucket(t.emails).Put([]byte(a.Email), id))
+				entry := binary.BigEndian.AppendUint64([]byte(a.Owner+"\x00"), uint64(a.Created))
+				check(tx.Bucket(t.owners).Put(slices.Concat(entry, id), id))
+			}
+			check(tx.Bucket(t.accounts).Put(id, noError(json.Marshal(a))))
 		}
-		return tx.Bucket(t.accounts).Put(id, text)
+		return nil
 	}))
 }
 
@@ -261,19 +280,25 @@ func (t boltAccounts) page(owner string) (n int) {
 	return n
 }
 
-func (t boltAccounts) scan() (n int) {
+func (t boltAccounts) scan() int {
+	return t.countIf(func(account) bool { return true })
+}
+
+func (t boltAccounts) count(name string) int {
+	return t.countIf(func(a account) bool { return a.Name == name })
+}
+
+// countIf decodes all accounts, and returns the number of those that match.
+func (t boltAccounts) countIf(match func(account) bool) (n int) {
 	check(t.db.View(func(tx *bolt.Tx) error {
 		return tx.Bucket(t.accounts).ForEach(func(_, text []byte) error {
-			decodeAccount(text)
-			n++
+			if match(decodeAccount(text)) {
+				n++
+			}
 			return nil
 		})
 	}))
 	return n
 }
 
-func (t boltAccounts) close() {
-	dir := filepath.Dir(t.db.Path())
-	check(t.db.Close())
-	check(os.RemoveAll(dir))
-}
+func (t boltAccounts) close() { check(t.db.Close()) }

@@ -23,10 +23,10 @@ func TestRecordOps(t *testing.T) {
 // TestRecordRatios checks the table and the floors with synthetic timings.
 func TestRecordRatios(t *testing.T) {
 	var r results
-	for peer, ns := range map[string]float64{reside: 100, memdbPeer: 900, bunt: 250, boltPeer: 400, largeReside: 210} {
+	for peer, ns := range map[string]float64{reside: 100, memdbPeer: 900, bunt: 250, largeReside: 210} {
 		r.samples = append(r.samples, sample{"Records", everydayKeys(opInsertRecord, peer), 1, []value{{ns, cpuUnit}}})
 	}
-	require.Contains(t, recordsTable(r), "| Insert | 100 ns | 900 ns (9.0) | 250 ns (2.5) | 400 ns (4.0) | 2.10 |")
+	require.Contains(t, recordsTable(r), "| Insert | 100 ns | 900 ns (9.0) | 250 ns (2.5) | 210 ns (2.1) |")
 	require.Equal(t, []string{
 		"Insert: the ratio is 2.50, not 3.00",
 		"Insert: ten times the size costs 2.10 times as much",
@@ -39,20 +39,18 @@ func TestRecordsTable(t *testing.T) {
 		t.Skip("measures for minutes; run with -table")
 	}
 	var r results
-	measure := func(name string, open func() accountTable, n int) {
-		r.samples = append(r.samples, measureRecords(name, open, newAccounts(n), processorTime)...)
-	}
-	for range *turnsFlag {
+	r.samples = repeat(ofRecords, *turnsFlag, func(selected func(string) bool) (all []sample) {
 		// The machine's speed drifts, so the closest comparisons are next to Reside's run, which comes first.
-		if selectedPeer(largeReside) {
-			measure(largeReside, openResideAccounts, 10*recordCount)
+		if selected(largeReside) {
+			all = measureRecords(largeReside, openResideAccounts, newAccounts(10*recordCount), processorTime)
 		}
 		for _, peer := range accountPeers() {
-			if selectedPeer(peer.name) {
-				measure(peer.name, peer.open, recordCount)
+			if selected(peer.name) {
+				all = append(all, measureRecords(peer.name, peer.open, newAccounts(recordCount), processorTime)...)
 			}
 		}
-	}
+		return all
+	})
 	report(t, ofRecords, r, *turnsFlag)
 	for _, broken := range recordsFloors(r) {
 		t.Error(broken)
@@ -85,7 +83,7 @@ func BenchmarkOffset(b *testing.B) {
 	const offset = 2000
 	ours := openResideAccounts().(*resideAccounts)
 	defer ours.close()
-	theirs := openBoltAccounts().(boltAccounts)
+	theirs := openBoltAccounts(b.TempDir(), directoryOptions{}).(boltAccounts)
 	defer theirs.close()
 	for _, a := range newAccounts(testenv.Short(20_000, 2*offset)) {
 		ours.put(a)

@@ -54,6 +54,19 @@ func TestReadme(t *testing.T) {
 	}
 }
 
+// TestHeadlinesRepeatThePage checks that the measurements page has a row with both figures of each headline.
+func TestHeadlinesRepeatThePage(t *testing.T) {
+	p, err := readStored(storedDir)
+	require.NoError(t, err)
+	text, err := os.ReadFile(ownPage)
+	require.NoError(t, err)
+	for _, h := range p.headlines() {
+		own := regexp.QuoteMeta(h.figure(reside))
+		peer := regexp.QuoteMeta(h.figure(h.bestPeer()))
+		require.True(t, regexp.MustCompile(`\| `+own+` \|.* `+peer+` `).Match(text), h.title)
+	}
+}
+
 func TestResultsOfDifferentOriginsAreRejected(t *testing.T) {
 	at := func(commit, cpu string) results { return results{about: []keyValue{{"commit", commit}, {"cpu", cpu}}} }
 	require.NoError(t, page{ofHandles: at("a", "x"), ofGC: at("a", "x")}.checkOrigin())

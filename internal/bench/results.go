@@ -123,16 +123,10 @@ func (r results) pick(unit string, keys ...keyValue) (found []float64) {
 	return found
 }
 
-// ratio returns the median over all runs of the sample that matches keys divided by the sample that matches base. It
-// returns NaN if either was not measured.
+// ratio returns the median of the samples that match keys, divided by the median of those that match base. It returns
+// NaN if either was not measured.
 func (r results) ratio(unit string, keys, base []keyValue) float64 {
-	dividends := r.pick(unit, keys...)
-	divisors := r.pick(unit, base...)
-	var all []float64
-	for turn := range min(len(dividends), len(divisors)) {
-		all = append(all, dividends[turn]/divisors[turn])
-	}
-	return median(all)
+	return median(r.pick(unit, keys...)) / median(r.pick(unit, base...))
 }
 
 // distinct returns the distinct values of key among the samples that match keys, in order of first appearance.

@@ -138,14 +138,9 @@ func serverComparisonsOf(r results) (all []serverComparison) {
 	return all
 }
 
-// ratio returns the median over all runs of Reside's throughput divided by that of another server, whose index is
-// the parameter other.
+// ratio returns Reside's median throughput divided by that of the server with the index other.
 func (d serverComparison) ratio(test string, other int) float64 {
-	var all []float64
-	for turn, speed := range d.speed[other][test] {
-		all = append(all, d.speed[resideServer][test][turn]/speed)
-	}
-	return median(all)
+	return median(d.speed[resideServer][test]) / median(d.speed[other][test])
 }
 
 // Names of the tests that have a lower floor with pipelining.

@@ -46,7 +46,11 @@ func TestRequirements(t *testing.T) {
 	}
 }
 
-// TestModules checks that each nested module is in go.work and uses the Go version of the library and the README.
+// sqliteModule has SQLite's drivers. It is outside the workspace, so that only the comparison with SQLite downloads and
+// compiles them.
+const sqliteModule = "internal/bench/sqlite"
+
+// TestModules checks that each other nested module is in go.work and uses the Go version of the library and the README.
 // Modules that users import must pin the library to a commit or tag; the others must replace it with this tree.
 func TestModules(t *testing.T) {
 	version := language.FindStringSubmatch(readFile(t, "go.mod"))
@@ -59,8 +63,13 @@ func TestModules(t *testing.T) {
 			return
 		}
 		text := readFile(t, name)
-		require.Contains(t, text, version[0], name)
-		require.Contains(t, work, "\t./"+path.Dir(name)+"\n")
+		if path.Dir(name) == sqliteModule {
+			require.NotContains(t, work, sqliteModule)
+		} else {
+			require.Contains(t, text, version[0], name)
+			require.Contains(t, work, "\t./"+path.Dir(name)+"\n")
+			require.NotContains(t, text, "sqlite", "%s: SQLite's drivers belong in %s", name, sqliteModule)
+		}
 		if !strings.HasPrefix(name, "internal/") && !strings.HasPrefix(name, "examples/") { // users import it
 			require.Regexp(t, module+` `+pin+`\n`, text, "%s: run .ci/pin", name)
 			require.NotContains(t, text, "\nreplace", "%s: go get ignores replace directives", name)
