@@ -26,6 +26,32 @@ func TestFirstProgram(t *testing.T) {
 	require.Equal(t, "[{2 {ada tea}} {1 {ada tea}}] <nil>\n", run("go run ."), "expected the first run's order to persist")
 }
 
+// TestBasicTypes runs the README's first lines of code, which are not a complete program.
+func TestBasicTypes(t *testing.T) {
+	lines := regexp.MustCompile(`(?m)(^    .*\n)+`).FindString(readFile(t, "README.md"))
+	testenv.SkipShort(t, "runs the go command")
+	runProgram(t, `package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+type User struct{ Name string }
+
+func main() {
+	ctx := context.Background()
+	ada := User{"Ada"}
+`+lines+`
+	fmt.Println(s.Len(ctx)) // 5 <nil>
+}
+`)
+}
+
 // TestReplaceMiniredis follows the instructions of store/miniredis in a module that requires the original. The
 // module's test uses a command that the original lacks.
 func TestReplaceMiniredis(t *testing.T) {
