@@ -102,12 +102,10 @@ func TestTable(t *testing.T) {
 		if !selects(only, c.name) {
 			continue
 		}
+		c.impls = slices.DeleteFunc(c.impls, func(e impl) bool { return !selectedPeer(e.name) })
 		for _, workers := range []int{1, 4} {
-			r.samples = append(r.samples, repeat(ofHandles, *turnsFlag, func(selected func(string) bool) []sample {
-				some := c
-				some.impls = slices.DeleteFunc(slices.Clone(c.impls), func(e impl) bool { return !selected(e.name) })
-				return measure(some, runConfig{d, workers, clock}, 1).samples(d.count)
-			})...)
+			run := func() []sample { return measure(c, runConfig{d, workers, clock}, 1).samples(d.count) }
+			r.samples = append(r.samples, repeat(ofHandles, *turnsFlag, run)...)
 		}
 	}
 	report(t, ofHandles, r, *turnsFlag)

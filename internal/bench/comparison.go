@@ -37,8 +37,8 @@ func (c comparison) best(peers []string) (name string) {
 	return name
 }
 
-// advantageRange returns a 90% confidence interval of the advantage over peer, which includes the advantage itself.
-// With fewer than five runs, it covers all of them and has less confidence.
+// advantageRange returns the range of the advantages over peer in single runs, without the outliers. It includes the
+// overall advantage.
 func (c comparison) advantageRange(peer string) (low, high float64) {
 	own := c.results.pick(c.unit, c.keys(reside)...)
 	other := c.results.pick(c.unit, c.keys(peer)...)
@@ -57,7 +57,7 @@ func (c comparison) advantageRange(peer string) (low, high float64) {
 }
 
 // outliers returns how many of n sorted observations can be dropped at each end, so that the others still enclose the
-// true median with a probability of 90%. The number of observations below that median has a binomial distribution.
+// true median with a probability of 90%, as in a sign test. It returns 0 if n is too small for that probability.
 func outliers(n int) int {
 	exactly := math.Pow(0.5, float64(n)) // the probability that k observations are below the median
 	atMost := exactly

@@ -126,29 +126,28 @@ func (k durableData) saveUnderLoad(db resideDB) (took, speed float64) {
 	return took, during / alone
 }
 
-// measureWriteRates measures the writes per second of each selected database with an fsync policy. The speed of the
-// disk drifts, so Reside and its closest peers run one after the other.
-func (k durableData) measureWriteRates(dir, synced string, selected func(peer string) bool) (all []sample) {
+// measureWriteRates measures the writes per second of each database with an fsync policy. The speed of the disk drifts,
+// so Reside and its closest peers run one after the other.
+func (k durableData) measureWriteRates(dir, synced string) (all []sample) {
+	add := func(peer string, rate float64) {
+		all = append(all, durableSample("set, log "+synced, k.count, peer, rate, "op/s"))
+		runtime.GC()
+	}
 	part := k
 	if synced == "always" {
 		part.count /= syncedFraction
-	}
-	measure := func(peer string, rate func(dir string) float64) {
-		if selected(peer) {
-			runtime.GC()
-			all = append(all, durableSample("set, log "+synced, k.count, peer, rate(emptyDir(dir, "writes")), "op/s"))
-		}
-	}
-	if synced == "always" {
-		measure(boltPeer, part.boltWriteRate)
-		measure(pebblePeer, func(dir string) float64 { return part.pebbleWriteRate(dir, pebble.Sync) })
+		add(boltPeer, part.boltWriteRate(emptyDir(dir, "writes")))
+		add(pebblePeer, part.pebbleWriteRate(emptyDir(dir, "writes"), pebble.Sync))
 	} else {
 		// pebble has no periodic fsync, so it runs without one.
-		measure(pebblePeer, func(dir string) float64 { return part.pebbleWriteRate(dir, pebble.NoSync) })
+		add(pebblePeer, part.pebbleWriteRate(emptyDir(dir, "writes"), pebble.NoSync))
 	}
-	for _, p := range durableImpls() {
-		measure(p.name, func(dir string) float64 { return part.loggedWriteRate(p, dir, synced) })
+	add(reside, part.loggedWriteRate(durableImpl{reside, openReside}, emptyDir(dir, "writes"), synced))
+
+	if synced == "always" {
+		part.count /= syncedFraction // buntdb's writers do not share an fsync, so as many keys would take minutes
 	}
+	add(bunt, part.loggedWriteRate(durableImpl{bunt, openBuntFile}, emptyDir(dir, "writes"), synced))
 	return all
 }
 

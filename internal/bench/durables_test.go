@@ -44,7 +44,7 @@ func measureDurables(t *testing.T, n, turns int) results {
 	}
 	dir := t.TempDir()
 	for _, synced := range []string{"everysec", "always"} {
-		measure := func(selected func(string) bool) []sample { return k.measureWriteRates(dir, synced, selected) }
+		measure := func() []sample { return k.measureWriteRates(dir, synced) }
 		r.samples = append(r.samples, repeat(ofDurables, turns, measure)...)
 	}
 	return r

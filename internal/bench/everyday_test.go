@@ -49,7 +49,7 @@ func TestEverydayTable(t *testing.T) {
 	var r results
 	for _, op := range everydayOps() {
 		if selects(only, op.name) {
-			measure := func(func(string) bool) []sample { return op.measure(d, processorTime) }
+			measure := func() []sample { return op.measure(d, processorTime) }
 			r.samples = append(r.samples, repeat(ofEveryday, 1, measure)...)
 		}
 	}

@@ -73,7 +73,7 @@ func gcLimit(n int) time.Duration {
 }
 
 // gcPeers returns the peers of the published measurement.
-func gcPeers() []string { return []string{fastcachePeer, oneMap, xsyncV4, bunt} }
+func gcPeers() []string { return []string{fastcachePeer, oneMap} }
 
 // collectionOf compares one garbage collection with n keys.
 func collectionOf(r results, n int) comparison {

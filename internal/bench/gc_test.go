@@ -2,7 +2,6 @@ package bench
 
 import (
 	"runtime"
-	"slices"
 	"testing"
 	"time"
 
@@ -32,11 +31,8 @@ func TestCollectionTable(t *testing.T) {
 		t.Skip("fills gigabytes; run with -table")
 	}
 	d := newData(gcKeys)
-	var r results
-	r.samples = repeat(ofGC, *turnsFlag, func(selected func(string) bool) []sample {
-		names := slices.DeleteFunc(append(gcPeers(), reside), func(name string) bool { return !selected(name) })
-		return collections(d, names...)
-	})
+	measure := func() []sample { return collections(d, append(gcPeers(), reside)...) }
+	r := results{samples: repeat(ofGC, *turnsFlag, measure)}
 	report(t, ofGC, r, *turnsFlag)
 	require.LessOrEqual(t, medianCollection(r, gcKeys, reside), gcLimit(gcKeys))
 }

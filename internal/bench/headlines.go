@@ -52,14 +52,14 @@ func (h tableRow) bestPeer() string {
 	return h.best(slices.Concat(handlePeers(), noCopyPeers(), others))
 }
 
-// unstablePeers returns the best peer of each headline that has results but no stable verdict.
-func (p page) unstablePeers() (names []string) {
+// stable reports whether each headline that has results has a stable verdict.
+func (p page) stable() bool {
 	for _, h := range p.headlines() {
 		if best := h.bestPeer(); best != "" && !h.stable(best) {
-			names = append(names, best)
+			return false
 		}
 	}
-	return names
+	return true
 }
 
 // headlineTables formats the headlines as two Markdown tables.

@@ -43,6 +43,7 @@ const (
 	opCountRecords    = "Count by an unindexed field, per record"
 	opInsertSynced    = "Insert with fsync"
 	opInsertsSynced   = "Insert with fsync, 50 goroutines"
+	opCloseRecords    = "Close"
 	opOpenRecords     = "Open and read one record"
 	opRecordFiles     = "Files per record"
 	opInsertBackedUp  = "Insert with a continuous backup"
@@ -65,6 +66,7 @@ func durableRecordRows() []recordRow {
 		{op: opInsertsSynced, unit: "op/s"},
 		{op: opInsertBackedUp, unit: "op/s"},
 		{op: opRestoreRecords, unit: "ms"},
+		{op: opCloseRecords, unit: "ms"},
 		{op: opOpenRecords, unit: "ms"},
 		{op: opRecordFiles, unit: recordBytesUnit},
 	}
@@ -135,14 +137,14 @@ func measureDurableRecords(peers []durableAccountPeer, accounts []account, cpuTi
 	return all
 }
 
-// measureDirectoryCalls measures single calls, and then the files that they leave and the time to open those.
+// measureDirectoryCalls measures single calls, and then closing the table, its files, and opening it again.
 func measureDirectoryCalls(r *recordRun, peer durableAccountPeer, dir string) {
 	n := len(r.accounts)
 	t := peer.open(dir, directoryOptions{})
 	r.measureInserts(t)
 	r.measureScans(opCountRecords, func() int { return t.count(r.accounts[0].Name) })
 	r.measureUpdatesAndReads(t)
-	t.close()
+	r.add(opCloseRecords, ms(t.close), "ms")
 	r.add(opRecordFiles, float64(treeSize(dir))/float64(n), recordBytesUnit)
 
 	r.measureOpening(opOpenRecords, func() durableAccountTable { return peer.open(dir, directoryOptions{}) })

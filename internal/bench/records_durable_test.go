@@ -63,6 +63,6 @@ func TestDurableRecordsTable(t *testing.T) {
 	}
 	require.NotEmpty(t, *litestreamFlag, "expected the flag -litestream")
 	measure := buildSQLiteProgram(t)
-	all := repeat(ofDurableRecords, *turnsFlag, func(func(string) bool) []sample { return measure(recordCount).samples })
+	all := repeat(ofDurableRecords, *turnsFlag, func() []sample { return measure(recordCount).samples })
 	report(t, ofDurableRecords, results{samples: all}, *turnsFlag)
 }

@@ -31,20 +31,24 @@ type sqliteAccounts struct {
 
 // sqlitePragmas returns the settings of a connection, in the order in which they must be made.
 func sqlitePragmas(o directoryOptions) []string {
-	// Like a store, the connection locks out other processes, which saves system calls in every transaction. Its log
-	// reaches 64 MiB before a checkpoint, as a store's does before a rewrite.
-	pragmas := []string{"locking_mode = EXCLUSIVE", "wal_autocheckpoint = 16384"}
-	if o.backup != "" {
-		// Litestream is another process, which makes the checkpoints and takes the write lock for them.
-		pragmas = []string{"busy_timeout = 60000", "wal_autocheckpoint = 0"}
-	}
+	// Like a store, the connection locks out other processes, which saves system calls in every transaction.
+	locking := "locking_mode = EXCLUSIVE"
 	synchronous := "NORMAL"
-	if o.synced {
+	checkpoint := "16384" // pages; a store's log also reaches 64 MiB before it is rewritten
+	switch {
+	case o.backup != "":
+		// Litestream is another process, which makes the checkpoints and takes the write lock for them.
+		locking = "busy_timeout = 60000"
+		checkpoint = "0"
+	case o.synced:
+		// A short log is soon overwritten in place, which is faster to sync than a file that grows.
 		synchronous = "FULL"
+		checkpoint = "1000"
 	}
-	// The cache and the mapping have 256 MiB each, which holds all pages.
-	return append(pragmas,
-		"journal_mode = WAL", "synchronous = "+synchronous, "cache_size = -262144", "mmap_size = 268435456")
+	return []string{
+		locking, "journal_mode = WAL", "synchronous = " + synchronous, "wal_autocheckpoint = " + checkpoint,
+		"cache_size = -262144", "mmap_size = 268435456", // 256 MiB each, which holds all pages
+	}
 }
 
 // openSQLiteAccounts opens or creates a database in dir with the named driver.

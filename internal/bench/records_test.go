@@ -39,13 +39,13 @@ func TestRecordsTable(t *testing.T) {
 		t.Skip("measures for minutes; run with -table")
 	}
 	var r results
-	r.samples = repeat(ofRecords, *turnsFlag, func(selected func(string) bool) (all []sample) {
+	r.samples = repeat(ofRecords, *turnsFlag, func() (all []sample) {
 		// The machine's speed drifts, so the closest comparisons are next to Reside's run, which comes first.
-		if selected(largeReside) {
+		if selectedPeer(largeReside) {
 			all = measureRecords(largeReside, openResideAccounts, newAccounts(10*recordCount), processorTime)
 		}
 		for _, peer := range accountPeers() {
-			if selected(peer.name) {
+			if selectedPeer(peer.name) {
 				all = append(all, measureRecords(peer.name, peer.open, newAccounts(recordCount), processorTime)...)
 			}
 		}
