@@ -65,7 +65,7 @@ type Durability struct {
 	Backup Backup
 	// Archive receives every completed log segment, for point-in-time recovery with OpenPast. Store.Close completes the
 	// last one. A segment is not deleted before it has been archived. A failure is logged, appears in
-	// PersistenceStatus and is retried. The default is no archive.
+	// PersistenceStatus and is retried. It has no effect with NoLog or a custom Log. The default is no archive.
 	Archive persist.Archive
 	// Snapshots and Log are custom storage backends, such as a blob store, that replace the files in a directory.
 	// See OpenBackend and package persist. The default is files.
@@ -223,7 +223,8 @@ func resolveDir(dir string) (string, error) {
 }
 
 // OpenBackend opens a store that is persisted in the custom backends Durability.Snapshots and Durability.Log
-// instead of in files. It returns ErrOptions if both are nil.
+// instead of in files. It returns ErrOptions if both are nil. It ignores the options for files: Archive, KeepSnapshots,
+// LockTimeout, NoMappedTail and Repair.
 func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 	if o.Durability.Snapshots == nil && o.Durability.Log == nil {
 		return nil, ErrOptions

@@ -6,9 +6,10 @@
 //	v, ok, err := name.Get(ctx)
 //
 // A handle is a small value that combines a [store.Store] or a transaction, a key, and an encoding. It holds no
-// data, is cheap to create, and is safe for concurrent use. Reads return (value, ok, error): a missing key is not an
-// error. A call on a key of another type returns [store.ErrWrongType]. To read a key as another Go type, create
-// another handle: a conversion such as String[float64](h) compiles, but may retain the encoding of h.
+// data, and is cheap to create. It is safe for concurrent use, unless it is bound to a transaction. Reads return
+// (value, ok, error): a missing key is not an error. A call on a key of another type returns [store.ErrWrongType]. To
+// read a key as another Go type, create another handle: a conversion such as String[float64](h) compiles, but may
+// retain the encoding of h.
 //
 //   - [String] is a single value, and [Counter] an integer that can be incremented.
 //   - [Bitmap] is an array of bits, and [BitField] an integer of any width within one.

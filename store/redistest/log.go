@@ -99,7 +99,7 @@ func (s *Server) Saw(t testing.TB, words ...string) bool {
 }
 
 // DidNotSee calls t.Errorf if a client has sent a command that begins with words. It reports whether no such
-// command was sent.
+// command was sent. It checks only the recent commands that [Server.Commands] returns.
 func (s *Server) DidNotSee(t testing.TB, words ...string) bool {
 	t = orPanicTB(t)
 	t.Helper()

@@ -81,7 +81,8 @@ type Options struct {
 	RetryTimeout time.Duration
 
 	// ReadFromReplicas sends reads to the replicas of a cluster or of a group with sentinels, which may be behind.
-	// Without a healthy replica, reads go to the primary. The default is false.
+	// Without a healthy replica, reads go to the primary. It has no effect with the address of a single server. The
+	// default is false.
 	ReadFromReplicas bool
 	// Wait is how many replicas must have a write before its call returns. If they do not within half of Timeout,
 	// the call returns its result with ErrUnknown (Redis: WAIT). The default is 0.
@@ -101,7 +102,8 @@ type Options struct {
 // Near configures a cache in the process, which the servers invalidate (Redis: CLIENT TRACKING). The first read after
 // each change fetches the whole key, so the cache suits keys that are read much more often than written.
 type Near struct {
-	// Patterns selects the keys to cache, with the glob syntax of KEYS. The default is none, which disables the cache.
+	// Patterns selects the keys of Options.Database to cache, with the glob syntax of KEYS. The default is none, which
+	// disables the cache.
 	Patterns []string
 	// MaxMemory limits the size of the cache in bytes. At the limit, random keys are evicted. The default is 64 MiB.
 	MaxMemory int64

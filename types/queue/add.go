@@ -30,7 +30,7 @@ type JobOptions struct {
 	// Rerun adds the job even if the job with its UniqueID is running, and holds it until that job has succeeded, is
 	// canceled or becomes a dead letter. A waiting job with the UniqueID still makes it a duplicate. Either way, an
 	// attempt starts after the call. So for a job that reacts to a change, treat [ErrDuplicate] as success, and let the
-	// handler read the current data. The default is false.
+	// handler read the current data. Rerun requires UniqueID. The default is false.
 	Rerun bool
 
 	// Limit is the rate at which the jobs with the same [Limit.Key] start. The default is no limit.

@@ -1,5 +1,5 @@
-// Package queue implements a job queue with delayed jobs, retries and dead letters. It works on every store: in
-// memory, in a directory, and on a Redis server or cluster, where any number of processes can share a queue.
+// Package queue implements a job queue with delayed jobs, retries and dead letters. It works on every writable store:
+// in memory, in a directory, and on a Redis server or cluster, where any number of processes can share a queue.
 //
 //	emails := queue.New[Email](s, "emails", queue.Options{})
 //	id, err := emails.Add(ctx, Email{To: "ada@example.com"})

@@ -79,7 +79,8 @@ func backoff(n int, first, limit time.Duration) time.Duration {
 	return d - time.Duration(random()%uint64(d/2))
 }
 
-// A Queue is a handle for a queue of jobs with values of type T. It is safe for concurrent use.
+// A Queue is a handle for a queue of jobs with values of type T. It is safe for concurrent use, but the [Tx] that
+// [Queue.In] returns is not.
 type Queue[T any] struct {
 	untyped queue
 	codec   types.Codec[T]

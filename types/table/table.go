@@ -11,7 +11,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// A Table holds records of type V, in the order of their keys of type K. It is safe for concurrent use.
+// A Table holds records of type V, in the order of their keys of type K. It is safe for concurrent use, unless
+// [Table.In] has bound it to a transaction.
 //
 // The strings of a small record that is read, and of its key, share one allocation of at most 256 bytes, which each
 // keeps alive.
