@@ -195,6 +195,9 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	case err != nil:
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
 	}
+	if o.Durability.Archive != nil && o.Durability.NoLog {
+		s.eng.Log().Misuse("Durability.Archive receives nothing while the store has no log", "remove Durability.NoLog")
+	}
 	s.persistence.manager.Dir = dir
 	s.persistence.manager.NoMappedTail = o.Durability.NoMappedTail
 	return s, nil
@@ -232,7 +235,11 @@ func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 	if err := o.Durability.checkBackup(); err != nil {
 		return nil, err
 	}
-	s, err := open(ctx, newEngine(o), o, o.Durability.managerOptions(), nil)
+	e := newEngine(o)
+	if o.Durability.Archive != nil {
+		e.Log().Misuse("store.OpenBackend ignores Durability.Archive", "use store.Open, or let your Log archive its segments")
+	}
+	s, err := open(ctx, e, o, o.Durability.managerOptions(), nil)
 	if err != nil {
 		return nil, fmt.Errorf("reside: cannot open the store: %w", err)
 	}
