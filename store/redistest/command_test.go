@@ -96,6 +96,23 @@ func TestOldCommandsAreForgotten(t *testing.T) {
 	require.Contains(t, rec.run(func() { New(rec, Options{Commands: -1}) }), "Options.Commands is negative: -1")
 }
 
+func TestDidNotSeeKnowsNamesOfOldCommands(t *testing.T) {
+	s := New(t, Options{Commands: 1})
+	p := dial(t, s)
+	p.do("SET k v", "+OK\r\n")
+	p.do("PING", "+PONG\r\n")
+
+	rec := &recorder{TB: t}
+	require.True(t, s.DidNotSee(rec, "GET"))
+	require.Empty(t, rec.logged.String())
+	require.True(t, s.DidNotSee(rec, "SET", "other"))
+	require.Contains(t, rec.logged.String(), "cannot check older commands")
+	require.False(t, s.DidNotSee(rec, "set"))
+
+	s.ForgetCommands()
+	require.True(t, s.DidNotSee(t, "SET"))
+}
+
 func TestPasswordsAreNotShown(t *testing.T) {
 	s := New(t, Options{Server: resp.Options{Password: "secret1"}})
 	p := dial(t, s)

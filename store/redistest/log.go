@@ -3,6 +3,7 @@ package redistest
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 )
@@ -12,6 +13,10 @@ const (
 	defaultCommands = 10_000
 	maxCommandBytes = 64 << 20
 	shownCommands   = 20 // printed when a test fails
+
+	// The names of discarded commands are limited, because a client can send unknown commands.
+	maxDroppedNames = 1000
+	maxNameBytes    = 100
 )
 
 // A log records the most recent commands that clients have sent.
@@ -21,6 +26,8 @@ type log struct {
 	all     Commands
 	bytes   int
 	dropped int // commands discarded to stay within the limits
+
+	droppedNames map[string]bool // the first words of those commands, in lower case
 }
 
 func (l *log) add(c Command) {
@@ -36,6 +43,7 @@ func (l *log) add(c Command) {
 			break
 		}
 		l.bytes -= l.all[n].size()
+		l.retainName(l.all[n].Words[0])
 		n++
 	}
 	if n > 0 {
@@ -43,6 +51,24 @@ func (l *log) add(c Command) {
 		l.all = l.all[n:]
 		l.dropped += n
 	}
+}
+
+// retainName records the name of a command that is being discarded. The caller must hold l.mu.
+func (l *log) retainName(name string) {
+	if len(l.droppedNames) == maxDroppedNames || len(name) > maxNameBytes {
+		return
+	}
+	if l.droppedNames == nil {
+		l.droppedNames = map[string]bool{}
+	}
+	l.droppedNames[strings.ToLower(name)] = true
+}
+
+// hasDropped reports whether a command with the given name has been discarded.
+func (l *log) hasDropped(name string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.droppedNames[strings.ToLower(name)]
 }
 
 // last returns the most recent command of the client with the given ID, or the zero Command.
@@ -81,6 +107,7 @@ func (s *Server) ForgetCommands() {
 	s.log.all = nil
 	s.log.bytes = 0
 	s.log.dropped = 0
+	s.log.droppedNames = nil
 }
 
 // Count returns the number of recorded commands that begin with words, as in Count("SET", "user:1").
@@ -99,16 +126,24 @@ func (s *Server) Saw(t testing.TB, words ...string) bool {
 }
 
 // DidNotSee calls t.Errorf if a client has sent a command that begins with words. It reports whether no such
-// command was sent. It checks only the recent commands that [Server.Commands] returns.
+// command was sent. Of commands that are too old for [Server.Commands], only the names are known. If words also has
+// arguments, DidNotSee then logs that it cannot check those commands.
 func (s *Server) DidNotSee(t testing.TB, words ...string) bool {
 	t = orPanicTB(t)
 	t.Helper()
-	seen := s.Commands().Of(words...)
-	if len(seen) == 0 {
+	if seen := s.Commands().Of(words...); len(seen) > 0 {
+		t.Errorf("redistest: a client sent %s\n%v", formatCommand(words), seen[:min(len(seen), shownCommands)])
+		return false
+	}
+	if len(words) == 0 || !s.log.hasDropped(words[0]) {
 		return true
 	}
-	t.Errorf("redistest: a client sent %s\n%v", formatCommand(words), seen[:min(len(seen), shownCommands)])
-	return false
+	if len(words) == 1 {
+		t.Errorf("redistest: a client sent %s; raise Options.Commands to see the command", formatCommand(words))
+		return false
+	}
+	t.Logf("redistest: cannot check older commands for %s; raise Options.Commands", formatCommand(words))
+	return true
 }
 
 // formatRecent formats the most recent commands for a failure message.
