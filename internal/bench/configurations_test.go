@@ -28,8 +28,7 @@ func TestConfigurations(t *testing.T) {
 	require.Empty(t, left, "the temporary directories must be removed")
 }
 
-// TestConfigurationRatios checks the tables with synthetic timings, in which the median of the ratios differs from
-// the ratio of the medians.
+// TestConfigurationRatios checks the tables with synthetic timings. A ratio is the quotient of two medians.
 func TestConfigurationRatios(t *testing.T) {
 	var r results
 	add := func(op, config string, workers int, wall ...float64) {
@@ -44,10 +43,10 @@ func TestConfigurationRatios(t *testing.T) {
 	add(opSet, "log", 4, 200, 500, 800)
 	add(opSetTTL, bareConfig, 1, 140, 400, 440)
 	tables := configurationTables(r)
-	require.Contains(t, tables, "| Set | 1 | 200 | 800 (3.00) |  | 200 | 800 (3.00) |  |\n")
-	require.Contains(t, tables, "| Set | 4 | 400 | 2000 (4.00) |  | 100 | 500 (4.00) |  |\n")
-	require.Contains(t, tables, "| CPU time of Set with TTL over Set, 1 goroutine | 1.40 |  |\n")
-	require.Contains(t, tables, "| Set: writes per second, 4 goroutines over 1 | 2.00 | 1.50 |\n")
+	require.Contains(t, tables, "| Set | 1 | 200 | 800 (4.00) |  | 200 | 800 (4.00) |  |\n")
+	require.Contains(t, tables, "| Set | 4 | 400 | 2000 (5.00) |  | 100 | 500 (5.00) |  |\n")
+	require.Contains(t, tables, "| CPU time of Set with TTL over Set, 1 goroutine | 2.00 |  |\n")
+	require.Contains(t, tables, "| Set: writes per second, 4 goroutines over 1 | 2.00 | 1.60 |\n")
 	require.NotContains(t, tables, "Incr")
 }
 

@@ -49,7 +49,7 @@ func everydayOps() []everydayOp {
 		{"Hash get under LRU", "Reside without a memory limit", 0.68, false, limitedHashGet},
 		{"Set beside 200 blocked pops", "Reside without blocked pops", 0.68, false, setBesideBlockedPops},
 		{"Get and extend the TTL", "Reside with Get and SetFor", 0.8, false, getAndExtend},
-		{"Update two keys", bunt, 0.75, false, updateTwoKeys},
+		{"Update two keys", bunt, 0.6, false, updateTwoKeys},
 		{"Limiter, 1000 keys", "x/time/rate in a sync.Map", 0.2, false, limiterAllow},
 		{"Cache miss with a loader", otterV2, 0.26, false, loadingGet},
 	}

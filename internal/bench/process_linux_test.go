@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"runtime"
 	"strconv"
-	"syscall"
 	"testing"
 	"time"
 
@@ -69,7 +68,8 @@ func TestProcessMemory(t *testing.T) {
 	const loadVariable = "RESIDE_PROCESS_LOAD"
 	if name := os.Getenv(loadVariable); name != "" {
 		s := processLoads[name]()
-		fmt.Println(heap())
+		// The peak that wait4 reports would include that of the parent, which may have run other measurements.
+		fmt.Println(heap(), procLine("/proc/self/status", "VmHWM"))
 		runtime.KeepAlive(s)
 		return
 	}
@@ -85,12 +85,11 @@ func TestProcessMemory(t *testing.T) {
 				cmd.Env = append(os.Environ(), loadVariable+"="+name, "GOGC="+strconv.Itoa(gogc))
 				out, err := cmd.Output()
 				require.NoError(t, err, "%s", out)
-				var live float64
-				_, err = fmt.Sscan(string(out), &live)
+				var live, peakKiB float64
+				_, err = fmt.Sscan(string(out), &live, &peakKiB)
 				require.NoError(t, err)
 
-				peak := float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss) * 1024
-				peaks[gogc] = append(peaks[gogc], peak/live)
+				peaks[gogc] = append(peaks[gogc], peakKiB*1024/live)
 				times[gogc] = append(times[gogc], (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds())
 			}
 		}

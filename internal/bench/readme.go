@@ -126,7 +126,7 @@ func (r results) scale(name string) string {
 	case ofEveryday:
 		return fmt.Sprintf("%d calls per run, %s", n, turns)
 	case ofMemory:
-		return fmt.Sprintf("worst case between %d and %d elements, %s", n/2, n, turns)
+		return fmt.Sprintf("highest figure between %d and %d elements, %s", n/2, n, turns)
 	}
 	return turns
 }

@@ -201,7 +201,7 @@ func TestServerFloors(t *testing.T) {
 	speed := func(turns ...float64) map[string][]float64 { return map[string][]float64{"GET": turns} }
 	d := serverComparison{serverRun: serverRun{pipeline: 1}, tests: []string{"GET"},
 		speed: [servers]map[string][]float64{redisServer: speed(100, 200, 100), resideServer: speed(76, 150, 10), bareServer: speed(100, 200, 100)}}
-	require.Empty(t, d.slow(), "the floor must apply to the median of the ratios")
+	require.Empty(t, d.slow(), "the floor must apply to the ratio of the medians")
 	d.pipeline = 16
 	require.Len(t, d.slow(), 1)
 	d.speed[bareServer] = speed(80, 160, 80)

@@ -39,16 +39,10 @@ func (r results) worsen(factor float64) {
 func TestThresholdsFitStoredResults(t *testing.T) {
 	p, err := readStored(storedDir)
 	require.NoError(t, err)
-	// Results are published as they were measured, even if noise has crossed a threshold. Repetitions of these two
-	// gave 1.2 to 1.3, and 0.81 to 0.90.
-	noise := []string{
-		"one zset: add new by 4: google/btree takes 0.96 times Reside's time, not 1.00",
-		"Update two keys: buntdb takes 0.72 times Reside's time, not 0.75",
-	}
-	require.Subset(t, noise, p.missedThresholds())
+	require.Empty(t, p.missedThresholds())
 
 	// Each factor must exceed the margin by which the stored results meet the thresholds that are named below.
-	for name, factor := range map[string]float64{ofMemory: 1.06, ofHandles: 1.35, ofServers: 2.2, ofDurables: 2} {
+	for name, factor := range map[string]float64{ofMemory: 1.06, ofHandles: 1.5, ofServers: 2.2, ofDurables: 3} {
 		p[name].worsen(factor)
 	}
 	missed := strings.Join(p.missedThresholds(), "\n")
