@@ -2,7 +2,7 @@ module github.com/residedb/reside/store/miniredis
 
 go 1.25.0
 
-require github.com/residedb/reside v0.0.0-20270104145326-154d61992d1d
+require github.com/residedb/reside v0.0.0-20270104182316-1ef7c6ef9241
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect

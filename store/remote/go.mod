@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.79
-	github.com/residedb/reside v0.0.0-20270104145326-154d61992d1d
+	github.com/residedb/reside v0.0.0-20270104182316-1ef7c6ef9241
 	github.com/stretchr/testify v1.11.1
 )
 
