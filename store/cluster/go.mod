@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0
-	github.com/residedb/reside v0.0.0-20270104145423-1266840beacb
+	github.com/residedb/reside v0.0.0-20270104182321-f26fb487b9bd
 	github.com/stretchr/testify v1.11.1
 	github.com/urfave/cli/v3 v3.11.0
 	go.etcd.io/raft/v3 v3.6.0
@@ -28,6 +28,6 @@ require (
 require (
 	github.com/gogo/protobuf v1.3.2 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
-	github.com/residedb/reside/store/remote v0.0.0-20270104145423-1266840beacb
+	github.com/residedb/reside/store/remote v0.0.0-20270104182321-f26fb487b9bd
 	google.golang.org/protobuf v1.36.11 // indirect
 )
