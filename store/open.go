@@ -16,6 +16,7 @@ import (
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/repl/changefeed"
 	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/vfs/dirview"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
@@ -171,6 +172,9 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	if b, ok := o.Durability.Backup.To.(interface{ Root() string }); ok && b.Root() == dir {
+		return nil, fmt.Errorf("%w: Durability.Backup.To is the store's own directory", ErrOptions)
+	}
 	fs, err := vfs.OS(dir)
 	if err != nil {
 		return nil, fmt.Errorf("reside: cannot create the store's directory %q: %w", dir, err)
@@ -219,10 +223,19 @@ func resolveDir(dir string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("reside: cannot open the store: %w", err)
 	}
-	if err := vfs.RejectNodeDir(dir); err != nil {
+	if err := rejectForeignDir(dir); err != nil {
 		return "", fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
 	}
 	return dir, nil
+}
+
+// rejectForeignDir returns an error if dir holds data that a store would not see, so that it would start empty there.
+func rejectForeignDir(dir string) error {
+	if dirview.IsBucket(dir) {
+		return errors.New("the directory holds a continuous backup; to restore it, open an empty directory with " +
+			"Durability.Backup.To, or use OpenBackup")
+	}
+	return vfs.RejectNodeDir(dir)
 }
 
 // OpenBackend opens a store that is persisted in the custom backends Durability.Snapshots and Durability.Log

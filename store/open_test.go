@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -73,6 +74,29 @@ func TestReopenRestoresState(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBucketIsNotDataDirectory(t *testing.T) {
+	backup := t.TempDir()
+	options := store.Options{Durability: store.Durability{Backup: store.Backup{To: bucket.Dir(backup)}}}
+	_, err := store.Open(backup, options)
+	require.ErrorIs(t, err, store.ErrOptions)
+
+	s, err := store.Open(t.TempDir(), options)
+	require.NoError(t, err)
+	require.NoError(t, s.Close())
+	before, err := os.ReadDir(backup)
+	require.NoError(t, err)
+
+	_, err = store.Open(backup, store.Options{})
+	require.ErrorContains(t, err, "holds a continuous backup")
+	_, err = store.OpenReadOnly(t.Context(), backup, store.Options{})
+	require.ErrorContains(t, err, "holds a continuous backup")
+	_, err = store.Verify(t.Context(), backup)
+	require.ErrorContains(t, err, "holds a continuous backup")
+	after, err := os.ReadDir(backup)
+	require.NoError(t, err)
+	require.Len(t, after, len(before), "expected no new files in the bucket")
 }
 
 func TestOpenRejectsLockedDirectory(t *testing.T) {

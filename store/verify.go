@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/internal/vfs/dirview"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
@@ -34,7 +33,7 @@ type VerifiedSnapshot struct {
 // is open meanwhile, the end of its log may appear truncated.
 func Verify(ctx context.Context, dir string) (Verification, error) {
 	var v Verification
-	if err := vfs.RejectNodeDir(dir); err != nil {
+	if err := rejectForeignDir(dir); err != nil {
 		return v, err
 	}
 	files, err := dirview.Open(ctx, dir)

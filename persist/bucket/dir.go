@@ -53,6 +53,9 @@ type dir struct {
 	lastSweep atomic.Pointer[time.Time]
 }
 
+// Root returns the absolute path of the directory, so that a store can refuse to back up into its own.
+func (d *dir) Root() string { return d.root }
+
 func (d *dir) Create(ctx context.Context, name string, content io.ReaderAt, size int64) error {
 	if err := d.check(ctx, "create", name, objectname.Check); err != nil {
 		return err

@@ -2,10 +2,10 @@ package datadir
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 
 	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/vfs/dirview"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/bucket"
 )
@@ -19,14 +19,7 @@ func IsURL(place string) bool { return strings.Contains(place, "://") }
 func isS3(place string) bool { return strings.HasPrefix(place, "s3://") }
 
 // IsBucket reports whether place is an S3 URL, or a directory that has the objects of a continuous backup and no store.
-func IsBucket(place string) bool {
-	if isS3(place) {
-		return true
-	}
-	sequence := strings.Repeat("[0-9]", 20)
-	hasObjects := Has(filepath.Join(place, "log"), sequence) || Has(filepath.Join(place, "snapshots"), sequence+"-*")
-	return hasObjects && !IsStore(place)
-}
+func IsBucket(place string) bool { return isS3(place) || dirview.IsBucket(place) }
 
 // OpenBucket returns the bucket at a path or a URL, without accessing it. Its errors do not quote a URL, which may
 // contain a secret.

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // Glob patterns for the files of a store. The names sort by age.
@@ -34,6 +35,15 @@ func matching(entries []fs.DirEntry, patterns ...string) (names []string) {
 func Find(dir string, patterns ...string) []string {
 	entries, _ := os.ReadDir(dir)
 	return matching(entries, patterns...)
+}
+
+// IsBucket reports whether dir has the objects of a continuous backup, and no store.
+func IsBucket(dir string) bool {
+	sequence := strings.Repeat("[0-9]", 20)
+	entries := Find(filepath.Join(dir, "log"), sequence)
+	snapshots := Find(filepath.Join(dir, "snapshots"), sequence+"-*")
+	hasObjects := len(entries) > 0 || len(snapshots) > 0
+	return hasObjects && len(Find(dir, Snapshots, Segments)) == 0
 }
 
 // View is an fs.FS of a store's files at one point in time. It holds them open, so they stay readable if the store
