@@ -34,9 +34,9 @@ type Backup struct {
 	// To receives the backup. Each store needs its own bucket or prefix. See bucket.Dir in package persist/bucket, and
 	// s3.Open in the module persist/s3. The default is nil, which disables the backup.
 	To persist.Bucket
-	// Interval is how long a write waits to be uploaded together with later ones. Each upload is one small read and
-	// one write of the bucket. The loss of the machine loses the writes of one interval, plus the time of an upload. The
-	// default is one second.
+	// Interval is how long writes are collected before they are uploaded in the background. Each upload is one small
+	// read and one write of the bucket. The loss of the machine loses the writes of one interval, plus the time of an
+	// upload. The default is one second.
 	Interval time.Duration
 	// Retention is how far back [OpenBackup] can go. Older objects are deleted while the store is written. The default
 	// is 7 days.

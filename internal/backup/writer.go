@@ -17,7 +17,7 @@ import (
 // Options configure a Writer. See store.Backup.
 type Options struct {
 	Bucket    persist.Bucket // nil for no backup
-	Interval  time.Duration  // how long a write waits for its upload; must be positive
+	Interval  time.Duration  // how long writes are collected for an upload; must be positive
 	Retention time.Duration  // how far back the backup reaches; must be positive
 	TakeOver  bool           // an empty directory may continue a backup that was not closed
 	Timeout   time.Duration  // how long an empty directory waits for another writer to close the backup

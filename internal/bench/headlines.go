@@ -39,10 +39,11 @@ func (p page) directoryHeadlines() []tableRow {
 		{"Get a record by key (CPU)", operationOf(records, opGetRecord, cpuUnit)},
 		{"Read ten records by an index (CPU)", operationOf(records, opPageRecords, cpuUnit)},
 		{"Count by an unindexed field, per record (CPU)", operationOf(records, opCountRecords, cpuUnit)},
+		{"Disk space per record", operationOf(records, opRecordFiles, recordBytesUnit)},
 		{"Open 100,000 records", operationOf(records, opOpenRecords, "ms")},
 		{"Write keys, 50 goroutines", p.durable(setEverySecond, "op/s")},
 		{"The same, each waiting for fsync", p.durable(setAlways, "op/s")},
-		{"Restart from the log of a million keys", p.restart()},
+		{"Restart with a million keys, in Reside from its log", p.restart()},
 	}
 }
 
