@@ -3,6 +3,7 @@ package oracle
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"net"
 	"strconv"
 	"strings"
@@ -45,6 +46,20 @@ func NewClient(conn net.Conn) *Client { return &Client{conn, bufio.NewReader(con
 
 // Close closes the connection.
 func (c *Client) Close() { _ = c.conn.Close() }
+
+// hangUp is like Close, but first lets the server close its end, so that later commands of other clients do not see
+// this client's subscriptions. Close alone may not even reach the server while another test is starting a process,
+// which briefly shares all open files.
+func (c *Client) hangUp() {
+	defer c.Close()
+	tcp, ok := c.conn.(*net.TCPConn)
+	if !ok || tcp.CloseWrite() != nil {
+		return
+	}
+	// A server that is paused or runs a script does not react.
+	_ = tcp.SetReadDeadline(time.Now().Add(time.Second))
+	_, _ = io.Copy(io.Discard, tcp)
+}
 
 // Send writes a command without waiting for the reply.
 func (c *Client) Send(args ...string) error {

@@ -153,7 +153,7 @@ func (r *runner) start() error {
 func (r *runner) close() {
 	for _, c := range r.conns {
 		if c != nil {
-			c.Close()
+			c.hangUp()
 		}
 	}
 	if r.admin != nil {
