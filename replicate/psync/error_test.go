@@ -16,7 +16,7 @@ func TestLinkErrorsMatchCommandError(t *testing.T) {
 	require.Same(t, io.EOF, publicError(io.EOF))
 
 	command := &replica.CommandError{Name: "CF.ADD", Offset: 7, Err: errors.New("cause")}
-	require.IsType(t, new(CommandError), publicError(command))
+	require.IsType(t, new(CommandError), publicError(command)) //nolint:testifylint // callers may use a type assertion
 
 	wrapped := fmt.Errorf("%w; then: %w", command, io.EOF)
 	err := publicError(wrapped)

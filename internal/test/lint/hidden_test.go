@@ -58,7 +58,10 @@ func hiddenMembersRule(all []*file) (findings []string) {
 type typeName struct{ dir, name string }
 
 // hidden reports whether go doc omits the type from the documentation of the public packages.
-func (t typeName) hidden() bool { return t.name != "" && !(public(t.dir) && ast.IsExported(t.name)) }
+func (t typeName) hidden() bool {
+	visible := public(t.dir) && ast.IsExported(t.name)
+	return t.name != "" && !visible
+}
 
 // resolve returns the type of the project that e names in f, directly or as the element of a pointer or a slice. It
 // returns the zero value for any other type.
