@@ -49,14 +49,28 @@ func newFormats(t *testing.T) formats {
 // samples returns the files of the given name from all releases. With -keep, it instead writes a new sample and returns
 // that file.
 func samples(t *testing.T, name string, newSample func(*testing.T) []byte) []string {
+	return samplePaths(t, name, func(t *testing.T, path string) {
+		require.NoError(t, os.WriteFile(path, newSample(t), 0o644))
+	})
+}
+
+// samplePaths is like samples for a sample that create writes itself, such as a directory.
+func samplePaths(t *testing.T, name string, create func(t *testing.T, path string)) []string {
 	if *keep != "" {
-		require.NoError(t, os.WriteFile(*keep, newSample(t), 0o644))
+		create(t, *keep)
 		return []string{*keep}
 	}
-	files, err := filepath.Glob("testdata/*/" + name)
+	paths, err := filepath.Glob("testdata/*/" + name)
 	require.NoError(t, err)
-	require.NotEmpty(t, files)
-	return files
+	require.NotEmpty(t, paths)
+	return paths
+}
+
+// copyOf returns a temporary copy of a sample directory, for a test that writes to it.
+func copyOf(t *testing.T, dir string) string {
+	copied := t.TempDir()
+	require.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
+	return copied
 }
 
 func releaseOf(sample string) string { return filepath.Base(filepath.Dir(sample)) }
