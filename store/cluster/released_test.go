@@ -18,10 +18,6 @@ import (
 //
 //	node1, node2, node3  the directories of killed nodes, with a snapshot of both shards and the log after it
 //	content.backup       their content
-//	frame.bin            a frame with each kind of message; see package protocol
-//	frame2.bin           the same for the additions of protocol version 2
-//	frame2r1.bin         the same for its revision 1, which has checksums
-//	flags.txt            the output of reside-cluster for -h
 
 func TestReleasedDirectories(t *testing.T) {
 	t.Parallel()

@@ -2,11 +2,8 @@ package main
 
 import (
 	"flag"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -17,33 +14,6 @@ import (
 )
 
 var released = flag.String("released", "", "the `program` reside-cluster of a released version")
-
-// flagWithValue matches a flag in the help, and the first letter of its value's name if it has one.
-var flagWithValue = regexp.MustCompile(`(?m)^ +(--[\w-]+)( \w)?`)
-
-func TestReleasedFlags(t *testing.T) {
-	files, err := filepath.Glob("../../testdata/*/flags.txt")
-	require.NoError(t, err)
-	require.NotEmpty(t, files)
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		require.NoError(t, err)
-		for _, call := range strings.Split(string(text), "$ reside-cluster ")[1:] {
-			command, help, _ := strings.Cut(call, "-h")
-			flags := flagWithValue.FindAllStringSubmatch(help, -1)
-			require.NotEmpty(t, flags)
-			for _, m := range flags {
-				switch args := strings.Fields(command + m[1]); {
-				case m[2] != "":
-					expect(t, exitUsage, "flag needs an argument: "+m[1], args...)
-				default:
-					expect(t, exitUsage, "not defined: -next", append(strings.Fields(command+m[1]+"=false"), "--next")...)
-				}
-			}
-			expect(t, 0, "reside-cluster "+command+"- ", strings.Fields(command+"-h")...)
-		}
-	}
-}
 
 // TestMixedVersions moves the only copy of a shard to a node of a released version and back, and uses each version's
 // program on the other's node.

@@ -67,7 +67,7 @@ func (s status) String() string {
 	return strings.TrimSpace(text.String())
 }
 
-// level formats a feature level, which is 0 in the status of an older node.
+// level formats a feature level, which is 0 if it is unknown.
 func level(n int) string {
 	if n == 0 {
 		return "-"

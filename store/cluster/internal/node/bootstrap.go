@@ -137,7 +137,6 @@ func (n *Node) acceptable(r *protocol.Report) bool {
 // ending reports whether the sender of r and all members that it reaches are closing. They do not wait for a node that
 // joins now, which would be left in a cluster without voters.
 func ending(r *protocol.Report) bool {
-	// A report of protocol version 1 lists no departing nodes, and shows a NonVoter as closing.
 	return r.State != protocol.Up && len(r.Departing) == len(r.Peers)
 }
 
@@ -243,8 +242,6 @@ func (n *Node) initialNodes() ([]*protocol.Report, error) {
 		case r.Phase != protocol.Searching:
 			return nil, errBootstrapping
 		case r.NonVoter:
-		case n.cfg.LoadBackup != nil && r.Revision == 0:
-			return nil, fmt.Errorf("peer %s is too old to bootstrap a cluster from a backup; upgrade it", seed.Addr)
 		case !slices.Contains(initial, r):
 			initial = append(initial, r)
 		}

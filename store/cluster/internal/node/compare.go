@@ -178,7 +178,7 @@ func (g *group) compareReports(t *Topology) {
 		if differs && t.authoritative(g.shard, c) {
 			g.quarantine(diverged)
 		}
-		if g.suspended() || node.Revision < 1 {
+		if g.suspended() {
 			continue
 		}
 
@@ -223,26 +223,8 @@ func (g *group) receiveHistory(from protocol.NodeID, m *pb.Message) {
 	}
 }
 
-// mayDelete reports whether a copy that seems to be removed has been compared, as far as possible, with a log that
-// has its removal. A removal in a log that has diverged does not count.
-func (g *group) mayDelete(t *Topology) bool {
-	if g.recovering || g.removalChecked == g.applied.index || !isMember(&g.config, g.member) {
-		return true
-	}
-	if g.replaying() {
-		return false
-	}
-
-	compared := false
-	for _, node := range t.nodes {
-		c := t.peerCopy(g.shard, node)
-		if c == nil || c.Corruption != "" || c.Applied < g.applied.index || isMember(&c.Config, g.member) {
-			continue
-		}
-		if node.Revision >= 1 || g.differsFrom(c) { // a node of revision 1 is about to send its history
-			return false
-		}
-		compared = true
-	}
-	return compared
+// mayDelete reports whether a copy that seems to be removed has been compared with a log that has its removal. A removal
+// in a log that has diverged does not count.
+func (g *group) mayDelete() bool {
+	return g.recovering || g.removalChecked == g.applied.index || !isMember(&g.config, g.member)
 }

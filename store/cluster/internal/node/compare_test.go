@@ -13,7 +13,6 @@ import (
 
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
-	"github.com/residedb/reside/store/cluster/internal/transport"
 	"github.com/residedb/reside/types"
 )
 
@@ -296,66 +295,5 @@ func TestChecksumStartsConverge(t *testing.T) {
 		s.each((*machine).start)
 		require.Equal(t, want, starts())
 		s.verify()
-	})
-}
-
-// A revision0 is the network of a node that sends what a version without checksums would.
-type revision0 struct {
-	Network
-	node *Node
-}
-
-func (r revision0) Send(to uint64, lane transport.Lane, frame []byte) bool {
-	out := r.node.header().Append(nil)
-	must(protocol.Decode(r.node.id, frame, func(_ protocol.Header, m *protocol.Message) {
-		switch {
-		case m.Kind == protocol.KindHistory:
-			return
-		case m.Report != nil:
-			m.Report.Revision = 0
-		case m.Raft.Type == pb.MsgApp:
-			m.Raft.Context = nil
-		}
-		out = m.Append(out)
-	}))
-	return r.Network.Send(to, lane, out)
-}
-
-// sendRevision0 makes running machines look like nodes without checksums, which must receive no new kind of message.
-func (s *sim) sendRevision0(machines ...*machine) {
-	for _, m := range machines {
-		m.cfg.Network = revision0{m.cfg.Network, m.Node}
-	}
-	s.run(time.Second)
-	s.filter = func(_, to *machine, m *protocol.Message) bool {
-		require.False(s.t, m.Kind >= protocol.KindHistory && slices.Contains(machines, to))
-		return true
-	}
-}
-
-func TestUnknownChecksumIsNoMismatch(t *testing.T) {
-	scenario(t, simOptions{nodes: 4, durable: true}, func(t *testing.T, s *sim) {
-		m := s.byRole()[1]
-		s.sendRevision0(s.others(m)...)
-		s.startLoad()
-		for _, away := range []time.Duration{time.Second, 10 * time.Second} { // it catches up, or has been removed
-			m.crash()
-			s.run(away)
-			m.start()
-			s.run(2 * time.Second)
-		}
-		require.Zero(t, m.groups[0].applied)
-		s.verify()
-	})
-}
-
-func TestDivergedCopySurvivesRemovalByOldLeader(t *testing.T) {
-	scenario(t, simOptions{nodes: 4, durable: true}, func(t *testing.T, s *sim) {
-		a := s.reuseTerm(5, 2*time.Second, 20)
-		s.sendRevision0(s.leader(0))
-		s.run(10 * time.Second)
-		a.start()
-		s.run(5 * time.Second)
-		require.Equal(t, 5, a.quarantinedCount())
 	})
 }

@@ -79,8 +79,6 @@ type Network interface {
 	SetAddrs(addrs []string)
 	// Probe returns the state of the connection to an address.
 	Probe(addr string) transport.Probe
-	// RequireVersion refuses peers that do not have the given protocol version.
-	RequireVersion(version int)
 	// Send queues a copy of frame for the Receive method of a node, and reports false if it was dropped.
 	Send(to uint64, lane transport.Lane, frame []byte) bool
 	// SendShared is like Send for a frame in two parts, and retains tail.

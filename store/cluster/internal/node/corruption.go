@@ -77,7 +77,7 @@ func isElection(t pb.MessageType) bool {
 // sendHighWater tells a peer about each of its members that has lost entries.
 func (n *Node) sendHighWater(p *peer) {
 	for shard, mark := range p.applied {
-		if p.report.Extended && p.rolledBack(shard) {
+		if p.rolledBack(shard) {
 			n.send(p, transport.Control, &protocol.Message{
 				Kind:  protocol.KindApplied,
 				Shard: shard,

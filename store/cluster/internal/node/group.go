@@ -247,7 +247,7 @@ func (g *group) tick(topo *Topology) {
 	switch s := &topo.shards[g.shard]; {
 	case g.yield(topo):
 		return
-	case g.obsolete(s) && g.mayDelete(topo):
+	case g.obsolete(s) && g.mayDelete():
 		g.discard(s.epoch)
 		return
 	case g.recovering:

@@ -105,14 +105,11 @@ func (t *Topology) doubtful(n *nodeInfo) bool {
 
 // announced reports whether the nodes that stay have seen the state of this one, or have had enough time to.
 func (t *Topology) announced() bool {
-	waited := t.now - t.stateSince
-	if waited > 2*ElectionTimeout {
+	if t.now-t.stateSince > 2*ElectionTimeout {
 		return true
 	}
-
-	// A node of protocol version 1 does not report what it has seen, so it gets two ticks.
 	return !slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool {
-		return n.up() && !slices.Contains(n.Departing, t.self.Node) && (n.Extended || waited < 2)
+		return n.up() && !slices.Contains(n.Departing, t.self.Node)
 	})
 }
 
@@ -237,17 +234,6 @@ func (n *Node) CheckHandover(t *Topology) error {
 	}
 	n.log(slog.LevelError, "closing before the handover has finished", "shards", fmt.Sprint(unfinished))
 	return fmt.Errorf("%w: shards %v have no majority without this node; %s", ErrHandover, unfinished, remedy)
-}
-
-// legacyReport returns the node's report for peers of protocol version 1, which move only the votes of a leaving node.
-func (t *Topology) legacyReport() *protocol.Report {
-	r := t.self.Version1()
-	for shard := range t.shards {
-		if t.self.State == protocol.Closing && t.needed(shard) {
-			r.State = protocol.Leaving
-		}
-	}
-	return r
 }
 
 // Copies returns the number of shards of which the node is a member or still has data.

@@ -71,16 +71,12 @@ func (n *Node) checkLevel(r *protocol.Report) error {
 		transport.ErrVersion, r.Addr, r.Level, n.cfg.MaxLevel)
 }
 
-// enforceLevel stops this node if it is too old for its cluster. Nodes of protocol version 1 do not do that, so the
-// handshake refuses them. It also raises the node's copies to the levels of their shards, so that all nodes refuse the
-// same versions.
+// enforceLevel stops this node if it is too old for its cluster. It also raises the node's copies to the levels of their
+// shards, so that all nodes refuse the same versions.
 func (n *Node) enforceLevel(t *Topology) {
 	for _, node := range t.nodes {
 		if err := n.checkLevel(node.Report); err != nil {
 			n.Fail(err)
-		} else if node.Level > 1 && !n.refusesVersion1 {
-			n.refusesVersion1 = true
-			n.cfg.Network.RequireVersion(2)
 		}
 	}
 	for shard, r := range n.copies {

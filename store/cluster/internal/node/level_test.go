@@ -29,14 +29,13 @@ func TestFeatureLevelRisesAtFirstUseByUpgradedMembers(t *testing.T) {
 		s.restartAt(2, s.machines[:2]...)
 		require.ErrorContains(t, useFeature(), refusal,
 			"the feature must be refused while a member has never reported its level")
-		require.Zero(t, s.leader(0).fork(0).Len(0)+int64(s.leader(0).minVersion))
+		require.Zero(t, s.leader(0).fork(0).Len(0))
 
 		s.restartAt(2, last)
 		require.NoError(t, useFeature())
 		last.crash()
 		s.restartAt(2, s.machines[:2]...)
 		require.NoError(t, useFeature(), "the feature level must survive a restart")
-		require.Equal(t, 2, s.leader(0).minVersion)
 
 		last.maxLevel, last.mayFail = 1, true
 		last.start()

@@ -32,29 +32,28 @@ type Node struct {
 	inboxBytes int
 
 	// The remaining fields belong to the loop.
-	now             Ticks
-	identity        protocol.Identity
-	state           protocol.State
-	groups          []*group // indexed by shard; empty until the node is Active
-	refused         []uint64 // the epochs beside which one of the groups has had a majority
-	spareInbox      []event
-	stale           bool // the topology must be rebuilt
-	changed         bool // the node's own report must also be sent
-	stopped         bool
-	wasReady        bool
-	available       Ticks // when logLastingOutage last found no outage
-	youngMajority   bool  // see logYoungMajority
-	refusesVersion1 bool
-	exports         int
-	viewChanged     chan struct{}
-	counters        counters
-	bootstrapping   bootstrapState
-	restore         restore
-	handover        handover
-	stall           stall
-	peers           peers
-	writer          writer
-	checkpoints     checkpoints
+	now           Ticks
+	identity      protocol.Identity
+	state         protocol.State
+	groups        []*group // indexed by shard; empty until the node is Active
+	refused       []uint64 // the epochs beside which one of the groups has had a majority
+	spareInbox    []event
+	stale         bool // the topology must be rebuilt
+	changed       bool // the node's own report must also be sent
+	stopped       bool
+	wasReady      bool
+	available     Ticks // when logLastingOutage last found no outage
+	youngMajority bool  // see logYoungMajority
+	exports       int
+	viewChanged   chan struct{}
+	counters      counters
+	bootstrapping bootstrapState
+	restore       restore
+	handover      handover
+	stall         stall
+	peers         peers
+	writer        writer
+	checkpoints   checkpoints
 }
 
 // An event is a frame from a peer, or a function to call in the loop.

@@ -31,7 +31,6 @@ type peer struct {
 	seen       Ticks       // the time of its last report, or of its discovery
 	healthy    Ticks       // the same, for a report without a fault
 	published  uint64      // the sequence number of its last published message
-	version    int         // of the protocol on the link to it, while it is connected
 	readyFirst bool        // its run was ready before it first reported to this node
 	retired    bool        // see markRetired
 	applied    []highWater // indexed by shard
@@ -60,7 +59,8 @@ func (n *Node) handleFrame(from protocol.NodeID, frame []byte) {
 	p := n.peer(from)
 	err := protocol.Decode(from, frame, func(h protocol.Header, m *protocol.Message) { n.handleMessage(p, h, m) })
 	if err != nil {
-		n.log(slog.LevelWarn, "malformed message dropped", "node", from.String())
+		n.log(slog.LevelWarn, "malformed message dropped", "node", from.String(),
+			"remedy", "if that node is more than one release older, upgrade through the releases in between")
 	}
 }
 
@@ -102,7 +102,7 @@ func (n *Node) handleReport(peer *peer, run uint64, report *protocol.Report) {
 		peer.since = n.now
 		peer.published = 0
 		peer.retired = false
-		peer.readyFirst = report.WasReady || !report.Extended
+		peer.readyFirst = report.WasReady
 	} else if peer.report != nil && report.Seq <= peer.report.Seq {
 		// Frames may be reordered, and an older report could look like a log that has been rolled back.
 		return
@@ -143,9 +143,6 @@ func (n *Node) setReachable(p *peer, reachable bool) {
 	case p.report.State == protocol.Closed:
 		n.log(slog.LevelInfo, "node has closed", args...)
 		n.markRetired()
-		if !p.report.Extended { // otherwise see checkLast
-			n.cfg.OnGap()
-		}
 	default:
 		n.log(slog.LevelWarn, "node is unreachable", args...)
 
@@ -206,7 +203,6 @@ func (n *Node) connect() {
 			}
 		}
 		if id != n.id && id != 0 {
-			n.peer(id).version = probe.Version
 			reached = append(reached, n.peer(id))
 		}
 	}

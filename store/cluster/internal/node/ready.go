@@ -87,9 +87,8 @@ func (t *Topology) hasOwnCopies() bool {
 		if !own.Routed || own.Corruption != "" || (s.leader.Incoming == own.Member && !s.leader.Probation) {
 			return false
 		}
-		// A leader of protocol version 1 gives no copy to a node that must not vote.
-		everywhere := t.self.Everywhere && (!t.self.NonVoter || t.node(protocol.NodeOf(s.leader.Member)).Extended)
-		if (everywhere || isMember(&s.config, own.Member)) && !s.leader.ProgressOf(own.Member).CaughtUp {
+		needsCopy := t.self.Everywhere || isMember(&s.config, own.Member)
+		if needsCopy && !s.leader.ProgressOf(own.Member).CaughtUp {
 			return false
 		}
 	}

@@ -247,9 +247,8 @@ func (t *Topology) BestCopy(shard int) (addr string) {
 			continue
 		}
 
-		// A node of revision 0 cannot read its quarantined copy.
 		c := &node.Copies[shard]
-		usable := c.Corruption == "" || (!intact && node.Revision >= 1)
+		usable := c.Corruption == "" || !intact
 		if usable && c.Applied > applied {
 			addr = node.Addr
 			applied = c.Applied

@@ -44,7 +44,6 @@ func (n *Node) report() *protocol.Report {
 func (n *Node) extension() protocol.Extension {
 	young := n.now-n.bootstrapping.since < probation && !slices.Contains(n.identity.Cluster.Founders, n.id)
 	e := protocol.Extension{
-		Extended:    true,
 		NonVoter:    n.cfg.NonVoter,
 		AutoRecover: n.cfg.AutoRecover,
 		Young:       young,
@@ -53,7 +52,6 @@ func (n *Node) extension() protocol.Extension {
 		Unreliable:  n.now < n.stall.unreliableUntil,
 		Level:       n.level(),
 		Published:   n.broker.sent,
-		Revision:    protocol.Revision,
 		Version:     n.cfg.Version,
 		HasBackup:   n.cfg.LoadBackup != nil,
 		Restoring:   n.restore.loading || n.restore.data != nil || n.restore.uncommitted,
@@ -66,18 +64,14 @@ func (n *Node) extension() protocol.Extension {
 	return e
 }
 
-// sendReport sends each peer the node's report, in the newest form that it can read.
+// sendReport sends each peer the node's report.
 func (n *Node) sendReport() {
 	t := n.Topology()
 	for _, p := range n.peers.list {
-		switch {
-		case p.connected && p.version >= 2, p.reachable && p.report.Extended:
-			n.send(p, transport.Control, &protocol.Message{Kind: protocol.KindExtendedReport, Report: t.self})
-		case p.connected, p.reachable:
-			n.send(p, transport.Control, &protocol.Message{Kind: protocol.KindReport, Report: t.legacyReport()})
-		default:
+		if !p.connected && !p.reachable {
 			continue
 		}
+		n.send(p, transport.Control, &protocol.Message{Kind: protocol.KindReport, Report: t.self})
 		n.broker.sendSeq(p)
 	}
 }

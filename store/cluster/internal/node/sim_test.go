@@ -85,8 +85,7 @@ type machine struct {
 	durable, nonVoter bool
 	maxLevel          uint64
 	loadBackup        func(context.Context, []*engine.Engine) error
-	dialError         error // the result of connecting to the machine while it runs no node, or nil for errUnreachable
-	minVersion        int
+	dialError         error         // the result of connecting to the machine while it runs no node, or nil for errUnreachable
 	stopAt            time.Duration // when a closing node plans to stop, or 0
 
 	*Node // nil while the machine is down
@@ -414,8 +413,6 @@ func (p *process) Seeds() (addrs []string, err error) {
 
 func (*process) SetAddrs([]string) {}
 
-func (p *process) RequireVersion(v int) { p.minVersion = v }
-
 var errUnreachable = errors.New("unreachable")
 
 // reach returns the matching machine, or nil if the process cannot send to it.
@@ -428,7 +425,7 @@ func (p *process) reach(match func(*machine) bool) *machine {
 
 func (p *process) Probe(addr string) transport.Probe {
 	if to := p.reach(func(m *machine) bool { return m.addr == addr }); to != nil {
-		return transport.Probe{Addr: addr, Node: uint64(to.id), Version: transport.Version}
+		return transport.Probe{Addr: addr, Node: uint64(to.id)}
 	}
 	for _, m := range p.sim.machines {
 		if m.addr == addr && m.dialError != nil {

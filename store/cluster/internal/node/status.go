@@ -81,7 +81,7 @@ func (t *Topology) shardStatus(shard int) sharding.ShardStatus {
 			status.Keys = c.Keys
 		}
 
-		// Older versions do not report the level, and nodes without a copy know it only from the members.
+		// Nodes without a copy know the level only from the members.
 		if c != nil && c.Level > 0 {
 			status.FeatureLevel = int(t.level(shard))
 		}

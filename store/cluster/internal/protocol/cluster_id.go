@@ -11,8 +11,8 @@ import (
 //
 //	Unix time (32 bits), random (27 bits), source (4 bits), 0 (1 bit)
 //
-// The source is the position in Founders, counted from 1, of the node that provides the initial data, or 0. Nodes of
-// revision 0 draw a random odd ID instead.
+// The source is the position in Founders, counted from 1, of the node that provides the initial data, or 0. The
+// directories of releases up to 342697c6 have a random odd ID instead.
 const (
 	idTimeShift   = 32
 	idRandomShift = 5
@@ -39,6 +39,6 @@ func (c *Cluster) Source() NodeID {
 
 // Before reports whether c was bootstrapped before other. All nodes agree on the order, even if a clock was wrong.
 func (c *Cluster) Before(other *Cluster) bool {
-	// An odd ID has no time, and comes from an older version.
+	// An odd ID has no time, and is older than all others.
 	return cmp.Or(cmp.Compare(other.ID%2, c.ID%2), cmp.Compare(c.ID, other.ID)) < 0
 }

@@ -10,7 +10,7 @@ import (
 
 func TestClusterID(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	previous := Cluster{ID: 0xffff_ffff_0000_0003, Founders: []NodeID{1, 2, 3, 4, 5, 6, 7, 8, 9}} // of revision 0
+	previous := Cluster{ID: 0xffff_ffff_0000_0003, Founders: []NodeID{1, 2, 3, 4, 5, 6, 7, 8, 9}} // an odd ID
 	require.Zero(t, previous.Source())
 
 	for source := range NodeID(MaxCopies + 1) {

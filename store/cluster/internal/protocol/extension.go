@@ -2,13 +2,11 @@ package protocol
 
 import (
 	"math"
-	"slices"
 )
 
-// An Extension holds the fields that protocol version 2 adds to a report. It is encoded as one byte string, whose
-// unknown end is ignored, so later versions can append fields without a new kind of message.
+// An Extension holds the second part of a report. It is encoded as one byte string, whose unknown end is ignored, so
+// later versions can append fields without a new kind of message.
 type Extension struct {
-	Extended    bool // false in a report of version 1, whose other fields here are zero
 	NonVoter    bool
 	AutoRecover bool
 	Young       bool     // the node joined after the bootstrap, and has started only recently
@@ -20,10 +18,6 @@ type Extension struct {
 	Published   uint64   // the sequence number of its last published message
 	Departing   []NodeID // the reachable nodes that it knows to be closing or leaving
 
-	// Revision counts the groups of fields that were appended later. Those that the sender lacks are zero.
-	Revision int
-
-	// These need revision 1.
 	Version   string // of the sender's module, for operators
 	HasBackup bool   // the node is configured to bootstrap its cluster from a backup
 	Restoring bool   // it is loading that backup, or waits for a majority to store it
@@ -31,16 +25,12 @@ type Extension struct {
 	Younger   uint64 // with AutoRecover, the ID of a younger cluster among its seeds, or 0
 }
 
-// Revision is the newest revision of an Extension.
-const Revision = 1
-
-// A CopyExtension holds the fields that protocol version 2 adds to a Copy.
+// A CopyExtension holds the fields of a Copy that are encoded in the Extension.
 type CopyExtension struct {
 	Corruption string // the reason why the member no longer takes part in Raft, or empty
 	Routed     bool   // the node reaches a leader of the shard
 	Sent       uint64 // on a leader, the bytes of snapshots that it has sent, not counting repetitions
 
-	// These need revision 1.
 	Probation bool   // on a leader, Incoming has caught up, and gets its vote when its probation ends
 	Level     uint64 // the feature level of the copy
 
@@ -51,7 +41,8 @@ type CopyExtension struct {
 
 func (r *Report) walkExtension(c *codec) {
 	c.section(func(c *codec) {
-		for _, p := range [...]*bool{&r.Extended, &r.NonVoter, &r.AutoRecover, &r.Young, &r.Added, &r.WasReady, &r.Unreliable} {
+		reserved := true
+		for _, p := range [...]*bool{&reserved, &r.NonVoter, &r.AutoRecover, &r.Young, &r.Added, &r.WasReady, &r.Unreliable} {
 			c.flag(p)
 		}
 		c.text(&r.Stall)
@@ -65,11 +56,10 @@ func (r *Report) walkExtension(c *codec) {
 			c.numbers(&p.Sent)
 		}
 
-		// Revision 0 ends here, without a number.
-		if r.Revision > 0 || (c.decoding && len(c.buf) > 0) {
-			bounded(c, &r.Revision, 1, math.MaxInt32)
-			r.walkRevision1(c)
-		}
+		// The revision counts the groups of fields that follow.
+		revision := 1
+		bounded(c, &revision, 1, math.MaxInt32)
+		r.walkRevision1(c)
 	})
 }
 
@@ -87,18 +77,4 @@ func (r *Report) walkRevision1(c *codec) {
 		c.numbers(&p.ChecksumStart)
 		p.Checksum.walk(c)
 	}
-}
-
-// Version1 returns the report that makes a node of protocol version 1 treat the sender as nearly as possible as r asks.
-func (r *Report) Version1() *Report {
-	old := *r
-	if r.NonVoter && r.State == Up {
-		// In this state, the node is given no votes.
-		old.State = Closing
-		old.Joining = false
-	}
-	if i := slices.IndexFunc(r.Copies, func(c Copy) bool { return c.Corruption != "" }); i >= 0 && r.Fault == "" {
-		old.Fault = r.Copies[i].Corruption
-	}
-	return &old
 }

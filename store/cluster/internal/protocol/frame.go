@@ -40,18 +40,14 @@ type Kind uint8
 // The kinds of message, and the fields that they use.
 const (
 	KindRaft      Kind = iota + 1 // Shard, Epoch, Raft
-	KindReport                    // Report
+	_                             // reserved
 	KindPublish                   // Seq, Published
 	KindPublished                 // Seq: that of the sender's last KindPublish, so that its loss is detected
 	KindRecover                   // Shard, Epoch: asks the receiver to restart the shard from its own copy
-
-	// These need protocol version 2.
-	KindExtendedReport // Report, with its Extension
-	KindApplied        // Shard, Epoch, Raft.To, Raft.Index: the receiver's member has once applied that index
-
-	// These need a receiver that reports revision 1.
-	KindHistory // Shard, Epoch, Raft.To, Raft.Context: a History; Raft.Reject: the receiver is ahead of its leader
-	KindDiscard // Shard, Epoch, Raft.To: asks the receiver to delete that member's diverged copy
+	KindReport                    // Report
+	KindApplied                   // Shard, Epoch, Raft.To, Raft.Index: the receiver's member has once applied that index
+	KindHistory                   // Shard, Epoch, Raft.To, Raft.Context: a History; Raft.Reject: the receiver is ahead of its leader
+	KindDiscard                   // Shard, Epoch, Raft.To: asks the receiver to delete that member's diverged copy
 )
 
 // A Message is one item of a frame.
@@ -147,14 +143,12 @@ func (m *Message) walk(c *codec) {
 			c.flag(&m.Raft.Reject)
 			c.bytes(&m.Raft.Context)
 		}
-	case KindReport, KindExtendedReport:
+	case KindReport:
 		if c.decoding {
 			m.Report = new(Report)
 		}
 		m.Report.walk(c)
-		if m.Kind == KindExtendedReport {
-			m.Report.walkExtension(c)
-		}
+		m.Report.walkExtension(c)
 	case KindPublish:
 		c.numbers(&m.Seq)
 		bounded(c, &m.Published.Kind, pubsub.Channel, pubsub.Shard)
@@ -163,6 +157,8 @@ func (m *Message) walk(c *codec) {
 		c.bytes(&m.Published.Payload)
 	case KindPublished:
 		c.numbers(&m.Seq)
+	default:
+		c.check(false)
 	}
 }
 

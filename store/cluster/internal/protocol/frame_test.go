@@ -33,18 +33,18 @@ func samples() []Message {
 		{Kind: KindPublished, Seq: 2},
 		{Kind: KindRecover, Shard: 255, Epoch: 1 << 40},
 		{Kind: KindApplied, Shard: 1, Epoch: 2, Raft: pb.Message{To: to, Index: 3}},
-		{Kind: KindExtendedReport, Report: &Report{
+		{Kind: KindReport, Report: &Report{
 			Identity: Identity{sender, Active, Cluster{1, 3, 1, 3, []NodeID{7}}},
 			Extension: Extension{
-				Extended: true, NonVoter: true, Young: true, WasReady: true, Unreliable: true,
+				NonVoter: true, Young: true, WasReady: true, Unreliable: true,
 				Stall: "stall", Level: 2, Published: 3, Departing: []NodeID{9},
 			},
 			Copies: []Copy{{Member: from, CopyExtension: CopyExtension{Corruption: "corrupt", Routed: true, Sent: 4}}},
 		}},
-		{Kind: KindExtendedReport, Report: &Report{
+		{Kind: KindReport, Report: &Report{
 			Identity: Identity{sender, Active, Cluster{1, 3, 1, 3, []NodeID{7}}},
 			Extension: Extension{
-				Extended: true, Revision: 1, Version: "v1", HasBackup: true, Restoring: true, Empty: true, Younger: 6,
+				Version: "v1", HasBackup: true, Restoring: true, Empty: true, Younger: 6,
 			},
 			Copies: []Copy{{Member: from, CopyExtension: CopyExtension{
 				Probation: true, Level: 2, Diverged: true, ChecksumStart: 3, Checksum: Checksum{4, 5, 1 << 63},
@@ -79,7 +79,9 @@ func TestRoundTrip(t *testing.T) {
 func TestLaterVersionsCanExtendReports(t *testing.T) {
 	m := samples()[8]
 	frame := append(encode(m), 1, 2, 3)
-	frame[len(encode(Message{Kind: KindReport, Report: m.Report}))] += 3 // the length of the extension
+	firstPart := codec{buf: append(encode(), byte(KindReport))}
+	m.Report.walk(&firstPart)
+	frame[len(firstPart.buf)] += 3 // the length of the extension
 	got, err := decode(samples()[0].Append(frame))
 	require.NoError(t, err)
 	require.Equal(t, []Message{m, samples()[0]}, got)

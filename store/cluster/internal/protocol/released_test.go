@@ -41,7 +41,7 @@ func releasedMessages() []Message {
 
 	// Each report sets one flag.
 	for i := range 17 {
-		messages = append(messages, Message{Kind: KindExtendedReport, Report: &Report{
+		messages = append(messages, Message{Kind: KindReport, Report: &Report{
 			Identity: Identity{Node: sender, Phase: []Phase{Proposed, Committed, Active}[i%3],
 				Cluster: Cluster{ID: 12, Size: 2, Shards: 1, Copies: 5, Founders: []NodeID{7, 8}}},
 			Seq: 13, Effects: 3, Addr: "a:1", State: []State{Up, Closing, Leaving, Closed}[i%4], Fault: "full",
@@ -57,7 +57,6 @@ func releasedMessages() []Message {
 				},
 			}},
 			Extension: Extension{
-				Extended: true, Revision: 1,
 				NonVoter: i == 8, AutoRecover: i == 9, Young: i == 10, Added: i == 11, WasReady: i == 12, Unreliable: i == 13,
 				Stall: "slow disk", Level: 2, Published: 24, Departing: []NodeID{8, 9},
 				Version: "v0.1.0", HasBackup: i == 14, Restoring: i == 15, Empty: i == 16, Younger: 30,

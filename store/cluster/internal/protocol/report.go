@@ -39,7 +39,8 @@ func NewNodeID(r *rand.Rand, durable bool) NodeID {
 	return id
 }
 
-// MaybeDurable reports whether the node may have a directory. Nodes of protocol version 1 draw all bits at random.
+// MaybeDurable reports whether the node may have a directory. The IDs in the directories of release
+// e38dd3c are random in all bits.
 func (id NodeID) MaybeDurable() bool { return id&0xff != 0 }
 
 // FirstMember returns the member ID of the node's first copy of any shard.

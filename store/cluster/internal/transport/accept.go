@@ -90,7 +90,6 @@ func (t *Transport) serveConn(conn net.Conn, silent <-chan struct{}) error {
 		return err
 	case greeting.kind == kindLane && t.config.Receive != nil:
 		t.redialFor(greeting.node)
-		defer t.afterRefused(h.version, func() { abort(conn) })()
 		return t.receive(h.conn, greeting)
 	case greeting.kind == kindStream && t.config.Stream != nil:
 		if open := detach(); !open {
@@ -117,7 +116,7 @@ func readFirstByte(c net.Conn) ([]byte, error) {
 // authenticate performs an inbound handshake, within the limits on their number and duration.
 func (t *Transport) authenticate(c net.Conn) (*handshake, hello, error) {
 	defer t.trackHandshake(c)()
-	h := &handshake{config: &t.config, versions: t.acceptedVersions(), conn: c}
+	h := &handshake{config: &t.config, conn: c}
 	_ = c.SetDeadline(time.Now().Add(t.handshakeTimeout()))
 	greeting, err := h.accept()
 	_ = c.SetDeadline(time.Time{})

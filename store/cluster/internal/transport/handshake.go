@@ -41,6 +41,9 @@ func Rejected(err error) bool {
 		errors.Is(err, errSeveralNodes)
 }
 
+// The protocol versions that this node accepts.
+const oldestVersion, newestVersion = 2, 2
+
 const (
 	magic         = "\xf5RESIDE\n"
 	exporterLabel = "EXPORTER-reside-cluster"
@@ -68,25 +71,23 @@ func (h hello) encode() []byte {
 	return binary.BigEndian.AppendUint64(b, h.node)
 }
 
-func decodeHello(b []byte, version uint8) (h hello, ok bool) {
+func decodeHello(b []byte) (h hello, ok bool) {
 	interval := time.Duration(max(1, binary.BigEndian.Uint32(b[2:]))) * time.Millisecond
 	h = hello{kind: b[0], channel: b[1], interval: interval, node: binary.BigEndian.Uint64(b[6:])}
-	validLane := h.kind == kindLane && int(h.channel) < lanesOf(version) && h.node != 0
+	validLane := h.kind == kindLane && h.channel < Lanes && h.node != 0
 	return h, h.kind == kindStream || validLane
 }
 
 // A handshake authenticates one connection. It reads no bytes beyond its own messages.
 type handshake struct {
 	config     *Config
-	versions   versionRange
-	version    uint8    // the newest that both sides accept
 	conn       net.Conn // replaced when TLS starts
 	transcript []byte   // the bytes that the next proof covers
 }
 
 // dial performs the dialer's side and returns the acceptor's node ID.
 func (h *handshake) dial(addr string, greeting hello) (node uint64, err error) {
-	ours := newPreamble(h.versions, h.config.ClientTLS != nil)
+	ours := newPreamble(h.config.ClientTLS != nil)
 	if _, err := h.conn.Write(ours); err != nil {
 		return 0, err
 	}
@@ -148,7 +149,7 @@ func (h *handshake) accept() (hello, error) {
 	if err != nil {
 		return hello{}, err
 	}
-	ours := newPreamble(h.versions, h.config.ServerTLS != nil)
+	ours := newPreamble(h.config.ServerTLS != nil)
 	if _, err := h.conn.Write(ours); err != nil {
 		return hello{}, err
 	}
@@ -170,19 +171,19 @@ func (h *handshake) accept() (hello, error) {
 		_, _ = h.conn.Write([]byte{refused})
 		return hello{}, ErrSecret
 	}
-	greeting, ok := decodeHello(b, h.version)
+	greeting, ok := decodeHello(b)
 	if !ok {
 		return hello{}, errProtocol
 	}
 	return greeting, h.send(roleAcceptor, binary.BigEndian.AppendUint64([]byte{accepted}, h.config.Node))
 }
 
-func newPreamble(versions versionRange, useTLS bool) []byte {
+func newPreamble(useTLS bool) []byte {
 	b := make([]byte, preambleSize)
 	copy(b, magic)
 	fields := b[len(magic):]
-	fields[0] = versions.oldest
-	fields[1] = versions.newest
+	fields[0] = oldestVersion
+	fields[1] = newestVersion
 	if useTLS {
 		fields[2] = 1
 	}
@@ -204,7 +205,7 @@ func readPreamble(r io.Reader, n int) ([]byte, error) {
 	return b, err
 }
 
-// negotiate checks that the two preambles are compatible, chooses the version, and adds them to the transcript.
+// negotiate checks that the two preambles are compatible, and adds them to the transcript.
 func (h *handshake) negotiate(dialer, acceptor []byte) error {
 	d := dialer[len(magic):]
 	a := acceptor[len(magic):]
@@ -214,7 +215,6 @@ func (h *handshake) negotiate(dialer, acceptor []byte) error {
 	case d[2] != a[2]:
 		return ErrTLS
 	}
-	h.version = min(d[1], a[1])
 	h.transcript = append(append(h.transcript, dialer...), acceptor...)
 	return nil
 }

@@ -82,7 +82,7 @@ func (c scriptedConn) Read(b []byte) (int, error)  { return c.r.Read(b) }
 func (c scriptedConn) Write(b []byte) (int, error) { return c.w.Write(b) }
 
 func scripted(r io.Reader, w io.Writer) *handshake {
-	return &handshake{config: &Config{Secret: secret}, versions: versionRange{1, Version}, conn: scriptedConn{r: r, w: w}}
+	return &handshake{config: &Config{Secret: secret}, conn: scriptedConn{r: r, w: w}}
 }
 
 func TestProxyWithoutNodeIsNoRejection(t *testing.T) {
@@ -92,8 +92,8 @@ func TestProxyWithoutNodeIsNoRejection(t *testing.T) {
 }
 
 func TestVersionRangesMustOverlap(t *testing.T) {
-	for versions, want := range map[string]error{"\x03\x04": ErrVersion, "\x00\x00": ErrVersion, "\x01\x03": io.EOF} {
-		preamble := newPreamble(versionRange{1, Version}, false)
+	for versions, want := range map[string]error{"\x03\x04": ErrVersion, "\x01\x01": ErrVersion, "\x01\x02": io.EOF, "\x02\x03": io.EOF} {
+		preamble := newPreamble(false)
 		copy(preamble[len(magic):], versions)
 		_, err := scripted(bytes.NewReader(preamble), io.Discard).dial("", hello{})
 		require.ErrorIs(t, err, want)
@@ -176,7 +176,7 @@ func TestFrameLengthAloneAllocatesLittle(t *testing.T) {
 }
 
 func FuzzPeerInput(f *testing.F) {
-	f.Add(append(newPreamble(versionRange{1, Version}, false), bytes.Repeat([]byte{1}, 64)...))
+	f.Add(append(newPreamble(false), bytes.Repeat([]byte{1}, 64)...))
 	f.Add([]byte("\x00\x00\x00\x01a\xff\xff\xff\xff\x00\x00\x00\x00\x40\x00\x00\x00"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		_, err := scripted(bytes.NewReader(b), io.Discard).dial("", hello{})

@@ -16,18 +16,12 @@ const minDialTimeout = 500 * time.Millisecond
 
 var errSeveralNodes = asynclog.Errorf("the address leads to several nodes: use each node's own address")
 
-// An endpoint is the other side of an outbound connection.
-type endpoint struct {
-	node    uint64
-	version uint8
-}
-
 // A link is the set of lanes to one address, which all lead to the same node. If Control or Bulk fails, all lanes are
 // replaced. Messages is replaced alone, so that its congestion does not interrupt replication.
 type link struct {
-	endpoint
-	lanes []*sender     // the elements are guarded by Transport.mu
-	done  chan struct{} // closed when the lanes are
+	node  uint64
+	lanes [Lanes]*sender // guarded by Transport.mu
+	done  chan struct{}  // closed when the lanes are
 }
 
 // runLink connects to peer and serves the link until it fails or ctx is done. It always returns an error.
@@ -42,7 +36,7 @@ func (t *Transport) runLink(ctx context.Context, peer *peer) error {
 	}()
 
 	ended := make(chan struct{}, Lanes)
-	for lane := Control; lane == Control || int(lane) < len(link.lanes); lane++ {
+	for lane := range Lane(Lanes) {
 		s, err := t.dialLane(ctx, peer.addr, link, lane)
 		if err != nil {
 			return err
@@ -53,13 +47,12 @@ func (t *Transport) runLink(ctx context.Context, peer *peer) error {
 				err = contain(t.config.Log, func() error { return t.maintainMessages(ctx, peer.addr, link) })
 			}
 			ended <- struct{}{}
-			if !t.isClosed() || len(ended) == len(link.lanes) { // during Close, another lane may still be flushing
+			if !t.isClosed() || len(ended) == Lanes { // during Close, another lane may still be flushing
 				fail(err)
 			}
 		})
 	}
 
-	defer t.afterRefused(link.version, func() { fail(ErrVersion) })()
 	if !t.setLink(peer, link) {
 		return net.ErrClosed
 	}
@@ -92,57 +85,56 @@ func (t *Transport) maintainMessages(ctx context.Context, addr string, l *link) 
 	return net.ErrClosed
 }
 
-// dialLane connects a lane of l. The first lane, Control, determines the link's endpoint.
+// dialLane connects a lane of l. The first lane, Control, determines the link's node.
 func (t *Transport) dialLane(ctx context.Context, addr string, l *link, lane Lane) (*sender, error) {
 	ctx, cancel := context.WithTimeout(ctx, max(3*t.config.Timeout, minDialTimeout))
 	defer cancel()
-	c, other, err := t.dial(ctx, addr, kindLane, uint8(lane))
+	c, node, err := t.dial(ctx, addr, kindLane, uint8(lane))
 	if err != nil {
 		return nil, err
 	}
 	if lane == Control {
-		l.endpoint = other
-		l.lanes = make([]*sender, lanesOf(other.version))
+		l.node = node
 	}
 	s := newSender(c, t.config.Log)
-	if err := t.setLane(l, lane, s, other); err != nil {
+	if err := t.setLane(l, lane, s, node); err != nil {
 		s.close()
 		return nil, err
 	}
 	return s, nil
 }
 
-// setLane makes s, which is connected to other, a lane of l.
-func (t *Transport) setLane(l *link, lane Lane, s *sender, other endpoint) error {
+// setLane makes s, which is connected to node, a lane of l.
+func (t *Transport) setLane(l *link, lane Lane, s *sender, node uint64) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
 	case t.closed:
 		return net.ErrClosed
-	case other.node == 0:
+	case node == 0:
 		return errNotPeer
-	case other != l.endpoint:
+	case node != l.node:
 		return errSeveralNodes
 	}
 	l.lanes[lane] = s
 	return nil
 }
 
-// dial returns an authenticated connection to addr.
-func (t *Transport) dial(ctx context.Context, addr string, kind, channel uint8) (net.Conn, endpoint, error) {
+// dial returns an authenticated connection to addr, and the ID of the node there.
+func (t *Transport) dial(ctx context.Context, addr string, kind, channel uint8) (net.Conn, uint64, error) {
 	c, err := t.config.Dial(ctx, "tcp", addr)
 	if err != nil {
-		return nil, endpoint{}, err
+		return nil, 0, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
-	h := handshake{config: &t.config, versions: t.acceptedVersions(), conn: c}
+	h := handshake{config: &t.config, conn: c}
 	node, err := h.dial(addr, hello{kind, channel, t.config.Timeout, t.config.Node})
 	if !stop() {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
 		_ = c.Close()
-		return nil, endpoint{}, fmt.Errorf("handshake with %s: %w", addr, err)
+		return nil, 0, fmt.Errorf("handshake with %s: %w", addr, err)
 	}
-	return h.conn, endpoint{node, h.version}, nil
+	return h.conn, node, nil
 }

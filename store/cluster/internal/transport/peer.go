@@ -10,10 +10,9 @@ import (
 
 // A Probe is the state of the connection to an address. Node and Err are both zero until the first attempt ends.
 type Probe struct {
-	Addr    string
-	Node    uint64 // ID of the node at Addr while the lanes are connected, and otherwise 0
-	Version int    // negotiated protocol version, or 0 if Node is 0
-	Err     error  // why the lanes are not connected
+	Addr string
+	Node uint64 // ID of the node at Addr while the lanes are connected, and otherwise 0
+	Err  error  // why the lanes are not connected
 }
 
 // A peer is an address to which the transport stays connected.
@@ -61,7 +60,7 @@ func (t *Transport) Probe(addr string) Probe {
 	case p.link == nil:
 		return Probe{Addr: addr, Err: p.err}
 	default:
-		return Probe{Addr: addr, Node: p.link.node, Version: int(p.link.version)}
+		return Probe{Addr: addr, Node: p.link.node}
 	}
 }
 

@@ -17,7 +17,7 @@ type Lane uint8
 const (
 	Control  Lane = iota // heartbeats and votes
 	Bulk                 // entries
-	Messages             // published messages; a link of version 1 sends them on Bulk
+	Messages             // published messages
 )
 
 // Lanes is the number of lanes.
@@ -54,15 +54,13 @@ type Config struct {
 
 // A Transport manages the connections of one node. It is safe for concurrent use.
 type Transport struct {
-	config    Config
-	ctx       context.Context // done once Close has flushed the lanes
-	cancel    context.CancelFunc
-	running   sync.WaitGroup
-	lifetimes [Version + 1]lifetime // by protocol version
+	config  Config
+	ctx     context.Context // done once Close has flushed the lanes
+	cancel  context.CancelFunc
+	running sync.WaitGroup
 
 	mu         sync.RWMutex
 	closed     bool
-	versions   versionRange
 	peers      map[string]*peer // by address
 	routes     map[uint64]*link // by node ID
 	handshakes []*net.Conn      // unauthenticated inbound connections, oldest first
@@ -77,11 +75,8 @@ func New(c Config) *Transport {
 		c.Dial = new(net.Dialer).DialContext
 	}
 	c.ServerTLS, c.ClientTLS = peerTLS(c.ServerTLS, c.ClientTLS)
-	t := &Transport{config: c, versions: versionRange{1, Version}, peers: map[string]*peer{}, routes: map[uint64]*link{}}
+	t := &Transport{config: c, peers: map[string]*peer{}, routes: map[uint64]*link{}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	for v := range t.lifetimes {
-		t.lifetimes[v].ctx, t.lifetimes[v].end = context.WithCancel(context.Background())
-	}
 	return t
 }
 
@@ -112,14 +107,11 @@ func (t *Transport) SendShared(to uint64, lane Lane, head, tail []byte) bool {
 func (t *Transport) route(to uint64, lane Lane) *sender {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	switch l := t.routes[to]; {
-	case l == nil:
+	l := t.routes[to]
+	if l == nil {
 		return nil
-	case int(lane) >= len(l.lanes):
-		return l.lanes[Bulk]
-	default:
-		return l.lanes[lane]
 	}
+	return l.lanes[lane]
 }
 
 // Open opens an authenticated stream to the node at addr. The context applies only until Open returns.

@@ -63,7 +63,7 @@ func TestRoutesFollowAddresses(t *testing.T) {
 			synctest.Wait()
 			requireDelivery(t, a, b)
 		}
-		require.Equal(t, Probe{Addr: "a", Node: 1, Version: Version}, a.Probe("a"))
+		require.Equal(t, Probe{Addr: "a", Node: 1}, a.Probe("a"))
 		require.Equal(t, Probe{Addr: "b"}, a.Probe("b"))
 		require.ErrorIs(t, a.Probe("none").Err, syscall.ECONNREFUSED)
 
@@ -198,5 +198,15 @@ func TestIdleTimeoutAllowsSlowProgress(t *testing.T) {
 		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
 		_, err = c.Read(make([]byte, 1))
 		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+	})
+}
+
+func TestStalledMessagesLaneIsReplacedAlone(t *testing.T) {
+	simulate(t, func(t *testing.T, n *network) {
+		a, b := n.pair(Config{}, Config{})
+		a.route(2, Messages).conn.(*faultyConn).dead.Store(true)
+		advance(time.Minute)
+		requireDelivery(t, a, b)
+		require.EqualValues(t, Lanes+1, n.dials.Load())
 	})
 }
