@@ -112,15 +112,6 @@ type Options struct {
 	// store's Follower waits for a transaction. It corresponds to Redis's repl-timeout, and must not be negative. The
 	// default is one minute.
 	Timeout time.Duration
-
-	// Again is the former name of Resync. Either field enables the option.
-	//
-	// Deprecated: Use Resync.
-	Again bool
-	// Patience is the former name of Timeout. It applies if Timeout is zero.
-	//
-	// Deprecated: Use Timeout.
-	Patience time.Duration
 }
 
 // Backlog limits the records that a primary retains in memory for its followers. The zero value uses the defaults.

@@ -17,9 +17,6 @@ type EventName uint8
 // String returns Redis's name of the event, such as "set", "expired" or "rename_from".
 func (n EventName) String() string { return event.Name(n).String() }
 
-// Class returns the byte that selects the event in notify-keyspace-events, such as '$', 'x' or 'g'.
-func (n EventName) Class() event.Class { return event.Name(n).Class() }
-
 // Events of keys of any type.
 const (
 	EventNew        EventName = EventName(event.New)        // precedes a new key's first event; only on request

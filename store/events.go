@@ -74,8 +74,8 @@ func (s *Store) Events(ctx context.Context, pattern string) (*Events, error) {
 func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) (*Events, error) {
 	own := s.eng
 	sources := []*engine.Engine{s.eng}
-	if c, ok := s.tgt.Remote.(*command.Copies); ok {
-		own = s.tgt.Engine
+	if c, ok := s.target().Remote.(*command.Copies); ok {
+		own = s.target().Engine
 		sources = c.Engines()
 	}
 	if err := runner.Check(ctx, own); err != nil {
@@ -91,7 +91,7 @@ func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) 
 		o.OldBytes = 16 << 20
 	}
 	e := &Events{ctx: ctx, eng: own, queue: pubsub.NewQueue[Event](o.Buffer, o.OldBytes), done: make(chan struct{})}
-	f := o.filter(s.tgt.DB, pattern)
+	f := o.filter(s.target().DB, pattern)
 	var stops []func()
 	e.stop = sync.OnceFunc(func() {
 		for _, stop := range stops {

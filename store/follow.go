@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -21,8 +20,6 @@ func (s *Store) Replicate(ctx context.Context, f replicate.Follower, o replicate
 		return err
 	}
 
-	o.Resync = o.Resync || o.Again            //nolint:staticcheck // SA1019: the former names still apply
-	o.Timeout = cmp.Or(o.Timeout, o.Patience) //nolint:staticcheck // SA1019: likewise
 	if o.Timeout < 0 {
 		return fmt.Errorf("%w: replicate.Options.Timeout is negative", ErrOptions)
 	}

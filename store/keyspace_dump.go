@@ -27,7 +27,7 @@ var (
 // Redis: DUMP
 func (k keyspace) DumpKey(ctx context.Context, key string) (payload []byte, ok bool, err error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	payload, err = command.Value(ctx, k.tgt, command.Dump, a.Key, a)
+	payload, err = command.Value(ctx, k.target(), command.Dump, a.Key, a)
 	return payload, payload != nil, err
 }
 
@@ -51,6 +51,6 @@ func (k keyspace) RestoreKey(ctx context.Context, key string, payload []byte, o 
 	if !o.Deadline.IsZero() {
 		a.TTL = max(o.Deadline.UnixMilli(), 1)
 	}
-	_, err := command.Value(ctx, k.tgt, command.Restore, a.Key, a)
+	_, err := command.Value(ctx, k.target(), command.Restore, a.Key, a)
 	return err
 }

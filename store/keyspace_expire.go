@@ -18,9 +18,6 @@ const (
 	IfTTL    When = command.IfTTL    // the key has a TTL (Redis: XX)
 	IfLonger When = command.IfLonger // the new expiration time is later (Redis: GT)
 	IfSooner When = command.IfSooner // the new expiration time is earlier (Redis: LT)
-
-	// Deprecated: Use [Always].
-	Anyway When = Always
 )
 
 // Expire sets the TTL of a key to d, rounded up to a millisecond. If d is not positive, it deletes the key. It
@@ -28,7 +25,7 @@ const (
 //
 // Redis: EXPIRE, PEXPIRE
 func (k keyspace) Expire(ctx context.Context, key string, d time.Duration, conds ...When) (bool, error) {
-	return command.ExpireAfter(ctx, k.tgt, k.key(key), d, conds)
+	return command.ExpireAfter(ctx, k.target(), k.key(key), d, conds)
 }
 
 // ExpireAt sets the expiration time of a key to t, rounded up to a millisecond. If t is in the past, it deletes the
@@ -36,7 +33,7 @@ func (k keyspace) Expire(ctx context.Context, key string, d time.Duration, conds
 //
 // Redis: EXPIREAT, PEXPIREAT
 func (k keyspace) ExpireAt(ctx context.Context, key string, t time.Time, conds ...When) (bool, error) {
-	return command.ExpireAtTime(ctx, k.tgt, k.key(key), t, conds)
+	return command.ExpireAtTime(ctx, k.target(), k.key(key), t, conds)
 }
 
 // Persist removes the TTL of a key. It returns false if the key does not exist or has no TTL. O(1).
@@ -44,7 +41,7 @@ func (k keyspace) ExpireAt(ctx context.Context, key string, t time.Time, conds .
 // Redis: PERSIST
 func (k keyspace) Persist(ctx context.Context, key string) (bool, error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	return command.Value(ctx, k.tgt, command.Persist, a.Key, a)
+	return command.Value(ctx, k.target(), command.Persist, a.Key, a)
 }
 
 // TTL returns the remaining time to live of a key, in whole milliseconds. ok is false if the key does not exist or
@@ -53,7 +50,7 @@ func (k keyspace) Persist(ctx context.Context, key string) (bool, error) {
 // Redis: TTL, PTTL
 func (k keyspace) TTL(ctx context.Context, key string) (d time.Duration, ok bool, err error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	ms, err := command.Value(ctx, k.tgt, command.PTTL, a.Key, a)
+	ms, err := command.Value(ctx, k.target(), command.PTTL, a.Key, a)
 	if err != nil || ms < 0 {
 		return 0, false, err
 	}
@@ -66,7 +63,7 @@ func (k keyspace) TTL(ctx context.Context, key string) (d time.Duration, ok bool
 // Redis: EXPIRETIME, PEXPIRETIME
 func (k keyspace) ExpireTime(ctx context.Context, key string) (t time.Time, ok bool, err error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	ms, err := command.Value(ctx, k.tgt, command.PExpireTime, a.Key, a)
+	ms, err := command.Value(ctx, k.target(), command.PExpireTime, a.Key, a)
 	if err != nil || ms < 0 {
 		return t, false, err
 	}
@@ -77,4 +74,4 @@ func (k keyspace) ExpireTime(ctx context.Context, key string) (t time.Time, ok b
 // it asks one primary, whose clock may differ from those of the others. O(1).
 //
 // Redis: TIME
-func (k keyspace) Now(ctx context.Context) (time.Time, error) { return command.Now(ctx, k.tgt) }
+func (k keyspace) Now(ctx context.Context) (time.Time, error) { return command.Now(ctx, k.target()) }

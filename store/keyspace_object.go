@@ -13,7 +13,7 @@ import (
 // Redis: MEMORY USAGE
 func (k keyspace) MemoryUsage(ctx context.Context, key string) (bytes int64, ok bool, err error) {
 	a := command.UsageArgs{Key: k.key(key)}
-	n, err := command.Value(ctx, k.tgt, command.MemoryUsage, a.Key, a)
+	n, err := command.Value(ctx, k.target(), command.MemoryUsage, a.Key, a)
 	return n.N, n.OK, err
 }
 
@@ -23,7 +23,7 @@ func (k keyspace) MemoryUsage(ctx context.Context, key string) (bytes int64, ok 
 // Redis: OBJECT ENCODING
 func (k keyspace) Encoding(ctx context.Context, key string) (name string, ok bool, err error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	err = command.Do(ctx, k.tgt, command.ObjectEncoding, a.Key, a, func(b []byte) error {
+	err = command.Do(ctx, k.target(), command.ObjectEncoding, a.Key, a, func(b []byte) error {
 		name = string(b)
 		ok = b != nil
 		return nil
@@ -41,7 +41,7 @@ func (k keyspace) Encoding(ctx context.Context, key string) (name string, ok boo
 // Redis: OBJECT IDLETIME
 func (k keyspace) IdleTime(ctx context.Context, key string) (d time.Duration, ok bool, err error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	n, err := command.Value(ctx, k.tgt, command.ObjectIdleTime, a.Key, a)
+	n, err := command.Value(ctx, k.target(), command.ObjectIdleTime, a.Key, a)
 	return time.Duration(n.N) * time.Second, n.OK, err
 }
 
@@ -51,6 +51,6 @@ func (k keyspace) IdleTime(ctx context.Context, key string) (d time.Duration, ok
 // Redis: OBJECT FREQ
 func (k keyspace) Frequency(ctx context.Context, key string) (n int, ok bool, err error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	f, err := command.Value(ctx, k.tgt, command.ObjectFreq, a.Key, a)
+	f, err := command.Value(ctx, k.target(), command.ObjectFreq, a.Key, a)
 	return int(f.N), f.OK, err
 }

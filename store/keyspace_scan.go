@@ -30,7 +30,7 @@ const (
 // Redis: TYPE
 func (k keyspace) Type(ctx context.Context, key string) (Type, error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	t, err := command.Value(ctx, k.tgt, command.Type, a.Key, a)
+	t, err := command.Value(ctx, k.target(), command.Type, a.Key, a)
 	return Type(t), err
 }
 
@@ -40,10 +40,10 @@ func (k keyspace) Type(ctx context.Context, key string) (Type, error) {
 //
 // Redis: KEYS
 func (k keyspace) Keys(ctx context.Context, pattern string) (keys []string, err error) {
-	if shards := k.tgt.LocalShards(); shards != nil {
+	if shards := k.target().LocalShards(); shards != nil {
 		return localShards(shards).keys(ctx, pattern)
 	}
-	err = command.DoKeys(ctx, k.tgt, command.Keys, nil, command.PatternArgs{DB: k.tgt.DB, Pattern: []byte(pattern)}, func(found [][]byte) error {
+	err = command.DoKeys(ctx, k.target(), command.Keys, nil, command.PatternArgs{DB: k.target().DB, Pattern: []byte(pattern)}, func(found [][]byte) error {
 		keys = make([]string, len(found))
 		for i, b := range found {
 			keys[i] = unsafe.String(unsafe.SliceData(b), len(b)) // the op returned a private copy
@@ -75,7 +75,7 @@ type ScanOptions struct {
 //
 // Redis: SCAN
 func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, error] {
-	a := command.ScanArgs{DB: k.tgt.DB, Count: int64(o.Batch), HasCount: true, Match: []byte(o.Match), HasMatch: o.Match != "",
+	a := command.ScanArgs{DB: k.target().DB, Count: int64(o.Batch), HasCount: true, Match: []byte(o.Match), HasMatch: o.Match != "",
 		Type: []byte(o.Type), HasTyp: o.Type != ""}
 	if o.Batch <= 0 {
 		a.Count = 64
@@ -89,18 +89,18 @@ func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, err
 		a.HasMatch = true
 	}
 	return func(yield func(string, error) bool) {
-		if k.tgt.Remote == nil || k.tgt.Tx != nil {
-			scanOne(ctx, k.tgt, a, filter, yield)
+		if k.target().Remote == nil || k.target().Tx != nil {
+			scanOne(ctx, k.target(), a, filter, yield)
 			return
 		}
-		for shard, err := range k.tgt.Remote.Shards(ctx) {
+		for shard, err := range k.target().Remote.Shards(ctx) {
 			if err != nil {
 				yield("", err)
 				return
 			}
 			a := a
-			a.Remote = &command.RemoteScan{Tracer: k.tgt.Tracer()}
-			if !scanOne(ctx, &command.Target{DB: k.tgt.DB, Remote: shard}, a, filter, yield) {
+			a.Remote = &command.RemoteScan{Tracer: k.target().Tracer()}
+			if !scanOne(ctx, &command.Target{DB: k.target().DB, Remote: shard}, a, filter, yield) {
 				return
 			}
 		}
@@ -136,10 +136,10 @@ func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, filter
 //
 // Redis: RANDOMKEY
 func (k keyspace) RandomKey(ctx context.Context) (key string, ok bool, err error) {
-	if shards := k.tgt.LocalShards(); shards != nil {
+	if shards := k.target().LocalShards(); shards != nil {
 		return localShards(shards).randomKey(ctx)
 	}
-	err = command.DoKeys(ctx, k.tgt, command.RandomKey, nil, command.DBArgs{DB: k.tgt.DB}, func(b []byte) error {
+	err = command.DoKeys(ctx, k.target(), command.RandomKey, nil, command.DBArgs{DB: k.target().DB}, func(b []byte) error {
 		key = string(b)
 		ok = b != nil
 		return nil

@@ -12,7 +12,7 @@ type localShards []*command.Target
 
 func (shards localShards) len(ctx context.Context) (sum int64, err error) {
 	for _, t := range shards {
-		n, err := keyspace{t}.Len(ctx)
+		n, err := keyspaceOf(t).Len(ctx)
 		if err != nil {
 			return 0, err
 		}
@@ -23,7 +23,7 @@ func (shards localShards) len(ctx context.Context) (sum int64, err error) {
 
 func (shards localShards) keys(ctx context.Context, pattern string) (all []string, err error) {
 	for _, t := range shards {
-		keys, err := keyspace{t}.Keys(ctx, pattern)
+		keys, err := keyspaceOf(t).Keys(ctx, pattern)
 		if err != nil {
 			return nil, err
 		}
@@ -35,7 +35,7 @@ func (shards localShards) keys(ctx context.Context, pattern string) (all []strin
 func (shards localShards) randomKey(ctx context.Context) (key string, ok bool, err error) {
 	r := rand.New(rand.NewPCG(uint64(shards[0].Engine.Wall().UnixNano()), 0))
 	for _, i := range r.Perm(len(shards)) {
-		key, ok, err = (keyspace{shards[i]}).RandomKey(ctx)
+		key, ok, err = keyspaceOf(shards[i]).RandomKey(ctx)
 		if ok || err != nil {
 			break
 		}

@@ -50,7 +50,7 @@ func (o *SortOptions) args(key engine.Key) command.SortArgs {
 // Redis: SORT, SORT_RO
 func (k keyspace) Sort(ctx context.Context, key string, o SortOptions) ([][]byte, error) {
 	a := o.args(k.key(key))
-	return command.ValueKeys(ctx, k.tgt, command.SortRO, []engine.Key{a.Key}, a) // the op returns copies
+	return command.ValueKeys(ctx, k.target(), command.SortRO, []engine.Key{a.Key}, a) // the op returns copies
 }
 
 // SortTo stores the result of Sort as a list at dst, overwriting any value there, and returns the list's length. A
@@ -61,7 +61,7 @@ func (k keyspace) SortTo(ctx context.Context, dst, key string, o SortOptions) (n
 	a := o.args(k.key(key))
 	a.Dst = k.key(dst)
 	a.HasDst = true
-	err = command.DoKeys(ctx, k.tgt, command.Sort, []engine.Key{a.Key, a.Dst}, a, func(items [][]byte) error {
+	err = command.DoKeys(ctx, k.target(), command.Sort, []engine.Key{a.Key, a.Dst}, a, func(items [][]byte) error {
 		n = int64(len(items))
 		return nil
 	})

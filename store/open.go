@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/repl"
@@ -373,8 +374,12 @@ func newPersistence(k *durable.Manager, lock io.Closer) *persistence {
 }
 
 func newEngine(o Options) *engine.Engine {
+	internal := bridge.OptionsOf(&o)
+	if internal.Engine != nil {
+		return internal.Engine
+	}
 	e := engine.New(engine.Options{
-		Stripes:     o.stripes,
+		Stripes:     internal.Stripes,
 		Databases:   o.Databases,
 		Clock:       engine.AdaptClock(o.Clock),
 		Seed:        o.Seed,

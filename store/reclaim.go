@@ -15,22 +15,22 @@ import (
 // enableReclaim makes the engine of k call reclaim when the store is full.
 func (k keyspace) enableReclaim() {
 	if command.ReclaimTable != nil {
-		k.tgt.Engine.SetReclaimer(k.reclaim)
+		k.target().Engine.SetReclaimer(k.reclaim)
 	}
 }
 
 // reclaim deletes the expired records of all tables, and reports whether there were any. On a server it is limited to
 // database remoteDB, because the others may belong to other programs.
 func (k keyspace) reclaim(remoteDB int) (freed bool) {
-	e := k.tgt.Engine
+	e := k.target().Engine
 	ctx := tracing.Background(e.Context())
-	if k.tgt.Remote != nil {
-		return keyspace{k.tgt.WithDB(remoteDB)}.reclaimDB(ctx) > 0
+	if k.target().Remote != nil {
+		return keyspaceOf(k.target().WithDB(remoteDB)).reclaimDB(ctx) > 0
 	}
 	total := 0
 	for db := range e.Databases() {
 		if e.Len(db) > 0 {
-			total += keyspace{k.tgt.WithDB(db)}.reclaimDB(ctx)
+			total += keyspaceOf(k.target().WithDB(db)).reclaimDB(ctx)
 		}
 	}
 	return total > 0
@@ -42,12 +42,12 @@ func (k keyspace) reclaimDB(ctx context.Context) (total int) {
 	for key, err := range k.Scan(ctx, ScanOptions{Match: pattern, Type: HashType, Batch: 1000}) {
 		if name, ok := protected.Table.Parse([]byte(key)); ok {
 			var n int
-			n, err = command.ReclaimTable(ctx, k.tgt, string(name.Prefix), string(name.Tag))
+			n, err = command.ReclaimTable(ctx, k.target(), string(name.Prefix), string(name.Tag))
 			total += n
 		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, ErrClosed) {
 			const message = "cannot delete the expired records of tables"
-			k.tgt.Engine.Log().Emit(message, slog.LevelWarn, message, "error", err)
+			k.target().Engine.Log().Emit(message, slog.LevelWarn, message, "error", err)
 		}
 	}
 	return total

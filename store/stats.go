@@ -38,28 +38,28 @@ type RemoteStats struct {
 //
 // Redis: INFO stats, INFO memory
 func (s *Store) Stats() Stats {
-	t := s.tgt.Engine.Stats()
+	t := s.target().Engine.Stats()
 	stats := Stats{
 		Hits:    t.Hits,
 		Misses:  t.Misses,
 		Expired: t.Expired,
 		Evicted: t.Evicted,
 		Waiting: t.Waiting,
-		Memory:  s.tgt.Engine.Memory(),
+		Memory:  s.target().Engine.Memory(),
 		Panics:  s.eng.Panics(),
 	}
-	stats.TableHistory = s.tgt.Engine.HistoryMemory()
-	if copies, ok := s.tgt.Remote.(*command.Copies); ok {
+	stats.TableHistory = s.target().Engine.HistoryMemory()
+	if copies, ok := s.target().Remote.(*command.Copies); ok {
 		for _, e := range copies.Engines() {
 			stats.TableHistory += e.HistoryMemory()
 		}
 	}
-	if s.tgt.Remote != nil {
-		stats.Remote = RemoteStats(s.tgt.Remote.Stats())
-		hits, misses := s.tgt.Remote.NearStats()
+	if s.target().Remote != nil {
+		stats.Remote = RemoteStats(s.target().Remote.Stats())
+		hits, misses := s.target().Remote.NearStats()
 		stats.Hits = t.Hits + t.Misses + hits // a key that is known to be missing is a hit
 		stats.Misses = misses
-		stats.Panics += s.tgt.Engine.Panics()
+		stats.Panics += s.target().Engine.Panics()
 	}
 	return stats
 }

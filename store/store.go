@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
@@ -86,7 +87,7 @@ type Options struct {
 	// own text, and may contain keys and values. The default is false.
 	LogScripts bool
 
-	stripes int // see bridge.FakeOptions
+	optionsRef
 }
 
 // A Policy selects the keys to evict when MaxMemory is reached.
@@ -101,9 +102,6 @@ func (p Policy) MarshalText() ([]byte, error) { return engine.Policy(p).MarshalT
 // UnmarshalText implements [encoding.TextUnmarshaler], for flag.TextVar and configuration files. It accepts the names
 // that String returns.
 func (p *Policy) UnmarshalText(name []byte) error { return (*engine.Policy)(p).UnmarshalText(name) }
-
-// TracksUse reports whether the policy depends on access times or frequencies.
-func (p Policy) TracksUse() bool { return engine.Policy(p).TracksUse() }
 
 // LFU reports whether the policy counts accesses, as [Store.Frequency] requires.
 func (p Policy) LFU() bool { return engine.Policy(p).LFU() }
@@ -146,6 +144,7 @@ type Timer interface {
 // concurrent use.
 type Store struct {
 	keyspace
+	storeRef
 	eng         *engine.Engine
 	persistence *persistence    // nil if the store is in memory only
 	origin      *durable.Origin // set only for a store returned by OpenPast or OpenReadOnly
@@ -159,7 +158,7 @@ type Store struct {
 // newStore returns a Store for the engine e. k is nil for a store without persistence. b configures the replication
 // backlog.
 func newStore(e *engine.Engine, k *persistence, b replicate.Backlog) *Store {
-	s := &Store{keyspace: keyspace{&command.Target{Engine: e}}, eng: e, persistence: k}
+	s := &Store{keyspace: keyspaceOf(&command.Target{Engine: e}), eng: e, persistence: k}
 	history := replicate.NewHistory()
 	known := false
 	if k != nil && replicate.IsHistory(k.manager.History()) {
@@ -170,12 +169,16 @@ func newStore(e *engine.Engine, k *persistence, b replicate.Backlog) *Store {
 	s.sink = changefeed.NewSink(e, k.managerOrNil(), s.feed, known)
 	s.repl = repl.Of(e, k.managerOrNil())
 	s.repl.Sink = s.sink
+	s.storeRef = bridge.NewStoreRef(e, k.managerOrNil(), s.repl)
 	s.enableReclaim()
 	return s
 }
 
 // New returns an empty store without persistence. Use [Open] for a persistent one. New starts no goroutine.
 func New(o Options) *Store {
+	if remote := bridge.OptionsOf(&o).Remote; remote != nil {
+		return newRemote(remote)
+	}
 	e := newEngine(o)
 	if !reflect.ValueOf(o.Durability).IsZero() {
 		e.Log().Misuse("store.New ignores Options.Durability, so no data is persisted", "use store.Open or store.OpenBackend")
@@ -197,8 +200,8 @@ func New(o Options) *Store {
 // Durability.NoCloseSnapshot is set. That snapshot deletes no history, and its failure is only logged.
 func (s *Store) Close() error {
 	defer s.eng.Log().Close()
-	if s.tgt.Remote != nil {
-		s.tgt.Remote.Close()
+	if s.target().Remote != nil {
+		s.target().Remote.Close()
 	}
 	s.eng.Close()
 	s.repl.Close()
@@ -215,7 +218,7 @@ func (s *Store) Close() error {
 func (s *Store) Select(db int) *Store {
 	mustExist(s.eng, db)
 	other := *s
-	other.tgt = other.tgt.WithDB(db)
+	other.keyspace = keyspaceOf(s.target().WithDB(db))
 	return &other
 }
 
@@ -227,5 +230,5 @@ func mustExist(e *engine.Engine, db int) {
 
 // A DB is the database that a handle operates on: a *Store, a *Tx or a *TxView.
 type DB interface {
-	target() *command.Target
+	database
 }

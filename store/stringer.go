@@ -7,8 +7,8 @@ import "fmt"
 func (s *Store) String() string {
 	text := "store.Store"
 	switch {
-	case s.tgt.Remote != nil:
-		text += " at " + s.tgt.Remote.String()
+	case s.target().Remote != nil:
+		text += " at " + s.target().Remote.String()
 	case s.persistence == nil:
 		text += " in memory"
 	case s.persistence.manager.Dir != "":
@@ -22,14 +22,14 @@ func (s *Store) String() string {
 	case s.eng.Replica():
 		text += ", a follower"
 	}
-	return text + dbSuffix(s.tgt.DB)
+	return text + dbSuffix(s.target().DB)
 }
 
 // String returns the type's name, followed by the selected database if that is not 0.
-func (tx *Tx) String() string { return "store.Tx" + dbSuffix(tx.tgt.DB) }
+func (tx *Tx) String() string { return "store.Tx" + dbSuffix(tx.target().DB) }
 
 // String returns the type's name, followed by the selected database if that is not 0.
-func (tx *TxView) String() string { return "store.TxView" + dbSuffix(tx.tgt.DB) }
+func (tx *TxView) String() string { return "store.TxView" + dbSuffix(tx.target().DB) }
 
 // dbSuffix returns ", database N" for use in String methods, or "" for database 0.
 func dbSuffix(db int) string {

@@ -55,7 +55,7 @@ func (f TxFunc) entry() uintptr {
 // Redis: MULTI, EXEC, DISCARD
 func (s *Store) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 	p := runner.Options{Func: fn.entry()}
-	if t := s.tgt.Engine.Tracer(); t != nil {
+	if t := s.target().Engine.Tracer(); t != nil {
 		return s.traceTx(ctx, t, "Update", fn, func(ctx context.Context, fn TxFunc) error {
 			return s.transact(ctx, fn, keys, p)
 		})
@@ -68,7 +68,7 @@ func (s *Store) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 // replication.
 func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
 	p := runner.Options{ReadOnly: true, Func: fn.entry()}
-	if t := s.tgt.Engine.Tracer(); t != nil {
+	if t := s.target().Engine.Tracer(); t != nil {
 		return s.traceTx(ctx, t, "View", fn, func(ctx context.Context, fn TxFunc) error {
 			return s.transact(ctx, fn, keys, p)
 		})
@@ -79,7 +79,7 @@ func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
 // transact runs fn as a transaction with the options p. At the start it reserves the keys in names and the keys of
 // p.Watch, if that is set.
 func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runner.Options) error {
-	if s.tgt.Remote != nil {
+	if s.target().Remote != nil {
 		return s.transactRemotely(ctx, fn, names, p.ReadOnly)
 	}
 	if log := s.eng.Log(); log.Timing() {
@@ -106,8 +106,8 @@ func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runne
 		}
 		run.tgt.Engine = s.eng
 		run.tgt.Tx = in
-		run.tgt.DB = s.tgt.DB
-		run.tx.tgt = &run.tgt
+		run.tgt.DB = s.target().DB
+		run.tx.keyspace = keyspaceOf(&run.tgt)
 		return fn(ctx, &run.tx)
 	})
 }
@@ -120,15 +120,15 @@ type txRun struct {
 
 // transactRemotely implements transact for a store opened by package remote.
 func (s *Store) transactRemotely(ctx context.Context, fn TxFunc, names []string, readOnly bool) error {
-	return runner.WithTxContext(ctx, s.tgt.Engine, func(inner context.Context) error {
-		return s.tgt.Remote.Transact(ctx, s.remoteTx(inner, fn, names, readOnly))
+	return runner.WithTxContext(ctx, s.target().Engine, func(inner context.Context) error {
+		return s.target().Remote.Transact(ctx, s.remoteTx(inner, fn, names, readOnly))
 	})
 }
 
 func (s *Store) remoteTx(ctx context.Context, fn TxFunc, names []string, readOnly bool) command.RemoteTx {
-	return command.RemoteTx{DB: s.tgt.DB, Keys: s.keys(names), ReadOnly: readOnly, Func: func(at *command.Target) error {
-		at.Owner = s.tgt
-		return fn(ctx, &Tx{keyspace{at}})
+	return command.RemoteTx{DB: s.target().DB, Keys: s.keys(names), ReadOnly: readOnly, Func: func(at *command.Target) error {
+		at.Owner = s.target()
+		return fn(ctx, &Tx{keyspaceOf(at)})
 	}}
 }
 
@@ -136,8 +136,8 @@ func (s *Store) remoteTx(ctx context.Context, fn TxFunc, names []string, readOnl
 //
 // Redis: SELECT
 func (tx *Tx) Select(db int) *TxView {
-	mustExist(tx.tgt.Engine, db)
-	return &TxView{keyspace{tx.tgt.WithDB(db)}}
+	mustExist(tx.target().Engine, db)
+	return &TxView{keyspaceOf(tx.target().WithDB(db))}
 }
 
 // A TxView is a view of a transaction with another database selected. It is valid as long as the transaction.

@@ -9,7 +9,7 @@ import (
 // traceTx calls transact, which runs fn as a transaction, in a new span. method is the name of the public method.
 func (s *Store) traceTx(ctx context.Context, t tracing.Tracer, method string, fn TxFunc,
 	transact func(context.Context, TxFunc) error) error {
-	ctx, span := t.StartTx(ctx, method, s.tgt.DB)
+	ctx, span := t.StartTx(ctx, method, s.target().DB)
 	runs := 0
 	err := tracing.ErrPanic
 	defer func() {
@@ -18,8 +18,8 @@ func (s *Store) traceTx(ctx context.Context, t tracing.Tracer, method string, fn
 	}()
 	err = transact(ctx, func(ctx context.Context, tx *Tx) error {
 		runs++
-		if s.tgt.Remote != nil {
-			tx.tgt.Engine.SetTracer(t) // each run of a remote transaction has its own engine
+		if s.target().Remote != nil {
+			tx.target().Engine.SetTracer(t) // each run of a remote transaction has its own engine
 		}
 		return fn(ctx, tx)
 	})

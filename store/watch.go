@@ -32,11 +32,11 @@ type Watch struct {
 //
 // Redis: WATCH
 func (s *Store) Watch(ctx context.Context, keys ...string) (*Watch, error) {
-	if s.tgt.Remote != nil {
-		if s.tgt.Engine.InTx(ctx) {
+	if s.target().Remote != nil {
+		if s.target().Engine.InTx(ctx) {
 			return nil, ErrInTx
 		}
-		remote, err := s.tgt.Remote.Watch(ctx, s.tgt.DB, s.keys(keys))
+		remote, err := s.target().Remote.Watch(ctx, s.target().DB, s.keys(keys))
 		if err != nil {
 			return nil, err
 		}
@@ -63,7 +63,7 @@ func (w *Watch) Changed() bool { return w.watch.Dirty() || (w.remote != nil && w
 // Redis: MULTI, EXEC after WATCH
 func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 	p := runner.Options{Watch: &w.watch, Func: fn.entry()}
-	if t := w.store.tgt.Engine.Tracer(); t != nil {
+	if t := w.store.target().Engine.Tracer(); t != nil {
 		return w.store.traceTx(ctx, t, "Watch.Update", fn, func(ctx context.Context, fn TxFunc) error {
 			return w.update(ctx, fn, keys, p)
 		})
@@ -72,7 +72,7 @@ func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 }
 
 func (w *Watch) update(ctx context.Context, fn TxFunc, keys []string, p runner.Options) error {
-	if err := runner.Admit(ctx, w.store.tgt.Engine, 0); err != nil {
+	if err := runner.Admit(ctx, w.store.target().Engine, 0); err != nil {
 		return err
 	}
 	if !w.end() {

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
 )
 
@@ -23,7 +24,7 @@ type anyCodec any
 // it fits in four registers.
 type codec struct {
 	descriptor
-	custom *anyCodec // set if the format is formatCustom
+	custom *anyCodec // set if the format is marshal.Custom
 	key    string    // for error messages
 }
 
@@ -39,12 +40,12 @@ func codecFor[T any](custom Codec[T]) codec {
 // appendValue appends the encoding of v to dst. For a verbatim format it ignores dst and returns v's own bytes.
 func appendValue[T any](c codec, dst []byte, v T) (b []byte, err error) {
 	switch c.format() {
-	case formatCustom:
+	case marshal.Custom:
 		b, err = appendCustom(c, dst, v)
-	case formatBinary:
+	case marshal.Binary:
 		escaping := v // so that the other formats do not allocate
 		b, err = msgpack.AppendBinary(dst, &escaping)
-	case formatMsgpack:
+	case marshal.Msgpack:
 		b, err = msgpack.AppendValue(dst, v)
 	default:
 		b, err = appendPlain(c.descriptor, dst, unsafe.Pointer(&v))
@@ -64,13 +65,13 @@ func appendCustom[T any](c codec, dst []byte, v T) (b []byte, err error) {
 // unmarshal method retains b.
 func decodeValue[T any](c codec, b []byte) (v T, err error) {
 	switch c.format() {
-	case formatCustom:
+	case marshal.Custom:
 		v, err = decodeCustom[T](c, b)
-	case formatBinary:
+	case marshal.Binary:
 		var escaping T // so that the other formats do not allocate
 		err = msgpack.DecodeBinary(b, &escaping)
 		v = escaping
-	case formatMsgpack:
+	case marshal.Msgpack:
 		v, err = msgpack.Value[T](b)
 	default:
 		if !decodePlain(c.descriptor, b, unsafe.Pointer(&v)) {

@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // A Maybe is a value that may be missing, in the result of a call that returns several values.
@@ -30,7 +31,7 @@ type decoder struct {
 func (d *decoder) take(b []byte) error {
 	d.found = b != nil
 	switch {
-	case d.codec.format() == formatString:
+	case d.codec.format() == marshal.String:
 		d.data = unsafeBytes(string(b)) // unlike a slice, a string of one byte is not allocated
 	case d.codec.isScalar() && len(b) <= len(d.short):
 		d.data = nil
@@ -52,10 +53,10 @@ func (d *decoder) takeFirst(parts [][]byte) error {
 // storePlain is like decodePlain for the value that d has taken. It does not copy a string or byte slice again.
 func (d *decoder) storePlain(p unsafe.Pointer) bool {
 	switch {
-	case d.codec.format() == formatString:
+	case d.codec.format() == marshal.String:
 		*(*string)(p) = unsafeString(d.data)
 		return true
-	case d.codec.format() == formatBytes:
+	case d.codec.format() == marshal.Bytes:
 		*(*[]byte)(p) = d.data
 		return true
 	case d.data == nil:
@@ -105,8 +106,8 @@ var copyPool = sync.Pool{New: func() any { return new([]byte) }}
 // copy returns a copy of b, an encoded value of format f, that is valid until c.free is called. Only MessagePack
 // values are copied into the pooled buffer. Other formats get a separate allocation, because they may pass the
 // bytes to user code that retains them.
-func (c *copyBuffer) copy(f format, b []byte) []byte {
-	if f != formatMsgpack || len(b) == 0 {
+func (c *copyBuffer) copy(f marshal.Format, b []byte) []byte {
+	if f != marshal.Msgpack || len(b) == 0 {
 		return cloneBytes(b)
 	}
 	if c.pooled == nil {

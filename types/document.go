@@ -9,6 +9,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 )
@@ -152,7 +153,7 @@ func (p *documentPath) get(ctx context.Context, h *rawHandle, to any) (ok bool, 
 	if err != nil || !r.Exists || string(r.Text) == "[]" {
 		return false, err
 	}
-	if err := decodeJSON(r.Text, to); err != nil {
+	if err := marshal.DecodeJSON(r.Text, to); err != nil {
 		return false, &valueError{kind: ErrDecode, key: h.name(), typ: reflect.TypeOf(to).Elem().Elem(), cause: err}
 	}
 	return true, nil
@@ -169,7 +170,7 @@ func errNoTarget(h *rawHandle, missing string) error {
 }
 
 func (p *documentPath) store(ctx context.Context, h *rawHandle, c jsonCommand, v any) error {
-	text, err := appendJSON(nil, v)
+	text, err := marshal.AppendJSON(nil, v)
 	if err != nil {
 		return errUnencodable(h, v, err)
 	}
@@ -198,7 +199,7 @@ func (p *documentPath) first(
 
 func (p *documentPath) append(ctx context.Context, h *rawHandle, more any) (length int64, err error) {
 	var elements []json.RawMessage
-	text, err := appendJSON(nil, more)
+	text, err := marshal.AppendJSON(nil, more)
 	if err == nil && json.Unmarshal(text, &elements) != nil {
 		err = msgpack.Explain("Append needs a value whose JSON is an array", nil)
 	}

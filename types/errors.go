@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 )
@@ -13,9 +14,9 @@ import (
 // marshaling method. The messages name the key and the type, but never contain a value.
 var (
 	// ErrDecode is returned when the stored bytes cannot be decoded as the handle's type.
-	ErrDecode = errors.New("reside: cannot decode the stored value as the handle's type")
+	ErrDecode = marshal.ErrDecode
 	// ErrEncode is returned when a value cannot be encoded. Nothing has been changed.
-	ErrEncode = errors.New("reside: cannot encode the value")
+	ErrEncode = marshal.ErrEncode
 )
 
 // A valueError is an ErrDecode or ErrEncode that names the key and the Go type.

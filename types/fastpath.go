@@ -7,6 +7,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // The functions whose names end in Fast run a command without a transaction or an encoding buffer. If handled is false,
@@ -25,7 +26,7 @@ type numberBuffer = short.Decimal
 
 // hasFastBytes reports whether fastBytes supports d's format. Other formats reach a command's fast path through
 // command.Value.
-func (d descriptor) hasFastBytes() bool { return d.isVerbatim() || d.format() == formatInt }
+func (d descriptor) hasFastBytes() bool { return d.isVerbatim() || d.format() == marshal.Int }
 
 // fastBytes returns the encoding of v, whose type d describes, without allocating. The result aliases a string or
 // byte slice, and is in number for an integer. ok is false for other formats, for a value that is too long, and if h
@@ -38,9 +39,9 @@ func (h *rawHandle) fastBytes(d descriptor, v valueRef, number *numberBuffer) (b
 		return nil, false
 	}
 	switch d.format() {
-	case formatBytes:
+	case marshal.Bytes:
 		b = *(*[]byte)(v.ptr)
-	case formatInt:
+	case marshal.Int:
 		b = number.Format(loadInt(d, v.ptr))
 	default:
 		return nil, false

@@ -35,11 +35,6 @@ type Point struct {
 	Lat float64 // latitude; negative south of the equator
 }
 
-// Place is the former name of [Location].
-//
-// Deprecated: Use [Location].
-type Place[T any] = Location[T]
-
 // A Location is a member of a Geo and its position.
 type Location[T any] struct {
 	Member T     // the decoded member

@@ -97,10 +97,9 @@ func (a Area) argsAround(center Point, key engine.Key) (command.GeoSearchArgs, e
 	return args, err
 }
 
-// A Nearby is a location found by a search. It embeds a [Location], under the former name Place, and so has the
-// fields Member and At.
+// A Nearby is a location found by a search.
 type Nearby[T any] struct {
-	Place[T]
+	Location[T]
 	Distance float64 // from the center, in meters
 }
 

@@ -4,6 +4,7 @@ import (
 	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // takeSpan is like d.take for a range of a list. It copies each run, a contiguous block of elements, into one
@@ -11,9 +12,9 @@ import (
 func takeSpan[T any](d *listDecoder[T], s command.Span) {
 	d.list = make([]T, s.Len())
 	switch c := d.batch.codec; {
-	case c.format() == formatString:
+	case c.format() == marshal.String:
 		copySpanStrings(s, *(*[]string)(unsafe.Pointer(&d.list)))
-	case c.format() == formatBytes:
+	case c.format() == marshal.Bytes:
 		copySpanBytes(s, *(*[][]byte)(unsafe.Pointer(&d.list)))
 	case !c.isPlain():
 		d.batch.begin(s.Len())

@@ -6,6 +6,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // PopBack removes and returns the last element. ok is false if the list is empty. An element that cannot be decoded
@@ -35,7 +36,7 @@ func popElement[T any](ctx context.Context, h rawHandle, end End) (v T, ok bool,
 }
 
 func pop(ctx context.Context, h *rawHandle, end End, d *decoder) error {
-	if d.codec.format() != formatString { // otherwise popElement has tried the fast path
+	if d.codec.format() != marshal.String { // otherwise popElement has tried the fast path
 		if handled, err := popFast(ctx, h, end, func(b []byte) { _ = d.take(b) }); handled {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // This file converts values of the plain formats. In each function, p must point to a variable of a type that d
@@ -18,19 +19,19 @@ const maxScalarSize = 32
 // bytes.
 func appendPlain(d descriptor, dst []byte, p unsafe.Pointer) ([]byte, error) {
 	switch d.format() {
-	case formatString, formatBytes:
+	case marshal.String, marshal.Bytes:
 		return verbatim(d, p), nil
-	case formatBool:
+	case marshal.Bool:
 		if *(*bool)(p) {
 			return append(dst, '1'), nil
 		}
 		return append(dst, '0'), nil
-	case formatInt:
+	case marshal.Int:
 		return strconv.AppendInt(dst, loadInt(d, p), 10), nil
-	case formatUint:
+	case marshal.Uint:
 		mask := ^uint64(0) >> (64 - d.width()) // undoes the sign extension
 		return strconv.AppendUint(dst, uint64(loadInt(d, p))&mask, 10), nil
-	case formatFloat:
+	case marshal.Float:
 		if d.width() == 32 {
 			return strconv.AppendFloat(dst, float64(*(*float32)(p)), 'g', -1, 32), nil
 		}
@@ -41,7 +42,7 @@ func appendPlain(d descriptor, dst []byte, p unsafe.Pointer) ([]byte, error) {
 
 // verbatim returns the bytes of the string or byte slice *p, without copying them.
 func verbatim(d descriptor, p unsafe.Pointer) []byte {
-	if d.format() == formatString {
+	if d.format() == marshal.String {
 		return unsafeBytes(*(*string)(p))
 	}
 	return *(*[]byte)(p)
@@ -51,17 +52,17 @@ func verbatim(d descriptor, p unsafe.Pointer) []byte {
 // It gives no cause, because that would reveal the stored bytes.
 func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 	switch desc.format() {
-	case formatString:
+	case marshal.String:
 		*(*string)(ptr) = string(b)
-	case formatBytes:
+	case marshal.Bytes:
 		*(*[]byte)(ptr) = cloneBytes(b)
-	case formatBool:
+	case marshal.Bool:
 		v, err := strconv.ParseBool(unsafeString(b))
 		if err != nil {
 			return false
 		}
 		*(*bool)(ptr) = v
-	case formatInt:
+	case marshal.Int:
 		n, ok := engine.ParseShortInt(b)
 		if !ok {
 			var err error
@@ -73,13 +74,13 @@ func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 			return false
 		}
 		storeInt(desc, n, ptr)
-	case formatUint:
+	case marshal.Uint:
 		n, err := strconv.ParseUint(unsafeString(b), 10, desc.width())
 		if err != nil {
 			return false
 		}
 		storeInt(desc, int64(n), ptr)
-	case formatFloat:
+	case marshal.Float:
 		x, err := strconv.ParseFloat(unsafeString(b), desc.width())
 		if err != nil {
 			return false
@@ -89,7 +90,7 @@ func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 		} else {
 			*(*float64)(ptr) = x
 		}
-	case formatTime:
+	case marshal.Time:
 		var t time.Time
 		if t.UnmarshalBinary(b) != nil {
 			return false

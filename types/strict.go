@@ -4,6 +4,7 @@ import (
 	"errors"
 	"reflect"
 
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
 )
 
@@ -41,7 +42,7 @@ func (Strict[T]) Append(dst []byte, v T) ([]byte, error) {
 // Decode decodes a value from its default encoding.
 func (Strict[T]) Decode(b []byte) (T, error) {
 	c := codecFor[T](nil)
-	if c.format() == formatBinary { // UnmarshalBinary may retain its argument
+	if c.format() == marshal.Binary { // UnmarshalBinary may retain its argument
 		b = append([]byte{}, b...)
 	}
 	v, err := decodeValue[T](c, b)

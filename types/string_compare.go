@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // CompareAndSwap stores v if the key holds the value old, and reports whether it stored v. Like Set, it removes the
@@ -78,7 +79,7 @@ func ifHolds(
 		return false, err
 	}
 	changed, err := change(old.data)
-	if changed || err != nil || h.descriptor().format() == formatString {
+	if changed || err != nil || h.descriptor().format() == marshal.String {
 		return changed, err
 	}
 

@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // readsOptimistically reports whether Get should try Engine.ReadOptimistic.
@@ -15,14 +16,14 @@ func (h *rawHandle) readsOptimistically() bool {
 // decodeUnvalidated is like decodePlain for bytes that a writer may be changing concurrently.
 func decodeUnvalidated(d descriptor, b []byte, dst unsafe.Pointer) bool {
 	switch d.format() {
-	case formatBytes:
+	case marshal.Bytes:
 		return decodePlain(d, b, dst)
-	case formatInt:
+	case marshal.Int:
 		if n, ok := engine.ParseShortInt(b); ok && fitsInt(d, n) {
 			storeInt(d, n, dst)
 			return true
 		}
-	case formatBool:
+	case marshal.Bool:
 		if string(b) == "0" || string(b) == "1" {
 			*(*bool)(dst) = b[0] == '1'
 			return true

@@ -9,6 +9,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/store"
 )
 
@@ -32,7 +33,7 @@ func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T
 func GetManyWith[T any](ctx context.Context, db store.DB, custom Codec[T], keys ...string) ([]Maybe[T], error) {
 	d := newMaybeDecoder[T](codecFor(custom))
 	var texts *[]Maybe[string]
-	if d.batch.codec.format() == formatString {
+	if d.batch.codec.format() == marshal.String {
 		texts = (*[]Maybe[string])(unsafe.Pointer(&d.list))
 	}
 	values, err := d.finish(mget(ctx, bridge.Target(db), keys, d.take, texts))

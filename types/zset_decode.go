@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // A scoredDecoder decodes members with scores; see batchDecoder.
@@ -18,7 +19,7 @@ func newScoredDecoder[T any](c codec) *scoredDecoder[T] {
 }
 
 func (d *scoredDecoder[T]) take(s command.Scores) error {
-	if d.batch.codec.format() == formatString {
+	if d.batch.codec.format() == marshal.String {
 		*(*[]Scored[string])(unsafe.Pointer(&d.list)) = copyStringMembers(s.Entries)
 		return nil
 	}

@@ -4,32 +4,30 @@ import (
 	"cmp"
 
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/store"
 )
 
 // Join returns the target of db, for the In method of a handle whose target is home. It logs a warning if db is a
 // transaction of an unrelated store or of another database. home is nil for a zero handle.
-func Join(home *command.Target, db store.DB) *command.Target {
+func Join(home *command.Target, db DB) *command.Target {
 	to := Target(db)
 	if home != nil && (home.Engine != to.Engine || home.DB != to.DB) {
-		checkJoin(home, db, home.DB == to.DB)
+		checkJoin(home, to, home.DB == to.DB)
 	}
 	return to
 }
 
 // JoinAnyDB is like Join for a handle that does not depend on the transaction's database.
-func JoinAnyDB(home *command.Target, db store.DB) *command.Target {
+func JoinAnyDB(home *command.Target, db DB) *command.Target {
 	to := Target(db)
 	if home != nil && home.Engine != to.Engine {
-		checkJoin(home, db, true)
+		checkJoin(home, to, true)
 	}
 	return to
 }
 
-func checkJoin(home *command.Target, db store.DB, sameDB bool) {
+func checkJoin(home, to *command.Target, sameDB bool) {
 	// A store or the result of Tx.Select is an explicit choice.
-	to := Target(db)
-	if _, selected := db.(*store.TxView); selected || to.Tx == nil {
+	if to.Selected || to.Tx == nil {
 		return
 	}
 

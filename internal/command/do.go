@@ -18,10 +18,17 @@ type Target struct {
 	Remote Remote
 	// Owner is the target of the remote store that has begun Tx. It is nil in all other cases.
 	Owner *Target
+	// Selected is true in the result of WithDB, whose database was chosen explicitly.
+	Selected bool
 }
 
 // WithDB returns a copy of t that uses database db.
-func (t *Target) WithDB(db int) *Target { return &Target{t.Engine, t.Tx, db, t.Remote, t.Owner} }
+func (t *Target) WithDB(db int) *Target {
+	other := *t
+	other.DB = db
+	other.Selected = true
+	return &other
+}
 
 // Needs returns what the transaction runner must provide for a command with flags f: permission to write, free
 // memory, or a lock on all keys.

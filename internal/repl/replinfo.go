@@ -100,10 +100,8 @@ func (n *Node) AppendReplInfo(effects []byte) []byte {
 
 	at := effect.ReplInfo{Offset: n.log.end, DB: n.db}
 	if n.renamed || n.ids.Idle || len(effects) == 0 {
-		ids := n.ids
-		ids.Strayed = ids.Strayed || ids.Idle // so that older versions do not resume from it
-		at.ID = ids.ID
-		at.IDState, _ = msgpack.Marshal(&ids) // cannot fail: only strings and numbers
+		at.ID = n.ids.ID
+		at.IDState, _ = msgpack.Marshal(&n.ids) // cannot fail: only strings and numbers
 	}
 
 	// Only a log record clears the flags. A snapshot may fail, and the log would then lack the change.

@@ -2,7 +2,6 @@ package psync_test
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -17,36 +16,26 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-func TestLeadingSpaceMeansWhatThePrimaryMeant(t *testing.T) {
-	fromRedis := fullSyncReply("REDIS0009", "")
-	ancestry := fmt.Sprintf(" 100 %[1]s:100,%[1]s:100,0,-\r\n", strings.Repeat("a", 40))
-	for name, c := range map[string]struct{ sync, want string }{
-		"Redis":           {fromRedis, `{"a":1}`},
-		"Reside 342697c6": {strings.Replace(fromRedis, " 100\r\n", ancestry, 1), `{" a":1}`},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			middle := serve(t, newFollower(t), resp.Options{})
-			here, primary := net.Pipe()
-			go func() { _, _ = io.Copy(io.Discard, primary) }()
-			dial := func(context.Context, string, string) (net.Conn, error) { return here, nil }
-			background(func() error {
-				return psync.Follow(t.Context(), middle.store, psync.Options{Address: "primary", Dial: dial})
-			})
-			_, err := io.WriteString(primary, handshakeReplies+c.sync+commands("JSON.SET k $ {}"))
-			require.NoError(t, err)
-			middle.Await("master_link_status", "up")
-			last := replicaOf(t, middle.Node)
+func TestReplicasDropLeadingSpaceAsRedisDoes(t *testing.T) {
+	middle := serve(t, newFollower(t), resp.Options{})
+	here, primary := net.Pipe()
+	go func() { _, _ = io.Copy(io.Discard, primary) }()
+	dial := func(context.Context, string, string) (net.Conn, error) { return here, nil }
+	background(func() error {
+		return psync.Follow(t.Context(), middle.store, psync.Options{Address: "primary", Dial: dial})
+	})
+	_, err := io.WriteString(primary, handshakeReplies+fullSyncReply("REDIS0009", "")+commands("JSON.SET k $ {}"))
+	require.NoError(t, err)
+	middle.Await("master_link_status", "up")
+	last := replicaOf(t, middle.Node)
 
-			_, err = primary.Write(propagate.AppendCommand(nil, "JSON.SET", "k", `$[" a"]`, "1"))
-			require.NoError(t, err)
-			for _, n := range []*node{middle, last} {
-				n.Until("the member exists", func() bool { return n.Ask("JSON.OBJLEN k") == ":1" })
-				require.Equal(t, c.want, n.Must("JSON.GET k"))
-			}
-			middle.Await("repl_last_dropped", "starts with a space")
-		})
+	_, err = primary.Write(propagate.AppendCommand(nil, "JSON.SET", "k", `$[" a"]`, "1"))
+	require.NoError(t, err)
+	for _, n := range []*node{middle, last} {
+		n.Until("the member exists", func() bool { return n.Ask("JSON.OBJLEN k") == ":1" })
+		require.Equal(t, `{"a":1}`, n.Must("JSON.GET k"))
 	}
+	middle.Await("repl_last_dropped", "starts with a space")
 }
 
 func TestPrimaryWritesNoPathWithLeadingSpace(t *testing.T) {

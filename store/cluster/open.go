@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/bridge/respaccess"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/server/respaccess"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/cluster/internal/disk"

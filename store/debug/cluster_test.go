@@ -8,6 +8,7 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
+	"github.com/residedb/reside/store"
 )
 
 type fixedNode struct {
@@ -26,7 +27,7 @@ type nodeClient struct {
 func (c nodeClient) Node() sharding.Node { return c.node }
 
 func clusterHandler(t *testing.T, status sharding.Status) *Handler {
-	s := bridge.NewRemote(nodeClient{node: fixedNode{status: status}}, engine.New(engine.Options{}), 0)
+	s := store.New(bridge.WithRemote(store.Options{}, nodeClient{node: fixedNode{status: status}}, engine.New(engine.Options{}), 0))
 	return newHandler(t, s, Options{})
 }
 

@@ -114,7 +114,7 @@ func (idleRemote) Shards(context.Context) iter.Seq2[command.Remote, error] {
 func (idleRemote) Close() {}
 
 func TestCachesAreListedByName(t *testing.T) {
-	remote := bridge.NewRemote(idleRemote{}, engine.New(engine.Options{}), 0)
+	remote := store.New(bridge.WithRemote(store.Options{}, idleRemote{}, engine.New(engine.Options{}), 0))
 	for _, s := range []*store.Store{store.New(store.Options{}), remote} {
 		c, err := types.NewCache(s, types.CacheOptions[int, string]{Name: "users<b>"})
 		require.NoError(t, err)
@@ -125,7 +125,7 @@ func TestCachesAreListedByName(t *testing.T) {
 }
 
 func TestRemoteStore(t *testing.T) {
-	s := bridge.NewRemote(idleRemote{}, engine.New(engine.Options{}), 0)
+	s := store.New(bridge.WithRemote(store.Options{}, idleRemote{}, engine.New(engine.Options{}), 0))
 	h := newHandler(t, s, showAll)
 	require.Regexp(t, "This is a remote store .* Calls 1,234", plain(get(t, h, "?page=keys")))
 	require.NoError(t, s.Close())

@@ -9,9 +9,9 @@ import (
 	"net"
 	"strings"
 
+	"github.com/residedb/reside/internal/server/respaccess"
 	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/internal/wire/bufconn"
-	"github.com/residedb/reside/store/resp"
 )
 
 // An adminClient is an internal connection to the fake's store. Its commands are not recorded, are not affected by
@@ -25,7 +25,7 @@ type adminClient struct {
 // newAdminClient returns an in-memory connection that bypasses faults, recording and authentication. The connection
 // is closed when ctx is done.
 func (s *Server) newAdminClient(ctx context.Context) *adminClient {
-	srv := resp.Aside(s.resp) //nolint:staticcheck // deprecated only for programs
+	srv := respaccess.Server(s.resp).AdminServer()
 	client, serverConn := bufconn.New(bufconn.Options{Client: addr("redistest"), Server: addr("redistest:6379")})
 	s.runLabeled(func() { srv.ServeConn(serverConn) })
 	stop := context.AfterFunc(ctx, func() { _ = client.Close() })

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/residedb/reside/internal/base/neterr"
-	"github.com/residedb/reside/internal/bridge/respaccess"
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/server/respaccess"
 	"github.com/residedb/reside/store/resp"
 )
 

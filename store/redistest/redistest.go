@@ -174,9 +174,9 @@ func newServer(t testing.TB, opts Options) *Server {
 		opts.Store.Seed = 1
 	}
 	if d := opts.Store.Durability; d.Snapshots == nil && d.Log == nil {
-		opts.Store.Durability = bridge.MemoryBackends(d)
+		opts.Store.Durability = withMemoryBackends(d)
 	}
-	st, err := store.OpenBackend(t.Context(), bridge.FakeOptions(opts.Store))
+	st, err := openStore(t.Context(), opts.Store)
 	if err != nil {
 		t.Fatalf("redistest: %v", err)
 	}
@@ -211,8 +211,8 @@ func (s *Server) Fork(t testing.TB) *Server {
 	if c := s.Clock(); c != nil {
 		o.Store.Clock, behind = c.fork()
 	}
-	o.Store.Durability = bridge.MemoryBackends(o.Store.Durability)
-	st, err := bridge.Fork(s.store, o.Store.Clock, o.Store.Durability)
+	o.Store.Durability = withMemoryBackends(o.Store.Durability)
+	st, err := forkStore(s.store, o.Store.Clock, o.Store.Durability)
 	if err == nil && behind > 0 {
 		err = bridge.Engine(st).Rewind(behind)
 	}

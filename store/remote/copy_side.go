@@ -29,7 +29,7 @@ func openSide(s *store.Store) (side copySide, release func()) {
 func current(s *store.Store) *store.Store {
 	t := bridge.Target(s)
 	if c, ok := t.Remote.(*command.Copies); ok {
-		return bridge.NewRemote(c.Remote, t.Engine, t.DB)
+		return store.New(bridge.WithRemote(store.Options{}, c.Remote, t.Engine, t.DB))
 	}
 	return s
 }

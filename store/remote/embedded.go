@@ -52,7 +52,8 @@ func (s *servers) Embed(n sharding.Node, electionTimeout time.Duration) {
 	go s.local.Contained("following the cluster's leaders", e.maintain)()
 }
 
-// WithClock implements [bridge.WithClock].
+// WithClock returns a store with the same options as the unused store of s, whose handles use clock. Network timeouts and
+// retries still use the system clock. Package cluster calls it.
 func (s *servers) WithClock(clock engine.Clock) *store.Store { return newStore(s.opts, clock) }
 
 // Node implements [sharding.Client].

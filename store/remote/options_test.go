@@ -108,17 +108,15 @@ func TestLogOfAFailedLogin(t *testing.T) {
 	require.NotContains(t, logs.String(), "secret")
 }
 
-func TestPatienceAppliesWithoutRetryTimeout(t *testing.T) {
-	for _, c := range []struct{ patience, retryTimeout, want time.Duration }{
-		{0, 0, 30 * time.Second},
-		{-1, 0, 0},
-		{time.Minute, 0, time.Minute},
-		{time.Minute, 10 * time.Second, 10 * time.Second},
+func TestCallsAreRetriedForRetryTimeout(t *testing.T) {
+	for _, c := range []struct{ retryTimeout, want time.Duration }{
+		{0, 30 * time.Second},
+		{-1, 0},
+		{time.Minute, time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := remote.New(remote.Options{
 				Addresses:    []string{"127.0.0.1:1"},
-				Patience:     c.patience,
 				RetryTimeout: c.retryTimeout,
 				Dial: func(context.Context, string, string) (net.Conn, error) {
 					return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}

@@ -92,11 +92,6 @@ type Options struct {
 	MaxTxKeySize int64
 	// Near configures a cache of some keys in the process. The default is no cache.
 	Near Near
-
-	// Patience is the former name of RetryTimeout. It applies if RetryTimeout is zero.
-	//
-	// Deprecated: Use RetryTimeout.
-	Patience time.Duration
 }
 
 // Near configures a cache in the process, which the servers invalidate (Redis: CLIENT TRACKING). The first read after
@@ -121,7 +116,7 @@ func New(o Options) *store.Store { return newStore(o, nil) }
 
 func newStore(o Options, clock engine.Clock) *store.Store {
 	s := newServers(o, clock)
-	return bridge.NewRemote(s, s.local, max(s.opts.Database, 0))
+	return store.New(bridge.WithRemote(store.Options{}, s, s.local, max(s.opts.Database, 0)))
 }
 
 // Open is like [New], but connects immediately. It returns an error, without retrying, if it cannot connect.
@@ -165,7 +160,7 @@ func isHostPort(address string) bool {
 
 func (o Options) withDefaults() Options {
 	o.Timeout = cmp.Or(o.Timeout, 5*time.Second)
-	o.RetryTimeout = cmp.Or(o.RetryTimeout, o.Patience, 30*time.Second)
+	o.RetryTimeout = cmp.Or(o.RetryTimeout, 30*time.Second)
 	o.CredentialsInterval = cmp.Or(o.CredentialsInterval, 30*time.Second)
 	o.Near.MaxMemory = cmp.Or(o.Near.MaxMemory, 64<<20)
 	o.Near.MaxStale = cmp.Or(o.Near.MaxStale, 4*time.Second)

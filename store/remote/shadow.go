@@ -45,7 +45,7 @@ func Shadow(s, shadow *store.Store, report func(Difference)) *store.Store {
 	p := &mirror{report: report, empty: newServers(o, nil)}
 	p.servers, p.release[0] = connectTo(s)
 	p.shadow, p.release[1] = connectTo(shadow)
-	return bridge.NewRemote(p, p.empty.local, bridge.Target(s).DB)
+	return store.New(bridge.WithRemote(store.Options{}, p, p.empty.local, bridge.Target(s).DB))
 }
 
 // mirror is the command.Remote of a store returned by Shadow.

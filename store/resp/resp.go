@@ -54,11 +54,6 @@ func NewServer(s *store.Store, o Options) *Server {
 	return srv
 }
 
-// Aside returns a second server for the same store that has no password, limits or hook, and shares the CONFIG of s.
-//
-// Deprecated: It is for Reside's own packages, not for programs.
-func Aside(s *Server) *Server { return &Server{srv: s.srv.AdminServer()} }
-
 // ListenAndServe listens on addr as [Listen] does and serves clients. After Shutdown or Close it returns
 // ErrServerClosed. Port 0 selects a free port; to find out which, call Listen and Serve instead.
 func (s *Server) ListenAndServe(addr string) error {

@@ -18,13 +18,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/bridge/codec"
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
 func packedJob[T any](t testing.TB, v T) *stored {
-	payload, err := codec.Default[T]{}.Append(nil, v)
+	payload, err := marshal.Default[T]{}.Append(nil, v)
 	require.NoError(t, err)
 	return &stored{payload: string(payload)}
 }

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/bridge/codec"
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -112,7 +112,7 @@ func New[T any](s *store.Store, name string, o Options) *Queue[T] {
 func NewCodec[T any](s *store.Store, name string, c types.Codec[T], o Options) *Queue[T] {
 	q := &Queue[T]{untyped: newQueue(s, name, o), codec: c}
 	if c == nil {
-		q.codec = codec.Default[T]{}
+		q.codec = marshal.Default[T]{}
 		q.untyped.checksFields = isStruct(reflect.TypeFor[T]())
 	}
 	return q

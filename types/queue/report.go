@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/bridge/codec"
 	"github.com/residedb/reside/internal/bridge/evictable"
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // This file counts and logs the failures from which a queue recovers.
@@ -170,7 +170,7 @@ func (q *queue) warnUnknownFields(l *lease, encode encodeFunc) {
 	if err != nil || string(again) == l.payload {
 		return
 	}
-	var fields codec.Default[map[string]any]
+	var fields marshal.Default[map[string]any]
 	had, err1 := fields.Decode([]byte(l.payload))
 	has, err2 := fields.Decode(again)
 	maps.DeleteFunc(had, func(name string, value any) bool {

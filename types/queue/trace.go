@@ -29,7 +29,7 @@ func (q *queue) startSpan(ctx context.Context, l *lease) context.Context {
 			j.ID = l.id
 		}
 		ctx, l.span = t.StartJob(ctx, j)
-		l.traceID.Store(tracing.TraceID(l.span))
+		l.traceID.Store(l.span.TraceID())
 	}
 	return ctx
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/bridge/codec"
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 )
@@ -189,7 +189,7 @@ func TestFailuresAreLoggedWithoutValues(t *testing.T) {
 
 func TestMask(t *testing.T) {
 	type order struct{ User, Mail, Note string }
-	payload, err := codec.Default[order]{}.Append(nil, order{"ada", "ada@example.com", "my card was declined, Zoë"})
+	payload, err := marshal.Default[order]{}.Append(nil, order{"ada", "ada@example.com", "my card was declined, Zoë"})
 	require.NoError(t, err)
 	for text, want := range map[string]string{
 		"card declined":                   "card declined",

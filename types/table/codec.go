@@ -6,8 +6,8 @@ import (
 	"reflect"
 	"unsafe"
 
-	"github.com/residedb/reside/internal/bridge/codec"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -32,7 +32,7 @@ func encode[V any](c recordCodec[V], dst []byte, v V) (b []byte, err error) {
 	case c.types.isStruct:
 		b, err = msgpack.AppendValue(dst, v)
 	default:
-		b, err = codec.Default[V]{}.Append(dst, v)
+		b, err = marshal.Default[V]{}.Append(dst, v)
 	}
 	if err != nil || len(b) > maxRecordLen {
 		return dst, encodeError(reflect.TypeFor[V](), err)
@@ -61,7 +61,7 @@ func decode[V any](c recordCodec[V], b []byte, skipped *bool) (v V, err error) {
 	case c.custom != nil:
 		v, err = decodeCustom(c.custom, b)
 	default:
-		v, err = codec.Default[V]{}.Decode(append([]byte{}, b...))
+		v, err = marshal.Default[V]{}.Decode(append([]byte{}, b...))
 	}
 	if err != nil {
 		var zero V

@@ -47,7 +47,8 @@ func sleep(d time.Duration) {
 
 // options returns the options of a small, silent store with a backup to b.
 func options(b persist.Bucket) store.Options {
-	o := bridge.FakeOptions(store.Options{Logger: slog.New(slog.DiscardHandler)})
+	o := store.Options{Logger: slog.New(slog.DiscardHandler)}
+	bridge.OptionsOf(&o).Stripes = 4
 	o.Durability.Backup.To = b
 	return o
 }

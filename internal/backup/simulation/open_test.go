@@ -484,7 +484,7 @@ func TestOptionsThatConflictWithBackup(t *testing.T) {
 	c := newCloud()
 	for name, d := range map[string]store.Durability{
 		"no log":    {Backup: store.Backup{To: c}, NoLog: true},
-		"backend":   bridge.MemoryBackends(store.Durability{Backup: store.Backup{To: c}}),
+		"backend":   {Log: new(persist.MemoryLog), Backup: store.Backup{To: c}},
 		"interval":  {Backup: store.Backup{To: c, Interval: -1}},
 		"retention": {Backup: store.Backup{To: c, Retention: -1}},
 	} {

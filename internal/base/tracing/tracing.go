@@ -31,17 +31,10 @@ type Span interface {
 	SetServer(addr string)
 	// SetRuns records how often the function of a transaction has run.
 	SetRuns(n int)
+	// TraceID returns the ID of the trace that the span belongs to, or "" if it has none.
+	TraceID() string
 	// End ends the span. A non-nil err marks it as failed. The span must not record the text of err.
 	End(err error)
-}
-
-// TraceID returns the ID of the trace that s belongs to, or "" if s is nil or has none. The method that provides it is
-// not part of Span, because older versions of package oteltrace lack it.
-func TraceID(s Span) string {
-	if s, ok := s.(interface{ TraceID() string }); ok {
-		return s.TraceID()
-	}
-	return ""
 }
 
 // A Load describes a call of a cache's loader.

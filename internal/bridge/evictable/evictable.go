@@ -12,7 +12,6 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
-	"github.com/residedb/reside/store"
 )
 
 // maxSubjects limits the warnings of one store.
@@ -85,7 +84,7 @@ func MaxMemory(t *command.Target) int64 {
 //
 // Warn does not block, and after its first call for a subject it does not allocate. A remote store is asked for its
 // settings once, in the background.
-func Warn(s *store.Store, kind, name, key string, hasTTL bool) {
+func Warn(s bridge.Store, kind, name, key string, hasTTL bool) {
 	t := bridge.Target(s)
 	e, remote := t.Client()
 	if !e.Log().Enabled(slog.LevelWarn) {

@@ -13,29 +13,29 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
-	"github.com/residedb/reside/store"
 )
 
 // MayHaveWritten reports whether a script that failed with err may have changed s. A server does not roll a script
 // back, and an in-process store applies a write before it waits for the fsync, which can fail.
-func MayHaveWritten(s *store.Store, err error) bool {
+func MayHaveWritten(s bridge.Store, err error) bool {
 	return bridge.Target(s).Remote == nil || errors.Is(err, command.ErrUnknown) || errors.As(err, new(*Error))
 }
 
 // IsFull reports whether err means that a store has rejected a write for lack of memory or disk space, and may accept
 // it later.
 func IsFull(err error) bool {
-	if errors.Is(err, engine.ErrOversized) || errors.Is(err, store.ErrNotDurable) {
+	if errors.Is(err, engine.ErrOversized) || errors.Is(err, durable.ErrNotDurable) {
 		return false
 	}
-	return errors.Is(err, store.ErrNoMemory) || errors.Is(err, store.ErrDisk)
+	return errors.Is(err, engine.ErrNoMemory) || errors.Is(err, durable.ErrDisk)
 }
 
 // IsOutage reports whether a call has failed because s could not reach a server or a shard's leader. A store logs a
 // lasting outage itself.
-func IsOutage(s *store.Store, err error) bool {
+func IsOutage(s bridge.Store, err error) bool {
 	if bridge.Target(s).Remote == nil {
 		return false
 	}
@@ -52,16 +52,16 @@ func IsOutage(s *store.Store, err error) bool {
 func Reword(err error, keys string) error {
 	var raised *Error
 	switch {
-	case errors.Is(err, store.ErrWrongType):
+	case errors.Is(err, engine.ErrWrongType):
 		return &rewordedError{"reside: " + keys + " holds another type; use another name, or delete the key", err}
-	case errors.Is(err, store.ErrInTx):
+	case errors.Is(err, engine.ErrInTx):
 		return &rewordedError{"reside: call inside a transaction would deadlock: make it outside the transaction", err}
 	case !errors.As(err, &raised):
 		return err
 	case raised.Code == "OOM" && strings.HasPrefix(raised.Text, "command"):
-		return &rewordedError{store.ErrNoMemory.Error(), err}
-	case errors.Is(err, store.ErrReplica):
-		return &rewordedError{store.ErrReplica.Error(), err}
+		return &rewordedError{engine.ErrNoMemory.Error(), err}
+	case errors.Is(err, engine.ErrReplica):
+		return &rewordedError{engine.ErrReplica.Error(), err}
 	case errors.Is(err, engine.ErrFrozen):
 		return &rewordedError{engine.ErrFrozen.Error(), err}
 	}
@@ -73,8 +73,8 @@ func Reword(err error, keys string) error {
 // The log withholds the text of a server's reply, which may contain keys. ForLog returns err if it cannot describe it.
 func ForLog(err error) error {
 	for _, known := range []error{
-		store.ErrWrongType, store.ErrNoMemory, store.ErrReplica, store.ErrNoReplicas, store.ErrDisk, store.ErrClosed,
-		store.ErrInTx, store.ErrTooLong, sharding.ErrUnavailable, engine.ErrFrozen,
+		engine.ErrWrongType, engine.ErrNoMemory, engine.ErrReplica, engine.ErrNoReplicas, durable.ErrDisk, engine.ErrClosed,
+		engine.ErrInTx, engine.ErrTooLong, sharding.ErrUnavailable, engine.ErrFrozen,
 	} {
 		if errors.Is(err, known) {
 			return asynclog.Errorf("%v", known)

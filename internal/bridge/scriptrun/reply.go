@@ -5,10 +5,9 @@ import (
 	"strconv"
 	"unsafe"
 
-	"github.com/residedb/reside/internal/bridge/codec"
 	"github.com/residedb/reside/internal/bridge/scripterr"
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/wire"
-	"github.com/residedb/reside/types"
 )
 
 // Decode decodes the RESP reply in b into *p, which must be the zero value.
@@ -48,18 +47,18 @@ func decodeRows[Row ~[]string](b []byte) ([]Row, error) {
 	case list.Len < 0:
 		return nil, nil
 	case list.Kind != wire.KindArray:
-		return nil, types.ErrDecode
+		return nil, marshal.ErrDecode
 	}
 	rows := make([]Row, list.Len)
 	for i := range rows {
 		var token wire.Token
 		if token, b = wire.CutToken(b); token.Kind != wire.KindArray {
-			return nil, types.ErrDecode
+			return nil, marshal.ErrDecode
 		}
 		rows[i] = make(Row, max(token.Len, 0))
 		for j := range rows[i] {
 			if token, b = wire.CutToken(b); token.Kind == wire.KindArray || token.Kind == wire.KindError {
-				return nil, types.ErrDecode
+				return nil, marshal.ErrDecode
 			}
 			if token.Len >= 0 {
 				rows[i][j] = string(token.Text)
@@ -100,7 +99,7 @@ func read(b []byte, v reflect.Value) (rest []byte, err error) {
 		v.SetBool(string(r.Text) != "0")
 		return rest, nil
 	}
-	return rest, codec.Decode(r.Text, v)
+	return rest, marshal.Decode(r.Text, v)
 }
 
 // readAny decodes the reply that starts with token r into the interface value v, as an int64, a []any or a string.
@@ -131,12 +130,12 @@ func readFields(n int, rest []byte, v reflect.Value) ([]byte, error) {
 		var r wire.Token
 		r, rest = wire.CutToken(rest)
 		if r.Kind == wire.KindArray || r.Kind == wire.KindError || r.Len < 0 {
-			return rest, types.ErrDecode
+			return rest, marshal.ErrDecode
 		}
 		pairs[i] = r.Text
 	}
 	if n%2 != 0 {
-		return rest, types.ErrDecode
+		return rest, marshal.ErrDecode
 	}
-	return rest, codec.DecodeFields(pairs, v)
+	return rest, marshal.DecodeFields(pairs, v)
 }

@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/bridge/codec"
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
@@ -20,8 +19,8 @@ import (
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/lua"
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/wire"
-	"github.com/residedb/reside/store"
 )
 
 // A Script is a Lua script. It is safe for concurrent use.
@@ -55,14 +54,14 @@ func NewReadOnly(source string) *Script {
 
 // Run runs s on db, which is a store or a transaction, and decodes its result into a T. The script may call only the
 // commands of [scripting.DataCaller]. If the script fails, the error is a [*scripterr.Error].
-func Run[T any](ctx context.Context, db store.DB, s *Script, keys []string, args ...any) (result T, err error) {
+func Run[T any](ctx context.Context, db bridge.DB, s *Script, keys []string, args ...any) (result T, err error) {
 	err = RunWith(ctx, scripting.DataCaller, db, s, keys, args, func(b []byte) error { return Decode(b, &result) })
 	return result, err
 }
 
 // RunRows is like Run for a result that is nil or a list of lists of scalars, but faster. A nil scalar becomes "".
 func RunRows[Row ~[]string](
-	ctx context.Context, db store.DB, s *Script, keys []string, args ...any,
+	ctx context.Context, db bridge.DB, s *Script, keys []string, args ...any,
 ) (rows []Row, err error) {
 	err = RunWith(ctx, scripting.DataCaller, db, s, keys, args, func(b []byte) (err error) {
 		rows, err = decodeRows[Row](b)
@@ -75,7 +74,7 @@ func RunRows[Row ~[]string](
 // must not retain it.
 func RunWith(
 	ctx context.Context, callerFor func(*engine.Engine) *scripting.Caller,
-	db store.DB, s *Script, keys []string, args []any, decode func([]byte) error,
+	db bridge.DB, s *Script, keys []string, args []any, decode func([]byte) error,
 ) error {
 	compiled, err := s.compiled()
 	if err != nil {
@@ -106,18 +105,18 @@ func RunWith(
 func encode(c *scripting.Caller, db int, keys []string, args []any) (err error) {
 	for _, name := range keys {
 		if len(name) > engine.MaxString {
-			return store.ErrTooLong
+			return engine.ErrTooLong
 		}
 		c.Keys = append(c.Keys, engine.StringKey(name).In(db))
 	}
 	for _, a := range args {
 		from := len(c.Text)
-		if c.Text, err = codec.Append(c.Text, a); err != nil {
+		if c.Text, err = marshal.Append(c.Text, a); err != nil {
 			return err
 		}
 		text := c.Text[from:len(c.Text):len(c.Text)]
 		if len(text) > engine.MaxString {
-			return store.ErrTooLong
+			return engine.ErrTooLong
 		}
 		c.Args = append(c.Args, text)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/internal/wire/client"
+	"github.com/residedb/reside/store"
 )
 
 // This file connects a store to a server. Package store/remote is in another module, because of its dependencies.
@@ -47,7 +48,7 @@ func (o *Options) onServer(address string, use func(source) error) error {
 	o.DB = a.DB
 
 	remote := &server{address: a, options: o.Server, conns: map[string]*client.Conn{}}
-	s := bridge.NewRemote(remote, engine.New(engine.Options{Stripes: 1, Databases: a.DB + 1}), a.DB)
+	s := store.New(bridge.WithRemote(store.Options{}, remote, engine.New(engine.Options{Stripes: 1, Databases: a.DB + 1}), a.DB))
 	defer func() { _ = s.Close() }()
 	return use(source{o, s, true})
 }

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/bridge/respaccess"
 	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/server/respaccess"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"

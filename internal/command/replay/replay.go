@@ -23,8 +23,8 @@ type Runner struct {
 	// error, the command does not run.
 	Before func() error
 	// LeadingSpace, if not nil, is called for a JSON command whose path has a quoted string that starts with a space.
-	// It reports whether the space is significant, as in a stream from Reside 342697c6. Redis drops it.
-	LeadingSpace func() (significant bool)
+	// The Runner drops that space, as Redis does.
+	LeadingSpace func()
 	// Bloom, if not nil, makes BF commands follow RedisBloom, and supplies the parameters of the filters they create.
 	Bloom command.BloomSource
 
@@ -73,7 +73,10 @@ func (r *Runner) Do(ctx context.Context, tx *engine.Tx, argv [][]byte) error {
 		return err
 	}
 	if json := command.JSONArgsOf(call); json != nil {
-		json.SetDialect(r.dialectOf(json))
+		json.SetDialect(jsonpath.Replay)
+		if r.LeadingSpace != nil && json.HasLeadingSpace() {
+			r.LeadingSpace()
+		}
 	}
 	now := NoExpiry
 	// Stream commands need the real time, or delivery times would appear to be in the future. Only scripts call TTL.
@@ -89,14 +92,6 @@ func (r *Runner) Do(ctx context.Context, tx *engine.Tx, argv [][]byte) error {
 		err = nil
 	}
 	return err
-}
-
-// dialectOf returns the dialect in which a JSON command has run.
-func (r *Runner) dialectOf(args *command.JSONArgs) jsonpath.Dialect {
-	if r.LeadingSpace != nil && args.HasLeadingSpace() && r.LeadingSpace() {
-		return jsonpath.Standard
-	}
-	return jsonpath.Replay
 }
 
 // Is reports whether token equals name, ignoring case.

@@ -162,13 +162,6 @@ func (c *follower) beginApply() error {
 	return c.link.BeginApply(c.in.bytes(), c.run.DB())
 }
 
-// leadingSpace implements replay.Runner.LeadingSpace. Later versions of Reside than 342697c6 neither write nor forward
-// such a path, so the kind of server determines its meaning.
-func (c *follower) leadingSpace() (significant bool) {
-	c.link.MarkAmbiguous()
-	return c.fromReside
-}
-
 // applyTx applies all buffered commands in one transaction, which it rolls back if a command fails. The map
 // skipped holds the indexes of unknown commands to skip, each with the keys that the store must not have.
 func (c *follower) applyTx(ctx context.Context, skipped map[int][]engine.Key) (failed error) {

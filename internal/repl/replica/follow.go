@@ -56,7 +56,6 @@ type follower struct {
 	needFullSync bool      // request a full sync even if the primary could resume
 	loading      bool      // the primary has begun a full sync on this connection
 	loadFailed   bool      // the last full sync did not complete
-	fromReside   bool      // this connection is to a Reside server
 	upSince      time.Time // when this connection began to follow the stream
 	tally        tally
 
@@ -154,7 +153,7 @@ func (c *follower) end(err error, unapplied *CommandError) {
 func newFollower(l *repl.Link, o Options) *follower {
 	c := &follower{Options: o, link: l, address: l.Address, eng: l.Engine(), run: replay.New(l.Engine())}
 	c.run.Before = c.beginApply
-	c.run.LeadingSpace = c.leadingSpace
+	c.run.LeadingSpace = c.link.MarkAmbiguous
 	c.run.Bloom = c.filterParams
 	c.scripts = eval.New(c.run)
 	c.omitted.AddAll() // unknown until the next full sync

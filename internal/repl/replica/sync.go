@@ -84,9 +84,6 @@ func (c *follower) sync(sess *session, set Settings) error {
 		return err
 	}
 
-	// Only Reside ends its reply with an ancestry.
-	_, c.fromReside = repl.ParseAncestry(reply[strings.LastIndexByte(reply, ' ')+1:])
-
 	primary, full, err := parseSync(reply, at)
 	switch {
 	case err != nil:

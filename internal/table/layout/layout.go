@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/msgpack"
-	"github.com/residedb/reside/types"
 )
 
 // The names of the built-in encodings. They are stored.
@@ -109,6 +108,9 @@ func For(record, codec reflect.Type) *Layout {
 // IsMsgpack reports whether the records are in MessagePack.
 func (l *Layout) IsMsgpack() bool { return l.codec == codecMsgpack }
 
+// typesPackage is the package of the built-in codecs.
+const typesPackage = "github.com/residedb/reside/types"
+
 // codecName returns the name of a built-in encoding, or else that of the codec's type with its package.
 func codecName(record, codec reflect.Type) string {
 	if codec == nil {
@@ -116,7 +118,7 @@ func codecName(record, codec reflect.Type) string {
 	}
 	codec = indirect(codec)
 	name, _, _ := strings.Cut(codec.String(), "[")
-	if codec.PkgPath() != reflect.TypeFor[types.Counter]().PkgPath() {
+	if codec.PkgPath() != typesPackage {
 		return name
 	}
 

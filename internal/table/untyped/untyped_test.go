@@ -135,7 +135,9 @@ func TestQueries(t *testing.T) {
 func TestPagesAndRangesHaveEachLiveRecordOnce(t *testing.T) {
 	const n = 2*BatchSize + 1
 	f := newFixture(t, n)
-	f.store = must(bridge.Fork(f.store, f.clock, store.Durability{})) // without the typed table, which would reclaim
+	var fork store.Options // without the typed table, which would reclaim
+	bridge.OptionsOf(&fork).Engine = bridge.Engine(f.store).Fork(engine.AdaptClock(f.clock))
+	f.store = store.New(fork)
 	defer func() { _ = f.store.Close() }()
 	u := f.open()
 	expiring := recordOf(3, `{}`)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
@@ -41,7 +42,7 @@ type Config struct {
 func New(c Config) (linearizable, local *store.Store) {
 	linearizable = newClient(c)
 	client := bridge.Target(linearizable)
-	local = bridge.NewRemote(command.NewCopies(client, c.Node), client.Engine, 0)
+	local = store.New(bridge.WithRemote(store.Options{}, command.NewCopies(client, c.Node), client.Engine, 0))
 	bridge.Engine(linearizable).Disable(unsupportedError{})
 	bridge.Engine(local).Disable(unsupportedError{})
 	return linearizable, local
@@ -67,7 +68,11 @@ func newClient(c Config) *store.Store {
 		Timeout: 5*time.Second + 10*election,
 	})
 	if c.Clock != nil {
-		s = bridge.WithClock(s, c.Clock)
+		type client interface {
+			WithClock(engine.Clock) *store.Store
+		}
+		_ = s.Close() // it is unused
+		s = bridge.Target(s).Remote.(client).WithClock(engine.AdaptClock(c.Clock))
 	}
 	bridge.Target(s).Remote.(sharding.Client).Embed(c.Node, election)
 	return s

@@ -1,4 +1,4 @@
-package types
+package marshal
 
 import (
 	"cmp"
@@ -10,16 +10,16 @@ import (
 	"github.com/residedb/reside/internal/msgpack"
 )
 
-// valueField is the name of the only field of an entry whose Go type is neither a struct nor a map.
-const valueField = "value"
+// ValueField is the name of the only field of an entry whose Go type is neither a struct nor a map.
+const ValueField = "value"
 
-// A layout maps the values of one Go type to the fields of a stream entry. It is immutable.
-type layout struct {
+// A Layout maps the values of one Go type to the fields of a stream entry. It is immutable.
+type Layout struct {
 	typ     reflect.Type
-	text    bool         // the fields are encoded by Text
+	text    bool         // the fields are encoded by types.Text
 	fields  []entryField // those of a struct, or the single field of another type; nil for a map
 	written int          // the number of fields that are encoded; the others are only accepted when decoding
-	element format       // the format of the elements if the type is a map, and otherwise 0
+	element Format       // the format of the elements if the type is a map, and otherwise 0
 }
 
 // An entryField maps a field of an entry to a field of a struct.
@@ -27,7 +27,7 @@ type entryField struct {
 	name      string
 	path      []int // the index sequence of the struct field, or nil for the whole value
 	omitEmpty bool
-	form      format
+	form      Format
 }
 
 type layoutKey struct {
@@ -35,24 +35,24 @@ type layoutKey struct {
 	text bool
 }
 
-var layouts sync.Map // from layoutKey to *layout
+var layouts sync.Map // from layoutKey to *Layout
 
-// layoutOf returns the layout of t in the default encoding, or in that of Text.
-func layoutOf(t reflect.Type, text bool) *layout {
+// LayoutOf returns the layout of t in the default encoding, or in that of types.Text.
+func LayoutOf(t reflect.Type, text bool) *Layout {
 	l, ok := layouts.Load(layoutKey{t, text})
 	if !ok {
 		l, _ = layouts.LoadOrStore(layoutKey{t, text}, newLayout(t, text))
 	}
-	return l.(*layout)
+	return l.(*Layout)
 }
 
-func newLayout(t reflect.Type, text bool) *layout {
-	l := &layout{typ: t, text: text}
+func newLayout(t reflect.Type, text bool) *Layout {
+	l := &Layout{typ: t, text: text}
 	var composite bool
 	if text {
 		composite = !marshalsText(t)
 	} else {
-		composite = formatOfField(t) == formatMsgpack
+		composite = FormatOf(t) == Msgpack
 	}
 	switch {
 	case composite && t.Kind() == reflect.Map && t.Key().Kind() == reflect.String:
@@ -67,21 +67,21 @@ func newLayout(t reflect.Type, text bool) *layout {
 			}
 		}
 	default:
-		l.fields = []entryField{{name: valueField, form: l.formatOf(t)}}
+		l.fields = []entryField{{name: ValueField, form: l.formatOf(t)}}
 		l.written = 1
 	}
 	return l
 }
 
-func (l *layout) formatOf(t reflect.Type) format {
+func (l *Layout) formatOf(t reflect.Type) Format {
 	if l.text {
-		return formatText
+		return Text
 	}
-	return formatOfField(t)
+	return FormatOf(t)
 }
 
 // isStruct reports whether the fields of an entry are those of a struct.
-func (l *layout) isStruct() bool {
+func (l *Layout) isStruct() bool {
 	return l.element == 0 && (len(l.fields) == 0 || l.fields[0].path != nil)
 }
 
@@ -94,7 +94,7 @@ func hasName(fields []entryField, name string) bool {
 //
 // An embedded struct has two forms: one field that is named after its type, or its own fields inlined. Both are
 // decoded. It is written inlined unless a name would clash or, in the default encoding, its type is exported.
-func (l *layout) structFields(t reflect.Type, path []int, outer []reflect.Type) (written, accepted []entryField) {
+func (l *Layout) structFields(t reflect.Type, path []int, outer []reflect.Type) (written, accepted []entryField) {
 	outer = append(slices.Clip(outer), t)
 	own := l.directFields(t, path)
 	for _, f := range own {
@@ -123,7 +123,7 @@ func (l *layout) structFields(t reflect.Type, path []int, outer []reflect.Type) 
 }
 
 // directFields returns one entryField for each stored field of the struct t, which path leads to.
-func (l *layout) directFields(t reflect.Type, path []int) (all []entryField) {
+func (l *Layout) directFields(t reflect.Type, path []int) (all []entryField) {
 	for i := range t.NumField() {
 		m := t.Field(i)
 		name, options := l.tag(m)
@@ -141,8 +141,9 @@ func (l *layout) directFields(t reflect.Type, path []int) (all []entryField) {
 	return all
 }
 
-// tag returns the name and the options in the tag of m. Text stores nested structs as JSON, so it prefers a json tag.
-func (l *layout) tag(m reflect.StructField) (name, options string) {
+// tag returns the name and the options in the tag of m. The text encoding stores nested structs as JSON, so it prefers a
+// json tag.
+func (l *Layout) tag(m reflect.StructField) (name, options string) {
 	tag, ok := m.Tag.Lookup("json")
 	if !ok || !l.text {
 		tag = m.Tag.Get("msgpack")
@@ -158,7 +159,7 @@ func holdsData(t reflect.Type) bool {
 }
 
 // inlinable returns the struct type that m embeds, or nil if m must be encoded as a single field.
-func (l *layout) inlinable(m reflect.StructField) reflect.Type {
+func (l *Layout) inlinable(m reflect.StructField) reflect.Type {
 	t := m.Type
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()

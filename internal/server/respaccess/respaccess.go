@@ -1,5 +1,6 @@
 // Package respaccess gives Reside's other packages access to the unexported parts of package store/resp, which sets
 // these variables when it is initialized. That package imports this one, so its types appear here as any.
+// It is not part of package bridge, because every store would then link the server.
 package respaccess
 
 import "github.com/residedb/reside/internal/server"
@@ -9,3 +10,6 @@ var Options func(o any) server.Options
 
 // Simulate makes c, a *resp.Cluster, stand for member, a node or the sentinel of a simulated cluster.
 var Simulate func(c any, member *server.Cluster)
+
+// Server returns the implementation of s, a *resp.Server.
+var Server func(s any) *server.Server

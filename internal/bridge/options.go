@@ -1,0 +1,38 @@
+package bridge
+
+import (
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// Options holds the options of a store that only Reside's own packages can set.
+type Options struct {
+	// Stripes is the number of lock stripes. Fewer make a store cheaper to create, but less concurrent. The default
+	// is the engine's.
+	Stripes int
+	// Engine is the engine that the store takes over. The default is a new one that the public options configure.
+	Engine *engine.Engine
+	// Remote makes store.New return a store that sends its commands to Remote.Remote, and keeps its client-side cache in
+	// Remote.Engine. Operations on the whole store, such as Save, fail with store.ErrRemote. The default is nil.
+	Remote *command.Target
+}
+
+// An OptionsRef holds the Options in a store.Options.
+type OptionsRef struct{ value Options }
+
+func (r *OptionsRef) options() *Options { return &r.value }
+
+// storeOptions is a *store.Options.
+type storeOptions[O any] interface {
+	*O
+	options() *Options
+}
+
+// OptionsOf returns the internal options in o, a *store.Options, for reading or changing.
+func OptionsOf(o interface{ options() *Options }) *Options { return o.options() }
+
+// WithRemote returns o, a store.Options, with [Options.Remote] set. The store has database db selected.
+func WithRemote[O any, P storeOptions[O]](o O, remote command.Remote, nearCache *engine.Engine, db int) O {
+	OptionsOf(P(&o)).Remote = &command.Target{Engine: nearCache, DB: db, Remote: remote}
+	return o
+}

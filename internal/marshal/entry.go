@@ -1,0 +1,137 @@
+package marshal
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"unsafe"
+
+	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/msgpack"
+)
+
+var errNoField = msgpack.Explain("a stream entry must have at least one field", nil)
+
+// ErrNoKnownField means that an entry has none of the fields of the type that it is decoded into.
+var ErrNoKnownField = msgpack.Explain("the entry has none of the type's fields", nil)
+
+// An Entry holds the encoded fields of a stream entry.
+type Entry struct {
+	Pairs [][]byte // alternating names and values
+	Buf   []byte   // the values are appended to it
+}
+
+// Encode appends the fields of the addressable value v to the empty entry e.
+func (l *Layout) Encode(e *Entry, v reflect.Value) error {
+	if l.element != 0 {
+		keys := v.MapKeys()
+		slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
+		for _, k := range keys {
+			element := v.MapIndex(k)
+			if l.text && isIndirect(element) && element.IsNil() {
+				continue
+			}
+			if err := e.add(k.String(), element, l.element); err != nil {
+				return err
+			}
+		}
+	}
+	for _, f := range l.fields[:l.written] {
+		field, ok := msgpack.Field(v, f.path, false)
+		if !ok {
+			continue
+		}
+		optional := f.omitEmpty || (l.text && f.path != nil && isIndirect(field))
+		if optional && field.IsZero() {
+			continue
+		}
+		if err := e.add(f.name, field, f.form); err != nil {
+			return err
+		}
+	}
+	if len(e.Pairs) == 0 {
+		return errNoField
+	}
+	return nil
+}
+
+// add appends a field. Earlier values stay valid when the buffer grows, because they refer to the old buffer.
+func (e *Entry) add(name string, v reflect.Value, form Format) error {
+	buf, err := appendField(e.Buf, v, form)
+	if err != nil {
+		return err
+	}
+	value := buf[len(e.Buf):len(buf):len(buf)]
+	if max(len(name), len(value)) > effect.MaxString {
+		return msgpack.ErrTooLong
+	}
+	e.Pairs = append(e.Pairs, unsafe.Slice(unsafe.StringData(name), len(name)), value)
+	e.Buf = buf
+	return nil
+}
+
+// CheckLossless returns an error unless pairs, the encoding of v, decodes to an equal value.
+func (l *Layout) CheckLossless(pairs [][]byte, v reflect.Value) error {
+	got := reflect.New(l.typ).Elem()
+	if err := l.Decode(pairs, got); err != nil {
+		return err
+	}
+	if l.isStruct() {
+		return msgpack.CheckFields(v, got)
+	}
+	return msgpack.CheckLossless(v, got)
+}
+
+// Decode decodes alternating field names and values into v, which must be zero. It ignores fields that the type does
+// not have, but returns an error if there are no others. The error does not reveal the stored bytes.
+func (l *Layout) Decode(pairs [][]byte, v reflect.Value) error {
+	if l.element != 0 {
+		return l.decodeMap(pairs, v)
+	}
+	var few [32]bool
+	decoded := append(few[:0], make([]bool, len(l.fields))...)
+	for i := 0; i < len(pairs); i += 2 {
+		at := l.find(pairs[i], decoded)
+		if at < 0 {
+			continue
+		}
+		f := &l.fields[at]
+		field, _ := msgpack.Field(v, f.path, true)
+		field.SetZero()
+		if decodeField(pairs[i+1], field, f.form) != nil {
+			return msgpack.Explain("field "+f.name+" is not a valid "+field.Type().String(), nil)
+		}
+		decoded[at] = true
+	}
+	if !slices.Contains(decoded, true) {
+		return ErrNoKnownField
+	}
+	return nil
+}
+
+// find returns the index of the first field with the given name that has not been decoded, or else of the last one
+// with that name, or else -1.
+func (l *Layout) find(name []byte, decoded []bool) int {
+	at := -1
+	for i := range l.fields {
+		if l.fields[i].name == string(name) {
+			at = i
+			if !decoded[i] {
+				break
+			}
+		}
+	}
+	return at
+}
+
+func (l *Layout) decodeMap(pairs [][]byte, v reflect.Value) error {
+	v.Set(reflect.MakeMapWithSize(l.typ, len(pairs)/2))
+	for i := 0; i < len(pairs); i += 2 {
+		element := reflect.New(l.typ.Elem()).Elem()
+		if decodeField(pairs[i+1], element, l.element) != nil {
+			return msgpack.Explain("a field is not a valid "+l.typ.Elem().String(), nil)
+		}
+		v.SetMapIndex(reflect.ValueOf(string(pairs[i])).Convert(l.typ.Key()), element)
+	}
+	return nil
+}
