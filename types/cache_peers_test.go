@@ -72,7 +72,8 @@ func TestCacheClearsItselfAfterOverflow(t *testing.T) {
 		require.NoError(t, peer.Close())
 		synctest.Wait()
 		n, err := types.NewTopic[string](s, "users").Subscribers(ctx)
-		require.True(t, n == 1 && err == nil, "Close must unsubscribe the cache")
+		require.NoError(t, err)
+		require.EqualValues(t, 1, n, "Close must unsubscribe the cache")
 	})
 }
 

@@ -29,9 +29,12 @@ type (
 	intOptions = types.CacheOptions[int, int]
 )
 
+// cacheOn returns a cache that lives until the test ends. A collected cache would end its subscription, which its peers
+// can observe.
 func cacheOn[K comparable, V any](t *testing.T, s *store.Store, o types.CacheOptions[K, V]) *types.Cache[K, V] {
 	c, err := types.NewCache(s, o)
 	require.NoError(t, err)
+	t.Cleanup(func() { runtime.KeepAlive(c) })
 	return c
 }
 

@@ -97,7 +97,7 @@ func TestUndoOfLoopsIsBounded(t *testing.T) {
 			records, size := len(tx.undo), tx.UndoBytes()
 			tx.Rollback()
 			require.NoError(t, err)
-			require.Less(t, records, 1000)
+			require.Less(t, records, 2*trackUndoFrom/undoRecordSize)
 			require.Less(t, size, 2*trackUndoFrom)
 			require.Equal(t, dump, e.Dump())
 		})

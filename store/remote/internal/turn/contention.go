@@ -91,7 +91,7 @@ func (qs *Queues) noteCall(item command.Item, changed, hadTurn bool) {
 		return
 	}
 
-	u.readShare *= 1 - callWeight
+	u.readShare = float64(u.readShare * (1 - callWeight)) // the conversion prevents a fused multiply-add
 	if !changed {
 		u.readShare += callWeight
 	}
