@@ -17,7 +17,6 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store"
 )
@@ -117,16 +116,14 @@ func TestCloseSnapshotCountsReplayedLog(t *testing.T) {
 
 func TestCloseSnapshotDeletesNoHistory(t *testing.T) {
 	for _, saves := range []bool{false, true} {
-		dir, archiveDir := t.TempDir(), t.TempDir()
+		dir := t.TempDir()
 		d, err := vfs.OS(dir)
-		require.NoError(t, err)
-		archive, err := appendlog.ArchiveTo(archiveDir)
 		require.NoError(t, err)
 
 		digests := map[int64]string{}
 		var base []string
 		for run := range 4 {
-			s := open(t, dir, store.Durability{Archive: archive})
+			s := open(t, dir, store.Durability{})
 			writeLongLog(t, s, 2*run)
 			if saves && run == 0 {
 				require.NoError(t, s.Save(t.Context()))
@@ -166,14 +163,17 @@ func TestCloseSnapshotDeletesNoHistory(t *testing.T) {
 	}
 }
 
-// TestCloseSnapshotKeepsOrdinarySnapshot has a log that reaches back before a snapshot, because the archive is down.
+// TestCloseSnapshotKeepsOrdinarySnapshot has a log that reaches back before a snapshot, because its segments cannot be
+// deleted.
 func TestCloseSnapshotKeepsOrdinarySnapshot(t *testing.T) {
-	d := vfs.NewMem()
-	broken := vfs.NewFaults(vfs.NewMem())
-	broken.Inject(vfs.FailFrom(1, errors.New("the archive is down")))
-	o := store.Options{Logger: new(oracle.LogBuffer).Logger()}
-	o.Durability.Archive = appendlog.DirectoryArchive(broken)
-	s := openOn(t, d, o)
+	d := vfs.NewFaults(vfs.NewMem())
+	d.Inject(func(c vfs.Call) error {
+		if c.Op == vfs.OpRemove && strings.HasSuffix(c.Name, ".rlog") {
+			return os.ErrPermission
+		}
+		return nil
+	})
+	s := openOn(t, d, store.Options{Logger: new(oracle.LogBuffer).Logger()})
 	writeLongLog(t, s, 0)
 	require.NoError(t, s.Save(t.Context()))
 	writeLongLog(t, s, 1)

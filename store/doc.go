@@ -25,8 +25,8 @@
 // [Open] loads a store from a directory and persists every later change there. [Durability] controls how much data
 // a power failure may lose, and [WithSync] makes individual writes wait for fsync. With a [Backup], the store
 // copies itself continuously to a bucket, from which Open restores it and [OpenBackup] reads any recent moment.
-// [Store.Backup] writes one snapshot while the store is in use, [Store.Restore] loads one, and [OpenPast] performs
-// point-in-time recovery from an archive.
+// [Store.Backup] writes one snapshot while the store is in use, [Store.Restore] loads one, and [OpenPast] replays
+// log files on top of one, up to a given moment.
 //
 // # Other features
 //

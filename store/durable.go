@@ -112,8 +112,6 @@ type PersistenceStatus struct {
 	Written int64 // position of the last record written to the log
 	Durable int64 // position of the last record synced to disk
 
-	ArchiveErr error // why the last upload to Durability.Archive failed, or nil; the store retries it
-
 	// Backup is the state of the continuous backup. Its fields are:
 	//
 	//	On       bool          // Durability.Backup is set

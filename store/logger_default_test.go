@@ -124,20 +124,3 @@ func TestDefaultLogHasIgnoredDurability(t *testing.T) {
 		require.Regexp(t, `ignores Options.Durability.*logger_default_test.go`, h.String(), "must be logged before New returns")
 	})
 }
-
-func TestDefaultLogHasUnusedArchive(t *testing.T) {
-	h := oracle.DefaultLog(t)
-	d := store.Durability{Archive: new(fullArchive), NoLog: true}
-	s, err := store.Open(t.TempDir(), store.Options{Durability: d})
-	require.NoError(t, err)
-	require.Regexp(t, `Archive receives nothing.*logger_default_test.go`, h.String())
-	require.NoError(t, s.Close())
-
-	fs, err := vfs.OS(t.TempDir())
-	require.NoError(t, err)
-	d = store.Durability{Archive: new(fullArchive), Snapshots: snapshot.Dir(fs, snapshot.Options{})}
-	s, err = store.OpenBackend(t.Context(), store.Options{Durability: d})
-	require.NoError(t, err)
-	require.Regexp(t, `ignores Durability.Archive.*logger_default_test.go`, h.String())
-	require.NoError(t, s.Close())
-}

@@ -1,7 +1,6 @@
 package store_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -120,66 +118,6 @@ func TestLogsSlowSync(t *testing.T) {
 		requireLogged(t, h, 1, "fsync of the append-only log is slow")
 		require.NoError(t, s.Close())
 	})
-}
-
-// fullArchive is an archive whose first three Put calls fail.
-type fullArchive struct{ calls atomic.Int32 }
-
-func (a *fullArchive) Put(context.Context, string, io.Reader) error {
-	if a.calls.Add(1) <= 3 {
-		return errFull
-	}
-	return nil
-}
-
-func TestLogsArchiveFailure(t *testing.T) {
-	withLogger(t, func(t *testing.T, h *oracle.LogBuffer) {
-		s, err := store.Open(t.TempDir(), store.Options{Logger: h.Logger(), Durability: store.Durability{Archive: new(fullArchive)}})
-		require.NoError(t, err)
-		put(t, s, secret)
-		require.NoError(t, s.Save(t.Context()))
-		synctest.Wait()
-		require.ErrorIs(t, s.PersistenceStatus().ArchiveErr, errFull)
-		time.Sleep(time.Hour)
-		require.NoError(t, s.PersistenceStatus().ArchiveErr)
-		requireLogged(t, h, 1, "log archive failed")
-		requireLogged(t, h, 1, "log archive works again")
-		require.NoError(t, s.Close())
-	})
-}
-
-func TestLogsArchiveGap(t *testing.T) {
-	for _, archive := range []persist.Archive{nil, appendlog.DirectoryArchive(vfs.NewMem())} {
-		withLogger(t, func(t *testing.T, h *oracle.LogBuffer) {
-			gaps := 0
-			if archive != nil {
-				gaps = 1
-			}
-			ctx := t.Context()
-			disk := vfs.NewFaults(vfs.NewMem())
-			s, err := store.Open(t.TempDir(), store.Options{Logger: h.Logger(), Durability: store.Durability{
-				Sync: store.SyncAlways, Archive: archive, Log: appendlog.Open(disk, appendlog.Options{Archive: archive}),
-			}})
-			require.NoError(t, err)
-			defer func() { require.NoError(t, s.Close()) }()
-			put(t, s, secret)
-			require.NoError(t, s.Save(ctx))
-			var backup bytes.Buffer
-			_, err = s.Backup(ctx, &backup)
-			require.NoError(t, err)
-			requireLogged(t, h, 0, "take a new backup")
-
-			disk.Inject(func(vfs.Call) error { return syscall.EIO })
-			require.ErrorIs(t, types.NewString[int](s, secret).Set(ctx, 1), store.ErrNotDurable)
-			time.Sleep(time.Minute)
-			disk.Inject(nil)
-			time.Sleep(time.Minute)
-			requireLogged(t, h, gaps, `ERROR msg="archived log may have a gap`)
-
-			require.NoError(t, s.Restore(ctx, &backup))
-			requireLogged(t, h, gaps, `WARN msg="archived log may have a gap`)
-		})
-	}
 }
 
 func taking(d time.Duration) store.TxFunc {

@@ -64,10 +64,6 @@ type Durability struct {
 	// Backup copies the store continuously to a bucket, and makes Open restore an empty directory from it. The default
 	// is no backup.
 	Backup Backup
-	// Archive receives every completed log segment, for point-in-time recovery with OpenPast. Store.Close completes the
-	// last one. A segment is not deleted before it has been archived. A failure is logged, appears in
-	// PersistenceStatus and is retried. It has no effect with NoLog or a custom Log. The default is no archive.
-	Archive persist.Archive
 	// Snapshots and Log are custom storage backends, such as a blob store, that replace the files in a directory.
 	// See OpenBackend and package persist. The default is files.
 	Snapshots persist.Snapshotter
@@ -199,9 +195,6 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	case err != nil:
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
 	}
-	if o.Durability.Archive != nil && o.Durability.NoLog {
-		s.eng.Log().Misuse("Durability.Archive receives nothing while the store has no log", "remove Durability.NoLog")
-	}
 	s.persistence.manager.Dir = dir
 	s.persistence.manager.NoMappedTail = o.Durability.NoMappedTail
 	return s, nil
@@ -239,7 +232,7 @@ func rejectForeignDir(dir string) error {
 }
 
 // OpenBackend opens a store that is persisted in the custom backends Durability.Snapshots and Durability.Log
-// instead of in files. It returns ErrOptions if both are nil. It ignores the options for files: Archive, KeepSnapshots,
+// instead of in files. It returns ErrOptions if both are nil. It ignores the options for files: KeepSnapshots,
 // LockTimeout, NoMappedTail and Repair.
 func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 	if o.Durability.Snapshots == nil && o.Durability.Log == nil {
@@ -248,11 +241,7 @@ func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 	if err := o.Durability.checkBackup(); err != nil {
 		return nil, err
 	}
-	e := newEngine(o)
-	if o.Durability.Archive != nil {
-		e.Log().Misuse("store.OpenBackend ignores Durability.Archive", "use store.Open, or let your Log archive its segments")
-	}
-	s, err := open(ctx, e, o, o.Durability.managerOptions(), nil)
+	s, err := open(ctx, newEngine(o), o, o.Durability.managerOptions(), nil)
 	if err != nil {
 		return nil, fmt.Errorf("reside: cannot open the store: %w", err)
 	}
@@ -265,32 +254,20 @@ func openIn(ctx context.Context, fs vfs.FS, opts Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := newEngine(opts)
 	d := &opts.Durability
 	inDir := d.Snapshots == nil && d.Log == nil
 	if d.Snapshots == nil {
 		d.Snapshots = snapshot.Dir(fs, snapshot.Options{Keep: d.KeepSnapshots})
 	}
-	var archive *durable.MonitoredArchive
-	if d.Archive != nil {
-		archive = durable.MonitorArchive(d.Archive, e.Log())
-		d.Archive = archive
-	}
 	if d.Log == nil {
-		d.Log = appendlog.Open(fs, appendlog.Options{
-			Repair:       d.Repair,
-			NoMappedTail: d.NoMappedTail,
-			Archive:      d.Archive,
-			AfterFunc:    opts.afterFunc(),
-		})
+		d.Log = appendlog.Open(fs, appendlog.Options{Repair: d.Repair, NoMappedTail: d.NoMappedTail})
 	}
 	backends := d.managerOptions()
 	backends.Dir = fs
 	backends.InDir = inDir
-	backends.Archive = archive
 	backends.Backup = d.backupOptions()
-	backends.Retention = durable.Retention{Snapshots: d.KeepSnapshots, Archive: d.Archive != nil}
-	s, err := open(ctx, e, opts, backends, lock)
+	backends.KeepSnapshots = d.KeepSnapshots
+	s, err := open(ctx, newEngine(opts), opts, backends, lock)
 	if err != nil {
 		return nil, errors.Join(err, d.Log.Close(), lock.Close())
 	}
@@ -345,14 +322,6 @@ func (d *Durability) managerOptions() durable.Options {
 		o.Config.GrowthMinSize = 64 << 20
 	}
 	return o
-}
-
-// afterFunc returns the AfterFunc of o.Clock, or nil if the store uses the system clock.
-func (o *Options) afterFunc() func(d time.Duration, call func()) (stop func() bool) {
-	if o.Clock == nil {
-		return nil
-	}
-	return func(d time.Duration, call func()) func() bool { return o.Clock.AfterFunc(d, call).Stop }
 }
 
 // persistence holds the persistence manager of a store.

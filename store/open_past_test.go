@@ -16,7 +16,6 @@ import (
 
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -25,10 +24,8 @@ import (
 // archive and the directory.
 func TestOpenPast(t *testing.T) {
 	dir, archived := t.TempDir(), t.TempDir()
-	archive, err := appendlog.ArchiveTo(archived)
-	require.NoError(t, err)
 	clock := &stepClock{now: time.UnixMilli(1_800_000_000_000)}
-	s, err := store.Open(dir, store.Options{Clock: clock, Durability: store.Durability{Archive: archive, Sync: store.SyncAlways}})
+	s, err := store.Open(dir, store.Options{Clock: clock, Durability: store.Durability{Sync: store.SyncAlways}})
 	require.NoError(t, err)
 	seed := testenv.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -50,7 +47,8 @@ func TestOpenPast(t *testing.T) {
 		digests, times = append(digests, digest(t, s)), append(times, clock.now)
 		switch i % 20 {
 		case 9:
-			require.NoError(t, s.Save(t.Context())) // trims the archived segments
+			testenv.LinkSegments(t, dir, archived)
+			require.NoError(t, s.Save(t.Context())) // deletes the segments from dir
 		case 19:
 			var b bytes.Buffer
 			_, err := s.Backup(t.Context(), &b)
@@ -58,10 +56,6 @@ func TestOpenPast(t *testing.T) {
 			backups = append(backups, b.Bytes())
 		}
 	}
-	require.Eventually(t, func() bool {
-		names, err := os.ReadDir(archived)
-		return err == nil && len(names) >= 3
-	}, testenv.HangTimeout, time.Millisecond)
 	require.NoError(t, s.Close())
 	past := func(backup []byte, p store.Point, dirs ...string) (string, error) {
 		var b io.Reader
@@ -137,10 +131,8 @@ func TestOpenPastAcrossRestore(t *testing.T) {
 	for name, want := range map[string]error{"same directory": persist.ErrGap, "new directory": persist.ErrHistory} {
 		t.Run(name, func(t *testing.T) {
 			dir, archived := t.TempDir(), t.TempDir()
-			archive, err := appendlog.ArchiveTo(archived)
-			require.NoError(t, err)
 			clock := &stepClock{now: time.UnixMilli(1_800_000_000_000)}
-			options := store.Options{Clock: clock, Durability: store.Durability{Archive: archive, Sync: store.SyncAlways}}
+			options := store.Options{Clock: clock, Durability: store.Durability{Sync: store.SyncAlways}}
 			s, err := store.Open(dir, options)
 			require.NoError(t, err)
 			write := func(key string) (at time.Time, state string, backup []byte) {
@@ -156,12 +148,12 @@ func TestOpenPastAcrossRestore(t *testing.T) {
 			write("mistake")
 			if errors.Is(want, persist.ErrHistory) {
 				require.NoError(t, s.Close())
-				require.NoError(t, os.RemoveAll(archived))
 				require.NoError(t, os.CopyFS(archived, os.DirFS(dir)))
-				dir, options.Durability.Archive = t.TempDir(), nil
+				dir = t.TempDir()
 				s, err = store.Open(dir, options)
 				require.NoError(t, err)
 			}
+			testenv.LinkSegments(t, dir, archived)
 			require.NoError(t, s.Restore(t.Context(), bytes.NewReader(monday)))
 			_, _, tuesday := write("tuesday")
 			after, stateAfter, _ := write("after")

@@ -32,8 +32,9 @@ type Point struct {
 // It loads backup, which must be older than p, and replays the append log after it. backup is nil for a store that
 // started empty. O(size of the backup and the log).
 //
-// The logs are the directories that hold the log's segments: an archive (see Durability), the store's directory, or
-// both. Use os.DirFS for a directory of the operating system. OpenPast does not modify them.
+// The logs are the directories that hold the log's segments: the store's directory, an archive of older segments,
+// or both. Use os.DirFS for a directory of the operating system. OpenPast does not modify them. A store's directory
+// has the log only since the last rewrite; to reach further back, set Durability.Backup and use [OpenBackup].
 //
 // OpenPast returns ErrBackupTooNew if the backup was taken after p, and persist.ErrGap if log records are missing.
 // To continue from the recovered state, call Backup on the result and Restore that in a persistent store.
@@ -42,7 +43,7 @@ type Point struct {
 // older backup, OpenPast returns persist.ErrGap, or persist.ErrHistory if the store was restored into a new
 // directory. A position always refers to the history of the backup.
 //
-// An archive lacks the newest segment of an open store, and OpenPast cannot tell a missing end of the log from an idle store. It
+// An archive may lack the newest segments, and OpenPast cannot tell a missing end of the log from an idle store. It
 // therefore logs the time of the last transaction to o.Logger, with a warning if the log ends before p.
 func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ...fs.FS) (*Store, error) {
 	var in persist.SnapshotReader

@@ -7,11 +7,9 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/types"
@@ -42,7 +40,8 @@ func ExampleStore_Restore() {
 }
 
 // This example restores yesterday's data after an accidental flush. That needs a backup from before that time, and
-// an archive of the log since the backup.
+// the log since the backup, which the store's directory has until the next rewrite. To reach further back, use
+// OpenBackup.
 func ExampleOpenPast() {
 	ctx := context.Background()
 	check := func(err error) {
@@ -53,12 +52,9 @@ func ExampleOpenPast() {
 	dir, err := os.MkdirTemp("", "example")
 	check(err)
 	defer func() { _ = os.RemoveAll(dir) }()
-	dataDir, archiveDir := filepath.Join(dir, "data"), filepath.Join(dir, "archive")
 
-	archive, err := appendlog.ArchiveTo(archiveDir)
-	check(err)
 	clock := redistest.NewClock(time.Time{}) // lets this example skip days
-	s, err := store.Open(dataDir, store.Options{Clock: clock, Durability: store.Durability{Archive: archive}})
+	s, err := store.Open(dir, store.Options{Clock: clock})
 	check(err)
 	defer func() { _ = s.Close() }()
 	stock := types.NewCounter(s, "stock")
@@ -80,7 +76,7 @@ func ExampleOpenPast() {
 	// Recover the state of 24 hours ago in memory, and inspect it.
 	check(s.Sync(ctx))
 	yesterday := store.Point{Time: clock.Now().Add(-24 * time.Hour)}
-	past, err := store.OpenPast(ctx, &weekly, yesterday, store.Options{}, os.DirFS(archiveDir), os.DirFS(dataDir))
+	past, err := store.OpenPast(ctx, &weekly, yesterday, store.Options{}, os.DirFS(dir))
 	check(err)
 	defer func() { _ = past.Close() }()
 	fmt.Println(types.NewCounter(past, "stock").Get(ctx))

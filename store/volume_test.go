@@ -20,7 +20,6 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/store/script"
@@ -184,20 +183,19 @@ func TestSmallVolumeLosesNoAcknowledgedWrite(t *testing.T) {
 	}
 }
 
-func TestSmallVolumeKeepsArchiveAndSnapshots(t *testing.T) {
+func TestSmallVolumeKeepsSnapshots(t *testing.T) {
 	onVolumes(t, 2<<20, func(t *testing.T, d vfs.FS) {
-		ctx, archive := t.Context(), vfs.NewMem()
-		s := openOn(t, d, store.Options{Durability: store.Durability{Archive: appendlog.DirectoryArchive(archive), KeepSnapshots: 3}})
+		ctx := t.Context()
+		s := openOn(t, d, store.Options{Durability: store.Durability{KeepSnapshots: 3}})
 		for i := range 1000 {
 			require.NoError(t, setNoise(ctx, s, i%20, i, 5000))
 		}
+		want := digest(t, s)
 		require.NoError(t, s.Close())
 		names, err := d.List()
 		require.NoError(t, err)
 		require.Equal(t, 3, strings.Count(strings.Join(names, " "), ".rsnap"))
-		past, err := store.OpenPast(ctx, nil, store.Point{Position: 1000}, store.Options{}, appendlog.FS(archive), appendlog.FS(d))
-		require.NoError(t, err)
-		reopenOn(t, past, d)
+		require.Equal(t, want, digest(t, openOn(t, d, store.Options{})))
 	})
 }
 

@@ -122,11 +122,9 @@ func (m *Manager) limitSegments(ctx context.Context) {
 	}
 
 	names, _ := m.files.fs.List()
-	unarchived, _ := log.Archived() // a rewrite cannot delete these
-	names = slices.DeleteFunc(names, func(name string) bool { return !isSegment(name) })
-	segments := len(names) - unarchived
+	segments := slices.DeleteFunc(names, func(name string) bool { return !isSegment(name) })
 	const fullSegment = 32 << 20 // a large log has many segments anyway
-	if int64(segments) >= maxSegments+log.Size()/fullSegment && m.Status().LogErr == nil {
+	if int64(len(segments)) >= maxSegments+log.Size()/fullSegment && m.Status().LogErr == nil {
 		_ = m.SaveWhenIdle(ctx) // Status reports the error
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"runtime"
 
-	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
@@ -319,7 +318,6 @@ func (j *journal) repair(position int64) (mended bool, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if err == nil {
-		j.logArchiveGap(position)
 		j.state = running
 		j.err = nil
 		j.rebasing = false
@@ -337,25 +335,6 @@ func (j *journal) repair(position int64) (mended bool, err error) {
 	}
 	j.finishFlush(&b, true, err)
 	return err == nil, err
-}
-
-// logArchiveGap logs that earlier backups cannot be rolled forward past position, where the log is about to restart,
-// if records before it may be missing. j.mu must be held.
-func (j *journal) logArchiveGap(position int64) {
-	if !j.archived || j.state != repairing || j.meter.overflowed { // restartLog reports an overflow
-		return
-	}
-	durable := j.durable.Load()
-	if durable >= position && !errors.Is(j.err, vfs.ErrReplaced) {
-		return
-	}
-
-	level := slog.LevelError
-	if j.rebasing {
-		// The data was replaced on purpose. That is routine at the start of a history, as in a replica's first sync.
-		level = asynclog.WarnIf(durable > 0)
-	}
-	j.health.log.Emit("archive", level, "archived log may have a gap, take a new backup", "position", position)
 }
 
 // abortRepair is called when the snapshot from which the log was to start has failed. If the log was being

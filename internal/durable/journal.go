@@ -82,11 +82,10 @@ type journal struct {
 	activeSyncs    sync.WaitGroup // running calls of syncConcurrently
 	missed         int64          // last record that was not copied to the memory-mapped tail
 
-	onFlush  func(error) // called with the result of each flush, without locks
-	health   health
-	archived bool          // the log has an archive
-	space    *spaceMonitor // nil if the free disk space is not monitored
-	files    *dataFiles    // checked at each sync
+	onFlush func(error) // called with the result of each flush, without locks
+	health  health
+	space   *spaceMonitor // nil if the free disk space is not monitored
+	files   *dataFiles    // checked at each sync
 }
 
 // A state determines what the journal does with records.

@@ -28,11 +28,10 @@ type Options struct {
 
 	// Dir is the store's locked directory, or nil. If InDir is set, both backends store their files there, and the
 	// Manager keeps them within the free space.
-	Dir       vfs.FS
-	InDir     bool
-	Retention Retention
-	Archive   *MonitoredArchive // the archive of Log, or nil
-	Backup    backup.Options    // if it has a Bucket, InDir must be set and LogOff must not
+	Dir           vfs.FS
+	InDir         bool
+	KeepSnapshots int            // number of snapshots that must remain in Dir, including the newest
+	Backup        backup.Options // if it has a Bucket, InDir must be set and LogOff must not
 
 	// Progress, if not nil, is called periodically while Open loads data.
 	Progress func(Progress)
@@ -98,9 +97,8 @@ type Manager struct {
 	history atomic.Pointer[string] // changed only with the whole store locked
 	config  atomic.Pointer[Config]
 	found   Found
-	health  health            // of the snapshot backend
-	archive *MonitoredArchive // nil for none
-	backup  *backupSource     // nil for none
+	health  health        // of the snapshot backend
+	backup  *backupSource // nil for none
 	loaded  atomic.Pointer[Loaded]
 
 	saveSem   chan struct{} // the save lock; see tryAcquire
@@ -148,11 +146,9 @@ func newManager(e *engine.Engine, o Options) *Manager {
 	m.journal.onFlush = m.onFlush
 	m.health = health{log: e.Log(), component: "snapshot"}
 	m.journal.health = health{log: e.Log(), component: "append-only log"}
-	m.journal.archived = o.Retention.Archive
-	m.archive = o.Archive
 
 	if dir, ok := o.Snapshots.(*snapshot.Directory); ok && o.InDir {
-		m.space = newSpaceMonitor(m, dir, o.Retention)
+		m.space = newSpaceMonitor(m, dir, o.KeepSnapshots)
 	}
 	m.files.fs = o.Dir
 	m.journal.files = &m.files
@@ -353,7 +349,6 @@ func (m *Manager) closeFiles() error {
 	working := !m.journal.failed() // stop resets the state, and returns no error for a full disk that has lost nothing
 	log, err := m.journal.stop()
 	if working && err == nil && replaced == nil {
-		m.archiveLastSegment(log)
 		m.saveForNextOpen(log)
 	}
 	closeErr := log.Close()

@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// health logs when a component (the log, the archive or the snapshot backend) fails and when it recovers.
+// health logs when a component (the log or the snapshot backend) fails and when it recovers.
 type health struct {
 	log       *asynclog.Log
 	component string

@@ -20,19 +20,13 @@ const (
 	fullRetryAfter = time.Minute // after a snapshot that did not fit, if little has changed
 )
 
-// Retention describes the older files that a store must keep.
-type Retention struct {
-	Snapshots int  // including the newest
-	Archive   bool // log segments are archived
-}
-
 // A spaceMonitor keeps a store's files within their volume. Each check measures the disk, rewrites the log if
 // necessary, and gives the journal a new budget. Checks run on request, one at a time.
 type spaceMonitor struct {
 	manager *Manager
 	snaps   *snapshot.Directory
-	Retention
-	health health
+	keep    int // see Options.KeepSnapshots
+	health  health
 
 	checked   atomic.Int64 // time of the last check, in Unix ms
 	polling   atomic.Bool  // a timer will request a check
@@ -50,8 +44,8 @@ type spaceMonitor struct {
 	swept        bool // sweep has nothing more to delete
 }
 
-func newSpaceMonitor(m *Manager, snaps *snapshot.Directory, r Retention) *spaceMonitor {
-	s := &spaceMonitor{manager: m, snaps: snaps, Retention: r, saving: make(chan struct{})}
+func newSpaceMonitor(m *Manager, snaps *snapshot.Directory, keep int) *spaceMonitor {
+	s := &spaceMonitor{manager: m, snaps: snaps, keep: keep, saving: make(chan struct{})}
 	s.health.log = m.eng.Log()
 	s.health.component = "log"
 
@@ -255,9 +249,6 @@ func (s *spaceMonitor) check(ctx context.Context, release func()) {
 
 // apply gives the journal the budget b.
 func (s *spaceMonitor) apply(u measurement, b budget) {
-	if s.Archive { // prefer losing the reserve to a gap in the archive
-		b.hard = max(b.hard, u.free-minFree)
-	}
 	s.manager.journal.setBudget(u.flushed, b)
 	s.health.record(b.full)
 	if b.full != nil {

@@ -3,7 +3,6 @@ package durable
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/residedb/reside/internal/engine"
@@ -53,7 +52,7 @@ func (s *spaceMonitor) sweep(ctx context.Context) {
 	}
 
 	files := completeSnapshots(s.snaps)
-	obsolete := max(len(files)-max(s.Snapshots, 1), 0)
+	obsolete := max(len(files)-max(s.keep, 1), 0)
 	for _, f := range files[:obsolete] {
 		_ = m.files.fs.Remove(f.Name) // the next snapshot tries again
 	}
@@ -113,7 +112,7 @@ func (s *spaceMonitor) worthwhile(u measurement) bool {
 }
 
 // awaitReclaim sleeps briefly and returns true if the disk may only seem full, because the files that the last rewrite
-// replaced still occupy it. They may be open or wait for the archive, and some file systems free blocks late.
+// replaced still occupy it. They may still be open, and some file systems free blocks late.
 func (s *spaceMonitor) awaitReclaim(ctx context.Context, u measurement) bool {
 	if u.limit.full != nil || s.last.err != nil || time.Since(s.last.ended) > reclaimTimeout {
 		return false
@@ -167,9 +166,6 @@ func (s *spaceMonitor) rewrite(ctx context.Context, u measurement, why reason) {
 // a smaller snapshot would fit, it lets callers delete keys.
 func (s *spaceMonitor) restartLog(ctx context.Context, u measurement, overflowed bool) {
 	manager := s.manager
-	if overflowed && s.Archive {
-		manager.eng.Log().Emit("archive", slog.LevelError, "disk is full: archived log will have a gap, take a new backup")
-	}
 
 	// After an overflow, writers are waiting for a snapshot, so it is tried even if it is unlikely to fit.
 	try := overflowed

@@ -31,8 +31,6 @@ type Status struct {
 	Written int64
 	Durable int64
 
-	ArchiveErr error
-
 	Backup backup.Status
 }
 
@@ -78,7 +76,6 @@ func (m *Manager) describe(position int64) Status {
 	if s.LogOn {
 		s.LogSize = m.logSize()
 	}
-	s.ArchiveErr = m.archive.lastError()
 	if m.backup != nil {
 		s.Backup = m.backup.writer.Status()
 	}

@@ -1,5 +1,5 @@
 // Package appendlog implements a segmented write-ahead log. It is the [persist.Log] of a store that was opened with a
-// directory. The package also archives segments, replays a range of an archive for point-in-time recovery, and
+// directory. The package also replays a range of the log for point-in-time recovery, and
 // verifies and lists log files.
 //
 // # Segments

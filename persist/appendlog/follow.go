@@ -19,7 +19,7 @@ func init() {
 		if !ok {
 			return nil
 		}
-		return &logaccess.Methods{Read: l.read, Retain: l.retain, RetainedSize: l.retainedSize, WaitArchived: l.waitArchived}
+		return &logaccess.Methods{Read: l.read, Retain: l.retain, RetainedSize: l.retainedSize}
 	}
 }
 

@@ -18,7 +18,7 @@ type Log struct {
 	opts Options
 	size atomic.Int64
 
-	mu       sync.Mutex // guards segments and retained, which the archiver and a backup also use
+	mu       sync.Mutex // guards segments and retained, which a backup also uses
 	segments []segment  // all segments, by number; the last is being written if active is not nil
 	number   int64      // highest file number used so far
 	retained position   // see retain
@@ -36,15 +36,14 @@ type Log struct {
 	tailBuf      *tailBuffer // nil if there is none
 	tailBufFiles []string    // names of all tail buffer files
 
-	archive archiver
-	cursor  cursor // used only by read
+	cursor cursor // used only by read
 }
 
 // segment is a file of the log.
 type segment struct {
 	fileName
 	size     int64
-	released bool // trimmed: retained only for the archive or by retain, and excluded from Size
+	released bool // trimmed: retained only by retain, and excluded from Size
 }
 
 // position identifies a point in a history.
@@ -56,9 +55,7 @@ type position struct {
 // Open returns the log stored in the directory d. It does no I/O. The type of d is internal to Reside: a program
 // gets a log by opening a store with a directory, and reads its files with [Verify], [Dump] and [ReplayRange].
 func Open(d vfs.FS, o Options) *Log {
-	l := &Log{fs: d, opts: o.withDefaults()}
-	l.archive.init(l)
-	return l
+	return &Log{fs: d, opts: o.withDefaults()}
 }
 
 // list loads the list of segments, unless it is already loaded, and removes temporary segments left by an earlier
@@ -91,11 +88,10 @@ func (l *Log) list() error {
 	defer l.mu.Unlock()
 	l.segments = found
 
-	// Auxiliary files count too. A new segment that matched a leftover marker would be taken for archived.
+	// Auxiliary files count too, so that a new segment never has the name of one that a repair has set aside.
 	l.number = maxFileNumber(all)
 	l.listed = true
 	l.tailBufFiles = tailBufferNames(all)
-	l.archive.loadMarkers(all)
 	l.size.Store(total)
 	return nil
 }
@@ -157,11 +153,7 @@ func (l *Log) Begin(history string, at int64) error {
 	if err := l.seal(); err != nil {
 		return err
 	}
-	if err := l.begin(position{history, at}, contiguous); err != nil {
-		return err
-	}
-	l.archive.wake()
-	return nil
+	return l.begin(position{history, at}, contiguous)
 }
 
 // checkReplaced returns an error and abandons the active segment if another program has removed or replaced that
@@ -279,7 +271,7 @@ func (l *Log) removeSuperseded(h header) {
 	}
 }
 
-// remove deletes the file of the i'th segment and its .archived marker.
+// remove deletes the file of the i'th segment.
 func (l *Log) remove(i int) error {
 	s := l.segments[i]
 	if err := l.fs.Remove(s.String()); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -288,7 +280,6 @@ func (l *Log) remove(i int) error {
 	if !s.released {
 		l.size.Add(-s.size)
 	}
-	l.archive.forget(s.fileName)
 	return nil
 }
 
@@ -353,11 +344,7 @@ func (l *Log) roll() error {
 	if err := l.seal(); err != nil {
 		return err
 	}
-	if err := l.begin(p, true); err != nil {
-		return err
-	}
-	l.archive.wake()
-	return nil
+	return l.begin(p, true)
 }
 
 // updateSize updates the segment list and the log's total size from the active segment's current size.
@@ -382,8 +369,8 @@ func (l *Log) Sync() error {
 	return nil
 }
 
-// Trim implements persist.Log by deleting the segments that have no record after position upTo. A segment that is
-// not yet archived is retained until it is. O(segments).
+// Trim implements persist.Log by deleting the segments that have no record after position upTo. A segment that
+// retain has asked for is deleted later. O(segments).
 func (l *Log) Trim(upTo int64) error {
 	if err := l.list(); err != nil {
 		return err
@@ -410,9 +397,9 @@ func (l *Log) isObsolete(i int, position int64) bool {
 }
 
 // removeReleased deletes the segments that Trim has marked for deletion, oldest first, and stops at the first that
-// is not yet archived or that retain has asked for. The caller must hold l.mu.
+// retain has asked for. The caller must hold l.mu.
 func (l *Log) removeReleased() error {
-	for len(l.segments) > 0 && l.segments[0].released && l.archive.has(l.segments[0].fileName) && !l.isRetained(0) {
+	for len(l.segments) > 0 && l.segments[0].released && !l.isRetained(0) {
 		if err := l.remove(0); err != nil {
 			return err
 		}
@@ -425,16 +412,15 @@ func (l *Log) removeReleased() error {
 // deleted. It returns 0 until another method has read the directory.
 func (l *Log) Size() int64 { return l.size.Load() }
 
-// Close closes the log without syncing it, and waits for the archiver to stop. If all records were synced, it
-// appends a marker that says so, which lets recovery distinguish a corrupt record from an incomplete last write.
-// Later calls to other methods return fs.ErrClosed.
+// Close closes the log without syncing it. If all records were synced, it appends a marker that says so, which lets
+// recovery distinguish a corrupt record from an incomplete last write. Later calls to other methods return
+// fs.ErrClosed.
 func (l *Log) Close() error {
 	if l.closed {
 		return nil
 	}
 	l.closed = true
 	l.begun = false
-	l.archive.close()
 	if l.active == nil {
 		// After a failure the buffer may hold records that no segment has, so its file stays for recovery.
 		l.closeTailBuffer()

@@ -21,9 +21,8 @@ const (
 
 // Suffixes that follow a segment name in the names of auxiliary files.
 const (
-	tempSuffix     = ".tmp"      // a segment that is being created
-	archivedSuffix = ".archived" // marks the segment as archived
-	damagedSuffix  = ".damaged"  // quarantined by repair; a number may follow
+	tempSuffix    = ".tmp"     // a segment that is being created
+	damagedSuffix = ".damaged" // quarantined by repair; a number may follow
 )
 
 // fileName is the parsed name of a segment file.

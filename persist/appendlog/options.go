@@ -1,11 +1,6 @@
 package appendlog
 
-import (
-	"errors"
-	"time"
-
-	"github.com/residedb/reside/persist"
-)
+import "errors"
 
 // Options configures a Log. The zero value is ready to use.
 type Options struct {
@@ -17,12 +12,6 @@ type Options struct {
 	Repair bool
 	// NoMappedTail disables the memory-mapped tail buffer, so that Keep always reports false. The default is false.
 	NoMappedTail bool
-	// Archive receives every completed segment. Trim does not delete a segment until it has been archived. The
-	// default is nil, which disables archiving.
-	Archive persist.Archive
-	// AfterFunc schedules the retry of a failed archive upload. It must run call in its own goroutine after d. The
-	// default is time.AfterFunc.
-	AfterFunc func(d time.Duration, call func()) (stop func() bool)
 }
 
 const defaultSegmentSize = 64 << 20
@@ -30,9 +19,6 @@ const defaultSegmentSize = 64 << 20
 func (o Options) withDefaults() Options {
 	if o.SegmentSize <= 0 {
 		o.SegmentSize = defaultSegmentSize
-	}
-	if o.AfterFunc == nil {
-		o.AfterFunc = func(d time.Duration, call func()) func() bool { return time.AfterFunc(d, call).Stop }
 	}
 	return o
 }

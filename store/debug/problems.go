@@ -56,7 +56,6 @@ func (h *Handler) diskProblems(s *status) (all []problem) {
 		{"The append log has failed", s.persistence.LogErr},
 		{"The last save failed", s.persistence.Save.Err},
 		{"The last log rewrite failed", s.persistence.Rewrite.Err},
-		{"The log archive has failed", s.persistence.ArchiveErr},
 	} {
 		if x.err != nil {
 			all = append(all, failure(x.title, h.errorText(x.err)))

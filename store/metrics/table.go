@@ -62,8 +62,6 @@ var logMetrics = []metricDef[store.PersistenceStatus]{
 		func(s store.PersistenceStatus) float64 { return float64(s.Rewrite.Count) }},
 	{Metric{"reside.log.rewrite_failed", Gauge, "", "1 if the last log rewrite failed."},
 		func(s store.PersistenceStatus) float64 { return boolValue(s.Rewrite.Err != nil) }},
-	{Metric{"reside.log.archive_failed", Gauge, "", "1 if the last upload to the log's archive failed."},
-		func(s store.PersistenceStatus) float64 { return boolValue(s.ArchiveErr != nil) }},
 }
 
 var backupMetrics = []metricDef[store.PersistenceStatus]{

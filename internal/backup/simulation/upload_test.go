@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"testing/fstest"
 	"testing/synctest"
 	"time"
 
@@ -526,54 +525,6 @@ func TestFailureToDeleteIsReportedAndStopsNothing(t *testing.T) {
 		require.NoError(t, s.PersistenceStatus().Backup.Err)
 		require.LessOrEqual(t, len(conn.cloud.names("snapshots/")), 9)
 	})
-}
-
-// A memoryArchive is a persist.Archive that fails while err is set.
-type memoryArchive struct {
-	files fstest.MapFS
-	err   error
-}
-
-func (a *memoryArchive) Put(_ context.Context, name string, content io.Reader) error {
-	if a.err != nil {
-		return a.err
-	}
-	b, err := io.ReadAll(content)
-	a.files[name] = &fstest.MapFile{Data: b}
-	return err
-}
-
-func TestCloseArchivesLastSegment(t *testing.T) {
-	for _, b := range []persist.Bucket{nil, newCloud()} {
-		synctest.Test(t, func(t *testing.T) {
-			disk := vfs.NewMem()
-			archive := &memoryArchive{files: fstest.MapFS{}}
-			o, log := withLog(options(b))
-			o.Durability.Archive = archive
-			requireArchived := func(position int64) {
-				past, err := store.OpenPast(t.Context(), nil, store.Point{Position: position}, options(nil), archive.files)
-				require.NoError(t, err)
-				require.Len(t, contents(t, past), int(position))
-				require.NoError(t, past.Close())
-			}
-			s := open(t, disk, o)
-			set(t, s, "a", "1")
-			require.NoError(t, s.Close())
-			requireArchived(1)
-
-			archive.err = errNetwork
-			s = open(t, disk, o)
-			set(t, s, "b", "2")
-			began := time.Now()
-			require.NoError(t, s.Close())
-			require.Equal(t, 5*time.Second, time.Since(began))
-			require.Contains(t, log.String(), "log archive lacks the last writes")
-
-			archive.err = nil
-			require.NoError(t, open(t, disk, o).Close())
-			requireArchived(2)
-		})
-	}
 }
 
 func TestBackupStartsOnFullDisk(t *testing.T) {

@@ -77,7 +77,7 @@ func Past(ctx context.Context, c *console.Console, src Source, point store.Point
 		missing = append(missing, "--base with an earlier backup")
 	}
 	if src.Archive == "" {
-		missing = append(missing, "--archive if the store has a log archive")
+		missing = append(missing, "--archive if you have an archive of older log segments")
 	}
 	if len(missing) > 0 && (errors.Is(err, persist.ErrGap) || errors.Is(err, persist.ErrHistory)) {
 		return fmt.Errorf("%w; to reach further back, pass %s", err, strings.Join(missing, ", and "))

@@ -12,14 +12,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/testenv"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/types"
 )
 
-// An archivedStore is the store in the directory "data", which archives its log in "archive". Its clock moves only
-// with each write.
+// An archivedStore is the store in the directory "data", whose rewrite method archives its log in "archive". Its clock
+// moves only with each write.
 type archivedStore struct {
 	*store.Store
 	sh    *shell
@@ -27,9 +26,7 @@ type archivedStore struct {
 }
 
 func openArchived(sh *shell, clock *redistest.Clock) archivedStore {
-	archive, err := appendlog.ArchiveTo(sh.path("archive"))
-	require.NoError(sh, err)
-	s, err := store.Open(sh.path("data"), store.Options{Clock: clock, Durability: store.Durability{Archive: archive}})
+	s, err := store.Open(sh.path("data"), store.Options{Clock: clock})
 	require.NoError(sh, err)
 	sh.Cleanup(func() { _ = s.Close() })
 	return archivedStore{s, sh, clock}
@@ -42,8 +39,9 @@ func (s archivedStore) set(value string) (timeFlag string) {
 	return " --time " + s.clock.Now().Format(time.RFC3339)
 }
 
-// rewrite takes a snapshot, and waits until the log before it is only in the archive.
+// rewrite archives the log, takes a snapshot, and waits until the log before it is only in the archive.
 func (s archivedStore) rewrite() {
+	testenv.LinkSegments(s.sh, s.sh.path("data"), s.sh.path("archive"))
 	old := s.sh.find("data/*.rlog")
 	require.Eventually(s.sh, func() bool {
 		if err := s.Save(s.sh.Context()); err != nil {
@@ -128,6 +126,7 @@ func TestLogSkipsRestore(t *testing.T) {
 	var backup bytes.Buffer
 	_, err := s.Backup(t.Context(), &backup)
 	require.NoError(t, err)
+	s.rewrite()
 	require.NoError(t, s.Restore(t.Context(), &backup))
 	s.set("tuesday")
 	s.rewrite()
