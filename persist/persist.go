@@ -195,11 +195,6 @@ var (
 	ErrCorrupt = errors.New("persist: data is corrupt")
 )
 
-// ErrDamaged is the former name of [ErrCorrupt].
-//
-// Deprecated: Use [ErrCorrupt].
-var ErrDamaged = ErrCorrupt
-
 // A CorruptionError reports the location of corrupt data. It matches [ErrCorrupt].
 type CorruptionError struct {
 	File    string // file name
@@ -207,11 +202,6 @@ type CorruptionError struct {
 	Reason  string // human-readable description
 	Dropped int64  // bytes dropped by repair; 0 if repair was not enabled
 }
-
-// DamageError is the former name of [CorruptionError].
-//
-// Deprecated: Use [CorruptionError].
-type DamageError = CorruptionError
 
 // Error returns a message with the file, offset and reason.
 func (e *CorruptionError) Error() string {

@@ -68,11 +68,6 @@ type Durability struct {
 	// See OpenBackend and package persist. The default is files.
 	Snapshots persist.Snapshotter
 	Log       persist.Log
-
-	// GoOn is the former name of IgnoreSaveErrors. Either field enables the option.
-	//
-	// Deprecated: Use IgnoreSaveErrors.
-	GoOn bool
 }
 
 // Sync is a policy for syncing the append log to disk.
@@ -307,7 +302,7 @@ func (d *Durability) managerOptions() durable.Options {
 			Rules:            managerRules(d.Save),
 			GrowthPercent:    d.GrowthPercent,
 			GrowthMinSize:    d.GrowthBytes,
-			IgnoreSaveErrors: d.IgnoreSaveErrors || d.GoOn,
+			IgnoreSaveErrors: d.IgnoreSaveErrors,
 			NoCloseSnapshot:  d.NoCloseSnapshot,
 		},
 	}

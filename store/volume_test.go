@@ -209,7 +209,7 @@ func TestDeletingKeysFreesFullVolume(t *testing.T) {
 			requireFull(t, s.PersistenceStatus().LogErr)
 
 			s = reopenOn(t, s, d)
-			require.Contains(t, log.String(), "delete keys or free disk space")
+			require.Regexp(t, `ERROR msg="disk is full".*delete keys or free disk space`, log.String())
 			for i := range keys / 4 {
 				_, err := s.Delete(ctx, strconv.Itoa(i))
 				require.NoError(t, err)
@@ -220,6 +220,7 @@ func TestDeletingKeysFreesFullVolume(t *testing.T) {
 			require.NoError(t, s.FlushAll(ctx))
 			require.NoError(t, setNoise(ctx, s, 0, 2, size))
 			reopenOn(t, s, d)
+			require.Contains(t, log.String(), `INFO msg="disk has room again"`)
 		})
 	}
 }

@@ -144,8 +144,8 @@ func newManager(e *engine.Engine, o Options) *Manager {
 	m.config.Store(&o.Config)
 	m.journal.policy.Store(uint32(o.Policy))
 	m.journal.onFlush = m.onFlush
-	m.health = health{log: e.Log(), component: "snapshot"}
-	m.journal.health = health{log: e.Log(), component: "append-only log"}
+	m.health = health{log: e.Log(), failed: "snapshot failed", recovered: "snapshot works again"}
+	m.journal.health = health{log: e.Log(), failed: "append-only log failed", recovered: "append-only log works again"}
 
 	if dir, ok := o.Snapshots.(*snapshot.Directory); ok && o.InDir {
 		m.space = newSpaceMonitor(m, dir, o.KeepSnapshots)

@@ -12,10 +12,11 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// health logs when a component (the log or the snapshot backend) fails and when it recovers.
+// health logs when a component (the log, the snapshot backend or the disk) fails and when it recovers.
 type health struct {
 	log       *asynclog.Log
-	component string
+	failed    string // the message for a failure, and the topic of both messages
+	recovered string // the message for the recovery
 	failing   atomic.Bool
 }
 
@@ -26,11 +27,11 @@ func (h *health) record(err error) {
 	case errors.Is(err, context.Canceled), errors.Is(err, engine.ErrClosed):
 	case err == nil:
 		if wasFailing := h.failing.Swap(false); wasFailing {
-			h.log.Emit(h.component, slog.LevelInfo, h.component+" works again")
+			h.log.Emit(h.failed, slog.LevelInfo, h.recovered)
 		}
 	default:
 		if wasFailing := h.failing.Swap(true); !wasFailing {
-			h.log.Emit(h.component, slog.LevelError, h.component+" failed", "error", err)
+			h.log.Emit(h.failed, slog.LevelError, h.failed, "error", err)
 		}
 	}
 }

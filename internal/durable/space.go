@@ -46,8 +46,7 @@ type spaceMonitor struct {
 
 func newSpaceMonitor(m *Manager, snaps *snapshot.Directory, keep int) *spaceMonitor {
 	s := &spaceMonitor{manager: m, snaps: snaps, keep: keep, saving: make(chan struct{})}
-	s.health.log = m.eng.Log()
-	s.health.component = "log"
+	s.health = health{log: m.eng.Log(), failed: "disk is full", recovered: "disk has room again"}
 
 	// No snapshot is in progress, so the first measurement must not wait.
 	close(s.saving)
