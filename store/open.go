@@ -13,12 +13,12 @@ import (
 
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/repl/changefeed"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/internal/vfs/dirview"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
 )
 
@@ -255,7 +255,7 @@ func openIn(ctx context.Context, fs vfs.FS, opts Options) (*Store, error) {
 		d.Snapshots = snapshot.Dir(fs, snapshot.Options{Keep: d.KeepSnapshots})
 	}
 	if d.Log == nil {
-		d.Log = appendlog.Open(fs, appendlog.Options{Repair: d.Repair, NoMappedTail: d.NoMappedTail})
+		d.Log = wal.Open(fs, wal.Options{Repair: d.Repair, NoMappedTail: d.NoMappedTail})
 	}
 	backends := d.managerOptions()
 	backends.Dir = fs

@@ -7,8 +7,8 @@ import (
 	"io/fs"
 
 	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/vfs/dirview"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
 )
 
@@ -73,7 +73,7 @@ func loadCopy(ctx context.Context, dir string, o Options) (s *Store, retry bool,
 	}
 
 	e := newEngine(o)
-	log := appendlog.Open(files.Dir(), appendlog.Options{})
+	log := wal.Open(files.Dir(), wal.Options{})
 	origin, recovered, err := durable.Load(ctx, e, durable.Options{
 		Snapshots: snapshot.Dir(files.Dir(), snapshot.Options{}),
 		Log:       log,

@@ -13,8 +13,8 @@ import (
 
 	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
 )
 
@@ -65,7 +65,7 @@ func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ..
 	e := newEngine(o)
 	var reached bool
 	from, err := durable.OpenPast(ctx, e, in, to, func(history string, after int64, apply func(persist.Record) error) (found persist.Recovery, err error) {
-		want := appendlog.Range{History: history, After: after, UpTo: to.Position, Until: to.Time}
+		want := wal.Range{History: history, After: after, UpTo: to.Position, Until: to.Time}
 		found, reached, err = replayPast(ctx, want, apply, logs)
 		return found, err
 	})
@@ -94,7 +94,7 @@ var errReached = errors.New("reside: replay has reached the requested time")
 // If the range ends at a time, only a later record proves that all transactions up to that time were replayed. Without
 // one, reached is false. It is an error if the snapshots in logs show that the store continued without a log, or
 // under another history ID.
-func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Record) error, logs []fs.FS) (found persist.Recovery, reached bool, err error) {
+func replayPast(ctx context.Context, want wal.Range, apply func(persist.Record) error, logs []fs.FS) (found persist.Recovery, reached bool, err error) {
 	var saved, newest []persist.Snapshot
 	for _, dir := range logs { // before the log, because the store may be running
 		if all := snapshotsIn(dir); len(all) > 0 {
@@ -104,7 +104,7 @@ func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Re
 	}
 	until := want.Until
 	want.Until = 0
-	found, err = appendlog.ReplayRange(ctx, want, func(r persist.Record) error {
+	found, err = wal.ReplayRange(ctx, want, func(r persist.Record) error {
 		if until != 0 && r.Clock > until {
 			return errReached
 		}

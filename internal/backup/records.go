@@ -9,8 +9,8 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/appendlog"
 )
 
 const (
@@ -122,7 +122,7 @@ func (d *recordReader) read(e *Entry, body []byte, apply func(persist.Record) er
 // next replaces *r with the record that follows it, and reports whether there is a valid one.
 func (d *recordReader) next(r *persist.Record) bool {
 	length, err := binary.ReadUvarint(d.in)
-	if err != nil || length > appendlog.MaxRecord {
+	if err != nil || length > wal.MaxRecord {
 		return false
 	}
 	elapsed, err := binary.ReadVarint(d.in)

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/backup"
-	"github.com/residedb/reside/internal/bridge/logaccess"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/persist"
 )
 
@@ -46,7 +46,7 @@ func (m *Manager) restoreIfEmpty(ctx context.Context, opts Options) (dir dirStat
 		return dir, nil
 	}
 
-	m.backup = &backupSource{manager: m, log: logaccess.Of(m.log)}
+	m.backup = &backupSource{manager: m, log: m.log.(*wal.Log)} // a backup requires Options.InDir
 	m.backup.writer, err = backup.NewWriter(opts.Dir, m.backup, m.eng.Log(), opts.Backup)
 	if err != nil || !dir.wasEmpty {
 		return dir, err

@@ -11,7 +11,7 @@ import (
 
 	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/bridge/logaccess"
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
@@ -29,7 +29,7 @@ var (
 // A backupSource gives a backup.Writer access to a Manager's files, and keeps those that wait for it within the disk.
 type backupSource struct {
 	manager *Manager
-	log     *logaccess.Methods
+	log     *wal.Log
 	writer  *backup.Writer
 	saving  atomic.Bool                  // OpenSnapshot holds the save lock, or waits for it
 	upload  atomic.Pointer[uploadedFile] // the last result of OpenSnapshot

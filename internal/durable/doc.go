@@ -21,7 +21,7 @@
 // commit).
 //
 // With EverySecond, every acknowledged write has been passed to the operating system, so only a machine failure can
-// lose it. A log with a Keep method copies the record into a memory-mapped tail (see package appendlog), and syncs
+// lose it. A log with a Keep method copies the record into a memory-mapped tail (see package wal), and syncs
 // concurrently with its writes. Where Keep is not possible, the caller waits for a write, which concurrent callers
 // share. If a sync takes longer than half a second, writers block until it completes.
 //

@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/vfs"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
 )
 
@@ -111,7 +111,7 @@ const maxSegments = 32
 
 // limitSegments rewrites the log if it has too many segments. It waits, because the program may exit at once.
 func (m *Manager) limitSegments(ctx context.Context) {
-	log, ok := m.log.(*appendlog.Log)
+	log, ok := m.log.(*wal.Log)
 	if !ok || m.files.fs == nil || !m.LogOn() || m.Config().GrowthPercent == 0 {
 		return
 	}

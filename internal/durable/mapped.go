@@ -11,7 +11,7 @@ import (
 )
 
 // mappedLog is an optional extension of persist.Log. It passes records to the operating system without a system
-// call, and accepts writes while it syncs. See appendlog.Log.
+// call, and accepts writes while it syncs. See wal.Log.
 type mappedLog interface {
 	Keep(persist.Record) bool
 	Turn()

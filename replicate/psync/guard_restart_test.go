@@ -8,10 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -93,7 +93,7 @@ func TestReplicaThatRestartedEmptyHasPriorityZero(t *testing.T) {
 // first in a full sync and then in a partial one.
 func TestAnnouncedIDSurvivesPowerFailure(t *testing.T) {
 	open := func(disk *vfs.Mem) *node {
-		d := store.Durability{Sync: store.SyncAlways, Log: appendlog.Open(disk, appendlog.Options{})}
+		d := store.Durability{Sync: store.SyncAlways, Log: wal.Open(disk, wal.Options{})}
 		s, err := store.OpenBackend(t.Context(), store.Options{Durability: d, Logger: slog.New(slog.DiscardHandler)})
 		require.NoError(t, err)
 		return serve(t, s, resp.Options{})

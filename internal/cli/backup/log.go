@@ -11,7 +11,7 @@ import (
 
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
-	"github.com/residedb/reside/persist/appendlog"
+	"github.com/residedb/reside/internal/persist/wal"
 )
 
 // Log prints the log records of the store in dir, skipping those up to and including the given position. It returns
@@ -22,7 +22,7 @@ func Log(ctx context.Context, con *console.Console, dir string, after int64) err
 		return err
 	}
 	defer v.Close()
-	segments, err := appendlog.Verify(ctx, v, "", 0)
+	segments, err := wal.Verify(ctx, v, "", 0)
 	if err != nil && !datadir.IsCorruption(err) { // the log need not begin at position 0
 		return err
 	}
@@ -35,7 +35,7 @@ func Log(ctx context.Context, con *console.Console, dir string, after int64) err
 		if i+1 < len(segments) && segments[i+1].History == segment.History {
 			last = segments[i+1].Position // after a crash the next segment repeats some records
 		}
-		_, err := appendlog.Dump(ctx, v, segment.Name, func(e appendlog.Entry) error {
+		_, err := wal.Dump(ctx, v, segment.Name, func(e wal.Entry) error {
 			if e.Position <= after || e.Position > last {
 				return nil
 			}
@@ -58,14 +58,14 @@ func Log(ctx context.Context, con *console.Console, dir string, after int64) err
 
 // sortByHistory groups segments by history, in the order in which the histories began. Positions, and so the numbers of
 // the segments, start again when a store is restored into a new directory.
-func sortByHistory(segments []appendlog.Report) {
+func sortByHistory(segments []wal.Report) {
 	began := map[string]int64{}
 	for _, s := range slices.Backward(segments) {
 		if s.Records > 0 {
 			began[s.History] = s.First
 		}
 	}
-	slices.SortStableFunc(segments, func(a, b appendlog.Report) int {
+	slices.SortStableFunc(segments, func(a, b wal.Report) int {
 		return cmp.Or(cmp.Compare(began[a.History], began[b.History]), cmp.Compare(a.History, b.History))
 	})
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/untyped"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
 )
 
@@ -94,7 +94,7 @@ func mayHaveTables(ctx context.Context, v *datadir.View) (bool, error) {
 	err := found.addNewestSnapshot(ctx, v)
 	for _, name := range v.Names(datadir.Segments) {
 		if err == nil && len(found) == 0 {
-			_, err = appendlog.Dump(ctx, v, name, func(e appendlog.Entry) error { return found.addAll(e.Effects) })
+			_, err = wal.Dump(ctx, v, name, func(e wal.Entry) error { return found.addAll(e.Effects) })
 		}
 	}
 	return len(found) > 0, err

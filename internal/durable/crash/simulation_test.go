@@ -13,8 +13,8 @@ import (
 
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/vfs"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
 )
 
@@ -26,7 +26,7 @@ type managedStore struct {
 
 // open opens the store in d. A nil clock means the system clock.
 func open(ctx context.Context, d vfs.FS, o durable.Options, clock engine.Clock) (*managedStore, error) {
-	log := appendlog.Open(d, appendlog.Options{SegmentSize: segmentOf(o.Policy)})
+	log := wal.Open(d, wal.Options{SegmentSize: segmentOf(o.Policy)})
 	o.Snapshots, o.Log = snapshot.Dir(d, snapshot.Options{}), log
 	e := engine.New(engine.Options{Seed: 1, Clock: clock})
 	k, err := durable.Open(ctx, e, o)

@@ -8,8 +8,8 @@ import (
 	"io/fs"
 	"sync/atomic"
 
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/vfs"
-	"github.com/residedb/reside/persist/appendlog"
 )
 
 // A Dir is an open node directory. Write and SetIdentity must be called by one goroutine at a time, and Close after
@@ -30,11 +30,11 @@ type Dir struct {
 	position int64    // last record of the log
 	garbage  []string // files to remove, unless they are in use, once the log and manifest are durable
 
-	log           *appendlog.Log // may be nil
-	view          *segmentView   // the directory of log
-	appending     bool           // the last segment is open
-	manifestStale bool           // the manifest must be written before the next batch
-	compactDue    bool           // entries or files may have become obsolete
+	log           *wal.Log     // may be nil
+	view          *segmentView // the directory of log
+	appending     bool         // the last segment is open
+	manifestStale bool         // the manifest must be written before the next batch
+	compactDue    bool         // entries or files may have become obsolete
 
 	// Memory that is reused between batches.
 	buf    []byte

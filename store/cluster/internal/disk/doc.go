@@ -6,7 +6,7 @@
 //
 //	LOCK                          locked while the directory is open
 //	NODE                          the manifest
-//	raft-log-<...>.rlog           a log segment, in the format of package appendlog
+//	raft-log-<...>.rlog           a log segment, in the format of package wal
 //	raft-snapshot-<number>.rsnap  a snapshot, whose contents are opaque to this package
 //	<snapshot>.sums               optional: opaque checksums of the log up to that snapshot, and their CRC-32C
 //	raft-quarantine-<...>         an empty file whose name has a shard, its member in hexadecimal, and a reason
@@ -26,7 +26,7 @@
 //	term, vote, commit  numbers
 //	count, entries      a number, and that many strings
 //
-// A batch is split into appendlog records of at most 2 MiB. A record's clock field holds flags instead of a time: 1 if
+// A batch is split into wal records of at most 2 MiB. A record's clock field holds flags instead of a time: 1 if
 // the record continues a batch, and 2 if the batch continues in the next record. Recovery ignores an incomplete batch.
 //
 // # Manifest

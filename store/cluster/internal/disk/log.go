@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/appendlog"
 )
 
 // maxRecord is the size at which a batch is split into several records.
@@ -125,7 +125,7 @@ func (d *Dir) appendBatch(b []byte) (err error) {
 
 // replay calls apply for each update of the complete batches after position from, along with the position after which
 // the update's batch starts. It returns the position of the last record.
-func replay(ctx context.Context, log *appendlog.Log, from int64, apply func(u *Update, after int64)) (int64, error) {
+func replay(ctx context.Context, log *wal.Log, from int64, apply func(u *Update, after int64)) (int64, error) {
 	var batch []byte
 	var after int64
 	found, err := log.Replay(ctx, history, from, func(r persist.Record) error {

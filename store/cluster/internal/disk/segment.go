@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/vfs"
-	"github.com/residedb/reside/persist/appendlog"
 )
 
 // history is the history ID of every node's log.
@@ -36,8 +36,8 @@ func isSegment(file string) bool {
 	return prefixed && ok
 }
 
-// segmentView is the directory as package appendlog sees it. It contains only the given segments, and does not let
-// appendlog delete or truncate them, because the manifest decides which segments exist.
+// segmentView is the directory as package wal sees it. It contains only the given segments, and does not let
+// wal delete or truncate them, because the manifest decides which segments exist.
 type segmentView struct {
 	directory
 	names   []string
@@ -47,12 +47,12 @@ type segmentView struct {
 }
 
 // openLog returns a log that consists of the given segments. The log starts a new segment only in Begin.
-func openLog(d directory, segments []segment) (*appendlog.Log, *segmentView) {
+func openLog(d directory, segments []segment) (*wal.Log, *segmentView) {
 	v := &segmentView{directory: d}
 	for _, s := range segments {
 		v.names = append(v.names, s.name)
 	}
-	return appendlog.Open(v, appendlog.Options{SegmentSize: math.MaxInt64, NoMappedTail: true}), v
+	return wal.Open(v, wal.Options{SegmentSize: math.MaxInt64, NoMappedTail: true}), v
 }
 
 func (v *segmentView) List() ([]string, error) { return v.names, nil }

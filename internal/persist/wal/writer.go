@@ -1,0 +1,133 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+
+	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/persist"
+)
+
+// writer appends records to a segment.
+type writer struct {
+	coder
+	file vfs.File
+	head header
+	size int64 // bytes written
+	buf  []byte
+
+	syncState syncState
+}
+
+// maxRetainedBytes is the capacity of the largest write buffer that is reused between batches.
+const maxRetainedBytes = 4 << 20
+
+// maxWriteBytes is the size at which a batch is split into several system calls, so that the buffer can be reused.
+const maxWriteBytes = maxRetainedBytes / 2
+
+// write encodes the records and writes them, with one system call for each maxWriteBytes.
+func (w *writer) write(records []persist.Record) error {
+	// Each record states the durable position. The more recent it is, the more corruption recovery can tell from a
+	// torn tail.
+	w.updateDurable()
+	for len(records) > 0 {
+		start := len(w.buf)
+		for len(records) > 0 && len(w.buf) < maxWriteBytes {
+			w.buf = w.appendUnsealed(w.buf, &records[0], w.durable)
+			records = records[1:]
+		}
+		w.seal(w.buf[start:])
+		if err := w.flush(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// add buffers r and writes the buffer once it reaches blockSize. The caller must call flush after the last record.
+func (w *writer) add(r persist.Record) error {
+	w.buf = w.append(w.buf, &r)
+	if len(w.buf) < blockSize {
+		return nil
+	}
+	return w.flush()
+}
+
+// flush writes the buffered records to the file.
+func (w *writer) flush() error {
+	n, err := w.file.Write(w.buf)
+	w.size += int64(n)
+	if err == nil && n < len(w.buf) {
+		err = io.ErrShortWrite
+	}
+	if cap(w.buf) > maxRetainedBytes {
+		w.buf = nil
+	}
+	w.buf = w.buf[:0]
+	return err
+}
+
+// end closes the segment when the log is closed. If all records are durable, it first appends a marker that says
+// so, which lets recovery distinguish corruption from an incomplete last write. Writing the marker is best effort.
+func (w *writer) end() error {
+	w.updateDurable()
+
+	// A marker after records that are not synced could reach the disk before them, and recovery would then take a torn
+	// tail for corruption.
+	if w.durable < w.last {
+		return w.close(fs.ErrClosed)
+	}
+	if w.last > w.head.position {
+		w.buf = w.appendMark(w.buf)
+		_ = w.flush()
+	}
+	return w.close(nil)
+}
+
+// makeSegment durably creates a segment with header h and the records that the callback fill writes. The slice
+// memory serves as the write buffer. The segment number must not be reused even on error: if the directory sync
+// failed, the file may reappear after a power failure.
+func makeSegment(dir vfs.FS, h header, memory []byte, fill func(*writer) error) (out *writer, err error) {
+	temp := h.name().String() + tempSuffix
+	name := h.name().String()
+	f, err := dir.Create(temp)
+	if err != nil {
+		return nil, err
+	}
+
+	out = &writer{coder: newCoder(h), file: f, head: h, buf: append(memory[:0], h.encode()...)}
+	out.syncState.sem = make(chan struct{}, 1)
+	if err = out.flush(); err == nil {
+		err = fill(out)
+	}
+
+	// The content is synced before the rename. Under its final name the segment supersedes older records, and recovery
+	// requires its header and all records that fill wrote.
+	if err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = publish(dir, temp, name)
+	}
+
+	if err == nil {
+		out.file, err = dir.Open(name)
+	}
+	if err != nil {
+		_ = dir.Remove(temp) // a leftover file is harmless and is removed later
+		_ = dir.Remove(name)
+		return nil, fmt.Errorf("append-only log: cannot create segment: %w", err)
+	}
+	out.durable = out.last
+	return out, nil
+}
+
+// publish renames temp to name and syncs the directory.
+func publish(d vfs.FS, temp, name string) error {
+	if err := d.Rename(temp, name); err != nil {
+		return err
+	}
+	return d.Sync()
+}
