@@ -17,10 +17,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store"
 )
 
@@ -29,7 +29,7 @@ func onDisk(t *testing.T, dir string, d store.Durability) (*store.Store, *vfs.Fa
 	files, err := vfs.OS(dir)
 	require.NoError(t, err)
 	disk := vfs.NewFaults(files)
-	d.Snapshots, d.Log = snapshot.Dir(disk, snapshot.Options{}), wal.Open(disk, wal.Options{})
+	d.Snapshots, d.Log = snapdir.New(disk, snapdir.Options{}), wal.Open(disk, wal.Options{})
 	s, err := store.Open(dir, store.Options{Durability: d})
 	require.NoError(t, err)
 	return s, disk

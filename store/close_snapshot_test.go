@@ -13,11 +13,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store"
 )
 
@@ -41,7 +41,7 @@ func filesIn(t *testing.T, d vfs.FS, pattern string) []string {
 	})
 }
 
-func snapshotsOf(t *testing.T, d vfs.FS) []string { return filesIn(t, d, snapshot.Pattern) }
+func snapshotsOf(t *testing.T, d vfs.FS) []string { return filesIn(t, d, snapdir.Pattern) }
 
 func TestCloseSnapshotSparesReplay(t *testing.T) {
 	d := vfs.NewFaults(vfs.NewMem())
@@ -315,7 +315,7 @@ func TestReplicaResumesAfterCloseSnapshot(t *testing.T) {
 
 func TestCloseTakesNoSnapshotWithCustomBackend(t *testing.T) {
 	d := vfs.NewMem()
-	backends := store.Durability{Snapshots: snapshot.Dir(d, snapshot.Options{}), Log: new(persist.MemoryLog)}
+	backends := store.Durability{Snapshots: snapdir.New(d, snapdir.Options{}), Log: new(persist.MemoryLog)}
 	s, err := store.OpenBackend(t.Context(), store.Options{Durability: backends})
 	require.NoError(t, err)
 	writeLongLog(t, s, 0)

@@ -15,11 +15,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -81,7 +81,7 @@ func TestLogsDiskFailureOnce(t *testing.T) {
 		require.NoError(t, err)
 		disk := vfs.NewFaults(files)
 		s, err := store.OpenBackend(t.Context(), store.Options{Logger: h.Logger(), Durability: store.Durability{
-			Sync: store.SyncAlways, Snapshots: snapshot.Dir(disk, snapshot.Options{}), Log: wal.Open(disk, wal.Options{})}})
+			Sync: store.SyncAlways, Snapshots: snapdir.New(disk, snapdir.Options{}), Log: wal.Open(disk, wal.Options{})}})
 		require.NoError(t, err)
 		for round := range 2 {
 			disk.Inject(func(vfs.Call) error { return errFull })

@@ -13,13 +13,13 @@ import (
 
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/repl/changefeed"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/internal/vfs/dirview"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/snapshot"
 )
 
 // Durability configures the persistence of a store. The zero value uses an append log that is synced every second
@@ -252,7 +252,7 @@ func openIn(ctx context.Context, fs vfs.FS, opts Options) (*Store, error) {
 	d := &opts.Durability
 	inDir := d.Snapshots == nil && d.Log == nil
 	if d.Snapshots == nil {
-		d.Snapshots = snapshot.Dir(fs, snapshot.Options{Keep: d.KeepSnapshots})
+		d.Snapshots = snapdir.New(fs, snapdir.Options{Keep: d.KeepSnapshots})
 	}
 	if d.Log == nil {
 		d.Log = wal.Open(fs, wal.Options{Repair: d.Repair, NoMappedTail: d.NoMappedTail})

@@ -7,9 +7,9 @@ import (
 	"io/fs"
 
 	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/vfs/dirview"
-	"github.com/residedb/reside/persist/snapshot"
 )
 
 // OpenReadOnly returns a point-in-time copy, in memory, of the persistent store in dir. It takes no lock and creates or
@@ -75,7 +75,7 @@ func loadCopy(ctx context.Context, dir string, o Options) (s *Store, retry bool,
 	e := newEngine(o)
 	log := wal.Open(files.Dir(), wal.Options{})
 	origin, recovered, err := durable.Load(ctx, e, durable.Options{
-		Snapshots: snapshot.Dir(files.Dir(), snapshot.Options{}),
+		Snapshots: snapdir.New(files.Dir(), snapdir.Options{}),
 		Log:       log,
 		Progress:  managerProgress(o.Durability.Progress),
 	})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
@@ -129,7 +130,7 @@ func replayPast(ctx context.Context, want wal.Range, apply func(persist.Record) 
 
 // snapshotsIn returns the metadata of the readable snapshots in dir, oldest first.
 func snapshotsIn(dir fs.FS) (all []persist.Snapshot) {
-	names, _ := fs.Glob(dir, snapshot.Pattern)
+	names, _ := fs.Glob(dir, snapdir.Pattern)
 	slices.Sort(names)
 	for _, name := range names {
 		f, err := dir.Open(name)

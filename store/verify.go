@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/vfs/dirview"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
@@ -41,7 +42,7 @@ func Verify(ctx context.Context, dir string) (Verification, error) {
 		return v, err
 	}
 	defer files.Close()
-	newest, err := v.verifySnapshots(ctx, snapshot.Dir(files.Dir(), snapshot.Options{}))
+	newest, err := v.verifySnapshots(ctx, snapdir.New(files.Dir(), snapdir.Options{}))
 	if err != nil {
 		return v, err
 	}
@@ -56,7 +57,7 @@ func Verify(ctx context.Context, dir string) (Verification, error) {
 // verifySnapshots checks the snapshots in dir and records each result in v. It returns the metadata of the newest
 // snapshot. It returns an error if that snapshot cannot be read or if ctx is done. Errors
 // in older snapshots are only recorded in v.
-func (v *Verification) verifySnapshots(ctx context.Context, dir *snapshot.Directory) (newest persist.Snapshot, err error) {
+func (v *Verification) verifySnapshots(ctx context.Context, dir *snapdir.Directory) (newest persist.Snapshot, err error) {
 	files, err := dir.List()
 	for _, f := range files {
 		s := VerifiedSnapshot{Name: f.Name, Size: f.Size}

@@ -11,10 +11,10 @@ import (
 
 	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/snapshot"
 )
 
 // minRetainedLog is the size up to which old log segments are retained for a backup that is behind. The limit is the
@@ -115,7 +115,7 @@ func (b *backupSource) OpenSnapshot(ctx context.Context, fresh bool) (*backup.Fi
 	return nil, persist.ErrNoSnapshot
 }
 
-func (b *backupSource) openFile(file snapshot.File, about persist.Snapshot) (*backup.File, error) {
+func (b *backupSource) openFile(file snapdir.File, about persist.Snapshot) (*backup.File, error) {
 	f, err := b.manager.files.fs.Open(file.Name)
 	if err != nil {
 		return nil, err
@@ -156,7 +156,7 @@ func (b *backupSource) releaseFiles() bool {
 	}
 	files := completeSnapshots(b.manager.space.snaps)
 	kept := files[max(len(files)-max(b.manager.space.Snapshots, 1), 0):]
-	if slices.ContainsFunc(kept, func(f snapshot.File) bool { return f.Name == upload.name }) {
+	if slices.ContainsFunc(kept, func(f snapdir.File) bool { return f.Name == upload.name }) {
 		return false
 	}
 	return upload.closeWith(errUploadEvicted)

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/snapshot"
 )
 
 // This file implements the snapshot that Close takes so that the next Open need not replay the log. The log is already
@@ -110,7 +110,7 @@ func (m *Manager) takeCloseSnapshot(ctx context.Context, log persist.Log) error 
 	}
 
 	// The store's own Directory would delete the earlier snapshots.
-	dir := snapshot.Dir(m.files.fs, snapshot.Options{
+	dir := snapdir.New(m.files.fs, snapdir.Options{
 		Keep:         math.MaxInt,
 		Uncompressed: m.uncompressed.Load(),
 		Creator:      runtime.Version() + " " + runtime.GOOS + "/" + runtime.GOARCH + closeCreatorSuffix,
@@ -128,7 +128,7 @@ func (m *Manager) takeCloseSnapshot(ctx context.Context, log persist.Log) error 
 
 // redundantSnapshot returns the name of the newest snapshot if an earlier Close has taken it, and the log still reaches
 // further back. Otherwise it returns "". Such a snapshot adds no history, so each run of a program can replace it.
-func (m *Manager) redundantSnapshot(ctx context.Context, dir *snapshot.Directory) string {
+func (m *Manager) redundantSnapshot(ctx context.Context, dir *snapdir.Directory) string {
 	files := completeSnapshots(dir)
 	if len(files) == 0 {
 		return ""

@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/vfs"
-	"github.com/residedb/reside/persist/snapshot"
 )
 
 // fileCheckInterval is the time between checks of the files while the log is written but not synced.
@@ -77,7 +77,7 @@ func (m *Manager) logStart() int64 {
 }
 
 func isSnapshot(name string) bool {
-	matched, _ := path.Match(snapshot.Pattern, name)
+	matched, _ := path.Match(snapdir.Pattern, name)
 	return matched
 }
 

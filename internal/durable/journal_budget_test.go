@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
-	"github.com/residedb/reside/persist/snapshot"
 )
 
 // smallDisk returns a disk of 1000 KiB, and a function that returns the options for a store on it.
@@ -22,7 +22,7 @@ func smallDisk() (*vfs.Faults, func() Options) {
 	d := vfs.NewFaults(m)
 	return d, func() Options {
 		return Options{
-			Snapshots: snapshot.Dir(d, snapshot.Options{}), Log: wal.Open(d, wal.Options{NoMappedTail: true}),
+			Snapshots: snapdir.New(d, snapdir.Options{}), Log: wal.Open(d, wal.Options{NoMappedTail: true}),
 			Dir: d, InDir: true, Policy: Always, Config: Config{GrowthPercent: 100, GrowthMinSize: 64 << 20},
 		}
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/snapshot"
 )
 
 // Options configure a Manager.
@@ -147,7 +147,7 @@ func newManager(e *engine.Engine, o Options) *Manager {
 	m.health = health{log: e.Log(), failed: "snapshot failed", recovered: "snapshot works again"}
 	m.journal.health = health{log: e.Log(), failed: "append-only log failed", recovered: "append-only log works again"}
 
-	if dir, ok := o.Snapshots.(*snapshot.Directory); ok && o.InDir {
+	if dir, ok := o.Snapshots.(*snapdir.Directory); ok && o.InDir {
 		m.space = newSpaceMonitor(m, dir, o.KeepSnapshots)
 	}
 	m.files.fs = o.Dir

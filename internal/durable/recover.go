@@ -11,9 +11,9 @@ import (
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
-	"github.com/residedb/reside/persist/snapshot"
 )
 
 // Load loads the data of opts.Snapshots and opts.Log into eng as Open does, but does not persist eng. Of the other
@@ -70,7 +70,7 @@ func (m *Manager) loadNewest(ctx context.Context, r *engine.Recovery, progress f
 	about := in.About()
 	warnIfNewer(m.eng, in)
 	err = load(ctx, m.eng, r, in, progress)
-	if file, ok := in.(*snapshot.FileReader); ok {
+	if file, ok := in.(*snapdir.FileReader); ok {
 		err = ExplainSnapshotError(err, file.Creator())
 	}
 	m.setHistory(about.History)

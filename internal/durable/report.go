@@ -9,7 +9,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/persist/snapshot"
+	"github.com/residedb/reside/internal/persist/snapdir"
 )
 
 // health logs when a component (the log, the snapshot backend or the disk) fails and when it recovers.
@@ -38,7 +38,7 @@ func (h *health) record(err error) {
 
 // logUnfinished logs the incomplete snapshot files left by a crash, before they are removed.
 func (m *Manager) logUnfinished() {
-	dir, ok := m.snaps.(*snapshot.Directory)
+	dir, ok := m.snaps.(*snapdir.Directory)
 	if !ok || !m.eng.Log().Enabled(asynclog.Routine) {
 		return
 	}

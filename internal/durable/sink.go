@@ -9,9 +9,9 @@ import (
 
 	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
-	"github.com/residedb/reside/persist/snapshot"
 )
 
 // A snapshotSink writes an engine snapshot to a backend. The backend may be user code, such as a network
@@ -75,7 +75,7 @@ func newSnapshotSink(ctx context.Context, snap *engine.Snapshot, backend Backend
 // isBuiltin reports whether p is one of the library's own snapshot backends.
 func isBuiltin(p Backend) bool {
 	switch p.(type) {
-	case *snapshot.Directory, *rdb.Directory, *persist.MemorySnapshots:
+	case *snapdir.Directory, *rdb.Directory, *persist.MemorySnapshots:
 		return true
 	}
 	return false

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/vfs"
-	"github.com/residedb/reside/persist/snapshot"
 )
 
 // Timing of a spaceMonitor.
@@ -24,7 +24,7 @@ const (
 // necessary, and gives the journal a new budget. Checks run on request, one at a time.
 type spaceMonitor struct {
 	manager *Manager
-	snaps   *snapshot.Directory
+	snaps   *snapdir.Directory
 	keep    int // see Options.KeepSnapshots
 	health  health
 
@@ -44,7 +44,7 @@ type spaceMonitor struct {
 	swept        bool // sweep has nothing more to delete
 }
 
-func newSpaceMonitor(m *Manager, snaps *snapshot.Directory, keep int) *spaceMonitor {
+func newSpaceMonitor(m *Manager, snaps *snapdir.Directory, keep int) *spaceMonitor {
 	s := &spaceMonitor{manager: m, snaps: snaps, keep: keep, saving: make(chan struct{})}
 	s.health = health{log: m.eng.Log(), failed: "disk is full", recovered: "disk has room again"}
 
@@ -206,9 +206,9 @@ func (s *spaceMonitor) measure(ctx context.Context) (usage measurement, ok bool)
 }
 
 // completeSnapshots returns the complete snapshots in dir, oldest first.
-func completeSnapshots(dir *snapshot.Directory) []snapshot.File {
+func completeSnapshots(dir *snapdir.Directory) []snapdir.File {
 	files, _ := dir.List() // the next snapshot reports the error
-	return slices.DeleteFunc(files, func(f snapshot.File) bool { return f.Unfinished })
+	return slices.DeleteFunc(files, func(f snapdir.File) bool { return f.Unfinished })
 }
 
 // check makes room if necessary and updates the journal's budget. It calls release early if writers can continue during

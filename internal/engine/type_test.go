@@ -14,10 +14,10 @@ import (
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/internal/wire"
-	"github.com/residedb/reside/persist/snapshot"
 )
 
 // notesDefs returns the command definitions of NOTE.ADD key title [line ...] and NOTE.ALL key.
@@ -82,7 +82,7 @@ type durableStore struct {
 func open(t *testing.T, disk vfs.FS) *durableStore {
 	e := engine.New(engine.Options{})
 	k, err := durable.Open(t.Context(), e, durable.Options{
-		Snapshots: snapshot.Dir(disk, snapshot.Options{}), Log: wal.Open(disk, wal.Options{}), Policy: durable.Always,
+		Snapshots: snapdir.New(disk, snapdir.Options{}), Log: wal.Open(disk, wal.Options{}), Policy: durable.Always,
 	})
 	require.NoError(t, err)
 	return &durableStore{t, e, k, command.NewTable(append(command.Defs(), notesDefs()...))}

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/residedb/reside/internal/persist/filetype"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/internal/filetype"
 	"github.com/residedb/reside/persist/rdb"
 )
 

@@ -8,9 +8,9 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/residedb/reside/internal/persist/snapio"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/internal/snapio"
 )
 
 // FileName is the name of the snapshot file in a Directory. It is also Redis's default.
@@ -58,12 +58,12 @@ func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist
 			d.last++
 			return fmt.Sprintf("%s%d", tempPrefix, d.last)
 		},
-		Begin: func(to io.Writer) (snapio.Stream, *snapio.Sink, error) {
+		Begin: func(to io.Writer) (snapio.Stream, error) {
 			w, err := NewWriter(to, about, d.opts)
 			if err != nil {
-				return nil, nil, err
+				return nil, err
 			}
-			return w, w.out, nil
+			return w, nil
 		},
 		// If this fails, the previous file keeps its name, except on a file system without hard links.
 		Publish: d.title.Replace,

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/residedb/reside/persist/internal/filetype"
+	"github.com/residedb/reside/internal/persist/filetype"
 )
 
 // A file starts with nine bytes, a magic string followed by the format version in decimal: REDIS0012 or, since

@@ -4,12 +4,13 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 	"sync"
 	"sync/atomic"
 
+	"github.com/residedb/reside/internal/persist/snapio"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/internal/snapio"
 )
 
 const (
@@ -135,6 +136,9 @@ func (w *Writer) Close() error {
 	}
 	return w.out.Close()
 }
+
+// Abort makes all blocked and later calls to Write fail, and returns when the destination is no longer in use.
+func (w *Writer) Abort() { w.out.Stop(fs.ErrClosed) }
 
 // Report returns a summary of the data written so far. It may be called concurrently with other methods. O(1).
 func (w *Writer) Report() Report {

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
@@ -51,7 +52,7 @@ func jsonValue(r *rand.ChaCha8) []byte {
 }
 
 // BenchmarkSnapshot writes a million strings from two goroutines and reads them from one. With to=disk it writes
-// durable snapshots to a Directory, and reads a recently written file.
+// durable snapshots to a directory, and reads a recently written file.
 func BenchmarkSnapshot(b *testing.B) {
 	for _, values := range []struct {
 		name string
@@ -98,7 +99,7 @@ func BenchmarkSnapshot(b *testing.B) {
 func benchDisk(b *testing.B, chunks []persist.Chunk, o snapshot.Options) {
 	dir, err := vfs.OS(b.TempDir())
 	require.NoError(b, err)
-	d := snapshot.Dir(dir, o)
+	d := snapdir.New(dir, snapdir.Options{Uncompressed: o.Uncompressed})
 	for b.Loop() {
 		w, err := d.Create(b.Context(), benchAbout())
 		require.NoError(b, err)

@@ -2,16 +2,13 @@ package snapshot
 
 import "sync/atomic"
 
-// Options configures a Writer, Reader or Directory. The zero value is ready to use.
+// Options configures a Writer or Reader. The zero value is ready to use.
 type Options struct {
-	// Keep is the number of snapshots that a Directory retains, including the newest. The default is 1.
-	Keep int
 	// Uncompressed disables compression. The default is to compress each chunk that shrinks by at least a quarter.
 	Uncompressed bool
 	// Creator is an informational string stored in the file. The default is the Go version and platform.
 	Creator string
-	// Name identifies the stream in error messages. A Directory uses the file name instead. The default is
-	// "stream".
+	// Name identifies the stream in error messages. The default is "stream".
 	Name string
 }
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/residedb/reside/internal/persist/filetype"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/internal/filetype"
 )
 
 // maxPrealloc is the most memory allocated for a payload before any of its bytes have been read.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/residedb/reside/internal/persist/snapio"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/internal/snapio"
 )
 
 // ErrIncomplete is returned when the number of keys written differs from the count in the snapshot's header.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
-	"github.com/residedb/reside/persist/snapshot"
+	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
@@ -106,8 +106,7 @@ func TestFullSyncIsRefusedWithoutBackup(t *testing.T) {
 	for _, wayOn := range []string{"REPLCONF GUARD CLEAR", "CONFIG SET repl-guard no"} {
 		t.Run(wayOn, func(t *testing.T) {
 			t.Parallel()
-			snapshots, err := snapshot.At(t.TempDir(), snapshot.Options{})
-			require.NoError(t, err)
+			snapshots := new(persist.MemorySnapshots)
 			s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{Snapshots: snapshots}})
 			require.NoError(t, err)
 			p, r := inMemory(t), serve(t, s, resp.Options{})

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/repl/propagate"
 	"github.com/residedb/reside/internal/test/oracle"
@@ -24,7 +25,6 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
-	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
@@ -284,7 +284,7 @@ func TestFullDiskDuringAFirstSync(t *testing.T) {
 	t.Parallel()
 	p, disk := inMemory(t), vfs.NewFaults(vfs.NewMem())
 	open := func() *node {
-		d := store.Durability{Snapshots: snapshot.Dir(disk, snapshot.Options{}), Log: wal.Open(disk, wal.Options{})}
+		d := store.Durability{Snapshots: snapdir.New(disk, snapdir.Options{}), Log: wal.Open(disk, wal.Options{})}
 		s, err := store.OpenBackend(t.Context(), store.Options{Follower: true, Durability: d})
 		require.NoError(t, err)
 		return serve(t, s, resp.Options{})

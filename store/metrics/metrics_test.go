@@ -15,11 +15,11 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist/bucket"
-	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
@@ -87,7 +87,7 @@ func TestDisk(t *testing.T) {
 		require.NoError(t, err)
 		disk := vfs.NewFaults(files)
 		s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{
-			Snapshots: snapshot.Dir(disk, snapshot.Options{}), Log: wal.Open(disk, wal.Options{})}})
+			Snapshots: snapdir.New(disk, snapdir.Options{}), Log: wal.Open(disk, wal.Options{})}})
 		require.NoError(t, err)
 		source := metrics.Store("s", s)
 		require.NoError(t, s.Save(t.Context()))

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/persist/snapshot"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/store"
 )
 
@@ -29,7 +29,7 @@ func TestConfigDescribesAndChangesFiles(t *testing.T) {
 	p.do("SETRANGE zeros 1048575 x", ":1048576\r\n")
 	for _, compress := range []string{"no", "yes"} {
 		p.do("CONFIG SET rdbcompression "+compress+"\r\nSAVE", "+OK\r\n+OK\r\n")
-		names, err := filepath.Glob(filepath.Join(dir, snapshot.Pattern))
+		names, err := filepath.Glob(filepath.Join(dir, snapdir.Pattern))
 		require.NoError(t, err)
 		info, err := os.Stat(slices.Max(names))
 		require.NoError(t, err)

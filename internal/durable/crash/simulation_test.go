@@ -13,9 +13,9 @@ import (
 
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/vfs"
-	"github.com/residedb/reside/persist/snapshot"
 )
 
 // managedStore is an open store: an engine and its Manager.
@@ -27,7 +27,7 @@ type managedStore struct {
 // open opens the store in d. A nil clock means the system clock.
 func open(ctx context.Context, d vfs.FS, o durable.Options, clock engine.Clock) (*managedStore, error) {
 	log := wal.Open(d, wal.Options{SegmentSize: segmentOf(o.Policy)})
-	o.Snapshots, o.Log = snapshot.Dir(d, snapshot.Options{}), log
+	o.Snapshots, o.Log = snapdir.New(d, snapdir.Options{}), log
 	e := engine.New(engine.Options{Seed: 1, Clock: clock})
 	k, err := durable.Open(ctx, e, o)
 	if err != nil {

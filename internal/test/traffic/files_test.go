@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/test/testenv"
-	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store"
 )
 
@@ -91,7 +91,7 @@ func TestFileReaders(t *testing.T) {
 		}
 	})
 	t.Run("snapshot", func(t *testing.T) {
-		paths, err := filepath.Glob(filepath.Join(dir, snapshot.Pattern))
+		paths, err := filepath.Glob(filepath.Join(dir, snapdir.Pattern))
 		require.NoError(t, err)
 		require.NotEmpty(t, paths)
 		b, err := os.ReadFile(paths[len(paths)-1])

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/snapshot"
 )
 
 // Options configures a Dir.
@@ -145,7 +145,7 @@ func checkNew(files []string) error {
 		if isSegment(file) {
 			return fmt.Errorf("%w: there is a log, but the identity file %s is missing", persist.ErrCorrupt, manifestName)
 		}
-		for _, pattern := range []string{"log-*.rlog", snapshot.Pattern} {
+		for _, pattern := range []string{"log-*.rlog", snapdir.Pattern} {
 			if ok, _ := path.Match(pattern, file); ok {
 				return ErrStandalone
 			}

@@ -29,11 +29,13 @@ func (p plain) Close() error {
 	return nil
 }
 
+func (plain) Abort() {}
+
 // begin creates a temporary file that Commit renames to name.
 func begin(t *testing.T, f *Files, name string, end func()) *File {
 	w, err := f.Create(t.Context(), Plan{
 		Name:    func([]string) string { return "new " + name },
-		Begin:   func(to io.Writer) (Stream, *Sink, error) { return plain{to, end}, NewSink(to), nil },
+		Begin:   func(to io.Writer) (Stream, error) { return plain{to, end}, nil },
 		Publish: func(temp string) error { return f.FS.Rename(temp, name) },
 	})
 	require.NoError(t, err)

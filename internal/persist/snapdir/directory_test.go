@@ -1,9 +1,8 @@
-package snapshot
+package snapdir
 
 import (
 	"context"
 	"io/fs"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,23 +10,17 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/persisttest"
+	"github.com/residedb/reside/persist/snapshot"
 )
 
 func TestDirectoryInMemory(t *testing.T) {
 	d := vfs.NewMem()
-	persisttest.TestSnapshotter(t, func() persist.Snapshotter { return Dir(d, Options{}) })
+	persisttest.TestSnapshotter(t, func() persist.Snapshotter { return New(d, Options{}) })
 }
 
 func TestDirectoryOnDisk(t *testing.T) {
 	dir := t.TempDir()
-	persisttest.TestSnapshotter(t, func() persist.Snapshotter {
-		d, err := At(dir, Options{Keep: 3})
-		require.NoError(t, err)
-		return d
-	})
-	file := filepath.Join(dir, names(t, onDisk(t, dir).files.FS)[0])
-	_, err := At(file, Options{})
-	require.Error(t, err, "At must reject a path that is not a directory")
+	persisttest.TestSnapshotter(t, func() persist.Snapshotter { return New(onDisk(t, dir), Options{Keep: 3}) })
 }
 
 // save saves the sample snapshot at position.
@@ -119,7 +112,7 @@ func TestOlderSnapshotsAreRemoved(t *testing.T) {
 		m := vfs.NewMem()
 		put(t, m, "another's", nil)
 		for i := range 4 {
-			save(t, Dir(m, Options{Keep: keep}), int64(10*i+10))
+			save(t, New(m, Options{Keep: keep}), int64(10*i+10))
 		}
 		require.Equal(t, append([]string{"another's"}, want...), names(t, m))
 	}
@@ -144,10 +137,10 @@ func TestLeftoversAreRemoved(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := vfs.NewMem()
-			save(t, Dir(m, Options{}), 10)
+			save(t, New(m, Options{}), 10)
 			had := names(t, m)
 			about, _ := sample()
-			d := Dir(m, Options{})
+			d := New(m, Options{})
 			_, err := d.Create(t.Context(), about)
 			require.NoError(t, err)
 			files, err := d.List()
@@ -156,7 +149,7 @@ func TestLeftoversAreRemoved(t *testing.T) {
 			require.True(t, files[1].Unfinished)
 			require.EqualValues(t, 10, find(t, d), "the previous snapshot must be found while a new one is being written")
 			require.Len(t, names(t, m), 2)
-			require.NoError(t, next(Dir(m, Options{})))
+			require.NoError(t, next(New(m, Options{})))
 			require.Equal(t, had, names(t, m))
 		})
 	}
@@ -164,7 +157,7 @@ func TestLeftoversAreRemoved(t *testing.T) {
 
 func TestAbortRemovesTheFile(t *testing.T) {
 	m := vfs.NewMem()
-	d := Dir(m, Options{})
+	d := New(m, Options{})
 	about, chunks := sample()
 	w, err := d.Create(t.Context(), about)
 	require.NoError(t, err)
@@ -175,13 +168,13 @@ func TestAbortRemovesTheFile(t *testing.T) {
 	require.ErrorIs(t, w.Commit(), fs.ErrClosed)
 	require.Empty(t, names(t, m))
 	_, err = d.Create(t.Context(), persist.Snapshot{Position: -1})
-	require.ErrorIs(t, err, ErrInvalid)
+	require.ErrorIs(t, err, snapshot.ErrInvalid)
 	require.Empty(t, names(t, m))
 }
 
 func TestList(t *testing.T) {
 	m := vfs.NewMem()
-	d := Dir(m, Options{Keep: 2})
+	d := New(m, Options{Keep: 2})
 	files, err := d.List()
 	require.NoError(t, err)
 	require.Empty(t, files)
@@ -203,7 +196,7 @@ func TestList(t *testing.T) {
 	require.Equal(t, size, report.Counts.Bytes)
 	r, err := d.OpenFile(t.Context(), files[1].Name)
 	require.NoError(t, err)
-	require.Equal(t, size, r.Size())
+	require.EqualValues(t, 300, r.About().Position)
 	require.NoError(t, r.Close())
 	_, err = d.OpenFile(t.Context(), "snapshot-none")
 	require.ErrorIs(t, err, fs.ErrNotExist)
@@ -213,7 +206,7 @@ func TestList(t *testing.T) {
 // TestCorruptNewestSnapshotIsAnError checks that Open does not fall back to an older snapshot.
 func TestCorruptNewestSnapshotIsAnError(t *testing.T) {
 	m := vfs.NewMem()
-	d := Dir(m, Options{Keep: 2})
+	d := New(m, Options{Keep: 2})
 	save(t, d, 10)
 	save(t, d, 20)
 	name := names(t, m)[1]
@@ -224,49 +217,52 @@ func TestCorruptNewestSnapshotIsAnError(t *testing.T) {
 	for _, left := range []int64{size - 1, 20, 0} {
 		require.NoError(t, f.Truncate(left))
 		_, err = d.Verify(t.Context(), name)
-		found := asCorruption(t, err)
+		var found *persist.CorruptionError
+		require.ErrorAs(t, err, &found)
 		require.Equal(t, name, found.File)
 		require.Equal(t, left, found.Offset)
 	}
 	require.NoError(t, f.Close())
 	_, err = d.Open(t.Context())
-	requireCorruption(t, err)
+	require.ErrorIs(t, err, persist.ErrCorrupt)
 	require.Len(t, names(t, m), 2)
 }
 
 func TestMismatchedFileNameIsCorruption(t *testing.T) {
 	m := vfs.NewMem()
-	d := Dir(m, Options{})
+	d := New(m, Options{})
 	save(t, d, 10)
 	require.NoError(t, m.Rename(names(t, m)[0], fileName{2, 20, false}.String()))
 	_, err := d.Open(t.Context())
-	requireCorruption(t, err)
+	require.ErrorIs(t, err, persist.ErrCorrupt)
+	_, err = d.Verify(t.Context(), names(t, m)[0])
+	require.ErrorIs(t, err, persist.ErrCorrupt)
 }
 
 // TestReaderSurvivesReplacement checks that an open snapshot stays readable after its file is removed.
 func TestReaderSurvivesReplacement(t *testing.T) {
-	for name, d := range map[string]*Directory{"memory": Dir(vfs.NewMem(), Options{}), "disk": onDisk(t, t.TempDir())} {
+	for name, d := range map[string]*Directory{"memory": New(vfs.NewMem(), Options{}), "disk": New(onDisk(t, t.TempDir()), Options{})} {
 		t.Run(name, func(t *testing.T) {
 			save(t, d, 10)
 			r, err := d.Open(t.Context())
 			require.NoError(t, err)
 			save(t, d, 20)
-			require.NoError(t, r.(*FileReader).drain(t.Context()))
+			require.NoError(t, drain(r))
 			require.NoError(t, r.Close())
 			require.EqualValues(t, 20, find(t, d))
 		})
 	}
 }
 
-func onDisk(t testing.TB, dir string) *Directory {
-	d, err := At(dir, Options{})
+func onDisk(t testing.TB, dir string) vfs.FS {
+	d, err := vfs.OS(dir)
 	require.NoError(t, err)
 	return d
 }
 
 // TestLastCommittedSnapshotWins checks that commit order, not creation order, determines the newest snapshot.
 func TestLastCommittedSnapshotWins(t *testing.T) {
-	d := Dir(vfs.NewMem(), Options{})
+	d := New(vfs.NewMem(), Options{})
 	first, err := d.Create(t.Context(), persist.Snapshot{Position: 10})
 	require.NoError(t, err)
 	second, err := d.Create(t.Context(), persist.Snapshot{Position: 20})

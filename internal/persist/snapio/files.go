@@ -42,14 +42,17 @@ func (f *Files) Sweep() (names []string, err error) {
 type Stream interface {
 	Write(persist.Chunk) error
 	Close() error // finishes the stream
+	// Abort makes later calls to Write fail, and returns when the destination is no longer in use. It may be called
+	// concurrently with Write.
+	Abort()
 }
 
 // Plan describes how to write a file. Its functions are called with the Files locked.
 type Plan struct {
 	// Name returns a temporary file name that is not among names.
 	Name func(names []string) string
-	// Begin creates the encoder for the file, and returns it with the Sink through which it writes.
-	Begin func(to io.Writer) (Stream, *Sink, error)
+	// Begin creates the encoder for the file.
+	Begin func(to io.Writer) (Stream, error)
 	// Publish atomically and durably gives the temporary file its final name.
 	Publish func(name string) error
 }
@@ -69,7 +72,7 @@ func (f *Files) Create(ctx context.Context, p Plan) (*File, error) {
 	if w.early.File, err = f.FS.Create(w.name); err != nil {
 		return nil, err
 	}
-	if w.stream, w.sink, err = p.Begin(&w.early); err != nil {
+	if w.stream, err = p.Begin(&w.early); err != nil {
 		return nil, errors.Join(err, w.early.File.Close(), f.FS.Remove(w.name))
 	}
 	f.writing[w.name] = true
@@ -84,7 +87,6 @@ type File struct {
 	publish func(name string) error
 	early   vfs.EarlySync
 	stream  Stream
-	sink    *Sink
 	ended   bool
 }
 
@@ -96,7 +98,8 @@ func (w *File) Write(c persist.Chunk) error {
 	return w.stream.Write(c)
 }
 
-// Commit makes the file durable and gives it its final name.
+// Commit makes the file durable and gives it its final name. If it fails because the directory cannot be synced, a
+// later process may still find the file, complete and valid.
 func (w *File) Commit() error {
 	if w.ended {
 		return fs.ErrClosed
@@ -143,7 +146,7 @@ func (w *File) Abort() error {
 		return nil
 	}
 	w.ended = true
-	w.sink.Stop(fs.ErrClosed)
+	w.stream.Abort()
 	_ = w.early.Wait() // sync errors do not matter for a discarded file
 	err := w.early.File.Close()
 	w.files.Lock()

@@ -1,4 +1,4 @@
-package snapshot
+package snapdir
 
 import (
 	"context"
@@ -7,10 +7,20 @@ import (
 	"io/fs"
 	"sync/atomic"
 
+	"github.com/residedb/reside/internal/persist/snapio"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/internal/snapio"
+	"github.com/residedb/reside/persist/snapshot"
 )
+
+// Options configures a Directory. The zero value is ready to use.
+type Options struct {
+	// Keep is the number of snapshots that are retained, including the newest. The default is 1.
+	Keep int
+	// Uncompressed and Creator apply to new snapshots, as in snapshot.Options.
+	Uncompressed bool
+	Creator      string
+}
 
 // Directory is a persist.Snapshotter that stores snapshots as files. Its methods are safe for concurrent use. Only
 // one Directory may write to a given directory at a time, because it deletes temporary files that it did not
@@ -26,19 +36,9 @@ type Directory struct {
 	last    fileName        // name used by the most recent Commit, successful or not
 }
 
-// At returns a Directory for the directory at path, creating it if necessary. It does not lock the directory. List,
-// OpenFile and Verify may be used while a store has the directory open, but Create and Open require exclusive use.
-func At(path string, o Options) (*Directory, error) {
-	d, err := vfs.OS(path)
-	if err != nil {
-		return nil, err
-	}
-	return Dir(d, o), nil
-}
-
-// Dir returns a Directory backed by the file system d. It does no I/O. The type of d is internal to Reside, so
-// programs call [At] instead.
-func Dir(d vfs.FS, o Options) *Directory {
+// New returns a Directory backed by the file system d. It does no I/O, and does not lock the directory. List, OpenFile
+// and Verify may be used while a store has the directory open, but Create and Open require exclusive use.
+func New(d vfs.FS, o Options) *Directory {
 	refused := map[string]bool{}
 	left := func(name string) bool {
 		n, ok := parseName(name)
@@ -63,28 +63,26 @@ type File struct {
 	Unfinished bool   // the file is being written or was abandoned
 }
 
-// Create starts a snapshot and returns a *FileWriter. ctx applies to all writes and to Commit.
+// Create starts a snapshot. ctx applies to all writes and to Commit, which also deletes older snapshots.
 func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
-	var w FileWriter
-	var err error
-	o := d.opts
-	o.Uncompressed = d.uncompressed.Load()
-	w.file, err = d.files.Create(ctx, snapio.Plan{
+	o := snapshot.Options{Uncompressed: d.uncompressed.Load(), Creator: d.opts.Creator}
+	f, err := d.files.Create(ctx, snapio.Plan{
 		Name: func(names []string) string {
 			return fileName{d.next(parseNames(names)), max(about.Position, 0), true}.String()
 		},
-		Begin: func(to io.Writer) (snapio.Stream, *snapio.Sink, error) {
-			if w.stream, err = NewWriter(to, about, o); err != nil {
-				return nil, nil, err
+		Begin: func(to io.Writer) (snapio.Stream, error) {
+			w, err := snapshot.NewWriter(to, about, o)
+			if err != nil {
+				return nil, err
 			}
-			return w.stream, w.stream.out, nil
+			return &stream{writer: w}, nil
 		},
 		Publish: func(name string) error { return d.publish(name, about.Position) },
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &w, nil
+	return f, nil
 }
 
 // Open opens the newest snapshot and returns a *FileReader, or persist.ErrNoSnapshot if there is none. ctx applies
@@ -133,14 +131,17 @@ func (d *Directory) List() (files []File, err error) {
 	return files, nil
 }
 
-// Verify checks the snapshot with the given name, as the function [Verify] does. It modifies nothing.
-func (d *Directory) Verify(ctx context.Context, name string) (report Report, err error) {
-	r, err := d.OpenFile(ctx, name)
+// Verify checks the snapshot with the given name, as snapshot.Verify does. It modifies nothing.
+func (d *Directory) Verify(ctx context.Context, name string) (snapshot.Report, error) {
+	f, err := d.files.FS.Open(name)
 	if err != nil {
+		return snapshot.Report{}, err
+	}
+	report, err := snapshot.Verify(ctx, f, snapshot.Options{Name: name})
+	if err := errors.Join(err, f.Close()); err != nil {
 		return report, err
 	}
-	err = r.drain(ctx)
-	return Report{r.About(), r.Creator(), r.Counts()}, errors.Join(err, r.Close())
+	return report, checkPosition(name, report.About)
 }
 
 // names returns the parsed names of the snapshot files in the directory, in order.

@@ -1,4 +1,4 @@
-package snapshot
+package snapdir
 
 import (
 	"errors"
@@ -36,7 +36,7 @@ func newSimulation(seed uint64) *simulation {
 // begin simulates the start of a new process on m.
 func (l *simulation) begin(m *vfs.Mem) {
 	l.m, l.faults = m, vfs.NewFaults(m)
-	l.d = Dir(l.faults, Options{Keep: 1 + l.r.IntN(2)})
+	l.d = New(l.faults, Options{Keep: 1 + l.r.IntN(2)})
 }
 
 // save saves a snapshot at position, often with a single or a permanent injected fault.

@@ -1,4 +1,4 @@
-package snapshot
+package snapdir
 
 import (
 	"errors"
@@ -23,15 +23,15 @@ func powerCuts(t *testing.T, m *vfs.Mem, seed uint64, check func(*Directory)) {
 	t.Helper()
 	for i := range uint64(outcomes) {
 		t.Log("seed", seed, i) // shown on failure
-		check(Dir(m.Clone().Crash(rand.New(rand.NewPCG(seed, i))), Options{}))
+		check(New(m.Clone().Crash(rand.New(rand.NewPCG(seed, i))), Options{}))
 	}
-	check(Dir(m.Clone().Kill(), Options{}))
+	check(New(m.Clone().Kill(), Options{}))
 }
 
 // withOld returns a file system with one durable snapshot at position 10, and a fault injector for it.
 func withOld(t *testing.T) (*vfs.Mem, *vfs.Faults) {
 	m := vfs.NewMem()
-	save(t, Dir(m, Options{}), 10)
+	save(t, New(m, Options{}), 10)
 	return m, vfs.NewFaults(m)
 }
 
@@ -49,7 +49,7 @@ func TestPowerCutDuringSave(t *testing.T) {
 			}
 			return nil
 		})
-		save(t, Dir(faults, Options{}), 20)
+		save(t, New(faults, Options{}), 20)
 		calls = faults.Calls()
 		powerCuts(t, at, seed, func(d *Directory) {
 			require.Contains(t, []int64{10, 20}, find(t, d), "at call %d", n)
@@ -74,7 +74,7 @@ func TestSaveWithFaultAtEveryCall(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for n, more := 1, true; more; n++ {
 				m, faults := withOld(t)
-				d := Dir(faults, Options{})
+				d := New(faults, Options{})
 				faults.Inject(fault(n))
 				err := trySave(d, 20)
 				more = faults.Calls() >= n
@@ -106,7 +106,7 @@ func TestFullDiskKeepsOldSnapshot(t *testing.T) {
 	size, err := f.Size()
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
-	d := Dir(m, Options{})
+	d := New(m, Options{})
 	for _, limit := range []int64{size + 1, 2*size - 1} {
 		m.SetLimit(limit)
 		require.ErrorIs(t, trySave(d, 20), syscall.ENOSPC)
@@ -123,7 +123,7 @@ func TestReadReturnsIOErrors(t *testing.T) {
 	_, faults := withOld(t)
 	for n := 1; ; n++ {
 		faults.Inject(vfs.FailAt(n, syscall.EIO))
-		err := read(t, Dir(faults, Options{}))
+		err := read(t, New(faults, Options{}))
 		if faults.Calls() < n {
 			require.NoError(t, err)
 			break
@@ -138,7 +138,7 @@ func read(t *testing.T, d *Directory) error {
 	if err != nil {
 		return err
 	}
-	err = r.(*FileReader).drain(t.Context())
+	err = drain(r)
 	if cerr := r.Close(); err == nil {
 		err = cerr
 	}
@@ -150,7 +150,7 @@ func TestRemoveErrorsDoNotBlockSave(t *testing.T) {
 	m, faults := withOld(t)
 	put(t, m, fileName{5, 5, true}.String(), nil)
 	faults.Inject(vfs.Fail(syscall.EROFS, vfs.OpRemove))
-	d := Dir(faults, Options{})
+	d := New(faults, Options{})
 	require.EqualValues(t, 10, find(t, d))
 	save(t, d, 20)
 	require.EqualValues(t, 20, find(t, d))
@@ -165,7 +165,7 @@ func TestRemoveErrorsDoNotBlockSave(t *testing.T) {
 func TestFailedSnapshotIsHidden(t *testing.T) {
 	m, faults := withOld(t)
 	faults.Inject(vfs.Fail(syscall.EIO, vfs.OpSyncDir, vfs.OpRemove))
-	d := Dir(faults, Options{})
+	d := New(faults, Options{})
 	require.ErrorIs(t, trySave(d, 20), syscall.EIO)
 	require.Len(t, names(t, m), 2)
 	require.EqualValues(t, 10, find(t, d))
@@ -182,7 +182,7 @@ func TestFailedSnapshotIsHidden(t *testing.T) {
 func TestFailedSnapshotNumberIsNotReused(t *testing.T) {
 	m, faults := withOld(t)
 	faults.Inject(vfs.Fail(syscall.EIO, vfs.OpSyncDir))
-	d := Dir(faults, Options{})
+	d := New(faults, Options{})
 	require.ErrorIs(t, trySave(d, 20), syscall.EIO)
 	require.ErrorIs(t, trySave(d, 20), syscall.EIO)
 	faults.Inject(nil)

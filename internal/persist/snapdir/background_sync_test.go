@@ -1,4 +1,4 @@
-package snapshot
+package snapdir
 
 import (
 	"sync/atomic"
@@ -16,7 +16,7 @@ import (
 func writeLarge(t *testing.T, d *Directory) (persist.SnapshotWriter, error) {
 	w, err := d.Create(t.Context(), persist.Snapshot{Parts: 1})
 	require.NoError(t, err)
-	b := noise(1 << 20)
+	b := make([]byte, 1<<20)
 	for range 3 * vfs.EarlyBytes / len(b) {
 		if err := w.Write(persist.Chunk{Effects: b}); err != nil {
 			return w, err
@@ -44,7 +44,7 @@ func TestBackgroundSyncErrorFailsSnapshot(t *testing.T) {
 		m, faults := withOld(t)
 		fault, calls := failNthSync(n, syscall.EIO)
 		faults.Inject(fault)
-		d := Dir(faults, Options{Uncompressed: true})
+		d := New(faults, Options{Uncompressed: true})
 		w, err := writeLarge(t, d)
 		if err == nil {
 			err = w.Commit()
@@ -83,7 +83,7 @@ func TestWritesContinueDuringSync(t *testing.T) {
 					}
 					return nil
 				})
-				d := Dir(faults, Options{Uncompressed: true})
+				d := New(faults, Options{Uncompressed: true})
 				w, err := writeLarge(t, d)
 				require.NoError(t, err)
 				held := gate.Next()
