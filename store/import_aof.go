@@ -12,6 +12,7 @@ import (
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/persist/aof"
 	"github.com/residedb/reside/persist/rdb"
 )
@@ -189,7 +190,7 @@ func (i *aofImport) loadPreamble(e *engine.Engine) (err error) {
 		i.temp = e.NewTemp()
 		return i.ctx.Err()
 	}
-	p.SkipFunc(func(s rdb.Skipped) bool {
+	(*rdbfile.Reader)(p).SkipFunc(func(s rdbfile.Skipped) bool {
 		if i.omitted.Add([]byte(s.Key)) {
 			return true
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/aof"
@@ -25,7 +26,7 @@ var publicErrors = []error{
 	engine.ErrSnapshotFailed, engine.ErrSnapshotInProgress, engine.ErrDB, engine.ErrMalformed, engine.ErrFeatureLevel,
 	engine.ErrReplica, engine.ErrFrozen, engine.ErrNoReplicas, engine.ErrBehind, effect.ErrMalformed, vfs.ErrReplaced, vfs.ErrLocked,
 	arg.ErrSyntax, arg.ErrNotInt, arg.ErrNotFloat, command.ErrNoSuchKey, command.ErrBusyKey, command.ErrPayload, command.ErrBadPayload,
-	aof.ErrUnknown, rdb.ErrUnsupported, rdb.ErrPayload, rdb.ErrNoLibrary, rdb.ErrTooOld, rdb.ErrInvalid,
+	aof.ErrUnknown, rdb.ErrUnsupported, rdb.ErrPayload, rdbfile.ErrNoLibrary, rdb.ErrTooOld, rdb.ErrInvalid,
 	persist.ErrLocked, persist.ErrCorrupt, persist.ErrGap, persist.ErrHistory, persist.ErrTooLong, persist.ErrVersion,
 	replicate.ErrGap, replicate.ErrNotFollower, replicate.ErrSuperseded, replicate.ErrTooSlow,
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
+	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/rdb"
 )
 
 // Errors of RESTORE.
@@ -44,13 +44,13 @@ func dump(tx *engine.Tx, a KeyArgs) ([]byte, error) {
 	if !h.Exists() {
 		return nil, err
 	}
-	v := rdb.Value{Kind: rdb.Kind(engine.Hash)}
+	v := rdbfile.Value{Kind: rdbfile.Kind(engine.Hash)}
 	e.Each(func(parts ...[]byte) {
 		if _, live := h.Get(parts[0]); live {
 			v.Elements = append(v.Elements, parts...)
 		}
 	})
-	return rdb.AppendPayload(nil, v)
+	return rdbfile.AppendPayload(nil, v)
 }
 
 // DumpWithTTL returns the DUMP payload of k and its TTL in milliseconds (0 for none), as RESTORE takes them. The
@@ -68,9 +68,9 @@ func DumpWithTTL(tx *engine.Tx, k engine.Key) (payload []byte, ttl int64, err er
 }
 
 func encodePayload(e *engine.Entry) ([]byte, error) {
-	v := rdb.Value{Kind: rdb.Kind(e.Kind())}
+	v := rdbfile.Value{Kind: rdbfile.Kind(e.Kind())}
 	e.Each(func(parts ...[]byte) { v.Elements = append(v.Elements, parts...) })
-	return rdb.AppendPayload(nil, v)
+	return rdbfile.AppendPayload(nil, v)
 }
 
 // SerializedLen returns the size of e's value in an RDB file, in bytes. O(n).
@@ -178,7 +178,7 @@ func restore(tx *engine.Tx, args RestoreArgs) (r reply.None, err error) {
 }
 
 // restoredSize returns the bytes of a value that decodePayload has returned.
-func restoredSize(v rdb.Value, obj engine.Collection) int64 {
+func restoredSize(v rdbfile.Value, obj engine.Collection) int64 {
 	if obj == nil {
 		return int64(len(v.Elements[0]))
 	}
@@ -196,19 +196,19 @@ func orNone(has bool, n int64) int64 {
 }
 
 // decodePayload parses a DUMP payload and builds its collection. obj is nil for a string.
-func decodePayload(tx *engine.Tx, payload []byte) (v rdb.Value, obj engine.Collection, err error) {
-	v, err = rdb.ReadPayload(payload)
+func decodePayload(tx *engine.Tx, payload []byte) (v rdbfile.Value, obj engine.Collection, err error) {
+	v, err = rdbfile.ReadPayload(payload)
 	if v.Newer {
 		tx.Engine().Log().Emit("payload", asynclog.Routine, "DUMP payload has a newer RDB version than Reside knows")
 	}
 	switch {
-	case errors.Is(err, rdb.ErrPayload):
+	case errors.Is(err, rdbfile.ErrPayload):
 		return v, nil, ErrPayload
 	case errors.Is(err, engine.ErrTooLong) && !errors.Is(err, persist.ErrCorrupt):
 		return v, nil, engine.ErrTooLong
 	case err != nil:
 		return v, nil, ErrBadPayload
-	case v.Kind == rdb.Kind(engine.String):
+	case v.Kind == rdbfile.Kind(engine.String):
 		return v, nil, nil
 	}
 	obj, err = tx.Assemble(engine.Kind(v.Kind), v.Elements, 0)

@@ -12,9 +12,9 @@ import (
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/internal/repl/propagate"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/replicate"
 )
 
@@ -204,7 +204,7 @@ func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.Sn
 		about.Keys = 0
 		about.Timed = 0
 	}
-	w, err := rdb.NewWriter(t, about, t.options(about))
+	w, err := rdbfile.NewWriter(t, about, t.options(about))
 	if err != nil {
 		return nil, err
 	}
@@ -228,8 +228,8 @@ func (t *transfer) checkVersion(about persist.Snapshot) error {
 }
 
 // options returns the RDB writer options for the replicas' Redis version.
-func (f transferFormat) options(about persist.Snapshot) rdb.Options {
-	o := rdb.Options{NoFieldDeadlines: f.version < propagate.Redis74}
+func (f transferFormat) options(about persist.Snapshot) rdbfile.Options {
+	o := rdbfile.Options{NoFieldDeadlines: f.version < propagate.Redis74}
 	switch {
 	case f.version < propagate.Redis70:
 		o.Version = 9
@@ -271,9 +271,9 @@ func (t *transfer) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// dump adapts an rdb.Writer to persist.SnapshotWriter.
+// dump adapts an rdbfile.Writer to persist.SnapshotWriter.
 type dump struct {
-	*rdb.Writer
+	*rdbfile.Writer
 	noKeys bool
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/persist/rdb"
+	"github.com/residedb/reside/internal/persist/rdbfile"
 )
 
 func functionDefs() []command.Command {
@@ -131,7 +131,7 @@ func (c *conn) dumpFunctions(command.NoArgs) ([]byte, error) {
 	for _, l := range c.catalog().Libraries {
 		sources = append(sources, l.Source)
 	}
-	return rdb.AppendLibraries(nil, sources), nil
+	return rdbfile.AppendLibraries(nil, sources), nil
 }
 
 type restoreFunctionsArgs struct {
@@ -151,11 +151,11 @@ func (a *restoreFunctionsArgs) walk(w *arg.Walker) {
 }
 
 func (c *conn) restoreFunctions(a restoreFunctionsArgs) (r reply.None, err error) {
-	sources, err := rdb.ReadLibraries(a.payload)
+	sources, err := rdbfile.ReadLibraries(a.payload)
 	switch {
-	case errors.Is(err, rdb.ErrPayload):
+	case errors.Is(err, rdbfile.ErrPayload):
 		return r, command.ErrPayload
-	case errors.Is(err, rdb.ErrNoLibrary):
+	case errors.Is(err, rdbfile.ErrNoLibrary):
 		return r, arg.Errf("given type is not a function")
 	case err != nil:
 		return r, arg.Errf("failed loading the given functions payload")

@@ -3,7 +3,6 @@ package aof
 import (
 	"errors"
 	"fmt"
-	"strings"
 )
 
 // ErrUnknown is wrapped by a *CommandError when the command is not supported.
@@ -34,24 +33,7 @@ func (e *CommandError) Unwrap() error { return e.Err }
 
 // Skipped summarizes the skipped occurrences of one command, regardless of arguments.
 type Skipped struct {
-	Name  string // upper-case name, as returned by NameOf
+	Name  string // upper-case name, or "?" if it does not look like that of a command
 	Times int64  // number of occurrences
 	First Place  // location of the first occurrence
-}
-
-// maxNameLen is the length of the longest string that NameOf accepts as a command name.
-const maxNameLen = 64
-
-// NameOf returns word, the first word of a command, in upper case for display. It returns "?" if word does not look
-// like a command name, since it might then be a stored value.
-func NameOf(word []byte) string {
-	if len(word) == 0 || len(word) > maxNameLen {
-		return "?"
-	}
-	for _, c := range word {
-		if !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-|", rune(c)) {
-			return "?"
-		}
-	}
-	return strings.ToUpper(string(word))
 }

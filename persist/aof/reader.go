@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/persist/filetype"
+	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 )
@@ -26,8 +27,8 @@ type Reader struct {
 	exact    bool // be as strict as Redis; see Check
 	hasBOM   bool // the file begins with a byte-order mark
 	in       source
-	validEnd int64       // offset after the last complete command or transaction, ignoring annotations
-	preamble *rdb.Reader // nil once it has been read
+	validEnd int64           // offset after the last complete command or transaction, ignoring annotations
+	preamble *rdbfile.Reader // nil once it has been read
 	batch    batch
 	report   Report
 	before   int64 // total size of the finished files
@@ -48,8 +49,8 @@ func begin(files []file, o Options) (*Reader, error) {
 	r.open()
 	var err error
 	switch head, _ := r.in.in.Peek(headSize); {
-	case rdb.Begins(head):
-		r.preamble, err = rdb.NewReader(r.in.in, rdb.Options{Name: r.name(), Follows: true, Skip: r.opts.Skip})
+	case rdbfile.Begins(head):
+		r.preamble, err = rdbfile.NewReader(r.in.in, rdbfile.Options{Name: r.name(), Follows: true, Skip: r.opts.Skip})
 	case len(head) > 0 && head[0] != '*' && filetype.Detect(head) != "":
 		err = r.corrupt(0, "not an append-only file"+filetype.Hint(head))
 	}
@@ -77,7 +78,7 @@ func (r *Reader) open() {
 
 // Preamble returns a reader for the RDB data that precedes the commands, or nil if the first file does not start
 // with an RDB header. The caller must read it to io.EOF before calling Next.
-func (r *Reader) Preamble() *rdb.Reader { return r.preamble }
+func (r *Reader) Preamble() *rdb.Reader { return (*rdb.Reader)(r.preamble) }
 
 // Report returns a summary of the data read so far. O(1).
 func (r *Reader) Report() Report {
@@ -116,7 +117,7 @@ func (r *Reader) Next() ([]Command, error) {
 // leavePreamble positions r at the first command after the RDB preamble. It sets r.err if the preamble has not been
 // read to its end.
 func (r *Reader) leavePreamble() {
-	if _, err := r.preamble.Next(); err != io.EOF {
+	if _, err := r.Preamble().Next(); err != io.EOF {
 		if err == nil {
 			err = errors.New("aof: Next called before the RDB preamble was read to its end")
 		}
@@ -143,7 +144,7 @@ func (r *Reader) nextFile() {
 		return
 	}
 	r.open()
-	if head, _ := r.in.in.Peek(headSize); rdb.Begins(head) {
+	if head, _ := r.in.in.Peek(headSize); rdbfile.Begins(head) {
 		r.err = r.corrupt(0, "unexpected RDB header: only the first file may be in RDB format")
 	}
 }

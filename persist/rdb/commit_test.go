@@ -38,7 +38,7 @@ func TestFailedCommitKeepsPreviousFile(t *testing.T) {
 			for n := 1; ; n++ {
 				m := vfs.NewMem()
 				faults := vfs.NewFaults(m)
-				d := Dir(faults, Options{})
+				d := newDirectory(faults, Options{})
 				if before > 0 {
 					require.NoError(t, trySave(t, d, before))
 				}
@@ -50,9 +50,9 @@ func TestFailedCommitKeepsPreviousFile(t *testing.T) {
 					require.Equal(t, before, openedPosition(t, d), "call %d", n)
 					faults.Inject(nil)
 					require.Equal(t, before, openedPosition(t, d), "call %d", n)
-					require.Equal(t, before, openedPosition(t, Dir(m.Clone(), Options{})), "call %d", n)
+					require.Equal(t, before, openedPosition(t, newDirectory(m.Clone(), Options{})), "call %d", n)
 				} else {
-					require.EqualValues(t, 20, openedPosition(t, Dir(m.Clone().Crash(rand.New(rand.NewPCG(uint64(n), 0))), Options{})))
+					require.EqualValues(t, 20, openedPosition(t, newDirectory(m.Clone().Crash(rand.New(rand.NewPCG(uint64(n), 0))), Options{})))
 				}
 				faults.Inject(nil)
 				require.NoError(t, trySave(t, d, 30))

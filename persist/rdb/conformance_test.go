@@ -14,7 +14,7 @@ func TestSnapshotter(t *testing.T) {
 	for name, o := range map[string]Options{"plain": {}, "compressed": {Compress: true}, "version 12": {Version: 12}} {
 		t.Run(name, func(t *testing.T) {
 			m := vfs.NewMem()
-			persisttest.TestSnapshotter(t, func() persist.Snapshotter { return Dir(m, o) })
+			persisttest.TestSnapshotter(t, func() persist.Snapshotter { return newDirectory(m, o) })
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/internal/persist/snapio"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
@@ -38,12 +39,11 @@ func At(path string, o Options) (*Directory, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Dir(d, o), nil
+	return newDirectory(d, o), nil
 }
 
-// Dir returns a Directory backed by the file system d. It does no I/O. The type of d is internal to Reside, so
-// programs call [At] instead.
-func Dir(d vfs.FS, o Options) *Directory {
+// newDirectory returns a Directory backed by the file system d. It does no I/O.
+func newDirectory(d vfs.FS, o Options) *Directory {
 	own := &Directory{opts: o, title: vfs.AtomicName{FS: d, Name: FileName}}
 	own.files = snapio.NewFiles(d, func(name string) bool {
 		return strings.HasPrefix(name, tempPrefix) && !own.title.Needs(name)
@@ -59,11 +59,7 @@ func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist
 			return fmt.Sprintf("%s%d", tempPrefix, d.last)
 		},
 		Begin: func(to io.Writer) (snapio.Stream, error) {
-			w, err := NewWriter(to, about, d.opts)
-			if err != nil {
-				return nil, err
-			}
-			return w, nil
+			return rdbfile.NewWriter(to, about, d.opts.convert())
 		},
 		// If this fails, the previous file keeps its name, except on a file system without hard links.
 		Publish: d.title.Replace,

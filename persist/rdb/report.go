@@ -1,10 +1,6 @@
 package rdb
 
-import (
-	"errors"
-	"fmt"
-	"strings"
-)
+import "github.com/residedb/reside/internal/persist/rdbfile"
 
 // Report summarizes the data read from or written to an RDB file.
 type Report struct {
@@ -42,44 +38,26 @@ type Skipped struct {
 	Module string // for module data, the name of its type, such as "vectorset"
 }
 
-// maxSkipped is the maximum length of Report.Skipped and Report.Aux.
-const maxSkipped = 1000
-
-func (r *Report) skipped(s Skipped) {
-	if len(r.Skipped) == maxSkipped {
-		r.SkippedMore++
-		return
+// convertReport returns the public form of r.
+func convertReport(r rdbfile.Report) Report {
+	var skipped []Skipped
+	for _, s := range r.Skipped {
+		skipped = append(skipped, Skipped(s))
 	}
-	r.Skipped = append(r.Skipped, s)
+	return Report{
+		Version:     r.Version,
+		Aux:         r.Aux,
+		Keys:        r.Keys,
+		Expired:     r.Expired,
+		Empty:       r.Empty,
+		Left:        r.Left,
+		Uses:        r.Uses,
+		Bytes:       r.Bytes,
+		Libraries:   r.Libraries,
+		Skipped:     skipped,
+		SkippedMore: r.SkippedMore,
+		Unchecked:   r.Unchecked,
+		Newer:       r.Newer,
+		MinVersion:  r.MinVersion,
+	}
 }
-
-// ErrUnsupported matches every *UnsupportedError. Test for it with errors.Is.
-var ErrUnsupported = errors.New("rdb: not supported by Reside")
-
-// UnsupportedError describes data in an RDB file that this package does not support.
-type UnsupportedError struct {
-	File string // file name, or Options.Name
-	Skipped
-	CanSkip bool // setting Options.Skip would avoid the error
-}
-
-// Error returns a message with the file, offset, key and kind of unsupported data.
-func (e *UnsupportedError) Error() string {
-	var s strings.Builder
-	fmt.Fprintf(&s, "rdb: %s has %s", e.File, e.What)
-	if e.Module != "" {
-		fmt.Fprintf(&s, " (%s)", e.Module)
-	}
-	fmt.Fprintf(&s, " at offset %d", e.Offset)
-	if e.Key != "" {
-		fmt.Fprintf(&s, ", the key %q of database %d", e.Key, e.DB)
-	}
-	s.WriteString(", which is not supported")
-	if !e.CanSkip {
-		s.WriteString(" and cannot be skipped")
-	}
-	return s.String()
-}
-
-// Is reports whether the target is ErrUnsupported.
-func (e *UnsupportedError) Is(target error) bool { return target == ErrUnsupported }

@@ -14,6 +14,7 @@ import (
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/aof"
 	"github.com/residedb/reside/persist/rdb"
@@ -81,7 +82,7 @@ func isLog(name string, in *file.Input) bool {
 	if ext := filepath.Ext(file.TrimCompressionExt(name)); ext == ".aof" || ext == ".manifest" || isCommand(head) {
 		return true
 	}
-	r, err := rdb.NewReader(bytes.NewReader(head), rdb.Options{Follows: true})
+	r, err := rdbfile.NewReader(bytes.NewReader(head), rdbfile.Options{Follows: true})
 	return err == nil && r.Report().Aux["aof-preamble"] == "1" // an RDB preamble followed by commands
 }
 

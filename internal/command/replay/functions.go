@@ -8,8 +8,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/lua/shebang"
+	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/persist/aof"
-	"github.com/residedb/reside/persist/rdb"
 )
 
 // function replays a FUNCTION subcommand. It stores only the library sources; they are compiled when a function is
@@ -66,7 +66,7 @@ func loadLibraries(sources [][]byte) (change func(*engine.Tx) error, err error) 
 }
 
 func restoreLibraries(payload []byte, flush bool) (change func(*engine.Tx) error, err error) {
-	sources, err := rdb.ReadLibraries(payload)
+	sources, err := rdbfile.ReadLibraries(payload)
 	if err != nil {
 		return nil, err
 	}

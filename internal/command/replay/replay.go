@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
@@ -109,9 +110,26 @@ func (r *Runner) Name(argv [][]byte) string {
 	container := Is(argv[0], "function") || Is(argv[0], "cluster") || Is(argv[0], "script")
 	hasSubcommand := container && len(argv) > 1
 	if _, nameLen := r.table.FindCalled(argv); nameLen == 2 || hasSubcommand {
-		return aof.NameOf(argv[0]) + "|" + aof.NameOf(argv[1])
+		return displayName(argv[0]) + "|" + displayName(argv[1])
 	}
-	return aof.NameOf(argv[0])
+	return displayName(argv[0])
+}
+
+// maxNameLen is the length of the longest string that displayName accepts as a command name.
+const maxNameLen = 64
+
+// displayName returns word, the first word of a command, in upper case for display. It returns "?" if word does not look
+// like a command name, since it might then be a stored value.
+func displayName(word []byte) string {
+	if len(word) == 0 || len(word) > maxNameLen {
+		return "?"
+	}
+	for _, c := range word {
+		if !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-|", rune(c)) {
+			return "?"
+		}
+	}
+	return strings.ToUpper(string(word))
 }
 
 // Reply returns the RESP2 reply of the last command.

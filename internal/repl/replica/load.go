@@ -11,6 +11,7 @@ import (
 	"github.com/residedb/reside/internal/command/replay/omit"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/persist/rdb"
 )
@@ -44,15 +45,16 @@ func (c *follower) load(sess *session, primary repl.Ancestry) error {
 	if err != nil {
 		return err
 	}
-	in, err := rdb.NewReader(sess.in, readerOptions(c.link.Part))
+	file, err := rdbfile.NewReader(sess.in, readerOptions(c.link.Part))
 	if err != nil {
 		return err
 	}
+	in := (*rdb.Reader)(file) // its errors reach programs, so they must have the public types
 
 	omitted := omit.Keys{Limit: maxOmitted}
 	var skipped int64
 	if c.link.Part.Skip {
-		in.SkipFunc(func(s rdb.Skipped) bool {
+		file.SkipFunc(func(s rdbfile.Skipped) bool {
 			skipped++
 			return omitted.Add([]byte(s.Key))
 		})
@@ -70,7 +72,7 @@ func (c *follower) load(sess *session, primary repl.Ancestry) error {
 	}
 
 	// The RDB reader reads ahead, so it may hold the EOF mark and the first commands.
-	sess.in = &stream{from: in.Rest()}
+	sess.in = &stream{from: file.Rest()}
 
 	// The end of the transfer is checked before the old data is given up. The check also consumes the EOF mark, which
 	// is not part of the command stream.
@@ -92,10 +94,10 @@ func (c *follower) load(sess *session, primary repl.Ancestry) error {
 }
 
 // readerOptions returns the options for reading the keys in part from a primary's RDB file.
-func readerOptions(part repl.Part) rdb.Options {
-	o := rdb.Options{Name: "the primary's RDB file", Follows: true, SlotImports: true}
+func readerOptions(part repl.Part) rdbfile.Options {
+	o := rdbfile.Options{Name: "the primary's RDB file", Follows: true, SlotImports: true}
 	if !part.Whole() {
-		o.Keep = func(db int, key []byte, _ rdb.Kind) bool { return part.Has(db, key) }
+		o.Keep = func(db int, key []byte, _ rdbfile.Kind) bool { return part.Has(db, key) }
 	}
 	return o
 }
