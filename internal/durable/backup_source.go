@@ -155,7 +155,7 @@ func (b *backupSource) releaseFiles() bool {
 		return false
 	}
 	files := completeSnapshots(b.manager.space.snaps)
-	kept := files[max(len(files)-max(b.manager.space.Snapshots, 1), 0):]
+	kept := files[max(len(files)-max(b.manager.space.keep, 1), 0):]
 	if slices.ContainsFunc(kept, func(f snapdir.File) bool { return f.Name == upload.name }) {
 		return false
 	}
