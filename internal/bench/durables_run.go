@@ -126,29 +126,39 @@ func (k durableData) saveUnderLoad(db resideDB) (took, speed float64) {
 	return took, during / alone
 }
 
-// measureWriteRates measures the writes per second of each database with an fsync policy. The speed of the disk drifts,
-// so Reside and its closest peers run one after the other.
+// measureWriteRates measures the writes per second of each database with the fsync policy synced. The speed of the disk
+// drifts, so Reside and its closest peers run one after the other.
 func (k durableData) measureWriteRates(dir, synced string) (all []sample) {
+	fresh := func() string { return emptyDir(dir, "writes") }
 	add := func(peer string, rate float64) {
 		all = append(all, durableSample("set, log "+synced, k.count, peer, rate, "op/s"))
-		runtime.GC()
+		runtime.GC() // so that the next database does not collect this one's garbage
 	}
-	part := k
-	if synced == "always" {
-		part.count /= syncedFraction
-		add(boltPeer, part.boltWriteRate(emptyDir(dir, "writes")))
-		add(pebblePeer, part.pebbleWriteRate(emptyDir(dir, "writes"), pebble.Sync))
-	} else {
-		// pebble has no periodic fsync, so it runs without one.
-		add(pebblePeer, part.pebbleWriteRate(emptyDir(dir, "writes"), pebble.NoSync))
-	}
-	add(reside, part.loggedWriteRate(durableImpl{reside, openReside}, emptyDir(dir, "writes"), synced))
+	resideImpl := durableImpl{reside, openReside}
+	buntImpl := durableImpl{bunt, openBuntFile}
 
-	if synced == "always" {
-		part.count /= syncedFraction // buntdb's writers do not share an fsync, so as many keys would take minutes
+	if synced != "always" {
+		// pebble has no periodic fsync, so it runs without one.
+		add(pebblePeer, k.pebbleWriteRate(fresh(), pebble.NoSync))
+		add(reside, k.loggedWriteRate(resideImpl, fresh(), synced))
+		add(bunt, k.loggedWriteRate(buntImpl, fresh(), synced))
+		return all
 	}
-	add(bunt, part.loggedWriteRate(durableImpl{bunt, openBuntFile}, emptyDir(dir, "writes"), synced))
+
+	few := k.withFewerKeys()
+	add(boltPeer, few.boltWriteRate(fresh()))
+	add(pebblePeer, few.pebbleWriteRate(fresh(), pebble.Sync))
+	add(reside, few.loggedWriteRate(resideImpl, fresh(), synced))
+
+	// buntdb's writers do not share an fsync, so as many keys would take minutes.
+	add(bunt, few.withFewerKeys().loggedWriteRate(buntImpl, fresh(), synced))
 	return all
+}
+
+// withFewerKeys returns a part of k that is small enough for writes that each wait for an fsync.
+func (k durableData) withFewerKeys() durableData {
+	k.count /= syncedFraction
+	return k
 }
 
 // loggedWriteRate returns the number of writes per second in a new database with a log.
