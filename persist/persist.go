@@ -1,7 +1,7 @@
 // Package persist defines the two interfaces through which a store persists its data: a [Snapshotter] periodically
 // saves the whole dataset, and a [Log] records every change in between.
 //
-// A store opened with a directory uses the file-based implementations in packages snapshot and appendlog. To
+// A store opened with a directory implements both with files, which packages snapshot and appendlog can read. To
 // persist a store elsewhere, such as in a blob store or a database, implement the two interfaces and check the
 // implementation with package persisttest.
 //

@@ -209,7 +209,7 @@ func TestDeletingKeysFreesFullVolume(t *testing.T) {
 			requireFull(t, s.PersistenceStatus().LogErr)
 
 			s = reopenOn(t, s, d)
-			require.Regexp(t, `ERROR msg="disk is full".*delete keys or free disk space`, log.String())
+			require.Contains(t, log.String(), "delete keys or free disk space")
 			for i := range keys / 4 {
 				_, err := s.Delete(ctx, strconv.Itoa(i))
 				require.NoError(t, err)
@@ -220,9 +220,20 @@ func TestDeletingKeysFreesFullVolume(t *testing.T) {
 			require.NoError(t, s.FlushAll(ctx))
 			require.NoError(t, setNoise(ctx, s, 0, 2, size))
 			reopenOn(t, s, d)
-			require.Contains(t, log.String(), `INFO msg="disk has room again"`)
 		})
 	}
+}
+
+func TestLogsFullVolume(t *testing.T) {
+	onVolumes(t, 2<<20, func(t *testing.T, d vfs.FS) {
+		log := new(oracle.LogBuffer)
+		s := openOn(t, d, store.Options{Logger: log.Logger()})
+		fillWithKeys(t, s, 20_000)
+		require.NoError(t, s.FlushAll(t.Context()))
+		requireResumes(t, s)
+		require.NoError(t, s.Close())
+		require.Regexp(t, `(?s)ERROR msg="disk is full".*INFO msg="disk has room again"`, log.String())
+	})
 }
 
 // TestDeletingKeysFreesFullReplica follows a primary whose data outgrows the replica's volume for a while.

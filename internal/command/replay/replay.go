@@ -118,8 +118,8 @@ func (r *Runner) Name(argv [][]byte) string {
 // maxNameLen is the length of the longest string that displayName accepts as a command name.
 const maxNameLen = 64
 
-// displayName returns word, the first word of a command, in upper case for display. It returns "?" if word does not look
-// like a command name, since it might then be a stored value.
+// displayName returns word, the first word of a command, in upper case for display. It returns "?" if word does not
+// look like a command name, since it might then be a stored value.
 func displayName(word []byte) string {
 	if len(word) == 0 || len(word) > maxNameLen {
 		return "?"

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
@@ -43,7 +44,7 @@ func TestOpenAcceptsRealWorldVariants(t *testing.T) {
 			report, err := store.New(store.Options{}).Import(t.Context(), strings.NewReader(file), store.ImportOptions{})
 			require.NoError(t, err)
 			require.EqualValues(t, 1, report.Keys)
-			require.True(t, rdb.Begins([]byte(file)))
+			require.True(t, rdbfile.Begins([]byte(file)))
 		})
 	}
 }
