@@ -1,0 +1,19 @@
+package store
+
+import (
+	"context"
+
+	"github.com/residedb/reside/internal/engine/runner"
+)
+
+// Digest returns a hexadecimal hash of the keys, values and expiration times of all databases. Stores with equal
+// contents have equal digests, regardless of the operations that produced them. The digest differs from Redis's
+// DEBUG DIGEST. It includes the activity times of stream consumers, which Redis's replication protocol does not
+// carry. Writes continue meanwhile. O(size of the data).
+func (s *Store) Digest(ctx context.Context) (string, error) {
+	if err := runner.Check(ctx, s.eng); err != nil {
+		return "", err
+	}
+	d, err := s.eng.Digest(ctx)
+	return d.String(), err
+}
