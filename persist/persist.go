@@ -1,7 +1,7 @@
 // Package persist defines the two interfaces through which a store persists its data: a [Snapshotter] periodically
 // saves the whole dataset, and a [Log] records every change in between.
 //
-// A store opened with a directory uses the file-based implementations in packages snapshot and appendlog. To
+// A store opened with a directory implements both with files, which packages snapshot and appendlog can read. To
 // persist a store elsewhere, such as in a blob store or a database, implement the two interfaces and check the
 // implementation with package persisttest.
 //
@@ -195,11 +195,6 @@ var (
 	ErrCorrupt = errors.New("persist: data is corrupt")
 )
 
-// ErrDamaged is the former name of [ErrCorrupt].
-//
-// Deprecated: Use [ErrCorrupt].
-var ErrDamaged = ErrCorrupt
-
 // A CorruptionError reports the location of corrupt data. It matches [ErrCorrupt].
 type CorruptionError struct {
 	File    string // file name
@@ -207,11 +202,6 @@ type CorruptionError struct {
 	Reason  string // human-readable description
 	Dropped int64  // bytes dropped by repair; 0 if repair was not enabled
 }
-
-// DamageError is the former name of [CorruptionError].
-//
-// Deprecated: Use [CorruptionError].
-type DamageError = CorruptionError
 
 // Error returns a message with the file, offset and reason.
 func (e *CorruptionError) Error() string {

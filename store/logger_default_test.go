@@ -11,11 +11,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/persist/snapdir"
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/appendlog"
-	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/types"
@@ -59,7 +59,7 @@ func TestDefaultLogHasFullDisk(t *testing.T) {
 		require.NoError(t, err)
 		disk := vfs.NewFaults(files)
 		s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{
-			Sync: store.SyncAlways, Snapshots: snapshot.Dir(disk, snapshot.Options{}), Log: appendlog.Open(disk, appendlog.Options{}),
+			Sync: store.SyncAlways, Snapshots: snapdir.New(disk, snapdir.Options{}), Log: wal.Open(disk, wal.Options{}),
 		}})
 		require.NoError(t, err)
 		disk.Inject(func(vfs.Call) error { return errFull })
@@ -123,21 +123,4 @@ func TestDefaultLogHasIgnoredDurability(t *testing.T) {
 		store.New(store.Options{Durability: store.Durability{Sync: store.SyncAlways}})
 		require.Regexp(t, `ignores Options.Durability.*logger_default_test.go`, h.String(), "must be logged before New returns")
 	})
-}
-
-func TestDefaultLogHasUnusedArchive(t *testing.T) {
-	h := oracle.DefaultLog(t)
-	d := store.Durability{Archive: new(fullArchive), NoLog: true}
-	s, err := store.Open(t.TempDir(), store.Options{Durability: d})
-	require.NoError(t, err)
-	require.Regexp(t, `Archive receives nothing.*logger_default_test.go`, h.String())
-	require.NoError(t, s.Close())
-
-	fs, err := vfs.OS(t.TempDir())
-	require.NoError(t, err)
-	d = store.Durability{Archive: new(fullArchive), Snapshots: snapshot.Dir(fs, snapshot.Options{})}
-	s, err = store.OpenBackend(t.Context(), store.Options{Durability: d})
-	require.NoError(t, err)
-	require.Regexp(t, `ignores Durability.Archive.*logger_default_test.go`, h.String())
-	require.NoError(t, s.Close())
 }

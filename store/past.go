@@ -13,8 +13,9 @@ import (
 
 	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/snapdir"
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
 )
 
@@ -32,8 +33,9 @@ type Point struct {
 // It loads backup, which must be older than p, and replays the append log after it. backup is nil for a store that
 // started empty. O(size of the backup and the log).
 //
-// The logs are the directories that hold the log's segments: an archive (see Durability), the store's directory, or
-// both. Use os.DirFS for a directory of the operating system. OpenPast does not modify them.
+// The logs are the directories that hold the log's segments: the store's directory, an archive of older segments,
+// or both. Use os.DirFS for a directory of the operating system. OpenPast does not modify them. A store's directory
+// has the log only since the last rewrite; to reach further back, set Durability.Backup and use [OpenBackup].
 //
 // OpenPast returns ErrBackupTooNew if the backup was taken after p, and persist.ErrGap if log records are missing.
 // To continue from the recovered state, call Backup on the result and Restore that in a persistent store.
@@ -42,7 +44,7 @@ type Point struct {
 // older backup, OpenPast returns persist.ErrGap, or persist.ErrHistory if the store was restored into a new
 // directory. A position always refers to the history of the backup.
 //
-// An archive lacks the newest segment of an open store, and OpenPast cannot tell a missing end of the log from an idle store. It
+// An archive may lack the newest segments, and OpenPast cannot tell a missing end of the log from an idle store. It
 // therefore logs the time of the last transaction to o.Logger, with a warning if the log ends before p.
 func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ...fs.FS) (*Store, error) {
 	var in persist.SnapshotReader
@@ -64,7 +66,7 @@ func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ..
 	e := newEngine(o)
 	var reached bool
 	from, err := durable.OpenPast(ctx, e, in, to, func(history string, after int64, apply func(persist.Record) error) (found persist.Recovery, err error) {
-		want := appendlog.Range{History: history, After: after, UpTo: to.Position, Until: to.Time}
+		want := wal.Range{History: history, After: after, UpTo: to.Position, Until: to.Time}
 		found, reached, err = replayPast(ctx, want, apply, logs)
 		return found, err
 	})
@@ -93,7 +95,7 @@ var errReached = errors.New("reside: replay has reached the requested time")
 // If the range ends at a time, only a later record proves that all transactions up to that time were replayed. Without
 // one, reached is false. It is an error if the snapshots in logs show that the store continued without a log, or
 // under another history ID.
-func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Record) error, logs []fs.FS) (found persist.Recovery, reached bool, err error) {
+func replayPast(ctx context.Context, want wal.Range, apply func(persist.Record) error, logs []fs.FS) (found persist.Recovery, reached bool, err error) {
 	var saved, newest []persist.Snapshot
 	for _, dir := range logs { // before the log, because the store may be running
 		if all := snapshotsIn(dir); len(all) > 0 {
@@ -103,7 +105,7 @@ func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Re
 	}
 	until := want.Until
 	want.Until = 0
-	found, err = appendlog.ReplayRange(ctx, want, func(r persist.Record) error {
+	found, err = wal.ReplayRange(ctx, want, func(r persist.Record) error {
 		if until != 0 && r.Clock > until {
 			return errReached
 		}
@@ -128,7 +130,7 @@ func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Re
 
 // snapshotsIn returns the metadata of the readable snapshots in dir, oldest first.
 func snapshotsIn(dir fs.FS) (all []persist.Snapshot) {
-	names, _ := fs.Glob(dir, snapshot.Pattern)
+	names, _ := fs.Glob(dir, snapdir.Pattern)
 	slices.Sort(names)
 	for _, name := range names {
 		f, err := dir.Open(name)

@@ -29,7 +29,8 @@ func dropCache(t *testing.T, s *store.Store, o blobOptions, ttl time.Duration) w
 	if o.OnRemove == nil {
 		o.Load = func(ctx context.Context, key int) (*blob, bool, error) { return c.Peek(ctx, key) }
 	}
-	c = cacheOn(t, s, o)
+	c, err := types.NewCache(s, o)
+	require.NoError(t, err)
 	v := new(blob)
 	require.NoError(t, c.Set(t.Context(), 1, v, ttl))
 	return weak.Make(v)
@@ -109,7 +110,8 @@ func TestDroppedCacheInBubble(t *testing.T) {
 
 func TestEventsKeepDroppedCacheOpen(t *testing.T) {
 	s := newStore(t)
-	c := cacheOn(t, s, intOptions{InvalidationTopic: "users"})
+	c, err := types.NewCache(s, intOptions{InvalidationTopic: "users"})
+	require.NoError(t, err)
 	require.NoError(t, c.Set(t.Context(), 1, 1, 0))
 	events := c.Events(t.Context())
 	for range 5 {

@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/persist/snapdir"
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/vfs"
-	"github.com/residedb/reside/persist/appendlog"
-	"github.com/residedb/reside/persist/snapshot"
 )
 
 // fileCheckInterval is the time between checks of the files while the log is written but not synced.
@@ -77,7 +77,7 @@ func (m *Manager) logStart() int64 {
 }
 
 func isSnapshot(name string) bool {
-	matched, _ := path.Match(snapshot.Pattern, name)
+	matched, _ := path.Match(snapdir.Pattern, name)
 	return matched
 }
 
@@ -111,7 +111,7 @@ const maxSegments = 32
 
 // limitSegments rewrites the log if it has too many segments. It waits, because the program may exit at once.
 func (m *Manager) limitSegments(ctx context.Context) {
-	log, ok := m.log.(*appendlog.Log)
+	log, ok := m.log.(*wal.Log)
 	if !ok || m.files.fs == nil || !m.LogOn() || m.Config().GrowthPercent == 0 {
 		return
 	}
@@ -122,11 +122,9 @@ func (m *Manager) limitSegments(ctx context.Context) {
 	}
 
 	names, _ := m.files.fs.List()
-	unarchived, _ := log.Archived() // a rewrite cannot delete these
-	names = slices.DeleteFunc(names, func(name string) bool { return !isSegment(name) })
-	segments := len(names) - unarchived
+	segments := slices.DeleteFunc(names, func(name string) bool { return !isSegment(name) })
 	const fullSegment = 32 << 20 // a large log has many segments anyway
-	if int64(segments) >= maxSegments+log.Size()/fullSegment && m.Status().LogErr == nil {
+	if int64(len(segments)) >= maxSegments+log.Size()/fullSegment && m.Status().LogErr == nil {
 		_ = m.SaveWhenIdle(ctx) // Status reports the error
 	}
 }
