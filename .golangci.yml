@@ -71,9 +71,6 @@ linters:
       - path: internal/test/interop/
         linters: [staticcheck]
         text: SA1019 # deprecated commands are tested while clients offer them
-      - path: internal/test/compat/
-        linters: [staticcheck]
-        text: SA1019 # these tests use the names of released versions
 
 issues:
   max-issues-per-linter: 0

@@ -1,11 +1,21 @@
-# Shared by .ci/pin, .ci/install, .ci/keep and .ci/promises, which source it from the repository's root.
+# Shared by .ci/run, .ci/pin, .ci/install and .ci/promises, which source it from the repository's root.
 # shellcheck shell=bash
 
 module=github.com/residedb/reside
 dependents=(store/{remote,metrics,miniredis} persist/s3) # the modules that users import and that require only the root
 nested=("${dependents[@]}" store/cluster)                # all modules that users import, except the root
-public=("$module"/{persist,replicate,store,types}/...)   # in the workspace, these match the packages of all six
 modcache=$(go env GOMODCACHE)
+
+# source_files prints the existing files that git does not ignore. Arguments select files, as for git ls-files.
+source_files() {
+	local file
+	git -c core.quotePath=false ls-files -co --exclude-standard "$@" | while read -r file; do
+		if [ -f "$file" ]; then echo "$file"; fi
+	done
+}
+
+# newest_release prints the commit or the tag in the changelog's first heading that names a version.
+newest_release() { sed -nE '/^## v/ { s/^## (v.*-[0-9]{14}-)?//p; q; }' CHANGELOG.md; }
 
 # serve_head DIR makes the go command fetch Reside's modules from a new git repository in DIR, as it would fetch
 # them from their URL. The repository has the history of HEAD on main, and the tags in that history, from which the go

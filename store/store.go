@@ -193,8 +193,7 @@ func New(o Options) *Store {
 // the store has save rules. Close may be called more than once.
 //
 // With Durability.Backup, Close spends up to five seconds on uploading the last writes and marking the backup as closed.
-// If that fails, the store is closed all the same, and the error matches ErrBackupIncomplete. Durability.Archive gets
-// five seconds for the last segment; its failure is only logged, and the next Open retries.
+// If that fails, the store is closed all the same, and the error matches ErrBackupIncomplete.
 //
 // If the next Open would have to replay a long log, Close then spends up to five seconds on a snapshot, unless
 // Durability.NoCloseSnapshot is set. That snapshot deletes no history, and its failure is only logged.

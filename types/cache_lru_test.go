@@ -2,7 +2,6 @@ package types_test
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -15,28 +14,7 @@ import (
 
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types"
 )
-
-// This example evicts the entry that has been unused for the longest time, although it was read most often.
-func ExampleCache_lru() {
-	ctx := context.Background()
-	s := store.New(store.Options{})
-	defer func() { _ = s.Close() }()
-	pages, err := types.NewCache(s, types.CacheOptions[string, int]{MaxEntries: 2, LRU: true})
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-
-	for _, key := range []string{"a", "a", "a", "b", "c"} {
-		if _, _, err := pages.SetIfAbsent(ctx, key, 1, 0); err != nil {
-			fmt.Println(err)
-		}
-	}
-	fmt.Println(maps.Collect(pages.All()))
-	// Output: map[b:1 c:1]
-}
 
 func sortedKeys(c *intCache) []int { return slices.Sorted(maps.Keys(maps.Collect(c.All()))) }
 

@@ -1,7 +1,6 @@
 package types_test
 
 import (
-	"context"
 	"encoding/json"
 	"expvar"
 	"fmt"
@@ -276,26 +275,4 @@ func TestCacheAllocations(t *testing.T) {
 	require.EqualValues(t, 1, testing.AllocsPerRun(100, func() { _ = c.Set(ctx, "k", [20]int{}, time.Hour) }))
 	require.Zero(t, testing.AllocsPerRun(100, func() { _, _, _ = c.Get(ctx, "k") }))
 	require.Zero(t, testing.AllocsPerRun(100, func() { _, _, _ = c.Get(ctx, "other") }))
-}
-
-func ExampleCache() {
-	ctx, s := context.Background(), store.New(store.Options{})
-	defer func() { _ = s.Close() }()
-	type User struct{ Name string }
-	users, err := types.NewCache(s, types.CacheOptions[int, *User]{
-		MaxEntries: 10_000, TTL: time.Minute,
-		Load: func(_ context.Context, id int) (*User, bool, error) {
-			fmt.Println("loading user", id)
-			return &User{"Ada"}, true, nil
-		},
-	})
-	if err != nil {
-		panic(err)
-	}
-	first, _, _ := users.Get(ctx, 1)
-	again, _, _ := users.Get(ctx, 1)
-	fmt.Println(first.Name, first == again)
-	// Output:
-	// loading user 1
-	// Ada true
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"maps"
 	"time"
 
 	"github.com/residedb/reside/store"
@@ -57,4 +58,46 @@ func ExampleCache_database() {
 	// user 2: "" false
 	// query for user 1
 	// user 1: "Ada Lovelace" true
+}
+
+func ExampleCache() {
+	ctx, s := context.Background(), store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	type User struct{ Name string }
+	users, err := types.NewCache(s, types.CacheOptions[int, *User]{
+		MaxEntries: 10_000, TTL: time.Minute,
+		Load: func(_ context.Context, id int) (*User, bool, error) {
+			fmt.Println("loading user", id)
+			return &User{"Ada"}, true, nil
+		},
+	})
+	if err != nil {
+		panic(err)
+	}
+	first, _, _ := users.Get(ctx, 1)
+	again, _, _ := users.Get(ctx, 1)
+	fmt.Println(first.Name, first == again)
+	// Output:
+	// loading user 1
+	// Ada true
+}
+
+// This example evicts the entry that has been unused for the longest time, although it was read most often.
+func ExampleCache_lru() {
+	ctx := context.Background()
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	pages, err := types.NewCache(s, types.CacheOptions[string, int]{MaxEntries: 2, LRU: true})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+
+	for _, key := range []string{"a", "a", "a", "b", "c"} {
+		if _, _, err := pages.SetIfAbsent(ctx, key, 1, 0); err != nil {
+			fmt.Println(err)
+		}
+	}
+	fmt.Println(maps.Collect(pages.All()))
+	// Output: map[b:1 c:1]
 }

@@ -3,9 +3,7 @@ package compat
 import (
 	"compress/gzip"
 	"io"
-	"log"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,7 +14,6 @@ import (
 
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/dump"
-	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/script"
 )
@@ -25,19 +22,6 @@ import (
 type release struct {
 	dir     string
 	content string // expected content of each store, as JSON lines
-	bin     string // directory of the current programs
-}
-
-// bin is the directory into which buildPrograms builds.
-var bin string
-
-func TestMain(m *testing.M) {
-	var err error
-	if bin, err = os.MkdirTemp("", "compat"); err != nil {
-		log.Fatal(err)
-	}
-	m.Run()
-	_ = os.RemoveAll(bin)
 }
 
 // eachVersion runs tests on the data of every released version.
@@ -47,27 +31,11 @@ func eachVersion(t *testing.T, tests map[string]func(k release, t *testing.T)) {
 	require.NoError(t, err)
 	require.NotEmpty(t, versions)
 	for _, dir := range versions {
-		k := release{dir, unzip(t, filepath.Join(dir, "content.jsonl.gz")), bin}
+		k := release{dir, unzip(t, filepath.Join(dir, "content.jsonl.gz"))}
 		for name, test := range tests {
 			t.Run(filepath.Base(dir)+"/"+name, func(t *testing.T) { test(k, t) })
 		}
 	}
-}
-
-// buildPrograms builds the programs in the given directories of the repository, unless they are up to date.
-func buildPrograms(t *testing.T, dirs []string) {
-	t.Helper()
-	for _, pattern := range []string{"examples/*/*", "store/cmd/reside/*", "internal/cli/*/*"} {
-		files, _ := filepath.Glob("../../../" + pattern)
-		for _, name := range files {
-			_, _ = os.Stat(name) // makes go test discard its cached result when the file changes
-		}
-	}
-	build := exec.Command("go", testenv.GoArgs("build", append([]string{"-o", bin}, dirs...)...)...)
-	build.Dir = "../../.."
-	build.Env = append(os.Environ(), "GOWORK=") // the examples are another module, so go.work is needed
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
 }
 
 // beforeLast returns the content of the store before its last transaction.
@@ -93,14 +61,6 @@ func open(t *testing.T, name string) *os.File {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = f.Close() })
 	return f
-}
-
-// copyDirectory returns a temporary copy of the release's data directory, because opening a store writes to it.
-func (k release) copyDirectory(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join(k.dir, "directory"))))
-	return dir
 }
 
 // requireContent checks that the content of s equals the JSON lines in want.
@@ -150,22 +110,25 @@ func (k release) requireFileContent(t *testing.T, file, want string) {
 	require.Len(t, have, strings.Count(want, "\n")+1)
 }
 
-// run runs a program of the current version and returns its output. An error fails the test.
-func (k release) run(t *testing.T, program string, args ...string) string {
-	t.Helper()
-	cmd := exec.Command(filepath.Join(k.bin, program), args...)
-	var problem strings.Builder
-	cmd.Stderr = &problem
-	out, err := cmd.Output()
-	require.NoError(t, err, "%s %q: %s", program, args, &problem)
-	return string(out)
+// TestEveryReleaseHasSamples compares the directories in testdata with the releases in the changelog.
+func TestEveryReleaseHasSamples(t *testing.T) {
+	changelog, err := os.ReadFile("../../../CHANGELOG.md")
+	require.NoError(t, err)
+	releases := regexp.MustCompile(`(?m)^## (?:v.*-\d{14}-(\w{7})|(v.*))`).FindAllStringSubmatch(string(changelog), -1)
+	require.NotEmpty(t, releases)
+	for _, m := range releases {
+		commitOrTag := m[1] + m[2]
+		dirs, err := filepath.Glob("testdata/" + commitOrTag + "*")
+		require.NoError(t, err)
+		require.NotEmpty(t, dirs, "run .ci/keep %s", commitOrTag)
+	}
 }
 
 // TestStores loads the directories, backups and RDB files of all released versions.
 func TestStores(t *testing.T) {
 	eachVersion(t, map[string]func(k release, t *testing.T){
 		"Open": func(k release, t *testing.T) {
-			dir := k.copyDirectory(t)
+			dir := copyOf(t, filepath.Join(k.dir, "directory"))
 			for range 2 { // the second pass reads files written by the current version
 				s, err := store.Open(dir, store.Options{})
 				require.NoError(t, err)

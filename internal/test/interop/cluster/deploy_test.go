@@ -94,19 +94,14 @@ func failingRelease(o *orchestrator, mayCrash func()) {
 	o.remove(3, 6)
 }
 
-// releases are the released commits that have package store/cluster.
-var releases = []string{"e38dd3c", "342697c6", "f0640083"}
+var release = flag.String("release", "", "the `commit` from which TestUpgradeAndRollback upgrades")
 
 // TestUpgradeAndRollback restarts one node at a time, as a StatefulSet does. Each version opens the other's directories.
 // It then replaces the nodes as a Deployment does, so that each version joins the other and takes over its copies.
 func TestUpgradeAndRollback(t *testing.T) {
 	skipWithoutKeys(t)
-	for _, release := range releases {
-		t.Run(release, func(t *testing.T) { upgradeAndRollBack(t, buildRelease(t, release)) })
-	}
-}
-
-func upgradeAndRollBack(t *testing.T, released string) {
+	require.NotEmpty(t, *release, "the test needs the flag -release")
+	released := buildRelease(t, *release)
 	orchestrate(t, layout{Config: Config{Shards: 3, ReplaceAfter: 10 * time.Second}, program: released}, func(o *orchestrator) {
 		roll := func() {
 			for i := range o.nodes {

@@ -23,52 +23,50 @@ type listedPackage struct {
 	DepOnly    bool              // it matches no pattern
 }
 
-// load type-checks the packages that match the patterns, and returns them. It always skips the function bodies of
-// dependencies that are not part of Reside.
-func load(patterns []string, checkBodies bool) ([]*types.Package, error) {
+// check type-checks the packages that match the patterns. It skips the function bodies of dependencies that are not part
+// of Reside.
+func check(patterns []string) error {
 	args := []string{"list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,DepOnly"}
 	cmd := exec.Command("go", append(args, patterns...)...)
 	cmd.Env = append(os.Environ(), "GOOS=linux", "GOARCH=amd64", "CGO_ENABLED=0")
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("go list: %w", err)
+		return fmt.Errorf("go list: %w", err)
 	}
 
 	fset := token.NewFileSet()
 	checked := map[string]*types.Package{"unsafe": types.Unsafe}
-	var matched []*types.Package
+	matched := false
 	decoder := json.NewDecoder(bytes.NewReader(out))
 	for decoder.More() { // each package follows its dependencies
 		var listed listedPackage
 		if err := decoder.Decode(&listed); err != nil {
-			return nil, fmt.Errorf("go list: %w", err)
+			return fmt.Errorf("go list: %w", err)
 		}
 		if listed.ImportPath == "unsafe" {
 			continue
 		}
 		files, err := listed.parse(fset)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		external := listed.DepOnly && !strings.HasPrefix(listed.ImportPath, module+"/")
 		config := types.Config{
-			IgnoreFuncBodies: external || !checkBodies,
+			IgnoreFuncBodies: external,
 			Importer:         importer{checked, listed.ImportMap},
 		}
 		pkg, err := config.Check(listed.ImportPath, fset, files, nil)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		checked[listed.ImportPath] = pkg
-		if !listed.DepOnly {
-			matched = append(matched, pkg)
-		}
+		matched = matched || !listed.DepOnly
 	}
-	if len(matched) == 0 {
-		return nil, fmt.Errorf("no packages match %q", patterns)
+	if !matched {
+		return fmt.Errorf("no packages match %q", patterns)
 	}
-	return matched, nil
+	return nil
 }
 
 func (p *listedPackage) parse(fset *token.FileSet) ([]*ast.File, error) {
