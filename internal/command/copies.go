@@ -128,11 +128,21 @@ func (c *Copies) serves(i *Info) bool {
 	return i.Flags&(ReadOnly|Blocking) == ReadOnly
 }
 
-// Read calls work, which must only read, on the copy that holds keys. done is false if the call has to be sent to the
-// leader instead.
-func (c *Copies) Read(ctx context.Context, needs runner.Needs, keys []engine.Key, work runner.Work) (done bool, err error) {
+// CopyOf returns the copy that holds keys, or nil if the node has none at the moment. The copy may be deleted while a
+// reader waits for its locks, so the reader must check Partial once it has them.
+func (c *Copies) CopyOf(keys []engine.Key) *engine.Engine {
 	e := c.engineOf(keys)
 	if e == nil || e.Partial() {
+		return nil
+	}
+	return e
+}
+
+// read calls work, which must only read, on the copy that holds keys. done is false if the call has to be sent to the
+// leader instead.
+func (c *Copies) read(ctx context.Context, needs runner.Needs, keys []engine.Key, work runner.Work) (done bool, err error) {
+	e := c.CopyOf(keys)
+	if e == nil {
 		return false, nil
 	}
 	if err := runner.Check(ctx, e); err != nil {

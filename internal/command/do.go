@@ -118,14 +118,8 @@ func DoKeys[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engin
 	if t.Remote != nil {
 		return doRemote(ctx, t, r, keys, a, onResult, work)
 	}
-	return t.Run(ctx, r.untyped.needs, keys, work)
-}
-
-// Run calls work with keys locked, in t's transaction or else in a new one. It is for Reside's packages that combine
-// several steps without a script. t must not be remote.
-func (t *Target) Run(ctx context.Context, needs runner.Needs, keys []engine.Key, work runner.Work) error {
 	call := t.Engine.StartCall()
-	err := t.runKeys(ctx, needs, keys, work)
+	err := t.runKeys(ctx, r.untyped.needs, keys, work)
 	call.StopKeys(keys)
 	return err
 }

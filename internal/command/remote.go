@@ -196,7 +196,7 @@ func (t *Target) beginRemote(ctx context.Context, def *Base, keys []engine.Key, 
 		if continuesRemoteScan(args) {
 			return false, nil
 		}
-		return c.Read(ctx, def.needs, keys, work)
+		return c.read(ctx, def.needs, keys, work)
 	}
 	client, _ := t.Client()
 	switch {

@@ -99,7 +99,7 @@ func (t *table) explainCatchUp(position int, err error) error {
 
 // beginBatch forgets the reads of the last batch, and counts the new one.
 func (b *builder) beginBatch() error {
-	b.endTx()
+	b.releaseTx()
 	if b.batches == 0 {
 		return errorf(ErrIndexNotReady, "the index %q is too far behind to be updated in a transaction on a server; "+
 			"it is being updated in the background", b.indexes[b.position].name)
@@ -116,13 +116,13 @@ func (b *builder) build(ctx context.Context) error {
 		var x *storage.Index
 		var progress, last []byte
 		var records []oldRecord
-		err := b.run(ctx, 0, func() (err error) {
-			x = b.schema.stored[b.position]
+		_, err := b.transact(ctx, 0, checkIntact, func(tx *storage.Tx, s *schema) (err error) {
+			x = s.stored[b.position]
 			if x == nil || !x.Building {
 				return nil
 			}
-			progress = bytes.Clone(b.tx.Field(storage.ProgressField(x.Section)))
-			records, last, err = b.readBatch(region{section: storage.Keys}, progress)
+			progress = bytes.Clone(tx.Field(storage.ProgressField(x.Section)))
+			records, last, err = readBatch(tx, region{section: storage.Keys}, progress)
 			return err
 		})
 
@@ -143,46 +143,50 @@ func (b *builder) build(ctx context.Context) error {
 
 // register adds the index to the stored schema, unless another process has done that.
 func (b *builder) register(ctx context.Context) error {
-	return b.run(ctx, b.mode, func() error {
-		if b.schema.stored[b.position] != nil {
+	_, err := b.transact(ctx, b.mode, checkIntact, func(tx *storage.Tx, s *schema) error {
+		if s.stored[b.position] != nil {
 			return nil
 		}
-		changed := b.schema.Clone()
+		changed := s.Clone()
 		x := b.indexes[b.position]
 		if err := addIndex(changed, x.name, x.codec.Shape(), x.unique, true); err != nil {
 			return err
 		}
-		b.tx.SetSchema(changed.Encode())
+		tx.SetSchema(changed.Encode())
 		return nil
 	})
+	return err
 }
 
 // buildBatch indexes records, which follow the position progress, and advances the build of the index in the given
 // section to the position last. If last is nil, it completes the build.
-func (b *builder) buildBatch(ctx context.Context, s storage.Section, records []oldRecord, progress, last []byte) error {
+func (b *builder) buildBatch(
+	ctx context.Context, section storage.Section, records []oldRecord, progress, last []byte,
+) error {
 	if err := b.compute(records); err != nil {
 		return err
 	}
-	field := storage.ProgressField(s)
+	field := storage.ProgressField(section)
 	for {
 		var n int
 		var reached []byte
-		err := b.writeBatch(ctx, func() error {
-			x := b.schema.stored[b.position]
-			if x == nil || x.Section != s || !x.Building || !bytes.Equal(b.tx.Field(field), progress) {
+		err := b.writeBatch(ctx, func(tx *storage.Tx, s *schema) error {
+			b.resetChecks()
+			x := s.stored[b.position]
+			if x == nil || x.Section != section || !x.Building || !bytes.Equal(tx.Field(field), progress) {
 				n = len(records) // another process has built this batch, or dropped the index
 				return nil
 			}
-			n, reached = b.fitBatch(records, last)
+			n, reached = fitBatch(tx, records, last)
 			if reached != nil {
-				b.tx.SetField(field, reached)
-				return b.rewrite(records[:n])
+				tx.SetField(field, reached)
+				return b.rewrite(tx, s, records[:n])
 			}
-			changed := b.schema.Clone()
+			changed := s.Clone()
 			changed.Indexes[changed.Find(x.Name)].Building = false
-			b.tx.SetSchema(changed.Encode())
-			b.tx.DeleteField(field)
-			return b.rewrite(records)
+			tx.SetSchema(changed.Encode())
+			tx.DeleteField(field)
+			return b.rewrite(tx, s, records)
 		})
 		if err != nil || n == len(records) {
 			return err
@@ -194,8 +198,8 @@ func (b *builder) buildBatch(ctx context.Context, s storage.Section, records []o
 
 // fitBatch returns how many records the running step may write, and the position that it then reaches. The records are
 // in the order of their keys, and their batch ends at the position last.
-func (c *call) fitBatch(records []oldRecord, last []byte) (n int, reached []byte) {
-	n = c.tx.Fit(len(records))
+func fitBatch(tx *storage.Tx, records []oldRecord, last []byte) (n int, reached []byte) {
+	n = tx.Fit(len(records))
 	if n == len(records) {
 		return n, last
 	}
@@ -208,8 +212,8 @@ func (b *builder) indexPending(ctx context.Context) error {
 	const maxPasses = 3
 	b.strict = false
 	for range maxPasses {
-		skipped, err := b.rewriteRegion(ctx, func() (region, bool) {
-			if x := b.schema.built(b.position); x != nil {
+		skipped, err := b.rewriteRegion(ctx, func(s *schema) (region, bool) {
+			if x := s.built(b.position); x != nil {
 				return pendingRegion(x.Section), true
 			}
 			return region{}, false
@@ -235,7 +239,7 @@ func pendingRegion(s storage.Section) region {
 
 // rewriteRegion rewrites the records of all members of a region. Each step gets the region from current, which reports
 // false if it no longer exists. skipped reports whether a record was skipped because it had changed.
-func (b *builder) rewriteRegion(ctx context.Context, current func() (region, bool)) (skipped bool, _ error) {
+func (b *builder) rewriteRegion(ctx context.Context, current func(*schema) (region, bool)) (skipped bool, _ error) {
 	var after []byte
 	for {
 		if err := b.beginBatch(); err != nil {
@@ -243,11 +247,11 @@ func (b *builder) rewriteRegion(ctx context.Context, current func() (region, boo
 		}
 		var records []oldRecord
 		var last []byte
-		err := b.run(ctx, 0, func() (err error) {
+		_, err := b.transact(ctx, 0, checkIntact, func(tx *storage.Tx, s *schema) (err error) {
 			records = nil
 			last = nil
-			if r, ok := current(); ok {
-				records, last, err = b.readBatch(r, after)
+			if r, ok := current(s); ok {
+				records, last, err = readBatch(tx, r, after)
 			}
 			return err
 		})
@@ -275,9 +279,10 @@ func (b *builder) rewriteRegion(ctx context.Context, current func() (region, boo
 func (b *builder) rewriteBatch(ctx context.Context, records []oldRecord) error {
 	for len(records) > 0 {
 		var n int
-		err := b.writeBatch(ctx, func() error {
-			n = b.tx.Fit(len(records))
-			return b.rewrite(records[:n])
+		err := b.writeBatch(ctx, func(tx *storage.Tx, s *schema) error {
+			b.resetChecks()
+			n = tx.Fit(len(records))
+			return b.rewrite(tx, s, records[:n])
 		})
 		if err != nil {
 			return err
@@ -289,17 +294,17 @@ func (b *builder) rewriteBatch(ctx context.Context, records []oldRecord) error {
 
 // readBatch returns the records of the members of rest that follow the position after, which may be nil. It also returns
 // the position of the last member that it has read, or nil if that ends the region.
-func (b *builder) readBatch(rest region, after []byte) (records []oldRecord, last []byte, err error) {
+func readBatch(tx *storage.Tx, rest region, after []byte) (records []oldRecord, last []byte, err error) {
 	if after != nil {
 		rest.skipThrough(string(after), false)
 	}
-	low, high := b.tx.Bounds(rest.section, rest.low, rest.high)
+	low, high := tx.Bounds(rest.section, rest.low, rest.high)
 	size := 0
 	seen := map[string]bool{} // a record can have several members
-	for i, member := range b.tx.Members(storage.Span{Low: low, High: high, Limit: batchSize, Prefetch: true}) {
+	for i, member := range tx.Members(storage.Span{Low: low, High: high, Limit: batchSize, Prefetch: true}) {
 		_, position := storage.CutSection(member)
 		_, key := storage.SplitMember(position)
-		r := b.tx.Record(key)
+		r := tx.Record(key)
 		if !r.Exists() {
 			err = errNoRecord
 		} else if !seen[string(key)] {
@@ -349,15 +354,11 @@ func (t *table) warnUnindexed(position int, err error) {
 	t.client.Log().FlushDefault()
 }
 
-// writeBatch runs a step that calls rewrite, and logs the duplicates that it has tolerated.
-func (b *builder) writeBatch(ctx context.Context, step func() error) error {
+// writeBatch runs a step that calls resetChecks and then rewrite. It logs the duplicates that the step has tolerated.
+func (b *builder) writeBatch(ctx context.Context, step stepFunc) error {
 	b.batches--
 	b.unique.tolerate = !b.strict
-	err := b.run(ctx, b.mode, func() error {
-		clear(b.claimed)
-		b.unique.duplicates = 0
-		return step()
-	})
+	_, err := b.transact(ctx, b.mode, checkIntact, step)
 	if err == nil && b.unique.duplicates > 0 {
 		const message = "table: a process that lacks a unique index has stored duplicates"
 		b.client.Log().Emit(message+b.name, slog.LevelWarn, message,
@@ -366,24 +367,30 @@ func (b *builder) writeBatch(ctx context.Context, step func() error) error {
 	return err
 }
 
+// resetChecks forgets what an earlier run of a step has found in the unique indexes.
+func (b *builder) resetChecks() {
+	clear(b.claimed)
+	b.unique.duplicates = 0
+}
+
 // rewrite queues the writes that give each unchanged record the entries for the current schema.
-func (b *builder) rewrite(records []oldRecord) (first error) {
+func (b *builder) rewrite(tx *storage.Tx, s *schema, records []oldRecord) (first error) {
 	for i := range records {
 		r := &records[i]
 		if r.changed { // it is not read again, so that a record that changes all the time cannot hold up the others
 			continue
 		}
-		old := b.tx.Record(r.key)
+		old := tx.Record(r.key)
 		if !bytes.Equal(old.Raw, r.stored.Raw) {
 			r.changed = true
 			continue
 		}
-		if !b.tx.Live(&old) {
-			b.tx.Delete(r.key, &old)
+		if !tx.Live(&old) {
+			tx.Delete(r.key, &old)
 			continue
 		}
 
-		b.entries = b.schema.appendKeptEntries(b.entries[:0], old.Entries, b.position, r.values)
+		b.entries = s.appendKeptEntries(b.entries[:0], old.Entries, b.position, r.values)
 		if bytes.Equal(b.entries, old.Entries) {
 			continue
 		}
@@ -393,9 +400,9 @@ func (b *builder) rewrite(records []oldRecord) (first error) {
 				return err
 			}
 		}
-		b.tx.Replace(r.key, &old, &indexed)
+		tx.Replace(r.key, &old, &indexed)
 		// The loop continues after an error, so that on a server one round trip fetches all that it reads.
-		if err := b.checkUnique(r.key, old.Entries, b.entries); first == nil {
+		if err := b.checkUnique(tx, s, r.key, old.Entries, b.entries); first == nil {
 			first = err
 		}
 	}

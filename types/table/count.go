@@ -40,10 +40,10 @@ func (c *call) countRows(ctx context.Context) (int64, error) {
 
 // countEntries returns the number of entries in c.selected. known is false if only a scan can tell.
 func (c *call) countEntries(ctx context.Context) (n int64, known bool, err error) {
-	err = c.readIndex(ctx, func(section storage.Section) error {
-		n = c.tx.Count(c.tx.Bounds(section, c.selected.low, c.selected.high))
+	err = c.readIndex(ctx, func(tx *storage.Tx, s *schema, section storage.Section) error {
+		n = tx.Count(tx.Bounds(section, c.selected.low, c.selected.high))
 		var expired int64
-		expired, known = c.countExpired()
+		expired, known = c.countExpired(tx, s)
 		n -= expired
 		return nil
 	})
@@ -55,17 +55,17 @@ func (c *call) countEntries(ctx context.Context) (n int64, known bool, err error
 
 // countExpired returns the number of selected entries whose records have expired, but have not been reclaimed yet.
 // known is false if there are too many such records in the table to read them.
-func (c *call) countExpired() (n int64, known bool) {
-	cutoff := c.tx.Overdue()
+func (c *call) countExpired(tx *storage.Tx, s *schema) (n int64, known bool) {
+	cutoff := tx.Overdue()
 	if cutoff == 0 {
 		return 0, true
 	}
-	low, high := c.tx.ExpiredBefore(cutoff)
+	low, high := tx.ExpiredBefore(cutoff)
 	if c.query.index == nil && c.selected == (interval{}) {
-		return c.tx.Count(low, high), true
+		return tx.Count(low, high), true
 	}
 
-	members := c.tx.Members(storage.Span{Low: low, High: high, Limit: batchSize + 1, Prefetch: true})
+	members := tx.Members(storage.Span{Low: low, High: high, Limit: batchSize + 1, Prefetch: true})
 	if len(members) > batchSize {
 		return 0, false
 	}
@@ -75,15 +75,15 @@ func (c *call) countExpired() (n int64, known bool) {
 			return 0, false
 		}
 		_, key := storage.SplitMember(member)
-		r := c.tx.Record(key)
-		n += c.countSelected(key, &r)
+		r := tx.Record(key)
+		n += c.countSelected(s, key, &r)
 		size += len(r.Raw)
 	}
 	return n, true
 }
 
 // countSelected returns the number of stored entries of r, the record with the given key, that the query selects.
-func (c *call) countSelected(key []byte, r *storage.Record) (n int64) {
+func (c *call) countSelected(s *schema, key []byte, r *storage.Record) (n int64) {
 	selects := func(value []byte) bool {
 		c.field = storage.AppendMember(c.field[:0], value, key)
 		return c.selected.contains(c.field)
@@ -95,7 +95,7 @@ func (c *call) countSelected(key []byte, r *storage.Record) (n int64) {
 		return 0
 	}
 
-	x := c.schema.stored[c.position]
+	x := s.stored[c.position]
 	if x == nil { // it has been dropped since the query read it
 		return 0
 	}

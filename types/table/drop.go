@@ -11,9 +11,9 @@ import (
 // drop deletes the table's keys. It does not read the schema, so that it works on a table that cannot be used.
 func (h handle) drop(ctx context.Context) error {
 	c := h.begin()
-	err := c.runUnchecked(ctx, storage.Writes, func() error {
-		c.tx.Header()
-		c.tx.Drop()
+	_, err := c.transact(ctx, storage.Writes, checkNothing, func(tx *storage.Tx, _ *schema) error {
+		tx.Header()
+		tx.Drop()
 		return nil
 	})
 	return c.finish("drop", err)
@@ -34,18 +34,18 @@ func (h handle) dropIndex(ctx context.Context, name string) (existed bool, err e
 func (h handle) unregister(ctx context.Context, name string, onlyBuilding bool) (existed bool, err error) {
 	c := h.begin()
 	defer c.end()
-	err = c.run(ctx, storage.Writes, func() error {
-		i := c.schema.Find(name)
-		existed = i >= 0 && c.schema.exists && name != storage.MigrationName
-		if !existed || (onlyBuilding && !c.schema.Indexes[i].Building) {
+	_, err = c.transact(ctx, storage.Writes, checkIntact, func(tx *storage.Tx, s *schema) error {
+		i := s.Find(name)
+		existed = i >= 0 && s.exists && name != storage.MigrationName
+		if !existed || (onlyBuilding && !s.Indexes[i].Building) {
 			return nil
 		}
-		section := c.schema.Indexes[i].Section
-		changed := c.schema.Clone()
+		section := s.Indexes[i].Section
+		changed := s.Clone()
 		changed.Indexes = slices.Delete(changed.Indexes, i, i+1)
 		changed.Dropped = append(changed.Dropped, section)
-		c.tx.SetSchema(changed.Encode())
-		c.tx.DeleteField(storage.ProgressField(section))
+		tx.SetSchema(changed.Encode())
+		tx.DeleteField(storage.ProgressField(section))
 		return nil
 	})
 	return existed && !failed(err), err
@@ -55,7 +55,8 @@ func (h handle) unregister(ctx context.Context, name string, onlyBuilding bool) 
 func (h handle) removeDropped(ctx context.Context, mode storage.Mode) error {
 	b := h.newBuilder(notDeclared, mode|storage.Writes)
 	defer b.end()
-	if err := b.run(ctx, 0, func() error { return nil }); err != nil {
+	initial, err := b.loadSchema(ctx, 0)
+	if err != nil {
 		return err
 	}
 	if h.inTx() && h.target.Remote != nil {
@@ -63,20 +64,20 @@ func (h handle) removeDropped(ctx context.Context, mode storage.Mode) error {
 		return nil
 	}
 
-	for _, dropped := range b.schema.Dropped {
+	for _, dropped := range initial.Dropped {
 		// Any rewrite of a record omits the entries of dropped indexes, so the skipped records have none either.
 		for _, r := range []region{{section: dropped}, pendingRegion(dropped)} {
-			_, err := b.rewriteRegion(ctx, func() (region, bool) { return r, slices.Contains(b.schema.Dropped, dropped) })
+			_, err := b.rewriteRegion(ctx, func(s *schema) (region, bool) { return r, slices.Contains(s.Dropped, dropped) })
 			if err != nil {
 				return err
 			}
 		}
 
-		err := b.run(ctx, b.mode, func() error {
-			if i := slices.Index(b.schema.Dropped, dropped); i >= 0 {
-				changed := b.schema.Clone()
+		_, err := b.transact(ctx, b.mode, checkIntact, func(tx *storage.Tx, s *schema) error {
+			if i := slices.Index(s.Dropped, dropped); i >= 0 {
+				changed := s.Clone()
 				changed.Dropped = slices.Delete(changed.Dropped, i, i+1)
-				b.tx.SetSchema(changed.Encode())
+				tx.SetSchema(changed.Encode())
 			}
 			return nil
 		})

@@ -6,6 +6,8 @@ import (
 	"reflect"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/table/storage"
+	"github.com/residedb/reside/store"
 )
 
 // Errors of tables. Test for them with [errors.Is]. A call can also fail with the errors of package store, and with
@@ -102,6 +104,19 @@ func (e recordErrors) err() error {
 
 func (e *recordErrors) Error() string   { return (*e)[0].Error() + "; other records have failed too" }
 func (e *recordErrors) Unwrap() []error { return *e }
+
+// wrap adds the table and the operation to err. It returns nil if err is nil.
+func (t *table) wrap(op string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case err == storage.ErrMalformed:
+		err = errorf(ErrCorrupt, "%w", err)
+	case errors.Is(err, store.ErrWrongType):
+		err = errorf(err, "one of the keys %.200q holds another type; use another name, or delete the key", t.storage.Keys())
+	}
+	return fmt.Errorf("table %.100q: %s: %w", t.name, op, err)
+}
 
 // A detailedError is one of the sentinel errors with a more precise message.
 type detailedError struct {

@@ -32,8 +32,8 @@ func (c *call) nextID(ctx context.Context, p unsafe.Pointer, taken bool) error {
 			return err
 		}
 	}
-	if !c.table.key.Decode(tuple.AppendInt(nil, id), p) {
-		return errorf(store.ErrOverflow, "the next ID does not fit the key type %s", c.table.key.Type())
+	if !c.key.Decode(tuple.AppendInt(nil, id), p) {
+		return errorf(store.ErrOverflow, "the next ID does not fit the key type %s", c.key.Type())
 	}
 	return nil
 }
@@ -42,27 +42,26 @@ func (c *call) nextID(ctx context.Context, p unsafe.Pointer, taken bool) error {
 //
 // In a transaction on a server it does so at once, outside the transaction, as SQL databases do. Otherwise all
 // transactions that add a record would conflict.
-func (c *call) writeCounter(ctx context.Context, step func(c *call)) (counter int64, existed bool, _ error) {
-	c.beginTx()
-	if c.tx.IsUnwatched() {
+func (c *call) writeCounter(ctx context.Context, step func(*storage.Tx)) (counter int64, existed bool, _ error) {
+	if c.openTx().IsUnwatched() {
 		c = c.outsideTx().begin()
 		defer c.end()
 		ctx = c.client.WithoutTx(ctx)
 	}
-	err := c.write(ctx, func() error {
-		step(c)
+	s, err := c.write(ctx, func(tx *storage.Tx, _ *schema) error {
+		step(tx)
 		return nil
 	})
 	if failed(err) {
 		return 0, false, err
 	}
 	// Replicas receive writes in order, so the confirmation of the record covers the counter.
-	return c.tx.Counter(), c.schema.exists, nil
+	return c.openTx().Counter(), s.exists, nil
 }
 
 // increment returns the next ID, and reports whether the table existed.
 func (c *call) increment(ctx context.Context) (id int64, existed bool, _ error) {
-	return c.writeCounter(ctx, func(c *call) { c.tx.Increment(1) })
+	return c.writeCounter(ctx, func(tx *storage.Tx) { tx.Increment(1) })
 }
 
 // incrementBeyond returns a new ID that is greater than last.
@@ -76,9 +75,9 @@ func (c *call) incrementBeyond(ctx context.Context, last int64) (id int64, err e
 
 // raiseCounter sets the counter of IDs to last, unless it is greater.
 func (c *call) raiseCounter(ctx context.Context, last int64) error {
-	_, _, err := c.writeCounter(ctx, func(c *call) {
-		if c.tx.StoredCounter() < last {
-			c.tx.SetCounter(last)
+	_, _, err := c.writeCounter(ctx, func(tx *storage.Tx) {
+		if tx.StoredCounter() < last {
+			tx.SetCounter(last)
 		}
 	})
 	return err
@@ -94,10 +93,11 @@ func (c *call) reserveIDs(ctx context.Context, p unsafe.Pointer) error {
 	if err := c.checkIntegerKey(); err != nil {
 		return err
 	}
-	if err := c.setKey(p); err != nil {
+	key, err := c.encodeKey(p)
+	if err != nil {
 		return err
 	}
-	reserved, _, fits := tuple.CutInt(c.key)
+	reserved, _, fits := tuple.CutInt(key)
 	if !fits || reserved == math.MaxInt64 {
 		return errorf(store.ErrOverflow, "there is no ID after the given one")
 	}
@@ -119,10 +119,10 @@ func (t *table) checkIntegerKey() error {
 
 // lastID returns the greatest key of a table with integer keys, or 0 if it is empty.
 func (c *call) lastID(ctx context.Context) (id int64, err error) {
-	err = c.run(ctx, 0, func() error {
+	_, err = c.transact(ctx, 0, checkIntact, func(tx *storage.Tx, _ *schema) error {
 		id = 0
-		low, high := c.tx.Bounds(storage.Keys, "", "")
-		for _, member := range c.tx.Members(storage.Span{Low: low, High: high, Reverse: true, Limit: 1}) {
+		low, high := tx.Bounds(storage.Keys, "", "")
+		for _, member := range tx.Members(storage.Span{Low: low, High: high, Reverse: true, Limit: 1}) {
 			_, key := storage.SplitMember(member)
 			var fits bool
 			if id, _, fits = tuple.CutInt(key); !fits || id == math.MaxInt64 {

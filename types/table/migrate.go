@@ -48,7 +48,7 @@ func Migrate[K, V, FromK, FromV any](
 		if c.value, err = encode(to.codec, c.value[:0], value); err != nil {
 			return newRecord{}, err
 		}
-		return c.newRecord(unsafe.Pointer(&key))
+		return c.newRecord(unsafe.Pointer(&key), c.value)
 	})
 }
 
@@ -120,15 +120,15 @@ func (m *migration) run(ctx context.Context) error {
 // discardIfOutdated drops the new table if its migration is unfinished, and the source has changed since the start. It
 // returns the resulting state.
 func (m *migration) discardIfOutdated(ctx context.Context) (migrationState, error) {
-	if err := m.from.run(ctx, m.from.mode, func() error { return nil }); err != nil {
+	source, err := m.from.loadSchema(ctx, m.from.mode)
+	if err != nil {
 		return migrationState{}, m.from.wrap("read", err)
 	}
-	if m.from.schema.Copy.Outdated {
-		c := m.to
-		err := c.run(ctx, storage.Writes, func() error {
+	if source.Copy.Outdated {
+		_, err := m.to.transact(ctx, storage.Writes, checkIntact, func(tx *storage.Tx, s *schema) error {
 			// Another process may have finished meanwhile, and its program may have written to the table.
-			if c.schema.isMigrating {
-				c.tx.Drop()
+			if s.isMigrating {
+				tx.Drop()
 			}
 			return nil
 		})
@@ -140,17 +140,16 @@ func (m *migration) discardIfOutdated(ctx context.Context) (migrationState, erro
 }
 
 func (m *migration) loadState(ctx context.Context, mode storage.Mode) (state migrationState, err error) {
-	m.to.endTx()
-	err = m.to.run(ctx, mode, func() (err error) {
-		state, err = m.readState()
+	m.to.releaseTx()
+	_, err = m.to.transact(ctx, mode, checkIntact, func(tx *storage.Tx, s *schema) (err error) {
+		state, err = m.readState(tx, s)
 		return err
 	})
 	return state, err
 }
 
 // readState returns the state in a step on the new table.
-func (m *migration) readState() (migrationState, error) {
-	s := m.to.schema
+func (m *migration) readState(tx *storage.Tx, s *schema) (migrationState, error) {
 	i := s.Find(storage.MigrationName)
 	if i < 0 {
 		return migrationState{}, nil
@@ -160,7 +159,7 @@ func (m *migration) readState() (migrationState, error) {
 		return migrationState{}, errorf(ErrSchema, "it has been migrated from the table %.100q, not from %.100q",
 			x.Type, m.from.name)
 	}
-	progress := bytes.Clone(m.to.tx.Field(storage.ProgressField(x.Section)))
+	progress := bytes.Clone(tx.Field(storage.ProgressField(x.Section)))
 	return migrationState{started: true, finished: !x.Building, progress: progress}, nil
 }
 
@@ -169,49 +168,56 @@ func (m *migration) source() string { return string([]rune(m.from.name)) }
 
 // start stores the state of a new migration, unless there is one.
 func (m *migration) start(ctx context.Context) error {
-	records, last, _, err := m.readBatch(ctx, nil)
+	first, err := m.readSource(ctx, nil)
 	if err != nil {
 		return err
 	}
-	isSourceEmpty := len(records) == 0 && last == nil
+	isSourceEmpty := len(first.records) == 0 && first.last == nil
 	c := m.to
-	return c.write(ctx, func() error {
-		if state, err := m.readState(); err != nil || state.started {
+	_, err = c.write(ctx, func(tx *storage.Tx, s *schema) error {
+		if state, err := m.readState(tx, s); err != nil || state.started {
 			return err
 		}
-		hasOwnRecords := c.tx.Count(c.tx.Bounds(storage.Keys, "", "")) > 0
+		hasOwnRecords := tx.Count(tx.Bounds(storage.Keys, "", "")) > 0
 		if hasOwnRecords && !isSourceEmpty {
 			return errorf(ErrSchema, "it already has records that do not come from the table %.100q; "+
 				"drop it, or migrate to a table with another name", m.from.name)
 		}
 
 		// An unfinished migration may be discarded, so a table with records of its own must never have one.
-		changed := c.afterWrite(&c.schema.Schema)
+		changed := c.afterWrite(&s.Schema)
 		if err := addIndex(changed, storage.MigrationName, m.source(), false, !hasOwnRecords); err != nil {
 			return err
 		}
-		c.tx.SetSchema(changed.Encode())
+		tx.SetSchema(changed.Encode())
 		return nil
 	})
+	return err
 }
 
-// readBatch returns the unexpired records of the source that follow the position after, and its counter of IDs. last is
-// the position of the last record that it has read, or nil at the end.
-func (m *migration) readBatch(
-	ctx context.Context, after []byte,
-) (records []oldRecord, last []byte, counter int64, err error) {
+// A sourceBatch is the result of one step on the source.
+type sourceBatch struct {
+	records []oldRecord // those that have not expired
+	last    []byte      // the position of the last record that was read, or nil at the end
+	counter int64       // of IDs
+	exists  bool        // the source exists
+}
+
+// readSource returns the batch of the source that follows the position after.
+func (m *migration) readSource(ctx context.Context, after []byte) (batch sourceBatch, err error) {
 	b := &m.from
-	b.endTx()
-	err = b.run(ctx, b.mode, func() (err error) {
-		if b.schema.isMigrating {
+	b.releaseTx()
+	_, err = b.transact(ctx, b.mode, checkIntact, func(tx *storage.Tx, s *schema) error {
+		if s.isMigrating {
 			return errMigrating
 		}
-		counter = b.tx.StoredCounter()
-		records, last, err = b.readBatch(region{section: storage.Keys}, after)
-		records = slices.DeleteFunc(records, func(r oldRecord) bool { return !b.tx.Live(&r.stored) })
+		counter := tx.StoredCounter()
+		records, last, err := readBatch(tx, region{section: storage.Keys}, after)
+		records = slices.DeleteFunc(records, func(r oldRecord) bool { return !tx.Live(&r.stored) })
+		batch = sourceBatch{records: records, last: last, counter: counter, exists: s.exists}
 		return err
 	})
-	return records, last, counter, b.wrap("read", err)
+	return batch, b.wrap("read", err)
 }
 
 // copyBatch copies the records that follow progress, unless another process has done so.
@@ -220,10 +226,11 @@ func (m *migration) copyBatch(ctx context.Context, progress []byte) error {
 	if progress == nil {
 		m.markSource(ctx, func(storage.Copy) storage.Copy { return storage.Copy{Started: true, Name: m.to.name} })
 	}
-	records, last, counter, err := m.readBatch(ctx, progress)
+	source, err := m.readSource(ctx, progress)
 	if err != nil {
 		return err
 	}
+	records := source.records
 	c := m.to
 	converted := make([]newRecord, len(records))
 	keys := make(map[string]bool, len(records))
@@ -242,25 +249,25 @@ func (m *migration) copyBatch(ctx context.Context, progress []byte) error {
 	for {
 		var n int
 		var reached []byte
-		err := c.write(ctx, func() error {
+		_, err := c.write(ctx, func(tx *storage.Tx, s *schema) error {
 			// A process that has finished first may have dropped the source, so the state is checked before the source.
-			state, err := m.readState()
+			state, err := m.readState(tx, s)
 			isCurrent := state.started && !state.finished && bytes.Equal(state.progress, progress)
 			if err != nil || !isCurrent {
 				n = len(records) // the batch is out of date
 				return err
 			}
-			if progress != nil && !m.from.schema.exists {
+			if progress != nil && !source.exists {
 				return errorf(ErrSchema, "the table %.100q was dropped before all its records had been copied; "+
 					"restore it, or drop the unfinished copy", m.from.name)
 			}
-			n, reached = c.fitBatch(records, last)
-			m.advance(reached)
-			if c.table.key.IsInteger() && c.tx.StoredCounter() < counter {
-				c.tx.SetCounter(counter)
+			n, reached = fitBatch(tx, records, source.last)
+			m.advance(tx, s, reached)
+			if c.key.IsInteger() && tx.StoredCounter() < source.counter {
+				tx.SetCounter(source.counter)
 			}
 
-			i, err := c.insertAll(converted[:n])
+			i, err := c.insertAll(tx, s, converted[:n])
 			if errors.Is(err, ErrDuplicate) || errors.Is(err, store.ErrTooLong) {
 				return m.from.recordError(records[i].key, err)
 			}
@@ -276,16 +283,15 @@ func (m *migration) copyBatch(ctx context.Context, progress []byte) error {
 }
 
 // advance queues the write of the progress. If last is nil, it finishes the migration.
-func (m *migration) advance(last []byte) {
-	c := m.to
-	i := c.schema.Find(storage.MigrationName)
-	field := storage.ProgressField(c.schema.Indexes[i].Section)
+func (m *migration) advance(tx *storage.Tx, s *schema, last []byte) {
+	i := s.Find(storage.MigrationName)
+	field := storage.ProgressField(s.Indexes[i].Section)
 	if last != nil {
-		c.tx.SetField(field, last)
+		tx.SetField(field, last)
 		return
 	}
-	changed := c.afterWrite(&c.schema.Schema)
+	changed := m.to.afterWrite(&s.Schema)
 	changed.Indexes[i].Building = false
-	c.tx.SetSchema(changed.Encode())
-	c.tx.DeleteField(field)
+	tx.SetSchema(changed.Encode())
+	tx.DeleteField(field)
 }

@@ -14,11 +14,11 @@ import (
 // markSource changes the mark in the source's schema, and reports whether it could.
 func (m *migration) markSource(ctx context.Context, change func(storage.Copy) storage.Copy) (ok bool) {
 	c := m.from.call
-	err := c.run(ctx, storage.Writes|storage.Optional, func() error {
-		if c.schema.exists {
-			changed := c.schema.Clone()
+	_, err := c.transact(ctx, storage.Writes|storage.Optional, checkIntact, func(tx *storage.Tx, s *schema) error {
+		if s.exists {
+			changed := s.Clone()
 			changed.Copy = change(changed.Copy)
-			c.tx.SetSchema(changed.Encode())
+			tx.SetSchema(changed.Encode())
 		}
 		return nil
 	})
@@ -31,22 +31,22 @@ func (m *migration) checkSource(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
 	defer cancel()
 	var hasRecords bool
-	err := c.run(ctx, storage.Stale, func() error {
-		hasRecords = c.tx.Count(c.tx.Bounds(storage.Keys, "", "")) > 0
+	s, err := c.transact(ctx, storage.Stale, checkIntact, func(tx *storage.Tx, _ *schema) error {
+		hasRecords = tx.Count(tx.Bounds(storage.Keys, "", "")) > 0
 		return nil
 	})
 	if err != nil {
 		return
 	}
 
-	mark := c.schema.Copy
+	mark := s.Copy
 	finish := func(current storage.Copy) storage.Copy {
 		// A writable source without a mark has been created since the migration, or an older version has changed it.
 		isOutdated := current.Outdated || (!current.Started && hasRecords)
 		mark = storage.Copy{Started: true, Finished: true, Outdated: isOutdated, Name: m.to.name}
 		return mark
 	}
-	if c.schema.exists && !mark.Finished && !m.markSource(ctx, finish) {
+	if s.exists && !mark.Finished && !m.markSource(ctx, finish) {
 		return
 	}
 	if mark.Outdated && hasRecords {
@@ -55,11 +55,11 @@ func (m *migration) checkSource(ctx context.Context) {
 }
 
 // outdateCopy is called by a step that changes a record without call.write.
-func (c *call) outdateCopy() {
-	if c.schema.Copy.Started && !c.schema.Copy.Outdated {
-		changed := c.schema.Clone()
+func outdateCopy(tx *storage.Tx, s *schema) {
+	if s.Copy.Started && !s.Copy.Outdated {
+		changed := s.Clone()
 		changed.Copy.Outdated = true
-		c.tx.SetSchema(changed.Encode())
+		tx.SetSchema(changed.Encode())
 	}
 }
 

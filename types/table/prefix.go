@@ -26,10 +26,10 @@ func (h handle) warnUnprefixed(ctx context.Context, prefix string) {
 		return
 	}
 
-	tx := storage.Begin(h.target, unprefixed)
-	defer tx.End()
+	tx := storage.NewTx(h.target, unprefixed)
+	defer tx.Release()
 	var records int64
-	err := tx.Run(ctx, storage.Stale, func() error {
+	err := tx.Do(ctx, storage.Stale, func(tx *storage.Tx) error {
 		tx.Header()
 		records = tx.Count(tx.Bounds(storage.Keys, "", ""))
 		return nil

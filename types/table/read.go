@@ -8,35 +8,44 @@ import (
 	"github.com/residedb/reside/internal/table/storage"
 )
 
-// get reads the record with the key at p into c.value.
-func (c *call) get(ctx context.Context, p unsafe.Pointer) (found bool, err error) {
-	if err := c.setKey(p); err != nil {
-		return false, err
+// A lookup is the result of get. Its key and its value are encoded, and are in the call's buffers.
+type lookup struct {
+	key, value []byte
+	found      bool
+	readSchema bool // so the names that later releases have given to fields are known
+}
+
+// get returns the record with the key at p.
+func (c *call) get(ctx context.Context, p unsafe.Pointer) (lookup, error) {
+	field, key, err := c.encodeField(p)
+	if err != nil {
+		return lookup{}, err
 	}
 	if c.snapshot == nil {
-		var handled bool
-		c.value, found, handled, err = c.storage.GetFast(ctx, c.target, c.field, c.value[:0])
+		value, found, handled, err := c.storage.GetFast(ctx, c.target, field, c.value[:0])
 		if handled {
+			c.value = value
 			c.checkExpiry()
-			return found, err
+			return lookup{key: key, value: value, found: found}, err
 		}
 	}
 
-	err = c.runUnchecked(ctx, storage.Stale, func() error {
+	var result lookup
+	_, err = c.transact(ctx, storage.Stale, checkNothing, func(tx *storage.Tx, _ *schema) error {
 		// A record can be read even if the sorted set is lost. Like the fast path, a snapshot that has the record does not
 		// read the header, for which it would have to index the changes of that set.
-		r := c.tx.Record(c.key)
-		if !r.Exists() || !c.tx.ReadSnapshot() {
-			var err error
-			if c.schema, _, err = c.readSchema(c.tx); err != nil {
+		r := tx.Record(key)
+		needsSchema := !r.Exists() || !tx.ReadSnapshot()
+		if needsSchema {
+			if _, _, err := c.readSchema(tx); err != nil {
 				return err
 			}
 		}
-		found = c.tx.Live(&r)
 		c.value = append(c.value[:0], r.Value...)
+		result = lookup{key: key, value: c.value, found: tx.Live(&r), readSchema: needsSchema}
 		return nil
 	})
-	return found, err
+	return result, err
 }
 
 // first returns the first row that q selects, or nil.

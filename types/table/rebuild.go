@@ -9,13 +9,16 @@ import (
 	"github.com/residedb/reside/types"
 )
 
+// rebuildMode is the mode of the steps of a rebuild.
+const rebuildMode = storage.Writes | storage.Grows | storage.Optional
+
 // rebuildOrder restores the sorted set from the entries that are stored with the records. No process writes to the
 // table until the marker is back, so the records do not change meanwhile.
-func (h handle) rebuildOrder(ctx context.Context, s *store.Store) error {
+func (h handle) rebuildOrder(ctx context.Context, db *store.Store) error {
 	c := h.begin()
 	defer c.end()
 	var keys [][]byte
-	for field, err := range types.NewHash[[]byte, []byte](s, h.storage.Keys()[0]).ScanFields(ctx, "") {
+	for field, err := range types.NewHash[[]byte, []byte](db, h.storage.Keys()[0]).ScanFields(ctx, "") {
 		if err != nil {
 			return err
 		}
@@ -33,38 +36,39 @@ func (h handle) rebuildOrder(ctx context.Context, s *store.Store) error {
 		return err
 	}
 
-	return c.runUnmarked(ctx, func() error {
-		// The sorted set may have been evicted again.
-		if c.tx.Count(c.tx.Bounds(storage.Keys, "", "")) != c.tx.NumRecords(&c.schema.Schema) {
-			return errors.New("it was deleted again during the rebuild")
-		}
-		c.tx.Mark()
-		return nil
-	})
-}
-
-// runUnmarked runs step, unless another process has completed the rebuild.
-func (c *call) runUnmarked(ctx context.Context, step func() error) error {
-	return c.runUnchecked(ctx, storage.Writes|storage.Grows|storage.Optional, func() (err error) {
-		var marked bool
-		c.schema, marked, err = c.readSchema(c.tx)
-		if err != nil || marked {
+	_, err := c.transact(ctx, rebuildMode, checkNothing, func(tx *storage.Tx, _ *schema) error {
+		s, orderLost, err := c.readSchema(tx)
+		if err != nil || !orderLost { // another process may have completed the rebuild
 			return err
 		}
-		return step()
+		// The sorted set may have been evicted again.
+		if tx.Count(tx.Bounds(storage.Keys, "", "")) != tx.NumRecords(&s.Schema) {
+			return errors.New("it was deleted again during the rebuild")
+		}
+		tx.Mark()
+		return nil
 	})
+	return err
 }
 
 // restoreMembers adds the members of the records with the given keys.
 func (c *call) restoreMembers(ctx context.Context, keys [][]byte) error {
-	defer c.endTx()
+	defer c.releaseTx()
 	for len(keys) > 0 {
-		n := len(keys) // the step does not run once the rebuild is complete
-		err := c.runUnmarked(ctx, func() error {
-			n = c.tx.Fit(len(keys))
+		var n int
+		_, err := c.transact(ctx, rebuildMode, checkNothing, func(tx *storage.Tx, _ *schema) error {
+			_, orderLost, err := c.readSchema(tx)
+			if err != nil {
+				return err
+			}
+			if !orderLost { // another process has completed the rebuild
+				n = len(keys)
+				return nil
+			}
+			n = tx.Fit(len(keys))
 			for _, key := range keys[:n] {
-				if r := c.tx.Record(key); r.Exists() {
-					c.tx.AddMembers(key, &r)
+				if r := tx.Record(key); r.Exists() {
+					tx.AddMembers(key, &r)
 				}
 			}
 			return nil

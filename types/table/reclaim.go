@@ -17,21 +17,8 @@ func init() { command.ReclaimTable = reclaimStored }
 // the types nor the indexes, because each record lists its entries.
 func reclaimStored(ctx context.Context, target *command.Target, prefix, tag string) (total int, err error) {
 	table := storage.TableWithTag(prefix, tag)
-	var tx *storage.Tx
-	run := func(ctx context.Context, mode storage.Mode, step func() error) error {
-		return tx.Run(ctx, mode, func() error {
-			raw, marked := tx.Header()
-			if _, err := storage.ParseSchema(raw); !marked || err != nil {
-				return ErrSchema
-			}
-			return step()
-		})
-	}
-
 	for {
-		tx = storage.Begin(target, table) // one for each batch, because a Tx on a server retains its reads
-		n, more, err := reclaimBatch(ctx, tx, run)
-		tx.End()
+		n, more, err := reclaimStoredBatch(ctx, target, table)
 		total += n
 		if err == ErrSchema || isReader(err) { // the table is for another program to maintain
 			return total, nil
@@ -43,6 +30,44 @@ func reclaimStored(ctx context.Context, target *command.Target, prefix, tag stri
 			return total, nil
 		}
 	}
+}
+
+// reclaimStoredBatch is like handle.reclaim for a table that need not be open.
+func reclaimStoredBatch(ctx context.Context, target *command.Target, t *storage.Table) (n int, more bool, err error) {
+	tx := storage.NewTx(target, t) // one for each batch, because a Tx on a server retains its reads
+	defer tx.Release()
+	var cutoff int64
+	err = tx.Do(ctx, 0, func(tx *storage.Tx) error {
+		if err := checkFormat(tx); err != nil {
+			return err
+		}
+		cutoff = tx.Overdue()
+		return nil
+	})
+	if err != nil || cutoff == 0 {
+		return 0, false, err
+	}
+
+	err = tx.Do(ctx, storage.Writes|storage.Optional, func(tx *storage.Tx) error {
+		if err := checkFormat(tx); err != nil {
+			return err
+		}
+		n, more = deleteExpired(tx, cutoff)
+		return nil
+	})
+	if failed(err) {
+		return 0, false, err
+	}
+	return n, more, err
+}
+
+// checkFormat returns ErrSchema unless the table is intact, and has a format that this package knows.
+func checkFormat(tx *storage.Tx) error {
+	raw, marked := tx.Header()
+	if _, err := storage.ParseSchema(raw); !marked || err != nil {
+		return ErrSchema
+	}
+	return nil
 }
 
 // reclaimTimeout is how long a write to a full store waits for the expired records of other tables to be deleted.
@@ -62,17 +87,8 @@ func (h handle) awaitReclaim(ctx context.Context) bool {
 func (h handle) reclaim(ctx context.Context) (n int, more bool, err error) {
 	c := h.begin()
 	defer c.end()
-	c.beginTx()
-	return reclaimBatch(ctx, c.tx, c.run)
-}
-
-// A runFunc runs a step after it has checked the table's header.
-type runFunc func(ctx context.Context, mode storage.Mode, step func() error) error
-
-// reclaimBatch implements reclaim. run must run its steps in tx.
-func reclaimBatch(ctx context.Context, tx *storage.Tx, run runFunc) (n int, more bool, err error) {
 	var cutoff int64
-	err = run(ctx, 0, func() error {
+	_, err = c.transact(ctx, 0, checkIntact, func(tx *storage.Tx, _ *schema) error {
 		cutoff = tx.Overdue()
 		return nil
 	})
@@ -80,31 +96,38 @@ func reclaimBatch(ctx context.Context, tx *storage.Tx, run runFunc) (n int, more
 		return 0, false, err
 	}
 
-	// With a fixed cutoff, records that are written meanwhile do not change the step's reads.
-	err = run(ctx, storage.Writes|storage.Optional, func() error {
-		n = 0
-		size := 0
-		low, high := tx.ExpiredBefore(cutoff)
-		members := tx.Members(storage.Span{Low: low, High: high, Limit: batchSize, Prefetch: true})
-		for _, member := range members[:tx.Fit(len(members))] {
-			if size >= storage.MaxPrefetch {
-				break
-			}
-			_, key := storage.SplitMember(member)
-			r := tx.Record(key)
-			if r.Deadline != 0 && r.Deadline < cutoff {
-				tx.Delete(key, &r)
-			} else { // the record was changed by other means
-				tx.RemoveMember(member)
-			}
-			size += len(r.Raw)
-			n++
-		}
-		more = n == batchSize || n < len(members) || size >= storage.MaxPrefetch
+	_, err = c.transact(ctx, storage.Writes|storage.Optional, checkIntact, func(tx *storage.Tx, _ *schema) error {
+		n, more = deleteExpired(tx, cutoff)
 		return nil
 	})
 	if failed(err) {
 		return 0, false, err
 	}
 	return n, more, err
+}
+
+// deleteExpired queues the deletion of one batch of the records that expire before cutoff, and returns their number.
+// more reports whether the batch is full.
+//
+// The cutoff must come from an earlier step. Because it is fixed, records that are written meanwhile do not change this
+// step's reads.
+func deleteExpired(tx *storage.Tx, cutoff int64) (n int, more bool) {
+	size := 0
+	low, high := tx.ExpiredBefore(cutoff)
+	members := tx.Members(storage.Span{Low: low, High: high, Limit: batchSize, Prefetch: true})
+	for _, member := range members[:tx.Fit(len(members))] {
+		if size >= storage.MaxPrefetch {
+			break
+		}
+		_, key := storage.SplitMember(member)
+		r := tx.Record(key)
+		if r.Deadline != 0 && r.Deadline < cutoff {
+			tx.Delete(key, &r)
+		} else { // the record was changed by other means
+			tx.RemoveMember(member)
+		}
+		size += len(r.Raw)
+		n++
+	}
+	return n, n == batchSize || n < len(members) || size >= storage.MaxPrefetch
 }

@@ -12,17 +12,19 @@ import (
 // remove removes the record with the key at p, and reports whether it existed.
 func (h handle) remove(ctx context.Context, p unsafe.Pointer) (existed bool, err error) {
 	c := h.begin()
-	if err = c.setKey(p); err == nil {
-		err = c.run(ctx, storage.Writes, func() error {
-			old := c.tx.Record(c.key)
-			existed = c.tx.Live(&old)
-			if old.Exists() {
-				c.tx.Delete(c.key, &old)
-				c.outdateCopy()
-			}
-			return nil
-		})
+	key, err := c.encodeKey(p)
+	if err != nil {
+		return false, c.finish("remove", err)
 	}
+	_, err = c.transact(ctx, storage.Writes, checkIntact, func(tx *storage.Tx, s *schema) error {
+		old := tx.Record(key)
+		existed = tx.Live(&old)
+		if old.Exists() {
+			tx.Delete(key, &old)
+			outdateCopy(tx, s)
+		}
+		return nil
+	})
 	return existed && !failed(err), c.finish("remove", err)
 }
 
@@ -108,28 +110,28 @@ type removal struct {
 // If the query has a filter, it does not remove a record that has changed, but returns its new state.
 func (c *call) removeRows(ctx context.Context, rows []row) (result removal, err error) {
 	removed := make(map[string]bool, len(rows))
-	err = c.run(ctx, storage.Writes, func() error {
+	_, err = c.transact(ctx, storage.Writes, checkIntact, func(tx *storage.Tx, s *schema) error {
 		clear(removed)
-		result = removal{examined: c.tx.Fit(len(rows))}
+		result = removal{examined: tx.Fit(len(rows))}
 		for i := range result.examined {
 			key := rows[i].key
-			r := c.tx.Record(key)
-			if removed[string(key)] || !c.tx.Live(&r) {
+			r := tx.Record(key)
+			if removed[string(key)] || !tx.Live(&r) {
 				continue
 			}
 			isUnchanged := bytes.Equal(r.Value, rows[i].value)
-			if !isUnchanged && c.countSelected(key, &r) == 0 {
+			if !isUnchanged && c.countSelected(s, key, &r) == 0 {
 				continue
 			}
 			if !isUnchanged && c.query.filter != nil {
 				result.changed = append(result.changed, row{key: key, value: bytes.Clone(r.Value)})
 				continue
 			}
-			c.tx.Delete(key, &r)
+			tx.Delete(key, &r)
 			removed[string(key)] = true
 		}
 		if len(removed) > 0 {
-			c.outdateCopy()
+			outdateCopy(tx, s)
 		}
 		return nil
 	})

@@ -34,9 +34,9 @@ var errRecordChanged = errorf(store.ErrChanged, "the record has changed")
 func (r replacer) Replace(ctx context.Context, key, old, value []byte, deadline int64) error {
 	c := handle{r.table, r.table.home, nil}.begin()
 	defer c.end()
-	readUnchanged := func() (storage.Record, error) {
-		stored := c.tx.Record(key)
-		exists := c.tx.Live(&stored)
+	readUnchanged := func(tx *storage.Tx) (storage.Record, error) {
+		stored := tx.Record(key)
+		exists := tx.Live(&stored)
 		if exists != (old != nil) || (exists && !bytes.Equal(stored.Value, old)) {
 			return stored, errRecordChanged
 		}
@@ -44,21 +44,22 @@ func (r replacer) Replace(ctx context.Context, key, old, value []byte, deadline 
 	}
 
 	if value == nil {
-		return c.run(ctx, storage.Writes, func() error {
-			stored, err := readUnchanged()
+		_, err := c.transact(ctx, storage.Writes, checkIntact, func(tx *storage.Tx, s *schema) error {
+			stored, err := readUnchanged(tx)
 			if err == nil && stored.Exists() {
-				c.tx.Delete(key, &stored)
-				c.outdateCopy()
+				tx.Delete(key, &stored)
+				outdateCopy(tx, s)
 			}
 			return err
 		})
+		return err
 	}
 
 	if err := c.extractAll(value, &c.values); err != nil {
 		return err
 	}
-	return c.write(ctx, func() error {
-		stored, err := readUnchanged()
+	_, err := c.write(ctx, func(tx *storage.Tx, s *schema) error {
+		stored, err := readUnchanged(tx)
 		if err != nil {
 			return err
 		}
@@ -66,8 +67,9 @@ func (r replacer) Replace(ctx context.Context, key, old, value []byte, deadline 
 		if old != nil {
 			changed.Deadline = stored.Deadline
 		}
-		return c.put(key, &stored, &changed, &c.values)
+		return c.put(tx, s, key, &stored, &changed, &c.values)
 	})
+	return err
 }
 
 // Normalize implements [engine.Table].

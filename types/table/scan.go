@@ -162,12 +162,12 @@ func (c *call) fill(ctx context.Context, n int) error {
 		}
 		n = min(n+min(c.skip, maxScanBatch), maxScanBatch)
 	}
-	c.endTx()
+	c.releaseTx()
 	var last []byte
-	err := c.readIndex(ctx, func(section storage.Section) (err error) {
-		low, high := c.tx.Bounds(section, c.rest.low, c.rest.high)
-		span := storage.Span{Low: low, High: high, Reverse: c.query.reverse, Limit: c.tx.Fit(n)}
-		c.rows, last, err = c.readRows(c.rows[:0], span)
+	err := c.readIndex(ctx, func(tx *storage.Tx, _ *schema, section storage.Section) (err error) {
+		low, high := tx.Bounds(section, c.rest.low, c.rest.high)
+		span := storage.Span{Low: low, High: high, Reverse: c.query.reverse, Limit: tx.Fit(n)}
+		c.rows, last, err = c.readRows(tx, c.rows[:0], span)
 		return err
 	})
 	if err != nil {
@@ -202,13 +202,13 @@ func (c *call) fill(ctx context.Context, n int) error {
 
 // readRows appends copies of the unexpired records of the members that span selects. It returns the position of the
 // last member that it has examined, or nil if it has reached the end of the span.
-func (c *call) readRows(rows []row, span storage.Span) (_ []row, last []byte, err error) {
+func (c *call) readRows(tx *storage.Tx, rows []row, span storage.Span) (_ []row, last []byte, err error) {
 	examined := 0
 	size := 0
-	c.tx.EachRecord(span, func(position []byte, r *storage.Record) bool {
+	tx.EachRecord(span, func(position []byte, r *storage.Record) bool {
 		if !r.Exists() {
 			err = errNoRecord // the loop continues, so that on a server one round trip checks all guesses
-		} else if c.tx.Live(r) {
+		} else if tx.Live(r) {
 			rows = append(rows, c.copyRow(position, r.Value))
 		}
 
@@ -238,25 +238,25 @@ func (c *call) copyRow(position, value []byte) row {
 
 // readIndex runs step with the section that the query reads. In the same step it reads the index's pending records into
 // c.pending. If there are too many, or the index has not been built, it brings the index up to date and tries again.
-func (c *call) readIndex(ctx context.Context, step func(storage.Section) error) error {
+func (c *call) readIndex(ctx context.Context, step func(*storage.Tx, *schema, storage.Section) error) error {
 	// Processes that lack the index may add pending records faster than this call indexes them.
 	const maxCatchUps = 10
 	for catchUps := 0; ; catchUps++ {
-		err := c.run(ctx, c.mode, func() error {
+		_, err := c.transact(ctx, c.mode, checkIntact, func(tx *storage.Tx, s *schema) error {
 			c.copies = c.copies[:0]
 			c.pending = c.pending[:0]
 			c.unindexed = nil
 			if c.query.index == nil {
-				return step(storage.Keys)
+				return step(tx, s, storage.Keys)
 			}
-			x := c.schema.built(c.position)
+			x := s.built(c.position)
 			if x == nil {
 				return errBehind
 			}
-			if err := c.readPending(x); err != nil {
+			if err := c.readPending(tx, x); err != nil {
 				return err
 			}
-			return step(x.Section)
+			return step(tx, s, x.Section)
 		})
 		if err != errBehind {
 			return err
@@ -277,16 +277,16 @@ func (c *call) readIndex(ctx context.Context, step func(storage.Section) error) 
 }
 
 // readPending reads the pending records of x into c.pending, or returns errBehind if there are too many.
-func (c *call) readPending(x *storage.Index) (err error) {
-	if !c.tx.HasPending(x.Section) {
+func (c *call) readPending(tx *storage.Tx, x *storage.Index) (err error) {
+	if !tx.HasPending(x.Section) {
 		return nil
 	}
 	from, to := storage.PendingRange(x.Section)
-	low, high := c.tx.Bounds(storage.Pending, from, to)
+	low, high := tx.Bounds(storage.Pending, from, to)
 	var more []byte
-	c.pending, more, err = c.readRows(c.pending, storage.Span{Low: low, High: high, Limit: batchSize + 1})
+	c.pending, more, err = c.readRows(tx, c.pending, storage.Span{Low: low, High: high, Limit: batchSize + 1})
 	// A large record ends the read, even if it is the only one. It stays pending if it cannot be indexed.
-	if more != nil && (len(c.pending) > batchSize || c.tx.Count(low, high) > int64(len(c.pending))) {
+	if more != nil && (len(c.pending) > batchSize || tx.Count(low, high) > int64(len(c.pending))) {
 		return errBehind
 	}
 	return err

@@ -113,34 +113,40 @@ func errChangedIndex(x *index, difference string) error {
 	return errorf(ErrSchema, "the stored index %q %s; give the changed index a new name", x.name, difference)
 }
 
-// readSchema returns the current schema. marked is false if the sorted set is missing or incomplete.
-func (t *table) readSchema(tx *storage.Tx) (s *schema, marked bool, err error) {
-	raw, marked := tx.Header()
-	if raw == nil {
-		// Redis evicts whole keys, and the first write creates both. So if one has data, the other has lost its own.
-		if marked || tx.Count(storage.Meta.Append(nil), storage.MaxSection.Append(nil)) > 0 {
-			return nil, false, errorf(ErrCorrupt, "the key with its records was evicted or deleted; "+
-				"restore a backup, or delete the key %q to start with an empty table", t.storage.Keys()[1])
-		}
-		if tx.NumFields() > 0 {
-			return nil, false, errorf(ErrCorrupt, "the key %q holds other data", t.storage.Keys()[0])
-		}
-		return t.initial, true, nil
+// readSchema returns the current schema, and reports whether the sorted set is missing or incomplete.
+func (t *table) readSchema(tx *storage.Tx) (s *schema, orderLost bool, err error) {
+	raw, state := tx.State()
+	switch state {
+	case storage.RecordsLost:
+		return nil, false, errorf(ErrCorrupt, "the key with its records was evicted or deleted; "+
+			"restore a backup, or delete the key %q to start with an empty table", t.storage.Keys()[1])
+	case storage.OtherData:
+		return nil, false, errorf(ErrCorrupt, "the key %q holds other data", t.storage.Keys()[0])
+	case storage.Absent:
+		return t.initial, false, nil
+	default:
+		s, err = t.storedSchema(raw)
+		return s, state == storage.OrderLost, err
 	}
+}
 
-	if s = t.latest.Load(); s != nil && bytes.Equal(s.raw, raw) {
-		return s, marked, nil
+// storedSchema returns the schema that is stored as raw, which it does not retain. It parses raw only if it has changed.
+func (t *table) storedSchema(raw []byte) (*schema, error) {
+	if s := t.latest.Load(); s != nil && bytes.Equal(s.raw, raw) {
+		return s, nil
 	}
-	if s, err = t.parseSchema(bytes.Clone(raw)); err != nil {
-		return nil, false, err
+	s, err := t.parseSchema(bytes.Clone(raw))
+	if err != nil {
+		return nil, err
 	}
 	s.exists = true
+
 	// The schema of an older snapshot must not remove the names that concurrent reads need.
 	if later := t.types.layout.WithLaterNames(s.Types); later != nil {
 		t.types.laterNames.Store(later)
 	}
 	t.latest.Store(s)
-	return s, marked, nil
+	return s, nil
 }
 
 // built returns the stored form of the declared index at the given position, or nil if that has not been built.

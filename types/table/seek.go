@@ -50,9 +50,9 @@ func (c *call) seek(ctx context.Context) error {
 // estimatePosition returns about the position of the entry with the given rank in c.selected, counted from 1, or of its
 // last entry. It returns "" if there seems to be none.
 func (c *call) estimatePosition(ctx context.Context, rank int) (position string, err error) {
-	err = c.readIndex(ctx, func(section storage.Section) error {
-		low, high := c.tx.Bounds(section, c.selected.low, c.selected.high)
-		member := c.tx.EstimateLast(storage.Span{Low: low, High: high, Reverse: c.query.reverse, Limit: rank})
+	err = c.readIndex(ctx, func(tx *storage.Tx, _ *schema, section storage.Section) error {
+		low, high := tx.Bounds(section, c.selected.low, c.selected.high)
+		member := tx.EstimateLast(storage.Span{Low: low, High: high, Reverse: c.query.reverse, Limit: rank})
 		_, rest := storage.CutSection(member)
 		position = string(rest)
 		return nil

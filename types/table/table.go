@@ -63,17 +63,17 @@ func (t *Table[K, V]) Filter(q Query, keep func(record V) bool) Query {
 // Get returns the record with the given key. ok is false if there is none. O(1).
 func (t *Table[K, V]) Get(ctx context.Context, key K) (record V, ok bool, err error) {
 	c := t.handle.begin()
-	ok, err = c.get(ctx, unsafe.Pointer(&key))
-	if !ok || err != nil {
+	r, err := c.get(ctx, unsafe.Pointer(&key))
+	if !r.found || err != nil {
 		return record, false, c.finish("get", err)
 	}
 	var skipped bool
-	record, err = decode(t.codec, c.value, &skipped)
-	if skipped && c.schema == nil && t.handle.loadLaterNames(ctx) {
-		record, err = decode(t.codec, c.value, nil)
+	record, err = decode(t.codec, r.value, &skipped)
+	if skipped && !r.readSchema && t.handle.loadLaterNames(ctx) {
+		record, err = decode(t.codec, r.value, nil)
 	}
 	if err != nil {
-		return record, false, c.finish("get", c.recordError(c.key, err))
+		return record, false, c.finish("get", c.recordError(r.key, err))
 	}
 	c.end()
 	return record, true, nil
@@ -215,11 +215,14 @@ func (t *Table[K, V]) InsertFor(ctx context.Context, key K, record V, ttl time.D
 	return set(ctx, t, key, record, setOptions{insert: true, hasTTL: true, ttl: ttl})
 }
 
+// set encodes a record, and stores it; see call.set.
 func set[K, V any](ctx context.Context, t *Table[K, V], key K, record V, o setOptions) (err error) {
 	c := t.handle.begin()
-	if c.value, err = encode(t.codec, c.value[:0], record); err == nil {
-		err = c.set(ctx, unsafe.Pointer(&key), o)
+	c.value, err = encode(t.codec, c.value[:0], record)
+	if err != nil {
+		return c.finish(o.op(), err)
 	}
+	err = c.set(ctx, unsafe.Pointer(&key), c.value, o)
 	return c.finish(o.op(), err)
 }
 
@@ -229,11 +232,12 @@ func (t *Table[K, V]) InsertMany(ctx context.Context, rows ...types.Pair[K, V]) 
 	c := t.handle.begin()
 	records := make([]newRecord, len(rows))
 	for i := range rows {
-		value, err := encode(t.codec, c.value[:0], rows[i].Value)
-		if err == nil {
-			c.value = value
-			records[i], err = c.newRecord(unsafe.Pointer(&rows[i].Key))
+		var err error
+		c.value, err = encode(t.codec, c.value[:0], rows[i].Value)
+		if err != nil {
+			return c.finish("insert", err)
 		}
+		records[i], err = c.newRecord(unsafe.Pointer(&rows[i].Key), c.value)
 		if err != nil {
 			return c.finish("insert", err)
 		}
@@ -254,9 +258,10 @@ func (t *Table[K, V]) Add(ctx context.Context, newRecord func(key K) V) (key K, 
 		if err = c.nextID(ctx, unsafe.Pointer(&key), taken); err != nil {
 			break
 		}
-		if c.value, err = encode(t.codec, c.value[:0], newRecord(key)); err == nil {
-			err = c.set(ctx, unsafe.Pointer(&key), setOptions{insert: true})
+		if c.value, err = encode(t.codec, c.value[:0], newRecord(key)); err != nil {
+			break
 		}
+		err = c.set(ctx, unsafe.Pointer(&key), c.value, setOptions{insert: true})
 		if !isKeyTaken(err) {
 			break
 		}
@@ -282,13 +287,13 @@ func (t *Table[K, V]) ReserveIDs(ctx context.Context, last K) error {
 // program, also in nested structs. An element of a slice keeps them only if it is unchanged. Update erases a field that
 // V omits with the tag "-".
 func (t *Table[K, V]) Update(ctx context.Context, key K, change func(record *V) error) error {
-	return runUpdate(ctx, t, key, update{}, func(record *V, _ bool) error { return change(record) })
+	return updateRecord(ctx, t, key, update{}, func(record *V, _ bool) error { return change(record) })
 }
 
 // Upsert is like Update, but if there is no record with the given key, it calls change with a zero record and
 // exists == false, and inserts the result without a TTL.
 func (t *Table[K, V]) Upsert(ctx context.Context, key K, change func(record *V, exists bool) error) error {
-	return runUpdate(ctx, t, key, update{mayInsert: true}, change)
+	return updateRecord(ctx, t, key, update{mayInsert: true}, change)
 }
 
 // Expire sets the TTL of the record with the given key, and reports whether the record exists. ttl must be positive.

@@ -78,7 +78,7 @@ func (t *table) describe(stored *layout.Description) *layout.Description {
 func (h handle) loadLaterNames(ctx context.Context) bool {
 	c := h.begin()
 	defer c.end()
-	_ = c.run(ctx, storage.Stale, func() error { return nil })
+	_, _ = c.loadSchema(ctx, storage.Stale)
 	return h.types.laterNames.Load() != nil
 }
 
@@ -214,12 +214,12 @@ func (h handle) storeTypes(ctx context.Context, state *inspection) {
 	defer cancel()
 	c := h.begin()
 	defer c.end()
-	_ = c.run(ctx, storage.Writes|storage.Optional, func() error {
-		isEmpty := len(state.sample) == 0 && c.tx.Count(c.tx.Bounds(storage.Keys, "", "")) == 0
-		if described, changed := describe(c.schema, isEmpty); changed && c.schema.exists {
-			updated := c.schema.Clone()
+	_, _ = c.transact(ctx, storage.Writes|storage.Optional, checkIntact, func(tx *storage.Tx, s *schema) error {
+		isEmpty := len(state.sample) == 0 && tx.Count(tx.Bounds(storage.Keys, "", "")) == 0
+		if described, changed := describe(s, isEmpty); changed && s.exists {
+			updated := s.Clone()
 			updated.Types = described
-			c.tx.SetSchema(updated.Encode())
+			tx.SetSchema(updated.Encode())
 		}
 		return nil
 	})

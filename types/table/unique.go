@@ -19,17 +19,18 @@ type uniqueness struct {
 }
 
 // requireUniqueIndexes returns errBehind unless all declared unique indexes have been built.
-func (c *call) requireUniqueIndexes() error {
-	for position, x := range c.indexes {
-		if x.unique && c.schema.built(position) == nil {
+func (t *table) requireUniqueIndexes(s *schema) error {
+	for position, x := range t.indexes {
+		if x.unique && s.built(position) == nil {
 			return errBehind
 		}
 	}
 	return nil
 }
 
-// catchUpUnique brings the declared unique indexes up to date, once for each call.
-func (c *call) catchUpUnique(ctx context.Context) error {
+// catchUpUnique brings the declared unique indexes up to date, once for each call. s is the schema with which
+// a step has returned errBehind.
+func (c *call) catchUpUnique(ctx context.Context, s *schema) error {
 	if c.unique.caughtUp {
 		return errorf(ErrIndexNotReady, "a unique index was dropped during the call")
 	}
@@ -39,7 +40,7 @@ func (c *call) catchUpUnique(ctx context.Context) error {
 	// They are therefore indexed outside it. A duplicate among them is still found: its new entry changes the range
 	// that checkEntry has read, so the transaction runs again.
 	h := c.handle
-	if c.requireUniqueIndexes() == nil && c.tx.CanIndexOutside() {
+	if c.requireUniqueIndexes(s) == nil && c.openTx().CanIndexOutside() {
 		h = c.outsideTx()
 		ctx = c.client.WithoutTx(ctx)
 	}
@@ -55,10 +56,10 @@ func (c *call) catchUpUnique(ctx context.Context) error {
 }
 
 // checkUnique checks the entries in unique indexes that the record with the given key gains.
-func (c *call) checkUnique(key []byte, old, entries storage.Entries) error {
+func (c *call) checkUnique(tx *storage.Tx, s *schema, key []byte, old, entries storage.Entries) error {
 	var first error
-	for i := range c.schema.Indexes {
-		x := &c.schema.Indexes[i]
+	for i := range s.Indexes {
+		x := &s.Indexes[i]
 		if !x.Unique {
 			continue
 		}
@@ -67,7 +68,7 @@ func (c *call) checkUnique(key []byte, old, entries storage.Entries) error {
 				continue
 			}
 			// The loop continues after an error, so that on a server one round trip fetches all that it reads.
-			if err := c.checkEntry(x, key, entry); first == nil {
+			if err := c.checkEntry(tx, x, key, entry); first == nil {
 				first = err
 			}
 		}
@@ -76,14 +77,14 @@ func (c *call) checkUnique(key []byte, old, entries storage.Entries) error {
 }
 
 // checkEntry returns an error if a record with another key has the given entry of x.
-func (c *call) checkEntry(x *storage.Index, key, entry []byte) error {
-	other := c.findOther(key, entry)
+func (c *call) checkEntry(tx *storage.Tx, x *storage.Index, key, entry []byte) error {
+	other := findOther(tx, key, entry)
 	if c.claimed != nil && other == nil {
 		other = c.claimed[string(entry)]
 		c.claimed[string(entry)] = key
 	}
 	switch {
-	case !c.unique.caughtUp && c.tx.HasPendingUnguarded(x.Section):
+	case !c.unique.caughtUp && tx.HasPendingUnguarded(x.Section):
 		return errBehind
 	case other == nil:
 		return nil
@@ -96,22 +97,22 @@ func (c *call) checkEntry(x *storage.Index, key, entry []byte) error {
 
 // findOther returns the key of another record that has the given entry, or nil. It deletes such records that have
 // expired, because a clock that is set back would revive them.
-func (c *call) findOther(key, entry []byte) []byte {
-	low, high := c.tx.Prefixed(entry)
+func findOther(tx *storage.Tx, key, entry []byte) []byte {
+	low, high := tx.Prefixed(entry)
 	// There is rarely more than one record.
 	for limit := 2; ; limit *= 8 {
-		members := c.tx.Members(storage.Span{Low: low, High: high, Limit: limit, Prefetch: true})
+		members := tx.Members(storage.Span{Low: low, High: high, Limit: limit, Prefetch: true})
 		for _, member := range members {
 			_, other := storage.SplitMember(member)
 			if bytes.Equal(other, key) {
 				continue
 			}
-			r := c.tx.Record(other)
-			if c.tx.Live(&r) {
+			r := tx.Record(other)
+			if tx.Live(&r) {
 				return other
 			}
 			if r.Exists() {
-				c.tx.Delete(other, &r)
+				tx.Delete(other, &r)
 			}
 		}
 		if len(members) < limit {

@@ -15,14 +15,13 @@ var errNotFound = errorf(store.ErrNoSuchKey, "no record has this key")
 // errConflict is returned by a step that finds that a record has changed since it was read.
 var errConflict = errors.New("table: internal signal: the record has changed")
 
-// An update is the state of a call that reads, changes and writes one record. The call has the record in c.copies.
+// An update is the state of a call that reads, changes and writes one record.
 type update struct {
 	mayInsert bool
-	exists    bool // as of the last read
-	skipped   bool // see decode
-	wrote     bool // the call has changed the record; set only with turns
+	key       []byte
 	conflicts storage.Backoff
 	turns     *storage.RecordTurns // may be nil
+	wrote     bool                 // the call has changed the record; set only with turns
 }
 
 func (u *update) endTurns(ctx context.Context) { u.turns.End(ctx, u.wrote) }
@@ -34,115 +33,140 @@ func (u *update) op() string {
 	return "update"
 }
 
-// runUpdate implements Update and Upsert. It returns the error of change as it is.
-func runUpdate[K, V any](ctx context.Context, t *Table[K, V], key K, u update, change func(*V, bool) error) error {
+// A version is a record as an update has read it.
+type version struct {
+	value  []byte // valid until the call next reads the record
+	exists bool
+}
+
+// is reports whether v is the state of a record with the given value, which matters only if the record exists.
+func (v version) is(value []byte, exists bool) bool {
+	if !exists {
+		return !v.exists
+	}
+	return v.exists && bytes.Equal(v.value, value)
+}
+
+// updateRecord implements Update and Upsert. It returns the error of change as it is.
+//
+// change is user code, so it runs between two steps. The second writes only if the record is still the one that the
+// first has read.
+func updateRecord[K, V any](ctx context.Context, t *Table[K, V], key K, u update, change func(*V, bool) error) error {
 	c := t.handle.begin()
 	defer u.endTurns(ctx)
-	if err := c.beginUpdate(ctx, unsafe.Pointer(&key), &u); err != nil {
+	old, err := c.beginUpdate(ctx, &u, unsafe.Pointer(&key))
+	if err != nil {
 		return c.finish(u.op(), err)
 	}
 	for {
 		var record V
-		var err error
-		if u.exists {
-			if record, err = decode(t.codec, c.copies, &u.skipped); err != nil {
-				return c.finish(u.op(), c.recordError(c.key, err))
+		var skipped bool
+		if old.exists {
+			if record, err = decode(t.codec, old.value, &skipped); err != nil {
+				return c.finish(u.op(), c.recordError(u.key, err))
 			}
 		}
-		if err := change(&record, u.exists); err != nil {
+		if err := change(&record, old.exists); err != nil {
 			c.end()
 			return err
 		}
 		if c.value, err = encode(t.codec, c.value[:0], record); err != nil {
 			return c.finish(u.op(), err)
 		}
-		if again, err := c.commitUpdate(ctx, &u); !again {
+
+		value := c.keepUnknownFields(c.value, old, skipped)
+		current, err := c.commitUpdate(ctx, &u, old, value)
+		if err != errConflict {
+			return c.finish(u.op(), err)
+		}
+		if old, err = c.awaitRetry(ctx, &u, current); err != nil {
 			return c.finish(u.op(), err)
 		}
 	}
 }
 
-// beginUpdate reads the record with the key at p.
-func (c *call) beginUpdate(ctx context.Context, p unsafe.Pointer, u *update) error {
-	if err := c.setKey(p); err != nil {
-		return err
+// beginUpdate makes u an update of the record with the key at p, and returns that record.
+func (c *call) beginUpdate(ctx context.Context, u *update, p unsafe.Pointer) (version, error) {
+	key, err := c.encodeKey(p)
+	if err != nil {
+		return version{}, err
 	}
-	c.beginTx()
-	u.turns = c.tx.RecordTurns(c.key)
+	u.key = key
+	u.turns = c.openTx().RecordTurns(key)
 	u.turns.Await(ctx)
-	return c.readForUpdate(ctx, u)
+	return c.readForUpdate(ctx, key, u.mayInsert)
 }
 
-// readForUpdate reads the record with the key c.key into c.copies.
-func (c *call) readForUpdate(ctx context.Context, u *update) error {
-	return c.run(ctx, 0, func() error {
-		old := c.tx.Record(c.key)
-		u.exists = c.tx.Live(&old)
-		if !u.exists && !u.mayInsert {
+// readForUpdate returns the record with the given key. It fails if there is none, unless mayInsert is set.
+func (c *call) readForUpdate(ctx context.Context, key []byte, mayInsert bool) (v version, err error) {
+	_, err = c.transact(ctx, 0, checkIntact, func(tx *storage.Tx, _ *schema) error {
+		r := tx.Record(key)
+		exists := tx.Live(&r)
+		if !exists && !mayInsert {
 			return errNotFound
 		}
-		c.copies = append(c.copies[:0], old.Value...)
+		c.copies = append(c.copies[:0], r.Value...)
+		v = version{value: c.copies, exists: exists}
 		return nil
 	})
+	return v, err
 }
 
-// keepUnknownFields adds to c.value the fields of the record in c.copies that the record type lacks.
-func (c *call) keepUnknownFields() {
-	stored := c.types.withOwnNames(c.copies)
-	if c.types.layout.Unknown(stored) == nil {
-		return
+// keepUnknownFields returns the encoded record value, with the fields of old that the record type lacks. skipped is the
+// result of decoding old.
+func (t *table) keepUnknownFields(value []byte, old version, skipped bool) []byte {
+	mayHaveUnknown := skipped || !t.types.layout.IsMsgpack()
+	if !old.exists || !mayHaveUnknown {
+		return value
 	}
-	decoded, _ := c.recode(stored) // without it, only the parts that need a comparison lose their unknown fields
-	c.value = c.types.layout.KeepUnknown(c.value, decoded, stored)
+	stored := t.types.withOwnNames(old.value)
+	if t.types.layout.Unknown(stored) == nil {
+		return value
+	}
+	decoded, _ := t.recode(stored) // without it, only the parts that need a comparison lose their unknown fields
+	return t.types.layout.KeepUnknown(value, decoded, stored)
 }
 
-// commitUpdate stores c.value, provided that the record is still the one that was read. Otherwise it reads the record
-// again, and reports that the caller must repeat its change.
-func (c *call) commitUpdate(ctx context.Context, u *update) (again bool, err error) {
-	mayHaveUnknown := u.skipped || !c.types.layout.IsMsgpack()
-	if u.exists && mayHaveUnknown {
-		c.keepUnknownFields()
+// commitUpdate stores value, provided that the record is still old. Otherwise it returns the current record, and
+// errConflict.
+func (c *call) commitUpdate(ctx context.Context, u *update, old version, value []byte) (current version, err error) {
+	values := &c.values
+	if err := c.extractAll(value, values); err != nil {
+		return version{}, err
 	}
-	if err := c.extractAll(c.value, &c.values); err != nil {
-		return false, err
-	}
-	var current []byte
-	var exists bool
-	err = c.write(ctx, func() error {
-		old := c.tx.Record(c.key)
-		exists = c.tx.Live(&old)
+	_, err = c.write(ctx, func(tx *storage.Tx, s *schema) error {
+		stored := tx.Record(u.key)
+		exists := tx.Live(&stored)
 		if !exists && !u.mayInsert {
 			return errNotFound
 		}
-		if exists != u.exists || (exists && !bytes.Equal(old.Value, c.copies)) {
-			current = bytes.Clone(old.Value)
+		if !old.is(stored.Value, exists) {
+			current = version{value: bytes.Clone(stored.Value), exists: exists}
 			return errConflict
 		}
-		changed := storage.Record{Value: c.value}
+		changed := storage.Record{Value: value}
 		if exists {
-			changed.Deadline = old.Deadline
+			changed.Deadline = stored.Deadline
 		}
-		return c.put(c.key, &old, &changed, &c.values)
+		return c.put(tx, s, u.key, &stored, &changed, values)
 	})
-	if err != errConflict {
-		u.wrote = u.turns != nil && !failed(err) && (!u.exists || !bytes.Equal(c.value, c.copies))
-		return false, err
-	}
+	u.wrote = u.turns != nil && !failed(err) && !old.is(value, true)
+	return current, err
+}
 
+// awaitRetry waits until an update that has met a conflict may run again, and returns the record on which it must do
+// so. current is the record as of the conflict.
+func (c *call) awaitRetry(ctx context.Context, u *update, current version) (version, error) {
 	// In a transaction there is no other writer, so each run of the function would cause the same conflict.
 	if c.inTx() {
-		return false, errorf(store.ErrChanged, "the function has changed its own record through the table")
+		return version{}, errorf(store.ErrChanged, "the function has changed its own record through the table")
 	}
-	c.copies = current
-	u.exists = exists
 	u.turns.Conflict(ctx)
 	if err := u.conflicts.Wait(ctx); err != nil {
-		return false, err
+		return version{}, err
 	}
 	if u.turns.Await(ctx) { // the previous holders have changed the record again
-		if err := c.readForUpdate(ctx, u); err != nil {
-			return false, err
-		}
+		return c.readForUpdate(ctx, u.key, u.mayInsert)
 	}
-	return true, nil
+	return current, nil
 }

@@ -1,7 +1,6 @@
 package table
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"time"
@@ -10,90 +9,10 @@ import (
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/table/storage"
-	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
 
-// write runs step, which may add data. It creates the table if necessary. If step needs the unique indexes to catch
-// up, or the store is full of expired records, write deals with that and runs it again.
-func (c *call) write(ctx context.Context, step func() error) error {
-	waited := false
-	for {
-		err := c.run(ctx, storage.Writes|storage.Grows, func() error {
-			clear(c.claimed)
-			if c.schema.isMigrating && !c.migrates {
-				return errMigrating
-			}
-			if !c.schema.exists {
-				c.tx.Mark()
-			}
-			if written := c.schema.onWrite(); written != nil {
-				c.tx.SetSchema(written)
-			}
-			return step()
-		})
-		if err == nil && c.schema.Copy.Finished {
-			c.warnOutdated(c.schema.Copy.Name)
-		}
-		if err == errBehind {
-			if err = c.catchUpUnique(ctx); err == nil {
-				continue
-			}
-		}
-		if err == nil || !scripterr.IsFull(err) {
-			return err
-		}
-		if n, _, _ := c.reclaim(ctx); n > 0 {
-			continue
-		}
-		if waited || !c.awaitReclaim(ctx) {
-			return err
-		}
-		waited = true
-	}
-}
-
-// failed reports whether err means that a call has no result. A write that too few replicas have confirmed has one.
-func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
-
-// put queues the writes that store a record with the given values for all declared indexes. old is the stored record
-// with the same key, which may have expired or be missing.
-func (c *call) put(key []byte, old, r *storage.Record, values *indexValues) error {
-	c.loops.noteWrite(key)
-	c.entries = c.schema.appendEntries(c.entries[:0], values)
-	r.Entries = c.entries
-	if err := c.checkSize(key, r); err != nil {
-		return err
-	}
-	if err := c.requireUniqueIndexes(); err != nil {
-		return err
-	}
-
-	if c.tx.Live(old) {
-		c.tx.Replace(key, old, r)
-		return c.checkUnique(key, old.Entries, r.Entries)
-	}
-	// The check of another record in this step may delete an expired one too, so none of its members can be kept.
-	if old.Exists() {
-		c.tx.Delete(key, old)
-	}
-	c.tx.Insert(key, r)
-	return c.checkUnique(key, nil, r.Entries)
-}
-
-// extractAll sets values to those of a newly encoded record for all declared indexes. It fails if the record could not
-// be read back.
-func (t *table) extractAll(record []byte, values *indexValues) error {
-	values.reset()
-	if len(t.indexes) == 0 && !t.types.layout.Fallible {
-		return nil
-	}
-	err := t.extract(record, allIndexes, values)
-	if err != nil && errors.Is(err, types.ErrDecode) {
-		return errorf(types.ErrEncode, "the record could not be read back: %w", err)
-	}
-	return err
-}
+// This file stores a record. set is the whole of Table.Set after the encoding, and the other writes use its parts.
 
 // setOptions are the variants of a call that stores one record.
 type setOptions struct {
@@ -110,91 +29,126 @@ func (o setOptions) op() string {
 	return "set"
 }
 
-var errTTL = errorf(store.ErrExpiry, "the TTL must be positive")
-
-// deadline returns the expiration time of a record that gets the given TTL now.
-func (c *call) deadline(ttl time.Duration) int64 {
-	return max(c.tx.Now()+command.MillisOf(ttl), 1) // a test's clock may be before 1970, and 0 means no TTL
-}
-
-// set stores c.value under the key at p.
-func (c *call) set(ctx context.Context, p unsafe.Pointer, o setOptions) error {
+// set stores an encoded record under the key at p.
+func (c *call) set(ctx context.Context, p unsafe.Pointer, value []byte, o setOptions) error {
 	if o.hasTTL && o.ttl <= 0 {
 		return errTTL
 	}
-	if err := c.setKey(p); err != nil {
+	key, err := c.encodeKey(p)
+	if err != nil {
 		return err
 	}
-	if err := c.extractAll(c.value, &c.values); err != nil {
+
+	// The index functions are user code, so they run before the table is locked.
+	values := &c.values
+	if err := c.extractAll(value, values); err != nil {
 		return err
 	}
-	return c.write(ctx, func() error {
-		old := c.tx.Record(c.key)
-		if o.insert && c.tx.Live(&old) {
-			return c.duplicate("", c.key)
+
+	// write begins a transaction and checks the schema before it calls the function, and commits afterward.
+	_, err = c.write(ctx, func(tx *storage.Tx, s *schema) error {
+		old := tx.Record(key)
+		if o.insert && tx.Live(&old) {
+			return c.duplicate("", key)
 		}
-		r := storage.Record{Value: c.value}
+		r := storage.Record{Value: value}
 		if o.hasTTL {
-			r.Deadline = c.deadline(o.ttl)
+			r.Deadline = deadlineAfter(tx, o.ttl)
 		}
-		return c.put(c.key, &old, &r, &c.values)
+		return c.put(tx, s, key, &old, &r, values)
 	})
+	return err
 }
 
-// A newRecord is an encoded record of a batch.
-type newRecord struct {
-	key, value []byte
-	values     indexValues
-	deadline   int64
-}
-
-// newRecord returns a copy of the record in c.value, with the key at p.
-func (c *call) newRecord(p unsafe.Pointer) (r newRecord, err error) {
-	if err := c.setKey(p); err != nil {
-		return r, err
-	}
-	r.key = bytes.Clone(c.key)
-	r.value = bytes.Clone(c.value)
-	err = c.extractAll(r.value, &r.values)
-	return r, err
-}
-
-// insertMany inserts all records or none.
-func (c *call) insertMany(ctx context.Context, records []newRecord) error {
-	if len(records) == 0 {
-		return ctx.Err()
-	}
-	keys := make(map[string]bool, len(records))
-	for i := range records {
-		if keys[string(records[i].key)] {
-			return c.duplicate("", records[i].key)
+// write is transact for a step that may add data. If the step needs the unique indexes to catch up, or the store is
+// full of expired records, write deals with that and runs it again.
+func (c *call) write(ctx context.Context, step stepFunc) (*schema, error) {
+	waited := false
+	for {
+		s, err := c.transact(ctx, storage.Writes|storage.Grows, checkWritable, step)
+		if err == nil {
+			if s.Copy.Finished {
+				c.warnOutdated(s.Copy.Name)
+			}
+			return s, nil
 		}
-		keys[string(records[i].key)] = true
-	}
 
-	c.claimed = map[string][]byte{}
-	return c.write(ctx, func() error {
-		_, err := c.insertAll(records)
+		if err == errBehind {
+			err = c.catchUpUnique(ctx, s)
+			if err == nil {
+				continue
+			}
+		}
+		if !scripterr.IsFull(err) {
+			return s, err
+		}
+
+		// Expired records take room until they are reclaimed. This call deletes those of its own table. For those of
+		// other tables it waits, but only once.
+		if n, _, _ := c.reclaim(ctx); n > 0 {
+			continue
+		}
+		if waited || !c.awaitReclaim(ctx) {
+			return s, err
+		}
+		waited = true
+	}
+}
+
+// prepareWrite begins each run of a step that may add data. It creates the table if necessary, and records the write in
+// the schema.
+func (c *call) prepareWrite(tx *storage.Tx, s *schema) error {
+	clear(c.claimed)
+	if s.isMigrating && !c.migrates {
+		return errMigrating
+	}
+	if !s.exists {
+		tx.Mark()
+	}
+	if written := s.onWrite(); written != nil {
+		tx.SetSchema(written)
+	}
+	return nil
+}
+
+// put queues the writes that store r, and that change the indexes to the given values for all declared ones. old is the
+// stored record with the same key, which may have expired or be missing.
+func (c *call) put(tx *storage.Tx, s *schema, key []byte, old, r *storage.Record, values *indexValues) error {
+	c.loops.noteWrite(key)
+	c.entries = s.appendEntries(c.entries[:0], values)
+	r.Entries = c.entries
+	if err := c.checkSize(key, r); err != nil {
 		return err
-	})
+	}
+	if err := c.requireUniqueIndexes(s); err != nil {
+		return err
+	}
+
+	if tx.Live(old) {
+		tx.Replace(key, old, r)
+		return c.checkUnique(tx, s, key, old.Entries, r.Entries)
+	}
+	// The check of another record in this step may delete an expired one too, so none of its members can be kept.
+	if old.Exists() {
+		tx.Delete(key, old)
+	}
+	tx.Insert(key, r)
+	return c.checkUnique(tx, s, key, nil, r.Entries)
 }
 
-// insertAll queues the insertion of records, whose keys must differ. If one fails, it returns its index and its error.
-func (c *call) insertAll(records []newRecord) (failed int, first error) {
-	for i := range records {
-		// The loop continues after an error, so that on a server one round trip fetches all that it reads.
-		if err := c.insertOne(&records[i]); first == nil {
-			failed = i
-			first = err
-		}
-	}
-	return failed, first
-}
+// failed reports whether err means that a call has no result. A write that too few replicas have confirmed has one.
+func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 
-func (c *call) insertOne(r *newRecord) error {
-	old := c.tx.Record(r.key)
-	if c.tx.Live(&old) {
-		return c.duplicate("", r.key)
+// extractAll sets values to those of a newly encoded record for all declared indexes. It fails if the record could not
+// be read back.
+func (t *table) extractAll(record []byte, values *indexValues) error {
+	values.reset()
+	if len(t.indexes) == 0 && !t.types.layout.Fallible {
+		return nil
 	}
-	return c.put(r.key, &old, &storage.Record{Deadline: r.deadline, Value: r.value}, &r.values)
+	err := t.extract(record, allIndexes, values)
+	if err != nil && errors.Is(err, types.ErrDecode) {
+		return errorf(types.ErrEncode, "the record could not be read back: %w", err)
+	}
+	return err
 }

@@ -7,7 +7,8 @@
 //
 // [Admit] decides whether the work may start. [Run] calls the work in a transaction, and restarts it as often as
 // necessary. [AwaitCommit] waits until the data that the work wrote or read may be exposed; a caller that returns
-// several results together can wait once for all of them. [Update] runs user code as a transaction.
+// several results together can wait once for all of them. A [Call] offers the steps of Run as methods. [Update] runs
+// user code as a transaction.
 package runner
 
 import (
@@ -130,8 +131,15 @@ func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work
 		defer e.Log().Start().Stop("commands")
 	}
 
-	var tx *engine.Tx
-	var err error
+	tx, err := begin(ctx, e, n, keys)
+	if err != nil {
+		return engine.CommitPoint{}, err
+	}
+	return run(ctx, tx, keys, work)
+}
+
+// begin returns a transaction on keys in which work with the requirements n can run.
+func begin(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key) (tx *engine.Tx, err error) {
 	switch {
 	case n&(ReadOnly|Writes|Undo) == ReadOnly:
 		tx, err = e.ReadCtx(ctx, keys, n.Has(AllKeys))
@@ -141,13 +149,9 @@ func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work
 		tx, err = e.BeginCtx(ctx, keys, n.Has(AllKeys), n.Has(Undo))
 	}
 	if err != nil {
-		return engine.CommitPoint{}, err
+		return nil, err
 	}
-
-	if tx, err = ensureMemory(ctx, tx, n, keys); err != nil {
-		return engine.CommitPoint{}, err
-	}
-	return run(ctx, tx, keys, work)
+	return ensureMemory(ctx, tx, n, keys)
 }
 
 // ensureMemory returns a transaction in which work with the requirements n can run within MaxMemory. Normally that

@@ -79,7 +79,8 @@ func (tx *Tx) CanIndexOutside() bool {
 	return !changedSchema && countLex(&tx.draft.added, low, high) == 0
 }
 
-func (tx *Tx) runDraft(ctx context.Context, mode Mode, step func() error) error {
+// beginDraft starts a step in a user's transaction on a server.
+func (tx *Tx) beginDraft(ctx context.Context, mode Mode) error {
 	if err := tx.target.Tx.Check(mode.needs()); err != nil {
 		return err
 	}
@@ -88,40 +89,46 @@ func (tx *Tx) runDraft(ctx context.Context, mode Mode, step func() error) error 
 	}
 	g := tx.target.Remote.(command.Guarder)
 	d, err := draftOf(g, tx.keys)
-	if err == nil && d.guards >= maxGuards {
-		err = g.WatchKeys(ctx, tx.keys[:])
-	}
 	if err != nil {
 		return err
 	}
-
-	tx.draft = d
-	tx.source = d
-	s := &d.server
-	s.begin(tx)
-	var conflicts Backoff
-	for {
-		s.beginRun()
-		tx.time = d.time
-		err := tx.try(step)
-		if err == nil {
-			d.resolveIncrement(tx)
-		}
-		if !s.guessed && !s.needsTime {
-			d.pin(g, tx.keys) // an error depends on the reads too
-			if err == nil {
-				d.apply(g, tx)
-			}
-			return err
-		}
-
-		if err := s.pace(ctx, &conflicts); err != nil {
-			return err
-		}
-		if err := d.fetch(ctx, g, tx.keys[:]); err != nil {
+	if d.guards >= maxGuards {
+		if err := g.WatchKeys(ctx, tx.keys[:]); err != nil {
 			return err
 		}
 	}
+
+	d.server.begin(tx, mode)
+	tx.draft = d
+	tx.source = d
+	tx.time = d.time
+	return nil
+}
+
+func (d *draft) commit(ctx context.Context, err error) (again bool, _ error) {
+	s := &d.server
+	tx := s.tx
+	g := tx.target.Remote.(command.Guarder)
+	if err == nil {
+		d.resolveIncrement(tx)
+	}
+	if !s.guessed && !s.needsTime {
+		d.pin(g, tx.keys) // an error depends on the reads too
+		if err == nil {
+			d.apply(g, tx)
+		}
+		return false, err
+	}
+
+	if err := s.pace(ctx); err != nil {
+		return false, err
+	}
+	if err := d.fetch(ctx, g, tx.keys[:]); err != nil {
+		return false, err
+	}
+	s.beginRun()
+	tx.time = d.time
+	return true, nil
 }
 
 // resolveIncrement replaces an increment by a read and a write, because the caller needs its result now.
@@ -256,6 +263,10 @@ func (d *draft) field(name []byte) []byte {
 		return value
 	}
 	return d.server.field(name)
+}
+
+func (d *draft) records(buf *recordBuffer, members [][]byte) [][]byte {
+	return d.server.tx.firstRecord(buf, members)
 }
 
 // numFields ignores the transaction's writes. It is only used on a table that has no schema, and so has had none.

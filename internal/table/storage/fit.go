@@ -24,9 +24,9 @@ func (tx *Tx) Fit(n int) int {
 
 // shrink lowers the result of Fit if the last run of a step needs a request with too many arguments, and reports
 // whether it did. failed tells whether that run has failed, so that its writes are not sent.
-func (tx *Tx) shrink(failed bool) bool {
-	s := &tx.script
-	if tx.items <= 1 || tx.source != s {
+func (s *scriptSource) shrink(failed bool) bool {
+	tx := s.tx
+	if tx.items <= 1 {
 		return false
 	}
 	writes := 0
@@ -40,7 +40,5 @@ func (tx *Tx) shrink(failed bool) bool {
 	}
 
 	tx.maxItems = max(tx.items*maxRequestArguments/arguments, 1)
-	s.beginRun()
-	s.firstRun++ // the discarded run is not a conflict
 	return true
 }

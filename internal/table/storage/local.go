@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"errors"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/ds/hash"
@@ -10,12 +11,17 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// A localSource reads the keys of an engine in this process, which a transaction has locked.
+// A localSource reads and writes the keys of an engine in this process, under their locks.
 type localSource struct {
-	tx      *Tx
-	locked  *engine.Tx
-	records *hash.Hash // nil if the key does not exist
-	order   *zset.ZSet // likewise
+	tx   *Tx
+	call runner.Call
+
+	// awaited is the engine whose commit the step must wait for. It is nil if there is nothing to wait for, or if that
+	// is left to a user's transaction.
+	awaited *engine.Engine
+
+	hash  *hash.Hash // nil if the key does not exist
+	order *zset.ZSet // likewise
 }
 
 // needs returns the requirements of a step with the flags m.
@@ -29,57 +35,99 @@ func (m Mode) needs() runner.Needs {
 	return runner.ReadOnly
 }
 
-func (tx *Tx) runLocal(ctx context.Context, mode Mode, step func() error) error {
-	return tx.target.Run(ctx, mode.needs(), tx.keys[:], func(locked *engine.Tx) error {
-		return tx.runLocked(locked, step)
-	})
+// beginLocal locks the keys, in the user's transaction or else in a new one.
+func (tx *Tx) beginLocal(ctx context.Context, mode Mode) error {
+	l := &tx.local
+	needs := mode.needs()
+	if session := tx.target.Tx; session != nil {
+		if err := l.call.Join(ctx, session, needs, tx.keys[:]); err != nil {
+			return command.WithKeys(err, tx.keys[:]...)
+		}
+		return l.open(ctx, tx)
+	}
+
+	e := tx.target.Engine
+	if err := runner.Admit(ctx, e, needs); err != nil {
+		return err
+	}
+	if err := l.call.Begin(ctx, e, needs, tx.keys[:]); err != nil {
+		return command.WithKeys(err, tx.keys[:]...)
+	}
+	l.awaited = e
+	return l.open(ctx, tx)
 }
 
-// runOnCopy runs step on a cluster node's copy of the table. done is false if it has to run on the leader instead.
-func (tx *Tx) runOnCopy(ctx context.Context, mode Mode, step func() error) (done bool, err error) {
+// beginOnCopy locks the keys in a cluster node's copy of the table. If it reports false without an error, the step has
+// to run on the leader instead.
+func (tx *Tx) beginOnCopy(ctx context.Context, mode Mode) (began bool, err error) {
 	copies, ok := tx.target.Remote.(*command.Copies)
 	if !ok || mode != Stale || tx.target.DB != 0 {
 		return false, nil
 	}
-	return copies.Read(ctx, runner.ReadOnly, tx.keys[:], func(locked *engine.Tx) error {
-		return tx.runLocked(locked, step)
-	})
+	e := copies.CopyOf(tx.keys[:])
+	if e == nil {
+		return false, nil
+	}
+	if err := runner.Check(ctx, e); err != nil {
+		return false, err
+	}
+
+	l := &tx.local
+	if err := l.call.Begin(ctx, e, runner.ReadOnly, tx.keys[:]); err != nil {
+		return false, command.WithKeys(err, tx.keys[:]...)
+	}
+	err = l.open(ctx, tx)
+	if errors.Is(err, engine.ErrKeyNotReplicated) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	if e.Partial() { // the copy was deleted while the call waited for its locks
+		return false, l.unlock(ctx, nil)
+	}
+	return true, nil
 }
 
-func (tx *Tx) runLocked(locked *engine.Tx, step func() error) error {
-	l := &tx.local
-	defer l.close()
-	if err := l.open(tx, locked); err != nil {
-		return err
-	}
+// open makes l, which has locked the keys, the source of tx. If it fails, it unlocks them.
+func (l *localSource) open(ctx context.Context, tx *Tx) error {
+	l.tx = tx
 	tx.source = l
 	tx.time = 0
-
-	err := tx.try(step)
-	if tx.nextExpiry != 0 {
-		l.readTime() // for Expiry
+	for {
+		err := l.lookUpKeys()
+		if err == nil {
+			return nil
+		}
+		if err != engine.ErrRestart {
+			return l.unlock(ctx, err)
+		}
+		if err := l.call.Restart(ctx); err != nil {
+			return l.unlock(ctx, err)
+		}
 	}
-	if err != nil || tx.isEmpty() {
-		return err
-	}
-	return l.apply(&tx.batch)
 }
 
-func (l *localSource) open(tx *Tx, locked *engine.Tx) error {
-	l.tx = tx
-	l.locked = locked
-	records, err := lookup(locked, tx.keys[recordsKey], engine.Hash)
+// lookUpKeys sets l.hash and l.order.
+func (l *localSource) lookUpKeys() error {
+	records, err := lookup(l.call.Tx(), l.tx.keys[recordsKey], engine.Hash)
 	if err != nil {
 		return err
 	}
-	order, err := lookup(locked, tx.keys[orderKey], engine.ZSet)
-	if records != nil {
-		l.records = records.Hash()
+	order, err := lookup(l.call.Tx(), l.tx.keys[orderKey], engine.ZSet)
+	if err != nil {
+		return err
 	}
+
+	l.hash = nil
+	if records != nil {
+		l.hash = records.Hash()
+	}
+	l.order = nil
 	if order != nil {
 		l.order = order.ZSet()
 	}
-	return err
+	return nil
 }
 
 // lookup returns the entry of k, or nil. It records no access, because a table is never evicted.
@@ -91,10 +139,41 @@ func lookup(locked *engine.Tx, k engine.Key, kind engine.Kind) (*engine.Entry, e
 	return e, err
 }
 
-// close drops the references to the engine, so that a pooled Tx does not keep its data alive.
+func (l *localSource) commit(ctx context.Context, err error) (again bool, _ error) {
+	tx := l.tx
+	if tx.nextExpiry != 0 {
+		l.readTime() // for Expiry
+	}
+	if err == nil && !tx.isEmpty() {
+		err = l.apply(&tx.batch)
+	}
+	if err != engine.ErrRestart {
+		return false, l.unlock(ctx, err)
+	}
+
+	// A write needs another lock. The keys may change during the wait for it, so the step has to read them again.
+	if err := l.call.Restart(ctx); err != nil {
+		return false, l.unlock(ctx, err)
+	}
+	err = l.open(ctx, tx)
+	return err == nil, err
+}
+
+// unlock ends a step whose result is err, and waits until that result may be exposed.
+func (l *localSource) unlock(ctx context.Context, err error) error {
+	point := l.call.Commit(err)
+	if l.awaited != nil {
+		err = runner.AwaitCommit(ctx, l.awaited, point, err)
+	}
+	return command.WithKeys(err, l.tx.keys[:]...)
+}
+
+// close unlocks the keys if a panic has interrupted the step. It drops the references to the engine, so that a pooled
+// Tx does not keep its data alive.
 func (l *localSource) close() {
-	l.locked = nil
-	l.records = nil
+	l.call.Abort()
+	l.awaited = nil
+	l.hash = nil
 	l.order = nil
 }
 
@@ -107,18 +186,18 @@ func (l *localSource) header() header {
 }
 
 func (l *localSource) field(name []byte) []byte {
-	if l.records == nil {
+	if l.hash == nil {
 		return nil
 	}
-	value, _ := l.records.GetRecord(name)
+	value, _ := l.hash.GetRecord(name)
 	return value
 }
 
 func (l *localSource) numFields() int64 {
-	if l.records == nil {
+	if l.hash == nil {
 		return 0
 	}
-	return int64(l.records.Len())
+	return int64(l.hash.Len())
 }
 
 func (l *localSource) members(dst [][]byte, s Span) [][]byte {
@@ -127,7 +206,7 @@ func (l *localSource) members(dst [][]byte, s Span) [][]byte {
 	}
 	start := len(dst)
 	dst = l.order.AppendLex(dst, s.Low, s.High, s.Limit, !s.Reverse)
-	if found := dst[start:]; s.Prefetch && len(found) > 1 && l.records != nil {
+	if found := dst[start:]; s.Prefetch && len(found) > 1 && l.hash != nil {
 		l.prefetch(found)
 	}
 	return dst
@@ -135,20 +214,18 @@ func (l *localSource) members(dst [][]byte, s Span) [][]byte {
 
 // prefetch warms the CPU cache for the records of the first members.
 func (l *localSource) prefetch(members [][]byte) {
-	l.records.Prefetch(l.tx.recordFields(members, make([][]byte, hash.MaxPrefetch)))
+	l.hash.Prefetch(l.tx.recordFields(members, make([][]byte, hash.MaxPrefetch)))
 }
 
-// eachRecord implements [Tx.EachRecord]. It looks the records up in batches, so that their cache misses overlap.
-func (l *localSource) eachRecord(members [][]byte, f func(position []byte, r *Record) bool) {
-	var batch [hash.MaxPrefetch][]byte
-	for len(members) > 0 {
-		values := l.tx.recordFields(members, batch[:])
-		l.records.GetRecords(values)
-		if !l.tx.yieldRecords(members, values, f) {
-			return
-		}
-		members = members[len(values):]
+// records looks several records up together, so that their cache misses overlap.
+func (l *localSource) records(buf *recordBuffer, members [][]byte) [][]byte {
+	fields := l.tx.recordFields(members, buf[:hash.MaxPrefetch])
+	if l.hash == nil {
+		clear(fields)
+		return fields
 	}
+	l.hash.GetRecords(fields)
+	return fields
 }
 
 func (l *localSource) count(low, high []byte) int64 {
@@ -175,13 +252,13 @@ func countLex(z *zset.ZSet, low, high []byte) int64 {
 func (l *localSource) readTime() {
 	if l.tx.time == 0 {
 		// It is the time of day, which remote clients of the same store get from TIME.
-		l.tx.time = l.locked.TimeOf(l.tx.keys[recordsKey]) + l.locked.Skew()
+		l.tx.time = l.call.Tx().TimeOf(l.tx.keys[recordsKey]) + l.call.Tx().Skew()
 	}
 }
 
 func (l *localSource) now() int64 {
 	l.readTime()
-	return l.locked.Wall()
+	return l.call.Tx().Wall()
 }
 
 func (l *localSource) expired(deadline int64) bool {
@@ -191,7 +268,7 @@ func (l *localSource) expired(deadline int64) bool {
 
 // apply makes the writes of b. The keys are locked and have the right types, so only the first write can fail.
 func (l *localSource) apply(b *batch) (err error) {
-	locked := l.locked
+	locked := l.call.Tx()
 	records := l.tx.keys[recordsKey]
 	order := l.tx.keys[orderKey]
 	if b.drop {
@@ -203,19 +280,28 @@ func (l *localSource) apply(b *batch) (err error) {
 	}
 
 	if len(b.removed) > 0 {
-		_, err = locked.ZSetRemove(order, b.removed...)
+		if _, err := locked.ZSetRemove(order, b.removed...); err != nil {
+			return err
+		}
 	}
-	if len(b.deleted) > 0 && err == nil {
-		_, err = locked.HashDelete(records, b.deleted...)
+	if len(b.deleted) > 0 {
+		if _, err := locked.HashDelete(records, b.deleted...); err != nil {
+			return err
+		}
 	}
-	if len(b.added) > 0 && err == nil {
-		err = addMembers(locked, order, b.added)
+	if len(b.added) > 0 {
+		if err := addMembers(locked, order, b.added); err != nil {
+			return err
+		}
 	}
-	if len(b.pairs) > 0 && err == nil {
-		_, err = locked.HashPut(records, b.pairs...)
+	if len(b.pairs) > 0 {
+		if _, err := locked.HashPut(records, b.pairs...); err != nil {
+			return err
+		}
 	}
-	if b.increment != 0 && err == nil {
-		l.tx.counter, err = command.HIncrByInTx(locked, command.HIncrByArgs{Key: records, Field: counterField, By: b.increment})
+	if b.increment != 0 {
+		args := command.HIncrByArgs{Key: records, Field: counterField, By: b.increment}
+		l.tx.counter, err = command.HIncrByInTx(locked, args)
 	}
 	return err
 }

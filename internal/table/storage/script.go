@@ -81,7 +81,11 @@ type scriptSource struct {
 	trip    int  // the number of the latest round trip
 	current bool // that round trip was made for the running step
 
-	firstRun int // of the running step
+	// The state of the running step.
+	mode        Mode
+	firstRun    int
+	conflicts   Backoff
+	unconfirmed error // of the last round trip, if too few replicas have confirmed it
 
 	// The state of one run of a step.
 	run        int
@@ -91,46 +95,54 @@ type scriptSource struct {
 	validUntil int64 // the earliest expiration time that was taken to be in the future, or 0
 }
 
-func (tx *Tx) runScript(ctx context.Context, mode Mode, step func() error) error {
-	s := &tx.script
-	s.begin(tx)
-	tx.source = s
-	var conflicts Backoff
-	var unconfirmed error // of the last round trip
-	for {
+// beginScript starts a step on a server.
+func (tx *Tx) beginScript(mode Mode) {
+	tx.script.begin(tx, mode)
+	tx.source = &tx.script
+}
+
+func (s *scriptSource) commit(ctx context.Context, err error) (again bool, _ error) {
+	if s.shrink(err != nil) {
 		s.beginRun()
-		err := tx.try(step)
-		writes := err == nil && !tx.isEmpty()
-		if !writes && !s.guessed {
-			return cmp.Or(err, unconfirmed)
-		}
-
-		if err := s.pace(ctx, &conflicts); err != nil {
-			return err
-		}
-		committed, err := s.send(ctx, mode, writes && !s.needsTime)
-
-		// The error for too few replicas says that the step has run, so it must not end one that has yet to write.
-		if committed || (err != nil && !command.Unconfirmed(err)) {
-			return err
-		}
-		unconfirmed = err
+		s.firstRun++ // the discarded run is not a conflict
+		return true, nil
 	}
+	writes := err == nil && !s.tx.isEmpty()
+	if !writes && !s.guessed {
+		return false, cmp.Or(err, s.unconfirmed)
+	}
+
+	if err := s.pace(ctx); err != nil {
+		return false, err
+	}
+	committed, err := s.send(ctx, writes && !s.needsTime)
+
+	// The error for too few replicas says that the step has run, so it must not end one that has yet to write.
+	if committed || (err != nil && !command.Unconfirmed(err)) {
+		return false, err
+	}
+	s.unconfirmed = err
+	s.beginRun()
+	return true, nil
 }
 
 // pace is called before each round trip. Without other clients a step needs at most two, so further ones are conflicts.
-func (s *scriptSource) pace(ctx context.Context, conflicts *Backoff) error {
+func (s *scriptSource) pace(ctx context.Context) error {
 	if s.run-s.firstRun < 2 {
 		return nil
 	}
-	return conflicts.Wait(ctx)
+	return s.conflicts.Wait(ctx)
 }
 
-// begin prepares s for a step. The answers for earlier steps become guesses.
-func (s *scriptSource) begin(tx *Tx) {
+// begin prepares s for the first run of a step. The answers for earlier steps become guesses.
+func (s *scriptSource) begin(tx *Tx, mode Mode) {
+	s.beginRun()
 	s.tx = tx
 	s.current = false
-	s.firstRun = s.run + 1
+	s.mode = mode
+	s.firstRun = s.run
+	s.conflicts = Backoff{}
+	s.unconfirmed = nil
 	if s.answers != nil {
 		return
 	}
@@ -199,6 +211,18 @@ func (s *scriptSource) field(name []byte) []byte {
 	return s.first(read{kind: "field", low: string(name)})
 }
 
+func (s *scriptSource) records(buf *recordBuffer, members [][]byte) [][]byte {
+	return s.tx.firstRecord(buf, members)
+}
+
+// firstRecord implements source.records on a server. It reads only one record, because each read becomes a part of the
+// next request, and the step may not need the others.
+func (tx *Tx) firstRecord(buf *recordBuffer, members [][]byte) [][]byte {
+	fields := tx.recordFields(members, buf[:1])
+	fields[0] = tx.Field(fields[0])
+	return fields
+}
+
 func (s *scriptSource) numFields() int64 { return s.number(read{kind: "fields"}) }
 
 func (s *scriptSource) count(low, high []byte) int64 {
@@ -210,7 +234,7 @@ func (s *scriptSource) members(dst [][]byte, span Span) [][]byte {
 	if span.Reverse {
 		r.kind = "reverse"
 	}
-	if span.Prefetch {
+	if span.Prefetch || span.forRecords {
 		r.kind += "+"
 	}
 	return append(dst, s.ask(r)...)
@@ -241,7 +265,7 @@ func (s *scriptSource) expired(deadline int64) bool {
 }
 
 // send makes one round trip with the reads of the last run and, if withWrites is set, its writes.
-func (s *scriptSource) send(ctx context.Context, mode Mode, withWrites bool) (committed bool, err error) {
+func (s *scriptSource) send(ctx context.Context, withWrites bool) (committed bool, err error) {
 	tx := s.tx
 	args := s.appendReads(nil)
 	if withWrites {
@@ -249,18 +273,18 @@ func (s *scriptSource) send(ctx context.Context, mode Mode, withWrites bool) (co
 	}
 	script := readScript
 	switch {
-	case withWrites && mode&Grows != 0:
+	case withWrites && s.mode&Grows != 0:
 		script = growScript
-	case mode&Writes != 0:
+	case s.mode&Writes != 0:
 		script = shrinkScript
 	}
 
-	options := command.EvalOptions{Stale: mode&Stale != 0, FailsOnReplica: mode&Optional != 0}
+	options := command.EvalOptions{Stale: s.mode&Stale != 0, FailsOnReplica: s.mode&Optional != 0}
 	v, err := command.Eval(ctx, tx.target, script(), tx.keys[:], args, options)
 	if err != nil && !command.Unconfirmed(err) {
 		return false, convertError(err)
 	}
-	s.receive(v, mode)
+	s.receive(v)
 	return v.At(0).N == 1, err
 }
 
@@ -328,12 +352,12 @@ func (b *batch) eachCommand(f func(name string, key int, operands [][]byte)) {
 func formatInt(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
 // receive records the script's reply outside a transaction.
-func (s *scriptSource) receive(v reply.Value, mode Mode) {
+func (s *scriptSource) receive(v reply.Value) {
 	tx := s.tx
 	tx.counter, _ = strconv.ParseInt(string(v.At(3).Text), 10, 64) // it is empty without an increment
 
 	// A read keeps its first time. Otherwise the spans that it derives from the time would change with each round trip.
-	if !s.current || mode&Writes != 0 {
+	if !s.current || s.mode&Writes != 0 {
 		tx.time = timeOf(v)
 	}
 	s.receiveAnswers(v)

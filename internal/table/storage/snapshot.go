@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/ds/hash"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 )
@@ -83,6 +82,21 @@ func (s *Snapshot) Close() {
 	s.order.Close()
 }
 
+// checkHistory returns the error of a step on s that has ended with err. It closes s if a history is lost, and then
+// gives that cause to later steps too.
+func (s *Snapshot) checkHistory(err error) error {
+	// The snapshot is of no use without one key, so the store need not retain the history of the other.
+	if IsHistoryLost(err) {
+		cause := err
+		s.lost.CompareAndSwap(nil, &cause)
+		s.Close()
+	}
+	if lost := s.lost.Load(); lost != nil && err == engine.ErrTxDone {
+		return *lost
+	}
+	return err
+}
+
 // IsHistoryLost reports whether err means that a snapshot or a feed can no longer be read.
 func IsHistoryLost(err error) bool {
 	return errors.Is(err, engine.ErrHistoryExceeded) || errors.Is(err, engine.ErrHistoryReplaced)
@@ -97,42 +111,33 @@ func (t *Table) SetReadCommitted(target *command.Target) {
 	}
 }
 
-// runCommitted runs a step that only reads on the latest committed and durable data.
-func (tx *Tx) runCommitted(ctx context.Context, step func() error) error {
+// beginCommitted starts a step that only reads, on the latest committed and durable data.
+func (tx *Tx) beginCommitted(ctx context.Context) error {
 	e := tx.target.Engine
 	if err := runner.Admit(ctx, e, runner.ReadOnly); err != nil {
 		return err
 	}
-	call := e.StartCall()
-	defer call.StopKeys(tx.keys[:])
-
-	locked, err := e.TryRead(tx.keys[:])
+	began, err := tx.local.call.TryRead(e, tx.keys[:])
 	if err != nil {
 		return err
 	}
-	if locked != nil {
-		locked.Guard(func() { err = tx.runLocked(locked, step) })
-		locked.Commit()
-		return command.WithKeys(err, tx.keys[:]...)
+	if began {
+		return tx.local.open(ctx, tx)
 	}
 
+	// The current data is not committed or not durable, so the step reads a snapshot of its own.
 	versions, now, err := pin(ctx, e, tx.keys[:], engine.PinOptions{OmitUnsynced: true})
 	if err != nil {
 		return command.WithKeys(err, tx.keys[:]...)
 	}
 	s := new(Snapshot)
 	s.init(versions, now)
-	defer s.Close()
-	err = tx.runSnapshot(ctx, s, step)
-	if !IsHistoryLost(err) {
-		return command.WithKeys(err, tx.keys[:]...)
-	}
-
-	// A read outside a snapshot must not fail for its history, so it waits as it would without the option.
-	return tx.runLocal(ctx, Stale, step)
+	tx.past.pinned = s
+	return tx.beginSnapshot(ctx, s)
 }
 
-func (tx *Tx) runSnapshot(ctx context.Context, s *Snapshot, step func() error) error {
+// beginSnapshot starts a step that reads s.
+func (tx *Tx) beginSnapshot(ctx context.Context, s *Snapshot) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -143,18 +148,7 @@ func (tx *Tx) runSnapshot(ctx context.Context, s *Snapshot, step func() error) e
 	p.buf = p.buf[:0]
 	tx.source = p
 	tx.time = s.time
-	err := tx.try(step)
-
-	// The snapshot is of no use without one key, so the store need not retain the history of the other.
-	if IsHistoryLost(err) {
-		cause := err
-		s.lost.CompareAndSwap(nil, &cause)
-		s.Close()
-	}
-	if lost := s.lost.Load(); lost != nil && err == engine.ErrTxDone {
-		return *lost
-	}
-	return err
+	return nil
 }
 
 // ReadSnapshot reports whether the last step has read a snapshot, which may be older than the table.
@@ -165,15 +159,41 @@ type snapshotSource struct {
 	tx       *Tx
 	ctx      context.Context // of the step
 	snapshot *Snapshot
-	buf      []byte // the memory of the results
+	pinned   *Snapshot // the same, if it was taken for this step; otherwise nil
+
+	buf       []byte // the memory of the results
+	recordBuf []byte // that of the results of records, which do not last as long
+}
+
+func (p *snapshotSource) commit(ctx context.Context, err error) (again bool, _ error) {
+	if p.pinned == nil {
+		return false, p.snapshot.checkHistory(err)
+	}
+	if !IsHistoryLost(err) {
+		return false, command.WithKeys(err, p.tx.keys[:]...)
+	}
+
+	// A read outside a user's snapshot must not fail for its history, so it waits as it would without ReadCommitted.
+	p.unpin()
+	err = p.tx.beginLocal(ctx, Stale)
+	return err == nil, err
+}
+
+// unpin closes the snapshot that was taken for the step, if there is one.
+func (p *snapshotSource) unpin() {
+	if p.pinned != nil {
+		p.pinned.Close()
+		p.pinned = nil
+	}
 }
 
 // release drops the references to the call and the snapshot, so that a pooled Tx does not keep them alive.
 func (p *snapshotSource) release() {
 	p.ctx = nil
 	p.snapshot = nil
-	if cap(p.buf) > maxPooledBytes*8 { // enough for a batch of a scan
+	if cap(p.buf)+cap(p.recordBuf) > maxPooledBytes*8 { // enough for a batch of a scan
 		p.buf = nil
+		p.recordBuf = nil
 	}
 }
 
@@ -203,21 +223,17 @@ func (p *snapshotSource) field(name []byte) []byte {
 	return values[0]
 }
 
-// eachRecord implements [Tx.EachRecord]. It reads many records with each acquisition of the lock.
-func (p *snapshotSource) eachRecord(members [][]byte, f func(position []byte, r *Record) bool) {
-	tx := p.tx
-	var fields, values [4 * hash.MaxPrefetch][]byte
-	for used := len(p.buf); len(members) > 0; p.buf = p.buf[:used] {
-		found, err := p.snapshot.records.Fields(p.ctx, values[:0], tx.recordFields(members, fields[:]), &p.buf)
-		if err != nil {
-			tx.fail(err)
-			return
-		}
-		if !tx.yieldRecords(members, found, f) {
-			return
-		}
-		members = members[len(found):]
+// records reads many records with one acquisition of the lock.
+func (p *snapshotSource) records(buf *recordBuffer, members [][]byte) [][]byte {
+	var names recordBuffer
+	fields := p.tx.recordFields(members, names[:])
+	p.recordBuf = p.recordBuf[:0]
+	found, err := p.snapshot.records.Fields(p.ctx, buf[:0], fields, &p.recordBuf)
+	if err != nil {
+		p.tx.fail(err)
+		return nil
 	}
+	return found
 }
 
 func (p *snapshotSource) numFields() int64 {

@@ -50,7 +50,7 @@ func (r Record) clone() Record {
 
 // Get returns the record for each key, in O(1) each. It works without the table's sorted set.
 func (t *Table) Get(ctx context.Context, keys ...[]byte) (records []Record, err error) {
-	err = t.runUnchecked(ctx, 0, func(tx *storage.Tx) error {
+	err = t.transact(ctx, 0, func(tx *storage.Tx) error {
 		records = records[:0]
 		if _, err := t.readSchema(tx); err != nil {
 			return err
@@ -152,7 +152,10 @@ func skipThrough(s *storage.Span, member []byte) {
 // Count returns the number of entries that q selects, including those of expired records. O(log n).
 func (t *Table) Count(ctx context.Context, q Query) (n int64, err error) {
 	s := q.span(1)
-	err = t.run(ctx, 0, func(tx *storage.Tx) error {
+	err = t.transact(ctx, 0, func(tx *storage.Tx) error {
+		if err := t.checkIntact(tx); err != nil {
+			return err
+		}
 		n = tx.Count(s.Low, s.High)
 		return nil
 	})
@@ -172,7 +175,10 @@ func (t *Table) Page(ctx context.Context, q Query, offset int64, limit int) (p P
 	// The start is found in its own step. On a server, a step with both would run again for each earlier insertion.
 	s := q.span(limit)
 	var skipped []byte
-	err := t.run(ctx, 0, func(tx *storage.Tx) error {
+	err := t.transact(ctx, 0, func(tx *storage.Tx) error {
+		if err := t.checkIntact(tx); err != nil {
+			return err
+		}
 		p.Total = tx.Count(s.Low, s.High)
 		if offset > 0 {
 			skipped = bytes.Clone(tx.EstimateLast(q.span(int(offset))))
@@ -227,7 +233,10 @@ type batch struct {
 
 // readBatch reads the unexpired records at the start of s, which is a part of q.
 func (t *Table) readBatch(ctx context.Context, q Query, s storage.Span) (b batch, err error) {
-	err = t.run(ctx, 0, func(tx *storage.Tx) error {
+	err = t.transact(ctx, 0, func(tx *storage.Tx) error {
+		if err := t.checkIntact(tx); err != nil {
+			return err
+		}
 		b = batch{}
 		if q.section != storage.Keys && t.index(q.section) == nil {
 			return errors.New("the index has been dropped")

@@ -6,7 +6,6 @@
 package untyped
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -89,13 +88,13 @@ func newTable(s *store.Store, name engine.TableName) *Table {
 // Open returns the table with the given name, in O(log n) for each index.
 func Open(ctx context.Context, s *store.Store, name engine.TableName) (*Table, error) {
 	t := newTable(s, name)
-	err := t.runUnchecked(ctx, 0, func(tx *storage.Tx) error {
-		marked, err := t.readSchema(tx)
+	err := t.transact(ctx, 0, func(tx *storage.Tx) error {
+		orderLost, err := t.readSchema(tx)
 		if err != nil {
 			return err
 		}
 		t.Problem = nil
-		if !marked {
+		if orderLost {
 			t.Problem = errOrderLost
 		}
 		t.Counter = tx.StoredCounter()
@@ -124,7 +123,7 @@ func Open(ctx context.Context, s *store.Store, name engine.TableName) (*Table, e
 // guessCodec sets the codec of a table whose schema lacks it, because an older version has written it.
 func (t *Table) guessCodec(ctx context.Context) error {
 	t.Codec = tagged.Msgpack
-	return t.runUnchecked(ctx, 0, func(tx *storage.Tx) error {
+	return t.transact(ctx, 0, func(tx *storage.Tx) error {
 		tx.Header()
 		low, high := tx.Bounds(storage.Keys, "", "")
 		for _, member := range tx.Members(storage.Span{Low: low, High: high, Limit: 1, Prefetch: true}) {
@@ -218,63 +217,4 @@ func (t *Table) KeyType() string {
 		}
 	}
 	return strings.Join(fields, ", ")
-}
-
-// run runs step atomically, after it has updated t.Schema and checked that the table is whole. See package storage for
-// the rules that step must follow.
-func (t *Table) run(ctx context.Context, mode storage.Mode, step func(*storage.Tx) error) error {
-	return t.runUnchecked(ctx, mode, func(tx *storage.Tx) error {
-		marked, err := t.readSchema(tx)
-		if err != nil {
-			return err
-		}
-		if !marked {
-			return errOrderLost
-		}
-		return step(tx)
-	})
-}
-
-func (t *Table) runUnchecked(ctx context.Context, mode storage.Mode, step func(*storage.Tx) error) error {
-	tx := storage.Begin(bridge.Target(t.store), t.storage) // one for each step, because a Tx on a server retains its reads
-	defer tx.End()
-	err := tx.Run(ctx, mode, func() error { return step(tx) })
-	if errors.Is(err, engine.ErrWrongType) {
-		return errOtherData
-	}
-	return err
-}
-
-// readSchema updates t.Schema, and reports whether the sorted set is complete.
-func (t *Table) readSchema(tx *storage.Tx) (marked bool, _ error) {
-	raw, marked := tx.Header()
-	if raw == nil {
-		isNew := t.Schema != nil && t.raw == nil
-		switch {
-		case tx.Count(storage.Meta.Append(nil), storage.MaxSection.Append(nil)) > 0:
-			return false, errRecordsLost
-		case tx.NumFields() > 0:
-			return false, errOtherData
-		case !isNew:
-			return false, ErrNoTable
-		}
-		return true, nil
-	}
-	if bytes.Equal(raw, t.raw) {
-		return marked, nil
-	}
-
-	s, err := storage.ParseSchema(raw)
-	if err == storage.ErrBadSchema {
-		return false, errBadSchema
-	}
-	if err != nil {
-		return false, err
-	}
-	if t.Schema != nil && s.Key != t.Schema.Key {
-		return false, errors.New("the table has been replaced by one with other keys")
-	}
-	t.Schema = s
-	t.raw = bytes.Clone(raw)
-	return marked, nil
 }

@@ -24,7 +24,10 @@ type Finding struct {
 // that it has checked. The table may be in use. O(n log n).
 func (t *Table) Verify(ctx context.Context, report func(Finding), progress func(int)) error {
 	v := verifier{Table: t, report: report}
-	err := t.run(ctx, 0, func(tx *storage.Tx) error {
+	err := t.transact(ctx, 0, func(tx *storage.Tx) error {
+		if err := t.checkIntact(tx); err != nil {
+			return err
+		}
 		v.unlisted = tx.NumRecords(t.Schema) - tx.Count(tx.Bounds(storage.Keys, "", ""))
 		return nil
 	})
@@ -77,7 +80,10 @@ type reference struct {
 func (v *verifier) checkBatch(ctx context.Context, s storage.Span) (checked int, last []byte, err error) {
 	var references []reference
 	var expected [][]byte
-	err = v.run(ctx, 0, func(tx *storage.Tx) error {
+	err = v.transact(ctx, 0, func(tx *storage.Tx) error {
+		if err := v.checkIntact(tx); err != nil {
+			return err
+		}
 		references = references[:0]
 		expected = expected[:0]
 		last = eachMember(tx, s, func(member []byte, r Record) {
@@ -126,7 +132,10 @@ func (v *verifier) selectMembers(
 ) (selected [][]byte, _ error) {
 	for batch := range slices.Chunk(members, BatchSize) {
 		start := len(selected)
-		err := v.run(ctx, 0, func(tx *storage.Tx) error {
+		err := v.transact(ctx, 0, func(tx *storage.Tx) error {
+			if err := v.checkIntact(tx); err != nil {
+				return err
+			}
 			selected = selected[:start]
 			for _, member := range batch {
 				if keep(tx, member) {

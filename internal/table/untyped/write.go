@@ -38,24 +38,26 @@ func (t *Table) CheckType(codec tagged.Codec, value []byte) error {
 	return types.Check(string(codec), value)
 }
 
-// write runs a step that changes records. It creates a new table, and records the change in the source of a migration.
-func (t *Table) write(ctx context.Context, mode storage.Mode, step func(*storage.Tx) error) error {
-	return t.run(ctx, storage.Writes|mode, func(tx *storage.Tx) error {
-		s := t.Schema
-		if i := s.Find(storage.MigrationName); i >= 0 && s.Indexes[i].Building {
-			return errors.New("a migration into the table has not finished")
-		}
-		if stored, _ := tx.Header(); stored == nil {
-			tx.Mark()
-			tx.SetSchema(s.Encode())
-		}
-		if s.Copy.Started && !s.Copy.Outdated {
-			outdated := s.Clone()
-			outdated.Copy.Outdated = true
-			tx.SetSchema(outdated.Encode())
-		}
-		return step(tx)
-	})
+// prepareWrite begins a step that changes records. It calls checkIntact, creates a new table, and records the change in
+// the source of a migration.
+func (t *Table) prepareWrite(tx *storage.Tx) error {
+	if err := t.checkIntact(tx); err != nil {
+		return err
+	}
+	s := t.Schema
+	if i := s.Find(storage.MigrationName); i >= 0 && s.Indexes[i].Building {
+		return errors.New("a migration into the table has not finished")
+	}
+	if stored, _ := tx.Header(); stored == nil {
+		tx.Mark()
+		tx.SetSchema(s.Encode())
+	}
+	if s.Copy.Started && !s.Copy.Outdated {
+		outdated := s.Clone()
+		outdated.Copy.Outdated = true
+		tx.SetSchema(outdated.Encode())
+	}
+	return nil
 }
 
 // put queues the writes that replace old, which may be missing or expired, by r.
@@ -82,7 +84,10 @@ func (t *Table) put(tx *storage.Tx, old, r Record) error {
 func (t *Table) Put(ctx context.Context, records []Record, counter int64) error {
 	for {
 		var n int
-		err := t.write(ctx, storage.Grows, func(tx *storage.Tx) error {
+		err := t.transact(ctx, storage.Writes|storage.Grows, func(tx *storage.Tx) error {
+			if err := t.prepareWrite(tx); err != nil {
+				return err
+			}
 			if counter > 0 && tx.StoredCounter() < counter {
 				tx.SetCounter(counter)
 			}
@@ -104,7 +109,10 @@ func (t *Table) Put(ctx context.Context, records []Record, counter int64) error 
 // Update atomically replaces the value of a record by the result of change, and keeps its TTL. change receives a record
 // that may not exist. It runs in a step, so it may run several times, and must not retain its argument.
 func (t *Table) Update(ctx context.Context, key []byte, change func(old Record) (value []byte, _ error)) error {
-	return t.write(ctx, storage.Grows, func(tx *storage.Tx) (err error) {
+	return t.transact(ctx, storage.Writes|storage.Grows, func(tx *storage.Tx) (err error) {
+		if err := t.prepareWrite(tx); err != nil {
+			return err
+		}
 		r := liveRecord(tx, key)
 		if r.Err != nil {
 			return r.Err
@@ -121,7 +129,10 @@ var ErrNoRecord = errors.New("the record does not exist")
 
 // Remove removes the record with the given key, and returns it. It works in a full store.
 func (t *Table) Remove(ctx context.Context, key []byte) (removed Record, err error) {
-	err = t.write(ctx, 0, func(tx *storage.Tx) error {
+	err = t.transact(ctx, storage.Writes, func(tx *storage.Tx) error {
+		if err := t.prepareWrite(tx); err != nil {
+			return err
+		}
 		removed = liveRecord(tx, key).clone()
 		if removed.Err != nil {
 			return removed.Err

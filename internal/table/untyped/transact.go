@@ -1,0 +1,76 @@
+package untyped
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/table/storage"
+)
+
+// transact runs step atomically. The step must begin with readSchema, checkIntact or prepareWrite. See package storage
+// for the other rules that it must follow.
+func (t *Table) transact(ctx context.Context, mode storage.Mode, step func(*storage.Tx) error) error {
+	tx := storage.NewTx(bridge.Target(t.store), t.storage) // one for each step, because a Tx on a server retains its reads
+	defer tx.Release()
+	err := tx.Do(ctx, mode, step)
+	if errors.Is(err, engine.ErrWrongType) {
+		return errOtherData
+	}
+	return err
+}
+
+// checkIntact is like readSchema, but fails if the sorted set is lost.
+func (t *Table) checkIntact(tx *storage.Tx) error {
+	orderLost, err := t.readSchema(tx)
+	if err != nil {
+		return err
+	}
+	if orderLost {
+		return errOrderLost
+	}
+	return nil
+}
+
+// readSchema updates t.Schema, and reports whether the sorted set is missing or incomplete.
+func (t *Table) readSchema(tx *storage.Tx) (orderLost bool, _ error) {
+	raw, state := tx.State()
+	switch state {
+	case storage.RecordsLost:
+		return false, errRecordsLost
+	case storage.OtherData:
+		return false, errOtherData
+	case storage.Absent:
+		if !t.isNew() {
+			return false, ErrNoTable
+		}
+		return false, nil
+	default:
+		return state == storage.OrderLost, t.setSchema(raw)
+	}
+}
+
+// isNew reports whether t comes from New, and has not been found in the store since.
+func (t *Table) isNew() bool { return t.Schema != nil && t.raw == nil }
+
+// setSchema sets t.Schema to the stored schema raw, which it does not retain.
+func (t *Table) setSchema(raw []byte) error {
+	if bytes.Equal(raw, t.raw) {
+		return nil
+	}
+	s, err := storage.ParseSchema(raw)
+	if err == storage.ErrBadSchema {
+		return errBadSchema
+	}
+	if err != nil {
+		return err
+	}
+	if t.Schema != nil && s.Key != t.Schema.Key {
+		return errors.New("the table has been replaced by one with other keys")
+	}
+	t.Schema = s
+	t.raw = bytes.Clone(raw)
+	return nil
+}
