@@ -36,7 +36,7 @@ func (h handle) unregister(ctx context.Context, name string, onlyBuilding bool) 
 	defer c.end()
 	_, err = c.transact(ctx, storage.Writes, checkIntact, func(tx *storage.Tx, s *schema) error {
 		i := s.Find(name)
-		existed = i >= 0 && s.exists && name != storage.MigrationName
+		existed = i >= 0 && s.exists
 		if !existed || (onlyBuilding && !s.Indexes[i].Building) {
 			return nil
 		}

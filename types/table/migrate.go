@@ -52,9 +52,7 @@ func Migrate[K, V, FromK, FromV any](
 	})
 }
 
-// The state of a migration is stored in the new table, as an index with the name storage.MigrationName and no entries.
-// Its type is the name of the source. It is being built until the migration has finished, and its progress is a
-// position in the source. Older versions of this package preserve exactly these parts of a table.
+// The state of a migration is stored in the new table; see storage.Migration.
 //
 // Each batch is inserted together with its progress, on the condition that no other process has advanced that.
 
@@ -127,7 +125,7 @@ func (m *migration) discardIfOutdated(ctx context.Context) (migrationState, erro
 	if source.Copy.Outdated {
 		_, err := m.to.transact(ctx, storage.Writes, checkIntact, func(tx *storage.Tx, s *schema) error {
 			// Another process may have finished meanwhile, and its program may have written to the table.
-			if s.isMigrating {
+			if s.Migration.InProgress() {
 				tx.Drop()
 			}
 			return nil
@@ -150,17 +148,16 @@ func (m *migration) loadState(ctx context.Context, mode storage.Mode) (state mig
 
 // readState returns the state in a step on the new table.
 func (m *migration) readState(tx *storage.Tx, s *schema) (migrationState, error) {
-	i := s.Find(storage.MigrationName)
-	if i < 0 {
+	stored := s.Migration
+	if !stored.Started() {
 		return migrationState{}, nil
 	}
-	x := &s.Indexes[i]
-	if x.Type != m.source() {
+	if stored.Source != m.source() {
 		return migrationState{}, errorf(ErrSchema, "it has been migrated from the table %.100q, not from %.100q",
-			x.Type, m.from.name)
+			stored.Source, m.from.name)
 	}
-	progress := bytes.Clone(tx.Field(storage.ProgressField(x.Section)))
-	return migrationState{started: true, finished: !x.Building, progress: progress}, nil
+	progress := bytes.Clone(tx.Field(storage.ProgressField(stored.Section)))
+	return migrationState{started: true, finished: stored.Finished, progress: progress}, nil
 }
 
 // source returns the name of the source as it is read back from JSON, which replaces each byte that is not UTF-8.
@@ -184,11 +181,13 @@ func (m *migration) start(ctx context.Context) error {
 				"drop it, or migrate to a table with another name", m.from.name)
 		}
 
-		// An unfinished migration may be discarded, so a table with records of its own must never have one.
 		changed := c.afterWrite(&s.Schema)
-		if err := addIndex(changed, storage.MigrationName, m.source(), false, !hasOwnRecords); err != nil {
+		section, err := newSection(changed)
+		if err != nil {
 			return err
 		}
+		// An unfinished migration may be discarded, so a table with records of its own must never have one.
+		changed.Migration = storage.Migration{Source: m.source(), Section: section, Finished: hasOwnRecords}
 		tx.SetSchema(changed.Encode())
 		return nil
 	})
@@ -208,7 +207,7 @@ func (m *migration) readSource(ctx context.Context, after []byte) (batch sourceB
 	b := &m.from
 	b.releaseTx()
 	_, err = b.transact(ctx, b.mode, checkIntact, func(tx *storage.Tx, s *schema) error {
-		if s.isMigrating {
+		if s.Migration.InProgress() {
 			return errMigrating
 		}
 		counter := tx.StoredCounter()
@@ -284,14 +283,13 @@ func (m *migration) copyBatch(ctx context.Context, progress []byte) error {
 
 // advance queues the write of the progress. If last is nil, it finishes the migration.
 func (m *migration) advance(tx *storage.Tx, s *schema, last []byte) {
-	i := s.Find(storage.MigrationName)
-	field := storage.ProgressField(s.Indexes[i].Section)
+	field := storage.ProgressField(s.Migration.Section)
 	if last != nil {
 		tx.SetField(field, last)
 		return
 	}
 	changed := m.to.afterWrite(&s.Schema)
-	changed.Indexes[i].Building = false
+	changed.Migration.Finished = true
 	tx.SetSchema(changed.Encode())
 	tx.DeleteField(field)
 }

@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"fmt"
 	"reflect"
 	"slices"
 	"sync"
@@ -16,27 +17,34 @@ type schema struct {
 	raw    []byte
 	exists bool // false for the schema that the first write to an empty table will store
 
-	isMigrating bool // a migration has yet to copy records into the table
-
 	// onWrite returns the schema that a write by this process must store, or nil if that is already the stored one.
 	onWrite func() []byte
 
-	declared []int            // for each of Indexes, its position among the declared indexes, notDeclared or notAnIndex
+	declared []int            // for each of Indexes, its position among the declared indexes, or notDeclared
 	stored   []*storage.Index // for each declared index, its element of Indexes, or nil
 }
 
-const (
-	notDeclared = -2
-	notAnIndex  = -3 // the state of a migration; see migrate.go
-)
+// notDeclared is the position of a stored index that this process has not declared.
+const notDeclared = -2
+
+// newSection takes the next free section of s.
+func newSection(s *storage.Schema) (storage.Section, error) {
+	if s.Next >= storage.MaxSection {
+		return 0, errorf(store.ErrOptions, "the table has had too many indexes")
+	}
+	section := s.Next
+	s.Next++
+	return section, nil
+}
 
 // addIndex adds an index to s.
 func addIndex(s *storage.Schema, name, shape string, unique, building bool) error {
-	if s.Next >= storage.MaxSection {
-		return errorf(store.ErrOptions, "index %q: the table has had too many indexes", name)
+	section, err := newSection(s)
+	if err != nil {
+		return fmt.Errorf("index %q: %w", name, err)
 	}
-	s.Indexes = append(s.Indexes, storage.Index{Name: name, Type: shape, Unique: unique, Section: s.Next, Building: building})
-	s.Next++
+	x := storage.Index{Name: name, Type: shape, Unique: unique, Section: section, Building: building}
+	s.Indexes = append(s.Indexes, x)
 	return nil
 }
 
@@ -70,10 +78,6 @@ func (t *table) parseSchema(raw []byte) (*schema, error) {
 	}
 
 	s.declared = slices.Repeat([]int{notDeclared}, len(s.Indexes))
-	if i := s.Find(storage.MigrationName); i >= 0 {
-		s.declared[i] = notAnIndex
-		s.isMigrating = s.Indexes[i].Building
-	}
 	for position, x := range t.indexes {
 		i := s.Find(x.name)
 		if i < 0 {
@@ -180,7 +184,7 @@ func (s *schema) appendKeptEntries(dst, old storage.Entries, position int, value
 		// A build skips the records that change under it, so each rewrite must leave entries or a pending record.
 		mayLackEntries := x.Building && len(old.In(x.Section)) == 0
 		staysPending := mayLackEntries || old.IsPending(x.Section)
-		if staysPending && !replaces(i) && s.declared[i] != notAnIndex {
+		if staysPending && !replaces(i) {
 			dst = dst.AppendPending(x.Section)
 		}
 	}

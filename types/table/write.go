@@ -99,7 +99,7 @@ func (c *call) write(ctx context.Context, step stepFunc) (*schema, error) {
 // the schema.
 func (c *call) prepareWrite(tx *storage.Tx, s *schema) error {
 	clear(c.claimed)
-	if s.isMigrating && !c.migrates {
+	if s.Migration.InProgress() && !c.migrates {
 		return errMigrating
 	}
 	if !s.exists {

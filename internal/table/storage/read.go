@@ -51,6 +51,9 @@ func (tx *Tx) NumRecords(s *Schema) int64 {
 			n--
 		}
 	}
+	if s.Migration.Started() && tx.Field(ProgressField(s.Migration.Section)) != nil {
+		n--
+	}
 	return n
 }
 

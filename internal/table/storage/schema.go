@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,9 +12,6 @@ import (
 
 // FormatVersion is the version of the stored format.
 const FormatVersion = 1
-
-// MigrationName is the name of the index that holds the state of a migration into its table. It has no entries.
-const MigrationName = ""
 
 // A Schema is the definition of a table that all its processes share. It is stored as JSON.
 type Schema struct {
@@ -26,7 +24,29 @@ type Schema struct {
 	// Older versions of package table drop the following when they change the indexes.
 	Types *layout.Description `json:"types,omitempty"`
 	Copy  Copy                `json:"copy,omitzero"`
+
+	Migration Migration `json:"-"` // it is stored among the indexes
 }
+
+// A Migration says that a table is the destination of a migration. The zero value means that it is not.
+//
+// It is stored as an index with the name migrationName and no entries, because every release preserves the indexes of a
+// schema, but drops the fields that it does not know. The type of that index is Source, and it is being built until the
+// migration has finished.
+type Migration struct {
+	Source   string  // the name of the source table
+	Section  Section // its ProgressField holds the last position in the source that has been copied
+	Finished bool
+}
+
+// migrationName is the name of the index that holds a Migration. No other index has an empty name.
+const migrationName = ""
+
+// Started reports whether there is a migration, which may have finished.
+func (m Migration) Started() bool { return m.Section >= FirstIndex }
+
+// InProgress reports whether a migration has yet to copy records into the table.
+func (m Migration) InProgress() bool { return m.Started() && !m.Finished }
 
 // A Copy says that a table is the source of a migration.
 type Copy struct {
@@ -57,6 +77,12 @@ func ParseSchema(raw []byte) (*Schema, error) {
 	}
 	if err != nil || s.Version != FormatVersion || !s.valid() {
 		return nil, ErrBadSchema
+	}
+
+	if i := s.Find(migrationName); i >= 0 {
+		x := s.Indexes[i]
+		s.Migration = Migration{Source: x.Type, Section: x.Section, Finished: !x.Building}
+		s.Indexes = slices.Delete(s.Indexes, i, i+1)
 	}
 	return s, nil
 }
@@ -89,6 +115,13 @@ func (s *Schema) Find(name string) int {
 
 // Encode returns the stored form of s.
 func (s *Schema) Encode() []byte {
-	raw, _ := json.Marshal(s) // all its types can be encoded
+	stored := s
+	if m := s.Migration; m.Started() {
+		stored = s.Clone()
+		x := Index{Name: migrationName, Type: m.Source, Section: m.Section, Building: !m.Finished}
+		stored.Indexes = append(stored.Indexes, x)
+		slices.SortFunc(stored.Indexes, func(a, b Index) int { return cmp.Compare(a.Section, b.Section) })
+	}
+	raw, _ := json.Marshal(stored) // all its types can be encoded
 	return raw
 }

@@ -145,20 +145,16 @@ func New(s *store.Store, name engine.TableName, schema *storage.Schema, codec ta
 	t.Schema.Copy = storage.Copy{}
 	for i := range t.Schema.Indexes {
 		// Each record will be pending, so no index lacks one.
-		if x := &t.Schema.Indexes[i]; x.Name != storage.MigrationName {
-			x.Building = false
-		}
+		t.Schema.Indexes[i].Building = false
 	}
 	t.Indexes = indexesOf(t.Schema)
 	return t
 }
 
-// indexesOf returns the indexes in s, without the state of a migration.
+// indexesOf returns the indexes in s, without their counts.
 func indexesOf(s *storage.Schema) (all []Index) {
 	for _, x := range s.Indexes {
-		if x.Name != storage.MigrationName {
-			all = append(all, Index{Index: x})
-		}
+		all = append(all, Index{Index: x})
 	}
 	return all
 }

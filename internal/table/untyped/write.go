@@ -45,7 +45,7 @@ func (t *Table) prepareWrite(tx *storage.Tx) error {
 		return err
 	}
 	s := t.Schema
-	if i := s.Find(storage.MigrationName); i >= 0 && s.Indexes[i].Building {
+	if s.Migration.InProgress() {
 		return errors.New("a migration into the table has not finished")
 	}
 	if stored, _ := tx.Header(); stored == nil {
@@ -67,9 +67,7 @@ func (t *Table) put(tx *storage.Tx, old, r Record) error {
 	}
 	stored := storage.Record{Deadline: r.Deadline, Value: r.Value}
 	for _, x := range t.Schema.Indexes {
-		if x.Name != storage.MigrationName {
-			stored.Entries = stored.Entries.AppendPending(x.Section)
-		}
+		stored.Entries = stored.Entries.AppendPending(x.Section)
 	}
 	if old.Exists() {
 		tx.Replace(r.Key, &old.Record, &stored)
