@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/deadorder"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
@@ -153,17 +154,15 @@ func TestLatestDeadLettersComeFirst(t *testing.T) {
 	})
 }
 
-// slowLister is a deadLister whose RecentDead takes the given time for each of its two dead letters.
+// slowLister is a deadLister that takes the given time for each of its two dead letters if it has to sort them.
 type slowLister time.Duration
 
-func (slowLister) Dead(ctx context.Context) iter.Seq2[queue.DeadLetter[clipped], error] {
+func (l slowLister) Dead(ctx context.Context) iter.Seq2[queue.DeadLetter[clipped], error] {
 	return func(yield func(queue.DeadLetter[clipped], error) bool) {
-		yield(queue.DeadLetter[clipped]{LastError: "old"}, ctx.Err())
-	}
-}
-
-func (l slowLister) RecentDead(ctx context.Context) iter.Seq2[queue.DeadLetter[clipped], error] {
-	return func(yield func(queue.DeadLetter[clipped], error) bool) {
+		if !deadorder.IsNewestFirst(ctx) {
+			yield(queue.DeadLetter[clipped]{LastError: "old"}, ctx.Err())
+			return
+		}
 		for range 2 {
 			select {
 			case <-time.After(time.Duration(l)):

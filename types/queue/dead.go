@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/residedb/reside/internal/base/deadorder"
 )
 
 // ErrDead is passed to [Options.OnError] when a job becomes a dead letter. The error names the job's ID, and also
@@ -36,17 +38,6 @@ func (q *Queue[T]) Dead(ctx context.Context) iter.Seq2[DeadLetter[T], error] {
 	}
 }
 
-// RecentDead is like [Queue.Dead], but begins with the latest failure. It scans all dead letters before it yields the
-// first, and again after every 32,768.
-func (q *Queue[T]) RecentDead(ctx context.Context) iter.Seq2[DeadLetter[T], error] {
-	return func(yield func(DeadLetter[T], error) bool) {
-		err := q.untyped.eachRecentDead(ctx, maxSorted, func(l *letter) bool { return yield(decodeLetter(q, l)) })
-		if err != nil {
-			yield(DeadLetter[T]{}, q.untyped.wrap("list dead letters", err))
-		}
-	}
-}
-
 // A letter is a dead letter whose value is encoded.
 type letter struct {
 	stored
@@ -61,6 +52,10 @@ func decodeLetter[T any](q *Queue[T], l *letter) (DeadLetter[T], error) {
 
 // eachDead calls visit for each dead letter, until visit returns false.
 func (q *queue) eachDead(ctx context.Context, visit func(*letter) bool) error {
+	if deadorder.IsNewestFirst(ctx) {
+		return q.eachRecentDead(ctx, maxSorted, visit)
+	}
+
 	from := "-"
 	for {
 		rows, err := q.walk(ctx, readDeadScript.runRepeatable, "page", from)

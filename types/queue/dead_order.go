@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// This file sorts dead letters by their times of failure. The store has them by ID only, because older versions would
-// not maintain an index.
+// This file sorts dead letters by their times of failure. The store has them by ID only, and an index would change the
+// stored format.
 
 // maxSorted is the number of dead letters that one scan selects. It bounds the scan's memory.
 const maxSorted = 1 << 15

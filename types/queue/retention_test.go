@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/deadorder"
 	"github.com/residedb/reside/store"
 )
 
@@ -105,7 +106,7 @@ func TestMaxDeadGoesByTimeOfFailure(t *testing.T) {
 	})
 }
 
-func TestRecentDeadBeginsWithLatestFailure(t *testing.T) {
+func TestDeadCanBeginWithLatestFailure(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{})
 		buryInReverse(t, q, 300)
@@ -123,7 +124,7 @@ func TestRecentDeadBeginsWithLatestFailure(t *testing.T) {
 		require.Equal(t, want, got)
 
 		got = nil
-		for d, err := range q.RecentDead(t.Context()) {
+		for d, err := range q.Dead(deadorder.NewestFirst(t.Context())) {
 			require.NoError(t, err)
 			got = append(got, d.ID)
 			_, err = q.DeleteDead(t.Context(), want[300])
