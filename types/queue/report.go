@@ -160,7 +160,7 @@ func (p *pool) checksNextJob() bool {
 	if !log.IsDefault() {
 		return true
 	}
-	return !p.sampled.Load() && !p.sampled.Swap(true)
+	return !p.checkedFields.Load() && !p.checkedFields.Swap(true)
 }
 
 // warnUnknownFields logs the fields of a job that decoding it into a struct has dropped, as after a field was renamed.

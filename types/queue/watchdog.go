@@ -22,37 +22,59 @@ type watchdog struct {
 type observation struct {
 	canceled bool      // its context is done
 	since    time.Time // when it was first seen in this state
-	logged   bool
+	logged   bool      // the handler has been logged as hung in this state
 }
 
+// observe records the state of a handler. A change of the state restarts its time, and allows another warning.
 func (w *watchdog) observe(l *lease, canceled bool, now time.Time) {
 	if seen, ok := w.handlers[l]; !ok || seen.canceled != canceled {
 		w.handlers[l] = observation{canceled: canceled, since: now}
 	}
 }
 
-// inspect logs the handlers that have begun to look hung. It does nothing if it has run within pollInterval.
+// inspect does the pool's periodic checks, unless it has done them within pollInterval.
 func (p *pool) inspect(now time.Time) {
-	w := &p.watchdog
-	if now.Before(w.inspectAt) {
+	if now.Before(p.watchdog.inspectAt) {
 		return
 	}
-	w.inspectAt = now.Add(pollInterval)
-	p.sampled.Store(false)
+	p.watchdog.inspectAt = now.Add(pollInterval)
 
+	p.checkedFields.Store(false) // one more job may be checked for unknown fields
+	p.observeHandlers(now)
+	p.warnOfHungHandlers(now)
+}
+
+// observeHandlers adds the running handlers to the watchdog, and removes those that have returned.
+func (p *pool) observeHandlers(now time.Time) {
 	for _, l := range p.running {
-		w.observe(l, l.timer == nil, now)
+		// The pool drops a lease's timer when it cancels the handler, because the job was canceled or the lease is lost.
+		canceled := l.timer == nil
+		p.watchdog.observe(l, canceled, now)
 	}
-	for l, seen := range w.handlers {
-		lingers := l.abandoned.Load() && !l.returned.Load()
-		if !lingers && p.running[l.name] != l {
-			delete(w.handlers, l)
+	for l := range p.watchdog.handlers {
+		if !p.stillRuns(l) {
+			delete(p.watchdog.handlers, l)
+		}
+	}
+}
+
+// stillRuns reports whether the handler of l has yet to return.
+func (p *pool) stillRuns(l *lease) bool {
+	if p.running[l.name] == l {
+		return true
+	}
+	// An attempt that has timed out leaves p.running without waiting for its handler.
+	return l.abandoned.Load() && !l.returned.Load()
+}
+
+// warnOfHungHandlers logs the handlers that have begun to look hung.
+func (p *pool) warnOfHungHandlers(now time.Time) {
+	for l, seen := range p.watchdog.handlers {
+		if seen.logged {
 			continue
 		}
-		if !seen.logged {
-			seen.logged = p.queue.warnIfHung(l, seen.canceled, now.Sub(seen.since))
-			w.handlers[l] = seen
-		}
+		seen.logged = p.queue.warnIfHung(l, seen.canceled, now.Sub(seen.since))
+		p.watchdog.handlers[l] = seen
 	}
 }
 
