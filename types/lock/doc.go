@@ -32,9 +32,9 @@
 // if their ACL user cannot use the channel.
 //
 // In a local store the counter of a slot expires a day after its last use, and the floors remain. The store's Redis
-// clients and earlier versions do not read the floors: their tokens can be lower if the clock then goes back by more
-// than a day. The counters that they write never expire, so a server has up to 16,384 of them. If the prefix has a hash
-// tag, all of its locks share one counter.
+// clients do not read the floors: their tokens can be lower if the clock then goes back by more than a day. The counters
+// that they write never expire, so a server has up to 16,384 of them. If the prefix has a hash tag, all of its locks
+// share one counter.
 //
 // The lock's key has the format of Redis's documented lock (SET with NX and PX).
 package lock

@@ -30,13 +30,13 @@ type Lease struct {
 	values context.Context // the context of Try or Wait
 
 	mu       sync.Mutex
-	deadline time.Time                // the end of the lease, unless it is renewed
-	renewal  engine.Timer             // starts the next renewal
-	expiry   engine.Timer             // fires at the deadline; nil unless a renewal is in progress or has failed
-	renewErr error                    // the error of the last renewal
-	cause    error                    // the reason why the lease has ended, or nil
-	ctx      *leaseContext            // nil until it is needed
-	bound    *context.CancelCauseFunc // of the context that bind has returned; a pointer keeps Lease comparable
+	deadline time.Time               // the end of the lease, unless it is renewed
+	renewal  engine.Timer            // starts the next renewal
+	expiry   engine.Timer            // fires at the deadline; nil unless a renewal is in progress or has failed
+	renewErr error                   // the error of the last renewal
+	cause    error                   // the reason why the lease has ended, or nil
+	ctx      *leaseContext           // nil until it is needed
+	bound    context.CancelCauseFunc // of the context that bind has returned, or nil
 	released bool
 }
 
@@ -78,7 +78,7 @@ func (l *Lease) bind(ctx context.Context) context.Context {
 	ctx, cancel := context.WithCancelCause(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.bound = &cancel
+	l.bound = cancel
 	if l.cause != nil {
 		cancel(l.cause)
 	}
@@ -224,7 +224,7 @@ func (l *Lease) stop(cause error) {
 		l.ctx.unhook()
 	}
 	if l.bound != nil {
-		(*l.bound)(cause)
+		l.bound(cause)
 	}
 	l.renewal.Stop()
 	if l.expiry != nil {

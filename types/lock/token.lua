@@ -35,9 +35,8 @@ local function issueToken(now, counter, floor, prefixLength)
 		end
 	end
 
-	-- On a server the counter never expires: earlier versions read nothing else, and a cluster's slots cannot share a
-	-- floor. In a local store only Redis clients and earlier versions need the counter. If they have written it, it
-	-- has no TTL, and GT does not give it one.
+	-- On a server the counter never expires, because a cluster's slots cannot share a floor. In a local store only Redis
+	-- clients need the counter. If they have written it, it has no TTL, and GT does not give it one.
 	if floor then
 		local counterTTL = 86400000
 		local ttl = counterTTL + math.floor((token - now) / 1000)

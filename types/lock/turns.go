@@ -17,8 +17,8 @@ import (
 // key, and each request by the first entry deletes that key. If it becomes older than the first entry's grace period,
 // that entry is removed. A process that was only slow then adds its entry again, with its original time.
 //
-// Mutual exclusion depends only on the lock's key. Losing the queue, or ignoring it as Try and earlier versions do,
-// affects only the order.
+// Mutual exclusion depends only on the lock's key. Losing the queue, or ignoring it as Try does, affects only
+// the order.
 
 // The grace period covers a lost notification, after which the waiter polls, and a slow request.
 const (

@@ -97,9 +97,6 @@
 // A job that Rerun holds has the score 2^52 in scheduled. A rate limit is identified by a greater number, a hash of its
 // key, which is also the score of its due jobs.
 //
-// Version 342697c6 can share a queue until you use Limit or Rerun, and version e38dd3c until you use job options,
-// tracing or Pause. Neither runs the jobs with those scores, so drain them before you downgrade.
-//
 // Workers subscribe to the channel that has the name of the ready key. A message is empty, or the name of a canceled
 // lease.
 package queue

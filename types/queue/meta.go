@@ -13,7 +13,7 @@ type metadata struct {
 	timeout   time.Duration
 	limit     string // see Limit.encode
 	scheduled int64  // see Job.Scheduled; in Unix milliseconds, or 0
-	headers   string // encoded as a URL's query, so that a Job is comparable
+	headers   string // encoded as a URL's query, and decoded only when they are needed
 	crashed   bool   // a lease has expired, and the next attempt is the last
 }
 

@@ -16,7 +16,7 @@ import (
 type scheduleState struct {
 	exists bool
 
-	// The field "repeat:<name>", which older versions use too.
+	// The field "repeat:<name>".
 	last     int64  // no time up to this one needs another job
 	lastSpec string // of the process that has set last
 

@@ -112,7 +112,7 @@ local function takeOverExpired()
 	end
 end
 
--- repairOrphans finds the jobs that would never run because a key was evicted, or was changed by an older version.
+-- repairOrphans finds the jobs that would never run because a key was evicted, or was changed by other means.
 local function repairOrphans()
 	-- The job's worker may be alive, so it gets the time for a heartbeat.
 	for _, name in ipairs(unleased()) do

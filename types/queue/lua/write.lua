@@ -76,7 +76,7 @@ local function forget(id, uniqueID)
 	end
 end
 
--- tidy deletes full token buckets, and the metadata of jobs that were removed by older versions or by hand.
+-- tidy deletes full token buckets, and the metadata of jobs that were evicted or removed by hand.
 local function tidy()
 	if call('EXISTS', errors, meta, unique, deadmeta, buckets) == 0 then
 		return
