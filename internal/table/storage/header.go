@@ -30,8 +30,8 @@ func isComplete(first, second []byte) bool {
 	return bytes.Equal(first, marker) && section != Pending
 }
 
-// Header returns the schema, which is nil if there is none, and reports whether the sorted set has its marker. Every step
-// must call it, because it also checks the types of both keys before any write.
+// Header returns the schema, which is nil if there is none, and reports whether the sorted set has its marker. Every
+// step must call it, because it also checks the types of both keys before any write.
 func (tx *Tx) Header() (schema []byte, marked bool) {
 	h := tx.source.header()
 	tx.nextExpiry = h.nextExpiry
