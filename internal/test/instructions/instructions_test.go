@@ -17,6 +17,7 @@ import (
 
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/table"
 )
 
 var (
@@ -32,8 +33,19 @@ type call struct {
 	run     func(key string) error
 }
 
-func calls(s *store.Store) []call {
+// An account is a record of a table.
+type account struct {
+	Email  string
+	Visits int
+}
+
+func calls(s *store.Store) ([]call, error) {
 	ctx := context.Background()
+	byEmail := table.NewIndex("email", func(a account) string { return a.Email }).Unique()
+	accounts, err := table.Open[string](ctx, s, "accounts", byEmail)
+	if err != nil {
+		return nil, err
+	}
 	counter := types.NewCounter(s, "counter")
 	hash := types.NewHash[string, string](s, "hash")
 	list := types.NewList[string](s, "list")
@@ -86,7 +98,22 @@ func calls(s *store.Store) []call {
 			_, _, err := zset.Score(ctx, key)
 			return err
 		}},
-	}
+		{"table set", 10700, func(key string) error { return accounts.Set(ctx, key, account{Email: key}) }},
+		{"table get", 2430, func(key string) error {
+			_, _, err := accounts.Get(ctx, key)
+			return err
+		}},
+		{"table update", 16300, func(key string) error {
+			return accounts.Update(ctx, key, func(a *account) error {
+				a.Visits++
+				return nil
+			})
+		}},
+		{"table count", 9000, func(string) error {
+			_, err := accounts.Len(ctx)
+			return err
+		}},
+	}, nil
 }
 
 // runCall fills a store, and then makes the named call n times.
@@ -98,8 +125,12 @@ func runCall(name string, n int) error {
 		keys[i] = fmt.Sprintf("key:%012d", i)
 	}
 
+	all, err := calls(s)
+	if err != nil {
+		return err
+	}
 	var selected call
-	for _, c := range calls(s) {
+	for _, c := range all {
 		if c.name == name {
 			selected = c
 		}
@@ -160,7 +191,9 @@ func TestInstructionsPerCall(t *testing.T) {
 	setup := count(t, "none", 0)
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
-	for _, c := range calls(s) {
+	all, err := calls(s)
+	require.NoError(t, err)
+	for _, c := range all {
 		t.Run(c.name, func(t *testing.T) {
 			// Each process has its own hash seeds, and an unlucky one makes the probes for a key longer.
 			total := min(count(t, c.name, n), count(t, c.name, n), count(t, c.name, n))
