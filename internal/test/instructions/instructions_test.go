@@ -109,6 +109,10 @@ func calls(s *store.Store) ([]call, error) {
 				return nil
 			})
 		}},
+		{"table values", 16800, func(key string) error {
+			_, err := accounts.Values(ctx, byEmail.From(key).Limit(4))
+			return err
+		}},
 		{"table count", 9000, func(string) error {
 			_, err := accounts.Len(ctx)
 			return err
