@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"fmt"
 	"reflect"
 	"slices"
 	"sync"
@@ -16,27 +17,34 @@ type schema struct {
 	raw    []byte
 	exists bool // false for the schema that the first write to an empty table will store
 
-	isMigrating bool // a migration has yet to copy records into the table
-
 	// onWrite returns the schema that a write by this process must store, or nil if that is already the stored one.
 	onWrite func() []byte
 
-	declared []int            // for each of Indexes, its position among the declared indexes, notDeclared or notAnIndex
+	declared []int            // for each of Indexes, its position among the declared indexes, or notDeclared
 	stored   []*storage.Index // for each declared index, its element of Indexes, or nil
 }
 
-const (
-	notDeclared = -2
-	notAnIndex  = -3 // the state of a migration; see migrate.go
-)
+// notDeclared is the position of a stored index that this process has not declared.
+const notDeclared = -2
+
+// newSection takes the next free section of s.
+func newSection(s *storage.Schema) (storage.Section, error) {
+	if s.Next >= storage.MaxSection {
+		return 0, errorf(store.ErrOptions, "the table has had too many indexes")
+	}
+	section := s.Next
+	s.Next++
+	return section, nil
+}
 
 // addIndex adds an index to s.
 func addIndex(s *storage.Schema, name, shape string, unique, building bool) error {
-	if s.Next >= storage.MaxSection {
-		return errorf(store.ErrOptions, "index %q: the table has had too many indexes", name)
+	section, err := newSection(s)
+	if err != nil {
+		return fmt.Errorf("index %q: %w", name, err)
 	}
-	s.Indexes = append(s.Indexes, storage.Index{Name: name, Type: shape, Unique: unique, Section: s.Next, Building: building})
-	s.Next++
+	x := storage.Index{Name: name, Type: shape, Unique: unique, Section: section, Building: building}
+	s.Indexes = append(s.Indexes, x)
 	return nil
 }
 
@@ -70,10 +78,6 @@ func (t *table) parseSchema(raw []byte) (*schema, error) {
 	}
 
 	s.declared = slices.Repeat([]int{notDeclared}, len(s.Indexes))
-	if i := s.Find(storage.MigrationName); i >= 0 {
-		s.declared[i] = notAnIndex
-		s.isMigrating = s.Indexes[i].Building
-	}
 	for position, x := range t.indexes {
 		i := s.Find(x.name)
 		if i < 0 {
@@ -113,34 +117,40 @@ func errChangedIndex(x *index, difference string) error {
 	return errorf(ErrSchema, "the stored index %q %s; give the changed index a new name", x.name, difference)
 }
 
-// readSchema returns the current schema. marked is false if the sorted set is missing or incomplete.
-func (t *table) readSchema(tx *storage.Tx) (s *schema, marked bool, err error) {
-	raw, marked := tx.Header()
-	if raw == nil {
-		// Redis evicts whole keys, and the first write creates both. So if one has data, the other has lost its own.
-		if marked || tx.Count(storage.Meta.Append(nil), storage.MaxSection.Append(nil)) > 0 {
-			return nil, false, errorf(ErrCorrupt, "the key with its records was evicted or deleted; "+
-				"restore a backup, or delete the key %q to start with an empty table", t.storage.Keys()[1])
-		}
-		if tx.NumFields() > 0 {
-			return nil, false, errorf(ErrCorrupt, "the key %q holds other data", t.storage.Keys()[0])
-		}
-		return t.initial, true, nil
+// readSchema returns the current schema, and reports whether the sorted set is missing or incomplete.
+func (t *table) readSchema(tx *storage.Tx) (s *schema, orderLost bool, err error) {
+	raw, state := tx.State()
+	switch state {
+	case storage.RecordsLost:
+		return nil, false, errorf(ErrCorrupt, "the key with its records was evicted or deleted; "+
+			"restore a backup, or delete the key %q to start with an empty table", t.storage.Keys()[1])
+	case storage.OtherData:
+		return nil, false, errorf(ErrCorrupt, "the key %q holds other data", t.storage.Keys()[0])
+	case storage.Absent:
+		return t.initial, false, nil
+	default:
+		s, err = t.storedSchema(raw)
+		return s, state == storage.OrderLost, err
 	}
+}
 
-	if s = t.latest.Load(); s != nil && bytes.Equal(s.raw, raw) {
-		return s, marked, nil
+// storedSchema returns the schema that is stored as raw, which it does not retain. It parses raw only if it has changed.
+func (t *table) storedSchema(raw []byte) (*schema, error) {
+	if s := t.latest.Load(); s != nil && bytes.Equal(s.raw, raw) {
+		return s, nil
 	}
-	if s, err = t.parseSchema(bytes.Clone(raw)); err != nil {
-		return nil, false, err
+	s, err := t.parseSchema(bytes.Clone(raw))
+	if err != nil {
+		return nil, err
 	}
 	s.exists = true
+
 	// The schema of an older snapshot must not remove the names that concurrent reads need.
 	if later := t.types.layout.WithLaterNames(s.Types); later != nil {
 		t.types.laterNames.Store(later)
 	}
 	t.latest.Store(s)
-	return s, marked, nil
+	return s, nil
 }
 
 // built returns the stored form of the declared index at the given position, or nil if that has not been built.
@@ -174,7 +184,7 @@ func (s *schema) appendKeptEntries(dst, old storage.Entries, position int, value
 		// A build skips the records that change under it, so each rewrite must leave entries or a pending record.
 		mayLackEntries := x.Building && len(old.In(x.Section)) == 0
 		staysPending := mayLackEntries || old.IsPending(x.Section)
-		if staysPending && !replaces(i) && s.declared[i] != notAnIndex {
+		if staysPending && !replaces(i) {
 			dst = dst.AppendPending(x.Section)
 		}
 	}
