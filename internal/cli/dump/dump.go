@@ -31,11 +31,11 @@ type Options struct {
 
 // Check validates the options, and converts Type to the spelling of store.Type.
 func (o *Options) Check() error {
-	if o.Databases < 0 || o.Databases > file.MaxDatabases {
-		return console.Usagef("invalid -databases %d: must be between 0 and %d", o.Databases, file.MaxDatabases)
+	if o.Databases > file.MaxDatabases {
+		return console.Usagef("invalid --databases %d: must be between 0 and %d", o.Databases, file.MaxDatabases)
 	}
 	if v := o.RDBVersion; v != 0 && (v < 9 || v > 14) {
-		return console.Usagef("invalid -rdb-version %d: must be between 9 and 14", v)
+		return console.Usagef("invalid --rdb-version %d: must be between 9 and 14", v)
 	}
 	known := engine.KindNames()
 	if t, ok := map[string]store.Type{"json": store.JSONType, "bloom": store.BloomType}[strings.ToLower(o.Type)]; ok {
@@ -44,7 +44,7 @@ func (o *Options) Check() error {
 	if i := slices.IndexFunc(known, func(name string) bool { return strings.EqualFold(name, o.Type) }); i >= 0 {
 		o.Type = known[i]
 	} else if o.Type != "" {
-		return console.Usagef("invalid -type %q: must be one of %v", o.Type, known)
+		return console.Usagef("invalid --type %q: must be one of %v", o.Type, known)
 	}
 	return nil
 }

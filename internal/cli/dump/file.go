@@ -67,10 +67,10 @@ func (o *Options) Read(ctx context.Context, s *store.Store, name string) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, store.ErrDB):
-		err = fmt.Errorf("%w (set the number of databases with -databases)", err)
+		err = fmt.Errorf("%w (set the number of databases with --databases)", err)
 	case o.Skip:
 	case errors.Is(err, aof.ErrUnknown), errors.As(err, &unsupported) && unsupported.CanSkip:
-		err = fmt.Errorf("%w (leave it out with -skip)", err)
+		err = fmt.Errorf("%w (leave it out with --skip)", err)
 	}
 	return fmt.Errorf("%s: %w", name, err)
 }

@@ -29,7 +29,7 @@ func (o *Options) outputFormat(name string) (format, error) {
 		}
 	}
 	if o.RDBVersion != 0 && kind != "rdb" {
-		return nil, console.Usagef("%s: -rdb-version applies only to RDB files", name)
+		return nil, console.Usagef("%s: --rdb-version applies only to RDB files", name)
 	}
 	switch kind {
 	case "rdb":
@@ -41,7 +41,7 @@ func (o *Options) outputFormat(name string) (format, error) {
 	case "backup":
 		return o.backup, nil
 	}
-	return nil, console.Usagef("%s: unknown output format %q: use the extension .rdb, .jsonl, .json or .backup, or choose the format with -as", name, kind)
+	return nil, console.Usagef("%s: unknown output format %q: use the extension .rdb, .jsonl, .json or .backup, or choose the format with --as", name, kind)
 }
 
 func (o *Options) linesIn(f frame) format {

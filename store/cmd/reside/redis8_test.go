@@ -18,7 +18,7 @@ func TestUnsupportedKeysOfRedis8(t *testing.T) {
 		redis.Must(line)
 	}
 	for input, says := range map[string]string{"dump.rdb": `"vectors" of database 0 (vectorset)`, "appendonlydir": "VADD"} {
-		sh.requireOutput(exitFailure, "keys "+input, "not supported (leave it out with -skip)")
+		sh.requireOutput(exitFailure, "keys "+input, "not supported (leave it out with --skip)")
 		require.Equal(t, "plain\n", sh.ok("keys "+input+" p*"))
 		stdout, stderr := sh.exits(0, "keys --skip "+input)
 		require.Equal(t, "plain\n", stdout)

@@ -1,8 +1,6 @@
-package main
+package dump
 
 import (
-	"bytes"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -36,9 +34,9 @@ func TestJSONAcceptsCommonLayouts(t *testing.T) {
 		"an odd number": strings.ReplaceAll(two, `"1"`, `"1e0"`),
 	} {
 		t.Run(name, func(t *testing.T) {
-			out, err := call(t, text, "convert", "-", "-")
+			got, err := pipe(t, text)
 			require.NoError(t, err)
-			require.Equal(t, two, out)
+			require.Equal(t, two, got.out)
 		})
 	}
 }
@@ -81,7 +79,7 @@ func TestJSONRejectsInvalidInput(t *testing.T) {
 		" \n\n": "file is empty",
 		"":      "file is empty",
 	} {
-		_, err := call(t, text, "convert", "-", "-")
+		_, err := pipe(t, text)
 		require.ErrorContains(t, err, why, text)
 		require.ErrorContains(t, err, "-: ", "the error must name the file")
 	}
@@ -89,34 +87,34 @@ func TestJSONRejectsInvalidInput(t *testing.T) {
 
 // TestConvertCountsExpiredKeys checks that expired keys, expired fields and empty keys are skipped and reported.
 func TestConvertCountsExpiredKeys(t *testing.T) {
-	var out, log bytes.Buffer
 	in := `{"key":"old","type":"string","value":"x","expires":"2020-01-01T00:00:00Z"}
 {"key":"new","type":"string","value":"y"}
 {"key":"none","type":"list","value":[]}
 {"key":"h","type":"hash","value":[["old","1","2020-01-01 00:00:00Z"],["new","2"]]}
 `
-	require.NoError(t, run(t.Context(), []string{"convert", "-", "-"}, strings.NewReader(in), &out, &log))
-	require.ElementsMatch(t, []string{`{"key":"new","type":"string","value":"y"}`, `{"key":"h","type":"hash","value":[["new","2"]]}`, ""}, strings.Split(out.String(), "\n"))
-	require.Equal(t, "left out: 1 expired keys\nleft out: 1 empty keys\nleft out: 1 expired fields\n", log.String())
+	got, err := pipe(t, in)
+	require.NoError(t, err)
+	require.ElementsMatch(t, []string{`{"key":"new","type":"string","value":"y"}`, `{"key":"h","type":"hash","value":[["new","2"]]}`, ""}, strings.Split(got.out, "\n"))
+	require.Equal(t, "left out: 1 expired keys\nleft out: 1 empty keys\nleft out: 1 expired fields\n", got.log)
 }
 
 // TestJSONStreamOptionalFields checks that a stream with only the required fields is completed with defaults.
 func TestJSONStreamOptionalFields(t *testing.T) {
-	var out, log bytes.Buffer
 	in := `{"key":"x","type":"stream","value":{"entries":[["1-0","f","v"]],"last":"3","groups":[{"name":"g","last":"2-0","pending":[` +
 		`{"id":"1-0","consumer":"ada","given":"2026-11-29T12:00:00Z","tries":1},{"id":"2-0","consumer":"ada","given":"2026-11-29T12:00:00Z","tries":1}]}]}}`
-	require.NoError(t, run(t.Context(), []string{"convert", "-", "-"}, strings.NewReader(in), &out, &log))
+	got, err := pipe(t, in)
+	require.NoError(t, err)
 	require.Equal(t, `{"key":"x","type":"stream","value":{"entries":[["1-0","f","v"]],"last":"3-0","added":1,"deleted":"0-0","groups":[{"name":"g","last":"2-0",`+
-		`"consumers":["ada"],"pending":[{"id":"1-0","consumer":"ada","given":"2026-11-29T12:00:00Z","tries":1}]}]}}`+"\n", out.String())
-	require.Equal(t, "left out: 1 pending messages whose entries are deleted\n", log.String())
+		`"consumers":["ada"],"pending":[{"id":"1-0","consumer":"ada","given":"2026-11-29T12:00:00Z","tries":1}]}]}}`+"\n", got.out)
+	require.Equal(t, "left out: 1 pending messages whose entries are deleted\n", got.log)
 }
 
 // TestJSONExpirationAfterYear9999 checks that a time that RFC 3339 cannot represent survives conversion.
 func TestJSONExpirationAfterYear9999(t *testing.T) {
 	const far = `{"key":"k","type":"string","value":"x","expires":1767225600000000}` + "\n"
-	out, err := call(t, far, "convert", "-", "-")
+	got, err := pipe(t, far)
 	require.NoError(t, err)
-	require.Equal(t, far, out)
+	require.Equal(t, far, got.out)
 }
 
 // TestOutputFormatFollowsExtension also checks that an unsupported extension is rejected before the input is read.
@@ -126,28 +124,28 @@ func TestOutputFormatFollowsExtension(t *testing.T) {
 		"a.jsonl": `{"key"`, "a.ndjson": `{"key"`, "a.json": "[\n{", "a.RDB": "REDIS", "a.backup": "RSNAP", "a": "RSNAP", "a.2026-11-29": "RSNAP",
 	} {
 		to := filepath.Join(dir, name)
-		must(t, "convert", from, to)
+		convert(t, Options{}, from, to)
 		b, err := os.ReadFile(to)
 		require.NoError(t, err)
 		require.Equal(t, begin, string(b[:len(begin)]), name)
-		require.Empty(t, must(t, "diff", from, to))
+		requireSameData(t, from, to)
 	}
 	for _, name := range []string{"a.aof", "a.csv", "a.csv.gz"} {
-		_, err := call(t, "", "convert", "none", filepath.Join(dir, name))
+		_, err := run(Options{}, "", func(o *Options) error { return o.Convert(t.Context(), "none", filepath.Join(dir, name)) })
 		require.ErrorContains(t, err, "unknown output format")
 		require.ErrorContains(t, err, "use the extension .rdb")
 	}
 	to := filepath.Join(dir, "a.old")
-	must(t, "convert", "-as", "rdb", from, to)
-	require.Empty(t, must(t, "diff", from, to))
-	require.Equal(t, "[\n\n]\n", must(t, "convert", "-as", "json", "-match", "none", from, "-"))
+	convert(t, Options{As: "rdb"}, from, to)
+	requireSameData(t, from, to)
+	require.Equal(t, "[\n\n]\n", convert(t, Options{As: "json", Match: "none"}, from, "-").out)
 }
 
 // TestFailedConvertKeepsOutputFile checks that empty or truncated input does not overwrite an existing file.
 func TestFailedConvertKeepsOutputFile(t *testing.T) {
 	good := writeTempFile(t, "today.backup", "good")
 	for _, in := range []string{"", "REDIS0009\xfe", "RSNAP\n", two + "{"} {
-		_, err := call(t, in, "convert", "-", good)
+		_, err := run(Options{}, in, func(o *Options) error { return o.Convert(t.Context(), "-", good) })
 		require.Error(t, err)
 		b, err := os.ReadFile(good)
 		require.NoError(t, err)
@@ -161,25 +159,24 @@ func TestManyDatabases(t *testing.T) {
 	const far = `{"db":63,"key":"k","type":"string","value":"v"}` + "\n"
 	for _, name := range []string{"a.rdb", "a.backup", "a.jsonl"} {
 		to := filepath.Join(t.TempDir(), name)
-		must(t, "convert", writeTempFile(t, "from", far), to)
-		require.Equal(t, far, must(t, "convert", to, "-"))
-		require.Equal(t, far, must(t, "convert", "-databases", "64", to, "-"))
-		require.Contains(t, must(t, "summary", to), `"k"        63`)
-		_, err := call(t, "", "summary", "-databases", "63", to)
-		require.ErrorContains(t, err, "set the number of databases with -databases")
+		convert(t, Options{}, writeTempFile(t, "from", far), to)
+		require.Equal(t, far, convert(t, Options{}, to, "-").out)
+		require.Equal(t, far, convert(t, Options{Databases: 64}, to, "-").out)
+		summary, err := summarize(t, Options{Top: 1}, to)
+		require.NoError(t, err)
+		require.Contains(t, summary.out, `"k"        63`)
+		_, err = summarize(t, Options{Databases: 63}, to)
+		require.ErrorContains(t, err, "set the number of databases with --databases")
 		b, err := os.ReadFile(to)
 		require.NoError(t, err)
-		out, err := call(t, string(b), "convert", "-", "-")
+		got, err := pipe(t, string(b))
 		require.NoError(t, err)
-		require.Equal(t, far, out, "convert must handle many databases in a single pass over standard input")
+		require.Equal(t, far, got.out, "convert must handle many databases in a single pass over standard input")
 	}
 	to := filepath.Join(t.TempDir(), "wide.backup")
-	must(t, "convert", "-databases", "100", writeTempFile(t, "from", two), to)
-	must(t, "convert", to, to)
-	require.Empty(t, must(t, "diff", writeTempFile(t, "from", two), to),
-		"a backup with unused databases must convert without loss")
-	for _, n := range []int{-1, 1 << 30} {
-		_, err := call(t, far, "summary", "-databases", fmt.Sprint(n), "-")
-		require.ErrorContains(t, err, "must be between 0 and")
-	}
+	convert(t, Options{Databases: 100}, writeTempFile(t, "from", two), to)
+	convert(t, Options{}, to, to)
+	requireSameData(t, writeTempFile(t, "from", two), to)
+	_, err := summarize(t, Options{Databases: 1 << 30}, to)
+	require.ErrorContains(t, err, "must be between 0 and")
 }

@@ -1,7 +1,6 @@
-package main
+package dump
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"os"
@@ -13,26 +12,52 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/cli/console"
-	"github.com/residedb/reside/internal/cli/dump"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/types"
 )
 
-// call runs the program.
-func call(t *testing.T, in string, args ...string) (out string, err error) {
-	t.Helper()
-	var b bytes.Buffer
-	err = run(t.Context(), args, strings.NewReader(in), &b, new(bytes.Buffer))
-	return b.String(), err
+// A result holds the output of a command.
+type result struct {
+	out string
+	log string
 }
 
-// must runs the program and returns its output. An error fails the test.
-func must(t *testing.T, args ...string) string {
+// run calls command with the options o, and with stdin as its standard input.
+func run(o Options, stdin string, command func(*Options) error) (result, error) {
+	var out, log strings.Builder
+	o.Console = &console.Console{In: strings.NewReader(stdin), Out: &out, Err: &log}
+	if err := o.Check(); err != nil {
+		return result{}, err
+	}
+	err := command(&o)
+	return result{out.String(), log.String()}, err
+}
+
+// pipe converts input from standard input to JSON lines on standard output.
+func pipe(t *testing.T, input string) (result, error) {
+	return run(Options{}, input, func(o *Options) error { return o.Convert(t.Context(), "-", "-") })
+}
+
+// convert converts the file from to the file to. An error fails the test.
+func convert(t *testing.T, o Options, from, to string) result {
 	t.Helper()
-	out, err := call(t, "", args...)
+	got, err := run(o, "", func(o *Options) error { return o.Convert(t.Context(), from, to) })
 	require.NoError(t, err)
-	return out
+	return got
+}
+
+// summarize returns the summary of the named file.
+func summarize(t *testing.T, o Options, name string) (result, error) {
+	return run(o, "", func(o *Options) error { return o.Summary(t.Context(), name) })
+}
+
+// requireSameData checks that Diff finds no difference between two files.
+func requireSameData(t *testing.T, first, second string) {
+	t.Helper()
+	got, err := run(Options{}, "", func(o *Options) error { return o.Diff(t.Context(), first, second) })
+	require.NoError(t, err, got.out)
+	require.Empty(t, got.out)
 }
 
 // inAnHour is the expiration time of the test keys.
@@ -77,24 +102,24 @@ func TestConvertRoundTrip(t *testing.T) {
 	for _, kind := range []string{"jsonl", "rdb", "backup"} {
 		t.Run(kind, func(t *testing.T) {
 			other := filepath.Join(t.TempDir(), "other."+kind)
-			must(t, "convert", lines, other)
-			require.ElementsMatch(t, strings.Split(allTypesJSON(), "\n"), strings.Split(must(t, "convert", other, "-"), "\n"))
-			require.Empty(t, must(t, "diff", lines, other))
+			convert(t, Options{}, lines, other)
+			require.ElementsMatch(t, strings.Split(allTypesJSON(), "\n"), strings.Split(convert(t, Options{}, other, "-").out, "\n"))
+			requireSameData(t, lines, other)
 			left, err := filepath.Glob(filepath.Join(filepath.Dir(other), "*.tmp"))
 			require.NoError(t, err)
 			require.Empty(t, left)
 
-			require.Equal(t, 2, strings.Count(must(t, "convert", "-type", "json", other, "-"), "\n"))
-			must(t, "convert", "-match", "*s", "-type", "set", lines, other)
+			require.Equal(t, 2, strings.Count(convert(t, Options{Type: "json"}, other, "-").out, "\n"))
+			convert(t, Options{Match: "*s", Type: "set"}, lines, other)
 			require.ElementsMatch(t, []string{
 				`{"key":"tags","type":"set","value":["a","b"]}`, `{"key":"numbers","type":"set","value":["1","2"]}`, "",
-			}, strings.Split(must(t, "convert", other, "-"), "\n"))
+			}, strings.Split(convert(t, Options{}, other, "-").out, "\n"))
 		})
 	}
 }
 
 func TestLoadedJSONIsReadableByHandles(t *testing.T) {
-	o := &dump.Options{Console: new(console.Console), Databases: 4}
+	o := &Options{Console: new(console.Console), Databases: 4}
 	s, err := o.Load(t.Context(), writeTempFile(t, "x", allTypesJSON()))
 	require.NoError(t, err)
 	defer func() { _ = s.Close() }()
@@ -115,30 +140,30 @@ func TestLoadedJSONIsReadableByHandles(t *testing.T) {
 
 // TestDiff checks that diff reports every kind of difference.
 func TestDiff(t *testing.T) {
-	out, err := call(t, strings.NewReplacer(
-		`["b","a","b"]`, `["a","b","b"]`, `"key":"tags","type":"set"`, `"key":"tags","type":"list"`, `"greeting","type":"string","value":"<`, `"new","type":"string","value":"<`,
-		`"tries":3`, `"tries":4`, `"value":"42","expires"`, `"value":"42"}`+"\n"+`{"key":"also","type":"string","value":"","expires"`,
-	).Replace(allTypesJSON()), "diff", writeTempFile(t, "one", allTypesJSON()), "-")
+	first := writeTempFile(t, "first", allTypesJSON())
+	second := strings.NewReplacer(
+		`["b","a","b"]`, `["a","b","b"]`,
+		`"key":"tags","type":"set"`, `"key":"tags","type":"list"`,
+		`"greeting","type":"string","value":"<`, `"new","type":"string","value":"<`,
+		`"tries":3`, `"tries":4`,
+		`"value":"42","expires"`, `"value":"42"}`+"\n"+`{"key":"also","type":"string","value":"","expires"`,
+	).Replace(allTypesJSON())
+	got, err := run(Options{}, second, func(o *Options) error { return o.Diff(t.Context(), first, "-") })
 	require.ErrorIs(t, err, console.ErrDifferent)
 	require.ElementsMatch(t, []string{
 		`- 0 "greeting"`, `+ 0 "new"`, `+ 0 "also"`, `~ 0 "jobs": another value`, `~ 3 "orders": another value`, `~ 0 "tags": a set, and a list`,
 		`~ 0 "n": it expires only in the first, at ` + inAnHour.String(), "",
-	}, strings.Split(out, "\n"))
+	}, strings.Split(got.out, "\n"))
 }
 
 func TestSummary(t *testing.T) {
-	out := must(t, "summary", "-top", "2", writeTempFile(t, "x", allTypesJSON()+
-		`{"key":"biggest","type":"string","value":"`+strings.Repeat("x", 5000)+`"}`))
+	biggest := `{"key":"biggest","type":"string","value":"` + strings.Repeat("x", 5000) + `"}`
+	got, err := summarize(t, Options{Top: 2}, writeTempFile(t, "x", allTypesJSON()+biggest))
+	require.NoError(t, err)
 	for _, want := range []string{`string +5 +\d{4} `, `list +1 `, `set +2 `, `stream +3 `, `ReJSON-RL +2 `, `all +16 `, `for ever +15 `, `an hour +1 `, `"biggest" +0 +string +5\d\d\d\n`} {
-		require.Regexp(t, want, out)
+		require.Regexp(t, want, got.out)
 	}
-	require.Equal(t, 2, strings.Count(out, `"`)/2, "expected the two biggest keys: %s", out)
-}
-
-// TestExpired checks that convert omits expired keys.
-func TestExpired(t *testing.T) {
-	old := writeTempFile(t, "x", `{"key":"k","type":"string","value":"v","expires":"2001-01-01T00:00:00Z"}`)
-	require.Empty(t, must(t, "convert", old, "-"))
+	require.Equal(t, 2, strings.Count(got.out, `"`)/2, "expected the two biggest keys: %s", got.out)
 }
 
 func TestInvalidInputIsRejected(t *testing.T) {
@@ -151,27 +176,21 @@ func TestInvalidInputIsRejected(t *testing.T) {
 		`{"key":"k","db":16384}`:   "the input uses database 16384",
 		strings.Repeat(`{"key":"k","type":"list","value":["a"]}`+"\n", 2): `line 2, key "k": duplicate key`,
 	} {
-		_, err := call(t, in, "summary", "-")
+		_, err := pipe(t, in)
 		require.ErrorContains(t, err, why)
 	}
-	_, err := call(t, "RSNAP\nx", "summary", "-")
+	_, err := pipe(t, "RSNAP\nx")
 	require.ErrorIs(t, err, persist.ErrCorrupt)
-	for _, args := range [][]string{nil, {"convert", "a"}, {"odd", "a", "b"}} {
-		_, err := call(t, "", args...)
-		require.ErrorIs(t, err, errUsage)
-	}
-	_, err = call(t, "", "summary", filepath.Join(t.TempDir(), "none"))
-	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
 // TestRealDumps reads RDB files written by real servers. It is skipped if the files are missing.
 func TestRealDumps(t *testing.T) {
-	dumps := filepath.Join("..", "..", "..", "shared", "rdb")
+	dumps := filepath.Join("..", "..", "..", "..", "shared", "rdb")
 	if _, err := os.Stat(dumps); err != nil {
 		t.Skip("there are no real dumps in ", dumps)
 	}
-	require.Equal(t, `{"key":"s","type":"set","value":["a","b","c","d"]}`+"\n", must(t, "convert", filepath.Join(dumps, "set_listpack.rdb"), "-"))
-	hash := must(t, "convert", filepath.Join(dumps, "hash_with_hfe.rdb"), "-")
+	require.Equal(t, `{"key":"s","type":"set","value":["a","b","c","d"]}`+"\n", convert(t, Options{}, filepath.Join(dumps, "set_listpack.rdb"), "-").out)
+	hash := convert(t, Options{}, filepath.Join(dumps, "hash_with_hfe.rdb"), "-").out
 	require.Contains(t, hash, `["F1","V1","2057-04-26T03:47:04.661Z"]`)
 	require.Contains(t, hash, `["F8","V8"]`)
 
@@ -180,20 +199,21 @@ func TestRealDumps(t *testing.T) {
 		"stream_listpacks_1.rdb":    `["1528468399779-0","k","v","k","v"]`,
 	} {
 		dump, lines := filepath.Join(dumps, name), filepath.Join(t.TempDir(), "lines.jsonl")
-		require.Regexp(t, `" +0 +stream `, must(t, "summary", dump))
-		require.Contains(t, must(t, "convert", dump, "-"), part)
-		must(t, "convert", dump, lines)
-		require.Empty(t, must(t, "diff", dump, lines))
+		summary, err := summarize(t, Options{Top: 10}, dump)
+		require.NoError(t, err)
+		require.Regexp(t, `" +0 +stream `, summary.out)
+		require.Contains(t, convert(t, Options{}, dump, "-").out, part)
+		convert(t, Options{}, dump, lines)
+		requireSameData(t, dump, lines)
 	}
 
-	var log bytes.Buffer
 	module := filepath.Join(dumps, "redis_40_with_module.rdb")
-	require.ErrorIs(t, run(t.Context(), []string{"summary", module}, nil, new(bytes.Buffer), &log), rdb.ErrUnsupported)
-	require.NoError(t, run(t.Context(), []string{"summary", "-skip", module}, nil, new(bytes.Buffer), &log))
-	require.Contains(t, log.String(), "left out: a value of a module, key ")
+	_, err := summarize(t, Options{}, module)
+	require.ErrorIs(t, err, rdb.ErrUnsupported)
+	require.Contains(t, convert(t, Options{Skip: true}, module, "-").log, "left out: a value of a module, key ")
 
-	must(t, "convert", filepath.Join(dumps, "expiration.rdb"), filepath.Join(t.TempDir(), "x.rdb"))
-	require.NotContains(t, must(t, "convert", filepath.Join(dumps, "expiration.rdb"), "-"), `"expired"`)
+	convert(t, Options{}, filepath.Join(dumps, "expiration.rdb"), filepath.Join(t.TempDir(), "x.rdb"))
+	require.NotContains(t, convert(t, Options{}, filepath.Join(dumps, "expiration.rdb"), "-").out, `"expired"`)
 }
 
 // TestAppendOnlyData reads a Redis 7 append-only directory and the single AOF file of older versions.
@@ -218,11 +238,11 @@ func TestAppendOnlyData(t *testing.T) {
 		dir, filepath.Join(dir, "appendonly.aof.manifest"),
 		writeTempFile(t, "old.aof", commands), writeTempFile(t, "appendonly.aof.old.aof.bak", commands), writeTempFile(t, "mixed.old.aof.bak", preamble+commands),
 	} {
-		require.ErrorContains(t, run(t.Context(), []string{"convert", from, "-"}, nil, new(bytes.Buffer), new(bytes.Buffer)), "CF.ADD")
-		var out, log bytes.Buffer
-		require.NoError(t, run(t.Context(), []string{"convert", "-skip", from, "-"}, nil, &out, &log))
-		require.Equal(t, `{"db":1,"key":"jobs","type":"list","value":["a","b"]}`+"\n", out.String())
-		require.Contains(t, log.String(), "left out: CF.ADD, 1 times, at first at offset")
-		require.Equal(t, !strings.Contains(from, "old.aof"), strings.Contains(log.String(), "left out: 10 bytes"))
+		_, err := summarize(t, Options{}, from)
+		require.ErrorContains(t, err, "CF.ADD")
+		got := convert(t, Options{Skip: true}, from, "-")
+		require.Equal(t, `{"db":1,"key":"jobs","type":"list","value":["a","b"]}`+"\n", got.out)
+		require.Contains(t, got.log, "left out: CF.ADD, 1 times, at first at offset")
+		require.Equal(t, !strings.Contains(from, "old.aof"), strings.Contains(got.log, "left out: 10 bytes"))
 	}
 }
