@@ -40,11 +40,7 @@ func newJournal(s *store.Store) *journal {
 // read parses the log from r and adds each line to the journal. It skips blank lines.
 func (j *journal) read(ctx context.Context, r io.Reader) error {
 	lines := bufio.NewScanner(r)
-	n := 1
-	for ; lines.Scan() && lines.Err() == nil; n++ { // after an error the line may be truncated
-		if err := checkUTF8(lines.Text()); err != nil {
-			return fmt.Errorf("line %d: %w", n, err)
-		}
+	for n := 1; lines.Scan(); n++ {
 		words := strings.Fields(lines.Text())
 		if len(words) == 0 {
 			continue
@@ -52,9 +48,6 @@ func (j *journal) read(ctx context.Context, r io.Reader) error {
 		if err := j.addLine(ctx, words); err != nil {
 			return fmt.Errorf("line %d: %w", n, err)
 		}
-	}
-	if lines.Err() == bufio.ErrTooLong {
-		return fmt.Errorf("line %d: line too long", n)
 	}
 	return lines.Err()
 }

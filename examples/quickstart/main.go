@@ -2,7 +2,7 @@
 // packages were touched, which were the busiest, which were installed first, and how long it all took.
 //
 //	go run ./examples/quickstart             # the embedded sample log
-//	go run ./examples/quickstart dpkg.log    # your own log, which may be compressed
+//	go run ./examples/quickstart dpkg.log    # your own log
 //
 // It uses five types: strings for times, a list for the installation order, sets for membership, a sorted set for a
 // ranking, and a hash for counts by name.
@@ -35,14 +35,12 @@ func run(ctx context.Context, out io.Writer, args []string) error {
 	text := io.Reader(strings.NewReader(shipped))
 	if len(args) > 0 {
 		name = args[0]
-		f, err := open(name)
+		f, err := os.Open(name)
 		if err != nil {
 			return err
 		}
 		defer func() { _ = f.Close() }()
-		if text, err = decode(f); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
+		text = f
 	}
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()

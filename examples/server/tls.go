@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"os"
 )
 
 // tlsFiles holds the values of the -tls flags.
@@ -19,15 +20,7 @@ func (f tlsFiles) config() (*tls.Config, error) {
 	if f.cert == "" && f.key == "" {
 		return nil, nil
 	}
-	certPEM, err := readPEM(f.cert)
-	if err != nil {
-		return nil, fmt.Errorf("read TLS certificate: %w", err)
-	}
-	keyPEM, err := readPEM(f.key)
-	if err != nil {
-		return nil, fmt.Errorf("read TLS key: %w", err)
-	}
-	cert, err := tls.X509KeyPair(certPEM, keyPEM)
+	cert, err := tls.LoadX509KeyPair(f.cert, f.key)
 	if err != nil {
 		return nil, fmt.Errorf("%s, %s: %w", f.cert, f.key, err)
 	}
@@ -51,7 +44,7 @@ func readCAs(name string) (*x509.CertPool, error) {
 	if name == "" {
 		return nil, errors.New("verifying client certificates requires -tls-ca-cert-file; set it, or use -tls-auth-clients no")
 	}
-	text, err := readPEM(name)
+	text, err := os.ReadFile(name)
 	if err != nil {
 		return nil, err
 	}

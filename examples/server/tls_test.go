@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"compress/gzip"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -18,10 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
 )
 
 // certFiles is a certificate and its private key, with the files that hold them.
@@ -79,45 +74,6 @@ func TestTLSWithClientCertificates(t *testing.T) {
 	open := start(t, "-tls-cert-file", own.crt, "-tls-key-file", own.pem, "-tls-auth-clients", "no")
 	require.Equal(t, "PONG\n", runClient(t, "", "redis-cli", "-p", open.port, "--tls", "--cacert", ca.crt, "PING"))
 	open.stop(syscall.SIGTERM)
-}
-
-func TestTLSFileEncodings(t *testing.T) {
-	encode := func(e encoding.Encoding) func([]byte) []byte {
-		return func(text []byte) []byte {
-			b, err := e.NewEncoder().Bytes(bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n")))
-			require.NoError(t, err)
-			return b
-		}
-	}
-	encoder, err := zstd.NewWriter(nil)
-	require.NoError(t, err)
-	for name, save := range map[string]func([]byte) []byte{
-		"UTF-8 with BOM":       encode(unicode.UTF8BOM),
-		"UTF-16LE with BOM":    encode(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)),
-		"UTF-16BE with BOM":    encode(unicode.UTF16(unicode.BigEndian, unicode.UseBOM)),
-		"UTF-16LE without BOM": encode(unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)),
-		"zstd":                 func(text []byte) []byte { return encoder.EncodeAll(text, nil) },
-		"gzip": func(text []byte) []byte {
-			var b bytes.Buffer
-			w := gzip.NewWriter(&b)
-			_, err := w.Write(text)
-			require.NoError(t, err)
-			require.NoError(t, w.Close())
-			return b.Bytes()
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			ca := issue(t, "ca", nil)
-			for _, file := range []string{ca.crt, ca.pem} {
-				text, err := os.ReadFile(file)
-				require.NoError(t, err)
-				require.NoError(t, os.WriteFile(file, save(text), 0o600))
-			}
-			c, err := tlsFiles{cert: ca.crt, key: ca.pem, ca: ca.crt, auth: "yes"}.config()
-			require.NoError(t, err)
-			require.Len(t, c.Certificates, 1)
-		})
-	}
 }
 
 func TestBadTLSFlags(t *testing.T) {

@@ -55,9 +55,6 @@ func (g *Registry) File() (string, error) {
 //
 // If the file has invalid lines, Load changes nothing and returns an error that names all of them.
 func (g *Registry) Load(path, text, password string) error {
-	if strings.Contains(text, "\x00") {
-		return fmt.Errorf("%s is not UTF-8 text; was it saved as UTF-16?", path)
-	}
 	users := map[string]*Rules{}
 	var errs []error
 	for i, line := range redisconf.SplitLines(text) {

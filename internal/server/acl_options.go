@@ -7,11 +7,11 @@ import (
 	"log/slog"
 	"maps"
 	"net"
-	"os"
 	"slices"
 
 	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/base/splitargs"
+	"github.com/residedb/reside/internal/base/textfile"
 	"github.com/residedb/reside/internal/vfs"
 )
 
@@ -82,7 +82,7 @@ func (a *ACL) addUsers(g *acl.Registry, password string) error {
 
 // loadUsers replaces the users in g with those of the ACL file at path.
 func loadUsers(g *acl.Registry, path, password string) error {
-	text, err := os.ReadFile(path)
+	text, err := textfile.ReadFile(path)
 	if err != nil {
 		return fmt.Errorf("read ACL file: %w", err)
 	}

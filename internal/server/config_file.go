@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"strings"
 
 	"github.com/residedb/reside/internal/base/redisconf"
+	"github.com/residedb/reside/internal/base/textfile"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
@@ -34,7 +34,7 @@ func (c *conn) configRewrite(command.NoArgs) (r reply.None, err error) {
 // rewriteFile rewrites Options.ConfigFile. inherited is the configuration that the server would have without the file's
 // own directives.
 func (s *Server) rewriteFile(inherited *fileConfig) error {
-	text, err := os.ReadFile(s.opt.ConfigFile)
+	text, err := textfile.ReadFile(s.opt.ConfigFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -43,7 +43,7 @@ func (s *Server) rewriteFile(inherited *fileConfig) error {
 	for i, line := range lines {
 		d, ok := redisconf.Parse(line)
 		if !ok {
-			return fmt.Errorf("%s:%d: unbalanced quotes, or not UTF-8 text", s.opt.ConfigFile, i+1)
+			return fmt.Errorf("%s:%d: unbalanced quotes, or a NUL byte", s.opt.ConfigFile, i+1)
 		}
 		lines[i] = strings.TrimRight(line, "\r\n") + "\n"
 		listed[DirectiveName(d)] = true

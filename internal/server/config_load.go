@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/base/redisconf"
+	"github.com/residedb/reside/internal/base/textfile"
 )
 
 // directiveAliases maps alternative names of directives to their usual names, in addition to those of parameters.
@@ -27,7 +28,7 @@ func DirectiveName(d redisconf.Directive) string {
 
 // readConfig reads Options.ConfigFile. A missing file is treated as empty.
 func (o *Options) readConfig() (*redisconf.Config, error) {
-	c := &redisconf.Config{ReadFile: os.ReadFile, Name: DirectiveName}
+	c := &redisconf.Config{ReadFile: textfile.ReadFile, Name: DirectiveName}
 	if o.ConfigFile == "" {
 		return c, nil
 	}

@@ -55,14 +55,11 @@ func readFile(from vfs.FS, name string) (text string, err error) {
 	return string(b), errors.Join(err, f.Close())
 }
 
-// byteOrderMark is the UTF-8 BOM, which some editors add at the start of a file.
-const byteOrderMark = "\ufeff"
-
 func isLineEnd(c rune) bool { return c == '\r' || c == '\n' }
 
 // isManifest reports whether text looks like the start of an AOF manifest.
 func isManifest(text string) bool {
-	for line := range strings.FieldsFuncSeq(strings.TrimPrefix(text, byteOrderMark), isLineEnd) {
+	for line := range strings.FieldsFuncSeq(text, isLineEnd) {
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
 			continue
@@ -74,19 +71,16 @@ func isManifest(text string) bool {
 }
 
 // parseManifest parses text, the contents of the manifest file name. Unlike Redis, it tolerates the changes that
-// text editors make: a byte-order mark, blank lines, a missing final newline and other line endings.
+// text editors make: blank lines, a missing final newline and other line endings.
 func parseManifest(name, text string) (*manifest, error) {
 	m := &manifest{name: name}
-	switch {
-	case strings.TrimSpace(text) == "":
+	if strings.TrimSpace(text) == "" {
 		return nil, m.corrupt(0, "manifest is empty")
-	case strings.HasPrefix(text, "\xff\xfe"), strings.HasPrefix(text, "\xfe\xff"):
-		return nil, m.corrupt(0, "manifest is encoded in UTF-16: save it as UTF-8")
 	}
 	at := 0
 	for line := range strings.FieldsFuncSeq(text, isLineEnd) {
 		at += strings.Index(text[at:], line)
-		words := strings.TrimSpace(strings.TrimPrefix(line, byteOrderMark))
+		words := strings.TrimSpace(line)
 		switch {
 		case len(line) >= maxManifestLine:
 			return nil, m.corrupt(at, "line is too long")

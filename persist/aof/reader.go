@@ -24,7 +24,6 @@ type Reader struct {
 	files []file // remaining files; files[0] is the current one
 
 	exact    bool // be as strict as Redis; see Check
-	hasBOM   bool // the file begins with a byte-order mark
 	in       source
 	validEnd int64       // offset after the last complete command or transaction, ignoring annotations
 	preamble *rdb.Reader // nil once it has been read
@@ -61,18 +60,11 @@ func begin(files []file, o Options) (*Reader, error) {
 
 func (r *Reader) name() string { return r.files[0].name }
 
-// open starts reading r.files[0], skipping a byte-order mark if there is one.
+// open starts reading r.files[0].
 func (r *Reader) open() {
 	r.report.Files = append(r.report.Files, r.name())
 	r.in = newSource(r.files[0], 0)
 	r.validEnd = 0
-	mark, _ := r.in.in.Peek(len(byteOrderMark))
-	r.hasBOM = string(mark) == byteOrderMark
-	if r.hasBOM {
-		n, _ := r.in.in.Discard(len(mark))
-		r.in.offset = int64(n)
-		r.validEnd = int64(n)
-	}
 }
 
 // Preamble returns a reader for the RDB data that precedes the commands, or nil if the first file does not start
@@ -218,9 +210,9 @@ func (r *Reader) item() (found bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if r.exact && (r.hasBOM || c[0] == '\r' || c[0] == '\n') {
+	if r.exact && (c[0] == '\r' || c[0] == '\n') {
 		r.in.mark = at
-		return false, malformed("blank line or byte-order mark, which Redis rejects")
+		return false, malformed("blank line, which Redis rejects")
 	}
 	switch c[0] {
 	case '#':

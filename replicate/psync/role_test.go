@@ -191,7 +191,7 @@ func TestConfigRewriteKeepsTheRole(t *testing.T) {
 	require.False(t, o.Follows())
 	require.Equal(t, "master", again().Info("role"))
 
-	for text, want := range map[string]string{"\nmaxmemory lots": ":2: maxmemory: argument", "loadmodule a.so": ":1: loadmodule", "replicaof here": ":1: replicaof", "masterauth \"secret": ":1: ", "a\x00": "UTF-16"} {
+	for text, want := range map[string]string{"\nmaxmemory lots": ":2: maxmemory: argument", "loadmodule a.so": ":1: loadmodule", "replicaof here": ":1: replicaof", "masterauth \"secret": ":1: ", "a\x00": "NUL byte"} {
 		require.NoError(t, os.WriteFile(o.ConfigFile, []byte(text), 0o600))
 		err := resp.NewServer(other.store, o).ListenAndServe(":0")
 		require.ErrorContains(t, err, want)

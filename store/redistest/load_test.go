@@ -1,7 +1,6 @@
 package redistest
 
 import (
-	"encoding/binary"
 	"errors"
 	"io"
 	"strings"
@@ -9,9 +8,10 @@ import (
 	"testing/fstest"
 	"testing/iotest"
 	"testing/synctest"
-	"unicode/utf16"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/residedb/reside/store/resp"
 )
@@ -90,39 +90,18 @@ func TestLoadNamesTheLineThatFails(t *testing.T) {
 	require.Empty(t, Dump(s.Store()))
 }
 
-// TestLoadDetectsEncodings checks that a script in UTF-8 loads with or without a byte order mark, and that UTF-16
-// and UTF-32 give an error that names the encoding.
-func TestLoadDetectsEncodings(t *testing.T) {
+func TestLoadHonorsByteOrderMark(t *testing.T) {
 	const script = "SET city Zürich\nSET n 1\n"
-	in := func(order binary.AppendByteOrder, text string) (b []byte) {
-		for _, u := range utf16.Encode([]rune(text)) {
-			b = order.AppendUint16(b, u)
-		}
-		return b
-	}
-	for _, c := range []struct{ saved, failed string }{
-		{"\uFEFF" + script, ""},
-		{"\uFEFF" + strings.ReplaceAll(script, "\n", "\r\n"), ""},
-		{string(in(binary.LittleEndian, "\uFEFF"+script)), "f is in UTF-16LE: save it as UTF-8"},
-		{string(in(binary.BigEndian, "\uFEFF"+script)), "f is in UTF-16BE: save it as UTF-8"},
-		{string(in(binary.LittleEndian, script)), "f is in UTF-16LE: save it as UTF-8"},
-		{string(in(binary.BigEndian, script)), "f is in UTF-16BE: save it as UTF-8"},
-		{"\xff\xfe\x00\x00S\x00\x00\x00", "f is in UTF-32LE: save it as UTF-8"},
+	for _, e := range []encoding.Encoding{
+		unicode.UTF8BOM,
+		unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+		unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
 	} {
-		for name, load := range map[string]func(*Server, testing.TB){
-			"f":      func(s *Server, t testing.TB) { s.LoadFile(t, fstest.MapFS{"f": {Data: []byte(c.saved)}}, "f") },
-			"script": func(s *Server, t testing.TB) { s.LoadReader(t, strings.NewReader(c.saved)) },
-		} {
-			s, rec := New(t, Options{}), &recorder{TB: t}
-			said := rec.run(func() { load(s, rec) })
-			if c.failed == "" {
-				require.Empty(t, said)
-				require.Equal(t, "SET city Zürich\nSET n 1\n", Dump(s.Store()))
-				continue
-			}
-			require.Contains(t, said, "redistest: "+name+c.failed[1:])
-			require.Empty(t, Dump(s.Store()))
-		}
+		saved, err := e.NewEncoder().Bytes([]byte(script))
+		require.NoError(t, err)
+		s := New(t, Options{})
+		s.LoadFile(t, fstest.MapFS{"f": {Data: saved}}, "f")
+		require.Equal(t, script, Dump(s.Store()), e)
 	}
 	s := New(t, Options{})
 	s.LoadFile(t, fstest.MapFS{"f": {Data: []byte("\uFEFFSET bytes \xfc")}}, "f")

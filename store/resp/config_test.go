@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store"
@@ -147,4 +148,26 @@ func TestConfigFileIncludes(t *testing.T) {
 
 	require.NoError(t, os.WriteFile("redis.conf", []byte("include missing.conf\n"), 0o600))
 	require.ErrorContains(t, o.Check(), "redis.conf:1: include: open missing.conf")
+}
+
+func TestConfigAndACLFilesInUTF16(t *testing.T) {
+	t.Chdir(t.TempDir())
+	encoder := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder()
+	for name, text := range map[string]string{
+		"redis.conf": "aclfile users.acl\ninclude more.conf\n",
+		"more.conf":  "maxmemory 1gb\n",
+		"users.acl":  "user zoë on >secret +@all\n",
+	} {
+		encoded, err := encoder.Bytes([]byte(text))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(name, encoded, 0o600))
+	}
+	_, addr := start(t, Options{ConfigFile: "redis.conf"})
+	p := dial(t, addr)
+	p.do("AUTH zoë secret\r\nCONFIG GET maxmemory", "+OK\r\n"+pair("maxmemory", "1073741824"))
+
+	p.do("CONFIG REWRITE", "+OK\r\n")
+	rewritten, err := os.ReadFile("redis.conf")
+	require.NoError(t, err)
+	require.Equal(t, "aclfile users.acl\ninclude more.conf\n", string(rewritten))
 }

@@ -86,8 +86,8 @@ func (c *Config) read(name string) error {
 		switch {
 		case ok:
 			c.Add(l)
-		case strings.ContainsRune(text, 0):
-			return LineError{l.Location, "not a text file in UTF-8; was it saved as UTF-16?"}
+		case strings.ContainsRune(text, 0): // the other lines of a binary file would only add errors
+			return LineError{l.Location, "unexpected NUL byte; the file must be text, such as UTF-8"}
 		default:
 			c.invalid = append(c.invalid, LineError{l.Location, "unbalanced quotes"})
 		}

@@ -18,10 +18,8 @@ type Directive struct {
 	Args []string
 }
 
-// SplitLines splits text after each LF, CRLF or CR, and drops a leading byte order mark.
-// Several CRs before an LF count as one line ending.
+// SplitLines splits text after each LF, CRLF or CR. Several CRs before an LF count as one line ending.
 func SplitLines(text string) (lines []string) {
-	text = strings.TrimPrefix(text, "\ufeff")
 	for text != "" {
 		i := strings.IndexAny(text, "\r\n")
 		if i < 0 {

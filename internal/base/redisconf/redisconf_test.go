@@ -2,7 +2,6 @@ package redisconf
 
 import (
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,7 +13,7 @@ func TestRewrite(t *testing.T) {
 		atFirst    bool
 	}{
 		{"", "save 1 2\n", false},
-		{"\ufeff# c\r\nhz 1", "# c\r\nhz 1\r\nsave 1 2\r\n", false},
+		{"# c\r\nhz 1", "# c\r\nhz 1\r\nsave 1 2\r\n", false},
 		{"SAVE 5 5\nhz 1\nsave 6 6\n", "hz 1\nsave 1 2\n", false},
 		{"SAVE 5 5\nhz 1\nsave 6 6\n", "save 1 2\nhz 1\n", true},
 		{"save 5 5\ninclude x\n", "include x\nsave \"\"\nsave 1 2\n", true},
@@ -27,12 +26,12 @@ func TestRewrite(t *testing.T) {
 
 // FuzzParse checks SplitLines against a regular expression, and that Parse reverses Quote.
 func FuzzParse(f *testing.F) {
-	f.Add("\ufeff# c\r\r\na 'b c'\r\rd \"\\x00\xff\"\n\ne")
+	f.Add("# c\r\r\na 'b c'\r\rd \"\\x00\xff\"\n\ne")
 	f.Add("")
 	line := regexp.MustCompile(`[^\r\n]*(\r*\n|\r)|[^\r\n]+`)
 	f.Fuzz(func(t *testing.T, text string) {
 		lines := SplitLines(text)
-		require.Equal(t, line.FindAllString(strings.TrimPrefix(text, "\ufeff"), -1), lines)
+		require.Equal(t, line.FindAllString(text, -1), lines)
 		for _, l := range lines {
 			Parse(l)
 		}

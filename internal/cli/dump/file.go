@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/textfile"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/file"
@@ -86,7 +87,7 @@ func isLog(name string, in *file.Input) bool {
 }
 
 // errUnknown is returned for a file whose format is not recognized.
-var errUnknown = errors.New("unknown file format: not RDB, AOF, a Reside backup or JSON")
+var errUnknown = errors.New("unknown file format: not RDB, AOF, a Reside backup or JSON in UTF-8")
 
 // readFile detects the format of the named file and reads it into s.
 func (o *Options) readFile(ctx context.Context, s *store.Store, name string) error {
@@ -153,7 +154,7 @@ var errEmpty = errors.New("file is empty")
 
 // readText reads JSON into s. It returns errUnknown if the input does not look like JSON.
 func (o *Options) readText(ctx context.Context, s *store.Store, in *file.Input) error {
-	text := bufio.NewReader(in.Text())
+	text := bufio.NewReader(textfile.NewReader(in))
 	begin, err := text.Peek(text.Size())
 	begin = bytes.TrimLeft(begin, " \t\r\n")
 	switch {

@@ -74,7 +74,7 @@ func TestJSONRejectsInvalidInput(t *testing.T) {
 		strings.ReplaceAll(two, "}\n", "},\n"):                                  "line 1: invalid character ','",
 		strings.Replace(two, "}\n", ",}\n", 1):                                  "line 1: invalid character '}'",
 		two + `{"key":"c"`:                                                      "line 3: unexpected EOF",
-		two + "\n{\"key\":\"c\",\"type\":\"string\",\"value\":\"Z\xfcrich\"}\n": `line 4: "Z\xfcrich" is not UTF-8, but would be "Zürich" in Latin-1`,
+		two + "\n{\"key\":\"c\",\"type\":\"string\",\"value\":\"Z\xfcrich\"}\n": "line 4: invalid UTF-8; save the file as UTF-8",
 		`["a"]`: "line 1: expected a JSON object, got string",
 		" \n\n": "file is empty",
 		"":      "file is empty",

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"sort"
+	"unicode/utf8"
 )
 
 // A Parser reads JSON records, which may be separated by any white space or be the elements of an array.
@@ -77,7 +78,22 @@ func (p *Parser) NextObject() (object []byte, at int, err error) {
 	if readErr != nil || !json.Valid(object) {
 		return nil, at, p.explain(object, at, readErr)
 	}
+	if err := checkUTF8(object, at); err != nil {
+		return nil, at, err
+	}
 	return object, at, nil
+}
+
+// checkUTF8 returns an error if object, which begins on the given line, is not valid UTF-8. Package json would silently
+// replace the invalid bytes.
+func checkUTF8(object []byte, line int) error {
+	for content := range bytes.Lines(object) {
+		if !utf8.Valid(content) {
+			return fmt.Errorf("line %d: invalid UTF-8; save the file as UTF-8", line)
+		}
+		line++
+	}
+	return nil
 }
 
 // skipToValue skips white space and the punctuation of arrays of records. It returns the first byte of the next value,

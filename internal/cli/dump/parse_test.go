@@ -53,6 +53,7 @@ func TestParserReportsLineOfError(t *testing.T) {
 		"\n{\"key\":\"a}\n{}\n":        "line 2: invalid character '\\n'",
 		"{\n\"value\":[1,\n\n2}\n\n{}": "line 4: invalid character '}'",
 		"{\"key\":\n\"\\x\"\n}":        "line 2: invalid",
+		"{}\n{\n\"key\":\"\xfc\"}":     "line 3: invalid UTF-8",
 		"[[]]":                         "got array",
 	} {
 		_, err := parseAll(iotest.OneByteReader(strings.NewReader(text)))

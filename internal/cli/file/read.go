@@ -1,5 +1,5 @@
-// Package file reads the input files of commands, which may be compressed, pipes or in UTF-16, and writes their
-// output files atomically.
+// Package file reads the input files of commands, which may be compressed or pipes, and writes their output files
+// atomically.
 package file
 
 import (
@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/residedb/reside/internal/base/textfile"
 	"github.com/residedb/reside/internal/cli/console"
 )
 
@@ -78,13 +79,13 @@ func (i *Input) OnDisk(name string, use func(path string) error) error {
 	return use(f.Name())
 }
 
-// ReadText returns the contents of a text file, converted as by [Input.StripBOM].
+// ReadText returns the text in a file that Open accepts, as package textfile reads it.
 func ReadText(name string, stdin io.Reader) (text []byte, err error) {
 	in, err := Open(name, stdin)
 	if err != nil {
 		return nil, err
 	}
-	text, err = io.ReadAll(in.StripBOM())
+	text, err = io.ReadAll(textfile.NewReader(in))
 	return text, errors.Join(err, in.Close())
 }
 

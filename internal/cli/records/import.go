@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/base/textfile"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/dump"
 	"github.com/residedb/reside/internal/cli/file"
@@ -30,7 +31,7 @@ func (o *Options) Import(ctx context.Context, place, table, inFile string, allow
 	}
 	defer func() { _ = in.Close() }()
 	// In a pipeline, the command that writes the input may read the same directory, so this one opens it afterward.
-	objects, err := readObjects(ctx, in.Text())
+	objects, err := readObjects(ctx, textfile.NewReader(in))
 	if err != nil {
 		return fmt.Errorf("%s: %w", inputName(inFile), err)
 	}
@@ -76,7 +77,7 @@ func readObjects(ctx context.Context, text io.Reader) (all []object, _ error) {
 
 		// A missing brace is noticed in a later line.
 		at := fmt.Sprintf("line %d: ", line)
-		if line > 0 && !strings.HasPrefix(err.Error(), at) && !errors.As(err, new(*file.EncodingError)) {
+		if line > 0 && !strings.HasPrefix(err.Error(), at) {
 			err = fmt.Errorf("%sthe record is invalid: %w", at, err)
 		}
 		return nil, err

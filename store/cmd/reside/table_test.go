@@ -237,7 +237,7 @@ func TestTableImportNamesABadLineAndChangesNothing(t *testing.T) {
 		`{"key":3,"value":{"Nick":"x"}}`:                   `line 2: the record has no field "Nick"; it has Address, Email, Name`,
 		`{"key":3,"value":"x","codec":"raw"}`:              "line 2: the record has the codec raw",
 		`{"key":3,"value":"x","codec":"gob"}`:              `line 2: "value": the codec must be`,
-		"{\"key\":3,\"value\":{\"Name\":\"caf\xe9\"}}":     `line 2: "caf\xe9" is not UTF-8`,
+		"{\"key\":3,\"value\":{\"Name\":\"caf\xe9\"}}":     "line 2: invalid UTF-8; save the file as UTF-8",
 		`{"schema":{"version":1,"key":"string","next":4}}`: "line 2: the exported table has keys of (string), but this one has (int)",
 		`{"schema":{"version":2}}`:                         "line 2: the exported table: it has the format version 2",
 	} {

@@ -1,14 +1,12 @@
 package main
 
 import (
-	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
 	"os"
-	"strings"
 	"sync/atomic"
 
 	"github.com/urfave/cli/v3"
@@ -83,19 +81,6 @@ func (a *access) loadTLS() error {
 	serve.IsolateSessions(c)
 	a.currentTLS.Store(c)
 	return nil
-}
-
-// readSecret returns the text of the named file or, if name is empty, of an environment variable.
-func readSecret(name, env string) (string, error) {
-	if name == "" {
-		return strings.TrimSpace(os.Getenv(env)), nil
-	}
-	text, err := file.ReadText(name, os.Stdin)
-	text = bytes.TrimSpace(text)
-	if err == nil && len(text) == 0 {
-		err = fmt.Errorf("%s is empty", name)
-	}
-	return string(text), err
 }
 
 func (a *access) loadCertificate(c *tls.Config) error {
