@@ -1,6 +1,7 @@
 package msgpack
 
 import (
+	"io"
 	"math"
 	"math/bits"
 	"time"
@@ -54,6 +55,39 @@ func CutItem(b []byte) (it Item, rest []byte, ok bool) {
 		}
 	}
 	return it, b[r.at:], true
+}
+
+// CutClippedItem is like CutItem for the start of an encoding, which need not contain all elements of an array or a map.
+// If b ends within the item, the error is io.ErrUnexpectedEOF, and the item has the part of its data that is present.
+func CutClippedItem(b []byte) (it Item, rest []byte, err error) {
+	if it, rest, ok := CutItem(b); ok {
+		return it, rest, nil
+	}
+
+	// Along with its error, next returns as much of the header as it has read.
+	r := reader{buf: b}
+	h, err := r.next()
+	switch {
+	case len(b) > 0 && h.kind == unknown:
+		return Item{}, nil, err
+	case h.bits == 0: // b ends before the number or the length is complete
+		return Item{}, nil, io.ErrUnexpectedEOF
+	case h.kind == list || h.kind == dict:
+		return Item{Kind: Kind(h.kind), Bits: h.bits}, b[r.at:], nil
+	}
+	return Item{Kind: Kind(h.kind), Type: h.id, Bits: h.bits, Data: b[r.at:]}, nil, io.ErrUnexpectedEOF
+}
+
+// Children returns the number of values that follow the header of an array or a map, which has two for each entry. It
+// returns 0 for a scalar.
+func (it Item) Children() uint64 {
+	switch it.Kind {
+	case Array:
+		return it.Bits
+	case Map:
+		return 2 * it.Bits
+	}
+	return 0
 }
 
 // Time returns the time in it. ok is false unless it is a timestamp.

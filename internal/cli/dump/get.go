@@ -38,7 +38,10 @@ func (o *Options) Get(ctx context.Context, inFile string, db int, key string, st
 		return cmp.Or(err, missing)
 	}
 	if structs && l.Type != store.JSONType {
-		l.Value = decodeMessagePack(l.Value)
+		l.Value, err = decodeMessagePack(l.Value)
+		if err != nil {
+			return err
+		}
 	}
 	return o.PrintRaw(l)
 }

@@ -1,58 +1,66 @@
 package dump
 
 import (
-	"fmt"
-	"regexp"
+	"encoding/json"
 
 	"github.com/residedb/reside/internal/cli/console"
-	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/table/tagged"
 )
 
-// binaryText matches the JSON form of a text that is not valid UTF-8. It cannot match inside a JSON string, where
-// quotes are escaped.
-var binaryText = regexp.MustCompile(`\{"base64":"[^"]*"\}`)
-
-// decodeMessagePack returns the JSON value of a record with each MessagePack map or array replaced by its JSON
-// form. That is how package types stores structs, maps and slices. Other MessagePack values are left alone, because
-// they cannot be told from short binary strings.
-func decodeMessagePack(value []byte) []byte {
-	return binaryText.ReplaceAllFunc(value, func(match []byte) []byte {
-		var t text
-		var v any
-		if t.UnmarshalJSON(match) != nil || msgpack.Decode([]byte(t), &v) != nil {
-			return match
+// decodeMessagePack returns the JSON value of a record with each MessagePack map or array replaced by its form in
+// package tagged. That is how package types stores structs, maps and slices. Other MessagePack values are left alone,
+// because they cannot be told from short binary strings.
+func decodeMessagePack(value []byte) ([]byte, error) {
+	// MessagePack is not valid UTF-8, so only the texts that are objects can hold it.
+	switch value[0] {
+	case '[':
+		return decodeElements(value)
+	case '{':
+		var binary text
+		if binary.UnmarshalJSON(value) != nil {
+			return decodeMembers(value)
 		}
-		switch v.(type) {
-		case map[string]any, map[any]any, []any:
-			if b, err := console.Marshal(forJSON(v)); err == nil {
-				return b
-			}
+		if decoded, codec := tagged.Codec("").AppendJSON(nil, []byte(binary)); codec == tagged.Msgpack {
+			return console.Marshal(json.RawMessage(decoded)) // escapes all control characters
 		}
-		return match
-	})
+	}
+	return value, nil
 }
 
-// forJSON converts the map keys in v to strings, and its strings and byte slices to binary-safe texts.
-func forJSON(v any) any {
-	switch v := v.(type) {
-	case string:
-		return text(v)
-	case []byte:
-		return text(v)
-	case []any:
-		for i, e := range v {
-			v[i] = forJSON(e)
-		}
-	case map[string]any:
-		for k, e := range v {
-			v[k] = forJSON(e)
-		}
-	case map[any]any:
-		named := make(map[string]any, len(v))
-		for k, e := range v {
-			named[fmt.Sprint(k)] = forJSON(e)
-		}
-		return named
+// decodeElements applies decodeMessagePack to the elements of a JSON array.
+func decodeElements(array []byte) ([]byte, error) {
+	var elements []json.RawMessage
+	if err := json.Unmarshal(array, &elements); err != nil {
+		return nil, err
 	}
-	return v
+	for i, element := range elements {
+		decoded, err := decodeMessagePack(element)
+		if err != nil {
+			return nil, err
+		}
+		elements[i] = decoded
+	}
+	return console.Marshal(elements)
+}
+
+// decodeMembers applies decodeMessagePack to the members of a JSON object, such as a stream.
+func decodeMembers(object []byte) ([]byte, error) {
+	members, err := tagged.Members(object)
+	if err != nil {
+		return nil, err
+	}
+	out := []byte{'{'}
+	for i, member := range members {
+		decoded, err := decodeMessagePack(member.Value)
+		if err != nil {
+			return nil, err
+		}
+		if i > 0 {
+			out = append(out, ',')
+		}
+		out = tagged.AppendString(out, []byte(member.Name))
+		out = append(out, ':')
+		out = append(out, decoded...)
+	}
+	return append(out, '}'), nil
 }

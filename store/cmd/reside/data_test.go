@@ -156,13 +156,17 @@ func TestDirectoryWithoutData(t *testing.T) {
 func TestGetDecodesMessagePack(t *testing.T) {
 	sh := newShell(t)
 	const user = `"\x82\xa4Name\xa3Ada\xa4Tags\x81\x07\xc3"`
-	sh.write("a.aof", commands("SET s "+user, `RPUSH l `+user+` "\x82\xa4cut" "\xff" text`))
-	const decoded = `{"Name":"Ada","Tags":{"7":true}}`
+	sh.write("a.aof", commands("SET s "+user, `RPUSH l `+user+` "\x82\xa4cut" "\xff" text`,
+		"HSET h f "+user, "XADD x 1-1 f "+user, `SET when "\x91\xd6\xff\x00\x00\x00\x3c"`))
+	const decoded = `{"Name":"Ada","Tags":{"$map":[[7,true]]}}`
 	require.Equal(t, words(user)[0]+"\n", sh.ok("get a.aof s"))
 	require.Equal(t, decoded+"\n", sh.ok("get a.aof s --decode"))
 	require.Equal(t, `{"key":"s","type":"string","value":`+decoded+"}\n", sh.ok("get a.aof s --decode --json"))
 	const others = `,{"base64":"gqRjdXQ="},{"base64":"/w=="},"text"`
 	require.Equal(t, "["+decoded+others+"]\n", sh.ok("get a.aof l --decode"))
+	require.Equal(t, `[["f",`+decoded+"]]\n", sh.ok("get a.aof h --decode"))
+	require.Contains(t, sh.ok("get a.aof x --decode"), `{"entries":[["1-1","f",`+decoded+`]],"last":"1-1",`)
+	require.Equal(t, `[{"$time":"1970-01-01T00:01:00Z"}]`+"\n", sh.ok("get a.aof when --decode"))
 }
 
 func TestDiffReportsLibraries(t *testing.T) {
