@@ -199,10 +199,10 @@ func decodeFixedFast(b []byte, p unsafe.Pointer, code byte) int {
 // decodeTimeFast decodes a 32-bit or 64-bit timestamp into p. It returns the number of bytes consumed, or 0 if b
 // starts with another value.
 func decodeTimeFast(b []byte, p *time.Time) int {
-	if b[0] != codeFixedExt+2 && b[0] != codeFixedExt+3 {
+	if b[0] != codeFixedExt4 && b[0] != codeFixedExt8 {
 		return 0
 	}
-	size := 2 + 1<<(b[0]-codeFixedExt)
+	size := 2 + 1<<(b[0]-codeFixedExt1)
 	if len(b) < size || b[1] != timeID {
 		return 0
 	}

@@ -8,7 +8,7 @@ import (
 // A Flat is a fast path for decoding a struct whose fields are all strings, numbers, bools or times. It needs neither
 // reflection nor a pooled state. The zero Flat accepts no input.
 type Flat struct {
-	record *record // a pointer, so that the types that contain a Flat stay comparable
+	fields []fastField
 }
 
 // FlatFor returns the Flat for t, or the zero Flat if t is not such a struct.
@@ -24,18 +24,18 @@ func FlatFor(t reflect.Type) Flat {
 			return Flat{}
 		}
 	}
-	return Flat{c}
+	return Flat{c.fastFields}
 }
 
 // Accepts reports whether b is short enough for its strings to share one allocation, and starts as the encoding of a
 // struct with all its fields does.
 func (f Flat) Accepts(b []byte) bool {
-	return f.record != nil && len(b) <= MaxSharedText && f.headerLen(b) > 0
+	return len(f.fields) > 0 && len(b) <= MaxSharedText && f.headerLen(b) > 0
 }
 
 // headerLen returns the length of the map header at the start of b, or 0 unless it has one entry for each field.
 func (f Flat) headerLen(b []byte) int {
-	switch n := len(f.record.fastFields); {
+	switch n := len(f.fields); {
 	case n < 16 && len(b) > 0 && b[0] == codeFixedDict|byte(n):
 		return 1
 	case n < 256 && len(b) > 2 && b[0] == codeDict16 && b[1] == 0 && b[2] == byte(n):
@@ -50,9 +50,8 @@ func (f Flat) headerLen(b []byte) int {
 func (f Flat) Decode(text string, p unsafe.Pointer) bool {
 	b := unsafe.Slice(unsafe.StringData(text), len(text))
 	at := f.headerLen(b)
-	fields := f.record.fastFields
-	for i := range fields {
-		field := &fields[i]
+	for i := range f.fields {
+		field := &f.fields[i]
 		end := at + len(field.key)
 		if end >= len(text) || text[at:end] != field.key {
 			return false

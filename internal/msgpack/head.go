@@ -48,22 +48,27 @@ var forms = [32]struct {
 
 // Format codes. The codes for 8, 16, 32 and 64 bits are consecutive.
 const (
-	codeFixedDict = 0x80
-	codeFixedList = 0x90
-	codeFixedText = 0xa0
-	codeNil       = 0xc0
-	codeFalse     = 0xc2
-	codeTrue      = 0xc3
-	codeOctets8   = 0xc4
-	codeExt8      = 0xc7
-	codeFloat     = 0xca
-	codeUint8     = 0xcc
-	codeInt8      = 0xd0
-	codeFixedExt  = 0xd4
-	codeText8     = 0xd9
-	codeList16    = 0xdc
-	codeDict16    = 0xde
-	codeMinus     = 0xe0
+	codeFixedDict  = 0x80
+	codeFixedList  = 0x90
+	codeFixedText  = 0xa0
+	codeNil        = 0xc0
+	codeFalse      = 0xc2
+	codeTrue       = 0xc3
+	codeOctets8    = 0xc4
+	codeExt8       = 0xc7
+	codeExt16      = 0xc8
+	codeFloat      = 0xca
+	codeUint8      = 0xcc
+	codeInt8       = 0xd0
+	codeFixedExt1  = 0xd4
+	codeFixedExt2  = 0xd5
+	codeFixedExt4  = 0xd6
+	codeFixedExt8  = 0xd7
+	codeFixedExt16 = 0xd8
+	codeText8      = 0xd9
+	codeList16     = 0xdc
+	codeDict16     = 0xde
+	codeMinus      = 0xe0
 )
 
 // kindOf returns the kind of value that the format code c introduces.
@@ -133,7 +138,7 @@ func (r *reader) form(c byte) (head head, err error) {
 		head.bits = uint64(int64(head.bits<<unused) >> unused)
 	case extension:
 		if f.width == 0 {
-			head.bits = 1 << (c - codeFixedExt)
+			head.bits = 1 << (c - codeFixedExt1)
 		}
 		if r.at == len(r.buf) {
 			return head, r.errTruncated()

@@ -3,7 +3,6 @@ package msgpack
 import (
 	"io"
 	"math"
-	"math/bits"
 	"time"
 )
 
@@ -135,15 +134,23 @@ func AppendTime(dst []byte, t time.Time) []byte {
 	return w.buf
 }
 
+// extension writes an extension of the type id. Five lengths have a format code of their own. The others follow the code.
 func (w *writer) extension(id int8, data []byte) {
-	n := len(data)
-	switch {
-	case n > 0 && n <= 16 && n&(n-1) == 0:
-		w.buf = append(w.buf, codeFixedExt+byte(bits.TrailingZeros(uint(n))))
+	switch n := len(data); {
+	case n == 1:
+		w.buf = append(w.buf, codeFixedExt1)
+	case n == 2:
+		w.buf = append(w.buf, codeFixedExt2)
+	case n == 4:
+		w.buf = append(w.buf, codeFixedExt4)
+	case n == 8:
+		w.buf = append(w.buf, codeFixedExt8)
+	case n == 16:
+		w.buf = append(w.buf, codeFixedExt16)
 	case n <= math.MaxUint8:
 		w.word(codeExt8, uint64(n), 1)
 	default:
-		w.long(codeExt8+1, n)
+		w.long(codeExt16, n)
 	}
 	w.buf = append(w.buf, byte(id))
 	w.buf = append(w.buf, data...)

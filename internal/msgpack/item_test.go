@@ -33,3 +33,14 @@ func TestCutClippedItem(t *testing.T) {
 		})
 	}
 }
+
+func TestExtensionHasShortestHeader(t *testing.T) {
+	for size, header := range map[int]string{
+		0: "\xc7\x00", 1: "\xd4", 2: "\xd5", 3: "\xc7\x03", 4: "\xd6", 8: "\xd7", 16: "\xd8", 32: "\xc7\x20",
+		255: "\xc7\xff", 256: "\xc8\x01\x00", 65536: "\xc9\x00\x01\x00\x00",
+	} {
+		data := make([]byte, size)
+		got := AppendItem(nil, Item{Kind: Extension, Type: 5, Data: data})
+		require.Equal(t, header+"\x05"+string(data), string(got), size)
+	}
+}

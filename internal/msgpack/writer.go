@@ -268,10 +268,10 @@ func (w *writer) time(t time.Time) {
 		w.buf = binary.BigEndian.AppendUint32(w.buf, uint32(nsec))
 		w.buf = binary.BigEndian.AppendUint64(w.buf, sec)
 	case nsec == 0 && sec <= math.MaxUint32:
-		w.buf = append(w.buf, codeFixedExt+2, timeID)
+		w.buf = append(w.buf, codeFixedExt4, timeID)
 		w.buf = binary.BigEndian.AppendUint32(w.buf, uint32(sec))
 	default:
-		w.buf = append(w.buf, codeFixedExt+3, timeID)
+		w.buf = append(w.buf, codeFixedExt8, timeID)
 		w.buf = binary.BigEndian.AppendUint64(w.buf, nsec<<34|sec)
 	}
 }
