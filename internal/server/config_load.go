@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -147,9 +146,6 @@ func (f *fileConfig) apply(l redisconf.Line) (err error) {
 		err = f.users.Add(&f.acl, l)
 	case l.Name == "aclfile":
 		f.acl.File = f.source.Path(value)
-		if _, err := os.Stat(f.acl.File); errors.Is(err, fs.ErrNotExist) {
-			f.acl.File = value // released versions look only in the working directory
-		}
 	case l.Name == "rename-command":
 		err = AddRename(&f.acl, f.source, l)
 	case l.Name == "replicaof":

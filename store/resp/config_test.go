@@ -171,3 +171,23 @@ func TestConfigAndACLFilesInUTF16(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "aclfile users.acl\ninclude more.conf\n", string(rewritten))
 }
+
+func TestACLFileIsRelativeToDir(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Mkdir("data", 0o700))
+	require.NoError(t, os.WriteFile("redis.conf", []byte("dir data\naclfile users.acl\n"), 0o600))
+	require.NoError(t, os.WriteFile("users.acl", []byte("user ada on >secret +@all\n"), 0o600))
+	o := Options{ConfigFile: "redis.conf"}
+	path := filepath.Join("data", "users.acl")
+
+	s := store.New(store.Options{})
+	defer func() { require.NoError(t, s.Close()) }()
+	srv := NewServer(s, o)
+	require.ErrorContains(t, srv.Err(), "read ACL file: open "+path)
+	require.ErrorIs(t, srv.ListenAndServe("127.0.0.1:0"), os.ErrNotExist)
+	require.NoError(t, srv.Close())
+
+	require.NoError(t, os.Rename("users.acl", path))
+	_, addr := start(t, o)
+	dial(t, addr).do("AUTH ada secret", "+OK\r\n")
+}
