@@ -3,14 +3,12 @@ module github.com/residedb/reside/examples
 go 1.25.0
 
 require (
-	github.com/klauspost/compress v1.20.2
 	github.com/redis/go-redis/v9 v9.22.0
 	github.com/residedb/reside v0.0.0
 	github.com/residedb/reside/store/cluster v0.0.0
 	github.com/residedb/reside/store/remote v0.0.0
 	github.com/stretchr/testify v1.12.1
 	go.uber.org/goleak v1.3.0
-	golang.org/x/text v0.41.0
 )
 
 require (
@@ -18,6 +16,7 @@ require (
 	github.com/gogo/protobuf v1.3.2 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/btree v1.1.3 // indirect
+	github.com/klauspost/compress v1.20.2 // indirect
 	github.com/redis/rueidis v1.0.79 // indirect
 	github.com/vmihailenco/msgpack/v5 v5.4.1 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
@@ -25,6 +24,7 @@ require (
 	go.uber.org/atomic v1.12.0 // indirect
 	go.yaml.in/yaml/v3 v3.0.5 // indirect
 	golang.org/x/sys v0.47.0 // indirect
+	golang.org/x/text v0.41.0 // indirect
 	google.golang.org/protobuf v1.36.11 // indirect
 )
 

@@ -59,7 +59,7 @@ func Main(name string, openURL datadir.URLOpener) int {
 	if console.IsTerminal(os.Stdout) {
 		a.Out = os.Stdout
 	}
-	err := a.root().Run(ctx, guardArgs(os.Args))
+	err := a.root().Run(ctx, os.Args)
 	if err = cmp.Or(out.Flush(), err); err == nil {
 		return 0
 	}

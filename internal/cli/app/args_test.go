@@ -19,6 +19,7 @@ func TestArgumentsAreNotAltered(t *testing.T) {
 		{[]string{" key", "key\t", " ", "", "last"}, []string{" key", "key\t", " ", "", "last"}, ""},
 		{[]string{"--match", " a b ", "x"}, []string{"x"}, " a b "},
 		{[]string{"--match=a b ", "x"}, []string{"x"}, "a b "},
+		{[]string{"- ", " -", "last"}, []string{"- ", " -", "last"}, ""},
 		{[]string{"x", "--", "--match", " y"}, []string{"x", "--match", " y"}, ""},
 	} {
 		var args []string
@@ -28,7 +29,7 @@ func TestArgumentsAreNotAltered(t *testing.T) {
 			return nil
 		}, matchFlag(&match))
 		root := &cli.Command{Commands: []*cli.Command{get}}
-		require.NoError(t, root.Run(t.Context(), guardArgs(append([]string{"reside", "get"}, c.line...))))
+		require.NoError(t, root.Run(t.Context(), append([]string{"reside", "get"}, c.line...)))
 		require.Equal(t, c.args, args, "%q", c.line)
 		require.Equal(t, c.match, match, "%q", c.line)
 	}

@@ -34,7 +34,7 @@ func (a *app) command(synopsis, usage string, do func(ctx context.Context, args 
 				}
 			}
 			a.argsValid = true
-			return do(ctx, unguardArgs(c))
+			return do(ctx, c.Args().Slice())
 		},
 	}
 }
@@ -52,7 +52,7 @@ func listFlag(to *[]string, name, usage string) cli.Flag {
 type listValue []string
 
 func (l *listValue) Set(value string) error {
-	*l = append(*l, strings.Trim(value, argGuard))
+	*l = append(*l, value)
 	return nil
 }
 

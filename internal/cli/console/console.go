@@ -6,9 +6,10 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"sync"
+
+	"golang.org/x/term"
 )
 
 // Console holds the standard streams of a command. It is safe for concurrent use.
@@ -73,18 +74,10 @@ func (c *Console) erase() {
 	}
 }
 
-// IsTerminal reports whether w is a character device other than the null device.
+// IsTerminal reports whether w is a terminal.
 func IsTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	if err != nil || info.Mode()&fs.ModeCharDevice == 0 {
-		return false
-	}
-	null, err := os.Stat(os.DevNull)
-	return err != nil || !os.SameFile(info, null)
+	return ok && term.IsTerminal(int(f.Fd()))
 }
 
 // AnswerError is returned by a command that ran successfully but has a negative answer, such as a difference or a

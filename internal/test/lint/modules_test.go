@@ -36,7 +36,8 @@ func TestRequirements(t *testing.T) {
 	text := readFile(t, "go.mod")
 	allowed := []string{
 		"github.com/google/btree", "github.com/cespare/xxhash/v2", "github.com/vmihailenco/msgpack/v5", "github.com/klauspost/compress",
-		"github.com/urfave/cli/v3", "golang.org/x/text", // the program reside
+		"golang.org/x/text",                             // byte order marks in configuration files and fixtures
+		"github.com/urfave/cli/v3", "golang.org/x/term", // the program reside
 		"github.com/stretchr/testify", "github.com/anishathalye/porcupine", "go.uber.org/goleak", // tests
 	}
 	all := required.FindAllStringSubmatch(text, -1)
