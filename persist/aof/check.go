@@ -36,7 +36,8 @@ func Check(ctx context.Context, path string, o Options, progress func(done, tota
 			return ctx.Err()
 		})
 		v.Report = r.Report()
-		if len(v.Files) == files && r.preamble == nil {
+		// Truncating at a byte order mark would discard a whole file of intact commands.
+		if len(v.Files) == files && r.preamble == nil && !r.hasBOM {
 			v.Truncate = v.Stopped
 			if errors.Is(err, persist.ErrCorrupt) {
 				v.Truncate = &Place{r.name(), r.validEnd}

@@ -24,6 +24,7 @@ type Reader struct {
 	files []file // remaining files; files[0] is the current one
 
 	exact    bool // be as strict as Redis; see Check
+	hasBOM   bool // an editor has put a byte order mark before the first command
 	in       source
 	validEnd int64       // offset after the last complete command or transaction, ignoring annotations
 	preamble *rdb.Reader // nil once it has been read
@@ -60,11 +61,15 @@ func begin(files []file, o Options) (*Reader, error) {
 
 func (r *Reader) name() string { return r.files[0].name }
 
+const byteOrderMark = "\ufeff"
+
 // open starts reading r.files[0].
 func (r *Reader) open() {
 	r.report.Files = append(r.report.Files, r.name())
 	r.in = newSource(r.files[0], 0)
 	r.validEnd = 0
+	head, _ := r.in.in.Peek(len(byteOrderMark))
+	r.hasBOM = string(head) == byteOrderMark
 }
 
 // Preamble returns a reader for the RDB data that precedes the commands, or nil if the first file does not start
@@ -209,6 +214,9 @@ func (r *Reader) item() (found bool, err error) {
 	c, err := r.in.in.Peek(1)
 	if err != nil {
 		return false, err
+	}
+	if r.hasBOM {
+		return false, malformed("byte order mark, which Redis rejects: save the file without it")
 	}
 	if r.exact && (c[0] == '\r' || c[0] == '\n') {
 		r.in.mark = at

@@ -55,6 +55,10 @@ func TestByteOrderMarkIsCorruption(t *testing.T) {
 		dir := write(t, with(files, name, "\ufeff"+files[name]))
 		_, err := newStore(t).ImportAOF(t.Context(), filepath.Join(dir, name), store.AOFOptions{})
 		requireCorruption(t, err, name, 0)
+		verdict, err := aof.Check(t.Context(), filepath.Join(dir, name), aof.Options{}, nil)
+		require.NoError(t, err)
+		require.NotNil(t, verdict.Damage)
+		require.Nil(t, verdict.Truncate, "a repair must not discard the intact commands")
 	}
 }
 
