@@ -1,8 +1,8 @@
 package msgpack
 
 import (
+	"io"
 	"math"
-	"math/bits"
 	"time"
 )
 
@@ -56,6 +56,39 @@ func CutItem(b []byte) (it Item, rest []byte, ok bool) {
 	return it, b[r.at:], true
 }
 
+// CutClippedItem is like CutItem for the start of an encoding, which need not contain all elements of an array or a map.
+// If b ends within the item, the error is io.ErrUnexpectedEOF, and the item has the part of its data that is present.
+func CutClippedItem(b []byte) (it Item, rest []byte, err error) {
+	if it, rest, ok := CutItem(b); ok {
+		return it, rest, nil
+	}
+
+	// Along with its error, next returns as much of the header as it has read.
+	r := reader{buf: b}
+	h, err := r.next()
+	switch {
+	case len(b) > 0 && h.kind == unknown:
+		return Item{}, nil, err
+	case h.bits == 0: // b ends before the number or the length is complete
+		return Item{}, nil, io.ErrUnexpectedEOF
+	case h.kind == list || h.kind == dict:
+		return Item{Kind: Kind(h.kind), Bits: h.bits}, b[r.at:], nil
+	}
+	return Item{Kind: Kind(h.kind), Type: h.id, Bits: h.bits, Data: b[r.at:]}, nil, io.ErrUnexpectedEOF
+}
+
+// Children returns the number of values that follow the header of an array or a map, which has two for each entry. It
+// returns 0 for a scalar.
+func (it Item) Children() uint64 {
+	switch it.Kind {
+	case Array:
+		return it.Bits
+	case Map:
+		return 2 * it.Bits
+	}
+	return 0
+}
+
 // Time returns the time in it. ok is false unless it is a timestamp.
 func (it Item) Time() (t time.Time, ok bool) {
 	if it.Kind != Extension || it.Type != -1 {
@@ -101,15 +134,23 @@ func AppendTime(dst []byte, t time.Time) []byte {
 	return w.buf
 }
 
+// extension writes an extension of the type id. Five lengths have a format code of their own. The others follow the code.
 func (w *writer) extension(id int8, data []byte) {
-	n := len(data)
-	switch {
-	case n > 0 && n <= 16 && n&(n-1) == 0:
-		w.buf = append(w.buf, codeFixedExt+byte(bits.TrailingZeros(uint(n))))
+	switch n := len(data); {
+	case n == 1:
+		w.buf = append(w.buf, codeFixedExt1)
+	case n == 2:
+		w.buf = append(w.buf, codeFixedExt2)
+	case n == 4:
+		w.buf = append(w.buf, codeFixedExt4)
+	case n == 8:
+		w.buf = append(w.buf, codeFixedExt8)
+	case n == 16:
+		w.buf = append(w.buf, codeFixedExt16)
 	case n <= math.MaxUint8:
 		w.word(codeExt8, uint64(n), 1)
 	default:
-		w.long(codeExt8+1, n)
+		w.long(codeExt16, n)
 	}
 	w.buf = append(w.buf, byte(id))
 	w.buf = append(w.buf, data...)

@@ -7,11 +7,11 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/residedb/reside/internal/base/redisconf"
+	"github.com/residedb/reside/internal/base/textfile"
 )
 
 // directiveAliases maps alternative names of directives to their usual names, in addition to those of parameters.
@@ -27,7 +27,7 @@ func DirectiveName(d redisconf.Directive) string {
 
 // readConfig reads Options.ConfigFile. A missing file is treated as empty.
 func (o *Options) readConfig() (*redisconf.Config, error) {
-	c := &redisconf.Config{ReadFile: os.ReadFile, Name: DirectiveName}
+	c := &redisconf.Config{ReadFile: textfile.ReadFile, Name: DirectiveName}
 	if o.ConfigFile == "" {
 		return c, nil
 	}
@@ -146,9 +146,6 @@ func (f *fileConfig) apply(l redisconf.Line) (err error) {
 		err = f.users.Add(&f.acl, l)
 	case l.Name == "aclfile":
 		f.acl.File = f.source.Path(value)
-		if _, err := os.Stat(f.acl.File); errors.Is(err, fs.ErrNotExist) {
-			f.acl.File = value // released versions look only in the working directory
-		}
 	case l.Name == "rename-command":
 		err = AddRename(&f.acl, f.source, l)
 	case l.Name == "replicaof":

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/store"
@@ -147,4 +148,46 @@ func TestConfigFileIncludes(t *testing.T) {
 
 	require.NoError(t, os.WriteFile("redis.conf", []byte("include missing.conf\n"), 0o600))
 	require.ErrorContains(t, o.Check(), "redis.conf:1: include: open missing.conf")
+}
+
+func TestConfigAndACLFilesInUTF16(t *testing.T) {
+	t.Chdir(t.TempDir())
+	encoder := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder()
+	for name, text := range map[string]string{
+		"redis.conf": "aclfile users.acl\ninclude more.conf\n",
+		"more.conf":  "maxmemory 1gb\n",
+		"users.acl":  "user zoë on >secret +@all\n",
+	} {
+		encoded, err := encoder.Bytes([]byte(text))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(name, encoded, 0o600))
+	}
+	_, addr := start(t, Options{ConfigFile: "redis.conf"})
+	p := dial(t, addr)
+	p.do("AUTH zoë secret\r\nCONFIG GET maxmemory", "+OK\r\n"+pair("maxmemory", "1073741824"))
+
+	p.do("CONFIG REWRITE", "+OK\r\n")
+	rewritten, err := os.ReadFile("redis.conf")
+	require.NoError(t, err)
+	require.Equal(t, "aclfile users.acl\ninclude more.conf\n", string(rewritten))
+}
+
+func TestACLFileIsRelativeToDir(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Mkdir("data", 0o700))
+	require.NoError(t, os.WriteFile("redis.conf", []byte("dir data\naclfile users.acl\n"), 0o600))
+	require.NoError(t, os.WriteFile("users.acl", []byte("user ada on >secret +@all\n"), 0o600))
+	o := Options{ConfigFile: "redis.conf"}
+	path := filepath.Join("data", "users.acl")
+
+	s := store.New(store.Options{})
+	defer func() { require.NoError(t, s.Close()) }()
+	srv := NewServer(s, o)
+	require.ErrorContains(t, srv.Err(), "read ACL file: open "+path)
+	require.ErrorIs(t, srv.ListenAndServe("127.0.0.1:0"), os.ErrNotExist)
+	require.NoError(t, srv.Close())
+
+	require.NoError(t, os.Rename("users.acl", path))
+	_, addr := start(t, o)
+	dial(t, addr).do("AUTH ada secret", "+OK\r\n")
 }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/textfile"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/file"
@@ -68,10 +69,10 @@ func (o *Options) Read(ctx context.Context, s *store.Store, name string) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, store.ErrDB):
-		err = fmt.Errorf("%w (set the number of databases with -databases)", err)
+		err = fmt.Errorf("%w (set the number of databases with --databases)", err)
 	case o.Skip:
 	case errors.Is(err, aof.ErrUnknown), errors.As(err, &unsupported) && unsupported.CanSkip:
-		err = fmt.Errorf("%w (leave it out with -skip)", err)
+		err = fmt.Errorf("%w (leave it out with --skip)", err)
 	}
 	return fmt.Errorf("%s: %w", name, err)
 }
@@ -87,7 +88,7 @@ func isLog(name string, in *file.Input) bool {
 }
 
 // errUnknown is returned for a file whose format is not recognized.
-var errUnknown = errors.New("unknown file format: not RDB, AOF, a Reside backup or JSON")
+var errUnknown = errors.New("unknown file format: not RDB, AOF, a Reside backup or JSON in UTF-8")
 
 // readFile detects the format of the named file and reads it into s.
 func (o *Options) readFile(ctx context.Context, s *store.Store, name string) error {
@@ -154,7 +155,7 @@ var errEmpty = errors.New("file is empty")
 
 // readText reads JSON into s. It returns errUnknown if the input does not look like JSON.
 func (o *Options) readText(ctx context.Context, s *store.Store, in *file.Input) error {
-	text := bufio.NewReader(in.Text())
+	text := bufio.NewReader(textfile.NewReader(in))
 	begin, err := text.Peek(text.Size())
 	begin = bytes.TrimLeft(begin, " \t\r\n")
 	switch {
