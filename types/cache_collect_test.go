@@ -118,7 +118,7 @@ func TestEventsKeepDroppedCacheOpen(t *testing.T) {
 		runtime.GC()
 	}
 
-	_, err := types.NewTopic[string](s, "users").Publish(t.Context(), "flush")
+	_, err = types.NewTopic[string](s, "users").Publish(t.Context(), "flush")
 	require.NoError(t, err)
 	for e, err := range events {
 		require.NoError(t, err)

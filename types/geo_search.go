@@ -99,8 +99,9 @@ func (a Area) argsAround(center Point, key engine.Key) (command.GeoSearchArgs, e
 
 // A Nearby is a location found by a search.
 type Nearby[T any] struct {
-	Location[T]
-	Distance float64 // from the center, in meters
+	// The tags give a stream entry the field Place, and keep Member and At inlined in JSON and Text.
+	Location[T] `json:"" msgpack:"Place"`
+	Distance    float64 // from the center, in meters
 }
 
 // Search returns the locations in an area around center. They are unordered unless the area specifies an order.

@@ -2,8 +2,10 @@ package types_test
 
 import (
 	"context"
+	"maps"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -224,5 +226,24 @@ func BenchmarkGeoSearch(b *testing.B) {
 				_, _ = g.Search(ctx, types.Point{Lon: 2 + 6*r.Float64(), Lat: 47 + 6*r.Float64()}, in)
 			}
 		})
+	}
+}
+
+// TestStoredFormOfNearby fixes the fields of stream entries, which name the embedded struct in the default encoding.
+func TestStoredFormOfNearby(t *testing.T) {
+	ctx, s := t.Context(), newStore(t)
+	near := types.Nearby[string]{Location: types.Location[string]{Member: "cafe"}, Distance: 4}
+	for key, c := range map[string]struct {
+		codec  types.Codec[types.Nearby[string]]
+		fields []string
+	}{
+		"default": {nil, []string{"Distance", "Place"}},
+		"text":    {types.Text[types.Nearby[string]]{}, []string{"At", "Distance", "Member"}},
+	} {
+		id, err := types.NewStreamCodec(s, key, c.codec).Add(ctx, near)
+		require.NoError(t, err)
+		entries, err := types.NewStream[map[string]string](s, key).Range(ctx, id, id, 1)
+		require.NoError(t, err)
+		require.Equal(t, c.fields, slices.Sorted(maps.Keys(entries[0].Value)), key)
 	}
 }

@@ -20,8 +20,8 @@ type Verdict struct {
 }
 
 // Check validates the append-only data at path, which is interpreted as by Open, without running any command. It is
-// as strict as Redis, so blank lines added by an editor count as corruption. If progress is not nil, it is called
-// with the number of bytes read and the total. O(bytes). (Redis: redis-check-aof)
+// as strict as Redis, so blank lines or a byte order mark added by an editor count as corruption. If progress is not
+// nil, it is called with the number of bytes read and the total. O(bytes). (Redis: redis-check-aof)
 func Check(ctx context.Context, path string, o Options, progress func(done, total int64)) (v Verdict, err error) {
 	o.Strict = true
 	r, err := Open(path, o)

@@ -59,7 +59,7 @@ func isLineEnd(c rune) bool { return c == '\r' || c == '\n' }
 
 // isManifest reports whether text looks like the start of an AOF manifest.
 func isManifest(text string) bool {
-	for line := range strings.FieldsFuncSeq(text, isLineEnd) {
+	for line := range strings.FieldsFuncSeq(strings.TrimPrefix(text, byteOrderMark), isLineEnd) {
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
 			continue
@@ -71,7 +71,7 @@ func isManifest(text string) bool {
 }
 
 // parseManifest parses text, the contents of the manifest file name. Unlike Redis, it tolerates the changes that
-// text editors make: blank lines, a missing final newline and other line endings.
+// text editors make: a byte order mark, blank lines, a missing final newline and other line endings.
 func parseManifest(name, text string) (*manifest, error) {
 	m := &manifest{name: name}
 	if strings.TrimSpace(text) == "" {
@@ -80,7 +80,7 @@ func parseManifest(name, text string) (*manifest, error) {
 	at := 0
 	for line := range strings.FieldsFuncSeq(text, isLineEnd) {
 		at += strings.Index(text[at:], line)
-		words := strings.TrimSpace(line)
+		words := strings.TrimSpace(strings.TrimPrefix(line, byteOrderMark))
 		switch {
 		case len(line) >= maxManifestLine:
 			return nil, m.corrupt(at, "line is too long")

@@ -62,15 +62,22 @@ func begin(files []file, o Options) (*Reader, error) {
 
 func (r *Reader) name() string { return r.files[0].name }
 
+// byteOrderMark is the mark that some editors put before UTF-8. These files are binary, and errors report their offsets,
+// so they cannot be read through package textfile.
 const byteOrderMark = "\ufeff"
 
-// open starts reading r.files[0].
+// open starts reading r.files[0], after a byte order mark if there is one.
 func (r *Reader) open() {
 	r.report.Files = append(r.report.Files, r.name())
 	r.in = newSource(r.files[0], 0)
 	r.validEnd = 0
-	head, _ := r.in.in.Peek(len(byteOrderMark))
-	r.hasBOM = string(head) == byteOrderMark
+	mark, _ := r.in.in.Peek(len(byteOrderMark))
+	r.hasBOM = string(mark) == byteOrderMark
+	if r.hasBOM {
+		n, _ := r.in.in.Discard(len(mark))
+		r.in.offset = int64(n)
+		r.validEnd = int64(n)
+	}
 }
 
 // Preamble returns a reader for the RDB data that precedes the commands, or nil if the first file does not start
@@ -216,12 +223,9 @@ func (r *Reader) item() (found bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if r.hasBOM {
-		return false, malformed("byte order mark, which Redis rejects: save the file without it")
-	}
-	if r.exact && (c[0] == '\r' || c[0] == '\n') {
+	if r.exact && (r.hasBOM || c[0] == '\r' || c[0] == '\n') {
 		r.in.mark = at
-		return false, malformed("blank line, which Redis rejects")
+		return false, malformed("blank line or byte order mark, which Redis rejects")
 	}
 	switch c[0] {
 	case '#':

@@ -13,11 +13,11 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/tagged"
-	"github.com/residedb/reside/store"
 )
 
 // ErrNoTable is returned for a table that does not exist.
@@ -69,7 +69,7 @@ type Table struct {
 	Indexes []Index
 	Problem error // a CorruptionError if the sorted set is lost, so that only Get works
 
-	store   *store.Store // with the table's database selected
+	target  *command.Target // with the table's database selected
 	storage *storage.Table
 	raw     []byte // the stored form of Schema; nil until the first write creates the table
 }
@@ -81,12 +81,12 @@ type Index struct {
 	Pending int64 // the number of records whose entries are unknown
 }
 
-func newTable(s *store.Store, name engine.TableName) *Table {
-	return &Table{Name: name, store: s.Select(name.DB), storage: storage.NewTable(name.Prefix, name.Name)}
+func newTable(s bridge.Store, name engine.TableName) *Table {
+	return &Table{Name: name, target: bridge.Target(s).WithDB(name.DB), storage: storage.NewTable(name.Prefix, name.Name)}
 }
 
 // Open returns the table with the given name, in O(log n) for each index.
-func Open(ctx context.Context, s *store.Store, name engine.TableName) (*Table, error) {
+func Open(ctx context.Context, s bridge.Store, name engine.TableName) (*Table, error) {
 	t := newTable(s, name)
 	err := t.transact(ctx, 0, func(tx *storage.Tx) error {
 		orderLost, err := t.readSchema(tx)
@@ -138,7 +138,7 @@ func (t *Table) guessCodec(ctx context.Context) error {
 
 // New returns a table that does not exist yet. Its first write creates it with the definition in schema, which is that
 // of an exported table.
-func New(s *store.Store, name engine.TableName, schema *storage.Schema, codec tagged.Codec) *Table {
+func New(s bridge.Store, name engine.TableName, schema *storage.Schema, codec tagged.Codec) *Table {
 	t := newTable(s, name)
 	t.Decoder = Decoder{schema.Clone(), codec}
 	t.Schema.Dropped = nil
@@ -178,8 +178,9 @@ func KeysOf(name engine.TableName) []string { return storage.NewTable(name.Prefi
 // command.
 func (t *Table) MemoryUsage(ctx context.Context) (total int64) {
 	for _, key := range t.storage.Keys() {
-		bytes, _, _ := t.store.MemoryUsage(ctx, key)
-		total += bytes
+		a := command.UsageArgs{Key: engine.StringKey(key).In(t.target.DB)}
+		bytes, _ := command.Value(ctx, t.target, command.MemoryUsage, a.Key, a)
+		total += bytes.N
 	}
 	return total
 }
@@ -187,7 +188,7 @@ func (t *Table) MemoryUsage(ctx context.Context) (total int64) {
 // Now returns the time with which the expiration times of records are compared, in Unix milliseconds. On a server, it
 // is the time of this process.
 func (t *Table) Now() int64 {
-	client, _ := bridge.Target(t.store).Client()
+	client, _ := t.target.Client()
 	return client.WallMillis()
 }
 

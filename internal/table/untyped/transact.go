@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/table/storage"
 )
@@ -13,7 +12,7 @@ import (
 // transact runs step atomically. The step must begin with readSchema, checkIntact or prepareWrite. See package storage
 // for the other rules that it must follow.
 func (t *Table) transact(ctx context.Context, mode storage.Mode, step func(*storage.Tx) error) error {
-	tx := storage.NewTx(bridge.Target(t.store), t.storage) // one for each step, because a Tx on a server retains its reads
+	tx := storage.NewTx(t.target, t.storage) // one for each step, because a Tx on a server retains its reads
 	defer tx.Release()
 	err := tx.Do(ctx, mode, step)
 	if errors.Is(err, engine.ErrWrongType) {

@@ -29,12 +29,13 @@ func TestEditedManifests(t *testing.T) {
 	text := Small[name]
 	for what, edited := range map[string]string{
 		"CR and LF":          strings.ReplaceAll(text, "\n", "\r\n"),
+		"a byte-order mark":  "\ufeff" + text,
 		"blank lines":        "\n" + strings.ReplaceAll(text, "\n", "\n \t\n"),
 		"no end of the last": strings.TrimSpace(text),
 		"quotes":             strings.NewReplacer("file ", `file "`, " seq", `" seq`).Replace(text),
 		"CR alone":           strings.ReplaceAll(text, "\n", "\r"),
 		"capitals":           strings.NewReplacer("file", "FILE", "seq", "SEQ", "type i", "TYPE I", "type b", "TYPE B").Replace(text),
-		"all of that":        "\r\n# a comment\r\n\r\n" + strings.ReplaceAll(strings.TrimSpace(text), "\n", "\r\n\r\n"),
+		"all of that":        "\ufeff\r\n# a comment\r\n\r\n" + strings.ReplaceAll(strings.TrimSpace(text), "\n", "\r\n\r\n"),
 	} {
 		files := with(Small, name, edited)
 		got, _ := importPath(t, write(t, files), store.AOFOptions{})
@@ -44,22 +45,8 @@ func TestEditedManifests(t *testing.T) {
 		got, _ = importPath(t, filepath.Join(write(t, files), "MANIFEST of monday.txt"), store.AOFOptions{})
 		require.Equal(t, want, got, "%s, with a renamed manifest", what)
 	}
-}
-
-// TestByteOrderMarkIsCorruption checks that a mark, which Redis never writes, is not mistaken for the end of the data.
-func TestByteOrderMarkIsCorruption(t *testing.T) {
-	for name, files := range map[string]map[string]string{
-		"appendonly.aof":          {"appendonly.aof": Command("SET", "k", "v")},
-		"appendonly.aof.manifest": Small,
-	} {
-		dir := write(t, with(files, name, "\ufeff"+files[name]))
-		_, err := newStore(t).ImportAOF(t.Context(), filepath.Join(dir, name), store.AOFOptions{})
-		requireCorruption(t, err, name, 0)
-		verdict, err := aof.Check(t.Context(), filepath.Join(dir, name), aof.Options{}, nil)
-		require.NoError(t, err)
-		require.NotNil(t, verdict.Damage)
-		require.Nil(t, verdict.Truncate, "a repair must not discard the intact commands")
-	}
+	_, err := aof.Open(write(t, with(Small, name, "\xff\xfef\x00i\x00l\x00e\x00")), aof.Options{})
+	requireCorruption(t, err, name, 0)
 }
 
 // TestFormatDetectedByContent checks that the file name does not determine the format.
@@ -68,7 +55,7 @@ func TestFormatDetectedByContent(t *testing.T) {
 	dump := "VALKEY080\xfe\x00\x00\x01k\x01v\xff" + strings.Repeat("\x00", 8)
 	want, _ := importPath(t, filepath.Join(write(t, map[string]string{"appendonly.aof": commands}), "appendonly.aof"), store.AOFOptions{})
 	for name, text := range map[string]string{
-		"appendonly.aof.bak": commands, "a.rdb": commands, "monday": commands + "\r\n\n", "b.manifest.old": "#TS:17\r\n" + commands,
+		"appendonly.aof.bak": commands, "a.rdb": commands, "monday": "\ufeff" + commands + "\r\n\n", "b.manifest.old": "#TS:17\r\n" + commands,
 		"c.aof": dump + Command("INCR", "n"),
 	} {
 		got, _ := importPath(t, filepath.Join(write(t, map[string]string{name: text}), name), store.AOFOptions{})

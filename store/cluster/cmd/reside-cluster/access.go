@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"sync/atomic"
 
 	"github.com/urfave/cli/v3"
@@ -81,6 +82,22 @@ func (a *access) loadTLS() error {
 	serve.IsolateSessions(c)
 	a.currentTLS.Store(c)
 	return nil
+}
+
+// readSecret returns the text of the named file or, if name is empty, of an environment variable.
+func readSecret(name, env string) (string, error) {
+	if name == "" {
+		return strings.TrimSpace(os.Getenv(env)), nil
+	}
+	text, err := file.ReadText(name, os.Stdin)
+	if err != nil {
+		return "", err
+	}
+	secret := strings.TrimSpace(string(text))
+	if secret == "" {
+		return "", fmt.Errorf("%s is empty", name)
+	}
+	return secret, nil
 }
 
 func (a *access) loadCertificate(c *tls.Config) error {
