@@ -2,7 +2,7 @@ module github.com/residedb/reside/store/miniredis
 
 go 1.25.0
 
-require github.com/residedb/reside v0.0.0-20270104182316-1ef7c6ef9241
+require github.com/residedb/reside v0.0.0-20270104222124-3f6e7ba0583c
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
@@ -10,4 +10,5 @@ require (
 	github.com/klauspost/compress v1.20.2 // indirect
 	github.com/vmihailenco/msgpack/v5 v5.4.1 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
+	golang.org/x/text v0.41.0 // indirect
 )
