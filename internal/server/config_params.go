@@ -254,7 +254,7 @@ func setMaxClients(d *draft, v string) error {
 
 func setPolicy(d *draft, v string) error {
 	p, ok := engine.ParsePolicy(strings.ToLower(v))
-	if !ok { // the text is that of released versions, and omits the LRM policies as Redis 7.2 does
+	if !ok { // the text omits the LRM policies as Redis 7.2 does
 		return errors.New("argument(s) must be one of the following: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction, allkeys-tinylfu, volatile-tinylfu")
 	}
 	d.engine.Policy = p

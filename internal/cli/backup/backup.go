@@ -40,7 +40,7 @@ type Source struct {
 // two must be set.
 func ParsePoint(position int64, timeText string) (p store.Point, err error) {
 	if position < 0 || (position == 0) == (timeText == "") {
-		return p, console.UsageError("specify exactly one of -position (1 or greater) and -time")
+		return p, console.UsageError("specify exactly one of --position (1 or greater) and --time")
 	}
 	p.Position = position
 	if timeText != "" {

@@ -73,7 +73,7 @@ func (o *Options) exportDump(ctx context.Context, s *store.Store, w io.Writer) e
 	})
 	o.noteSkipped(report)
 	if needs := map[int]string{13: "8.6", 14: "8.8"}[report.MinVersion]; needs != "" && o.RDBVersion == 0 {
-		o.Notef("the file has streams that need Redis %s or later; use -rdb-version for an older server", needs)
+		o.Notef("the file has streams that need Redis %s or later; use --rdb-version for an older server", needs)
 	}
 	return err
 }

@@ -8,6 +8,7 @@
 //	race       a test that is marked as sequential starts no goroutine
 //	ci         go test compiles few packages twice, and the workflow runs every part of .ci/run
 //	docs       exported names and packages have doc comments
+//	deprecated no name is deprecated
 //	examples   every public package has an Example with an Output comment
 //	modules    the root module has few requirements, and all modules are in one workspace
 //	tree       the top level has only the expected entries, and no file refers to a developer's environment

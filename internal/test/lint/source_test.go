@@ -103,7 +103,7 @@ func TestRules(t *testing.T) {
 	all := load(t)
 	for name, r := range map[string]rule{"imports": importsRule, "clock": clockRule, "docs": docsRule, "door": runnerRule,
 		"words": memberDocsRule, "seeds": seedRule, "time": wallTimeRule, "hidden": hiddenMembersRule,
-		"headers": headerRule, "examples": examplesRule, "race": sequentialRule} {
+		"headers": headerRule, "examples": examplesRule, "race": sequentialRule, "deprecated": deprecatedRule} {
 		t.Run(name, func(t *testing.T) {
 			for _, finding := range r(all) {
 				t.Error(finding)
@@ -199,6 +199,8 @@ func brokenRules() []brokenRule {
 		{"sequential test with a goroutine", sequentialRule, one("x_test.go", "package x\nfunc f() { testenv.Sequential(t); go g() }\n"), "goroutine"},
 		{"sequential test with a wait group", sequentialRule, one("x_test.go", "package x\nfunc f() { testenv.Sequential(t); wg.Go(g) }\n"), "goroutine"},
 		{"goroutine in another test", sequentialRule, one("x_test.go", "package x\nfunc f() { testenv.Sequential(t) }\nfunc g() { go h() }\n"), ""},
+
+		{"deprecated name", deprecatedRule, one("store/x.go", "package store\n// Deprecated: Use G.\nfunc F() {}\n"), "delete"},
 
 		{"licence header", headerRule, one("store/x.go", "// Copyright 2026 Somebody.\n\npackage store\n"), "header"},
 	}

@@ -235,7 +235,7 @@ func TestUsage(t *testing.T) {
 	for line, why := range map[string]string{
 		"": "COMMANDS", "bakup": `"backup"`, "get data": "usage: reside get DATA KEY", "verify a b": "usage", "keys --odd a": "-odd",
 		"get --db -1 a b": "negative", "keys --type text a": "-type", "convert a b.csv": "unknown output format", "merge a b": "--output",
-		"merge a -o b --on-conflict any": "first or last", "past a b": "-position", "past a b --time 20261129": "zone",
+		"merge a -o b --on-conflict any": "first or last", "past a b": "--position", "past a b --time 20261129": "zone",
 		`backup "" b`: "DIR is empty", "fix a --until noon": "zone", "completion csh": "csh",
 	} {
 		sh.requireOutput(exitUsage, line, why)

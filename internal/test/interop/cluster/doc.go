@@ -4,7 +4,7 @@
 // number of faults in TestChaos, and -keys the size of the keyspace in the tests of restarts and in BenchmarkFailover.
 //
 // TestDeployments and TestUpgradeAndRollback take minutes, and run only if -keys is given. The flag -deployments
-// selects the scenarios of the former. The latter builds released versions, so it needs the repository's history.
+// selects the scenarios of the former. The latter builds the commit that -release names.
 //
 // If the environment variable RESIDE_NODE_PROFILES names a directory, each node that is not killed writes a CPU profile
 // there.

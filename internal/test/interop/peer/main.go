@@ -1,6 +1,6 @@
 // Peer uses a lock, a rate limit or a queue on a Redis server, and prints its results. The tests of this directory run
-// it together with a copy that .ci/promises has compiled against a released version, so this file may use only the API
-// of the oldest release that has these packages.
+// it together with a copy that .ci/promises has compiled against the newest release, whose arguments and output it
+// must therefore keep.
 //
 // Usage:
 //

@@ -1,5 +1,5 @@
 // Peer changes the table "users" on a Redis server. The test of this directory runs a copy that .ci/promises has
-// compiled against a released version, so this file may use only the API of the oldest release that has tables.
+// compiled against the newest release, whose arguments and output it must therefore keep.
 //
 // It opens the table with an index of its own, sets the Visits of record 1, and drops that index again.
 //
