@@ -2,9 +2,9 @@ package store_test
 
 import (
 	"context"
-	"reflect"
 	_ "unsafe" // for go:linkname
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store"
 )
@@ -19,8 +19,6 @@ func openIn(ctx context.Context, fs vfs.FS, o store.Options) (*store.Store, erro
 
 // withStripes returns o for a store with n lock stripes.
 func withStripes(o store.Options, n int) store.Options {
-	field := reflect.ValueOf(&o).Elem().FieldByName("stripes")
-	writable := reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
-	writable.SetInt(int64(n))
+	bridge.OptionsOf(&o).Stripes = n
 	return o
 }

@@ -244,6 +244,6 @@ func TestStoredFormOfNearby(t *testing.T) {
 		require.NoError(t, err)
 		entries, err := types.NewStream[map[string]string](s, key).Range(ctx, id, id, 1)
 		require.NoError(t, err)
-		require.Equal(t, c.fields, slices.Sorted(maps.Keys(entries[0].Value)), key)
+		require.Equal(t, c.fields, slices.Sorted(maps.Keys(entries[0].V)), key)
 	}
 }
