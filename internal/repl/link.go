@@ -275,8 +275,8 @@ func (l *Link) EndApply(ok bool) {
 	l.ambiguous = false
 }
 
-// MarkAmbiguous records that the meaning of the commands in progress depends on the server that sent them. The store's
-// own replicas do not know that server, so they get the result with a full sync.
+// MarkAmbiguous records that the commands in progress have a JSON path that a replica of release e8c63f24 would read
+// differently if it came from Reside. The store's own replicas therefore get the result with a full sync.
 func (l *Link) MarkAmbiguous() {
 	l.node.mu.Lock()
 	defer l.node.mu.Unlock()

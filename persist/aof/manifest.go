@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/residedb/reside/internal/base/splitargs"
 	"github.com/residedb/reside/internal/vfs"
@@ -71,7 +72,8 @@ func isManifest(text string) bool {
 }
 
 // parseManifest parses text, the contents of the manifest file name. Unlike Redis, it tolerates the changes that
-// text editors make: a byte order mark, blank lines, a missing final newline and other line endings.
+// text editors make: the byte order mark of UTF-8, blank lines, a missing final newline and other line
+// endings.
 func parseManifest(name, text string) (*manifest, error) {
 	m := &manifest{name: name}
 	if strings.TrimSpace(text) == "" {
@@ -86,7 +88,11 @@ func parseManifest(name, text string) (*manifest, error) {
 			return nil, m.corrupt(at, "line is too long")
 		case words == "" || words[0] == '#':
 		default:
-			if err := m.parseLine(int64(at), words); err != nil {
+			err := m.parseLine(int64(at), words)
+			if err != nil && !utf8.ValidString(line) {
+				return nil, m.corrupt(at, "manifest is not valid UTF-8: save it as UTF-8")
+			}
+			if err != nil {
 				return nil, err
 			}
 		}

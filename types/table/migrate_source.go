@@ -8,8 +8,7 @@ import (
 )
 
 // This file detects changes to the source of a migration. The migration marks the source's schema, and the next write
-// notes there that the copy is outdated. A source that is read-only has no mark, and older versions of this package
-// ignore it.
+// notes there that the copy is outdated. A source that is read-only has no mark.
 
 // markSource changes the mark in the source's schema, and reports whether it could.
 func (m *migration) markSource(ctx context.Context, change func(storage.Copy) storage.Copy) (ok bool) {

@@ -11,9 +11,6 @@ import (
 // tailBufferName returns the name of the tail buffer, the memory-mapped file of recent records, for the given
 // history ID. It is the name that a temporary file for segment number 0 would have; no real segment has that
 // number.
-//
-// Older releases, which do not know tail buffers, thus take the file for a leftover and delete it. That is
-// intended: they continue the log without the buffered records, which must then never be replayed.
 func tailBufferName(history string) string { return fileName{history: history}.String() + tempSuffix }
 
 func isTailBuffer(n fileName, suffix string) bool { return n.number == 0 && suffix == tempSuffix }

@@ -21,7 +21,7 @@ type Schema struct {
 	Dropped []Section `json:"dropped,omitempty"` // the indexes whose entries are still being removed
 	Next    Section   `json:"next"`              // for the next index; sections are not reused
 
-	// Older versions of package table drop the following when they change the indexes.
+	// A schema that was last written by release f0640083 lacks these.
 	Types *layout.Description `json:"types,omitempty"`
 	Copy  Copy                `json:"copy,omitzero"`
 

@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/internal/table/storage"
 )
 
-// transact runs step atomically. The step must begin with readSchema, checkIntact or prepareWrite. See package storage
-// for the other rules that it must follow.
+// transact runs step atomically. A step that relies on t.Schema must begin with readSchema, checkIntact or prepareWrite.
+// See package storage for the other rules that it must follow.
 func (t *Table) transact(ctx context.Context, mode storage.Mode, step func(*storage.Tx) error) error {
 	tx := storage.NewTx(t.target, t.storage) // one for each step, because a Tx on a server retains its reads
 	defer tx.Release()

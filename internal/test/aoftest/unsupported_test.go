@@ -49,6 +49,10 @@ func TestImportOmitsUnsupportedKeys(t *testing.T) {
 	_, _, err := load(store.AOFOptions{})
 	require.ErrorIs(t, err, rdb.ErrUnsupported)
 
+	// The error of a payload has the public type too.
+	_, err = importText(t, newStore(t), Command("RESTORE", "k", "0", redis.Must("DUMP out:v")), store.AOFOptions{})
+	require.ErrorAs(t, err, new(*rdb.UnsupportedError))
+
 	run("COPY out:a in:1 REPLACE; RENAME out:1 in:2; SET in:2 x XX")
 	requireKeys(3, skip, byType)
 	_, _, err = load(byName)

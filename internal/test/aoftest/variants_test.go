@@ -47,6 +47,7 @@ func TestEditedManifests(t *testing.T) {
 	}
 	_, err := aof.Open(write(t, with(Small, name, "\xff\xfef\x00i\x00l\x00e\x00")), aof.Options{})
 	requireCorruption(t, err, name, 0)
+	require.ErrorContains(t, err, "save it as UTF-8")
 }
 
 // TestFormatDetectedByContent checks that the file name does not determine the format.

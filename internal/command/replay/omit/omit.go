@@ -24,8 +24,8 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/replay"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/persist/aof"
+	"github.com/residedb/reside/persist/rdb"
 )
 
 // ErrOmitted is returned for a command whose result may depend on an omitted key.
@@ -99,7 +99,7 @@ func is(word []byte, names ...string) bool {
 func isKeepTTL(word []byte) bool { return replay.Is(word, "keepttl") }
 
 // Do runs in tx a command for which Affects is true. If the command would omit a key that Allow rejects, it returns
-// an error that matches rdbfile.ErrUnsupported.
+// an error that matches rdb.ErrUnsupported.
 func (o *Keys) Do(ctx context.Context, run *replay.Runner, tx *engine.Tx, argv [][]byte) error {
 	switch {
 	case is(argv[0], "set"):
@@ -120,7 +120,7 @@ func (o *Keys) Do(ctx context.Context, run *replay.Runner, tx *engine.Tx, argv [
 		return err
 	}
 	if err = o.Check(tx, keys[0]); err == ErrOmitted {
-		return o.overwrite(tx, keys[1], rdbfile.ErrUnsupported)
+		return o.overwrite(tx, keys[1], rdb.ErrUnsupported)
 	} else if err != nil {
 		return err
 	}
@@ -149,8 +149,8 @@ func (o *Keys) restore(ctx context.Context, run *replay.Runner, tx *engine.Tx, a
 	if err != command.ErrBadPayload {
 		return err
 	}
-	var unsupported *rdbfile.UnsupportedError
-	if _, cause := rdbfile.ReadPayload(argv[3]); !errors.As(cause, &unsupported) || strings.HasPrefix(unsupported.What, "key metadata") {
+	var unsupported *rdb.UnsupportedError
+	if _, cause := rdb.ReadPayload(argv[3]); !errors.As(cause, &unsupported) || strings.HasPrefix(unsupported.What, "key metadata") {
 		return err // the value itself may be supported
 	}
 	return o.overwrite(tx, engine.KeyOf(argv[1]).In(run.DB()), unsupported)
