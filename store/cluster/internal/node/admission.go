@@ -38,7 +38,8 @@ func (n *Node) checkSeed(seed transport.Probe) (*protocol.Report, error) {
 	own := n.identity
 	switch {
 	case !p.reachable:
-		return nil, fmt.Errorf("peer %s: %w; it must be able to connect to this node at %s", seed.Addr, errNoAnswer, n.cfg.Addr)
+		return nil, fmt.Errorf("peer %s: %w; it must be able to connect to this node at %s, and be at most one release older",
+			seed.Addr, errNoAnswer, n.cfg.Addr)
 	case own.Phase == protocol.Active && p.report.Phase == protocol.Active && p.report.Cluster.ID != own.Cluster.ID:
 		return nil, fmt.Errorf("%w: this node is in cluster %016x, but peer %s is in cluster %016x; "+
 			"correct the list of peers, or start the misplaced node with an empty directory",

@@ -21,7 +21,7 @@ var (
 	// ErrSecret means that the peer has a different secret.
 	ErrSecret = asynclog.Errorf("the peer has a different cluster secret: give all nodes the same secret")
 	// ErrVersion means that the two sides have no protocol version in common.
-	ErrVersion = asynclog.Errorf("the peer uses an incompatible protocol version: upgrade the older node")
+	ErrVersion = asynclog.Errorf("the peer uses an incompatible protocol version: upgrade the older node, one release at a time")
 	// ErrTLS means that only one side uses TLS.
 	ErrTLS = asynclog.Errorf("only one side of the connection uses TLS: configure TLS on all nodes or on none")
 
