@@ -33,7 +33,19 @@ func (e *Engine) TryEvict() {
 // evict evicts keys until the entries fit in MaxMemory, for Evict and AwaitMemory. It reports whether it has stopped
 // because leases have reserved the keys to evict.
 func (e *Engine) evict() (reserved bool, err error) {
-	c := e.config.Load()
+	for {
+		c := e.config.Load()
+		reserved, err = e.evictUnder(c)
+
+		// A new configuration stops the run, which may have left the store above the new limit.
+		if e.config.Load() == c {
+			return reserved, err
+		}
+	}
+}
+
+// evictUnder is like evict, but gives up if c ceases to be the engine's configuration.
+func (e *Engine) evictUnder(c *Config) (reserved bool, err error) {
 	if !e.overLimit(c) {
 		return false, nil
 	}
@@ -155,7 +167,7 @@ type evictor struct {
 // mustEvict reports whether the entries exceed MaxMemory plus the overdraft, the excess allowed for keys that cannot be
 // evicted while they are reserved. It reports false if eviction is suspended.
 func (v *evictor) mustEvict(e *Engine, c *Config) bool {
-	return v.excess(e, c) > 0 && !e.evictionSuspended()
+	return v.excess(e, c) > 0 && !e.evictionSuspended(c)
 }
 
 // excess returns the number of bytes by which the entries exceed MaxMemory plus the overdraft.
@@ -163,9 +175,12 @@ func (v *evictor) excess(e *Engine, c *Config) int64 {
 	return e.Memory() - v.overdraft.allowed(c) - c.ceiling
 }
 
-// evictionSuspended reports whether the engine is paused or is a replica. Either can begin during a run, so it must be
-// checked under the stripe lock before each deletion. A replica that evicted a key would diverge from its primary.
-func (e *Engine) evictionSuspended() bool { return e.expiryPaused.Load() > 0 || e.replica.Load() }
+// evictionSuspended reports whether a run that began under c must stop, because the engine is paused, is a replica, or
+// has another configuration. Each can begin during a run, so it must be checked under the stripe lock before each
+// deletion. A replica that evicted a key would diverge from its primary, and an outdated limit would evict keys that fit.
+func (e *Engine) evictionSuspended(c *Config) bool {
+	return e.expiryPaused.Load() > 0 || e.replica.Load() || e.config.Load() != c
+}
 
 // run evicts keys until mustEvict reports false. It reports true if it cannot continue until a lease ends. It
 // returns ErrNoMemory if no key can be evicted.

@@ -172,7 +172,7 @@ func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 	s.lock()
 	tx := s.begin()
 	defer tx.End()
-	if e.evictionSuspended() {
+	if e.evictionSuspended(c) {
 		return true
 	}
 

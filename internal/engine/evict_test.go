@@ -258,7 +258,9 @@ func TestEvictionSparesReaccessedCandidates(t *testing.T) {
 // TestEvictionInProgressStops changes the engine's state after the checks with which Evict begins.
 func TestEvictionInProgressStops(t *testing.T) {
 	for name, stop := range map[string]func(*Engine){
-		"pause": func(e *Engine) { e.PauseExpiry() },
+		"pause":        func(e *Engine) { e.PauseExpiry() },
+		"higher limit": func(e *Engine) { e.Configure(func(c *Config) { c.MaxMemory *= 4 }) },
+		"no eviction":  func(e *Engine) { e.Configure(func(c *Config) { c.Policy = NoEviction }) },
 		"demotion": func(e *Engine) {
 			tx := e.beginAll(false)
 			tx.Demote()
@@ -274,9 +276,9 @@ func TestEvictionInProgressStops(t *testing.T) {
 				c.Policy = AllKeysRandom
 				c.MaxMemory = e.Memory() / 2
 			})
+			config := e.config.Load()
 			stop(e)
 
-			config := e.config.Load()
 			e.evictor.evictBatch(e, config)
 			e.evictor.evict(e, config)
 			_, err := e.evictor.run(e, config)
