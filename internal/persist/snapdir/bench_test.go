@@ -1,4 +1,4 @@
-package snapshot_test
+package snapdir_test
 
 import (
 	"bytes"
