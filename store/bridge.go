@@ -13,7 +13,7 @@ type (
 	database   = bridge.DB
 	dbRef      = bridge.DBRef
 	storeRef   = bridge.StoreRef
-	optionsRef = bridge.OptionsRef
+	optionsRef = bridge.OptionsRef //nolint:unused // only package bridge calls its method
 )
 
 // newRemote returns a store whose handles operate on the remote target t. Its own engine holds no data, and fails the

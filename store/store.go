@@ -87,7 +87,7 @@ type Options struct {
 	// own text, and may contain keys and values. The default is false.
 	LogScripts bool
 
-	optionsRef
+	optionsRef //nolint:unused // only package bridge calls its method
 }
 
 // A Policy selects the keys to evict when MaxMemory is reached.

@@ -55,7 +55,7 @@ func NewStoreRef(e *engine.Engine, manager *durable.Manager, replication *repl.N
 	return StoreRef{e, manager, replication}
 }
 
-func (r *StoreRef) parts() *StoreRef { return r }
+func (r *StoreRef) parts() *StoreRef { return r } //nolint:unused // it makes store.Store implement Store
 
 // Engine returns the store's engine.
 func Engine(s Store) *engine.Engine { return s.parts().engine }
