@@ -24,7 +24,9 @@ type sharedTx struct {
 // panics if it does.
 func (e *Engine) ReadKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 	s := e.stripe(k.Hash)
-	if invariants.Enabled {
+
+	// A shared reader has a random generator of its own, which would change the choices of a seeded store.
+	if invariants.Enabled && !e.repeatable {
 		s.openNow()
 	}
 	if err := e.CheckBegin(ctx); err != nil {
