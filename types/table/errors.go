@@ -18,7 +18,7 @@ var (
 	// ErrCursor is returned for a cursor that [Table.Page] has not returned for the same index.
 	ErrCursor = errors.New("table: invalid cursor")
 	// ErrSchema is returned if the stored table has another key type, or an index with the same name but another
-	// definition, or if a later version of this package has changed its format. With [Options.Strict], Open also
+	// definition, or if a later version of this package has changed its format. Open also
 	// returns it for a record type that can lose data.
 	ErrSchema = errors.New("table: the stored table has another definition")
 	// ErrIndexNotReady is returned by a query on an index that lacks records, if the call cannot add them because it

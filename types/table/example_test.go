@@ -211,7 +211,7 @@ func ExampleMigrate() {
 		Name    string
 		IsAdmin bool
 	}
-	members, err := table.OpenWith[string](ctx, s, "members", table.Options[Member]{Strict: true})
+	members, err := table.Open[string, Member](ctx, s, "members")
 	must(err)
 	must(table.Migrate(ctx, members, old, func(_ int64, u User) (string, Member, error) {
 		return u.Email, Member{u.Name, slices.Contains(u.Tags, "admin")}, nil

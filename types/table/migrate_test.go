@@ -22,7 +22,7 @@ var byMailbox = table.NewIndex("mailbox", func(c contact) string { return c.Mail
 
 func openContacts(t *testing.T, s *store.Store) *table.Table[int64, contact] {
 	t.Helper()
-	contacts, err := table.OpenWith[int64](t.Context(), s, "contacts", table.Options[contact]{Strict: true}, byMailbox)
+	contacts, err := table.Open[int64, contact](t.Context(), s, "contacts", byMailbox)
 	require.NoError(t, err)
 	return contacts
 }

@@ -34,11 +34,6 @@ type Options[V any] struct {
 	// false.
 	ReadCommitted bool
 
-	// Strict makes Open return [ErrSchema] instead of logging a warning if the record type can lose data. To allow a
-	// rollback, a type that has matched the table before gets only the warning, unless it can read none of the sampled
-	// records. The default is false.
-	Strict bool
-
 	// Accept lists the differences from the stored table that are intended, separated by spaces. Each warning or error
 	// of Open names the word to add, such as "Phone" for a field that was removed. The default is "".
 	Accept string
@@ -58,9 +53,8 @@ type Options[V any] struct {
 // Open returns [ErrSchema] if the type of the keys has changed, or an index has changed but its name has not. It finds
 // a changed function by running it on a sample of the records, so it can miss a change that affects few of them.
 //
-// Open also compares V and the codec with the types that have written the records. It logs a warning for a stored field
-// that V lacks or has with a type that may not read it, for another codec, and for a part of V that the codec does not
-// store. See [Options.Strict] and [Options.Accept].
+// Open also compares V and the codec with the types that have written the records. It returns [ErrSchema] for a stored
+// field that V lacks or has with a type that may not read it, and for another codec. See [Options.Accept].
 func Open[K, V any](ctx context.Context, s *store.Store, name string, indexes ...Indexer[V]) (*Table[K, V], error) {
 	return OpenWith[K](ctx, s, name, Options[V]{}, indexes...)
 }
@@ -103,7 +97,7 @@ func OpenWith[K, V any](
 		}
 		return encode(codec, nil, record)
 	}
-	t.types.init(reflect.TypeFor[V](), reflect.TypeOf(o.Codec), o.Strict, o.Accept)
+	t.types.init(reflect.TypeFor[V](), reflect.TypeOf(o.Codec), o.Accept)
 
 	h, err := t.open(ctx, s, o.Prefix, o.ReadCommitted, reflect.TypeFor[K]())
 	if err != nil {

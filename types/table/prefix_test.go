@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/types/table"
 )
 
-var prefixed = table.Options[string]{Prefix: "{shop}:", Strict: true}
+var prefixed = table.Options[string]{Prefix: "{shop}:"}
 
 func TestEmptyTableWarnsOfUnprefixedRecords(t *testing.T) {
 	s, warnings := newLoggedStore(t)

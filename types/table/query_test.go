@@ -177,7 +177,7 @@ func TestRangeContinuesAfterAnUndecodableRecord(t *testing.T) {
 	s := newStore(t, store.Options{})
 	u := open(t, s)
 	fill(t, u, 3)
-	texts, err := table.Open[int64, string](t.Context(), s, "users")
+	texts, err := table.OpenWith[int64](t.Context(), s, "users", table.Options[string]{Accept: "codec=plain record=string"})
 	require.NoError(t, err)
 	require.NoError(t, texts.Set(t.Context(), 2, "top secret"))
 

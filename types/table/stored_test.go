@@ -43,7 +43,7 @@ const (
 	recordsKey = "reside:table:{t}:records"
 	orderKey   = "reside:table:{t}:order"
 
-	// storedTypes is an optional part of the schema. If a fingerprint changed, Options.Strict would prevent a rollback.
+	// storedTypes is an optional part of the schema. If a fingerprint changed, Open would refuse a rollback.
 	storedTypes = `"types":{"codecs":["plain"],"fields":{"":"string"},"checked":["5abcf0f3"]}`
 )
 

@@ -28,7 +28,6 @@ type recordTypes struct {
 	flat     msgpack.Flat // a still faster one for decoding; zero unless the records are in MessagePack
 
 	fingerprint string
-	strict      bool
 	accepted    []string
 	matches     bool // Open has found no difference from the stored table that is not accepted
 
@@ -36,13 +35,12 @@ type recordTypes struct {
 	laterNames atomic.Pointer[layout.Layout]
 }
 
-func (r *recordTypes) init(record, codec reflect.Type, strict bool, accept string) {
+func (r *recordTypes) init(record, codec reflect.Type, accept string) {
 	r.layout = layout.For(record, codec)
 	r.isStruct = isPlainStruct(record)
 	if r.layout.IsMsgpack() {
 		r.flat = msgpack.FlatFor(record)
 	}
-	r.strict = strict
 	r.accepted = strings.Fields(strings.ReplaceAll(accept, ",", " "))
 }
 
@@ -96,19 +94,21 @@ func (t *table) checkKeyOrder(stored *layout.Description) error {
 // maxProblems is the number of problems of each sort that Open reports.
 const maxProblems = 50
 
-// checkTypes logs how the table's types can lose data or, if the options say so, returns that as an error.
+// acceptUnreadable is the word for Options.Accept that opens a table whose records cannot be decoded.
+const acceptUnreadable = "records=unreadable"
+
+// checkTypes returns an error if the table's types can lose data.
 func (t *table) checkTypes(state *inspection) error {
 	stored := state.schema.Types
 	isEarlier := stored.HasChecked(t.types.fingerprint)
 	differences, undecodable := t.compareTypes(state)
-	omitted := t.types.unaccepted(t.types.layout.Omitted)
 	if isEarlier {
 		for i, p := range differences {
 			differences[i].Remedy = "this is expected after a rollback or during a deployment, because another release " +
 				"has written to the table; otherwise " + p.Remedy
 		}
 	}
-	problems := slices.Concat(differences, omitted)
+	problems := slices.Clone(differences)
 	if len(undecodable) > 0 {
 		problems = append(problems, sampleProblem(undecodable, len(state.sample)))
 	}
@@ -116,8 +116,8 @@ func (t *table) checkTypes(state *inspection) error {
 	// A few bad records must not keep a program from starting, unless they are the only sign of a changed type.
 	isUnreadable := len(undecodable) > 0 && (stored == nil || len(undecodable) == len(state.sample))
 	hasChanged := len(differences) > 0 && !isEarlier
-	isFatal := isUnreadable || hasChanged || len(omitted) > 0
-	if t.types.strict && isFatal {
+	needsRepair := isUnreadable && !slices.Contains(t.types.accepted, acceptUnreadable)
+	if hasChanged || needsRepair {
 		return problemsError(problems, undecodable)
 	}
 	t.logProblems(problems)
@@ -128,8 +128,8 @@ func (t *table) checkTypes(state *inspection) error {
 func sampleProblem(undecodable []error, sampled int) layout.Problem {
 	return layout.Problem{
 		Text: fmt.Sprintf("%d of %d sampled records cannot be read: %v", len(undecodable), sampled, undecodable[0]),
-		Remedy: "restore the earlier types and codec, or open the table without Options.Strict and replace or remove " +
-			"the records; a Range over ByKey yields their keys",
+		Remedy: "restore the earlier types and codec, or add \"" + acceptUnreadable + "\" to Options.Accept and " +
+			"replace or remove the records; a Range over ByKey yields their keys",
 	}
 }
 

@@ -64,9 +64,9 @@ func get[V any](t *testing.T, from *table.Table[int64, V]) V {
 	return record
 }
 
-// openStrictly returns the error of opening the table "t" with Options.Strict.
-func openStrictly[V any](t *testing.T, s *store.Store, accept string) error {
-	return errorOf(table.OpenWith[int64](t.Context(), s, "t", table.Options[V]{Strict: true, Accept: accept}))
+// openError returns the error of opening the table "t".
+func openError[V any](t *testing.T, s *store.Store, accept string) error {
+	return errorOf(table.OpenWith[int64](t.Context(), s, "t", table.Options[V]{Accept: accept}))
 }
 
 // forgetTypes rewrites the schema of the table with the given keys as an older version of the package does.
@@ -109,21 +109,17 @@ func TestChangedFieldIsNamed(t *testing.T) {
 	s, warnings := newLoggedStore(t)
 	put(t, s, before{7, 1234567})
 
-	err := openStrictly[after](t, s, "")
+	err := openError[after](t, s, "")
 	require.ErrorIs(t, err, table.ErrSchema)
 	require.ErrorContains(t, err, `the field UserId is stored, but table_test.after lacks it`)
 	require.ErrorContains(t, err, `msgpack:"UserId"`)
 	require.ErrorContains(t, err, `the field Price is stored as int64, but is now int32`)
-	require.ErrorContains(t, openStrictly[after](t, s, "UserId"), `add "Price=int32" to Options.Accept`)
+	require.ErrorContains(t, openError[after](t, s, "UserId"), `add "Price=int32" to Options.Accept`)
 
-	// A release that has only been warned must not make the difference acceptable.
-	require.NoError(t, release(t, s, table.Options[after]{}).Set(t.Context(), 1, after{}))
-	require.ErrorContains(t, openStrictly[after](t, s, "Price=int32"), "UserId")
-	require.NoError(t, openStrictly[after](t, s, "UserId Price=int32"))
-
-	log := warnings()
-	require.Contains(t, log, "the field UserId is stored")
-	require.NotContains(t, log, "1234567")
+	require.ErrorContains(t, openError[after](t, s, "Price=int32"), "UserId")
+	require.NoError(t, openError[after](t, s, "UserId Price=int32"))
+	require.NotContains(t, err.Error(), "1234567")
+	require.Empty(t, warnings())
 }
 
 func TestCompatibleChangesAreSilent(t *testing.T) {
@@ -144,7 +140,7 @@ func TestCompatibleChangesAreSilent(t *testing.T) {
 	s, warnings := newLoggedStore(t)
 	put(t, s, before{"ada", 36, 2, "secret"})
 	age := int64(36)
-	require.Equal(t, &after{FullName: "ada", Age: &age, State: 2}, get(t, release(t, s, table.Options[*after]{Strict: true})))
+	require.Equal(t, &after{FullName: "ada", Age: &age, State: 2}, get(t, release(t, s, table.Options[*after]{})))
 	require.Empty(t, warnings())
 }
 
@@ -153,30 +149,30 @@ func TestTypeOfAnEmptyTableCanChange(t *testing.T) {
 	put(t, s, struct{ Old string }{"a"})
 	require.NoError(t, errorOf(release(t, s, table.Options[struct{ Old string }]{}).Remove(t.Context(), 1)))
 	put(t, s, struct{ New int }{1})
-	require.NoError(t, openStrictly[struct{ New, Newer int }](t, s, ""))
+	require.NoError(t, openError[struct{ New, Newer int }](t, s, ""))
 	require.Empty(t, warnings())
 }
 
-func TestStrictAllowsARollback(t *testing.T) {
+func TestRollbackOpens(t *testing.T) {
 	type first struct{ Name string }
 	type second struct{ Name, Email string }
 	type third struct{ Name, Email, Phone string }
 	s, warnings := newLoggedStore(t)
 	put(t, s, first{"ada"})
-	require.NoError(t, openStrictly[second](t, s, "")) // it never writes
+	require.NoError(t, openError[second](t, s, "")) // it never writes
 	put(t, s, third{"ada", "ada@example.com", "1815"})
 
-	require.NoError(t, openStrictly[first](t, s, ""))
-	require.NoError(t, openStrictly[second](t, s, ""))
-	require.ErrorContains(t, openStrictly[struct{ Name, Phone string }](t, s, ""), "the field Email")
+	require.NoError(t, openError[first](t, s, ""))
+	require.NoError(t, openError[second](t, s, ""))
+	require.ErrorContains(t, openError[struct{ Name, Phone string }](t, s, ""), "the field Email")
 	require.Regexp(t, "the field Phone is stored, but table_test.second lacks it.* expected after a rollback", warnings())
 }
 
 func TestFieldThatWasNeverWrittenCanBeRemoved(t *testing.T) {
 	s := newStore(t, store.Options{})
 	put(t, s, struct{ Name string }{"ada"})
-	require.NoError(t, openStrictly[struct{ Name, Fax string }](t, s, ""))
-	require.NoError(t, openStrictly[struct{ Name, Email string }](t, s, ""))
+	require.NoError(t, openError[struct{ Name, Fax string }](t, s, ""))
+	require.NoError(t, openError[struct{ Name, Email string }](t, s, ""))
 }
 
 func TestWriterAddsItsTypeToATableThatAnotherHasCreated(t *testing.T) {
@@ -187,7 +183,7 @@ func TestWriterAddsItsTypeToATableThatAnotherHasCreated(t *testing.T) {
 		require.NoError(t, narrow.Set(t.Context(), key, struct{ Name string }{}))
 	}
 	require.NoError(t, wide.Set(t.Context(), 50, struct{ Name, Email string }{})) // outside the sample
-	require.ErrorContains(t, openStrictly[struct{ Name, Phone string }](t, s, ""), "the field Email")
+	require.ErrorContains(t, openError[struct{ Name, Phone string }](t, s, ""), "the field Email")
 }
 
 func TestSampleStandsInForMissingTypes(t *testing.T) {
@@ -198,20 +194,20 @@ func TestSampleStandsInForMissingTypes(t *testing.T) {
 	keys := []string{recordsKey}
 
 	forgetTypes(t, s, keys)
-	require.ErrorContains(t, openStrictly[struct{ Lines []struct{ Name string } }](t, s, ""), "the field Lines[].Item")
-	err := openStrictly[struct{ Lines string }](t, s, "")
+	require.ErrorContains(t, openError[struct{ Lines []struct{ Name string } }](t, s, ""), "the field Lines[].Item")
+	err := openError[struct{ Lines string }](t, s, "")
 	require.ErrorContains(t, err, "1 of 1 sampled records cannot be read")
 	requireBadRecords(t, err, 1)
 
 	// Only the stored types can tell that this one might not read a record.
 	type narrower struct{ Lines [1]line }
-	require.NoError(t, openStrictly[before](t, s, ""))
-	require.ErrorContains(t, openStrictly[narrower](t, s, ""), "is stored as list")
+	require.NoError(t, openError[before](t, s, ""))
+	require.ErrorContains(t, openError[narrower](t, s, ""), "is stored as list")
 
 	running := release(t, s, table.Options[before]{})
 	forgetTypes(t, s, keys)
 	require.NoError(t, running.Set(t.Context(), 2, before{}))
-	require.ErrorContains(t, openStrictly[narrower](t, s, ""), "is stored as list")
+	require.ErrorContains(t, openError[narrower](t, s, ""), "is stored as list")
 }
 
 func TestReorderedKeyIsRejected(t *testing.T) {
@@ -261,7 +257,7 @@ func TestChangedCodecIsNamed(t *testing.T) {
 	s := newStore(t, store.Options{})
 	put(t, s, User{Name: "ada"})
 	openWith := func(codec types.Codec[User]) error {
-		return errorOf(table.OpenWith[int64](t.Context(), s, "t", table.Options[User]{Strict: true, Codec: codec}))
+		return errorOf(table.OpenWith[int64](t.Context(), s, "t", table.Options[User]{Codec: codec}))
 	}
 	require.NoError(t, openWith(types.Strict[User]{}))
 	require.ErrorContains(t, openWith(&types.JSON[User]{}), "stored with the codec msgpack, but this type uses json")
@@ -270,7 +266,7 @@ func TestChangedCodecIsNamed(t *testing.T) {
 	// The text "5" is valid MessagePack for 53.
 	s = newStore(t, store.Options{})
 	put(t, s, 5)
-	require.ErrorContains(t, openStrictly[*int](t, s, ""), "stored with the codec plain")
+	require.ErrorContains(t, openError[*int](t, s, ""), "stored with the codec plain")
 }
 
 func TestFieldsOfAnUnknownCodecAreCompared(t *testing.T) {
@@ -278,21 +274,8 @@ func TestFieldsOfAnUnknownCodecAreCompared(t *testing.T) {
 	type after struct{ Title string }
 	s := newStore(t, store.Options{})
 	require.NoError(t, release(t, s, table.Options[before]{Codec: gobCodec[before]{}}).Set(t.Context(), 1, before{"a"}))
-	_, err := table.OpenWith[int64](t.Context(), s, "t", table.Options[after]{Strict: true, Codec: gobCodec[after]{}})
+	_, err := table.OpenWith[int64](t.Context(), s, "t", table.Options[after]{Codec: gobCodec[after]{}})
 	require.ErrorContains(t, err, "the field Name is stored")
-}
-
-func TestPartThatIsNotStoredIsNamed(t *testing.T) {
-	type money struct {
-		Currency string
-		cents    int64 //nolint:unused // the field that would be lost
-	}
-	type order struct{ Total money }
-	s, warnings := newLoggedStore(t)
-	require.ErrorContains(t, openStrictly[order](t, s, ""), "the field Total.cents is unexported")
-	require.NoError(t, openStrictly[order](t, s, "Total.cents"))
-	release(t, s, table.Options[order]{})
-	require.Contains(t, warnings(), "Total.cents")
 }
 
 // A label encodes values that it cannot decode.
@@ -341,12 +324,12 @@ func TestUpdateKeepsNestedFieldsOfALaterRelease(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newStore(t, store.Options{Logger: discardLogger})
+			earlier := release(t, s, table.Options[older]{Codec: codecs.older})
 			later := release(t, s, table.Options[newer]{Codec: codecs.newer})
 			require.NoError(t, later.Set(t.Context(), 1, newer{
 				"ada", `a "secret"`, &place{"London", "W1"}, []place{{"Turin", "10100"}, {"Paris", "75000"}},
 				map[string]place{"work": {"Oxford", "OX1"}, "gone": {"Bath", "BA1"}},
 			}))
-			earlier := release(t, s, table.Options[older]{Codec: codecs.older})
 			require.NoError(t, earlier.Update(t.Context(), 1, func(o *older) error {
 				o.Name = "Ada"
 				o.Home.City = "Soho"
@@ -371,7 +354,7 @@ func TestUpdateKeepsAStructThatSeemsEmpty(t *testing.T) {
 	s := newStore(t, store.Options{Logger: discardLogger})
 	later := release(t, s, table.Options[newer]{Codec: types.JSON[newer]{}})
 	require.NoError(t, later.Set(t.Context(), 1, newer{place{Zip: "W1"}}))
-	earlier := release(t, s, table.Options[older]{Codec: types.JSON[older]{}})
+	earlier := release(t, s, table.Options[older]{Codec: types.JSON[older]{}, Accept: "Home.Zip"})
 	require.NoError(t, earlier.Update(t.Context(), 1, func(*older) error { return nil }))
 	require.Equal(t, newer{place{Zip: "W1"}}, get(t, later))
 }
@@ -384,10 +367,11 @@ func TestUpdateErasesAnExcludedField(t *testing.T) {
 	}
 	for _, isJSON := range []bool{false, true} {
 		var before table.Options[account]
-		var after table.Options[public]
+		after := table.Options[public]{Accept: "Other"}
 		if isJSON {
 			before.Codec = types.JSON[account]{}
 			after.Codec = types.JSON[public]{}
+			after.Accept += " Token"
 		}
 		s := newStore(t, store.Options{Logger: discardLogger})
 		accounts := release(t, s, before)
@@ -409,10 +393,10 @@ func TestRollbackReadsRenamedFields(t *testing.T) {
 		} `msgpack:",alias:Place"`
 	}
 	s, warnings := newLoggedStore(t)
-	running := release(t, s, table.Options[first]{Strict: true})
+	running := release(t, s, table.Options[first]{})
 	require.NoError(t, running.Set(t.Context(), 1, first{Visits: 1}))
 	watching := release(t, s, table.Options[first]{})
-	later := release(t, s, table.Options[second]{Strict: true})
+	later := release(t, s, table.Options[second]{})
 	update := func(*table.Table[int64, first]) error {
 		return later.Update(t.Context(), 1, func(r *second) error {
 			r.Count++
@@ -428,7 +412,7 @@ func TestRollbackReadsRenamedFields(t *testing.T) {
 		break
 	}
 	require.Equal(t, want, get(t, running), "a running release must notice the alias")
-	require.Equal(t, want, get(t, release(t, s, table.Options[first]{Strict: true})))
+	require.Equal(t, want, get(t, release(t, s, table.Options[first]{})))
 	require.NoError(t, running.Update(t.Context(), 1, func(r *first) error {
 		r.Visits -= 2
 		return nil

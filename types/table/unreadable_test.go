@@ -20,7 +20,8 @@ func spoil(t *testing.T, s *store.Store, padding int, ids ...int64) {
 		Name    float64
 		Padding string
 	}
-	others, err := table.Open[int64, other](t.Context(), s, "users")
+	o := table.Options[other]{Accept: "Name=float64 Team Email Tags records=unreadable"}
+	others, err := table.OpenWith[int64](t.Context(), s, "users", o)
 	require.NoError(t, err)
 	for _, id := range ids {
 		require.NoError(t, others.Set(t.Context(), id, other{1.5, strings.Repeat("x", padding)}))
@@ -158,14 +159,15 @@ func TestIndexOfManyBadRecordsIsDiscarded(t *testing.T) {
 		ids = append(ids, id+1)
 	}
 	spoil(t, s, 0, ids...)
-	requireBadRecords(t, errorOf(table.Open[int64](t.Context(), s, "users", byTeam)), 256)
+	o := table.Options[User]{Accept: "Name=string Padding records=unreadable"}
+	requireBadRecords(t, errorOf(table.OpenWith[int64](t.Context(), s, "users", o, byTeam)), 256)
 }
 
-func TestStrictOpensBesideABadRecord(t *testing.T) {
+func TestOpenBesideABadRecord(t *testing.T) {
 	s, warnings := newLoggedStore(t)
 	fill(t, open(t, s), 3)
 	spoil(t, s, 0, 1)
-	require.NoError(t, errorOf(table.OpenWith[int64](t.Context(), s, "users", table.Options[User]{Strict: true})))
+	require.NoError(t, errorOf(table.Open[int64, User](t.Context(), s, "users")))
 	require.Contains(t, warnings(), "1 of 3 sampled records cannot be read")
 }
 

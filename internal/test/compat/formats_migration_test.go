@@ -109,10 +109,10 @@ func (f formats) useInterruptedMigration(t *testing.T) {
 
 func (f formats) useTypeDescriptions(t *testing.T) {
 	type withoutFax struct{ Owner string }
-	_, err := table.OpenWith[int64](t.Context(), f.store, "finished", table.Options[withoutFax]{Strict: true})
+	_, err := table.Open[int64, withoutFax](t.Context(), f.store, "finished")
 	require.ErrorIs(t, err, table.ErrSchema)
 	require.ErrorContains(t, err, "Fax")
 
-	_, err = table.OpenWith[int64](t.Context(), f.store, "finished", table.Options[oldAccount]{Strict: true})
+	_, err = table.Open[int64, oldAccount](t.Context(), f.store, "finished")
 	require.NoError(t, err)
 }

@@ -22,7 +22,7 @@ func TestMigrationsStartTogether(t *testing.T) {
 		if err != nil {
 			return nil, err
 		}
-		teamByEmail, err := table.OpenWith[string](ctx, s, "teams", table.Options[string]{Strict: true}, teams)
+		teamByEmail, err := table.Open[string, string](ctx, s, "teams", teams)
 		if err != nil {
 			return nil, err
 		}

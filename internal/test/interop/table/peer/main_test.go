@@ -41,7 +41,7 @@ func TestMixedVersions(t *testing.T) {
 	for id := range int64(600) {
 		require.NoError(t, numbers.Set(ctx, id, 7))
 	}
-	users, err := table.OpenWith[int64](ctx, s, "users", table.Options[later]{Strict: true})
+	users, err := table.Open[int64, later](ctx, s, "users")
 	require.NoError(t, err)
 
 	errStop := errors.New("stop")
@@ -71,6 +71,6 @@ func TestMixedVersions(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, records, 600)
 	require.Equal(t, later{"ada", "ada@example.com", newVisits}, records[1])
-	_, err = table.OpenWith[int64](ctx, s, "users", table.Options[struct{ Name string }]{Strict: true})
+	_, err = table.OpenWith[int64](ctx, s, "users", table.Options[struct{ Name string }]{})
 	require.ErrorContains(t, err, "the field Email is stored")
 }

@@ -148,7 +148,7 @@ type program struct {
 }
 
 func open[V any](p program, name, accept string) (*table.Table[int64, V], error) {
-	return table.OpenWith[int64](p.ctx, p.store, name, table.Options[V]{Strict: true, Accept: accept})
+	return table.OpenWith[int64](p.ctx, p.store, name, table.Options[V]{Accept: accept})
 }
 
 func migrate[V, Old any](p program, name, oldName string, convert func(int64, Old) (int64, V, error)) error {
