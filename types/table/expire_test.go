@@ -123,10 +123,10 @@ func TestOpenTableReclaimsExpiredRecords(t *testing.T) {
 		}
 		pass(time.Minute)
 		fields, _ := stored(t, s, u)
-		require.EqualValues(t, 2, fields)
+		require.EqualValues(t, 3, fields, "expected the schema, the counter and one record")
 		pass(time.Hour)
 		fields, members := stored(t, s, u)
-		require.Equal(t, [2]int64{1, 1}, [2]int64{fields, members})
+		require.Equal(t, [2]int64{2, 1}, [2]int64{fields, members})
 	})
 }
 
@@ -140,8 +140,8 @@ func TestTimerDoesNotKeepATableAlive(t *testing.T) {
 		require.NoError(t, err)
 		require.EqualValues(t, 2, n)
 
-		fields, _ := stored(t, s, open(t, s))
-		require.EqualValues(t, 1, fields, "Open must reclaim the record before it returns")
+		_, members := stored(t, s, open(t, s))
+		require.EqualValues(t, 1, members, "Open must reclaim the record before it returns")
 	})
 }
 
@@ -163,7 +163,7 @@ func TestCallsReclaimAfterAPromotion(t *testing.T) {
 			require.NoError(t, use(t.Context(), u), name)
 			synctest.Wait()
 			fields, _ := stored(t, follower, u)
-			require.EqualValues(t, 2, fields, name)
+			require.EqualValues(t, 3, fields, name)
 		})
 	}
 }

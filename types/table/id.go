@@ -10,25 +10,25 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// nextID stores in the key at p an ID that has not been generated before. If taken is set, the previous ID was the key
-// of a record, and the new one is greater than all keys.
+// nextID stores in the key at p an ID that is greater than every key that the table has had. taken says that the
+// previous ID was the key of a record.
 func (c *call) nextID(ctx context.Context, p unsafe.Pointer, taken bool) error {
 	if err := c.checkIntegerKey(); err != nil {
 		return err
 	}
-	id, existed, err := c.increment(ctx)
+	id, last, err := c.increment(ctx)
 	if err != nil {
 		return err
 	}
 
-	// A table that has had no generated ID may have been filled by other calls, as in an import.
-	isFirst := id == 1 && existed
-	if taken || isFirst {
-		last, err := c.lastID(ctx)
-		if err == nil && last >= id {
-			id, err = c.incrementBeyond(ctx, last)
+	// An increment outside a transaction does not see the keys that the transaction has inserted.
+	if taken {
+		if last, err = c.lastID(ctx); err != nil {
+			return err
 		}
-		if err != nil {
+	}
+	if last >= id {
+		if id, err = c.incrementBeyond(ctx, last); err != nil {
 			return err
 		}
 	}
@@ -38,30 +38,31 @@ func (c *call) nextID(ctx context.Context, p unsafe.Pointer, taken bool) error {
 	return nil
 }
 
-// writeCounter runs a step that changes only the counter of IDs.
+// writeCounter runs a step that changes only the counter of IDs, and returns the results of storage.Tx.Counter.
 //
 // In a transaction on a server it does so at once, outside the transaction, as SQL databases do. Otherwise all
 // transactions that add a record would conflict.
-func (c *call) writeCounter(ctx context.Context, step func(*storage.Tx)) (counter int64, existed bool, _ error) {
+func (c *call) writeCounter(ctx context.Context, step func(*storage.Tx)) (counter, last int64, _ error) {
 	if c.openTx().IsUnwatched() {
 		c = c.outsideTx().begin()
 		defer c.end()
 		ctx = c.client.WithoutTx(ctx)
 	}
-	s, err := c.write(ctx, func(tx *storage.Tx, _ *schema) error {
+	_, err := c.write(ctx, func(tx *storage.Tx, _ *schema) error {
 		step(tx)
 		return nil
 	})
 	if failed(err) {
-		return 0, false, err
+		return 0, 0, err
 	}
 	// Replicas receive writes in order, so the confirmation of the record covers the counter.
-	return c.openTx().Counter(), s.exists, nil
+	counter, last = c.openTx().Counter()
+	return counter, last, nil
 }
 
-// increment returns the next ID, and reports whether the table existed.
-func (c *call) increment(ctx context.Context) (id int64, existed bool, _ error) {
-	return c.writeCounter(ctx, func(tx *storage.Tx) { tx.Increment(1) })
+// increment returns the next value of the counter, and the greatest key.
+func (c *call) increment(ctx context.Context) (id, last int64, _ error) {
+	return c.writeCounter(ctx, (*storage.Tx).Increment)
 }
 
 // incrementBeyond returns a new ID that is greater than last.
@@ -75,11 +76,7 @@ func (c *call) incrementBeyond(ctx context.Context, last int64) (id int64, err e
 
 // raiseCounter sets the counter of IDs to last, unless it is greater.
 func (c *call) raiseCounter(ctx context.Context, last int64) error {
-	_, _, err := c.writeCounter(ctx, func(tx *storage.Tx) {
-		if tx.StoredCounter() < last {
-			tx.SetCounter(last)
-		}
-	})
+	_, _, err := c.writeCounter(ctx, func(tx *storage.Tx) { tx.RaiseCounter(last) })
 	return err
 }
 
@@ -102,7 +99,7 @@ func (c *call) reserveIDs(ctx context.Context, p unsafe.Pointer) error {
 		return errorf(store.ErrOverflow, "there is no ID after the given one")
 	}
 
-	// Only a table without a counter starts after its greatest key, so the new counter must cover that key.
+	// Release e8c63f24 continues after the greatest key only in a table without a counter.
 	last, err := c.lastID(ctx)
 	if err != nil {
 		return err

@@ -248,10 +248,9 @@ func (t *Table[K, V]) InsertMany(ctx context.Context, rows ...types.Pair[K, V]) 
 // Add inserts a record under a generated key, and returns the key. K must be an integer type. newRecord receives the
 // key, so that the record can contain it; it is called again if that key turns out to be in use. O(log n).
 //
-// Generated keys ascend, and are not reused when their records are removed. They start at 1, and continue after the
-// greatest key if the first Add finds records, or a later one finds its key in use. A call that fails or is rolled back
-// may leave a gap, and concurrent calls can commit out of order. If the outcome on a server is unknown, key is the one
-// to check.
+// Generated keys start at 1. Each is greater than every key that the table has had since it was created, whichever call
+// has stored it. A call that fails or is rolled back may leave a gap, and concurrent calls can commit out of order. If
+// the outcome on a server is unknown, key is the one to check.
 func (t *Table[K, V]) Add(ctx context.Context, newRecord func(key K) V) (key K, err error) {
 	c := t.handle.begin()
 	for taken := false; ; taken = true {

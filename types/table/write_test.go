@@ -43,7 +43,7 @@ func TestSetMovesIndexEntries(t *testing.T) {
 		require.Equal(t, id != 3, existed)
 	}
 	fields, members := stored(t, s, u)
-	require.Equal(t, [2]int64{1, 1}, [2]int64{fields, members}, "only the schema and the marker must remain")
+	require.Equal(t, [2]int64{2, 1}, [2]int64{fields, members}, "only the schema, the counter and the marker must remain")
 }
 
 func TestRejectedWritesChangeNothing(t *testing.T) {
@@ -183,7 +183,7 @@ func TestTransactionsRollBack(t *testing.T) {
 		require.NoError(t, errorOf(in.Add(ctx, user)))
 		rows, _, err := in.Page(ctx, byEmail)
 		require.NoError(t, err)
-		require.Equal(t, []row{{Key: 2, Value: user(1)}, {Key: 3, Value: user(3)}}, rows)
+		require.Equal(t, []row{{Key: 2, Value: user(1)}, {Key: 301, Value: user(301)}}, rows)
 		require.NoError(t, in.Drop(ctx))
 		return abort
 	}, u.Keys()...)
@@ -285,4 +285,29 @@ func TestReserveIDs(t *testing.T) {
 	names, err := table.Open[string, int](ctx, s, "names")
 	require.NoError(t, err)
 	require.ErrorIs(t, names.ReserveIDs(ctx, "a"), store.ErrOptions)
+}
+
+func TestAddDoesNotReuseTheKeyOfAnExpiredRecord(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		u := open(t, s)
+		require.NoError(t, u.InsertFor(t.Context(), 7, user(7), time.Second))
+		pass(time.Minute)
+		_, members := stored(t, s, u)
+		require.EqualValues(t, 1, members, "expected the record to be reclaimed")
+		id, err := u.Add(t.Context(), user)
+		require.NoError(t, err)
+		require.EqualValues(t, 8, id)
+	})
+}
+
+func TestRemovalOfOtherKeysLeavesNoCounter(t *testing.T) {
+	s := newStore(t, store.Options{})
+	pairs, err := table.Open[[2]byte, string](t.Context(), s, "t")
+	require.NoError(t, err)
+	key := [2]byte{0x81, 7} // the encoding of the integer 7
+	require.NoError(t, pairs.Set(t.Context(), key, "a"))
+	require.NoError(t, errorOf(pairs.Remove(t.Context(), key)))
+	fields, err := types.NewHash[string, string](s, recordsKey).Len(t.Context())
+	require.NoError(t, err)
+	require.EqualValues(t, 1, fields, "expected only the schema")
 }

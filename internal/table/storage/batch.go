@@ -5,12 +5,13 @@ import "bytes"
 // A batch holds the writes of a step. They are applied in the order of its fields, so a step can remove a record and
 // store a new one with the same key in either order.
 type batch struct {
-	drop      bool     // delete both keys
-	removed   [][]byte // members
-	deleted   [][]byte // fields
-	added     [][]byte // members
-	pairs     [][]byte // fields and their values
-	increment int64    // for counterField
+	drop       bool     // delete both keys
+	removed    [][]byte // members
+	deleted    [][]byte // fields
+	added      [][]byte // members
+	pairs      [][]byte // fields and their values
+	increment  int64    // for counterField
+	minCounter int64    // to which counterField is raised, or 0
 
 	schema        []byte // the new value of schemaField among the pairs, or nil
 	firstDeadline int64  // the earliest expiration time among the added members, or 0
@@ -24,6 +25,7 @@ func (b *batch) reset() {
 	b.added = emptied(b.added)
 	b.pairs = emptied(b.pairs)
 	b.increment = 0
+	b.minCounter = 0
 	b.schema = nil
 	b.firstDeadline = 0
 	b.buf = b.buf[:0]
@@ -37,7 +39,8 @@ func emptied(list [][]byte) [][]byte {
 }
 
 func (b *batch) isEmpty() bool {
-	return !b.drop && b.increment == 0 && len(b.removed)+len(b.deleted)+len(b.added)+len(b.pairs) == 0
+	return !b.drop && b.increment == 0 && b.minCounter == 0 &&
+		len(b.removed)+len(b.deleted)+len(b.added)+len(b.pairs) == 0
 }
 
 // keep takes buf, the result of appending to b.buf, and returns the appended bytes. They stay valid when b.buf grows,
@@ -113,12 +116,6 @@ func (b *batch) RemoveMember(member []byte) {
 	b.removed = append(b.removed, b.keep(append(b.buf, member...)))
 }
 
-// Increment adds n to the counter of IDs. Unlike a read and a write, it does not conflict with other clients.
-func (b *batch) Increment(n int64) { b.increment = n }
-
-// SetCounter sets the counter of IDs.
-func (b *batch) SetCounter(n int64) { b.SetField(counterField, formatInt(n)) }
-
 // Drop deletes both keys.
 func (b *batch) Drop() { b.drop = true }
 
@@ -132,12 +129,6 @@ func (b *batch) Insert(key []byte, r *Record) {
 func (b *batch) AddMembers(key []byte, r *Record) {
 	b.added = b.appendMembers(b.added, key, r)
 	b.firstDeadline = earliest(b.firstDeadline, r.Deadline)
-}
-
-// Delete deletes the stored record old with its members.
-func (b *batch) Delete(key []byte, old *Record) {
-	b.removed = b.appendMembers(b.removed, key, old)
-	b.deleted = append(b.deleted, b.recordField(key))
 }
 
 // Replace replaces the stored record old with r. It writes only the members that differ.

@@ -65,7 +65,7 @@ func (tx *Tx) IsUnwatched() bool {
 		return false
 	}
 	d, err := draftOf(g, tx.keys)
-	return err == nil && !d.dropped
+	return err == nil && !d.dropped && !d.dependsOnCounter()
 }
 
 // CanIndexOutside reports whether tx is in a transaction on a server whose pending records can be indexed by calls
@@ -110,7 +110,7 @@ func (d *draft) commit(ctx context.Context, err error) (again bool, _ error) {
 	tx := s.tx
 	g := tx.target.Remote.(command.Guarder)
 	if err == nil {
-		d.resolveIncrement(tx)
+		d.resolveCounter(tx)
 	}
 	if !s.guessed && !s.needsTime {
 		d.pin(g, tx.keys) // an error depends on the reads too
@@ -129,16 +129,6 @@ func (d *draft) commit(ctx context.Context, err error) (again bool, _ error) {
 	s.beginRun()
 	tx.time = d.time
 	return true, nil
-}
-
-// resolveIncrement replaces an increment by a read and a write, because the caller needs its result now.
-func (d *draft) resolveIncrement(tx *Tx) {
-	if tx.increment == 0 {
-		return
-	}
-	tx.counter = tx.StoredCounter() + tx.increment
-	tx.SetCounter(tx.counter)
-	tx.increment = 0
 }
 
 // fetch makes one round trip with the reads of the last run.

@@ -279,6 +279,10 @@ func (l *localSource) apply(b *batch) (err error) {
 		return err
 	}
 
+	if b.minCounter > 0 && l.tx.StoredCounter() < b.minCounter {
+		b.SetCounter(b.minCounter)
+	}
+
 	if len(b.removed) > 0 {
 		if _, err := locked.ZSetRemove(order, b.removed...); err != nil {
 			return err

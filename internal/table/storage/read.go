@@ -1,7 +1,5 @@
 package storage
 
-import "strconv"
-
 // This file has the reads of a step. Its writes are in batch.go.
 
 // A Span selects members of the sorted set.
@@ -54,12 +52,6 @@ func (tx *Tx) NumRecords(s *Schema) int64 {
 	if s.Migration.Started() && tx.Field(ProgressField(s.Migration.Section)) != nil {
 		n--
 	}
-	return n
-}
-
-// StoredCounter returns the counter of IDs, or 0 if the hash does not have it.
-func (tx *Tx) StoredCounter() int64 {
-	n, _ := strconv.ParseInt(string(tx.Field(counterField)), 10, 64)
 	return n
 }
 

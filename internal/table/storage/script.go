@@ -299,7 +299,7 @@ func (s *scriptSource) appendReads(args [][]byte) [][]byte {
 // expected returns the digest that table.lua compares with that of the read's result.
 func (a *answer) expected() []byte {
 	switch {
-	case a.read == expiryRead:
+	case a.read == expiryRead, a.read == lastKeyRead:
 		return []byte("*")
 	case len(a.values) == 0:
 		return []byte{}
@@ -347,6 +347,9 @@ func (b *batch) eachCommand(f func(name string, key int, operands [][]byte)) {
 	if b.increment != 0 {
 		f("HINCRBY", recordsKey, [][]byte{counterField, formatInt(b.increment)})
 	}
+	if b.minCounter != 0 {
+		f(raiseCommand, recordsKey, [][]byte{counterField, formatInt(b.minCounter)})
+	}
 }
 
 func formatInt(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
@@ -361,6 +364,9 @@ func (s *scriptSource) receive(v reply.Value) {
 		tx.time = timeOf(v)
 	}
 	s.receiveAnswers(v)
+	if tx.increment != 0 {
+		tx.lastID = tx.readLastID()
+	}
 
 	changesSchema := tx.drop || tx.schema != nil
 	if changesSchema && v.At(0).N == 1 {

@@ -2,6 +2,7 @@
 --
 -- ARGV is a time in Unix milliseconds from which the writes are no longer valid, or 0; the number of reads; the reads,
 -- of five arguments each; and the writes, each as its command, the index of its key, a count and that many arguments.
+-- The command RAISE is an HSET that never lowers a number.
 --
 -- The reply is: 1 if the writes were applied; the result of each read, or 0 if it is the expected one; the fields and
 -- values of the prefetched records; the value that HINCRBY has left; and the time.
@@ -82,6 +83,14 @@ local function eachWrite(f)
 	end
 end
 
+-- raise sets a field to a positive number, unless it is greater. It compares digits, because Lua would round them.
+local function raise(key, field, number)
+	local stored = call('HGET', key, field) or ''
+	if #stored < #number or (#stored == #number and stored < number) then
+		call('HSET', key, field, number)
+	end
+end
+
 local time = redis.pcall('TIME')
 if time.err then
 	return redis.error_reply('NOTIME Reside cannot call TIME') -- see command.NoTime
@@ -123,6 +132,9 @@ end
 -- A script is not rolled back, so no write may fail after the first. The reads have checked the types of both keys.
 local denied
 eachWrite(function(command, ...)
+	if command == 'RAISE' then
+		command = 'HSET'
+	end
 	if not redis.acl_check_cmd(command, ...) then
 		denied = command
 	end
@@ -133,6 +145,9 @@ end
 
 local counter = ''
 eachWrite(function(command, key, ...)
+	if command == 'RAISE' then
+		return raise(key, ...)
+	end
 	call(command, key, ...)
 	if command == 'HINCRBY' then
 		local field = ...

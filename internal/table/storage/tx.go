@@ -72,6 +72,7 @@ type Tx struct {
 
 	time    int64 // see Expiry
 	counter int64 // see Counter
+	lastID  int64 // likewise
 
 	// The memory of EachRecord.
 	record  Record
@@ -217,6 +218,3 @@ func earliest(a, b int64) int64 {
 	}
 	return min(a, b)
 }
-
-// Counter returns the counter of IDs after a step that has called Increment.
-func (tx *Tx) Counter() int64 { return tx.counter }

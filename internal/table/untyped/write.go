@@ -86,9 +86,7 @@ func (t *Table) Put(ctx context.Context, records []Record, counter int64) error 
 			if err := t.prepareWrite(tx); err != nil {
 				return err
 			}
-			if counter > 0 && tx.StoredCounter() < counter {
-				tx.SetCounter(counter)
-			}
+			tx.RaiseCounter(counter)
 			n = tx.Fit(len(records))
 			for _, r := range records[:n] {
 				if err := t.put(tx, readRecord(tx, r.Key), r); err != nil {

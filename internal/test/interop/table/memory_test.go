@@ -61,9 +61,9 @@ func TestFullServerAllowsRemovals(t *testing.T) {
 		storeExpired(t, s, 1001, 1010)
 		makeFull(admin)
 
-		// The hash also has the schema, and the sorted set the marker.
+		// The hash also has the schema and the counter, and the sorted set the marker.
 		requireStored := func(records int) {
-			require.Equal(t, strconv.Itoa(records+1), admin.Must("HLEN", users.Keys()[0]))
+			require.Equal(t, strconv.Itoa(records+2), admin.Must("HLEN", users.Keys()[0]))
 			require.Equal(t, strconv.Itoa(3*records+1), admin.Must("ZCARD", users.Keys()[1]))
 		}
 		require.True(t, must(openUsers(t, s).DropIndex(ctx, "visits")))
@@ -83,7 +83,7 @@ func TestFullServerAllowsRemovals(t *testing.T) {
 		require.NoError(t, awaitExpiry(ctx, s))
 		admin.Until("a query has the expired record reclaimed", func() bool {
 			requireUsers(t, users, 10)
-			return admin.Must("HLEN", users.Keys()[0]) == "11"
+			return admin.Must("HLEN", users.Keys()[0]) == "12"
 		})
 		requireStored(10)
 
@@ -100,7 +100,7 @@ func TestWriteToFullServerReclaimsRecords(t *testing.T) {
 		storeExpired(t, s, 11, 20)
 		makeFull(admin)
 		require.ErrorIs(t, users.Insert(t.Context(), 21, newUser(21)), store.ErrNoMemory)
-		require.Equal(t, "11", admin.Must("HLEN", users.Keys()[0]))
+		require.Equal(t, "12", admin.Must("HLEN", users.Keys()[0]))
 	})
 }
 
@@ -115,7 +115,7 @@ func TestFullServerReclaimsUnopenedTables(t *testing.T) {
 		s := connect(t, remote.Options{}, addr)
 		makeFull(admin)
 		require.ErrorIs(t, types.NewString[int](s, "k").Set(t.Context(), 1), store.ErrNoMemory)
-		admin.Until("the expired records are deleted", func() bool { return admin.Must("HLEN", records) == "11" })
+		admin.Until("the expired records are deleted", func() bool { return admin.Must("HLEN", records) == "12" })
 	})
 }
 

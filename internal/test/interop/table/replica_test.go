@@ -178,8 +178,8 @@ func TestUnconfirmedWrites(t *testing.T) {
 	}
 	id, err := users.Add(ctx, newUser)
 	require.ErrorIs(t, err, remote.ErrUnknown)
-	require.EqualValues(t, 7, id)
+	require.EqualValues(t, 8, id)
 	got, err := collect(ctx, users, byEmail)
 	require.NoError(t, err)
-	require.Equal(t, newUsers(1, 7), got)
+	require.Equal(t, append(newUsers(1, 6), newUsers(8, 8)...), got)
 }
