@@ -38,6 +38,7 @@ type oldRecord struct {
 	key     []byte
 	stored  storage.Record
 	values  *indexValues // nil if they are not computed
+	expired bool         // set only for the check of the index functions
 	changed bool         // it has changed since it was read
 }
 
@@ -326,21 +327,33 @@ func (b *builder) compute(records []oldRecord) error {
 	if b.position == notDeclared {
 		return nil
 	}
+	if err := b.checkFunction(b.position); err != nil {
+		return err
+	}
 	all := make([]indexValues, len(records))
 	for i := range records {
-		err := b.extract(records[i].stored.Value, b.position, &all[i])
+		err := b.extractStored(records[i].key, records[i].stored.Value, b.position, &all[i])
 		if err == nil {
 			records[i].values = &all[i]
 			continue
 		}
 		b.skipped++
-		isTolerated := errors.Is(err, types.ErrDecode) && b.skipped < batchSize
+		isTolerated := errors.Is(err, types.ErrDecode) && (b.skipped < batchSize || b.types.acceptsUnreadable())
 		if b.strict && !isTolerated {
-			return fmt.Errorf("a stored record cannot be indexed: %w", b.recordError(records[i].key, err))
+			return b.unindexableError(records[i].key, err)
 		}
 		b.warnUnindexed(b.position, err)
 	}
 	return nil
+}
+
+// unindexableError returns the error of a build that the record with the given key stops, because of err.
+func (t *table) unindexableError(key []byte, err error) error {
+	remedy := "open the table without the index, and replace or remove the record"
+	if errors.Is(err, types.ErrDecode) {
+		remedy = unreadableRemedy
+	}
+	return fmt.Errorf("a stored record cannot be indexed: %w; %s", t.recordError(key, err), remedy)
 }
 
 // warnUnindexed logs that a record is missing from the declared index at the given position, because of err.
@@ -391,14 +404,19 @@ func (b *builder) rewrite(tx *storage.Tx, s *schema, records []oldRecord) (first
 		}
 
 		b.entries = s.appendKeptEntries(b.entries[:0], old.Entries, b.position, r.values)
-		if bytes.Equal(b.entries, old.Entries) {
-			continue
-		}
 		indexed := storage.Record{Deadline: old.Deadline, Entries: b.entries, Value: old.Value}
 		if len(indexed.Entries) > len(old.Entries) { // an index can be dropped from a record of any size
-			if err := b.checkSize(r.key, &indexed); err != nil {
-				return err
+			err := b.checkSize(r.key, &indexed)
+			if err != nil && b.strict {
+				return b.unindexableError(r.key, err)
 			}
+			if err != nil { // it stays or becomes pending, where queries still find it
+				b.entries = s.appendKeptEntries(b.entries[:0], old.Entries, b.position, nil)
+				indexed.Entries = b.entries
+			}
+		}
+		if bytes.Equal(b.entries, old.Entries) {
+			continue
 		}
 		tx.Replace(r.key, &old, &indexed)
 		// The loop continues after an error, so that on a server one round trip fetches all that it reads.

@@ -37,11 +37,14 @@
 // Each field and member starts with a section number, encoded as UTF-8. The hash has these fields:
 //
 //	0 "schema"       JSON: the version (1), the encoding of the keys, and each index's name, encoding and section
-//	0 "id"           the last generated key, in decimal
+//	0 "id"           the greatest key that was generated, reserved or deleted, in decimal
 //	0 "build" S      the last member of section 3, without that section, that the build of index S has reached
 //	3 key            a record
 //
-// The schema may also have "types": the codecs, the names of the key's fields, the kinds of each stored field by its
+// The schema may also have "indexChecks", which says how far the latest builds of programs have checked their index
+// functions.
+//
+// It may have "types": the codecs, the names of the key's fields, the kinds of each stored field by its
 // path, aliases, and the fingerprints of the types that have matched. The source of a migration may have "copy", which
 // says whether it has changed since. The state of a migration is an index of the new table with an empty name and no
 // entries. Its encoding is the source's name, and its build's progress is a member of the source.

@@ -33,6 +33,8 @@ type table struct {
 	initial *schema
 	latest  atomic.Pointer[schema] // spares most calls the parsing of the stored schema
 
+	changedFunctions []atomic.Bool // for each declared index, whether a record has other entries than its function gives
+
 	catchingUp  chan struct{} // a semaphore, so that concurrent calls do not index the same records
 	maintenance maintenance
 

@@ -47,7 +47,7 @@ func (x *Index[I, V]) definition() (*index, extractor[V]) {
 
 // NewIndex returns an index with one entry for each record.
 func NewIndex[I, V any](name string, value func(V) I) *Index[I, V] {
-	return newIndex[I](name, func(record V, out *indexValues) {
+	return newIndex[I](name, value, func(record V, out *indexValues) {
 		v := value(record)
 		out.add(unsafe.Pointer(&v))
 	})
@@ -55,7 +55,7 @@ func NewIndex[I, V any](name string, value func(V) I) *Index[I, V] {
 
 // NewOptionalIndex returns an index that omits the records for which value returns false.
 func NewOptionalIndex[I, V any](name string, value func(V) (I, bool)) *Index[I, V] {
-	return newIndex[I](name, func(record V, out *indexValues) {
+	return newIndex[I](name, value, func(record V, out *indexValues) {
 		if v, ok := value(record); ok {
 			out.add(unsafe.Pointer(&v))
 		}
@@ -65,7 +65,7 @@ func NewOptionalIndex[I, V any](name string, value func(V) (I, bool)) *Index[I, 
 // NewMultiIndex returns an index with an entry for each distinct value of a record, such as each of its tags. A query
 // that selects several entries of a record yields and counts the record once for each.
 func NewMultiIndex[I, V any](name string, values func(V) []I) *Index[I, V] {
-	x := newIndex[I](name, func(record V, out *indexValues) {
+	x := newIndex[I](name, values, func(record V, out *indexValues) {
 		all := values(record)
 		for i := range all {
 			out.add(unsafe.Pointer(&all[i]))
@@ -75,8 +75,8 @@ func NewMultiIndex[I, V any](name string, values func(V) []I) *Index[I, V] {
 	return x
 }
 
-func newIndex[I, V any](name string, extract extractor[V]) *Index[I, V] {
-	return &Index[I, V]{Range[I]{indexQuery(name, reflect.TypeFor[I]())}, extract}
+func newIndex[I, V any](name string, function any, extract extractor[V]) *Index[I, V] {
+	return &Index[I, V]{Range[I]{indexQuery(name, function, reflect.TypeFor[I]())}, extract}
 }
 
 // Unique returns a copy of x in which no two records may have the same value. A write that would add a second one
@@ -87,17 +87,18 @@ func (x *Index[I, V]) Unique() *Index[I, V] {
 
 // An index is the part of an Index that does not depend on its type arguments.
 type index struct {
-	name   string
-	unique bool
-	multi  bool         // a record can have several entries
-	origin *index       // the index itself, or the one that it is a unique copy of
-	codec  *tuple.Codec // nil if err is set
-	err    error        // why the type of the values cannot be used
+	name     string
+	function uintptr // the address of its code
+	unique   bool
+	multi    bool         // a record can have several entries
+	origin   *index       // the index itself, or the one that it is a unique copy of
+	codec    *tuple.Codec // nil if err is set
+	err      error        // why the type of the values cannot be used
 }
 
 // indexQuery returns the query for all entries of a new index.
-func indexQuery(name string, values reflect.Type) query {
-	x := &index{name: name}
+func indexQuery(name string, function any, values reflect.Type) query {
+	x := &index{name: name, function: reflect.ValueOf(function).Pointer()}
 	x.origin = x
 	x.codec, x.err = tuple.For(values)
 	if x.err != nil {

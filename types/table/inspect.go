@@ -19,6 +19,7 @@ type inspection struct {
 	schema  *schema
 	behind  []int // the positions of the declared indexes that lack records
 	overdue bool  // a record has expired
+	records int64 // their number, with the expired ones
 	sample  []oldRecord
 }
 
@@ -30,6 +31,7 @@ func (h handle) inspect(ctx context.Context, mode storage.Mode) (state inspectio
 	defer c.end()
 	_, err = c.transact(ctx, mode, checkIntact, func(tx *storage.Tx, s *schema) error {
 		state = inspection{schema: s, overdue: tx.Overdue() != 0}
+		state.records = tx.Count(tx.Bounds(storage.Keys, "", ""))
 		state.sample = appendSample(tx, nil, storage.Keys)
 		for position, x := range s.stored {
 			if x == nil || x.Building || tx.HasPending(x.Section) {
@@ -59,36 +61,11 @@ func appendSample(tx *storage.Tx, sample []oldRecord, s storage.Section) []oldRe
 			size += len(r.Raw)
 			isSampled := slices.ContainsFunc(sample, func(other oldRecord) bool { return bytes.Equal(other.key, key) })
 			if r.Exists() && !isSampled {
-				sample = append(sample, oldRecord{key: bytes.Clone(key), stored: r.Clone()})
+				sample = append(sample, oldRecord{key: bytes.Clone(key), stored: r.Clone(), expired: !tx.Live(&r)})
 			}
 		}
 	}
 	return sample
-}
-
-// checkSample returns an error if an index function gives a sampled record other entries than it has.
-func (t *table) checkSample(state *inspection) error {
-	var values indexValues
-	for position, x := range state.schema.stored {
-		if x == nil {
-			continue
-		}
-		for i := range state.sample {
-			r := &state.sample[i].stored
-			stored := r.Entries.In(x.Section)
-			if r.Entries.IsPending(x.Section) || (x.Building && len(stored) == 0) {
-				continue
-			}
-			values.reset()
-			if err := t.extract(r.Value, position, &values); err != nil {
-				continue // checkTypes has reported this
-			}
-			if !bytes.Equal(values.appendEntries(nil, position, x.Section), stored) {
-				return errChangedIndex(t.indexes[position], "was built by a function that gives other values")
-			}
-		}
-	}
-	return nil
 }
 
 // prepare does the work that an inspection has found.

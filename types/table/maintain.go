@@ -180,7 +180,7 @@ func (h handle) maintain(ctx context.Context) error {
 		}
 	}
 	for position := range h.indexes {
-		if !h.maintenance.behind[position].Swap(false) {
+		if !h.maintenance.behind[position].Swap(false) || h.checkFunction(position) != nil {
 			continue
 		}
 		if err := h.catchUp(ctx, position, storage.Optional); err != nil {

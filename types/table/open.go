@@ -51,7 +51,9 @@ type Options[V any] struct {
 // index fail with [ErrIndexNotReady] until another process has built it.
 //
 // Open returns [ErrSchema] if the type of the keys has changed, or an index has changed but its name has not. It finds
-// a changed function by running it on a sample of the records, so it can miss a change that affects few of them.
+// a changed function by running it on all records of a table that has up to 1,000, and on a sample of a larger one.
+// The rest is checked in the background, once for each build of the program. If that finds a difference, queries on the
+// index and calls that store a record return ErrSchema from then on.
 //
 // Open also compares V and the codec with the types that have written the records. It returns [ErrSchema] for a stored
 // field that V lacks or has with a type that may not read it, and for another codec. See [Options.Accept].
@@ -129,6 +131,7 @@ func (t *table) open(
 		t.storage.SetReadCommitted(t.home)
 	}
 	t.catchingUp = make(chan struct{}, 1)
+	t.changedFunctions = make([]atomic.Bool, len(t.indexes))
 	t.maintenance.behind = make([]atomic.Bool, len(t.indexes))
 	t.maintenance.unindexed = make([]atomic.Bool, len(t.indexes))
 	evictable.Warn(s, "table", t.name, t.storage.Keys()[0], false)
@@ -156,20 +159,24 @@ func (t *table) open(
 	if err := h.checkTypes(&state); err != nil {
 		return h, err
 	}
-	if err := h.checkSample(&state); err != nil {
+	isPartlyChecked, err := h.checkEntries(ctx, &state)
+	if err != nil {
 		return h, err
 	}
 
 	// A process that cannot write can still use the keys and the other indexes, and remove records from a full store.
 	err = h.prepare(ctx, &state)
-	if t.cannotWrite(err) && !errors.Is(err, errDiscarded) {
+	switch {
+	case err == nil:
+		h.storeTypes(ctx, &state)
+	case t.cannotWrite(err) && !errors.Is(err, errDiscarded):
 		h.logFailure(err)
-		return h, nil
-	}
-	if err != nil {
+	default:
 		return h, err
 	}
-	h.storeTypes(ctx, &state)
+	if isPartlyChecked {
+		t.startCheck(t.latest.Load())
+	}
 	return h, nil
 }
 

@@ -93,7 +93,7 @@ func (t *table) positionOf(q *query) (int, error) {
 	}
 	for position, x := range t.indexes {
 		if x.origin == q.index.origin {
-			return position, nil
+			return position, t.checkFunction(position)
 		}
 	}
 	return 0, errorf(store.ErrOptions, "the query's index %q was not passed to Open; use the same variable in both places",
@@ -300,7 +300,7 @@ func (c *call) readPending(tx *storage.Tx, x *storage.Index) (err error) {
 func (c *call) appendPending(rows []row, selected func(position []byte) bool) []row {
 	for _, r := range c.pending {
 		c.values.reset()
-		if err := c.extract(r.value, c.position, &c.values); err != nil {
+		if err := c.extractStored(r.key, r.value, c.position, &c.values); err != nil {
 			c.warnUnindexed(c.position, err)
 			c.unindexed = append(c.unindexed, c.newRecordError(r.key, err))
 			continue

@@ -114,7 +114,8 @@ func (t *table) afterWrite(s *storage.Schema) *storage.Schema {
 }
 
 func errChangedIndex(x *index, difference string) error {
-	return errorf(ErrSchema, "the stored index %q %s; give the changed index a new name", x.name, difference)
+	return errorf(ErrSchema, "the stored index %q %s; restore its definition, or give the changed index a new name",
+		x.name, difference)
 }
 
 // readSchema returns the current schema, and reports whether the sorted set is missing or incomplete.

@@ -26,7 +26,7 @@ func (t *table) checkSize(key []byte, r *storage.Record) error {
 		entriesSize += int64(len(entry) + len(key) + entryOverhead)
 	}
 	if entriesSize > maxEntriesSize {
-		return errorf(store.ErrTooLong, "the record's %d index entries, each with a copy of its key, exceed 64 MiB", count)
+		return errTooManyEntries(count)
 	}
 
 	// A table is never evicted, so a record above the limit would evict all other keys, and then block all writes.
@@ -37,6 +37,26 @@ func (t *table) checkSize(key []byte, r *storage.Record) error {
 	if limit := evictable.MaxMemory(t.home); limit > 0 && size > limit {
 		return errorf(engine.ErrOversized, "the record and its %d index entries take %d bytes, but the memory limit is %d",
 			count, size, limit)
+	}
+	return nil
+}
+
+func errTooManyEntries(count int64) error {
+	return errorf(store.ErrTooLong, "the record's %d index entries, each with a copy of its key, exceed 64 MiB", count)
+}
+
+// extractStored sets out, which must be empty, to the values of a stored record for the declared index at the given
+// position. A writer that lacked the index could not check their size, so this does.
+func (t *table) extractStored(key, record []byte, position int, out *indexValues) error {
+	if err := t.extract(record, position, out); err != nil {
+		return err
+	}
+	var size int64
+	for _, v := range out.list {
+		size += int64(len(v.value) + len(key) + entryOverhead)
+	}
+	if size > maxEntriesSize {
+		return errTooManyEntries(int64(len(out.list)))
 	}
 	return nil
 }

@@ -47,12 +47,6 @@ func (r *recordTypes) init(record, codec reflect.Type, accept string) {
 // accepts reports whether the options acknowledge p.
 func (r *recordTypes) accepts(p layout.Problem) bool { return slices.Contains(r.accepted, p.Token) }
 
-// unaccepted returns the first problems that the options do not acknowledge.
-func (r *recordTypes) unaccepted(problems []layout.Problem) []layout.Problem {
-	problems = slices.DeleteFunc(slices.Clone(problems), r.accepts)
-	return problems[:min(len(problems), maxProblems)]
-}
-
 // withOwnNames returns a stored record without the names that later releases have given its fields.
 func (r *recordTypes) withOwnNames(record []byte) []byte {
 	if later := r.laterNames.Load(); later != nil {
@@ -91,55 +85,53 @@ func (t *table) checkKeyOrder(stored *layout.Description) error {
 	return nil
 }
 
-// maxProblems is the number of problems of each sort that Open reports.
-const maxProblems = 50
-
 // acceptUnreadable is the word for Options.Accept that opens a table whose records cannot be decoded.
 const acceptUnreadable = "records=unreadable"
+
+const unreadableRemedy = "restore the earlier types and codec, or add \"" + acceptUnreadable + "\" to Options.Accept " +
+	"and replace or remove the records, whose keys a Range over ByKey yields"
+
+func (r *recordTypes) acceptsUnreadable() bool { return slices.Contains(r.accepted, acceptUnreadable) }
 
 // checkTypes returns an error if the table's types can lose data.
 func (t *table) checkTypes(state *inspection) error {
 	stored := state.schema.Types
-	isEarlier := stored.HasChecked(t.types.fingerprint)
 	differences, undecodable := t.compareTypes(state)
-	if isEarlier {
-		for i, p := range differences {
-			differences[i].Remedy = "this is expected after a rollback or during a deployment, because another release " +
-				"has written to the table; otherwise " + p.Remedy
-		}
-	}
-	problems := slices.Clone(differences)
-	if len(undecodable) > 0 {
-		problems = append(problems, sampleProblem(undecodable, len(state.sample)))
+
+	// A release that has dropped an alias has the fingerprint of the one that had it.
+	dropsAlias := slices.ContainsFunc(differences, func(p layout.Problem) bool { return p.IsDroppedAlias })
+	isEarlier := stored.HasChecked(t.types.fingerprint) && !dropsAlias
+	var problems []layout.Problem
+	if !isEarlier {
+		problems = differences
 	}
 
-	// A few bad records must not keep a program from starting, unless they are the only sign of a changed type.
+	// A few bad records must not keep a program from starting, unless they are the only sign of a changed type. Nor must
+	// the records of a later release keep it from being rolled back.
 	isUnreadable := len(undecodable) > 0 && (stored == nil || len(undecodable) == len(state.sample))
-	hasChanged := len(differences) > 0 && !isEarlier
-	needsRepair := isUnreadable && !slices.Contains(t.types.accepted, acceptUnreadable)
-	if hasChanged || needsRepair {
-		return problemsError(problems, undecodable)
+	isRollback := isEarlier && len(differences) > 0 && !stored.IsLatest(t.types.fingerprint)
+	if isUnreadable && !isRollback && !t.types.acceptsUnreadable() {
+		text := fmt.Sprintf("%d of %d sampled records cannot be read: %v", len(undecodable), len(state.sample), undecodable[0])
+		problems = append(problems, layout.Problem{Text: text, Remedy: unreadableRemedy, Token: acceptUnreadable})
 	}
-	t.logProblems(problems)
-	t.types.matches = len(differences) == 0 && !isUnreadable
+	if len(problems) > 0 {
+		return t.types.problemsError(problems, undecodable)
+	}
+
+	t.warnRollback(differences)
+	t.types.matches = len(differences) == 0 && (stored != nil || !isUnreadable)
 	return nil
 }
 
-func sampleProblem(undecodable []error, sampled int) layout.Problem {
-	return layout.Problem{
-		Text: fmt.Sprintf("%d of %d sampled records cannot be read: %v", len(undecodable), sampled, undecodable[0]),
-		Remedy: "restore the earlier types and codec, or add \"" + acceptUnreadable + "\" to Options.Accept and " +
-			"replace or remove the records; a Range over ByKey yields their keys",
-	}
-}
-
-func (t *table) logProblems(problems []layout.Problem) {
-	const message = "table: the record type can lose data"
+// warnRollback logs the differences from a later release that a read may not notice.
+func (t *table) warnRollback(differences []layout.Problem) {
+	const message = "table: another release has written records that this one may misread"
 	log := t.client.Log()
-	for _, p := range problems {
+	for _, p := range differences[:min(len(differences), maxProblems)] {
+		if p.IsSafe {
+			continue
+		}
 		log.Emit(message+p.Text, slog.LevelWarn, message, "table", t.name, "problem", p.Text, "remedy", p.Remedy)
-	}
-	if len(problems) > 0 {
 		log.FlushDefault()
 	}
 }
@@ -165,20 +157,31 @@ func (t *table) compareTypes(state *inspection) (differences []layout.Problem, u
 		unknown = append(unknown, l.Unknown(r.stored.Value)...)
 	}
 
-	// The names and kinds of different codecs cannot be compared.
-	if p, found := l.CompareCodec(state.schema.Types); found && !t.types.accepts(p) {
-		return []layout.Problem{p}, undecodable
+	if p, found := l.CompareCodec(state.schema.Types); found {
+		differences = append(differences, p)
 	}
-	return t.types.unaccepted(l.CompareFields(state.schema.Types, unknown)), undecodable
+	differences = append(differences, l.CompareFields(state.schema.Types, unknown)...)
+	return slices.DeleteFunc(differences, t.types.accepts), undecodable
 }
 
+// maxProblems is the number of problems that Open describes.
+const maxProblems = 50
+
 // problemsError returns an error that has a line for each problem, and wraps the first of undecodable.
-func problemsError(problems []layout.Problem, undecodable []error) error {
+func (r *recordTypes) problemsError(problems []layout.Problem, undecodable []error) error {
 	var text strings.Builder
 	text.WriteString("the record type can lose data:")
-	for _, p := range problems {
-		fmt.Fprintf(&text, "\n\t%s; %s", p.Text, p.Remedy)
+	words := slices.Clone(r.accepted)
+	for i, p := range problems {
+		if i < maxProblems {
+			fmt.Fprintf(&text, "\n\t%s; %s", p.Text, p.Remedy)
+		}
+		words = append(words, p.Token)
 	}
+	if len(problems) > 1 {
+		fmt.Fprintf(&text, "\n\tif all of this is intended, set Options.Accept to %q", strings.Join(words, " "))
+	}
+
 	err := errorf(ErrSchema, "%s", text.String())
 	if len(undecodable) > 0 {
 		return &detailedError{undecodable[0], err}
@@ -186,7 +189,7 @@ func problemsError(problems []layout.Problem, undecodable []error) error {
 	return err
 }
 
-// optionalTimeout is how long a step that serves only a later warning waits for a transaction or a failover.
+// optionalTimeout is how long a step that serves only a later Open waits for a transaction or a failover.
 const optionalTimeout = time.Second
 
 // storeTypes adds the fingerprint of matching types to the stored schema, so that they are known even if this process
@@ -202,7 +205,7 @@ func (h handle) storeTypes(ctx context.Context, state *inspection) {
 		case isEmpty: // the fields of other types are in no record
 			described = h.describe(s.Types.WithoutFields())
 		default: // its new fields are in no record yet
-			described = s.Types.WithChecked(h.types.fingerprint, h.key.Names())
+			described = s.Types.WithAliases(h.types.layout).WithChecked(h.types.fingerprint, h.key.Names())
 		}
 		return described, !reflect.DeepEqual(described, s.Types)
 	}

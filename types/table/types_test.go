@@ -165,7 +165,60 @@ func TestRollbackOpens(t *testing.T) {
 	require.NoError(t, openError[first](t, s, ""))
 	require.NoError(t, openError[second](t, s, ""))
 	require.ErrorContains(t, openError[struct{ Name, Phone string }](t, s, ""), "the field Email")
-	require.Regexp(t, "the field Phone is stored, but table_test.second lacks it.* expected after a rollback", warnings())
+	require.Empty(t, warnings())
+}
+
+func TestRollbackOpensBesideUnreadableRecords(t *testing.T) {
+	type first struct{ Price int64 }
+	type second struct{ Price string }
+	s, warnings := newLoggedStore(t)
+	put(t, s, first{1})
+	require.NoError(t, openAccepting(t, s, "t", table.Options[second]{}).Set(t.Context(), 1, second{"one"}))
+	requireBadRecords(t, errorOf2(release(t, s, table.Options[first]{}).Get(t.Context(), 1)), 1)
+	require.Contains(t, warnings(), "the field Price has been stored both as string and as int64")
+}
+
+func TestDroppedAliasIsNoRollback(t *testing.T) {
+	type oldPlace struct{ Zip string }
+	type place struct {
+		Code string `msgpack:",alias:Zip"`
+	}
+	type first struct {
+		Mail  string
+		Place oldPlace
+	}
+	old := first{"ada@example.com", oldPlace{"W1"}}
+	for _, writes := range []bool{false, true} {
+		s := newStore(t, store.Options{})
+		put(t, s, old)
+		{
+			type user struct {
+				Email string `msgpack:",alias:Mail"`
+				Home  place  `msgpack:",alias:Place"`
+			}
+			aliased := release(t, s, table.Options[user]{})
+			if writes {
+				require.NoError(t, aliased.Set(t.Context(), 2, user{}))
+			}
+			require.Equal(t, user{"ada@example.com", place{"W1"}}, get(t, release(t, s, table.Options[user]{})))
+		}
+		{
+			type user struct {
+				Email string
+				Home  place `msgpack:",alias:Place"`
+			}
+			require.ErrorContains(t, openError[user](t, s, ""), `give the field Email its tag msgpack:",alias:Mail" again`)
+			require.NoError(t, openError[user](t, s, "Mail"))
+		}
+		{
+			type user struct {
+				Email string                `msgpack:",alias:Mail"`
+				Home  struct{ Code string } `msgpack:",alias:Place"`
+			}
+			require.ErrorContains(t, openError[user](t, s, ""), `add "Place.Zip" to Options.Accept`)
+		}
+		require.Equal(t, old, get(t, release(t, s, table.Options[first]{})))
+	}
 }
 
 func TestFieldThatWasNeverWrittenCanBeRemoved(t *testing.T) {
@@ -232,11 +285,12 @@ func TestReorderedKeyIsRejected(t *testing.T) {
 }
 
 func TestNarrowedKeyIsNamed(t *testing.T) {
-	s, warnings := newLoggedStore(t)
+	s := newStore(t, store.Options{})
 	numbers := release(t, s, table.Options[string]{})
 	require.NoError(t, numbers.InsertMany(t.Context(), types.Pair[int64, string]{Key: 1}, types.Pair[int64, string]{Key: 1 << 40}))
-	require.NoError(t, errorOf(table.Open[int32, string](t.Context(), s, "t")))
-	require.Contains(t, warnings(), "a stored key does not fit the type int32")
+	narrow, err := table.Open[int32, string](t.Context(), s, "t")
+	require.NoError(t, err)
+	require.ErrorContains(t, errorOf2(narrow.Page(t.Context(), narrow.ByKey())), "a stored key does not fit the type int32")
 }
 
 // A gobCodec is a codec that package table does not know.

@@ -159,16 +159,56 @@ func TestIndexOfManyBadRecordsIsDiscarded(t *testing.T) {
 		ids = append(ids, id+1)
 	}
 	spoil(t, s, 0, ids...)
-	o := table.Options[User]{Accept: "Name=string Padding records=unreadable"}
+	o := table.Options[User]{Accept: "Name=string Padding"}
+	require.NoError(t, openAccepting(t, s, "users", table.Options[User]{}).Set(t.Context(), 301, user(301)))
 	requireBadRecords(t, errorOf(table.OpenWith[int64](t.Context(), s, "users", o, byTeam)), 256)
 }
 
 func TestOpenBesideABadRecord(t *testing.T) {
-	s, warnings := newLoggedStore(t)
+	s := newStore(t, store.Options{})
 	fill(t, open(t, s), 3)
 	spoil(t, s, 0, 1)
 	require.NoError(t, errorOf(table.Open[int64, User](t.Context(), s, "users")))
-	require.Contains(t, warnings(), "1 of 3 sampled records cannot be read")
+}
+
+// openAccepting opens a table that needs Options.Accept, with the value that the error names last.
+func openAccepting[V any](
+	t *testing.T, s *store.Store, name string, o table.Options[V], indexes ...table.Indexer[V],
+) *table.Table[int64, V] {
+	t.Helper()
+	_, err := table.OpenWith[int64](t.Context(), s, name, o, indexes...)
+	require.ErrorIs(t, err, table.ErrSchema)
+	quoted := strings.Split(err.Error(), `"`)
+	o.Accept = quoted[len(quoted)-2]
+	opened, err := table.OpenWith[int64](t.Context(), s, name, o, indexes...)
+	require.NoError(t, err)
+	return opened
+}
+
+func TestUnreadableTableCanBeRepaired(t *testing.T) {
+	for _, hasTypes := range []bool{true, false} {
+		ctx := t.Context()
+		s := newStore(t, store.Options{Logger: discardLogger})
+		texts, err := table.Open[int64, string](ctx, s, "users")
+		require.NoError(t, err)
+		for id := range int64(300) {
+			require.NoError(t, texts.Set(ctx, id, "not a user"))
+		}
+		if !hasTypes {
+			forgetTypes(t, s, texts.Keys())
+		}
+
+		u := openAccepting(t, s, "users", table.Options[User]{}, byEmail)
+		for row, err := range u.Range(ctx, u.ByKey()) {
+			requireBadRecords(t, err, row.Key)
+			if row.Key < 2 {
+				require.NoError(t, u.Set(ctx, row.Key, user(row.Key)))
+			} else {
+				require.NoError(t, errorOf(u.Remove(ctx, row.Key)))
+			}
+		}
+		require.Equal(t, []int64{0, 1}, keys(t, u, byEmail))
+	}
 }
 
 func TestChangesContinueAfterABadRecord(t *testing.T) {

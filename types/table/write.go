@@ -114,6 +114,9 @@ func (c *call) prepareWrite(tx *storage.Tx, s *schema) error {
 // put queues the writes that store r, and that change the indexes to the given values for all declared ones. old is the
 // stored record with the same key, which may have expired or be missing.
 func (c *call) put(tx *storage.Tx, s *schema, key []byte, old, r *storage.Record, values *indexValues) error {
+	if err := c.checkFunctions(); err != nil {
+		return err
+	}
 	c.loops.noteWrite(key)
 	c.entries = s.appendEntries(c.entries[:0], values)
 	r.Entries = c.entries

@@ -16,11 +16,17 @@ type Problem struct {
 	Remedy string
 	// Token is the word in Options.Accept that acknowledges the problem.
 	Token string
+
+	// IsDroppedAlias reports that an earlier release has read the stored field with an alias, which the type lacks. The
+	// type is then a later one, whatever its fingerprint.
+	IsDroppedAlias bool
+	// IsSafe reports that a read is right or fails despite the problem, and that Update keeps the stored field.
+	IsSafe bool
 }
 
 // newProblem returns a problem whose last remedy is to accept it. otherRemedies is "", or ends with a conjunction.
 func newProblem(text, otherRemedies, token string) Problem {
-	return Problem{text, fmt.Sprintf("%sadd %q to Options.Accept", otherRemedies, token), token}
+	return Problem{Text: text, Remedy: fmt.Sprintf("%sadd %q to Options.Accept", otherRemedies, token), Token: token}
 }
 
 // subject returns the name of the part at path for a message.
@@ -81,7 +87,7 @@ func (l *Layout) CompareFields(d *Description, sampled []string) (problems []Pro
 	}
 
 	for _, path := range slices.Sorted(maps.Keys(stored)) {
-		p, found := l.compareField(path, stored[path])
+		p, found := l.compareField(d, path, stored[path])
 		if found && !slices.Contains(problems, p) { // the fields of a missing struct have the same problem
 			problems = append(problems, p)
 		}
@@ -100,13 +106,13 @@ func (d *Description) isInMap(path string) bool {
 }
 
 // compareField returns the problem of reading a field that has been stored with the given kinds.
-func (l *Layout) compareField(path, kinds string) (_ Problem, found bool) {
+func (l *Layout) compareField(d *Description, path, kinds string) (_ Problem, found bool) {
 	n, missing, ok := l.resolve(path)
 	if !ok {
 		return Problem{}, false
 	}
 	if missing != "" {
-		return l.missingField(n, missing)
+		return l.missingField(d, n, missing)
 	}
 	stored := strings.Split(kinds, "|")
 	for _, kind := range stored {
@@ -125,7 +131,7 @@ func (l *Layout) compareField(path, kinds string) (_ Problem, found bool) {
 }
 
 // missingField returns the problem of a stored field that the struct n lacks.
-func (l *Layout) missingField(n *node, path string) (_ Problem, found bool) {
+func (l *Layout) missingField(d *Description, n *node, path string) (_ Problem, found bool) {
 	all := steps(path)
 	name := unescape(all[len(all)-1])
 
@@ -134,12 +140,22 @@ func (l *Layout) missingField(n *node, path string) (_ Problem, found bool) {
 		return Problem{}, false
 	}
 	text := fmt.Sprintf("%s is stored, but %s lacks it, so Set erases it", subject(path), l.typ)
+	if f := l.renamedField(d, n, name); f != nil {
+		remedies := fmt.Sprintf("give the field %s its tag msgpack:\",alias:%s\" again, or, if every record has been "+
+			"written with the new name, ", escape(f.name), name)
+		p := newProblem(text, remedies, path)
+		p.IsDroppedAlias = true
+		return p, true
+	}
+
 	remedies := "restore it, or " + migrate + ", or, if it was removed or the codec still reads it, "
 	if l.isSelfDescribing() {
 		remedies = fmt.Sprintf("if it was renamed, give it the tag %s:%q; if it was split or moved, %s; "+
 			"if it was removed, ", l.codec, name, migrate)
 	}
-	return newProblem(text, remedies, path), true
+	p := newProblem(text, remedies, path)
+	p.IsSafe = l.codec == codecMsgpack && !l.presumed
+	return p, true
 }
 
 // resolve returns the node at path. If a struct lacks a field, it returns that struct, and the path of the field as

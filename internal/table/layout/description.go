@@ -118,7 +118,8 @@ func (l *Layout) flatten() {
 	}
 }
 
-// Fingerprint identifies the record type together with the given names of the key's fields.
+// Fingerprint identifies the record type together with the given names of the key's fields. Stored
+// fingerprints must keep their meaning, so it ignores aliases; see Problem.IsDroppedAlias.
 func (l *Layout) Fingerprint(key []string) string {
 	text := fmt.Sprint(l.codec, indirect(l.typ).Name(), key, l.kinds) // fmt sorts the map
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text)))
@@ -127,6 +128,11 @@ func (l *Layout) Fingerprint(key []string) string {
 // HasChecked reports whether the types with the given fingerprint have matched the table before. d may be nil.
 func (d *Description) HasChecked(fingerprint string) bool {
 	return d != nil && slices.Contains(d.Checked, fingerprint)
+}
+
+// IsLatest reports whether no other types have begun to match the table after those with the given fingerprint.
+func (d *Description) IsLatest(fingerprint string) bool {
+	return slices.Index(d.Checked, fingerprint) == len(d.Checked)-1
 }
 
 // WithoutFields returns d for a table that has no records.
@@ -166,13 +172,39 @@ func (d *Description) Add(l *Layout, key []string) *Description {
 			sum.Fields[path] = stored + "|" + kind
 		}
 	}
-	if len(l.aliases) > 0 {
-		// The stored alias wins, or two writers with different ones would replace it in turn.
-		stored := sum.Aliases
-		sum.Aliases = maps.Clone(l.aliases)
-		maps.Copy(sum.Aliases, stored)
+	return sum.WithAliases(l)
+}
+
+// WithAliases returns d with the aliases of l.
+func (d *Description) WithAliases(l *Layout) *Description {
+	if len(l.aliases) == 0 {
+		return d
 	}
-	return sum
+
+	// The stored alias wins, or two writers with different ones would replace it in turn.
+	changed := *d
+	changed.Aliases = maps.Clone(l.aliases)
+	maps.Copy(changed.Aliases, d.Aliases)
+	return &changed
+}
+
+// renamedField returns the field of n, a struct of l, that an earlier release has given the alias name, or nil. d may
+// be nil.
+func (l *Layout) renamedField(d *Description, n *node, name []byte) *field {
+	if d == nil {
+		return nil
+	}
+	for _, path := range slices.Sorted(maps.Keys(d.Aliases)) {
+		dot := strings.LastIndexByte(path, '.')
+		outer, missing, _ := l.resolve(path[:max(dot, 0)])
+		if outer != n || missing != "" || d.Aliases[path] != escape(string(name)) {
+			continue
+		}
+		if f := l.find(n, unescape(path[dot+1:])); f != nil {
+			return f
+		}
+	}
+	return nil
 }
 
 // WithLaterNames returns a layout that also has the names which later releases have given the fields of l, or nil if

@@ -65,7 +65,7 @@ type Table struct {
 	Decoder
 	Name    engine.TableName
 	Len     int64 // the number of unexpired records
-	Counter int64 // the last generated key, or 0
+	Counter int64 // the greatest key that was generated, reserved or deleted, or 0
 	Indexes []Index
 	Problem error // a CorruptionError if the sorted set is lost, so that only Get works
 
@@ -142,6 +142,7 @@ func New(s bridge.Store, name engine.TableName, schema *storage.Schema, codec ta
 	t := newTable(s, name)
 	t.Decoder = Decoder{schema.Clone(), codec}
 	t.Schema.Dropped = nil
+	t.Schema.IndexChecks = nil
 	t.Schema.Copy = storage.Copy{}
 	for i := range t.Schema.Indexes {
 		// Each record will be pending, so no index lacks one.

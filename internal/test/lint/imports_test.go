@@ -43,6 +43,7 @@ func layers() []row {
 		{"internal/test/testenv", nil},  // for tests
 		{"internal/base/prefetch", nil}, // any package may import it
 		{"internal/base/glob", nil},
+		{"internal/base/buildid", nil},
 		{"internal/base/deadorder", nil},
 		{"internal/base/textfile", []string{"golang.org/x/text/..."}},
 		{"internal/base/xxh3", nil},
@@ -137,7 +138,7 @@ func layers() []row {
 			"internal/command", "internal/engine", "internal/engine/protected"}},
 		{"types/table", []string{"internal/table/layout", "internal/table/storage", "internal/table/tuple", "internal/bridge", "internal/marshal",
 			"internal/bridge/evictable", "internal/bridge/scripterr", "internal/command", "internal/engine", "internal/msgpack",
-			"internal/sharding", "types", "store"}},
+			"internal/base/buildid", "internal/sharding", "types", "store"}},
 		{"store/debug", []string{"internal/base/deadorder", "internal/msgpack", "internal/sharding", "internal/bridge", "store", "replicate/psync", "internal/server", "internal/engine", "internal/engine/protected",
 			"internal/base/glob", "internal/ds/...", "internal/command", "internal/command/arg", "internal/table/tagged", "internal/table/untyped",
 			"types", "types/queue"}},

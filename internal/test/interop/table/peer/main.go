@@ -38,7 +38,8 @@ func main() {
 func run(ctx context.Context, address string) error {
 	s := remote.New(remote.Options{Addresses: []string{address}})
 	defer func() { _ = s.Close() }()
-	users, err := table.Open[int64](ctx, s, "users", table.NewIndex("name", func(u user) string { return u.Name }))
+	o := table.Options[user]{Accept: "Email"}
+	users, err := table.OpenWith[int64](ctx, s, "users", o, table.NewIndex("name", func(u user) string { return u.Name }))
 	if err != nil {
 		return err
 	}
@@ -49,7 +50,7 @@ func run(ctx context.Context, address string) error {
 	if err != nil && !errors.Is(err, table.ErrSchema) { // a version that knows migrations waits for their end
 		return err
 	}
-	if users, err = table.Open[int64, user](ctx, s, "users"); err != nil {
+	if users, err = table.OpenWith[int64](ctx, s, "users", o); err != nil {
 		return err
 	}
 	_, err = users.DropIndex(ctx, "name")

@@ -75,7 +75,7 @@ func TestReleasesLoseNoValue(t *testing.T) {
 
 	s.requireRefusal(t, "rename by mistake", "the field UserId is stored")
 	require.Empty(t, s.run(t, "rename"))
-	require.Contains(t, s.run(t, "first"), "the field Email is stored")
+	require.Empty(t, s.run(t, "first"))
 
 	s.requireRefusal(t, "retype by mistake", "the field Price is stored as int64, but is now string")
 	s.kill(t, "retype", stall, 1)
