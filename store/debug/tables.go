@@ -125,6 +125,8 @@ func (h *Handler) tableErrorText(err error) text {
 	switch {
 	case errors.As(err, new(untyped.CorruptionError)):
 		return lineOf("It is corrupt: " + err.Error() + ".")
+	case errors.Is(err, untyped.ErrMigrating):
+		return lineOf("It cannot be used: " + err.Error() + ".")
 	case errors.Is(err, context.DeadlineExceeded):
 		return lineOf("The store has not answered in time. A running transaction may have locked the table.")
 	}

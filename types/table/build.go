@@ -43,7 +43,7 @@ type oldRecord struct {
 }
 
 func (h handle) newBuilder(position int, mode storage.Mode) builder {
-	b := builder{call: h.begin(), position: position, mode: mode, batches: math.MaxInt}
+	b := builder{call: h.beginMaintenance(), position: position, mode: mode, batches: math.MaxInt}
 	b.claimed = map[string][]byte{}
 	b.unique.caughtUp = true
 	return b
@@ -204,7 +204,7 @@ func fitBatch(tx *storage.Tx, records []oldRecord, last []byte) (n int, reached 
 	if n == len(records) {
 		return n, last
 	}
-	return n, storage.AppendMember(nil, nil, records[n-1].key)
+	return n, positionOf(&records[n-1])
 }
 
 // indexPending indexes the records that were pending when it was called.

@@ -23,7 +23,7 @@ type call struct {
 	claimed map[string][]byte // the keys by unique entry, in a step that writes several records; otherwise nil
 	unique  uniqueness
 
-	migrates bool // the call is Migrate's, on the new table
+	maintains bool // see beginMaintenance
 
 	scanner
 	loop loop
@@ -38,6 +38,13 @@ func (h handle) begin() *call {
 	return c
 }
 
+// beginMaintenance is like begin, but the call also works on an unfinished copy. It must not show records to the user.
+func (h handle) beginMaintenance() *call {
+	c := h.begin()
+	c.maintains = true
+	return c
+}
+
 // maxPooledBytes is the size of the largest buffer that is returned to a pool.
 const maxPooledBytes = 256 << 10
 
@@ -45,7 +52,7 @@ func (c *call) end() {
 	c.releaseTx()
 	c.handle = handle{}
 	c.claimed = nil
-	c.migrates = false
+	c.maintains = false
 	c.unique = uniqueness{}
 	c.scan = scan{}
 	if cap(c.value)+cap(c.match.Value)+cap(c.values.buf)+cap(c.copies) <= maxPooledBytes {

@@ -99,13 +99,20 @@ func (h handle) watch(ctx context.Context, load func(handle) error, deliver func
 	defer feed.Close()
 	defer snapshot.Close() // in case load panics
 
-	if err := load(handle{h.table, h.target, snapshot}); err != nil {
+	initial := handle{h.table, h.target, snapshot}
+	if err := initial.checkWhole(ctx); err != nil {
+		return h.wrap(op, err)
+	}
+	if err := load(initial); err != nil {
 		return err
 	}
 	snapshot.Close()
 
 	for {
 		changes, err := feed.Next(ctx)
+		if err == storage.ErrMigrating {
+			return h.wrap(op, errMigrating)
+		}
 		if err != nil {
 			return h.wrap(op, explainHistory(err))
 		}
@@ -113,4 +120,17 @@ func (h handle) watch(ctx context.Context, load func(handle) error, deliver func
 			return nil
 		}
 	}
+}
+
+// checkWhole returns an error if a migration into the table has not finished.
+func (h handle) checkWhole(ctx context.Context) error {
+	c := h.begin()
+	defer c.end()
+	_, err := c.transact(ctx, storage.Stale, checkNothing, func(tx *storage.Tx, _ *schema) error {
+		if tx.IsMigrating() {
+			return errMigrating
+		}
+		return nil
+	})
+	return err
 }

@@ -126,7 +126,7 @@ func (h handle) readUnchecked(
 	if after != nil {
 		rest.skipThrough(string(after), false)
 	}
-	c := h.begin()
+	c := h.beginMaintenance()
 	defer c.end()
 	s, err = c.transact(ctx, storage.Stale, checkIntact, func(tx *storage.Tx, _ *schema) error {
 		records = records[:0]
@@ -197,7 +197,7 @@ func (h handle) saveCheck(ctx context.Context, s *schema, check storage.IndexChe
 	}
 	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
 	defer cancel()
-	c := h.begin()
+	c := h.beginMaintenance()
 	defer c.end()
 	_, _ = c.transact(ctx, storage.Writes|storage.Optional, checkIntact, func(tx *storage.Tx, s *schema) error {
 		stored := s.IndexCheck(check.ID)

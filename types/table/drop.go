@@ -32,7 +32,7 @@ func (h handle) dropIndex(ctx context.Context, name string) (existed bool, err e
 // unregister moves the index with the given name to the dropped ones, and reports whether it existed. If onlyBuilding
 // is set, it leaves an index whose build is complete.
 func (h handle) unregister(ctx context.Context, name string, onlyBuilding bool) (existed bool, err error) {
-	c := h.begin()
+	c := h.beginMaintenance()
 	defer c.end()
 	_, err = c.transact(ctx, storage.Writes, checkIntact, func(tx *storage.Tx, s *schema) error {
 		i := s.Find(name)

@@ -37,8 +37,6 @@ type table struct {
 
 	catchingUp  chan struct{} // a semaphore, so that concurrent calls do not index the same records
 	maintenance maintenance
-
-	warnedOutdated atomic.Bool
 }
 
 // readsCopy reports whether the table was opened on a cluster node's local store, whose reads need no leader.

@@ -27,7 +27,7 @@ type inspection struct {
 const sampleSize = 16
 
 func (h handle) inspect(ctx context.Context, mode storage.Mode) (state inspection, err error) {
-	c := h.begin()
+	c := h.beginMaintenance()
 	defer c.end()
 	_, err = c.transact(ctx, mode, checkIntact, func(tx *storage.Tx, s *schema) error {
 		state = inspection{schema: s, overdue: tx.Overdue() != 0}

@@ -2,8 +2,10 @@ package table
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"unsafe"
 
@@ -12,20 +14,22 @@ import (
 )
 
 // Migrate copies each record of from to the empty table to, with the key and the value that convert returns for it. It
-// also copies the TTLs and the counter of generated keys. The tables may be in different stores. O(n log n).
+// also copies the TTLs and the counter of generated keys. The tables may be in different stores. A copy takes
+// O(n log n), and each later call reads from in O(n), until you [Table.Drop] it.
 //
-// Call it at each start of the program, before any other use of to. It returns nil once all records have been copied,
-// and from then on does nothing, even if from has changed or has been dropped. Only dropping to makes it start again.
-// It continues after a kill or an error, and several processes may call it at once, so convert may run more than once
-// for a record. convert runs without a lock.
+// Call it at each start of the program, before any other use of to. It returns nil only if to has received every record
+// that from had at some moment during the call, or if from is empty. While the copy is unfinished, all other reads and
+// writes of to fail with [ErrSchema]. Migrate continues after a kill or an error, and several processes may call it at
+// once, so convert may run more than once for a record. convert runs without a lock.
 //
-// All writers of from must have stopped, because later changes are not copied. If from has changed while a migration
-// was interrupted, Migrate starts over. Until it has finished, other writes to the new table fail with [ErrSchema]. The
-// records of from stay until you [Table.Drop] it, so the store needs room for both tables.
+// If from has changed since the copy, Migrate copies it again. It returns [ErrSchema] instead if that could lose data,
+// because to has had other writes, or from has been dropped and created again. The error names a word for the
+// [Options.Accept] of to, which gives up the changes so far. The word "changes=all" gives up all later ones too.
 //
 // If a record cannot be decoded, converted or inserted, Migrate stops with a [*RecordError] that has its key in from.
-// It wraps a [*DuplicateError] if two records get the same key. Migrate returns [ErrSchema] if to has other records
-// or has been migrated from a table with another name, or if a migration into from has not finished.
+// It wraps a [*DuplicateError] if two records get the same key. Migrate also returns [ErrSchema] if from keeps changing
+// during the copy, if to has been migrated from a table with another name, or if a migration into from has not
+// finished.
 func Migrate[K, V, FromK, FromV any](
 	ctx context.Context, to *Table[K, V], from *Table[FromK, FromV], convert func(FromK, FromV) (K, V, error),
 ) error {
@@ -52,219 +56,277 @@ func Migrate[K, V, FromK, FromV any](
 	})
 }
 
-// The state of a migration is stored in the new table; see storage.Migration.
+// A migration works in rounds. Each loads the state from the new table, which has a digest of the records that have been
+// copied, and compares that with a scan of the source. So the writers of the source need not cooperate.
 //
-// Each batch is inserted together with its progress, on the condition that no other process has advanced that.
+// Each write to the new table has the condition that the state is still the one that was loaded. If it is not, another
+// process has made progress, and the next round starts from there.
 
-var errMigrating = errorf(ErrSchema, "a migration into the table has not finished; call Migrate first")
+var errMigrating = errorf(ErrSchema, "%w; call Migrate first", storage.ErrMigrating)
+
+// errNextRound is returned by a round after which the migration must load its state again.
+var errNextRound = errors.New("table: internal signal: the state of the migration has changed")
+
+// acceptAllChanges is the word for Options.Accept that gives up every change to a record that has been copied.
+const acceptAllChanges = "changes=all"
+
+// maxCopies is how often a call of Migrate may start the copy, and how often it may resume it.
+const maxCopies = 5
 
 // A migration is the state of a call of Migrate.
 type migration struct {
-	to      *call
-	from    builder
-	convert func(to *call, old *oldRecord) (newRecord, error)
-}
+	to, from *call
+	convert  func(to *call, old *oldRecord) (newRecord, error)
 
-// A migrationState is the stored state of a migration.
-type migrationState struct {
-	started, finished bool
-	progress          []byte // the last position in the source that has been copied, or nil
+	resets    int    // the number of times that it has emptied the new table
+	copies    int    // the number of calls of copyRest
+	reached   []byte // the progress at which the last of them has ended
+	duplicate error  // its error, if that was ErrDuplicate
 }
 
 func migrate(ctx context.Context, to, from handle, convert func(*call, *oldRecord) (newRecord, error)) error {
-	m := migration{to.begin(), from.newBuilder(notDeclared, 0), convert}
+	m := migration{to: to.beginMaintenance(), from: from.begin(), convert: convert}
 	defer m.from.end()
-	m.to.migrates = true
 	m.to.claimed = map[string][]byte{}
-	if from.snapshot != nil {
-		m.from.mode = storage.Stale
+	if to.client == from.client && to.id() == from.id() {
+		err := errorf(store.ErrOptions, "the source is the same table; open the new one with another name")
+		return m.to.finish("migrate", err)
 	}
-	return m.to.finish("migrate", m.run(ctx))
+	for {
+		err := m.runRound(ctx)
+		if err != errNextRound {
+			return m.to.finish("migrate", err)
+		}
+	}
 }
 
-func (m *migration) run(ctx context.Context) error {
-	if m.to.client == m.from.client && m.to.id() == m.from.id() {
-		return errorf(store.ErrOptions, "the source is the same table; open the new one with another name")
-	}
-
-	// A process that cannot write needs to learn only that the migration has finished.
-	state, err := m.loadState(ctx, storage.Stale)
+func (m *migration) runRound(ctx context.Context) error {
+	state, err := m.loadState(ctx)
 	if err != nil {
 		return err
 	}
-	if state.started && !state.finished {
-		if state, err = m.discardIfOutdated(ctx); err != nil {
-			return err
-		}
+	if state.Finished && m.accepts(acceptAllChanges) {
+		return nil
+	}
+	source, err := m.scanSource(ctx, state.position)
+	if err != nil {
+		return m.from.wrap("read", err)
 	}
 
-	for !state.finished {
-		if state.started {
-			err = m.copyBatch(ctx, state.progress)
-		} else {
-			err = m.start(ctx)
-		}
-		if err != nil {
-			return err
-		}
-		if state, err = m.loadState(ctx, 0); err != nil {
-			return err
-		}
+	switch {
+	case state.Finished:
+		return m.recheck(ctx, state, source)
+	case state.Started():
+		return m.resume(ctx, state, source)
+	case source.len > 0:
+		return m.startOver(ctx, state, source)
+	case m.lacksIDs(state, source):
+		return m.to.raiseCounter(ctx, source.counter)
 	}
-	m.checkSource(ctx)
 	return nil
 }
 
-// discardIfOutdated drops the new table if its migration is unfinished, and the source has changed since the start. It
-// returns the resulting state.
-func (m *migration) discardIfOutdated(ctx context.Context) (migrationState, error) {
-	source, err := m.from.loadSchema(ctx, m.from.mode)
-	if err != nil {
-		return migrationState{}, m.from.wrap("read", err)
-	}
-	if source.Copy.Outdated {
-		_, err := m.to.transact(ctx, storage.Writes, checkIntact, func(tx *storage.Tx, s *schema) error {
-			// Another process may have finished meanwhile, and its program may have written to the table.
-			if s.Migration.InProgress() {
-				tx.Drop()
-			}
-			return nil
-		})
-		if err != nil {
-			return migrationState{}, err
-		}
-	}
-	return m.loadState(ctx, 0)
+func (m *migration) accepts(word string) bool { return slices.Contains(m.to.types.accepted, word) }
+
+// lacksIDs reports whether the new table could generate a key that the source has generated.
+func (m *migration) lacksIDs(state *migrationState, source *sourceState) bool {
+	return m.to.key.IsInteger() && state.counter < source.counter
 }
 
-func (m *migration) loadState(ctx context.Context, mode storage.Mode) (state migrationState, err error) {
-	m.to.releaseTx()
-	_, err = m.to.transact(ctx, mode, checkIntact, func(tx *storage.Tx, s *schema) (err error) {
-		state, err = m.readState(tx, s)
-		return err
-	})
-	return state, err
-}
-
-// readState returns the state in a step on the new table.
-func (m *migration) readState(tx *storage.Tx, s *schema) (migrationState, error) {
-	stored := s.Migration
-	if !stored.Started() {
-		return migrationState{}, nil
+// recheck is the round of a migration that has finished.
+func (m *migration) recheck(ctx context.Context, state *migrationState, source *sourceState) error {
+	if !state.hasDigest {
+		return m.adopt(ctx, state, source)
 	}
-	if stored.Source != m.source() {
-		return migrationState{}, errorf(ErrSchema, "it has been migrated from the table %.100q, not from %.100q",
-			stored.Source, m.from.name)
+	isUnchanged := state.digest.matches(source.digest, source.now)
+	if !isUnchanged && source.len > 0 {
+		return m.startOver(ctx, state, source)
 	}
-	progress := bytes.Clone(tx.Field(storage.ProgressField(stored.Section)))
-	return migrationState{started: true, finished: stored.Finished, progress: progress}, nil
-}
 
-// source returns the name of the source as it is read back from JSON, which replaces each byte that is not UTF-8.
-func (m *migration) source() string { return string([]rune(m.from.name)) }
-
-// start stores the state of a new migration, unless there is one.
-func (m *migration) start(ctx context.Context) error {
-	first, err := m.readSource(ctx, nil)
-	if err != nil {
-		return err
-	}
-	isSourceEmpty := len(first.records) == 0 && first.last == nil
-	c := m.to
-	_, err = c.write(ctx, func(tx *storage.Tx, s *schema) error {
-		if state, err := m.readState(tx, s); err != nil || state.started {
-			return err
-		}
-		hasOwnRecords := tx.Count(tx.Bounds(storage.Keys, "", "")) > 0
-		if hasOwnRecords && !isSourceEmpty {
-			return errorf(ErrSchema, "it already has records that do not come from the table %.100q; "+
-				"drop it, or migrate to a table with another name", m.from.name)
-		}
-
-		changed := c.afterWrite(&s.Schema)
-		section, err := newSection(changed)
-		if err != nil {
-			return err
-		}
-		// An unfinished migration may be discarded, so a table with records of its own must never have one.
-		changed.Migration = storage.Migration{Source: m.source(), Section: section, Finished: hasOwnRecords}
-		tx.SetSchema(changed.Encode())
+	// A source that has been emptied keeps its ID. Later writes to it must not replace what is now the only copy.
+	isOnlyCopy := !isUnchanged && source.exists && state.isUnwritten
+	live := state.digest.at(source.now)
+	mostHaveExpired := 2*len(live.expiring) < len(state.digest.expiring)
+	if !isOnlyCopy && !mostHaveExpired && !m.lacksIDs(state, source) {
 		return nil
-	})
-	return err
-}
-
-// A sourceBatch is the result of one step on the source.
-type sourceBatch struct {
-	records []oldRecord // those that have not expired
-	last    []byte      // the position of the last record that was read, or nil at the end
-	counter int64       // of IDs
-	exists  bool        // the source exists
-}
-
-// readSource returns the batch of the source that follows the position after.
-func (m *migration) readSource(ctx context.Context, after []byte) (batch sourceBatch, err error) {
-	b := &m.from
-	b.releaseTx()
-	_, err = b.transact(ctx, b.mode, checkIntact, func(tx *storage.Tx, s *schema) error {
-		if s.Migration.InProgress() {
-			return errMigrating
-		}
-		counter := tx.StoredCounter()
-		records, last, err := readBatch(tx, region{section: storage.Keys}, after)
-		records = slices.DeleteFunc(records, func(r oldRecord) bool { return !tx.Live(&r.stored) })
-		batch = sourceBatch{records: records, last: last, counter: counter, exists: s.exists}
-		return err
-	})
-	return batch, b.wrap("read", err)
-}
-
-// copyBatch copies the records that follow progress, unless another process has done so.
-func (m *migration) copyBatch(ctx context.Context, progress []byte) error {
-	// The mark precedes the first read, so that it notes each change that the copy may lack.
-	if progress == nil {
-		m.markSource(ctx, func(storage.Copy) storage.Copy { return storage.Copy{Started: true, Name: m.to.name} })
 	}
-	source, err := m.readSource(ctx, progress)
+	return m.finish(ctx, state, outcome{live, state.sourceID, source.counter, isOnlyCopy})
+}
+
+// adopt is the round of a migration that release e8c63f24 has finished. Only the mark of the source tells whether that
+// has changed.
+func (m *migration) adopt(ctx context.Context, state *migrationState, source *sourceState) error {
+	if source.len == 0 {
+		return nil
+	}
+	hasChanged := source.mark.Outdated || source.mark.ID() != 0
+	if !source.mark.Started {
+		// That release marks every source that it can write to, so such a source has been created since.
+		var err error
+		if hasChanged, err = m.isSourceWritable(ctx); err != nil {
+			return err
+		}
+	}
+	if hasChanged {
+		return m.startOver(ctx, state, source)
+	}
+	return m.finish(ctx, state, source.outcome(true))
+}
+
+// resume is the round of a migration that is in progress.
+func (m *migration) resume(ctx context.Context, state *migrationState, source *sourceState) error {
+	if !state.hasDigest {
+		// Release e8c63f24 has copied the last batch, so only the mark of the source can vouch for the copy.
+		isUnchanged := source.mark.Name == validUTF8(m.to.name) && !source.mark.Outdated
+		if !isUnchanged {
+			return m.startOver(ctx, state, source)
+		}
+		return cmp.Or(m.storeDigest(ctx, state, source.prefix), errNextRound)
+	}
+
+	isComplete := state.position != nil && bytes.Equal(state.progress, m.reached) && source.len > 0
+	switch {
+	case state.digest.matches(source.digest, source.now):
+		return m.finish(ctx, state, source.outcome(false))
+	case isComplete && state.sourceID == source.mark.ID() && m.accepts(acceptAllChanges):
+		return m.finish(ctx, state, outcome{state.digest, state.sourceID, source.counter, false})
+	case !state.digest.matches(source.prefix, source.now):
+		return m.startOver(ctx, state, source)
+	case m.duplicate != nil:
+		return m.duplicate
+	case m.copies == maxCopies:
+		return m.errKeepsChanging()
+	}
+
+	m.copies++
+	var err error
+	m.reached, err = m.copyRest(ctx, state, source)
+	if errors.Is(err, ErrDuplicate) {
+		// A unique value may have moved from a record that has been copied to a later one. The next round will tell.
+		m.duplicate = err
+		return errNextRound
+	}
+	return cmp.Or(err, errNextRound)
+}
+
+func (m *migration) errKeepsChanging() error {
+	return errorf(ErrSchema, "the table %.100q keeps changing while it is copied; stop its writers, and call Migrate again",
+		m.from.name)
+}
+
+// startOver replaces the new table by an empty, unfinished copy. If that could lose data, it calls giveUp instead.
+func (m *migration) startOver(ctx context.Context, state *migrationState, source *sourceState) error {
+	m.duplicate = nil
+	if problem := m.checkDiscard(state, source); problem != "" {
+		return m.giveUp(ctx, state, source, problem)
+	}
+	if m.resets == maxCopies {
+		return m.errKeepsChanging()
+	}
+	if err := m.reset(ctx, state); err != nil {
+		return err
+	}
+	m.resets++
+	return errNextRound
+}
+
+// giveUp finishes the migration without the changes of the source if the options allow that. Otherwise it returns an
+// error for the problem.
+func (m *migration) giveUp(ctx context.Context, state *migrationState, source *sourceState, problem string) error {
+	word := source.digest.word(state.digest)
+	acceptsAll := m.accepts(acceptAllChanges) && !state.InProgress()
+	if acceptsAll || m.accepts(word) {
+		return m.finish(ctx, state, source.outcome(true))
+	}
+
+	// Another process may have finished the copy and dropped the source during the scan.
+	if err := m.update(ctx, 0, state, func(*storage.Tx, *schema) error { return nil }); err != nil {
+		return err
+	}
+	return errorf(ErrSchema, "%s; drop the new table to copy the old one again, or, to keep the new table as it is and "+
+		"give up what it lacks, add %q to its Options.Accept", problem, word)
+}
+
+// checkDiscard returns the reason why the new table may have data that the source lacks, or "" if there is none.
+func (m *migration) checkDiscard(state *migrationState, source *sourceState) (problem string) {
+	// A source without its ID may have been dropped, and then have got a few writes from an earlier release. It is taken
+	// to have been reloaded only if it is large enough, and the copy has never been used or the source never had an ID.
+	isSameTable := state.sourceID != 0 && state.sourceID == source.mark.ID()
+	isReloaded := source.len >= state.len && (!state.Finished || state.sourceID == 0)
+
+	switch {
+	case state.Finished && !state.isUnwritten:
+		problem = "the table %.100q has changed since it was copied, and the new table may have changes of its own"
+	case state.len == 0:
+		return ""
+	case !state.Started():
+		problem = "it already has records that do not come from the table %.100q"
+	case source.len == 0:
+		problem = "the table %.100q was emptied or dropped before all its records had been copied"
+	case isSameTable || isReloaded:
+		return ""
+	default:
+		problem = "the table %.100q has changed since it was copied, and may have been dropped and created again"
+	}
+	return fmt.Sprintf(problem, m.from.name)
+}
+
+// copyRest copies the records that follow state, at least up to the last one that the scan has seen. It returns the
+// progress at the end, or nil if another process has ended the copy.
+func (m *migration) copyRest(ctx context.Context, state *migrationState, source *sourceState) (reached []byte, _ error) {
+	sourceID, err := m.identifySource(ctx, source)
+	if err != nil {
+		return nil, err
+	}
+	current := state.checkpoint
+	for bytes.Compare(current.position, source.last) < 0 {
+		batch, err := m.readSource(ctx, current.position)
+		if err != nil {
+			return nil, m.from.wrap("read", err)
+		}
+		if batch.last == nil {
+			break
+		}
+		if current.sourceID == 0 {
+			current.sourceID = sourceID
+		}
+
+		err = m.copyBatch(ctx, &current, batch)
+		if err == errNextRound {
+			// Another process has been faster. Following it costs less than a new round, which would scan the source.
+			current, err = m.loadCheckpoint(ctx)
+		}
+		if err != nil || !current.InProgress() || !current.hasDigest {
+			return nil, err
+		}
+	}
+	return current.progress, nil
+}
+
+// copyBatch inserts a batch that follows current, and advances current.
+func (m *migration) copyBatch(ctx context.Context, current *checkpoint, batch sourceBatch) error {
+	records := batch.records
+	converted, err := m.convertAll(records)
 	if err != nil {
 		return err
 	}
-	records := source.records
-	c := m.to
-	converted := make([]newRecord, len(records))
-	keys := make(map[string]bool, len(records))
-	for i := range records {
-		converted[i], err = m.convert(c, &records[i])
-		if err == nil && keys[string(converted[i].key)] {
-			err = c.duplicate("", converted[i].key)
-		}
-		if err != nil {
-			return m.from.recordError(records[i].key, err)
-		}
-		converted[i].deadline = records[i].stored.Deadline
-		keys[string(converted[i].key)] = true
-	}
 
+	c := m.to
 	for {
 		var n int
-		var reached []byte
+		var next checkpoint
+		c.releaseTx()
 		_, err := c.write(ctx, func(tx *storage.Tx, s *schema) error {
-			// A process that has finished first may have dropped the source, so the state is checked before the source.
-			state, err := m.readState(tx, s)
-			isCurrent := state.started && !state.finished && bytes.Equal(state.progress, progress)
-			if err != nil || !isCurrent {
-				n = len(records) // the batch is out of date
+			if err := current.checkCurrent(tx, s); err != nil {
 				return err
 			}
-			if progress != nil && !source.exists {
-				return errorf(ErrSchema, "the table %.100q was dropped before all its records had been copied; "+
-					"restore it, or drop the unfinished copy", m.from.name)
+			var reached []byte
+			n, reached = fitBatch(tx, records, batch.last)
+			var copied digest
+			for i := range n {
+				copied.add(&records[i])
 			}
-			n, reached = fitBatch(tx, records, source.last)
-			m.advance(tx, s, reached)
-			if c.key.IsInteger() && tx.StoredCounter() < source.counter {
-				tx.SetCounter(source.counter)
-			}
+			next = current.advance(tx, reached, copied)
 
 			i, err := c.insertAll(tx, s, converted[:n])
 			if errors.Is(err, ErrDuplicate) || errors.Is(err, store.ErrTooLong) {
@@ -272,24 +334,33 @@ func (m *migration) copyBatch(ctx context.Context, progress []byte) error {
 			}
 			return err
 		})
-		if err != nil || n == len(records) {
+		if err != nil {
 			return err
+		}
+		*current = next
+		if n == len(records) {
+			return nil
 		}
 		records = records[n:]
 		converted = converted[n:]
-		progress = reached
 	}
 }
 
-// advance queues the write of the progress. If last is nil, it finishes the migration.
-func (m *migration) advance(tx *storage.Tx, s *schema, last []byte) {
-	field := storage.ProgressField(s.Migration.Section)
-	if last != nil {
-		tx.SetField(field, last)
-		return
+// convertAll returns the new records for a batch of the source.
+func (m *migration) convertAll(records []oldRecord) ([]newRecord, error) {
+	converted := make([]newRecord, len(records))
+	keys := make(map[string]bool, len(records))
+	for i := range records {
+		r, err := m.convert(m.to, &records[i])
+		if err != nil {
+			return nil, m.from.recordError(records[i].key, err)
+		}
+		if keys[string(r.key)] {
+			return nil, m.from.recordError(records[i].key, m.to.duplicate("", r.key))
+		}
+		keys[string(r.key)] = true
+		r.deadline = records[i].stored.Deadline
+		converted[i] = r
 	}
-	changed := m.to.afterWrite(&s.Schema)
-	changed.Migration.Finished = true
-	tx.SetSchema(changed.Encode())
-	tx.DeleteField(field)
+	return converted, nil
 }

@@ -80,7 +80,7 @@ func TestMigrateChangesTheKeyTypeAndTheStore(t *testing.T) {
 	require.Equal(t, []string{user(300).Email}, keys(t, ids, ids.ByKey().Offset(299)))
 }
 
-func TestFinishedMigrationNeverRunsAgain(t *testing.T) {
+func TestMigrationOfAnUnchangedTableDoesNotRunAgain(t *testing.T) {
 	ctx := t.Context()
 	s := newStore(t, store.Options{})
 	u := open(t, s)
@@ -146,19 +146,6 @@ func TestMigrationStartsOverIfTheSourceHasChanged(t *testing.T) {
 	}
 }
 
-func TestUnfinishedCopyIsNeitherWrittenNorMigrated(t *testing.T) {
-	ctx := t.Context()
-	s := newStore(t, store.Options{})
-	u := open(t, s)
-	fill(t, u, 300)
-	contacts := openContacts(t, s)
-	require.Error(t, table.Migrate(ctx, contacts, u, failAt(300)))
-
-	require.ErrorIs(t, contacts.Set(ctx, 1000, contact{}), table.ErrSchema)
-	same := func(id int64, c contact) (int64, contact, error) { return id, c, nil }
-	require.ErrorIs(t, table.Migrate(ctx, release(t, s, table.Options[contact]{}), contacts, same), table.ErrSchema)
-}
-
 func TestMigrationDoesNotFinishWithoutItsSource(t *testing.T) {
 	ctx := t.Context()
 	s := newStore(t, store.Options{})
@@ -167,7 +154,14 @@ func TestMigrationDoesNotFinishWithoutItsSource(t *testing.T) {
 	contacts := openContacts(t, s)
 	require.Error(t, table.Migrate(ctx, contacts, u, failAt(300)))
 	require.NoError(t, u.Drop(ctx))
-	require.ErrorContains(t, table.Migrate(ctx, contacts, u, toContact), "dropped before all its records had been copied")
+	err := table.Migrate(ctx, contacts, u, toContact)
+	require.ErrorContains(t, err, "dropped before all its records had been copied")
+	fill(t, u, 1)
+	require.ErrorContains(t, table.Migrate(ctx, contacts, u, toContact), "may have been dropped and created again")
+
+	require.NoError(t, u.Drop(ctx))
+	require.NoError(t, table.Migrate(ctx, contactsAccepting(t, s, wordOf(t, err)), u, neverConvert))
+	require.Len(t, keys(t, contacts, byMailbox), 256, "expected the part that had been copied")
 }
 
 func TestMigrationOfNothingKeepsTheRecordsOfTheNewTable(t *testing.T) {
@@ -179,22 +173,14 @@ func TestMigrationOfNothingKeepsTheRecordsOfTheNewTable(t *testing.T) {
 	require.Equal(t, []int64{1, 2}, keys(t, contacts, byMailbox))
 }
 
-func TestSourceThatAppearsAfterItsMigrationIsLogged(t *testing.T) {
-	s, warnings := newLoggedStore(t)
-	require.NoError(t, table.Migrate(t.Context(), openContacts(t, s), open(t, s), neverConvert))
-	fill(t, open(t, s), 1)
-	require.NoError(t, table.Migrate(t.Context(), openContacts(t, s), open(t, s), neverConvert))
-	require.Contains(t, warnings(), "has changed since Migrate copied it")
-}
-
-func TestMigrationLeavesNoPendingRecords(t *testing.T) {
+func TestMigrationLeavesNoMembersOfItsOwn(t *testing.T) {
 	ctx := t.Context()
 	s := newStore(t, store.Options{})
 	u := open(t, s)
 	fill(t, u, 300)
+	require.NoError(t, errorOf(u.Expire(ctx, 1, time.Hour)))
 	contacts := openContacts(t, s)
 	require.Error(t, table.Migrate(ctx, contacts, u, failAt(300)))
-	require.NoError(t, errorOf(contacts.Expire(ctx, 1, time.Hour)))
 	require.NoError(t, table.Migrate(ctx, contacts, u, toContact))
 	members, err := types.NewZSet[string](s, contacts.Keys()[1]).Len(ctx)
 	require.NoError(t, err)
@@ -265,21 +251,9 @@ func TestMigrateRejectsAnUnsuitableTable(t *testing.T) {
 	require.ErrorIs(t, table.Migrate(ctx, contacts, release(t, s, table.Options[User]{}), toContact), table.ErrSchema)
 }
 
-func TestWriteToAMigratedTableIsLogged(t *testing.T) {
-	for writes, want := range []int{0, 2} {
-		s, warnings := newLoggedStore(t)
-		u := open(t, s)
-		fill(t, u, 3)
-		require.NoError(t, table.Migrate(t.Context(), openContacts(t, s), open(t, s), toContact))
-		fill(t, u, int64(3*writes))
-		require.NoError(t, table.Migrate(t.Context(), openContacts(t, s), open(t, s), neverConvert))
-		require.Equal(t, want, strings.Count(warnings(), "has changed since Migrate copied it"), "expected the writer and the next start")
-	}
-}
-
-func TestMigrationBesideALongViewIsNotReportedAsOutdated(t *testing.T) {
+func TestMigrationBesideALongViewMarksItsSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, warnings := newLoggedStore(t)
+		s := newStore(t, store.Options{})
 		u := open(t, s)
 		fill(t, u, 3)
 		contacts := openContacts(t, s)
@@ -293,7 +267,9 @@ func TestMigrationBesideALongViewIsNotReportedAsOutdated(t *testing.T) {
 		synctest.Wait()
 		require.NoError(t, table.Migrate(t.Context(), contacts, u, toContact))
 		require.NoError(t, <-viewed)
-		require.NotContains(t, warnings(), "has changed since Migrate copied it")
+		require.NoError(t, errorOf(u.Remove(t.Context(), 1)))
+		require.NoError(t, table.Migrate(t.Context(), contacts, u, toContact))
+		require.Equal(t, []int64{2, 3}, keys(t, contacts, byMailbox))
 	})
 }
 

@@ -37,9 +37,15 @@ func (c *call) get(ctx context.Context, p unsafe.Pointer) (lookup, error) {
 		r := tx.Record(key)
 		needsSchema := !r.Exists() || !tx.ReadSnapshot()
 		if needsSchema {
-			if _, _, err := c.readSchema(tx); err != nil {
+			s, _, err := c.readSchema(tx)
+			if err != nil {
 				return err
 			}
+			if s.Migration.InProgress() {
+				return errMigrating
+			}
+		} else if tx.IsMigrating() {
+			return errMigrating
 		}
 		c.value = append(c.value[:0], r.Value...)
 		result = lookup{key: key, value: c.value, found: tx.Live(&r), readSchema: needsSchema}
@@ -102,7 +108,7 @@ func (c *call) firstReadable(ctx context.Context, q Query) (*row, error) {
 // firstFast is the fast path of first. It assumes that the schema has not changed since the last step.
 func (c *call) firstFast(ctx context.Context, isUnique bool) (_ *row, handled bool, err error) {
 	s := c.latest.Load()
-	if s == nil || c.snapshot != nil {
+	if s == nil || c.snapshot != nil || s.Migration.InProgress() {
 		return nil, false, nil
 	}
 	lookup := storage.Lookup{

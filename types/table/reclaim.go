@@ -85,7 +85,7 @@ func (h handle) awaitReclaim(ctx context.Context) bool {
 
 // reclaim deletes one batch of expired records, and returns their number. more reports whether the batch was full.
 func (h handle) reclaim(ctx context.Context) (n int, more bool, err error) {
-	c := h.begin()
+	c := h.beginMaintenance()
 	defer c.end()
 	var cutoff int64
 	_, err = c.transact(ctx, 0, checkIntact, func(tx *storage.Tx, _ *schema) error {

@@ -109,7 +109,9 @@ func (t *table) parseSchema(raw []byte) (*schema, error) {
 func (t *table) afterWrite(s *storage.Schema) *storage.Schema {
 	written := s.Clone()
 	written.Types = t.describe(s.Types)
-	written.Copy.Outdated = s.Copy.Started
+	if !s.Migration.InProgress() { // otherwise the write is Migrate's own
+		written.Copy.Outdated = s.Copy.Started
+	}
 	return written
 }
 

@@ -15,7 +15,7 @@ type check uint8
 
 const (
 	checkNothing  check = iota // the step reads the header itself, and its schema is nil
-	checkIntact                // the table suits this process, and has lost neither of its keys
+	checkIntact                // the table suits this process, has lost neither of its keys, and is no unfinished copy
 	checkWritable              // it also accepts new records; see prepareWrite
 )
 
@@ -71,10 +71,11 @@ func (c *call) checkSchema(tx *storage.Tx, required check) (*schema, error) {
 	if orderLost {
 		return nil, errOrderLost
 	}
+	if s.Migration.InProgress() && !c.maintains {
+		return nil, errMigrating
+	}
 	if required == checkWritable {
-		if err := c.prepareWrite(tx, s); err != nil {
-			return nil, err
-		}
+		c.prepareWrite(tx, s)
 	}
 	return s, nil
 }

@@ -68,7 +68,7 @@ func (t *table) describe(stored *layout.Description) *layout.Description {
 // reports whether decoding the record again may find that field, because a later release has renamed it. A failure
 // leaves the names as they are, and the next step reports it.
 func (h handle) loadLaterNames(ctx context.Context) bool {
-	c := h.begin()
+	c := h.beginMaintenance()
 	defer c.end()
 	_, _ = c.loadSchema(ctx, storage.Stale)
 	return h.types.laterNames.Load() != nil
@@ -215,7 +215,7 @@ func (h handle) storeTypes(ctx context.Context, state *inspection) {
 
 	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
 	defer cancel()
-	c := h.begin()
+	c := h.beginMaintenance()
 	defer c.end()
 	_, _ = c.transact(ctx, storage.Writes|storage.Optional, checkIntact, func(tx *storage.Tx, s *schema) error {
 		isEmpty := len(state.sample) == 0 && tx.Count(tx.Bounds(storage.Keys, "", "")) == 0

@@ -67,9 +67,6 @@ func (c *call) write(ctx context.Context, step stepFunc) (*schema, error) {
 	for {
 		s, err := c.transact(ctx, storage.Writes|storage.Grows, checkWritable, step)
 		if err == nil {
-			if s.Copy.Finished {
-				c.warnOutdated(s.Copy.Name)
-			}
 			return s, nil
 		}
 
@@ -97,18 +94,23 @@ func (c *call) write(ctx context.Context, step stepFunc) (*schema, error) {
 
 // prepareWrite begins each run of a step that may add data. It creates the table if necessary, and records the write in
 // the schema.
-func (c *call) prepareWrite(tx *storage.Tx, s *schema) error {
+func (c *call) prepareWrite(tx *storage.Tx, s *schema) {
 	clear(c.claimed)
-	if s.Migration.InProgress() && !c.migrates {
-		return errMigrating
-	}
 	if !s.exists {
 		tx.Mark()
 	}
 	if written := s.onWrite(); written != nil {
 		tx.SetSchema(written)
 	}
-	return nil
+}
+
+// outdateCopy records a write in the schema, for a step that changes a record without call.write.
+func outdateCopy(tx *storage.Tx, s *schema) {
+	if s.Copy.Started && !s.Copy.Outdated {
+		changed := s.Clone()
+		changed.Copy.Outdated = true
+		tx.SetSchema(changed.Encode())
+	}
 }
 
 // put queues the writes that store r, and that change the indexes to the given values for all declared ones. old is the

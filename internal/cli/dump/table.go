@@ -79,7 +79,7 @@ func (o *Options) diffRecords(ctx context.Context, db int, first, second *store.
 		return nil
 	}
 	err := o.diffTable(ctx, name, first, second)
-	if errors.As(err, new(untyped.CorruptionError)) {
+	if err == untyped.ErrMigrating || errors.As(err, new(untyped.CorruptionError)) {
 		o.Notef("warning: the records of the table %q cannot be compared: %v", name.Name, err)
 		return nil
 	}

@@ -26,7 +26,8 @@ func (o *Options) List(ctx context.Context, place string) error {
 			if err == untyped.ErrNoTable { // it has just been dropped
 				continue
 			}
-			if errors.As(err, new(untyped.CorruptionError)) {
+			summary.Migrating = err == untyped.ErrMigrating
+			if summary.Migrating || errors.As(err, new(untyped.CorruptionError)) {
 				summary.Problem = err.Error()
 			} else if err != nil {
 				return explain(name, err)
@@ -50,6 +51,8 @@ type summary struct {
 	Codec   string         `json:"codec"`
 	Indexes []indexSummary `json:"indexes"`
 	Problem string         `json:"problem,omitzero"`
+
+	Migrating bool `json:"migrating,omitzero"` // Problem is an unfinished migration
 }
 
 type indexSummary struct {
@@ -80,6 +83,9 @@ func (s source) summarize(ctx context.Context, name engine.TableName) (summary, 
 // String returns a line for the table, and one for each index.
 func (s summary) String() string {
 	name := describe(engine.TableName{DB: s.DB, Prefix: string(s.Prefix), Name: string(s.Table)})
+	if s.Migrating {
+		return name + ": " + s.Problem
+	}
 	if s.Problem != "" {
 		return name + ": corrupt: " + s.Problem
 	}

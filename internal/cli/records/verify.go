@@ -111,6 +111,9 @@ func (s source) verify(ctx context.Context, name engine.TableName, r *Report) er
 		return err
 	}
 	r.Records = t.Len
+	if t.Problem == untyped.ErrMigrating {
+		r.Warnings = append(r.Warnings, t.Problem.Error())
+	}
 	members := t.Len
 	for _, x := range t.Indexes {
 		r.Pending = max(r.Pending, x.Pending)

@@ -52,6 +52,7 @@ package dict
 import (
 	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/ds/slab"
+	"sync/atomic"
 )
 
 // Dict maps keys to values. The zero value is an empty set of keys, whose entries have neither meta bytes nor
@@ -63,6 +64,9 @@ type Dict struct {
 	released int64 // the bytes of all blocks freed since the last compaction began
 	debt     int32 // the bytes that compaction has moved ahead of its pace; see compactStep
 	eager    bool  // see CompactEagerly
+
+	// Flag is for the owner, whose concurrent readers may set it. A clone does not have it.
+	Flag atomic.Bool
 }
 
 // Layout describes the contents of an entry besides its key. It must be set before the first Put.

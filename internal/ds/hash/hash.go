@@ -140,6 +140,9 @@ func (h *Hash) Put(field, value []byte, lim Limits) bool {
 		h.grow()
 	}
 	if h.table != nil {
+		if len(field) > 0 && field[0] == 0 {
+			h.table.Flag.Store(false)
+		}
 		_, added := h.table.Put(field, dict.Hash(field), value)
 		return added
 	}
@@ -156,6 +159,18 @@ func (h *Hash) Put(field, value []byte, lim Limits) bool {
 		h.grow()
 	}
 	return true
+}
+
+// Checked reports whether SetChecked has been called since the last Put of a field that starts with a zero byte. It is
+// always false for the packed encoding.
+func (h *Hash) Checked() bool { return h.table != nil && h.table.Flag.Load() }
+
+// SetChecked notes that a reader has checked the fields that start with a zero byte, which hold the metadata of a table.
+// Concurrent readers may call it.
+func (h *Hash) SetChecked() {
+	if h.table != nil {
+		h.table.Flag.Store(true)
+	}
 }
 
 // Delete removes field and its TTL, and reports whether the field existed.

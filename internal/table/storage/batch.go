@@ -111,12 +111,15 @@ func (b *batch) DeleteField(name []byte) { b.deleted = append(b.deleted, name) }
 // Mark adds the marker, which says that the sorted set has the members of all records.
 func (b *batch) Mark() { b.added = append(b.added, marker) }
 
+// AddMember adds a member that refers to no record. It does not copy its argument.
+func (b *batch) AddMember(member []byte) { b.added = append(b.added, member) }
+
 // RemoveMember removes a member that no record refers to.
 func (b *batch) RemoveMember(member []byte) {
 	b.removed = append(b.removed, b.keep(append(b.buf, member...)))
 }
 
-// Drop deletes both keys.
+// Drop deletes both keys, before the other writes.
 func (b *batch) Drop() { b.drop = true }
 
 // Insert stores r, for a key that has no record or whose record the step deletes.

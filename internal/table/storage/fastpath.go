@@ -42,8 +42,14 @@ func (t *Table) GetFast(
 		return dst, false, false, nil
 	}
 
+	fields := records.(*hash.Hash)
+	if !fields.Checked() && !t.checkWhole(fields) {
+		guard.Cancel()
+		return dst, false, false, nil
+	}
+
 	var r Record
-	raw, found := records.(*hash.Hash).GetRecord(field)
+	raw, found := fields.GetRecord(field)
 	if found && !r.parse(raw) {
 		guard.Cancel()
 		return dst, false, false, nil
@@ -51,6 +57,17 @@ func (t *Table) GetFast(
 	dst = append(dst, r.Value...)
 	handled, err = t.finishFast(ctx, e, &key, guard.Release(), r.Deadline)
 	return dst, found, handled, err
+}
+
+// checkWhole reports whether no migration into the table is in progress. It notes that in the hash, because a look-up of
+// the schema in each call would slow GetFast down.
+func (t *Table) checkWhole(records *hash.Hash) bool {
+	schema, _ := records.Get(schemaField)
+	if t.isMigrating(schema) {
+		return false
+	}
+	records.SetChecked()
+	return true
 }
 
 // finishFast ends a fast path that has released its locks. It has read data as of the given log position, and a record

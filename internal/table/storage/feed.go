@@ -10,6 +10,7 @@ import (
 
 // A Feed delivers the transactions that change the records of a table. It is not safe for concurrent use.
 type Feed struct {
+	table   *Table
 	records *engine.Version
 	commits engine.Cursor
 
@@ -33,19 +34,24 @@ func NewFeed(ctx context.Context, e *engine.Engine, t *Table, db int) (*Snapshot
 	s := new(Snapshot)
 	s.init(versions, now)
 	records := &versions[2]
-	return s, &Feed{records: records, commits: records.Follow(), start: now, deliveredEarly: map[string]bool{}}, nil
+	f := &Feed{table: t, records: records, commits: records.Follow(), start: now, deliveredEarly: map[string]bool{}}
+	return s, f, nil
 }
 
 // Close releases the history that f needs.
 func (f *Feed) Close() { f.records.Close() }
 
 // Next waits for the next transaction that changes the value of a record, and returns one change for each such record.
-// The caller must not modify their bytes.
+// The caller must not modify their bytes. It returns ErrMigrating at the start of a migration into the table.
 func (f *Feed) Next(ctx context.Context) ([]Change, error) {
 	for {
 		fields, err := f.commits.Next(ctx)
 		if err != nil {
 			return nil, err
+		}
+
+		if slices.ContainsFunc(fields, f.startsMigration) {
+			return nil, ErrMigrating
 		}
 
 		var changes []Change
@@ -62,6 +68,10 @@ func (f *Feed) Next(ctx context.Context) ([]Change, error) {
 			return changes, nil
 		}
 	}
+}
+
+func (f *Feed) startsMigration(c engine.Change) bool {
+	return bytes.Equal(c.Name, schemaField) && f.table.isMigrating(c.New)
 }
 
 // coalesce returns the net change of each record in changes, which it overwrites, in the order of their first changes.

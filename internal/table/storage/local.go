@@ -275,8 +275,9 @@ func (l *localSource) apply(b *batch) (err error) {
 		if _, err := locked.Unlink(order); err != nil {
 			return err
 		}
-		_, err = locked.Unlink(records)
-		return err
+		if _, err := locked.Unlink(records); err != nil {
+			return err
+		}
 	}
 
 	if b.minCounter > 0 && l.tx.StoredCounter() < b.minCounter {

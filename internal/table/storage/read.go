@@ -119,6 +119,15 @@ func (tx *Tx) Members(s Span) [][]byte {
 // Count returns the number of members in [low, high).
 func (tx *Tx) Count(low, high []byte) int64 { return tx.source.count(low, high) }
 
+// CountLive returns the number of records that do not expire before cutoff, which is a result of Overdue.
+func (tx *Tx) CountLive(cutoff int64) int64 {
+	n := tx.Count(tx.Bounds(Keys, "", ""))
+	if cutoff != 0 {
+		n -= tx.Count(tx.ExpiredBefore(cutoff))
+	}
+	return n
+}
+
 // EstimateLast returns the last member that s selects, or nil if there is none, in O(log n). It ignores the writes of a
 // transaction on a server and, in a snapshot, sees the later changes. Such a transaction does not conflict if the
 // result changes. The caller must check the result's rank with Count.

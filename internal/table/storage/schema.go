@@ -31,34 +31,6 @@ type Schema struct {
 	Migration Migration `json:"-"` // it is stored among the indexes
 }
 
-// A Migration says that a table is the destination of a migration. The zero value means that it is not.
-//
-// It is stored as an index with the name migrationName and no entries, because every release preserves the indexes of a
-// schema, but drops the fields that it does not know. The type of that index is Source, and it is being built until the
-// migration has finished.
-type Migration struct {
-	Source   string  // the name of the source table
-	Section  Section // its ProgressField holds the last position in the source that has been copied
-	Finished bool
-}
-
-// migrationName is the name of the index that holds a Migration. No other index has an empty name.
-const migrationName = ""
-
-// Started reports whether there is a migration, which may have finished.
-func (m Migration) Started() bool { return m.Section >= FirstIndex }
-
-// InProgress reports whether a migration has yet to copy records into the table.
-func (m Migration) InProgress() bool { return m.Started() && !m.Finished }
-
-// A Copy says that a table is the source of a migration.
-type Copy struct {
-	Started  bool   `json:"started,omitempty"`
-	Finished bool   `json:"finished,omitempty"`
-	Outdated bool   `json:"outdated,omitempty"` // the source has changed since the start
-	Name     string `json:"name,omitempty"`     // of the new table
-}
-
 // An Index is the definition of an index.
 type Index struct {
 	Name     string  `json:"name"`

@@ -21,6 +21,7 @@ type Snapshot struct {
 	time           int64 // with which TTLs are compared, in Unix milliseconds
 
 	header  atomic.Pointer[header] // nil until a step has read it
+	isWhole atomic.Bool            // a step has found no unfinished migration
 	lost    atomic.Pointer[error]  // nil until a step has found that a history is lost
 	cleanup runtime.Cleanup        // closes the versions if the snapshot is forgotten
 }

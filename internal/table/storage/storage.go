@@ -32,6 +32,9 @@ type Table struct {
 
 	// schema is the value of schemaField that a server last returned, which is the guess for the next step.
 	schema atomic.Pointer[[]byte]
+
+	// wholeSchema is the last schema in which isMigrating has found no unfinished migration.
+	wholeSchema atomic.Pointer[[]byte]
 }
 
 // NewTable returns the Table with the given key prefix and name.

@@ -55,6 +55,9 @@ func (t *Table) Get(ctx context.Context, keys ...[]byte) (records []Record, err 
 		if _, err := t.readSchema(tx); err != nil {
 			return err
 		}
+		if t.Schema.Migration.InProgress() {
+			return ErrMigrating
+		}
 		for _, key := range keys {
 			records = append(records, liveRecord(tx, key).clone())
 		}
@@ -153,7 +156,7 @@ func skipThrough(s *storage.Span, member []byte) {
 func (t *Table) Count(ctx context.Context, q Query) (n int64, err error) {
 	s := q.span(1)
 	err = t.transact(ctx, 0, func(tx *storage.Tx) error {
-		if err := t.checkIntact(tx); err != nil {
+		if err := t.checkWhole(tx); err != nil {
 			return err
 		}
 		n = tx.Count(s.Low, s.High)
@@ -176,7 +179,7 @@ func (t *Table) Page(ctx context.Context, q Query, offset int64, limit int) (p P
 	s := q.span(limit)
 	var skipped []byte
 	err := t.transact(ctx, 0, func(tx *storage.Tx) error {
-		if err := t.checkIntact(tx); err != nil {
+		if err := t.checkWhole(tx); err != nil {
 			return err
 		}
 		p.Total = tx.Count(s.Low, s.High)
@@ -234,7 +237,7 @@ type batch struct {
 // readBatch reads the unexpired records at the start of s, which is a part of q.
 func (t *Table) readBatch(ctx context.Context, q Query, s storage.Span) (b batch, err error) {
 	err = t.transact(ctx, 0, func(tx *storage.Tx) error {
-		if err := t.checkIntact(tx); err != nil {
+		if err := t.checkWhole(tx); err != nil {
 			return err
 		}
 		b = batch{}

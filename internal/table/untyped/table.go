@@ -23,6 +23,10 @@ import (
 // ErrNoTable is returned for a table that does not exist.
 var ErrNoTable = errors.New("the table does not exist")
 
+// ErrMigrating is returned for the records of an unfinished copy.
+var ErrMigrating = fmt.Errorf("%w, so it lacks records; keep the old table, and run the program that calls Migrate",
+	storage.ErrMigrating)
+
 // A CorruptionError describes a table whose keys have been evicted, deleted or changed by other means. It contains no
 // key or value of a record.
 type CorruptionError string
@@ -67,7 +71,10 @@ type Table struct {
 	Len     int64 // the number of unexpired records
 	Counter int64 // the greatest key that was generated, reserved or deleted, or 0
 	Indexes []Index
-	Problem error // a CorruptionError if the sorted set is lost, so that only Get works
+
+	// Problem is a CorruptionError if the sorted set is lost, so that only Get works, or ErrMigrating, so that only
+	// Verify works. Otherwise it is nil.
+	Problem error
 
 	target  *command.Target // with the table's database selected
 	storage *storage.Table
@@ -94,14 +101,14 @@ func Open(ctx context.Context, s bridge.Store, name engine.TableName) (*Table, e
 			return err
 		}
 		t.Problem = nil
+		if t.Schema.Migration.InProgress() {
+			t.Problem = ErrMigrating
+		}
 		if orderLost {
 			t.Problem = errOrderLost
 		}
 		t.Counter = tx.StoredCounter()
-		t.Len = tx.Count(tx.Bounds(storage.Keys, "", ""))
-		if cutoff := tx.Overdue(); cutoff != 0 {
-			t.Len -= tx.Count(tx.ExpiredBefore(cutoff))
-		}
+		t.Len = tx.CountLive(tx.Overdue())
 		t.Indexes = indexesOf(t.Schema)
 		for i := range t.Indexes {
 			x := &t.Indexes[i]

@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/internal/table/storage"
 )
 
-// transact runs step atomically. A step that relies on t.Schema must begin with readSchema, checkIntact or prepareWrite.
-// See package storage for the other rules that it must follow.
+// transact runs step atomically. A step that relies on t.Schema must begin with readSchema, or a function that
+// calls it. See package storage for the other rules that it must follow.
 func (t *Table) transact(ctx context.Context, mode storage.Mode, step func(*storage.Tx) error) error {
 	tx := storage.NewTx(t.target, t.storage) // one for each step, because a Tx on a server retains its reads
 	defer tx.Release()
@@ -19,6 +19,17 @@ func (t *Table) transact(ctx context.Context, mode storage.Mode, step func(*stor
 		return errOtherData
 	}
 	return err
+}
+
+// checkWhole is like checkIntact, but also fails for an unfinished copy.
+func (t *Table) checkWhole(tx *storage.Tx) error {
+	if err := t.checkIntact(tx); err != nil {
+		return err
+	}
+	if t.Schema.Migration.InProgress() {
+		return ErrMigrating
+	}
+	return nil
 }
 
 // checkIntact is like readSchema, but fails if the sorted set is lost.

@@ -38,16 +38,13 @@ func (t *Table) CheckType(codec tagged.Codec, value []byte) error {
 	return types.Check(string(codec), value)
 }
 
-// prepareWrite begins a step that changes records. It calls checkIntact, creates a new table, and records the change in
-// the source of a migration.
+// prepareWrite begins a step that changes records. It calls checkWhole, creates a new table, and records the change in
+// the mark of a migration.
 func (t *Table) prepareWrite(tx *storage.Tx) error {
-	if err := t.checkIntact(tx); err != nil {
+	if err := t.checkWhole(tx); err != nil {
 		return err
 	}
 	s := t.Schema
-	if s.Migration.InProgress() {
-		return errors.New("a migration into the table has not finished")
-	}
 	if stored, _ := tx.Header(); stored == nil {
 		tx.Mark()
 		tx.SetSchema(s.Encode())
