@@ -240,6 +240,24 @@ func TestCheckPassesRecordsWithoutEntries(t *testing.T) {
 	}
 }
 
+func TestUnfinishedMigrationIsChecked(t *testing.T) {
+	s := newStore(t, store.Options{})
+	source := open(t, newStore(t, store.Options{}))
+	fill(t, source, 600)
+	err := table.Migrate(t.Context(), open(t, s, byEmail), source, func(id int64, u User) (int64, User, error) {
+		switch id {
+		case 100:
+			u.Email = strings.ToUpper(u.Email)
+		case 600:
+			return id, u, context.Canceled
+		}
+		return id, u, nil
+	})
+	require.ErrorIs(t, err, context.Canceled)
+	open(t, s, byEmail)
+	require.ErrorContains(t, errorOf(table.Open[int64](t.Context(), s, "users", lowerEmail)), `index "email"`)
+}
+
 func TestSchemaHasFewChecks(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		u := open(t, s, byEmail)

@@ -35,6 +35,7 @@ func clockExceptions() map[string]string {
 		"store/debug/queue_monitor.go":            "the times of the samples of a backlog",
 		"store/debug/key_scan.go":                 "the pause between scans, which limits real work",
 		"internal/table/storage/draft.go":         "the age of a reading of a server's clock",
+		"types/table/check.go":                    "the pauses between batches and between saves, which limit real work",
 		"types/table/maintain.go":                 "the pause between background runs, which limits real work",
 		"internal/table/storage/backoff.go":       "the pauses between conflicting writers",
 		"internal/engine/evict.go":                "random start of the eviction search; evictions are logged",

@@ -53,7 +53,9 @@ func TestAddDoesNotReuseRemovedKeys(t *testing.T) {
 
 		id += 10
 		var added int64
+		attempts := 0
 		require.NoError(t, inTx(func(ctx context.Context, users *userTable) (err error) {
+			attempts++
 			if err := users.Insert(ctx, id, newUser(id)); err != nil {
 				return err
 			}
@@ -64,6 +66,7 @@ func TestAddDoesNotReuseRemovedKeys(t *testing.T) {
 			return err
 		}))
 		require.Equal(t, id+1, added)
+		require.Equal(t, 1, attempts, "expected Add not to conflict with its own transaction")
 	})
 }
 
