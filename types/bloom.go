@@ -72,14 +72,14 @@ func (b BloomFilter[T]) AddEach(ctx context.Context, vs ...T) (added []bool, err
 //
 // Redis: BF.EXISTS
 func (b BloomFilter[T]) Contains(ctx context.Context, v T) (bool, error) {
-	return bloomOne(ctx, &b.raw, command.BFExists, encode(codecOf[T](&b.raw), v))
+	return bloomOne(ctx, &b.raw, command.BFExists, encode(lookupCodecOf[T](&b.raw), v))
 }
 
 // ContainsEach is like Contains for each element. O(layers) per element.
 //
 // Redis: BF.MEXISTS
 func (b BloomFilter[T]) ContainsEach(ctx context.Context, vs ...T) ([]bool, error) {
-	return bloomEach(ctx, &b.raw, command.BFMExists, encodeAll(codecOf[T](&b.raw), vs...))
+	return bloomEach(ctx, &b.raw, command.BFMExists, encodeAll(lookupCodecOf[T](&b.raw), vs...))
 }
 
 // Len returns the number of elements that were new when they were added, or 0 if the key does not exist. O(layers).

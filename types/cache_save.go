@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/cache"
+	"github.com/residedb/reside/internal/marshal"
+	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 )
 
@@ -16,8 +18,8 @@ import (
 // omits "not found" results. The cache remains usable meanwhile. Call Save before Close. O(n log n).
 //
 // Keys must be of a type that [CacheOptions].InvalidationTopic allows. Values are encoded with [CacheOptions].Codec,
-// or else as in a [String]. Without a Codec, V must have no interfaces and no unexported fields, except those tagged
-// `msgpack:"-"`. Other types cause [store.ErrOptions], and a value that cannot be encoded causes [ErrEncode].
+// or else as in a [String]. Without a Codec, V must be a type that a String stores whole, and must have no
+// interfaces. Other types cause [store.ErrOptions], and a value that cannot be encoded causes [ErrEncode].
 func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer) (saved int, err error) {
 	enc, err := c.encoding(ctx)
 	if err == nil {
@@ -60,8 +62,8 @@ func (c *Cache[K, V]) encoding(ctx context.Context) (enc cache.Encoding[K, V], e
 	if enc.Keys, err = cache.NewKeyCodec[K](); err != nil {
 		return enc, fmt.Errorf("%w: %w", store.ErrOptions, err)
 	}
-	if part := cache.LossyPart(reflect.TypeFor[V]()); part != "" && c.codec == nil {
-		return enc, fmt.Errorf("%w: %s would not be restored; set CacheOptions.Codec", store.ErrOptions, part)
+	if losses := marshal.Losses(reflect.TypeFor[V](), true); c.codec == nil && losses != nil {
+		return enc, fmt.Errorf("%w: without CacheOptions.Codec, %w", store.ErrOptions, msgpack.LossError(losses))
 	}
 	values := codecFor(c.codec)
 	enc.Append = func(dst []byte, v V) ([]byte, error) { return appendValue(values, dst, v) }

@@ -243,7 +243,7 @@ func (hiddenTextCodec) Decode(b []byte) (hiddenText, error) { return hiddenText{
 func TestCacheSaveNeedsCodecForLossyTypes(t *testing.T) {
 	ctx, s := t.Context(), newStore(t)
 	_, err := cacheOn(t, s, types.CacheOptions[int, map[int]*hiddenText]{}).Save(ctx, io.Discard)
-	require.ErrorContains(t, err, "unexported field text")
+	require.ErrorContains(t, err, "the field text would be lost")
 	_, err = cacheOn(t, s, types.CacheOptions[string, any]{}).Save(ctx, io.Discard)
 	require.ErrorIs(t, err, store.ErrOptions)
 	_, err = cacheOn(t, s, types.CacheOptions[*int, int]{}).Save(ctx, io.Discard)

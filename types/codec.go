@@ -30,11 +30,19 @@ type codec struct {
 
 // codecFor returns a codec that uses custom, or T's built-in encoding if custom is nil. Its errors name no key.
 func codecFor[T any](custom Codec[T]) codec {
-	if custom == nil {
-		return codec{descriptor: describe[T]()}
+	if d := describeCodec(custom); d != customDescriptor {
+		return codec{descriptor: d}
 	}
 	untyped := anyCodec(custom)
 	return codec{descriptor: customDescriptor, custom: &untyped}
+}
+
+// forLookup returns the codec for a value that is only compared with stored ones, and so may be incomplete.
+func (c codec) forLookup() codec {
+	if !c.isPlain() {
+		c.descriptor |= lookupFlag
+	}
+	return c
 }
 
 // appendValue appends the encoding of v to dst. For a verbatim format it ignores dst and returns v's own bytes.
@@ -44,9 +52,9 @@ func appendValue[T any](c codec, dst []byte, v T) (b []byte, err error) {
 		b, err = appendCustom(c, dst, v)
 	case marshal.Binary:
 		escaping := v // so that the other formats do not allocate
-		b, err = msgpack.AppendBinary(dst, &escaping)
+		b, err = msgpack.AppendBinary(dst, &escaping, c.mode())
 	case marshal.Msgpack:
-		b, err = msgpack.AppendValue(dst, v)
+		b, err = msgpack.AppendValue(dst, v, c.mode())
 	default:
 		b, err = appendPlain(c.descriptor, dst, unsafe.Pointer(&v))
 	}
@@ -72,15 +80,19 @@ func decodeValue[T any](c codec, b []byte) (v T, err error) {
 		err = msgpack.DecodeBinary(b, &escaping)
 		v = escaping
 	case marshal.Msgpack:
-		v, err = msgpack.Value[T](b)
+		if c.isMember() {
+			v, err = msgpack.MemberValue[T](b)
+		} else {
+			v, err = msgpack.Value[T](b)
+		}
 	default:
 		if !decodePlain(c.descriptor, b, unsafe.Pointer(&v)) {
-			return v, c.decodeError(reflect.TypeFor[T](), nil)
+			return v, c.decodeError(reflect.TypeFor[T](), nil, b)
 		}
 	}
 	if err != nil {
 		var zero T
-		return zero, c.decodeError(reflect.TypeFor[T](), err)
+		return zero, c.decodeError(reflect.TypeFor[T](), err, b)
 	}
 	return v, nil
 }

@@ -22,15 +22,16 @@ func readAll(
 	return command.Do(ctx, h.tgt, def, h.key(), command.KeyArgs{Key: h.key()}, take)
 }
 
-// changeMembers runs SADD, SREM or ZREM.
-func changeMembers(
-	ctx context.Context, h *rawHandle, def *command.Def[command.MembersArgs, int64], members *operands,
+// removeMembers runs SREM or ZREM.
+func removeMembers(
+	ctx context.Context, h *rawHandle, def *command.Def[command.MembersArgs, int64], kind engine.Kind, members *operands,
 ) (int64, error) {
 	defer members.free()
 	if ok, err := members.ready(ctx); !ok {
 		return 0, err
 	}
-	return command.Value(ctx, h.tgt, def, h.key(), command.MembersArgs{Key: h.key(), Members: members.parts})
+	n, err := command.Value(ctx, h.tgt, def, h.key(), command.MembersArgs{Key: h.key(), Members: members.parts})
+	return n, h.checkMiss(ctx, kind, members.member, int(n) < len(members.parts), err)
 }
 
 // popOne runs LPOP, RPOP or SPOP without a count.
@@ -77,14 +78,27 @@ func (s sampling) args(h *rawHandle, n int64) (a command.SampleArgs, ok bool) {
 	return a, n > 0
 }
 
+// sources are the keys of a call that combines sets or sorted sets.
+type sources struct {
+	keys   []engine.Key
+	kind   engine.Kind
+	member memberType
+}
+
+// afterFirst returns the sources without the first key, which is a destination.
+func (s sources) afterFirst() sources { return sources{s.keys[1:], s.kind, s.member} }
+
 // interCard runs SINTERCARD or ZINTERCARD.
 func interCard(
-	ctx context.Context, h *rawHandle, def *command.Def[command.CardArgs, int64], limit int64, keys []engine.Key,
+	ctx context.Context, h *rawHandle, def *command.Def[command.CardArgs, int64], limit int64, from sources,
 ) (int64, error) {
 	if limit < 0 {
 		return 0, store.ErrCount
 	}
-	return command.ValueKeys(ctx, h.tgt, def, keys, command.CardArgs{Keys: keys, Limit: limit, HasLimit: limit > 0})
+	if err := h.checkSources(ctx, from); err != nil {
+		return 0, err
+	}
+	return command.ValueKeys(ctx, h.tgt, def, from.keys, command.CardArgs{Keys: from.keys, Limit: limit, HasLimit: limit > 0})
 }
 
 // first returns the first element of list and passes err on. ok is false if list is empty or the call failed.

@@ -3,6 +3,7 @@ package types
 import (
 	"errors"
 	"reflect"
+	"slices"
 	"sync"
 	"unsafe"
 
@@ -14,6 +15,10 @@ import (
 type Maybe[T any] struct {
 	V  T    // the value, or the zero value if it is missing
 	OK bool // whether the value is present
+}
+
+func hasMissing[T any](list []Maybe[T]) bool {
+	return slices.ContainsFunc(list, func(m Maybe[T]) bool { return !m.OK })
 }
 
 // A decoder receives one stored value from a command. The stored bytes are valid only under a lock, where no user code
@@ -50,6 +55,14 @@ func (d *decoder) takeFirst(parts [][]byte) error {
 	return d.take(parts[0])
 }
 
+// taken returns the copy that take has made.
+func (d *decoder) taken() []byte {
+	if d.data == nil {
+		return d.short[:d.shortLen]
+	}
+	return d.data
+}
+
 // storePlain is like decodePlain for the value that d has taken. It does not copy a string or byte slice again.
 func (d *decoder) storePlain(p unsafe.Pointer) bool {
 	switch {
@@ -75,7 +88,7 @@ func decode[T any](d *decoder, commandErr error) (v T, ok bool, err error) {
 		v, err = decodeValue[T](d.codec, d.data)
 		d.buf.free()
 	} else if !d.storePlain(unsafe.Pointer(&v)) {
-		err = d.codec.decodeError(reflect.TypeFor[T](), nil)
+		err = d.codec.decodeError(reflect.TypeFor[T](), nil, d.taken())
 	}
 	if err != nil {
 		return v, false, joinErrors(commandErr, err)

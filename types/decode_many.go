@@ -1,6 +1,7 @@
 package types
 
 import (
+	"errors"
 	"reflect"
 	"unsafe"
 )
@@ -9,14 +10,14 @@ import (
 // the result, and pass each stored value to add. Their finish methods run after the command has returned, and decode
 // the values that add could only copy.
 //
-// A value that cannot be decoded leaves a gap. The others are still returned, because the call may have removed them
-// from the store.
+// A value that cannot be decoded leaves a gap. The others are still returned, and the error has its bytes, because the
+// call may have removed them all from the store.
 type batchDecoder struct {
 	codec  codec
 	copies [][]byte // of all values, unless the format is plain
 	buf    copyBuffer
-	gaps   []int // the indexes of undecodable values, in ascending order
-	err    error // of the first undecodable copy
+	gaps   []int        // the indexes of undecodable values, in ascending order
+	err    *DecodeError // of the first, with the bytes of all; without its type if the format is plain
 }
 
 // begin prepares d for n values.
@@ -31,7 +32,19 @@ func (d *batchDecoder) add(i int, b []byte, p unsafe.Pointer) {
 	if !d.codec.isPlain() {
 		d.copies[i] = d.buf.copy(d.codec.format(), b)
 	} else if !decodePlain(d.codec.descriptor, b, p) {
-		d.gaps = append(d.gaps, i)
+		d.addGap(i, d.codec.decodeError(nil, nil, b))
+	}
+}
+
+// addGap notes that the value with index i has failed with err, which is a *DecodeError.
+func (d *batchDecoder) addGap(i int, err error) {
+	d.gaps = append(d.gaps, i)
+	var failed *DecodeError
+	errors.As(err, &failed)
+	if d.err == nil {
+		d.err = failed
+	} else {
+		d.err.values.stored = append(d.err.values.stored, failed.Stored()...)
 	}
 }
 
@@ -39,10 +52,7 @@ func (d *batchDecoder) add(i int, b []byte, p unsafe.Pointer) {
 func decodeCopy[T any](d *batchDecoder, i int) T {
 	v, err := decodeValue[T](d.codec, d.copies[i])
 	if err != nil {
-		d.gaps = append(d.gaps, i)
-		if d.err == nil {
-			d.err = err
-		}
+		d.addGap(i, err)
 	}
 	return v
 }
@@ -53,9 +63,8 @@ func (d *batchDecoder) end(t reflect.Type, commandErr error) error {
 	if len(d.gaps) == 0 {
 		return commandErr
 	}
-	if d.codec.isPlain() {
-		d.err = d.codec.decodeError(t, nil)
-	}
+	d.err.err.typ = t
+	d.err.values.indexes = d.gaps
 	return joinErrors(commandErr, d.err)
 }
 

@@ -3,6 +3,7 @@ package types
 import (
 	"context"
 	"math"
+	"reflect"
 	"sync"
 	"unsafe"
 
@@ -19,6 +20,7 @@ const maxPooledBytes = 64 << 10
 type operands struct {
 	parts  [][]byte
 	scored []command.Scored // the parts with their scores; set only by encodeScored
+	member memberType       // of the parts that are members
 	err    error
 	buf    []byte // the memory of the parts that are not verbatim
 }
@@ -33,6 +35,7 @@ func (o *operands) free() {
 	o.parts = emptyForReuse(o.parts)
 	o.scored = emptyForReuse(o.scored)
 	o.buf = emptyForReuse(o.buf)
+	o.member = nil
 	o.err = nil
 	operandsPool.Put(o)
 }
@@ -54,6 +57,15 @@ func (o *operands) ready(ctx context.Context) (ok bool, err error) {
 		return false, ctx.Err()
 	}
 	return true, nil
+}
+
+// readyToAdd is like ready for a command that may add each step-th part to a collection.
+func (o *operands) readyToAdd(ctx context.Context, h *rawHandle, kind engine.Kind, step int) (ok bool, err error) {
+	if ok, err := o.ready(ctx); !ok {
+		return false, err
+	}
+	err = h.checkAdd(ctx, kind, o.member, o.parts, step)
+	return err == nil, err
 }
 
 // addPart adds the encoded value b, without copying it.
@@ -82,8 +94,11 @@ func addValue[T any](o *operands, c codec, v T) {
 	}
 	if c.isVerbatim() {
 		o.addPart(verbatim(c.descriptor, unsafe.Pointer(&v)))
-	} else {
-		o.addAppended(appendValue(c, o.buf, v))
+		return
+	}
+	o.addAppended(appendValue(c, o.buf, v))
+	if c.isSampled() {
+		o.member = reflect.TypeFor[T]()
 	}
 }
 
@@ -136,7 +151,17 @@ func encode[T any](c codec, v T) operand {
 	}
 	o := newOperands()
 	o.buf, o.err = appendValue(c, o.buf, v)
+	if c.isSampled() {
+		o.member = reflect.TypeFor[T]()
+	}
 	return operand{o.buf, o}
+}
+
+func (o operand) memberType() memberType {
+	if o.pooled == nil {
+		return nil
+	}
+	return o.pooled.member
 }
 
 func (o operand) err() error {

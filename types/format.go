@@ -7,19 +7,28 @@ import (
 	"unsafe"
 
 	"github.com/residedb/reside/internal/marshal"
+	"github.com/residedb/reside/internal/msgpack"
 )
 
 // A descriptor has the format of a Go type in its low four bits. For a plain format, the next six bits are the type's
-// size in bytes.
+// size in bytes. The flags follow.
 //
 // All handles have the same underlying type, so a caller can convert a String[int64] to a String[int32]. Code that
 // takes a descriptor from a handle must therefore compare the sizes before it uses an unsafe.Pointer.
 type descriptor uint16
 
-const descriptorBits = 10
+// descriptorBits is the number of bits that a handle retains.
+const descriptorBits = 11
+
+// The flags of a descriptor.
+const (
+	memberFlag descriptor = 1 << 10 // a value must be decoded so that it has the stored encoding
+	lookupFlag descriptor = 1 << 11 // a value is encoded only to find a stored one
+)
 
 const (
 	customDescriptor = descriptor(marshal.Custom)
+	strictDescriptor = descriptor(marshal.Msgpack) | 1<<4 // MessagePack with the codec Strict
 	stringDescriptor = descriptor(marshal.String) | descriptor(unsafe.Sizeof(""))<<4
 	bytesDescriptor  = descriptor(marshal.Bytes) | descriptor(unsafe.Sizeof([]byte{}))<<4
 	timeDescriptor   = descriptor(marshal.Time) | descriptor(unsafe.Sizeof(time.Time{}))<<4
@@ -31,7 +40,7 @@ func plainDescriptor(f marshal.Format, size uintptr) descriptor {
 
 func (d descriptor) format() marshal.Format { return marshal.Format(d & 0xf) }
 
-func (d descriptor) size() uintptr { return uintptr(d >> 4) }
+func (d descriptor) size() uintptr { return uintptr(d>>4) & 0x3f }
 
 // width returns the size of a number or bool in bits.
 func (d descriptor) width() int { return 8 * int(d.size()) }
@@ -48,6 +57,42 @@ func (d descriptor) isVerbatim() bool {
 // isScalar reports whether the values are numbers, bools or times.
 func (d descriptor) isScalar() bool { return d.format() >= marshal.Bool }
 
+// asMember returns the descriptor for the members of a collection. It leaves strings and custom codecs unchanged.
+func (d descriptor) asMember() descriptor {
+	if d == customDescriptor || d.isVerbatim() {
+		return d
+	}
+	return d | memberFlag
+}
+
+// asElement returns the descriptor for the elements of a list. A time keeps its offset, so that a search finds it.
+func (d descriptor) asElement() descriptor {
+	if d == timeDescriptor {
+		return d | memberFlag
+	}
+	return d
+}
+
+func (d descriptor) isMember() bool { return d&memberFlag != 0 }
+
+// isSampled reports whether the values are members whose encodings depend on the fields of their type.
+func (d descriptor) isSampled() bool {
+	return d&(memberFlag|0xf) == memberFlag|descriptor(marshal.Msgpack)
+}
+
+// mode returns the purpose of encoding a value that is not plain.
+func (d descriptor) mode() msgpack.Mode {
+	switch {
+	case d&lookupFlag != 0:
+		return msgpack.Lookup
+	case d&^memberFlag == strictDescriptor:
+		return msgpack.Exact
+	case d.isMember():
+		return msgpack.Member
+	}
+	return msgpack.Store
+}
+
 // isString reports whether a T with the descriptor d can be accessed as a string.
 func isString[T any](d descriptor) bool {
 	var v T
@@ -60,6 +105,25 @@ func describe[T any]() descriptor {
 		return stringDescriptor
 	}
 	return describeElem((*T)(nil))
+}
+
+// describeCodec returns the descriptor of the codec c, which is nil for the built-in encoding.
+func describeCodec[T any](c Codec[T]) descriptor {
+	switch c.(type) {
+	case nil:
+		return describe[T]()
+	case Strict[T], *Strict[T]:
+		return describe[T]().strict()
+	}
+	return customDescriptor
+}
+
+// strict returns the descriptor for the codec Strict.
+func (d descriptor) strict() descriptor {
+	if d.format() == marshal.Msgpack {
+		return strictDescriptor
+	}
+	return d
 }
 
 // describeElem returns the descriptor of the type that p points to.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -13,12 +14,14 @@ import (
 type Geo[T any] struct{ handle }
 
 // NewGeo returns a handle for the given key in db, which is a store or a transaction.
-func NewGeo[T any](db store.DB, key string) Geo[T] { return Geo[T]{open(db, key, describe[T]())} }
+func NewGeo[T any](db store.DB, key string) Geo[T] {
+	return Geo[T]{open(db, key, describe[T]().asMember())}
+}
 
 // NewGeoCodec is like NewGeo, but uses a custom codec. Members are compared by their encodings, so the codec must
 // be deterministic.
 func NewGeoCodec[T any](db store.DB, key string, c Codec[T]) Geo[T] {
-	return Geo[T]{openCodec(db, key, c)}
+	return Geo[T]{openDescribed(db, key, describeCodec(c).asMember(), c)}
 }
 
 // In returns a copy of the handle that operates inside the transaction tx.
@@ -74,7 +77,7 @@ func geoadd(
 			return 0, 0, store.ErrInvalidLocation
 		}
 	}
-	if ok, err := names.ready(ctx); !ok {
+	if ok, err := names.readyToAdd(ctx, h, engine.ZSet, 1); !ok {
 		return 0, 0, err
 	}
 	for i, name := range names.parts {
@@ -108,7 +111,7 @@ func (g Geo[T]) Position(ctx context.Context, member T) (at Point, ok bool, err 
 //
 // Redis: GEOPOS
 func (g Geo[T]) Positions(ctx context.Context, members ...T) (list []Maybe[Point], err error) {
-	return geopos(ctx, &g.raw, encodeAll(codecOf[T](&g.raw), members...))
+	return geopos(ctx, &g.raw, encodeAll(lookupCodecOf[T](&g.raw), members...))
 }
 
 func geopos(ctx context.Context, h *rawHandle, members *operands) (list []Maybe[Point], err error) {
@@ -120,14 +123,14 @@ func geopos(ctx context.Context, h *rawHandle, members *operands) (list []Maybe[
 	for _, p := range r {
 		list = append(list, Maybe[Point]{Point(p.At), p.OK})
 	}
-	return list, err
+	return list, h.checkMiss(ctx, engine.ZSet, members.member, hasMissing(list), err)
 }
 
 // Hash returns the standard 11-character geohash of a member. ok is false if the member does not exist. O(1).
 //
 // Redis: GEOHASH
 func (g Geo[T]) Hash(ctx context.Context, member T) (hash string, ok bool, err error) {
-	return geohash(ctx, &g.raw, encodeAll(codecOf[T](&g.raw), member))
+	return geohash(ctx, &g.raw, encodeAll(lookupCodecOf[T](&g.raw), member))
 }
 
 func geohash(ctx context.Context, h *rawHandle, member *operands) (hash string, ok bool, err error) {
@@ -139,7 +142,7 @@ func geohash(ctx context.Context, h *rawHandle, member *operands) (hash string, 
 	if err != nil {
 		return "", false, err
 	}
-	return string(r[0]), r[0] != nil, nil
+	return string(r[0]), r[0] != nil, h.checkMiss(ctx, engine.ZSet, member.member, r[0] == nil, nil)
 }
 
 // Distance returns the distance between two members, in meters. ok is false if either does not exist. The earth is
@@ -147,7 +150,7 @@ func geohash(ctx context.Context, h *rawHandle, member *operands) (hash string, 
 //
 // Redis: GEODIST
 func (g Geo[T]) Distance(ctx context.Context, a, b T) (meters float64, ok bool, err error) {
-	return geodist(ctx, &g.raw, encodeAll(codecOf[T](&g.raw), a, b))
+	return geodist(ctx, &g.raw, encodeAll(lookupCodecOf[T](&g.raw), a, b))
 }
 
 func geodist(ctx context.Context, h *rawHandle, pair *operands) (meters float64, ok bool, err error) {
@@ -157,5 +160,5 @@ func geodist(ctx context.Context, h *rawHandle, pair *operands) (meters float64,
 	}
 	a := command.GeoDistArgs{Key: h.key(), A: pair.parts[0], B: pair.parts[1]}
 	r, err := command.Value(ctx, h.tgt, command.GeoDist, h.key(), a)
-	return r.F, r.OK, err
+	return r.F, r.OK, h.checkMiss(ctx, engine.ZSet, pair.member, !r.OK, err)
 }

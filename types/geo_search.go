@@ -128,7 +128,7 @@ func geosearch(ctx context.Context, h *rawHandle, center Point, in Area, take fu
 // Redis: GEOSEARCH with FROMMEMBER; GEORADIUSBYMEMBER, GEORADIUSBYMEMBER_RO
 func (g Geo[T]) SearchAround(ctx context.Context, member T, in Area) (list []Nearby[T], err error) {
 	d := nearbyDecoder[T]{batch: batchDecoder{codec: codecOf[T](&g.raw)}}
-	return d.finish(geosearchFromMember(ctx, &g.raw, encode(codecOf[T](&g.raw), member), in, d.take))
+	return d.finish(geosearchFromMember(ctx, &g.raw, encode(lookupCodecOf[T](&g.raw), member), in, d.take))
 }
 
 func geosearchFromMember(
@@ -146,7 +146,7 @@ func geosearchFromMember(
 	a.Member = member.data
 	err = command.Do(ctx, h.tgt, command.GeoSearch, h.key(), a, take)
 	if errors.Is(err, command.ErrNoMember) {
-		return nil
+		return h.checkMiss(ctx, engine.ZSet, member.memberType(), true, nil)
 	}
 	return err
 }

@@ -2,7 +2,6 @@ package types
 
 import (
 	"context"
-	"math"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -19,7 +18,7 @@ func NewHash[F, V any](db store.DB, key string) Hash[F, V] {
 }
 
 func openHash(db store.DB, key string, fields, values descriptor) handle {
-	h := open(db, key, fields)
+	h := open(db, key, fields.asMember())
 	h.raw.bits |= uint64(values) << valueCodecShift
 	return h
 }
@@ -27,15 +26,7 @@ func openHash(db store.DB, key string, fields, values descriptor) handle {
 // NewHashCodec is like NewHash, but uses custom codecs; nil selects the built-in one. Fields are compared by their
 // encodings, so the field codec must be deterministic.
 func NewHashCodec[F, V any](db store.DB, key string, f Codec[F], v Codec[V]) Hash[F, V] {
-	fields := customDescriptor
-	values := customDescriptor
-	if f == nil {
-		fields = describe[F]()
-	}
-	if v == nil {
-		values = describe[V]()
-	}
-	return Hash[F, V]{openHash(db, key, fields, values).raw.withCodecs(&customCodecs{f, v})}
+	return Hash[F, V]{openHash(db, key, describeCodec(f), describeCodec(v)).raw.withCodecs(&customCodecs{f, v})}
 }
 
 // In returns a copy of the handle that operates inside the transaction tx.
@@ -62,7 +53,7 @@ func (h Hash[F, V]) SetMany(ctx context.Context, pairs ...Pair[F, V]) (added int
 
 func hset(ctx context.Context, h *rawHandle, pairs *operands) (added int64, err error) {
 	defer pairs.free()
-	if ok, err := pairs.ready(ctx); !ok {
+	if ok, err := pairs.readyToAdd(ctx, h, engine.Hash, 2); !ok {
 		return 0, err
 	}
 	return command.Value(ctx, h.tgt, command.HSet, h.key(), command.HSetArgs{Key: h.key(), Pairs: pairs.parts})
@@ -77,8 +68,8 @@ func (h Hash[F, V]) SetIfAbsent(ctx context.Context, field F, v V) (written bool
 
 func hsetnx(ctx context.Context, h *rawHandle, pair *operands) (written bool, err error) {
 	defer pair.free()
-	if pair.err != nil {
-		return false, pair.err
+	if ok, err := pair.readyToAdd(ctx, h, engine.Hash, 2); !ok {
+		return false, err
 	}
 	a := command.FieldValueArgs{Key: h.key(), Field: pair.parts[0], Value: pair.parts[1]}
 	return command.Value(ctx, h.tgt, command.HSetNX, h.key(), a)
@@ -101,7 +92,7 @@ func (h Hash[F, V]) SetWith(ctx context.Context, o HSetOptions, pairs ...Pair[F,
 
 func hsetex(ctx context.Context, h *rawHandle, o HSetOptions, pairs *operands) (written bool, err error) {
 	defer pairs.free()
-	if ok, err := pairs.ready(ctx); !ok {
+	if ok, err := pairs.readyToAdd(ctx, h, engine.Hash, 2); !ok {
 		return false, err
 	}
 	if o.If > IfPresent {
@@ -120,7 +111,7 @@ func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err
 			return removed, err
 		}
 	}
-	return hdel(ctx, &h.raw, encodeAll(codecOf[F](&h.raw), fields...))
+	return hdel(ctx, &h.raw, encodeAll(lookupCodecOf[F](&h.raw), fields...))
 }
 
 func hdel(ctx context.Context, h *rawHandle, fields *operands) (removed int64, err error) {
@@ -128,50 +119,6 @@ func hdel(ctx context.Context, h *rawHandle, fields *operands) (removed int64, e
 	if ok, err := fields.ready(ctx); !ok {
 		return 0, err
 	}
-	return command.Value(ctx, h.tgt, command.HDel, h.key(), command.FieldsArgs{Key: h.key(), Fields: fields.parts})
-}
-
-// Add adds n, which may be negative, to the integer in a field and returns the result. A missing field counts as 0.
-// Add returns ErrNotInteger if the field's value is not an integer, and ErrOverflow if the result does not fit in
-// an int64. O(1).
-//
-// Redis: HINCRBY
-func (h Hash[F, V]) Add(ctx context.Context, field F, n int64) (sum int64, err error) {
-	if sum, handled, err := hincrbyFast(ctx, &h.raw, refTo(&field), n); handled {
-		return sum, err
-	}
-	return hincrby(ctx, &h.raw, encode(codecOf[F](&h.raw), field), n)
-}
-
-func hincrby(ctx context.Context, h *rawHandle, field operand, n int64) (sum int64, err error) {
-	defer field.free()
-	if err := field.err(); err != nil {
-		return 0, err
-	}
-	return command.Value(ctx, h.tgt, command.HIncrBy, h.key(), command.HIncrByArgs{Key: h.key(), Field: field.data, By: n})
-}
-
-// AddFloat adds x to the number in a field and returns the result. A missing field counts as 0. AddFloat returns
-// ErrNotFloat if the field's value is not a number, and ErrInfinite if the result would be infinite or NaN. O(1).
-//
-// Redis: HINCRBYFLOAT
-func (h Hash[F, V]) AddFloat(ctx context.Context, field F, x float64) (sum float64, err error) {
-	return hincrbyfloat(ctx, &h.raw, encode(codecOf[F](&h.raw), field), x)
-}
-
-func hincrbyfloat(ctx context.Context, h *rawHandle, field operand, x float64) (sum float64, err error) {
-	defer field.free()
-	if math.IsNaN(x) || math.IsInf(x, 0) {
-		return 0, store.ErrInfinite
-	}
-	if err := field.err(); err != nil {
-		return 0, err
-	}
-	floats := codec{descriptor: describe[float64](), key: h.name()}
-	by := encode(floats, x)
-	defer by.free()
-	d := decoder{codec: floats}
-	a := command.FieldValueArgs{Key: h.key(), Field: field.data, Value: by.data}
-	sum, _, err = decode[float64](&d, command.Do(ctx, h.tgt, command.HIncrByFloat, h.key(), a, d.take))
-	return sum, err
+	removed, err = command.Value(ctx, h.tgt, command.HDel, h.key(), command.FieldsArgs{Key: h.key(), Fields: fields.parts})
+	return removed, h.checkMiss(ctx, engine.Hash, fields.member, int(removed) < len(fields.parts), err)
 }

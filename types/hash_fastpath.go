@@ -50,14 +50,14 @@ func hsetFast(ctx context.Context, h *rawHandle, field, value valueRef) (added, 
 }
 
 func hincrbyFast(
-	ctx context.Context, h *rawHandle, field valueRef, n int64,
+	ctx context.Context, h *rawHandle, field valueRef, n int64, within command.IntRange,
 ) (sum int64, handled bool, err error) {
 	name, ok := h.fastBytes(h.descriptor(), field, new(numberBuffer))
 	if !ok {
 		return 0, false, nil
 	}
 	call := h.tgt.Engine.StartFastWrite()
-	sum, m, ok := command.HIncrByFast(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, name, n)
+	sum, m, ok := command.HIncrByFast(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, name, n, within)
 	if !ok {
 		return 0, false, nil
 	}

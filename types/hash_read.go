@@ -2,9 +2,11 @@ package types
 
 import (
 	"context"
+	"slices"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 )
 
 // Get returns the value of a field. ok is false if the field does not exist. O(1).
@@ -29,7 +31,7 @@ func (h Hash[F, V]) Get(ctx context.Context, field F) (v V, ok bool, err error) 
 			return decode[V](&d, err)
 		}
 	}
-	return decode[V](&d, hget(ctx, &h.raw, encode(codecOf[F](&h.raw), field), &d))
+	return decode[V](&d, hget(ctx, &h.raw, encode(lookupCodecOf[F](&h.raw), field), &d))
 }
 
 func hget(ctx context.Context, h *rawHandle, field operand, d *decoder) error {
@@ -39,10 +41,11 @@ func hget(ctx context.Context, h *rawHandle, field operand, d *decoder) error {
 	}
 	if h.tgt.Tx == nil && !h.descriptor().hasFastBytes() { // otherwise Get has tried the fast path
 		if handled, err := hgetFast(ctx, h, field.data, d); handled {
-			return err
+			return h.checkMiss(ctx, engine.Hash, field.memberType(), !d.found, err)
 		}
 	}
-	return command.Do(ctx, h.tgt, command.HGet, h.key(), command.FieldArgs{Key: h.key(), Field: field.data}, d.take)
+	err := command.Do(ctx, h.tgt, command.HGet, h.key(), command.FieldArgs{Key: h.key(), Field: field.data}, d.take)
+	return h.checkMiss(ctx, engine.Hash, field.memberType(), !d.found, err)
 }
 
 // GetMany atomically returns the values of the fields, in argument order. O(n).
@@ -50,7 +53,7 @@ func hget(ctx context.Context, h *rawHandle, field operand, d *decoder) error {
 // Redis: HMGET
 func (h Hash[F, V]) GetMany(ctx context.Context, fields ...F) ([]Maybe[V], error) {
 	d := newMaybeDecoder[V](valueCodecOf[V](&h.raw))
-	return d.finish(hmget(ctx, &h.raw, encodeAll(codecOf[F](&h.raw), fields...), d.take))
+	return d.finish(hmget(ctx, &h.raw, encodeAll(lookupCodecOf[F](&h.raw), fields...), d.take))
 }
 
 func hmget(ctx context.Context, h *rawHandle, fields *operands, take func([][]byte) error) error {
@@ -58,7 +61,13 @@ func hmget(ctx context.Context, h *rawHandle, fields *operands, take func([][]by
 	if ok, err := fields.ready(ctx); !ok {
 		return err
 	}
-	return command.Do(ctx, h.tgt, command.HMGet, h.key(), command.FieldsArgs{Key: h.key(), Fields: fields.parts}, take)
+	missed := false
+	a := command.FieldsArgs{Key: h.key(), Fields: fields.parts}
+	err := command.Do(ctx, h.tgt, command.HMGet, h.key(), a, func(values [][]byte) error {
+		missed = fields.member != nil && slices.ContainsFunc(values, func(b []byte) bool { return b == nil })
+		return take(values)
+	})
+	return h.checkMiss(ctx, engine.Hash, fields.member, missed, err)
 }
 
 // GetRemove is like GetMany, but also removes the fields. O(n).
@@ -66,12 +75,13 @@ func hmget(ctx context.Context, h *rawHandle, fields *operands, take func([][]by
 // Redis: HGETDEL
 func (h Hash[F, V]) GetRemove(ctx context.Context, fields ...F) ([]Maybe[V], error) {
 	d := newMaybeDecoder[V](valueCodecOf[V](&h.raw))
-	return d.finish(hgetdel(ctx, &h.raw, encodeAll(codecOf[F](&h.raw), fields...), d.take))
+	return d.finish(hgetdel(ctx, &h.raw, encodeAll(lookupCodecOf[F](&h.raw), fields...), d.take))
 }
 
 func hgetdel(ctx context.Context, h *rawHandle, fields *operands, take func([][]byte) error) error {
 	defer fields.free()
-	if ok, err := fields.ready(ctx); !ok {
+	// An error after the command would lose the values, so the fields are checked as if they were added.
+	if ok, err := fields.readyToAdd(ctx, h, engine.Hash, 1); !ok {
 		return err
 	}
 	return command.Do(ctx, h.tgt, command.HGetDel, h.key(), command.HFieldsArgs{Key: h.key(), Fields: fields.parts}, take)
@@ -83,12 +93,12 @@ func hgetdel(ctx context.Context, h *rawHandle, fields *operands, take func([][]
 // Redis: HGETEX
 func (h Hash[F, V]) GetExpire(ctx context.Context, e Expiry, fields ...F) ([]Maybe[V], error) {
 	d := newMaybeDecoder[V](valueCodecOf[V](&h.raw))
-	return d.finish(hgetex(ctx, &h.raw, e, encodeAll(codecOf[F](&h.raw), fields...), d.take))
+	return d.finish(hgetex(ctx, &h.raw, e, encodeAll(lookupCodecOf[F](&h.raw), fields...), d.take))
 }
 
 func hgetex(ctx context.Context, h *rawHandle, e Expiry, fields *operands, take func([][]byte) error) error {
 	defer fields.free()
-	if ok, err := fields.ready(ctx); !ok {
+	if ok, err := fields.readyToAdd(ctx, h, engine.Hash, 1); !ok { // as in hgetdel
 		return err
 	}
 	a := command.HGetExArgs{Key: h.key(), TTL: e.forGetEx(), Fields: fields.parts}
@@ -131,7 +141,7 @@ func (h Hash[F, V]) Len(ctx context.Context) (int64, error) {
 //
 // Redis: HSTRLEN
 func (h Hash[F, V]) Size(ctx context.Context, field F) (n int64, err error) {
-	return hstrlen(ctx, &h.raw, encode(codecOf[F](&h.raw), field))
+	return hstrlen(ctx, &h.raw, encode(lookupCodecOf[F](&h.raw), field))
 }
 
 func hstrlen(ctx context.Context, h *rawHandle, field operand) (int64, error) {
@@ -139,14 +149,15 @@ func hstrlen(ctx context.Context, h *rawHandle, field operand) (int64, error) {
 	if err := field.err(); err != nil {
 		return 0, err
 	}
-	return command.Value(ctx, h.tgt, command.HStrLen, h.key(), command.FieldArgs{Key: h.key(), Field: field.data})
+	n, err := command.Value(ctx, h.tgt, command.HStrLen, h.key(), command.FieldArgs{Key: h.key(), Field: field.data})
+	return n, h.checkMiss(ctx, engine.Hash, field.memberType(), n == 0, err)
 }
 
 // Has reports whether a field exists. O(1).
 //
 // Redis: HEXISTS
 func (h Hash[F, V]) Has(ctx context.Context, field F) (ok bool, err error) {
-	return hexists(ctx, &h.raw, encode(codecOf[F](&h.raw), field))
+	return hexists(ctx, &h.raw, encode(lookupCodecOf[F](&h.raw), field))
 }
 
 func hexists(ctx context.Context, h *rawHandle, field operand) (bool, error) {
@@ -154,5 +165,6 @@ func hexists(ctx context.Context, h *rawHandle, field operand) (bool, error) {
 	if err := field.err(); err != nil {
 		return false, err
 	}
-	return command.Value(ctx, h.tgt, command.HExists, h.key(), command.FieldArgs{Key: h.key(), Field: field.data})
+	found, err := command.Value(ctx, h.tgt, command.HExists, h.key(), command.FieldArgs{Key: h.key(), Field: field.data})
+	return found, h.checkMiss(ctx, engine.Hash, field.memberType(), !found, err)
 }

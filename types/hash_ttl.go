@@ -2,9 +2,11 @@ package types
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -37,7 +39,7 @@ func fieldResult(code int64) FieldResult {
 //
 // Redis: HEXPIRE, HPEXPIRE
 func (h Hash[F, V]) ExpireFields(ctx context.Context, d time.Duration, when store.When, fields ...F) ([]FieldResult, error) {
-	return hexpire(ctx, &h.raw, command.HPExpire, command.MillisOf(d), when, encodeAll(codecOf[F](&h.raw), fields...))
+	return hexpire(ctx, &h.raw, command.HPExpire, command.MillisOf(d), when, encodeAll(lookupCodecOf[F](&h.raw), fields...))
 }
 
 // ExpireFieldsAt sets the expiration time of the fields to t, rounded up to a millisecond, and returns the outcome
@@ -46,7 +48,7 @@ func (h Hash[F, V]) ExpireFields(ctx context.Context, d time.Duration, when stor
 //
 // Redis: HEXPIREAT, HPEXPIREAT
 func (h Hash[F, V]) ExpireFieldsAt(ctx context.Context, t time.Time, when store.When, fields ...F) ([]FieldResult, error) {
-	return hexpire(ctx, &h.raw, command.HPExpireAt, command.MillisAt(t), when, encodeAll(codecOf[F](&h.raw), fields...))
+	return hexpire(ctx, &h.raw, command.HPExpireAt, command.MillisAt(t), when, encodeAll(lookupCodecOf[F](&h.raw), fields...))
 }
 
 func hexpire(
@@ -62,6 +64,7 @@ func hexpire(
 	}
 	a := command.HExpireArgs{Key: h.key(), Time: ms, When: command.When(when), Fields: fields.parts}
 	codes, err := command.Value(ctx, h.tgt, def, h.key(), a)
+	err = h.checkMiss(ctx, engine.Hash, fields.member, slices.Contains(codes, command.FieldMissing), err)
 	return convertAll(codes, fieldResult), err
 }
 
@@ -69,7 +72,7 @@ func hexpire(
 //
 // Redis: HPERSIST
 func (h Hash[F, V]) PersistFields(ctx context.Context, fields ...F) ([]FieldResult, error) {
-	return hpersist(ctx, &h.raw, encodeAll(codecOf[F](&h.raw), fields...))
+	return hpersist(ctx, &h.raw, encodeAll(lookupCodecOf[F](&h.raw), fields...))
 }
 
 func hpersist(ctx context.Context, h *rawHandle, fields *operands) ([]FieldResult, error) {
@@ -91,7 +94,7 @@ func (h Hash[F, V]) FieldTTL(ctx context.Context, field F) (d time.Duration, ok 
 //
 // Redis: HTTL, HPTTL
 func (h Hash[F, V]) FieldTTLs(ctx context.Context, fields ...F) ([]Maybe[time.Duration], error) {
-	return hpttl(ctx, &h.raw, encodeAll(codecOf[F](&h.raw), fields...))
+	return hpttl(ctx, &h.raw, encodeAll(lookupCodecOf[F](&h.raw), fields...))
 }
 
 func hpttl(ctx context.Context, h *rawHandle, fields *operands) ([]Maybe[time.Duration], error) {
@@ -110,7 +113,7 @@ func hpttl(ctx context.Context, h *rawHandle, fields *operands) ([]Maybe[time.Du
 //
 // Redis: HEXPIRETIME, HPEXPIRETIME
 func (h Hash[F, V]) FieldExpireTimes(ctx context.Context, fields ...F) ([]Maybe[time.Time], error) {
-	return hpexpiretime(ctx, &h.raw, encodeAll(codecOf[F](&h.raw), fields...))
+	return hpexpiretime(ctx, &h.raw, encodeAll(lookupCodecOf[F](&h.raw), fields...))
 }
 
 func hpexpiretime(ctx context.Context, h *rawHandle, fields *operands) ([]Maybe[time.Time], error) {
@@ -132,5 +135,6 @@ func queryFields(
 	if ok, err := fields.ready(ctx); !ok {
 		return nil, err
 	}
-	return command.Value(ctx, h.tgt, def, h.key(), command.HFieldsArgs{Key: h.key(), Fields: fields.parts})
+	codes, err := command.Value(ctx, h.tgt, def, h.key(), command.HFieldsArgs{Key: h.key(), Fields: fields.parts})
+	return codes, h.checkMiss(ctx, engine.Hash, fields.member, slices.Contains(codes, command.FieldMissing), err)
 }

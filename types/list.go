@@ -15,13 +15,13 @@ type List[T any] struct{ handle }
 
 // NewList returns a handle for the given key in db, which is a store or a transaction.
 func NewList[T any](db store.DB, key string) List[T] {
-	return List[T]{open(db, key, describe[T]())}
+	return List[T]{open(db, key, describe[T]().asElement())}
 }
 
 // NewListCodec is like NewList, but uses a custom codec. Methods that search for an element compare encodings, and
 // so need a deterministic codec.
 func NewListCodec[T any](db store.DB, key string, c Codec[T]) List[T] {
-	return List[T]{openCodec(db, key, c)}
+	return List[T]{openDescribed(db, key, describeCodec(c).asElement(), c)}
 }
 
 // In returns a copy of the handle that operates inside the transaction tx.

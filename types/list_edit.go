@@ -1,6 +1,7 @@
 package types
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/residedb/reside/internal/command"
@@ -42,14 +43,14 @@ func ltrim(ctx context.Context, h *rawHandle, first, last int64) error {
 //
 // Redis: LINSERT BEFORE
 func (l List[T]) InsertBefore(ctx context.Context, pivot, v T) (length int64, ok bool, err error) {
-	return linsert(ctx, &l.raw, beforePivot, encodeAll(codecOf[T](&l.raw), pivot, v))
+	return linsert(ctx, &l.raw, beforePivot, searchFor(&l.raw, pivot), encode(codecOf[T](&l.raw), v))
 }
 
 // InsertAfter is like InsertBefore, but inserts v after the pivot. O(n).
 //
 // Redis: LINSERT AFTER
 func (l List[T]) InsertAfter(ctx context.Context, pivot, v T) (length int64, ok bool, err error) {
-	return linsert(ctx, &l.raw, afterPivot, encodeAll(codecOf[T](&l.raw), pivot, v))
+	return linsert(ctx, &l.raw, afterPivot, searchFor(&l.raw, pivot), encode(codecOf[T](&l.raw), v))
 }
 
 // The values of command.LInsertArgs.Where.
@@ -58,12 +59,22 @@ const (
 	afterPivot  = 2
 )
 
-func linsert(ctx context.Context, h *rawHandle, where uint8, pair *operands) (length int64, ok bool, err error) {
-	defer pair.free()
-	if pair.err != nil {
-		return 0, false, pair.err
+func linsert(ctx context.Context, h *rawHandle, where uint8, pivot search, element operand) (int64, bool, error) {
+	defer pivot.element.free()
+	defer element.free()
+	if err := cmp.Or(pivot.element.err(), element.err()); err != nil {
+		return 0, false, err
 	}
-	a := command.LInsertArgs{Key: h.key(), Where: where, Pivot: pair.parts[0], Element: pair.parts[1]}
+	a := command.LInsertArgs{Key: h.key(), Where: where, Pivot: pivot.element.data, Element: element.data}
+	length, err := command.Value(ctx, h.tgt, command.LInsert, h.key(), a)
+	if length >= 0 || err != nil {
+		return max(length, 0), length > 0, err
+	}
+
+	a.Pivot, err = pivot.only(ctx, h)
+	if a.Pivot == nil {
+		return 0, false, err
+	}
 	length, err = command.Value(ctx, h.tgt, command.LInsert, h.key(), a)
 	return max(length, 0), length > 0, err
 }
@@ -73,16 +84,38 @@ func linsert(ctx context.Context, h *rawHandle, where uint8, pair *operands) (le
 //
 // Redis: LREM
 func (l List[T]) Remove(ctx context.Context, count int64, v T) (removed int64, err error) {
-	return lrem(ctx, &l.raw, count, encode(codecOf[T](&l.raw), v))
+	return lrem(ctx, &l.raw, count, searchFor(&l.raw, v))
 }
 
-func lrem(ctx context.Context, h *rawHandle, count int64, element operand) (removed int64, err error) {
-	defer element.free()
-	if err := element.err(); err != nil {
+func lrem(ctx context.Context, h *rawHandle, count int64, s search) (removed int64, err error) {
+	defer s.element.free()
+	if err := s.element.err(); err != nil {
 		return 0, err
 	}
-	a := command.LRemArgs{Key: h.key(), Count: count, Element: element.data}
-	return command.Value(ctx, h.tgt, command.LRem, h.key(), a)
+	a := command.LRemArgs{Key: h.key(), Count: count, Element: s.element.data}
+	removed, err = command.Value(ctx, h.tgt, command.LRem, h.key(), a)
+	if _, wantsMore := remaining(count, removed); !wantsMore || s.typ == nil || err != nil {
+		return removed, err
+	}
+
+	var others [][]byte
+	if removed == 0 {
+		others, err = s.others(ctx, h)
+	} else {
+		others, err = s.othersIfMixed(ctx, h)
+	}
+	for _, other := range others {
+		rest, wantsMore := remaining(count, removed)
+		if !wantsMore {
+			break
+		}
+		n, err := command.Value(ctx, h.tgt, command.LRem, h.key(), command.LRemArgs{Key: a.Key, Count: rest, Element: other})
+		removed += n
+		if err != nil {
+			return removed, err
+		}
+	}
+	return removed, err
 }
 
 // IndexOf returns the index of the first element equal to v. ok is false if there is none. O(n).
@@ -107,18 +140,34 @@ type FindOptions struct {
 //
 // Redis: LPOS with RANK, COUNT, MAXLEN
 func (l List[T]) Positions(ctx context.Context, v T, o FindOptions) (indexes []int64, err error) {
-	return lpos(ctx, &l.raw, encode(codecOf[T](&l.raw), v), o)
+	return lpos(ctx, &l.raw, searchFor(&l.raw, v), o)
 }
 
-func lpos(ctx context.Context, h *rawHandle, element operand, o FindOptions) ([]int64, error) {
-	defer element.free()
+func lpos(ctx context.Context, h *rawHandle, s search, o FindOptions) ([]int64, error) {
+	defer s.element.free()
 	if o.Count < 0 || o.MaxLen < 0 {
 		return nil, store.ErrCount
 	}
-	if err := element.err(); err != nil {
+	if err := s.element.err(); err != nil {
 		return nil, err
 	}
-	a := command.LPosArgs{Key: h.key(), Element: element.data, Rank: o.Rank, HasRank: o.Rank != 0,
+	a := command.LPosArgs{Key: h.key(), Element: s.element.data, Rank: o.Rank, HasRank: o.Rank != 0,
 		Count: o.Count, HasCount: true, MaxLen: o.MaxLen, HasML: true}
+	indexes, err := command.Value(ctx, h.tgt, command.LPos, h.key(), a)
+	if s.typ == nil || err != nil {
+		return indexes, err
+	}
+
+	if len(indexes) > 0 {
+		others, err := s.othersIfMixed(ctx, h)
+		if len(others) > 0 {
+			return nil, s.fail(h, errAmbiguous)
+		}
+		return indexes, err
+	}
+	a.Element, err = s.only(ctx, h)
+	if a.Element == nil {
+		return indexes, err
+	}
 	return command.Value(ctx, h.tgt, command.LPos, h.key(), a)
 }

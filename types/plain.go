@@ -49,7 +49,8 @@ func verbatim(d descriptor, p unsafe.Pointer) []byte {
 }
 
 // decodePlain decodes b into *ptr and does not retain b. If b is invalid, it leaves *ptr unchanged and returns false.
-// It gives no cause, because that would reveal the stored bytes.
+// It gives no cause, because that would reveal the stored bytes. A member is invalid unless it has its usual text,
+// because "007" could not be found as 7.
 func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 	switch desc.format() {
 	case marshal.String:
@@ -58,7 +59,7 @@ func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 		*(*[]byte)(ptr) = cloneBytes(b)
 	case marshal.Bool:
 		v, err := strconv.ParseBool(unsafeString(b))
-		if err != nil {
+		if err != nil || (desc.isMember() && b[0] > '1') {
 			return false
 		}
 		*(*bool)(ptr) = v
@@ -66,7 +67,8 @@ func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 		n, ok := engine.ParseShortInt(b)
 		if !ok {
 			var err error
-			if n, err = strconv.ParseInt(unsafeString(b), 10, 64); err != nil {
+			n, err = strconv.ParseInt(unsafeString(b), 10, 64)
+			if err != nil || (desc.isMember() && hasNeedlessPrefix(b)) {
 				return false
 			}
 		}
@@ -76,13 +78,13 @@ func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 		storeInt(desc, n, ptr)
 	case marshal.Uint:
 		n, err := strconv.ParseUint(unsafeString(b), 10, desc.width())
-		if err != nil {
+		if err != nil || (desc.isMember() && b[0] == '0' && len(b) > 1) {
 			return false
 		}
 		storeInt(desc, int64(n), ptr)
 	case marshal.Float:
 		x, err := strconv.ParseFloat(unsafeString(b), desc.width())
-		if err != nil {
+		if err != nil || (desc.isMember() && !isFloatText(b, x, desc.width())) {
 			return false
 		}
 		if desc.width() == 32 {
@@ -95,9 +97,22 @@ func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 		if t.UnmarshalBinary(b) != nil {
 			return false
 		}
-		*(*time.Time)(ptr) = t.UTC()
+		if !desc.isMember() {
+			t = t.UTC()
+		}
+		*(*time.Time)(ptr) = t
 	}
 	return true
+}
+
+// hasNeedlessPrefix reports whether the valid integer b begins with a plus sign or a leading zero, or is "-0".
+func hasNeedlessPrefix(b []byte) bool {
+	return b[0] == '+' || (len(b) > 1 && (b[0] == '0' || string(b[:2]) == "-0"))
+}
+
+// isFloatText reports whether b, which has been parsed as x, is the text of x.
+func isFloatText(b []byte, x float64, width int) bool {
+	return string(strconv.AppendFloat(make([]byte, 0, maxScalarSize), x, 'g', -1, width)) == string(b)
 }
 
 // fitsInt reports whether n is in the range of a signed integer of d's width.

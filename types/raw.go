@@ -37,10 +37,16 @@ func open(db store.DB, key string, d descriptor) handle {
 
 // openCodec returns a handle that uses the codec c, or the built-in encoding if c is nil.
 func openCodec[T any](db store.DB, key string, c Codec[T]) handle {
-	if c == nil {
-		return open(db, key, describe[T]())
+	return openDescribed(db, key, describeCodec(c), c)
+}
+
+// openDescribed returns a handle with the descriptor d, which uses c if d is customDescriptor.
+func openDescribed(db store.DB, key string, d descriptor, c anyCodec) handle {
+	h := open(db, key, d)
+	if d != customDescriptor {
+		return h
 	}
-	return open(db, key, customDescriptor).raw.withCodecs(&customCodecs{c})
+	return h.raw.withCodecs(&customCodecs{c})
 }
 
 // in returns a copy of the handle that operates on tx, with the same codecs.
@@ -96,6 +102,9 @@ func codecOf[T any](h *rawHandle) codec {
 	return h.codecAt(0, p, unsafe.Sizeof(*p))
 }
 
+// lookupCodecOf is like codecOf for a value that is only compared with stored ones.
+func lookupCodecOf[T any](h *rawHandle) codec { return codecOf[T](h).forLookup() }
+
 // valueCodecOf returns the codec of a hash's values.
 func valueCodecOf[V any](h *rawHandle) codec {
 	var p *V
@@ -115,7 +124,7 @@ func (h *rawHandle) codecAt(i int, p any, size uintptr) codec {
 		return codec{descriptor: d, custom: &h.customCodecs()[i], key: h.name()}
 	}
 	if d.size() != size && d.isPlain() { // the handle was created for another type
-		d = describeElem(p)
+		d = describeElem(p) | d&memberFlag
 	}
 	return codec{descriptor: d, key: h.name()}
 }

@@ -2,6 +2,7 @@ package types
 
 import (
 	"context"
+	"slices"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -14,13 +15,13 @@ type Set[T any] struct{ handle }
 
 // NewSet returns a handle for the given key in db, which is a store or a transaction.
 func NewSet[T any](db store.DB, key string) Set[T] {
-	return Set[T]{open(db, key, describe[T]())}
+	return Set[T]{open(db, key, describe[T]().asMember())}
 }
 
 // NewSetCodec is like NewSet, but uses a custom codec. Members are compared by their encodings, so the codec must
 // be deterministic.
 func NewSetCodec[T any](db store.DB, key string, c Codec[T]) Set[T] {
-	return Set[T]{openCodec(db, key, c)}
+	return Set[T]{openDescribed(db, key, describeCodec(c).asMember(), c)}
 }
 
 // In returns a copy of the handle that operates inside the transaction tx.
@@ -35,7 +36,15 @@ func (s Set[T]) Add(ctx context.Context, vs ...T) (added int64, err error) {
 			return added, err
 		}
 	}
-	return changeMembers(ctx, &s.raw, command.SAdd, encodeAll(codecOf[T](&s.raw), vs...))
+	return sadd(ctx, &s.raw, encodeAll(codecOf[T](&s.raw), vs...))
+}
+
+func sadd(ctx context.Context, h *rawHandle, members *operands) (int64, error) {
+	defer members.free()
+	if ok, err := members.readyToAdd(ctx, h, engine.Set, 1); !ok {
+		return 0, err
+	}
+	return command.Value(ctx, h.tgt, command.SAdd, h.key(), command.MembersArgs{Key: h.key(), Members: members.parts})
 }
 
 // Remove removes members and returns the number that existed. O(1) per member.
@@ -47,7 +56,7 @@ func (s Set[T]) Remove(ctx context.Context, vs ...T) (removed int64, err error) 
 			return removed, err
 		}
 	}
-	return changeMembers(ctx, &s.raw, command.SRem, encodeAll(codecOf[T](&s.raw), vs...))
+	return removeMembers(ctx, &s.raw, command.SRem, engine.Set, encodeAll(lookupCodecOf[T](&s.raw), vs...))
 }
 
 // Contains reports whether v is a member of the set. O(1).
@@ -57,7 +66,7 @@ func (s Set[T]) Contains(ctx context.Context, v T) (is bool, err error) {
 	if found, handled, err := sismemberFast(ctx, &s.raw, refTo(&v)); handled {
 		return found, err
 	}
-	return sismember(ctx, &s.raw, encode(codecOf[T](&s.raw), v))
+	return sismember(ctx, &s.raw, encode(lookupCodecOf[T](&s.raw), v))
 }
 
 func sismember(ctx context.Context, h *rawHandle, member operand) (bool, error) {
@@ -65,14 +74,15 @@ func sismember(ctx context.Context, h *rawHandle, member operand) (bool, error) 
 	if err := member.err(); err != nil {
 		return false, err
 	}
-	return command.Value(ctx, h.tgt, command.SIsMember, h.key(), command.MemberArgs{Key: h.key(), Member: member.data})
+	found, err := command.Value(ctx, h.tgt, command.SIsMember, h.key(), command.MemberArgs{Key: h.key(), Member: member.data})
+	return found, h.checkMiss(ctx, engine.Set, member.memberType(), !found, err)
 }
 
 // ContainsEach reports for each value whether it is a member of the set. O(1) per value.
 //
 // Redis: SMISMEMBER
 func (s Set[T]) ContainsEach(ctx context.Context, vs ...T) (are []bool, err error) {
-	return smismember(ctx, &s.raw, encodeAll(codecOf[T](&s.raw), vs...))
+	return smismember(ctx, &s.raw, encodeAll(lookupCodecOf[T](&s.raw), vs...))
 }
 
 func smismember(ctx context.Context, h *rawHandle, members *operands) ([]bool, error) {
@@ -82,6 +92,7 @@ func smismember(ctx context.Context, h *rawHandle, members *operands) ([]bool, e
 	}
 	a := command.MembersArgs{Key: h.key(), Members: members.parts}
 	replies, err := command.Value(ctx, h.tgt, command.SMIsMember, h.key(), a)
+	err = h.checkMiss(ctx, engine.Set, members.member, slices.Contains(replies, 0), err)
 	return convertAll(replies, func(n int64) bool { return n == 1 }), err
 }
 
@@ -106,7 +117,7 @@ func (s Set[T]) Members(ctx context.Context) ([]T, error) {
 //
 // Redis: SMOVE
 func (s Set[T]) Move(ctx context.Context, dst Set[T], v T) (moved bool, err error) {
-	return smove(ctx, &s.raw, &dst.raw, encode(codecOf[T](&s.raw), v))
+	return smove(ctx, &s.raw, &dst.raw, encode(lookupCodecOf[T](&s.raw), v))
 }
 
 func smove(ctx context.Context, src, dst *rawHandle, member operand) (moved bool, err error) {
@@ -115,5 +126,12 @@ func smove(ctx context.Context, src, dst *rawHandle, member operand) (moved bool
 		return false, err
 	}
 	a := command.SMoveArgs{Src: src.key(), Dst: dst.key(), Member: member.data}
-	return command.ValueKeys(ctx, src.tgt, command.SMove, []engine.Key{a.Src, a.Dst}, a)
+	t := member.memberType()
+	if t != nil {
+		if err := checkNewMembers(ctx, src.tgt, a.Dst, engine.Set, t, [][]byte{a.Member}, 1); err != nil {
+			return false, err
+		}
+	}
+	moved, err = command.ValueKeys(ctx, src.tgt, command.SMove, []engine.Key{a.Src, a.Dst}, a)
+	return moved, src.checkMiss(ctx, engine.Set, t, !moved, err)
 }

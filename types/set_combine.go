@@ -16,13 +16,13 @@ import (
 func (s Set[T]) source(T) engine.Key { return s.raw.key() }
 
 // setKeys returns the key of first, followed by the keys of others.
-func setKeys[T any](first *rawHandle, others []Set[T]) []engine.Key {
+func setKeys[T any](first *rawHandle, others []Set[T]) sources {
 	keys := make([]engine.Key, 1+len(others))
 	keys[0] = first.key()
 	for i := range others {
 		keys[1+i] = others[i].raw.key()
 	}
-	return keys
+	return sources{keys, engine.Set, memberTypeOf[T](first)}
 }
 
 // Inter returns the intersection of the set and others. O(n*m), for m sets of which the smallest has n members.
@@ -54,9 +54,12 @@ func (s Set[T]) Diff(ctx context.Context, others ...Set[T]) ([]T, error) {
 //go:noinline
 func combineSets(
 	ctx context.Context, h *rawHandle, def *command.Def[command.KeysArgs, [][]byte],
-	keys []engine.Key, take func([][]byte) error,
+	from sources, take func([][]byte) error,
 ) error {
-	return command.DoKeys(ctx, h.tgt, def, keys, command.KeysArgs{Keys: keys}, take)
+	if err := h.checkSources(ctx, from); err != nil {
+		return err
+	}
+	return command.DoKeys(ctx, h.tgt, def, from.keys, command.KeysArgs{Keys: from.keys}, take)
 }
 
 // InterLen returns the size of the intersection of the set and others. It stops counting at limit, unless limit is
@@ -91,12 +94,16 @@ func (s Set[T]) StoreDiff(ctx context.Context, sets ...Set[T]) (int64, error) {
 	return storeSets(ctx, &s.raw, command.SDiffStore, setKeys(&s.raw, sets))
 }
 
-// storeSets combines the sets keys[1:], and stores the result at keys[0].
+// storeSets combines the sets after the first of all, and stores the result at the first.
 func storeSets(
-	ctx context.Context, h *rawHandle, def *command.Def[command.StoreArgs, int64], keys []engine.Key,
+	ctx context.Context, h *rawHandle, def *command.Def[command.StoreArgs, int64], all sources,
 ) (int64, error) {
+	keys := all.keys
 	if len(keys) == 1 {
 		return 0, store.ErrNoKeys
+	}
+	if err := h.checkSources(ctx, all.afterFirst()); err != nil {
+		return 0, err
 	}
 	return command.ValueKeys(ctx, h.tgt, def, keys, command.StoreArgs{Dst: keys[0], Keys: keys[1:]})
 }

@@ -13,7 +13,6 @@ import (
 type entryCodec struct {
 	codec  codec // encodes the whole value as one field, if layout is nil
 	layout *marshal.Layout
-	strict bool
 }
 
 func entryCodecFor[T any](h *rawHandle) entryCodec {
@@ -21,8 +20,6 @@ func entryCodecFor[T any](h *rawHandle) entryCodec {
 	text := false
 	if c.codec.custom != nil {
 		switch (*c.codec.custom).(type) {
-		case Strict[T], *Strict[T]:
-			c.strict = true
 		case Text[T], *Text[T]:
 			text = true
 		default:
@@ -48,12 +45,9 @@ func encodeEntry[T any](h *rawHandle, v T) *operands {
 
 func (c *entryCodec) encodeFields(o *operands, v reflect.Value) error {
 	entry := marshal.Entry{Pairs: o.parts, Buf: o.buf}
-	err := c.layout.Encode(&entry, v)
+	err := c.layout.Encode(&entry, v, c.codec.mode())
 	o.parts = entry.Pairs
 	o.buf = entry.Buf
-	if err == nil && c.strict {
-		err = c.layout.CheckLossless(o.parts, v)
-	}
 	switch {
 	case err == nil:
 		return nil
@@ -78,13 +72,9 @@ func decodeEntry[T any](c *entryCodec, id EntryID, pairs [][]byte) (Entry[T], er
 		}
 	}
 	if err != nil {
-		return Entry[T]{ID: id}, &valueError{
-			kind:  ErrDecode,
-			key:   c.codec.key,
-			typ:   reflect.TypeFor[T](),
-			cause: err,
-			entry: id,
-		}
+		failed := c.codec.decodeError(reflect.TypeFor[T](), err, pairs...)
+		failed.err.entry = id
+		return Entry[T]{ID: id}, failed
 	}
 	return Entry[T]{id, v}, nil
 }

@@ -37,10 +37,6 @@ func strictCase[T any](v T, wantErr string) func(*testing.T) {
 }
 
 func TestStrict(t *testing.T) {
-	type account struct {
-		Name  string
-		token string
-	}
 	type login struct {
 		Password string `json:"-"`
 	}
@@ -57,22 +53,14 @@ func TestStrict(t *testing.T) {
 		Bytes []byte
 		Any   any
 	}
-	type stamp struct {
-		time.Time
-		zone string
-	}
 	for name, test := range map[string]func(*testing.T){
 		"string":                    strictCase("a", ""),
 		"time":                      strictCase(time.Now(), ""),
-		"zero unexported field":     strictCase(account{Name: "ada"}, ""),
 		"msgpack tags":              strictCase(tagged{"a", "b", 1}, ""),
 		"common types":              strictCase(common{placed{envelope{"north"}, 7}, time.Now(), big.NewInt(7), math.NaN(), nil, []any{int64(1), "a"}}, ""),
-		"unexported field":          strictCase(account{"ada", "secret"}, "token: an unexported field"),
-		"nested unexported field":   strictCase(map[string][]*account{"secret": {{"ada", "secret"}}}, "token: an unexported field"),
-		"inherited marshal methods": strictCase(stamp{time.Now(), "secret"}, "zone: an unexported field"),
-		"hidden from JSON":          strictCase(login{"secret"}, `Password: a field with the tag json:"-"`),
+		"hidden from JSON":          strictCase(login{"secret"}, `the field Password has the tag json:"-"`),
 		"int in an interface":       strictCase(common{Any: 1}, "Any: int in an interface would be decoded as int64"),
-		"map key in an interface":   strictCase(map[any]bool{1: true}, "has a key"),
+		"map key in an interface":   strictCase(map[any]bool{1: true}, "int in an interface"),
 	} {
 		t.Run(name, test)
 	}

@@ -26,7 +26,7 @@ func (s String[T]) CompareAndSwap(ctx context.Context, old, v T) (swapped bool, 
 // Redis: SET with IFEQ, EX, PX, EXAT, PXAT, KEEPTTL
 func (s String[T]) CompareAndSwapExpire(ctx context.Context, old, v T, e Expiry) (swapped bool, err error) {
 	c := codecOf[T](&s.raw)
-	return setIfEqual(ctx, &s.raw, encode(c, old), encode(c, v), e, reencode[T])
+	return setIfEqual(ctx, &s.raw, encode(c.forLookup(), old), encode(c, v), e, reencode[T])
 }
 
 func setIfEqual(ctx context.Context, h *rawHandle, old, value operand, e Expiry, reencode reencoder) (bool, error) {
@@ -47,7 +47,7 @@ func setIfEqual(ctx context.Context, h *rawHandle, old, value operand, e Expiry,
 //
 // Redis: DELIFEQ; DELEX with IFEQ
 func (s String[T]) CompareAndDelete(ctx context.Context, old T) (deleted bool, err error) {
-	return deleteIfEqual(ctx, &s.raw, encode(codecOf[T](&s.raw), old), reencode[T])
+	return deleteIfEqual(ctx, &s.raw, encode(lookupCodecOf[T](&s.raw), old), reencode[T])
 }
 
 func deleteIfEqual(ctx context.Context, h *rawHandle, old operand, reencode reencoder) (bool, error) {
@@ -61,7 +61,7 @@ func deleteIfEqual(ctx context.Context, h *rawHandle, old operand, reencode reen
 type reencoder func(h rawHandle, stored []byte) (value operand, ok bool)
 
 func reencode[T any](h rawHandle, stored []byte) (value operand, ok bool) {
-	c := codecOf[T](&h)
+	c := lookupCodecOf[T](&h)
 	v, err := decodeValue[T](c, stored)
 	if err != nil {
 		return operand{}, false

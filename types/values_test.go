@@ -84,7 +84,7 @@ func TestUnencodableValueIsNotStored(t *testing.T) {
 	seen := types.NewSet[point](s, "seen")
 	_, err := seen.Add(ctx, point{1, 2}, point{3, 4})
 	require.ErrorIs(t, err, types.ErrEncode)
-	require.EqualError(t, err, `reside: key "seen": cannot encode the types_test.point value: types_test.point has no exported fields`)
+	require.ErrorContains(t, err, `reside: key "seen": cannot encode the types_test.point value: the field x would be lost`)
 	_, err = seen.Contains(ctx, point{})
 	require.ErrorIs(t, err, types.ErrEncode)
 	_, err = types.NewHash[point, string](s, "board").Set(ctx, point{1, 1}, "white")

@@ -16,13 +16,13 @@ type ZSet[T any] struct{ handle }
 
 // NewZSet returns a handle for the given key in db, which is a store or a transaction.
 func NewZSet[T any](db store.DB, key string) ZSet[T] {
-	return ZSet[T]{open(db, key, describe[T]())}
+	return ZSet[T]{open(db, key, describe[T]().asMember())}
 }
 
 // NewZSetCodec is like NewZSet, but uses a custom codec. Members are compared by their encodings, so the codec must
 // be deterministic.
 func NewZSetCodec[T any](db store.DB, key string, c Codec[T]) ZSet[T] {
-	return ZSet[T]{openCodec(db, key, c)}
+	return ZSet[T]{openDescribed(db, key, describeCodec(c).asMember(), c)}
 }
 
 // In returns a copy of the handle that operates inside the transaction tx.
@@ -91,7 +91,7 @@ func zadd(
 	if a.NX && (a.GT || a.LT) {
 		return command.ZAddResult{}, store.ErrOptions
 	}
-	if ok, err := members.ready(ctx); !ok {
+	if ok, err := members.readyToAdd(ctx, h, engine.ZSet, 1); !ok {
 		return command.ZAddResult{}, err
 	}
 	a.Key = h.key()
@@ -118,6 +118,9 @@ func zincrby(ctx context.Context, h *rawHandle, member operand, by float64) (sco
 	if err := member.err(); err != nil {
 		return 0, err
 	}
+	if err := h.checkAdd(ctx, engine.ZSet, member.memberType(), [][]byte{member.data}, 1); err != nil {
+		return 0, err
+	}
 	a := command.ZIncrByArgs{Key: h.key(), Member: member.data, By: by}
 	return command.Value(ctx, h.tgt, command.ZIncrBy, h.key(), a)
 }
@@ -140,5 +143,5 @@ func (z ZSet[T]) Remove(ctx context.Context, members ...T) (removed int64, err e
 			return removed, err
 		}
 	}
-	return changeMembers(ctx, &z.raw, command.ZRem, encodeAll(codecOf[T](&z.raw), members...))
+	return removeMembers(ctx, &z.raw, command.ZRem, engine.ZSet, encodeAll(lookupCodecOf[T](&z.raw), members...))
 }

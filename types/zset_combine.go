@@ -60,14 +60,14 @@ func (o *CombineOptions) args(dst engine.Key, keys []engine.Key) (command.ZAlgeb
 }
 
 // sourceKeys returns the key of first, followed by the keys of others.
-func sourceKeys[T any](first *rawHandle, others []Source[T]) []engine.Key {
+func sourceKeys[T any](first *rawHandle, others []Source[T]) sources {
 	var zero T
 	keys := make([]engine.Key, 1+len(others))
 	keys[0] = first.key()
 	for i, s := range others {
 		keys[1+i] = s.source(zero)
 	}
-	return keys
+	return sources{keys, engine.ZSet, memberTypeOf[T](first)}
 }
 
 // Union returns the union of the set and others, ordered by combined score. O(n log n) in the total number of
@@ -99,13 +99,16 @@ func (z ZSet[T]) Diff(ctx context.Context, others ...Source[T]) ([]Scored[T], er
 
 func combineZSets(
 	ctx context.Context, h *rawHandle, def *command.Def[command.ZAlgebraArgs, command.Scores],
-	o CombineOptions, keys []engine.Key, take func(command.Scores) error,
+	o CombineOptions, from sources, take func(command.Scores) error,
 ) error {
-	a, err := o.args(engine.Key{}, keys)
+	a, err := o.args(engine.Key{}, from.keys)
 	if err != nil {
 		return err
 	}
-	return command.DoKeys(ctx, h.tgt, def, keys, a, take)
+	if err := h.checkSources(ctx, from); err != nil {
+		return err
+	}
+	return command.DoKeys(ctx, h.tgt, def, from.keys, a, take)
 }
 
 // StoreUnion stores the union of sources at the receiver's key, overwriting any value there, and returns its size.
@@ -133,16 +136,19 @@ func (z ZSet[T]) StoreDiff(ctx context.Context, sources ...Source[T]) (int64, er
 	return storeZSets(ctx, &z.raw, command.ZDiffStore, CombineOptions{}, sourceKeys(&z.raw, sources))
 }
 
-// storeZSets combines the sets keys[1:], and stores the result at keys[0].
+// storeZSets combines the sets after the first of all, and stores the result at the first.
 func storeZSets(
 	ctx context.Context, h *rawHandle, def *command.Def[command.ZAlgebraArgs, int64],
-	o CombineOptions, keys []engine.Key,
+	o CombineOptions, all sources,
 ) (int64, error) {
-	a, err := o.args(keys[0], keys[1:])
+	a, err := o.args(all.keys[0], all.keys[1:])
 	if err != nil {
 		return 0, err
 	}
-	return command.ValueKeys(ctx, h.tgt, def, keys, a)
+	if err := h.checkSources(ctx, all.afterFirst()); err != nil {
+		return 0, err
+	}
+	return command.ValueKeys(ctx, h.tgt, def, all.keys, a)
 }
 
 // InterLen returns the size of the intersection of the set and others. It stops counting at limit, unless limit is

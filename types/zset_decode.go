@@ -40,6 +40,9 @@ func (d *scoredDecoder[T]) finish(commandErr error) ([]Scored[T], error) {
 	for i := range d.batch.copies {
 		d.list[i].Member = decodeCopy[T](&d.batch, i)
 	}
+	for _, i := range d.batch.gaps {
+		d.batch.err.values.scores = append(d.batch.err.values.scores, d.list[i].Score)
+	}
 	return withoutGaps(d.list, d.batch.gaps), d.batch.end(reflect.TypeFor[T](), commandErr)
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
 )
 
 // Len returns the number of members. O(1).
@@ -21,7 +22,7 @@ func (z ZSet[T]) Score(ctx context.Context, member T) (score float64, ok bool, e
 	if score, ok, handled, err := zscoreFast(ctx, &z.raw, refTo(&member)); handled {
 		return score, ok, err
 	}
-	return zscore(ctx, &z.raw, encode(codecOf[T](&z.raw), member))
+	return zscore(ctx, &z.raw, encode(lookupCodecOf[T](&z.raw), member))
 }
 
 func zscore(ctx context.Context, h *rawHandle, member operand) (score float64, ok bool, err error) {
@@ -30,14 +31,14 @@ func zscore(ctx context.Context, h *rawHandle, member operand) (score float64, o
 		return 0, false, err
 	}
 	r, err := command.Value(ctx, h.tgt, command.ZScore, h.key(), command.MemberArgs{Key: h.key(), Member: member.data})
-	return r.F, r.OK, err
+	return r.F, r.OK, h.checkMiss(ctx, engine.ZSet, member.memberType(), !r.OK, err)
 }
 
 // Scores atomically returns the scores of the members, in argument order. O(1) per member.
 //
 // Redis: ZMSCORE
 func (z ZSet[T]) Scores(ctx context.Context, members ...T) (scores []Maybe[float64], err error) {
-	return zmscore(ctx, &z.raw, encodeAll(codecOf[T](&z.raw), members...))
+	return zmscore(ctx, &z.raw, encodeAll(lookupCodecOf[T](&z.raw), members...))
 }
 
 func zmscore(ctx context.Context, h *rawHandle, members *operands) (scores []Maybe[float64], err error) {
@@ -50,7 +51,7 @@ func zmscore(ctx context.Context, h *rawHandle, members *operands) (scores []May
 		scores = convertAll(r, func(s reply.MaybeDouble) Maybe[float64] { return Maybe[float64]{s.F, s.OK} })
 		return nil
 	})
-	return scores, err
+	return scores, h.checkMiss(ctx, engine.ZSet, members.member, hasMissing(scores), err)
 }
 
 // Rank returns the index of a member in ascending order of score, starting at 0. ok is false if the member does not
@@ -58,7 +59,7 @@ func zmscore(ctx context.Context, h *rawHandle, members *operands) (scores []May
 //
 // Redis: ZRANK
 func (z ZSet[T]) Rank(ctx context.Context, member T) (rank int64, ok bool, err error) {
-	r, err := zrank(ctx, &z.raw, command.ZRank, encode(codecOf[T](&z.raw), member), false)
+	r, err := zrank(ctx, &z.raw, command.ZRank, encode(lookupCodecOf[T](&z.raw), member), false)
 	return r.Rank, r.OK, err
 }
 
@@ -67,7 +68,7 @@ func (z ZSet[T]) Rank(ctx context.Context, member T) (rank int64, ok bool, err e
 //
 // Redis: ZREVRANK
 func (z ZSet[T]) RevRank(ctx context.Context, member T) (rank int64, ok bool, err error) {
-	r, err := zrank(ctx, &z.raw, command.ZRevRank, encode(codecOf[T](&z.raw), member), false)
+	r, err := zrank(ctx, &z.raw, command.ZRevRank, encode(lookupCodecOf[T](&z.raw), member), false)
 	return r.Rank, r.OK, err
 }
 
@@ -75,7 +76,7 @@ func (z ZSet[T]) RevRank(ctx context.Context, member T) (rank int64, ok bool, er
 //
 // Redis: ZRANK WITHSCORE
 func (z ZSet[T]) RankScore(ctx context.Context, member T) (rank int64, score float64, ok bool, err error) {
-	r, err := zrank(ctx, &z.raw, command.ZRank, encode(codecOf[T](&z.raw), member), true)
+	r, err := zrank(ctx, &z.raw, command.ZRank, encode(lookupCodecOf[T](&z.raw), member), true)
 	return r.Rank, r.Score, r.OK, err
 }
 
@@ -83,7 +84,7 @@ func (z ZSet[T]) RankScore(ctx context.Context, member T) (rank int64, score flo
 //
 // Redis: ZREVRANK WITHSCORE
 func (z ZSet[T]) RevRankScore(ctx context.Context, member T) (rank int64, score float64, ok bool, err error) {
-	r, err := zrank(ctx, &z.raw, command.ZRevRank, encode(codecOf[T](&z.raw), member), true)
+	r, err := zrank(ctx, &z.raw, command.ZRevRank, encode(lookupCodecOf[T](&z.raw), member), true)
 	return r.Rank, r.Score, r.OK, err
 }
 
@@ -96,5 +97,6 @@ func zrank(
 		return command.Ranked{}, err
 	}
 	a := command.RankArgs{Key: h.key(), Member: member.data, WithScore: withScore}
-	return command.Value(ctx, h.tgt, def, h.key(), a)
+	r, err := command.Value(ctx, h.tgt, def, h.key(), a)
+	return r, h.checkMiss(ctx, engine.ZSet, member.memberType(), !r.OK, err)
 }

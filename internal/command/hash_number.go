@@ -18,6 +18,44 @@ type HIncrByArgs struct {
 	Key   engine.Key
 	Field []byte
 	By    int64
+
+	Within IntRange // the sum must be in this range; typed API only
+}
+
+// An IntRange is the range of an integer type, within that of int64.
+type IntRange struct {
+	Bits     uint8 // 0 for 64
+	Unsigned bool
+}
+
+// AnyInt is the range of int64.
+var AnyInt IntRange
+
+// IsLimited reports whether the range lacks some values of int64.
+func (r IntRange) IsLimited() bool { return r != IntRange{} }
+
+func (r IntRange) bounds() (least, greatest int64) {
+	switch {
+	case r.Unsigned && r.Bits == 0:
+		return 0, math.MaxInt64
+	case r.Unsigned:
+		return 0, 1<<r.Bits - 1
+	case r.Bits == 0:
+		return math.MinInt64, math.MaxInt64
+	}
+	return -1 << (r.Bits - 1), 1<<(r.Bits-1) - 1
+}
+
+// HasSum reports whether n+delta is in the range.
+func (r IntRange) HasSum(n, delta int64) bool {
+	if overflows(n, delta) {
+		return false
+	}
+	if !r.IsLimited() {
+		return true
+	}
+	least, greatest := r.bounds()
+	return least <= n+delta && n+delta <= greatest
 }
 
 func (a *HIncrByArgs) walk(w *arg.Walker) {
@@ -43,7 +81,7 @@ func hincrBy(tx *engine.Tx, a HIncrByArgs) (int64, error) {
 			return 0, ErrHashNotInt
 		}
 	}
-	if overflows(n, a.By) {
+	if !a.Within.HasSum(n, a.By) {
 		return 0, ErrOverflow
 	}
 	n += a.By
@@ -56,7 +94,7 @@ func HIncrByInTx(tx *engine.Tx, a HIncrByArgs) (int64, error) { return hincrBy(t
 
 // HIncrByFast is the fast path of HINCRBY. It returns the new value. If ok is false, as it is whenever the command
 // would fail, the caller must run the command in a transaction instead.
-func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, f []byte, by int64) (n int64, m engine.CommitPoint, ok bool) {
+func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, f []byte, by int64, within IntRange) (n int64, m engine.CommitPoint, ok bool) {
 	c, obj := e.AcquireWrite(ctx, k, engine.Hash, event.HIncrBy, true, accessTime)
 	if obj == nil {
 		return 0, m, false
@@ -65,10 +103,14 @@ func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTim
 	h := obj.(*hash.Hash)
 	if old, found := h.Get(f); found {
 		n, ok = arg.ParseInt(old)
-		if !ok || overflows(n, by) {
+		if !ok {
 			c.Cancel()
 			return 0, m, false
 		}
+	}
+	if overflows(n, by) || (within.IsLimited() && !within.HasSum(n, by)) {
+		c.Cancel()
+		return 0, m, false
 	}
 	text := strconv.AppendInt(make([]byte, 0, 20), n+by, 10)
 	h.Put(f, text, e.Config().Limits.Hash)
@@ -77,7 +119,7 @@ func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTim
 }
 
 func hincrByFast(ctx context.Context, e *engine.Engine, a HIncrByArgs, accessTime uint32) (int64, engine.CommitPoint, bool) {
-	return HIncrByFast(ctx, e, &a.Key, accessTime, a.Field, a.By)
+	return HIncrByFast(ctx, e, &a.Key, accessTime, a.Field, a.By, a.Within)
 }
 
 // overflows reports whether n+delta overflows int64.

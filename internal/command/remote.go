@@ -86,6 +86,7 @@ type Request struct {
 	Scan       *RemoteScan  // nil unless the command has a cursor
 	Span       tracing.Span // nil unless the call is traced
 
+	AvoidsDownload   bool // a transaction replies with null instead of downloading the key
 	ReturnsOnTimeout bool // a blocking command is not sent again after a timeout, and the reply is null
 	FailsOnReplica   bool // a script that a replica refuses fails at once, instead of waiting for a failover
 }

@@ -5,6 +5,7 @@ import _ "embed" // for the scripts
 // The scripts that stand in for commands which a remote server lacks. Each file describes its arguments and its reply.
 var (
 	ifEqualScript          = NewLua(ifEqualSource)
+	addWithinScript        = NewLua(addWithinSource)
 	lexRangeScript         = NewLua(lexRangeSource)
 	rangeAfterScript       = NewLua(countBeforeSource + rangeAfterSource)
 	readPendingScript      = NewLua(readPendingSource)
@@ -24,6 +25,8 @@ var RankScript = NewLua(countBeforeSource + rankSource)
 var (
 	//go:embed lua/if_equal.lua
 	ifEqualSource string
+	//go:embed lua/add_within.lua
+	addWithinSource string
 	//go:embed lua/lex_range.lua
 	lexRangeSource string
 	//go:embed lua/count_before.lua

@@ -1,8 +1,10 @@
 package command
 
 import (
+	"math"
 	"strconv"
 
+	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/list"
 )
@@ -36,6 +38,31 @@ func (a *SetArgs) remoteIfEqual(c *remoteCall) (SetResult, error) {
 func (a *DelIfEqArgs) remote(c *remoteCall) (bool, error) {
 	v, err := c.eval(ifEqualScript, a.Match, bytesOf("del"))
 	return v.N == 1, err
+}
+
+// remote runs HINCRBY on a remote server. A script checks the range, unless the sum cannot leave it.
+func (a *HIncrByArgs) remote(c *remoteCall) (int64, error) {
+	least, greatest := a.Within.bounds()
+	if !a.Within.IsLimited() || (a.By >= 0 && greatest == math.MaxInt64) {
+		v, err := c.addSelf(a).do()
+		return v.N, err
+	}
+	if a.By == math.MinInt64 {
+		return 0, ErrOverflow
+	}
+	greatestBefore := int64(math.MaxInt64)
+	if !overflows(greatest, -a.By) {
+		greatestBefore = greatest - a.By
+	}
+	if overflows(least, -a.By) {
+		return 0, ErrOverflow
+	}
+	v, err := c.eval(addWithinScript, a.Field, formatInt(a.By), formatInt(least-a.By), formatInt(greatestBefore))
+	if err == nil && !v.NotNull() {
+		return 0, ErrOverflow
+	}
+	sum, _ := arg.ParseInt(v.Text)
+	return sum, err
 }
 
 // setOption returns t as arguments of SET, or the error with which SET rejects a time that is not positive.

@@ -1,6 +1,7 @@
 package marshal
 
 import (
+	"errors"
 	"reflect"
 	"slices"
 	"strings"
@@ -21,8 +22,14 @@ type Entry struct {
 	Buf   []byte   // the values are appended to it
 }
 
-// Encode appends the fields of the addressable value v to the empty entry e.
-func (l *Layout) Encode(e *Entry, v reflect.Value) error {
+// Encode appends the fields of the addressable value v to the empty entry e. mode is msgpack.Store or msgpack.Exact.
+func (l *Layout) Encode(e *Entry, v reflect.Value, mode msgpack.Mode) error {
+	if len(l.losses) > 0 {
+		return msgpack.LossError(l.losses)
+	}
+	if mode == msgpack.Exact && len(l.exactLosses) > 0 {
+		return msgpack.LossError(l.exactLosses)
+	}
 	if l.element != 0 {
 		keys := v.MapKeys()
 		slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
@@ -31,7 +38,7 @@ func (l *Layout) Encode(e *Entry, v reflect.Value) error {
 			if l.text && isIndirect(element) && element.IsNil() {
 				continue
 			}
-			if err := e.add(k.String(), element, l.element); err != nil {
+			if err := e.add(k.String(), element, l.element, mode); err != nil {
 				return err
 			}
 		}
@@ -45,8 +52,8 @@ func (l *Layout) Encode(e *Entry, v reflect.Value) error {
 		if optional && field.IsZero() {
 			continue
 		}
-		if err := e.add(f.name, field, f.form); err != nil {
-			return err
+		if err := e.add(f.name, field, f.form, mode); err != nil {
+			return msgpack.PrefixPath(f.name, err)
 		}
 	}
 	if len(e.Pairs) == 0 {
@@ -56,8 +63,8 @@ func (l *Layout) Encode(e *Entry, v reflect.Value) error {
 }
 
 // add appends a field. Earlier values stay valid when the buffer grows, because they refer to the old buffer.
-func (e *Entry) add(name string, v reflect.Value, form Format) error {
-	buf, err := appendField(e.Buf, v, form)
+func (e *Entry) add(name string, v reflect.Value, form Format, mode msgpack.Mode) error {
+	buf, err := appendField(e.Buf, v, form, mode)
 	if err != nil {
 		return err
 	}
@@ -70,43 +77,46 @@ func (e *Entry) add(name string, v reflect.Value, form Format) error {
 	return nil
 }
 
-// CheckLossless returns an error unless pairs, the encoding of v, decodes to an equal value.
-func (l *Layout) CheckLossless(pairs [][]byte, v reflect.Value) error {
-	got := reflect.New(l.typ).Elem()
-	if err := l.Decode(pairs, got); err != nil {
-		return err
-	}
-	if l.isStruct() {
-		return msgpack.CheckFields(v, got)
-	}
-	return msgpack.CheckLossless(v, got)
-}
-
 // Decode decodes alternating field names and values into v, which must be zero. It ignores fields that the type does
-// not have, but returns an error if there are no others. The error does not reveal the stored bytes.
+// not have, unless there are no others, or one seems to have been renamed. The error does not reveal the stored bytes.
 func (l *Layout) Decode(pairs [][]byte, v reflect.Value) error {
 	if l.element != 0 {
 		return l.decodeMap(pairs, v)
 	}
 	var few [32]bool
 	decoded := append(few[:0], make([]bool, len(l.fields))...)
+	unknown := 0
 	for i := 0; i < len(pairs); i += 2 {
 		at := l.find(pairs[i], decoded)
 		if at < 0 {
+			unknown++
 			continue
 		}
 		f := &l.fields[at]
 		field, _ := msgpack.Field(v, f.path, true)
 		field.SetZero()
-		if decodeField(pairs[i+1], field, f.form) != nil {
-			return msgpack.Explain("field "+f.name+" is not a valid "+field.Type().String(), nil)
+		if err := decodeField(pairs[i+1], field, f.form); err != nil {
+			return invalidField("field "+f.name, field.Type(), err)
 		}
 		decoded[at] = true
 	}
-	if !slices.Contains(decoded, true) {
+	if unknown > 0 && !l.text && l.isStruct() {
+		return l.checkUnknown(pairs, v, decoded)
+	}
+	if unknown == len(pairs)/2 {
 		return ErrNoKnownField
 	}
 	return nil
+}
+
+// invalidField returns the error for a field that cannot be decoded as t. It shows the text of cause only if that cannot
+// contain a value.
+func invalidField(subject string, t reflect.Type, cause error) error {
+	text := subject + " is not a valid " + t.String()
+	if why := (*msgpack.Error)(nil); errors.As(cause, &why) {
+		text += ": " + why.Error()
+	}
+	return msgpack.Explain(text, nil)
 }
 
 // find returns the index of the first field with the given name that has not been decoded, or else of the last one
@@ -128,8 +138,8 @@ func (l *Layout) decodeMap(pairs [][]byte, v reflect.Value) error {
 	v.Set(reflect.MakeMapWithSize(l.typ, len(pairs)/2))
 	for i := 0; i < len(pairs); i += 2 {
 		element := reflect.New(l.typ.Elem()).Elem()
-		if decodeField(pairs[i+1], element, l.element) != nil {
-			return msgpack.Explain("a field is not a valid "+l.typ.Elem().String(), nil)
+		if err := decodeField(pairs[i+1], element, l.element); err != nil {
+			return invalidField("a field", l.typ.Elem(), err)
 		}
 		v.SetMapIndex(reflect.ValueOf(string(pairs[i])).Convert(l.typ.Key()), element)
 	}

@@ -62,8 +62,19 @@ func formatOfKind(t reflect.Type) Format {
 	return Msgpack
 }
 
+// Losses returns the parts of t that its default format cannot store. interfaces is as for [msgpack.Losses].
+func Losses(t reflect.Type, interfaces bool) []msgpack.Loss {
+	switch FormatOf(t) {
+	case Msgpack:
+		return msgpack.Losses(t, interfaces)
+	case Binary:
+		return msgpack.BinaryLosses(t)
+	}
+	return nil
+}
+
 // appendField appends the encoding of v in the given format to dst.
-func appendField(dst []byte, v reflect.Value, form Format) ([]byte, error) {
+func appendField(dst []byte, v reflect.Value, form Format, mode msgpack.Mode) ([]byte, error) {
 	switch form {
 	case String:
 		return append(dst, v.String()...), nil
@@ -86,9 +97,9 @@ func appendField(dst []byte, v reflect.Value, form Format) ([]byte, error) {
 	p := reflect.New(v.Type())
 	p.Elem().Set(v)
 	if form == Msgpack {
-		return msgpack.Append(dst, p.Interface())
+		return msgpack.Append(dst, p.Interface(), mode)
 	}
-	return msgpack.AppendBinary(dst, p.Interface())
+	return msgpack.AppendBinary(dst, p.Interface(), mode)
 }
 
 // decodeField decodes b, as encoded by appendField, into v.

@@ -20,6 +20,11 @@ type Layout struct {
 	fields  []entryField // those of a struct, or the single field of another type; nil for a map
 	written int          // the number of fields that are encoded; the others are only accepted when decoding
 	element Format       // the format of the elements if the type is a map, and otherwise 0
+
+	// These are unused by the text encoding.
+	excluded    []string       // the names of the fields that a tag omits
+	losses      []msgpack.Loss // the parts of the type that cannot be stored
+	exactLosses []msgpack.Loss // the further fields of the struct that msgpack.Exact rejects
 }
 
 // An entryField maps a field of an entry to a field of a struct.
@@ -57,10 +62,14 @@ func newLayout(t reflect.Type, text bool) *Layout {
 	switch {
 	case composite && t.Kind() == reflect.Map && t.Key().Kind() == reflect.String:
 		l.element = l.formatOf(t.Elem())
+		l.addLosses("", t.Elem())
 	case composite && t.Kind() == reflect.Struct:
 		written, accepted := l.structFields(t, nil, nil)
 		l.fields = written
 		l.written = len(written)
+		for _, f := range written {
+			l.addLosses(f.name, t.FieldByIndex(f.path).Type)
+		}
 		for _, f := range accepted {
 			if !hasName(l.fields, f.name) {
 				l.fields = append(l.fields, f)
@@ -69,8 +78,16 @@ func newLayout(t reflect.Type, text bool) *Layout {
 	default:
 		l.fields = []entryField{{name: ValueField, form: l.formatOf(t)}}
 		l.written = 1
+		l.addLosses("", t)
 	}
 	return l
+}
+
+// addLosses adds the losses of the field with the given name and type.
+func (l *Layout) addLosses(name string, t reflect.Type) {
+	if !l.text {
+		l.losses = append(l.losses, msgpack.Within(name, Losses(t, false))...)
+	}
 }
 
 func (l *Layout) formatOf(t reflect.Type) Format {
@@ -107,11 +124,13 @@ func (l *Layout) structFields(t reflect.Type, path []int, outer []reflect.Type) 
 			written = append(written, f)
 			continue
 		}
+		before := len(l.losses)
 		inlined, more := l.structFields(inner, f.path, outer)
 		clashes := slices.ContainsFunc(inlined, func(in entryField) bool {
 			return hasName(own, in.name) || hasName(written, in.name)
 		})
 		if clashes || (m.IsExported() && !l.text) {
+			l.losses = l.losses[:before] // they are found again as those of the field
 			written = append(written, f)
 			accepted = slices.Concat(accepted, inlined, more)
 		} else {
@@ -127,8 +146,7 @@ func (l *Layout) directFields(t reflect.Type, path []int) (all []entryField) {
 	for i := range t.NumField() {
 		m := t.Field(i)
 		name, options := l.tag(m)
-		encodable := m.IsExported() || (m.Anonymous && holdsData(m.Type))
-		if name != "-" && encodable {
+		if l.isStored(t, m, name) {
 			f := entryField{cmp.Or(name, m.Name), append(slices.Clip(path), i), strings.Contains(options, "omitempty"), l.formatOf(m.Type)}
 			all = append(all, f)
 		}
@@ -139,6 +157,27 @@ func (l *Layout) directFields(t reflect.Type, path []int) (all []entryField) {
 		}
 	}
 	return all
+}
+
+// isStored reports whether the field m of the struct t, whose tag has the given name, is stored. If not, it notes why.
+func (l *Layout) isStored(t reflect.Type, m reflect.StructField, name string) bool {
+	if l.text {
+		return name != "-" && (m.IsExported() || (m.Anonymous && holdsData(m.Type)))
+	}
+	if name == "-" {
+		l.excluded = append(l.excluded, msgpack.ExcludedNames(m)...)
+		return false
+	}
+	isLock := !msgpack.HasData(m) && m.Type.Size() > 0
+	if isLock || msgpack.IsBookkeeping(t, m) {
+		return false
+	}
+	if !m.IsExported() && !m.Anonymous {
+		l.losses = append(l.losses, msgpack.FieldLosses(m, msgpack.Store)...)
+		return false
+	}
+	l.exactLosses = append(l.exactLosses, msgpack.FieldLosses(m, msgpack.Exact)...)
+	return true
 }
 
 // tag returns the name and the options in the tag of m. The text encoding stores nested structs as JSON, so it prefers a
@@ -152,7 +191,7 @@ func (l *Layout) tag(m reflect.StructField) (name, options string) {
 	return name, options
 }
 
-// holdsData reports whether an embedded field of the unexported type t can be stored.
+// holdsData reports whether an embedded field of the unexported type t can be stored as text.
 func holdsData(t reflect.Type) bool {
 	k := t.Kind()
 	return k != reflect.Interface && k != reflect.Func && k != reflect.Chan

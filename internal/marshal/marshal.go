@@ -21,7 +21,9 @@ var (
 )
 
 // Append appends to dst the encoding that a handle of v's type would store for v.
-func Append(dst []byte, v any) ([]byte, error) {
+func Append(dst []byte, v any) ([]byte, error) { return appendAny(dst, v, msgpack.Store) }
+
+func appendAny(dst []byte, v any, mode msgpack.Mode) ([]byte, error) {
 	switch v := v.(type) { // the plain types pay for no reflection
 	case string:
 		return append(dst, v...), nil
@@ -37,14 +39,14 @@ func Append(dst []byte, v any) ([]byte, error) {
 		return v.AppendBinary(dst)
 	}
 	value := reflect.ValueOf(v)
-	b, err := appendField(dst, value, FormatOf(value.Type()))
+	b, err := appendField(dst, value, FormatOf(value.Type()), mode)
 	switch {
 	case err == nil:
 		return b, nil
 	case errors.Is(err, msgpack.ErrTooLong):
 		return dst, engine.ErrTooLong
 	}
-	return dst, errors.Join(ErrEncode, err)
+	return dst, fmt.Errorf("%w: %w", ErrEncode, err)
 }
 
 // Decode decodes b, as produced by Append, into v, which must hold its type's zero value.
@@ -81,15 +83,15 @@ func explainDecode(cause error) error {
 }
 
 // Default is a types.Codec with the encoding that handles use if they have no codec.
-type Default[T any] struct{}
+type Default[T any] struct{ Mode msgpack.Mode }
 
 // Append appends the encoding of v to dst.
-func (Default[T]) Append(dst []byte, v T) ([]byte, error) {
+func (d Default[T]) Append(dst []byte, v T) ([]byte, error) {
 	if reflect.TypeFor[T]().Kind() == reflect.Interface { // the encoding must not depend on the dynamic type
 		boxed := v
-		return Append(dst, &boxed)
+		return appendAny(dst, &boxed, d.Mode)
 	}
-	return Append(dst, v)
+	return appendAny(dst, v, d.Mode)
 }
 
 // Decode decodes a value from b. An UnmarshalBinary method of T may retain b.

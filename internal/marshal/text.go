@@ -40,7 +40,7 @@ func AppendText(dst []byte, v reflect.Value) (_ []byte, err error) {
 	form := formatOfKind(v.Type())
 	ownText := marshalsText(v.Type())
 	if form != Msgpack && !ownText {
-		return appendField(dst, v, form)
+		return appendField(dst, v, form, msgpack.Store)
 	}
 	p := reflect.New(v.Type())
 	p.Elem().Set(v)

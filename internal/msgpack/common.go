@@ -102,6 +102,7 @@ func (c *commonDict[V]) decode(r *reader, v reflect.Value) error {
 	if err := r.enterFor(2 * int(h.bits)); err != nil {
 		return err
 	}
+	r.irregular = true // the keys may be in another order
 	m := make(map[string]V, h.bits)
 	for range h.bits {
 		name, err := r.string()

@@ -16,7 +16,7 @@ import (
 // requireRoundTrip encodes *v, decodes it, and fails the test unless the result is equal.
 func requireRoundTrip(t *testing.T, v any) {
 	t.Helper()
-	b, err := Append(nil, v)
+	b, err := Append(nil, v, Store)
 	require.NoError(t, err)
 	have := reflect.New(reflect.TypeOf(v).Elem())
 	require.NoError(t, Decode(b, have.Interface()))
@@ -95,7 +95,7 @@ func TestChangedTypes(t *testing.T) {
 		{&was[any]{map[any]any{"a": 1, 2: "b"}}, &was[any]{map[any]any{"a": int64(1), int64(2): "b"}}},
 	} {
 		t.Run(fmt.Sprintf("%+v %T", c.old, c.want), func(t *testing.T) {
-			b, err := Append(nil, c.old)
+			b, err := Append(nil, c.old, Store)
 			require.NoError(t, err)
 			have := reflect.New(reflect.TypeOf(c.want).Elem())
 			err = Decode(b, have.Interface())
@@ -128,7 +128,7 @@ func TestAliasOverridesTheNameThatAnOlderWriterHasKept(t *testing.T) {
 		New int `msgpack:",alias:Old"`
 	}
 	for stored, want := range map[both]int{{Old: 9, New: 7}: 9, {Old: 0, New: 7}: 7} {
-		b, err := Append(nil, &stored)
+		b, err := Append(nil, &stored, Store)
 		require.NoError(t, err)
 		got, err := Value[renamed](b)
 		require.NoError(t, err)

@@ -10,12 +10,12 @@ import (
 type Form struct {
 	// Methods is "text", "binary" or "msgpack" if methods of the type or the library encode it, and otherwise "".
 	Methods string
-	// OneWay reports that the type has a marshal method without an unmarshal method, so that Append rejects it.
-	OneWay bool
 	// Fields has the fields of a struct that Append writes, in their order.
 	Fields []StructField
 	// Others has the further names that Decode accepts, such as aliases.
 	Others []StructField
+	// Excluded has the names of the fields that a tag omits.
+	Excluded []string
 	// AsArray reports that the fields are identified by their positions.
 	AsArray bool
 }
@@ -44,7 +44,7 @@ func formOf(c coder) Form {
 	case *marshaler:
 		return Form{Methods: c.methods()}
 	case *marshalOnlyCoder:
-		return Form{Methods: c.methods(), OneWay: !c.isVerbatim()}
+		return Form{Methods: c.methods()}
 	case splitCoder:
 		return Form{Methods: "msgpack"}
 	case *libraryCoder:
@@ -53,6 +53,8 @@ func formOf(c coder) Form {
 		}
 	case *record:
 		return c.form()
+	case *opaque:
+		return Form{Excluded: c.excluded}
 	}
 	return Form{}
 }
@@ -65,7 +67,7 @@ func (c *marshaler) methods() string {
 }
 
 func (c *record) form() Form {
-	form := Form{AsArray: c.asArray}
+	form := Form{Excluded: c.excluded, AsArray: c.asArray}
 	written := map[string]bool{}
 	for _, f := range c.fields {
 		form.Fields = append(form.Fields, StructField{f.name, f.name, c.typ.FieldByIndex(f.path).Type})

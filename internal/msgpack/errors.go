@@ -32,8 +32,8 @@ func Explain(msg string, cause error) error { return &Error{msg: msg, cause: cau
 // maxPath is the approximate maximum length of an error's field path.
 const maxPath = 100
 
-// prefixPath prepends field to the field path of err if err is an *Error, and returns err.
-func prefixPath(field string, err error) error {
+// PrefixPath prepends field to the field path of err if err is an *Error, and returns err.
+func PrefixPath(field string, err error) error {
 	if err == nil {
 		return nil
 	}

@@ -157,19 +157,19 @@ func shortText(b []byte) (text []byte, size int) {
 }
 
 // decodeIntFast decodes an integer in [0, 1<<31), which fits every int and uint, into p. It returns the number of
-// bytes consumed, or 0 if b starts with another value.
+// bytes consumed, or 0 if b starts with another value, or with a longer form than an int has.
 func decodeIntFast(b []byte, p *uint) int {
 	switch code := b[0]; {
 	case code < codeFixedDict:
 		*p = uint(code)
 		return 1
-	case code == codeUint8 && len(b) > 1:
+	case code == codeUint8 && len(b) > 1 && b[1] > math.MaxInt8:
 		*p = uint(b[1])
 		return 2
-	case code == codeUint8+1 && len(b) > 2:
+	case code == codeUint8+1 && len(b) > 2 && b[1] != 0:
 		*p = uint(binary.BigEndian.Uint16(b[1:]))
 		return 3
-	case code == codeUint8+2 && len(b) > 4 && b[1] <= math.MaxInt8:
+	case code == codeUint8+2 && len(b) > 4 && b[1] <= math.MaxInt8 && b[1]|b[2] != 0:
 		*p = uint(binary.BigEndian.Uint32(b[1:]))
 		return 5
 	}

@@ -56,7 +56,7 @@ func (v scalars) canonical(t *testing.T) []byte {
 	if math.IsNaN(float64(v.L)) {
 		v.L = float32(math.NaN())
 	}
-	b, err := Append(nil, &v)
+	b, err := Append(nil, &v, Store)
 	require.NoError(t, err)
 	return b
 }
@@ -72,7 +72,7 @@ func checkFastPath(t *testing.T, b []byte) {
 	}
 	again := have.canonical(t)
 	input := bytes.Clone(b)
-	shared, err := SharedValue[scalars](input, nil)
+	shared, err := SharedValue[scalars](input, nil, nil)
 	require.NoError(t, err)
 	clear(input) // the result must not alias it
 	require.Equal(t, again, shared.canonical(t), "%x", b)
@@ -173,9 +173,9 @@ func TestFastPathEncodesLikeCoders(t *testing.T) {
 	for _, b := range someScalars(t, 200) {
 		v, err := Value[scalars](b)
 		require.NoError(t, err)
-		want, err := k.writer.append(nil, general, reflect.ValueOf(&v).Elem())
+		want, err := k.writer.append(nil, newRoot(general, general.typ), reflect.ValueOf(&v).Elem(), Store)
 		require.NoError(t, err)
-		got, err := AppendValue(nil, v)
+		got, err := AppendValue(nil, v, Store)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
@@ -196,7 +196,7 @@ func (r *registrant) MarshalBinary() ([]byte, error) {
 func TestAppendValueDoesNotReuseRetainedReceiver(t *testing.T) {
 	var registry []*registrant
 	for id := range 3 {
-		_, err := AppendValue(nil, registrant{id, &registry})
+		_, err := AppendValue(nil, registrant{id, &registry}, Store)
 		require.NoError(t, err)
 	}
 	require.Len(t, registry, 3)

@@ -12,7 +12,12 @@ type field struct {
 	path    []int
 	omit    bool // omitempty
 	aliased bool // the decoder also accepts an earlier name
+	hasData bool
 	coder   coder
+
+	// The name covers record.fields[first:end]. That is more than one field for the nested form of an inlined struct.
+	first, end int
+	isWritten  bool // the encoder writes the field under its name, which is false for the other form of an embedded struct
 }
 
 // in returns the field's value in the struct v. If it encounters a nil embedded pointer, it allocates the embedded
@@ -91,7 +96,11 @@ type layout struct {
 
 // structCoder builds the coder of the struct type t.
 func (k *state) structCoder(t reflect.Type) coder {
-	l := layout{record: &record{typ: t, known: map[string]*field{}}, kit: k, own: map[string]bool{}}
+	c := &record{typ: t, known: map[string]*field{}, anyNames: isStateless(t)}
+	if isSynchronization(t) { // some have exported fields
+		return &opaque{c}
+	}
+	l := layout{record: c, kit: k, own: map[string]bool{}}
 	for i := range t.NumField() {
 		if f := t.Field(i); f.IsExported() && !f.Anonymous {
 			l.own[tagOf(f).name] = true
@@ -108,6 +117,14 @@ func (k *state) structCoder(t reflect.Type) coder {
 		names[f.name] = true
 		l.fastFields = append(l.fastFields, newFastField(f, t))
 	}
+	for _, f := range l.known {
+		f.first, f.end = c.covered(f.path)
+		f.isWritten = f.end > 0 && len(l.fields[f.first].path) == len(f.path)
+	}
+	for i, f := range l.fields {
+		f.first, f.end = i, i+1
+		f.isWritten = true
+	}
 	switch {
 	case l.refers:
 		return &libraryCoder{typ: t, refers: true}
@@ -117,6 +134,44 @@ func (k *state) structCoder(t reflect.Type) coder {
 	return l.record
 }
 
+// covered returns the range of the fields that are decoded, at least in part, by decoding the struct field at path.
+func (c *record) covered(path []int) (first, end int) {
+	for i, f := range c.fields {
+		if !Overlaps(f.path, path) {
+			continue
+		}
+		if end == 0 {
+			first = i
+		}
+		end = i + 1
+	}
+	return first, end
+}
+
+// Overlaps reports whether one of the struct fields with the given index sequences is, or contains, the other.
+func Overlaps(a, b []int) bool {
+	n := min(len(a), len(b))
+	return slices.Equal(a[:n], b[:n])
+}
+
+// ExcludedNames returns the names under which f may have been stored before a tag omitted it.
+func ExcludedNames(f reflect.StructField) []string {
+	names := []string{f.Name}
+	if alias := Alias(f); alias != "" {
+		names = append(names, alias)
+	}
+	t := f.Type
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if f.Anonymous && t.Kind() == reflect.Struct {
+		for _, inner := range reflect.VisibleFields(t) {
+			names = append(names, inner.Name, tagOf(inner).name)
+		}
+	}
+	return names
+}
+
 func (l *layout) add(f reflect.StructField) {
 	tag := tagOf(f)
 	if f.Name == "_msgpack" {
@@ -124,6 +179,9 @@ func (l *layout) add(f reflect.StructField) {
 		l.omit = tag.has("omitempty")
 	}
 	unexported := !f.IsExported() && !f.Anonymous
+	if tag.name == "-" {
+		l.excluded = append(l.excluded, ExcludedNames(f)...)
+	}
 	if tag.name == "-" || unexported {
 		if f.Name != "_" && f.Type.Size() > 0 {
 			l.hidden = true
@@ -131,7 +189,14 @@ func (l *layout) add(f reflect.StructField) {
 		return
 	}
 	l.refers = l.refers || tag.has("intern")
-	one := &field{tag.name, f.Index, l.omit || tag.has("omitempty"), tag.has("alias"), l.kit.coderFor(f.Type)}
+	one := &field{
+		name:    tag.name,
+		path:    f.Index,
+		omit:    l.omit || tag.has("omitempty"),
+		aliased: tag.has("alias"),
+		hasData: HasData(f),
+		coder:   l.kit.coderFor(f.Type),
+	}
 	if f.Anonymous && !tag.has("noinline") && l.embed(f, one) {
 		return
 	}
@@ -167,8 +232,11 @@ func (l *layout) embed(structField reflect.StructField, one *field) bool {
 	free := func(name string) bool { return !l.own[name] && l.known[name] == nil }
 	fits := !slices.ContainsFunc(inner.fields, func(f *field) bool { return !free(f.name) })
 	outer := func(in *field) *field {
-		return &field{in.name, append(slices.Clone(one.path), in.path...), in.omit, in.aliased, in.coder}
+		f := *in
+		f.path = slices.Concat(one.path, in.path)
+		return &f
 	}
+	l.excluded = append(l.excluded, inner.excluded...)
 	if fits {
 		for _, in := range inner.fields {
 			l.fields = append(l.fields, outer(in))

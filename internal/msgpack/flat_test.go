@@ -47,9 +47,9 @@ func checkFlat[T any](t *testing.T, b []byte) bool {
 	require.NoError(t, err, "%x", b)
 
 	// The encodings are compared because a NaN does not equal itself.
-	wantBytes, err := AppendValue(nil, want)
+	wantBytes, err := AppendValue(nil, want, Store)
 	require.NoError(t, err)
-	gotBytes, err := AppendValue(nil, got)
+	gotBytes, err := AppendValue(nil, got, Store)
 	require.NoError(t, err)
 	require.Equal(t, wantBytes, gotBytes, "%x", b)
 	return true
@@ -61,7 +61,7 @@ func testFlat[T any](t *testing.T) {
 	for range 300 {
 		var v T
 		fill(r, reflect.ValueOf(&v).Elem())
-		b, err := AppendValue(nil, v)
+		b, err := AppendValue(nil, v, Store)
 		require.NoError(t, err)
 		if !checkFlat[T](t, b) {
 			continue
@@ -85,7 +85,7 @@ func TestFlatAgreesWithValue(t *testing.T) {
 
 func FuzzFlat(f *testing.F) {
 	for _, v := range []any{&wide{N: "text", O: time.Unix(1, 2)}, &narrow{"a", "b", 300}} {
-		b, err := Append(nil, v)
+		b, err := Append(nil, v, Store)
 		require.NoError(f, err)
 		f.Add(b)
 	}

@@ -108,7 +108,7 @@ func decodeWithin(t *testing.T, b []byte, p any) error {
 // round-trips.
 func FuzzDecode(f *testing.F) {
 	for i, v := range []any{everything{Text: "a", Any: []any{1, "b"}, Next: &everything{}, Base: &Base{ID: 1}}, []two{{1, 2}}, map[any]any{1: "a", "b": time.Unix(1, 2)}, 1.5} {
-		if b, err := Append(nil, &v); err == nil {
+		if b, err := Append(nil, &v, Store); err == nil {
 			f.Add(b, uint8(i))
 		}
 	}
@@ -121,13 +121,13 @@ func FuzzDecode(f *testing.F) {
 		if decodeWithin(t, bytes.Clone(b), p) != nil {
 			return
 		}
-		again, err := Append(nil, p)
+		again, err := Append(nil, p, Store)
 		if err != nil {
 			return // decodable, but not encodable
 		}
 		have := reflect.New(reflect.TypeOf(p).Elem())
 		require.NoError(t, Decode(again, have.Interface()), "%T", p)
-		twice, err := Append(nil, have.Interface())
+		twice, err := Append(nil, have.Interface(), Store)
 		require.NoError(t, err, "%T", p)
 		require.Equal(t, again, twice, "%T", p)
 	})

@@ -1,20 +1,26 @@
 package msgpack
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"math"
 	"reflect"
+	"sync"
 )
 
 // interfaceCoder is the coder of an interface type.
 type interfaceCoder struct{ typ reflect.Type }
 
 func (c *interfaceCoder) encode(w *writer, v reflect.Value) error {
-	if v.IsNil() {
+	if v.IsNil() || c.typ == reflect.TypeFor[sync.Locker]() {
 		w.null()
 		return nil
 	}
 	if c.isError() {
+		if w.mode == Exact {
+			return typeError(c.typ, "would keep only its text")
+		}
 		w.text(v.Interface().(error).Error())
 		return nil
 	}
@@ -23,7 +29,8 @@ func (c *interfaceCoder) encode(w *writer, v reflect.Value) error {
 		return err
 	}
 	if c.typ.NumMethod() > 0 && kindOf(w.buf[from]) != extension {
-		return typeError(c.typ, "is a non-empty interface: the concrete type would be lost in encoding")
+		return typeError(c.typ, `is an interface with methods, so the type of its value could not be restored; `+
+			`use a concrete type, or omit the field with the tag msgpack:"-", or use a codec`)
 	}
 	return nil
 }
@@ -53,8 +60,10 @@ func (w *writer) dynamic(value any) error {
 		w.truth(x)
 		return nil
 	case int:
-		w.signed(int64(x))
-		return nil
+		if w.mode != Exact {
+			w.signed(int64(x))
+			return nil
+		}
 	case float64:
 		w.double(x)
 		return nil
@@ -69,7 +78,41 @@ func (w *writer) dynamic(value any) error {
 	}
 	v := reflect.New(reflect.TypeOf(value)).Elem() // coders need an addressable value
 	v.Set(reflect.ValueOf(value))
-	return w.kit.coderFor(v.Type()).encode(w, v)
+	root := w.kit.rootFor(v.Type())
+	if err := root.check(w.kit, w.mode.forInterfaces()); err != nil {
+		return err
+	}
+	from := len(w.buf)
+	if err := root.coder.encode(w, v); err != nil {
+		return err
+	}
+	return w.checkDynamic(v.Type(), from)
+}
+
+// checkDynamic checks w.buf[from:], the encoding of a value of type t in an interface, as the mode requires.
+func (w *writer) checkDynamic(t reflect.Type, from int) error {
+	if w.mode != Exact && w.mode != Member {
+		return nil
+	}
+	encoded := w.buf[from:]
+	r := reader{kit: w.kit, buf: encoded, keepsWidth: w.mode == Member}
+	decoded, err := r.any()
+	if err != nil {
+		return err
+	}
+	if w.mode == Exact {
+		if reflect.TypeOf(decoded) != t {
+			return typeError(t, fmt.Sprintf("in an interface would be decoded as %T", decoded))
+		}
+		return nil
+	}
+
+	again := writer{kit: w.kit, limit: maxLength, mode: Lookup}
+	if again.any(decoded) != nil || !bytes.Equal(again.buf, encoded) {
+		return typeError(t, fmt.Sprintf("in an interface would be returned as a %T, which would not be found; "+
+			"use a concrete type, or a codec", decoded))
+	}
+	return nil
 }
 
 func (c *interfaceCoder) decode(r *reader, v reflect.Value) error {
@@ -93,6 +136,11 @@ func (r *reader) any() (any, error) {
 	head, err := r.next()
 	if err != nil {
 		return nil, err
+	}
+	if !r.keepsWidth {
+		r.irregular = true
+	} else if head.kind == signed || head.kind == unsigned {
+		return integerOfWidth(head, r.buf[from:r.at]), nil
 	}
 	switch head.kind {
 	case truth:
@@ -120,6 +168,32 @@ func (r *reader) any() (any, error) {
 		return r.anyExtension(from, head)
 	}
 	return nil, nil
+}
+
+// integerOfWidth returns the integer b, which has been read as h, in a type that is encoded as b.
+func integerOfWidth(h head, b []byte) any {
+	n := int64(h.bits)
+	fitsInt := int64(int(n)) == n && (h.kind == signed || n >= 0)
+	if fitsInt && b[0] != codeInt8+3 && isFormOf(reflect.Int, h, b) {
+		return int(n)
+	}
+	switch b[0] {
+	case codeInt8:
+		return int8(n)
+	case codeInt8 + 1:
+		return int16(n)
+	case codeInt8 + 2:
+		return int32(n)
+	case codeUint8:
+		return uint8(n)
+	case codeUint8 + 1:
+		return uint16(n)
+	case codeUint8 + 2:
+		return uint32(n)
+	case codeUint8 + 3:
+		return h.bits
+	}
+	return n
 }
 
 // anyDict decodes a map of n entries as map[string]any or, if it has a non-string key, as map[any]any.

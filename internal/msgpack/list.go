@@ -22,6 +22,10 @@ func (c byteSlice) encode(w *writer, v reflect.Value) error {
 }
 
 func (c byteSlice) decode(r *reader, v reflect.Value) error {
+	if r.null() {
+		return nil
+	}
+	r.expect(octets)
 	b, err := r.octets(c.typ)
 	if b != nil {
 		v.SetBytes(append([]byte{}, b...))
@@ -35,9 +39,13 @@ func (c byteArray) encode(w *writer, v reflect.Value) error {
 }
 
 func (c byteArray) decode(r *reader, v reflect.Value) error {
+	r.expect(octets)
 	b, err := r.octets(c.typ)
 	if err == nil && len(b) > v.Len() {
 		return typeError(c.typ, "is too short for the encoded value")
+	}
+	if len(b) < v.Len() {
+		r.irregular = true
 	}
 	copy(v.Bytes(), b)
 	return err
@@ -94,6 +102,9 @@ func (c *slice) decode(r *reader, v reflect.Value) error {
 // elements stay zero.
 func (c *array) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
+	if h.kind != list || h.bits != uint64(v.Len()) {
+		r.irregular = true
+	}
 	switch {
 	case err != nil || h.kind == null:
 		return err

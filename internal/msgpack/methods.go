@@ -31,6 +31,9 @@ func (k *state) byMethods(t reflect.Type) coder {
 	if reads {
 		return splitCoder{other, own}
 	}
+	if fields, ok := other.(*record); ok {
+		fields.anyNames = true
+	}
 	return splitCoder{own, other}
 }
 
@@ -118,6 +121,7 @@ func isNil(v reflect.Value) bool {
 }
 
 func (c *marshaler) decode(r *reader, v reflect.Value) error {
+	r.expect(octets)
 	stored := r.peek()
 	if stored != octets && stored != text && stored != null {
 		return c.decodeByKind(r, v)

@@ -5,8 +5,9 @@
 // without a depth limit, panics when a type has changed, truncates numbers that do not fit, and silently drops
 // structs without exported fields. A wrapper cannot fix any of that. This package guarantees the following:
 //
-//   - A value decodes to an equal value, or Append returns an error. In an interface, an integer decodes as int64,
-//     or as uint64 if it is too large, and a struct as map[string]any. A time decodes in UTC.
+//   - A value decodes to an equal value, or Append returns an error; see [Losses]. In an interface, an integer decodes
+//     as int64, or as uint64 if it is too large, and a struct as map[string]any. A time decodes in UTC.
+//   - Decoding fails if a field of a struct seems to have been renamed; see [RenamedError].
 //   - Any input yields a value or an error. Declared lengths are checked against the input, and memory use is
 //     linear in the size of the input.
 //   - Encoding is deterministic: equal values, including maps, have equal encodings.
@@ -24,10 +25,10 @@ import (
 )
 
 // Append appends the MessagePack encoding of the value that p points to.
-func Append(dst []byte, p any) (b []byte, err error) {
+func Append(dst []byte, p any, mode Mode) (b []byte, err error) {
 	k, v := getState(p)
 	defer k.release(&err)
-	return k.writer.append(dst, k.coderFor(v.Type()), v)
+	return k.writer.append(dst, k.rootFor(v.Type()), v, mode)
 }
 
 // Decode decodes b into the value that p points to, which must be zero. It does not retain b.
@@ -38,15 +39,19 @@ func Decode(b []byte, p any) (err error) {
 }
 
 // AppendBinary appends the result of MarshalBinary for the value that p points to, without MessagePack framing.
-func AppendBinary(dst []byte, p any) (b []byte, err error) {
+func AppendBinary(dst []byte, p any, mode Mode) (b []byte, err error) {
 	k, v := getState(p)
 	defer k.release(&err)
-	c := k.bare[v.Type()]
-	if c == nil {
-		c = byBinary(v.Type())
-		k.bare[v.Type()] = c
+	root := k.bare[v.Type()]
+	if root == nil {
+		root = newRoot(byBinary(v.Type()), v.Type())
+		k.bare[v.Type()] = root
 	}
-	if err := c.encode(&k.writer, v); err != nil {
+	if err := root.check(k, mode); err != nil {
+		return dst, err
+	}
+	k.writer.mode = mode
+	if err := root.coder.encode(&k.writer, v); err != nil {
 		return dst, err
 	}
 	k.reader.buf = k.writer.buf
@@ -83,7 +88,8 @@ var ErrTooLong = errors.New("encoded value exceeds 512 MiB")
 // collector frees the cache when the package is idle.
 type state struct {
 	known      map[reflect.Type]coder
-	bare       map[reflect.Type]coder // coders for AppendBinary, which ignore other methods
+	roots      map[reflect.Type]*root
+	bare       map[reflect.Type]*root // coders for AppendBinary, which ignore other methods
 	methodless map[reflect.Type]coder // coders that ignore all methods of their types
 	slots      map[reflect.Type]any   // each value is a *slot[T]
 	last       any                    // the most recently used slot
@@ -94,7 +100,8 @@ type state struct {
 var statePool = sync.Pool{New: func() any {
 	k := &state{
 		known:      map[reflect.Type]coder{},
-		bare:       map[reflect.Type]coder{},
+		roots:      map[reflect.Type]*root{},
+		bare:       map[reflect.Type]*root{},
 		methodless: map[reflect.Type]coder{},
 		slots:      map[reflect.Type]any{},
 	}

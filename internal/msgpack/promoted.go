@@ -11,7 +11,7 @@ type promoted struct {
 	coder
 	typ   reflect.Type
 	at    int   // index of the embedded field
-	rest  []int // indexes of the other encodable fields
+	rest  []int // indexes of the other fields that have data
 	alone coder // encodes only the embedded field, with the same method
 }
 
@@ -32,7 +32,7 @@ func checkPromoted(t reflect.Type, hasMethod func(reflect.Type) bool, build func
 			c.alone = build(p.Elem())
 		case f.Anonymous && hasMethod(p):
 			return c.coder // ambiguous, so neither method is promoted
-		case f.Anonymous || f.IsExported():
+		case HasData(f) && !IsExcluded(f):
 			c.rest = append(c.rest, i)
 		}
 	}
@@ -51,20 +51,74 @@ func fieldsOf(t reflect.Type) int {
 
 func (c *promoted) encode(w *writer, v reflect.Value) error {
 	from := len(w.buf)
-	if err := c.coder.encode(w, v); err != nil || !c.hasMore(v) {
+	if err := c.coder.encode(w, v); err != nil {
 		return err
 	}
+	if w.mode != Lookup && w.mode != Accepted && c.hasMore(v) && c.equalsEmbedded(w, v, from) {
+		return LossError(c.losses())
+	}
+	return nil
+}
+
+// losses returns the fields that the inherited method drops.
+func (c *promoted) losses() (losses []Loss) {
+	why := "would be lost because its struct inherits the marshal method of embedded " + c.typ.Field(c.at).Type.String()
+	for _, i := range c.rest {
+		losses = append(losses, Loss{c.typ.Field(i).Name, why})
+	}
+	return losses
+}
+
+// equalsEmbedded reports whether w.buf[from:], the encoding of v, is also that of its embedded field alone.
+func (c *promoted) equalsEmbedded(w *writer, v reflect.Value, from int) bool {
 	end := len(w.buf)
 	field := exported(v.Field(c.at))
 	if field.Kind() == reflect.Pointer {
+		if field.IsNil() {
+			return false
+		}
 		field = field.Elem()
 	}
 	same := c.alone.encode(w, field) == nil && bytes.Equal(w.buf[from:end], w.buf[end:])
 	w.buf = w.buf[:end]
-	if same {
-		return typeError(c.typ, "inherits the marshal method of embedded "+field.Type().String()+", which would drop its other fields")
+	return same
+}
+
+// dropsFields reports whether the type's method ignores its other fields. Reflection cannot tell where a method is
+// declared, so it encodes a sample in which those fields are set. If that proves nothing, encode checks each value.
+func (c *promoted) dropsFields(k *state) (drops bool) {
+	defer func() { _ = recover() }() // the method need not accept the sample
+	v := reflect.New(c.typ).Elem()
+	if embedded := exported(v.Field(c.at)); embedded.Kind() == reflect.Pointer {
+		embedded.Set(reflect.New(embedded.Type().Elem()))
 	}
-	return nil
+	for _, i := range c.rest {
+		setSample(exported(v.Field(i)))
+	}
+	w := &writer{kit: k, limit: maxLength}
+	return c.hasMore(v) && c.coder.encode(w, v) == nil && c.equalsEmbedded(w, v, 0)
+}
+
+// setSample gives v a value other than zero if it is a string, a number or a bool, or a struct that has one.
+func setSample(v reflect.Value) {
+	switch {
+	case v.Kind() == reflect.String:
+		v.SetString("sample")
+	case v.Kind() == reflect.Bool:
+		v.SetBool(true)
+	case v.CanInt():
+		v.SetInt(7)
+	case v.CanUint():
+		v.SetUint(7)
+	case v.CanFloat():
+		v.SetFloat(7)
+	case v.Kind() == reflect.Struct:
+		for i := range v.NumField() {
+			if f := v.Field(i); f.CanSet() {
+				setSample(f)
+			}
+		}
+	}
 }
 
 // hasMore reports whether the struct v has a nonzero encodable field besides the embedded field that provides its

@@ -151,7 +151,7 @@ func TestRandomTypesRoundTrip(t *testing.T) {
 	for i := range 2000 {
 		v := reflect.New(anyType(r, i%4))
 		fill(r, v.Elem())
-		b, err := Append(nil, v.Interface())
+		b, err := Append(nil, v.Interface(), Store)
 		if err != nil {
 			refused[err.Error()]++
 			continue
@@ -159,7 +159,7 @@ func TestRandomTypesRoundTrip(t *testing.T) {
 		have := reflect.New(v.Type().Elem())
 		require.NoError(t, Decode(b, have.Interface()), "%T, seed %d", v.Interface(), seed)
 		require.True(t, reflect.DeepEqual(v.Interface(), have.Interface()), "%T, seed %d: %x", v.Interface(), seed, b)
-		again, err := Append(nil, have.Interface())
+		again, err := Append(nil, have.Interface(), Store)
 		require.NoError(t, err)
 		require.Equal(t, b, again, "seed %d: equal values must have equal encodings", seed)
 		sameBytes(t, v, b, seed)
@@ -172,7 +172,7 @@ func TestRandomTypesRoundTrip(t *testing.T) {
 func untyped(t *testing.T, v any, seed uint64) {
 	t.Helper()
 	var have any
-	if b, err := Append(nil, &v); err == nil {
+	if b, err := Append(nil, &v, Store); err == nil {
 		require.NoError(t, Decode(b, &have), "%T, seed %d: %x", v, seed, b)
 	}
 }

@@ -1,6 +1,7 @@
 package msgpack
 
 import (
+	"encoding/json"
 	"io"
 	"reflect"
 
@@ -27,7 +28,14 @@ type reader struct {
 	delegated bool // dec has consumed part of the input
 	shared    bool // buf is a copy, which unmarshal methods may have retained
 
-	skipped   bool   // a struct has lacked one of the stored fields
+	accepted map[FieldName]bool // the stored fields that a struct may lack
+	skipped  bool               // a struct has lacked one of the stored fields
+	probing  bool               // the result is discarded, so the names of fields need no check
+
+	tracksForm bool // the caller needs irregular
+	irregular  bool // the decoded value may have another encoding than the input
+	keepsWidth bool // an integer in an interface gets a type that has the same encoding
+
 	shareText bool   // the strings in struct fields may share one allocation
 	text      string // that allocation, a copy of buf; empty until it is needed
 
@@ -50,12 +58,20 @@ func (r *reader) read(b []byte, c coder, v reflect.Value) error {
 	r.buf = b
 	r.budget = memoryBudget(len(b))
 	if err := c.decode(r, v); err != nil {
-		return err
+		return explainInput(b, err)
 	}
 	if r.at < len(b) && !r.delegated {
-		return &Error{msg: "unexpected data after the MessagePack value"}
+		return explainInput(b, &Error{msg: "unexpected data after the MessagePack value"})
 	}
 	return nil
+}
+
+// explainInput returns err, the result of decoding b, or a more helpful error if b is JSON.
+func explainInput(b []byte, err error) error {
+	if len(b) > 1 && json.Valid(b) { // a single digit is valid MessagePack too
+		return &Error{msg: "the value is JSON, not MessagePack; read it with the codec types.JSON"}
+	}
+	return err
 }
 
 // enter increments the nesting depth and returns an error if it exceeds maxDepth. leave decrements it.
@@ -75,6 +91,13 @@ func (r *reader) peek() kind {
 		return unknown
 	}
 	return kindOf(r.buf[r.at])
+}
+
+// expect notes if the next value has another kind than the encoder writes for its destination.
+func (r *reader) expect(k kind) {
+	if r.tracksForm && r.peek() != k {
+		r.irregular = true
+	}
 }
 
 // null consumes the next value if it is nil, and reports whether it did.
@@ -176,6 +199,7 @@ func (r *reader) skip() error {
 // decoder returns a vmihailenco/msgpack decoder for the remaining input. It validates that input first, because the
 // library trusts declared lengths and has no depth limit.
 func (r *reader) decoder() (*msgpack.Decoder, error) {
+	r.irregular = true
 	if r.delegated {
 		return r.dec, nil
 	}

@@ -101,18 +101,18 @@ func TestAppendRejectsLossyValues(t *testing.T) {
 		v   any
 		why string
 	}{
-		"no exported field":             {&hidden{1, 2}, "has no exported fields"},
-		"no exported field, though 0":   {&hidden{}, "has no exported fields"},
-		"no exported field in a list":   {&[]hidden{{}, {1, 2}}, "has no exported fields"},
-		"no exported field in any":      {&[]any{hidden{1, 2}}, "has no exported fields"},
+		"no exported field":             {&hidden{1, 2}, "the field x would be lost"},
+		"no exported field, though 0":   {&hidden{}, "the field x would be lost"},
+		"no exported field in a list":   {&[]hidden{{}, {1, 2}}, "the field x would be lost"},
+		"no exported field in any":      {&[]any{hidden{1, 2}}, "the field x would be lost"},
 		"contains itself":               {tied, "contains itself"},
 		"contains itself in any":        {inAny, "contains itself"},
 		"pointer to itself in any":      {&self, "contains itself"},
 		"list in itself":                {&list, "contains itself"},
 		"type that is its own pointer":  {&p, "contains itself"},
 		"deep":                          {&long, "nested too deep"},
-		"channel":                       {&struct{ C chan int }{}, "C: chan int cannot be encoded"},
-		"function":                      {&struct{ F func() }{}, "F: func() cannot be encoded"},
+		"channel":                       {&struct{ C chan int }{}, "the field C has the type chan int"},
+		"function":                      {&struct{ F func() }{}, "the field F has the type func()"},
 		"interface with methods":        {&struct{ S fmt.Stringer }{time.Second}, "concrete type"},
 		"much memory, few bytes":        {&[][]sparse{make([]sparse, 5000)}, "too much memory"},
 		"pointer to nil":                {&[]**int{&none}, "points to nil"},
@@ -121,7 +121,7 @@ func TestAppendRejectsLossyValues(t *testing.T) {
 		"two keys of the same instant":  {&map[time.Time]int{time.Unix(1, 0).UTC(): 1, time.Unix(1, 0).In(time.FixedZone("", 60)): 2}, "two keys"},
 		"key that will be a map":        {&map[any]int{knot{}: 1}, "has a key"},
 		"key that will be a map in any": {&[]any{map[knot]int{{}: 1}}, "has a key"},
-		"method of an embedded field":   {&event{time.Unix(1, 0), "x"}, "drop its other fields"},
+		"method of an embedded field":   {&event{time.Unix(1, 0), "x"}, "the field Name would be lost"},
 		"method with an error":          {&failing{1}, "marshaling method of msgpack.failing"},
 		"method that panics":            {&panicking{1}, "panicked"},
 		"method that writes nothing":    {&[]garbled{{nil}}, "produced invalid MessagePack"},
@@ -130,7 +130,7 @@ func TestAppendRejectsLossyValues(t *testing.T) {
 		"no unmarshal method":           {&struct{ L onlyText }{1}, "no matching unmarshal method"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b, err := Append([]byte("before"), c.v)
+			b, err := Append([]byte("before"), c.v, Store)
 			require.ErrorContains(t, err, c.why)
 			require.NotContains(t, err.Error(), "hunter2")
 			require.Less(t, len(err.Error()), 300)
@@ -164,12 +164,7 @@ func TestUnusualValuesRoundTrip(t *testing.T) {
 	at := time.Unix(1, 0).UTC()
 	for _, v := range []any{
 		&struct{}{}, &[]struct{}{{}, {}}, &map[string]struct{}{"a": {}},
-		&struct {
-			H hidden
-			N int
-		}{N: 1},
 		&ring{&ring{nil, 1}, 2},
-		&event{Time: at},
 		&eventWithMethods{at, "x"},
 		&struct{ S fmt.Stringer }{},
 		&[]two{{1, 2}, {3, 4}},
@@ -199,7 +194,7 @@ func TestUnusualValuesRoundTrip(t *testing.T) {
 	var l locked
 	l.Mu.Lock()
 	l.N = 5
-	b, err := Append(nil, &l)
+	b, err := Append(nil, &l, Store)
 	require.NoError(t, err)
 	l = locked{}
 	require.NoError(t, Decode(b, &l))
@@ -210,9 +205,9 @@ func TestUnusualValuesRoundTrip(t *testing.T) {
 // TestErrorsWrapButHideCauses checks that errors from marshaling methods are reachable with errors.Is but do not
 // appear in the message.
 func TestErrorsWrapButHideCauses(t *testing.T) {
-	_, err := Append(nil, &failing{1})
+	_, err := Append(nil, &failing{1}, Store)
 	require.ErrorIs(t, err, errSecret)
-	_, err = Append(nil, &[]panicking{{1}})
+	_, err = Append(nil, &[]panicking{{1}}, Store)
 	require.ErrorIs(t, err, errSecret)
 	err = Decode([]byte("\xa1x"), &failing{})
 	require.ErrorIs(t, err, errSecret)

@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"reflect"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -32,7 +33,9 @@ func (c boolean) decode(r *reader, v reflect.Value) error {
 		return err
 	case h.kind == truth:
 		v.SetBool(h.bits != 0)
-	case h.kind != null:
+	case h.kind == null:
+		r.irregular = true
+	default:
 		return mismatch(c.typ, h)
 	}
 	return nil
@@ -50,7 +53,7 @@ func (c signedNumber) encode(w *writer, v reflect.Value) error {
 }
 
 func (c signedNumber) decode(r *reader, v reflect.Value) error {
-	h, err := r.nextInteger()
+	h, err := r.nextInteger(v.Kind())
 	switch {
 	case err != nil:
 		return err
@@ -76,7 +79,7 @@ func (c unsignedNumber) encode(w *writer, v reflect.Value) error {
 }
 
 func (c unsignedNumber) decode(r *reader, v reflect.Value) error {
-	h, err := r.nextInteger()
+	h, err := r.nextInteger(v.Kind())
 	switch {
 	case err != nil:
 		return err
@@ -104,6 +107,10 @@ func (c float) encode(w *writer, v reflect.Value) error {
 
 func (c float) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
+	isSingle := v.Kind() == reflect.Float32
+	if (isSingle && h.kind != single) || (!isSingle && h.kind != double) {
+		r.irregular = true
+	}
 	if err != nil || h.kind == null {
 		return err
 	}
@@ -117,14 +124,26 @@ func (c float) decode(r *reader, v reflect.Value) error {
 		return typeError(c.typ, "is too small for the encoded number")
 	case !isFloat && v.Float() != f:
 		return typeError(c.typ, "cannot represent the encoded integer exactly")
+	case isSingle && h.kind == double && !fitsSingle(f):
+		return typeError(c.typ, "has fewer digits than the encoded number")
 	}
 	return nil
 }
 
+// fitsSingle reports whether a float32 equals f, or has the same decimal text, as it has for 0.1.
+func fitsSingle(f float64) bool {
+	rounded := float64(float32(f))
+	return rounded == f || strconv.FormatFloat(rounded, 'g', -1, 32) == strconv.FormatFloat(f, 'g', -1, 64)
+}
+
 // nextInteger is like next, but converts a float with an integral value to an integer, because JSON does not
-// distinguish the two.
-func (r *reader) nextInteger() (head, error) {
+// distinguish the two. want is the kind of the destination.
+func (r *reader) nextInteger(want reflect.Kind) (head, error) {
+	from := r.at
 	h, err := r.next()
+	if r.tracksForm && err == nil && !isFormOf(want, h, r.buf[from:r.at]) {
+		r.irregular = true
+	}
 	isFloat := h.kind == single || h.kind == double
 	if err != nil || !isFloat {
 		return h, err
@@ -133,6 +152,26 @@ func (r *reader) nextInteger() (head, error) {
 		return head{kind: signed, bits: uint64(int64(f))}, nil
 	}
 	return h, nil
+}
+
+// isFormOf reports whether b, which has been read as h, is what the encoder writes for an integer of the given kind.
+func isFormOf(k reflect.Kind, h head, b []byte) bool {
+	switch {
+	case reflect.Int8 <= k && k <= reflect.Int64:
+		return b[0] == codeInt8+byte(k-reflect.Int8)
+	case reflect.Uint8 <= k && k <= reflect.Uint64:
+		return b[0] == codeUint8+byte(k-reflect.Uint8)
+	}
+
+	// The other kinds have the shortest form, so the number must not fit in half as many bits.
+	half := 4 * (len(b) - 1)
+	switch {
+	case h.kind == unsigned:
+		return len(b) == 1 || (h.bits > math.MaxInt8 && h.bits>>half != 0)
+	case h.kind == signed:
+		return len(b) == 1 || int64(h.bits) < min(-32, int64(-1)<<(half-1))
+	}
+	return false
 }
 
 // float returns the number in h as a float64. ok is false if h is not a number or the conversion would be inexact.
@@ -159,6 +198,7 @@ func (c str) encode(w *writer, v reflect.Value) error {
 }
 
 func (c str) decode(r *reader, v reflect.Value) error {
+	r.expect(text)
 	b, err := r.octets(c.typ)
 	if err == nil {
 		v.SetString(string(b))
@@ -172,6 +212,7 @@ func (w *writer) string(s string) error {
 }
 
 func (r *reader) string() (string, error) {
+	r.expect(text)
 	b, err := r.octets(reflect.TypeFor[string]())
 	return string(b), err
 }
@@ -204,6 +245,7 @@ func (timeCoder) encode(w *writer, v reflect.Value) error {
 }
 
 func (timeCoder) decode(r *reader, v reflect.Value) error {
+	r.expect(extension)
 	h, err := r.next()
 	if err != nil || h.kind == null {
 		return err

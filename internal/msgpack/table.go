@@ -172,6 +172,7 @@ func (c *table) decode(r *reader, v reflect.Value) error {
 	if err := r.enter(); err != nil {
 		return err
 	}
+	r.irregular = true // the keys may be in another order
 	m := reflect.MakeMapWithSize(c.typ, int(h.bits))
 	one := c.item()
 	for range h.bits {

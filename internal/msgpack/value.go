@@ -4,37 +4,44 @@ import "reflect"
 
 // slot is a reusable variable for encoding or decoding a T. It saves the allocation that reflection would otherwise force.
 type slot[T any] struct {
-	coder coder
-	at    *T
+	root *root
+	at   *T
 }
 
 // Value decodes b as a T and does not retain b. Normally it allocates only the memory that the result points to.
 // The exception is a T that contains a type with both pointers and an unmarshal method. Such a method may retain
 // its input or its receiver, so Value cannot reuse their memory and allocates them for each call.
-func Value[T any](b []byte) (v T, err error) { return value[T](b, false, nil) }
+func Value[T any](b []byte) (v T, err error) {
+	k := statePool.Get().(*state)
+	defer k.release(&err)
+	return value[T](k, b)
+}
 
 // MaxSharedText is the size of the largest encoding whose strings SharedValue puts into one allocation.
 const MaxSharedText = 256
 
 // SharedValue is like Value, but the strings of a small struct share one allocation, which each of them keeps alive.
-// If skipped is not nil, SharedValue sets it to true if b has a field that T lacks.
-func SharedValue[T any](b []byte, skipped *bool) (v T, err error) {
-	return value[T](b, len(b) <= MaxSharedText, skipped)
-}
-
-func value[T any](b []byte, shareText bool, skipped *bool) (v T, err error) {
+// The stored fields in accepted are known, as if a tag omitted them. If skipped is not nil, SharedValue sets it to true
+// if b has a field that T lacks.
+func SharedValue[T any](b []byte, accepted map[FieldName]bool, skipped *bool) (v T, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
-	k.reader.shareText = shareText
+	k.reader.shareText = len(b) <= MaxSharedText
+	k.reader.accepted = accepted
+	v, err = value[T](k, b)
+	if skipped != nil && k.reader.skipped {
+		*skipped = true
+	}
+	return v, err
+}
+
+func value[T any](k *state, b []byte) (v T, err error) {
 	s := slotOf[T](k)
 	if s.at == nil {
 		s.at = new(T)
 	}
-	if err = k.reader.read(b, s.coder, reflect.ValueOf(s.at).Elem()); err == nil {
+	if err = k.reader.read(b, s.root.coder, reflect.ValueOf(s.at).Elem()); err == nil {
 		v = *s.at
-	}
-	if skipped != nil && k.reader.skipped {
-		*skipped = true
 	}
 	s.clear(k.reader.shared || k.reader.delegated)
 	return v, err
@@ -42,7 +49,7 @@ func value[T any](b []byte, shareText bool, skipped *bool) (v T, err error) {
 
 // AppendValue is like Append for the value v. It allocates a copy of v only if it calls a marshal method, which may
 // retain its receiver.
-func AppendValue[T any](dst []byte, v T) (b []byte, err error) {
+func AppendValue[T any](dst []byte, v T, mode Mode) (b []byte, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
 	s := slotOf[T](k)
@@ -50,7 +57,7 @@ func AppendValue[T any](dst []byte, v T) (b []byte, err error) {
 		s.at = new(T)
 	}
 	*s.at = v
-	b, err = k.writer.append(dst, s.coder, reflect.ValueOf(s.at).Elem())
+	b, err = k.writer.append(dst, s.root, reflect.ValueOf(s.at).Elem(), mode)
 	s.clear(k.writer.shared || k.writer.delegated)
 	return b, err
 }
@@ -72,7 +79,7 @@ func slotOf[T any](k *state) *slot[T] {
 	t := reflect.TypeFor[T]()
 	k.last = k.slots[t]
 	if k.last == nil {
-		k.last = &slot[T]{coder: k.coderFor(t)}
+		k.last = &slot[T]{root: k.rootFor(t)}
 		k.slots[t] = k.last
 	}
 	return k.last.(*slot[T])

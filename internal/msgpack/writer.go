@@ -19,6 +19,7 @@ const (
 // writer encodes one value.
 type writer struct {
 	kit       *state
+	mode      Mode
 	buf       []byte
 	depth     int
 	path      map[visitKey]bool // the enclosing values deeper than cycleCheckDepth
@@ -43,11 +44,15 @@ type visitKey struct {
 }
 
 // append appends the encoding of the top-level value v to dst.
-func (w *writer) append(dst []byte, c coder, v reflect.Value) ([]byte, error) {
+func (w *writer) append(dst []byte, root *root, v reflect.Value, mode Mode) ([]byte, error) {
+	if err := root.check(w.kit, mode); err != nil {
+		return dst, err
+	}
+	w.mode = mode
 	w.buf = dst
 	w.from = len(dst)
 	w.limit = maxLength
-	if err := c.encode(w, v); err != nil {
+	if err := root.coder.encode(w, v); err != nil {
 		return dst, err
 	}
 	if w.memory > memoryBudget(len(w.buf)-len(dst)) {

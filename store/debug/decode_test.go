@@ -25,7 +25,7 @@ func (t text) plain() (s string) {
 // compact returns t without indentation.
 func (t text) compact() string { return strings.Join(strings.Fields(t.plain()), " ") }
 
-func packedValue[T any](v T) string { return string(must(msgpack.Append(nil, &v))) }
+func packedValue[T any](v T) string { return string(must(msgpack.Append(nil, &v, msgpack.Store))) }
 
 func TestDecode(t *testing.T) {
 	type record struct {

@@ -63,24 +63,6 @@ func TestDefaultLogHasHungJob(t *testing.T) {
 	}
 }
 
-func TestDefaultLogSamplesUnknownFields(t *testing.T) {
-	type before struct{ To, Subject string }
-	type after struct{ To string }
-	log := oracle.DefaultLog(t)
-	synctest.Test(t, func(t *testing.T) {
-		s := store.New(store.Options{})
-		for i := range 8 {
-			delay := time.Duration(i%2) * time.Minute
-			_, err := New[before](s, "mail", Options{}).AddAfter(t.Context(), before{"ada", "hello"}, delay)
-			require.NoError(t, err)
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-		defer cancel()
-		require.NoError(t, New[after](s, "mail", Options{}).Run(ctx, 1, func(context.Context, Job[after]) error { return nil }))
-	})
-	require.Equal(t, 2, log.Count("fields=Subject"))
-}
-
 func TestDefaultLogOmitsRestartedSchedule(t *testing.T) {
 	log := oracle.DefaultLog(t)
 	synctest.Test(t, func(t *testing.T) {

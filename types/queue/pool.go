@@ -60,8 +60,7 @@ type pool struct {
 	janitor  janitor
 	watchdog watchdog
 
-	abandoned     atomic.Int64 // the handlers that still run although their attempts have timed out
-	checkedFields atomic.Bool  // a job has been checked since the last inspection; see checksNextJob
+	abandoned atomic.Int64 // the handlers that still run although their attempts have timed out
 
 	stopCtx context.Context // done when the pool must stop claiming jobs
 	workCtx context.Context // the parent of the handlers' contexts; done after the shutdown timeout

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"reflect"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -97,8 +96,6 @@ type queue struct {
 	keys   []string // the KEYS of the scripts
 	opts   Options
 
-	checksFields bool // the values are structs with the default codec; see warnUnknownFields
-
 	shared *atomic.Value // holds a *engine.QueueCounts once the queue has been used
 }
 
@@ -113,7 +110,6 @@ func NewCodec[T any](s *store.Store, name string, c types.Codec[T], o Options) *
 	q := &Queue[T]{untyped: newQueue(s, name, o), codec: c}
 	if c == nil {
 		q.codec = marshal.Default[T]{}
-		q.untyped.checksFields = isStruct(reflect.TypeFor[T]())
 	}
 	return q
 }

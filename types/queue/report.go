@@ -4,17 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"reflect"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge/evictable"
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/marshal"
 )
 
 // This file counts and logs the failures from which a queue recovers.
@@ -139,47 +134,5 @@ func (q *queue) reportDead(r result) {
 		q.report("finish a job", fmt.Errorf("%w: ID %s: %w", ErrDead, r.id, r.err))
 	} else {
 		q.logAttempt(r, slog.LevelError, "job is now a dead letter", "dead_letter", r.id, "attempt", r.failures+1)
-	}
-}
-
-// isStruct reports whether t is a struct or a pointer to one.
-func isStruct(t reflect.Type) bool {
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	return t.Kind() == reflect.Struct
-}
-
-// checksNextJob reports whether to call warnUnknownFields for a job. That encodes the job again, so for the default log
-// a pool checks only one job per inspection.
-func (p *pool) checksNextJob() bool {
-	log := p.queue.eng.Log()
-	if !p.queue.checksFields || !log.Enabled(slog.LevelWarn) {
-		return false
-	}
-	if !log.IsDefault() {
-		return true
-	}
-	return !p.checkedFields.Load() && !p.checkedFields.Swap(true)
-}
-
-// warnUnknownFields logs the fields of a job that decoding it into a struct has dropped, as after a field was renamed.
-// encode encodes that struct. The job still runs, because a field may have been removed on purpose.
-func (q *queue) warnUnknownFields(l *lease, encode encodeFunc) {
-	again, err := encode()
-	if err != nil || string(again) == l.payload {
-		return
-	}
-	var fields marshal.Default[map[string]any]
-	had, err1 := fields.Decode([]byte(l.payload))
-	has, err2 := fields.Decode(again)
-	maps.DeleteFunc(had, func(name string, value any) bool {
-		_, known := has[name]
-		return known || value == nil || reflect.ValueOf(value).IsZero()
-	})
-	if len(had) > 0 && err1 == nil && err2 == nil {
-		names := truncate(strings.Join(slices.Sorted(maps.Keys(had)), ","), maxWaitingText)
-		args := append([]any{"job", l.id, "fields", names}, l.traceArgs()...)
-		q.log(slog.LevelWarn, "job has fields that its type lacks", args...)
 	}
 }

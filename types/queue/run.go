@@ -51,8 +51,7 @@ func (q *Queue[T]) Run(ctx context.Context, workers int, handler func(context.Co
 			return err
 		}
 		job.Attempt++
-		ctx := p.beginHandler(l, func() ([]byte, error) { return q.codec.Append(nil, job.Value) })
-		return handler(ctx, job)
+		return handler(p.beginHandler(l), job)
 	})
 }
 

@@ -39,7 +39,6 @@ func (p *pool) inspect(now time.Time) {
 	}
 	p.watchdog.inspectAt = now.Add(pollInterval)
 
-	p.checkedFields.Store(false) // one more job may be checked for unknown fields
 	p.observeHandlers(now)
 	p.warnOfHungHandlers(now)
 }

@@ -72,12 +72,8 @@ func (p *pool) work(l *lease) {
 	err = p.attempt(p, l)
 }
 
-// beginHandler starts the timeout of a job that has been decoded, and returns its handler's context. encode encodes
-// the decoded value.
-func (p *pool) beginHandler(l *lease, encode encodeFunc) context.Context {
-	if p.checksNextJob() {
-		p.queue.warnUnknownFields(l, encode)
-	}
+// beginHandler starts the timeout of a job that has been decoded, and returns its handler's context.
+func (p *pool) beginHandler(l *lease) context.Context {
 	if timeout := p.queue.timeout(l); timeout > 0 {
 		l.ctx, l.inTime = p.limit(l.ctx, l, timeout)
 	}

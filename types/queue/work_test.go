@@ -201,18 +201,3 @@ func TestMask(t *testing.T) {
 		require.Equal(t, want, (&stored{payload: string(payload)}).mask(text))
 	}
 }
-
-func TestDroppedFieldsAreLogged(t *testing.T) {
-	var log logWriter
-	bubble(t, store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, s *store.Store) {
-		type before struct{ Order, Count int }
-		type after struct{ Count, OrderID int }
-		var got recorder[*after]
-		start(t, New[*after](s, "q", Options{}), 1, recordValues(&got))
-		add(t, New[before](s, "q", Options{}), before{Count: 1})
-		require.Empty(t, log.take())
-		id := add(t, New[before](s, "q", Options{}), before{Order: 41})
-		require.Contains(t, strings.Join(log.take(), ""), `fields that its type lacks" queue=q job=`+id+" fields=Order\n")
-		require.Len(t, got.take(), 2)
-	})
-}

@@ -1,9 +1,10 @@
 package table
 
 import (
-	"encoding"
 	"errors"
 	"reflect"
+	"slices"
+	"strings"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/engine"
@@ -19,25 +20,37 @@ type recordCodec[V any] struct {
 	types  *recordTypes
 }
 
-// isPlainStruct reports whether t is a struct that the handles of package types encode as MessagePack.
-func isPlainStruct(t reflect.Type) bool {
-	return t.Kind() == reflect.Struct && !t.Implements(reflect.TypeFor[encoding.BinaryMarshaler]())
-}
-
 // encode appends the encoding of v to dst.
 func encode[V any](c recordCodec[V], dst []byte, v V) (b []byte, err error) {
 	switch {
 	case c.custom != nil:
 		b, err = encodeCustom(c.custom, dst, v)
-	case c.types.isStruct:
-		b, err = msgpack.AppendValue(dst, v)
+	case c.types.layout.IsMsgpack():
+		b, err = msgpack.AppendValue(dst, v, c.types.mode)
 	default:
-		b, err = marshal.Default[V]{}.Append(dst, v)
+		b, err = marshal.Default[V]{Mode: c.types.mode}.Append(dst, v)
 	}
 	if err != nil || len(b) > maxRecordLen {
 		return dst, encodeError(reflect.TypeFor[V](), err)
 	}
 	return b, nil
+}
+
+// encodingMode returns msgpack.Accepted if the words of Options.Accept name each part of the type record that cannot be
+// stored.
+func encodingMode(record reflect.Type, accepted []string) msgpack.Mode {
+	if len(accepted) == 0 {
+		return msgpack.Store
+	}
+	for _, loss := range marshal.Losses(record, false) {
+		isNamed := func(word string) bool {
+			return strings.HasPrefix(word+".", loss.Path+".") || strings.HasPrefix(loss.Path, word+".")
+		}
+		if !slices.ContainsFunc(accepted, isNamed) {
+			return msgpack.Store
+		}
+	}
+	return msgpack.Accepted
 }
 
 // maxRecordLen is the size of the largest encoded record. It leaves room for the index entries in a field's value.
@@ -57,7 +70,7 @@ func decode[V any](c recordCodec[V], b []byte, skipped *bool) (v V, err error) {
 	b = c.types.withOwnNames(b)
 	switch {
 	case c.types.layout.IsMsgpack(): // also for types.Strict
-		v, err = msgpack.SharedValue[V](b, skipped)
+		v, err = msgpack.SharedValue[V](b, c.types.acceptedFields, skipped)
 	case c.custom != nil:
 		v, err = decodeCustom(c.custom, b)
 	default:
@@ -90,6 +103,9 @@ func valueError(kind error, action string, t reflect.Type, cause error) error {
 	var why *msgpack.Error
 	if errors.As(cause, &why) {
 		text += ": " + why.Error()
+	}
+	if errors.Is(cause, msgpack.ErrUnknownField) {
+		text += ", or add it to Options.Accept"
 	}
 	return &detailedError{kind, msgpack.Explain(text, cause)}
 }

@@ -2,6 +2,7 @@ package table
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"reflect"
@@ -23,9 +24,12 @@ import (
 
 // recordTypes is what a table knows about its types.
 type recordTypes struct {
-	layout   *layout.Layout
-	isStruct bool         // the default encoding is known to be MessagePack, which has a faster path
-	flat     msgpack.Flat // a still faster one for decoding; zero unless the records are in MessagePack
+	layout *layout.Layout
+	flat   msgpack.Flat // a fast path for decoding; zero unless the records are in MessagePack
+
+	// What Options.Accept means to the default codec.
+	mode           msgpack.Mode
+	acceptedFields map[msgpack.FieldName]bool
 
 	fingerprint string
 	accepted    []string
@@ -37,11 +41,12 @@ type recordTypes struct {
 
 func (r *recordTypes) init(record, codec reflect.Type, accept string) {
 	r.layout = layout.For(record, codec)
-	r.isStruct = isPlainStruct(record)
 	if r.layout.IsMsgpack() {
 		r.flat = msgpack.FlatFor(record)
 	}
 	r.accepted = strings.Fields(strings.ReplaceAll(accept, ",", " "))
+	r.mode = encodingMode(record, r.accepted)
+	r.acceptedFields = r.layout.AcceptedFields(r.accepted)
 }
 
 // accepts reports whether the options acknowledge p.
@@ -150,11 +155,13 @@ func (t *table) compareTypes(state *inspection) (differences []layout.Problem, u
 	// Older versions of this package store no types, so the records themselves are compared too.
 	var unknown []string
 	for _, r := range state.sample {
-		if err := t.checkRecord(r.key, r.stored.Value); err != nil {
+		err := t.checkRecord(r.key, r.stored.Value)
+		if err != nil {
 			undecodable = append(undecodable, err)
-			continue
 		}
-		unknown = append(unknown, l.Unknown(r.stored.Value)...)
+		if err == nil || errors.Is(err, msgpack.ErrUnknownField) {
+			unknown = append(unknown, l.Unknown(r.stored.Value)...)
+		}
 	}
 
 	if p, found := l.CompareCodec(state.schema.Types); found {

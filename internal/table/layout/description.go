@@ -214,7 +214,7 @@ func (l *Layout) WithLaterNames(d *Description) *Layout {
 	if d == nil || len(d.Aliases) == 0 || l.codec != codecMsgpack || l.presumed {
 		return nil
 	}
-	later := build(l.typ, l.codec, false)
+	later := build(l.typ, l.codec)
 	found := false
 
 	// A field can be renamed twice, or within a renamed struct, so one name may lead to another.

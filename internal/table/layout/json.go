@@ -22,12 +22,28 @@ func jsonForm(t reflect.Type) msgpack.Form {
 	case has[json.Marshaler](t), has[json.Unmarshaler](t): // the latter may read other names than are written
 		return msgpack.Form{Methods: codecJSON}
 	case has[encoding.TextMarshaler](t), has[encoding.TextUnmarshaler](t):
-		isParsed := has[encoding.TextUnmarshaler](t) || t.Kind() == reflect.String
-		return msgpack.Form{Methods: "text", OneWay: !isParsed}
+		return msgpack.Form{Methods: "text"}
 	case t.Kind() == reflect.Struct:
-		return msgpack.Form{Fields: jsonFields(t)}
+		return msgpack.Form{Fields: jsonFields(t), Excluded: jsonExcluded(t)}
 	}
 	return msgpack.Form{}
+}
+
+// jsonExcluded returns the names of the fields that a tag omits from the struct t.
+func jsonExcluded(t reflect.Type) (names []string) {
+	for _, f := range reflect.VisibleFields(t) {
+		if f.Tag.Get("json") == "-" {
+			names = append(names, msgpack.ExcludedNames(f)...)
+		}
+	}
+	return names
+}
+
+// embedsUnexportedPointer reports whether the struct t has a field that encoding/json cannot allocate.
+func embedsUnexportedPointer(t reflect.Type) bool {
+	return slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
+		return f.Anonymous && f.Type.Kind() == reflect.Pointer && !f.IsExported()
+	})
 }
 
 // jsonName returns the name in the tag of f, or else its Go name.

@@ -37,8 +37,6 @@ const (
 
 // A Layout describes how the values of one type are stored by one codec. It is immutable.
 type Layout struct {
-	// Omitted has the parts of the type that the codec does not store.
-	Omitted []Problem
 	// Fallible reports that code of the program takes part in decoding, so an encoded value may be unreadable.
 	Fallible bool
 
@@ -53,6 +51,7 @@ type Layout struct {
 
 // A node describes a type, or the type that a pointer refers to. Recursive types form cycles.
 type node struct {
+	typ       reflect.Type
 	kind      string
 	bareKind  string            // of a number or bool with marshal methods: the kind that it has without them
 	key, elem *node             // of a map; a list has only elem
@@ -100,7 +99,7 @@ func For(record, codec reflect.Type) *Layout {
 	if l, ok := cache.Load(key); ok {
 		return l.(*Layout)
 	}
-	l := build(record, codecName(record, codec), true)
+	l := build(record, codecName(record, codec))
 	cache.Store(key, l)
 	return l
 }
@@ -174,14 +173,12 @@ func scalarKind(t reflect.Type) string {
 // A builder builds the nodes of a layout.
 type builder struct {
 	*Layout
-	nodes        map[reflect.Type]*node
-	checked      map[reflect.Type]bool // the structs whose fields have been reported
-	callsMethods bool                  // it may call marshal methods, to complete Omitted
+	nodes map[reflect.Type]*node
 }
 
-func build(t reflect.Type, codec string, callsMethods bool) *Layout {
+func build(t reflect.Type, codec string) *Layout {
 	l := &Layout{typ: t, codec: codec}
-	b := builder{l, map[reflect.Type]*node{}, map[reflect.Type]bool{}, callsMethods}
+	b := builder{l, map[reflect.Type]*node{}}
 	switch codec {
 	case codecPlain:
 		l.root = &node{kind: scalarKind(t)}
@@ -197,7 +194,7 @@ func build(t reflect.Type, codec string, callsMethods bool) *Layout {
 	}
 
 	if indirect(t).Kind() == reflect.Struct && l.root.names == nil && !l.presumed {
-		goFields := build(t, "", false).root
+		goFields := build(t, "").root
 		l.root.fields = goFields.fields
 		l.root.names = goFields.names
 		l.presumed = true
@@ -217,7 +214,7 @@ func (b builder) node(t reflect.Type, path string) *node {
 	if n := b.nodes[t]; n != nil {
 		return n
 	}
-	n := &node{kind: scalarKind(t)}
+	n := &node{typ: t, kind: scalarKind(t)}
 	b.nodes[t] = n
 	if t == reflect.TypeFor[time.Time]() {
 		n.kind = kindTime
@@ -225,7 +222,7 @@ func (b builder) node(t reflect.Type, path string) *node {
 	}
 	if t.Kind() == reflect.Interface {
 		n.kind = kindAny
-		b.checkInterface(t, path)
+		b.Fallible = true // the dynamic type may have marshal methods
 		return n
 	}
 
@@ -256,7 +253,6 @@ func (b builder) node(t reflect.Type, path string) *node {
 		b.setFields(n, t, form, path)
 	default:
 		n.kind = t.Kind().String()
-		b.omit(path, "has the type "+t.String()+", which cannot be stored", "")
 	}
 	return n
 }
@@ -297,12 +293,6 @@ func (b builder) setMethods(n *node, t reflect.Type, form msgpack.Form, path str
 	}
 
 	b.Fallible = true
-	if form.OneWay {
-		b.omit(path, "has the type "+t.String()+", which has a marshal method but no unmarshal method", "add that method")
-	}
-	if b.callsMethods {
-		b.checkPromoted(t, form.Methods, path)
-	}
 }
 
 // setFields completes the node of the struct t.
@@ -321,7 +311,24 @@ func (b builder) setFields(n *node, t reflect.Type, form msgpack.Form, path stri
 	if form.AsArray {
 		n.kind += ":" + strings.Join(names, "+")
 	}
-	if b.isSelfDescribing() {
-		b.checkFields(n, t, path, map[reflect.Type]bool{})
+	n.excluded = form.Excluded
+	if b.codec == codecJSON && embedsUnexportedPointer(t) {
+		b.Fallible = true
 	}
+}
+
+// AcceptedFields returns the stored fields that the type lacks, among those with the given paths.
+func (l *Layout) AcceptedFields(paths []string) (fields map[msgpack.FieldName]bool) {
+	for _, path := range paths {
+		outer, missing, _ := l.resolve(path)
+		if missing == "" {
+			continue
+		}
+		if fields == nil {
+			fields = map[msgpack.FieldName]bool{}
+		}
+		all := steps(missing)
+		fields[msgpack.FieldName{Struct: outer.typ, Name: string(unescape(all[len(all)-1]))}] = true
+	}
+	return fields
 }

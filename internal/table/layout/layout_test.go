@@ -4,11 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"math/big"
 	"net/netip"
 	"reflect"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -152,63 +150,6 @@ func TestKeysOfAFormerMapAreNotReported(t *testing.T) {
 	require.Equal(t, []string{"F=struct"}, tokens(problems))
 }
 
-// An outputOnly cannot be parsed.
-type outputOnly int
-
-func (outputOnly) MarshalText() ([]byte, error) { return nil, nil }
-
-func TestOmitted(t *testing.T) {
-	//nolint:unused // the tests are about these fields
-	type (
-		counter  struct{ n int }
-		embedded struct {
-			counter
-			Name string
-		}
-		excluded struct {
-			sync.Mutex
-			_     int
-			cache []int  `msgpack:"-" json:"-"`
-			Done  func() `msgpack:"-" json:"-"`
-		}
-		event struct {
-			time.Time
-			Name string
-		}
-		Other struct{ ID int }
-		twice struct {
-			Base
-			Other
-		}
-	)
-	for _, c := range []struct {
-		layout *Layout
-		want   []string
-	}{
-		{defaultLayout[excluded](), nil},
-		{jsonLayout[excluded](), nil},
-		{defaultLayout[of[*big.Int]](), nil},
-		{defaultLayout[of[struct{ time.Time }]](), nil},
-		{defaultLayout[of[error]](), nil},
-		{defaultLayout[twice](), nil},
-		{jsonLayout[of[money]](), nil},
-
-		{defaultLayout[of[[]money]](), []string{"F[].cents"}},
-		{defaultLayout[embedded](), []string{"counter.n"}},
-		{jsonLayout[embedded](), []string{"n"}},
-		{defaultLayout[of[chan int]](), []string{"F"}},
-		{defaultLayout[of[fmt.Stringer]](), []string{"F"}},
-		{defaultLayout[of[outputOnly]](), []string{"F"}},
-		{jsonLayout[of[error]](), []string{"F"}},
-		{defaultLayout[event](), []string{"record"}},
-		{defaultLayout[of[event]](), []string{"F"}},
-		{jsonLayout[event](), []string{"record"}},
-		{jsonLayout[twice](), []string{"ID", "ID"}},
-	} {
-		require.Equal(t, c.want, tokens(c.layout.Omitted), "%s in %s", c.layout.typ, c.layout.codec)
-	}
-}
-
 func TestJSONFieldsAreThoseOfPackageJSON(t *testing.T) {
 	type Deep struct{ Name, Depth, Tie string }
 	type Left struct {
@@ -257,7 +198,7 @@ func FuzzRecord(f *testing.F) {
 		"Tree":  map[string]any{"Children": []any{map[string]any{"Age": 1}, nil}},
 		"Trees": map[string]any{`"`: map[string]any{"Name": `\`, "é": true}},
 	}
-	packed, err := msgpack.AppendValue(nil, sample)
+	packed, err := msgpack.AppendValue(nil, sample, msgpack.Store)
 	require.NoError(f, err)
 	f.Add(packed)
 	indented, err := json.MarshalIndent(sample, " ", "\t")

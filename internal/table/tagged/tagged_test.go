@@ -16,7 +16,7 @@ import (
 )
 
 func pack(t testing.TB, v any) []byte {
-	b, err := msgpack.Append(nil, &v)
+	b, err := msgpack.Append(nil, &v, msgpack.Store)
 	require.NoError(t, err)
 	return b
 }

@@ -321,7 +321,7 @@ func TestCheckTypeAgreesWithDecoding(t *testing.T) {
 		`{"List":{}}`:         "the field List has the type list",
 		`{"Map":{"x":1}}`:     "the field Map[] has the type bool",
 		`"text"`:              "the record has the type struct",
-		`{"Inner":{"B":1}}`:   `the field Inner has no field "B"; it has A`, // which decoding would ignore
+		`{"Inner":{"B":1}}`:   `the field Inner has no field "B"; it has A`,
 		`{"Score":1e300}`:     "the field Score has the type float32",
 		`{"ByID":{"x":true}}`: "the field ByID[key] has the type int64",
 		`{"Addr":5}`:          "the field Addr has the type",
@@ -346,7 +346,8 @@ func TestCheckTypeAgreesWithDecoding(t *testing.T) {
 		for text, want := range rejected {
 			checked, decoded := try(text)
 			require.ErrorContains(t, checked, want, "%s: %s", name, text)
-			require.Equal(t, strings.Contains(want, "no field"), decoded == nil, "%s: %s", name, text)
+			isIgnored := name == tagged.JSON && strings.Contains(want, "no field")
+			require.Equal(t, isIgnored, decoded == nil, "%s: %s", name, text)
 		}
 		for text, isValid := range map[string]bool{`{"ByID":{"5":true}}`: name == tagged.JSON, `{"Bytes":"!!"}`: name != tagged.JSON} {
 			checked, decoded := try(text)

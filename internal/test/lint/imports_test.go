@@ -87,7 +87,7 @@ func layers() []row {
 		{"internal/engine", []string{"internal/ds/...", "internal/effect", "internal/engine/protected", "internal/engine/event", "internal/base/ctxcall", "internal/base/glob", "internal/engine/bravo", "internal/pubsub", "internal/ds/tinylfu", xxhash}},
 		{"internal/durable/decompress", []string{"persist/...", "github.com/klauspost/compress/..."}},
 		{"internal/durable", []string{"internal/persist/...", "internal/backup", "internal/effect", "internal/engine", "internal/base/ctxcall", "internal/vfs/...", "persist/..."}},
-		{"internal/cache", []string{"internal/engine", "internal/base/ctxcall", "internal/pubsub", "internal/ds/tinylfu"}},
+		{"internal/cache", []string{"internal/engine", "internal/base/ctxcall", "internal/pubsub", "internal/ds/tinylfu", "internal/msgpack"}},
 		{"internal/engine/runner", []string{"internal/engine", "internal/base/overcommit"}},
 		{"internal/command/arg", []string{"internal/engine"}},
 		{"internal/command/reply", []string{"internal/wire"}},

@@ -145,6 +145,9 @@ func (t *Tx) doKeys(ctx context.Context, q *command.Request) (reply.Value, error
 		if v, err := t.doPartial(ctx, q, keys); err != errNeedsCopy {
 			return v, err
 		}
+		if q.AvoidsDownload {
+			return reply.Value{}, nil
+		}
 		if err := t.download(ctx, sources); err != nil {
 			return reply.Value{}, err
 		}

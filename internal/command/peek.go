@@ -1,0 +1,111 @@
+package command
+
+import (
+	"context"
+	"math/bits"
+
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/ds/hash"
+	"github.com/residedb/reside/internal/ds/set"
+	"github.com/residedb/reside/internal/ds/zset"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// This file reads an arbitrary member of a collection, from which a handle learns how the members are encoded. No
+// client can call it. In the process it uses no randomness, so an unchanged collection always gives the same member.
+
+type peekArgs struct {
+	Key  engine.Key
+	Kind engine.Kind
+}
+
+func (a *peekArgs) walk(w *arg.Walker) { w.Key(&a.Key, arg.RO|arg.Access) }
+
+// The definitions are named after the commands that a remote store sends.
+var (
+	peekSet  = define(Info{Name: "srandmember", Group: "set", Flags: ReadOnly}, (*peekArgs).walk, peek, &reply.Bulk)
+	peekHash = define(Info{Name: "hrandfield", Group: "hash", Flags: ReadOnly}, (*peekArgs).walk, peek, &reply.Bulk)
+	peekZSet = define(Info{Name: "zrandmember", Group: "sorted_set", Flags: ReadOnly}, (*peekArgs).walk, peek, &reply.Bulk)
+)
+
+// Peek passes a member of a set or a sorted set, or a field of a hash, to take, which must copy it. The member is nil if
+// there is none, or if a remote transaction would have to download the collection to find one. O(1).
+func Peek(ctx context.Context, t *Target, key engine.Key, kind engine.Kind, take func([]byte) error) error {
+	def := peekSet
+	switch kind {
+	case engine.Hash:
+		def = peekHash
+	case engine.ZSet:
+		def = peekZSet
+	}
+	return Do(ctx, t, def, key, peekArgs{key, kind}, take)
+}
+
+// AcquireMember is the fast path of [Peek]. The member is valid until the caller releases guard. If ok is false, the
+// caller must use Peek instead.
+func AcquireMember(
+	ctx context.Context, e *engine.Engine, k *engine.Key, kind engine.Kind,
+) (member []byte, guard engine.ReadGuard, ok bool) {
+	guard, collection, ok := e.Acquire(ctx, k, kind, 0)
+	return memberOf(collection), guard, ok
+}
+
+func peek(tx *engine.Tx, a peekArgs) ([]byte, error) {
+	e, err := tx.LookupAs(a.Key, a.Kind)
+	switch {
+	case e == nil:
+		return nil, err
+	case a.Kind == engine.Set:
+		return memberOf(e.Set()), nil
+	case a.Kind == engine.ZSet:
+		return memberOf(e.ZSet()), nil
+	}
+	live, err := tx.LiveHash(e)
+	if err != nil || !live.Exists() {
+		return nil, err
+	}
+	field := memberOf(live.Hash())
+	if _, ok := live.Get(field); !ok { // it has expired
+		return nil, nil
+	}
+	return field, nil
+}
+
+// memberOf returns a member of c, or nil if c is nil.
+func memberOf(c engine.Collection) []byte {
+	switch c := c.(type) {
+	case *set.Set:
+		return nonNil(c.At(occupiedSlot(c.Span(), c.Has), nil))
+	case *zset.ZSet:
+		return nonNil(c.At(occupiedSlot(c.Span(), c.Has)).Member)
+	case *hash.Hash:
+		field, _ := c.At(occupiedSlot(c.Span(), c.Has))
+		return nonNil(field)
+	}
+	return nil
+}
+
+// occupiedSlot returns one of span slots that is occupied. Removals can empty a long run of slots, so it probes in
+// steps of the golden ratio, which spread evenly and reach every slot.
+func occupiedSlot(span int, isOccupied func(int) bool) int {
+	for position := uint64(0); ; position += 0x9e3779b97f4a7c15 {
+		slot, _ := bits.Mul64(position, uint64(span))
+		if isOccupied(int(slot)) {
+			return int(slot)
+		}
+	}
+}
+
+func (a *peekArgs) remote(c *remoteCall) ([]byte, error) {
+	c.AvoidsDownload = true
+	if a.Kind != engine.ZSet {
+		v, err := c.addSelf(a).do()
+		return reply.Bulk.Get(v), err
+	}
+	v, err := c.add("zrange", a.Key.B, bytesOf("0"), bytesOf("0")).do() // Redis 6.0 lacks ZRANDMEMBER
+	if err != nil || len(v.Elems) == 0 {
+		return nil, err
+	}
+	return reply.Bulk.Get(v.At(0)), nil
+}

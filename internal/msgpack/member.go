@@ -1,0 +1,62 @@
+package msgpack
+
+import (
+	"bytes"
+	"reflect"
+)
+
+// This file decodes values that a collection finds by their encodings. Such a value can be found again only if it is
+// encoded as it is stored, which fails once its struct has other fields. The decoder notes each form that the encoder
+// might not have chosen, so most values need not be encoded to tell.
+
+var errStranded = &Error{msg: "it was stored with other fields or field types, so it could not be found or removed; " +
+	`give an added field the tag msgpack:",omitempty", or read the members with their earlier type and add them again`}
+
+// MemberValue is like [Value], but fails unless the encoding of the result is b. An integer in an interface gets the type
+// that has its stored width. A struct in an interface is still decoded as a map.
+func MemberValue[T any](b []byte) (v T, err error) {
+	k := statePool.Get().(*state)
+	defer k.release(&err)
+	k.reader.tracksForm = true
+	k.reader.keepsWidth = true
+	v, err = value[T](k, b)
+	if err != nil || !k.reader.irregular {
+		return v, err
+	}
+	escaping := v // so that the other values do not allocate
+	return v, k.checkEncoding(reflect.ValueOf(&escaping).Elem(), b)
+}
+
+// CheckMember returns an error unless b decodes to a value of type t whose encoding is b.
+func CheckMember(b []byte, t reflect.Type) (err error) {
+	k := statePool.Get().(*state)
+	defer k.release(&err)
+	k.reader.keepsWidth = true
+	v := reflect.New(t).Elem()
+	if err := k.reader.read(b, k.coderFor(t), v); err != nil {
+		return err
+	}
+	return k.checkEncoding(v, b)
+}
+
+func (k *state) checkEncoding(v reflect.Value, stored []byte) error {
+	b, err := k.writer.append(make([]byte, 0, len(stored)), k.rootFor(v.Type()), v, Lookup)
+	if err == nil && !bytes.Equal(b, stored) {
+		return errStranded
+	}
+	return err
+}
+
+// Normalize returns the encoding of the value that b decodes to. The result may be b. v is an addressable variable of
+// that value's type, which Normalize overwrites.
+func Normalize(b []byte, v reflect.Value) (normal []byte, err error) {
+	k := statePool.Get().(*state)
+	defer k.release(&err)
+	k.reader.tracksForm = true
+	root := k.rootFor(v.Type())
+	v.SetZero()
+	if err := k.reader.read(b, root.coder, v); err != nil || !k.reader.irregular {
+		return b, err
+	}
+	return k.writer.append(make([]byte, 0, len(b)), root, v, Lookup)
+}
