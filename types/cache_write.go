@@ -93,7 +93,8 @@ func (c *Cache[K, V]) Compute(
 
 // Refresh loads a key now, even if it is cached, and waits for the result until ctx is done. Other callers get the old
 // value until then, and also afterward if the load fails. Refresh does not share a load that is already running,
-// because that load may have read the source before the caller changed it. A cache without a loader returns
+// because that load may have read the source before the caller changed it. Once it has succeeded, no read returns the
+// old value. If a Compute that began before that then sets the key, the key is removed. A cache without a loader returns
 // [store.ErrOptions]. O(1).
 func (c *Cache[K, V]) Refresh(ctx context.Context, key K) (v V, ok bool, err error) {
 	if err := c.cache.Err(); err != nil {

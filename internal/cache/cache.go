@@ -87,6 +87,7 @@ type shard[K comparable, V any] struct {
 	count                  int
 	evictions, expirations int64
 	loads                  map[K]loadRef[K, V]
+	refreshes              map[K][]*load[K, V] // the calls of Refresh that nothing has superseded, oldest first
 	computes               map[K]*compute
 	retryAt                map[*Entry[K, V]]int64 // end of the back-off after a failed refresh, in Unix milliseconds
 	removed                map[uint64]struct{}    // see rememberRemoval

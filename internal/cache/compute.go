@@ -18,10 +18,11 @@ const (
 )
 
 // A compute is a running call of Compute. It excludes other such calls for its key, and keeps loads of the key from
-// being stored.
+// being stored, except those of Refresh.
 type compute struct {
 	done       chan struct{}
 	superseded bool // the key was written meanwhile; guarded by the shard lock
+	outdated   bool // a Refresh has replaced the value that the function may have seen; guarded by the shard lock
 }
 
 // Compute calls f once, without a lock, with the entry that holds the value of key, or nil. It then applies the
@@ -113,6 +114,12 @@ func (c *Cache[K, V]) endCompute(running *compute, hash uint64, key K, action Ac
 	switch {
 	case action == Keep:
 	case running.superseded:
+		c.release(&w, e, Replaced)
+	case action == Store && running.outdated:
+		// The new entry may derive from the old value, and the refreshed one may predate a change that the function has
+		// made to the source. Only another load can tell.
+		shard.supersede(key)
+		c.drop(&w, shard, hash, &key, Deleted)
 		c.release(&w, e, Replaced)
 	case action == Store:
 		shard.supersede(key)

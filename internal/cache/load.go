@@ -125,7 +125,52 @@ func (c *Cache[K, V]) claim(ctx context.Context, l *load[K, V], key K, force boo
 			return ref, nil
 		}
 	}
+	if force {
+		shard.addRefresh(l, key)
+	}
 	return shard.addToLoad(l, key), nil
+}
+
+// addRefresh records that l is a Refresh of key. The caller must hold the shard lock.
+func (p *shard[K, V]) addRefresh(l *load[K, V], key K) {
+	if p.refreshes == nil {
+		p.refreshes = map[K][]*load[K, V]{}
+	}
+	p.refreshes[key] = append(p.refreshes[key], l)
+}
+
+// endLoad unregisters a load of key, and reports whether its result applies. If that is a value or the absence of one,
+// it supersedes the refreshes that began earlier. The caller must hold the shard lock.
+func (p *shard[K, V]) endLoad(ref loadRef[K, V], key K) (applies bool) {
+	isLatest := p.loads[key] == ref
+	if isLatest {
+		delete(p.loads, key)
+	}
+
+	running := p.refreshes[key]
+	i := slices.Index(running, ref.load)
+	if i < 0 {
+		applies = isLatest && p.computes[key] == nil
+		if applies && ref.err == nil {
+			delete(p.refreshes, key)
+		}
+		return applies
+	}
+
+	// The caller of Refresh relies on the old value being gone, so neither a later load nor a Compute holds it back.
+	// Both may end without a write.
+	first := i
+	if ref.err == nil {
+		first = 0
+		if c := p.computes[key]; c != nil {
+			c.outdated = true
+		}
+	}
+	p.refreshes[key] = slices.Delete(running, first, i+1)
+	if len(p.refreshes[key]) == 0 {
+		delete(p.refreshes, key)
+	}
+	return true
 }
 
 // addToLoad makes l the running load of key. The caller must hold the shard lock.
@@ -188,6 +233,7 @@ func (c *Cache[K, V]) loadTimeout() time.Duration { return cmp.Or(c.opts.LoadTim
 // begin calls the loader of l in a new goroutine. Canceling ctx does not cancel the call, because other callers may be
 // waiting for it.
 func (c *Cache[K, V]) begin(ctx context.Context, l *load[K, V]) {
+	defer c.abortUnlessBegun(l) // the tracer and the clock are user code
 	if t := c.eng.Tracer(); t != nil {
 		ctx, l.span = t.StartLoad(ctx, tracing.Load{Cache: c.opts.Name, Keys: len(l.keys), Refresh: l.refresh})
 	}
@@ -198,6 +244,33 @@ func (c *Cache[K, V]) begin(ctx context.Context, l *load[K, V]) {
 		defer c.logPanic()
 		return c.callLoader(l.ctx, l, l.entries)
 	})
+}
+
+// errAborted is the result of a load that a panic outside its loader has interrupted.
+var errAborted = errors.New("reside: cache load aborted by a panic outside the loader")
+
+// abortUnlessBegun aborts l if its loader has not been called. It must be deferred.
+func (c *Cache[K, V]) abortUnlessBegun(l *load[K, V]) {
+	if l.call == nil && len(l.keys) > 0 {
+		c.abort(l)
+	}
+}
+
+// abort fails l unless it is done, so that the next caller of each of its keys starts a new load.
+func (c *Cache[K, V]) abort(l *load[K, V]) {
+	select {
+	case <-l.done:
+		return
+	default:
+	}
+	l.err = errAborted
+	for i, key := range l.keys {
+		shard := c.shardFor(maphash.Comparable(c.seed, key))
+		shard.Lock()
+		shard.endLoad(loadRef[K, V]{l, i}, key)
+		shard.Unlock()
+	}
+	close(l.done)
 }
 
 // supervise waits for the loader of l and sets l.err. It abandons a call that exceeds LoadTimeout or outlives the
@@ -220,6 +293,7 @@ func (c *Cache[K, V]) supervise(l *load[K, V], interrupt <-chan struct{}) bool {
 // Options.OnRemove. That cannot happen earlier, because the callback may itself wait for load.
 func (c *Cache[K, V]) complete(load *load[K, V]) write[K, V] {
 	defer load.cancel()
+	defer c.abort(load) // if the tracer or the clock panics
 	if load.span != nil {
 		load.span.End(load.err)
 	}
@@ -316,12 +390,9 @@ func (c *Cache[K, V]) storeLoaded(write *write[K, V], ref loadRef[K, V]) {
 	hash := maphash.Comparable(c.seed, key)
 	shard := c.shardFor(hash)
 	shard.Lock()
-	current := shard.loads[key] == ref
-	if current {
-		delete(shard.loads, key)
-	}
+	applies := shard.endLoad(ref, key)
 	switch {
-	case !current || shard.computes[key] != nil:
+	case !applies:
 		c.release(write, entry, Replaced)
 	case ref.err != nil:
 		c.backOff(shard, hash, key)

@@ -65,6 +65,7 @@ func (e *Entry[K, V]) addTo(values map[K]V) {
 func (c *Cache[K, V]) loadKeys(ctx context.Context, keys []K, values map[K]V) (first error) {
 	refs := make([]loadRef[K, V], 0, len(keys))
 	l := c.newLoad(ctx, nil)
+	defer func() { c.abortUnlessBegun(l) }() // claim reads the clock, which may panic
 	for _, key := range keys {
 		ref, e := c.claim(ctx, l, key, false)
 		e.addTo(values)

@@ -104,14 +104,18 @@ func (c *Cache[K, V]) runRefreshes() {
 		if !ok {
 			return
 		}
+		// A worker that ended with a panic would still count toward Options.MaxRefreshes.
+		c.Contain("refreshing a cache", func() { c.runRefresh(job) })
+	}
+}
 
-		l := c.newLoad(job.ctx, job.loader)
-		c.dequeued(job.entries, l)
-		if len(l.keys) > 0 {
-			l.refresh = true
-			c.begin(job.ctx, l)
-			c.superviseToEnd(l)
-		}
+func (c *Cache[K, V]) runRefresh(job refresh[K, V]) {
+	l := c.newLoad(job.ctx, job.loader)
+	c.dequeued(job.entries, l)
+	if len(l.keys) > 0 {
+		l.refresh = true
+		c.begin(job.ctx, l)
+		c.superviseToEnd(l)
 	}
 }
 

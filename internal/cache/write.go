@@ -61,6 +61,9 @@ func (p *shard[K, V]) supersede(key K) {
 	if len(p.loads) > 0 {
 		delete(p.loads, key)
 	}
+	if len(p.refreshes) > 0 {
+		delete(p.refreshes, key)
+	}
 	if len(p.computes) > 0 && p.computes[key] != nil {
 		p.computes[key].superseded = true
 	}
@@ -219,6 +222,7 @@ func (c *Cache[K, V]) Clear() {
 		shard := &c.shards[i]
 		shard.Lock()
 		shard.loads = nil
+		shard.refreshes = nil
 		shard.count = 0
 		shard.removed = nil
 		shard.allRemoved = true
