@@ -117,19 +117,11 @@ func lindex(ctx context.Context, h *rawHandle, i int64, d *decoder) error {
 //
 // Redis: LRANGE
 func (l List[T]) Range(ctx context.Context, first, last int64) ([]T, error) {
-	list, _, err := readRange[T](ctx, &l.raw, first, last)
-	return list, err
-}
-
-// readRange is like List.Range, but also returns the indexes in the range of the elements that it has omitted because
-// they cannot be decoded.
-func readRange[T any](ctx context.Context, h *rawHandle, first, last int64) (list []T, gaps []int, err error) {
-	d := newListDecoder[T](codecOf[T](h))
-	if err := lrange(ctx, h, first, last, func(s command.Span) { takeSpan(d, s) }); err != nil {
-		return nil, nil, err
+	d := newListDecoder[T](codecOf[T](&l.raw))
+	if err := lrange(ctx, &l.raw, first, last, func(s command.Span) { takeSpan(d, s) }); err != nil {
+		return nil, err
 	}
-	list, err = d.finish(nil)
-	return list, d.batch.gaps, err
+	return d.finish(nil)
 }
 
 func lrange(ctx context.Context, h *rawHandle, first, last int64, take func(command.Span)) error {

@@ -4,47 +4,55 @@ import (
 	"context"
 	"iter"
 	"slices"
+
+	"github.com/residedb/reside/internal/command"
 )
 
 // All returns an iterator over the elements, from front to back. It reads them in batches and holds no lock while
-// the loop body runs, so the body may modify the list. An error ends the iteration. O(n).
+// the loop body runs, so the body may modify the list. An element that is in the list throughout the iteration is
+// yielded exactly once, and one that is removed or replaced meanwhile may or may not be. An error ends the iteration.
+// O(n).
 //
-// The iterator advances by index from the front. Elements that are appended meanwhile are yielded at the end.
-// Inserting or removing elements before the current index makes it repeat or skip elements. Inside a transaction it
-// sees the transaction's changes.
+// Elements that are appended before the last batch is read are yielded at the end, unless an element has been inserted
+// or removed, or an unread one replaced. On a remote store, the iterator repeats or skips elements if another process
+// inserts or removes some before its index.
 //
 // Redis: LRANGE
 func (l List[T]) All(ctx context.Context) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
-		h := l.raw // so that the closure captures l by value
-		for at := int64(0); ; at += batch {
-			page, gaps, err := readRange[T](ctx, &h, at, at+batch-1)
-			if len(gaps) > 0 {
-				page = page[:gaps[0]]
-			}
-			if !yieldAll(page, err, yield) || len(page) < batch {
-				return
-			}
-		}
-	}
+	return func(yield func(T, error) bool) { walkList(ctx, l.raw, Front, yield) }
 }
 
-// Backward is like All, but iterates from back to front, and advances by index from the back.
+// Backward is like All, but iterates from back to front.
 //
 // Redis: LRANGE
 func (l List[T]) Backward(ctx context.Context) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
-		h := l.raw // so that the closure captures l by value
-		for at := int64(-1); ; at -= batch {
-			page, gaps, err := readRange[T](ctx, &h, at-batch+1, at)
-			if len(gaps) > 0 {
-				// Keep the elements after the last gap. Each gap has moved them forward by one.
-				page = page[gaps[len(gaps)-1]+1-len(gaps):]
-			}
+	return func(yield func(T, error) bool) { walkList(ctx, l.raw, Back, yield) }
+}
+
+func walkList[T any](ctx context.Context, h rawHandle, from End, yield func(T, error) bool) {
+	cursor := command.NewListCursor(ctx, h.tgt, h.key(), batch, from == Back)
+	defer cursor.Close()
+	for {
+		d := newListDecoder[T](codecOf[T](&h))
+		more, err := cursor.Next(func(s command.Span) { takeSpan(d, s) })
+		if err != nil {
+			yieldAll(nil, err, yield)
+			return
+		}
+		page, err := d.finish(nil)
+
+		// The iteration ends at the first element that cannot be decoded.
+		gaps := d.batch.gaps
+		if len(gaps) > 0 && from == Front {
+			page = page[:gaps[0]]
+		} else if len(gaps) > 0 {
+			page = page[gaps[len(gaps)-1]+1-len(gaps):] // each gap has moved the later elements forward by one
+		}
+		if from == Back {
 			slices.Reverse(page)
-			if !yieldAll(page, err, yield) || len(page) < batch {
-				return
-			}
+		}
+		if !yieldAll(page, err, yield) || !more {
+			return
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -84,4 +85,31 @@ func TestListIteratorsEndEarly(t *testing.T) {
 		}
 	}
 	require.Equal(t, 129, seen)
+}
+
+// TestLoopsDoNotCopyForSmallWrites checks that a loop that ends early stays cheap beside the usual writes of a queue
+// and of a leaderboard.
+func TestLoopsDoNotCopyForSmallWrites(t *testing.T) {
+	const n = 100_000
+	s, ctx := newStore(t), t.Context()
+	l := newList(t, s, "l", upTo(n)...)
+	z, _ := tied(t, s, n)
+	require.Less(t, testenv.Allocated(func() {
+		for v := range l.All(ctx) {
+			_, _, _ = l.PopFront(ctx)
+			_, _, _ = l.PopBack(ctx)
+			_, _ = l.PushFront(ctx, v)
+			_, _ = l.PushBack(ctx, v)
+			if v == 10 {
+				break
+			}
+		}
+		for m := range z.All(ctx) {
+			_, _ = z.Incr(ctx, m.Member, 1)
+			_, _ = z.Incr(ctx, "m9999", -1)
+			if m.Member == "m0010" {
+				break
+			}
+		}
+	}), int64(2*n))
 }

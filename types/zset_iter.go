@@ -1,7 +1,6 @@
 package types
 
 import (
-	"bytes"
 	"context"
 	"iter"
 
@@ -9,10 +8,11 @@ import (
 )
 
 // All returns an iterator over the members, in ascending order of score. It reads them in batches and holds no lock
-// while the loop body runs, so the body may modify the set. A member whose score does not change is yielded exactly
-// once. A member that is added, removed or rescored meanwhile is yielded whenever the iterator reaches its
-// position, so use Scan for a loop that raises scores. An error ends the iteration. O(n) in total, plus O(log n) per
-// batch.
+// while the loop body runs, so the body may modify the set. A member that exists throughout the iteration is yielded
+// exactly once, with the score that it had at the start. A member that is added or removed meanwhile may or may not be
+// yielded. An error ends the iteration. O(n) in total, plus O(log n) per batch.
+//
+// On a remote store, a member that another process rescores is yielded whenever the iterator reaches its position.
 //
 // Redis: ZRANGE
 func (z ZSet[T]) All(ctx context.Context) iter.Seq2[Scored[T], error] {
@@ -27,11 +27,12 @@ func (z ZSet[T]) Backward(ctx context.Context) iter.Seq2[Scored[T], error] {
 }
 
 func walkZSet[T any](ctx context.Context, h rawHandle, from ScoreEnd, yield func(Scored[T], error) bool) {
-	a := command.ZRangeArgs{Key: h.key(), WithScores: true, Rev: from == Highest}
-	a.SetRanks(0, batch-1)
+	cursor := command.NewZSetCursor(ctx, h.tgt, h.key(), batch, from == Highest)
+	defer cursor.Close()
 	for {
 		d := newScoredDecoder[T](codecOf[T](&h))
-		if err := zrangePage(ctx, &h, &a, d.take); err != nil {
+		more, err := cursor.Next(d.take)
+		if err != nil {
 			yield(Scored[T]{}, err)
 			return
 		}
@@ -39,21 +40,10 @@ func walkZSet[T any](ctx context.Context, h rawHandle, from ScoreEnd, yield func
 		if len(d.batch.gaps) > 0 {
 			page = page[:d.batch.gaps[0]]
 		}
-		if !yieldAll(page, err, yield) || len(page) < batch {
+		if !yieldAll(page, err, yield) || !more {
 			return
 		}
 	}
-}
-
-// zrangePage passes the range a to take. If that is a full batch, it advances a to the next one.
-func zrangePage(ctx context.Context, h *rawHandle, a *command.ZRangeArgs, take func(command.Scores) error) error {
-	return zrange(ctx, h, a, func(s command.Scores) error {
-		if len(s.Entries) == batch {
-			last := s.Entries[batch-1]
-			a.SetAfter(last.Score, bytes.Clone(last.Member), batch)
-		}
-		return take(s)
-	})
 }
 
 // Scan returns an iterator over the members whose encodings match a glob pattern, in unspecified order; see

@@ -32,20 +32,13 @@ func checkJoin(home, to *command.Target, sameDB bool) {
 	}
 
 	// The transaction's store gets the warning, because the handle's may have been closed.
-	homeEngine, homeRemote := cmp.Or(home.Owner, home).Client()
-	txEngine, txRemote := cmp.Or(to.Owner, to).Client()
+	txEngine, _ := cmp.Or(to.Owner, to).Client()
 	switch {
-	case homeEngine != txEngine && !sameServers(homeRemote, txRemote):
+	case !home.SameData(to):
 		txEngine.Log().Misuse("In received a transaction of another store, so the handle operates on that store",
 			"create the handle on the store that runs the transaction")
 	case !sameDB:
 		txEngine.Log().Misuse("In received a transaction of another database, so the handle operates on that database",
 			"pass tx.Select(db) to In")
 	}
-}
-
-// sameServers reports whether two clients, which may be nil, are known to reach the same data.
-func sameServers(a, b command.Remote) bool {
-	client, ok := a.(interface{ SameServers(command.Remote) bool })
-	return ok && client.SameServers(b)
 }

@@ -202,10 +202,18 @@ func (t *Target) beginRemote(ctx context.Context, def *Base, keys []engine.Key, 
 	client, _ := t.Client()
 	switch {
 	case t.Tx != nil:
-		err = cmp.Or(t.Tx.Check(def.needs), ctx.Err())
-		return err != nil, err
+		if err := cmp.Or(t.Tx.Check(def.needs), ctx.Err()); err != nil {
+			return true, err
+		}
 	case client != nil && client.InTx(ctx):
 		return true, engine.ErrInTx
+	}
+	if def.Flags.Has(Write) {
+		err = t.beforeRemoteWrite(ctx, def.Name, keys, args)
+		return err != nil, err
+	}
+	if t.Tx != nil {
+		return false, nil
 	}
 	return t.runNear(ctx, def, keys, work)
 }

@@ -120,7 +120,7 @@
 //
 // A write also declines if:
 //
-//   - the key is reserved or has a watcher, waiter or tracker, or a listener has selected the write's event for it;
+//   - the key is reserved or has a watcher, waiter, tracker or cursor, or a listener wants the write's event for it;
 //   - the key belongs to a table, and may need a history;
 //   - the store is over MaxMemory, writes are paused or rejected, or the journal applies backpressure;
 //   - a snapshot has yet to finish the stripe, or the stripe is in shared mode or has no table for the database;
@@ -189,7 +189,7 @@
 //	snapshot_   copy-on-write snapshots, digests, forks
 //	history_    earlier versions of a table's keys
 //	recovery_   loading chunks, replaying records, merging and swapping data
-//	notify_     events, WATCH, blocked callers, client tracking
+//	notify_     events, WATCH, blocked callers, client tracking, the cursors of loops
 //	repl_       hooks for replication, the replica role, and the leader of a shard
 //	expire_     the expiry heap and timer
 //	evict_      access tracking, batches, the candidate pool, the memory overdraft and waiting for memory

@@ -1,7 +1,7 @@
 package engine
 
-// interest holds the watchers, waiters and trackers of a stripe's keys. It exists only while there are any, so the
-// write path otherwise pays just a nil check.
+// interest holds the watchers, waiters, trackers and cursors of a stripe's keys. It exists only while there are any,
+// so the write path otherwise pays just a nil check.
 type interest struct {
 	watches map[keyID][]*watchItem
 	waiters map[keyID]*waitQueue
@@ -9,6 +9,8 @@ type interest struct {
 
 	tracked  map[string]*trackers // tracked keys, by name without the database
 	prefixes *tracking            // nil unless a tracker has broadcast prefixes
+
+	cursors map[keyID][]LoopCursor
 }
 
 // keyID is a comparable form of Key, for use in maps.
@@ -30,7 +32,7 @@ func (s *stripe) ensureInterest() *interest {
 // empty.
 func (s *stripe) dropIdleInterest() {
 	i := s.interest
-	if i == nil || len(i.watches) > 0 || len(i.waiters) > 0 {
+	if i == nil || len(i.watches) > 0 || len(i.waiters) > 0 || len(i.cursors) > 0 {
 		return
 	}
 	if len(i.tracked) == 0 && len(s.eng.tracking.known) == 0 {
@@ -47,12 +49,15 @@ func (i *interest) contains(k Key) bool {
 // count returns the element of i.counts for a key's hash.
 func (i *interest) count(hash uint64) *int32 { return &i.counts[hash%uint64(len(i.counts))] }
 
-// observes reports whether a change to k must be reported to a watcher, waiter or tracker.
+// observes reports whether a change to k must be reported to a watcher, waiter, tracker or cursor.
 func (i *interest) observes(k *Key) bool {
 	if *i.count(k.Hash) != 0 && i.contains(*k) {
 		return true
 	}
 	if len(i.tracked) > 0 && i.tracked[string(k.B)] != nil {
+		return true
+	}
+	if len(i.cursors) > 0 && i.cursors[keyID{k.DB, string(k.B)}] != nil {
 		return true
 	}
 	return i.prefixes != nil && i.prefixes.matchesPrefix(k.B)

@@ -69,6 +69,9 @@ func (tx *Tx) ListPush(k Key, back bool, elements ...[]byte) (int, error) {
 	}
 
 	l := e.List()
+	if s.hasCursors() {
+		tx.beforeSplices(s, k, e, Splice{At: endIndex(back, l.Len()), Added: len(elements)})
+	}
 	if tx.needsUndo(k) {
 		op := undoPushFront
 		if back {
@@ -113,6 +116,9 @@ func (tx *Tx) ListPop(k Key, back bool, limit int64) ([][]byte, error) {
 	}
 	l := e.List()
 	n := int(min(limit, int64(l.Len())))
+	if s.hasCursors() {
+		tx.beforeSplices(s, k, e, Splice{At: endIndex(back, l.Len()-n), Removed: n})
+	}
 	if tx.needsUndo(k) {
 		tx.undoRemoveRange(e, endIndex(back, l.Len()-n), n)
 	}
@@ -166,6 +172,9 @@ func (tx *Tx) ListSet(k Key, i int, v []byte) error {
 		return err
 	}
 	l := e.List()
+	if s.hasCursors() {
+		tx.beforeSplices(s, k, e, Splice{At: i, Removed: 1, Added: 1})
+	}
 	if tx.needsUndo(k) {
 		old := append([]byte(nil), l.Index(i)...)
 		tx.logInverseFunc(e, len(old), func() { l.Set(i, old) })
@@ -199,6 +208,9 @@ func (tx *Tx) listInsert(k Key, i int, blobs ...[]byte) (int, error) {
 	}
 
 	l := e.List()
+	if s.hasCursors() {
+		tx.beforeSplices(s, k, e, Splice{At: i, Added: 1})
+	}
 	if tx.needsUndo(k) {
 		tx.logInverseFunc(e, 0, func() { l.Delete(i, 1) })
 	}
@@ -221,6 +233,13 @@ func (tx *Tx) ListRemove(k Key, count int, v []byte) (int, error) {
 		return 0, nil
 	}
 
+	if s.hasCursors() {
+		splices := make([]Splice, len(found))
+		for i, at := range found {
+			splices[i] = Splice{At: at, Removed: 1}
+		}
+		tx.beforeSplices(s, k, e, splices...)
+	}
 	if tx.needsUndo(k) {
 		v := slices.Clone(v)
 		tx.logInverseFunc(e, len(v)+8*cap(found), func() {
@@ -270,6 +289,9 @@ func (tx *Tx) ListTrim(k Key, first, last int) error {
 	n := e.List().Len()
 	if first > last {
 		first, last = n, n-1
+	}
+	if s.hasCursors() {
+		tx.beforeSplices(s, k, e, Splice{Removed: first}, Splice{At: last + 1, Removed: n - last - 1})
 	}
 	if last+1 < n {
 		tx.removeRange(k, e, last+1, n-last-1)

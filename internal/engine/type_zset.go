@@ -149,6 +149,9 @@ func (tx *Tx) ZSetPut(key Key, nextMember func(z *zset.ZSet) (member []byte, sco
 			entry = tx.create(s, key, ZSet, z)
 		}
 		old, existed := z.Put(m, score, lim)
+		if s.hasCursors() {
+			tx.adjustCursors(s, key, entry, Edit{Member: m, OldScore: old, Existed: existed})
+		}
 		if history := tx.recorder(s, &key); history != nil {
 			history.recordMember(m, score, old, existed)
 		}

@@ -86,6 +86,11 @@ func RunWith(
 	if err := encode(caller, at.DB, keys, args); err != nil {
 		return err
 	}
+	if at.Remote != nil {
+		if err := at.BeforeRemoteScript(ctx, caller.Keys); err != nil {
+			return err
+		}
+	}
 	if at.Remote != nil && at.Tx == nil {
 		return runRemote(ctx, at, s, caller, decode)
 	}

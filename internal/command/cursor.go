@@ -1,0 +1,274 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
+)
+
+// A cursor reads a list or a sorted set in batches, and holds no lock in between. A write can move elements past it
+// meanwhile, which would make a loop skip or repeat them (the Halloween problem). So while more batches follow, a cursor
+// is notified of writes. It then corrects its position, or saves the unread elements that the write affects.
+//
+// In this process, the engine reports every write exactly, under the key's lock, which also guards the cursor. On a
+// remote store, the cursor is notified before this process sends a write, and reads what it needs from the server.
+type cursor struct {
+	ctx    context.Context
+	target *Target
+	key    engine.Key
+	kind   engine.Kind
+	batch  int
+	self   adjuster // the ListCursor or ZSetCursor that embeds the cursor
+
+	registered bool
+
+	// detached is true if all unread elements have been saved, so that the key no longer matters.
+	detached bool
+
+	// Only on a remote store.
+	turn chan struct{} // a mutex that is held during round trips, so its waiters honor their contexts
+	err  error         // why the cursor could not prepare for a write
+}
+
+// An adjuster is the part of a cursor that depends on the type of the collection.
+type adjuster interface {
+	engine.LoopCursor
+
+	// beforeRemote prepares the cursor for a write to its key on a server.
+	beforeRemote(ctx context.Context, w *remoteWrite) error
+}
+
+// step calls read to read the next batch, while no write can adjust the cursor. tx is nil on a remote store.
+func (c *cursor) step(read func(tx *engine.Tx) error) error {
+	if c.target.Remote != nil {
+		return c.stepRemotely(read)
+	}
+	if len(c.key.B) > engine.MaxString {
+		return engine.ErrTooLong
+	}
+
+	needs := ReadOnly.Needs()
+	if c.registered {
+		needs |= runner.SharedRead
+	}
+	call := c.target.Engine.StartCall()
+	err := c.target.runKey(c.ctx, needs, &c.key, func(tx *engine.Tx) error {
+		if err := c.register(tx); err != nil {
+			return err
+		}
+		return read(tx)
+	})
+	call.Stop(&c.key)
+	return err
+}
+
+// register registers c with the engine, unless the collection ends within the first batch.
+func (c *cursor) register(tx *engine.Tx) error {
+	if c.registered {
+		return nil
+	}
+	e, err := tx.LookupNoEffects(c.key)
+	if e != nil && e.Kind() == c.kind && e.Collection().Len() >= c.batch {
+		tx.AddCursor(c.key, c.self)
+		c.registered = true
+	}
+	return err
+}
+
+// Close ends the notifications of the cursor. It must be called once.
+func (c *cursor) Close() {
+	switch {
+	case !c.registered:
+	case c.target.Remote == nil:
+		c.target.Engine.RemoveCursor(c.key, c.self)
+	default:
+		remoteCursorsOf(c.key).remove(c)
+	}
+}
+
+func (c *cursor) stepRemotely(read func(*engine.Tx) error) error {
+	if c.turn == nil {
+		// Until the first batch has been read, the loop has no body that could write.
+		c.turn = make(chan struct{}, 1)
+		if err := read(nil); err != nil {
+			return err
+		}
+		remoteCursorsOf(c.key).add(c)
+		c.registered = true
+		return nil
+	}
+
+	if err := c.lock(c.ctx); err != nil {
+		return err
+	}
+	defer c.unlock()
+	if err := cmp.Or(c.ctx.Err(), c.err); err != nil {
+		return err
+	}
+	return read(nil)
+}
+
+func (c *cursor) lock(ctx context.Context) error {
+	select {
+	case c.turn <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (c *cursor) unlock() { <-c.turn }
+
+// readFor runs the read-only command r for c, in tx or, if that is nil, on the remote store.
+func readFor[A, R any](ctx context.Context, c *cursor, tx *engine.Tx, r *Def[A, R], a A, take func(R) error) error {
+	if tx != nil {
+		return runOp(tx, r, a, take)
+	}
+	return Do(ctx, c.target, r, c.key, a, take)
+}
+
+// maxSavedAtOnce is the number of elements that one request reads when a remote cursor saves the unread ones.
+const maxSavedAtOnce = 4096
+
+// A cursorSet holds the running cursors on remote stores whose keys have the same hash.
+type cursorSet struct {
+	size    atomic.Int32 // the length of cursors, so that most writes need no lock
+	mu      sync.Mutex   // a leaf lock
+	cursors []*cursor
+}
+
+var remoteCursors [256]cursorSet
+
+func remoteCursorsOf(k engine.Key) *cursorSet {
+	return &remoteCursors[k.Hash%uint64(len(remoteCursors))]
+}
+
+func (s *cursorSet) add(c *cursor) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cursors = append(s.cursors, c)
+	s.size.Add(1)
+}
+
+func (s *cursorSet) remove(c *cursor) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i := slices.Index(s.cursors, c)
+	s.cursors = slices.Delete(s.cursors, i, i+1)
+	s.size.Add(-1)
+}
+
+// affected returns the cursors that can see a write to k at t.
+func (s *cursorSet) affected(t *Target, k engine.Key) (found []*cursor) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.cursors {
+		if c.key.DB == k.DB && string(c.key.B) == string(k.B) && c.target.Sees(t) {
+			found = append(found, c)
+		}
+	}
+	return found
+}
+
+// Sees reports whether reads at t are known to see the writes at other, once they are committed. It ignores their
+// databases. A transaction sees only its own writes.
+func (t *Target) Sees(other *Target) bool {
+	if t.Tx != nil {
+		return t.Tx == other.Tx
+	}
+	return t.SameData(other)
+}
+
+// SameData reports whether t and other belong to one store, or to clients that are known to reach the same servers.
+func (t *Target) SameData(other *Target) bool {
+	eng, remote := cmp.Or(t.Owner, t).Client()
+	otherEng, otherRemote := cmp.Or(other.Owner, other).Client()
+	if eng == otherEng {
+		return true
+	}
+	client, ok := remote.(interface{ SameServers(Remote) bool })
+	return ok && client.SameServers(otherRemote)
+}
+
+// A remoteWrite is a write that is about to be sent to a server.
+type remoteWrite struct {
+	name    string   // of the command
+	members [][]byte // those whose scores it sets
+	index   int64    // of LSET
+}
+
+func describeWrite(name string, args any) *remoteWrite {
+	w := &remoteWrite{name: name}
+	switch a := args.(type) {
+	case *ZAddArgs:
+		for _, m := range a.Members {
+			w.members = append(w.members, slices.Clone(m.Member))
+		}
+	case *GeoAddArgs:
+		for _, m := range a.Members {
+			w.members = append(w.members, slices.Clone(m.Member))
+		}
+	case *ZIncrByArgs:
+		w.members = append(w.members, slices.Clone(a.Member))
+	case *LSetArgs:
+		w.index = a.Index
+	}
+	return w
+}
+
+// BeforeRemoteScript must be called before a user's script runs on keys of a remote store.
+func (t *Target) BeforeRemoteScript(ctx context.Context, keys []engine.Key) error {
+	return t.beforeRemoteWrite(ctx, evalInfo.Name, keys, nil)
+}
+
+// beforeRemoteWrite notifies the cursors of keys of a command. args points to its arguments. The only error is that of
+// ctx, after which the command must not be sent.
+func (t *Target) beforeRemoteWrite(ctx context.Context, name string, keys []engine.Key, args any) error {
+	for _, k := range keys {
+		set := remoteCursorsOf(k)
+		if set.size.Load() == 0 {
+			continue
+		}
+		switch name {
+		case "expire", "pexpire", "expireat", "pexpireat", "persist":
+			return nil
+		}
+		for _, c := range set.affected(t, k) {
+			if err := c.notify(ctx, describeWrite(name, args)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// notify prepares c for w. writer is the context of that write.
+func (c *cursor) notify(writer context.Context, w *remoteWrite) error {
+	if err := c.lock(writer); err != nil {
+		return err
+	}
+	defer c.unlock()
+	if c.detached || c.err != nil {
+		return nil
+	}
+
+	// The reads need the loop's context, because the writer's may belong to a transaction that the loop is not in.
+	ctx, cancel := context.WithCancel(c.ctx)
+	defer cancel()
+	stop := context.AfterFunc(writer, cancel)
+	defer stop()
+
+	err := c.self.beforeRemote(ctx, w)
+	if err != nil && writer.Err() != nil {
+		return writer.Err()
+	}
+
+	// A read of the loop has failed, which is no reason to refuse the write.
+	c.err = err
+	return nil
+}
