@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/residedb/reside/store"
@@ -35,8 +36,8 @@ type Entry[T any] struct {
 }
 
 // Jobs returns an iterator over the jobs in the given state, in about the order of their due times. It reads them in
-// small batches, and the loop may cancel them. It yields every job that stays in the state throughout, but can repeat
-// jobs if others change the queue meanwhile. Errors are as for [Queue.Dead].
+// small batches, and the loop may cancel them. It yields every job that stays in the state throughout, and no job twice,
+// for which it remembers their IDs. Errors are as for [Queue.Dead].
 func (q *Queue[T]) Jobs(ctx context.Context, state State) iter.Seq2[Entry[T], error] {
 	return func(yield func(Entry[T], error) bool) {
 		err := q.untyped.eachJob(ctx, state, func(it *item) bool { return yield(decodeEntry(q, it)) })
@@ -71,12 +72,19 @@ func (q *queue) eachJob(ctx context.Context, state State, visit func(*item) bool
 	default:
 		return q.wrap("list jobs", fmt.Errorf("%w: unknown state %d", store.ErrOptions, state))
 	}
+
+	// A listing starts the ready list again if the jobs at its cursor are gone, and a job can move to a later source.
+	visited := map[string]struct{}{}
 	for len(l.sources) > 0 {
 		page, err := q.nextPage(ctx, &l)
 		if err != nil {
 			return q.wrap("list jobs", err)
 		}
 		for i := range page {
+			if _, repeated := visited[page[i].id]; repeated {
+				continue
+			}
+			visited[strings.Clone(page[i].id)] = struct{}{} // the ID is a part of the record
 			if !visit(&page[i]) {
 				return nil
 			}

@@ -178,3 +178,28 @@ func TestInspectionDoesNotWaitForView(t *testing.T) {
 		}))
 	})
 }
+
+func TestJobsDoesNotRepeatWhenLoopCancels(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		var ids []string
+		for i := range 3 * firstPageSize {
+			ids = append(ids, add(t, q, i))
+		}
+		var want, have []int
+		for e, err := range q.Jobs(t.Context(), Ready) {
+			require.NoError(t, err)
+			have = append(have, e.Value)
+			if e.Value == firstPageSize-1 { // these are the jobs that the cursor names
+				requireCancel(t, q, ids[e.Value], true)
+				requireCancel(t, q, ids[e.Value+1], true)
+			}
+		}
+		for i := range ids {
+			if i != firstPageSize {
+				want = append(want, i)
+			}
+		}
+		require.Equal(t, want, have)
+	})
+}
