@@ -26,7 +26,8 @@ type call struct {
 	maintains bool // see beginMaintenance
 
 	scanner
-	loop loop
+	loop   loop
+	writes []recordWrite // of the last run of a step, while the table has loops
 }
 
 var callPool = sync.Pool{New: func() any { return new(call) }}
@@ -55,6 +56,12 @@ func (c *call) end() {
 	c.maintains = false
 	c.unique = uniqueness{}
 	c.scan = scan{}
+	c.writes = nil
+	if c.loop.view.target != nil {
+		c.loop.view = loopView{}
+		c.loop.moves = nil
+		c.loop.owed = nil
+	}
 	if cap(c.value)+cap(c.match.Value)+cap(c.values.buf)+cap(c.copies) <= maxPooledBytes {
 		callPool.Put(c)
 	}

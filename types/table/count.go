@@ -9,9 +9,10 @@ import (
 // count returns the number of entries that q selects.
 func (h handle) count(ctx context.Context, q Query) (n int64, err error) {
 	c := h.begin()
-	if err = c.beginScan(q, storage.Stale); err == nil {
+	err = c.inOneState(ctx, q, func() (err error) {
 		n, err = c.countRows(ctx)
-	}
+		return err
+	})
 	if err != nil {
 		n = 0
 	}

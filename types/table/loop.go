@@ -32,11 +32,16 @@ func loopsOf(name string) *loopSet {
 	return &loopSets[engine.StringKey(name).Hash%uint64(len(loopSets))]
 }
 
-// A loop is one batch of a Range. The mutex of its loopSet guards it, except for current.
+// A loop is a Range. It is in its loopSet while it yields a batch. The mutex of that set then guards it, except for
+// current.
 type loop struct {
 	rows    []row
 	current atomic.Int32 // the index of the row that the body has
 	written []int32      // the indexes of the marked rows, ascending
+
+	view  loopView
+	moves map[string]*move // by key
+	owed  []row            // the old versions of moved records, at unread positions
 }
 
 func (s *loopSet) add(l *loop) {
@@ -54,13 +59,7 @@ func (s *loopSet) remove(l *loop) {
 	s.size.Add(-1)
 }
 
-// noteWrite is called before a record is stored under key.
-func (s *loopSet) noteWrite(key []byte) {
-	if s.size.Load() != 0 {
-		s.mark(key)
-	}
-}
-
+// mark marks the current row of each loop that has the given key.
 func (s *loopSet) mark(key []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,6 +77,10 @@ func (s *loopSet) mark(key []byte) {
 func (c *call) eachTracked(rows []row, f func(*row) bool) (more bool) {
 	if len(rows) == 0 {
 		return true
+	}
+	c.loop.view = loopView{
+		target: c.target, table: c.storage.Name(), section: c.section,
+		selected: c.query.interval, rest: c.rest, epoch: loopEpoch.Add(1),
 	}
 	if !c.loop.run(c.loops, rows, f) {
 		return false
@@ -127,14 +130,14 @@ func (c *call) noteChanged(r *row) {
 	c.changed[string(r.key)] = positions
 }
 
-// omitMoved removes the rows that are in the batch only because the loop's body has changed their records.
+// omitMoved removes the rows that are in the batch only because their records have changed during the loop.
 func (c *call) omitMoved() {
-	if c.changed == nil {
+	if c.changed == nil && c.loop.moves == nil {
 		return
 	}
 	c.rows = slices.DeleteFunc(c.rows, func(r row) bool {
 		positions, changed := c.changed[string(r.key)]
 		_, hadPosition := slices.BinarySearch(positions, string(r.position))
-		return changed && !hadPosition
+		return (changed && !hadPosition) || c.loop.hasMovedTo(&r)
 	})
 }

@@ -61,8 +61,7 @@ func (c *call) first(ctx context.Context, q Query) (*row, error) {
 	}
 
 	if c.mayOmit() {
-		c.setLimit(1)
-		return c.next(ctx)
+		return c.firstAccepted(ctx, q)
 	}
 
 	// A process that lacks a unique index can have stored a duplicate. Returning one of the two would hide it.
@@ -85,6 +84,16 @@ func (c *call) first(ctx context.Context, q Query) (*row, error) {
 		err = c.duplicate(c.query.index.name, second.key)
 	}
 	return first, err
+}
+
+// firstAccepted is first for a query that may omit rows.
+func (c *call) firstAccepted(ctx context.Context, q Query) (r *row, err error) {
+	err = c.inOneState(ctx, q, func() (err error) {
+		c.setLimit(1)
+		r, err = c.next(ctx)
+		return err
+	})
+	return r, err
 }
 
 // firstReadable is like first, but passes the records that cannot be decoded. It leaves their errors in c.unreadable.
@@ -171,12 +180,9 @@ func (c *call) each(ctx context.Context, q Query, f func(*row) bool) error {
 // defaultPageSize is the number of rows of a page whose query has no limit.
 const defaultPageSize = 100
 
-// page calls add with each row of the page that q selects, and returns the cursor of the next page. It leaves the
-// errors of add in c.unreadable.
-func (c *call) page(ctx context.Context, q Query, add func(*row) error) (cursor string, err error) {
-	if err := c.beginScan(q, storage.Stale); err != nil {
-		return "", err
-	}
+// page calls add with each row of the page of a scan that has just begun, and returns the cursor of the next page. It
+// leaves the errors of add in c.unreadable.
+func (c *call) page(ctx context.Context, add func(*row) error) (cursor string, err error) {
 	size := c.query.limit
 	if size == 0 {
 		size = defaultPageSize
@@ -202,11 +208,8 @@ func (c *call) page(ctx context.Context, q Query, add func(*row) error) (cursor 
 	}
 }
 
-// all calls add with each row that q selects. It leaves the errors of add in c.unreadable.
-func (c *call) all(ctx context.Context, q Query, add func(*row) error) error {
-	if err := c.beginScan(q, storage.Stale); err != nil {
-		return err
-	}
+// all calls add with each row of a scan that has just begun. It leaves the errors of add in c.unreadable.
+func (c *call) all(ctx context.Context, add func(*row) error) error {
 	for {
 		r, err := c.next(ctx)
 		if r == nil {

@@ -43,6 +43,13 @@ type scan struct {
 	sought   bool     // seek has run
 	size     int      // the number of entries to read for the next batch
 
+	section storage.Section // of the last batch
+
+	// See inOneState.
+	oneStep  bool // a second step fails with errSecondStep
+	stepped  bool // the one step has run
+	longStep int  // if not 0, the number of entries that it reads, whatever their size
+
 	unreadable recordErrors   // of the records that the scan has passed
 	unindexed  []*RecordError // of the pending records that the last batch could not place
 
@@ -156,17 +163,20 @@ func (c *call) takeRows() []row {
 
 // fill reads the next batch from up to n entries. The batch may be empty even if more follow.
 func (c *call) fill(ctx context.Context, n int) error {
-	if c.skip > 0 {
+	if !c.oneStep {
 		if err := c.seek(ctx); err != nil {
 			return err
 		}
-		n = min(n+min(c.skip, maxScanBatch), maxScanBatch)
 	}
 	c.releaseTx()
 	var last []byte
+	var rest interval
+	var skip int
 	err := c.readIndex(ctx, func(tx *storage.Tx, _ *schema, section storage.Section) (err error) {
-		low, high := tx.Bounds(section, c.rest.low, c.rest.high)
-		span := storage.Span{Low: low, High: high, Reverse: c.query.reverse, Limit: tx.Fit(n)}
+		c.section = section
+		rest, skip = c.seekInStep(tx, section)
+		low, high := tx.Bounds(section, rest.low, rest.high)
+		span := storage.Span{Low: low, High: high, Reverse: c.query.reverse, Limit: tx.Fit(c.batchLen(n, skip))}
 		c.rows, last, err = c.readRows(tx, c.rows[:0], span)
 		return err
 	})
@@ -175,29 +185,49 @@ func (c *call) fill(ctx context.Context, n int) error {
 		return err
 	}
 
+	c.rest = rest
+	c.skip = skip
 	c.omitMoved()
 	c.taken = 0
 	c.atEnd = last == nil
+	if c.oneStep && !c.atEnd && len(c.rows)-c.skip < c.left {
+		return errSecondStep // before the caller decodes the rows in vain
+	}
+
 	covered := c.rest
+	hasOtherRows := len(c.pending) > 0 || len(c.loop.owed) > 0
 	// A batch that reaches the limit is the last, and spares the copy of its position.
-	reachesLimit := len(c.rows) >= c.left && len(c.pending) == 0 && !c.mayOmit()
+	reachesLimit := len(c.rows) >= c.left && !hasOtherRows && !c.mayOmit()
 	if !c.atEnd && !reachesLimit {
 		c.rest.skipThrough(string(last), c.query.reverse)
 	}
-	if len(c.pending) == 0 {
+	if !hasOtherRows {
 		return nil
 	}
 
-	// The batch gets the pending records whose entries belong among those that it has read.
-	c.rows = c.appendPending(c.rows, func(position []byte) bool {
+	// The batch gets the pending and the moved records whose entries belong among those that it has read.
+	belongs := func(position []byte) bool {
 		return covered.contains(position) && (c.atEnd || !c.rest.contains(position))
-	})
+	}
+	c.rows = c.appendPending(c.rows, belongs)
 	c.omitMoved()
-	slices.SortFunc(c.rows, func(a, b row) int { return bytes.Compare(a.position, b.position) })
+	c.rows = c.loop.appendOwed(c.rows, belongs)
+
+	// A record that has moved back, as after a rollback, is yielded in its current version, which comes first.
+	slices.SortStableFunc(c.rows, func(a, b row) int { return bytes.Compare(a.position, b.position) })
+	c.rows = slices.CompactFunc(c.rows, func(a, b row) bool { return bytes.Equal(a.position, b.position) })
 	if c.query.reverse {
 		slices.Reverse(c.rows)
 	}
 	return nil
+}
+
+// batchLen returns the number of entries to read for n rows that follow skip omitted ones.
+func (c *call) batchLen(n, skip int) int {
+	if c.longStep > 0 {
+		return c.longStep
+	}
+	return min(n+min(skip, maxScanBatch), maxScanBatch)
 }
 
 // readRows appends copies of the unexpired records of the members that span selects. It returns the position of the
@@ -205,6 +235,10 @@ func (c *call) fill(ctx context.Context, n int) error {
 func (c *call) readRows(tx *storage.Tx, rows []row, span storage.Span) (_ []row, last []byte, err error) {
 	examined := 0
 	size := 0
+	maxSize := storage.MaxPrefetch
+	if c.longStep > 0 {
+		maxSize = math.MaxInt
+	}
 	tx.EachRecord(span, func(position []byte, r *storage.Record) bool {
 		if !r.Exists() {
 			err = errNoRecord // the loop continues, so that on a server one round trip checks all guesses
@@ -214,7 +248,7 @@ func (c *call) readRows(tx *storage.Tx, rows []row, span storage.Span) (_ []row,
 
 		examined++
 		size += len(r.Raw)
-		if examined == span.Limit || size >= storage.MaxPrefetch {
+		if examined == span.Limit || size >= maxSize {
 			last = c.copy(position)
 			return false
 		}
@@ -239,6 +273,11 @@ func (c *call) copyRow(position, value []byte) row {
 // readIndex runs step with the section that the query reads. In the same step it reads the index's pending records into
 // c.pending. If there are too many, or the index has not been built, it brings the index up to date and tries again.
 func (c *call) readIndex(ctx context.Context, step func(*storage.Tx, *schema, storage.Section) error) error {
+	if c.stepped {
+		return errSecondStep
+	}
+	c.stepped = c.oneStep
+
 	// Processes that lack the index may add pending records faster than this call indexes them.
 	const maxCatchUps = 10
 	for catchUps := 0; ; catchUps++ {

@@ -11,12 +11,34 @@ import (
 // maxScannedOffset is the offset up to which reading the omitted records is faster than a search by rank.
 const maxScannedOffset = 32
 
+// hasLongOffset reports whether the scan has an offset that is worth a search by rank.
+func (s *scan) hasLongOffset() bool { return s.skip > maxScannedOffset && s.query.filter == nil }
+
+// seekInStep is seek for a scan that has only one step, in which it must be called. It returns c.rest and c.skip, after
+// the offset if ranks are exact.
+func (c *call) seekInStep(tx *storage.Tx, section storage.Section) (rest interval, skip int) {
+	rest = c.rest
+	if !c.oneStep || !c.hasLongOffset() {
+		return rest, c.skip
+	}
+	if len(c.pending) > 0 || tx.ReadSnapshot() || tx.Overdue() != 0 {
+		return rest, c.skip
+	}
+	low, high := tx.Bounds(section, rest.low, rest.high)
+	member := tx.EstimateLast(storage.Span{Low: low, High: high, Reverse: c.query.reverse, Limit: c.skip})
+	if member != nil {
+		_, position := storage.CutSection(member)
+		rest.skipThrough(string(position), c.query.reverse)
+	}
+	return rest, 0
+}
+
 // seek moves the start of a scan by as much of its offset as it can without reading records.
 //
 // A rank in the sorted set is only an estimate, because that has expired records, and lacks the pending ones and the
 // writes of a transaction on a server. So seek counts the entries up to that rank, and the scan reads the remainder.
 func (c *call) seek(ctx context.Context) error {
-	if c.sought || c.query.filter != nil || c.skip <= maxScannedOffset {
+	if c.sought || !c.hasLongOffset() {
 		return nil
 	}
 	c.sought = true

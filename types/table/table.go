@@ -20,6 +20,9 @@ import (
 // A record that cannot be decoded causes a [*RecordError], which has its key. First, Page, Values, Count and
 // RemoveRange return that error together with their results for the other records.
 //
+// If the data is in this process, Page, Values and Count read one state of the table. On a remote store they read in
+// batches, so outside a transaction they can miss or repeat a record that moves meanwhile.
+//
 // In the complexities below, n is the number of records. A write takes the given time for each index entry that it
 // changes.
 type Table[K, V any] struct {
@@ -111,10 +114,11 @@ func decodeRow[K, V any](t *Table[K, V], r *row, pair *types.Pair[K, V]) (err er
 // Range returns an iterator over the records that q selects, with their keys. O(log n + results).
 //
 // It reads the records in batches, and holds no lock while the loop body runs, so the body may change the table. A
-// record that does not change is yielded exactly once. If the body changes the record that it was given, through any
-// Table in this process, that change does not make the loop yield the record again; the loop remembers its key. Any
-// other record that changes during the loop may be yielded in its old or its new state and, if it moves within the
-// order, twice or not at all. To read one state, use a [Snapshot].
+// record that does not change is yielded exactly once. So is one that the body moves within the order of q, through a
+// Table of the same store; the loop remembers such records, and may yield one in its old state. Nor does a change
+// through another store, such as a replica's primary, repeat the record that the body was given. A record that enters or
+// leaves q may or may not be yielded. One that another writer changes may be yielded in its old or its new state and, if
+// it moves, twice or not at all. To read one state, use a [Snapshot].
 //
 // If a record cannot be decoded, Range yields its key with the error, and continues. Any other error ends the loop.
 func (t *Table[K, V]) Range(ctx context.Context, q Query) iter.Seq2[types.Pair[K, V], error] {
@@ -148,7 +152,7 @@ func (t *Table[K, V]) Range(ctx context.Context, q Query) iter.Seq2[types.Pair[K
 // records are added or removed. It is not encrypted: it reveals the key and the index value of the page's last record.
 func (t *Table[K, V]) Page(ctx context.Context, q Query) (rows []types.Pair[K, V], next string, err error) {
 	c := t.handle.begin()
-	next, err = c.page(ctx, q, func(r *row) error {
+	add := func(r *row) error {
 		if rows == nil {
 			rows = make([]types.Pair[K, V], 0, c.expectedRows())
 		}
@@ -158,6 +162,11 @@ func (t *Table[K, V]) Page(ctx context.Context, q Query) (rows []types.Pair[K, V
 			rows = rows[:len(rows)-1]
 		}
 		return err
+	}
+	err = c.inOneState(ctx, q, func() (err error) {
+		rows = nil
+		next, err = c.page(ctx, add)
+		return err
 	})
 	if err != nil {
 		rows = nil
@@ -165,11 +174,10 @@ func (t *Table[K, V]) Page(ctx context.Context, q Query) (rows []types.Pair[K, V
 	return rows, next, c.finishScan("page", err)
 }
 
-// Values returns all records that q selects, without their keys. Like Range, it reads them in batches, so it can miss
-// or repeat a record that moves meanwhile. O(log n + results).
+// Values returns all records that q selects, without their keys. O(log n + results).
 func (t *Table[K, V]) Values(ctx context.Context, q Query) (records []V, err error) {
 	c := t.handle.begin()
-	err = c.all(ctx, q, func(r *row) error {
+	add := func(r *row) error {
 		if records == nil {
 			records = make([]V, 0, c.expectedRows())
 		}
@@ -178,6 +186,10 @@ func (t *Table[K, V]) Values(ctx context.Context, q Query) (records []V, err err
 			records = append(records, record)
 		}
 		return err
+	}
+	err = c.inOneState(ctx, q, func() error {
+		records = nil
+		return c.all(ctx, add)
 	})
 	if err != nil {
 		records = nil

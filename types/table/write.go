@@ -66,6 +66,9 @@ func (c *call) write(ctx context.Context, step stepFunc) (*schema, error) {
 	waited := false
 	for {
 		s, err := c.transact(ctx, storage.Writes|storage.Grows, checkWritable, step)
+		if len(c.writes) > 0 && !failed(err) {
+			c.reportWrites()
+		}
 		if err == nil {
 			return s, nil
 		}
@@ -96,6 +99,7 @@ func (c *call) write(ctx context.Context, step stepFunc) (*schema, error) {
 // the schema.
 func (c *call) prepareWrite(tx *storage.Tx, s *schema) {
 	clear(c.claimed)
+	c.writes = c.writes[:0]
 	if !s.exists {
 		tx.Mark()
 	}
@@ -119,9 +123,9 @@ func (c *call) put(tx *storage.Tx, s *schema, key []byte, old, r *storage.Record
 	if err := c.checkFunctions(); err != nil {
 		return err
 	}
-	c.loops.noteWrite(key)
 	c.entries = s.appendEntries(c.entries[:0], values)
 	r.Entries = c.entries
+	c.noteWrite(tx, key, old, r.Entries)
 	if err := c.checkSize(key, r); err != nil {
 		return err
 	}

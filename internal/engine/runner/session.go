@@ -16,6 +16,9 @@ type Session struct {
 	diskFull    error // the error for calls that add data, if the disk was full at the start
 	mustRestart bool  // the transaction must rerun, even if user code drops ErrRestart
 	err         error // the error for all later calls
+
+	// LoopEpoch tells the loops of package table when the transaction first wrote a record. It is 0 until then.
+	LoopEpoch uint64
 }
 
 // RunKey runs work, a command that uses only the given key, in the session's transaction, which stays open.
