@@ -34,8 +34,9 @@ type Options[V any] struct {
 	// false.
 	ReadCommitted bool
 
-	// Accept lists the differences from the stored table that are intended, separated by spaces. Each warning or error
-	// of Open names the word to add, such as "Phone" for a field that was removed. The default is "".
+	// Accept lists the differences from the stored table that are intended, separated by spaces. Each error of Open
+	// names the word to add, such as "Phone" for a field that was removed. The word "records=unreadable" opens a table
+	// whose records cannot be decoded, so that they can be replaced or removed. The default is "".
 	Accept string
 }
 

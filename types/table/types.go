@@ -106,26 +106,30 @@ func (t *table) checkTypes(state *inspection) error {
 	// A release that has dropped an alias has the fingerprint of the one that had it.
 	dropsAlias := slices.ContainsFunc(differences, func(p layout.Problem) bool { return p.IsDroppedAlias })
 	isEarlier := stored.HasChecked(t.types.fingerprint) && !dropsAlias
-	var problems []layout.Problem
-	if !isEarlier {
-		problems = differences
-	}
+	hasChanged := len(differences) > 0 && !isEarlier
 
 	// A few bad records must not keep a program from starting, unless they are the only sign of a changed type. Nor must
 	// the records of a later release keep it from being rolled back.
 	isUnreadable := len(undecodable) > 0 && (stored == nil || len(undecodable) == len(state.sample))
 	isRollback := isEarlier && len(differences) > 0 && !stored.IsLatest(t.types.fingerprint)
-	if isUnreadable && !isRollback && !t.types.acceptsUnreadable() {
+	needsRepair := isUnreadable && !isRollback && !t.types.acceptsUnreadable()
+	if needsRepair && !explains(differences, undecodable) {
 		text := fmt.Sprintf("%d of %d sampled records cannot be read: %v", len(undecodable), len(state.sample), undecodable[0])
-		problems = append(problems, layout.Problem{Text: text, Remedy: unreadableRemedy, Token: acceptUnreadable})
+		differences = append(differences, layout.Problem{Text: text, Remedy: unreadableRemedy, Token: acceptUnreadable})
 	}
-	if len(problems) > 0 {
-		return t.types.problemsError(problems, undecodable)
+	if hasChanged || needsRepair {
+		return t.types.problemsError(differences, undecodable)
 	}
 
 	t.warnRollback(differences)
 	t.types.matches = len(differences) == 0 && (stored != nil || !isUnreadable)
 	return nil
+}
+
+// explains reports whether the remedies of differences also make the records readable that have the given errors.
+func explains(differences []layout.Problem, undecodable []error) bool {
+	hasOtherCause := func(err error) bool { return !errors.Is(err, msgpack.ErrUnknownField) }
+	return len(differences) > 0 && !slices.ContainsFunc(undecodable, hasOtherCause)
 }
 
 // warnRollback logs the differences from a later release that a read may not notice.

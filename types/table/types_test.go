@@ -178,6 +178,64 @@ func TestRollbackOpensBesideUnreadableRecords(t *testing.T) {
 	require.Contains(t, warnings(), "the field Price has been stored both as string and as int64")
 }
 
+func TestReplacedFieldNeedsOneWord(t *testing.T) {
+	type first struct{ Name, Fax string }
+	type second struct{ Name, Email string }
+	ctx := t.Context()
+	s, warnings := newLoggedStore(t)
+	put(t, s, first{"ada", "1815"})
+	require.NotContains(t, openError[second](t, s, "").Error(), "unreadable")
+	byName := table.NewIndex("name", func(r second) string { return r.Name })
+	later := openAccepting(t, s, "t", table.Options[second]{}, byName)
+	require.Equal(t, []int64{1}, keys(t, later, byName))
+	require.ErrorContains(t, openError[second](t, s, ""), `add "Fax" to`, "expected the word to stay necessary")
+	require.NoError(t, later.Update(ctx, 1, func(r *second) error {
+		r.Email = "ada@example.com"
+		return nil
+	}))
+	require.NoError(t, later.Set(ctx, 2, second{"alan", "alan@example.com"}))
+
+	// After a rollback, only the record that could have a renamed field is refused.
+	earlier := release(t, s, table.Options[first]{})
+	require.Equal(t, first{"ada", "1815"}, get(t, earlier))
+	requireBadRecords(t, errorOf2(earlier.Get(ctx, 2)), 2)
+	unchanged := func(*first) error { return nil }
+	requireBadRecords(t, earlier.Update(ctx, 2, unchanged), 2)
+	require.NoError(t, earlier.Update(ctx, 1, unchanged))
+	records, err := later.Values(ctx, byName)
+	require.NoError(t, err)
+	require.Equal(t, []second{{"ada", "ada@example.com"}, {"alan", "alan@example.com"}}, records)
+	require.Empty(t, warnings())
+}
+
+func TestRunningReleaseIndexesRenamedFields(t *testing.T) {
+	type first struct{ Mail string }
+	type second struct {
+		Email string `msgpack:",alias:Mail"`
+	}
+	ctx := t.Context()
+	byMail := table.NewIndex("mail", func(r first) string { return r.Mail }).Unique()
+	for name, read := range map[string]func(*table.Table[int64, first]) (first, bool, error){
+		"Get": func(from *table.Table[int64, first]) (first, bool, error) { return from.Get(ctx, 2) },
+		"First": func(from *table.Table[int64, first]) (first, bool, error) {
+			row, ok, err := from.First(ctx, byMail.Equal("alan"))
+			return row.Value, ok, err
+		},
+	} {
+		s := newStore(t, store.Options{})
+		running, err := table.Open[int64](ctx, s, "t", byMail)
+		require.NoError(t, err)
+		require.NoError(t, running.Set(ctx, 1, first{"ada"}))
+		require.NoError(t, release(t, s, table.Options[second]{}).Set(ctx, 2, second{"alan"}))
+
+		record, _, err := read(running)
+		require.NoError(t, err, name)
+		require.Equal(t, first{"alan"}, record, name)
+		requireDuplicate(t, running.Set(ctx, 3, first{"alan"}), "mail", 2)
+		require.NoError(t, errorOf(table.Open[int64](ctx, s, "t", byMail)))
+	}
+}
+
 func TestDroppedAliasIsNoRollback(t *testing.T) {
 	type oldPlace struct{ Zip string }
 	type place struct {
