@@ -29,6 +29,7 @@ func (s *Schema) IndexCheck(id string) IndexCheck {
 func (s *Schema) SetIndexCheck(c IndexCheck) {
 	// A prefix is an earlier position, so a check that resumes there misses no record.
 	c.After = c.After[:min(len(c.After), maxCheckedLen)]
-	others := slices.DeleteFunc(slices.Clone(s.IndexChecks), func(other IndexCheck) bool { return other.ID == c.ID })
-	s.IndexChecks = append(others[max(len(others)-maxIndexChecks+1, 0):], c)
+	checks := slices.DeleteFunc(slices.Clone(s.IndexChecks), func(other IndexCheck) bool { return other.ID == c.ID })
+	checks = append(checks, c)
+	s.IndexChecks = checks[max(len(checks)-maxIndexChecks, 0):]
 }
