@@ -5,6 +5,7 @@ import (
 	"html"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"regexp"
 	"runtime"
@@ -331,4 +332,20 @@ func TestFormsBehindAProxy(t *testing.T) {
 	const forwarded = "X-Forwarded-Host: ops.test:8080, inner.test"
 	require.Equal(t, http.StatusSeeOther, post(h, link, body, origin, forwarded).Code)
 	require.Equal(t, http.StatusForbidden, post(h, link, body, origin, forwarded, "Sec-Fetch-Site: cross-site").Code)
+}
+
+func TestUnfinishedMigrationIsShown(t *testing.T) {
+	s := newStore(t, store.Options{})
+	to := must(table.Open[int, customer](t.Context(), s, "copy"))
+	require.Error(t, table.Migrate(t.Context(), to, addCustomers(t, s, 2), func(_ int, c customer) (int, customer, error) {
+		return 1, c, nil
+	}))
+	h := newHandler(t, s, showAll)
+	const unfinished = "a migration into the table has not finished"
+	require.Contains(t, plain(get(t, h, "?page=tables")), unfinished)
+
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost/"+tableLink(0, []byte(to.Keys()[0])), nil))
+	require.Equal(t, http.StatusServiceUnavailable, w.Code)
+	require.Contains(t, w.Body.String(), unfinished)
 }

@@ -198,6 +198,13 @@ func TestMigrations(t *testing.T) {
 	copied := must(Open(f.ctx, f.store, engine.TableName{Name: "copy"}))
 	require.Empty(t, copied.Indexes)
 	require.ErrorContains(t, copied.Put(f.ctx, []Record{recordOf(1, `{}`)}, 0), "a migration into the table has not finished")
+	require.Equal(t, ErrMigrating, copied.Problem)
+	_, err := copied.Get(f.ctx, keyOf(1))
+	require.Equal(t, ErrMigrating, err)
+	_, err = copied.Count(f.ctx, copied.ByKey())
+	require.Equal(t, ErrMigrating, err)
+	_, err = copied.Page(f.ctx, copied.ByKey(), 0, 1)
+	require.Equal(t, ErrMigrating, err)
 
 	require.NoError(t, migrate(nil))
 	require.NoError(t, copied.Put(f.ctx, []Record{recordOf(1, `{}`)}, 0))
@@ -205,6 +212,7 @@ func TestMigrations(t *testing.T) {
 	require.False(t, f.open().Schema.Copy.Outdated)
 	must(f.open().Remove(f.ctx, keyOf(1)))
 	require.True(t, f.open().Schema.Copy.Outdated)
+	require.ErrorContains(t, migrate(nil), "the new table may have changes of its own")
 }
 
 func TestVerify(t *testing.T) {

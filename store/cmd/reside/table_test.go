@@ -459,3 +459,27 @@ func TestTableOnRedisCluster(t *testing.T) {
 	sh := newShell(t)
 	checkTableCommands(sh, oracle.StartCluster(t, "", 3, 0).Addrs[0])
 }
+
+func TestTableShowsAnUnfinishedMigration(t *testing.T) {
+	sh := newCustomerShell(t, 300)
+	sh.ok("table export data customers customers.jsonl")
+	sh.inStore("data", store.Durability{}, func(s *store.Store) {
+		from := sh.customers(s)
+		must(from.Expire(sh.Context(), 1, time.Hour))
+		to := must(table.Open[int, customer](sh.Context(), s, "copy"))
+		require.Error(t, table.Migrate(sh.Context(), to, from, func(id int, c customer) (int, customer, error) {
+			return id % 299, c, nil
+		}))
+	})
+
+	const unfinished = "a migration into the table has not finished"
+	sh.requireOutput(0, "table list data", "copy: "+unfinished)
+	sh.requireOutput(0, "--json table list data", `"migrating":true`)
+	sh.requireOutput(0, "table verify data", "warning: "+unfinished)
+	sh.requireOutput(0, "verify data", "warning: "+unfinished)
+	for _, line := range []string{
+		"get data copy 299", "find data copy --from 299", "export data copy", "import data copy customers.jsonl",
+	} {
+		sh.requireOutput(3, "table "+line, unfinished)
+	}
+}

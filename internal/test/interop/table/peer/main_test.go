@@ -66,6 +66,8 @@ func TestMixedVersions(t *testing.T) {
 	require.NoError(t, migrateUntil(0), "expected the migration to resume")
 	rebuildInPeer()
 	require.NoError(t, migrateUntil(599), "expected the migration not to run again")
+	require.NoError(t, numbers.Set(ctx, 0, 8))
+	require.ErrorContains(t, migrateUntil(0), "may have changes of its own", "expected the peer's write to count")
 
 	records, err := users.Values(ctx, users.ByKey())
 	require.NoError(t, err)
