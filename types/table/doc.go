@@ -47,8 +47,8 @@
 // It may have "types": the codecs, the names of the key's fields, the kinds of each stored field by its path, aliases,
 // and the fingerprints of the types that have matched. Both tables of a migration may have "copy", with a random ID and
 // whether they have been written to since. The state of a migration is an index of the new table with an empty name.
-// Its encoding is the source's name. Its progress field, and its members until the copy has finished, hold the position
-// in the source and a digest of the records that have been copied.
+// Its encoding is the source's name. Its progress field holds the position in the source and a digest of the copied
+// records. Until the copy has finished, a part of that digest is in members of section 0xd7ff.
 //
 // A record is its expiration time in Unix milliseconds or 0, the length of the codec's output, that output, and its
 // entries in ascending order. An entry is its length and then the start of one of the record's members, "1 S" or

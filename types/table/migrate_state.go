@@ -14,7 +14,8 @@ import (
 //	during the copy   the last position that has been copied, the source's ID, the digest's sum, and two zero bytes
 //	at the end        the source's ID, the digest's sum, and its expiring records
 //
-// Each batch rewrites the field, so until the end the expiring records are in members of the section, one for each batch.
+// Each batch rewrites the field, so until the end the expiring records are in the sorted set, in one member for each
+// batch.
 //
 // Release e8c63f24 stores only the position, and deletes the field at the end. It can continue from the longer form,
 // which sorts before the next position. It tolerates no other field in the hash.
@@ -34,6 +35,9 @@ const (
 	pairSize    = 16         // of the source's ID and the digest's sum
 	emptyKeyEnd = "\x00\x00" // the end of a member without a key, which no record's position has
 )
+
+// digestSection has the members with the expiring records. No index has it, so the checks of every release pass them.
+const digestSection = storage.MaxSection
 
 // readCheckpoint returns the checkpoint in a step on the new table.
 func readCheckpoint(tx *storage.Tx, s *schema) checkpoint {
@@ -78,14 +82,14 @@ func (p *checkpoint) advance(tx *storage.Tx, position []byte, copied digest) che
 	next.progress = slices.Concat(position, appendNumbers(nil, next.sourceID, next.digest.sum), []byte(emptyKeyEnd))
 	tx.SetField(storage.ProgressField(p.Section), next.progress)
 	if len(copied.expiring) > 0 {
-		tx.AddMember(slices.Concat(p.Section.Append(nil), copied.expiring, []byte(emptyKeyEnd)))
+		tx.AddMember(slices.Concat(digestSection.Append(nil), copied.expiring, []byte(emptyKeyEnd)))
 	}
 	return next
 }
 
-// digestMembers returns the members that advance has added to a section.
-func digestMembers(tx *storage.Tx, section storage.Section) [][]byte {
-	low, high := tx.Bounds(section, "", "")
+// digestMembers returns the members that advance has added.
+func digestMembers(tx *storage.Tx) [][]byte {
+	low, high := tx.Bounds(digestSection, "", "")
 	return tx.Members(storage.Span{Low: low, High: high, Limit: 1 << 30})
 }
 
@@ -113,7 +117,7 @@ func (m *migration) loadState(ctx context.Context) (state *migrationState, _ err
 		state = &migrationState{checkpoint: readCheckpoint(tx, s), counter: tx.StoredCounter()}
 		state.isUnwritten = state.hasDigest && isUnwritten(s)
 		if state.InProgress() {
-			for _, member := range digestMembers(tx, state.Section) {
+			for _, member := range digestMembers(tx) {
 				_, rest := storage.CutSection(member)
 				state.digest.expiring = append(state.digest.expiring, bytes.TrimSuffix(rest, []byte(emptyKeyEnd))...)
 			}
@@ -201,14 +205,14 @@ func (m *migration) reset(ctx context.Context, state *migrationState) error {
 // storeDigest adds the digest to a checkpoint that lacks one.
 func (m *migration) storeDigest(ctx context.Context, state *migrationState, copied digest) error {
 	return m.update(ctx, storage.Writes|storage.Grows, state, func(tx *storage.Tx, _ *schema) error {
-		removeDigestMembers(tx, state.Section)
+		removeDigestMembers(tx)
 		state.advance(tx, state.position, copied)
 		return nil
 	})
 }
 
-func removeDigestMembers(tx *storage.Tx, section storage.Section) {
-	for _, member := range digestMembers(tx, section) {
+func removeDigestMembers(tx *storage.Tx) {
+	for _, member := range digestMembers(tx) {
 		tx.RemoveMember(member)
 	}
 }
@@ -241,7 +245,7 @@ func (m *migration) finish(ctx context.Context, state *migrationState, o outcome
 		}
 		tx.SetSchema(changed.Encode())
 		tx.SetField(storage.ProgressField(changed.Migration.Section), progress)
-		removeDigestMembers(tx, changed.Migration.Section)
+		removeDigestMembers(tx)
 		if m.to.key.IsInteger() {
 			tx.RaiseCounter(o.counter)
 		}

@@ -19,7 +19,7 @@ var ErrMigrating = errors.New("a migration into the table has not finished")
 // has finished.
 type Migration struct {
 	Source   string  // the name of the source table
-	Section  Section // its ProgressField and its members describe the records that have been copied
+	Section  Section // its ProgressField describes the records that have been copied
 	Finished bool
 }
 
