@@ -96,7 +96,7 @@ func TestLoopsDoNotCopyForSmallWrites(t *testing.T) {
 	z, _ := tied(t, s, n)
 	require.Less(t, testenv.Allocated(func() {
 		for v := range l.All(ctx) {
-			_, _, _ = l.PopFront(ctx)
+			_, _ = l.PopFrontN(ctx, 30) // the consumer overtakes the loop
 			_, _, _ = l.PopBack(ctx)
 			_, _ = l.PushFront(ctx, v)
 			_, _ = l.PushBack(ctx, v)

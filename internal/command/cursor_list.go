@@ -9,18 +9,18 @@ import (
 
 // A ListCursor reads a list in batches; see cursor. Its positions count from the end at which it starts:
 //
-//	the list   | read | left | added later |
-//	then       | saved |
+//	| read | left | appended |
 //
-// A change among the read elements only shifts the others. A change among those that are left first moves the elements
-// from there on to saved. So both ends of a queue can be busy at little cost.
+// A change among the read elements only shifts the others. Before a change among those that are left, the cursor copies
+// the shorter side of them: it reads ahead, or saves them for last. So both ends of a queue can be busy at little cost.
 type ListCursor struct {
 	cursor
 	backward bool
 
 	read  int
 	left  int        // or toEnd
-	saved *list.List // in the order of the list; may be nil
+	ahead *list.List // the copies that precede those left, in the order of the list; may be nil
+	saved *list.List // likewise, the copies that follow them
 
 	// fixed is true once the cursor has been shifted or has saved elements. Until then, each batch extends left to the
 	// elements that have been appended. A loop that rotates the list would otherwise never end.
@@ -41,8 +41,14 @@ func NewListCursor(ctx context.Context, t *Target, key engine.Key, batch int, ba
 // the data that it retains.
 func (c *ListCursor) Next(take func(Span)) (more bool, err error) {
 	err = c.step(func(tx *engine.Tx) error {
+		if c.ahead != nil {
+			c.ahead = c.takeCopies(c.ahead, take)
+			more = true
+			return nil
+		}
 		if c.detached {
-			more = c.takeSaved(take)
+			c.saved = c.takeCopies(c.saved, take)
+			more = c.saved != nil
 			return nil
 		}
 		n := c.batch
@@ -70,17 +76,20 @@ func (c *ListCursor) advance(n int, atEnd bool) {
 	c.detached = atEnd || c.left == 0
 }
 
-// takeSaved passes a batch of the saved elements to take, and reports whether more follow.
-func (c *ListCursor) takeSaved(take func(Span)) (more bool) {
-	if c.saved == nil {
+// takeCopies removes a batch from copies, which may be nil, and passes it to take. It returns the rest, or nil.
+func (c *ListCursor) takeCopies(copies *list.List, take func(Span)) *list.List {
+	if copies == nil {
 		take(Span{})
-		return false
+		return nil
 	}
 	a := c.rangeOf(0, c.batch)
-	s := a.span(c.saved)
+	s := a.span(copies)
 	take(s)
-	c.saved.Delete(s.first, s.count)
-	return c.saved.Len() > 0
+	if s.count == copies.Len() {
+		return nil
+	}
+	copies.Delete(s.first, s.count)
+	return copies
 }
 
 // rangeOf returns the range of the n elements from a position on. n must be positive.
@@ -104,31 +113,40 @@ func (c *ListCursor) fix() {
 	c.detached = c.left == 0
 }
 
-// save puts the elements of s before those that have been saved.
-func (c *ListCursor) save(s Span) {
+// pushSpan adds the elements of s, in their order, to the back or the front of dst, which may be nil. It returns dst.
+func pushSpan(dst *list.List, back bool, s Span) *list.List {
 	if s.count == 0 {
-		return
+		return dst
 	}
-	if c.saved == nil {
-		c.saved = list.New()
+	if dst == nil {
+		dst = list.New()
 	}
 	from := s.first
-	if !c.backward {
+	if !back {
 		from += s.count - 1
 	}
 	n := 0
-	s.list.Each(from, c.backward, func(v []byte) bool {
-		c.saved.Push(c.backward, v)
+	s.list.Each(from, back, func(v []byte) bool {
+		dst.Push(back, v)
 		n++
 		return n < s.count
 	})
+	return dst
 }
 
-// saveFrom saves the elements of l that are left from a position on.
-func (c *ListCursor) saveFrom(l *list.List, position int) {
-	if n := c.read + c.left - position; n > 0 {
-		a := c.rangeOf(position, n)
-		c.save(a.span(l))
+// readAhead copies the next n elements of l, which then count as read.
+func (c *ListCursor) readAhead(l *list.List, n int) {
+	a := c.rangeOf(c.read, n)
+	c.ahead = pushSpan(c.ahead, !c.backward, a.span(l))
+	c.read += n
+	c.left -= n
+}
+
+// saveLast copies the last n elements of l that are left, if n is positive.
+func (c *ListCursor) saveLast(l *list.List, n int) {
+	if n > 0 {
+		a := c.rangeOf(c.read+c.left-n, n)
+		c.saved = pushSpan(c.saved, c.backward, a.span(l))
 		c.left -= n
 	}
 	c.fix()
@@ -142,7 +160,7 @@ func (c *ListCursor) Adjust(change *engine.Edit) (undo func()) {
 	}
 	c.setLength(l.Len())
 	if change.Leaving {
-		c.saveFrom(l, c.read)
+		c.saveLast(l, c.left)
 		return nil
 	}
 
@@ -156,17 +174,24 @@ func (c *ListCursor) Adjust(change *engine.Edit) (undo func()) {
 		if isAppend || s.Added+s.Removed == 0 {
 			continue
 		}
-		if position+s.Removed <= c.read {
-			shift += s.Added - s.Removed
-		} else {
-			c.saveFrom(l, max(position, c.read))
+
+		// Either number of elements, once copied, puts the splice outside those that are left.
+		before := position + s.Removed - c.read
+		after := c.read + c.left - position
+		if before > 0 && before >= min(after, c.left) {
+			c.saveLast(l, min(after, c.left))
+			continue
 		}
+		if before > 0 {
+			c.readAhead(l, before)
+		}
+		shift += s.Added - s.Removed
 	}
 	if shift == 0 {
 		return nil
 	}
 
-	// The saved elements are those from before the change, so only the shift needs to be undone.
+	// The copies are from before the change, so only the shift needs to be undone.
 	c.fix()
 	c.read += shift
 	return func() { c.read -= shift }
@@ -192,7 +217,7 @@ func (c *ListCursor) beforeRemote(ctx context.Context, w *remoteWrite) error {
 	for c.left > 0 {
 		n := min(c.left, maxSavedAtOnce)
 		err := Do(ctx, c.target, LRange, c.key, c.rangeOf(c.read+c.left-n, n), func(s Span) error {
-			c.save(s)
+			c.saved = pushSpan(c.saved, c.backward, s)
 			return nil
 		})
 		if err != nil {

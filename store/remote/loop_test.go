@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"iter"
 	"math/rand/v2"
+	"runtime"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -366,4 +368,57 @@ func TestTableLoopThatWrites(t *testing.T) {
 			require.True(l, slices.IsSorted(dues), fmt.Sprint(dues))
 		}
 	})
+}
+
+// TestLoopsBesideConcurrentWriters checks that other goroutines neither fail a loop nor deadlock with it.
+func TestLoopsBesideConcurrentWriters(t *testing.T) {
+	for name, s := range map[string]*store.Store{"local": local(t), "remote": open(t, remote.Options{}, served(t))} {
+		ctx, cancel := context.WithTimeout(t.Context(), testenv.HangTimeout)
+		defer cancel()
+		list, set := types.NewList[int](s, "list"), types.NewZSet[int](s, "set")
+		for v := range loopLength {
+			must(list.PushBack(ctx, v))
+			must(set.Add(ctx, v, float64(v)))
+		}
+
+		writing, stop := context.WithCancel(ctx)
+		write := func(ctx context.Context, db store.DB, i int) {
+			_, _, _ = list.In(db).Move(ctx, list.In(db), types.Front, types.Back)
+			_, _ = set.In(db).Add(ctx, i%loopLength, float64(i*31%loopLength))
+		}
+		var writers sync.WaitGroup
+		writers.Go(func() {
+			for i := 0; writing.Err() == nil; i++ {
+				write(writing, s, i)
+			}
+		})
+		writers.Go(func() {
+			for i := 0; writing.Err() == nil; i++ {
+				_ = s.Update(writing, func(ctx context.Context, tx *store.Tx) error {
+					write(ctx, tx, i)
+					return []error{nil, errRollBack}[i%2]
+				}, "list", "set")
+			}
+		})
+		for range 20 {
+			members := mapSeq(set.All(ctx), func(m types.Scored[int]) int { return m.Member })
+			for _, all := range []iter.Seq2[int, error]{list.All(ctx), list.Backward(ctx), members} {
+				var yielded []int
+				for v, err := range all {
+					require.NoError(t, err, name)
+					yielded = append(yielded, v)
+					runtime.Gosched()
+				}
+
+				// On a server, a write may be in flight when a loop begins.
+				if name == "local" {
+					slices.Sort(yielded)
+					require.Equal(t, loopLength, len(yielded))
+					require.Equal(t, loopLength, len(slices.Compact(yielded)))
+				}
+			}
+		}
+		stop()
+		writers.Wait()
+	}
 }

@@ -170,12 +170,14 @@ func (c *call) fill(ctx context.Context, n int) error {
 	}
 	c.releaseTx()
 	var last []byte
-	var rest interval
-	var skip int
+	from := c.rest
+	skip := c.skip
 	err := c.readIndex(ctx, func(tx *storage.Tx, _ *schema, section storage.Section) (err error) {
 		c.section = section
-		rest, skip = c.seekInStep(tx, section)
-		low, high := tx.Bounds(section, rest.low, rest.high)
+		if c.oneStep && c.hasLongOffset() {
+			from, skip = c.seekInStep(tx, section)
+		}
+		low, high := tx.Bounds(section, from.low, from.high)
 		span := storage.Span{Low: low, High: high, Reverse: c.query.reverse, Limit: tx.Fit(c.batchLen(n, skip))}
 		c.rows, last, err = c.readRows(tx, c.rows[:0], span)
 		return err
@@ -185,7 +187,7 @@ func (c *call) fill(ctx context.Context, n int) error {
 		return err
 	}
 
-	c.rest = rest
+	c.rest = from
 	c.skip = skip
 	c.omitMoved()
 	c.taken = 0

@@ -18,9 +18,6 @@ func (s *scan) hasLongOffset() bool { return s.skip > maxScannedOffset && s.quer
 // the offset if ranks are exact.
 func (c *call) seekInStep(tx *storage.Tx, section storage.Section) (rest interval, skip int) {
 	rest = c.rest
-	if !c.oneStep || !c.hasLongOffset() {
-		return rest, c.skip
-	}
 	if len(c.pending) > 0 || tx.ReadSnapshot() || tx.Overdue() != 0 {
 		return rest, c.skip
 	}
