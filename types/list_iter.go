@@ -14,7 +14,7 @@ import (
 // O(n).
 //
 // Elements that are appended before the last batch is read are yielded at the end, unless an element has been inserted
-// or removed, or an unread one replaced. On a remote store, the iterator repeats or skips elements if another process
+// or removed, or an unread one replaced. On a remote store, the iterator repeats or skips elements if another writer
 // inserts or removes some before its index.
 //
 // Redis: LRANGE

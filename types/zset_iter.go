@@ -12,7 +12,7 @@ import (
 // exactly once, with the score that it had at the start. A member that is added or removed meanwhile may or may not be
 // yielded. An error ends the iteration. O(n) in total, plus O(log n) per batch.
 //
-// On a remote store, a member that another process rescores is yielded whenever the iterator reaches its position.
+// On a remote store, a member that another writer rescores is yielded whenever the iterator reaches its position.
 //
 // Redis: ZRANGE
 func (z ZSet[T]) All(ctx context.Context) iter.Seq2[Scored[T], error] {

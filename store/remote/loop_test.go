@@ -30,7 +30,7 @@ var errRollBack = errors.New("roll back")
 // A loopTest is one loop whose body writes at random.
 type loopTest struct {
 	*testing.T
-	rand   *rand.Rand
+	random *rand.Rand
 	ctx    context.Context
 	db     store.DB     // of the loop
 	writer *store.Store // of its body; nil if the loop is in a transaction
@@ -84,9 +84,9 @@ type loopWrite func(ctx context.Context, db store.DB, current int) (removed []in
 // the given direction, each once, except that it may omit removed ones. It may also yield added ones, which are greater.
 // If ordered is false, any order will do.
 func (l loopTest) check(all iter.Seq2[int, error], backward, ordered bool, writes []loopWrite) {
-	l.rand.Shuffle(len(writes), func(i, j int) { writes[i], writes[j] = writes[j], writes[i] })
-	writes = writes[:1+l.rand.IntN(3)]
-	rarity := []int{1, 10, 150}[l.rand.IntN(3)]
+	l.random.Shuffle(len(writes), func(i, j int) { writes[i], writes[j] = writes[j], writes[i] })
+	writes = writes[:1+l.random.IntN(3)]
+	rarity := []int{1, 10, 150}[l.random.IntN(3)]
 
 	removed := map[int]bool{}
 	var yielded []int
@@ -99,7 +99,7 @@ func (l loopTest) check(all iter.Seq2[int, error], backward, ordered bool, write
 			continue
 		}
 		yielded = append(yielded, v)
-		if l.rand.IntN(rarity) == 0 {
+		if l.random.IntN(rarity) == 0 {
 			for _, gone := range l.write(writes, v) {
 				removed[gone] = true
 			}
@@ -123,14 +123,14 @@ func (l loopTest) check(all iter.Seq2[int, error], backward, ordered bool, write
 
 // write calls one of writes directly, or two in a transaction that it may roll back.
 func (l loopTest) write(writes []loopWrite, current int) (removed []int) {
-	pick := func() loopWrite { return writes[l.rand.IntN(len(writes))] }
+	pick := func() loopWrite { return writes[l.random.IntN(len(writes))] }
 	if l.writer == nil {
 		return pick()(l.ctx, l.db, current)
 	}
-	if l.rand.IntN(4) != 0 {
+	if l.random.IntN(4) != 0 {
 		return pick()(l.ctx, l.writer, current)
 	}
-	outcome := []error{nil, errRollBack}[l.rand.IntN(2)]
+	outcome := []error{nil, errRollBack}[l.random.IntN(2)]
 	err := l.writer.Update(l.ctx, func(ctx context.Context, tx *store.Tx) error {
 		removed = append(pick()(ctx, tx, current), pick()(ctx, tx, current)...)
 		return outcome
@@ -142,8 +142,8 @@ func (l loopTest) write(writes []loopWrite, current int) (removed []int) {
 	return removed
 }
 
-func (l loopTest) existing() int { return l.rand.IntN(loopLength) }
-func (l loopTest) fresh() int    { return loopLength + l.rand.IntN(1<<30) }
+func (l loopTest) existing() int { return l.random.IntN(loopLength) }
+func (l loopTest) fresh() int    { return loopLength + l.random.IntN(1<<30) }
 
 // ifExists ignores the error of a write to a collection that has become empty.
 func (l loopTest) ifExists(err error) {
@@ -211,7 +211,7 @@ func TestListLoopThatWrites(t *testing.T) {
 				edit(func(ctx ctxT, _ store.DB, x list, _ int) { value(x.InsertAfter(ctx, l.existing(), l.fresh())) }),
 				edit(func(ctx ctxT, _ store.DB, x list, _ int) { require.NoError(l, x.Trim(ctx, 1, -2)) }),
 				edit(func(ctx ctxT, _ store.DB, x list, _ int) {
-					value(x.Move(ctx, x, ends[l.rand.IntN(2)], ends[l.rand.IntN(2)]))
+					value(x.Move(ctx, x, ends[l.random.IntN(2)], ends[l.random.IntN(2)]))
 				}),
 				edit(func(ctx ctxT, _ store.DB, x list, _ int) { // several elements in one call
 					copied := l.fresh()
@@ -222,7 +222,7 @@ func TestListLoopThatWrites(t *testing.T) {
 				}),
 				edit(func(ctx ctxT, _ store.DB, x list, _ int) {
 					if n := must(x.Len(ctx)); n > 0 {
-						require.NoError(l, x.Set(ctx, l.rand.Int64N(2*n)-n, l.fresh()))
+						require.NoError(l, x.Set(ctx, l.random.Int64N(2*n)-n, l.fresh()))
 					}
 				}),
 				edit(func(ctx ctxT, db store.DB, _ list, _ int) { must(push.Run(ctx, db, []string{"k"}, l.fresh())) }),
@@ -236,7 +236,7 @@ func TestListLoopThatWrites(t *testing.T) {
 					must(x.PushBack(ctx, all...))
 				}),
 			}
-			if x := types.NewList[int](l.db, "k"); l.rand.IntN(2) == 0 {
+			if x := types.NewList[int](l.db, "k"); l.random.IntN(2) == 0 {
 				l.check(x.All(l.ctx), false, true, writes)
 			} else {
 				l.check(x.Backward(l.ctx), true, true, writes)
@@ -295,7 +295,7 @@ func TestZSetLoopThatWrites(t *testing.T) {
 				require.True(l, m.Member >= loopLength || m.Score == float64(m.Member), "%v must have its first score", m)
 				return m.Member
 			}
-			if l.rand.IntN(2) == 0 {
+			if l.random.IntN(2) == 0 {
 				l.check(mapSeq(set(l.db).All(l.ctx), member), false, true, writes)
 			} else {
 				l.check(mapSeq(set(l.db).Backward(l.ctx), member), true, true, writes)
@@ -353,7 +353,7 @@ func TestTableLoopThatWrites(t *testing.T) {
 
 			query := byDue.From(0)
 			var dues []int
-			backward := l.rand.IntN(2) == 0
+			backward := l.random.IntN(2) == 0
 			if backward {
 				query = query.Reverse()
 			}
