@@ -34,6 +34,11 @@ func (o *operands) free() {
 	clear(o.scored)
 	o.parts = emptyForReuse(o.parts)
 	o.scored = emptyForReuse(o.scored)
+	o.freeSingle()
+}
+
+// freeSingle is like free for the operands of an operand, which have no parts.
+func (o *operands) freeSingle() {
 	o.buf = emptyForReuse(o.buf)
 	o.member = nil
 	o.err = nil
@@ -61,10 +66,10 @@ func (o *operands) ready(ctx context.Context) (ok bool, err error) {
 
 // readyToAdd is like ready for a command that may add each step-th part to a collection.
 func (o *operands) readyToAdd(ctx context.Context, h *rawHandle, kind engine.Kind, step int) (ok bool, err error) {
-	if ok, err := o.ready(ctx); !ok {
-		return false, err
+	if ok, err := o.ready(ctx); !ok || o.member == nil {
+		return ok, err
 	}
-	err = h.checkAdd(ctx, kind, o.member, o.parts, step)
+	err = checkAdd(ctx, h.tgt, h.keyAt(new(engine.Key)), kind, o.member, o.parts, step)
 	return err == nil, err
 }
 
@@ -157,6 +162,14 @@ func encode[T any](c codec, v T) operand {
 	return operand{o.buf, o}
 }
 
+// errToAdd is like err for a command that may add the value to a collection.
+func (o operand) errToAdd(ctx context.Context, h *rawHandle, kind engine.Kind) error {
+	if err := o.err(); err != nil || o.memberType() == nil {
+		return err
+	}
+	return checkAdd(ctx, h.tgt, h.keyAt(new(engine.Key)), kind, o.memberType(), [][]byte{o.data}, 1)
+}
+
 func (o operand) memberType() memberType {
 	if o.pooled == nil {
 		return nil
@@ -176,6 +189,6 @@ func (o operand) err() error {
 
 func (o operand) free() {
 	if o.pooled != nil {
-		o.pooled.free()
+		o.pooled.freeSingle()
 	}
 }

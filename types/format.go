@@ -31,6 +31,7 @@ const (
 	strictDescriptor = descriptor(marshal.Msgpack) | 1<<4 // MessagePack with the codec Strict
 	stringDescriptor = descriptor(marshal.String) | descriptor(unsafe.Sizeof(""))<<4
 	bytesDescriptor  = descriptor(marshal.Bytes) | descriptor(unsafe.Sizeof([]byte{}))<<4
+	int64Descriptor  = descriptor(marshal.Int) | 8<<4
 	timeDescriptor   = descriptor(marshal.Time) | descriptor(unsafe.Sizeof(time.Time{}))<<4
 )
 
@@ -134,7 +135,7 @@ func describeElem(p any) descriptor {
 	case *int:
 		return plainDescriptor(marshal.Int, strconv.IntSize/8)
 	case *int64:
-		return plainDescriptor(marshal.Int, 8)
+		return int64Descriptor
 	case *float64:
 		return plainDescriptor(marshal.Float, 8)
 	case *bool:

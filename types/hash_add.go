@@ -20,25 +20,25 @@ import (
 //
 // Redis: HINCRBY
 func (h Hash[F, V]) Add(ctx context.Context, field F, n int64) (sum int64, err error) {
-	within := h.raw.valueDescriptor().integerRange()
-	if !h.raw.valueDescriptor().readsIntegers() {
-		if err := checkNumberText[V](&h.raw, "10"); err != nil {
+	within := command.AnyInt
+	if d := h.raw.valueDescriptor(); d != int64Descriptor && d != stringDescriptor {
+		within, err = integersOf[V](&h.raw)
+		if err != nil {
 			return 0, err
 		}
-		within = rangeOf(reflect.TypeFor[V]())
 	}
 	if sum, handled, err := hincrbyFast(ctx, &h.raw, refTo(&field), n, within); handled {
 		return sum, err
 	}
-	return hincrby(ctx, &h.raw, encodeAll(codecOf[F](&h.raw), field), n, within)
+	return hincrby(ctx, &h.raw, encode(codecOf[F](&h.raw), field), n, within)
 }
 
-func hincrby(ctx context.Context, h *rawHandle, field *operands, n int64, within command.IntRange) (int64, error) {
+func hincrby(ctx context.Context, h *rawHandle, field operand, n int64, within command.IntRange) (int64, error) {
 	defer field.free()
-	if ok, err := field.readyToAdd(ctx, h, engine.Hash, 1); !ok {
+	if err := field.errToAdd(ctx, h, engine.Hash); err != nil {
 		return 0, err
 	}
-	a := command.HIncrByArgs{Key: h.key(), Field: field.parts[0], By: n, Within: within}
+	a := command.HIncrByArgs{Key: h.key(), Field: field.data, By: n, Within: within}
 	if h.tgt.Remote != nil && h.tgt.Tx != nil && within.IsLimited() {
 		// The transaction queues the plain command, and runs again if the field changes before the commit.
 		if err := checkSum(ctx, h.tgt, a); err != nil {
@@ -74,21 +74,29 @@ func (h Hash[F, V]) AddFloat(ctx context.Context, field F, x float64) (sum float
 			return 0, err
 		}
 	}
-	return hincrbyfloat(ctx, &h.raw, encodeAll(codecOf[F](&h.raw), field), x)
+	return hincrbyfloat(ctx, &h.raw, encode(codecOf[F](&h.raw), field), x)
 }
 
-func hincrbyfloat(ctx context.Context, h *rawHandle, field *operands, x float64) (sum float64, err error) {
+func hincrbyfloat(ctx context.Context, h *rawHandle, field operand, x float64) (sum float64, err error) {
 	defer field.free()
-	if ok, err := field.readyToAdd(ctx, h, engine.Hash, 1); !ok {
+	if err := field.errToAdd(ctx, h, engine.Hash); err != nil {
 		return 0, err
 	}
 	floats := codec{descriptor: describe[float64](), key: h.name()}
 	by := encode(floats, x)
 	defer by.free()
 	d := decoder{codec: floats}
-	a := command.FieldValueArgs{Key: h.key(), Field: field.parts[0], Value: by.data}
+	a := command.FieldValueArgs{Key: h.key(), Field: field.data, Value: by.data}
 	sum, _, err = decode[float64](&d, command.Do(ctx, h.tgt, command.HIncrByFloat, h.key(), a, d.take))
 	return sum, err
+}
+
+// integersOf returns the range of the integers that the values of the hash can be.
+func integersOf[V any](h *rawHandle) (command.IntRange, error) {
+	if d := h.valueDescriptor(); d.readsIntegers() {
+		return d.integerRange(), nil
+	}
+	return rangeOf(reflect.TypeFor[V]()), checkNumberText[V](h, "10")
 }
 
 var errNoNumberText = msgpack.Explain("the call stores a number as decimal text, which the handle would not read back; "+

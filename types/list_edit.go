@@ -43,14 +43,14 @@ func ltrim(ctx context.Context, h *rawHandle, first, last int64) error {
 //
 // Redis: LINSERT BEFORE
 func (l List[T]) InsertBefore(ctx context.Context, pivot, v T) (length int64, ok bool, err error) {
-	return linsert(ctx, &l.raw, beforePivot, searchFor(&l.raw, pivot), encode(codecOf[T](&l.raw), v))
+	return linsert(ctx, &l.raw, beforePivot, searchFor(codecOf[T](&l.raw), pivot), encode(codecOf[T](&l.raw), v))
 }
 
 // InsertAfter is like InsertBefore, but inserts v after the pivot. O(n).
 //
 // Redis: LINSERT AFTER
 func (l List[T]) InsertAfter(ctx context.Context, pivot, v T) (length int64, ok bool, err error) {
-	return linsert(ctx, &l.raw, afterPivot, searchFor(&l.raw, pivot), encode(codecOf[T](&l.raw), v))
+	return linsert(ctx, &l.raw, afterPivot, searchFor(codecOf[T](&l.raw), pivot), encode(codecOf[T](&l.raw), v))
 }
 
 // The values of command.LInsertArgs.Where.
@@ -84,7 +84,7 @@ func linsert(ctx context.Context, h *rawHandle, where uint8, pivot search, eleme
 //
 // Redis: LREM
 func (l List[T]) Remove(ctx context.Context, count int64, v T) (removed int64, err error) {
-	return lrem(ctx, &l.raw, count, searchFor(&l.raw, v))
+	return lrem(ctx, &l.raw, count, searchFor(codecOf[T](&l.raw), v))
 }
 
 func lrem(ctx context.Context, h *rawHandle, count int64, s search) (removed int64, err error) {
@@ -94,28 +94,10 @@ func lrem(ctx context.Context, h *rawHandle, count int64, s search) (removed int
 	}
 	a := command.LRemArgs{Key: h.key(), Count: count, Element: s.element.data}
 	removed, err = command.Value(ctx, h.tgt, command.LRem, h.key(), a)
-	if _, wantsMore := remaining(count, removed); !wantsMore || s.typ == nil || err != nil {
+	if s.typ() == nil || err != nil {
 		return removed, err
 	}
-
-	var others [][]byte
-	if removed == 0 {
-		others, err = s.others(ctx, h)
-	} else {
-		others, err = s.othersIfMixed(ctx, h)
-	}
-	for _, other := range others {
-		rest, wantsMore := remaining(count, removed)
-		if !wantsMore {
-			break
-		}
-		n, err := command.Value(ctx, h.tgt, command.LRem, h.key(), command.LRemArgs{Key: a.Key, Count: rest, Element: other})
-		removed += n
-		if err != nil {
-			return removed, err
-		}
-	}
-	return removed, err
+	return s.removeOthers(ctx, h, count, removed)
 }
 
 // IndexOf returns the index of the first element equal to v. ok is false if there is none. O(n).
@@ -140,7 +122,7 @@ type FindOptions struct {
 //
 // Redis: LPOS with RANK, COUNT, MAXLEN
 func (l List[T]) Positions(ctx context.Context, v T, o FindOptions) (indexes []int64, err error) {
-	return lpos(ctx, &l.raw, searchFor(&l.raw, v), o)
+	return lpos(ctx, &l.raw, searchFor(codecOf[T](&l.raw), v), o)
 }
 
 func lpos(ctx context.Context, h *rawHandle, s search, o FindOptions) ([]int64, error) {
@@ -154,11 +136,14 @@ func lpos(ctx context.Context, h *rawHandle, s search, o FindOptions) ([]int64, 
 	a := command.LPosArgs{Key: h.key(), Element: s.element.data, Rank: o.Rank, HasRank: o.Rank != 0,
 		Count: o.Count, HasCount: true, MaxLen: o.MaxLen, HasML: true}
 	indexes, err := command.Value(ctx, h.tgt, command.LPos, h.key(), a)
-	if s.typ == nil || err != nil {
+	if s.typ() == nil || err != nil {
 		return indexes, err
 	}
 
 	if len(indexes) > 0 {
+		if int64(len(indexes)) == o.Count {
+			return indexes, nil
+		}
 		others, err := s.othersIfMixed(ctx, h)
 		if len(others) > 0 {
 			return nil, s.fail(h, errAmbiguous)

@@ -6,6 +6,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/marshal"
@@ -15,20 +16,21 @@ import (
 // This file finds the elements of a list that equal a value, although they have another encoding, as they do once their
 // struct has gained a field. A command compares encodings, so it is repeated with the stored one.
 
-// A search looks for one value in a list.
-type search struct {
-	element operand
-	typ     reflect.Type // nil unless the elements are in MessagePack
-}
+// A search looks for one value in a list. The element has a memberType if it is in MessagePack.
+type search struct{ element operand }
 
-func searchFor[T any](h *rawHandle, v T) search {
-	c := codecOf[T](h)
-	s := search{element: encode(c.forLookup(), v)}
+func searchFor[T any](c codec, v T) search {
+	if c.isVerbatim() {
+		return search{operand{data: verbatim(c.descriptor, unsafe.Pointer(&v))}}
+	}
+	s := search{encode(c.forLookup(), v)}
 	if c.format() == marshal.Msgpack {
-		s.typ = reflect.TypeFor[T]()
+		s.element.pooled.member = reflect.TypeFor[T]()
 	}
 	return s
 }
+
+func (s search) typ() memberType { return s.element.memberType() }
 
 var errAmbiguous = msgpack.Explain("equal elements are stored with different fields, so their order is unknown; "+
 	"read the list, and store its elements again", nil)
@@ -47,7 +49,7 @@ func (s search) only(ctx context.Context, h *rawHandle) ([]byte, error) {
 }
 
 func (s search) fail(h *rawHandle, cause error) error {
-	return &valueError{kind: ErrDecode, key: h.name(), typ: s.typ, cause: cause}
+	return &valueError{kind: ErrDecode, key: h.name(), typ: s.typ(), cause: cause}
 }
 
 // searchBatch is the number of elements that a search reads at a time.
@@ -56,18 +58,17 @@ const searchBatch = 4096
 // others returns the encodings, other than the element's own, under which the list has the value. It fails if there are
 // none, but an element that cannot be decoded may be the value. O(n).
 func (s search) others(ctx context.Context, h *rawHandle) (others [][]byte, _ error) {
-	if s.typ == nil {
+	if s.typ() == nil {
 		return nil, nil
 	}
-	scratch := reflect.New(s.typ).Elem()
-	want, err := msgpack.Normalize(s.element.data, scratch)
+	want, err := msgpack.Normalize(s.element.data, s.typ())
 	if err != nil {
 		return nil, s.fail(h, err)
 	}
 
 	var undecodable error
 	for at := int64(0); ; at += searchBatch {
-		elements, err := copyRange(ctx, h, at, at+searchBatch-1)
+		elements, n, err := s.candidates(ctx, h, at, at+searchBatch-1, want)
 		if err != nil {
 			return nil, err
 		}
@@ -76,14 +77,14 @@ func (s search) others(ctx context.Context, h *rawHandle) (others [][]byte, _ er
 			if isSame(s.element.data) || slices.ContainsFunc(others, isSame) {
 				continue
 			}
-			normal, err := msgpack.Normalize(b, scratch)
+			normal, err := msgpack.Normalize(b, s.typ())
 			if err != nil {
 				undecodable = err
 			} else if bytes.Equal(normal, want) {
 				others = append(others, b)
 			}
 		}
-		if len(elements) < searchBatch {
+		if n < searchBatch {
 			break
 		}
 	}
@@ -96,28 +97,70 @@ func (s search) others(ctx context.Context, h *rawHandle) (others [][]byte, _ er
 // othersIfMixed is like others for a search that has found the element's own encoding. It reads the whole list only if
 // the first or the last element shows that another type has written to it.
 func (s search) othersIfMixed(ctx context.Context, h *rawHandle) ([][]byte, error) {
-	if s.typ == nil {
+	if s.typ() == nil {
 		return nil, nil
 	}
-	scratch := reflect.New(s.typ).Elem()
 	for _, end := range []int64{0, -1} {
-		elements, err := copyRange(ctx, h, end, end)
-		if err != nil || len(elements) == 0 {
+		elements, _, err := s.candidates(ctx, h, end, end, nil)
+		if err != nil {
 			return nil, err
 		}
-		if normal, err := msgpack.Normalize(elements[0], scratch); err == nil && !bytes.Equal(normal, elements[0]) {
+		if len(elements) == 0 {
+			continue
+		}
+		if normal, err := msgpack.Normalize(elements[0], s.typ()); err == nil && !bytes.Equal(normal, elements[0]) {
 			return s.others(ctx, h)
 		}
 	}
 	return nil, nil
 }
 
-func copyRange(ctx context.Context, h *rawHandle, first, last int64) (elements [][]byte, err error) {
-	err = lrange(ctx, h, first, last, func(s command.Span) {
-		elements = make([][]byte, s.Len())
-		copySpanBytes(s, elements)
+// candidates returns copies of the elements in a range that have the encoding want, or may decode to a value with
+// another encoding than their own. n is the length of the range.
+func (s search) candidates(
+	ctx context.Context, h *rawHandle, first, last int64, want []byte,
+) (elements [][]byte, n int, err error) {
+	err = lrange(ctx, h, first, last, func(span command.Span) {
+		n = span.Len()
+		span.Runs(func(run command.Run) {
+			data := run.Data
+			for i := range run.Len() {
+				b := data[:run.Length(i)]
+				data = data[len(b):]
+				if bytes.Equal(b, want) || !msgpack.IsRegular(b, s.typ()) {
+					elements = append(elements, cloneBytes(b))
+				}
+			}
+		})
 	})
-	return elements, err
+	return elements, n, err
+}
+
+// removeOthers continues a call of Remove that has removed so many elements with the value's own encoding. It returns
+// the total.
+func (s search) removeOthers(ctx context.Context, h *rawHandle, count, removed int64) (_ int64, err error) {
+	if _, wantsMore := remaining(count, removed); !wantsMore {
+		return removed, nil
+	}
+	var others [][]byte
+	if removed == 0 {
+		others, err = s.others(ctx, h)
+	} else {
+		others, err = s.othersIfMixed(ctx, h)
+	}
+	for _, other := range others {
+		rest, wantsMore := remaining(count, removed)
+		if !wantsMore {
+			break
+		}
+		a := command.LRemArgs{Key: h.key(), Count: rest, Element: other}
+		n, err := command.Value(ctx, h.tgt, command.LRem, a.Key, a)
+		removed += n
+		if err != nil {
+			return removed, err
+		}
+	}
+	return removed, err
 }
 
 // remaining returns the count for a further LREM, after one with the given count has removed n elements. ok is false if

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"hash/maphash"
 	"reflect"
 	"sync/atomic"
 	"unsafe"
@@ -37,28 +38,21 @@ func (h *rawHandle) checkMiss(ctx context.Context, kind engine.Kind, t memberTyp
 	if t == nil || !missed || err != nil {
 		return err
 	}
-	return checkSample(ctx, h.tgt, h.key(), kind, t)
+	return checkSample(ctx, h.tgt, h.keyAt(new(engine.Key)), kind, t)
 }
 
 // checkAdd returns an error if adding each step-th of parts could add a member that exists with another encoding.
-func (h *rawHandle) checkAdd(ctx context.Context, kind engine.Kind, t memberType, parts [][]byte, step int) error {
-	if t == nil {
-		return nil
-	}
-	return checkNewMembers(ctx, h.tgt, h.key(), kind, t, parts, step)
-}
-
-func checkNewMembers(
-	ctx context.Context, at *command.Target, key engine.Key, kind engine.Kind, t memberType, parts [][]byte, step int,
+func checkAdd(
+	ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType, parts [][]byte, step int,
 ) error {
 	sampleErr := checkSample(ctx, at, key, kind, t)
-	if !errors.Is(sampleErr, ErrDecode) {
+	if sampleErr == nil || !errors.Is(sampleErr, ErrDecode) {
 		return sampleErr
 	}
 
 	// The collection may have members of both types, and the existing ones can still be updated.
 	for i := 0; i < len(parts); i += step {
-		found, err := hasMember(ctx, at, key, kind, parts[i])
+		found, err := hasMember(ctx, at, *key, kind, parts[i])
 		if err != nil {
 			return err
 		}
@@ -86,9 +80,9 @@ func (h *rawHandle) checkSources(ctx context.Context, from sources) error {
 		return nil
 	}
 	for _, key := range from.keys {
-		err := sample(ctx, h.tgt, key, from.kind, from.member)
+		err := sample(ctx, h.tgt, &key, from.kind, from.member)
 		if from.kind == engine.ZSet && errors.Is(err, store.ErrWrongType) {
-			err = sample(ctx, h.tgt, key, engine.Set, from.member)
+			err = sample(ctx, h.tgt, &key, engine.Set, from.member)
 		}
 		if !isInconclusive(err) {
 			return err
@@ -98,12 +92,47 @@ func (h *rawHandle) checkSources(ctx context.Context, from sources) error {
 }
 
 // checkSample returns ErrDecode if a sample shows that the type t cannot find the members of the collection at key.
-func checkSample(ctx context.Context, at *command.Target, key engine.Key, kind engine.Kind, t memberType) error {
+func checkSample(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) error {
+	if at.Tx == nil && at.Remote == nil {
+		if handled, err := sampleFast(ctx, at.Engine, key, kind, t); handled {
+			return err
+		}
+	}
 	if err := sample(ctx, at, key, kind, t); !isInconclusive(err) {
 		return err
 	}
 	return nil
 }
+
+// passed has the fingerprints of recent checks that have succeeded, by the hash of the key. In the process, one covers
+// the type and the sampled member, so it only saves decoding that member again. For a remote store it covers the type,
+// the key and the current second, and saves the round trip.
+var passed [1024]atomic.Uint64
+
+func sampleFast(
+	ctx context.Context, e *engine.Engine, key *engine.Key, kind engine.Kind, t memberType,
+) (handled bool, err error) {
+	member, guard, ok := command.AcquireMember(ctx, e, key, kind)
+	if !ok {
+		return false, nil
+	}
+	entry := &passed[key.Hash%uint64(len(passed))]
+	fingerprint := maphash.Bytes(memberSeed, member) ^ uint64(uintptr(msgpack.TypeID(t)))
+	if member == nil || entry.Load() == fingerprint {
+		guard.Cancel() // the sample is not returned, so it is no access, and need not be durable
+		return true, nil
+	}
+
+	member = cloneBytes(member)
+	guard.Cancel()
+	if err := checkMember(key, t, member); err != nil {
+		return true, err
+	}
+	entry.Store(fingerprint)
+	return true, nil
+}
+
+var memberSeed = maphash.MakeSeed()
 
 // isInconclusive reports whether err, the result of sample, must not fail the call. The call's own command reports a
 // wrong type, and may be permitted although the one for the sample is not.
@@ -116,84 +145,53 @@ func isInconclusive(err error) bool {
 	return isDenied || errors.Is(err, store.ErrWrongType) || errors.Is(err, errors.ErrUnsupported)
 }
 
-// passed remembers the latest successful checks, by the hash of the key. In the process, an entry identifies the type
-// and the sampled member, so it only saves decoding that member again. For a remote store it identifies the type, the
-// key and the current second, so it saves the round trip.
-var passed [1024]atomic.Uint64
-
-func sample(ctx context.Context, at *command.Target, key engine.Key, kind engine.Kind, t memberType) error {
-	entry := &passed[key.Hash%uint64(len(passed))]
-	typeID := uint64(uintptr((*[2]unsafe.Pointer)(unsafe.Pointer(&t))[1]))
+// sample is like checkSample, but also returns the errors that are inconclusive.
+func sample(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) error {
 	if at.Remote != nil {
-		return sampleRemote(ctx, at, key, kind, t, entry, typeID)
+		return sampleRemote(ctx, at, key, kind, t)
 	}
-
-	var id uint64
-	var member []byte // a copy, if it needs a check
-	take := func(b []byte) error {
-		id = engine.HashString(unsafeString(b)) ^ typeID
-		if b != nil && entry.Load() != id {
-			member = cloneBytes(b)
-		}
-		return nil
-	}
-	if b, guard, ok := acquireMember(ctx, at, &key, kind); ok {
-		_ = take(b)
-		guard.Cancel() // the sample is not returned, so it is no access, and need not be durable
-	} else if err := command.Peek(ctx, at, key, kind, take); err != nil {
-		return err
-	}
-	if member == nil {
-		return nil
-	}
-	if err := checkMember(key, t, member); err != nil {
-		return err
-	}
-	entry.Store(id)
-	return nil
+	_, err := peek(ctx, at, key, kind, t)
+	return err
 }
 
-func acquireMember(
-	ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind,
-) (member []byte, guard engine.ReadGuard, ok bool) {
-	if at.Tx != nil {
-		return nil, guard, false
+// peek checks one member of the collection, and reports whether there is one.
+func peek(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) (bool, error) {
+	var member []byte
+	err := command.Peek(ctx, at, *key, kind, func(b []byte) error {
+		member = bytes.Clone(b)
+		return nil
+	})
+	if err != nil || member == nil {
+		return false, err
 	}
-	return command.AcquireMember(ctx, at.Engine, key, kind)
+	return true, checkMember(key, t, member)
 }
 
-func sampleRemote(
-	ctx context.Context, at *command.Target, key engine.Key, kind engine.Kind, t memberType,
-	entry *atomic.Uint64, typeID uint64,
-) error {
+func sampleRemote(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) error {
 	client, _ := at.Client()
-	second := client.Clock().Now().Unix()
-	words := [...]uint64{typeID, key.Hash, uint64(key.DB), uint64(uintptr(unsafe.Pointer(client))), uint64(second)}
-	id := engine.HashString(unsafe.String((*byte)(unsafe.Pointer(&words)), unsafe.Sizeof(words)))
-	if entry.Load() == id {
+	words := [...]uint64{
+		uint64(uintptr(unsafe.Pointer(client))), uint64(key.DB), key.Hash,
+		uint64(uintptr(msgpack.TypeID(t))), uint64(client.Clock().Now().Unix()),
+	}
+	fingerprint := maphash.Comparable(memberSeed, words)
+	entry := &passed[key.Hash%uint64(len(passed))]
+	if entry.Load() == fingerprint {
 		return nil
 	}
 
 	// The caller may be about to store members of its type, which outdates another type's entry.
 	entry.Store(0)
-	var member []byte
-	err := command.Peek(ctx, at, key, kind, func(b []byte) error {
-		member = bytes.Clone(b)
-		return nil
-	})
-	if err != nil || member == nil {
-		return err
+	found, err := peek(ctx, at, key, kind, t)
+	if found && err == nil && at.Tx == nil { // a transaction may have seen a member that it never commits
+		entry.Store(fingerprint)
 	}
-	if err := checkMember(key, t, member); err != nil {
-		return err
-	}
-	if at.Tx == nil { // otherwise the member may never be committed
-		entry.Store(id)
-	}
-	return nil
+	return err
 }
 
-func checkMember(key engine.Key, t memberType, member []byte) error {
+func checkMember(key *engine.Key, t memberType, member []byte) error {
+	if msgpack.IsRegular(member, t) {
+		return nil
+	}
 	if err := msgpack.CheckMember(member, t); err != nil {
 		return &valueError{kind: ErrDecode, key: string(key.B), typ: t, cause: err, member: true}
 	}

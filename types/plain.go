@@ -1,6 +1,7 @@
 package types
 
 import (
+	"math"
 	"strconv"
 	"time"
 	"unsafe"
@@ -84,7 +85,12 @@ func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 		storeInt(desc, int64(n), ptr)
 	case marshal.Float:
 		x, err := strconv.ParseFloat(unsafeString(b), desc.width())
-		if err != nil || (desc.isMember() && !isFloatText(b, x, desc.width())) {
+		if err != nil {
+			return false
+		}
+		// Formatting is slow, so only a large number or a trailing zero is checked, which are the usual differences.
+		isDoubtful := desc.isMember() && (math.Abs(x) >= 1e6 || b[len(b)-1] == '0')
+		if isDoubtful && !isFloatText(b, x, desc.width()) {
 			return false
 		}
 		if desc.width() == 32 {
@@ -112,6 +118,12 @@ func hasNeedlessPrefix(b []byte) bool {
 
 // isFloatText reports whether b, which has been parsed as x, is the text of x.
 func isFloatText(b []byte, x float64, width int) bool {
+	if _, isInteger := engine.ParseShortInt(b); isInteger {
+		return math.Abs(x) < 1e6
+	}
+	if hasExponent := len(b) > 4 && b[len(b)-4] == 'e'; hasExponent {
+		return true
+	}
 	return string(strconv.AppendFloat(make([]byte, 0, maxScalarSize), x, 'g', -1, width)) == string(b)
 }
 

@@ -128,7 +128,7 @@ func smove(ctx context.Context, src, dst *rawHandle, member operand) (moved bool
 	a := command.SMoveArgs{Src: src.key(), Dst: dst.key(), Member: member.data}
 	t := member.memberType()
 	if t != nil {
-		if err := checkNewMembers(ctx, src.tgt, a.Dst, engine.Set, t, [][]byte{a.Member}, 1); err != nil {
+		if err := checkAdd(ctx, src.tgt, &a.Dst, engine.Set, t, [][]byte{a.Member}, 1); err != nil {
 			return false, err
 		}
 	}

@@ -54,13 +54,13 @@ func TestStrict(t *testing.T) {
 		Any   any
 	}
 	for name, test := range map[string]func(*testing.T){
-		"string":                    strictCase("a", ""),
-		"time":                      strictCase(time.Now(), ""),
-		"msgpack tags":              strictCase(tagged{"a", "b", 1}, ""),
-		"common types":              strictCase(common{placed{envelope{"north"}, 7}, time.Now(), big.NewInt(7), math.NaN(), nil, []any{int64(1), "a"}}, ""),
-		"hidden from JSON":          strictCase(login{"secret"}, `the field Password has the tag json:"-"`),
-		"int in an interface":       strictCase(common{Any: 1}, "Any: int in an interface would be decoded as int64"),
-		"map key in an interface":   strictCase(map[any]bool{1: true}, "int in an interface"),
+		"string":                  strictCase("a", ""),
+		"time":                    strictCase(time.Now(), ""),
+		"msgpack tags":            strictCase(tagged{"a", "b", 1}, ""),
+		"common types":            strictCase(common{placed{envelope{"north"}, 7}, time.Now(), big.NewInt(7), math.NaN(), nil, []any{int64(1), "a"}}, ""),
+		"hidden from JSON":        strictCase(login{"secret"}, `the field Password has the tag json:"-"`),
+		"int in an interface":     strictCase(common{Any: 1}, "Any: int in an interface would be decoded as int64"),
+		"map key in an interface": strictCase(map[any]bool{1: true}, "int in an interface"),
 	} {
 		t.Run(name, test)
 	}

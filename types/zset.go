@@ -115,10 +115,7 @@ func zincrby(ctx context.Context, h *rawHandle, member operand, by float64) (sco
 	if math.IsNaN(by) {
 		return 0, store.ErrNaN
 	}
-	if err := member.err(); err != nil {
-		return 0, err
-	}
-	if err := h.checkAdd(ctx, engine.ZSet, member.memberType(), [][]byte{member.data}, 1); err != nil {
+	if err := member.errToAdd(ctx, h, engine.ZSet); err != nil {
 		return 0, err
 	}
 	a := command.ZIncrByArgs{Key: h.key(), Member: member.data, By: by}

@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"math/bits"
 
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
@@ -48,7 +47,15 @@ func AcquireMember(
 	ctx context.Context, e *engine.Engine, k *engine.Key, kind engine.Kind,
 ) (member []byte, guard engine.ReadGuard, ok bool) {
 	guard, collection, ok := e.Acquire(ctx, k, kind, 0)
-	return memberOf(collection), guard, ok
+	switch c := collection.(type) {
+	case *set.Set:
+		member = nonNil(c.AnyMember())
+	case *zset.ZSet:
+		member = nonNil(c.AnyMember())
+	case *hash.Hash:
+		member = nonNil(c.AnyMember())
+	}
+	return member, guard, ok
 }
 
 func peek(tx *engine.Tx, a peekArgs) ([]byte, error) {
@@ -57,44 +64,19 @@ func peek(tx *engine.Tx, a peekArgs) ([]byte, error) {
 	case e == nil:
 		return nil, err
 	case a.Kind == engine.Set:
-		return memberOf(e.Set()), nil
+		return nonNil(e.Set().AnyMember()), nil
 	case a.Kind == engine.ZSet:
-		return memberOf(e.ZSet()), nil
+		return nonNil(e.ZSet().AnyMember()), nil
 	}
 	live, err := tx.LiveHash(e)
 	if err != nil || !live.Exists() {
 		return nil, err
 	}
-	field := memberOf(live.Hash())
+	field := nonNil(live.Hash().AnyMember())
 	if _, ok := live.Get(field); !ok { // it has expired
 		return nil, nil
 	}
 	return field, nil
-}
-
-// memberOf returns a member of c, or nil if c is nil.
-func memberOf(c engine.Collection) []byte {
-	switch c := c.(type) {
-	case *set.Set:
-		return nonNil(c.At(occupiedSlot(c.Span(), c.Has), nil))
-	case *zset.ZSet:
-		return nonNil(c.At(occupiedSlot(c.Span(), c.Has)).Member)
-	case *hash.Hash:
-		field, _ := c.At(occupiedSlot(c.Span(), c.Has))
-		return nonNil(field)
-	}
-	return nil
-}
-
-// occupiedSlot returns one of span slots that is occupied. Removals can empty a long run of slots, so it probes in
-// steps of the golden ratio, which spread evenly and reach every slot.
-func occupiedSlot(span int, isOccupied func(int) bool) int {
-	for position := uint64(0); ; position += 0x9e3779b97f4a7c15 {
-		slot, _ := bits.Mul64(position, uint64(span))
-		if isOccupied(int(slot)) {
-			return int(slot)
-		}
-	}
 }
 
 func (a *peekArgs) remote(c *remoteCall) ([]byte, error) {

@@ -38,43 +38,88 @@ func newFastField(f *field, structType reflect.Type) fastField {
 	return s
 }
 
-// encodeFast encodes the field s of the addressable struct v, and reports whether the fast path applied.
-func (w *writer) encodeFast(s *fastField, v reflect.Value) bool {
-	if s.kind == reflect.Invalid {
-		return false
-	}
-	p := unsafe.Add(unsafe.Pointer(v.UnsafeAddr()), s.offset)
-	switch s.kind {
+// appendFast appends the encoding of *p, which has the kind of a fastField.
+func appendFast(b []byte, kind reflect.Kind, p unsafe.Pointer) []byte {
+	switch kind {
 	case reflect.String:
-		w.text(*(*string)(p))
+		return appendText(b, *(*string)(p))
 	case reflect.Bool:
-		w.truth(*(*bool)(p))
+		if *(*bool)(p) {
+			return append(b, codeTrue)
+		}
+		return append(b, codeFalse)
 	case reflect.Int:
-		w.signed(int64(*(*int)(p)))
-	case reflect.Int64:
-		w.buf = binary.BigEndian.AppendUint64(append(w.buf, codeInt8+3), *(*uint64)(p))
-	case reflect.Float64:
-		w.double(*(*float64)(p))
+		return appendSigned(b, int64(*(*int)(p)))
+	case reflect.Uint, reflect.Uintptr:
+		return appendUnsigned(b, uint64(*(*uint)(p)))
+	case reflect.Int8, reflect.Uint8:
+		return append(b, fixedCode(kind), *(*uint8)(p))
+	case reflect.Int16, reflect.Uint16:
+		return binary.BigEndian.AppendUint16(append(b, fixedCode(kind)), *(*uint16)(p))
+	case reflect.Int32, reflect.Uint32:
+		return binary.BigEndian.AppendUint32(append(b, fixedCode(kind)), *(*uint32)(p))
+	case reflect.Float32: // the conversions turn a signaling NaN into a quiet one, as reflection does
+		return binary.BigEndian.AppendUint32(append(b, codeFloat), math.Float32bits(float32(float64(*(*float32)(p)))))
 	case reflect.Struct:
-		w.time(*(*time.Time)(p))
-	default:
-		return false
+		return appendTime(b, *(*time.Time)(p))
 	}
-	return true
+	return binary.BigEndian.AppendUint64(append(b, fixedCode(kind)), *(*uint64)(p))
+}
+
+// fixedCode returns the format code of a number of the given kind, or 0 if the kind has no fixed width.
+func fixedCode(k reflect.Kind) byte {
+	switch k {
+	case reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
+		return codeInt8 + byte(k-reflect.Int8)
+	case reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
+		return codeUint8 + byte(k-reflect.Uint8)
+	case reflect.Float32, reflect.Float64:
+		return codeFloat + byte(k-reflect.Float32)
+	}
+	return 0
+}
+
+// isZeroFast reports whether *p, which has the kind of a fastField, is zero.
+func isZeroFast(kind reflect.Kind, p unsafe.Pointer) bool {
+	switch kind {
+	case reflect.String:
+		return *(*string)(p) == ""
+	case reflect.Bool, reflect.Int8, reflect.Uint8:
+		return *(*uint8)(p) == 0
+	case reflect.Int16, reflect.Uint16:
+		return *(*uint16)(p) == 0
+	case reflect.Int32, reflect.Uint32:
+		return *(*uint32)(p) == 0
+	case reflect.Int64, reflect.Uint64:
+		return *(*uint64)(p) == 0
+	case reflect.Float32:
+		return *(*float32)(p) == 0
+	case reflect.Float64:
+		return *(*float64)(p) == 0
+	case reflect.Struct:
+		return (*time.Time)(p).IsZero()
+	}
+	return *(*uint)(p) == 0
 }
 
 // decodeInOrder decodes up to n map entries into the struct v for as long as their names match the declared field
-// order. It returns the number of fields decoded.
-func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (int, error) {
+// order. It returns the number of entries decoded, and the number of fields that it has decoded or found omitted.
+func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (decoded, passed int, _ error) {
 	base := unsafe.Pointer(v.UnsafeAddr())
-	n = min(n, len(c.fastFields))
-	for i := range n {
+	for i := range c.fastFields {
 		s := &c.fastFields[i]
+		if decoded == n {
+			return n, i, nil
+		}
 		b := r.buf[r.at:]
 		if len(b) <= len(s.key) || string(b[:len(s.key)]) != s.key {
-			return i, nil
+			if c.fields[i].omit {
+				continue
+			}
+			return decoded, i, nil
 		}
 		r.at += len(s.key)
+		decoded++
 		if s.kind == reflect.String && r.shareText {
 			if r.decodeShared((*string)(unsafe.Add(base, s.offset))) {
 				continue
@@ -86,10 +131,10 @@ func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (int, error) {
 			}
 		}
 		if err := c.fields[i].decode(r, v); err != nil {
-			return i, err
+			return decoded, i, err
 		}
 	}
-	return n, nil
+	return decoded, len(c.fields), nil
 }
 
 // decodeShared decodes a short string as a part of r.text, and reports whether the next value is one.

@@ -46,7 +46,9 @@ type (
 func decodeWithoutFastPath(b []byte) (v scalars, err error) {
 	k := statePool.New().(*state)
 	c := k.coderFor(reflect.TypeFor[scalars]()).(*record)
-	c.fastFields = nil
+	for i := range c.fastFields {
+		c.fastFields[i].kind = reflect.Invalid
+	}
 	err = k.reader.read(b, c, reflect.ValueOf(&v).Elem())
 	return v, err
 }

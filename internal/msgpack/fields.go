@@ -8,21 +8,26 @@ import (
 
 // field is an encoded struct field, possibly promoted from an embedded struct.
 type field struct {
-	name    string
-	path    []int
-	omit    bool // omitempty
-	aliased bool // the decoder also accepts an earlier name
-	hasData bool
-	coder   coder
+	name         string
+	path         []int
+	omit         bool // omitempty
+	optional     bool // it has omitempty, or is in an embedded pointer
+	decidesEmpty bool // it has the method IsZero
+	aliased      bool // the decoder also accepts an earlier name
+	isDirect     bool // it is an exported field of the struct itself
+	hasData      bool
+	coder        coder
 
 	// The name covers record.fields[first:end]. That is more than one field for the nested form of an inlined struct.
 	first, end int
-	isWritten  bool // the encoder writes the field under its name, which is false for the other form of an embedded struct
 }
 
 // in returns the field's value in the struct v. If it encounters a nil embedded pointer, it allocates the embedded
 // struct if alloc is true, and returns ok == false otherwise.
 func (f *field) in(v reflect.Value, alloc bool) (_ reflect.Value, ok bool) {
+	if f.isDirect {
+		return v.Field(f.path[0]), true
+	}
 	for i, at := range f.path {
 		if i > 0 && v.Kind() == reflect.Pointer {
 			if v.IsNil() {
@@ -119,11 +124,12 @@ func (k *state) structCoder(t reflect.Type) coder {
 	}
 	for _, f := range l.known {
 		f.first, f.end = c.covered(f.path)
-		f.isWritten = f.end > 0 && len(l.fields[f.first].path) == len(f.path)
 	}
 	for i, f := range l.fields {
 		f.first, f.end = i, i+1
-		f.isWritten = true
+		if f.optional {
+			l.optional = append(l.optional, f)
+		}
 	}
 	switch {
 	case l.refers:
@@ -190,18 +196,20 @@ func (l *layout) add(f reflect.StructField) {
 	}
 	l.refers = l.refers || tag.has("intern")
 	one := &field{
-		name:    tag.name,
-		path:    f.Index,
-		omit:    l.omit || tag.has("omitempty"),
-		aliased: tag.has("alias"),
-		hasData: HasData(f),
-		coder:   l.kit.coderFor(f.Type),
+		name:     tag.name,
+		path:     f.Index,
+		omit:     l.omit || tag.has("omitempty"),
+		aliased:  tag.has("alias"),
+		hasData:  HasData(f),
+		isDirect: f.IsExported(),
+		coder:    l.kit.coderFor(f.Type),
 	}
+	one.optional = one.omit
+	one.decidesEmpty = has[zeroer](reflect.PointerTo(f.Type))
 	if f.Anonymous && !tag.has("noinline") && l.embed(f, one) {
 		return
 	}
 	l.fields = append(l.fields, one)
-	l.omits = l.omits || one.omit
 	l.known[one.name] = one
 	if alias, ok := tag.words["alias"]; ok {
 		l.known[alias] = one
@@ -234,6 +242,8 @@ func (l *layout) embed(structField reflect.StructField, one *field) bool {
 	outer := func(in *field) *field {
 		f := *in
 		f.path = slices.Concat(one.path, in.path)
+		f.isDirect = false
+		f.optional = f.optional || structField.Type.Kind() == reflect.Pointer
 		return &f
 	}
 	l.excluded = append(l.excluded, inner.excluded...)
@@ -241,7 +251,6 @@ func (l *layout) embed(structField reflect.StructField, one *field) bool {
 		for _, in := range inner.fields {
 			l.fields = append(l.fields, outer(in))
 		}
-		l.omits = l.omits || inner.omits || structField.Type.Kind() == reflect.Pointer
 	}
 	for name, in := range inner.known {
 		if free(name) {

@@ -2,6 +2,7 @@ package msgpack
 
 import (
 	"reflect"
+	"time"
 	"unsafe"
 )
 
@@ -15,16 +16,88 @@ type Flat struct {
 func FlatFor(t reflect.Type) Flat {
 	k := statePool.Get().(*state)
 	defer statePool.Put(k)
-	c, ok := k.coderFor(t).(*record)
-	if !ok || c.asArray || c.duplicate != "" || len(c.fields) == 0 {
-		return Flat{}
+	if c, ok := k.coderFor(t).(*record); ok && c.isFlat() {
+		return Flat{c.fastFields}
 	}
-	for _, f := range c.fastFields {
-		if f.kind == reflect.Invalid {
-			return Flat{}
+	return Flat{}
+}
+
+// isFlat reports whether the struct is encoded as a map whose fields all have fast paths.
+func (c *record) isFlat() bool {
+	for i, f := range c.fastFields {
+		if f.kind == reflect.Invalid || (c.fields[i].omit && c.fields[i].decidesEmpty && f.kind != reflect.Struct) {
+			return false
 		}
 	}
-	return Flat{c.fastFields}
+	return !c.asArray && c.duplicate == "" && len(c.fields) > 0
+}
+
+// appendFlat appends the encoding of the flat struct at p.
+func (c *record) appendFlat(b []byte, p unsafe.Pointer) []byte {
+	from := len(b)
+	b = appendDict(b, len(c.fields))
+	written := len(c.fields)
+	for i := range c.fastFields {
+		f := &c.fastFields[i]
+		value := unsafe.Add(p, f.offset)
+		if c.fields[i].omit && isZeroFast(f.kind, value) {
+			written--
+			continue
+		}
+		b = append(b, f.key...)
+		if f.kind == reflect.String {
+			b = appendText(b, *(*string)(value))
+		} else {
+			b = appendFast(b, f.kind, value)
+		}
+	}
+	if written < len(c.fields) {
+		return shortenMap(b, from, written)
+	}
+	return b
+}
+
+// readFlat reports whether b is what appendFlat writes for some value of a struct with few fields and short strings.
+// Unless p is nil, it decodes b into the zero struct at p, which the caller must discard if the result is false.
+func (c *record) readFlat(b []byte, p unsafe.Pointer) bool {
+	if len(b) == 0 || b[0]&^0x0f != codeFixedDict {
+		return false
+	}
+	n := int(b[0] & 0x0f)
+	b = b[1:]
+	var discarded time.Time // the largest type that has a fast path
+	for i := range c.fastFields {
+		f := &c.fastFields[i]
+		omit := c.fields[i].omit
+		if len(b) <= len(f.key) || string(b[:len(f.key)]) != f.key {
+			if !omit {
+				return false
+			}
+			continue
+		}
+		b = b[len(f.key):]
+
+		var size int
+		switch {
+		case p != nil:
+			size = decodeFast(f.kind, b, unsafe.Add(p, f.offset))
+		case f.kind == reflect.String:
+			_, size = shortText(b)
+		default:
+			size = decodeFast(f.kind, b, unsafe.Pointer(&discarded))
+		}
+		if size == 0 || (omit && mayBeOmitted(f.kind, b[:size])) {
+			return false
+		}
+		b = b[size:]
+		n--
+	}
+	return n == 0 && len(b) == 0
+}
+
+// mayBeOmitted reports whether value, of the kind of a fastField, may be empty. That includes a negative zero.
+func mayBeOmitted(kind reflect.Kind, value []byte) bool {
+	return kind == reflect.Float32 || kind == reflect.Float64 || LooksZero(value)
 }
 
 // Accepts reports whether b is short enough for its strings to share one allocation, and starts as the encoding of a

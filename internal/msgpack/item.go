@@ -150,7 +150,7 @@ func (w *writer) extension(id int8, data []byte) {
 	case n <= math.MaxUint8:
 		w.word(codeExt8, uint64(n), 1)
 	default:
-		w.long(codeExt16, n)
+		w.buf = appendLong(w.buf, codeExt16, n)
 	}
 	w.buf = append(w.buf, byte(id))
 	w.buf = append(w.buf, data...)

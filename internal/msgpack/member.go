@@ -14,17 +14,13 @@ var errStranded = &Error{msg: "it was stored with other fields or field types, s
 
 // MemberValue is like [Value], but fails unless the encoding of the result is b. An integer in an interface gets the type
 // that has its stored width. A struct in an interface is still decoded as a map.
-func MemberValue[T any](b []byte) (v T, err error) {
-	k := statePool.Get().(*state)
-	defer k.release(&err)
-	k.reader.tracksForm = true
-	k.reader.keepsWidth = true
-	v, err = value[T](k, b)
-	if err != nil || !k.reader.irregular {
-		return v, err
-	}
-	escaping := v // so that the other values do not allocate
-	return v, k.checkEncoding(reflect.ValueOf(&escaping).Elem(), b)
+func MemberValue[T any](b []byte) (T, error) { return decodeValue[T](b, true) }
+
+// IsRegular is a fast path that runs no user code. If it reports true, b is the encoding of the value of type t that it
+// decodes to.
+func IsRegular(b []byte, t reflect.Type) bool {
+	flat := planFor(t).flat
+	return flat != nil && flat.readFlat(b, nil)
 }
 
 // CheckMember returns an error unless b decodes to a value of type t whose encoding is b.
@@ -47,14 +43,13 @@ func (k *state) checkEncoding(v reflect.Value, stored []byte) error {
 	return err
 }
 
-// Normalize returns the encoding of the value that b decodes to. The result may be b. v is an addressable variable of
-// that value's type, which Normalize overwrites.
-func Normalize(b []byte, v reflect.Value) (normal []byte, err error) {
+// Normalize returns the encoding of the value of type t that b decodes to. The result may be b.
+func Normalize(b []byte, t reflect.Type) (normal []byte, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
 	k.reader.tracksForm = true
-	root := k.rootFor(v.Type())
-	v.SetZero()
+	root := k.rootFor(t)
+	v := reflect.New(t).Elem()
 	if err := k.reader.read(b, root.coder, v); err != nil || !k.reader.irregular {
 		return b, err
 	}

@@ -97,7 +97,9 @@ type state struct {
 	reader     reader
 }
 
-var statePool = sync.Pool{New: func() any {
+var statePool = sync.Pool{New: func() any { return newState() }}
+
+func newState() *state {
 	k := &state{
 		known:      map[reflect.Type]coder{},
 		roots:      map[reflect.Type]*root{},
@@ -108,7 +110,7 @@ var statePool = sync.Pool{New: func() any {
 	k.writer.kit = k
 	k.reader.kit = k
 	return k
-}}
+}
 
 // getState returns a state from the pool, and the value that p points to.
 func getState(p any) (*state, reflect.Value) {

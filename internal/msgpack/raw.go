@@ -49,8 +49,4 @@ func AppendHeader(dst []byte, n int, isMap bool) []byte {
 }
 
 // AppendString appends the encoding of s.
-func AppendString(dst []byte, s string) []byte {
-	w := writer{buf: dst}
-	w.text(s)
-	return w.buf
-}
+func AppendString(dst []byte, s string) []byte { return appendText(dst, s) }

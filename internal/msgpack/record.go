@@ -3,6 +3,7 @@ package msgpack
 import (
 	"reflect"
 	"slices"
+	"unsafe"
 )
 
 // record is the coder of a struct.
@@ -10,10 +11,10 @@ type record struct {
 	typ       reflect.Type
 	fields    []*field          // in encoding order
 	known     map[string]*field // by every name that the decoder accepts
+	optional  []*field          // those of fields that may be omitted
 	excluded  []string          // the names of the fields that a tag omits
 	anyNames  bool              // no stored name is an error, because the type has no data or chooses its own names
 	asArray   bool
-	omits     bool   // some fields may be omitted
 	duplicate string // a name that two fields share, or ""
 
 	fastFields []fastField // parallel to fields
@@ -26,25 +27,25 @@ func (c *record) encode(w *writer, v reflect.Value) error {
 	if err := w.enter(v); err != nil {
 		return err
 	}
-	fields := c.fields
+	from := len(w.buf)
 	if c.asArray {
-		w.list(len(fields))
+		w.list(len(c.fields))
 	} else {
-		if c.omits {
-			fields = c.presentFields(w.kit, v)
-		}
-		w.dict(len(fields))
+		w.dict(len(c.fields))
 	}
-	i := 0 // the index of f in c.fields
-	for _, f := range fields {
-		for c.fields[i] != f {
-			i++
+	base := unsafe.Pointer(v.UnsafeAddr())
+	written := 0
+	for i, f := range c.fields {
+		if f.optional && !c.asArray && !f.isPresent(w.kit, v) {
+			continue
 		}
-		s := &c.fastFields[i]
+		written++
+		fast := &c.fastFields[i]
 		if !c.asArray {
-			w.buf = append(w.buf, s.key...)
+			w.buf = append(w.buf, fast.key...)
 		}
-		if v.CanAddr() && w.encodeFast(s, v) {
+		if fast.kind != reflect.Invalid {
+			w.buf = appendFast(w.buf, fast.kind, unsafe.Add(base, fast.offset))
 			continue
 		}
 		at, ok := f.in(v, false)
@@ -55,56 +56,54 @@ func (c *record) encode(w *writer, v reflect.Value) error {
 			return PrefixPath(f.name, err)
 		}
 	}
+	if written < len(c.fields) {
+		w.buf = shortenMap(w.buf, from, written)
+	}
 	w.leave(v)
 	return nil
 }
 
-// presentFields returns the fields of v to encode. It leaves out empty omitempty fields and fields of nil embedded
-// pointers.
-func (c *record) presentFields(k *state, v reflect.Value) []*field {
-	kept := make([]*field, 0, len(c.fields))
-	for _, f := range c.fields {
-		if f.isPresent(k, v) {
-			kept = append(kept, f)
-		}
+// shortenMap changes the header of the map at the end of b, which starts at from, to have only n entries.
+func shortenMap(b []byte, from, n int) []byte {
+	if b[from]&^0x0f == codeFixedDict {
+		b[from] = codeFixedDict | byte(n)
+		return b
 	}
-	return kept
+	entries := b[from+1+forms[b[from]-codeNil].width:]
+	return append(AppendHeader(b[:from], n, true), entries...)
 }
 
+// isPresent reports whether the field of the struct v is encoded. An empty omitempty field is not, nor is a field of a
+// nil embedded pointer.
 func (f *field) isPresent(k *state, v reflect.Value) bool {
 	at, ok := f.in(v, false)
-	return ok && (!f.omit || !k.empty(at))
+	if !ok || !f.omit {
+		return ok
+	}
+	if f.decidesEmpty || at.Kind() == reflect.Struct {
+		return !k.empty(at)
+	}
+	return !isEmptyKind(at)
 }
 
-// wouldWrite reports whether the encoding of v is a map of n entries, provided that v has been decoded from n of its
-// own fields.
-func (c *record) wouldWrite(k *state, v reflect.Value, n int) bool {
-	if c.asArray {
-		return false
-	}
-	if !c.omits {
-		return n == len(c.fields)
-	}
-	for _, f := range c.fields {
-		if f.isPresent(k, v) {
-			n--
-		}
-	}
-	return n == 0
-}
+// A zeroer decides itself whether it is empty.
+type zeroer interface{ IsZero() bool }
 
 // empty reports whether v is empty for the purposes of omitempty.
 func (k *state) empty(v reflect.Value) bool {
-	if z, ok := reflect.TypeAssert[interface{ IsZero() bool }](v.Addr()); ok {
+	if z, ok := reflect.TypeAssert[zeroer](v.Addr()); ok {
 		return z.IsZero()
 	}
+	if c, ok := k.coderFor(v.Type()).(*record); ok {
+		return !slices.ContainsFunc(c.fields, func(f *field) bool { return f.isPresent(k, v) })
+	}
+	return isEmptyKind(v)
+}
+
+func isEmptyKind(v reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.Array, reflect.Map, reflect.Slice:
 		return v.Len() == 0
-	case reflect.Struct:
-		if c, ok := k.coderFor(v.Type()).(*record); ok {
-			return len(c.presentFields(k, v)) == 0
-		}
 	}
 	return v.IsZero()
 }
@@ -121,9 +120,6 @@ func (c *record) decode(r *reader, v reflect.Value) error {
 	switch h.kind {
 	case dict:
 		err = c.decodeNamed(r, v, int(h.bits))
-		if r.tracksForm && !c.wouldWrite(r.kit, v, int(h.bits)) {
-			r.irregular = true
-		}
 	case list:
 		err = c.decodeList(r, v, int(h.bits))
 		if !c.asArray || int(h.bits) != len(c.fields) {
@@ -138,33 +134,56 @@ func (c *record) decode(r *reader, v reflect.Value) error {
 
 // decodeNamed decodes n map entries into the fields of v by name, and skips unknown names.
 func (c *record) decodeNamed(r *reader, v reflect.Value, n int) error {
-	decoded, err := c.decodeInOrder(r, v, n)
-	if err != nil || decoded == n {
+	decoded, passed, err := c.decodeInOrder(r, v, n)
+	if err != nil {
 		return err
 	}
-	return c.decodeRest(r, v, decoded, n)
+	if decoded < n {
+		r.irregular = true
+		return c.decodeRest(r, v, passed, decoded, n)
+	}
+	if r.tracksForm && !c.wouldWrite(r.kit, v, passed, n) {
+		r.irregular = true
+	}
+	return nil
 }
 
-// decodeRest is like decodeNamed after the given number of leading fields have been decoded.
-func (c *record) decodeRest(r *reader, v reflect.Value, decoded, n int) error {
+// wouldWrite reports whether the encoder would write the same n fields that decodeInOrder has decoded into v.
+func (c *record) wouldWrite(k *state, v reflect.Value, passed, n int) bool {
+	if c.asArray {
+		return false
+	}
+	for _, f := range c.fields[passed:] {
+		if !f.optional {
+			return false
+		}
+	}
+	written := len(c.fields)
+	for _, f := range c.optional {
+		if !f.isPresent(k, v) {
+			written--
+		}
+	}
+	return written == n
+}
+
+// decodeRest continues after decodeInOrder, with its results.
+func (c *record) decodeRest(r *reader, v reflect.Value, passed, decoded, n int) error {
 	var few [32]bool
 	present := append(few[:0], make([]bool, len(c.fields))...)
-	for i := range decoded {
+	for i := range passed {
 		present[i] = true
 	}
 	var unknown unknownFields
 	zeros := make([]storedField, 0, 4)
 
-	next := decoded // the first field that may follow in the encoder's order
+	next := passed
 	for range n - decoded {
 		name, err := r.octets(reflect.TypeFor[string]())
 		if err != nil {
 			return err
 		}
 		f := c.find(name, next)
-		if f == nil || f.first < next || f.name != string(name) || !f.isWritten {
-			r.irregular = true
-		}
 		if f != nil && !f.isOverridden(v) {
 			if err := f.decode(r, v); err != nil {
 				return err
@@ -204,15 +223,10 @@ func (c *record) decodeRest(r *reader, v reflect.Value, decoded, n int) error {
 	return c.checkUnknown(r, v, n, present, &unknown, zeros)
 }
 
-// maxOmitted is the number of omitted fields that find skips before it uses the map.
-const maxOmitted = 4
-
-// find returns the field that is decoded from name, or nil. Most fields arrive in order, so it tries those at next first.
+// find returns the field that is decoded from name, or nil. Most fields arrive in order, so it tries the one at next first.
 func (c *record) find(name []byte, next int) *field {
-	for _, f := range c.fields[next:min(next+maxOmitted+1, len(c.fields))] {
-		if f.name == string(name) {
-			return f
-		}
+	if next < len(c.fields) && c.fields[next].name == string(name) {
+		return c.fields[next]
 	}
 	return c.known[string(name)]
 }

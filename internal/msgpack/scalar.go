@@ -156,11 +156,8 @@ func (r *reader) nextInteger(want reflect.Kind) (head, error) {
 
 // isFormOf reports whether b, which has been read as h, is what the encoder writes for an integer of the given kind.
 func isFormOf(k reflect.Kind, h head, b []byte) bool {
-	switch {
-	case reflect.Int8 <= k && k <= reflect.Int64:
-		return b[0] == codeInt8+byte(k-reflect.Int8)
-	case reflect.Uint8 <= k && k <= reflect.Uint64:
-		return b[0] == codeUint8+byte(k-reflect.Uint8)
+	if code := fixedCode(k); code != 0 {
+		return b[0] == code
 	}
 
 	// The other kinds have the shortest form, so the number must not fit in half as many bits.

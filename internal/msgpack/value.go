@@ -1,6 +1,9 @@
 package msgpack
 
-import "reflect"
+import (
+	"reflect"
+	"unsafe"
+)
 
 // slot is a reusable variable for encoding or decoding a T. It saves the allocation that reflection would otherwise force.
 type slot[T any] struct {
@@ -11,10 +14,29 @@ type slot[T any] struct {
 // Value decodes b as a T and does not retain b. Normally it allocates only the memory that the result points to.
 // The exception is a T that contains a type with both pointers and an unmarshal method. Such a method may retain
 // its input or its receiver, so Value cannot reuse their memory and allocates them for each call.
-func Value[T any](b []byte) (v T, err error) {
+func Value[T any](b []byte) (T, error) { return decodeValue[T](b, false) }
+
+func decodeValue[T any](b []byte, isMember bool) (T, error) {
+	if flat := planFor(reflect.TypeFor[T]()).flat; flat != nil {
+		var v T
+		if flat.readFlat(b, unsafe.Pointer(&v)) {
+			return v, nil
+		}
+	}
+	return decodeWithState[T](b, isMember)
+}
+
+func decodeWithState[T any](b []byte, isMember bool) (v T, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
-	return value[T](k, b)
+	k.reader.tracksForm = isMember
+	k.reader.keepsWidth = isMember
+	v, err = value[T](k, b)
+	if err != nil || !isMember || !k.reader.irregular {
+		return v, err
+	}
+	escaping := v // so that the other values do not allocate
+	return v, k.checkEncoding(reflect.ValueOf(&escaping).Elem(), b)
 }
 
 // MaxSharedText is the size of the largest encoding whose strings SharedValue puts into one allocation.
@@ -49,14 +71,25 @@ func value[T any](k *state, b []byte) (v T, err error) {
 
 // AppendValue is like Append for the value v. It allocates a copy of v only if it calls a marshal method, which may
 // retain its receiver.
-func AppendValue[T any](dst []byte, v T, mode Mode) (b []byte, err error) {
+func AppendValue[T any](dst []byte, v T, mode Mode) ([]byte, error) {
+	if flat := planFor(reflect.TypeFor[T]()).flat; flat != nil {
+		b := flat.appendFlat(dst, unsafe.Pointer(&v))
+		if len(b)-len(dst) > maxLength {
+			return dst, ErrTooLong
+		}
+		return b, nil
+	}
+	return appendValue(dst, &v, mode)
+}
+
+func appendValue[T any](dst []byte, v *T, mode Mode) (b []byte, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
 	s := slotOf[T](k)
 	if s.at == nil {
 		s.at = new(T)
 	}
-	*s.at = v
+	*s.at = *v
 	b, err = k.writer.append(dst, s.root, reflect.ValueOf(s.at).Elem(), mode)
 	s.clear(k.writer.shared || k.writer.delegated)
 	return b, err

@@ -165,89 +165,89 @@ func (w *writer) truth(v bool) {
 	}
 }
 
-// word writes the format code c followed by the low width bytes of n in big-endian order.
-func (w *writer) word(c byte, n uint64, width int) {
-	b := w.buf
+// appendWord appends the format code c followed by the low width bytes of n in big-endian order.
+func appendWord(b []byte, c byte, n uint64, width int) []byte {
 	b = append(b, c)
-	width--
-	for ; width >= 0; width-- {
+	for width--; width >= 0; width-- {
 		b = append(b, byte(n>>(8*width&63)))
 	}
-	w.buf = b
+	return b
 }
 
-// unsigned writes n in the shortest format.
-func (w *writer) unsigned(n uint64) {
+// appendUnsigned appends n in the shortest format.
+func appendUnsigned(b []byte, n uint64) []byte {
 	switch {
 	case n <= math.MaxInt8:
-		w.buf = append(w.buf, byte(n))
+		return append(b, byte(n))
 	case n <= math.MaxUint8:
-		w.word(codeUint8, n, 1)
+		return appendWord(b, codeUint8, n, 1)
 	case n <= math.MaxUint16:
-		w.word(codeUint8+1, n, 2)
+		return appendWord(b, codeUint8+1, n, 2)
 	case n <= math.MaxUint32:
-		w.word(codeUint8+2, n, 4)
-	default:
-		w.word(codeUint8+3, n, 8)
+		return appendWord(b, codeUint8+2, n, 4)
 	}
+	return appendWord(b, codeUint8+3, n, 8)
 }
 
-// signed writes n in the shortest format.
-func (w *writer) signed(n int64) {
+// appendSigned appends n in the shortest format.
+func appendSigned(b []byte, n int64) []byte {
 	switch {
 	case n >= 0:
-		w.unsigned(uint64(n))
+		return appendUnsigned(b, uint64(n))
 	case n >= -32:
-		w.buf = append(w.buf, byte(n))
+		return append(b, byte(n))
 	case n >= math.MinInt8:
-		w.word(codeInt8, uint64(n), 1)
+		return appendWord(b, codeInt8, uint64(n), 1)
 	case n >= math.MinInt16:
-		w.word(codeInt8+1, uint64(n), 2)
+		return appendWord(b, codeInt8+1, uint64(n), 2)
 	case n >= math.MinInt32:
-		w.word(codeInt8+2, uint64(n), 4)
-	default:
-		w.word(codeInt8+3, uint64(n), 8)
+		return appendWord(b, codeInt8+2, uint64(n), 4)
 	}
+	return appendWord(b, codeInt8+3, uint64(n), 8)
 }
 
-func (w *writer) single(f float32) { w.word(codeFloat, uint64(math.Float32bits(f)), 4) }
-func (w *writer) double(f float64) { w.word(codeFloat+1, math.Float64bits(f), 8) }
-
-// long writes a header with the 16-bit or 32-bit length n. c is the format code of the 16-bit form.
-func (w *writer) long(c byte, n int) {
+// appendLong appends a header with the 16-bit or 32-bit length n. c is the format code of the 16-bit form.
+func appendLong(b []byte, c byte, n int) []byte {
 	if n <= math.MaxUint16 {
-		w.word(c, uint64(n), 2)
-	} else {
-		w.word(c+1, uint64(n), 4)
+		return appendWord(b, c, uint64(n), 2)
 	}
+	return appendWord(b, c+1, uint64(n), 4)
 }
+
+func appendDict(b []byte, n int) []byte {
+	if n < 16 {
+		return append(b, codeFixedDict|byte(n))
+	}
+	return appendLong(b, codeDict16, n)
+}
+
+func appendText(b []byte, s string) []byte {
+	switch {
+	case len(s) < 32:
+		b = append(b, codeFixedText|byte(len(s)))
+	case len(s) <= math.MaxUint8:
+		b = append(b, codeText8, byte(len(s)))
+	default:
+		b = appendLong(b, codeText8+1, len(s))
+	}
+	return append(b, s...)
+}
+
+func (w *writer) word(c byte, n uint64, width int) { w.buf = appendWord(w.buf, c, n, width) }
+func (w *writer) unsigned(n uint64)                { w.buf = appendUnsigned(w.buf, n) }
+func (w *writer) signed(n int64)                   { w.buf = appendSigned(w.buf, n) }
+func (w *writer) single(f float32)                 { w.word(codeFloat, uint64(math.Float32bits(f)), 4) }
+func (w *writer) double(f float64)                 { w.word(codeFloat+1, math.Float64bits(f), 8) }
+func (w *writer) dict(n int)                       { w.buf = appendDict(w.buf, n) }
+func (w *writer) text(s string)                    { w.buf = appendText(w.buf, s) }
+func (w *writer) time(t time.Time)                 { w.buf = appendTime(w.buf, t) }
 
 func (w *writer) list(n int) {
 	if n < 16 {
 		w.buf = append(w.buf, codeFixedList|byte(n))
 	} else {
-		w.long(codeList16, n)
+		w.buf = appendLong(w.buf, codeList16, n)
 	}
-}
-
-func (w *writer) dict(n int) {
-	if n < 16 {
-		w.buf = append(w.buf, codeFixedDict|byte(n))
-	} else {
-		w.long(codeDict16, n)
-	}
-}
-
-func (w *writer) text(s string) {
-	switch {
-	case len(s) < 32:
-		w.buf = append(w.buf, codeFixedText|byte(len(s)))
-	case len(s) <= math.MaxUint8:
-		w.word(codeText8, uint64(len(s)), 1)
-	default:
-		w.long(codeText8+1, len(s))
-	}
-	w.buf = append(w.buf, s...)
 }
 
 func (w *writer) octets(b []byte) {
@@ -258,25 +258,24 @@ func (w *writer) octets(b []byte) {
 	if len(b) <= math.MaxUint8 {
 		w.word(codeOctets8, uint64(len(b)), 1)
 	} else {
-		w.long(codeOctets8+1, len(b))
+		w.buf = appendLong(w.buf, codeOctets8+1, len(b))
 	}
 	w.buf = append(w.buf, b...)
 }
 
-// time writes t as a timestamp extension of 4, 8 or 12 bytes.
-func (w *writer) time(t time.Time) {
+// appendTime appends t as a timestamp extension of 4, 8 or 12 bytes.
+func appendTime(b []byte, t time.Time) []byte {
 	sec := uint64(t.Unix())
 	nsec := uint64(t.Nanosecond())
 	switch {
 	case sec>>34 != 0:
-		w.buf = append(w.buf, codeExt8, 12, timeID)
-		w.buf = binary.BigEndian.AppendUint32(w.buf, uint32(nsec))
-		w.buf = binary.BigEndian.AppendUint64(w.buf, sec)
+		b = append(b, codeExt8, 12, timeID)
+		b = binary.BigEndian.AppendUint32(b, uint32(nsec))
+		return binary.BigEndian.AppendUint64(b, sec)
 	case nsec == 0 && sec <= math.MaxUint32:
-		w.buf = append(w.buf, codeFixedExt4, timeID)
-		w.buf = binary.BigEndian.AppendUint32(w.buf, uint32(sec))
-	default:
-		w.buf = append(w.buf, codeFixedExt8, timeID)
-		w.buf = binary.BigEndian.AppendUint64(w.buf, nsec<<34|sec)
+		b = append(b, codeFixedExt4, timeID)
+		return binary.BigEndian.AppendUint32(b, uint32(sec))
 	}
+	b = append(b, codeFixedExt8, timeID)
+	return binary.BigEndian.AppendUint64(b, nsec<<34|sec)
 }

@@ -1,6 +1,9 @@
 package dict
 
-import "slices"
+import (
+	"math/bits"
+	"slices"
+)
 
 // Scan performs one step of a SCAN-style iteration. It calls emit with the entries in the hash bucket that cursor
 // selects, from the cursor on, and returns the next cursor, or 0 when the scan is complete. emit must not modify the
@@ -112,4 +115,16 @@ func (x *segments) clone() segments {
 	})
 	c.maxOverflow = x.maxOverflow
 	return c
+}
+
+// AnyKey returns a key of a dictionary that is not empty. It returns the same one until the dictionary changes.
+func (d *Dict) AnyKey() []byte {
+	// Removals can empty a long run of slots. Steps of the golden ratio spread evenly, and reach every slot.
+	for position := uint64(0); ; position += 0x9e3779b97f4a7c15 {
+		slot, _ := bits.Mul64(position, uint64(d.Span()))
+		if d.Has(int(slot)) {
+			key, _, _ := d.At(int(slot))
+			return key
+		}
+	}
 }

@@ -208,6 +208,14 @@ func (h *Hash) At(i int) (field, value []byte) {
 	return field, value
 }
 
+// AnyMember returns a field of a hash that is not empty. The result is valid until the hash is modified.
+func (h *Hash) AnyMember() []byte {
+	if h.table == nil {
+		return h.small.Front()
+	}
+	return h.table.AnyKey()
+}
+
 // Each calls fn with every field and its value until fn returns false.
 func (h *Hash) Each(fn func(field, value []byte) bool) {
 	if h.table != nil {

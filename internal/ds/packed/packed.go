@@ -133,6 +133,12 @@ func (s *Seq) offset(i int) int {
 	return int(s.tail) - s.sum(i, s.Len())
 }
 
+// Front is like At(0), but faster.
+func (s *Seq) Front() []byte {
+	end := int(s.head) + s.length(0)
+	return s.mem()[s.head:end:end]
+}
+
 // At returns element i. The result is valid until the sequence is modified.
 func (s *Seq) At(i int) []byte {
 	at := s.offset(i)

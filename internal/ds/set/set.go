@@ -189,6 +189,17 @@ func (s *Set) At(i int, buf []byte) []byte {
 	return b
 }
 
+// AnyMember returns a member of a set that is not empty. The result is valid until the set is modified.
+func (s *Set) AnyMember() []byte {
+	switch s.form {
+	case intset:
+		return s.At(0, nil)
+	case listpack:
+		return s.small.Front()
+	}
+	return s.big.AnyKey()
+}
+
 // Each calls fn with every member until fn returns false. An intset yields its members in ascending order, and a
 // packed set in insertion order. A member is valid only during the call.
 func (s *Set) Each(fn func(b []byte) bool) {

@@ -330,6 +330,14 @@ func (z *ZSet) At(i int) Entry {
 	return Entry{scoreOf(meta), member}
 }
 
+// AnyMember returns a member of a set that is not empty. The result is valid until the set is modified.
+func (z *ZSet) AnyMember() []byte {
+	if z.big == nil {
+		return z.ByRank(0).Member
+	}
+	return z.big.names.AnyKey()
+}
+
 // Scan calls fn with a batch of entries and returns the next cursor, or 0 when the scan is complete. The small
 // encoding returns all remaining entries in one call. Its cursor is 0 unless the scan began in a large encoding.
 func (z *ZSet) Scan(cursor uint64, fn func(Entry)) uint64 {
