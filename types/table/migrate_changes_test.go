@@ -452,8 +452,30 @@ func TestMigrationFinishedByAnEarlierRelease(t *testing.T) {
 			}
 			require.NoError(t, err)
 
+			// The mark that a later migration gives the copy must not make it look unwritten.
+			same := func(id int64, c contact) (int64, contact, error) { return id, c, nil }
+			require.NoError(t, table.Migrate(ctx, release(t, s, table.Options[contact]{}), c, same))
 			fill(t, u, 4)
 			wordOf(t, table.Migrate(ctx, c, u, neverConvert))
 		})
+	}
+}
+
+func TestMigrationInterruptedInAnEarlierRelease(t *testing.T) {
+	ctx := t.Context()
+	for _, mark := range []storage.Copy{{}, {Started: true, Outdated: true, Name: "contacts"}} {
+		s := newStore(t, store.Options{})
+		u := open(t, s)
+		fill(t, u, 300)
+		c := openContacts(t, s)
+		require.Error(t, table.Migrate(ctx, c, u, failAt(300)))
+		require.NoError(t, u.Set(ctx, 1, user(1000)))
+		editSchema(t, s, u.Keys(), func(s *storage.Schema, _ types.Hash[string, []byte]) { s.Copy = mark })
+		editSchema(t, s, c.Keys(), func(s *storage.Schema, fields types.Hash[string, []byte]) {
+			position := storage.AppendMember(nil, nil, []byte("\x82\x01\x00")) // of the key 256
+			require.NoError(t, errorOf(fields.Set(ctx, string(storage.ProgressField(s.Migration.Section)), position)))
+		})
+		require.NoError(t, table.Migrate(ctx, c, u, toContact))
+		requireCopy(t, c, u)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net"
 	"regexp"
 	"sync"
 	"sync/atomic"
@@ -348,4 +349,60 @@ func TestMigrateSurvivesACutAtEachRequest(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestWriteDuringTheScanIsKept writes to the new table after Migrate has found it unwritten.
+func TestWriteDuringTheScanIsKept(t *testing.T) {
+	ctx := t.Context()
+	var beforeTrip atomic.Pointer[func()]
+	m := meter{beforeTrip: func() {
+		if f := beforeTrip.Swap(nil); f != nil {
+			(*f)()
+		}
+	}}
+	old := openNumbers(ctx, connect(t, remote.Options{Dial: m.dial}, startServer(t, "reside")), "old", "")
+	for _, isCopied := range []bool{false, true} {
+		numbers := openNumbers(ctx, backend.Memory(t).Open(t), "new", "")
+		if isCopied {
+			require.NoError(t, table.Migrate(ctx, numbers, old, keepNumber))
+		}
+		require.NoError(t, old.Upsert(ctx, 1, func(n *int, _ bool) error {
+			*n++
+			return nil
+		}))
+
+		written := make(chan error, 1)
+		write := func() { written <- numbers.Set(ctx, -1, 7) }
+		beforeTrip.Store(&write)
+		require.ErrorIs(t, table.Migrate(ctx, numbers, old, keepNumber), table.ErrSchema)
+		require.NoError(t, <-written)
+		require.Equal(t, 7, found(numbers.Get(ctx, -1)))
+	}
+}
+
+// TestMigrateFromAReplica has a source that Migrate cannot mark.
+func TestMigrateFromAReplica(t *testing.T) {
+	ctx := t.Context()
+	addr := startServer(t, "redis", "--repl-diskless-sync-delay", "0")
+	host, port, err := net.SplitHostPort(addr)
+	require.NoError(t, err)
+	primary := connect(t, remote.Options{}, addr)
+	replica := connect(t, remote.Options{}, startServer(t, "redis", "--replicaof", host, port))
+	old := openNumbers(ctx, primary, "old", "")
+	source := fillNumbers(t, old, overBatch, 0)
+	numbers := openNumbers(ctx, backend.Memory(t).Open(t), "new", "")
+
+	for value := 1; value <= 2; value++ {
+		source[1] = value
+		require.NoError(t, old.Set(ctx, 1, value))
+		require.NoError(t, awaitCopy(ctx, primary, replica))
+		require.NoError(t, table.Migrate(ctx, numbers, openNumbers(ctx, replica, "old", ""), keepNumber))
+		require.Equal(t, source, must(readNumbers(ctx, numbers)))
+	}
+
+	// A process that has only the replica can start once the primary has the copy.
+	require.NoError(t, table.Migrate(ctx, openNumbers(ctx, primary, "new", ""), old, keepNumber))
+	require.NoError(t, awaitCopy(ctx, primary, replica))
+	from := openNumbers(ctx, replica, "old", "")
+	require.NoError(t, table.Migrate(ctx, openNumbers(ctx, replica, "new", ""), from, keepNumber))
 }
