@@ -20,6 +20,7 @@ var (
 	// ErrSchema is returned if the stored table has another key type, or an index with the same name but another
 	// definition, or if a later version of this package has changed its format. Open also returns it for a record
 	// type that can lose data, and later calls for an index whose function has turned out to have changed.
+	// [Migrate] returns it if the copy would lack records, and other calls while the copy is unfinished.
 	ErrSchema = errors.New("table: the stored table has another definition")
 	// ErrIndexNotReady is returned by a query on an index that lacks records, if the call cannot add them because it
 	// cannot write, as on a replica, in a View or in a snapshot. It ends once a process that has the index and can write

@@ -50,9 +50,10 @@
 package dict
 
 import (
+	"sync/atomic"
+
 	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/ds/slab"
-	"sync/atomic"
 )
 
 // Dict maps keys to values. The zero value is an empty set of keys, whose entries have neither meta bytes nor
