@@ -37,28 +37,34 @@
 // Redis client would store them. Types that implement [encoding.BinaryMarshaler] use it. All other types are stored
 // as MessagePack, honoring msgpack struct tags. The constructors whose names end in Codec take a custom [Codec].
 //
-// The default encoding does not store the unexported fields of a struct, and reports no error for them. It ignores
-// json tags, so it does store a field with the tag json:"-"; use msgpack:"-" to omit a field. The codec [Strict] stores
-// the same bytes, but rejects such values.
+// A write fails with [ErrEncode], and stores nothing, if the type has a part that the default encoding cannot store,
+// such as an unexported field. The tag msgpack:"-" omits a field. It is implied for fields without size, for the Mutex,
+// RWMutex, Once, WaitGroup, Cond and Pool of package sync, and for the bookkeeping of protocol buffers. Values in
+// interfaces are checked when they are written. Cyclic values, and pointers to a nil pointer, slice or map, fail too.
+// The encoding ignores json tags; see [Strict].
+//
+// Some values are normalized:
+//
+//	time.Time        is returned in UTC, unless it is a whole member or list element, which keeps its offset
+//	a nil []byte     is returned empty, if it is the whole value
+//	error            keeps only its text
+//	in an interface  integers are returned as int64, or uint64 if they are too large, but keep their widths in a
+//	                 member; structs are returned as map[string]any, and slices as []any
+//
+// A read fails with [ErrDecode] if the stored bytes are not a value of the handle's type, if a number does not fit, or
+// if a field of a struct seems to have been renamed: the value has data in a field that the type lacks, while a field
+// of the type without omitempty is absent; or it has none of the type's fields. A struct with the tag msgpack:",intern"
+// lacks that check. A call that returns several elements returns the decodable ones together with a [DecodeError] that
+// has the others, because it may have removed them all. An iterator yields the elements before the first undecodable
+// one, and then the error. The iterators of a [Stream] and a [Group] yield the error with the entry's ID, and continue.
+//
+// Members, and the fields of a hash, are compared by their encodings. Equal values, including maps, have equal
+// encodings, but times with different offsets do not. A call returns only members that it can find again. If they are in
+// MessagePack, a miss or an addition also checks one member of the collection, which a remote store fetches at most once
+// a second. A search in a list of such values that finds no equal encoding reads the whole list.
 //
 // MessagePack is binary, and text from other Redis clients can be mistaken for it: "5" is decoded as 53 into an any or
 // a *int. For data that other clients share, use the codec [Text] or [JSON].
-//
-// A cyclic value, a pointer to a nil pointer, slice or map, and a struct without exported fields are rejected with
-// [ErrEncode], and nothing is stored. Some values are normalized:
-//
-//	time.Time        is returned in UTC
-//	a nil []byte     is returned empty, if it is the whole value
-//	in an interface  integers are returned as int64, or uint64 if they are too large,
-//	                 structs as map[string]any, and slices as []any
-//
-// Stored bytes that cannot be decoded as the handle's type, including a number that does not fit, cause
-// [ErrDecode]. A call that returns several elements returns the decodable ones together with the error, because it
-// may have removed them all. An iterator yields the elements before the first undecodable one, and then the error.
-// The iterators of a [Stream] and a [Group] yield the error with the entry's ID, and continue.
-//
-// Members, fields and list elements are compared by their encodings. Equal values, including maps, always have
-// equal encodings.
 //
 // # Transactions
 //

@@ -117,7 +117,7 @@ func (l *Layout) structFields(t reflect.Type, path []int, outer []reflect.Type) 
 	for _, f := range own {
 		m := t.Field(f.path[len(path)])
 		if alias := msgpack.Alias(m); alias != "" {
-			accepted = append(accepted, entryField{alias, f.path, false, f.form})
+			accepted = append(accepted, entryField{alias, f.path, f.omitEmpty, f.form})
 		}
 		inner := l.inlinable(m)
 		if inner == nil || slices.Contains(outer, inner) {

@@ -51,22 +51,24 @@ func (l *Layout) checkUnknown(pairs [][]byte, v reflect.Value, decoded []bool) e
 
 // absentFields returns the fields of v that were not decoded, although the type always writes them.
 func (l *Layout) absentFields(v reflect.Value, decoded []bool) (absent []*entryField) {
-	for i := range l.written {
+	for i := range l.fields {
 		f := &l.fields[i]
-		if decoded[i] || f.omitEmpty || l.hasOtherName(f, decoded) {
+		if f.omitEmpty || l.hasDecoded(f.path, decoded) {
 			continue
 		}
-		if field, ok := msgpack.Field(v, f.path, false); ok && field.Type().Size() > 0 {
+		// The inlined form of an embedded struct is expected only if the entry has begun it.
+		isExpected := i < l.written || (len(f.path) > 1 && l.hasDecoded(f.path[:len(f.path)-1], decoded))
+		if field, ok := msgpack.Field(v, f.path, false); ok && isExpected && field.Type().Size() > 0 {
 			absent = append(absent, f)
 		}
 	}
 	return absent
 }
 
-// hasOtherName reports whether f was decoded from an alias, or from the other form of an embedded struct.
-func (l *Layout) hasOtherName(f *entryField, decoded []bool) bool {
-	for i := l.written; i < len(l.fields); i++ {
-		if decoded[i] && msgpack.Overlaps(l.fields[i].path, f.path) {
+// hasDecoded reports whether the struct field at path, or a part of it, was decoded under any name.
+func (l *Layout) hasDecoded(path []int, decoded []bool) bool {
+	for i := range l.fields {
+		if decoded[i] && msgpack.Overlaps(l.fields[i].path, path) {
 			return true
 		}
 	}

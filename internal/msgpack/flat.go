@@ -57,7 +57,7 @@ func (c *record) appendFlat(b []byte, p unsafe.Pointer) []byte {
 	return b
 }
 
-// readFlat reports whether b is what appendFlat writes for some value of a struct with few fields and short strings.
+// readFlat reports whether b is what appendFlat writes for some value of a struct with at most 15 fields.
 // Unless p is nil, it decodes b into the zero struct at p, which the caller must discard if the result is false.
 func (c *record) readFlat(b []byte, p unsafe.Pointer) bool {
 	if len(b) == 0 || b[0]&^0x0f != codeFixedDict {
@@ -86,6 +86,9 @@ func (c *record) readFlat(b []byte, p unsafe.Pointer) bool {
 		default:
 			size = decodeFast(f.kind, b, unsafe.Pointer(&discarded))
 		}
+		if size == 0 {
+			size = readRare(f, b, p)
+		}
 		if size == 0 || (omit && mayBeOmitted(f.kind, b[:size])) {
 			return false
 		}
@@ -93,6 +96,37 @@ func (c *record) readFlat(b []byte, p unsafe.Pointer) bool {
 		n--
 	}
 	return n == 0 && len(b) == 0
+}
+
+// readRare is like decodeFast for the other forms that appendFast writes. It decodes into the field f of the struct at p,
+// unless p is nil.
+func readRare(f *fastField, b []byte, p unsafe.Pointer) int {
+	r := reader{buf: b}
+	h, err := r.next()
+	if err != nil {
+		return 0
+	}
+	switch {
+	case f.kind == reflect.String && h.kind == text:
+		if s := r.bytes(h); p != nil {
+			*(*string)(unsafe.Add(p, f.offset)) = string(s)
+		}
+	case f.kind == reflect.Int && isInt(h) && isFormOf(f.kind, h, b[:r.at]):
+		if p != nil {
+			*(*int)(unsafe.Add(p, f.offset)) = int(h.bits)
+		}
+	case f.kind == reflect.Struct:
+		t, ok := r.time(h)
+		if !ok {
+			return 0
+		}
+		if p != nil {
+			*(*time.Time)(unsafe.Add(p, f.offset)) = t
+		}
+	default:
+		return 0
+	}
+	return r.at
 }
 
 // mayBeOmitted reports whether value, of the kind of a fastField, may be empty. That includes a negative zero.

@@ -170,11 +170,16 @@ func (r *reader) any() (any, error) {
 	return nil, nil
 }
 
+// isInt reports whether h is an integer that fits an int.
+func isInt(h head) bool {
+	n := int64(h.bits)
+	return int64(int(n)) == n && (h.kind == signed || (h.kind == unsigned && n >= 0))
+}
+
 // integerOfWidth returns the integer b, which has been read as h, in a type that is encoded as b.
 func integerOfWidth(h head, b []byte) any {
 	n := int64(h.bits)
-	fitsInt := int64(int(n)) == n && (h.kind == signed || n >= 0)
-	if fitsInt && b[0] != codeInt8+3 && isFormOf(reflect.Int, h, b) {
+	if isInt(h) && b[0] != codeInt8+3 && isFormOf(reflect.Int, h, b) {
 		return int(n)
 	}
 	switch b[0] {
