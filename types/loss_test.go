@@ -85,7 +85,7 @@ func TestTypeWithLostPartIsRejectedEvenIfZero(t *testing.T) {
 	requireRejected(t, struct{ ByID map[int][]purse }{}, "ByID[][].cents")
 	requireRejected(t, struct{ Inner struct{ purse } }{}, "Inner.purse.cents")
 	requireRejected(t, parts{}, "Stamp.zone")
-	requireRejected(t, parts{}, "Guarded.n")
+	requireRejected(t, parts{}, "Guarded")
 	requireRejected(t, struct{ Pattern *atomic.Int64 }{}, "Pattern")
 	requireRejected(t, struct {
 		Done func() `msgpack:",omitempty"`
