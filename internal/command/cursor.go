@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
-	"sync/atomic"
 
+	"github.com/residedb/reside/internal/base/registry"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 )
@@ -87,7 +86,7 @@ func (c *cursor) Close() {
 	case c.target.Remote == nil:
 		c.target.Engine.RemoveCursor(c.key, c.self)
 	default:
-		remoteCursorsOf(c.key).remove(c)
+		remoteCursorsOf(c.key).Remove(c)
 	}
 }
 
@@ -98,7 +97,7 @@ func (c *cursor) stepRemotely(read func(*engine.Tx) error) error {
 		if err := read(nil); err != nil {
 			return err
 		}
-		remoteCursorsOf(c.key).add(c)
+		remoteCursorsOf(c.key).Add(c)
 		c.registered = true
 		return nil
 	}
@@ -135,43 +134,20 @@ func readFor[A, R any](ctx context.Context, c *cursor, tx *engine.Tx, r *Def[A, 
 // maxSavedAtOnce is the number of elements that one request reads when a remote cursor saves the unread ones.
 const maxSavedAtOnce = 4096
 
-// A cursorSet holds the running cursors on remote stores whose keys have the same hash.
-type cursorSet struct {
-	size    atomic.Int32 // the length of cursors, so that most writes need no lock
-	mu      sync.Mutex   // a leaf lock
-	cursors []*cursor
-}
+// remoteCursors holds the running cursors on remote stores, by the hashes of their keys.
+var remoteCursors [256]registry.Set[*cursor]
 
-var remoteCursors [256]cursorSet
-
-func remoteCursorsOf(k engine.Key) *cursorSet {
+func remoteCursorsOf(k engine.Key) *registry.Set[*cursor] {
 	return &remoteCursors[k.Hash%uint64(len(remoteCursors))]
 }
 
-func (s *cursorSet) add(c *cursor) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.cursors = append(s.cursors, c)
-	s.size.Add(1)
-}
-
-func (s *cursorSet) remove(c *cursor) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	i := slices.Index(s.cursors, c)
-	s.cursors = slices.Delete(s.cursors, i, i+1)
-	s.size.Add(-1)
-}
-
-// affected returns the cursors that can see a write to k at t.
-func (s *cursorSet) affected(t *Target, k engine.Key) (found []*cursor) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, c := range s.cursors {
+// affectedCursors returns the cursors that can see a write to k at t.
+func (t *Target) affectedCursors(k engine.Key) (found []*cursor) {
+	remoteCursorsOf(k).Each(func(c *cursor) {
 		if c.key.DB == k.DB && string(c.key.B) == string(k.B) && c.target.Sees(t) {
 			found = append(found, c)
 		}
-	}
+	})
 	return found
 }
 
@@ -230,15 +206,14 @@ func (t *Target) BeforeRemoteScript(ctx context.Context, keys []engine.Key) erro
 // ctx, after which the command must not be sent.
 func (t *Target) beforeRemoteWrite(ctx context.Context, name string, keys []engine.Key, args any) error {
 	for _, k := range keys {
-		set := remoteCursorsOf(k)
-		if set.size.Load() == 0 {
+		if remoteCursorsOf(k).IsEmpty() {
 			continue
 		}
 		switch name {
 		case "expire", "pexpire", "expireat", "pexpireat", "persist":
 			return nil
 		}
-		for _, c := range set.affected(t, k) {
+		for _, c := range t.affectedCursors(k) {
 			if err := c.notify(ctx, describeWrite(name, args)); err != nil {
 				return err
 			}

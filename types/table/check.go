@@ -21,7 +21,7 @@ import (
 //
 // A record lists its own entries, and every write stores both together. So each record can be checked on its own,
 // whatever happens to the others meanwhile. Open checks a small table completely. It checks a sample of a larger one,
-// and leaves the rest to a goroutine. A check that takes several batches is recorded in the schema, so that later
+// and leaves the rest to a goroutine. A check that takes several batches is recorded in the table, so that later
 // processes of the same build continue or skip it.
 
 // maxCheckedAtOpen is the number of records up to which Open checks all of them.
@@ -45,34 +45,25 @@ func (t *table) checkFunctions() error {
 	return nil
 }
 
-// matchesEntries reports whether the function of the declared index at the given position gives each of records the
-// entries that it has. s is the schema with which they were read.
-func (t *table) matchesEntries(s *schema, position int, records []oldRecord) bool {
+// matchesEntries reports whether the function of the declared index at the given position gives r the entries that it
+// has. s is the schema with which r was read.
+func (t *table) matchesEntries(s *schema, position int, r *oldRecord) bool {
 	x := s.stored[position]
 	if x == nil {
 		return true
 	}
-	var values indexValues
-	var computed storage.Entries
-	for i := range records {
-		r := &records[i].stored
-		stored := r.Entries.In(x.Section)
-		isIndexed := !r.Entries.IsPending(x.Section) && (!x.Building || len(stored) > 0)
-		if !isIndexed || records[i].expired {
-			continue
-		}
-
-		values.reset()
-		err := t.extract(r.Value, position, &values)
-		if errors.Is(err, types.ErrDecode) { // each read of the record reports this
-			continue
-		}
-		computed = values.appendEntries(computed[:0], position, x.Section)
-		if err != nil || !bytes.Equal(computed, stored) {
-			return false
-		}
+	stored := r.stored.Entries.In(x.Section)
+	isIndexed := !r.stored.Entries.IsPending(x.Section) && (!x.Building || len(stored) > 0)
+	if !isIndexed || r.expired {
+		return true
 	}
-	return true
+
+	var values indexValues
+	err := t.extract(r.stored.Value, position, &values)
+	if errors.Is(err, types.ErrDecode) { // each read of the record reports this
+		return true
+	}
+	return err == nil && bytes.Equal(values.appendEntries(nil, position, x.Section), stored)
 }
 
 // checkEntries is the part of the check that Open waits for. It reports whether the rest is left to the background.
@@ -82,7 +73,8 @@ func (h handle) checkEntries(ctx context.Context, state *inspection) (more bool,
 	}
 	compare := func(s *schema, records []oldRecord) error {
 		for position := range h.indexes {
-			h.changedFunctions[position].Store(!h.matchesEntries(s, position, records))
+			differs := func(r oldRecord) bool { return !h.matchesEntries(s, position, &r) }
+			h.changedFunctions[position].Store(slices.ContainsFunc(records, differs))
 		}
 		return h.checkFunctions()
 	}
@@ -93,83 +85,98 @@ func (h handle) checkEntries(ctx context.Context, state *inspection) (more bool,
 		return false, nil
 	}
 	if state.records > maxCheckedAtOpen {
-		return true, nil
+		return true, h.recheckMismatches(ctx)
 	}
 
 	// One batch is enough unless the records are large.
 	var check storage.IndexCheck
 	for {
-		s, records, last, err := h.readUnchecked(ctx, check.After, maxScanBatch)
+		batch, err := h.readUnchecked(ctx, check.After, maxScanBatch)
 		if err != nil {
 			return false, err
 		}
-		if err := compare(s, records); err != nil {
+		if err := compare(batch.schema, batch.records); err != nil {
 			return false, err
 		}
-		if last == nil && check.After == nil {
+		if batch.last == nil && check.After == nil {
 			return false, nil
 		}
-		check = h.advanceCheck(check, s, last)
+		check = batch.advance(check)
 		if check.Done {
-			h.saveCheck(ctx, s, check)
+			h.saveCheck(ctx, check, batch.saved)
 			return false, nil
 		}
 	}
 }
 
-// readUnchecked returns up to limit records that follow the position after, which may be nil, and the schema. last is
-// the position that it has reached, or nil at the end of the table.
-func (h handle) readUnchecked(
-	ctx context.Context, after []byte, limit int,
-) (s *schema, records []oldRecord, last []byte, err error) {
+// A checkBatch is the result of one step of a check.
+type checkBatch struct {
+	schema  *schema
+	records []oldRecord
+	last    []byte             // the position that the step has reached, or nil at the end of the table
+	saved   storage.IndexCheck // the stored progress of this build
+}
+
+// readUnchecked returns up to limit records that follow the position after, which may be nil.
+func (h handle) readUnchecked(ctx context.Context, after []byte, limit int) (batch checkBatch, _ error) {
 	var rest interval
 	if after != nil {
 		rest.skipThrough(string(after), false)
 	}
+	var checks storage.IndexChecks
 	c := h.beginMaintenance()
 	defer c.end()
-	s, err = c.transact(ctx, storage.Stale, checkIntact, func(tx *storage.Tx, _ *schema) error {
-		records = records[:0]
-		last = nil
-		size := 0
+	_, err := c.transact(ctx, storage.Stale, checkIntact, func(tx *storage.Tx, s *schema) error {
+		batch = checkBatch{schema: s}
+		checks = tx.IndexChecks()
+		total := 0
 		low, high := tx.Bounds(storage.Keys, rest.low, rest.high)
 		span := storage.Span{Low: low, High: high, Limit: tx.Fit(limit), Prefetch: true}
 		for i, member := range tx.Members(span) {
 			_, position := storage.CutSection(member)
 			_, key := storage.SplitMember(position)
-
-			// Unlike tx.Record, this passes a missing or malformed record, which says nothing about the functions.
-			c.field = append(storage.Keys.Append(c.field[:0]), key...)
-			raw := bytes.Clone(tx.Field(c.field))
-			if r, ok := storage.ParseRecord(raw); ok {
-				records = append(records, oldRecord{stored: r, expired: !tx.Live(&r)})
-			}
-			size += len(raw)
-			if i == span.Limit-1 || size >= storage.MaxPrefetch {
-				last = bytes.Clone(position)
+			var size int
+			batch.records, size = c.appendForCheck(tx, batch.records, key)
+			total += size
+			if i == span.Limit-1 || total >= storage.MaxPrefetch {
+				batch.last = bytes.Clone(position)
 				break
 			}
 		}
 		return nil
 	})
-	return s, records, last, err
+	if err != nil {
+		return checkBatch{}, err
+	}
+	batch.saved = checks.Find(h.checkID(batch.schema))
+	return batch, nil
 }
 
-// advanceCheck returns the state of a check after a batch that was read with the schema s, and has ended at last.
-func (t *table) advanceCheck(check storage.IndexCheck, s *schema, last []byte) storage.IndexCheck {
-	stored := s.IndexCheck(t.checkID(s))
-	if check.After != nil && check.ID != stored.ID { // an index has been built again, so the earlier batches do not count
-		return stored
+// appendForCheck appends a copy of the record with the given key, and returns its stored size. Unlike tx.Record, it
+// passes a missing or malformed record, which says nothing about the functions.
+func (c *call) appendForCheck(tx *storage.Tx, records []oldRecord, key []byte) (_ []oldRecord, size int) {
+	c.field = append(storage.Keys.Append(c.field[:0]), key...)
+	raw := bytes.Clone(tx.Field(c.field))
+	if r, ok := storage.ParseRecord(raw); ok {
+		records = append(records, oldRecord{key: bytes.Clone(key), stored: r, expired: !tx.Live(&r)})
+	}
+	return records, len(raw)
+}
+
+// advance returns the state of check after b.
+func (b *checkBatch) advance(check storage.IndexCheck) storage.IndexCheck {
+	if check.After != nil && check.ID != b.saved.ID { // an index has been built again, so the earlier batches do not count
+		return b.saved
 	}
 
 	// Another process of this build may be further.
-	if last == nil || stored.Done {
-		return storage.IndexCheck{ID: stored.ID, Done: true}
+	if b.last == nil || b.saved.Done {
+		return storage.IndexCheck{ID: b.saved.ID, Done: true}
 	}
-	if bytes.Compare(stored.After, last) > 0 {
-		return stored
+	if bytes.Compare(b.saved.After, b.last) > 0 {
+		return b.saved
 	}
-	return storage.IndexCheck{ID: stored.ID, After: last}
+	return storage.IndexCheck{ID: b.saved.ID, After: b.last}
 }
 
 // checkID identifies the build of the program, its types, and its functions for the indexes in s. It returns "" if the
@@ -189,10 +196,10 @@ func (t *table) checkID(s *schema) string {
 	return fmt.Sprintf("%x", sum[:8])
 }
 
-// saveCheck records check, whose last batch was read with the schema s. It ignores a failure, as on a replica, which
+// saveCheck records check, whose last batch has read the progress saved. It ignores a failure, as on a replica, which
 // only makes the next process repeat the work.
-func (h handle) saveCheck(ctx context.Context, s *schema, check storage.IndexCheck) {
-	if check.ID == "" || s.IndexCheck(check.ID).Done {
+func (h handle) saveCheck(ctx context.Context, check, saved storage.IndexCheck) {
+	if check.ID == "" || saved.Done {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
@@ -200,12 +207,10 @@ func (h handle) saveCheck(ctx context.Context, s *schema, check storage.IndexChe
 	c := h.beginMaintenance()
 	defer c.end()
 	_, _ = c.transact(ctx, storage.Writes|storage.Optional, checkIntact, func(tx *storage.Tx, s *schema) error {
-		stored := s.IndexCheck(check.ID)
+		stored := tx.IndexChecks().Find(check.ID)
 		isFurther := check.Done || bytes.Compare(check.After, stored.After) > 0
 		if s.exists && !stored.Done && isFurther {
-			changed := s.Clone()
-			changed.SetIndexCheck(check)
-			tx.SetSchema(changed.Encode())
+			tx.SetIndexCheck(check)
 		}
 		return nil
 	})
@@ -214,8 +219,8 @@ func (h handle) saveCheck(ctx context.Context, s *schema, check storage.IndexChe
 const checkTask = "checking the indexes of a table"
 
 // startCheck runs the check of a large table in a goroutine, which ends with the check or the store.
-func (t *table) startCheck(s *schema) {
-	go t.client.Contained(checkTask, func() { t.resumeCheck(s.IndexCheck(t.checkID(s)), failurePause) })()
+func (t *table) startCheck(check storage.IndexCheck) {
+	go t.client.Contained(checkTask, func() { t.resumeCheck(check, failurePause) })()
 }
 
 // resumeCheck continues check. If that fails, it sets a timer to try again after pause, which does not keep t alive.
@@ -238,26 +243,26 @@ func (t *table) resumeCheck(check storage.IndexCheck, pause time.Duration) {
 
 // runCheck advances check until it is done.
 func (h handle) runCheck(ctx context.Context, check *storage.IndexCheck) error {
-	// A change of the schema makes the transactions on a server run again, so progress is saved at growing intervals.
+	// Any write conflicts with a Watch of the table's keys, so progress is saved at growing intervals.
 	began := time.Now()
 	saveAfter := maintenancePause
 	for !check.Done {
 		batchBegan := time.Now()
-		s, records, last, err := h.readUnchecked(ctx, check.After, batchSize)
+		batch, err := h.readUnchecked(ctx, check.After, batchSize)
 		if err != nil {
 			return err
 		}
-		if !h.markChangedFunctions(s, records) {
+		if !h.markChangedFunctions(batch.schema, batch.records) {
 			return nil
 		}
 		busy := time.Since(batchBegan)
 
 		// After a mismatch, the check goes on for the other indexes. The next process must find the mismatch again.
-		*check = h.advanceCheck(*check, s, last)
+		*check = batch.advance(*check)
 		elapsed := time.Since(began)
 		isDue := check.Done || elapsed >= saveAfter
 		if isDue && h.checkFunctions() == nil {
-			h.saveCheck(ctx, s, *check)
+			h.saveCheck(ctx, *check, batch.saved)
 			saveAfter = 2 * elapsed
 		}
 
@@ -280,13 +285,18 @@ func (t *table) markChangedFunctions(s *schema, records []oldRecord) (anyLeft bo
 		}
 
 		// A function that panics is not the one that has indexed the record.
-		matches := false
-		t.client.Contained(checkTask, func() { matches = t.matchesEntries(s, position, records) })()
-		if matches {
+		matched := 0
+		t.client.Contained(checkTask, func() {
+			for matched < len(records) && t.matchesEntries(s, position, &records[matched]) {
+				matched++
+			}
+		})()
+		if matched == len(records) {
 			anyLeft = true
 			continue
 		}
 
+		t.noteMismatch(records[matched].key)
 		t.changedFunctions[position].Store(true)
 		const message = "table: queries on an index and writes fail, because its function has changed"
 		t.client.Log().Emit(message+t.name+x.name, slog.LevelError, message, "table", t.name, "index", x.name,

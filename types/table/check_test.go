@@ -126,6 +126,35 @@ func TestChangedFunctionOfALargeTableDisablesItsIndex(t *testing.T) {
 	require.NotContains(t, log.text.String(), "EXAMPLE")
 }
 
+func TestLaterOpenKnowsAChangedFunctionAtOnce(t *testing.T) {
+	bubble(t, store.Options{Logger: discardLogger}, func(t *testing.T, s *store.Store) {
+		ctx := t.Context()
+		old := fillWithCapital(t, s, largeTable, 2000)
+		byCase := func(convert func(string) string) *table.Index[string, User] {
+			return table.NewIndex("email", func(u User) string {
+				time.Sleep(time.Millisecond) // in a bubble, so the background check cannot overtake the test
+				return convert(u.Email)
+			}).Unique()
+		}
+		open(t, s, byCase(strings.ToLower))
+		pass(time.Minute)
+
+		require.NoError(t, open(t, s).Set(ctx, 1, user(1))) // it is pending, and must stay so
+		before := digest(t, s)
+		lower := byCase(strings.ToLower)
+		u := open(t, s, lower)
+		require.ErrorIs(t, errorOf(u.Count(ctx, lower)), table.ErrSchema)
+		require.ErrorIs(t, u.Insert(ctx, -1, user(2000)), table.ErrSchema)
+		require.Equal(t, before, digest(t, s))
+
+		same := byCase(strings.Clone)
+		require.NoError(t, errorOf(open(t, s, same).Count(ctx, same)))
+		require.NoError(t, old.Set(ctx, 2000, user(2000)))
+		require.NoError(t, errorOf(open(t, s, lower).Count(ctx, lower)), "expected the corrected record to count")
+		pass(time.Minute)
+	})
+}
+
 func TestCheckFindsEveryChangedFunction(t *testing.T) {
 	t.Setenv(asynclog.ContainEnv, "1")
 	bubble(t, store.Options{Logger: discardLogger}, func(t *testing.T, s *store.Store) {
@@ -258,7 +287,7 @@ func TestUnfinishedMigrationIsChecked(t *testing.T) {
 	require.ErrorContains(t, errorOf(table.Open[int64](t.Context(), s, "users", lowerEmail)), `index "email"`)
 }
 
-func TestSchemaHasFewChecks(t *testing.T) {
+func TestTableHasFewChecks(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		u := open(t, s, byEmail)
 		fill(t, u, 1001)
@@ -266,9 +295,12 @@ func TestSchemaHasFewChecks(t *testing.T) {
 			require.NoError(t, errorOf(table.OpenWith[int64](t.Context(), s, "users", table.Options[User]{Accept: fmt.Sprint(i)}, byEmail)))
 			synctest.Wait()
 		}
-		schema, _, err := types.NewHash[string, string](s, u.Keys()[0]).Get(t.Context(), "\x00schema")
-		require.NoError(t, err)
-		require.Equal(t, 8, strings.Count(schema, `"done"`))
+		checks := 0
+		for m, err := range types.NewZSet[string](s, u.Keys()[1]).All(t.Context()) {
+			require.NoError(t, err)
+			checks += strings.Count(m.Member, `"done"`)
+		}
+		require.Equal(t, 8, checks)
 	})
 }
 

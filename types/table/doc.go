@@ -41,14 +41,12 @@
 //	0 "build" S      the last member of section 3, without that section, that the build of index S has reached
 //	3 key            a record
 //
-// The schema may also have "indexChecks", which says how far the latest builds of programs have checked their index
-// functions.
-//
-// It may have "types": the codecs, the names of the key's fields, the kinds of each stored field by its path, aliases,
-// and the fingerprints of the types that have matched. Both tables of a migration may have "copy", with a random ID and
-// whether they have been written to since. The state of a migration is an index of the new table with an empty name.
-// Its encoding is the source's name. Its progress field holds the position in the source and a digest of the copied
-// records. Until the copy has finished, a part of that digest is in members of section 0xd7ff.
+// The schema may also have "types": the codecs, the names of the key's fields, the kinds of each stored field by its
+// path, aliases, and the fingerprints of the types that have matched. Both tables of a migration may have "copy", with
+// a random ID, a second one while the source is copied again, and whether they have been written to since. The state of
+// a migration is an index of the new table with an empty name. Its encoding is the source's name. Its progress field
+// holds the position in the source and a digest of the copied records. Until the copy has finished, a part of that
+// digest is in members of section 0xd7ff.
 //
 // A record is its expiration time in Unix milliseconds or 0, the length of the codec's output, that output, and its
 // entries in ascending order. An entry is its length and then the start of one of the record's members, "1 S" or
@@ -60,6 +58,7 @@
 //	2 time key n     a record with a TTL; time is its expiration time as an integer
 //	3 key n          a record
 //	S value key n    a record's entry in the index with section S, which is at least 4
+//	0x10000 JSON 0 0 how far the latest builds of programs have checked their index functions
 //
 // Keys and values are encoded so that their bytes have their order:
 //

@@ -8,11 +8,14 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// drop deletes the table's keys. It does not read the schema, so that it works on a table that cannot be used.
+// drop deletes the table's keys. It does not check the schema, so that it works on a table that cannot be used.
 func (h handle) drop(ctx context.Context) error {
 	c := h.begin()
 	_, err := c.transact(ctx, storage.Writes, checkNothing, func(tx *storage.Tx, _ *schema) error {
-		tx.Header()
+		schema, _ := tx.Header()
+		if err := checkNotHeld(tx, schema); err != nil {
+			return err
+		}
 		tx.Drop()
 		return nil
 	})

@@ -21,6 +21,7 @@ type inspection struct {
 	overdue bool  // a record has expired
 	records int64 // their number, with the expired ones
 	sample  []oldRecord
+	checks  storage.IndexChecks
 }
 
 // sampleSize is the number of records that are checked at each end of the keys and of each index.
@@ -30,7 +31,7 @@ func (h handle) inspect(ctx context.Context, mode storage.Mode) (state inspectio
 	c := h.beginMaintenance()
 	defer c.end()
 	_, err = c.transact(ctx, mode, checkIntact, func(tx *storage.Tx, s *schema) error {
-		state = inspection{schema: s, overdue: tx.Overdue() != 0}
+		state = inspection{schema: s, overdue: tx.Overdue() != 0, checks: tx.IndexChecks()}
 		state.records = tx.Count(tx.Bounds(storage.Keys, "", ""))
 		state.sample = appendSample(tx, nil, storage.Keys)
 		for position, x := range s.stored {
@@ -91,6 +92,9 @@ func (h handle) prepare(ctx context.Context, state *inspection) error {
 		}
 	}
 	for _, position := range state.behind {
+		if h.changedFunctions[position].Load() {
+			continue
+		}
 		if err := h.buildNew(ctx, position); err != nil {
 			return fmt.Errorf("build the index %q: %w", h.indexes[position].name, err)
 		}

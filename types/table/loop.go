@@ -3,9 +3,9 @@ package table
 import (
 	"bytes"
 	"slices"
-	"sync"
 	"sync/atomic"
 
+	"github.com/residedb/reside/internal/base/registry"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/table/storage"
 )
@@ -19,11 +19,7 @@ import (
 
 // A loopSet holds the running loops of the tables whose names have the same hash. A write to the same key of another
 // table at most makes a loop omit a record that it has yielded, and that has moved since.
-type loopSet struct {
-	size  atomic.Int32 // the length of loops, so that most writes need no lock
-	mu    sync.Mutex   // a leaf lock
-	loops []*loop
-}
+type loopSet = registry.Set[*loop]
 
 var loopSets [256]loopSet
 
@@ -44,31 +40,12 @@ type loop struct {
 	owed  []row            // the old versions of moved records, at unread positions
 }
 
-func (s *loopSet) add(l *loop) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.loops = append(s.loops, l)
-	s.size.Add(1)
-}
-
-func (s *loopSet) remove(l *loop) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	i := slices.Index(s.loops, l)
-	s.loops = slices.Delete(s.loops, i, i+1)
-	s.size.Add(-1)
-}
-
-// mark marks the current row of each loop that has the given key.
-func (s *loopSet) mark(key []byte) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, l := range s.loops {
-		i := l.current.Load()
-		isMarked := len(l.written) > 0 && l.written[len(l.written)-1] == i
-		if !isMarked && bytes.Equal(l.rows[i].key, key) {
-			l.written = append(l.written, i)
-		}
+// mark marks the current row if it has the given key.
+func (l *loop) mark(key []byte) {
+	i := l.current.Load()
+	isMarked := len(l.written) > 0 && l.written[len(l.written)-1] == i
+	if !isMarked && bytes.Equal(l.rows[i].key, key) {
+		l.written = append(l.written, i)
 	}
 }
 
@@ -96,8 +73,8 @@ func (l *loop) run(set *loopSet, rows []row, f func(*row) bool) bool {
 	l.rows = rows
 	l.written = l.written[:0]
 	l.current.Store(0)
-	set.add(l)
-	defer set.remove(l)
+	set.Add(l)
+	defer set.Remove(l)
 
 	for i := range rows {
 		l.current.Store(int32(i))

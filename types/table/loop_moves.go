@@ -44,10 +44,10 @@ func (c *call) noteWrite(tx *storage.Tx, key []byte, old *storage.Record, entrie
 	if session := c.target.Tx; session != nil && session.LoopEpoch == 0 {
 		session.LoopEpoch = loopEpoch.Load() + 1
 	}
-	if c.loops.size.Load() == 0 {
+	if c.loops.IsEmpty() {
 		return
 	}
-	c.loops.mark(key)
+	c.loops.Each(func(l *loop) { l.mark(key) })
 
 	replaces := tx.Live(old)
 	mayMove := replaces && !bytes.Equal(old.Entries, entries)
@@ -64,16 +64,14 @@ func (c *call) noteWrite(tx *storage.Tx, key []byte, old *storage.Record, entrie
 // reportWrites reports the writes of a step to the loops that can see them. The step must have been committed, because
 // on a server it may have run on guesses.
 func (c *call) reportWrites() {
-	c.loops.mu.Lock()
-	defer c.loops.mu.Unlock()
-	for _, l := range c.loops.loops {
+	c.loops.Each(func(l *loop) {
 		if !l.view.sees(c.handle) {
-			continue
+			return
 		}
 		for i := range c.writes {
 			l.note(&c.writes[i], c.inTx())
 		}
-	}
+	})
 }
 
 // sees reports whether the loop reads the data that h writes, and may yield the versions that h replaces.

@@ -101,6 +101,19 @@ func migrate(ctx context.Context, to, from handle, convert func(*call, *oldRecor
 }
 
 func (m *migration) runRound(ctx context.Context) error {
+	// The hold is read first, so it does not belong to a copy of changes that this round misses.
+	s, err := m.loadSourceSchema(ctx)
+	if err != nil {
+		return m.from.wrap("read", err)
+	}
+	if err := m.advance(ctx); err != nil {
+		return err
+	}
+	return m.releaseSource(ctx, s.Copy.Hold())
+}
+
+// advance does the work of a round. It returns nil if the migration has ended.
+func (m *migration) advance(ctx context.Context) error {
 	state, err := m.loadState(ctx)
 	if err != nil {
 		return err
@@ -222,6 +235,11 @@ func (m *migration) startOver(ctx context.Context, state *migrationState, source
 	}
 	if m.resets == maxCopies {
 		return m.errKeepsChanging()
+	}
+	if state.Finished {
+		if err := m.holdSource(ctx, source); err != nil {
+			return err
+		}
 	}
 	if err := m.reset(ctx, state); err != nil {
 		return err

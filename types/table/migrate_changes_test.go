@@ -479,3 +479,37 @@ func TestMigrationInterruptedInAnEarlierRelease(t *testing.T) {
 		requireCopy(t, c, u)
 	}
 }
+
+// A process may drop the source because its Migrate has returned nil, while another one has begun to copy it again.
+func TestSourceCannotBeDroppedWhileItIsCopiedAgain(t *testing.T) {
+	ctx := t.Context()
+	s, u, c := migrated(t, 600)
+	requireRefused := func() {
+		err := u.Drop(ctx)
+		require.ErrorIs(t, err, table.ErrSchema)
+		require.ErrorContains(t, err, "Migrate")
+	}
+	require.NoError(t, u.Set(ctx, 1, user(1000)))
+	require.NoError(t, table.Migrate(ctx, c, u, onKey(300, requireRefused)))
+	requireCopy(t, c, u)
+
+	require.NoError(t, u.Set(ctx, 1, user(1001)))
+	require.ErrorIs(t, table.Migrate(ctx, c, u.At(newSnapshot(t, u)), failAt(300)), errRollback)
+	require.NoError(t, open(t, s, byTeam).Set(ctx, 600, user(1002)))
+	requireRefused()
+	require.NoError(t, table.Migrate(ctx, c, u, toContact))
+	requireCopy(t, c, u)
+	require.NoError(t, u.Drop(ctx))
+	require.Len(t, keys(t, c, byMailbox), 600)
+}
+
+func TestSourceOfAnAbandonedCopyCanBeDroppedOnceItIsEmpty(t *testing.T) {
+	ctx := t.Context()
+	_, u, c := migrated(t, 3)
+	fill(t, u, 4)
+	require.ErrorIs(t, table.Migrate(ctx, c, u, failAt(4)), errRollback)
+	require.NoError(t, c.Drop(ctx))
+	require.ErrorContains(t, u.Drop(ctx), "RemoveRange")
+	require.NoError(t, errorOf(u.RemoveRange(ctx, u.ByKey())))
+	require.NoError(t, u.Drop(ctx))
+}

@@ -88,9 +88,7 @@ func (m *migration) scanSource(ctx context.Context, copied []byte) (*sourceState
 	}
 
 	// The mark is read last, so that it tells whether the source was dropped or written to during the scan.
-	c := m.beginOnSource()
-	defer c.end()
-	s, err := c.loadSchema(ctx, 0)
+	s, err := m.loadSourceSchema(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -100,6 +98,13 @@ func (m *migration) scanSource(ctx context.Context, copied []byte) (*sourceState
 	source.exists = true
 	source.mark = s.Copy
 	return source, nil
+}
+
+// loadSourceSchema returns the current schema of the source.
+func (m *migration) loadSourceSchema(ctx context.Context) (*schema, error) {
+	c := m.beginOnSource()
+	defer c.end()
+	return c.loadSchema(ctx, 0)
 }
 
 // beginOnSource returns a call on the source, outside its snapshot, which may be older than the mark.

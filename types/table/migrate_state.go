@@ -31,10 +31,8 @@ type checkpoint struct {
 	digest    digest // of the records that have been copied; during the copy, only loadState sets the expiring ones
 }
 
-const (
-	pairSize    = 16         // of the source's ID and the digest's sum
-	emptyKeyEnd = "\x00\x00" // the end of a member without a key, which no record's position has
-)
+// pairSize is the size of the source's ID and the digest's sum.
+const pairSize = 16
 
 // digestSection has the members with the expiring records. No index has it, so the checks of every release pass them.
 const digestSection = storage.MaxSection
@@ -46,7 +44,7 @@ func readCheckpoint(tx *storage.Tx, s *schema) checkpoint {
 	}
 	progress := bytes.Clone(tx.Field(storage.ProgressField(s.Migration.Section)))
 	p := checkpoint{Migration: s.Migration, progress: progress}
-	body, isLongForm := bytes.CutSuffix(progress, []byte(emptyKeyEnd))
+	body, isLongForm := bytes.CutSuffix(progress, []byte(storage.EmptyKeyEnd))
 	switch {
 	case p.Finished && len(progress) >= pairSize:
 		p.hasDigest = true
@@ -79,10 +77,10 @@ func (p *checkpoint) checkCurrent(tx *storage.Tx, s *schema) error {
 func (p *checkpoint) advance(tx *storage.Tx, position []byte, copied digest) checkpoint {
 	next := checkpoint{Migration: p.Migration, position: position, hasDigest: true, sourceID: p.sourceID}
 	next.digest.sum = p.digest.sum + copied.sum
-	next.progress = slices.Concat(position, appendNumbers(nil, next.sourceID, next.digest.sum), []byte(emptyKeyEnd))
+	next.progress = slices.Concat(position, appendNumbers(nil, next.sourceID, next.digest.sum), []byte(storage.EmptyKeyEnd))
 	tx.SetField(storage.ProgressField(p.Section), next.progress)
 	if len(copied.expiring) > 0 {
-		tx.AddMember(slices.Concat(digestSection.Append(nil), copied.expiring, []byte(emptyKeyEnd)))
+		tx.AddMember(slices.Concat(digestSection.Append(nil), copied.expiring, []byte(storage.EmptyKeyEnd)))
 	}
 	return next
 }
@@ -119,7 +117,7 @@ func (m *migration) loadState(ctx context.Context) (state *migrationState, _ err
 		if state.InProgress() {
 			for _, member := range digestMembers(tx) {
 				_, rest := storage.CutSection(member)
-				state.digest.expiring = append(state.digest.expiring, bytes.TrimSuffix(rest, []byte(emptyKeyEnd))...)
+				state.digest.expiring = append(state.digest.expiring, bytes.TrimSuffix(rest, []byte(storage.EmptyKeyEnd))...)
 			}
 		}
 

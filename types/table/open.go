@@ -176,7 +176,7 @@ func (t *table) open(
 		return h, err
 	}
 	if isPartlyChecked {
-		t.startCheck(t.latest.Load())
+		t.startCheck(state.checks.Find(t.checkID(t.latest.Load())))
 	}
 	return h, nil
 }

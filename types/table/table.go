@@ -339,5 +339,5 @@ func (t *Table[K, V]) DropIndex(ctx context.Context, name string) (bool, error) 
 }
 
 // Drop deletes the table with all its records and indexes, and resets its generated keys. t remains usable, as an empty
-// table. O(1).
+// table. Drop returns [ErrSchema] if [Migrate] has begun to copy the records again, and has not finished. O(1).
 func (t *Table[K, V]) Drop(ctx context.Context) error { return t.handle.drop(ctx) }

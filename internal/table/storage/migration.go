@@ -41,23 +41,40 @@ type Copy struct {
 	Started  bool   `json:"started,omitempty"`  // the table has a mark
 	Finished bool   `json:"finished,omitempty"` // only e8c63f24 uses it
 	Outdated bool   `json:"outdated,omitempty"` // the table has been written to since it was marked
-	Name     string `json:"name,omitempty"`     // the ID or, from e8c63f24, the name of the new table
+	Name     string `json:"name,omitempty"`     // the ID and the hold or, from e8c63f24, the name of the new table
 }
 
-// idPrefix precedes the ID in Copy.Name.
+// idPrefix precedes the ID in Copy.Name, and the hold if there is one.
 const idPrefix = "\x00"
 
 // NewCopy returns a mark with the given ID, which must not be 0.
 func NewCopy(id uint64) Copy { return Copy{Started: true, Name: idPrefix + strconv.FormatUint(id, 16)} }
 
 // ID returns the ID in the mark, or 0 if it has none.
-func (c Copy) ID() uint64 {
-	text, found := strings.CutPrefix(c.Name, idPrefix)
-	id, err := strconv.ParseUint(text, 16, 64)
-	if !found || err != nil {
+func (c Copy) ID() uint64 { return c.number(1) }
+
+// Hold returns the random number with which a migration keeps its source from being dropped, or 0 if there is none.
+func (c Copy) Hold() uint64 { return c.number(2) }
+
+// SetHold sets the hold of a mark that has an ID. 0 releases it.
+func (c *Copy) SetHold(hold uint64) {
+	c.Name = NewCopy(c.ID()).Name
+	if hold != 0 {
+		c.Name += idPrefix + strconv.FormatUint(hold, 16)
+	}
+}
+
+// number returns the number after the nth idPrefix in c.Name, or 0 if there is none.
+func (c Copy) number(n int) uint64 {
+	parts := strings.Split(c.Name, idPrefix)
+	if parts[0] != "" || n >= len(parts) {
 		return 0
 	}
-	return id
+	number, err := strconv.ParseUint(parts[n], 16, 64)
+	if err != nil {
+		return 0
+	}
+	return number
 }
 
 // IsMigrating reports whether a migration into the table is in progress. Unlike Header, it does not read the sorted set.

@@ -25,9 +25,6 @@ type Schema struct {
 	Types *layout.Description `json:"types,omitempty"`
 	Copy  Copy                `json:"copy,omitzero"`
 
-	// Release e8c63f24 drops this when it rewrites the schema, which only makes programs check their indexes again.
-	IndexChecks []IndexCheck `json:"indexChecks,omitempty"` // oldest first; see SetIndexCheck
-
 	Migration Migration `json:"-"` // it is stored among the indexes
 }
 

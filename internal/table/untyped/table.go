@@ -149,7 +149,6 @@ func New(s bridge.Store, name engine.TableName, schema *storage.Schema, codec ta
 	t := newTable(s, name)
 	t.Decoder = Decoder{schema.Clone(), codec}
 	t.Schema.Dropped = nil
-	t.Schema.IndexChecks = nil
 	t.Schema.Copy = storage.Copy{}
 	for i := range t.Schema.Indexes {
 		// Each record will be pending, so no index lacks one.

@@ -12,7 +12,9 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/table/untyped"
 	"github.com/residedb/reside/internal/test/interop/backend"
+	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
+	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
 )
 
@@ -32,6 +34,32 @@ func TestOpenChecksSmallTableInOneRoundTrip(t *testing.T) {
 
 		require.NoError(t, users.Set(t.Context(), 500, user{Email: newUser(500).Email, Team: "team5X"}))
 		require.ErrorIs(t, errOf(table.Open[int64](t.Context(), s, "users", lowerTeam)), table.ErrSchema)
+	})
+}
+
+// awaitCheck waits until a check of the index functions has been recorded as done.
+func awaitCheck(t *testing.T, s *store.Store, users *userTable) {
+	require.NoError(t, poll(t.Context(), func() (bool, error) {
+		for last, err := range types.NewZSet[string](s, users.Keys()[1]).Backward(t.Context()) {
+			return strings.Contains(last.Member, `"done"`), err
+		}
+		return false, nil
+	}))
+}
+
+func TestBackgroundCheckDoesNotConflictWithATransaction(t *testing.T) {
+	eachServer(t, func(t *testing.T, addr string) {
+		s := connect(t, remote.Options{}, addr)
+		users := filledUsers(t, s, 2000)
+		other := connect(t, remote.Options{}, addr)
+		attempts := 0
+		require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+			attempts++
+			err := users.In(tx).Update(ctx, 1, visit)
+			awaitCheck(t, other, openUsers(t, other, byEmail, byTeam))
+			return err
+		}, users.Keys()...))
+		require.Equal(t, 1, attempts)
 	})
 }
 
@@ -61,10 +89,7 @@ func TestBackgroundCheckBesideWriters(t *testing.T) {
 		}
 
 		same := openUsers(t, s, byEmail, byTeam)
-		require.NoError(t, poll(ctx, func() (bool, error) {
-			stored, err := untyped.Open(ctx, s, engine.TableName{Name: "users"})
-			return err == nil && len(stored.Schema.IndexChecks) > 0 && stored.Schema.IndexChecks[0].Done, err
-		}))
+		awaitCheck(t, s, same)
 		stop()
 		require.NoError(t, group.Wait())
 		require.EqualValues(t, n+100, must(same.Count(ctx, byTeam)))

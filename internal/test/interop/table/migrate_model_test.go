@@ -67,6 +67,7 @@ type migrationModel struct {
 	unfinished   bool
 	written      bool // the new table may have data of its own
 	dropped      bool // the source has been dropped since the copy began
+	held         bool // a second copy has begun since Migrate last returned nil
 }
 
 func (m *migrationModel) old() *numberTable { return openNumbers(m.t.Context(), m.from(), "old", "") }
@@ -105,7 +106,13 @@ func (m *migrationModel) writeNew() {
 
 // replaceOld drops the source, and gives it n new records.
 func (m *migrationModel) replaceOld(n int64) {
-	require.NoError(m.t, m.old().Drop(m.t.Context()))
+	ctx := m.t.Context()
+	if m.held && len(m.source) > 0 {
+		require.ErrorIs(m.t, m.old().Drop(ctx), table.ErrSchema)
+		must(m.old().RemoveRange(ctx, m.old().ByKey()))
+	}
+	require.NoError(m.t, m.old().Drop(ctx))
+	m.held = false
 	m.lastValue++
 	m.source = fillNumbers(m.t, m.old(), n, m.lastValue)
 	m.dropped = true
@@ -146,6 +153,7 @@ func (m *migrationModel) migrate() {
 		}
 		return id, n, nil
 	})
+	m.held = err != nil && (m.held || (isFinished && calls > 0))
 
 	switch {
 	case errors.Is(err, table.ErrSchema):
@@ -178,6 +186,7 @@ func (m *migrationModel) accept(word string) {
 	if m.unfinished {
 		m.copy = must(readNumbers(ctx, m.new()))
 	}
+	m.held = false
 	m.endCopy(true)
 }
 

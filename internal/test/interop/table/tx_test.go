@@ -118,8 +118,10 @@ func TestTransactionRunsAgainAfterConflict(t *testing.T) {
 func TestTransactionConflictsOnlyWithWhatItHasRead(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		s := connect(t, remote.Options{}, addr)
-		users := filledUsers(t, s, 2000)
+
+		// A long transaction conflicts with any write, so both tables are opened before there is something to check.
 		other := openUsers(t, connect(t, remote.Options{}, addr), byEmail, byTeam)
+		users := filledUsers(t, s, 2000)
 		must(other.Add(t.Context(), newUser))
 
 		type calls func(ctx context.Context, users *userTable) error
