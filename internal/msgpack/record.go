@@ -148,7 +148,7 @@ func (c *record) decodeNamed(r *reader, v reflect.Value, n int) error {
 	return nil
 }
 
-// wouldWrite reports whether the encoder would write the same n fields that decodeInOrder has decoded into v.
+// wouldWrite reports whether the encoder is certain to write the same n fields that decodeInOrder has decoded into v.
 func (c *record) wouldWrite(k *state, v reflect.Value, passed, n int) bool {
 	if c.asArray {
 		return false
@@ -162,6 +162,13 @@ func (c *record) wouldWrite(k *state, v reflect.Value, passed, n int) bool {
 	for _, f := range c.optional {
 		if !f.isPresent(k, v) {
 			written--
+			continue
+		}
+
+		// A zero that is written, such as an array, may not have been stored. The count would then hide a stored field
+		// that is omitted.
+		if at, _ := f.in(v, false); n < len(c.fields) && at.IsZero() {
+			return false
 		}
 	}
 	return written == n
