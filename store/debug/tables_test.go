@@ -263,22 +263,26 @@ func TestReplaceFailsIfTheRecordHasChanged(t *testing.T) {
 }
 
 func TestCorrectionKeepsFieldsOfALaterRelease(t *testing.T) {
-	type later struct{ Email, Phone string }
+	type later struct {
+		Phone, Email string
+		Age          int
+		Tags         []string
+	}
 	ctx := t.Context()
 	s := newStore(t, store.Options{Logger: slog.New(slog.DiscardHandler)})
 	h := loggedIn(newHandler(t, s, manageTables))
 	must(table.Open[int, customer](ctx, s, "customers"))
 	runtime.GC() // the handler must keep the table, which the program has dropped
 	other := must(table.Open[int, later](ctx, s, "customers"))
-	require.NoError(t, other.Set(ctx, 1, later{"a@x", "123"}))
+	require.NoError(t, other.Set(ctx, 1, later{Phone: "123", Email: "a@x"}))
 
 	link := customerLink(t, h, "1")
 	result := follow(t, h, link, edited(t, get(t, h, link), "Save", "a@x", "b@x"))
-	require.Contains(t, draftIn(result), `"Age": 0`, "the type that was opened first encodes the record")
+	require.Regexp(t, `(?s)"b@x".*"Phone"`, draftIn(result), "the type that was opened first encodes the record")
 	require.Contains(t, follow(t, h, link, edited(t, result, "Save", "Phone", "Fone")), "has no field &#34;Fone&#34;")
 	removal := post(h, link, formOf(t, result, "Remove this")).Header().Get("Location")
 	follow(t, h, removal, formOf(t, get(t, h, removal), "Undo"))
-	require.Equal(t, []later{{"b@x", "123"}}, must(other.Values(ctx, other.ByKey())))
+	require.Equal(t, []later{{Phone: "123", Email: "b@x"}}, must(other.Values(ctx, other.ByKey())))
 }
 
 func TestSavingKeepsEveryCharacter(t *testing.T) {

@@ -33,7 +33,7 @@ type call struct {
 	run     func(key string) error
 }
 
-// An account is a record of a table.
+// An account is a value, a member, or a record of a table.
 type account struct {
 	Email  string
 	Visits int
@@ -51,6 +51,7 @@ func calls(s *store.Store) ([]call, error) {
 	list := types.NewList[string](s, "list")
 	set := types.NewSet[string](s, "set")
 	zset := types.NewZSet[string](s, "zset")
+	members := types.NewSet[account](s, "members")
 	get := func(key string) error {
 		_, _, err := types.NewString[string](s, key).Get(ctx)
 		return err
@@ -96,6 +97,19 @@ func calls(s *store.Store) ([]call, error) {
 		}},
 		{"zset score", 770, func(key string) error {
 			_, _, err := zset.Score(ctx, key)
+			return err
+		}},
+		{"struct set", 1, func(key string) error { return types.NewString[account](s, "struct").Set(ctx, account{key, 1}) }},
+		{"struct get", 1, func(string) error {
+			_, _, err := types.NewString[account](s, "struct").Get(ctx)
+			return err
+		}},
+		{"struct add", 1, func(key string) error {
+			_, err := members.Add(ctx, account{key, 1})
+			return err
+		}},
+		{"struct contains, missing", 1, func(key string) error {
+			_, err := members.Contains(ctx, account{key, 2})
 			return err
 		}},
 		{"table set", 10700, func(key string) error { return accounts.Set(ctx, key, account{Email: key}) }},
