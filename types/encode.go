@@ -9,6 +9,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 )
 
@@ -101,10 +102,14 @@ func addValue[T any](o *operands, c codec, v T) {
 		o.addPart(verbatim(c.descriptor, unsafe.Pointer(&v)))
 		return
 	}
-	o.addAppended(appendValue(c, o.buf, v))
 	if c.isSampled() {
 		o.member = reflect.TypeFor[T]()
+		if b, ok := msgpack.AppendFlat(o.buf, o.member, unsafe.Pointer(&v)); ok {
+			o.addAppended(b, nil)
+			return
+		}
 	}
+	o.addAppended(appendValue(c, o.buf, v))
 }
 
 func encodeAll[T any](c codec, vs ...T) *operands {
@@ -155,10 +160,14 @@ func encode[T any](c codec, v T) operand {
 		return operand{data: verbatim(c.descriptor, unsafe.Pointer(&v))}
 	}
 	o := newOperands()
-	o.buf, o.err = appendValue(c, o.buf, v)
 	if c.isSampled() {
 		o.member = reflect.TypeFor[T]()
+		if b, ok := msgpack.AppendFlat(o.buf, o.member, unsafe.Pointer(&v)); ok {
+			o.buf = b
+			return operand{b, o}
+		}
 	}
+	o.buf, o.err = appendValue(c, o.buf, v)
 	return operand{o.buf, o}
 }
 

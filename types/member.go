@@ -94,8 +94,16 @@ func (h *rawHandle) checkSources(ctx context.Context, from sources) error {
 // checkSample returns ErrDecode if a sample shows that the type t cannot find the members of the collection at key.
 func checkSample(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) error {
 	if at.Tx == nil && at.Remote == nil {
-		if handled, err := sampleFast(ctx, at.Engine, key, kind, t); handled {
-			return err
+		if guard, collection, ok := at.Engine.Acquire(ctx, key, kind, 0); ok {
+			member := command.MemberOf(collection)
+			fingerprint := maphash.Bytes(memberSeed, member) ^ uint64(uintptr(msgpack.TypeID(t)))
+			if member == nil || passedAt(key).Load() == fingerprint {
+				guard.Cancel() // the sample is not returned, so it is no access, and need not be durable
+				return nil
+			}
+			member = cloneBytes(member)
+			guard.Cancel()
+			return checkAndRemember(key, t, member, fingerprint)
 		}
 	}
 	if err := sample(ctx, at, key, kind, t); !isInconclusive(err) {
@@ -109,27 +117,14 @@ func checkSample(ctx context.Context, at *command.Target, key *engine.Key, kind 
 // the key and the current second, and saves the round trip.
 var passed [1024]atomic.Uint64
 
-func sampleFast(
-	ctx context.Context, e *engine.Engine, key *engine.Key, kind engine.Kind, t memberType,
-) (handled bool, err error) {
-	member, guard, ok := command.AcquireMember(ctx, e, key, kind)
-	if !ok {
-		return false, nil
-	}
-	entry := &passed[key.Hash%uint64(len(passed))]
-	fingerprint := maphash.Bytes(memberSeed, member) ^ uint64(uintptr(msgpack.TypeID(t)))
-	if member == nil || entry.Load() == fingerprint {
-		guard.Cancel() // the sample is not returned, so it is no access, and need not be durable
-		return true, nil
-	}
+func passedAt(key *engine.Key) *atomic.Uint64 { return &passed[key.Hash%uint64(len(passed))] }
 
-	member = cloneBytes(member)
-	guard.Cancel()
+func checkAndRemember(key *engine.Key, t memberType, member []byte, fingerprint uint64) error {
 	if err := checkMember(key, t, member); err != nil {
-		return true, err
+		return err
 	}
-	entry.Store(fingerprint)
-	return true, nil
+	passedAt(key).Store(fingerprint)
+	return nil
 }
 
 var memberSeed = maphash.MakeSeed()
@@ -174,7 +169,7 @@ func sampleRemote(ctx context.Context, at *command.Target, key *engine.Key, kind
 		uint64(uintptr(msgpack.TypeID(t))), uint64(client.Clock().Now().Unix()),
 	}
 	fingerprint := maphash.Comparable(memberSeed, words)
-	entry := &passed[key.Hash%uint64(len(passed))]
+	entry := passedAt(key)
 	if entry.Load() == fingerprint {
 		return nil
 	}

@@ -41,21 +41,17 @@ func Peek(ctx context.Context, t *Target, key engine.Key, kind engine.Kind, take
 	return Do(ctx, t, def, key, peekArgs{key, kind}, take)
 }
 
-// AcquireMember is the fast path of [Peek]. The member is valid until the caller releases guard. If ok is false, the
-// caller must use Peek instead.
-func AcquireMember(
-	ctx context.Context, e *engine.Engine, k *engine.Key, kind engine.Kind,
-) (member []byte, guard engine.ReadGuard, ok bool) {
-	guard, collection, ok := e.Acquire(ctx, k, kind, 0)
-	switch c := collection.(type) {
+// MemberOf returns the member that [Peek] finds in c, or nil if c is nil. The caller must hold the key's lock.
+func MemberOf(c engine.Collection) []byte {
+	switch c := c.(type) {
 	case *set.Set:
-		member = nonNil(c.AnyMember())
+		return nonNil(c.AnyMember())
 	case *zset.ZSet:
-		member = nonNil(c.AnyMember())
+		return nonNil(c.AnyMember())
 	case *hash.Hash:
-		member = nonNil(c.AnyMember())
+		return nonNil(c.AnyMember())
 	}
-	return member, guard, ok
+	return nil
 }
 
 func peek(tx *engine.Tx, a peekArgs) ([]byte, error) {
@@ -64,15 +60,15 @@ func peek(tx *engine.Tx, a peekArgs) ([]byte, error) {
 	case e == nil:
 		return nil, err
 	case a.Kind == engine.Set:
-		return nonNil(e.Set().AnyMember()), nil
+		return MemberOf(e.Set()), nil
 	case a.Kind == engine.ZSet:
-		return nonNil(e.ZSet().AnyMember()), nil
+		return MemberOf(e.ZSet()), nil
 	}
 	live, err := tx.LiveHash(e)
 	if err != nil || !live.Exists() {
 		return nil, err
 	}
-	field := nonNil(live.Hash().AnyMember())
+	field := MemberOf(live.Hash())
 	if _, ok := live.Get(field); !ok { // it has expired
 		return nil, nil
 	}

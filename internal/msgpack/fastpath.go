@@ -14,16 +14,19 @@ import (
 
 // fastField describes how to access a struct field without reflection.
 type fastField struct {
-	key    string       // the encoded field name
-	kind   reflect.Kind // Struct for time.Time; Invalid if the field needs its coder
-	offset uintptr      // offset in the struct
+	key      string       // the encoded field name
+	shortKey [16]byte     // the start of key
+	omit     bool         // omitempty
+	kind     reflect.Kind // Struct for time.Time; Invalid if the field needs its coder
+	offset   uintptr      // offset in the struct
 }
 
 // newFastField returns the encoded name, offset and kind of field f of structType.
 func newFastField(f *field, structType reflect.Type) fastField {
 	var w writer
 	w.text(f.name)
-	s := fastField{key: string(w.buf)}
+	s := fastField{key: string(w.buf), omit: f.omit}
+	copy(s.shortKey[:], s.key)
 	for _, i := range f.path {
 		if structType.Kind() != reflect.Struct { // an embedded pointer
 			return s
@@ -113,7 +116,7 @@ func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (decoded, pass
 		}
 		b := r.buf[r.at:]
 		if len(b) <= len(s.key) || string(b[:len(s.key)]) != s.key {
-			if c.fields[i].omit {
+			if s.omit {
 				continue
 			}
 			return decoded, i, nil

@@ -25,39 +25,52 @@ func FlatFor(t reflect.Type) Flat {
 // isFlat reports whether the struct is encoded as a map whose fields all have fast paths.
 func (c *record) isFlat() bool {
 	for i, f := range c.fastFields {
-		if f.kind == reflect.Invalid || (c.fields[i].omit && c.fields[i].decidesEmpty && f.kind != reflect.Struct) {
+		if f.kind == reflect.Invalid || (f.omit && c.fields[i].decidesEmpty && f.kind != reflect.Struct) {
 			return false
 		}
 	}
 	return !c.asArray && c.duplicate == "" && len(c.fields) > 0
 }
 
-// appendFlat appends the encoding of the flat struct at p.
-func (c *record) appendFlat(b []byte, p unsafe.Pointer) []byte {
+// AppendFlat is the fast path of [AppendValue] for the value of type t at p. It applies to a flat struct that every mode
+// accepts, and may overwrite spare capacity of b.
+func AppendFlat(b []byte, t reflect.Type, p unsafe.Pointer) (_ []byte, ok bool) {
+	c := planFor(t).flat
+	if c == nil {
+		return b, false
+	}
 	from := len(b)
-	b = appendDict(b, len(c.fields))
-	written := len(c.fields)
-	for i := range c.fastFields {
-		f := &c.fastFields[i]
+	fields := c.fastFields
+	b = appendDict(b, len(fields))
+	omitted := 0
+	for i := range fields {
+		f := &fields[i]
 		value := unsafe.Add(p, f.offset)
-		if c.fields[i].omit && isZeroFast(f.kind, value) {
-			written--
+		if f.omit && isZeroFast(f.kind, value) {
+			omitted++
 			continue
 		}
-		b = append(b, f.key...)
-		if f.kind == reflect.String {
-			b = appendText(b, *(*string)(value))
+		if len(f.key) <= len(f.shortKey) { // a copy of constant length needs no call
+			b = append(b, f.shortKey[:]...)[:len(b)+len(f.key)]
 		} else {
+			b = append(b, f.key...)
+		}
+		switch f.kind { // the common kinds save a call
+		case reflect.String:
+			b = appendText(b, *(*string)(value))
+		case reflect.Int:
+			b = appendSigned(b, int64(*(*int)(value)))
+		default:
 			b = appendFast(b, f.kind, value)
 		}
 	}
-	if written < len(c.fields) {
-		return shortenMap(b, from, written)
+	if omitted > 0 {
+		b = shortenMap(b, from, len(fields)-omitted)
 	}
-	return b
+	return b, len(b)-from <= maxLength
 }
 
-// readFlat reports whether b is what appendFlat writes for some value of a struct with at most 15 fields.
+// readFlat reports whether b is what AppendFlat writes for some value of a struct with at most 15 fields.
 // Unless p is nil, it decodes b into the zero struct at p, which the caller must discard if the result is false.
 func (c *record) readFlat(b []byte, p unsafe.Pointer) bool {
 	if len(b) == 0 || b[0]&^0x0f != codeFixedDict {
@@ -68,9 +81,8 @@ func (c *record) readFlat(b []byte, p unsafe.Pointer) bool {
 	var discarded time.Time // the largest type that has a fast path
 	for i := range c.fastFields {
 		f := &c.fastFields[i]
-		omit := c.fields[i].omit
 		if len(b) <= len(f.key) || string(b[:len(f.key)]) != f.key {
-			if !omit {
+			if !f.omit {
 				return false
 			}
 			continue
@@ -89,7 +101,7 @@ func (c *record) readFlat(b []byte, p unsafe.Pointer) bool {
 		if size == 0 {
 			size = readRare(f, b, p)
 		}
-		if size == 0 || (omit && mayBeOmitted(f.kind, b[:size])) {
+		if size == 0 || (f.omit && mayBeOmitted(f.kind, b[:size])) {
 			return false
 		}
 		b = b[size:]

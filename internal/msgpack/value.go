@@ -72,11 +72,7 @@ func value[T any](k *state, b []byte) (v T, err error) {
 // AppendValue is like Append for the value v. It allocates a copy of v only if it calls a marshal method, which may
 // retain its receiver.
 func AppendValue[T any](dst []byte, v T, mode Mode) ([]byte, error) {
-	if flat := planFor(reflect.TypeFor[T]()).flat; flat != nil {
-		b := flat.appendFlat(dst, unsafe.Pointer(&v))
-		if len(b)-len(dst) > maxLength {
-			return dst, ErrTooLong
-		}
+	if b, ok := AppendFlat(dst, reflect.TypeFor[T](), unsafe.Pointer(&v)); ok {
 		return b, nil
 	}
 	return appendValue(dst, &v, mode)

@@ -99,25 +99,25 @@ func calls(s *store.Store) ([]call, error) {
 			_, _, err := zset.Score(ctx, key)
 			return err
 		}},
-		{"struct set", 1, func(key string) error { return types.NewString[account](s, "struct").Set(ctx, account{key, 1}) }},
-		{"struct get", 1, func(string) error {
+		{"struct set", 2180, func(key string) error { return types.NewString[account](s, "struct").Set(ctx, account{key, 1}) }},
+		{"struct get", 2130, func(string) error {
 			_, _, err := types.NewString[account](s, "struct").Get(ctx)
 			return err
 		}},
-		{"struct add", 1, func(key string) error {
+		{"struct add", 2790, func(key string) error {
 			_, err := members.Add(ctx, account{key, 1})
 			return err
 		}},
-		{"struct contains, missing", 1, func(key string) error {
+		{"struct contains, missing", 2280, func(key string) error {
 			_, err := members.Contains(ctx, account{key, 2})
 			return err
 		}},
-		{"table set", 10700, func(key string) error { return accounts.Set(ctx, key, account{Email: key}) }},
+		{"table set", 10300, func(key string) error { return accounts.Set(ctx, key, account{Email: key}) }},
 		{"table get", 2430, func(key string) error {
 			_, _, err := accounts.Get(ctx, key)
 			return err
 		}},
-		{"table update", 16300, func(key string) error {
+		{"table update", 15900, func(key string) error {
 			return accounts.Update(ctx, key, func(a *account) error {
 				a.Visits++
 				return nil
