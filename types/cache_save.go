@@ -62,7 +62,7 @@ func (c *Cache[K, V]) encoding(ctx context.Context) (enc cache.Encoding[K, V], e
 	if enc.Keys, err = cache.NewKeyCodec[K](); err != nil {
 		return enc, fmt.Errorf("%w: %w", store.ErrOptions, err)
 	}
-	if losses := marshal.Losses(reflect.TypeFor[V](), true); c.codec == nil && losses != nil {
+	if losses := marshal.Losses(reflect.TypeFor[V](), "", true); c.codec == nil && losses != nil {
 		return enc, fmt.Errorf("%w: without CacheOptions.Codec, %w", store.ErrOptions, msgpack.LossError(losses))
 	}
 	values := codecFor(c.codec)

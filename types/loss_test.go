@@ -76,17 +76,13 @@ func TestTypeWithLostPartIsRejectedEvenIfZero(t *testing.T) {
 		time.Time
 		zone string
 	}
-	type parts struct {
-		Stamp   *stamp
-		Guarded *guarded
-	}
 	requireRejected(t, purse{}, "cents")
 	requireRejected(t, []*purse{}, "cents")
 	requireRejected(t, struct{ ByID map[int][]purse }{}, "ByID[][].cents")
 	requireRejected(t, struct{ Inner struct{ purse } }{}, "Inner.purse.cents")
-	requireRejected(t, parts{}, "Stamp.zone")
-	requireRejected(t, parts{}, "Guarded")
-	requireRejected(t, struct{ Pattern *atomic.Int64 }{}, "Pattern")
+	requireRejected(t, struct{ Stamp *stamp }{}, "Stamp.zone")
+	requireRejected(t, struct{ Guarded *guarded }{}, "Guarded")
+	requireRejected(t, struct{ Hits *atomic.Int64 }{}, "Hits")
 	requireRejected(t, struct {
 		Done func() `msgpack:",omitempty"`
 	}{}, "Done")

@@ -1,18 +1,12 @@
 package types
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"hash/maphash"
 	"reflect"
-	"sync/atomic"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 )
 
@@ -87,108 +81,6 @@ func (h *rawHandle) checkSources(ctx context.Context, from sources) error {
 		if !isInconclusive(err) {
 			return err
 		}
-	}
-	return nil
-}
-
-// checkSample returns ErrDecode if a sample shows that the type t cannot find the members of the collection at key.
-func checkSample(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) error {
-	if at.Tx == nil && at.Remote == nil {
-		if guard, collection, ok := at.Engine.Acquire(ctx, key, kind, 0); ok {
-			member := command.MemberOf(collection)
-			fingerprint := maphash.Bytes(memberSeed, member) ^ uint64(uintptr(msgpack.TypeID(t)))
-			if member == nil || passedAt(key).Load() == fingerprint {
-				guard.Cancel() // the sample is not returned, so it is no access, and need not be durable
-				return nil
-			}
-			member = cloneBytes(member)
-			guard.Cancel()
-			return checkAndRemember(key, t, member, fingerprint)
-		}
-	}
-	if err := sample(ctx, at, key, kind, t); !isInconclusive(err) {
-		return err
-	}
-	return nil
-}
-
-// passed has the fingerprints of recent checks that have succeeded, by the hash of the key. In the process, one covers
-// the type and the sampled member, so it only saves decoding that member again. For a remote store it covers the type,
-// the key and the current second, and saves the round trip.
-var passed [1024]atomic.Uint64
-
-func passedAt(key *engine.Key) *atomic.Uint64 { return &passed[key.Hash%uint64(len(passed))] }
-
-func checkAndRemember(key *engine.Key, t memberType, member []byte, fingerprint uint64) error {
-	if err := checkMember(key, t, member); err != nil {
-		return err
-	}
-	passedAt(key).Store(fingerprint)
-	return nil
-}
-
-var memberSeed = maphash.MakeSeed()
-
-// isInconclusive reports whether err, the result of sample, must not fail the call. The call's own command reports a
-// wrong type, and may be permitted although the one for the sample is not.
-func isInconclusive(err error) bool {
-	if err == nil {
-		return true
-	}
-	var reply arg.Error
-	isDenied := errors.As(err, &reply) && reply.Code == "NOPERM"
-	return isDenied || errors.Is(err, store.ErrWrongType) || errors.Is(err, errors.ErrUnsupported)
-}
-
-// sample is like checkSample, but also returns the errors that are inconclusive.
-func sample(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) error {
-	if at.Remote != nil {
-		return sampleRemote(ctx, at, key, kind, t)
-	}
-	_, err := peek(ctx, at, key, kind, t)
-	return err
-}
-
-// peek checks one member of the collection, and reports whether there is one.
-func peek(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) (bool, error) {
-	var member []byte
-	err := command.Peek(ctx, at, *key, kind, func(b []byte) error {
-		member = bytes.Clone(b)
-		return nil
-	})
-	if err != nil || member == nil {
-		return false, err
-	}
-	return true, checkMember(key, t, member)
-}
-
-func sampleRemote(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) error {
-	client, _ := at.Client()
-	words := [...]uint64{
-		uint64(uintptr(unsafe.Pointer(client))), uint64(key.DB), key.Hash,
-		uint64(uintptr(msgpack.TypeID(t))), uint64(client.Clock().Now().Unix()),
-	}
-	fingerprint := maphash.Comparable(memberSeed, words)
-	entry := passedAt(key)
-	if entry.Load() == fingerprint {
-		return nil
-	}
-
-	// The caller may be about to store members of its type, which outdates another type's entry.
-	entry.Store(0)
-	found, err := peek(ctx, at, key, kind, t)
-	if found && err == nil && at.Tx == nil { // a transaction may have seen a member that it never commits
-		entry.Store(fingerprint)
-	}
-	return err
-}
-
-func checkMember(key *engine.Key, t memberType, member []byte) error {
-	if msgpack.IsRegular(member, t) {
-		return nil
-	}
-	if err := msgpack.CheckMember(member, t); err != nil {
-		return &valueError{kind: ErrDecode, key: string(key.B), typ: t, cause: err, member: true}
 	}
 	return nil
 }

@@ -62,13 +62,13 @@ func formatOfKind(t reflect.Type) Format {
 	return Msgpack
 }
 
-// Losses returns the parts of t that its default format cannot store. interfaces is as for [msgpack.Losses].
-func Losses(t reflect.Type, interfaces bool) []msgpack.Loss {
+// Losses returns the parts of t that its default format cannot store. The arguments are as for [msgpack.Losses].
+func Losses(t reflect.Type, field string, interfaces bool) []msgpack.Loss {
 	switch FormatOf(t) {
 	case Msgpack:
-		return msgpack.Losses(t, interfaces)
+		return msgpack.Losses(t, field, interfaces)
 	case Binary:
-		return msgpack.BinaryLosses(t)
+		return msgpack.BinaryLosses(t, field)
 	}
 	return nil
 }

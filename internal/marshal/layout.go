@@ -86,7 +86,7 @@ func newLayout(t reflect.Type, text bool) *Layout {
 // addLosses adds the losses of the field with the given name and type.
 func (l *Layout) addLosses(name string, t reflect.Type) {
 	if !l.text {
-		l.losses = append(l.losses, msgpack.Within(name, Losses(t, false))...)
+		l.losses = append(l.losses, Losses(t, name, false)...)
 	}
 }
 

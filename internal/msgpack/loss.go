@@ -84,21 +84,21 @@ type Loss struct {
 	why  string
 }
 
-// Losses returns the parts of t that MessagePack cannot store. If interfaces is true, it includes each interface,
-// because that does not restore the type of its value.
-func Losses(t reflect.Type, interfaces bool) []Loss {
+// Losses returns the parts of t that MessagePack cannot store. field is the name of the field that has the type, or "".
+// If interfaces is true, the result includes each interface, because that does not restore the type of its value.
+func Losses(t reflect.Type, field string, interfaces bool) []Loss {
 	k := statePool.Get().(*state)
 	defer statePool.Put(k)
 	f := lossFinder{kit: k, interfaces: interfaces, visited: map[reflect.Type]bool{}}
-	f.visit(t, "")
+	f.visit(t, field)
 	return f.losses
 }
 
 // BinaryLosses is like [Losses] for [AppendBinary].
-func BinaryLosses(t reflect.Type) []Loss {
+func BinaryLosses(t reflect.Type, field string) []Loss {
 	k := statePool.Get().(*state)
 	defer statePool.Put(k)
-	return k.lossesOf(byBinary(t), t, Store)
+	return within(field, k.lossesOf(byBinary(t), t, Store))
 }
 
 // FieldLosses returns the loss of the struct field f itself, if any, regardless of its type. mode is Store or Exact.
@@ -115,8 +115,8 @@ func FieldLosses(f reflect.StructField, mode Mode) []Loss {
 	return nil
 }
 
-// Within returns losses, which are parts of the type of a field, with paths that begin at the name of that field.
-func Within(name string, losses []Loss) []Loss {
+// within returns losses, which are parts of the type of a field, with paths that begin at the name of that field.
+func within(name string, losses []Loss) []Loss {
 	for i := range losses {
 		losses[i].Path = joinPath(name, losses[i].Path)
 	}
@@ -245,7 +245,7 @@ func (f *lossFinder) visitCoder(c coder, t reflect.Type, path string) {
 		}
 	case *promoted:
 		if c.dropsFields(f.kit) {
-			f.losses = append(f.losses, Within(path, c.losses())...)
+			f.losses = append(f.losses, within(path, c.losses())...)
 		}
 	case *marshalOnlyCoder:
 		if !c.isVerbatim() {
@@ -308,7 +308,7 @@ func (f *lossFinder) visitFields(t reflect.Type, path string) {
 			continue
 		}
 		if own := FieldLosses(field, f.mode); own != nil {
-			f.losses = append(f.losses, Within(path, own)...)
+			f.losses = append(f.losses, within(path, own)...)
 			continue
 		}
 

@@ -42,7 +42,7 @@ func encodingMode(record reflect.Type, accepted []string) msgpack.Mode {
 	if len(accepted) == 0 {
 		return msgpack.Store
 	}
-	for _, loss := range marshal.Losses(record, false) {
+	for _, loss := range marshal.Losses(record, "", false) {
 		isNamed := func(word string) bool {
 			return strings.HasPrefix(word+".", loss.Path+".") || strings.HasPrefix(loss.Path, word+".")
 		}
