@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"regexp"
 	"sync"
 	"sync/atomic"
@@ -21,7 +22,7 @@ type purse struct {
 }
 
 // MessageState stands for the type of that name in the protobuf runtime.
-type MessageState struct{ info *int }
+type MessageState struct{ _ *int }
 
 // A message has the fields that protoc-gen-go generates.
 //
@@ -169,6 +170,34 @@ func TestLossyTypeStillReadsFindsAndRemoves(t *testing.T) {
 	n, err := s.Len(ctx)
 	require.NoError(t, err)
 	require.Zero(t, n)
+}
+
+// requireStoredWhole checks that v is read back from a string and from a stream.
+func requireStoredWhole[T any](t *testing.T, v T) {
+	t.Helper()
+	s, ctx := newStore(t), t.Context()
+	require.NoError(t, putValue(t, s, nil, "string", v))
+	got, _, err := getValue[T](t, s, nil, "string")
+	require.NoError(t, err)
+	require.Equal(t, v, got)
+
+	stream := types.NewStream[T](s, "stream")
+	require.NoError(t, errorOf(stream.Add(ctx, v)))
+	entries, err := stream.Range(ctx, types.EntryID{}, types.LastID, 0)
+	require.NoError(t, err)
+	require.Equal(t, v, entries[0].V)
+}
+
+func TestProtocolBufferKeepsUnknownFields(t *testing.T) {
+	requireStoredWhole(t, message{Name: "ada", unknownFields: []byte{8, 1}})
+	require.Equal(t, fields{"Name": "ada"}, storedFields(t, nil, message{Name: "ada"}))
+}
+
+func TestMethodsOfEmbeddedPointerGetReceiver(t *testing.T) {
+	type address struct{ *url.URL }
+	v := address{&url.URL{Scheme: "https", Host: "example.com"}}
+	requireStoredWhole(t, v)
+	requireStoredWhole(t, struct{ Proxy address }{v})
 }
 
 func TestCacheSavesTypeWithLock(t *testing.T) {

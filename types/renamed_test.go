@@ -56,7 +56,7 @@ type (
 )
 
 func TestRenamedFieldFailsTheRead(t *testing.T) {
-	requireReadFails[withNew[string]](t, withOld[string]{1, "secret"}, "field Old", "field New", `",alias:Old"`, `"-,alias:Old"`)
+	requireReadFails[withNew[string]](t, withOld[string]{1, "secret"}, "field Old", "field New", `msgpack:"Old"`, `"-,alias:Old"`)
 
 	// Only the type tells that these are not zero.
 	requireReadFails[withNew[*bool]](t, withOld[*bool]{1, new(bool)})

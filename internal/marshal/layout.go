@@ -147,7 +147,8 @@ func (l *Layout) directFields(t reflect.Type, path []int) (all []entryField) {
 		m := t.Field(i)
 		name, options := l.tag(m)
 		if l.isStored(t, m, name) {
-			f := entryField{cmp.Or(name, m.Name), append(slices.Clip(path), i), strings.Contains(options, "omitempty"), l.formatOf(m.Type)}
+			omitEmpty := strings.Contains(options, "omitempty") || msgpack.IsUnknownFields(t, m)
+			f := entryField{cmp.Or(name, m.Name), append(slices.Clip(path), i), omitEmpty, l.formatOf(m.Type)}
 			all = append(all, f)
 		}
 	}
@@ -171,6 +172,9 @@ func (l *Layout) isStored(t reflect.Type, m reflect.StructField, name string) bo
 	isLock := !msgpack.HasData(m) && m.Type.Size() > 0
 	if isLock || msgpack.IsBookkeeping(t, m) {
 		return false
+	}
+	if msgpack.IsUnknownFields(t, m) {
+		return true
 	}
 	if !m.IsExported() && !m.Anonymous {
 		l.losses = append(l.losses, msgpack.FieldLosses(m, msgpack.Store)...)

@@ -184,7 +184,8 @@ func (l *layout) add(f reflect.StructField) {
 		l.asArray = tag.has("as_array") || tag.has("asArray")
 		l.omit = tag.has("omitempty")
 	}
-	unexported := !f.IsExported() && !f.Anonymous
+	isUnknownFields := IsUnknownFields(l.typ, f)
+	unexported := !f.IsExported() && !f.Anonymous && !isUnknownFields
 	if tag.name == "-" {
 		l.excluded = append(l.excluded, ExcludedNames(f)...)
 	}
@@ -198,7 +199,7 @@ func (l *layout) add(f reflect.StructField) {
 	one := &field{
 		name:     tag.name,
 		path:     f.Index,
-		omit:     l.omit || tag.has("omitempty"),
+		omit:     l.omit || tag.has("omitempty") || isUnknownFields,
 		aliased:  tag.has("alias"),
 		hasData:  HasData(f),
 		isDirect: f.IsExported(),

@@ -29,8 +29,7 @@ func (c *interfaceCoder) encode(w *writer, v reflect.Value) error {
 		return err
 	}
 	if c.typ.NumMethod() > 0 && kindOf(w.buf[from]) != extension {
-		return typeError(c.typ, `is an interface with methods, so the type of its value could not be restored; `+
-			`use a concrete type, or omit the field with the tag msgpack:"-", or use a codec`)
+		return typeError(c.typ, "is an interface with methods, so the type of its value would be lost; "+fieldRemedies)
 	}
 	return nil
 }

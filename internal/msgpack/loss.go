@@ -130,6 +130,9 @@ func joinPath(outer, inner string) string {
 	return outer + "." + inner
 }
 
+const fieldRemedies = `omit such a field with the tag msgpack:"-" or, if you cannot change the type, use a codec that ` +
+	"stores all of it"
+
 // maxShownLosses is the number of losses that an error names.
 const maxShownLosses = 5
 
@@ -139,7 +142,7 @@ func LossError(losses []Loss) error {
 		return nil
 	}
 	var parts []string
-	remedies := "use a codec"
+	remedies := "use a codec that stores all of it"
 	for _, loss := range losses[:min(len(losses), maxShownLosses)] {
 		field := fieldOf(loss.Path)
 		if field == "" {
@@ -147,7 +150,7 @@ func LossError(losses []Loss) error {
 			continue
 		}
 		parts = append(parts, "the field "+field+" "+loss.why)
-		remedies = `omit such a field with the tag msgpack:"-", or use a codec for a type that you cannot change`
+		remedies = fieldRemedies
 	}
 	if more := len(losses) - len(parts); more > 0 {
 		parts = append(parts, fmt.Sprintf("%d more fields cannot be stored", more))
@@ -202,11 +205,17 @@ func isSynchronization(t reflect.Type) bool {
 
 // IsBookkeeping reports whether f is a field that protoc-gen-go has added to the message t for its own use.
 func IsBookkeeping(t reflect.Type, f reflect.StructField) bool {
-	switch f.Name {
-	case "state", "sizeCache", "unknownFields", "weakFields":
-		return t.Field(0).Name == "state" && t.Field(0).Type.Name() == "MessageState"
-	}
-	return false
+	return (f.Name == "state" || f.Name == "sizeCache" || f.Name == "weakFields") && isMessage(t)
+}
+
+// IsUnknownFields reports whether f is the field in which the protocol buffer t retains the data of a newer sender. It is
+// stored as if it were exported and had omitempty.
+func IsUnknownFields(t reflect.Type, f reflect.StructField) bool {
+	return f.Name == "unknownFields" && isMessage(t)
+}
+
+func isMessage(t reflect.Type) bool {
+	return t.Field(0).Name == "state" && t.Field(0).Type.Name() == "MessageState"
 }
 
 // lossesOf returns the losses of the type t, which c encodes.
@@ -304,7 +313,7 @@ func (f *lossFinder) visitOpaque(t reflect.Type, path string) {
 func (f *lossFinder) visitFields(t reflect.Type, path string) {
 	for i := range t.NumField() {
 		field := t.Field(i)
-		if IsExcluded(field) || !HasData(field) || IsBookkeeping(t, field) {
+		if IsExcluded(field) || !HasData(field) || IsBookkeeping(t, field) || IsUnknownFields(t, field) {
 			continue
 		}
 		if own := FieldLosses(field, f.mode); own != nil {

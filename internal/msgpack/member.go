@@ -9,8 +9,9 @@ import (
 // encoded as it is stored, which fails once its struct has other fields. The decoder notes each form that the encoder
 // might not have chosen, so most values need not be encoded to tell.
 
-var errStranded = &Error{msg: "it was stored with other fields or field types, so it could not be found or removed; " +
-	`give an added field the tag msgpack:",omitempty", or read the members with their earlier type and add them again`}
+var errStranded = &Error{msg: "it was stored with other fields, so it could not be found or removed; keep the stored " +
+	`names, types and order of the fields, and give an added field the tag msgpack:",omitempty"; or convert the ` +
+	`members, as "Changing a type" in the README of package types shows`}
 
 // MemberValue is like [Value], but fails unless the encoding of the result is b. An integer in an interface gets the type
 // that has its stored width. A struct in an interface is still decoded as a map.

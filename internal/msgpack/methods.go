@@ -139,9 +139,9 @@ func (c *marshaler) decode(r *reader, v reflect.Value) error {
 	p := v.Addr().Interface()
 	parser, hasText := p.(encoding.TextUnmarshaler)
 	if c.text || (hasText && stored == text) {
-		return methodError(c.typ, parser.UnmarshalText(b))
+		return unmarshal(v, parser.UnmarshalText, b)
 	}
-	return methodError(c.typ, p.(encoding.BinaryUnmarshaler).UnmarshalBinary(b))
+	return unmarshal(v, p.(encoding.BinaryUnmarshaler).UnmarshalBinary, b)
 }
 
 // decodeByKind decodes a value that was stored before the type gained its methods.

@@ -74,7 +74,7 @@ func Text(p encoding.TextMarshaler) (b []byte, err error) {
 // DecodeBinary calls p.UnmarshalBinary(b) and converts a panic into an error. The value may retain parts of b.
 func DecodeBinary(b []byte, p any) (err error) {
 	defer Recover(&err)
-	return methodError(reflect.TypeOf(p).Elem(), p.(encoding.BinaryUnmarshaler).UnmarshalBinary(b))
+	return unmarshal(reflect.ValueOf(p).Elem(), p.(encoding.BinaryUnmarshaler).UnmarshalBinary, b)
 }
 
 // maxLength is the maximum size of an encoded value; no store accepts more. The limit is needed because a small

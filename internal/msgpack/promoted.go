@@ -131,3 +131,24 @@ func (c *promoted) hasMore(v reflect.Value) bool {
 	}
 	return false
 }
+
+// unmarshal calls method, an unmarshal method of v. If v consists of an embedded pointer, the method may be that of the
+// pointer, which is nil. Only its panic tells it from a method of v itself, which may want to leave the pointer nil.
+func unmarshal(v reflect.Value, method func([]byte) error, b []byte) error {
+	isPointer := v.Kind() == reflect.Struct && v.NumField() == 1 && v.Field(0).Kind() == reflect.Pointer
+	if !isPointer || !v.Type().Field(0).Anonymous {
+		return methodError(v.Type(), method(b))
+	}
+	if returned, err := tryUnmarshal(method, b); returned {
+		return methodError(v.Type(), err)
+	}
+	embedded := exported(v.Field(0))
+	embedded.Set(reflect.New(embedded.Type().Elem()))
+	return methodError(v.Type(), method(b))
+}
+
+func tryUnmarshal(method func([]byte) error, b []byte) (returned bool, _ error) {
+	defer func() { _ = recover() }()
+	err := method(b)
+	return true, err
+}

@@ -113,7 +113,7 @@ func TestAppendRejectsLossyValues(t *testing.T) {
 		"deep":                          {&long, "nested too deep"},
 		"channel":                       {&struct{ C chan int }{}, "the field C has the type chan int"},
 		"function":                      {&struct{ F func() }{}, "the field F has the type func()"},
-		"interface with methods":        {&struct{ S fmt.Stringer }{time.Second}, "concrete type"},
+		"interface with methods":        {&struct{ S fmt.Stringer }{time.Second}, "interface with methods"},
 		"much memory, few bytes":        {&[][]sparse{make([]sparse, 5000)}, "too much memory"},
 		"pointer to nil":                {&[]**int{&none}, "points to nil"},
 		"two fields of one name":        {&sameName{1, 2}, "encoded name x"},

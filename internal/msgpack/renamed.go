@@ -164,14 +164,14 @@ func UnrelatedError(stored []byte, own string) error {
 	if own != "" {
 		own = ", such as " + own
 	}
-	text := fmt.Sprintf("the stored value has none of the type's fields%s, but others, such as %s; "+
-		"read it with the type that wrote it; %s", own, name, remedies(name))
+	text := fmt.Sprintf("the stored value has none of the type's fields%s, so it may have another type; "+
+		"it has the field %s; %s", own, name, remedies(name))
 	return Explain(text, ErrUnknownField)
 }
 
 func remedies(name string) string {
-	return fmt.Sprintf(`if %[1]s was renamed, give the new field the tag msgpack:",alias:%[1]s"; `+
-		`if it was removed, declare the field _ struct{} with the tag msgpack:"-,alias:%[1]s"`, name)
+	return fmt.Sprintf(`if it was renamed, tag the new field msgpack:"%[1]s"; `+
+		`if it was removed, add a field _ struct{} with the tag msgpack:"-,alias:%[1]s"`, name)
 }
 
 // maxShownName is the length of the longest stored name that an error shows.

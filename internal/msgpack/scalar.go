@@ -162,10 +162,10 @@ func isFormOf(k reflect.Kind, h head, b []byte) bool {
 
 	// The other kinds have the shortest form, so the number must not fit in half as many bits.
 	half := 4 * (len(b) - 1)
-	switch {
-	case h.kind == unsigned:
+	switch h.kind {
+	case unsigned:
 		return len(b) == 1 || (h.bits > math.MaxInt8 && h.bits>>half != 0)
-	case h.kind == signed:
+	case signed:
 		return len(b) == 1 || int64(h.bits) < min(-32, int64(-1)<<(half-1))
 	}
 	return false

@@ -89,7 +89,7 @@ func (w *writer) enter(v reflect.Value) error {
 	}
 	if p, ok := visitKeyOf(v); ok {
 		if w.path[p] {
-			return typeError(v.Type(), "contains itself")
+			return typeError(v.Type(), `contains itself; omit the field that points back with the tag msgpack:"-"`)
 		}
 		if w.path == nil {
 			w.path = map[visitKey]bool{}

@@ -129,7 +129,7 @@ func layers() []row {
 		{"types/limiter", []string{"internal/base/ctxcall", "internal/cluster", "internal/command", "internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "internal/bridge/scriptrun"}},
 		{"types/queue/internal/cron", nil},
 		{"types/queue/internal/mask", []string{"internal/msgpack"}},
-		{"types/queue", []string{"internal/base/deadorder", "internal/base/overcommit", xxhash, "internal/bridge/evictable", "types/queue/internal/cron", "types/queue/internal/mask", "internal/sharding", "internal/engine/runner", "internal/engine/protected", "internal/bridge", "internal/bridge/scripterr", "internal/marshal", "types", "store", "internal/bridge/scriptrun", "internal/command", "internal/engine"}},
+		{"types/queue", []string{"internal/base/deadorder", "internal/base/overcommit", xxhash, "internal/bridge/evictable", "types/queue/internal/cron", "types/queue/internal/mask", "internal/sharding", "internal/engine/runner", "internal/engine/protected", "internal/bridge", "internal/bridge/scripterr", "internal/marshal", "internal/msgpack", "types", "store", "internal/bridge/scriptrun", "internal/command", "internal/engine"}},
 		{"internal/table/tuple", nil},
 		{"internal/table/layout", []string{"internal/msgpack"}},
 		{"internal/table/storage", []string{"internal/table/layout", "internal/table/tuple", "internal/command", "internal/command/arg", "internal/command/reply",
