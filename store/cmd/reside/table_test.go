@@ -276,7 +276,7 @@ func TestTableSetAndRemove(t *testing.T) {
 	require.Equal(t, lineOf(1), sh.ok("table get data customers 1"))
 
 	require.Equal(t, strings.Replace(lineOf(1), "C1", "Bern", 1), sh.ok(set+`1 '{"Address":{"City":"Bern"}}' --allow-duplicates`))
-	sh.ok(set + `3 '{"Email":"c1@x","Later":1}' --replace --allow-duplicates --allow-mismatch`)
+	sh.ok(set + `3 '{"Email":"c1@x","Later":0}' --replace --allow-duplicates --allow-mismatch`)
 	require.Equal(t, lineOf(2), sh.ok("table remove data customers 2"))
 	sh.requireOutput(1, "table remove data customers 2", "the record does not exist")
 	sh.inStore("data", store.Durability{}, func(s *store.Store) {
