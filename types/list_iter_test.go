@@ -1,6 +1,7 @@
 package types_test
 
 import (
+	"iter"
 	"slices"
 	"testing"
 
@@ -112,4 +113,24 @@ func TestLoopsDoNotCopyForSmallWrites(t *testing.T) {
 			}
 		}
 	}), int64(2*n))
+}
+
+// A cursor that outlived its loop would copy the collection when that is deleted.
+func TestLoopsEndWithoutATrace(t *testing.T) {
+	const n = 100_000
+	ctx := t.Context()
+	for name, leave := range map[string]func(iter.Seq2[int, error]){
+		"panic": func(all iter.Seq2[int, error]) {
+			require.Panics(t, func() { all(func(int, error) bool { panic("a bug") }) })
+		},
+		"Pull": func(all iter.Seq2[int, error]) {
+			next, stop := iter.Pull2(all)
+			next()
+			stop()
+		},
+	} {
+		l := newList(t, newStore(t), "l", upTo(n)...)
+		leave(l.All(ctx))
+		require.Less(t, testenv.Allocated(func() { _, _ = l.Delete(ctx) }), int64(n), name)
+	}
 }

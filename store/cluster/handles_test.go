@@ -73,6 +73,14 @@ func TestSameAsLocal(t *testing.T) {
 	})
 }
 
+func TestLoopsThatWrite(t *testing.T) {
+	testenv.Slow(t)
+	onTrios(t, func(t *testing.T, c trio) {
+		t.Run("Store", func(t *testing.T) { storetest.CheckLoops(t, c.a.Store(), c.a.Store(), 3) })
+		t.Run("Local", func(t *testing.T) { storetest.CheckLoops(t, c.b.Local(), c.b.Store(), 6) })
+	})
+}
+
 func TestRemoteCopy(t *testing.T) {
 	onTrios(t, func(t *testing.T, c trio) {
 		src, dst := store.New(store.Options{}), store.New(store.Options{})

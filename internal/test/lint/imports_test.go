@@ -150,7 +150,7 @@ func layers() []row {
 			"internal/command/replay", "internal/repl/propagate", "internal/wire/bufconn", "internal/base/asynclog", "internal/engine/runner", "internal/cluster", "internal/wire/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
 		{"store/metrics/...", []string{"internal/sharding", "internal/base/ctxcall", "internal/bridge", "internal/command", "internal/command/arg",
 			"types", "types/queue", "store", "replicate/psync", "*"}}, // in its own module
-		{"internal/test/storetest", []string{"types", "store", "store/script", "internal/test/testenv", "github.com/stretchr/testify/require"}},
+		{"internal/test/storetest", []string{"types", "types/table", "store", "store/script", "internal/test/testenv", "github.com/stretchr/testify/require"}},
 		{"internal/test/history", []string{"types", "store", "store/script", "github.com/anishathalye/porcupine"}},
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
 		{"internal/cli/...", []string{"internal/persist/...", "internal/backup", "internal/server/respaccess",
