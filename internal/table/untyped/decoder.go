@@ -116,7 +116,7 @@ func (d Decoder) AppendMember(dst, member []byte) []byte {
 	}
 	entry, key := storage.SplitMember(member)
 	section, value := storage.CutSection(entry)
-	if len(entry) == 0 || section == storage.Meta {
+	if len(entry) == 0 || section == storage.Meta || section >= storage.MaxSection {
 		dst, _ = tagged.Raw.AppendJSON(append(dst, `{"member":`...), member)
 		return append(dst, '}')
 	}

@@ -395,3 +395,9 @@ func BenchmarkPage(b *testing.B) {
 		})
 	}
 }
+
+func TestMemberWithoutARecordIsShownRaw(t *testing.T) {
+	for _, member := range []string{"\ud7ffdigest\x00\x00", "\U00010000[]\x00\x00"} {
+		require.Contains(t, string(Decoder{}.AppendMember(nil, []byte(member))), `{"member":`)
+	}
+}
