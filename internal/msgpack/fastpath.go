@@ -188,13 +188,13 @@ func decodeFast(kind reflect.Kind, b []byte, p unsafe.Pointer) int {
 }
 
 // shortText returns the fixstr or str8 string at the start of b and its encoded size. size is 0 if b does not start
-// with one.
+// with one in its shortest form.
 func shortText(b []byte) (text []byte, size int) {
 	from := 1
 	switch {
 	case len(b) > 0 && b[0]&^0x1f == codeFixedText:
 		size = 1 + int(b[0]&0x1f)
-	case len(b) > 1 && b[0] == codeText8:
+	case len(b) > 1 && b[0] == codeText8 && b[1] >= 32:
 		from = 2
 		size = 2 + int(b[1])
 	}
@@ -252,6 +252,9 @@ func decodeTimeFast(b []byte, p *time.Time) int {
 	}
 	size := 2 + 1<<(b[0]-codeFixedExt1)
 	if len(b) < size || b[1] != timeID {
+		return 0
+	}
+	if size == 10 && !isShortestTime(b[2:size]) {
 		return 0
 	}
 	*p, _ = timeOf(b[2:size])

@@ -113,7 +113,7 @@ func (c *record) readFlat(b []byte, p unsafe.Pointer) bool {
 // readRare is like decodeFast for the other forms that appendFast writes. It decodes into the field f of the struct at p,
 // unless p is nil.
 func readRare(f *fastField, b []byte, p unsafe.Pointer) int {
-	r := reader{buf: b}
+	r := reader{buf: b, tracksForm: true}
 	h, err := r.next()
 	if err != nil {
 		return 0
@@ -136,6 +136,9 @@ func readRare(f *fastField, b []byte, p unsafe.Pointer) int {
 			*(*time.Time)(unsafe.Add(p, f.offset)) = t
 		}
 	default:
+		return 0
+	}
+	if r.irregular {
 		return 0
 	}
 	return r.at

@@ -1,6 +1,7 @@
 package msgpack
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"math/bits"
@@ -263,7 +264,17 @@ func (r *reader) time(h head) (t time.Time, ok bool) {
 	if h.kind != extension || h.id != -1 {
 		return t, false
 	}
-	return timeOf(r.bytes(h))
+	t, ok = timeOf(r.bytes(h))
+	if r.tracksForm && !bytes.HasSuffix(r.buf[:r.at], appendTime(make([]byte, 0, 15), t)) {
+		r.irregular = true
+	}
+	return t, ok
+}
+
+// isShortestTime reports whether b, the 8 bytes of a timestamp, is what appendTime writes for it.
+func isShortestTime(b []byte) bool {
+	n := binary.BigEndian.Uint64(b)
+	return n > math.MaxUint32 && n>>34 < uint64(time.Second)
 }
 
 func timeOf(b []byte) (t time.Time, ok bool) {
