@@ -216,6 +216,25 @@ func (h handle) saveCheck(ctx context.Context, check, saved storage.IndexCheck) 
 	})
 }
 
+// checkNextBatch advances check by one batch, and returns the result. Open waits for it, because a program may always end
+// before its background work has run. Its runs then still check the whole table, and each run after one that has reached
+// a mismatch finds that at once. A failure is left to the background check.
+func (h handle) checkNextBatch(ctx context.Context, check storage.IndexCheck) storage.IndexCheck {
+	if check.Done {
+		return check
+	}
+	batch, err := h.readUnchecked(ctx, check.After, maxScanBatch)
+	if err != nil {
+		return check
+	}
+	h.markChangedFunctions(batch.schema, batch.records)
+	check = batch.advance(check)
+	if h.checkFunctions() == nil {
+		h.saveCheck(ctx, check, batch.saved)
+	}
+	return check
+}
+
 const checkTask = "checking the indexes of a table"
 
 // startCheck runs the check of a large table in a goroutine, which ends with the check or the store.

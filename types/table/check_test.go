@@ -2,6 +2,7 @@ package table_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strconv"
@@ -195,7 +196,7 @@ func TestInterruptedCheckResumes(t *testing.T) {
 		fill(t, open(t, s, byEmail), largeTable)
 		var calls atomic.Int64
 		open(t, s, countingEmail(&calls, time.Millisecond))
-		pass(3 * time.Second)
+		pass(time.Second)
 		require.NoError(t, s.Close())
 		pass(time.Minute)
 		require.Less(t, calls.Load(), int64(largeTable-500), "expected the check to end with the store")
@@ -206,6 +207,34 @@ func TestInterruptedCheckResumes(t *testing.T) {
 		rest := countChecked(t, s)
 		require.Less(t, rest, int64(largeTable))
 		require.GreaterOrEqual(t, calls.Load()+rest, int64(largeTable))
+	})
+}
+
+func TestShortRunsFindAChangedFunction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		run := func(f func(*store.Store)) {
+			s, err := store.Open(dir, store.Options{Logger: discardLogger})
+			require.NoError(t, err)
+			f(s)
+			require.NoError(t, s.Close())
+			pass(time.Minute)
+		}
+		run(func(s *store.Store) { fillWithCapital(t, s, largeTable, 2500) })
+
+		// The function takes time, so the background check gets nowhere before the store is closed.
+		slow := table.NewIndex("email", func(u User) string {
+			time.Sleep(time.Millisecond) // in a bubble
+			return strings.ToLower(u.Email)
+		}).Unique()
+		var failed []bool
+		for range 4 {
+			run(func(s *store.Store) {
+				_, err := open(t, s, slow).Count(t.Context(), slow)
+				failed = append(failed, errors.Is(err, table.ErrSchema))
+			})
+		}
+		require.Equal(t, []bool{false, false, true, true}, failed)
 	})
 }
 

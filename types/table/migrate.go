@@ -67,7 +67,7 @@ var errMigrating = errorf(ErrSchema, "%w; call Migrate first", storage.ErrMigrat
 // errNextRound is returned by a round after which the migration must load its state again.
 var errNextRound = errors.New("table: internal signal: the state of the migration has changed")
 
-// acceptAllChanges is the word for Options.Accept that gives up every change to a record that has been copied.
+// acceptAllChanges is the word for Options.Accept that gives up all changes since the copy.
 const acceptAllChanges = "changes=all"
 
 // maxCopies is how often a call of Migrate may start the copy, and how often it may resume it.
@@ -223,8 +223,8 @@ func (m *migration) resume(ctx context.Context, state *migrationState, source *s
 }
 
 func (m *migration) errKeepsChanging() error {
-	return errorf(ErrSchema, "the table %.100q keeps changing while it is copied; stop its writers, and call Migrate again",
-		m.from.name)
+	return errorf(ErrSchema, "the table %.100q keeps changing while it is copied; stop its writers and call Migrate again, "+
+		"or give up their changes by adding %q to Options.Accept", m.from.name, acceptAllChanges)
 }
 
 // startOver replaces the new table by an empty, unfinished copy. If that could lose data, it calls giveUp instead.

@@ -176,7 +176,12 @@ func (t *table) open(
 		return h, err
 	}
 	if isPartlyChecked {
-		t.startCheck(state.checks.Find(t.checkID(t.latest.Load())))
+		check := state.checks.Find(t.checkID(t.latest.Load()))
+		outlivesProcess := t.home.Remote != nil || bridge.Persistence(s) != nil
+		if outlivesProcess && !h.readsCopy() {
+			check = h.checkNextBatch(ctx, check)
+		}
+		t.startCheck(check)
 	}
 	return h, nil
 }
