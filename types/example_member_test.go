@@ -45,7 +45,6 @@ func convertMembers[T any](ctx context.Context, raw types.Set[[]byte]) error {
 func ExampleSet_changedType() {
 	ctx := context.Background()
 	s := store.New(store.Options{})
-	defer s.Close()
 
 	type GrantV1 struct{ User, Role string }
 	if _, err := types.NewSet[GrantV1](s, "grants").Add(ctx, GrantV1{"ada", "admin"}); err != nil {

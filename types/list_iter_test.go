@@ -125,7 +125,7 @@ func TestLoopsEndWithoutATrace(t *testing.T) {
 		},
 		"Pull": func(all iter.Seq2[int, error]) {
 			next, stop := iter.Pull2(all)
-			next()
+			_, _, _ = next()
 			stop()
 		},
 	} {

@@ -3,6 +3,7 @@ package types
 import (
 	"bytes"
 	"context"
+	"errors"
 	"math"
 	"reflect"
 	"slices"
@@ -109,7 +110,11 @@ func (s search) othersIfMixed(ctx context.Context, h *rawHandle) ([][]byte, erro
 			continue
 		}
 		if normal, err := msgpack.Normalize(elements[0], s.typ()); err == nil && !bytes.Equal(normal, elements[0]) {
-			return s.others(ctx, h)
+			others, err := s.others(ctx, h)
+			if errors.Is(err, ErrDecode) { // the search has a result, unlike a miss
+				return nil, nil
+			}
+			return others, err
 		}
 	}
 	return nil, nil

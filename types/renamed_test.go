@@ -114,12 +114,17 @@ func TestHarmlessChangesOfTypeAreSilent(t *testing.T) {
 }
 
 func TestFloatThatWouldBeRoundedFailsTheRead(t *testing.T) {
+	requireReads[withOld[float32]](t, withOld[float64]{1, 0.1})
+	requireReadFails[withOld[float32]](t, withOld[float64]{1, 0.123456789012})
+	requireReadFails[withOld[float32]](t, withOld[int]{1, 1<<24 + 1})
+	requireReads[withOld[float32]](t, withOld[float32]{1, 0.12345678})
+}
+
+func TestComparingValueWithRenamedFieldFails(t *testing.T) {
 	s := newStore(t)
-	for x, fits := range map[float64]bool{0.5: true, 0.1: true, 0.123456789012: false} {
-		require.NoError(t, putValue(t, s, nil, "k", withOld[float64]{1, x}))
-		_, _, err := getValue[withOld[float32]](t, s, nil, "k")
-		require.Equal(t, fits, err == nil, "%v: %v", x, err)
-	}
+	require.NoError(t, putValue(t, s, nil, "k", withOld[int]{1, 2}))
+	_, err := types.NewString[withNew[int]](s, "k").CompareAndDelete(t.Context(), withNew[int]{1, 2})
+	require.ErrorIs(t, err, types.ErrDecode)
 }
 
 func TestErrorForJSONNamesTheCodec(t *testing.T) {

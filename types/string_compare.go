@@ -3,9 +3,11 @@ package types
 import (
 	"bytes"
 	"context"
+	"errors"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/marshal"
+	"github.com/residedb/reside/internal/msgpack"
 )
 
 // CompareAndSwap stores v if the key holds the value old, and reports whether it stored v. Like Set, it removes the
@@ -57,17 +59,17 @@ func deleteIfEqual(ctx context.Context, h *rawHandle, old operand, reencode reen
 	})
 }
 
-// A reencoder decodes stored and encodes the value again. ok is false if either step fails.
-type reencoder func(h rawHandle, stored []byte) (value operand, ok bool)
+// A reencoder decodes stored and encodes the value again.
+type reencoder func(h rawHandle, stored []byte) (operand, error)
 
-func reencode[T any](h rawHandle, stored []byte) (value operand, ok bool) {
+func reencode[T any](h rawHandle, stored []byte) (operand, error) {
 	c := lookupCodecOf[T](&h)
 	v, err := decodeValue[T](c, stored)
 	if err != nil {
-		return operand{}, false
+		return operand{}, err
 	}
-	value = encode(c, v)
-	return value, value.err() == nil
+	value := encode(c, v)
+	return value, value.err()
 }
 
 // ifHolds changes the key if it holds old, and reports whether it did. change must modify the key only if its bytes
@@ -92,9 +94,12 @@ func ifHolds(
 	if err != nil || stored == nil || bytes.Equal(stored, old.data) {
 		return false, err
 	}
-	current, ok := reencode(*h, bytes.Clone(stored)) // the codec may retain the bytes that it decodes
+	current, err := reencode(*h, bytes.Clone(stored)) // the codec may retain the bytes that it decodes
 	defer current.free()
-	if !ok || !bytes.Equal(current.data, old.data) {
+	if errors.Is(err, msgpack.ErrUnknownField) { // it may be old, with a field's earlier name
+		return false, err
+	}
+	if err != nil || !bytes.Equal(current.data, old.data) {
 		return false, nil
 	}
 	return change(stored) // if this fails too, the key has changed since it was read

@@ -1,9 +1,12 @@
 package marshal
 
 import (
+	"bytes"
 	"errors"
+	"math"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"unsafe"
 
@@ -98,6 +101,9 @@ func (l *Layout) Decode(pairs [][]byte, v reflect.Value) error {
 		if err := decodeField(pairs[i+1], field, f.form); err != nil {
 			return invalidField("field "+f.name, field.Type(), err)
 		}
+		if f.form == Float && isRounded(pairs[i+1], field) {
+			return invalidField("field "+f.name, field.Type(), errRounded)
+		}
 		decoded[at] = true
 	}
 	if unknown > 0 && !l.text && l.isStruct() {
@@ -107,6 +113,27 @@ func (l *Layout) Decode(pairs [][]byte, v reflect.Value) error {
 		return ErrNoKnownField
 	}
 	return nil
+}
+
+var errRounded = msgpack.Explain("the type has fewer digits than the stored number", nil)
+
+// isRounded reports whether the float v lacks digits of text, from which it has been parsed.
+func isRounded(text []byte, v reflect.Value) bool {
+	const exactDigits = 6 // every float has at least so many
+	if len(text) <= exactDigits && (v.Float() != 0 || len(text) == 1) {
+		return false
+	}
+	if bytes.IndexByte(text, '.') < 0 {
+		if n, err := strconv.ParseUint(string(bytes.TrimPrefix(text, []byte("-"))), 10, 64); err == nil {
+			magnitude := math.Abs(v.Float())
+			return magnitude >= 1<<64 || uint64(magnitude) != n
+		}
+	}
+	if v.Kind() != reflect.Float32 {
+		return false
+	}
+	f, _ := strconv.ParseFloat(string(text), 64)
+	return !msgpack.FitsSingle(f)
 }
 
 // invalidField returns the error for a field that cannot be decoded as t. It shows the text of cause only if that cannot

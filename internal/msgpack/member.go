@@ -10,8 +10,8 @@ import (
 // might not have chosen, so most values need not be encoded to tell.
 
 var errStranded = &Error{msg: "it was stored with other fields, so it could not be found or removed; keep the stored " +
-	`names, types and order of the fields, and give an added field the tag msgpack:",omitempty"; or convert the ` +
-	`members, as "Changing a type" in the README of package types shows`}
+	`names, types and order of the fields, and give an added field the tag msgpack:",omitempty" and, if it is an ` +
+	`array or a struct, a pointer type; or convert the members, as "Changing a type" in the README of package types shows`}
 
 // MemberValue is like [Value], but fails unless the encoding of the result is b. An integer in an interface gets the type
 // that has its stored width. A struct in an interface is still decoded as a map.

@@ -125,14 +125,14 @@ func (c float) decode(r *reader, v reflect.Value) error {
 		return typeError(c.typ, "is too small for the encoded number")
 	case !isFloat && v.Float() != f:
 		return typeError(c.typ, "cannot represent the encoded integer exactly")
-	case isSingle && h.kind == double && !fitsSingle(f):
+	case isSingle && h.kind == double && !FitsSingle(f):
 		return typeError(c.typ, "has fewer digits than the encoded number")
 	}
 	return nil
 }
 
-// fitsSingle reports whether a float32 equals f, or has the same decimal text, as it has for 0.1.
-func fitsSingle(f float64) bool {
+// FitsSingle reports whether a float32 equals f, or has the same decimal text, as it has for 0.1.
+func FitsSingle(f float64) bool {
 	rounded := float64(float32(f))
 	return rounded == f || strconv.FormatFloat(rounded, 'g', -1, 32) == strconv.FormatFloat(f, 'g', -1, 64)
 }

@@ -182,11 +182,9 @@ func TestFastPaths(t *testing.T) {
 			general := msgpack.CheckMember(b, later.typ)
 			c.expect((err == nil) == (general == nil), "MemberValue to return %v, got %v", general, err)
 
-			// The paths must also agree on bytes that no version of the type has written. IsRegular accepts a
-			// timestamp in a form that the encoder never chooses.
+			// The paths must also agree on bytes that no version of the type has written.
 			b[g.IntN(len(b))] += pick[byte](g, 1, 255)
-			hasTime := slices.ContainsFunc(flatten(later.typ, asMap), func(f field) bool { return f.Type == timeType })
-			if !hasTime && msgpack.IsRegular(b, later.typ) {
+			if msgpack.IsRegular(b, later.typ) {
 				c.expect(msgpack.CheckMember(b, later.typ) == nil, "%x not to be regular", b)
 			}
 			got, err = later.decode(b)

@@ -231,11 +231,6 @@ func (p *prediction) readField(from, to reflect.Value, l layout) {
 		p.unspecified = true
 		return
 	}
-
-	// Decimal text is rounded to the nearest float, because other clients write it with any number of digits.
-	if l == asEntry && areNumbers && to.CanFloat() && !to.OverflowFloat(from.Convert(reflect.TypeFor[float64]()).Float()) {
-		from = from.Convert(to.Type())
-	}
 	p.read(from, to)
 }
 
