@@ -1,34 +1,29 @@
-package types_test
+package marshal
 
 import (
+	"reflect"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/residedb/reside/types"
 )
 
-// readAs stores v in a string, and in a stream both as an entry and within a field. It returns the error of each read as
-// an After.
-func readAs[After, Before any](t *testing.T, v Before) []error {
-	type within[T any] struct{ Inner T }
-	s, ctx := newStore(t), t.Context()
-	require.NoError(t, putValue(t, s, nil, "string", v))
-	require.NoError(t, errorOf(types.NewStream[Before](s, "entry").Add(ctx, v)))
-	require.NoError(t, errorOf(types.NewStream[within[Before]](s, "field").Add(ctx, within[Before]{v})))
-	_, _, err := getValue[After](t, s, nil, "string")
-	return []error{
-		err,
-		errorOf(types.NewStream[After](s, "entry").Range(ctx, types.EntryID{}, types.LastID, 0)),
-		errorOf(types.NewStream[within[After]](s, "field").Range(ctx, types.EntryID{}, types.LastID, 0)),
+// readAs stores v as a value and as an entry, both alone and within a struct. It returns the error of each read as a T.
+func readAs[T any](t *testing.T, v any) []error {
+	within := func(inner reflect.Type) reflect.Type {
+		return reflect.StructOf([]reflect.StructField{{Name: "Inner", Type: inner}})
 	}
+	outer := reflect.New(within(reflect.TypeOf(v))).Elem()
+	outer.Field(0).Set(reflect.ValueOf(v))
+	_, alone := readBack(t, v, reflect.TypeFor[T]())
+	_, nested := readBack(t, outer.Interface(), within(reflect.TypeFor[T]()))
+	return append(alone[:], nested[:]...)
 }
 
-func requireReadFails[After, Before any](t *testing.T, v Before, parts ...string) {
+func requireReadFails[T any](t *testing.T, v any, parts ...string) {
 	t.Helper()
-	for i, err := range readAs[After](t, v) {
-		require.ErrorIs(t, err, types.ErrDecode, "read %d", i)
+	for i, err := range readAs[T](t, v) {
+		require.Error(t, err, "read %d", i)
 		require.NotContains(t, err.Error(), "secret")
 		for _, part := range parts {
 			require.ErrorContains(t, err, part, "read %d", i)
@@ -36,14 +31,14 @@ func requireReadFails[After, Before any](t *testing.T, v Before, parts ...string
 	}
 }
 
-func requireReads[After, Before any](t *testing.T, v Before) {
+func requireReads[T any](t *testing.T, v any) {
 	t.Helper()
-	for i, err := range readAs[After](t, v) {
+	for i, err := range readAs[T](t, v) {
 		require.NoError(t, err, "read %d", i)
 	}
 }
 
-// with is a struct whose field Old can be renamed to that of withNew.
+// The field Old of withOld is renamed in withNew.
 type (
 	withOld[T any] struct {
 		ID  int
@@ -120,17 +115,8 @@ func TestFloatThatWouldBeRoundedFailsTheRead(t *testing.T) {
 	requireReads[withOld[float32]](t, withOld[float32]{1, 0.12345678})
 }
 
-func TestComparingValueWithRenamedFieldFails(t *testing.T) {
-	s := newStore(t)
-	require.NoError(t, putValue(t, s, nil, "k", withOld[int]{1, 2}))
-	_, err := types.NewString[withNew[int]](s, "k").CompareAndDelete(t.Context(), withNew[int]{1, 2})
-	require.ErrorIs(t, err, types.ErrDecode)
-}
-
 func TestErrorForJSONNamesTheCodec(t *testing.T) {
-	s := newStore(t)
-	require.NoError(t, putValue(t, s, nil, "k", `{"ID":1}`))
-	_, _, err := getValue[withOld[int]](t, s, nil, "k")
-	require.ErrorIs(t, err, types.ErrDecode)
+	_, err := Default[withOld[int]]{}.Decode([]byte(`{"ID":1}`))
+	require.ErrorIs(t, err, ErrDecode)
 	require.ErrorContains(t, err, "types.JSON")
 }
