@@ -34,8 +34,14 @@ func checkSample(ctx context.Context, at *command.Target, key *engine.Key, kind 
 	if at.Tx == nil && at.Remote == nil {
 		if guard, collection, ok := at.Engine.Acquire(ctx, key, kind, 0); ok {
 			member := command.MemberOf(collection)
-			if member == nil || passedAt(key).Load() == maphash.Bytes(passedSeed, member)^typeID(t) {
+			fingerprint := maphash.Bytes(passedSeed, member) ^ typeID(t)
+			if member == nil || passedAt(key).Load() == fingerprint {
 				guard.Cancel() // the sample is not returned, so it is no access, and need not be durable
+				return nil
+			}
+			if msgpack.IsRegular(member, t) { // it runs no user code, so it needs no copy
+				guard.Cancel()
+				passedAt(key).Store(fingerprint)
 				return nil
 			}
 			member = cloneBytes(member)
