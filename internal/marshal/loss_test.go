@@ -16,7 +16,7 @@ import (
 
 type purse struct {
 	Owner string
-	cents int64
+	cents int64 //nolint:unused // the tests are about this field
 }
 
 // MessageState stands for the type of that name in the protobuf runtime.
@@ -123,7 +123,7 @@ func TestFieldsWithoutDataNeedNoTag(t *testing.T) {
 	v.Ready.Do(func() {})
 	v.Lock()
 	defer v.Unlock()
-	got, errs := readBack(t, v, reflect.TypeOf(v))
+	got, errs := readBack(t, v, reflect.TypeFor[*service]())
 	require.Equal(t, [2]error{}, errs)
 	require.Equal(t, "ada", got[0].(*service).Name)
 
