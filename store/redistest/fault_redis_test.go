@@ -1,6 +1,7 @@
 package redistest
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -18,7 +19,7 @@ type redisState struct {
 	hang  string // a command that blocks while the state lasts
 }
 
-func redisStates() map[string]redisState {
+func redisStates(t *testing.T) map[string]redisState {
 	return map[string]redisState{
 		"a replica":              {err: ReadOnly, setUp: []string{"REPLICAOF 127.0.0.1 1"}},
 		"without its primary":    {err: MasterDown, setUp: []string{"CONFIG SET replica-serve-stale-data no", "CONFIG SET replica-read-only no", "REPLICAOF 127.0.0.1 1"}},
@@ -26,7 +27,7 @@ func redisStates() map[string]redisState {
 		"without replicas":       {err: NoReplicas, setUp: []string{"CONFIG SET min-replicas-to-write 1"}},
 		"with a password":        {err: NoAuth, setUp: []string{"CONFIG SET requirepass p"}},
 		"whose disk fails":       {err: DiskFailed, start: []string{"--enable-protected-configs", "yes"}, setUp: []string{"CONFIG SET dir /proc", "CONFIG SET save 3600_1", "BGSAVE"}},
-		"without slots":          {err: SlotNotServed, start: []string{"--cluster-enabled", "yes"}},
+		"without slots":          {err: SlotNotServed, start: []string{"--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(oracle.FreePort(t))}},
 		"that runs a script":     {err: Busy, setUp: []string{"CONFIG SET busy-reply-threshold 1"}, hang: "EVAL while_true_do_end 0"},
 		"that loads its dataset": {err: Loading, setUp: []string{"CONFIG SET loading-process-events-interval-bytes 1024", "DEBUG POPULATE 100000", "CONFIG SET key-load-delay 500"}, hang: "DEBUG RELOAD"},
 	}
@@ -39,7 +40,7 @@ func TestFaultErrorsMatchRedis(t *testing.T) {
 	lines := strings.Split("GET k|SET k v|DEL k|EXPIRE k 1|TOUCH k|PING|ECHO a|SELECT 0|INFO|CONFIG GET port|CLIENT ID|CLIENT SETNAME a|COMMAND COUNT|"+
 		"AUTH x|HELLO|WATCH k|UNWATCH|DBSIZE|KEYS *|SCAN 0|SORT k|TYPE k|OBJECT ENCODING k|RANDOMKEY|TIME|EXEC|DISCARD|"+
 		"MULTI/DISCARD|MULTI/GET k/EXEC|MULTI/SET k v/EXEC|MULTI/DEL k/EXEC|MULTI/PING/EXEC|RESET", "|")
-	for name, state := range redisStates() {
+	for name, state := range redisStates(t) {
 		t.Run(name, func(t *testing.T) {
 			redis := oracle.StartRedis(t, state.start...)
 			state.enter(t, redis)

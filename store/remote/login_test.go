@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -86,7 +87,7 @@ func TestConnectErrorsNameAddressAndRemedy(t *testing.T) {
 		return server.Addr
 	}
 	plain, locked, full := start("PING"), start("CONFIG SET requirepass hunter2"), start("CONFIG SET maxclients 1")
-	cluster := oracle.NodeAt(t, oracle.StartRedis(t, "--cluster-enabled", "yes"))
+	cluster := oracle.NodeAt(t, oracle.StartRedis(t, "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(oracle.FreePort(t))))
 	cluster.Must("CLUSTER ADDSLOTSRANGE 0 16383")
 	for _, c := range []struct {
 		addr, want string
