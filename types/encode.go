@@ -9,7 +9,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/store"
 )
 
@@ -21,7 +21,7 @@ const maxPooledBytes = 64 << 10
 type operands struct {
 	parts  [][]byte
 	scored []command.Scored // the parts with their scores; set only by encodeScored
-	member memberType       // of the parts that are members
+	member memberType       // of the parts that are members, or elements of a list
 	err    error
 	buf    []byte // the memory of the parts that are not verbatim
 }
@@ -104,10 +104,6 @@ func addValue[T any](o *operands, c codec, v T) {
 	}
 	if c.isSampled() {
 		o.member = reflect.TypeFor[T]()
-		if b, ok := msgpack.AppendFlat(o.buf, o.member, unsafe.Pointer(&v)); ok {
-			o.addAppended(b, nil)
-			return
-		}
 	}
 	o.addAppended(appendValue(c, o.buf, v))
 }
@@ -116,6 +112,15 @@ func encodeAll[T any](c codec, vs ...T) *operands {
 	o := newOperands()
 	for _, v := range vs {
 		addValue(o, c, v)
+	}
+	return o
+}
+
+// encodeElements is like encodeAll for the elements of a list.
+func encodeElements[T any](c codec, vs ...T) *operands {
+	o := encodeAll(c, vs...)
+	if c.format() == marshal.Msgpack {
+		o.member = reflect.TypeFor[T]()
 	}
 	return o
 }
@@ -162,13 +167,18 @@ func encode[T any](c codec, v T) operand {
 	o := newOperands()
 	if c.isSampled() {
 		o.member = reflect.TypeFor[T]()
-		if b, ok := msgpack.AppendFlat(o.buf, o.member, unsafe.Pointer(&v)); ok {
-			o.buf = b
-			return operand{b, o}
-		}
 	}
 	o.buf, o.err = appendValue(c, o.buf, v)
 	return operand{o.buf, o}
+}
+
+// encodeElement is like encode for an element of a list.
+func encodeElement[T any](c codec, v T) operand {
+	o := encode(c, v)
+	if c.format() == marshal.Msgpack {
+		o.pooled.member = reflect.TypeFor[T]()
+	}
+	return o
 }
 
 // errToAdd is like err for a command that may add the value to a collection.

@@ -83,7 +83,7 @@ func geoadd(
 	for i, name := range names.parts {
 		members[i].Member = name
 	}
-	a := command.GeoAddArgs{Key: h.key(), NX: when == IfAbsent, XX: when == IfPresent, Members: members}
+	a := command.GeoAddArgs{Key: h.keyFor(names.member), NX: when == IfAbsent, XX: when == IfPresent, Members: members}
 	r, err := command.Value(ctx, h.tgt, command.GeoAdd, h.key(), a)
 	return r.Added, r.Updated, err
 }

@@ -56,7 +56,8 @@ func hset(ctx context.Context, h *rawHandle, pairs *operands) (added int64, err 
 	if ok, err := pairs.readyToAdd(ctx, h, engine.Hash, 2); !ok {
 		return 0, err
 	}
-	return command.Value(ctx, h.tgt, command.HSet, h.key(), command.HSetArgs{Key: h.key(), Pairs: pairs.parts})
+	a := command.HSetArgs{Key: h.keyFor(pairs.member), Pairs: pairs.parts}
+	return command.Value(ctx, h.tgt, command.HSet, h.key(), a)
 }
 
 // SetIfAbsent sets a field only if it does not exist, and reports whether it did so. O(1).
@@ -71,7 +72,7 @@ func hsetnx(ctx context.Context, h *rawHandle, pair *operands) (written bool, er
 	if ok, err := pair.readyToAdd(ctx, h, engine.Hash, 2); !ok {
 		return false, err
 	}
-	a := command.FieldValueArgs{Key: h.key(), Field: pair.parts[0], Value: pair.parts[1]}
+	a := command.FieldValueArgs{Key: h.keyFor(pair.member), Field: pair.parts[0], Value: pair.parts[1]}
 	return command.Value(ctx, h.tgt, command.HSetNX, h.key(), a)
 }
 
@@ -98,7 +99,7 @@ func hsetex(ctx context.Context, h *rawHandle, o HSetOptions, pairs *operands) (
 	if o.If > IfPresent {
 		return false, errUndefined("Condition")
 	}
-	a := command.HSetExArgs{Key: h.key(), Cond: uint8(o.If), TTL: o.Expiry.ttl, Pairs: pairs.parts}
+	a := command.HSetExArgs{Key: h.keyFor(pairs.member), Cond: uint8(o.If), TTL: o.Expiry.ttl, Pairs: pairs.parts}
 	return command.Value(ctx, h.tgt, command.HSetEx, h.key(), a)
 }
 

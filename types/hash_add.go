@@ -38,7 +38,7 @@ func hincrby(ctx context.Context, h *rawHandle, field operand, n int64, within c
 	if err := field.errToAdd(ctx, h, engine.Hash); err != nil {
 		return 0, err
 	}
-	a := command.HIncrByArgs{Key: h.key(), Field: field.data, By: n, Within: within}
+	a := command.HIncrByArgs{Key: h.keyFor(field.memberType()), Field: field.data, By: n, Within: within}
 	if h.tgt.Remote != nil && h.tgt.Tx != nil && within.IsLimited() {
 		// The transaction queues the plain command, and runs again if the field changes before the commit.
 		if err := checkSum(ctx, h.tgt, a); err != nil {
@@ -86,7 +86,7 @@ func hincrbyfloat(ctx context.Context, h *rawHandle, field operand, x float64) (
 	by := encode(floats, x)
 	defer by.free()
 	d := decoder{codec: floats}
-	a := command.FieldValueArgs{Key: h.key(), Field: field.data, Value: by.data}
+	a := command.FieldValueArgs{Key: h.keyFor(field.memberType()), Field: field.data, Value: by.data}
 	sum, _, err = decode[float64](&d, command.Do(ctx, h.tgt, command.HIncrByFloat, h.key(), a, d.take))
 	return sum, err
 }

@@ -47,7 +47,7 @@ func (l List[T]) PushBack(ctx context.Context, vs ...T) (length int64, err error
 			return length, err
 		}
 	}
-	return push(ctx, &l.raw, command.RPush, encodeAll(codecOf[T](&l.raw), vs...))
+	return push(ctx, &l.raw, command.RPush, encodeElements(codecOf[T](&l.raw), vs...))
 }
 
 // PushFront prepends the elements one by one, so that the last argument becomes the first element, and returns the
@@ -60,21 +60,21 @@ func (l List[T]) PushFront(ctx context.Context, vs ...T) (length int64, err erro
 			return length, err
 		}
 	}
-	return push(ctx, &l.raw, command.LPush, encodeAll(codecOf[T](&l.raw), vs...))
+	return push(ctx, &l.raw, command.LPush, encodeElements(codecOf[T](&l.raw), vs...))
 }
 
 // PushBackIfPresent is like PushBack, but does nothing and returns 0 if the key does not exist. O(1) per element.
 //
 // Redis: RPUSHX
 func (l List[T]) PushBackIfPresent(ctx context.Context, vs ...T) (length int64, err error) {
-	return push(ctx, &l.raw, command.RPushX, encodeAll(codecOf[T](&l.raw), vs...))
+	return push(ctx, &l.raw, command.RPushX, encodeElements(codecOf[T](&l.raw), vs...))
 }
 
 // PushFrontIfPresent is like PushFront, but does nothing and returns 0 if the key does not exist. O(1) per element.
 //
 // Redis: LPUSHX
 func (l List[T]) PushFrontIfPresent(ctx context.Context, vs ...T) (length int64, err error) {
-	return push(ctx, &l.raw, command.LPushX, encodeAll(codecOf[T](&l.raw), vs...))
+	return push(ctx, &l.raw, command.LPushX, encodeElements(codecOf[T](&l.raw), vs...))
 }
 
 func push(
@@ -87,7 +87,8 @@ func push(
 	if len(elements.parts) == 0 {
 		return readLen(ctx, h, command.LLen)
 	}
-	return command.Value(ctx, h.tgt, def, h.key(), command.PushArgs{Key: h.key(), Elements: elements.parts})
+	a := command.PushArgs{Key: h.keyFor(elements.member), Elements: elements.parts}
+	return command.Value(ctx, h.tgt, def, h.key(), a)
 }
 
 // Len returns the number of elements, or 0 if the key does not exist. O(1).

@@ -13,7 +13,7 @@ import (
 //
 // Redis: LSET
 func (l List[T]) Set(ctx context.Context, i int64, v T) error {
-	return lset(ctx, &l.raw, i, encode(codecOf[T](&l.raw), v))
+	return lset(ctx, &l.raw, i, encodeElement(codecOf[T](&l.raw), v))
 }
 
 func lset(ctx context.Context, h *rawHandle, i int64, element operand) error {
@@ -21,7 +21,7 @@ func lset(ctx context.Context, h *rawHandle, i int64, element operand) error {
 	if err := element.err(); err != nil {
 		return err
 	}
-	a := command.LSetArgs{Key: h.key(), Index: i, Element: element.data}
+	a := command.LSetArgs{Key: h.keyFor(element.memberType()), Index: i, Element: element.data}
 	_, err := command.Value(ctx, h.tgt, command.LSet, h.key(), a)
 	return err
 }
@@ -43,14 +43,14 @@ func ltrim(ctx context.Context, h *rawHandle, first, last int64) error {
 //
 // Redis: LINSERT BEFORE
 func (l List[T]) InsertBefore(ctx context.Context, pivot, v T) (length int64, ok bool, err error) {
-	return linsert(ctx, &l.raw, beforePivot, searchFor(codecOf[T](&l.raw), pivot), encode(codecOf[T](&l.raw), v))
+	return linsert(ctx, &l.raw, beforePivot, searchFor(codecOf[T](&l.raw), pivot), encodeElement(codecOf[T](&l.raw), v))
 }
 
 // InsertAfter is like InsertBefore, but inserts v after the pivot. O(n).
 //
 // Redis: LINSERT AFTER
 func (l List[T]) InsertAfter(ctx context.Context, pivot, v T) (length int64, ok bool, err error) {
-	return linsert(ctx, &l.raw, afterPivot, searchFor(codecOf[T](&l.raw), pivot), encode(codecOf[T](&l.raw), v))
+	return linsert(ctx, &l.raw, afterPivot, searchFor(codecOf[T](&l.raw), pivot), encodeElement(codecOf[T](&l.raw), v))
 }
 
 // The values of command.LInsertArgs.Where.
@@ -65,7 +65,7 @@ func linsert(ctx context.Context, h *rawHandle, where uint8, pivot search, eleme
 	if err := cmp.Or(pivot.element.err(), element.err()); err != nil {
 		return 0, false, err
 	}
-	a := command.LInsertArgs{Key: h.key(), Where: where, Pivot: pivot.element.data, Element: element.data}
+	a := command.LInsertArgs{Key: h.keyFor(element.memberType()), Where: where, Pivot: pivot.element.data, Element: element.data}
 	length, err := command.Value(ctx, h.tgt, command.LInsert, h.key(), a)
 	if length >= 0 || err != nil {
 		return max(length, 0), length > 0, err

@@ -5,12 +5,10 @@ import (
 	"context"
 	"errors"
 	"math"
-	"reflect"
 	"slices"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/marshal"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/msgpack"
 )
 
@@ -20,16 +18,7 @@ import (
 // A search looks for one value in a list. The element has a memberType if it is in MessagePack.
 type search struct{ element operand }
 
-func searchFor[T any](c codec, v T) search {
-	if c.isVerbatim() {
-		return search{operand{data: verbatim(c.descriptor, unsafe.Pointer(&v))}}
-	}
-	s := search{encode(c.forLookup(), v)}
-	if c.format() == marshal.Msgpack {
-		s.element.pooled.member = reflect.TypeFor[T]()
-	}
-	return s
-}
+func searchFor[T any](c codec, v T) search { return search{encodeElement(c.forLookup(), v)} }
 
 func (s search) typ() memberType { return s.element.memberType() }
 
@@ -58,27 +47,46 @@ const searchBatch = 4096
 
 // others returns the encodings, other than the element's own, under which the list has the value. It fails if there are
 // none, but an element that cannot be decoded may be the value. O(n).
-func (s search) others(ctx context.Context, h *rawHandle) (others [][]byte, _ error) {
-	if s.typ() == nil {
+func (s search) others(ctx context.Context, h *rawHandle) (others [][]byte, err error) {
+	if s.typ() == nil || s.isUniform(ctx, h) {
 		return nil, nil
 	}
+	key := h.keyFor(s.typ())
+	command.Check(ctx, h.tgt, &key, engine.List, func() (isUniform bool) {
+		others, isUniform, err = s.scan(ctx, h)
+		return isUniform
+	})
+	return others, err
+}
+
+// isUniform reports whether the list is known to have each value under one encoding only. O(1).
+func (s search) isUniform(ctx context.Context, h *rawHandle) bool {
+	key := h.keyAt(new(engine.Key))
+	key.ElemType = elemTypeOf(s.typ())
+	return msgpack.KeepsEncoding(s.typ()) && command.IsChecked(ctx, h.tgt, key, engine.List)
+}
+
+// scan is like others, but always reads the list. It also reports whether each element has the encoding of its value.
+func (s search) scan(ctx context.Context, h *rawHandle) (others [][]byte, isUniform bool, _ error) {
 	want, err := msgpack.Normalize(s.element.data, s.typ())
 	if err != nil {
-		return nil, s.fail(h, err)
+		return nil, false, s.fail(h, err)
 	}
 
+	isUniform = true
 	var undecodable error
 	for at := int64(0); ; at += searchBatch {
 		elements, n, err := s.candidates(ctx, h, at, at+searchBatch-1, want)
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		for _, b := range elements {
+			normal, err := msgpack.Normalize(b, s.typ())
 			isSame := func(other []byte) bool { return bytes.Equal(b, other) }
+			isUniform = isUniform && err == nil && isSame(normal)
 			if isSame(s.element.data) || slices.ContainsFunc(others, isSame) {
 				continue
 			}
-			normal, err := msgpack.Normalize(b, s.typ())
 			if err != nil {
 				undecodable = err
 			} else if bytes.Equal(normal, want) {
@@ -90,15 +98,15 @@ func (s search) others(ctx context.Context, h *rawHandle) (others [][]byte, _ er
 		}
 	}
 	if others == nil && undecodable != nil {
-		return nil, s.fail(h, undecodable)
+		return nil, false, s.fail(h, undecodable)
 	}
-	return others, nil
+	return others, isUniform, nil
 }
 
 // othersIfMixed is like others for a search that has found the element's own encoding. It reads the whole list only if
 // the first or the last element shows that another type has written to it.
 func (s search) othersIfMixed(ctx context.Context, h *rawHandle) ([][]byte, error) {
-	if s.typ() == nil {
+	if s.typ() == nil || s.isUniform(ctx, h) {
 		return nil, nil
 	}
 	for _, end := range []int64{0, -1} {

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 )
 
@@ -24,6 +26,13 @@ func memberTypeOf[T any](h *rawHandle) memberType {
 		return nil
 	}
 	return reflect.TypeFor[T]()
+}
+
+func elemTypeOf(t memberType) engine.ElemType { return engine.ElemType(msgpack.TypeID(t)) }
+
+// keyFor returns the handle's key for a command that adds elements which the type t has encoded.
+func (h *rawHandle) keyFor(t memberType) engine.Key {
+	return engine.Key{B: unsafe.Slice(h.data, h.bits&lengthMask), Hash: h.hash, DB: h.tgt.DB, ElemType: elemTypeOf(t)}
 }
 
 // checkMiss returns err, the error of a look-up. If that has missed a member, it returns an error unless the type t can

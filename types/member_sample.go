@@ -18,8 +18,8 @@ import (
 // This file reads one member of a collection, and checks that a type can find it.
 
 // passed has the fingerprints of recent checks that have succeeded, by the hash of the key. In the process, one covers
-// the type and the sampled member, so it only saves decoding that member again. For a remote store it covers the type,
-// the key and the current second, and saves the round trip.
+// the type and the sampled member, so it only saves decoding that member again after another writer has added one. For
+// a remote store it covers the type, the key and the current second, and saves the round trip.
 var (
 	passed     [1024]atomic.Uint64
 	passedSeed = maphash.MakeSeed()
@@ -30,25 +30,8 @@ func passedAt(key *engine.Key) *atomic.Uint64 { return &passed[key.Hash%uint64(l
 func typeID(t memberType) uint64 { return uint64(uintptr(msgpack.TypeID(t))) }
 
 // checkSample returns ErrDecode if a sample shows that the type t cannot find the members of the collection at key.
+// It may set key.ElemType to t.
 func checkSample(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) error {
-	if at.Tx == nil && at.Remote == nil {
-		if guard, collection, ok := at.Engine.Acquire(ctx, key, kind, 0); ok {
-			member := command.MemberOf(collection)
-			fingerprint := maphash.Bytes(passedSeed, member) ^ typeID(t)
-			if member == nil || passedAt(key).Load() == fingerprint {
-				guard.Cancel() // the sample is not returned, so it is no access, and need not be durable
-				return nil
-			}
-			if msgpack.IsRegular(member, t) { // it runs no user code, so it needs no copy
-				guard.Cancel()
-				passedAt(key).Store(fingerprint)
-				return nil
-			}
-			member = cloneBytes(member)
-			guard.Cancel()
-			return checkLocalMember(key, t, member)
-		}
-	}
 	if err := sample(ctx, at, key, kind, t); !isInconclusive(err) {
 		return err
 	}
@@ -71,11 +54,24 @@ func sample(ctx context.Context, at *command.Target, key *engine.Key, kind engin
 	if at.Remote != nil {
 		return sampleRemote(ctx, at, key, kind, t)
 	}
-	member, err := peek(ctx, at, key, kind)
-	if err != nil || member == nil {
-		return err
+	key.ElemType = elemTypeOf(t)
+	if command.IsChecked(ctx, at, key, kind) {
+		return nil
 	}
-	return checkLocalMember(key, t, member)
+	return sampleLocal(ctx, at, key, kind, t)
+}
+
+func sampleLocal(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) (err error) {
+	command.Check(ctx, at, key, kind, func() bool {
+		var member []byte
+		member, err = peek(ctx, at, key, kind)
+		if err != nil || member == nil {
+			return false
+		}
+		err = checkLocalMember(key, t, member)
+		return err == nil
+	})
+	return err
 }
 
 func sampleRemote(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) error {

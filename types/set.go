@@ -44,7 +44,8 @@ func sadd(ctx context.Context, h *rawHandle, members *operands) (int64, error) {
 	if ok, err := members.readyToAdd(ctx, h, engine.Set, 1); !ok {
 		return 0, err
 	}
-	return command.Value(ctx, h.tgt, command.SAdd, h.key(), command.MembersArgs{Key: h.key(), Members: members.parts})
+	a := command.MembersArgs{Key: h.keyFor(members.member), Members: members.parts}
+	return command.Value(ctx, h.tgt, command.SAdd, h.key(), a)
 }
 
 // Remove removes members and returns the number that existed. O(1) per member.

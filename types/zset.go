@@ -94,7 +94,7 @@ func zadd(
 	if ok, err := members.readyToAdd(ctx, h, engine.ZSet, 1); !ok {
 		return command.ZAddResult{}, err
 	}
-	a.Key = h.key()
+	a.Key = h.keyFor(members.member)
 	a.Members = members.scored
 	return command.Value(ctx, h.tgt, command.ZAdd, h.key(), *a)
 }
@@ -118,7 +118,7 @@ func zincrby(ctx context.Context, h *rawHandle, member operand, by float64) (sco
 	if err := member.errToAdd(ctx, h, engine.ZSet); err != nil {
 		return 0, err
 	}
-	a := command.ZIncrByArgs{Key: h.key(), Member: member.data, By: by}
+	a := command.ZIncrByArgs{Key: h.keyFor(member.memberType()), Member: member.data, By: by}
 	return command.Value(ctx, h.tgt, command.ZIncrBy, h.key(), a)
 }
 

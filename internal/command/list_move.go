@@ -60,10 +60,12 @@ var (
 )
 
 func lmove(tx *engine.Tx, a MoveArgs) ([]byte, error) {
-	l, err := findList(tx, a.Src)
-	if l == nil {
+	src, err := tx.LookupAs(a.Src, engine.List)
+	if src == nil {
 		return nil, err
 	}
+	l := src.List()
+	a.Dst.ElemType = src.CheckedType()
 	if _, err := tx.LookupAs(a.Dst, engine.List); err != nil {
 		return nil, err
 	}

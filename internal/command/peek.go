@@ -5,9 +5,6 @@ import (
 
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/ds/hash"
-	"github.com/residedb/reside/internal/ds/set"
-	"github.com/residedb/reside/internal/ds/zset"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -41,34 +38,23 @@ func Peek(ctx context.Context, t *Target, key engine.Key, kind engine.Kind, take
 	return Do(ctx, t, def, key, peekArgs{key, kind}, take)
 }
 
-// MemberOf returns the member that [Peek] finds in c, or nil if c is nil. The caller must hold the key's lock.
-func MemberOf(c engine.Collection) []byte {
-	switch c := c.(type) {
-	case *set.Set:
-		return nonNil(c.AnyMember())
-	case *zset.ZSet:
-		return nonNil(c.AnyMember())
-	case *hash.Hash:
-		return nonNil(c.AnyMember())
-	}
-	return nil
-}
-
 func peek(tx *engine.Tx, a peekArgs) ([]byte, error) {
-	e, err := tx.LookupAs(a.Key, a.Kind)
+	e, err := tx.LookupNoEffects(a.Key) // the sample is not returned, so it is no access
 	switch {
 	case e == nil:
 		return nil, err
+	case e.Kind() != a.Kind:
+		return nil, engine.WrongType(e, a.Kind)
 	case a.Kind == engine.Set:
-		return MemberOf(e.Set()), nil
+		return nonNil(e.Set().AnyMember()), nil
 	case a.Kind == engine.ZSet:
-		return MemberOf(e.ZSet()), nil
+		return nonNil(e.ZSet().AnyMember()), nil
 	}
 	live, err := tx.LiveHash(e)
 	if err != nil || !live.Exists() {
 		return nil, err
 	}
-	field := MemberOf(live.Hash())
+	field := nonNil(live.Hash().AnyMember())
 	if _, ok := live.Get(field); !ok { // it has expired
 		return nil, nil
 	}

@@ -48,7 +48,7 @@ type object struct {
 	movedOut   bool   // the collection is embedded in the allocation of another object
 	snapshotID uint32 // the last snapshot that no longer needs this object
 	key        string
-	str        blob       // the value, if the kind is String
+	str        blob       // the value, if the kind is String; otherwise see checkState
 	coll       Collection // the value of any other kind
 	deadline   int64      // Unix ms, or 0 for no TTL
 	hash       uint64

@@ -392,7 +392,7 @@ func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, old
 	if readers == nil && !s.gate.TryLockRaw() {
 		return
 	}
-	k := Key{unsafe.Slice(unsafe.StringData(key), len(key)), hash, db}
+	k := Key{B: unsafe.Slice(unsafe.StringData(key), len(key)), Hash: hash, DB: db}
 	if ent := s.lookup(k); ent != nil {
 		// The old value has not been validated, and shared readers may be updating the field too.
 		atomic.CompareAndSwapUint32(&ent.access, old, access)

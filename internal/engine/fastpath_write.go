@@ -74,6 +74,7 @@ func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
 		obj = kind.collectionType().empty()
 		obj.init(*k, kind, access)
 	}
+	*obj.checkState() = checkState{typ: k.ElemType}
 	s.link(obj, k.DB)
 
 	// This disarms the deferred Guard. The stripe stays locked for the caller.
@@ -107,6 +108,9 @@ func (c *WriteGuard) CountLookup(found bool) {
 // Record records that the caller has changed k. The effect must be the one that the corresponding mutator records.
 func (c *WriteGuard) Record(k *Key, op effect.Op, ints []int64, blobs ...[]byte) {
 	c.changed = true
+	if c.obj != nil && c.obj.checkState().typ != k.ElemType {
+		c.obj.checkState().update(op)
+	}
 	if c.logging {
 		// The stripe's Tx is idle while the guard holds the lock, so its buffer can be borrowed.
 		c.stripe.tx.appendEffect(k, op, ints, blobs)

@@ -311,6 +311,7 @@ func (tx *Tx) create(s *stripe, k Key, kind Kind, coll Collection) *Entry {
 func (tx *Tx) createWithAccess(s *stripe, k Key, kind Kind, coll Collection, access uint32) *Entry {
 	obj := kind.collectionType().newObject(coll)
 	obj.init(k, kind, access)
+	obj.checkState().typ = k.ElemType
 	tx.link(s, k, obj)
 	return &obj.Entry
 }

@@ -35,7 +35,11 @@ func (tx *Tx) recordChange(s *stripe, k Key, e *Entry, op effect.Op, ints []int6
 	tx.recordModification(e)
 	tx.keepAlive(k, e)
 	if !e.packed() {
-		if obj := e.asObject(); obj.coll != nil && obj.coll.Len() == 0 {
+		obj := e.asObject()
+		if obj.coll != nil && obj.checkState().typ != k.ElemType {
+			obj.checkState().update(op)
+		}
+		if obj.coll != nil && obj.coll.Len() == 0 {
 			tx.unlink(s, k, e)
 		} else {
 			s.account(obj, obj.size())

@@ -108,7 +108,7 @@ func (tx *Tx) saveKey(s *stripe, key Key, e *Entry) {
 		name = unsafe.String(unsafe.SliceData(was.Key()), len(key.B))
 		tx.appendUndo(undoRecord{op: undoPutPacked, entry: was, n: int64(key.DB)}, 4*e.words())
 	default:
-		saved := Key{e.Key(), key.Hash, key.DB}
+		saved := Key{B: e.Key(), Hash: key.Hash, DB: key.DB}
 		restore := e.asObject().saveFields()
 		name = e.asObject().key
 		tx.retained += 2*closureSize + int(e.Memory())

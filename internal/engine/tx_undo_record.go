@@ -55,6 +55,11 @@ func (tx *Tx) revert(r *undoRecord) {
 		s := tx.eng.stripe(obj.hash)
 		s.account(obj, obj.size())
 		s.schedule(obj)
+
+		// The restored elements were absent from a check in the transaction.
+		if obj.coll != nil {
+			*obj.checkState() = checkState{}
+		}
 	}
 }
 

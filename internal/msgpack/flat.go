@@ -32,13 +32,8 @@ func (c *record) isFlat() bool {
 	return !c.asArray && c.duplicate == "" && len(c.fields) > 0
 }
 
-// AppendFlat is the fast path of [AppendValue] for the value of type t at p. It applies to a flat struct that every mode
-// accepts, and may overwrite spare capacity of b.
-func AppendFlat(b []byte, t reflect.Type, p unsafe.Pointer) (_ []byte, ok bool) {
-	c := planFor(t).flat
-	if c == nil {
-		return b, false
-	}
+// appendFlat is the fast path of [AppendValue] for the flat struct at p. It may overwrite spare capacity of b.
+func (c *record) appendFlat(b []byte, p unsafe.Pointer) (_ []byte, ok bool) {
 	from := len(b)
 	fields := c.fastFields
 	b = appendDict(b, len(fields))
@@ -70,7 +65,7 @@ func AppendFlat(b []byte, t reflect.Type, p unsafe.Pointer) (_ []byte, ok bool) 
 	return b, len(b)-from <= maxLength
 }
 
-// readFlat reports whether b is what AppendFlat writes for some value of a struct with at most 15 fields.
+// readFlat reports whether b is what appendFlat writes for some value of a struct with at most 15 fields.
 // Unless p is nil, it decodes b into the zero struct at p, which the caller must discard if the result is false.
 func (c *record) readFlat(b []byte, p unsafe.Pointer) bool {
 	if len(b) == 0 || b[0]&^0x0f != codeFixedDict {

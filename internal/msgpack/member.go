@@ -24,6 +24,10 @@ func IsRegular(b []byte, t reflect.Type) bool {
 	return flat != nil && flat.readFlat(b, nil)
 }
 
+// KeepsEncoding reports whether each value of type t has the same encoding after it has been encoded and decoded. That
+// does not hold for a value in an interface, which may be decoded with another type.
+func KeepsEncoding(t reflect.Type) bool { return planFor(t).keepsEncoding }
+
 // CheckMember returns an error unless b decodes to a value of type t whose encoding is b.
 func CheckMember(b []byte, t reflect.Type) (err error) {
 	k := statePool.Get().(*state)

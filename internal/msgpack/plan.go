@@ -11,6 +11,8 @@ import (
 type plan struct {
 	typ  unsafe.Pointer // see TypeID
 	flat *record        // nil unless the type is a struct without losses whose fields all have fast paths
+
+	keepsEncoding bool
 }
 
 var (
@@ -39,7 +41,7 @@ func loadPlan(t reflect.Type) *plan {
 		return p.(*plan)
 	}
 	k := newState()
-	p := &plan{typ: TypeID(t)}
+	p := &plan{typ: TypeID(t), keepsEncoding: len(Losses(t, "", true)) == 0}
 	if c, ok := k.coderFor(t).(*record); ok && c.isFlat() && k.lossesOf(c, t, Exact) == nil {
 		p.flat = c
 	}

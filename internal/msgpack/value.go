@@ -72,8 +72,10 @@ func value[T any](k *state, b []byte) (v T, err error) {
 // AppendValue is like Append for the value v. It allocates a copy of v only if it calls a marshal method, which may
 // retain its receiver.
 func AppendValue[T any](dst []byte, v T, mode Mode) ([]byte, error) {
-	if b, ok := AppendFlat(dst, reflect.TypeFor[T](), unsafe.Pointer(&v)); ok {
-		return b, nil
+	if flat := planFor(reflect.TypeFor[T]()).flat; flat != nil {
+		if b, ok := flat.appendFlat(dst, unsafe.Pointer(&v)); ok {
+			return b, nil
+		}
 	}
 	return appendValue(dst, &v, mode)
 }
