@@ -30,8 +30,8 @@ func removeMembers(
 	if ok, err := members.ready(ctx); !ok {
 		return 0, err
 	}
-	n, err := command.Value(ctx, h.tgt, def, h.key(), command.MembersArgs{Key: h.key(), Members: members.parts})
-	return n, h.checkMiss(ctx, kind, members.member, int(n) < len(members.parts), err)
+	n, err := command.Value(ctx, h.tgt, def, h.key(), command.MembersArgs{Key: h.keyFor(members), Members: members.parts})
+	return n, h.checkMiss(ctx, kind, members, int(n) < len(members.parts), err)
 }
 
 // popOne runs LPOP, RPOP or SPOP without a count.

@@ -22,6 +22,7 @@ type operands struct {
 	parts  [][]byte
 	scored []command.Scored // the parts with their scores; set only by encodeScored
 	member memberType       // of the parts that are members, or elements of a list
+	elems  engine.Elems     // see keyFor
 	err    error
 	buf    []byte // the memory of the parts that are not verbatim
 }
@@ -32,9 +33,11 @@ func newOperands() *operands { return operandsPool.Get().(*operands) }
 
 func (o *operands) free() {
 	clear(o.parts) // they may refer to the caller's values
-	clear(o.scored)
 	o.parts = emptyForReuse(o.parts)
-	o.scored = emptyForReuse(o.scored)
+	if len(o.scored) > 0 {
+		clear(o.scored)
+		o.scored = emptyForReuse(o.scored)
+	}
 	o.freeSingle()
 }
 
@@ -42,6 +45,7 @@ func (o *operands) free() {
 func (o *operands) freeSingle() {
 	o.buf = emptyForReuse(o.buf)
 	o.member = nil
+	o.elems = engine.Elems{}
 	o.err = nil
 	operandsPool.Put(o)
 }
@@ -63,15 +67,6 @@ func (o *operands) ready(ctx context.Context) (ok bool, err error) {
 		return false, ctx.Err()
 	}
 	return true, nil
-}
-
-// readyToAdd is like ready for a command that may add each step-th part to a collection.
-func (o *operands) readyToAdd(ctx context.Context, h *rawHandle, kind engine.Kind, step int) (ok bool, err error) {
-	if ok, err := o.ready(ctx); !ok || o.member == nil {
-		return ok, err
-	}
-	err = checkAdd(ctx, h.tgt, h.keyAt(new(engine.Key)), kind, o.member, o.parts, step)
-	return err == nil, err
 }
 
 // addPart adds the encoded value b, without copying it.
@@ -179,14 +174,6 @@ func encodeElement[T any](c codec, v T) operand {
 		o.pooled.member = reflect.TypeFor[T]()
 	}
 	return o
-}
-
-// errToAdd is like err for a command that may add the value to a collection.
-func (o operand) errToAdd(ctx context.Context, h *rawHandle, kind engine.Kind) error {
-	if err := o.err(); err != nil || o.memberType() == nil {
-		return err
-	}
-	return checkAdd(ctx, h.tgt, h.keyAt(new(engine.Key)), kind, o.memberType(), [][]byte{o.data}, 1)
 }
 
 func (o operand) memberType() memberType {

@@ -77,14 +77,18 @@ func geoadd(
 			return 0, 0, store.ErrInvalidLocation
 		}
 	}
-	if ok, err := names.readyToAdd(ctx, h, engine.ZSet, 1); !ok {
+	if ok, err := names.ready(ctx); !ok {
 		return 0, 0, err
 	}
 	for i, name := range names.parts {
 		members[i].Member = name
 	}
-	a := command.GeoAddArgs{Key: h.keyFor(names.member), NX: when == IfAbsent, XX: when == IfPresent, Members: members}
-	r, err := command.Value(ctx, h.tgt, command.GeoAdd, h.key(), a)
+	a := command.GeoAddArgs{Key: h.keyFor(names), NX: when == IfAbsent, XX: when == IfPresent, Members: members}
+	var r command.ZAddResult
+	err = h.addMembers(ctx, engine.ZSet, names, names.parts, 1, func() error {
+		r, err = command.Value(ctx, h.tgt, command.GeoAdd, h.key(), a)
+		return err
+	})
 	return r.Added, r.Updated, err
 }
 
@@ -119,11 +123,11 @@ func geopos(ctx context.Context, h *rawHandle, members *operands) (list []Maybe[
 	if ok, err := members.ready(ctx); !ok {
 		return nil, err
 	}
-	r, err := command.Value(ctx, h.tgt, command.GeoPos, h.key(), command.MembersArgs{Key: h.key(), Members: members.parts})
+	r, err := command.Value(ctx, h.tgt, command.GeoPos, h.key(), command.MembersArgs{Key: h.keyFor(members), Members: members.parts})
 	for _, p := range r {
 		list = append(list, Maybe[Point]{Point(p.At), p.OK})
 	}
-	return list, h.checkMiss(ctx, engine.ZSet, members.member, hasMissing(list), err)
+	return list, h.checkMiss(ctx, engine.ZSet, members, hasMissing(list), err)
 }
 
 // Hash returns the standard 11-character geohash of a member. ok is false if the member does not exist. O(1).
@@ -138,11 +142,11 @@ func geohash(ctx context.Context, h *rawHandle, member *operands) (hash string, 
 	if member.err != nil {
 		return "", false, member.err
 	}
-	r, err := command.Value(ctx, h.tgt, command.GeoHash, h.key(), command.MembersArgs{Key: h.key(), Members: member.parts})
+	r, err := command.Value(ctx, h.tgt, command.GeoHash, h.key(), command.MembersArgs{Key: h.keyFor(member), Members: member.parts})
 	if err != nil {
 		return "", false, err
 	}
-	return string(r[0]), r[0] != nil, h.checkMiss(ctx, engine.ZSet, member.member, r[0] == nil, nil)
+	return string(r[0]), r[0] != nil, h.checkMiss(ctx, engine.ZSet, member, r[0] == nil, nil)
 }
 
 // Distance returns the distance between two members, in meters. ok is false if either does not exist. The earth is
@@ -158,7 +162,7 @@ func geodist(ctx context.Context, h *rawHandle, pair *operands) (meters float64,
 	if pair.err != nil {
 		return 0, false, pair.err
 	}
-	a := command.GeoDistArgs{Key: h.key(), A: pair.parts[0], B: pair.parts[1]}
+	a := command.GeoDistArgs{Key: h.keyFor(pair), A: pair.parts[0], B: pair.parts[1]}
 	r, err := command.Value(ctx, h.tgt, command.GeoDist, h.key(), a)
-	return r.F, r.OK, h.checkMiss(ctx, engine.ZSet, pair.member, !r.OK, err)
+	return r.F, r.OK, h.checkMiss(ctx, engine.ZSet, pair, !r.OK, err)
 }

@@ -146,7 +146,7 @@ func geosearchFromMember(
 	a.Member = member.data
 	err = command.Do(ctx, h.tgt, command.GeoSearch, h.key(), a, take)
 	if errors.Is(err, command.ErrNoMember) {
-		return h.checkMiss(ctx, engine.ZSet, member.memberType(), true, nil)
+		return h.checkMiss(ctx, engine.ZSet, member.pooled, true, nil)
 	}
 	return err
 }

@@ -53,11 +53,15 @@ func (h Hash[F, V]) SetMany(ctx context.Context, pairs ...Pair[F, V]) (added int
 
 func hset(ctx context.Context, h *rawHandle, pairs *operands) (added int64, err error) {
 	defer pairs.free()
-	if ok, err := pairs.readyToAdd(ctx, h, engine.Hash, 2); !ok {
+	if ok, err := pairs.ready(ctx); !ok {
 		return 0, err
 	}
-	a := command.HSetArgs{Key: h.keyFor(pairs.member), Pairs: pairs.parts}
-	return command.Value(ctx, h.tgt, command.HSet, h.key(), a)
+	a := command.HSetArgs{Key: h.keyFor(pairs), Pairs: pairs.parts}
+	err = h.addMembers(ctx, engine.Hash, pairs, pairs.parts, 2, func() error {
+		added, err = command.Value(ctx, h.tgt, command.HSet, h.key(), a)
+		return err
+	})
+	return added, err
 }
 
 // SetIfAbsent sets a field only if it does not exist, and reports whether it did so. O(1).
@@ -69,11 +73,15 @@ func (h Hash[F, V]) SetIfAbsent(ctx context.Context, field F, v V) (written bool
 
 func hsetnx(ctx context.Context, h *rawHandle, pair *operands) (written bool, err error) {
 	defer pair.free()
-	if ok, err := pair.readyToAdd(ctx, h, engine.Hash, 2); !ok {
+	if ok, err := pair.ready(ctx); !ok {
 		return false, err
 	}
-	a := command.FieldValueArgs{Key: h.keyFor(pair.member), Field: pair.parts[0], Value: pair.parts[1]}
-	return command.Value(ctx, h.tgt, command.HSetNX, h.key(), a)
+	a := command.FieldValueArgs{Key: h.keyFor(pair), Field: pair.parts[0], Value: pair.parts[1]}
+	err = h.addMembers(ctx, engine.Hash, pair, pair.parts, 2, func() error {
+		written, err = command.Value(ctx, h.tgt, command.HSetNX, h.key(), a)
+		return err
+	})
+	return written, err
 }
 
 // HSetOptions configure Hash.SetWith. The zero value gives the behavior of SetMany.
@@ -93,14 +101,18 @@ func (h Hash[F, V]) SetWith(ctx context.Context, o HSetOptions, pairs ...Pair[F,
 
 func hsetex(ctx context.Context, h *rawHandle, o HSetOptions, pairs *operands) (written bool, err error) {
 	defer pairs.free()
-	if ok, err := pairs.readyToAdd(ctx, h, engine.Hash, 2); !ok {
+	if ok, err := pairs.ready(ctx); !ok {
 		return false, err
 	}
 	if o.If > IfPresent {
 		return false, errUndefined("Condition")
 	}
-	a := command.HSetExArgs{Key: h.keyFor(pairs.member), Cond: uint8(o.If), TTL: o.Expiry.ttl, Pairs: pairs.parts}
-	return command.Value(ctx, h.tgt, command.HSetEx, h.key(), a)
+	a := command.HSetExArgs{Key: h.keyFor(pairs), Cond: uint8(o.If), TTL: o.Expiry.ttl, Pairs: pairs.parts}
+	err = h.addMembers(ctx, engine.Hash, pairs, pairs.parts, 2, func() error {
+		written, err = command.Value(ctx, h.tgt, command.HSetEx, h.key(), a)
+		return err
+	})
+	return written, err
 }
 
 // Remove removes fields and returns the number that existed. O(n).
@@ -120,6 +132,6 @@ func hdel(ctx context.Context, h *rawHandle, fields *operands) (removed int64, e
 	if ok, err := fields.ready(ctx); !ok {
 		return 0, err
 	}
-	removed, err = command.Value(ctx, h.tgt, command.HDel, h.key(), command.FieldsArgs{Key: h.key(), Fields: fields.parts})
-	return removed, h.checkMiss(ctx, engine.Hash, fields.member, int(removed) < len(fields.parts), err)
+	removed, err = command.Value(ctx, h.tgt, command.HDel, h.key(), command.FieldsArgs{Key: h.keyFor(fields), Fields: fields.parts})
+	return removed, h.checkMiss(ctx, engine.Hash, fields, int(removed) < len(fields.parts), err)
 }

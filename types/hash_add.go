@@ -33,12 +33,12 @@ func (h Hash[F, V]) Add(ctx context.Context, field F, n int64) (sum int64, err e
 	return hincrby(ctx, &h.raw, encode(codecOf[F](&h.raw), field), n, within)
 }
 
-func hincrby(ctx context.Context, h *rawHandle, field operand, n int64, within command.IntRange) (int64, error) {
+func hincrby(ctx context.Context, h *rawHandle, field operand, n int64, within command.IntRange) (sum int64, err error) {
 	defer field.free()
-	if err := field.errToAdd(ctx, h, engine.Hash); err != nil {
+	if err := field.err(); err != nil {
 		return 0, err
 	}
-	a := command.HIncrByArgs{Key: h.keyFor(field.memberType()), Field: field.data, By: n, Within: within}
+	a := command.HIncrByArgs{Key: h.keyFor(field.pooled), Field: field.data, By: n, Within: within}
 	if h.tgt.Remote != nil && h.tgt.Tx != nil && within.IsLimited() {
 		// The transaction queues the plain command, and runs again if the field changes before the commit.
 		if err := checkSum(ctx, h.tgt, a); err != nil {
@@ -46,7 +46,11 @@ func hincrby(ctx context.Context, h *rawHandle, field operand, n int64, within c
 		}
 		a.Within = command.AnyInt
 	}
-	return command.Value(ctx, h.tgt, command.HIncrBy, a.Key, a)
+	err = h.addMembers(ctx, engine.Hash, field.pooled, [][]byte{field.data}, 1, func() error {
+		sum, err = command.Value(ctx, h.tgt, command.HIncrBy, h.key(), a)
+		return err
+	})
+	return sum, err
 }
 
 // checkSum returns ErrOverflow if the result of HINCRBY would be out of range.
@@ -79,15 +83,18 @@ func (h Hash[F, V]) AddFloat(ctx context.Context, field F, x float64) (sum float
 
 func hincrbyfloat(ctx context.Context, h *rawHandle, field operand, x float64) (sum float64, err error) {
 	defer field.free()
-	if err := field.errToAdd(ctx, h, engine.Hash); err != nil {
+	if err := field.err(); err != nil {
 		return 0, err
 	}
 	floats := codec{descriptor: describe[float64](), key: h.name()}
 	by := encode(floats, x)
 	defer by.free()
 	d := decoder{codec: floats}
-	a := command.FieldValueArgs{Key: h.keyFor(field.memberType()), Field: field.data, Value: by.data}
-	sum, _, err = decode[float64](&d, command.Do(ctx, h.tgt, command.HIncrByFloat, h.key(), a, d.take))
+	a := command.FieldValueArgs{Key: h.keyFor(field.pooled), Field: field.data, Value: by.data}
+	err = h.addMembers(ctx, engine.Hash, field.pooled, [][]byte{field.data}, 1, func() error {
+		return command.Do(ctx, h.tgt, command.HIncrByFloat, h.key(), a, d.take)
+	})
+	sum, _, err = decode[float64](&d, err)
 	return sum, err
 }
 

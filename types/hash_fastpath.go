@@ -8,8 +8,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-func hgetFast(ctx context.Context, h *rawHandle, field []byte, d *decoder) (handled bool, err error) {
-	value, guard, ok := command.AcquireField(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, field)
+func hgetFast(ctx context.Context, h *rawHandle, key *engine.Key, field []byte, d *decoder) (handled bool, err error) {
+	value, guard, ok := command.AcquireField(ctx, h.tgt.Engine, key, 0, field)
 	if !ok {
 		return false, nil
 	}

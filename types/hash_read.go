@@ -27,7 +27,7 @@ func (h Hash[F, V]) Get(ctx context.Context, field F) (v V, ok bool, err error) 
 	}
 	d := decoder{codec: valueCodecOf[V](&h.raw)}
 	if fast {
-		if handled, err := hgetFast(ctx, &h.raw, name, &d); handled {
+		if handled, err := hgetFast(ctx, &h.raw, h.raw.keyAt(new(engine.Key)), name, &d); handled {
 			return decode[V](&d, err)
 		}
 	}
@@ -40,12 +40,14 @@ func hget(ctx context.Context, h *rawHandle, field operand, d *decoder) error {
 		return err
 	}
 	if h.tgt.Tx == nil && !h.descriptor().hasFastBytes() { // otherwise Get has tried the fast path
-		if handled, err := hgetFast(ctx, h, field.data, d); handled {
-			return h.checkMiss(ctx, engine.Hash, field.memberType(), !d.found, err)
+		key := h.keyAt(new(engine.Key))
+		key.Elems = h.elemsOf(field.pooled)
+		if handled, err := hgetFast(ctx, h, key, field.data, d); handled {
+			return h.checkMiss(ctx, engine.Hash, field.pooled, !d.found, err)
 		}
 	}
-	err := command.Do(ctx, h.tgt, command.HGet, h.key(), command.FieldArgs{Key: h.key(), Field: field.data}, d.take)
-	return h.checkMiss(ctx, engine.Hash, field.memberType(), !d.found, err)
+	err := command.Do(ctx, h.tgt, command.HGet, h.key(), command.FieldArgs{Key: h.keyFor(field.pooled), Field: field.data}, d.take)
+	return h.checkMiss(ctx, engine.Hash, field.pooled, !d.found, err)
 }
 
 // GetMany atomically returns the values of the fields, in argument order. O(n).
@@ -62,12 +64,12 @@ func hmget(ctx context.Context, h *rawHandle, fields *operands, take func([][]by
 		return err
 	}
 	missed := false
-	a := command.FieldsArgs{Key: h.key(), Fields: fields.parts}
+	a := command.FieldsArgs{Key: h.keyFor(fields), Fields: fields.parts}
 	err := command.Do(ctx, h.tgt, command.HMGet, h.key(), a, func(values [][]byte) error {
 		missed = fields.member != nil && slices.ContainsFunc(values, func(b []byte) bool { return b == nil })
 		return take(values)
 	})
-	return h.checkMiss(ctx, engine.Hash, fields.member, missed, err)
+	return h.checkMiss(ctx, engine.Hash, fields, missed, err)
 }
 
 // GetRemove is like GetMany, but also removes the fields. O(n).
@@ -81,10 +83,13 @@ func (h Hash[F, V]) GetRemove(ctx context.Context, fields ...F) ([]Maybe[V], err
 func hgetdel(ctx context.Context, h *rawHandle, fields *operands, take func([][]byte) error) error {
 	defer fields.free()
 	// An error after the command would lose the values, so the fields are checked as if they were added.
-	if ok, err := fields.readyToAdd(ctx, h, engine.Hash, 1); !ok {
+	if ok, err := fields.ready(ctx); !ok {
 		return err
 	}
-	return command.Do(ctx, h.tgt, command.HGetDel, h.key(), command.HFieldsArgs{Key: h.key(), Fields: fields.parts}, take)
+	a := command.HFieldsArgs{Key: h.keyFor(fields), Fields: fields.parts}
+	return h.addMembers(ctx, engine.Hash, fields, fields.parts, 1, func() error {
+		return command.Do(ctx, h.tgt, command.HGetDel, h.key(), a, take)
+	})
 }
 
 // GetExpire is like GetMany, but also sets the expiration of the fields. The zero Expiry removes their TTLs, and a
@@ -98,11 +103,13 @@ func (h Hash[F, V]) GetExpire(ctx context.Context, e Expiry, fields ...F) ([]May
 
 func hgetex(ctx context.Context, h *rawHandle, e Expiry, fields *operands, take func([][]byte) error) error {
 	defer fields.free()
-	if ok, err := fields.readyToAdd(ctx, h, engine.Hash, 1); !ok { // as in hgetdel
+	if ok, err := fields.ready(ctx); !ok {
 		return err
 	}
-	a := command.HGetExArgs{Key: h.key(), TTL: e.forGetEx(), Fields: fields.parts}
-	return command.Do(ctx, h.tgt, command.HGetEx, h.key(), a, take)
+	a := command.HGetExArgs{Key: h.keyFor(fields), TTL: e.forGetEx(), Fields: fields.parts}
+	return h.addMembers(ctx, engine.Hash, fields, fields.parts, 1, func() error { // as in hgetdel
+		return command.Do(ctx, h.tgt, command.HGetEx, h.key(), a, take)
+	})
 }
 
 // Entries returns all fields and their values, in unspecified order. Unlike All, it locks the hash while it copies
@@ -149,8 +156,8 @@ func hstrlen(ctx context.Context, h *rawHandle, field operand) (int64, error) {
 	if err := field.err(); err != nil {
 		return 0, err
 	}
-	n, err := command.Value(ctx, h.tgt, command.HStrLen, h.key(), command.FieldArgs{Key: h.key(), Field: field.data})
-	return n, h.checkMiss(ctx, engine.Hash, field.memberType(), n == 0, err)
+	n, err := command.Value(ctx, h.tgt, command.HStrLen, h.key(), command.FieldArgs{Key: h.keyFor(field.pooled), Field: field.data})
+	return n, h.checkMiss(ctx, engine.Hash, field.pooled, n == 0, err)
 }
 
 // Has reports whether a field exists. O(1).
@@ -165,6 +172,6 @@ func hexists(ctx context.Context, h *rawHandle, field operand) (bool, error) {
 	if err := field.err(); err != nil {
 		return false, err
 	}
-	found, err := command.Value(ctx, h.tgt, command.HExists, h.key(), command.FieldArgs{Key: h.key(), Field: field.data})
-	return found, h.checkMiss(ctx, engine.Hash, field.memberType(), !found, err)
+	found, err := command.Value(ctx, h.tgt, command.HExists, h.key(), command.FieldArgs{Key: h.keyFor(field.pooled), Field: field.data})
+	return found, h.checkMiss(ctx, engine.Hash, field.pooled, !found, err)
 }

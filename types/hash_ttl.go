@@ -62,9 +62,9 @@ func hexpire(
 	if when > store.IfSooner {
 		return nil, errUndefined("When")
 	}
-	a := command.HExpireArgs{Key: h.key(), Time: ms, When: command.When(when), Fields: fields.parts}
+	a := command.HExpireArgs{Key: h.keyFor(fields), Time: ms, When: command.When(when), Fields: fields.parts}
 	codes, err := command.Value(ctx, h.tgt, def, h.key(), a)
-	err = h.checkMiss(ctx, engine.Hash, fields.member, slices.Contains(codes, command.FieldMissing), err)
+	err = h.checkMiss(ctx, engine.Hash, fields, slices.Contains(codes, command.FieldMissing), err)
 	return convertAll(codes, fieldResult), err
 }
 
@@ -135,6 +135,6 @@ func queryFields(
 	if ok, err := fields.ready(ctx); !ok {
 		return nil, err
 	}
-	codes, err := command.Value(ctx, h.tgt, def, h.key(), command.HFieldsArgs{Key: h.key(), Fields: fields.parts})
-	return codes, h.checkMiss(ctx, engine.Hash, fields.member, slices.Contains(codes, command.FieldMissing), err)
+	codes, err := command.Value(ctx, h.tgt, def, h.key(), command.HFieldsArgs{Key: h.keyFor(fields), Fields: fields.parts})
+	return codes, h.checkMiss(ctx, engine.Hash, fields, slices.Contains(codes, command.FieldMissing), err)
 }

@@ -87,7 +87,7 @@ func push(
 	if len(elements.parts) == 0 {
 		return readLen(ctx, h, command.LLen)
 	}
-	a := command.PushArgs{Key: h.keyFor(elements.member), Elements: elements.parts}
+	a := command.PushArgs{Key: h.keyFor(elements), Elements: elements.parts}
 	return command.Value(ctx, h.tgt, def, h.key(), a)
 }
 

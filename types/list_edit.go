@@ -21,7 +21,7 @@ func lset(ctx context.Context, h *rawHandle, i int64, element operand) error {
 	if err := element.err(); err != nil {
 		return err
 	}
-	a := command.LSetArgs{Key: h.keyFor(element.memberType()), Index: i, Element: element.data}
+	a := command.LSetArgs{Key: h.keyFor(element.pooled), Index: i, Element: element.data}
 	_, err := command.Value(ctx, h.tgt, command.LSet, h.key(), a)
 	return err
 }
@@ -65,7 +65,7 @@ func linsert(ctx context.Context, h *rawHandle, where uint8, pivot search, eleme
 	if err := cmp.Or(pivot.element.err(), element.err()); err != nil {
 		return 0, false, err
 	}
-	a := command.LInsertArgs{Key: h.keyFor(element.memberType()), Where: where, Pivot: pivot.element.data, Element: element.data}
+	a := command.LInsertArgs{Key: pivot.key(h), Where: where, Pivot: pivot.element.data, Element: element.data}
 	length, err := command.Value(ctx, h.tgt, command.LInsert, h.key(), a)
 	if length >= 0 || err != nil {
 		return max(length, 0), length > 0, err
@@ -92,9 +92,9 @@ func lrem(ctx context.Context, h *rawHandle, count int64, s search) (removed int
 	if err := s.element.err(); err != nil {
 		return 0, err
 	}
-	a := command.LRemArgs{Key: h.key(), Count: count, Element: s.element.data}
+	a := command.LRemArgs{Key: s.key(h), Count: count, Element: s.element.data}
 	removed, err = command.Value(ctx, h.tgt, command.LRem, h.key(), a)
-	if s.typ() == nil || err != nil {
+	if s.isComplete() || err != nil {
 		return removed, err
 	}
 	return s.removeOthers(ctx, h, count, removed)
@@ -133,10 +133,10 @@ func lpos(ctx context.Context, h *rawHandle, s search, o FindOptions) ([]int64, 
 	if err := s.element.err(); err != nil {
 		return nil, err
 	}
-	a := command.LPosArgs{Key: h.key(), Element: s.element.data, Rank: o.Rank, HasRank: o.Rank != 0,
+	a := command.LPosArgs{Key: s.key(h), Element: s.element.data, Rank: o.Rank, HasRank: o.Rank != 0,
 		Count: o.Count, HasCount: true, MaxLen: o.MaxLen, HasML: true}
 	indexes, err := command.Value(ctx, h.tgt, command.LPos, h.key(), a)
-	if s.typ() == nil || err != nil {
+	if s.isComplete() || err != nil {
 		return indexes, err
 	}
 

@@ -48,22 +48,23 @@ const searchBatch = 4096
 // others returns the encodings, other than the element's own, under which the list has the value. It fails if there are
 // none, but an element that cannot be decoded may be the value. O(n).
 func (s search) others(ctx context.Context, h *rawHandle) (others [][]byte, err error) {
-	if s.typ() == nil || s.isUniform(ctx, h) {
+	if s.isComplete() {
 		return nil, nil
 	}
-	key := h.keyFor(s.typ())
-	command.Check(ctx, h.tgt, &key, engine.List, func() (isUniform bool) {
+	command.Check(ctx, h.tgt, h.keyAt(new(engine.Key)), engine.List, elemTypeOf(s.typ()), func() (isUniform bool) {
 		others, isUniform, err = s.scan(ctx, h)
 		return isUniform
 	})
 	return others, err
 }
 
-// isUniform reports whether the list is known to have each value under one encoding only. O(1).
-func (s search) isUniform(ctx context.Context, h *rawHandle) bool {
-	key := h.keyAt(new(engine.Key))
-	key.ElemType = elemTypeOf(s.typ())
-	return msgpack.KeepsEncoding(s.typ()) && command.IsChecked(ctx, h.tgt, key, engine.List)
+// key returns the key for the search's command.
+func (s search) key(h *rawHandle) engine.Key { return h.keyFor(s.element.pooled) }
+
+// isComplete reports whether the search's command has seen all elements that equal the value, because the list is known
+// to have each value under one encoding only.
+func (s search) isComplete() bool {
+	return s.typ() == nil || (s.element.pooled.elems.IsChecked && msgpack.KeepsEncoding(s.typ()))
 }
 
 // scan is like others, but always reads the list. It also reports whether each element has the encoding of its value.
@@ -106,7 +107,7 @@ func (s search) scan(ctx context.Context, h *rawHandle) (others [][]byte, isUnif
 // othersIfMixed is like others for a search that has found the element's own encoding. It reads the whole list only if
 // the first or the last element shows that another type has written to it.
 func (s search) othersIfMixed(ctx context.Context, h *rawHandle) ([][]byte, error) {
-	if s.typ() == nil || s.isUniform(ctx, h) {
+	if s.isComplete() {
 		return nil, nil
 	}
 	for _, end := range []int64{0, -1} {

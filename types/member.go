@@ -30,18 +30,48 @@ func memberTypeOf[T any](h *rawHandle) memberType {
 
 func elemTypeOf(t memberType) engine.ElemType { return engine.ElemType(msgpack.TypeID(t)) }
 
-// keyFor returns the handle's key for a command that adds elements which the type t has encoded.
-func (h *rawHandle) keyFor(t memberType) engine.Key {
-	return engine.Key{B: unsafe.Slice(h.data, h.bits&lengthMask), Hash: h.hash, DB: h.tgt.DB, ElemType: elemTypeOf(t)}
+// keyFor returns the handle's key for a command that adds or looks for the values in o, which may be nil. A command in
+// the process then sets o.elems.IsChecked.
+func (h *rawHandle) keyFor(o *operands) engine.Key {
+	return engine.Key{B: unsafe.Slice(h.data, h.bits&lengthMask), Hash: h.hash, DB: h.tgt.DB, Elems: h.elemsOf(o)}
 }
 
-// checkMiss returns err, the error of a look-up. If that has missed a member, it returns an error unless the type t can
-// find the members of the collection.
-func (h *rawHandle) checkMiss(ctx context.Context, kind engine.Kind, t memberType, missed bool, err error) error {
-	if t == nil || !missed || err != nil {
+func (h *rawHandle) elemsOf(o *operands) *engine.Elems {
+	if o == nil || o.member == nil || h.tgt.Remote != nil { // a remote transaction retains the key after the call
+		return nil
+	}
+	o.elems.Type = elemTypeOf(o.member)
+	return &o.elems
+}
+
+// checkMiss returns err, the error of a look-up of the members in o, which may be nil. If that has missed one, it
+// returns an error unless their type can find the members of the collection.
+func (h *rawHandle) checkMiss(ctx context.Context, kind engine.Kind, o *operands, missed bool, err error) error {
+	if o == nil || o.member == nil || o.elems.IsChecked || !missed || err != nil {
 		return err
 	}
-	return checkSample(ctx, h.tgt, h.keyAt(new(engine.Key)), kind, t)
+	return checkSample(ctx, h.tgt, h.keyAt(new(engine.Key)), kind, o.member)
+}
+
+// addMembers calls run, which runs a command with the key h.keyFor(o), unless checkAdd fails for each step-th of parts.
+// o may be nil. If addMembers calls run twice, the first call has had no effect.
+func (h *rawHandle) addMembers(
+	ctx context.Context, kind engine.Kind, o *operands, parts [][]byte, step int, run func() error,
+) error {
+	if o == nil || o.member == nil {
+		return run()
+	}
+	if h.tgt.Remote == nil {
+		o.elems.MustBeChecked = true
+		if err := run(); err == nil || !errors.Is(err, engine.ErrUnchecked) {
+			return err
+		}
+		o.elems.MustBeChecked = false
+	}
+	if err := checkAdd(ctx, h.tgt, h.keyAt(new(engine.Key)), kind, o.member, parts, step); err != nil {
+		return err
+	}
+	return run()
 }
 
 // checkAdd returns an error if adding each step-th of parts could add a member that exists with another encoding.

@@ -30,7 +30,6 @@ func passedAt(key *engine.Key) *atomic.Uint64 { return &passed[key.Hash%uint64(l
 func typeID(t memberType) uint64 { return uint64(uintptr(msgpack.TypeID(t))) }
 
 // checkSample returns ErrDecode if a sample shows that the type t cannot find the members of the collection at key.
-// It may set key.ElemType to t.
 func checkSample(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) error {
 	if err := sample(ctx, at, key, kind, t); !isInconclusive(err) {
 		return err
@@ -50,19 +49,14 @@ func isInconclusive(err error) bool {
 }
 
 // sample is like checkSample, but also returns the errors that are inconclusive.
-func sample(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) error {
+func sample(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) (err error) {
 	if at.Remote != nil {
 		return sampleRemote(ctx, at, key, kind, t)
 	}
-	key.ElemType = elemTypeOf(t)
-	if command.IsChecked(ctx, at, key, kind) {
+	if command.IsChecked(ctx, at, *key, kind, elemTypeOf(t)) {
 		return nil
 	}
-	return sampleLocal(ctx, at, key, kind, t)
-}
-
-func sampleLocal(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) (err error) {
-	command.Check(ctx, at, key, kind, func() bool {
+	command.Check(ctx, at, key, kind, elemTypeOf(t), func() bool {
 		var member []byte
 		member, err = peek(ctx, at, key, kind)
 		if err != nil || member == nil {

@@ -78,26 +78,17 @@ func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 		}
 		storeInt(desc, n, ptr)
 	case marshal.Uint:
+		if n, ok := engine.ParseShortInt(b); ok && n >= 0 && uint64(n)>>(desc.width()-1) <= 1 {
+			storeInt(desc, n, ptr)
+			break
+		}
 		n, err := strconv.ParseUint(unsafeString(b), 10, desc.width())
 		if err != nil || (desc.isMember() && b[0] == '0' && len(b) > 1) {
 			return false
 		}
 		storeInt(desc, int64(n), ptr)
 	case marshal.Float:
-		x, err := strconv.ParseFloat(unsafeString(b), desc.width())
-		if err != nil {
-			return false
-		}
-		// Formatting is slow, so only a large number or a trailing zero is checked, which are the usual differences.
-		isDoubtful := desc.isMember() && (math.Abs(x) >= 1e6 || b[len(b)-1] == '0')
-		if isDoubtful && !isFloatText(b, x, desc.width()) {
-			return false
-		}
-		if desc.width() == 32 {
-			*(*float32)(ptr) = float32(x)
-		} else {
-			*(*float64)(ptr) = x
-		}
+		return decodeFloat(desc, b, ptr)
 	case marshal.Time:
 		var t time.Time
 		if t.UnmarshalBinary(b) != nil {
@@ -111,6 +102,39 @@ func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 	return true
 }
 
+// decodeFloat is decodePlain for a float.
+func decodeFloat(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
+	// Formatting is slow, so a member is checked only if it has a trailing zero or is large, and has no exponent. Those
+	// are the usual differences. A small integer needs no check.
+	endsInZero := len(b) > 0 && b[len(b)-1] == '0'
+	if endsInZero {
+		if n, ok := engine.ParseShortInt(b); ok && -1e6 < n && n < 1e6 {
+			storeFloat(desc, float64(n), ptr)
+			return true
+		}
+	}
+	x, err := strconv.ParseFloat(unsafeString(b), desc.width())
+	if err != nil {
+		return false
+	}
+	if desc.isMember() && (endsInZero || math.Abs(x) >= 1e6) {
+		hasExponent := len(b) > 4 && b[len(b)-4] == 'e'
+		if !hasExponent && !isFloatText(b, x, desc.width()) {
+			return false
+		}
+	}
+	storeFloat(desc, x, ptr)
+	return true
+}
+
+func storeFloat(desc descriptor, x float64, ptr unsafe.Pointer) {
+	if desc.width() == 32 {
+		*(*float32)(ptr) = float32(x)
+	} else {
+		*(*float64)(ptr) = x
+	}
+}
+
 // hasNeedlessPrefix reports whether the valid integer b begins with a plus sign or a leading zero, or is "-0".
 func hasNeedlessPrefix(b []byte) bool {
 	return b[0] == '+' || (len(b) > 1 && (b[0] == '0' || string(b[:2]) == "-0"))
@@ -118,12 +142,6 @@ func hasNeedlessPrefix(b []byte) bool {
 
 // isFloatText reports whether b, which has been parsed as x, is the text of x.
 func isFloatText(b []byte, x float64, width int) bool {
-	if _, isInteger := engine.ParseShortInt(b); isInteger {
-		return math.Abs(x) < 1e6
-	}
-	if hasExponent := len(b) > 4 && b[len(b)-4] == 'e'; hasExponent {
-		return true
-	}
 	return string(strconv.AppendFloat(make([]byte, 0, maxScalarSize), x, 'g', -1, width)) == string(b)
 }
 

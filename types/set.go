@@ -39,13 +39,17 @@ func (s Set[T]) Add(ctx context.Context, vs ...T) (added int64, err error) {
 	return sadd(ctx, &s.raw, encodeAll(codecOf[T](&s.raw), vs...))
 }
 
-func sadd(ctx context.Context, h *rawHandle, members *operands) (int64, error) {
+func sadd(ctx context.Context, h *rawHandle, members *operands) (added int64, err error) {
 	defer members.free()
-	if ok, err := members.readyToAdd(ctx, h, engine.Set, 1); !ok {
+	if ok, err := members.ready(ctx); !ok {
 		return 0, err
 	}
-	a := command.MembersArgs{Key: h.keyFor(members.member), Members: members.parts}
-	return command.Value(ctx, h.tgt, command.SAdd, h.key(), a)
+	a := command.MembersArgs{Key: h.keyFor(members), Members: members.parts}
+	err = h.addMembers(ctx, engine.Set, members, members.parts, 1, func() error {
+		added, err = command.Value(ctx, h.tgt, command.SAdd, h.key(), a)
+		return err
+	})
+	return added, err
 }
 
 // Remove removes members and returns the number that existed. O(1) per member.
@@ -75,8 +79,8 @@ func sismember(ctx context.Context, h *rawHandle, member operand) (bool, error) 
 	if err := member.err(); err != nil {
 		return false, err
 	}
-	found, err := command.Value(ctx, h.tgt, command.SIsMember, h.key(), command.MemberArgs{Key: h.key(), Member: member.data})
-	return found, h.checkMiss(ctx, engine.Set, member.memberType(), !found, err)
+	found, err := command.Value(ctx, h.tgt, command.SIsMember, h.key(), command.MemberArgs{Key: h.keyFor(member.pooled), Member: member.data})
+	return found, h.checkMiss(ctx, engine.Set, member.pooled, !found, err)
 }
 
 // ContainsEach reports for each value whether it is a member of the set. O(1) per value.
@@ -91,9 +95,9 @@ func smismember(ctx context.Context, h *rawHandle, members *operands) ([]bool, e
 	if ok, err := members.ready(ctx); !ok {
 		return nil, err
 	}
-	a := command.MembersArgs{Key: h.key(), Members: members.parts}
+	a := command.MembersArgs{Key: h.keyFor(members), Members: members.parts}
 	replies, err := command.Value(ctx, h.tgt, command.SMIsMember, h.key(), a)
-	err = h.checkMiss(ctx, engine.Set, members.member, slices.Contains(replies, 0), err)
+	err = h.checkMiss(ctx, engine.Set, members, slices.Contains(replies, 0), err)
 	return convertAll(replies, func(n int64) bool { return n == 1 }), err
 }
 
@@ -134,5 +138,5 @@ func smove(ctx context.Context, src, dst *rawHandle, member operand) (moved bool
 		}
 	}
 	moved, err = command.ValueKeys(ctx, src.tgt, command.SMove, []engine.Key{a.Src, a.Dst}, a)
-	return moved, src.checkMiss(ctx, engine.Set, t, !moved, err)
+	return moved, src.checkMiss(ctx, engine.Set, member.pooled, !moved, err)
 }

@@ -84,19 +84,23 @@ func (z ZSet[T]) AddWith(ctx context.Context, o AddOptions, members ...Scored[T]
 // zadd completes a with the key, the options and the members, and runs ZADD.
 func zadd(
 	ctx context.Context, h *rawHandle, a *command.ZAddArgs, o AddOptions, members *operands,
-) (command.ZAddResult, error) {
+) (r command.ZAddResult, err error) {
 	defer members.free()
 	a.NX, a.XX = o.If == IfAbsent, o.If == IfPresent
 	a.GT, a.LT = o.Only == Higher, o.Only == Lower
 	if a.NX && (a.GT || a.LT) {
 		return command.ZAddResult{}, store.ErrOptions
 	}
-	if ok, err := members.readyToAdd(ctx, h, engine.ZSet, 1); !ok {
+	if ok, err := members.ready(ctx); !ok {
 		return command.ZAddResult{}, err
 	}
-	a.Key = h.keyFor(members.member)
+	a.Key = h.keyFor(members)
 	a.Members = members.scored
-	return command.Value(ctx, h.tgt, command.ZAdd, h.key(), *a)
+	err = h.addMembers(ctx, engine.ZSet, members, members.parts, 1, func() error {
+		r, err = command.Value(ctx, h.tgt, command.ZAdd, h.key(), *a)
+		return err
+	})
+	return r, err
 }
 
 // Incr increases the score of a member by the given amount and returns the new score. A missing member is added,
@@ -115,11 +119,15 @@ func zincrby(ctx context.Context, h *rawHandle, member operand, by float64) (sco
 	if math.IsNaN(by) {
 		return 0, store.ErrNaN
 	}
-	if err := member.errToAdd(ctx, h, engine.ZSet); err != nil {
+	if err := member.err(); err != nil {
 		return 0, err
 	}
-	a := command.ZIncrByArgs{Key: h.keyFor(member.memberType()), Member: member.data, By: by}
-	return command.Value(ctx, h.tgt, command.ZIncrBy, h.key(), a)
+	a := command.ZIncrByArgs{Key: h.keyFor(member.pooled), Member: member.data, By: by}
+	err = h.addMembers(ctx, engine.ZSet, member.pooled, [][]byte{member.data}, 1, func() error {
+		score, err = command.Value(ctx, h.tgt, command.ZIncrBy, h.key(), a)
+		return err
+	})
+	return score, err
 }
 
 // IncrWith is like Incr, but with conditions. If they do not hold, it does nothing and ok is false. It returns

@@ -30,8 +30,8 @@ func zscore(ctx context.Context, h *rawHandle, member operand) (score float64, o
 	if err := member.err(); err != nil {
 		return 0, false, err
 	}
-	r, err := command.Value(ctx, h.tgt, command.ZScore, h.key(), command.MemberArgs{Key: h.key(), Member: member.data})
-	return r.F, r.OK, h.checkMiss(ctx, engine.ZSet, member.memberType(), !r.OK, err)
+	r, err := command.Value(ctx, h.tgt, command.ZScore, h.key(), command.MemberArgs{Key: h.keyFor(member.pooled), Member: member.data})
+	return r.F, r.OK, h.checkMiss(ctx, engine.ZSet, member.pooled, !r.OK, err)
 }
 
 // Scores atomically returns the scores of the members, in argument order. O(1) per member.
@@ -46,12 +46,12 @@ func zmscore(ctx context.Context, h *rawHandle, members *operands) (scores []May
 	if ok, err := members.ready(ctx); !ok {
 		return nil, err
 	}
-	a := command.MembersArgs{Key: h.key(), Members: members.parts}
+	a := command.MembersArgs{Key: h.keyFor(members), Members: members.parts}
 	err = command.Do(ctx, h.tgt, command.ZMScore, h.key(), a, func(r []reply.MaybeDouble) error {
 		scores = convertAll(r, func(s reply.MaybeDouble) Maybe[float64] { return Maybe[float64]{s.F, s.OK} })
 		return nil
 	})
-	return scores, h.checkMiss(ctx, engine.ZSet, members.member, hasMissing(scores), err)
+	return scores, h.checkMiss(ctx, engine.ZSet, members, hasMissing(scores), err)
 }
 
 // Rank returns the index of a member in ascending order of score, starting at 0. ok is false if the member does not
@@ -96,7 +96,7 @@ func zrank(
 	if err := member.err(); err != nil {
 		return command.Ranked{}, err
 	}
-	a := command.RankArgs{Key: h.key(), Member: member.data, WithScore: withScore}
+	a := command.RankArgs{Key: h.keyFor(member.pooled), Member: member.data, WithScore: withScore}
 	r, err := command.Value(ctx, h.tgt, def, h.key(), a)
-	return r, h.checkMiss(ctx, engine.ZSet, member.memberType(), !r.OK, err)
+	return r, h.checkMiss(ctx, engine.ZSet, member.pooled, !r.OK, err)
 }

@@ -8,28 +8,27 @@ import (
 )
 
 // This file lets a handle use the engine's record of the type that has encoded a collection's elements. The record only
-// saves work, so the functions leave errors to the commands that follow them. They do nothing for a remote store.
+// saves work, so the functions leave errors to the commands that follow them.
 
-// IsChecked reports whether the key is missing, or its collection needs no check for key.ElemType; see
-// [engine.Entry.IsChecked]. O(1).
-func IsChecked(ctx context.Context, t *Target, key *engine.Key, kind engine.Kind) (is bool) {
-	if t.Remote != nil {
-		return false
-	}
+// IsChecked reports whether the key, which must be local, is missing or checked for the type typ; see
+// [engine.Elems]. O(1).
+func IsChecked(ctx context.Context, t *Target, key engine.Key, kind engine.Kind, typ engine.ElemType) bool {
+	key.Elems = &engine.Elems{Type: typ}
 	if t.Tx == nil {
-		if guard, _, ok := t.Engine.Acquire(ctx, key, kind, 0); ok {
-			is = guard.IsChecked(key.ElemType)
+		if guard, _, ok := t.Engine.Acquire(ctx, &key, kind, 0); ok {
 			guard.Cancel()
-			return is
+			return key.Elems.IsChecked
 		}
 	}
-	withEntry(ctx, t, key, func(e *engine.Entry) { is = e == nil || (e.Kind() == kind && e.IsChecked(key.ElemType)) })
-	return is
+	withEntry(ctx, t, &key, func(*engine.Entry) {})
+	return key.Elems.IsChecked
 }
 
 // Check calls check, which reads the collection at key without holding a lock. If that reports true, and the collection
-// has not changed meanwhile, Check records it as checked for key.ElemType.
-func Check(ctx context.Context, t *Target, key *engine.Key, kind engine.Kind, check func() (passed bool)) {
+// has not changed meanwhile, Check records it as checked for the type typ.
+func Check(
+	ctx context.Context, t *Target, key *engine.Key, kind engine.Kind, typ engine.ElemType, check func() (passed bool),
+) {
 	var number uint32
 	withEntry(ctx, t, key, func(e *engine.Entry) {
 		if e != nil && e.Kind() == kind {
@@ -41,12 +40,13 @@ func Check(ctx context.Context, t *Target, key *engine.Key, kind engine.Kind, ch
 	}
 	withEntry(ctx, t, key, func(e *engine.Entry) {
 		if e != nil && e.Kind() == kind {
-			e.EndCheck(number, key.ElemType)
+			e.EndCheck(number, typ)
 		}
 	})
 }
 
-// withEntry calls f with the entry of key, or nil, under the exclusive lock of its stripe.
+// withEntry calls f with the entry of key, or nil, under the exclusive lock of its stripe. It does nothing for a
+// remote store.
 func withEntry(ctx context.Context, t *Target, key *engine.Key, f func(*engine.Entry)) {
 	if t.Remote != nil {
 		return

@@ -74,16 +74,12 @@ func linsert(tx *engine.Tx, a LInsertArgs) (int64, error) {
 	if l == nil {
 		return 0, err
 	}
-	at := 0
-	found := false
-	l.Each(0, true, func(v []byte) bool {
-		found = string(v) == string(a.Pivot)
-		if !found {
-			at++
-		}
-		return !found
+	at := -1
+	l.Find(a.Pivot, l.Len(), true, func(i int) bool {
+		at = i
+		return false
 	})
-	if !found {
+	if at < 0 {
 		return -1, nil
 	}
 	n, err := tx.ListInsert(a.Key, at, a.Where == 2, a.Pivot, a.Element)
@@ -190,27 +186,22 @@ func lpos(tx *engine.Tx, a LPosArgs) ([]int64, error) {
 	if a.HasCount {
 		want = a.Count
 	}
-	var i int64
-	step := int64(1)
 	skip := a.Rank - 1
 	if a.Rank < 0 {
-		i = int64(l.Len() - 1)
-		step = -1
 		skip = -a.Rank - 1
 	}
+	n := l.Len()
+	if a.MaxLen > 0 {
+		n = int(min(a.MaxLen, int64(n)))
+	}
 	var found []int64
-	left := a.MaxLen
-	l.Each(int(i), step > 0, func(v []byte) bool {
-		if string(v) == string(a.Element) {
-			if skip > 0 {
-				skip--
-			} else {
-				found = append(found, i)
-			}
+	l.Find(a.Element, n, a.Rank >= 0, func(i int) bool {
+		if skip > 0 {
+			skip--
+			return true
 		}
-		i += step
-		left--
-		return (want == 0 || int64(len(found)) < want) && left != 0
+		found = append(found, int64(i))
+		return want == 0 || int64(len(found)) < want
 	})
 	return found, nil
 }

@@ -65,7 +65,7 @@ func lmove(tx *engine.Tx, a MoveArgs) ([]byte, error) {
 		return nil, err
 	}
 	l := src.List()
-	a.Dst.ElemType = src.CheckedType()
+	a.Dst.Elems = tx.ElemsOf(src)
 	if _, err := tx.LookupAs(a.Dst, engine.List); err != nil {
 		return nil, err
 	}

@@ -1,11 +1,13 @@
 package engine
 
 import (
+	"errors"
 	"math"
 	"sync/atomic"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // This file records which Go type's encoding the elements of a collection are known to have.
@@ -17,6 +19,81 @@ import (
 // An ElemType identifies a Go type. The engine only compares it, and nil is no type.
 type ElemType unsafe.Pointer
 
+// Elems describes the elements that one call adds to a key, or looks for. It lets the command's own lookup test the
+// record, which saves a second one.
+type Elems struct {
+	Type ElemType // the type that has encoded them; not nil
+
+	// MustBeChecked makes the command fail with ErrUnchecked, before any change, unless its lookup sets IsChecked.
+	MustBeChecked bool
+	// IsChecked is set by each lookup. It is true if the key is missing, or if all elements of a list, or at least one
+	// member of another collection, are known to have the encoding of Type.
+	IsChecked bool
+}
+
+// ErrUnchecked is the error for [Elems.MustBeChecked].
+var ErrUnchecked = errors.New("reside: internal signal: the encoding of the key's elements must be checked first")
+
+// found records the result of a lookup, and reports whether the command may continue.
+func (e *Elems) found(isChecked bool) bool {
+	e.IsChecked = isChecked
+	if isChecked {
+		e.MustBeChecked = false // the command may have changed data by its next lookup
+	}
+	return !e.MustBeChecked
+}
+
+func (k *Key) elemType() ElemType {
+	if k.Elems == nil {
+		return nil
+	}
+	return k.Elems.Type
+}
+
+// lookupElems is lookupLive for a key with Elems. It overwrites *k.
+func (tx *Tx) lookupElems(s *stripe, k *Key, edited bool) (*Entry, error) {
+	elems := k.Elems
+	k.Elems = nil
+	e, err := tx.lookupLive(s, *k, edited)
+	if err != nil {
+		return nil, err
+	}
+
+	// The checked field may be among the expired ones. The fast paths decline such a hash.
+	isChecked := e == nil || (e.Kind() != String && e.asObject().isChecked(elems.Type) && !tx.hasExpiredFields(e))
+	if !elems.found(isChecked) {
+		return nil, ErrUnchecked
+	}
+	return e, nil
+}
+
+// withElems returns the results of AcquireWrite for a collection that has a record, or a key that has Elems.
+func (c WriteGuard) withElems(elems *Elems, name event.Name) (WriteGuard, Collection) {
+	var t ElemType
+	if elems != nil {
+		t = elems.Type
+		if !elems.found(c.obj.isChecked(t)) {
+			c.stripe.unlock() // a new collection is checked, so no empty one is left behind
+			return WriteGuard{}, nil
+		}
+	}
+	if state := c.obj.checkState(); state.typ != t {
+		state.update(t, !isRemoval(name))
+	}
+	return c, c.obj.coll
+}
+
+// ElemsOf returns the Elems for adding an element of the list e to another list, or nil if its type is unknown. The
+// result is valid until the next call.
+func (tx *Tx) ElemsOf(e *Entry) *Elems {
+	t := e.asObject().checkState().typ
+	if t == nil || t == checking {
+		return nil
+	}
+	tx.moved = Elems{Type: t}
+	return &tx.moved
+}
+
 // A checkState is the record of one collection. It is read under the stripe's lock, and written under its exclusive lock.
 type checkState struct {
 	typ       ElemType // nil if nothing is known, or checking
@@ -24,7 +101,7 @@ type checkState struct {
 	check     uint32   // the number of the check in progress
 }
 
-// checking is the type of a collection between BeginCheck and EndCheck. No key has it, so every change calls update.
+// checking is the type of a collection between BeginCheck and EndCheck.
 var checking = ElemType(new(byte))
 
 var lastCheck atomic.Uint32
@@ -36,9 +113,9 @@ func (b *object) checkState() *checkState { return (*checkState)(unsafe.Pointer(
 // This fails to compile unless the two types have the same size. Each has its only pointer first.
 var _ [unsafe.Sizeof(blob{})]byte = [unsafe.Sizeof(checkState{})]byte{}
 
-// update records the change op by a writer of another type than c.typ.
-func (c *checkState) update(op effect.Op) {
-	if mayAdd(op) || c.typ == checking {
+// update records a change by a writer of the type t.
+func (c *checkState) update(t ElemType, mayAdd bool) {
+	if c.typ != t && (mayAdd || c.typ == checking) {
 		*c = checkState{}
 	}
 }
@@ -53,26 +130,16 @@ func mayAdd(op effect.Op) bool {
 	return true
 }
 
-// CheckedType returns the type whose encoding all elements of e are known to have, or nil. e must be a collection.
-func (e *Entry) CheckedType() ElemType {
-	c := e.asObject().checkState()
-	if c.unchecked > 0 || c.typ == checking {
-		return nil
-	}
-	return c.typ
+// isRemoval reports whether the fast path with the given keyspace event only removes elements.
+func isRemoval(name event.Name) bool {
+	return name == event.LPop || name == event.RPop || name == event.SRem || name == event.ZRem || name == event.HDel
 }
 
-// IsChecked reports whether all elements of a list, or at least one member of another collection, are known to have the
-// encoding of the type t. e must be a collection.
-func (e *Entry) IsChecked(t ElemType) bool {
-	obj := e.asObject()
-	c := obj.checkState()
-	if c.typ != t || c.unchecked == 0 {
-		return c.typ == t
-	}
-
-	// Len includes expired fields, and the checked one may be among them.
-	return !obj.fieldTTL && int64(c.unchecked) < int64(obj.coll.Len())
+// isChecked reports whether all elements of a list, or at least one member of another collection, are known to have the
+// encoding of the type t. b must be a collection.
+func (b *object) isChecked(t ElemType) bool {
+	c := b.checkState()
+	return c.typ == t && (c.unchecked == 0 || int64(c.unchecked) < int64(b.coll.Len()))
 }
 
 // BeginCheck notes that the caller is about to read elements of e, which must be a collection, and returns the argument
@@ -96,6 +163,3 @@ func (e *Entry) EndCheck(check uint32, t ElemType) {
 		c.unchecked = uint32(min(int64(obj.coll.Len()-1), math.MaxUint32))
 	}
 }
-
-// IsChecked is like [Entry.IsChecked] for the acquired collection. It reports true if the key does not exist.
-func (l *ReadGuard) IsChecked(t ElemType) bool { return l.entry == nil || l.entry.IsChecked(t) }

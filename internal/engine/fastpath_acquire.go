@@ -62,6 +62,9 @@ func (e *Engine) Acquire(
 	case ent == nil:
 		// A key that is missing from a partial copy, or is too long, may call for an error instead of a miss.
 		if !e.Partial() && len(k.B) <= MaxString {
+			if k.Elems != nil {
+				k.Elems.IsChecked = true
+			}
 			return ReadGuard{s, readers, nil, second}, nil, true
 		}
 	case kind == anyValue: // AcquireString checks the entry
@@ -69,6 +72,9 @@ func (e *Engine) Acquire(
 	case ent.flags == entryFlags(kind):
 		// An object that is not in the expiry heap has neither a TTL nor field TTLs, so the clock need not be read.
 		if obj := ent.asObject(); obj.heapPos == 0 || e.readable(obj.dueAt()) {
+			if k.Elems != nil {
+				k.Elems.IsChecked = obj.isChecked(k.Elems.Type)
+			}
 			return ReadGuard{s, readers, ent, second}, obj.coll, true
 		}
 	}

@@ -53,6 +53,9 @@ func (e *Engine) AcquireWrite(
 		ent = guard.stripe.linkEmpty(k, kind, second)
 	}
 	guard.obj = ent.asObject()
+	if k.Elems != nil || guard.obj.checkState().typ != nil {
+		return guard.withElems(k.Elems, name)
+	}
 	return guard, guard.obj.coll
 }
 
@@ -74,7 +77,7 @@ func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
 		obj = kind.collectionType().empty()
 		obj.init(*k, kind, access)
 	}
-	*obj.checkState() = checkState{typ: k.ElemType}
+	*obj.checkState() = checkState{typ: k.elemType()}
 	s.link(obj, k.DB)
 
 	// This disarms the deferred Guard. The stripe stays locked for the caller.
@@ -108,9 +111,6 @@ func (c *WriteGuard) CountLookup(found bool) {
 // Record records that the caller has changed k. The effect must be the one that the corresponding mutator records.
 func (c *WriteGuard) Record(k *Key, op effect.Op, ints []int64, blobs ...[]byte) {
 	c.changed = true
-	if c.obj != nil && c.obj.checkState().typ != k.ElemType {
-		c.obj.checkState().update(op)
-	}
 	if c.logging {
 		// The stripe's Tx is idle while the guard holds the lock, so its buffer can be borrowed.
 		c.stripe.tx.appendEffect(k, op, ints, blobs)

@@ -15,8 +15,8 @@ type Key struct {
 	B    []byte
 	Hash uint64
 	DB   int
-	// ElemType is the type that has encoded the elements that a command adds to the key, or nil if that is unknown.
-	ElemType ElemType
+	// Elems is nil unless a handle passes elements of a Go type to the command. It is valid only during that call.
+	Elems *Elems
 }
 
 // KeyOf returns the Key of database 0 with the name b. The Key aliases b.

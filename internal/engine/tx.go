@@ -49,8 +49,9 @@ type Tx struct {
 	libraries *Libraries // nil unless the transaction has changed them
 	added     []int64    // keys added to each database, if addedKeys is set; see commitCounts
 	histories []*history // those of the keys that the transaction has changed
+	moved     Elems      // the result of ElemsOf
 
-	_ [32]byte // pads the stripe to whole cache lines
+	_ [16]byte // pads the stripe to whole cache lines
 }
 
 // options holds the settings with which a transaction begins. With at most four fields, it stays in registers.
@@ -168,6 +169,9 @@ func (tx *Tx) LookupNoEffects(k Key) (*Entry, error) {
 // A transaction that replays a primary's changes gets the expired entry, because the primary logs every deletion
 // explicitly.
 func (tx *Tx) lookupLive(s *stripe, k Key, edited bool) (*Entry, error) {
+	if k.Elems != nil {
+		return tx.lookupElems(s, &k, edited)
+	}
 	e := s.lookup(k)
 	if e == nil && tx.eng.Partial() {
 		return nil, tx.checkKeyFilter(k)
@@ -311,7 +315,7 @@ func (tx *Tx) create(s *stripe, k Key, kind Kind, coll Collection) *Entry {
 func (tx *Tx) createWithAccess(s *stripe, k Key, kind Kind, coll Collection, access uint32) *Entry {
 	obj := kind.collectionType().newObject(coll)
 	obj.init(k, kind, access)
-	obj.checkState().typ = k.ElemType
+	obj.checkState().typ = k.elemType()
 	tx.link(s, k, obj)
 	return &obj.Entry
 }

@@ -36,8 +36,8 @@ func (tx *Tx) recordChange(s *stripe, k Key, e *Entry, op effect.Op, ints []int6
 	tx.keepAlive(k, e)
 	if !e.packed() {
 		obj := e.asObject()
-		if obj.coll != nil && obj.checkState().typ != k.ElemType {
-			obj.checkState().update(op)
+		if obj.coll != nil && obj.checkState().typ != nil {
+			obj.checkState().update(k.elemType(), mayAdd(op))
 		}
 		if obj.coll != nil && obj.coll.Len() == 0 {
 			tx.unlink(s, k, e)

@@ -257,20 +257,13 @@ func (tx *Tx) ListRemove(k Key, count int, v []byte) (int, error) {
 // matches returns, in ascending order, the indexes of the elements that LREM with count and v removes from l.
 func matches(l *list.List, count int, v []byte) []int {
 	var found []int
-	i := 0
-	step := 1
 	forward := count >= 0
 	if !forward {
-		i = l.Len() - 1
-		step = -1
 		count = -count
 	}
 
-	l.Each(i, forward, func(have []byte) bool {
-		if string(have) == string(v) {
-			found = append(found, i)
-		}
-		i += step
+	l.Find(v, l.Len(), forward, func(i int) bool {
+		found = append(found, i)
 		return count == 0 || len(found) < count
 	})
 	if !forward {

@@ -102,12 +102,16 @@ func (c *commonDict[V]) decode(r *reader, v reflect.Value) error {
 	if err := r.enterFor(2 * int(h.bits)); err != nil {
 		return err
 	}
-	r.irregular = true // the keys may be in another order
 	m := make(map[string]V, h.bits)
+	var lastKey []byte
 	for range h.bits {
+		from := r.at
 		name, err := r.string()
 		if err != nil {
 			return err
+		}
+		if r.tracksForm {
+			lastKey = r.expectAfter(lastKey, from)
 		}
 		if m[name], err = c.read(r); err != nil {
 			return err

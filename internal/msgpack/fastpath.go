@@ -16,7 +16,9 @@ import (
 type fastField struct {
 	key      string       // the encoded field name
 	shortKey [16]byte     // the start of key
+	keyMask  uint64       // selects key in the little-endian word at its start; 0 if it is longer
 	omit     bool         // omitempty
+	isPlain  bool         // appendFields can encode it
 	kind     reflect.Kind // Struct for time.Time; Invalid if the field needs its coder
 	offset   uintptr      // offset in the struct
 }
@@ -27,6 +29,9 @@ func newFastField(f *field, structType reflect.Type) fastField {
 	w.text(f.name)
 	s := fastField{key: string(w.buf), omit: f.omit}
 	copy(s.shortKey[:], s.key)
+	if len(s.key) <= 8 {
+		s.keyMask = math.MaxUint64 >> (64 - 8*len(s.key))
+	}
 	for _, i := range f.path {
 		if structType.Kind() != reflect.Struct { // an embedded pointer
 			return s
@@ -37,8 +42,48 @@ func newFastField(f *field, structType reflect.Type) fastField {
 	switch f.coder.(type) {
 	case boolean, signedNumber, unsignedNumber, float, str, timeCoder:
 		s.kind = structType.Kind()
+		s.isPlain = !f.omit || !f.decidesEmpty || s.kind == reflect.Struct
 	}
 	return s
+}
+
+// starts reports whether b starts with the field's key, and has more bytes.
+func (f *fastField) starts(b []byte) bool {
+	if f.keyMask != 0 && len(b) > 8 { // this saves a call
+		return binary.LittleEndian.Uint64(b)&f.keyMask == binary.LittleEndian.Uint64(f.shortKey[:])
+	}
+	return len(b) > len(f.key) && string(b[:len(f.key)]) == f.key
+}
+
+// appendKey appends the field's key, and may overwrite spare capacity of b.
+func (f *fastField) appendKey(b []byte) []byte {
+	if len(f.key) <= len(f.shortKey) { // a copy of constant length needs no call
+		return append(b, f.shortKey[:]...)[:len(b)+len(f.key)]
+	}
+	return append(b, f.key...)
+}
+
+// appendFields appends the keys and values of the leading plain fields, which belong to the struct at p. It returns the
+// number of those fields, and how many of them it has omitted.
+func appendFields(b []byte, fields []fastField, p unsafe.Pointer) (_ []byte, n, omitted int) {
+	for ; n < len(fields) && fields[n].isPlain; n++ {
+		f := &fields[n]
+		value := unsafe.Add(p, f.offset)
+		if f.omit && isZeroFast(f.kind, value) {
+			omitted++
+			continue
+		}
+		b = f.appendKey(b)
+		switch f.kind { // the common kinds save a call
+		case reflect.String:
+			b = appendText(b, *(*string)(value))
+		case reflect.Int:
+			b = appendSigned(b, int64(*(*int)(value)))
+		default:
+			b = appendFast(b, f.kind, value)
+		}
+	}
+	return b, n, omitted
 }
 
 // appendFast appends the encoding of *p, which has the kind of a fastField.
@@ -115,7 +160,7 @@ func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (decoded, pass
 			return n, i, nil
 		}
 		b := r.buf[r.at:]
-		if len(b) <= len(s.key) || string(b[:len(s.key)]) != s.key {
+		if !s.starts(b) {
 			if s.omit {
 				continue
 			}

@@ -170,8 +170,9 @@ func TestFastPathEncodesLikeCoders(t *testing.T) {
 	k := statePool.New().(*state)
 	general := k.coderFor(reflect.TypeFor[scalars]()).(*record)
 	for i := range general.fastFields {
-		general.fastFields[i].kind = reflect.Invalid
+		general.fastFields[i].isPlain = false
 	}
+	general.isFlat = false
 	for _, b := range someScalars(t, 200) {
 		v, err := Value[scalars](b)
 		require.NoError(t, err)

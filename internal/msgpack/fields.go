@@ -131,6 +131,8 @@ func (k *state) structCoder(t reflect.Type) coder {
 			l.optional = append(l.optional, f)
 		}
 	}
+	needsCoder := slices.ContainsFunc(l.fastFields, func(f fastField) bool { return !f.isPlain })
+	l.isFlat = !needsCoder && !l.asArray && l.duplicate == "" && len(l.fields) > 0
 	switch {
 	case l.refers:
 		return &libraryCoder{typ: t, refers: true}

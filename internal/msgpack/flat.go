@@ -16,53 +16,21 @@ type Flat struct {
 func FlatFor(t reflect.Type) Flat {
 	k := statePool.Get().(*state)
 	defer statePool.Put(k)
-	if c, ok := k.coderFor(t).(*record); ok && c.isFlat() {
+	if c, ok := k.coderFor(t).(*record); ok && c.isFlat {
 		return Flat{c.fastFields}
 	}
 	return Flat{}
 }
 
-// isFlat reports whether the struct is encoded as a map whose fields all have fast paths.
-func (c *record) isFlat() bool {
-	for i, f := range c.fastFields {
-		if f.kind == reflect.Invalid || (f.omit && c.fields[i].decidesEmpty && f.kind != reflect.Struct) {
-			return false
-		}
-	}
-	return !c.asArray && c.duplicate == "" && len(c.fields) > 0
-}
-
-// appendFlat is the fast path of [AppendValue] for the flat struct at p. It may overwrite spare capacity of b.
-func (c *record) appendFlat(b []byte, p unsafe.Pointer) (_ []byte, ok bool) {
+// appendFlat appends the encoding of the flat struct at p. It may overwrite spare capacity of b.
+func (c *record) appendFlat(b []byte, p unsafe.Pointer) []byte {
 	from := len(b)
 	fields := c.fastFields
-	b = appendDict(b, len(fields))
-	omitted := 0
-	for i := range fields {
-		f := &fields[i]
-		value := unsafe.Add(p, f.offset)
-		if f.omit && isZeroFast(f.kind, value) {
-			omitted++
-			continue
-		}
-		if len(f.key) <= len(f.shortKey) { // a copy of constant length needs no call
-			b = append(b, f.shortKey[:]...)[:len(b)+len(f.key)]
-		} else {
-			b = append(b, f.key...)
-		}
-		switch f.kind { // the common kinds save a call
-		case reflect.String:
-			b = appendText(b, *(*string)(value))
-		case reflect.Int:
-			b = appendSigned(b, int64(*(*int)(value)))
-		default:
-			b = appendFast(b, f.kind, value)
-		}
-	}
+	b, _, omitted := appendFields(appendDict(b, len(fields)), fields, p)
 	if omitted > 0 {
 		b = shortenMap(b, from, len(fields)-omitted)
 	}
-	return b, len(b)-from <= maxLength
+	return b
 }
 
 // readFlat reports whether b is what appendFlat writes for some value of a struct with at most 15 fields.
@@ -76,7 +44,7 @@ func (c *record) readFlat(b []byte, p unsafe.Pointer) bool {
 	var discarded time.Time // the largest type that has a fast path
 	for i := range c.fastFields {
 		f := &c.fastFields[i]
-		if len(b) <= len(f.key) || string(b[:len(f.key)]) != f.key {
+		if !f.starts(b) {
 			if !f.omit {
 				return false
 			}

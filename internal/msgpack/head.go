@@ -119,6 +119,21 @@ func (r *reader) next() (h head, err error) {
 	return h, r.checkLength(h)
 }
 
+// shortDict is a fast path of next and enter for a map with at most 15 entries. If ok is false, it has read nothing.
+func (r *reader) shortDict() (n int, ok bool) {
+	if r.at == len(r.buf) || r.buf[r.at]&^0x0f != codeFixedDict || r.depth >= maxDepth {
+		return 0, false
+	}
+	n = int(r.buf[r.at] & 0x0f)
+	if 2*n >= len(r.buf)-r.at || r.elements+int64(2*n) > int64(len(r.buf)) {
+		return 0, false
+	}
+	r.at++
+	r.elements += int64(2 * n)
+	r.depth++
+	return n, true
+}
+
 // form reads the number or length that follows the format code c, which must be in 0xc0 to 0xdf.
 func (r *reader) form(c byte) (head head, err error) {
 	f := forms[c-codeNil]

@@ -106,7 +106,7 @@ func (w *writer) checkDynamic(t reflect.Type, from int) error {
 		return nil
 	}
 
-	again := writer{kit: w.kit, limit: maxLength, mode: Lookup}
+	again := writer{kit: w.kit, output: output{limit: maxLength, mode: Lookup}}
 	if again.any(decoded) != nil || !bytes.Equal(again.buf, encoded) {
 		return typeError(t, fmt.Sprintf("in an interface would be returned as a %T, which would not be found; "+
 			"use a concrete type, or a codec", decoded))

@@ -99,7 +99,7 @@ func (it Item) Time() (t time.Time, ok bool) {
 
 // AppendItem appends the shortest encoding of it.
 func AppendItem(dst []byte, it Item) []byte {
-	w := writer{buf: dst}
+	w := writer{output: output{buf: dst}}
 	switch it.Kind {
 	case Nil:
 		w.null()
@@ -129,7 +129,7 @@ func AppendItem(dst []byte, it Item) []byte {
 
 // AppendTime appends the timestamp t.
 func AppendTime(dst []byte, t time.Time) []byte {
-	w := writer{buf: dst}
+	w := writer{output: output{buf: dst}}
 	w.time(t)
 	return w.buf
 }

@@ -69,8 +69,18 @@ func FuzzMember(f *testing.F) {
 	f.Add([]byte("\x82\xa1S\xd9\x01a\xa1T\xd6\xff\x00\x00\x00\x01"))
 	f.Add([]byte("\xde\x00\x02\xa1S\xa1a\xa1T\xd6\xff\x00\x00\x00\x01"))
 	f.Add([]byte("\x82\xa1S\xa1a\xa1T\xd7\xff\x00\x00\x00\x00\x00\x00\x00\x01"))
+
+	// Maps whose keys are unsorted, repeated, and equal.
+	f.Add([]byte("\x82\xa1b\xa0\xa1a\xa0"))
+	f.Add([]byte("\x82\x02\xc2\x01\xc3"))
+	f.Add([]byte("\x82\xa1a\xa0\xa1a\xa0"))
+	f.Add([]byte("\x82\xcb\x00\x00\x00\x00\x00\x00\x00\x00\x01\xcb\x80\x00\x00\x00\x00\x00\x00\x00\x01"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		checkMember[flat](t, b)
 		checkMember[nested](t, b)
+		checkMember[map[string]string](t, b)
+		checkMember[map[float64]int](t, b)
+		checkMember[map[time.Time]string](t, b)
+		checkMember[map[int]bool](t, b)
 	})
 }

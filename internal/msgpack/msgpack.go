@@ -114,7 +114,10 @@ func newState() *state {
 
 // getState returns a state from the pool, and the value that p points to.
 func getState(p any) (*state, reflect.Value) {
-	return statePool.Get().(*state), reflect.ValueOf(p).Elem()
+	k := statePool.Get().(*state)
+	k.writer.isUsed = true
+	k.reader.isUsed = true
+	return k, reflect.ValueOf(p).Elem()
 }
 
 // release returns k to the pool. It must be deferred: if a marshaling method panicked, it stores an error in *err
@@ -128,7 +131,11 @@ func (k *state) release(err *error) {
 		k.writer.enc = nil
 		k.reader.dec = nil
 	}
-	k.writer.reset()
-	k.reader.reset()
+	if k.writer.isUsed {
+		k.writer.reset()
+	}
+	if k.reader.isUsed {
+		k.reader.reset()
+	}
 	statePool.Put(k)
 }

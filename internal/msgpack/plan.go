@@ -42,7 +42,7 @@ func loadPlan(t reflect.Type) *plan {
 	}
 	k := newState()
 	p := &plan{typ: TypeID(t), keepsEncoding: len(Losses(t, "", true)) == 0}
-	if c, ok := k.coderFor(t).(*record); ok && c.isFlat() && k.lossesOf(c, t, Exact) == nil {
+	if c, ok := k.coderFor(t).(*record); ok && c.isFlat && k.lossesOf(c, t, Exact) == nil {
 		p.flat = c
 	}
 	plans.Store(t, p)

@@ -95,7 +95,7 @@ func (c *promoted) dropsFields(k *state) (drops bool) {
 	for _, i := range c.rest {
 		setSample(exported(v.Field(i)))
 	}
-	w := &writer{kit: k, limit: maxLength}
+	w := &writer{kit: k, output: output{limit: maxLength}}
 	return c.hasMore(v) && c.coder.encode(w, v) == nil && c.equalsEmbedded(w, v, 0)
 }
 

@@ -39,7 +39,7 @@ func TextOf(value []byte) []byte {
 
 // AppendHeader appends the header of a map or an array with n entries or elements.
 func AppendHeader(dst []byte, n int, isMap bool) []byte {
-	w := writer{buf: dst}
+	w := writer{output: output{buf: dst}}
 	if isMap {
 		w.dict(n)
 	} else {

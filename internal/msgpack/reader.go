@@ -21,6 +21,7 @@ const (
 // reader decodes one value.
 type reader struct {
 	kit       *state
+	isUsed    bool // it must be reset
 	buf       []byte
 	at        int
 	depth     int
@@ -55,6 +56,7 @@ func (r *reader) reset() {
 // read decodes b into v with the coder c. Trailing bytes are an error, unless part of b was decoded by
 // vmihailenco/msgpack.
 func (r *reader) read(b []byte, c coder, v reflect.Value) error {
+	r.isUsed = true
 	r.buf = b
 	r.budget = memoryBudget(len(b))
 	if err := c.decode(r, v); err != nil {

@@ -18,36 +18,59 @@ type record struct {
 	duplicate string // a name that two fields share, or ""
 
 	fastFields []fastField // parallel to fields
+	isFlat     bool        // the struct is encoded as a map whose fields are all plain
 }
 
 func (c *record) encode(w *writer, v reflect.Value) error {
+	if c.isFlat && w.depth < cycleCheckDepth {
+		w.buf = c.appendFlat(w.buf, unsafe.Pointer(v.UnsafeAddr()))
+		return w.checkLength()
+	}
 	if c.duplicate != "" {
 		return typeError(c.typ, "has two fields with the encoded name "+c.duplicate)
 	}
 	if err := w.enter(v); err != nil {
 		return err
 	}
-	from := len(w.buf)
 	if c.asArray {
-		w.list(len(c.fields))
-	} else {
-		w.dict(len(c.fields))
+		return c.encodeList(w, v)
 	}
+
+	from := len(w.buf)
+	w.dict(len(c.fields))
 	base := unsafe.Pointer(v.UnsafeAddr())
-	written := 0
-	for i, f := range c.fields {
-		if f.optional && !c.asArray && !f.isPresent(w.kit, v) {
+	written := len(c.fields)
+	for i := 0; i < len(c.fields); {
+		if c.fastFields[i].isPlain {
+			b, n, omitted := appendFields(w.buf, c.fastFields[i:], base)
+			w.buf = b
+			written -= omitted
+			i += n
 			continue
 		}
-		written++
-		fast := &c.fastFields[i]
-		if !c.asArray {
-			w.buf = append(w.buf, fast.key...)
+
+		if f := c.fields[i]; f.optional && !f.isPresent(w.kit, v) {
+			written--
+		} else {
+			w.buf = c.fastFields[i].appendKey(w.buf)
+			at, _ := f.in(v, false) // a field of a nil embedded pointer is not present
+			if err := f.coder.encode(w, at); err != nil {
+				return PrefixPath(f.name, err)
+			}
 		}
-		if fast.kind != reflect.Invalid {
-			w.buf = appendFast(w.buf, fast.kind, unsafe.Add(base, fast.offset))
-			continue
-		}
+		i++
+	}
+	if written < len(c.fields) {
+		w.buf = shortenMap(w.buf, from, written)
+	}
+	w.leave(v)
+	return nil
+}
+
+// encodeList encodes the fields of v, which the caller has entered, as an array.
+func (c *record) encodeList(w *writer, v reflect.Value) error {
+	w.list(len(c.fields))
+	for _, f := range c.fields {
 		at, ok := f.in(v, false)
 		if !ok {
 			return PrefixPath(f.name, typeError(c.typ, "has a nil embedded pointer, which cannot be encoded"))
@@ -55,9 +78,6 @@ func (c *record) encode(w *writer, v reflect.Value) error {
 		if err := f.coder.encode(w, at); err != nil {
 			return PrefixPath(f.name, err)
 		}
-	}
-	if written < len(c.fields) {
-		w.buf = shortenMap(w.buf, from, written)
 	}
 	w.leave(v)
 	return nil
@@ -109,6 +129,11 @@ func isEmptyKind(v reflect.Value) bool {
 }
 
 func (c *record) decode(r *reader, v reflect.Value) error {
+	if n, ok := r.shortDict(); ok { // the common case saves a call
+		err := c.decodeNamed(r, v, n)
+		r.leave()
+		return err
+	}
 	h, err := r.next()
 	if err != nil || h.kind == null {
 		r.irregular = true
@@ -142,7 +167,8 @@ func (c *record) decodeNamed(r *reader, v reflect.Value, n int) error {
 		r.irregular = true
 		return c.decodeRest(r, v, passed, decoded, n)
 	}
-	if r.tracksForm && !c.wouldWrite(r.kit, v, passed, n) {
+	hasAll := n == len(c.fields) && len(c.optional) == 0 && !c.asArray // the common case saves a call
+	if r.tracksForm && !hasAll && !c.wouldWrite(r.kit, v, passed, n) {
 		r.irregular = true
 	}
 	return nil

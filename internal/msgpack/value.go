@@ -7,8 +7,9 @@ import (
 
 // slot is a reusable variable for encoding or decoding a T. It saves the allocation that reflection would otherwise force.
 type slot[T any] struct {
-	root *root
-	at   *T
+	root  *root
+	at    *T
+	value reflect.Value // *at
 }
 
 // Value decodes b as a T and does not retain b. Normally it allocates only the memory that the result points to.
@@ -60,9 +61,9 @@ func SharedValue[T any](b []byte, accepted map[FieldName]bool, skipped *bool) (v
 func value[T any](k *state, b []byte) (v T, err error) {
 	s := slotOf[T](k)
 	if s.at == nil {
-		s.at = new(T)
+		s.allocate()
 	}
-	if err = k.reader.read(b, s.root.coder, reflect.ValueOf(s.at).Elem()); err == nil {
+	if err = k.reader.read(b, s.root.coder, s.value); err == nil {
 		v = *s.at
 	}
 	s.clear(k.reader.shared || k.reader.delegated)
@@ -71,32 +72,35 @@ func value[T any](k *state, b []byte) (v T, err error) {
 
 // AppendValue is like Append for the value v. It allocates a copy of v only if it calls a marshal method, which may
 // retain its receiver.
-func AppendValue[T any](dst []byte, v T, mode Mode) ([]byte, error) {
+func AppendValue[T any](dst []byte, v T, mode Mode) (b []byte, err error) {
 	if flat := planFor(reflect.TypeFor[T]()).flat; flat != nil {
-		if b, ok := flat.appendFlat(dst, unsafe.Pointer(&v)); ok {
+		if b := flat.appendFlat(dst, unsafe.Pointer(&v)); len(b)-len(dst) <= maxLength {
 			return b, nil
 		}
 	}
-	return appendValue(dst, &v, mode)
-}
 
-func appendValue[T any](dst []byte, v *T, mode Mode) (b []byte, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
 	s := slotOf[T](k)
 	if s.at == nil {
-		s.at = new(T)
+		s.allocate()
 	}
-	*s.at = *v
-	b, err = k.writer.append(dst, s.root, reflect.ValueOf(s.at).Elem(), mode)
+	*s.at = v
+	b, err = k.writer.append(dst, s.root, s.value, mode)
 	s.clear(k.writer.shared || k.writer.delegated)
 	return b, err
+}
+
+func (s *slot[T]) allocate() {
+	s.at = new(T)
+	s.value = reflect.ValueOf(s.at).Elem()
 }
 
 // clear prepares the slot for the next call. If user code may have retained the variable, clear abandons it.
 func (s *slot[T]) clear(retained bool) {
 	if retained {
 		s.at = nil
+		s.value = reflect.Value{}
 		return
 	}
 	var zero T

@@ -18,18 +18,24 @@ const (
 
 // writer encodes one value.
 type writer struct {
-	kit       *state
-	mode      Mode
+	kit     *state
+	entries []entry  // stack of the entries of the maps being encoded
+	names   []string // stack of the keys of the string-keyed maps being encoded
+	spare   []byte
+	enc     *msgpack.Encoder
+	output
+}
+
+// output is the part of a writer that starts at zero for each value.
+type output struct {
 	buf       []byte
-	depth     int
 	path      map[visitKey]bool // the enclosing values deeper than cycleCheckDepth
-	entries   []entry           // stack of the entries of the maps being encoded
-	names     []string          // stack of the keys of the string-keyed maps being encoded
-	spare     []byte
-	enc       *msgpack.Encoder
-	delegated bool  // enc has written part of the output
-	shared    bool  // a marshal method has received a pointer into the value
-	refers    bool  // strings are interned, so map entries must not be reordered
+	mode      Mode
+	isUsed    bool // the writer must be reset
+	delegated bool // enc has written part of the output
+	shared    bool // a marshal method has received a pointer into the value
+	refers    bool // strings are interned, so map entries must not be reordered
+	depth     int
 	from      int   // offset of the value in buf
 	limit     int   // maximum encoded size
 	memory    int64 // the total that reader.charge will count
@@ -45,6 +51,7 @@ type visitKey struct {
 
 // append appends the encoding of the top-level value v to dst.
 func (w *writer) append(dst []byte, root *root, v reflect.Value, mode Mode) ([]byte, error) {
+	w.isUsed = true
 	if err := root.check(w.kit, mode); err != nil {
 		return dst, err
 	}
@@ -71,7 +78,9 @@ func (w *writer) reset() {
 	if cap(w.names) > maxRetainedBytes/nameSize {
 		w.names = nil
 	}
-	*w = writer{kit: w.kit, entries: w.entries[:0], names: w.names[:0], spare: w.spare[:0], enc: w.enc}
+	w.entries = w.entries[:0]
+	w.names = w.names[:0]
+	w.output = output{}
 }
 
 // enter increments the nesting depth before v is encoded, and leave decrements it. enter returns an error if the
@@ -256,7 +265,7 @@ func (w *writer) octets(b []byte) {
 		return
 	}
 	if len(b) <= math.MaxUint8 {
-		w.word(codeOctets8, uint64(len(b)), 1)
+		w.buf = append(w.buf, codeOctets8, byte(len(b)))
 	} else {
 		w.buf = appendLong(w.buf, codeOctets8+1, len(b))
 	}

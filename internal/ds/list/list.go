@@ -450,6 +450,22 @@ func (l *List) Each(i int, forward bool, fn func(v []byte) bool) {
 	}
 }
 
+// Find calls fn with the index of each element that equals v, until fn returns false. It examines the first n elements
+// or, if forward is false, the last n in reverse order. fn must not modify the list.
+func (l *List) Find(v []byte, n int, forward bool, fn func(i int) bool) {
+	blocks := l.blocks.Len()
+	for k := 0; k < blocks && n > 0; k++ {
+		b := l.blocks.At(k)
+		if !forward {
+			b = l.blocks.At(blocks - 1 - k)
+		}
+		if !b.Find(v, min(n, b.Len()), forward, func(i int) bool { return fn(b.start - l.blocks.At(0).start + i) }) {
+			return
+		}
+		n -= b.Len()
+	}
+}
+
 // Runs passes n consecutive elements, starting at index i, to fn. It calls fn once for each storage block, with the
 // elements that lie in that block. fn must not modify the list.
 func (l *List) Runs(i, n int, fn func(r packed.Run)) {

@@ -56,6 +56,9 @@ func runModel(t *testing.T, program []byte) {
 			twin = slices.Delete(twin, i, i+n)
 		}
 		require.Equal(t, len(twin), l.Len())
+		if op == 11 {
+			checkFind(t, l, twin, v, i)
+		}
 	}
 	check(t, l, twin)
 }
@@ -277,5 +280,28 @@ func TestStartWraps(t *testing.T) {
 	}
 	for i := range 3000 {
 		require.Equal(t, fmt.Sprintf("element %d", i), string(l.Index(i)))
+	}
+}
+
+// checkFind compares the results of Find among n elements at each end with those for the model.
+func checkFind(t *testing.T, l *List, model [][]byte, v []byte, n int) {
+	if n < len(model) {
+		v = model[n/2]
+	}
+	for _, forward := range []bool{true, false} {
+		var want, got []int
+		for k := range n {
+			if !forward {
+				k = len(model) - 1 - k
+			}
+			if bytes.Equal(model[k], v) {
+				want = append(want, k)
+			}
+		}
+		l.Find(v, n, forward, func(i int) bool {
+			got = append(got, i)
+			return true
+		})
+		require.Equal(t, want, got)
 	}
 }

@@ -162,12 +162,43 @@ func (s *Seq) Each(i int, forward bool, fn func(b []byte) bool) bool {
 	}
 	mem := s.mem()
 	at := s.offset(i)
+	if !s.wide { // the common case needs no computation to find a length
+		lens := s.lens()
+		for p := len(lens) - 1 - i; p >= 0; p-- {
+			end := at + int(lens[p])
+			if !fn(mem[at:end:end]) {
+				return false
+			}
+			at = end
+		}
+		return true
+	}
 	for ; i < s.Len(); i++ {
 		end := at + s.length(i)
 		if !fn(mem[at:end:end]) {
 			return false
 		}
 		at = end
+	}
+	return true
+}
+
+// Find calls fn with the index of each element that equals b, among the first n elements or, if forward is false, among
+// the last n in reverse order. If fn returns false, Find stops and returns false.
+func (s *Seq) Find(b []byte, n int, forward bool, fn func(i int) bool) bool {
+	mem := s.mem()
+	i, step, at := 0, 1, int(s.head)
+	if !forward {
+		i, step, at = s.Len()-1, -1, int(s.tail)
+	}
+	for ; n > 0; n-- {
+		length := s.length(i)
+		start := min(at, at+step*length)
+		if length == len(b) && string(mem[start:start+length]) == string(b) && !fn(i) {
+			return false
+		}
+		at += step * length
+		i += step
 	}
 	return true
 }
