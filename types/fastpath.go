@@ -21,15 +21,15 @@ type valueRef struct {
 
 func refTo[T any](p *T) valueRef { return valueRef{unsafe.Pointer(p), unsafe.Sizeof(*p)} }
 
-// A numberBuffer holds the decimal text of any int64.
-type numberBuffer = short.Decimal
+// A numberBuffer holds the text of any number.
+type numberBuffer [len("-2.2250738585072014e-308")]byte
 
 // hasFastBytes reports whether fastBytes supports d's format. Other formats reach a command's fast path through
 // command.Value.
-func (d descriptor) hasFastBytes() bool { return d.isVerbatim() || d.format() == marshal.Int }
+func (d descriptor) hasFastBytes() bool { return d.isPlain() && d.format() != marshal.Time }
 
 // fastBytes returns the encoding of v, whose type d describes, without allocating. The result aliases a string or
-// byte slice, and is in number for an integer. ok is false for other formats, for a value that is too long, and if h
+// byte slice, and is in number for a number or bool. ok is false for other formats, for a value that is too long, and if h
 // is in a transaction.
 func (h *rawHandle) fastBytes(d descriptor, v valueRef, number *numberBuffer) (b []byte, ok bool) {
 	if d == stringDescriptor {
@@ -42,7 +42,9 @@ func (h *rawHandle) fastBytes(d descriptor, v valueRef, number *numberBuffer) (b
 	case marshal.Bytes:
 		b = *(*[]byte)(v.ptr)
 	case marshal.Int:
-		b = number.Format(loadInt(d, v.ptr))
+		b = (*short.Decimal)(number[:]).Format(loadInt(d, v.ptr))
+	case marshal.Uint, marshal.Float, marshal.Bool:
+		b, _ = appendPlain(d, number[:0], v.ptr) // only a time can fail
 	default:
 		return nil, false
 	}

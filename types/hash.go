@@ -56,8 +56,8 @@ func hset(ctx context.Context, h *rawHandle, pairs *operands) (added int64, err 
 	if ok, err := pairs.ready(ctx); !ok {
 		return 0, err
 	}
-	a := command.HSetArgs{Key: h.keyFor(pairs), Pairs: pairs.parts}
 	err = h.addMembers(ctx, engine.Hash, pairs, pairs.parts, 2, func() error {
+		a := command.HSetArgs{Key: h.keyFor(pairs), Pairs: pairs.parts}
 		added, err = command.Value(ctx, h.tgt, command.HSet, h.key(), a)
 		return err
 	})

@@ -1,7 +1,6 @@
 package types
 
 import (
-	"math"
 	"strconv"
 	"time"
 	"unsafe"
@@ -88,7 +87,16 @@ func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 		}
 		storeInt(desc, int64(n), ptr)
 	case marshal.Float:
-		return decodeFloat(desc, b, ptr)
+		// Formatting is slow, so a member is checked only for the usual differences: a trailing zero, or a large number
+		// without an exponent.
+		if desc.isMember() && len(b) > 0 && (b[len(b)-1] == '0' || mayBeLarge(b)) {
+			return decodeFloatMember(desc, b, ptr)
+		}
+		x, err := strconv.ParseFloat(unsafeString(b), desc.width())
+		if err != nil {
+			return false
+		}
+		storeFloat(desc, x, ptr)
 	case marshal.Time:
 		var t time.Time
 		if t.UnmarshalBinary(b) != nil {
@@ -102,26 +110,24 @@ func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 	return true
 }
 
-// decodeFloat is decodePlain for a float.
-func decodeFloat(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
-	// Formatting is slow, so a member is checked only if it has a trailing zero or is large, and has no exponent. Those
-	// are the usual differences. A small integer needs no check.
-	endsInZero := len(b) > 0 && b[len(b)-1] == '0'
-	if endsInZero {
-		if n, ok := engine.ParseShortInt(b); ok && -1e6 < n && n < 1e6 {
-			storeFloat(desc, float64(n), ptr)
-			return true
-		}
+// mayBeLarge reports whether the number b may have more than six digits before its point.
+func mayBeLarge(b []byte) bool {
+	return len(b) > 6 && b[1] != '.' && b[2] != '.' && b[3] != '.' && b[4] != '.' && b[5] != '.' && b[6] != '.'
+}
+
+// decodeFloatMember is decodePlain for a float that must have its usual text.
+func decodeFloatMember(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
+	if n, ok := engine.ParseShortInt(b); ok && -1e6 < n && n < 1e6 { // a larger float has an exponent
+		storeFloat(desc, float64(n), ptr)
+		return true
 	}
 	x, err := strconv.ParseFloat(unsafeString(b), desc.width())
 	if err != nil {
 		return false
 	}
-	if desc.isMember() && (endsInZero || math.Abs(x) >= 1e6) {
-		hasExponent := len(b) > 4 && b[len(b)-4] == 'e'
-		if !hasExponent && !isFloatText(b, x, desc.width()) {
-			return false
-		}
+	hasExponent := len(b) > 4 && b[len(b)-4] == 'e'
+	if !hasExponent && string(strconv.AppendFloat(make([]byte, 0, maxScalarSize), x, 'g', -1, desc.width())) != string(b) {
+		return false
 	}
 	storeFloat(desc, x, ptr)
 	return true
@@ -138,11 +144,6 @@ func storeFloat(desc descriptor, x float64, ptr unsafe.Pointer) {
 // hasNeedlessPrefix reports whether the valid integer b begins with a plus sign or a leading zero, or is "-0".
 func hasNeedlessPrefix(b []byte) bool {
 	return b[0] == '+' || (len(b) > 1 && (b[0] == '0' || string(b[:2]) == "-0"))
-}
-
-// isFloatText reports whether b, which has been parsed as x, is the text of x.
-func isFloatText(b []byte, x float64, width int) bool {
-	return string(strconv.AppendFloat(make([]byte, 0, maxScalarSize), x, 'g', -1, width)) == string(b)
 }
 
 // fitsInt reports whether n is in the range of a signed integer of d's width.

@@ -44,8 +44,8 @@ func sadd(ctx context.Context, h *rawHandle, members *operands) (added int64, er
 	if ok, err := members.ready(ctx); !ok {
 		return 0, err
 	}
-	a := command.MembersArgs{Key: h.keyFor(members), Members: members.parts}
 	err = h.addMembers(ctx, engine.Set, members, members.parts, 1, func() error {
+		a := command.MembersArgs{Key: h.keyFor(members), Members: members.parts}
 		added, err = command.Value(ctx, h.tgt, command.SAdd, h.key(), a)
 		return err
 	})

@@ -50,21 +50,16 @@ func (k *Key) elemType() ElemType {
 	return k.Elems.Type
 }
 
-// lookupElems is lookupLive for a key with Elems. It overwrites *k.
-func (tx *Tx) lookupElems(s *stripe, k *Key, edited bool) (*Entry, error) {
-	elems := k.Elems
-	k.Elems = nil
-	e, err := tx.lookupLive(s, *k, edited)
-	if err != nil {
-		return nil, err
+// isChecked returns the value of [Elems.IsChecked] for e, which may be nil.
+func (tx *Tx) isChecked(e *Entry, t ElemType) bool {
+	if e == nil {
+		return true
 	}
-
+	if e.Kind() == String || !e.asObject().isChecked(t) {
+		return false
+	}
 	// The checked field may be among the expired ones. The fast paths decline such a hash.
-	isChecked := e == nil || (e.Kind() != String && e.asObject().isChecked(elems.Type) && !tx.hasExpiredFields(e))
-	if !elems.found(isChecked) {
-		return nil, ErrUnchecked
-	}
-	return e, nil
+	return !e.hasFieldTTLs() || !tx.hasExpiredFields(e)
 }
 
 // withElems returns the results of AcquireWrite for a collection that has a record, or a key that has Elems.

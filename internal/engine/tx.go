@@ -168,32 +168,36 @@ func (tx *Tx) LookupNoEffects(k Key) (*Entry, error) {
 //
 // A transaction that replays a primary's changes gets the expired entry, because the primary logs every deletion
 // explicitly.
-func (tx *Tx) lookupLive(s *stripe, k Key, edited bool) (*Entry, error) {
-	if k.Elems != nil {
-		return tx.lookupElems(s, &k, edited)
-	}
-	e := s.lookup(k)
-	if e == nil && tx.eng.Partial() {
-		return nil, tx.checkKeyFilter(k)
-	}
-	if e == nil || tx.replaying {
-		return e, nil
-	}
-	if at := e.Deadline(); at == 0 || tx.keyCutoff(k.Hash, k.DB) <= at {
-		if e.hasFieldTTLs() && tx.hidesHash(e, edited) {
-			return nil, nil
+func (tx *Tx) lookupLive(s *stripe, k Key, edited bool) (e *Entry, err error) {
+	e = s.lookup(k)
+	switch {
+	case e == nil:
+		if tx.eng.Partial() {
+			err = tx.checkKeyFilter(k)
 		}
-		return e, nil
+	case tx.replaying:
+	case e.Deadline() != 0 && tx.keyCutoff(k.Hash, k.DB) > e.Deadline():
+		err = tx.expireOnLookup(s, k, e, edited)
+		e = nil
+	case e.hasFieldTTLs() && tx.hidesHash(e, edited):
+		e = nil
 	}
+	if k.Elems != nil && err == nil && !k.Elems.found(tx.isChecked(e, k.Elems.Type)) {
+		return nil, ErrUnchecked
+	}
+	return e, err
+}
 
+// expireOnLookup deletes e, the expired entry of k, if mayExpire allows that.
+func (tx *Tx) expireOnLookup(s *stripe, k Key, e *Entry, edited bool) error {
 	if !tx.mayExpire(s, k.Hash, edited) {
-		return nil, nil
+		return nil
 	}
 	if err := tx.needExclusive(); err != nil {
-		return nil, err
+		return err
 	}
 	tx.deleteExpired(s, k, e)
-	return nil, nil
+	return nil
 }
 
 // mayExpire reports whether the transaction may delete the key with the given hash, or its fields, once they have

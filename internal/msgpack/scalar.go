@@ -141,6 +141,10 @@ func FitsSingle(f float64) bool {
 // distinguish the two. want is the kind of the destination.
 func (r *reader) nextInteger(want reflect.Kind) (head, error) {
 	from := r.at
+	if from < len(r.buf) && r.buf[from] <= math.MaxInt8 && want == reflect.Int { // the most common case
+		r.at++
+		return head{kind: unsigned, bits: uint64(r.buf[from])}, nil
+	}
 	h, err := r.next()
 	if r.tracksForm && err == nil && !isFormOf(want, h, r.buf[from:r.at]) {
 		r.irregular = true
@@ -205,6 +209,10 @@ func (c str) decode(r *reader, v reflect.Value) error {
 }
 
 func (w *writer) string(s string) error {
+	if len(s) < 32 { // the common case saves a call
+		w.buf = append(append(w.buf, codeFixedText|byte(len(s))), s...)
+		return nil
+	}
 	w.text(s)
 	return nil
 }
