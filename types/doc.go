@@ -61,7 +61,8 @@
 // Members, and the fields of a hash, are compared by their encodings. Equal values, including maps, have equal
 // encodings, but times with different offsets do not. A call returns only members that it can find again. If they are in
 // MessagePack, a miss or an addition also checks one member of the collection, which a remote store fetches at most once
-// a second. A search in a list of such values that finds no equal encoding reads the whole list.
+// a second. A search in a list of such values reads the whole list if it finds no equal encoding, or if elements near
+// either end have an old one. Otherwise it can pass over an old element that is equal to the one that it finds.
 //
 // MessagePack is binary, and text from other Redis clients can be mistaken for it: "5" is decoded as 53 into an any or
 // a *int. For data that other clients share, use the codec [Text] or [JSON].

@@ -45,7 +45,7 @@ func (o *operands) free() {
 func (o *operands) freeSingle() {
 	o.buf = emptyForReuse(o.buf)
 	o.member = nil
-	o.elems.MustBeChecked = false
+	o.elems.MustBeSampled = false
 	o.elems.IsChecked = false
 	o.err = nil
 	operandsPool.Put(o)

@@ -120,7 +120,8 @@ func (c codec) decodeError(t reflect.Type, cause error, stored ...[]byte) *Decod
 	return &DecodeError{err, &undecoded{stored: copyAll(stored)}}
 }
 
-var errMemberText = msgpack.Explain("it is not stored as that type stores its values; read the members as strings", nil)
+var errMemberText = msgpack.Explain("it is not stored as that type stores its values; read the members as strings, "+
+	"or call types.ConvertMembers", nil)
 
 // encodeError returns the error for a value of type t that cannot be encoded.
 func (c codec) encodeError(t reflect.Type, cause error) error {

@@ -65,18 +65,14 @@ func linsert(ctx context.Context, h *rawHandle, where uint8, pivot search, eleme
 	if err := cmp.Or(pivot.element.err(), element.err()); err != nil {
 		return 0, false, err
 	}
-	a := command.LInsertArgs{Key: pivot.key(h), Where: where, Pivot: pivot.element.data, Element: element.data}
-	length, err := command.Value(ctx, h.tgt, command.LInsert, h.key(), a)
-	if length >= 0 || err != nil {
-		return max(length, 0), length > 0, err
+	if pivot.begin(h) {
+		a := command.LInsertArgs{Key: pivot.key(h), Where: where, Pivot: pivot.element.data, Element: element.data}
+		length, err := command.Value(ctx, h.tgt, command.LInsert, h.key(), a)
+		if pivot.isFinal(h, length >= 0, err) {
+			return max(length, 0), length > 0, err
+		}
 	}
-
-	a.Pivot, err = pivot.only(ctx, h)
-	if a.Pivot == nil {
-		return 0, false, err
-	}
-	length, err = command.Value(ctx, h.tgt, command.LInsert, h.key(), a)
-	return max(length, 0), length > 0, err
+	return pivot.insert(ctx, h, where, element.data)
 }
 
 // Remove removes elements equal to v and returns the number removed. It removes the first count matches if count is
@@ -92,12 +88,14 @@ func lrem(ctx context.Context, h *rawHandle, count int64, s search) (removed int
 	if err := s.element.err(); err != nil {
 		return 0, err
 	}
-	a := command.LRemArgs{Key: s.key(h), Count: count, Element: s.element.data}
-	removed, err = command.Value(ctx, h.tgt, command.LRem, h.key(), a)
-	if s.isComplete() || err != nil {
-		return removed, err
+	if s.begin(h) {
+		a := command.LRemArgs{Key: s.key(h), Count: count, Element: s.element.data}
+		removed, err = command.Value(ctx, h.tgt, command.LRem, h.key(), a)
+		if s.isFinal(h, removed > 0, err) {
+			return removed, err
+		}
 	}
-	return s.removeOthers(ctx, h, count, removed)
+	return s.remove(ctx, h, count)
 }
 
 // IndexOf returns the index of the first element equal to v. ok is false if there is none. O(n).
@@ -133,26 +131,11 @@ func lpos(ctx context.Context, h *rawHandle, s search, o FindOptions) ([]int64, 
 	if err := s.element.err(); err != nil {
 		return nil, err
 	}
-	a := command.LPosArgs{Key: s.key(h), Element: s.element.data, Rank: o.Rank, HasRank: o.Rank != 0,
-		Count: o.Count, HasCount: true, MaxLen: o.MaxLen, HasML: true}
-	indexes, err := command.Value(ctx, h.tgt, command.LPos, h.key(), a)
-	if s.isComplete() || err != nil {
-		return indexes, err
-	}
-
-	if len(indexes) > 0 {
-		if int64(len(indexes)) == o.Count {
-			return indexes, nil
+	if s.begin(h) {
+		indexes, err := s.positionsOf(ctx, h, s.element.data, o)
+		if s.isFinal(h, len(indexes) > 0, err) {
+			return indexes, err
 		}
-		others, err := s.othersIfMixed(ctx, h)
-		if len(others) > 0 {
-			return nil, s.fail(h, errAmbiguous)
-		}
-		return indexes, err
 	}
-	a.Element, err = s.only(ctx, h)
-	if a.Element == nil {
-		return indexes, err
-	}
-	return command.Value(ctx, h.tgt, command.LPos, h.key(), a)
+	return s.positions(ctx, h, o)
 }

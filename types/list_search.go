@@ -6,14 +6,18 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strconv"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
 )
 
-// This file finds the elements of a list that equal a value, although they have another encoding, as they do once their
-// struct has gained a field. A command compares encodings, so it is repeated with the stored one.
+// This file finds the encodings under which a list has a value. There may be several, for example once the value's struct
+// has gained a field. A command compares encodings, so a search repeats it with each; see list_match.go.
+//
+// A miss is always verified against the whole list. A hit is trusted unless a sample shows another encoding.
 
 // A search looks for one value in a list. The element has a memberType if it is in MessagePack.
 type search struct{ element operand }
@@ -22,20 +26,117 @@ func searchFor[T any](c codec, v T) search { return search{encodeElement(c.forLo
 
 func (s search) typ() memberType { return s.element.memberType() }
 
-var errAmbiguous = msgpack.Explain("equal elements are stored with different fields, so their order is unknown; "+
-	"read the list, and store its elements again", nil)
+// key returns the key for the search's commands.
+func (s search) key(h *rawHandle) engine.Key { return h.keyFor(s.element.pooled) }
 
-// only returns the one encoding under which the list has the value, other than the element's own, which has found
-// nothing. It returns nil if there is none.
-func (s search) only(ctx context.Context, h *rawHandle) ([]byte, error) {
-	others, err := s.others(ctx, h)
-	if len(others) == 0 || err != nil {
-		return nil, err
+// begin reports whether the caller may try one command with the value's own encoding. Unless isFinal then accepts the
+// result, that command has had no effect, and the caller must call run.
+func (s search) begin(h *rawHandle) bool {
+	if s.typ() == nil {
+		return true
 	}
-	if len(others) > 1 {
-		return nil, s.fail(h, errAmbiguous)
+	s.element.pooled.elems.MustBeSampled = true
+	return h.tgt.Remote == nil
+}
+
+// isFinal reports whether the result of a command with the value's own encoding is the result of the search.
+func (s search) isFinal(h *rawHandle, found bool, err error) bool {
+	switch {
+	case err != nil:
+		return !errors.Is(err, engine.ErrUnchecked)
+	case found:
+		return true
+	case s.typ() != nil:
+		return s.element.pooled.elems.IsChecked && msgpack.KeepsEncoding(s.typ())
 	}
-	return others[0], nil
+	return h.descriptor().format() != marshal.Float || integerText(s.element.data) == nil
+}
+
+// integerText returns the text that an integer type has for the float b, or nil if there is none or it is b.
+func integerText(b []byte) []byte {
+	if len(b) < 4 || b[len(b)-4] != 'e' {
+		return nil
+	}
+	x, _ := strconv.ParseFloat(unsafeString(b), 64) // appendPlain has written b
+	if x != math.Trunc(x) {
+		return nil
+	}
+	return strconv.AppendFloat(nil, x, 'f', -1, 64)
+}
+
+// run calls try with the encodings under which the list may have the value. It may repeat a call that has found
+// nothing. wantsAll is true if the search is for every match.
+func (s search) run(
+	ctx context.Context, h *rawHandle, wantsAll bool, try func(encodings [][]byte) (found bool, err error),
+) error {
+	own := [][]byte{s.element.data}
+	if s.typ() == nil {
+		_, err := try([][]byte{integerText(s.element.data)})
+		return err
+	}
+
+	// If the flag has been cleared, the first command has run, and has found nothing.
+	hasMissed := !s.element.pooled.elems.MustBeSampled
+	s.element.pooled.elems.MustBeSampled = false
+	if !hasMissed {
+		isMixed, err := s.isMixed(ctx, h, wantsAll)
+		if !isInconclusive(err) {
+			return err
+		}
+		if !isMixed {
+			if found, err := try(own); s.isFinal(h, found, err) {
+				return err
+			}
+			hasMissed = true
+		}
+	}
+
+	others, scanErr := s.others(ctx, h)
+	if scanErr != nil && !errors.Is(scanErr, ErrDecode) {
+		return scanErr
+	}
+	if len(others) > 0 || !hasMissed {
+		if found, err := try(append(own, others...)); found || err != nil {
+			return err
+		}
+	}
+	return scanErr
+}
+
+// sampledAtEnd is the number of elements at each end of a list that a search samples.
+const sampledAtEnd = 8
+
+// isMixed reports whether a sample shows that another type has written to the list.
+func (s search) isMixed(ctx context.Context, h *rawHandle, wantsAll bool) (isMixed bool, err error) {
+	key := h.keyAt(new(engine.Key))
+	check := func() bool {
+		isMixed, err = s.hasOtherEncodingAtEnds(ctx, h)
+		return !isMixed && err == nil
+	}
+	if h.tgt.Remote != nil && !wantsAll {
+		oncePerSecond(h.tgt, key, s.typ(), check)
+	} else {
+		command.Check(ctx, h.tgt, key, engine.List, elemTypeOf(s.typ()), func() (passed, all bool) { return check(), false })
+	}
+	return isMixed, err
+}
+
+func (s search) hasOtherEncodingAtEnds(ctx context.Context, h *rawHandle) (bool, error) {
+	for _, first := range []int64{0, -sampledAtEnd} {
+		elements, n, err := s.candidates(ctx, h, first, first+sampledAtEnd-1, nil)
+		if err != nil {
+			return false, err
+		}
+		for _, b := range elements {
+			if normal, err := msgpack.Normalize(b, s.typ()); err == nil && !bytes.Equal(normal, b) {
+				return true, nil
+			}
+		}
+		if n < sampledAtEnd {
+			break
+		}
+	}
+	return false, nil
 }
 
 func (s search) fail(h *rawHandle, cause error) error {
@@ -48,26 +149,14 @@ const searchBatch = 4096
 // others returns the encodings, other than the element's own, under which the list has the value. It fails if there are
 // none, but an element that cannot be decoded may be the value. O(n).
 func (s search) others(ctx context.Context, h *rawHandle) (others [][]byte, err error) {
-	if s.isComplete() {
-		return nil, nil
-	}
-	command.Check(ctx, h.tgt, h.keyAt(new(engine.Key)), engine.List, elemTypeOf(s.typ()), func() (isUniform bool) {
+	command.Check(ctx, h.tgt, h.keyAt(new(engine.Key)), engine.List, elemTypeOf(s.typ()), func() (isUniform, all bool) {
 		others, isUniform, err = s.scan(ctx, h)
-		return isUniform
+		return isUniform, true
 	})
 	return others, err
 }
 
-// key returns the key for the search's command.
-func (s search) key(h *rawHandle) engine.Key { return h.keyFor(s.element.pooled) }
-
-// isComplete reports whether the search's command has seen all elements that equal the value, because the list is known
-// to have each value under one encoding only.
-func (s search) isComplete() bool {
-	return s.typ() == nil || (s.element.pooled.elems.IsChecked && msgpack.KeepsEncoding(s.typ()))
-}
-
-// scan is like others, but always reads the list. It also reports whether each element has the encoding of its value.
+// scan is like others, but also reports whether each element has the encoding of its value.
 func (s search) scan(ctx context.Context, h *rawHandle) (others [][]byte, isUniform bool, _ error) {
 	want, err := msgpack.Normalize(s.element.data, s.typ())
 	if err != nil {
@@ -104,31 +193,6 @@ func (s search) scan(ctx context.Context, h *rawHandle) (others [][]byte, isUnif
 	return others, isUniform, nil
 }
 
-// othersIfMixed is like others for a search that has found the element's own encoding. It reads the whole list only if
-// the first or the last element shows that another type has written to it.
-func (s search) othersIfMixed(ctx context.Context, h *rawHandle) ([][]byte, error) {
-	if s.isComplete() {
-		return nil, nil
-	}
-	for _, end := range []int64{0, -1} {
-		elements, _, err := s.candidates(ctx, h, end, end, nil)
-		if err != nil {
-			return nil, err
-		}
-		if len(elements) == 0 {
-			continue
-		}
-		if normal, err := msgpack.Normalize(elements[0], s.typ()); err == nil && !bytes.Equal(normal, elements[0]) {
-			others, err := s.others(ctx, h)
-			if errors.Is(err, ErrDecode) { // the search has a result, unlike a miss
-				return nil, nil
-			}
-			return others, err
-		}
-	}
-	return nil, nil
-}
-
 // candidates returns copies of the elements in a range that have the encoding want, or may decode to a value with
 // another encoding than their own. n is the length of the range.
 func (s search) candidates(
@@ -148,43 +212,4 @@ func (s search) candidates(
 		})
 	})
 	return elements, n, err
-}
-
-// removeOthers continues a call of Remove that has removed so many elements with the value's own encoding. It returns
-// the total.
-func (s search) removeOthers(ctx context.Context, h *rawHandle, count, removed int64) (_ int64, err error) {
-	if _, wantsMore := remaining(count, removed); !wantsMore {
-		return removed, nil
-	}
-	var others [][]byte
-	if removed == 0 {
-		others, err = s.others(ctx, h)
-	} else {
-		others, err = s.othersIfMixed(ctx, h)
-	}
-	for _, other := range others {
-		rest, wantsMore := remaining(count, removed)
-		if !wantsMore {
-			break
-		}
-		a := command.LRemArgs{Key: h.key(), Count: rest, Element: other}
-		n, err := command.Value(ctx, h.tgt, command.LRem, a.Key, a)
-		removed += n
-		if err != nil {
-			return removed, err
-		}
-	}
-	return removed, err
-}
-
-// remaining returns the count for a further LREM, after one with the given count has removed n elements. ok is false if
-// there is nothing left to remove.
-func remaining(count, n int64) (_ int64, ok bool) {
-	switch {
-	case count > 0:
-		return count - n, count > n
-	case count < 0 && count != math.MinInt64:
-		return count + n, -count > n
-	}
-	return count, true
 }

@@ -62,11 +62,11 @@ func (h *rawHandle) addMembers(
 		return run()
 	}
 	if h.tgt.Remote == nil {
-		o.elems.MustBeChecked = true
+		o.elems.MustBeSampled = true
 		if err := run(); err == nil || !errors.Is(err, engine.ErrUnchecked) {
 			return err
 		}
-		o.elems.MustBeChecked = false
+		o.elems.MustBeSampled = false
 	}
 	if err := checkAdd(ctx, h.tgt, h.keyAt(new(engine.Key)), kind, o.member, parts, step); err != nil {
 		return err

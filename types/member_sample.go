@@ -56,40 +56,46 @@ func sample(ctx context.Context, at *command.Target, key *engine.Key, kind engin
 	if command.IsChecked(ctx, at, *key, kind, elemTypeOf(t)) {
 		return nil
 	}
-	command.Check(ctx, at, key, kind, elemTypeOf(t), func() bool {
+	command.Check(ctx, at, key, kind, elemTypeOf(t), func() (passed, all bool) {
+		var member []byte
+		member, err = peek(ctx, at, key, kind)
+		if err != nil || member == nil {
+			return false, false
+		}
+		err = checkLocalMember(key, t, member)
+		return err == nil, false
+	})
+	return err
+}
+
+func sampleRemote(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) (err error) {
+	oncePerSecond(at, key, t, func() bool {
 		var member []byte
 		member, err = peek(ctx, at, key, kind)
 		if err != nil || member == nil {
 			return false
 		}
-		err = checkLocalMember(key, t, member)
+		err = checkMember(key, t, member)
 		return err == nil
 	})
 	return err
 }
 
-func sampleRemote(ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, t memberType) error {
+// oncePerSecond calls check, which samples a remote key, unless a sample has passed in the current second.
+func oncePerSecond(at *command.Target, key *engine.Key, t memberType, check func() bool) {
 	client, _ := at.Client()
 	second := client.Clock().Now().Unix()
 	words := [...]uint64{uint64(uintptr(unsafe.Pointer(client))), uint64(key.DB), key.Hash, typeID(t), uint64(second)}
 	fingerprint := maphash.Comparable(passedSeed, words)
 	if passedAt(key).Load() == fingerprint {
-		return nil
+		return
 	}
 
 	// The caller may be about to store members of its type, which outdates another type's fingerprint.
 	passedAt(key).Store(0)
-	member, err := peek(ctx, at, key, kind)
-	if err != nil || member == nil {
-		return err
-	}
-	if err := checkMember(key, t, member); err != nil {
-		return err
-	}
-	if at.Tx == nil { // a transaction may have seen a member that it never commits
+	if check() && at.Tx == nil { // a transaction may have seen a member that it never commits
 		passedAt(key).Store(fingerprint)
 	}
-	return nil
 }
 
 // peek returns a copy of one member of the collection, or nil.

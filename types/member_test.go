@@ -76,14 +76,15 @@ func editList[T any](ctx context.Context, r *rand.Rand, db store.DB, v, pivot T)
 	}
 }
 
-// requireListSearches checks that a search finds each value that the list returns, or fails.
+// requireListSearches checks that a search finds the first equal element.
 func requireListSearches(t *testing.T, ctx context.Context, list types.List[newTicket]) {
 	all, err := list.Range(ctx, 0, -1)
 	require.NoError(t, err)
 	for id := range 4 {
-		_, found, err := list.IndexOf(ctx, newTicket{ID: id})
-		if !errors.Is(err, types.ErrDecode) && found != slices.Contains(all, newTicket{ID: id}) {
-			t.Fatalf("IndexOf(%d) in %v = %v, %v", id, all, found, err)
+		i, found, err := list.IndexOf(ctx, newTicket{ID: id})
+		want := slices.Index(all, newTicket{ID: id})
+		if err != nil || found != (want >= 0) || (found && int(i) != want) {
+			t.Fatalf("IndexOf(%d) in %v = %v, %v, %v", id, all, i, found, err)
 		}
 	}
 }
@@ -148,8 +149,12 @@ func keyedCollections() map[string]keyedCollection {
 			miss: func(c ctx, db store.DB) error { return errOf2(types.NewZSet[newTicket](db, "a").Score(c, absent)) },
 		},
 		"hash": {
-			add:     func(c ctx, db store.DB, m []byte) error { return errOf(types.NewHash[[]byte, int](db, "a").Set(c, m, 1)) },
-			remove:  func(c ctx, db store.DB, m []byte) error { return errOf(types.NewHash[[]byte, int](db, "a").Remove(c, m)) },
+			add: func(c ctx, db store.DB, m []byte) error {
+				return errOf(types.NewHash[[]byte, int](db, "a").Set(c, m, 1))
+			},
+			remove: func(c ctx, db store.DB, m []byte) error {
+				return errOf(types.NewHash[[]byte, int](db, "a").Remove(c, m))
+			},
 			members: func(c ctx, db store.DB) ([][]byte, error) { return types.NewHash[[]byte, int](db, "a").Fields(c) },
 			addTicket: func(c ctx, db store.DB, v newTicket) error {
 				return errOf(types.NewHash[newTicket, int](db, "a").Set(c, v, 1))
@@ -269,12 +274,31 @@ func TestElementsAreCheckedOnce(t *testing.T) {
 	requireDecodes(0)
 
 	require.NoError(t, errOf(types.NewList[oldTicket](s, "list").PushBack(ctx, oldTicket{4})))
-	requireDecodes(3) // the value that is searched for, and both elements
+	requireDecodes(5) // both elements for the sample and for the miss, and the value that is searched for
 	requireDecodes(0)
 
 	require.NoError(t, errOf(types.NewSet[oldTicket](s, "set").Add(ctx, oldTicket{4})))
 	requireDecodes(1)
 	requireDecodes(0)
+}
+
+func TestMissInSampledListReadsAll(t *testing.T) {
+	ctx, s := t.Context(), newStore(t)
+	list, other := types.NewList[newTicket](s, "list"), types.NewList[newTicket](s, "other")
+	padding := make([]newTicket, 20)
+	require.NoError(t, errOf(list.PushBack(ctx, padding...)))
+	require.NoError(t, errOf(types.NewList[oldTicket](s, "list").PushBack(ctx, oldTicket{1}, oldTicket{2})))
+	require.NoError(t, errOf(list.PushBack(ctx, padding...)))
+	require.NoError(t, errOf(list.Remove(ctx, 1, newTicket{}))) // its sample passes
+
+	require.NoError(t, list.Trim(ctx, 19, -1))
+	require.NoError(t, errOf2(list.Move(ctx, other, types.Front, types.Back)))
+	require.NoError(t, errOf(list.PushBack(ctx, make([]newTicket, 100)...)))
+	for id, list := range map[int]types.List[newTicket]{1: other, 2: list} {
+		removed, err := list.Remove(ctx, 1, newTicket{ID: id})
+		require.NoError(t, err)
+		require.EqualValues(t, 1, removed)
+	}
 }
 
 func TestChangeDuringCheckIsNoticed(t *testing.T) {
@@ -283,7 +307,7 @@ func TestChangeDuringCheckIsNoticed(t *testing.T) {
 	decoded := 0
 	onDecode = func() {
 		decoded++
-		if decoded == 2 { // the search has read the list
+		if decoded == 3 { // after the sample and the value, the search has read the whole list
 			require.NoError(t, errOf(types.NewList[newTicket](s, "list").PushBack(ctx, newTicket{ID: 2})))
 		}
 	}

@@ -1,6 +1,7 @@
 package types
 
 import (
+	"encoding/binary"
 	"strconv"
 	"time"
 	"unsafe"
@@ -104,6 +105,10 @@ func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 		}
 		if !desc.isMember() {
 			t = t.UTC()
+		} else if b[0] == 2 && int8(b[len(b)-1]) < 0 {
+			// UnmarshalBinary takes the seconds of a negative offset, as in local mean time, to be unsigned.
+			minutes := int16(binary.BigEndian.Uint16(b[len(b)-3:]))
+			t = t.In(time.FixedZone("", 60*int(minutes)+int(int8(b[len(b)-1]))))
 		}
 		*(*time.Time)(ptr) = t
 	}

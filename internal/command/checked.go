@@ -24,10 +24,10 @@ func IsChecked(ctx context.Context, t *Target, key engine.Key, kind engine.Kind,
 	return key.Elems.IsChecked
 }
 
-// Check calls check, which reads the collection at key without holding a lock. If that reports true, and the collection
-// has not changed meanwhile, Check records it as checked for the type typ.
+// Check calls check, which reads a sample or all elements of the collection at key without holding a lock. If they
+// pass, and the collection has not changed meanwhile, Check records that for the type typ.
 func Check(
-	ctx context.Context, t *Target, key *engine.Key, kind engine.Kind, typ engine.ElemType, check func() (passed bool),
+	ctx context.Context, t *Target, key *engine.Key, kind engine.Kind, typ engine.ElemType, check func() (passed, all bool),
 ) {
 	var number uint32
 	withEntry(ctx, t, key, func(e *engine.Entry) {
@@ -35,12 +35,13 @@ func Check(
 			number = e.BeginCheck()
 		}
 	})
-	if !check() || number == 0 {
+	passed, all := check()
+	if !passed || number == 0 {
 		return
 	}
 	withEntry(ctx, t, key, func(e *engine.Entry) {
 		if e != nil && e.Kind() == kind {
-			e.EndCheck(number, typ)
+			e.EndCheck(number, typ, all)
 		}
 	})
 }

@@ -24,23 +24,24 @@ type ElemType unsafe.Pointer
 type Elems struct {
 	Type ElemType // the type that has encoded them; not nil
 
-	// MustBeChecked makes the command fail with ErrUnchecked, before any change, unless its lookup sets IsChecked.
-	MustBeChecked bool
+	// MustBeSampled makes the command fail with ErrUnchecked, before any change, unless its lookup sets IsChecked or
+	// finds a list whose sample has passed. A lookup that meets the condition clears the field.
+	MustBeSampled bool
 	// IsChecked is set by each lookup. It is true if the key is missing, or if all elements of a list, or at least one
 	// member of another collection, are known to have the encoding of Type.
 	IsChecked bool
 }
 
-// ErrUnchecked is the error for [Elems.MustBeChecked].
+// ErrUnchecked is the error for [Elems.MustBeSampled].
 var ErrUnchecked = errors.New("reside: internal signal: the encoding of the key's elements must be checked first")
 
 // found records the result of a lookup, and reports whether the command may continue.
-func (e *Elems) found(isChecked bool) bool {
+func (e *Elems) found(isChecked, isSampledList bool) bool {
 	e.IsChecked = isChecked
-	if isChecked {
-		e.MustBeChecked = false // the command may have changed data by its next lookup
+	if isChecked || isSampledList {
+		e.MustBeSampled = false // the command may have changed data by its next lookup
 	}
-	return !e.MustBeChecked
+	return !e.MustBeSampled
 }
 
 func (k *Key) elemType() ElemType {
@@ -50,16 +51,17 @@ func (k *Key) elemType() ElemType {
 	return k.Elems.Type
 }
 
-// isChecked returns the value of [Elems.IsChecked] for e, which may be nil.
-func (tx *Tx) isChecked(e *Entry, t ElemType) bool {
-	if e == nil {
-		return true
+// foundElems is [Elems.found] for the entry e, which may be nil.
+func (tx *Tx) foundElems(e *Entry, elems *Elems) bool {
+	if e == nil || e.Kind() == String {
+		return elems.found(e == nil, false)
 	}
-	if e.Kind() == String || !e.asObject().isChecked(t) {
-		return false
+	obj := e.asObject()
+	if !obj.isChecked(elems.Type) {
+		return elems.found(false, e.Kind() == List && obj.checkState().typ == elems.Type)
 	}
 	// The checked field may be among the expired ones. The fast paths decline such a hash.
-	return !e.hasFieldTTLs() || !tx.hasExpiredFields(e)
+	return elems.found(!obj.fieldTTL || !tx.hasExpiredFields(e), false)
 }
 
 // withElems returns the results of AcquireWrite for a collection that has a record, or a key that has Elems.
@@ -67,7 +69,7 @@ func (c WriteGuard) withElems(elems *Elems, name event.Name) (WriteGuard, Collec
 	var t ElemType
 	if elems != nil {
 		t = elems.Type
-		if !elems.found(c.obj.isChecked(t)) {
+		if !elems.found(c.obj.isChecked(t), false) {
 			c.stripe.unlock() // a new collection is checked, so no empty one is left behind
 			return WriteGuard{}, nil
 		}
@@ -81,11 +83,11 @@ func (c WriteGuard) withElems(elems *Elems, name event.Name) (WriteGuard, Collec
 // ElemsOf returns the Elems for adding an element of the list e to another list, or nil if its type is unknown. The
 // result is valid until the next call.
 func (tx *Tx) ElemsOf(e *Entry) *Elems {
-	t := e.asObject().checkState().typ
-	if t == nil || t == checking {
+	state := e.asObject().checkState()
+	if state.typ == nil || state.typ == checking || state.unchecked > 0 {
 		return nil
 	}
-	tx.moved = Elems{Type: t}
+	tx.moved = Elems{Type: state.typ}
 	return &tx.moved
 }
 
@@ -145,16 +147,20 @@ func (e *Entry) BeginCheck() (check uint32) {
 	return check
 }
 
-// EndCheck records that all elements of a list, or one member of another collection, have the encoding of the type t. It
-// does nothing if e has changed since BeginCheck. e must be a collection.
-func (e *Entry) EndCheck(check uint32, t ElemType) {
+// EndCheck records that all elements of e, or only a sample, have the encoding of the type t. It does nothing if e has
+// changed since BeginCheck. e must be a collection.
+func (e *Entry) EndCheck(check uint32, t ElemType, all bool) {
 	obj := e.asObject()
 	c := obj.checkState()
 	if c.typ != checking || c.check != check {
 		return
 	}
 	*c = checkState{typ: t}
-	if e.Kind() != List {
+	switch {
+	case all:
+	case e.Kind() == List:
+		c.unchecked = math.MaxUint32 // so that isChecked stays false while the list grows
+	default:
 		c.unchecked = uint32(min(int64(obj.coll.Len()-1), math.MaxUint32))
 	}
 }

@@ -182,7 +182,7 @@ func (tx *Tx) lookupLive(s *stripe, k Key, edited bool) (e *Entry, err error) {
 	case e.hasFieldTTLs() && tx.hidesHash(e, edited):
 		e = nil
 	}
-	if k.Elems != nil && err == nil && !k.Elems.found(tx.isChecked(e, k.Elems.Type)) {
+	if k.Elems != nil && err == nil && !tx.foundElems(e, k.Elems) {
 		return nil, ErrUnchecked
 	}
 	return e, err

@@ -9,9 +9,9 @@ import (
 // encoded as it is stored, which fails once its struct has other fields. The decoder notes each form that the encoder
 // might not have chosen, so most values need not be encoded to tell.
 
-var errStranded = &Error{msg: "it was stored with other fields, so it could not be found or removed; keep the stored " +
-	`names, types and order of the fields, and give an added field the tag msgpack:",omitempty" and, if it is an ` +
-	`array or a struct, a pointer type; or convert the members, as "Changing a type" in the README of package types shows`}
+var errStranded = &Error{msg: "it was stored with other fields or field types, so it could not be found or removed; " +
+	`keep the stored names, types and order of the fields, and give an added field the tag msgpack:",omitempty" and, ` +
+	"if it is an array or a struct, a pointer type; or call types.ConvertMembers"}
 
 // MemberValue is like [Value], but fails unless the encoding of the result is b. An integer in an interface gets the type
 // that has its stored width. A struct in an interface is still decoded as a map.
@@ -29,15 +29,25 @@ func IsRegular(b []byte, t reflect.Type) bool {
 func KeepsEncoding(t reflect.Type) bool { return planFor(t).keepsEncoding }
 
 // CheckMember returns an error unless b decodes to a value of type t whose encoding is b.
-func CheckMember(b []byte, t reflect.Type) (err error) {
+func CheckMember(b []byte, t reflect.Type) error {
+	current, err := ConvertMember(b, t)
+	if err == nil && !bytes.Equal(current, b) {
+		return errStranded
+	}
+	return err
+}
+
+// ConvertMember returns the encoding of the member of type t that b decodes to.
+func ConvertMember(b []byte, t reflect.Type) (current []byte, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
 	k.reader.keepsWidth = true
+	root := k.rootFor(t)
 	v := reflect.New(t).Elem()
-	if err := k.reader.read(b, k.coderFor(t), v); err != nil {
-		return err
+	if err := k.reader.read(b, root.coder, v); err != nil {
+		return nil, err
 	}
-	return k.checkEncoding(v, b)
+	return k.writer.append(make([]byte, 0, len(b)), root, v, Lookup)
 }
 
 func (k *state) checkEncoding(v reflect.Value, stored []byte) error {

@@ -70,10 +70,13 @@ func (r *reader) read(b []byte, c coder, v reflect.Value) error {
 
 // explainInput returns err, the result of decoding b, or a more helpful error if b is JSON.
 func explainInput(b []byte, err error) error {
-	if len(b) > 1 && json.Valid(b) { // a single digit is valid MessagePack too
-		return &Error{msg: "the value is JSON, not MessagePack; read it with the codec types.JSON"}
+	switch {
+	case len(b) <= 1 || !json.Valid(b): // a single digit is valid MessagePack too
+		return err
+	case b[0] == '-' || ('0' <= b[0] && b[0] <= '9'):
+		return &Error{msg: "the value is a number in text, not MessagePack; read it as a number, or with the codec types.JSON"}
 	}
-	return err
+	return &Error{msg: "the value is JSON, not MessagePack; read it with the codec types.JSON"}
 }
 
 // enter increments the nesting depth and returns an error if it exceeds maxDepth. leave decrements it.

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -39,6 +40,12 @@ type account struct {
 	Visits int
 }
 
+// A post is a struct that needs reflection, unlike an account.
+type post struct {
+	Title string
+	Tags  []string
+}
+
 func calls(s *store.Store) ([]call, error) {
 	ctx := context.Background()
 	byEmail := table.NewIndex("email", func(a account) string { return a.Email }).Unique()
@@ -52,6 +59,13 @@ func calls(s *store.Store) ([]call, error) {
 	set := types.NewSet[string](s, "set")
 	zset := types.NewZSet[string](s, "zset")
 	members := types.NewSet[account](s, "members")
+	numbers := types.NewSet[uint32](s, "numbers")
+	posts := types.NewSet[post](s, "posts")
+	feed := types.NewList[post](s, "feed")
+	tags := []string{"a", "b"}
+	if _, err := feed.PushBack(ctx, slices.Repeat([]post{{"title", tags}}, 10)...); err != nil {
+		return nil, err
+	}
 	get := func(key string) error {
 		_, _, err := types.NewString[string](s, key).Get(ctx)
 		return err
@@ -110,6 +124,18 @@ func calls(s *store.Store) ([]call, error) {
 		}},
 		{"struct contains, missing", 2280, func(key string) error {
 			_, err := members.Contains(ctx, account{key, 2})
+			return err
+		}},
+		{"struct with slice add", 9999, func(key string) error {
+			_, err := posts.Add(ctx, post{key, tags})
+			return err
+		}},
+		{"struct with slice remove from list, missing", 9999, func(key string) error {
+			_, err := feed.Remove(ctx, 0, post{key, tags})
+			return err
+		}},
+		{"unsigned add", 9999, func(key string) error {
+			_, err := numbers.Add(ctx, uint32(key[len(key)-1]))
 			return err
 		}},
 		{"table set", 10300, func(key string) error { return accounts.Set(ctx, key, account{Email: key}) }},

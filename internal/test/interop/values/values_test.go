@@ -24,6 +24,7 @@ func TestValues(t *testing.T) {
 		"MixedMembersAreRepaired": testMixedMembersAreRepaired,
 		"ReturnedMembersAreFound": testReturnedMembersAreFound,
 		"ListSearch":              testListSearch,
+		"ListSearchKeepsOrder":    testListSearchKeepsOrder,
 		"ErrorHasRemovedBytes":    testErrorHasRemovedBytes,
 		"HashAdd":                 testHashAdd,
 	}
@@ -38,6 +39,7 @@ func TestValues(t *testing.T) {
 				}))
 			})
 		}
+		t.Run("ConvertMembers", func(t *testing.T) { testConvertMembers(t, s) })
 		t.Run("LargeCollectionInTransaction", func(t *testing.T) { testLargeCollectionInTransaction(t, s) })
 	})
 }
@@ -152,6 +154,7 @@ func requireFound[T any](t *testing.T, ctx context.Context, db store.DB, key str
 func testReturnedMembersAreFound(t *testing.T, ctx context.Context, db store.DB, prefix string) {
 	noon := time.Date(2026, 7, 1, 12, 0, 0, 0, time.FixedZone("CEST", 2*60*60))
 	requireFound(t, ctx, db, prefix, noon, noon.UTC(), noon.In(time.FixedZone("", 0)))
+	requireFound(t, ctx, db, prefix, noon.In(time.FixedZone("LMT", -17762)), noon.In(time.FixedZone("LMT", 3208)))
 	requireFound[any](t, ctx, db, prefix, 7, 200, -200, int64(8), uint8(9), int32(10), "a", 1.5, noon, []any{1}, map[string]any{"n": 1})
 	requireFound(t, ctx, db, prefix, struct{ V any }{7})
 	requireFound(t, ctx, db, prefix, 0, 10, 1.5, 1e6, 1e100, math.Inf(1))
@@ -181,11 +184,78 @@ func testListSearch(t *testing.T, ctx context.Context, db store.DB, prefix strin
 	require.EqualValues(t, 1, must(list.Remove(ctx, -5, ada)))
 
 	must(before.PushFront(ctx, grantV1{User: "bob"}))
-	require.ErrorIs(t, errorOf(list.Positions(ctx, bob, types.FindOptions{})), types.ErrDecode)
+	require.Equal(t, []int64{0, 1, 3}, must(list.Positions(ctx, bob, types.FindOptions{})))
 	require.EqualValues(t, 3, must(list.Remove(ctx, 0, bob)))
 
 	must(types.NewList[struct{ Name, Role string }](db, prefix).PushBack(ctx, struct{ Name, Role string }{Name: "ada"}))
 	require.ErrorContains(t, errorOf(list.Remove(ctx, 0, ada)), "alias:Name")
+}
+
+func testListSearchKeepsOrder(t *testing.T, ctx context.Context, db store.DB, prefix string) {
+	ada, bob, eve := grantV2{User: "ada"}, grantV2{User: "bob"}, grantV2{User: "eve"}
+	before := types.NewList[grantV1](db, prefix)
+	list := types.NewList[grantV2](db, prefix)
+	must(before.PushBack(ctx, grantV1{User: "ada"}))
+	must(list.PushBack(ctx, bob, ada))
+	must(before.PushBack(ctx, grantV1{User: "ada"}))
+	must(list.PushBack(ctx, ada))
+
+	require.Equal(t, []int64{0}, must(list.Positions(ctx, ada, types.FindOptions{Count: 1})))
+	require.Equal(t, []int64{3, 2}, must(list.Positions(ctx, ada, types.FindOptions{Rank: -2, Count: 2})))
+	require.Equal(t, []int64{2}, must(list.Positions(ctx, ada, types.FindOptions{Rank: 2, MaxLen: 3})))
+	require.NoError(t, errorOf2(list.InsertAfter(ctx, ada, eve)))
+	require.EqualValues(t, 1, must(list.Remove(ctx, 1, ada)))
+	require.Equal(t, []grantV2{eve, bob, ada, ada, ada}, must(list.Range(ctx, 0, -1)))
+	require.EqualValues(t, 2, must(list.Remove(ctx, -2, ada)))
+	require.Equal(t, []grantV2{eve, bob, ada}, must(list.Range(ctx, 0, -1)))
+
+	must(types.NewList[int](db, prefix+"numbers").PushBack(ctx, 1_000_000))
+	require.EqualValues(t, 1, must(types.NewList[float64](db, prefix+"numbers").Remove(ctx, 0, 1e6)))
+}
+
+func testConvertMembers(t *testing.T, s *store.Store) {
+	type tagV1 struct{ V any }
+	type tagV2 struct {
+		V    any
+		Note string `json:"-"`
+	}
+	ctx := t.Context()
+	must(types.NewSet[tagV1](s, "{convert}set").Add(ctx, tagV1{7}, tagV1{int64(7)}))
+	must(types.NewSet[[]byte](s, "{convert}set").Add(ctx, []byte("\x82\xa1V\x07\xa4Note\xa0")))
+	must(types.NewZSet[tagV1](s, "{convert}zset").Add(ctx, tagV1{7}, 5))
+	must(types.NewHash[tagV1, int](s, "{convert}hash").SetMany(ctx, []types.Pair[tagV1, int]{{Key: tagV1{7}, Value: 5}, {}}...))
+	must(s.Expire(ctx, "{convert}zset", time.Hour))
+	_, ttlErr := types.NewHash[tagV1, int](s, "{convert}hash").ExpireFields(ctx, time.Hour, 0, tagV1{7})
+
+	for key, want := range map[string]int64{"{convert}set": 2, "{convert}zset": 1, "{convert}hash": 2, "{convert}none": 0} {
+		require.Equal(t, want, must(types.ConvertMembers[tagV2](ctx, s, key)), key)
+		require.Zero(t, must(types.ConvertMembers[tagV2](ctx, s, key)), key)
+	}
+	seven := tagV2{V: 7}
+	require.ElementsMatch(t, []tagV2{seven, {V: int64(7)}}, must(types.NewSet[tagV2](s, "{convert}set").Members(ctx)))
+	zset := types.NewZSet[tagV2](s, "{convert}zset")
+	require.InDelta(t, 6, must(zset.Incr(ctx, seven, 1)), 0)
+	_, hasTTL, err := zset.TTL(ctx)
+	require.NoError(t, err)
+	require.True(t, hasTTL)
+	hash := types.NewHash[tagV2, int](s, "{convert}hash")
+	require.EqualValues(t, 6, must(hash.Add(ctx, seven, 1)))
+	if !errors.Is(ttlErr, errors.ErrUnsupported) {
+		ttls := must(hash.FieldTTLs(ctx, seven, tagV2{}))
+		require.Equal(t, []bool{true, false}, []bool{ttls[0].OK, ttls[1].OK})
+	}
+
+	// Without its field V, both fields of the hash would be the same.
+	_, err = types.ConvertMembers[struct{ Note string }](ctx, s, hash.Key())
+	require.ErrorContains(t, err, "different score or value")
+	require.ErrorIs(t, errorOf(types.ConvertMembers[int](ctx, s, hash.Key())), types.ErrDecode)
+	require.Len(t, must(hash.Entries(ctx)), 2)
+
+	must(types.NewSet[string](s, "{convert}numbers").Add(ctx, "007", "1000000", "1.5"))
+	require.EqualValues(t, 2, must(types.ConvertMembers[float64](ctx, s, "{convert}numbers")))
+	require.ElementsMatch(t, []float64{7, 1e6, 1.5}, must(types.NewSet[float64](s, "{convert}numbers").Members(ctx)))
+	must(types.NewList[int](s, "{convert}list").PushBack(ctx, 1))
+	require.ErrorIs(t, errorOf(types.ConvertMembers[int](ctx, s, "{convert}list")), store.ErrWrongType)
 }
 
 func testErrorHasRemovedBytes(t *testing.T, ctx context.Context, db store.DB, prefix string) {
@@ -276,4 +346,6 @@ func testLargeCollectionInTransaction(t *testing.T, s *store.Store) {
 		)
 	}))
 	require.Equal(t, []int64{2002, 2002}, []int64{must(set.Len(ctx)), must(hash.Len(ctx))})
+	require.EqualValues(t, 2002, must(types.ConvertMembers[grantV2](ctx, s, set.Key())))
+	require.EqualValues(t, 2002, must(types.ConvertMembers[grantV2](ctx, s, hash.Key())))
 }
