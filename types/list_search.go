@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"strconv"
 
@@ -49,19 +48,22 @@ func (s search) isFinal(h *rawHandle, found bool, err error) bool {
 	case s.typ() != nil:
 		return s.element.pooled.elems.IsChecked && msgpack.KeepsEncoding(s.typ())
 	}
-	return h.descriptor().format() != marshal.Float || integerText(s.element.data) == nil
+	return h.descriptor().format() != marshal.Float || !isLargeInteger(s.element.data)
 }
 
-// integerText returns the text that an integer type has for the float b, or nil if there is none or it is b.
-func integerText(b []byte) []byte {
-	if len(b) < 4 || b[len(b)-4] != 'e' {
-		return nil
+// isLargeInteger reports whether b, the text of a float, is an integer with an exponent, such as "1.5e+06". An integer
+// type has another text for it.
+func isLargeInteger(b []byte) bool {
+	end := len(b) - len("e+06")
+	if end < 1 || b[end] != 'e' || b[end+1] != '+' {
+		return false
 	}
-	x, _ := strconv.ParseFloat(unsafeString(b), 64) // appendPlain has written b
-	if x != math.Trunc(x) {
-		return nil
+	exponent := 10*int(b[end+2]-'0') + int(b[end+3]-'0')
+	decimals := end - len("1.")
+	if b[0] == '-' {
+		decimals--
 	}
-	return strconv.AppendFloat(nil, x, 'f', -1, 64)
+	return decimals <= exponent
 }
 
 // run calls try with the encodings under which the list may have the value. It may repeat a call that has found
@@ -69,11 +71,12 @@ func integerText(b []byte) []byte {
 func (s search) run(
 	ctx context.Context, h *rawHandle, wantsAll bool, try func(encodings [][]byte) (found bool, err error),
 ) error {
-	own := [][]byte{s.element.data}
-	if s.typ() == nil {
-		_, err := try([][]byte{integerText(s.element.data)})
+	if s.typ() == nil { // a large float, which an integer type may have stored
+		x, _ := strconv.ParseFloat(unsafeString(s.element.data), 64) // appendPlain has written it
+		_, err := try([][]byte{strconv.AppendFloat(nil, x, 'f', -1, 64)})
 		return err
 	}
+	own := [][]byte{s.element.data}
 
 	// If the flag has been cleared, the first command has run, and has found nothing.
 	hasMissed := !s.element.pooled.elems.MustBeSampled

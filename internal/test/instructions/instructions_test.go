@@ -105,7 +105,7 @@ func calls(s *store.Store) ([]call, error) {
 			_, err := set.Contains(ctx, key)
 			return err
 		}},
-		{"zset add", 1000, func(key string) error {
+		{"zset add", 1020, func(key string) error {
 			_, err := zset.Add(ctx, key, 1)
 			return err
 		}},
@@ -114,27 +114,27 @@ func calls(s *store.Store) ([]call, error) {
 			return err
 		}},
 		{"struct set", 2180, func(key string) error { return types.NewString[account](s, "struct").Set(ctx, account{key, 1}) }},
-		{"struct get", 2130, func(string) error {
+		{"struct get", 2080, func(string) error {
 			_, _, err := types.NewString[account](s, "struct").Get(ctx)
 			return err
 		}},
-		{"struct add", 2790, func(key string) error {
+		{"struct add", 2430, func(key string) error {
 			_, err := members.Add(ctx, account{key, 1})
 			return err
 		}},
-		{"struct contains, missing", 2280, func(key string) error {
+		{"struct contains, missing", 1770, func(key string) error {
 			_, err := members.Contains(ctx, account{key, 2})
 			return err
 		}},
-		{"struct with slice add", 9999, func(key string) error {
+		{"struct with slice add", 3290, func(key string) error {
 			_, err := posts.Add(ctx, post{key, tags})
 			return err
 		}},
-		{"struct with slice remove from list, missing", 9999, func(key string) error {
+		{"struct with slice remove from list, missing", 4460, func(key string) error {
 			_, err := feed.Remove(ctx, 0, post{key, tags})
 			return err
 		}},
-		{"unsigned add", 9999, func(key string) error {
+		{"unsigned add", 1050, func(key string) error {
 			_, err := numbers.Add(ctx, uint32(key[len(key)-1]))
 			return err
 		}},

@@ -209,8 +209,10 @@ func testListSearchKeepsOrder(t *testing.T, ctx context.Context, db store.DB, pr
 	require.EqualValues(t, 2, must(list.Remove(ctx, -2, ada)))
 	require.Equal(t, []grantV2{eve, bob, ada}, must(list.Range(ctx, 0, -1)))
 
-	must(types.NewList[int](db, prefix+"numbers").PushBack(ctx, 1_000_000))
-	require.EqualValues(t, 1, must(types.NewList[float64](db, prefix+"numbers").Remove(ctx, 0, 1e6)))
+	for _, n := range []int{1_000_000, 1_234_567, -1_234_567} {
+		must(types.NewList[int](db, prefix+"numbers").PushBack(ctx, n))
+		require.EqualValues(t, 1, must(types.NewList[float64](db, prefix+"numbers").Remove(ctx, 0, float64(n))))
+	}
 }
 
 func testConvertMembers(t *testing.T, s *store.Store) {
