@@ -135,7 +135,11 @@ func (d *deployment) testTable(t *testing.T, earlier, later version) {
 		c.checkRead(args[0].Elem(), nil)
 		return []reflect.Value{reflect.Zero(changeType.Out(0))}
 	})
-	c.checkError(d.do(t, reader, call{"Update", 0, keep.Interface()}, want).err)
+	err = d.do(t, reader, call{"Update", 0, keep.Interface()}, want).err
+	c.checkError(err)
+	if err == nil { // the later type has stored the record, and omits its empty fields
+		c.predictions[0].want = predict(want, later.typ, asRecord).want
+	}
 	c.checkResult(d.do(t, reader, call{"Get", 0}, want), 1)
 
 	// The earlier type must still open the table, as it does in a rollback.
