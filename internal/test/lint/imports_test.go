@@ -39,6 +39,7 @@ func layers() []row {
 		{"internal/test/aoftest", nil},  // for tests
 		{"internal/test/commands", nil}, // tests only
 		{"internal/test/exchange", nil}, // tests only
+		{"internal/test/members", nil},  // tests only
 		{"internal/test/traffic", nil},  // tests only
 		{"internal/test/testenv", nil},  // for tests
 		{"internal/base/prefetch", nil}, // any package may import it

@@ -1,4 +1,4 @@
-package types_test
+package members
 
 import (
 	"context"
@@ -27,8 +27,6 @@ type (
 	newTicket struct{ ID, Seat int }
 )
 
-func errOf2[T, U any](_ T, _ U, err error) error { return err }
-
 // anywhere calls f with the store, or in a transaction that commits, or in one that is rolled back.
 func anywhere(t *testing.T, r *rand.Rand, s *store.Store, f func(context.Context, store.DB)) {
 	outcome := r.IntN(4)
@@ -39,11 +37,11 @@ func anywhere(t *testing.T, r *rand.Rand, s *store.Store, f func(context.Context
 	err := s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 		f(ctx, tx)
 		if outcome == 2 {
-			return errNo
+			return errRollBack
 		}
 		return nil
 	}, "a", "b")
-	if !errors.Is(err, errNo) {
+	if !errors.Is(err, errRollBack) {
 		require.NoError(t, err)
 	}
 }
@@ -227,7 +225,7 @@ func TestMissNoticesOtherWriters(t *testing.T) {
 }
 
 func TestMissIgnoresExpiredFields(t *testing.T) {
-	ctx, now := t.Context(), newClock()
+	ctx, now := t.Context(), new(clock)
 	s := openStore(t, store.Options{Clock: now})
 	hash := types.NewHash[newTicket, int](s, "a")
 	require.NoError(t, errOf(hash.Set(ctx, newTicket{}, 1)))
