@@ -75,6 +75,7 @@ func TestSameAsLocal(t *testing.T) {
 
 func TestLoopsThatWrite(t *testing.T) {
 	testenv.Slow(t)
+	testenv.Sequential(t)
 	onTrios(t, func(t *testing.T, c trio) {
 		t.Run("Store", func(t *testing.T) { storetest.CheckLoops(t, c.a.Store(), c.a.Store(), 3) })
 		t.Run("Local", func(t *testing.T) { storetest.CheckLoops(t, c.b.Local(), c.b.Store(), 6) })
