@@ -5,7 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
+	"strconv"
+	"strings"
 
 	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
@@ -13,11 +16,16 @@ import (
 )
 
 // ConvertMembers stores the members of a set or a sorted set, or the fields of a hash, in the default encoding of T, so
-// that they can be found after T has changed. It keeps scores, values and TTLs, and discards the data of struct fields
-// that T lacks. It returns the number of members that it has converted, which is 0 if the key does not exist.
+// that they can be found after T has changed. It keeps scores, values and TTLs. It returns the number of members that
+// it has converted, which is 0 if the key does not exist. O(n).
 //
-// It runs in one transaction. It changes nothing and returns a [DecodeError] if a member cannot be decoded, or if two
-// members would become one but have different scores or values. O(n).
+// It changes nothing and returns a [DecodeError] with the member if that cannot be decoded, has a field that T does not
+// name, would be rounded, or would equal another that has a different score or value. To discard a struct's field,
+// name it with a tag such as msgpack:"-,alias:Fax". Members that differed only in that field become one.
+//
+// It runs a transaction, so it cannot be called in one. Stop the key's other writers first: on a server, each of their
+// writes restarts the conversion. A large collection blocks the server for seconds, and with a million members the call
+// can fail with BUSY.
 func ConvertMembers[T any](ctx context.Context, s *store.Store, key string) (converted int64, err error) {
 	c := conversion{codec: codec{descriptor: describe[T]().asElement(), key: key}, typ: reflect.TypeFor[T]()}
 	c.reencode = func(b []byte) ([]byte, error) {
@@ -60,7 +68,7 @@ func (c *conversion) run(ctx context.Context, s *store.Store) (converted int64, 
 		case store.HashType:
 			converted, err = c.convertHash(ctx, NewHash[[]byte, []byte](tx, c.codec.key))
 		default:
-			err = fmt.Errorf("%w: key %q is a %s, which has no members", store.ErrWrongType, truncateKey(c.codec.key), kind)
+			err = fmt.Errorf("%w: key %q is a %s, not a set, a sorted set or a hash", store.ErrWrongType, truncateKey(c.codec.key), kind)
 		}
 		return err
 	}, c.codec.key)
@@ -70,8 +78,13 @@ func (c *conversion) run(ctx context.Context, s *store.Store) (converted int64, 
 	return converted, nil
 }
 
-var errMembersDiffer = msgpack.Explain("it would become equal to another member that has a different score or value; "+
-	"remove one of them with a handle for []byte", nil)
+var (
+	errMembersDiffer = msgpack.Explain("it would become equal to another member that has a different score or value; "+
+		"remove one of them with a handle for []byte", nil)
+	errMemberRounded = msgpack.Explain("the number would be rounded; use a type that has enough digits", nil)
+	errMemberDigit   = msgpack.Explain("it is a digit in text, but another number in MessagePack; "+
+		"read it with the type that has stored it", nil)
+)
 
 // plan returns the members to add, and the names to remove afterward. In that order the key, and so its TTL, stays.
 func (c *conversion) plan(members []storedMember) (add []storedMember, remove [][]byte, _ error) {
@@ -102,6 +115,9 @@ func (c *conversion) plan(members []storedMember) (add []storedMember, remove []
 }
 
 func (c *conversion) convert(name []byte) ([]byte, error) {
+	if c.codec.format() == marshal.Float && wouldRound(string(name), c.codec.width()) {
+		return nil, c.codec.decodeError(c.typ, errMemberRounded, name)
+	}
 	if c.codec.format() != marshal.Msgpack {
 		return c.reencode(name)
 	}
@@ -109,7 +125,26 @@ func (c *conversion) convert(name []byte) ([]byte, error) {
 	if err != nil {
 		return nil, c.codec.decodeError(c.typ, err, name)
 	}
+	isDigit := len(name) == 1 && '0' <= name[0] && name[0] <= '9'
+	if isDigit && !bytes.Equal(current, name) {
+		return nil, c.codec.decodeError(c.typ, errMemberDigit, name)
+	}
 	return current, nil
+}
+
+// wouldRound reports whether text is a number that a float with the given number of bits cannot hold. Of the types that
+// are stored as text, only integers have more digits than a float64.
+func wouldRound(text string, width int) bool {
+	x, err := strconv.ParseFloat(text, 64)
+	if err != nil {
+		return false
+	}
+	if width == 32 && !msgpack.FitsSingle(x) {
+		return true
+	}
+	digits := strings.TrimLeft(text, "+-0")
+	isInteger := digits != "" && strings.Trim(digits, "0123456789") == ""
+	return isInteger && strconv.FormatFloat(math.Abs(x), 'f', 0, 64) != digits
 }
 
 func (c *conversion) convertSet(ctx context.Context, set Set[[]byte]) (int64, error) {

@@ -30,17 +30,21 @@ func KeepsEncoding(t reflect.Type) bool { return planFor(t).keepsEncoding }
 
 // CheckMember returns an error unless b decodes to a value of type t whose encoding is b.
 func CheckMember(b []byte, t reflect.Type) error {
-	current, err := ConvertMember(b, t)
+	current, err := reencodeMember(b, t, false)
 	if err == nil && !bytes.Equal(current, b) {
 		return errStranded
 	}
 	return err
 }
 
-// ConvertMember returns the encoding of the member of type t that b decodes to.
-func ConvertMember(b []byte, t reflect.Type) (current []byte, err error) {
+// ConvertMember returns the encoding of the member of type t that b decodes to. It fails if b has a field that t
+// neither has nor omits with the tag "-".
+func ConvertMember(b []byte, t reflect.Type) ([]byte, error) { return reencodeMember(b, t, true) }
+
+func reencodeMember(b []byte, t reflect.Type, rewrites bool) (current []byte, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
+	k.reader.rewrites = rewrites
 	k.reader.keepsWidth = true
 	root := k.rootFor(t)
 	v := reflect.New(t).Elem()

@@ -32,6 +32,7 @@ type reader struct {
 	accepted map[FieldName]bool // the stored fields that a struct may lack
 	skipped  bool               // a struct has lacked one of the stored fields
 	probing  bool               // the result is discarded, so the names of fields need no check
+	rewrites bool               // the result will replace the input, so a struct may skip no unknown field
 
 	tracksForm bool // the caller needs irregular
 	irregular  bool // the decoded value may have another encoding than the input

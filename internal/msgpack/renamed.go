@@ -39,6 +39,11 @@ type storedField struct{ name, value []byte }
 func (c *record) checkUnknown(
 	r *reader, v reflect.Value, n int, present []bool, unknown *unknownFields, zeros []storedField,
 ) error {
+	if r.rewrites {
+		name := showName(unknown.first)
+		return Explain(fmt.Sprintf("the type lacks the stored field %s, which would be lost; %s", name, remedies(name)),
+			ErrUnknownField)
+	}
 	if c.anyNames || r.probing {
 		return nil
 	}

@@ -247,15 +247,46 @@ func testConvertMembers(t *testing.T, s *store.Store) {
 		require.Equal(t, []bool{true, false}, []bool{ttls[0].OK, ttls[1].OK})
 	}
 
+	// A type must name the stored fields that it lacks.
+	type renamed struct {
+		W    any `msgpack:",omitempty"`
+		Note string
+	}
+	for _, convert := range []func(context.Context, *store.Store, string) (int64, error){
+		types.ConvertMembers[struct{ Note string }], types.ConvertMembers[struct{}], types.ConvertMembers[renamed],
+	} {
+		require.ErrorContains(t, errorOf(convert(ctx, s, "{convert}set")), `msgpack:"-,alias:V"`)
+		require.Len(t, must(types.NewSet[tagV2](s, "{convert}set").Members(ctx)), 2)
+	}
+	type tagV3 struct {
+		_    struct{} `msgpack:"-,alias:V"`
+		Note string
+	}
+	require.EqualValues(t, 2, must(types.ConvertMembers[tagV3](ctx, s, "{convert}set")))
+	require.Len(t, must(types.NewSet[tagV3](s, "{convert}set").Members(ctx)), 1)
+
 	// Without its field V, both fields of the hash would be the same.
-	_, err = types.ConvertMembers[struct{ Note string }](ctx, s, hash.Key())
-	require.ErrorContains(t, err, "different score or value")
+	require.ErrorContains(t, errorOf(types.ConvertMembers[tagV3](ctx, s, hash.Key())), "different score or value")
 	require.ErrorIs(t, errorOf(types.ConvertMembers[int](ctx, s, hash.Key())), types.ErrDecode)
 	require.Len(t, must(hash.Entries(ctx)), 2)
 
 	must(types.NewSet[string](s, "{convert}numbers").Add(ctx, "007", "1000000", "1.5"))
 	require.EqualValues(t, 2, must(types.ConvertMembers[float64](ctx, s, "{convert}numbers")))
 	require.ElementsMatch(t, []float64{7, 1e6, 1.5}, must(types.NewSet[float64](s, "{convert}numbers").Members(ctx)))
+	for text, convert := range map[string]func(context.Context, *store.Store, string) (int64, error){
+		"9007199254740993":  types.ConvertMembers[float64],
+		"-9007199254740993": types.ConvertMembers[float64],
+		"16777217":          types.ConvertMembers[float32],
+		"0.123456789012":    types.ConvertMembers[float32],
+		"5":                 types.ConvertMembers[*int64],
+	} {
+		raw := types.NewSet[string](s, "{convert}"+text)
+		must(raw.Add(ctx, text))
+		require.ErrorIs(t, errorOf(convert(ctx, s, raw.Key())), types.ErrDecode, text)
+		require.Equal(t, []string{text}, must(raw.Members(ctx)))
+	}
+	must(types.NewSet[string](s, "{convert}exact").Add(ctx, "0.10", "-16777216", "00"))
+	require.EqualValues(t, 3, must(types.ConvertMembers[float32](ctx, s, "{convert}exact")))
 	must(types.NewList[int](s, "{convert}list").PushBack(ctx, 1))
 	require.ErrorIs(t, errorOf(types.ConvertMembers[int](ctx, s, "{convert}list")), store.ErrWrongType)
 }
