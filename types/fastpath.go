@@ -29,8 +29,8 @@ type numberBuffer [len("-2.2250738585072014e-308")]byte
 func (d descriptor) hasFastBytes() bool { return d.isPlain() && d.format() != marshal.Time }
 
 // fastBytes returns the encoding of v, whose type d describes, without allocating. The result aliases a string or
-// byte slice, and is in number for a number or bool. ok is false for other formats, for a value that is too long, and if h
-// is in a transaction.
+// byte slice, and is in number for a number or bool. ok is false for other formats, for a value that is too long, and
+// if h is in a transaction.
 func (h *rawHandle) fastBytes(d descriptor, v valueRef, number *numberBuffer) (b []byte, ok bool) {
 	if d == stringDescriptor {
 		return h.stringBytes(d, v)

@@ -82,11 +82,12 @@ func (h Hash[F, V]) GetRemove(ctx context.Context, fields ...F) ([]Maybe[V], err
 
 func hgetdel(ctx context.Context, h *rawHandle, fields *operands, take func([][]byte) error) error {
 	defer fields.free()
-	// An error after the command would lose the values, so the fields are checked as if they were added.
 	if ok, err := fields.ready(ctx); !ok {
 		return err
 	}
 	a := command.HFieldsArgs{Key: h.keyFor(fields), Fields: fields.parts}
+
+	// An error after the command would lose the values, so the fields are checked as if they were added.
 	return h.addMembers(ctx, engine.Hash, fields, fields.parts, 1, func() error {
 		return command.Do(ctx, h.tgt, command.HGetDel, h.key(), a, take)
 	})

@@ -187,9 +187,13 @@ func (s *Seq) Each(i int, forward bool, fn func(b []byte) bool) bool {
 // the last n in reverse order. If fn returns false, Find stops and returns false.
 func (s *Seq) Find(b []byte, n int, forward bool, fn func(i int) bool) bool {
 	mem := s.mem()
-	i, step, at := 0, 1, int(s.head)
+	i := 0
+	step := 1
+	at := int(s.head)
 	if !forward {
-		i, step, at = s.Len()-1, -1, int(s.tail)
+		i = s.Len() - 1
+		step = -1
+		at = int(s.tail)
 	}
 	for ; n > 0; n-- {
 		length := s.length(i)
