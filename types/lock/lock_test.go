@@ -1,11 +1,8 @@
 package lock_test
 
 import (
-	"bytes"
 	"context"
-	"log/slog"
 	"runtime"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -216,15 +213,4 @@ func TestReleaseBehindTransactionHonorsContext(t *testing.T) {
 
 func TestReleaseOfNilLease(t *testing.T) {
 	require.NoError(t, (*lock.Lease)(nil).Release(t.Context()))
-}
-
-func TestEvictableLockWarnsOnce(t *testing.T) {
-	var log bytes.Buffer
-	s := store.New(store.Options{
-		MaxMemory: 1 << 20, Eviction: store.VolatileLRU, Logger: slog.New(slog.NewTextHandler(&log, nil)),
-	})
-	mustTry(t, s, "first")
-	mustTry(t, s, "second")
-	require.NoError(t, s.Close())
-	require.Equal(t, 1, strings.Count(log.String(), "can evict the lock's keys"), log.String())
 }

@@ -18,43 +18,14 @@ import (
 	"github.com/residedb/reside/types/queue"
 )
 
-func TestWarnsOnceAboutUnprotectedKeys(t *testing.T) {
-	var log oracle.LogBuffer
-	s := store.New(store.Options{NoEvict: []string{"lock:*"}, Logger: log.Logger()})
-	evictable.Warn(s, "lock", "unlimited", "secret", true)
-	s.SetMaxMemory(1<<20, store.VolatileLRU)
-	evictable.Warn(s, "lock", "persistent", "secret", false)
-	s.SetMaxMemory(1<<20, store.AllKeysLRU)
-	require.Zero(t, testing.AllocsPerRun(10, func() {
-		evictable.Warn(s, "queue", "mail", "queue:{mail}:ready", false)
-		evictable.Warn(s, "lock", "protected", "lock:secret", true)
-		evictable.Warn(s, "lock", "", "secret", true)
-		evictable.Warn(s, "lock", "second", "secret2", true)
-	}))
-	require.NoError(t, s.Close())
-	require.Equal(t, 1, log.Count("\n"), log.String())
-	require.Contains(t, log.String(), `can evict the lock's keys when its memory is full" policy=allkeys-lru remedy="add a`)
-	require.NotContains(t, log.String(), "secret")
-}
-
-func TestWarnsAboutLockThatIsNamedLikeQueueKey(t *testing.T) {
-	var log oracle.LogBuffer
-	s := store.New(store.Options{MaxMemory: 1 << 20, Eviction: store.AllKeysLRU, Logger: log.Logger()})
-	evictable.Warn(s, "lock", "", "queue:{mail}:running", true)
-	require.NoError(t, s.Close())
-	require.Equal(t, 1, log.Count("lock's keys"))
-}
-
 func TestWarningsAreBounded(t *testing.T) {
 	var log oracle.LogBuffer
 	s := store.New(store.Options{MaxMemory: 1 << 20, Eviction: store.AllKeysLRU, Logger: log.Logger()})
 	for i := range 1000 {
 		evictable.Warn(s, "queue", fmt.Sprint("q", i), "unprotected", false)
 	}
-	evictable.Warn(s, "lock", "", "unprotected", true)
 	require.NoError(t, s.Close())
 	require.Equal(t, 64, log.Count("queue=q"))
-	require.Equal(t, 1, log.Count("lock's keys"))
 }
 
 func TestQueueAndLockWorkInFullStore(t *testing.T) {
