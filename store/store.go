@@ -39,8 +39,8 @@ type Options struct {
 	MaxMemory int64
 	// Eviction selects the keys to evict when MaxMemory is reached. The default is NoEviction.
 	Eviction Policy
-	// NoEvict lists glob patterns, as for Keys, of keys that are never evicted, such as "lock:*". They apply to all
-	// databases (CONFIG: no-evict-keys). The keys of queues and tables, and the fencing token counters of locks, are
+	// NoEvict lists glob patterns, as for Keys, of keys that are never evicted, such as "config:*". They apply to all
+	// databases (CONFIG: no-evict-keys). The keys of queues and tables, held locks and their fencing token counters are
 	// always protected. A protected key still expires, and counts toward MaxMemory. If only protected keys remain,
 	// writes that add data fail with ErrNoMemory. The default is no patterns.
 	NoEvict []string

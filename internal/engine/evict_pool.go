@@ -235,7 +235,11 @@ func (s *stripe) allCandidates(c *Config, fn func(*space, *Entry) (more bool)) {
 func (sp *space) allCandidates(c *Config, fn func(*space, *Entry) (more bool)) bool {
 	if set := sp.evictableFor(c); set != nil {
 		for i := range set.hashes {
-			if e, _ := sp.evictableAt(i); !fn(sp, e) {
+			e, _ := sp.evictableAt(i)
+			if c.protectsEntry(e) {
+				continue
+			}
+			if !fn(sp, e) {
 				return false
 			}
 		}

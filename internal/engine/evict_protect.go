@@ -11,10 +11,14 @@ import (
 )
 
 // This file protects keys from eviction: those that package protected declares, and those that match Config.NoEvict.
-// Only the name and the data type of a key matter, and neither changes while its entry is in a space.
 //
 // Eviction checks the keys that it samples, so protection costs a write nothing. Sampling becomes slow where nearly all
 // keys are protected. Such a space gets an evictableSet, which eviction samples instead.
+//
+// The name and the data type of a key do not change while its entry is in a space. A held lock is recognized by its
+// value, which a client can overwrite in place. Such writes do not update the set, because that would slow down SET. The
+// set can therefore contain a lock, so each sample is still checked. It can also lack a string that has replaced a lock,
+// which then remains until it expires.
 
 // Evicts reports whether a full store evicts keys that have a TTL, or that have none, unless they are protected.
 func (c *Config) Evicts(hasTTL bool) bool {
@@ -33,7 +37,12 @@ func (c *Config) AlwaysEvictable(key []byte, kind Kind) bool {
 }
 
 // protectsEntry reports whether e is never evicted.
-func (c *Config) protectsEntry(e *Entry) bool { return c.Protects(e.Key(), e.Kind()) }
+func (c *Config) protectsEntry(e *Entry) bool { return e.isHeldLock() || c.Protects(e.Key(), e.Kind()) }
+
+// isHeldLock reports whether e is the key of a lock of package lock.
+func (e *Entry) isHeldLock() bool {
+	return e.Kind() == String && e.Deadline() != 0 && protected.IsLockValue(e.Bytes())
+}
 
 // Protects reports whether key is never evicted while it holds a value of the given kind.
 func (c *Config) Protects(key []byte, kind Kind) bool {
@@ -137,15 +146,15 @@ func (set *evictableSet) remove(hash uint64) {
 	delete(set.index, hash)
 }
 
-// evictableAt returns member i of the evictableSet of sp, and its item in the hash table.
+// evictableAt returns member i of the evictableSet of sp, which may have become a lock, and its item in the hash table.
 func (sp *space) evictableAt(i int) (*Entry, dict.Item) {
 	set := sp.evictable
 	words := &sp.keys.words
 	hash := set.hashes[i]
 
-	// The table compares only 32 bits of the hash, so the first match may be another key, even a protected one.
+	// The table compares only 32 bits of the hash, so the first match may be another key.
 	for at := words.First(hash); at.Found(); at = words.Next(at, hash) {
-		if e := sp.keys.entry(at.Ref()); HashOf(e.Key()) == hash && set.config.mayEvict(e) {
+		if e := sp.keys.entry(at.Ref()); HashOf(e.Key()) == hash && set.config.Policy.mayEvict(e) {
 			return e, dict.ItemOf(hash, at.Ref())
 		}
 	}

@@ -1,11 +1,13 @@
 package engine
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -132,6 +134,40 @@ func TestProtectedKeyExpires(t *testing.T) {
 	require.ErrorIs(t, e.Evict(), ErrNoMemory)
 	clock.advance(2 * time.Hour)
 	require.EqualValues(t, 1, e.Len(0))
+}
+
+func TestHeldLockIsNotEvicted(t *testing.T) {
+	value := []byte(protected.LockValuePrefix + strings.Repeat("A", 26))
+	long := "%d" + strings.Repeat("k", maxPackedKey)
+	forPolicies(t, evictingPolicies, func(t *testing.T, p Policy) {
+		clock := newFakeClock()
+		e := newEngine(t, Options{Clock: clock, Stripes: 1, Seed: 1})
+		e.Configure(func(c *Config) { c.Policy = p })
+		set := func(k Key, value []byte) {
+			tx := e.Begin(nil, true, true)
+			require.NoError(t, tx.PutString(k, value, e.Now()+1000))
+			tx.Commit()
+		}
+		for i := range 100 {
+			set(key("lock%d", i), value)
+		}
+		set(key(long, 0), value)
+
+		// These keys become locks in place, while they are members of the evictableSet.
+		for _, k := range []Key{key("short"), key(long, 1), key("victim")} {
+			set(k, make([]byte, len(value)))
+		}
+		e.stripes[0].space(0).buildEvictable(e.Config())
+		set(key("short"), value)
+		set(key(long, 1), value)
+
+		setLimit(e, 1)
+		require.ErrorIs(t, e.Evict(), ErrNoMemory)
+		require.False(t, exists(t, e, key("victim")))
+		require.EqualValues(t, 103, e.Len(0))
+		clock.advance(time.Minute)
+		require.False(t, exists(t, e, key("short")), "expected a lock to expire")
+	})
 }
 
 func TestEvictableSetFollowsChanges(t *testing.T) {

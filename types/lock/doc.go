@@ -16,11 +16,12 @@
 //
 // A fencing token is the store's time in microseconds, or the previous token plus one if that is greater. Tokens
 // therefore keep increasing if the clock goes back, and also if the store loses the previous token, but not if both
-// happen, as they can on a promoted replica. Reside never evicts the counters that hold the previous tokens.
+// happen, as they can on a promoted replica. Reside never evicts a held lock, or the counters that hold the previous
+// tokens.
 //
 // # Keys
 //
-//	<key>                              a random string with a TTL, while the lock is held
+//	<key>                              "reside:lock:" and random text, with a TTL, while the lock is held
 //	reside:lock:{<n>}:token            the last fencing token of all locks in one hash slot
 //	reside:lock:{<n>}:waiting:<key>    exists while the lock has waiters; it has a TTL, as have the next two
 //	reside:lock:{<n>}:queue:<key>      the waiting processes, in order

@@ -15,12 +15,17 @@ import (
 	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/store"
 )
 
 // ErrLost means that a lease ended before it was released: its key was deleted or overwritten, or could not be renewed
 // in time. Test for it with [errors.Is].
 var ErrLost = errors.New("lock: lease lost")
+
+// ErrNested is returned by Wait and Do if their context is that of a valid lease of the same lock, or is derived from
+// it. The context would end before the lock became free. Test for it with [errors.Is].
+var ErrNested = errors.New("lock: the context already holds the lock, which is not reentrant")
 
 // Options configures a [Lock].
 type Options struct {
@@ -87,16 +92,28 @@ func (l *Lock) Try(ctx context.Context) (lease *Lease, ok bool, err error) {
 // crashed or is disconnected, the others proceed after half a second plus two of its poll intervals, and at most five
 // seconds. Of the waiters that use the same store value, only the first sends requests. They share one subscription
 // with the waiters for all other locks.
+//
+// If ctx comes from a lease of the same lock, Wait fails with [ErrNested]. A goroutine that is to take the lock after
+// that lease must detach its context with [context.WithoutCancel].
 func (l *Lock) Wait(ctx context.Context) (lease *Lease, err error) {
-	err = l.check(ctx)
-	if err == nil && queueOf(l) == nil {
-		lease, err = l.acquireIfFree(ctx, true)
-	}
-	if lease == nil && err == nil {
-		defer l.warnIfNested(ctx)()
-		lease, err = l.waitInQueue(ctx)
-	}
+	lease, err = l.wait(ctx)
 	return lease, l.wrap("acquire", err)
+}
+
+func (l *Lock) wait(ctx context.Context) (*Lease, error) {
+	if err := l.check(ctx); err != nil {
+		return nil, err
+	}
+	if queueOf(l) == nil {
+		lease, err := l.acquireIfFree(ctx, true)
+		if lease != nil || err != nil {
+			return lease, err
+		}
+	}
+	if l.isHeldBy(ctx) {
+		return nil, ErrNested
+	}
+	return l.waitInQueue(ctx)
 }
 
 // Do waits for the lock as [Lock.Wait] does, calls f with the fencing token, and releases the lock, even if f panics.
@@ -153,7 +170,7 @@ func (l *Lock) acquireIfFree(ctx context.Context, yield bool) (*Lease, error) {
 // acquire returns the delay that the script has requested before the next attempt, or 0. Each attempt has its own
 // value, so that a delayed request cannot affect a later lease.
 func (l *Lock) acquire(ctx context.Context, take func(value string) (int64, error)) (*Lease, time.Duration, error) {
-	value := rand.Text()
+	value := newValue()
 	sent := l.eng.Clock().Now()
 	token, err := take(value)
 	if err != nil && scripterr.MayHaveWritten(l.store, err) {
@@ -172,6 +189,11 @@ func (l *Lock) acquire(ctx context.Context, take func(value string) (int64, erro
 		now = l.eng.Clock().Now()
 	}
 	return newLease(ctx, l, value, token, sent, now), 0, nil
+}
+
+// newValue returns a random value for a lock's key, in the form that protects the key from eviction.
+func newValue() string {
+	return (protected.LockValuePrefix + rand.Text())[:protected.LockValueSize] // Text may become longer
 }
 
 // validity returns how long a lease is valid after the request that set the TTL was sent. The margin is Redlock's: 1%

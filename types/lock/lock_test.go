@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime"
 	"sync/atomic"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -213,4 +214,14 @@ func TestReleaseBehindTransactionHonorsContext(t *testing.T) {
 
 func TestReleaseOfNilLease(t *testing.T) {
 	require.NoError(t, (*lock.Lease)(nil).Release(t.Context()))
+}
+
+func TestHeldLockIsNotEvicted(t *testing.T) {
+	s := store.New(store.Options{MaxMemory: 64 << 10, Eviction: store.VolatileTTL})
+	defer func() { _ = s.Close() }()
+	lease := mustTry(t, s, "report")
+	for i := range 200 {
+		require.NoError(t, types.NewString[[]byte](s, strconv.Itoa(i)).SetFor(t.Context(), make([]byte, 1000), 24*time.Hour))
+	}
+	require.NoError(t, lease.Release(t.Context()))
 }

@@ -1,10 +1,7 @@
 package lock_test
 
 import (
-	"bytes"
 	"context"
-	"log/slog"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,41 +12,65 @@ import (
 	"github.com/residedb/reside/types/lock"
 )
 
-func TestNestedWaitIsLogged(t *testing.T) {
+func TestNestedWaitFails(t *testing.T) {
 	for name, tt := range map[string]struct {
-		key      string
-		db       int
-		detach   bool
-		hold     time.Duration
-		warnings int
+		detach, timeout, otherLock bool
+		want                       error
 	}{
-		"same lock":      {key: "secret", hold: time.Minute, warnings: 1},
-		"short wait":     {key: "secret", hold: time.Second},
-		"detached":       {key: "secret", hold: time.Minute, detach: true},
-		"other key":      {key: "other", hold: time.Minute},
-		"other database": {key: "secret", hold: time.Minute, db: 1},
+		"same context":                 {want: lock.ErrNested},
+		"with timeout":                 {timeout: true, want: lock.ErrNested},
+		"inside another lock":          {otherLock: true, want: lock.ErrNested},
+		"detached":                     {detach: true},
+		"detached with timeout":        {detach: true, timeout: true},
+		"detached inside another lock": {detach: true, otherLock: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var log bytes.Buffer
-				s := store.New(store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
-				inner := lock.New(s.Select(tt.db), tt.key, lock.Options{})
-				err := lock.New(s, "secret", lock.Options{}).Do(t.Context(), func(ctx context.Context, _ int64) error {
-					_, _, err := inner.Try(ctx) // so that a different lock is held too
+				s := store.New(store.Options{})
+				defer func() { _ = s.Close() }()
+				do := func(ctx context.Context, key string, f func(context.Context) error) error {
+					return lock.New(s, key, lock.Options{}).Do(ctx, func(ctx context.Context, _ int64) error { return f(ctx) })
+				}
+				again := func(ctx context.Context) error { return do(ctx, "k", func(context.Context) error { return nil }) }
+				inner := func(ctx context.Context) error {
 					if tt.detach {
 						ctx = context.WithoutCancel(ctx)
 					}
-					go func() { _, _ = inner.Wait(ctx) }()
-					time.Sleep(tt.hold)
-					return err
-				})
-				require.NoError(t, err)
-				time.Sleep(time.Minute)
-				require.NoError(t, s.Close())
-				require.Equal(t, tt.warnings, strings.Count(log.String(), "not reentrant"))
-				require.Equal(t, tt.warnings, strings.Count(log.String(), "nested_test.go"))
-				require.NotContains(t, log.String(), "secret")
+					if tt.timeout {
+						var cancel context.CancelFunc
+						ctx, cancel = context.WithTimeout(ctx, time.Hour)
+						defer cancel()
+					}
+					if tt.otherLock {
+						return do(ctx, "other", again)
+					}
+					return again(ctx)
+				}
+
+				result := make(chan error, 1)
+				require.NoError(t, do(t.Context(), "k", func(ctx context.Context) error {
+					go func() { result <- inner(ctx) }()
+					synctest.Wait()
+					return nil
+				}))
+				require.ErrorIs(t, <-result, tt.want)
 			})
 		})
 	}
+}
+
+func TestWaitWithContextOfLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := store.New(store.Options{})
+		defer func() { _ = s.Close() }()
+		lease := mustTry(t, s, "k")
+		ctx, cancel := context.WithTimeout(lease.Context(), time.Second)
+		defer cancel()
+		_, err := lock.New(s, "k", lock.Options{}).Wait(ctx)
+		require.ErrorIs(t, err, lock.ErrNested)
+
+		mustTry(t, s.Select(1), "k")
+		_, err = lock.New(s.Select(1), "k", lock.Options{}).Wait(ctx)
+		require.ErrorIs(t, err, context.DeadlineExceeded, "expected to wait for the lock of another database")
+	})
 }

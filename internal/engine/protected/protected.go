@@ -11,6 +11,8 @@
 // known about a key that was loaded from a file or written by a remote client. A program's own key with the same form
 // and type is therefore protected too.
 //
+// The user chooses the whole name of a lock's key, so a held lock is recognized by its value; see [IsLockValue].
+//
 // To protect another key, add it to the table, and to its [Group] if it has one. Never remove or change a row: released
 // versions write these keys.
 package protected
@@ -68,7 +70,7 @@ var keys = [...]Key{
 	{Queue, "limits", effect.ZSet},
 	{Queue, "buckets", effect.ZSet},
 
-	// The fencing token counters. The other keys of a lock are temporary.
+	// The fencing token counters. The loss of the keys that list a lock's waiters affects only their order.
 	{Lock, Token, effect.String},
 
 	// A table's script receives its keys in this order.
@@ -103,6 +105,19 @@ func Match(name []byte, kind uint8) bool {
 		}
 	}
 	return false
+}
+
+// The value of a held lock is LockValuePrefix followed by random text. Never change these constants: released versions
+// write such values.
+const (
+	LockValuePrefix = "reside:lock:"
+	LockValueSize   = len(LockValuePrefix) + 26
+)
+
+// IsLockValue reports whether value, which is that of a string with a TTL, marks a held lock.
+func IsLockValue(value []byte) bool {
+	// The length is in the entry's header, so eviction rarely has to load a value.
+	return len(value) == LockValueSize && string(value[:len(LockValuePrefix)]) == LockValuePrefix
 }
 
 // MayBeTable reports whether name ends as that of a table's key does. It is much faster than Parse.
