@@ -59,6 +59,7 @@ func (g *game) handler(limit limiter.Limit) (http.Handler, error) {
 	mux.HandleFunc("POST /words", g.submit)
 	mux.HandleFunc("GET /leaderboard", g.leaderboard)
 	return perIP.Middleware(mux, limiter.HTTPOptions{
+		Key: limiter.KeyByIP, // behind a proxy, read the header that it sets instead
 		OnError: func(_ *http.Request, err error) (allow bool) {
 			g.log.Error("rate limiter failed", "err", err)
 			return false

@@ -10,7 +10,7 @@
 local maxExamined = 16 -- so that the script takes constant time
 local cost, costFrac, denom, latest = struct.unpack('<dddd', ARGV[1])
 
-local now, full = readState()
+local now, full = readState(1) -- the fraction is not needed
 if not now then
 	return ''
 end
@@ -33,7 +33,7 @@ for _, gap in ipairs(redis.call('ZRANGE', gaps, 0, maxExamined - 1)) do
 		if before(rest, restFrac, to, toFrac) then
 			addGap(rest, restFrac, to, toFrac, full - now)
 		end
-		return struct.pack(stateFormat, magic, now, rest - now, restFrac)
+		return struct.pack(replyFormat, magic, now, rest - now, restFrac)
 	end
 end
 return ''

@@ -17,8 +17,9 @@
 // takes one token, or n with AllowN and WaitN. A period of length d therefore admits at most Burst + d*Rate/Per tokens.
 //
 // The implementation is the generic cell rate algorithm (GCRA), which stores only the time until the bucket is full.
-// Each call is atomic. On a server, it is one script and one round trip. The arithmetic is exact, so no rounding error
-// accumulates at any rate. The clock has a resolution of one microsecond.
+// Each call is atomic. On a server, it is one script and one round trip. The arithmetic is exact for a Rate of up to two
+// billion and a Per in whole microseconds, and otherwise loses less than a femtosecond per call. The clock has a
+// resolution of one microsecond.
 //
 // Time comes from the store: the server's clock, or [store.Options.Clock] in a test. If that clock goes back, each key
 // continues from the tokens that it had after its last write.
@@ -26,7 +27,8 @@
 // # Keys
 //
 // A key's state is a 26-byte string, whose name is the limiter's prefix followed by the key. It expires when the bucket
-// is full, and deleting it refills the bucket. A denied call writes nothing, except once after the clock has gone back.
+// is full, and deleting it refills the bucket. A denied call writes nothing, except once after the clock has gone back
+// or the limit has changed.
 //
 // The tokens of a canceled Wait that has other waiters after it are listed in a sorted set with a TTL. Its name is that
 // of the string followed by ":canceled", and by a number if that is needed to put both in one cluster slot.

@@ -42,7 +42,7 @@ func ExampleLimiter_Middleware() {
 		panic(err)
 	}
 	hello := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "hello") })
-	handler := perIP.Middleware(hello, limiter.HTTPOptions{})
+	handler := perIP.Middleware(hello, limiter.HTTPOptions{Key: limiter.KeyByIP})
 	for range 2 {
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))

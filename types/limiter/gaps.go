@@ -5,7 +5,6 @@ import (
 
 	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/cluster"
-	"github.com/residedb/reside/types"
 )
 
 // Each grant of tokens occupies a range of time, from the moment at which the bucket would have been full without it to
@@ -33,6 +32,7 @@ func (l *Limiter) refund(ctx context.Context, key string, r reservation) error {
 		return nil
 	}
 	args := pack(nil, r.before.full(), r.before.debt.frac, r.after.full(), r.after.debt.frac)
+	args = l.layout.appendTo(args)
 	keys := l.gapKeys(key)
 	_, err := scriptrun.Run[int64](ctx, l.store, refundScript, keys, args)
 	return err
@@ -52,9 +52,9 @@ func (w waiter) claim(ctx context.Context, r reservation) (reservation, error) {
 	if err != nil || reply == "" {
 		return reservation{}, err
 	}
-	after, ok := decodeValid([]byte(reply))
-	if !ok {
-		return reservation{}, types.ErrDecode
+	after, _, err := decodeReply(reply, nil)
+	if err != nil {
+		return reservation{}, err
 	}
 	before := state{after.at, w.interval.subtract(after.debt, cost)}
 	return reservation{true, before.debt.minus(slack), before, after}, nil

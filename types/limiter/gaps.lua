@@ -1,9 +1,6 @@
--- Reads a key's state and maintains its gaps, which gaps.go describes. This file is prepended to refund.lua and
--- claim.lua. A time is two numbers: Unix microseconds and a fraction.
+-- Reads a key's state and maintains its gaps, which gaps.go describes. It follows state.lua, and is prepended to
+-- refund.lua and claim.lua. A time is two numbers: Unix microseconds and a fraction.
 
-local magic = 0xB7C1
-local stateFormat = '<Hddd'
-local stateSize = 26
 local gapFormat = '>dddd'
 
 local key = KEYS[1]
@@ -16,13 +13,13 @@ end
 
 -- readState returns the current time, the time at which the bucket is full and its fraction, and the time of the last
 -- write. It returns nil if the key does not hold a state.
-local function readState()
+local function readState(unit)
 	local stored = redis.call('GET', key)
-	if not stored or #stored ~= stateSize then
+	if not stored then
 		return nil
 	end
-	local storedMagic, writtenAt, debt, frac = struct.unpack(stateFormat, stored)
-	if storedMagic ~= magic then
+	local writtenAt, debt, frac = decodeState(stored, unit)
+	if not writtenAt then
 		return nil
 	end
 	local now = math.max(time[1] * 1000000 + time[2], writtenAt)

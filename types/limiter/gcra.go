@@ -17,7 +17,13 @@ import (
 // multiplication and division, in 128 bits. The scripts only add and compare integers below 2^53, which Lua's doubles
 // hold exactly. Numbers are passed and stored as little-endian doubles, because Lua prints only 14 digits:
 //
-//	| magic, 2 bytes | time of the write, Unix µs | debt, whole µs | debt, fraction |
+//	| magic, 2 bytes | time of the write, Unix µs | debt, whole µs | fraction and waiters, uint32 | interval, float32 |
+//
+// The interval lets a limiter convert a debt that was incurred under another rate. The lowest bit of the fraction's word
+// is set if the debt exceeded the burst, which tells waiters from a burst that has been lowered since.
+//
+// A state without a limit has the fraction as a third double instead. Scripts reply in that form, and earlier releases
+// store it. Read as a double, the last two fields exceed every denominator, so those releases round the debt up.
 
 // magic begins every state, so that an unrelated string is not overwritten. The scripts have it as a literal.
 const magic = 0xB7C1
@@ -102,23 +108,60 @@ type state struct {
 
 const stateSize = 2 + 3*8
 
-func (s state) encode() []byte { return s.appendTo(nil) }
-
-func (s state) appendTo(b []byte) []byte {
-	return pack(binary.LittleEndian.AppendUint16(b, magic), s.at, s.debt.micros, s.debt.frac)
+// A layout holds the parts of a limit that are needed to encode and decode a state.
+type layout struct {
+	unit     int64   // a stored fraction counts these, so that it fits in 31 bits
+	capacity int64   // the duration of the burst, in whole microseconds
+	interval float32 // in microseconds, multiplied by intervalScale
 }
 
-// decode decodes a state or the reply of takeScript, which must have stateSize bytes.
-func decode(b []byte) (s state, hasMagic bool) {
-	number := func(i int) int64 { return int64(math.Float64frombits(binary.LittleEndian.Uint64(b[2+8*i:]))) }
-	return state{number(0), span{number(1), number(2)}}, binary.LittleEndian.Uint16(b) == magic
+// intervalScale makes every stored interval at least 512, by which state.lua recognizes one.
+const intervalScale = 1 << 40
+
+func newLayout(i interval, burst int) layout {
+	// Every fraction is a multiple of the greatest common divisor, so this unit loses nothing.
+	unit, rest := i.denom, i.num
+	for rest != 0 {
+		unit, rest = rest, unit%rest
+	}
+	for (i.denom-1)/unit >= 1<<31 {
+		unit *= 2
+	}
+	return layout{int64(unit), i.times(burst).micros, float32(float64(i.num) / float64(i.denom) * intervalScale)}
 }
 
-// decodeValid decodes a stored state. ok is false unless its numbers are integers that the scripts hold exactly.
-func decodeValid(b []byte) (s state, ok bool) {
+// appendTo appends f to the arguments of a script.
+func (f layout) appendTo(b []byte) []byte {
+	return binary.LittleEndian.AppendUint64(pack(b, f.unit, f.capacity), math.Float64bits(float64(f.interval)))
+}
+
+// encode appends s to b as it is stored. Its fraction must be a multiple of f.unit.
+func (f layout) encode(b []byte, s state) []byte {
+	word := uint32(s.debt.frac/f.unit) << 1
+	if s.debt.micros > f.capacity {
+		word |= 1
+	}
+	b = pack(binary.LittleEndian.AppendUint16(b, magic), s.at, s.debt.micros)
+	b = binary.LittleEndian.AppendUint32(b, word)
+	return binary.LittleEndian.AppendUint32(b, math.Float32bits(f.interval))
+}
+
+// decode decodes a stored state. ok is false unless encode could have written it under the same limit, and its numbers
+// are integers that the scripts hold exactly.
+func (f layout) decode(b []byte) (s state, ok bool) {
 	if len(b) != stateSize {
 		return s, false
 	}
-	s, _ = decode(b)
-	return s, (s.at|s.debt.micros|s.debt.frac)>>53 == 0 && string(s.appendTo(make([]byte, 0, stateSize))) == string(b)
+	units := int64(binary.LittleEndian.Uint32(b[2+2*8:]) >> 1)
+	overflow, frac := bits.Mul64(uint64(units), uint64(f.unit))
+	s = state{number(b, 0), span{number(b, 1), int64(frac)}}
+	if overflow != 0 || (s.at|s.debt.micros|s.debt.frac)>>53 != 0 {
+		return s, false
+	}
+	return s, string(f.encode(make([]byte, 0, stateSize), s)) == string(b)
+}
+
+// number returns double i of a state or a reply.
+func number(b []byte, i int) int64 {
+	return int64(math.Float64frombits(binary.LittleEndian.Uint64(b[2+8*i:])))
 }

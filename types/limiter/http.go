@@ -3,12 +3,9 @@ package limiter
 import (
 	"cmp"
 	"context"
-	"log/slog"
 	"net/http"
 	"net/netip"
 	"strconv"
-	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
@@ -16,7 +13,8 @@ import (
 
 // HTTPOptions configures [Limiter.Middleware].
 type HTTPOptions struct {
-	// Key returns the key whose bucket a request uses. The default is [KeyByIP].
+	// Key returns the key whose bucket a request uses. It is required. Use [KeyByIP] if clients connect directly.
+	// Behind a proxy, read the header that the proxy sets, or return the ID of the authenticated user.
 	Key func(r *http.Request) string
 	// Denied writes the response to a request that exceeds the limit. The headers are already set. The default
 	// responds with 429 Too Many Requests.
@@ -43,18 +41,17 @@ type HTTPOptions struct {
 //
 // If a request passes through several limits, the first five headers describe the one with the fewest tokens left.
 //
-// If next is nil or o is invalid, the handler responds to every request with 500 Internal Server Error and the reason.
+// Like [http.Handle], Middleware panics if its arguments are invalid: next or o.Key is nil, or o.Timeout is too short.
 func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
 	o.Timeout = cmp.Or(o.Timeout, time.Second)
 	switch {
 	case next == nil:
-		return misconfigured("the next handler is nil")
+		panic("limiter: Middleware: the next handler is nil")
+	case o.Key == nil:
+		panic("limiter: Middleware: HTTPOptions.Key is required: set it to limiter.KeyByIP if clients connect directly, " +
+			"or to a function that reads the header that your proxy sets")
 	case o.Timeout < time.Millisecond:
-		return misconfigured("HTTPOptions.Timeout is " + o.Timeout.String() + ", but must be at least 1ms")
-	}
-	defaultKey := o.Key == nil
-	if defaultKey {
-		o.Key = KeyByIP
+		panic("limiter: Middleware: HTTPOptions.Timeout is " + o.Timeout.String() + ", but must be at least 1ms")
 	}
 	if o.Denied == nil {
 		o.Denied = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -64,16 +61,13 @@ func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
 	if o.OnError == nil {
 		o.OnError = func(*http.Request, error) bool { return false }
 	}
-	return &middleware{limiter: l, next: next, HTTPOptions: o, defaultKey: defaultKey}
+	return &middleware{limiter: l, next: next, HTTPOptions: o}
 }
 
 type middleware struct {
 	limiter *Limiter
 	next    http.Handler
 	HTTPOptions
-
-	defaultKey  bool
-	loggedProxy atomic.Bool
 }
 
 func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -100,37 +94,8 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if result.Allowed {
 		m.next.ServeHTTP(w, r)
 	} else {
-		m.logIfProxied(r)
 		m.Denied.ServeHTTP(w, r)
 	}
-}
-
-// logIfProxied warns once if the default key of the denied request r is the address of a proxy.
-func (m *middleware) logIfProxied(r *http.Request) {
-	if !m.defaultKey || m.loggedProxy.Load() || !isProxied(r) || m.loggedProxy.Swap(true) {
-		return
-	}
-	const message = "limiter: denied a request from a proxy, whose clients all share one bucket"
-	l := m.limiter
-	bridge.Engine(l.store).Log().Emit(message+l.prefix, slog.LevelWarn, message,
-		"limit", l.prefix, "remedy", "set HTTPOptions.Key")
-}
-
-// isProxied reports whether a peer in a private network has forwarded r for another address.
-func isProxied(r *http.Request) bool {
-	clients := cmp.Or(r.Header.Get("X-Forwarded-For"), r.Header.Get("X-Real-Ip"), r.Header.Get("Forwarded"))
-	if clients == "" {
-		return false
-	}
-	peer, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil {
-		return false
-	}
-
-	// Other middleware may have copied the client's address from the header to r.RemoteAddr.
-	addr := peer.Addr().Unmap()
-	private := addr.IsPrivate() || addr.IsLoopback()
-	return private && !strings.Contains(clients, addr.String())
 }
 
 // serveUnchecked serves or rejects a request whose limit could not be checked.
@@ -141,12 +106,6 @@ func (m *middleware) serveUnchecked(w http.ResponseWriter, r *http.Request, err 
 	} else {
 		fail(w, http.StatusServiceUnavailable)
 	}
-}
-
-func misconfigured(reason string) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, "limiter: "+reason, http.StatusInternalServerError)
-	})
 }
 
 func fail(w http.ResponseWriter, status int) { http.Error(w, http.StatusText(status), status) }

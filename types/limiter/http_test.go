@@ -2,10 +2,8 @@ package limiter_test
 
 import (
 	"context"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -27,6 +25,9 @@ func respond(status int) http.Handler {
 func get(ctx context.Context, l *limiter.Limiter, o limiter.HTTPOptions, addr string) *httptest.ResponseRecorder {
 	w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil)
 	r.RemoteAddr = addr
+	if o.Key == nil {
+		o.Key = limiter.KeyByIP
+	}
 	l.Middleware(respond(http.StatusNoContent), o).ServeHTTP(w, r)
 	return w
 }
@@ -129,7 +130,7 @@ func TestStackedLimitsReportTheTighter(t *testing.T) {
 		h, w := respond(http.StatusNoContent), httptest.NewRecorder()
 		for _, limit := range limits {
 			l, _ := newLimiter(t, redistest.NewClock(time.Unix(1000, 0)), limit)
-			h = l.Middleware(h, limiter.HTTPOptions{Timeout: time.Hour})
+			h = l.Middleware(h, limiter.HTTPOptions{Key: limiter.KeyByIP, Timeout: time.Hour})
 		}
 		h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
 		require.Equal(t, http.Header{
@@ -139,13 +140,12 @@ func TestStackedLimitsReportTheTighter(t *testing.T) {
 	}
 }
 
-func TestMiddlewareInvalidOptions(t *testing.T) {
+func TestMiddlewarePanicsOnInvalidArguments(t *testing.T) {
 	l, _ := newLimiter(t, nil, limiter.Limit{Rate: 1})
-	o := limiter.HTTPOptions{Timeout: 5, OnError: func(*http.Request, error) bool { return true }}
-	w := get(t.Context(), l, o, "k")
-	require.Equal(t, http.StatusInternalServerError, w.Code)
-	require.Contains(t, w.Body.String(), "Timeout is 5ns")
-	require.HTTPBodyContains(t, l.Middleware(nil, limiter.HTTPOptions{}).ServeHTTP, http.MethodGet, "/", nil, "is nil")
+	next := respond(http.StatusOK)
+	require.Panics(t, func() { l.Middleware(next, limiter.HTTPOptions{}) })
+	require.Panics(t, func() { l.Middleware(next, limiter.HTTPOptions{Key: limiter.KeyByIP, Timeout: 5}) })
+	require.Panics(t, func() { l.Middleware(nil, limiter.HTTPOptions{Key: limiter.KeyByIP}) })
 }
 
 func TestKeyByIP(t *testing.T) {
@@ -159,37 +159,5 @@ func TestKeyByIP(t *testing.T) {
 	} {
 		r := &http.Request{RemoteAddr: addr, Header: http.Header{"X-Forwarded-For": {"192.0.2.9"}}}
 		require.Equal(t, want, limiter.KeyByIP(r))
-	}
-}
-
-func TestMiddlewareLogsProxy(t *testing.T) {
-	for name, tt := range map[string]struct {
-		peer, header       string
-		key                func(*http.Request) string
-		requests, warnings int
-	}{
-		"private proxy":     {"10.0.0.1:80", "X-Forwarded-For", nil, 3, 1},
-		"loopback proxy":    {"[::1]:80", "X-Real-IP", nil, 3, 1},
-		"nothing denied":    {"10.0.0.1:80", "X-Forwarded-For", nil, 1, 0},
-		"no proxy":          {"10.0.0.1:80", "Other", nil, 3, 0},
-		"public client":     {"192.0.2.1:80", "X-Forwarded-For", nil, 3, 0},
-		"rewritten address": {"10.9.9.9:0", "X-Forwarded-For", nil, 3, 0},
-		"explicit key":      {"10.0.0.1:80", "X-Forwarded-For", limiter.KeyByIP, 3, 0},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			var log strings.Builder
-			s := store.New(store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
-			l, err := limiter.New(s, "ip:", limiter.Limit{Rate: 1})
-			require.NoError(t, err)
-			h := l.Middleware(respond(http.StatusOK), limiter.HTTPOptions{Key: tt.key})
-			r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
-			r.RemoteAddr = tt.peer
-			r.Header.Set(tt.header, "10.9.9.9")
-			for range tt.requests {
-				h.ServeHTTP(httptest.NewRecorder(), r)
-			}
-			require.NoError(t, s.Close())
-			require.Equal(t, tt.warnings, strings.Count(log.String(), "share one bucket"), name)
-		})
 	}
 }

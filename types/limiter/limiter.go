@@ -27,10 +27,6 @@ type Limit struct {
 	// Burst is the number of tokens that can be taken at once. Refilling them must not take more than 50 years. The
 	// default is Rate.
 	Burst int
-	// InKey puts the limit into the name of each key, as in "rate:1000/1m0s/50:ada" for Rate, Per and Burst. A key
-	// whose limit changes, as when a customer changes plans, then has a bucket for each limit. Otherwise its bucket stays
-	// empty for as long as under the old limit. Setting InKey also starts new buckets. The default is false.
-	InKey bool
 }
 
 // A Result is the decision about one request, and the state of the key's bucket after it.
@@ -48,11 +44,15 @@ type Limiter struct {
 	burst    int
 	interval interval
 	capacity span // the duration of the burst
+	layout   layout
 	breaker  breaker
 }
 
 // New returns a limiter that stores the state of each key under prefix+key. It does not access the store. If limit is
 // invalid, the error matches store.ErrOptions.
+//
+// A bucket that was used under another limit lacks the same number of tokens, up to the new burst, and refills at the
+// new rate.
 func New(s *store.Store, prefix string, limit Limit) (*Limiter, error) {
 	limit.Per = cmp.Or(limit.Per, time.Second)
 	limit.Burst = cmp.Or(limit.Burst, limit.Rate)
@@ -60,10 +60,14 @@ func New(s *store.Store, prefix string, limit Limit) (*Limiter, error) {
 	if err != nil {
 		return nil, err
 	}
-	if limit.InKey {
-		prefix = fmt.Sprintf("%s%d/%v/%d:", prefix, limit.Rate, limit.Per, limit.Burst)
-	}
-	return &Limiter{store: s, prefix: prefix, burst: limit.Burst, interval: i, capacity: i.times(limit.Burst)}, nil
+	return &Limiter{
+		store:    s,
+		prefix:   prefix,
+		burst:    limit.Burst,
+		interval: i,
+		capacity: i.times(limit.Burst),
+		layout:   newLayout(i, limit.Burst),
+	}, nil
 }
 
 // Allow takes one token from key's bucket, if it has one. A denial is not an error.
@@ -102,7 +106,7 @@ func (l *Limiter) reserve(ctx context.Context, key string, n int, maxDelay time.
 	maxDebt := span{slack.micros + maxDelay.Microseconds(), slack.frac}
 	var r reservation
 	var err error
-	r.after, r.granted, err = l.take(ctx, l.prefix+key, request{cost, maxDebt, int64(l.interval.denom)})
+	r.after, r.granted, err = l.take(ctx, l.prefix+key, request{cost, maxDebt, int64(l.interval.denom), l.layout})
 	if err != nil && !r.granted {
 		return reservation{}, err
 	}

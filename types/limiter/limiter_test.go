@@ -2,6 +2,7 @@ package limiter_test
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"math"
 	"math/big"
@@ -152,17 +153,80 @@ func TestClockGoesBack(t *testing.T) {
 	require.True(t, allow(t, l, 1).Allowed)
 }
 
-func TestChangedLimitKeepsResetTime(t *testing.T) {
-	old, s := newLimiter(t, redistest.NewClock(time.Time{}), limiter.Limit{Rate: 7000})
-	reset := allow(t, old, 6998).ResetAfter
-	changed, err := limiter.New(s, "rate:", limiter.Limit{Rate: 10, Burst: 1})
-	require.NoError(t, err)
-	require.Equal(t, limiter.Result{RetryAfter: reset, ResetAfter: reset}, allow(t, changed, 1))
+func TestChangedLimitAppliesAtOnce(t *testing.T) {
+	daily := limiter.Limit{Rate: 10, Per: 24 * time.Hour}
+	for name, tt := range map[string]struct {
+		old, changed    limiter.Limit
+		used, remaining int
+		reset           time.Duration
+	}{
+		"raised rate":       {daily, limiter.Limit{Rate: 1000}, 10, 990, 10 * time.Millisecond},
+		"lowered rate":      {limiter.Limit{Rate: 7}, daily, 5, 5, 12 * time.Hour},
+		"lowered below use": {limiter.Limit{Rate: 1000}, daily, 500, 0, 24 * time.Hour},
+		"raised burst":      {limiter.Limit{Rate: 10}, limiter.Limit{Rate: 10, Burst: 30}, 10, 20, time.Second},
+		"lowered burst":     {limiter.Limit{Rate: 1, Burst: 100}, limiter.Limit{Rate: 1, Burst: 2}, 50, 0, 2 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			clock := redistest.NewClock(time.Time{})
+			old, s := newLimiter(t, clock, tt.old)
+			allow(t, old, tt.used)
+			changed, err := limiter.New(s, "rate:", tt.changed)
+			require.NoError(t, err)
+			r := allow(t, changed, 0)
+			require.Equal(t, tt.remaining, r.Remaining)
+			require.InEpsilon(t, tt.reset, r.ResetAfter, 0.001)
 
-	fast, err := limiter.New(s, "rate:", limiter.Limit{Rate: 1000, Per: time.Millisecond, Burst: 2e6})
-	require.NoError(t, err)
-	require.Equal(t, 2e6-int(reset.Microseconds()), allow(t, fast, 0).Remaining)
-	require.Equal(t, reset+time.Microsecond, allow(t, fast, 1).ResetAfter)
+			clock.Advance(tt.reset / 2)
+			require.InEpsilon(t, tt.reset/2, allow(t, changed, 0).ResetAfter, 0.001, "expected the bucket not to expire")
+		})
+	}
+}
+
+func TestChangedLimitRetainsWaiters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, s := newLimiter(t, redistest.NewClock(time.Time{}), limiter.Limit{Rate: 1})
+		for range 4 {
+			startWait(t.Context(), old)
+		}
+		changed, err := limiter.New(s, "rate:", limiter.Limit{Rate: 2, Burst: 1})
+		require.NoError(t, err)
+		require.InEpsilon(t, 2*time.Second, allow(t, changed, 1).RetryAfter, 0.001)
+	})
+}
+
+func TestStateOfEarlierRelease(t *testing.T) {
+	for name, tt := range map[string]struct{ debt, retry time.Duration }{
+		"same limit":  {time.Second, 100 * time.Millisecond},
+		"waiters":     {30 * time.Second, 29100 * time.Millisecond},
+		"lower limit": {24 * time.Hour, 100 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			clock := redistest.NewClock(time.Time{})
+			l, s := newLimiter(t, clock, limiter.Limit{Rate: 10})
+			type state struct {
+				Magic          uint16
+				At, Debt, Frac float64
+			}
+			old := state{0xB7C1, float64(clock.Now().UnixMicro()), float64(tt.debt.Microseconds()), 0}
+			stored, err := binary.Append(nil, binary.LittleEndian, old)
+			require.NoError(t, err)
+			key := types.NewString[[]byte](s, "rate:k")
+			require.NoError(t, key.Set(t.Context(), stored))
+			require.Equal(t, tt.retry, allow(t, l, 1).RetryAfter)
+
+			// That release reads the new state, and takes a fraction above every denominator for one microsecond.
+			clock.Advance(tt.retry)
+			require.True(t, allow(t, l, 1).Allowed)
+			stored, _, err = key.Get(t.Context())
+			require.NoError(t, err)
+			require.Len(t, stored, binary.Size(old))
+			var got state
+			_, err = binary.Decode(stored, binary.LittleEndian, &got)
+			require.NoError(t, err)
+			require.Equal(t, state{0xB7C1, float64(clock.Now().UnixMicro()), 1e6, got.Frac}, got)
+			require.Greater(t, got.Frac, 1e15)
+		})
+	}
 }
 
 // startWait calls Wait, and returns once the call has returned or is blocked. It must run under synctest.
@@ -220,17 +284,4 @@ func TestWaitWithTestClockIgnoresDeadline(t *testing.T) {
 		clock.Advance(time.Hour)
 		require.NoError(t, <-done)
 	})
-}
-
-func TestLimitInKeyStartsNewBucket(t *testing.T) {
-	clock := redistest.NewClock(time.Time{})
-	daily, s := newLimiter(t, clock, limiter.Limit{Rate: 1000, Per: 24 * time.Hour, InKey: true})
-	allow(t, daily, 500)
-	raised, err := limiter.New(s, "rate:", limiter.Limit{Rate: 1000, Per: time.Minute, Burst: 50, InKey: true})
-	require.NoError(t, err)
-	require.Equal(t, 49, allow(t, raised, 1).Remaining)
-	require.Equal(t, 500, allow(t, daily, 0).Remaining)
-	n, err := s.Exists(t.Context(), "rate:1000/24h0m0s/1000:k", "rate:1000/1m0s/50:k")
-	require.NoError(t, err)
-	require.EqualValues(t, 2, n)
 }

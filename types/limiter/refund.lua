@@ -2,11 +2,11 @@
 --
 -- KEYS are the state and its gaps.
 --
--- ARGV[1] is four doubles: the start and the end of the range. The reply is 0.
+-- ARGV[1] is seven doubles: the start and the end of the range, and the three numbers of a layout. The reply is 0.
 
-local from, fromFrac, to, toFrac = struct.unpack('<dddd', ARGV[1])
+local from, fromFrac, to, toFrac, unit, capacity, interval = struct.unpack('<ddddddd', ARGV[1])
 
-local now, full, fullFrac, writtenAt = readState()
+local now, full, fullFrac, writtenAt = readState(unit)
 if not now then
 	return 0
 end
@@ -40,7 +40,7 @@ end
 if from < now then
 	redis.call('DEL', key)
 else
-	local state = struct.pack(stateFormat, magic, writtenAt, from - writtenAt, fromFrac)
+	local state = encodeState(writtenAt, from - writtenAt, fromFrac - fromFrac % unit, unit, capacity, interval)
 	redis.call('SET', key, state, 'PX', string.format('%d', (from - now) / 1000 + 2))
 end
 return 0

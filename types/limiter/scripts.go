@@ -8,6 +8,8 @@ import (
 
 // Each file describes its keys, its arguments and its reply.
 var (
+	//go:embed state.lua
+	stateSource string
 	//go:embed take.lua
 	takeSource string
 	//go:embed gaps.lua
@@ -19,7 +21,7 @@ var (
 )
 
 var (
-	takeScript   = scriptrun.New(takeSource)
-	refundScript = scriptrun.New(gapsSource + refundSource)
-	claimScript  = scriptrun.New(gapsSource + claimSource)
+	takeScript   = scriptrun.New(stateSource + takeSource)
+	refundScript = scriptrun.New(stateSource + gapsSource + refundSource)
+	claimScript  = scriptrun.New(stateSource + gapsSource + claimSource)
 )

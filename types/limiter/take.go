@@ -3,6 +3,7 @@ package limiter
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/scriptrun"
@@ -15,10 +16,12 @@ import (
 type request struct {
 	cost, maxDebt span
 	denom         int64
+	layout        layout
 }
 
 // take applies q to key, and returns the resulting state. A local store does that in Go, but leaves the unusual cases to
-// takeScript: a key that holds another value, and a store that rejects writes, where a denial still succeeds.
+// takeScript: a key that holds another value or the state of another limit, and a store that rejects writes, where a
+// denial still succeeds.
 func (l *Limiter) take(ctx context.Context, key string, q request) (after state, granted bool, err error) {
 	if t := bridge.Target(l.store); t.Remote == nil && len(key) <= engine.MaxString {
 		k := engine.StringKey(key).In(t.DB)
@@ -36,18 +39,20 @@ func (l *Limiter) take(ctx context.Context, key string, q request) (after state,
 
 // runScript is like take, but always uses takeScript.
 func (l *Limiter) runScript(ctx context.Context, key string, q request) (after state, granted bool, err error) {
-	args := pack(make([]byte, 0, 40), q.cost.micros, q.cost.frac, q.maxDebt.micros, q.maxDebt.frac, q.denom)
+	args := pack(make([]byte, 0, 64), q.cost.micros, q.cost.frac, q.maxDebt.micros, q.maxDebt.frac, q.denom)
+	args = q.layout.appendTo(args)
 	keys := []string{key}
 	return decodeReply(scriptrun.Run[string](ctx, l.store, takeScript, keys, args))
 }
 
-// decodeReply decodes the results of takeScript.
+// decodeReply decodes the results of takeScript or claimScript.
 func decodeReply(reply string, err error) (after state, granted bool, _ error) {
 	if err != nil || len(reply) != stateSize {
 		return state{}, false, cmp.Or(err, types.ErrDecode)
 	}
-	after, granted = decode([]byte(reply))
-	return after, granted, nil
+	b := []byte(reply)
+	after = state{number(b, 0), span{number(b, 1), number(b, 2)}}
+	return after, binary.LittleEndian.Uint16(b) == magic, nil
 }
 
 // runFast applies q to k on the engine's fast path. If ok is false, nothing has changed.
@@ -68,7 +73,7 @@ func (q request) runFast(ctx context.Context, e *engine.Engine, k *engine.Key) (
 	}
 	c.CountLookup(old != nil)
 	if d.ttl != 0 {
-		c.PutString(k, old, d.appendTo(make([]byte, 0, stateSize)), d.at/1000+d.ttl)
+		c.PutString(k, old, q.layout.encode(make([]byte, 0, stateSize), d.state), d.at/1000+d.ttl)
 	} else {
 		c.Touch(old)
 	}
@@ -91,7 +96,7 @@ func (q request) runInTx(ctx context.Context, e *engine.Engine, k engine.Key) (d
 			return nil
 		}
 		tx.ForEdit()
-		return tx.PutString(k, d.appendTo(make([]byte, 0, stateSize)), tx.Now()+d.ttl)
+		return tx.PutString(k, q.layout.encode(make([]byte, 0, stateSize), d.state), tx.Now()+d.ttl)
 	})
 	return d, m, ok && err == nil
 }
@@ -104,18 +109,18 @@ type decision struct {
 }
 
 // decide is takeScript in Go, for a key whose string is old, or that is missing if old is nil. now is in Unix
-// microseconds. ok is false if the string is not a valid state.
+// microseconds. ok is false if the string is not a valid state of the same limit.
 func (q request) decide(old *engine.Entry, now int64) (d decision, ok bool) {
 	was := state{at: now}
 	if old != nil {
-		if was, ok = decodeValid(old.Bytes()); !ok {
+		if was, ok = q.layout.decode(old.Bytes()); !ok {
 			return d, false
 		}
 	}
 	d.state = state{now, span{was.debt.micros - max(now-was.at, 0), was.debt.frac}}
 	if d.debt.micros < 0 {
 		d.debt = span{}
-	} else if d.debt.frac >= q.denom { // the limit has changed
+	} else if d.debt.frac >= q.denom { // the fraction is that of another limit
 		d.debt = span{d.debt.micros + 1, 0}
 	}
 	d.granted = !d.debt.exceeds(q.maxDebt)
@@ -125,6 +130,7 @@ func (q request) decide(old *engine.Entry, now int64) (d decision, ok bool) {
 			d.debt = span{d.debt.micros + 1, d.debt.frac - q.denom}
 		}
 	}
+	d.debt.frac -= d.debt.frac % q.layout.unit
 	charged := d.granted && q.cost != (span{})
 	if charged || now < was.at {
 		d.ttl = d.debt.micros/1000 + 2

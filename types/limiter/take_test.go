@@ -84,15 +84,18 @@ func (c *comparison) run(advance func(time.Duration)) {
 		require.NoError(c.t, err)
 		for range 20 {
 			n := oneOf(c, 0, 1, 1, l.burst, c.IntN(l.burst))
-			q := request{l.interval.times(n), l.interval.times(l.burst - n), int64(l.interval.denom)}
+			q := request{l.interval.times(n), l.interval.times(l.burst - n), int64(l.interval.denom), l.layout}
 			q.maxDebt.micros += oneOf(c, 0, 0, per, maxSpan).Microseconds()
 			after, granted := c.compare(q)
 			switch event := c.IntN(10); {
 			case event == 0 && granted:
 				r := reservation{after: after, before: state{after.at, l.interval.subtract(after.debt, q.cost)}}
-				c.both(func(l *Limiter) error { return l.refund(c.t.Context(), "k", r) })
+				c.both(func(side *Limiter) error {
+					side.layout = l.layout
+					return side.refund(c.t.Context(), "k", r)
+				})
 			case event == 1: // as if the clock had gone back, which the system clock cannot do here
-				c.set(state{after.at + oneOf[int64](c, 1, 1e6), after.debt}.encode())
+				c.set(l.layout.encode(nil, state{after.at + oneOf[int64](c, 1, 1e6), after.debt}))
 			}
 			debt := after.debt.minus(span{})
 			step := oneOf(c, 0, 0, debt/3, debt, debt+time.Second, after.debt.minus(q.maxDebt), -per)
@@ -122,7 +125,7 @@ func TestTakeMatchesScript(t *testing.T) {
 func TestTakeMatchesScriptOnCorruptState(t *testing.T) {
 	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
-		c, q := newComparison(t, nil), request{span{1000, 1}, span{5000, 0}, 3}
+		c, q := newComparison(t, nil), request{span{1000, 1}, span{5000, 0}, 3, layout{1, 6000, 1000 * intervalScale}}
 		c.both(func(l *Limiter) error {
 			_, err := types.NewList[int](l.store, "k").PushBack(t.Context(), 1)
 			return err
@@ -130,7 +133,7 @@ func TestTakeMatchesScriptOnCorruptState(t *testing.T) {
 		_, granted := c.compare(q)
 		require.False(t, granted, "expected no tokens from a list")
 		for range 1000 {
-			b := state{time.Now().UnixMicro() + oneOf[int64](c, -10, 0, 10), span{2000, 2}}.encode()
+			b := q.layout.encode(nil, state{time.Now().UnixMicro() + oneOf[int64](c, -10, 0, 10), span{2000, 2}})
 			switch c.IntN(3) {
 			case 0:
 				b = append(b, make([]byte, 5000)...)[:oneOf(c, 0, stateSize-1, stateSize+1, 5000)]
@@ -149,13 +152,14 @@ func TestTakeMatchesScriptOnCorruptState(t *testing.T) {
 func TestTakeMatchesScriptInFullStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, second := newComparison(t, nil), span{1e6, 0}
-		c.compare(request{second, span{}, 1})
+		f := layout{1, 2e6, 1e6 * intervalScale}
+		c.compare(request{second, span{}, 1, f})
 		for _, l := range []*Limiter{c.native, c.lua} {
 			bridge.Engine(l.store).Configure(func(c *engine.Config) { c.MaxMemory = 1 })
 		}
-		after, _ := c.compare(request{second, span{}, 1})
+		after, _ := c.compare(request{second, span{}, 1, f})
 		require.Equal(t, second, after.debt, "expected a denial to need no memory")
-		_, granted := c.compare(request{second, second, 1})
+		_, granted := c.compare(request{second, second, 1, f})
 		require.False(t, granted, "expected no tokens without memory")
 	})
 }

@@ -36,14 +36,19 @@ func TestEveryKeyOfAQueueIsDeclaredWithItsType(t *testing.T) {
 }
 
 // checkProtected restores a sample and evicts as many keys as possible. It checks that exactly the keys of queues and
-// tables and the lock's counters remain, and returns them.
+// tables, a held lock and its counters remain, and returns them.
 func checkProtected(t *testing.T, sample io.Reader) []string {
 	ctx := t.Context()
 	s := newFormats(t).store
 	require.NoError(t, s.Restore(ctx, sample))
 	want, err := s.Keys(ctx, "*")
 	require.NoError(t, err)
-	want = slices.DeleteFunc(want, func(key string) bool { return key == "report" || strings.HasPrefix(key, "rate:") })
+	holder, _, err := types.NewString[[]byte](s, "report").Get(ctx)
+	require.NoError(t, err)
+	want = slices.DeleteFunc(want, func(key string) bool {
+		unmarkedLock := key == "report" && !protected.IsLockValue(holder)
+		return unmarkedLock || strings.HasPrefix(key, "rate:")
+	})
 	require.NotEmpty(t, want)
 
 	s.SetMaxMemory(1, store.AllKeysLRU)
