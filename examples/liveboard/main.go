@@ -26,8 +26,7 @@ func main() {
 	addr := flag.String("addr", "127.0.0.1:8080", "`host:port` to listen on")
 	flag.Parse()
 	s := store.New(store.Options{})
-	options := table.Options[string]{ReadCommitted: true}
-	board, err := table.OpenWith[string](context.Background(), s, "notes", options)
+	board, err := table.Open[string, string](context.Background(), s, "notes")
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -107,6 +107,9 @@ func (j *journal) MustWait(m engine.CommitPoint) bool {
 		return j.blocked.Load()
 	case j.durable.Load() >= m.Position:
 		return false
+	case !m.Wrote && j.waived.Load() >= m.Position:
+		// A table's reads omit the commits for which they would wait, and must not omit an acknowledged one.
+		return false
 	}
 
 	switch Policy(j.policy.Load()) {
@@ -178,6 +181,7 @@ func (j *journal) await(ctx context.Context, position int64, mode waitMode) erro
 			// A snapshot will make the record durable. This case precedes the others because an overflow also suspends
 			// the log, which they would take for a failure.
 		case j.state == opening && mode == waitPolicy, j.state != running && mode == waitOS:
+			j.waived.Store(max(j.waived.Load(), position))
 			j.mu.Unlock()
 			return nil
 		case j.state == off:

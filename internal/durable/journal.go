@@ -51,6 +51,7 @@ type journal struct {
 	handedOff atomic.Int64 // the operating system has all records up to this position; see allRecords
 	written   atomic.Int64 // last position written to the log
 	durable   atomic.Int64 // last position synced to disk
+	waived    atomic.Int64 // last position that await has exposed although the log was not running
 
 	// Every record changes these fields, so they do not share a cache line with the others.
 	_      [64]byte

@@ -199,6 +199,7 @@ func (j *journal) rebase(history string, position int64) bool {
 		j.missed = 0
 		j.setWritten(0)
 		j.durable.Store(0)
+		j.waived.Store(0)
 	}
 	j.seq = position
 	if j.watch != nil {

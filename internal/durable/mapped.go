@@ -22,6 +22,7 @@ type mappedLog interface {
 func (j *journal) setLog(log persist.Log, history string) {
 	j.log = &guardedLog{log, j.eng}
 	j.history = history
+	j.waived.Store(0)
 	j.mapped, _ = log.(mappedLog)
 }
 

@@ -140,6 +140,12 @@ func (tx *Tx) findRecorder(s *stripe, k *Key) *history {
 		return nil
 	}
 	h := s.findHistory(k)
+	if h != nil && h.open {
+		return h
+	}
+	if h != nil && len(h.unsynced) > 0 {
+		h = h.forgetSynced()
+	}
 	if h == nil {
 		mayUnlock := tx.multi != nil && !tx.replaying
 		mayBeUnsynced := s.histories.keepsUnsynced && tx.logging
@@ -150,6 +156,25 @@ func (tx *Tx) findRecorder(s *stripe, k *Key) *history {
 		s.histories.spare = nil
 	}
 	tx.openHistory(h)
+	return h
+}
+
+// forgetSynced empties the log if it has only commits that have become durable. A steady writer always has an unsynced
+// commit when it trims, so it would otherwise keep allocating chunks. It returns h, or nil if it has dropped h.
+func (h *history) forgetSynced() *history {
+	s := h.stripe
+	last := h.unsynced[len(h.unsynced)-1].position
+	if len(h.pins) > 0 || s.eng.MustWait(CommitPoint{Position: last}) {
+		return h
+	}
+	s.histories.unrecorded = max(s.histories.unrecorded, last)
+	h.unsynced = h.unsynced[:0]
+
+	if h.hadReaders || h.tailOffset != 0 || h.start.Load() != 0 {
+		h.drop()
+		return nil
+	}
+	h.tail = h.tail[:0]
 	return h
 }
 
@@ -263,6 +288,10 @@ func (tx *Tx) endHistories(committed bool) {
 		if h.ended != nil {
 			close(h.ended)
 			h.ended = nil
+		}
+		if h.begin == 0 && len(h.unsynced) > 0 { // the log has only this commit, which readers need
+			tx.eng.trimHistoriesLater()
+			continue
 		}
 		h.trim()
 	}

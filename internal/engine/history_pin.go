@@ -44,8 +44,8 @@ func (e *Engine) TryRead(keys []Key) (*Tx, error) {
 	return tx.unlessClosed(nil)
 }
 
-// KeepUnsynced prepares keys, which belong to tables, for calls of Pin that omit unsynced commits. Otherwise the first
-// such call may have to wait.
+// KeepUnsynced prepares keys, which belong to tables, for Pin. Otherwise its first call may have to wait for
+// durability.
 func (e *Engine) KeepUnsynced(keys []Key) {
 	if !e.Logging() {
 		return
@@ -66,14 +66,13 @@ func (s *stripe) keepUnsynced() {
 
 // PinOptions configure Pin.
 type PinOptions struct {
-	// OmitUnsynced chooses the moment before the first commit that is not durable, so that Pin rarely waits for one.
-	OmitUnsynced bool
 	// Follow allows calls of [Version.Follow].
 	Follow bool
 }
 
-// Pin returns the committed versions of keys, which belong to tables, at one moment. It waits only for a lease that has
-// made an opaque change, and for durability. The caller must close each version. O(1) per key.
+// Pin returns the committed versions of keys, which belong to tables, at the moment before their first commit that is
+// not durable. It waits only for a lease that has made an opaque change, and for the durability of a commit that it
+// cannot omit. The caller must close each version. O(1) per key.
 func (e *Engine) Pin(ctx context.Context, keys []Key, o PinOptions) ([]Version, error) {
 	var local [8]*stripe
 	set := sortStripes(e.stripesOf(local[:0], keys))
@@ -120,7 +119,9 @@ func (e *Engine) pinLocked(set []*stripe, keys []Key, o PinOptions) (_ []Version
 		position = max(position, s.seq)
 	}
 	omitFrom := int64(math.MaxInt64)
-	if o.OmitUnsynced && e.withholds(position) {
+
+	// A replica omits nothing, because its primary has acknowledged the commits, and Position includes them.
+	if e.withholds(position) && !e.replica.Load() {
 		if first, ok := e.firstUnsynced(keys); ok {
 			omitFrom = first
 			position = 0

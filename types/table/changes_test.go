@@ -142,7 +142,7 @@ func TestChangesStartsDuringUpdate(t *testing.T) {
 
 func TestChangesWaitsForFsync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u := openCommitted(t, openSlow(t), "users")
+		u := open(t, openSlow(t))
 		go func() { _ = u.Set(t.Context(), 1, user(1)) }()
 		synctest.Wait()
 		take := watch(t, u)

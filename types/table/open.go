@@ -27,13 +27,6 @@ type Options[V any] struct {
 	// Codec encodes the records. The default is the encoding of package types, which is MessagePack for a struct.
 	Codec types.Codec[V]
 
-	// ReadCommitted lets reads outside a transaction return the last committed and durable records at once, instead of
-	// waiting for an open Update or for the fsync of a write. A read during an Update then returns the record from before
-	// it, and misses one that has expired even if that Update renews it. Such a read costs as much as in a snapshot; see
-	// [Table.At]. Reads on a server never wait for an Update, so the option makes no difference there. The default is
-	// false.
-	ReadCommitted bool
-
 	// Accept lists the differences from the stored table that are intended, separated by spaces. Each error of Open
 	// names the word to add, such as "Phone" for a field that was removed. The word "records=unreadable" opens a table
 	// whose records cannot be decoded, so that they can be replaced or removed. The default is "".
@@ -102,7 +95,7 @@ func OpenWith[K, V any](
 	}
 	t.types.init(reflect.TypeFor[V](), reflect.TypeOf(o.Codec), o.Accept)
 
-	h, err := t.open(ctx, s, o.Prefix, o.ReadCommitted, reflect.TypeFor[K]())
+	h, err := t.open(ctx, s, o.Prefix, reflect.TypeFor[K]())
 	if err != nil {
 		return nil, t.wrap("open", err)
 	}
@@ -111,9 +104,7 @@ func OpenWith[K, V any](
 }
 
 // open completes t, and prepares the stored table for it.
-func (t *table) open(
-	ctx context.Context, s *store.Store, prefix string, readCommitted bool, key reflect.Type,
-) (h handle, err error) {
+func (t *table) open(ctx context.Context, s *store.Store, prefix string, key reflect.Type) (h handle, err error) {
 	if t.key, err = tuple.For(key); err != nil {
 		return h, errorf(store.ErrOptions, "key: %w", err)
 	}
@@ -128,9 +119,7 @@ func (t *table) open(
 	t.home = bridge.Target(s)
 	t.client, _ = t.home.Client()
 	t.loops = loopsOf(t.storage.Name())
-	if readCommitted {
-		t.storage.SetReadCommitted(t.home)
-	}
+	t.storage.KeepUnsynced(t.home)
 	t.catchingUp = make(chan struct{}, 1)
 	t.changedFunctions = make([]atomic.Bool, len(t.indexes))
 	t.maintenance.behind = make([]atomic.Bool, len(t.indexes))

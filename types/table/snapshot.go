@@ -45,8 +45,7 @@ func (t *Table[K, V]) untypedHandle() handle {
 // before the call, and no part of one that is still open. Its clock is stopped, so its records do not expire. O(1) for
 // each table.
 //
-// It may wait for one fsync, unless all tables have [Options.ReadCommitted], and for a transaction that is replacing
-// one of the tables.
+// It waits only for a transaction that is replacing one of the tables and, on a replica, for an fsync.
 //
 // The tables must belong to one store that has their data in this process: in memory, in a directory, as a replica or a
 // live copy, or in one shard of a cluster node's local store. Otherwise the error matches errors.ErrUnsupported.

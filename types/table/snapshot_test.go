@@ -28,10 +28,9 @@ var (
 	discardLogger = slog.New(slog.DiscardHandler)
 )
 
-// openCommitted is like open with the option ReadCommitted.
-func openCommitted(t *testing.T, s *store.Store, name string, indexes ...table.Indexer[User]) *users {
+func openNamed(t *testing.T, s *store.Store, name string) *users {
 	t.Helper()
-	u, err := table.OpenWith[int64](t.Context(), s, name, table.Options[User]{ReadCommitted: true}, indexes...)
+	u, err := table.Open[int64, User](t.Context(), s, name)
 	require.NoError(t, err)
 	return u
 }
@@ -67,8 +66,7 @@ func waits(t *testing.T, call func(ctx context.Context) error) bool {
 
 func TestReadCommittedDuringUpdate(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
-		u := openCommitted(t, s, "users", byEmail)
-		plain := open(t, s, byEmail)
+		u := open(t, s, byEmail)
 		fill(t, u, 3)
 		require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 			require.NoError(t, u.In(tx).Set(ctx, 1, User{Name: "new", Email: "z"}))
@@ -82,7 +80,6 @@ func TestReadCommittedDuringUpdate(t *testing.T) {
 			require.EqualValues(t, 2, row.Key)
 
 			require.ErrorIs(t, errorOf2(u.Get(ctx, 1)), store.ErrInTx)
-			require.True(t, waits(t, func(ctx context.Context) error { return errorOf2(plain.Get(ctx, 1)) }))
 			require.True(t, waits(t, func(ctx context.Context) error {
 				return u.Update(ctx, 3, func(*User) error { return errRollback })
 			}), "expected a read that leads to a write to wait")
@@ -95,7 +92,7 @@ func TestReadCommittedDuringUpdate(t *testing.T) {
 
 func TestReadCommittedBesideUpdateOfAllKeys(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
-		u := openCommitted(t, s, "users")
+		u := open(t, s)
 		fill(t, u, 1)
 		require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 			require.NoError(t, errorOf(tx.Len(ctx)))
@@ -127,7 +124,7 @@ func openSlow(t *testing.T) *store.Store {
 func TestReadCommittedDuringFsync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := openSlow(t)
-		u := openCommitted(t, s, "users", byEmail)
+		u := open(t, s, byEmail)
 		fill(t, u, 2)
 		pass(time.Minute)
 		require.Zero(t, s.Stats().TableHistory, "expected an idle table to retain nothing")
@@ -144,9 +141,6 @@ func TestReadCommittedDuringFsync(t *testing.T) {
 		snap := newSnapshot(t, u)
 		require.Zero(t, time.Since(start))
 
-		// Without the option, a snapshot has the write, and therefore waits for it.
-		plain := open(t, s)
-		require.Equal(t, "new", nameOf(t, plain.At(newSnapshot(t, plain)), 1))
 		writers.Wait()
 		require.Equal(t, "new", nameOf(t, u, 1))
 		require.Equal(t, "n0001", nameOf(t, u.At(snap), 1))
@@ -168,7 +162,7 @@ func TestReadCommittedWaitsForUnsyncedReplacement(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := openSlow(t)
-				u := openCommitted(t, s, "users")
+				u := open(t, s)
 				fill(t, u, 1)
 				pass(time.Minute)
 				var writer sync.WaitGroup
@@ -189,7 +183,7 @@ func TestReplacementEndsSnapshots(t *testing.T) {
 	for name, replace := range replacements {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
-				u := openCommitted(t, s, "users")
+				u := open(t, s)
 				fill(t, u, 1)
 				get := func(u *users) func(context.Context) error {
 					return func(ctx context.Context) error { return errorOf2(u.Get(ctx, 1)) }
@@ -269,7 +263,7 @@ func TestSnapshotMisuse(t *testing.T) {
 	require.ErrorIs(t, errorOf(indexed.At(snap).Count(ctx, byEmail)), table.ErrIndexNotReady)
 
 	foreign := open(t, newStore(t, store.Options{}))
-	for _, other := range []*users{openCommitted(t, s, "other").At(snap), foreign.At(snap), u.At(nil)} {
+	for _, other := range []*users{openNamed(t, s, "other").At(snap), foreign.At(snap), u.At(nil)} {
 		require.ErrorIs(t, errorOf2(other.Get(ctx, 1)), store.ErrOptions)
 	}
 	require.ErrorIs(t, errorOf(table.NewSnapshot(ctx, u, foreign)), errors.ErrUnsupported)
@@ -300,8 +294,8 @@ func rewrite(t *testing.T, u *users, bytes int) {
 func TestBudgetEndsOldestReader(t *testing.T) {
 	const budget = 1 << 20
 	bubble(t, store.Options{MaxTableHistory: budget}, func(t *testing.T, s *store.Store) {
-		idle := openCommitted(t, s, "idle")
-		busy := openCommitted(t, s, "busy")
+		idle := openNamed(t, s, "idle")
+		busy := openNamed(t, s, "busy")
 		fill(t, busy, 1)
 		forgotten := idle.At(newSnapshot(t, idle))
 		rewrite(t, idle, budget*3/4)
@@ -342,7 +336,7 @@ func TestUnreachableSnapshotIsClosed(t *testing.T) {
 func TestReadersWaitForUpdateBeyondBudget(t *testing.T) {
 	const budget = 64 << 10
 	bubble(t, store.Options{MaxTableHistory: budget}, func(t *testing.T, s *store.Store) {
-		u := openCommitted(t, s, "users")
+		u := open(t, s)
 		for _, records := range []int64{1, 100} {
 			require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 				large := User{Name: strings.Repeat("x", 2*budget/int(records))}
@@ -406,7 +400,7 @@ func TestTransfers(t *testing.T) {
 	defer func() { require.NoError(t, s.Close()) }()
 	var tables [2]*accounts
 	for i := range tables {
-		tables[i], err = table.OpenWith[int](ctx, s, fmt.Sprint(i), table.Options[int]{ReadCommitted: true}, byPoints)
+		tables[i], err = table.Open[int](ctx, s, fmt.Sprint(i), byPoints)
 		require.NoError(t, err)
 		for key := range size {
 			require.NoError(t, tables[i].Set(ctx, key, 0))

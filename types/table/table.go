@@ -20,6 +20,9 @@ import (
 // A record that cannot be decoded causes a [*RecordError], which has its key. First, Page, Values, Count and
 // RemoveRange return that error together with their results for the other records.
 //
+// A read outside a transaction returns the last committed and durable records, without waiting for an open Update.
+// During an Update it costs as much as in a snapshot; see [Table.At].
+//
 // If the data is in this process, Page, Values and Count read one state of the table. On a remote store they read in
 // batches, so outside a transaction they can miss or repeat a record that moves meanwhile.
 //

@@ -24,7 +24,7 @@ var byUser = table.NewIndex("user", func(o order) string { return o.User })
 
 // serveOrders starts the workers. The function stop waits for their running jobs.
 func serveOrders(ctx context.Context, mux *http.ServeMux, s *store.Store) (stop func(), err error) {
-	options := table.Options[order]{Prefix: "{shop}:", ReadCommitted: true}
+	options := table.Options[order]{Prefix: "{shop}:"}
 	orders, err := table.OpenWith[int64](ctx, s, "orders", options, byUser)
 	if err != nil {
 		return nil, err

@@ -82,7 +82,7 @@ func (t *Table) finishFast(
 	if position == 0 && !e.Observed() {
 		return true, nil
 	}
-	if t.readCommitted && e.MustWait(engine.CommitPoint{Position: position}) {
+	if e.MustWait(engine.CommitPoint{Position: position}) {
 		return false, nil
 	}
 	return true, e.FinishFastRead(ctx, key, position)

@@ -27,7 +27,7 @@ type Change struct{ Key, Old, New []byte }
 // both.
 func NewFeed(ctx context.Context, e *engine.Engine, t *Table, db int) (*Snapshot, *Feed, error) {
 	keys := []engine.Key{t.records.In(db), t.order.In(db), t.records.In(db)}
-	versions, now, err := pin(ctx, e, keys, engine.PinOptions{OmitUnsynced: t.readCommitted, Follow: true})
+	versions, now, err := pin(ctx, e, keys, engine.PinOptions{Follow: true})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -30,12 +30,10 @@ type Snapshot struct {
 // database at that index of dbs. The caller must close each snapshot.
 func NewSnapshots(ctx context.Context, e *engine.Engine, tables []*Table, dbs []int) ([]Snapshot, error) {
 	keys := make([]engine.Key, 0, 2*len(tables))
-	omitUnsynced := true
 	for i, t := range tables {
 		keys = append(keys, t.records.In(dbs[i]), t.order.In(dbs[i]))
-		omitUnsynced = omitUnsynced && t.readCommitted
 	}
-	versions, now, err := pin(ctx, e, keys, engine.PinOptions{OmitUnsynced: omitUnsynced})
+	versions, now, err := pin(ctx, e, keys, engine.PinOptions{})
 	if err != nil {
 		return nil, err
 	}
@@ -103,10 +101,8 @@ func IsHistoryLost(err error) bool {
 	return errors.Is(err, engine.ErrHistoryExceeded) || errors.Is(err, engine.ErrHistoryReplaced)
 }
 
-// SetReadCommitted makes the Stale steps that run at target outside a transaction avoid waiting for other transactions,
-// and for their durability. It must be called before t is used.
-func (t *Table) SetReadCommitted(target *command.Target) {
-	t.readCommitted = true
+// KeepUnsynced prepares t at target, so that even its first read need not wait for an fsync.
+func (t *Table) KeepUnsynced(target *command.Target) {
 	if target.Remote == nil {
 		target.Engine.KeepUnsynced([]engine.Key{t.records.In(target.DB), t.order.In(target.DB)})
 	}
@@ -127,7 +123,7 @@ func (tx *Tx) beginCommitted(ctx context.Context) error {
 	}
 
 	// The current data is not committed or not durable, so the step reads a snapshot of its own.
-	versions, now, err := pin(ctx, e, tx.keys[:], engine.PinOptions{OmitUnsynced: true})
+	versions, now, err := pin(ctx, e, tx.keys[:], engine.PinOptions{})
 	if err != nil {
 		return command.WithKeys(err, tx.keys[:]...)
 	}
@@ -174,7 +170,7 @@ func (p *snapshotSource) commit(ctx context.Context, err error) (again bool, _ e
 		return false, command.WithKeys(err, p.tx.keys[:]...)
 	}
 
-	// A read outside a user's snapshot must not fail for its history, so it waits as it would without ReadCommitted.
+	// A read outside a user's snapshot must not fail for its history, so it waits for the keys after all.
 	p.unpin()
 	err = p.tx.beginLocal(ctx, Stale)
 	return err == nil, err

@@ -28,7 +28,6 @@ var ErrMalformed = errors.New("a record or an index entry is malformed")
 // A Table identifies the keys of a table. It is safe for concurrent use.
 type Table struct {
 	records, order engine.Key // in database 0
-	readCommitted  bool       // see SetReadCommitted
 
 	// schema is the value of schemaField that a server last returned, which is the guess for the next step.
 	schema atomic.Pointer[[]byte]

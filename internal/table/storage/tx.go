@@ -14,7 +14,7 @@ type Mode uint8
 
 // The flags of a step. A step with none reads the latest data.
 const (
-	Stale    Mode = 1 << iota // it only reads, and may use a replica or a cluster node's copy
+	Stale    Mode = 1 << iota // it only reads, and may use a replica, a node's copy or the last committed state
 	Writes                    // it may write
 	Grows                     // its writes are rejected if the store is full
 	Optional                  // on a server that is a replica, it fails instead of waiting for a failover
@@ -134,7 +134,7 @@ func (tx *Tx) Begin(ctx context.Context, mode Mode) error {
 		return tx.beginSnapshot(ctx, tx.Snapshot)
 	case tx.target.Remote == nil:
 		tx.timer = tx.target.Engine.StartCall()
-		if mode == Stale && tx.table.readCommitted && tx.target.Tx == nil {
+		if mode == Stale && tx.target.Tx == nil {
 			return tx.beginCommitted(ctx)
 		}
 		return tx.beginLocal(ctx, mode)

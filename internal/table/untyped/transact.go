@@ -12,6 +12,10 @@ import (
 // transact runs step atomically. A step that relies on t.Schema must begin with readSchema, or a function that
 // calls it. See package storage for the other rules that it must follow.
 func (t *Table) transact(ctx context.Context, mode storage.Mode, step func(*storage.Tx) error) error {
+	// In this process, a read need not wait for an Update. On a server, Stale would let it use a replica.
+	if mode == 0 && t.target.Remote == nil {
+		mode = storage.Stale
+	}
 	tx := storage.NewTx(t.target, t.storage) // one for each step, because a Tx on a server retains its reads
 	defer tx.Release()
 	err := tx.Do(ctx, mode, step)

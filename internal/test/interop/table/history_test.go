@@ -130,7 +130,7 @@ type historyRun struct {
 	pair
 	model   *model
 	writers [2]caller[string] // the first has all indexes
-	reading *itemTable        // in the reader, with all indexes and ReadCommitted
+	reading *itemTable        // in the reader, with all indexes
 
 	snapshots []heldSnapshot
 	watchers  []*watcher
@@ -157,7 +157,7 @@ func (r *historyRun) openIn(ctx context.Context, s *store.Store, indexes []*orde
 	for _, o := range indexes {
 		indexers = append(indexers, o.indexer)
 	}
-	return table.OpenWith[string](ctx, s, "items", table.Options[item]{ReadCommitted: true}, indexers...)
+	return table.Open[string](ctx, s, "items", indexers...)
 }
 
 // open opens the table in both stores. That also deletes its expired records.
