@@ -97,6 +97,19 @@ func TestEverySecondWritesFirst(t *testing.T) {
 	})
 }
 
+// TestAcknowledgedWriteIsNotWithheld checks that readers need not wait for a write that has been acknowledged while the
+// log is being enabled. Those of tables would omit it.
+func TestAcknowledgedWriteIsNotWithheld(t *testing.T) {
+	for _, policy := range []Policy{EverySecond, Always} {
+		synctest.Test(t, func(t *testing.T) {
+			e := newJournaled(t, policy, 0)
+			e.j.open(e.log, e.j.history, 0)
+			require.NoError(t, e.put(t.Context(), "k"))
+			require.False(t, e.j.MustWait(engine.CommitPoint{Position: 1}))
+		})
+	}
+}
+
 // TestTailBufferedWritesDoNotWait checks that a record in the tail buffer is acknowledged before it is appended to
 // the log.
 func TestTailBufferedWritesDoNotWait(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
@@ -144,6 +145,41 @@ func TestReadCommittedDuringFsync(t *testing.T) {
 		writers.Wait()
 		require.Equal(t, "new", nameOf(t, u, 1))
 		require.Equal(t, "n0001", nameOf(t, u.At(snap), 1))
+	})
+}
+
+func TestReplicaReadsUpToItsPosition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		primary := newStore(t, store.Options{})
+		durability := store.Durability{Sync: store.SyncAlways, Log: new(slowLog), Snapshots: new(persist.MemorySnapshots)}
+		replica, err := store.OpenBackend(t.Context(), store.Options{Durability: durability, Follower: true})
+		require.NoError(t, err)
+		defer func() { _ = replica.Close() }()
+		go func() { _ = primary.Replicate(t.Context(), replica.Follower(), replicate.Options{}) }()
+		pass(time.Minute)
+
+		copied := open(t, replica)
+		fill(t, open(t, primary), 1)
+		pass(time.Second)
+		require.Equal(t, primary.Position(), replica.Position())
+		require.Equal(t, "n0001", nameOf(t, copied, 1))
+	})
+}
+
+func TestSyncedWritesReuseTheirHistory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		durability := store.Durability{Sync: store.SyncAlways, Log: new(persist.MemoryLog)}
+		s, err := store.OpenBackend(t.Context(), store.Options{Durability: durability})
+		require.NoError(t, err)
+		defer func() { _ = s.Close() }()
+		u := open(t, s, byEmail)
+		for id := range int64(300) {
+			require.NoError(t, u.Set(t.Context(), id, user(id)))
+			require.Equal(t, user(id).Name, nameOf(t, u, id))
+			require.LessOrEqual(t, s.Stats().TableHistory, int64(2<<10))
+		}
+		pass(time.Minute)
+		require.Zero(t, s.Stats().TableHistory)
 	})
 }
 

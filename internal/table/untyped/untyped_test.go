@@ -15,6 +15,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/tagged"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/types"
@@ -400,4 +401,18 @@ func TestMemberWithoutARecordIsShownRaw(t *testing.T) {
 	for _, member := range []string{"\ud7ffdigest\x00\x00", "\U00010000[]\x00\x00"} {
 		require.Contains(t, string(Decoder{}.AppendMember(nil, []byte(member))), `{"member":`)
 	}
+}
+
+func TestReadsDoNotWaitForUpdate(t *testing.T) {
+	f := newFixture(t, 3)
+	var cancel context.CancelFunc
+	f.ctx, cancel = context.WithTimeout(f.ctx, testenv.HangTimeout)
+	defer cancel()
+	require.NoError(t, f.store.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+		must(f.typed.In(tx).Remove(ctx, 1))
+		u := f.open()
+		require.EqualValues(t, 3, u.Len)
+		require.Equal(t, "1 2 3", keys(u, must(u.Page(f.ctx, u.ByKey(), 0, 10)).Records))
+		return nil
+	}))
 }
