@@ -1,11 +1,14 @@
 package bridge
 
 import (
+	"bytes"
 	"context"
 	_ "embed" // for the script
+	"errors"
 	"sync"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -18,14 +21,14 @@ var mayReadScript = sync.OnceValue(func() *command.Lua {
 	return s
 })
 
-// MayRead reports whether the store of t may pass keys to a read-only script. It reports false if it cannot find out.
-// own is a key that the store may read.
+// MayRead reports whether the store of t may pass keys to a read-only script. It reports true on Redis 6, which cannot
+// tell. own is a key that the store may read.
 //
 // Call it before an optional read, because a denied one appears in the server's ACL LOG, on which operators alert.
-func MayRead(ctx context.Context, t *command.Target, own string, keys []string) bool {
+func MayRead(ctx context.Context, t *command.Target, own string, keys []string) (bool, error) {
 	_, isNodeCopy := t.Remote.(*command.Copies)
 	if t.Remote == nil || isNodeCopy {
-		return true
+		return true, nil
 	}
 	args := make([][]byte, len(keys))
 	for i, key := range keys {
@@ -33,5 +36,17 @@ func MayRead(ctx context.Context, t *command.Target, own string, keys []string) 
 	}
 	ownKeys := []engine.Key{engine.StringKey(own).In(t.DB)}
 	allowed, err := command.Eval(ctx, t, mayReadScript(), ownKeys, args, command.EvalOptions{Stale: true})
-	return err == nil && allowed.N == 1
+	if IsRefusal(allowed, err) {
+		return false, nil
+	}
+	return err == nil && allowed.N == 1, err
+}
+
+// IsRefusal reports whether v and err, the results of a request, mean that the server has denied or disabled a command.
+// Other failures may pass.
+func IsRefusal(v reply.Value, err error) bool {
+	if v.Kind != reply.Error {
+		return errors.Is(err, errors.ErrUnsupported)
+	}
+	return bytes.HasPrefix(v.Text, []byte("NOPERM ")) || bytes.HasPrefix(v.Text, []byte("ERR "))
 }

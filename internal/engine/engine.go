@@ -121,8 +121,8 @@ type Engine struct {
 	log    *asynclog.Log
 	tracer atomic.Pointer[tracing.Tracer]
 
-	evictionWarnings atomic.Value // see EvictionWarnings
-	reclaimPauses    atomic.Int32 // see PauseReclaim
+	evictionChecks atomic.Value // see EvictionChecks
+	reclaimPauses  atomic.Int32 // see PauseReclaim
 
 	_         [64]byte     // keeps frequently written fields in their own cache line
 	memory    atomic.Int64 // bytes of all entries

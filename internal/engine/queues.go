@@ -17,6 +17,8 @@ type QueueName struct {
 // QueueCounts holds the counters that all handles of a queue share. See queue.Counts.
 type QueueCounts struct {
 	Succeeded, Failed, TimedOut, Dead, StoreErrors atomic.Int64
+
+	PrefixChecked atomic.Bool // the prefix has been found to strand no jobs
 }
 
 // maxQueues is the number of queues that an engine lists.

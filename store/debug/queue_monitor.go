@@ -203,7 +203,8 @@ func (q *queueState) record(stats queue.Stats, err error) {
 
 // open returns a handle that reads the jobs of a queue without decoding them.
 func (m *queueMonitor) open(name engine.QueueName) *queue.Queue[clipped] {
-	return queue.NewCodec[clipped](m.store.Select(name.DB), name.Name, clipCodec{}, queue.Options{Prefix: name.Prefix})
+	o := queue.Options{Prefix: name.Prefix, Accept: "new-prefix"} // the page shows each queue as it is
+	return queue.NewCodec[clipped](m.store.Select(name.DB), name.Name, clipCodec{}, o)
 }
 
 // clipCodec is a codec that retains the start of an encoded value.

@@ -1,11 +1,8 @@
 package queue
 
 import (
-	"bytes"
 	"context"
-	"log/slog"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -13,34 +10,61 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-func TestRunWarnsOfUnprefixedJobs(t *testing.T) {
-	// run adds a delayed job to the queue with each of the given prefixes, runs a queue, and returns the log.
-	run := func(prefix string, withJobs ...string) string {
-		var log bytes.Buffer
-		bubble(t, store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, s *store.Store) {
-			for _, other := range withJobs {
-				addWith(t, New[int](s, "q", Options{Prefix: other}), 1, JobOptions{Delay: time.Hour})
-			}
-			start(t, New[int](s, "q", Options{Prefix: prefix}), 1, func(context.Context, Job[int]) error { return nil })
-		})
-		return log.String()
-	}
+var prefixed = Options{Prefix: "{shop}:"}
 
-	require.Contains(t, run("{shop}:", ""), "key={shop}:queue:{q}:ready unprefixed_key=queue:{q}:ready jobs=1")
-	require.Empty(t, run("{shop}:"))
-	require.Empty(t, run("{shop}:", "", "{shop}:"))
-	require.Empty(t, run("", ""))
+func succeed(context.Context, Job[int]) error { return nil }
+
+func errorOf[T any](_ T, err error) error { return err }
+
+func TestNewPrefixStrandsNoJobs(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		old := New[int](s, "q", Options{})
+		id := addWith(t, old, 1, JobOptions{Delay: time.Hour})
+
+		q := New[int](s, "q", prefixed)
+		for i, err := range []error{
+			errorOf(q.Add(ctx, 1)),
+			errorOf(q.AddMany(ctx, []int{1}, nil)),
+			s.Update(ctx, func(ctx context.Context, tx *store.Tx) error { return errorOf(q.In(tx).Add(ctx, 1)) }),
+			q.Run(ctx, 1, succeed),
+			q.Repeat(ctx, Schedule{Name: "s", Every: time.Second}, 1),
+			errorOf(q.Stats(ctx)),
+			errorOf(q.Schedules(ctx)),
+			errorOf(q.Cancel(ctx, id)),
+			errorOf(q.DeleteDead(ctx, id)),
+			q.Pause(ctx),
+			q.Resume(ctx),
+		} {
+			require.ErrorIs(t, err, store.ErrOptions, "call %d", i)
+			require.ErrorContains(t, err, `add "new-prefix" to Options.Accept`)
+		}
+		n, err := s.Exists(ctx, q.untyped.keys...)
+		require.NoError(t, err)
+		require.Zero(t, n)
+
+		requireStats(t, New[int](s, "q", Options{Prefix: "{shop}:", Accept: "new-prefix"}), Stats{})
+		require.NoError(t, errorOf(old.Cancel(ctx, id)))
+		add(t, q, 1)
+	})
 }
 
-func TestRunWarnsOfUnprefixedJobsAfterAdd(t *testing.T) {
-	var log bytes.Buffer
-	bubble(t, store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, s *store.Store) {
-		addWith(t, New[int](s, "q", Options{}), 1, JobOptions{})
-		time.Sleep(time.Minute)
-		synctest.Wait()
-		q := New[int](s, "q", Options{Prefix: "{shop}:"})
-		addWith(t, q, 1, JobOptions{Delay: time.Hour})
-		start(t, q, 1, func(context.Context, Job[int]) error { return nil })
+func TestDrainedQueueIsNotNew(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", prefixed)
+		add(t, q, 1)
+		require.NoError(t, start(t, q, 1, succeed)())
+		add(t, New[int](s, "q", Options{}), 1)
+
+		q.untyped.counts().PrefixChecked.Store(false) // as in the next process
+		requireStats(t, q, Stats{})
 	})
-	require.Contains(t, log.String(), "unprefixed_key=queue:{q}:ready jobs=1")
+}
+
+func TestUnknownWordInAccept(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{Accept: "new-prefix eviction"})
+		require.ErrorIs(t, errorOf(q.Add(t.Context(), 1)), store.ErrOptions)
+	})
 }

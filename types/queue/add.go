@@ -45,6 +45,8 @@ type JobOptions struct {
 
 // Add adds a job that is ready immediately, and returns its ID. O(1).
 //
+// On a server that can evict the job, Add fails with store.ErrOptions; see [Options.Accept].
+//
 // On a remote store, Add repeats its request once if the reply is lost, so the job may be added twice, with the same
 // ID. If the second request fails too, the job may or may not have been added: Add returns its ID with an error that
 // matches remote.ErrUnknown. With any other error the ID is empty.
@@ -180,6 +182,9 @@ func (q *queue) checkSize(size int) error {
 func (q *queue) add(ctx context.Context, db store.DB, o JobOptions, encode encodeFunc) (id string, err error) {
 	j, err := q.prepareTraced(ctx, o, encode)
 	if err != nil {
+		return "", q.wrap("add", err)
+	}
+	if err := q.checkAdd(ctx, db); err != nil {
 		return "", q.wrap("add", err)
 	}
 	q.register()

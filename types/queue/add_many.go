@@ -36,6 +36,9 @@ func (q *queue) addMany(ctx context.Context, n int, describe func(i int) (JobOpt
 		}
 		jobs[i] = job
 	}
+	if err := q.checkAdd(ctx, q.store); err != nil {
+		return nil, q.wrap("add", err)
+	}
 	q.register()
 
 	ids := make([]string, 0, n)

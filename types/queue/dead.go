@@ -184,6 +184,9 @@ func (q *Queue[T]) DeleteDead(ctx context.Context, id string) (found bool, err e
 }
 
 func (q *queue) deleteDead(ctx context.Context, id string) (found bool, err error) {
+	if err := q.checkPrefix(ctx, q.store); err != nil {
+		return false, q.wrap("delete dead letter", err)
+	}
 	r, err := onlyRow(writeDeadScript.run(ctx, q.store, q.keys, "delete", id))
 	return r.flag("deleted"), q.wrap("delete dead letter", err)
 }

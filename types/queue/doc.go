@@ -93,6 +93,7 @@
 //	paused     string      the time of Pause
 //	state      hash        "repeat:<schedule>" -> "<time of its last job> <specification>"
 //	                       "schedule:<schedule>" -> "<time started> <time changed> <next time> <specification>"
+//	                       "started" -> "", once Run has checked a Prefix
 //
 // A job that Rerun holds has the score 2^52 in scheduled. A rate limit is identified by a greater number, a hash of its
 // key, which is also the score of its due jobs.

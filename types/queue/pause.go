@@ -9,6 +9,9 @@ func (q *Queue[T]) Pause(ctx context.Context) error {
 }
 
 func (q *queue) pause(ctx context.Context) error {
+	if err := q.checkPrefix(ctx, q.store); err != nil {
+		return q.wrap("pause", err)
+	}
 	_, err := pauseScript.runRepeatable(ctx, q.store, q.keys, true)
 	return q.wrap("pause", err)
 }
@@ -19,6 +22,9 @@ func (q *Queue[T]) Resume(ctx context.Context) error {
 }
 
 func (q *queue) resume(ctx context.Context) error {
+	if err := q.checkPrefix(ctx, q.store); err != nil {
+		return q.wrap("resume", err)
+	}
 	_, err := pauseScript.runRepeatable(ctx, q.store, q.keys, false)
 	return q.wrap("resume", err)
 }

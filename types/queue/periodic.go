@@ -78,7 +78,8 @@ func (s Schedule) times() (func(time.Time) time.Time, error) {
 // is set back by over a minute, the schedule continues from the new time, so it can repeat a time. Such steps
 // are logged, and so are missed times and changes if the store has a Logger.
 //
-// The store's errors are handled as in [Queue.Run]. If s is invalid, the error is that of [Schedule.Validate].
+// The store's errors are handled as in [Queue.Run]. If s is invalid, the error is that of [Schedule.Validate]. Repeat
+// also fails at its start for a risk that [Options.Accept] lacks; one that arises later counts as the store's error.
 func (q *Queue[T]) Repeat(ctx context.Context, s Schedule, v T) error {
 	return q.untyped.repeat(ctx, s, func() ([]byte, error) { return q.codec.Append(nil, v) })
 }
@@ -102,13 +103,14 @@ func (q *queue) repeat(ctx context.Context, s Schedule, encode encodeFunc) error
 	callCtx := command.WithRetryLimit(tracing.Background(ctx), func(d time.Duration) bool { return d > retryLimit })
 	callCtx = overcommit.With(callCtx) // the job may be the one that frees a full store
 	failures := 0
+	hasStarted := false
 	for {
 		began := timer.clock.Now()
 		wait, err := q.addIfDue(callCtx, r)
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case errors.Is(err, store.ErrClosed):
+		case errors.Is(err, store.ErrClosed), errors.Is(err, store.ErrOptions) && !hasStarted:
 			return q.wrap("repeat", err)
 		case err != nil:
 			failures++
@@ -117,6 +119,7 @@ func (q *queue) repeat(ctx context.Context, s Schedule, encode encodeFunc) error
 			q.reportStore("add a periodic job", err)
 		default:
 			failures = 0
+			hasStarted = true
 		}
 		timer.set(began.Add(min(wait, time.Minute))) // the store's clock may be set meanwhile
 		select {

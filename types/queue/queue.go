@@ -22,9 +22,17 @@ import (
 type Options struct {
 	// Prefix is prepended to the names of the queue's keys and channel. On several shards, the queues, tables and keys
 	// of one transaction need a common hash tag, such as the prefix "{shop}:". A prefix also suits an ACL user who is
-	// limited to it. A queue with another prefix is another queue, so drain a queue before you change it. Run logs a
-	// warning if it starts on an empty queue while the one without a prefix has jobs. The default is "".
+	// limited to it. A queue with another prefix is another queue, so drain a queue before you change it. The default
+	// is "".
 	Prefix string
+
+	// Accept lists the risks that are intended, separated by spaces. Without its word, each causes store.ErrOptions:
+	//
+	//   - "evictable-keys": a Redis server can evict the jobs, because of an allkeys policy. Only adding jobs fails.
+	//   - "new-prefix": the queue has a Prefix and is new, while the one without a prefix has jobs or dead letters.
+	//
+	// The default is "".
+	Accept string
 
 	// Timeout limits each attempt; see also [JobOptions.Timeout]. When it has elapsed, the handler's context is canceled
 	// with [ErrTimeout], and the handler has another second to return its result. Otherwise the attempt fails, and a new
@@ -96,7 +104,8 @@ type queue struct {
 	keys   []string // the KEYS of the scripts
 	opts   Options
 
-	shared *atomic.Value // holds a *engine.QueueCounts once the queue has been used
+	accepted accepted
+	shared   *atomic.Value // holds a *engine.QueueCounts once the queue has been used
 }
 
 // New returns a handle for the queue with the given name. It does not access the store. Values are encoded as in
@@ -125,7 +134,7 @@ func newQueue(s *store.Store, name string, o Options) queue {
 	client, _ := bridge.Target(s).Client()
 	return queue{
 		store: s, eng: bridge.Engine(s), db: bridge.Target(s).DB, name: name, keys: keys, opts: o,
-		client: client, shared: new(atomic.Value),
+		client: client, accepted: parseAccept(o.Accept), shared: new(atomic.Value),
 	}
 }
 
@@ -167,6 +176,9 @@ func (q *Queue[T]) Stats(ctx context.Context) (Stats, error) {
 }
 
 func (q *queue) stats(ctx context.Context) (Stats, error) {
+	if err := q.checkPrefix(ctx, q.store); err != nil {
+		return Stats{}, q.wrap("stats", err)
+	}
 	r, err := onlyRow(statsScript.runRepeatable(ctx, q.store, q.keys))
 	if err != nil {
 		return Stats{}, q.wrap("stats", err)

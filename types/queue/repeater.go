@@ -33,6 +33,9 @@ type step struct {
 // addIfDue adds a copy of r.job if the schedule is due, and returns the time until it is due next. Processes compete
 // for each step with a compare-and-swap.
 func (q *queue) addIfDue(ctx context.Context, r *repeater) (time.Duration, error) {
+	if err := q.checkAdd(ctx, q.store); err != nil {
+		return 0, err
+	}
 	var proposed step
 	args := []any{r.name}
 	for {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/bridge/evictable"
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/engine"
 )
@@ -42,11 +41,8 @@ func (q *queue) counts() *engine.QueueCounts {
 	return c
 }
 
-// register makes the queue known to the debug page, and warns if the store could evict it.
-func (q *queue) register() {
-	q.counts()
-	evictable.Warn(q.store, "queue", q.name, q.keys[readyKey], false)
-}
+// register makes the queue known to the debug page.
+func (q *queue) register() { q.counts() }
 
 // log logs a message with the queue's name. Each message of each queue has its own rate limit.
 func (q *queue) log(level slog.Level, message string, args ...any) {

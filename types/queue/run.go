@@ -59,6 +59,9 @@ func (q *queue) run(ctx context.Context, workers int, attempt attemptFunc) error
 	if err := q.checkRun(ctx, workers, attempt); err != nil {
 		return q.wrap("run", err)
 	}
+	if err := q.awaitPrefixCheck(ctx); err != nil {
+		return q.wrap("run", err)
+	}
 	q.register()
 	p := newPool(q, workers, attempt)
 	// Jobs can be canceled, and become dead letters, until the shutdown is complete.
@@ -66,7 +69,6 @@ func (q *queue) run(ctx context.Context, workers int, attempt attemptFunc) error
 	var background sync.WaitGroup
 	background.Go(q.eng.Contained("queue subscription", func() { p.listen(listenCtx) }))
 	background.Go(q.eng.Contained("queue retention", func() { p.sweep(listenCtx) }))
-	background.Go(q.eng.Contained("queue prefix check", func() { q.warnUnprefixed(listenCtx) }))
 	defer background.Wait()
 	defer stopListening()
 	p.awaitSubscription(ctx)

@@ -112,6 +112,9 @@ func (q *Queue[T]) Schedules(ctx context.Context) ([]ScheduleStatus, error) {
 }
 
 func (q *queue) schedules(ctx context.Context) ([]ScheduleStatus, error) {
+	if err := q.checkPrefix(ctx, q.store); err != nil {
+		return nil, q.wrap("list schedules", err)
+	}
 	rows, err := schedulesScript.runRepeatable(ctx, q.store, q.keys)
 	if err != nil {
 		return nil, q.wrap("list schedules", err)

@@ -342,7 +342,6 @@ func (b *builder) compute(records []oldRecord) error {
 		if b.strict && !isTolerated {
 			return b.unindexableError(records[i].key, err)
 		}
-		b.warnUnindexed(b.position, err)
 	}
 	return nil
 }
@@ -354,17 +353,6 @@ func (t *table) unindexableError(key []byte, err error) error {
 		remedy = unreadableRemedy
 	}
 	return fmt.Errorf("a stored record cannot be indexed: %w; %s", t.recordError(key, err), remedy)
-}
-
-// warnUnindexed logs that a record is missing from the declared index at the given position, because of err.
-func (t *table) warnUnindexed(position int, err error) {
-	const message = "table: queries on an index omit a record that cannot be indexed"
-	if t.maintenance.unindexed[position].Swap(true) {
-		return
-	}
-	t.client.Log().Emit(message+t.name, slog.LevelWarn, message, "table", t.name, "index", t.indexes[position].name,
-		"error", err.Error(), "remedy", "replace or remove the record; a Range over the whole index yields its key")
-	t.client.Log().FlushDefault()
 }
 
 // writeBatch runs a step that calls resetChecks and then rewrite. It logs the duplicates that the step has tolerated.

@@ -292,7 +292,7 @@ func TestCheckPassesRecordsWithoutEntries(t *testing.T) {
 			pass(2 * time.Second)
 			u := open(t, replica, lowerEmail, team)
 			synctest.Wait()
-			require.NoError(t, errorOf2(u.First(ctx, lowerEmail)))
+			requireBadRecords(t, errorOf2(u.First(ctx, lowerEmail)), 600)
 			require.ErrorIs(t, errorOf2(u.First(ctx, team)), table.ErrIndexNotReady)
 		})
 	}

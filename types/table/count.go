@@ -31,12 +31,10 @@ func (c *call) countRows(ctx context.Context) (int64, error) {
 	if !known {
 		return c.countByScan(ctx)
 	}
-	n = min(max(n-int64(c.skip), 0), int64(c.left))
-
-	// The scan is in the state of one that has returned these rows; see missed.
-	c.atEnd = true
-	c.left -= int(n)
-	return n, nil
+	if n > 0 && c.isUniqueLookup() { // see missed
+		c.unindexed = nil
+	}
+	return min(max(n-int64(c.skip), 0), int64(c.left)), nil
 }
 
 // countEntries returns the number of entries in c.selected. known is false if only a scan can tell.

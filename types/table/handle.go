@@ -22,6 +22,8 @@ type table struct {
 	indexes []*index // the declared indexes
 	loops   *loopSet // those that a write may affect
 
+	serverLimit int64 // the memory limit that a server has reported to Open, or 0
+
 	// extract decodes a record, and adds to out its values for the declared index at the given position, or for
 	// allIndexes. For notDeclared, it only decodes. It runs user code.
 	extract func(record []byte, position int, out *indexValues) error

@@ -27,7 +27,6 @@ const (
 type maintenance struct {
 	nextExpiry atomic.Int64  // the earliest expiration time that a call has seen, or 0
 	behind     []atomic.Bool // for each declared index, whether it should catch up
-	unindexed  []atomic.Bool // for each, whether the log has said that it omits a record
 	scheduled  atomic.Int64  // the expiration time for which the timer is set, or 0
 
 	running   atomic.Bool

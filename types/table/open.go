@@ -20,16 +20,16 @@ import (
 type Options[V any] struct {
 	// Prefix is prepended to the names of the table's keys. On several shards, the tables, queues and keys of one
 	// transaction need a common hash tag, such as the prefix "{shop}:". A prefix also suits an ACL user who is limited
-	// to it. A table with another prefix is another table, so Open logs a warning if the table is empty while the one
-	// without a prefix has records. The default is "".
+	// to it. A table with another prefix is another table, so Open returns [ErrSchema] if the table is new while the
+	// one without a prefix has records. The default is "".
 	Prefix string
 
 	// Codec encodes the records. The default is the encoding of package types, which is MessagePack for a struct.
 	Codec types.Codec[V]
 
-	// Accept lists the differences from the stored table that are intended, separated by spaces. Each error of Open
-	// names the word to add, such as "Phone" for a field that was removed. The word "records=unreadable" opens a table
-	// whose records cannot be decoded, so that they can be replaced or removed. The default is "".
+	// Accept lists the differences from the stored table and the risks that are intended, separated by spaces. Each
+	// error of Open names the word to add, such as "Phone" for a field that was removed. The word "records=unreadable"
+	// opens a table whose records cannot be decoded, so that they can be replaced or removed. The default is "".
 	Accept string
 }
 
@@ -50,7 +50,8 @@ type Options[V any] struct {
 // index and calls that store a record return ErrSchema from then on.
 //
 // Open also compares V and the codec with the types that have written the records. It returns [ErrSchema] for a stored
-// field that V lacks or has with a type that may not read it, and for another codec. See [Options.Accept].
+// field that V lacks or has with a type that may not read it, and for another codec. On a Redis server that can evict
+// the table, it returns store.ErrOptions. See [Options.Accept].
 func Open[K, V any](ctx context.Context, s *store.Store, name string, indexes ...Indexer[V]) (*Table[K, V], error) {
 	return OpenWith[K](ctx, s, name, Options[V]{}, indexes...)
 }
@@ -123,8 +124,9 @@ func (t *table) open(ctx context.Context, s *store.Store, prefix string, key ref
 	t.catchingUp = make(chan struct{}, 1)
 	t.changedFunctions = make([]atomic.Bool, len(t.indexes))
 	t.maintenance.behind = make([]atomic.Bool, len(t.indexes))
-	t.maintenance.unindexed = make([]atomic.Bool, len(t.indexes))
-	evictable.Warn(s, "table", t.name, t.storage.Keys()[0], false)
+	if err := t.checkServer(ctx); err != nil {
+		return h, err
+	}
 	if t.home.Remote == nil && t.client.Config().Evicts(true) {
 		// This store would evict live keys for the expired records of other tables, long before it rejected a write.
 		t.client.StartReclaim(t.home.DB)
@@ -141,8 +143,10 @@ func (t *table) open(ctx context.Context, s *store.Store, prefix string, key ref
 	if err != nil {
 		return h, err
 	}
-	if prefix != "" && len(state.sample) == 0 {
-		h.warnUnprefixed(ctx, prefix)
+	if prefix != "" && !state.schema.exists {
+		if err := h.checkUnprefixed(ctx); err != nil {
+			return h, err
+		}
 	}
 
 	// A changed type also changes the values of indexes, and its error names the cause.
@@ -173,6 +177,22 @@ func (t *table) open(ctx context.Context, s *store.Store, prefix string, key ref
 		t.startCheck(check)
 	}
 	return h, nil
+}
+
+// checkServer returns an error if the table is on a server that can evict it. It also sets t.serverLimit.
+func (t *table) checkServer(ctx context.Context) error {
+	if t.home.Remote == nil || t.readsCopy() {
+		return nil
+	}
+	server, err := evictable.Ask(ctx, t.home, "EVAL_RO", t.storage.Name())
+	if err != nil {
+		return err
+	}
+	t.serverLimit = server.MaxMemory
+	if slices.Contains(t.types.accepted, evictable.Accept) {
+		return nil
+	}
+	return server.Err()
 }
 
 func checkIndexes(indexes []*index) error {

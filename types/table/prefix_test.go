@@ -14,18 +14,15 @@ import (
 
 var prefixed = table.Options[string]{Prefix: "{shop}:"}
 
-func TestEmptyTableWarnsOfUnprefixedRecords(t *testing.T) {
-	s, warnings := newLoggedStore(t)
-	put(t, s, "secret")
-	release(t, s, prefixed)
-
-	log := warnings()
-	require.Contains(t, log, "key={shop}:reside:table:{t}:records unprefixed_key=reside:table:{t}:records records=1")
-	require.Contains(t, log, "reside convert --prefix")
-	require.NotContains(t, log, "secret")
+func TestNewPrefixDoesNotHideRecords(t *testing.T) {
+	s := newStore(t, store.Options{})
+	put(t, s, "old")
+	_, err := table.OpenWith[int64](t.Context(), s, "t", prefixed)
+	require.ErrorIs(t, err, table.ErrSchema)
+	require.ErrorContains(t, err, `add "new-prefix" to Options.Accept`)
 }
 
-func TestPrefixWithoutWarning(t *testing.T) {
+func TestPrefixThatHidesNothing(t *testing.T) {
 	for name, open := range map[string]func(*testing.T, *store.Store){
 		"no other table": func(t *testing.T, s *store.Store) {
 			release(t, s, prefixed)
@@ -35,8 +32,9 @@ func TestPrefixWithoutWarning(t *testing.T) {
 			require.NoError(t, errorOf(release(t, s, table.Options[string]{}).Remove(t.Context(), 1)))
 			release(t, s, prefixed)
 		},
-		"the table has records": func(t *testing.T, s *store.Store) {
+		"the table has had records": func(t *testing.T, s *store.Store) {
 			require.NoError(t, release(t, s, prefixed).Set(t.Context(), 1, "new"))
+			require.NoError(t, errorOf(release(t, s, prefixed).Remove(t.Context(), 1)))
 			put(t, s, "old")
 			release(t, s, prefixed)
 		},
@@ -49,11 +47,7 @@ func TestPrefixWithoutWarning(t *testing.T) {
 			release(t, s, prefixed)
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			s, warnings := newLoggedStore(t)
-			open(t, s)
-			require.Empty(t, warnings())
-		})
+		t.Run(name, func(t *testing.T) { open(t, newStore(t, store.Options{})) })
 	}
 }
 

@@ -65,7 +65,7 @@ func (c *call) first(ctx context.Context, q Query) (*row, error) {
 	}
 
 	// A process that lacks a unique index can have stored a duplicate. Returning one of the two would hide it.
-	isUnique := c.query.exact && c.query.index != nil && c.indexes[c.position].unique
+	isUnique := c.isUniqueLookup()
 	if r, handled, err := c.firstFast(ctx, isUnique); handled {
 		return r, err
 	}
@@ -143,6 +143,7 @@ func (c *call) firstFast(ctx context.Context, isUnique bool) (_ *row, handled bo
 }
 
 // each calls f with each row that q selects, until f returns false. That includes the rows that a filter cannot decode.
+// If f has ended the loop, each leaves no errors for missed.
 func (c *call) each(ctx context.Context, q Query, f func(*row) bool) error {
 	if err := c.beginScan(q, storage.Stale); err != nil {
 		return err
@@ -163,13 +164,14 @@ func (c *call) each(ctx context.Context, q Query, f func(*row) bool) error {
 		// A change cannot move a record in the order of the keys or in a snapshot, nor into a batch that has been read.
 		if c.query.index != nil && c.snapshot == nil && !c.exhausted() {
 			if !c.eachTracked(rows, visit) {
+				c.unindexed = nil
 				return nil
 			}
 			continue
 		}
 		for i := range rows {
 			if !visit(&rows[i]) {
-				c.left = 0 // see missed
+				c.unindexed = nil
 				return nil
 			}
 		}

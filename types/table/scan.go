@@ -342,7 +342,6 @@ func (c *call) appendPending(rows []row, selected func(position []byte) bool) []
 	for _, r := range c.pending {
 		c.values.reset()
 		if err := c.extractStored(r.key, r.value, c.position, &c.values); err != nil {
-			c.warnUnindexed(c.position, err)
 			c.unindexed = append(c.unindexed, c.newRecordError(r.key, err))
 			continue
 		}
@@ -356,12 +355,15 @@ func (c *call) appendPending(rows []row, selected func(position []byte) bool) []
 	return rows
 }
 
-// missed returns the errors of the records that could not be indexed, if the scan has read its whole index to the end.
-// A narrower query most likely does not select them, and must not fail for them.
+// missed returns the errors of the records that could not be indexed, any of which the query might have selected.
 func (c *call) missed() []*RecordError {
-	hasEnded := c.atEnd && c.taken == len(c.rows) && c.left > 0
-	if !hasEnded || c.query.interval != (interval{}) {
+	if len(c.unindexed) > 0 && len(c.rows) > 0 && c.isUniqueLookup() {
 		return nil
 	}
 	return c.unindexed
+}
+
+// isUniqueLookup reports whether the query selects one value of a unique index.
+func (c *call) isUniqueLookup() bool {
+	return c.query.exact && c.query.index != nil && c.indexes[c.position].unique
 }

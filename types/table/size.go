@@ -1,7 +1,6 @@
 package table
 
 import (
-	"github.com/residedb/reside/internal/bridge/evictable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
@@ -34,7 +33,11 @@ func (t *table) checkSize(key []byte, r *storage.Record) error {
 	if size <= smallRecord {
 		return nil
 	}
-	if limit := evictable.MaxMemory(t.home); limit > 0 && size > limit {
+	limit := t.serverLimit
+	if e := t.storage.EngineOf(t.home); e != nil {
+		limit = e.Config().MaxMemory
+	}
+	if limit > 0 && size > limit {
 		return errorf(engine.ErrOversized, "the record and its %d index entries take %d bytes, but the memory limit is %d",
 			count, size, limit)
 	}

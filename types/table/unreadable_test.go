@@ -123,17 +123,20 @@ func TestFilterPassesABadRecord(t *testing.T) {
 func TestIndexWorksBesideABadRecord(t *testing.T) {
 	for _, padding := range []int{0, 5 << 20} { // the second is larger than a batch
 		ctx := t.Context()
-		s, warnings := newLoggedStore(t)
+		s := newStore(t, store.Options{})
 		fill(t, open(t, s, byEmail), 600)
 		spoil(t, s, padding, 300)
 		u := open(t, s, byEmail, byTeam)
 
 		require.Equal(t, []int64{7}, keys(t, u, byEmail.Equal(user(7).Email)))
-		require.Len(t, keys(t, u, byTeam.Prefix("t0")), 199)
 		requireDuplicate(t, u.Set(ctx, 601, user(7)), "email", 7)
 
-		// A query for the whole index reports the record at its end.
-		requireBadRecords(t, errorOf2(u.Page(ctx, byTeam)))
+		// Any other query might have selected the record.
+		requireBadRecords(t, errorOf2(u.First(ctx, byEmail.Equal(user(300).Email))), 300)
+		requireBadRecords(t, errorOf2(u.Page(ctx, byTeam)), 300)
+		n, err := u.Count(ctx, byTeam.Prefix("t0"))
+		requireBadRecords(t, err, 300)
+		require.EqualValues(t, 199, n)
 		records, err := u.Values(ctx, byTeam)
 		requireBadRecords(t, err, 300)
 		require.Len(t, records, 599)
@@ -145,10 +148,12 @@ func TestIndexWorksBesideABadRecord(t *testing.T) {
 		for range u.Range(ctx, byEmail.Offset(598)) {
 			break // Range must not yield the error after this
 		}
+		for range u.Range(ctx, byEmail) {
+			break
+		}
 
 		require.NoError(t, u.Set(ctx, 300, user(300)))
 		require.Len(t, keys(t, u, byTeam), 600)
-		require.Equal(t, 2, strings.Count(warnings(), "omit a record that cannot be indexed"), "expected one for each index")
 	}
 }
 

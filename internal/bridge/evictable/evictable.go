@@ -1,170 +1,133 @@
-// Package evictable warns if a store could evict the keys of a queue, a table or a lock.
+// Package evictable finds out whether a server can evict the keys of a queue or a table. These keys have no TTL, so
+// only an allkeys policy can. Reside's own stores and servers never do.
 package evictable
 
 import (
-	"log/slog"
-	"maps"
+	"context"
+	_ "embed" // for the script
+	"fmt"
+	"strconv"
+	"strings"
 	"sync"
-	"sync/atomic"
-	"unsafe"
+	"time"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/store"
 )
 
-// maxSubjects limits the warnings of one store.
-const maxSubjects = 64
+// Accept is the word in the Options.Accept of a queue or a table that allows a server to evict it.
+const Accept = "evictable-keys"
 
-// A subject is a queue, a table, or all locks. Each gets at most one warning.
-type subject struct{ kind, name string }
+//go:embed info.lua
+var infoSource []byte
 
-// A use is the key of a subject.
-type use struct {
-	name, key string
-	hasTTL    bool
+// A Server describes the memory settings of a server. It is zero if the server hides them.
+type Server struct {
+	MaxMemory int64 // 0 if there is no limit
+
+	policy    string
+	unlimited bool // unlike a zero MaxMemory, it is false if INFO omits the limit, as that of Redis Enterprise does
+	isReside  bool
+	isCluster bool
 }
 
-// rules are the settings that decide which keys a store evicts.
-type rules struct {
-	config   *engine.Config
-	protects bool // the store is Reside's, and protects some keys
+// Err returns an error if s can evict a queue or a table.
+func (s Server) Err() error {
+	if s.isReside || s.unlimited || !strings.HasPrefix(s.policy, "allkeys-") {
+		return nil
+	}
+	return fmt.Errorf("%w: the server has the maxmemory-policy %.32s, so it can evict this data unnoticed; "+
+		"set noeviction or a volatile policy or, if the data may be lost, add %q to Options.Accept",
+		store.ErrOptions, s.policy, Accept)
 }
 
-// evicts reports whether a full store may evict key, which belongs to subj.
-func (r rules) evicts(subj subject, key string, hasTTL bool) bool {
-	if !r.config.Evicts(hasTTL) {
-		return false
+// Ask returns the settings of the server that holds key in the remote store of t, in one round trip. eval is EVAL or
+// EVAL_RO, whichever the caller's ACL user is sure to have.
+func Ask(ctx context.Context, t *command.Target, eval, key string) (Server, error) {
+	client, remote := t.Client()
+	k := engine.StringKey(key).In(t.DB)
+	v, err := remote.Do(client.WithoutTx(ctx), &command.Request{
+		Info:     &command.Info{Name: "info"},
+		DB:       k.DB,
+		Keys:     []engine.Key{k},
+		Commands: [][][]byte{{[]byte(eval), infoSource, []byte("1"), k.B}},
+	})
+	if bridge.IsRefusal(v, err) {
+		return Server{}, nil
 	}
-	return !r.protects || !r.config.Protects(bytesOf(key), subj.typeOf(key))
-}
+	if err != nil {
+		return Server{}, err
+	}
 
-// typeOf returns the data type of key, which belongs to s.
-func (s subject) typeOf(key string) engine.Kind {
-	// The user chooses the name of a lock's key, so the name says nothing about its type.
-	if s.kind == "lock" {
-		return engine.String
-	}
-	family := protected.Queue
-	if s.kind == "table" {
-		family = protected.Table
-	}
-	declared, _ := family.Parse(bytesOf(key))
-	return engine.Kind(declared.Kind)
-}
-
-func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
-
-// warnings is the state of one store.
-type warnings struct {
-	eng    *engine.Engine
-	server atomic.Pointer[rules] // of a remote store; nil until the server has answered
-	warned atomic.Pointer[map[subject]use]
-	// pending holds the first use of each subject while server is nil.
-	pending atomic.Pointer[map[subject]use]
-	mu      sync.Mutex // serializes changes; the maps are copied on write
-}
-
-// MaxMemory returns the memory limit of the store of t, or 0 if it has none. The limit of a server is that which Warn
-// has found, or 0 until then.
-func MaxMemory(t *command.Target) int64 {
-	e, remote := t.Client()
-	if remote == nil {
-		return e.Config().MaxMemory
-	}
-	if known := warningsOf(e).server.Load(); known != nil {
-		return known.config.MaxMemory
-	}
-	return 0
-}
-
-// Warn logs a warning if s could evict key, which belongs to the given kind of handle: "queue", "table" or "lock".
-// It warns once for each queue or table, and once for all locks. The name is logged unless it is empty; the key is not.
-//
-// Warn does not block, and after its first call for a subject it does not allocate. A remote store is asked for its
-// settings once, in the background.
-func Warn(s bridge.Store, kind, name, key string, hasTTL bool) {
-	t := bridge.Target(s)
-	e, remote := t.Client()
-	if !e.Log().Enabled(slog.LevelWarn) {
-		return
-	}
-	subj := subject{kind: kind}
-	if kind != "lock" {
-		subj.name = name
-	}
-	r := rules{e.Config(), true}
-	if remote == nil && !r.config.Evicts(hasTTL) {
-		return
-	}
-	w := warningsOf(e)
-	if remote != nil {
-		known := w.server.Load()
-		if known == nil {
-			if !covers(&w.pending, subj) {
-				w.await(remote, t.DB, subj, use{name, key, hasTTL})
-			}
-			return
+	var s Server
+	for line := range strings.Lines(string(v.Text)) {
+		name, value, _ := strings.Cut(strings.TrimRight(line, "\r\n"), ":")
+		switch name {
+		case "maxmemory":
+			s.MaxMemory, _ = strconv.ParseInt(value, 10, 64)
+			s.unlimited = value == "0"
+		case "maxmemory_policy":
+			s.policy = value
+		case "reside_no_evict_keys":
+			s.isReside = true
+		case "cluster_enabled":
+			s.isCluster = value == "1"
 		}
-		r = *known
 	}
-	if r.evicts(subj, key, hasTTL) && !covers(&w.warned, subj) {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.warn(r, subj, name)
-	}
+	return s, nil
 }
 
-func warningsOf(e *engine.Engine) *warnings {
-	v := e.EvictionWarnings()
-	if v.Load() == nil {
-		v.CompareAndSwap(nil, &warnings{eng: e})
-	}
-	return v.Load().(*warnings)
+// maxAge is how long Check trusts a server that cannot evict. Its policy can change, and so can the server of a key.
+const maxAge = 10 * time.Second
+
+// answers records when the servers of one store have last passed Check.
+type answers struct {
+	mu        sync.Mutex
+	isCluster bool              // each node has its own policy
+	passed    map[int]time.Time // by the result of slotOf
 }
 
-// covers reports whether the map contains subj, or is full.
-func covers(p *atomic.Pointer[map[subject]use], subj subject) bool {
-	m := p.Load()
-	if m == nil {
-		return false
+// slotOf returns the hash slot of key in a cluster, and otherwise -1. The caller must hold a.mu.
+func (a *answers) slotOf(key string) int {
+	if !a.isCluster {
+		return -1
 	}
-	_, ok := (*m)[subj]
-	overLimit := subj.name != "" && len(*m) >= maxSubjects
-	return ok || overLimit
+	return cluster.KeySlot([]byte(key))
 }
 
-// add adds subj to a copy of the map, and reports whether it did. The caller must hold warnings.mu.
-func add(p *atomic.Pointer[map[subject]use], subj subject, u use) bool {
-	if covers(p, subj) {
-		return false
+// Check returns an error if the store of t can evict key, which belongs to a queue. It asks a server again after
+// maxAge, or at once if that server has not passed, so that a corrected policy applies to the next call.
+func Check(ctx context.Context, t *command.Target, key string) error {
+	client, remote := t.Client()
+	if remote == nil {
+		return nil
 	}
-	m := map[subject]use{subj: u}
-	if old := p.Load(); old != nil {
-		maps.Copy(m, *old)
+	state := client.EvictionChecks()
+	if state.Load() == nil {
+		state.CompareAndSwap(nil, &answers{passed: map[int]time.Time{}})
 	}
-	p.Store(&m)
-	return true
-}
+	a := state.Load().(*answers)
 
-// warn logs the warning about subj, unless it has been logged. The caller must hold w.mu.
-func (w *warnings) warn(r rules, subj subject, name string) {
-	if !add(&w.warned, subj, use{}) {
-		return
+	a.mu.Lock()
+	passed := a.passed[a.slotOf(key)]
+	a.mu.Unlock()
+	if time.Since(passed) < maxAge {
+		return nil
 	}
-	remedy := "set maxmemory-policy to noeviction"
-	switch {
-	case r.protects:
-		remedy = "add a pattern for its keys to the option NoEvict (CONFIG: no-evict-keys)"
-	case subj.kind != "lock" && r.config.Evicts(false):
-		remedy += " or a volatile policy"
+
+	server, err := Ask(ctx, t, "EVAL", key)
+	if err != nil {
+		return err
 	}
-	var args []any
-	if name != "" {
-		args = append(args, subj.kind, name)
+	if err := server.Err(); err != nil {
+		return err
 	}
-	args = append(args, "policy", r.config.Policy.String(), "remedy", remedy)
-	message := subj.kind + ": the store can evict the " + subj.kind + "'s keys when its memory is full"
-	w.eng.Log().Emit(message+subj.name, slog.LevelWarn, message, args...)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.isCluster = a.isCluster || server.isCluster
+	a.passed[a.slotOf(key)] = time.Now()
+	return nil
 }

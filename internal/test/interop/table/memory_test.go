@@ -6,12 +6,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
-	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
@@ -207,14 +205,26 @@ func TestTableWorksAfterFlush(t *testing.T) {
 	})
 }
 
-func TestEvictionPolicyIsLogged(t *testing.T) {
+func TestOpenRefusesEvictingServer(t *testing.T) {
 	eachRedis(t, func(t *testing.T, server string) {
-		var log oracle.LogBuffer
 		addr := startServer(t, server, "--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru")
-		openUsers(t, connect(t, remote.Options{Logger: log.Logger()}, addr))
-		const warning = `can evict the table's keys when its memory is full" table=users policy=allkeys-lru`
-		logged := func() bool { return log.Count(warning) == 1 }
-		require.Eventually(t, logged, testenv.HangTimeout, time.Millisecond)
+		admin := oracle.NodeAt(t, addr)
+		s := connect(t, remote.Options{}, addr)
+		open := func(accept string) error {
+			return errOf(table.OpenWith[int64](t.Context(), s, "users", table.Options[user]{Accept: accept}))
+		}
+		require.ErrorContains(t, open(""), `add "evictable-keys" to Options.Accept`)
+		require.NoError(t, open("evictable-keys"))
+
+		for _, change := range []string{
+			"CONFIG SET maxmemory-policy volatile-lru", "CONFIG SET maxmemory 0", "ACL SETUSER default -info",
+		} {
+			admin.Must("CONFIG SET maxmemory 1gb")
+			admin.Must("CONFIG SET maxmemory-policy allkeys-lru")
+			require.ErrorIs(t, open(""), store.ErrOptions)
+			admin.Must(change)
+			require.NoError(t, open(""), change)
+		}
 	})
 }
 

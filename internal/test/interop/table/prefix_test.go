@@ -1,8 +1,6 @@
 package table
 
 import (
-	"bytes"
-	"log/slog"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,16 +11,9 @@ import (
 	"github.com/residedb/reside/types/table"
 )
 
-const unprefixedWarning = "the one with the same name and no prefix has records"
-
-// openPrefixed opens the users with a prefix, and returns the warnings of the store.
-func openPrefixed(t *testing.T, o remote.Options, addrs ...string) string {
-	var log bytes.Buffer
-	o.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	s := connect(t, o, addrs...)
-	require.NoError(t, errOf(table.OpenWith[int64](t.Context(), s, "users", table.Options[user]{Prefix: "{shop}:"})))
-	require.NoError(t, s.Close())
-	return log.String()
+// openPrefixed opens the users with a prefix.
+func openPrefixed(t *testing.T, o remote.Options, addrs ...string) error {
+	return errOf(table.OpenWith[int64](t.Context(), connect(t, o, addrs...), "users", table.Options[user]{Prefix: "{shop}:"}))
 }
 
 func TestUnprefixedRecordsOnAnotherShard(t *testing.T) {
@@ -31,7 +22,7 @@ func TestUnprefixedRecordsOnAnotherShard(t *testing.T) {
 	require.NotEqual(t, fake.ShardOf("{users}"), fake.ShardOf("{shop}"))
 	o := remote.Options{Dial: fake.Dial}
 	filledUsers(t, connect(t, o, fake.Addrs()...), 1)
-	require.Contains(t, openPrefixed(t, o, fake.Addrs()...), unprefixedWarning)
+	require.ErrorIs(t, openPrefixed(t, o, fake.Addrs()...), table.ErrSchema)
 }
 
 func TestUnprefixedRecordsAndPermissions(t *testing.T) {
@@ -41,10 +32,10 @@ func TestUnprefixedRecordsAndPermissions(t *testing.T) {
 		o := remote.Options{Username: "shop", Password: "password"}
 
 		admin.Must("ACL SETUSER shop on >password ~{shop}:* +@all")
-		require.Empty(t, openPrefixed(t, o, addr))
+		require.NoError(t, openPrefixed(t, o, addr))
 		require.Equal(t, "[]", admin.Ask("ACL LOG"))
 
 		admin.Must("ACL SETUSER shop %R~reside:table:*")
-		require.Contains(t, openPrefixed(t, o, addr), unprefixedWarning)
+		require.ErrorIs(t, openPrefixed(t, o, addr), table.ErrSchema)
 	})
 }
