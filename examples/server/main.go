@@ -73,6 +73,7 @@ func parse(args []string) (opts options) {
 	flags.StringVar(&opts.tls.ca, "tls-ca-cert-file", "", "`file` with the CA certificates that verify clients")
 	flags.StringVar(&opts.tls.auth, "tls-auth-clients", "yes", "whether clients need a certificate: `yes, no or optional`")
 	flags.StringVar(&opts.resp.Password, "requirepass", "", "`password` that clients must give")
+	flags.BoolVar(&opts.resp.Unprotected, "unprotected", false, "admit clients on other hosts without a password or a certificate")
 	flags.IntVar(&opts.resp.MaxClients, "maxclients", 10000, "`number` of clients that may be connected at a time")
 	flags.BoolVar(&opts.resp.Debug, "enable-debug-command", false, "allow the command DEBUG")
 	flags.TextVar(&opts.store.Eviction, "maxmemory-policy", store.NoEviction, "`policy` by which keys are evicted once maxmemory is reached")

@@ -84,7 +84,7 @@ func (m *Manager) saveForNextOpen(log persist.Log) {
 func (m *Manager) wantsCloseSnapshot() bool {
 	// A custom backend may delete its previous snapshot. Without rewrites, nothing would ever delete the old files.
 	config := m.Config()
-	if m.space == nil || config.GrowthPercent == 0 || config.NoCloseSnapshot || m.skipFinalSave.Load() {
+	if m.space == nil || config.GrowthPercent == 0 || config.NoCloseSnapshot || m.skipsFinalSave() {
 		return false
 	}
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/residedb/reside/internal/engine"
 )
@@ -85,9 +86,9 @@ const (
 // SaveNever.
 //
 // If the snapshot or the sync fails and force is false, Finish resumes writes and returns the error. If force is
-// true, it ignores that failure. When Finish returns nil, writes stay paused until Close, because a later write
-// would be acknowledged but not persisted. Close takes another snapshot only if a write that was admitted before
-// the pause commits after Finish. Further calls then do nothing and return nil.
+// true, it ignores that failure. When Finish returns nil, writes stay paused until Resume or Close, because a
+// later write would be acknowledged but not persisted. Close takes another snapshot only if a write that was admitted
+// before the pause commits after Finish. Further calls during the pause do nothing and return nil.
 func (m *Manager) Finish(ctx context.Context, saveMode LastSave, force bool) error {
 	if m.ctx.Err() != nil && saveMode != SaveNever {
 		return engine.ErrClosed
@@ -120,6 +121,28 @@ func (m *Manager) Finish(ctx context.Context, saveMode LastSave, force bool) err
 	return nil
 }
 
+// Resume ends the pause of Finish, for a program that continues to use the store. If the store changes after that, Close
+// saves it as usual, even if Finish was called with SaveNever.
+func (m *Manager) Resume() {
+	position := m.eng.Position()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.resumeWrites == nil {
+		return
+	}
+	if m.skipSaveUpTo.Load() == math.MaxInt64 {
+		m.skipSaveUpTo.Store(position)
+	}
+	m.resumeWrites()
+	m.resumeWrites = nil
+}
+
+// skipsFinalSave reports whether Close must not take a snapshot.
+func (m *Manager) skipsFinalSave() bool {
+	limit := m.skipSaveUpTo.Load()
+	return limit > 0 && m.eng.Position() <= limit
+}
+
 // finished reports whether a call of Finish has succeeded and still pauses writes.
 func (m *Manager) finished() bool {
 	m.mu.Lock()
@@ -136,7 +159,10 @@ func (m *Manager) finish(ctx context.Context, last LastSave) error {
 	if last == SaveLast || byRules {
 		err = m.SaveWhenIdle(ctx)
 	}
-	m.skipFinalSave.Store(last == SaveNever)
+	m.skipSaveUpTo.Store(0)
+	if last == SaveNever {
+		m.skipSaveUpTo.Store(math.MaxInt64)
+	}
 
 	// The log is synced even if the snapshot has failed, because a forced shutdown then depends on it.
 	if m.LogOn() {

@@ -107,12 +107,12 @@ type Manager struct {
 	cancel    context.CancelFunc
 	work      sync.WaitGroup // background tasks
 
-	retrying        atomic.Bool // see refuseAfterPanic
-	skipFinalSave   atomic.Bool // Close must not take a snapshot
-	saved           atomic.Bool // a snapshot exists
-	uncompressed    atomic.Bool // see SetCompression
-	finishMu        sync.Mutex  // held by Finish
-	backupMu        sync.Mutex  // held by SaveBackupFile
+	retrying        atomic.Bool  // see refuseAfterPanic
+	skipSaveUpTo    atomic.Int64 // Close takes no snapshot up to this position; 0 unless Finish had SaveNever
+	saved           atomic.Bool  // a snapshot exists
+	uncompressed    atomic.Bool  // see SetCompression
+	finishMu        sync.Mutex   // held by Finish
+	backupMu        sync.Mutex   // held by SaveBackupFile
 	mu              sync.Mutex
 	closed          bool
 	resumeWrites    func() // resumes the writes that Finish paused, or nil
@@ -384,7 +384,7 @@ func (m *Manager) saveAtEnd() error {
 	m.withStatus(func(s *status) { lost = s.lost })
 
 	// If the last snapshot's file is lost, even unchanged data exists only in memory.
-	if m.HasSaveRules() && !m.skipFinalSave.Load() && (lost || m.Status().Changes > 0) {
+	if m.HasSaveRules() && !m.skipsFinalSave() && (lost || m.Status().Changes > 0) {
 		err = m.save(context.Background(), fullSpeed, manual)
 	}
 	if m.log != nil {

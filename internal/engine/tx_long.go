@@ -113,6 +113,16 @@ func (g *LongTx) Leave() {
 	g.lease.mu.Unlock()
 }
 
+// HasWaiters reports whether another caller waits for one of the transaction's keys.
+func (g *LongTx) HasWaiters() (found bool) {
+	g.Enter(nil)
+	defer g.Leave()
+	for _, x := range g.multi.reserved {
+		x.eachQueue(func(q *requestQueue) { found = found || q.first != nil })
+	}
+	return found
+}
+
 // End returns the transaction to its locking state before BeginLong.
 func (g *LongTx) End() {
 	l := g.lease

@@ -235,7 +235,7 @@ func (c *conn) aclLoad(command.NoArgs) (r reply.None, err error) {
 		return r, errNoACLFile
 	}
 	c.sock.HandOver()
-	if err := loadUsers(&s.users, s.aclFile(), s.settings.Load().password); err != nil {
+	if err := s.reloadUsers(); err != nil {
 		return r, arg.Errf("%s. WARNING: ACL errors detected, no change to the previously active ACL rules was performed",
 			strings.ReplaceAll(err.Error(), "\n", ". "))
 	}

@@ -1,12 +1,12 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"maps"
-	"net"
 	"slices"
 
 	"github.com/residedb/reside/internal/acl"
@@ -89,6 +89,19 @@ func loadUsers(g *acl.Registry, path, password string) error {
 	return g.Load(path, string(text), password)
 }
 
+// reloadUsers replaces the users with those of the ACL file.
+func (s *Server) reloadUsers() error {
+	password := s.settings.Load().password
+	if s.embedded {
+		// The program's password stays required in a file that does not define the default user.
+		password = cmp.Or(password, s.opt.Password)
+		if err := s.opt.ACL.checkDefaultUser(s.table, password, readOverrides(s.opt.ConfigFile)); err != nil {
+			return err
+		}
+	}
+	return loadUsers(&s.users, s.aclFile(), password)
+}
+
 // saveUsers writes the users to the ACL file.
 func (s *Server) saveUsers() error {
 	s.fileMu.Lock()
@@ -96,6 +109,14 @@ func (s *Server) saveUsers() error {
 	text, err := s.users.File()
 	if err != nil {
 		return err
+	}
+	// The next start has the current password only if CONFIG REWRITE saves it.
+	comments, err := s.passwordOverrides(s.firstPassword, s.settings.Load().password)
+	if err != nil {
+		return err
+	}
+	for _, comment := range comments {
+		text += comment + "\n"
 	}
 	return vfs.ReplaceManagedFile(s.aclFile(), func(w io.Writer) error {
 		_, err := io.WriteString(w, text)
@@ -111,6 +132,7 @@ func (s *Server) initAccess() {
 		}
 	}
 	s.limitVersion()
+	s.checkClientConfigs()
 	s.users.Init(s.table)
 	if s.opt.Password != "" {
 		s.users.SetPassword(s.opt.Password)
@@ -123,15 +145,8 @@ func (s *Server) startAccess() error {
 	if a == nil {
 		return nil
 	}
-	password := s.settings.Load().password
-	if err := errors.Join(CheckRenames(a.RenamedCommands), a.addUsers(&s.users, password)); err != nil {
-		return err
-	}
-	if ignoresPassword(&s.users, password) {
-		s.eng.Log().Emit("password", slog.LevelWarn, "Options.Password has no effect, because the ACL defines the user default",
-			"remedy", "change the password in that user's rules")
-	}
-	return nil
+	s.firstPassword = s.settings.Load().password
+	return errors.Join(CheckRenames(a.RenamedCommands), a.addUsers(&s.users, s.firstPassword))
 }
 
 // aclFile returns the path of the ACL file, or "" if there is none.
@@ -140,16 +155,4 @@ func (s *Server) aclFile() string {
 		return ""
 	}
 	return s.opt.ACL.File
-}
-
-// protectedRefusal is the reply to a client that protected mode rejects. Its first sentences are Redis's.
-const protectedRefusal = "-DENIED Redis is running in protected mode because protected mode is enabled and no password is set for the default user. " +
-	"In this mode connections are only accepted from the loopback interface. To accept other clients, set a password for the default user " +
-	"(requirepass), or disable that user. If the network is trusted, you can instead send 'CONFIG SET protected-mode no' from the " +
-	"loopback interface, or set protected-mode to 'no' in the configuration.\r\n"
-
-// protects reports whether protected mode rejects a client at the given address.
-func (s *Server) protects(client net.Addr) bool {
-	tcp, ok := client.(*net.TCPAddr)
-	return ok && s.settings.Load().protected && s.users.Default().Rules().Open() && !tcp.IP.IsLoopback()
 }

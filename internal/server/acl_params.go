@@ -16,7 +16,7 @@ type accessSettings struct {
 }
 
 func (o *Options) accessSettings() accessSettings {
-	return accessSettings{aclLogLen: 128, allChannels: o.ACL != nil && o.ACL.AllChannels, protected: o.ProtectedMode}
+	return accessSettings{aclLogLen: 128, allChannels: o.ACL != nil && o.ACL.AllChannels, protected: !o.Unprotected}
 }
 
 func accessParams() []param {

@@ -68,6 +68,9 @@ func (c *conn) login(command string, name, pass []byte) error {
 	if u != nil && !u.Rules().Accepts(pass) {
 		u = nil
 	}
+	if u == c.srv.users.Default() && c.srv.protects(c.net.RemoteAddr()) {
+		u = nil
+	}
 	if c.guest.hasUsers() {
 		u = c.guest.hostLogin(u, string(name), pass)
 	}
@@ -83,7 +86,13 @@ func (c *conn) login(command string, name, pass []byte) error {
 }
 
 // mustAuthenticate reports whether the client has not authenticated although the default user requires it.
-func (c *conn) mustAuthenticate() bool { return !c.authed && !c.user.Rules().Open() }
+func (c *conn) mustAuthenticate() bool { return !c.authed && !c.admitsAnonymous() }
+
+// admitsAnonymous reports whether the client may be the default user without a password. Protected mode applies here
+// too, because the password may have been removed since the client connected.
+func (c *conn) admitsAnonymous() bool {
+	return c.srv.users.Default().Rules().Open() && !c.srv.protects(c.net.RemoteAddr())
+}
 
 // authenticated reports whether the client has authenticated or does not need to.
 func (c *conn) authenticated() bool {

@@ -114,7 +114,7 @@ func (c *conn) reset(command.NoArgs) (string, error) {
 		return "", err
 	}
 	c.flushPublished(c.unsubscribeAll, func() { c.setProto(2) })
-	c.setUser(c.srv.users.Default(), c.srv.users.Default().Rules().Open())
+	c.setUser(c.srv.users.Default(), c.admitsAnonymous())
 	c.update(func() {
 		c.db = 0
 		c.name = ""

@@ -104,22 +104,28 @@ func (c *conn) debugReload() (replyFunc, error) {
 func okReply(w *wire.Writer) { w.SimpleString("OK") }
 
 // debugSleep implements DEBUG SLEEP. It holds the whole store while it sleeps, so all clients block as on a busy
-// server.
+// server. Closing the server ends the sleep.
 func debugSleep(c *conn, _ *engine.Tx, args [][]byte) (replyFunc, error) {
 	seconds, _ := strconv.ParseFloat(string(args[0]), 64)
 	if !(0 < seconds && seconds < math.MaxInt64/1e9) {
 		seconds = 0 // converting it would give different results on different processors
 	}
 	timer := time.NewTimer(time.Duration(seconds * float64(time.Second)))
+	defer timer.Stop()
 	c.sock.HandOver()
-	<-timer.C
+	select {
+	case <-timer.C:
+	case <-c.srv.ctx.Done():
+	}
 	return okReply, nil
 }
 
 func (c *conn) key(b []byte) engine.Key { return engine.KeyOf(b).In(c.db) }
 
-func debugActiveExpire(_ *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) {
-	tx.SetActiveExpire(string(args[0]) != "0")
+func debugActiveExpire(c *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) {
+	off := string(args[0]) == "0"
+	c.srv.config.expiryOff.Store(off)
+	tx.SetActiveExpire(!off)
 	return okReply, nil
 }
 
@@ -167,6 +173,9 @@ func debugPopulate(c *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) {
 		}
 	}
 	for i := range count {
+		if err := c.srv.ctx.Err(); err != nil {
+			return nil, err
+		}
 		k := c.key(fmt.Appendf(nil, "%s:%d", prefix, i))
 		if e, err := tx.LookupNoEffects(k); err != nil || e != nil {
 			continue

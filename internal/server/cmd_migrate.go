@@ -109,7 +109,7 @@ func (s *Server) migrateKeys(tx *engine.Tx, args migrateArgs) (string, error) {
 		return "NOKEY", err
 	}
 	in := s.dialConfig()
-	in.Timeout = millis(orElse(args.timeout > 0, args.timeout, 1000))
+	in.Timeout = s.limitWait(millis(orElse(args.timeout > 0, args.timeout, 1000)))
 	to, err := in.Connect(s.ctx, net.JoinHostPort(string(args.host), string(args.port)))
 	if neterr.Is(err, syscall.ECONNREFUSED) {
 		return "", errWriting // Redis learns of the refusal only when it writes

@@ -91,13 +91,17 @@ func (c *conn) stopServer(a shutdownArgs, resumeWrites func()) error {
 }
 
 // persistFinalState persists the data as a SHUTDOWN with the options a requires. After a success, writes stay paused
-// until the store is closed.
+// until releaseStore is called or the store is closed.
 func (s *Server) persistFinalState(a shutdownArgs) error {
 	if s.persist == nil {
 		return nil
 	}
 	_ = s.repl.PersistReplInfo(s.ctx) // after a failure, closing the store persists it
-	return s.persist.Finish(s.ctx, lastSave(a), a.force)
+	if err := s.persist.Finish(s.ctx, lastSave(a), a.force); err != nil {
+		return err
+	}
+	s.finished.Store(true)
+	return nil
 }
 
 // ErrShutdownAborted is returned by Terminate after SHUTDOWN ABORT or a failed snapshot. The server keeps serving.

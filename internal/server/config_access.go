@@ -9,6 +9,7 @@ import (
 
 	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/base/redisconf"
+	"github.com/residedb/reside/internal/command"
 )
 
 // UserLines holds the valid user directives of a configuration.
@@ -80,8 +81,8 @@ func addRename(a *ACL, args []string) error {
 }
 
 // newUsers returns the users that a server starts with, given a and the value of requirepass.
-func newUsers(a ACL, password string) (*acl.Registry, error) {
-	g := acl.NewRegistry(commandTable())
+func newUsers(t *command.Table, a ACL, password string) (*acl.Registry, error) {
+	g := acl.NewRegistry(t)
 	g.SetPassword(password)
 	return g, a.addUsers(g, password)
 }
@@ -89,13 +90,13 @@ func newUsers(a ACL, password string) (*acl.Registry, error) {
 // RequiresAuth reports whether clients must authenticate to a server that starts with a and the given value of
 // requirepass. It returns an error if the users are invalid, and reads a.File.
 func RequiresAuth(a ACL, password string) (bool, error) {
-	g, err := newUsers(a, password)
+	g, err := newUsers(commandTable(), a, password)
 	return !g.Default().Rules().Open(), err
 }
 
 // OverridesPassword reports whether requirepass is set, but a defines the default user so that it has no effect.
 func OverridesPassword(a ACL, password string) bool {
-	g, err := newUsers(a, password)
+	g, err := newUsers(commandTable(), a, password)
 	return err == nil && ignoresPassword(g, password)
 }
 
@@ -117,7 +118,7 @@ func (s *Server) UserSetting(inherited map[string]string) redisconf.Setting {
 		return users
 	}
 	set := s.settings.Load()
-	base, _ := newUsers(ACL{Users: inherited, AllChannels: set.allChannels}, set.password) // validated at startup
+	base, _ := newUsers(commandTable(), ACL{Users: inherited, AllChannels: set.allChannels}, set.password) // validated at startup
 	// With a password that it does not have, Directives lists the default user too.
 	unused := rand.Text()
 	implied := base.Directives(unused)

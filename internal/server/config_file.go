@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
 
+	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/base/redisconf"
 	"github.com/residedb/reside/internal/base/textfile"
 	"github.com/residedb/reside/internal/command"
@@ -31,9 +33,9 @@ func (c *conn) configRewrite(command.NoArgs) (r reply.None, err error) {
 	return r, nil
 }
 
-// rewriteFile rewrites Options.ConfigFile. inherited is the configuration that the server would have without the file's
-// own directives.
-func (s *Server) rewriteFile(inherited *fileConfig) error {
+// rewriteFile rewrites Options.ConfigFile. options is the configuration that the server would have without the file,
+// and inherited is the one that it would have with only the included files.
+func (s *Server) rewriteFile(options, inherited *fileConfig) error {
 	text, err := textfile.ReadFile(s.opt.ConfigFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -48,14 +50,31 @@ func (s *Server) rewriteFile(inherited *fileConfig) error {
 		lines[i] = strings.TrimRight(line, "\r\n") + "\n"
 		listed[DirectiveName(d)] = true
 	}
+	lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, overridePrefix) })
+
+	users := s.UserSetting(inherited.acl.Users)
+	_, stated := inherited.acl.Users[acl.DefaultName]
+	stated = stated || s.aclFile() != "" || definesUser(users.Lines, acl.DefaultName)
+	if u := s.users.Default(); !stated && u.Rules().Open() && len(s.users.All()) > 1 {
+		// Beside other users, the next start accepts an open default user only if the file says so.
+		users.Lines = append(users.Lines, u.String())
+	}
+	comments, err := s.overrideComments(options, users.Lines)
+	if err != nil {
+		return err
+	}
 	r := redisconf.Rewriter{Name: DirectiveName, AtFirst: true}
+	rewritten := r.Rewrite(lines, append(s.fileSettings(listed, inherited), users))
+	for _, comment := range comments {
+		rewritten += comment + "\n"
+	}
 	return vfs.ReplaceManagedFile(s.opt.ConfigFile, func(w io.Writer) error {
-		_, err := io.WriteString(w, r.Rewrite(lines, s.fileSettings(listed, inherited)))
+		_, err := io.WriteString(w, rewritten)
 		return err
 	})
 }
 
-// fileSettings returns the current values of the users and parameters that are listed in the configuration file, or
+// fileSettings returns the current values of the parameters that are listed in the configuration file, or
 // that differ from the inherited ones.
 func (s *Server) fileSettings(listed map[string]bool, inherited *fileConfig) (settings []redisconf.Setting) {
 	d := s.draft()
@@ -73,7 +92,7 @@ func (s *Server) fileSettings(listed map[string]bool, inherited *fileConfig) (se
 			settings = append(settings, redisconf.Setting{Name: p.name, Value: fileValue(&p, d)})
 		}
 	}
-	return append(settings, s.UserSetting(inherited.acl.Users))
+	return settings
 }
 
 // fileValue returns the value of parameter p in the configuration d, formatted for the configuration file.

@@ -86,7 +86,7 @@ func (o *Options) renames() map[string]string {
 }
 
 // programDirectives lists the directives that reside serve implements, and that another program has its own settings for.
-var programDirectives = strings.Fields(`bind port unixsocket unixsocketperm pidfile logfile supervised
+var programDirectives = strings.Fields(`unixsocket pidfile logfile supervised
 	dbfilename appendfilename appenddirname debug-page debug-page-password debug-page-show debug-page-manage-queues`)
 
 const programReason = "the program that embeds the server chooses its addresses, files and log"
@@ -97,6 +97,7 @@ func (s *Server) loadConfig() error {
 	if err != nil || s.opt.ConfigFile == "" {
 		return err
 	}
+	options := s.newFileConfig(c)
 	all := s.newFileConfig(c)
 	inherited := s.newFileConfig(c)
 	err = c.Apply(func(l redisconf.Line) error {
@@ -108,16 +109,22 @@ func (s *Server) loadConfig() error {
 	if err != nil {
 		return err
 	}
-	if c.Dir != "" && c.Dir != all.draft.persistence.dir {
+	all.acl.AllChannels = all.draft.settings.allChannels
+	if s.embedded {
+		if err := all.checkConflicts(options, s.opt.ConfigFile); err != nil {
+			return err
+		}
+		s.addressLines = all.addresses
+	}
+	if c.Dir != "" && all.draft.persistence.dir == "" {
 		c.Ignore("dir", programReason)
 	}
 	for _, why := range slices.Sorted(maps.Keys(c.Ignored)) {
 		s.eng.Log().Emit(why, slog.LevelWarn, "configuration directives are ignored",
 			"directives", strings.Join(c.Ignored[why], ", "), "reason", why)
 	}
-	all.acl.AllChannels = all.draft.settings.allChannels
 	s.opt.ACL = &all.acl // for startAccess
-	s.rewrite = func() error { return s.rewriteFile(inherited) }
+	s.rewrite = func() error { return s.rewriteFile(options, inherited) }
 	return s.applyConfig(all.draft, false)
 }
 
@@ -129,19 +136,32 @@ type fileConfig struct {
 	users   UserLines
 	primary string
 	rules   string // the values of the save directives, which accumulate
+
+	addresses map[string]redisconf.Line // see Server.addressLines
 }
 
 func (s *Server) newFileConfig(source *redisconf.Config) *fileConfig {
 	f := &fileConfig{source: source, draft: s.draft(), acl: *cmp.Or(s.opt.ACL, new(ACL)), primary: s.opt.ReplicaOf}
 	f.acl.Users = maps.Clone(f.acl.Users)
+	f.addresses = map[string]redisconf.Line{}
 	return f
 }
 
 func (f *fileConfig) apply(l redisconf.Line) (err error) {
 	value := l.Value()
+	serverTLS := f.draft.srv.opt.TLS
 	switch {
+	case l.Name == "bind" || l.Name == "port" || l.Name == "unixsocketperm":
+		f.addresses[l.Name] = l
+		f.source.Ignore(l.Name, programReason)
 	case slices.Contains(programDirectives, l.Name):
 		f.source.Ignore(l.Name, programReason)
+	case l.Name == "tls-auth-clients" && serverTLS != nil:
+		if strings.EqualFold(value, "yes") && !requiresCertificate(serverTLS) {
+			err = redisconf.UnsupportedError("set ClientAuth and ClientCAs in Options.TLS")
+		}
+	case l.Name == "aof-load-truncated" && strings.EqualFold(value, "no"):
+		err = redisconf.UnsupportedError("not supported in this file: the store has already been opened")
 	case l.Name == "user":
 		err = f.users.Add(&f.acl, l)
 	case l.Name == "aclfile":

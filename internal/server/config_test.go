@@ -35,7 +35,6 @@ func TestConfigGetHasRedisParams(t *testing.T) {
 		"port":                     "each server has its own",
 		"dir":                      "the store is in memory",
 		"maxclients":               "it depends on ulimit -n",
-		"protected-mode":           "an embedding program chooses its addresses itself",
 		"repl-diskless-sync-delay": "a full sync starts without a delay",
 		"repl-diskless-load":       "a full sync always loads as with swapdb",
 	}

@@ -52,16 +52,3 @@ func TestClientLimitsAreLogged(t *testing.T) {
 		})
 	}
 }
-
-func TestOverriddenPasswordIsLogged(t *testing.T) {
-	for rules, warnings := range map[string]int{"on >secret +@all": 0, "on >old +@all": 1, "on nopass +@all": 1} {
-		var log oracle.LogBuffer
-		e := engine.New(engine.Options{Log: asynclog.New(log.Logger(), -1)})
-		t.Cleanup(e.Close)
-		s, _ := startOn(t, e, nil, Options{Password: "secret", ACL: &ACL{Users: map[string]string{"default": rules}}})
-		require.NoError(t, s.Start(nil))
-		e.Log().Close()
-		require.Equal(t, warnings, log.Count("Password has no effect"), rules)
-		require.NotContains(t, log.String(), "secret")
-	}
-}

@@ -55,9 +55,14 @@ func (c *conn) failover(a failoverArgs) (r reply.None, err error) {
 	if a.abort {
 		return r, orElse(s.failoverTask.abort(c), nil, arg.Errf("No failover in progress."))
 	}
+	timeout := millis(a.timeout)
+	if s.embedded && !a.timed && !a.force {
+		// A replica that never catches up must not pause the program's writes forever.
+		timeout = s.repl.Config().Timeout
+	}
 	_, _, err = s.startFailover(repl.Failover{
 		To:      orElse(a.to, net.JoinHostPort(string(a.host), strconv.FormatInt(a.port, 10)), ""),
-		Timeout: millis(a.timeout),
+		Timeout: timeout,
 		Force:   a.force,
 	})
 	return r, err

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/acl"
+	"github.com/residedb/reside/internal/base/redisconf"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/durable"
@@ -49,6 +50,13 @@ type Server struct {
 	cancel context.CancelFunc
 
 	debugInScripts atomic.Bool // DEBUG SET-DISABLE-DENY-SCRIPTS
+	expiryOff      atomic.Bool // DEBUG SET-ACTIVE-EXPIRE 0
+	finished       atomic.Bool // a shutdown has paused the store's writes
+
+	embedded      bool                      // see Embed
+	firstPassword string                    // requirepass at startup
+	minReplicas   int                       // min-replicas-to-write at startup
+	addressLines  map[string]redisconf.Line // the directives that limit the listeners; see permitsAddress
 
 	configMu sync.Mutex   // serializes CONFIG SET; locked before any stripe
 	fileMu   sync.Mutex   // serializes CONFIG REWRITE and ACL SAVE

@@ -43,6 +43,7 @@ func (s *Server) Close() error {
 	}
 	s.done.Wait()
 	s.loops.Wait()
+	s.releaseStore()
 	return nil
 }
 
@@ -62,6 +63,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	select {
 	case <-idle:
 		s.cancel()
+		s.releaseStore()
 		return nil
 	case <-ctx.Done():
 		_ = s.Close()

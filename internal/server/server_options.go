@@ -21,7 +21,7 @@ type Options struct {
 	Debug          bool
 	Hook           Hook
 	ACL            *ACL
-	ProtectedMode  bool
+	Unprotected    bool
 	RedisVersion   string
 
 	ReplicaOf       string

@@ -16,6 +16,7 @@ func (s *Server) Start(dial replica.Dial) error {
 	if err == nil {
 		err = s.loadConfig()
 	}
+	s.minReplicas = s.repl.Config().MinReplicas
 	if err == nil {
 		err = s.startAccess()
 	}

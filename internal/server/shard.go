@@ -19,6 +19,7 @@ import (
 // reads of READONLY clients instead of forwarding them.
 func NewSharded(front *engine.Engine, node sharding.Node, o Options) *Server {
 	s := New(front, nil, o)
+	s.Embed()
 	sh := &shards{srv: s, node: node, copies: map[int]*fork{}, gap: make(chan struct{}, 1)}
 	sh.latest.Store(new(routes))
 	s.cluster = sh

@@ -121,7 +121,7 @@ func (o *Options) setDefaults() {
 	o.Copies = cmp.Or(o.Copies, 3)
 	o.Timeout = cmp.Or(o.Timeout, time.Second)
 	o.Secret = strings.TrimSpace(o.Secret)
-	o.Server.ProtectedMode = o.Server.ProtectedMode || !o.Unprotected
+	o.Server.Unprotected = o.Server.Unprotected || o.Unprotected
 	if o.Peers == nil && o.Size == 1 {
 		o.Peers = List()
 	}

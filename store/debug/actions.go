@@ -80,11 +80,11 @@ func rejection(m *messageError, userText string, isRejected bool) string {
 
 // perform runs and logs the action that r requests. It returns an error only if it has not tried the action.
 func (h *Handler) perform(w http.ResponseWriter, r *http.Request, forRecord bool) (outcome, error) {
-	isAllowed := h.managesQueues()
+	isAllowed := h.opts.ManageQueues
 	limit := int64(maxFormBytes)
 	change := h.changeQueue
 	if forRecord {
-		isAllowed = h.managesTables()
+		isAllowed = h.opts.ManageTables
 		limit = maxRecordFormBytes
 		change = h.changeRecord
 	}

@@ -118,21 +118,17 @@ func TestActions(t *testing.T) {
 	})
 }
 
-func TestActionsNeedOptionAndPassword(t *testing.T) {
+func TestActionsNeedOption(t *testing.T) {
 	s := newStore(t, store.Options{})
 	must(queue.New[int](s, "q", queue.Options{}).Add(t.Context(), 1))
-	for o, want := range map[Options]string{
-		{Password: manage.Password}: "set Options.ManageQueues",
-		{ManageQueues: true}:        "requires Options.Password",
-	} {
-		h := newHandler(t, s, o)
-		page := get(t, loggedIn(h), queueLink("q"))
-		require.Contains(t, page, want)
-		require.NotContains(t, page, `method="post"`)
-		w := post(loggedIn(h), queueLink("q"), "action=pause&token="+h.token)
-		require.Equal(t, http.StatusMethodNotAllowed, w.Code)
-		require.Contains(t, w.Body.String(), want)
-	}
+	h := newHandler(t, s, Options{Password: manage.Password})
+	const want = "set Options.ManageQueues"
+	page := get(t, loggedIn(h), queueLink("q"))
+	require.Contains(t, page, want)
+	require.NotContains(t, page, `method="post"`)
+	w := post(loggedIn(h), queueLink("q"), "action=pause&token="+h.token)
+	require.Equal(t, http.StatusMethodNotAllowed, w.Code)
+	require.Contains(t, w.Body.String(), want)
 }
 
 func TestFormsAreChecked(t *testing.T) {

@@ -8,15 +8,14 @@
 //
 // Importing the package registers nothing and collects nothing. The page needs no JavaScript and no internet access.
 // It shows keys and values only if [Options] allow it, and is read-only unless [Options.ManageQueues] or
-// [Options.ManageTables] is set. Like net/http/pprof, it belongs on an internal address.
+// [Options.ManageTables] is set. Without [Options.Password], it answers only requests from its own machine.
 package debug
 
 import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
-	"crypto/subtle"
+	"errors"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -29,7 +28,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Options configure a [Handler]. The zero value is read-only, shows neither keys nor values, and needs no password.
+// Options configure a [Handler]. The zero value is read-only, shows neither keys nor values, and answers only
+// requests from its own machine.
 type Options struct {
 	// ShowKeys enables the key browser, and shows key prefixes, the biggest keys, the keys of slow typed calls and the
 	// names that clients have given themselves. It also shows the keys of records, the prefixes of queues and tables,
@@ -37,25 +37,44 @@ type Options struct {
 	// schedules. The default is false.
 	ShowKeys bool
 	// ShowValues also shows values, including records, hash fields and set members, and the texts that can contain
-	// them: the arguments of slow commands, the headers of jobs, and error messages. It has no effect without ShowKeys.
-	// The default is false.
+	// them: the arguments of slow commands, the headers of jobs, and error messages. It requires ShowKeys. The
+	// default is false.
 	ShowValues bool
 	// Password enables HTTP basic authentication, with any user name. Browsers send the password in the clear unless
-	// the page is served over TLS. The default is no authentication.
+	// the page is served over TLS. The default is no password. The page then answers only requests from a loopback
+	// address or a UNIX socket that are for localhost or a loopback address, and that no proxy has forwarded.
 	Password string
+	// Unprotected makes a page without Password answer all requests. Set it only if the program or a proxy
+	// authenticates them first. The default is false.
+	Unprotected bool
 	// SlowThreshold is the duration from which a typed call is listed as slow. It includes waits for locks and for the
 	// disk, but not the time for which a blocking call waits for data. A negative value disables the list. RESP
 	// servers have their own threshold, slowlog-log-slower-than. The default is 10 ms.
 	SlowThreshold time.Duration
 	// ManageQueues adds buttons that retry a dead letter, cancel a waiting or running job, and pause or resume a queue.
-	// The handler rejects forms from other origins, and logs each action if the store has a Logger. Without Password,
-	// the page stays read-only. The default is false.
+	// The handler rejects forms from other origins, and logs each action if the store has a Logger. It requires Password
+	// or Unprotected. The default is false.
 	ManageQueues bool
 	// ManageTables adds forms that correct, remove or add one record of a table that is open in this process. A change
 	// goes through the table's Go type and indexes, keeps the TTL, fails if the record has changed since the form was
-	// loaded, and is logged as a warning. It has no effect without Password, ShowKeys and ShowValues. The default is
-	// false.
+	// loaded, and is logged as a warning. It requires ShowValues, and Password or Unprotected. The default is false.
 	ManageTables bool
+}
+
+// check returns an error if an option lacks another one that it requires.
+func (o *Options) check() error {
+	authenticates := o.Password != "" || o.Unprotected
+	switch {
+	case o.ShowValues && !o.ShowKeys:
+		return errors.New("debug: Options.ShowValues requires Options.ShowKeys")
+	case o.ManageTables && !o.ShowValues:
+		return errors.New("debug: Options.ManageTables requires Options.ShowKeys and Options.ShowValues")
+	case o.ManageTables && !authenticates:
+		return errors.New("debug: Options.ManageTables requires Options.Password, which is empty")
+	case o.ManageQueues && !authenticates:
+		return errors.New("debug: Options.ManageQueues requires Options.Password, which is empty")
+	}
+	return nil
 }
 
 const (
@@ -90,9 +109,11 @@ type Handler struct {
 }
 
 // NewHandler returns a handler for all databases of s, and starts collecting statistics in the background. Collection
-// ends when the handler or the store is closed.
+// ends when the handler or the store is closed. NewHandler panics if an option lacks another one that it requires.
 func NewHandler(s *store.Store, o Options) *Handler {
-	o.ShowValues = o.ShowValues && o.ShowKeys
+	if err := o.check(); err != nil {
+		panic(err)
+	}
 	o.SlowThreshold = cmp.Or(o.SlowThreshold, defaultSlowThreshold)
 	h := &Handler{
 		store: s, eng: bridge.Engine(s), opts: o, node: bridge.Node(s), token: rand.Text(),
@@ -103,7 +124,7 @@ func NewHandler(s *store.Store, o Options) *Handler {
 		searching: make(chan struct{}, 1), found: map[engine.TableName]bool{},
 		scan: keyScan{target: bridge.Target(s), family: protected.Table},
 	}
-	if h.managesTables() {
+	if h.opts.ManageTables {
 		client, _ := bridge.Target(s).Client()
 		client.RetainTables()
 	}
@@ -134,13 +155,11 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header.Set("Referrer-Policy", "no-referrer")
 	header.Set("Cross-Origin-Resource-Policy", "same-origin")
 	header.Set("Cache-Control", "no-store")
-	if !h.authorized(r) {
-		header.Set("WWW-Authenticate", `Basic realm="Reside", charset="UTF-8"`)
-		http.Error(w, "This page needs a password.", http.StatusUnauthorized)
+	if !h.authorize(w, r) {
 		return
 	}
 	allowed := "GET, HEAD"
-	if h.managesQueues() || h.managesTables() {
+	if h.opts.ManageQueues || h.opts.ManageTables {
 		allowed += ", POST"
 		// Over plain HTTP, browsers omit Sec-Fetch-Site, so only the header Origin identifies the page's own forms.
 		// With the policy no-referrer, that header would be "null".
@@ -177,16 +196,4 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodGet {
 		_, _ = w.Write(body) // fails only if the client has left
 	}
-}
-
-// authorized reports whether r has the password, if there is one. It compares digests, so that the time that it takes
-// does not reveal the password's length either.
-func (h *Handler) authorized(r *http.Request) bool {
-	if h.opts.Password == "" {
-		return true
-	}
-	_, password, _ := r.BasicAuth()
-	got := sha256.Sum256([]byte(password))
-	want := sha256.Sum256([]byte(h.opts.Password))
-	return subtle.ConstantTimeCompare(got[:], want[:]) == 1
 }

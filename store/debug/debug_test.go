@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -62,6 +63,50 @@ func TestPassword(t *testing.T) {
 		h.ServeHTTP(w, r)
 		require.Equal(t, want, w.Code, password)
 	}
+}
+
+func TestOnlyLocalRequestsWithoutPassword(t *testing.T) {
+	s := newStore(t, store.Options{})
+	protected := newHandler(t, s, showAll)
+	unprotected := newHandler(t, s, Options{Unprotected: true})
+	for name, tt := range map[string]struct {
+		change func(*http.Request)
+		want   int
+	}{
+		"localhost":     {func(*http.Request) {}, 200},
+		"IPv6":          {func(r *http.Request) { r.Host = "[::1]" }, 200},
+		"other peer":    {func(r *http.Request) { r.RemoteAddr = "192.0.2.1:1" }, 403},
+		"unknown peer":  {func(r *http.Request) { r.RemoteAddr = "" }, 403},
+		"DNS rebinding": {func(r *http.Request) { r.Host = "localhost.example.com:80" }, 403},
+		"proxy":         {func(r *http.Request) { r.Header.Set("X-Forwarded-For", "192.0.2.1") }, 403},
+		"HTTP/1.0":      {func(r *http.Request) { r.ProtoMinor = 0 }, 403},
+		"UNIX socket": {func(r *http.Request) {
+			*r = *r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, new(net.UnixAddr)))
+			r.RemoteAddr = "@"
+		}, 200},
+	} {
+		for h, want := range map[*Handler]int{protected: tt.want, unprotected: 200} {
+			r := httptest.NewRequest(http.MethodGet, "http://localhost:80/", nil)
+			r.RemoteAddr = "[::1]:1"
+			tt.change(r)
+			w := httptest.NewRecorder()
+			h.ServeHTTP(w, r)
+			require.Equal(t, want, w.Code, name)
+		}
+	}
+}
+
+func TestIncompleteOptionsPanic(t *testing.T) {
+	s := newStore(t, store.Options{})
+	for _, o := range []Options{
+		{ShowValues: true},
+		{ManageQueues: true},
+		{ManageTables: true, ShowKeys: true, ShowValues: true},
+		{ManageTables: true, ShowKeys: true, Password: "sesame"},
+	} {
+		require.Panics(t, func() { newHandler(t, s, o) }, "%+v", o)
+	}
+	newHandler(t, s, Options{ManageQueues: true, Unprotected: true})
 }
 
 func TestInvalidQueries(t *testing.T) {
@@ -147,7 +192,7 @@ func (f *failingSnapshots) Create(context.Context, persist.Snapshot) (persist.Sn
 // TestOptionsHideKeysAndValues puts a key and a value in every place that the page reads.
 func TestOptionsHideKeysAndValues(t *testing.T) {
 	const key, value = "secretkey:1", "secretvalue"
-	for _, o := range []Options{{}, {ShowValues: true}, {ShowKeys: true}, showAll} {
+	for _, o := range []Options{{}, {ShowKeys: true}, showAll} {
 		snapshots := &failingSnapshots{err: errors.New("cannot store " + key + "=" + value)}
 		s := openStore(t, store.Durability{Snapshots: snapshots, NoLog: true, IgnoreSaveErrors: true})
 		o.SlowThreshold = time.Nanosecond

@@ -57,7 +57,10 @@ func set(t testing.TB, db store.DB, key, value string) {
 
 func request(h http.Handler, method, target string) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
-	h.ServeHTTP(w, httptest.NewRequest(method, target, nil))
+	r := httptest.NewRequest(method, target, nil)
+	r.Host = "localhost"
+	r.RemoteAddr = "127.0.0.1:1"
+	h.ServeHTTP(w, r)
 	return w
 }
 

@@ -41,16 +41,10 @@ var actions = map[string]action{
 	},
 }
 
-// managesQueues reports whether the handler accepts the forms of queues.
-func (h *Handler) managesQueues() bool { return h.opts.ManageQueues && h.opts.Password != "" }
-
 // readOnlyReason explains why the handler does not accept the forms of queues. It returns "" if the handler does.
 func (h *Handler) readOnlyReason() string {
-	switch {
-	case h.managesQueues():
+	if h.opts.ManageQueues {
 		return ""
-	case h.opts.ManageQueues:
-		return "This page is read-only, because Options.ManageQueues requires Options.Password."
 	}
 	return "This page is read-only. To retry, cancel and pause, set Options.ManageQueues and Options.Password " +
 		"(reside serve: debug-page-manage-queues yes)."

@@ -26,11 +26,6 @@ import (
 // maxRecordFormBytes has room for a record whose bytes are all percent-encoded, and whose line breaks become CRLF.
 const maxRecordFormBytes = 4 * maxRecord
 
-// managesTables reports whether the handler accepts the forms of records.
-func (h *Handler) managesTables() bool {
-	return h.opts.ManageTables && h.opts.Password != "" && h.opts.ShowValues
-}
-
 // typed returns t with its Go types, or nil if it is not open in this process.
 func (h *Handler) typed(t *untyped.Table) engine.Table {
 	client, _ := bridge.Target(h.store).Client()
@@ -40,7 +35,7 @@ func (h *Handler) typed(t *untyped.Table) engine.Table {
 // editError explains why the records of t cannot be changed. It returns "" if they can.
 func (h *Handler) editError(t *untyped.Table) string {
 	switch {
-	case !h.managesTables():
+	case !h.opts.ManageTables:
 		return "To change records here, a program needs Options.ManageTables, Options.Password, Options.ShowKeys and " +
 			"Options.ShowValues. On a server, reside table set changes them."
 	case h.typed(t) == nil:

@@ -5,7 +5,6 @@ import (
 	"html"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"regexp"
 	"runtime"
@@ -125,7 +124,7 @@ func TestTablesNeedOptionsForKeysAndValues(t *testing.T) {
 	}
 	record := customerLink(t, newHandler(t, s, showAll), "1")
 
-	h := newHandler(t, s, Options{ShowValues: true})
+	h := newHandler(t, s, Options{})
 	require.Contains(t, plain(get(t, h, "?page=tables")), "customers 1")
 	require.NotContains(t, get(t, h, "?page=tables"), "foreign")
 	for _, query := range []string{customersLink, record} {
@@ -139,16 +138,10 @@ func TestTablesNeedOptionsForKeysAndValues(t *testing.T) {
 	}
 	require.Equal(t, http.StatusForbidden, request(h, http.MethodGet, "/"+customersLink+"&index=4&q=c1@x").Code)
 
-	for _, o := range []Options{
-		{Password: manage.Password, ShowKeys: true, ShowValues: true, ManageQueues: true},
-		{Password: manage.Password, ShowKeys: true, ManageTables: true, ManageQueues: true},
-		{ShowKeys: true, ShowValues: true, ManageTables: true},
-	} {
-		h := newHandler(t, s, o)
-		require.NotContains(t, get(t, loggedIn(h), record), "<form", "%+v", o)
-		w := post(loggedIn(h), record, "action=remove&token="+h.token)
-		require.Contains(t, []int{http.StatusForbidden, http.StatusMethodNotAllowed}, w.Code, "%+v", o)
-	}
+	h = newHandler(t, s, Options{Password: manage.Password, ShowKeys: true, ShowValues: true, ManageQueues: true})
+	require.NotContains(t, get(t, loggedIn(h), record), "<form")
+	require.Equal(t, http.StatusForbidden, post(loggedIn(h), record, "action=remove&token="+h.token).Code)
+
 	h = newHandler(t, s, manageTables)
 	require.Equal(t, http.StatusForbidden, post(loggedIn(h), queueLink("q"), "action=pause&token="+h.token).Code)
 	foreign := linkIn(t, get(t, loggedIn(h), tableLink(0, []byte("reside:table:{foreign}:records"))), "1")
@@ -348,8 +341,7 @@ func TestUnfinishedMigrationIsShown(t *testing.T) {
 	const unfinished = "a migration into the table has not finished"
 	require.Contains(t, plain(get(t, h, "?page=tables")), unfinished)
 
-	w := httptest.NewRecorder()
-	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost/"+tableLink(0, []byte(to.Keys()[0])), nil))
+	w := request(h, http.MethodGet, "/"+tableLink(0, []byte(to.Keys()[0])))
 	require.Equal(t, http.StatusServiceUnavailable, w.Code)
 	require.Contains(t, w.Body.String(), unfinished)
 }

@@ -40,7 +40,7 @@
 //
 // A fake stores its snapshots and append-only log in memory, so SAVE, BGSAVE, LASTSAVE, DEBUG RELOAD, BGREWRITEAOF,
 // WAITAOF and CONFIG SET appendonly work as on a real server. As with --save "" and --appendonly no, nothing is
-// saved unless a client requests it. Use Options.Store.Durability to set other backends and rules, such as a log
+// saved unless a client or SyncAlways requests it. Use Options.Store.Durability to set other backends and rules, such as a log
 // that fails. DEBUG needs Options.Server.Debug.
 //
 // # Fault injection
@@ -81,6 +81,7 @@ package redistest
 
 import (
 	"cmp"
+	"fmt"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -88,6 +89,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/server/respaccess"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -155,11 +157,11 @@ func New(t testing.TB, o Options) *Server {
 // newServer checks opts and returns a fake with a new store.
 func newServer(t testing.TB, opts Options) *Server {
 	t.Helper()
-	if err := opts.Server.Check(); err != nil {
-		t.Fatalf("redistest: %v", err)
-	}
 	if _, err := server.ParseVersionLimit(opts.Version); err != nil {
 		t.Fatalf("redistest: Options.Version %q %v", opts.Version, err)
+	}
+	if opts.Version != "" && opts.Server.RedisVersion != "" {
+		t.Fatalf("redistest: Options.Version sets the reported version, so Options.Server.RedisVersion must be empty")
 	}
 	if opts.Commands < 0 {
 		t.Fatalf("redistest: Options.Commands is negative: %d", opts.Commands)
@@ -227,15 +229,19 @@ func (s *Server) Fork(t testing.TB) *Server {
 // serve returns a fake that serves st, and registers its cleanup with t.
 func serve(t testing.TB, o Options, st *store.Store) *Server {
 	s := &Server{t: t, opt: o, store: st, log: log{limit: cmp.Or(o.Commands, defaultCommands)}}
-	s.resp = resp.NewServer(st, s.withHook(o.Server))
+	options := s.withHook(o.Server)
+	s.resp = respaccess.NewFake(st, &options).(*resp.Server)
 	s.label = labelOf(s)
 	if c := s.Clock(); c != nil {
 		c.register(s)
 	}
 	t.Cleanup(s.logOnFailure)
 	t.Cleanup(s.Close)
-	if err := s.resp.Err(); err != nil && o.Version != "" { // an ACL rule may name a command that the version lacks
-		t.Fatalf("redistest: with Options.Version %q: %v", o.Version, err)
+	if err := s.resp.Err(); err != nil {
+		if o.Version != "" { // an ACL rule may name a command that the version lacks
+			err = fmt.Errorf("with Options.Version %q: %w", o.Version, err)
+		}
+		t.Fatalf("redistest: %v", err)
 	}
 	return s
 }

@@ -27,12 +27,12 @@ func forkStore(s *store.Store, clock store.Clock, d store.Durability) (*store.St
 	return store.OpenBackend(context.Background(), o)
 }
 
-// withMemoryBackends returns d with new in-memory backends and the log disabled. Unless d has save rules, the store
-// takes a snapshot only on request.
+// withMemoryBackends returns d with new in-memory backends. The log is disabled unless d has SyncAlways. Unless d has
+// save rules, the store takes a snapshot only on request.
 func withMemoryBackends(d store.Durability) store.Durability {
 	d.Snapshots = new(persist.MemorySnapshots)
 	d.Log = new(persist.MemoryLog)
-	d.NoLog = true
+	d.NoLog = d.NoLog || d.Sync != store.SyncAlways
 	if d.Save == nil {
 		d.Save = []store.SaveRule{}
 	}

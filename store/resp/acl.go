@@ -18,8 +18,9 @@ import (
 //		"reports": "on >secret2 %R~* +@read",
 //	}
 //
-// Unless Users or File defines the user named default, that user may do anything, and its password is
-// Options.Password. Permissions apply only to the server's clients, not to handles in the same program.
+// A client that has not logged in is the user named default. If there are other users, either define that user or set
+// Options.Password, with which it may do anything. If you do both, the definition must have that password. Permissions
+// apply only to the server's clients, not to handles in the same program.
 type ACL struct {
 	// Users holds the rules of each user, by name (user). The default is no users other than default.
 	Users map[string]string

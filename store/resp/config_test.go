@@ -74,10 +74,10 @@ func TestGetCertificateRenewsCertificate(t *testing.T) {
 	}
 }
 
-// TestConfigFileKeepsUsers checks that users survive a restart after CONFIG REWRITE, and override the options.
+// TestConfigFileKeepsUsers checks that users survive a restart after CONFIG REWRITE, until their options change.
 func TestConfigFileKeepsUsers(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "redis.conf")
-	require.NoError(t, os.WriteFile(path, []byte("user file on >a +@all\nacl-pubsub-default allchannels\n"), 0o600))
+	require.NoError(t, os.WriteFile(path, []byte("user default on nopass +@all\nuser file on >a +@all\nacl-pubsub-default allchannels\n"), 0o600))
 	users := map[string]string{"same": "on >a", "changed": "on >a", "deleted": "on >a"}
 	o := Options{ConfigFile: path, ACL: &ACL{Users: users}}
 	_, addr := start(t, o)
@@ -85,13 +85,16 @@ func TestConfigFileKeepsUsers(t *testing.T) {
 	p.do("ACL SETUSER changed resetpass >b\r\nACL DELUSER deleted\r\nCONFIG REWRITE", "+OK\r\n:1\r\n+OK\r\n")
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.NotRegexp(t, "same|user default", string(text))
+	require.NotContains(t, string(text), "same")
 	require.Len(t, users, 3)
 
 	_, addr = start(t, o)
 	p = dial(t, addr)
 	p.do("AUTH same a\r\nAUTH changed b\r\nAUTH file a\r\nPUBLISH c m", "+OK\r\n+OK\r\n+OK\r\n:0\r\n")
 	p.do("AUTH deleted a", "-WRONGPASS")
+
+	users["changed"] = "on >rotated"
+	require.ErrorContains(t, openEmpty(t, o).Err(), "user changed contradicts ACL.Users")
 }
 
 func TestConfigFileOfAServerProcess(t *testing.T) {
@@ -127,7 +130,7 @@ func TestConfigFileIncludes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	_, primary := start(t, Options{})
 	included := "maxmemory 1gb\nmasterauth secret\nuser same on >a\nuser changed on >a\n" +
-		"slaveof " + strings.Replace(primary, ":", " ", 1)
+		"user default on nopass ~* +@all\nslaveof " + strings.Replace(primary, ":", " ", 1)
 	require.NoError(t, os.WriteFile("more.conf", []byte(included), 0o600))
 	require.NoError(t, os.WriteFile("redis.conf", []byte("include m*.conf\n"), 0o600))
 	o := Options{ConfigFile: "redis.conf"}
@@ -156,7 +159,7 @@ func TestConfigAndACLFilesInUTF16(t *testing.T) {
 	for name, text := range map[string]string{
 		"redis.conf": "aclfile users.acl\ninclude more.conf\n",
 		"more.conf":  "maxmemory 1gb\n",
-		"users.acl":  "user zoë on >secret +@all\n",
+		"users.acl":  "user default off\nuser zoë on >secret +@all\n",
 	} {
 		encoded, err := encoder.Bytes([]byte(text))
 		require.NoError(t, err)
@@ -176,7 +179,7 @@ func TestACLFileIsRelativeToDir(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.Mkdir("data", 0o700))
 	require.NoError(t, os.WriteFile("redis.conf", []byte("dir data\naclfile users.acl\n"), 0o600))
-	require.NoError(t, os.WriteFile("users.acl", []byte("user ada on >secret +@all\n"), 0o600))
+	require.NoError(t, os.WriteFile("users.acl", []byte("user default off\nuser ada on >secret +@all\n"), 0o600))
 	o := Options{ConfigFile: "redis.conf"}
 	path := filepath.Join("data", "users.acl")
 

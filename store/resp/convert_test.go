@@ -21,7 +21,7 @@ func TestEveryOptionReachesServer(t *testing.T) {
 	all := reflect.ValueOf(Options{
 		Password: "p", MaxClients: 1, Timeout: 1, MaxQuery: 1, MaxBulk: 1, MaxReply: 1, MaxClientState: 1,
 		OutputHard: 1, OutputSoft: 1, OutputTime: 1, TLS: new(tls.Config), Debug: true, Hook: idleHook{}, ACL: new(ACL),
-		ProtectedMode: true, RedisVersion: "7.0", ReplicaOf: "a:1", PrimaryUser: "u", PrimaryPassword: "p",
+		Unprotected: true, RedisVersion: "7.0", ReplicaOf: "a:1", PrimaryUser: "u", PrimaryPassword: "p",
 		PrimaryTLS: new(tls.Config), ConfigFile: "f", Cluster: new(Cluster),
 	})
 	require.Equal(t, all.NumField(), reflect.TypeFor[server.Options]().NumField())

@@ -12,9 +12,9 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Options configures a Server. The zero value is ready to use: no password, no TLS, and Redis's default limits. The
-// name of the corresponding Redis setting is given in parentheses. For settings that CONFIG SET can change, the
-// option is the initial value.
+// Options configures a Server. The zero value is ready to use: it serves only this host, without a password, and
+// has Redis's default limits. The name of the corresponding Redis setting is given in parentheses. For settings that
+// CONFIG SET can change, the option is the initial value.
 type Options struct {
 	// Password is the password that clients must send with AUTH or HELLO before any other command (requirepass).
 	// The default is no password.
@@ -54,11 +54,11 @@ type Options struct {
 	// (client-output-buffer-limit normal, soft limit). The default is no limit.
 	OutputSoft int64
 	// OutputTime is how long a client may exceed OutputSoft before it is disconnected (client-output-buffer-limit
-	// normal, soft seconds; in whole seconds). The default is 0.
+	// normal, soft seconds; in whole seconds). It requires OutputSoft. The default is 0.
 	OutputTime time.Duration
 	// TLS, if set, makes the server accept only TLS connections (tls-port, tls-cert-file and related settings). The
-	// configuration must have a certificate; set its ClientAuth to require client certificates. UNIX sockets are
-	// local and never use TLS. The default is plain TCP.
+	// configuration must have a certificate; set its ClientAuth and ClientCAs to authenticate clients by theirs.
+	// UNIX sockets are local and never use TLS. The default is plain TCP.
 	TLS *tls.Config
 	// Debug enables the DEBUG command, with which a client can stall the server or fill its memory
 	// (enable-debug-command). The default is false.
@@ -69,9 +69,9 @@ type Options struct {
 	// ACL defines users and their permissions, and renames commands. The default is a single user, named default,
 	// that may do anything and whose password is Password.
 	ACL *ACL
-	// ProtectedMode rejects TCP clients that are not on the loopback interface, as long as the default user needs
-	// no password (protected-mode). The default is false.
-	ProtectedMode bool
+	// Unprotected admits clients on other hosts even if they need neither a password nor a certificate
+	// (protected-mode no). Set it only if the network is trusted. The default is false.
+	Unprotected bool
 	// RedisVersion is the version that INFO, HELLO, LOLWUT and Lua's redis.REDIS_VERSION report, such as "7.4" or
 	// "8.0.2" (redis-version, which only Reside has). It must be 6.0 or later. Set it for clients that enable features
 	// by version. It changes nothing else: the server still accepts all of its commands. The default is "7.2.6".
@@ -81,7 +81,7 @@ type Options struct {
 	// replaced by the primary's. See [Options.Follows]. The default is no replication.
 	ReplicaOf string
 	// PrimaryUser and PrimaryPassword are the credentials with which the server authenticates to its primary
-	// (masteruser, masterauth). The default is no authentication.
+	// (masteruser, masterauth). PrimaryUser requires a password. The default is no authentication.
 	PrimaryUser, PrimaryPassword string
 	// PrimaryTLS, if set, is the TLS configuration for connections to the primary and to the targets of MIGRATE
 	// (tls-replication). If it is nil and CONFIG SET enables tls-replication, the server presents the certificates
@@ -89,7 +89,8 @@ type Options struct {
 	PrimaryTLS *tls.Config
 	// ConfigFile is the file in which CONFIG REWRITE saves the changes made by CONFIG SET and REPLICAOF, as
 	// Sentinel requires. It has the format of redis.conf and may contain passwords. If the file exists, NewServer
-	// reads it, and its settings override the other options. The default is no file.
+	// reads it. Its replicaof replaces ReplicaOf. Any other line that contradicts an option is an error, unless
+	// CONFIG REWRITE has saved it while the option had the same value. The default is no file.
 	ConfigFile string
 
 	// Cluster makes the server a node of a cluster with a static slot map (cluster-enabled). It is read only once.
@@ -116,7 +117,7 @@ func (o *Options) internal() server.Options {
 		Debug:           o.Debug,
 		Hook:            adaptHook(o.Hook),
 		ACL:             (*server.ACL)(o.ACL),
-		ProtectedMode:   o.ProtectedMode,
+		Unprotected:     o.Unprotected,
 		RedisVersion:    o.RedisVersion,
 		ReplicaOf:       o.ReplicaOf,
 		PrimaryUser:     o.PrimaryUser,
@@ -158,8 +159,22 @@ func (o Options) Format(f fmt.State, verb rune) {
 func (o Options) LogValue() slog.Value { return slog.StringValue(fmt.Sprintf("%+v", o)) }
 
 // Check returns an error if the options are invalid. Serve and ListenAndServe return the same error; ServeConn,
-// which has no error result, closes the connection.
+// which has no error result, closes the connection. Of ConfigFile it checks only the syntax; see [Server.Err].
 func (o *Options) Check() error {
+	if err := o.checkValues(); err != nil {
+		return err
+	}
+	if o.ConfigFile != "" { // it may define the default user, so NewServer checks that
+		return nil
+	}
+	if err := (*server.ACL)(o.ACL).CheckDefaultUser(o.Password); err != nil {
+		return fmt.Errorf("resp: %w", err)
+	}
+	return nil
+}
+
+// checkValues returns an error if the options are invalid even for a server that behaves as Redis does.
+func (o *Options) checkValues() error {
 	numbers := []struct {
 		name  string
 		value int64
@@ -172,6 +187,12 @@ func (o *Options) Check() error {
 		if n.value < 0 {
 			return fmt.Errorf("resp: Options.%s is negative: %d", n.name, n.value)
 		}
+	}
+	if o.OutputTime > 0 && o.OutputSoft == 0 {
+		return errors.New("resp: Options.OutputTime requires Options.OutputSoft")
+	}
+	if o.PrimaryUser != "" && o.PrimaryPassword == "" && o.ConfigFile == "" {
+		return errors.New("resp: Options.PrimaryUser requires Options.PrimaryPassword")
 	}
 	if c := o.TLS; c != nil && len(c.Certificates) == 0 && c.GetCertificate == nil && c.GetConfigForClient == nil {
 		return errors.New("resp: Options.TLS has no certificate")

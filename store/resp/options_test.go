@@ -153,14 +153,16 @@ func TestOutputSoft(t *testing.T) {
 
 func TestBadOptions(t *testing.T) {
 	for want, o := range map[string]Options{
-		"resp: Options.MaxClients is negative: -1": {MaxClients: -1},
-		"resp: Options.Timeout is negative: -5":    {Timeout: -5},
-		"resp: Options.MaxQuery is negative: -1":   {MaxQuery: -1},
-		"resp: Options.MaxBulk is negative: -1":    {MaxBulk: -1},
-		"resp: Options.OutputHard is negative: -1": {OutputHard: -1},
-		"resp: Options.OutputSoft is negative: -1": {OutputSoft: -1},
-		"resp: Options.OutputTime is negative: -1": {OutputTime: -1},
-		"resp: Options.TLS has no certificate":     {TLS: &tls.Config{MinVersion: tls.VersionTLS13}},
+		"resp: Options.MaxClients is negative: -1":                   {MaxClients: -1},
+		"resp: Options.Timeout is negative: -5":                      {Timeout: -5},
+		"resp: Options.MaxQuery is negative: -1":                     {MaxQuery: -1},
+		"resp: Options.MaxBulk is negative: -1":                      {MaxBulk: -1},
+		"resp: Options.OutputHard is negative: -1":                   {OutputHard: -1},
+		"resp: Options.OutputSoft is negative: -1":                   {OutputSoft: -1},
+		"resp: Options.OutputTime is negative: -1":                   {OutputTime: -1},
+		"resp: Options.OutputTime requires Options.OutputSoft":       {OutputTime: 1},
+		"resp: Options.PrimaryUser requires Options.PrimaryPassword": {PrimaryUser: "u"},
+		"resp: Options.TLS has no certificate":                       {TLS: &tls.Config{MinVersion: tls.VersionTLS13}},
 	} {
 		s := store.New(store.Options{})
 		require.EqualError(t, NewServer(s, o).ListenAndServe(":0"), want)

@@ -10,8 +10,8 @@
 //
 // # Access
 //
-// An address without a host listens on loopback only, so the server is not exposed by accident. To accept remote
-// clients, specify the host ("0.0.0.0:6379") and set Password and TLS. Access to a UNIX socket
+// An address without a host listens on loopback only. To accept clients on other hosts, specify the host
+// ("0.0.0.0:6379"), and require a password or client certificates, or set Options.Unprotected. Access to a UNIX socket
 // ("unix:/run/app.sock") is controlled by its file permissions.
 //
 // # Resource limits
@@ -23,11 +23,14 @@
 // # Shutdown
 //
 // [Server.Shutdown] waits for clients to receive the replies to the commands they have sent; [Server.Close] does
-// not. Neither closes the store: close it after the server.
+// not. Neither closes the store: close it after the server. A client's SHUTDOWN closes the server too, and the
+// program can go on using the store.
 package resp
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net"
 
 	"github.com/residedb/reside/internal/bridge"
@@ -44,14 +47,30 @@ type Server struct {
 // ErrServerClosed is returned by Serve and ListenAndServe after Shutdown or Close.
 var ErrServerClosed = server.ErrClosed
 
-// NewServer returns a server for s. It does not listen yet and starts no goroutine. Invalid options are reported by
-// Err, Serve and ListenAndServe.
+// NewServer returns a server for s, which must not be a remote store or that of a cluster node. It does not listen yet
+// and starts no goroutine. Invalid options are reported by Err, Serve and ListenAndServe.
 func NewServer(s *store.Store, o Options) *Server {
-	srv := &Server{server.New(bridge.Engine(s), bridge.Persistence(s), o.internal()), o.Check()}
-	if srv.err == nil {
-		srv.err = srv.srv.Start(new(net.Dialer).DialContext)
+	srv := newServer(s, &o)
+	srv.srv.Embed()
+	srv.start(o.Check())
+	return srv
+}
+
+// newServer returns a server that has not been started.
+func newServer(s *store.Store, o *Options) *Server {
+	srv := &Server{srv: server.New(bridge.Engine(s), bridge.Persistence(s), o.internal())}
+	if bridge.Target(s).Remote != nil {
+		srv.err = fmt.Errorf("resp: cannot serve this store; connect the clients to its servers: %w", store.ErrRemote)
 	}
 	return srv
+}
+
+// start starts the server, unless it or its options have an error.
+func (s *Server) start(optionsErr error) {
+	s.err = cmp.Or(s.err, optionsErr)
+	if s.err == nil {
+		s.err = s.srv.Start(new(net.Dialer).DialContext)
+	}
 }
 
 // ListenAndServe listens on addr as [Listen] does and serves clients. After Shutdown or Close it returns
@@ -70,16 +89,23 @@ func (s *Server) ListenAndServe(addr string) error {
 // Serve accepts and serves connections from l, and closes l when it returns. After Shutdown or Close it returns
 // ErrServerClosed. It may be called for several listeners concurrently. Pass a plain listener even if Options.TLS
 // is set: the server performs the handshake.
+//
+// Serve fails at once if other hosts can reach l, unless their clients must authenticate or Options.Unprotected is set.
 func (s *Server) Serve(l net.Listener) error {
 	if s.err != nil {
 		_ = l.Close()
 		return s.err
 	}
+	if err := s.srv.CheckListener(l); err != nil {
+		_ = l.Close()
+		return fmt.Errorf("resp: %w", err)
+	}
 	return s.srv.Serve(l)
 }
 
 // ServeConn starts serving c and returns. It is for transports without a listener, such as net.Pipe in a test. If
-// Options.TLS is set, the peer must use TLS over c.
+// Options.TLS is set, the peer must use TLS over c. A client on another host is refused, unless it must authenticate
+// or Options.Unprotected is set.
 //
 // The server takes ownership of c. For a plain TCP or UNIX connection it may keep only the file descriptor, so
 // closing c or setting its deadlines has no effect. To be able to disconnect the client yourself, wrap c in your

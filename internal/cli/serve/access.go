@@ -52,7 +52,7 @@ func (p *Plan) warnOfAccess() {
 		p.console.Notef("warning: requirepass has no effect, because the user default is defined with nopass, " +
 			"as disabled, or with other passwords")
 	}
-	if p.Resp.ProtectedMode && !p.requiresAuth && p.network.exposed() {
+	if !p.Resp.Unprotected && !p.requiresAuth && p.network.exposed() {
 		p.console.Notef("warning: protected mode rejects clients on other machines, because there is no password; " +
 			`set requirepass, or "protected-mode no" if the network is trusted`)
 	}

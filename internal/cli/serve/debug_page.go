@@ -83,16 +83,12 @@ func (p *Plan) serveDebugPage(l net.Listener, s *store.Store) (stop func()) {
 	return DebugPage(l, s, options, p.Store.Logger)
 }
 
-// DebugPage serves the debug page of s on l until stop is called. Without a password, it answers only requests for
-// loopback hosts.
+// DebugPage serves the debug page of s on l until stop is called.
 func DebugPage(l net.Listener, s *store.Store, options debug.Options, logger *slog.Logger) (stop func()) {
 	page := debug.NewHandler(s, options)
 	srv := &http.Server{
 		Handler: page, ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelWarn),
 		ReadTimeout: time.Minute, WriteTimeout: time.Minute, MaxHeaderBytes: 64 << 10,
-	}
-	if options.Password == "" {
-		srv.Handler = onlyLoopbackHosts(page)
 	}
 	go func() {
 		if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
@@ -103,20 +99,4 @@ func DebugPage(l net.Listener, s *store.Store, options debug.Options, logger *sl
 		_ = srv.Close()
 		_ = page.Close()
 	}
-}
-
-// onlyLoopbackHosts rejects requests for any other host name. Otherwise a web site could read the page through the
-// user's browser, by making its own name resolve to a loopback address (DNS rebinding).
-func onlyLoopbackHosts(h http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		host, _, err := net.SplitHostPort(r.Host)
-		if err != nil {
-			host = strings.Trim(r.Host, "[]")
-		}
-		if !IsLoopbackHost(host) {
-			http.Error(w, "Open this page as localhost, or set debug-page-password.", http.StatusForbidden)
-			return
-		}
-		h.ServeHTTP(w, r)
-	})
 }

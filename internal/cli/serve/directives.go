@@ -25,7 +25,7 @@ type directive func(value string) error
 // directives returns the handlers of the directives that the program implements, or needs before the server starts.
 func (p *Plan) directives() map[string]directive {
 	all := map[string]directive{
-		"protected-mode": choice(&p.Resp.ProtectedMode, yesNo),
+		"protected-mode": choice(&p.Resp.Unprotected, map[string]bool{"yes": false, "no": true}),
 		"unixsocket":     p.path(&p.socket.Socket),
 		"unixsocketperm": func(v string) (err error) {
 			p.socket.Perm, err = ParsePerm(v)

@@ -64,7 +64,7 @@ func NewPlan(c *console.Console, args []string, openURL datadir.URLOpener) (*Pla
 		return nil, err
 	}
 	p := &Plan{
-		Options: Options{Resp: resp.Options{ACL: new(resp.ACL), ProtectedMode: true}},
+		Options: Options{Resp: resp.Options{ACL: new(resp.ACL)}},
 		console: c, config: config, settable: server.Settable(),
 		last:          map[string]redisconf.Line{},
 		network:       network{hosts: []string{"localhost"}, port: 6379, files: TLSFiles{Auth: "yes"}},

@@ -41,7 +41,7 @@ func (p *Plan) Run(ctx context.Context, stop <-chan os.Signal) error {
 	p.Store.Logger = slog.New(handler)
 	p.Out = slog.NewLogLogger(handler, slog.LevelInfo).Writer()
 	fmt.Fprintln(p.Out, p.Outline())
-	if err := p.Resp.Check(); err != nil {
+	if err := respaccess.Check(&p.Resp); err != nil {
 		return err
 	}
 	p.Store.Follower = p.Resp.Follows()

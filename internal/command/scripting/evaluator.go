@@ -87,6 +87,9 @@ var ErrReplaced = errors.New("function was not run: its library was replaced or 
 // would block the next leader too.
 var ErrStopped = arg.Errf("Script was stopped and rolled back: it exceeded busy-reply-threshold, and its shard lost its leader")
 
+var errYielded = arg.Errf("Script was stopped and rolled back: it exceeded busy-reply-threshold, and the program that " +
+	"embeds the server needs its keys")
+
 var errKilled = errors.New("script was killed by a client")
 
 // Admit returns an error if the script may not start, for example because it may write and the store is a replica
@@ -396,7 +399,17 @@ func (e *Evaluator) checkDuration(d time.Duration) {
 	if e.busyOn == nil && d.Milliseconds() > e.session.BusyThreshold() {
 		e.rt.markBusy(e)
 	}
+
+	// A cluster node has its own way to stop a script: it gives up the shard's leadership.
+	yields := e.rt.Yields && e.client.Shard == nil && e.longTx != nil
+	if yields && (d-yieldDelay).Milliseconds() > e.session.BusyThreshold() && e.longTx.HasWaiters() {
+		e.abortErr = errYielded
+	}
 }
+
+// yieldDelay is the time in which the clients that wait for a busy script get their BUSY errors. Only the callers that
+// remain after it, which are those of the embedding program, make the script yield.
+const yieldDelay = 500 * time.Millisecond
 
 // guaranteedMemory is the smallest limit that shareMemory leaves to a script.
 const guaranteedMemory = 64 << 20

@@ -20,6 +20,7 @@ import (
 type Runtime struct {
 	Registry // of the server's engine
 	Cache    Cache
+	Yields   bool // a busy script is stopped if another caller waits for it; must be set before the first script
 
 	ctx    context.Context // canceled when the server closes
 	table  *command.Table

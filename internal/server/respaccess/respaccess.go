@@ -11,5 +11,12 @@ var Options func(o any) server.Options
 // Simulate makes c, a *resp.Cluster, stand for member, a node or the sentinel of a simulated cluster.
 var Simulate func(c any, member *server.Cluster)
 
+// Check is like the method Check of o, a *resp.Options, but accepts all users that Redis accepts.
+var Check func(o any) error
+
+// NewFake is like resp.NewServer for a *store.Store and a *resp.Options. Its result, a *resp.Server, behaves as Redis
+// does where [server.Server.Embed] would differ.
+var NewFake func(s, o any) any
+
 // Server returns the implementation of s, a *resp.Server.
 var Server func(s any) *server.Server

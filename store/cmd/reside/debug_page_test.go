@@ -38,7 +38,7 @@ func TestServeDebugPage(t *testing.T) {
 	require.NotContains(t, body, "greeting")
 	status, body := sh.fetch(url, "example.com:"+port, "")
 	require.Equal(t, http.StatusForbidden, status)
-	require.Contains(t, body, "Open this page as localhost")
+	require.Contains(t, body, "debug-page-password")
 	s.stop(syscall.SIGTERM)
 	require.Contains(t, sh.read("log"), "The debug page is at http://127.0.0.1:"+port+"/")
 

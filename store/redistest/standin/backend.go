@@ -52,7 +52,7 @@ func (b *Backend) core() *server.Server {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.redis == nil || b.redis.Closing() {
-		b.redis = server.New(b.eng, nil, server.Options{})
+		b.redis = server.New(b.eng, nil, server.Options{Unprotected: true})
 		for name, password := range b.users {
 			b.redis.SetHostUser(name, password)
 		}

@@ -222,7 +222,7 @@ func testReplica(t *testing.T, v value) {
 }
 
 func testDebugPage(t *testing.T, v value) {
-	handler := debug.NewHandler(v.put(t, newStore(t)), debug.Options{ShowKeys: true, ShowValues: true})
+	handler := debug.NewHandler(v.put(t, newStore(t)), debug.Options{ShowKeys: true, ShowValues: true, Unprotected: true})
 	defer func() { require.NoError(t, handler.Close()) }()
 	get := func(query string) string {
 		response := httptest.NewRecorder()

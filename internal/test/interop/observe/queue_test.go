@@ -51,6 +51,7 @@ func eventually(t *testing.T, condition func() bool) {
 }
 
 func newPage(t *testing.T, s *store.Store, o debug.Options) (get func(query string) string) {
+	o.Unprotected = true
 	h := debug.NewHandler(s, o)
 	t.Cleanup(func() { _ = h.Close() })
 	return func(query string) string {

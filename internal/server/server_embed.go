@@ -1,0 +1,52 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
+)
+
+// Embed makes s the server of a program that has its own options and makes its own calls to the store. Unlike in Redis,
+// the files of s must then not contradict those options, and clients cannot block those calls indefinitely. Embed must
+// be called before Start.
+func (s *Server) Embed() {
+	s.embedded = true
+	s.scripts.Yields = true
+}
+
+// limitWait returns how long a client's command may hold up the store while it waits for another server, given that
+// the client allows d.
+func (s *Server) limitWait(d time.Duration) time.Duration {
+	if !s.embedded {
+		return d
+	}
+	return min(d, s.repl.Config().Timeout)
+}
+
+// releaseStore ends the restrictions that clients have imposed on the store. It is called when all clients have gone.
+// The store's role and its other settings stay as they are.
+func (s *Server) releaseStore() {
+	s.pause.end() // a client may have begun a pause while the server was closing
+
+	// A Process closes the store next, and must not change it after the final snapshot.
+	if s.settings.Load().process != nil {
+		return
+	}
+	s.configMu.Lock()
+	defer s.configMu.Unlock()
+	if s.finished.Swap(false) {
+		s.persist.Resume()
+	}
+	if s.expiryOff.Swap(false) {
+		_ = runner.Locked(context.Background(), s.eng, func(tx *engine.Tx) { tx.SetActiveExpire(true) })
+	}
+
+	// Without a server, no replica can connect. A minimum from the configuration file is the program's own choice.
+	if s.embedded && len(s.repl.Hosts()) == 0 {
+		config := s.repl.Config()
+		config.MinReplicas = min(config.MinReplicas, s.minReplicas)
+		s.repl.Configure(config)
+	}
+}
