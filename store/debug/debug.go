@@ -49,7 +49,8 @@ type Options struct {
 	Unprotected bool
 	// SlowThreshold is the duration from which a typed call is listed as slow. It includes waits for locks and for the
 	// disk, but not the time for which a blocking call waits for data. A negative value disables the list. RESP
-	// servers have their own threshold, slowlog-log-slower-than. The default is 10 ms.
+	// servers have their own threshold, slowlog-log-slower-than. A remote store or a cluster node has no such list, so
+	// the value must not be positive there. The default is 10 ms.
 	SlowThreshold time.Duration
 	// ManageQueues adds buttons that retry a dead letter, cancel a waiting or running job, and pause or resume a queue.
 	// The handler rejects forms from other origins, and logs each action if the store has a Logger. It requires Password
@@ -61,10 +62,12 @@ type Options struct {
 	ManageTables bool
 }
 
-// check returns an error if an option lacks another one that it requires.
-func (o *Options) check() error {
+// check returns an error if an option could have no effect.
+func (o *Options) check(remote bool) error {
 	authenticates := o.Password != "" || o.Unprotected
 	switch {
+	case o.SlowThreshold > 0 && remote:
+		return errors.New("debug: the calls of a remote store or a cluster node are not timed; remove Options.SlowThreshold")
 	case o.ShowValues && !o.ShowKeys:
 		return errors.New("debug: Options.ShowValues requires Options.ShowKeys")
 	case o.ManageTables && !o.ShowValues:
@@ -109,15 +112,16 @@ type Handler struct {
 }
 
 // NewHandler returns a handler for all databases of s, and starts collecting statistics in the background. Collection
-// ends when the handler or the store is closed. NewHandler panics if an option lacks another one that it requires.
+// ends when the handler or the store is closed. NewHandler panics if the options are invalid.
 func NewHandler(s *store.Store, o Options) *Handler {
-	if err := o.check(); err != nil {
+	remote := bridge.Target(s).Remote != nil
+	if err := o.check(remote); err != nil {
 		panic(err)
 	}
 	o.SlowThreshold = cmp.Or(o.SlowThreshold, defaultSlowThreshold)
 	h := &Handler{
 		store: s, eng: bridge.Engine(s), opts: o, node: bridge.Node(s), token: rand.Text(),
-		remote: bridge.Target(s).Remote != nil, defaultDB: bridge.Target(s).DB,
+		remote: remote, defaultDB: bridge.Target(s).DB,
 		renders: make(chan struct{}, maxRenders), closed: make(chan struct{}), queues: newQueueMonitor(s),
 	}
 	h.tables = tableFinder{

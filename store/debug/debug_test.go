@@ -107,6 +107,7 @@ func TestIncompleteOptionsPanic(t *testing.T) {
 		require.Panics(t, func() { newHandler(t, s, o) }, "%+v", o)
 	}
 	newHandler(t, s, Options{ManageQueues: true, Unprotected: true})
+	require.Error(t, (&Options{SlowThreshold: time.Second}).check(true))
 }
 
 func TestInvalidQueries(t *testing.T) {

@@ -143,6 +143,8 @@ func TestLintAllowsExceptions(t *testing.T) {
 	}
 	rec := &recorder{TB: t}
 	require.Contains(t, rec.run(func() { New(rec, Options{Lint: Lint{Big: -1}}) }), "Options.Lint.Big is negative")
+	rec = &recorder{TB: t}
+	require.Contains(t, rec.run(func() { New(rec, Options{Lint: Lint{Big: 1}}) }), "requires Options.Lint.Slow")
 }
 
 // TestLintAsksForATimeToLive checks that TTLs are verified at the end of the test, so that SET followed by EXPIRE

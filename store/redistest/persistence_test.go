@@ -103,3 +103,10 @@ func (u diskErrorFilter) Errorf(format string, args ...any) {
 	}
 	u.T.Errorf(format, args...)
 }
+
+func TestSyncAlwaysEnablesLog(t *testing.T) {
+	s := New(t, Options{Store: store.Options{Durability: store.Durability{Sync: store.SyncAlways}}})
+	dial(t, s).do("SET k v", "+OK\r\n")
+	require.True(t, s.Store().PersistenceStatus().LogOn)
+	dial(t, s.Fork(t)).do("EXISTS k", ":1\r\n")
+}

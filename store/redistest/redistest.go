@@ -169,6 +169,9 @@ func newServer(t testing.TB, opts Options) *Server {
 	if opts.Lint.Big < 0 {
 		t.Fatalf("redistest: Options.Lint.Big is negative: %d", opts.Lint.Big)
 	}
+	if opts.Lint.Big > 0 && !opts.Lint.Slow {
+		t.Fatalf("redistest: Options.Lint.Big requires Options.Lint.Slow")
+	}
 	if opts.Store.Clock == nil {
 		opts.Store.Clock = &Clock{runs: true}
 	}

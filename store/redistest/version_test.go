@@ -84,3 +84,9 @@ func TestInvalidVersionFailsTest(t *testing.T) {
 		require.True(t, strings.HasPrefix(failure, "redistest: "+want), failure)
 	}
 }
+
+func TestVersionExcludesRedisVersion(t *testing.T) {
+	rec := &recorder{TB: t}
+	both := Options{Version: "6.2", Server: resp.Options{RedisVersion: "7.0"}}
+	require.Contains(t, rec.run(func() { New(rec, both) }), "RedisVersion must be empty")
+}

@@ -138,6 +138,7 @@ func TestLocalOnlyCallsReturnErrRemote(t *testing.T) {
 		second(s.Events(ctx, "*")), second(s.Digest(ctx)), second(s.Backup(ctx, io.Discard)), s.Restore(ctx, strings.NewReader("")),
 		second(s.Export(ctx, io.Discard, store.ExportOptions{})), second(s.Import(ctx, strings.NewReader(""), store.ImportOptions{})), s.Promote(ctx), s.Save(ctx),
 		must(s.Watch(ctx, "k")).Update(ctx, func(ctx context.Context, tx *store.Tx) error { return second(tx.Len(ctx)) }),
+		resp.NewServer(s, resp.Options{}).Err(),
 	} {
 		require.ErrorIs(t, err, store.ErrRemote, i)
 	}
