@@ -17,7 +17,11 @@ type Lua struct {
 	ReadOnly    bool // it is sent with EVALSHA_RO, which needs no write permission
 	Timed       bool // the last element of its reply is the server's time
 	ReadsTime   bool // it may return NoTime
-	user        bool
+	// NoWrites means that it changes nothing, although it is sent with EVALSHA.
+	NoWrites bool
+	// Unrepeatable means that it may have had an effect when a full server refuses one of its writes.
+	Unrepeatable bool
+	user         bool
 }
 
 // NoTime is the error that Reside's scripts return if redis.pcall('TIME') fails. Such a script must have a key and must
@@ -46,6 +50,7 @@ func NewUserLua(source string) *Lua {
 	}
 	s := NewLua(shebang + "local reply = (function(...) " + source + "\nend)() " + markErrorSource)
 	s.user = true
+	s.NoWrites = strings.Contains(shebang, "no-writes")
 	return s
 }
 

@@ -151,6 +151,9 @@ func (c *conn) trackWatch(name []byte, v reply.Value) {
 	}
 }
 
+// abortedBecause precedes the error with which a server refuses EXEC itself, such as BUSY.
+var abortedBecause = []byte("EXECABORT Transaction discarded because of: ")
+
 var multi, exec = stringArgs("MULTI"), stringArgs("EXEC")
 
 // exec runs commands between MULTI and EXEC, and returns their replies as an array, or null if a watched key has
@@ -175,7 +178,7 @@ func (l attemptConn) exec(ctx context.Context, commands [][][]byte) (reply.Value
 	}
 	if isError(v) {
 		v = replies[slices.IndexFunc(replies, isError)]
-		v.Text = bytes.TrimPrefix(v.Text, []byte("EXECABORT Transaction discarded because of: "))
+		v.Text = bytes.TrimPrefix(v.Text, abortedBecause)
 		f := failureOf(l.check(v))
 		f.outcome = refused
 		return v, f

@@ -85,6 +85,9 @@ func (d *dedicated) identify(ctx context.Context) error {
 		return nil
 	}
 	v, err := d.send(ctx, stringArgs("CLIENT", "INFO"))
+	if refusal := d.check(v); refusal != nil && failureOf(refusal).transient { // such as BUSY, which must not be recorded
+		return refusal
+	}
 	d.identity, _, _ = strings.Cut(string(v.Text), " laddr=")
 	return err
 }

@@ -55,6 +55,10 @@ func (s *servers) queryNode(ctx context.Context, addr string) (*layout, error) {
 	if len(appendNew(nil, s.opts.Addresses...)) > 1 || wasCluster {
 		return nil, fmt.Errorf("remote: %s is a standalone server, so Options.Addresses must not list any other address", addr)
 	}
+	if s.opts.ReadFromReplicas {
+		return nil, optionsError{fmt.Errorf("remote: %s is a standalone server: remove Options.ReadFromReplicas, "+
+			"which needs a cluster or Options.Sentinel", addr)}
+	}
 	if s.opts.Database != 0 {
 		c.retire()
 	}
@@ -160,7 +164,7 @@ func (s *servers) surveyOnce(ctx context.Context) (v survey, err error) {
 var migrating = regexp.MustCompile(`\[(\d+)->-(\w+)\]`)
 
 // migrationsFrom asks the node at addr which slots it is migrating to other nodes; no other node can report that.
-// It returns none if the ACL user may not run CLUSTER NODES.
+// It returns none if the server lacks CLUSTER NODES.
 func (s *servers) migrationsFrom(ctx context.Context, l *layout, addr string) (found []migration, err error) {
 	c, err := s.sharedConn(ctx, endpoint{addr, 0, pipelined})
 	if err != nil {
@@ -170,11 +174,14 @@ func (s *servers) migrationsFrom(ctx context.Context, l *layout, addr string) (f
 	if err != nil && failureOf(err).transient {
 		return nil, err
 	}
+
+	// The user can change an ACL, but cannot enable a command that a managed service has removed.
+	if code, _ := codeAndText(v); isError(v) && code == "NOPERM" {
+		return nil, fmt.Errorf("remote: a call on all keys of a cluster needs the ACL rule +cluster|nodes, "+
+			"to find the slots that are being migrated: %w", failureOf(err).err)
+	}
 	if isDisabled(v) && !s.noNodes.Swap(true) {
-		// The user can change an ACL, but cannot enable a command that a managed service has removed.
-		code, _ := codeAndText(v)
-		s.logEvent(asynclog.WarnIf(code == "NOPERM"),
-			"the server denies CLUSTER NODES, so scans and copies may miss keys while slots migrate", addr)
+		s.logEvent(asynclog.Routine, "the server lacks CLUSTER NODES, so scans and copies may miss keys while slots migrate", addr)
 	}
 	for _, m := range migrating.FindAllStringSubmatch(string(v.Text), -1) {
 		if to := c.nodeAddress(l, string(v.Text), m[2]); to != "" {

@@ -18,6 +18,7 @@ import (
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
+	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/types"
 )
 
@@ -229,15 +230,13 @@ func TestShadowClaimsTheMessagesThatTheStoreFindsIdle(t *testing.T) {
 	}
 }
 
-func TestDeniedClusterNodesIsLoggedOnce(t *testing.T) {
-	testenv.Slow(t)
+func TestOptionsOnRestrictedCluster(t *testing.T) {
 	t.Parallel()
-	var log oracle.LogBuffer
-	addr := oracle.StartCluster(t, "", 1, 0).Addrs[0]
-	oracle.NodeAt(t, addr).Must("ACL SETUSER default -cluster|nodes")
-	s := open(t, remote.Options{Logger: log.Logger()}, addr)
-	must(s.Len(t.Context()))
-	must(s.Len(t.Context()))
-	require.NoError(t, s.Close())
-	require.Equal(t, 1, log.Count("denies CLUSTER NODES"))
+	users := map[string]string{"default": "on nopass ~* &* +@all -cluster|nodes -readonly"}
+	o := redistest.ClusterOptions{Shards: 1, Replicas: 1, Ports: true}
+	o.Node.Server.ACL = &resp.ACL{Users: users}
+	addrs := redistest.NewCluster(t, o).Addrs()
+	s := open(t, remote.Options{ReadFromReplicas: true}, addrs...)
+	require.ErrorContains(t, errOf(s.Len(t.Context())), "+cluster|nodes")
+	require.ErrorIs(t, errOf(s.Exists(t.Context(), "k")), store.ErrOptions)
 }

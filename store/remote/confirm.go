@@ -21,10 +21,26 @@ import (
 
 var infoReplication = stringArgs("INFO", "replication")
 
-// confirm waits until the number of replicas required by Options.Wait have caught up with the primary, as of the
-// connection's last command. keys are the keys of that command. An error from confirm matches ErrUnknown, and the
-// command must not be retried.
-func (d *dedicated) confirm(ctx context.Context, keys []engine.Key) error {
+// checkConfirm fails if the server would refuse the commands of confirm. It precedes a write, which would otherwise run
+// and then fail with ErrUnknown.
+func (d *dedicated) checkConfirm(ctx context.Context, sync bool) error {
+	if sync {
+		if err := d.checkSync(ctx); err != nil {
+			return err
+		}
+	}
+	return d.checkWait(ctx)
+}
+
+// confirm waits until the connection's last command is on the primary's disk if sync is true, and until the number of
+// replicas required by Options.Wait have caught up with it. keys are the keys of that command. An error from confirm
+// matches ErrUnknown, and the command must not be retried.
+func (d *dedicated) confirm(ctx context.Context, keys []engine.Key, sync bool) error {
+	if sync {
+		if err := d.awaitSync(ctx); err != nil {
+			return err
+		}
+	}
 	if d.servers.opts.Wait == 0 {
 		return nil
 	}

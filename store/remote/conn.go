@@ -245,14 +245,20 @@ func (c *conn) handshake() error {
 	}
 	switch c.kind {
 	case tracking:
-		return c.enableTracking("NOLOOP")
+		if err := c.enableTracking("NOLOOP"); err != nil {
+			return err
+		}
 	case copying:
 		return c.enableTracking("BCAST")
 	case pipelined, exclusive, replica:
 	default:
 		return nil
 	}
-	hello, err := ask("HELLO", "2") // which no ACL rule can deny
+	protocol := "2"
+	if c.kind.pushes() {
+		protocol = "3"
+	}
+	hello, err := ask("HELLO", protocol) // which no ACL rule can deny
 	if _, replied := errorReply(err); err != nil && !replied {
 		return err
 	}
@@ -262,9 +268,20 @@ func (c *conn) handshake() error {
 	switch {
 	case c.kind == replica && c.mode != "standalone" && c.servers.opts.Sentinel == "":
 		_, err = ask("READONLY")
-		return err
+		if refusal, _ := errorReply(err); isDisabled(refusal) {
+			return optionsError{errNoReadOnly}
+		}
+		if err != nil {
+			return err
+		}
 	case c.kind != replica && c.servers.opts.Sentinel != "" && c.role != "master" && c.role != "":
 		return errNotPrimary
+	}
+
+	// A replica in a cluster redirects other connections, on which it may still be asked for the topology.
+	standaloneReplica := c.role == "replica" && c.mode == "standalone"
+	if c.kind == replica || standaloneReplica {
+		return c.checkSynced(ask)
 	}
 	return nil
 }

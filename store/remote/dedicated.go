@@ -11,7 +11,7 @@ import (
 const probeAfter = time.Second
 
 // A dedicated connection leads to a primary and belongs to one caller until release. Blocking commands, watches
-// and writes with Wait need one. It is not safe for concurrent use.
+// and writes with Wait or WithSync need one. It is not safe for concurrent use.
 type dedicated struct {
 	attemptConn
 	cluster bool  // the keys of a command or a transaction must be in one slot

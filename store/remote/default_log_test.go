@@ -63,39 +63,6 @@ func TestInWarnsOfOtherServer(t *testing.T) {
 	require.Equal(t, 2, log.Count("another store"))
 }
 
-func TestDefaultLogHasRefusedNearCache(t *testing.T) {
-	for rule, warnings := range map[string]int{"+@all": 0, "-client|tracking": 1, "-dump": 1} {
-		log := oracle.DefaultLog(t)
-		addr := oracle.StartRedis(t)
-		oracle.NodeAt(t, addr).Must("ACL SETUSER default " + rule)
-		s := remote.New(remote.Options{Addresses: []string{addr}, Near: remote.Near{Patterns: []string{"*"}}})
-		for range 3 {
-			_, _, err := types.NewCounter(s, "n").Get(t.Context())
-			require.NoError(t, err)
-		}
-		require.NoError(t, s.Close())
-		require.Equal(t, warnings, log.Count("near cache is off"), rule)
-		require.Equal(t, warnings, log.Count("\n"), rule)
-	}
-}
-
-func TestDefaultLogHasIgnoredWithSync(t *testing.T) {
-	for name, write := range map[string]func(context.Context, *store.Store) error{
-		"call": func(ctx context.Context, s *store.Store) error { return types.NewString[int](s, "n").Set(ctx, 1) },
-		"transaction": func(ctx context.Context, s *store.Store) error {
-			return s.Update(ctx, func(ctx context.Context, tx *store.Tx) error { return types.NewString[int](tx, "n").Set(ctx, 1) })
-		},
-	} {
-		log := oracle.DefaultLog(t)
-		s := remote.New(remote.Options{Addresses: []string{redistest.New(t, redistest.Options{}).Addr()}})
-		for range 2 {
-			require.NoError(t, write(store.WithSync(t.Context()), s))
-		}
-		require.NoError(t, s.Close())
-		require.Equal(t, 1, log.Count("WithSync has no effect"), name)
-	}
-}
-
 func TestDefaultLogHasTransactionThatConflictsWithItself(t *testing.T) {
 	log := oracle.DefaultLog(t)
 	synctest.Test(t, func(t *testing.T) {

@@ -25,7 +25,7 @@ func (c *conn) dialFailure(err error, timedOut bool) *failure {
 	if v, ok := errorReply(err); ok {
 		return c.refusal(string(v.Text))
 	}
-	if err == errNoRESP3 || errors.Is(err, errNoTracking) {
+	if err == errNoRESP3 || errors.Is(err, errNoTracking) || errors.Is(err, errNoReadOnly) {
 		return &failure{outcome: notSent, err: fmt.Errorf("remote: %s: %w", c.addr, err)}
 	}
 	if timedOut && errors.Is(err, errCredentials) {

@@ -4,18 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
-// maxConfirming is the number of writes that may wait for replicas at a time, each on a connection of its own.
+// maxConfirming is the number of writes that may wait for replicas or a sync at a time, each on a connection of its own.
 const maxConfirming = 1024
 
 func writes(q *command.Request) bool {
@@ -28,7 +26,6 @@ func (s *servers) Do(ctx context.Context, q *command.Request) (reply.Value, erro
 			return reply.Value{}, fmt.Errorf("%w: all keys of a call must be in the same database", store.ErrRemote)
 		}
 	}
-	s.warnOfSync(ctx)
 	if s.near != nil && q.Info.Flags.Has(command.Write) {
 		s.near.drop(q.Keys)
 		defer s.near.drop(q.Keys)
@@ -38,15 +35,6 @@ func (s *servers) Do(ctx context.Context, q *command.Request) (reply.Value, erro
 		return s.doRejectedPath(ctx, q)
 	}
 	return v, s.count.call(err)
-}
-
-// warnOfSync logs a warning if ctx comes from store.WithSync, as after a program has moved from a directory to a server.
-// A cluster node commits by its own rules.
-func (s *servers) warnOfSync(ctx context.Context) {
-	if durable.WantsSync(ctx) && s.embedded == nil && !s.warnedOfSync.Swap(true) {
-		s.log.Emit("sync", slog.LevelWarn, "store.WithSync has no effect on a remote store",
-			"remedy", "set appendfsync always on the server, or use Options.Wait")
-	}
 }
 
 // dispatch runs a request on the node of its keys, or on several nodes of a cluster.
@@ -123,14 +111,21 @@ func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (rep
 			return reply.Value{}, err
 		}
 	}
+	sync := wantsSync(ctx, q)
+	if sync {
+		if err := s.embedded.checkSync(r.shard); err != nil {
+			return reply.Value{}, err
+		}
+	}
+	awaitsDisk := sync && s.usesWaitAOF()
 	awaitsReplicas := s.opts.Wait > 0 && q.Info.Flags.Has(command.Write)
-	if q.Blocking || awaitsReplicas {
+	if q.Blocking || awaitsDisk || awaitsReplicas {
 		return s.attemptDedicated(ctx, q, r)
 	}
 	if addr := s.replicaFor(q, r); addr != "" {
 		traceServer(q, addr)
 		v, err := s.attemptShared(ctx, q, endpoint{addr, q.DB, replica}, route{})
-		if err == nil || ctx.Err() != nil || failureOf(err).outcome == executed {
+		if err == nil || ctx.Err() != nil || failureOf(err).outcome == executed || errors.Is(err, errNoReadOnly) {
 			return v, err
 		}
 		if failureOf(err).redirect == "" && !errors.Is(err, errReplicaTime) {
@@ -159,8 +154,8 @@ func (s *servers) attemptShared(ctx context.Context, q *command.Request, e endpo
 	return v, err
 }
 
-// attemptDedicated sends req once on a connection of its own, because req blocks or must wait for replicas, and would
-// delay other commands on a shared connection. After a write it waits for the replicas that Options.Wait requires.
+// attemptDedicated sends req once on a connection of its own, because req blocks or must be confirmed, and would delay
+// other commands on a shared connection. After a write it waits as store.WithSync and Options.Wait require.
 func (s *servers) attemptDedicated(ctx context.Context, req *command.Request, r route) (value reply.Value, err error) {
 	if !req.Blocking {
 		select {
@@ -179,8 +174,9 @@ func (s *servers) attemptDedicated(ctx context.Context, req *command.Request, r 
 		return value, err
 	}
 	defer s.calls.leave()
+	sync := wantsSync(ctx, req)
 	if req.Info.Flags.Has(command.Write) {
-		if err := d.checkWait(ctx); err != nil {
+		if err := d.checkConfirm(ctx, sync); err != nil {
 			return value, err
 		}
 	}
@@ -196,7 +192,7 @@ func (s *servers) attemptDedicated(ctx context.Context, req *command.Request, r 
 	if req.Blocking || removes(req) { // the caller gets the value, so there is no need to report the end of ctx
 		ctx = context.WithoutCancel(ctx)
 	}
-	return value, d.confirm(ctx, req.Keys)
+	return value, d.confirm(ctx, req.Keys, sync)
 }
 
 // sendRequest sends a non-blocking request as a transaction, a script, a scan or a single command.

@@ -53,6 +53,9 @@ func (l attemptConn) run(ctx context.Context, q *command.Request) (reply.Value, 
 	if ctx.Done() != nil && removes(q) && ctx.Err() == nil {
 		ctx = context.WithoutCancel(ctx) // Timeout still limits the wait
 	}
+	if q.Script != nil && q.Script.Unrepeatable && l.mayOvercommit(ctx) {
+		return l.evalOnce(ctx, q)
+	}
 	v, err := l.sendRequest(ctx, q)
 	if err == nil {
 		if unmeasured := &l.servers.overcommitted.unmeasured; unmeasured.Load() > 0 && writes(q) {
@@ -63,13 +66,13 @@ func (l attemptConn) run(ctx context.Context, q *command.Request) (reply.Value, 
 		return v, nil
 	}
 
-	// A server checks only a script's first write, so a script that has raised the error has changed nothing.
+	// A server checks only a script's first write, so a repeatable script that has raised the error has changed nothing.
 	unchanged := failureOf(err).outcome == refused || (q.Script != nil && q.Script.Raised(v.Text))
 	if !unchanged || !isFull(err) {
 		return v, err
 	}
 	l.servers.local.StartReclaim(q.DB)
-	if !overcommit.Enabled(ctx) || !fitsScript(q) {
+	if !l.mayOvercommit(ctx) || !fitsScript(q) {
 		return v, err
 	}
 
@@ -85,6 +88,27 @@ func (l attemptConn) run(ctx context.Context, q *command.Request) (reply.Value, 
 		return l.eval(ctx, allowingOOM(q))
 	}
 	return l.evalCommands(ctx, q)
+}
+
+// mayOvercommit reports whether ctx has an allowance that the server can honor. Redis 6 has no flag allow-oom.
+func (c *conn) mayOvercommit(ctx context.Context) bool { return c.old == "" && overcommit.Enabled(ctx) }
+
+// evalOnce is like run for a script that must not run twice. It asks first whether the server is full.
+func (l attemptConn) evalOnce(ctx context.Context, q *command.Request) (reply.Value, error) {
+	refusal := l.checkRoom(ctx, q.Keys)
+	if refusal == nil {
+		l.servers.overcommitted.unmeasured.Store(0)
+	}
+	if !isFull(refusal) {
+		return l.eval(ctx, q)
+	}
+	l.servers.local.StartReclaim(q.DB)
+	done, ok := l.overcommit(ctx, refusal, q.Commands)
+	defer done()
+	if !ok {
+		return l.eval(ctx, q) // it may need no memory
+	}
+	return l.eval(ctx, allowingOOM(q))
 }
 
 // checkRoom returns the error with which the server of keys refuses to add data, or nil.

@@ -7,8 +7,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"net"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -270,18 +268,6 @@ func TestRestrictionIsNamedWithoutRetries(t *testing.T) {
 		require.Zero(t, s.Stats().Remote.Retries+waiting.Stats().Remote.Retries)
 		require.Zero(t, must(s.Len(ctx)))
 	}
-}
-
-func TestNearCacheIsOffWithoutRESP3(t *testing.T) {
-	t.Parallel()
-	server := oracle.NodeAt(t, oracle.StartRedis(t, "--rename-command", "HELLO", ""))
-	var log oracle.LogBuffer
-	s := open(t, remote.Options{Near: remote.Near{Patterns: []string{"*"}}, Logger: log.Logger()}, server.Addr)
-	for i := range 2 {
-		server.Must("SET k", strconv.Itoa(i))
-		require.Equal(t, i, value(types.NewString[int](s, "k").Get(t.Context())))
-	}
-	until(t, func() bool { return strings.Contains(log.String(), "need RESP3") })
 }
 
 func TestDisabledScriptsRevealNoArguments(t *testing.T) {

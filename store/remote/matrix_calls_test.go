@@ -360,7 +360,7 @@ func prepareNearRead(c *cell) func(*testing.T) {
 	cached := func(want int64) func() bool {
 		return func() bool {
 			calls := c.store.Stats().Remote.Calls
-			return value(n.Get(c.ctx)) == want && (c.noNearCache || c.store.Stats().Remote.Calls == calls && c.store.Stats().Memory > 0)
+			return value(n.Get(c.ctx)) == want && c.store.Stats().Remote.Calls == calls && c.store.Stats().Memory > 0
 		}
 	}
 	require.NoError(c.t, incr(c))

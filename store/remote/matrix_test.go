@@ -53,11 +53,10 @@ type disruption struct {
 	begin  func()                       // starts the disruption, before the calls continue
 	end    func()                       // ends the disruption, while the calls run; optional
 
-	unknown     bool // a write in flight may fail with ErrUnknown
-	losesReply  bool // the write may fail even though it has run
-	denied      bool // calls fail with NOPERM until the disruption ends
-	readOnly    bool // a script that ran on the demoted server fails with ErrReplica
-	noNearCache bool
+	unknown    bool // a write in flight may fail with ErrUnknown
+	losesReply bool // the write may fail even though it has run
+	denied     bool // calls fail with NOPERM until the disruption ends
+	readOnly   bool // a script that ran on the demoted server fails with ErrReplica
 
 	cells []*cell
 	over  chan struct{} // closed after end
@@ -105,8 +104,8 @@ var disruptions = map[string]func(d *deployment) *disruption{
 		return tr
 	},
 	"optional commands denied": func(d *deployment) *disruption {
-		tr := asUser(d, "+@all -@dangerous -client|tracking -ping")
-		tr.noNearCache, tr.begin = true, func() {}
+		tr := asUser(d, "+@all -@dangerous -ping")
+		tr.begin = func() {}
 		return tr
 	},
 	"all commands denied": func(d *deployment) *disruption {

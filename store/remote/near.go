@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -132,11 +133,33 @@ func (n *near) fetch(ctx context.Context, k engine.Key) {
 	n.evict()
 }
 
-// warnIfRefused logs a warning the first time that the server refuses what the cache needs. No caller sees that error,
-// because the read goes to the server instead.
+// checkServer fails if the server at addr refuses what the cache needs. It leaves other failures to the store's calls.
+func (n *near) checkServer(ctx context.Context, addr string) error {
+	c, err := n.sharedConn(ctx, endpoint{addr, n.opts.Database, tracking})
+	if err == nil {
+		_, err = attemptConn{conn: c}.exec(ctx, fetchCommands(n.patterns[0]))
+	}
+	if !refusesCache(err) {
+		return nil
+	}
+	return optionsError{fmt.Errorf("remote: remove Options.Near, or allow RESP3, CLIENT TRACKING, DUMP and PTTL: %w",
+		failureOf(err).err)}
+}
+
+// fetchCommands returns the commands that read key for the cache.
+func fetchCommands(key []byte) [][][]byte {
+	return [][][]byte{{[]byte("DUMP"), key}, {[]byte("PTTL"), key}}
+}
+
+// refusesCache reports whether err means that a server refuses what the cache needs.
+func refusesCache(err error) bool {
+	return errors.Is(err, errNoTracking) || errors.Is(err, errors.ErrUnsupported) || isDenied(err)
+}
+
+// warnIfRefused logs a warning the first time that a server refuses what the cache needs, after checkServer has passed.
+// No caller sees that error, because the read goes to the server instead.
 func (n *near) warnIfRefused(err error) {
-	refused := errors.Is(err, errNoTracking) || errors.Is(err, errors.ErrUnsupported) || isDenied(err)
-	if refused && !n.warned.Swap(true) {
+	if refusesCache(err) && !n.warned.Swap(true) {
 		n.log.Emit("near cache", slog.LevelWarn, "near cache is off: it needs RESP3, CLIENT TRACKING, DUMP and PTTL",
 			"error", loggable(err))
 	}
@@ -186,7 +209,7 @@ func (n *near) download(ctx context.Context, k engine.Key, now time.Time) (im ke
 			}
 		}
 		if err == nil {
-			v, err = attemptConn{conn: c, asking: r.asking}.exec(ctx, [][][]byte{{[]byte("DUMP"), k.B}, {[]byte("PTTL"), k.B}})
+			v, err = attemptConn{conn: c, asking: r.asking}.exec(ctx, fetchCommands(k.B))
 		}
 		if err != nil && failureOf(err).redirect == "" {
 			return failureOf(err).err // final: the read itself goes to the server, with retries

@@ -131,3 +131,38 @@ func TestCallsAreRetriedForRetryTimeout(t *testing.T) {
 		})
 	}
 }
+
+func TestOptionThatCannotBeHonoredFails(t *testing.T) {
+	t.Parallel()
+	credentials := func(context.Context) (string, string, error) { return "", "", nil }
+	near := remote.Near{Patterns: []string{"*"}}
+	for name, tt := range map[string]struct {
+		options remote.Options
+		rule    string
+	}{
+		"SentinelPassword":    {options: remote.Options{SentinelPassword: "secret"}},
+		"Credentials":         {options: remote.Options{Credentials: credentials, Password: "secret"}},
+		"CredentialsInterval": {options: remote.Options{CredentialsInterval: time.Hour}},
+		"ReadFromReplicas":    {options: remote.Options{ReadFromReplicas: true}},
+		"Near.Patterns":       {options: remote.Options{Near: remote.Near{MaxMemory: 1}}},
+		"CLIENT TRACKING":     {remote.Options{Near: near}, "-client|tracking"},
+		"DUMP":                {remote.Options{Near: near}, "-dump"},
+	} {
+		server := oracle.NodeAt(t, served(t))
+		server.Must("ACL SETUSER default " + tt.rule)
+		tt.options.Addresses = []string{server.Addr}
+		s := remote.New(tt.options)
+		err := types.NewCounter(s, "n").Set(t.Context(), 1)
+		require.NoError(t, s.Close())
+		require.ErrorIs(t, err, store.ErrOptions, name)
+		require.ErrorContains(t, err, name)
+		require.Equal(t, "0", server.Must("DBSIZE"))
+	}
+}
+
+func TestNearCacheNeedsRESP3(t *testing.T) {
+	t.Parallel()
+	addr := oracle.StartRedis(t, "--rename-command", "HELLO", "")
+	_, err := remote.Open(t.Context(), remote.Options{Addresses: []string{addr}, Near: remote.Near{Patterns: []string{"*"}}})
+	require.ErrorIs(t, err, store.ErrOptions)
+}

@@ -95,6 +95,7 @@ func (c *conn) check(v reply.Value) error {
 	if v.Kind != reply.Error {
 		return nil
 	}
+	v.Text = bytes.TrimPrefix(v.Text, abortedBecause)
 	failure := &failure{outcome: refused, err: command.ParseError(string(v.Text))}
 	code, text := codeAndText(v)
 	if c.servers.embedded != nil && (code == "CLUSTERDOWN" || code == "TRYAGAIN" || code == "MOVED") {

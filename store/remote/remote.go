@@ -42,7 +42,8 @@ type Options struct {
 	// Sentinel is the name under which sentinels monitor the primary. If it is set, Addresses lists the sentinels.
 	// The default is to use no sentinels.
 	Sentinel string
-	// SentinelUsername and SentinelPassword are the login for the sentinels. The default is not to log in.
+	// SentinelUsername and SentinelPassword are the login for the sentinels, and need Sentinel.
+	// The default is not to log in.
 	SentinelUsername, SentinelPassword string
 
 	// Username is the ACL user on the servers that hold the data. The default is the user "default".
@@ -59,7 +60,7 @@ type Options struct {
 	// called for each new connection to a server and once per CredentialsInterval, possibly concurrently. When its
 	// result changes, open connections log in again. If it fails or a server refuses the result, they stay as they are.
 	// It must return when ctx is done, which is after Timeout at the latest.
-	// The default is to use Username and Password.
+	// It excludes Username and Password, which are used by default.
 	Credentials func(ctx context.Context) (username, password string, err error)
 	// CredentialsInterval is how often the store calls Credentials for its open connections. Credentials must return a
 	// new token more than two intervals before the old one expires. A negative value disables these calls.
@@ -81,7 +82,7 @@ type Options struct {
 	RetryTimeout time.Duration
 
 	// ReadFromReplicas sends reads to the replicas of a cluster or of a group with sentinels, which may be behind.
-	// Without a healthy replica, reads go to the primary. It has no effect with the address of a single server. The
+	// Without a healthy replica, reads go to the primary. It is an error with the address of a single server. The
 	// default is false.
 	ReadFromReplicas bool
 	// Wait is how many replicas must have a write before its call returns. If they do not within half of Timeout,
@@ -90,7 +91,8 @@ type Options struct {
 	// MaxTxKeySize is the size in bytes of the largest key that a transaction downloads, for a call that needs all of
 	// it. Such a call on a larger key fails with [ErrTooLarge]. The default is 8 MiB, and no limit in Watch.Update.
 	MaxTxKeySize int64
-	// Near configures a cache of some keys in the process. The default is no cache.
+	// Near configures a cache of some keys in the process. It is an error if the server lacks or denies RESP3, CLIENT
+	// TRACKING, DUMP or PTTL. The default is no cache.
 	Near Near
 }
 
@@ -134,6 +136,14 @@ func (o *Options) check() error {
 		return errors.New("remote: Options.Addresses is empty")
 	case o.Database < 0 || o.Timeout < 0 || o.Wait < 0 || o.MaxTxKeySize < 0 || o.Near.MaxMemory < 0 || o.Near.MaxStale < 0:
 		return errors.New("remote: invalid Options: Database, Timeout, Wait, MaxTxKeySize, Near.MaxMemory and Near.MaxStale must not be negative")
+	case o.Sentinel == "" && o.SentinelUsername+o.SentinelPassword != "":
+		return errors.New("remote: Options.SentinelUsername and SentinelPassword need Options.Sentinel: set it, or remove them")
+	case o.Credentials != nil && o.Username+o.Password != "":
+		return errors.New("remote: Options.Credentials replaces Username and Password: remove them, also from a URL")
+	case o.Credentials == nil && o.CredentialsInterval != 0:
+		return errors.New("remote: Options.CredentialsInterval needs Options.Credentials: set it, or remove the interval")
+	case len(o.Near.Patterns) == 0 && (o.Near.MaxMemory != 0 || o.Near.MaxStale != 0):
+		return errors.New("remote: Options.Near.MaxMemory and MaxStale need Near.Patterns: set it, or remove them")
 	}
 	for i, a := range o.Addresses {
 		switch {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
@@ -16,6 +17,8 @@ import (
 var (
 	errNoRESP3     = fmt.Errorf("the near cache and Copy need RESP3, which the server lacks: %w", errors.ErrUnsupported)
 	errNoTracking  = errors.New("the near cache and Copy need CLIENT TRACKING, which the server refuses")
+	errNoReadOnly  = errors.New("Options.ReadFromReplicas needs READONLY, which the server refuses")
+	errNotSynced   = fmt.Errorf("the server has not received its primary's data yet: %w", engine.ErrReplica)
 	errReplicaTime = errors.New("remote: the replica refuses TIME")
 )
 
@@ -48,8 +51,26 @@ func (c *conn) enableTracking(option string) error {
 	return err
 }
 
-// checkWait fails if Options.Wait is set and the server refuses WAIT. It precedes a write, which would otherwise run and
-// then fail with ErrUnknown.
+// checkSynced fails if c leads to a replica that has no keys and no link to its primary, as before its first sync. Such
+// a server reports every key as missing. A restart ends the connections, so it is enough to check new ones.
+func (c *conn) checkSynced(ask func(...string) (reply.Value, error)) error {
+	if size, _ := ask("DBSIZE"); size.N > 0 {
+		return nil
+	}
+	info, err := ask("INFO")
+	if err != nil && c.kind != replica { // the server denies INFO, and no other one can serve the call
+		return nil //nolint:nilerr // as above
+	}
+	if hasData.Match(info.Text) {
+		return nil
+	}
+	return errNotSynced
+}
+
+// hasData matches the INFO of a replica that is in sync, or has a database with keys.
+var hasData = regexp.MustCompile(`\nmaster_link_status:up|\ndb\d+:keys=[1-9]`)
+
+// checkWait fails if Options.Wait is set and the server refuses WAIT.
 func (d *dedicated) checkWait(ctx context.Context) error {
 	s := d.servers
 	if s.opts.Wait == 0 || s.hasWait.Load() {
@@ -62,6 +83,9 @@ func (d *dedicated) checkWait(ctx context.Context) error {
 	if isDisabled(v) {
 		cause := command.ParseError(string(v.Text))
 		return unsent(fmt.Errorf("remote: Options.Wait needs WAIT, which the server refuses: %w", cause))
+	}
+	if err := d.check(v); err != nil && failureOf(err).transient { // such as BUSY, which says nothing about WAIT
+		return unsent(err)
 	}
 	s.hasWait.Store(true)
 	return nil

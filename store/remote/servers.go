@@ -44,6 +44,7 @@ type servers struct {
 	lifetime   context.Context // canceled when Close has drained the calls in flight, after the local engine is closed
 	cancel     context.CancelFunc
 	private    *resp.Server // serves an in-process store; nil for a remote store
+	inMemory   bool         // that store has no persistence
 
 	txConfig, watchConfig txn.Config
 	turns                 *turn.Queues
@@ -54,7 +55,7 @@ type servers struct {
 	pool       pool
 	calls      inFlight
 	reads      replicaReads
-	confirming chan struct{} // a semaphore for writes with Wait
+	confirming chan struct{} // a semaphore for writes with Wait or WithSync
 	count      counters
 	lastID     atomic.Uint64 // the last connection ID assigned
 
@@ -64,13 +65,12 @@ type servers struct {
 	overcommitted overcommitted
 
 	// The store's knowledge of the servers' restrictions:
-	serverName   atomic.Pointer[string] // the name to try first: see serverNames
-	onlyRESP2    atomic.Bool            // a server has declined RESP3, so subscriptions use a feed
-	hasWait      atomic.Bool            // a server has accepted WAIT
-	noNodes      atomic.Bool            // a refusal of CLUSTER NODES has been logged
-	noEvalSHA    atomic.Bool            // a server has refused EVALSHA, so transactions send their scripts' sources
-	warnedOfSync atomic.Bool            // see warnOfSync
-	clock        clockFallback
+	serverName atomic.Pointer[string] // the name to try first: see serverNames
+	onlyRESP2  atomic.Bool            // a server has declined RESP3, so subscriptions use a feed
+	hasWait    atomic.Bool            // a server has accepted WAIT
+	noNodes    atomic.Bool            // the lack of CLUSTER NODES has been logged
+	noEvalSHA  atomic.Bool            // a server has refused EVALSHA, so transactions send their scripts' sources
+	clock      clockFallback
 }
 
 // newServers returns a client whose handles use clock, or the system clock if it is nil.
@@ -135,6 +135,7 @@ func connectTo(st *store.Store) (s *servers, release func()) {
 		},
 	}, nil)
 	s.private = own
+	s.inMemory = bridge.Persistence(st) == nil
 	return s, s.Close
 }
 
@@ -210,6 +211,8 @@ func loggable(err error) error {
 		return asynclog.Errorf("%s", errNoRESP3.Error())
 	case errors.Is(err, errNoTracking):
 		return asynclog.Errorf("%s", errNoTracking.Error())
+	case errors.Is(err, errNotSynced):
+		return asynclog.Errorf("%s", errNotSynced.Error())
 	case errors.Is(err, store.ErrNoMemory):
 		return asynclog.Errorf("OOM")
 	case errors.As(err, &replyErr):

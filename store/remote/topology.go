@@ -126,6 +126,11 @@ func (s *servers) refresh(ctx context.Context) (l *layout, err error) {
 	if err != nil {
 		return nil, unsent(err)
 	}
+	if old == nil && s.near != nil {
+		if err := s.near.checkServer(ctx, l.groups[0].primary); err != nil {
+			return nil, unsent(err)
+		}
+	}
 	s.install(l, n)
 	return l, nil
 }

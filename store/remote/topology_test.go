@@ -5,12 +5,15 @@ package remote_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"net"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
@@ -126,4 +129,20 @@ func TestManySubscriptions(t *testing.T) {
 	defer cancel()
 	_, err := firstOf(types.NewTopic[int](s, "late").Subscribe(brief))
 	require.ErrorIs(t, err, context.DeadlineExceeded)
+}
+
+func TestReplicaWithoutDataServesNoRead(t *testing.T) {
+	t.Parallel()
+	silent := must(net.Listen("tcp", "127.0.0.1:0"))
+	t.Cleanup(func() { _ = silent.Close() })
+	host, port, _ := net.SplitHostPort(silent.Addr().String())
+	server := oracle.NodeAt(t, oracle.StartRedis(t, "--replicaof", host, port))
+	s := remote.New(remote.Options{Addresses: []string{server.Addr}, RetryTimeout: -1, Logger: slog.New(slog.DiscardHandler)})
+	t.Cleanup(func() { _ = s.Close() })
+	require.ErrorIs(t, errOf(s.Exists(t.Context(), "k")), store.ErrReplica)
+
+	// A replica with data may be stale.
+	server.Must("CONFIG SET replica-read-only no")
+	server.Must("SET k v")
+	require.EqualValues(t, 1, must(s.Exists(t.Context(), "k")))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote/internal/txn"
@@ -68,11 +69,14 @@ func (c *txConn) attempt(ctx context.Context, config txn.Config, p command.Remot
 	return nil, c.commit(ctx, t, p.ReadOnly)
 }
 
-// commit applies the writes of t on the server, and then waits for the replicas that Options.Wait requires. If
+// commit applies the writes of t on the server, and then waits as store.WithSync and Options.Wait require. If
 // readOnly is true it does not wait, because a read-only transaction changes no keys: at most it publishes
 // messages.
 func (c *txConn) commit(ctx context.Context, t *txn.Tx, readOnly bool) error {
 	if c.full != nil && c.conn != nil {
+		if !c.conn.mayOvercommit(ctx) {
+			return c.full
+		}
 		if t.MayGrow() {
 			done, ok := c.conn.overcommit(ctx, c.full, t.Writes())
 			defer done()
@@ -92,8 +96,9 @@ func (c *txConn) commit(ctx context.Context, t *txn.Tx, readOnly bool) error {
 		c.near.drop(c.keys)
 		defer c.near.drop(c.keys)
 	}
+	sync := durable.WantsSync(ctx) && len(t.Writes()) > 0
 	if !readOnly && c.conn != nil && len(c.keys) > 0 {
-		if err := c.conn.checkWait(ctx); err != nil {
+		if err := c.conn.checkConfirm(ctx, sync); err != nil {
 			return err
 		}
 	}
@@ -101,7 +106,7 @@ func (c *txConn) commit(ctx context.Context, t *txn.Tx, readOnly bool) error {
 		if err := c.finish(ctx, t, commands, len(t.Writes()) > 0); err != nil || readOnly || len(c.keys) == 0 {
 			return err
 		}
-		if err := c.conn.confirm(ctx, c.keys); err != nil {
+		if err := c.conn.confirm(ctx, c.keys, sync); err != nil {
 			return failureOf(err).public(true)
 		}
 		return nil
@@ -170,6 +175,9 @@ func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Args, wri
 func (c *txConn) exec(ctx context.Context, t *txn.Tx, commands []txn.Args, writes bool) (reply.Value, error) {
 	isScript := t.UsesTable() || (c.full != nil && writes)
 	if !isScript || (writes && c.conn.watching) {
+		if c.isFinal { // NOSCRIPT would end the watch
+			return c.conn.exec(ctx, commands)
+		}
 		return c.conn.execBySHA(ctx, commands)
 	}
 	v, err := c.conn.doBySHA(ctx, commands[0])

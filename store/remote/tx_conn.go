@@ -22,6 +22,8 @@ type txConn struct {
 	full  error         // with which a full server has refused a write, if the commit must use an allowance; otherwise nil
 	turns command.Turns // nil if the transaction is not retried
 
+	isFinal bool // the attempt belongs to a Watch, whose function cannot run again
+
 	tx    *txn.Tx    // nil before the attempt
 	conn  *dedicated // nil before the first round trip
 	keys  []engine.Key

@@ -64,7 +64,6 @@ func (s *servers) Transact(ctx context.Context, p command.RemoteTx) error {
 func (s *servers) transact(
 	ctx context.Context, config txn.Config, p command.RemoteTx, turns command.Turns, hook commitHook,
 ) error {
-	s.warnOfSync(ctx)
 	written := func(command.Item) bool { return false }
 	if turns != nil {
 		defer func() { turns.End(ctx, written) }()

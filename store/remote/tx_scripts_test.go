@@ -58,3 +58,18 @@ func TestTransactionsWithoutEvalSHA(t *testing.T) {
 	require.Equal(t, 3, b.bought(t.Context()))
 	require.EqualValues(t, 4, b.runs.Load(), "expected only the first refusal to cost a run")
 }
+
+func TestWatchSurvivesScriptFlush(t *testing.T) {
+	t.Parallel()
+	server := oracle.NodeAt(t, served(t))
+	b := buyerOn(t, open(t, remote.Options{}, server.Addr))
+	for range 2 {
+		w := must(b.store.Watch(t.Context(), "untouched"))
+		require.NoError(t, w.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+			defer server.Must("SCRIPT FLUSH")
+			return b.stock.In(tx).Update(ctx, 0, addOne)
+		}))
+		w.Close()
+	}
+	require.Equal(t, 2, b.bought(t.Context()))
+}

@@ -413,3 +413,15 @@ func TestTransactionRefusesCallsOnAllKeys(t *testing.T) {
 		require.ErrorIs(t, s.Update(t.Context(), fn), store.ErrRemote, i)
 	}
 }
+
+func TestBusyExecIsRetried(t *testing.T) {
+	t.Parallel()
+	for nth := 1; nth <= 2; nth++ { // a new connection tests MULTI and EXEC before it commits
+		fake := redistest.New(t, redistest.Options{})
+		s := open(t, remote.Options{}, fake.Addr())
+		fake.Fault(redistest.Fault{Command: "EXEC", Nth: nth, Error: "BUSY Redis is busy running a script."})
+		err := s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error { return increment(ctx, tx, "n") })
+		require.NoError(t, err, "EXEC %d", nth)
+		require.Equal(t, 1, intAt(t, s, "n"))
+	}
+}

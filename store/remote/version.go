@@ -73,9 +73,27 @@ func (o oldVersion) lacks(args [][]byte, text string) bool {
 	return o.before62() && (exclusiveID || lexRange)
 }
 
-// explain adds the versions to v, the reply to the command args, if that is an error which may be due to them.
+// These match the error of a command in a script, if the script has raised it or has returned it.
+var (
+	raisedError = regexp.MustCompile(
+		`^ERR Error running script \(call to f_(\w+)\): @user_script:(\d+): (?:@user_script: \d+: -)?([A-Z]{3,} .*?)\s*$`)
+	returnedError = regexp.MustCompile(`^(\w+ )?@user_script: \d+: -([A-Z]{3,} .*?)\s*$`)
+)
+
+// modernize rewrites the error reply of a script as Redis 7 would send it, with the code of the failed command first.
+func modernize(text []byte) []byte {
+	text = returnedError.ReplaceAll(text, []byte("${1}${2}"))
+	return raisedError.ReplaceAll(text, []byte("$3 script: $1, on @user_script:$2."))
+}
+
+// explain adds the versions to v, the reply to the command args, if that is an error which may be due to them. It gives
+// any other error the form that it has in later versions.
 func (o oldVersion) explain(args [][]byte, v *reply.Value) {
-	if o == "" || !isError(*v) || !o.lacks(args, string(v.Text)) {
+	if o == "" || !isError(*v) {
+		return
+	}
+	if !o.lacks(args, string(v.Text)) {
+		v.Text = modernize(v.Text)
 		return
 	}
 

@@ -33,7 +33,7 @@ func (s *servers) watch(ctx context.Context, db int, keys []engine.Key, hook com
 	w := &watch{unpin: s.pin(keys)}
 	span := s.startCall(ctx, "watch", db)
 	err := s.retry(ctx, policy{}, func(prev *failure) (err error) {
-		w.tx = &txConn{servers: s, db: db, prev: prev, hook: hook}
+		w.tx = &txConn{servers: s, db: db, prev: prev, hook: hook, isFinal: true}
 		if err = w.tx.use(ctx, keys); err == nil {
 			_, err = w.tx.conn.do(ctx, keyCommand("WATCH", keys))
 		}

@@ -68,7 +68,7 @@ type Script[T any] struct {
 
 // New returns a Script for source. The source is compiled on first use, and Run returns any compilation error.
 func New[T any](source string) *Script[T] {
-	return &Script[T]{scriptrun.New(source)}
+	return &Script[T]{scriptrun.NewForUser(source)}
 }
 
 // A Handle is any handle from package types that has a key.

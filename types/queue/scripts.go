@@ -11,6 +11,7 @@ import (
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/store"
 )
 
@@ -86,10 +87,11 @@ func (s script) run(ctx context.Context, db store.DB, keys []string, args ...any
 	return scriptrun.RunRows[row](ctx, db, s(), keys, args...)
 }
 
-// runRepeatable runs a script that is safe to repeat, and repeats it once if its outcome is unknown.
+// runRepeatable runs a script that is safe to repeat, and repeats it once if its outcome is unknown. Under
+// store.WithSync it does not, because a repetition that changes nothing would not wait for the first write's sync.
 func (s script) runRepeatable(ctx context.Context, db store.DB, keys []string, args ...any) ([]row, error) {
 	rows, err := s.run(ctx, db, keys, args...)
-	if errors.Is(err, command.ErrUnknown) {
+	if errors.Is(err, command.ErrUnknown) && !durable.WantsSync(ctx) {
 		if rows, err := s.run(ctx, db, keys, args...); err == nil {
 			return rows, nil
 		}

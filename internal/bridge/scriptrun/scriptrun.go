@@ -8,6 +8,7 @@ package scriptrun
 import (
 	"context"
 	"errors"
+	"regexp"
 	"sync"
 
 	"github.com/residedb/reside/internal/bridge"
@@ -37,10 +38,25 @@ func New(source string) *Script {
 	}
 }
 
+// earlyEffect matches a source that may have an effect before the refusal of its first write ends it. It can publish,
+// continue after the refusal, or call a command whose name is not a literal.
+var earlyEffect = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?i)publish|pcall|\.call\b\s*([^\s(]|\(\s*[^\s'"])`)
+})
+
+// NewForUser is like New for a script that is not Reside's own. Those have no effect before their first write, so a remote
+// store may run them again if a full server has refused it.
+func NewForUser(source string) *Script {
+	s := New(source)
+	s.remote.Unrepeatable = earlyEffect().MatchString(source)
+	return s
+}
+
 // NewReadOnly is like New for a script that only reads. In this process it runs as if it had the flag no-writes, so it
 // waits neither for a View nor for memory. A remote server receives the source unchanged.
 func NewReadOnly(source string) *Script {
 	s := New(source)
+	s.remote.NoWrites = true
 	compile := s.compiled
 	s.compiled = sync.OnceValues(func() (*lua.Script, error) {
 		compiled, err := compile()
