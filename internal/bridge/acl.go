@@ -21,8 +21,8 @@ var mayReadScript = sync.OnceValue(func() *command.Lua {
 	return s
 })
 
-// MayRead reports whether the store of t may pass keys to a read-only script. It reports true on Redis 6, which cannot
-// tell. own is a key that the store may read.
+// MayRead reports whether the store of t may pass keys to a read-only script. It reports true if the server
+// cannot tell, as Redis 6 cannot. own is a key that the store may read.
 //
 // Call it before an optional read, because a denied one appears in the server's ACL LOG, on which operators alert.
 func MayRead(ctx context.Context, t *command.Target, own string, keys []string) (bool, error) {
@@ -37,7 +37,7 @@ func MayRead(ctx context.Context, t *command.Target, own string, keys []string) 
 	ownKeys := []engine.Key{engine.StringKey(own).In(t.DB)}
 	allowed, err := command.Eval(ctx, t, mayReadScript(), ownKeys, args, command.EvalOptions{Stale: true})
 	if IsRefusal(allowed, err) {
-		return false, nil
+		return true, nil
 	}
 	return err == nil && allowed.N == 1, err
 }

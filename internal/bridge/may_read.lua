@@ -1,4 +1,4 @@
 #!lua flags=no-writes
--- Returns 1 if the user may pass the keys in ARGV to a read-only script, and otherwise null. Redis 6 cannot tell.
+-- Returns 1 if the user may pass the keys in ARGV to a read-only script, and otherwise null.
 
-return not redis.acl_check_cmd or redis.acl_check_cmd('EVALSHA_RO', '', #ARGV, unpack(ARGV))
+return redis.acl_check_cmd('EVALSHA_RO', '', #ARGV, unpack(ARGV))

@@ -36,9 +36,9 @@ func (h handle) checkUnprefixed(ctx context.Context) error {
 	case records == 0:
 		return nil
 	}
-	return errorf(ErrSchema, "the table is new, but the one with the same name and no prefix has %d records; "+
+	return errorf(ErrSchema, "the table is new, but the one with the same name and no prefix has records; "+
 		"remove Options.Prefix, or rename the keys with reside convert --prefix or remote.CopyOptions.Prefixes, "+
-		"or, if the tables are unrelated, add %q to Options.Accept", records, acceptNewPrefix)
+		"or, if the tables are unrelated, add %q to Options.Accept", acceptNewPrefix)
 }
 
 // countUnprefixed returns the number of records in the table with the same name and no prefix, or 0 if the ACL user may
