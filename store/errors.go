@@ -17,6 +17,9 @@ var (
 	// ErrInTx is returned by a call inside a transaction that would wait for that transaction. Join the transaction
 	// with the handle's In method. For a key that the transaction does not use, a context from outside also works.
 	ErrInTx = engine.ErrInTx
+	// ErrOtherStore is returned by a handle that has joined a transaction of another store or database, and by a call
+	// whose handles belong to different stores or transactions.
+	ErrOtherStore = command.ErrOtherStore
 	// ErrNoMemory is returned by a write when MaxMemory is reached and no key can be evicted, or when
 	// the value alone would exceed MaxMemory.
 	ErrNoMemory = engine.ErrNoMemory

@@ -13,9 +13,8 @@ import (
 // method. A Tx is valid until the function that received it returns; later calls fail with ErrTxDone. It is not
 // safe for concurrent use.
 //
-// A handle that joins a transaction operates on the transaction's store and database; only a queue retains its own
-// database. If that changes where the handle's data is, In logs a warning, once for each call site. To redirect a
-// handle on purpose, pass the result of [Tx.Select] to In.
+// The calls of a handle that has joined a transaction of another store or database fail with ErrOtherStore. Only queues
+// and topics can join a transaction on any database. To choose the database, pass the result of [Tx.Select] to In.
 type Tx struct{ keyspace }
 
 // A TxFunc is the body of a transaction. It must access the store through tx or through handles that have joined

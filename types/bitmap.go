@@ -91,8 +91,7 @@ func (b Bitmap) next(ctx context.Context, i, bit int64) (at int64, err error) {
 
 // The following methods read the source bitmaps atomically and store the result at the receiver's key, overwriting
 // any value there. The result is as long as the longest source; if all sources are missing, the key is deleted. The
-// receiver may be one of the sources. Only the keys of the source handles are used: the call runs in the receiver's
-// store or transaction.
+// receiver may be one of the sources.
 
 // And replaces the bitmap with the bitwise AND of srcs. It returns ErrNoKeys if srcs is empty. O(n) in their size.
 //
@@ -129,9 +128,11 @@ func (b Bitmap) combine(ctx context.Context, op command.Bitwise, srcs []Bitmap) 
 	}
 	keys := make([]engine.Key, 1, len(srcs)+1)
 	keys[0] = b.raw.key()
+	at := b.raw.tgt
 	for _, src := range srcs {
 		keys = append(keys, src.raw.key())
+		at = at.With(src.raw.tgt)
 	}
-	_, err := command.ValueKeys(ctx, b.raw.tgt, command.BitOp, keys, command.BitOpArgs{Op: op, Dst: keys[0], Keys: keys[1:]})
+	_, err := command.ValueKeys(ctx, at, command.BitOp, keys, command.BitOpArgs{Op: op, Dst: keys[0], Keys: keys[1:]})
 	return err
 }

@@ -33,6 +33,7 @@ func (f methodSuite[H]) test(t *testing.T) {
 	run("must not start", f.canceledOrClosed)
 	run("codec that uses the store", f.withReentrantCodec)
 	run("transactions", f.inTransactions)
+	run("transaction of another store", f.inOtherStore)
 }
 
 // filled returns a handle for key after populating it with f.fill.
@@ -139,6 +140,22 @@ func (f methodSuite[H]) inTransactions(t *testing.T) {
 		require.Equal(t, f.contents(t, twin), f.contents(t, h), name)
 		require.Equal(t, outside, inside, name)
 	}
+}
+
+// inOtherStore checks that every call fails in a transaction of another store, and changes neither store.
+func (f methodSuite[H]) inOtherStore(t *testing.T) {
+	home, other := newStore(t), newStore(t)
+	h, twin := f.filled(t, home, "k", nil), f.filled(t, other, "k", nil)
+	before := f.contents(t, h)
+	require.NoError(t, other.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+		for name, call := range f.calls {
+			_, err := call(ctx, f.in(h, tx))
+			require.ErrorIs(t, err, store.ErrOtherStore, name)
+		}
+		return nil
+	}))
+	require.Equal(t, before, f.contents(t, h))
+	require.Equal(t, before, f.contents(t, twin))
 }
 
 // dropValue returns ok and err, discarding the value.

@@ -80,25 +80,24 @@ func (s sampling) args(h *rawHandle, n int64) (a command.SampleArgs, ok bool) {
 
 // sources are the keys of a call that combines sets or sorted sets.
 type sources struct {
+	at     *command.Target // where the call runs
 	keys   []engine.Key
 	kind   engine.Kind
 	member memberType
 }
 
 // afterFirst returns the sources without the first key, which is a destination.
-func (s sources) afterFirst() sources { return sources{s.keys[1:], s.kind, s.member} }
+func (s sources) afterFirst() sources { return sources{s.at, s.keys[1:], s.kind, s.member} }
 
 // interCard runs SINTERCARD or ZINTERCARD.
-func interCard(
-	ctx context.Context, h *rawHandle, def *command.Def[command.CardArgs, int64], limit int64, from sources,
-) (int64, error) {
+func interCard(ctx context.Context, def *command.Def[command.CardArgs, int64], limit int64, from sources) (int64, error) {
 	if limit < 0 {
 		return 0, store.ErrCount
 	}
-	if err := h.checkSources(ctx, from); err != nil {
+	if err := from.check(ctx); err != nil {
 		return 0, err
 	}
-	return command.ValueKeys(ctx, h.tgt, def, from.keys, command.CardArgs{Keys: from.keys, Limit: limit, HasLimit: limit > 0})
+	return command.ValueKeys(ctx, from.at, def, from.keys, command.CardArgs{Keys: from.keys, Limit: limit, HasLimit: limit > 0})
 }
 
 // first returns the first element of list and passes err on. ok is false if list is empty or the call failed.

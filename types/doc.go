@@ -71,8 +71,8 @@
 //
 // A handle's In method returns a copy that operates inside a transaction of [store.Store.Update] or
 // [store.Store.View], or on another database. A call that takes several handles runs in the store or transaction of
-// its receiver, or of its first handle. Outside a transaction, no lock is held while the caller's code runs: a loop
-// body or a codec may use the store.
+// its receiver, or of its first handle, and fails with [store.ErrOtherStore] if a handle belongs to another one.
+// Outside a transaction, no lock is held while the caller's code runs: a loop body or a codec may use the store.
 //
 // # Blocking
 //

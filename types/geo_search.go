@@ -166,7 +166,7 @@ func geosearchstore(ctx context.Context, h *rawHandle, src *rawHandle, center Po
 	}
 	a.Dst = h.key()
 	a.Stores = true
-	return command.ValueKeys(ctx, h.tgt, command.GeoSearchStore, []engine.Key{a.Dst, a.Key}, a)
+	return command.ValueKeys(ctx, h.tgt.With(src.tgt), command.GeoSearchStore, []engine.Key{a.Dst, a.Key}, a)
 }
 
 // A nearbyDecoder decodes the results of a search; see batchDecoder.

@@ -47,47 +47,50 @@ func pfadd(ctx context.Context, h *rawHandle, elements *operands) (changed bool,
 //
 // Redis: PFCOUNT
 func (h HyperLogLog[T]) Count(ctx context.Context) (int64, error) {
-	return pfcount(ctx, &h.raw, []engine.Key{h.raw.key()})
+	return pfcount(ctx, h.raw.tgt, []engine.Key{h.raw.key()})
 }
 
-// CountUnion returns the estimated number of distinct elements in the union of the receiver and others. Only the
-// keys of the other handles are used. O(n) for n keys.
+// CountUnion returns the estimated number of distinct elements in the union of the receiver and others. O(n) for n
+// keys.
 //
 // Redis: PFCOUNT
 func (h HyperLogLog[T]) CountUnion(ctx context.Context, others ...HyperLogLog[T]) (int64, error) {
-	return pfcount(ctx, &h.raw, hyperLogLogKeys(&h.raw, others))
+	at, keys := hyperLogLogKeys(&h.raw, others)
+	return pfcount(ctx, at, keys)
 }
 
-func pfcount(ctx context.Context, h *rawHandle, keys []engine.Key) (int64, error) {
+func pfcount(ctx context.Context, at *command.Target, keys []engine.Key) (int64, error) {
 	if len(keys) == 1 {
-		return command.Value(ctx, h.tgt, command.PFCount, keys[0], command.KeysArgs{Keys: keys})
+		return command.Value(ctx, at, command.PFCount, keys[0], command.KeysArgs{Keys: keys})
 	}
-	return command.ValueKeys(ctx, h.tgt, command.PFCount, keys, command.KeysArgs{Keys: keys})
+	return command.ValueKeys(ctx, at, command.PFCount, keys, command.KeysArgs{Keys: keys})
 }
 
-// Merge adds the elements counted by others to the receiver. Only the keys of the other handles are used. O(n) for
-// n keys.
+// Merge adds the elements counted by others to the receiver. O(n) for n keys.
 //
 // Redis: PFMERGE
 func (h HyperLogLog[T]) Merge(ctx context.Context, others ...HyperLogLog[T]) error {
-	return pfmerge(ctx, &h.raw, hyperLogLogKeys(&h.raw, others))
+	at, keys := hyperLogLogKeys(&h.raw, others)
+	return pfmerge(ctx, at, keys)
 }
 
 // pfmerge merges keys[1:] into keys[0].
-func pfmerge(ctx context.Context, h *rawHandle, keys []engine.Key) error {
+func pfmerge(ctx context.Context, at *command.Target, keys []engine.Key) error {
 	if len(keys) == 1 {
 		return ctx.Err()
 	}
-	_, err := command.ValueKeys(ctx, h.tgt, command.PFMerge, keys, command.PFMergeArgs{Dst: keys[0], Keys: keys[1:]})
+	_, err := command.ValueKeys(ctx, at, command.PFMerge, keys, command.PFMergeArgs{Dst: keys[0], Keys: keys[1:]})
 	return err
 }
 
-// hyperLogLogKeys returns the key of first, followed by the keys of others.
-func hyperLogLogKeys[T any](first *rawHandle, others []HyperLogLog[T]) []engine.Key {
+// hyperLogLogKeys returns the target of a call on first and others, and their keys in that order.
+func hyperLogLogKeys[T any](first *rawHandle, others []HyperLogLog[T]) (*command.Target, []engine.Key) {
 	keys := make([]engine.Key, 1+len(others))
 	keys[0] = first.key()
+	at := first.tgt
 	for i := range others {
 		keys[1+i] = others[i].raw.key()
+		at = at.With(others[i].raw.tgt)
 	}
-	return keys
+	return at, keys
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // Move atomically pops an element from one end of the list, pushes it onto an end of dst, and returns it. dst may
-// be the same list; only its key is used. ok is false if the list is empty. O(1).
+// be the same list. ok is false if the list is empty. O(1).
 //
 // Redis: LMOVE, RPOPLPUSH
 func (l List[T]) Move(ctx context.Context, dst List[T], from, to End) (v T, ok bool, err error) {
@@ -21,7 +21,7 @@ func lmove(ctx context.Context, src, dst *rawHandle, from, to End, d *decoder) e
 	if err != nil {
 		return err
 	}
-	return command.DoKeys(ctx, src.tgt, command.LMove, []engine.Key{a.Src, a.Dst}, a, d.take)
+	return command.DoKeys(ctx, src.tgt.With(dst.tgt), command.LMove, []engine.Key{a.Src, a.Dst}, a, d.take)
 }
 
 func moveArgs(src, dst *rawHandle, from, to End) (command.MoveArgs, error) {

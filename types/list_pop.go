@@ -92,10 +92,12 @@ func popFirst[T any](
 	which = -1
 	var d listDecoder[T]
 	a := command.MPopArgs{Keys: make([]engine.Key, len(lists)), Where: uint8(end.side()), HasCount: true, Count: n}
+	at := lists[0].raw.tgt
 	for i := range lists {
 		a.Keys[i] = lists[i].raw.key()
+		at = at.With(lists[i].raw.tgt)
 	}
-	err = run(ctx, lists[0].raw.tgt, a, func(p command.Popped) error {
+	err = run(ctx, at, a, func(p command.Popped) error {
 		if len(p.Items) == 0 {
 			return nil
 		}

@@ -49,7 +49,7 @@ func blmove(ctx context.Context, src, dst *rawHandle, from, to End, d *decoder) 
 	if err != nil {
 		return err
 	}
-	return command.DoWait(ctx, src.tgt, command.BLMove, a, d.take)
+	return command.DoWait(ctx, src.tgt.With(dst.tgt), command.BLMove, a, d.take)
 }
 
 // WaitPopFirst is like PopFirst, but blocks until one of the lists has an element, as WaitPopFront does. O(n).

@@ -107,15 +107,15 @@ func hasMember(ctx context.Context, at *command.Target, key engine.Key, kind eng
 	return score.OK, err
 }
 
-// checkSources returns an error unless the type can find the members of each source. Those of a sorted set may be sets.
-func (h *rawHandle) checkSources(ctx context.Context, from sources) error {
-	if from.member == nil {
+// check returns an error unless the type can find the members of each source. Those of a sorted set may be sets.
+func (s sources) check(ctx context.Context) error {
+	if s.member == nil {
 		return nil
 	}
-	for _, key := range from.keys {
-		err := sample(ctx, h.tgt, &key, from.kind, from.member)
-		if from.kind == engine.ZSet && errors.Is(err, store.ErrWrongType) {
-			err = sample(ctx, h.tgt, &key, engine.Set, from.member)
+	for _, key := range s.keys {
+		err := sample(ctx, s.at, &key, s.kind, s.member)
+		if s.kind == engine.ZSet && errors.Is(err, store.ErrWrongType) {
+			err = sample(ctx, s.at, &key, engine.Set, s.member)
 		}
 		if !isInconclusive(err) {
 			return err

@@ -50,10 +50,12 @@ func openDescribed(db store.DB, key string, d descriptor, c anyCodec) handle {
 }
 
 // in returns a copy of the handle that operates on tx, with the same codecs.
-func (h rawHandle) in(tx store.DB) handle { return h.withTarget(bridge.Join(h.tgt, tx)) }
+func (h rawHandle) in(tx store.DB) handle { return h.withTarget(h.tgt.Join(bridge.Target(tx))) }
 
 // inAnyDB is like in for a topic, which all databases share.
-func (h rawHandle) inAnyDB(tx store.DB) handle { return h.withTarget(bridge.JoinAnyDB(h.tgt, tx)) }
+func (h rawHandle) inAnyDB(tx store.DB) handle {
+	return h.withTarget(h.tgt.JoinAnyDB(bridge.Target(tx)))
+}
 
 func (h rawHandle) withTarget(to *command.Target) handle {
 	custom := h.customCodecs()

@@ -117,8 +117,7 @@ func (s Set[T]) Members(ctx context.Context) ([]T, error) {
 	return d.finish(readAll(ctx, &s.raw, command.SMembers, d.take))
 }
 
-// Move atomically moves v from the set to dst, and reports whether v was a member. Only the key of dst is used.
-// O(1).
+// Move atomically moves v from the set to dst, and reports whether v was a member. O(1).
 //
 // Redis: SMOVE
 func (s Set[T]) Move(ctx context.Context, dst Set[T], v T) (moved bool, err error) {
@@ -130,13 +129,14 @@ func smove(ctx context.Context, src, dst *rawHandle, member operand) (moved bool
 	if err := member.err(); err != nil {
 		return false, err
 	}
+	at := src.tgt.With(dst.tgt)
 	a := command.SMoveArgs{Src: src.key(), Dst: dst.key(), Member: member.data}
 	t := member.memberType()
 	if t != nil {
-		if err := checkAdd(ctx, src.tgt, &a.Dst, engine.Set, t, [][]byte{a.Member}, 1); err != nil {
+		if err := checkAdd(ctx, at, &a.Dst, engine.Set, t, [][]byte{a.Member}, 1); err != nil {
 			return false, err
 		}
 	}
-	moved, err = command.ValueKeys(ctx, src.tgt, command.SMove, []engine.Key{a.Src, a.Dst}, a)
+	moved, err = command.ValueKeys(ctx, at, command.SMove, []engine.Key{a.Src, a.Dst}, a)
 	return moved, src.checkMiss(ctx, engine.Set, member.pooled, !moved, err)
 }

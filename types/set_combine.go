@@ -8,21 +8,22 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// The methods in this file read all their sets atomically. A missing key is an empty set. Only the keys of the
-// other handles are used: the call runs in the receiver's store or transaction, and members are compared by their
-// encodings.
+// The methods in this file read all their sets atomically. A missing key is an empty set. Members are compared by
+// their encodings.
 
 // source implements Source, so that a Set can be combined with sorted sets.
-func (s Set[T]) source(T) engine.Key { return s.raw.key() }
+func (s Set[T]) source(T) rawHandle { return s.raw }
 
 // setKeys returns the key of first, followed by the keys of others.
 func setKeys[T any](first *rawHandle, others []Set[T]) sources {
 	keys := make([]engine.Key, 1+len(others))
 	keys[0] = first.key()
+	at := first.tgt
 	for i := range others {
 		keys[1+i] = others[i].raw.key()
+		at = at.With(others[i].raw.tgt)
 	}
-	return sources{keys, engine.Set, memberTypeOf[T](first)}
+	return sources{at, keys, engine.Set, memberTypeOf[T](first)}
 }
 
 // Inter returns the intersection of the set and others. O(n*m), for m sets of which the smallest has n members.
@@ -30,7 +31,7 @@ func setKeys[T any](first *rawHandle, others []Set[T]) sources {
 // Redis: SINTER
 func (s Set[T]) Inter(ctx context.Context, others ...Set[T]) ([]T, error) {
 	d := newListDecoder[T](codecOf[T](&s.raw))
-	return d.finish(combineSets(ctx, &s.raw, command.SInter, setKeys(&s.raw, others), d.take))
+	return d.finish(combineSets(ctx, command.SInter, setKeys(&s.raw, others), d.take))
 }
 
 // Union returns the union of the set and others. O(n) in the total number of members.
@@ -38,7 +39,7 @@ func (s Set[T]) Inter(ctx context.Context, others ...Set[T]) ([]T, error) {
 // Redis: SUNION
 func (s Set[T]) Union(ctx context.Context, others ...Set[T]) ([]T, error) {
 	d := newListDecoder[T](codecOf[T](&s.raw))
-	return d.finish(combineSets(ctx, &s.raw, command.SUnion, setKeys(&s.raw, others), d.take))
+	return d.finish(combineSets(ctx, command.SUnion, setKeys(&s.raw, others), d.take))
 }
 
 // Diff returns the members of the set that are in none of the others. O(n*m), for n members and m sets.
@@ -46,20 +47,20 @@ func (s Set[T]) Union(ctx context.Context, others ...Set[T]) ([]T, error) {
 // Redis: SDIFF
 func (s Set[T]) Diff(ctx context.Context, others ...Set[T]) ([]T, error) {
 	d := newListDecoder[T](codecOf[T](&s.raw))
-	return d.finish(combineSets(ctx, &s.raw, command.SDiff, setKeys(&s.raw, others), d.take))
+	return d.finish(combineSets(ctx, command.SDiff, setKeys(&s.raw, others), d.take))
 }
 
 // combineSets is not inlined, because its callers would then instantiate command.DoKeys.
 //
 //go:noinline
 func combineSets(
-	ctx context.Context, h *rawHandle, def *command.Def[command.KeysArgs, [][]byte],
+	ctx context.Context, def *command.Def[command.KeysArgs, [][]byte],
 	from sources, take func([][]byte) error,
 ) error {
-	if err := h.checkSources(ctx, from); err != nil {
+	if err := from.check(ctx); err != nil {
 		return err
 	}
-	return command.DoKeys(ctx, h.tgt, def, from.keys, command.KeysArgs{Keys: from.keys}, take)
+	return command.DoKeys(ctx, from.at, def, from.keys, command.KeysArgs{Keys: from.keys}, take)
 }
 
 // InterLen returns the size of the intersection of the set and others. It stops counting at limit, unless limit is
@@ -67,7 +68,7 @@ func combineSets(
 //
 // Redis: SINTERCARD
 func (s Set[T]) InterLen(ctx context.Context, limit int64, others ...Set[T]) (int64, error) {
-	return interCard(ctx, &s.raw, command.SInterCard, limit, setKeys(&s.raw, others))
+	return interCard(ctx, command.SInterCard, limit, setKeys(&s.raw, others))
 }
 
 // StoreInter stores the intersection of sets at the receiver's key, overwriting any value there, and returns its
@@ -76,14 +77,14 @@ func (s Set[T]) InterLen(ctx context.Context, limit int64, others ...Set[T]) (in
 //
 // Redis: SINTERSTORE
 func (s Set[T]) StoreInter(ctx context.Context, sets ...Set[T]) (int64, error) {
-	return storeSets(ctx, &s.raw, command.SInterStore, setKeys(&s.raw, sets))
+	return storeSets(ctx, command.SInterStore, setKeys(&s.raw, sets))
 }
 
 // StoreUnion is like StoreInter, but stores the union. O(n) in the total number of members.
 //
 // Redis: SUNIONSTORE
 func (s Set[T]) StoreUnion(ctx context.Context, sets ...Set[T]) (int64, error) {
-	return storeSets(ctx, &s.raw, command.SUnionStore, setKeys(&s.raw, sets))
+	return storeSets(ctx, command.SUnionStore, setKeys(&s.raw, sets))
 }
 
 // StoreDiff is like StoreInter, but stores the members of the first set that are in none of the others. O(n*m), for
@@ -91,19 +92,19 @@ func (s Set[T]) StoreUnion(ctx context.Context, sets ...Set[T]) (int64, error) {
 //
 // Redis: SDIFFSTORE
 func (s Set[T]) StoreDiff(ctx context.Context, sets ...Set[T]) (int64, error) {
-	return storeSets(ctx, &s.raw, command.SDiffStore, setKeys(&s.raw, sets))
+	return storeSets(ctx, command.SDiffStore, setKeys(&s.raw, sets))
 }
 
 // storeSets combines the sets after the first of all, and stores the result at the first.
 func storeSets(
-	ctx context.Context, h *rawHandle, def *command.Def[command.StoreArgs, int64], all sources,
+	ctx context.Context, def *command.Def[command.StoreArgs, int64], all sources,
 ) (int64, error) {
 	keys := all.keys
 	if len(keys) == 1 {
 		return 0, store.ErrNoKeys
 	}
-	if err := h.checkSources(ctx, all.afterFirst()); err != nil {
+	if err := all.afterFirst().check(ctx); err != nil {
 		return 0, err
 	}
-	return command.ValueKeys(ctx, h.tgt, def, keys, command.StoreArgs{Dst: keys[0], Keys: keys[1:]})
+	return command.ValueKeys(ctx, all.at, def, keys, command.StoreArgs{Dst: keys[0], Keys: keys[1:]})
 }

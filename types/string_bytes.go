@@ -123,7 +123,7 @@ func LCS[T any](ctx context.Context, a, b String[T]) (Common, error) {
 
 func lcs(ctx context.Context, a, b *rawHandle) (Common, error) {
 	args := command.LCSArgs{A: a.key(), B: b.key(), Idx: true}
-	r, err := command.ValueKeys(ctx, a.tgt, command.LCS, []engine.Key{a.key(), b.key()}, args)
+	r, err := command.ValueKeys(ctx, a.tgt.With(b.tgt), command.LCS, []engine.Key{a.key(), b.key()}, args)
 	if err != nil {
 		return Common{}, err
 	}

@@ -11,11 +11,10 @@ import (
 )
 
 // A Source is an input of a union, intersection or difference of sorted sets. It is a ZSet, or a Set, whose members
-// have the score 1. Only its key is used: the call runs in the receiver's store or transaction, and members are
-// compared by their encodings.
-type Source[T any] interface{ source(T) engine.Key }
+// have the score 1. Members are compared by their encodings.
+type Source[T any] interface{ source(T) rawHandle }
 
-func (z ZSet[T]) source(T) engine.Key { return z.raw.key() }
+func (z ZSet[T]) source(T) rawHandle { return z.raw }
 
 // An Aggregate specifies how to combine the scores of a member that is in several sets.
 type Aggregate uint8
@@ -64,10 +63,13 @@ func sourceKeys[T any](first *rawHandle, others []Source[T]) sources {
 	var zero T
 	keys := make([]engine.Key, 1+len(others))
 	keys[0] = first.key()
+	at := first.tgt
 	for i, s := range others {
-		keys[1+i] = s.source(zero)
+		other := s.source(zero)
+		keys[1+i] = other.key()
+		at = at.With(other.tgt)
 	}
-	return sources{keys, engine.ZSet, memberTypeOf[T](first)}
+	return sources{at, keys, engine.ZSet, memberTypeOf[T](first)}
 }
 
 // Union returns the union of the set and others, ordered by combined score. O(n log n) in the total number of
@@ -76,7 +78,7 @@ func sourceKeys[T any](first *rawHandle, others []Source[T]) sources {
 // Redis: ZUNION
 func (z ZSet[T]) Union(ctx context.Context, o CombineOptions, others ...Source[T]) ([]Scored[T], error) {
 	d := newScoredDecoder[T](codecOf[T](&z.raw))
-	return d.finish(combineZSets(ctx, &z.raw, command.ZUnion, o, sourceKeys(&z.raw, others), d.take))
+	return d.finish(combineZSets(ctx, command.ZUnion, o, sourceKeys(&z.raw, others), d.take))
 }
 
 // Inter returns the intersection of the set and others, ordered by combined score. O(n*k), for k sets of which the
@@ -85,7 +87,7 @@ func (z ZSet[T]) Union(ctx context.Context, o CombineOptions, others ...Source[T
 // Redis: ZINTER
 func (z ZSet[T]) Inter(ctx context.Context, o CombineOptions, others ...Source[T]) ([]Scored[T], error) {
 	d := newScoredDecoder[T](codecOf[T](&z.raw))
-	return d.finish(combineZSets(ctx, &z.raw, command.ZInter, o, sourceKeys(&z.raw, others), d.take))
+	return d.finish(combineZSets(ctx, command.ZInter, o, sourceKeys(&z.raw, others), d.take))
 }
 
 // Diff returns the members of the set that are in none of the others, with their scores. O(n*k), for n members and
@@ -94,21 +96,21 @@ func (z ZSet[T]) Inter(ctx context.Context, o CombineOptions, others ...Source[T
 // Redis: ZDIFF
 func (z ZSet[T]) Diff(ctx context.Context, others ...Source[T]) ([]Scored[T], error) {
 	d := newScoredDecoder[T](codecOf[T](&z.raw))
-	return d.finish(combineZSets(ctx, &z.raw, command.ZDiff, CombineOptions{}, sourceKeys(&z.raw, others), d.take))
+	return d.finish(combineZSets(ctx, command.ZDiff, CombineOptions{}, sourceKeys(&z.raw, others), d.take))
 }
 
 func combineZSets(
-	ctx context.Context, h *rawHandle, def *command.Def[command.ZAlgebraArgs, command.Scores],
+	ctx context.Context, def *command.Def[command.ZAlgebraArgs, command.Scores],
 	o CombineOptions, from sources, take func(command.Scores) error,
 ) error {
 	a, err := o.args(engine.Key{}, from.keys)
 	if err != nil {
 		return err
 	}
-	if err := h.checkSources(ctx, from); err != nil {
+	if err := from.check(ctx); err != nil {
 		return err
 	}
-	return command.DoKeys(ctx, h.tgt, def, from.keys, a, take)
+	return command.DoKeys(ctx, from.at, def, from.keys, a, take)
 }
 
 // StoreUnion stores the union of sources at the receiver's key, overwriting any value there, and returns its size.
@@ -117,7 +119,7 @@ func combineZSets(
 //
 // Redis: ZUNIONSTORE
 func (z ZSet[T]) StoreUnion(ctx context.Context, o CombineOptions, sources ...Source[T]) (int64, error) {
-	return storeZSets(ctx, &z.raw, command.ZUnionStore, o, sourceKeys(&z.raw, sources))
+	return storeZSets(ctx, command.ZUnionStore, o, sourceKeys(&z.raw, sources))
 }
 
 // StoreInter is like StoreUnion, but stores the intersection. O(n*k), for k sources of which the smallest has n
@@ -125,7 +127,7 @@ func (z ZSet[T]) StoreUnion(ctx context.Context, o CombineOptions, sources ...So
 //
 // Redis: ZINTERSTORE
 func (z ZSet[T]) StoreInter(ctx context.Context, o CombineOptions, sources ...Source[T]) (int64, error) {
-	return storeZSets(ctx, &z.raw, command.ZInterStore, o, sourceKeys(&z.raw, sources))
+	return storeZSets(ctx, command.ZInterStore, o, sourceKeys(&z.raw, sources))
 }
 
 // StoreDiff is like StoreUnion, but stores the members of the first source that are in none of the others. O(n*k),
@@ -133,22 +135,22 @@ func (z ZSet[T]) StoreInter(ctx context.Context, o CombineOptions, sources ...So
 //
 // Redis: ZDIFFSTORE
 func (z ZSet[T]) StoreDiff(ctx context.Context, sources ...Source[T]) (int64, error) {
-	return storeZSets(ctx, &z.raw, command.ZDiffStore, CombineOptions{}, sourceKeys(&z.raw, sources))
+	return storeZSets(ctx, command.ZDiffStore, CombineOptions{}, sourceKeys(&z.raw, sources))
 }
 
 // storeZSets combines the sets after the first of all, and stores the result at the first.
 func storeZSets(
-	ctx context.Context, h *rawHandle, def *command.Def[command.ZAlgebraArgs, int64],
+	ctx context.Context, def *command.Def[command.ZAlgebraArgs, int64],
 	o CombineOptions, all sources,
 ) (int64, error) {
 	a, err := o.args(all.keys[0], all.keys[1:])
 	if err != nil {
 		return 0, err
 	}
-	if err := h.checkSources(ctx, all.afterFirst()); err != nil {
+	if err := all.afterFirst().check(ctx); err != nil {
 		return 0, err
 	}
-	return command.ValueKeys(ctx, h.tgt, def, all.keys, a)
+	return command.ValueKeys(ctx, all.at, def, all.keys, a)
 }
 
 // InterLen returns the size of the intersection of the set and others. It stops counting at limit, unless limit is
@@ -156,5 +158,5 @@ func storeZSets(
 //
 // Redis: ZINTERCARD
 func (z ZSet[T]) InterLen(ctx context.Context, limit int64, others ...Source[T]) (int64, error) {
-	return interCard(ctx, &z.raw, command.ZInterCard, limit, sourceKeys(&z.raw, others))
+	return interCard(ctx, command.ZInterCard, limit, sourceKeys(&z.raw, others))
 }

@@ -127,10 +127,12 @@ func popFirstScored[T any](
 	which = -1
 	var d scoredDecoder[T]
 	a := command.MPopArgs{Keys: make([]engine.Key, len(sets)), Where: uint8(end) + 1, HasCount: true, Count: n}
+	at := sets[0].raw.tgt
 	for i := range sets {
 		a.Keys[i] = sets[i].raw.key()
+		at = at.With(sets[i].raw.tgt)
 	}
-	err = run(ctx, sets[0].raw.tgt, a, func(p command.ZPopped) error {
+	err = run(ctx, at, a, func(p command.ZPopped) error {
 		if len(p.Entries) == 0 {
 			return nil
 		}

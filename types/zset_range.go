@@ -239,5 +239,5 @@ func zrangestore(ctx context.Context, h *rawHandle, src *rawHandle, r ZRange) (i
 	if err := fill(r, &a); err != nil {
 		return 0, err
 	}
-	return command.ValueKeys(ctx, h.tgt, command.ZRangeStore, []engine.Key{h.key(), src.key()}, a)
+	return command.ValueKeys(ctx, h.tgt.With(src.tgt), command.ZRangeStore, []engine.Key{h.key(), src.key()}, a)
 }

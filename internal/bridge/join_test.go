@@ -3,56 +3,62 @@ package bridge_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/queue"
 	"github.com/residedb/reside/types/table"
 )
 
-func TestInWarnsOfOtherStoreOrDatabase(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		log := oracle.DefaultLog(t)
-		home := store.New(store.Options{})
-		defer func() { require.NoError(t, home.Close()) }()
-		orders, err := table.Open[int, string](t.Context(), home, "orders")
-		require.NoError(t, err)
-		count := types.NewCounter(home, "count")
-		join := func(ctx context.Context, tx *store.Tx) error {
-			// These never warn.
-			count.In(tx.Select(5))
-			count.In(home.Select(5))
-			types.NewCounter(tx, "count").In(tx)
-			types.Message[int]{}.In(tx)
+func TestInRejectsOtherStoreOrDatabase(t *testing.T) {
+	home := store.New(store.Options{})
+	defer func() { require.NoError(t, home.Close()) }()
+	other := store.New(store.Options{})
+	defer func() { require.NoError(t, other.Close()) }()
+	orders, err := table.Open[int, string](t.Context(), home, "orders")
+	require.NoError(t, err)
+	count := types.NewCounter(home, "count")
+	jobs := queue.New[int](home, "jobs", queue.Options{})
+	errOf := func(_ any, err error) error { return err }
 
-			// These do not depend on the transaction's database.
-			types.NewTopic[int](home, "topic").In(tx)
-			queue.New[int](home, "jobs", queue.Options{}).In(tx)
+	inOneDB := map[string]store.TxFunc{
+		"handle":      func(ctx context.Context, tx *store.Tx) error { return count.In(tx).Set(ctx, 1) },
+		"table write": func(ctx context.Context, tx *store.Tx) error { return orders.In(tx).Set(ctx, 1, "tea") },
+		"table read":  func(ctx context.Context, tx *store.Tx) error { return errOf(orders.In(tx).Len(ctx)) },
+		"group": func(ctx context.Context, tx *store.Tx) error {
+			return errOf(types.NewStream[int](home, "stream").Group("group").In(tx).Delete(ctx))
+		},
+	}
+	inAnyDB := map[string]store.TxFunc{
+		"topic": func(ctx context.Context, tx *store.Tx) error {
+			return errOf(types.NewTopic[int](home, "topic").In(tx).Publish(ctx, 1))
+		},
+		"job": func(ctx context.Context, tx *store.Tx) error { return errOf(jobs.In(tx).Add(ctx, 1)) },
+		"unique job": func(ctx context.Context, tx *store.Tx) error {
+			return errOf(jobs.In(tx).AddWith(ctx, 1, queue.JobOptions{UniqueID: "one"}))
+		},
+	}
+	for name, call := range inOneDB {
+		require.ErrorIs(t, other.Update(t.Context(), call), store.ErrOtherStore, name)
+		require.ErrorContains(t, home.Select(1).Update(t.Context(), call), "pass tx.Select(0) to In", name)
+	}
+	for name, call := range inAnyDB {
+		require.ErrorIs(t, other.Update(t.Context(), call), store.ErrOtherStore, name)
+		require.NoError(t, home.Select(1).Update(t.Context(), call), name)
+	}
+	require.Zero(t, other.Position())
+	n, err := home.Select(1).Len(t.Context())
+	require.NoError(t, err)
+	require.Zero(t, n)
 
-			orders.In(tx)
-			types.NewStream[int](home, "stream").Group("group").In(tx)
-			_, err := count.In(tx).Incr(ctx)
-			return err
-		}
-
-		require.NoError(t, home.Select(0).Update(t.Context(), join))
-		require.Empty(t, log.String())
-
-		for _, s := range []*store.Store{home.Select(1), store.New(store.Options{})} {
-			require.NoError(t, s.Update(t.Context(), join))
-			require.NoError(t, s.Update(t.Context(), join))
-			n, _, err := count.In(s).Get(t.Context())
-			require.NoError(t, err)
-			require.EqualValues(t, 2, n, "the handle must follow the transaction")
-		}
-		require.Equal(t, 3, log.Count("another database"))
-		require.Equal(t, 5, log.Count("another store"))
-		require.Equal(t, 8, log.Count("join_test.go:"))
-	})
+	// A store and the result of Select are explicit choices.
+	require.NoError(t, count.In(other).Set(t.Context(), 1))
+	require.NoError(t, other.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+		return count.In(tx.Select(5)).Set(ctx, 1)
+	}))
+	require.EqualValues(t, 2, other.Position())
 }
 
 func TestInDoesNotAllocate(t *testing.T) {

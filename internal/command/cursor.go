@@ -160,17 +160,6 @@ func (t *Target) Sees(other *Target) bool {
 	return t.SameData(other)
 }
 
-// SameData reports whether t and other belong to one store, or to clients that are known to reach the same servers.
-func (t *Target) SameData(other *Target) bool {
-	eng, remote := cmp.Or(t.Owner, t).Client()
-	otherEng, otherRemote := cmp.Or(other.Owner, other).Client()
-	if eng == otherEng {
-		return true
-	}
-	client, ok := remote.(interface{ SameServers(Remote) bool })
-	return ok && client.SameServers(otherRemote)
-}
-
 // A remoteWrite is a write that is about to be sent to a server.
 type remoteWrite struct {
 	name    string   // of the command

@@ -126,8 +126,7 @@ func TestDefaultLogHasMissingPeers(t *testing.T) {
 	require.Contains(t, log.String(), `ERROR msg="reside: shard is unavailable" shard=0 reason="no majority`)
 }
 
-func TestInWarnsOfOtherCluster(t *testing.T) {
-	log := oracle.DefaultLog(t)
+func TestInRejectsOtherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &memoryCluster{t: t}
 		c.open(0, 0, 1, 2)
@@ -137,14 +136,15 @@ func TestInWarnsOfOtherCluster(t *testing.T) {
 		defer other.close(0, 1, 2)
 
 		for _, s := range []*store.Store{c.nodes[0].Store(), c.nodes[0].Local()} {
-			require.NoError(t, s.Update(t.Context(), func(_ context.Context, tx *store.Tx) error {
-				types.NewCounter(c.nodes[0].Store(), "n").In(tx)
-				types.NewCounter(c.nodes[0].Local(), "n").In(tx)
-				types.NewCounter(c.nodes[1].Local(), "n").In(tx)
-				types.NewCounter(other.nodes[0].Local(), "n").In(tx)
-				return nil
-			}))
+			setFrom := func(home *store.Store) error {
+				return s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+					return types.NewCounter(home, "n").In(tx).Set(ctx, 1)
+				})
+			}
+			require.NoError(t, setFrom(c.nodes[0].Store()))
+			require.NoError(t, setFrom(c.nodes[0].Local()))
+			require.NoError(t, setFrom(c.nodes[1].Local()))
+			require.ErrorIs(t, setFrom(other.nodes[0].Local()), store.ErrOtherStore)
 		}
 	})
-	require.Equal(t, 1, log.Count("another store"))
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
-	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
@@ -40,27 +39,24 @@ func TestDefaultLogHasUnreachableServer(t *testing.T) {
 	})
 }
 
-func TestInWarnsOfOtherServer(t *testing.T) {
-	log := new(oracle.LogBuffer)
+func TestInRejectsOtherServer(t *testing.T) {
 	connect := func(server *redistest.Server) *store.Store {
-		s := remote.New(remote.Options{Addresses: []string{server.Addr()}, Logger: log.Logger()})
+		s := remote.New(remote.Options{Addresses: []string{server.Addr()}})
 		t.Cleanup(func() { _ = s.Close() })
 		return s
 	}
 	server := redistest.New(t, redistest.Options{})
 	s := connect(server)
-	require.NoError(t, s.Update(t.Context(), func(_ context.Context, tx *store.Tx) error {
-		types.NewCounter(s, "n").In(tx).In(tx)
-		types.NewCounter(connect(server), "n").In(tx)
-		types.NewCounter(s.Select(1), "n").In(tx)
-		types.NewCounter(connect(redistest.New(t, redistest.Options{})), "n").In(tx)
-		types.NewCounter(store.New(store.Options{}), "n").In(tx)
-		return nil
-	}))
-	require.Eventually(t, func() bool { return log.Count("another store") >= 2 }, testenv.HangTimeout, time.Millisecond)
-	require.NoError(t, s.Close())
-	require.Equal(t, 1, log.Count("another database"))
-	require.Equal(t, 2, log.Count("another store"))
+	setFrom := func(home *store.Store) error {
+		return s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+			return types.NewCounter(home, "n").In(tx).In(tx).Set(ctx, 1)
+		})
+	}
+	require.NoError(t, setFrom(s))
+	require.NoError(t, setFrom(connect(server)))
+	require.ErrorIs(t, setFrom(s.Select(1)), store.ErrOtherStore)
+	require.ErrorIs(t, setFrom(connect(redistest.New(t, redistest.Options{}))), store.ErrOtherStore)
+	require.ErrorIs(t, setFrom(store.New(store.Options{})), store.ErrOtherStore)
 }
 
 func TestDefaultLogHasTransactionThatConflictsWithItself(t *testing.T) {

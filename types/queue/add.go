@@ -85,7 +85,10 @@ type Tx[T any] struct {
 func (q *Queue[T]) In(tx *store.Tx) Tx[T] { return Tx[T]{q, q.untyped.in(tx)} }
 
 func (q *queue) in(tx *store.Tx) store.DB {
-	bridge.JoinAnyDB(bridge.Target(q.store), tx)
+	to := bridge.Target(tx)
+	if joined := bridge.Target(q.store).JoinAnyDB(to); joined != to {
+		return bridge.NewDBRef(joined) // every call fails
+	}
 	return tx.Select(q.db)
 }
 

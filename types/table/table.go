@@ -42,7 +42,7 @@ func (t *Table[K, V]) In(tx store.DB) *Table[K, V] {
 // in is not inlined, so that Table.In can be, and its result need not be allocated.
 //
 //go:noinline
-func (h handle) in(tx store.DB) handle { return handle{h.table, bridge.Join(h.target, tx), nil} }
+func (h handle) in(tx store.DB) handle { return handle{h.table, h.target.Join(bridge.Target(tx)), nil} }
 
 // Keys returns the names of the store's keys that hold the table. They never change.
 func (t *Table[K, V]) Keys() []string { return t.handle.storage.Keys() }
