@@ -126,3 +126,21 @@ func TestEventsKeepDroppedCacheOpen(t *testing.T) {
 		break
 	}
 }
+
+func TestOnRemoveMayCloseCache(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c *types.Cache[int, *blob]
+		removed := 0
+		c, err := types.NewCache(newStore(t), blobOptions{OnRemove: func(int, *blob, types.CacheEventKind) {
+			require.NoError(t, c.Close())
+			removed++
+		}})
+		require.NoError(t, err)
+		for key := range 3 {
+			require.NoError(t, c.Set(t.Context(), key, nil, 0))
+		}
+		_, err = c.Delete(t.Context(), 0)
+		require.NoError(t, err)
+		require.Equal(t, 3, removed)
+	})
+}

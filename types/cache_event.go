@@ -53,10 +53,10 @@ func (c *Cache[K, V]) Events(ctx context.Context, kinds ...CacheEventKind) iter.
 	if len(kinds) == 0 {
 		wanted = math.MaxUint
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	owner, ctx := newOwner(ctx)
 	r := c.cache.Listen(ctx, wanted)
 	return func(yield func(CacheEvent[K, V], error) bool) {
-		defer cancel()
+		defer owner.release()
 		for {
 			e, lost, err := r.Next()
 			last := err != nil

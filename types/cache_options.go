@@ -85,8 +85,8 @@ type CacheOptions[K comparable, V any] struct {
 	// OnRemove. A reader may still be using a removed value, and may even receive it after the call.
 	//
 	// OnRemove runs in the goroutine that removed the value, without any lock, and may be called concurrently. It may
-	// use the cache, but must not call Close. The store recovers from a panic in it and logs it, except in a test
-	// binary, where the panic fails the test. The default is no callback.
+	// use the cache, and close it. The store recovers from a panic in it and logs it, except in a test binary, where
+	// the panic fails the test. The default is no callback.
 	OnRemove func(key K, v V, reason CacheEventKind)
 	// InvalidationTopic is the name of a [Topic] of the store. Set, Delete, Clear, Refresh and a Compute that changes
 	// its key then remove the affected keys from all other caches with the same topic, which on a remote store may be
@@ -119,6 +119,8 @@ func (o *CacheOptions[K, V]) invalid() string {
 		return "Jitter must be between 0 and 1"
 	case o.Load != nil && o.LoadWithTTL != nil:
 		return "Load and LoadWithTTL must not both be set"
+	case o.SubscribeInBackground && o.InvalidationTopic == "":
+		return "SubscribeInBackground requires InvalidationTopic"
 	}
 	return invalidLimits(o.MaxEntries, o.MaxWeight, o.Weigh != nil)
 }

@@ -106,7 +106,7 @@ func TestCacheMatchesMapModel(t *testing.T) {
 func TestCacheRejectsInvalidInput(t *testing.T) {
 	ctx, s := t.Context(), newStore(t)
 	for _, o := range []intOptions{{MaxEntries: -1}, {TTL: -1}, {MaxWeight: 1}, {IdleTTL: -1}, {MaxRefreshes: -1},
-		{Jitter: 1.5}, {Jitter: math.NaN()}, {Load: new(slowSource).load, LoadWithTTL: loadKeyAsTTL}} {
+		{SubscribeInBackground: true}, {Jitter: 1.5}, {Jitter: math.NaN()}, {Load: new(slowSource).load, LoadWithTTL: loadKeyAsTTL}} {
 		_, err := types.NewCache(s, o)
 		require.ErrorIs(t, err, store.ErrOptions)
 	}

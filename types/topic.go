@@ -70,7 +70,7 @@ func numsub(ctx context.Context, h *rawHandle) (int64, error) {
 
 // Subscribe returns a single-use iterator over the messages published after the call, including those published
 // before the loop starts. The iteration ends when the loop exits, or by yielding an error when ctx is done or the
-// store is closed.
+// store is closed. If the loop never runs, the subscription ends when the iterator is garbage collected.
 //
 //	for order, err := range orders.Subscribe(ctx) { ... }
 //
@@ -81,8 +81,10 @@ func numsub(ctx context.Context, h *rawHandle) (int64, error) {
 //
 // Redis: SUBSCRIBE
 func (t Topic[T]) Subscribe(ctx context.Context) iter.Seq2[T, error] {
+	owner, ctx := newOwner(ctx)
 	r := subscribe(ctx, &t.handle.raw, pubsub.Channel)
 	return func(yield func(T, error) bool) {
+		defer owner.release()
 		for m, err := range r.each {
 			v, err := decodeMessage[T](&t.handle.raw, m, err)
 			if !yield(v, err) {
@@ -115,8 +117,10 @@ type Published[T any] struct {
 //
 // Redis: PSUBSCRIBE
 func (t Topics[T]) Subscribe(ctx context.Context) iter.Seq2[Published[T], error] {
+	owner, ctx := newOwner(ctx)
 	r := subscribe(ctx, &t.handle.raw, pubsub.Pattern)
 	return func(yield func(Published[T], error) bool) {
+		defer owner.release()
 		for m, err := range r.each {
 			v, err := decodeMessage[T](&t.handle.raw, m, err)
 			if !yield(Published[T]{m.topic, v}, err) {

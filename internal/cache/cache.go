@@ -143,15 +143,6 @@ func New[K comparable, V any](eng *engine.Engine, opts Options[K, V]) *Cache[K, 
 // parts returns the largest power of two, from 1 to maxShards, that divides entries into parts of at least minSize.
 func parts(entries, minSize int) int { return 1 << bits.Len(uint(min(entries/minSize, maxShards)/2)) }
 
-// Close cancels running loads, stops the expiration timer and removes all entries.
-func (c *Cache[K, V]) Close() {
-	c.closeOnce.Do(func() {
-		c.closed.Store(true)
-		c.lifetime.end(c)
-		c.Clear()
-	})
-}
-
 // Context returns a context that is canceled when the cache is closed.
 func (c *Cache[K, V]) Context() context.Context { return c.life }
 
