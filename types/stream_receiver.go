@@ -29,7 +29,6 @@ type receiver struct {
 
 	// Every search can find the same messages again, so only those with higher IDs than these are logged.
 	loggedDeleted, loggedExhausted command.EntryID
-	loggedDenial                   bool // of XPENDING
 }
 
 const (
@@ -117,9 +116,8 @@ func (r *receiver) claimReleased(ctx context.Context, got *delivery) error {
 	id, ok, err := r.firstReleased(ctx)
 	if t.Remote != nil {
 		r.nextReleased = t.Engine.Now() + releasedInterval
-		if t.Tx == nil { // an ACL may deny XPENDING; the next read reports or outlasts any other failure
-			r.logIfDenied(err)
-			err = nil
+		if t.Tx == nil && !isDenied(err) {
+			err = nil // the next read reports or outlasts the failure
 		}
 	}
 	if !ok {
@@ -234,17 +232,10 @@ func (r *receiver) logExhausted(id command.EntryID) {
 	}
 }
 
-// logIfDenied warns once if err, the result of XPENDING, is a denial by the server's ACL.
-func (r *receiver) logIfDenied(err error) {
-	if err == nil || r.loggedDenial {
-		return
-	}
+// isDenied reports whether err is a denial by the server's ACL.
+func isDenied(err error) bool {
 	var reply arg.Error
-	if errors.As(err, &reply) && reply.Code == "NOPERM" {
-		r.loggedDenial = true
-		r.warn("stream: the server denies XPENDING, so Ack does not check the owner and released messages are missed",
-			"remedy", "add +xpending to the ACL user")
-	}
+	return errors.As(err, &reply) && reply.Code == "NOPERM"
 }
 
 // warn logs a message with the name of the group. It omits the stream's key.

@@ -151,15 +151,17 @@ func TestConsumerLogsMessagesThatItGivesUp(t *testing.T) {
 	}
 }
 
-func TestConsumerLogsDeniedXPending(t *testing.T) {
-	var log oracle.LogBuffer
+func TestConsumerFailsWithoutXPending(t *testing.T) {
 	addr := served(t)
-	oracle.NodeAt(t, addr).Must("ACL SETUSER default -xpending")
-	s := open(t, remote.Options{Logger: log.Logger()}, addr)
-	stream := types.NewStream[int](s, "s")
+	stream := types.NewStream[int](open(t, remote.Options{}, addr), "s")
 	must(stream.Add(t.Context(), 1))
+	must(stream.Add(t.Context(), 2))
 	must(stream.Group("g").Create(t.Context(), types.EntryID{}))
-	must(firstOf(stream.Group("g").Messages(t.Context(), "ada")))
-	require.NoError(t, s.Close())
-	require.Equal(t, 1, log.Count("denies XPENDING"))
+	message := must(firstOf(stream.Group("g").Messages(t.Context(), "ada")))
+
+	oracle.NodeAt(t, addr).Must("ACL SETUSER default -xpending")
+	_, err := message.Ack(t.Context())
+	require.Error(t, err, "Ack cannot check that the consumer still owns the message")
+	_, err = firstOf(stream.Group("g").Messages(t.Context(), "bob"))
+	require.ErrorContains(t, err, "xpending")
 }
