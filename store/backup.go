@@ -57,19 +57,6 @@ var (
 	ErrBackupIncomplete = backup.ErrIncomplete
 )
 
-// checkBackup returns ErrOptions if d.Backup is invalid, or conflicts with d's other fields.
-func (d *Durability) checkBackup() error {
-	switch b := d.Backup; {
-	case b.Interval < 0 || b.Retention < 0:
-		return fmt.Errorf("%w: Durability.Backup has a negative Interval or Retention", ErrOptions)
-	case b.To != nil && d.NoLog:
-		return fmt.Errorf("%w: Durability.Backup needs the append log, which NoLog disables", ErrOptions)
-	case b.To != nil && (d.Snapshots != nil || d.Log != nil):
-		return fmt.Errorf("%w: Durability.Backup needs the files of a directory, not custom backends", ErrOptions)
-	}
-	return nil
-}
-
 // backupOptions converts d.Backup to the options of its writer and fills in the defaults.
 func (d *Durability) backupOptions() backup.Options {
 	return backup.Options{
@@ -100,8 +87,8 @@ func (s *Store) SyncBackup(ctx context.Context) error {
 const maxBackupDatabases = 1 << 14
 
 // OpenBackup returns an in-memory store with the contents that the continuous backup in b had at p. The zero Point
-// selects the newest contents. OpenBackup only reads b, so the store that writes it may be running. It ignores
-// o.Durability, and the default of o.Databases is that store's. O(size of one snapshot and the log after it).
+// selects the newest contents. OpenBackup only reads b, so the store that writes it may be running. The default of
+// o.Databases is that store's, and o.Durability must be zero. O(size of one snapshot and the log after it).
 //
 // It returns persist.ErrNoSnapshot if b holds no backup, and persist.ErrGap if p is before the retention window, in a
 // gap, or a position after the end. A later time selects the newest contents. To continue from the result, call Backup
@@ -114,6 +101,10 @@ func OpenBackup(ctx context.Context, b persist.Bucket, p Point, o Options) (*Sto
 	hasBoth := to.Position != 0 && to.Time != 0
 	if b == nil || hasBoth || to.Position < 0 {
 		return nil, fmt.Errorf("%w: OpenBackup needs a bucket, and at most one of a positive Position and a Time", ErrOptions)
+	}
+
+	if err := o.checkInMemory("OpenBackup"); err != nil {
+		return nil, err
 	}
 
 	var s *Store

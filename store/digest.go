@@ -11,7 +11,7 @@ import (
 // DEBUG DIGEST. It includes the activity times of stream consumers, which Redis's replication protocol does not
 // carry. Writes continue meanwhile. O(size of the data).
 func (s *Store) Digest(ctx context.Context) (string, error) {
-	if err := runner.Check(ctx, s.eng); err != nil {
+	if err := runner.CheckRead(ctx, s.eng); err != nil {
 		return "", err
 	}
 	d, err := s.eng.Digest(ctx)

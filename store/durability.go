@@ -13,8 +13,8 @@ import (
 type Durability struct {
 	// Sync controls when the append log is synced to disk (Redis: appendfsync). The default is SyncEverySecond.
 	Sync Sync
-	// NoLog disables the append log, so that a restart recovers only the last snapshot (Redis: appendonly no). The
-	// default is false.
+	// NoLog disables the append log, so that a restart recovers only the last snapshot (Redis: appendonly no). It
+	// rules out SyncAlways, WithSync and Backup. The default is false.
 	NoLog bool
 	// NoMappedTail makes SyncEverySecond pass each write to the operating system with a system call instead of
 	// through a memory-mapped file. That is slower, and equally durable. Set it on network file systems and on disks
@@ -47,6 +47,11 @@ type Durability struct {
 	LockTimeout time.Duration
 	// Progress is called periodically while the store is being opened. The default is nil.
 	Progress func(Progress)
+	// ImportFrom names data of a stopped Redis server: an RDB file such as "dump.rdb", or an AOF such as "appendonlydir".
+	// A relative path starts at the store's directory. Open imports the data atomically if the store has never been
+	// written and no Backup has restored it, so the option can stay set. Redis's files are not changed. The default is no
+	// import.
+	ImportFrom string
 	// Backup copies the store continuously to a bucket, and makes Open restore an empty directory from it. The default
 	// is no backup.
 	Backup Backup

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
@@ -93,9 +94,11 @@ func (s *Store) RewriteLog() error {
 	return s.persistence.manager.Rewrite()
 }
 
-// WithSync returns a context that makes a write wait until it is synced to disk, regardless of Durability.Sync. It
-// has no effect on a store without an append log, for which Sync returns an error. A remote store logs a warning.
-func WithSync(ctx context.Context) context.Context { return durable.WithSync(ctx) }
+// WithSync returns a context that makes a write wait until it is synced to disk, regardless of Durability.Sync. Inside
+// a transaction, it makes the commit wait. If a persistent store has no append log, the write fails with ErrNoBackend and
+// has no effect. A remote store waits with WAITAOF, and fails likewise if the server cannot. On a store in memory,
+// WithSync has no effect.
+func WithSync(ctx context.Context) context.Context { return engine.WithSync(ctx) }
 
 // Position returns the sequence number of the last transaction that changed the store. Such transactions are
 // numbered consecutively from 1.

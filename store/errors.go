@@ -36,6 +36,9 @@ var (
 	ErrReadOnly = engine.ErrReadOnly
 	// ErrReplica is returned by a write to a follower.
 	ErrReplica = engine.ErrReplica
+	// ErrNotSynced is returned by a read of a follower that has no data and has not completed its first sync. The error
+	// also matches ErrReplica.
+	ErrNotSynced = engine.ErrNotSynced
 	// ErrKeyNotReplicated is returned when the store replicates only a subset of its primary's keys, and the key is
 	// outside that subset.
 	ErrKeyNotReplicated = engine.ErrKeyNotReplicated

@@ -33,7 +33,7 @@ type ExportOptions struct {
 // A stalled w does not block other callers; see Backup.
 func (s *Store) Export(ctx context.Context, w io.Writer, o ExportOptions) (report rdb.Report, err error) {
 	to := &exportBackend{to: w, opts: rdb.Options{Version: o.Version, Compress: o.Compress}, progress: o.Progress}
-	if err := runner.Check(ctx, s.eng); err != nil {
+	if err := runner.CheckRead(ctx, s.eng); err != nil {
 		return report, err
 	}
 	if to.opts.Keep, err = o.filter(s.eng.Log()); err != nil {

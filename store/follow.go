@@ -12,9 +12,9 @@ import (
 // done, the store is closed, f returns an error, or f falls too far behind (replicate.ErrTooSlow), and returns that
 // reason.
 //
-// Several followers may replicate concurrently, and a follower that is a store may have followers of its own.
-// Writers never wait for a follower. A View on a follower in the same process can delay replication, but does not
-// end it.
+// Several followers may replicate concurrently, and a follower that is a store may have followers of its own,
+// which wait for its first sync. Writers never wait for a follower. A View on a follower in the same process can delay
+// replication, but does not end it.
 func (s *Store) Replicate(ctx context.Context, f replicate.Follower, o replicate.Options) error {
 	if err := runner.Check(ctx, s.eng); err != nil {
 		return err
@@ -22,6 +22,9 @@ func (s *Store) Replicate(ctx context.Context, f replicate.Follower, o replicate
 
 	if o.Timeout < 0 {
 		return fmt.Errorf("%w: replicate.Options.Timeout is negative", ErrOptions)
+	}
+	if err := s.eng.AwaitSynced(ctx); err != nil {
+		return err
 	}
 	return s.feed.Replicate(ctx, f, o)
 }

@@ -54,6 +54,7 @@ func TestViewDelaysFullSync(t *testing.T) {
 	inMemoryAndOnDisk(t, store.Options{Follower: true}, func(t *testing.T, f *store.Store) {
 		p := newPrimary(t, store.Options{})
 		put(t, p, "other")
+		syncOnce(t, f)
 		end := hold(t, f.View, "k")
 		r := follow(t, p, f.Follower(), replicate.Options{})
 		time.Sleep(time.Hour)
@@ -73,6 +74,7 @@ func TestLagFromViewCausesOneResync(t *testing.T) {
 				p := newPrimary(t, store.Options{Backlog: replicate.Backlog{Bytes: 1, Lag: lag}})
 				var end func()
 				if fullSync {
+					syncOnce(t, f)
 					end = hold(t, f.View, "k")
 				}
 				counted := &countingFollower{Follower: f.Follower()}

@@ -168,6 +168,7 @@ func TestReplicationWaitsForDurability(t *testing.T) {
 				Durability: store.Durability{Snapshots: new(persist.MemorySnapshots), Log: log, Sync: sync}})
 			require.NoError(t, err)
 			early, late := store.New(store.Options{Follower: true}), store.New(store.Options{Follower: true})
+			syncOnce(t, late)
 			follow(t, p, early.Follower(), replicate.Options{})
 			synctest.Wait()
 			c := make(chan struct{})

@@ -110,6 +110,7 @@ func TestPromoteGivesUpAfterSnapshot(t *testing.T) {
 func delayStream(t *testing.T, f *store.Store, fullSync bool) (p *store.Store, r *replication, end func()) {
 	p = newPrimary(t, store.Options{})
 	if fullSync {
+		syncOnce(t, f)
 		end = hold(t, f.View, "k")
 	}
 	slow := newSlowFollower(f.Follower())

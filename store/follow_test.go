@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/replicate"
@@ -67,6 +68,7 @@ func requireEqual(t testing.TB, primary, follower *store.Store) {
 		want, got = digest(t, primary), digest(t, follower)
 		return follower.Position() == position && primary.Position() == position
 	}
+	require.NoError(t, bridge.Engine(follower).AwaitSynced(t.Context()))
 	require.Eventually(t, func() bool { return follower.Position() >= primary.Position() }, testenv.HangTimeout, time.Millisecond)
 	require.Eventually(t, rests, testenv.HangTimeout, time.Millisecond)
 	require.Equal(t, want, got)

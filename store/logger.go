@@ -24,7 +24,7 @@ const defaultSlowTransaction = 100 * time.Millisecond
 var publicErrors = []error{
 	ErrClosed, ErrDisk, ErrNotDurable, ErrNoBackend, ErrSaving, ErrTooSlow, ErrNoMemory, ErrWrongType, ErrKeyNotReplicated, ErrPartialReplica,
 	engine.ErrSnapshotFailed, engine.ErrSnapshotInProgress, engine.ErrDB, engine.ErrMalformed, engine.ErrFeatureLevel,
-	engine.ErrReplica, engine.ErrFrozen, engine.ErrNoReplicas, engine.ErrBehind, effect.ErrMalformed, vfs.ErrReplaced, vfs.ErrLocked,
+	ErrNotSynced, ErrReplica, engine.ErrFrozen, engine.ErrNoReplicas, engine.ErrBehind, effect.ErrMalformed, vfs.ErrReplaced, vfs.ErrLocked,
 	arg.ErrSyntax, arg.ErrNotInt, arg.ErrNotFloat, command.ErrNoSuchKey, command.ErrBusyKey, command.ErrPayload, command.ErrBadPayload,
 	aof.ErrUnknown, rdb.ErrUnsupported, rdb.ErrPayload, rdbfile.ErrNoLibrary, rdb.ErrTooOld, rdb.ErrInvalid,
 	persist.ErrLocked, persist.ErrCorrupt, persist.ErrGap, persist.ErrHistory, persist.ErrTooLong, persist.ErrVersion,

@@ -117,10 +117,3 @@ func TestDefaultLogHasUpdateThatWaitsForItself(t *testing.T) {
 		require.Regexp(t, `blocks other work.* caller=.*logger_default_test.go:\d+.*In\(tx\)`, h.String())
 	})
 }
-
-func TestDefaultLogHasIgnoredDurability(t *testing.T) {
-	withDefaultLog(t, func(t *testing.T, h *oracle.LogBuffer) {
-		store.New(store.Options{Durability: store.Durability{Sync: store.SyncAlways}})
-		require.Regexp(t, `ignores Options.Durability.*logger_default_test.go`, h.String(), "must be logged before New returns")
-	})
-}

@@ -27,6 +27,9 @@ import (
 // succeeds, and writes fail with ErrDisk until there is room. With Durability.Backup, Open first restores a directory
 // that has no data; see [Backup].
 //
+// Open does not create a store beside an RDB file or an AOF of Redis, unless Durability.ImportFrom is set. The error
+// matches fs.ErrExist.
+//
 // The name dir is a plain path. If no such directory exists and the name looks like something else, such as ":memory:",
 // a URL or "~/data", Open creates nothing and returns an error that matches fs.ErrInvalid. The same applies if dir or
 // one of its parents is a file. For a store in memory, use [New].
@@ -34,10 +37,7 @@ func Open(dir string, o Options) (*Store, error) { return OpenContext(context.Ba
 
 // OpenContext is like Open, but gives up when ctx is done, also while it waits for the directory's lock.
 func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
-	if o.Durability.LockTimeout < 0 {
-		return nil, fmt.Errorf("%w: Durability.LockTimeout is negative", ErrOptions)
-	}
-	if err := o.Durability.checkBackup(); err != nil {
+	if err := o.checkForDir(); err != nil {
 		return nil, err
 	}
 	dir, err := resolveDir(dir)
@@ -46,6 +46,9 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	}
 	if b, ok := o.Durability.Backup.To.(interface{ Root() string }); ok && b.Root() == dir {
 		return nil, fmt.Errorf("%w: Durability.Backup.To is the store's own directory", ErrOptions)
+	}
+	if err := checkBeforeCreate(dir, &o); err != nil {
+		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
 	}
 	fs, err := vfs.OS(dir)
 	if err != nil {
@@ -57,6 +60,9 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	}
 	s.persistence.manager.Dir = dir
 	s.persistence.manager.NoMappedTail = o.Durability.NoMappedTail
+	if err := s.takeOverRedisFiles(ctx, dir, &o); err != nil {
+		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, errors.Join(err, s.Close()))
+	}
 	return s, nil
 }
 
@@ -79,13 +85,9 @@ func withRemedy(err error, lockTimeout time.Duration) error {
 }
 
 // OpenBackend opens a store that is persisted in the custom backends Durability.Snapshots and Durability.Log
-// instead of in files. It returns ErrOptions if both are nil. It ignores the options for files: KeepSnapshots,
-// LockTimeout, NoMappedTail and Repair.
+// instead of in files. It returns ErrOptions if both are nil, or if an option for files is set, such as KeepSnapshots.
 func OpenBackend(ctx context.Context, o Options) (*Store, error) {
-	if o.Durability.Snapshots == nil && o.Durability.Log == nil {
-		return nil, ErrOptions
-	}
-	if err := o.Durability.checkBackup(); err != nil {
+	if err := o.checkForBackend(); err != nil {
 		return nil, err
 	}
 	s, err := open(ctx, newEngine(o), o, o.Durability.managerOptions(), nil)
@@ -136,6 +138,9 @@ func open(ctx context.Context, e *engine.Engine, o Options, backends durable.Opt
 		e.Close()
 		e.Log().Close()
 		return nil, err
+	}
+	if o.Follower {
+		e.ExpectFirstSync()
 	}
 	e.Log().Flush()
 	return newStore(e, newPersistence(k, lock), o.Backlog), nil

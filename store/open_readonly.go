@@ -24,15 +24,18 @@ import (
 // them, so Len still counts those keys and Position does not change. Backup, Export and Replicate work. Writes,
 // Update, Restore, Import, Promote and replication into the copy fail with an error that matches ErrReadOnly.
 //
-// The Options of the store's writer may be passed as they are. OpenReadOnly ignores Follower, the memory limit, and all
-// of Durability but Progress; in particular, it never repairs a log. It returns ErrOptions if Durability has custom
-// backends.
+// The Options of the store's writer may be passed as they are. Those that govern writes, such as the memory limit and
+// Durability, hold trivially, because the copy accepts none. It never repairs a log or restores a backup: it fails
+// instead. It returns ErrOptions if Durability has custom backends.
 //
 // If dir does not exist, or has neither a snapshot nor a log, the error matches fs.ErrNotExist. Corruption and invalid
 // names are reported as by [Open].
 func OpenReadOnly(ctx context.Context, dir string, o Options) (*Store, error) {
 	if o.Durability.Snapshots != nil || o.Durability.Log != nil {
 		return nil, fmt.Errorf("%w: OpenReadOnly reads only files, not Durability.Snapshots or Durability.Log", ErrOptions)
+	}
+	if err := o.check(); err != nil {
+		return nil, err
 	}
 	dir, err := resolveDir(dir)
 	if err != nil {

@@ -31,7 +31,7 @@ type Point struct {
 
 // OpenPast performs point-in-time recovery: it returns an in-memory store with the contents that a store had at p.
 // It loads backup, which must be older than p, and replays the append log after it. backup is nil for a store that
-// started empty. O(size of the backup and the log).
+// started empty. o.Durability must be zero. O(size of the backup and the log).
 //
 // The logs are the directories that hold the log's segments: the store's directory, an archive of older segments,
 // or both. Use os.DirFS for a directory of the operating system. OpenPast does not modify them. A store's directory
@@ -47,6 +47,9 @@ type Point struct {
 // An archive may lack the newest segments, and OpenPast cannot tell a missing end of the log from an idle store. It
 // therefore logs the time of the last transaction to o.Logger, with a warning if the log ends before p.
 func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ...fs.FS) (*Store, error) {
+	if err := o.checkInMemory("OpenPast"); err != nil {
+		return nil, err
+	}
 	var in persist.SnapshotReader
 	if backup != nil {
 		r, err := snapshot.NewReader(ctxcall.Reader(ctx, backup), snapshot.Options{Name: "backup"})

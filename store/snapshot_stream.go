@@ -24,7 +24,7 @@ import (
 // so that the other call can start. If more than that remains and w accepts no data for a minute, Backup fails with
 // ErrTooSlow.
 func (s *Store) Backup(ctx context.Context, w io.Writer) (position int64, err error) {
-	if err := runner.Check(ctx, s.eng); err != nil {
+	if err := runner.CheckRead(ctx, s.eng); err != nil {
 		return 0, err
 	}
 	meta, err := durable.Backup(ctx, s.eng, s.persistence.managerOrNil(), s.origin, writerBackend{w})

@@ -3,7 +3,6 @@ package store
 import (
 	"fmt"
 	"log/slog"
-	"reflect"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
@@ -51,8 +50,7 @@ type Options struct {
 	MaxScriptMemory int64
 	// MaxTableHistory limits the bytes of the changes that the store retains for the snapshots, Changes loops and
 	// committed reads of all tables (package types/table). They do not count toward MaxMemory. Beyond the limit, the
-	// reader that is furthest behind fails with table.ErrHistoryLost; no write fails or waits. The default, also for a
-	// negative value, is 64 MiB.
+	// reader that is furthest behind fails with table.ErrHistoryLost; no write fails or waits. The default is 64 MiB.
 	MaxTableHistory int64
 	// Clock replaces the system clock, for tests. The default is the system clock.
 	//
@@ -64,14 +62,13 @@ type Options struct {
 	// seed.
 	Seed uint64
 	// Follower makes the store a read-only replica that is changed only by replication. Writes fail with ErrReplica
-	// until Promote is called. A follower hides expired keys, but leaves deleting and evicting keys to its primary.
-	// The default is false.
+	// until Promote is called. Reads fail with ErrNotSynced until the first sync, unless the store was opened with data.
+	// A follower hides expired keys, but leaves deleting and evicting keys to its primary. The default is false.
 	Follower bool
 	// Backlog limits the records that the store retains in memory while it has followers. The defaults are
 	// described at replicate.Backlog.
 	Backlog replicate.Backlog
-	// Durability configures persistence for a store opened with Open or OpenBackend. New ignores it, and logs a
-	// warning.
+	// Durability configures persistence for a store opened with Open or OpenBackend. For New, it must be zero.
 	Durability Durability
 	// Logger receives messages about recovery, disk failures and their end, slow transactions and replication
 	// links, including those of the store's servers. Messages never contain keys, values or passwords. The handler
@@ -175,15 +172,28 @@ func newStore(e *engine.Engine, k *persistence, b replicate.Backlog) *Store {
 }
 
 // New returns an empty store without persistence. Use [Open] for a persistent one. New starts no goroutine.
+//
+// If o is invalid, or has Durability, every call of the store fails with ErrOptions.
 func New(o Options) *Store {
 	if remote := bridge.OptionsOf(&o).Remote; remote != nil {
 		return newRemote(remote)
 	}
+	if err := o.checkInMemory("store.New"); err != nil {
+		return newInvalid(o, err)
+	}
 	e := newEngine(o)
-	if !reflect.ValueOf(o.Durability).IsZero() {
-		e.Log().Misuse("store.New ignores Options.Durability, so no data is persisted", "use store.Open or store.OpenBackend")
+	if o.Follower {
+		e.ExpectFirstSync()
 	}
 	return newStore(e, nil, o.Backlog)
+}
+
+// newInvalid returns a store whose calls fail with err, the reason why o is invalid.
+func newInvalid(o Options, err error) *Store {
+	e := newEngine(Options{Databases: max(o.Databases, 0), Clock: o.Clock, Logger: o.Logger})
+	s := newStore(e, nil, replicate.Backlog{})
+	e.Disable(err)
+	return s
 }
 
 // Close stops the store's background work and waits for calls in progress. Later calls fail with ErrClosed. So does

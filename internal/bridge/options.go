@@ -12,6 +12,9 @@ type Options struct {
 	Stripes int
 	// Engine is the engine that the store takes over. The default is a new one that the public options configure.
 	Engine *engine.Engine
+	// IgnoreRedisFiles lets store.Open create a store beside the data files of Redis, for a caller that has dealt with
+	// them. The default is false.
+	IgnoreRedisFiles bool
 	// Remote makes store.New return a store that sends its commands to Remote.Remote, and keeps its client-side cache in
 	// Remote.Engine. Operations on the whole store, such as Save, fail with store.ErrRemote. The default is nil.
 	Remote *command.Target

@@ -4,29 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 
 	"github.com/residedb/reside/internal/engine"
 )
 
-// syncKey is the context key set by WithSync.
-type syncKey struct{}
-
-// WithSync returns a copy of ctx with which writes return only when they are durable, regardless of the sync
-// policy.
-func WithSync(ctx context.Context) context.Context {
-	// Writers on all processors read the flag, and each store would invalidate their cache line.
-	if !syncRequested.Load() {
-		syncRequested.Store(true)
-	}
-	return context.WithValue(ctx, syncKey{}, true)
-}
-
-// syncRequested is set once WithSync has been called. Until then, a write need not search its context.
-var syncRequested atomic.Bool
-
-// WantsSync reports whether ctx comes from WithSync.
-func WantsSync(ctx context.Context) bool { return syncRequested.Load() && ctx.Value(syncKey{}) != nil }
+// WantsSync reports whether ctx comes from engine.WithSync.
+func WantsSync(ctx context.Context) bool { return engine.WantsSync(ctx) }
 
 // AwaitCommit waits until the commit point m is on disk or has been passed to the operating system, as the sync
 // policy or WithSync requires.
@@ -47,7 +30,7 @@ func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 func (j *journal) awaitLog(ctx context.Context, point engine.CommitPoint) error {
 	mode := waitPolicy
 	switch policy := Policy(j.policy.Load()); {
-	case point.Wrote && WantsSync(ctx):
+	case point.Wrote && engine.WantsSync(ctx):
 		mode = waitExplicit
 	case policy == Never:
 		return j.checkLogged(point)

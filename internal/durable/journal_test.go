@@ -134,7 +134,7 @@ func TestWithSyncOverridesPolicy(t *testing.T) {
 		require.NoError(t, e.put(t.Context(), "a"))
 		time.Sleep(time.Minute)
 		require.Zero(t, e.log.syncedTo())
-		require.NoError(t, e.put(WithSync(t.Context()), "b"))
+		require.NoError(t, e.put(engine.WithSync(t.Context()), "b"))
 		require.EqualValues(t, 2, e.log.syncedTo())
 	})
 }
@@ -166,7 +166,7 @@ func TestFullBufferAppliesBackpressure(t *testing.T) {
 		require.True(t, found)
 		close(g.open)
 		done.Wait()
-		require.NoError(t, e.put(WithSync(t.Context()), "k"))
+		require.NoError(t, e.put(engine.WithSync(t.Context()), "k"))
 		require.EqualValues(t, 201, e.log.syncedTo())
 	})
 }
@@ -235,10 +235,10 @@ func TestSegmentsBeginAtSnapshots(t *testing.T) {
 		cuts = append(cuts, tx.Position())
 		e.j.onSnapshot(tx.Position())
 		tx.Commit()
-		require.NoError(t, e.put(WithSync(t.Context()), "k"))
+		require.NoError(t, e.put(engine.WithSync(t.Context()), "k"))
 	}
 	stop()
-	require.NoError(t, e.put(WithSync(t.Context()), "k"))
+	require.NoError(t, e.put(engine.WithSync(t.Context()), "k"))
 	require.Len(t, e.log.segments, 101)
 	for i, cut := range cuts {
 		require.Equal(t, cut, e.log.segments[i+1].after)

@@ -190,7 +190,9 @@ func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, erro
 	// returns, and an expiration that the log missed would leave a gap.
 	endErr := recovery.End(func(tx *engine.Tx) {
 		if manager.LogOn() {
-			tx.Attach(manager.journal)
+			manager.attach(tx)
+		} else {
+			manager.detach(tx)
 		}
 		if err == nil && opts.Opened != nil {
 			replInfo := recovery.ReplInfo()

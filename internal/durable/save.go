@@ -178,7 +178,7 @@ func (m *Manager) save(ctx context.Context, how pace, why reason) error {
 func (m *Manager) onSnapshot(tx *engine.Tx, why reason) {
 	if why == openingLog {
 		// Attaching at the instant of the snapshot puts every transaction either in the snapshot or in the log.
-		tx.Attach(m.journal)
+		m.attach(tx)
 		m.journal.open(m.log, m.History(), tx.Position())
 		return
 	}

@@ -2,6 +2,7 @@ package durable
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/residedb/reside/internal/engine"
 )
@@ -53,6 +54,21 @@ func (m *Manager) SetLog(ctx context.Context, on bool) error {
 	return m.save(ctx, fullSpeed, openingLog)
 }
 
+// errSyncWithoutLog rejects a write that asks for a sync while the log is disabled.
+var errSyncWithoutLog = fmt.Errorf("reside: write rejected: WithSync needs the append log: %w", ErrNoBackend)
+
+// attach passes the engine's records to the journal. tx must lock the whole store.
+func (m *Manager) attach(tx *engine.Tx) {
+	tx.Attach(m.journal)
+	m.eng.SetSyncError(nil)
+}
+
+// detach is the inverse of attach.
+func (m *Manager) detach(tx *engine.Tx) {
+	m.eng.SetSyncError(errSyncWithoutLog)
+	tx.Attach(nil)
+}
+
 // detachIf locks the whole store, and detaches the journal from the engine if cond then reports true.
 func (m *Manager) detachIf(ctx context.Context, cond func() bool) error {
 	tx, err := m.eng.BeginKeyless(ctx, true)
@@ -61,7 +77,7 @@ func (m *Manager) detachIf(ctx context.Context, cond func() bool) error {
 	}
 	defer tx.End()
 	if cond() {
-		tx.Attach(nil)
+		m.detach(tx)
 	}
 	return nil
 }

@@ -158,6 +158,9 @@ var policyNames = [...]string{"noeviction", "allkeys-lru", "allkeys-lfu", "allke
 // String returns the policy's name in maxmemory-policy.
 func (p Policy) String() string { return policyNames[p] }
 
+// IsValid reports whether p is one of the policies.
+func (p Policy) IsValid() bool { return int(p) < len(policyNames) }
+
 // ParsePolicy returns the policy with the given maxmemory-policy name, and reports whether it exists.
 func ParsePolicy(name string) (Policy, bool) {
 	for i, n := range policyNames {

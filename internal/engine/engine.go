@@ -70,6 +70,7 @@ type Engine struct {
 	onChange atomic.Pointer[func()] // see OnChange
 	diskErr  atomic.Pointer[error]  // see SetDiskError
 	replErr  atomic.Pointer[error]  // see SetReplError
+	syncErr  atomic.Pointer[error]  // see SetSyncError
 	leadErr  error                  // see LeadReadOnly
 	frozen   bool                   // see Freeze
 	behind   atomic.Bool            // see SetBehind
@@ -79,6 +80,7 @@ type Engine struct {
 	writable   atomic.Bool                   // see AllowWrites
 	demoted    bool                          // see Demote; guarded by all stripes
 	demotion   atomic.Pointer[chan struct{}] // see Demotion
+	firstSync  atomic.Pointer[chan struct{}] // see ExpectFirstSync; nil once the engine is synced
 	finishing  bool                          // see Tx.Finish; guarded by all stripes
 
 	onFlushAll atomic.Pointer[func(context.Context) error] // see OnFlushAll
@@ -129,7 +131,7 @@ type Engine struct {
 	peak      atomic.Int64 // highest value of memory before a decrease; see addMemory
 	_         [64]byte
 	cachedNow atomic.Int64  // see coarseNow
-	slowPath  atomic.Int64  // conditions that force the slow path: leases, closed, disabled, behind, miss listeners
+	slowPath  atomic.Int64  // forces the slow path: leases, closed, disabled, behind, not synced, miss listeners
 	tickets   atomic.Uint64 // see newTicket
 	_         [64]byte
 
@@ -245,6 +247,19 @@ func (e *Engine) Log() *asynclog.Log { return e.log }
 
 // Databases returns the number of databases.
 func (e *Engine) Databases() int { return len(e.counts) }
+
+// IsEmpty reports whether the engine has no keys and no function libraries.
+func (e *Engine) IsEmpty() bool {
+	for db := range e.counts {
+		if e.Len(db) > 0 {
+			return false
+		}
+	}
+	return len(e.Libraries()) == 0
+}
+
+// IsNew reports whether the engine has never had any data.
+func (e *Engine) IsNew() bool { return e.Position() == 0 && e.IsEmpty() }
 
 // Now returns the clock's time in Unix milliseconds.
 func (e *Engine) Now() int64 {

@@ -45,6 +45,8 @@ var (
 	ErrSnapshotFailed = errors.New("reside: last snapshot failed")
 	// ErrReplica is returned for a write to a read-only replica.
 	ErrReplica = errors.New("reside: store is a read-only replica: write to the primary, or call Promote")
+	// ErrNotSynced is returned for a read of an empty replica before its first sync. It matches ErrReplica.
+	ErrNotSynced error = notSyncedError{}
 	// ErrNotLeader is returned when a call had no effect, because the node no longer leads the shard. The call may be
 	// repeated at the new leader.
 	ErrNotLeader = errors.New("reside: this node no longer leads the shard")
@@ -77,6 +79,14 @@ func (frozenError) Error() string {
 }
 
 func (frozenError) Unwrap() error { return ErrReadOnly }
+
+type notSyncedError struct{}
+
+func (notSyncedError) Error() string {
+	return "reside: the follower has not received its primary's data yet: retry, or wait for the first sync, as psync.Start does"
+}
+
+func (notSyncedError) Unwrap() error { return ErrReplica }
 
 // WrongTypeRemedy is the advice that ends the message of a wrong-type error.
 const WrongTypeRemedy = "use a handle of the key's type, or delete the key"

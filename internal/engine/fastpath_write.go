@@ -176,7 +176,7 @@ func (s *stripe) commitLog() {
 func (e *Engine) lockFast(
 	ctx context.Context, key *Key, kind Kind, name event.Name, create bool, now int64,
 ) (WriteGuard, *Entry) {
-	if ctxDone(ctx) {
+	if ctxDone(ctx) || e.refusesSync(ctx) {
 		return WriteGuard{}, nil
 	}
 	if e.slowPath.Load() != 0 && e.needsTx(ctx) {

@@ -213,7 +213,7 @@ type Pair struct {
 // SetManyFast is the fast path of MSET: it sets all pairs atomically, like SetFast. If ok is false, as it is for more
 // than MaxPrefetch pairs, the caller must use a transaction.
 func (e *Engine) SetManyFast(ctx context.Context, pairs []Pair, second uint32) (point CommitPoint, ok bool) {
-	if len(pairs) > MaxPrefetch || ctxDone(ctx) {
+	if len(pairs) > MaxPrefetch || ctxDone(ctx) || e.refusesSync(ctx) {
 		return point, false
 	}
 	if e.slowPath.Load() != 0 && e.needsTx(ctx) {

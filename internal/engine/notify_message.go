@@ -100,7 +100,7 @@ func (e *Engine) WatchMisses(on bool) {
 // listener wants key-miss events, or if the call must fail, for example because the engine is closed. As an
 // optimization, callers skip this check while e.slowPath is 0.
 func (e *Engine) needsTx(ctx context.Context) bool {
-	return e.missListeners.Load() != 0 || e.behind.Load() || e.checkBeginSlow(ctx) != nil
+	return e.missListeners.Load() != 0 || e.behind.Load() || e.firstSync.Load() != nil || e.checkBeginSlow(ctx) != nil
 }
 
 // notifyMiss queues event.KeyMiss for k if a listener wants it. It may return ErrRestart.

@@ -113,6 +113,7 @@ func (e *Engine) swapData(ctx context.Context, src *Engine, getPosition func(*Tx
 	reloaded := position == tx.Position()
 	tx.setPosition(position)
 	tx.notifyReplaced()
+	e.MarkSynced()
 	if !reloaded {
 		tx.Replaced()
 	}

@@ -36,6 +36,7 @@ func (e *Engine) ReplicaError() error {
 func (tx *Tx) Promote() {
 	tx.eng.replica.Store(false)
 	tx.eng.demoted = false
+	tx.eng.MarkSynced()
 
 	// arm does nothing on a replica. The existing TTLs have therefore not armed the timer, and this call must follow
 	// the change of role.
@@ -56,6 +57,7 @@ func (tx *Tx) Demote() {
 	if wasReplica := e.replica.Swap(true); wasReplica {
 		return
 	}
+	e.ExpectFirstSync()
 	if c := e.demotion.Swap(nil); c != nil {
 		close(*c)
 	}

@@ -153,6 +153,9 @@ func (e *Engine) Admit(ctx context.Context) error {
 	if err := e.replErr.Load(); err != nil {
 		return *err
 	}
+	if e.refusesSync(ctx) {
+		return e.CheckSync(ctx)
+	}
 	return e.admitChange(ctx)
 }
 

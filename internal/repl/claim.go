@@ -56,7 +56,7 @@ func (l *Link) Claim() (w Write, ok bool) {
 	n := l.node
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.ids.Wrote, n.on && n.ids.Source != "" && !isEmpty(n.eng)
+	return n.ids.Wrote, n.on && n.ids.Source != "" && !n.eng.IsEmpty()
 }
 
 // joined records a successful handshake with a primary. Node.mu must be held.
@@ -104,17 +104,7 @@ func (n *Node) unfit() bool {
 	}
 
 	// Promoting an empty replica that has not synced yet would erase the data of the other nodes.
-	return n.upstream == nil && isEmpty(n.eng)
-}
-
-// isEmpty reports whether an engine has neither keys nor functions.
-func isEmpty(e *engine.Engine) bool {
-	for db := range e.Databases() {
-		if e.Len(db) > 0 {
-			return false
-		}
-	}
-	return len(e.Libraries()) == 0
+	return n.upstream == nil && n.eng.IsEmpty()
 }
 
 // backUp saves the store's data to a backup file before a full sync replaces it with newData. It does so only if
@@ -125,7 +115,7 @@ func isEmpty(e *engine.Engine) bool {
 // classifies the data as diverged.
 func (l *Link) backUp(newData *engine.Engine, primary Ancestry) error {
 	node := l.node
-	if node.manager == nil || !node.manager.Persists() || isEmpty(node.eng) {
+	if node.manager == nil || !node.manager.Persists() || node.eng.IsEmpty() {
 		return nil
 	}
 
@@ -133,7 +123,7 @@ func (l *Link) backUp(newData *engine.Engine, primary Ancestry) error {
 	own := node.ids
 	optional := l.waived || node.config.Guard == GuardOff
 	own.Idle = !node.on
-	danger := riskOf(own, primary, isEmpty(newData))
+	danger := riskOf(own, primary, newData.IsEmpty())
 	node.mu.Unlock()
 	if danger == harmless || !own.Part.Whole() {
 		return nil

@@ -202,6 +202,7 @@ func (l *Link) Continue(primary Ancestry) error {
 		n.ids.rename(primary.ID, n.log.end)
 	}
 	l.joined(primary)
+	n.eng.MarkSynced()
 	return nil
 }
 

@@ -29,7 +29,7 @@ func Resume(m *durable.Manager, tx *engine.Tx, at effect.ReplInfo) {
 	ids := replIDs{ID: at.ID}
 
 	// The guard needs this most if there is no state to restore, so it is set before the first return.
-	node.empty = isEmpty(node.eng)
+	node.empty = node.eng.IsEmpty()
 	if len(at.ID) != IDLength || at.DB >= node.eng.Databases() {
 		return
 	}

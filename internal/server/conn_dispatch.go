@@ -167,6 +167,9 @@ func (c *conn) mayStart(cmd *command.Named) error {
 		c.sock.HandOver()
 	}
 	err := runner.Admit(c.srv.ctx, c.eng, needs)
+	if err == engine.ErrNotSynced {
+		err = nil // as in Redis, replica-serve-stale-data decides
+	}
 	switch {
 	case c.lostFork(err):
 		return c.router.readmit(cmd)

@@ -41,8 +41,6 @@ type Log struct {
 	drained chan struct{} // closed when the queue is empty; nil while the drain goroutine is not running
 
 	retrying map[string]time.Time // by topic: when default mode next logs a Retrying record
-	stacks   map[callStack]bool   // the calls that Misuse has seen
-	misuses  map[string]bool      // the messages and call sites that Misuse has logged
 }
 
 // A record is a log record with its destination, because slog.Default can change while the record waits.

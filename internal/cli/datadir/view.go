@@ -25,7 +25,7 @@ func Find(dir string, patterns ...string) []string { return dirview.Find(dir, pa
 func Has(dir string, patterns ...string) bool { return len(Find(dir, patterns...)) > 0 }
 
 // IsStore reports whether dir contains a snapshot or a log segment.
-func IsStore(dir string) bool { return Has(dir, Snapshots, Segments) }
+func IsStore(dir string) bool { return dirview.IsStore(dir) }
 
 // RejectForeign returns an error if dir belongs to a cluster node or is the bucket of a continuous backup.
 func RejectForeign(dir string) error {

@@ -109,7 +109,7 @@ func (c *Caller) runInNewTx(ctx context.Context, s *lua.Script) (scriptErr error
 	if err := runner.Admit(ctx, eng, 0); err != nil {
 		return err
 	}
-	if !eng.Unrestricted() {
+	if !eng.Unrestricted() || eng.CheckSync(ctx) != nil {
 		if s.Flags&lua.NoWrites != 0 {
 			client.OOM = eng.Evict() != nil
 		} else {

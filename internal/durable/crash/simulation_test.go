@@ -115,7 +115,7 @@ func (w *simulation) write(ctx context.Context, c change) error {
 	s, epoch := w.store, w.epoch.Load()
 	always := w.o.Policy == durable.Always
 	if w.someSync && c%8 == 0 {
-		ctx, always = durable.WithSync(ctx), true
+		ctx, always = engine.WithSync(ctx), true
 	}
 	if err := s.Admit(ctx); err != nil {
 		return err

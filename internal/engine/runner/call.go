@@ -55,6 +55,7 @@ func (c *Call) Join(ctx context.Context, s *Session, n Needs, keys []engine.Key)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	s.NoteSync(ctx, n)
 	tx, err := s.enter(ctx, n, keys)
 	if err != nil {
 		return s.result(err)

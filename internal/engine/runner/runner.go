@@ -44,9 +44,9 @@ type Work func(tx *engine.Tx) error
 var ErrParked = errors.New("runner: internal signal: the command has ended its transaction to wait for a key")
 
 // Admit waits until an operation with the requirements n may start. It returns an error if ctx is done, the engine
-// is closed or has lost data that a replica has, the caller is already in a transaction, or memory is exhausted.
-// For a write, it also fails if the engine is a replica or persistence has failed. The caller must not hold a
-// transaction.
+// is closed, has lost data that a replica has or awaits its first sync, the caller is already in a transaction, or
+// memory is exhausted. For a write, it also fails if the engine is a replica or persistence has failed. The caller must
+// not hold a transaction.
 func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -66,13 +66,14 @@ func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 		}
 	}
 
-	if !n.Has(Writes) {
-		return nil
+	if n.Has(Writes) {
+		if err := e.Admit(ctx); err != nil && !n.ExemptFrom(err) {
+			return Overcommit(ctx, e, err)
+		}
 	}
-	if err := e.Admit(ctx); err != nil && !n.ExemptFrom(err) {
-		return Overcommit(ctx, e, err)
-	}
-	return nil
+
+	// This check is the last, because the server ignores its error: a Redis replica serves whatever data it has.
+	return e.CheckSynced()
 }
 
 // ExemptFrom reports whether a write with the requirements n may run although the engine has rejected writes with err.
@@ -88,6 +89,14 @@ func Check(ctx context.Context, e *engine.Engine) error {
 		return err
 	}
 	return e.CheckBegin(ctx)
+}
+
+// CheckRead is like Check for an operation that reads all data. It also fails if the engine awaits its first sync.
+func CheckRead(ctx context.Context, e *engine.Engine) error {
+	if err := Check(ctx, e); err != nil {
+		return err
+	}
+	return e.CheckSynced()
 }
 
 // Locked calls f while all stripes are locked; see [engine.Engine.LockAll]. f must not use any key. Locked fails as

@@ -15,6 +15,7 @@ type Session struct {
 	full        bool  // memory was exhausted when the current script began
 	diskFull    error // the error for calls that add data, if the disk was full at the start
 	mustRestart bool  // the transaction must rerun, even if user code drops ErrRestart
+	wantsSync   bool  // a write has asked for a sync, which the commit must wait for
 	err         error // the error for all later calls
 
 	// LoopEpoch tells the loops of package table when the transaction first wrote a record. It is 0 until then.
@@ -32,6 +33,7 @@ func (s *Session) RunKey(ctx context.Context, n Needs, key *engine.Key, work Wor
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	s.NoteSync(ctx, n)
 
 	tx, err := s.lease.EnterKey(ctx, key)
 	if err != nil {
@@ -50,6 +52,7 @@ func (s *Session) Run(ctx context.Context, n Needs, keys []engine.Key, work Work
 	if err := s.Check(n); err != nil {
 		return err
 	}
+	s.NoteSync(ctx, n)
 	if s.draft != nil {
 		return s.runDraft(ctx, work)
 	}
@@ -140,6 +143,21 @@ func (s *Session) Check(n Needs) error {
 		return s.diskFull
 	}
 	return nil
+}
+
+// NoteSync makes the commit wait for a sync if ctx, the context of a call with the requirements n, asks for one.
+func (s *Session) NoteSync(ctx context.Context, n Needs) {
+	if n.Has(Writes|Undo) && engine.WantsSync(ctx) {
+		s.wantsSync = !s.readOnly
+	}
+}
+
+// CommitContext returns ctx, the context of the transaction, with a request for a sync if one of its calls has made one.
+func (s *Session) CommitContext(ctx context.Context) context.Context {
+	if s.wantsSync {
+		return engine.WithSync(ctx)
+	}
+	return ctx
 }
 
 // OutOfMemory reports whether the store was full when the running work, which has the requirement Undo, began.

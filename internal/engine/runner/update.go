@@ -121,6 +121,10 @@ func (s *Session) checkWatch(ctx context.Context, w *engine.Watch) error {
 // end commits the transaction and waits for durability. It rolls back instead if err is not nil, ctx is done, or
 // the engine has failed.
 func (s *Session) end(ctx context.Context, e *engine.Engine, err error) error {
+	if err == nil && s.wantsSync {
+		ctx = s.CommitContext(ctx)
+		err = e.CheckSync(ctx)
+	}
 	if err == nil && ctx.Err() == nil {
 		point, err := s.lease.Commit()
 		if err != nil {

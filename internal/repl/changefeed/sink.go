@@ -240,7 +240,13 @@ func (s *Sink) doOnce(ctx context.Context, stream int64, step func(context.Conte
 
 // Continue resumes the stream at the follower's position, and adopts the history ID at.History.
 func (i *sinkFollower) Continue(ctx context.Context, at replicate.State) error {
-	return i.do(ctx, func(ctx context.Context) error { return i.sink.rename(ctx, at) })
+	return i.do(ctx, func(ctx context.Context) error {
+		if err := i.sink.rename(ctx, at); err != nil {
+			return err
+		}
+		i.sink.eng.MarkSynced()
+		return nil
+	})
 }
 
 func (s *Sink) rename(ctx context.Context, at replicate.State) error {

@@ -37,13 +37,16 @@ func Find(dir string, patterns ...string) []string {
 	return matching(entries, patterns...)
 }
 
+// IsStore reports whether dir contains a snapshot or a log segment.
+func IsStore(dir string) bool { return len(Find(dir, Snapshots, Segments)) > 0 }
+
 // IsBucket reports whether dir has the objects of a continuous backup, and no store.
 func IsBucket(dir string) bool {
 	sequence := strings.Repeat("[0-9]", 20)
 	entries := Find(filepath.Join(dir, "log"), sequence)
 	snapshots := Find(filepath.Join(dir, "snapshots"), sequence+"-*")
 	hasObjects := len(entries) > 0 || len(snapshots) > 0
-	return hasObjects && len(Find(dir, Snapshots, Segments)) == 0
+	return hasObjects && !IsStore(dir)
 }
 
 // View is an fs.FS of a store's files at one point in time. It holds them open, so they stay readable if the store

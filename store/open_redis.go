@@ -1,0 +1,102 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/persist/filetype"
+	"github.com/residedb/reside/internal/vfs/dirview"
+)
+
+// This file keeps a new store from starting empty beside the data files of a Redis server.
+
+// usesRedisFiles reports whether Open must look for Redis's files. A custom backend may use them itself.
+func (o *Options) usesRedisFiles() bool {
+	return o.Durability.Snapshots == nil && !bridge.OptionsOf(o).IgnoreRedisFiles
+}
+
+// checkBeforeCreate returns the error that takeOverRedisFiles would return without reading a file, so that Open can
+// fail before it has created anything in dir.
+func checkBeforeCreate(dir string, o *Options) error {
+	if !o.usesRedisFiles() || dirview.IsStore(dir) {
+		return nil
+	}
+	d := &o.Durability
+	if d.ImportFrom == "" {
+		return rejectRedisFiles(dir)
+	}
+	if d.Backup.To != nil {
+		return nil // the file is not needed if the backup has data
+	}
+	_, err := os.Stat(d.importPath(dir))
+	return d.explainImport(err)
+}
+
+// takeOverRedisFiles imports Durability.ImportFrom into a store that has never been written. Without that option, it
+// returns an error if dir has Redis's files.
+//
+// The test is not whether Open has created the store, because a crash may have interrupted an earlier import.
+func (s *Store) takeOverRedisFiles(ctx context.Context, dir string, o *Options) error {
+	if !o.usesRedisFiles() || !s.eng.IsNew() {
+		return nil
+	}
+	d := &o.Durability
+	if d.ImportFrom == "" {
+		return rejectRedisFiles(dir)
+	}
+	return d.explainImport(s.replaceWithFile(ctx, d.importPath(dir), d.Progress))
+}
+
+func (d *Durability) importPath(dir string) string {
+	if filepath.IsAbs(d.ImportFrom) {
+		return d.ImportFrom
+	}
+	return filepath.Join(dir, d.ImportFrom)
+}
+
+// explainImport names the option in err, which may be nil.
+func (d *Durability) explainImport(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("cannot import Durability.ImportFrom %q: %w", d.ImportFrom, err)
+}
+
+// replaceWithFile atomically replaces the store's data with that of the RDB file or the AOF at path.
+func (s *Store) replaceWithFile(ctx context.Context, path string, progress func(Progress)) error {
+	// An RDB file is also an AOF that has a preamble and no commands.
+	report, err := s.ImportAOF(ctx, path, AOFOptions{Replace: true, Progress: progress})
+	if err != nil {
+		return err
+	}
+
+	// As Redis does, the import accepts an AOF that a crash has cut off in the middle of a command.
+	s.eng.Log().Emit("import", slog.LevelInfo, "Redis's data imported",
+		"file", path, "keys", report.Keys, "incomplete_tail", report.Cut != nil)
+	return nil
+}
+
+// rejectRedisFiles returns an error if dir has data files of Redis.
+func rejectRedisFiles(dir string) error {
+	names := filetype.RedisFiles(dir)
+	if len(names) == 0 {
+		return nil
+	}
+	names = slices.Clone(names[:min(len(names), 5)])
+	for i, name := range names {
+		names[i] = strconv.Quote(name)
+	}
+	choice := names[0]
+	if len(names) > 1 {
+		choice = `the one that Redis would load, which with "appendonly yes" is the AOF`
+	}
+	return fmt.Errorf("%w: a new store would start empty beside Redis's data in %s; to import it once, set "+
+		"Durability.ImportFrom to %s; to start empty, use another directory", os.ErrExist, strings.Join(names, ", "), choice)
+}

@@ -1,0 +1,99 @@
+package store_test
+
+import (
+	"bytes"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/fstest"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/bucket"
+	"github.com/residedb/reside/store"
+)
+
+// redisDirs returns the directories of Redis servers that have the key "k", by the name of their data.
+func redisDirs(t *testing.T) map[string]fstest.MapFS {
+	source := newStore(t)
+	put(t, source, "k")
+	var dump bytes.Buffer
+	_, err := source.Export(t.Context(), &dump, store.ExportOptions{})
+	require.NoError(t, err)
+	commands := []byte("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nk\r\n")
+	manifest := []byte("file a.aof.1.incr.aof seq 1 type i\n")
+	return map[string]fstest.MapFS{
+		"dump.rdb":       {"dump.rdb": {Data: dump.Bytes()}},
+		"state":          {"state": {Data: dump.Bytes()}, "notes": {Data: []byte("REDIS is stopped")}},
+		"appendonly.aof": {"appendonly.aof": {Data: commands}},
+		"aofs":           {"aofs/a.aof.manifest": {Data: manifest}, "aofs/a.aof.1.incr.aof": {Data: commands}},
+		"a.aof.manifest": {"a.aof.manifest": {Data: manifest}, "a.aof.1.incr.aof": {Data: commands}},
+	}
+}
+
+func dirWith(t *testing.T, files fstest.MapFS) string {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, files))
+	return dir
+}
+
+// keysIn opens and closes the store in dir, and returns its keys.
+func keysIn(t *testing.T, dir string, d store.Durability) []string {
+	s := open(t, dir, d)
+	keys, err := s.Keys(t.Context(), "*")
+	require.NoError(t, err)
+	require.NoError(t, s.Close())
+	return keys
+}
+
+func TestOpenImportsRedisFilesOnce(t *testing.T) {
+	for name, files := range redisDirs(t) {
+		dir := dirWith(t, files)
+		_, err := store.Open(dir, store.Options{})
+		require.ErrorIs(t, err, fs.ErrExist, name)
+		require.ErrorContains(t, err, `set Durability.ImportFrom to "`+name+`"`)
+		require.NoFileExists(t, filepath.Join(dir, "LOCK"))
+
+		d := store.Durability{ImportFrom: name}
+		require.Equal(t, []string{"k"}, keysIn(t, dir, d), name)
+		s := open(t, dir, store.Durability{})
+		deleted, err := s.Delete(t.Context(), "k")
+		require.NoError(t, err)
+		require.EqualValues(t, 1, deleted, name)
+		require.NoError(t, s.Close())
+		require.Empty(t, keysIn(t, dir, d), name)
+
+		for path, file := range files {
+			data, err := os.ReadFile(filepath.Join(dir, path))
+			require.NoError(t, err)
+			require.Equal(t, file.Data, data)
+		}
+	}
+}
+
+func TestFailedImportDoesNotStartEmpty(t *testing.T) {
+	dump := redisDirs(t)["dump.rdb"]["dump.rdb"].Data
+	dir := dirWith(t, fstest.MapFS{"dump.rdb": {Data: dump[:len(dump)-3]}})
+	_, err := store.Open(dir, store.Options{Durability: store.Durability{ImportFrom: "dump.rbd"}})
+	require.ErrorIs(t, err, fs.ErrNotExist)
+	d := store.Durability{ImportFrom: "dump.rdb"}
+	_, err = store.Open(dir, store.Options{Durability: d})
+	require.ErrorIs(t, err, persist.ErrCorrupt)
+	_, err = store.Open(dir, store.Options{})
+	require.ErrorIs(t, err, fs.ErrExist)
+
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "dump.rdb"), dump, 0o600))
+	require.Equal(t, []string{"k"}, keysIn(t, dir, d))
+}
+
+func TestBackupTakesPrecedenceOverImport(t *testing.T) {
+	files := redisDirs(t)["dump.rdb"]
+	d := store.Durability{ImportFrom: "dump.rdb", Backup: store.Backup{To: bucket.Dir(t.TempDir())}}
+	s := open(t, dirWith(t, files), d)
+	put(t, s, "later")
+	require.NoError(t, s.Close())
+	require.ElementsMatch(t, []string{"k", "later"}, keysIn(t, dirWith(t, files), d))
+	require.ElementsMatch(t, []string{"k", "later"}, keysIn(t, t.TempDir(), d))
+}
