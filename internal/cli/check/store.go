@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/file"
@@ -70,12 +71,14 @@ func fixStore(ctx context.Context, c *console.Console, dir string) (Result, erro
 	}
 	s, err := file.OpenSized(ctx, func(databases int) (*store.Store, error) {
 		// Open as a follower, which neither expires keys nor starts a new history.
-		return store.OpenContext(ctx, dir, store.Options{
+		o := store.Options{
 			Databases:  databases,
 			Follower:   true,
 			Logger:     asynclog.PanicsOnly,
 			Durability: store.Durability{Repair: true, GrowthPercent: -1},
-		})
+		}
+		bridge.OptionsOf(&o).IgnoreRedisFiles = true
+		return store.OpenContext(ctx, dir, o)
 	})
 	if err != nil {
 		return r, err

@@ -99,7 +99,7 @@ func (o *Options) openDir(ctx context.Context, dir string, mayCreate bool) (*sto
 	d := store.Durability{
 		GrowthPercent: -1,
 		KeepSnapshots: math.MaxInt32,
-		NoLog:         !isNew && !datadir.Has(dir, datadir.Segments), // a log would stay enabled in reside serve
+		NoLog:         !isNew && !datadir.Has(dir, datadir.Segments), // a store without a log stays without one
 		Progress:      func(p store.Progress) { meter.Set(100 * p.Done / max(p.Total, p.Done, 1)) },
 	}
 	s, err := file.OpenSized(ctx, func(databases int) (*store.Store, error) {

@@ -7,55 +7,95 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/cli/check"
+	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/dump"
 	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/filetype"
 	"github.com/residedb/reside/store"
 )
 
-// openOrImport opens the store. If there is none yet, it imports the data files that Redis left in the directory,
-// without modifying them. It prints a warning for each file that it does not read.
-func (p *Plan) openOrImport(ctx context.Context) (st *store.Store, err error) {
+// openOrImport opens the store. If that has never been written, it imports the data files that Redis left in the
+// directory, without modifying them. It prints a notice for each file that it does not read.
+func (p *Plan) openOrImport(ctx context.Context) (*store.Store, error) {
 	if _, err := os.ReadDir(p.Dir); errors.Is(err, fs.ErrPermission) {
 		return nil, fmt.Errorf("cannot read the data directory: %w; check its owner and mode", err)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("cannot read the data directory: %w", err)
 	}
-	left := p.redisFiles()
-	if len(left) == 0 || datadir.IsStore(p.Dir) {
-		for _, path := range left {
-			p.console.Notef("%s is not read: the directory has a Reside store, which takes precedence", path)
-		}
-		if err := p.checkTail(ctx); err != nil {
-			return nil, err
-		}
-		return p.Open(ctx)
+	if err := p.checkTail(ctx); err != nil {
+		return nil, err
 	}
+	left := p.redisFiles()
+	if len(left) == 0 {
+		return p.openWithoutImport(ctx)
+	}
+	if datadir.IsStore(p.Dir) {
+		return p.openBeside(ctx, left)
+	}
+
+	// The file is read first, so that a bad one creates no store and claims no backup.
 	if err := p.checkImport(ctx, left[0]); err != nil {
 		return nil, err
 	}
-	for _, path := range left[1:] {
-		p.console.Notef("%s is not read: %s takes precedence", path, left[0])
+	imported, err := p.importFirst(ctx, left)
+	if err != nil || p.Dir == "" {
+		return imported, err
 	}
-	o := p.Store // writable for the import, and saved once
-	o.Follower = false
-	o.Durability = store.Durability{} // only the final directory may claim the backup
-	if p.Dir == "" {
-		st = store.New(o)
-		if err := p.importFile(ctx, st, left[0]); err != nil {
-			return nil, errors.Join(err, st.Close())
+	st, err := p.Open(ctx)
+	if err != nil {
+		return nil, errors.Join(err, imported.Close())
+	}
+	return replaceData(ctx, st, imported)
+}
+
+// openWithoutImport opens the store in a directory that has none of the configured files of Redis. It fails if the
+// store would start empty beside a file with another name, unless the configuration states the names.
+func (p *Plan) openWithoutImport(ctx context.Context) (*store.Store, error) {
+	statesNames := slices.ContainsFunc([]string{"dbfilename", "appenddirname", "appendfilename"}, p.states)
+	if p.Dir == "" || statesNames || datadir.IsStore(p.Dir) {
+		return p.Open(ctx)
+	}
+	if names := filetype.RedisFiles(p.Dir); len(names) > 0 {
+		return nil, console.Usagef("a new store would start empty beside Redis's data in %s; to import it, name it with "+
+			"dbfilename, appenddirname or appendfilename; to start empty, choose another dir", filepath.Join(p.Dir, names[0]))
+	}
+	return p.Open(ctx)
+}
+
+// openBeside opens an existing store beside the files of Redis at paths. It imports them only if the store has never
+// been written, as after an interrupted import.
+func (p *Plan) openBeside(ctx context.Context, paths []string) (*store.Store, error) {
+	st, err := p.Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !bridge.Engine(st).IsNew() {
+		for _, path := range paths {
+			p.console.Notef("%s is not read: the directory has a Reside store, which takes precedence", path)
 		}
 		return st, nil
 	}
-	o.Durability.NoLog = p.Store.Durability.NoLog
-	if err := datadir.Create(ctx, p.Dir, o, func(s *store.Store) error { return p.importFile(ctx, s, left[0]) }); err != nil {
-		return nil, err
+	imported, err := p.importFirst(ctx, paths)
+	if err != nil {
+		return nil, errors.Join(err, st.Close())
 	}
-	return p.Open(ctx)
+	return replaceData(ctx, st, imported)
+}
+
+// replaceData atomically moves the data of imported into st, and returns st. It closes imported, and after an error st.
+func replaceData(ctx context.Context, st, imported *store.Store) (*store.Store, error) {
+	err := durable.Replace(ctx, bridge.Engine(st), bridge.Persistence(st), bridge.Engine(imported))
+	if err = errors.Join(err, imported.Close()); err != nil {
+		return nil, errors.Join(err, st.Close())
+	}
+	return st, nil
 }
 
 // checkTail returns an error if the store's log ends in an incomplete write, unless aof-load-truncated allows that.
@@ -93,16 +133,25 @@ func (p *Plan) redisFiles() (paths []string) {
 	return paths
 }
 
-func (p *Plan) importFile(ctx context.Context, s *store.Store, path string) error {
+// importFirst returns a store in memory with the data of the first of paths.
+func (p *Plan) importFirst(ctx context.Context, paths []string) (*store.Store, error) {
+	for _, path := range paths[1:] {
+		p.console.Notef("%s is not read: %s takes precedence", path, paths[0])
+	}
+	writable := p.Store
+	writable.Follower = false
+	writable.Durability = store.Durability{}
+	s := store.New(writable)
+
 	// Redis logs some commands as they were sent, so their results depend on these settings.
 	bridge.Engine(s).Configure(func(c *engine.Config) {
 		c.Bloom = p.engine.Bloom
 		c.Limits = p.engine.Limits
 	})
 	o := dump.Options{Console: p.console, Strict: !p.loadTruncated, Skip: p.skip}
-	if err := o.Read(ctx, s, path); err != nil {
-		return err
+	if err := o.Read(ctx, s, paths[0]); err != nil {
+		return nil, errors.Join(err, s.Close())
 	}
-	p.console.Notef("took over %d keys from %s, which stays as it is and is not kept up to date", file.Keys(s), path)
-	return nil
+	p.console.Notef("took over %d keys from %s, which stays as it is and is not kept up to date", file.Keys(s), paths[0])
+	return s, nil
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/store"
 )
 
@@ -17,6 +18,7 @@ func (o *Options) Open(ctx context.Context) (*store.Store, error) {
 		return store.New(inMemory), nil
 	}
 	o.Store.Durability.Progress = progress(o.Out, time.Now())
+	bridge.OptionsOf(&o.Store).IgnoreRedisFiles = true // the configuration decides which of them are imported
 	return store.OpenContext(ctx, o.Dir, o.Store)
 }
 

@@ -70,7 +70,6 @@ func NewPlan(c *console.Console, args []string, openURL datadir.URLOpener) (*Pla
 		network:       network{hosts: []string{"localhost"}, port: 6379, files: TLSFiles{Auth: "yes"}},
 		loadTruncated: true,
 		dumpName:      "dump.rdb", aofName: "appendonly.aof", aofDir: "appendonlydir",
-		appendOnly: datadir.Has(config.Path("."), datadir.Segments), // a store that has a log continues to use it
 		params: []redisconf.Line{
 			{Directive: redisconf.Directive{Name: "bind", Args: []string{"127.0.0.1", "-::1"}}}, // equivalent to localhost
 			{Directive: redisconf.Directive{Name: "port", Args: []string{"6379"}}},
@@ -182,15 +181,29 @@ func (p *Plan) endpoints(n *network) []Endpoint {
 // Several such servers can thus run in one working directory.
 func (p *Plan) planStore() {
 	d := &p.Store.Durability
-
-	// p.appendOnly stays as configured, because it also says which of its files Redis would load.
-	d.NoLog = !p.appendOnly && p.backupTo == ""
+	d.NoLog = !p.usesLog()
 	if d.Save == nil {
 		d.Save = store.DefaultSave()
 	}
 	if p.config.Dir != "" || !d.NoLog || len(d.Save) > 0 || datadir.IsStore(".") {
 		p.Dir = p.config.Path(".")
 	}
+}
+
+// usesLog reports whether the store has an append-only log. Unlike in Redis, it has one by default, because a kill
+// would otherwise lose acknowledged writes.
+func (p *Plan) usesLog() bool {
+	if p.states("appendonly") {
+		return p.appendOnly
+	}
+	declinesPersistence := p.states("save") && len(p.Store.Durability.Save) == 0
+	return !declinesPersistence || p.backupTo != "" || datadir.Has(p.config.Path("."), datadir.Segments)
+}
+
+// states reports whether the configuration has the given directive.
+func (p *Plan) states(directive string) bool {
+	_, ok := p.last[directive]
+	return ok
 }
 
 // warn prints the ignored directives, and warnings about settings that may not work as their author expects.

@@ -36,10 +36,10 @@ func TestServeKeepsData(t *testing.T) {
 	sh := newShell(t)
 	sh.serve(`--save ""`).stop(syscall.SIGINT)
 	require.Len(t, sh.files("."), 1, "a server without save rules must not write a snapshot")
-	s := sh.serve("")
+	s := sh.serve("--appendonly no")
 	s.do("SET a 1")
 	s.stop(syscall.SIGTERM)
-	for _, args := range []string{"--appendonly yes", ""} { // the second run continues to use the log
+	for _, args := range []string{"", `--save ""`} { // the second run continues to use the log
 		s = sh.serve(args)
 		s.do("INCR a")
 		s.stop(syscall.SIGKILL)
@@ -173,6 +173,23 @@ func TestServeTakesOverFromRedis(t *testing.T) {
 		require.Equal(t, 2, strings.Count(s.stop(syscall.SIGTERM), "is not read"))
 		require.Subset(t, sh.files(dir), before)
 	}
+}
+
+func TestServeDoesNotStartEmptyBesideRedis(t *testing.T) {
+	sh := newShell(t)
+	sh.writeRedisData("yes")
+	dump := sh.read("yes/dump.rdb")
+	s := sh.serve("--dir yes")
+	require.Equal(t, ":7", s.do("DBSIZE"), "without appendonly, Redis would load the dump")
+	s.stop(syscall.SIGTERM)
+
+	sh.write("app.rdb", dump)
+	sh.requireOutput(exitUsage, "serve --port 0 --unixsocket s", "name it with dbfilename")
+	sh.serve("--dbfilename other.rdb").stop(syscall.SIGTERM)
+	s = sh.serve("--dbfilename app.rdb")
+	require.Equal(t, ":7", s.do("DBSIZE"), "a store that has never been written must import the file")
+	s.stop(syscall.SIGKILL)
+	require.Len(t, strings.Fields(sh.ok("keys .")), 7)
 }
 
 func TestConfigRewrite(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 // TestSignalKeepsServingIfSnapshotFails checks that a signal does not discard writes that exist only in memory.
 func TestSignalKeepsServingIfSnapshotFails(t *testing.T) {
 	sh := newShell(t)
-	s := sh.serve("--dir data")
+	s := sh.serve("--dir data --appendonly no")
 	s.do("SET k v")
 	require.NoError(t, os.Rename(sh.path("data"), sh.path("away")))
 	require.NoError(t, s.cmd.Process.Signal(syscall.SIGTERM))
@@ -69,7 +69,7 @@ func TestShutdownOptionsOfSignals(t *testing.T) {
 	s := sh.serve(`--dir data --save "" --shutdown-on-sigint save now`)
 	s.do("SET k saved")
 	s.stop(syscall.SIGINT)
-	s = sh.serve("--dir data")
+	s = sh.serve("--dir data --appendonly no")
 	s.do("SET k lost", "CONFIG SET shutdown-on-sigterm nosave")
 	s.stop(syscall.SIGTERM)
 	require.Equal(t, "saved\n", sh.ok("get data k"))
