@@ -124,7 +124,13 @@ func TestDemote(t *testing.T) {
 	p.Must("SET theirs 1")
 	r.Must("SET own 1")
 	require.ErrorIs(t, psync.Follow(t.Context(), r.store, psync.Options{Address: p.Addr}), replicate.ErrNotFollower)
-	for _, bad := range []psync.Options{{Address: "127.0.0.1"}, {Address: "127.0.0.1:99999"}, {Address: p.Addr, Patterns: []string{"a*"}}} {
+	for _, bad := range []psync.Options{
+		{Address: "127.0.0.1"},
+		{Address: "127.0.0.1:99999"},
+		{Address: p.Addr, Patterns: []string{"a*"}},
+		{Address: p.Addr, Username: "without a password"},
+		{Address: p.Addr, Sentinel: psync.Sentinel{Addresses: []string{p.Addr}}},
+	} {
 		require.Error(t, psync.Demote(t.Context(), r.store, bad))
 		r.Must("SET own 1")
 	}
@@ -141,6 +147,24 @@ func TestDemote(t *testing.T) {
 	require.NoError(t, r.store.Promote(t.Context()))
 	require.ErrorIs(t, <-ended, replicate.ErrNotFollower)
 	r.Must("SET own 2")
+}
+
+func TestEmptyReplicaFailsGoReadsUntilFirstSync(t *testing.T) {
+	t.Parallel()
+	p, r := inMemory(t), inMemory(t)
+	p.Must("SET k v")
+	link := oracle.StartProxy(t, p.Addr)
+	link.Stall(true)
+	r.Follow(link.Addr)
+	_, _, err := types.NewString[string](r.store, "k").Get(t.Context())
+	require.ErrorIs(t, err, store.ErrNotSynced)
+	require.Equal(t, ":0", r.Ask("EXISTS k"), "clients must be served as by Redis")
+
+	link.Stall(false)
+	r.CatchUp(p.Node)
+	v, _, err := types.NewString[string](r.store, "k").Get(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, "v", v)
 }
 
 func TestFailoverLosesNoWrite(t *testing.T) {

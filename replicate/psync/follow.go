@@ -110,8 +110,8 @@ func Follow(ctx context.Context, s *store.Store, o Options) error {
 	return cmp.Or(ctx.Err(), publicError(err))
 }
 
-// Start runs [Follow] in the background, and waits until s has completed its first sync. Before that, a new copy reports
-// every key as missing. A copy that resumes from its directory may still have changes to catch up on.
+// Start runs [Follow] in the background, and waits until s has completed its first sync. Before that, reads of a new
+// copy fail with store.ErrNotSynced. A copy that resumes from its directory may still have changes to catch up on.
 //
 // ctx limits only this wait. Once Start has returned nil, the link lasts until the store is closed or promoted, or
 // another link takes over. If the link is given up later, the store logs the cause, and [StatusOf] reports it.

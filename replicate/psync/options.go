@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"reflect"
 	"slices"
 	"time"
 
@@ -60,6 +61,12 @@ func (o *Options) check(databases int) error {
 		return errors.New("psync: exactly one of Options.Address and Options.Sentinel.Name must be set")
 	case o.Address == "" && len(o.Sentinel.Addresses) == 0:
 		return errors.New("psync: Sentinel.Addresses is empty")
+	case o.Address != "" && !reflect.ValueOf(o.Sentinel).IsZero():
+		return errors.New("psync: Options.Sentinel is set, but has no Name; set that instead of Options.Address")
+	case o.Username != "" && o.Password == "":
+		return errors.New("psync: Options.Username needs a Password")
+	case o.Sentinel.Username != "" && o.Sentinel.Password == "":
+		return errors.New("psync: Sentinel.Username needs a Password")
 	case o.Timeout < 0:
 		return errors.New("psync: Options.Timeout is negative")
 	case slices.ContainsFunc(o.Databases, func(db int) bool { return db < 0 || db >= databases }):

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/persist/filetype"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store/cluster/internal/disk"
 	"github.com/residedb/reside/store/cluster/internal/rpc"
@@ -21,11 +23,27 @@ func (n *Node) openDir(ctx context.Context) (*disk.Dir, disk.Contents, error) {
 		return nil, disk.Contents{}, err
 	}
 	n.opts.Dir = path
+	if err := n.rejectRedisFiles(); err != nil {
+		return nil, disk.Contents{}, err
+	}
 	dir, err := vfs.OS(path)
 	if err != nil {
 		return nil, disk.Contents{}, err
 	}
 	return disk.Open(ctx, dir, disk.Options{})
+}
+
+// rejectRedisFiles returns an error if a new node would start empty beside the data files of Redis.
+func (n *Node) rejectRedisFiles() error {
+	isNew := vfs.RejectNodeDir(n.opts.Dir) == nil
+	if !isNew || n.opts.InitialBackup != nil {
+		return nil
+	}
+	if names := filetype.RedisFiles(n.opts.Dir); len(names) > 0 {
+		return fmt.Errorf(`%w: a new node would start empty beside Redis's data in %q; make a backup of it with `+
+			`"reside convert" and set Options.InitialBackup, or use another directory`, fs.ErrExist, names[0])
+	}
+	return nil
 }
 
 // closeDir closes the directory. The node's tasks must have ended.

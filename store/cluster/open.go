@@ -69,6 +69,9 @@ func (n *Node) prepare(ctx context.Context) error {
 	n.front = bridge.Engine(front)
 	n.network.node = n
 	n.onClose(func() { _ = front.Close() })
+	if err := n.front.CheckBegin(ctx); err != nil {
+		return fmt.Errorf("cluster: %w", err) // store.New has rejected an option
+	}
 
 	// This comes before listen, which sets the listener and replaces port 0 with the chosen one.
 	n.newAddr = o.Listener == nil && strings.HasSuffix(o.Addr, ":0")

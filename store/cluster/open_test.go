@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -59,6 +61,11 @@ func TestInvalidOptions(t *testing.T) {
 		"leave Dir empty":          func(o *cluster.Options) { o.Dir = ":memory:" },
 		"only a shell expands":     func(o *cluster.Options) { o.Dir = "~/node" },
 		"PeerTLS requires":         func(o *cluster.Options) { o.PeerTLS = new(tls.Config) },
+		"Eviction is not":          func(o *cluster.Options) { o.Eviction = 200 },
+		`Redis's data in "a.rdb"`: func(o *cluster.Options) {
+			o.Dir = t.TempDir()
+			require.NoError(t, os.WriteFile(filepath.Join(o.Dir, "a.rdb"), []byte("REDIS0011"), 0o600))
+		},
 	} {
 		o := singleNode()
 		change(&o)

@@ -33,7 +33,7 @@ type Cluster struct {
 // Start bootstraps a cluster of n nodes, and waits until all are ready.
 //
 // If configure is not nil, Start calls it once for each node to adjust its options, in which Peers, Secret and Size are
-// already set. Addr, Listener and Dial are ignored. For a node that keeps its data across a restart, set Dir to
+// already set. It must not set Addr, Listener or Dial. For a node that keeps its data across a restart, set Dir to
 // t.TempDir(). The nodes log only panics, unless configure changes Logger.
 func Start(t testing.TB, n int, configure func(node int, o *cluster.Options)) *Cluster {
 	t.Helper()
@@ -44,6 +44,9 @@ func Start(t testing.TB, n int, configure func(node int, o *cluster.Options)) *C
 	return &Cluster{t, testcluster.Start(t, n, func(o *cluster.Options) {
 		if configure != nil {
 			configure(next, o)
+		}
+		if o.Addr != "" || o.Listener != nil || o.Dial != nil {
+			t.Fatal("clustertest: configure must not set Addr, Listener or Dial, because the cluster has its own network")
 		}
 		next++
 	})}
