@@ -131,7 +131,7 @@ func TestFollowersSeeAtomicTransactions(t *testing.T) {
 	t.Cleanup(func() { close(over) })
 	for _, s := range []*store.Store{f, late} {
 		readers.Go(func() {
-			for {
+			for bridge.Engine(s).AwaitSynced(t.Context()) == nil {
 				select {
 				case <-over:
 					return

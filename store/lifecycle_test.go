@@ -122,7 +122,7 @@ func argument(s *store.Store, name string, on any, of reflect.Type) any {
 		return rejectingFollower{}
 	case of.Kind() == reflect.Interface && reflect.TypeOf(on).Implements(of):
 		return on
-	case of.Kind() == reflect.Slice && of.Elem().Kind() == reflect.Interface:
+	case of.Kind() == reflect.Slice && reflect.TypeOf(on).AssignableTo(of.Elem()):
 		list := reflect.MakeSlice(of, 1, 1)
 		list.Index(0).Set(reflect.ValueOf(on))
 		return list.Interface()
