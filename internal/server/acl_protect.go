@@ -18,12 +18,17 @@ const protectedRefusal = "-DENIED Redis is running in protected mode because pro
 
 // protects reports whether protected mode rejects a client at addr, or the clients of a listener at addr.
 func (s *Server) protects(addr net.Addr) bool {
-	return s.needsCertificate(addr) && !requiresCertificate(s.opt.TLS)
+	return s.users.Default().Rules().Open() && s.needsPassword(addr)
 }
 
-// needsCertificate reports whether protected mode admits a client at addr only with a client certificate.
-func (s *Server) needsCertificate(addr net.Addr) bool {
-	if !s.settings.Load().protected || !s.users.Default().Rules().Open() {
+// needsPassword reports whether protected mode admits a client at addr only with a password.
+func (s *Server) needsPassword(addr net.Addr) bool {
+	return s.distrusts(addr) && !requiresCertificate(s.opt.TLS)
+}
+
+// distrusts reports whether protected mode requires a client at addr to authenticate.
+func (s *Server) distrusts(addr net.Addr) bool {
+	if !s.settings.Load().protected {
 		return false
 	}
 	_, remote := remoteIP(addr)
@@ -96,7 +101,8 @@ func (s *Server) checkClientConfigs() {
 		if err != nil {
 			return nil, err
 		}
-		if !verifiesCertificate(orElse(c == nil, base, c)) && s.needsCertificate(hello.Conn.RemoteAddr()) {
+		needsCertificate := s.users.Default().Rules().Open() && s.distrusts(hello.Conn.RemoteAddr())
+		if needsCertificate && !verifiesCertificate(orElse(c == nil, base, c)) {
 			return nil, errNoCertificate
 		}
 		return c, nil

@@ -91,7 +91,7 @@ func (c *conn) mustAuthenticate() bool { return !c.authed && !c.admitsAnonymous(
 // admitsAnonymous reports whether the client may be the default user without a password. Protected mode applies here
 // too, because the password may have been removed since the client connected.
 func (c *conn) admitsAnonymous() bool {
-	return c.srv.users.Default().Rules().Open() && !c.srv.protects(c.net.RemoteAddr())
+	return c.srv.users.Default().Rules().Open() && !c.srv.needsPassword(c.net.RemoteAddr())
 }
 
 // authenticated reports whether the client has authenticated or does not need to.

@@ -113,6 +113,8 @@ func newConn(s *Server, nc net.Conn) *conn {
 		c.sock = s.loops.Adopt(nc)
 		c.net = c.sock
 	}
+	// A password may be set before register applies protected mode, which would then admit the client.
+	c.authed = c.admitsAnonymous()
 	c.openInput()
 	if s.opt.Hook != nil || c.router != nil {
 		c.killedCh = make(chan struct{})
