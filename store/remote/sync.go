@@ -44,18 +44,15 @@ func (d *dedicated) checkSync(ctx context.Context) error {
 		d.demoted()
 		return unavailable(store.ErrReplica)
 	}
-	return unsent(noSyncError{failureOf(err).err})
+	return unsent(noSyncError{fmt.Errorf("remote: store.WithSync needs Redis 7.2 or later with appendonly yes, "+
+		"and permission to run WAITAOF: %w", failureOf(err).err)})
 }
 
 // A noSyncError describes a server that cannot sync a write. It matches store.ErrNoBackend.
-type noSyncError struct{ cause error }
+type noSyncError struct{ error }
 
-func (e noSyncError) Error() string {
-	return "remote: store.WithSync needs Redis 7.2 or later with appendonly yes, and permission to run WAITAOF: " +
-		e.cause.Error()
-}
-
-func (e noSyncError) Unwrap() []error { return []error{store.ErrNoBackend, e.cause} }
+func (e noSyncError) Unwrap() error      { return e.error }
+func (noSyncError) Is(target error) bool { return target == store.ErrNoBackend }
 
 // checkSync fails if the cluster stores data on disk, but a voter of the shard does not, so that a write could be
 // committed without a majority of disks. It returns nil if e is nil.
@@ -78,7 +75,7 @@ func (e *embedded) checkSync(shard int) error {
 		}
 	}
 	if onDisk && inMemory != "" {
-		return unsent(fmt.Errorf("%w: store.WithSync needs Options.Dir on node %s too", store.ErrNoBackend, inMemory))
+		return unsent(noSyncError{fmt.Errorf("cluster: store.WithSync needs Options.Dir on node %s too", inMemory)})
 	}
 	return nil
 }

@@ -63,10 +63,10 @@ func TestWatchSurvivesScriptFlush(t *testing.T) {
 	t.Parallel()
 	server := oracle.NodeAt(t, served(t))
 	b := buyerOn(t, open(t, remote.Options{}, server.Addr))
-	for range 2 {
+	for _, beforeCommit := range []string{"PING", "SCRIPT FLUSH"} { // the first commit loads its script
 		w := must(b.store.Watch(t.Context(), "untouched"))
 		require.NoError(t, w.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
-			defer server.Must("SCRIPT FLUSH")
+			defer server.Must(beforeCommit)
 			return b.stock.In(tx).Update(ctx, 0, addOne)
 		}))
 		w.Close()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/bridge/evictable"
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/command"
@@ -179,6 +180,9 @@ func (l *Lock) acquire(ctx context.Context, take func(value string) (int64, erro
 	}
 	if err != nil || token <= 0 {
 		return nil, time.Duration(-token) * time.Millisecond, err
+	}
+	if l.remote {
+		evictable.WarnOfLocks(bridge.Target(l.store), l.key)
 	}
 	now := l.eng.Clock().Now()
 	if now.Sub(sent) > l.ttl/2 { // the call was slow or was retried, so little or none of the lease is left

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
@@ -88,6 +89,16 @@ type answers struct {
 	mu        sync.Mutex
 	isCluster bool              // each node has its own policy
 	passed    map[int]time.Time // by the result of slotOf
+
+	askedForLocks atomic.Bool // see WarnOfLocks
+}
+
+func answersOf(client *engine.Engine) *answers {
+	state := client.EvictionChecks()
+	if state.Load() == nil {
+		state.CompareAndSwap(nil, &answers{passed: map[int]time.Time{}})
+	}
+	return state.Load().(*answers)
 }
 
 // slotOf returns the hash slot of key in a cluster, and otherwise -1. The caller must hold a.mu.
@@ -105,11 +116,7 @@ func Check(ctx context.Context, t *command.Target, key string) error {
 	if remote == nil {
 		return nil
 	}
-	state := client.EvictionChecks()
-	if state.Load() == nil {
-		state.CompareAndSwap(nil, &answers{passed: map[int]time.Time{}})
-	}
-	a := state.Load().(*answers)
+	a := answersOf(client)
 
 	a.mu.Lock()
 	passed := a.passed[a.slotOf(key)]

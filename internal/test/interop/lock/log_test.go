@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types/lock"
@@ -48,4 +49,13 @@ func TestBackgroundFailuresAreLogged(t *testing.T) {
 		}
 		require.NotContains(t, log.String(), "secret")
 	})
+}
+
+func TestEvictingRedisIsLogged(t *testing.T) {
+	var log oracle.LogBuffer
+	addr := oracle.StartRedis(t, "--maxmemory", "1gb", "--maxmemory-policy", "volatile-lru")
+	s := remote.New(remote.Options{Addresses: []string{addr}, Logger: log.Logger()})
+	defer func() { _ = s.Close() }()
+	mustWait(t, s, "k", noTimers)
+	require.Eventually(t, func() bool { return log.Count("can evict a held lock") == 1 }, hangGuard, time.Millisecond)
 }
