@@ -86,10 +86,10 @@ func TestTablesAndQueuesContinueWithNewPrefix(t *testing.T) {
 func TestConvertPrefixFlag(t *testing.T) {
 	sh := newShell(t)
 	sh.inStore("data", store.Durability{}, func(s *store.Store) {
-		must(queue.New[string](s, "q", queue.Options{}).Add(t.Context(), "none"))
 		must(queue.New[string](s, "q", queue.Options{Prefix: "a:"}).Add(t.Context(), "a"))
 		must(queue.New[string](s.Select(1), "q", queue.Options{Prefix: "c:"}).Add(t.Context(), "c"))
 		require.NoError(t, queue.New[string](s, "q", queue.Options{Prefix: "b:"}).Pause(t.Context()))
+		must(queue.New[string](s, "q", queue.Options{}).Add(t.Context(), "none"))
 	})
 	keysOf := func(name string) string { return sh.ok("keys "+name) + sh.ok("keys --db 1 "+name) }
 
