@@ -205,6 +205,7 @@ func (t *Target) beginRemote(ctx context.Context, def *Base, keys []engine.Key, 
 		if err := cmp.Or(t.Tx.Check(def.needs), ctx.Err()); err != nil {
 			return true, err
 		}
+		t.Tx.NoteSync(ctx, def.needs)
 	case client != nil && client.InTx(ctx):
 		return true, engine.ErrInTx
 	}

@@ -8,9 +8,6 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// WantsSync reports whether ctx comes from engine.WithSync.
-func WantsSync(ctx context.Context) bool { return engine.WantsSync(ctx) }
-
 // AwaitCommit waits until the commit point m is on disk or has been passed to the operating system, as the sync
 // policy or WithSync requires.
 func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {

@@ -18,7 +18,6 @@ var (
 	errNoRESP3     = fmt.Errorf("the near cache and Copy need RESP3, which the server lacks: %w", errors.ErrUnsupported)
 	errNoTracking  = errors.New("the near cache and Copy need CLIENT TRACKING, which the server refuses")
 	errNoReadOnly  = errors.New("Options.ReadFromReplicas needs READONLY, which the server refuses")
-	errNotSynced   = fmt.Errorf("the server has not received its primary's data yet: %w", engine.ErrReplica)
 	errReplicaTime = errors.New("remote: the replica refuses TIME")
 )
 
@@ -64,7 +63,7 @@ func (c *conn) checkSynced(ask func(...string) (reply.Value, error)) error {
 	if hasData.Match(info.Text) {
 		return nil
 	}
-	return errNotSynced
+	return engine.ErrNotSynced
 }
 
 // hasData matches the INFO of a replica that is in sync, or has a database with keys.

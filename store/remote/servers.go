@@ -211,8 +211,8 @@ func loggable(err error) error {
 		return asynclog.Errorf("%s", errNoRESP3.Error())
 	case errors.Is(err, errNoTracking):
 		return asynclog.Errorf("%s", errNoTracking.Error())
-	case errors.Is(err, errNotSynced):
-		return asynclog.Errorf("%s", errNotSynced.Error())
+	case errors.Is(err, store.ErrNotSynced):
+		return asynclog.Errorf("the replica has not received its primary's data yet")
 	case errors.Is(err, store.ErrNoMemory):
 		return asynclog.Errorf("OOM")
 	case errors.As(err, &replyErr):

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 )
@@ -19,7 +19,7 @@ import (
 
 // wantsSync reports whether q is a write that must be on disk before its call returns.
 func wantsSync(ctx context.Context, q *command.Request) bool {
-	if !q.Info.Flags.Has(command.Write) || !durable.WantsSync(ctx) {
+	if !q.Info.Flags.Has(command.Write) || !engine.WantsSync(ctx) {
 		return false
 	}
 	return q.Script == nil || !q.Script.NoWrites

@@ -16,26 +16,43 @@ import (
 	"github.com/residedb/reside/types/table"
 )
 
-// writesOf returns one write of each kind. Each changes the data of s.
+// writesOf returns one write of each kind, for a context from WithSync. Each changes the data of s.
 func writesOf(t *testing.T, s *store.Store) map[string]func(context.Context) error {
 	numbers := must(table.Open[int, int](t.Context(), s, "numbers"))
 	jobs := queue.New[int](s, "jobs", queue.Options{})
 	list := types.NewList[int](s, "list")
 	must(list.PushBack(t.Context(), 1, 2, 3))
-	return map[string]func(context.Context) error{
-		"command":      func(ctx context.Context) error { return errOf(types.NewCounter(s, "n").Incr(ctx)) },
+	writes := map[string]func(context.Context) error{
 		"blocking pop": func(ctx context.Context) error { return errOf(list.WaitPopFront(ctx)) },
-		"table": func(ctx context.Context) error {
-			return numbers.Upsert(ctx, 1, func(n *int, _ bool) error { return addOne(n) })
-		},
-		"queue": func(ctx context.Context) error { return errOf(jobs.Add(ctx, 1)) },
-		"script": func(ctx context.Context) error {
-			return errOf(script.New[int](`return redis.call('INCR', KEYS[1])`).Run(ctx, s, []string{"n"}))
-		},
 		"transaction": func(ctx context.Context) error {
 			return s.Update(ctx, func(ctx context.Context, tx *store.Tx) error { return increment(ctx, tx, "n") })
 		},
 	}
+	for name, write := range map[string]func(context.Context, store.DB) error{
+		"command": func(ctx context.Context, db store.DB) error { return types.NewString[int](db, "n").Set(ctx, 1) },
+		"script": func(ctx context.Context, db store.DB) error {
+			return errOf(script.New[int](`return redis.call('INCR', KEYS[1])`).Run(ctx, db, []string{"n"}))
+		},
+		"table": func(ctx context.Context, db store.DB) error {
+			upsert := numbers.Upsert
+			if tx, ok := db.(*store.Tx); ok {
+				upsert = numbers.In(tx).Upsert
+			}
+			return upsert(ctx, 1, func(n *int, _ bool) error { return addOne(n) })
+		},
+		"queue": func(ctx context.Context, db store.DB) error {
+			if tx, ok := db.(*store.Tx); ok {
+				return errOf(jobs.In(tx).Add(ctx, 1))
+			}
+			return errOf(jobs.Add(ctx, 1))
+		},
+	} {
+		writes[name] = func(ctx context.Context) error { return write(ctx, s) }
+		writes[name+" inside a transaction"] = func(context.Context) error {
+			return s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error { return write(store.WithSync(ctx), tx) })
+		}
+	}
+	return writes
 }
 
 func TestWithSync(t *testing.T) {

@@ -139,7 +139,7 @@ func TestReplicaWithoutDataServesNoRead(t *testing.T) {
 	server := oracle.NodeAt(t, oracle.StartRedis(t, "--replicaof", host, port))
 	s := remote.New(remote.Options{Addresses: []string{server.Addr}, RetryTimeout: -1, Logger: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() { _ = s.Close() })
-	require.ErrorIs(t, errOf(s.Exists(t.Context(), "k")), store.ErrReplica)
+	require.ErrorIs(t, errOf(s.Exists(t.Context(), "k")), store.ErrNotSynced)
 
 	// A replica with data may be stale.
 	server.Must("CONFIG SET replica-read-only no")

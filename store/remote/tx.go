@@ -9,7 +9,6 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote/internal/txn"
@@ -96,7 +95,7 @@ func (c *txConn) commit(ctx context.Context, t *txn.Tx, readOnly bool) error {
 		c.near.drop(c.keys)
 		defer c.near.drop(c.keys)
 	}
-	sync := durable.WantsSync(ctx) && len(t.Writes()) > 0
+	sync := t.WantsSync(ctx)
 	if !readOnly && c.conn != nil && len(c.keys) > 0 {
 		if err := c.conn.checkConfirm(ctx, sync); err != nil {
 			return err

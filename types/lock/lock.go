@@ -15,7 +15,6 @@ import (
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/store"
@@ -250,7 +249,7 @@ func (l *Lock) runRelease(ctx context.Context, value string) error {
 	switch {
 	case err == nil && held == 0:
 		return ErrLost
-	case errors.Is(err, command.ErrUnknown) && !durable.WantsSync(ctx): // a repetition would not wait for the sync
+	case errors.Is(err, command.ErrUnknown) && !engine.WantsSync(ctx): // a repetition would not wait for the sync
 		if _, err := scriptrun.Run[int64](ctx, l.store, releaseScript, keys, args...); err == nil {
 			return nil // even if the key is gone, because the first request may have deleted it
 		}

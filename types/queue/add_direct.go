@@ -43,6 +43,7 @@ func (q *queue) addInRemoteTx(ctx context.Context, at *command.Target, job newJo
 	if err := at.Tx.Check(runner.Writes); err != nil {
 		return "", err
 	}
+	at.Tx.NoteSync(ctx, runner.Writes)
 	appends := command.Appends{DB: at.DB, Channel: q.keys[readyKey], Types: map[string]string{}}
 	runningEntry := ""
 	if job.rerun {

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -91,7 +91,7 @@ func (s script) run(ctx context.Context, db store.DB, keys []string, args ...any
 // store.WithSync it does not, because a repetition that changes nothing would not wait for the first write's sync.
 func (s script) runRepeatable(ctx context.Context, db store.DB, keys []string, args ...any) ([]row, error) {
 	rows, err := s.run(ctx, db, keys, args...)
-	if errors.Is(err, command.ErrUnknown) && !durable.WantsSync(ctx) {
+	if errors.Is(err, command.ErrUnknown) && !engine.WantsSync(ctx) {
 		if rows, err := s.run(ctx, db, keys, args...); err == nil {
 			return rows, nil
 		}

@@ -87,6 +87,7 @@ func (tx *Tx) beginDraft(ctx context.Context, mode Mode) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	tx.target.Tx.NoteSync(ctx, mode.needs())
 	g := tx.target.Remote.(command.Guarder)
 	d, err := draftOf(g, tx.keys)
 	if err != nil {

@@ -1,11 +1,13 @@
 package txn
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
 )
 
 // maxScriptArgs is the length of the longest command that the commit script passes to redis.call. Lua's stack holds
@@ -14,6 +16,12 @@ const maxScriptArgs = 3002
 
 // Writes returns the write commands that the transaction has queued for its commit.
 func (t *Tx) Writes() []Args { return t.queue }
+
+// WantsSync reports whether the commit must be synced: the transaction has writes, and ctx or the context of one of them
+// comes from store.WithSync.
+func (t *Tx) WantsSync(ctx context.Context) bool {
+	return len(t.queue) > 0 && engine.WantsSync(t.session.CommitContext(ctx))
+}
 
 // Commit returns the commands that the caller must send between MULTI and EXEC to validate the transaction and
 // apply its writes. Pass the reply of EXEC to [Tx.Committed] to learn whether it succeeded. If allowOOM is true,
