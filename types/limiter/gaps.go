@@ -52,7 +52,7 @@ func (w waiter) claim(ctx context.Context, r reservation) (reservation, error) {
 	if err != nil || reply == "" {
 		return reservation{}, err
 	}
-	after, _, err := decodeReply(reply, nil)
+	after, _, err := w.layout.decodeReply(reply, nil)
 	if err != nil {
 		return reservation{}, err
 	}

@@ -22,8 +22,8 @@ import (
 // The interval lets a limiter convert a debt that was incurred under another rate. The lowest bit of the fraction's word
 // is set if the debt exceeded the burst, which tells waiters from a burst that has been lowered since.
 //
-// A state without a limit has the fraction as a third double instead. Scripts reply in that form, and earlier releases
-// store it. Read as a double, the last two fields exceed every denominator, so those releases round the debt up.
+// A state without a limit has the fraction as a third double instead. Scripts may reply in that form, and earlier
+// releases store it. Read as a double, the last two fields exceed every denominator, so they round the debt up.
 
 // magic begins every state, so that an unrelated string is not overwritten. The scripts have it as a literal.
 const magic = 0xB7C1
@@ -115,8 +115,12 @@ type layout struct {
 	interval float32 // in microseconds, multiplied by intervalScale
 }
 
-// intervalScale makes every stored interval at least 512, by which state.lua recognizes one.
-const intervalScale = 1 << 40
+// intervalScale makes every stored interval at least minInterval, which the same bytes of a state without a limit never
+// reach. state.lua has that as a literal.
+const (
+	intervalScale = 1 << 40
+	minInterval   = 512
+)
 
 func newLayout(i interval, burst int) layout {
 	// Every fraction is a multiple of the greatest common divisor, so this unit loses nothing.
@@ -152,13 +156,18 @@ func (f layout) decode(b []byte) (s state, ok bool) {
 	if len(b) != stateSize {
 		return s, false
 	}
-	units := int64(binary.LittleEndian.Uint32(b[2+2*8:]) >> 1)
-	overflow, frac := bits.Mul64(uint64(units), uint64(f.unit))
+	word, _ := lastFields(b)
+	overflow, frac := bits.Mul64(uint64(word>>1), uint64(f.unit))
 	s = state{number(b, 0), span{number(b, 1), int64(frac)}}
 	if overflow != 0 || (s.at|s.debt.micros|s.debt.frac)>>53 != 0 {
 		return s, false
 	}
 	return s, string(f.encode(make([]byte, 0, stateSize), s)) == string(b)
+}
+
+// lastFields returns the fraction's word and the interval of a state.
+func lastFields(b []byte) (word uint32, interval float32) {
+	return binary.LittleEndian.Uint32(b[stateSize-8:]), math.Float32frombits(binary.LittleEndian.Uint32(b[stateSize-4:]))
 }
 
 // number returns double i of a state or a reply.

@@ -42,16 +42,19 @@ func (l *Limiter) runScript(ctx context.Context, key string, q request) (after s
 	args := pack(make([]byte, 0, 64), q.cost.micros, q.cost.frac, q.maxDebt.micros, q.maxDebt.frac, q.denom)
 	args = q.layout.appendTo(args)
 	keys := []string{key}
-	return decodeReply(scriptrun.Run[string](ctx, l.store, takeScript, keys, args))
+	return q.layout.decodeReply(scriptrun.Run[string](ctx, l.store, takeScript, keys, args))
 }
 
 // decodeReply decodes the results of takeScript or claimScript.
-func decodeReply(reply string, err error) (after state, granted bool, _ error) {
+func (f layout) decodeReply(reply string, err error) (after state, granted bool, _ error) {
 	if err != nil || len(reply) != stateSize {
 		return state{}, false, cmp.Or(err, types.ErrDecode)
 	}
 	b := []byte(reply)
 	after = state{number(b, 0), span{number(b, 1), number(b, 2)}}
+	if word, interval := lastFields(b); interval >= minInterval {
+		after.debt.frac = int64(word>>1) * f.unit
+	}
 	return after, binary.LittleEndian.Uint16(b) == magic, nil
 }
 

@@ -6,8 +6,8 @@
 -- ARGV[1] is eight doubles: the cost and the maximum, each in microseconds and a fraction, the denominator of fractions,
 -- and the three numbers of a layout.
 --
--- The reply is the resulting state without a limit. It begins with 0 instead of the magic number if the cost was not
--- added.
+-- The reply is the resulting state, with or without a limit. It begins with 0 instead of the magic number if the cost was
+-- not added.
 
 local key = KEYS[1]
 local cost, costFrac, max, maxFrac, denom, unit, capacity, interval = struct.unpack('<dddddddd', ARGV[1])
@@ -79,7 +79,11 @@ frac = frac - frac % unit
 -- changed, so that the key does not expire too early.
 local charged = granted and cost + costFrac > 0
 if charged or now < writtenAt or converted then
+	local state = encodeState(now, debt, frac, unit, capacity, interval)
 	local ttl = string.format('%d', debt / 1000 + 2)
-	redis.call('SET', key, encodeState(now, debt, frac, unit, capacity, interval), 'PX', ttl)
+	redis.call('SET', key, state, 'PX', ttl)
+	if granted then
+		return state
+	end
 end
 return struct.pack(replyFormat, granted and magic or 0, now, debt, frac)
