@@ -3,8 +3,8 @@ package lock_test
 import (
 	"context"
 	"runtime"
-	"sync/atomic"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
