@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/script"
@@ -84,14 +85,18 @@ func TestRunReportsStoreState(t *testing.T) {
 		require.NoError(t, err)
 		require.Empty(t, got)
 	}
-	refuses(newStore(t, store.Options{Follower: true}), store.ErrReplica)
+	follower := newStore(t, store.Options{Follower: true})
+	_, err := get.Run(t.Context(), follower, []string{"k"})
+	require.ErrorIs(t, err, store.ErrNotSynced)
+	bridge.Engine(follower).MarkSynced()
+	refuses(follower, store.ErrReplica)
 	full := newStore(t, store.Options{MaxMemory: 100})
 	require.NoError(t, types.NewString[[]byte](full, "big").Set(t.Context(), make([]byte, 1000)))
 	refuses(full, store.ErrNoMemory)
 
 	s := store.New(store.Options{})
 	require.NoError(t, s.Close())
-	_, err := get.Run(t.Context(), s, nil)
+	_, err = get.Run(t.Context(), s, nil)
 	require.ErrorIs(t, err, store.ErrClosed)
 }
 

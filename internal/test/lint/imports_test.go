@@ -126,7 +126,7 @@ func layers() []row {
 		{"types", []string{"internal/marshal", "internal/bridge", "store", "internal/ds/short", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
 		{"store/script", []string{"internal/bridge/scripterr", "internal/bridge/scriptrun", "store", "internal/server"}},
 		{"internal/bridge/evictable", []string{"internal/bridge", "internal/cluster", "internal/command", "internal/engine", "store"}},
-		{"types/lock", []string{"internal/base/overcommit", "internal/base/ctxcall", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "internal/engine/protected", "types", "store", "internal/bridge/scriptrun", "internal/cluster"}},
+		{"types/lock", []string{"internal/base/overcommit", "internal/bridge/evictable", "internal/base/ctxcall", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "internal/engine/protected", "types", "store", "internal/bridge/scriptrun", "internal/cluster"}},
 		{"types/limiter", []string{"internal/base/ctxcall", "internal/cluster", "internal/command", "internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "internal/bridge/scriptrun"}},
 		{"types/queue/internal/cron", nil},
 		{"types/queue/internal/mask", []string{"internal/msgpack"}},
