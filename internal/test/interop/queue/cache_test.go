@@ -63,7 +63,7 @@ func drainWithCache(t *testing.T, s *store.Store, fill func(), topic string) {
 	fill()
 	c, err := types.NewCache(s, types.CacheOptions[int, int]{
 		InvalidationTopic:     topic,
-		SubscribeInBackground: true,
+		SubscribeInBackground: topic != "",
 		Load:                  func(_ context.Context, key int) (int, bool, error) { return key, true, nil },
 	})
 	require.NoError(t, err)

@@ -2,6 +2,7 @@ package table
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/exec"
 	"strconv"
@@ -169,6 +170,9 @@ func awaitCopy(ctx context.Context, primary, replica *store.Store) error {
 	}
 	return poll(ctx, func() (bool, error) {
 		got, _, err := types.NewString[int64](replica, "barrier").Get(ctx)
+		if errors.Is(err, store.ErrNotSynced) {
+			return false, nil
+		}
 		return got >= want, err
 	})
 }
