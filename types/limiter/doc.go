@@ -17,8 +17,8 @@
 // takes one token, or n with AllowN and WaitN. A period of length d therefore admits at most Burst + d*Rate/Per tokens.
 //
 // The implementation is the generic cell rate algorithm (GCRA), which stores only the time until the bucket is full.
-// Each call is atomic. On a server, it is one script and one round trip. The arithmetic is exact for a Rate of up to two
-// billion and a Per in whole microseconds, and otherwise loses less than a femtosecond per call. The clock has a
+// Each call is atomic. On a server, it is one script and one round trip. The arithmetic is exact for a Rate of up to
+// two billion and a Per in whole microseconds, and otherwise loses less than a femtosecond per call. The clock has a
 // resolution of one microsecond.
 //
 // Time comes from the store: the server's clock, or [store.Options.Clock] in a test. If that clock goes back, each key
