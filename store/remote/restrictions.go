@@ -58,7 +58,7 @@ func (c *conn) checkSynced(ask func(...string) (reply.Value, error)) error {
 	}
 	info, err := ask("INFO")
 	if err != nil && c.kind != replica { // the server denies INFO, and no other one can serve the call
-		return nil //nolint:nilerr // as above
+		return nil
 	}
 	if hasData.Match(info.Text) {
 		return nil
