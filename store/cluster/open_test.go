@@ -61,6 +61,7 @@ func TestInvalidOptions(t *testing.T) {
 		"leave Dir empty":          func(o *cluster.Options) { o.Dir = ":memory:" },
 		"only a shell expands":     func(o *cluster.Options) { o.Dir = "~/node" },
 		"PeerTLS requires":         func(o *cluster.Options) { o.PeerTLS = new(tls.Config) },
+		"has no primary":           func(o *cluster.Options) { o.Server.PrimaryPassword = "secret" },
 		"Eviction is not":          func(o *cluster.Options) { o.Eviction = 200 },
 		`Redis's data in "a.rdb"`: func(o *cluster.Options) {
 			o.Dir = t.TempDir()

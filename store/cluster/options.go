@@ -96,7 +96,8 @@ type Options struct {
 	Clock store.Clock
 
 	// Server configures the service for Redis clients, such as their password. Its TLS also applies to peers. Its
-	// ReplicaOf, Cluster and ConfigFile must not be set. The default is no password and no TLS.
+	// ReplicaOf, Cluster, ConfigFile and the options for a primary must not be set. The default is no password and no
+	// TLS.
 	Server resp.Options
 	// Unprotected admits Redis clients from other hosts even if they need no password. The default is false.
 	Unprotected bool
@@ -158,6 +159,9 @@ func (o *Options) check() error {
 		return errors.New("cluster: Options.AutoRecover can lose acknowledged writes, so it cannot be combined with Options.Dir")
 	case o.Server.ReplicaOf != "" || o.Server.Cluster != nil || o.Server.ConfigFile != "":
 		return errors.New("cluster: Options.Server must not have ReplicaOf, Cluster or ConfigFile")
+	case o.Server.PrimaryUser != "" || o.Server.PrimaryPassword != "" || o.Server.PrimaryTLS != nil:
+		return errors.New("cluster: a node has no primary, so remove PrimaryUser, PrimaryPassword and PrimaryTLS " +
+			"from Options.Server")
 	case o.PeerTLS != nil && o.Server.TLS == nil:
 		return errors.New("cluster: Options.PeerTLS requires Options.Server.TLS")
 	}
