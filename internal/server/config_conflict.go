@@ -16,6 +16,7 @@ import (
 	"github.com/residedb/reside/internal/base/redisconf"
 	"github.com/residedb/reside/internal/base/textfile"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/durable"
 )
 
 // This file detects the conflicts between an embedding program's options and its configuration and ACL files.
@@ -107,6 +108,18 @@ func (f *fileConfig) checkConflicts(options *fileConfig, path string) error {
 		if f.acl.Users[name] != rules && !slices.Contains(overrides, overrideComment("user "+name, rules)) {
 			conflict("user "+name, "ACL.Users")
 		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.acl.Users)) {
+		// CONFIG REWRITE has copied such a user from the options, which no longer have it.
+		_, isOption := options.acl.Users[name]
+		overridesUser := func(comment string) bool { return strings.HasPrefix(comment, overridePrefix+"user "+name+" ") }
+		if !isOption && slices.ContainsFunc(overrides, overridesUser) {
+			errs = append(errs, fmt.Errorf("%s: user %s is no longer in ACL.Users: remove its line, or to keep the user, "+
+				"its comment that begins with %q", path, name, overridePrefix))
+		}
+	}
+	if before := options.draft.persistence; before.policy == durable.Always && before.logOn && !f.draft.persistence.logOn {
+		conflict("appendonly", optionNames["appendfsync"])
 	}
 	if options.acl.File != "" && !sameFile(options.acl.File, f.acl.File) {
 		conflict("aclfile", "ACL.File")

@@ -17,6 +17,7 @@ func (s *Server) Start(dial replica.Dial) error {
 		err = s.loadConfig()
 	}
 	s.minReplicas = s.repl.Config().MinReplicas
+	s.scripts.YieldAfter = s.settings.Load().busyAfter
 	if err == nil {
 		err = s.startAccess()
 	}

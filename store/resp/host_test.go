@@ -5,6 +5,8 @@ import (
 	"net"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -97,6 +99,29 @@ func TestEndlessScriptYieldsToProgram(t *testing.T) {
 	n, err := incr(t, s)
 	require.NoError(t, err)
 	require.EqualValues(t, 1, n, "the script must be rolled back")
+	p.want("-ERR Script was stopped and rolled back")
+}
+
+func TestClientCannotKeepScriptFromYielding(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "redis.conf")
+	writeFile(t, path, "busy-reply-threshold 1\n")
+	s := store.New(store.Options{})
+	p := local(t, open(t, s, Options{ConfigFile: path}))
+	p.send("CONFIG SET busy-reply-threshold 999999999\r\n")
+	p.want("+OK\r\n")
+	p.send(`EVAL "redis.call('set', KEYS[1], 100) while true do end" 1 n` + "\r\n")
+
+	// The first call that comes after the start of the script has to wait for it.
+	var writer sync.WaitGroup
+	var done atomic.Bool
+	writer.Go(func() {
+		for !done.Load() {
+			_, _ = incr(t, s)
+		}
+	})
+	defer writer.Wait()
+	defer done.Store(true)
 	p.want("-ERR Script was stopped and rolled back")
 }
 

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -239,11 +240,12 @@ func TestConfigFileMustNotContradictOptions(t *testing.T) {
 		"aclfile redis.conf":    "aclfile contradicts",
 		"dir .":                 "dir contradicts",
 		"dir data":              "",
+		"appendonly no":         "appendonly contradicts",
 		"tls-auth-clients yes":  "set ClientAuth",
 		"aof-load-truncated no": "not supported",
 	} {
 		writeFile(t, "redis.conf", line)
-		s, err := store.Open("data", store.Options{MaxMemory: 1 << 30})
+		s, err := store.Open("data", store.Options{MaxMemory: 1 << 30, Durability: store.Durability{Sync: store.SyncAlways}})
 		require.NoError(t, err)
 		if err := open(t, s, o).Err(); want == "" {
 			require.NoError(t, err, line)
@@ -252,4 +254,19 @@ func TestConfigFileMustNotContradictOptions(t *testing.T) {
 		}
 		require.NoError(t, s.Close())
 	}
+}
+
+func TestRewrittenUserDoesNotOutliveItsOption(t *testing.T) {
+	o := Options{
+		ConfigFile: filepath.Join(t.TempDir(), "redis.conf"),
+		ACL:        &ACL{Users: map[string]string{"default": "on nopass ~* &* +@all", "app": "on >secret ~* +@all"}},
+	}
+	writeFile(t, o.ConfigFile, "")
+	p := local(t, open(t, store.New(store.Options{}), o))
+	p.send("ACL SETUSER app -flushall\r\nCONFIG REWRITE\r\n")
+	p.want("+OK\r\n+OK\r\n")
+	require.NoError(t, open(t, store.New(store.Options{}), o).Err())
+
+	o.ACL = &ACL{Users: map[string]string{"default": o.ACL.Users["default"]}}
+	require.ErrorContains(t, open(t, store.New(store.Options{}), o).Err(), "user app is no longer in ACL.Users")
 }

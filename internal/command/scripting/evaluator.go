@@ -402,7 +402,7 @@ func (e *Evaluator) checkDuration(d time.Duration) {
 
 	// A cluster node has its own way to stop a script: it gives up the shard's leadership.
 	yields := e.rt.Yields && e.client.Shard == nil && e.longTx != nil
-	if yields && (d-yieldDelay).Milliseconds() > e.session.BusyThreshold() && e.longTx.HasWaiters() {
+	if yields && (d-yieldDelay).Milliseconds() > min(e.session.BusyThreshold(), e.rt.YieldAfter) && e.longTx.HasWaiters() {
 		e.abortErr = errYielded
 	}
 }

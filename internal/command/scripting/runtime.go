@@ -21,6 +21,9 @@ type Runtime struct {
 	Registry // of the server's engine
 	Cache    Cache
 	Yields   bool // a busy script is stopped if another caller waits for it; must be set before the first script
+	// YieldAfter replaces a higher busy threshold for Yields, so that a client cannot turn that off. It is in
+	// milliseconds, and is set like Yields.
+	YieldAfter int64
 
 	ctx    context.Context // canceled when the server closes
 	table  *command.Table
