@@ -42,6 +42,7 @@ type HTTPOptions struct {
 // If a request passes through several limits, the first five headers describe the one with the fewest tokens left.
 //
 // Like [http.Handle], Middleware panics if its arguments are invalid: next or o.Key is nil, or o.Timeout is too short.
+// It also panics if next is the middleware of another limit with the same prefix, which would refill l's buckets.
 func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
 	o.Timeout = cmp.Or(o.Timeout, time.Second)
 	switch {
@@ -53,6 +54,10 @@ func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
 	case o.Timeout < time.Millisecond:
 		panic("limiter: Middleware: HTTPOptions.Timeout is " + o.Timeout.String() + ", but must be at least 1ms")
 	}
+	if inner, ok := next.(*middleware); ok && l.conflictsWith(inner.limiter) {
+		panic("limiter: Middleware: two limits share their buckets, so only the higher would apply; " +
+			"give each its own prefix")
+	}
 	if o.Denied == nil {
 		o.Denied = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			fail(w, http.StatusTooManyRequests)
@@ -62,6 +67,11 @@ func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
 		o.OnError = func(*http.Request, error) bool { return false }
 	}
 	return &middleware{limiter: l, next: next, HTTPOptions: o}
+}
+
+// conflictsWith reports whether l and other apply different limits to the same buckets.
+func (l *Limiter) conflictsWith(other *Limiter) bool {
+	return l.store == other.store && l.prefix == other.prefix && l.layout != other.layout
 }
 
 type middleware struct {

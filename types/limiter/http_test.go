@@ -145,6 +145,14 @@ func TestMiddlewarePanicsOnInvalidArguments(t *testing.T) {
 	next := respond(http.StatusOK)
 	require.Panics(t, func() { l.Middleware(next, limiter.HTTPOptions{}) })
 	require.Panics(t, func() { l.Middleware(next, limiter.HTTPOptions{Key: limiter.KeyByIP, Timeout: 5}) })
+	require.Panics(t, func() {
+		s := store.New(store.Options{})
+		handler := http.Handler(next)
+		for _, per := range []time.Duration{time.Second, time.Hour} {
+			l, _ := limiter.New(s, "rate:", limiter.Limit{Rate: 5, Per: per})
+			handler = l.Middleware(handler, limiter.HTTPOptions{Key: limiter.KeyByIP})
+		}
+	})
 	require.Panics(t, func() { l.Middleware(nil, limiter.HTTPOptions{Key: limiter.KeyByIP}) })
 }
 

@@ -3,6 +3,7 @@ package queue
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -66,5 +67,20 @@ func TestUnknownWordInAccept(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{Accept: "new-prefix eviction"})
 		require.ErrorIs(t, errorOf(q.Add(t.Context(), 1)), store.ErrOptions)
+	})
+}
+
+func TestRunFailsIfStoreCannotSync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := store.Open(t.TempDir(), store.Options{Durability: store.Durability{NoLog: true}})
+		require.NoError(t, err)
+		defer func() { require.NoError(t, s.Close()) }()
+		q := New[int](s, "q", Options{})
+		add(t, q, 1)
+
+		ctx, cancel := context.WithTimeout(store.WithSync(t.Context()), time.Minute)
+		defer cancel()
+		require.ErrorIs(t, q.Run(ctx, 1, succeed), store.ErrNoBackend)
+		require.ErrorIs(t, q.Repeat(ctx, Schedule{Name: "s", Every: time.Second}, 1), store.ErrNoBackend)
 	})
 }

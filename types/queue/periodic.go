@@ -107,10 +107,11 @@ func (q *queue) repeat(ctx context.Context, s Schedule, encode encodeFunc) error
 	for {
 		began := timer.clock.Now()
 		wait, err := q.addIfDue(callCtx, r)
+		isMisconfigured := errors.Is(err, store.ErrOptions) || errors.Is(err, store.ErrNoBackend)
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case errors.Is(err, store.ErrClosed), errors.Is(err, store.ErrOptions) && !hasStarted:
+		case errors.Is(err, store.ErrClosed), isMisconfigured && !hasStarted:
 			return q.wrap("repeat", err)
 		case err != nil:
 			failures++

@@ -153,6 +153,8 @@ func (p *pool) run(ctx context.Context) (err error) {
 			return p.queue.eng.Err()
 		case errors.Is(p.lastErr, store.ErrClosed):
 			return p.lastErr
+		case errors.Is(p.lastErr, store.ErrNoBackend) && p.idle():
+			return p.lastErr // the context asks for a sync that the store cannot give
 		case p.callCtx.Err() != nil:
 			return cmp.Or(errors.Join(p.shutdownErr, p.lastErr), ErrShutdownTimeout)
 		}

@@ -39,7 +39,8 @@ const maxWorkers = 10_000
 // results for five more seconds, it returns the store's error, and the jobs run again when their leases expire.
 //
 // Until then, Run passes the store's errors to [Options.OnError] and retries with backoff. If the store is closed,
-// Run cancels its handlers and returns store.ErrClosed.
+// Run cancels its handlers and returns store.ErrClosed. If ctx comes from [store.WithSync] and the store cannot sync,
+// Run returns store.ErrNoBackend.
 func (q *Queue[T]) Run(ctx context.Context, workers int, handler func(context.Context, Job[T]) error) error {
 	if handler == nil {
 		return q.untyped.run(ctx, workers, nil) // fails with store.ErrOptions
