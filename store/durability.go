@@ -49,8 +49,8 @@ type Durability struct {
 	Progress func(Progress)
 	// ImportFrom names data of a stopped Redis server: an RDB file such as "dump.rdb", or an AOF such as "appendonlydir".
 	// A relative path starts at the store's directory. Open imports the data atomically if the store has never been
-	// written and no Backup has restored it, so the option can stay set. Redis's files are not changed. The default is no
-	// import.
+	// written and no Backup has restored it, so the option can stay set. It then waits until a Backup has the data.
+	// Redis's files are not changed. The default is no import.
 	ImportFrom string
 	// Backup copies the store continuously to a bucket, and makes Open restore an empty directory from it. The default
 	// is no backup.

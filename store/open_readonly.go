@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/filetype"
 	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/vfs/dirview"
@@ -82,6 +83,9 @@ func loadCopy(ctx context.Context, dir string, o Options) (s *Store, retry bool,
 		Log:       log,
 		Progress:  managerProgress(o.Durability.Progress),
 	})
+	if err == nil && e.IsNew() && len(filetype.RedisFiles(dir)) > 0 {
+		err = fmt.Errorf("the store has never been written, and has not imported Redis's files beside it: %w", fs.ErrNotExist)
+	}
 	if err = errors.Join(err, log.Close()); err != nil {
 		e.Close()
 		e.Log().Close()

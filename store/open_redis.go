@@ -51,7 +51,15 @@ func (s *Store) takeOverRedisFiles(ctx context.Context, dir string, o *Options) 
 	if d.ImportFrom == "" {
 		return rejectRedisFiles(dir)
 	}
-	return d.explainImport(s.replaceWithFile(ctx, d.importPath(dir), d.Progress))
+	if err := s.replaceWithFile(ctx, d.importPath(dir), d.Progress); err != nil {
+		return d.explainImport(err)
+	}
+	if d.Backup.To == nil {
+		return nil
+	}
+
+	// The backup has begun with the empty store, which is what a restore would return until the import is uploaded.
+	return s.SyncBackup(ctx)
 }
 
 func (d *Durability) importPath(dir string) string {
@@ -71,6 +79,10 @@ func (d *Durability) explainImport(err error) error {
 
 // replaceWithFile atomically replaces the store's data with that of the RDB file or the AOF at path.
 func (s *Store) replaceWithFile(ctx context.Context, path string, progress func(Progress)) error {
+	if strings.HasSuffix(path, ".incr.aof") {
+		return errOptions("the file is only a part of an AOF; name its directory instead")
+	}
+
 	// An RDB file is also an AOF that has a preamble and no commands.
 	report, err := s.ImportAOF(ctx, path, AOFOptions{Replace: true, Progress: progress})
 	if err != nil {

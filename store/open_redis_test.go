@@ -83,15 +83,27 @@ func TestFailedImportDoesNotStartEmpty(t *testing.T) {
 	require.ErrorIs(t, err, persist.ErrCorrupt)
 	_, err = store.Open(dir, store.Options{})
 	require.ErrorIs(t, err, fs.ErrExist)
+	_, err = store.OpenReadOnly(t.Context(), dir, store.Options{})
+	require.ErrorIs(t, err, fs.ErrNotExist)
 
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "dump.rdb"), dump, 0o600))
 	require.Equal(t, []string{"k"}, keysIn(t, dir, d))
+}
+
+func TestImportRejectsPartOfAOF(t *testing.T) {
+	d := store.Durability{ImportFrom: "aofs/a.aof.1.incr.aof"}
+	_, err := store.Open(dirWith(t, redisDirs(t)["aofs"]), store.Options{Durability: d})
+	require.ErrorContains(t, err, "only a part of an AOF")
 }
 
 func TestBackupTakesPrecedenceOverImport(t *testing.T) {
 	files := redisDirs(t)["dump.rdb"]
 	d := store.Durability{ImportFrom: "dump.rdb", Backup: store.Backup{To: bucket.Dir(t.TempDir())}}
 	s := open(t, dirWith(t, files), d)
+	uploaded, err := store.OpenBackup(t.Context(), d.Backup.To, store.Point{}, store.Options{})
+	require.NoError(t, err)
+	require.Equal(t, digest(t, s), digest(t, uploaded))
+	require.NoError(t, uploaded.Close())
 	put(t, s, "later")
 	require.NoError(t, s.Close())
 	require.ElementsMatch(t, []string{"k", "later"}, keysIn(t, dirWith(t, files), d))

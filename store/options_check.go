@@ -34,7 +34,7 @@ func (o *Options) check() error {
 
 // checkInMemory is like check for the function with the given name, whose store has no persistence.
 func (o *Options) checkInMemory(function string) error {
-	if !reflect.ValueOf(o.Durability).IsZero() {
+	if !reflect.ValueOf(&o.Durability).Elem().IsZero() {
 		return errOptions(function + " returns a store in memory, which would persist nothing; " +
 			"remove Options.Durability, or use store.Open")
 	}

@@ -192,7 +192,7 @@ func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, erro
 		if manager.LogOn() {
 			manager.attach(tx)
 		} else {
-			manager.detach(tx)
+			eng.SetSyncError(&errSyncWithoutLog)
 		}
 		if err == nil && opts.Opened != nil {
 			replInfo := recovery.ReplInfo()

@@ -63,12 +63,6 @@ func (m *Manager) attach(tx *engine.Tx) {
 	m.eng.SetSyncError(nil)
 }
 
-// detach is the inverse of attach.
-func (m *Manager) detach(tx *engine.Tx) {
-	m.eng.SetSyncError(errSyncWithoutLog)
-	tx.Attach(nil)
-}
-
 // detachIf locks the whole store, and detaches the journal from the engine if cond then reports true.
 func (m *Manager) detachIf(ctx context.Context, cond func() bool) error {
 	tx, err := m.eng.BeginKeyless(ctx, true)
@@ -77,7 +71,8 @@ func (m *Manager) detachIf(ctx context.Context, cond func() bool) error {
 	}
 	defer tx.End()
 	if cond() {
-		m.detach(tx)
+		m.eng.SetSyncError(&errSyncWithoutLog)
+		tx.Attach(nil)
 	}
 	return nil
 }

@@ -26,14 +26,8 @@ func WithSync(ctx context.Context) context.Context {
 // WantsSync reports whether ctx comes from WithSync.
 func WantsSync(ctx context.Context) bool { return syncRequested.Load() && ctx.Value(syncKey{}) != nil }
 
-// SetSyncError sets the error for writes whose context comes from WithSync. A nil error admits them.
-func (e *Engine) SetSyncError(err error) {
-	if err == nil {
-		e.syncErr.Store(nil)
-		return
-	}
-	e.syncErr.Store(&err)
-}
+// SetSyncError makes writes whose context comes from WithSync fail with *err. A nil pointer admits them.
+func (e *Engine) SetSyncError(err *error) { e.syncErr.Store(err) }
 
 // CheckSync returns an error if ctx asks for a sync that the engine cannot give.
 func (e *Engine) CheckSync(ctx context.Context) error {

@@ -37,6 +37,9 @@ type problem struct {
 func (h *Handler) problems(s *status) []problem {
 	all := slices.Concat(h.diskProblems(s), h.backupProblems(s), h.replicationProblems(s.link),
 		memoryProblems(s), usageProblems(s))
+	if s.notSynced {
+		all = append(all, failure("The store has no data yet", lineOf("Reads fail until its first sync from the primary.")))
+	}
 	severe := slices.DeleteFunc(slices.Clone(all), func(p problem) bool { return !p.Severe })
 	return append(severe, slices.DeleteFunc(all, func(p problem) bool { return p.Severe })...)
 }

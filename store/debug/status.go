@@ -22,6 +22,7 @@ type status struct {
 	policy      store.Policy
 	noVictim    bool // the store is full, and the policy may evict none of its keys
 	persistent  bool
+	notSynced   bool // the store awaits its first sync
 	persistence store.PersistenceStatus
 	diskErr     error
 	feed        store.ReplicationStatus
@@ -35,6 +36,7 @@ func (h *Handler) readStatus() *status {
 	s := &status{
 		stats: h.store.Stats(), limit: config.MaxMemory, policy: store.Policy(config.Policy),
 		noVictim:   h.eng.NothingToEvict(),
+		notSynced:  h.eng.CheckSynced() != nil,
 		persistent: bridge.Persistence(h.store) != nil, persistence: h.store.PersistenceStatus(),
 		diskErr: h.eng.DiskError(), feed: h.store.ReplicationStatus(), link: psync.StatusOf(h.store),
 		caches: *h.caches(),

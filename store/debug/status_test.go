@@ -91,6 +91,7 @@ func TestBrokenLinkIsAProblem(t *testing.T) {
 		synctest.Wait()
 		page := plain(get(t, newHandler(t, s, Options{}), ""))
 		require.Contains(t, page, "Error: The link to the primary is down. Cause: "+syscall.ECONNREFUSED.Error())
+		require.Contains(t, page, "Error: The store has no data yet")
 		require.Regexp(t, "Role replica .* Primary primary.invalid:1", page)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/cli/check"
@@ -52,7 +53,7 @@ func (p *Plan) openOrImport(ctx context.Context) (*store.Store, error) {
 	if err != nil {
 		return nil, errors.Join(err, imported.Close())
 	}
-	return replaceData(ctx, st, imported)
+	return p.replaceData(ctx, st, imported)
 }
 
 // openWithoutImport opens the store in a directory that has none of the configured files of Redis. It fails if the
@@ -86,13 +87,17 @@ func (p *Plan) openBeside(ctx context.Context, paths []string) (*store.Store, er
 	if err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
-	return replaceData(ctx, st, imported)
+	return p.replaceData(ctx, st, imported)
 }
 
 // replaceData atomically moves the data of imported into st, and returns st. It closes imported, and after an error st.
-func replaceData(ctx context.Context, st, imported *store.Store) (*store.Store, error) {
+func (p *Plan) replaceData(ctx context.Context, st, imported *store.Store) (*store.Store, error) {
 	err := durable.Replace(ctx, bridge.Engine(st), bridge.Persistence(st), bridge.Engine(imported))
-	if err = errors.Join(err, imported.Close()); err != nil {
+	err = errors.Join(err, imported.Close())
+	if err == nil && p.backupTo != "" {
+		err = st.SyncBackup(ctx) // until then, a restore would return the empty store
+	}
+	if err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
 	return st, nil
@@ -136,6 +141,11 @@ func (p *Plan) redisFiles() (paths []string) {
 // importFirst returns a store in memory with the data of the first of paths.
 func (p *Plan) importFirst(ctx context.Context, paths []string) (*store.Store, error) {
 	for _, path := range paths[1:] {
+		// Redis may have had appendonly on its command line, and a later start could not import the missing writes.
+		if !p.states("appendonly") && lastChange(path).Sub(lastChange(paths[0])) > time.Second {
+			return nil, console.Usagef(`%s is newer than %s; set "appendonly yes" to import the AOF, or move it away to `+
+				"import the dump", path, paths[0])
+		}
 		p.console.Notef("%s is not read: %s takes precedence", path, paths[0])
 	}
 	writable := p.Store
@@ -154,4 +164,19 @@ func (p *Plan) importFirst(ctx context.Context, paths []string) (*store.Store, e
 	}
 	p.console.Notef("took over %d keys from %s, which stays as it is and is not kept up to date", file.Keys(s), paths[0])
 	return s, nil
+}
+
+// lastChange returns the latest modification time of the file at path, or of the files in that directory.
+func lastChange(path string) (latest time.Time) {
+	if filepath.Ext(path) == ".manifest" {
+		path = filepath.Dir(path)
+	}
+	path, _ = filepath.EvalSymlinks(path) // the import reports a broken link
+	_ = filepath.Walk(path, func(_ string, info fs.FileInfo, err error) error {
+		if err == nil && !info.IsDir() && info.ModTime().After(latest) {
+			latest = info.ModTime()
+		}
+		return nil
+	})
+	return latest
 }
