@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -15,6 +16,7 @@ import (
 // The deletions shrink the hash tables under the cursor. Whether that happens at a bucket that could be repeated
 // depends on the process's hash seed, so the test has many tables.
 func TestScanInUpdateYieldsEachKeyOnce(t *testing.T) {
+	testenv.Sequential(t)
 	for _, n := range []int{5000, 10_000, 20_000, 40_000} {
 		s := newStore(t)
 		for i := range n {

@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -74,6 +75,7 @@ func TestLargeChoiceDoesNotShiftLaterOnes(t *testing.T) {
 }
 
 func TestSeededChoicesAreUniform(t *testing.T) {
+	testenv.Sequential(t)
 	const members, rounds = 200, 20_000
 	s := store.New(store.Options{Seed: 1})
 	defer func() { require.NoError(t, s.Close()) }()

@@ -25,6 +25,7 @@ func setKeys(t *testing.T, c *intCache, keys ...int) {
 }
 
 func TestCacheLRUHitsLatestKeys(t *testing.T) {
+	testenv.Sequential(t)
 	for _, size := range []int{10_000, 20_000} { // the default policy splits the larger cache
 		c := cacheOn(t, newStore(t), intOptions{MaxEntries: size, LRU: true})
 		random := testenv.Rand(t, size)

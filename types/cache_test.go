@@ -125,6 +125,7 @@ func TestCacheRejectsInvalidInput(t *testing.T) {
 }
 
 func TestCacheKeepsItsLimits(t *testing.T) {
+	testenv.Sequential(t)
 	for limit, o := range map[int64]intOptions{1: {MaxEntries: 1}, 3: {MaxEntries: 3}, 1000: {MaxEntries: 1000},
 		100: {MaxWeight: 100, Weigh: weighValue}, 20_000: {MaxWeight: 20_000, Weigh: weighValue}} {
 		c, peak := cacheOn(t, newStore(t), o), int64(0)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -186,6 +187,7 @@ func TestSetPop(t *testing.T) {
 
 // TestSetDrawsAreUniform applies a chi-squared test to Random and Pop.
 func TestSetDrawsAreUniform(t *testing.T) {
+	testenv.Sequential(t)
 	const rounds = 20_000
 	s, ctx := newStore(t), t.Context()
 	for encoding, set := range setsByEncoding(t, s) {

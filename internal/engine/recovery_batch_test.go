@@ -95,6 +95,7 @@ func TestReplayOfTablesMatchesOriginal(t *testing.T) {
 }
 
 func TestReplayLimitsCollectedChanges(t *testing.T) {
+	testenv.Sequential(t)
 	e := newEngine(t, Options{})
 	recovery := e.Recover()
 	const size = 1 << 20

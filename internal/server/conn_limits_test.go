@@ -59,6 +59,7 @@ func TestHardLimitStopsOneReply(t *testing.T) {
 }
 
 func TestScriptRolledBackAtLimit(t *testing.T) {
+	testenv.Sequential(t)
 	_, addr := start(t, Options{})
 	p := dial(t, addr)
 	p.do("CONFIG SET script-memory-limit 1mb maxmemory 2mb\r\nSETRANGE v 99999 x\r\nSET n 0", "+OK\r\n:100000\r\n+OK\r\n")

@@ -238,6 +238,7 @@ func TestUpdateNamesKeyThatIsTooLarge(t *testing.T) {
 
 // TestMessagesInUpdateSameAsLocal runs random consumer loops in transactions. Idle times are either zero or an hour.
 func TestMessagesInUpdateSameAsLocal(t *testing.T) {
+	testenv.Sequential(t)
 	testenv.Slow(t)
 	t.Parallel()
 	hereClock, farClock := redistest.NewClock(time.Time{}), redistest.NewClock(time.Time{})

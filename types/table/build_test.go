@@ -77,6 +77,7 @@ func TestBuildNeedsLittleExtraMemory(t *testing.T) {
 }
 
 func TestIndexThatDoesNotFitIsDiscarded(t *testing.T) {
+	testenv.Sequential(t)
 	s := newStore(t, store.Options{MaxMemory: 2 << 20})
 	u := open(t, s, byEmail)
 	n := int64(0)

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
@@ -334,6 +335,7 @@ func TestTableHasFewChecks(t *testing.T) {
 }
 
 func TestOversizedPendingRecordIsNamed(t *testing.T) {
+	testenv.Sequential(t)
 	bubble(t, store.Options{Logger: discardLogger}, testOversizedPendingRecord)
 }
 
