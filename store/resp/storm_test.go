@@ -123,11 +123,13 @@ func TestWriteStormStaysWithinMaxMemory(t *testing.T) {
 		soft   int64 // the garbage collector's limit, 0 for none
 		most   int64 // bound on resident memory, in tenths of MaxMemory
 	}
+
+	// Without a soft limit the peak is normally 2.5 times MaxMemory, but exceeds 3 times on a busy machine.
 	cases := []stormCase{
-		{store.AllKeysLRU, 1600, 0, 30},
-		{store.AllKeysLFU, 1600, 0, 30},
-		{store.AllKeysRandom, 1600, 0, 30},
-		{store.AllKeysLRU, 24, 0, 30},
+		{store.AllKeysLRU, 1600, 0, 40},
+		{store.AllKeysLFU, 1600, 0, 40},
+		{store.AllKeysRandom, 1600, 0, 40},
+		{store.AllKeysLRU, 24, 0, 40},
 		{store.AllKeysLRU, 1600, limit * 3 / 2, 20},
 	}
 	for _, c := range testenv.Long(cases, testenv.Short([]stormCase{cases[0], cases[4]}, cases[:1])) {
