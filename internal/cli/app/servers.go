@@ -59,7 +59,7 @@ func (a *app) serve() *cli.Command {
 	cmd.SkipFlagParsing = true
 	cmd.Description = `Each line of a redis.conf can be a flag, and flags come after the file:
 
-reside serve --dir data --appendonly yes
+reside serve --dir data
 reside serve --port 7000 --save ""
 reside serve --debug-page :8080 --debug-page-show keys
 reside serve redis.conf --replicaof 127.0.0.1 6379`
