@@ -49,11 +49,26 @@ func (p *Plan) openOrImport(ctx context.Context) (*store.Store, error) {
 	if err != nil || p.Dir == "" {
 		return imported, err
 	}
-	st, err := p.Open(ctx)
+	return p.create(ctx, imported)
+}
+
+// create creates the store with the data of imported, which it closes.
+func (p *Plan) create(ctx context.Context, imported *store.Store) (*store.Store, error) {
+	// The backup starts only after the import, so that it never has an empty store.
+	local := p.Options
+	local.Store.Durability.Backup = store.Backup{}
+	st, err := local.Open(ctx)
 	if err != nil {
 		return nil, errors.Join(err, imported.Close())
 	}
-	return p.replaceData(ctx, st, imported)
+	st, err = replaceData(ctx, st, imported)
+	if err != nil || p.backupTo == "" {
+		return st, err
+	}
+	if err := st.Close(); err != nil {
+		return nil, err
+	}
+	return p.Open(ctx)
 }
 
 // openWithoutImport opens the store in a directory that has none of the configured files of Redis. It fails if the
@@ -87,17 +102,22 @@ func (p *Plan) openBeside(ctx context.Context, paths []string) (*store.Store, er
 	if err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
-	return p.replaceData(ctx, st, imported)
+	st, err = replaceData(ctx, st, imported)
+	if err != nil || p.backupTo == "" {
+		return st, err
+	}
+
+	// The backup has the empty store, which is what a restore would return until the import is uploaded.
+	if err := st.SyncBackup(ctx); err != nil {
+		return nil, errors.Join(err, st.Close())
+	}
+	return st, nil
 }
 
 // replaceData atomically moves the data of imported into st, and returns st. It closes imported, and after an error st.
-func (p *Plan) replaceData(ctx context.Context, st, imported *store.Store) (*store.Store, error) {
+func replaceData(ctx context.Context, st, imported *store.Store) (*store.Store, error) {
 	err := durable.Replace(ctx, bridge.Engine(st), bridge.Persistence(st), bridge.Engine(imported))
-	err = errors.Join(err, imported.Close())
-	if err == nil && p.backupTo != "" {
-		err = st.SyncBackup(ctx) // until then, a restore would return the empty store
-	}
-	if err != nil {
+	if err = errors.Join(err, imported.Close()); err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
 	return st, nil
