@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/minio/minio-go/v7 v7.3.0
-	github.com/residedb/reside v0.0.0-20270105141316-8b957c6126cc
+	github.com/residedb/reside v0.0.0-20270105142516-32f82663771a
 	github.com/stretchr/testify v1.12.1
 )
 

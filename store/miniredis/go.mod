@@ -2,7 +2,7 @@ module github.com/residedb/reside/store/miniredis
 
 go 1.25.0
 
-require github.com/residedb/reside v0.0.0-20270105141316-8b957c6126cc
+require github.com/residedb/reside v0.0.0-20270105142516-32f82663771a
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
