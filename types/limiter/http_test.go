@@ -147,7 +147,7 @@ func TestMiddlewarePanicsOnInvalidArguments(t *testing.T) {
 	require.Panics(t, func() { l.Middleware(next, limiter.HTTPOptions{Key: limiter.KeyByIP, Timeout: 5}) })
 	require.Panics(t, func() {
 		s := store.New(store.Options{})
-		handler := http.Handler(next)
+		handler := next
 		for _, per := range []time.Duration{time.Second, time.Hour} {
 			l, _ := limiter.New(s, "rate:", limiter.Limit{Rate: 5, Per: per})
 			handler = l.Middleware(handler, limiter.HTTPOptions{Key: limiter.KeyByIP})
