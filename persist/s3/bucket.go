@@ -3,8 +3,6 @@ package s3
 import (
 	"context"
 	"errors"
-	"io"
-	"io/fs"
 	"iter"
 	"strings"
 
@@ -19,41 +17,6 @@ type bucket struct {
 	client *minio.Core
 	name   string
 	prefix string // of all keys; empty, or ends with a slash
-}
-
-func (b *bucket) Open(ctx context.Context, name string) (io.ReadCloser, error) {
-	if err := objectname.Check(name); err != nil {
-		return nil, b.failure("open", name, err)
-	}
-	body, err := b.get(ctx, b.prefix+name)
-	if isNoSuchKey(err) {
-		return nil, b.failure("open", name, err).matching(fs.ErrNotExist)
-	}
-	if err != nil {
-		return nil, b.failure("open", name, err)
-	}
-	return &object{body, b, name}, nil
-}
-
-// get sends a GET request at once. The method of minio.Client would wait for the first read.
-func (b *bucket) get(ctx context.Context, key string) (io.ReadCloser, error) {
-	body, _, _, err := b.client.GetObject(ctx, b.name, key, minio.GetObjectOptions{})
-	return body, err
-}
-
-// An object is the body of a response, with errors that are safe to log.
-type object struct {
-	io.ReadCloser
-	bucket *bucket
-	name   string
-}
-
-func (o *object) Read(p []byte) (int, error) {
-	n, err := o.ReadCloser.Read(p)
-	if err != nil && err != io.EOF {
-		return n, o.bucket.failure("read", o.name, err)
-	}
-	return n, err
 }
 
 var errUnsorted = asynclog.Errorf("the provider does not list objects in ascending order")

@@ -12,7 +12,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/base/asynclog"
@@ -40,6 +39,22 @@ func serve(t *testing.T, handler http.HandlerFunc) persist.Bucket {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 	return mustOpen(t, "s3://backups/app", optionsFor(server.URL))
+}
+
+// simulate is like serve, but uses no network, and so also works in a synctest bubble.
+func simulate(t *testing.T, handler http.HandlerFunc) persist.Bucket {
+	o := optionsFor("http://127.0.0.1:1")
+	o.Transport = transportTo(handler)
+	return mustOpen(t, "s3://backups/app", o)
+}
+
+// transportTo returns a transport that calls handler.
+func transportTo(handler http.HandlerFunc) roundTripper {
+	return func(r *http.Request) (*http.Response, error) {
+		w := httptest.NewRecorder()
+		handler(w, r)
+		return w.Result(), nil
+	}
 }
 
 // reject sends an S3 error whose message quotes the request's credentials.
@@ -150,18 +165,6 @@ func TestOptionsPrecedeEnvironment(t *testing.T) {
 	expect("127.0.0.1:3", "three")
 }
 
-func TestChainWithoutCredentialsFails(t *testing.T) {
-	source := &credentials.Static{}
-	creds := credentials.New(&chain{credentials.Chain{Providers: []credentials.Provider{source}}})
-	_, err := creds.GetWithContext(nil)
-	require.ErrorIs(t, err, errNoCredentials)
-
-	source.Value = credentials.Value{AccessKeyID: accessKey, SecretAccessKey: secretKey}
-	value, err := creds.GetWithContext(nil)
-	require.NoError(t, err)
-	require.Equal(t, accessKey, value.AccessKeyID)
-}
-
 func TestInvalidNamesAreNotSent(t *testing.T) {
 	b := serve(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("received %s", r.URL) })
 	_, openErr := b.Open(t.Context(), "../1")
@@ -224,18 +227,6 @@ func TestCreateIsConditional(t *testing.T) {
 func TestCreateExplainsRejectedCondition(t *testing.T) {
 	b := serve(t, func(w http.ResponseWriter, r *http.Request) { reject(w, r, 501, "NotImplemented") })
 	requireFailure(t, createText(t, b, "log/1"), "the provider lacks conditional writes")
-}
-
-func TestCreateRepeatsRequestOnce(t *testing.T) {
-	bodies := make(chan string, 10)
-	b := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		bodies <- string(body)
-		reject(w, r, 503, "SlowDown")
-	})
-	requireFailure(t, createText(t, b, "log/1"), "SlowDown (HTTP 503)")
-	require.Len(t, bodies, 2)
-	require.Equal(t, []string{"text", "text"}, []string{<-bodies, <-bodies})
 }
 
 func TestContentIsNotReadAfterCreate(t *testing.T) {

@@ -1,18 +1,21 @@
 package s3
 
 import (
+	"bytes"
 	"context"
 	"crypto/md5"
 	"encoding/base64"
 	"fmt"
 	"io"
 	"io/fs"
+	"math/rand/v2"
 	"net/http"
 	"sync"
 	"time"
 
 	"github.com/minio/minio-go/v7"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/persist/internal/objectname"
 )
 
@@ -21,7 +24,12 @@ const (
 	minPartBytes   = 16 << 20
 	maxParts       = 10_000 // a limit of S3
 	abortTimeout   = 2 * time.Second
+
+	partAttempts = 8 // of each part, and of the completion
+	firstBackoff = 200 * time.Millisecond
 )
+
+var errShortContent = asynclog.Errorf("the content is shorter than its size")
 
 func (b *bucket) Create(ctx context.Context, name string, content io.ReaderAt, size int64) error {
 	if err := objectname.Check(name); err != nil {
@@ -36,7 +44,7 @@ func (b *bucket) Create(ctx context.Context, name string, content io.ReaderAt, s
 	if size > maxSingleBytes {
 		upload = b.putParts
 	}
-	err := upload(ctx, b.prefix+name, content, size)
+	err := upload(ctx, name, content, size)
 	if err == nil {
 		return nil
 	}
@@ -60,17 +68,46 @@ func ifAbsent() minio.PutObjectOptions {
 	return o
 }
 
-func (b *bucket) putWhole(ctx context.Context, key string, content io.ReaderAt, size int64) error {
+func (b *bucket) putWhole(ctx context.Context, name string, content io.ReaderAt, size int64) error {
 	return send(ctx, io.NewSectionReader(content, 0, size), func(body io.Reader, digest string) error {
-		_, err := b.client.PutObject(ctx, b.name, key, body, size, digest, "", ifAbsent())
-		return err
+		info, err := b.client.PutObject(ctx, b.name, b.prefix+name, body, size, digest, "", ifAbsent())
+		if err != nil {
+			return err
+		}
+		if info.ETag == "" {
+			// Only the ETag distinguishes the response of S3 from an empty one of a proxy.
+			return b.confirm(ctx, name, content, size)
+		}
+		return nil
 	})
 }
 
-func (b *bucket) putParts(ctx context.Context, key string, content io.ReaderAt, size int64) error {
+// confirm checks that the named object exists, and has the size and the head of content.
+func (b *bucket) confirm(ctx context.Context, name string, content io.ReaderAt, size int64) error {
+	o, err := b.open(ctx, name)
+	if isNoSuchKey(err) {
+		return errNotS3
+	}
+	if err != nil {
+		return err
+	}
+	defer o.closeBody()
+	got, err := io.ReadAll(io.LimitReader(o, headBytes))
+	if err != nil {
+		return err
+	}
+	want, err := io.ReadAll(io.NewSectionReader(content, 0, min(size, headBytes)))
+	if err != nil {
+		return err
+	}
+	sameSize := o.size == size || o.size < 0
+	return expect(sameSize && bytes.Equal(got, want))
+}
+
+func (b *bucket) putParts(ctx context.Context, name string, content io.ReaderAt, size int64) error {
 	// This check saves an upload that would be rejected at its end. The response to HEAD has no body, and so would not
 	// distinguish a missing object from a missing bucket.
-	existing, err := b.get(ctx, key)
+	existing, err := b.open(ctx, name)
 	if err == nil {
 		_ = existing.Close() // nothing was written
 		return minio.ErrorResponse{Code: minio.PreconditionFailed}
@@ -79,6 +116,7 @@ func (b *bucket) putParts(ctx context.Context, key string, content io.ReaderAt, 
 		return err
 	}
 
+	key := b.prefix + name
 	id, err := b.client.NewMultipartUpload(ctx, b.name, key, minio.PutObjectOptions{})
 	if err != nil {
 		return err
@@ -99,18 +137,42 @@ func (b *bucket) completeUpload(ctx context.Context, key, id string, content io.
 	for offset := int64(0); offset < size; offset += step {
 		number := len(parts) + 1
 		section := io.NewSectionReader(content, offset, min(step, size-offset))
-		err := send(ctx, section, func(body io.Reader, digest string) error {
+		put := func(body io.Reader, digest string) error {
 			o := minio.PutObjectPartOptions{Md5Base64: digest, DisableContentSha256: true}
 			part, err := b.client.PutObjectPart(ctx, b.name, key, id, number, body, section.Size(), o)
+			if err != nil {
+				return err
+			}
 			parts = append(parts, minio.CompletePart{PartNumber: number, ETag: part.ETag})
-			return err
-		})
-		if err != nil {
+			return nil
+		}
+		if err := retry(ctx, func() error { return send(ctx, section, put) }); err != nil {
 			return err
 		}
 	}
-	_, err := b.client.CompleteMultipartUpload(ctx, b.name, key, id, parts, ifAbsent())
-	return err
+	return retry(ctx, func() error {
+		_, err := b.client.CompleteMultipartUpload(ctx, b.name, key, id, parts, ifAbsent())
+		return err
+	})
+}
+
+// retry repeats a request of a multipart upload after temporary errors, for at most about 25 seconds of backoff. The
+// caller of Create could only repeat the whole upload.
+func retry(ctx context.Context, request func() error) error {
+	backoff := firstBackoff
+	for attempt := 1; ; attempt++ {
+		err := request()
+		hasEnded := responseOf(err).Code == minio.NoSuchUpload
+		if !isTemporary(err) || hasEnded || attempt == partAttempts {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(backoff/2 + rand.N(backoff/2)):
+		}
+		backoff *= 2
+	}
 }
 
 // partBytes returns the size of the parts of an object.
@@ -119,7 +181,7 @@ func partBytes(size int64) int64 { return max(minPartBytes, (size-1)/maxParts+1)
 // send calls request with a reader of content and the value of its Content-MD5 header. Content that fails or is short
 // is detected before the request. content is not read after send has returned.
 func send(ctx context.Context, content *io.SectionReader, request func(body io.Reader, digest string) error) error {
-	body := &requestBody{ctx: ctx, content: content}
+	body := &requestBody{ctx: ctx, content: io.NewSectionReader(content, 0, content.Size())}
 	defer body.detach()
 
 	hash := md5.New()
@@ -128,7 +190,7 @@ func send(ctx context.Context, content *io.SectionReader, request func(body io.R
 		return err
 	}
 	if n < content.Size() {
-		return io.ErrUnexpectedEOF
+		return errShortContent
 	}
 	if _, err := body.Seek(0, io.SeekStart); err != nil {
 		return err
@@ -155,7 +217,7 @@ func (r *requestBody) Read(p []byte) (int, error) {
 	return r.content.Read(p)
 }
 
-// Seek lets the client repeat a request. It must not be called after detach.
+// Seek must not be called after detach.
 func (r *requestBody) Seek(offset int64, whence int) (int64, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

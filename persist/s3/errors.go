@@ -4,16 +4,19 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
 	"net/http"
 	"net/url"
 	"regexp"
 	"strings"
+	"syscall"
 
 	"github.com/minio/minio-go/v7"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/neterr"
 )
 
 // A bucketError is the error of a bucket's method. It has no Unwrap method, because the underlying error may match
@@ -29,6 +32,14 @@ type bucketError struct {
 // fs.ErrNotExist.
 func (b *bucket) failure(op, name string, err error) *bucketError {
 	return &bucketError{op: fmt.Sprintf("s3: %s s3://%s/%s%s", op, b.name, b.prefix, name), cause: causeOf(err), err: err}
+}
+
+// readFailure is like failure, but matches fs.ErrNotExist if the service has no such object.
+func (b *bucket) readFailure(op, name string, err error) *bucketError {
+	if isNoSuchKey(err) {
+		return b.failure(op, name, err).matching(fs.ErrNotExist)
+	}
+	return b.failure(op, name, err)
 }
 
 // matching makes e match kind, and returns e.
@@ -56,7 +67,61 @@ func (e *bucketError) Is(target error) bool {
 	if target == fs.ErrExist || target == fs.ErrNotExist {
 		return target == e.kind
 	}
+	if target == syscall.ENOSPC && isFull(responseOf(e.err)) {
+		return true
+	}
 	return errors.Is(e.err, target)
+}
+
+// Temporary reports whether the caller should repeat the call after a backoff.
+func (e *bucketError) Temporary() bool { return isTemporary(e.err) }
+
+func isTemporary(err error) bool {
+	response := responseOf(err)
+	if isFull(response) {
+		return false
+	}
+	switch response.StatusCode {
+	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusBadGateway,
+		http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return true
+	}
+	switch response.Code {
+	case "ConditionalRequestConflict", "OperationAborted", "RequestTimeout":
+		return true
+	case "InternalError", "ServiceUnavailable", "SlowDown": // a completion can fail with status 200
+		return true
+	case minio.NoSuchUpload: // a conflict or a lost reply has ended the upload, so Create must start again
+		return true
+	}
+	var network net.Error
+	if errors.As(err, &network) && network.Timeout() {
+		return true
+	}
+	return isClosedByServer(err) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) ||
+		neterr.Is(err, syscall.ECONNRESET, syscall.ECONNABORTED, syscall.EPIPE)
+}
+
+// isClosedByServer reports whether the server has closed the connection instead of responding. Neither the client,
+// which replaces io.EOF, nor net/http exports its error for that.
+func isClosedByServer(err error) bool {
+	var request *url.Error
+	if !errors.As(err, &request) {
+		return false
+	}
+	text := request.Err.Error()
+	return strings.HasPrefix(text, "Connection closed") || strings.HasSuffix(text, "server closed idle connection")
+}
+
+// isFull reports whether the service has run out of space, or a quota is exceeded. Amazon has no such error, so each
+// provider has its own.
+func isFull(response minio.ErrorResponse) bool {
+	switch response.Code {
+	case "QuotaExceeded", "ObjectQuotaExceeded", "XMinioStorageFull", "XMinioAdminBucketQuotaExceeded":
+		return true
+	}
+	isBackblazeCap := strings.Contains(response.Message, "storage cap exceeded") // it has no code of its own
+	return isBackblazeCap || response.StatusCode == http.StatusInsufficientStorage
 }
 
 // responseOf returns the S3 error in err, or the zero value.
@@ -95,11 +160,13 @@ func causeOf(err error) string {
 		return certificate.Error()
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return http.ErrSchemeMismatch.Error()
+	case errors.Is(err, errNotS3):
+		return errNotS3.Error()
 	case !errors.As(err, &request):
 		return ""
 	case request.Timeout():
 		return "the request timed out"
-	case strings.HasPrefix(request.Err.Error(), "Connection closed"): // the client's replacement for io.EOF
+	case isClosedByServer(err):
 		return "the server closed the connection"
 	}
 	return ""
@@ -126,6 +193,9 @@ func describeResponse(response minio.ErrorResponse) string {
 	text := response.Code
 	if response.StatusCode != 0 {
 		text += fmt.Sprintf(" (HTTP %d)", response.StatusCode)
+	}
+	if isFull(response) {
+		return text + "; the bucket is full, or its quota is exceeded"
 	}
 	if remedy := remedies[response.Code]; remedy != "" {
 		text += "; " + remedy

@@ -6,6 +6,7 @@ require (
 	github.com/minio/minio-go/v7 v7.3.0
 	github.com/residedb/reside v0.0.0-20270105142516-32f82663771a
 	github.com/stretchr/testify v1.12.1
+	gopkg.in/ini.v1 v1.67.3
 )
 
 require (
@@ -31,5 +32,4 @@ require (
 	golang.org/x/sys v0.47.0 // indirect
 	golang.org/x/term v0.45.0 // indirect
 	golang.org/x/text v0.41.0 // indirect
-	gopkg.in/ini.v1 v1.67.3 // indirect
 )

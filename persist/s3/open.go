@@ -13,17 +13,15 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
-	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/persist"
 )
 
 const (
-	attempts    = 2 // of each request
-	dialTimeout = 5 * time.Second
-	roleTimeout = 5 * time.Second // of each request for role credentials, which no context limits
+	idleConnections = 64 // a store has at most this many requests in flight
+	dialTimeout     = 5 * time.Second
+	roleTimeout     = 5 * time.Second // of each request for role credentials, which no context limits
 )
 
 // Options configures the connection to the service. The zero value uses the environment.
@@ -43,7 +41,7 @@ type Options struct {
 	SessionToken string
 
 	// Transport sends all HTTP requests, including those for role credentials. The default is a transport that uses
-	// the proxy in the environment, and waits five seconds for a connection.
+	// the proxy in the environment, waits five seconds for a connection, and keeps 64 idle ones.
 	Transport http.RoundTripper
 }
 
@@ -104,6 +102,7 @@ func newClient(o Options) (*minio.Core, error) {
 			return nil, fmt.Errorf("s3: %w", err)
 		}
 		transport.DialContext = (&net.Dialer{Timeout: dialTimeout}).DialContext
+		transport.MaxIdleConnsPerHost = idleConnections
 		o.Transport = transport
 	}
 	creds, err := credentialsOf(o)
@@ -113,9 +112,9 @@ func newClient(o Options) (*minio.Core, error) {
 	client, err := minio.NewCore(endpoint.Host, &minio.Options{
 		Creds:      creds,
 		Secure:     secure,
-		Transport:  o.Transport,
+		Transport:  checkedTransport{o.Transport},
 		Region:     cmp.Or(o.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
-		MaxRetries: attempts,
+		MaxRetries: 1, // counts attempts; the caller retries
 	})
 	if err != nil {
 		return nil, fmt.Errorf("s3: %w", err)
@@ -133,32 +132,4 @@ func parseEndpoint(text string) (*url.URL, error) {
 		return nil, errors.New("s3: the endpoint must not contain credentials, a path or a query")
 	}
 	return u, nil
-}
-
-func credentialsOf(o Options) (*credentials.Credentials, error) {
-	if o.AccessKey != "" && o.SecretKey != "" {
-		return credentials.NewStaticV4(o.AccessKey, o.SecretKey, o.SessionToken), nil
-	}
-	if o.AccessKey != "" || o.SecretKey != "" || o.SessionToken != "" {
-		return nil, errors.New("s3: static credentials need both AccessKey and SecretKey")
-	}
-	return credentials.New(&chain{credentials.Chain{Providers: []credentials.Provider{
-		&credentials.EnvAWS{},
-		&credentials.FileAWSCredentials{},
-		&credentials.IAM{Client: &http.Client{Transport: o.Transport, Timeout: roleTimeout}},
-	}}}), nil
-}
-
-var errNoCredentials = asynclog.Errorf("found no credentials in the environment, the shared file or a role; " +
-	"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
-
-// A chain is a credentials.Chain that fails if it finds no credentials, instead of sending anonymous requests.
-type chain struct{ credentials.Chain }
-
-func (c *chain) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
-	value, err := c.Chain.RetrieveWithCredContext(cc)
-	if err == nil && value.SignerType.IsAnonymous() {
-		return credentials.Value{}, errNoCredentials
-	}
-	return value, err
 }
