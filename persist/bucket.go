@@ -15,6 +15,8 @@ import (
 // The methods are called concurrently, also from several processes, and must return soon after ctx is done. Each call
 // must see the effects of all calls that returned before it began. Storage that cannot be reached, or that does not
 // exist, must be reported as an error that matches neither fs.ErrExist nor fs.ErrNotExist. It must never appear empty.
+// The error of a full bucket should match syscall.ENOSPC, and that of a passing failure should have a method Temporary
+// that returns true.
 type Bucket interface {
 	// Create stores the first size bytes of content under name. If the name exists, Create changes nothing and returns
 	// an error that matches fs.ErrExist. Of concurrent calls with one name, at most one succeeds. That is how a store
@@ -25,7 +27,8 @@ type Bucket interface {
 	// after it has returned. Its memory use should not depend on size.
 	Create(ctx context.Context, name string, content io.ReaderAt, size int64) error
 	// Open returns the content of the named object, or an error that matches fs.ErrNotExist. ctx applies to all reads.
-	// The caller may close the result before its end.
+	// The caller may close the result before its end. If the result is an io.Seeker, a broken download is resumed without
+	// reading its beginning again.
 	Open(ctx context.Context, name string) (io.ReadCloser, error)
 	// List yields the names that begin with prefix and sort after the name after, in ascending byte order. prefix is a
 	// folder followed by a slash, and after may be empty. An error ends the sequence.

@@ -115,17 +115,20 @@ func OpenBackup(ctx context.Context, b persist.Bucket, p Point, o Options) (*Sto
 		}
 		o := o
 		o.Databases = cmp.Or(o.Databases, min(plan.Last.Databases, maxBackupDatabases))
-		e := newEngine(o)
-		from, _, err := durable.LoadBackup(ctx, e, &plan, nil)
-		if err != nil {
-			e.Close()
-			return err
-		}
-		e.Log().Emit("recovery", slog.LevelInfo, "past state loaded",
-			"position", from.Position, "as_of", time.UnixMilli(from.Clock).UTC())
-		s = newStore(e, nil, o.Backlog)
-		s.origin = &from
-		return nil
+		return plan.Load(ctx, func() error {
+			e := newEngine(o)
+			from, _, err := durable.LoadBackup(ctx, e, &plan, e.Log(), nil)
+			if err != nil {
+				e.Close()
+				return err
+			}
+			plan.LogCorruption(e.Log())
+			e.Log().Emit("recovery", slog.LevelInfo, "past state loaded",
+				"position", from.Position, "as_of", time.UnixMilli(from.Clock).UTC())
+			s = newStore(e, nil, o.Backlog)
+			s.origin = &from
+			return nil
+		})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("reside: cannot open the backup: %w", err)

@@ -110,7 +110,7 @@ func DefaultSave() []SaveRule {
 type Progress struct {
 	Phase string // "snapshot" or "log"; for ImportAOF, "snapshot" or "commands"
 	Done  int64  // snapshot keys, log records or bytes of commands read so far
-	Total int64  // number of keys in the snapshot; 0 if unknown
+	Total int64  // number of keys in the snapshot, or of records in a backup; 0 if unknown
 }
 
 // managerProgress converts a progress callback, which may be nil, for the persistence manager.

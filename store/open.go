@@ -69,7 +69,8 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 // withRemedy adds the remedy, if one is known, to an error from opening a directory.
 func withRemedy(err error, lockTimeout time.Duration) error {
 	switch {
-	case errors.As(err, new(*durable.CloseSnapshotError)), errors.As(err, new(*durable.RestoreError)):
+	case errors.As(err, new(*durable.CloseSnapshotError)), errors.As(err, new(*durable.RestoreError)),
+		errors.Is(err, ErrBackupConflict):
 		return err // these have their own remedies
 	case errors.Is(err, persist.ErrCorrupt):
 		return fmt.Errorf(`%w; restore a backup, or repair a corrupt log with Durability.Repair or "reside fix"`, err)

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"math"
+	"time"
 
 	"github.com/residedb/reside/persist"
 )
@@ -40,7 +41,7 @@ func (u *upload) size() int64 { return int64(len(u.header) + len(u.body)) }
 // round uploads all writes so far, and then commits the periodic snapshot if one has been uploaded.
 func (w *Writer) round(ctx context.Context) error {
 	if !w.claimed {
-		if err := w.resume(ctx); err != nil {
+		if err := w.resume(ctx, &watch{}); err != nil {
 			return err
 		}
 	}
@@ -48,17 +49,63 @@ func (w *Writer) round(ctx context.Context) error {
 		return err
 	}
 
-	w.progress.beginRound()
+	mustCheck := w.progress.beginRound()
 	end := w.source.Sync()
-	err := w.appendRecords(ctx, end)
-	if errors.Is(err, persist.ErrGap) {
-		err = w.appendReset(ctx, end)
+	before := w.head.Sequence
+
+	// A visitor that uploaded its expirations would lock the owner out. Every reader repeats them anyway.
+	hasWritten := end.History != w.head.History || end.Position != w.opened+end.Expirations
+	w.isVisitor = w.isVisitor && !hasWritten
+	if !w.isVisitor {
+		err := w.appendRecords(ctx, end)
+		if errors.Is(err, persist.ErrGap) {
+			err = w.appendReset(ctx, end)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := w.appendSnapshot(ctx); err != nil {
+		return err
+	}
+
+	// A new entry shows that the chain still ends with the head.
+	if mustCheck && w.head.Sequence == before {
+		if err := w.checkEnd(ctx); err != nil {
+			return err
+		}
+	}
+	if mustCheck {
+		if err := w.repair(ctx, w.client.checkSnapshot(ctx, w.head.Base)); err != nil {
+			return err
+		}
+	}
+	w.progress.finishRound()
+	return nil
+}
+
+// checkEnd checks that the chain still ends with the head.
+func (w *Writer) checkEnd(ctx context.Context) error {
+	if err := w.checkHead(ctx); err != nil {
+		return err
+	}
+	_, err := w.client.header(ctx, w.head.Sequence+1)
+	if errors.Is(err, errMissing) {
+		return nil
 	}
 	if err != nil {
 		return err
 	}
-	w.progress.finishRound()
-	return w.appendSnapshot(ctx)
+	return w.reclaim(ctx)
+}
+
+// reclaim is called when another store has claimed the backup. It returns errAgain if that was a visitor that has left.
+func (w *Writer) reclaim(ctx context.Context) error {
+	w.dropClaim()
+	if err := w.resume(ctx, &watch{}); err != nil {
+		return errFenced
+	}
+	return errAgain
 }
 
 // appendRecords appends the records up to end. It returns persist.ErrGap if the log does not continue the chain.
@@ -80,7 +127,7 @@ func (w *Writer) appendRecords(ctx context.Context, end End) error {
 			return errAgain
 		}
 
-		w.batch.reset()
+		w.batch.reset(w.head.Clock)
 		err := w.source.Read(w.head.History, w.head.Position, upTo, w.batch.add)
 
 		// The records before a gap or an error are uploaded first. The next read then meets it again.
@@ -92,7 +139,11 @@ func (w *Writer) appendRecords(ctx context.Context, end End) error {
 		}
 		e := w.next(KindRecords)
 		e.Position = w.batch.position
-		e.Clock = max(e.Clock, w.batch.maxClock) // it must not decrease, because readers search by it
+		e.setClock(w.batch.maxClock)
+		if e.Clock < w.head.Clock {
+			w.log.Emit("backup clock", slog.LevelWarn, "the clock was set back: the backup can open the moments around "+
+				"that only by position", "from", time.UnixMilli(w.head.Clock).UTC(), "to", time.UnixMilli(e.Clock).UTC())
+		}
 		body := w.batch.finish()
 		e.Weight += int64(len(body))
 		if err := w.append(ctx, e, body); err != nil {
@@ -109,6 +160,14 @@ func (w *Writer) appendClose(ctx context.Context) error {
 		return nil // the round has confirmed an earlier attempt
 	}
 
+	// The directory may be deleted next, so this is the last chance for a repair.
+	resume := w.pauseTimeout()
+	err := w.client.checkExist(ctx, &w.head)
+	resume()
+	if err != nil {
+		return w.repair(ctx, err)
+	}
+
 	// The entry needs no mark, so a full disk does not prevent it.
 	w.unconfirmed = newUpload(w.next(KindClose), nil)
 	return w.confirm(ctx)
@@ -118,6 +177,7 @@ func (w *Writer) appendClose(ctx context.Context) error {
 func (w *Writer) next(kind Kind) Entry {
 	e := w.head.next(kind, w.source.Now())
 	e.Pruned = max(e.Pruned, w.maintenance.pruned.Load())
+	e.Oldest = newer(e.Oldest, w.maintenance.oldest)
 	return e
 }
 
@@ -155,7 +215,7 @@ func (w *Writer) confirm(ctx context.Context) error {
 		return err
 	}
 	if stored.ID != u.ID {
-		return errFenced
+		return w.reclaim(ctx)
 	}
 	w.unconfirmed = nil
 	w.setHead(u.Entry)
@@ -173,12 +233,17 @@ func (w *Writer) checkHead(ctx context.Context) error {
 
 	w.log.Emit("backup gone", slog.LevelError,
 		"the last upload is gone from the bucket: check that its volume is mounted, and that nothing deletes its objects")
+	w.dropClaim()
+	return errAgain
+}
+
+// dropClaim forgets all that w knows about the bucket.
+func (w *Writer) dropClaim() {
 	w.stopMaintenance()
 	w.maintenance = maintenance{}
 	w.unconfirmed = nil
 	w.claimed = false
 	w.progress.assumeBehind(w.source.Now())
-	return errAgain
 }
 
 // create uploads u, and returns the entry that has its name now. That is another one if u has come too late.
@@ -187,12 +252,13 @@ func (w *Writer) create(ctx context.Context, u *upload) (Entry, error) {
 	if !errors.Is(err, fs.ErrExist) {
 		return u.Entry, err
 	}
-	stored, err := w.client.object(ctx, u.Sequence)
+	stored, err := w.client.object(ctx, u.Sequence, math.MaxInt64)
 	return stored.Entry, err
 }
 
 func (w *Writer) setHead(e Entry) {
 	w.head = e
+	w.headSeen = time.Now()
 	w.reset = snapshotUpload{} // it may be older than e
 	w.progress.onEntry(&e, w.source.Now())
 	w.source.Retain(e.History, e.Position)

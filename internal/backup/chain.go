@@ -19,31 +19,18 @@ type object struct {
 
 // header returns the entry with the given sequence number, without downloading its body.
 func (c *client) header(ctx context.Context, sequence int64) (Entry, error) {
-	var e Entry
-	err := c.read(ctx, entryName(sequence), func(r io.Reader) (err error) {
-		e, err = readHeader(r, sequence)
-		return err
-	})
-	if err != nil {
-		return Entry{}, err
-	}
-	return e, nil
+	return read(ctx, c, entryName(sequence), func(r io.Reader) (Entry, error) { return readHeader(r, sequence) })
 }
 
-// object returns the entry with the given sequence number, and its body.
-func (c *client) object(ctx context.Context, sequence int64) (object, error) {
-	var o object
-	err := c.read(ctx, entryName(sequence), func(r io.Reader) (err error) {
-		if o.Entry, err = readHeader(r, sequence); err != nil {
-			return err
+// object returns the entry with the given sequence number, and its body unless that is larger than limit.
+func (c *client) object(ctx context.Context, sequence, limit int64) (object, error) {
+	return read(ctx, c, entryName(sequence), func(r io.Reader) (o object, err error) {
+		o.Entry, err = readHeader(r, sequence)
+		if err == nil && o.Size <= limit {
+			o.body, err = readBody(r, &o.Entry)
 		}
-		o.body, err = readBody(r, &o.Entry)
-		return err
+		return o, err
 	})
-	if err != nil {
-		return object{}, err
-	}
-	return o, nil
 }
 
 // errNoEntries is the error of a bucket that has snapshots, but no chain.
@@ -91,10 +78,16 @@ func (c *client) checkExist(ctx context.Context, head *Entry) error {
 			return missing(want)
 		}
 	}
-	if head.Base.Name == "" {
+	return c.checkSnapshot(ctx, head.Base)
+}
+
+// checkSnapshot returns errMissing unless s exists. It does not read it.
+func (c *client) checkSnapshot(ctx context.Context, s Snapshot) error {
+	if s.Name == "" {
 		return nil
 	}
-	return c.read(ctx, head.Base.Name, func(io.Reader) error { return nil })
+	_, err := read(ctx, c, s.Name, func(io.Reader) (struct{}, error) { return struct{}{}, nil })
+	return err
 }
 
 // search returns the last entry from first to last for which isLater is false, or the zero Entry if it finds none.
@@ -124,13 +117,11 @@ func (c *client) search(ctx context.Context, first, last int64, isLater func(*En
 }
 
 // parallelRequests is the number of entries that are downloaded or deleted at a time.
-const parallelRequests = 8
+const parallelRequests = 64
 
-// readAttempts is how often walk tries to download an entry, so that one failure in thousands does not end a restore.
-const readAttempts = 3
-
-// walk calls visit for the entries from first to last in order, and checks that each follows the one before.
-func (c *client) walk(ctx context.Context, first, last int64, visit func(*object) error) error {
+// walk calls visit for the entries from first to last in order, and checks that each follows the one before. For an
+// entry that is missing or corrupt, visit gets the error instead. It stops at the first error that visit returns.
+func (c *client) walk(ctx context.Context, first, last int64, visit func(*object, error) error) error {
 	var downloads sync.WaitGroup
 	defer downloads.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -141,40 +132,35 @@ func (c *client) walk(ctx context.Context, first, last int64, visit func(*object
 		err error
 	}
 	var pending []chan result
-	download := func(sequence int64) {
+	fetch := func(sequence, limit int64) chan result {
 		done := make(chan result, 1)
-		pending = append(pending, done)
 		downloads.Go(func() {
-			var r result
-			for range readAttempts {
-				r.object, r.err = c.object(ctx, sequence)
-				if r.err == nil || errors.Is(r.err, persist.ErrCorrupt) || errors.Is(r.err, errTimeout) {
-					break
-				}
-			}
-			done <- r
+			o, err := c.object(ctx, sequence, limit)
+			done <- result{o, err}
 		})
+		return done
 	}
 
 	var previous Entry
 	for next := first; next <= last || len(pending) > 0; {
-		// Latency matters only for small entries, and large ones would take much memory.
-		parallel := parallelRequests
-		if next == first || previous.Size > maxBatchBytes/parallelRequests {
-			parallel = 2
-		}
-		for ; next <= last && len(pending) < parallel; next++ {
-			download(next)
+		// The downloads share maxBatchBytes, on the assumption that entries are as large as the last one.
+		limit := max(2*previous.Size, maxBatchBytes/parallelRequests)
+		for ; next <= last && len(pending) < int(max(maxBatchBytes/limit, 2)); next++ {
+			pending = append(pending, fetch(next, limit))
 		}
 		r := <-pending[0]
 		pending = pending[1:]
-		if r.err != nil {
+		if r.err == nil && int64(len(r.body)) < r.Size {
+			r = <-fetch(r.Sequence, r.Size)
+		}
+
+		if r.err != nil && !errors.Is(r.err, persist.ErrCorrupt) {
 			return r.err
 		}
-		if r.Sequence > first && !r.follows(&previous) {
-			return corrupt(r.Name(), 0, "the entry does not continue "+previous.Name())
+		if r.err == nil && previous.Sequence != 0 && !r.follows(&previous) {
+			return corrupt(r.Name(), 0, "the entry does not continue "+previous.Name()+", so one of them is foreign")
 		}
-		if err := visit(&r.object); err != nil {
+		if err := visit(&r.object, r.err); err != nil {
 			return err
 		}
 		previous = r.Entry

@@ -3,9 +3,13 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"slices"
+	"time"
+
+	"github.com/residedb/reside/persist"
 )
 
 // This file makes a Writer the only writer of its backup.
@@ -14,44 +18,125 @@ import (
 var errOvertaken = errors.New("backup: internal signal: look at the backup again, because it has changed")
 
 // Connect claims the backup for a directory whose data ends at position. It returns ErrConflict if the backup has been
-// continued from another directory. If the bucket cannot be reached, Connect returns nil, and Start goes on trying.
+// continued from another directory, or may be in use. If the bucket cannot be reached and the directory was its last
+// writer, Connect returns nil, and Start goes on trying.
 func (w *Writer) Connect(ctx context.Context, position int64) error {
 	// Reconcile may have changed the marker since NewWriter.
-	marks, err := readMarker(w.dir)
+	m, err := readMarker(w.dir)
 	if err != nil {
 		return err
 	}
-	w.marker = marks
+	w.marker = m
 	w.opened = position
+	w.hasData = true
 
-	limited, cancel := context.WithTimeoutCause(ctx, connectTimeout, errTimeout)
-	defer cancel()
-	err = w.resume(limited)
+	isOwner := m.isOwner()
+	limited, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	timer := time.AfterFunc(connectTimeout, func() {
+		if isOwner {
+			cancel(errTimeout)
+		}
+	})
+	defer timer.Stop()
+	v := watch{deadline: time.Now().Add(w.opts.Timeout), onPoll: func() { timer.Reset(connectTimeout) }}
+	err = w.resume(limited, &v)
 	switch {
-	case err == nil, errors.Is(err, ErrConflict), errors.Is(err, errOverwrites):
+	case errors.Is(err, ErrConflict):
+		w.markDisplaced()
+		return err
+	case err == nil, errors.Is(err, errOverwrites):
 		return err
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case m.displaced:
+		return fmt.Errorf("%w when this one last looked, and cannot be checked now: %w", ErrConflict, err)
+	case !isOwner:
+		return fmt.Errorf("the directory is a copy, so it must reach the backup before it can continue it: %w", err)
 	}
 	w.progress.setUploadErr(err)
 	w.log.Emit("backup open", slog.LevelError, "cannot reach the backup: the store opens, and keeps trying", "error", err)
 	return nil
 }
 
-// resume claims the backup if it is new, or if its last entry comes from w's directory.
-func (w *Writer) resume(ctx context.Context) error {
-	for range maxMarks {
-		// Snapshots without entries are useless, so they need not keep the directory from starting a new backup.
-		head, err := w.client.head(ctx)
-		if err != nil && !errors.Is(err, errNoEntries) {
-			return err
+// markDisplaced records a conflict in the directory, so that it does not open while the bucket is unreachable.
+func (w *Writer) markDisplaced() {
+	if w.marker.displaced {
+		return
+	}
+	w.marker.displaced = true
+	if err := w.marker.write(w.dir); err != nil {
+		w.log.Emit("backup marker", slog.LevelError, "cannot record the conflict in the directory", "error", err)
+	}
+}
+
+// lastCovered returns the last entry up to head whose data the directory has. It returns ErrConflict unless all later
+// entries are those of visitors, which have changed nothing.
+func (w *Writer) lastCovered(ctx context.Context, head *Entry) (Entry, error) {
+	for e := *head; ; {
+		if _, isCovered := w.marker.find(&e); isCovered {
+			return e, nil
 		}
-		isNew := head.Sequence == 0
-		if !isNew && !w.marker.covers(&head) {
-			return mismatch(&head, w.opened)
+		claim, err := w.client.header(ctx, e.lastClaim())
+		isVisit := claim.hasBase() && claim.Position == e.Position && claim.History == e.History
+		if isVisit && claim.Sequence == 1 {
+			return claim, nil // the backup has never had any data
+		}
+		if isVisit {
+			e, err = w.client.header(ctx, claim.Sequence-1)
+		}
+		if err != nil && !errors.Is(err, persist.ErrCorrupt) {
+			return Entry{}, err
+		}
+		if err != nil || !isVisit {
+			return Entry{}, mismatch(head, w.opened)
+		}
+	}
+}
+
+// resume claims the backup if it is new, or if w's directory has its data and no other store is writing to it.
+func (w *Writer) resume(ctx context.Context, v *watch) error {
+	var covered Entry
+	check := func(head *Entry) (err error) {
+		covered, err = w.lastCovered(ctx, head)
+		return err
+	}
+	err := w.acquire(ctx, v, check, func(head *Entry) (Entry, error) {
+		claim := w.newClaim(head)
+		if head.Sequence != 0 {
+			claim.History = covered.History // a visitor has branched from it
+		}
+		return claim, nil
+	})
+	if errors.As(err, new(*InUseError)) && ctx.Err() == nil {
+		return fmt.Errorf("%w, or this one is a copy: %w", ErrConflict, err)
+	}
+	if err != nil || w.head.Sequence > 1 {
+		return err
+	}
+
+	if slices.ContainsFunc(w.marker.marks, func(k mark) bool { return k.history != noHistory }) {
+		w.logNew(slog.LevelWarn, "new backup: the bucket was empty, although this directory had a backup")
+	} else {
+		w.logNew(slog.LevelInfo, "new backup: the bucket was empty")
+	}
+	return nil
+}
+
+// acquire waits until the backup is released, and appends the result of newClaim. See awaitRelease for check.
+func (w *Writer) acquire(ctx context.Context, v *watch, check func(*Entry) error, newClaim func(*Entry) (Entry, error)) error {
+	for range maxMarks {
+		err := w.awaitRelease(ctx, v, check)
+
+		// Snapshots without entries are useless, so they need not keep a directory with data from starting a new backup.
+		if errors.Is(err, errNoEntries) && w.hasData {
+			v.head = Entry{}
+		} else if err != nil {
+			return err
 		}
 
 		// A retry repeats its claim, so that a long failure fills neither the bucket nor the marker with claims.
+		head := v.head
 		isRetry := w.nextClaim.ID != ""
 		switch {
 		case isRetry && w.nextClaim.ID == head.ID:
@@ -59,25 +144,17 @@ func (w *Writer) resume(ctx context.Context) error {
 		case isRetry && w.nextClaim.Previous == head.ID:
 			err = w.claim(ctx, &head, w.nextClaim)
 		default:
-			w.nextClaim = w.newClaim(&head)
-			err = w.claim(ctx, &head, w.nextClaim)
-		}
-		if errors.Is(err, errOvertaken) {
-			continue // an earlier attempt of this directory may have arrived late
-		}
-		if err != nil {
-			return err
+			if w.nextClaim, err = newClaim(&head); err != nil {
+				return err
+			}
+			continue // a restore takes time, in which the writer may have returned
 		}
 
-		w.nextClaim = Entry{}
-		isNew = w.head.Sequence == 1
-		hadBackup := slices.ContainsFunc(w.marker, func(k mark) bool { return k.history != noHistory })
-		if isNew && hadBackup {
-			w.logNew(slog.LevelWarn, "new backup: the bucket was empty, although this directory had a backup")
-		} else if isNew {
-			w.logNew(slog.LevelInfo, "new backup: the bucket was empty")
+		// An earlier attempt of this directory may have arrived late, or the writer may have returned.
+		if !errors.Is(err, errOvertaken) && !w.makeRoom(ctx, err, false) {
+			return err
 		}
-		return nil
+		v.head.Sequence = 0 // the entry after it may have been deleted
 	}
 	return errStaleListing
 }
@@ -87,6 +164,12 @@ func (w *Writer) logNew(level slog.Level, message string) { w.log.Emit("backup n
 // newClaim returns a claim that follows head.
 func (w *Writer) newClaim(head *Entry) Entry {
 	e := head.next(KindClaim, w.source.Now())
+	rel, _ := w.marker.find(head)
+	if rel != unrelated {
+		e.ID = lineage(head.Writer) + lineage(e.ID)
+	}
+	e.Writer = e.ID
+	w.isVisitor = rel == unrelated && head.hasBase() && head.Position == w.opened
 	e.Databases = w.source.Databases()
 	e.Interval = max(w.opts.Interval.Milliseconds(), 1)
 	e.Pruned = max(e.Pruned, 1)
@@ -95,6 +178,10 @@ func (w *Writer) newClaim(head *Entry) Entry {
 
 // claim appends the claim e to the chain that ends with head, and makes w its writer.
 func (w *Writer) claim(ctx context.Context, head *Entry, e Entry) error {
+	if w.head.ID != head.ID {
+		w.head = *head
+		w.headSeen = time.Now()
+	}
 	u, err := w.prepare(head, e, nil)
 	if err != nil {
 		return err
@@ -129,6 +216,8 @@ func (w *Writer) checkClaim(ctx context.Context, u *upload) error {
 		return errOvertaken
 	}
 	w.claimed = true
+	w.nextClaim = Entry{}
 	w.setHead(u.Entry)
+	w.maintenance.isOverdue = w.snapshotAge() >= 2*w.snapshotPeriod() || u.Weight >= 2*u.maxWeight()
 	return nil
 }

@@ -2,9 +2,11 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -42,7 +44,8 @@ type Entry struct {
 	History   string `msgpack:"history"`   // of the data after this entry
 	Position  int64  `msgpack:"position"`  // of that data
 	After     int64  `msgpack:"after"`     // the position before this entry
-	Clock     int64  `msgpack:"clock"`     // latest time of any record or reset so far, in Unix ms
+	Clock     int64  `msgpack:"clock"`     // latest time of any record or reset since Period, in Unix ms
+	Period    int64  `msgpack:"period"`    // the entry since which Clock has not decreased, or 0 if unknown
 	Until     int64  `msgpack:"until"`     // in a reset, the last time at which the previous data was current
 	Databases int    `msgpack:"databases"` // of the writer
 	Interval  int64  `msgpack:"interval"`  // of the writer, in ms
@@ -67,7 +70,13 @@ type Snapshot struct {
 	Entry    int64  `msgpack:"entry"`    // the entry that made it the base
 	From     int64  `msgpack:"from"`     // no earlier entry has later records
 	Claim    int64  `msgpack:"claim"`    // the newest claim before From, or 0
+
+	Daily   int64 `msgpack:"daily"`             // Entry of the first snapshot of its day, or 0 if unknown; see snapshotPeriod
+	Interim bool  `msgpack:"interim,omitempty"` // it is deleted once there are two newer ones
 }
+
+// WasThinned reports whether err, the result of reading s, only says that the writer has deleted s as planned.
+func (s *Snapshot) WasThinned(err error) bool { return s.Interim && errors.Is(err, errMissing) }
 
 // hasBase reports whether the store's data can be restored from the chain that ends with e.
 func (e *Entry) hasBase() bool { return e.Base.Entry != 0 }
@@ -89,20 +98,30 @@ func (e *Entry) next(kind Kind, now int64) Entry {
 	next.Sequence++
 	next.ID = newID()
 	next.Previous = e.ID
-	if kind == KindClaim {
-		next.Writer = next.ID
-	}
 	next.Kind = kind
 	next.Time = now
 	next.After = e.Position
 	next.Until = 0
+	next.Period = cmp.Or(e.Period, next.Sequence)
 	next.Claim = e.lastClaim()
 	next.Weight += entryWeight
 	return next
 }
 
-// entryWeight is the number of bytes that take about as long to download as one more request.
-const entryWeight = 64 << 10
+// clockTolerance is how many milliseconds a time may precede an earlier one before the clock counts as set back.
+const clockTolerance = 1000
+
+// setClock records the latest time of e's data.
+func (e *Entry) setClock(clock int64) {
+	if clock < e.Clock-clockTolerance {
+		e.Period = e.Sequence
+		e.Clock = clock
+	}
+	e.Clock = max(e.Clock, clock)
+}
+
+// entryWeight is the number of bytes that take about as long to download as one more of the parallel requests.
+const entryWeight = 8 << 10
 
 func newID() string {
 	var b [16]byte
@@ -112,8 +131,9 @@ func newID() string {
 
 // The folders of a bucket.
 const (
-	entryPrefix    = "log/"
-	snapshotPrefix = "snapshots/"
+	entryPrefix     = "log/"
+	snapshotPrefix  = "snapshots/"
+	heartbeatPrefix = "heartbeats/"
 )
 
 const sequenceDigits = 20
@@ -123,8 +143,11 @@ func entryName(sequence int64) string {
 }
 
 // newSnapshotName returns a unique name for a snapshot whose upload begins when sequence is the next entry.
-func newSnapshotName(sequence int64) string {
-	return fmt.Sprintf("%s%0*d-%s", snapshotPrefix, sequenceDigits, sequence, newID())
+func newSnapshotName(sequence int64) string { return objectName(snapshotPrefix, sequence, newID()) }
+
+// objectName returns the name of a snapshot or a heartbeat.
+func objectName(prefix string, number int64, id string) string {
+	return fmt.Sprintf("%s%0*d-%s", prefix, sequenceDigits, number, id)
 }
 
 // parseEntryName returns the sequence number in an entry's name. ok is false for any other name.
@@ -133,9 +156,12 @@ func parseEntryName(name string) (sequence int64, ok bool) {
 	return sequence, sequence > 0 && entryName(sequence) == name
 }
 
-// parseSnapshotName returns the sequence number in a snapshot's name. ok is false for any other name.
-func parseSnapshotName(name string) (sequence int64, ok bool) {
-	rest, hasPrefix := strings.CutPrefix(name, snapshotPrefix)
+func parseSnapshotName(name string) (int64, bool)  { return parseObjectName(snapshotPrefix, name) }
+func parseHeartbeatName(name string) (int64, bool) { return parseObjectName(heartbeatPrefix, name) }
+
+// parseObjectName returns the number in a result of objectName. ok is false for any other name.
+func parseObjectName(prefix, name string) (sequence int64, ok bool) {
+	rest, hasPrefix := strings.CutPrefix(name, prefix)
 	number, id, _ := strings.Cut(rest, "-")
 	sequence, ok = parseEntryName(entryPrefix + number)
 	return sequence, ok && hasPrefix && isID(id)
@@ -226,7 +252,7 @@ func (e *Entry) isValid() bool {
 	if min(e.Size, e.Position, e.After) < 0 || e.Databases < 0 {
 		return false
 	}
-	if e.Claim >= e.Sequence || e.Rewind > e.Sequence || e.Pruned < 0 {
+	if e.Claim >= e.Sequence || max(e.Rewind, e.Period) > e.Sequence || e.Pruned < 0 {
 		return false
 	}
 	movesPosition := e.Kind == KindRecords || e.Kind == KindReset
@@ -246,7 +272,7 @@ func (e *Entry) isValid() bool {
 func (s *Snapshot) isValid() bool {
 	_, named := parseSnapshotName(s.Name)
 	isEmpty := s.Name == "" && s.Position == 0
-	inOrder := s.Claim < s.From && 0 < s.From && s.From <= s.Entry
+	inOrder := s.Claim < s.From && 0 < s.From && s.From <= s.Entry && s.Daily <= s.Entry
 	return inOrder && (named || isEmpty)
 }
 

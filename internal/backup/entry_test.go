@@ -20,7 +20,7 @@ import (
 // sample returns an entry with the given records, which follow position 7, and its body.
 func sample(records ...persist.Record) (Entry, []byte) {
 	var b batch
-	b.reset()
+	b.reset(0)
 	b.add(records)
 	base := Snapshot{Name: newSnapshotName(2), Size: 100, Position: 5, Entry: 3, From: 2, Claim: 1}
 	e := Entry{
@@ -34,7 +34,7 @@ func TestRecordsRoundTrip(t *testing.T) {
 	random := rand.NewChaCha8([32]byte{})
 	var want []persist.Record
 	for i, size := range []int{0, 1, blockSize - 1, blockSize, 3*blockSize + 1, 10} {
-		r := persist.Record{Position: 8 + int64(i), Clock: 1e12 - int64(i%2*5000), Effects: make([]byte, size)}
+		r := persist.Record{Position: 8 + int64(i), Clock: 1e12 - int64(i%2*500), Effects: make([]byte, size)}
 		_, _ = random.Read(r.Effects)
 		want = append(want, r)
 	}
@@ -95,7 +95,7 @@ func TestInvalidHeaders(t *testing.T) {
 
 func TestFalseLengthsAllocateLittle(t *testing.T) {
 	var b batch
-	b.reset()
+	b.reset(0)
 	b.write(append(binary.AppendUvarint(nil, 1<<30), 0))
 	body := b.finish()
 	e, _ := sample(persist.Record{Position: 8})
@@ -113,7 +113,7 @@ func TestFalseLengthsAllocateLittle(t *testing.T) {
 func TestAddingRecordsDoesNotAllocate(t *testing.T) {
 	records := slices.Repeat([]persist.Record{{Effects: make([]byte, 100)}}, 1000)
 	var b batch
-	b.reset()
+	b.reset(0)
 	perBatch := testing.AllocsPerRun(100, func() { b.add(records) })
 	require.Less(t, perBatch, float64(len(records))/100)
 }
@@ -141,7 +141,7 @@ func FuzzEntry(f *testing.F) {
 		}
 
 		var b batch
-		b.reset()
+		b.reset(0)
 		b.write(records)
 		for _, body := range [][]byte{records, b.finish()} {
 			position := e.After

@@ -6,8 +6,6 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"time"
-
-	"github.com/residedb/reside/persist"
 )
 
 // This file runs a Writer's work beside its rounds: periodic snapshots, checks for missing objects, and deletions.
@@ -31,6 +29,10 @@ type maintenance struct {
 	done   chan taskResult // nil if no task is running
 	cancel context.CancelFunc
 	pruned atomic.Int64 // see Entry.Pruned; the task sets it
+
+	isCorrupt bool     // an object that the newest data needs is missing or corrupt
+	isOverdue bool     // at the claim, the next snapshot had been due for long
+	oldest    Snapshot // makeRoom has deleted the objects before it
 
 	uploaded *periodicSnapshot // waits for its entry
 	checked  time.Time         // when the last check for missing objects began
@@ -64,15 +66,17 @@ func (w *Writer) startMaintenance(ctx context.Context, maySnapshot bool) {
 	// to delete must not prevent snapshots either, so after one they come first.
 	var task func(context.Context) (*periodicSnapshot, error)
 	snapshotDue := maySnapshot && w.isSnapshotDue()
+	isRepair := m.isCorrupt
 	pruneDue := max(head.Pruned, m.pruned.Load()) < head.Oldest.From
 	switch {
-	case snapshotDue && (!pruneDue || m.pause > 0):
-		task = func(ctx context.Context) (*periodicSnapshot, error) { return w.uploadPeriodic(ctx, &head) }
+	case snapshotDue && (!pruneDue || m.pause > 0 || isRepair):
+		w.isVisitor = false // the snapshot includes the expirations
+		task = func(ctx context.Context) (*periodicSnapshot, error) { return w.uploadPeriodic(ctx, &head, isRepair) }
 	case pruneDue:
 		task = func(ctx context.Context) (*periodicSnapshot, error) { return nil, w.prune(ctx, &head) }
-	case maySnapshot && time.Since(m.checked) >= checkInterval:
+	case maySnapshot && !w.isVisitor && time.Since(m.checked) >= checkInterval:
 		m.checked = time.Now()
-		task = func(ctx context.Context) (*periodicSnapshot, error) { return w.replaceMissing(ctx, &head) }
+		task = func(ctx context.Context) (*periodicSnapshot, error) { return nil, w.findMissing(ctx, &head) }
 	default:
 		return
 	}
@@ -92,22 +96,32 @@ func (w *Writer) startMaintenance(ctx context.Context, maySnapshot bool) {
 
 func (w *Writer) isSnapshotDue() bool {
 	head := &w.head
-	if head.Weight >= max(minSnapshotWeight, head.Base.Size) {
-		return true
+	if w.maintenance.isCorrupt || w.isVisitor {
+		return w.maintenance.isCorrupt
 	}
-
-	// The absolute value keeps the snapshots coming after the clock was set back.
-	age := time.Duration(w.source.Now()-head.Base.Clock) * time.Millisecond
-	return head.Position != head.Base.Position && age.Abs() >= w.snapshotPeriod()
+	isOld := head.Position != head.Base.Position && w.snapshotAge() >= w.snapshotPeriod()
+	return isOld || head.Weight >= head.maxWeight()
 }
 
+// maxWeight returns the weight at which a snapshot is due after e.
+func (e *Entry) maxWeight() int64 { return max(minSnapshotWeight, e.Base.Size) }
+
+// snapshotAge returns the age of the newest snapshot. The absolute value keeps them coming after the clock was set back.
+func (w *Writer) snapshotAge() time.Duration {
+	return time.UnixMilli(w.source.Now()).Sub(time.UnixMilli(w.head.Base.Clock)).Abs()
+}
+
+// snapshotPeriod returns the length of the "day" of the daily snapshots.
 func (w *Writer) snapshotPeriod() time.Duration { return min(maxSnapshotAge, w.opts.Retention) }
 
-// awaitMaintenance waits for the running task. It returns false if deadline fires first.
-func (w *Writer) awaitMaintenance(deadline <-chan time.Time) bool {
+// awaitMaintenance waits for the running task. It returns false if there is none, or deadline fires first.
+func (w *Writer) awaitMaintenance(ctx context.Context, deadline <-chan time.Time) bool {
+	if !w.maintenance.isRunning() {
+		return false
+	}
 	select {
 	case result := <-w.maintenance.done:
-		w.endMaintenance(result)
+		w.endMaintenance(ctx, result)
 		return true
 	case <-deadline:
 		return false
@@ -125,13 +139,13 @@ func (w *Writer) stopMaintenance() {
 }
 
 // endMaintenance records the result of the running task.
-func (w *Writer) endMaintenance(result taskResult) {
+func (w *Writer) endMaintenance(ctx context.Context, result taskResult) {
 	m := &w.maintenance
 	m.cancel()
 	m.done = nil
 	m.uploaded = result.uploaded
 	w.progress.setMaintenanceErr(result.err)
-	if result.err == nil {
+	if result.err == nil || w.noteMissing(result.err) || w.makeRoom(ctx, result.err, m.pause > 0) {
 		m.pause = 0
 		return
 	}
@@ -141,12 +155,8 @@ func (w *Writer) endMaintenance(result taskResult) {
 		"error", result.err)
 }
 
-// uploadPeriodic uploads a snapshot that is not older than head.
-func (w *Writer) uploadPeriodic(ctx context.Context, head *Entry) (*periodicSnapshot, error) {
-	// In a bucket that has changed, the upload would be wasted. The next round finds that out too.
-	if _, err := w.client.header(ctx, head.Sequence); errors.Is(err, errMissing) {
-		return nil, nil
-	}
+// uploadPeriodic uploads a snapshot that is not older than head. isRepair means that the earlier ones may be unusable.
+func (w *Writer) uploadPeriodic(ctx context.Context, head *Entry, isRepair bool) (*periodicSnapshot, error) {
 	f, err := w.source.OpenSnapshot(ctx, true)
 	if err != nil {
 		return nil, err
@@ -157,17 +167,59 @@ func (w *Writer) uploadPeriodic(ctx context.Context, head *Entry) (*periodicSnap
 	}
 	u.From = head.Sequence + 1
 	u.Claim = head.lastClaim()
-	return &periodicSnapshot{u.Snapshot, w.oldestNeeded(ctx, head), u.history, head.Weight}, nil
+
+	// A snapshot that is larger than the records before it only saves the requests for many small entries. That is worth
+	// its storage for the newest data, but not for every past moment.
+	recordBytes := head.Weight - (u.From-head.Base.From)*entryWeight
+	u.Interim = !isRepair && recordBytes < u.Size
+	if !isRepair {
+		w.thin(ctx, head)
+	}
+	return &periodicSnapshot{u.Snapshot, w.oldestNeeded(ctx, head, 0, false), u.history, head.Weight}, nil
 }
 
-// replaceMissing uploads a snapshot if another program has deleted an object that a restore from head needs, as a
-// bucket's lifecycle rule does. Otherwise the uploads would go on succeeding, and be useless.
-func (w *Writer) replaceMissing(ctx context.Context, head *Entry) (*periodicSnapshot, error) {
-	err := w.client.checkExist(ctx, head)
-	if !errors.Is(err, persist.ErrCorrupt) {
-		return nil, nil // the rounds report an outage
+// findMissing returns errMissing if another program has deleted an object that a restore from head needs, as a bucket's
+// lifecycle rule does. The uploads would go on succeeding, and be useless.
+func (w *Writer) findMissing(ctx context.Context, head *Entry) error {
+	if err := w.client.checkExist(ctx, head); errors.Is(err, errMissing) {
+		return err
 	}
-	w.log.Emit("backup missing", slog.LevelError, "objects of the backup are missing: uploading a new snapshot",
-		"error", err)
-	return w.uploadPeriodic(ctx, head)
+	return nil // the rounds report an outage
+}
+
+// noteMissing reports whether err is errMissing, and then makes a snapshot due.
+func (w *Writer) noteMissing(err error) bool {
+	isMissing := errors.Is(err, errMissing)
+	if isMissing && !w.maintenance.isCorrupt {
+		w.log.Emit("backup missing", slog.LevelError, "objects of the backup are missing: uploading a new snapshot",
+			"error", err)
+		w.maintenance.isCorrupt = true
+		w.maintenance.pause = 0
+	}
+	return isMissing
+}
+
+// repair returns the result of a check, unless an object is missing. It then uploads a snapshot, for the next round to
+// commit.
+func (w *Writer) repair(ctx context.Context, result error) error {
+	if !w.noteMissing(result) {
+		return result
+	}
+	w.finishSnapshot(ctx)
+	if w.maintenance.uploaded == nil {
+		return result
+	}
+	return errAgain
+}
+
+// finishSnapshot waits until the snapshot that is due, if any, has been uploaded or has failed.
+func (w *Writer) finishSnapshot(ctx context.Context) {
+	resume := w.pauseTimeout()
+	defer resume()
+	for w.maintenance.uploaded == nil && w.isSnapshotDue() {
+		w.startMaintenance(ctx, true)
+		if ended := w.awaitMaintenance(ctx, nil); !ended {
+			return
+		}
+	}
 }

@@ -27,8 +27,8 @@ type progress struct {
 	next     change // the first write since the last round began
 	begun    int64  // number of rounds
 	finished int64  // the last round that has succeeded
+	toCheck  int64  // the last round that must begin at once, and check that the backup exists
 	current  int64  // a time at which the store had no later write than the bucket, in Unix ms, or 0
-	urgent   bool   // a caller waits for the next round
 
 	uploadErr, maintenanceErr error
 	stopped                   error         // why no more rounds will follow
@@ -58,7 +58,7 @@ func (p *progress) assumeBehind(now int64) {
 		p.oldest = change{now, time.Now()}
 	}
 	p.current = 0
-	p.urgent = true
+	p.toCheck = p.begun + 1
 }
 
 // onWrite records a write at the given time.
@@ -78,25 +78,26 @@ func (p *progress) onWrite(clock int64) {
 func (p *progress) due(interval time.Duration) (at time.Time, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.urgent {
-		interval = 0
+	if p.toCheck > p.finished {
+		return time.Time{}, true
 	}
 	return p.oldest.noticed.Add(interval), p.oldest.exists()
 }
 
-// hurry makes the next round due at once, if there is something to upload.
-func (p *progress) hurry() {
+// requestCheck makes a round due that checks that the backup exists.
+func (p *progress) requestCheck() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.urgent = p.oldest.exists()
+	p.toCheck = p.begun + 1
 }
 
-func (p *progress) beginRound() {
+// beginRound reports whether the round must check that the backup exists.
+func (p *progress) beginRound() (mustCheck bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.begun++
 	p.next = change{}
-	p.urgent = false
+	return p.toCheck > p.finished
 }
 
 // onEntry records that e is the new end of the chain. now is the store's time.
@@ -124,8 +125,6 @@ func (p *progress) finishRound() {
 
 		// A snapshot may include writes that followed the round's beginning.
 		p.oldest.notBefore(covered)
-	} else {
-		p.urgent = false
 	}
 	p.broadcast()
 }
@@ -178,22 +177,19 @@ func (p *progress) status() Status {
 	return s
 }
 
-// await waits until the bucket has all writes so far. It calls wake when it needs another round.
+// await waits until the bucket has all writes so far, and has been checked. It calls wake to get a round.
 func (p *progress) await(ctx context.Context, wake func()) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if errors.Is(p.stopped, ErrConflict) {
 		return p.stopped
 	}
-	if !p.oldest.exists() {
-		return nil
-	}
 
 	// A round in progress may have begun before the caller's write.
 	round := p.begun + 1
-	p.urgent = true
+	p.toCheck = round
 	wake()
-	for p.finished < round && p.oldest.exists() {
+	for p.finished < round {
 		if p.stopped != nil {
 			return p.stopped
 		}

@@ -1,11 +1,14 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
 )
@@ -19,7 +22,7 @@ type Reader struct {
 // NewReader finds the end of the backup in b. It returns persist.ErrNoSnapshot if b holds no backup, and ErrIncomplete
 // if the backup has no snapshot yet.
 func NewReader(ctx context.Context, b persist.Bucket) (*Reader, error) {
-	c := &client{bucket: b}
+	c := &client{bucket: b, retries: true}
 	head, err := c.head(ctx)
 	switch {
 	case err != nil:
@@ -32,8 +35,8 @@ func NewReader(ctx context.Context, b persist.Bucket) (*Reader, error) {
 	return &Reader{c, head}, nil
 }
 
-// Retry calls use with a new Reader for b. It starts again if use fails because the writer has meanwhile deleted the
-// objects that left the retention window.
+// Retry calls use with a new Reader for b. It starts again if use fails because the writer has meanwhile deleted
+// objects that it no longer retains.
 func Retry(ctx context.Context, b persist.Bucket, use func(*Reader) error) error {
 	r, err := NewReader(ctx, b)
 	if err != nil {
@@ -45,7 +48,11 @@ func Retry(ctx context.Context, b persist.Bucket, use func(*Reader) error) error
 			return err
 		}
 		newer, headErr := NewReader(ctx, b)
-		if headErr != nil || newer.Head.Oldest.Entry == r.Head.Oldest.Entry {
+		if headErr != nil {
+			return err
+		}
+		mayHaveDeleted := newer.Head.Oldest.Entry != r.Head.Oldest.Entry || newer.Head.Base.Entry != r.Head.Base.Entry
+		if !mayHaveDeleted {
 			return err
 		}
 		r = newer
@@ -73,12 +80,15 @@ type Plan struct {
 	point   Point
 	Last    Entry // the last entry that is used completely
 	partial bool  // the next entry has records up to the point
+
+	Base       Snapshot // from which the replay starts; Load may change it
+	baseFailed bool     // Base is missing or corrupt
+	corruption error    // of the newest snapshot that Load had to skip, or nil
 }
 
 // Plan finds the objects for p. It returns persist.ErrGap if the backup does not have that moment. O(log entries).
 func (r *Reader) Plan(ctx context.Context, p Point) (Plan, error) {
 	head := &r.Head
-	plan := Plan{client: r.client, point: p, Last: *head}
 	if p.Position > head.Position {
 		err := fmt.Errorf("%w: the backup ends at position %d, but %d was requested", persist.ErrGap, head.Position, p.Position)
 		if head.Rewind > head.Oldest.Entry {
@@ -86,25 +96,20 @@ func (r *Reader) Plan(ctx context.Context, p Point) (Plan, error) {
 		}
 		return Plan{}, err
 	}
-	if !p.precedes(head.Position, head.Clock) {
-		return plan, nil
-	}
 
-	first := head.Oldest.Entry
-	if p.Position != 0 {
-		first = max(first, head.Rewind)
+	last := *head
+	var next Entry
+	var err error
+	if p.Time != 0 {
+		last, next, err = r.findTime(ctx, p.Time)
+	} else if p.precedes(head.Position, head.Clock) {
+		last, next, err = r.boundary(ctx, max(head.Oldest.Entry, head.Rewind), head.Sequence, p)
 	}
-
-	// Corruption after the point must not prevent its recovery, and neither must corruption long before it.
-	last, next, err := r.boundary(ctx, first, p, true)
-	if errors.Is(err, persist.ErrCorrupt) {
-		last, next, err = r.boundary(ctx, first, p, false)
-	}
-	plan.Last = last
+	plan := Plan{client: r.client, point: p, Last: last, Base: last.Base}
 	switch {
 	case err != nil:
 		return Plan{}, err
-	case p.Position != 0 && p.Position == last.Position:
+	case next.Sequence == 0:
 		return plan, nil
 	case last.Sequence == 0:
 		return Plan{}, fmt.Errorf("%w: the backup begins at position %d and %s, after the requested point",
@@ -118,30 +123,60 @@ func (r *Reader) Plan(ctx context.Context, p Point) (Plan, error) {
 	return plan, nil
 }
 
-// boundary returns the last entry from first on whose data p includes, or the zero Entry if there is none, and the entry
-// after it. That one is not read if last has the position of p. See client.search for unreadableIsLater.
-func (r *Reader) boundary(ctx context.Context, first int64, p Point, unreadableIsLater bool) (last, next Entry, err error) {
-	isLater := func(e *Entry) bool { return p.precedes(e.Position, e.Clock) }
-	last, err = r.client.search(ctx, first, r.Head.Sequence, isLater, unreadableIsLater)
-	if err != nil {
-		return last, next, err
+// Load calls load, which must use LoadSnapshot and Replay. If the snapshot is missing or corrupt, Load calls it again
+// with the one before, as long as the log connects them.
+func (p *Plan) Load(ctx context.Context, load func() error) error {
+	for {
+		p.baseFailed = false
+		err := load()
+		if err == nil {
+			return nil
+		}
+		if !p.baseFailed {
+			return errors.Join(err, p.corruption)
+		}
+		isNewest := p.Base.Entry == p.Last.Base.Entry && p.point == Point{}
+		if p.corruption == nil && (isNewest || !p.Base.WasThinned(err)) {
+			p.corruption = err
+		}
+
+		earlier, findErr := p.client.snapshotBefore(ctx, p.Base)
+		if findErr != nil && !errors.Is(findErr, persist.ErrCorrupt) {
+			return findErr
+		}
+		if earlier.Entry == 0 {
+			return cmp.Or(p.corruption, err)
+		}
+		p.Base = earlier
 	}
-	if p.Position != 0 && p.Position == last.Position {
-		return last, next, nil
-	}
-	next, err = r.client.header(ctx, max(last.Sequence+1, first))
-	if err == nil && !isLater(&next) {
-		err = corrupt(next.Name(), 0, "entries between this one and the requested point are missing or corrupt")
-	}
-	return last, next, err
 }
 
-// LoadSnapshot passes the snapshot from which p starts to load. The snapshot is nil for a store that started empty.
-func (p *Plan) LoadSnapshot(ctx context.Context, load func(persist.SnapshotReader) error) error {
-	if p.Last.Base.Name == "" {
-		return load(nil)
+// snapshotBefore returns the base that s has replaced, or the zero Snapshot if records between them are missing.
+func (c *client) snapshotBefore(ctx context.Context, s Snapshot) (Snapshot, error) {
+	e, err := c.header(ctx, s.Entry)
+	if err != nil || e.Kind != KindSnapshot {
+		return Snapshot{}, err
 	}
-	return p.client.readSnapshot(ctx, p.Last.Base, load)
+	e, err = c.header(ctx, s.Entry-1)
+	return e.Base, err
+}
+
+// LogCorruption logs a warning if Load has skipped a snapshot that should be intact.
+func (p *Plan) LogCorruption(log *asynclog.Log) {
+	if p.corruption != nil {
+		log.Emit("backup corrupt", slog.LevelWarn,
+			"a snapshot of the backup is unusable: the data was loaded from an earlier one and the log", "error", p.corruption)
+	}
+}
+
+// LoadSnapshot passes p.Base to load, unless it stands for a store that started empty.
+func (p *Plan) LoadSnapshot(ctx context.Context, load func(persist.SnapshotReader) error) error {
+	if p.Base.Name == "" {
+		return nil
+	}
+	err := p.client.readSnapshot(ctx, p.Base, load)
+	p.baseFailed = errors.Is(err, persist.ErrCorrupt)
+	return err
 }
 
 // readSnapshot passes a reader for s to use.
@@ -162,26 +197,33 @@ func (c *client) readSnapshot(ctx context.Context, s Snapshot, use func(persist.
 // errReached stops a replay at the first record after the point.
 var errReached = errors.New("backup: internal signal: the replay has reached the requested point")
 
-// Replay calls apply for each record between p's snapshot and its point. A record is valid only during the call.
-func (p *Plan) Replay(ctx context.Context, apply func(persist.Record) error) error {
-	base := p.Last.Base
+// Replay calls apply for each record between p's snapshot and its point, and progress after the records of each entry.
+// A record is valid only during the call.
+func (p *Plan) Replay(ctx context.Context, apply func(persist.Record) error, progress func()) error {
 	last := p.Last.Sequence
 	if p.partial {
 		last++
 	}
 
 	var records recordReader
-	position := base.Position
-	err := p.client.walk(ctx, base.From, last, func(o *object) error {
+	var unreadable error // of the entries since the last readable one, which shows whether they had needed records
+	position := p.Base.Position
+	err := p.client.walk(ctx, p.Base.From, last, func(o *object, err error) error {
+		if err != nil {
+			unreadable = cmp.Or(unreadable, err)
+			return nil
+		}
 		if o.Sequence == p.Last.Sequence && o.ID != p.Last.ID {
 			return corrupt(o.Name(), 0, "the entry has changed")
 		}
+		if o.After > position && o.Kind != KindReset {
+			return cmp.Or(unreadable, corrupt(o.Name(), 0, "the records do not continue the snapshot"))
+		}
+		unreadable = nil
 		if o.Kind != KindRecords || o.Position <= position {
 			return nil
 		}
-		if o.After > position {
-			return corrupt(o.Name(), 0, "the records do not continue the snapshot")
-		}
+		defer progress()
 
 		// An earlier entry is used completely even if the clock was set back after it.
 		isPartial := o.Sequence > p.Last.Sequence
@@ -199,7 +241,7 @@ func (p *Plan) Replay(ctx context.Context, apply func(persist.Record) error) err
 	if errors.Is(err, errReached) {
 		return nil
 	}
-	return err
+	return cmp.Or(err, unreadable)
 }
 
 // Records calls apply for each record of an entry, if it has any. A record is valid only during the call.
@@ -208,7 +250,10 @@ type Records func(apply func(persist.Record) error) error
 // Walk calls visit for each entry that the backup retains, oldest first. Its arguments are valid only during the call.
 func (r *Reader) Walk(ctx context.Context, visit func(*Entry, Records) error) error {
 	var decoder recordReader
-	return r.client.walk(ctx, r.Head.Oldest.From, r.Head.Sequence, func(o *object) error {
+	return r.client.walk(ctx, r.Head.Oldest.From, r.Head.Sequence, func(o *object, err error) error {
+		if err != nil {
+			return err
+		}
 		return visit(&o.Entry, func(apply func(persist.Record) error) error {
 			if o.Kind != KindRecords {
 				return nil

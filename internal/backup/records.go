@@ -31,11 +31,13 @@ type batch struct {
 	position int64      // of the last record, or 0
 	clock    int64      // of the last record
 	maxClock int64      // of all records
+	previous int64      // the clock of the entry before
 }
 
-// reset prepares b for the records of an entry. It overwrites the last body, unless release has been called.
-func (b *batch) reset() {
-	*b = batch{body: b.body, stream: b.stream, block: b.block[:0]}
+// reset prepares b for the records after an entry with the given clock. It overwrites the last body, unless release has
+// been called.
+func (b *batch) reset(previous int64) {
+	*b = batch{body: b.body, stream: b.stream, block: b.block[:0], previous: previous}
 	b.body.Reset()
 	if b.stream == nil {
 		b.stream = s2.NewWriter(nil, s2.WriterConcurrency(1), s2.WriterBlockSize(blockSize))
@@ -47,6 +49,15 @@ func (b *batch) reset() {
 func (b *batch) add(records []persist.Record) bool {
 	for i := range records {
 		r := &records[i]
+
+		// The first record after the clock was set back gets an entry of its own, so that readers see both times.
+		isSetBack := r.Clock < max(b.previous, b.maxClock)-clockTolerance
+		hasSetBack := b.maxClock < b.previous-clockTolerance
+		if b.position != 0 && (isSetBack || hasSetBack) {
+			b.flush()
+			return false
+		}
+
 		b.block = binary.AppendUvarint(b.block, uint64(len(r.Effects)))
 		b.block = binary.AppendVarint(b.block, r.Clock-b.clock)
 		b.position = r.Position

@@ -4,37 +4,109 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
 
 // This file finds and deletes the objects that have left the retention window.
 
-// oldestNeeded returns the snapshot that a restore of the first moment in the retention window starts from.
-func (w *Writer) oldestNeeded(ctx context.Context, head *Entry) Snapshot {
-	now := w.source.Now()
-	if head.Clock-now > time.Hour.Milliseconds() {
-		w.log.Emit("backup clock", slog.LevelWarn, "backup has writes from the future: check the clock; until that time, "+
-			"later moments can be opened only by position, and are not deleted", "time", time.UnixMilli(head.Clock).UTC())
+// oldestNeeded returns the daily snapshot that a restore of the first moment in the retention window starts from. steady
+// is the time since head that the monotonic clock confirms. If isFull is set, it trusts the store's clock for one day.
+func (w *Writer) oldestNeeded(ctx context.Context, head *Entry, steady time.Duration, isFull bool) Snapshot {
+	// An unreadable entry only ends the list, and the window will pass it.
+	var dailies []Snapshot // newest first
+	var times []int64
+	for s := head.Base; s.Daily > head.Oldest.Entry; {
+		e, err := w.client.header(ctx, s.Daily)
+		if err != nil {
+			break
+		}
+		dailies = append(dailies, e.Base)
+		times = append(times, e.Time)
+		before, _ := w.client.header(ctx, e.Sequence-1)
+		s = before.Base
 	}
 
-	// A clock that has jumped ahead would delete the whole window, so a long pause counts only from the next snapshot on.
-	if now-head.Base.Clock > 2*w.snapshotPeriod().Milliseconds() {
-		now = head.Base.Clock
+	now := w.source.Now()
+	retention := w.opts.Retention.Milliseconds()
+	times = slices.Concat([]int64{now - steady.Milliseconds(), head.Time}, times, []int64{head.Oldest.Clock})
+	for i, s := range dailies {
+		if minAge(now, times, i+2) >= retention {
+			return s
+		}
 	}
-	start := now - w.opts.Retention.Milliseconds()
-	if head.Oldest.Entry == head.Base.Entry {
-		return head.Oldest
+	if n := len(dailies); isFull && n > 0 && now-times[n+1] >= retention {
+		return dailies[n-1]
 	}
-	isLater := func(e *Entry) bool { return e.Clock > start }
-	last, err := w.client.search(ctx, head.Oldest.Entry, head.Sequence, isLater, false)
-	if err != nil || last.Base.Entry < head.Oldest.Entry {
-		return head.Oldest // the next snapshot tries again
+	return head.Oldest
+}
+
+// minAge returns a lower limit of the age of times[i], given that the clock may have jumped. times has readings of that
+// clock, newest first, and no jump follows the first.
+func minAge(now int64, times []int64, i int) int64 {
+	// A reading that precedes an earlier one is from a clock that was behind.
+	start := times[i]
+	for _, t := range times[i+1:] {
+		if t <= now {
+			start = max(start, t)
+		}
 	}
-	return last.Base
+
+	// A jump ahead looks like a pause, so the longest pause does not count. Readings that are out of order are ignored.
+	var longest int64
+	later := times[0]
+	for _, t := range times[1:i] {
+		if start <= t && t <= later {
+			longest = max(longest, later-t)
+			later = t
+		}
+	}
+	return now - start - max(longest, later-start)
+}
+
+func newer(a, b Snapshot) Snapshot {
+	if b.Entry > a.Entry {
+		return b
+	}
+	return a
+}
+
+// thin deletes the snapshot before the base of head if it is interim. The base stays, in case the next one is corrupt.
+func (w *Writer) thin(ctx context.Context, head *Entry) {
+	before, err := w.client.header(ctx, head.Base.Entry-1)
+	if err == nil && before.Base.Interim {
+		_ = w.client.delete(ctx, before.Base.Name) // otherwise it leaves the window later
+	}
+}
+
+// makeRoom is called after a failure. If the bucket is full, it deletes the objects that have left the retention window,
+// and reports whether there were any. An entry normally announces that first, but there is no room for one. Not every
+// bucket says that it is full, so a lasting failure to create objects counts too.
+func (w *Writer) makeRoom(ctx context.Context, err error, isLasting bool) bool {
+	m := &w.maintenance
+	head := w.head
+	var failed *requestError
+	isRefused := errors.As(err, &failed) && failed.op == opCreate
+	isFull := vfs.IsFull(err)
+	seemsFull := isRefused && (isFull || isLasting)
+	if !seemsFull || !head.hasBase() {
+		return false
+	}
+
+	pruned := max(head.Pruned, m.pruned.Load())
+	head.Oldest = newer(head.Oldest, m.oldest)
+	if pruned >= head.Oldest.From {
+		head.Oldest = w.oldestNeeded(ctx, &head, time.Since(w.headSeen), isFull)
+	}
+	if pruned >= head.Oldest.From {
+		return false
+	}
+	m.oldest = head.Oldest
+	return w.prune(ctx, &head) == nil
 }
 
 // prune deletes the snapshots and entries before head.Oldest, except for claims.

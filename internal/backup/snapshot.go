@@ -24,6 +24,9 @@ func (u *snapshotUpload) isBegun() bool { return u.Name != "" }
 func (w *Writer) uploadSnapshot(ctx context.Context, f *File, u *snapshotUpload, next int64) error {
 	defer func() { _ = f.Close() }() // nothing was written
 	about := f.About
+	w.uploading.Store(true)
+	defer w.uploading.Store(false)
+	signal(w.busy)
 
 	// The same file gets the same name, so that a lost reply leaves no second copy.
 	isSame := u.history == about.History && u.Position == about.Position && u.Clock == about.Clock && u.Size == f.Size
@@ -61,20 +64,19 @@ func (w *Writer) appendReset(ctx context.Context, end End) error {
 	}
 
 	e := w.next(KindReset)
-	e.Base = w.reset.Snapshot
-	e.Base.Entry = e.Sequence
+	w.setBase(&e, w.reset.Snapshot)
 	e.Base.From = e.Sequence
 	e.Base.Claim = e.Claim
 	e.Until = max(e.Clock, w.progress.currentUntil())
 	e.History = about.History
 	e.Position = about.Position
-	e.Clock = max(e.Clock, about.Clock)
+	e.setClock(about.Clock)
 	e.Weight = 0
 	if e.Position < e.After {
 		e.Rewind = e.Sequence
 	}
 	if w.head.hasBase() {
-		e.Oldest = w.oldestNeeded(ctx, &w.head)
+		e.Oldest = newer(e.Oldest, w.oldestNeeded(ctx, &w.head, 0, false))
 		w.log.Emit("backup gap", asynclog.Routine, "backup continues from a new snapshot, and has a gap before it",
 			"from_position", e.After, "to_position", e.Position)
 	} else {
@@ -115,18 +117,32 @@ func (w *Writer) openForReset(ctx context.Context) (*File, error) {
 }
 
 // appendSnapshot commits the periodic snapshot, if one has been uploaded. That snapshot precedes the round, so the
-// chain has all of its records.
+// chain has all of its records. It also announces the objects that makeRoom has deleted.
 func (w *Writer) appendSnapshot(ctx context.Context) error {
 	uploaded := w.maintenance.uploaded
 	w.maintenance.uploaded = nil
-	if uploaded == nil || uploaded.history != w.head.History || uploaded.base.Position > w.head.Position {
+	e := w.next(KindSnapshot)
+	if uploaded != nil && uploaded.history == w.head.History && uploaded.base.Position <= w.head.Position {
+		w.setBase(&e, uploaded.base)
+		e.Oldest = newer(e.Oldest, uploaded.oldest)
+		e.Weight -= uploaded.weight
+	}
+	if e.Base == w.head.Base && e.Oldest == w.head.Oldest {
 		return nil
 	}
-
-	e := w.next(KindSnapshot)
-	e.Base = uploaded.base
-	e.Base.Entry = e.Sequence
-	e.Oldest = uploaded.oldest
-	e.Weight -= uploaded.weight
 	return w.append(ctx, e, nil)
+}
+
+// setBase makes e introduce the snapshot s.
+func (w *Writer) setBase(e *Entry, s Snapshot) {
+	period := max(w.snapshotPeriod().Milliseconds(), 1)
+	s.Entry = e.Sequence
+	s.Daily = e.Base.Daily
+	if s.Daily == 0 || s.Clock/period != e.Base.Clock/period {
+		s.Daily = s.Entry
+		s.Interim = false
+	}
+	e.Base = s
+	w.maintenance.isOverdue = false
+	w.maintenance.isCorrupt = false
 }

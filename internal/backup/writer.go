@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
@@ -19,8 +21,8 @@ type Options struct {
 	Bucket    persist.Bucket // nil for no backup
 	Interval  time.Duration  // how long writes are collected for an upload; must be positive
 	Retention time.Duration  // how far back the backup reaches; must be positive
-	TakeOver  bool           // an empty directory may continue a backup that was not closed
-	Timeout   time.Duration  // how long an empty directory waits for another writer to close the backup
+	TakeOver  bool           // another directory may continue a backup that was not closed; enables heartbeats
+	Timeout   time.Duration  // how long to wait for another writer to close the backup
 }
 
 // A Source is the store that a Writer copies.
@@ -44,10 +46,11 @@ type Source interface {
 
 // An End is the end of a store's log.
 type End struct {
-	History   string // of the store's data
-	Position  int64  // of the last transaction
-	Durable   int64  // of the last transaction on disk
-	Suspended bool   // the log takes no records until a snapshot has restarted it
+	History     string // of the store's data
+	Position    int64  // of the last transaction
+	Durable     int64  // of the last transaction on disk
+	Expirations int64  // number of transactions since the store was opened that have only expired keys
+	Suspended   bool   // the log takes no records until a snapshot has restarted it
 }
 
 // A File is a durable snapshot file.
@@ -60,15 +63,12 @@ type File struct {
 
 // Timing of a Writer.
 const (
-	minBackoff = 100 * time.Millisecond
-	maxBackoff = 5 * time.Second
-
 	// connectTimeout is how long a store with data waits for the bucket before it opens anyway.
 	connectTimeout = 5 * time.Second
 	// closeTimeout is how long Close waits for the bucket, of which maintenance may take maintenanceTimeout.
 	closeTimeout       = 5 * time.Second
 	maintenanceTimeout = 2 * time.Second
-	// A round that takes stallTimeout is logged, and again after each stallRepeat.
+	// An upload that is late by stallTimeout is logged, and again after each stallRepeat.
 	stallTimeout = 30 * time.Second
 	stallRepeat  = time.Minute
 )
@@ -78,6 +78,7 @@ const logTopic = "backup"
 
 // A Writer copies a store to a bucket. Call Restore or Connect, then Start, and finally Close.
 type Writer struct {
+	id       string // random; names the heartbeats
 	opts     Options
 	client   *client
 	dir      vfs.FS
@@ -86,17 +87,27 @@ type Writer struct {
 	progress progress
 
 	wakeup  chan struct{} // has an element when the next round may be due
+	busy    chan struct{} // has an element when heartbeats may have become necessary
 	closing chan struct{} // closed by Close
 	cancel  context.CancelFunc
 	result  chan error // receives the result of the goroutine
 
+	closeTimer *time.Timer // set by Close before it closes closing
+	closeBy    time.Time   // when closeTimer fires
+
+	uploading  atomic.Bool // a snapshot is being uploaded
+	heartbeats []string    // those in the bucket, or nil if unknown; owned by sendHeartbeats
+
 	// The goroutine owns these fields, and before Start the caller does.
 	marker      marker
 	opened      int64 // the position of the directory's data when the store was opened
+	hasData     bool  // the directory has data, so that it needs no restore
 	claimed     bool
-	nextClaim   Entry   // the claim of the last attempt that has failed, or the zero Entry
-	head        Entry   // the last confirmed entry
-	unconfirmed *upload // the entry after head, if its upload has failed
+	isVisitor   bool      // the backup has come from another directory, and the store has not written since
+	nextClaim   Entry     // the claim of the last attempt that has failed, or the zero Entry
+	head        Entry     // the last confirmed entry, or the one before nextClaim
+	headSeen    time.Time // when it was first seen
+	unconfirmed *upload   // the entry after head, if its upload has failed
 	batch       batch
 	reset       snapshotUpload // for the next reset entry
 	maintenance maintenance
@@ -104,23 +115,25 @@ type Writer struct {
 
 // NewWriter returns a Writer for the store in dir. It sends no request. The store must not have trimmed its log yet.
 func NewWriter(dir vfs.FS, source Source, log *asynclog.Log, opts Options) (*Writer, error) {
-	marks, err := readMarker(dir)
+	m, err := readMarker(dir)
 	if err != nil {
 		return nil, err
 	}
-	if len(marks) > 0 {
-		last := marks.confirmed()
+	if len(m.marks) > 0 {
+		last := m.confirmed()
 		source.Retain(last.history, last.position)
 	}
 	return &Writer{
+		id:      newID(),
 		opts:    opts,
-		client:  &client{bucket: opts.Bucket, log: log},
+		client:  &client{bucket: opts.Bucket, log: log, retries: true},
 		dir:     dir,
 		source:  source,
 		log:     log,
 		wakeup:  make(chan struct{}, 1),
+		busy:    make(chan struct{}, 1),
 		closing: make(chan struct{}),
-		marker:  marks,
+		marker:  m,
 	}, nil
 }
 
@@ -130,8 +143,13 @@ func (w *Writer) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	w.cancel = cancel
 	w.result = make(chan error, 1)
+	w.client = &client{bucket: w.opts.Bucket, log: w.log}
 	go func() {
+		var heartbeats sync.WaitGroup
+		alive, stopHeartbeats := context.WithCancel(ctx)
+		heartbeats.Go(func() { w.sendHeartbeats(alive) })
 		err := contain(w.log, func() error { return w.run(ctx) })
+		stopHeartbeats()
 		w.stopMaintenance()
 		if errors.Is(err, ErrConflict) {
 			w.fence(err)
@@ -139,9 +157,16 @@ func (w *Writer) Start() {
 			w.report(err)
 			w.progress.stop(err)
 		}
+		heartbeats.Wait()
+		for _, name := range w.heartbeats {
+			_ = w.client.delete(ctx, name) // otherwise the next writer's first heartbeat does
+		}
 		w.result <- err
 	}()
 }
+
+// isServing reports whether the store may have accepted writes.
+func (w *Writer) isServing() bool { return w.cancel != nil }
 
 // OnWrite notifies w of a write at the given time, in Unix milliseconds. It does not block, and calls nothing else.
 func (w *Writer) OnWrite(clock int64) {
@@ -149,16 +174,22 @@ func (w *Writer) OnWrite(clock int64) {
 	w.wake()
 }
 
-// Hurry makes w upload the pending writes without waiting for the end of the interval.
+// Hurry makes w upload the pending writes and check the backup, without waiting for the end of the interval.
 func (w *Writer) Hurry() {
-	w.progress.hurry()
+	w.progress.requestCheck()
 	w.wake()
 }
 
 func (w *Writer) wake() {
+	signal(w.wakeup)
+	signal(w.busy)
+}
+
+// signal adds an element to c, unless it has one.
+func signal(c chan<- struct{}) {
 	select {
-	case w.wakeup <- struct{}{}:
-	default: // a wakeup is pending
+	case c <- struct{}{}:
+	default:
 	}
 }
 
@@ -169,12 +200,14 @@ func (w *Writer) Status() Status { return w.progress.status() }
 func (w *Writer) Sync(ctx context.Context) error { return w.progress.await(ctx, w.wake) }
 
 // Close uploads the remaining writes and marks the backup as closed. If that fails or takes longer than closeTimeout, it
-// returns ErrIncomplete. Calls of Sync that still wait return closed. The store must accept no more writes.
+// returns ErrIncomplete; see pauseTimeout for the exceptions. Calls of Sync that still wait return closed. The store
+// must accept no more writes.
 func (w *Writer) Close(closed error) error {
-	timeout := time.AfterFunc(closeTimeout, w.cancel)
+	w.closeTimer = time.AfterFunc(closeTimeout, w.cancel)
+	w.closeBy = time.Now().Add(closeTimeout)
 	close(w.closing)
 	err := <-w.result
-	timeout.Stop()
+	w.closeTimer.Stop()
 	w.cancel()
 	w.progress.stop(closed)
 	if err == nil {
@@ -192,33 +225,49 @@ func (w *Writer) Close(closed error) error {
 
 var errCloseTimeout = asynclog.Errorf("the uploads took longer than %v", closeTimeout)
 
+// pauseTimeout stops the timeout of Close until resume is called. It is for steps whose duration depends on the size of
+// the backup, and that follow a request that has succeeded. Their own requests still have timeouts.
+func (w *Writer) pauseTimeout() (resume func()) {
+	if !w.isClosing() || !w.closeTimer.Stop() {
+		return func() {}
+	}
+	left := time.Until(w.closeBy)
+	return func() {
+		w.closeBy = time.Now().Add(left)
+		w.closeTimer.Reset(left)
+	}
+}
+
 // run uploads in rounds until w is closed, fenced or canceled.
 func (w *Writer) run(ctx context.Context) error {
-	// A program that runs only briefly gets its periodic snapshots here.
-	w.startMaintenance(ctx, true)
 	for !w.isClosing() {
 		if err := w.retry(ctx, w.round); err != nil {
 			return err
 		}
 		w.startMaintenance(ctx, !w.isClosing())
-		w.awaitRound()
+		w.awaitRound(ctx)
 	}
 
-	deadline := time.NewTimer(maintenanceTimeout)
-	defer deadline.Stop()
+	w.progress.requestCheck()
+	if err := w.retry(ctx, w.round); err != nil {
+		return err
+	}
+
+	// A program whose runs are all shorter than a snapshot would otherwise never get one, nor delete anything.
+	if w.maintenance.isOverdue {
+		w.finishSnapshot(ctx)
+	}
+	deadline := time.After(maintenanceTimeout)
 	for {
 		if err := w.retry(ctx, w.round); err != nil {
 			return err
 		}
 		w.startMaintenance(ctx, false)
-		if !w.maintenance.isRunning() {
-			break
-		}
-		if ended := w.awaitMaintenance(deadline.C); !ended {
-			w.stopMaintenance()
+		if ended := w.awaitMaintenance(ctx, deadline); !ended {
 			break
 		}
 	}
+	w.stopMaintenance()
 	return w.retry(ctx, func(ctx context.Context) error {
 		// The round does nothing, unless the last attempt has found that the bucket has changed.
 		if err := w.round(ctx); err != nil {
@@ -238,7 +287,7 @@ func (w *Writer) isClosing() bool {
 }
 
 // awaitRound waits until a round is due, maintenance has ended, or w is closing.
-func (w *Writer) awaitRound() {
+func (w *Writer) awaitRound(ctx context.Context) {
 	for {
 		var due <-chan time.Time
 		if at, ok := w.progress.due(w.opts.Interval); ok {
@@ -252,17 +301,14 @@ func (w *Writer) awaitRound() {
 		case <-due:
 		case <-w.closing:
 		case result := <-w.maintenance.done:
-			w.endMaintenance(result)
+			w.endMaintenance(ctx, result)
 		}
 		return
 	}
 }
 
-// retry calls attempt until it succeeds, finds a conflict, or ctx is done. It reports failures and stalls.
+// retry calls attempt until it succeeds, finds a conflict, or ctx is done. It reports failures.
 func (w *Writer) retry(ctx context.Context, attempt func(context.Context) error) error {
-	stopWatching := w.watchForStall()
-	defer stopWatching()
-
 	closing := w.closing
 	pause := minBackoff
 	for {
@@ -275,6 +321,8 @@ func (w *Writer) retry(ctx context.Context, attempt func(context.Context) error)
 			return err
 		case ctx.Err() != nil:
 			return ctx.Err()
+		case w.makeRoom(ctx, err, pause == maxBackoff):
+			continue
 		case !errors.Is(err, errAgain):
 			w.report(err)
 		}
@@ -292,27 +340,6 @@ func (w *Writer) retry(ctx context.Context, attempt func(context.Context) error)
 	}
 }
 
-// watchForStall logs the lag periodically, until stop is called.
-func (w *Writer) watchForStall() (stop func()) {
-	done := make(chan struct{})
-	timer := time.AfterFunc(stallTimeout, func() {
-		for {
-			status := w.Status()
-			w.log.Emit("backup stall", slog.LevelWarn, "backup is behind: recent writes are only on this machine",
-				"lag", status.Lag, "position", status.Position)
-			select {
-			case <-time.After(stallRepeat):
-			case <-done:
-				return
-			}
-		}
-	})
-	return func() {
-		timer.Stop()
-		close(done)
-	}
-}
-
 // report records the result of an attempt to upload.
 func (w *Writer) report(err error) {
 	wasFailing := w.progress.setUploadErr(err)
@@ -327,6 +354,7 @@ func (w *Writer) report(err error) {
 // fence stops the store's writes, because they can never reach the backup.
 func (w *Writer) fence(err error) {
 	w.source.Fence(err)
+	w.markDisplaced()
 	w.source.Retain("", 0)
 	w.progress.setUploadErr(err)
 	w.progress.stop(err)

@@ -3,9 +3,13 @@ package durable
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"runtime"
 	"slices"
+	"time"
 
 	"github.com/residedb/reside/internal/backup"
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/persist/wal"
@@ -53,14 +57,15 @@ func (m *Manager) restoreIfEmpty(ctx context.Context, opts Options) (dir dirStat
 	}
 
 	r := restorer{manager: m, progress: opts.Progress}
-	defer func() { closeIfNotNil(r.temp) }()
+	defer r.discard()
 	if err := m.backup.writer.Restore(ctx, &r); err != nil {
 		return dir, &RestoreError{err}
 	}
 
 	// A new backup has no snapshot from which recovery would take the ID.
 	m.setHistory(r.origin.History)
-	dir.restored = &r.replInfo
+	dir.restored = &effect.ReplInfo{}
+	*dir.restored = r.replInfo
 	return dir, nil
 }
 
@@ -90,14 +95,25 @@ type restorer struct {
 	replInfo effect.ReplInfo
 }
 
-func (r *restorer) Load(ctx context.Context, plan *backup.Plan) (history string, err error) {
-	closeIfNotNil(r.temp)
+// discard frees the loaded data.
+func (r *restorer) discard() {
+	if r.temp == nil {
+		return
+	}
+	r.temp.Close()
 	r.temp = nil
+
+	// The data is about to be loaded again. The next regular collection would wait until the heap has doubled.
+	runtime.GC()
+}
+
+func (r *restorer) Load(ctx context.Context, plan *backup.Plan) (history string, err error) {
+	r.discard()
 	r.origin = Origin{}
 	r.replInfo = effect.ReplInfo{}
 	if plan != nil {
 		r.temp = r.manager.eng.NewTemp()
-		r.origin, r.replInfo, err = LoadBackup(ctx, r.temp, plan, r.progress)
+		r.origin, r.replInfo, err = LoadBackup(ctx, r.temp, plan, r.manager.eng.Log(), r.progress)
 		if err != nil {
 			return "", err
 		}
@@ -123,38 +139,46 @@ func (r *restorer) Save(ctx context.Context) error {
 	return err
 }
 
-// LoadBackup loads the data of plan into e, and returns its origin and its replication state. progress may be nil. The
-// origin's Clock is that of the last record, or of the snapshot if no record follows it.
+// progressLogInterval is the time between the messages of a long download.
+const progressLogInterval = 10 * time.Second
+
+// LoadBackup loads the data of plan into e, and returns its origin and its replication state. The origin's Clock is
+// that of the last record, or of the snapshot if no record follows it. It reports its progress to log and to progress,
+// which may be nil.
 //
 // The engine must be empty and not yet in use. After an error it must be discarded.
 func LoadBackup(
-	ctx context.Context, e *engine.Engine, plan *backup.Plan, progress func(Progress),
+	ctx context.Context, e *engine.Engine, plan *backup.Plan, log *asynclog.Log, progress func(Progress),
 ) (Origin, effect.ReplInfo, error) {
-	if progress == nil {
-		progress = func(Progress) {}
+	logged := time.Now()
+	report := func(p Progress) {
+		if progress != nil {
+			progress(p)
+		}
+		if time.Since(logged) >= progressLogInterval {
+			logged = time.Now()
+			log.Emit("backup progress", slog.LevelInfo, "loading the backup", "phase", p.Phase, "done", p.Done, "total", p.Total)
+		}
 	}
-	base := plan.Last.Base
+	base := plan.Base
 	from := Origin{History: plan.Last.History, Position: base.Position, Clock: base.Clock}
 
 	r := e.Recover()
 	err := plan.LoadSnapshot(ctx, func(in persist.SnapshotReader) error {
-		if in == nil {
-			return nil
-		}
-		if err := load(ctx, e, r, in, progress); err != nil {
+		if err := load(ctx, e, r, in, report); err != nil {
 			return err
 		}
 		e.SetPosition(base.Position)
 		return nil
 	})
+	apply := func(rec persist.Record) error {
+		from.Position = rec.Position
+		from.Clock = rec.Clock
+		return r.Replay(engine.Record{Seq: rec.Position, Clock: rec.Clock, Effects: rec.Effects})
+	}
 	if err == nil {
-		err = plan.Replay(ctx, func(rec persist.Record) error {
-			from.Position = rec.Position
-			from.Clock = rec.Clock
-			if n := rec.Position - base.Position; n%progressInterval == 0 {
-				progress(Progress{"log", n, 0})
-			}
-			return r.Replay(engine.Record{Seq: rec.Position, Clock: rec.Clock, Effects: rec.Effects})
+		err = plan.Replay(ctx, apply, func() {
+			report(Progress{"log", from.Position - base.Position, plan.Last.Position - base.Position})
 		})
 	}
 	endErr := r.End(nil)

@@ -209,7 +209,7 @@ func (f *uploadedFile) closeWith(why error) bool {
 func (j *journal) syncAndWatch(onChange func(clock int64)) backup.End {
 	j.mu.Lock()
 	j.watch = onChange
-	end := backup.End{History: j.history, Position: j.seq}
+	end := backup.End{History: j.history, Position: j.seq, Expirations: j.expirations}
 	concurrent := j.mapped != nil
 	j.mu.Unlock()
 

@@ -60,7 +60,9 @@ type journal struct {
 	buffer batch
 	meter  meter
 	watch  func(clock int64) // called once, at the next change; see syncAndWatch
-	_      [64]byte
+
+	expirations int64 // number of records that have only expired or evicted keys
+	_           [64]byte
 
 	log           *guardedLog
 	mapped        mappedLog // log, if it implements mappedLog
@@ -197,6 +199,9 @@ func (j *journal) Record(r engine.Record) {
 	// A dropped record counts too. Otherwise await would take its position for a future one, and report no failure to
 	// its writer.
 	j.seq = r.Seq
+	if r.Expired {
+		j.expirations++
+	}
 	if j.watch != nil {
 		j.notify(r.Clock)
 	}

@@ -182,6 +182,7 @@ func nextInto(in persist.SnapshotReader, loaded <-chan []byte) func() (persist.C
 // channels of the loading goroutines. Chunks with the same Part number go to the same channel, in order.
 func dispatchChunks(ctx context.Context, next func() (persist.Chunk, error), lanes []chan persist.Chunk, progress func(keys int64)) error {
 	var keys, reported int64
+	unreportedBytes := 0
 	for {
 		c, err := next()
 		switch {
@@ -194,6 +195,8 @@ func dispatchChunks(ctx context.Context, next func() (persist.Chunk, error), lan
 			return fmt.Errorf("reside: snapshot chunk has invalid part number %d: %w", c.Part, engine.ErrMalformed)
 		}
 
+		unreportedBytes += len(c.Effects)
+
 		// A large key continues in the next chunk of its part, so one goroutine must load the whole part.
 		select {
 		case lanes[c.Part%len(lanes)] <- c:
@@ -202,15 +205,19 @@ func dispatchChunks(ctx context.Context, next func() (persist.Chunk, error), lan
 		}
 
 		keys += int64(c.Keys)
-		if keys-reported >= progressInterval {
+		if keys-reported >= progressInterval || unreportedBytes >= progressBytes {
 			progress(keys)
 			reported = keys
+			unreportedBytes = 0
 		}
 	}
 }
 
-// progressInterval is the number of keys or records between progress reports.
-const progressInterval = 1 << 16
+// Progress is reported after this many keys or records, and after this many bytes of a snapshot.
+const (
+	progressInterval = 1 << 16
+	progressBytes    = 16 << 20
+)
 
 // replay applies the log records after the given position, and returns the last position reached.
 func (m *Manager) replay(ctx context.Context, r *engine.Recovery, after int64, progress func(Progress)) (position int64, err error) {

@@ -13,6 +13,7 @@ type Record struct {
 	Seq     int64
 	Clock   int64 // Unix ms
 	Effects []byte
+	Expired bool // the transaction has only expired or evicted keys
 }
 
 // A Journal receives the record of every transaction that changes data. It also controls when a write may begin,
@@ -103,7 +104,7 @@ func (j *journal) commit(effects *[]byte, now int64, replayed, wrote bool) int64
 		now = to.Now()
 	}
 	j.seq++
-	r := Record{Seq: j.seq, Clock: now, Effects: *effects}
+	r := Record{Seq: j.seq, Clock: now, Effects: *effects, Expired: !wrote}
 	if j.propagator.Load() != nil {
 		*effects = j.propagate(r, replayed, wrote)
 	} else {

@@ -7,7 +7,7 @@ import (
 )
 
 // Clone returns an independent copy of m with the same files and the same durability state, but without open files
-// or locks. File contents are shared, so it costs only a few words per file.
+// or locks, like a clone of a whole volume. File contents are shared, so it costs only a few words per file.
 func (m *Mem) Clone() *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -43,19 +43,22 @@ func (m *Mem) Kill() *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.down = true
-	return m.clone()
+	after := m.clone()
+	after.boot = m.boot
+	return after
 }
 
 // Crash simulates a power failure, and returns one possible state of the directory afterwards; see the package
 // documentation. The result is determined by m and rng. Later operations on m and its files return ErrCrashed.
 func (m *Mem) Crash(rng *rand.Rand) *Mem {
 	after := m.Kill()
+	after.boot = memIDs.Add(1)
 	after.files = after.entries.afterCrash(rng)
 	settled := map[*node]bool{}
 	for _, name := range slices.Sorted(maps.Keys(after.files)) { // sorted, for reproducibility
 		if n := after.files[name]; !settled[n] {
 			settled[n] = true
-			*n = node{data: slices.Clip(n.afterCrash(rng))}
+			*n = node{inode: n.inode, data: slices.Clip(n.afterCrash(rng))}
 			n.sync()
 		}
 	}

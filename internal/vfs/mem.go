@@ -17,12 +17,18 @@ type Mem struct {
 	entries entries          // entries as they are on disk
 	locks   map[string]bool
 	limit   int64
+	boot    uint64 // see Fingerprint
 	down    bool
 }
 
 // NewMem returns an empty in-memory directory.
 func NewMem() *Mem {
-	return &Mem{files: map[string]*node{}, entries: entries{disk: map[string]*node{}}, locks: map[string]bool{}}
+	return &Mem{
+		files:   map[string]*node{},
+		entries: entries{disk: map[string]*node{}},
+		locks:   map[string]bool{},
+		boot:    memIDs.Add(1),
+	}
 }
 
 // SetLimit sets the capacity of the simulated disk in bytes. A Write that exceeds it writes as much as fits and
@@ -74,7 +80,7 @@ func (m *Mem) Create(name string) (File, error) {
 }
 
 func (m *Mem) create(name string) *node {
-	n := &node{}
+	n := &node{inode: memIDs.Add(1)}
 	m.change(change{to: name, node: n})
 	return n
 }

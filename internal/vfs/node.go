@@ -14,6 +14,7 @@ import (
 // The two slices share memory with each other and with copies of the node, so bytes are never overwritten. An
 // append after a truncation reallocates.
 type node struct {
+	inode uint64
 	data  []byte
 	disk  []byte
 	kept  int    // length of the common prefix of data and disk
@@ -24,7 +25,7 @@ type node struct {
 type span struct{ from, to int }
 
 func (n *node) copy() *node {
-	return &node{slices.Clip(n.data), n.disk, n.kept, slices.Clone(n.doubt)}
+	return &node{n.inode, slices.Clip(n.data), n.disk, n.kept, slices.Clone(n.doubt)}
 }
 
 func (n *node) readAt(b []byte, at int64) int {

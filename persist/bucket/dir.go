@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
@@ -178,8 +179,9 @@ func (d *dir) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	}
 	return struct {
 		io.Reader
+		io.Seeker
 		io.Closer
-	}{contextReader{ctx, f}, f}, nil
+	}{contextReader{ctx, f}, f, f}, nil
 }
 
 func (d *dir) List(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
@@ -226,6 +228,7 @@ func (d *dir) list(ctx context.Context, prefix, after string) ([]string, error) 
 		if err != nil {
 			return nil, err
 		}
+		backup.ReportProgress(ctx) // no name can be yielded before all have been read and sorted
 		for _, entry := range entries {
 			if prefix+entry.Name() > after && !entry.IsDir() && objectname.IsPart(entry.Name()) {
 				names = append(names, prefix+entry.Name())

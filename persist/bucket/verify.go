@@ -67,10 +67,14 @@ func verify(ctx context.Context, r *backup.Reader) (Report, error) {
 		}
 
 		if e.Base.Entry == e.Sequence && e.Base.Name != "" {
-			if err := r.ReadSnapshot(ctx, e.Base, drain); err != nil {
+			err := r.ReadSnapshot(ctx, e.Base, drain)
+			wasThinned := e.Base.WasThinned(err) && e.Base.Entry != head.Base.Entry
+			if err != nil && !wasThinned {
 				return err
 			}
-			report.Snapshots++
+			if err == nil {
+				report.Snapshots++
+			}
 		}
 		return records(func(persist.Record) error {
 			report.Records++

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 )
 
@@ -47,7 +48,7 @@ func TestBrieflyWrongClockDeletesNothing(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, "1", got["a"])
 			requireBackup(t, conn.cloud, s)
-			require.Contains(t, log.String(), "writes from the future")
+			require.Contains(t, log.String(), "the clock was set back")
 
 			conn.always(refused)
 			set(t, s, "b", "1")
@@ -58,7 +59,7 @@ func TestBrieflyWrongClockDeletesNothing(t *testing.T) {
 	}
 }
 
-func TestTimeSelectsStateBeforeFirstLaterWrite(t *testing.T) {
+func TestTimeThatTheClockShowedTwiceIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
 		clock := new(wrongClock)
@@ -69,12 +70,15 @@ func TestTimeSelectsStateBeforeFirstLaterWrite(t *testing.T) {
 		at := time.Now().Add(time.Minute)
 		sleep(2 * time.Minute)
 
-		// Both writes are in one entry.
+		// Both writes are in one round.
 		set(t, s, "a", "bad")
 		sleep(100 * time.Millisecond)
 		clock.setOffset(-5 * time.Minute)
 		upload(t, s, "b", "later")
-		got, err := contentsAt(t, c, store.Point{Time: at})
+		_, err := contentsAt(t, c, store.Point{Time: at})
+		require.ErrorIs(t, err, persist.ErrGap)
+		require.ErrorContains(t, err, "near one of [3 1]")
+		got, err := contentsAt(t, c, store.Point{Position: 1})
 		require.NoError(t, err)
 		require.Equal(t, map[string]string{"a": "good"}, got)
 	})

@@ -22,6 +22,8 @@ import (
 type cloud struct {
 	mu      sync.Mutex
 	objects map[string]object
+	limit   int64 // of the size of all objects, or 0
+	full    error // the result of exceeding it
 }
 
 type object struct {
@@ -56,8 +58,40 @@ func (c *cloud) create(name string, content []byte) error {
 	if _, exists := c.objects[name]; exists {
 		return fs.ErrExist
 	}
+	if c.limit != 0 && c.sizeLocked()+int64(len(content)) > c.limit {
+		return c.full
+	}
 	c.objects[name] = object{content, time.Now()}
 	return nil
+}
+
+func (c *cloud) size() int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.sizeLocked()
+}
+
+func (c *cloud) sizeLocked() (total int64) {
+	for _, o := range c.objects {
+		total += int64(len(o.content))
+	}
+	return total
+}
+
+// setLimit makes the uploads fail with err that would take the size of c beyond limit. 0 is no limit.
+func (c *cloud) setLimit(limit int64, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.limit = limit
+	c.full = err
+}
+
+// flip changes one bit of the named object.
+func (c *cloud) flip(name string, offset int) {
+	o, _ := c.get(name)
+	content := slices.Clone(o.content)
+	content[offset%len(content)] ^= 1
+	c.put(name, content)
 }
 
 func (c *cloud) Open(ctx context.Context, name string) (io.ReadCloser, error) {
@@ -89,8 +123,8 @@ func (c *cloud) List(ctx context.Context, prefix, after string) iter.Seq2[string
 			yield("", ctx.Err())
 			return
 		}
-		for _, name := range c.names(prefix) {
-			if name > after && !yield(name, nil) {
+		for _, name := range c.namesAfter(prefix, after) {
+			if !yield(name, nil) {
 				return
 			}
 		}
@@ -127,12 +161,22 @@ func (c *cloud) remove(names ...string) {
 }
 
 // names returns the sorted names that begin with prefix.
-func (c *cloud) names(prefix string) []string {
+func (c *cloud) names(prefix string) []string { return c.namesAfter(prefix, "") }
+
+func (c *cloud) namesAfter(prefix, after string) (names []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	names := slices.Sorted(maps.Keys(c.objects))
-	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) })
+	for name := range c.objects {
+		if name > after && strings.HasPrefix(name, prefix) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
+
+// newest returns the last name that begins with prefix.
+func (c *cloud) newest(prefix string) string { return slices.Max(c.names(prefix)) }
 
 func (c *cloud) clone() *cloud {
 	c.mu.Lock()
@@ -157,6 +201,7 @@ const (
 	replyLost        // it takes effect, and fails
 	arrivesLate      // it fails, and takes effect after lateness
 	ignored          // it waits until its context is done
+	slow             // it is served after lateness
 	overwrites       // Create ignores an existing object
 )
 
@@ -188,6 +233,16 @@ func (c *conn) inject(decide func(op, name string) fate) {
 // always gives all later requests the fate f.
 func (c *conn) always(f fate) { c.inject(func(string, string) fate { return f }) }
 
+// only gives the later requests of one kind for names with a prefix the fate f, and serves the others.
+func (c *conn) only(op, prefix string, f fate) {
+	c.inject(func(gotOp, name string) fate {
+		if gotOp == op && strings.HasPrefix(name, prefix) {
+			return f
+		}
+		return served
+	})
+}
+
 func (c *conn) count() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -209,6 +264,9 @@ func send(ctx context.Context, f fate, effect func() error) error {
 	var arrival <-chan time.Time
 	if f != ignored {
 		arrival = time.After(latency)
+	}
+	if f == slow {
+		arrival = time.After(lateness)
 	}
 	select {
 	case <-arrival:

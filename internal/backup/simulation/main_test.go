@@ -12,8 +12,11 @@ package simulation
 import (
 	"bytes"
 	"context"
+	"errors"
+	"io"
 	"log/slog"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -118,6 +121,25 @@ func noise(seed uint64, n int) string {
 	return string(b)
 }
 
+// copyFiles returns a copy of disk that was made file by file.
+func copyFiles(t *testing.T, disk *vfs.Mem) *vfs.Mem {
+	t.Helper()
+	disk = disk.Clone()
+	names, err := disk.List()
+	require.NoError(t, err)
+	copied := vfs.NewMem()
+	for _, name := range names {
+		from, err := disk.Open(name)
+		require.NoError(t, err)
+		to, err := copied.Create(name)
+		require.NoError(t, err)
+		_, err = io.Copy(to, from)
+		require.NoError(t, errors.Join(err, to.Sync(), to.Close(), from.Close()))
+	}
+	require.NoError(t, copied.Sync())
+	return copied
+}
+
 // diskBytes returns the size of the files on disk.
 func diskBytes(t *testing.T, disk vfs.FS) (total int64) {
 	t.Helper()
@@ -159,3 +181,5 @@ func (l *logBuffer) String() string {
 	defer l.mu.Unlock()
 	return l.text.String()
 }
+
+func (l *logBuffer) has(text string) bool { return strings.Contains(l.String(), text) }

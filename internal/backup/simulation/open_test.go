@@ -78,7 +78,7 @@ func TestExistingDataStartsNewBackup(t *testing.T) {
 		})
 		s = open(t, disk, options(conn))
 		sleep(time.Minute)
-		_, err := openIn(t.Context(), vfs.NewMem(), withTakeOver(options(conn.cloud)))
+		_, err := openIn(t.Context(), vfs.NewMem(), withTakeOver(options(conn.cloud.clone())))
 		require.ErrorIs(t, err, store.ErrBackupIncomplete)
 		_, err = contentsAt(t, conn.cloud, store.Point{})
 		require.ErrorIs(t, err, store.ErrBackupIncomplete)
@@ -127,7 +127,7 @@ func TestUnreachableBucketNeverStartsEmpty(t *testing.T) {
 			conn.always(f)
 			disk := vfs.NewMem()
 			_, err := openIn(t.Context(), disk, withTakeOver(options(conn)))
-			require.ErrorContains(t, err, "the directory is empty, and the backup cannot be read")
+			require.ErrorContains(t, err, "the directory is empty, and cannot be restored")
 			require.False(t, hasData(t, disk))
 
 			conn.always(served)
@@ -238,7 +238,8 @@ func TestClaimsOutliveRetention(t *testing.T) {
 		c := newCloud()
 		idle := open(t, vfs.NewMem(), options(c))
 		upload(t, idle, "a", "1")
-		successor := open(t, vfs.NewMem(), withTakeOver(options(c)))
+		require.NoError(t, open(t, vfs.NewMem(), withTakeOver(options(c))).Close())
+		successor := open(t, vfs.NewMem(), options(c))
 		for i := range 20 {
 			upload(t, successor, "a", fmt.Sprint(i))
 			sleep(day)
@@ -264,16 +265,19 @@ func TestStaleDiskIsRefused(t *testing.T) {
 		objects := c.names("")
 		files, err := stale.List()
 		require.NoError(t, err)
+		unaware := stale.Clone()
 		_, err = openIn(t.Context(), stale, withTakeOver(options(c)))
 		require.ErrorIs(t, err, store.ErrBackupConflict)
 		after, err := stale.List()
 		require.NoError(t, err)
 		require.Equal(t, files, after)
 
-		// During an outage the conflict shows only later.
+		// During an outage the conflict shows only later, unless the directory has met it before.
 		conn := c.connect()
 		conn.always(refused)
-		s = open(t, stale, options(conn))
+		_, err = openIn(t.Context(), stale, options(conn))
+		require.ErrorIs(t, err, store.ErrBackupConflict)
+		s = open(t, unaware, options(conn))
 		set(t, s, "b", "1")
 		conn.always(served)
 		sleep(time.Minute)
@@ -357,7 +361,7 @@ func TestLateRefusalOfBucketAddsOneClaim(t *testing.T) {
 		conn.always(overwrites)
 		sleep(time.Hour)
 		require.ErrorContains(t, s.PersistenceStatus().Backup.Err, "overwrites existing objects")
-		require.Len(t, conn.cloud.names(""), 1)
+		require.Len(t, conn.cloud.names("log/"), 1)
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/iotest"
@@ -89,10 +90,16 @@ func TestMomentBeforeRestoreCanBeOpened(t *testing.T) {
 func TestCorruptionIsNeverRestored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		original, _ := counted(t, 3)
+		reset := original.names("log/")[1] // a restore does not need it, because it has no records
 		requireCorrupt := func(c *cloud, what string) {
 			_, err := bucket.Verify(t.Context(), c)
 			require.ErrorIs(t, err, persist.ErrCorrupt, what)
-			_, err = contentsAt(t, c, store.Point{})
+			got, err := contentsAt(t, c, store.Point{})
+			if strings.HasPrefix(what, reset) {
+				require.NoError(t, err, what)
+				require.Equal(t, map[string]string{"a": "3"}, got)
+				return
+			}
 			require.ErrorIs(t, err, persist.ErrCorrupt, what)
 		}
 
@@ -118,6 +125,9 @@ func TestCorruptionIsNeverRestored(t *testing.T) {
 			}
 			c.remove(name)
 			requireCorrupt(c, name+" removed")
+			if name == reset {
+				continue
+			}
 			disk := vfs.NewMem()
 			_, err := openIn(t.Context(), disk, options(c))
 			require.ErrorIs(t, err, persist.ErrCorrupt)

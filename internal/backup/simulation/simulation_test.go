@@ -29,7 +29,8 @@ import (
 var runs = flag.Int("runs", 0, "the number of runs of TestSimulation")
 
 // TestSimulation runs stores on several machines against one bucket, for weeks of virtual time. It kills them, cuts
-// their power and their network, loses their disks, and starts rivals and stale copies.
+// their power and their network, loses their disks, and starts rivals and stale copies. The episodes in episodes_test.go
+// add wrong clocks, copied directories, corrupt and missing objects, a full bucket, brief runs and deployments.
 //
 // Each write creates a state, whose parent is the state that it has changed. Machines that diverge thus grow a tree.
 // The backup must always hold one state of that tree completely, move only away from the root, include every state
@@ -56,7 +57,11 @@ func TestSimulation(t *testing.T) {
 	t.Log(total)
 
 	if total["run"] >= 100 {
-		for _, event := range []string{"restore", "takeover", "locked", "conflict", "fenced", "gap", "past", "deleted"} {
+		events := []string{
+			"restore", "takeover", "locked", "conflict", "fenced", "gap", "past", "deleted", "spared", "deployed", "visited",
+			"restarted", "wrong clock", "ambiguous", "earlier snapshot", "blamed", "repaired", "freed", "brief",
+		}
+		for _, event := range events {
 			require.Positive(t, total[event], "the simulation should reach the event %q", event)
 		}
 	}
@@ -90,6 +95,9 @@ type machine struct {
 	conn  *conn
 	store *store.Store // nil if no process is running
 	state *state       // of the store
+	clock wrongClock
+
+	takesOver bool // the store has TakeOver
 }
 
 type world struct {
@@ -103,11 +111,13 @@ type world struct {
 	newest   *state // the state that the backup was last seen with
 	dying    sync.WaitGroup
 
-	mayHaveGaps bool  // the run uses small disks, Restore, and stores without a backup
-	diskSize    int64 // 0 for no limit
-	started     time.Time
-	events      map[string]int
-	steps       []string
+	mayHaveGaps    bool // the run uses small disks, Restore, and stores without a backup
+	mayLoseObjects bool // objects of past moments are deleted
+	hadWrongClock  bool
+	diskSize       int64 // 0 for no limit
+	started        time.Time
+	events         map[string]int
+	steps          []string
 }
 
 func newWorld(t *testing.T, rng *rand.Rand) *world {
@@ -115,6 +125,7 @@ func newWorld(t *testing.T, rng *rand.Rand) *world {
 	w := &world{t: t, rng: rng, cloud: newCloud(), states: []*state{root}, newest: root, events: map[string]int{}}
 	w.started = time.Now()
 	w.mayHaveGaps = rng.IntN(2) == 0
+	w.mayLoseObjects = rng.IntN(4) == 0
 	if w.mayHaveGaps {
 		w.diskSize = 512 << 10
 	}
@@ -153,6 +164,15 @@ func (w *world) run(steps int) {
 		{"rival", 3, func(*machine) { w.start(w.add(vfs.NewMem())) }},
 		{"replace", 2, w.replace},
 		{"past", 6, func(*machine) { w.checkPast() }},
+		{"intrude", 5, w.asWriter(w.intrude)},
+		{"deploy", 2, w.asWriter(w.deploy)},
+		{"visit", 2, w.asWriter(w.visit)},
+		{"crash", 2, w.asWriter(w.crash)},
+		{"clock", 2, w.asWriter(w.jumpClock)},
+		{"corrupt", 3, func(*machine) { w.corruptCopy() }},
+		{"delete", 2, w.asWriter(w.deleteObject)},
+		{"full", 2, w.asWriter(w.fillBucket)},
+		{"brief", 1, w.asWriter(w.runBriefly)},
 	}
 	var choices []int
 	for i, a := range actions {
@@ -216,8 +236,9 @@ func (w *world) kill(m *machine, after func() *vfs.Mem) {
 	m.store = nil
 }
 
-func (w *world) options(b persist.Bucket) store.Options {
-	o := options(b)
+func (w *world) options(m *machine) store.Options {
+	o := options(m.conn)
+	o.Clock = &m.clock
 	o.Durability.Sync = []store.Sync{store.SyncEverySecond, store.SyncAlways, store.SyncNever}[w.rng.IntN(3)]
 	o.Durability.NoMappedTail = w.rng.IntN(4) == 0
 	o.Durability.GrowthBytes = 32 << 10
@@ -232,8 +253,9 @@ func (w *world) start(m *machine) {
 		w.changeNetwork(m)
 	}
 	isEmpty := !hasData(w.t, m.disk)
-	o := w.options(m.conn)
-	o.Durability.Backup.TakeOver = w.rng.IntN(2) == 0
+	o := w.options(m)
+	m.takesOver = w.rng.IntN(2) == 0
+	o.Durability.Backup.TakeOver = m.takesOver
 	hasBackup := isEmpty || !w.mayHaveGaps || w.rng.IntN(10) > 0
 	if !hasBackup {
 		o.Durability.Backup.To = nil
@@ -245,7 +267,7 @@ func (w *world) start(m *machine) {
 	w.note("start %p: empty %v, backup %v, take over %v: %v", m, isEmpty, hasBackup, o.Durability.Backup.TakeOver, err)
 	switch {
 	case errors.Is(err, persist.ErrLocked):
-		require.True(w.t, isEmpty, "only an empty directory needs a takeover")
+		require.Equal(w.t, !isEmpty, errors.Is(err, store.ErrBackupConflict))
 		w.events["locked"]++
 		w.discard(m)
 		return
@@ -313,6 +335,7 @@ func (w *world) write(m *machine) bool {
 	}, key, stateKey)
 	if errors.Is(err, store.ErrBackupConflict) {
 		w.events["fenced"]++
+		w.checkDisplaced(m)
 		w.discard(m)
 		return false
 	}
@@ -373,7 +396,9 @@ func (w *world) close(m *machine) {
 	began := time.Now()
 	err := m.store.Close()
 	m.store = nil
-	require.LessOrEqual(w.t, time.Since(began), 6*time.Second)
+
+	// A request that hangs during an overdue snapshot has a timeout of its own.
+	require.LessOrEqual(w.t, time.Since(began), time.Minute)
 	if err != nil {
 		require.ErrorIs(w.t, err, store.ErrBackupIncomplete)
 		return
@@ -406,7 +431,7 @@ func (w *world) heal() {
 	sleep(2 * time.Minute)
 }
 
-// idle lets hours or days pass, in which no store may send a request.
+// idle lets hours or days pass, in which no store without TakeOver may send a request.
 func (w *world) idle(m *machine) {
 	w.heal()
 	status := m.store.PersistenceStatus().Backup
@@ -414,9 +439,19 @@ func (w *world) idle(m *machine) {
 		require.Zero(w.t, status.Lag, "a reachable bucket should catch up: %v", status.Err)
 		w.confirmed(m.state)
 	}
+	w.stopHeartbeats()
 	before := m.conn.count()
 	sleep(time.Duration(w.rng.Int64N(int64(4 * day))))
 	require.Equal(w.t, before, m.conn.count(), "an idle store should send no requests")
+}
+
+// stopHeartbeats closes the stores that send heartbeats, which take too long to simulate for days.
+func (w *world) stopHeartbeats() {
+	for _, m := range w.machines {
+		if m.store != nil && m.takesOver {
+			w.close(m)
+		}
+	}
 }
 
 // lose destroys m while it is written and its bucket is reachable, which may lose two seconds.
@@ -462,6 +497,10 @@ func (w *world) checkPast() {
 	report, err := bucket.Verify(w.t.Context(), w.cloud)
 	if errors.Is(err, persist.ErrNoSnapshot) && w.newest.index == 0 {
 		return
+	}
+	if w.mayLoseObjects && errors.Is(err, persist.ErrCorrupt) {
+		require.ErrorContains(w.t, err, "is intact")
+		err = nil
 	}
 	require.NoError(w.t, err)
 	if !w.mayHaveGaps {
@@ -519,6 +558,14 @@ func (w *world) openPast(p store.Point) *state {
 		return nil
 	}
 
+	if w.mayLoseObjects && errors.Is(err, persist.ErrCorrupt) {
+		return nil
+	}
+	if w.hadWrongClock && errors.Is(err, persist.ErrGap) && strings.Contains(err.Error(), "clock was wrong") {
+		w.events["ambiguous"]++
+		return nil
+	}
+
 	// The last data before the window may begin with a gap, and its position is then not retained.
 	if w.mayHaveGaps && errors.Is(err, persist.ErrGap) && p.Position != 0 {
 		return nil
@@ -536,22 +583,22 @@ func (w *world) checkRetention() {
 	sleep(lateness)
 	m := w.add(vfs.NewMem())
 	m.conn = w.cloud.connect()
-	m.store = open(w.t, m.disk, withTakeOver(w.options(m.conn)))
-	m.state = w.identify(contents(w.t, m.store))
+	require.NoError(w.t, open(w.t, m.disk, withTakeOver(w.options(m))).Close())
+	w.reopen(m)
 	before := w.cloud.names("")
 
-	for range 4 * 10 {
+	for range 4 * 12 {
 		require.True(w.t, w.write(m))
 		sleep(day / 4)
 	}
 	w.checkPast()
 
-	// The snapshot before the window is up to a day older, and objects are deleted once a day.
+	// The window has a day to spare, the snapshot before it is up to a day older, and objects are deleted once a day.
 	for _, name := range w.cloud.names("") {
 		o, _ := w.cloud.get(name)
 		isClaim := bytes.Contains(o.content, []byte("\xa4kind\xa5claim"))
-		if time.Since(o.created) > retention+2*day+day/2 {
-			require.True(w.t, isClaim, "%s should have been deleted", name)
+		if time.Since(o.created) > retention+3*day+day/2 {
+			require.True(w.t, isClaim || strings.HasPrefix(name, "heartbeats/"), "%s should have been deleted", name)
 		}
 	}
 	for _, name := range before {
