@@ -20,7 +20,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// The environment of the child process of TestStoreOnSeaweedFS.
+// The environment of the child processes.
 const (
 	writerURL      = "RESIDE_TEST_WRITER_URL"
 	writerEndpoint = "RESIDE_TEST_WRITER_ENDPOINT"
