@@ -52,3 +52,5 @@ race_gcflags=-dwarf=false
 # Compiling takes much of the time, so the largest packages are not optimized. No process sleeps at its end.
 race_flags=(-race "-gcflags=all=$race_gcflags" -gcflags={github.com/redis/...,$module/types}"=-N -l $race_gcflags")
 export GORACE=atexit_sleep_ms=0
+# By default, the detector maps new shadow memory for each large allocation, and then takes a fault on every page of it.
+GORACE+=" clear_shadow_mmap_threshold=$((16 << 20))"
