@@ -36,7 +36,7 @@ func testClients(t *testing.T, shards int, stop func(*process)) {
 	cli.addr = f.addrs[(victim+1)%3]
 	clients := map[string]counters{}
 	for name, incr := range map[string]incrFunc{"go-redis": goRedisIncr(t, f.addrs), "rueidis": rueidisIncr(t, f.addrs), "redis-cli": cli.incr} {
-		clients[name] = startCounters(t, name, incr)
+		clients[name] = startCounters(t, name, f.throttled(incr))
 	}
 	check := func() {
 		for _, c := range clients {

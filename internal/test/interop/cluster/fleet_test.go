@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -38,6 +39,7 @@ type fleet struct {
 	addrs, dirs []string
 	nodes       []*process // includes those that have ended
 	log         oracle.LogBuffer
+	idle        atomic.Bool // see throttled
 }
 
 // startFleet bootstraps a cluster and waits until it has settled.
@@ -142,10 +144,28 @@ func (f *fleet) healthy(s cluster.Status) bool {
 	})
 }
 
+// busyTime is how long settle waits under the full load. A longer wait is mostly for the probation of a new node.
+const busyTime = 5 * time.Second
+
+// throttled returns a function that calls incr, after a pause if settle has waited for longer than busyTime. That saves
+// minutes of CPU time. There is no pause with RESIDE_LONG=1.
+func (f *fleet) throttled(incr incrFunc) incrFunc {
+	return func(key string) (int64, error) {
+		if f.idle.Load() {
+			time.Sleep(250 * time.Millisecond)
+		}
+		return incr(key)
+	}
+}
+
 // settle waits until the cluster is healthy, and its copies and leaders are balanced.
 func (f *fleet) settle() {
 	f.t.Helper()
+	defer f.idle.Store(false)
+	start := time.Now()
 	f.await(func(s cluster.Status) bool {
+		f.idle.Store(testenv.Long(false, time.Since(start) > busyTime))
+
 		var copies, leads []int
 		for _, n := range s.Nodes {
 			copies, leads = append(copies, n.Copies), append(leads, n.Leads)

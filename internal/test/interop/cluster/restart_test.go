@@ -41,7 +41,7 @@ func startLoaded(t *testing.T, l layout) *loadedFleet {
 func (f *loadedFleet) load() {
 	for _, p := range f.running() {
 		if f.counters[p] == nil {
-			f.counters[p] = startCounters(f.t, p.id, p.incr)
+			f.counters[p] = startCounters(f.t, p.id, f.throttled(p.incr))
 		}
 		f.counters[p].awaitProgress(f.t)
 	}
