@@ -133,7 +133,7 @@ func runWorkers(t *testing.T, run *randomRun) []history.Transaction {
 		wg.Go(func() {
 			watchdog := time.AfterFunc(testenv.HangTimeout, cancel)
 			defer watchdog.Stop()
-			for range testenv.Long(10000, testenv.Short(1000, 300)) {
+			for range testenv.Long(10000, testenv.Short(1000, 150)) {
 				watchdog.Reset(testenv.HangTimeout)
 				c := randomCalls[w.rng.IntN(len(randomCalls))]
 

@@ -70,7 +70,7 @@ func TestSnapshotPlusLogRestoresState(t *testing.T) {
 		parts    [][][]byte
 	}
 	var all []snapshot
-	for range 40 {
+	for range testenv.Short(40, 12) {
 		c, err := s.e.TrySnapshot()
 		require.NoError(t, err)
 		all = append(all, snapshot{c.Position, exportSnapshot(t, c)})

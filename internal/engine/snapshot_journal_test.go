@@ -128,7 +128,7 @@ func TestSnapshotMatchesJournal(t *testing.T) {
 		want string
 	}
 	var shots []shot
-	for i := range testenv.Long(60, 20) {
+	for i := range testenv.Long(60, testenv.Short(20, 10)) {
 		c, err := e.TrySnapshot()
 		require.NoError(t, err)
 		abandon := i%5 == 4

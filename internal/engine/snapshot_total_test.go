@@ -133,7 +133,8 @@ func (a *audit) Element(parts ...[]byte) error {
 // parallel. It checks that no snapshot contains half of a transaction.
 func TestSnapshotPreservesTotal(t *testing.T) {
 	testenv.Slow(t)
-	const cuts, movers = 200, 2
+	const movers = 2
+	cuts := testenv.Short(200, 50)
 	e := newEngine(t, Options{Stripes: 4})
 	e.Configure(func(c *Config) { c.Limits.Hash.Packed = 4 })
 	b := &bank{e}

@@ -22,21 +22,22 @@ import (
 func TestLoopsThatWrite(t *testing.T) {
 	testenv.Slow(t)
 	testenv.Sequential(t)
+	rounds := testenv.Long(9, 3)
 	t.Run("local", func(t *testing.T) {
 		s := local(t)
-		storetest.CheckLoops(t, s, s, 90)
+		storetest.CheckLoops(t, s, s, 10*rounds)
 	})
 	t.Run("two clients", func(t *testing.T) {
 		addr := served(t)
-		storetest.CheckLoops(t, open(t, remote.Options{}, addr), open(t, remote.Options{}, addr), 9)
+		storetest.CheckLoops(t, open(t, remote.Options{}, addr), open(t, remote.Options{}, addr), rounds)
 	})
 	t.Run("near cache", func(t *testing.T) {
 		s := open(t, remote.Options{Near: remote.Near{Patterns: []string{"*"}}}, served(t))
-		storetest.CheckLoops(t, s, s, 9)
+		storetest.CheckLoops(t, s, s, rounds)
 	})
 	t.Run("redis", func(t *testing.T) {
 		s := open(t, remote.Options{}, oracle.StartRedis(t))
-		storetest.CheckLoops(t, s, s, 9)
+		storetest.CheckLoops(t, s, s, rounds)
 	})
 }
 

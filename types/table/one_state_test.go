@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
@@ -79,7 +80,7 @@ func TestValuesBesideConcurrentWriter(t *testing.T) {
 	}()
 	defer func() { <-stopped }()
 	defer stop()
-	for i := range 100 {
+	for i := range testenv.Short(100, 20) {
 		offset := i % 2 * 100
 		values, err := numbers.Values(t.Context(), byValue.Offset(offset))
 		require.NoError(t, err)

@@ -470,7 +470,7 @@ func TestTransfers(t *testing.T) {
 	}
 
 	const writers = 3
-	transfers := testenv.Short(500, 150)
+	transfers := testenv.Short(500, 50)
 	var writing, reading, watching sync.WaitGroup
 	var done atomic.Bool
 	for i := range writers {

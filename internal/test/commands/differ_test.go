@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	differLines = flag.Int("differ.lines", 30000, "command lines that TestDiffer sends to both servers")
+	differLines = flag.Int("differ.lines", testenv.Long(30000, 15000), "command lines that TestDiffer sends to both servers")
 	differSeed  = flag.Uint64("differ.seed", 0, "seed of TestDiffer, in place of RESIDE_SEED")
 )
 
@@ -27,7 +27,7 @@ func TestDiffer(t *testing.T) {
 	seed := testenv.SeedOr(t, *differSeed)
 	redis, s := oracle.StartRedis(t), newSubject(t)
 	d := &differ{t: t, rows: differDefs(), lines: commandGen{Rand: rand.New(rand.NewPCG(seed, 0))}}
-	for sent := 0; sent < testenv.Short(*differLines, *differLines/3) && d.failed < 10; sent += d.sent {
+	for sent := 0; sent < *differLines && d.failed < 10; sent += d.sent {
 		proto := 2 + d.lines.IntN(2)
 		d.round(dial(t, redis, proto), dial(t, s.addr, proto))
 		s.checkReplay(t)

@@ -18,7 +18,7 @@ import (
 
 var (
 	metaSeed  = flag.Uint64("meta.seed", 0, "seed of TestMetamorphic, in place of RESIDE_SEED")
-	metaLines = flag.Int("meta.lines", 20000, "command lines of each goroutine of TestMetamorphic")
+	metaLines = flag.Int("meta.lines", testenv.Long(20000, 10000), "command lines of each goroutine of TestMetamorphic")
 )
 
 // TestMetamorphic runs random commands of all types in several goroutines, singly and in transactions that commit

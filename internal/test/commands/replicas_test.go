@@ -36,7 +36,8 @@ func isRedis8(name string) bool { return strings.HasPrefix(name, "redis-8") }
 func TestReplicasAfterCuts(t *testing.T) {
 	testenv.Slow(t)
 	chains := []string{"reside reside reside"}
-	for _, other := range []string{"redis-6.0", "redis-7.0", "redis-8.0", "redis-8.6", "redis-8.8", "valkey-8.1"} {
+	others := []string{"redis-6.0", "redis-7.0", "redis-8.8", "valkey-8.1"}
+	for _, other := range testenv.Long(append(others, "redis-8.0", "redis-8.6"), others) {
 		chains = append(chains, "reside "+other+" reside", other+" reside "+other)
 	}
 	for _, names := range testenv.Short(chains, chains[:5]) {

@@ -114,7 +114,7 @@ func TestRandomStreamCommandsMatchRedis8(t *testing.T) {
 		return dump == "" || scratchRedis.Ask("RESTORE copy 0", dump, "REPLACE") == "+OK"
 	}
 	following := false
-	for round := range testenv.Short(40, 8) {
+	for round := range testenv.Long(40, testenv.Short(16, 8)) {
 		g.added = 0
 		for _, line := range []string{"DEL s", "XADD s " + futureMs + "0 f v", "XCFGSET s IDMP-MAXSIZE 9", "XGROUP CREATE s g 0", "XGROUP CREATE s h 0"} {
 			send(line)

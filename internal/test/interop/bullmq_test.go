@@ -4,6 +4,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -32,6 +33,9 @@ func nodeProgram(t *testing.T, args ...string) *exec.Cmd {
 func TestBullMQ(t *testing.T) {
 	testenv.Slow(t)
 	eachServer(t, "", func(t *testing.T, addr string) {
+		if strings.HasSuffix(t.Name(), "/Redis") && testenv.Long(false, true) {
+			t.Skip("needs RESIDE_LONG=1: the run on Redis checks only the suite itself")
+		}
 		_, port, err := net.SplitHostPort(addr)
 		require.NoError(t, err)
 		c := nodeProgram(t, "queues.test.js")

@@ -18,8 +18,7 @@ const maxArgs = 64 << 10
 // and when they are copied.
 func TestLargeKeys(t *testing.T) {
 	testenv.SkipShort(t, "has very large inputs")
-	replicas := startReplicas(t)
-	s := newSource(t, testenv.Long(replicas, replicas[:1]))
+	s := newSource(t, startReplicas(t, testenv.Long(allTargets, allTargets[:1])))
 	c, err := oracle.Dial(s.addr, 2)
 	require.NoError(t, err)
 	defer c.Close()
@@ -53,7 +52,7 @@ func TestLargeKeys(t *testing.T) {
 
 // TestHashFieldTTLsPropagate checks that field TTLs are replicated when a hash is modified or copied.
 func TestHashFieldTTLsPropagate(t *testing.T) {
-	s := newSource(t, newest(startReplicas(t)))
+	s := newSource(t, newest(startReplicas(t, allTargets)))
 	c, err := oracle.Dial(s.addr, 2)
 	require.NoError(t, err)
 	defer c.Close()

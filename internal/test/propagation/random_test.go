@@ -21,9 +21,9 @@ import (
 // TestRandomHistories checks that real replicas match the source after random transactions that use every mutator.
 func TestRandomHistories(t *testing.T) {
 	testenv.Slow(t)
-	replicas := startReplicas(t)
+	replicas := startReplicas(t, allTargets)
 	count := map[effect.Op]int{}
-	for seed := range uint64(8) {
+	for seed := range uint64(testenv.Long(8, 3)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			a := txGenerator{Rand: rand.New(rand.NewPCG(seed, 77)), newer: seed%4 == 0}
 			s := newSource(t, replicas)

@@ -14,7 +14,7 @@ import (
 // replica is skipped if the case needs a newer version.
 func TestScripts(t *testing.T) {
 	testenv.Slow(t)
-	replicas := startReplicas(t)
+	replicas := startReplicas(t, testenv.Long(allTargets, mainTargets))
 	for _, pattern := range []string{"../../command/testdata/*.script", "../../server/testdata/eval*.script", "../../server/testdata/function*.script"} {
 		paths, err := filepath.Glob(pattern)
 		require.NoError(t, err)

@@ -37,23 +37,34 @@ type source struct {
 	released bool // XNACK has run, for which older replicas have a stand-in consumer
 }
 
-// startReplicas starts a replica of each installed version. Some servers also run with an older target version.
-func startReplicas(t testing.TB) (all []*replica) {
-	for _, o := range []struct {
-		name string
-		v    redisver.Version
-	}{
+// A target is a server, and the version for which commands are propagated to it.
+type target struct {
+	name string
+	v    redisver.Version
+}
+
+var (
+	// mainTargets has the oldest Redis, the oracle, the newest Redis, and Valkey.
+	mainTargets = []target{
 		{"redis", propagate.Redis70},
+		{"redis-6.0", propagate.Redis60},
+		{"redis-8.8", propagate.Redis88},
+		{"valkey-8.1", propagate.Redis72},
+	}
+	// allTargets adds the versions in between. Some servers also run with an older target version.
+	allTargets = slices.Concat(mainTargets, []target{
 		{"redis", propagate.Redis62},
 		{"redis", propagate.Redis60},
-		{"redis-6.0", propagate.Redis60},
 		{"redis-8.0", propagate.Redis80},
 		{"redis-8.0", propagate.Redis74},
 		{"redis-8.6", propagate.Redis80},
 		{"redis-8.8", propagate.Redis80},
-		{"redis-8.8", propagate.Redis88},
-		{"valkey-8.1", propagate.Redis72},
-	} {
+	})
+)
+
+// startReplicas starts a replica for each target whose server is installed.
+func startReplicas(t testing.TB, targets []target) (all []*replica) {
+	for _, o := range targets {
 		if o.name == "redis" || oracle.OtherPath(t, o.name) != "" {
 			all = append(all, startReplica(t, o.name, o.v))
 		}

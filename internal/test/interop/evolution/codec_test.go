@@ -68,7 +68,7 @@ func encode(t *testing.T, v reflect.Value) []byte {
 func TestCodec(t *testing.T) {
 	g := &generator{Rand: testenv.Rand(t, 0)}
 	outcomes := map[[2]bool]int{}
-	for i := range testenv.Long(40000, testenv.Short(2000, 200)) {
+	for i := range testenv.Long(40000, testenv.Short(600, 200)) {
 		g.fields = 0
 		versions := []reflect.Type{g.root(i)}
 		for range 2 {

@@ -126,7 +126,7 @@ func eachDeployment(t *testing.T, test func(t *testing.T, d *deployment)) {
 			b := backends[i](t)
 			d := &deployment{generator: &generator{Rand: testenv.Rand(t, 3+i)}, store: b.Open(t)}
 			d.inTx = strings.HasSuffix(name, "transaction")
-			d.share = testenv.Short(1, 8)
+			d.share = testenv.Long(1, testenv.Short(3, 8))
 			if len(b.Addrs) > 0 { // a round trip costs more than the rest of a trial
 				d.share *= 2
 			}

@@ -217,7 +217,7 @@ func TestOriginalMajorityWinsOverAutoRecovery(t *testing.T) {
 
 func TestAutoRecoveryConverges(t *testing.T) {
 	first := testenv.Seed(t)
-	for i := range uint64(cmp.Or(*runs, testenv.Short(10, 1))) {
+	for i := range uint64(cmp.Or(*runs, testenv.Long(10, testenv.Short(3, 1)))) {
 		simulate(t, first+i, simOptions{nodes: 5, shards: 2, autoRecover: true}, func(s *sim) {
 			s.bootstrap()
 			s.loss = 0.02

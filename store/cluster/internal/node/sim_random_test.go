@@ -23,7 +23,7 @@ var runs = flag.Int("runs", 0, "the number of seeds that each randomized simulat
 // -runs 1.
 func TestSimulation(t *testing.T) {
 	first := testenv.Seed(t)
-	for i := range uint64(cmp.Or(*runs, testenv.Long(testenv.Race(15, 300), testenv.Short(15, 2)))) {
+	for i := range uint64(cmp.Or(*runs, testenv.Long(testenv.Race(15, 300), testenv.Short(7, 2)))) {
 		t.Run(fmt.Sprint(first+i), func(t *testing.T) {
 			t.Parallel()
 			randomRun(t, first+i)

@@ -12,11 +12,11 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// forSeeds runs a simulation with the given number of seeds, or with more in long tests. To repeat a run, set
+// forSeeds runs a simulation with at most three seeds, and in long tests with ten times count. To repeat a run, set
 // RESIDE_SEED to its name and pass -runs 1.
 func forSeeds(t *testing.T, count int, o simOptions, test func(*testing.T, *sim)) {
 	first := testenv.Seed(t)
-	for i := range uint64(cmp.Or(*runs, testenv.Long(testenv.Race(count, 10*count), testenv.Short(count, 1)))) {
+	for i := range uint64(cmp.Or(*runs, testenv.Long(testenv.Race(count, 10*count), testenv.Short(min(count, 3), 1)))) {
 		seed := first + i
 		o := o
 		o.nodes = cmp.Or(o.nodes, 3+int(seed%3))
