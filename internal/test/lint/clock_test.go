@@ -46,6 +46,7 @@ func clockExceptions() map[string]string {
 		"internal/test/interop/cluster/bench_test.go":         "measures idle processes",
 		"internal/test/interop/cluster/chaos_test.go":         "faults of processes last for a real time",
 		"internal/test/interop/cluster/child_network_test.go": "delays real connections",
+		"internal/test/interop/cluster/fleet_test.go":         "reduces the load on real processes",
 	}
 }
 
