@@ -46,7 +46,7 @@ func (e *Entry) isHeldLock() bool {
 
 // Protects reports whether key is never evicted while it holds a value of the given kind.
 func (c *Config) Protects(key []byte, kind Kind) bool {
-	if protected.Match(key, uint8(kind)) {
+	if protected.Match(key, uint8(kind)) || string(key) == protected.UnfinishedCopy {
 		return true
 	}
 	for _, pattern := range c.NoEvict {

@@ -27,7 +27,12 @@ const maxQueues = 1000
 type queues struct {
 	mu     sync.Mutex
 	counts map[QueueName]*QueueCounts
+
+	wholeDBs sync.Map
 }
+
+// WholeDBs returns the set of databases that a queue has found not to be half copied.
+func (e *Engine) WholeDBs() *sync.Map { return &e.queues.wholeDBs }
 
 // AddQueue registers a queue if it is new, and returns its counters. Once maxQueues are registered, each call for
 // another queue returns new counters.

@@ -23,6 +23,9 @@ func WithSync(ctx context.Context) context.Context {
 	return context.WithValue(ctx, syncKey{}, true)
 }
 
+// WithoutSync returns a context in which an earlier WithSync has no effect.
+func WithoutSync(ctx context.Context) context.Context { return context.WithValue(ctx, syncKey{}, nil) }
+
 // WantsSync reports whether ctx comes from WithSync.
 func WantsSync(ctx context.Context) bool { return syncRequested.Load() && ctx.Value(syncKey{}) != nil }
 

@@ -5,14 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/redis/rueidis"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/store"
 )
@@ -24,16 +25,16 @@ type CopyOptions struct {
 	Replace bool
 	// Prefixes maps the Prefix of tables and queues in the source to their Prefix in the destination, as in
 	// {"": "{shop}:"}. Other keys keep their names, and Replace compares the new names. If two tables or queues would
-	// get the same keys, Copy fails, before it writes anything if both exist at its start. The destination must be
-	// on another server than the source. The default is no renaming.
+	// get the same keys, Copy fails, before it writes anything if both exist at its start. The default is no renaming.
 	Prefixes map[string]string
-	// Cutover is called once, when the copy has caught up except for concurrent writes. It should stop the writers,
-	// or pause them until Copy returns. A large key that keeps changing is copied only then. The default is to wait for
-	// a round of copying during which no key changes. Copy logs a warning if the source still changes a minute after
-	// the copy has stopped gaining on it.
+	// Cutover is called once, when the copy has caught up except for concurrent writes, and the destination has been
+	// verified. It should stop the writers, or pause them until Copy returns. A large key that keeps changing is copied
+	// only then. Afterwards Copy waits for a round of copying during which no key is written, and fails if it has not
+	// gained on the writers for a minute. The default is to stop no writers.
 	//
 	// An open table is a writer too: it deletes its expired records. Copy suspends that for the tables that were opened
-	// on src, but not for those of other clients.
+	// on src, but not for those of other clients. Writes to the same key names in another database of the source's
+	// server count as well, because invalidations name no database.
 	Cutover func(context.Context) error
 	// Progress is called periodically with the number of keys copied so far. A key that is copied again counts
 	// again. The default is no reporting.
@@ -41,20 +42,29 @@ type CopyOptions struct {
 }
 
 // Copy copies the keys of src's selected database to dst's selected database, while src may still be written to. It
-// returns nil once the two databases are equal. Each store may be remote or in-process. A key that changes is
-// copied again in full.
+// returns nil once the two databases are equal, apart from keys and fields that have expired. Each store may be remote
+// or in-process, but they must not be on the same server. A key that changes is copied again in full.
+//
+// Until Copy succeeds, dst has the key "reside:unfinished-copy", unless an ACL denies that. Tables and queues refuse a
+// database with that key, Copy refuses it as a source, and [store.Open] logs a warning. Delete the key to use the
+// incomplete data. A persistent in-process dst is on disk when Copy returns nil. For a server, that takes a ctx from
+// [store.WithSync].
 //
 // A large hash, set or sorted set is sent in pieces to a temporary key, whose name is the key's followed by
 // ":reside-copy:" and a random text. A script then renames it, together with the other keys of its table. Until then
-// the destination needs memory for both the old and the new value. If it keeps evicting the temporary key, the error
-// matches [store.ErrNoMemory]. Copy never copies such keys, and deletes those that an interrupted call has left in dst.
+// the destination needs memory for both the old and the new value. Copy never copies such keys, and deletes those that
+// an interrupted call has left in dst.
 //
-// Copy fails if a connection to the source is lost or the source's primaries change. In that case call it again
+// Copy fails if it loses a connection, if the primaries of either store change, or if the destination loses keys. After
+// an eviction, the error matches [store.ErrNoMemory]. After any failure, resume the writers on src, and call Copy again
 // with Replace set.
+//
+// Permit INFO on both servers. Without it, Copy looks up every key while the writers are stopped, and can miss a SWAPDB
+// on Redis.
 func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
-	from, releaseFrom := openSide(src)
+	from, releaseFrom := openSide(src, "source")
 	defer releaseFrom()
-	to, releaseTo := openSide(dst)
+	to, releaseTo := openSide(dst, "destination")
 	defer releaseTo()
 	c := &copier{
 		CopyOptions: o,
@@ -64,8 +74,9 @@ func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
 		all:         true,
 		changed:     map[string]bool{},
 		streams:     map[string][32]byte{},
+		busy:        map[string]bool{},
 	}
-	if err := c.checkDestination(ctx); err != nil {
+	if err := c.checkEmpty(ctx); err != nil {
 		return err
 	}
 	defer c.close()
@@ -81,6 +92,11 @@ func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
 	client, _ := bridge.Target(src).Client()
 	resume := client.PauseReclaim()
 	defer resume()
+
+	// A cluster's restore verifies its result itself, because it shares the destination with clients.
+	if bridge.Merges(ctx) {
+		return c.settle(ctx)
+	}
 	return c.run(ctx)
 }
 
@@ -88,33 +104,32 @@ func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
 type copier struct {
 	CopyOptions
 	prefixes protected.Prefixes
-	from, to copySide
-	nodes    []string
-	epoch    uint64  // of the survey that found nodes
-	trackers []*conn // one for each node
+	from, to *copySide
 
-	noMemoryUsage bool        // the source has refused MEMORY USAGE
-	noFieldTTLs   atomic.Bool // the source lacks HPEXPIRETIME
+	token     string // the value of the destination's marker, or "" if it has none
+	probe     string // a key of the destination that the source reports only if they are one server
+	swaps     int64  // how often the servers have run SWAPDB
+	evictions int64  // the destination's counter when it was last known to lack no key
+
+	noMemoryUsage bool // the source has refused MEMORY USAGE
 
 	visited     map[string]bool // this round's tables, queues and large keys, by their first new name
 	largeGroups int64           // how often the copy of a large group has begun
 
 	obsolete []string // the destination's keys with an old prefix
 
-	firstStall  time.Time // when a round first copied no fewer keys than the one before it
-	loggedStall bool
-
 	mu        sync.Mutex
 	all       bool                // every key may have changed
 	changed   map[string]bool     // keys of the source that changed after they were copied
 	streams   map[string][32]byte // checksums of the copied streams; changes to consumer groups send no invalidation
+	busy      map[string]bool     // large groups that have changed during a complete attempt, by their first new name
 	leftovers []string            // staged keys that remain to be deleted
 	copied    int64
 }
 
-// checkDestination finds the staged keys that an earlier Copy has left. It fails if the destination has other keys,
-// unless they may be replaced.
-func (c *copier) checkDestination(ctx context.Context) error {
+// checkEmpty finds the staged keys that an earlier Copy has left. It fails if the destination has data, unless that may
+// be replaced.
+func (c *copier) checkEmpty(ctx context.Context) error {
 	existing, err := c.to.store.Len(ctx)
 	if err != nil || existing == 0 {
 		return err
@@ -129,7 +144,7 @@ func (c *copier) checkDestination(ctx context.Context) error {
 		}
 		if isStaged(name) {
 			c.leftovers = append(c.leftovers, name)
-		} else if !c.Replace {
+		} else if !c.Replace && name != protected.UnfinishedCopy {
 			const remedy = "set CopyOptions.Replace to discard them, including any writes there since an earlier copy"
 			return fmt.Errorf("remote: copy: the destination already has %d keys; %s", existing, remedy)
 		}
@@ -141,20 +156,9 @@ func (c *copier) checkDestination(ctx context.Context) error {
 func (c *copier) listen(ctx context.Context) error {
 	return c.from.retry(ctx, policy{}, func(*failure) error {
 		c.close()
-		where, err := c.from.surveyOnce(ctx)
-		if err != nil {
-			return err
-		}
-		c.nodes = where.nodes()
-		c.epoch = where.epoch
-		for _, node := range c.nodes {
-			tracker, err := c.from.connect(ctx, endpoint{node, 0, copying}, c.invalidate)
-			if err != nil {
-				return err
-			}
-			c.trackers = append(c.trackers, tracker)
-		}
-		return nil
+		return c.from.watch(ctx, func(node string) (*conn, error) {
+			return c.from.connect(ctx, endpoint{node, 0, copying}, c.invalidate)
+		})
 	})
 }
 
@@ -169,12 +173,8 @@ func (c *copier) invalidate(names []rueidis.RedisMessage) {
 
 // awaitChanges returns when the source has reported all changes that it made before the call.
 func (c *copier) awaitChanges(ctx context.Context) error {
-	for _, tracker := range c.trackers { // all earlier changes are reported before the reply
-		if _, err := (attemptConn{conn: tracker}).send(ctx, stringArgs("PING")); err != nil {
-			return fmt.Errorf("remote: lost the connection that reports the source's changes: %w", failureOf(err).err)
-		}
-	}
-	return nil
+	_, err := c.from.askPrimaries(ctx, "PING") // all earlier changes are reported before the reply
+	return err
 }
 
 // hasChanged reports whether the next round will copy g.
@@ -184,10 +184,12 @@ func (c *copier) hasChanged(g copyGroup) bool {
 	return c.all || slices.ContainsFunc(g, func(k copyKey) bool { return c.changed[k.from] })
 }
 
-func (c *copier) markChanged(name string) {
+func (c *copier) markChanged(g copyGroup) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.changed[name] = true
+	for _, k := range g {
+		c.changed[k.from] = true
+	}
 }
 
 func (c *copier) forgetChanges(g copyGroup) {
@@ -199,63 +201,120 @@ func (c *copier) forgetChanges(g copyGroup) {
 }
 
 func (c *copier) close() {
-	for _, tracker := range c.trackers {
+	for _, tracker := range c.from.conns {
 		tracker.retire()
 	}
-	c.trackers = nil
+	c.from.conns = nil
 }
 
-// run copies changed keys in rounds until a round finds no change. It calls the CopyOptions.Cutover callback once,
-// when few changes remain or their number stops shrinking.
-func (c *copier) run(ctx context.Context) error {
-	last := int64(-1)
+// run copies all keys into a destination that is marked as unfinished meanwhile.
+func (c *copier) run(ctx context.Context) (err error) {
+	if err := c.checkSource(ctx); err != nil {
+		return err
+	}
+	if err := c.watchDestination(ctx); err != nil {
+		return err
+	}
+	if err := c.mark(ctx); err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			c.markAgain(ctx)
+		}
+	}()
+
+	// A single server syncs its writes in order, so it suffices to wait for the last one, which deletes the marker.
+	bulk := ctx
+	if c.token != "" && len(c.to.conns) == 1 && !c.to.watched.cluster {
+		bulk = engine.WithoutSync(ctx)
+	}
+
+	if c.Cutover != nil {
+		if err := c.copyAndVerify(bulk, c.catchUp); err != nil {
+			return err
+		}
+		if err := c.Cutover(ctx); err != nil {
+			return err
+		}
+	}
+	if err := c.copyAndVerify(bulk, c.settle); err != nil {
+		return err
+	}
+
+	// These keys go last, because they are the only copy of their data if the source is a replica of the destination.
+	if err := c.to.unlink(bulk, c.obsolete); err != nil {
+		return fmt.Errorf("remote: copy: cannot delete the keys with an old prefix: %w", err)
+	}
+	return c.unmark(ctx)
+}
+
+// catchUp copies changed keys in rounds, until few remain or their number stops shrinking.
+func (c *copier) catchUp(ctx context.Context) error {
+	last := int64(math.MaxInt64)
 	for {
 		before := c.work()
-		quiet, err := c.round(ctx)
-		n := c.work() - before
-		stalled := last >= 0 && n >= last
-		switch {
-		case err != nil:
+		all, changed, err := c.takeChanges(ctx)
+		if err != nil {
 			return err
-		case c.Cutover != nil && (n <= copyBatch || stalled):
-			err = c.Cutover(ctx)
-			c.Cutover = nil
-			if err != nil {
-				return err
-			}
-		case quiet && n == 0:
-			return c.finish(ctx)
 		}
-		if stalled {
-			c.logIfEndless()
+		if err := c.round(ctx, all, changed); err != nil {
+			return err
+		}
+		n := c.work() - before
+		if n <= copyBatch || n >= last {
+			return nil
 		}
 		last = n
 	}
 }
 
-// finish is called when the destination has all keys of the source.
-func (c *copier) finish(ctx context.Context) error {
-	if err := c.sameNodes(ctx); err != nil {
-		return err
+// maxStall is how long settle continues without gaining on the source.
+const maxStall = time.Minute
+
+var errEndless = errors.New("remote: copy: cannot finish, because the source keeps changing; stop all writers in " +
+	"CopyOptions.Cutover, including other processes that have a table open")
+
+// settle copies changed keys in rounds, until a round finds that no key was written.
+func (c *copier) settle(ctx context.Context) error {
+	least := int64(math.MaxInt64)
+	var gained time.Time
+	for {
+		before := c.work()
+		all, changed, err := c.takeChanges(ctx)
+		if err != nil {
+			return err
+		}
+		written := all
+		if !all {
+			written, err = c.anyWritten(ctx, changed)
+			if err != nil {
+				return err
+			}
+		}
+		if !written {
+			changed = nil // the destination expires them itself
+		}
+		if err := c.round(ctx, all, changed); err != nil {
+			return err
+		}
+
+		n := c.work() - before
+		switch {
+		case !written && n == 0:
+			return nil
+		case n < least:
+			least = n
+			gained = time.Now()
+		case time.Since(gained) >= maxStall:
+			return errEndless
+		}
 	}
-	// These keys go last, because they are the only copy of their data if the source is a replica of the destination.
-	if err := c.to.unlink(ctx, c.obsolete); err != nil {
-		return fmt.Errorf("remote: copy: cannot delete the keys with an old prefix: %w", err)
-	}
-	return nil
 }
 
 // work returns a measure of the copying so far, in keys. A large group counts as more than a few keys, so that it gets
 // another chance to be copied before Cutover stops the writers.
 func (c *copier) work() int64 { return c.copied + c.largeGroups*(copyBatch+1) }
-
-func (c *copier) sameNodes(ctx context.Context) error {
-	now, err := c.from.survey(ctx)
-	if err == nil && (now.epoch != c.epoch || !slices.Equal(now.nodes(), c.nodes)) {
-		err = errors.New("remote: copy may be incomplete: the source's set of primary nodes changed while it was running")
-	}
-	return err
-}
 
 const (
 	// copyBatch is how many keys are copied between two calls of Progress.
@@ -266,30 +325,49 @@ const (
 	maxLargeGroups = 4
 )
 
-// round copies the keys that changed since the last round. quiet is true if the source had reported no change.
-func (c *copier) round(ctx context.Context) (quiet bool, err error) {
-	if err := c.to.unlink(ctx, c.leftovers); err != nil {
-		return false, fmt.Errorf("remote: copy: cannot delete temporary keys: %w", err)
+// takeChanges returns the source's keys that have changed since the last call. all is true if any key may have.
+func (c *copier) takeChanges(ctx context.Context) (all bool, changed map[string]bool, err error) {
+	// Redis sends no invalidation for SWAPDB, and a second one would return the marker to the destination.
+	swaps, err := c.countSwaps(ctx)
+	if err != nil {
+		return false, nil, err
 	}
-	c.leftovers = nil
+	swapped := swaps != c.swaps
+	c.swaps = swaps
 	if err := c.awaitChanges(ctx); err != nil {
-		return false, err
+		return false, nil, err
 	}
+
 	c.mu.Lock()
-	all := c.all
-	changed := c.changed
+	defer c.mu.Unlock()
+	if c.probe != "" && c.changed[c.probe] { // the source is a replica of the destination
+		return false, nil, errSameServer
+	}
+	if swapped {
+		clear(c.streams)
+	}
+	all = c.all || swapped
+	changed = c.changed
 	c.all = false
 	c.changed = map[string]bool{}
-	c.mu.Unlock()
+	return all, changed, nil
+}
+
+// round copies all keys, or else the changed ones and the streams.
+func (c *copier) round(ctx context.Context, all bool, changed map[string]bool) error {
+	if err := c.to.unlink(ctx, c.leftovers); err != nil {
+		return fmt.Errorf("remote: copy: cannot delete temporary keys: %w", err)
+	}
+	c.leftovers = nil
 
 	c.visited = map[string]bool{}
 	if all {
 		if !bridge.Merges(ctx) {
-			if err := c.copyKeysOf(ctx, c.to.store, nil); err != nil {
-				return false, err
+			if err := c.to.scanKeys(ctx, nil, c.copyKeys); err != nil {
+				return err
 			}
 		}
-		return false, c.copyKeysOf(ctx, c.from.store, c.prefixes)
+		return c.from.scanKeys(ctx, c.prefixes, c.copyKeys)
 	}
 	names := map[string]bool{}
 	for name := range changed {
@@ -300,30 +378,21 @@ func (c *copier) round(ctx context.Context) (quiet bool, err error) {
 	}
 	for batch := range slices.Chunk(slices.Collect(maps.Keys(names)), copyBatch) {
 		if err := c.copyKeys(ctx, batch); err != nil {
-			return false, err
-		}
-	}
-	return len(changed) == 0, nil
-}
-
-// copyKeysOf calls copyKeys for all keys of s. prefixes gives them their names in the destination.
-func (c *copier) copyKeysOf(ctx context.Context, s *store.Store, prefixes protected.Prefixes) error {
-	var names []string
-	for name, err := range s.Scan(ctx, store.ScanOptions{Batch: copyBatch}) {
-		names = append(names, prefixes.Rename(name))
-		if err == nil && len(names) == copyBatch {
-			err = c.copyKeys(ctx, names)
-			names = names[:0]
-		}
-		if err != nil {
 			return err
 		}
 	}
-	return c.copyKeys(ctx, names)
+	return nil
 }
 
 // copyKeys makes the named keys of the destination, and the other keys of their groups, equal to those of the source.
 func (c *copier) copyKeys(ctx context.Context, names []string) error {
+	names = slices.DeleteFunc(names, c.isInternal)
+	if len(names) == 0 {
+		return nil
+	}
+	if err := c.checkDestination(ctx); err != nil {
+		return err
+	}
 	groups, obsolete, err := c.plan(ctx, names)
 	if err != nil {
 		return err
@@ -349,7 +418,7 @@ func (c *copier) copyKeys(ctx context.Context, names []string) error {
 			return err
 		}
 	}
-	if c.Progress != nil && len(names) > 0 {
+	if c.Progress != nil {
 		c.Progress(c.copied)
 	}
 	return nil
@@ -360,9 +429,6 @@ func (c *copier) copyKeys(ctx context.Context, names []string) error {
 func (c *copier) plan(ctx context.Context, names []string) (groups []copyGroup, obsolete []string, err error) {
 	var keys []*copyKey
 	for _, name := range names {
-		if isStaged(name) {
-			continue
-		}
 		g, err := c.groupOf(ctx, name)
 		if err != nil {
 			return nil, nil, err
@@ -383,6 +449,12 @@ func (c *copier) plan(ctx context.Context, names []string) (groups []copyGroup, 
 		}
 	}
 	return groups, obsolete, c.findLarge(ctx, keys)
+}
+
+// isInternal reports whether the named key belongs to a Copy and not to the data.
+func (c *copier) isInternal(name string) bool {
+	isOwnMarker := c.token != "" && name == protected.UnfinishedCopy
+	return isOwnMarker || isStaged(name)
 }
 
 // lostInFailover reports whether err is that of a write that one of Reside's clusters may not have committed. Such a

@@ -2,8 +2,6 @@ package remote
 
 import (
 	"context"
-	"crypto/rand"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -113,15 +111,11 @@ func (c *copier) existingKey(ctx context.Context, name string) (string, error) {
 	return "", nil
 }
 
-var errRenameInPlace = errors.New("remote: copy: CopyOptions.Prefixes needs a destination on another server than the " +
-	"source; to rename in place, stop the writers, and copy to an in-process store and back")
-
 // checkPrefixes fails if CopyOptions.Prefixes cannot be applied to the source as it is now.
 func (c *copier) checkPrefixes(ctx context.Context) error {
 	if len(c.prefixes) == 0 {
 		return nil
 	}
-	var example string // a key that is renamed
 	for name, err := range c.from.store.Scan(ctx, store.ScanOptions{Match: "*}:*", Batch: copyBatch}) {
 		if err != nil {
 			return err
@@ -130,39 +124,9 @@ func (c *copier) checkPrefixes(ctx context.Context) error {
 		if renamed == name {
 			continue
 		}
-		example = name
 		if _, _, err := c.sourceOf(ctx, renamed); err != nil {
 			return err
 		}
-	}
-	if example == "" {
-		return nil
-	}
-	return c.checkDistinct(ctx, example)
-}
-
-// checkDistinct fails if the source reports a write to the destination. Their addresses cannot show whether they are one
-// server. name is a key of the source that is renamed.
-func (c *copier) checkDistinct(ctx context.Context, name string) error {
-	probe := cluster.Sibling(c.prefixes.Rename(name), protected.StagedMarker+rand.Text())
-	_, err := c.to.write(ctx, probe, stringArgs("SET", probe, ""))
-	if isRefusedCommand(err) { // a copy in place then ends with a collision
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if err := c.to.unlink(ctx, []string{probe}); err != nil {
-		return err
-	}
-	if err := c.awaitChanges(ctx); err != nil {
-		return err
-	}
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.changed[probe] {
-		return errRenameInPlace
 	}
 	return nil
 }

@@ -246,7 +246,7 @@ func TestCopyNeverPublishesEvictedKey(t *testing.T) {
 			require.ErrorIs(t, err, store.ErrNoMemory)
 			require.ErrorContains(t, err, `key "k": the destination has evicted`)
 			require.Equal(t, "old", to.Must("GET k"))
-			require.Equal(t, "1", to.Must("DBSIZE"))
+			require.Equal(t, "2", to.Must("DBSIZE"), "the key and the marker")
 
 			evictions.Store(1)
 			require.NoError(t, remote.Copy(t.Context(), dst, src, remote.CopyOptions{Replace: true}))
@@ -307,7 +307,7 @@ func TestCopyPublishesWholeTables(t *testing.T) {
 				return true
 			})
 			options := remote.CopyOptions{Cutover: func(context.Context) error {
-				assert.Equal(t, "0", to.Must("DBSIZE"))
+				assert.Equal(t, "1", to.Must("DBSIZE"), "only the marker")
 				stopped.Store(true)
 				return nil
 			}}
@@ -377,7 +377,7 @@ func TestCopyRemovesStagedKeys(t *testing.T) {
 		return true
 	})
 	require.ErrorIs(t, remote.Copy(ctx, dst, src, remote.CopyOptions{}), context.Canceled)
-	require.Equal(t, "0", to.Must("DBSIZE"), "a canceled copy cleans up")
+	require.Equal(t, []string{marker}, must(dst.Keys(t.Context(), "*")), "a canceled copy cleans up")
 
 	pieces := 0
 	killed := intercepted(t, to.Addr, func(args []string) bool {
@@ -387,6 +387,7 @@ func TestCopyRemovesStagedKeys(t *testing.T) {
 		return pieces < 3
 	})
 	require.Error(t, remote.Copy(t.Context(), killed, src, remote.CopyOptions{}))
+	to.Must("DEL", marker)
 	require.Contains(t, to.Must("RANDOMKEY"), "set:reside-copy:")
 
 	third := local(t)
@@ -428,7 +429,7 @@ func TestCopyRetainsOldValueIfRenameIsDenied(t *testing.T) {
 	dst := open(t, remote.Options{}, to.Addr)
 	require.Error(t, remote.Copy(t.Context(), dst, src, remote.CopyOptions{Replace: true}))
 	require.Equal(t, "old", to.Must("GET k"))
-	require.Equal(t, "1", to.Must("DBSIZE"))
+	require.Equal(t, "2", to.Must("DBSIZE"), "the key and the marker")
 }
 
 func TestCopySendsWholeKeyIfPiecesAreDenied(t *testing.T) {

@@ -4,22 +4,10 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"time"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 )
-
-// logIfEndless is called after each round that has not gained on the source. It warns once, a minute after the first.
-func (c *copier) logIfEndless() {
-	if c.firstStall.IsZero() {
-		c.firstStall = time.Now()
-	}
-	if !c.loggedStall && time.Since(c.firstStall) >= time.Minute {
-		c.loggedStall = true
-		c.warn("copy cannot finish while the source keeps changing", "remedy", "stop all writers in CopyOptions.Cutover")
-	}
-}
 
 // logMissingLibraries warns if the source has function libraries that the destination lacks. They are not copied,
 // because they belong to the whole server and not to one database.

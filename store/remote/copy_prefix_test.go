@@ -68,25 +68,6 @@ func TestCopySwapsPrefixes(t *testing.T) {
 	}
 }
 
-func TestCopyRefusesToRenameInPlace(t *testing.T) {
-	t.Parallel()
-	inProcess := local(t)
-	addr := oracle.StartRedis(t)
-	onRedis := open(t, remote.Options{}, addr)
-	for name, test := range map[string]struct{ dst, src *store.Store }{
-		"same store":       {inProcess, inProcess},
-		"its own server":   {open(t, remote.Options{}, serveStore(t, inProcess)), inProcess},
-		"another address":  {open(t, remote.Options{}, oracle.StartProxy(t, addr).Addr), onRedis},
-		"another database": {open(t, remote.Options{Database: 1}, addr), onRedis},
-	} {
-		fillOrders(t, test.src, "", 2, "v")
-		options := remote.CopyOptions{Replace: true, Prefixes: map[string]string{"": "{shop}:"}}
-		require.ErrorContains(t, remote.Copy(t.Context(), test.dst, test.src, options), "on another server", name)
-		require.Equal(t, 2, countOrders(t, test.src, ""), name)
-		require.EqualValues(t, 2, must(test.src.Len(t.Context())), name)
-	}
-}
-
 func TestCopyFailsOnCollision(t *testing.T) {
 	ctx := t.Context()
 	const message = `the keys "` + ordersRecords + `" and "{shop}:` + ordersRecords + `" collide`

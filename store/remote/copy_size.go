@@ -105,7 +105,7 @@ func (c *copier) measureByMemory(ctx context.Context, keys []*copyKey) (unmeasur
 // measureByScan clears k.large if the elements of k have few bytes in all.
 func (c *copier) measureByScan(ctx context.Context, k *copyKey) error {
 	size := 0
-	for page, err := range c.from.pages(ctx, *k) {
+	for page, err := range c.from.pages(ctx, k.from, k.large) {
 		if errors.Is(err, store.ErrWrongType) { // the key has been replaced, so the next round measures it again
 			break
 		}
@@ -124,8 +124,8 @@ func (c *copier) measureByScan(ctx context.Context, k *copyKey) error {
 	return nil
 }
 
-// pages yields the replies of a scan of the collection k, without their cursors. Elements may be repeated.
-func (s copySide) pages(ctx context.Context, k copyKey) iter.Seq2[[]reply.Value, error] {
+// pages yields the replies of a scan of the named collection, without their cursors. Elements may be repeated.
+func (s *copySide) pages(ctx context.Context, name string, kind *collection) iter.Seq2[[]reply.Value, error] {
 	return func(yield func([]reply.Value, error) bool) {
 		// A server limits only the number of elements, so start with few, and adapt to their size.
 		const maxGrowth = 8
@@ -133,8 +133,8 @@ func (s copySide) pages(ctx context.Context, k copyKey) iter.Seq2[[]reply.Value,
 		cursor := "0"
 		var state command.RemoteScan
 		for {
-			args := stringArgs(k.large.scan, k.from, cursor, "COUNT", strconv.Itoa(count))
-			q := s.request(&primaryRead, []string{k.from}, args)
+			args := stringArgs(kind.scan, name, cursor, "COUNT", strconv.Itoa(count))
+			q := s.request(&primaryRead, []string{name}, args)
 			q.Scan = &state
 			v, err := s.Do(ctx, q)
 			if err != nil {
@@ -148,8 +148,8 @@ func (s copySide) pages(ctx context.Context, k copyKey) iter.Seq2[[]reply.Value,
 			}
 
 			// A page can exceed its count, and should still fit in one piece.
-			elementSize := 1 + textSize(page)/max(len(page)/k.large.width, 1)
-			fitting := min(maxPieceArgs/k.large.width, maxPieceBytes/elementSize) * 9 / 10
+			elementSize := 1 + textSize(page)/max(len(page)/kind.width, 1)
+			fitting := min(maxPieceArgs/kind.width, maxPieceBytes/elementSize) * 9 / 10
 			count = max(min(count*maxGrowth, fitting), 1)
 		}
 	}

@@ -24,6 +24,9 @@ import (
 // Each key of the group is written to a staged key in the destination, a large one in pieces. If the source has not
 // changed meanwhile, one script then checks the staged keys and renames them all. Readers of the destination therefore
 // never see a partial value, or a table whose records and indexes disagree.
+//
+// A hash whose fields have TTLs may never stop changing, so it is renamed regardless. The next round then compares it
+// with the source.
 
 //go:embed copy_publish.lua
 var publishSource string
@@ -49,6 +52,7 @@ type stagedKey struct {
 	// The correct range of its length. For a key that is not large, the length is the reply to EXISTS.
 	minLength, maxLength int64
 	deadline             int64 // in Unix milliseconds; 0 if the key has no TTL
+	hasFieldTTLs         bool
 }
 
 // ttlOfMissing is the expiration time that a server returns for a key or a field that does not exist.
@@ -70,7 +74,7 @@ func (c *copier) copyLarge(ctx context.Context, g copyGroup) error {
 		}
 	}
 	if errors.Is(err, errSourceChanged) {
-		c.markChanged(g[0].from)
+		c.markChanged(g)
 		return nil
 	}
 	if isRefusedCommand(err) { // DUMP and RESTORE may still be permitted
@@ -114,13 +118,29 @@ func (c *copier) stageAndPublish(ctx context.Context, g copyGroup) (err error) {
 	if err := c.awaitChanges(ctx); err != nil {
 		return err
 	}
-	if c.hasChanged(g) {
+	changesByItself := len(keys) == 1 && keys[0].hasFieldTTLs
+	if c.hasChanged(g) && !changesByItself {
+		c.markBusy(g)
 		return errSourceChanged
 	}
-	if err := c.sameNodes(ctx); err != nil { // another primary may not have reported its changes
+	if err := c.from.checkPrimaries(ctx); err != nil { // another primary may not have reported its changes
 		return err
 	}
 	return c.publish(ctx, keys)
+}
+
+// markBusy lets later attempts to copy g end at its first change. The first attempt goes on, to show before
+// CopyOptions.Cutover that the destination accepts the value and has room for it.
+func (c *copier) markBusy(g copyGroup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.busy[g[0].to] = true
+}
+
+func (c *copier) isBusy(g copyGroup) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.busy[g[0].to]
 }
 
 // discard tries to delete the staged keys of a failed attempt, even if ctx is done.
@@ -146,17 +166,23 @@ func (c *copier) stage(ctx context.Context, g copyGroup, k *stagedKey) error {
 	}
 
 	var ttls []fieldTTL
-	for page, err := range c.from.pages(ctx, k.copyKey) {
-		if c.hasChanged(g) || errors.Is(err, store.ErrWrongType) {
+	for page, err := range c.from.pages(ctx, k.from, k.large) {
+		isFutile := len(ttls) == 0 && c.isBusy(g) && c.hasChanged(g)
+		if isFutile || errors.Is(err, store.ErrWrongType) {
 			return errSourceChanged
 		}
 		if err != nil {
 			return err
 		}
 		for piece := range k.large.pieces(page) {
-			ttls, err = c.appendFieldTTLs(ctx, ttls, k.copyKey, piece)
-			if err != nil {
-				return err
+			if k.large == hashCollection {
+				piece, ttls, err = c.readFieldTTLs(ctx, k.from, piece, ttls)
+				if err != nil {
+					return err
+				}
+			}
+			if len(piece) == 0 {
+				continue
 			}
 			added, err := c.to.write(ctx, k.name, k.large.addCommand(k.name, piece))
 			if err != nil {
@@ -167,6 +193,7 @@ func (c *copier) stage(ctx context.Context, g copyGroup, k *stagedKey) error {
 		}
 	}
 	k.minLength = k.maxLength
+	k.hasFieldTTLs = len(ttls) > 0
 
 	deadline, err := c.from.read(ctx, stringArgs("PEXPIRETIME", k.from))
 	if err != nil {
@@ -194,37 +221,54 @@ func (c *copier) stageWhole(ctx context.Context, k *stagedKey) error {
 	return c.restore(ctx, []string{k.name}, dumps)
 }
 
-// appendFieldTTLs appends the TTLs of the fields in a piece of k to ttls, if k is a hash.
-func (c *copier) appendFieldTTLs(
-	ctx context.Context, ttls []fieldTTL, k copyKey, piece []reply.Value,
-) ([]fieldTTL, error) {
-	if k.large != hashCollection || c.noFieldTTLs.Load() {
-		return ttls, nil
+// readFieldTTLs appends the TTLs of the fields in a piece of the named hash to ttls. It also returns the piece without
+// the fields that have expired since the scan.
+func (c *copier) readFieldTTLs(
+	ctx context.Context, name string, piece []reply.Value, ttls []fieldTTL,
+) ([]reply.Value, []fieldTTL, error) {
+	deadlines, err := c.from.fieldDeadlines(ctx, name, piece)
+	if errors.Is(err, store.ErrWrongType) {
+		return nil, nil, errSourceChanged
 	}
-	args := stringArgs("HPEXPIRETIME", k.from, "FIELDS", strconv.Itoa(len(piece)/2))
+	if err != nil {
+		return nil, nil, err
+	}
+	live := make([]reply.Value, 0, len(piece))
+	for i, deadline := range deadlines {
+		if deadline == ttlOfMissing {
+			continue
+		}
+		if deadline > 0 {
+			ttls = append(ttls, fieldTTL{string(piece[2*i].Text), deadline})
+		}
+		live = append(live, piece[2*i], piece[2*i+1])
+	}
+	return live, ttls, nil
+}
+
+// fieldDeadlines returns the expiration time of each field in a piece of the named hash. It is ttlOfMissing for a
+// missing field, and otherwise not positive if the field has no TTL.
+func (s *copySide) fieldDeadlines(ctx context.Context, name string, piece []reply.Value) ([]int64, error) {
+	deadlines := make([]int64, len(piece)/2)
+	if s.noFieldTTLs.Load() {
+		return deadlines, nil
+	}
+	args := stringArgs("HPEXPIRETIME", name, "FIELDS", strconv.Itoa(len(deadlines)))
 	for i := 0; i < len(piece); i += 2 {
 		args = append(args, piece[i].Text)
 	}
-	v, err := c.from.read(ctx, args)
-	switch {
-	case errors.Is(err, errors.ErrUnsupported): // the server is older than Redis 7.4
-		c.noFieldTTLs.Store(true)
-		return ttls, nil
-	case errors.Is(err, store.ErrWrongType):
-		return nil, errSourceChanged
-	case err != nil:
+	v, err := s.read(ctx, args)
+	if errors.Is(err, errors.ErrUnsupported) { // the server is older than Redis 7.4
+		s.noFieldTTLs.Store(true)
+		return deadlines, nil
+	}
+	if err != nil {
 		return nil, err
 	}
-
-	for i, deadline := range v.Elems {
-		if deadline.N == ttlOfMissing { // it has expired since the scan
-			return nil, errSourceChanged
-		}
-		if deadline.N > 0 {
-			ttls = append(ttls, fieldTTL{string(piece[2*i].Text), deadline.N})
-		}
+	for i := range deadlines {
+		deadlines[i] = v.At(i).N
 	}
-	return ttls, nil
+	return deadlines, nil
 }
 
 // stageFieldTTLs sets the TTLs of the fields of a staged hash that has all its fields.

@@ -285,7 +285,8 @@ func TestCopyNamesRedis6(t *testing.T) {
 		must(stream.Add(ctx, 1))
 		must(stream.Group("g").Create(ctx, types.EntryID{}))
 		require.ErrorContains(t, remote.Copy(ctx, s, src, remote.CopyOptions{}), needsRedis7)
-		require.Zero(t, must(s.Len(ctx)))
+		require.Equal(t, []string{marker}, must(s.Keys(ctx, "*")))
+		must(s.Delete(ctx, marker))
 
 		require.NoError(t, types.NewString[string](s, "k").Set(ctx, "v"))
 		require.ErrorContains(t, remote.Copy(ctx, local(t), s, remote.CopyOptions{}), needsRedis7)

@@ -5,6 +5,10 @@ import (
 	"strings"
 )
 
+// UnfinishedCopy is the name of a string that marks its database as the destination of a remote.Copy that has not
+// succeeded. It is protected, because the tables beside it would otherwise pass as whole after an eviction.
+const UnfinishedCopy = "reside:unfinished-copy"
+
 // StagedMarker is part of the name of a staged key, in which a value is assembled before it replaces another key. The
 // name consists of that key's name, the marker, the result of crypto/rand.Text, and any text that selects the slot.
 //
