@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"time"
 
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/protected"
 	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/repl/changefeed"
@@ -143,6 +145,22 @@ func open(ctx context.Context, e *engine.Engine, o Options, backends durable.Opt
 	if o.Follower {
 		e.ExpectFirstSync()
 	}
+	warnOfUnfinishedCopy(e)
 	e.Log().Flush()
 	return newStore(e, newPersistence(k, lock), o.Backlog), nil
+}
+
+// warnOfUnfinishedCopy logs each database that is half copied. The store must still open, so that the copy can be
+// repeated.
+func warnOfUnfinishedCopy(e *engine.Engine) {
+	hash := engine.StringKey(protected.UnfinishedCopy).Hash
+	for db := range e.Databases() {
+		var isMarked bool
+		err := e.Peek(db, hash, func(*engine.Entry) { isMarked = true })
+		if err != nil || !isMarked {
+			continue
+		}
+		e.Log().Emit("unfinished copy", slog.LevelWarn, "the database is the destination of an unfinished remote.Copy",
+			"db", db, "remedy", "run it again with Replace")
+	}
 }

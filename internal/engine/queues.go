@@ -27,12 +27,24 @@ const maxQueues = 1000
 type queues struct {
 	mu     sync.Mutex
 	counts map[QueueName]*QueueCounts
-
-	wholeDBs sync.Map
+	whole  []int // the databases that a queue has found not to be half copied
 }
 
-// WholeDBs returns the set of databases that a queue has found not to be half copied.
-func (e *Engine) WholeDBs() *sync.Map { return &e.queues.wholeDBs }
+// IsWhole reports whether MarkWhole has been called for db.
+func (e *Engine) IsWhole(db int) bool {
+	e.queues.mu.Lock()
+	defer e.queues.mu.Unlock()
+	return slices.Contains(e.queues.whole, db)
+}
+
+// MarkWhole records that db is not the destination of an unfinished remote.Copy.
+func (e *Engine) MarkWhole(db int) {
+	e.queues.mu.Lock()
+	defer e.queues.mu.Unlock()
+	if !slices.Contains(e.queues.whole, db) {
+		e.queues.whole = append(e.queues.whole, db)
+	}
+}
 
 // AddQueue registers a queue if it is new, and returns its counters. Once maxQueues are registered, each call for
 // another queue returns new counters.

@@ -17,7 +17,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// This file implements the checks that Options.Accept turns off. Their errors match store.ErrOptions.
+// This file implements the checks that precede the use of a queue. The errors of those that Options.Accept turns off
+// match store.ErrOptions.
 
 const acceptNewPrefix = "new-prefix"
 
@@ -44,7 +45,7 @@ func parseAccept(words string) (a accepted) {
 
 // checkAdd returns an error if a job that is added through db could be lost.
 func (q *queue) checkAdd(ctx context.Context, db store.DB) error {
-	if err := q.checkPrefix(ctx, db); err != nil {
+	if err := q.checkData(ctx, db); err != nil {
 		return err
 	}
 	if q.accepted.eviction {
@@ -55,13 +56,13 @@ func (q *queue) checkAdd(ctx context.Context, db store.DB) error {
 
 func (q *queue) needsPrefixCheck() bool { return q.opts.Prefix != "" && !q.accepted.newPrefix }
 
-// checkPrefix returns an error if q has a prefix and no keys, while the queue with the same name and no prefix has
-// jobs, as in a program that has just added the option. db is the queue's store or a transaction on it.
-func (q *queue) checkPrefix(ctx context.Context, db store.DB) error {
+// checkData returns an error if q may lack jobs that the program expects it to have. db is the queue's store or a
+// transaction on it.
+func (q *queue) checkData(ctx context.Context, db store.DB) error {
 	if q.accepted.err != nil {
 		return q.accepted.err
 	}
-	if !q.needsPrefixCheck() || q.counts().PrefixChecked.Load() {
+	if q.checked.Load() {
 		return nil
 	}
 
@@ -71,6 +72,35 @@ func (q *queue) checkPrefix(ctx context.Context, db store.DB) error {
 	if at.Remote != nil && at.Tx != nil {
 		at = bridge.Target(q.store)
 		ctx = q.client.WithoutTx(ctx)
+	}
+	if err := q.checkWhole(ctx, at); err != nil {
+		return err
+	}
+	if err := q.checkPrefix(ctx, at); err != nil {
+		return err
+	}
+	q.checked.Store(true)
+	return nil
+}
+
+// checkWhole returns an error if the database is half copied. One answer serves all queues, because a program may
+// create a queue for each request.
+func (q *queue) checkWhole(ctx context.Context, at *command.Target) error {
+	if q.client.IsWhole(at.DB) {
+		return nil
+	}
+	if err := bridge.CheckWhole(ctx, at, q.keys[readyKey]); err != nil {
+		return err
+	}
+	q.client.MarkWhole(at.DB)
+	return nil
+}
+
+// checkPrefix returns an error if q has a prefix and no keys, while the queue with the same name and no prefix has
+// jobs, as in a program that has just added the option.
+func (q *queue) checkPrefix(ctx context.Context, at *command.Target) error {
+	if !q.needsPrefixCheck() || q.counts().PrefixChecked.Load() {
+		return nil
 	}
 	strands, err := q.strandsJobs(ctx, at)
 
@@ -116,23 +146,23 @@ func anyExists(ctx context.Context, at *command.Target, names []string) (bool, e
 // startedField is the field of the state key that distinguishes a drained queue with a prefix from a new one.
 const startedField = "started"
 
-// awaitPrefixCheck runs checkPrefix for Run, until the store answers or ctx is done.
-func (q *queue) awaitPrefixCheck(ctx context.Context) error {
+// awaitDataCheck runs checkData for Run, until the store answers or ctx is done.
+func (q *queue) awaitDataCheck(ctx context.Context) error {
 	timer := alarm{clock: q.eng.Clock(), rang: make(chan struct{}, 1)}
 	defer timer.stop()
 	callCtx := command.WithRetryLimit(ctx, func(d time.Duration) bool { return d > retryLimit })
 	for failures := 1; ; failures++ {
-		err := q.checkPrefix(callCtx, q.store)
+		err := q.checkData(callCtx, q.store)
 		if err == nil {
 			break
 		}
-		if errors.Is(err, store.ErrOptions) || errors.Is(err, store.ErrClosed) {
+		if errors.Is(err, store.ErrOptions) || errors.Is(err, bridge.ErrUnfinishedCopy) || errors.Is(err, store.ErrClosed) {
 			return err
 		}
 		if ctx.Err() != nil {
 			return nil
 		}
-		q.reportStore("check the prefix", err)
+		q.reportStore(opUpdateJobs, err)
 		timer.set(timer.clock.Now().Add(backoff(failures, firstRetryDelay, pollInterval)))
 		select {
 		case <-timer.rang:

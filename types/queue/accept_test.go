@@ -59,7 +59,7 @@ func TestDrainedQueueIsNotNew(t *testing.T) {
 		add(t, New[int](s, "q", Options{}), 1)
 
 		q.untyped.counts().PrefixChecked.Store(false) // as in the next process
-		requireStats(t, q, Stats{})
+		requireStats(t, New[int](s, "q", prefixed), Stats{})
 	})
 }
 

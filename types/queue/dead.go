@@ -184,7 +184,7 @@ func (q *Queue[T]) DeleteDead(ctx context.Context, id string) (found bool, err e
 }
 
 func (q *queue) deleteDead(ctx context.Context, id string) (found bool, err error) {
-	if err := q.checkPrefix(ctx, q.store); err != nil {
+	if err := q.checkData(ctx, q.store); err != nil {
 		return false, q.wrap("delete dead letter", err)
 	}
 	r, err := onlyRow(writeDeadScript.run(ctx, q.store, q.keys, "delete", id))

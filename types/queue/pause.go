@@ -9,7 +9,7 @@ func (q *Queue[T]) Pause(ctx context.Context) error {
 }
 
 func (q *queue) pause(ctx context.Context) error {
-	if err := q.checkPrefix(ctx, q.store); err != nil {
+	if err := q.checkData(ctx, q.store); err != nil {
 		return q.wrap("pause", err)
 	}
 	_, err := pauseScript.runRepeatable(ctx, q.store, q.keys, true)
@@ -22,7 +22,7 @@ func (q *Queue[T]) Resume(ctx context.Context) error {
 }
 
 func (q *queue) resume(ctx context.Context) error {
-	if err := q.checkPrefix(ctx, q.store); err != nil {
+	if err := q.checkData(ctx, q.store); err != nil {
 		return q.wrap("resume", err)
 	}
 	_, err := pauseScript.runRepeatable(ctx, q.store, q.keys, false)

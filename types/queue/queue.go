@@ -106,6 +106,7 @@ type queue struct {
 
 	accepted accepted
 	shared   *atomic.Value // holds a *engine.QueueCounts once the queue has been used
+	checked  atomic.Bool   // checkData has succeeded
 }
 
 // New returns a handle for the queue with the given name. It does not access the store. Values are encoded as in
@@ -176,7 +177,7 @@ func (q *Queue[T]) Stats(ctx context.Context) (Stats, error) {
 }
 
 func (q *queue) stats(ctx context.Context) (Stats, error) {
-	if err := q.checkPrefix(ctx, q.store); err != nil {
+	if err := q.checkData(ctx, q.store); err != nil {
 		return Stats{}, q.wrap("stats", err)
 	}
 	r, err := onlyRow(statsScript.runRepeatable(ctx, q.store, q.keys))

@@ -60,7 +60,7 @@ func (q *queue) run(ctx context.Context, workers int, attempt attemptFunc) error
 	if err := q.checkRun(ctx, workers, attempt); err != nil {
 		return q.wrap("run", err)
 	}
-	if err := q.awaitPrefixCheck(ctx); err != nil {
+	if err := q.awaitDataCheck(ctx); err != nil {
 		return q.wrap("run", err)
 	}
 	q.register()

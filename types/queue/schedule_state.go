@@ -112,7 +112,7 @@ func (q *Queue[T]) Schedules(ctx context.Context) ([]ScheduleStatus, error) {
 }
 
 func (q *queue) schedules(ctx context.Context) ([]ScheduleStatus, error) {
-	if err := q.checkPrefix(ctx, q.store); err != nil {
+	if err := q.checkData(ctx, q.store); err != nil {
 		return nil, q.wrap("list schedules", err)
 	}
 	rows, err := schedulesScript.runRepeatable(ctx, q.store, q.keys)

@@ -105,7 +105,7 @@ type runFunc func(ctx context.Context, db store.DB, keys []string, args ...any) 
 // walk runs a script whose first argument is the number of records that it may read at once. Large records that follow
 // small ones can exceed the script's memory, so after such an error the script runs again, and reads one at a time.
 func (q *queue) walk(ctx context.Context, run runFunc, args ...any) ([]row, error) {
-	if err := q.checkPrefix(ctx, q.store); err != nil {
+	if err := q.checkData(ctx, q.store); err != nil {
 		return nil, err
 	}
 	args = append([]any{maxBatch}, args...)

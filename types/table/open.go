@@ -51,7 +51,8 @@ type Options[V any] struct {
 //
 // Open also compares V and the codec with the types that have written the records. It returns [ErrSchema] for a stored
 // field that V lacks or has with a type that may not read it, and for another codec. On a Redis server that can evict
-// the table, it returns store.ErrOptions. See [Options.Accept].
+// the table, it returns store.ErrOptions. See [Options.Accept]. It fails in the destination of a remote.Copy that has
+// not finished.
 func Open[K, V any](ctx context.Context, s *store.Store, name string, indexes ...Indexer[V]) (*Table[K, V], error) {
 	return OpenWith[K](ctx, s, name, Options[V]{}, indexes...)
 }
@@ -125,6 +126,9 @@ func (t *table) open(ctx context.Context, s *store.Store, prefix string, key ref
 	t.changedFunctions = make([]atomic.Bool, len(t.indexes))
 	t.maintenance.behind = make([]atomic.Bool, len(t.indexes))
 	if err := t.checkServer(ctx); err != nil {
+		return h, err
+	}
+	if err := bridge.CheckWhole(ctx, t.home, t.storage.Name()); err != nil {
 		return h, err
 	}
 	if t.home.Remote == nil && t.client.Config().Evicts(true) {

@@ -106,7 +106,7 @@ func layers() []row {
 		{"internal/repl", []string{"internal/persist/...", "internal/effect", "internal/engine", "internal/durable", "internal/repl/changefeed", "internal/base/glob", "internal/pubsub", "internal/repl/propagate", "internal/engine/runner", "persist/...", "replicate/...", msgpack}},
 		{"internal/repl/replica", []string{"internal/persist/...", "internal/ds/...", "internal/command", "internal/command/arg", "internal/durable", "internal/effect", "internal/engine", "internal/command/replay", "internal/command/replay/eval", "internal/command/replay/omit", "internal/repl/propagate", "internal/repl", "internal/engine/runner", "internal/wire/transport", "internal/wire", "internal/vfs/...", "persist/..."}},
 		{"internal/marshal", []string{"internal/effect", "internal/engine", "internal/msgpack"}},
-		{"internal/bridge", []string{"internal/sharding", "internal/command", "internal/command/reply", "internal/durable", "internal/engine", "internal/repl"}},
+		{"internal/bridge", []string{"internal/sharding", "internal/command", "internal/command/arg", "internal/command/reply", "internal/durable", "internal/engine", "internal/engine/protected", "internal/repl"}},
 		{"internal/bridge/scripterr", []string{"internal/durable", "internal/bridge", "internal/command", "internal/command/arg", "internal/engine", "internal/sharding"}},
 		{"internal/bridge/scriptrun", []string{"internal/bridge", "internal/marshal", "internal/bridge/scripterr", "internal/command", "internal/command/scripting",
 			"internal/command/arg", "internal/command/replay/eval", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
