@@ -83,3 +83,69 @@ func TestTimeThatTheClockShowedTwiceIsRefused(t *testing.T) {
 		require.Equal(t, map[string]string{"a": "good"}, got)
 	})
 }
+
+func TestTimesAndRetentionWorkAfterClockIsCorrected(t *testing.T) {
+	for _, offset := range []time.Duration{-50 * 365 * day, -3 * day, 3 * day, 365 * day} {
+		for _, everyDay := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%v/%v", offset, everyDay), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					c := newCloud()
+					clock := new(wrongClock)
+					o := options(c)
+					o.Clock = clock
+					s := open(t, vfs.NewMem(), o)
+					began := time.Now()
+					for i := range 20 {
+						if i == 1 || everyDay {
+							clock.setOffset(offset)
+							upload(t, s, "a", "wrong clock")
+							sleep(time.Minute)
+							clock.setOffset(0)
+						}
+						for hour := range 4 {
+							sleep(time.Until(began.Add(time.Duration(24*i+6*hour+1) * time.Hour)))
+							upload(t, s, "a", fmt.Sprint(i, hour))
+						}
+					}
+
+					for i := 13; i < 20; i++ {
+						got, err := contentsAt(t, c, store.Point{Time: began.Add(time.Duration(24*i+8) * time.Hour)})
+						require.NoError(t, err, "on day %d", i)
+						require.Equal(t, fmt.Sprint(i, 1), got["a"])
+					}
+					first, _ := c.get(c.names("snapshots/")[0])
+					require.Less(t, time.Since(first.created), 14*day, "retention should go on")
+				})
+			})
+		}
+	}
+}
+
+func TestClockThatStaysAheadKeepsWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCloud()
+		clock := new(wrongClock)
+		o := options(c)
+		o.Clock = clock
+		s := open(t, vfs.NewMem(), o)
+		for i := range 12 {
+			if i == 9 {
+				clock.setOffset(30 * day)
+			}
+			upload(t, s, "a", fmt.Sprint(i))
+			sleep(day)
+		}
+		got, err := contentsAt(t, c, store.Point{Time: time.Now().Add(-7*day + time.Minute)})
+		require.NoError(t, err)
+		require.Equal(t, "5", got["a"])
+
+		// The writes of these days have other times.
+		clock.setOffset(0)
+		require.NoError(t, s.Close())
+		_, err = contentsAt(t, c, store.Point{Time: time.Now().Add(-day)})
+		require.ErrorIs(t, err, persist.ErrGap)
+		got, err = contentsAt(t, c, store.Point{Time: time.Now()})
+		require.NoError(t, err)
+		require.Equal(t, "11", got["a"])
+	})
+}

@@ -207,6 +207,7 @@ const (
 
 const (
 	latency  = 20 * time.Millisecond
+	pageSize = 1000 // of a listing
 	lateness = 3 * time.Second
 )
 
@@ -315,7 +316,17 @@ func (c *conn) List(ctx context.Context, prefix, after string) iter.Seq2[string,
 	if err := send(ctx, c.fateOf("list", prefix), func() error { return nil }); err != nil {
 		return func(yield func(string, error) bool) { yield("", err) }
 	}
-	return c.cloud.List(ctx, prefix, after)
+	return func(yield func(string, error) bool) {
+		n := 0
+		for name, err := range c.cloud.List(ctx, prefix, after) {
+			if n++; n%pageSize == 0 {
+				time.Sleep(latency)
+			}
+			if !yield(name, err) {
+				return
+			}
+		}
+	}
 }
 
 func (c *conn) Delete(ctx context.Context, name string) error {

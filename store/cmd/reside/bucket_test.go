@@ -91,6 +91,12 @@ func TestServeRestoresItsBackup(t *testing.T) {
 	s = sh.serve("--dir second" + toBucket)
 	require.Equal(t, `"v"`, s.do("GET k"))
 	s.stop(syscall.SIGTERM)
+
+	// A server that has only read locks nobody out.
+	sh.serve("--dir first" + toBucket).stop(syscall.SIGTERM)
+	s = sh.serve("--dir second" + toBucket)
+	s.do("SET k new")
+	s.stop(syscall.SIGTERM)
 	sh.requireOutput(exitFailure, serveSocket+" --dir first", "continued from another directory")
 
 	s = sh.serve("--dir first")
