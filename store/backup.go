@@ -22,11 +22,14 @@ import (
 //	Directory  Bucket                  Result
 //	any        empty                   starts a new backup
 //	empty      closed by Store.Close   restores the data, and continues the backup
-//	empty      not closed              persist.ErrLocked, unless TakeOver is set
+//	empty      not closed              persist.ErrLocked, unless TakeOver is set and its store is silent
 //	empty      unreachable             an error; the store never starts empty
 //	has data   last written from it    continues the backup
-//	has data   written from elsewhere  ErrBackupConflict
+//	has data   has other writes        ErrBackupConflict
 //	has data   unreachable             opens within five seconds, and keeps trying
+//
+// A copy of a directory, and one whose backup another store has opened since, must wait for the backup as an empty one
+// does.
 //
 // A store that later finds another writer in its bucket rejects all writes with an error that matches
 // ErrBackupConflict and ErrDisk.
@@ -41,9 +44,10 @@ type Backup struct {
 	// Retention is how far back [OpenBackup] can go. Older objects are deleted while the store is written. The default
 	// is 7 days.
 	Retention time.Duration
-	// TakeOver lets an empty directory continue a backup that was not closed, as after the loss of a machine. Open first
-	// watches the backup for three of its intervals, at most a minute, and returns persist.ErrLocked if it changes. An
-	// idle store looks lost, so set TakeOver only where no other instance can be running. The default is false.
+	// TakeOver lets another directory continue a backup that was not closed, as after the loss of a machine. Open first
+	// watches the backup for three of its intervals plus seven seconds, at most a minute, and returns persist.ErrLocked if
+	// its store is running. TakeOver also makes this store send heartbeats, without which an idle store looks lost. Set it
+	// on all instances or on none. The default is false.
 	TakeOver bool
 }
 
@@ -52,7 +56,7 @@ var (
 	// ErrBackupConflict is returned by Open and by writes when the bucket has been written from another directory, or
 	// has writes that this directory has lost.
 	ErrBackupConflict = backup.ErrConflict
-	// ErrBackupIncomplete is returned by Close when it could not upload the last writes and mark the backup as closed.
+	// ErrBackupIncomplete is returned by Close when it could not complete the backup and mark it as closed.
 	// The next Open of the directory uploads them. It is also returned for a backup whose first snapshot is missing.
 	ErrBackupIncomplete = backup.ErrIncomplete
 )
@@ -68,8 +72,9 @@ func (d *Durability) backupOptions() backup.Options {
 	}
 }
 
-// SyncBackup waits until the continuous backup has all earlier writes. It starts an upload at once, which concurrent
-// callers share. While the bucket is unreachable it waits until ctx is done, and its error then includes the cause.
+// SyncBackup waits until the continuous backup has all earlier writes, and checks that its last entry and its snapshot
+// exist. It starts an upload at once, which concurrent callers share, and replaces a missing snapshot. O(1) requests.
+// While the bucket is unreachable it waits until ctx is done, and its error then includes the cause.
 //
 // It returns ErrNoBackend if the store has no Durability.Backup, and ErrBackupConflict if another store has taken the
 // backup over.
@@ -91,8 +96,8 @@ const maxBackupDatabases = 1 << 14
 // o.Databases is that store's, and o.Durability must be zero. O(size of one snapshot and the log after it).
 //
 // It returns persist.ErrNoSnapshot if b holds no backup, and persist.ErrGap if p is before the retention window, in a
-// gap, or a position after the end. A later time selects the newest contents. To continue from the result, call Backup
-// on it and Restore that in a persistent store.
+// gap, a position after the end, or a time that a wrong clock has made ambiguous. A later time selects the newest
+// contents. To continue from the result, call Backup on it and Restore that in a persistent store.
 func OpenBackup(ctx context.Context, b persist.Bucket, p Point, o Options) (*Store, error) {
 	to := backup.Point{Position: p.Position}
 	if !p.Time.IsZero() {

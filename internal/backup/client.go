@@ -6,7 +6,9 @@ import (
 	"io"
 	"io/fs"
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
@@ -34,6 +36,11 @@ const (
 var (
 	errTimeout   = asynclog.Errorf("the bucket does not respond")
 	errAbandoned = asynclog.Errorf("too many earlier calls to the bucket have not returned")
+
+	// finalErrors are those after which a request is not repeated.
+	finalErrors = []error{
+		fs.ErrExist, fs.ErrPermission, syscall.EROFS, errors.ErrUnsupported, persist.ErrCorrupt, persist.ErrVersion,
+	}
 )
 
 // A client sends requests to a bucket. It protects the store from a bucket that hangs or panics.
@@ -102,9 +109,8 @@ func sendOnce[T any](ctx context.Context, c *client, r request, call func(contex
 // mayRetry reports whether a request that has failed with err should be repeated. Until the bucket has answered, the
 // likely cause is a mistake in its configuration, which must be reported at once.
 func (c *client) mayRetry(err error) bool {
-	isFinal := errors.Is(err, fs.ErrExist) || errors.Is(err, persist.ErrCorrupt) || errors.Is(err, persist.ErrVersion) ||
-		errors.Is(err, fs.ErrPermission) || vfs.IsFull(err)
-	if isFinal || !c.retries {
+	isFinal := slices.ContainsFunc(finalErrors, func(final error) bool { return errors.Is(err, final) })
+	if isFinal || vfs.IsFull(err) || !c.retries {
 		return false
 	}
 	var passing interface{ Temporary() bool }

@@ -210,7 +210,7 @@ func Reconcile(dir vfs.FS, history string, position int64, isEmpty bool) error {
 	if len(m.marks) == before {
 		return nil
 	}
-	if len(m.marks) > 0 {
+	if len(m.marks) > 0 || m.displaced {
 		return m.write(dir)
 	}
 	if err := dir.Remove(MarkerName); err != nil {

@@ -83,7 +83,8 @@ type Plan struct {
 
 	Base       Snapshot // from which the replay starts; Load may change it
 	baseFailed bool     // Base is missing or corrupt
-	corruption error    // of the newest snapshot that Load had to skip, or nil
+	skipped    string   // the newest snapshot that Load had to skip although it should be intact
+	corruption error    // of that snapshot, or nil
 }
 
 // Plan finds the objects for p. It returns persist.ErrGap if the backup does not have that moment. O(log entries).
@@ -137,6 +138,7 @@ func (p *Plan) Load(ctx context.Context, load func() error) error {
 		}
 		isNewest := p.Base.Entry == p.Last.Base.Entry && p.point == Point{}
 		if p.corruption == nil && (isNewest || !p.Base.WasThinned(err)) {
+			p.skipped = p.Base.Name
 			p.corruption = err
 		}
 
@@ -165,7 +167,8 @@ func (c *client) snapshotBefore(ctx context.Context, s Snapshot) (Snapshot, erro
 func (p *Plan) LogCorruption(log *asynclog.Log) {
 	if p.corruption != nil {
 		log.Emit("backup corrupt", slog.LevelWarn,
-			"a snapshot of the backup is unusable: the data was loaded from an earlier one and the log", "error", p.corruption)
+			"a snapshot of the backup is unusable: the data was loaded from an earlier one and the log",
+			"object", p.skipped, "error", p.corruption)
 	}
 }
 

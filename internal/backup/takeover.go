@@ -23,6 +23,7 @@ type watch struct {
 	head       Entry
 	heartbeats []string
 	polled     time.Time     // when the last poll ended
+	latency    time.Duration // of that poll
 	quiet      time.Duration // for how long the bucket has been reachable and unchanged
 	changes    int           // number of polls that have found a change
 }
@@ -55,7 +56,7 @@ func (w *Writer) poll(ctx context.Context, v *watch) error {
 	case head.ID != v.head.ID || slices.ContainsFunc(heartbeats, isNew):
 		v.changes++
 		v.quiet = 0
-	case time.Since(began) > maxBackoff/2:
+	case time.Since(began) > 2*v.latency+maxBackoff/2:
 		v.quiet = 0 // the outage may have silenced the writer too
 	default:
 		v.quiet += min(time.Since(v.polled), 2*pollInterval)
@@ -63,6 +64,7 @@ func (w *Writer) poll(ctx context.Context, v *watch) error {
 	v.head = head
 	v.heartbeats = heartbeats
 	v.polled = time.Now()
+	v.latency = v.polled.Sub(began)
 	if v.onPoll != nil {
 		v.onPoll()
 	}

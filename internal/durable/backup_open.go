@@ -1,8 +1,8 @@
 package durable
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"runtime"
 	"slices"
@@ -182,5 +182,5 @@ func LoadBackup(
 		})
 	}
 	endErr := r.End(nil)
-	return from, r.ReplInfo(), errors.Join(err, endErr)
+	return from, r.ReplInfo(), cmp.Or(err, endErr)
 }

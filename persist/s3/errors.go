@@ -67,10 +67,20 @@ func (e *bucketError) Is(target error) bool {
 	if target == fs.ErrExist || target == fs.ErrNotExist {
 		return target == e.kind
 	}
-	if target == syscall.ENOSPC && isFull(responseOf(e.err)) {
-		return true
+	return target == kindOf(responseOf(e.err)) || errors.Is(e.err, target)
+}
+
+// kindOf returns the standard error that corresponds to a response, or nil.
+func kindOf(response minio.ErrorResponse) error {
+	switch {
+	case isFull(response):
+		return syscall.ENOSPC
+	case response.StatusCode == http.StatusUnauthorized, response.StatusCode == http.StatusForbidden:
+		return fs.ErrPermission
+	case response.StatusCode == http.StatusNotImplemented:
+		return errors.ErrUnsupported
 	}
-	return errors.Is(e.err, target)
+	return nil
 }
 
 // Temporary reports whether the caller should repeat the call after a backoff.

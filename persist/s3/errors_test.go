@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"net/http"
 	"strings"
@@ -63,6 +64,7 @@ func TestResponsesAreClassified(t *testing.T) {
 			for _, err := range errs {
 				require.Equal(t, c.temporary, temporary(t, err), err)
 				require.Equal(t, c.full, errors.Is(err, syscall.ENOSPC), err)
+				require.Equal(t, c.status == http.StatusForbidden && !c.full, errors.Is(err, fs.ErrPermission), err)
 			}
 		})
 	}

@@ -320,7 +320,7 @@ func (c *conn) List(ctx context.Context, prefix, after string) iter.Seq2[string,
 		n := 0
 		for name, err := range c.cloud.List(ctx, prefix, after) {
 			if n++; n%pageSize == 0 {
-				time.Sleep(latency)
+				<-time.After(latency)
 			}
 			if !yield(name, err) {
 				return

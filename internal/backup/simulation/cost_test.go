@@ -47,7 +47,7 @@ func TestTinyWritesKeepBucketSmall(t *testing.T) {
 		}
 		require.NoError(t, s.Close())
 		require.Less(t, peak, int64(1<<30))
-		require.Len(t, c.names("snapshots/"), 2+testenv.Long(9, 0), "only the daily and the two newest ones should remain")
+		require.Len(t, c.names("snapshots/"), testenv.Long(11, 3), "all but the daily ones should be thinned out")
 
 		restoring := time.Now()
 		restored := open(t, vfs.NewMem(), options(c.connect()))

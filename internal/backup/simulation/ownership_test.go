@@ -275,3 +275,17 @@ func TestBucketFromManyRestartsAgoIsContinued(t *testing.T) {
 		requireBackup(t, c, s)
 	})
 }
+
+func TestTakeOverEndsOnSlowLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn := newCloud().connect()
+		upload(t, open(t, vfs.NewMem(), options(conn.cloud)), "a", "1")
+		conn.always(slow)
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+		s, err := openIn(ctx, vfs.NewMem(), withTakeOver(options(conn)))
+		require.NoError(t, err)
+		conn.always(served)
+		require.NoError(t, s.Close())
+	})
+}

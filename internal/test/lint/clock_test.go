@@ -41,6 +41,7 @@ func clockExceptions() map[string]string {
 		"internal/engine/evict.go":                "random start of the eviction search; evictions are logged",
 		"internal/engine/evict_access.go":         "the LFU counter is probabilistic by design and is not replicated",
 
+		"persist/s3/deployment_test.go":                       "real processes overlap for a real time",
 		"internal/test/interop/queue/deployment_test.go":      "retries requests to real processes",
 		"internal/test/interop/queue/service_test.go":         "a child process exits if its parent has died",
 		"internal/test/interop/cluster/bench_test.go":         "measures idle processes",

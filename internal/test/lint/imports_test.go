@@ -83,8 +83,9 @@ func layers() []row {
 		{"persist/snapshot", []string{"internal/persist/...", "persist/...", "internal/vfs/...", xxhash, msgpack, s2}},
 		{"internal/backup", []string{"internal/persist/...", "persist/...", "internal/base/ctxcall", "internal/vfs/...", xxhash, msgpack, s2}},
 		{"persist/bucket", []string{"persist/...", "internal/backup", "internal/vfs/..."}},
+		{"persist/bucket/testdata/...", []string{"persist/bucket", "store", "types"}},
 		{"persist/s3/...", []string{"persist/...", "github.com/minio/minio-go/v7",
-			"github.com/minio/minio-go/v7/pkg/credentials", "github.com/minio/minio-go/v7/pkg/s3utils"}}, // in its own module
+			"github.com/minio/minio-go/v7/pkg/credentials", "github.com/minio/minio-go/v7/pkg/s3utils", "gopkg.in/ini.v1"}}, // in its own module
 		{"internal/repl/propagate", []string{"internal/effect", "internal/wire", "internal/ds/..."}},
 		{"internal/engine", []string{"internal/ds/...", "internal/effect", "internal/engine/protected", "internal/engine/event", "internal/base/ctxcall", "internal/base/glob", "internal/engine/bravo", "internal/pubsub", "internal/ds/tinylfu", xxhash}},
 		{"internal/durable/decompress", []string{"persist/...", "github.com/klauspost/compress/..."}},
