@@ -9,6 +9,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
@@ -130,6 +131,11 @@ func openIn(ctx context.Context, fs vfs.FS, opts Options) (*Store, error) {
 // may be nil, when it is closed.
 func open(ctx context.Context, e *engine.Engine, o Options, backends durable.Options, lock io.Closer) (*Store, error) {
 	k, err := durable.Open(ctx, e, backends)
+	if err == nil {
+		if err = checkWhole(e, &o); err != nil {
+			err = errors.Join(err, k.Close())
+		}
+	}
 	if err == nil && !o.Follower {
 		if err = changefeed.EnsureLocalHistory(ctx, e, k); vfs.IsFull(err) {
 			err = nil // the next snapshot persists the new history, and no write is logged before it
@@ -145,14 +151,13 @@ func open(ctx context.Context, e *engine.Engine, o Options, backends durable.Opt
 	if o.Follower {
 		e.ExpectFirstSync()
 	}
-	warnOfUnfinishedCopy(e)
 	e.Log().Flush()
 	return newStore(e, newPersistence(k, lock), o.Backlog), nil
 }
 
-// warnOfUnfinishedCopy logs each database that is half copied. The store must still open, so that the copy can be
-// repeated.
-func warnOfUnfinishedCopy(e *engine.Engine) {
+// checkWhole returns an error if a database of e is half copied. A server and a follower only log that, because they must
+// be running to receive the rest.
+func checkWhole(e *engine.Engine, o *Options) error {
 	hash := engine.StringKey(protected.UnfinishedCopy).Hash
 	for db := range e.Databases() {
 		var isMarked bool
@@ -160,7 +165,13 @@ func warnOfUnfinishedCopy(e *engine.Engine) {
 		if err != nil || !isMarked {
 			continue
 		}
+		if !o.Follower && !bridge.OptionsOf(o).AllowUnfinishedCopy {
+			return fmt.Errorf(`database %d is the destination of a remote.Copy that has not finished; copy again to a new `+
+				`directory, or, to use the incomplete data, run "reside serve" on it and delete the key %s`,
+				db, protected.UnfinishedCopy)
+		}
 		e.Log().Emit("unfinished copy", slog.LevelWarn, "the database is the destination of an unfinished remote.Copy",
 			"db", db, "remedy", "run it again with Replace")
 	}
+	return nil
 }

@@ -34,7 +34,10 @@ func MayRead(ctx context.Context, t *command.Target, own string, keys []string) 
 	for i, key := range keys {
 		args[i] = []byte(key)
 	}
-	ownKeys := []engine.Key{engine.StringKey(own).In(t.DB)}
+	var ownKeys []engine.Key
+	if own != "" {
+		ownKeys = append(ownKeys, engine.StringKey(own).In(t.DB))
+	}
 	allowed, err := command.Eval(ctx, t, mayReadScript(), ownKeys, args, command.EvalOptions{Stale: true})
 	if IsRefusal(allowed, err) {
 		return true, nil

@@ -15,6 +15,8 @@ type Options struct {
 	// IgnoreRedisFiles lets store.Open create a store beside the data files of Redis, for a caller that has dealt with
 	// them. The default is false.
 	IgnoreRedisFiles bool
+	// AllowUnfinishedCopy lets store.Open open the destination of a remote.Copy that has not finished.
+	AllowUnfinishedCopy bool
 	// Remote makes store.New return a store that sends its commands to Remote.Remote, and keeps its client-side cache in
 	// Remote.Engine. Operations on the whole store, such as Save, fail with store.ErrRemote. The default is nil.
 	Remote *command.Target

@@ -16,7 +16,7 @@ var ErrUnfinishedCopy = errors.New("the database is the destination of a remote.
 	"it or run it again with Replace, or, to use the incomplete data, delete the key " + protected.UnfinishedCopy)
 
 // CheckWhole returns ErrUnfinishedCopy if the database of t is half copied. It returns nil if the store may not read
-// the marker. own is a key that it may read.
+// the marker. own is a key that it may read, or "".
 func CheckWhole(ctx context.Context, t *command.Target, own string) error {
 	allowed, err := MayRead(ctx, t, own, []string{protected.UnfinishedCopy})
 	if !allowed {

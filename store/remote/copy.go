@@ -45,8 +45,8 @@ type CopyOptions struct {
 // returns nil once the two databases are equal, apart from keys and fields that have expired. Each store may be remote
 // or in-process, but they must not be on the same server. A key that changes is copied again in full.
 //
-// Until Copy succeeds, dst has the key "reside:unfinished-copy", unless an ACL denies that. Tables and queues refuse a
-// database with that key, Copy refuses it as a source, and [store.Open] logs a warning. Delete the key to use the
+// Until Copy succeeds, dst has the key "reside:unfinished-copy", unless an ACL denies that. [store.Open], [Open], tables
+// and queues refuse a database with that key, and Copy refuses it as a source. Delete the key to use the
 // incomplete data. A persistent in-process dst is on disk when Copy returns nil. For a server, that takes a ctx from
 // [store.WithSync].
 //

@@ -370,6 +370,12 @@ func TestCopyRemovesStagedKeys(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+	killed := intercepted(t, to.Addr, func(args []string) bool {
+		if args[0] == "SADD" {
+			pieces++
+		}
+		return pieces < 3
+	})
 	dst := intercepted(t, to.Addr, func(args []string) bool {
 		if args[0] == "SADD" {
 			cancel()
@@ -380,12 +386,6 @@ func TestCopyRemovesStagedKeys(t *testing.T) {
 	require.Equal(t, []string{marker}, must(dst.Keys(t.Context(), "*")), "a canceled copy cleans up")
 
 	pieces := 0
-	killed := intercepted(t, to.Addr, func(args []string) bool {
-		if args[0] == "SADD" {
-			pieces++
-		}
-		return pieces < 3
-	})
 	require.Error(t, remote.Copy(t.Context(), killed, src, remote.CopyOptions{}))
 	to.Must("DEL", marker)
 	require.Contains(t, to.Must("RANDOMKEY"), "set:reside-copy:")

@@ -197,7 +197,11 @@ func TestCopyRefusesSameServer(t *testing.T) {
 
 func TestHalfCopiedDatabaseIsRefused(t *testing.T) {
 	onRedisAndReside(t, func(t *testing.T, to *oracle.Node) {
-		testHalfCopied(t, open(t, remote.Options{}, to.Addr))
+		dst := open(t, remote.Options{}, to.Addr)
+		require.ErrorIs(t, remote.Copy(t.Context(), dst, local(t), remote.CopyOptions{Cutover: interrupt}), errInterrupted)
+		_, err := remote.Open(t.Context(), remote.Options{Addresses: []string{to.Addr}})
+		require.ErrorContains(t, err, "connect with New")
+		testHalfCopied(t, dst)
 	})
 	t.Run("in-process", func(t *testing.T) { testHalfCopied(t, local(t)) })
 }
@@ -244,11 +248,13 @@ func TestCopyToDirectoryIsDurable(t *testing.T) {
 		dir := t.TempDir()
 		dst := must(store.Open(dir, store.Options{Durability: durability}))
 		require.ErrorIs(t, remote.Copy(t.Context(), dst, src, remote.CopyOptions{Cutover: interrupt}), errInterrupted)
-		require.NoError(t, dst.Close())
+		interrupted := t.TempDir()
+		require.NoError(t, os.CopyFS(interrupted, os.DirFS(dir)))
+		for range 2 {
+			_, err := store.Open(interrupted, store.Options{Durability: durability})
+			require.ErrorContains(t, err, "remote.Copy that has not finished")
+		}
 
-		var log oracle.LogBuffer
-		dst = must(store.Open(dir, store.Options{Durability: durability, Logger: log.Logger()}))
-		require.Equal(t, 1, log.Count("unfinished remote.Copy"))
 		require.NoError(t, remote.Copy(t.Context(), dst, src, remote.CopyOptions{Replace: true}))
 		if durability.NoLog {
 			crashed := t.TempDir()

@@ -73,6 +73,7 @@ func TestLogAndStatsOfAnOutage(t *testing.T) {
 	t.Parallel()
 	logs, ctx := new(logBuffer), t.Context()
 	server, link, s := behindProxy(t, remote.Options{Logger: logs.logger(), Timeout: 10 * time.Minute, RetryTimeout: time.Minute})
+	opening := s.Stats().Remote.Calls
 	n := types.NewCounter(s, "private")
 	must(n.Incr(ctx))
 	_, err := types.NewList[int](s, "private").Len(ctx)
@@ -80,7 +81,7 @@ func TestLogAndStatsOfAnOutage(t *testing.T) {
 	link.CutAfter(0)
 	_, err = n.Incr(ctx)
 	require.ErrorIs(t, err, remote.ErrUnknown)
-	require.Equal(t, store.RemoteStats{Calls: 3, Errors: 2, Unknown: 1, Dials: 1}, s.Stats().Remote)
+	require.Equal(t, store.RemoteStats{Calls: opening + 3, Errors: 2, Unknown: 1, Dials: 1}, s.Stats().Remote)
 
 	link.Route("")
 	var writer sync.WaitGroup

@@ -121,11 +121,19 @@ func newStore(o Options, clock engine.Clock) *store.Store {
 	return store.New(bridge.WithRemote(store.Options{}, s, s.local, max(s.opts.Database, 0)))
 }
 
-// Open is like [New], but connects immediately. It returns an error, without retrying, if it cannot connect.
+// Open is like [New], but connects immediately. It returns an error, without retrying, if it cannot connect. It
+// also fails for the destination of a [Copy] that has not finished, so use New to copy again.
 func Open(ctx context.Context, o Options) (*store.Store, error) {
 	s := New(o)
 	if err := serversOf(s).ping(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
+	}
+
+	// The server has answered, so a failure of the marker's shard must not fail Open.
+	ctx, cancel := context.WithTimeout(ctx, serversOf(s).opts.Timeout)
+	defer cancel()
+	if err := bridge.CheckWhole(ctx, bridge.Target(s), ""); errors.Is(err, bridge.ErrUnfinishedCopy) {
+		return nil, errors.Join(fmt.Errorf("remote: %w; connect with New to do so", err), s.Close())
 	}
 	return s, nil
 }

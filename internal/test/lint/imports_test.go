@@ -83,7 +83,6 @@ func layers() []row {
 		{"persist/snapshot", []string{"internal/persist/...", "persist/...", "internal/vfs/...", xxhash, msgpack, s2}},
 		{"internal/backup", []string{"internal/persist/...", "persist/...", "internal/base/ctxcall", "internal/vfs/...", xxhash, msgpack, s2}},
 		{"persist/bucket", []string{"persist/...", "internal/backup", "internal/vfs/..."}},
-		{"persist/bucket/testdata/...", []string{"persist/bucket", "store", "types"}},
 		{"persist/s3/...", []string{"persist/...", "github.com/minio/minio-go/v7",
 			"github.com/minio/minio-go/v7/pkg/credentials", "github.com/minio/minio-go/v7/pkg/s3utils", "gopkg.in/ini.v1"}}, // in its own module
 		{"internal/repl/propagate", []string{"internal/effect", "internal/wire", "internal/ds/..."}},
@@ -155,6 +154,7 @@ func layers() []row {
 		{"internal/test/storetest", []string{"types", "types/table", "store", "store/script", "internal/test/testenv", "github.com/stretchr/testify/require"}},
 		{"internal/test/history", []string{"types", "store", "store/script", "github.com/anishathalye/porcupine"}},
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
+		{"persist/bucket/testdata/...", []string{"persist/bucket", "store", "types"}},
 		{"internal/cli/...", []string{"internal/persist/...", "internal/backup", "internal/server/respaccess",
 			"store/debug", "internal/bridge", "types", "store", "store/resp", "persist/...", "internal/server",
 			"internal/base/redisconf", "internal/base/splitargs", "internal/vfs/...", "internal/wire", "internal/wire/client",
