@@ -370,6 +370,7 @@ func TestCopyRemovesStagedKeys(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+	pieces := 0
 	killed := intercepted(t, to.Addr, func(args []string) bool {
 		if args[0] == "SADD" {
 			pieces++
@@ -385,7 +386,6 @@ func TestCopyRemovesStagedKeys(t *testing.T) {
 	require.ErrorIs(t, remote.Copy(ctx, dst, src, remote.CopyOptions{}), context.Canceled)
 	require.Equal(t, []string{marker}, must(dst.Keys(t.Context(), "*")), "a canceled copy cleans up")
 
-	pieces := 0
 	require.Error(t, remote.Copy(t.Context(), killed, src, remote.CopyOptions{}))
 	to.Must("DEL", marker)
 	require.Contains(t, to.Must("RANDOMKEY"), "set:reside-copy:")
