@@ -90,7 +90,7 @@ func TestLogAndStatsOfAnOutage(t *testing.T) {
 	link.Route(server.Addr)
 	writer.Wait()
 	stats := s.Stats().Remote
-	require.Equal(t, store.RemoteStats{Calls: 4, Errors: 2, Unknown: 1, Dials: 2, Connections: 1, Retries: stats.DialFailures, DialFailures: stats.DialFailures}, stats)
+	require.Equal(t, store.RemoteStats{Calls: opening + 4, Errors: 2, Unknown: 1, Dials: 2, Connections: 1, Retries: stats.DialFailures, DialFailures: stats.DialFailures}, stats)
 
 	require.NoError(t, s.Close())
 	require.Zero(t, s.Stats().Remote.Connections)
