@@ -30,16 +30,23 @@ func (w *Writer) Connect(ctx context.Context, position int64) error {
 	w.opened = position
 	w.hasData = true
 
-	isOwner := m.isOwner()
 	limited, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	timer := time.AfterFunc(connectTimeout, func() {
-		if isOwner {
-			cancel(errTimeout)
-		}
-	})
+	timer := time.AfterFunc(connectTimeout, func() { cancel(errTimeout) })
 	defer timer.Stop()
-	v := watch{deadline: time.Now().Add(w.opts.Timeout), onPoll: func() { timer.Reset(connectTimeout) }}
+
+	// Only a directory that has no sign of another writer may give up, and open without a claim.
+	isOwner := m.isOwner()
+	v := watch{deadline: time.Now().Add(w.opts.Timeout)}
+	v.onPoll = func() {
+		_, isCovered := w.marker.find(&v.head)
+		isOwner = isOwner && (isCovered || v.head.Sequence == 0)
+		timer.Stop()
+		if isOwner {
+			timer.Reset(connectTimeout)
+		}
+	}
+	v.onPoll()
 	err = w.resume(limited, &v)
 	switch {
 	case errors.Is(err, ErrConflict):
@@ -52,7 +59,7 @@ func (w *Writer) Connect(ctx context.Context, position int64) error {
 	case m.displaced:
 		return fmt.Errorf("%w when this one last looked, and cannot be checked now: %w", ErrConflict, err)
 	case !isOwner:
-		return fmt.Errorf("the directory is a copy, so it must reach the backup before it can continue it: %w", err)
+		return fmt.Errorf("the directory is a copy, or another store has opened its backup, so it must reach that: %w", err)
 	}
 	w.progress.setUploadErr(err)
 	w.log.Emit("backup open", slog.LevelError, "cannot reach the backup: the store opens, and keeps trying", "error", err)

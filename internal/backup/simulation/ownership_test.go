@@ -289,3 +289,17 @@ func TestTakeOverEndsOnSlowLink(t *testing.T) {
 		require.NoError(t, s.Close())
 	})
 }
+
+func TestStoreThatHasSeenAnotherWriterDoesNotOpenDuringOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, disk := closedBackup(t)
+		successor := open(t, vfs.NewMem(), options(c))
+		claim := c.newest("log/")
+		upload(t, successor, "a", "2")
+
+		conn := c.connect()
+		conn.only("open", claim, refused)
+		_, err := openIn(t.Context(), disk, options(conn))
+		require.ErrorContains(t, err, "another store has opened its backup")
+	})
+}
