@@ -199,6 +199,7 @@ func (j *journal) Record(r engine.Record) {
 	// A dropped record counts too. Otherwise await would take its position for a future one, and report no failure to
 	// its writer.
 	j.seq = r.Seq
+	j.now = r.Clock // a transaction that brings its own time has not called Now
 	if r.Expired {
 		j.expirations++
 	}
