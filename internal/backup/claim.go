@@ -225,6 +225,5 @@ func (w *Writer) checkClaim(ctx context.Context, u *upload) error {
 	w.claimed = true
 	w.nextClaim = Entry{}
 	w.setHead(u.Entry)
-	w.maintenance.isOverdue = w.snapshotAge() >= 2*w.snapshotPeriod() || u.Weight >= 2*u.maxWeight()
 	return nil
 }

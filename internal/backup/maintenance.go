@@ -31,7 +31,6 @@ type maintenance struct {
 	pruned atomic.Int64 // see Entry.Pruned; the task sets it
 
 	isCorrupt bool     // an object that the newest data needs is missing or corrupt
-	isOverdue bool     // at the claim, the next snapshot had been due for long
 	oldest    Snapshot // makeRoom has deleted the objects before it
 
 	uploaded *periodicSnapshot // waits for its entry

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/residedb/reside/persist"
@@ -51,48 +52,58 @@ func (r *Reader) findTime(ctx context.Context, t int64) (last, next Entry, err e
 		return last, next, err
 	}
 
-	var candidates []int64 // positions
-	reliable := 0
-	for i, p := range periods {
-		if p.from <= t && t < p.to {
+	var positions []int64 // of all periods that include t
+	matches := 0
+	isCertain := true
+	for i, p := range slices.Backward(periods) {
+		switch {
+		case p.from <= t && t < p.to:
 			before, after, err := r.boundary(ctx, p.first, p.last, Point{Time: t})
 			if err != nil {
 				return last, next, err
 			}
-			candidates = append(candidates, before.Position)
-			if before.Sequence == 0 || !isJump(before.Clock, after.Clock, periods, i) {
-				last, next = before, after
-				reliable++
+			positions = append(positions, before.Position)
+
+			// A hole of minutes or hours may as well be a pause between writes, so only a long jump rules a period out.
+			jump := jumpIn(before.Clock, after.Clock, periods, i)
+			if before.Sequence != 0 && jump >= maxSnapshotAge.Milliseconds() {
+				continue
 			}
-		} else if i == 0 && t >= p.to {
-			candidates = append(candidates, r.Head.Position)
-			last = r.Head
-			reliable++
+			last, next = before, after
+			matches++
+			isCertain = before.Sequence == 0 || jump == 0
+		case i == 0 && t >= p.to:
+			// If another period includes t, the newest one may be behind. The reader's own clock decides.
+			now := time.Now().UnixMilli() + clockTolerance
+			wasAhead := t <= now && !slices.ContainsFunc(periods, func(q period) bool { return t < q.to && q.to <= now })
+			isCertain = len(positions) == 0 || wasAhead
+			positions = append(positions, r.Head.Position)
+			last, next = r.Head, Entry{}
+			matches++
 		}
 	}
 	switch {
-	case len(candidates) == 0:
+	case len(positions) == 0:
 		next, err = r.client.header(ctx, r.Head.Oldest.Entry)
-	case reliable != 1:
+	case matches != 1 || !isCertain:
 		err = fmt.Errorf("%w: the store's clock was wrong around %s, and has been set back; select the moment by a "+
-			"position instead, near one of %v", persist.ErrGap, formatTime(t), candidates)
+			"position instead, near one of %v", persist.ErrGap, formatTime(t), positions)
 	}
 	return last, next, err
 }
 
-// isJump reports whether the time from from to to, in which periods[i] has no entry, may be a jump of the clock and not
-// time that has passed. A clock that was wrong for a while leaves such a hole, and an overlap of two periods that is at
-// most as long.
-func isJump(from, to int64, periods []period, i int) bool {
+// jumpIn returns the length of the longest jump of the clock that may lie between from and to, where periods[i] has no
+// entry. A clock that was wrong for a while leaves such a hole, and an overlap of two periods that is at most as long.
+func jumpIn(from, to int64, periods []period, i int) (longest int64) {
 	for j := range periods {
 		start := periods[min(i, j)].from
 		end := periods[max(i, j)].to
-		overlaps := j != i && start < end
-		if overlaps && from <= end && start <= to && to-from >= end-start {
-			return true
+		touches := j != i && from <= end && start <= to
+		if touches && end-start <= to-from {
+			longest = max(longest, end-start)
 		}
 	}
-	return false
+	return longest
 }
 
 // boundary returns the last entry from first to end whose data p includes, or the zero Entry if there is none, and the

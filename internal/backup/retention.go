@@ -35,7 +35,7 @@ func (w *Writer) oldestNeeded(ctx context.Context, head *Entry, steady time.Dura
 	retention := w.opts.Retention.Milliseconds()
 	times = slices.Concat([]int64{now - steady.Milliseconds(), head.Time}, times, []int64{head.Oldest.Clock})
 	for i, s := range dailies {
-		if minAge(now, times, i+2) >= retention {
+		if minAge(now, times, i+2, retention) >= retention {
 			return s
 		}
 	}
@@ -47,7 +47,7 @@ func (w *Writer) oldestNeeded(ctx context.Context, head *Entry, steady time.Dura
 
 // minAge returns a lower limit of the age of times[i], given that the clock may have jumped. times has readings of that
 // clock, newest first, and no jump follows the first.
-func minAge(now int64, times []int64, i int) int64 {
+func minAge(now int64, times []int64, i int, retention int64) int64 {
 	// A reading that precedes an earlier one is from a clock that was behind.
 	start := times[i]
 	for _, t := range times[i+1:] {
@@ -56,16 +56,23 @@ func minAge(now int64, times []int64, i int) int64 {
 		}
 	}
 
-	// A jump ahead looks like a pause, so the longest pause does not count. Readings that are out of order are ignored.
-	var longest int64
+	// A jump ahead looks like a pause. So the longest pause does not count, and one that spans the whole window
+	// counts as a seventh of it. Readings that are out of order are ignored.
+	var sum, longest int64
 	later := times[0]
-	for _, t := range times[1:i] {
-		if start <= t && t <= later {
-			longest = max(longest, later-t)
-			later = t
+	for _, t := range slices.Concat(times[1:i], []int64{start}) {
+		if t < start || t > later {
+			continue
 		}
+		pause := later - t
+		if pause > retention+2*min(retention, maxSnapshotAge.Milliseconds()) {
+			pause = retention / 7
+		}
+		sum += pause
+		longest = max(longest, pause)
+		later = t
 	}
-	return now - start - max(longest, later-start)
+	return now - max(times[0], start) + sum - longest
 }
 
 func newer(a, b Snapshot) Snapshot {

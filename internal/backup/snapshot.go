@@ -143,6 +143,5 @@ func (w *Writer) setBase(e *Entry, s Snapshot) {
 		s.Interim = false
 	}
 	e.Base = s
-	w.maintenance.isOverdue = false
 	w.maintenance.isCorrupt = false
 }

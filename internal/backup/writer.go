@@ -254,7 +254,7 @@ func (w *Writer) run(ctx context.Context) error {
 	}
 
 	// A program whose runs are all shorter than a snapshot would otherwise never get one, nor delete anything.
-	if w.maintenance.isOverdue {
+	if w.snapshotAge() >= 2*w.snapshotPeriod() || w.head.Weight >= 2*w.head.maxWeight() {
 		w.finishSnapshot(ctx)
 	}
 	deadline := time.After(maintenanceTimeout)

@@ -27,8 +27,8 @@ type Report struct {
 // backup. O(size of the backup).
 //
 // It returns persist.ErrNoSnapshot if b holds no backup, and a *persist.CorruptionError for an object that is
-// corrupt or missing. If the newest data can be restored all the same, the report describes the part of the backup from
-// the newest snapshot on. Otherwise it is zero.
+// corrupt or missing. If the newest snapshot and the log after it are intact, the report describes that part of the
+// backup. Otherwise it is zero.
 func Verify(ctx context.Context, b persist.Bucket) (Report, error) {
 	var report Report
 	err := backup.Retry(ctx, b, func(r *backup.Reader) (err error) {
@@ -46,13 +46,30 @@ func Verify(ctx context.Context, b persist.Bucket) (Report, error) {
 		switch {
 		case newestErr == nil:
 			return fmt.Errorf("%w; the data from %s on is intact", err, report.Oldest.Format(time.RFC3339Nano))
-		case errors.Is(newestErr, persist.ErrCorrupt):
-			return fmt.Errorf("%w; the newest data cannot be restored until the store uploads a snapshot, which it does "+
-				"once this object is missing", newestErr)
+		case !errors.Is(newestErr, persist.ErrCorrupt):
+			return err
+		case canRestore(ctx, r):
+			return fmt.Errorf("%w; the newest data can still be restored from other objects", newestErr)
 		}
-		return err
+		return fmt.Errorf("%w; the newest data cannot be restored until the store uploads a snapshot, which it does "+
+			"once this object is missing", newestErr)
 	})
 	return report, err
+}
+
+// canRestore reports whether the newest data can be read, possibly from an earlier snapshot.
+func canRestore(ctx context.Context, r *backup.Reader) bool {
+	plan, err := r.Plan(ctx, backup.Point{})
+	if err != nil {
+		return false
+	}
+	err = plan.Load(ctx, func() error {
+		if err := plan.LoadSnapshot(ctx, drain); err != nil {
+			return err
+		}
+		return plan.Replay(ctx, func(persist.Record) error { return nil }, func() {})
+	})
+	return err == nil
 }
 
 // verify checks the objects that r retains. After an error the report is zero.

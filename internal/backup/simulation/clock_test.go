@@ -77,7 +77,7 @@ func TestTimeThatTheClockShowedTwiceIsRefused(t *testing.T) {
 		upload(t, s, "b", "later")
 		_, err := contentsAt(t, c, store.Point{Time: at})
 		require.ErrorIs(t, err, persist.ErrGap)
-		require.ErrorContains(t, err, "near one of [3 1]")
+		require.ErrorContains(t, err, "near one of [1 3]")
 		got, err := contentsAt(t, c, store.Point{Position: 1})
 		require.NoError(t, err)
 		require.Equal(t, map[string]string{"a": "good"}, got)
@@ -147,5 +147,92 @@ func TestClockThatStaysAheadKeepsWindow(t *testing.T) {
 		got, err = contentsAt(t, c, store.Point{Time: time.Now()})
 		require.NoError(t, err)
 		require.Equal(t, "11", got["a"])
+	})
+}
+
+func TestClockThatIsBehindNeverSelectsLaterWrite(t *testing.T) {
+	for _, offset := range []time.Duration{-10 * time.Minute, -2 * day} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCloud()
+			clock := new(wrongClock)
+			o := options(c)
+			o.Clock = clock
+			s := open(t, vfs.NewMem(), o)
+			var before time.Time
+			for _, value := range []string{"good", "bad"} {
+				sleep(time.Hour)
+				before = time.Now().Add(-time.Second)
+				upload(t, s, "a", value)
+				clock.setOffset(offset)
+				upload(t, s, "b", value)
+				clock.setOffset(0)
+			}
+			sleep(time.Minute)
+			_, err := contentsAt(t, c, store.Point{Time: before})
+			require.ErrorIs(t, err, persist.ErrGap, "with an offset of %v", offset)
+		})
+	}
+}
+
+// runWith runs a store for one write, with a clock that is wrong by the first offset in Open and by the second later.
+func runWith(t *testing.T, c *cloud, disk vfs.FS, opening, writing time.Duration) {
+	clock := new(wrongClock)
+	o := options(c)
+	o.Clock = clock
+	clock.setOffset(opening)
+	s := open(t, disk, o)
+	clock.setOffset(writing)
+	set(t, s, "a", time.Now().String())
+	require.NoError(t, s.Close())
+}
+
+func TestRepeatedJumpsKeepWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, disk := newCloud(), vfs.NewMem()
+		for range 6 {
+			runWith(t, c, disk, 0, 0)
+			sleep(day + time.Minute)
+		}
+		for _, offset := range []time.Duration{30 * day, 60 * day, 90 * day, 0} {
+			runWith(t, c, disk, offset, offset)
+		}
+		_, err := contentsAt(t, c, store.Point{Position: 2})
+		require.NoError(t, err)
+	})
+}
+
+func TestRetentionWorksIfEachRunStartsWithoutTime(t *testing.T) {
+	for _, pause := range []time.Duration{day, 30 * day} {
+		synctest.Test(t, func(t *testing.T) {
+			c, disk := newCloud(), vfs.NewMem()
+			epoch := time.Now().Add(-3650 * day)
+			for range 30 {
+				runWith(t, c, disk, time.Until(epoch), 0)
+				sleep(pause)
+			}
+			_, err := contentsAt(t, c, store.Point{Position: 10})
+			require.ErrorIs(t, err, persist.ErrGap)
+			_, err = contentsAt(t, c, store.Point{Position: 24})
+			require.NoError(t, err)
+		})
+	}
+}
+
+func TestWriteAfterExpirationHasItsOwnTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCloud()
+		o, log := withLog(options(c))
+		s := open(t, vfs.NewMem(), o)
+		set(t, s, "session", "1")
+		_, err := s.Expire(t.Context(), "session", time.Hour)
+		require.NoError(t, err)
+
+		// The write follows the expiration before the log has been flushed.
+		sleep(time.Hour - time.Millisecond)
+		for s.Position() == 2 {
+			sleep(100 * time.Microsecond)
+		}
+		upload(t, s, "a", "1")
+		require.NotContains(t, log.String(), "set back")
 	})
 }

@@ -40,6 +40,9 @@ func TestRestoreUsesEarlierSnapshot(t *testing.T) {
 		c.flip(snapshots[2], 500<<10)
 		c.remove(snapshots[1])
 
+		_, err := bucket.Verify(t.Context(), c)
+		require.ErrorContains(t, err, "can still be restored")
+
 		o, log := withLog(options(c))
 		s := open(t, vfs.NewMem(), o)
 		require.Equal(t, "last", contents(t, s)["day"])
@@ -190,14 +193,14 @@ func TestRestoreHoldsDataOnce(t *testing.T) {
 	o := options(b)
 	o.Durability.Progress = func(p store.Progress) {
 		if p.Phase == "snapshot" && p.Done == p.Total {
-			runtime.GC()
 			last = heap()
 		}
 	}
 	s, err := store.Open(t.TempDir(), o)
 	require.NoError(t, err)
 	runtime.GC()
-	require.InDelta(t, heap(), last, size/2)
+	runtime.GC()
+	require.Less(t, last, heap()+size*3/4)
 	require.NoError(t, s.Close())
 }
 

@@ -369,7 +369,9 @@ func TestDeletedObjectsAreReplaced(t *testing.T) {
 					require.NoError(t, keepWriting(s, 5*time.Second))
 					c.remove(pick(c)...)
 					_, err := bucket.Verify(t.Context(), c)
-					require.ErrorContains(t, err, "the newest data cannot be restored")
+					require.ErrorIs(t, err, persist.ErrCorrupt)
+					_, openErr := contentsAt(t, c, store.Point{})
+					require.Equal(t, openErr != nil, strings.Contains(err.Error(), "the newest data cannot be restored"))
 
 					if restart {
 						require.NoError(t, s.Close())
