@@ -42,11 +42,12 @@ type CopyOptions struct {
 }
 
 // Copy copies the keys of src's selected database to dst's selected database, while src may still be written to. It
-// returns nil once the two databases are equal, apart from keys and fields that have expired. Each store may be remote
-// or in-process, but they must not be on the same server. A key that changes is copied again in full.
+// returns nil once the two databases are equal, apart from keys and fields that have expired. Other clients must not
+// write to dst. Each store may be remote or in-process, but they must not be on the same server. A key that changes is
+// copied again in full.
 //
-// Until Copy succeeds, dst has the key "reside:unfinished-copy", unless an ACL denies that. [store.Open], [Open], tables
-// and queues refuse a database with that key, and Copy refuses it as a source. Delete the key to use the
+// Until Copy succeeds, dst has the key "reside:unfinished-copy", unless an ACL denies that. [store.Open], [Open],
+// tables and queues refuse a database with that key, and Copy refuses it as a source. Delete the key to use the
 // incomplete data. A persistent in-process dst is on disk when Copy returns nil. For a server, that takes a ctx from
 // [store.WithSync].
 //
@@ -220,7 +221,7 @@ func (c *copier) run(ctx context.Context) (err error) {
 	}
 	defer func() {
 		if err != nil {
-			c.markAgain(ctx)
+			err = errors.Join(err, c.markAgain(ctx))
 		}
 	}()
 

@@ -23,6 +23,7 @@ var (
 		"invalidations name no database; stop the writers, and copy to an in-process store and back")
 	errMarkerLost = errors.New("remote: copy: the destination has lost its key " + marker + ", so it was flushed, " +
 		"swapped or restarted, evicts keys, or is the destination of another Copy")
+	errUnmarked = errors.New("the destination is incomplete, but may have lost the key " + marker + " that shows it")
 )
 
 // checkSource fails if the source is half copied itself, or reports a write to the destination. Their addresses cannot
@@ -82,13 +83,16 @@ func (c *copier) mark(ctx context.Context) error {
 
 // markAgain tries to restore the marker after a failure, even if ctx is done. Keys may have been written since the
 // destination lost it.
-func (c *copier) markAgain(ctx context.Context) {
+func (c *copier) markAgain(ctx context.Context) error {
 	if c.token == "" {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.to.opts.Timeout)
 	defer cancel()
-	_, _ = c.to.write(ctx, marker, stringArgs("SET", marker, c.token, "NX")) // the caller reports the first failure
+	if _, err := c.to.write(ctx, marker, stringArgs("SET", marker, c.token, "NX")); err != nil {
+		return errUnmarked // the caller reports the first failure
+	}
+	return nil
 }
 
 // checkMarker fails if the destination has lost the marker.

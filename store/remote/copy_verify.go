@@ -66,15 +66,17 @@ func (c *copier) copyAndVerify(ctx context.Context, rounds func(context.Context)
 		if err != nil {
 			return err
 		}
-		verified := evictions == c.evictions
-		if verified && lookups == 0 {
-			verified, err = c.countsAgree(ctx)
-			if err != nil {
+
+		// A server may keep evicting from another database. Equal counts then confirm the lookups.
+		hasEvicted := evictions != c.evictions
+		if lookups > 0 && !hasEvicted {
+			return nil
+		}
+		if lookups > 0 || !hasEvicted {
+			agree, err := c.countsAgree(ctx)
+			if err != nil || agree {
 				return err
 			}
-		}
-		if verified {
-			return nil
 		}
 		if lookups == copyAttempts {
 			return errEvicted

@@ -380,3 +380,24 @@ func TestCopyEndsWhileSourceExpires(t *testing.T) {
 		})
 	}
 }
+
+func TestCopyIgnoresEvictionsInOtherDatabase(t *testing.T) {
+	t.Parallel()
+	src := local(t)
+	fillOrders(t, src, "", 2, "v")
+	to := oracle.NodeAt(t, oracle.StartRedis(t, "--maxmemory", "8mb", "--maxmemory-policy", "volatile-ttl"))
+	to.Must("SELECT 1")
+	n := 0
+	dst := intercepted(t, to.Addr, func(args []string) bool {
+		if args[0] != "INFO" {
+			return true
+		}
+		for range 20 {
+			n++
+			to.Must("SET", strconv.Itoa(n), strings.Repeat("v", 500_000), "EX", "1000")
+		}
+		return true
+	})
+	require.NoError(t, remote.Copy(hangGuard(t), dst, src, remote.CopyOptions{}))
+	require.NotContains(t, to.Must("INFO stats"), "evicted_keys:0")
+}
