@@ -34,33 +34,33 @@ func (w *Writer) oldestNeeded(ctx context.Context, head *Entry, steady time.Dura
 	now := w.source.Now()
 	retention := w.opts.Retention.Milliseconds()
 	times = slices.Concat([]int64{now - steady.Milliseconds(), head.Time}, times, []int64{head.Oldest.Clock})
+	oldest := head.Oldest
 	for i, s := range dailies {
-		if minAge(now, times, i+2, retention) >= retention {
+		taken := times[i+2]
+		wasBehind := slices.ContainsFunc(times[i+3:], func(earlier int64) bool { return taken < earlier && earlier <= now })
+		if wasBehind {
+			continue
+		}
+		if minAge(now, times[:i+3], retention) >= retention {
 			return s
 		}
-	}
-	if n := len(dailies); isFull && n > 0 && now-times[n+1] >= retention {
-		return dailies[n-1]
-	}
-	return head.Oldest
-}
-
-// minAge returns a lower limit of the age of times[i], given that the clock may have jumped. times has readings of that
-// clock, newest first, and no jump follows the first.
-func minAge(now int64, times []int64, i int, retention int64) int64 {
-	// A reading that precedes an earlier one is from a clock that was behind.
-	start := times[i]
-	for _, t := range times[i+1:] {
-		if t <= now {
-			start = max(start, t)
+		if isFull && now-taken >= retention {
+			oldest = s
 		}
 	}
+	return oldest
+}
+
+// minAge returns a lower limit of the age of the last of times, given that the clock may have jumped. times has readings
+// of that clock, newest first, and no jump follows the first.
+func minAge(now int64, times []int64, retention int64) int64 {
+	start := times[len(times)-1]
 
 	// A jump ahead looks like a pause. So the longest pause does not count, and one that spans the whole window
 	// counts as a seventh of it. Readings that are out of order are ignored.
 	var sum, longest int64
 	later := times[0]
-	for _, t := range slices.Concat(times[1:i], []int64{start}) {
+	for _, t := range times[1:] {
 		if t < start || t > later {
 			continue
 		}

@@ -3,6 +3,7 @@ package simulation
 import (
 	"fmt"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/store"
 )
 
@@ -234,5 +236,23 @@ func TestWriteAfterExpirationHasItsOwnTime(t *testing.T) {
 		}
 		upload(t, s, "a", "1")
 		require.NotContains(t, log.String(), "set back")
+	})
+}
+
+func TestFullBucketKeepsWindowAfterClockWasBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, disk := newCloud(), vfs.NewMem()
+		for _, offset := range []time.Duration{0, -30 * day, 0} {
+			sleep(time.Hour)
+			runWith(t, c, disk, offset, offset)
+		}
+		c.setLimit(c.size(), syscall.ENOSPC)
+		s := open(t, disk, options(c))
+		sleep(time.Minute)
+		require.ErrorIs(t, s.PersistenceStatus().Backup.Err, syscall.ENOSPC)
+		_, err := contentsAt(t, c, store.Point{Position: 1})
+		require.NoError(t, err)
+		_, err = bucket.Verify(t.Context(), c)
+		require.NoError(t, err)
 	})
 }
