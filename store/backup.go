@@ -95,6 +95,8 @@ const maxBackupDatabases = 1 << 14
 // selects the newest contents. OpenBackup only reads b, so the store that writes it may be running. The default of
 // o.Databases is that store's, and o.Durability must be zero. O(size of one snapshot and the log after it).
 //
+// Keys that have expired by o.Clock are missing, so set that to read the keys of a past moment with a TTL.
+//
 // It returns persist.ErrNoSnapshot if b holds no backup, and persist.ErrGap if p is before the retention window, in a
 // gap, a position after the end, or a time that a wrong clock has made ambiguous. A later time selects the newest
 // contents. To continue from the result, call Backup on it and Restore that in a persistent store.

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"sync"
 
@@ -64,7 +65,11 @@ func (c *client) head(ctx context.Context) (Entry, error) {
 		return Entry{}, nil
 	}
 	last, _ := parseEntryName(entries[len(entries)-1])
-	return c.header(ctx, last)
+	e, err := c.header(ctx, last)
+	if errors.Is(err, persist.ErrCorrupt) {
+		return e, fmt.Errorf("%w; it is the last entry, so delete it to continue without the writes that it may hold", err)
+	}
+	return e, err
 }
 
 // checkExist returns errMissing unless all objects that a restore from head needs exist. It does not read them.

@@ -131,7 +131,9 @@ func (w *Writer) resume(ctx context.Context, v *watch) error {
 }
 
 // acquire waits until the backup is released, and appends the result of newClaim. See awaitRelease for check.
-func (w *Writer) acquire(ctx context.Context, v *watch, check func(*Entry) error, newClaim func(*Entry) (Entry, error)) error {
+func (w *Writer) acquire(
+	ctx context.Context, v *watch, check func(*Entry) error, newClaim func(*Entry) (Entry, error),
+) error {
 	for range maxMarks {
 		err := w.awaitRelease(ctx, v, check)
 

@@ -67,10 +67,16 @@ func corrupt(name string, offset int64, reason string) error {
 var errMissing = asynclog.Errorf("an object of the backup is missing")
 
 // missing returns the error for the named object, which must exist but does not.
-func missing(name string) error { return &missingError{corrupt(name, 0, "the object is missing")} }
+func missing(name string) error {
+	return &missingError{name, corrupt(name, 0, "the object is missing")}
+}
 
-type missingError struct{ error }
+type missingError struct {
+	name string
+	error
+}
 
+func (e *missingError) Public() string       { return e.name + " is missing" }
 func (e *missingError) Is(target error) bool { return target == errMissing }
 func (e *missingError) Unwrap() error        { return e.error }
 

@@ -17,6 +17,7 @@ import (
 type period struct {
 	first, last int64 // sequence numbers
 	from, to    int64 // their clocks
+	position    int64 // after the last
 }
 
 // periods returns the periods of the retention window, newest first.
@@ -29,7 +30,7 @@ func (r *Reader) periods(ctx context.Context) ([]period, error) {
 	}
 	for e := r.Head; ; {
 		// A writer that knows no periods never lets its clock decrease.
-		p := period{max(cmp.Or(e.Period, e.lastClaim()), oldest.Entry), e.Sequence, oldest.Clock, e.Clock}
+		p := period{max(cmp.Or(e.Period, e.lastClaim()), oldest.Entry), e.Sequence, oldest.Clock, e.Clock, e.Position}
 		if p.first == oldest.Entry {
 			return append(all, p), nil
 		}
@@ -53,6 +54,7 @@ func (r *Reader) findTime(ctx context.Context, t int64) (last, next Entry, err e
 	}
 
 	var positions []int64 // of all periods that include t
+	var setbacks []int64  // the positions after which the clock was set back to before t
 	matches := 0
 	isCertain := true
 	for i, p := range slices.Backward(periods) {
@@ -80,6 +82,8 @@ func (r *Reader) findTime(ctx context.Context, t int64) (last, next Entry, err e
 			positions = append(positions, r.Head.Position)
 			last, next = r.Head, Entry{}
 			matches++
+		case t >= p.to && periods[i-1].from < p.to:
+			setbacks = append(setbacks, p.position)
 		}
 	}
 	switch {
@@ -87,7 +91,7 @@ func (r *Reader) findTime(ctx context.Context, t int64) (last, next Entry, err e
 		next, err = r.client.header(ctx, r.Head.Oldest.Entry)
 	case matches != 1 || !isCertain:
 		err = fmt.Errorf("%w: the store's clock was wrong around %s, and has been set back; select the moment by a "+
-			"position instead, near one of %v", persist.ErrGap, formatTime(t), positions)
+			"position instead, near one of %v", persist.ErrGap, formatTime(t), append(setbacks, positions...))
 	}
 	return last, next, err
 }

@@ -172,6 +172,10 @@ func TestClockThatIsBehindNeverSelectsLaterWrite(t *testing.T) {
 			sleep(time.Minute)
 			_, err := contentsAt(t, c, store.Point{Time: before})
 			require.ErrorIs(t, err, persist.ErrGap, "with an offset of %v", offset)
+
+			// Only the wrong clock has shown this time, and the right state is the one before it was set back.
+			_, err = contentsAt(t, c, store.Point{Time: before.Add(-55 * time.Minute)})
+			require.ErrorContains(t, err, "near one of [1 ")
 		})
 	}
 }

@@ -380,7 +380,7 @@ func TestDeletedObjectsAreReplaced(t *testing.T) {
 						sleep(10 * time.Minute)
 					}
 					upload(t, s, "b", "2")
-					require.Contains(t, log.String(), "objects of the backup are missing")
+					require.Regexp(t, `objects of the backup are missing.*/\d{20}.* is missing`, log.String())
 					requireBackup(t, c, s)
 					report, err := bucket.Verify(t.Context(), c)
 					require.ErrorIs(t, err, persist.ErrCorrupt)
@@ -443,6 +443,8 @@ func TestCorruptEndOfChainIsReportedUntilDeleted(t *testing.T) {
 		set(t, s, "b", "2")
 		sleep(time.Minute)
 		require.ErrorContains(t, s.PersistenceStatus().Backup.Err, last+" is corrupt")
+		_, err := contentsAt(t, c, store.Point{})
+		require.ErrorContains(t, err, "it is the last entry, so delete it")
 
 		c.remove(last)
 		require.NoError(t, s.SyncBackup(t.Context()))
