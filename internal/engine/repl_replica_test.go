@@ -38,6 +38,7 @@ func TestApplierReproducesPrimary(t *testing.T) {
 	readers.Wait()
 	require.Len(t, again.records, len(log.records))
 	for i, r := range log.records {
+		r.Expired = false // the replica applies an expiration as a change
 		require.Equal(t, r, again.records[i])
 	}
 	require.Equal(t, e.dumpAll(), f.dumpAll())

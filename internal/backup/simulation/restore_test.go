@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"runtime/metrics"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -172,12 +173,12 @@ func TestRestoreReportsProgress(t *testing.T) {
 }
 
 func TestRestoreHoldsDataOnce(t *testing.T) {
-	heap := func() int64 {
-		var stats runtime.MemStats
-		runtime.ReadMemStats(&stats)
-		return int64(stats.HeapAlloc)
+	live := func() uint64 { // at the last garbage collection
+		sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+		metrics.Read(sample)
+		return sample[0].Value.Uint64()
 	}
-	const size = 32 << 20
+	const size = 48 << 20
 	b := bucket.Dir(t.TempDir())
 	func() {
 		s, err := store.Open(t.TempDir(), options(b))
@@ -189,18 +190,22 @@ func TestRestoreHoldsDataOnce(t *testing.T) {
 		require.NoError(t, s.Close())
 	}()
 
-	var last int64 // at the end of the second load, from the directory
+	runtime.GC()
+	runtime.GC()
+	before := live()
+
+	// The bucket has no snapshot, so this is early in the second load, from the directory.
+	var early uint64
 	o := options(b)
 	o.Durability.Progress = func(p store.Progress) {
-		if p.Phase == "snapshot" && p.Done == p.Total {
-			last = heap()
+		if p.Phase == "snapshot" && early == 0 {
+			early = live()
 		}
 	}
 	s, err := store.Open(t.TempDir(), o)
 	require.NoError(t, err)
-	runtime.GC()
-	runtime.GC()
-	require.Less(t, last, heap()+size*3/4)
+	require.NotZero(t, early)
+	require.Less(t, early, before+size*3/4)
 	require.NoError(t, s.Close())
 }
 
