@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/evictable"
 	"github.com/residedb/reside/internal/command"
@@ -89,7 +90,7 @@ func (q *queue) checkWhole(ctx context.Context, at *command.Target) error {
 	if q.client.IsWhole(at.DB) {
 		return nil
 	}
-	if err := bridge.CheckWhole(ctx, at, q.keys[readyKey]); err != nil {
+	if err := bridge.CheckWhole(tracing.Background(ctx), at, q.keys[readyKey]); err != nil {
 		return err
 	}
 	q.client.MarkWhole(at.DB)

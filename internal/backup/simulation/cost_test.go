@@ -21,6 +21,7 @@ import (
 // TestTinyWritesKeepBucketSmall writes once a second. The long version goes on until the window is full.
 func TestTinyWritesKeepBucketSmall(t *testing.T) {
 	testenv.Slow(t)
+	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
 		s := open(t, vfs.NewMem(), options(c))
