@@ -125,8 +125,9 @@ func deadLetters[T any](t *testing.T, q *Queue[T]) (all []DeadLetter[T]) {
 // claim claims one job as a pool that then dies would. Its lease lasts one second, and is named prefix+"1".
 func claim[T any](t *testing.T, q *Queue[T], prefix string) stored {
 	t.Helper()
-	other := q.untyped
-	other.opts.Lease = time.Second
+	opts := q.untyped.opts
+	opts.Lease = time.Second
+	other := &New[T](q.untyped.store, q.untyped.name, opts).untyped
 	for r := (request{wanted: 1, prefix: prefix, scan: true, expiredBy: math.MaxInt64}); ; {
 		reply, err := other.send(t.Context(), r)
 		require.NoError(t, err)
