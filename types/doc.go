@@ -15,7 +15,7 @@
 //   - [Bitmap] is an array of bits, and [BitField] an integer of any width within one.
 //   - [List] is a sequence with fast access to both ends, for queues and stacks.
 //   - [Set] is an unordered set, and [ZSet] a set ordered by score.
-//   - [Hash] maps fields to values.
+//   - [Hash] maps fields to values, and [Struct] stores a struct as a hash, as go-redis does.
 //   - [Stream] is an append-only log that readers consume at their own pace. A consumer [Group] distributes its
 //     entries among workers.
 //   - [Topic] is a publish/subscribe channel. It stores no messages.
@@ -144,17 +144,17 @@
 //	GETEX                String.GetExpire
 //	GETRANGE             String.ReadBytes
 //	GETSET               String.Swap
-//	HDEL                 Hash.Remove
+//	HDEL                 Hash.Remove, Struct.Set, Struct.SetFields
 //	HEXISTS              Hash.Has
 //	HEXPIRE              Hash.ExpireFields
 //	HEXPIREAT            Hash.ExpireFieldsAt
 //	HEXPIRETIME          Hash.FieldExpireTimes
 //	HGET                 Hash.Get
-//	HGETALL              Hash.Entries
+//	HGETALL              Hash.Entries, Struct.Get
 //	HGETDEL              Hash.GetRemove
 //	HGETEX               Hash.GetExpire
-//	HINCRBY              Hash.Add
-//	HINCRBYFLOAT         Hash.AddFloat
+//	HINCRBY              Hash.Add, Struct.Add
+//	HINCRBYFLOAT         Hash.AddFloat, Struct.AddFloat
 //	HKEYS                Hash.Fields
 //	HLEN                 Hash.Len
 //	HMGET                Hash.GetMany
@@ -166,7 +166,7 @@
 //	HPTTL                Hash.FieldTTL, Hash.FieldTTLs
 //	HRANDFIELD           Hash.Random, Hash.Sample, Hash.SampleRepeating
 //	HSCAN                Hash.All, Hash.Scan, Hash.ScanFields
-//	HSET                 Hash.Set, Hash.SetMany
+//	HSET                 Hash.Set, Hash.SetMany, Struct.Set, Struct.SetFields
 //	HSETEX               Hash.SetWith
 //	HSETNX               Hash.SetIfAbsent
 //	HSTRLEN              Hash.Size

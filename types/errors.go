@@ -51,8 +51,8 @@ func (e *DecodeError) Error() string { return e.err.Error() }
 // Unwrap returns an error that matches ErrDecode and the cause.
 func (e *DecodeError) Unwrap() error { return e.err }
 
-// Stored returns each value that the call could not decode. For an entry of a stream, it returns the names and values
-// of the fields, alternately.
+// Stored returns each value that the call could not decode. For an entry of a stream or a [Struct], it returns the
+// names and values of the fields, alternately.
 func (e *DecodeError) Stored() [][]byte { return e.values.stored }
 
 // Indexes returns the position of each of those values among all that the call has read, if the call returns a slice.

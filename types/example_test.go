@@ -254,6 +254,31 @@ func ExampleHash() {
 	// Output: 7 true <nil>
 }
 
+func ExampleStruct() {
+	ctx, s := context.Background(), store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+
+	type User struct {
+		Name   string `redis:"name"`
+		Email  string `redis:"email,omitempty"`
+		Visits int    `redis:"visits"`
+	}
+	user := types.NewStruct[User](s, "user:7")
+	if err := user.Set(ctx, User{Name: "Ada"}); err != nil {
+		fmt.Println(err)
+		return
+	}
+	if err := user.SetFields(ctx, User{Email: "ada@example.com"}, "email"); err != nil {
+		fmt.Println(err)
+		return
+	}
+	fmt.Println(user.Add(ctx, "visits", 1))
+	fmt.Println(user.Get(ctx))
+	// Output:
+	// 1 <nil>
+	// {Ada ada@example.com 1} true <nil>
+}
+
 // This example sets a TTL on one field of a hash. The other fields do not expire.
 func ExampleHash_ExpireFields() {
 	ctx, s := context.Background(), store.New(store.Options{})

@@ -57,6 +57,9 @@ func (h Hash[F, V]) Format(f fmt.State, verb rune) {
 	h.raw.printKey(f, verb, h)
 }
 
+// Format implements [fmt.Formatter]. The handle prints as its type and key, such as types.Struct[main.User]("user:7").
+func (s Struct[T]) Format(f fmt.State, verb rune) { s.raw.printKey(f, verb, s) }
+
 // Format implements [fmt.Formatter]. The handle prints as its type and key, such as types.Document[int]("user:7").
 // The path is omitted, because it may contain values.
 func (d Document[T]) Format(f fmt.State, verb rune) {

@@ -19,7 +19,7 @@ var errNoField = msgpack.Explain("a stream entry must have at least one field", 
 // ErrNoKnownField means that an entry has none of the fields of the type that it is decoded into.
 var ErrNoKnownField = msgpack.Explain("the entry has none of the type's fields", nil)
 
-// An Entry holds the encoded fields of a stream entry.
+// An Entry holds the encoded fields of a stream entry or a hash.
 type Entry struct {
 	Pairs [][]byte // alternating names and values
 	Buf   []byte   // the values are appended to it
@@ -71,14 +71,21 @@ func (e *Entry) add(name string, v reflect.Value, form Format, mode msgpack.Mode
 	if err != nil {
 		return err
 	}
+	return e.addAppended(name, buf)
+}
+
+// addAppended appends a field whose value has been appended to e.Buf, with the result buf.
+func (e *Entry) addAppended(name string, buf []byte) error {
 	value := buf[len(e.Buf):len(buf):len(buf)]
 	if max(len(name), len(value)) > effect.MaxString {
 		return msgpack.ErrTooLong
 	}
-	e.Pairs = append(e.Pairs, unsafe.Slice(unsafe.StringData(name), len(name)), value)
+	e.Pairs = append(e.Pairs, bytesOf(name), value)
 	e.Buf = buf
 	return nil
 }
+
+func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 
 // Decode decodes alternating field names and values into v, which must be zero. It ignores fields that the type does
 // not have, unless there are no others, or one seems to have been renamed. The error does not reveal the stored bytes.

@@ -19,7 +19,7 @@ const (
 	Custom                // a custom types.Codec
 	Binary                // encoding.BinaryMarshaler
 	Msgpack               // MessagePack
-	Text                  // that of types.Text; only for the fields of a stream entry
+	Text                  // that of types.Text; only for the fields of a stream entry or a hash
 
 	String // strings and byte slices are stored verbatim
 	Bytes

@@ -1,6 +1,6 @@
 // Package marshal implements the built-in encodings of package types for values whose types are known only at run time:
-// the choice of a type's format, the text and JSON encodings, and the fields of a stream entry. Package types adds the
-// forms that need no reflection.
+// the choice of a type's format, the text and JSON encodings, and the fields of a stream entry or a hash. Package types
+// adds the forms that need no reflection.
 package marshal
 
 import (

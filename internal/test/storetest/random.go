@@ -24,6 +24,14 @@ type generator struct {
 	last string // the last key generated
 }
 
+// hashFields is the type of a Struct handle. Its names are among the generator's strings, so it shares fields with the
+// Hash handles.
+type hashFields struct {
+	Text  string  `redis:"ab,omitempty"`
+	Count uint64  `redis:"a,omitempty"`
+	Score float64 `redis:"b"`
+}
+
 func oneOf[T any](d *generator, all ...T) T { return all[d.IntN(len(all))] }
 
 // key returns one of a few keys of the given type, or occasionally a key of another type.
@@ -56,6 +64,8 @@ func (d *generator) handle(kind string) any {
 		return types.NewZSet[string](d.db, d.key("zset"))
 	case "Hash":
 		return types.NewHash[string, string](d.db, d.key("hash"))
+	case "Struct":
+		return types.NewStruct[hashFields](d.db, d.key("hash"))
 	case "Geo":
 		return types.NewGeo[string](d.db, fmt.Sprint("{k}geo", d.IntN(2)))
 	case "Stream":
@@ -93,7 +103,7 @@ var builders = map[string]string{"List": "PushBack", "Set": "Add", "ZSet": "AddM
 // newCall returns a random call on s, determined by seed. It returns the zero call if the method takes no context
 // or is excluded.
 func newCall(s store.DB, seed uint64) (c call) {
-	return newCallOf(s, seed, strings.Fields("String Counter Bitmap BitField HyperLogLog List List Set Set ZSet ZSet ZSet Hash Hash Geo Stream Group Store types"))
+	return newCallOf(s, seed, strings.Fields("String Counter Bitmap BitField HyperLogLog List List Set Set ZSet ZSet ZSet Hash Hash Struct Geo Stream Group Store types"))
 }
 
 // newCallOf is newCall for a handle of one of the given kinds.

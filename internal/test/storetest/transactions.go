@@ -27,7 +27,7 @@ var notInRemoteTx = regexp.MustCompile(`^Store\.(Scan|Keys|Len|RandomKey|Frequen
 // whether far supports the TTLs of hash fields.
 func CompareTransactions(t *testing.T, here, far *store.Store, n int, fieldTTLs bool) {
 	r := rand.New(rand.NewPCG(testenv.Seed(t), 0))
-	themes := []string{"String", "Counter", "Bitmap BitField", "HyperLogLog", "List", "List types", "Set", "ZSet", "ZSet", "ZSet types", "Hash", "Geo", "Stream Group"}
+	themes := []string{"String", "Counter", "Bitmap BitField", "HyperLogLog", "List", "List types", "Set", "ZSet", "ZSet", "ZSet types", "Hash", "Struct Struct Hash", "Geo", "Stream Group"}
 	for i := range n {
 		if i%100 == 0 {
 			require.NoError(t, errors.Join(here.FlushAll(t.Context()), far.FlushAll(t.Context())))

@@ -27,6 +27,8 @@ func TestValues(t *testing.T) {
 		"ListSearchKeepsOrder":    testListSearchKeepsOrder,
 		"ErrorHasRemovedBytes":    testErrorHasRemovedBytes,
 		"HashAdd":                 testHashAdd,
+		"StructSet":               testStructSet,
+		"StructAdd":               testStructAdd,
 	}
 	backend.Each(t, func(t *testing.T, b backend.Backend) {
 		s := b.Open(t)

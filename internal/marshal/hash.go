@@ -1,0 +1,160 @@
+package marshal
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/residedb/reside/internal/msgpack"
+)
+
+// A HashLayout maps a struct to the fields of a hash by its redis tags, as go-redis does. It is immutable.
+type HashLayout struct {
+	fields []HashField
+	byName map[string]*HashField
+}
+
+var hashLayouts sync.Map // from reflect.Type to *HashLayout
+
+// HashLayoutOf returns the layout of t, or an error if t is not a struct that a hash can store.
+func HashLayoutOf(t reflect.Type) (*HashLayout, error) {
+	if l, ok := hashLayouts.Load(t); ok {
+		return l.(*HashLayout), nil
+	}
+	l, err := newHashLayout(t)
+	if err != nil {
+		return nil, err
+	}
+	hashLayouts.Store(t, l)
+	return l, nil
+}
+
+func explainf(format string, args ...any) error {
+	return msgpack.Explain(fmt.Sprintf(format, args...), nil)
+}
+
+func newHashLayout(t reflect.Type) (*HashLayout, error) {
+	if t.Kind() != reflect.Struct {
+		return nil, explainf("the type is not a struct")
+	}
+	l := &HashLayout{byName: map[string]*HashField{}}
+	for i := range t.NumField() {
+		m := t.Field(i)
+		tag := m.Tag.Get("redis")
+		isStateless := tag == "" && !msgpack.HasData(m)
+		if tag == "-" || isStateless {
+			continue
+		}
+		f, err := newHashField(m, tag)
+		if err != nil {
+			return nil, explainf(`the field %s %v, or omit it with the tag redis:"-"`, m.Name, err)
+		}
+		l.fields = append(l.fields, f)
+	}
+	if len(l.fields) == 0 {
+		return nil, explainf("the struct has no field with a name in a redis tag")
+	}
+	for i := range l.fields {
+		f := &l.fields[i]
+		if other := l.byName[f.name]; other != nil {
+			return nil, explainf("the fields %s and %s are both named %q",
+				t.Field(other.index).Name, t.Field(f.index).Name, f.name)
+		}
+		l.byName[f.name] = f
+	}
+	return l, nil
+}
+
+// Has reports whether the struct has a field for the hash field with the given name.
+func (l *HashLayout) Has(name []byte) bool { return l.byName[string(name)] != nil }
+
+// Field returns the field that has the given name in the hash. The error lists the valid names.
+func (l *HashLayout) Field(name string) (*HashField, error) {
+	if f := l.byName[name]; f != nil {
+		return f, nil
+	}
+	names := make([]string, len(l.fields))
+	for i := range l.fields {
+		names[i] = l.fields[i].name
+	}
+	return nil, explainf("no field is named %.100q; the redis tags name %s", name, strings.Join(names, ", "))
+}
+
+// A HashUpdate holds the fields that a write sets, and the names of those that it removes.
+type HashUpdate struct {
+	Entry
+	Removed [][]byte
+}
+
+// Encode adds all fields of the addressable struct v to the empty update u. At least one field is set.
+func (l *HashLayout) Encode(u *HashUpdate, v reflect.Value) error {
+	for i := range l.fields {
+		if err := u.update(&l.fields[i], v); err != nil {
+			return err
+		}
+	}
+	if len(u.Pairs) > 0 {
+		return nil
+	}
+
+	// An empty hash would be deleted, along with its TTL. So one field is stored in spite of omitempty.
+	for i := range l.fields {
+		f := &l.fields[i]
+		if field := v.Field(f.index); !f.isNil(field) {
+			u.Removed = slices.Delete(u.Removed, i, i+1)
+			return u.set(f, field)
+		}
+	}
+	return explainf("all fields are nil, and a hash cannot be empty; delete the key instead")
+}
+
+// EncodeFields adds the named fields of the addressable struct v to u.
+func (l *HashLayout) EncodeFields(u *HashUpdate, v reflect.Value, names []string) error {
+	for _, name := range names {
+		f, err := l.Field(name)
+		if err != nil {
+			return err
+		}
+		if err := u.update(f, v); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// update sets or removes the field f of the struct v.
+func (u *HashUpdate) update(f *HashField, v reflect.Value) error {
+	field := v.Field(f.index)
+	if f.isOmitted(field) {
+		u.Removed = append(u.Removed, bytesOf(f.name))
+		return nil
+	}
+	return u.set(f, field)
+}
+
+func (u *HashUpdate) set(f *HashField, field reflect.Value) error {
+	buf, err := f.append(u.Buf, reflect.Indirect(field))
+	if err != nil {
+		return msgpack.PrefixPath(f.name, err)
+	}
+	return u.addAppended(f.name, buf)
+}
+
+// Decode decodes alternating field names and values into the zero struct v, which must have all these fields. It does
+// not retain pairs. The error's message does not reveal the stored bytes.
+func (l *HashLayout) Decode(pairs [][]byte, v reflect.Value) error {
+	for i := 0; i < len(pairs); i += 2 {
+		f := l.byName[string(pairs[i])]
+		field := v.Field(f.index)
+		if field.Kind() == reflect.Pointer {
+			field.Set(reflect.New(f.typ))
+			field = field.Elem()
+		}
+		if err := f.decode(pairs[i+1], field); err != nil {
+			return msgpack.Explain(fmt.Sprintf("field %s is not a valid %s", f.name, f.typ), err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,177 @@
+package types_test
+
+import (
+	"errors"
+	"math"
+	"net"
+	"net/url"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+// Package internal/test/interop/values compares Struct with go-redis, on every kind of store.
+
+type hashOf[T any] struct {
+	F T `redis:"f"`
+}
+
+type visitor struct {
+	Name   string    `redis:"name"`
+	Email  string    `redis:"email,omitempty"`
+	Visits int       `redis:"visits"`
+	Score  float64   `redis:"score"`
+	Seen   time.Time `redis:"seen"`
+}
+
+// requireStructRejected checks that every method rejects the type T with the given message.
+func requireStructRejected[T any](t *testing.T, s *store.Store, message string) {
+	t.Helper()
+	h, ctx := types.NewStruct[T](s, "k"), t.Context()
+	var v T
+	_, _, getErr := h.Get(ctx)
+	for _, err := range []error{getErr, h.Set(ctx, v), h.SetFields(ctx, v, "f"), errorOf(h.Add(ctx, "f", 1)), errorOf(h.AddFloat(ctx, "f", 1))} {
+		require.ErrorIs(t, err, types.ErrEncode)
+		require.ErrorContains(t, err, message)
+	}
+}
+
+type writeOnly struct{}
+
+func (writeOnly) MarshalBinary() ([]byte, error) { return nil, nil }
+
+func TestStructRejectsTypes(t *testing.T) {
+	s := newStore(t)
+	type status string
+	type intPointer *int
+	requireStructRejected[int](t, s, "not a struct")
+	requireStructRejected[any](t, s, "not a struct")
+	requireStructRejected[*visitor](t, s, "not a struct")
+	requireStructRejected[struct{}](t, s, "no field")
+	requireStructRejected[struct{ Age int }](t, s,
+		`the field Age has no name in a redis tag, so go-redis would skip it; add one, or omit it with the tag redis:"-"`)
+	requireStructRejected[struct {
+		Age int `redis:",omitempty"`
+	}](t, s, "Age has no name")
+	requireStructRejected[struct {
+		age int `redis:"age"`
+	}](t, s, "age is unexported")
+	requireStructRejected[struct{ visitor }](t, s, "visitor is embedded")
+	requireStructRejected[struct {
+		A int `redis:"f"`
+		B int `redis:"f,omitempty"`
+	}](t, s, `A and B are both named "f"`)
+	requireStructRejected[hashOf[writeOnly]](t, s, "cannot read")
+	requireStructRejected[hashOf[interface{ MarshalBinary() ([]byte, error) }]](t, s, "cannot read")
+	for _, reject := range []func(*testing.T, *store.Store, string){
+		requireStructRejected[hashOf[status]], requireStructRejected[hashOf[[]string]], requireStructRejected[hashOf[any]],
+		requireStructRejected[hashOf[visitor]], requireStructRejected[hashOf[**int]], requireStructRejected[hashOf[*[]byte]],
+		requireStructRejected[hashOf[*net.IP]], requireStructRejected[hashOf[url.URL]], requireStructRejected[hashOf[uintptr]],
+		requireStructRejected[hashOf[intPointer]],
+	} {
+		reject(t, s, "which go-redis cannot write")
+	}
+	exists, err := types.NewStruct[visitor](s, "k").Exists(t.Context())
+	require.NoError(t, err)
+	require.False(t, exists)
+}
+
+func TestStructNeedsNoTagOnLocks(t *testing.T) {
+	type locked struct {
+		*sync.Mutex
+		_     int
+		Cache []string `redis:"-"`
+		N     int      `redis:"n"`
+	}
+	s, ctx := newStore(t), t.Context()
+	require.NoError(t, types.NewStruct[locked](s, "k").Set(ctx, locked{N: 1}))
+	fields, err := types.NewHash[string, string](s, "k").Fields(ctx)
+	require.NoError(t, err)
+	require.Equal(t, []string{"n"}, fields)
+}
+
+// A fickle is read as an integer, and is written as its value says.
+type fickle int
+
+var errFickle = errors.New("secret")
+
+func (f fickle) MarshalBinary() ([]byte, error) {
+	switch f {
+	case 1:
+		return nil, errFickle
+	case 2:
+		panic("secret")
+	case 3:
+		return []byte("secret"), nil
+	case 4:
+		return []byte("0"), nil
+	}
+	return []byte("4"), nil
+}
+
+// A hostile uses its store and panics while it is decoded.
+type hostile struct{}
+
+var duringScan func()
+
+func (hostile) MarshalBinary() ([]byte, error) { return nil, nil }
+
+func (*hostile) ScanRedis(s string) error {
+	duringScan()
+	panic(s)
+}
+
+func TestStructRejectsValuesThatWouldChange(t *testing.T) {
+	s, ctx := newStore(t), t.Context()
+	h := types.NewStruct[hashOf[fickle]](s, "k")
+	require.ErrorIs(t, h.Set(ctx, hashOf[fickle]{1}), errFickle)
+	for _, err := range []error{
+		h.Set(ctx, hashOf[fickle]{1}), h.Set(ctx, hashOf[fickle]{2}), h.Set(ctx, hashOf[fickle]{3}), h.Set(ctx, hashOf[fickle]{4}),
+		types.NewStruct[hashOf[time.Time]](s, "k").Set(ctx, hashOf[time.Time]{time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)}),
+		types.NewStruct[hashOf[net.IP]](s, "k").Set(ctx, hashOf[net.IP]{net.IP("secret")}),
+	} {
+		require.ErrorIs(t, err, types.ErrEncode)
+		require.ErrorContains(t, err, "value: f: ")
+		require.NotContains(t, err.Error(), "secret")
+	}
+	require.ErrorIs(t, errorOf(h.Add(ctx, "f", 1)), types.ErrEncode, "the type has its own text")
+	require.ErrorContains(t, types.NewStruct[hashOf[*int]](s, "k").Set(ctx, hashOf[*int]{}), "all fields are nil")
+	exists, err := h.Exists(ctx)
+	require.NoError(t, err)
+	require.False(t, exists)
+}
+
+func TestStructKeepsInstantOfOffsetWithSeconds(t *testing.T) {
+	h, ctx := types.NewStruct[hashOf[time.Time]](newStore(t), "k"), t.Context()
+	at := time.Date(1880, 1, 1, 0, 0, 0, 0, time.FixedZone("LMT", 3208))
+	require.NoError(t, h.Set(ctx, hashOf[time.Time]{at}))
+	got, _, err := h.Get(ctx)
+	require.NoError(t, err)
+	require.Equal(t, at.UTC(), got.F)
+}
+
+func TestStructDecodesWithoutLock(t *testing.T) {
+	s, ctx := newStore(t), t.Context()
+	raw := types.NewHash[string, string](s, "k")
+	require.NoError(t, errorOf(raw.Set(ctx, "f", "secret")))
+	duringScan = func() { require.NoError(t, errorOf(raw.Set(ctx, "f", "other"))) }
+	_, _, err := types.NewStruct[hashOf[hostile]](s, "k").Get(ctx)
+	var failed *types.DecodeError
+	require.ErrorAs(t, err, &failed)
+	require.NotContains(t, err.Error(), "secret")
+	require.Equal(t, [][]byte{[]byte("f"), []byte("secret")}, failed.Stored())
+}
+
+func TestStructAllocations(t *testing.T) {
+	h, ctx := types.NewStruct[visitor](newStore(t), "k"), t.Context()
+	v := visitor{Name: "Ada", Score: math.Pi, Seen: time.Unix(1e9, 0).UTC()}
+	requireMaxAllocs(t, 1, func() { _ = h.Set(ctx, v) })
+	requireMaxAllocs(t, 1, func() { _ = h.SetFields(ctx, v, "name") })
+	requireMaxAllocs(t, 0, func() { _, _ = h.Add(ctx, "visits", 1) })
+	requireMaxAllocs(t, 5, func() { _, _, _ = h.Get(ctx) })
+}
