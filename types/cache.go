@@ -19,8 +19,9 @@ import (
 // not persisted (see [Cache.Save]) or replicated, Redis clients cannot see it, and transactions, FLUSHALL and MaxMemory
 // do not affect it.
 //
-// A read fails if its context is done. Set, Delete and Clear take effect even then, so that a canceled request cannot
-// leave an outdated value in the cache. So do Compute and SetIfAbsent, unless they have to wait for each other.
+// A read fails if its context is done. Set, Delete, DeleteFunc, Expire and Clear take effect even then, so that a
+// canceled request cannot leave an outdated value in the cache. So do Compute and SetIfAbsent, unless they have to wait
+// for each other.
 type Cache[K comparable, V any] struct {
 	cache    *cache.Cache[K, V]
 	weighted bool

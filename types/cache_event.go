@@ -17,7 +17,7 @@ type CacheEventKind uint8
 const (
 	CacheSet        = CacheEventKind(cache.Set)        // the value was set or loaded
 	CacheReplaced   = CacheEventKind(cache.Replaced)   // a newer result replaced the value
-	CacheDeleted    = CacheEventKind(cache.Deleted)    // Delete or Clear removed the value, or a newer result that is not cached did
+	CacheDeleted    = CacheEventKind(cache.Deleted)    // Delete, DeleteFunc, Clear or a newer result that is not cached removed the value
 	CacheExpired    = CacheEventKind(cache.Expired)    // the value expired, up to a second ago
 	CacheEvicted    = CacheEventKind(cache.Evicted)    // the value was evicted to stay within a limit
 	CacheLoadFailed = CacheEventKind(cache.LoadFailed) // a load failed or panicked, possibly in the background

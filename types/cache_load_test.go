@@ -134,8 +134,9 @@ func TestCacheWritesWinOverLoads(t *testing.T) {
 		"Compute": func(ctx context.Context, c *intCache) {
 			_, _, _ = c.Compute(ctx, 0, 0, func(int, bool) (int, types.ComputeOp) { return 2, types.ComputeSet })
 		},
-		"Refresh": func(ctx context.Context, c *intCache) { _, _, _ = c.Refresh(ctx, 0) },
-		"Clear":   func(ctx context.Context, c *intCache) { _ = c.Clear(ctx) },
+		"Refresh":    func(ctx context.Context, c *intCache) { _, _, _ = c.Refresh(ctx, 0) },
+		"Clear":      func(ctx context.Context, c *intCache) { _ = c.Clear(ctx) },
+		"DeleteFunc": func(ctx context.Context, c *intCache) { _, _ = c.DeleteFunc(ctx, matchNone) },
 	} {
 		withSource(t, 0, func(t *testing.T, c *intCache, _ *slowSource) {
 			go requireLookup(t, c, 1, "miss")

@@ -90,9 +90,10 @@ type CacheOptions[K comparable, V any] struct {
 	OnRemove func(key K, v V, reason CacheEventKind)
 	// InvalidationTopic is the name of a [Topic] of the store. Set, Delete, Clear, Refresh and a Compute that changes
 	// its key then remove the affected keys from all other caches with the same topic, which on a remote store may be
-	// in other processes. Loads and SetIfAbsent do not. A cache that may have missed a message clears itself.
+	// in other processes. DeleteFunc clears those caches. Loads, SetIfAbsent and Expire do not affect them. A cache that
+	// may have missed a message clears itself.
 	//
-	// Each of these calls publishes a message after it has changed its own cache. If that fails or takes more
+	// A call that invalidates publishes a message after it has changed its own cache. If that fails or takes more
 	// than a second, the call returns [ErrInvalidation], and the cache keeps trying in the background. Keys must consist
 	// of strings, numbers, booleans, arrays and structs, or have MarshalBinary and UnmarshalBinary methods.
 	// The default is no invalidation between caches.

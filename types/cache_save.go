@@ -32,10 +32,10 @@ func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer) (saved int, err err
 // entries expire at their original times, so the time since Save counts against their TTLs. If not all fit, Restore
 // prefers those that the saved cache would have evicted last, and evicts nothing. It publishes no invalidation. O(n).
 //
-// Restore skips a key that the cache has written, loaded or deleted since it was created, and all keys after a Clear
-// or after hundreds of removals. It cannot know of earlier changes to the source, however. maxStale limits the harm:
-// the restored entries are gone once that much time has passed since Save, even if [CacheOptions].Stale would serve
-// them longer. Zero means no limit, which causes [store.ErrOptions] if the cache has an InvalidationTopic. Set
+// Restore skips a key that the cache has written, loaded or deleted since it was created, and all keys after a Clear,
+// a DeleteFunc or hundreds of removals. It cannot know of earlier changes to the source, however. maxStale limits the
+// harm: the restored entries are gone once that much time has passed since Save, even if [CacheOptions].Stale would
+// serve them longer. Zero means no limit, which causes [store.ErrOptions] if the cache has an InvalidationTopic. Set
 // [CacheOptions].Jitter, so that the entries do not all expire at that limit.
 //
 // If r is corrupt or truncated, or if the definition of K or V has changed, Restore adds nothing and returns

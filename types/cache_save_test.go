@@ -157,10 +157,11 @@ func TestCacheRestoreKeepsNewerState(t *testing.T) {
 		change func(*intCache)
 		want   map[int]int
 	}{
-		"set":     {func(c *intCache) { _ = c.Set(ctx, 0, 7, 0) }, map[int]int{0: 7, 1: 1}},
-		"deleted": {func(c *intCache) { _, _ = c.Delete(ctx, 0) }, map[int]int{1: 1}},
-		"cleared": {func(c *intCache) { _ = c.Clear(ctx) }, map[int]int{}},
-		"expired": {func(c *intCache) { _ = c.Set(ctx, 0, 7, 1); time.Sleep(time.Minute) }, map[int]int{1: 1}},
+		"set":        {func(c *intCache) { _ = c.Set(ctx, 0, 7, 0) }, map[int]int{0: 7, 1: 1}},
+		"deleted":    {func(c *intCache) { _, _ = c.Delete(ctx, 0) }, map[int]int{1: 1}},
+		"cleared":    {func(c *intCache) { _ = c.Clear(ctx) }, map[int]int{}},
+		"DeleteFunc": {func(c *intCache) { _, _ = c.DeleteFunc(ctx, matchAll) }, map[int]int{}},
+		"expired":    {func(c *intCache) { _ = c.Set(ctx, 0, 7, 1); time.Sleep(time.Minute) }, map[int]int{1: 1}},
 		"many deleted": {func(c *intCache) {
 			for i := range 20_000 {
 				_, _ = c.Delete(ctx, -i)

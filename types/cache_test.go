@@ -1,6 +1,7 @@
 package types_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"expvar"
 	"fmt"
@@ -95,6 +96,15 @@ func TestCacheMatchesMapModel(t *testing.T) {
 				was, _ := c.Delete(ctx, k)
 				require.Equal(t, there, was)
 				delete(values, k)
+			case op < 280:
+				ttl := time.Duration(r.IntN(20)) * time.Second
+				requireExpire(t, c, k, ttl, there)
+				ends[k] = time.Now().Add(cmp.Or(ttl, time.Minute))
+			case op == 280:
+				del := func(key, v int) bool { return (key+v)%50 == k%50 }
+				before := len(values)
+				maps.DeleteFunc(values, del)
+				requireDeleteFunc(t, c, before-len(values), del)
 			default:
 				v, ok, _ := c.Get(ctx, k)
 				require.True(t, v == want && ok == there)

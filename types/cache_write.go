@@ -123,6 +123,48 @@ func (c *Cache[K, V]) Delete(ctx context.Context, key K) (deleted bool, err erro
 	return deleted, err
 }
 
+// DeleteFunc removes the values, fresh or stale, for which del returns true, and returns their number. It holds no
+// lock while it calls del, so del may use the cache. If del panics, the values removed so far stay removed. A nil del
+// causes [store.ErrOptions]. O(n).
+//
+// DeleteFunc also invalidates whatever it cannot pass to del. It removes all cached "not found" results, and keeps all
+// loads in progress from being cached; a Refresh in progress then removes its key. With an InvalidationTopic, it clears
+// the other caches, even if del matches nothing in this one.
+//
+// A value that is stored during the call may not be passed to del. If it replaces a value that del has just matched,
+// del is called again with the new one. A key that keeps being replaced in this way is removed.
+func (c *Cache[K, V]) DeleteFunc(ctx context.Context, del func(K, V) bool) (deleted int, err error) {
+	if err := c.cache.Err(); err != nil {
+		return 0, err
+	}
+	if del == nil {
+		return 0, errNilDeleteFunc
+	}
+	if c.peers != nil {
+		defer func() { err = c.peers.clear(ctx) }() // the source has changed, even if del panics
+	}
+	return cache.DeleteFunc(c.cache, del), nil
+}
+
+var errNilDeleteFunc = fmt.Errorf("%w: Cache.DeleteFunc: the function is nil", store.ErrOptions)
+
+// Expire gives the value of a key a new TTL, counted from now, and reports whether the key has a value. ttl is as for
+// Set: 0 selects [CacheOptions].TTL, a negative ttl causes [store.ErrExpiry], Jitter shortens it, and Stale follows it.
+// A stale value becomes fresh, and a restored one is no longer limited by the maxStale of [Cache.Restore]. Expire counts
+// as an access for eviction and IdleTTL. It does not load the key, call OnRemove or cause an event. O(1).
+//
+// A load in progress still replaces the value, with a TTL of its own. A Compute in progress counts as having happened
+// before Expire.
+//
+// Expire changes only this cache. The other caches of an InvalidationTopic keep their values and their TTLs, even if
+// those are longer. To remove a value from them, call Delete.
+func (c *Cache[K, V]) Expire(ctx context.Context, key K, ttl time.Duration) (ok bool, err error) {
+	if err := c.checkWrite(ttl); err != nil {
+		return false, err
+	}
+	return cache.Expire(c.cache, key, ttl), nil
+}
+
 // Clear removes all entries. O(n).
 func (c *Cache[K, V]) Clear(ctx context.Context) error {
 	if err := c.cache.Err(); err != nil {

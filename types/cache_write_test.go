@@ -250,6 +250,10 @@ func randomCacheCall(ctx context.Context, r *rand.Rand, c *intCache, create func
 	switch op := r.IntN(600); {
 	case op == 0:
 		_ = c.Clear(ctx)
+	case op < 10:
+		_, _ = c.DeleteFunc(ctx, func(_, v int) bool { return v%3 == 0 })
+	case op < 40:
+		_, _ = c.Expire(ctx, k, time.Duration(op)*time.Millisecond)
 	case op < 100:
 		accepted = c.Set(ctx, k, v, 0) == nil
 	case op < 200:

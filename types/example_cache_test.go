@@ -101,3 +101,47 @@ func ExampleCache_lru() {
 	fmt.Println(maps.Collect(pages.All()))
 	// Output: map[b:1 c:1]
 }
+
+// This example invalidates the sessions of one user.
+func ExampleCache_DeleteFunc() {
+	ctx := context.Background()
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	sessions, err := types.NewCache(s, types.CacheOptions[int, string]{})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	for id, user := range []string{"ada", "bob", "ada"} {
+		if err := sessions.Set(ctx, id, user, 0); err != nil {
+			fmt.Println(err)
+		}
+	}
+
+	fmt.Println(sessions.DeleteFunc(ctx, func(_ int, user string) bool { return user == "ada" }))
+	fmt.Println(maps.Collect(sessions.All()))
+	// Output:
+	// 2 <nil>
+	// map[1:bob]
+}
+
+// This example extends a session.
+func ExampleCache_Expire() {
+	ctx := context.Background()
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	sessions, err := types.NewCache(s, types.CacheOptions[int, string]{TTL: time.Hour})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	fmt.Println(sessions.Set(ctx, 1, "ada", 0))
+
+	fmt.Println(sessions.Expire(ctx, 1, 24*time.Hour))
+	ttl, _, _ := sessions.TTL(ctx, 1)
+	fmt.Println(ttl.Round(time.Hour))
+	// Output:
+	// <nil>
+	// true <nil>
+	// 24h0m0s
+}

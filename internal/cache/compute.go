@@ -23,6 +23,10 @@ type compute struct {
 	done       chan struct{}
 	superseded bool // the key was written meanwhile; guarded by the shard lock
 	outdated   bool // a Refresh has replaced the value that the function may have seen; guarded by the shard lock
+
+	// If hasNewTTL is set, Expire was called meanwhile and has chosen freshUntil. Both are guarded by the shard lock.
+	hasNewTTL  bool
+	freshUntil int64
 }
 
 // Compute calls f once, without a lock, with the entry that holds the value of key, or nil. It then applies the
@@ -122,6 +126,10 @@ func (c *Cache[K, V]) endCompute(running *compute, hash uint64, key K, action Ac
 		c.drop(&w, shard, hash, &key, Deleted)
 		c.release(&w, e, Replaced)
 	case action == Store:
+		if running.hasNewTTL {
+			e.freshUntil = running.freshUntil
+			e.staleCut = 0
+		}
 		shard.supersede(key)
 		err = c.put(&w, shard, e)
 	default:

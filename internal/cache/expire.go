@@ -1,6 +1,8 @@
 package cache
 
 import (
+	"cmp"
+	"hash/maphash"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -87,6 +89,42 @@ func (c *Cache[K, V]) TTL(e *Entry[K, V]) (d time.Duration, ok bool) {
 		return 0, false
 	}
 	return time.Duration(min(max(at-c.eng.Now(), 0), never/int64(time.Millisecond))) * time.Millisecond, true
+}
+
+// Expire gives the value of key a new TTL, which is Options.TTL if ttl is 0, and reports whether c has such a value.
+// It is ordered after a running Compute, and does not affect a running load.
+func Expire[K comparable, V any](c *Cache[K, V], key K, ttl time.Duration) bool {
+	hash := maphash.Comparable(c.seed, key)
+	until := c.expiryFor(cmp.Or(ttl, c.opts.TTL))
+	shard := c.shardFor(hash)
+	shard.Lock()
+	t := shard.table.Load()
+	old, at := t.find(hash, &key)
+	if old == nil || old.Absent || c.use(old) == Miss {
+		shard.Unlock()
+		return false
+	}
+
+	// Readers load freshUntil without synchronization, so the entry is replaced by a copy.
+	e := &Entry[K, V]{Key: old.Key, V: old.V, hash: hash, freshUntil: until, weight: old.weight}
+	e.idleUntil.Store(old.idleUntil.Load())
+	e.access.Store(old.access.Load())
+	t.groups[at.group].slots[at.slot].Store(e)
+	t.noteExpiry(at, c.expiresAt(e))
+	delete(shard.retryAt, old)
+	if running := shard.computes[key]; running != nil {
+		running.hasNewTTL = true
+		running.freshUntil = until
+	}
+	if c.lru == nil {
+		shard.touch(e)
+	} else {
+		c.lru.moveToFront(e.access.Load(), hash)
+	}
+	shard.Unlock()
+
+	c.sweepAt(c.expiresAt(e))
+	return true
 }
 
 // sweeper implements active expiration: it removes expired entries that are never accessed again. A sweep reads one

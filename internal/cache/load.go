@@ -31,6 +31,7 @@ type load[K comparable, V any] struct {
 
 	abandoned atomic.Bool  // a caller has stopped waiting
 	refresh   bool         // it replaces stale entries in the background
+	outdated  bool         // it is a Refresh whose result must not be stored; guarded by the lock of its key's shard
 	span      tracing.Span // nil unless the store has a tracer
 
 	// The running call of the loader.
@@ -396,6 +397,9 @@ func (c *Cache[K, V]) storeLoaded(write *write[K, V], ref loadRef[K, V]) {
 		c.release(write, entry, Replaced)
 	case ref.err != nil:
 		c.backOff(shard, hash, key)
+	case ref.outdated: // the caller of Refresh still relies on the old value being gone
+		c.drop(write, shard, hash, &key, Deleted)
+		c.release(write, entry, Replaced)
 	case entry == nil || entry.freshUntil == uncached:
 		c.drop(write, shard, hash, &key, Deleted) // the old value is known to be outdated
 		c.release(write, entry, Expired)
