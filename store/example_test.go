@@ -66,6 +66,24 @@ func ExampleOpenReadOnly() {
 	// true
 }
 
+// This example deletes the keys that have a prefix.
+func ExampleStore_DeleteMatching() {
+	ctx := context.Background()
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	for _, key := range []string{"user:1", "user:2", "order:1"} {
+		if err := types.NewString[string](s, key).Set(ctx, "value"); err != nil {
+			fmt.Println(err)
+		}
+	}
+
+	fmt.Println(s.DeleteMatching(ctx, "user:*"))
+	fmt.Println(s.Keys(ctx, "*"))
+	// Output:
+	// 2 <nil>
+	// [order:1] <nil>
+}
+
 // This example transfers money between two accounts atomically. On several shards, their keys need the same hash tag.
 func ExampleStore_Update() {
 	ctx, s := context.Background(), store.New(store.Options{})

@@ -89,6 +89,10 @@ type Request struct {
 	AvoidsDownload   bool // a transaction replies with null instead of downloading the key
 	ReturnsOnTimeout bool // a blocking command is not sent again after a timeout, and the reply is null
 	FailsOnReplica   bool // a script that a replica refuses fails at once, instead of waiting for a failover
+
+	// CountsKeys means that Script takes one argument for each key, treats each key separately, and returns a count. A
+	// cluster runs it once for each slot. The reply is the sum of the counts that have arrived, even after an error.
+	CountsKeys bool
 }
 
 // A RemoteScan is the state that a scan on a remote server keeps between pages.

@@ -1,6 +1,11 @@
 package command
 
-import _ "embed" // for the scripts
+import (
+	_ "embed" // for the scripts
+	"fmt"
+
+	"github.com/residedb/reside/internal/engine/protected"
+)
 
 // The scripts that stand in for commands which a remote server lacks. Each file describes its arguments and its reply.
 var (
@@ -20,6 +25,9 @@ var (
 
 // RankScript returns the number of members of a sorted set that sort before the score ARGV[1] and the member ARGV[2].
 var RankScript = NewLua(countBeforeSource + rankSource)
+
+var unlinkUnprotectedScript = NewLua(fmt.Sprintf("local lockPrefix, lockSize = %q, %d\n%s",
+	protected.LockValuePrefix, protected.LockValueSize, unlinkUnprotectedSource))
 
 // The files are embedded as strings, because an embed.FS would add its code to every program.
 var (
@@ -53,6 +61,8 @@ var (
 	trimAcknowledgedSource string
 	//go:embed lua/add_to_element.lua
 	addToElementSource string
+	//go:embed lua/unlink_unprotected.lua
+	unlinkUnprotectedSource string
 	//go:embed lua/mark_error.lua
 	markErrorSource string
 )

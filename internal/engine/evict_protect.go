@@ -37,10 +37,10 @@ func (c *Config) AlwaysEvictable(key []byte, kind Kind) bool {
 }
 
 // protectsEntry reports whether e is never evicted.
-func (c *Config) protectsEntry(e *Entry) bool { return e.isHeldLock() || c.Protects(e.Key(), e.Kind()) }
+func (c *Config) protectsEntry(e *Entry) bool { return e.IsHeldLock() || c.Protects(e.Key(), e.Kind()) }
 
-// isHeldLock reports whether e is the key of a lock of package lock.
-func (e *Entry) isHeldLock() bool {
+// IsHeldLock reports whether e is the key of a lock of package lock.
+func (e *Entry) IsHeldLock() bool {
 	return e.Kind() == String && e.Deadline() != 0 && protected.IsLockValue(e.Bytes())
 }
 

@@ -7,7 +7,9 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
@@ -29,6 +31,8 @@ func (s *servers) fanOut(ctx context.Context, q *command.Request) (reply.Value, 
 		return s.onEveryShard(ctx, q)
 	case q.Info.Name == "mget" || q.Info.Name == "mset":
 		return s.slotBySlot(ctx, q)
+	case q.CountsKeys:
+		return s.countBySlot(ctx, q)
 	}
 	return reply.Value{}, inOneSlot(q.Keys)
 }
@@ -72,12 +76,8 @@ func merge(all, v reply.Value) reply.Value {
 // parallel, and merges the replies. If any request of an MSET fails, the error matches ErrUnknown, because the
 // other requests may have been applied.
 func (s *servers) slotBySlot(ctx context.Context, q *command.Request) (reply.Value, error) {
-	indexes := map[int][]int{}
-	for i, k := range q.Keys {
-		indexes[cluster.KeySlot(k.B)] = append(indexes[cluster.KeySlot(k.B)], i)
-	}
 	all := reply.Value{Kind: reply.Array, Elems: make([]reply.Value, len(q.Keys))}
-	err := inParallel(slices.Collect(maps.Values(indexes)), func(at []int) error {
+	err := inParallel(indexesBySlot(q), func(at []int) error {
 		v, err := s.call(ctx, partOf(q, at))
 		for j, i := range at {
 			all.Elems[i] = v.At(j)
@@ -91,6 +91,49 @@ func (s *servers) slotBySlot(ctx context.Context, q *command.Request) (reply.Val
 		return reply.Value{}, unknown(err)
 	}
 	return reply.Value{Kind: reply.String, Text: []byte("OK")}, nil
+}
+
+// countBySlot runs a script with [command.Request.CountsKeys] once for each slot of its keys, in parallel.
+func (s *servers) countBySlot(ctx context.Context, q *command.Request) (reply.Value, error) {
+	argv := q.Commands[0]
+	scriptArgs := argv[len(argv)-len(q.Keys):]
+	var sum atomic.Int64
+	var uncertainErr atomic.Pointer[error]
+	err := inParallel(indexesBySlot(q), func(indexes []int) error {
+		part := &command.Request{Info: q.Info, DB: q.DB, Script: q.Script}
+		partArgv := append(make([][]byte, 0, 3+2*len(indexes)), argv[0], argv[1], []byte(strconv.Itoa(len(indexes))))
+		for _, i := range indexes {
+			part.Keys = append(part.Keys, q.Keys[i])
+			partArgv = append(partArgv, q.Keys[i].B)
+		}
+		for _, i := range indexes {
+			partArgv = append(partArgv, scriptArgs[i])
+		}
+		part.Commands = [][][]byte{partArgv}
+
+		v, err := s.call(ctx, part)
+		sum.Add(v.N)
+		if errors.Is(err, ErrUnknown) {
+			uncertainErr.Store(&err)
+		}
+		return err
+	})
+
+	// Any other error would tell the caller that the sum is exact.
+	if uncertain := uncertainErr.Load(); uncertain != nil {
+		err = *uncertain
+	}
+	return reply.Value{Kind: reply.Integer, N: sum.Load()}, err
+}
+
+// indexesBySlot groups the indexes of q.Keys by the cluster slots of the keys.
+func indexesBySlot(q *command.Request) [][]int {
+	indexes := map[int][]int{}
+	for i, k := range q.Keys {
+		slot := cluster.KeySlot(k.B)
+		indexes[slot] = append(indexes[slot], i)
+	}
+	return slices.Collect(maps.Values(indexes))
 }
 
 // partOf returns the part of q that concerns the keys with the given indexes. q holds either one command for each key,

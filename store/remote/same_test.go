@@ -9,7 +9,6 @@ import (
 	"github.com/residedb/reside/internal/test/storetest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
 )
 
@@ -20,18 +19,15 @@ var calls = flag.Int("calls", testenv.Long(12000, 6000), "that TestSameAsLocal m
 func TestSameAsLocal(t *testing.T) {
 	at := func(t *testing.T, addrs ...string) *store.Store { return open(t, remote.Options{}, addrs...) }
 	for name, start := range map[string]func(t *testing.T) *store.Store{
-		"redis-7.0":  func(t *testing.T) *store.Store { return at(t, oracle.StartRedis(t)) },
-		"redis-8.0":  func(t *testing.T) *store.Store { return at(t, oracle.StartOther(t, "redis-8.0")) },
-		"redis-8.6":  func(t *testing.T) *store.Store { return at(t, oracle.StartOther(t, "redis-8.6")) },
-		"redis-8.8":  func(t *testing.T) *store.Store { return at(t, oracle.StartOther(t, "redis-8.8")) },
-		"valkey-8.1": func(t *testing.T) *store.Store { return at(t, oracle.StartOther(t, "valkey-8.1")) },
-		"valkey-9.1": func(t *testing.T) *store.Store { return at(t, oracle.StartOther(t, "valkey-9.1")) },
-		"cluster":    func(t *testing.T) *store.Store { return at(t, oracle.StartCluster(t, valkeyOrRedis(t), 3, 1).Addrs...) },
-		"reside":     func(t *testing.T) *store.Store { return at(t, served(t)) },
-		"fake cluster": func(t *testing.T) *store.Store {
-			c := redistest.NewCluster(t, redistest.ClusterOptions{})
-			return open(t, remote.Options{Dial: c.Dial}, c.Addrs()...)
-		},
+		"redis-7.0":    func(t *testing.T) *store.Store { return at(t, oracle.StartRedis(t)) },
+		"redis-8.0":    func(t *testing.T) *store.Store { return at(t, oracle.StartOther(t, "redis-8.0")) },
+		"redis-8.6":    func(t *testing.T) *store.Store { return at(t, oracle.StartOther(t, "redis-8.6")) },
+		"redis-8.8":    func(t *testing.T) *store.Store { return at(t, oracle.StartOther(t, "redis-8.8")) },
+		"valkey-8.1":   func(t *testing.T) *store.Store { return at(t, oracle.StartOther(t, "valkey-8.1")) },
+		"valkey-9.1":   func(t *testing.T) *store.Store { return at(t, oracle.StartOther(t, "valkey-9.1")) },
+		"cluster":      func(t *testing.T) *store.Store { return at(t, oracle.StartCluster(t, valkeyOrRedis(t), 3, 1).Addrs...) },
+		"reside":       func(t *testing.T) *store.Store { return at(t, served(t)) },
+		"fake cluster": openFakeCluster,
 		"near cache": func(t *testing.T) *store.Store {
 			return open(t, remote.Options{Near: remote.Near{Patterns: []string{"*"}}}, oracle.StartRedis(t))
 		},

@@ -49,6 +49,9 @@ func TestSlotKeyNames(t *testing.T) {
 			waiting: p + "reside:lock:{7}:waiting:job:{7}", queue: p + "reside:lock:{7}:queue:job:{7}",
 		}, n)
 		require.Equal(t, p+"reside:lock:{7}:turn:job:{7}", n.turn())
+		for _, name := range []string{n.waiting, n.queue, n.turn()} {
+			require.True(t, protected.IsAuxiliary([]byte(name)), "expected DeleteMatching to spare %s", name)
+		}
 		for _, name := range []string{n.counter, n.floor} {
 			require.True(t, protected.Match([]byte(name), effect.String), "expected %s not to be evictable", name)
 		}

@@ -92,19 +92,25 @@ func Match(name []byte, kind uint8) bool {
 	if len(name) == 0 || kindsByLastByte[name[len(name)-1]]&(1<<kind) == 0 {
 		return false
 	}
+	declared, ok := KindOf(name)
+	return ok && declared == kind
+}
+
+// KindOf returns the data type with which a key of the given name is protected. ok is false if there is none.
+func KindOf(name []byte) (kind uint8, ok bool) {
 	stem, suffix, ok := cutSuffix(name)
 	if !ok {
-		return false
+		return 0, false
 	}
 	for i := range keys {
-		if keys[i].Kind != kind || keys[i].Suffix != string(suffix) {
+		if keys[i].Suffix != string(suffix) {
 			continue
 		}
 		if _, _, ok := keys[i].Family.cutTag(stem); ok {
-			return true
+			return keys[i].Kind, true
 		}
 	}
-	return false
+	return 0, false
 }
 
 // The value of a held lock is LockValuePrefix followed by random text. Never change these constants: released versions

@@ -74,6 +74,16 @@ func TestLocalScanSurvivesChangesOfCopy(t *testing.T) {
 	require.Len(t, seen, 100)
 }
 
+func TestLocalDeleteMatchingScansLeaders(t *testing.T) {
+	n := newNode(t, 2, 0)
+	for shard, key := range []string{"b", "a"} {
+		require.NoError(t, <-incr(t.Context(), n.local, key))
+		n.discard(shard)
+		n.copies[shard].SetKeyFilter(nil) // the copy now lags behind its leader
+	}
+	require.EqualValues(t, 2, must(n.local.DeleteMatching(t.Context(), "*")))
+}
+
 func TestLocalWriteMustJoinTransaction(t *testing.T) {
 	n := newNode(t, 2, 0)
 	err := n.local.Update(t.Context(), func(ctx context.Context, _ *store.Tx) error { return <-incr(ctx, n.local, "a") })
