@@ -51,25 +51,11 @@ func TestDeleteMatchingCommitsBatches(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrReplica)
 }
 
-// canceledByWrite is a context that is canceled once its store has passed a position.
-type canceledByWrite struct {
-	context.Context
-	store    *store.Store
-	position int64
-}
-
-func (c canceledByWrite) Err() error {
-	if c.store.Position() > c.position {
-		return context.Canceled
-	}
-	return nil
-}
-
 func TestDeleteMatchingReturnsCountWithError(t *testing.T) {
 	const keys = 1100
 	s := newStore(t)
 	putNumbered(t, s, keys)
-	deleted, err := s.DeleteMatching(canceledByWrite{t.Context(), s, s.Position()}, "*")
+	deleted, err := s.DeleteMatching(cancelAtWrite{t.Context(), s, s.Position()}, "*")
 	require.ErrorIs(t, err, context.Canceled)
 	left, err := s.Len(t.Context())
 	require.NoError(t, err)
