@@ -262,7 +262,7 @@
 //	RPUSH                List.PushBack
 //	RPUSHX               List.PushBackIfPresent
 //	SADD                 Set.Add
-//	SCAN                 store.Store.Scan
+//	SCAN                 store.Store.DeleteMatching, store.Store.Scan
 //	SCARD                Set.Len
 //	SDIFF                Set.Diff
 //	SDIFFSTORE           Set.StoreDiff
@@ -296,7 +296,7 @@
 //	TOUCH                store.Store.Touch
 //	TTL                  store.Store.TTL
 //	TYPE                 store.Store.Type
-//	UNLINK               store.Store.Delete
+//	UNLINK               store.Store.Delete, store.Store.DeleteMatching
 //	UNWATCH              store.Watch.Close
 //	WATCH                store.Store.Watch
 //	XACK                 Group.Ack, Message.Ack
