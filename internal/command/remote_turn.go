@@ -37,3 +37,47 @@ type Turns interface {
 	// End ends the last run. It must be called on every path.
 	End(ctx context.Context, writes func(Item) bool)
 }
+
+// An ItemTurns takes turns for a call that reads one item in one step and writes it in another. A nil ItemTurns does
+// nothing.
+type ItemTurns struct {
+	turns Turns
+	items [1]Item
+}
+
+// ItemTurns returns an ItemTurns for the result of item. It returns nil, and does not call item, unless the calls of t
+// run on a server, outside a transaction. A transaction takes its own turns.
+func (t *Target) ItemTurns(item func() Item) *ItemTurns {
+	if t.Remote == nil || t.Tx != nil {
+		return nil
+	}
+	_, client := t.Client()
+	source, ok := client.(TurnSource)
+	if !ok {
+		return nil
+	}
+	turns := source.Turns()
+	if turns == nil {
+		return nil
+	}
+	return &ItemTurns{turns: turns, items: [1]Item{item()}}
+}
+
+// Await waits for a turn if the item is contended, and reports whether it has taken one.
+func (r *ItemTurns) Await(ctx context.Context) bool {
+	return r != nil && r.turns.Await(ctx, r.items[:]...)
+}
+
+// Conflict ends a turn after which the item has turned out to have changed.
+func (r *ItemTurns) Conflict(ctx context.Context) {
+	if r != nil {
+		r.turns.Conflict(ctx, r.items[:], func(Item) bool { return true })
+	}
+}
+
+// End ends the call.
+func (r *ItemTurns) End(ctx context.Context, wrote bool) {
+	if r != nil {
+		r.turns.End(ctx, func(Item) bool { return wrote })
+	}
+}

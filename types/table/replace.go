@@ -95,5 +95,5 @@ func (r replacer) Normalize(key, old, value []byte) ([]byte, error) {
 		}
 	}
 	// Unlike nil, an empty result is a record.
-	return append([]byte{}, t.types.layout.KeepUnknown(normal, normal, value)...), nil
+	return append([]byte{}, t.types.layout.KeepUnknown(normal, value, t.recode)...), nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
 )
@@ -19,9 +20,9 @@ var errConflict = errors.New("table: internal signal: the record has changed")
 type update struct {
 	mayInsert bool
 	key       []byte
-	conflicts storage.Backoff
-	turns     *storage.RecordTurns // may be nil
-	wrote     bool                 // the call has changed the record; set only with turns
+	conflicts command.Backoff
+	turns     *command.ItemTurns // may be nil
+	wrote     bool               // the call has changed the record; set only with turns
 }
 
 func (u *update) endTurns(ctx context.Context) { u.turns.End(ctx, u.wrote) }
@@ -119,12 +120,7 @@ func (t *table) keepUnknownFields(value []byte, old version, skipped bool) []byt
 	if !old.exists || !mayHaveUnknown {
 		return value
 	}
-	stored := t.types.withOwnNames(old.value)
-	if t.types.layout.Unknown(stored) == nil {
-		return value
-	}
-	decoded, _ := t.recode(stored) // without it, only the parts that need a comparison lose their unknown fields
-	return t.types.layout.KeepUnknown(value, decoded, stored)
+	return t.types.layout.KeepUnknown(value, t.types.withOwnNames(old.value), t.recode)
 }
 
 // commitUpdate stores value, provided that the record is still old. Otherwise it returns the current record, and

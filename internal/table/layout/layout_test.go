@@ -218,7 +218,7 @@ func FuzzRecord(f *testing.F) {
 			}
 			encoded, err := codec.Append(nil, value)
 			require.NoError(t, err)
-			merged := l.KeepUnknown(encoded, encoded, stored)
+			merged := l.KeepUnknown(encoded, stored, func([]byte) ([]byte, error) { return encoded, nil })
 			got, err := codec.Decode(merged)
 			require.NoError(t, err)
 			require.Equal(t, value, got)

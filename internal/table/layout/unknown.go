@@ -82,15 +82,16 @@ func (l *Layout) openNested(n *node, value []byte, depth int) (c cursor, ok bool
 	return l.open(n, value)
 }
 
-// KeepUnknown returns changed with the unknown fields of stored. decoded is the encoding of the value that stored is
-// decoded to, and changed is that of the same value after a change.
+// KeepUnknown returns changed with the unknown fields of stored. changed is the encoding of the value that stored is
+// decoded to, after a change. recode decodes a record and encodes it again; it is called only if there are such fields.
 //
 // A struct keeps its unknown fields at any depth, also as the value of a map. An element of a list has no identity, so
 // it keeps them only if the change has left it as it was.
-func (l *Layout) KeepUnknown(changed, decoded, stored []byte) []byte {
-	if !l.isOneValue(changed) {
+func (l *Layout) KeepUnknown(changed, stored []byte, recode func([]byte) ([]byte, error)) []byte {
+	if l.Unknown(stored) == nil || !l.isOneValue(changed) {
 		return changed
 	}
+	decoded, _ := recode(stored) // without it, only the parts that need a comparison lose their unknown fields
 	return l.merge(l.root, changed, decoded, stored, 0)
 }
 

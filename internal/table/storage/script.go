@@ -84,7 +84,7 @@ type scriptSource struct {
 	// The state of the running step.
 	mode        Mode
 	firstRun    int
-	conflicts   Backoff
+	conflicts   command.Backoff
 	unconfirmed error // of the last round trip, if too few replicas have confirmed it
 
 	// The state of one run of a step.
@@ -141,7 +141,7 @@ func (s *scriptSource) begin(tx *Tx, mode Mode) {
 	s.current = false
 	s.mode = mode
 	s.firstRun = s.run
-	s.conflicts = Backoff{}
+	s.conflicts = command.Backoff{}
 	s.unconfirmed = nil
 	if s.answers != nil {
 		return
