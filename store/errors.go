@@ -56,9 +56,10 @@ var (
 	ErrRemote = command.ErrRemoteUnsupported
 	// ErrEmpty is returned when a blocking call finds no element inside a transaction, where it cannot block.
 	ErrEmpty = engine.ErrEmpty
-	// ErrChanged is returned by Watch.Update when a watched key has changed. A transaction on a remote store and a
-	// write to a table (package types/table) return it when they give up after repeated conflicts with other writers.
-	// Inside a transaction, a table also returns it if the function passed to its Update writes the same record.
+	// ErrChanged is returned by Watch.Update when a watched key has changed. A transaction on a remote store, a write to
+	// a table (package types/table) and the Update of a handle return it when they give up after repeated conflicts with
+	// other writers. Inside a transaction, the Update of a table or a handle also returns it if its function writes the
+	// value that is being updated.
 	ErrChanged = runner.ErrChanged
 )
 

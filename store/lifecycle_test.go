@@ -104,6 +104,7 @@ func argument(s *store.Store, name string, on any, of reflect.Type) any {
 	for _, a := range []any{
 		"k", true, 1, int64(1), 1.5, time.Hour, time.Now().Add(time.Hour), []byte("b"), []string{"a"}, on,
 		store.TxFunc(func(context.Context, *store.Tx) error { return nil }), store.AllKeysLRU, types.ByRank(0, -1),
+		func(*string) error { return nil }, func(*int64) error { return nil },
 	} {
 		if reflect.TypeOf(a) == of || of.Kind() == reflect.Interface && of.NumMethod() > 0 && reflect.TypeOf(a).Implements(of) {
 			return a

@@ -138,7 +138,7 @@
 //	GEORADIUSBYMEMBER_RO Geo.SearchAround
 //	GEOSEARCH            Geo.Search, Geo.SearchAround
 //	GEOSEARCHSTORE       Geo.StoreSearch
-//	GET                  Counter.GetFloat, String.AppendTo, String.Get
+//	GET                  Counter.GetFloat, String.AppendTo, String.Get, String.Update
 //	GETBIT               Bitmap.Bit
 //	GETDEL               String.GetDelete
 //	GETEX                String.GetExpire
@@ -149,7 +149,7 @@
 //	HEXPIRE              Hash.ExpireFields
 //	HEXPIREAT            Hash.ExpireFieldsAt
 //	HEXPIRETIME          Hash.FieldExpireTimes
-//	HGET                 Hash.Get
+//	HGET                 Hash.Get, Hash.Update
 //	HGETALL              Hash.Entries, Struct.Get
 //	HGETDEL              Hash.GetRemove
 //	HGETEX               Hash.GetExpire
@@ -167,7 +167,7 @@
 //	HRANDFIELD           Hash.Random, Hash.Sample, Hash.SampleRepeating
 //	HSCAN                Hash.All, Hash.Scan, Hash.ScanFields
 //	HSET                 Hash.Set, Hash.SetMany, Struct.Set, Struct.SetFields
-//	HSETEX               Hash.SetWith
+//	HSETEX               Hash.SetWith, Hash.Update
 //	HSETNX               Hash.SetIfAbsent
 //	HSTRLEN              Hash.Size
 //	HTTL                 Hash.FieldTTLs
@@ -213,12 +213,12 @@
 //	LMPOP                PopFirst
 //	LPOP                 List.PopFront, List.PopFrontN
 //	LPOS                 List.IndexOf, List.Positions
-//	LPUSH                List.PushFront
+//	LPUSH                List.PushFront, List.PushFrontCapped
 //	LPUSHX               List.PushFrontIfPresent
 //	LRANGE               List.All, List.Backward, List.Range
 //	LREM                 List.Remove
 //	LSET                 List.Set
-//	LTRIM                List.Trim
+//	LTRIM                List.PushBackCapped, List.PushFrontCapped, List.Trim
 //	MEMORY               (see its subcommands)
 //	MEMORY USAGE         store.Store.MemoryUsage
 //	MGET                 GetMany, GetManyWith
@@ -259,7 +259,7 @@
 //	RESTORE              store.Store.RestoreKey
 //	RPOP                 List.PopBack, List.PopBackN
 //	RPOPLPUSH            List.Move
-//	RPUSH                List.PushBack
+//	RPUSH                List.PushBack, List.PushBackCapped
 //	RPUSHX               List.PushBackIfPresent
 //	SADD                 Set.Add
 //	SCAN                 store.Store.DeleteMatching, store.Store.Scan
@@ -267,7 +267,7 @@
 //	SDIFF                Set.Diff
 //	SDIFFSTORE           Set.StoreDiff
 //	SELECT               store.Store.Select, store.Tx.Select
-//	SET                  SetManyWith, String.CompareAndSwap, String.CompareAndSwapExpire, String.Set, String.SetFor, String.SetWith, String.SwapWith
+//	SET                  SetManyWith, String.CompareAndSwap, String.CompareAndSwapExpire, String.Set, String.SetFor, String.SetWith, String.SwapWith, String.Update
 //	SETBIT               Bitmap.SetBit, String.SetBit
 //	SETEX                String.SetFor, String.SetWith
 //	SETNX                String.SetWith

@@ -50,6 +50,51 @@ func ExampleString_SetWith() {
 	// bob false <nil>
 }
 
+// Update reads, changes and writes a value atomically.
+func ExampleString_Update() {
+	ctx, s := context.Background(), store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+
+	path := types.NewString[string](s, "session:7:path")
+	if err := path.SetFor(ctx, "/shop", time.Hour); err != nil {
+		fmt.Println(err)
+		return
+	}
+	err := path.Update(ctx, func(p *string) error {
+		*p += "/cart"
+		return nil
+	})
+	fmt.Println(err)
+	fmt.Println(path.Get(ctx))
+	// Output:
+	// <nil>
+	// /shop/cart true <nil>
+}
+
+// An error from the function leaves the field as it is.
+func ExampleHash_Update() {
+	ctx, s := context.Background(), store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+
+	stock := types.NewHash[string, int](s, "stock")
+	if _, err := stock.Set(ctx, "apples", 1); err != nil {
+		fmt.Println(err)
+		return
+	}
+	sell := func(n *int) error {
+		if *n == 0 {
+			return errors.New("sold out")
+		}
+		*n--
+		return nil
+	}
+	fmt.Println(stock.Update(ctx, "apples", sell))
+	fmt.Println(stock.Update(ctx, "apples", sell))
+	// Output:
+	// <nil>
+	// sold out
+}
+
 // A Counter is an integer that goroutines can increment concurrently.
 func ExampleCounter() {
 	ctx, s := context.Background(), store.New(store.Options{})
@@ -151,6 +196,21 @@ func ExampleList() {
 	// Output:
 	// sweep true <nil>
 	// [paint sell] <nil>
+}
+
+// This example retains the three latest searches.
+func ExampleList_PushBackCapped() {
+	ctx, s := context.Background(), store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+
+	searches := types.NewList[string](s, "searches")
+	fmt.Println(searches.PushBackCapped(ctx, 3, "tea", "milk"))
+	fmt.Println(searches.PushBackCapped(ctx, 3, "bread", "jam"))
+	fmt.Println(searches.Range(ctx, 0, -1))
+	// Output:
+	// 2 <nil>
+	// 3 <nil>
+	// [milk bread jam] <nil>
 }
 
 // This example shows a worker that blocks until a job is available.

@@ -2,6 +2,7 @@ package types_test
 
 import (
 	"context"
+	"errors"
 	"reflect"
 	"testing"
 	"time"
@@ -25,6 +26,13 @@ func hashCalls() map[string]func(context.Context, types.Hash[string, string]) (a
 		"SetIfAbsent": func(ctx context.Context, h hash) (any, error) { return h.SetIfAbsent(ctx, "f", "v") },
 		"SetWith": func(ctx context.Context, h hash) (any, error) {
 			return h.SetWith(ctx, types.HSetOptions{Expiry: types.After(time.Hour)}, pair{"f", "v"})
+		},
+		"Update": func(ctx context.Context, h hash) (any, error) {
+			err := h.Update(ctx, "f", assign("v"))
+			if errors.Is(err, store.ErrNoSuchKey) {
+				return false, nil
+			}
+			return true, err
 		},
 		"Get":       func(ctx context.Context, h hash) (any, error) { return dropValue(h.Get(ctx, "f")) },
 		"GetMany":   func(ctx context.Context, h hash) (any, error) { return some(h.GetMany(ctx, "f", "x")) },

@@ -2,6 +2,7 @@ package types
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -88,6 +89,39 @@ func push(
 		return readLen(ctx, h, command.LLen)
 	}
 	a := command.PushArgs{Key: h.keyFor(elements), Elements: elements.parts}
+	return command.Value(ctx, h.tgt, def, h.key(), a)
+}
+
+// PushBackCapped is like PushBack, but then removes elements from the front until at most maxLen remain, so that the
+// list holds the newest ones. Both steps are one atomic write. Without elements, it only trims the list. It returns the
+// final length, or [store.ErrOptions] if maxLen is less than 1. O(1) per element added or removed.
+//
+// Redis: RPUSH, LTRIM
+func (l List[T]) PushBackCapped(ctx context.Context, maxLen int64, vs ...T) (length int64, err error) {
+	return pushCapped(ctx, &l.raw, command.RPushCapped, maxLen, encodeElements(codecOf[T](&l.raw), vs...))
+}
+
+// PushFrontCapped is like PushBackCapped, but prepends the elements as PushFront does, and removes elements from the
+// back. O(1) per element added or removed.
+//
+// Redis: LPUSH, LTRIM
+func (l List[T]) PushFrontCapped(ctx context.Context, maxLen int64, vs ...T) (length int64, err error) {
+	return pushCapped(ctx, &l.raw, command.LPushCapped, maxLen, encodeElements(codecOf[T](&l.raw), vs...))
+}
+
+func pushCapped(
+	ctx context.Context, h *rawHandle, def *command.Def[command.PushCappedArgs, int64], maxLen int64, elements *operands,
+) (length int64, err error) {
+	defer elements.free()
+	if maxLen < 1 {
+		return 0, fmt.Errorf("%w: the maxLen of a capped push must be at least 1", store.ErrOptions)
+	}
+	if elements.err != nil {
+		return 0, elements.err
+	}
+	a := command.PushCappedArgs{MaxLen: maxLen}
+	a.Key = h.keyFor(elements)
+	a.Elements = elements.parts
 	return command.Value(ctx, h.tgt, def, h.key(), a)
 }
 

@@ -18,6 +18,8 @@ func listCalls() map[string]func(context.Context, list) (any, error) {
 		"PushFront":          func(ctx context.Context, l list) (any, error) { return l.PushFront(ctx, "m", "x") },
 		"PushBackIfPresent":  func(ctx context.Context, l list) (any, error) { return l.PushBackIfPresent(ctx, "m") },
 		"PushFrontIfPresent": func(ctx context.Context, l list) (any, error) { return l.PushFrontIfPresent(ctx, "m") },
+		"PushBackCapped":     func(ctx context.Context, l list) (any, error) { return l.PushBackCapped(ctx, 2, "m") },
+		"PushFrontCapped":    func(ctx context.Context, l list) (any, error) { return l.PushFrontCapped(ctx, 2, "m") },
 		"Push nothing":       func(ctx context.Context, l list) (any, error) { return l.PushBack(ctx) },
 		"Len":                func(ctx context.Context, l list) (any, error) { return l.Len(ctx) },
 		"Index":              func(ctx context.Context, l list) (any, error) { return dropValue(l.Index(ctx, 1)) },
@@ -68,7 +70,7 @@ func listCalls() map[string]func(context.Context, list) (any, error) {
 
 func TestListCalls(t *testing.T) {
 	methodSuite[list]{
-		calls: listCalls(), adds: []string{"PushBack", "PushFront"},
+		calls: listCalls(), adds: []string{"PushBack", "PushFront", "PushBackCapped", "PushFrontCapped"},
 		open: types.NewListCodec[string], in: list.In,
 		fill: func(ctx context.Context, l list) error {
 			_, err := l.PushBack(ctx, "m", "n", "o")

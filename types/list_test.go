@@ -3,6 +3,7 @@ package types_test
 import (
 	"context"
 	"fmt"
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -261,4 +262,30 @@ func TestListAllocs(t *testing.T) {
 		_ = nums.Set(ctx, 0, 4)
 		_, _ = nums.Len(ctx)
 	})
+}
+
+func TestListPushCapped(t *testing.T) {
+	s, ctx := newStore(t), t.Context()
+	l := types.NewList[string](s, "l")
+	events, err := s.Events(ctx, "*")
+	require.NoError(t, err)
+	defer events.Close()
+
+	returns(t, int64(2))(l.PushBackCapped(ctx, math.MaxInt64, "a", "b"))
+	returns(t, int64(3))(l.PushBackCapped(ctx, 3, "c", "d"))
+	returns(t, []string{"b", "c", "d"})(l.Range(ctx, 0, -1))
+	returns(t, int64(3))(l.PushFrontCapped(ctx, 3, "w", "x", "y", "z"))
+	returns(t, []string{"z", "y", "x"})(l.Range(ctx, 0, -1))
+	returns(t, int64(2))(l.PushFrontCapped(ctx, 2))
+	for _, maxLen := range []int64{0, -1, math.MinInt64} {
+		_, err := l.PushBackCapped(ctx, maxLen, "e")
+		require.ErrorIs(t, err, store.ErrOptions)
+	}
+	returns(t, []string{"z", "y"})(l.Range(ctx, 0, -1))
+
+	for _, want := range []string{"rpush", "ltrim", "rpush", "ltrim", "lpush", "ltrim", "ltrim"} {
+		e, err := events.Next(ctx)
+		require.NoError(t, err)
+		require.Equal(t, want, e.Name.String())
+	}
 }

@@ -182,6 +182,8 @@ func describeWrite(name string, args any) *remoteWrite {
 		w.members = append(w.members, slices.Clone(a.Member))
 	case *LSetArgs:
 		w.index = a.Index
+	case *PushCappedArgs: // unlike a plain push, it can remove unread elements
+		w.name = "ltrim"
 	}
 	return w
 }

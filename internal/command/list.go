@@ -93,6 +93,45 @@ func pushFast(back bool) fastOp[PushArgs, int64] {
 	}
 }
 
+// PushCappedArgs are the arguments of a push, which may have no elements, and the length to which it trims the list.
+type PushCappedArgs struct {
+	PushArgs
+	MaxLen int64 // must be positive
+}
+
+// kept returns the arguments of the LTRIM that follows a push at the tail (back is true) or the head.
+func (a *PushCappedArgs) kept(back bool) RangeArgs {
+	if back {
+		return RangeArgs{Key: a.Key, Start: -a.MaxLen, Stop: -1}
+	}
+	return RangeArgs{Key: a.Key, Start: 0, Stop: a.MaxLen - 1}
+}
+
+// LPushCapped and RPushCapped run a push and an LTRIM of the other end atomically, and return the final length. Only
+// handles call them.
+var (
+	LPushCapped = define(Info{Name: "lpush", Group: "list", Flags: Write | DenyOOM},
+		(*PushCappedArgs).walk, pushCapped(false), &reply.Int)
+	RPushCapped = define(Info{Name: "rpush", Group: "list", Flags: Write | DenyOOM},
+		(*PushCappedArgs).walk, pushCapped(true), &reply.Int)
+)
+
+func pushCapped(back bool) func(*engine.Tx, PushCappedArgs) (int64, error) {
+	pushAll := push(back, false)
+	return func(tx *engine.Tx, a PushCappedArgs) (length int64, err error) {
+		if len(a.Elements) == 0 {
+			length, err = LLen.op(tx, KeyArgs{Key: a.Key})
+		} else {
+			length, err = pushAll(tx, a.PushArgs)
+		}
+		if err != nil {
+			return 0, err
+		}
+		_, err = ltrim(tx, a.kept(back))
+		return min(length, a.MaxLen), err
+	}
+}
+
 // PopArgs are a key and an optional count. The default count is 1.
 type PopArgs struct {
 	Key      engine.Key

@@ -29,10 +29,15 @@ var RankScript = NewLua(countBeforeSource + rankSource)
 var unlinkUnprotectedScript = NewLua(fmt.Sprintf("local lockPrefix, lockSize = %q, %d\n%s",
 	protected.LockValuePrefix, protected.LockValueSize, unlinkUnprotectedSource))
 
+// HSetIfEqualScript is the remote form of [HSetIfEqual].
+var HSetIfEqualScript = NewLua(hsetIfEqualSource)
+
 // The files are embedded as strings, because an embed.FS would add its code to every program.
 var (
 	//go:embed lua/if_equal.lua
 	ifEqualSource string
+	//go:embed lua/hset_if_equal.lua
+	hsetIfEqualSource string
 	//go:embed lua/add_within.lua
 	addWithinSource string
 	//go:embed lua/lex_range.lua

@@ -40,6 +40,11 @@ func (a *DelIfEqArgs) remote(c *remoteCall) (bool, error) {
 	return v.N == 1, err
 }
 
+func (a *HSetIfEqualArgs) remote(c *remoteCall) (bool, error) {
+	v, err := c.eval(HSetIfEqualScript, a.Field, a.Match, a.Value)
+	return v.N == 1, err
+}
+
 // remote runs HINCRBY on a remote server. A script checks the range, unless the sum cannot leave it.
 func (a *HIncrByArgs) remote(c *remoteCall) (int64, error) {
 	least, greatest := a.Within.bounds()
@@ -134,6 +139,18 @@ func (a *BitPosArgs) remote(c *remoteCall) (int64, error) {
 		return 8 * v.At(1).N, err
 	}
 	return v.At(0).N, err
+}
+
+// remote sends the push and LTRIM to a remote server as one transaction.
+func (a *PushCappedArgs) remote(c *remoteCall) (int64, error) {
+	if len(a.Elements) == 0 {
+		c.add("llen", a.Key.B)
+	} else {
+		c.addSelf(a)
+	}
+	kept := a.kept(c.Info.Name == "rpush")
+	v, err := c.add("ltrim", a.Key.B, formatInt(kept.Start), formatInt(kept.Stop)).do()
+	return min(v.At(0).N, a.MaxLen), err
 }
 
 func getMaybeInt(v reply.Value) MaybeInt { return MaybeInt{v.N, v.NotNull()} }

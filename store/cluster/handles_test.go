@@ -64,6 +64,7 @@ func TestSameAsLocal(t *testing.T) {
 		here := store.New(store.Options{})
 		t.Cleanup(func() { _ = here.Close() })
 		storetest.CompareScenarios(t, here, c.a.Store())
+		storetest.CheckUpdates(t, c.a.Store())
 		t.Run("calls", func(t *testing.T) {
 			testenv.Sequential(t)
 			storetest.CompareCalls(t, here, c.leader.Store(), 5000, true)

@@ -47,6 +47,7 @@ func TestSameAsLocal(t *testing.T) {
 			t.Parallel()
 			here, far := local(t), start(t)
 			storetest.CompareScenarios(t, here, far)
+			storetest.CheckUpdates(t, far)
 			storetest.CompareCalls(t, here, far, *calls, slices.Contains([]string{"redis-8.0", "redis-8.6", "redis-8.8", "valkey-9.1", "reside", "fake cluster", "shadow"}, name))
 		})
 	}

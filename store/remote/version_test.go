@@ -86,6 +86,13 @@ var oldServerCases = []oldServerCase{
 	{"SET with a TTL", "6.0", func(t *testing.T, s *store.Store) error {
 		return types.NewString[string](s, "k").SetFor(t.Context(), "v", time.Hour)
 	}},
+	{"Update of a string and a field", "6.0", func(t *testing.T, s *store.Store) error {
+		ctx, k, h := t.Context(), types.NewString[string](s, "k"), types.NewHash[string, string](s, "h")
+		return errors.Join(k.Set(ctx, ""), k.Update(ctx, appendX), errOf(h.Set(ctx, "f", "")), h.Update(ctx, "f", appendX))
+	}},
+	{"capped push", "6.0", func(t *testing.T, s *store.Store) error {
+		return errOf(types.NewList[string](s, "l").PushBackCapped(t.Context(), 1, "a", "b"))
+	}},
 	{"GETDEL", "6.2", func(t *testing.T, s *store.Store) error {
 		_, _, err := types.NewString[string](s, "k").GetDelete(t.Context())
 		return err

@@ -155,6 +155,13 @@ func (d *generator) value(t reflect.Type, keys bool) reflect.Value {
 	if t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 {
 		return d.value(reflect.TypeFor[string](), false).Convert(t)
 	}
+	if t.Kind() == reflect.Func { // the function of an Update
+		changed := d.value(t.In(0).Elem(), false)
+		return reflect.MakeFunc(t, func(in []reflect.Value) []reflect.Value {
+			in[0].Elem().Set(changed)
+			return []reflect.Value{reflect.Zero(t.Out(0))}
+		})
+	}
 	v := reflect.New(t).Elem()
 	for i := range t.NumField() {
 		v.Field(i).Set(d.value(t.Field(i).Type, keys && i == 0))

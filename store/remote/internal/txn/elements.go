@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -120,6 +121,26 @@ func (p *hashPart) fetch(ctx context.Context, t *Tx, k *key, fields Args) error 
 		err = p.learn(t, fields[i], add...)
 	}
 	return err
+}
+
+// setFieldIfEqual emulates [command.HSetIfEqualScript] without downloading the hash k. It does not queue HSETEX with
+// KEEPTTL, which needs Redis 8.0.
+func (t *Tx) setFieldIfEqual(ctx context.Context, k *key, field, match, value []byte) (reply.Value, error) {
+	old, err := t.step(ctx, k, cmd("HGET", k.B, field))
+	if err != nil || !old.NotNull() || !bytes.Equal(old.Text, match) {
+		return integer(0), err
+	}
+	times, err := t.step(ctx, k, cmd("HPEXPIRETIME", k.B, []byte("FIELDS"), formatInt(1), field))
+	if err != nil {
+		return reply.Value{}, err
+	}
+	if _, err := t.step(ctx, k, cmd("HSET", k.B, field, value)); err != nil {
+		return reply.Value{}, err
+	}
+	if at := times.At(0).N; at > 0 {
+		_, err = t.step(ctx, k, cmd("HPEXPIREAT", k.B, formatInt(at), []byte("FIELDS"), formatInt(1), field))
+	}
+	return integer(1), err
 }
 
 type setPart struct {
