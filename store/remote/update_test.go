@@ -84,3 +84,24 @@ func TestUpdateBypassesNearCache(t *testing.T) {
 	after := s.Stats()
 	require.Equal(t, before.Hits+before.Misses, after.Hits+after.Misses)
 }
+
+// TestCappedPushInLoop checks that a loop does not take a capped push for an append, which moves no element.
+func TestCappedPushInLoop(t *testing.T) {
+	loop := func(s *store.Store) (seen []int) {
+		const length = 3000
+		l, ctx := types.NewList[int](s, "l"), t.Context()
+		elements := make([]int, length)
+		for i := range elements {
+			elements[i] = i
+		}
+		must(l.PushBack(ctx, elements...))
+		for v, err := range l.All(ctx) {
+			seen = append(seen, must(v, err))
+			if len(seen) == 1 {
+				must(l.PushBackCapped(ctx, length, -1))
+			}
+		}
+		return seen
+	}
+	require.Equal(t, loop(local(t)), loop(open(t, remote.Options{}, served(t))))
+}

@@ -202,9 +202,6 @@ func prepareListLoop(t *testing.T, s *store.Store) func(loopTest) {
 			edit(func(ctx ctxT, _ store.DB, x list, _ int) { must(x.Remove(ctx, 0, l.existing())) }),
 			edit(func(ctx ctxT, _ store.DB, x list, _ int) { must(x.PushFront(ctx, l.fresh())) }),
 			edit(func(ctx ctxT, _ store.DB, x list, _ int) { must(x.PushBack(ctx, l.fresh(), l.fresh())) }),
-			edit(func(ctx ctxT, _ store.DB, x list, _ int) {
-				must(x.PushBackCapped(ctx, max(must(x.Len(ctx)), 1), l.fresh()))
-			}),
 			edit(func(ctx ctxT, _ store.DB, x list, _ int) { value(x.PopFront(ctx)) }),
 			edit(func(ctx ctxT, _ store.DB, x list, _ int) { must(x.PopBackN(ctx, 2)) }),
 			edit(func(ctx ctxT, _ store.DB, x list, _ int) { value(x.InsertAfter(ctx, l.existing(), l.fresh())) }),
