@@ -1,4 +1,4 @@
-package layout
+package layout_test
 
 import (
 	"encoding/json"
@@ -13,14 +13,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/table/layout"
 	"github.com/residedb/reside/types"
 )
 
-func defaultLayout[T any]() *Layout { return For(reflect.TypeFor[T](), nil) }
+func defaultLayout[T any]() *layout.Layout { return layout.For(reflect.TypeFor[T](), nil) }
 
-func jsonLayout[T any]() *Layout { return For(reflect.TypeFor[T](), reflect.TypeFor[types.JSON[T]]()) }
+func jsonLayout[T any]() *layout.Layout {
+	return layout.For(reflect.TypeFor[T](), reflect.TypeFor[types.JSON[T]]())
+}
 
-func tokens(problems []Problem) (list []string) {
+func tokens(problems []layout.Problem) (list []string) {
 	for _, p := range problems {
 		list = append(list, p.Token)
 	}
@@ -59,7 +62,7 @@ func TestStoredDescription(t *testing.T) {
 	}
 	l := defaultLayout[record]()
 	key := []string{"User", "Document"}
-	raw, err := json.Marshal((*Description)(nil).Add(l, key).WithChecked(l.Fingerprint(key), key))
+	raw, err := json.Marshal((*layout.Description)(nil).Add(l, key).WithChecked(l.Fingerprint(key), key))
 	require.NoError(t, err)
 	require.JSONEq(t, `{"codecs":["msgpack"],"key":["User","Document"],"aliases":{"the%2Ename":"Title"},"checked":["b7d66c23"],
 		"fields":{"":"struct","ID":"int64","the%2Ename":"string","At":"time","Extra":"any",
@@ -86,7 +89,7 @@ func TestCompareFields(t *testing.T) {
 		F int `json:"f"`
 	}
 	for _, c := range []struct {
-		before, after *Layout
+		before, after *layout.Layout
 		want          []string
 	}{
 		{defaultLayout[of[int32]](), defaultLayout[of[*int]](), nil},
@@ -121,8 +124,8 @@ func TestCompareFields(t *testing.T) {
 		{jsonLayout[of[string]](), jsonLayout[of[[]byte]](), []string{"F=bytes"}},
 		{jsonLayout[money](), jsonLayout[legacy](), []string{"Currency"}},
 	} {
-		stored := (*Description)(nil).Add(c.before, nil)
-		require.Equal(t, c.want, tokens(c.after.CompareFields(stored, nil)), "%s to %s", c.before.typ, c.after.typ)
+		stored := (*layout.Description)(nil).Add(c.before, nil)
+		require.Equal(t, c.want, tokens(c.after.CompareFields(stored, nil)), "%s to %s", c.before.Type(), c.after.Type())
 	}
 }
 
@@ -145,7 +148,7 @@ func TestNamesThatAMethodMayReadAreNotUnknown(t *testing.T) {
 }
 
 func TestKeysOfAFormerMapAreNotReported(t *testing.T) {
-	stored := (*Description)(nil).Add(defaultLayout[of[map[string]int]](), nil)
+	stored := (*layout.Description)(nil).Add(defaultLayout[of[map[string]int]](), nil)
 	problems := defaultLayout[of[Base]]().CompareFields(stored, []string{"F.ada@example%2Ecom"})
 	require.Equal(t, []string{"F=struct"}, tokens(problems))
 }
@@ -171,18 +174,18 @@ func TestJSONFieldsAreThoseOfPackageJSON(t *testing.T) {
 	require.NoError(t, err)
 	var want map[string]any
 	require.NoError(t, json.Unmarshal(encoded, &want))
-	require.ElementsMatch(t, slices.Collect(maps.Keys(want)), slices.Collect(maps.Keys(jsonLayout[record]().root.names)))
+	require.ElementsMatch(t, slices.Collect(maps.Keys(want)), jsonLayout[record]().RootNames())
 }
 
 func TestDescriptionIsBounded(t *testing.T) {
 	type four[T any] struct{ A, B, C, D T }
 	l := defaultLayout[four[four[four[four[four[four[int]]]]]]]()
-	var d *Description
+	var d *layout.Description
 	for i := range 100 {
 		d = d.Add(l, nil).WithChecked(fmt.Sprint(i), nil)
 	}
-	require.Len(t, d.Fields, maxPaths)
-	require.Len(t, d.Checked, maxChecked)
+	require.Len(t, d.Fields, layout.MaxPaths)
+	require.Len(t, d.Checked, layout.MaxChecked)
 	require.True(t, d.HasChecked("99"))
 }
 
@@ -205,7 +208,7 @@ func FuzzRecord(f *testing.F) {
 	require.NoError(f, err)
 	f.Add(indented)
 
-	codecs := map[*Layout]types.Codec[record]{
+	codecs := map[*layout.Layout]types.Codec[record]{
 		defaultLayout[record](): types.Strict[record]{}, jsonLayout[record](): types.JSON[record]{},
 	}
 	f.Fuzz(func(t *testing.T, stored []byte) {

@@ -13,6 +13,8 @@ import (
 // reason.
 func clockExceptions() map[string]string {
 	return map[string]string{
+		"internal/command/backoff.go":             "paces a caller's retries, and is not part of any op",
+		"types/update_turn.go":                    "bounds a wait for another goroutine, even if the store's clock is stopped",
 		"store/open_lock.go":                      "waits for another process, even if the store's clock is stopped",
 		"store/redistest/bubble.go":               "lets virtual time pass at the end of a synctest bubble",
 		"store/redistest/check.go":                "timeout for the goroutines of a closed fake to exit",

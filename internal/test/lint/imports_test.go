@@ -123,6 +123,7 @@ func layers() []row {
 		{"store/redistest/standin", []string{"internal/server", "internal/engine", "internal/base/glob", "internal/pubsub", "internal/wire/bufconn", "internal/engine/runner", "internal/wire/transport", "internal/wire"}},
 		{"store/miniredis/...", []string{"store/redistest/standin"}}, // a separate module, which may be used under miniredis's path
 		{"replicate/psync", []string{"internal/bridge", "store", "internal/engine", "internal/repl", "internal/engine/runner", "internal/repl/replica", "replicate/..."}},
+		{"internal/table/layout", []string{"internal/msgpack"}},
 		{"types", []string{"internal/table/layout", "internal/marshal", "internal/bridge", "store", "internal/ds/short", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
 		{"store/script", []string{"internal/bridge/scripterr", "internal/bridge/scriptrun", "store", "internal/server"}},
 		{"internal/bridge/evictable", []string{"internal/bridge", "internal/cluster", "internal/command", "internal/engine", "store"}},
@@ -132,7 +133,6 @@ func layers() []row {
 		{"types/queue/internal/mask", []string{"internal/msgpack"}},
 		{"types/queue", []string{"internal/base/deadorder", "internal/base/overcommit", xxhash, "internal/command/arg", "internal/bridge/evictable", "types/queue/internal/cron", "types/queue/internal/mask", "internal/sharding", "internal/engine/runner", "internal/engine/protected", "internal/bridge", "internal/bridge/scripterr", "internal/marshal", "internal/msgpack", "types", "store", "internal/bridge/scriptrun", "internal/command", "internal/engine"}},
 		{"internal/table/tuple", nil},
-		{"internal/table/layout", []string{"internal/msgpack"}},
 		{"internal/table/storage", []string{"internal/table/layout", "internal/table/tuple", "internal/command", "internal/command/arg", "internal/command/reply",
 			"internal/ds/...", "internal/engine", "internal/engine/protected", "internal/engine/runner"}},
 		{"internal/table/tagged", []string{"internal/msgpack", "internal/table/layout", "internal/table/tuple"}},
