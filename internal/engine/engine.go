@@ -99,6 +99,7 @@ type Engine struct {
 
 	waiting       atomic.Int64              // parked waiters
 	expiryPaused  atomic.Int64              // active calls of PauseExpiry
+	wholeStore    atomic.Int64              // see CountWholeStore
 	panics        atomic.Int64              // see Recovered
 	freed         atomic.Int64              // see Tx.CountLazyFreed
 	listeners     atomic.Pointer[listeners] // receivers of events

@@ -17,6 +17,7 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/wire"
+	"github.com/residedb/reside/internal/wire/bufconn"
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
@@ -37,6 +38,7 @@ type conn struct {
 	id         int64
 	created    int64 // unix ms
 	in         *wire.Reader
+	postponed  func() // work that could not be done inline; see conn_inline.go
 	early      []byte // input that afterDisconnect has read ahead
 	out        wire.Writer
 	walker     arg.Walker
@@ -106,7 +108,9 @@ const (
 func newConn(s *Server, nc net.Conn) *conn {
 	c := newClient(s)
 	_, c.local = nc.(*net.UnixConn)
-	if s.opt.TLS != nil && !c.local {
+	_, inMemory := nc.(bufconn.ServerConn)
+	c.idleTimeout.exempt = inMemory
+	if s.opt.TLS != nil && !c.local && !inMemory {
 		c.sock = transport.New(nc)
 		c.net = tls.Server(noWriteDeadline{c.sock}, s.opt.TLS)
 	} else {
@@ -189,6 +193,9 @@ func (c *conn) proceed() transport.Turn {
 	if c.turnWanted == transport.Idle {
 		c.received = false
 	}
+	if c.sock.Inline() && !c.canServeInline() {
+		return transport.Idle
+	}
 	switch c.serveContained() {
 	case nil:
 		c.end()
@@ -199,10 +206,19 @@ func (c *conn) proceed() transport.Turn {
 }
 
 // serve reads and runs commands until the client disconnects, and then returns nil. It returns errNoInput if the
-// connection went idle and now belongs to the event loop, and errLater if the replies are deferred until the loop
-// has served other clients.
+// connection went idle and now belongs to the event loop, errLater if the replies are deferred until the loop has
+// served other clients, and errMove if it cannot go on inline.
 func (c *conn) serve() error {
+	if c.postponed != nil && !c.killed.Load() {
+		c.runPostponed()
+	}
 	for !c.quit && !c.killed.Load() {
+		if c.sock.Inline() && c.mustMove() {
+			return errMove
+		}
+		if c.out.Len() > maxPending && !c.flush() {
+			return nil
+		}
 		if c.sock.Buffered() > maxWaiting && !c.applyBackpressure() {
 			return nil
 		}
@@ -217,6 +233,12 @@ func (c *conn) serve() error {
 			return err
 		case err == errNoInput:
 			continue
+		case err == errMove:
+			c.in.Rewind()
+			return err
+		case c.sock.Inline():
+			c.postponeProtocolError(err)
+			return errMove
 		default:
 			c.reportProtocolError(err)
 			return nil
@@ -234,13 +256,16 @@ func (c *conn) serve() error {
 		} else {
 			c.dispatch(argv)
 		}
+		if c.postponed != nil {
+			return errMove
+		}
 		c.dispatching = false
 		if len(argv) > bigWords || c.in.Consumed() > bigBytes {
 			c.releaseArgs()
 		}
-		if c.out.Len() > maxPending && !c.flush() {
-			return nil
-		}
+	}
+	if c.sock.Inline() {
+		return errMove
 	}
 	c.flush()
 	return nil
@@ -399,7 +424,13 @@ func (c *conn) serveContained() (err error) {
 	defer func() {
 		if v := recover(); v != nil {
 			failure := c.srv.eng.Recovered("client connection", v)
-			c.srv.eng.Contained("client connection", func() { c.reportPanic(failure) })()
+			report := c.srv.eng.Contained("client connection", func() { c.reportPanic(failure) })
+			if c.sock.Inline() {
+				c.postponed = report
+				err = errMove
+				return
+			}
+			report()
 			err = nil
 		}
 	}()

@@ -32,16 +32,29 @@ func (c *conn) dispatch(argv [][]byte) {
 	if cmd == nil && c.trusted && lower(argv[0]) == "shard" {
 		cmd, argv, rest, err = c.routing.findPrefixed(argv)
 	}
+	if c.sock.InMemory() && !c.beginInMemory(cmd, argv, err) {
+		c.postponeDispatch(argv)
+		return
+	}
 	if err == nil {
 		if id := int32(cmd.ID) + 1; c.cmd.Load() != id {
 			c.cmd.Store(id)
 		}
 		err = c.admit(cmd, argv)
 	}
-	var cut Cut
-	if c.hook != nil {
-		cut, err = c.callHook(cmd, argv, err)
+	switch {
+	case err != nil && errors.Is(err, errMove):
+		c.postponeDispatch(argv)
+	case c.hook != nil && err != errDisconnected:
+		c.applyVerdict(c.callHook(cmd, argv, err), cmd, argv, rest, err)
+	default:
+		c.execute(cmd, argv, rest, CutNever, err)
 	}
+}
+
+// execute runs or queues a command, or rejects it if err is not nil. cut tells whether, and at which stage of the
+// command, to close the connection.
+func (c *conn) execute(cmd *command.Named, argv, rest [][]byte, cut Cut, err error) {
 	switch {
 	case cut == CutBefore || err == errDisconnected:
 		c.quit = true
@@ -54,6 +67,9 @@ func (c *conn) dispatch(argv [][]byte) {
 	case c.canGroup(cmd) && c.in.Buffered() > 0 && c.in.Consumed() <= bigBytes:
 		c.counter.begin(cmd.ID)
 		c.runAndReply(cmd, argv, rest)
+		if c.postponed != nil {
+			return
+		}
 		if c.out.Len() <= maxPending {
 			c.counter.count(cmd.ID)
 		} else { // a large reply may have taken long
@@ -61,6 +77,9 @@ func (c *conn) dispatch(argv [][]byte) {
 		}
 	default:
 		c.runTimed(cmd, argv, rest)
+		if c.postponed != nil {
+			return
+		}
 	}
 	if c.mute != repliesOn {
 		c.mute.apply(&c.out, c.mark)
@@ -88,9 +107,13 @@ func (c *conn) runAndReply(cmd *command.Named, argv, rest [][]byte) {
 	} else {
 		err = c.router.run(cmd, argv, rest)
 	}
-	if c.out.Overflowed() {
+	switch {
+	case c.out.Overflowed():
 		c.dropReply()
-	} else if err != nil {
+	case err != nil && errors.Is(err, errMove): // a key is reserved, and nothing has changed
+		c.out.Truncate(c.mark)
+		c.postponed = func() { c.execute(cmd, argv, rest, CutNever, nil) }
+	case err != nil:
 		c.fail(cmd, arg.AsTyped(err, argv))
 	}
 }
@@ -144,6 +167,9 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 		return arg.Errf("Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", cmd.Meta().Name)
 	}
 	if err == nil && c.srv.pause.on.Load() {
+		if c.sock.Inline() {
+			return errMove
+		}
 		if !c.srv.pause.wait(c, cmd, argv) {
 			return errDisconnected
 		}
@@ -163,10 +189,14 @@ func (c *conn) mayStart(cmd *command.Named) error {
 		return nil
 	}
 	needs := c.needs(cmd)
-	if needs.Has(runner.Writes) && c.eng.MustWaitToWrite() {
+	ctx := c.srv.ctx
+	switch {
+	case c.sock.Inline():
+		ctx = c.beginKeyWait(nil)
+	case needs.Has(runner.Writes) && c.eng.MustWaitToWrite():
 		c.sock.HandOver()
 	}
-	err := runner.Admit(c.srv.ctx, c.eng, needs)
+	err := runner.Admit(ctx, c.eng, needs)
 	if err == engine.ErrNotSynced {
 		err = nil // as in Redis, replica-serve-stale-data decides
 	}

@@ -127,30 +127,37 @@ func isClusterError(code string) bool {
 	return false
 }
 
-// callHook passes a command to Options.Hook, which may inject faults, and waits for any delay that the hook
-// requests. The parameter refused is the error with which earlier checks rejected the command, or nil. The Cut
-// result says whether, and at which stage of the command, to close the connection. A non-nil error must be sent
-// instead of running the command; refused takes precedence over an error that the hook injects.
-func (c *conn) callHook(cmd *command.Named, argv [][]byte, refused error) (Cut, error) {
-	if refused == errDisconnected {
-		return CutNever, refused
-	}
+// callHook passes a command to Options.Hook, which may inject faults. The parameter refused is the error with which
+// earlier checks rejected the command, or nil.
+func (c *conn) callHook(cmd *command.Named, argv [][]byte, refused error) Verdict {
 	call := c.toHook(cmd, argv)
 	if refused != nil {
 		call.Refused = command.ErrorText(refused)
 	}
-	v := c.hook.Command(call)
+	return c.hook.Command(call)
+}
+
+// applyVerdict waits for any delay that the hook requests, and then executes the command as v says. refused takes
+// precedence over an error that the hook injects.
+func (c *conn) applyVerdict(v Verdict, cmd *command.Named, argv, rest [][]byte, refused error) {
+	if c.sock.Inline() && v != (Verdict{}) {
+		c.postponed = func() { c.applyVerdict(v, cmd, argv, rest, refused) }
+		return
+	}
 	if v.Delay > 0 && !c.delay(v.Delay) {
-		return CutBefore, errDisconnected
+		c.execute(cmd, argv, rest, CutBefore, errDisconnected)
+		return
 	}
-	if refused == nil && v.Error != "" {
+
+	err := refused
+	if err == nil && v.Error != "" {
 		code, text, _ := strings.Cut(v.Error, " ")
-		refused = arg.Error{Code: code, Text: text}
+		err = arg.Error{Code: code, Text: text}
 	}
-	if refused == nil && v.Cut != CutBefore && c.router != nil {
-		refused = c.router.pin(cmd, argv)
+	if err == nil && v.Cut != CutBefore && c.router != nil {
+		err = c.router.pin(cmd, argv)
 	}
-	return v.Cut, refused
+	c.execute(cmd, argv, rest, v.Cut, err)
 }
 
 // toHook returns the Call that describes a command to Options.Hook.

@@ -20,6 +20,9 @@ type source conn
 
 func (s *source) Read(p []byte) (int, error) {
 	c := (*conn)(s)
+	if c.sock.Inline() && c.flushMayWait() {
+		return 0, errMove
+	}
 	if c.turnWanted == transport.Idle {
 		c.turnWanted = c.turn()
 		if c.turnWanted != transport.Idle {
@@ -129,6 +132,8 @@ func (c *conn) read(p []byte) (int, error) {
 			return n, err
 		case c.betweenCommands():
 			return 0, errNoInput
+		case c.sock.Inline():
+			return 0, errMove
 		}
 	}
 	c.armIdleTimeout()
@@ -174,7 +179,7 @@ func (c *conn) applyBackpressure() bool {
 	if limit.hard > 0 || c.sock.Buffered() <= limit.soft {
 		return true
 	}
-	return c.waitReading(c.sock.NotifyDrained(maxWaiting/2), orElse(c.trusted, 0, c.set.timeout), false)
+	return c.waitReading(c.sock.NotifyDrained(maxWaiting/2), orElse(c.idleTimeout.exempt, 0, c.set.timeout), false)
 }
 
 // waitReading waits until done is closed, and keeps reading the client's input to detect a disconnect. It reports
@@ -253,7 +258,7 @@ type idleTimeout struct {
 	conn     net.Conn
 	eng      *engine.Engine
 	settings *atomic.Pointer[settings]
-	exempt   bool // a cluster peer never times out
+	exempt   bool // cluster peers and in-memory clients never time out
 
 	mu         sync.Mutex  // guards the read deadline
 	finishing  atomic.Bool // no further commands are to be read

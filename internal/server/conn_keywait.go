@@ -65,9 +65,14 @@ func (c *conn) beginKeyWait(call command.Keyed) *keyWait {
 	return w
 }
 
-// Done is called just before the client blocks, so it also frees the event loop for the other clients.
+// Done is called just before the client blocks, so it also frees the event loop for the other clients. An inline
+// command must not block, so its wait ends at once, with errMove.
 func (w *keyWait) Done() <-chan struct{} {
 	c := w.conn
+	if c.sock.Inline() {
+		w.Context = moveContext
+		return w.Context.Done()
+	}
 	s := w.state.Load()
 	c.sock.HandOver()
 	blocking := w.call != nil && w.call.Wait() != nil

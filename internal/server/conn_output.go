@@ -76,7 +76,9 @@ func (c *conn) awaitCommitAndNotify() {
 	if last == c.invalidationSeq {
 		last = c.pushes.lastSeq.Load()
 	}
-	if c.out.Len() == 0 || last <= n.sent.Load() {
+
+	// Inline, flushMayWait has found no invalidations since the last command ran. Any that are queued now are newer.
+	if c.out.Len() == 0 || last <= n.sent.Load() || c.sock.Inline() {
 		c.awaitCommit()
 		return
 	}

@@ -133,6 +133,11 @@ func (c *conn) send() error {
 	if c.out.Len() == 0 {
 		return nil
 	}
+
+	// The client may answer this reply with SUBSCRIBE before the connection is idle; see beginInMemory.
+	if c.mayIdle {
+		c.sock.Attach()
+	}
 	c.srv.stats.sent.Add(int64(c.out.Len()))
 	c.srv.stats.writes.Add(1)
 	_, err := c.net.Write(c.out.Buf)

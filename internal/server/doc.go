@@ -35,6 +35,9 @@
 // need no other knowledge of event loops. While a command blocks, the server keeps reading from the client to
 // detect a disconnect.
 //
+// A connection from [Server.Dial] is served by its client's goroutine instead of a loop, as long as nothing may block
+// or take long. See conn_inline.go.
+//
 // # Clusters
 //
 // A server is standalone, a node of a cluster with a static slot map, or a node of a Raft cluster. The rest of the

@@ -128,6 +128,9 @@ func (c *conn) runTimed(cmd *command.Named, argv, rest [][]byte) {
 	c.runAndReply(cmd, argv, rest)
 	argv = c.timedArgs
 	c.timedArgs = nil
+	if c.postponed != nil {
+		return
+	}
 	c.endTimed(cmd, argv, fromClient, start)
 	if len(c.shown.lines) > 0 {
 		c.sendShown()

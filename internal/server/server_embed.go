@@ -16,6 +16,19 @@ func (s *Server) Embed() {
 	s.scripts.Yields = true
 }
 
+// Fake makes s the server of a test. As in Redis, one event loop then runs the commands of all TCP clients in the order
+// of their arrival. inlineHook says that Options.Hook neither blocks nor calls the user's code. Fake must be called before
+// Start.
+func (s *Server) Fake(inlineHook bool) {
+	s.inlineHook = inlineHook
+	s.loops.MaxLoops = 1
+	s.loops.MaxStep = fakeMaxStep
+}
+
+// fakeMaxStep is how long one command of a fake may delay the other clients. It exceeds the time for which a busy
+// machine suspends a thread, so that later commands do not overtake a short one.
+const fakeMaxStep = 50 * time.Millisecond
+
 // limitWait returns how long a client's command may hold up the store while it waits for another server, given that
 // the client allows d.
 func (s *Server) limitWait(d time.Duration) time.Duration {

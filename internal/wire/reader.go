@@ -114,6 +114,9 @@ func (r *Reader) Next() ([][]byte, error) {
 	}
 }
 
+// Rewind makes Next start again with the command that it was parsing when the source returned an error.
+func (r *Reader) Rewind() { r.r = r.start }
+
 // ReadAhead blocks until more input arrives, and buffers it for Next. It invalidates the arguments that Next last
 // returned. A blocked connection uses it to detect that the client has disconnected.
 func (r *Reader) ReadAhead() error {

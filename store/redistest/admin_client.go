@@ -26,7 +26,7 @@ type adminClient struct {
 // is closed when ctx is done.
 func (s *Server) newAdminClient(ctx context.Context) *adminClient {
 	srv := respaccess.Server(s.resp).AdminServer()
-	client, serverConn := bufconn.New(bufconn.Options{Client: addr("redistest"), Server: addr("redistest:6379")})
+	client, serverConn := bufconn.New(bufconn.Options{Client: addr("redistest"), Server: serverAddr})
 	s.runLabeled(func() { srv.ServeConn(serverConn) })
 	stop := context.AfterFunc(ctx, func() { _ = client.Close() })
 	return &adminClient{client, bufio.NewReader(client), func() {

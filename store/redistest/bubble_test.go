@@ -48,10 +48,6 @@ func TestVirtualTimeouts(t *testing.T) {
 		p.do("PTTL k", ":1000\r\n")
 		time.Sleep(time.Second)
 		p.do("GET k", "$-1\r\n")
-		took(7*time.Second, func() { // the server closes the idle connection
-			p.do("CONFIG SET timeout 7", "+OK\r\n")
-			_, _ = p.Read(make([]byte, 1))
-		})
 	})
 }
 

@@ -11,12 +11,10 @@ import (
 
 	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/server/respaccess"
 	"github.com/residedb/reside/internal/wire/bufconn"
 	"github.com/residedb/reside/store/resp"
 )
-
-// window is the number of reply bytes that an in-memory connection buffers for its client, like a socket buffer.
-const window = 256 << 10
 
 // addr is the net.Addr of an in-memory connection.
 type addr string
@@ -24,38 +22,36 @@ type addr string
 // memory is the network name of in-memory connections.
 const memory = "pipe"
 
+// serverAddr is the address of the fake's end of an in-memory connection.
+const serverAddr addr = "redistest:6379"
+
 func (addr) Network() string  { return memory }
 func (a addr) String() string { return string(a) }
 
 // Dial returns an in-memory connection to the fake, ignoring the network and address arguments. Its signature
 // matches go-redis's Options.Dialer and redigo's DialContextFunc.
 //
-// Dial fails with syscall.ECONNREFUSED if the fake is closed or a Fault refuses the connection. If the server is
-// configured with TLS, the caller must perform the handshake.
+// The connection is like one from [resp.Server.Dial], so it never uses TLS. Dial fails with syscall.ECONNREFUSED if the
+// fake is closed or a Fault refuses the connection.
 func (s *Server) Dial(ctx context.Context, _, _ string) (net.Conn, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	noteClient()
-	from := &sender{addr: addr(fmt.Sprintf("client:%d", s.dialed.Add(1)))}
-	o := bufconn.Options{Window: window, Server: addr("redistest:6379"), Client: from}
-	if s.closed.Load() || s.faults.refuses() {
-		return nil, &net.OpError{Op: "dial", Net: memory, Addr: o.Server, Err: neterr.Simulate(syscall.ECONNREFUSED)}
-	}
-	client, server := bufconn.New(o)
-	s.runLabeled(func() { s.resp.ServeConn(server) })
-	if s.opt.Lint.off() {
-		return client, nil
-	}
-	return &traced{client, from}, nil
+	return s.connect(ctx, func(from net.Addr) (net.Conn, error) {
+		return respaccess.Server(s.resp).Dial(ctx, from, serverAddr)
+	})
 }
 
 // DialCtx is like Dial but has the signature of rueidis's ClientOption.DialCtxFn. If c is not nil, it performs a
 // TLS handshake.
 func (s *Server) DialCtx(ctx context.Context, address string, _ *net.Dialer, c *tls.Config) (net.Conn, error) {
-	nc, err := s.Dial(ctx, "tcp", address)
-	if err != nil || c == nil {
-		return nc, err
+	if c == nil {
+		return s.Dial(ctx, "tcp", address)
+	}
+	nc, err := s.connect(ctx, func(from net.Addr) (net.Conn, error) {
+		client, server := bufconn.New(bufconn.Options{Window: 256 << 10, Client: from, Server: serverAddr})
+		s.resp.ServeConn(server)
+		return client, nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	secure := tls.Client(nc, c)
 	if err := secure.HandshakeContext(ctx); err != nil {
@@ -63,6 +59,23 @@ func (s *Server) DialCtx(ctx context.Context, address string, _ *net.Dialer, c *
 		return nil, err
 	}
 	return secure, nil
+}
+
+// connect calls open with the address of a new client, unless the fake refuses it.
+func (s *Server) connect(ctx context.Context, open func(from net.Addr) (net.Conn, error)) (nc net.Conn, err error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	noteClient()
+	from := &sender{addr: addr(fmt.Sprintf("client:%d", s.dialed.Add(1)))}
+	if s.closed.Load() || respaccess.Server(s.resp).Closing() || s.faults.refuses() {
+		return nil, &net.OpError{Op: "dial", Net: memory, Addr: serverAddr, Err: neterr.Simulate(syscall.ECONNREFUSED)}
+	}
+	s.runLabeled(func() { nc, err = open(from) })
+	if err != nil || s.opt.Lint.off() {
+		return nc, err
+	}
+	return &traced{nc.(*bufconn.Conn), from}, nil
 }
 
 // Addr returns the address of the fake's TCP port, as "127.0.0.1:port". The first call opens the port. It is a

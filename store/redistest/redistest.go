@@ -19,7 +19,7 @@
 // [Server.DialCtx] does so for rueidis (ClientOption.DialCtxFn). For clients that do not accept a dialer,
 // [Server.Addr] opens a loopback TCP port on first use.
 //
-// A client's writes to an in-memory connection never block, so a pipeline can have any length. The connection
+// An in-memory connection is like one from [resp.Server.Dial], and a pipeline can have any length. The connection
 // buffers 256 KiB of unread replies. The server buffers the rest, and only that part counts against limits such as
 // [resp.Options.OutputHard].
 //
@@ -233,7 +233,8 @@ func (s *Server) Fork(t testing.TB) *Server {
 func serve(t testing.TB, o Options, st *store.Store) *Server {
 	s := &Server{t: t, opt: o, store: st, log: log{limit: cmp.Or(o.Commands, defaultCommands)}}
 	options := s.withHook(o.Server)
-	s.resp = respaccess.NewFake(st, &options).(*resp.Server)
+	inlineHook := o.Server.Hook == nil && o.Lint.off() // lint rules wait for keys, and call t
+	s.resp = respaccess.NewFake(st, &options, inlineHook).(*resp.Server)
 	s.label = labelOf(s)
 	if c := s.Clock(); c != nil {
 		c.register(s)

@@ -85,7 +85,7 @@ func TestReaderThatNeverReads(t *testing.T) {
 		synctest.Wait() // until the server is idle
 		n, err := io.Copy(io.Discard, p.r)
 		require.NoError(t, err)
-		require.EqualValues(t, window, n, "the replies that the connection had buffered must be readable")
+		require.EqualValues(t, 256<<10, n, "the replies that the connection had buffered must be readable")
 		dial(t, s).do("PING", "+PONG\r\n")
 	})
 }

@@ -6,7 +6,7 @@
 //	err := srv.ListenAndServe(":6379")
 //
 // The program and the clients share the same keys: GET reads a value written through a handle of package types, and
-// vice versa.
+// vice versa. With [Server.Dial], the program's own Redis client needs no port.
 //
 // # Access
 //
@@ -32,6 +32,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"sync/atomic"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/server"
@@ -40,15 +41,16 @@ import (
 
 // A Server serves one store. It is safe for concurrent use.
 type Server struct {
-	srv *server.Server
-	err error // the error from invalid options, or nil
+	srv    *server.Server
+	err    error        // the error from invalid options, or nil
+	dialed atomic.Int64 // the number of calls of Dial
 }
 
-// ErrServerClosed is returned by Serve and ListenAndServe after Shutdown or Close.
+// ErrServerClosed is returned by Serve, ListenAndServe and Dial after Shutdown or Close.
 var ErrServerClosed = server.ErrClosed
 
 // NewServer returns a server for s, which must not be a remote store or that of a cluster node. It does not listen yet
-// and starts no goroutine. Invalid options are reported by Err, Serve and ListenAndServe.
+// and starts no goroutine. Invalid options are reported by Err, Serve, ListenAndServe and Dial.
 func NewServer(s *store.Store, o Options) *Server {
 	srv := newServer(s, &o)
 	srv.srv.Embed()
@@ -103,9 +105,9 @@ func (s *Server) Serve(l net.Listener) error {
 	return s.srv.Serve(l)
 }
 
-// ServeConn starts serving c and returns. It is for transports without a listener, such as net.Pipe in a test. If
-// Options.TLS is set, the peer must use TLS over c. A client on another host is refused, unless it must authenticate
-// or Options.Unprotected is set.
+// ServeConn starts serving c and returns. It is for transports without a listener, such as a tunnel; a client in
+// this process uses Dial. If Options.TLS is set, the peer must use TLS over c. A client on another host is refused,
+// unless it must authenticate or Options.Unprotected is set.
 //
 // The server takes ownership of c. For a plain TCP or UNIX connection it may keep only the file descriptor, so
 // closing c or setting its deadlines has no effect. To be able to disconnect the client yourself, wrap c in your

@@ -140,6 +140,11 @@ func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work
 		defer e.Log().Start().Stop("commands")
 	}
 
+	if n.Has(AllKeys) {
+		e.CountWholeStore(1)
+		defer e.CountWholeStore(-1)
+	}
+
 	tx, err := begin(ctx, e, n, keys)
 	if err != nil {
 		return engine.CommitPoint{}, err

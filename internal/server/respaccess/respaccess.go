@@ -15,8 +15,8 @@ var Simulate func(c any, member *server.Cluster)
 var Check func(o any) error
 
 // NewFake is like resp.NewServer for a *store.Store and a *resp.Options. Its result, a *resp.Server, behaves as Redis
-// does where [server.Server.Embed] would differ.
-var NewFake func(s, o any) any
+// does where [server.Server.Embed] would differ. See [server.Server.Fake] for inlineHook.
+var NewFake func(s, o any, inlineHook bool) any
 
 // Server returns the implementation of s, a *resp.Server.
 var Server func(s any) *server.Server

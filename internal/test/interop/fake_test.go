@@ -3,10 +3,8 @@ package interop
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -33,48 +31,6 @@ func TestPipeIsAConn(t *testing.T) {
 			})
 		})
 	}
-}
-
-// inMemory runs each case with a client connected in memory to a new fake. The cases inspect the server through a
-// separate socket. They cannot share a fake and a pool, because go-redis detects killed connections with a system
-// call that in-memory connections do not support.
-func inMemory[C any](t *testing.T, cases map[string]func(t *testing.T, c C), client func(t *testing.T, fake *redistest.Server) C) {
-	for _, name := range slices.Sorted(maps.Keys(cases)) {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			cases[name](t, client(t, redistest.New(t, redistest.Options{})))
-		})
-	}
-}
-
-func TestGoRedisInMemory(t *testing.T) {
-	for _, proto := range []int{2, 3} {
-		t.Run(fmt.Sprintf("RESP%d", proto), func(t *testing.T) {
-			inMemory(t, goRedisCases(), func(t *testing.T, fake *redistest.Server) *redis.Client {
-				return newGoRedis(t, &redis.Options{Addr: fake.Addr(), Dialer: fake.Dial, Protocol: proto})
-			})
-		})
-	}
-}
-
-func TestRueidisInMemory(t *testing.T) {
-	for _, two := range []bool{true, false} {
-		t.Run(protocol(two), func(t *testing.T) {
-			inMemory(t, rueidisCases(), func(t *testing.T, fake *redistest.Server) rueidis.Client {
-				return newRueidis(t, rueidis.ClientOption{InitAddress: []string{fake.Addr()}, DialCtxFn: fake.DialCtx, AlwaysRESP2: two})
-			})
-		})
-	}
-}
-
-func TestRedigoInMemory(t *testing.T) {
-	cases := redigoCases()
-	maps.DeleteFunc(cases, func(name string, _ func(*testing.T, *redigo.Pool)) bool {
-		return slices.Contains([]string{"blocking", "end of a context", "streams", "groups of consumers"}, name) // these cases dial the connection's remote address
-	})
-	inMemory(t, cases, func(t *testing.T, fake *redistest.Server) *redigo.Pool {
-		return newRedigo(t, "anywhere", redigo.DialContextFunc(fake.Dial))
-	})
 }
 
 // TestRueidisBlocksOnTheClock checks that blocking timeouts and TTLs follow a manually advanced clock.

@@ -117,7 +117,6 @@ func goRedisAbortedTransaction(t *testing.T, c *redis.Client) {
 
 func goRedisBlocking(t *testing.T, c *redis.Client) {
 	ctx := testContext(t)
-	addr := c.Options().Addr
 	requireNil(t, c.Do(ctx, "BLPOP", "l", 0.01))
 	got := make(chan any, 1)
 	wait := func(call func() (any, error)) {
@@ -128,7 +127,7 @@ func goRedisBlocking(t *testing.T, c *redis.Client) {
 			}
 			got <- v
 		}()
-		awaitBlocked(t, addr, 1)
+		awaitBlocked(t, goRedisInfo(c), 1)
 	}
 	wait(func() (any, error) { return c.BLPop(ctx, 0, "l", "m").Result() })
 	requireReply(t, c.RPush(ctx, "m", "v"), 1)
@@ -159,7 +158,7 @@ func goRedisContext(t *testing.T, c *redis.Client) {
 	short, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
 	defer cancel()
 	requireTimeout(t, c.BLPop(short, 0, "l").Err())
-	awaitBlocked(t, c.Options().Addr, 0)
+	awaitBlocked(t, goRedisInfo(c), 0)
 	requireReply(t, c.RPush(ctx, "l", "v"), 1)
 	requireReply(t, c.LLen(ctx, "l"), 1)
 }
@@ -183,7 +182,7 @@ func goRedisErrors(t *testing.T, c *redis.Client) {
 func goRedisPool(t *testing.T, c *redis.Client) {
 	ctx := testContext(t)
 	o := c.Options()
-	pool := newGoRedis(t, &redis.Options{Addr: o.Addr, Protocol: o.Protocol, PoolSize: 3, ClientName: "pool", PoolTimeout: testTimeout})
+	pool := newGoRedis(t, &redis.Options{Addr: o.Addr, Dialer: o.Dialer, Protocol: o.Protocol, PoolSize: 3, ClientName: "pool", PoolTimeout: testTimeout})
 	var all sync.WaitGroup
 	for range 16 {
 		all.Go(func() {
@@ -203,7 +202,7 @@ func goRedisPool(t *testing.T, c *redis.Client) {
 func goRedisDatabase(t *testing.T, c *redis.Client) {
 	ctx := testContext(t)
 	o := c.Options()
-	other := newGoRedis(t, &redis.Options{Addr: o.Addr, Protocol: o.Protocol, DB: 5})
+	other := newGoRedis(t, &redis.Options{Addr: o.Addr, Dialer: o.Dialer, Protocol: o.Protocol, DB: 5})
 	requireReply(t, c.Set(ctx, "k", "in 0", 0), "OK")
 	requireNil(t, other.Get(ctx, "k"))
 	requireReply(t, c.Move(ctx, "k", 5), true)
@@ -212,7 +211,7 @@ func goRedisDatabase(t *testing.T, c *redis.Client) {
 	requireReply(t, c.Get(ctx, "k"), "in 0")
 	requireReply(t, other.FlushDB(ctx), "OK")
 	requireReply(t, c.DBSize(ctx), 1)
-	far := newGoRedis(t, &redis.Options{Addr: o.Addr, Protocol: o.Protocol, DB: 99})
+	far := newGoRedis(t, &redis.Options{Addr: o.Addr, Dialer: o.Dialer, Protocol: o.Protocol, DB: 99})
 	require.ErrorContains(t, far.Ping(ctx).Err(), "DB index is out of range")
 }
 
@@ -259,4 +258,9 @@ func goRedisConnection(t *testing.T, c *redis.Client) {
 	require.Equal(t, int64(c.Options().Protocol), hello["proto"])
 	requireReply(t, conn.Select(ctx, 0), "OK")
 	requireReply(t, c.ClientKillByFilter(ctx, "ID", strconv.FormatInt(id, 10)), 1)
+}
+
+// goRedisInfo returns a function that sends INFO with c.
+func goRedisInfo(c *redis.Client) func() (string, error) {
+	return func() (string, error) { return c.Info(context.Background(), "clients").Result() }
 }

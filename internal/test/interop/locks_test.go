@@ -12,7 +12,6 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/store/redistest"
 )
 
 // scriptCases returns test cases for libraries built on Lua scripts: locks, rate limiters and queues.
@@ -43,8 +42,8 @@ func TestScriptBasedLibraries(t *testing.T) {
 }
 
 func TestScriptBasedLibrariesInMemory(t *testing.T) {
-	inMemory(t, scriptCases(), func(t *testing.T, fake *redistest.Server) *redis.Client {
-		return newGoRedis(t, &redis.Options{Addr: fake.Addr(), Dialer: fake.Dial})
+	inMemory(t, scriptCases(), func(t *testing.T, dial dialFunc) *redis.Client {
+		return newGoRedis(t, &redis.Options{Addr: ":0", Dialer: dial})
 	})
 }
 

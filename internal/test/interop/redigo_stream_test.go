@@ -24,7 +24,7 @@ func redigoStreams(t *testing.T, p *redis.Pool) {
 
 	require.NoError(t, c.Send("XREAD", "BLOCK", 0, "STREAMS", "none", "s", "0", "$"))
 	require.NoError(t, c.Flush())
-	awaitBlocked(t, redigoAddr(t, p), 1)
+	awaitBlocked(t, redigoInfo(p), 1)
 	expect(t, "2-0")(redis.String(other.Do("XADD", "s", "2-0", "f", "c")))
 	expect(t, []any{[]any{[]byte("s"), []any{redigoEntry("2-0", "c")}}})(redis.Values(c.Receive()))
 	expect(t, 1)(redis.Int(c.Do("XDEL", "s", "1-1")))
@@ -39,7 +39,7 @@ func redigoGroups(t *testing.T, p *redis.Pool) {
 	expect(t, "OK")(redis.String(c.Do("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")))
 	require.NoError(t, c.Send("XREADGROUP", "GROUP", "g", "a", "BLOCK", 0, "STREAMS", "s", ">"))
 	require.NoError(t, c.Flush())
-	awaitBlocked(t, redigoAddr(t, p), 1)
+	awaitBlocked(t, redigoInfo(p), 1)
 	for _, id := range []string{"1-1", "1-2"} {
 		expect(t, id)(redis.String(other.Do("XADD", "s", id, "f", id)))
 	}

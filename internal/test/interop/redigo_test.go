@@ -206,31 +206,30 @@ func redigoBlocking(t *testing.T, p *redis.Pool) {
 	require.ErrorIs(t, err, redis.ErrNil)
 	require.NoError(t, c.Send("BRPOP", "l", "m", 0))
 	require.NoError(t, c.Flush())
-	awaitBlocked(t, redigoAddr(t, p), 1)
+	awaitBlocked(t, redigoInfo(p), 1)
 	expect(t, 2)(redis.Int(other.Do("RPUSH", "m", "1", "2")))
 	expect(t, []string{"m", "2"})(redis.Strings(c.Receive()))
 	expect(t, []string{"1"})(redis.Strings(other.Do("LRANGE", "m", 0, -1)))
 }
 
-// redigoAddr returns the address of the server that p connects to.
-func redigoAddr(t *testing.T, p *redis.Pool) string {
-	info, err := redis.String(redigoConn(t, p).Do("CLIENT", "LIST"))
-	require.NoError(t, err)
-	_, rest, _ := strings.Cut(info, " laddr=")
-	addr, _, _ := strings.Cut(rest, " ")
-	return addr
+// redigoInfo returns a function that sends INFO on a connection of p.
+func redigoInfo(p *redis.Pool) func() (string, error) {
+	return func() (string, error) {
+		c := p.Get()
+		defer func() { _ = c.Close() }()
+		return redis.String(c.Do("INFO", "clients"))
+	}
 }
 
 func redigoContext(t *testing.T, p *redis.Pool) {
-	addr := redigoAddr(t, p)
-	c, err := redis.Dial("tcp", addr)
+	c, err := p.DialContext(t.Context())
 	require.NoError(t, err)
 	short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	_, err = redis.DoContext(c, short, "BLPOP", "l", 0)
 	requireTimeout(t, err)
 	_ = c.Close()
-	awaitBlocked(t, addr, 0)
+	awaitBlocked(t, redigoInfo(p), 0)
 	expect(t, 1)(redis.Int(redigoConn(t, p).Do("RPUSH", "l", "v")))
 	expect(t, 1)(redis.Int(redigoConn(t, p).Do("LLEN", "l")))
 }

@@ -80,19 +80,25 @@ func rueidisWatch(t *testing.T, c rueidis.Client) {
 
 func rueidisBlocking(t *testing.T, c rueidis.Client) {
 	ctx := testContext(t)
-	addr := rueidisAddr(t, c)
 	require.True(t, rueidis.IsRedisNil(c.Do(ctx, c.B().Blpop().Key("l").Timeout(0.01).Build()).Error()))
 	got := make(chan rueidis.RedisResult, 1)
 	go func() { got <- c.Do(ctx, c.B().Blpop().Key("l", "m").Timeout(0).Build()) }()
-	awaitBlocked(t, addr, 1)
+	awaitBlocked(t, rueidisInfo(c), 1)
 	expect(t, int64(1))(c.Do(ctx, c.B().Rpush().Key("m").Element("v").Build()).AsInt64())
 	served := <-got
 	expect(t, []string{"m", "v"})(served.AsStrSlice())
 	go func() { got <- c.Do(ctx, c.B().Bzmpop().Timeout(0).Numkeys(1).Key("z").Min().Build()) }()
-	awaitBlocked(t, addr, 1)
+	awaitBlocked(t, rueidisInfo(c), 1)
 	expect(t, int64(1))(c.Do(ctx, c.B().Zadd().Key("z").ScoreMember().ScoreMember(1, "a").Build()).AsInt64())
 	served = <-got
 	expect(t, rueidis.KeyZScores{Key: "z", Values: []rueidis.ZScore{{Member: "a", Score: 1}}})(served.AsZMPop())
+}
+
+// rueidisInfo returns a function that sends INFO with c.
+func rueidisInfo(c rueidis.Client) func() (string, error) {
+	return func() (string, error) {
+		return c.Do(context.Background(), c.B().Info().Section("clients").Build()).ToString()
+	}
 }
 
 // rueidisAddr returns the address of the server that c is connected to.
@@ -109,7 +115,7 @@ func rueidisContext(t *testing.T, c rueidis.Client) {
 	defer cancel()
 	err := c.Do(short, c.B().Blpop().Key("l").Timeout(0).Build()).Error()
 	requireTimeout(t, err)
-	awaitBlocked(t, rueidisAddr(t, c), 0)
+	awaitBlocked(t, rueidisInfo(c), 0)
 	ctx := testContext(t)
 	expect(t, int64(1))(c.Do(ctx, c.B().Rpush().Key("l").Element("v").Build()).AsInt64())
 	expect(t, int64(1))(c.Do(ctx, c.B().Llen().Key("l").Build()).AsInt64())

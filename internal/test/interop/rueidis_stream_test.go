@@ -25,7 +25,7 @@ func rueidisStreams(t *testing.T, c rueidis.Client) {
 
 	waiting := make(chan rueidis.RedisResult)
 	go func() { waiting <- c.Do(ctx, c.B().Xread().Block(0).Streams().Key("s").Id("$").Build()) }()
-	awaitBlocked(t, rueidisAddr(t, c), 1)
+	awaitBlocked(t, rueidisInfo(c), 1)
 	expect(t, "2-0")(c.Do(ctx, c.B().Xadd().Key("s").Id("2-0").FieldValue().FieldValue("f", "c").Build()).ToString())
 	expect(t, map[string][]rueidis.XRangeEntry{"s": {rueidisEntry("2-0", "c")}})((<-waiting).AsXRead())
 
@@ -45,7 +45,7 @@ func rueidisGroups(t *testing.T, c rueidis.Client) {
 	go func() {
 		waiting <- c.Do(ctx, c.B().Xreadgroup().Group("g", "a").Count(2).Block(0).Streams().Key("s").Id(">").Build())
 	}()
-	awaitBlocked(t, rueidisAddr(t, c), 1)
+	awaitBlocked(t, rueidisInfo(c), 1)
 	for _, id := range []string{"1-1", "1-2", "2-0"} {
 		expect(t, id)(c.Do(ctx, c.B().Xadd().Key("s").Id(id).FieldValue().FieldValue("f", id).Build()).ToString())
 	}

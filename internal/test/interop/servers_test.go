@@ -3,10 +3,12 @@ package interop
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -79,15 +81,12 @@ func requireTimeout(t *testing.T, err error) {
 	require.True(t, errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded), "%v", err)
 }
 
-// awaitBlocked waits until n clients of the server are blocked.
-func awaitBlocked(t *testing.T, addr string, n int) {
+// awaitBlocked waits until n clients of the server are blocked. info returns the server's reply to INFO.
+func awaitBlocked(t *testing.T, info func() (string, error), n int) {
 	t.Helper()
-	c, err := oracle.Dial(addr, 2)
-	require.NoError(t, err)
-	defer c.Close()
 	require.Eventually(t, func() bool {
-		now, err := c.Blocked()
-		return err == nil && now == n
+		text, err := info()
+		return err == nil && strings.Contains(text, fmt.Sprintf("\nblocked_clients:%d\r", n))
 	}, testTimeout, time.Millisecond)
 }
 

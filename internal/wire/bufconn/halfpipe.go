@@ -10,7 +10,8 @@ import (
 
 // A halfPipe is one direction of a pipe: a buffer that one side writes and the other reads.
 type halfPipe struct {
-	window int // maximum buffered bytes, or 0 for no limit
+	window  int      // maximum buffered bytes, or 0 for no limit
+	handler *handler // nil unless a ServerConn reads
 
 	mu     sync.Mutex
 	change sync.Cond // broadcast when any field below changes
@@ -23,10 +24,11 @@ type halfPipe struct {
 
 // side is the state of the writer or the reader of a halfPipe.
 type side struct {
-	closed     bool
-	expired    bool // the deadline has passed
-	deadline   *time.Timer
-	generation int // incremented when the timer is replaced, to ignore stale timers
+	closed   bool
+	waiting  int // the number of blocked calls
+	deadline time.Time
+	timer    *time.Timer // nil until a call has waited with a deadline
+	firesAt  time.Time   // zero if timer is not running
 }
 
 // maxRetained is the largest buffer that an empty halfPipe keeps for reuse.
@@ -43,52 +45,81 @@ func (s *side) err() error {
 	switch {
 	case s.closed:
 		return net.ErrClosed
-	case s.expired:
+	case s.expired():
 		return os.ErrDeadlineExceeded
 	}
 	return nil
 }
 
+func (s *side) expired() bool { return !s.deadline.IsZero() && time.Until(s.deadline) <= 0 }
+
+// readable reports whether a read would not block. l.mu must be held.
+func (l *halfPipe) readable() bool {
+	return l.buffered() > 0 || l.writer.closed || l.reader.err() != nil
+}
+
 func (l *halfPipe) read(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for {
-		switch err := l.reader.err(); {
-		case err != nil:
-			return 0, err
-		case len(p) == 0:
-			return 0, nil
-		case l.buffered() > 0:
-			return l.take(p), nil
-		case l.writer.closed:
-			return 0, io.EOF
-		}
-		l.change.Wait()
+	for len(p) > 0 && !l.readable() {
+		l.wait(&l.reader)
 	}
+	return l.readLocked(p)
 }
 
-func (l *halfPipe) write(p []byte) (n int, err error) {
+// readLocked is like read if that would not block. l.mu must be held.
+func (l *halfPipe) readLocked(p []byte) (int, error) {
+	if err := l.reader.err(); err != nil {
+		return 0, err
+	}
+	if len(p) > 0 && l.buffered() == 0 {
+		return 0, io.EOF
+	}
+	return l.take(p), nil
+}
+
+func (l *halfPipe) write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for l.busy && l.writable() == nil {
-		l.change.Wait()
+		l.wait(&l.writer)
 	}
 	if err := l.writable(); err != nil {
 		return 0, err
 	}
 	l.busy = true
 	defer l.endWrite()
-	for n = l.put(p); n < len(p); n += l.put(p[n:]) {
-		l.change.Wait()
+
+	h := l.handler
+	if h != nil && h.state == idle && len(p) <= min(maxInline, l.window) {
+		h.state = inline // before put, which would wake the connection's goroutine
+		l.put(p)
+		l.serveInline()
+	} else if n, err := l.putAll(p); err != nil {
+		return n, err
+	}
+	if h != nil {
+		l.awaitServer()
+	}
+	return len(p), nil
+}
+
+// putAll buffers all of p, and waits for the reader as often as necessary. l.mu must be held.
+func (l *halfPipe) putAll(p []byte) (int, error) {
+	n := l.put(p)
+	for n < len(p) {
+		l.wait(&l.writer)
 		if err := l.writable(); err != nil {
 			return n, err
 		}
+		n += l.put(p[n:])
 	}
 	return n, nil
 }
 
 func (l *halfPipe) endWrite() {
 	l.busy = false
+	l.shrink()
 	l.change.Broadcast()
 }
 
@@ -129,7 +160,7 @@ func (l *halfPipe) put(p []byte) int {
 		l.head = 0
 	}
 	l.buf = append(l.buf, p...)
-	l.change.Broadcast()
+	l.wake()
 	return len(p)
 }
 
@@ -138,17 +169,17 @@ func (l *halfPipe) take(p []byte) int {
 	n := copy(p, l.buf[l.head:])
 	l.head += n
 	if l.buffered() == 0 {
-		l.reset(maxRetained)
+		l.buf = l.buf[:0]
+		l.head = 0
+		l.shrink()
 	}
 	l.change.Broadcast()
 	return n
 }
 
-// reset empties the buffer, and frees it if its capacity exceeds maxCap. l.mu must be held.
-func (l *halfPipe) reset(maxCap int) {
-	l.buf = l.buf[:0]
-	l.head = 0
-	if cap(l.buf) > maxCap {
+// shrink frees a large buffer that is empty, unless a write is about to fill it again. l.mu must be held.
+func (l *halfPipe) shrink() {
+	if cap(l.buf) > maxRetained && len(l.buf) == 0 && !l.busy {
 		l.buf = nil
 	}
 }
@@ -160,53 +191,96 @@ func (l *halfPipe) closeWriter() {
 	l.close(&l.writer)
 }
 
+// disconnect is like closeWriter, for a writer that reads no more either.
+func (l *halfPipe) disconnect() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	h := l.handler
+	listening := h != nil && (h.state == idle || l.reader.waiting > 0)
+	l.close(&l.writer)
+	if !listening {
+		return
+	}
+
+	// Otherwise the caller's next command could still reach this connection, and be lost with it: a pushed element if
+	// the connection is blocked in a pop, or a message if it has subscribed.
+	h.detached.Store(false)
+	l.writer.deadline = time.Time{}
+	l.awaitServer()
+	l.writer.stopTimer()
+}
+
 // closeReader closes the reader's side and discards buffered data.
 func (l *halfPipe) closeReader() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.close(&l.reader)
-	l.reset(0)
+	l.buf = nil
+	l.head = 0
 }
 
 func (l *halfPipe) close(s *side) {
 	s.closed = true
-	s.arm(nil)
-	l.change.Broadcast()
+	s.stopTimer()
+	l.wake()
+}
+
+// unread reports whether data is buffered.
+func (l *halfPipe) unread() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.buffered() > 0
 }
 
 // setDeadline sets the deadline of side s. The zero time means no deadline.
 func (l *halfPipe) setDeadline(s *side, t time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if s.closed {
+	s.deadline = t
+	l.wake()
+}
+
+// wake makes blocked calls and an idle server check the pipe again. l.mu must be held.
+func (l *halfPipe) wake() {
+	l.change.Broadcast()
+	if l.handler != nil && l.handler.state == idle {
+		l.wakeIdle()
+	}
+}
+
+// wait blocks a call of side s until the pipe changes or the side's deadline passes. l.mu must be held.
+func (l *halfPipe) wait(s *side) {
+	l.arm(s, s.deadline)
+	s.waiting++
+	l.change.Wait()
+	s.waiting--
+}
+
+// arm makes the timer of s call wake no later than t, unless t is zero. l.mu must be held.
+//
+// Clients set a deadline for every call, but few calls wait, so only those arm the timer. It keeps running after the
+// wait, because the next deadline is usually later, and waking early is harmless.
+func (l *halfPipe) arm(s *side, t time.Time) {
+	armed := !s.firesAt.IsZero() && !s.firesAt.After(t)
+	if armed || t.IsZero() {
 		return
 	}
-	s.arm(nil)
-	d := time.Until(t)
-	s.expired = !t.IsZero() && d <= 0
-	if d > 0 {
-		set := s.generation
-		s.arm(time.AfterFunc(d, func() { l.expire(s, set) }))
+	s.firesAt = t
+	if s.timer != nil {
+		s.timer.Reset(time.Until(t))
+		return
 	}
-	l.change.Broadcast()
+	s.timer = time.AfterFunc(time.Until(t), func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		s.firesAt = time.Time{}
+		l.wake()
+	})
 }
 
-// arm stops the side's deadline timer and replaces it with timer, which may be nil.
-func (s *side) arm(timer *time.Timer) {
-	if s.deadline != nil {
-		s.deadline.Stop()
-		s.generation++
-	}
-	s.deadline = timer
-}
-
-// expire marks the deadline of s as passed and wakes blocked calls. It does nothing if the deadline has been
-// changed since the timer was started, which it detects by comparing generation with s.generation.
-func (l *halfPipe) expire(s *side, generation int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if s.generation == generation && !s.closed {
-		s.expired = true
-		l.change.Broadcast()
+func (s *side) stopTimer() {
+	if s.timer != nil {
+		s.timer.Stop()
+		s.firesAt = time.Time{}
 	}
 }

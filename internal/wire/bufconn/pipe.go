@@ -16,8 +16,7 @@
 // Blocking uses sync.Cond, and deadlines use package time. In a testing/synctest bubble, a blocked connection is
 // therefore durably blocked, and deadlines follow virtual time.
 //
-// The package has no dependencies on the rest of Reside: the fake server passes one end to a client and the other
-// to the server, and both see only a net.Conn.
+// [NewServed] limits the client's writes too, and lets the client's goroutine run the server; see [ServerConn].
 package bufconn
 
 import (
@@ -48,6 +47,7 @@ type Conn struct {
 	in, out       *halfPipe
 	local, remote net.Addr
 	closed        atomic.Bool
+	discarded     atomic.Bool // a write has been discarded, because the other end is closed
 }
 
 // Read reads data that the other end has written, blocking until at least one byte is available. After the other
@@ -61,6 +61,11 @@ func (c *Conn) Read(p []byte) (int, error) {
 // io.ErrClosedPipe if the other end is closed. Concurrent writes are not interleaved.
 func (c *Conn) Write(p []byte) (int, error) {
 	n, err := c.out.write(p)
+
+	// As on TCP, one write succeeds after the server has closed, so that a rejected client goes on to read the reason.
+	if err == io.ErrClosedPipe && c.out.handler != nil && c.in.unread() && !c.discarded.Swap(true) {
+		return len(p), nil
+	}
 	return n, c.wrap("write", err)
 }
 
@@ -77,7 +82,7 @@ func (c *Conn) Close() error {
 		return c.wrap("close", net.ErrClosed)
 	}
 	c.in.closeReader()
-	c.out.closeWriter()
+	c.out.disconnect()
 	return nil
 }
 

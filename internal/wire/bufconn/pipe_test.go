@@ -108,15 +108,19 @@ func TestWritesAreNotMixed(t *testing.T) {
 	}
 }
 
-// TestStaleDeadlineTimerIsIgnored checks that a timer that fires just as its deadline is replaced has no effect.
-func TestStaleDeadlineTimerIsIgnored(t *testing.T) {
-	_, server := New(Options{})
-	require.NoError(t, server.SetReadDeadline(time.Now().Add(time.Hour)))
-	rings := server.in.reader.generation
-	require.NoError(t, server.SetReadDeadline(time.Now().Add(time.Hour)))
-	server.in.expire(&server.in.reader, rings)
-	require.NoError(t, server.in.reader.err())
-	require.NoError(t, server.Close())
+func TestExtendedDeadlineIgnoresEarlierTimer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, server := New(Options{})
+		require.NoError(t, server.SetReadDeadline(time.Now().Add(time.Second)))
+		go func() {
+			synctest.Wait()
+			_ = server.SetReadDeadline(time.Now().Add(time.Hour))
+			time.Sleep(time.Minute)
+			_, _ = client.Write([]byte("a"))
+		}()
+		_, err := server.Read(make([]byte, 1))
+		require.NoError(t, err)
+	})
 }
 
 func TestDeadlines(t *testing.T) {

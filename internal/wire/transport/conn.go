@@ -3,6 +3,9 @@ package transport
 import (
 	"net"
 	"time"
+
+	"github.com/residedb/reside/internal/base/invariants"
+	"github.com/residedb/reside/internal/wire/bufconn"
 )
 
 // Conn is the server's side of a client connection. Its Write never blocks: data that the socket does not accept
@@ -14,9 +17,10 @@ import (
 type Conn struct {
 	net.Conn
 	sendQueue
-	poll  pollConn // the connection, if an event loop can poll it
-	step  loopStep // set while an event loop's goroutine serves the connection
-	serve func() Turn
+	poll   pollConn    // the connection, if an event loop can poll it
+	memory *memoryConn // the connection, if it is in memory
+	step   loopStep    // set while an event loop's or the client's goroutine serves the connection
+	serve  func() Turn
 }
 
 // A Turn tells the event loop when to serve a connection again.
@@ -39,6 +43,9 @@ func New(nc net.Conn) *Conn {
 
 // Adopt returns a Conn for nc. If an event loop can poll nc, Adopt duplicates its file descriptor and closes nc.
 func (g *Loops) Adopt(nc net.Conn) *Conn {
+	if nc, ok := nc.(bufconn.ServerConn); ok {
+		return newMemoryConn(nc)
+	}
 	line := g.newPollConn(nc)
 	if line == nil {
 		return New(nc)
@@ -92,6 +99,12 @@ func (c *Conn) TryRead(p []byte) (int, error) { return c.poll.tryRead(p) }
 // other connections.
 func (c *Conn) InLoop() bool { return c.step.at != nil }
 
-// HandOver passes the event loop to a new goroutine, so that the caller may block. It does nothing if the caller is
-// not running a loop.
-func (c *Conn) HandOver() { c.step.handOver() }
+// HandOver frees whatever waits for the caller, so that it may block: it passes an event loop to a new goroutine, or
+// detaches an in-memory client. It must not be called inline.
+func (c *Conn) HandOver() {
+	if invariants.Enabled && c.Inline() {
+		panic("transport: the server is about to block its client's goroutine")
+	}
+	c.step.handOver()
+	c.Detach()
+}

@@ -26,7 +26,8 @@
 // for all of them, the server can ask to serve a connection again after all ready ones; see [Turn].
 //
 // There is one loop per two processors, because with more loops each wakeup would serve fewer connections. TLS,
-// in-memory connections, other systems, and builds with the "portable" tag use only the portable path. On an
-// overloaded machine the portable path gets more CPU time than the loops do, because the operating system divides
-// it among threads.
+// other systems, and builds with the "portable" tag use only the portable path. On an overloaded machine the portable
+// path gets more CPU time than the loops do, because the operating system divides it among threads.
+//
+// A [bufconn.ServerConn] needs no loop on any system, because its client's Write serves it; see [Conn.Inline].
 package transport

@@ -24,7 +24,7 @@ func (g *Loops) Wait() { g.wait() }
 func MaxConns() int64 { return openFiles() - filesOfLoops() }
 
 // A pollConn is a connection that an event loop polls, so that it needs no goroutine while idle. It is available
-// only on some systems, and only for plain sockets.
+// for plain sockets on some systems, and for in-memory connections on all.
 type pollConn interface {
 	net.Conn
 	// open registers the connection with an event loop. serve is called as described at Conn.Serve.
@@ -38,6 +38,7 @@ type pollConn interface {
 type loopStep struct {
 	at     interface{ handOver(number int64) }
 	number int64
+	inline bool // see Conn.Inline
 }
 
 // handOver passes the event loop, if any, to a new goroutine, so that the caller may block.

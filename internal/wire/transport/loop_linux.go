@@ -168,7 +168,7 @@ func (l *loop) serve(s *socket) bool {
 	if !l.watched.Load() && l.watched.CompareAndSwap(false, true) {
 		l.watch.Reset(l.maxStep)
 	}
-	turn := s.serve(loopStep{l, n})
+	turn := s.serve(loopStep{at: l, number: n})
 	has := l.step.CompareAndSwap(n, n+1)
 	if turn != Idle {
 		if !has {

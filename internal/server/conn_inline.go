@@ -1,0 +1,147 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
+)
+
+// This file decides what a connection from Dial does inline, which means inside its client's Write.
+//
+// Neither a deadline nor Close can interrupt the client's goroutine there. So a command runs inline only if its time
+// does not depend on the amount of data, and it neither waits nor calls the user's hook. Before anything else, serve
+// returns errMove, and the connection's own goroutine continues until the connection is idle. If a command has been
+// read by then, the rest of its work is in conn.postponed.
+
+var errMove = errors.New("server: internal signal: the connection must continue on its own goroutine")
+
+// moveContext is the context of an inline command that would have to wait. It is done, with the cause errMove.
+var moveContext = func() context.Context {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	cancel(errMove)
+	return ctx
+}()
+
+// An inlineRule tells which calls of a command take a bounded time.
+type inlineRule uint8
+
+const (
+	inlineNever   inlineRule = iota
+	inlineAlways             // the time depends only on the arguments, and on one stored string for each
+	inlineIfSmall            // it also depends on the size of the collection at the first argument
+	inlineIfOne              // as inlineAlways without a count, and as inlineIfSmall with one
+)
+
+// inlineRules returns the rule of each command, by command ID.
+var inlineRules = sync.OnceValue(func() []inlineRule {
+	names := [...]string{
+		inlineAlways: `ping echo del unlink exists type touch renamenx persist ttl pttl expiretime pexpiretime
+			expire pexpire expireat pexpireat
+			get getex getdel getset getrange getbit strlen mget set setex psetex setnx mset append delex
+			incr incrby incrbyfloat decr decrby pfadd bf.exists
+			hget hmget hexists hlen hstrlen hset hmset hsetnx hdel hincrby hincrbyfloat hgetdel hgetex hsetex
+			hexpire hpexpire hexpireat hpexpireat hpersist httl hpttl
+			llen lpush lpushx rpush rpushx xlen
+			sadd srem scard sismember smismember smove
+			zadd zincrby zrem zcard zcount zlexcount zscore zmscore zrank zrevrank`,
+		inlineIfSmall: `hgetall hkeys hvals smembers lindex lrange lrem lset ltrim xadd xrange xrevrange
+			zrange zrevrange zrangebyscore zrevrangebyscore zremrangebyrank zremrangebyscore`,
+		inlineIfOne: `lpop rpop spop zpopmin zpopmax`,
+	}
+	rules := make([]inlineRule, commandTable().Len())
+	for rule, list := range names {
+		for name := range strings.FieldsSeq(list) {
+			rules[commandTable().Find(name).ID] = inlineRule(rule)
+		}
+	}
+	return rules
+})
+
+// canServeInline reports whether the state of the connection and the server allows any work inline.
+func (c *conn) canServeInline() bool {
+	userHook := c.hook != nil && !c.srv.inlineHook
+	evictsClients := c.srv.settings.Load().clientMemory != 0 // evicting a blocked client may wait for its keys
+	return !userHook && !evictsClients && c.router == nil && c.replica == nil
+}
+
+// mustMove reports whether an inline connection must move before its next command.
+func (c *conn) mustMove() bool {
+	return c.out.Len() > maxPending || c.sock.Buffered() > maxWaiting
+}
+
+// beginInMemory prepares an in-memory connection for the command in argv, for which find has returned cmd and err. It
+// reports false if the connection must move first.
+func (c *conn) beginInMemory(cmd *command.Named, argv [][]byte, err error) bool {
+	if err == nil && c.sock.Inline() && c.canRunInline(cmd, argv) {
+		return true
+	}
+
+	// Clients do not wait for the reply to SUBSCRIBE, and expect to receive whatever they publish next. So their Write
+	// waits for it. It must not wait for other commands, or their timeouts would start late.
+	const subscription = command.PubSub | command.AllowSubscribed
+	if err != nil || cmd.Meta().Flags&subscription != subscription {
+		c.sock.Detach()
+	}
+	return !c.sock.Inline()
+}
+
+// canRunInline reports whether the call of cmd in argv takes a bounded time, unless it finds its keys reserved.
+func (c *conn) canRunInline(cmd *command.Named, argv [][]byte) bool {
+	if c.eng.Stalled() {
+		return false
+	}
+	switch c.srv.inline[cmd.ID] {
+	case inlineAlways:
+		return true
+	case inlineIfOne:
+		return len(argv) == 2 || c.isSmall(argv[1])
+	case inlineIfSmall:
+		return c.isSmall(argv[1])
+	default:
+		return false
+	}
+}
+
+// isSmall reports whether a command can quickly visit all elements of key. It reports false if the key is reserved.
+func (c *conn) isSmall(key []byte) (small bool) {
+	k := c.key(key)
+	_, err := runner.RunKey(c.beginKeyWait(nil), c.eng, runner.SharedRead, k, func(tx *engine.Tx) error {
+		e, err := tx.LookupNoEffects(k)
+		small = e == nil || e.Collection() == nil || !engine.IsLargeRead(e.Collection(), elements(e))
+		return err
+	})
+	return err == nil && small
+}
+
+// flushMayWait reports whether sending the buffered replies may have to wait for the disk, or to send messages to other
+// clients.
+func (c *conn) flushMayWait() bool {
+	n := c.srv.invalidations
+	return c.eng.MustWait(c.commitPoint) || n.last.Load() > n.sent.Load()
+}
+
+// postponeDispatch makes the connection's goroutine dispatch the command in argv.
+func (c *conn) postponeDispatch(argv [][]byte) {
+	c.postponed = func() { c.dispatch(argv) }
+}
+
+// postponeProtocolError makes the connection's goroutine handle the error of a read, and close the connection.
+func (c *conn) postponeProtocolError(err error) {
+	c.postponed = func() {
+		c.reportProtocolError(err)
+		c.quit = true
+	}
+}
+
+// runPostponed does the work that could not be done inline.
+func (c *conn) runPostponed() {
+	work := c.postponed
+	c.postponed = nil
+	work()
+	c.dispatching = false
+}
