@@ -99,7 +99,6 @@ type Engine struct {
 
 	waiting       atomic.Int64              // parked waiters
 	expiryPaused  atomic.Int64              // active calls of PauseExpiry
-	wholeStore    atomic.Int64              // see CountWholeStore
 	panics        atomic.Int64              // see Recovered
 	freed         atomic.Int64              // see Tx.CountLazyFreed
 	listeners     atomic.Pointer[listeners] // receivers of events
@@ -134,6 +133,8 @@ type Engine struct {
 	cachedNow atomic.Int64  // see coarseNow
 	slowPath  atomic.Int64  // forces the slow path: leases, closed, disabled, behind, not synced, miss listeners
 	tickets   atomic.Uint64 // see newTicket
+	_         [64]byte
+	quick     quickCalls
 	_         [64]byte
 
 	warnedFull atomic.Int64 // when warnFull last logged, in Unix nanoseconds

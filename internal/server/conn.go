@@ -193,7 +193,8 @@ func (c *conn) proceed() transport.Turn {
 	if c.turnWanted == transport.Idle {
 		c.received = false
 	}
-	if c.sock.Inline() && !c.canServeInline() {
+	if c.sock.Inline() {
+		c.serveInline()
 		return transport.Idle
 	}
 	switch c.serveContained() {

@@ -62,6 +62,16 @@ var inlineRules = sync.OnceValue(func() []inlineRule {
 	return rules
 })
 
+// serveInline serves the connection until it is idle or must move.
+func (c *conn) serveInline() {
+	eng := c.srv.eng // c must not be used once it is idle
+	if !c.canServeInline() || !eng.BeginQuick() {
+		return
+	}
+	defer eng.EndQuick()
+	_ = c.serveContained() // errNoInput or errMove
+}
+
 // canServeInline reports whether the state of the connection and the server allows any work inline.
 func (c *conn) canServeInline() bool {
 	userHook := c.hook != nil && !c.srv.inlineHook
@@ -92,9 +102,6 @@ func (c *conn) beginInMemory(cmd *command.Named, argv [][]byte, err error) bool 
 
 // canRunInline reports whether the call of cmd in argv takes a bounded time, unless it finds its keys reserved.
 func (c *conn) canRunInline(cmd *command.Named, argv [][]byte) bool {
-	if c.eng.Stalled() {
-		return false
-	}
 	switch c.srv.inline[cmd.ID] {
 	case inlineAlways:
 		return true

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -133,12 +134,20 @@ func TestDialWriteDoesNotWait(t *testing.T) {
 	}
 }
 
-// TestDialWriteDoesNotWaitForWholeStore would hang if GET waited inline for the locks of DEBUG SLEEP.
+// TestDialWriteDoesNotWaitForWholeStore checks that SET does not wait inline for the locks of DEBUG SLEEP.
 func TestDialWriteDoesNotWaitForWholeStore(t *testing.T) {
-	srv := openEmpty(t, Options{Debug: true})
+	s := store.New(store.Options{})
+	srv := open(t, s, Options{Debug: true})
 	p := dialMemory(t, srv)
-	dialMemory(t, srv).send("DEBUG SLEEP 3600\r\n")
+	dialMemory(t, srv).send("DEBUG SLEEP 180\r\n")
 	until(t, func() bool {
+		if !bridge.Engine(s).BeginQuick() {
+			return true
+		}
+		bridge.Engine(s).EndQuick()
+		return false
+	})
+	until(t, func() bool { // DEBUG SLEEP may not have its locks yet
 		p.send("SET k v\r\n")
 		require.NoError(t, p.SetReadDeadline(time.Now().Add(10*time.Millisecond)))
 		_, err := p.r.ReadString('\n')

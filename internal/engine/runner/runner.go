@@ -141,8 +141,8 @@ func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work
 	}
 
 	if n.Has(AllKeys) {
-		e.CountWholeStore(1)
-		defer e.CountWholeStore(-1)
+		e.BeginWholeStore()
+		defer e.EndWholeStore()
 	}
 
 	tx, err := begin(ctx, e, n, keys)
