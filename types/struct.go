@@ -39,8 +39,8 @@ import (
 //	encoding.BinaryMarshaler  read by the first of ScanRedis, UnmarshalText and UnmarshalBinary that it has, or else
 //	                          as its underlying type
 //
-// A field may also point to one of them, except to []byte or net.IP. As in go-redis, other named types, such as one
-// whose underlying type is string, need a MarshalBinary method.
+// A field may also point to one of them, except to []byte or net.IP. A named string, number or bool is stored as its
+// underlying type, or by its MarshalText method. go-redis reads that, but writes such a type only with MarshalBinary.
 //
 // Struct differs from go-redis where that would not read back the value that it wrote:
 //

@@ -3,6 +3,7 @@ package types_test
 import (
 	"errors"
 	"math"
+	"log/slog"
 	"net"
 	"net/url"
 	"sync"
@@ -47,7 +48,6 @@ func (writeOnly) MarshalBinary() ([]byte, error) { return nil, nil }
 
 func TestStructRejectsTypes(t *testing.T) {
 	s := newStore(t)
-	type status string
 	type intPointer *int
 	requireStructRejected[int](t, s, "not a struct")
 	requireStructRejected[any](t, s, "not a struct")
@@ -69,7 +69,7 @@ func TestStructRejectsTypes(t *testing.T) {
 	requireStructRejected[hashOf[writeOnly]](t, s, "cannot read")
 	requireStructRejected[hashOf[interface{ MarshalBinary() ([]byte, error) }]](t, s, "cannot read")
 	for _, reject := range []func(*testing.T, *store.Store, string){
-		requireStructRejected[hashOf[status]], requireStructRejected[hashOf[[]string]], requireStructRejected[hashOf[any]],
+		requireStructRejected[hashOf[[]string]], requireStructRejected[hashOf[any]],
 		requireStructRejected[hashOf[visitor]], requireStructRejected[hashOf[**int]], requireStructRejected[hashOf[*[]byte]],
 		requireStructRejected[hashOf[*net.IP]], requireStructRejected[hashOf[url.URL]], requireStructRejected[hashOf[uintptr]],
 		requireStructRejected[hashOf[intPointer]],
@@ -79,6 +79,24 @@ func TestStructRejectsTypes(t *testing.T) {
 	exists, err := types.NewStruct[visitor](s, "k").Exists(t.Context())
 	require.NoError(t, err)
 	require.False(t, exists)
+}
+
+func TestStructStoresNamedTypes(t *testing.T) {
+	type status string
+	type named struct {
+		Status status     `redis:"status"`
+		Month  time.Month `redis:"month"`
+		Level  slog.Level `redis:"level"`
+	}
+	s, ctx := newStore(t), t.Context()
+	want := named{"active", time.March, slog.LevelWarn}
+	require.NoError(t, types.NewStruct[named](s, "k").Set(ctx, want))
+	texts, err := types.NewHash[string, string](s, "k").Values(ctx)
+	require.NoError(t, err)
+	require.Equal(t, []string{"active", "3", "WARN"}, texts)
+	got, _, err := types.NewStruct[named](s, "k").Get(ctx)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
 }
 
 func TestStructNeedsNoTagOnLocks(t *testing.T) {

@@ -58,18 +58,17 @@ func newHashField(m reflect.StructField, tag string) (HashField, error) {
 	return f, nil
 }
 
-// isWritable reports whether go-redis writes a field of type t, which is elem or points to it.
+// isWritable reports whether a field of type t, which is elem or points to it, has a text. go-redis writes these types,
+// except that it only reads a named number, string or bool without a MarshalBinary method.
 func isWritable(t, elem reflect.Type) bool {
 	switch {
 	case implements[encoding.BinaryMarshaler](t), t == reflect.TypeFor[[]byte](), isIP(t):
 		return true
 	case t.Kind() == reflect.Pointer && t.Name() != "":
 		return false
-	case elem == reflect.TypeFor[time.Duration]():
-		return true
 	}
-	isPredeclared := elem.Name() != "" && elem.PkgPath() == ""
-	return isPredeclared && formatOfKind(elem) != Msgpack
+	kind := formatOfKind(elem)
+	return kind != Msgpack && kind != Bytes && hashFormatOf(elem) != Binary
 }
 
 // isIP reports whether t is net.IP, whose package must not be imported.

@@ -25,7 +25,7 @@ type Options struct {
 	// 10,000.
 	MaxClients int
 	// Timeout is how long a client may be idle before it is disconnected (timeout, in whole seconds). A client
-	// waiting in a blocking command is not idle. The default is no timeout.
+	// waiting in a blocking command is not idle, and one from Server.Dial is exempt. The default is no timeout.
 	Timeout time.Duration
 	// MaxQuery limits the size in bytes of one command plus the commands queued by MULTI
 	// (client-query-buffer-limit). A client that exceeds it is disconnected without a reply. The default is 1 GiB.
@@ -58,7 +58,7 @@ type Options struct {
 	OutputTime time.Duration
 	// TLS, if set, makes the server accept only TLS connections (tls-port, tls-cert-file and related settings). The
 	// configuration must have a certificate; set its ClientAuth and ClientCAs to authenticate clients by theirs.
-	// UNIX sockets are local and never use TLS. The default is plain TCP.
+	// UNIX sockets and Server.Dial are local, and never use TLS. The default is plain TCP.
 	TLS *tls.Config
 	// Debug enables the DEBUG command, with which a client can stall the server or fill its memory
 	// (enable-debug-command). The default is false.
