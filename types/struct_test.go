@@ -2,8 +2,8 @@ package types_test
 
 import (
 	"errors"
-	"math"
 	"log/slog"
+	"math"
 	"net"
 	"net/url"
 	"sync"

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -132,6 +133,31 @@ func TestDialWriteDoesNotWait(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A slowLog takes a minute for each fsync.
+type slowLog struct{ persist.MemoryLog }
+
+func (l *slowLog) Sync() error {
+	time.Sleep(time.Minute)
+	return l.MemoryLog.Sync()
+}
+
+func TestDialWriteDoesNotWaitForDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := store.Durability{Snapshots: new(persist.MemorySnapshots), Log: new(slowLog), Sync: store.SyncAlways}
+		s, err := store.OpenBackend(t.Context(), store.Options{Durability: d})
+		require.NoError(t, err)
+		srv := open(t, s, Options{})
+		writer := dialMemory(t, srv)
+		writer.sendAtOnce("SET k v\r\n")
+		writer.requireReadTimeout()
+		reader := dialMemory(t, srv)
+		reader.sendAtOnce("GET k\r\n")
+		reader.requireReadTimeout()
+		writer.want("+OK\r\n")
+		reader.want("$1\r\nv\r\n")
+	})
 }
 
 // TestDialWriteDoesNotWaitForWholeStore checks that SET does not wait inline for the locks of DEBUG SLEEP.

@@ -11,7 +11,6 @@ import (
 	redsyncpool "github.com/go-redsync/redsync/v4/redis/goredis/v9"
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
-
 )
 
 // scriptCases returns test cases for libraries built on Lua scripts: locks, rate limiters and queues.
