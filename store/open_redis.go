@@ -79,8 +79,12 @@ func (d *Durability) explainImport(err error) error {
 
 // replaceWithFile atomically replaces the store's data with that of the RDB file or the AOF at path.
 func (s *Store) replaceWithFile(ctx context.Context, path string, progress func(Progress)) error {
-	if strings.HasSuffix(path, ".incr.aof") {
+	hasSuffix := func(suffix string) bool { return strings.HasSuffix(path, suffix) }
+	if slices.ContainsFunc([]string{".incr.aof", ".base.aof", ".base.rdb"}, hasSuffix) {
 		return errOptions("the file is only a part of an AOF; name its directory instead")
+	}
+	if aof := filetype.NewerAOF(path); aof != "" {
+		return errOptions(fmt.Sprintf("the AOF %q beside it is newer; name that instead, or move it away", aof))
 	}
 
 	// An RDB file is also an AOF that has a preamble and no commands.

@@ -111,7 +111,8 @@ func (s Struct[T]) Set(ctx context.Context, v T) error {
 }
 
 // SetFields is like Set, but stores or removes only the named fields of v. The key is deleted if no field remains.
-// SetFields returns ErrEncode, and changes nothing, for a name that is in none of T's tags. O(n) in the number of names.
+// SetFields returns ErrEncode, and changes nothing, if there is no name, or one is in none of T's tags. O(n) in the
+// number of names.
 //
 // Redis: HSET, HDEL
 func (s Struct[T]) SetFields(ctx context.Context, v T, fields ...string) error {
@@ -142,8 +143,6 @@ func setStruct(
 	key := h.key()
 	set := command.HSetArgs{Key: key, Pairs: u.Pairs}
 	switch {
-	case len(u.Pairs) == 0 && len(u.Removed) == 0:
-		err = ctx.Err()
 	case len(u.Pairs) == 0:
 		_, err = command.Value(ctx, h.tgt, command.HDel, key, command.FieldsArgs{Key: key, Fields: u.Removed})
 	case len(u.Removed) == 0:
@@ -165,8 +164,9 @@ func freeHashUpdate(u *marshal.HashUpdate) {
 }
 
 // Add adds n, which may be negative, to an integer or time.Duration field, and returns the result. A missing field
-// counts as 0. Add returns ErrEncode if T has no such field of that name, ErrNotInteger if the stored text is not an
-// int64, and ErrOverflow if the result does not fit in the field's type or in an int64. O(1).
+// counts as 0, and a missing or expired key is created without a TTL. Add returns ErrEncode if T has no such field of that
+// name, ErrNotInteger if the stored text is not an int64, and ErrOverflow if the result does not fit in the field's type
+// or in an int64. O(1).
 //
 // Redis: HINCRBY
 func (s Struct[T]) Add(ctx context.Context, field string, n int64) (sum int64, err error) {
@@ -242,9 +242,9 @@ func numberField(t reflect.Type, name string, float bool) (descriptor, error) {
 	if d.format() != 0 && (d.format() == marshal.Float) == float {
 		return d, nil
 	}
-	want := "an integer"
+	want := "an integer; AddFloat is for floats"
 	if float {
-		want = "a float"
+		want = "a float; Add is for integers"
 	}
 	return 0, msgpack.Explain(fmt.Sprintf("the field %s is not stored as %s", name, want), nil)
 }

@@ -23,8 +23,8 @@ import (
 // in a transaction, Update then returns ErrChanged at once.
 //
 // With MessagePack or JSON, Update keeps the stored fields that T lacks, such as those of a later release of the
-// program, also in nested structs. An element of a slice keeps them only if it is unchanged. Update erases a field that
-// T omits with the tag "-".
+// program, also in nested structs. An element of a slice keeps them only if it is unchanged, and no equal element was
+// changed or removed. Update erases a field that T omits with the tag "-".
 //
 // Redis: GET, SET with IFEQ and KEEPTTL
 func (s String[T]) Update(ctx context.Context, change func(v *T) error) error {

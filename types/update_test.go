@@ -114,3 +114,32 @@ func TestUpdateOfBytesInPlace(t *testing.T) {
 	}))
 	require.Equal(t, []byte{2}, must(h.Get(ctx)))
 }
+
+// TestUpdateDoesNotMixUpEqualElements changes a slice whose elements differ only in a field that the type lacks.
+func TestUpdateDoesNotMixUpEqualElements(t *testing.T) {
+	type line struct{ Count int }
+	type newLine struct {
+		Count int
+		Size  string
+	}
+	s, ctx := newStore(t), t.Context()
+	later := types.NewString[[]newLine](s, "cart")
+	for _, c := range []struct {
+		stored, want []newLine
+		change       func(lines []line) []line
+	}{
+		{[]newLine{{1, "S"}, {2, "XL"}}, []newLine{{2, ""}, {2, "XL"}}, func([]line) []line { return []line{{2}, {2}} }},
+		{[]newLine{{1, "S"}, {1, "XL"}}, []newLine{{1, ""}}, func(lines []line) []line { return lines[1:] }},
+		{[]newLine{{1, "S"}, {1, "S"}}, []newLine{{1, "S"}}, func(lines []line) []line { return lines[1:] }},
+		{[]newLine{{1, "S"}, {1, "XL"}}, []newLine{{3, ""}, {1, "S"}, {1, "XL"}}, func(lines []line) []line { return append([]line{{3}}, lines...) }},
+	} {
+		require.NoError(t, later.Set(ctx, c.stored))
+		require.NoError(t, types.NewString[[]line](s, "cart").Update(ctx, func(lines *[]line) error {
+			*lines = c.change(*lines)
+			return nil
+		}))
+		got, _, err := later.Get(ctx)
+		require.NoError(t, err)
+		require.Equal(t, c.want, got)
+	}
+}

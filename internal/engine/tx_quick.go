@@ -40,8 +40,8 @@ func (e *Engine) EndQuick() { e.quick.running.Add(-1) }
 // a mutex that the waiter holds.
 const maxQuickYields = 1 << 16
 
-// BeginWholeStore announces a command that locks all stripes, and lets the running quick calls finish first. The caller
-// must call EndWholeStore.
+// BeginWholeStore announces a command that locks all stripes or changes the configuration, and lets the running quick
+// calls finish first. The caller must call EndWholeStore.
 func (e *Engine) BeginWholeStore() {
 	e.quick.wholeStore.Add(1)
 	for i := 0; i < maxQuickYields && e.quick.running.Load() > 0; i++ {

@@ -112,6 +112,9 @@ func (l *HashLayout) Encode(u *HashUpdate, v reflect.Value) error {
 
 // EncodeFields adds the named fields of the addressable struct v to u.
 func (l *HashLayout) EncodeFields(u *HashUpdate, v reflect.Value, names []string) error {
+	if len(names) == 0 {
+		return explainf("SetFields needs the name of a field; Set writes all of them")
+	}
 	for _, name := range names {
 		f, err := l.Field(name)
 		if err != nil {

@@ -88,6 +88,10 @@ func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
 	srv := c.srv.config
 	if c.tx == nil { // otherwise EXEC holds the lock
 		defer c.lockConfig()()
+
+		// An inline command must not find a new reason to wait, such as an fsync, after it has checked for one.
+		srv.eng.BeginWholeStore()
+		defer srv.eng.EndWholeStore()
 	}
 	d := srv.draft()
 	old := *d

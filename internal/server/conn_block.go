@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -195,6 +196,9 @@ func (c *conn) closeSilently() {
 // serveParked retries a blocked command in the transaction that made its key ready. It checks the user's permissions
 // and maxmemory again, because they may have changed since the command was admitted.
 func (c *conn) serveParked(tx *engine.Tx, cmd *command.Named, argv [][]byte, call command.Keyed, out *wire.Writer) error {
+	if closed, _ := c.sock.ClientClosed(); closed {
+		return context.Canceled // a popped element would be lost
+	}
 	if c.restricted() {
 		if err := c.authorize(cmd, argv, fromClient); err != nil {
 			return err

@@ -108,11 +108,12 @@ func (c *conn) runAndReply(cmd *command.Named, argv, rest [][]byte) {
 		err = c.router.run(cmd, argv, rest)
 	}
 	switch {
+	case c.sock.Inline() && c.mustRepeat(err):
+		c.out.Truncate(c.mark)
+		c.unchanged = false
+		c.postponed = func() { c.execute(cmd, argv, rest, CutNever, nil) }
 	case c.out.Overflowed():
 		c.dropReply()
-	case err != nil && errors.Is(err, errMove): // a key is reserved, and nothing has changed
-		c.out.Truncate(c.mark)
-		c.postponed = func() { c.execute(cmd, argv, rest, CutNever, nil) }
 	case err != nil:
 		c.fail(cmd, arg.AsTyped(err, argv))
 	}
@@ -340,6 +341,9 @@ func (c *conn) runInTx(cmd *command.Named, keyed command.Keyed, argv [][]byte) e
 			if err := c.authorize(cmd, argv, fromClient); err != nil {
 				return err
 			}
+		}
+		if c.sock.InMemory() && c.hasLeftBlockingCall(cmd) {
+			return context.Canceled
 		}
 		err := c.attempt(tx, cmd, keyed, &c.walker, &c.out)
 		c.unchanged = c.out.Overflowed() && tx.Changes() == 0

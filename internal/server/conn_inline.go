@@ -32,7 +32,7 @@ type inlineRule uint8
 
 const (
 	inlineNever   inlineRule = iota
-	inlineAlways             // the time depends only on the arguments, and on one stored string for each
+	inlineAlways             // the time depends only on the arguments, and on the length of a string
 	inlineIfSmall            // it also depends on the size of the collection at the first argument
 	inlineIfOne              // as inlineAlways without a count, and as inlineIfSmall with one
 )
@@ -123,6 +123,28 @@ func (c *conn) isSmall(key []byte) (small bool) {
 		return err
 	})
 	return err == nil && small
+}
+
+// maxInlineReply is the most output that a read produces inline. Copying a longer string takes too long.
+const maxInlineReply = 1 << 20
+
+// mustRepeat reports whether an inline command that has returned err must run again after the connection has moved. It
+// has then changed nothing: it has found a key reserved, or is a read with a long reply.
+func (c *conn) mustRepeat(err error) bool {
+	if c.out.Overflowed() {
+		return !c.runsWrite()
+	}
+	return err != nil && errors.Is(err, errMove)
+}
+
+// hasLeftBlockingCall reports whether cmd is a blocking command whose client has closed the connection, so that an
+// element that it pops would be lost. A hook may inject exactly that fault, by delaying the command.
+func (c *conn) hasLeftBlockingCall(cmd *command.Named) bool {
+	if c.hook != nil || !cmd.Meta().Flags.Has(command.Blocking) {
+		return false
+	}
+	closed, _ := c.sock.ClientClosed()
+	return closed
 }
 
 // flushMayWait reports whether sending the buffered replies may have to wait for the disk, or to send messages to other

@@ -132,9 +132,10 @@ func (c *conn) read(p []byte) (int, error) {
 			return n, err
 		case c.betweenCommands():
 			return 0, errNoInput
-		case c.sock.Inline():
-			return 0, errMove
 		}
+	}
+	if c.sock.Inline() {
+		return 0, errMove
 	}
 	c.armIdleTimeout()
 	c.sock.HandOver()

@@ -51,6 +51,11 @@ func (c *conn) transactCall(call command.Keyed, n runner.Needs, keys []engine.Ke
 			if err := s.resume(); err != nil {
 				return err
 			}
+
+			// The client has reported a failure, and may be retrying the command on another connection.
+			if _, timedOut := c.sock.ClientClosed(); timedOut {
+				return context.Canceled
+			}
 		}
 		return work(tx)
 	})

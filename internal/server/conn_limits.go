@@ -32,6 +32,9 @@ func (c *conn) maxOutputSize() int {
 		// The command cannot be undone, and its reply may be the only copy of the removed elements.
 		size = max(size, replyPerStoredByte*c.eng.PeakMemory())
 	}
+	if c.sock.Inline() && !c.runsWrite() {
+		size = min(size, maxInlineReply)
+	}
 	size = min(size, math.MaxInt-int64(c.mark)) + int64(c.mark)
 	if hard, ok := c.hardLimitLeft(); ok {
 		size = min(size, hard)

@@ -18,8 +18,8 @@ func (a memoryAddr) String() string { return string(a) }
 //	client := redis.NewClient(&redis.Options{Dialer: srv.Dial})
 //
 // The connection behaves as one over loopback TCP, with the same passwords, ACLs and limits. But it never uses TLS, and
-// Options.Timeout does not close it, because clients cannot check whether it is still open. A subscription is in effect
-// when the write of its command returns.
+// Options.Timeout does not close it, because clients cannot check whether it is still open. A write that has only
+// SUBSCRIBE or similar commands returns when they are in effect, so a message that is published next arrives.
 //
 // Unless there is an Options.Hook, short commands run on the goroutine that writes them, which is much faster.
 //

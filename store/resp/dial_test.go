@@ -8,6 +8,8 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -63,6 +65,15 @@ func TestDialNeedsPasswordButNoTLS(t *testing.T) {
 	p.do("SET k v", "+OK\r\n")
 	p.do("ACL SETUSER default -get", "+OK\r\n")
 	p.do("GET k", "-NOPERM User default has no permissions to run the 'get' command\r\n")
+}
+
+// TestDialLongReply checks that a read whose reply is too long to be written inline is answered once.
+func TestDialLongReply(t *testing.T) {
+	p := dialMemory(t, openEmpty(t, Options{}))
+	p.do("SETRANGE k 1999999 x", ":2000000\r\n")
+	p.do("PING\r\nGET k\r\nPING", "+PONG\r\n$2000000\r\n"+strings.Repeat("\x00", 1999999)+"x\r\n+PONG\r\n")
+	require.Regexp(t, "^calls=1,", p.info("cmdstat_get"))
+	require.Equal(t, "2", p.info("keyspace_hits"), "the inline attempt counts too")
 }
 
 func TestDialErrors(t *testing.T) {
@@ -133,6 +144,27 @@ func TestDialWriteDoesNotWait(t *testing.T) {
 			})
 		}
 	}
+}
+
+// TestDialDiscardsCommandAfterTimeout checks that a client's retries do not all run once the key is free.
+func TestDialDiscardsCommandAfterTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := store.New(store.Options{})
+		srv := open(t, s, Options{})
+		require.NoError(t, s.Update(t.Context(), func(context.Context, *store.Tx) error {
+			impatient := dialMemory(t, srv)
+			impatient.send("INCR n\r\n")
+			impatient.requireReadTimeout()
+			require.NoError(t, impatient.Close())
+
+			// This one does not want a reply.
+			oneWay := dialMemory(t, srv)
+			oneWay.send("INCRBY n 10\r\n")
+			return oneWay.Close()
+		}, "n"))
+		synctest.Wait()
+		dialMemory(t, srv).do("GET n", "$2\r\n10\r\n")
+	})
 }
 
 // A slowLog takes a minute for each fsync.
@@ -219,7 +251,7 @@ func TestDialOrdersConnections(t *testing.T) {
 					require.NoError(t, err)
 					require.EqualValues(t, want, n)
 				}
-				for range 50 {
+				for i := range 50 {
 					subscriber := dialMemory(t, srv)
 					subscriber.do("CLIENT SETNAME s", "+OK\r\n") // the connection may not be idle yet
 					subscriber.sendAtOnce("SUBSCRIBE c\r\n")
@@ -233,7 +265,9 @@ func TestDialOrdersConnections(t *testing.T) {
 
 					blocked := dialMemory(t, srv)
 					blocked.sendAtOnce("BLPOP list 0\r\n")
-					synctest.Wait()
+					if hook != nil || i%2 == 0 { // otherwise BLPOP may not have begun
+						synctest.Wait()
+					}
 					require.NoError(t, blocked.Close())
 					p.do("RPUSH list v\r\nLPOP list", ":1\r\n$1\r\nv\r\n")
 				}
@@ -286,6 +320,38 @@ func TestDialPipelineObeysLimits(t *testing.T) {
 		require.Error(t, flood(p, 1000), "the unread commands exceed MaxQuery")
 		require.Error(t, flood(dialMemory(t, openEmpty(t, Options{OutputHard: 1 << 20})), 1000))
 	})
+}
+
+// TestDialUnderLoad changes the reasons to wait while commands run inline, which -tags invariants checks.
+func TestDialUnderLoad(t *testing.T) {
+	d := store.Durability{Snapshots: new(persist.MemorySnapshots), Log: new(persist.MemoryLog)}
+	s, err := store.OpenBackend(t.Context(), store.Options{Durability: d})
+	require.NoError(t, err)
+	srv := open(t, s, Options{})
+	var acknowledged atomic.Int64
+	var clients sync.WaitGroup
+	for range 4 {
+		p := dialMemory(t, srv)
+		clients.Go(func() {
+			for {
+				_, _ = io.WriteString(p, "INCR n\r\n") // the read fails too
+				if line, err := p.r.ReadString('\n'); err != nil || line[0] != ':' {
+					return
+				}
+				acknowledged.Add(1)
+			}
+		})
+	}
+	admin := dialMemory(t, srv)
+	for range 20 {
+		admin.do("CONFIG SET appendfsync always\r\nCONFIG SET appendfsync no", "+OK\r\n+OK\r\n")
+	}
+	require.NoError(t, srv.Shutdown(t.Context()))
+	clients.Wait()
+	n, _, err := types.NewCounter(s, "n").Get(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, acknowledged.Load(), n)
+	require.Zero(t, s.Stats().Panics)
 }
 
 func TestDialShutdownSendsReplies(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -152,4 +153,13 @@ func TestFailoverWithoutTimeoutEnds(t *testing.T) {
 		_, err := types.NewCounter(s, "n").Incr(ctx)
 		require.NoError(t, err)
 	})
+}
+
+// TestBusyScriptOnManyKeys would take hours if the script looked for waiters on all of its keys in each call.
+func TestBusyScriptOnManyKeys(t *testing.T) {
+	testenv.Slow(t)
+	testenv.Sequential(t)
+	p := local(t, openEmpty(t, Options{}))
+	p.do("CONFIG SET busy-reply-threshold 1", "+OK\r\n")
+	p.do(`EVAL "for i = 1, 400000 do redis.call('set', i, i) end" 0`, "$-1\r\n")
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/cli/check"
@@ -162,7 +161,7 @@ func (p *Plan) redisFiles() (paths []string) {
 func (p *Plan) importFirst(ctx context.Context, paths []string) (*store.Store, error) {
 	for _, path := range paths[1:] {
 		// Redis may have had appendonly on its command line, and a later start could not import the missing writes.
-		if !p.states("appendonly") && lastChange(path).Sub(lastChange(paths[0])) > time.Second {
+		if !p.states("appendonly") && filetype.IsNewer(path, paths[0]) {
 			return nil, console.Usagef(`%s is newer than %s; set "appendonly yes" to import the AOF, or move it away to `+
 				"import the dump", path, paths[0])
 		}
@@ -184,19 +183,4 @@ func (p *Plan) importFirst(ctx context.Context, paths []string) (*store.Store, e
 	}
 	p.console.Notef("took over %d keys from %s, which stays as it is and is not kept up to date", file.Keys(s), paths[0])
 	return s, nil
-}
-
-// lastChange returns the latest modification time of the file at path, or of the files in that directory.
-func lastChange(path string) (latest time.Time) {
-	if filepath.Ext(path) == ".manifest" {
-		path = filepath.Dir(path)
-	}
-	path, _ = filepath.EvalSymlinks(path) // the import reports a broken link
-	_ = filepath.Walk(path, func(_ string, info fs.FileInfo, err error) error {
-		if err == nil && !info.IsDir() && info.ModTime().After(latest) {
-			latest = info.ModTime()
-		}
-		return nil
-	})
-	return latest
 }

@@ -44,10 +44,11 @@ type Evaluator struct {
 	wrote    bool  // the script has called a write command, so oom no longer stops it halfway
 	abortErr error // the reason why the script must stop early, or nil
 
-	start       time.Time      // when the interpreter first called Err
-	lateChecks  int            // calls of Err since the shard's engine was closed
-	busyOn      *engine.Engine // the script's engine once other clients get a BUSY error, and otherwise nil
-	commandLine [][]byte       // the command line of a busy function, for FUNCTION STATS
+	start          time.Time      // when the interpreter first called Err
+	nextYieldCheck time.Duration  // the time since start before which checkDuration does not look for waiters
+	lateChecks     int            // calls of Err since the shard's engine was closed
+	busyOn         *engine.Engine // the script's engine once other clients get a BUSY error, and otherwise nil
+	commandLine    [][]byte       // the command line of a busy function, for FUNCTION STATS
 
 	longTx    *engine.LongTx // nil until the script has run for longTxThreshold
 	afterSlow bool           // the last command may have been slow, which the interpreter cannot know
@@ -352,6 +353,7 @@ func (e *Evaluator) Err() error {
 		e.abortErr = errKilled
 	case e.start.IsZero():
 		e.start = time.Now()
+		e.nextYieldCheck = 0
 	case e.client.Shard != nil && e.client.Shard.eng.Closed(): // the next leader is waiting
 		e.abortErr = e.checkClosedShard()
 	case e.busyOn != nil && e.rt.eng.Closed(): // closing the store must not wait forever
@@ -402,9 +404,15 @@ func (e *Evaluator) checkDuration(d time.Duration) {
 
 	// A cluster node has its own way to stop a script: it gives up the shard's leadership.
 	yields := e.rt.Yields && e.client.Shard == nil && e.longTx != nil
-	if yields && (d-yieldDelay).Milliseconds() > min(e.session.BusyThreshold(), e.rt.YieldAfter) && e.longTx.HasWaiters() {
+	if !yields || d < e.nextYieldCheck || (d-yieldDelay).Milliseconds() <= min(e.session.BusyThreshold(), e.rt.YieldAfter) {
+		return
+	}
+	if e.longTx.HasWaiters() {
 		e.abortErr = errYielded
 	}
+
+	// The check visits all of the script's keys, so it gets only a tenth of the time.
+	e.nextYieldCheck = d + 10*(e.elapsed()-d)
 }
 
 // yieldDelay is the time in which the clients that wait for a busy script get their BUSY errors. Only the callers that

@@ -2,10 +2,12 @@ package filetype
 
 import (
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 )
 
 // RedisFiles returns the sorted names of the RDB files and the AOFs in dir. An AOF is a single file, or the directory or
@@ -16,6 +18,40 @@ func RedisFiles(dir string) []string {
 		return names[i : i+1] // the other files are its parts
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return !isRedisData(filepath.Join(dir, name)) })
+}
+
+// NewerAOF returns the name of an AOF that is beside the RDB file at path and is newer, or "" if there is none.
+func NewerAOF(path string) string {
+	if !hasRDBHeader(path) || strings.HasSuffix(path, ".aof") { // an AOF may begin with an RDB preamble
+		return ""
+	}
+	dir := filepath.Dir(path)
+	for _, name := range RedisFiles(dir) {
+		other := filepath.Join(dir, name)
+		isAOF := strings.HasSuffix(name, ".aof") || isManifest(name) || slices.ContainsFunc(namesIn(other), isAOFPart)
+		if isAOF && IsNewer(other, path) {
+			return name
+		}
+	}
+	return ""
+}
+
+// IsNewer reports whether the RDB file or the AOF at path was modified more than a second after the one at other.
+func IsNewer(path, other string) bool { return lastChange(path).Sub(lastChange(other)) > time.Second }
+
+// lastChange returns the latest modification time of the file at path, or of the files in that directory.
+func lastChange(path string) (latest time.Time) {
+	if filepath.Ext(path) == ".manifest" {
+		path = filepath.Dir(path)
+	}
+	path, _ = filepath.EvalSymlinks(path) // the import reports a broken link
+	_ = filepath.Walk(path, func(_ string, info fs.FileInfo, err error) error {
+		if err == nil && !info.IsDir() && info.ModTime().After(latest) {
+			latest = info.ModTime()
+		}
+		return nil
+	})
+	return latest
 }
 
 func namesIn(dir string) (names []string) {

@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -86,7 +87,7 @@ func (l *Layout) openNested(n *node, value []byte, depth int) (c cursor, ok bool
 // decoded to, after a change. recode decodes a record and encodes it again; it is called only if there are such fields.
 //
 // A struct keeps its unknown fields at any depth, also as the value of a map. An element of a list has no identity, so
-// it keeps them only if the change has left it as it was.
+// it keeps them only if the change has left it as it was, and has removed no element that looked the same.
 func (l *Layout) KeepUnknown(changed, stored []byte, recode func([]byte) ([]byte, error)) []byte {
 	if l.Unknown(stored) == nil || !l.isOneValue(changed) {
 		return changed
@@ -131,16 +132,34 @@ func (l *Layout) merge(n *node, changed, decoded, stored []byte, depth int) []by
 
 // mergeElements gives each of elements that equals one of before the unknown fields of that element in old.
 func (l *Layout) mergeElements(n *node, elements, before, old []entry, depth int) {
-	positions := map[string][]int{}
-	for i, e := range before[:min(len(before), len(old))] {
-		positions[string(e.value)] = append(positions[string(e.value)], i)
-	}
-	for i, e := range elements {
-		if equal := positions[string(e.value)]; len(equal) > 0 {
-			elements[i].value = l.merge(n, e.value, e.value, old[equal[0]].value, depth)
-			positions[string(e.value)] = equal[1:]
+	was := positionsOf(before[:min(len(before), len(old))])
+	for value, to := range positionsOf(elements) {
+		from := was[value]
+		hasMoved := func(i int) bool {
+			_, found := slices.BinarySearch(to, i)
+			return !found
+		}
+		differs := func(i int) bool { return !bytes.Equal(old[i].value, old[from[0]].value) }
+		switch {
+		case len(to) > len(from) && !slices.ContainsFunc(from, hasMoved):
+			to = from // the others are new, or have been changed to this value
+		case len(to) < len(from) && slices.ContainsFunc(from, differs):
+			continue // some of several equal elements are gone, and a guess could give one the fields of another
+		}
+		for k := range min(len(to), len(from)) {
+			e := &elements[to[k]]
+			e.value = l.merge(n, e.value, e.value, old[from[k]].value, depth)
 		}
 	}
+}
+
+// positionsOf returns the indexes at which each value occurs in elements.
+func positionsOf(elements []entry) map[string][]int {
+	positions := map[string][]int{}
+	for i, e := range elements {
+		positions[string(e.value)] = append(positions[string(e.value)], i)
+	}
+	return positions
 }
 
 // entries returns the entries of value, or nil unless that has the form of n.

@@ -25,7 +25,7 @@ type halfPipe struct {
 // side is the state of the writer or the reader of a halfPipe.
 type side struct {
 	closed   bool
-	waiting  int // the number of blocked calls
+	timedOut bool // the reader's last call has failed at its deadline
 	deadline time.Time
 	timer    *time.Timer // nil until a call has waited with a deadline
 	firesAt  time.Time   // zero if timer is not running
@@ -69,7 +69,11 @@ func (l *halfPipe) read(p []byte) (int, error) {
 
 // readLocked is like read if that would not block. l.mu must be held.
 func (l *halfPipe) readLocked(p []byte) (int, error) {
-	if err := l.reader.err(); err != nil {
+	err := l.reader.err()
+	if !l.reader.closed {
+		l.reader.timedOut = err != nil
+	}
+	if err != nil {
 		return 0, err
 	}
 	if len(p) > 0 && l.buffered() == 0 {
@@ -195,16 +199,13 @@ func (l *halfPipe) closeWriter() {
 func (l *halfPipe) disconnect() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	h := l.handler
-	listening := h != nil && (h.state == idle || l.reader.waiting > 0)
+	wasIdle := l.handler != nil && l.handler.state == idle
 	l.close(&l.writer)
-	if !listening {
+	if !wasIdle {
 		return
 	}
 
-	// Otherwise the caller's next command could still reach this connection, and be lost with it: a pushed element if
-	// the connection is blocked in a pop, or a message if it has subscribed.
-	h.detached.Store(false)
+	// Otherwise the caller's next command could still find this connection, for example as a subscriber.
 	l.writer.deadline = time.Time{}
 	l.awaitServer()
 	l.writer.stopTimer()
@@ -251,9 +252,7 @@ func (l *halfPipe) wake() {
 // wait blocks a call of side s until the pipe changes or the side's deadline passes. l.mu must be held.
 func (l *halfPipe) wait(s *side) {
 	l.arm(s, s.deadline)
-	s.waiting++
 	l.change.Wait()
-	s.waiting--
 }
 
 // arm makes the timer of s call wake no later than t, unless t is zero. l.mu must be held.

@@ -24,7 +24,7 @@ const (
 //
 // While the connection's own goroutine serves it, Write waits until the connection is idle again, or the server calls
 // Detach. So the server sees the writes of one goroutine to several connections in order, as a single-threaded server
-// does. The client's Close likewise waits for a server that is waiting for input.
+// does. The client's Close likewise waits until the server has ended an idle connection.
 type ServerConn struct{ *Conn }
 
 // A handler is the state of the server that reads a halfPipe. The halfPipe's mutex guards it.
@@ -176,4 +176,12 @@ func (c ServerConn) Attach() {
 	if h := c.in.handler; h.detached.Load() {
 		h.detached.Store(false)
 	}
+}
+
+// ClientClosed reports whether the client has closed the connection, and if so, whether its last read had timed out.
+func (c ServerConn) ClientClosed() (closed, timedOut bool) {
+	l := c.out
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.reader.closed, l.reader.closed && l.reader.timedOut
 }

@@ -41,3 +41,12 @@ func (c *Conn) Attach() {
 		c.memory.Attach()
 	}
 }
+
+// ClientClosed calls [bufconn.ServerConn.ClientClosed] if the connection is in memory. The end of a socket is known only
+// by reading it.
+func (c *Conn) ClientClosed() (closed, timedOut bool) {
+	if c.memory == nil {
+		return false, false
+	}
+	return c.memory.ClientClosed()
+}

@@ -191,7 +191,7 @@ func testStructSet(t *testing.T, ctx context.Context, db store.DB, prefix string
 	must(raw.Set(ctx, "foreign", "x"))
 	require.NoError(t, h.Set(ctx, account{Level: 1, Total: 2}))
 	require.NoError(t, h.SetFields(ctx, account{Name: "Ada", Score: 9}, "name", "level"))
-	require.NoError(t, h.SetFields(ctx, account{}))
+	require.ErrorIs(t, h.SetFields(ctx, account{}), types.ErrEncode)
 	err = h.SetFields(ctx, account{Name: "Bob"}, "name", "Level")
 	require.ErrorIs(t, err, types.ErrEncode)
 	require.ErrorContains(t, err, `no field is named "Level"; the redis tags name nick, name, level,`)
