@@ -42,7 +42,7 @@ var inlineRules = sync.OnceValue(func() []inlineRule {
 	names := [...]string{
 		inlineAlways: `ping echo del unlink exists type touch renamenx persist ttl pttl expiretime pexpiretime
 			expire pexpire expireat pexpireat
-			get getex getdel getset getrange getbit strlen mget set setex psetex setnx mset append delex
+			get getex getdel getset getrange getbit strlen mget set setex psetex setnx mset delex
 			incr incrby incrbyfloat decr decrby pfadd bf.exists
 			hget hmget hexists hlen hstrlen hset hmset hsetnx hdel hincrby hincrbyfloat hgetdel hgetex hsetex
 			hexpire hpexpire hexpireat hpexpireat hpersist httl hpttl
