@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/acl"
@@ -67,7 +68,13 @@ func (g *Guest) Start() {
 }
 
 func (g *Guest) serve(argv [][]byte) {
-	stay := g.host.Command(wordsOf(argv))
+	words := wordsOf(argv)
+
+	// As in beginInMemory, which only the built-in commands reach.
+	if !strings.HasSuffix(strings.ToLower(words[0]), "subscribe") {
+		g.conn.sock.Detach()
+	}
+	stay := g.host.Command(words)
 	g.endWatch()
 	g.conn.quit = g.conn.quit || !stay
 }
@@ -81,7 +88,10 @@ func (g *Guest) Run(words []string) {
 }
 
 // Flush sends the reply that g.Run has buffered.
-func (g *Guest) Flush() { g.conn.quit = !g.conn.flush() || g.conn.quit }
+func (g *Guest) Flush() {
+	g.conn.sock.Attach() // the client may answer the reply with SUBSCRIBE
+	g.conn.quit = !g.conn.flush() || g.conn.quit
+}
 
 // Profile returns the client's RESP version and name. It must be called from Host.Command.
 func (g *Guest) Profile() (proto int, name string) { return g.conn.proto, g.conn.name }

@@ -74,9 +74,9 @@ func (c *conn) serveInline() {
 
 // canServeInline reports whether the state of the connection and the server allows any work inline.
 func (c *conn) canServeInline() bool {
-	userHook := c.hook != nil && !c.srv.inlineHook
+	userCode := c.guest != nil || (c.hook != nil && !c.srv.inlineHook)
 	evictsClients := c.srv.settings.Load().clientMemory != 0 // evicting a blocked client may wait for its keys
-	return !userHook && !evictsClients && c.router == nil && c.replica == nil
+	return !userCode && !evictsClients && c.router == nil && c.replica == nil
 }
 
 // mustMove reports whether an inline connection must move before its next command.

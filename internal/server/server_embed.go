@@ -17,8 +17,8 @@ func (s *Server) Embed() {
 }
 
 // Fake makes s the server of a test. As in Redis, one event loop then runs the commands of all TCP clients in the order
-// of their arrival. inlineHook says that Options.Hook neither blocks nor calls the user's code. Fake must be called before
-// Start.
+// of their arrival. inlineHook says that Options.Hook neither blocks nor calls the user's code. Fake must be called
+// before Start.
 func (s *Server) Fake(inlineHook bool) {
 	s.inlineHook = inlineHook
 	s.loops.MaxLoops = 1

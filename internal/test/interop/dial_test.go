@@ -19,6 +19,7 @@ import (
 
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/miniredis"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/resp"
 )
@@ -122,9 +123,11 @@ func TestClientSideCachesInMemory(t *testing.T) {
 func TestPublishAfterSubscribe(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(8))
 	fake := redistest.New(t, redistest.Options{})
+	dropIn := miniredis.RunT(t)
 	options := map[string]*redis.Options{
-		"server": {Dialer: dialServer(t, store.New(store.Options{}))},
-		"fake":   {Dialer: fake.Dial},
+		"miniredis": {Dialer: func(context.Context, string, string) (net.Conn, error) { return dropIn.Dial() }},
+		"server":    {Dialer: dialServer(t, store.New(store.Options{}))},
+		"fake":      {Dialer: fake.Dial},
 	}
 	if runtime.GOOS == "linux" {
 		options["port"] = &redis.Options{Addr: fake.Addr()}

@@ -33,9 +33,13 @@ const (
 	Last // after the Soon connections, because it may block
 )
 
-// New returns a Conn for nc that is served by its own goroutine, never by an event loop.
+// New returns a Conn for nc that is never served by an event loop.
 func New(nc net.Conn) *Conn {
 	c := &Conn{Conn: nc}
+	if nc, ok := nc.(bufconn.ServerConn); ok {
+		c.memory = &memoryConn{nc}
+		c.poll = c.memory
+	}
 	c.try = trySend(nc)
 	c.run = c.send
 	return c
@@ -43,9 +47,6 @@ func New(nc net.Conn) *Conn {
 
 // Adopt returns a Conn for nc. If an event loop can poll nc, Adopt duplicates its file descriptor and closes nc.
 func (g *Loops) Adopt(nc net.Conn) *Conn {
-	if nc, ok := nc.(bufconn.ServerConn); ok {
-		return newMemoryConn(nc)
-	}
 	line := g.newPollConn(nc)
 	if line == nil {
 		return New(nc)

@@ -13,14 +13,6 @@ func (m *memoryConn) open(serve func(loopStep) Turn) error {
 func (m *memoryConn) tryRead(p []byte) (int, error) { return m.TryRead(p) }
 func (m *memoryConn) setIdle() bool                 { return m.SetIdle() }
 
-// newMemoryConn returns the Conn for an in-memory connection.
-func newMemoryConn(nc bufconn.ServerConn) *Conn {
-	c := New(nc)
-	c.memory = &memoryConn{nc}
-	c.poll = c.memory
-	return c
-}
-
 // InMemory reports whether the connection is a bufconn.ServerConn.
 func (c *Conn) InMemory() bool { return c.memory != nil }
 

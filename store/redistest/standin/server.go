@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"maps"
+	"math"
 	"net"
 	"slices"
 	"strings"
@@ -75,7 +76,7 @@ func NewServer(b *Backend, l net.Listener, h Hook) *Server {
 
 // Dial returns an in-memory connection to s. Writes at either end never block.
 func Dial(s *Server) net.Conn {
-	client, serverConn := bufconn.New(bufconn.Options{Client: new(net.TCPAddr), Server: addrOf(s)})
+	client, serverConn := bufconn.NewServed(bufconn.Options{Window: math.MaxInt32, Client: new(net.TCPAddr), Server: addrOf(s)})
 	s.ServeConn(serverConn)
 	return client
 }
