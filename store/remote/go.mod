@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.79
-	github.com/residedb/reside v0.0.0-20270105174312-0f9699be3a39
+	github.com/residedb/reside v0.0.0-20270105200550-387b6bb012cd
 	github.com/stretchr/testify v1.12.1
 )
 
