@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0
-	github.com/residedb/reside v0.0.0-20270105174323-f77c68c9976a
+	github.com/residedb/reside v0.0.0-20270105202241-89bf442fe1ed
 	github.com/stretchr/testify v1.12.1
 	github.com/urfave/cli/v3 v3.14.0
 	go.etcd.io/raft/v3 v3.6.0
@@ -27,6 +27,6 @@ require (
 require (
 	github.com/gogo/protobuf v1.3.2 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
-	github.com/residedb/reside/store/remote v0.0.0-20270105174323-f77c68c9976a
+	github.com/residedb/reside/store/remote v0.0.0-20270105202241-89bf442fe1ed
 	google.golang.org/protobuf v1.36.11 // indirect
 )
