@@ -3,10 +3,8 @@ package layout_test
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/netip"
 	"reflect"
-	"slices"
 	"testing"
 	"time"
 
@@ -88,7 +86,7 @@ func TestCompareFields(t *testing.T) {
 	type lowerCase struct {
 		F int `json:"f"`
 	}
-	for _, c := range []struct {
+	for i, c := range []struct {
 		before, after *layout.Layout
 		want          []string
 	}{
@@ -125,7 +123,7 @@ func TestCompareFields(t *testing.T) {
 		{jsonLayout[money](), jsonLayout[legacy](), []string{"Currency"}},
 	} {
 		stored := (*layout.Description)(nil).Add(c.before, nil)
-		require.Equal(t, c.want, tokens(c.after.CompareFields(stored, nil)), "%s to %s", c.before.Type(), c.after.Type())
+		require.Equal(t, c.want, tokens(c.after.CompareFields(stored, nil)), "case %d", i)
 	}
 }
 
@@ -172,9 +170,11 @@ func TestJSONFieldsAreThoseOfPackageJSON(t *testing.T) {
 	}
 	encoded, err := json.Marshal(record{Name: "set"})
 	require.NoError(t, err)
-	var want map[string]any
-	require.NoError(t, json.Unmarshal(encoded, &want))
-	require.ElementsMatch(t, slices.Collect(maps.Keys(want)), jsonLayout[record]().RootNames())
+
+	l := jsonLayout[record]()
+	require.Empty(t, l.Unknown(encoded))
+	omitted := []byte(`{"Deep":0,"Left":0,"right":0,"Other":0,"Tie":0}`)
+	require.ElementsMatch(t, []string{"Deep", "Left", "right", "Other", "Tie"}, l.Unknown(omitted))
 }
 
 func TestDescriptionIsBounded(t *testing.T) {
@@ -184,8 +184,8 @@ func TestDescriptionIsBounded(t *testing.T) {
 	for i := range 100 {
 		d = d.Add(l, nil).WithChecked(fmt.Sprint(i), nil)
 	}
-	require.Len(t, d.Fields, layout.MaxPaths)
-	require.Len(t, d.Checked, layout.MaxChecked)
+	require.Len(t, d.Fields, 256)
+	require.Len(t, d.Checked, 32)
 	require.True(t, d.HasChecked("99"))
 }
 
