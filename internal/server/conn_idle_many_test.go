@@ -74,7 +74,7 @@ func startIdleClients(t testing.TB, addr string) (leave func()) {
 // another client do not wake them up.
 func TestManyIdleConnections(t *testing.T) {
 	testenv.SkipShort(t, "connects 10,000 times")
-	each := int64(7_500)
+	each := int64(7_500 + 16*runtime.GOMAXPROCS(0)) // the server and the runtime also keep memory for each processor
 	s, addr := start(t, Options{MaxClients: 2 * numIdleClients})
 	p := dial(t, addr)
 	p.do("PING", "+PONG\r\n")
