@@ -1,0 +1,34 @@
+package short
+
+import "unsafe"
+
+// MaxShared is the size in bytes of the largest allocation that the strings of an Arena share.
+const MaxShared = 256
+
+// An Arena copies short strings into shared allocations. A string keeps its whole allocation alive, so that allocation
+// has at most MaxShared bytes. The zero value is ready to use. An Arena must not be copied after its first use.
+type Arena struct {
+	block []byte
+	used  int // the bytes of block that strings refer to, and that must never change
+}
+
+// String returns a copy of b. expected estimates the total length of b and of the strings that will follow it. It only
+// determines the size of a new allocation.
+func (a *Arena) String(b []byte, expected int) string {
+	if len(b) == 0 {
+		return "" // it must not retain the others
+	}
+	if len(b) > len(a.block)-a.used {
+		size := min(expected, MaxShared)
+		if len(b) > size/2 {
+			// A new block would have little room for other strings.
+			return string(b)
+		}
+		a.block = make([]byte, size)
+		a.used = 0
+	}
+	dst := a.block[a.used : a.used+len(b)]
+	a.used += len(b)
+	Copy(dst, b)
+	return unsafe.String(&dst[0], len(dst))
+}
