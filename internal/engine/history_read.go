@@ -95,56 +95,6 @@ func (v *Version) Fields(ctx context.Context, values, fields [][]byte, buf *[]by
 	return values, nil
 }
 
-// NumFields returns the number of fields of the hash. O(changes since v).
-func (v *Version) NumFields(ctx context.Context) (int64, error) {
-	current := func(coll Collection) int { return coll.Len() }
-	return v.count(ctx, Hash, current, func([]byte) bool { return true })
-}
-
-// Count returns the number of members of the sorted set in [low, high). O(log n + changes since v).
-func (v *Version) Count(ctx context.Context, low, high []byte) (int64, error) {
-	current := func(coll Collection) int {
-		z := coll.(*zset.ZSet)
-		return max(z.CountBefore(0, high, false)-z.CountBefore(0, low, false), 0)
-	}
-	return v.count(ctx, ZSet, current, func(member []byte) bool {
-		return bytes.Compare(low, member) <= 0 && bytes.Compare(member, high) < 0
-	})
-}
-
-// count returns the number of selected elements, given a function that counts them in the current value. It has to wait
-// for a rollback in progress, because the log does not say how far that has come.
-func (v *Version) count(
-	ctx context.Context, kind Kind, current func(Collection) int, selected func(name []byte) bool,
-) (int64, error) {
-	var n int64
-	last, err := v.readCurrent(ctx, kind, true, func(coll Collection) {
-		if coll != nil {
-			n = int64(current(coll))
-		}
-	})
-	if err != nil {
-		return 0, err
-	}
-
-	var added int64 // by the transaction of the current entry
-	_, err = v.history.eachEntry(v.offset, last, func(x *historyEntry) bool {
-		switch {
-		case x.kind == commitMarker:
-			n -= added
-			added = 0
-		case x.kind == abortMarker:
-			added = 0
-		case x.Old == nil && selected(x.Name):
-			added++
-		case x.New == nil && selected(x.Name):
-			added--
-		}
-		return true
-	})
-	return n - added, v.explain(err)
-}
-
 // A LexRange selects the first or, if Reverse is set, the last members of a sorted set in [Low, High).
 type LexRange struct {
 	Low, High []byte
@@ -226,17 +176,6 @@ func (v *Version) Members(ctx context.Context, dst [][]byte, r LexRange, buf *[]
 			*r.near() = x.skipGap(gapStart{v.offset, string(gap), r.Reverse}, *r.near(), size == maxReadMembers)
 		}
 	}
-}
-
-// CurrentLast returns a copy of the last member that r selects in the current sorted set, or nil. It estimates where r
-// ends in v. O(log n).
-func (v *Version) CurrentLast(ctx context.Context, r LexRange) (member []byte, err error) {
-	_, err = v.readCurrent(ctx, ZSet, false, func(coll Collection) {
-		if coll != nil {
-			member = bytes.Clone(coll.(*zset.ZSet).NthLex(r.Low, r.High, r.Limit, !r.Reverse))
-		}
-	})
-	return member, err
 }
 
 // copyMembers appends copies of up to n members of z in r, and reports whether they are all that r has.

@@ -192,6 +192,54 @@ func TestMembersRemembersGaps(t *testing.T) {
 	}
 }
 
+func TestShortCountsDoNotReadLog(t *testing.T) {
+	const elements = 10_000
+	ctx := t.Context()
+	e := newEngine(t, Options{})
+	put := func(first, end int, value []byte) {
+		change(t, e, func(tx *Tx) error {
+			for i := first; i < end; i++ {
+				putElement(t, tx, element(i), value)
+			}
+			return nil
+		})
+	}
+	put(0, elements, present)
+	versions := pinTable(t, e)
+	defer closeVersions(versions)
+
+	// The log must be long enough for a count that reads more than one batch.
+	change(t, e, func(tx *Tx) error {
+		for i := range 60 {
+			putElement(t, tx, append(element(elements-1), bytes.Repeat(element(i), 2500)...), present)
+		}
+		return nil
+	})
+	put(2000, 8000, nil)
+
+	// Once the log is indexed, only a read of the log itself needs its list of chunks.
+	v := &versions[1]
+	_, err := v.Members(ctx, nil, LexRange{High: element(1), Limit: 1}, new([]byte))
+	require.NoError(t, err)
+	sealed := v.history.sealed
+	v.history.sealed = nil
+	defer func() { v.history.sealed = sealed }()
+	require.Panics(t, func() { _, _ = v.Count(ctx, nil, []byte{0xff}) }, "expected a long count to read the log")
+
+	for _, r := range [][2]int{{0, 20}, {1990, 2010}, {500, 500 + 2*maxReadMembers}} {
+		n, err := v.Count(ctx, element(r[0]), element(r[1]))
+		require.NoError(t, err)
+		require.EqualValues(t, r[1]-r[0], n)
+	}
+
+	last, err := v.EstimateLast(ctx, LexRange{Low: element(2000), High: []byte{0xff}, Limit: 50})
+	require.NoError(t, err)
+	require.Equal(t, element(2049), last)
+	last, err = v.EstimateLast(ctx, LexRange{High: element(8000), Reverse: true, Limit: 50})
+	require.NoError(t, err)
+	require.Equal(t, element(7950), last)
+}
+
 func TestIndexSeparatesNamesWithSameHash(t *testing.T) {
 	var a, b []byte
 	seen := map[uint32][]byte{}

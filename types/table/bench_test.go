@@ -181,3 +181,55 @@ func BenchmarkHistory(b *testing.B) {
 		snap.Close()
 	})
 }
+
+// BenchmarkOldSnapshot reads 20 records of a snapshot, after many writes in front of them.
+func BenchmarkOldSnapshot(b *testing.B) {
+	ctx := b.Context()
+	n := testenv.Short(100_000, 1000)
+	writes := []struct {
+		name  string
+		write func(t *table.Table[int, account], i int) error
+	}{
+		{"updates", func(t *table.Table[int, account], i int) error { return t.Set(ctx, i, newAccount(n+i)) }},
+		{"inserts", func(t *table.Table[int, account], i int) error { return t.Insert(ctx, -1-i, newAccount(n+i)) }},
+		{"removals", func(t *table.Table[int, account], i int) error {
+			_, err := t.Remove(ctx, i)
+			return err
+		}},
+	}
+	for _, w := range writes {
+		b.Run(w.name, func(b *testing.B) {
+			accounts, err := table.Open[int, account](ctx, newStore(b, store.Options{}), "accounts", accountOwners)
+			require.NoError(b, err)
+			for key := range n + 100 {
+				require.NoError(b, accounts.Set(ctx, key, newAccount(key)))
+			}
+			snap, err := table.NewSnapshot(ctx, accounts)
+			require.NoError(b, err)
+			defer snap.Close()
+			for i := range n {
+				require.NoError(b, w.write(accounts, i))
+			}
+
+			old := accounts.At(snap)
+			values := func(q table.Query) func(*testing.B) {
+				return func(b *testing.B) {
+					for b.Loop() {
+						if list, err := old.Values(ctx, q); len(list) != 20 {
+							b.Fatal(len(list), err)
+						}
+					}
+				}
+			}
+			b.Run("Values", values(old.ByKey().From(0).Limit(20)))
+			b.Run("Offset", values(old.ByKey().Offset(60).Limit(20)))
+			b.Run("Count", func(b *testing.B) {
+				for b.Loop() {
+					if count, err := old.Count(ctx, old.ByKey().From(0).To(19)); count != 20 {
+						b.Fatal(count, err)
+					}
+				}
+			})
+		})
+	}
+}

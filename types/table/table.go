@@ -201,7 +201,8 @@ func (t *Table[K, V]) Values(ctx context.Context, q Query) (records []V, err err
 }
 
 // Count returns the number of records that Range would yield for q. O(log n), but it has to read the records if q has a
-// filter, or while hundreds of expired records have yet to be reclaimed.
+// filter, or while hundreds of expired records have yet to be reclaimed. On a snapshot it also reads either the entries
+// of q or the later changes to the table, whichever is less work.
 func (t *Table[K, V]) Count(ctx context.Context, q Query) (int64, error) {
 	return t.handle.count(ctx, q)
 }

@@ -262,7 +262,7 @@ func (p *snapshotSource) count(low, high []byte) int64 {
 }
 
 func (p *snapshotSource) last(s Span) []byte {
-	member, err := p.snapshot.order.CurrentLast(p.ctx, s.lexRange())
+	member, err := p.snapshot.order.EstimateLast(p.ctx, s.lexRange())
 	p.tx.fail(err)
 	return member
 }
