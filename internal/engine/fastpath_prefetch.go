@@ -36,11 +36,16 @@ func (e *Engine) prefetchKeys(keys []Key) {
 	if len(keys) < 2 {
 		return
 	}
-	hashes := make([]uint64, 0, MaxPrefetch)
-	for i := range keys[:min(len(keys), MaxPrefetch)] {
-		hashes = append(hashes, keys[i].Hash)
+	const maxKeys = 1024 // more would not stay in the cache
+	var hashes [MaxPrefetch]uint64
+	for rest := keys[:min(len(keys), maxKeys)]; len(rest) > 0; {
+		n := min(len(rest), MaxPrefetch)
+		for i := range n {
+			hashes[i] = rest[i].Hash
+		}
+		e.Prefetch(keys[0].DB, hashes[:n])
+		rest = rest[n:]
 	}
-	e.Prefetch(keys[0].DB, hashes)
 }
 
 // loadFirstByte returns the first byte of b. It is not inlined, so that the compiler cannot eliminate the unused

@@ -119,8 +119,16 @@ func (e *Engine) beginChecked(ctx context.Context, p *plan) (*Tx, error) {
 	return tx.unlessClosed(err)
 }
 
+// manyKeys is the number of keys from which a transaction locks all stripes. It needs most of them anyway, and locking
+// the others costs less than sorting its stripes and searching them for each key.
+const manyKeys = 48
+
 func (e *Engine) begin(ctx context.Context, p *plan) (*Tx, error) {
 	if p.all {
+		return e.beginSet(ctx, e.all, p)
+	}
+	if len(p.keys) >= manyKeys {
+		e.prefetchKeys(p.keys)
 		return e.beginSet(ctx, e.all, p)
 	}
 	var local [16]*stripe
