@@ -238,7 +238,7 @@ func hgetAll(fields, values bool) func(*engine.Tx, KeyArgs) ([][]byte, error) {
 		if err := tx.BeginRead(stored, stored.Len()); err != nil {
 			return nil, err
 		}
-		all := make([][]byte, 0, 2*h.Len())
+		all := tx.MakeSlices(2 * h.Len())
 		h.Each(func(f, v []byte) bool {
 			if fields {
 				all = append(all, nonNil(f))

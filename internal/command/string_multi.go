@@ -15,7 +15,7 @@ var MGet = define(Info{Name: "mget", Group: "string", Since: "1.0.0", Flags: Rea
 	(*KeysArgs).read, mget, &reply.Bulks)
 
 func mget(tx *engine.Tx, a KeysArgs) ([][]byte, error) {
-	values := make([][]byte, len(a.Keys))
+	values := tx.MakeSlices(len(a.Keys))[:len(a.Keys)]
 	for i, k := range a.Keys {
 		e, err := tx.Lookup(k)
 		if err != nil {
