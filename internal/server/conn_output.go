@@ -36,6 +36,9 @@ func (c *conn) flush() bool {
 	c.awaitCommitAndNotify()
 	n := int64(c.out.Len())
 	if n == 0 && !c.pushes.unsentReads.Load() && c.pushes.held.Load() == 0 {
+		if cap(c.out.Buf) > maxPending { // a long reply was discarded, as by CLIENT REPLY OFF
+			c.out.Release(maxPending)
+		}
 		return true
 	}
 	limit := c.outputLimit()
@@ -51,10 +54,7 @@ func (c *conn) flush() bool {
 	if c.set.clientMemory != 0 && c.sock.Buffered() > 0 {
 		c.enforceClientMemory()
 	}
-	c.out.Reset()
-	if cap(c.out.Buf) > maxPending {
-		c.out.Buf = nil
-	}
+	c.out.Release(maxPending) // the socket has sent or copied the replies
 	return err == nil && !c.quit
 }
 

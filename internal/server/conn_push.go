@@ -166,10 +166,7 @@ func (p *pushes) moveTo(out *wire.Writer) {
 }
 
 func (p *pushes) clear() {
-	p.out.Reset()
-	if cap(p.out.Buf) > maxPending {
-		p.out.Buf = nil
-	}
+	p.out.Release(maxPending)
 	p.waiting.Store(false)
 }
 

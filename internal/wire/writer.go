@@ -5,6 +5,9 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"unsafe"
+
+	"github.com/residedb/reside/internal/wire/bufpool"
 )
 
 // Writer appends replies to Buf in the client's protocol.
@@ -14,9 +17,43 @@ type Writer struct {
 
 	// Limit returns the size to which Buf may grow; nil means no limit. It is called only when a string does not
 	// fit into Buf's capacity. A string that would exceed the limit is dropped: see Overflowed.
+	//
+	// A writer with a limit borrows the memory for long replies from package bufpool, until Release.
 	Limit func() int
 
 	overflowed bool
+	loan       *loan // nil until the first long reply
+}
+
+// A loan records the buffers that a Writer has borrowed since its last Release. Outgrown buffers are not returned
+// earlier, so that a slice of Buf stays valid while more is written, as it does with append.
+type loan struct {
+	own      []byte // Buf before the first buffer was borrowed
+	borrowed [][]byte
+}
+
+// Release empties the buffer and returns borrowed memory, which invalidates all slices of Buf. The writer retains its
+// own memory if that is at most keep bytes.
+func (w *Writer) Release(keep int) {
+	if l := w.loan; l != nil && len(l.borrowed) > 0 {
+		w.Buf = l.end()
+	}
+	w.Reset()
+	if cap(w.Buf) > keep {
+		w.Buf = nil
+	}
+}
+
+// end returns the borrowed buffers to the pool. Its result is the writer's own buffer.
+func (l *loan) end() []byte {
+	for _, b := range l.borrowed {
+		bufpool.Put(b)
+	}
+	clear(l.borrowed)
+	l.borrowed = l.borrowed[:0]
+	own := l.own
+	l.own = nil
+	return own
 }
 
 // Reset empties the buffer but keeps its memory.
@@ -43,6 +80,9 @@ func (w *Writer) Reserve(n int) bool { return n <= cap(w.Buf)-len(w.Buf)-framing
 // smallBuffer is the size up to which a buffer grows without a call of Limit.
 const smallBuffer = 16 << 10
 
+// batchBuffer is the size of the first buffer that a writer borrows. A batch of pipelined replies rarely outgrows it.
+const batchBuffer = 128 << 10
+
 // grow grows the buffer for a string of n bytes. It reports false, and marks the writer as overflowed, if that
 // would exceed the limit.
 func (w *Writer) grow(n int) bool {
@@ -57,12 +97,29 @@ func (w *Writer) grow(n int) bool {
 		w.overflowed = true
 		return false
 	}
-	size := max(len(w.Buf)+n, 2*min(cap(w.Buf), limit/2))
+	size := max(len(w.Buf)+n+2*framing, 2*min(cap(w.Buf), limit/2), batchBuffer)
 	if size > limit/4*3 {
-		size = limit // one more step would copy everything for little gain
+		size = limit + 2*framing // one more step would copy everything for little gain
 	}
-	w.Buf = append(make([]byte, 0, size+2*framing), w.Buf...)
+	w.Buf = append(w.borrow(size, limit), w.Buf...)
 	return true
+}
+
+// borrow returns the result of bufpool.Get, and records it for Release.
+func (w *Writer) borrow(size, limit int) []byte {
+	b := bufpool.Get(size, limit)
+	if cap(b) > bufpool.MaxSize {
+		return b // it cannot be pooled, so it should be freed as soon as it is outgrown
+	}
+	if w.loan == nil {
+		w.loan = new(loan)
+	}
+	l := w.loan
+	if len(l.borrowed) == 0 {
+		l.own = w.Buf
+	}
+	l.borrowed = append(l.borrowed, b)
+	return b
 }
 
 // Len returns the number of bytes in the buffer.
@@ -106,6 +163,29 @@ func (w *Writer) Int(n int64) { w.header(':', n) }
 
 // Bulk writes b as a bulk string.
 func (w *Writer) Bulk(b []byte) {
+	n := len(b)
+	start := len(w.Buf)
+	free := w.Buf[start:cap(w.Buf)]
+	if n >= 100 || len(free) < n+framing {
+		w.appendBulk(b)
+		return
+	}
+
+	// Most strings are short and fit, so they need neither strconv nor append.
+	head := len("$0\r\n")
+	if n < 10 {
+		*(*[4]byte)(free) = [4]byte{'$', '0' + byte(n), '\r', '\n'}
+	} else {
+		*(*[5]byte)(free) = [5]byte{'$', '0' + byte(n)/10, '0' + byte(n)%10, '\r', '\n'}
+		head++
+	}
+	*(*[2]byte)(free[head+n:]) = [2]byte{'\r', '\n'}
+	w.Buf = w.Buf[:start+head+n+2]
+	copy(free[head:], b)
+}
+
+// appendBulk implements Bulk for a string of any length.
+func (w *Writer) appendBulk(b []byte) {
 	if !w.Reserve(len(b)) {
 		return
 	}
@@ -115,14 +195,7 @@ func (w *Writer) Bulk(b []byte) {
 }
 
 // BulkString writes s as a bulk string.
-func (w *Writer) BulkString(s string) {
-	if !w.Reserve(len(s)) {
-		return
-	}
-	w.header('$', int64(len(s)))
-	w.Buf = append(w.Buf, s...)
-	w.crlf()
-}
+func (w *Writer) BulkString(s string) { w.Bulk(unsafe.Slice(unsafe.StringData(s), len(s))) }
 
 // BulkInt writes n in decimal as a bulk string.
 func (w *Writer) BulkInt(n int64) {

@@ -173,11 +173,12 @@ func (r *Runtime) Release(evaluator *Evaluator) {
 		}
 		return // a panic has left the interpreter in an unknown state
 	}
+	evaluator.out.Release(maxPooledBytes)
 	out := evaluator.out
 	keys := evaluator.keys
 	walker := evaluator.walker
 	*evaluator = Evaluator{in: evaluator.in, loaded: evaluator.loaded, libraryMemory: evaluator.libraryMemory}
-	if cap(out.Buf) <= maxPooledBytes && len(keys) <= maxPooledArgs {
+	if len(keys) <= maxPooledArgs {
 		evaluator.out = out
 		evaluator.keys = keys
 		evaluator.walker = walker

@@ -1,0 +1,60 @@
+// Package bufpool lends large buffers to connections. A connection borrows one for a long command or a batch of
+// replies and then returns it, so that a busy connection does not allocate and an idle one stays small.
+//
+// Buffers are not cleared. A borrower must expose only bytes that it has written itself. The garbage collector frees
+// buffers that stay unused.
+package bufpool
+
+import (
+	"math/bits"
+	"sync"
+	"unsafe"
+
+	"github.com/residedb/reside/internal/base/invariants"
+)
+
+// The capacities of pooled buffers are the powers of two from minSize to MaxSize.
+const (
+	minShift = 12
+	maxShift = 22
+	minSize  = 1 << minShift
+	// MaxSize is the capacity of the largest pooled buffer.
+	MaxSize = 1 << maxShift
+)
+
+// pools holds the buffers of each capacity. It stores pointers to their first bytes, because storing a slice would
+// allocate.
+var pools [maxShift - minShift + 1]sync.Pool
+
+// Get returns an empty buffer whose capacity is at least n. The capacity exceeds limit only if n does.
+func Get(n, limit int) []byte {
+	shift := bits.Len(uint(max(n, minSize) - 1))
+	if shift > maxShift || 1<<shift > limit {
+		return make([]byte, 0, n)
+	}
+	if first, ok := pools[shift-minShift].Get().(*byte); ok {
+		return unsafe.Slice(first, 1<<shift)[:0]
+	}
+	return make([]byte, 0, 1<<shift)
+}
+
+// Put offers the memory of b, up to its capacity, to other borrowers. Nothing may refer to that memory afterwards.
+// The buffer need not come from Get. Put ignores it unless it has one of the pooled capacities.
+func Put(b []byte) {
+	size := cap(b)
+	if size < minSize || size > MaxSize || size&(size-1) != 0 {
+		return
+	}
+	if invariants.Enabled {
+		poison(b[:size])
+	}
+	pools[bits.TrailingZeros(uint(size))-minShift].Put(unsafe.SliceData(b))
+}
+
+// poison overwrites b, to expose any later use of it.
+func poison(b []byte) {
+	b[0] = 0xDD
+	for n := 1; n < len(b); n *= 2 {
+		copy(b[n:], b[:n])
+	}
+}
