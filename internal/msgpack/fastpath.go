@@ -21,6 +21,7 @@ type fastField struct {
 	isPlain  bool         // appendFields can encode it
 	kind     reflect.Kind // Struct for time.Time; Invalid if the field needs its coder
 	offset   uintptr      // offset in the struct
+	overhead int          // the least number of bytes that the later fields need apart from their strings
 }
 
 // newFastField returns the encoded name, offset and kind of field f of structType.
@@ -45,6 +46,17 @@ func newFastField(f *field, structType reflect.Type) fastField {
 		s.isPlain = !f.omit || !f.decidesEmpty || s.kind == reflect.Struct
 	}
 	return s
+}
+
+// setOverheads computes the overhead of each field of a struct.
+func setOverheads(fields []fastField) {
+	sum := 0
+	for i := len(fields) - 1; i >= 0; i-- {
+		fields[i].overhead = sum
+		if !fields[i].omit {
+			sum += len(fields[i].key) + 1
+		}
+	}
 }
 
 // starts reports whether b starts with the field's key, and has more bytes.
@@ -168,12 +180,15 @@ func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (decoded, pass
 		}
 		r.at += len(s.key)
 		decoded++
-		if s.kind == reflect.String && r.shareText {
-			if r.decodeShared((*string)(unsafe.Add(base, s.offset))) {
+		b = b[len(s.key):]
+		if s.kind == reflect.String {
+			if text, size := shortText(b); size > 0 {
+				r.at += size
+				*(*string)(unsafe.Add(base, s.offset)) = r.text.String(text, len(b)-s.overhead)
 				continue
 			}
 		} else if s.kind != reflect.Invalid {
-			if size := decodeFast(s.kind, b[len(s.key):], unsafe.Add(base, s.offset)); size > 0 {
+			if size := decodeFast(s.kind, b, unsafe.Add(base, s.offset)); size > 0 {
 				r.at += size
 				continue
 			}
@@ -185,34 +200,11 @@ func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (decoded, pass
 	return decoded, len(c.fields), nil
 }
 
-// decodeShared decodes a short string as a part of r.text, and reports whether the next value is one.
-func (r *reader) decodeShared(p *string) bool {
-	text, size := shortText(r.buf[r.at:])
-	if size == 0 {
-		return false
-	}
-	r.at += size
-	if len(text) == 0 { // it must not retain the others
-		*p = ""
-		return true
-	}
-	if r.text == "" {
-		r.text = string(r.buf)
-	}
-	*p = r.text[r.at-len(text) : r.at]
-	return true
-}
-
-// decodeFast decodes the value at the start of b into p, which points to a value of the given kind. It returns the
-// number of bytes consumed, or 0 if the fast path does not apply.
+// decodeFast decodes the value at the start of b into p, which points to a value of the given kind other
+// than String. It returns the number of bytes consumed, or 0 if the fast path does not apply.
 func decodeFast(kind reflect.Kind, b []byte, p unsafe.Pointer) int {
 	code := b[0]
 	switch kind {
-	case reflect.String:
-		if text, size := shortText(b); size > 0 {
-			*(*string)(p) = string(text)
-			return size
-		}
 	case reflect.Bool:
 		if code == codeFalse || code == codeTrue {
 			*(*bool)(p) = code == codeTrue

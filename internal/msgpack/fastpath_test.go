@@ -74,7 +74,7 @@ func checkFastPath(t *testing.T, b []byte) {
 	}
 	again := have.canonical(t)
 	input := bytes.Clone(b)
-	shared, err := SharedValue[scalars](input, nil, nil)
+	shared, err := RecordValue[scalars](input, nil, nil)
 	require.NoError(t, err)
 	clear(input) // the result must not alias it
 	require.Equal(t, again, shared.canonical(t), "%x", b)
@@ -206,4 +206,18 @@ func TestAppendValueDoesNotReuseRetainedReceiver(t *testing.T) {
 	for id, r := range registry {
 		require.Equal(t, id, r.id)
 	}
+}
+
+// A constant has a marshal method that does not see the address of its receiver.
+type constant int
+
+func (constant) MarshalBinary() ([]byte, error) { return []byte{1}, nil }
+func (*constant) UnmarshalBinary([]byte) error  { return nil }
+
+func TestAppendValueReusesVariableAfterValueReceiver(t *testing.T) {
+	k := newState()
+	v := struct{ C constant }{}
+	_, err := k.writer.append(nil, k.rootFor(reflect.TypeOf(v)), reflect.ValueOf(&v).Elem(), Store)
+	require.NoError(t, err)
+	require.False(t, k.writer.shared)
 }

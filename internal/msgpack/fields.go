@@ -122,6 +122,7 @@ func (k *state) structCoder(t reflect.Type) coder {
 		names[f.name] = true
 		l.fastFields = append(l.fastFields, newFastField(f, t))
 	}
+	setOverheads(l.fastFields)
 	for _, f := range l.known {
 		f.first, f.end = c.covered(f.path)
 	}

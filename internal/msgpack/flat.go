@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"time"
 	"unsafe"
+
+	"github.com/residedb/reside/internal/ds/short"
 )
 
 // A Flat is a fast path for decoding a struct whose fields are all strings, numbers, bools or times. It needs neither
@@ -41,6 +43,7 @@ func (c *record) readFlat(b []byte, p unsafe.Pointer) bool {
 	}
 	n := int(b[0] & 0x0f)
 	b = b[1:]
+	var arena short.Arena
 	var discarded time.Time // the largest type that has a fast path
 	for i := range c.fastFields {
 		f := &c.fastFields[i]
@@ -54,10 +57,14 @@ func (c *record) readFlat(b []byte, p unsafe.Pointer) bool {
 
 		var size int
 		switch {
+		case f.kind == reflect.String:
+			var text []byte
+			text, size = shortText(b)
+			if p != nil {
+				*(*string)(unsafe.Add(p, f.offset)) = arena.String(text, len(b)-f.overhead)
+			}
 		case p != nil:
 			size = decodeFast(f.kind, b, unsafe.Add(p, f.offset))
-		case f.kind == reflect.String:
-			_, size = shortText(b)
 		default:
 			size = decodeFast(f.kind, b, unsafe.Pointer(&discarded))
 		}
@@ -115,7 +122,7 @@ func mayBeOmitted(kind reflect.Kind, value []byte) bool {
 // Accepts reports whether b is short enough for its strings to share one allocation, and starts as the encoding of a
 // struct with all its fields does.
 func (f Flat) Accepts(b []byte) bool {
-	return len(f.fields) > 0 && len(b) <= MaxSharedText && f.headerLen(b) > 0
+	return len(f.fields) > 0 && len(b) <= short.MaxShared && f.headerLen(b) > 0
 }
 
 // headerLen returns the length of the map header at the start of b, or 0 unless it has one entry for each field.
@@ -131,7 +138,7 @@ func (f Flat) headerLen(b []byte) int {
 
 // Decode decodes text, which f must accept, into the zero struct at p. Its strings become substrings of text. Decode
 // reports whether text has the form that Append produces. If not, the caller must discard the struct, and use
-// [SharedValue].
+// [RecordValue].
 func (f Flat) Decode(text string, p unsafe.Pointer) bool {
 	b := unsafe.Slice(unsafe.StringData(text), len(text))
 	at := f.headerLen(b)

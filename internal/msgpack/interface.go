@@ -156,7 +156,7 @@ func (r *reader) any() (any, error) {
 	case double:
 		return math.Float64frombits(head.bits), nil
 	case text:
-		return string(r.bytes(head)), nil
+		return r.copyText(r.bytes(head)), nil
 	case octets:
 		return append([]byte{}, r.bytes(head)...), nil
 	case list:
@@ -215,7 +215,7 @@ func (r *reader) anyDict(n int) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		if named[string(key)], err = r.any(); err != nil {
+		if named[r.copyText(key)], err = r.any(); err != nil {
 			return nil, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding"
 	"reflect"
+	"unsafe"
 
 	"github.com/vmihailenco/msgpack/v5"
 )
@@ -48,20 +49,20 @@ func (k *state) byData(t reflect.Type) coder {
 	case has[encoding.TextMarshaler](p) && has[encoding.TextUnmarshaler](p):
 		return byText(t)
 	case binary || has[encoding.TextMarshaler](p):
-		return &marshalOnlyCoder{marshaler{typ: t, text: !binary}, k.byKind(t)}
+		return &marshalOnlyCoder{*newMarshaler(t, !binary), k.byKind(t)}
 	}
 	return nil
 }
 
 func byText(t reflect.Type) coder {
 	return checkPromoted(t, has[encoding.TextMarshaler], func(t reflect.Type) coder {
-		return &marshaler{t, true, hasPointers(t)}
+		return newMarshaler(t, true)
 	})
 }
 
 func byBinary(t reflect.Type) coder {
 	return checkPromoted(t, has[encoding.BinaryMarshaler], func(t reflect.Type) coder {
-		return &marshaler{t, false, hasPointers(t)}
+		return newMarshaler(t, false)
 	})
 }
 
@@ -85,9 +86,28 @@ func (c splitCoder) decode(r *reader, v reflect.Value) error { return c.read.dec
 
 // marshaler is the coder of a type that implements the binary or text marshaling interfaces of package encoding.
 type marshaler struct {
-	typ   reflect.Type
-	text  bool
-	keeps bool // the type has pointers, so a value may retain the bytes that it is decoded from
+	typ        reflect.Type
+	text       bool
+	keeps      bool // the type has pointers, so a value may retain the bytes that it is decoded from
+	copies     bool // the marshal method has a value receiver, so it cannot retain the address of the value
+	nilPointer any  // a nil pointer to the type
+}
+
+func newMarshaler(t reflect.Type, text bool) *marshaler {
+	c := &marshaler{typ: t, text: text, keeps: hasPointers(t), nilPointer: reflect.Zero(reflect.PointerTo(t)).Interface()}
+	if text {
+		c.copies = has[encoding.TextMarshaler](t)
+	} else {
+		c.copies = has[encoding.BinaryMarshaler](t)
+	}
+	return c
+}
+
+// pointerTo returns v.Addr().Interface(), but does not need to look up the type of the pointer.
+func (c *marshaler) pointerTo(v reflect.Value) any {
+	p := c.nilPointer
+	(*[2]unsafe.Pointer)(unsafe.Pointer(&p))[1] = unsafe.Pointer(v.UnsafeAddr()) // the data word of the interface
+	return p
 }
 
 func (c *marshaler) encode(w *writer, v reflect.Value) error {
@@ -99,11 +119,11 @@ func (c *marshaler) encode(w *writer, v reflect.Value) error {
 }
 
 func (c *marshaler) marshal(w *writer, v reflect.Value) (b []byte, err error) {
-	w.shared = true
+	w.shared = w.shared || !c.copies
 	if isNil(v) {
 		return nil, nil
 	}
-	p := v.Addr().Interface()
+	p := c.pointerTo(v)
 	if c.text {
 		b, err = p.(encoding.TextMarshaler).MarshalText()
 	} else {
@@ -136,7 +156,7 @@ func (c *marshaler) decode(r *reader, v reflect.Value) error {
 	}
 
 	// The output of a method is stored as bytes. A string was stored while the field had that type, so it is text.
-	p := v.Addr().Interface()
+	p := c.pointerTo(v)
 	parser, hasText := p.(encoding.TextUnmarshaler)
 	if c.text || (hasText && stored == text) {
 		return unmarshal(v, parser.UnmarshalText, b)

@@ -3,9 +3,12 @@ package msgpack
 import (
 	"encoding/json"
 	"io"
+	"math/bits"
 	"reflect"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/residedb/reside/internal/ds/short"
 )
 
 // maxDepth is the maximum nesting depth of arrays, maps, structs and pointers. It bounds stack use.
@@ -38,8 +41,7 @@ type reader struct {
 	irregular  bool // the decoded value may have another encoding than the input
 	keepsWidth bool // an integer in an interface gets a type that has the same encoding
 
-	shareText bool   // the strings in struct fields may share one allocation
-	text      string // that allocation, a copy of buf; empty until it is needed
+	text short.Arena // the memory of the decoded strings
 
 	elements     int64 // sum of the declared lengths of all arrays and maps
 	budget       int64 // bytes that may still be allocated
@@ -124,13 +126,16 @@ func (r *reader) bytes(h head) []byte {
 	return b
 }
 
+// copyText returns a copy of b, the bytes that have just been consumed.
+func (r *reader) copyText(b []byte) string { return r.text.String(b, len(b)+len(r.buf)-r.at) }
+
 // memoryBudget returns the number of bytes that decoding an input of the given size may allocate.
 func memoryBudget(bytes int) int64 { return freeMemory + perByte*int64(bytes) }
 
 // charge deducts n values of type t from the memory budget, and returns an error if they exceed it.
 func (r *reader) charge(n uint64, t reflect.Type) error {
 	size := max(int64(t.Size()), 1)
-	if int64(n) > r.budget/size {
+	if high, low := bits.Mul64(n, uint64(size)); high != 0 || low > uint64(r.budget) {
 		return tooLarge(t)
 	}
 	r.budget -= int64(n) * size

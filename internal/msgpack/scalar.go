@@ -203,7 +203,7 @@ func (c str) decode(r *reader, v reflect.Value) error {
 	r.expect(text)
 	b, err := r.octets(c.typ)
 	if err == nil {
-		v.SetString(string(b))
+		v.SetString(r.copyText(b))
 	}
 	return err
 }
@@ -220,7 +220,7 @@ func (w *writer) string(s string) error {
 func (r *reader) string() (string, error) {
 	r.expect(text)
 	b, err := r.octets(reflect.TypeFor[string]())
-	return string(b), err
+	return r.copyText(b), err
 }
 
 // octets reads a str or bin value, or nil. The result aliases the input. t is the destination type, for error
@@ -246,7 +246,7 @@ func (r *reader) octets(t reflect.Type) ([]byte, error) {
 const timeID = 0xff
 
 func (timeCoder) encode(w *writer, v reflect.Value) error {
-	w.time(*v.Addr().Interface().(*time.Time))
+	w.time(*address[time.Time](v))
 	return nil
 }
 

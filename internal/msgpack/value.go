@@ -15,6 +15,8 @@ type slot[T any] struct {
 // Value decodes b as a T and does not retain b. Normally it allocates only the memory that the result points to.
 // The exception is a T that contains a type with both pointers and an unmarshal method. Such a method may retain
 // its input or its receiver, so Value cannot reuse their memory and allocates them for each call.
+//
+// The short strings of the result may share allocations; see [short.Arena].
 func Value[T any](b []byte) (T, error) { return decodeValue[T](b, false) }
 
 func decodeValue[T any](b []byte, isMember bool) (T, error) {
@@ -40,16 +42,11 @@ func decodeWithState[T any](b []byte, isMember bool) (v T, err error) {
 	return v, k.checkEncoding(reflect.ValueOf(&escaping).Elem(), b)
 }
 
-// MaxSharedText is the size of the largest encoding whose strings SharedValue puts into one allocation.
-const MaxSharedText = 256
-
-// SharedValue is like Value, but the strings of a small struct share one allocation, which each of them keeps alive.
-// The stored fields in accepted are known, as if a tag omitted them. If skipped is not nil, SharedValue sets it to true
-// if b has a field that T lacks.
-func SharedValue[T any](b []byte, accepted map[FieldName]bool, skipped *bool) (v T, err error) {
+// RecordValue is like Value, for a record of a table. The stored fields in accepted are known, as if a tag omitted
+// them. If skipped is not nil, RecordValue sets it to true if b has a field that T lacks.
+func RecordValue[T any](b []byte, accepted map[FieldName]bool, skipped *bool) (v T, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
-	k.reader.shareText = len(b) <= MaxSharedText
 	k.reader.accepted = accepted
 	v, err = value[T](k, b)
 	if skipped != nil && k.reader.skipped {
@@ -70,7 +67,7 @@ func value[T any](k *state, b []byte) (v T, err error) {
 	return v, err
 }
 
-// AppendValue is like Append for the value v. It allocates a copy of v only if it calls a marshal method, which may
+// AppendValue is like Append for the value v. It allocates a copy of v only if it calls a marshal method that may
 // retain its receiver.
 func AppendValue[T any](dst []byte, v T, mode Mode) (b []byte, err error) {
 	if flat := planFor(reflect.TypeFor[T]()).flat; flat != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
@@ -70,7 +71,7 @@ func decode[V any](c recordCodec[V], b []byte, skipped *bool) (v V, err error) {
 	b = c.types.withOwnNames(b)
 	switch {
 	case c.types.layout.IsMsgpack(): // also for types.Strict
-		v, err = msgpack.SharedValue[V](b, c.types.acceptedFields, skipped)
+		v, err = msgpack.RecordValue[V](b, c.types.acceptedFields, skipped)
 	case c.custom != nil:
 		v, err = decodeCustom(c.custom, b)
 	default:
@@ -131,7 +132,7 @@ func (t *table) checkRecord(key, record []byte) error {
 func (t *table) decodeFlatRow(r *row, key, value unsafe.Pointer) bool {
 	flat := t.types.flat
 	n := len(r.key)
-	if !flat.Accepts(r.value) || n+len(r.value) > msgpack.MaxSharedText {
+	if !flat.Accepts(r.value) || n+len(r.value) > short.MaxShared {
 		return false
 	}
 	buf := make([]byte, n+len(r.value))
