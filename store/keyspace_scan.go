@@ -3,10 +3,10 @@ package store
 import (
 	"context"
 	"iter"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/ds/short"
 )
 
 // A Type is the type of a key's value, as Redis names it.
@@ -44,13 +44,20 @@ func (k keyspace) Keys(ctx context.Context, pattern string) (keys []string, err 
 		return localShards(shards).keys(ctx, pattern)
 	}
 	err = command.DoKeys(ctx, k.target(), command.Keys, nil, command.PatternArgs{DB: k.target().DB, Pattern: []byte(pattern)}, func(found [][]byte) error {
-		keys = make([]string, len(found))
-		for i, b := range found {
-			keys[i] = unsafe.String(unsafe.SliceData(b), len(b)) // the op returned a private copy
-		}
+		keys = copyKeys(found)
 		return nil
 	})
 	return keys, err
+}
+
+// copyKeys returns copies of keys, of which short ones share allocations.
+func copyKeys(keys [][]byte) []string {
+	var arena short.Arena
+	copies := make([]string, len(keys))
+	for i, b := range keys {
+		copies[i] = arena.String(b, len(b)*min(len(keys)-i, short.MaxShared))
+	}
+	return copies
 }
 
 // ScanOptions select the keys that Scan yields. A key must satisfy all of Prefix, Match and Type. The zero value

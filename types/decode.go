@@ -128,7 +128,12 @@ func (c *copyBuffer) copy(f marshal.Format, b []byte) []byte {
 	}
 	start := len(*c.pooled)
 	if start+len(b) > maxPooledBytes {
-		return cloneBytes(b)
+		if len(b) > maxPooledBytes/8 {
+			return cloneBytes(b)
+		}
+		// The earlier copies keep the full buffer alive.
+		*c.pooled = make([]byte, 0, maxPooledBytes)
+		start = 0
 	}
 	*c.pooled = append(*c.pooled, b...)
 	return (*c.pooled)[start:]

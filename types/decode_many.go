@@ -4,6 +4,9 @@ import (
 	"errors"
 	"reflect"
 	"unsafe"
+
+	"github.com/residedb/reside/internal/ds/short"
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // A batchDecoder is the untyped part of the decoders for several values. Their take methods run under a lock, allocate
@@ -14,14 +17,17 @@ import (
 // call may have removed them all from the store.
 type batchDecoder struct {
 	codec  codec
-	copies [][]byte // of all values, unless the format is plain
-	buf    copyBuffer
+	n      int          // the number of values
+	arena  short.Arena  // the memory of the copies that the caller or a codec may retain
+	buf    copyBuffer   // the memory of the other copies
+	copies [][]byte     // of all values, unless the format is plain
 	gaps   []int        // the indexes of undecodable values, in ascending order
 	err    *DecodeError // of the first, with the bytes of all; without its type if the format is plain
 }
 
 // begin prepares d for n values.
 func (d *batchDecoder) begin(n int) {
+	d.n = n
 	if !d.codec.isPlain() {
 		d.copies = make([][]byte, n)
 	}
@@ -29,12 +35,28 @@ func (d *batchDecoder) begin(n int) {
 
 // add decodes b, the value with index i, into *p if the format is plain. Otherwise it copies b for decodeCopy.
 func (d *batchDecoder) add(i int, b []byte, p unsafe.Pointer) {
-	if !d.codec.isPlain() {
-		d.copies[i] = d.buf.copy(d.codec.format(), b)
-	} else if !decodePlain(d.codec.descriptor, b, p) {
+	switch {
+	case d.codec.format() == marshal.String:
+		*(*string)(p) = d.arena.String(b, d.expected(i, b))
+	case d.codec.format() == marshal.Bytes:
+		*(*[]byte)(p) = d.arena.Bytes(b, d.expected(i, b))
+	case !d.codec.isPlain():
+		d.copies[i] = d.copy(i, b)
+	case !decodePlain(d.codec.descriptor, b, p):
 		d.addGap(i, d.codec.decodeError(nil, nil, b))
 	}
 }
+
+// copy returns a copy of b, the value with index i. That of a MessagePack value is valid until d.buf is freed.
+func (d *batchDecoder) copy(i int, b []byte) []byte {
+	if d.codec.format() == marshal.Msgpack {
+		return d.buf.copy(marshal.Msgpack, b)
+	}
+	return d.arena.Bytes(b, d.expected(i, b))
+}
+
+// expected estimates the total length of b, the value with index i, and of the values after it.
+func (d *batchDecoder) expected(i int, b []byte) int { return len(b) * min(d.n-i, short.MaxShared) }
 
 // addGap notes that the value with index i has failed with err, which is a *DecodeError.
 func (d *batchDecoder) addGap(i int, err error) {

@@ -67,6 +67,11 @@
 // MessagePack is binary, and text from other Redis clients can be mistaken for it: "5" is decoded as 53 into an any or
 // a *int. For data that other clients share, use the codec [Text] or [JSON].
 //
+// # Memory
+//
+// Short strings and byte slices that one call or iterator returns may share an allocation of at most 256 bytes. Retaining
+// one of them retains that allocation. Modifying or appending to a byte slice never affects another value.
+//
 // # Transactions
 //
 // A handle's In method returns a copy that operates inside a transaction of [store.Store.Update] or

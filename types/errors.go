@@ -117,7 +117,11 @@ func (c codec) decodeError(t reflect.Type, cause error, stored ...[]byte) *Decod
 		cause = errMemberText
 	}
 	err := &valueError{kind: ErrDecode, key: c.key, typ: t, cause: cause, member: c.isMember()}
-	return &DecodeError{err, &undecoded{stored: copyAll(stored)}}
+	copies := make([][]byte, len(stored))
+	for i, b := range stored {
+		copies[i] = cloneBytes(b)
+	}
+	return &DecodeError{err, &undecoded{stored: copies}}
 }
 
 var errMemberText = msgpack.Explain("it is not stored as that type stores its values; read the members as strings, "+

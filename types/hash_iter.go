@@ -20,15 +20,18 @@ func (h Hash[F, V]) All(ctx context.Context) iter.Seq2[Pair[F, V], error] { retu
 //
 // Redis: HSCAN MATCH
 func (h Hash[F, V]) Scan(ctx context.Context, pattern string) iter.Seq2[Pair[F, V], error] {
-	return scan(ctx, scanner{raw: h.raw, def: command.HScan, pattern: pattern}, 2, scannedPair[F, V])
+	a := scanArgs{raw: h.raw, def: command.HScan, pattern: pattern, pairs: true}
+	a.members = codecOf[F](&h.raw)
+	a.values = valueCodecOf[V](&h.raw)
+	return scan(ctx, a, scannedPair[F, V])
 }
 
-func scannedPair[F, V any](h rawHandle, p command.Page, i int) (pair Pair[F, V], err error) {
-	pair.Key, err = decodeValue[F](codecOf[F](&h), p.Items[i])
+func scannedPair[F, V any](s *scanner, i int) (pair Pair[F, V], err error) {
+	pair.Key, err = decodeOwned[F](&s.members, s.items[i])
 	if err != nil {
 		return pair, err
 	}
-	pair.Value, err = decodeValue[V](valueCodecOf[V](&h), p.Items[i+1])
+	pair.Value, err = decodeOwned[V](&s.values, s.items[i+1])
 	return pair, err
 }
 
@@ -36,5 +39,5 @@ func scannedPair[F, V any](h rawHandle, p command.Page, i int) (pair Pair[F, V],
 //
 // Redis: HSCAN NOVALUES
 func (h Hash[F, V]) ScanFields(ctx context.Context, pattern string) iter.Seq2[F, error] {
-	return scan(ctx, scanner{raw: h.raw, def: command.HScan, pattern: pattern, noValues: true}, 1, scannedItem[F])
+	return scan(ctx, scanArgs{raw: h.raw, def: command.HScan, pattern: pattern, members: codecOf[F](&h.raw)}, scannedItem[F])
 }

@@ -147,9 +147,6 @@ func lindex(ctx context.Context, h *rawHandle, i int64, d *decoder) error {
 // Range returns the elements from index first to index last, inclusive. Indexes outside the list are not an error.
 // O(n) in the number of elements returned.
 //
-// The returned strings share blocks of up to about 16 KiB. To retain a few strings of a large range for a long
-// time, clone them.
-//
 // Redis: LRANGE
 func (l List[T]) Range(ctx context.Context, first, last int64) ([]T, error) {
 	d := newListDecoder[T](codecOf[T](&l.raw))

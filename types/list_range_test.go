@@ -49,7 +49,7 @@ func TestListRangeAllocations(t *testing.T) {
 		_, err := l.PushBack(ctx, "sixteen bytes at")
 		require.NoError(t, err)
 	}
-	requireMaxAllocs(t, 2, func() { _, _ = l.Range(ctx, 20, 119) }) // strings, and their bytes
+	requireMaxAllocs(t, 1+7, func() { _, _ = l.Range(ctx, 20, 119) }) // the slice, and a block per 16 strings
 	requireMaxAllocs(t, 1, func() {
 		_, _, _ = l.PopFront(ctx)
 		_, _ = l.PushBack(ctx, "sixteen bytes at")

@@ -3,61 +3,99 @@ package types
 import (
 	"context"
 	"iter"
+	"slices"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // batch is the approximate number of elements that an iterator reads per lock acquisition.
 const batch = 128
 
-// A scanner reads a collection page by page, with HSCAN, SSCAN or ZSCAN.
-type scanner struct {
-	raw      rawHandle
-	def      *command.Def[command.ScanArgs, command.Page]
-	pattern  string // empty for all elements
-	noValues bool
-
-	cursor uint64
-	remote *command.RemoteScan
+// scanArgs describe a scan of a collection with HSCAN, SSCAN or ZSCAN.
+type scanArgs struct {
+	raw     rawHandle
+	def     *command.Def[command.ScanArgs, command.Page]
+	pattern string // empty for all elements
+	members codec  // or that of the fields of a hash
+	values  codec  // of a hash
+	pairs   bool   // each element is a field and its value
 }
 
-// next returns a copy of the next page. The last page has the cursor 0.
-func (s *scanner) next(ctx context.Context) (page command.Page, err error) {
+// A scanner reads a collection page by page. It only copies a page, so a loop that ends early does not decode the rest.
+type scanner struct {
+	scanArgs
+	cursor uint64
+	remote *command.RemoteScan
+
+	copiers [2]batchDecoder // for the members and the values
+	items   [][]byte        // of the current page
+	scores  []float64
+}
+
+// width returns the number of items per element.
+func (s *scanner) width() int {
+	if s.pairs {
+		return 2
+	}
+	return 1
+}
+
+// next reads the next page. After the last page, s.cursor is 0.
+func (s *scanner) next(ctx context.Context) error {
 	if s.raw.tgt.Remote != nil && s.remote == nil {
 		s.remote = new(command.RemoteScan)
 	}
 	a := command.ScanArgs{
-		Key: s.raw.key(), Cursor: s.cursor, Remote: s.remote, NoValues: s.noValues,
+		Key: s.raw.key(), Cursor: s.cursor, Remote: s.remote, NoValues: s.def == command.HScan && !s.pairs,
 		Count: batch, HasCount: true,
 		Match: unsafeBytes(s.pattern), HasMatch: s.pattern != "",
 	}
-	err = command.Do(ctx, s.raw.tgt, s.def, a.Key, a, func(p command.Page) error {
-		page = p
-		page.Items = copyAll(p.Items)
-		return nil
-	})
-	s.cursor = page.Cursor
-	return page, err
+	return command.Do(ctx, s.raw.tgt, s.def, a.Key, a, s.take)
 }
 
-// scan returns an iterator over the pages of start. Each element consists of step items, and is decoded by a call of
-// element with the index of the first. scan is not inlined, because each caller would get a copy of the closure.
+// take replaces the current page with a copy of p.
+func (s *scanner) take(p command.Page) error {
+	s.free()
+	s.cursor = p.Cursor
+	s.scores = p.Scores
+	s.items = slices.Grow(s.items[:0], len(p.Items))[:len(p.Items)]
+	width := s.width()
+	for column := range width {
+		d := &s.copiers[column]
+		d.n = len(p.Items) / width
+		for i := range d.n {
+			at := i*width + column
+			s.items[at] = d.copy(i, p.Items[at])
+		}
+	}
+	return nil
+}
+
+// free invalidates the current page.
+func (s *scanner) free() {
+	s.copiers[0].buf.free()
+	s.copiers[1].buf.free()
+}
+
+// scan returns an iterator over the elements that a selects. Each element is decoded by a call of element with the index of its
+// first item. scan is not inlined, because each caller would get a copy of the closure.
 //
 //go:noinline
-func scan[E any](
-	ctx context.Context, start scanner, step int, element func(rawHandle, command.Page, int) (E, error),
-) iter.Seq2[E, error] {
+func scan[E any](ctx context.Context, a scanArgs, element func(*scanner, int) (E, error)) iter.Seq2[E, error] {
 	return func(yield func(E, error) bool) {
 		var zero E
-		s := start // a copy, so that the iterator can be reused
+		s := scanner{scanArgs: a, copiers: [2]batchDecoder{{codec: a.members}, {codec: a.values}}}
+		defer s.free()
+		width := s.width()
 		for {
-			page, err := s.next(ctx)
-			if err != nil {
+			if err := s.next(ctx); err != nil {
 				yield(zero, err)
 				return
 			}
-			for i := 0; i < len(page.Items); i += step {
-				e, err := element(s.raw, page, i)
+			for i := 0; i+width <= len(s.items); i += width {
+				e, err := element(&s, i)
 				if err != nil {
 					yield(zero, err)
 					return
@@ -66,7 +104,7 @@ func scan[E any](
 					return
 				}
 			}
-			if page.Cursor == 0 {
+			if s.cursor == 0 {
 				return
 			}
 		}
@@ -74,24 +112,21 @@ func scan[E any](
 }
 
 // scannedItem decodes a member of a set or a field of a hash.
-func scannedItem[T any](h rawHandle, p command.Page, i int) (T, error) {
-	return decodeValue[T](codecOf[T](&h), p.Items[i])
+func scannedItem[T any](s *scanner, i int) (T, error) {
+	return decodeOwned[T](&s.members, s.items[i])
 }
 
-// copyAll returns copies of parts that share one allocation.
-func copyAll(parts [][]byte) [][]byte {
-	n := 0
-	for _, b := range parts {
-		n += len(b)
+// decodeOwned is like decodeValue for a result of batchDecoder.copy. It does not copy a string or byte slice again.
+func decodeOwned[T any](c *codec, b []byte) (v T, err error) {
+	switch c.format() {
+	case marshal.String:
+		*(*string)(unsafe.Pointer(&v)) = unsafeString(b)
+	case marshal.Bytes:
+		*(*[]byte)(unsafe.Pointer(&v)) = b
+	default:
+		return decodeValue[T](*c, b)
 	}
-	block := make([]byte, 0, n)
-	copies := make([][]byte, len(parts))
-	for i, b := range parts {
-		at := len(block)
-		block = append(block, b...)
-		copies[i] = block[at:len(block):len(block)]
-	}
-	return copies
+	return v, nil
 }
 
 // yieldAll yields the elements of list, and then err if it is not nil. It reports whether the iteration should

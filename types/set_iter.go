@@ -20,5 +20,5 @@ func (s Set[T]) All(ctx context.Context) iter.Seq2[T, error] { return s.Scan(ctx
 //
 // Redis: SSCAN MATCH
 func (s Set[T]) Scan(ctx context.Context, pattern string) iter.Seq2[T, error] {
-	return scan(ctx, scanner{raw: s.raw, def: command.SScan, pattern: pattern}, 1, scannedItem[T])
+	return scan(ctx, scanArgs{raw: s.raw, def: command.SScan, pattern: pattern, members: codecOf[T](&s.raw)}, scannedItem[T])
 }

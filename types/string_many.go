@@ -3,13 +3,11 @@ package types
 import (
 	"bytes"
 	"context"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/store"
 )
 
@@ -32,21 +30,15 @@ func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T
 // Redis: MGET
 func GetManyWith[T any](ctx context.Context, db store.DB, custom Codec[T], keys ...string) ([]Maybe[T], error) {
 	d := newMaybeDecoder[T](codecFor(custom))
-	var texts *[]Maybe[string]
-	if d.batch.codec.format() == marshal.String {
-		texts = (*[]Maybe[string])(unsafe.Pointer(&d.list))
-	}
-	values, err := d.finish(mget(ctx, bridge.Target(db), keys, d.take, texts))
+	values, err := d.finish(mget(ctx, bridge.Target(db), keys, d.take, !d.batch.codec.isScalar()))
 	if len(d.batch.gaps) > 0 {
 		err = withErrorKey(err, keys[d.batch.gaps[0]])
 	}
 	return values, err
 }
 
-// mget passes the values of the keys to take. If texts is not nil, it may store them there instead, which saves a copy.
-func mget(
-	ctx context.Context, at *command.Target, keys []string, take func([][]byte) error, texts *[]Maybe[string],
-) error {
+// mget passes the values of the keys to take. onlyCopies tells that take does not interpret them, and may be repeated.
+func mget(ctx context.Context, at *command.Target, keys []string, take func([][]byte) error, onlyCopies bool) error {
 	if len(keys) == 0 {
 		return ctx.Err()
 	}
@@ -68,7 +60,7 @@ func mget(
 		}
 	}
 	if at.Tx == nil {
-		if handled, err := mgetFast(ctx, at.Engine, m, take, texts); handled {
+		if handled, err := mgetFast(ctx, at.Engine, m, take, onlyCopies); handled {
 			return err
 		}
 	}
@@ -84,7 +76,7 @@ func getEach(ctx context.Context, at *command.Target, keys []string) ([][]byte, 
 		return nil
 	}
 	for i := range keys {
-		if err := mget(ctx, at, keys[i:i+1], take, nil); err != nil {
+		if err := mget(ctx, at, keys[i:i+1], take, false); err != nil {
 			return nil, err
 		}
 		values = append(values, value)

@@ -3,7 +3,6 @@ package types
 import (
 	"context"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/residedb/reside/internal/engine"
@@ -35,38 +34,43 @@ func (m *multiKey) free() {
 // mgetFast is like mget, but reads m.keys without locking. Writers may be changing the values meanwhile, so they are
 // copied before the validation, and decoded after it.
 func mgetFast(
-	ctx context.Context, e *engine.Engine, m *multiKey, take func([][]byte) error, texts *[]Maybe[string],
+	ctx context.Context, e *engine.Engine, m *multiKey, take func([][]byte) error, onlyCopies bool,
 ) (handled bool, err error) {
 	m.reads = slices.Grow(m.reads, len(m.keys))[:len(m.keys)]
 	if !e.ReadOptimisticMany(ctx, m.keys, m.reads) {
 		return false, nil
 	}
-	var copies *operands
-	if texts != nil {
-		*texts = cloneStrings(m.reads)
-	} else {
-		copies = newOperands()
-		defer copies.free()
-		if !copyReads(copies, m.reads) {
-			return false, nil
-		}
+	values := newOperands()
+	defer values.free()
+	if onlyCopies {
+		aliasReads(values, m.reads)
+		_ = take(values.parts)
+	} else if !copyReads(values, m.reads) {
+		return false, nil
 	}
 	position, ok := e.ValidateMany(m.reads)
 	if !ok {
 		return false, nil
 	}
-	if copies != nil {
-		_ = take(copies.parts)
+	if !onlyCopies {
+		_ = take(values.parts)
 	}
 	return true, e.FinishFastRead(ctx, &m.keys[0], position)
 }
 
-func cloneStrings(reads []engine.OptimisticRead) []Maybe[string] {
-	list := make([]Maybe[string], len(reads))
+// aliasReads adds each value to dst without copying it, or nil for a missing one.
+func aliasReads(dst *operands, reads []engine.OptimisticRead) {
+	dst.parts = slices.Grow(dst.parts, len(reads))[:len(reads)]
 	for i := range reads {
-		list[i] = Maybe[string]{strings.Clone(reads[i].Value), reads[i].Result == engine.Present}
+		switch r := &reads[i]; {
+		case r.Result != engine.Present:
+			dst.parts[i] = nil
+		case r.Value == "":
+			dst.parts[i] = []byte{}
+		default:
+			dst.parts[i] = unsafeBytes(r.Value)
+		}
 	}
-	return list
 }
 
 // copyReads adds a copy of each value to dst, or nil for a missing one. It returns false if the copies would cost more

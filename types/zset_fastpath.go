@@ -3,7 +3,6 @@ package types
 import (
 	"context"
 	"math"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -62,13 +61,6 @@ func zrangeFast[T any](
 	entries, guard, ok := command.AcquireZRange(ctx, h.tgt.Engine, a, buf[:0])
 	if !ok {
 		return nil, false, nil
-	}
-	if isString[T](h.descriptor()) { // needs no decoder
-		*(*[]Scored[string])(unsafe.Pointer(&list)) = copyStringMembers(entries)
-		if err := h.finishRead(ctx, guard.Release()); err != nil {
-			return nil, true, err
-		}
-		return list, true, nil
 	}
 	d := newScoredDecoder[T](codecOf[T](h))
 	_ = d.take(command.Scores{Entries: entries})

@@ -54,10 +54,10 @@ func walkZSet[T any](ctx context.Context, h rawHandle, from ScoreEnd, yield func
 //
 // Redis: ZSCAN
 func (z ZSet[T]) Scan(ctx context.Context, pattern string) iter.Seq2[Scored[T], error] {
-	return scan(ctx, scanner{raw: z.raw, def: command.ZScan, pattern: pattern}, 1, scannedMember[T])
+	return scan(ctx, scanArgs{raw: z.raw, def: command.ZScan, pattern: pattern, members: codecOf[T](&z.raw)}, scannedMember[T])
 }
 
-func scannedMember[T any](h rawHandle, p command.Page, i int) (Scored[T], error) {
-	member, err := decodeValue[T](codecOf[T](&h), p.Items[i])
-	return Scored[T]{member, p.Scores[i]}, err
+func scannedMember[T any](s *scanner, i int) (Scored[T], error) {
+	member, err := decodeOwned[T](&s.members, s.items[i])
+	return Scored[T]{member, s.scores[i]}, err
 }

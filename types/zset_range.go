@@ -173,8 +173,6 @@ func (r LimitedRange) fill(a *command.ZRangeArgs) error {
 
 // Range returns the members of a range, in the range's order. O(log n), plus O(1) per member returned.
 //
-// String members share blocks of up to 1 KiB. To retain one for a long time without its block, clone it.
-//
 // Redis: ZRANGE, ZREVRANGE, ZRANGEBYSCORE, ZREVRANGEBYSCORE, ZRANGEBYLEX, ZREVRANGEBYLEX
 func (z ZSet[T]) Range(ctx context.Context, r ZRange) ([]Scored[T], error) {
 	a := command.ZRangeArgs{Key: z.raw.key(), WithScores: true}

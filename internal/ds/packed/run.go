@@ -3,8 +3,7 @@ package packed
 import "encoding/binary"
 
 // Run is a view of consecutive elements of a sequence, valid until the sequence is modified. The elements are
-// contiguous, so a caller can copy Data once and split the copy by the lengths, without a call or a search per
-// element.
+// contiguous, so a caller can split Data by the lengths, without a call or a search per element.
 type Run struct {
 	Data []byte // the concatenated elements
 	lens []byte // their lengths, in reverse order as in the sequence
@@ -33,20 +32,4 @@ func (r *Run) Length(i int) int {
 		return int(binary.LittleEndian.Uint32(r.lens[len(r.lens)-4*(i+1):]))
 	}
 	return int(r.lens[len(r.lens)-1-i])
-}
-
-// Split slices data, which must be a copy of r.Data, into the run's elements and stores them in dst.
-func (r *Run) Split(data string, dst []string) {
-	if r.wide {
-		for i := range dst {
-			n := r.Length(i)
-			dst[i], data = data[:n], data[n:]
-		}
-		return
-	}
-	lens := r.lens
-	for i := range dst {
-		n := int(lens[len(lens)-1-i])
-		dst[i], data = data[:n], data[n:]
-	}
 }

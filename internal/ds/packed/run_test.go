@@ -18,7 +18,10 @@ func TestRunSplit(t *testing.T) {
 		for from := range want {
 			for to := from; to <= len(want); to++ {
 				r, got := s.Run(from, to-from), make([]string, to-from)
-				r.Split(string(r.Data), got)
+				data := string(r.Data)
+				for i := range r.Len() {
+					got[i], data = data[:r.Length(i)], data[r.Length(i):]
+				}
 				require.Equal(t, want[from:to], got)
 			}
 		}

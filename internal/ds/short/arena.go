@@ -15,20 +15,30 @@ type Arena struct {
 // String returns a copy of b. expected estimates the total length of b and of the strings that will follow it. It only
 // determines the size of a new allocation.
 func (a *Arena) String(b []byte, expected int) string {
+	b = a.Bytes(b, expected)
+	return unsafe.String(unsafe.SliceData(b), len(b))
+}
+
+// Bytes is like String for a byte slice. The copy is never nil. It has no spare capacity, so appending to it cannot
+// overwrite another copy.
+func (a *Arena) Bytes(b []byte, expected int) []byte {
 	if len(b) == 0 {
-		return "" // it must not retain the others
+		return []byte{} // it must not retain the others
 	}
 	if len(b) > len(a.block)-a.used {
 		size := min(expected, MaxShared)
 		if len(b) > size/2 {
 			// A new block would have little room for other strings.
-			return string(b)
+			clone := make([]byte, len(b))
+			copy(clone, b)
+			return clone
 		}
 		a.block = make([]byte, size)
 		a.used = 0
 	}
-	dst := a.block[a.used : a.used+len(b)]
-	a.used += len(b)
+	end := a.used + len(b)
+	dst := a.block[a.used:end:end]
+	a.used = end
 	Copy(dst, b)
-	return unsafe.String(&dst[0], len(dst))
+	return dst
 }
