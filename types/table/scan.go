@@ -137,8 +137,14 @@ func (c *call) next(ctx context.Context) (*row, error) {
 	return nil, nil
 }
 
-// expectedRows returns the number of rows that the current batch can still give, with the one that next has returned.
-func (c *call) expectedRows() int { return 1 + min(len(c.rows)-c.taken, c.left) }
+// resultCapacity returns the capacity for a result that has n rows and needs room for the one that next has returned.
+func (c *call) resultCapacity(n int) int {
+	more := len(c.rows) - c.taken
+	if !c.atEnd {
+		more = max(more, 2*n) // append would grow a long result in small steps, and copy it each time
+	}
+	return n + 1 + min(more, c.left)
+}
 
 // advance reads the next batch of a query whose caller may stop at any row.
 func (c *call) advance(ctx context.Context) error {

@@ -156,8 +156,8 @@ func (t *Table[K, V]) Range(ctx context.Context, q Query) iter.Seq2[types.Pair[K
 func (t *Table[K, V]) Page(ctx context.Context, q Query) (rows []types.Pair[K, V], next string, err error) {
 	c := t.handle.begin()
 	add := func(r *row) error {
-		if rows == nil {
-			rows = make([]types.Pair[K, V], 0, c.expectedRows())
+		if len(rows) == cap(rows) {
+			rows = append(make([]types.Pair[K, V], 0, c.resultCapacity(len(rows))), rows...)
 		}
 		rows = append(rows, types.Pair[K, V]{})
 		err := decodeRow(t, r, &rows[len(rows)-1])
@@ -181,8 +181,8 @@ func (t *Table[K, V]) Page(ctx context.Context, q Query) (rows []types.Pair[K, V
 func (t *Table[K, V]) Values(ctx context.Context, q Query) (records []V, err error) {
 	c := t.handle.begin()
 	add := func(r *row) error {
-		if records == nil {
-			records = make([]V, 0, c.expectedRows())
+		if len(records) == cap(records) {
+			records = append(make([]V, 0, c.resultCapacity(len(records))), records...)
 		}
 		record, err := decode(t.codec, r.value, nil)
 		if err == nil {
