@@ -20,21 +20,34 @@ func (q *queue) addDirectly(ctx context.Context, db store.DB, j *newJob) error {
 	now := bridge.Target(db).Engine.WallMillis()
 	record := j.record(now)
 	if j.delay == 0 {
-		if n, err := types.NewList[[]byte](db, q.keys[readyKey]).PushBack(ctx, record); err != nil || n > 1 {
-			return err
-		}
-	} else {
-		scheduled := types.NewZSet[[]byte](db, q.keys[scheduledKey])
-		if _, err := scheduled.Add(ctx, record, float64(now+j.delay)); err != nil {
-			return err
-		}
-		if rank, _, _ := scheduled.Rank(ctx, record); rank > 0 {
-			return nil
-		}
+		return q.pushReady(ctx, db, record)
 	}
-	// The job has been added. If the message cannot be sent, the next poll finds it.
-	_, _ = types.NewTopic[string](db, q.keys[readyKey]).Publish(context.WithoutCancel(ctx), "")
+
+	scheduled := types.NewZSet[[]byte](db, q.keys[scheduledKey])
+	if _, err := scheduled.Add(ctx, record, float64(now+j.delay)); err != nil {
+		return err
+	}
+	if rank, _, _ := scheduled.Rank(ctx, record); rank == 0 {
+		q.wakeWorkers(ctx, db)
+	}
 	return nil
+}
+
+// pushReady adds the records of jobs that have no metadata and no delay to an in-process store.
+func (q *queue) pushReady(ctx context.Context, db store.DB, records ...[]byte) error {
+	length, err := types.NewList[[]byte](db, q.keys[readyKey]).PushBack(ctx, records...)
+	if err != nil {
+		return err
+	}
+	if length == int64(len(records)) {
+		q.wakeWorkers(ctx, db)
+	}
+	return nil
+}
+
+// wakeWorkers announces that a new job is the first one. If the message cannot be sent, the next poll finds the job.
+func (q *queue) wakeWorkers(ctx context.Context, db store.DB) {
+	_, _ = types.NewTopic[string](db, q.keys[readyKey]).Publish(context.WithoutCancel(ctx), "")
 }
 
 // addInRemoteTx queues the writes of a job in a remote transaction, where a script or a handle would watch the

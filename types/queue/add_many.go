@@ -3,6 +3,9 @@ package queue
 import (
 	"context"
 	"fmt"
+	"slices"
+
+	"github.com/residedb/reside/internal/bridge"
 )
 
 // maxAddBatch is the most jobs that one call to the store adds. Each has seven arguments, and ElastiCache Serverless
@@ -45,11 +48,7 @@ func (q *queue) addMany(ctx context.Context, n int, describe func(i int) (JobOpt
 	var duplicate error
 	for len(ids) < n {
 		batch := q.firstBatch(jobs[len(ids):])
-		var args []any
-		for i := range batch {
-			args = batch[i].appendArgs(args)
-		}
-		duplicates, err := addScript.runRepeatable(ctx, q.store, q.keys, args...)
+		duplicates, err := q.addBatch(ctx, batch)
 		if err != nil {
 			return ids, q.wrap("add", err)
 		}
@@ -64,6 +63,26 @@ func (q *queue) addMany(ctx context.Context, n int, describe func(i int) (JobOpt
 		}
 	}
 	return ids, q.wrap("add", duplicate)
+}
+
+// addBatch adds jobs with one call to the store, and returns a row for each duplicate.
+func (q *queue) addBatch(ctx context.Context, jobs []newJob) (duplicates []row, _ error) {
+	at := bridge.Target(q.store)
+	hasOptions := func(j newJob) bool { return j.metadata != "" || j.delay != 0 }
+	if at.Remote == nil && !slices.ContainsFunc(jobs, hasOptions) {
+		now := at.Engine.WallMillis()
+		records := make([][]byte, len(jobs))
+		for i := range jobs {
+			records[i] = jobs[i].record(now)
+		}
+		return nil, q.pushReady(ctx, q.store, records...)
+	}
+
+	var args []any
+	for i := range jobs {
+		args = jobs[i].appendArgs(args)
+	}
+	return addScript.runRepeatable(ctx, q.store, q.keys, args...)
 }
 
 // firstBatch returns the first of jobs, and as many of the following ones as fit in the same call.

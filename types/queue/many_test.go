@@ -44,6 +44,24 @@ func TestAddManyReportsHowFarItGot(t *testing.T) {
 	})
 }
 
+func TestAddManyWakesWorkers(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s.Select(3), "q", Options{})
+		var got recorder[int]
+		start(t, q, 1, recordValues(&got))
+		_, err := q.AddMany(t.Context(), []int{1, 2, 3}, nil)
+		require.NoError(t, err)
+		require.Equal(t, []int{1, 2, 3}, got.take())
+
+		delay := func(v int) JobOptions { return JobOptions{Delay: time.Duration(v) * time.Second} }
+		_, err = q.AddMany(t.Context(), []int{1, 0}, delay)
+		require.NoError(t, err)
+		require.Equal(t, []int{0}, got.take())
+		pass(time.Second)
+		require.Equal(t, []int{1}, got.take())
+	})
+}
+
 func TestLargeJobsAfterSmallOnes(t *testing.T) {
 	testenv.Sequential(t)
 	bubble(t, store.Options{MaxScriptMemory: 3 << 20}, func(t *testing.T, s *store.Store) {
