@@ -1,6 +1,7 @@
 package types
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"math"
@@ -132,17 +133,20 @@ func (s Stream[T]) Range(ctx context.Context, first, last EntryID, n int64) ([]E
 	if err != nil {
 		return nil, err
 	}
-	c := entryCodecFor[T](&s.raw)
-	var all []Entry[T]
-	for i, id := range r.ids {
-		e, decodeErr := decodeEntry[T](&c, id, r.pairs(i))
-		if decodeErr == nil {
-			all = append(all, e)
-		} else if err == nil {
-			err = decodeErr
+	d := entryDecoder{entryCodec: entryCodecFor[T](&s.raw)}
+	all := make([]Entry[T], len(r))
+	decoded := 0
+	for i := range r {
+		if decodeErr := decodeEntry(&d, r[i:], &all[decoded]); decodeErr != nil {
+			err = cmp.Or(err, decodeErr)
+			continue
 		}
+		decoded++
 	}
-	return all, err
+	if decoded == 0 {
+		return nil, err
+	}
+	return all[:decoded], err
 }
 
 // After returns an iterator over the entries with IDs greater than id. It ends at the end of the stream, including

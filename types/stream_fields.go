@@ -4,6 +4,8 @@ import (
 	"errors"
 	"reflect"
 
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
@@ -57,24 +59,50 @@ func (c *entryCodec) encodeFields(o *operands, v reflect.Value) error {
 	return c.codec.encodeError(v.Type(), err)
 }
 
-// decodeEntry decodes an entry from alternating field names and values. After an error the entry has only its ID.
-func decodeEntry[T any](c *entryCodec, id EntryID, pairs [][]byte) (Entry[T], error) {
-	var v T
+// An entryDecoder holds the memory that is reused for decoding the entries of one call.
+type entryDecoder struct {
+	entryCodec
+	parts   [][]byte
+	numbers []byte // room for the text of integers, which is not reused because an unmarshal method may retain it
+	strings marshal.Strings
+}
+
+// begin prepares to decode unread[0], and returns its alternating field names and values.
+func (d *entryDecoder) begin(unread command.Entries) [][]byte {
+	const maxDigits = 20
+	e := &unread[0]
+	left := min(len(unread), short.MaxShared)
+	d.strings.Expected = left * min(e.Size(), short.MaxShared)
+	if left > 1 && cap(d.numbers) < maxDigits {
+		d.numbers = make([]byte, 0, min(left*maxDigits, short.MaxShared))
+	}
+	d.parts, d.numbers = e.Append(d.parts[:0], d.numbers)
+	d.numbers = d.numbers[len(d.numbers):]
+	return d.parts
+}
+
+// decodeEntry decodes unread[0] into e, which must be zero. After an error e has only its ID.
+func decodeEntry[T any](d *entryDecoder, unread command.Entries, e *Entry[T]) error {
+	e.ID = EntryID(unread[0].ID)
+	pairs := d.begin(unread)
+	defer clear(pairs) // a reader that waits must not retain its last batch
+
 	var err error
-	if c.layout != nil {
-		err = c.layout.Decode(pairs, reflect.ValueOf(&v).Elem())
+	if d.layout != nil {
+		err = d.layout.Decode(pairs, reflect.ValueOf(&e.V).Elem(), &d.strings)
 	} else {
 		err = marshal.ErrNoKnownField
-		for i := 0; i < len(pairs); i += 2 {
-			if string(pairs[i]) == marshal.ValueField {
-				v, err = decodeCustom[T](c.codec, pairs[i+1])
+		for j := 0; j < len(pairs); j += 2 {
+			if string(pairs[j]) == marshal.ValueField {
+				e.V, err = decodeCustom[T](d.codec, pairs[j+1])
 			}
 		}
 	}
 	if err != nil {
-		failed := c.codec.decodeError(reflect.TypeFor[T](), err, pairs...)
-		failed.err.entry = id
-		return Entry[T]{ID: id}, failed
+		*e = Entry[T]{ID: e.ID}
+		failed := d.codec.decodeError(reflect.TypeFor[T](), err, pairs...)
+		failed.err.entry = e.ID
+		return failed
 	}
-	return Entry[T]{id, v}, nil
+	return nil
 }

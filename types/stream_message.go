@@ -118,14 +118,15 @@ func yieldMessages[T any](ctx context.Context, g rawGroup, consumer string, yiel
 		yield(Message[T]{}, err)
 		return
 	}
-	c := entryCodecFor[T](&g.stream)
+	d := entryDecoder{entryCodec: entryCodecFor[T](&g.stream)}
 	for {
 		got, err := r.next(ctx)
 		if failed(err) {
 			yield(Message[T]{}, err)
 			return
 		}
-		entry, decodeErr := decodeEntry[T](&c, got.ids[0], got.parts)
+		var entry Entry[T]
+		decodeErr := decodeEntry(&d, got.entries, &entry)
 		if !yield(Message[T]{entry, got.tries, r, g}, joinErrors(err, decodeErr)) {
 			return
 		}

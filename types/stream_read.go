@@ -8,55 +8,25 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// entries holds copies of stream entries that have not been decoded yet.
-type entries struct {
-	ids   []EntryID
-	parts [][]byte
-	ends  []int // the end of each entry's fields in parts
-}
-
-// take appends copies of the given entries to r.
-func (r *entries) take(all command.Entries) {
-	var scratch []byte
-	for i := range all {
-		from := len(r.parts)
-		r.parts, scratch = all[i].Append(r.parts, scratch)
-		for j, p := range r.parts[from:] {
-			r.parts[from+j] = append([]byte(nil), p...)
-		}
-		scratch = scratch[:0]
-		r.ids = append(r.ids, EntryID(all[i].ID))
-		r.ends = append(r.ends, len(r.parts))
-	}
-}
-
-// pairs returns the alternating field names and values of entry i.
-func (r *entries) pairs(i int) [][]byte {
-	if i == 0 {
-		return r.parts[:r.ends[0]]
-	}
-	return r.parts[r.ends[i-1]:r.ends[i]]
-}
-
 // xrange runs XRANGE or XREVRANGE.
 func xrange(
 	ctx context.Context, h *rawHandle, def *command.Def[command.XRangeArgs, command.Entries],
 	first, last EntryID, n int64,
-) (r entries, err error) {
+) (r command.Entries, err error) {
 	a := command.XRangeArgs{Key: h.key()}
 	a.SetRange(command.EntryID(first), command.EntryID(last), n)
 	err = command.Do(ctx, h.tgt, def, h.key(), a, func(all command.Entries) error {
-		r.take(all)
+		r = all.Detach()
 		return nil
 	})
 	return r, err
 }
 
 // xread waits for entries with IDs greater than after, and returns a batch of them.
-func xread(ctx context.Context, h *rawHandle, after EntryID) (r entries, err error) {
+func xread(ctx context.Context, h *rawHandle, after EntryID) (r command.Entries, err error) {
 	a := command.XReadArgs{Keys: []engine.Key{h.key()}, IDs: [][]byte{[]byte(after.String())}, Count: batch, HasBlock: true}
 	err = command.DoWait(ctx, h.tgt, command.XRead, a, func(all []command.StreamRead) error {
-		r.take(all[0].Entries)
+		r = all[0].Entries.Detach()
 		return nil
 	})
 	return r, err
@@ -69,10 +39,10 @@ func newestID(ctx context.Context, h *rawHandle) (EntryID, error) {
 		return EntryID(id), err
 	}
 	r, err := xrange(ctx, h, command.XRevRange, EntryID{}, LastID, 1)
-	if len(r.ids) == 0 {
+	if len(r) == 0 {
 		return EntryID{}, err
 	}
-	return r.ids[0], err
+	return EntryID(r[0].ID), err
 }
 
 // A streamReader reads a stream in batches.
@@ -100,9 +70,9 @@ func newFollower(ctx context.Context, h rawHandle, after EntryID) streamReader {
 }
 
 // next returns the next batch, and reports whether another one may follow.
-func (r *streamReader) next(ctx context.Context) (page entries, more bool, err error) {
+func (r *streamReader) next(ctx context.Context) (page command.Entries, more bool, err error) {
 	if r.err != nil {
-		return entries{}, false, r.err
+		return nil, false, r.err
 	}
 	switch r.mode {
 	case readForward:
@@ -114,15 +84,15 @@ func (r *streamReader) next(ctx context.Context) (page entries, more bool, err e
 	case readBackward:
 		page, err = xrange(ctx, &r.raw, command.XRevRange, EntryID{}, r.position, batch)
 	}
-	if err != nil || len(page.ids) == 0 {
-		return entries{}, false, err
+	if err != nil || len(page) == 0 {
+		return nil, false, err
 	}
-	r.position = page.ids[len(page.ids)-1]
+	r.position = EntryID(page[len(page)-1].ID)
 	if r.mode == readBackward {
 		previous, _ := command.EntryID(r.position).Previous() // no entry has the ID 0-0
 		r.position = EntryID(previous)
 	}
-	return page, r.mode == readFollow || len(page.ids) == batch, nil
+	return page, r.mode == readFollow || len(page) == batch, nil
 }
 
 // readEntries returns an iterator over the entries that start reads.
@@ -131,15 +101,17 @@ func readEntries[T any](ctx context.Context, start streamReader) iter.Seq2[Entry
 }
 
 func yieldEntries[T any](ctx context.Context, r streamReader, yield func(Entry[T], error) bool) {
-	c := entryCodecFor[T](&r.raw)
+	d := entryDecoder{entryCodec: entryCodecFor[T](&r.raw)}
 	for {
 		page, more, err := r.next(ctx)
 		if err != nil {
 			yield(Entry[T]{}, err)
 			return
 		}
-		for i, id := range page.ids {
-			if !yield(decodeEntry[T](&c, id, page.pairs(i))) {
+		for i := range page {
+			var e Entry[T]
+			err := decodeEntry(&d, page[i:], &e)
+			if !yield(e, err) {
 				return
 			}
 		}

@@ -41,13 +41,13 @@ const (
 
 // A delivery holds at most one message that has not been decoded yet.
 type delivery struct {
-	entries
+	entries command.Entries
 	tries   int64
 	deleted []command.EntryID // pending messages that could not be claimed, because their entries were deleted
 }
 
 func (d *delivery) takeClaimed(c command.Claimed) error {
-	d.take(c.Entries)
+	d.entries = c.Entries.Detach()
 	d.tries = c.Deliveries
 	d.deleted = append(d.deleted, c.Deleted...)
 	return nil
@@ -77,18 +77,19 @@ func (r *receiver) next(ctx context.Context) (delivery, error) {
 		for _, id := range got.deleted {
 			r.logDeleted(id)
 		}
-		if len(got.ids) == 0 {
+		if len(got.entries) == 0 {
 			continue
 		}
-		if id := got.ids[0]; command.EntryID(r.last).Before(command.EntryID(id)) {
-			r.last = id
+		id := got.entries[0].ID
+		if command.EntryID(r.last).Before(id) {
+			r.last = EntryID(id)
 		}
-		if len(got.parts) > 0 {
+		if got.entries[0].Len() > 0 {
 			return got, err
 		}
 		// The entry was deleted, so there is nothing to deliver.
-		r.logDeleted(command.EntryID(got.ids[0]))
-		_, err = r.group.ack(ctx, r.claims.Consumer, got.ids)
+		r.logDeleted(id)
+		_, err = r.group.ack(ctx, r.claims.Consumer, []EntryID{EntryID(id)})
 		if err != nil && !errors.Is(err, command.ErrUnknown) {
 			return delivery{}, err
 		}
@@ -100,7 +101,7 @@ func (r *receiver) step(ctx context.Context, got *delivery) (err error) {
 	switch t := r.group.stream.tgt; {
 	case !r.backlogDone:
 		err = r.read(ctx, r.last.String(), got)
-		r.backlogDone = len(got.ids) == 0
+		r.backlogDone = len(got.entries) == 0
 		return err
 	case r.released.Swap(false), t.Remote != nil && t.Engine.Now() >= r.nextReleased:
 		return r.claimReleased(ctx, got)
@@ -148,7 +149,7 @@ func (r *receiver) firstReleased(ctx context.Context) (id command.EntryID, ok bo
 	return id, ok, err
 }
 
-// read reads at most one message for the consumer with XREADGROUP, and appends it to got. If the parameter after is
+// read reads at most one message for the consumer with XREADGROUP, and stores it in got. If the parameter after is
 // an entry ID, read takes the consumer's first pending message with a greater ID. If it is ">", read waits for a
 // new message, or until there may be a released one.
 func (r *receiver) read(ctx context.Context, after string, got *delivery) error {
@@ -163,9 +164,9 @@ func (r *receiver) read(ctx context.Context, after string, got *delivery) error 
 	a.Count = 1
 	a.HasBlock = true
 	return command.DoWait(ctx, r.group.stream.tgt, command.XReadGroup, a, func(all []command.StreamRead) error {
-		got.take(all[0].Entries)
+		got.entries = all[0].Entries.Detach()
 		got.tries = all[0].Deliveries
-		if after == ">" && len(got.ids) == 0 {
+		if after == ">" && len(got.entries) == 0 {
 			r.released.Store(true)
 		}
 		return nil
@@ -186,7 +187,7 @@ func (r *receiver) wait(ctx context.Context, got *delivery) error {
 	switch {
 	case short.Err() == nil || !errors.Is(err, context.Canceled) || errors.Is(err, command.ErrUnknown):
 		return err
-	case len(got.ids) > 0: // a message arrived before the timeout, and its delivery must still become durable
+	case len(got.entries) > 0: // a message arrived before the timeout, and its delivery must still become durable
 		return e.AwaitCommit(ctx, e.Latest())
 	}
 	return ctx.Err()

@@ -2,6 +2,8 @@ package types_test
 
 import (
 	"context"
+	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -170,4 +172,33 @@ func TestFollowStartsAtTheCall(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestStreamRangeAllocatesPerBatch(t *testing.T) {
+	s, ctx := newStore(t), t.Context()
+	x := types.NewStream[reading](s, "x")
+	for i := range 100 {
+		_, err := x.Add(ctx, reading{Sensor: "kitchen", Value: 1.5, Size: uint16(1000 + i), At: time.Unix(5, 6)})
+		require.NoError(t, err)
+	}
+	requireMaxAllocs(t, 25, func() { _, _ = x.Range(ctx, types.EntryID{}, types.LastID, 0) })
+}
+
+func TestStreamRangeOfEntriesWithDifferentFields(t *testing.T) {
+	s, ctx := newStore(t), t.Context()
+	x := types.NewStream[map[string]string](s, "x")
+	values := []string{"", "7", "-4000", "9223372036854775807", "007", strings.Repeat("a", 63), strings.Repeat("b", 64), strings.Repeat("c", 5000)}
+	var want []types.Entry[map[string]string]
+	for i := range 300 {
+		v := map[string]string{}
+		for j := range 1 + i/3%12 {
+			v[strconv.Itoa(j+i/7)] = values[(i+j)%len(values)]
+		}
+		id, err := x.Add(ctx, v)
+		require.NoError(t, err)
+		want = append(want, types.Entry[map[string]string]{ID: id, V: v})
+	}
+	got, err := x.Range(ctx, types.EntryID{}, types.LastID, 0)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
 }

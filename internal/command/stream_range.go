@@ -1,9 +1,10 @@
 package command
 
 import (
+	"slices"
+
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/ds/packed"
 	"github.com/residedb/reside/internal/ds/stream"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/wire"
@@ -58,6 +59,26 @@ func (a *XRangeArgs) SetRange(first, last stream.ID, count int64) {
 // if the command requested zero entries.
 type Entries []stream.Entry
 
+// add appends e, an entry of s, to a list that will have at most limit entries. A limit of 0 means no limit.
+func (all Entries) add(e *stream.Entry, s *stream.Stream, limit int64) Entries {
+	// Most reads return either very few entries or a full batch.
+	const few, batch = 4, 128
+	if len(all) == few {
+		expected := min(int64(s.Entries()), batch)
+		if limit > 0 {
+			expected = min(expected, limit)
+		}
+		all = slices.Grow(all, int(expected)-few)
+	}
+	return append(all, *e)
+}
+
+// Detach changes the entries so that they remain valid after the transaction has ended, and returns them.
+func (all Entries) Detach() Entries {
+	stream.Detach(all)
+	return all
+}
+
 // XRange and XRevRange define XRANGE and XREVRANGE.
 var (
 	XRange = define(Info{Name: "xrange", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
@@ -79,7 +100,7 @@ func xrange(read func(s *stream.Stream, first, last stream.ID, fn func(*stream.E
 		}
 		all := Entries{}
 		read(s, a.first, a.last, func(e *stream.Entry) bool {
-			all = append(all, *e)
+			all = all.add(e, s, a.Count)
 			err = tx.BeginRead(s, len(all)) // the size of the range is not known in advance
 			return err == nil && (!a.HasCount || int64(len(all)) < a.Count)
 		})
@@ -97,34 +118,30 @@ var entriesReply = reply.Codec[Entries]{Put: func(w *wire.Writer, all Entries) {
 
 func putEntries(w *wire.Writer, all Entries) {
 	w.Array(len(all))
+	var scratch []byte
 	for i := range all {
-		putEntry(w, &all[i])
+		w.Array(2)
+		scratch = putEntryParts(w, &all[i], scratch)
 	}
 }
 
 func putEntry(w *wire.Writer, e *stream.Entry) {
 	w.Array(2)
-	putEntryParts(w, e)
+	putEntryParts(w, e, nil)
 }
 
-// putEntryParts writes the ID and the fields of e as two values.
-func putEntryParts(w *wire.Writer, e *stream.Entry) {
+// putEntryParts writes the ID and the fields of e as two values. It formats integers in scratch, and returns it for reuse.
+func putEntryParts(w *wire.Writer, e *stream.Entry, scratch []byte) []byte {
 	putID(w, e.ID)
 	if e.Len() == 0 { // a pending entry that has been deleted
 		w.NullArray()
-		return
+		return scratch
 	}
-	w.Array(2 * e.Len())
-	var scratch [20]byte
-	put := func(v packed.Element) {
-		if v.IsInt {
-			w.Bulk(v.Append(scratch[:0]))
-		} else {
-			w.Bulk(v.Bytes)
-		}
+	var few [16][]byte
+	pairs, scratch := e.Append(few[:0], scratch[:0])
+	w.Array(len(pairs))
+	for _, b := range pairs {
+		w.Bulk(b)
 	}
-	e.Each(func(name, value packed.Element) {
-		put(name)
-		put(value)
-	})
+	return scratch
 }

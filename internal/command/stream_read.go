@@ -186,7 +186,7 @@ func (a *XReadArgs) checkRepeats(tx *engine.Tx) error {
 // entriesFrom returns up to limit entries of s, starting at ID first. A limit of 0 means no limit.
 func entriesFrom(s *stream.Stream, first stream.ID, limit int64) (all Entries) {
 	s.Range(first, stream.Max, func(e *stream.Entry) bool {
-		all = append(all, *e)
+		all = all.add(e, s, limit)
 		return int64(len(all)) != limit
 	})
 	return all
@@ -217,13 +217,14 @@ func (r *StreamRead) put(w *wire.Writer) {
 		return
 	}
 	w.Array(len(r.Entries))
+	var scratch []byte
 	for i := range r.Entries {
 		var was PendingEntry
 		if i < len(r.claimed) {
 			was = r.claimed[i]
 		}
 		w.Array(4)
-		putEntryParts(w, &r.Entries[i])
+		scratch = putEntryParts(w, &r.Entries[i], scratch)
 		w.Int(was.Idle)
 		w.Int(was.Count)
 	}

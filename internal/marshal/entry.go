@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/msgpack"
 )
@@ -47,7 +48,7 @@ func (l *Layout) Encode(e *Entry, v reflect.Value, mode msgpack.Mode) error {
 		}
 	}
 	for _, f := range l.fields[:l.written] {
-		field, ok := msgpack.Field(v, f.path, false)
+		field, ok := f.in(v, false)
 		if !ok {
 			continue
 		}
@@ -87,25 +88,40 @@ func (e *Entry) addAppended(name string, buf []byte) error {
 
 func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 
+// Strings provides the memory for the strings of decoded entries. The zero value gives each string its own allocation.
+type Strings struct {
+	Expected int // an estimate of the total length of the strings that remain to be decoded
+	arena    short.Arena
+}
+
+func (s *Strings) clone(b []byte) string { return s.arena.String(b, s.Expected) }
+
 // Decode decodes alternating field names and values into v, which must be zero. It ignores fields that the type does
 // not have, unless there are no others, or one seems to have been renamed. The error does not reveal the stored bytes.
-func (l *Layout) Decode(pairs [][]byte, v reflect.Value) error {
+func (l *Layout) Decode(pairs [][]byte, v reflect.Value, text *Strings) error {
 	if l.element != 0 {
-		return l.decodeMap(pairs, v)
+		return l.decodeMap(pairs, v, text)
 	}
 	var few [32]bool
 	decoded := append(few[:0], make([]bool, len(l.fields))...)
 	unknown := 0
+	inOrder := true // the names so far are those of the first fields
 	for i := 0; i < len(pairs); i += 2 {
-		at := l.find(pairs[i], decoded)
+		at := i / 2
+		inOrder = inOrder && at < len(l.fields) && l.fields[at].name == string(pairs[i])
+		if !inOrder {
+			at = l.find(pairs[i], decoded)
+		}
 		if at < 0 {
 			unknown++
 			continue
 		}
 		f := &l.fields[at]
-		field, _ := msgpack.Field(v, f.path, true)
-		field.SetZero()
-		if err := decodeField(pairs[i+1], field, f.form); err != nil {
+		field, _ := f.in(v, true)
+		if f.form < String { // the plain formats replace the whole value
+			field.SetZero()
+		}
+		if err := text.decodeField(pairs[i+1], field, f.form); err != nil {
 			return invalidField("field "+f.name, field.Type(), err)
 		}
 		if f.form == Float && isRounded(pairs[i+1], field) {
@@ -119,6 +135,15 @@ func (l *Layout) Decode(pairs [][]byte, v reflect.Value) error {
 	if unknown == len(pairs)/2 {
 		return ErrNoKnownField
 	}
+	return nil
+}
+
+// decodeField is like the function decodeField, but a string is allocated from s.
+func (s *Strings) decodeField(b []byte, v reflect.Value, form Format) error {
+	if form != String {
+		return decodeField(b, v, form)
+	}
+	v.SetString(s.clone(b))
 	return nil
 }
 
@@ -168,14 +193,19 @@ func (l *Layout) find(name []byte, decoded []bool) int {
 	return at
 }
 
-func (l *Layout) decodeMap(pairs [][]byte, v reflect.Value) error {
+func (l *Layout) decodeMap(pairs [][]byte, v reflect.Value, text *Strings) error {
 	v.Set(reflect.MakeMapWithSize(l.typ, len(pairs)/2))
+	key := reflect.New(l.typ.Key()).Elem()
+	var element reflect.Value
 	for i := 0; i < len(pairs); i += 2 {
-		element := reflect.New(l.typ.Elem()).Elem()
-		if err := decodeField(pairs[i+1], element, l.element); err != nil {
+		if i == 0 || l.element < String { // the other formats may call a method that retains its receiver
+			element = reflect.New(l.typ.Elem()).Elem()
+		}
+		if err := text.decodeField(pairs[i+1], element, l.element); err != nil {
 			return invalidField("a field", l.typ.Elem(), err)
 		}
-		v.SetMapIndex(reflect.ValueOf(string(pairs[i])).Convert(l.typ.Key()), element)
+		key.SetString(text.clone(pairs[i]))
+		v.SetMapIndex(key, element)
 	}
 	return nil
 }

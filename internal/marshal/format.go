@@ -93,6 +93,12 @@ func appendField(dst []byte, v reflect.Value, form Format, mode msgpack.Mode) ([
 		return strconv.AppendFloat(dst, v.Float(), 'g', -1, v.Type().Bits()), nil
 	case Text:
 		return AppendText(dst, v)
+	case Time:
+		// The general case below explains an error.
+		t, _ := reflect.TypeAssert[time.Time](v)
+		if b, err := t.AppendBinary(dst); err == nil {
+			return b, nil
+		}
 	}
 	p := reflect.New(v.Type())
 	p.Elem().Set(v)
@@ -132,7 +138,7 @@ func decodeField(b []byte, v reflect.Value, form Format) (err error) {
 	case Time:
 		var t time.Time
 		err = t.UnmarshalBinary(b)
-		v.Set(reflect.ValueOf(t.UTC()))
+		*timeAt(v) = t.UTC()
 	default:
 		err = msgpack.DecodeBinary(b, v.Addr().Interface())
 	}

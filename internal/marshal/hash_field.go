@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/msgpack"
 )
@@ -121,7 +122,7 @@ func (f *HashField) isOmitted(v reflect.Value) bool {
 	return v.IsZero()
 }
 
-func timeAt(v reflect.Value) *time.Time { return v.Addr().Interface().(*time.Time) }
+func timeAt(v reflect.Value) *time.Time { return (*time.Time)(unsafe.Pointer(v.UnsafeAddr())) }
 
 // append appends the text of v, an addressable value of type f.typ, to dst.
 func (f *HashField) append(dst []byte, v reflect.Value) ([]byte, error) {

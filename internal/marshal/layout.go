@@ -35,6 +35,16 @@ type entryField struct {
 	form      Format
 }
 
+// in is like [msgpack.Field] for the field f of v.
+func (f *entryField) in(v reflect.Value, alloc bool) (_ reflect.Value, ok bool) {
+	if len(f.path) == 1 {
+		if field := v.Field(f.path[0]); field.CanSet() {
+			return field, true
+		}
+	}
+	return msgpack.Field(v, f.path, alloc)
+}
+
 type layoutKey struct {
 	typ  reflect.Type
 	text bool

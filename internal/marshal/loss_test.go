@@ -60,7 +60,7 @@ func readBack(t *testing.T, v any, typ reflect.Type) (got [2]any, errs [2]error)
 	require.NoError(t, err)
 	value := reflect.New(typ).Elem()
 	entry := reflect.New(typ).Elem()
-	errs = [2]error{Decode(b, value), LayoutOf(typ, false).Decode(pairs, entry)}
+	errs = [2]error{Decode(b, value), LayoutOf(typ, false).Decode(pairs, entry, new(Strings))}
 	return [2]any{value.Interface(), entry.Interface()}, errs
 }
 

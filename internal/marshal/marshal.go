@@ -67,7 +67,7 @@ func DecodeFields(pairs [][]byte, v reflect.Value) error {
 	case l.element == 0 && len(pairs) == 0: // the reply of HGETALL for a missing key
 		return nil
 	}
-	if err := l.Decode(pairs, v); err != nil {
+	if err := l.Decode(pairs, v, new(Strings)); err != nil {
 		v.SetZero()
 		return explainDecode(err)
 	}

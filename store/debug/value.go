@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/residedb/reside/internal/ds/packed"
 	"github.com/residedb/reside/internal/ds/stream"
 	"github.com/residedb/reside/internal/ds/zset"
 	"github.com/residedb/reside/internal/engine"
@@ -226,24 +225,14 @@ func (v *keyView) copyStream(s *stream.Stream, from position) (next position) {
 				return false
 			}
 			label := e.ID.String()
-			fields := 0
-			e.Each(func(name, value packed.Element) {
-				fields++
-				if fields > maxStreamFields {
-					v.Omitted++
-					return
-				}
-				v.add(label, elementBytes(name), elementBytes(value), "")
+			pairs, _ := e.Append(nil, nil)
+			shown := min(e.Len(), maxStreamFields)
+			for i := range shown {
+				v.add(label, pairs[2*i], pairs[2*i+1], "")
 				label = ""
-			})
+			}
+			v.Omitted += e.Len() - shown
 			return true
 		})
 	return next
-}
-
-func elementBytes(e packed.Element) []byte {
-	if e.IsInt {
-		return e.Append(nil)
-	}
-	return e.Bytes
 }

@@ -3,6 +3,7 @@ package packed
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"strconv"
 )
 
@@ -132,6 +133,57 @@ func First(b []byte) (e Element, size int) {
 	}
 	e, size, _ = Next(b)
 	return e, size
+}
+
+// FirstInt is like First for an element that is an integer.
+func FirstInt(b []byte) (n int64, size int) {
+	if b[0] < 0x80 {
+		return int64(b[0]), 2
+	}
+	e, size := First(b)
+	return e.Int, size
+}
+
+// isShortText reports whether c is the first byte of a string of less than 64 bytes. Such an element consists of c, the
+// string, and one byte of backlen.
+func isShortText(c byte) bool { return c&0xc0 == 0x80 }
+
+// Texts sets dst[0], dst[step], dst[2*step] and so on to the texts of the first listpack elements in b, which must be
+// valid. Strings alias b. Integers are appended to scratch, which Texts returns.
+func Texts(dst [][]byte, step int, b, scratch []byte) []byte {
+	at := 0
+	for i := 0; i < len(dst); i += step {
+		if c := b[at]; isShortText(c) {
+			end := at + 1 + int(c&0x3f)
+			dst[i] = b[at+1 : end : end]
+			at = end + 1
+			continue
+		}
+		e, size := First(b[at:])
+		at += size
+		if e.IsInt {
+			from := len(scratch)
+			scratch = strconv.AppendInt(scratch, e.Int, 10)
+			e.Bytes = slices.Clip(scratch[from:])
+		}
+		dst[i] = e.Bytes
+	}
+	return scratch
+}
+
+// Skip returns the encoded size of the first n listpack elements in b, which must be valid.
+func Skip(b []byte, n int) (size int) {
+	for range n {
+		switch c := b[size]; {
+		case c < 0x80:
+			size += 2
+		case isShortText(c):
+			size += 2 + int(c&0x3f)
+		default:
+			size += Size(b[size:])
+		}
+	}
+	return size
 }
 
 // Size returns the encoded size of the first listpack element in b, which must be valid.

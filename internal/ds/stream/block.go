@@ -118,8 +118,8 @@ type entry struct {
 	flags   byte
 }
 
-// read decodes the entry at offset at, which must be valid.
-func (b *block) read(at int) (e entry) {
+// read decodes the entry at offset at, which must be valid, into e.
+func (b *block) read(at int, e *entry) {
 	d := b.data
 	e.at = at
 	e.flags = d[at]
@@ -130,26 +130,24 @@ func (b *block) read(at int) (e entry) {
 	if e.flags&flagSame != 0 {
 		e.names = d[b.names:b.entries]
 	} else {
-		n, size := packed.First(d[at:])
-		e.fields = int(n.Int)
+		n, size := packed.FirstInt(d[at:])
+		e.names = nil
+		e.fields = int(n)
 		items = 2 * e.fields
 		at += size
 	}
 	from := at
-	for range items {
-		at += packed.Size(d[at:])
-	}
+	at += packed.Skip(d[at:], items)
 	e.values = d[from:at:at]
 	e.end = at + packed.Size(d[at:]) // skip the trailing element count
-	return e
 }
 
 // readID decodes the ID at offset at into id and returns the offset after it.
 func (b *block) readID(at int, id *ID) int {
-	ms, size := packed.First(b.data[at:])
+	ms, size := packed.FirstInt(b.data[at:])
 	at += size
-	seq, size := packed.First(b.data[at:])
-	*id = ID{b.id.Ms + uint64(ms.Int), b.id.Seq + uint64(seq.Int)}
+	seq, size := packed.FirstInt(b.data[at:])
+	*id = ID{b.id.Ms + uint64(ms), b.id.Seq + uint64(seq)}
 	return at + size
 }
 
@@ -168,7 +166,7 @@ func (b *block) each(from ID, fn func(e *entry) bool) bool {
 	}
 	var e entry // reused for all calls
 	for at < len(b.data) {
-		e = b.read(at)
+		b.read(at, &e)
 		if e.flags&flagDeleted == 0 && !e.ID.Before(from) && !fn(&e) {
 			return false
 		}
@@ -186,7 +184,7 @@ func (b *block) backward(fn func(e *entry) bool) bool {
 		for range n.Int {
 			at -= packed.Last(b.data[:at])
 		}
-		e = b.read(at)
+		b.read(at, &e)
 		if e.flags&flagDeleted == 0 && !fn(&e) {
 			return false
 		}
@@ -212,7 +210,8 @@ func (b *block) trimDeleted() {
 	deletedSoFar := 0
 	elementsSoFar := elements
 	for at := end; at < len(b.data); {
-		e := b.read(at)
+		var e entry
+		b.read(at, &e)
 		count, _ := packed.First(b.data[e.end-packed.Last(b.data[:e.end]):])
 		at = e.end
 		elementsSoFar += int(count.Int) + 1

@@ -1,6 +1,10 @@
 package stream
 
-import "github.com/residedb/reside/internal/ds/packed"
+import (
+	"slices"
+
+	"github.com/residedb/reside/internal/ds/packed"
+)
 
 // Entry is a stream entry. It aliases the stream's memory and is valid until the stream is modified.
 type Entry struct {
@@ -22,41 +26,55 @@ func EntryOf(id ID, pairs [][]byte) Entry {
 // Len returns the number of fields.
 func (e *Entry) Len() int { return e.fields }
 
-// Each calls fn with every field in order. A name may occur more than once.
-func (e *Entry) Each(fn func(name, value packed.Element)) {
-	names := e.names
-	values := e.values
-	next := func(b *[]byte) packed.Element {
-		v, size := packed.First(*b)
-		*b = (*b)[size:]
-		return v
+// Size returns the number of bytes that the entry's fields occupy, without the names that it shares with other entries.
+func (e *Entry) Size() int { return len(e.values) }
+
+// Append appends the entry's alternating field names and values to parts. A name may occur more than once. Integers
+// are appended to scratch, and other elements alias the entry. It returns both extended slices.
+func (e *Entry) Append(parts [][]byte, scratch []byte) ([][]byte, []byte) {
+	from := len(parts)
+	parts = slices.Grow(parts, 2*e.fields)[:from+2*e.fields]
+	if e.names == nil || e.fields == 0 {
+		return parts, packed.Texts(parts[from:], 1, e.values, scratch)
 	}
-	for range e.fields {
-		var name packed.Element
-		if e.names != nil {
-			name = next(&names)
-		} else {
-			name = next(&values)
+	scratch = packed.Texts(parts[from:], 2, e.names, scratch)
+	return parts, packed.Texts(parts[from+1:], 2, e.values, scratch)
+}
+
+// Detach moves the fields of the entries into one new allocation, so that they no longer alias their stream.
+func Detach(entries []Entry) {
+	size := 0
+	var names []byte
+	for i := range entries {
+		e := &entries[i]
+		size += len(e.values)
+		if e.hasOtherNames(names) {
+			names = e.names
+			size += len(names)
 		}
-		fn(name, next(&values))
+	}
+
+	buf := make([]byte, 0, size)
+	clone := func(b []byte) []byte {
+		buf = append(buf, b...)
+		return buf[len(buf)-len(b):]
+	}
+	names = nil
+	var cloned []byte // the copy of names, which most entries of a block share
+	for i := range entries {
+		e := &entries[i]
+		e.values = clone(e.values)
+		if e.hasOtherNames(names) {
+			names = e.names
+			cloned = clone(names)
+		}
+		if e.names != nil {
+			e.names = cloned
+		}
 	}
 }
 
-// Append appends the entry's alternating field names and values to parts. Integers are formatted into scratch, and
-// other elements alias the entry. It returns both extended slices.
-func (e *Entry) Append(parts [][]byte, scratch []byte) ([][]byte, []byte) {
-	add := func(v packed.Element) {
-		if !v.IsInt {
-			parts = append(parts, v.Bytes)
-			return
-		}
-		at := len(scratch)
-		scratch = v.Append(scratch)
-		parts = append(parts, scratch[at:len(scratch):len(scratch)])
-	}
-	e.Each(func(name, value packed.Element) {
-		add(name)
-		add(value)
-	})
-	return parts, scratch
+// hasOtherNames reports whether e uses the names of its block, and those are at another address than names.
+func (e *Entry) hasOtherNames(names []byte) bool {
+	return e.names != nil && (names == nil || &names[0] != &e.names[0])
 }
