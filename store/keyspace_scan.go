@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/command"
@@ -123,11 +124,11 @@ func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, filter
 			yield("", err)
 			return false
 		}
-		for _, b := range page.Items {
-			if len(filter) > 0 && !glob.Match(filter, b) {
-				continue
-			}
-			if !yield(string(b), nil) {
+		if len(filter) > 0 {
+			page.Items = slices.DeleteFunc(page.Items, func(b []byte) bool { return !glob.Match(filter, b) })
+		}
+		for _, key := range copyKeys(page.Items) {
+			if !yield(key, nil) {
 				return false
 			}
 		}

@@ -6,7 +6,7 @@ type sliceArena struct {
 	block []byte // the block being filled
 }
 
-// Blocks are small, so that a caller that retains one slice pins little other memory.
+// Blocks double in size, so that a few short slices waste little memory.
 const minBlock, maxBlock = 64, 4096
 
 func (p *sliceArena) add(b []byte) {

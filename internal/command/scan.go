@@ -143,20 +143,26 @@ func (p *Page) score(f float64) []byte {
 	return strconv.AppendFloat(nil, f, 'g', 17, 64)
 }
 
-// scanBuckets calls step for successive hash table buckets until it has seen COUNT elements or 10*COUNT buckets, or
-// the scan is complete. It returns the next cursor. step returns the next cursor and the number of elements in its
-// bucket.
-func (a *ScanArgs) scanBuckets(step func(cursor uint64) (next uint64, seen int)) uint64 {
+// scanSteps calls step until it has seen COUNT elements or made 10*COUNT steps, or the scan is complete. It returns the
+// next cursor. step visits up to about n elements, and returns the next cursor and the number that it has visited.
+func (a *ScanArgs) scanSteps(step func(cursor uint64, n int) (next uint64, seen int)) uint64 {
 	cursor := a.Cursor
-	var seen int64
+	left := a.count()
 	for tries := a.count() * 10; ; tries-- {
-		next, n := step(cursor)
+		next, seen := step(cursor, int(min(left, math.MaxInt32)))
 		cursor = next
-		seen += int64(n)
-		if cursor == 0 || seen >= a.count() || tries <= 1 {
+		left -= int64(seen)
+		if cursor == 0 || left <= 0 || tries <= 1 {
 			return cursor
 		}
 	}
+}
+
+// pageSize estimates the number of elements in a page of a collection of the given length.
+func (a *ScanArgs) pageSize(length int) int {
+	const overshoot = 8 // a step ends with a whole bucket
+	const limit = 1024  // a pattern may match few elements
+	return min(int(min(a.count(), limit))+overshoot, length)
 }
 
 // Scan defines SCAN.
@@ -164,23 +170,22 @@ var Scan = define(Info{Name: "scan", Group: "generic", Since: "2.8.0", Flags: Re
 	Scope: ScopeCursor, Summary: "Returns a batch of the keys and the next cursor."},
 	(*ScanArgs).keys, scan, &page)
 
-func scan(tx *engine.Tx, a ScanArgs) (p Page, err error) {
-	p.Cursor = a.Cursor
-	p.Items = [][]byte{}
-	var seen int64
-	for tries := a.count() * 10; ; tries-- {
-		p.Cursor, err = tx.Scan(a.DB, p.Cursor, func(key []byte) bool {
+func scan(tx *engine.Tx, a ScanArgs) (Page, error) {
+	keys := sliceArena{list: [][]byte{}}
+	var err error
+	cursor := a.scanSteps(func(cursor uint64, n int) (next uint64, seen int) {
+		// After an error, next is 0, which ends the scan.
+		next, err = tx.Scan(a.DB, cursor, n, func(key []byte) bool {
 			seen++
 			return a.matches(key)
 		}, func(e *engine.Entry) {
 			if !a.HasTyp || bytes.EqualFold(a.Type, []byte(e.Kind().String())) {
-				p.Items = append(p.Items, bytes.Clone(nonNil(e.Key())))
+				keys.add(e.Key())
 			}
 		})
-		if err != nil || p.Cursor == 0 || seen >= a.count() || tries <= 1 {
-			return p, err
-		}
-	}
+		return next, seen
+	})
+	return Page{Cursor: cursor, Items: keys.list}, err
 }
 
 // HScan defines HSCAN.
@@ -196,10 +201,10 @@ func hscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 	if a.argErr != nil {
 		return Page{}, a.argErr
 	}
-	items := [][]byte{}
-	cursor := a.scanBuckets(func(cursor uint64) (next uint64, n int) {
-		next = h.Scan(cursor, func(f, v []byte, hidden bool) {
-			n++
+	items := tx.MakeSlices(2 * a.pageSize(h.Hash().Len()))
+	cursor := a.scanSteps(func(cursor uint64, n int) (next uint64, seen int) {
+		next = h.Scan(cursor, n, func(f, v []byte, hidden bool) {
+			seen++
 			if hidden || !a.matches(f) {
 				return
 			}
@@ -208,7 +213,7 @@ func hscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 				items = append(items, nonNil(v))
 			}
 		})
-		return next, n
+		return next, seen
 	})
 	return Page{Cursor: cursor, Items: items}, nil
 }
@@ -226,17 +231,17 @@ func sscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 	if a.argErr != nil {
 		return Page{}, a.argErr
 	}
-	items := [][]byte{}
-	cursor := a.scanBuckets(func(cursor uint64) (next uint64, n int) {
-		next = e.Set().Scan(cursor, func(m []byte) {
-			n++
+	items := newMemberList(tx, a.pageSize(e.Set().Len()), e.Set())
+	cursor := a.scanSteps(func(cursor uint64, n int) (next uint64, seen int) {
+		next = e.Set().Scan(cursor, n, func(m []byte) {
+			seen++
 			if a.matches(m) {
-				items = append(items, bytes.Clone(nonNil(m)))
+				items.add(m)
 			}
 		})
-		return next, n
+		return next, seen
 	})
-	return Page{Cursor: cursor, Items: items}, nil
+	return Page{Cursor: cursor, Items: items.members}, nil
 }
 
 // ZScan defines ZSCAN.
@@ -252,10 +257,14 @@ func zscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 	if a.argErr != nil {
 		return Page{}, a.argErr
 	}
-	p := Page{Items: [][]byte{}, packed: e.Encoding() == "listpack"}
-	p.Cursor = a.scanBuckets(func(cursor uint64) (next uint64, n int) {
-		next = e.ZSet().Scan(cursor, func(m zset.Entry) {
-			n++
+	size := a.pageSize(e.ZSet().Len())
+	p := Page{Items: tx.MakeSlices(size), packed: e.Encoding() == "listpack"}
+	if !a.NoScores {
+		p.Scores = make([]float64, 0, size)
+	}
+	p.Cursor = a.scanSteps(func(cursor uint64, n int) (next uint64, seen int) {
+		next = e.ZSet().Scan(cursor, n, func(m zset.Entry) {
+			seen++
 			if !a.matches(m.Member) {
 				return
 			}
@@ -264,7 +273,7 @@ func zscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 				p.Scores = append(p.Scores, m.Score)
 			}
 		})
-		return next, n
+		return next, seen
 	})
 	return p, nil
 }

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"context"
 
 	"github.com/residedb/reside/internal/command/arg"
@@ -160,23 +159,16 @@ var SMembers = define(Info{Name: "smembers", Group: "set", Since: "1.0.0", Flags
 		if err != nil {
 			return nil, err
 		}
-		return allMembers(s), nil
+		return allMembers(tx, s), nil
 	}, &reply.Members)
 
-func allMembers(s *set.Set) [][]byte {
+func allMembers(tx *engine.Tx, s *set.Set) [][]byte {
 	if s == nil {
 		return [][]byte{}
 	}
-	all := make([][]byte, 0, s.Len())
-	_, ints := s.Ints()
-	s.Each(func(m []byte) bool {
-		if ints {
-			m = bytes.Clone(m)
-		}
-		all = append(all, nonNil(m))
-		return true
-	})
-	return all
+	all := newMemberList(tx, s.Len(), s)
+	s.Each(all.add)
+	return all.members
 }
 
 // SMoveArgs are the arguments of SMOVE.

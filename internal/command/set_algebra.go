@@ -27,8 +27,9 @@ func (a *StoreArgs) as(w *arg.Walker, f arg.KeyFlags) {
 	w.KeyList(&a.Keys, arg.RO|arg.Access, 0)
 }
 
-// A combine computes the members that result from a set operation. A nil set represents a missing key.
-type combine func(sets []*set.Set) [][]byte
+// A combine computes the members that result from a set operation. A nil set represents a missing key. The result is
+// valid until the transaction ends.
+type combine func(tx *engine.Tx, sets []*set.Set) [][]byte
 
 // The intersection, union and difference commands, and their STORE forms.
 var (
@@ -48,7 +49,7 @@ func algebra(name, summary string, f combine) *Def[KeysArgs, [][]byte] {
 			if err != nil {
 				return nil, err
 			}
-			return f(sets), nil
+			return f(tx, sets), nil
 		}, &reply.Members)
 }
 
@@ -60,7 +61,7 @@ func algebraStore(ev event.Name, summary string, f combine, walk func(*StoreArgs
 			if err != nil {
 				return 0, err
 			}
-			return storeSet(tx.As(ev), a.Dst, f(sets))
+			return storeSet(tx.As(ev), a.Dst, f(tx, sets))
 		}, &reply.Int)
 }
 
@@ -98,24 +99,38 @@ func findSets(tx *engine.Tx, keys []engine.Key) ([]*set.Set, error) {
 	return sets, nil
 }
 
-func intersect(sets []*set.Set) [][]byte {
-	return collect(sets, 0, eachInter)
+func intersect(tx *engine.Tx, sets []*set.Set) [][]byte {
+	if slices.Contains(sets, nil) {
+		return [][]byte{}
+	}
+	const maxReserved = 512 // the intersection of large sets may well be small
+	found := newMemberList(tx, min(slices.MinFunc(sets, compareLen).Len(), maxReserved), sets...)
+	eachInter(sets, found.add)
+	return found.members
 }
 
-// collect returns the members that the callback walk, such as eachUnion, yields for sets. sizeHint is the expected
-// number of members. If any set is an intset, collect copies the members, because the text of an integer is valid
-// only while it is being yielded.
-func collect(sets []*set.Set, sizeHint int, walk func(sets []*set.Set, fn func(m []byte) bool)) [][]byte {
-	found := make([][]byte, 0, sizeHint)
-	ints := slices.ContainsFunc(sets, isIntset)
-	walk(sets, func(m []byte) bool {
-		if ints {
-			m = slices.Clone(m)
-		}
-		found = append(found, nonNil(m))
-		return true
-	})
-	return found
+func compareLen(a, b *set.Set) int { return a.Len() - b.Len() }
+
+// A memberList collects members of sets for a result that is valid until the transaction ends.
+type memberList struct {
+	tx      *engine.Tx
+	copies  bool // the text of an intset's member is valid only while it is being yielded
+	members [][]byte
+}
+
+// newMemberList returns an empty list for about n members of sets.
+func newMemberList(tx *engine.Tx, n int, sets ...*set.Set) memberList {
+	return memberList{tx, slices.ContainsFunc(sets, isIntset), tx.MakeSlices(max(n, 1))}
+}
+
+// add appends m. It returns true, so that it can be passed to [set.Set.Each].
+func (l *memberList) add(m []byte) bool {
+	if l.copies {
+		l.members = append(l.members, l.tx.Copy(m))
+	} else {
+		l.members = append(l.members, nonNil(m))
+	}
+	return true
 }
 
 func isIntset(s *set.Set) bool {
@@ -133,44 +148,69 @@ func eachInter(sets []*set.Set, fn func(m []byte) bool) {
 		return
 	}
 	sets = slices.Clone(sets)
-	slices.SortStableFunc(sets, func(a, b *set.Set) int { return a.Len() - b.Len() })
-	if len(sets) == 1 {
-		sets[0].Each(fn)
+	slices.SortStableFunc(sets, compareLen)
+	eachJoined(sets[0], sets[1:], true, fn)
+}
+
+// eachJoined calls fn for each member of s that is in all of others or, if shared is false, in none of them.
+func eachJoined(s *set.Set, others []*set.Set, shared bool, fn func(m []byte) bool) {
+	if len(others) == 0 {
+		s.Each(fn)
 		return
 	}
-	sets[0].Join(sets[1], true, func(m []byte) bool {
-		return !allHave(sets[2:], m) || fn(m)
+	if len(others) == 1 {
+		s.Join(others[0], shared, fn)
+		return
+	}
+
+	// A Lookup is large, so only the first few sets get one.
+	indexed := make([]set.Lookup, min(len(others)-1, maxProbedSets))
+	for i := range indexed {
+		indexed[i].Init(others[1+i], s.Len())
+	}
+	s.Join(others[0], shared, func(m []byte) bool {
+		for i := range indexed {
+			if indexed[i].Contains(m) != shared {
+				return true
+			}
+		}
+		for _, other := range others[1+len(indexed):] {
+			if other.Contains(m) != shared {
+				return true
+			}
+		}
+		return fn(m)
 	})
 }
 
-func allHave(sets []*set.Set, m []byte) bool {
-	return !slices.ContainsFunc(sets, func(s *set.Set) bool { return !s.Contains(m) })
-}
-
-func anyHas(sets []*set.Set, m []byte) bool {
-	return slices.ContainsFunc(sets, func(s *set.Set) bool { return s.Contains(m) })
-}
-
-func union(sets []*set.Set) [][]byte {
+func union(tx *engine.Tx, sets []*set.Set) [][]byte {
 	sets = distinctSets(sets)
-	if slices.ContainsFunc(sets, func(s *set.Set) bool { return s.Buckets() > 0 }) {
-		largest := slices.MaxFunc(sets, func(a, b *set.Set) int { return a.Len() - b.Len() })
-		return collect(sets, largest.Len(), eachUnion)
+	if len(sets) == 0 {
+		return [][]byte{}
 	}
-	// Merge small sets into one, which yields the same order as Redis.
-	lim := set.DefaultLimits()
-	all := set.New(nil, lim)
-	for i, s := range sets {
-		if i == 0 {
-			all = s.Clone()
-			continue
+
+	// Redis adds the members to one set, whose encoding determines their order. For packed sets, that is the order of
+	// eachUnion, and a hash table has no particular order.
+	isHashTable := func(s *set.Set) bool { return s.Buckets() > 0 }
+	keepsOrder := len(sets) <= maxProbedSets && !slices.ContainsFunc(sets, isIntset)
+	if keepsOrder || slices.ContainsFunc(sets, isHashTable) {
+		total := 0
+		for _, s := range sets {
+			total += s.Len()
 		}
+		found := newMemberList(tx, min(total, 2*slices.MaxFunc(sets, compareLen).Len()), sets...)
+		eachUnion(sets, found.add)
+		return found.members
+	}
+	lim := set.DefaultLimits()
+	all := sets[0].Clone()
+	for _, s := range sets[1:] {
 		s.Each(func(m []byte) bool {
 			all.Add(m, lim)
 			return true
 		})
 	}
-	return allMembers(all)
+	return allMembers(tx, all)
 }
 
 // maxProbedSets is the number of sets up to which looking up a member in each is faster than merging them first.
@@ -193,7 +233,7 @@ func eachUnion(sets []*set.Set, fn func(m []byte) bool) {
 		return
 	}
 	for i, s := range sets {
-		eachDiff(s, sets[:i], fn)
+		eachJoined(s, sets[:i], false, fn)
 	}
 }
 
@@ -216,18 +256,7 @@ func worthMerging(n, others, total int) bool {
 	return others > maxProbedSets && int64(n)*int64(others) > maxProbedSets*int64(total)
 }
 
-// eachDiff calls fn for each member of s that is in none of others.
-func eachDiff(s *set.Set, others []*set.Set, fn func(m []byte) bool) {
-	if len(others) == 0 {
-		s.Each(fn)
-		return
-	}
-	s.Join(others[0], false, func(m []byte) bool {
-		return anyHas(others[1:], m) || fn(m)
-	})
-}
-
-func subtract(sets []*set.Set) [][]byte {
+func subtract(tx *engine.Tx, sets []*set.Set) [][]byte {
 	if sets[0] == nil {
 		return [][]byte{}
 	}
@@ -239,7 +268,9 @@ func subtract(sets []*set.Set) [][]byte {
 	if worthMerging(sets[0].Len(), len(others), total) {
 		others = []*set.Set{merge(others)}
 	}
-	return collect(sets[:1], 0, func(sets []*set.Set, fn func(m []byte) bool) { eachDiff(sets[0], others, fn) })
+	found := newMemberList(tx, max(sets[0].Len()-total, 0), sets[0])
+	eachJoined(sets[0], others, false, found.add)
+	return found.members
 }
 
 // CardArgs are the arguments of SINTERCARD and ZINTERCARD.

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"math/rand/v2"
 
+	"github.com/residedb/reside/internal/base/prefetch"
 	"github.com/residedb/reside/internal/ds/dict"
 	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/ds/slab"
@@ -254,8 +255,12 @@ func (x *index) pick(r *rand.Rand) *Entry {
 	}
 }
 
-// scan calls emit for the entries of the hash bucket at cursor. It returns the next cursor, or 0 after the last
-// bucket.
-func (x *index) scan(cursor uint64, emit func(*Entry)) (next uint64) {
-	return x.words.Scan(cursor, func(r slab.Ref) { emit(x.entry(r)) })
+// scan calls emit for about n entries, from cursor on; see [dict.Dict.Scan]. It returns the next cursor, or 0 at the end.
+func (x *index) scan(cursor uint64, n int, emit func(*Entry)) (next uint64) {
+	load := func(r slab.Ref) {
+		if r < objectRef {
+			prefetch.Range(x.heap.Start(r), 1)
+		}
+	}
+	return x.words.Scan(cursor, n, load, func(r slab.Ref) { emit(x.entry(r)) })
 }

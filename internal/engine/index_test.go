@@ -82,7 +82,7 @@ func (s *scanned) Add(name []byte) {
 func (s *scanned) Remove(name []byte) { takeFrom(&s.index, name, dict.Hash(name)) }
 
 func (s *scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
-	return s.scan(cursor, func(e *Entry) { emit(bytes.Clone(e.Key())) })
+	return s.scan(cursor, 3, func(e *Entry) { emit(bytes.Clone(e.Key())) })
 }
 
 func TestIndexScanGuarantees(t *testing.T) {

@@ -84,10 +84,10 @@ func (tx *Tx) WithExpired(f func()) {
 	tx.replaying = was
 }
 
-// Scan visits a few keys of db, and calls fn with each unexpired entry whose key satisfies match. It returns the next
+// Scan visits up to about n keys of db, and calls fn with each unexpired entry whose key satisfies match. It returns the next
 // cursor, or 0 at the end. A key that exists throughout a full scan is visited exactly once, regardless of
 // concurrent changes. (SCAN)
-func (tx *Tx) Scan(db int, cursor uint64, match func(key []byte) bool, fn func(*Entry)) (uint64, error) {
+func (tx *Tx) Scan(db int, cursor uint64, n int, match func(key []byte) bool, fn func(*Entry)) (uint64, error) {
 	numStripes := uint64(len(tx.eng.stripes))
 	stripeIndex, inner := cursor%numStripes, cursor/numStripes
 	if err := tx.needForScan(tx.eng.all[stripeIndex]); err != nil {
@@ -99,7 +99,7 @@ func (tx *Tx) Scan(db int, cursor uint64, match func(key []byte) bool, fn func(*
 		inner = 0
 	} else {
 		var expired []Key
-		inner = sp.keys.scan(inner, func(e *Entry) {
+		inner = sp.keys.scan(inner, n, func(e *Entry) {
 			switch {
 			case !match(e.Key()):
 			case tx.visible(e, db):

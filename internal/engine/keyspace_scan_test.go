@@ -43,7 +43,7 @@ func TestScanGuarantee(t *testing.T) {
 		size, goal := 0, 0
 		for cursor, first := uint64(0), true; first || cursor != 0; first = false {
 			tx := e.Begin(nil, false, false)
-			next, err := tx.Scan(0, cursor, every, func(ent *Entry) { delete(stay, string(ent.Key())) })
+			next, err := tx.Scan(0, cursor, 3, every, func(ent *Entry) { delete(stay, string(ent.Key())) })
 			tx.Commit()
 			require.NoError(t, err)
 			cursor = next
@@ -82,7 +82,7 @@ func TestScanHidesExpiredKeys(t *testing.T) {
 	var seen []string
 	for cursor, first := uint64(0), true; first || cursor != 0; first = false {
 		tx := e.Begin(nil, false, false)
-		cursor, _ = tx.Scan(0, cursor, every, func(ent *Entry) { seen = append(seen, string(ent.Key())) })
+		cursor, _ = tx.Scan(0, cursor, 3, every, func(ent *Entry) { seen = append(seen, string(ent.Key())) })
 		tx.Commit()
 	}
 	require.Equal(t, []string{"a"}, seen)
@@ -106,7 +106,7 @@ func TestScanDeletesExpiredKeys(t *testing.T) {
 	scan := func(fits func([]byte) bool) {
 		for cursor, first := uint64(0), true; first || cursor != 0; first = false {
 			tx := e.Begin(nil, false, false)
-			cursor, _ = tx.Scan(0, cursor, fits, func(*Entry) {})
+			cursor, _ = tx.Scan(0, cursor, 3, fits, func(*Entry) {})
 			tx.Commit()
 		}
 	}

@@ -85,7 +85,7 @@ func (e *Engine) PeekScan(db int, cursor uint64, fn func(at uint64, ent *Entry))
 	err = e.stripes[i].peek(db, func(x *index) {
 		for work := 0; work < peekBatch; work++ {
 			at := inner*n + i
-			inner = x.scan(inner, func(ent *Entry) {
+			inner = x.scan(inner, 1, func(ent *Entry) {
 				work++
 				if ent.liveAt(cutoff) {
 					fn(at, ent)

@@ -111,7 +111,7 @@ func check(t *testing.T, d *Dict, w twin, hash func([]byte) uint64) {
 	require.True(t, maps.Equal(w, got))
 	got, n = twin{}, 0
 	for cursor, first := uint64(0), true; first || cursor != 0; first = false {
-		cursor = d.Scan(cursor, func(k, v, m []byte) {
+		cursor = d.Scan(cursor, 3, func(k, v, m []byte) {
 			n++
 			got[string(k)] = read(v, m)
 		})
@@ -384,7 +384,7 @@ type scanned struct{ Dict }
 func (s *scanned) Add(name []byte)    { s.Put(name, s.Hash(name), nil) }
 func (s *scanned) Remove(name []byte) { s.Delete(name, s.Hash(name)) }
 func (s *scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
-	return s.Dict.Scan(cursor, func(name, _, _ []byte) { emit(slices.Clone(name)) })
+	return s.Dict.Scan(cursor, 3, func(name, _, _ []byte) { emit(slices.Clone(name)) })
 }
 
 func TestScanGuarantees(t *testing.T) {
@@ -407,10 +407,29 @@ func TestScanStartsAtCursorInsideBucket(t *testing.T) {
 
 	for cursor := uint64(first); cursor < end; cursor++ {
 		var tags []uint64
-		next := x.Scan(cursor, func(r slab.Ref) { tags = append(tags, uint64(r)) })
+		next := x.Scan(cursor, 1, func(slab.Ref) {}, func(r slab.Ref) { tags = append(tags, uint64(r)) })
 		require.Zero(t, next)
 		require.Equal(t, cursor, slices.Min(tags))
 		require.Len(t, tags, int(end-cursor))
+	}
+}
+
+func TestScanStepEndsSoonAfterCount(t *testing.T) {
+	const size = 10_000 // several segments
+	var d Dict
+	for i := range size {
+		d.Put(name(i), Hash(name(i)), nil)
+	}
+	for _, n := range []int{1, 7, 128, size} {
+		total, steps := 0, 0
+		for cursor := uint64(0); steps == 0 || cursor != 0; steps++ {
+			seen := 0
+			cursor = d.Scan(cursor, n, func(_, _, _ []byte) { seen++ })
+			require.Less(t, seen, n+20, "only the last bucket exceeds the count")
+			total += seen
+		}
+		require.Equal(t, size, total)
+		require.LessOrEqual(t, steps, size/n+len(d.list), "only the end of a segment cuts a step short")
 	}
 }
 

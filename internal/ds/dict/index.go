@@ -186,9 +186,18 @@ func (x *Index) AppendGroup(items []Item, i int) []Item {
 	return items
 }
 
-// Scan is like Dict.Scan, but calls emit with references.
-func (x *Index) Scan(cursor uint64, emit func(slab.Ref)) (next uint64) {
-	return x.scan(cursor, func(w word) { emit(w.ref()) })
+// Scan is like Dict.Scan, but calls emit with references. It calls prepare with all of them first, so that the owner can
+// prefetch the blocks.
+func (x *Index) Scan(cursor uint64, n int, prepare, emit func(slab.Ref)) (next uint64) {
+	return x.scan(cursor, n, func(words []word) {
+		for _, fn := range [...]func(slab.Ref){prepare, emit} {
+			for _, w := range words {
+				if w != 0 {
+					fn(w.ref())
+				}
+			}
+		}
+	})
 }
 
 // Clone returns a deep copy of the index.

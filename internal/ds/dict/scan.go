@@ -5,11 +5,16 @@ import (
 	"slices"
 )
 
-// Scan performs one step of a SCAN-style iteration. It calls emit with the entries in the hash bucket that cursor
-// selects, from the cursor on, and returns the next cursor, or 0 when the scan is complete. emit must not modify the
-// dict.
-func (d *Dict) Scan(cursor uint64, emit func(key, value, meta []byte)) (next uint64) {
-	return d.scan(cursor, func(w word) { emit(d.parse(d.block(w.ref()))) })
+// Scan performs one step of a SCAN-style iteration. It calls emit with the entries of whole hash buckets, from the
+// cursor on, until it has passed n entries or the end of a segment. It returns the next cursor, or 0 when the scan is
+// complete. n must be positive, and emit must not modify the dict.
+func (d *Dict) Scan(cursor uint64, n int, emit func(key, value, meta []byte)) (next uint64) {
+	return d.scan(cursor, n, func(words []word) {
+		d.eachOf(words, func(key, value, meta []byte) bool {
+			emit(key, value, meta)
+			return true
+		})
+	})
 }
 
 // cursorLimit is greater than every cursor that a scan returns.
@@ -21,25 +26,37 @@ func Scanned(cursor uint64, key []byte) bool {
 	return cursor != 0 && cursor < cursorLimit && uint32(Hash(key)) < uint32(cursor)
 }
 
-func (x *segments) scan(cursor uint64, visit func(word)) (next uint64) {
+// scan implements Scan. It calls visit with runs of slots, some of which may be empty.
+func (x *segments) scan(cursor uint64, n int, visit func([]word)) (next uint64) {
 	if x.count == 0 || cursor >= cursorLimit {
 		return 0
 	}
 	from := uint32(cursor)
 	s := x.segmentFor(from)
-	home := s.home(from)
 
 	// If the segment has been resized since the previous step, the cursor may be in the middle of a bucket. The smaller
-	// tags of that bucket have been visited, so both loops skip them.
-	for i := s.lowerBound(from); i < len(s.words) && s.words[i] != 0 && s.home(s.words[i].tag()) == home; i++ {
-		visit(s.words[i])
-	}
-	for _, w := range s.overflow {
-		if w.tag() >= from && s.home(w.tag()) == home {
-			visit(w)
+	// tags of that bucket have been visited, so they are skipped here and in the overflow list.
+	start := s.lowerBound(from)
+	end := start
+	for ; end < len(s.words) && n > 0; end++ {
+		if s.words[end] != 0 {
+			n--
 		}
 	}
-	return s.nextCursor(home)
+	last := int(s.homes) - 1 // the last bucket of this step
+	if n == 0 {
+		last = s.home(s.words[end-1].tag())
+	}
+	for end < len(s.words) && s.words[end] != 0 && s.home(s.words[end].tag()) == last {
+		end++
+	}
+	visit(s.words[start:end])
+	for i, w := range s.overflow {
+		if w.tag() >= from && s.home(w.tag()) <= last {
+			visit(s.overflow[i : i+1])
+		}
+	}
+	return s.nextCursor(last)
 }
 
 // nextCursor returns the scan cursor that follows the bucket with index home: the smallest 32-bit hash that maps to

@@ -234,11 +234,11 @@ func (h *Hash) Each(fn func(field, value []byte) bool) {
 	})
 }
 
-// Scan calls fn with a batch of fields and returns the next cursor, or 0 when the scan is complete. The packed
+// Scan calls fn with up to about n fields and returns the next cursor, or 0 when the scan is complete. The packed
 // encoding returns all remaining fields in one call. Its cursor is 0 unless the scan began in a hash table.
-func (h *Hash) Scan(cursor uint64, fn func(field, value []byte)) uint64 {
+func (h *Hash) Scan(cursor uint64, n int, fn func(field, value []byte)) uint64 {
 	if h.table != nil {
-		return h.table.Scan(cursor, func(f, v, _ []byte) { fn(f, v) })
+		return h.table.Scan(cursor, n, func(f, v, _ []byte) { fn(f, v) })
 	}
 	h.Each(func(f, v []byte) bool {
 		if !dict.Scanned(cursor, f) {

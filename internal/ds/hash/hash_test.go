@@ -88,7 +88,7 @@ func check(t *testing.T, h *Hash, twin map[string]timed) {
 	require.Equal(t, twin, got)
 	clear(got)
 	for cursor, first := uint64(0), true; first || cursor != 0; first = false {
-		cursor = h.Scan(cursor, func(f, v []byte) { got[string(f)] = timed{string(v), h.Deadline(f)} })
+		cursor = h.Scan(cursor, 3, func(f, v []byte) { got[string(f)] = timed{string(v), h.Deadline(f)} })
 	}
 	require.Equal(t, twin, got)
 	checkExpired(t, h, twin)
@@ -163,7 +163,7 @@ type scanned struct{ *Hash }
 func (s scanned) Add(name []byte)    { s.Put(name, name, DefaultLimits()) }
 func (s scanned) Remove(name []byte) { s.Delete(name) }
 func (s scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
-	return s.Hash.Scan(cursor, func(f, _ []byte) { emit(f) })
+	return s.Hash.Scan(cursor, 3, func(f, _ []byte) { emit(f) })
 }
 
 func TestScanGuarantees(t *testing.T) {

@@ -76,8 +76,8 @@ func (v Live) Each(fn func(field, value []byte) bool) {
 
 // Scan is like [Hash.Scan], but also calls fn with the hidden fields, so that the caller can limit its work. The view
 // must exist.
-func (v Live) Scan(cursor uint64, fn func(field, value []byte, hidden bool)) uint64 {
-	return v.hash.Scan(cursor, func(field, value []byte) { fn(field, value, v.hides(field)) })
+func (v Live) Scan(cursor uint64, n int, fn func(field, value []byte, hidden bool)) uint64 {
+	return v.hash.Scan(cursor, n, func(field, value []byte) { fn(field, value, v.hides(field)) })
 }
 
 // Pruned returns a hash with exactly the fields of the view, or nil for the zero Live. It is the underlying hash if no

@@ -231,15 +231,17 @@ func (s *Set) Join(other *Set, shared bool, fn func(b []byte) bool) {
 	case s.form == hashtable && other.form == hashtable:
 		s.big.Join(other.big, shared, fn)
 	default:
-		s.Each(func(b []byte) bool { return other.Contains(b) != shared || fn(b) })
+		var in Lookup
+		in.Init(other, s.Len())
+		s.Each(func(b []byte) bool { return in.Contains(b) != shared || fn(b) })
 	}
 }
 
-// Scan calls fn with a batch of members and returns the next cursor, or 0 when the scan is complete. The compact
+// Scan calls fn with up to about n members and returns the next cursor, or 0 when the scan is complete. The compact
 // encodings return all remaining members in one call. Their cursor is 0 unless the scan began in a hash table.
-func (s *Set) Scan(cursor uint64, fn func(b []byte)) uint64 {
+func (s *Set) Scan(cursor uint64, n int, fn func(b []byte)) uint64 {
 	if s.form == hashtable {
-		return s.big.Scan(cursor, func(b, _, _ []byte) { fn(b) })
+		return s.big.Scan(cursor, n, func(b, _, _ []byte) { fn(b) })
 	}
 	s.Each(func(b []byte) bool {
 		if !dict.Scanned(cursor, b) {

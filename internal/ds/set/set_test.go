@@ -70,7 +70,7 @@ func check(t *testing.T, s *Set, twin map[string]bool) {
 	require.False(t, s.Contains([]byte("123456")))
 	clear(got)
 	for cursor, first := uint64(0), true; first || cursor != 0; first = false {
-		cursor = s.Scan(cursor, func(m []byte) { got[string(m)] = true })
+		cursor = s.Scan(cursor, 3, func(m []byte) { got[string(m)] = true })
 	}
 	require.Equal(t, twin, got)
 	checkJoin(t, s, twin)
@@ -160,7 +160,9 @@ func TestScanGuarantees(t *testing.T) {
 	dstest.CheckScan(t, func() dstest.Scanner { return scanned{New([]byte("a"), DefaultLimits())} })
 }
 
-func (s scanned) Scan(cursor uint64, emit func(name []byte)) uint64 { return s.Set.Scan(cursor, emit) }
+func (s scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
+	return s.Set.Scan(cursor, 3, emit)
+}
 
 func TestScanContinuesInCompactEncodings(t *testing.T) {
 	for _, compact := range []form{intset, listpack} {

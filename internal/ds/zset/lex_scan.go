@@ -20,7 +20,8 @@ const (
 	// clients that parse them as floating-point numbers do not round them.
 	firstLexCursor = 1 << 48
 
-	scanBatch      = 10       // members per step; the default COUNT of ZSCAN
+	scanBatch      = 10       // the fewest members per step; the default COUNT of ZSCAN
+	maxScanBatch   = 1024     // the most
 	maxCursorBytes = 96 << 10 // per tree
 	positionBytes  = 48       // the size of a position apart from its string
 )
@@ -75,14 +76,15 @@ func (c *cursors) add(from []byte) uint64 {
 }
 
 // scan implements [ZSet.Scan].
-func (t *lexTree) scan(cursor uint64, fn func(Entry)) uint64 {
+func (t *lexTree) scan(cursor uint64, n int, fn func(Entry)) uint64 {
+	n = min(max(n, scanBatch), maxScanBatch)
 	rank := t.rank(searchKey{member: t.cursors.start(cursor)}, false)
-	entries := t.append(make([]Entry, 0, scanBatch+1), rank, scanBatch+1, true)
-	for _, e := range entries[:min(len(entries), scanBatch)] {
+	entries := t.append(make([]Entry, 0, n+1), rank, n+1, true)
+	for _, e := range entries[:min(len(entries), n)] {
 		fn(e)
 	}
-	if len(entries) <= scanBatch {
+	if len(entries) <= n {
 		return 0
 	}
-	return t.cursors.add(separatorOf(entries[scanBatch-1].Member, entries[scanBatch].Member))
+	return t.cursors.add(separatorOf(entries[n-1].Member, entries[n].Member))
 }

@@ -318,7 +318,7 @@ func (s *lexScan) step(t *testing.T, z *ZSet) {
 		s.seen = map[string]int{}
 	}
 	n := 0
-	s.cursor = z.Scan(s.cursor, func(e Entry) {
+	s.cursor = z.Scan(s.cursor, 10, func(e Entry) {
 		s.seen[string(e.Member)]++
 		n++
 	})
@@ -356,9 +356,9 @@ func TestSlowLexScanOutlastsOthers(t *testing.T) {
 func TestLexScanStepCanBeRetried(t *testing.T) {
 	z := numbered(100)
 	var first, second []Entry
-	cursor := z.Scan(0, func(Entry) {})
-	z.Scan(cursor, func(e Entry) { first = append(first, e) })
-	z.Scan(cursor, func(e Entry) { second = append(second, e) })
+	cursor := z.Scan(0, 10, func(Entry) {})
+	z.Scan(cursor, 10, func(e Entry) { first = append(first, e) })
+	z.Scan(cursor, 10, func(e Entry) { second = append(second, e) })
 	require.Equal(t, numberedMember(scanBatch), first[0].Member)
 	require.Equal(t, first, second)
 }

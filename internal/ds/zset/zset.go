@@ -338,17 +338,17 @@ func (z *ZSet) AnyMember() []byte {
 	return z.big.names.AnyKey()
 }
 
-// Scan calls fn with a batch of entries and returns the next cursor, or 0 when the scan is complete. The small
+// Scan calls fn with up to about n entries and returns the next cursor, or 0 when the scan is complete. The small
 // encoding returns all remaining entries in one call. Its cursor is 0 unless the scan began in a large encoding.
-func (z *ZSet) Scan(cursor uint64, fn func(Entry)) uint64 {
+func (z *ZSet) Scan(cursor uint64, n int, fn func(Entry)) uint64 {
 	if z.lex != nil {
-		return z.lex.scan(cursor, fn)
+		return z.lex.scan(cursor, n, fn)
 	}
 	if z.big != nil {
 		if isLexCursor(cursor) {
 			cursor = 0 // the orders of the encodings are unrelated, so the scan starts again
 		}
-		return z.big.names.Scan(cursor, func(member, _, meta []byte) { fn(Entry{scoreOf(meta), member}) })
+		return z.big.names.Scan(cursor, n, func(member, _, meta []byte) { fn(Entry{scoreOf(meta), member}) })
 	}
 	for i := range z.small.items {
 		if e := z.small.items[i].entry(); !dict.Scanned(cursor, e.Member) {

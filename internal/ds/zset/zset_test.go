@@ -330,7 +330,7 @@ type scanned struct{ *ZSet }
 func (s scanned) Add(name []byte)    { s.Put(name, 1, DefaultLimits()) }
 func (s scanned) Remove(name []byte) { s.ZSet.Remove(name) }
 func (s scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
-	return s.ZSet.Scan(cursor, func(e Entry) { emit(e.Member) })
+	return s.ZSet.Scan(cursor, 3, func(e Entry) { emit(e.Member) })
 }
 
 func TestScanGuarantees(t *testing.T) {
