@@ -13,9 +13,6 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// maxPooledBytes is the size of the largest buffer that is returned to a pool.
-const maxPooledBytes = 64 << 10
-
 // operands holds the encoded values that are passed to a command, or the first error in encoding them. It is pooled:
 // the function that runs the command must free it.
 type operands struct {
@@ -27,28 +24,43 @@ type operands struct {
 	buf    []byte // the memory of the parts that are not verbatim
 }
 
-var operandsPool = sync.Pool{New: func() any { return new(operands) }}
+var operandsPool = batchPool{small: sync.Pool{New: func() any { return new(operands) }}}
 
-func newOperands() *operands { return operandsPool.Get().(*operands) }
+func newOperands() *operands { return operandsPool.small.Get().(*operands) }
+
+// newBatchOperands returns operands with room for n parts.
+func newBatchOperands(n int) *operands {
+	o, ok := operandsPool.get(n).(*operands)
+	if !ok {
+		o = new(operands)
+	}
+	o.parts = reserve(o.parts, n)
+	return o
+}
 
 func (o *operands) free() {
 	clear(o.parts) // they may refer to the caller's values
-	o.parts = emptyForReuse(o.parts)
+	o.parts = o.parts[:0]
 	if len(o.scored) > 0 {
 		clear(o.scored)
-		o.scored = emptyForReuse(o.scored)
+		o.scored = o.scored[:0]
 	}
-	o.freeSingle()
+	o.reset()
+	operandsPool.put(o, cap(o.parts))
 }
 
 // freeSingle is like free for the operands of an operand, which have no parts.
 func (o *operands) freeSingle() {
+	o.reset()
+	operandsPool.small.Put(o)
+}
+
+func (o *operands) reset() {
 	o.buf = emptyForReuse(o.buf)
 	o.member = nil
 	o.elems.MustBeSampled = false
 	o.elems.IsChecked = false
 	o.err = nil
-	operandsPool.Put(o)
 }
 
 // emptyForReuse returns s[:0], or nil if s is too large to be pooled.
@@ -105,7 +117,7 @@ func addValue[T any](o *operands, c codec, v T) {
 }
 
 func encodeAll[T any](c codec, vs ...T) *operands {
-	o := newOperands()
+	o := newBatchOperands(len(vs))
 	for _, v := range vs {
 		addValue(o, c, v)
 	}
@@ -123,7 +135,7 @@ func encodeElements[T any](c codec, vs ...T) *operands {
 
 // encodePairs encodes the fields and values of a hash as alternating parts.
 func encodePairs[F, V any](h *rawHandle, pairs ...Pair[F, V]) *operands {
-	o := newOperands()
+	o := newBatchOperands(2 * len(pairs))
 	fields := codecOf[F](h)
 	values := valueCodecOf[V](h)
 	for i := range pairs {
@@ -135,7 +147,8 @@ func encodePairs[F, V any](h *rawHandle, pairs ...Pair[F, V]) *operands {
 
 // encodeScored encodes the members of a sorted set. It rejects a NaN score.
 func encodeScored[T any](c codec, members ...Scored[T]) *operands {
-	o := newOperands()
+	o := newBatchOperands(len(members))
+	o.scored = reserve(o.scored, len(members))
 	for i, m := range members {
 		if math.IsNaN(m.Score) {
 			o.err = store.ErrNaN

@@ -3,7 +3,7 @@ package types
 import (
 	"context"
 	"iter"
-	"slices"
+	"sync"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
@@ -34,6 +34,23 @@ type scanner struct {
 	scores  []float64
 }
 
+var scannerPool = sync.Pool{New: func() any { return new(scanner) }}
+
+// newScanner returns a scanner at the start of a collection. The caller must free it.
+func newScanner(a scanArgs) *scanner {
+	s := scannerPool.Get().(*scanner)
+	s.scanArgs = a
+	s.copiers[0].codec = a.members
+	s.copiers[1].codec = a.values
+	return s
+}
+
+func (s *scanner) free() {
+	s.dropPage()
+	*s = scanner{items: emptyForReuse(s.items)}
+	scannerPool.Put(s)
+}
+
 // width returns the number of items per element.
 func (s *scanner) width() int {
 	if s.pairs {
@@ -57,10 +74,10 @@ func (s *scanner) next(ctx context.Context) error {
 
 // take replaces the current page with a copy of p.
 func (s *scanner) take(p command.Page) error {
-	s.free()
+	s.dropPage()
 	s.cursor = p.Cursor
 	s.scores = p.Scores
-	s.items = slices.Grow(s.items[:0], len(p.Items))[:len(p.Items)]
+	s.items = reserve(s.items, len(p.Items))[:len(p.Items)]
 	width := s.width()
 	for column := range width {
 		d := &s.copiers[column]
@@ -73,8 +90,9 @@ func (s *scanner) take(p command.Page) error {
 	return nil
 }
 
-// free invalidates the current page.
-func (s *scanner) free() {
+// dropPage releases the memory of the current page.
+func (s *scanner) dropPage() {
+	clear(s.items)
 	s.copiers[0].buf.free()
 	s.copiers[1].buf.free()
 }
@@ -86,7 +104,7 @@ func (s *scanner) free() {
 func scan[E any](ctx context.Context, a scanArgs, element func(*scanner, int) (E, error)) iter.Seq2[E, error] {
 	return func(yield func(E, error) bool) {
 		var zero E
-		s := scanner{scanArgs: a, copiers: [2]batchDecoder{{codec: a.members}, {codec: a.values}}}
+		s := newScanner(a)
 		defer s.free()
 		width := s.width()
 		for {
@@ -95,7 +113,7 @@ func scan[E any](ctx context.Context, a scanArgs, element func(*scanner, int) (E
 				return
 			}
 			for i := 0; i+width <= len(s.items); i += width {
-				e, err := element(&s, i)
+				e, err := element(s, i)
 				if err != nil {
 					yield(zero, err)
 					return

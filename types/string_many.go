@@ -6,7 +6,6 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
@@ -30,15 +29,22 @@ func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T
 // Redis: MGET
 func GetManyWith[T any](ctx context.Context, db store.DB, custom Codec[T], keys ...string) ([]Maybe[T], error) {
 	d := newMaybeDecoder[T](codecFor(custom))
-	values, err := d.finish(mget(ctx, bridge.Target(db), keys, d.take, !d.batch.codec.isScalar()))
+	var takeReads func([]engine.OptimisticRead)
+	if !d.batch.codec.isScalar() { // a scalar would be parsed while it may change
+		takeReads = func(reads []engine.OptimisticRead) { takeUnvalidated(d, reads) }
+	}
+	values, err := d.finish(mget(ctx, bridge.Target(db), keys, d.take, takeReads))
 	if len(d.batch.gaps) > 0 {
 		err = withErrorKey(err, keys[d.batch.gaps[0]])
 	}
 	return values, err
 }
 
-// mget passes the values of the keys to take. onlyCopies tells that take does not interpret them, and may be repeated.
-func mget(ctx context.Context, at *command.Target, keys []string, take func([][]byte) error, onlyCopies bool) error {
+// mget passes the values of the keys to take. If takeReads is not nil, it may pass them to that function instead, which
+// saves a copy. takeReads must only copy the values, and take is still called if they prove inconsistent.
+func mget(
+	ctx context.Context, at *command.Target, keys []string, take func([][]byte) error, takeReads func([]engine.OptimisticRead),
+) error {
 	if len(keys) == 0 {
 		return ctx.Err()
 	}
@@ -60,7 +66,7 @@ func mget(ctx context.Context, at *command.Target, keys []string, take func([][]
 		}
 	}
 	if at.Tx == nil {
-		if handled, err := mgetFast(ctx, at.Engine, m, take, onlyCopies); handled {
+		if handled, err := mgetFast(ctx, at.Engine, m, take, takeReads); handled {
 			return err
 		}
 	}
@@ -76,7 +82,7 @@ func getEach(ctx context.Context, at *command.Target, keys []string) ([][]byte, 
 		return nil
 	}
 	for i := range keys {
-		if err := mget(ctx, at, keys[i:i+1], take, false); err != nil {
+		if err := mget(ctx, at, keys[i:i+1], take, nil); err != nil {
 			return nil, err
 		}
 		values = append(values, value)
@@ -112,7 +118,7 @@ func SetManyIfAbsent[T any](ctx context.Context, db store.DB, pairs ...Pair[stri
 
 // encodeKeyValues encodes keys and their values as alternating parts.
 func encodeKeyValues[T any](c codec, pairs []Pair[string, T]) *operands {
-	o := newOperands()
+	o := newBatchOperands(2 * len(pairs))
 	for _, p := range pairs {
 		c.key = p.Key
 		o.addPart(unsafeBytes(p.Key))
@@ -134,11 +140,20 @@ func mset(ctx context.Context, db store.DB, pairs *operands, o SetOptions) (writ
 	}
 	m := newMultiKey(n)
 	defer m.free()
-	a := command.MSetArgs{Pairs: make([]arg.Pair, n), TTL: o.Expiry.ttl}
+	m.pairs = reserve(m.pairs, n)[:n]
 	for i := range n {
 		m.keys[i] = engine.StringKey(unsafeString(pairs.parts[2*i])).In(at.DB)
-		a.Pairs[i] = arg.Pair{Key: m.keys[i], Value: pairs.parts[2*i+1]}
+		m.pairs[i].Key = m.keys[i]
+		m.pairs[i].Value = pairs.parts[2*i+1]
 	}
+	if at.Tx == nil && at.Remote == nil && o.If == Always && o.Expiry.ttl.Unit == command.NoTTL {
+		call := at.Engine.StartFastWrite()
+		if point, ok := at.Engine.SetManyFast(ctx, m.pairs, 0); ok {
+			err := at.Engine.FinishFastWrite(ctx, call, &m.keys[0], point)
+			return err == nil, command.WithKeys(err, m.keys...)
+		}
+	}
+	a := command.MSetArgs{Pairs: m.pairs, TTL: o.Expiry.ttl}
 	if o.If != IfAbsent {
 		_, err = command.ValueKeys(ctx, at, command.MSet, m.keys, a)
 		return err == nil, err

@@ -3,7 +3,7 @@ package types
 import (
 	"context"
 	"slices"
-	"sync"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/engine"
 )
@@ -12,14 +12,18 @@ import (
 type multiKey struct {
 	keys  []engine.Key
 	reads []engine.OptimisticRead
+	pairs []engine.Pair
 }
 
-var multiKeyPool = sync.Pool{New: func() any { return new(multiKey) }}
+var multiKeyPool batchPool
 
 // newMultiKey returns a multiKey with n zero keys. The caller must free it.
 func newMultiKey(n int) *multiKey {
-	m := multiKeyPool.Get().(*multiKey)
-	m.keys = slices.Grow(m.keys[:0], n)[:n]
+	m, ok := multiKeyPool.get(n).(*multiKey)
+	if !ok {
+		m = new(multiKey)
+	}
+	m.keys = reserve(m.keys, n)[:n]
 	return m
 }
 
@@ -27,48 +31,49 @@ func (m *multiKey) free() {
 	// These refer to the memory of the caller and the store.
 	clear(m.keys)
 	clear(m.reads)
+	clear(m.pairs)
 	m.reads = m.reads[:0]
-	multiKeyPool.Put(m)
+	m.pairs = m.pairs[:0]
+	multiKeyPool.put(m, cap(m.keys))
 }
 
 // mgetFast is like mget, but reads m.keys without locking. Writers may be changing the values meanwhile, so they are
 // copied before the validation, and decoded after it.
 func mgetFast(
-	ctx context.Context, e *engine.Engine, m *multiKey, take func([][]byte) error, onlyCopies bool,
+	ctx context.Context, e *engine.Engine, m *multiKey, take func([][]byte) error, takeReads func([]engine.OptimisticRead),
 ) (handled bool, err error) {
-	m.reads = slices.Grow(m.reads, len(m.keys))[:len(m.keys)]
+	m.reads = reserve(m.reads, len(m.keys))[:len(m.keys)]
 	if !e.ReadOptimisticMany(ctx, m.keys, m.reads) {
 		return false, nil
 	}
-	values := newOperands()
-	defer values.free()
-	if onlyCopies {
-		aliasReads(values, m.reads)
-		_ = take(values.parts)
-	} else if !copyReads(values, m.reads) {
-		return false, nil
+	var copies *operands
+	if takeReads != nil {
+		takeReads(m.reads)
+	} else {
+		copies = newBatchOperands(len(m.reads))
+		defer copies.free()
+		if !copyReads(copies, m.reads) {
+			return false, nil
+		}
 	}
 	position, ok := e.ValidateMany(m.reads)
 	if !ok {
 		return false, nil
 	}
-	if !onlyCopies {
-		_ = take(values.parts)
+	if copies != nil {
+		_ = take(copies.parts)
 	}
 	return true, e.FinishFastRead(ctx, &m.keys[0], position)
 }
 
-// aliasReads adds each value to dst without copying it, or nil for a missing one.
-func aliasReads(dst *operands, reads []engine.OptimisticRead) {
-	dst.parts = slices.Grow(dst.parts, len(reads))[:len(reads)]
+// takeUnvalidated is like d.take for the results of optimistic reads.
+func takeUnvalidated[T any](d *maybeDecoder[T], reads []engine.OptimisticRead) {
+	d.list = make([]Maybe[T], len(reads))
+	d.batch.begin(len(reads))
 	for i := range reads {
-		switch r := &reads[i]; {
-		case r.Result != engine.Present:
-			dst.parts[i] = nil
-		case r.Value == "":
-			dst.parts[i] = []byte{}
-		default:
-			dst.parts[i] = unsafeBytes(r.Value)
+		if reads[i].Result == engine.Present {
+			d.list[i].OK = true
+			d.batch.add(i, unsafeBytes(reads[i].Value), unsafe.Pointer(&d.list[i].V))
 		}
 	}
 }

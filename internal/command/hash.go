@@ -208,7 +208,7 @@ func hmget(tx *engine.Tx, a FieldsArgs) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	values := make([][]byte, len(a.Fields))
+	values := tx.MakeSlices(len(a.Fields))[:len(a.Fields)]
 	for i, f := range a.Fields {
 		values[i] = field(h, f)
 	}
