@@ -96,8 +96,10 @@ func keyBatches(ctx context.Context) []batchRow {
 			batch:  func(d *batchData) { check(types.SetManyWith(ctx, d.store, nil, types.After(time.Hour), d.pairs...)) },
 			single: func(d *batchData, i int) { check(str(d, i).SetFor(ctx, d.pairs[i].Value, time.Hour)) }},
 		{name: "SetManyIfAbsent", fill: empty, refill: true,
-			batch:  func(d *batchData) { succeed(types.SetManyIfAbsent(ctx, d.store, d.pairs...)) },
-			single: func(d *batchData, i int) { succeed(str(d, i).SetWith(ctx, d.pairs[i].Value, types.SetOptions{If: types.IfAbsent})) }},
+			batch: func(d *batchData) { succeed(types.SetManyIfAbsent(ctx, d.store, d.pairs...)) },
+			single: func(d *batchData, i int) {
+				succeed(str(d, i).SetWith(ctx, d.pairs[i].Value, types.SetOptions{If: types.IfAbsent}))
+			}},
 		{name: "Store.Delete", fill: fill, refill: true, batch: empty,
 			single: func(d *batchData, i int) { succeed(str(d, i).Delete(ctx)) }},
 		{name: "Store.Exists", fill: fill, single: exists,
