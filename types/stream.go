@@ -68,7 +68,7 @@ type Entry[T any] struct {
 //
 // Redis: XADD
 func (s Stream[T]) Add(ctx context.Context, v T) (EntryID, error) {
-	return xadd(ctx, &s.raw, &command.XAddArgs{ID: []byte("*")}, encodeEntry(&s.raw, v))
+	return xadd(ctx, &s.raw, &command.XAddArgs{ID: nextID}, encodeEntry(&s.raw, v))
 }
 
 // AddAs is like Add, but uses the given ID. It returns ErrOldID unless id is greater than every ID that the stream
@@ -88,8 +88,11 @@ func (s Stream[T]) AddCapped(ctx context.Context, maxLen int64, v T) (EntryID, e
 	return xadd(ctx, &s.raw, cappedArgs(maxLen), encodeEntry(&s.raw, v))
 }
 
+// nextID is the argument of XADD that generates the ID.
+var nextID = []byte("*")
+
 func cappedArgs(maxLen int64) *command.XAddArgs {
-	a := &command.XAddArgs{ID: []byte("*")}
+	a := &command.XAddArgs{ID: nextID}
 	a.ByLen = true
 	a.MaxLen = max(maxLen, 0)
 	a.Operator = 2 // "~"

@@ -136,8 +136,11 @@ func (g *rawGroup) ack(ctx context.Context, consumer []byte, ids []EntryID) (int
 
 func idArgs(ids []EntryID) [][]byte {
 	words := make([][]byte, len(ids))
+	buf := make([]byte, 0, len(ids)*len("1526919030474-555"))
 	for i, id := range ids {
-		words[i] = []byte(id.String())
+		from := len(buf)
+		buf = command.EntryID(id).Append(buf)
+		words[i] = buf[from:]
 	}
 	return words
 }

@@ -50,8 +50,12 @@ type streamReader struct {
 	raw      rawHandle
 	mode     readMode
 	position EntryID
+	started  bool  // a batch has been read
 	err      error // the reason why the starting position is unknown
 }
+
+// firstEntryBatch is the number of entries that an iteration reads first.
+const firstEntryBatch = 4
 
 type readMode uint8
 
@@ -74,15 +78,23 @@ func (r *streamReader) next(ctx context.Context) (page command.Entries, more boo
 	if r.err != nil {
 		return nil, false, r.err
 	}
+
+	// A loop often ends after a few entries. On a remote store, a round trip costs more than the others do.
+	size := int64(batch)
+	if !r.started && r.raw.tgt.Remote == nil {
+		size = firstEntryBatch
+	}
+	r.started = true
+
 	switch r.mode {
 	case readForward:
 		if first, ok := command.EntryID(r.position).Next(); ok {
-			page, err = xrange(ctx, &r.raw, command.XRange, EntryID(first), LastID, batch)
+			page, err = xrange(ctx, &r.raw, command.XRange, EntryID(first), LastID, size)
 		}
 	case readFollow:
 		page, err = xread(ctx, &r.raw, r.position)
 	case readBackward:
-		page, err = xrange(ctx, &r.raw, command.XRevRange, EntryID{}, r.position, batch)
+		page, err = xrange(ctx, &r.raw, command.XRevRange, EntryID{}, r.position, size)
 	}
 	if err != nil || len(page) == 0 {
 		return nil, false, err
@@ -92,7 +104,7 @@ func (r *streamReader) next(ctx context.Context) (page command.Entries, more boo
 		previous, _ := command.EntryID(r.position).Previous() // no entry has the ID 0-0
 		r.position = EntryID(previous)
 	}
-	return page, r.mode == readFollow || len(page) == batch, nil
+	return page, r.mode == readFollow || int64(len(page)) == size, nil
 }
 
 // readEntries returns an iterator over the entries that start reads.

@@ -17,6 +17,7 @@ import (
 type receiver struct {
 	group  rawGroup
 	claims command.ClaimArgs // the key, the group and the consumer; immutable
+	keys   []engine.Key      // the key as a list; immutable
 
 	last        EntryID // the highest ID that was yielded
 	backlogDone bool    // no message after last is pending for the consumer
@@ -58,6 +59,7 @@ func newReceiver(g rawGroup, consumer string) (*receiver, error) {
 		return nil, fmt.Errorf("%w: the consumer name %q is reserved", store.ErrOptions, consumer)
 	}
 	r := &receiver{group: g, claims: g.claimArgs([]byte(consumer))}
+	r.keys = []engine.Key{r.claims.Key}
 	r.released.Store(true)
 	return r, nil
 }
@@ -159,7 +161,7 @@ func (r *receiver) read(ctx context.Context, after string, got *delivery) error 
 		MaxDeliveries: r.group.tries,
 		Redeliver:     true,
 	}
-	a.Keys = []engine.Key{r.claims.Key}
+	a.Keys = r.keys
 	a.IDs = [][]byte{[]byte(after)}
 	a.Count = 1
 	a.HasBlock = true

@@ -2,6 +2,7 @@ package types_test
 
 import (
 	"context"
+	"iter"
 	"strconv"
 	"strings"
 	"testing"
@@ -201,4 +202,46 @@ func TestStreamRangeOfEntriesWithDifferentFields(t *testing.T) {
 	got, err := x.Range(ctx, types.EntryID{}, types.LastID, 0)
 	require.NoError(t, err)
 	require.Equal(t, want, got)
+}
+
+func TestStreamIterationReadsLittleBeforeItsFirstEntry(t *testing.T) {
+	s, ctx := newStore(t), t.Context()
+	x := types.NewStream[int](s, "x")
+	var ids []types.EntryID
+	for i := range 20 {
+		id, err := x.Add(ctx, i)
+		require.NoError(t, err)
+		ids = append(ids, id)
+	}
+	seen := 0
+	for _, err := range x.After(ctx, types.EntryID{}) {
+		require.NoError(t, err)
+		seen++
+		_, err = x.Remove(ctx, ids[10:]...)
+		require.NoError(t, err)
+	}
+	require.Equal(t, 10, seen)
+}
+
+func TestStreamDeliveryAllocations(t *testing.T) {
+	s, ctx := newStore(t), t.Context()
+	x := types.NewStream[reading](s, "x")
+	g := x.Group("g")
+	_, err := g.Create(ctx, types.EntryID{})
+	require.NoError(t, err)
+	add := func() {
+		_, err := x.AddCapped(ctx, 1000, reading{Sensor: "kitchen", At: time.Unix(5, 6)})
+		require.NoError(t, err)
+	}
+	requireMaxAllocs(t, 1, add)
+
+	next, stop := iter.Pull2(g.Messages(ctx, "c"))
+	defer stop()
+	requireMaxAllocs(t, 18, func() {
+		add()
+		m, err, _ := next()
+		require.NoError(t, err)
+		_, err = m.Ack(ctx)
+		require.NoError(t, err)
+	})
 }

@@ -38,19 +38,7 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 		return err
 	}
 	var result error
-	waiter := &engine.Waiter{Keys: spec.Keys, ExtraKeys: spec.ExtraKeys, Kind: spec.Kind, WakeOnDelete: spec.WakeOnDelete, Try: func(tx *engine.Tx) error {
-		result = nil
-		if def.Flags.Has(DenyOOM) && tx.Engine().Full() { // memory ran out while the caller waited
-			result = runner.Overcommit(ctx, tx.Engine(), engine.ErrNoMemory)
-		}
-		if result == nil {
-			result = work(tx)
-		}
-		return result
-	}}
-	waiter.WakeOnRedelivery = spec.WakeOnRedelivery
-	waiter.ReadOnly = def.Flags.Has(ReadOnly)
-	waiter.RetryAfter = spec.RetryAfter
+	var waiter *engine.Waiter   // most calls need none
 	var demoted <-chan struct{} // nil for a read-only call
 	point, err := runner.Run(ctx, t.Engine, def.needs, keys, func(tx *engine.Tx) error {
 		err := work(tx)
@@ -64,6 +52,7 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 			if spec.Before != nil {
 				spec.Before(tx)
 			}
+			waiter = newWaiter(ctx, def, spec, work, &result)
 			tx.Park(waiter)
 			return runner.ErrParked
 		}
@@ -78,6 +67,29 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 		err = result
 	}
 	return WithKeys(runner.AwaitCommit(ctx, t.Engine, point, err), keys...)
+}
+
+// newWaiter returns the waiter of a blocked command. Each attempt runs work, and stores its error in *result.
+func newWaiter(ctx context.Context, def *Base, spec *Wait, work func(*engine.Tx) error, result *error) *engine.Waiter {
+	return &engine.Waiter{
+		Keys:             spec.Keys,
+		ExtraKeys:        spec.ExtraKeys,
+		Kind:             spec.Kind,
+		WakeOnDelete:     spec.WakeOnDelete,
+		WakeOnRedelivery: spec.WakeOnRedelivery,
+		ReadOnly:         def.Flags.Has(ReadOnly),
+		RetryAfter:       spec.RetryAfter,
+		Try: func(tx *engine.Tx) error {
+			*result = nil
+			if def.Flags.Has(DenyOOM) && tx.Engine().Full() { // memory ran out while the caller waited
+				*result = runner.Overcommit(ctx, tx.Engine(), engine.ErrNoMemory)
+			}
+			if *result == nil {
+				*result = work(tx)
+			}
+			return *result
+		},
+	}
 }
 
 // wait blocks until the blocked command of w has been run, and returns nil. It gives up earlier if ctx is done, the

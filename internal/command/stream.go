@@ -162,7 +162,7 @@ var maybeID = reply.Codec[MaybeID]{Get: func(v reply.Value) MaybeID { return May
 }}
 
 // XAdd defines XADD.
-var XAdd = withFastReply(define(Info{Name: "xadd", Group: "stream", Since: "5.0.0", Flags: Write | DenyOOM | Fast,
+var XAdd = withFastPath(define(Info{Name: "xadd", Group: "stream", Since: "5.0.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Appends an entry to a stream, which is created if needed."},
 	(*XAddArgs).walk, xadd, &maybeID), xaddFast)
 
@@ -211,26 +211,30 @@ func xadd(tx *engine.Tx, args XAddArgs) (result MaybeID, err error) {
 	return result, err
 }
 
-// xaddFast is the fast path of XADD, for an existing stream and no options for trimming or idempotence.
-func xaddFast(ctx context.Context, e *engine.Engine, a *XAddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	if a.ByLen || a.ByID || a.idempotent() || a.tooLarge() {
-		return m, false
+// xaddFast is the fast path of XADD, for an existing stream that needs no trimming, and without idempotence.
+func xaddFast(ctx context.Context, e *engine.Engine, a XAddArgs, accessTime uint32) (r MaybeID, m engine.CommitPoint, ok bool) {
+	trimsEntries := a.ByLen && (a.Operator != 2 || a.Refs != 0) // not only whole blocks
+	if trimsEntries || a.ByID || a.idempotent() || a.tooLarge() {
+		return r, m, false
 	}
 	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, event.XAdd, false, accessTime)
 	if obj == nil {
-		return m, false
+		return r, m, false
 	}
 	defer c.Guard()
 	s := obj.(*stream.Stream)
+	if a.ByLen && !s.KeepsBlocksAfterAdd(a.MaxLen) {
+		c.Cancel()
+		return r, m, false
+	}
 	id, err := a.nextID(e.WallMillis, s.State().Last)
 	if err != nil {
 		c.Cancel()
-		return m, false
+		return r, m, false
 	}
 	s.Add(id, a.Pairs, e.Config().Limits.Stream)
 	c.Record(&a.Key, effect.StreamAdd, []int64{int64(id.Ms), int64(id.Seq)}, a.Pairs...)
-	putID(out, id)
-	return c.Release(), true
+	return MaybeID{id, true}, c.Release(), true
 }
 
 func (a *XAddArgs) tooLarge() bool {

@@ -284,19 +284,25 @@ func xack(tx *engine.Tx, a XAckArgs) (int64, error) {
 	}
 	if a.Consumer != nil {
 		g := s.Group(a.Group)
-		ids = slices.DeleteFunc(ids, func(id stream.ID) bool {
-			p, ok := g.Find(id)
-			return !ok || !g.Owns(a.Consumer, p)
-		})
+		ids = slices.DeleteFunc(ids, func(id stream.ID) bool { return !a.allows(g, id) })
 	}
 	tx.ForEdit()
 	n, err := tx.StreamAcknowledge(a.Key, a.Group, ids...)
 	return int64(n), err
 }
 
+// allows reports whether a.Consumer does not prevent acknowledging id in the group g.
+func (a *XAckArgs) allows(g *stream.Group, id stream.ID) bool {
+	if a.Consumer == nil {
+		return true
+	}
+	p, ok := g.Find(id)
+	return ok && g.Owns(a.Consumer, p)
+}
+
 // xackFast is the fast path of XACK, for a single ID.
 func xackFast(ctx context.Context, e *engine.Engine, a XAckArgs, accessTime uint32) (_ int64, m engine.CommitPoint, ok bool) {
-	if len(a.IDs) != 1 || a.Consumer != nil {
+	if len(a.IDs) != 1 {
 		return 0, m, false
 	}
 	id, err := idText(a.IDs[0]).strict()
@@ -310,7 +316,7 @@ func xackFast(ctx context.Context, e *engine.Engine, a XAckArgs, accessTime uint
 	defer c.Guard()
 	s := obj.(*stream.Stream)
 	var n int64
-	if g := s.Group(a.Group); g != nil && s.Acknowledge(g, id) {
+	if g := s.Group(a.Group); g != nil && a.allows(g, id) && s.Acknowledge(g, id) {
 		n = 1
 		c.Record(&a.Key, effect.StreamAcknowledge, []int64{int64(id.Ms), int64(id.Seq)}, a.Group)
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/ds/packed"
 	"github.com/residedb/reside/internal/ds/stream"
 	"github.com/residedb/reside/internal/wire"
 )
@@ -47,6 +48,9 @@ func (t idText) strict() (stream.ID, error) {
 // parseUint parses an unsigned integer as Redis does with C's strtoull, which allows leading white space and a plus
 // sign.
 func parseUint(b []byte) (uint64, bool) {
+	if n, ok := packed.Integer(b); ok && n >= 0 { // the canonical form
+		return uint64(n), true
+	}
 	b = arg.CString(b, len(b))
 	b = bytes.TrimPrefix(bytes.TrimLeft(b, " \t\n\v\f\r"), []byte("+"))
 	n, err := strconv.ParseUint(string(b), 10, 64)

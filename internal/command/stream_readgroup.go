@@ -210,7 +210,7 @@ func (a *XReadGroupArgs) readNew(tx *engine.Tx, key engine.Key, s *stream.Stream
 			return nil, err
 		}
 	}
-	var ids []stream.ID
+	ids := make([]stream.ID, 0, len(found))
 	for i := range found {
 		read = s.NextEntriesRead(read, last, found[i].ID)
 		last = found[i].ID

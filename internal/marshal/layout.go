@@ -45,18 +45,18 @@ func (f *entryField) in(v reflect.Value, alloc bool) (_ reflect.Value, ok bool) 
 	return msgpack.Field(v, f.path, alloc)
 }
 
-type layoutKey struct {
-	typ  reflect.Type
-	text bool
-}
-
-var layouts sync.Map // from layoutKey to *Layout
+// These map a reflect.Type to its *Layout.
+var defaultLayouts, textLayouts sync.Map
 
 // LayoutOf returns the layout of t in the default encoding, or in that of types.Text.
 func LayoutOf(t reflect.Type, text bool) *Layout {
-	l, ok := layouts.Load(layoutKey{t, text})
+	layouts := &defaultLayouts
+	if text {
+		layouts = &textLayouts
+	}
+	l, ok := layouts.Load(t)
 	if !ok {
-		l, _ = layouts.LoadOrStore(layoutKey{t, text}, newLayout(t, text))
+		l, _ = layouts.LoadOrStore(t, newLayout(t, text))
 	}
 	return l.(*Layout)
 }

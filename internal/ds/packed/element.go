@@ -128,6 +128,10 @@ func First(b []byte) (e Element, size int) {
 	if c := b[0]; c < 0x80 {
 		return Element{Int: int64(c), IsInt: true}, 2
 	}
+	if isShortText(b[0]) {
+		end := 1 + int(b[0]&0x3f)
+		return Element{Bytes: b[1:end:end]}, end + 1
+	}
 	if head, n := elementHead(b); head+n < shortElement {
 		return elementOf(b, head, n), head + n + 1
 	}

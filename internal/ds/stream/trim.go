@@ -46,6 +46,13 @@ func (s *Stream) Excess(t Trimming) (last ID, excess int) {
 	return last, excess
 }
 
+// KeepsBlocksAfterAdd reports whether a trimming of whole blocks to maxLen entries is certain to remove nothing after the
+// next Add.
+func (s *Stream) KeepsBlocksAfterAdd(maxLen int64) bool {
+	b := s.first()
+	return b != nil && int64(s.length+1-int(b.live)) < maxLen
+}
+
 // Trim deletes all entries with IDs up to and including last. It records the change in u, which may be nil.
 // O(blocks removed).
 func (s *Stream) Trim(last ID, u *Undo) {

@@ -202,6 +202,27 @@ func TestFastPathVariantsMatchOps(t *testing.T) {
 	}
 }
 
+func TestCappedXAddTakesFastPathUnlessItTrims(t *testing.T) {
+	testenv.Sequential(t)
+	fast, plain, table := newObserved(true), newObserved(true), command.NewTable(command.Defs())
+	defer fast.eng.Close()
+	defer plain.eng.Close()
+	for _, o := range []*observed{fast, plain} {
+		o.eng.Configure(func(c *engine.Config) { c.Limits.Stream.Entries = 4 })
+	}
+	handled := 0
+	for i := range 200 {
+		words := strings.Fields(fmt.Sprintf("xadd k MAXLEN ~ %d 1-* a 1", []int{9, 1, 0, 2, 5}[i/40]))
+		if compareFastPath(t, fast, plain, table.Find("xadd"), words) {
+			handled++
+		}
+	}
+	require.Equal(t, digestOf(t, plain.eng), digestOf(t, fast.eng))
+	if !invariants.Enabled {
+		require.Greater(t, handled, 80)
+	}
+}
+
 func compareVariant(t *testing.T, line string, fastFor []string) {
 	const maxPacked = 4096
 	fast, plain, table := newObserved(true), newObserved(true), command.NewTable(command.Defs())
