@@ -63,6 +63,8 @@ func (c *record) readFlat(b []byte, p unsafe.Pointer) bool {
 			if p != nil {
 				*(*string)(unsafe.Add(p, f.offset)) = arena.String(text, len(b)-f.overhead)
 			}
+		case p != nil && f.kind == reflect.Int: // the common kind saves a call
+			size = decodeIntFast(b, (*uint)(unsafe.Add(p, f.offset)))
 		case p != nil:
 			size = decodeFast(f.kind, b, unsafe.Add(p, f.offset))
 		default:
