@@ -223,3 +223,15 @@ func FuzzParse(f *testing.F) {
 		require.True(t, Equal(v, parse(t, string(formatted)), true))
 	})
 }
+
+func TestParseClearsPooledStacks(t *testing.T) {
+	s := &stacks{values: [32]Value{31: StringValue("value")}, names: [32]string{31: "name"}}
+	s.release()
+	require.Zero(t, *s)
+}
+
+func TestParseAllocatesOnlyItsResult(t *testing.T) {
+	text := []byte(`{"a":1,"b":2,"c":3,"d":4,"e":5,"f":6,"g":7,"h":8,"i":9}`)
+	// The result has a node, its names and its values. The race detector makes the pool drop some stacks.
+	require.LessOrEqual(t, testing.AllocsPerRun(100, func() { _, _ = Parse(text, MaxDepth) }), 3.0)
+}

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"sync"
 	"unicode/utf16"
 	"unicode/utf8"
 	"unsafe"
@@ -30,6 +31,12 @@ func (e *SyntaxError) Error() string {
 // A repeated member keeps its first position and gets its last value. The error is a *SyntaxError or ErrTooLarge.
 func Parse(text []byte, maxDepth int) (Value, error) {
 	p := parser{text: text, depth: maxDepth}
+	if c := p.skipSpace(); c == '[' || c == '{' {
+		s := stackPool.Get().(*stacks)
+		defer s.release()
+		p.values = s.values[:0]
+		p.names = s.names[:0]
+	}
 	v := p.value()
 	p.skipSpace()
 	if p.err == nil && p.pos < len(text) {
@@ -76,6 +83,19 @@ type parser struct {
 	names  []string
 }
 
+// stacks is the initial memory of parser.values and parser.names.
+type stacks struct {
+	values [32]Value
+	names  [32]string
+}
+
+var stackPool = sync.Pool{New: func() any { return new(stacks) }}
+
+func (s *stacks) release() {
+	*s = stacks{} // the pool must not retain parts of a document
+	stackPool.Put(s)
+}
+
 // fail records a syntax error at the next byte, or at the end of the text.
 func (p *parser) fail(reason string) {
 	if p.err != nil {
@@ -113,7 +133,7 @@ func (p *parser) skipSpace() byte {
 func (p *parser) value() (v Value) {
 	switch c := p.skipSpace(); {
 	case c == '"':
-		v = StringValue(p.str())
+		v = p.str()
 	case c == '-' || isDigit(c):
 		v = p.number()
 	case c == '[' || c == '{':
@@ -196,7 +216,7 @@ func (p *parser) member(kind Kind) {
 			p.expect("key must be a string", "a value")
 			return
 		}
-		name = p.str()
+		name = p.str().Str()
 		if p.skipSpace() != ':' {
 			p.expect("expected `:`", "an object")
 		}
@@ -300,32 +320,41 @@ func numberOf(text string, integer bool) (v Value, ok bool) {
 }
 
 // str parses a string, starting at its opening quote.
-func (p *parser) str() string {
+func (p *parser) str() Value {
 	var unescaped []byte
 	p.pos++
 	for p.err == nil {
-		start := p.pos
-		for p.pos < len(p.text) && escapeOf[p.text[p.pos]] == 0 {
-			p.pos++
-		}
-		plain := p.text[start:p.pos]
+		plain, isASCII := plainPrefix(p.text[p.pos:])
+		p.pos += len(plain)
 		switch c := p.peek(); {
-		case !utf8.Valid(plain):
+		case !isASCII && !utf8.Valid(plain):
 			p.fail("invalid unicode code point")
 		case c == '"':
 			p.pos++
 			p.checkSize(valueSize + int64(len(unescaped)+len(plain)))
 			if unescaped == nil {
-				return string(plain)
+				return stringValue(string(plain), 0)
 			}
-			return string(append(unescaped, plain...))
+			return StringValue(string(append(unescaped, plain...)))
 		case c == '\\':
 			unescaped = utf8.AppendRune(append(unescaped, plain...), p.escape())
 		default:
 			p.expect(`control character (\u0000-\u001F) found while parsing a string`, "a string")
 		}
 	}
-	return ""
+	return Value{}
+}
+
+// plainPrefix returns the bytes at the start of b that a string can contain without an escape sequence.
+func plainPrefix(b []byte) (plain []byte, isASCII bool) {
+	var bits byte
+	for i, c := range b {
+		if escapeOf[c] != 0 {
+			return b[:i], bits < utf8.RuneSelf
+		}
+		bits |= c
+	}
+	return b, bits < utf8.RuneSelf
 }
 
 // escape parses an escape sequence, starting at its backslash.

@@ -93,8 +93,10 @@ func IntValue(n int64) Value { return Value{kind: Int, bits: uint64(n)} }
 func FloatValue(f float64) Value { return Value{kind: Float, bits: math.Float64bits(f)} }
 
 // StringValue returns s, which must be valid UTF-8, as a Value.
-func StringValue(s string) Value {
-	return Value{kind: String, escapes: uint32(escapesIn(s)), bits: uint64(len(s)), ptr: unsafe.Pointer(unsafe.StringData(s))}
+func StringValue(s string) Value { return stringValue(s, escapesIn(s)) }
+
+func stringValue(s string, escapes int) Value {
+	return Value{kind: String, escapes: uint32(escapes), bits: uint64(len(s)), ptr: unsafe.Pointer(unsafe.StringData(s))}
 }
 
 // Empty returns an empty array or object.
