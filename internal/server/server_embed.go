@@ -23,6 +23,7 @@ func (s *Server) Fake(inlineHook bool) {
 	s.inlineHook = inlineHook
 	s.loops.MaxLoops = 1
 	s.loops.MaxStep = fakeMaxStep
+	s.loops.Park = true // the clients are usually in this process
 }
 
 // fakeMaxStep is how long one command of a fake may delay the other clients. It exceeds the time for which a busy

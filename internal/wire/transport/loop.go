@@ -10,6 +10,11 @@ import (
 type Loops struct {
 	MaxLoops int           // maximum number of loops; the default is one per two processors
 	MaxStep  time.Duration // approximate time after which a busy connection loses its loop; the default is 2 ms
+
+	// Park makes an idle loop wait in Go's network poller instead of blocking a thread. A client in the same process can
+	// then take turns with the loop on one thread. For clients in other processes it costs more CPU time.
+	Park bool
+
 	group
 }
 

@@ -4,6 +4,7 @@ package transport
 
 import (
 	"cmp"
+	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -28,6 +29,7 @@ type loop struct {
 	group   *Loops
 	index   int
 	epoll   int
+	file    *os.File // owns epoll
 	maxStep time.Duration
 	stop    [2]int // a pipe; closing its write end stops the loop
 
@@ -90,15 +92,19 @@ func newLoop(g *Loops, index int) (*loop, error) {
 	if err != nil {
 		return nil, err
 	}
+	if g.Park {
+		_ = syscall.SetNonblock(epoll, true) // makes NewFile register it with Go's network poller
+	}
 	l := &loop{
 		group:   g,
 		index:   index,
 		epoll:   epoll,
+		file:    os.NewFile(uintptr(epoll), "epoll"),
 		maxStep: cmp.Or(g.MaxStep, defaultMaxStep),
 		events:  make([]syscall.EpollEvent, maxEvents),
 	}
 	if err := syscall.Pipe2(l.stop[:], syscall.O_CLOEXEC|syscall.O_NONBLOCK); err != nil {
-		_ = syscall.Close(epoll)
+		_ = l.file.Close()
 		return nil, err
 	}
 	_ = l.listen(syscall.EPOLL_CTL_ADD, l.stop[0], syscall.EPOLLIN)
@@ -249,11 +255,7 @@ func (l *loop) watchdog() {
 
 // poll waits for events and fills l.ready. It reports false if the loop has no sockets left and must exit.
 func (l *loop) poll() bool {
-	// Try a raw non-blocking call first, so that a busy loop bypasses the Go scheduler.
-	n := l.wait(syscall.RawSyscall6, 0)
-	for n == 0 && len(l.again[Soon])+len(l.again[Last]) == 0 {
-		n = l.wait(syscall.Syscall6, -1)
-	}
+	n := l.awaitEvents()
 	l.group.mu.Lock()
 	defer l.group.mu.Unlock()
 	l.ready = l.ready[:0]
@@ -266,6 +268,36 @@ func (l *loop) poll() bool {
 		l.ready = append(l.ready, s)
 	}
 	return l.open > 0
+}
+
+// awaitEvents fills l.events and returns their number. It waits for one, unless a connection waits to be served again.
+func (l *loop) awaitEvents() int {
+	if len(l.again[Soon])+len(l.again[Last]) > 0 {
+		return l.wait(syscall.RawSyscall6, 0)
+	}
+	if l.group.Park {
+		if n := l.park(); n > 0 {
+			return n
+		}
+	}
+
+	// Try a raw non-blocking call first, so that a busy loop bypasses the Go scheduler.
+	n := l.wait(syscall.RawSyscall6, 0)
+	for n == 0 {
+		n = l.wait(syscall.Syscall6, -1)
+	}
+	return n
+}
+
+// park waits for events in Go's network poller, and returns their number. It returns 0 if the system cannot poll an
+// epoll instance.
+func (l *loop) park() (n int) {
+	raw, _ := l.file.SyscallConn() // fails only for a nil file
+	_ = raw.Read(func(uintptr) bool {
+		n = l.wait(syscall.RawSyscall6, 0)
+		return n > 0
+	})
+	return n
 }
 
 // wait calls epoll_pwait and returns the number of events. The parameter call is the function that makes the system
@@ -283,7 +315,7 @@ func (l *loop) end() {
 	serveAlone(l.again[Soon])
 	serveAlone(l.again[Last])
 	l.watch.Stop()
-	_ = syscall.Close(l.epoll)
+	_ = l.file.Close()
 	_ = syscall.Close(l.stop[0])
 	l.group.running.Done()
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"regexp"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -318,4 +320,20 @@ func TestCloseLeavesEpollWhileCopyIsOpen(t *testing.T) {
 	defer func() { _ = syscall.Close(copied) }()
 	require.NoError(t, closing.Close())
 	require.Equal(t, before-1, registered())
+}
+
+// TestParkedLoopWaitsInNetworkPoller checks that an idle loop with Park blocks no thread, and still wakes up.
+func TestParkedLoopWaitsInNetworkPoller(t *testing.T) {
+	g := Loops{Park: true}
+	client, nc := connect(t)
+	c := g.Adopt(nc)
+	echo(c, func(string) {})
+	parked := regexp.MustCompile(`\[IO wait\]:\n(.+\n)+.*\(\*loop\)\.park`)
+	stacks := make([]byte, 1<<20)
+	for range 3 {
+		until(t, func() bool { return parked.Match(stacks[:runtime.Stack(stacks, true)]) })
+		ask(t, client, "ping")
+	}
+	require.NoError(t, c.Close())
+	g.Wait()
 }
