@@ -10,6 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/base/splitargs"
+	"github.com/residedb/reside/internal/wire/bufpool"
 )
 
 // Limits bound what a client may send. The zero value means Redis's defaults.
@@ -61,6 +62,7 @@ type Reader struct {
 	found int32  // size of the current group; see group.go
 	at    int32  // commands of the group that Next has returned
 	full  bool   // the last read filled the buffer, so more input is likely
+	peak  int32  // size of the last large buffer, up to bufpool.MaxSize
 }
 
 // span is the location of an argument in buf, relative to the start of the command.
@@ -135,8 +137,11 @@ func (r *Reader) release() {
 	}
 	switch unread := r.buf[r.r:r.w]; {
 	case cap(r.buf) > maxRetainedBuffer && len(unread) < maxRetainedBuffer/2:
+		large := r.buf
 		r.buf = append(make([]byte, 0, len(unread)), unread...) // len(buf) == cap(buf), as fill reads up to the capacity
 		clear(r.args[:cap(r.args)])                             // the stale arguments would keep the old buffer alive
+		bufpool.Put(large)
+		r.peak = int32(min(cap(large), bufpool.MaxSize))
 		r.r = 0
 		r.w = len(unread)
 	case len(unread) == 0:
@@ -154,11 +159,11 @@ func (r *Reader) poison() {
 	}
 }
 
-// fill reads until at least n bytes are unread. The buffer grows only as bytes arrive, never because of a length
-// that the client declares.
+// fill reads until at least n bytes are unread. The buffer grows only with the bytes that have arrived, in this command
+// or an earlier one, and never just because of a length that the client declares.
 func (r *Reader) fill(n int) error {
 	for r.w-r.r < n {
-		r.ensureSpace()
+		r.ensureSpace(n)
 		space := r.buf[r.w:cap(r.buf)]
 		m, err := r.src.Read(space)
 		r.w += m
@@ -179,7 +184,8 @@ func (r *Reader) fill(n int) error {
 // ensureSpace makes sure that the buffer has free space for a read. If little is left, it moves the current command
 // to the front, or into a larger buffer if the command fills more than half. Copying is thus amortized O(1) per
 // byte, however short the reads are. The buffer also grows, up to maxRetainedBuffer, when the last read filled it.
-func (r *Reader) ensureSpace() {
+// The caller is waiting for n unread bytes.
+func (r *Reader) ensureSpace(n int) {
 	used := r.w - r.start
 	size := cap(r.buf)
 	switch {
@@ -191,17 +197,36 @@ func (r *Reader) ensureSpace() {
 		// One byte past the limit is enough to detect that it is exceeded.
 		size = used + int(min(int64(used), max(r.queryLimit()-int64(used), 0)+minBuffer))
 	}
-	next := r.buf[:cap(r.buf)]
 	size = max(size, minBuffer)
 	if size > cap(r.buf) {
-		next = make([]byte, size)
+		// A client that has sent one large command usually sends more. Growing in one step saves reads and copies.
+		needed := min(r.Consumed()+n+minBuffer, int(r.peak))
+		r.grow(max(size, needed))
+	} else {
+		copy(r.buf, r.buf[r.start:r.w])
 	}
-	copy(next, r.buf[r.start:r.w])
-	r.buf = next
 	r.r -= r.start
 	r.w = used
 	r.start = 0
 	r.full = false
+}
+
+// grow replaces the buffer with one of at least size bytes, which begins with the current command.
+func (r *Reader) grow(size int) {
+	outgrown := r.buf
+	if int64(size) < r.queryLimit()/2 {
+		r.buf = bufpool.Get(size)
+	} else {
+		r.buf = make([]byte, size) // a pooled buffer might exceed the limit
+	}
+	r.buf = r.buf[:cap(r.buf)]
+	copy(r.buf, outgrown[r.start:r.w])
+
+	// During ReadAhead a command is still running. Its arguments must never show another client's input.
+	if len(r.args) == 0 {
+		clear(r.args[:cap(r.args)]) // stale arguments would keep the buffer alive after the pool has dropped it
+		bufpool.Put(outgrown)
+	}
 }
 
 func (r *Reader) queryLimit() int64 {

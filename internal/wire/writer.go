@@ -101,13 +101,17 @@ func (w *Writer) grow(n int) bool {
 	if size > limit/4*3 {
 		size = limit + 2*framing // one more step would copy everything for little gain
 	}
-	w.Buf = append(w.borrow(size, limit), w.Buf...)
+	next := w.borrow(size)
+	if cap(next)-2*framing > limit { // Reserve checks only the capacity
+		next = next[: 0 : limit+2*framing]
+	}
+	w.Buf = append(next, w.Buf...)
 	return true
 }
 
-// borrow returns the result of bufpool.Get, and records it for Release.
-func (w *Writer) borrow(size, limit int) []byte {
-	b := bufpool.Get(size, limit)
+// borrow returns an empty buffer for at least size bytes, and records it for Release.
+func (w *Writer) borrow(size int) []byte {
+	b := bufpool.Get(size)
 	if cap(b) > bufpool.MaxSize {
 		return b // it cannot be pooled, so it should be freed as soon as it is outgrown
 	}

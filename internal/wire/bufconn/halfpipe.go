@@ -6,6 +6,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/residedb/reside/internal/wire/bufpool"
 )
 
 // A halfPipe is one direction of a pipe: a buffer that one side writes and the other reads.
@@ -163,7 +165,7 @@ func (l *halfPipe) put(p []byte) int {
 		l.buf = l.buf[:copy(l.buf, l.buf[l.head:])]
 		l.head = 0
 	}
-	l.buf = append(l.buf, p...)
+	l.buf = bufpool.Append(l.buf, p)
 	l.wake()
 	return len(p)
 }
@@ -184,6 +186,7 @@ func (l *halfPipe) take(p []byte) int {
 // shrink frees a large buffer that is empty, unless a write is about to fill it again. l.mu must be held.
 func (l *halfPipe) shrink() {
 	if cap(l.buf) > maxRetained && len(l.buf) == 0 && !l.busy {
+		bufpool.Put(l.buf)
 		l.buf = nil
 	}
 }

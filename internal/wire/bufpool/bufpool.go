@@ -26,10 +26,10 @@ const (
 // allocate.
 var pools [maxShift - minShift + 1]sync.Pool
 
-// Get returns an empty buffer whose capacity is at least n. The capacity exceeds limit only if n does.
-func Get(n, limit int) []byte {
+// Get returns an empty buffer whose capacity is at least n. It may be almost twice that.
+func Get(n int) []byte {
 	shift := bits.Len(uint(max(n, minSize) - 1))
-	if shift > maxShift || 1<<shift > limit {
+	if shift > maxShift {
 		return make([]byte, 0, n)
 	}
 	if first, ok := pools[shift-minShift].Get().(*byte); ok {
@@ -49,6 +49,19 @@ func Put(b []byte) {
 		poison(b[:size])
 	}
 	pools[bits.TrailingZeros(uint(size))-minShift].Put(unsafe.SliceData(b))
+}
+
+// Append is like append for a buffer to which nothing else refers. If the result needs a large buffer, Append borrows
+// it, and calls Put for b.
+func Append(b, more []byte) []byte {
+	const small = 32 << 10
+	n := len(b) + len(more)
+	if n > cap(b) && n > small && n <= MaxSize {
+		outgrown := b
+		b = append(Get(n), b...)
+		Put(outgrown)
+	}
+	return append(b, more...)
 }
 
 // poison overwrites b, to expose any later use of it.

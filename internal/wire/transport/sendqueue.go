@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/residedb/reside/internal/wire/bufpool"
 )
 
 // sendQueue buffers output that the socket has not accepted yet.
@@ -42,7 +44,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 		return n, c.err
 	}
 	c.waiting.Add(int64(len(p) - n))
-	c.pending = append(c.pending, p[n:]...)
+	c.pending = bufpool.Append(c.pending, p[n:])
 	if !c.sending {
 		c.sending = true
 		c.sender.Add(1)
@@ -55,14 +57,17 @@ func (c *Conn) Write(p []byte) (int, error) {
 func (c *Conn) send() {
 	defer c.sender.Done()
 	for p := c.next(); len(p) > 0; p = c.next() {
-		for len(p) > 0 {
-			n, err := c.Conn.Write(p[:min(len(p), sendChunk)])
-			p = p[n:]
+		for rest := p; len(rest) > 0; {
+			n, err := c.Conn.Write(rest[:min(len(rest), sendChunk)])
+			rest = rest[n:]
 			if err != nil {
 				c.fail(err)
 				break
 			}
 			c.sent(n)
+		}
+		if cap(p) > sendChunk { // otherwise it is c.spare
+			bufpool.Put(p)
 		}
 	}
 }
