@@ -15,7 +15,7 @@ import (
 
 // Options configures an engine. The zero value is valid.
 type Options struct {
-	Stripes   int    // number of lock stripes, a power of two; the default is 64
+	Stripes   int    // number of lock stripes, a power of two up to 64 (see stripeSet); the default is 64
 	Databases int    // number of databases; the default is 16
 	Clock     Clock  // the default is SystemClock
 	Seed      uint64 // seed for random choices; the default is a random seed

@@ -29,7 +29,7 @@ type Version struct {
 // must have called CheckBegin.
 func (e *Engine) TryRead(keys []Key) (*Tx, error) {
 	var local [2]*stripe
-	set := sortStripes(e.stripesOf(local[:0], keys))
+	set := e.appendStripes(local[:0], e.stripesOf(keys))
 	lockStripes(set)
 	for i := range keys {
 		s := e.stripe(keys[i].Hash)
@@ -75,7 +75,7 @@ type PinOptions struct {
 // cannot omit. The caller must close each version. O(1) per key.
 func (e *Engine) Pin(ctx context.Context, keys []Key, o PinOptions) ([]Version, error) {
 	var local [8]*stripe
-	set := sortStripes(e.stripesOf(local[:0], keys))
+	set := e.appendStripes(local[:0], e.stripesOf(keys))
 	lockStripes(set)
 	if slices.ContainsFunc(keys, e.hasOpaqueChange) {
 		if err := e.await(ctx, set, e.appendScopes(nil, keys, false, true), false); err != nil {

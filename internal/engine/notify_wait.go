@@ -44,9 +44,7 @@ type Waiter struct {
 // those keys. w.Done is closed when a later transaction has run the command for w.
 func (tx *Tx) Park(w *Waiter) {
 	w.done = make(chan struct{})
-	stripes := tx.eng.stripesOf(nil, w.Keys)
-	stripes = tx.eng.stripesOf(stripes, w.ExtraKeys)
-	w.stripes = sortStripes(stripes)
+	w.stripes = tx.eng.appendStripes(nil, tx.eng.stripesOf(w.Keys)|tx.eng.stripesOf(w.ExtraKeys))
 
 	w.nodes = make([]waitNode, 0, len(w.Keys))
 	for _, k := range w.Keys {

@@ -63,7 +63,7 @@ func TestWaitQueues(t *testing.T) {
 			for _, p := range queue {
 				keys = append(keys, p.taker.Keys...)
 			}
-			require.True(t, slices.Equal(sortStripes(e.stripesOf(nil, keys)), pushOne(t, e, k)))
+			require.True(t, slices.Equal(e.appendStripes(nil, e.stripesOf(keys)), pushOne(t, e, k)))
 			require.True(t, served(queue[0].mover) && served(queue[0].taker))
 			queue = queue[1:]
 		}

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"math/bits"
 	"slices"
 )
 
@@ -120,7 +121,7 @@ func (e *Engine) beginChecked(ctx context.Context, p *plan) (*Tx, error) {
 }
 
 // manyKeys is the number of keys from which a transaction locks all stripes. It needs most of them anyway, and locking
-// the others costs less than sorting its stripes and searching them for each key.
+// the others costs less than searching its stripes for each key.
 const manyKeys = 48
 
 func (e *Engine) begin(ctx context.Context, p *plan) (*Tx, error) {
@@ -132,7 +133,7 @@ func (e *Engine) begin(ctx context.Context, p *plan) (*Tx, error) {
 		return e.beginSet(ctx, e.all, p)
 	}
 	var local [16]*stripe
-	return e.beginSet(ctx, sortStripes(e.stripesOf(local[:0], p.keys)), p)
+	return e.beginSet(ctx, e.appendStripes(local[:0], e.stripesOf(p.keys)), p)
 }
 
 func (e *Engine) beginAll(undo bool) *Tx { return e.Begin(nil, true, undo) }
@@ -147,30 +148,25 @@ func (e *Engine) LockAll() *Tx {
 	return tx
 }
 
-// stripesOf appends the stripes of keys to set. If the result would be empty, it appends the first stripe.
-func (e *Engine) stripesOf(set []*stripe, keys []Key) []*stripe {
+// A stripeSet has a bit for the index of each of its stripes.
+type stripeSet uint64
+
+// stripesOf returns the set of the stripes of keys.
+func (e *Engine) stripesOf(keys []Key) (set stripeSet) {
 	for i := range keys {
-		set = append(set, e.stripe(keys[i].Hash))
-	}
-	if len(set) == 0 {
-		set = append(set, &e.stripes[0])
+		set |= 1 << (keys[i].Hash >> e.shift)
 	}
 	return set
 }
 
-// sortStripes sorts set into lock order and removes duplicates.
-func sortStripes(set []*stripe) []*stripe {
-	if len(set) == 1 {
-		return set
+// appendStripes appends the stripes in set to dst, in lock order. For an empty set it appends the first stripe.
+func (e *Engine) appendStripes(dst []*stripe, set stripeSet) []*stripe {
+	set = max(set, 1)
+	dst = slices.Grow(dst, bits.OnesCount64(uint64(set)))
+	for ; set != 0; set &= set - 1 {
+		dst = append(dst, e.all[bits.TrailingZeros64(uint64(set))])
 	}
-	if len(set) == 2 && set[0] != set[1] { // the most common set
-		if set[0].index > set[1].index {
-			set[0], set[1] = set[1], set[0]
-		}
-		return set
-	}
-	slices.SortFunc(set, func(a, b *stripe) int { return int(a.index - b.index) })
-	return slices.Compact(set)
+	return dst
 }
 
 // insertStripe adds s to set, which is in lock order, unless it is there already.
