@@ -332,6 +332,15 @@ func AppendDouble(dst []byte, f float64) []byte {
 // appendShortest appends the shortest representation of f in the format of Redis's fpconv: plain decimal if that
 // needs few padding zeros, and d.ddde+x otherwise.
 func appendShortest(dst []byte, f float64) []byte {
+	// Most numbers have a moderate magnitude or few decimals. They are plain, and need to be formatted only once.
+	if abs := math.Abs(f); 1e-3 <= abs && abs < 1<<52 {
+		plain := strconv.AppendFloat(dst, f, 'f', -1, 64)
+		decimals := len(plain) - 1 - bytes.LastIndexByte(plain, '.')
+		if abs < 1e4 || decimals < 7 {
+			return plain
+		}
+	}
+
 	var buf [32]byte
 	sci := strconv.AppendFloat(buf[:0], f, 'e', -1, 64)
 	at := bytes.IndexByte(sci, 'e')

@@ -3,6 +3,7 @@ package wire
 import (
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -50,5 +51,16 @@ func TestBorrowedBufferRespectsLimit(t *testing.T) {
 			}
 			require.InDelta(t, limit, w.Len()+size/2, float64(size/2+2*framing), "limit %d, size %d", limit, size)
 		}
+	}
+}
+
+func TestAppendDoubleSwitchesToExponent(t *testing.T) {
+	for _, want := range []string{
+		"1.5", "-0.001", "0.0012345678", "0.000123", "1.234567e-4", "9999.1234567", "10000.123456", "1.00001234567e+4",
+		"-1700000000.123", "4503599627370495.5", "1e+22",
+	} {
+		f, err := strconv.ParseFloat(want, 64)
+		require.NoError(t, err)
+		require.Equal(t, "1.2 "+want, string(AppendDouble([]byte("1.2 "), f)))
 	}
 }
