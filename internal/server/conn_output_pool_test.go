@@ -3,12 +3,17 @@ package server
 import (
 	"fmt"
 	"io"
+	"math"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/base/invariants"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // A patternClient stores values that consist of its own letter, and knows the replies that it must receive.
@@ -101,4 +106,45 @@ func TestDiscardedReplyIsReleased(t *testing.T) {
 	defer close(nc.next)
 	<-nc.waits
 	require.LessOrEqual(t, cap(s.clients()[0].out.Buf), maxPending)
+}
+
+// TestLongExchangesReuseBuffers checks that long commands, replies and pipelines allocate much less than their size.
+func TestLongExchangesReuseBuffers(t *testing.T) {
+	if testenv.Race(true, invariants.Enabled) {
+		t.Skip("the race detector drops pooled buffers, and the invariants tag adds allocations")
+	}
+	s, _ := start(t, Options{})
+	nc, err := s.Dial(t.Context(), new(net.TCPAddr), new(net.TCPAddr))
+	require.NoError(t, err)
+	require.NoError(t, nc.SetDeadline(time.Now().Add(testTimeout)))
+
+	large := strings.Repeat("x", 1<<20)
+	fields := slices.Repeat([]string{"f"}, 100)
+	for _, c := range []struct {
+		words []string
+		reply string
+		depth int
+	}{
+		{[]string{"SET", "large", large}, "+OK\r\n", 1},
+		{[]string{"GET", "large"}, "$1048576\r\n" + large + "\r\n", 1},
+		{[]string{"GETRANGE", "large", "0", "9999"}, "$10000\r\n" + large[:10_000] + "\r\n", 16},
+		{append([]string{"MGET"}, fields...), "*100\r\n" + strings.Repeat("$-1\r\n", 100), 64},
+		{append([]string{"HMGET", "hash"}, fields...), "*100\r\n" + strings.Repeat("$-1\r\n", 100), 64},
+	} {
+		requests := []byte(strings.Repeat(wireCommand(c.words...), c.depth))
+		replies := make([]byte, len(c.reply)*c.depth)
+
+		// The pools are empty at first, and after a garbage collection.
+		least := int64(math.MaxInt64)
+		for range 10 {
+			least = min(least, testenv.Allocated(func() {
+				_, err := nc.Write(requests)
+				require.NoError(t, err)
+				_, err = io.ReadFull(nc, replies)
+				require.NoError(t, err)
+			}))
+		}
+		require.True(t, string(replies) == strings.Repeat(c.reply, c.depth), c.words[0])
+		require.Less(t, least, int64(len(requests)+len(replies))/8, c.words[0])
+	}
 }

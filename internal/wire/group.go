@@ -5,6 +5,10 @@ import "slices"
 // MaxGroup is the maximum number of commands that a Reader parses ahead.
 const MaxGroup = 16
 
+// maxGroupArgs is the most arguments in a group of several commands. With more, the slice that holds them could grow
+// beyond maxRetainedArgs, and would be allocated again for each group.
+const maxGroupArgs = maxRetainedArgs / 2
+
 // A group is a run of pipelined commands that are completely buffered and in the plain form that client libraries
 // send. They are parsed together, so that the caller can inspect all of them before it runs the first. During a
 // group, each of the reader's spans holds the end of one command: its index in args, and its offset in the buffer.
@@ -51,6 +55,9 @@ func (r *Reader) findGroup() bool {
 			break
 		}
 		first := len(r.args)
+		if first > 0 && first+n > maxGroupArgs {
+			break
+		}
 		r.args = slices.Grow(r.args, n)
 		at = plainBulks(r.args[first:first+n], b, next, maxSize)
 		if at == 0 {

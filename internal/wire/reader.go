@@ -200,7 +200,7 @@ func (r *Reader) ensureSpace(n int) {
 	size = max(size, minBuffer)
 	if size > cap(r.buf) {
 		// A client that has sent one large command usually sends more. Growing in one step saves reads and copies.
-		needed := min(r.Consumed()+n+minBuffer, int(r.peak))
+		needed := min(r.Consumed()+n, int(r.peak))
 		r.grow(max(size, needed))
 	} else {
 		copy(r.buf, r.buf[r.start:r.w])

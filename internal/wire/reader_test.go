@@ -149,6 +149,30 @@ func TestReaderReleasesLargeBuffer(t *testing.T) {
 	}
 }
 
+// TestReaderGrowsToEarlierSizeAtOnce checks that a declared length is trusted as far as the client has already sent a
+// command of that size, and no further.
+func TestReaderGrowsToEarlierSizeAtOnce(t *testing.T) {
+	first := appendCommand(nil, [][]byte{[]byte("ECHO"), make([]byte, 200_000)})
+	second := "*1\r\n$500000000\r\n" + strings.Repeat("x", minBuffer)
+	r := NewReader(io.MultiReader(bytes.NewReader(first), strings.NewReader(second)))
+	_, err := r.Next()
+	require.NoError(t, err)
+	size := r.Size()
+	_, err = r.Next()
+	require.Equal(t, io.ErrUnexpectedEOF, err)
+	require.Equal(t, size, r.Size())
+}
+
+// TestReadAheadDoesNotPoolArguments checks that other readers cannot borrow the arguments of a running command.
+func TestReadAheadDoesNotPoolArguments(t *testing.T) {
+	r := NewReader(strings.NewReader("*1\r\n$5\r\nBLPOP\r\n" + strings.Repeat("x", 2*minBuffer)))
+	args, err := r.Next()
+	require.NoError(t, err)
+	require.NoError(t, r.ReadAhead())
+	_, _ = NewReader(strings.NewReader("*1\r\n$5\r\nOTHER\r\n")).Next()
+	require.Equal(t, "BLPOP", string(args[0]))
+}
+
 func TestReaderQueryLimit(t *testing.T) {
 	r := NewReader(strings.NewReader("*1\r\n$100000\r\n" + strings.Repeat("x", 100000)))
 	r.Limits.Query = 5000
