@@ -222,16 +222,16 @@ func (h *Hash) Each(fn func(field, value []byte) bool) {
 		h.table.Each(func(f, v, _ []byte) bool { return fn(f, v) })
 		return
 	}
-	var field []byte
-	h.small.Each(0, true, func(b []byte) bool {
-		if field == nil {
-			field = b
-			return true
+	run := h.small.Run(0, h.small.Len())
+	data := run.Data
+	for i := 0; i < run.Len(); i += 2 {
+		mid := run.Length(i)
+		end := mid + run.Length(i+1)
+		if !fn(data[:mid:mid], data[mid:end:end]) {
+			return
 		}
-		f := field
-		field = nil
-		return fn(f, b)
-	})
+		data = data[end:]
+	}
 }
 
 // Scan calls fn with up to about n fields and returns the next cursor, or 0 when the scan is complete. The packed
