@@ -51,7 +51,7 @@ func mget(
 	m := newMultiKey(len(keys))
 	defer m.free()
 	for i, k := range keys {
-		m.keys[i] = engine.StringKey(k).In(at.DB)
+		m.setKey(i, unsafeBytes(k), at.DB)
 	}
 	if at.Remote != nil {
 		if at.SpansCopies(m.keys) {
@@ -142,7 +142,7 @@ func mset(ctx context.Context, db store.DB, pairs *operands, o SetOptions) (writ
 	defer m.free()
 	m.pairs = reserve(m.pairs, n)[:n]
 	for i := range n {
-		m.keys[i] = engine.StringKey(unsafeString(pairs.parts[2*i])).In(at.DB)
+		m.setKey(i, pairs.parts[2*i], at.DB)
 		m.pairs[i].Key = m.keys[i]
 		m.pairs[i].Value = pairs.parts[2*i+1]
 	}

@@ -27,6 +27,14 @@ func newMultiKey(n int) *multiKey {
 	return m
 }
 
+// setKey fills in key i. Assigning a whole Key would be slower, because it is built on the stack and then copied.
+func (m *multiKey) setKey(i int, name []byte, db int) {
+	k := &m.keys[i]
+	k.B = name
+	k.Hash = engine.HashOf(name)
+	k.DB = db
+}
+
 func (m *multiKey) free() {
 	// These refer to the memory of the caller and the store.
 	clear(m.keys)
