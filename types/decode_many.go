@@ -40,19 +40,13 @@ func (d *batchDecoder) add(i int, b []byte, p unsafe.Pointer) {
 		*(*string)(p) = d.arena.String(b, d.expected(i, b))
 	case d.codec.format() == marshal.Bytes:
 		*(*[]byte)(p) = d.arena.Bytes(b, d.expected(i, b))
+	case d.codec.format() == marshal.Msgpack:
+		d.copies[i] = d.buf.copy(marshal.Msgpack, b)
 	case !d.codec.isPlain():
-		d.copies[i] = d.copy(i, b)
+		d.copies[i] = d.arena.Bytes(b, d.expected(i, b))
 	case !decodePlain(d.codec.descriptor, b, p):
 		d.addGap(i, d.codec.decodeError(nil, nil, b))
 	}
-}
-
-// copy returns a copy of b, the value with index i. That of a MessagePack value is valid until d.buf is freed.
-func (d *batchDecoder) copy(i int, b []byte) []byte {
-	if d.codec.format() == marshal.Msgpack {
-		return d.buf.copy(marshal.Msgpack, b)
-	}
-	return d.arena.Bytes(b, d.expected(i, b))
 }
 
 // expected estimates the total length of b, the value with index i, and of the values after it.

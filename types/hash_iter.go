@@ -27,11 +27,11 @@ func (h Hash[F, V]) Scan(ctx context.Context, pattern string) iter.Seq2[Pair[F, 
 }
 
 func scannedPair[F, V any](s *scanner, i int) (pair Pair[F, V], err error) {
-	pair.Key, err = decodeOwned[F](&s.members, s.items[i])
+	pair.Key, err = decodeItem[F](s, i, &s.members)
 	if err != nil {
 		return pair, err
 	}
-	pair.Value, err = decodeOwned[V](&s.values, s.items[i+1])
+	pair.Value, err = decodeItem[V](s, i+1, &s.values)
 	return pair, err
 }
 

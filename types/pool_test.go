@@ -55,3 +55,15 @@ func TestBatchesDoNotRetainArguments(t *testing.T) {
 		require.Nil(t, last.Value(), "%d elements", n)
 	}
 }
+
+// TestLongRangeOfStructs reads more encoded values than one pooled buffer holds.
+func TestLongRangeOfStructs(t *testing.T) {
+	type note struct{ Text string }
+	var want []note
+	for i := range 300 {
+		want = append(want, note{fmt.Sprintf("%0*d", 100+i%100/99*10_000+i*3, i)})
+	}
+	list := types.NewList[note](newStore(t), "list")
+	okValue(list.PushBack(t.Context(), want...))
+	require.Equal(t, want, okValue(list.Range(t.Context(), 0, -1)))
+}

@@ -3,10 +3,12 @@ package types
 import (
 	"context"
 	"iter"
+	"slices"
 	"sync"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/marshal"
 )
 
@@ -29,9 +31,12 @@ type scanner struct {
 	cursor uint64
 	remote *command.RemoteScan
 
-	copiers [2]batchDecoder // for the members and the values
-	items   [][]byte        // of the current page
-	scores  []float64
+	// The items of the current page. They have no pointers, which would cost write barriers.
+	data   []byte // the concatenated items
+	ends   []int  // item i is data[ends[i]:ends[i+1]]
+	scores []float64
+
+	arena short.Arena
 }
 
 var scannerPool = sync.Pool{New: func() any { return new(scanner) }}
@@ -40,14 +45,11 @@ var scannerPool = sync.Pool{New: func() any { return new(scanner) }}
 func newScanner(a scanArgs) *scanner {
 	s := scannerPool.Get().(*scanner)
 	s.scanArgs = a
-	s.copiers[0].codec = a.members
-	s.copiers[1].codec = a.values
 	return s
 }
 
 func (s *scanner) free() {
-	s.dropPage()
-	*s = scanner{items: emptyForReuse(s.items)}
+	*s = scanner{data: emptyForReuse(s.data), ends: emptyForReuse(s.ends)}
 	scannerPool.Put(s)
 }
 
@@ -74,27 +76,33 @@ func (s *scanner) next(ctx context.Context) error {
 
 // take replaces the current page with a copy of p.
 func (s *scanner) take(p command.Page) error {
-	s.dropPage()
 	s.cursor = p.Cursor
 	s.scores = p.Scores
-	s.items = reserve(s.items, len(p.Items))[:len(p.Items)]
-	width := s.width()
-	for column := range width {
-		d := &s.copiers[column]
-		d.n = len(p.Items) / width
-		for i := range d.n {
-			at := i*width + column
-			s.items[at] = d.copy(i, p.Items[at])
-		}
+	ends := slices.Grow(s.ends[:0], len(p.Items)+1)[:len(p.Items)+1]
+	size := 0
+	ends[0] = 0
+	for i, b := range p.Items {
+		size += len(b)
+		ends[i+1] = size
 	}
+	data := slices.Grow(s.data[:0], size)[:size]
+	for i, b := range p.Items {
+		short.Copy(data[ends[i]:ends[i+1]], b)
+	}
+	s.data = data
+	s.ends = ends
 	return nil
 }
 
-// dropPage releases the memory of the current page.
-func (s *scanner) dropPage() {
-	clear(s.items)
-	s.copiers[0].buf.free()
-	s.copiers[1].buf.free()
+// item returns item i of the current page, for decoding with c. If the caller or a codec may retain the
+// bytes, item returns a copy.
+func (s *scanner) item(i int, c *codec) []byte {
+	rest := s.data[s.ends[i]:]
+	n := s.ends[i+1] - s.ends[i]
+	if c.format() == marshal.Msgpack || c.isScalar() {
+		return rest[:n:n]
+	}
+	return s.arena.Bytes(rest[:n], len(rest))
 }
 
 // scan returns an iterator over the elements that a selects. Each element is decoded by a call of element with the index of its
@@ -112,7 +120,7 @@ func scan[E any](ctx context.Context, a scanArgs, element func(*scanner, int) (E
 				yield(zero, err)
 				return
 			}
-			for i := 0; i+width <= len(s.items); i += width {
+			for i := 0; i+width < len(s.ends); i += width {
 				e, err := element(s, i)
 				if err != nil {
 					yield(zero, err)
@@ -130,12 +138,11 @@ func scan[E any](ctx context.Context, a scanArgs, element func(*scanner, int) (E
 }
 
 // scannedItem decodes a member of a set or a field of a hash.
-func scannedItem[T any](s *scanner, i int) (T, error) {
-	return decodeOwned[T](&s.members, s.items[i])
-}
+func scannedItem[T any](s *scanner, i int) (T, error) { return decodeItem[T](s, i, &s.members) }
 
-// decodeOwned is like decodeValue for a result of batchDecoder.copy. It does not copy a string or byte slice again.
-func decodeOwned[T any](c *codec, b []byte) (v T, err error) {
+// decodeItem decodes item i of the current page.
+func decodeItem[T any](s *scanner, i int, c *codec) (v T, err error) {
+	b := s.item(i, c)
 	switch c.format() {
 	case marshal.String:
 		*(*string)(unsafe.Pointer(&v)) = unsafeString(b)

@@ -82,3 +82,21 @@ func TestSetAsASortedSet(t *testing.T) {
 	require.NoError(t, err)
 	require.ElementsMatch(t, []scored{{"a", 2}, {"b", 4}, {"c", 1}}, list)
 }
+
+// TestCombinationsOfPackedSetsKeepOrder uses sets that are large enough to be indexed. Redis returns their members in
+// the order of insertion.
+func TestCombinationsOfPackedSetsKeepOrder(t *testing.T) {
+	s, ctx := newStore(t), t.Context()
+	names, _ := numberedPairs(100)
+	const size, shift = 40, 2 // set i has names[i*shift:][:size]
+	var sets []types.Set[string]
+	for i := range 12 {
+		sets = append(sets, types.NewSet[string](s, names[i]))
+		okValue(sets[i].Add(ctx, names[i*shift:][:size]...))
+		require.Equal(t, names[:i*shift+size], okValue(sets[0].Union(ctx, sets[1:]...)))
+		require.Equal(t, names[i*shift:size], okValue(sets[0].Inter(ctx, sets[1:]...)))
+		if i > 0 {
+			require.Equal(t, names[(i-1)*shift+size:][:shift], okValue(sets[i].Diff(ctx, sets[:i]...)))
+		}
+	}
+}

@@ -58,6 +58,6 @@ func (z ZSet[T]) Scan(ctx context.Context, pattern string) iter.Seq2[Scored[T], 
 }
 
 func scannedMember[T any](s *scanner, i int) (Scored[T], error) {
-	member, err := decodeOwned[T](&s.members, s.items[i])
+	member, err := decodeItem[T](s, i, &s.members)
 	return Scored[T]{member, s.scores[i]}, err
 }

@@ -42,7 +42,7 @@
 //
 // # Batching
 //
-// Each and Join locate a few dozen blocks before they read the first, so that the cache misses overlap. Join is a
+// Each, Scan and Join locate a few dozen blocks before they read the first, so that the cache misses overlap. Join is a
 // merge join: both dicts store their words in tag order, so it reads both indexes sequentially and compares keys
 // only where tags are equal.
 //
