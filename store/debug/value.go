@@ -158,7 +158,7 @@ func (v *keyView) copyValue(entry *engine.Entry, from position, cutoff int64) (n
 	case engine.Set:
 		v.Columns = columns{Value: "Member"}
 		next = v.scan(from, func(cursor uint64) uint64 {
-			return entry.Set().Scan(cursor, func(member []byte) { v.add("", nil, member, "") })
+			return entry.Set().Scan(cursor, 1, func(member []byte) { v.add("", nil, member, "") })
 		})
 	case engine.Hash:
 		v.Columns = columns{Field: "Field", Value: "Value"}
@@ -167,7 +167,7 @@ func (v *keyView) copyValue(entry *engine.Entry, from position, cutoff int64) (n
 			v.Columns.Note = "TTL"
 		}
 		next = v.scan(from, func(cursor uint64) uint64 {
-			return h.Scan(cursor, func(field, value []byte) {
+			return h.Scan(cursor, 1, func(field, value []byte) {
 				if at := h.Deadline(field); at == 0 || at >= cutoff {
 					v.add("", field, value, formatTTL(at, v.now))
 				}

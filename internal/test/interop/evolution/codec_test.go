@@ -160,7 +160,7 @@ func checkEntry(t *testing.T, p prediction) {
 	err := marshal.LayoutOf(p.stored.Type(), false).Encode(&e, p.stored, msgpack.Store)
 	c.expect(err == nil, "no error from Encode, got %v", err)
 	got := reflect.New(p.want.Type()).Elem()
-	c.checkRead(got, marshal.LayoutOf(got.Type(), false).Decode(e.Pairs, got))
+	c.checkRead(got, marshal.LayoutOf(got.Type(), false).Decode(e.Pairs, got, new(marshal.Strings)))
 }
 
 // TestFastPaths compares the generic functions, which have fast paths for flat structs, with the general ones.
