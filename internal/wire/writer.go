@@ -333,6 +333,7 @@ func AppendDouble(dst []byte, f float64) []byte {
 // needs few padding zeros, and d.ddde+x otherwise.
 func appendShortest(dst []byte, f float64) []byte {
 	// Most numbers have a moderate magnitude or few decimals. They are plain, and need to be formatted only once.
+	// The caller has handled the integers in this range, so the text has a decimal point.
 	if abs := math.Abs(f); 1e-3 <= abs && abs < 1<<52 {
 		plain := strconv.AppendFloat(dst, f, 'f', -1, 64)
 		decimals := len(plain) - 1 - bytes.LastIndexByte(plain, '.')
