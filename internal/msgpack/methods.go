@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding"
 	"reflect"
-	"unsafe"
 
 	"github.com/vmihailenco/msgpack/v5"
 )
@@ -86,28 +85,20 @@ func (c splitCoder) decode(r *reader, v reflect.Value) error { return c.read.dec
 
 // marshaler is the coder of a type that implements the binary or text marshaling interfaces of package encoding.
 type marshaler struct {
-	typ        reflect.Type
-	text       bool
-	keeps      bool // the type has pointers, so a value may retain the bytes that it is decoded from
-	copies     bool // the marshal method has a value receiver, so it cannot retain the address of the value
-	nilPointer any  // a nil pointer to the type
+	typ    reflect.Type
+	text   bool
+	keeps  bool // the type has pointers, so a value may retain the bytes that it is decoded from
+	copies bool // the marshal method has a value receiver, so it cannot retain the address of the value
 }
 
 func newMarshaler(t reflect.Type, text bool) *marshaler {
-	c := &marshaler{typ: t, text: text, keeps: hasPointers(t), nilPointer: reflect.Zero(reflect.PointerTo(t)).Interface()}
+	c := &marshaler{typ: t, text: text, keeps: hasPointers(t)}
 	if text {
 		c.copies = has[encoding.TextMarshaler](t)
 	} else {
 		c.copies = has[encoding.BinaryMarshaler](t)
 	}
 	return c
-}
-
-// pointerTo returns v.Addr().Interface(), but does not need to look up the type of the pointer.
-func (c *marshaler) pointerTo(v reflect.Value) any {
-	p := c.nilPointer
-	(*[2]unsafe.Pointer)(unsafe.Pointer(&p))[1] = unsafe.Pointer(v.UnsafeAddr()) // the data word of the interface
-	return p
 }
 
 func (c *marshaler) encode(w *writer, v reflect.Value) error {
@@ -123,7 +114,7 @@ func (c *marshaler) marshal(w *writer, v reflect.Value) (b []byte, err error) {
 	if isNil(v) {
 		return nil, nil
 	}
-	p := c.pointerTo(v)
+	p := v.Addr().Interface()
 	if c.text {
 		b, err = p.(encoding.TextMarshaler).MarshalText()
 	} else {
@@ -156,7 +147,7 @@ func (c *marshaler) decode(r *reader, v reflect.Value) error {
 	}
 
 	// The output of a method is stored as bytes. A string was stored while the field had that type, so it is text.
-	p := c.pointerTo(v)
+	p := v.Addr().Interface()
 	parser, hasText := p.(encoding.TextUnmarshaler)
 	if c.text || (hasText && stored == text) {
 		return unmarshal(v, parser.UnmarshalText, b)
