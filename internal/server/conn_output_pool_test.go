@@ -53,7 +53,7 @@ func (c *patternClient) exchange(n int) error {
 	if err != nil {
 		return err
 	}
-	defer nc.Close()
+	defer func() { _ = nc.Close() }()
 	_ = nc.SetDeadline(time.Now().Add(testTimeout))
 	if _, err := io.WriteString(nc, c.requests); err != nil {
 		return err
