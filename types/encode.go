@@ -117,7 +117,12 @@ func addValue[T any](o *operands, c codec, v T) {
 }
 
 func encodeAll[T any](c codec, vs ...T) *operands {
-	o := newBatchOperands(len(vs))
+	var o *operands
+	if len(vs) == 1 { // the common case saves a call
+		o = newOperands()
+	} else {
+		o = newBatchOperands(len(vs))
+	}
 	for _, v := range vs {
 		addValue(o, c, v)
 	}

@@ -15,21 +15,20 @@ const (
 type batchPool struct{ small, large sync.Pool }
 
 // get returns a value that was put back after a batch of a similar size, or nil.
-func (p *batchPool) get(n int) any {
-	if n <= maxSmallBatch {
-		return p.small.Get()
-	}
-	return p.large.Get()
-}
+func (p *batchPool) get(n int) any { return p.poolFor(n).Get() }
 
 // put pools x, which has room for n elements, unless it is too large.
 func (p *batchPool) put(x any, n int) {
-	switch {
-	case n <= maxSmallBatch:
-		p.small.Put(x)
-	case n <= maxLargeBatch:
-		p.large.Put(x)
+	if n <= maxLargeBatch {
+		p.poolFor(n).Put(x)
 	}
+}
+
+func (p *batchPool) poolFor(n int) *sync.Pool {
+	if n <= maxSmallBatch {
+		return &p.small
+	}
+	return &p.large
 }
 
 // reserve returns an empty slice with room for n elements: s[:0], or else a new one. Unlike slices.Grow, it does not
