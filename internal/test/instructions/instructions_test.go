@@ -24,7 +24,8 @@ import (
 var (
 	valgrind = flag.String("valgrind", "", "the Valgrind program; without it, the test is skipped")
 	callName = flag.String("call", "", "internal: run this call instead of the tests")
-	repeats  = flag.Int("repeats", 0, "internal: the number of times to run -call")
+	bulkName = flag.String("bulk", "", "internal: run this bulk call instead of the tests")
+	repeats  = flag.Int("repeats", 0, "internal: the number of times to run -call or -bulk")
 )
 
 // A call is a call on data that fits in the processor's cache.
@@ -201,10 +202,16 @@ func runCall(name string, n int) error {
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if *callName == "" {
+	var err error
+	switch {
+	case *callName != "":
+		err = runCall(*callName, *repeats)
+	case *bulkName != "":
+		err = runBulkCall(*bulkName, *repeats)
+	default:
 		os.Exit(m.Run())
 	}
-	if err := runCall(*callName, *repeats); err != nil {
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -212,10 +219,10 @@ func TestMain(m *testing.M) {
 
 var totalPattern = regexp.MustCompile(`I +refs: +([\d,]+)`)
 
-// count returns the number of instructions of a process that makes the named call n times.
-func count(t *testing.T, name string, n int) int64 {
+// count returns the number of instructions of a process that makes a call n times. The flag selector names the call.
+func count(t *testing.T, selector string, n int) int64 {
 	cmd := exec.CommandContext(t.Context(), *valgrind, "--tool=cachegrind", "--cache-sim=no",
-		"--cachegrind-out-file="+os.DevNull, os.Args[0], "-call", name, "-repeats", strconv.Itoa(n))
+		"--cachegrind-out-file="+os.DevNull, os.Args[0], selector, "-repeats", strconv.Itoa(n))
 	// The collector and the scheduler would add instructions that depend on timing.
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=off", "GODEBUG=asyncpreemptoff=1")
 	out, err := cmd.CombinedOutput()
@@ -227,23 +234,26 @@ func count(t *testing.T, name string, n int) int64 {
 	return total
 }
 
+// checkCeiling limits the instructions of one of n calls. setup is the count of a process that makes none.
+func checkCeiling(t *testing.T, selector string, n int, setup int64, ceiling int) {
+	// Each process has its own hash seeds, and an unlucky one makes the probes for a key longer.
+	total := min(count(t, selector, n), count(t, selector, n), count(t, selector, n))
+	perCall := int((total - setup) / int64(n))
+	t.Logf("%d instructions; the ceiling is %d", perCall, ceiling)
+	require.LessOrEqual(t, perCall, ceiling)
+}
+
 func TestInstructionsPerCall(t *testing.T) {
 	if *valgrind == "" || runtime.GOARCH != "amd64" {
 		t.Skip("needs -valgrind, on amd64")
 	}
 	const n = 200_000
-	setup := count(t, "none", 0)
+	setup := count(t, "-call=none", 0)
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
 	all, err := calls(s)
 	require.NoError(t, err)
 	for _, c := range all {
-		t.Run(c.name, func(t *testing.T) {
-			// Each process has its own hash seeds, and an unlucky one makes the probes for a key longer.
-			total := min(count(t, c.name, n), count(t, c.name, n), count(t, c.name, n))
-			perCall := int((total - setup) / n)
-			t.Logf("%d instructions; the ceiling is %d", perCall, c.ceiling)
-			require.LessOrEqual(t, perCall, c.ceiling)
-		})
+		t.Run(c.name, func(t *testing.T) { checkCeiling(t, "-call="+c.name, n, setup, c.ceiling) })
 	}
 }
