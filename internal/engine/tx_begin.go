@@ -162,7 +162,6 @@ func (e *Engine) stripesOf(keys []Key) (set stripeSet) {
 // appendStripes appends the stripes in set to dst, in lock order. For an empty set it appends the first stripe.
 func (e *Engine) appendStripes(dst []*stripe, set stripeSet) []*stripe {
 	set = max(set, 1)
-	dst = slices.Grow(dst, bits.OnesCount64(uint64(set)))
 	for ; set != 0; set &= set - 1 {
 		dst = append(dst, e.all[bits.TrailingZeros64(uint64(set))])
 	}

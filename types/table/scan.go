@@ -146,6 +146,15 @@ func (c *call) resultCapacity(n int) int {
 	return n + 1 + min(more, c.left)
 }
 
+// withCapacity returns a copy of s that has capacity n.
+func withCapacity[E any](s []E, n int) []E {
+	grown := make([]E, len(s), n)
+	if len(s) > 0 { // this saves a call for a result of one batch
+		copy(grown, s)
+	}
+	return grown
+}
+
 // advance reads the next batch of a query whose caller may stop at any row.
 func (c *call) advance(ctx context.Context) error {
 	err := c.fill(ctx, c.size)

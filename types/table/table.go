@@ -157,7 +157,7 @@ func (t *Table[K, V]) Page(ctx context.Context, q Query) (rows []types.Pair[K, V
 	c := t.handle.begin()
 	add := func(r *row) error {
 		if len(rows) == cap(rows) {
-			rows = append(make([]types.Pair[K, V], 0, c.resultCapacity(len(rows))), rows...)
+			rows = withCapacity(rows, c.resultCapacity(len(rows)))
 		}
 		rows = append(rows, types.Pair[K, V]{})
 		err := decodeRow(t, r, &rows[len(rows)-1])
@@ -182,7 +182,7 @@ func (t *Table[K, V]) Values(ctx context.Context, q Query) (records []V, err err
 	c := t.handle.begin()
 	add := func(r *row) error {
 		if len(records) == cap(records) {
-			records = append(make([]V, 0, c.resultCapacity(len(records))), records...)
+			records = withCapacity(records, c.resultCapacity(len(records)))
 		}
 		record, err := decode(t.codec, r.value, nil)
 		if err == nil {
