@@ -55,10 +55,10 @@ type conn struct {
 	watches       watches
 	tx            *engine.Tx // while EXEC or a script runs
 	txClock       scripting.Clock
-	mute          replyMode
 	mark          int                // offset in out of the running command's reply
 	commitPoint   engine.CommitPoint // must be awaited before the replies in out are sent
 	wrote         int64              // the position of the client's last write
+	mute          replyMode
 	quit          bool
 	redirectable  bool  // CLIENT CAPA redirect
 	lastPublished int64 // sequence number of the client's last unsent published message, or 0
@@ -73,7 +73,6 @@ type conn struct {
 	pushes          pushes
 	invalidationSeq int64           // sequence number of the last invalidation when this batch began
 	tracker         *engine.Tracker // nil until CLIENT TRACKING ON
-	everMonitor     bool            // the client has sent MONITOR
 	subs            *subscriptions  // nil until the first subscription
 	subsMu          sync.Mutex      // guards the contents of subs, which a slot map change may also modify
 	peer            *repl.Peer      // nil until REPLCONF
@@ -85,6 +84,7 @@ type conn struct {
 	idleTimeout  idleTimeout
 	routing      routing
 	guest        *Guest // nil unless the client has a Host
+	everMonitor  bool   // the client has sent MONITOR
 	killed       atomic.Bool
 	killedCh     chan struct{} // closed when killed is set; nil unless the server has a hook or is in a cluster
 }
