@@ -28,8 +28,8 @@ type arena struct {
 // is called.
 func (tx *Tx) Copy(b []byte) []byte {
 	if block := tx.arena.bytes; len(b) >= cap(block)-len(block) { // even the copy of an empty string must not be nil
-		// The earlier copies stay in the old block.
-		tx.arena.bytes = make([]byte, 0, max(64+len(b), min(2*cap(block), maxArena)))
+		// The earlier copies stay in the old block. Blocks grow beyond maxArena, so that a large transaction leaves none behind.
+		tx.arena.bytes = make([]byte, 0, max(64+len(b), min(2*cap(block), 2*maxArena)))
 	}
 	at := len(tx.arena.bytes)
 	tx.arena.bytes = append(tx.arena.bytes, b...)
