@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 
-	"github.com/cockroachdb/pebble"
+	"github.com/cockroachdb/pebble/v2"
 	bolt "go.etcd.io/bbolt"
 )
 

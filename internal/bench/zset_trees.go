@@ -2,7 +2,7 @@ package bench
 
 import (
 	google "github.com/google/btree"
-	"github.com/tidwall/btree"
+	"github.com/tidwall/btree/v2"
 )
 
 type scored struct {
@@ -76,10 +76,10 @@ func (t boards[O]) from(key string, score float64, n int) int {
 }
 
 // counted wraps tidwall/btree, which tracks subtree sizes and so supports access by rank.
-type counted struct{ *btree.BTreeG[scored] }
+type counted struct{ *btree.Table[scored] }
 
 func newCounted() counted {
-	return counted{btree.NewBTreeGOptions(scored.less, btree.Options{NoLocks: true})}
+	return counted{btree.NewTableOptions(btree.TableOptions[scored]{Less: scored.less})}
 }
 
 func (c counted) put(m scored) { c.Set(m) }
@@ -91,10 +91,12 @@ func (c counted) drop(m scored) (was scored) {
 
 func (c counted) ascend(from scored, n int) int {
 	page := make([]scored, 0, n)
-	c.Ascend(from, func(m scored) bool {
+	for m := range c.Ascend(from) {
 		page = append(page, m)
-		return len(page) < n
-	})
+		if len(page) == n {
+			break
+		}
+	}
 	return len(page)
 }
 
@@ -105,8 +107,6 @@ func newTreeBoards(shards int, c copying) treeBoards {
 	return treeBoards{newBoards(shards, c, newCounted)}
 }
 
-// rank finds the member's rank by binary search, because the tree can return the item at a rank but not the rank of
-// an item.
 func (t treeBoards) rank(key, member string) (int, bool) {
 	s := t.shardFor(key)
 	s.RLock()
@@ -116,18 +116,7 @@ func (t treeBoards) rank(key, member string) (int, bool) {
 	if !ok {
 		return 0, false
 	}
-	lo := 0
-	hi := b.order.Len()
-	want := scored{score, member}
-	for lo < hi {
-		mid := (lo + hi) / 2
-		if at, _ := b.order.GetAt(mid); at.less(want) {
-			lo = mid + 1
-		} else {
-			hi = mid
-		}
-	}
-	return lo, true
+	return b.order.IndexOf(scored{score, member})
 }
 
 func (t treeBoards) page(key string, first, n int) int {
@@ -135,7 +124,7 @@ func (t treeBoards) page(key string, first, n int) int {
 	s.RLock()
 	defer s.RUnlock()
 	b := s.items[key]
-	at, ok := b.order.GetAt(first)
+	at, ok := b.order.LookupAt(first)
 	if !ok {
 		return 0
 	}

@@ -34,7 +34,7 @@ func TestModuleInstallsFromProxy(t *testing.T) {
 		originalPath: "require " + originalPath + " v2.41.0\nreplace " + originalPath + " => " + ourPath + " " + version,
 	} {
 		dir := t.TempDir()
-		write(t, dir+"/go.mod", "module user\ngo 1.25.0\n"+lines+"\n")
+		write(t, dir+"/go.mod", "module user\ngo 1.27.0\n"+lines+"\n")
 		write(t, dir+"/user_test.go", strings.ReplaceAll(read(t, "testdata/user_test.go"), originalPath, imported))
 		goTool(t, dir, env, "mod", "tidy")
 		goTool(t, dir, env, "list", "-deps", "-test")
