@@ -42,7 +42,7 @@ import (
 // A field may also point to one of them, except to []byte or net.IP. A named string, number or bool is stored as its
 // underlying type, or by its MarshalText method. go-redis reads that, but writes such a type only with MarshalBinary.
 //
-// Struct differs from go-redis where that would not read back the value that it wrote:
+// Struct differs from go-redis where that could misread the value that it wrote:
 //
 //   - A nil pointer or []byte, and an empty field with omitempty, is removed from the hash. go-redis writes the zero
 //     value for nil, which is then read as such, and leaves the old value of an omitted field in place.

@@ -42,6 +42,9 @@ jobs:
         with:
           go-version-file: go.work
           cache: false # one cache for all jobs would hold only the first job's builds
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - uses: actions/cache@v4
         with:
           path: |

@@ -41,5 +41,5 @@ func TestDoctestsOfGoRedis(t *testing.T) {
 func TestSpecsOfGoRedis(t *testing.T) {
 	files := goRedisSources(t, "json", "probabilistic")
 	files["main_test.go"] = readSource(t, "testdata/goredis", "main_test.go")
-	require.Contains(t, runSuite(t, files), "96 Passed")
+	require.Contains(t, runSuite(t, files), "102 Passed")
 }

@@ -178,7 +178,7 @@ func (d *generator) named(name string, keys bool) any {
 		return oneOf(d, "", "a", "b", "ab", "7", "-1.5", "\xff\x00", "*")
 	case "int64":
 		return d.Int64N(9) - 2
-	case reflect.TypeFor[json.RawMessage]().Name(): // an alias since Go 1.27
+	case reflect.TypeFor[json.RawMessage]().Name(): // an alias of a type with another name
 		return []byte(oneOf(d, `{"a":[1],"b":{"a":2.0}}`, `{"a":null}`, `[[],1]`, `[]`, `1`, `0.5`, `9223372036854775807`, `"s"`, `null`))
 	case "uint64":
 		return d.Uint64N(6)

@@ -141,7 +141,7 @@ func TestStructSharesKeyWithGoRedis(t *testing.T) {
 		Dash time.Time `redis:"-,"`
 	}{time.Unix(1, 0).UTC()})
 
-	// go-redis does not read back what it writes for the remaining values.
+	// Reside and go-redis write the remaining values differently.
 	_, _, pointer := compare(t, k, plain[*int]{})
 	require.Equal(t, new(int), pointer.F)
 	_, _, slice := compare(t, k, plain[[]byte]{})
@@ -150,7 +150,6 @@ func TestStructSharesKeyWithGoRedis(t *testing.T) {
 		ours, _, ip := compare(t, k, plain[net.IP]{F: net.ParseIP(text)})
 		require.Equal(t, text, ours["f"])
 		require.Equal(t, text, ip.F.String())
-		require.Error(t, k.client.HGetAll(t.Context(), "k").Scan(&ip))
 
 		ours, _, addr := compare(t, k, plain[netip.Addr]{F: netip.MustParseAddr(text)})
 		require.Equal(t, text, ours["f"])
