@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"io"
 	"maps"
@@ -227,6 +228,24 @@ func TestCacheRestoreRejectsChangedType(t *testing.T) {
 	_, err := cacheOn(t, s, types.CacheOptions[int, []user]{}).Restore(t.Context(), bytes.NewReader(file), 0)
 	require.ErrorIs(t, err, types.ErrDecode)
 	require.ErrorContains(t, err, "type has changed")
+}
+
+// The file is from release e8c63f24, built with Go 1.26, in which json.RawMessage was not an alias.
+func TestCacheRestoresRawJSONOfGo126(t *testing.T) {
+	const sample = "52455349444543414348450153000000242c8768cbcfc593af344c43616368655b696e742c20737472756374207b20426f64" +
+		"696573205b5d6a736f6e2e5261774d657373616765207d5d2077697468206c61796f75742038363936353738623832376236" +
+		"386561ff1ab9242c0000002d5ea7ef01ffffffffffffffff7fffffffffffffffff7fffffffffffffffff7f01010d81a6426f" +
+		"6469657391c4027b7d4b5db04000000000cbfe5839cbfe5839"
+	file, err := hex.DecodeString(sample)
+	require.NoError(t, err)
+
+	type value = struct{ Bodies []json.RawMessage }
+	c := cacheOn(t, newStore(t), types.CacheOptions[int, value]{})
+	_, err = c.Restore(t.Context(), bytes.NewReader(file), 0)
+	require.NoError(t, err)
+	got, _, err := c.Get(t.Context(), 1)
+	require.NoError(t, err)
+	require.Equal(t, value{Bodies: []json.RawMessage{[]byte("{}")}}, got)
 }
 
 type hiddenText struct{ text string }

@@ -5,17 +5,31 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"strings"
 
 	"github.com/residedb/reside/internal/msgpack"
 )
 
 // describeTypes returns the names of a cache's types, followed by a hash of their definitions.
 func describeTypes(key, value reflect.Type) string {
-	h := sha256.New()
+	return describeRenamed(key, value, strings.NewReplacer())
+}
+
+// describesTypes reports whether saved, the description in a file, is that of the given types.
+func describesTypes(saved string, key, value reflect.Type) bool {
+	// Go 1.27 made json.RawMessage an alias. Type arguments are printed with their import paths.
+	go126 := strings.NewReplacer("/jsontext.Value", ".RawMessage", "jsontext.Value", "json.RawMessage")
+	return saved == describeTypes(key, value) || saved == describeRenamed(key, value, go126)
+}
+
+// describeRenamed is like describeTypes, but replaces the names of types.
+func describeRenamed(key, value reflect.Type, names *strings.Replacer) string {
+	var definitions strings.Builder
 	for _, t := range []reflect.Type{key, value} {
-		writeDefinition(h, t, map[reflect.Type]bool{})
+		writeDefinition(&definitions, t, map[reflect.Type]bool{})
 	}
-	return fmt.Sprintf("Cache[%v, %v] with layout %x", key, value, h.Sum(nil)[:8])
+	sum := sha256.Sum256([]byte(names.Replace(definitions.String())))
+	return names.Replace(fmt.Sprintf("Cache[%v, %v] with layout %x", key, value, sum[:8]))
 }
 
 // writeDefinition describes t and the types that it contains. The fields of a type that encodes itself do not matter.
@@ -35,8 +49,8 @@ func writeDefinition(w io.Writer, t reflect.Type, seen map[reflect.Type]bool) {
 func partsOf(t reflect.Type) (parts []reflect.StructField) {
 	switch t.Kind() {
 	case reflect.Struct:
-		for i := range t.NumField() {
-			parts = append(parts, t.Field(i))
+		for field := range t.Fields() {
+			parts = append(parts, field)
 		}
 	case reflect.Map:
 		parts = []reflect.StructField{{Type: t.Key()}, {Type: t.Elem()}}

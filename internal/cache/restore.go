@@ -103,8 +103,9 @@ func (s *restore[K, V]) readHeader(in *blockReader, maxStale time.Duration) erro
 	if p.failed {
 		return errCorrupt
 	}
-	if want := describeTypes(reflect.TypeFor[K](), reflect.TypeFor[V]()); saved != want {
-		return FormatError(fmt.Sprintf("a key or value type has changed: saved as %.200q, now %q", saved, want))
+	if key, value := reflect.TypeFor[K](), reflect.TypeFor[V](); !describesTypes(saved, key, value) {
+		now := describeTypes(key, value)
+		return FormatError(fmt.Sprintf("a key or value type has changed: saved as %.200q, now %q", saved, now))
 	}
 
 	s.savedAt = min(savedAt, s.cache.eng.Now()) // a clock that is behind must not extend TTLs
