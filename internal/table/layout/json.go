@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"reflect"
 	"slices"
 	"strings"
@@ -19,14 +20,38 @@ type quoted string
 // jsonForm returns the form of t in JSON.
 func jsonForm(t reflect.Type) msgpack.Form {
 	switch {
-	case has[json.Marshaler](t), has[json.Unmarshaler](t): // the latter may read other names than are written
+	case t == reflect.TypeFor[json.Number](): // stored descriptions call it a string
+		return msgpack.Form{}
+	case has[json.Marshaler](t), has[jsonv2.MarshalerTo](t):
 		return msgpack.Form{Methods: codecJSON}
-	case has[encoding.TextMarshaler](t), has[encoding.TextUnmarshaler](t):
+	case has[json.Unmarshaler](t), has[jsonv2.UnmarshalerFrom](t): // these may read other names than are written
+		return msgpack.Form{Methods: codecJSON}
+	case has[encoding.TextMarshaler](t), has[encoding.TextAppender](t), has[encoding.TextUnmarshaler](t):
 		return msgpack.Form{Methods: "text"}
+	case t.Kind() == reflect.Struct && hasFallback(t): // it reads and writes any name
+		return msgpack.Form{Methods: codecJSON}
 	case t.Kind() == reflect.Struct:
 		return msgpack.Form{Fields: jsonFields(t), Excluded: jsonExcluded(t)}
 	}
 	return msgpack.Form{}
+}
+
+// hasFallback reports whether the struct t embeds a map or raw JSON, which holds the members that match no field.
+func hasFallback(t reflect.Type) bool {
+	visited := map[reflect.Type]bool{}
+	for structs := []reflect.Type{t}; len(structs) > 0; {
+		var named []reflect.StructField
+		named, structs = jsonLevel(structs, visited)
+		if slices.ContainsFunc(named, func(f reflect.StructField) bool { return hasOption(f, "embed") }) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasOption reports whether the tag of f has the given option.
+func hasOption(f reflect.StructField, option string) bool {
+	return slices.Contains(strings.Split(f.Tag.Get("json"), ",")[1:], option)
 }
 
 // jsonExcluded returns the names of the fields that a tag omits from the struct t.
@@ -88,9 +113,9 @@ func jsonLevel(
 		visited[t] = true
 	}
 	for _, t := range structs {
-		for i := range t.NumField() {
-			f := t.Field(i)
-			embedsStruct := f.Anonymous && indirect(f.Type).Kind() == reflect.Struct
+		for f := range t.Fields() {
+			isEmbedded := f.Anonymous || (f.IsExported() && hasOption(f, "embed"))
+			embedsStruct := isEmbedded && indirect(f.Type).Kind() == reflect.Struct
 			if f.Tag.Get("json") == "-" || (!f.IsExported() && !embedsStruct) {
 				continue
 			}
@@ -117,8 +142,7 @@ func dominantField(fields []reflect.StructField, name string) (_ reflect.StructF
 }
 
 func jsonType(f reflect.StructField) reflect.Type {
-	options := strings.Split(f.Tag.Get("json"), ",")[1:]
-	if slices.Contains(options, "string") && indirect(f.Type).Kind() <= reflect.Float64 {
+	if hasOption(f, "string") && indirect(f.Type).Kind() <= reflect.Float64 {
 		return reflect.TypeFor[quoted]()
 	}
 	return f.Type

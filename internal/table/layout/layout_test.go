@@ -2,6 +2,7 @@ package layout_test
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"net/netip"
 	"reflect"
@@ -175,6 +176,43 @@ func TestJSONFieldsAreThoseOfPackageJSON(t *testing.T) {
 	require.Empty(t, l.Unknown(encoded))
 	omitted := []byte(`{"Deep":0,"Left":0,"right":0,"Other":0,"Tie":0}`)
 	require.ElementsMatch(t, []string{"Deep", "Left", "right", "Other", "Tie"}, l.Unknown(omitted))
+}
+
+// A color is a number that is a string in JSON.
+type color int
+
+func (color) MarshalJSONTo(e *jsontext.Encoder) error { return e.WriteToken(jsontext.String("red")) }
+
+// A shade has only the method that appends its text.
+type shade int
+
+func (shade) AppendText(b []byte) ([]byte, error) { return append(b, "dark"...), nil }
+
+func TestJSONOfVersion2FitsItsDescription(t *testing.T) {
+	type open struct {
+		Rest map[string]int `json:",embed"`
+	}
+	type record struct {
+		Inner Base `json:",embed"`
+		Color color
+		Shade shade
+		Open  open
+	}
+	encoded, err := json.Marshal(record{Open: open{map[string]int{"other": 1}}})
+	require.NoError(t, err)
+
+	l := jsonLayout[record]()
+	require.Empty(t, l.Unknown(encoded))
+	require.NoError(t, (*layout.Description)(nil).Add(l, nil).Check("json", encoded))
+}
+
+func TestDescriptionsOfGo126AreRead(t *testing.T) {
+	type record struct {
+		Raw    json.RawMessage
+		Number json.Number
+	}
+	stored := &layout.Description{Fields: map[string]string{"": "struct", "Raw": "json:RawMessage", "Number": "string"}}
+	require.Empty(t, jsonLayout[record]().CompareFields(stored, nil))
 }
 
 func TestDescriptionIsBounded(t *testing.T) {
