@@ -35,6 +35,7 @@ linters:
       disabled-checks: [mapKey] # keys of test tables have spaces on purpose
     modernize:
       disable:
+        - embedlit       # the name of an embedded struct groups the fields of a literal
         - slicesbackward # an index loop is as clear as the iterator
         - stringsbuilder # as concat-loop below: tests join a few short strings
     nolintlint:

@@ -216,8 +216,7 @@ func TestStalledSubscriberDoesNotBlockWriters(t *testing.T) {
 	require.NoError(t, err)
 	for got+lost < writers*rounds+1 {
 		_, err := e.Next(t.Context())
-		var g *store.GapError
-		if errors.As(err, &g) {
+		if g, ok := errors.AsType[*store.GapError](err); ok {
 			lost += g.Lost
 			continue
 		}

@@ -161,7 +161,7 @@ func ExampleStore_Import() {
 		return
 	}
 
-	report, err := s.Import(ctx, &dump, store.ImportOptions{Selection: store.Selection{Match: "user:*"}})
+	report, err := s.Import(ctx, &dump, store.ImportOptions{Match: "user:*"})
 	fmt.Println(report.Keys, err)
 	name, ok, err := types.NewString[string](s, "user:1").Get(ctx)
 	fmt.Println(name, ok, err)

@@ -196,8 +196,7 @@ func isNothing(v any) bool {
 func requireAllMethodsCalled(t *testing.T, typ reflect.Type, have map[string]bool) {
 	t.Helper()
 	handle := typ.Field(0).Type
-	for i := range typ.NumMethod() {
-		m := typ.Method(i)
+	for m := range typ.Methods() {
 		_, ofKey := handle.MethodByName(m.Name)
 		if ofKey || m.Type.NumIn() < 2 || m.Type.In(1) != reflect.TypeFor[context.Context]() {
 			continue

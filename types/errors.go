@@ -88,8 +88,7 @@ func (e *valueError) Error() string {
 	case e.topic:
 		text = fmt.Sprintf("reside: topic %q: cannot decode the message as %s", key, e.typ)
 	}
-	var why *msgpack.Error // the texts of other causes may contain the value
-	if errors.As(e.cause, &why) {
+	if why, ok := errors.AsType[*msgpack.Error](e.cause); ok { // the texts of other causes may contain the value
 		text += ": " + why.Error()
 	}
 	return text
@@ -104,8 +103,7 @@ func (e *valueError) Unwrap() []error {
 
 // withErrorKey sets the key in an encoding error, for calls that use one codec for many keys, and returns err.
 func withErrorKey(err error, key string) error {
-	var e *valueError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*valueError](err); ok {
 		e.key = key
 	}
 	return err

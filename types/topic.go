@@ -140,8 +140,7 @@ func decodeMessage[T any](h *rawHandle, m queuedMessage, err error) (v T, _ erro
 
 // markTopicError makes an encoding error refer to a topic and message instead of a key and value, and returns err.
 func markTopicError(err error) error {
-	var e *valueError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*valueError](err); ok {
 		e.topic = true
 	}
 	return err

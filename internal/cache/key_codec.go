@@ -39,8 +39,8 @@ func unencodablePart(t reflect.Type) reflect.Type {
 	case t.Kind() != reflect.Struct:
 		return t
 	}
-	for i := range t.NumField() {
-		if part := unencodablePart(t.Field(i).Type); part != nil {
+	for field := range t.Fields() {
+		if part := unencodablePart(field.Type); part != nil {
 			return part
 		}
 	}
@@ -53,8 +53,8 @@ func marshals(t reflect.Type) bool {
 	if t.Kind() != reflect.Struct || !reflect.PointerTo(t).Implements(reflect.TypeFor[marshaler]()) {
 		return false
 	}
-	for i := range t.NumField() {
-		if t.Field(i).Anonymous {
+	for field := range t.Fields() {
+		if field.Anonymous {
 			return false
 		}
 	}

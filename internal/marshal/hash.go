@@ -40,8 +40,7 @@ func newHashLayout(t reflect.Type) (*HashLayout, error) {
 		return nil, explainf("the type is not a struct")
 	}
 	l := &HashLayout{byName: map[string]*HashField{}}
-	for i := range t.NumField() {
-		m := t.Field(i)
+	for m := range t.Fields() {
 		tag := m.Tag.Get("redis")
 		isStateless := tag == "" && !msgpack.HasData(m)
 		if tag == "-" || isStateless {

@@ -106,13 +106,13 @@ func (k *state) structCoder(t reflect.Type) coder {
 		return &opaque{c}
 	}
 	l := layout{record: c, kit: k, own: map[string]bool{}}
-	for i := range t.NumField() {
-		if f := t.Field(i); f.IsExported() && !f.Anonymous {
+	for f := range t.Fields() {
+		if f.IsExported() && !f.Anonymous {
 			l.own[tagOf(f).name] = true
 		}
 	}
-	for i := range t.NumField() {
-		l.add(t.Field(i))
+	for field := range t.Fields() {
+		l.add(field)
 	}
 	names := map[string]bool{}
 	for _, f := range l.fields {

@@ -184,8 +184,8 @@ func isStateless(t reflect.Type) bool {
 	case t.Kind() != reflect.Struct:
 		return false
 	}
-	for i := range t.NumField() {
-		if HasData(t.Field(i)) {
+	for field := range t.Fields() {
+		if HasData(field) {
 			return false
 		}
 	}
@@ -311,8 +311,7 @@ func (f *lossFinder) visitOpaque(t reflect.Type, path string) {
 }
 
 func (f *lossFinder) visitFields(t reflect.Type, path string) {
-	for i := range t.NumField() {
-		field := t.Field(i)
+	for field := range t.Fields() {
 		if IsExcluded(field) || !HasData(field) || IsBookkeeping(t, field) || IsUnknownFields(t, field) {
 			continue
 		}

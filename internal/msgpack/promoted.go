@@ -113,8 +113,8 @@ func setSample(v reflect.Value) {
 	case v.CanFloat():
 		v.SetFloat(7)
 	case v.Kind() == reflect.Struct:
-		for i := range v.NumField() {
-			if f := v.Field(i); f.CanSet() {
+		for _, f := range v.Fields() {
+			if f.CanSet() {
 				setSample(f)
 			}
 		}

@@ -100,8 +100,8 @@ func IsEmpty(v reflect.Value) bool {
 	case reflect.Slice, reflect.Map:
 		return v.Len() == 0
 	case reflect.Struct:
-		for i := range v.NumField() {
-			if !IsEmpty(v.Field(i)) {
+		for _, field := range v.Fields() {
+			if !IsEmpty(field) {
 				return false
 			}
 		}

@@ -15,8 +15,7 @@ import (
 // protocol error.
 func (c *conn) reportProtocolError(err error) {
 	c.logQueryLimit(err)
-	var bad *wire.ProtocolError
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*wire.ProtocolError](err); ok {
 		c.out.Error("ERR " + bad.Error())
 		c.srv.stats.fail("ERR")
 	}

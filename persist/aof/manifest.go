@@ -166,8 +166,7 @@ func (e *missingError) Unwrap() error { return e.error }
 // missing converts a *missingError into a corruption error that points to the manifest line and also matches
 // fs.ErrNotExist. It returns other errors unchanged.
 func (m *manifest) missing(err error) error {
-	var e *missingError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*missingError](err); ok {
 		reason := "manifest lists the file " + strconv.Quote(e.name) + ", which is missing"
 		err = fmt.Errorf("%w (%w)", &persist.CorruptionError{File: m.name, Offset: e.at, Reason: reason}, fs.ErrNotExist)
 	}

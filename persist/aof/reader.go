@@ -317,8 +317,7 @@ func (r *Reader) corrupt(at int64, reason string) error {
 // wrapError adds the current file name and offset to err. A syntax error (the type malformed) becomes a
 // *persist.CorruptionError.
 func (r *Reader) wrapError(err error) error {
-	var m malformed
-	if errors.As(err, &m) {
+	if m, ok := errors.AsType[malformed](err); ok {
 		return r.corrupt(r.in.mark, string(m))
 	}
 	at := r.in.offset

@@ -27,8 +27,8 @@ func TestStatusHasEveryField(t *testing.T) {
 func setAll(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
-		for i := range v.NumField() {
-			setAll(v.Field(i))
+		for _, field := range v.Fields() {
+			setAll(field)
 		}
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))

@@ -43,8 +43,7 @@ func (f *failure) Unwrap() error { return f.err }
 
 // failureOf returns the *failure in err's chain. If there is none, it wraps err in a failure that is not retryable.
 func failureOf(err error) *failure {
-	var f *failure
-	if errors.As(err, &f) {
+	if f, ok := errors.AsType[*failure](err); ok {
 		return f
 	}
 	return &failure{outcome: executed, err: err}

@@ -101,8 +101,7 @@ func encodeError(t reflect.Type, cause error) error {
 // contain a stored value.
 func valueError(kind error, action string, t reflect.Type, cause error) error {
 	text := "cannot " + action + " " + t.String()
-	var why *msgpack.Error
-	if errors.As(cause, &why) {
+	if why, ok := errors.AsType[*msgpack.Error](cause); ok {
 		text += ": " + why.Error()
 	}
 	if errors.Is(cause, msgpack.ErrUnknownField) {

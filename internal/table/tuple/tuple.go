@@ -118,8 +118,7 @@ func (c *Codec) addFields(t reflect.Type, name string, offset uintptr) error {
 }
 
 func (c *Codec) addStruct(t reflect.Type, name string, offset uintptr) error {
-	for i := range t.NumField() {
-		member := t.Field(i)
+	for member := range t.Fields() {
 		if member.Name == "_" {
 			continue
 		}

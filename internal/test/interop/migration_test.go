@@ -61,8 +61,8 @@ func TestMigrationPageHasEveryMethod(t *testing.T) {
 	var real []string
 	for of, v := range map[string]any{"": &miniredis.Miniredis{}, "RedisDB.": &miniredis.RedisDB{}, "Subscriber.": &miniredis.Subscriber{}} {
 		methods := reflect.TypeOf(v)
-		for i := range methods.NumMethod() {
-			if name := methods.Method(i).Name; of != "RedisDB." || !has[*miniredis.Miniredis](name) {
+		for method := range methods.Methods() {
+			if name := method.Name; of != "RedisDB." || !has[*miniredis.Miniredis](name) {
 				real = append(real, of+name)
 			}
 		}

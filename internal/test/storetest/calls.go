@@ -199,8 +199,8 @@ func (c call) show(v reflect.Value) string {
 			slices.Sort(parts)
 		}
 	case v.Kind() == reflect.Struct:
-		for i := range v.NumField() {
-			parts = append(parts, c.show(v.Field(i)))
+		for _, field := range v.Fields() {
+			parts = append(parts, c.show(field))
 		}
 	case nondeterministic.MatchString(c.name):
 		return "?"

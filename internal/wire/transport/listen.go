@@ -42,8 +42,7 @@ const (
 // means that the listener is closed, because accept(2) also fails for problems of a single client or of the
 // network. Any other error is temporary only if its Temporary method says so.
 func isTemporary(err error) bool {
-	var system syscall.Errno
-	if errors.As(err, &system) {
+	if system, ok := errors.AsType[syscall.Errno](err); ok {
 		return !neterr.Is(system, syscall.EBADF, syscall.ENOTSOCK, syscall.EINVAL)
 	}
 	var other interface{ Temporary() bool }

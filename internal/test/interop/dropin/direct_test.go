@@ -90,8 +90,7 @@ func differs(method, key, word string) bool {
 // miniredis.
 func TestSameDirectCalls(t *testing.T) {
 	methods := reflect.TypeFor[*original.Miniredis]()
-	for i := range methods.NumMethod() {
-		m := methods.Method(i)
+	for m := range methods.Methods() {
 		if slices.Contains(notDirect, m.Name) {
 			continue
 		}
