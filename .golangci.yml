@@ -72,6 +72,10 @@ linters:
       - path: internal/test/interop/
         linters: [staticcheck]
         text: SA1019 # deprecated commands are tested while clients offer them
+      - linters: [errcheck]
+        source: '^\s*<-' # a receive only waits, and staticcheck rejects its assignment to _
+      - linters: [staticcheck]
+        text: 'SA1019: .*/s2\.' # S2 is a part of the snapshot format
 
 issues:
   max-issues-per-linter: 0

@@ -47,7 +47,8 @@ func TestCacheExpireKeepsValue(t *testing.T) {
 		synctest.Wait()
 		require.Len(t, removals, 1, "the value must be removed without being read")
 		require.Zero(t, c.Stats().Weight)
-		for e := range events {
+		for e, err := range events {
+			require.NoError(t, err)
 			require.Equal(t, types.CacheEvent[int, int]{Kind: types.CacheExpired, V: 7}, e)
 			break
 		}

@@ -96,7 +96,8 @@ func TestLoopsDoNotCopyForSmallWrites(t *testing.T) {
 	l := newList(t, s, "l", upTo(n)...)
 	z, _ := tied(t, s, n)
 	require.Less(t, testenv.Allocated(func() {
-		for v := range l.All(ctx) {
+		for v, err := range l.All(ctx) {
+			require.NoError(t, err)
 			_, _ = l.PopFrontN(ctx, 30) // the consumer overtakes the loop
 			_, _, _ = l.PopBack(ctx)
 			_, _ = l.PushFront(ctx, v)
@@ -105,7 +106,8 @@ func TestLoopsDoNotCopyForSmallWrites(t *testing.T) {
 				break
 			}
 		}
-		for m := range z.All(ctx) {
+		for m, err := range z.All(ctx) {
+			require.NoError(t, err)
 			_, _ = z.Incr(ctx, m.Member, 1)
 			_, _ = z.Incr(ctx, "m9999", -1)
 			if m.Member == "m0010" {

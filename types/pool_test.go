@@ -37,7 +37,8 @@ func TestBatchAllocations(t *testing.T) {
 		requireMaxAllocs(t, 2+blocks, func() { _, _ = set.Members(ctx) })
 		requireMaxAllocs(t, 2+2*blocks, func() { _, _ = hash.Entries(ctx) })
 		requireMaxAllocs(t, 4+2*blocks, func() {
-			for range hash.All(ctx) {
+			for _, err := range hash.All(ctx) {
+				require.NoError(t, err)
 			}
 		})
 	}

@@ -24,7 +24,7 @@ type Copies struct {
 // the views of n.
 func NewCopies(client *Target, n sharding.Node) *Copies {
 	c := &Copies{Remote: client.Remote, client: client.Engine}
-	for leader := range client.Remote.Shards(context.Background()) {
+	for leader := range client.Remote.Shards(context.Background()) { //nolint:errcheck // a node knows its shards
 		e := n.Copy(len(c.handles))
 		c.handles = append(c.handles, Target{Engine: e, Remote: c})
 		one := &Copies{Remote: leader, client: c.client, handles: []Target{{Engine: e}}}

@@ -31,12 +31,11 @@ func Unconfirmed(err error) bool {
 // TrimScriptPosition removes the suffix that a server appends to an error that a script has raised, such as
 // " script: <SHA1>, on @user_script:1.". Valkey 9 omits the SHA1. The error's own text may contain " script: " too.
 func TrimScriptPosition(text string) string {
-	const marker = " script: "
-	if i := strings.LastIndex(text, marker); i >= 0 {
-		name, rest, _ := strings.Cut(text[i+len(marker):], " ")
+	if message, position, ok := strings.CutLast(text, " script: "); ok {
+		name, rest, _ := strings.Cut(position, " ")
 		named := strings.HasSuffix(name, ",") && strings.HasPrefix(rest, "on ")
 		if name == "on" || named {
-			return text[:i]
+			return message
 		}
 	}
 	return text

@@ -248,6 +248,6 @@ func decodeBinaryForm(b []byte, v reflect.Value) bool {
 		return len(b) == 4 || len(b) == 16
 	}
 	v.SetZero()
-	p, ok := v.Addr().Interface().(encoding.BinaryUnmarshaler)
+	p, ok := reflect.TypeAssert[encoding.BinaryUnmarshaler](v.Addr())
 	return ok && msgpack.DecodeBinary(bytes.Clone(b), p) == nil && marshalsTo(v, b)
 }

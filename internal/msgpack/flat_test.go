@@ -3,6 +3,7 @@ package msgpack
 import (
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 	"unsafe"
@@ -67,7 +68,7 @@ func testFlat[T any](t *testing.T) {
 			continue
 		}
 		decoded++
-		checkFlat[T](t, append(b[:len(b):len(b)], 0))
+		checkFlat[T](t, append(slices.Clip(b), 0))
 		for i := range b {
 			checkFlat[T](t, b[:i:i])
 			b[i]++

@@ -154,7 +154,7 @@ func Start(ctx context.Context, s *store.Store, o Options) error {
 	case <-ctx.Done():
 	}
 	stop()
-	<-ended
+	<-ended // the error only reports the stop
 	if lastFailure != nil {
 		return fmt.Errorf("%w; the last attempt to sync failed: %w", ctx.Err(), lastFailure)
 	}

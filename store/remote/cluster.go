@@ -200,8 +200,8 @@ func (c *conn) nodeAddress(l *layout, nodes, id string) string {
 	for line := range strings.Lines(nodes) {
 		if rest, ok := strings.CutPrefix(line, id+" "); ok {
 			addr, _, _ := strings.Cut(rest, "@")
-			if i := strings.LastIndexByte(addr, ':'); i >= 0 {
-				return c.addressOf(addr[:i], addr[i+1:])
+			if host, port, ok := strings.CutLast(addr, ":"); ok {
+				return c.addressOf(host, port)
 			}
 		}
 	}

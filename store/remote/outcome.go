@@ -152,8 +152,8 @@ func (c *conn) executedFailure(v reply.Value) error {
 func (c *conn) redirected(f *failure, code, text string) {
 	s := c.servers
 	_, to, _ := strings.Cut(text, " ")
-	if i := strings.LastIndexByte(to, ':'); i >= 0 {
-		f.redirect = c.addressOf(to[:i], to[i+1:])
+	if host, port, ok := strings.CutLast(to, ":"); ok {
+		f.redirect = c.addressOf(host, port)
 	}
 	f.transient = true
 	f.asking = code == "ASK"

@@ -377,7 +377,10 @@ func TestUpdatePublishesAtCommit(t *testing.T) {
 	s := open(t, remote.Options{}, oracle.StartRedis(t))
 	topic, received := types.NewTopic[string](s, "news"), make(chan string, 10)
 	go func() {
-		for text := range topic.Subscribe(t.Context()) {
+		for text, err := range topic.Subscribe(t.Context()) {
+			if err != nil {
+				return
+			}
 			received <- text
 		}
 	}()

@@ -121,7 +121,8 @@ func TestReleaseWithoutWaitersPublishesNothing(t *testing.T) {
 	require.NoError(t, mustTry(t, s, "k").Release(t.Context()))
 	_, err := topic.Publish(t.Context(), "end")
 	require.NoError(t, err)
-	for m := range messages {
+	for m, err := range messages {
+		require.NoError(t, err)
 		require.Equal(t, "end", m)
 		break
 	}

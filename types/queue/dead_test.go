@@ -169,7 +169,8 @@ func TestDeleteWhileListing(t *testing.T) {
 		}
 		start(t, q, n, func(context.Context, Job[int]) error { return errFailed })
 		require.Len(t, deadLetters(t, q), n)
-		for d := range q.Dead(t.Context()) {
+		for d, err := range q.Dead(t.Context()) {
+			require.NoError(t, err)
 			for _, id := range []string{"", d.ID[:len(d.ID)-1], d.ID + " 1"} {
 				found, err := q.DeleteDead(t.Context(), id)
 				require.NoError(t, err)

@@ -99,7 +99,10 @@ func TestMessageOnlyForFirstJob(t *testing.T) {
 		var got recorder[string]
 		messages := types.NewTopic[string](s, "queue:{q}:ready").Subscribe(t.Context())
 		go func() {
-			for m := range messages {
+			for m, err := range messages {
+				if err != nil {
+					return
+				}
 				got.add(m)
 			}
 		}()

@@ -37,7 +37,6 @@ type Indexer[V any] interface {
 	definition() (*index, extractor[V])
 }
 
-//nolint:unused // the linter misses its use through the generic interface
 func (x *Index[I, V]) definition() (*index, extractor[V]) {
 	if x == nil {
 		return nil, nil

@@ -145,10 +145,12 @@ func TestIndexWorksBesideABadRecord(t *testing.T) {
 		}
 		requireBadRecords(t, err, 300)
 		require.EqualValues(t, 300, last.Key)
-		for range u.Range(ctx, byEmail.Offset(598)) {
+		for _, err := range u.Range(ctx, byEmail.Offset(598)) {
+			require.NoError(t, err)
 			break // Range must not yield the error after this
 		}
-		for range u.Range(ctx, byEmail) {
+		for _, err := range u.Range(ctx, byEmail) {
+			require.NoError(t, err)
 			break
 		}
 

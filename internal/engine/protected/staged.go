@@ -20,9 +20,9 @@ var stagedEnd = regexp.MustCompile(`^[A-Z2-7]{26,}(\{\d+\}|\d*)$`)
 // CutStaged returns the name of the key that the named staged key will replace. ok is false if name is not that of a
 // staged key.
 func CutStaged(name string) (key string, ok bool) {
-	i := strings.LastIndex(name, StagedMarker)
-	if i < 0 || !stagedEnd.MatchString(name[i+len(StagedMarker):]) {
+	key, end, ok := strings.CutLast(name, StagedMarker)
+	if !ok || !stagedEnd.MatchString(end) {
 		return "", false
 	}
-	return name[:i], true
+	return key, true
 }

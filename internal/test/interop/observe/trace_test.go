@@ -121,7 +121,10 @@ func TestRenewalsAndSubscriptionsHaveNoSpans(t *testing.T) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		go func() {
-			for range types.NewTopic[int](s, secret).Subscribe(ctx) {
+			for _, err := range types.NewTopic[int](s, secret).Subscribe(ctx) {
+				if err != nil {
+					return
+				}
 			}
 		}()
 		lease, err := lock.New(s, secret, lock.Options{TTL: 3 * time.Second}).Wait(ctx)
