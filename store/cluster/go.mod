@@ -8,14 +8,13 @@ require (
 	github.com/residedb/reside/store/remote v0.0.0-20270105202241-89bf442fe1ed
 	github.com/stretchr/testify v1.12.1
 	github.com/urfave/cli/v3 v3.17.1
-	go.etcd.io/raft/v3 v3.6.0
+	go.etcd.io/raft/v3 v3.7.0
 	go.uber.org/goleak v1.3.0
+	google.golang.org/protobuf v1.36.12
 )
 
 require (
 	github.com/anishathalye/porcupine v1.3.1 // indirect
-	github.com/gogo/protobuf v1.3.2 // indirect
-	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/btree v1.1.3 // indirect
 	github.com/klauspost/compress v1.21.1 // indirect
 	github.com/redis/rueidis v1.0.80 // indirect
@@ -25,5 +24,4 @@ require (
 	golang.org/x/sys v0.51.0 // indirect
 	golang.org/x/term v0.49.0 // indirect
 	golang.org/x/text v0.45.0 // indirect
-	google.golang.org/protobuf v1.36.12 // indirect
 )

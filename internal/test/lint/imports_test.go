@@ -165,7 +165,7 @@ func layers() []row {
 		{"persist/s3/cmd/reside-s3", []string{"internal/cli/...", "persist/..."}},
 		{"store/cmd/reside", []string{"internal/cli/..."}},
 		{"store/cluster/...", []string{xxhash, "internal/...", "persist/...", "replicate/...", "store", "store/debug", "store/remote", "store/resp",
-			"go.etcd.io/raft/v3/...", "github.com/urfave/cli/v3"}}, // in its own module
+			"go.etcd.io/raft/v3/...", "google.golang.org/protobuf/proto", "github.com/urfave/cli/v3"}}, // in its own module
 		{"examples/...", []string{"types", "types/limiter", "types/queue", "types/table", "store", "store/resp", "store/redistest",
 			"store/remote", "store/cluster/...", "store/debug", "persist/...", "replicate/...", "*"}},
 		{"internal/test/interop/peer", []string{"types", "types/limiter", "types/lock", "types/queue", "store", "store/remote"}},

@@ -84,7 +84,7 @@ func (d *Dir) shardsToRewrite(committed bool) []int {
 			if len(s.spans) == 0 || s.spans[0].after < d.segments[i].after || s.spans[0].after >= next.after {
 				continue
 			}
-			if !committed && !fragmented && s.State.Commit > s.Snapshot.Meta.Index {
+			if !committed && !fragmented && s.State.Commit > s.Snapshot.Meta.GetIndex() {
 				return best
 			}
 			pinning = append(pinning, id)

@@ -116,7 +116,7 @@ func (d *Dir) write(updates []Update) error {
 		if u.Reset && s.Member != 0 {
 			d.garbage = append(d.garbage, quarantineNames(u.Shard, s.Member)...)
 		}
-		if u.hasStaleSnapshot(s.Snapshot.Meta.Index) {
+		if u.hasStaleSnapshot(s.Snapshot.Meta.GetIndex()) {
 			d.retireSnapshot(u.Snapshot.File)
 			u.Snapshot = nil
 		}
@@ -142,7 +142,7 @@ func (d *Dir) shard(id int) *shardIndex {
 
 // hasStaleSnapshot reports whether u.Snapshot must be ignored, given the index of the current snapshot.
 func (u *Update) hasStaleSnapshot(current uint64) bool {
-	return !u.Reset && u.Snapshot != nil && u.Snapshot.Meta.Index <= current
+	return !u.Reset && u.Snapshot != nil && u.Snapshot.Meta.GetIndex() <= current
 }
 
 // encode validates and encodes a batch. The result is valid until the next call.
@@ -184,14 +184,14 @@ func (d *Dir) stage(update *Update) error {
 		update.Snapshot = nil
 	}
 	if s := update.Snapshot; s != nil {
-		staged = bounds{s.Meta.Index, max(staged.last, s.Meta.Index)}
+		staged = bounds{s.Meta.GetIndex(), max(staged.last, s.Meta.GetIndex())}
 	}
 
 	if n := len(update.Entries); n > 0 {
-		if first := update.Entries[0].Index; first > staged.last+1 || !consecutive(update.Entries, first) {
+		if first := update.Entries[0].GetIndex(); first > staged.last+1 || !consecutive(update.Entries, first) {
 			return fmt.Errorf("the entries from index %d leave a gap in a log that ends at %d", first, staged.last)
 		}
-		staged.last = max(staged.snapshot, update.Entries[n-1].Index)
+		staged.last = max(staged.snapshot, update.Entries[n-1].GetIndex())
 	}
 	d.staged[update.Shard] = staged
 	return nil

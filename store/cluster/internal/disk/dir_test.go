@@ -37,8 +37,8 @@ func write(t *testing.T, d *Dir, updates ...Update) {
 	require.NoError(t, d.Write(updates))
 }
 
-func entry(index uint64, size int) []pb.Entry {
-	return []pb.Entry{{Index: index, Term: 1, Data: bytes.Repeat([]byte("x"), size)}}
+func entry(index uint64, size int) []*pb.Entry {
+	return []*pb.Entry{{Index: new(index), Term: new(uint64(1)), Data: bytes.Repeat([]byte("x"), size)}}
 }
 
 func mustSave(t *testing.T, d *Dir, index uint64) *Snapshot {
@@ -80,7 +80,7 @@ func readFiles(t *testing.T, dir vfs.FS) map[string]string {
 func TestIdleShardsDoNotPinSegments(t *testing.T) {
 	mem := vfs.NewMem()
 	d := create(t, mem)
-	voted := Update{Shard: 1, Reset: true, Member: 8, Snapshot: mustSave(t, d, 3), State: pb.HardState{Term: 4, Vote: 9}}
+	voted := Update{Shard: 1, Reset: true, Member: 8, Snapshot: mustSave(t, d, 3), State: State{Term: 4, Vote: 9}}
 	uncommitted := Update{Shard: -1, Reset: true, Entries: entry(1, 10)}
 	write(t, d, voted, uncommitted)
 	for i := range uint64(50) {
@@ -150,13 +150,13 @@ func TestLargeBatchIsAtomic(t *testing.T) {
 	})
 	write(t, d, Update{Entries: entry(1, 2*maxRecord)})
 	_, c := open(t, mem.Kill())
-	require.True(t, bytes.Equal(entry(1, 2*maxRecord)[0].Data, c.Shards[0].Entries[0].Data))
+	require.True(t, bytes.Equal(entry(1, 2*maxRecord)[0].Data, c.Shards[0].Entries[0].GetData()))
 
 	d, c = open(t, partial)
 	require.Empty(t, c.Shards[0].Entries)
 	write(t, d, Update{Entries: entry(1, 1)})
 	_, c = open(t, partial.Kill())
-	require.Equal(t, entry(1, 1), c.Shards[0].Entries)
+	require.Equal(t, canonical(Shard{Entries: entry(1, 1)}).Entries, modelOf(c)[0].Entries)
 }
 
 func TestWriteRejectsInvalidUpdates(t *testing.T) {
@@ -194,7 +194,7 @@ func TestRestartsLeaveFewSegments(t *testing.T) {
 		d, c, err := Open(t.Context(), mem, Options{})
 		require.NoError(t, err)
 		require.Len(t, c.Shards[0].Entries, int(i))
-		write(t, d, Update{Entries: entry(i+1, 10), State: pb.HardState{Commit: i}})
+		write(t, d, Update{Entries: entry(i+1, 10), State: State{Commit: i}})
 		require.LessOrEqual(t, len(list(t, mem, isSegment)), MaxFragments)
 	}
 }
@@ -208,5 +208,5 @@ func TestOtherBatchSupersedesFailedOne(t *testing.T) {
 	faults.Inject(nil)
 	write(t, d, Update{State: sampleState})
 	_, c := open(t, mem.Kill())
-	require.Equal(t, &Shard{Member: 7, Epoch: 2, State: sampleState}, c.Shards[0])
+	require.Equal(t, canonical(Shard{Member: 7, Epoch: 2, State: sampleState}), modelOf(c)[0])
 }

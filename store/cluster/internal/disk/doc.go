@@ -18,7 +18,8 @@
 // # Log
 //
 // In the following, a number is a uvarint, and a string is its length followed by its bytes. Raft's types are strings
-// that hold their protobuf encoding. Each call of Write appends one batch, which is a sequence of updates:
+// that hold their protobuf encoding, in which an absent field means zero. Each call of Write appends one batch, which
+// is a sequence of updates:
 //
 //	shard, flags        numbers; flag 1 is reset, flag 2 is snapshot
 //	member, epoch       numbers; only with flag 1

@@ -3,9 +3,9 @@ package disk
 import (
 	"encoding/binary"
 	"math"
-	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // Flags of an encoded update.
@@ -13,13 +13,6 @@ const (
 	flagReset = 1 << iota
 	flagSnapshot
 )
-
-// message is implemented by Raft's protobuf types.
-type message interface {
-	Size() int
-	MarshalToSizedBuffer([]byte) (int, error)
-	Unmarshal([]byte) error
-}
 
 func appendUpdate(b []byte, u *Update) []byte {
 	var flags uint64
@@ -34,11 +27,11 @@ func appendUpdate(b []byte, u *Update) []byte {
 		b = appendNumbers(b, u.Member, u.Epoch)
 	}
 	if u.Snapshot != nil {
-		b = appendString(appendMessage(b, &u.Snapshot.Meta), u.Snapshot.File)
+		b = appendString(appendMessage(b, u.Snapshot.Meta), u.Snapshot.File)
 	}
 	b = appendNumbers(b, u.State.Term, u.State.Vote, u.State.Commit, uint64(len(u.Entries)))
-	for i := range u.Entries {
-		b = appendMessage(b, &u.Entries[i])
+	for _, e := range u.Entries {
+		b = appendMessage(b, e)
 	}
 	return b
 }
@@ -54,11 +47,10 @@ func appendString(b []byte, s string) []byte {
 	return append(appendNumbers(b, uint64(len(s))), s...)
 }
 
-func appendMessage(b []byte, m message) []byte {
-	size := m.Size()
-	b = slices.Grow(appendNumbers(b, uint64(size)), size)
-	_, _ = m.MarshalToSizedBuffer(b[len(b) : len(b)+size]) // never fails
-	return b[:len(b)+size]
+func appendMessage(b []byte, m proto.Message) []byte {
+	b = appendNumbers(b, uint64(proto.Size(m)))
+	b, _ = proto.MarshalOptions{}.MarshalAppend(b, m) // never fails, as Raft's types have no strings or required fields
+	return b
 }
 
 // decodeBatch returns the updates encoded in b. They do not alias b.
@@ -100,7 +92,11 @@ func (d *decoder) bytes() (b []byte) {
 	return b
 }
 
-func (d *decoder) message(m message) { d.check(m.Unmarshal(d.bytes()) == nil) }
+func (d *decoder) message(m proto.Message) {
+	// Raft panics at a configuration with unknown fields, because it differs from the one that Raft derives from it.
+	err := proto.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(d.bytes(), m)
+	d.check(err == nil)
+}
 
 func (d *decoder) update() Update {
 	shard := int64(d.number())
@@ -112,18 +108,19 @@ func (d *decoder) update() Update {
 		u.Epoch = d.number()
 	}
 	if flags&flagSnapshot != 0 {
-		u.Snapshot = new(Snapshot)
-		d.message(&u.Snapshot.Meta)
+		u.Snapshot = &Snapshot{Meta: new(pb.SnapshotMetadata)}
+		d.message(u.Snapshot.Meta)
 		u.Snapshot.File = string(d.bytes())
 		d.check(u.Snapshot.File == "" || isSnapshot(u.Snapshot.File))
 	}
-	u.State = pb.HardState{Term: d.number(), Vote: d.number(), Commit: d.number()}
+	u.State = State{Term: d.number(), Vote: d.number(), Commit: d.number()}
 
 	count := d.number()
 	for i := uint64(0); i < count && !d.failed; i++ {
-		u.Entries = append(u.Entries, pb.Entry{})
-		d.message(&u.Entries[i])
-		d.check(u.Entries[i].Index == u.Entries[0].Index+i)
+		e := new(pb.Entry)
+		d.message(e)
+		u.Entries = append(u.Entries, e)
+		d.check(e.GetIndex() == u.Entries[0].GetIndex()+i)
 	}
 	return u
 }

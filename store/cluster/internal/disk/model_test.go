@@ -25,10 +25,28 @@ type model map[int]Shard
 func modelOf(c Contents) model {
 	m := model{}
 	for id, s := range c.Shards {
-		s.Entries = append([]pb.Entry(nil), s.Entries...)
-		m[id] = *s
+		m[id] = canonical(*s)
 	}
 	return m
+}
+
+// canonical returns a copy of s that reflect.DeepEqual can compare. It has no nil fields in place of zeros, and none
+// of the state that the protobuf runtime caches in a message.
+func canonical(s Shard) Shard {
+	meta := s.Snapshot.Meta
+	s.Snapshot.Meta = metadata(meta.GetIndex(), meta.GetTerm(), meta.GetConfState().GetVoters()...)
+	var entries []*pb.Entry
+	for _, e := range s.Entries {
+		entries = append(entries, &pb.Entry{
+			Type: new(e.GetType()), Term: new(e.GetTerm()), Index: new(e.GetIndex()), Data: e.GetData(),
+		})
+	}
+	s.Entries = entries
+	return s
+}
+
+func metadata(index, term uint64, voters ...uint64) *pb.SnapshotMetadata {
+	return &pb.SnapshotMetadata{Index: new(index), Term: new(term), ConfState: &pb.ConfState{Voters: voters}}
 }
 
 // with returns the state after u.
@@ -37,19 +55,19 @@ func (m model) with(u Update) model {
 	if u.Reset {
 		s = Shard{Member: u.Member, Epoch: u.Epoch}
 	}
-	if u.Snapshot != nil && (u.Reset || u.Snapshot.Meta.Index > s.Snapshot.Meta.Index) {
+	if u.Snapshot != nil && (u.Reset || u.Snapshot.Meta.GetIndex() > s.Snapshot.Meta.GetIndex()) {
 		s.Snapshot = *u.Snapshot
 	}
-	var kept []pb.Entry
+	var kept []*pb.Entry
 	for i, e := range slices.Concat(s.Entries, u.Entries) {
-		replaced := i < len(s.Entries) && len(u.Entries) > 0 && e.Index >= u.Entries[0].Index
-		if !replaced && e.Index > s.Snapshot.Meta.Index {
+		replaced := i < len(s.Entries) && len(u.Entries) > 0 && e.GetIndex() >= u.Entries[0].GetIndex()
+		if !replaced && e.GetIndex() > s.Snapshot.Meta.GetIndex() {
 			kept = append(kept, e)
 		}
 	}
 	s.State, s.Entries = u.State, kept
 	m = maps.Clone(m)
-	m[u.Shard] = s
+	m[u.Shard] = canonical(s)
 	return m
 }
 
@@ -129,7 +147,7 @@ func (s *simulation) checkCrash() {
 	d, c := open(s.t, s.mem.Clone().Crash(s.rng))
 	for _, shard := range s.check(c) {
 		if file := shard.Snapshot.File; file != "" {
-			require.Equal(s.t, fmt.Sprint(shard.Snapshot.Meta.Index), readSnapshot(s.t, d, file))
+			require.Equal(s.t, fmt.Sprint(shard.Snapshot.Meta.GetIndex()), readSnapshot(s.t, d, file))
 		}
 	}
 }
@@ -150,21 +168,21 @@ func (s *simulation) write() {
 // randomUpdate returns a valid update, most often for shard 0, so that the other shards have old entries.
 func (s *simulation) randomUpdate() Update {
 	r := s.rng
-	u := Update{Shard: max(0, r.IntN(16)-13), State: pb.HardState{Term: r.Uint64(), Vote: r.Uint64(), Commit: r.Uint64N(9)}}
+	u := Update{Shard: max(0, r.IntN(16)-13), State: State{Term: r.Uint64(), Vote: r.Uint64(), Commit: r.Uint64N(9)}}
 	old, exists := s.next[u.Shard]
 	if !exists || r.IntN(20) == 0 {
 		u.Reset, u.Member, u.Epoch = true, r.Uint64(), r.Uint64()
 	}
 	if r.IntN(3) == 0 {
-		index := old.Snapshot.Meta.Index + r.Uint64N(uint64(len(old.Entries))+2)
+		index := old.Snapshot.Meta.GetIndex() + r.Uint64N(uint64(len(old.Entries))+2)
 		u.Snapshot, _ = save(s.dir, index)
 	}
 	old = s.next.with(u)[u.Shard]
-	last := old.Snapshot.Meta.Index + uint64(len(old.Entries))
+	last := old.Snapshot.Meta.GetIndex() + uint64(len(old.Entries))
 	first := last + 1 - r.Uint64N(min(last+1, 3))
 	for i := range r.Uint64N(4) {
 		data := bytes.Repeat([]byte{byte(r.Int())}, 1+r.IntN(max(1, 100-100*u.Shard)))
-		u.Entries = append(u.Entries, pb.Entry{Index: first + i, Term: r.Uint64N(99), Data: data})
+		u.Entries = append(u.Entries, &pb.Entry{Index: new(first + i), Term: new(r.Uint64N(99)), Data: data})
 	}
 	return u
 }
@@ -178,7 +196,7 @@ func save(d *Dir, index uint64) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Snapshot{pb.SnapshotMetadata{Index: index, Term: 1, ConfState: pb.ConfState{Voters: []uint64{7}}}, file}, nil
+	return &Snapshot{metadata(index, 1, 7), file}, nil
 }
 
 func TestCrashAtAnyPointAmidFailures(t *testing.T) {

@@ -161,7 +161,7 @@ func checkShards(shards map[int]*Shard, files []string) error {
 		if file := s.Snapshot.File; file != "" && !slices.Contains(files, file) {
 			return fmt.Errorf("%w: snapshot %s of shard %d is missing", persist.ErrCorrupt, file, id)
 		}
-		if !consecutive(s.Entries, s.Snapshot.Meta.Index+1) {
+		if !consecutive(s.Entries, s.Snapshot.Meta.GetIndex()+1) {
 			return missingEntries(id)
 		}
 	}

@@ -20,7 +20,7 @@ import (
 
 var sampleDir = flag.String("sample", "", "write a sample of the current format to this new directory")
 
-var sampleState = pb.HardState{Term: 3, Vote: 7, Commit: 4}
+var sampleState = State{Term: 3, Vote: 7, Commit: 4}
 
 // writeSample fills dir with a snapshot and several segments.
 func writeSample(t *testing.T, dir vfs.FS) {
@@ -34,13 +34,12 @@ func writeSample(t *testing.T, dir vfs.FS) {
 
 func checkSample(t *testing.T, dir vfs.FS) {
 	d, c := open(t, dir)
-	want := Shard{Member: 7, Epoch: 2, State: sampleState, Snapshot: Snapshot{
-		pb.SnapshotMetadata{Index: 2, Term: 1, ConfState: pb.ConfState{Voters: []uint64{7}}}, snapshotName(1),
-	}}
+	want := Shard{Member: 7, Epoch: 2, State: sampleState, Snapshot: Snapshot{metadata(2, 1, 7), snapshotName(1)}}
 	for i := range uint64(5) {
 		want.Entries = append(want.Entries, entry(3+i, 250)...)
 	}
-	require.Equal(t, Contents{Identity: []byte("node"), Shards: map[int]*Shard{0: &want}}, c)
+	require.Equal(t, model{0: canonical(want)}, modelOf(c))
+	require.Equal(t, Contents{Identity: []byte("node"), Shards: c.Shards}, c)
 	require.Equal(t, "2", readSnapshot(t, d, want.Snapshot.File))
 	require.NoError(t, d.Close())
 }
@@ -137,6 +136,14 @@ func TestStandaloneStoreLeavesNodeIntact(t *testing.T) {
 	checkSample(t, dir)
 }
 
+func TestUnknownFieldsOfConfigurationAreDropped(t *testing.T) {
+	meta := metadata(2, 1, 7)
+	meta.GetConfState().ProtoReflect().SetUnknown([]byte{15 << 3, 1})
+	updates, ok := decodeBatch(appendUpdate(nil, &Update{Snapshot: &Snapshot{Meta: meta}}))
+	require.True(t, ok)
+	require.NoError(t, updates[0].Snapshot.Meta.GetConfState().Equivalent(&pb.ConfState{Voters: []uint64{7}}))
+}
+
 func FuzzDecode(f *testing.F) {
 	u := Update{Shard: -1, Reset: true, Member: 2, Snapshot: &Snapshot{File: snapshotName(1)}, Entries: entry(1, 3)}
 	f.Add(appendUpdate(nil, &u))
@@ -152,7 +159,11 @@ func FuzzDecode(f *testing.F) {
 		for _, u := range updates {
 			again, ok := decodeBatch(appendUpdate(nil, &u))
 			require.True(t, ok)
-			require.Equal(t, []Update{u}, again)
+			require.Len(t, again, 1)
+
+			// Encoding caches sizes in Raft's types, so the two updates are equal only after both have been encoded.
+			require.Equal(t, appendUpdate(nil, &u), appendUpdate(nil, &again[0]))
+			require.Equal(t, u, again[0])
 			s.record(&u, 0)
 			s.appendEntries(u.Entries)
 		}

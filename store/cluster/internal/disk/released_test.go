@@ -27,7 +27,7 @@ func TestReleasedSums(t *testing.T) {
 		require.NotEmpty(t, contents.Shards)
 		for _, shard := range contents.Shards {
 			history := protocol.DecodeHistory(d.Sums(shard.Snapshot.File))
-			require.Equal(t, shard.Snapshot.Meta.Index, history.Last().Index, file)
+			require.Equal(t, shard.Snapshot.Meta.GetIndex(), history.Last().Index, file)
 			require.NotZero(t, history.Last().Sum, file)
 		}
 		require.NoError(t, d.Close())

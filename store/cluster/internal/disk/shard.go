@@ -1,16 +1,17 @@
 package disk
 
 import (
-	"slices"
-
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 // A Snapshot refers to a shard's data at one log index.
 type Snapshot struct {
-	Meta pb.SnapshotMetadata
-	File string // a result of SaveSnapshot, or "" for empty data
+	Meta *pb.SnapshotMetadata // immutable, because a Dir retains it; may be nil if there is no snapshot
+	File string               // a result of SaveSnapshot, or "" for empty data
 }
+
+// A State is the persistent state of a Raft member, apart from its log.
+type State struct{ Term, Vote, Commit uint64 }
 
 // An Update is a change to one shard.
 type Update struct {
@@ -23,18 +24,18 @@ type Update struct {
 	// that is not newer than the current one is ignored, and its file is removed.
 	Snapshot *Snapshot
 	// State is the complete current state.
-	State pb.HardState
+	State State
 	// Entries replace the entries from Entries[0].Index on.
-	Entries []pb.Entry
+	Entries []*pb.Entry
 }
 
 // A Shard is the recovered state of one shard.
 type Shard struct {
 	Member, Epoch uint64
 	Snapshot      Snapshot
-	State         pb.HardState
-	Entries       []pb.Entry // the entries after the snapshot
-	Quarantine    Quarantine // see AddQuarantine
+	State         State
+	Entries       []*pb.Entry // the entries after the snapshot
+	Quarantine    Quarantine  // see AddQuarantine
 }
 
 // apply applies u to s, except for u.Entries.
@@ -44,34 +45,27 @@ func (s *Shard) apply(u *Update) {
 	}
 	if u.Snapshot != nil {
 		s.Snapshot = *u.Snapshot
-
-		// The index outlives the update, whose slices belong to the caller of Write.
-		c := &s.Snapshot.Meta.ConfState
-		c.Voters = slices.Clone(c.Voters)
-		c.VotersOutgoing = slices.Clone(c.VotersOutgoing)
-		c.Learners = slices.Clone(c.Learners)
-		c.LearnersNext = slices.Clone(c.LearnersNext)
-		s.Entries = entriesAfter(s.Entries, s.Snapshot.Meta.Index)
+		s.Entries = entriesAfter(s.Entries, s.Snapshot.Meta.GetIndex())
 	}
 	s.State = u.State
 }
 
 // appendEntries replaces the entries of s from entries[0].Index on.
-func (s *Shard) appendEntries(entries []pb.Entry) {
+func (s *Shard) appendEntries(entries []*pb.Entry) {
 	if len(entries) == 0 {
 		return
 	}
 	n := len(s.Entries)
-	for n > 0 && s.Entries[n-1].Index >= entries[0].Index {
+	for n > 0 && s.Entries[n-1].GetIndex() >= entries[0].GetIndex() {
 		n--
 	}
-	s.Entries = append(s.Entries[:n], entriesAfter(entries, s.Snapshot.Meta.Index)...)
+	s.Entries = append(s.Entries[:n], entriesAfter(entries, s.Snapshot.Meta.GetIndex())...)
 }
 
 // entriesAfter returns the entries that follow the given index.
-func entriesAfter(entries []pb.Entry, index uint64) []pb.Entry {
+func entriesAfter(entries []*pb.Entry, index uint64) []*pb.Entry {
 	for i := range entries {
-		if entries[i].Index > index {
+		if entries[i].GetIndex() > index {
 			return entries[i:]
 		}
 	}
@@ -79,9 +73,9 @@ func entriesAfter(entries []pb.Entry, index uint64) []pb.Entry {
 }
 
 // consecutive reports whether the indexes of the entries count up from first.
-func consecutive(entries []pb.Entry, first uint64) bool {
+func consecutive(entries []*pb.Entry, first uint64) bool {
 	for i := range entries {
-		if entries[i].Index != first+uint64(i) {
+		if entries[i].GetIndex() != first+uint64(i) {
 			return false
 		}
 	}
@@ -111,9 +105,9 @@ func (s *shardIndex) record(u *Update, after int64) {
 		s.spans = nil
 	}
 	if len(u.Entries) > 0 {
-		next := span{after: after, first: u.Entries[0].Index, last: u.Entries[len(u.Entries)-1].Index}
+		next := span{after: after, first: u.Entries[0].GetIndex(), last: u.Entries[len(u.Entries)-1].GetIndex()}
 		for i := range u.Entries {
-			next.size += entryOverhead + int64(len(u.Entries[i].Data))
+			next.size += entryOverhead + int64(len(u.Entries[i].GetData()))
 		}
 
 		// A new leader may overwrite the end of the log. The replaced entries must not keep their segments alive.
@@ -127,7 +121,7 @@ func (s *shardIndex) record(u *Update, after int64) {
 		s.spans = append(s.spans[:n], next)
 	}
 
-	for len(s.spans) > 0 && s.spans[0].last <= s.Snapshot.Meta.Index {
+	for len(s.spans) > 0 && s.spans[0].last <= s.Snapshot.Meta.GetIndex() {
 		s.spans = s.spans[1:]
 	}
 }
@@ -136,7 +130,7 @@ func (s *shardIndex) record(u *Update, after int64) {
 type bounds struct{ snapshot, last uint64 }
 
 func (s *shardIndex) bounds() bounds {
-	b := bounds{s.Snapshot.Meta.Index, s.Snapshot.Meta.Index}
+	b := bounds{s.Snapshot.Meta.GetIndex(), s.Snapshot.Meta.GetIndex()}
 	if n := len(s.spans); n > 0 {
 		b.last = s.spans[n-1].last
 	}

@@ -107,7 +107,7 @@ func (g *group) checkpoint() {
 	covered := g.snapshots.unsaved
 	g.saveSnapshot(func(saved disk.Snapshot) {
 		s.due = false
-		s.saved = saved.Meta.Index
+		s.saved = saved.Meta.GetIndex()
 		s.unsaved = max(s.unsaved-covered, 0)
 
 		// The write cannot go to the front of the queue yet, because a batch may be in progress.
@@ -138,7 +138,7 @@ func (n *Node) queueCheckpoints() {
 		// overtaken ones are raised as well as the checkpoint's own. A reset replaces the snapshot too.
 		for _, queued := range n.writer.queue {
 			if u := queued.update; queued.group == g && u != nil && !u.Reset {
-				u.State.Commit = max(u.State.Commit, snapshot.Meta.Index)
+				u.State.Commit = max(u.State.Commit, snapshot.Meta.GetIndex())
 			}
 		}
 	}

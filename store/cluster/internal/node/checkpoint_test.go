@@ -87,8 +87,8 @@ func TestRestartOnFullDisks(t *testing.T) {
 				m.setFull(true)
 			}
 			s.filter = func(from, _ *machine, m *protocol.Message) bool {
-				if from.full && !m.Raft.Reject {
-					require.NotContains(t, []pb.MessageType{pb.MsgVote, pb.MsgVoteResp, pb.MsgAppResp}, m.Raft.Type)
+				if from.full && !m.Raft.GetReject() {
+					require.NotContains(t, []pb.MessageType{pb.MsgVote, pb.MsgVoteResp, pb.MsgAppResp}, m.Raft.GetType())
 				}
 				return true
 			}

@@ -55,10 +55,10 @@ func newChecksums(at entryID, h protocol.History) *checksums {
 // hashEntry returns the hash of an entry. Sums are stored and sent, so it must never change.
 func hashEntry(e *pb.Entry) uint64 {
 	var b [32]byte
-	binary.LittleEndian.PutUint64(b[0:], e.Index)
-	binary.LittleEndian.PutUint64(b[8:], e.Term)
-	binary.LittleEndian.PutUint64(b[16:], uint64(e.Type))
-	binary.LittleEndian.PutUint64(b[24:], xxhash.Sum64(e.Data))
+	binary.LittleEndian.PutUint64(b[0:], e.GetIndex())
+	binary.LittleEndian.PutUint64(b[8:], e.GetTerm())
+	binary.LittleEndian.PutUint64(b[16:], uint64(e.GetType()))
+	binary.LittleEndian.PutUint64(b[24:], xxhash.Sum64(e.GetData()))
 	return xxhash.Sum64(b[:])
 }
 
@@ -69,20 +69,20 @@ func (c *checksums) add(e *pb.Entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if e.Term != c.last.Term {
+	if e.GetTerm() != c.last.Term {
 		c.mark(c.last)
 		c.marking = true
 	}
-	c.last = protocol.Checksum{Index: e.Index, Term: e.Term, Sum: c.last.Sum + hash}
+	c.last = protocol.Checksum{Index: e.GetIndex(), Term: e.GetTerm(), Sum: c.last.Sum + hash}
 	if c.marking {
 		c.mark(c.last)
-		c.marking = e.Type != pb.EntryNormal || len(e.Data) == 0
+		c.marking = e.GetType() != pb.EntryNormal || len(e.GetData()) == 0
 	}
 
 	if len(c.recent) < recentSums {
 		c.recent = append(c.recent, c.last.Sum)
 	} else {
-		c.recent[(e.Index-c.first)%recentSums] = c.last.Sum
+		c.recent[(e.GetIndex()-c.first)%recentSums] = c.last.Sum
 	}
 }
 

@@ -17,7 +17,7 @@ func sumsFrom(term, index uint64) *checksums {
 // extend adds count entries with the given term and data.
 func (c *checksums) extend(term uint64, count int, data string) *checksums {
 	for range count {
-		c.add(&pb.Entry{Index: c.last.Index + 1, Term: term, Data: []byte(data)})
+		c.add(&pb.Entry{Index: new(c.last.Index + 1), Term: new(term), Data: []byte(data)})
 	}
 	return c
 }
@@ -77,16 +77,16 @@ func TestHistoryOfAnotherSnapshotIsIgnored(t *testing.T) {
 }
 
 func TestEntryHashIsStable(t *testing.T) {
-	e := pb.Entry{Index: 5, Term: 3, Type: pb.EntryConfChangeV2, Data: []byte("data")}
-	require.Equal(t, "58eb61e4baff48c4", fmt.Sprintf("%x", hashEntry(&e)))
+	e := &pb.Entry{Index: new(uint64(5)), Term: new(uint64(3)), Type: new(pb.EntryConfChangeV2), Data: []byte("data")}
+	require.Equal(t, "58eb61e4baff48c4", fmt.Sprintf("%x", hashEntry(e)))
 }
 
 func TestChecksumsDoNotAllocate(t *testing.T) {
 	c := sumsFrom(1, 1).extend(2, recentSums, "a")
-	e := pb.Entry{Index: c.last.Index, Term: 2, Data: make([]byte, 100)}
+	e := &pb.Entry{Index: new(c.last.Index), Term: new(uint64(2)), Data: make([]byte, 100)}
 	require.Zero(t, testing.AllocsPerRun(100, func() {
-		e.Index++
-		c.add(&e)
+		*e.Index++
+		c.add(e)
 		c.contradicts(c.start, c.last)
 	}))
 }
@@ -95,12 +95,12 @@ func BenchmarkChecksum(b *testing.B) {
 	for _, size := range []int{64, 4 << 10, 1 << 20} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
 			c := sumsFrom(1, 1)
-			e := pb.Entry{Index: 1, Term: 2, Data: make([]byte, size)}
+			e := &pb.Entry{Index: new(uint64(1)), Term: new(uint64(2)), Data: make([]byte, size)}
 			b.SetBytes(int64(size))
 			b.ReportAllocs()
 			for b.Loop() {
-				e.Index++
-				c.add(&e)
+				*e.Index++
+				c.add(e)
 			}
 		})
 	}

@@ -67,7 +67,7 @@ func (g *group) restoreHistory(h protocol.History) {
 
 // attachHistory adds the history to an append that needs it. It reports false if the append must be dropped instead.
 func (g *group) attachHistory(m *pb.Message) bool {
-	if g.lead != nil && g.lead.follower(m.To).compared {
+	if g.lead != nil && g.lead.follower(m.GetTo()).compared {
 		return true
 	}
 
@@ -75,23 +75,24 @@ func (g *group) attachHistory(m *pb.Message) bool {
 	if g.replaying() {
 		return false
 	}
-	m.Context = g.historyFor(m.To).Encode()
+	m.Context = g.historyFor(m.GetTo()).Encode()
 	return true
 }
 
 // checkAttached compares the copy with the sender of an append or a snapshot, and reports whether Raft may see m.
 func (g *group) checkAttached(m *pb.Message) bool {
-	changesCopy := m.Type == pb.MsgApp || m.Type == pb.MsgSnap
-	if !changesCopy || m.Term < g.state.Term {
+	changesCopy := m.GetType() == pb.MsgApp || m.GetType() == pb.MsgSnap
+	if !changesCopy || m.GetTerm() < g.state.Term {
 		return true
 	}
 
 	var h protocol.History
 	switch {
-	case len(m.Context) > 0:
-		h = protocol.DecodeHistory(m.Context)
-	case m.Snapshot != nil:
-		h.Checksums = []protocol.Checksum{{Index: m.Snapshot.Metadata.Index, Term: m.Snapshot.Metadata.Term}}
+	case len(m.GetContext()) > 0:
+		h = protocol.DecodeHistory(m.GetContext())
+	case m.GetSnapshot() != nil:
+		meta := m.GetSnapshot().GetMetadata()
+		h.Checksums = []protocol.Checksum{{Index: meta.GetIndex(), Term: meta.GetTerm()}}
 	default:
 		return true
 	}
@@ -121,15 +122,14 @@ func (g *group) contradicts(h protocol.History) bool {
 	// reports.
 	var size int64
 	entries := g.log.unapplied()
-	for i := range entries {
-		e := &entries[i]
+	for i, e := range entries {
 		size += sizeOf(entries[i : i+1])
 		if size > protocol.MaxAppendBytes {
 			break
 		}
 		own.Sum += hashEntry(e)
-		j, found := searchChecksums(h.Checksums, e.Index)
-		if found && h.Checksums[j].Term == e.Term && h.Checksums[j].Sum != own.Sum {
+		j, found := searchChecksums(h.Checksums, e.GetIndex())
+		if found && h.Checksums[j].Term == e.GetTerm() && h.Checksums[j].Sum != own.Sum {
 			return true
 		}
 	}
@@ -185,25 +185,27 @@ func (g *group) compareReports(t *Topology) {
 		// A leader has every entry of its term, unless the term was used before. The peer cannot tell that from an
 		// outdated message.
 		beyond := g.lead != nil && c.Checksum.Term == g.lead.term && c.Checksum.Index > g.last.index
-		if differs || beyond || c.ChecksumStart > start || !isMember(&g.config, c.Member) {
+		if differs || beyond || c.ChecksumStart > start || !isMember(g.config, c.Member) {
 			g.node.send(g.node.peer(node.Node), transport.Control, &protocol.Message{
-				Kind:  protocol.KindHistory,
-				Shard: g.shard,
-				Epoch: g.epoch,
-				Raft:  pb.Message{To: c.Member, Reject: beyond, Context: g.historyFor(c.Member).Encode()},
+				Kind:    protocol.KindHistory,
+				Shard:   g.shard,
+				Epoch:   g.epoch,
+				Member:  c.Member,
+				History: g.historyFor(c.Member).Encode(),
+				Ahead:   beyond,
 			})
 		}
 	}
 }
 
 // receiveHistory handles a KindHistory.
-func (g *group) receiveHistory(from protocol.NodeID, m *pb.Message) {
+func (g *group) receiveHistory(from protocol.NodeID, m *protocol.Message) {
 	// The topology lags behind a member that was created in this iteration, which has nothing to compare yet.
 	t := g.node.Topology()
-	if m.To != g.member || g.applied.index == 0 || len(t.shards) == 0 {
+	if m.Member != g.member || g.applied.index == 0 || len(t.shards) == 0 {
 		return
 	}
-	h := protocol.DecodeHistory(m.Context)
+	h := protocol.DecodeHistory(m.History)
 	c := t.peerCopy(g.shard, t.node(from))
 	if c == nil || c.Member != h.Member {
 		return
@@ -211,14 +213,14 @@ func (g *group) receiveHistory(from protocol.NodeID, m *pb.Message) {
 
 	// The checksums grow in the background, so their end is read before they are compared.
 	_, own := g.sums.latest()
-	if m.Reject || g.contradicts(h) {
+	if m.Ahead || g.contradicts(h) {
 		if t.authoritative(g.shard, c) {
 			g.quarantine(diverged)
 		}
 		return
 	}
 	g.sums.adopt(h)
-	if h.Last().Index >= own.Index && !isMember(&c.Config, g.member) {
+	if h.Last().Index >= own.Index && !isMember(c.Config, g.member) {
 		g.removalChecked = own.Index
 	}
 }
@@ -226,5 +228,5 @@ func (g *group) receiveHistory(from protocol.NodeID, m *pb.Message) {
 // mayDelete reports whether a copy that seems to be removed has been compared with a log that has its removal. A removal
 // in a log that has diverged does not count.
 func (g *group) mayDelete() bool {
-	return g.recovering || g.removalChecked == g.applied.index || !isMember(&g.config, g.member)
+	return g.recovering || g.removalChecked == g.applied.index || !isMember(g.config, g.member)
 }

@@ -36,10 +36,10 @@ func (s *sim) reuseTerm(lost int, pause time.Duration, writes int) (a *machine) 
 	// With only one candidate, no split vote skips a term.
 	var candidate *machine
 	s.filter = func(from, _ *machine, m *protocol.Message) bool {
-		if candidate == nil && m.Raft.Type == pb.MsgPreVote {
+		if candidate == nil && m.Raft.GetType() == pb.MsgPreVote {
 			candidate = from
 		}
-		return m.Raft.Type != pb.MsgPreVote || from == candidate
+		return m.Raft.GetType() != pb.MsgPreVote || from == candidate
 	}
 	s.each((*machine).start)
 	for range lost {
@@ -137,7 +137,7 @@ func TestReusedTermIsDetected(t *testing.T) {
 					s.run(5 * time.Second)
 					require.Equal(t, test.lost, a.quarantinedCount())
 					require.Contains(t, leader.problems(), divergedRemedy)
-					require.False(t, isMember(&leader.groups[0].config, a.groups[0].member))
+					require.False(t, isMember(leader.groups[0].config, a.groups[0].member))
 				}
 				for m, member := range majority {
 					require.Equal(t, member, m.groups[0].member)
@@ -213,7 +213,7 @@ func TestSpareReplacesDivergedCopy(t *testing.T) {
 		a.start()
 		s.run(10 * time.Second)
 		require.Equal(t, 5, a.quarantinedCount())
-		require.Len(t, s.leader(0).groups[0].config.Voters, 3)
+		require.Len(t, s.leader(0).groups[0].config.GetVoters(), 3)
 		require.Contains(t, s.leader(0).Topology().placement().Shards[0].Excluded, a.id)
 	})
 }

@@ -67,7 +67,7 @@ func (p *peer) rolledBack(shard int) bool {
 // trusts reports whether a Raft message from the given run of the peer may be used. Votes count only once that run has
 // reported its log.
 func (p *peer) trusts(run uint64, m *protocol.Message) bool {
-	return !p.rolledBack(m.Shard) && (run == p.run || !isElection(m.Raft.Type))
+	return !p.rolledBack(m.Shard) && (run == p.run || !isElection(m.Raft.GetType()))
 }
 
 func isElection(t pb.MessageType) bool {
@@ -79,35 +79,37 @@ func (n *Node) sendHighWater(p *peer) {
 	for shard, mark := range p.applied {
 		if p.rolledBack(shard) {
 			n.send(p, transport.Control, &protocol.Message{
-				Kind:  protocol.KindApplied,
-				Shard: shard,
-				Epoch: mark.epoch,
-				Raft:  pb.Message{To: mark.member, Index: mark.applied},
+				Kind:   protocol.KindApplied,
+				Shard:  shard,
+				Epoch:  mark.epoch,
+				Member: mark.member,
+				Index:  mark.applied,
 			})
 		}
 	}
 }
 
 // checkHighWater handles a KindApplied. The member checks it again, because the peer may have seen an outdated report.
-func (g *group) checkHighWater(m *pb.Message) {
-	if m.To == g.member && m.Index > g.last.index {
+func (g *group) checkHighWater(m *protocol.Message) {
+	if m.Member == g.member && m.Index > g.last.index {
 		g.quarantine(lostEntries)
 	}
 }
 
 // checkLog quarantines the member if a leader's message contradicts its log.
 func (g *group) checkLog(m *pb.Message) {
-	if m.Type == pb.MsgHeartbeat && m.Commit > g.last.index { // a leader sends only indexes that this member has acknowledged
+	// A leader sends only indexes that this member has acknowledged.
+	if m.GetType() == pb.MsgHeartbeat && m.GetCommit() > g.last.index {
 		g.quarantine(lostEntries)
 	}
 
 	// Only applied entries are compared, because a leader may overwrite uncommitted ones. A leader of an earlier term
 	// proves nothing: its own entries may have been overwritten since.
-	if m.Type != pb.MsgApp || m.Term < g.state.Term || m.Index > g.applied.index {
+	if m.GetType() != pb.MsgApp || m.GetTerm() < g.state.Term || m.GetIndex() > g.applied.index {
 		return
 	}
-	at := entryID{m.LogTerm, m.Index} // the last entry of m that the member has applied
-	at.advance(m.Entries[:min(uint64(len(m.Entries)), g.applied.index-m.Index)])
+	at := entryID{m.GetLogTerm(), m.GetIndex()} // the last entry of m that the member has applied
+	at.advance(m.GetEntries()[:min(uint64(len(m.GetEntries())), g.applied.index-m.GetIndex())])
 	if at == g.applied {
 		return
 	}

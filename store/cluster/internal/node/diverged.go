@@ -51,8 +51,7 @@ func (n *Node) Discard(list []Divergence) {
 	n.post(func() {
 		for _, d := range list {
 			if id := protocol.NodeOf(d.member); id != n.id {
-				m := protocol.Message{Kind: protocol.KindDiscard, Shard: d.Shard, Epoch: d.epoch}
-				m.Raft.To = d.member
+				m := protocol.Message{Kind: protocol.KindDiscard, Shard: d.Shard, Epoch: d.epoch, Member: d.member}
 				n.send(n.peer(id), transport.Control, &m)
 			} else if d.Shard < len(n.groups) {
 				n.groups[d.Shard].discardDiverged(d.member)

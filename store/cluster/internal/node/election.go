@@ -17,7 +17,7 @@ func (g *group) tickElection(t *Topology) {
 	// in progress, so a member with a slow disk would raise the term again and again without winning.
 	due := n.now >= max(g.campaignAt, g.abstainUntil, g.voteAt)
 	diskReady := g.writes == 0 && n.writer.fault == ""
-	if due && diskReady && isVoter(&g.config, g.member) {
+	if due && diskReady && isVoter(g.config, g.member) {
 		must(g.raft.Campaign())
 		g.campaignAt = n.now + ElectionTimeout/3 + n.jitter() // a pre-vote disturbs no leader, so it is repeated soon
 	}
@@ -49,8 +49,8 @@ func (g *group) learnCommits(t *Topology) {
 		}
 		if term, err := g.log.Term(c.ConfigIndex); err == nil && term == c.ConfigTerm {
 			g.step(&pb.Message{
-				Type: pb.MsgHeartbeat, From: g.node.noMember(), To: g.member,
-				Term: g.state.Term, Commit: c.ConfigIndex,
+				Type: new(pb.MsgHeartbeat), From: new(g.node.noMember()), To: new(g.member),
+				Term: new(g.state.Term), Commit: new(c.ConfigIndex),
 			})
 		}
 	}

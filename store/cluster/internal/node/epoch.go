@@ -148,7 +148,7 @@ func (g *group) refuse(epoch uint64) {
 
 // hasFellowIn reports whether the node of another member of g's group is in the given epoch.
 func (g *group) hasFellowIn(t *Topology, epoch uint64) bool {
-	for member := range members(&t.shards[g.shard].config) {
+	for member := range members(t.shards[g.shard].config) {
 		if copies := t.node(protocol.NodeOf(member)).Copies; len(copies) > 0 && copies[g.shard].Epoch == epoch {
 			return true
 		}

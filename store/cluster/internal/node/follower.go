@@ -1,7 +1,7 @@
 package node
 
 import (
-	"encoding/binary"
+	"bytes"
 	"io"
 	"maps"
 	"sync/atomic"
@@ -32,7 +32,7 @@ func (l *leadership) follower(member uint64) *follower {
 		// Member IDs are not reused, so the map would grow for as long as the leadership lasts.
 		maps.DeleteFunc(l.followers, func(member uint64, _ *follower) bool {
 			_, c := l.node.Topology().copyOf(l.shard, member)
-			return c == nil && !isMember(&l.config, member)
+			return c == nil && !isMember(l.config, member)
 		})
 		l.followers[member] = new(follower)
 	}
@@ -43,23 +43,30 @@ func (l *leadership) follower(member uint64) *follower {
 func (l *leadership) shouldSend(m *pb.Message) bool {
 	now := l.node.now
 	switch {
-	case len(m.Entries) > 0:
+	case len(m.GetEntries()) > 0:
 		return l.shouldSendEntries(m)
-	case m.Type != pb.MsgHeartbeat:
+	case m.GetType() != pb.MsgHeartbeat:
 		return true
-	case len(m.Context) > 0: // within a tick, the majority that confirmed the last read confirms the next one too
-		return now != l.lastReadAt || l.follower(m.To).confirmed == l.lastRead
+	case len(m.GetContext()) > 0: // within a tick, the majority that confirmed the last read confirms the next one too
+		return now != l.lastReadAt || l.follower(m.GetTo()).confirmed == l.lastRead
 	default: // the heartbeats of an idle shard travel with the node's reports
-		return now%reportInterval == 0 || now-l.roundStart < ElectionTimeout || l.applied != l.last || !l.caughtUp(m.To)
+		return now%reportInterval == 0 || now-l.roundStart < ElectionTimeout || l.applied != l.last ||
+			!l.caughtUp(m.GetTo())
 	}
 }
 
-// noteConfirmation records a response to a heartbeat if it is for the round in flight.
-func (l *leadership) noteConfirmation(m *pb.Message) {
-	// A response after the majority's does not count, so that shouldSend picks the fastest members for the next read.
-	if len(m.Context) == 8 && binary.BigEndian.Uint64(m.Context) == l.rounds && l.rounds != l.lastRead {
-		l.follower(m.From).confirmed = l.rounds
+// checkConfirmation records a response to a heartbeat if it confirms the latest read. It removes the Context of any
+// other response, which must not reach Raft.
+func (g *group) checkConfirmation(m *pb.Message) {
+	// Raft takes the Context for the number of reads that the member confirms, and does not check it. A short one
+	// makes Raft panic, and one that is too high would confirm reads that have not begun. Ignoring the confirmation
+	// of an earlier read loses nothing, because that of the latest covers it.
+	l := g.lead
+	if l == nil || m.GetTerm() != l.term || len(l.readContext) == 0 || !bytes.Equal(m.GetContext(), l.readContext) {
+		m.Context = nil
+		return
 	}
+	l.follower(m.GetFrom()).confirmed = l.rounds
 }
 
 // shouldSendEntries reports false for entries that have just been sent, or that the receiver cannot store. Raft would
@@ -67,14 +74,14 @@ func (l *leadership) noteConfirmation(m *pb.Message) {
 func (l *leadership) shouldSendEntries(m *pb.Message) bool {
 	const bytesPerTick = 4 << 20
 	n := l.node
-	f := l.follower(m.To)
-	justSent := m.Index == f.sentAfter && n.now < f.resendAt
-	if justSent || n.Topology().node(protocol.NodeOf(m.To)).Fault != "" {
+	f := l.follower(m.GetTo())
+	justSent := m.GetIndex() == f.sentAfter && n.now < f.resendAt
+	if justSent || n.Topology().node(protocol.NodeOf(m.GetTo())).Fault != "" {
 		return false
 	}
 
-	f.sentAfter = m.Index
-	f.resendAt = n.now + 1 + Ticks(sizeOf(m.Entries)/bytesPerTick)
+	f.sentAfter = m.GetIndex()
+	f.resendAt = n.now + 1 + Ticks(sizeOf(m.GetEntries())/bytesPerTick)
 	return true
 }
 

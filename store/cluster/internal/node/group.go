@@ -3,7 +3,9 @@ package node
 import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
+	"github.com/residedb/reside/store/cluster/internal/disk"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 	"github.com/residedb/reside/store/cluster/internal/transport"
 )
@@ -19,16 +21,16 @@ type group struct {
 	data   *replica
 	lead   *leadership // nil unless the member is the leader
 
-	state       pb.HardState // the latest, which may not be on disk yet
-	stored      pb.HardState // the latest on disk
+	state       disk.State // the latest, which may not be on disk yet
+	stored      disk.State // the latest on disk
 	storedAt    Ticks
-	last        entryID      // the end of the log, which may not be on disk yet
-	applied     entryID      // the last entry that was submitted to data
-	config      pb.ConfState // the members as of applied
-	configEntry entryID      // the entry or snapshot that config comes from
-	rounds      uint64       // the number of rounds started
-	writes      int          // writes that wait for the disk
-	unsynced    int          // calls of storeCommit whose write is not on disk yet
+	last        entryID       // the end of the log, which may not be on disk yet
+	applied     entryID       // the last entry that was submitted to data
+	config      *pb.ConfState // the members as of applied, or nil; reports and snapshots share it
+	configEntry entryID       // the entry or snapshot that config comes from
+	rounds      uint64        // the number of rounds started
+	writes      int           // writes that wait for the disk
+	unsynced    int           // calls of storeCommit whose write is not on disk yet
 
 	leaderSeen   Ticks
 	campaignAt   Ticks
@@ -53,9 +55,9 @@ type group struct {
 type entryID struct{ term, index uint64 }
 
 // advance sets id to that of the last of the entries, if there are any.
-func (id *entryID) advance(entries []pb.Entry) {
+func (id *entryID) advance(entries []*pb.Entry) {
 	if n := len(entries); n > 0 {
-		*id = entryID{entries[n-1].Term, entries[n-1].Index}
+		*id = entryID{entries[n-1].GetTerm(), entries[n-1].GetIndex()}
 	}
 }
 
@@ -68,7 +70,7 @@ func (g *group) suspended() bool { return g.recovering || g.corruption != "" }
 // receive handles a message from another member.
 func (g *group) receive(msg *pb.Message) {
 	// A message for a former member on this node relies on a log and a vote that this member does not have.
-	if msg.To != g.member || g.suspended() || !g.accepts(msg) {
+	if msg.GetTo() != g.member || g.suspended() || !g.accepts(msg) {
 		return
 	}
 
@@ -79,18 +81,18 @@ func (g *group) receive(msg *pb.Message) {
 		return
 	}
 
-	if msg.Type == pb.MsgAppResp && g.lead != nil && msg.Term == g.lead.term {
-		g.lead.follower(msg.From).compared = !msg.Reject
+	if msg.GetType() == pb.MsgAppResp && g.lead != nil && msg.GetTerm() == g.lead.term {
+		g.lead.follower(msg.GetFrom()).compared = !msg.GetReject()
 	}
-	if msg.Type == pb.MsgHeartbeatResp && g.lead != nil {
-		g.lead.noteConfirmation(msg)
+	if msg.GetType() == pb.MsgHeartbeatResp {
+		g.checkConfirmation(msg)
 	}
 	g.step(msg)
 
 	// Only after the step does Raft know whether the sender is the current leader. A deposed one must not delay an
 	// election.
-	if msg.Type == pb.MsgApp || msg.Type == pb.MsgHeartbeat || msg.Type == pb.MsgSnap {
-		if s := g.raft.BasicStatus(); s.Lead == msg.From && s.Term == msg.Term {
+	if t := msg.GetType(); t == pb.MsgApp || t == pb.MsgHeartbeat || t == pb.MsgSnap {
+		if s := g.raft.BasicStatus(); s.Lead == msg.GetFrom() && s.GetTerm() == msg.GetTerm() {
 			g.voteAt = 0
 			g.resetElectionTimer()
 		}
@@ -99,13 +101,13 @@ func (g *group) receive(msg *pb.Message) {
 
 // accepts reports false for a message that would lengthen a full queue, or that refers to entries that cannot exist.
 func (g *group) accepts(m *pb.Message) bool {
-	switch m.Type {
+	switch m.GetType() {
 	case pb.MsgHeartbeat, pb.MsgHeartbeatResp:
 		// Heartbeats add no entries, so a member whose disk has failed can still confirm reads.
 		return true
 	case pb.MsgAppResp:
 		// Raft would record the index as the follower's progress without checking it.
-		return m.Index <= g.last.index
+		return m.GetIndex() <= g.last.index
 	case pb.MsgApp:
 		// Dropping is safe, because the leader repeats entries until they are acknowledged.
 		return g.node.writer.fault == "" && !g.congested()
@@ -121,7 +123,7 @@ func (g *group) congested() bool {
 }
 
 func (g *group) step(m *pb.Message) {
-	_ = g.raft.Step(*m) // fails only for a response from a former member
+	_ = g.raft.Step(m) // fails only for a response from a former member
 	g.touched = true
 }
 
@@ -159,17 +161,17 @@ func (g *group) handleReady(rd raft.Ready) {
 
 	// Raft attaches votes and acknowledgements to the MsgStorageAppend that they must wait for. The other messages may
 	// leave at once, so a leader writes its entries in parallel with its followers.
-	for i := range rd.Messages {
-		switch m := &rd.Messages[i]; m.Type {
+	for _, m := range rd.Messages {
+		switch m.GetType() {
 		case pb.MsgStorageAppend:
 			g.store(m)
 		case pb.MsgStorageApply:
 			// The responses let Raft begin the next membership change, so the previous one must have taken effect. The
 			// data may lag behind, because forks, snapshots and barriers queue up after it; see replica.
-			g.apply(m.Entries)
-			g.deliver(m.Responses)
+			g.apply(m.GetEntries())
+			g.deliver(m.GetResponses())
 		case pb.MsgSnap:
-			g.sendSnapshot(*m)
+			g.sendSnapshot(m)
 		default:
 			g.send(m)
 		}
@@ -177,12 +179,12 @@ func (g *group) handleReady(rd raft.Ready) {
 }
 
 // apply applies committed entries. Membership changes take effect at once, and data changes in the background.
-func (g *group) apply(entries []pb.Entry) {
-	for i := range entries {
-		if entries[i].Type == pb.EntryConfChangeV2 {
-			var change pb.ConfChangeV2
-			must(change.Unmarshal(entries[i].Data))
-			g.config = *g.raft.ApplyConfChange(change)
+func (g *group) apply(entries []*pb.Entry) {
+	for i, e := range entries {
+		if e.GetType() == pb.EntryConfChangeV2 {
+			change := new(pb.ConfChangeV2)
+			must(proto.Unmarshal(e.GetData(), change))
+			g.config = g.raft.ApplyConfChange(change)
 			g.node.changed = true
 			g.configEntry.advance(entries[:i+1])
 
@@ -197,9 +199,9 @@ func (g *group) apply(entries []pb.Entry) {
 }
 
 // deliver sends the messages that waited for a storage operation.
-func (g *group) deliver(responses []pb.Message) {
-	for i := range responses {
-		if m := &responses[i]; m.To == g.member {
+func (g *group) deliver(responses []*pb.Message) {
+	for _, m := range responses {
+		if m.GetTo() == g.member {
 			g.step(m)
 		} else {
 			g.send(m)
@@ -211,26 +213,26 @@ func (g *group) send(m *pb.Message) {
 	if g.lead != nil && !g.lead.shouldSend(m) {
 		return
 	}
-	if m.Type == pb.MsgApp && !g.attachHistory(m) {
+	if m.GetType() == pb.MsgApp && !g.attachHistory(m) {
 		return
 	}
 
 	// Entries have their own lane, so that large ones do not delay heartbeats and cause an election. MsgTimeoutNow
 	// shares it, and so does not overtake the appends that carry the latest commit index.
 	lane := transport.Control
-	if m.Type == pb.MsgApp || m.Type == pb.MsgTimeoutNow {
+	if m.GetType() == pb.MsgApp || m.GetType() == pb.MsgTimeoutNow {
 		lane = transport.Bulk
 	}
 
-	if to := protocol.NodeOf(m.To); to != g.node.id { // otherwise it is for a former member on this node
-		msg := protocol.Message{Kind: protocol.KindRaft, Shard: g.shard, Epoch: g.epoch, Raft: *m}
+	if to := protocol.NodeOf(m.GetTo()); to != g.node.id { // otherwise it is for a former member on this node
+		msg := protocol.Message{Kind: protocol.KindRaft, Shard: g.shard, Epoch: g.epoch, Raft: m}
 		g.node.send(g.node.peer(to), lane, &msg)
 	}
 }
 
 // reportUnreachable makes a leader stop streaming entries to a node until it answers.
 func (g *group) reportUnreachable(id protocol.NodeID) {
-	for member := range members(&g.config) {
+	for member := range members(g.config) {
 		if g.lead != nil && protocol.NodeOf(member) == id {
 			g.raft.ReportUnreachable(member)
 		}

@@ -31,7 +31,7 @@ func (n *Node) startGroups(ctx context.Context, stored map[int]*disk.Shard) erro
 		// The copy runs its jobs in order, so the snapshot is in place before Raft replays the entries after it.
 		if n.restore.data != nil {
 			n.copies[shard].install(n.restore.data[shard])
-		} else if s.Snapshot.Meta.Index > 0 {
+		} else if s.Snapshot.Meta.GetIndex() > 0 {
 			data, err := n.copies[shard].loadFile(ctx, s.Snapshot.File)
 			if err != nil {
 				return fmt.Errorf("cluster: cannot load shard %d: %w", shard, err)
@@ -50,7 +50,7 @@ func (n *Node) startGroups(ctx context.Context, stored map[int]*disk.Shard) erro
 			// The end of a log that was not closed may not be durable yet. This write makes the member's
 			// acknowledgements wait for a sync.
 			g.storeCommit()
-			if len(g.config.Voters) > 1 || n.identity.Cluster.Size > 1 {
+			if len(g.config.GetVoters()) > 1 || n.identity.Cluster.Size > 1 {
 				g.voteAt = ElectionTimeout // a peer may know that the directory has been rolled back
 			}
 			g.restoreQuarantine(s.Quarantine)
@@ -118,14 +118,16 @@ func (n *Node) firstMember(voters []protocol.NodeID) *disk.Shard {
 
 // bootstrap makes s a member of a new Raft group, whose log begins with a snapshot.
 func bootstrap(s *disk.Shard, voters ...uint64) {
-	s.Snapshot.Meta = pb.SnapshotMetadata{Index: 1, Term: 1, ConfState: pb.ConfState{Voters: voters}}
-	s.State = pb.HardState{Term: 1, Commit: 1}
+	// Raft would fill in a nil AutoLeave, while the disk may be encoding the configuration.
+	config := &pb.ConfState{Voters: voters, AutoLeave: new(false)}
+	s.Snapshot.Meta = &pb.SnapshotMetadata{Index: new(uint64(1)), Term: new(uint64(1)), ConfState: config}
+	s.State = disk.State{Term: 1, Commit: 1}
 }
 
 // resetTo returns the update that replaces the stored state of a shard with s, which has no entries.
 func resetTo(shard int, s *disk.Shard) *disk.Update {
 	u := &disk.Update{Shard: shard, Reset: true, Member: s.Member, Epoch: s.Epoch, State: s.State}
-	if s.Snapshot.Meta.Index > 0 {
+	if s.Snapshot.Meta.GetIndex() > 0 {
 		u.Snapshot = &s.Snapshot
 	}
 	return u
@@ -153,13 +155,14 @@ func (n *Node) newGroup(shard int, stored *disk.Shard) *group {
 
 	// Restoring a snapshot empties the log, so the entries follow it. NewRawNode reads the state and the bounds of the
 	// log, so both must be complete by then.
-	if meta := stored.Snapshot.Meta; meta.Index > 0 {
+	if meta := stored.Snapshot.Meta; meta.GetIndex() > 0 {
 		g.restore(meta)
 		g.last = g.applied
 	}
 	g.log.append(stored.Entries)
 	g.last.advance(stored.Entries)
-	must(g.log.SetHardState(stored.State))
+	state := &pb.HardState{Term: new(g.state.Term), Vote: new(g.state.Vote), Commit: new(g.state.Commit)}
+	must(g.log.SetHardState(state))
 
 	var err error
 	g.raft, err = raft.NewRawNode(&raft.Config{
@@ -208,7 +211,7 @@ func (g *group) lastMember(config *pb.ConfState) uint64 {
 
 // nextMember returns the ID of the member that will replace g on this node.
 func (g *group) nextMember() uint64 {
-	next := g.lastMember(&g.node.Topology().shards[g.shard].config) + 1
+	next := g.lastMember(g.node.Topology().shards[g.shard].config) + 1
 	if protocol.NodeOf(next) != g.node.id {
 		panic("cluster: the node has used all of its member IDs")
 	}
@@ -221,12 +224,12 @@ func (g *group) obsolete(s *shardInfo) bool {
 		return false
 	}
 	if g.corruption != "" { // its own log says nothing about the age of another's
-		return s.leader != nil && s.leader.Term >= g.state.Term && !isMember(&s.leader.Config, g.member)
+		return s.leader != nil && s.leader.Term >= g.state.Term && !isMember(s.leader.Config, g.member)
 	}
 
 	// s.config is committed, and at least as new as the member's own, so a member with data that it lacks has been
 	// removed. An empty member is waiting to be added, unless the group already has a later ID of this node.
-	return !isMember(&s.config, g.member) && (g.applied.index > 0 || g.lastMember(&s.config) > g.member)
+	return !isMember(s.config, g.member) && (g.applied.index > 0 || g.lastMember(s.config) > g.member)
 }
 
 // discard deletes the copy, and replaces g with an empty member in the given epoch.

@@ -88,8 +88,8 @@ func (t *Topology) MayStop() bool {
 		}
 
 		// A crashed voter counts as staying until it times out, which would hide that the majority needs this node.
-		voter := isVoter(&s.config, t.self.Copies[shard].Member)
-		if voter && t.count(shard, s.config.Voters, t.doubtful) > 0 {
+		voter := isVoter(s.config, t.self.Copies[shard].Member)
+		if voter && t.count(shard, s.config.GetVoters(), t.doubtful) > 0 {
 			return false
 		}
 	}
@@ -118,7 +118,7 @@ func (t *Topology) handingOver(shard int) bool {
 	info := &t.shards[shard]
 	own := t.self.Copies[shard].Member
 	switch {
-	case !isMember(&info.config, own) || t.Others() == 0:
+	case !isMember(info.config, own) || t.Others() == 0:
 		return false
 	case t.needed(shard):
 		return true
@@ -128,8 +128,8 @@ func (t *Topology) handingOver(shard int) bool {
 		// No election or membership change can succeed, so the cases below would wait in vain.
 		return false
 	case info.leader == nil || info.leader.Member == own:
-		return t.count(shard, info.config.Voters, (*nodeInfo).eligible) > 0
-	case len(info.config.VotersOutgoing) > 0 || info.leader.Incoming == own || !t.votersAgree(shard, &info.config):
+		return t.count(shard, info.config.GetVoters(), (*nodeInfo).eligible) > 0
+	case len(info.config.GetVotersOutgoing()) > 0 || info.leader.Incoming == own || !t.votersAgree(shard, info.config):
 		// A voter that has not stored the latest change may still need this member's vote.
 		return true
 	}
@@ -137,7 +137,7 @@ func (t *Topology) handingOver(shard int) bool {
 	if t.self.State != protocol.Leaving {
 		return false
 	}
-	removable := !isVoter(&info.config, own) || len(info.config.Voters) > t.self.Cluster.Copies
+	removable := !isVoter(info.config, own) || len(info.config.GetVoters()) > t.self.Cluster.Copies
 	return removable || t.placement().Repair(shard) != 0
 }
 
@@ -145,12 +145,12 @@ func (t *Topology) handingOver(shard int) bool {
 func (t *Topology) needed(shard int) bool {
 	s := &t.shards[shard]
 	own := &t.self.Copies[shard]
-	if !s.atRisk || !isVoter(&s.config, own.Member) || own.Corruption != "" {
+	if !s.atRisk || !isVoter(s.config, own.Member) || own.Corruption != "" {
 		return false
 	}
 
-	changing := len(s.config.VotersOutgoing) > 0 || len(s.config.Voters) > t.self.Cluster.Copies
-	if changing && t.count(shard, s.config.Voters, (*nodeInfo).up) > 0 {
+	changing := len(s.config.GetVotersOutgoing()) > 0 || len(s.config.GetVoters()) > t.self.Cluster.Copies
+	if changing && t.count(shard, s.config.GetVoters(), (*nodeInfo).up) > 0 {
 		return true
 	}
 	return t.placement().Spare(shard) != 0 || len(t.dispensable(shard)) > 0
@@ -161,20 +161,21 @@ func (t *Topology) expectsSpare(shard int) bool {
 	return slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool {
 		justCrashed := !n.reachable && n.State == protocol.Up && t.now-n.seen < stallTimeout
 		suitable := n.Durable && !n.NonVoter && n.Addr != ""
-		return justCrashed && suitable && !isVoter(&t.shards[shard].config, t.memberOn(shard, n.Node))
+		return justCrashed && suitable && !isVoter(t.shards[shard].config, t.memberOn(shard, n.Node))
 	})
 }
 
 // atRisk reports whether a voter of a shard is about to stop, and those that stay are no majority.
 func (t *Topology) atRisk(shard int) bool {
-	c := &t.shards[shard].config
-	departing := t.count(shard, c.Voters, (*nodeInfo).departing) + t.count(shard, c.LearnersNext, (*nodeInfo).departing)
+	c := t.shards[shard].config
+	departing := t.count(shard, c.GetVoters(), (*nodeInfo).departing) +
+		t.count(shard, c.GetLearnersNext(), (*nodeInfo).departing)
 	return departing > 0 && !t.hasMajority(shard, (*nodeInfo).up)
 }
 
 // dispensable returns the voters in memory that do not stay, if those that stay are a majority without them.
 func (t *Topology) dispensable(shard int) (members []uint64) {
-	voters := t.shards[shard].config.Voters
+	voters := t.shards[shard].config.GetVoters()
 	for _, member := range voters {
 		if node, c := t.copyOf(shard, member); !node.Durable && (c == nil || !node.up()) {
 			members = append(members, member)
@@ -203,7 +204,7 @@ func (n *Node) logUnavoidable(t *Topology) {
 	shards := t.selectShards(func(shard int) bool {
 		s := &t.shards[shard]
 		own := &t.self.Copies[shard]
-		return s.atRisk && isVoter(&s.config, own.Member) && !t.needed(shard) && (others || own.Keys > 0)
+		return s.atRisk && isVoter(s.config, own.Member) && !t.needed(shard) && (others || own.Keys > 0)
 	})
 
 	// These also occur when a whole cluster is shut down. Nodes that keep running report the outage.
@@ -239,7 +240,7 @@ func (n *Node) CheckHandover(t *Topology) error {
 // Copies returns the number of shards of which the node is a member or still has data.
 func (t *Topology) Copies() (count int) {
 	for shard, c := range t.self.Copies {
-		if c.Applied > 0 || isMember(&t.shards[shard].config, c.Member) {
+		if c.Applied > 0 || isMember(t.shards[shard].config, c.Member) {
 			count++
 		}
 	}
@@ -254,7 +255,7 @@ func (t *Topology) Others() int {
 // LacksDisk reports whether this node has a vote on its disk that no other node with a directory can take.
 func (t *Topology) LacksDisk() bool {
 	for shard := range t.shards {
-		voters := t.shards[shard].config.Voters
+		voters := t.shards[shard].config.GetVoters()
 		spare := func(n *nodeInfo) bool {
 			return n.eligible() && n.Durable && !slices.Contains(voters, t.memberOn(shard, n.Node))
 		}

@@ -26,7 +26,7 @@ func (s *sim) byRole() []*machine {
 
 func (m *machine) votes() (count int) {
 	for _, g := range m.groups {
-		if isVoter(&g.config, g.member) {
+		if isVoter(g.config, g.member) {
 			count++
 		}
 	}

@@ -29,11 +29,12 @@ type leadership struct {
 	levelLimit uint64 // see limitLevel
 	watchdog   watchdog
 
-	roundIndex uint64 // the entry of the round in flight; 0 if it has none, or none yet
-	roundStart Ticks
-	lastRead   uint64 // the last read-only round that was confirmed
-	lastReadAt Ticks
-	barriers   []barrier
+	roundIndex  uint64 // the entry of the round in flight; 0 if it has none, or none yet
+	roundStart  Ticks
+	lastRead    uint64 // the last read-only round that was confirmed
+	lastReadAt  Ticks
+	readContext []byte // the Context of the heartbeats for unconfirmed reads, or nil; see checkConfirmation
+	barriers    []barrier
 
 	successor   uint64               // the member that leadership is transferred to
 	incoming    uint64               // see protocol.Copy
@@ -71,9 +72,9 @@ func (g *group) checkLeadership() {
 	// This must precede the test of the commit index below. In a later term, another leader's entry may have been
 	// committed at roundIndex, and the round's callers would be told that their lost writes had succeeded.
 	if l := g.lead; l != nil {
-		deposed := !leader || status.Term != l.term
+		deposed := !leader || status.GetTerm() != l.term
 		transferFailed := l.phase == transferring && status.LeadTransferee == raft.None
-		forkStale := l.readOnlyAt != 0 && status.Commit > l.readOnlyAt
+		forkStale := l.readOnlyAt != 0 && status.GetCommit() > l.readOnlyAt
 		if deposed || transferFailed || forkStale {
 			g.endLeadership()
 		}
@@ -86,19 +87,19 @@ func (g *group) checkLeadership() {
 		now := g.node.now
 		g.lead = &leadership{
 			group:     g,
-			term:      status.Term,
+			term:      status.GetTerm(),
 			followers: map[uint64]*follower{},
-			watchdog:  watchdog{commit: status.Commit, committed: now, applied: now, served: now},
+			watchdog:  watchdog{commit: status.GetCommit(), committed: now, applied: now, served: now},
 		}
 		for i := range g.lead.commits {
-			g.lead.commits[i] = status.Commit
+			g.lead.commits[i] = status.GetCommit()
 		}
 	}
 
 	// Only one round is in flight, so ending it first lets the next one start at once. Its callers need not wait for
 	// the copy to apply the entry, because the fork already has their writes.
 	l := g.lead
-	if l.roundIndex != 0 && status.Commit >= l.roundIndex {
+	if l.roundIndex != 0 && status.GetCommit() >= l.roundIndex {
 		l.commitRound()
 	}
 	if l.wantsRound() {
@@ -269,20 +270,29 @@ func (l *leadership) startRound() {
 
 // observe finds the entry or the confirmation of the round in flight in Raft's output.
 func (l *leadership) observe(rd *raft.Ready) {
+	// This does not depend on a round, because Raft also awaits the confirmation of a read that was abandoned.
+	for _, m := range rd.Messages {
+		if m.GetType() == pb.MsgHeartbeat {
+			l.readContext = m.GetContext()
+		}
+	}
+
 	if l.journal == nil || !l.journal.InFlight() {
 		return
 	}
 
 	// Propose does not return the index. Only rounds add normal entries with data, and only one is in flight.
-	for i := range rd.Entries {
-		if e := &rd.Entries[i]; e.Type == pb.EntryNormal && len(e.Data) > 0 {
-			l.roundIndex = e.Index
+	for _, e := range rd.Entries {
+		if e.GetType() == pb.EntryNormal && len(e.GetData()) > 0 {
+			l.roundIndex = e.GetIndex()
 		}
 	}
 
 	// A confirmation of an earlier round does not show that the member was still the leader when these calls ran.
 	for _, read := range rd.ReadStates {
 		if binary.BigEndian.Uint64(read.RequestCtx) == l.rounds {
+			// Responses after the majority's do not count, so that shouldSend picks the fastest members next time.
+			l.readContext = nil
 			l.lastRead = l.rounds
 			l.lastReadAt = l.node.now
 			l.commitRound()

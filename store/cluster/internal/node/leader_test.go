@@ -115,7 +115,7 @@ func TestForkWaitsForWholeLog(t *testing.T) {
 	scenario(t, simOptions{}, func(t *testing.T, s *sim) {
 		old := s.leader(0)
 		commit := old.groups[0].state.Commit
-		s.filter = func(from, _ *machine, m *protocol.Message) bool { return from != old || m.Raft.Commit <= commit }
+		s.filter = func(from, _ *machine, m *protocol.Message) bool { return from != old || m.Raft.GetCommit() <= commit }
 		s.do(incr) // the followers have the entry, but do not know that it is committed
 		old.crash()
 		require.Equal(t, "1", s.do(get))
@@ -234,14 +234,16 @@ func TestMisaddressedMessagesAreDropped(t *testing.T) {
 		g := to.groups[0]
 		deliver := func(change func(*protocol.Header, *protocol.Message)) (accepted bool) {
 			h, m := from.header(), protocol.Message{Kind: protocol.KindRaft}
-			m.Raft = pb.Message{Type: pb.MsgHeartbeat, From: from.groups[0].member, To: g.member, Term: 100}
+			m.Raft = &pb.Message{
+				Type: new(pb.MsgHeartbeat), From: new(from.groups[0].member), To: new(g.member), Term: new(uint64(100)),
+			}
 			change(&h, &m)
 			to.Receive(from.id, m.Append(h.Append(nil)))
 			to.process()
 			return g.state.Term == 100
 		}
 		require.False(t, deliver(func(h *protocol.Header, _ *protocol.Message) { h.Cluster++ }))
-		require.False(t, deliver(func(_ *protocol.Header, m *protocol.Message) { m.Raft.To++ }))
+		require.False(t, deliver(func(_ *protocol.Header, m *protocol.Message) { *m.Raft.To++ }))
 		require.False(t, deliver(func(_ *protocol.Header, m *protocol.Message) { m.Epoch++ }))
 		require.False(t, deliver(func(_ *protocol.Header, m *protocol.Message) { m.Shard++ }))
 		require.True(t, deliver(func(*protocol.Header, *protocol.Message) {}))
@@ -254,9 +256,12 @@ func TestFatalErrorStopsOnlyTheNode(t *testing.T) {
 	log.SetOutput(io.Discard)
 	for want, cause := range map[string]func(*group){
 		"cannot apply log entry 9": func(g *group) {
-			g.data.apply([]pb.Entry{{Index: 9, Data: protocol.AppendRecord(nil, engine.Record{Effects: []byte{0xff}})}})
+			data := protocol.AppendRecord(nil, engine.Record{Effects: []byte{0xff}})
+			g.data.apply([]*pb.Entry{{Index: new(uint64(9)), Data: data}})
 		},
-		"Raft loop": func(g *group) { g.step(&pb.Message{Type: pb.MsgHeartbeat, Term: 100, Commit: 1000}) },
+		"Raft loop": func(g *group) {
+			g.step(&pb.Message{Type: new(pb.MsgHeartbeat), Term: new(uint64(100)), Commit: new(uint64(1000))})
+		},
 	} {
 		scenario(t, simOptions{}, func(t *testing.T, s *sim) {
 			m := s.leader(0)

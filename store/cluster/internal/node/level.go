@@ -29,7 +29,7 @@ func (l *leadership) limitLevel(t *Topology) {
 			limit = min(limit, node.Effects)
 		}
 	}
-	for member := range members(&l.config) {
+	for member := range members(l.config) {
 		limit = min(limit, t.node(protocol.NodeOf(member)).Effects)
 	}
 	l.levelLimit = limit

@@ -21,18 +21,18 @@ import (
 // learnCommits.
 
 func isVoter(c *pb.ConfState, member uint64) bool {
-	return slices.Contains(c.Voters, member) || slices.Contains(c.VotersOutgoing, member)
+	return slices.Contains(c.GetVoters(), member) || slices.Contains(c.GetVotersOutgoing(), member)
 }
 
 func isMember(c *pb.ConfState, member uint64) bool {
-	return isVoter(c, member) || slices.Contains(c.Learners, member)
+	return isVoter(c, member) || slices.Contains(c.GetLearners(), member)
 }
 
 // members yields each voter and learner once. A voter is always demoted before its removal, so LearnersNext lists all
 // voters that only the outgoing configuration has.
 func members(c *pb.ConfState) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
-		for _, list := range [...][]uint64{c.Voters, c.LearnersNext, c.Learners} {
+		for _, list := range [...][]uint64{c.GetVoters(), c.GetLearnersNext(), c.GetLearners()} {
 			for _, member := range list {
 				if !yield(member) {
 					return
@@ -44,12 +44,13 @@ func members(c *pb.ConfState) iter.Seq[uint64] {
 
 // knowsVoters reports whether c has the voters of config, and would still have them after a restart.
 func knowsVoters(c *protocol.Copy, config *pb.ConfState) bool {
-	return !c.Busy && slices.Equal(c.Config.Voters, config.Voters) && slices.Equal(c.Config.VotersOutgoing, config.VotersOutgoing)
+	return !c.Busy && slices.Equal(c.Config.GetVoters(), config.GetVoters()) &&
+		slices.Equal(c.Config.GetVotersOutgoing(), config.GetVotersOutgoing())
 }
 
 // votersAgree reports whether all healthy voters of config know it.
 func (t *Topology) votersAgree(shard int, config *pb.ConfState) bool {
-	return !slices.ContainsFunc(config.Voters, func(member uint64) bool {
+	return !slices.ContainsFunc(config.GetVoters(), func(member uint64) bool {
 		node, c := t.copyOf(shard, member)
 		return c != nil && node.healthy() && !knowsVoters(c, config)
 	})
@@ -69,7 +70,7 @@ func (l *leadership) measureProgress(t *Topology) {
 		node, c := t.copyOf(l.shard, member)
 		progress = append(progress, protocol.Progress{
 			Member: member, Lag: commit - min(p.Match, commit),
-			CaughtUp: c != nil && node.healthy() && p.Match >= *oldest && knowsVoters(c, &l.config),
+			CaughtUp: c != nil && node.healthy() && p.Match >= *oldest && knowsVoters(c, l.config),
 		})
 	})
 
@@ -95,7 +96,8 @@ func (l *leadership) reconcile(topo *Topology) {
 
 	// Raft allows one membership change at a time, and silently replaces a second one with an empty entry. The plan
 	// comes from topo, so it applies only if topo has the leader's voters.
-	if l.phase != serving || l.changing() || !slices.Equal(l.config.Voters, topo.shards[l.shard].config.Voters) {
+	sameVoters := slices.Equal(l.config.GetVoters(), topo.shards[l.shard].config.GetVoters())
+	if l.phase != serving || l.changing() || !sameVoters {
 		return
 	}
 
@@ -107,11 +109,11 @@ func (l *leadership) reconcile(topo *Topology) {
 	}
 
 	switch {
-	case l.incoming == 0 && len(l.config.Voters) > l.node.cfg.Copies:
+	case l.incoming == 0 && len(l.config.GetVoters()) > l.node.cfg.Copies:
 		l.shrink(topo)
-	case l.incoming != 0 && !isMember(&l.config, l.incoming):
+	case l.incoming != 0 && !isMember(l.config, l.incoming):
 		// As a voter, the empty member would count toward the size of the majority before it can store entries.
-		l.change(pb.ConfChangeSingle{Type: pb.ConfChangeAddLearnerNode, NodeID: l.incoming})
+		l.change(memberChange(pb.ConfChangeAddLearnerNode, l.incoming))
 	case l.incoming != 0 && l.caughtUp(l.incoming) && !l.probation:
 		l.promote(topo)
 	default:
@@ -126,11 +128,16 @@ func (l *leadership) reconcile(topo *Topology) {
 
 // changing reports whether a membership change is in progress.
 func (l *leadership) changing() bool {
-	return len(l.config.VotersOutgoing) > 0 || l.changeIndex > l.applied.index
+	return len(l.config.GetVotersOutgoing()) > 0 || l.changeIndex > l.applied.index
 }
 
-func (l *leadership) change(changes ...pb.ConfChangeSingle) {
-	if err := l.raft.ProposeConfChange(pb.ConfChangeV2{Changes: changes}); err != nil {
+func memberChange(kind pb.ConfChangeType, member uint64) *pb.ConfChangeSingle {
+	return &pb.ConfChangeSingle{Type: new(kind), NodeId: new(member)}
+}
+
+func (l *leadership) change(changes ...*pb.ConfChangeSingle) {
+	change := &pb.ConfChangeV2{Transition: new(pb.ConfChangeTransitionAuto), Changes: changes}
+	if err := l.raft.ProposeConfChange(change); err != nil {
 		return // the next tick tries again
 	}
 
@@ -140,7 +147,7 @@ func (l *leadership) change(changes ...pb.ConfChangeSingle) {
 
 // successors returns the nodes that could take over leadership at once.
 func (l *leadership) successors(t *Topology) (ids []protocol.NodeID) {
-	for _, member := range l.config.Voters {
+	for _, member := range l.config.GetVoters() {
 		node, c := t.copyOf(l.shard, member)
 		if member == l.member || c == nil || !node.eligible() {
 			continue
@@ -148,7 +155,7 @@ func (l *leadership) successors(t *Topology) (ids []protocol.NodeID) {
 
 		// Raft ignores a transfer to a member that has not applied every membership change. A leader whose disk has
 		// failed cannot apply them itself.
-		current := l.caughtUp(member) && !l.changing() && slices.Equal(c.Config.Learners, l.config.Learners)
+		current := l.caughtUp(member) && !l.changing() && slices.Equal(c.Config.GetLearners(), l.config.GetLearners())
 		aheadOfFailedDisk := t.self.Fault != "" && c.Applied > l.applied.index
 		if current || aheadOfFailedDisk {
 			ids = append(ids, node.Node)
@@ -175,7 +182,7 @@ func (l *leadership) resign(t *Topology) bool {
 // chooseIncoming ends a move that is complete or has become impossible, or starts one that the plan asks for.
 func (l *leadership) chooseIncoming(t *Topology) {
 	if l.incoming != 0 {
-		if node, c := t.copyOf(l.shard, l.incoming); c == nil || !node.eligible() || isVoter(&l.config, l.incoming) {
+		if node, c := t.copyOf(l.shard, l.incoming); c == nil || !node.eligible() || isVoter(l.config, l.incoming) {
 			l.incoming = 0
 			l.node.changed = true
 		}
@@ -185,7 +192,7 @@ func (l *leadership) chooseIncoming(t *Topology) {
 	}
 
 	to := l.target(t)
-	if member := t.memberOn(l.shard, to); l.canAdd(t, member) || slices.Contains(l.config.Learners, member) {
+	if member := t.memberOn(l.shard, to); l.canAdd(t, member) || slices.Contains(l.config.GetLearners(), member) {
 		l.incoming = member
 		l.node.changed = true
 		l.node.log(slog.LevelInfo, "moving a copy", "shard", l.shard, "to", to.String())
@@ -212,7 +219,7 @@ func (l *leadership) target(t *Topology) protocol.NodeID {
 // canAdd reports whether member is empty and outside the group. One that has data is about to be discarded.
 func (l *leadership) canAdd(t *Topology, member uint64) bool {
 	node, c := t.copyOf(l.shard, member)
-	if c == nil || c.Applied != 0 || !node.up() || isMember(&l.config, member) {
+	if c == nil || c.Applied != 0 || !node.up() || isMember(l.config, member) {
 		return false
 	}
 
@@ -243,13 +250,13 @@ func (l *leadership) surplus(t *Topology, keepDisks bool) uint64 {
 		}
 		return rank
 	}
-	return slices.MaxFunc(l.config.Voters, func(a, b uint64) int { return rank(a) - rank(b) })
+	return slices.MaxFunc(l.config.GetVoters(), func(a, b uint64) int { return rank(a) - rank(b) })
 }
 
 // promote makes the incoming learner a voter, in place of another if the shard has enough. A leader does not replace
 // itself: it leaves that to its successor.
 func (l *leadership) promote(t *Topology) {
-	changes := []pb.ConfChangeSingle{{Type: pb.ConfChangeAddNode, NodeID: l.incoming}}
+	changes := []*pb.ConfChangeSingle{memberChange(pb.ConfChangeAddNode, l.incoming)}
 	args := []any{"shard", l.shard, "node", protocol.NodeOf(l.incoming).String()}
 	inMemory := !t.node(protocol.NodeOf(l.incoming)).Durable
 	out := l.surplus(t, inMemory)
@@ -258,14 +265,14 @@ func (l *leadership) promote(t *Topology) {
 	// Beside a lost voter, a young one would enlarge the majority and become essential to it.
 	replacesLost := t.lost(l.shard, out) && !leavesDisk && l.risksMajority(t)
 	switch {
-	case len(l.config.Voters) < l.node.cfg.Copies && !replacesLost:
+	case len(l.config.GetVoters()) < l.node.cfg.Copies && !replacesLost:
 	case leavesDisk:
 		// A vote never moves from a disk to memory, where a restart would lose acknowledged writes.
 		l.incoming = 0
 		l.node.changed = true
 		return
 	case out != l.member:
-		changes = append(changes, pb.ConfChangeSingle{Type: pb.ConfChangeAddLearnerNode, NodeID: out})
+		changes = append(changes, memberChange(pb.ConfChangeAddLearnerNode, out))
 		args = append(args, "replaces", protocol.NodeOf(out).String())
 	}
 
@@ -276,10 +283,10 @@ func (l *leadership) promote(t *Topology) {
 // shrink demotes one voter of a shard that has too many.
 func (l *leadership) shrink(t *Topology) {
 	// The former leader is still a voter if it was the one to be replaced. Only then may a disk lose its vote.
-	diskDeparts := t.count(l.shard, l.config.Voters, func(n *nodeInfo) bool {
+	diskDeparts := t.count(l.shard, l.config.GetVoters(), func(n *nodeInfo) bool {
 		return n.Durable && n.reachable && !n.eligible()
 	}) > 0
-	memoryDeparts := t.count(l.shard, l.config.Voters, func(n *nodeInfo) bool {
+	memoryDeparts := t.count(l.shard, l.config.GetVoters(), func(n *nodeInfo) bool {
 		return !n.Durable && !n.eligible()
 	}) > 0
 	keepDisks := memoryDeparts || !diskDeparts
@@ -287,7 +294,7 @@ func (l *leadership) shrink(t *Topology) {
 	if out := l.surplus(t, keepDisks); out == l.member {
 		// A leader that is demoted steps down at once, which would fail the calls in progress.
 		// The other voters may be slower to store the change than a new node, which must not lead for that reason.
-		if !t.node(l.node.id).eligible() || t.votersAgree(l.shard, &l.config) {
+		if !t.node(l.node.id).eligible() || t.votersAgree(l.shard, l.config) {
 			l.resign(t)
 		}
 	} else {
@@ -299,8 +306,8 @@ func (l *leadership) shrink(t *Topology) {
 // member only after that, or those that would take the majority with them while no spare node works.
 func (l *leadership) expendable(t *Topology) []uint64 {
 	quarantined := func(member uint64) bool { return t.corruption(l.shard, member) != "" }
-	if i := slices.IndexFunc(l.config.Voters, quarantined); i >= 0 {
-		return l.config.Voters[i : i+1]
+	if i := slices.IndexFunc(l.config.GetVoters(), quarantined); i >= 0 {
+		return l.config.GetVoters()[i : i+1]
 	}
 	if t.shards[l.shard].atRisk && (t.placement().Spare(l.shard) == 0 || l.failing(l.incoming)) {
 		return t.dispensable(l.shard)
@@ -314,9 +321,9 @@ func (l *leadership) demote(voters ...uint64) bool {
 	if len(voters) == 0 || slices.Contains(voters, l.member) {
 		return false
 	}
-	changes := make([]pb.ConfChangeSingle, len(voters))
+	changes := make([]*pb.ConfChangeSingle, len(voters))
 	for i, member := range voters {
-		changes[i] = pb.ConfChangeSingle{Type: pb.ConfChangeAddLearnerNode, NodeID: member}
+		changes[i] = memberChange(pb.ConfChangeAddLearnerNode, member)
 	}
 	l.change(changes...)
 	return true
@@ -327,19 +334,19 @@ func (l *leadership) demote(voters ...uint64) bool {
 func (l *leadership) adjustLearners(t *Topology) bool {
 	for _, node := range t.nodes {
 		if member := t.memberOn(l.shard, node.Node); node.Everywhere && l.canAdd(t, member) {
-			l.change(pb.ConfChangeSingle{Type: pb.ConfChangeAddLearnerNode, NodeID: member})
+			l.change(memberChange(pb.ConfChangeAddLearnerNode, member))
 			return true
 		}
 	}
 
 	// A removed learner deletes its log and vote. If it is a former voter, a member that has not stored its demotion
 	// may still need that vote to elect a leader.
-	if !t.votersAgree(l.shard, &l.config) {
+	if !t.votersAgree(l.shard, l.config) {
 		return false
 	}
-	for _, member := range l.config.Learners {
+	for _, member := range l.config.GetLearners() {
 		if member != l.incoming && (!t.node(protocol.NodeOf(member)).Everywhere || t.lost(l.shard, member)) {
-			l.change(pb.ConfChangeSingle{Type: pb.ConfChangeRemoveNode, NodeID: member})
+			l.change(memberChange(pb.ConfChangeRemoveNode, member))
 			return true
 		}
 	}

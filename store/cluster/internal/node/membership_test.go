@@ -1,6 +1,7 @@
 package node
 
 import (
+	"encoding/hex"
 	"fmt"
 	"math"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/residedb/reside/internal/test/history"
 	"github.com/residedb/reside/internal/test/testenv"
@@ -71,7 +73,7 @@ func TestReadyMeansMajorityCanRestart(t *testing.T) {
 		last := s.addMachine()
 		s.each(func(m *machine) { m.slow = 3 * simTick })
 		last.start()
-		s.await("readiness", func() bool { return last.Topology().Ready() && len(last.groups[0].config.Voters) == 3 })
+		s.await("readiness", func() bool { return last.Topology().Ready() && len(last.groups[0].config.GetVoters()) == 3 })
 		s.each((*machine).crash)
 		s.machines[1].start()
 		last.start()
@@ -151,7 +153,7 @@ func TestEverywhereAddsLearners(t *testing.T) {
 		s.run(time.Second)
 		s.each(func(m *machine) {
 			require.EqualValues(t, 1, m.Copy(0).Len(0))
-			require.Len(t, m.groups[0].config.Voters, 3)
+			require.Len(t, m.groups[0].config.GetVoters(), 3)
 		})
 	})
 }
@@ -276,15 +278,17 @@ func TestElectionWithDifferentConfigurations(t *testing.T) {
 			}
 			change := uint64(math.MaxUint64)
 			s.filter = func(_, to *machine, m *protocol.Message) bool {
-				for _, e := range m.Raft.Entries {
-					if cc := new(pb.ConfChangeV2); e.Type != pb.EntryNormal && cc.Unmarshal(e.Data) == nil && len(cc.Changes) == changes {
-						change = e.Index
+				for _, e := range m.Raft.GetEntries() {
+					cc := new(pb.ConfChangeV2)
+					isChange := e.GetType() != pb.EntryNormal && proto.Unmarshal(e.GetData(), cc) == nil
+					if isChange && len(cc.GetChanges()) == changes {
+						change = e.GetIndex()
 					}
-					if e.Index > change && to != ahead {
+					if e.GetIndex() > change && to != ahead {
 						return false
 					}
 				}
-				return m.Raft.Commit < change || (to == ahead) != promotion
+				return m.Raft.GetCommit() < change || (to == ahead) != promotion
 			}
 			for removed.SetState(protocol.Leaving); change == math.MaxUint64; {
 				s.run(100 * time.Microsecond)
@@ -296,4 +300,19 @@ func TestElectionWithDifferentConfigurations(t *testing.T) {
 			s.do(incr)
 		})
 	}
+}
+
+func TestEncodingOfMembershipChangeIsStable(t *testing.T) {
+	scenario(t, simOptions{}, func(t *testing.T, s *sim) {
+		leader := s.leader(0)
+		g := leader.groups[0]
+		s.isolate(leader)
+		leader.post(func() {
+			g.lead.change(memberChange(pb.ConfChangeAddNode, 7), memberChange(pb.ConfChangeAddLearnerNode, 300))
+		})
+		s.run(2 * simTick)
+		entries := g.log.unapplied()
+		require.Len(t, entries, 1)
+		require.Equal(t, "08001204080010071205080310ac02", hex.EncodeToString(entries[0].GetData()))
+	})
 }

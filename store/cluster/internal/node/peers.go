@@ -82,13 +82,13 @@ func (n *Node) handleMessage(p *peer, h protocol.Header, m *protocol.Message) {
 	case m.Kind == protocol.KindRecover:
 		n.groups[m.Shard].beginRecovery()
 	case m.Kind == protocol.KindApplied:
-		n.groups[m.Shard].checkHighWater(&m.Raft)
+		n.groups[m.Shard].checkHighWater(m)
 	case m.Kind == protocol.KindHistory:
-		n.groups[m.Shard].receiveHistory(p.id, &m.Raft)
+		n.groups[m.Shard].receiveHistory(p.id, m)
 	case m.Kind == protocol.KindDiscard:
-		n.groups[m.Shard].discardDiverged(m.Raft.To)
-	case m.Raft.Type != pb.MsgSnap && p.trusts(h.Run, m): // a snapshot arrives together with its data
-		n.groups[m.Shard].receive(&m.Raft)
+		n.groups[m.Shard].discardDiverged(m.Member)
+	case m.Raft.GetType() != pb.MsgSnap && p.trusts(h.Run, m): // a snapshot arrives together with its data
+		n.groups[m.Shard].receive(m.Raft)
 	}
 }
 

@@ -16,7 +16,8 @@ func (t *Topology) wantedVoters() int {
 // staying. With three or more, any one node can then be lost.
 func (t *Topology) complete() bool {
 	wanted := t.wantedVoters()
-	return t.intact() && !slices.ContainsFunc(t.shards, func(s shardInfo) bool { return len(s.config.Voters) < wanted })
+	lacksVoters := func(s shardInfo) bool { return len(s.config.GetVoters()) < wanted }
+	return t.intact() && !slices.ContainsFunc(t.shards, lacksVoters)
 }
 
 // repaired is like complete, but accepts a shard with fewer voters if no node can be given a vote now, as after the
@@ -32,14 +33,14 @@ func (t *Topology) repaired() bool {
 	}
 	for shard := range t.shards {
 		s := &t.shards[shard]
-		voters := len(s.config.Voters)
+		voters := len(s.config.GetVoters())
 		if voters >= possible {
 			continue
 		}
 
 		// A newcomer waits for the end of a probation only if the shard will then survive the loss of more nodes.
 		gainsTolerance := (possible-1)/2 > (voters-1)/2
-		newcomer := !isVoter(&s.config, t.self.Copies[shard].Member)
+		newcomer := !isVoter(s.config, t.self.Copies[shard].Member)
 		if !s.leader.Probation || (newcomer && gainsTolerance) {
 			return false
 		}
@@ -51,14 +52,15 @@ func (t *Topology) repaired() bool {
 func (t *Topology) intact() bool {
 	for shard := range t.shards {
 		s := &t.shards[shard]
-		voters := s.config.Voters
-		if s.leader == nil || len(s.config.VotersOutgoing) > 0 || t.count(shard, voters, (*nodeInfo).up) < len(voters) {
+		voters := s.config.GetVoters()
+		joint := len(s.config.GetVotersOutgoing()) > 0
+		if s.leader == nil || joint || t.count(shard, voters, (*nodeInfo).up) < len(voters) {
 			return false
 		}
 
 		// The count above has shown that every voter has a report, so c is not nil.
 		for _, member := range voters {
-			if _, c := t.copyOf(shard, member); !s.leader.ProgressOf(member).CaughtUp || !knowsVoters(c, &s.config) {
+			if _, c := t.copyOf(shard, member); !s.leader.ProgressOf(member).CaughtUp || !knowsVoters(c, s.config) {
 				return false
 			}
 		}
@@ -72,7 +74,7 @@ func (t *Topology) settled() bool {
 	// complete comes first, because it ensures that every shard has a leader.
 	return t.complete() && t.fullMesh() &&
 		!slices.ContainsFunc(t.shards, func(s shardInfo) bool {
-			return s.leader.Incoming != 0 || len(s.config.Voters) > t.self.Cluster.Copies
+			return s.leader.Incoming != 0 || len(s.config.GetVoters()) > t.self.Cluster.Copies
 		})
 }
 
@@ -104,12 +106,12 @@ func (t *Topology) newPlacement() *plan.Placement {
 	for shard := range t.shards {
 		s := &t.shards[shard]
 		placed := &placement.Shards[shard]
-		placed.Voters = t.staying(shard, s.config.Voters)
-		placed.Learners = t.staying(shard, s.config.Learners)
+		placed.Voters = t.staying(shard, s.config.GetVoters())
+		placed.Learners = t.staying(shard, s.config.GetLearners())
 		placed.Excluded = t.selectNodes(func(n *nodeInfo) bool {
 			return n.reachable && (t.memberOn(shard, n.Node) == 0 || n.Copies[shard].Diverged)
 		})
-		for _, member := range s.config.Voters {
+		for _, member := range s.config.GetVoters() {
 			if t.node(protocol.NodeOf(member)).Durable {
 				placed.Disks++
 			}
@@ -119,7 +121,7 @@ func (t *Topology) newPlacement() *plan.Placement {
 			continue
 		}
 		placed.Leader = protocol.NodeOf(s.leader.Member)
-		if !isVoter(&s.config, s.leader.Incoming) {
+		if !isVoter(s.config, s.leader.Incoming) {
 			placed.Incoming = protocol.NodeOf(s.leader.Incoming)
 		}
 	}

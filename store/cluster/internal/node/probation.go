@@ -15,7 +15,7 @@ import (
 // them now.
 func (l *leadership) risksMajority(t *Topology) bool {
 	id := protocol.NodeOf(l.incoming)
-	voters := len(l.config.Voters)
+	voters := len(l.config.GetVoters())
 	switch {
 	case voters >= l.node.cfg.Copies:
 		return t.placement().Risky(l.shard, id)
@@ -27,15 +27,15 @@ func (l *leadership) risksMajority(t *Topology) bool {
 		return false // the node was waiting for the recovery, and takes the place of a lost voter
 	}
 
-	proven := t.count(l.shard, l.config.Voters, func(n *nodeInfo) bool { return n.up() && !n.Young })
+	proven := t.count(l.shard, l.config.GetVoters(), func(n *nodeInfo) bool { return n.up() && !n.Young })
 	return 2*proven <= voters+1
 }
 
 // checkProbation holds back the vote of the incoming member if it is risky, and is not for a handover or a repair.
 func (l *leadership) checkProbation(t *Topology) {
 	lost := func(member uint64) bool { return t.lost(l.shard, member) }
-	hold := l.incoming != 0 && !slices.ContainsFunc(l.config.Voters, lost) && l.risksMajority(t)
-	if hold && len(l.config.Voters) >= l.node.cfg.Copies {
+	hold := l.incoming != 0 && !slices.ContainsFunc(l.config.GetVoters(), lost) && l.risksMajority(t)
+	if hold && len(l.config.GetVoters()) >= l.node.cfg.Copies {
 		// The voter that the member was to replace has returned.
 		l.incoming = 0
 		l.node.changed = true
@@ -54,7 +54,7 @@ func (l *leadership) checkProbation(t *Topology) {
 
 // dependsOnYoung reports whether a shard would lose its majority for good if its young voters crashed.
 func (t *Topology) dependsOnYoung(shard int) bool {
-	voters := t.shards[shard].config.Voters
+	voters := t.shards[shard].config.GetVoters()
 	young := t.count(shard, voters, func(n *nodeInfo) bool { return n.reachable && n.Young && !n.Durable })
 	return young > 0 && 2*young >= len(voters)
 }

@@ -75,7 +75,7 @@ func (t *Topology) nodeProblems(list *problemList, node *nodeInfo) {
 // votes reports whether a node is a voter of any shard.
 func (t *Topology) votes(node *nodeInfo) bool {
 	for shard := range t.shards {
-		if isVoter(&t.shards[shard].config, t.memberOn(shard, node.Node)) {
+		if isVoter(t.shards[shard].config, t.memberOn(shard, node.Node)) {
 			return true
 		}
 	}
@@ -104,13 +104,13 @@ func (t *Topology) shardProblems(list *problemList, shard int) {
 		list.addf("shard %d has had no reachable leader for ten election timeouts", shard)
 	case t.now-info.inSync > stallTimeout:
 		list.addf("the copy of shard %d at %s has not caught up for ten election timeouts", shard, t.straggler(shard).Addr)
-	case info.leader != nil && info.leader.Probation && len(info.config.Voters) >= t.self.Cluster.Size:
+	case info.leader != nil && info.leader.Probation && len(info.config.GetVoters()) >= t.self.Cluster.Size:
 		// The shard is growing, and has lost no voter.
 	case info.leader != nil && info.leader.Probation:
 		list.addf("shard %d has only %d of %d voters until the probation of a new node ends",
-			shard, len(info.config.Voters), t.wantedVoters())
-	case info.leader != nil && len(info.config.Voters) < t.wantedVoters():
-		list.addf("shard %d has only %d of %d voters", shard, len(info.config.Voters), t.wantedVoters())
+			shard, len(info.config.GetVoters()), t.wantedVoters())
+	case info.leader != nil && len(info.config.GetVoters()) < t.wantedVoters():
+		list.addf("shard %d has only %d of %d voters", shard, len(info.config.GetVoters()), t.wantedVoters())
 	}
 }
 
@@ -140,7 +140,7 @@ func (t *Topology) Outage(shard int) string {
 		return ""
 	case t.superseded(shard):
 		return "it has been recovered, and this node has not joined the new group"
-	case len(t.shards[shard].config.Voters) == 0:
+	case len(t.shards[shard].config.GetVoters()) == 0:
 		return "no reachable node has a copy; start one that has, recover the cluster, " +
 			"or stop all nodes and start them empty to bootstrap a new one"
 	}
@@ -149,8 +149,8 @@ func (t *Topology) Outage(shard int) string {
 		return reason
 	}
 
-	config := &t.shards[shard].config
-	voters := slices.Concat(config.Voters, config.LearnersNext)
+	config := t.shards[shard].config
+	voters := slices.Concat(config.GetVoters(), config.GetLearnersNext())
 	remedy := "start the missing nodes or, if their data is lost, recover the cluster"
 	if slices.ContainsFunc(voters, func(member uint64) bool { return t.corruption(shard, member) != "" }) {
 		remedy = "quarantined copies do not count; start any missing nodes, or recover the cluster"
@@ -163,7 +163,7 @@ func (t *Topology) Outage(shard int) string {
 
 // diskOutage describes a failed disk that leaves a shard without a majority for writes, or returns the empty string.
 func (t *Topology) diskOutage(shard int) string {
-	config := &t.shards[shard].config
+	config := t.shards[shard].config
 	for member := range members(config) {
 		node := t.node(protocol.NodeOf(member))
 		if node.reachable && node.Fault != "" && isVoter(config, member) && !t.hasMajority(shard, (*nodeInfo).healthy) {

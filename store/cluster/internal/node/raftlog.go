@@ -18,30 +18,32 @@ type raftLog struct {
 }
 
 // sizeOf returns the approximate memory of entries.
-func sizeOf(entries []pb.Entry) (size int64) {
-	const entryOverhead = 128
-	for i := range entries {
-		size += entryOverhead + int64(len(entries[i].Data))
+func sizeOf(entries []*pb.Entry) (size int64) {
+	// An entry, the values of its fields and the pointer to it take about 130 bytes. The rest allows for the headers
+	// of the frame that its data may alias.
+	const entryOverhead = 208
+	for _, e := range entries {
+		size += entryOverhead + int64(len(e.GetData()))
 	}
 	return size
 }
 
 // Snapshot implements raft.Storage. It returns only metadata; sendSnapshot reads the data.
-func (l *raftLog) Snapshot() (pb.Snapshot, error) {
+func (l *raftLog) Snapshot() (*pb.Snapshot, error) {
 	// Raft tries again later after this error, and panics at any other.
 	if !l.group.canExport() {
-		return pb.Snapshot{}, raft.ErrSnapshotTemporarilyUnavailable
+		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
-	return pb.Snapshot{Metadata: l.group.metadata()}, nil
+	return &pb.Snapshot{Metadata: l.group.metadata()}, nil
 }
 
-func (l *raftLog) append(entries []pb.Entry) {
+func (l *raftLog) append(entries []*pb.Entry) {
 	must(l.Append(entries))
 	l.grown += sizeOf(entries)
 }
 
 // between returns the entries from first to last, inclusive.
-func (l *raftLog) between(first, last uint64) []pb.Entry {
+func (l *raftLog) between(first, last uint64) []*pb.Entry {
 	if first > last {
 		return nil
 	}
@@ -76,8 +78,8 @@ func (l *raftLog) compact() {
 		size += sizeOf(entries[i : i+1])
 		switch {
 		case size <= retain:
-		case entries[i].Index < needed || size > limit:
-			must(l.Compact(entries[i].Index))
+		case entries[i].GetIndex() < needed || size > limit:
+			must(l.Compact(entries[i].GetIndex()))
 			return
 		default:
 			l.grown = retain // try again, even if the shard becomes idle
@@ -86,7 +88,7 @@ func (l *raftLog) compact() {
 }
 
 // unapplied returns the stored entries that have not been applied.
-func (l *raftLog) unapplied() []pb.Entry {
+func (l *raftLog) unapplied() []*pb.Entry {
 	last, err := l.LastIndex()
 	must(err)
 	return l.between(l.group.applied.index+1, last)

@@ -87,7 +87,7 @@ func (t *Topology) hasOwnCopies() bool {
 		if !own.Routed || own.Corruption != "" || (s.leader.Incoming == own.Member && !s.leader.Probation) {
 			return false
 		}
-		needsCopy := t.self.Everywhere || isMember(&s.config, own.Member)
+		needsCopy := t.self.Everywhere || isMember(s.config, own.Member)
 		if needsCopy && !s.leader.ProgressOf(own.Member).CaughtUp {
 			return false
 		}
@@ -109,7 +109,7 @@ func (t *Topology) cutOff() int {
 			continue
 		}
 
-		voters := t.shards[shard].config.Voters
+		voters := t.shards[shard].config.GetVoters()
 		missing := 0
 		for _, member := range voters {
 			if silent(t.node(protocol.NodeOf(member))) {

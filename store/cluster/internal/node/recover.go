@@ -32,7 +32,7 @@ func (t *Topology) majorityLost(shard int) bool {
 // during the start from a backup.
 func (t *Topology) canElect(shard int) bool {
 	hasLog := func(n *nodeInfo) bool { return n.reachable && n.Copies[shard].LastIndex > 0 }
-	return t.hasMajority(shard, isReachable) && t.count(shard, t.shards[shard].config.Voters, hasLog) > 0
+	return t.hasMajority(shard, isReachable) && t.count(shard, t.shards[shard].config.GetVoters(), hasLog) > 0
 }
 
 // Losses returns the shards that have lost their majority.

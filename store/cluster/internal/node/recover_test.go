@@ -18,7 +18,7 @@ func TestRecoverUsesMostAdvancedLog(t *testing.T) {
 			leader := s.leader(0)
 			others, commit := s.others(leader), leader.groups[0].state.Commit
 			behind, ahead := others[0], others[1]
-			s.filter = func(_, to *machine, m *protocol.Message) bool { return to != behind && m.Raft.Commit <= commit }
+			s.filter = func(_, to *machine, m *protocol.Message) bool { return to != behind && m.Raft.GetCommit() <= commit }
 			s.do(incr)
 			for _, m := range append(others[2:], leader) {
 				m.crash()

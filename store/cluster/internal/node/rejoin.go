@@ -130,7 +130,7 @@ func (n *Node) empty() bool {
 
 // hasData reports whether the member has keys or function libraries, or entries that may add some.
 func (g *group) hasData() bool {
-	hasRecords := func(e pb.Entry) bool { return e.Type == pb.EntryNormal && len(e.Data) > 0 }
+	hasRecords := func(e *pb.Entry) bool { return e.GetType() == pb.EntryNormal && len(e.GetData()) > 0 }
 	eng := g.data.eng
 	return g.suspended() || g.data.backlog.Load() > 0 || eng.Len(0) > 0 || len(eng.Libraries()) > 0 ||
 		slices.ContainsFunc(g.log.unapplied(), hasRecords)

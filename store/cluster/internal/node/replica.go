@@ -75,20 +75,21 @@ func (r *replica) run() error {
 }
 
 // apply submits the records in entries.
-func (r *replica) apply(entries []pb.Entry) { r.applyAndSum(entries, nil) }
+func (r *replica) apply(entries []*pb.Entry) { r.applyAndSum(entries, nil) }
 
 // applyAndSum is like apply, and also adds the entries to sums unless that is nil.
-func (r *replica) applyAndSum(entries []pb.Entry, sums *checksums) {
+func (r *replica) applyAndSum(entries []*pb.Entry, sums *checksums) {
 	size := sizeOf(entries)
 	r.backlog.Add(size)
 	r.submit(func() error {
 		defer r.backlog.Add(-size)
-		for i := range entries {
+		for _, e := range entries {
 			if sums != nil {
-				sums.add(&entries[i])
+				sums.add(e)
 			}
-			if err := r.applyEntry(&entries[i]); err != nil {
-				return fmt.Errorf("cannot apply log entry %d, which may come from a newer version: %w", entries[i].Index, err)
+			if err := r.applyEntry(e); err != nil {
+				return fmt.Errorf("cannot apply log entry %d, which may come from a newer version: %w",
+					e.GetIndex(), err)
 			}
 		}
 		return nil
@@ -96,10 +97,10 @@ func (r *replica) applyAndSum(entries []pb.Entry, sums *checksums) {
 }
 
 func (r *replica) applyEntry(e *pb.Entry) error {
-	if e.Type != pb.EntryNormal {
+	if e.GetType() != pb.EntryNormal {
 		return nil
 	}
-	for record, err := range protocol.Records(e.Data) {
+	for record, err := range protocol.Records(e.GetData()) {
 		if err == nil {
 			err = r.applier.Apply(record)
 		}

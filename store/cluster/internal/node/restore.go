@@ -80,10 +80,11 @@ func (n *Node) readBackup() ([]*engine.Engine, error) {
 	return data, nil
 }
 
-// restoredMember returns the initial state of the source's member of a shard with the given voters.
+// restoredMember returns the initial state of the source's member of a shard with the given voters, which
+// must include the source.
 func (n *Node) restoredMember(voters []protocol.NodeID) *disk.Shard {
 	s := n.firstMember(voters)
-	s.Snapshot.Meta.Index = restoredIndex
+	s.Snapshot.Meta.Index = new(uint64(restoredIndex))
 	s.State.Commit = restoredIndex
 	return s
 }

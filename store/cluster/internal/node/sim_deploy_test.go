@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
@@ -227,17 +228,18 @@ func (s *sim) electorates(shard int) (sets [][]uint64) {
 			continue
 		}
 		g := m.groups[shard]
-		next := slices.Clone(g.config.Voters)
+		next := slices.Clone(g.config.GetVoters())
 		for _, e := range g.log.unapplied() {
-			if cc := new(pb.ConfChangeV2); e.Type == pb.EntryConfChangeV2 && cc.Unmarshal(e.Data) == nil {
-				for _, c := range cc.Changes {
-					if next = slices.DeleteFunc(next, func(id uint64) bool { return id == c.NodeID }); c.Type == pb.ConfChangeAddNode {
-						next = append(next, c.NodeID)
+			if cc := new(pb.ConfChangeV2); e.GetType() == pb.EntryConfChangeV2 && proto.Unmarshal(e.GetData(), cc) == nil {
+				for _, c := range cc.GetChanges() {
+					next = slices.DeleteFunc(next, func(id uint64) bool { return id == c.GetNodeId() })
+					if c.GetType() == pb.ConfChangeAddNode {
+						next = append(next, c.GetNodeId())
 					}
 				}
 			}
 		}
-		sets = append(sets, g.config.Voters, g.config.VotersOutgoing, next)
+		sets = append(sets, g.config.GetVoters(), g.config.GetVotersOutgoing(), next)
 	}
 	return sets
 }

@@ -169,7 +169,7 @@ func (f *faults) injectDurable(m *machine, disk *vfs.Faults) (end func()) {
 func (f *faults) wipe(m *machine) {
 	remembers := func(m *machine) bool {
 		return m.Node == nil || len(m.groups) == 0 || slices.ContainsFunc(m.groups, func(g *group) bool {
-			return slices.ContainsFunc(slices.Collect(members(&g.config)), func(id uint64) bool { return protocol.NodeOf(id) == f.wiped })
+			return slices.ContainsFunc(slices.Collect(members(g.config)), func(id uint64) bool { return protocol.NodeOf(id) == f.wiped })
 		})
 	}
 	for shard := range f.shards {

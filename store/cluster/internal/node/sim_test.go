@@ -183,7 +183,7 @@ func (s *sim) String() string {
 		fmt.Fprintf(&b, "%s %v %v %v ready=%t %v\n", m.addr, m.id, m.identity.Phase, m.state, m.Topology().Ready(), m.Status().Problems)
 		for _, g := range m.groups {
 			fmt.Fprintf(&b, "\t%x %v %+v last %v applied %v %x\n", g.member, g.raft.BasicStatus().RaftState, g.state, g.last, g.applied,
-				[][]uint64{g.config.Voters, g.config.VotersOutgoing, g.config.Learners})
+				[][]uint64{g.config.GetVoters(), g.config.GetVotersOutgoing(), g.config.GetLearners()})
 		}
 	}
 	return b.String()
@@ -218,7 +218,7 @@ func (m *machine) start() {
 	s, p := m.sim, &process{machine: m}
 	cfg := Config{
 		Addr: m.addr, Size: s.size, Shards: s.shards, Copies: s.copies, Everywhere: s.everywhere,
-		ReplaceAfter: s.replacementDelay, RetainBytes: 2000, CheckpointBytes: cmp.Or(s.checkpointBytes, 4000),
+		ReplaceAfter: s.replacementDelay, RetainBytes: 3000, CheckpointBytes: cmp.Or(s.checkpointBytes, 4000),
 		Front:   engine.New(engine.Options{Databases: 1, Stripes: 1, Clock: p, Log: s.newLog()}),
 		Network: p, Go: p.spawn, LoadBackup: m.loadBackup,
 		Rand: rand.New(rand.NewPCG(s.rng.Uint64(), 0)), OnGap: func() { m.gaps++ },

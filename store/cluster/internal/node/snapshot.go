@@ -33,16 +33,16 @@ type snapshots struct {
 }
 
 // metadata describes a snapshot that is submitted to the copy now.
-func (g *group) metadata() pb.SnapshotMetadata {
-	return pb.SnapshotMetadata{Index: g.applied.index, Term: g.applied.term, ConfState: g.config}
+func (g *group) metadata() *pb.SnapshotMetadata {
+	return &pb.SnapshotMetadata{Index: new(g.applied.index), Term: new(g.applied.term), ConfState: g.config}
 }
 
 // restore makes the log begin at a stored snapshot.
-func (g *group) restore(meta pb.SnapshotMetadata) {
-	must(g.log.ApplySnapshot(pb.Snapshot{Metadata: meta}))
-	g.applied = entryID{meta.Term, meta.Index}
-	g.config = meta.ConfState
-	g.snapshots.saved = meta.Index
+func (g *group) restore(meta *pb.SnapshotMetadata) {
+	must(g.log.ApplySnapshot(&pb.Snapshot{Metadata: meta}))
+	g.applied = entryID{meta.GetTerm(), meta.GetIndex()}
+	g.config = meta.GetConfState()
+	g.snapshots.saved = meta.GetIndex()
 	g.configEntry = g.applied
 	g.snapshots.unsaved = 0
 	g.restoreHistory(protocol.History{})

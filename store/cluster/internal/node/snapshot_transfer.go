@@ -27,26 +27,28 @@ type receivedSnapshot struct {
 	history protocol.History
 }
 
-func (g *group) sendSnapshot(msg pb.Message) {
+// sendSnapshot sends a MsgSnap and the copy's data in the background. It takes ownership of msg.
+func (g *group) sendSnapshot(msg *pb.Message) {
 	node := g.node
-	to := g.node.Topology().node(protocol.NodeOf(msg.To))
+	member := msg.GetTo()
+	to := g.node.Topology().node(protocol.NodeOf(member))
 
 	// Raft sends the member no entries while a snapshot is pending, so every path must report an outcome.
-	if g.lead == nil || !g.canExport() || !to.healthy() || node.now < g.lead.follower(msg.To).snapshotAt {
-		g.raft.ReportSnapshot(msg.To, raft.SnapshotFailure)
+	if g.lead == nil || !g.canExport() || !to.healthy() || node.now < g.lead.follower(member).snapshotAt {
+		g.raft.ReportSnapshot(member, raft.SnapshotFailure)
 		return
 	}
-	follower := g.lead.follower(msg.To)
+	follower := g.lead.follower(member)
 
 	// Entries may have been applied since Raft asked. The index must be that of the data that export takes below, or
 	// the receiver would apply those entries twice.
 	msg.Snapshot = &pb.Snapshot{Metadata: g.metadata()}
 	envelope := protocol.Message{Kind: protocol.KindRaft, Shard: g.shard, Epoch: g.epoch, Raft: msg}
 	header := node.header()
-	history := g.exportHistory(msg.To)
+	history := g.exportHistory(member)
 
 	g.export("send a snapshot", func(snap *engine.Snapshot) error {
-		envelope.Raft.Context = history.Encode()
+		msg.Context = history.Encode()
 		frame := envelope.Append(header.Append(nil))
 		return node.cfg.Network.SendSnapshot(to.Addr, func(w io.Writer) error {
 			length := binary.BigEndian.AppendUint16(nil, uint16(len(frame)))
@@ -69,7 +71,7 @@ func (g *group) sendSnapshot(msg pb.Message) {
 		default:
 			follower.snapshotFailed(node.now)
 		}
-		g.raft.ReportSnapshot(msg.To, status)
+		g.raft.ReportSnapshot(member, status)
 	})
 }
 
@@ -83,8 +85,8 @@ func (n *Node) ReceiveSnapshot(from protocol.NodeID, r io.Reader) error {
 
 	// The data is decoded and saved before Raft sees the message. Raft drops its log when it accepts a snapshot, and
 	// could not go back if the transfer then failed.
-	received := receivedSnapshot{history: protocol.DecodeHistory(m.Raft.Context)}
-	received.history.Member = m.Raft.To
+	received := receivedSnapshot{history: protocol.DecodeHistory(m.Raft.GetContext())}
+	received.history.Member = m.Raft.GetTo()
 	load := func(file io.Writer) (err error) {
 		received.data, err = n.copies[m.Shard].load(n.ctx, io.TeeReader(r, file), "snapshot from "+from.String())
 		return err
@@ -127,10 +129,10 @@ func readSnapshotMessage(self *protocol.Report, from protocol.NodeID, r io.Reade
 		msg = *decoded
 	})
 	switch {
-	case err != nil || msg.Raft.Snapshot == nil:
+	case err != nil || msg.Raft.GetSnapshot() == nil:
 		return msg, protocol.ErrMalformed
 	case header.Cluster != self.Cluster.ID || msg.Shard >= len(self.Copies) ||
-		self.Copies[msg.Shard].Member != msg.Raft.To:
+		self.Copies[msg.Shard].Member != msg.Raft.GetTo():
 		return msg, ErrNoMember
 	}
 	return msg, nil
@@ -143,7 +145,7 @@ func (g *group) offerSnapshot(m *protocol.Message, received *receivedSnapshot) {
 	// the file.
 	g.snapshots.received = received
 	if m.Epoch == g.epoch {
-		g.receive(&m.Raft)
+		g.receive(m.Raft)
 		g.advance()
 	}
 	if g.snapshots.received != nil {
@@ -153,11 +155,11 @@ func (g *group) offerSnapshot(m *protocol.Message, received *receivedSnapshot) {
 }
 
 // acceptSnapshot adds the offered snapshot to u, and returns the function that installs it once u is durable.
-func (g *group) acceptSnapshot(meta pb.SnapshotMetadata, u *disk.Update) (install func()) {
+func (g *group) acceptSnapshot(meta *pb.SnapshotMetadata, u *disk.Update) (install func()) {
 	n := g.node
 	received := g.snapshots.received
 	g.snapshots.received = nil
-	g.last = entryID{meta.Term, meta.Index}
+	g.last = entryID{meta.GetTerm(), meta.GetIndex()}
 
 	// Raft has dropped its whole log. Without a reset, stored entries after the snapshot's index would return at a
 	// restart, although they conflict with it.

@@ -83,7 +83,9 @@ func (l *leadership) stepDown(t *Topology, cause string) {
 	if l.replaceable(t) {
 		// Raft has no call for stepping down, but follows a heartbeat from a later term. It must then forget the
 		// made-up leader, or it would refuse to vote for a real one.
-		l.step(&pb.Message{Type: pb.MsgHeartbeat, From: n.noMember(), To: l.member, Term: l.term + 1})
+		l.step(&pb.Message{
+			Type: new(pb.MsgHeartbeat), From: new(n.noMember()), To: new(l.member), Term: new(l.term + 1),
+		})
 		must(l.raft.ForgetLeader())
 		l.abstainUntil = n.now + abstainFor
 	}

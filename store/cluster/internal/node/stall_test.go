@@ -15,7 +15,7 @@ func TestLeaderThatCannotReplicateIsReplaced(t *testing.T) {
 	scenario(t, simOptions{shards: 3}, func(t *testing.T, s *sim) {
 		shard := sharding.OfKey([]byte(incr.Key), s.shards)
 		old, start := s.leader(shard), s.now
-		s.filter = func(from, _ *machine, m *protocol.Message) bool { return from != old || len(m.Raft.Entries) == 0 }
+		s.filter = func(from, _ *machine, m *protocol.Message) bool { return from != old || len(m.Raft.GetEntries()) == 0 }
 		require.ErrorIs(t, s.finish(s.record(old.fork(shard), incr)), engine.ErrUnknown)
 		require.Equal(t, "1", s.do(incr, old))
 		require.Less(t, s.now-start, 13*time.Second)

@@ -73,7 +73,7 @@ func (t *Topology) shardStatus(shard int) sharding.ShardStatus {
 	status := sharding.ShardStatus{FirstSlot: slots.First, LastSlot: slots.Last}
 	leader := cmp.Or(info.leader, new(protocol.Copy))
 
-	for member := range members(&info.config) {
+	for member := range members(info.config) {
 		node, c := t.copyOf(shard, member)
 		bestWithoutLeader := info.leader == nil && c != nil && c.Applied == info.applied
 		if c == leader || bestWithoutLeader {
@@ -87,7 +87,7 @@ func (t *Topology) shardStatus(shard int) sharding.ShardStatus {
 		}
 		p := leader.ProgressOf(member)
 		status.Members = append(status.Members, sharding.MemberStatus{
-			Node: node.Node.String(), Voter: isVoter(&info.config, member), CaughtUp: p.CaughtUp, Lag: p.Lag,
+			Node: node.Node.String(), Voter: isVoter(info.config, member), CaughtUp: p.CaughtUp, Lag: p.Lag,
 		})
 	}
 

@@ -65,7 +65,7 @@ func (n *nodeInfo) eligible() bool { return n.up() && !n.NonVoter }
 type shardInfo struct {
 	epoch   uint64         // that of this node's member
 	applied uint64         // the highest index that any member has applied
-	config  pb.ConfState   // the members as of applied
+	config  *pb.ConfState  // the members as of applied, or nil
 	leader  *protocol.Copy // nil if no reachable node serves the shard
 	began   Ticks          // when this node entered the epoch, or started
 	served  Ticks          // the last time at which it had a leader
@@ -204,7 +204,7 @@ func (t *Topology) updateTimes(shard int, old *Topology) {
 // straggler returns the node of a voter that seems healthy but is not caught up, or nil. The shard must have a leader.
 func (t *Topology) straggler(shard int) *nodeInfo {
 	s := &t.shards[shard]
-	for _, member := range s.config.Voters {
+	for _, member := range s.config.GetVoters() {
 		node := t.node(protocol.NodeOf(member))
 		if node.healthy() && !t.defunct(shard, member) && !s.leader.ProgressOf(member).CaughtUp {
 			return node
@@ -244,7 +244,7 @@ func (t *Topology) hasReplacement(missing *protocol.Report) bool {
 // addSilentMembers adds the nodes that have copies but have never reported to this node.
 func (n *Node) addSilentMembers(t *Topology) {
 	for i := range t.shards {
-		for member := range members(&t.shards[i].config) {
+		for member := range members(t.shards[i].config) {
 			if id := protocol.NodeOf(member); t.node(id) == unknownNode {
 				silence := n.now - n.peer(id).healthy
 				r := &protocol.Report{Identity: protocol.Identity{Node: id}}
@@ -331,7 +331,7 @@ func (t *Topology) lost(shard int, member uint64) bool {
 
 	s := &t.shards[shard]
 	endangersMajority := s.atRisk && !node.up()
-	return (endangersMajority || node.NonVoter) && isVoter(&s.config, member)
+	return (endangersMajority || node.NonVoter) && isVoter(s.config, member)
 }
 
 // defunct reports whether a member will never vote again, because it is quarantined or its node has a newer one.
@@ -344,7 +344,7 @@ func (t *Topology) defunct(shard int, member uint64) bool {
 // copiesOn returns the number of shards that have a member on a node.
 func (t *Topology) copiesOn(id protocol.NodeID) (count int) {
 	for i := range t.shards {
-		for member := range members(&t.shards[i].config) {
+		for member := range members(t.shards[i].config) {
 			if protocol.NodeOf(member) == id {
 				count++
 			}
@@ -365,11 +365,11 @@ func (t *Topology) count(shard int, voters []uint64, ok func(*nodeInfo) bool) (c
 
 // hasMajority reports whether the nodes that satisfy ok have a majority of a shard's votes.
 func (t *Topology) hasMajority(shard int, ok func(*nodeInfo) bool) bool {
-	c := &t.shards[shard].config
+	c := t.shards[shard].config
 	majority := func(voters []uint64) bool { return 2*t.count(shard, voters, ok) > len(voters) }
 
 	// During a joint configuration, Raft needs a majority of both the old and the new voters.
-	return majority(c.Voters) && (len(c.VotersOutgoing) == 0 || majority(c.VotersOutgoing))
+	return majority(c.GetVoters()) && (len(c.GetVotersOutgoing()) == 0 || majority(c.GetVotersOutgoing()))
 }
 
 func isReachable(n *nodeInfo) bool { return n.reachable }

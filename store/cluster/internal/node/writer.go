@@ -31,8 +31,8 @@ type write struct {
 	group      *group
 	update     *disk.Update // nil if the write only waits for earlier ones
 	then       func()       // may be nil
-	entries    []pb.Entry
-	responses  []pb.Message
+	entries    []*pb.Entry
+	responses  []*pb.Message
 	checkpoint bool // see queueCheckpoints
 }
 
@@ -40,28 +40,30 @@ type write struct {
 func (g *group) store(msg *pb.Message) {
 	// Raft leaves the state in the message empty if it has not changed.
 	old := g.state
-	if s := (pb.HardState{Term: msg.Term, Vote: msg.Vote, Commit: msg.Commit}); !raft.IsEmptyHardState(s) {
+	if s := (disk.State{Term: msg.GetTerm(), Vote: msg.GetVote(), Commit: msg.GetCommit()}); s != (disk.State{}) {
 		g.state = s
 	}
 
 	// A member that has just voted gives the candidate time to win before it campaigns itself.
-	if g.state.Vote != raft.None && (g.state.Vote != old.Vote || g.state.Term != old.Term) {
+	voteChanged := g.state.Vote != old.Vote || g.state.Term != old.Term
+	if voteChanged && g.state.Vote != raft.None {
 		g.resetElectionTimer()
 	}
 
-	w := write{group: g, entries: msg.Entries, responses: msg.Responses}
+	w := write{group: g, entries: msg.GetEntries(), responses: msg.GetResponses()}
 	// A new commit index alone is not worth a sync. It is stored with the next entry, by storeCommit or
 	// by storeIdleCommit.
-	mustSync := g.node.cfg.Dir != nil && raft.MustSync(g.state, old, len(msg.Entries))
-	if msg.Snapshot != nil || mustSync {
-		w.update = &disk.Update{Shard: g.shard, State: g.state, Entries: msg.Entries}
+	moreThanCommit := voteChanged || len(msg.GetEntries()) > 0
+	mustSync := g.node.cfg.Dir != nil && moreThanCommit
+	if msg.GetSnapshot() != nil || mustSync {
+		w.update = &disk.Update{Shard: g.shard, State: g.state, Entries: msg.GetEntries()}
 	}
 
 	// acceptSnapshot moves g.last to the snapshot, so it comes before the entries that follow the snapshot.
-	if msg.Snapshot != nil {
-		w.then = g.acceptSnapshot(msg.Snapshot.Metadata, w.update)
+	if msg.GetSnapshot() != nil {
+		w.then = g.acceptSnapshot(msg.GetSnapshot().GetMetadata(), w.update)
 	}
-	g.last.advance(msg.Entries)
+	g.last.advance(msg.GetEntries())
 	g.node.persist(w)
 }
 

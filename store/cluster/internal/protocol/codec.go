@@ -17,6 +17,9 @@ type codec struct {
 	buf      []byte // the output, or the remaining input
 	decoding bool
 	err      error
+
+	sharing bool   // the message has one payload, which ends it; see payload
+	tail    []byte // that payload
 }
 
 // check fails the decoding unless ok is true. All later fields then decode as zero.
@@ -73,6 +76,16 @@ func (c *codec) bytes(p *[]byte) {
 	if c.err == nil && n > 0 {
 		*p, c.buf = c.buf[:n:n], c.buf[n:]
 	}
+}
+
+// payload is like bytes. If c.sharing is set, it appends only the length, and leaves the contents in c.tail.
+func (c *codec) payload(p *[]byte) {
+	if !c.sharing {
+		c.bytes(p)
+		return
+	}
+	c.buf = binary.AppendUvarint(c.buf, uint64(len(*p)))
+	c.tail = *p
 }
 
 // section visits fields that are encoded as one byte string. Bytes after the fields are ignored.

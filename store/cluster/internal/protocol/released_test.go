@@ -17,26 +17,38 @@ var keep = flag.String("keep", "", "write a sample frame to this `file`, and tes
 // order of fields changes the encoding. They are never changed to fit a later version.
 func releasedMessages() []Message {
 	a, b, c := sender.FirstMember(), NodeID(8).FirstMember(), NodeID(9).FirstMember()
-	config := pb.ConfState{
-		Voters: []uint64{a}, VotersOutgoing: []uint64{a, b}, Learners: []uint64{c}, LearnersNext: []uint64{b}, AutoLeave: true,
+	config := &pb.ConfState{
+		Voters: []uint64{a}, VotersOutgoing: []uint64{a, b}, Learners: []uint64{c}, LearnersNext: []uint64{b},
+		AutoLeave: new(true),
 	}
 	history := History{Member: 26, Epoch: 27, Start: 28, Checksums: []Checksum{{Index: 29, Term: 4, Sum: 1 << 63}}}
 	messages := []Message{
-		{Kind: KindRaft, Shard: 1, Epoch: 2, Raft: pb.Message{
-			Type: pb.MsgApp, From: a, To: b, Term: 6, LogTerm: 4, Index: 300, Commit: 299, Context: history.Encode(),
-			Entries: []pb.Entry{{Term: 5, Index: 301, Data: []byte("records")}, {Term: 6, Index: 302, Type: pb.EntryConfChangeV2}},
+		{Kind: KindRaft, Shard: 1, Epoch: 2, Raft: &pb.Message{
+			Type: new(pb.MsgApp), From: new(a), To: new(b), Term: new(uint64(6)), LogTerm: new(uint64(4)),
+			Index: new(uint64(300)), Commit: new(uint64(299)), Context: history.Encode(),
+			Entries: []*pb.Entry{
+				{Term: new(uint64(5)), Index: new(uint64(301)), Data: []byte("records")},
+				{Term: new(uint64(6)), Index: new(uint64(302)), Type: new(pb.EntryConfChangeV2)},
+			},
 		}},
-		{Kind: KindRaft, Raft: pb.Message{Type: pb.MsgAppResp, From: a, To: b, Term: 6, Reject: true, RejectHint: 7}},
-		{Kind: KindRaft, Raft: pb.Message{Type: pb.MsgHeartbeat, From: a, To: b, Term: 6, Context: []byte("round")}},
-		{Kind: KindRaft, Raft: pb.Message{
-			Type: pb.MsgSnap, From: a, To: c, Term: 6,
-			Snapshot: &pb.Snapshot{Metadata: pb.SnapshotMetadata{Index: 200, Term: 3, ConfState: config}},
+		{Kind: KindRaft, Raft: &pb.Message{
+			Type: new(pb.MsgAppResp), From: new(a), To: new(b), Term: new(uint64(6)),
+			Reject: new(true), RejectHint: new(uint64(7)),
+		}},
+		{Kind: KindRaft, Raft: &pb.Message{
+			Type: new(pb.MsgHeartbeat), From: new(a), To: new(b), Term: new(uint64(6)), Context: []byte("round"),
+		}},
+		{Kind: KindRaft, Raft: &pb.Message{
+			Type: new(pb.MsgSnap), From: new(a), To: new(c), Term: new(uint64(6)),
+			Snapshot: &pb.Snapshot{Metadata: &pb.SnapshotMetadata{
+				Index: new(uint64(200)), Term: new(uint64(3)), ConfState: config,
+			}},
 		}},
 		{Kind: KindPublish, Seq: 8, Published: pubsub.Message{Kind: pubsub.Channel, Channel: []byte("news"), Payload: []byte("a")}},
 		{Kind: KindPublish, Seq: 9, Published: pubsub.Message{Kind: pubsub.Shard, Channel: []byte("news")}},
 		{Kind: KindPublished, Seq: 9},
 		{Kind: KindRecover, Shard: 10, Epoch: 11},
-		{Kind: KindApplied, Shard: 1, Epoch: 2, Raft: pb.Message{To: a, Index: 3}},
+		{Kind: KindApplied, Shard: 1, Epoch: 2, Member: a, Index: 3},
 	}
 
 	// Each report sets one flag.
@@ -78,6 +90,6 @@ func TestReleasedFrames(t *testing.T) {
 	require.NoError(t, err)
 	messages, err := decode(frame)
 	require.NoError(t, err)
-	require.Equal(t, want, messages)
+	require.Equal(t, withZeros(want...), messages)
 	require.Equal(t, frame, encode(messages...))
 }

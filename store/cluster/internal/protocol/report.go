@@ -109,10 +109,10 @@ type Copy struct {
 	Member                  uint64
 	Epoch                   uint64 // increases when the shard is recovered from a lost majority
 	Term                    uint64
-	LastTerm, LastIndex     uint64       // the end of the log
-	Applied                 uint64       // 0 if the copy has not received the shard's data
-	Config                  pb.ConfState // the shard's members as of Applied
-	ConfigTerm, ConfigIndex uint64       // the committed entry or the snapshot that Config comes from
+	LastTerm, LastIndex     uint64        // the end of the log
+	Applied                 uint64        // 0 if the copy has not received the shard's data
+	Config                  *pb.ConfState // the shard's members as of Applied; immutable, and may be nil
+	ConfigTerm, ConfigIndex uint64        // the committed entry or the snapshot that Config comes from
 	Keys, Memory            int64
 	Busy                    bool // the copy's data is far behind Applied, or Config is not on disk yet
 
@@ -187,7 +187,10 @@ func (r *Report) walk(c *codec) {
 func (p *Copy) walk(c *codec) {
 	c.numbers(&p.Member, &p.Epoch, &p.Term, &p.LastTerm, &p.LastIndex, &p.Applied, &p.ConfigTerm, &p.ConfigIndex, &p.Incoming)
 	c.flag(&p.Busy)
-	walkConfig(c, &p.Config)
+	if c.decoding {
+		p.Config = pb.EnsureConfState(nil)
+	}
+	walkConfig(c, p.Config)
 	bounded(c, &p.Keys, 0, 1<<53)
 	bounded(c, &p.Memory, 0, 1<<53)
 	c.flag(&p.Serving)
@@ -195,14 +198,6 @@ func (p *Copy) walk(c *codec) {
 		c.numbers(&p.Member, &p.Lag)
 		c.flag(&p.CaughtUp)
 	})
-}
-
-func walkConfig(c *codec, s *pb.ConfState) {
-	for _, members := range []*[]uint64{&s.Voters, &s.VotersOutgoing, &s.Learners, &s.LearnersNext} {
-		list(c, members, 2*MaxNodes, c.member)
-		c.check(ascending(*members))
-	}
-	c.flag(&s.AutoLeave)
 }
 
 // ascending reports whether ids is sorted and has no duplicates.
