@@ -246,6 +246,9 @@ func TestCacheRestoresRawJSONOfGo126(t *testing.T) {
 	got, _, err := c.Get(t.Context(), 1)
 	require.NoError(t, err)
 	require.Equal(t, value{Bodies: []json.RawMessage{[]byte("{}")}}, got)
+
+	// That program must be able to restore a new file too.
+	require.Contains(t, string(saveCache(t, c)), "[]json.RawMessage }] with layout 8696578b827b68ea")
 }
 
 type hiddenText struct{ text string }

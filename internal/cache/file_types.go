@@ -12,17 +12,18 @@ import (
 
 // describeTypes returns the names of a cache's types, followed by a hash of their definitions.
 func describeTypes(key, value reflect.Type) string {
-	return describeRenamed(key, value, strings.NewReplacer())
-}
-
-// describesTypes reports whether saved, the description in a file, is that of the given types.
-func describesTypes(saved string, key, value reflect.Type) bool {
 	// Go 1.27 made json.RawMessage an alias. Type arguments are printed with their import paths.
-	go126 := strings.NewReplacer("/jsontext.Value", ".RawMessage", "jsontext.Value", "json.RawMessage")
-	return saved == describeTypes(key, value) || saved == describeRenamed(key, value, go126)
+	names := strings.NewReplacer("/jsontext.Value", ".RawMessage", "jsontext.Value", "json.RawMessage")
+	return describeRenamed(key, value, names)
 }
 
-// describeRenamed is like describeTypes, but replaces the names of types.
+// describesTypes reports whether saved, the description in a file, is that of the given types. Release e8c63f24
+// replaces no names.
+func describesTypes(saved string, key, value reflect.Type) bool {
+	return saved == describeTypes(key, value) || saved == describeRenamed(key, value, strings.NewReplacer())
+}
+
+// describeRenamed is like describeTypes, with the given replacements in the names of types.
 func describeRenamed(key, value reflect.Type, names *strings.Replacer) string {
 	var definitions strings.Builder
 	for _, t := range []reflect.Type{key, value} {

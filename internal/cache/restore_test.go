@@ -3,6 +3,7 @@ package cache
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/json"
 	"io"
 	"reflect"
 	"sync"
@@ -36,6 +37,11 @@ func FuzzRestore(f *testing.F) {
 			c.Close()
 		}
 	})
+}
+
+func TestDescriptionOfReleaseUnderGo127Matches(t *testing.T) {
+	const saved = "Cache[int, struct { Bodies []jsontext.Value }] with layout 571eba173cd4f16e"
+	require.True(t, describesTypes(saved, reflect.TypeFor[int](), reflect.TypeFor[struct{ Bodies []json.RawMessage }]()))
 }
 
 // framed returns a saved cache of strings with the given block of entries.
