@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/residedb/reside/internal/msgpack"
 )
@@ -113,6 +114,9 @@ func (c checker) checkKind(path, kind string, it msgpack.Item, value []byte, dep
 	name := strings.TrimRight(kind, "0123456789")
 	size, _ := strconv.Atoi(cmp.Or(kind[len(name):], "0"))
 	isText := it.Kind == msgpack.String || it.Kind == msgpack.Bytes
+	if strings.HasPrefix(kind, "text:") && !utf8.Valid(it.Data) { // such as the 16 bytes of a UUID
+		return errKind
+	}
 	if strings.HasPrefix(kind, "text:") || strings.HasPrefix(kind, codecBinary+":") { // only the type can parse the text
 		name = kindString
 	}

@@ -1,10 +1,8 @@
 package layout
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -195,8 +193,8 @@ func (l *Layout) reads(n *node, stored string) bool {
 	switch {
 	case stored == n.kind, widens(stored, n.kind), stored == n.bareKind, widens(stored, n.bareKind):
 		return true
-	case stored == "json:RawMessage": // its name before Go 1.27 made it an alias
-		return n.typ == reflect.TypeFor[json.RawMessage]()
+	case n.kind == "json:RawMessage": // release e8c63f24 has another name for it under Go 1.27
+		return stored == "json:Value"
 	case n.kind == kindList:
 		return l.isSelfDescribing() && strings.HasPrefix(stored, "array")
 	case n.kind == kindAny: // JSON would round a large integer

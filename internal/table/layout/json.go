@@ -28,8 +28,6 @@ func jsonForm(t reflect.Type) msgpack.Form {
 		return msgpack.Form{Methods: codecJSON}
 	case has[encoding.TextMarshaler](t), has[encoding.TextAppender](t), has[encoding.TextUnmarshaler](t):
 		return msgpack.Form{Methods: "text"}
-	case t.Kind() == reflect.Struct && hasFallback(t): // it reads and writes any name
-		return msgpack.Form{Methods: codecJSON}
 	case t.Kind() == reflect.Struct:
 		return msgpack.Form{Fields: jsonFields(t), Excluded: jsonExcluded(t)}
 	}

@@ -7,6 +7,7 @@ package layout
 
 import (
 	"encoding"
+	"encoding/json"
 	"reflect"
 	"strconv"
 	"strings"
@@ -58,6 +59,7 @@ type node struct {
 	fields    []*field          // of a struct: those that are written, in their order
 	names     map[string]*field // of a struct: by each name that is decoded
 	excluded  []string          // of a struct: the names of the fields that a tag omits
+	isOpen    bool              // of a struct in JSON: an embedded map or raw value holds all other names
 }
 
 // A field is a field of a struct.
@@ -288,11 +290,20 @@ func (b builder) setMethods(n *node, t reflect.Type, form msgpack.Form, path str
 		n.bareKind = n.kind
 	}
 	n.kind = form.Methods
-	if name, _, _ := strings.Cut(t.Name(), "["); path != "" { // a program may rename the record type
-		n.kind += ":" + name
+	if path != "" { // a program may rename the record type
+		n.kind += ":" + storedName(t)
 	}
 
 	b.Fallible = true
+}
+
+// storedName returns the name of t without its type arguments.
+func storedName(t reflect.Type) string {
+	if t == reflect.TypeFor[json.RawMessage]() { // Go 1.27 made it an alias of jsontext.Value
+		return "RawMessage"
+	}
+	name, _, _ := strings.Cut(t.Name(), "[")
+	return name
 }
 
 // setFields completes the node of the struct t.
@@ -312,6 +323,7 @@ func (b builder) setFields(n *node, t reflect.Type, form msgpack.Form, path stri
 		n.kind += ":" + strings.Join(names, "+")
 	}
 	n.excluded = form.Excluded
+	n.isOpen = b.codec == codecJSON && hasFallback(t)
 	if b.codec == codecJSON && embedsUnexportedPointer(t) {
 		b.Fallible = true
 	}

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"testing"
 	"time"
+	"uuid"
 
 	"github.com/stretchr/testify/require"
 
@@ -189,16 +190,12 @@ type shade int
 func (shade) AppendText(b []byte) ([]byte, error) { return append(b, "dark"...), nil }
 
 func TestJSONOfVersion2FitsItsDescription(t *testing.T) {
-	type open struct {
-		Rest map[string]int `json:",embed"`
-	}
 	type record struct {
 		Inner Base `json:",embed"`
 		Color color
 		Shade shade
-		Open  open
 	}
-	encoded, err := json.Marshal(record{Open: open{map[string]int{"other": 1}}})
+	encoded, err := json.Marshal(record{})
 	require.NoError(t, err)
 
 	l := jsonLayout[record]()
@@ -206,13 +203,41 @@ func TestJSONOfVersion2FitsItsDescription(t *testing.T) {
 	require.NoError(t, (*layout.Description)(nil).Add(l, nil).Check("json", encoded))
 }
 
-func TestDescriptionsOfGo126AreRead(t *testing.T) {
+func TestJSONFallbackHoldsUnknownFields(t *testing.T) {
+	type open struct {
+		F    int
+		Rest map[string]int `json:",embed"`
+	}
+	type renamed struct {
+		G    int
+		Rest map[string]int `json:",embed"`
+	}
+	l := jsonLayout[open]()
+	require.Empty(t, l.Unknown([]byte(`{"F":1,"other":2}`)))
+
+	stored := (*layout.Description)(nil).Add(jsonLayout[of[int]](), nil)
+	require.Empty(t, l.CompareFields(stored, nil))
+	require.Equal(t, []string{"F"}, tokens(jsonLayout[renamed]().CompareFields(stored, nil)))
+}
+
+// Release e8c63f24 stores the name RawMessage if it is built with Go 1.26, and Value with Go 1.27.
+func TestRawJSONHasTheSameDescriptionInEveryGo(t *testing.T) {
 	type record struct {
 		Raw    json.RawMessage
 		Number json.Number
 	}
-	stored := &layout.Description{Fields: map[string]string{"": "struct", "Raw": "json:RawMessage", "Number": "string"}}
-	require.Empty(t, jsonLayout[record]().CompareFields(stored, nil))
+	l := jsonLayout[record]()
+	want := map[string]string{"": "struct", "Raw": "json:RawMessage", "Number": "string"}
+	require.Equal(t, want, (*layout.Description)(nil).Add(l, nil).Fields)
+	require.Empty(t, l.CompareFields(&layout.Description{Fields: map[string]string{"Raw": "json:Value"}}, nil))
+}
+
+func TestCheckRejectsBinaryForText(t *testing.T) {
+	d := (*layout.Description)(nil).Add(defaultLayout[of[uuid.UUID]](), nil)
+	id := uuid.Max()
+	record := func(value string) []byte { return msgpack.AppendString([]byte("\x81\xa1F"), value) }
+	require.NoError(t, d.Check("msgpack", record(id.String())))
+	require.ErrorContains(t, d.Check("msgpack", record(string(id[:]))), "text:UUID")
 }
 
 func TestDescriptionIsBounded(t *testing.T) {

@@ -63,7 +63,7 @@ func (l *Layout) unknown(n *node, value []byte, depth int) (paths []string) {
 			f = l.find(n, e.name)
 		}
 		if f == nil {
-			if !l.excludes(n, e.name) {
+			if !n.isOpen && !l.excludes(n, e.name) {
 				add("." + escape(string(e.name[:min(len(e.name), maxNameLen)])))
 			}
 			continue
@@ -119,7 +119,7 @@ func (l *Layout) merge(n *node, changed, decoded, stored []byte, depth int) []by
 	written := l.byName(n, entries)
 	for _, e := range old {
 		f := l.find(n, e.name)
-		isUnknown := n.names != nil && f == nil && !l.excludes(n, e.name)
+		isUnknown := n.names != nil && f == nil && !n.isOpen && !l.excludes(n, e.name)
 
 		// A tag can omit a struct whose known fields are empty, although its unknown ones are not.
 		isOmitted := f != nil && decoded != nil && beforeByName[f.name] == nil && written[f.name] == nil
