@@ -35,7 +35,7 @@ import (
 //	integers, floats          in decimal
 //	time.Duration             in nanoseconds
 //	time.Time                 in RFC 3339 with nanoseconds
-//	net.IP                    as text
+//	net.IP, uuid.UUID         as text, like any type with MarshalText and UnmarshalText but no ScanRedis
 //	encoding.BinaryMarshaler  read by the first of ScanRedis, UnmarshalText and UnmarshalBinary that it has, or else
 //	                          as its underlying type
 //
@@ -46,9 +46,9 @@ import (
 //
 //   - A nil pointer or []byte, and an empty field with omitempty, is removed from the hash. go-redis writes the zero
 //     value for nil, which is then read as such, and leaves the old value of an omitted field in place.
-//   - net.IP, and a type with MarshalText and UnmarshalText but no ScanRedis, such as netip.Addr or a UUID, is written
-//     as text, which Scan can read. go-redis writes the binary form. Get reads that too, unless it happens to be
-//     valid text, which takes precedence as it does in Scan.
+//   - Where Struct writes text, as for net.IP, netip.Addr or a UUID, go-redis writes the binary form if there is one.
+//     Scan can read the text. Get reads the binary form too, unless it happens to be valid text, which takes precedence
+//     as it does in Scan.
 //   - A write returns ErrEncode for a time whose year is not within 0 to 9999, and for a value that would not be
 //     restored from the result of its MarshalBinary method. A time whose offset has seconds is written in UTC.
 type Struct[T any] struct{ handle }

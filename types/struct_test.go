@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 	"time"
+	"uuid"
 
 	"github.com/stretchr/testify/require"
 
@@ -97,6 +98,24 @@ func TestStructStoresNamedTypes(t *testing.T) {
 	got, _, err := types.NewStruct[named](s, "k").Get(ctx)
 	require.NoError(t, err)
 	require.Equal(t, want, got)
+}
+
+func TestStructStoresUUIDAsText(t *testing.T) {
+	const text = "0192f3a4-5b6c-7d8e-9f01-23456789abcd"
+	s, ctx := newStore(t), t.Context()
+	want := hashOf[uuid.UUID]{uuid.MustParse(text)}
+	h := types.NewStruct[hashOf[uuid.UUID]](s, "k")
+	require.NoError(t, h.Set(ctx, want))
+	require.Equal(t, text, must(types.NewHash[string, string](s, "k").Get(ctx, "f")))
+	require.Equal(t, want, must(h.Get(ctx)))
+
+	// The promoted method would omit Name.
+	type named struct {
+		uuid.UUID
+		Name string
+	}
+	err := types.NewStruct[hashOf[named]](s, "k").Set(ctx, hashOf[named]{named{want.F, "name"}})
+	require.ErrorIs(t, err, types.ErrEncode)
 }
 
 func TestStructNeedsNoTagOnLocks(t *testing.T) {

@@ -60,13 +60,15 @@ func newHashField(m reflect.StructField, tag string) (HashField, error) {
 }
 
 // isWritable reports whether a field of type t, which is elem or points to it, has a text. go-redis writes these types,
-// except that it only reads a named number, string or bool without a MarshalBinary method.
+// except that it only reads a named number, string or bool, or a type with MarshalText, without a MarshalBinary method.
 func isWritable(t, elem reflect.Type) bool {
 	switch {
 	case implements[encoding.BinaryMarshaler](t), t == reflect.TypeFor[[]byte](), isIP(t):
 		return true
-	case t.Kind() == reflect.Pointer && t.Name() != "":
+	case t.Kind() == reflect.Pointer && t.Name() != "", isIP(elem):
 		return false
+	case hashFormatOf(elem) == Text:
+		return true
 	}
 	kind := formatOfKind(elem)
 	return kind != Msgpack && kind != Bytes && hashFormatOf(elem) != Binary
