@@ -19,6 +19,7 @@ import (
 //
 // T is the type of the values at the path, which are converted as by the JSON codec. Use [json.RawMessage] for their
 // text. If the path has several matches, a write changes all of them. The methods for TTLs apply to the whole key.
+// A number is stored as a 64-bit integer or a float64. A write returns [ErrEncode] if that would round an integer.
 //
 // A method takes time proportional to the size of the values that it reads or writes, and to the number of values
 // that the path visits. For a path of names and indexes, that number is the path's length.
@@ -170,7 +171,7 @@ func errNoTarget(h *rawHandle, missing string) error {
 }
 
 func (p *documentPath) store(ctx context.Context, h *rawHandle, c jsonCommand, v any) error {
-	text, err := marshal.AppendJSON(nil, v)
+	text, err := marshal.EncodeDocument(v)
 	if err != nil {
 		return errUnencodable(h, v, err)
 	}
@@ -199,7 +200,7 @@ func (p *documentPath) first(
 
 func (p *documentPath) append(ctx context.Context, h *rawHandle, more any) (length int64, err error) {
 	var elements []json.RawMessage
-	text, err := marshal.AppendJSON(nil, more)
+	text, err := marshal.EncodeDocument(more)
 	if err == nil && json.Unmarshal(text, &elements) != nil {
 		err = msgpack.Explain("Append needs a value whose JSON is an array", nil)
 	}

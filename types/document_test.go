@@ -68,6 +68,22 @@ func TestDocumentAddKeepsIntegers(t *testing.T) {
 	}
 }
 
+func TestDocumentRejectsIntegersThatItWouldRound(t *testing.T) {
+	ctx := t.Context()
+	s := newStore(t)
+	d := types.NewDocument[[]any](s, "k")
+	const large = "123456789012345678901234567890"
+	require.NoError(t, d.Set(ctx, []any{large, 1.2345678901234567e20, int64(math.MinInt64), uint64(math.MaxUint64)}))
+
+	for _, n := range []json.Number{large, "18446744073709551617", "-9223372036854775809"} {
+		require.ErrorIs(t, d.Set(ctx, []any{n}), types.ErrEncode)
+		_, err := d.Append(ctx, []any{n})
+		require.ErrorContains(t, err, "would round")
+	}
+	const want = `["` + large + `",1.2345678901234567e20,-9223372036854775808,18446744073709551615]`
+	require.Equal(t, want, string(must(types.NewDocument[json.RawMessage](s, "k").Get(ctx))))
+}
+
 func TestDocumentTellsNullFromMissing(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	member := types.NewDocumentPath[*int](s, "k", "$.a")
