@@ -209,7 +209,10 @@ func FuzzDecode(f *testing.F) {
 		f.Add(encode(m))
 	}
 	f.Fuzz(func(t *testing.T, frame []byte) {
-		for r := range Records(frame) {
+		for r, err := range Records(frame) {
+			if err != nil {
+				break
+			}
 			require.Less(t, len(r.Effects), len(frame))
 		}
 		messages, _ := decode(frame)
