@@ -20,6 +20,8 @@ var (
 	// block and inline match code, which is ignored when looking for links. Code blocks are also ignored for
 	// headings.
 	block, inline = regexp.MustCompile("(?s)```.*?```"), regexp.MustCompile("`[^`\n]+`")
+	// genericCall matches the start of a call such as f[T](x) in indented code, which resembles a link.
+	genericCall = regexp.MustCompile(`\w\[[^\]\n]*\]\(`)
 	// noAnchor matches the characters that are dropped from a heading to form its anchor.
 	noAnchor = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
@@ -41,7 +43,11 @@ func TestLinks(t *testing.T) {
 
 // deadLinks returns the broken links in the named document. The map all holds the text of every document.
 func deadLinks(name string, all map[string]string) (dead []string) {
-	for _, m := range link.FindAllStringSubmatch(inline.ReplaceAllString(block.ReplaceAllString(all[name], ""), ""), -1) {
+	prose := all[name]
+	for _, code := range []*regexp.Regexp{block, inline, genericCall} {
+		prose = code.ReplaceAllString(prose, "")
+	}
+	for _, m := range link.FindAllStringSubmatch(prose, -1) {
 		to := m[1] + m[2]
 		if strings.Contains(to, "://") {
 			continue
