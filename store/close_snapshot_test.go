@@ -287,7 +287,10 @@ func TestHistoryBeforeCloseSnapshotGivesWayOnFullDisk(t *testing.T) {
 		requireResumes(t, s)
 		require.Eventually(t, func() bool {
 			_ = setNoise(t.Context(), s, 0, 0, 10_000)
-			return filesIn(t, d, "*.rlog")[0] != oldest && s.PersistenceStatus().LogErr == nil
+
+			// A listing during a rewrite can miss both the new segment and the old one.
+			segments := filesIn(t, d, "*.rlog")
+			return len(segments) > 0 && segments[0] != oldest && s.PersistenceStatus().LogErr == nil
 		}, testenv.HangTimeout, 5*time.Millisecond)
 		reopenOn(t, s, d)
 	})
