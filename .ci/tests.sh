@@ -11,9 +11,10 @@ module=github.com/residedb/reside
 need_servers() {
 	[ -z "${have_servers:-}" ] || return 0
 	have_servers=1
-	if ! command -v redis-server >/dev/null || ! command -v redis-sentinel >/dev/null || ! command -v prometheus-redis-exporter >/dev/null; then
+	if ! command -v redis-server >/dev/null || ! command -v redis-sentinel >/dev/null || ! command -v prometheus-redis-exporter >/dev/null ||
+		! command -v jq >/dev/null || ! command -v python3 >/dev/null; then
 		DEBIAN_FRONTEND=noninteractive apt-get update -q
-		DEBIAN_FRONTEND=noninteractive apt-get install -qy redis-server redis-tools redis-sentinel prometheus-redis-exporter
+		DEBIAN_FRONTEND=noninteractive apt-get install -qy redis-server redis-tools redis-sentinel prometheus-redis-exporter jq python3
 	fi
 	if ! command -v mount.exfat-fuse >/dev/null || ! command -v mkfs.exfat >/dev/null; then
 		{ apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -qy exfat-fuse exfatprogs; } ||

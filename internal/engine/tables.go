@@ -27,8 +27,11 @@ var ErrDuplicate = errors.New("table: duplicate key or value of a unique index")
 // which nil is a missing one. They run user code.
 type Table interface {
 	// Normalize returns value, a new version of the record old, as the table's codec encodes it. It fails if the type
-	// cannot read value, or lacks one of its fields that old does not have.
+	// cannot read value exactly, if it lacks one of its fields that old does not have, or if value lacks a field of old.
 	Normalize(key, old, value []byte) ([]byte, error)
+
+	// Zero returns a record whose fields have their zero values, or nil if the type has no fields.
+	Zero() []byte
 
 	// Replace replaces the record old by value, and keeps its TTL. A new record gets the given expiration time, in
 	// Unix milliseconds or 0. Replace fails with runner.ErrChanged if the stored record differs from old.

@@ -2,7 +2,6 @@ package debug
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,7 +9,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/table/tagged"
 	"github.com/residedb/reside/internal/table/untyped"
 )
 
@@ -26,29 +24,22 @@ func save(ctx context.Context, t *untyped.Table, typed engine.Table, old untyped
 	if err := checkSyntax(source); err != nil {
 		return err
 	}
-	codec := t.Codec
-	var oldText []byte
+	form := t.Form()
+	codec := form.Codec
 	if old.Exists() {
-		oldText, codec = t.Codec.AppendJSON(nil, old.Value)
+		_, codec = form.Append(nil, old.Value)
 	}
-	value, err := codec.Encode(source)
+	value, err := form.Encode(codec, source)
 	if err != nil {
 		return textError(err.Error())
 	}
 
 	normal, err := typed.Normalize(old.Key, old.Value, value)
 	if err != nil {
-		// The stored types name the field, which a codec may not.
-		return textError(cmp.Or(t.CheckType(codec, value), err).Error())
+		return textError(err.Error())
 	}
 	if len(normal) > maxRecord {
 		return textError("it is larger than " + formatBytes(maxRecord))
-	}
-	if old.Exists() {
-		normalText, _ := codec.AppendJSON(nil, normal)
-		if path := omittedField(bytes.TrimSpace(source), oldText, normalText, 0); path != "" {
-			return textError("the text lacks the field " + path + "; to clear it, set it to null")
-		}
 	}
 	return typed.Replace(ctx, old.Key, old.Value, normal, 0)
 }
@@ -66,33 +57,4 @@ func checkSyntax(source []byte) error {
 		line += bytes.Count(source[:min(max(syntax.Offset-1, 0), int64(len(source)))], []byte("\n"))
 	}
 	return textError(fmt.Sprintf("the text is not JSON: line %d: %v", line, err))
-}
-
-// omittedField returns the path of a field that the JSON value edited lacks, although both the old and the normalized
-// value have it. Saving would silently set it to zero. It returns "" if there is none.
-func omittedField(edited, old, normal []byte, depth int) string {
-	if depth == maxDepth || (depth > 0 && string(edited) == "null") {
-		return ""
-	}
-	valuesOf := func(object []byte) map[string][]byte {
-		values := map[string][]byte{}
-		for _, f := range tagged.Fields(object) {
-			values[f.Name] = f.Value
-		}
-		return values
-	}
-	editedValues := valuesOf(edited)
-	oldValues := valuesOf(old)
-	for _, f := range tagged.Fields(normal) {
-		if oldValues[f.Name] == nil {
-			continue
-		}
-		if editedValues[f.Name] == nil {
-			return f.Name
-		}
-		if inner := omittedField(editedValues[f.Name], oldValues[f.Name], f.Value, depth+1); inner != "" {
-			return f.Name + "." + inner
-		}
-	}
-	return ""
 }

@@ -77,7 +77,7 @@ func recordLink(t *untyped.Table, key []byte) string {
 // records returns one page of the records of t. O(log n + results).
 func (h *Handler) records(ctx context.Context, t *untyped.Table, q url.Values) (*recordsView, error) {
 	v := &recordsView{
-		tableRow: h.tableRowOf(ctx, t), ID: q.Get("id"), KeyType: lineOf(t.KeyType()), ShowValues: h.opts.ShowValues,
+		tableRow: h.tableRowOf(ctx, t), ID: q.Get("id"), KeyType: lineOf(untyped.KeyType(t.Schema)), ShowValues: h.opts.ShowValues,
 		Index: q.Get("index"), Operator: q.Get("op"), Search: q.Get("q"), Reverse: q.Has("reverse"),
 		Operators: []string{opEqual, opStartsWith, opFrom, opTo},
 	}

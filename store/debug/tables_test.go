@@ -202,8 +202,8 @@ func TestCorrectRecord(t *testing.T) {
 			require.Contains(t, plain(result), want)
 			require.Contains(t, draftIn(result), replacement, "the form must keep the text")
 		}
-		for _, partial := range []string{"null", `{"Age":1}`} {
-			require.Contains(t, follow(t, h, link, edited(t, page, "Save", draftIn(page), partial)), "the text lacks the field Email")
+		for partial, want := range map[string]string{"null": "the record is null", `{"Age":1}`: "the text lacks the field Email"} {
+			require.Contains(t, follow(t, h, link, edited(t, page, "Save", draftIn(page), partial)), want)
 		}
 		require.Contains(t, follow(t, h, link, edited(t, page, "Save", "c1@x", strings.Repeat("x", maxRecord))), "larger than 256 KiB")
 		expired := post(h, link, "token=old&"+edited(t, page, "Save", "c1@x", "kept@x")).Body.String()

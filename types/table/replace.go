@@ -7,6 +7,8 @@ import (
 	"weak"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/table/layout"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -75,6 +77,9 @@ func (r replacer) Replace(ctx context.Context, key, old, value []byte, deadline 
 // Normalize implements [engine.Table].
 func (r replacer) Normalize(key, old, value []byte) ([]byte, error) {
 	t := r.table
+	if err := t.checkEdit(old, value); err != nil {
+		return nil, errorf(types.ErrDecode, "%v", err)
+	}
 	if err := t.checkRecord(key, value); err != nil {
 		return nil, err
 	}
@@ -83,7 +88,7 @@ func (r replacer) Normalize(key, old, value []byte) ([]byte, error) {
 		return nil, err
 	}
 
-	// An unknown field is misspelled, unless another release has stored it.
+	// An unknown field is misspelled, unless another release has stored it. A large type is only partly described.
 	var allowed []string
 	if old != nil && t.checkRecord(key, old) == nil {
 		allowed = t.types.layout.Unknown(t.types.withOwnNames(old))
@@ -96,4 +101,31 @@ func (r replacer) Normalize(key, old, value []byte) ([]byte, error) {
 	}
 	// Unlike nil, an empty result is a record.
 	return append([]byte{}, t.types.layout.KeepUnknown(normal, value, t.recode)...), nil
+}
+
+// checkEdit applies the checks of the reside command to value, a new version of old. The decoder alone would pad or cut
+// an array, and set a missing field to zero. The stored description may lack the latest fields, so it uses its own.
+func (t *table) checkEdit(old, value []byte) error {
+	checker := (*layout.Description)(nil).Add(t.types.layout, nil).Checker()
+	value = t.types.withOwnNames(value)
+	if old != nil {
+		old = t.types.withOwnNames(old)
+	}
+	if err := checker.Check(old, value, nil); err != nil {
+		return err
+	}
+	return checker.CheckOmitted(old, value)
+}
+
+// Zero implements [engine.Table].
+func (r replacer) Zero() []byte {
+	empty := []byte("{}")
+	if r.table.types.layout.IsMsgpack() {
+		empty = msgpack.AppendHeader(nil, 0, true)
+	}
+	zero, err := r.table.recode(empty)
+	if err != nil {
+		return nil
+	}
+	return zero
 }

@@ -216,7 +216,8 @@ func (h handle) storeTypes(ctx context.Context, state *inspection) {
 		case isEmpty: // the fields of other types are in no record
 			described = h.describe(s.Types.WithoutFields())
 		default: // its new fields are in no record yet
-			described = s.Types.WithAliases(h.types.layout).WithChecked(h.types.fingerprint, h.key.Names())
+			described = s.Types.WithAliases(h.types.layout).WithNotes(h.types.layout)
+			described = described.WithChecked(h.types.fingerprint, h.key.Names())
 		}
 		return described, !reflect.DeepEqual(described, s.Types)
 	}

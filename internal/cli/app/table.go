@@ -64,6 +64,7 @@ func allowFlags(to *records.Allow) []cli.Flag {
 		boolFlag(&to.Duplicates, "allow-duplicates", "write although a unique index cannot be checked"),
 		boolFlag(&to.Pending, "allow-pending", "leave more than 256 records for the program to index"),
 		boolFlag(&to.Mismatch, "allow-mismatch", "write records that do not fit the table's stored types"),
+		boolFlag(&to.Replace, "replace", "replace a whole record, and clear the fields that are not given; or create it"),
 	}
 }
 
@@ -124,11 +125,10 @@ func (a *app) tableImport() *cli.Command {
 
 func (a *app) tableSet() *cli.Command {
 	var allow records.Allow
-	var replace bool
 	return a.tableCommand("set STORE TABLE KEY JSON", "change the given fields of a record",
 		func(ctx context.Context, o *records.Options, args []string) error {
-			return o.Set(ctx, args[0], args[1], args[2], args[3], replace, allow)
-		}, append(allowFlags(&allow), boolFlag(&replace, "replace", "replace the whole record, or create it"))...)
+			return o.Set(ctx, args[0], args[1], args[2], args[3], allow)
+		}, allowFlags(&allow)...)
 }
 
 func (a *app) tableRemove() *cli.Command {

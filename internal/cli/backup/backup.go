@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/base/timetext"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/file"
@@ -49,12 +50,12 @@ func ParsePoint(position int64, timeText string) (p store.Point, err error) {
 	return p, err
 }
 
-// ParseTime parses a time as console.ParseTime does, or a ten-digit Unix time in seconds.
+// ParseTime parses a time as timetext.Parse does, or a ten-digit Unix time in seconds.
 func ParseTime(s string) (time.Time, error) {
 	if seconds, err := strconv.ParseUint(s, 10, 64); err == nil && len(s) == len("1700000000") { // the length rules out a date or milliseconds
 		return time.Unix(int64(seconds), 0), nil
 	}
-	t, err := console.ParseTime(s)
+	t, err := timetext.Parse(s)
 	if err != nil {
 		return t, console.Usagef("invalid time %q: use RFC 3339 with a time zone, such as 2026-11-29T12:00:00Z, or Unix seconds", s)
 	}

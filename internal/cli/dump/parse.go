@@ -13,9 +13,11 @@ import (
 
 // A Parser reads JSON records, which may be separated by any white space or be the elements of an array.
 //
-// It finds the boundaries of the records itself. The errors of a json.Decoder, their offsets and the input that the
-// decoder has consumed by then differ between versions of Go.
+// It finds the boundaries of the records itself, because a json.Decoder neither counts lines nor limits a value's size.
 type Parser struct {
+	// MaxObject is the length of the longest object. The default is no limit.
+	MaxObject int
+
 	in     *bufio.Reader
 	line   int // the number of the line that contains the next byte
 	state  parserState
@@ -41,7 +43,7 @@ func NewParser(text io.Reader) *Parser {
 // record.
 func (p *Parser) next() (l record, at int, err error) {
 	object, at, err := p.NextObject()
-	if err != nil && !errors.As(err, new(notObjectError)) {
+	if err != nil && !errors.As(err, new(NotObjectError)) {
 		return l, 0, err // it has the number of its line
 	}
 	if err == nil {
@@ -53,10 +55,10 @@ func (p *Parser) next() (l record, at int, err error) {
 	return l, at, err
 }
 
-// A notObjectError names the type of a value that should be an object.
-type notObjectError string
+// A NotObjectError describes the text that is in the place of an object.
+type NotObjectError string
 
-func (e notObjectError) Error() string { return "expected a JSON object, got " + string(e) }
+func (e NotObjectError) Error() string { return "expected a JSON object, got " + string(e) }
 
 // NextObject returns the next JSON object, which is valid until the next call. It also returns the number of the line
 // on which that begins, or 0 after an error between objects. It returns io.EOF after the last object.
@@ -66,15 +68,17 @@ func (p *Parser) NextObject() (object []byte, at int, err error) {
 		return nil, 0, err
 	}
 	at = p.line
+	if first == ',' || first == ']' {
+		return nil, 0, fmt.Errorf("line %d: invalid character %q", at, first)
+	}
 	if first != '{' {
-		var value json.RawMessage
-		if err := json.NewDecoder(p.in).Decode(&value); err != nil {
-			return nil, at, withLineNumber(at, err)
-		}
-		return nil, at, notObjectError(kindOf(value))
+		return nil, at, p.describeLine()
 	}
 
 	object, readErr := p.readObject()
+	if readErr == errTooLong {
+		return nil, at, fmt.Errorf("line %d: the object is longer than %d MiB", at, p.MaxObject>>20)
+	}
 	if readErr != nil || !json.Valid(object) {
 		return nil, at, p.explain(object, at, readErr)
 	}
@@ -82,6 +86,27 @@ func (p *Parser) NextObject() (object []byte, at int, err error) {
 		return nil, at, err
 	}
 	return object, at, nil
+}
+
+// describeLine returns the error for the rest of a line that should be an object. It reads only its start.
+func (p *Parser) describeLine() error {
+	start, err := p.in.Peek(4 << 10)
+	if err != nil && err != io.EOF {
+		return err
+	}
+	start, _, _ = bytes.Cut(start, []byte("\n"))
+	hasFields := bytes.ContainsAny(start, ",;\t") && !bytes.Contains(start, []byte("{"))
+	switch {
+	case bytes.IndexByte(start, 0) >= 0:
+		return NotObjectError("binary data, or UTF-16 without a byte order mark")
+	case hasFields && p.state == outsideArray:
+		return NotObjectError("what looks like CSV")
+	}
+	var value json.RawMessage
+	if err := json.NewDecoder(bytes.NewReader(start)).Decode(&value); err != nil && err != io.ErrUnexpectedEOF {
+		return NotObjectError("other text")
+	}
+	return NotObjectError(kindOf(start))
 }
 
 // checkUTF8 returns an error if object, which begins on the given line, is not valid UTF-8. Package json would silently
@@ -126,40 +151,78 @@ func (p *Parser) skipToValue() (byte, error) {
 	}
 }
 
-// readObject reads up to the brace that closes the next object, without validating it. It stops early at a line break
-// in a string, which is never valid. After an error it returns the bytes read so far. The result is valid until the
-// next call.
-func (p *Parser) readObject() ([]byte, error) {
+var errTooLong = errors.New("dump: internal signal: the object is too long")
+
+// chunkLen is the size of the pieces of a long object. One growing slice would take more than twice the memory.
+const chunkLen = 1 << 20
+
+// readObject reads up to the brace that closes the next object, without validating it. After an error it returns the
+// bytes read so far, unless that is errTooLong. The result is valid until the next call.
+func (p *Parser) readObject() (object []byte, err error) {
 	p.object = p.object[:0]
-	depth := 0
-	var inString, escaped bool
-	for {
-		c, err := p.in.ReadByte()
-		if err != nil {
-			return p.object, err
+	var chunks [][]byte
+	var s objectScanner
+	for length := 0; !s.ended; {
+		if _, err = p.in.Peek(1); err != nil {
+			break
 		}
-		p.object = append(p.object, c)
+		buffered, _ := p.in.Peek(p.in.Buffered())
+		piece := buffered[:s.scan(buffered)]
+		length += len(piece)
+		if p.MaxObject > 0 && length > p.MaxObject {
+			return nil, errTooLong
+		}
+		if len(p.object)+len(piece) > chunkLen {
+			chunks = append(chunks, p.object)
+			p.object = make([]byte, 0, chunkLen)
+		}
+		p.object = append(p.object, piece...)
+		p.line += bytes.Count(piece, []byte("\n"))
+		_, _ = p.in.Discard(len(piece))
+	}
+	if chunks == nil {
+		return p.object, err
+	}
+	return bytes.Join(append(chunks, p.object), nil), err
+}
+
+// An objectScanner finds the end of an object.
+type objectScanner struct {
+	depth             int
+	inString, escaped bool
+	afterValue        bool // only white space has followed the last value
+	ended             bool
+}
+
+// scan returns the number of bytes at the start of b that belong to the object. So that a missing quote or brace does
+// not make it read the rest of the input, it also ends at a line break in a string, and at an object that directly
+// follows a value. Neither is valid.
+func (s *objectScanner) scan(b []byte) int {
+	for i, c := range b {
 		switch {
-		case c == '\n':
-			p.line++
-			if inString {
-				return p.object, nil
-			}
-		case escaped:
-			escaped = false
-		case c == '"':
-			inString = !inString
-		case inString:
-			escaped = c == '\\'
+		case s.inString && c == '\n':
+			s.ended = true
+		case s.escaped:
+			s.escaped = false
+		case s.inString:
+			s.inString = c != '"'
+			s.escaped = c == '\\'
 		case c == '{':
-			depth++
+			s.depth++
+			s.ended = s.afterValue
 		case c == '}':
-			depth--
-			if depth == 0 {
-				return p.object, nil
-			}
+			s.depth--
+			s.ended = s.depth == 0
+			s.afterValue = true
+		case c > ' ':
+			s.inString = c == '"'
+			s.afterValue = c != ':' && c != ',' && c != '['
+		}
+		if s.ended {
+			return i + 1
 		}
 	}
+	return len(b)
 }
 
 // explain returns the first problem of an invalid or incomplete object that begins on the given line. The parameter

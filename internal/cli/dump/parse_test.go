@@ -8,6 +8,8 @@ import (
 	"testing/iotest"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // parseAll returns the lines on which the records of in begin, and the error that ends them.
@@ -48,12 +50,15 @@ func TestParserReportsLineOfError(t *testing.T) {
 		"[{},\n]":                      "line 2: invalid character ']'",
 		"[\n,{}]":                      "line 2: invalid character ','",
 		"{}\n]":                        "line 2: invalid character ']'",
-		"{}\ntext":                     "line 2: invalid character 'e'",
+		"{}\ntext":                     "got other text",
 		"{\"key\":\"a\"\n{}\n{}\n":     "line 2: invalid character '{'",
 		"\n{\"key\":\"a}\n{}\n":        "line 2: invalid character '\\n'",
 		"{\n\"value\":[1,\n\n2}\n\n{}": "line 4: invalid character '}'",
 		"{\"key\":\n\"\\x\"\n}":        "line 2: invalid",
 		"{}\n{\n\"key\":\"\xfc\"}":     "line 3: invalid UTF-8",
+		"name;price\nlamp;30":          "got what looks like CSV",
+		"\"name\",\"price\"":           "got what looks like CSV",
+		"a\x00b\x00":                   "got binary data",
 		"[[]]":                         "got array",
 	} {
 		_, err := parseAll(iotest.OneByteReader(strings.NewReader(text)))
@@ -67,4 +72,36 @@ func TestParserReturnsReadError(t *testing.T) {
 		_, err := parseAll(io.MultiReader(strings.NewReader(text), iotest.ErrReader(failure)))
 		require.ErrorIs(t, err, failure, text)
 	}
+}
+
+// endless is a reader that repeats its text.
+type endless string
+
+func (e endless) Read(b []byte) (int, error) {
+	return copy(b, strings.Repeat(string(e), len(b)/len(e))), nil
+}
+
+func TestParserStopsInEndlessInput(t *testing.T) {
+	const limit = 8 << 20
+	for start, c := range map[string]struct{ rest, want string }{
+		`{"value":"`:  {"x", "line 1: the object is longer than 8 MiB"},
+		`{"value":[`:  {"1,\n", "line 1: the object is longer than 8 MiB"},
+		`{"key":1`:    {"\n{}", "line 2: invalid character '{'"},
+		`"`:           {"x", "got string"},
+		`{"value":{}`: {"\n{}", "line 2: invalid character '{'"},
+	} {
+		p := NewParser(io.MultiReader(strings.NewReader(start), endless(c.rest)))
+		p.MaxObject = limit
+		var err error
+		allocated := testenv.Allocated(func() { _, _, err = p.NextObject() })
+		require.ErrorContains(t, err, c.want, start)
+		require.Less(t, allocated, int64(3*limit), "the reader allocates one of these")
+	}
+}
+
+func TestParserReadsLongObject(t *testing.T) {
+	want := `{"value":"` + strings.Repeat(`a\"}`, chunkLen) + `"}`
+	got, _, err := NewParser(strings.NewReader(want + "{}")).NextObject()
+	require.NoError(t, err)
+	require.Equal(t, want, string(got))
 }

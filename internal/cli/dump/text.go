@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/residedb/reside/internal/base/timetext"
 	"github.com/residedb/reside/internal/cli/console"
 )
 
@@ -62,7 +63,7 @@ func (m *timestamp) UnmarshalJSON(b []byte) error {
 	if b[0] == '"' {
 		s, err := unquote(b)
 		if err == nil {
-			m.Time, err = console.ParseTime(s)
+			m.Time, err = timetext.Parse(s)
 		}
 		return err
 	}

@@ -70,7 +70,7 @@ func (s source) summarize(ctx context.Context, name engine.TableName) (summary, 
 	if err != nil {
 		return sum, err
 	}
-	sum.Key = t.KeyType()
+	sum.Key = untyped.KeyType(t.Schema)
 	sum.Codec = t.CodecName()
 	sum.Records = t.Len
 	for _, x := range t.Indexes {
@@ -90,14 +90,15 @@ func (s summary) String() string {
 		return name + ": corrupt: " + s.Problem
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s, %s, key (%s), codec %s", name, count(s.Records, "record"), size(s.Bytes), s.Key, s.Codec)
+	fmt.Fprintf(&b, "%s: %s, %s, key (%s), codec %s", name, count(s.Records, "record"), size(s.Bytes),
+		console.Text(s.Key), console.Text(s.Codec))
 	for _, x := range s.Indexes {
 		kind := "index"
 		if x.Unique {
 			kind = "unique index"
 		}
-		fmt.Fprintf(&b, "\n  %s %s (%s): %s", kind, console.Text(x.Name), strings.ReplaceAll(x.Type, ",", ", "),
-			count(x.Entries, "value"))
+		fmt.Fprintf(&b, "\n  %s %s (%s): %s", kind, console.Text(x.Name),
+			console.Text(strings.ReplaceAll(x.Type, ",", ", ")), count(x.Entries, "value"))
 		if x.Pending > 0 {
 			fmt.Fprintf(&b, ", %s", count(x.Pending, "pending record"))
 		}

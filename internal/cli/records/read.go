@@ -1,16 +1,13 @@
 package records
 
 import (
-	"bufio"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/residedb/reside/internal/cli/console"
-	"github.com/residedb/reside/internal/cli/file"
-	"github.com/residedb/reside/internal/table/tagged"
 	"github.com/residedb/reside/internal/table/untyped"
 )
 
@@ -34,7 +31,7 @@ func (o *Options) Get(ctx context.Context, place, table, keyText string) error {
 
 // printRecord writes r to w as a line of an export.
 func printRecord(w io.Writer, t *untyped.Table, r untyped.Record) error {
-	_, err := console.Escaping(w).Write(append(t.AppendRecord(make([]byte, 0, 256), r), '\n'))
+	_, err := console.Escaping(w).Write(append(t.AppendLine(make([]byte, 0, 256), r), '\n'))
 	return err
 }
 
@@ -46,35 +43,72 @@ type Search struct {
 	Limit                       int // 0 for none
 }
 
-// Find prints the records that search selects. It returns a console.AnswerError if there are none.
+// Find prints the records that search selects. It returns a console.AnswerError if there are none, and another
+// error if it cannot tell.
 func (o *Options) Find(ctx context.Context, place, table string, search Search) error {
 	return o.read(ctx, place, with(ctx, table, func(t *untyped.Table) error {
-		q, err := o.query(t, search)
+		q, err := queryFor(t, search)
 		if err != nil {
 			return err
 		}
 		result, err := o.printRange(ctx, o.Console, t, q, search.Limit)
-		if err == nil && result == (printed{}) {
+		if err := cmp.Or(err, result.err()); err != nil {
+			return err
+		}
+		if err := checkComplete(ctx, t, search, result.records); err != nil {
+			return err
+		}
+		if result.records == 0 {
 			return console.AnswerError("no record was found")
 		}
-		return cmp.Or(err, result.err())
+		return nil
 	}))
 }
 
-// query returns the query for search, and reports the records that it cannot find.
-func (o *Options) query(t *untyped.Table, search Search) (untyped.Query, error) {
+// maxShownPending is the number of pending records whose keys an error shows.
+const maxShownPending = 5
+
+// checkComplete returns an error if a search that has found n records may have missed others.
+func checkComplete(ctx context.Context, t *untyped.Table, search Search, n int64) error {
+	if search.Index == "" {
+		return nil
+	}
+	x, err := t.Index(search.Index)
+	if err != nil {
+		return err
+	}
+	if isOnlyMatch := n > 0 && x.Unique && search.Equal != nil && !strings.Contains(x.Type, ","); isOnlyMatch {
+		return nil
+	}
+	if x.Building {
+		return fmt.Errorf("the search is incomplete, because the index %q is being built", x.Name)
+	}
+	if x.Pending == 0 {
+		return nil
+	}
+
+	pending, err := t.Page(ctx, x.PendingRecords(), 0, maxShownPending)
+	if err != nil {
+		return err
+	}
+	var keys []string
+	for _, r := range pending.Records {
+		keys = append(keys, string(t.AppendKey(nil, r.Key)))
+	}
+	if x.Pending > maxShownPending {
+		keys = append(keys, "...")
+	}
+	return fmt.Errorf("the search is incomplete: it omits %s, which only a program can add to the index %q; keys: %s",
+		count(x.Pending, "pending record"), x.Name, strings.Join(keys, ", "))
+}
+
+// queryFor returns the query for search.
+func queryFor(t *untyped.Table, search Search) (untyped.Query, error) {
 	q := t.ByKey()
 	if search.Index != "" {
 		x, err := t.Index(search.Index)
 		if err != nil {
 			return q, console.UsageError(err.Error())
-		}
-		if x.Pending > 0 {
-			o.Notef("warning: the search omits %s, which a program with the index %q has yet to add to it",
-				count(x.Pending, "pending record"), x.Name)
-		}
-		if x.Building {
-			o.Notef("warning: the index %q is being built, so the search may omit records", x.Name)
 		}
 		q = x.All()
 	}
@@ -147,50 +181,4 @@ func (o *Options) printRange(
 		}
 	}
 	return p, nil
-}
-
-// A header is the first line of an export. Each further line is a record; see [untyped.Decoder.AppendRecord].
-type header struct {
-	Table   console.Text    `json:"table"` // for the reader; an import ignores it
-	Codec   tagged.Codec    `json:"codec"`
-	Counter int64           `json:"counter,omitzero"`
-	Schema  json.RawMessage `json:"schema"`
-}
-
-// Export writes a table to the named file as JSON Lines.
-func (o *Options) Export(ctx context.Context, place, table, outFile string) error {
-	return o.read(ctx, place, with(ctx, table, func(t *untyped.Table) error {
-		first, err := console.Marshal(header{console.Text(table), t.Codec, t.Counter, t.Schema.Encode()})
-		if err != nil {
-			return err
-		}
-		if t.Problem != nil {
-			return t.Problem
-		}
-
-		var result printed
-		write := func(w io.Writer) (err error) {
-			if _, err := w.Write(append(first, '\n')); err != nil {
-				return err
-			}
-			result, err = o.printRange(ctx, w, t, t.ByKey(), 0)
-			return err
-		}
-		if outFile == "-" { // the console has a buffer unless it is a terminal
-			err = write(o.Console)
-		} else {
-			err = saveBuffered(outFile, write)
-		}
-		return cmp.Or(err, result.err())
-	}))
-}
-
-func saveBuffered(name string, write func(io.Writer) error) error {
-	return file.Save(name, nil, func(w io.Writer) error {
-		buffered := bufio.NewWriterSize(w, 64<<10)
-		if err := write(buffered); err != nil {
-			return err
-		}
-		return buffered.Flush()
-	})
 }

@@ -17,18 +17,26 @@ type Allow struct {
 	Duplicates bool // a unique index cannot be enforced
 	Pending    bool // more than maxPending records may be pending
 	Mismatch   bool // a record need not fit the stored types
+	Replace    bool // a record replaces the stored one as a whole, also the fields that it lacks
 }
 
 // maxPending is the number of pending records up to which a query of package table needs no write.
 const maxPending = 256
 
-// checkType returns an error if an encoded record does not fit the stored types of t, unless that is allowed.
-func (a Allow) checkType(t *untyped.Table, codec tagged.Codec, value []byte) error {
-	if a.Mismatch {
-		return nil
+const replaceHint = " (to replace the whole record, use --replace)"
+
+// check returns an error if r needs a flag that is not set to replace old, which may not exist. isKnown reports the
+// tokens of mismatches that need none, and may be nil.
+func (a Allow) check(t *untyped.Table, old, r untyped.Record, isKnown func(token string) bool) error {
+	if !a.Mismatch {
+		if err := t.Check(old, r, isKnown); err != nil {
+			return fmt.Errorf("%w (to write it anyway, use --allow-mismatch)", err)
+		}
 	}
-	if err := t.CheckType(codec, value); err != nil {
-		return fmt.Errorf("%w (to write it anyway, use --allow-mismatch)", err)
+	if !a.Replace {
+		if err := t.CheckOmitted(old, r); err != nil {
+			return fmt.Errorf("%w"+replaceHint, err)
+		}
 	}
 	return nil
 }
@@ -61,9 +69,9 @@ func (a Allow) checkIndexes(t *untyped.Table) error {
 	return console.UsageError("nothing was changed:" + unique + behind)
 }
 
-// Set changes the members of a record that the JSON text valueText has or, if replace is set, stores that as the whole
-// record. It keeps the record's TTL, and prints the result.
-func (o *Options) Set(ctx context.Context, place, table, keyText, valueText string, replace bool, allow Allow) error {
+// Set changes the members of a record that the JSON text valueText has or, if allow.Replace is set, stores that as the
+// whole record. It keeps the record's TTL, and prints the result.
+func (o *Options) Set(ctx context.Context, place, table, keyText, valueText string, allow Allow) error {
 	if err := json.Unmarshal([]byte(valueText), new(json.RawMessage)); err != nil {
 		return console.Usagef(`the value is not JSON, such as '{"Name":"Ada"}': %v`, err)
 	}
@@ -75,7 +83,7 @@ func (o *Options) Set(ctx context.Context, place, table, keyText, valueText stri
 		result := untyped.Record{Key: key}
 		change := func(old untyped.Record) (_ []byte, err error) {
 			result.Deadline = old.Deadline
-			result.Value, err = changeValue(t, old, []byte(valueText), replace, allow)
+			result.Value, err = changeValue(t, old, []byte(valueText), allow)
 			return result.Value, err
 		}
 
@@ -97,36 +105,44 @@ func (o *Options) Set(ctx context.Context, place, table, keyText, valueText stri
 }
 
 // changeValue returns the encoded value that Set stores instead of old.
-func changeValue(t *untyped.Table, old untyped.Record, patch []byte, replace bool, allow Allow) ([]byte, error) {
-	switch {
-	case old.Err != nil:
+func changeValue(t *untyped.Table, old untyped.Record, patch []byte, allow Allow) ([]byte, error) {
+	if old.Err != nil {
 		return nil, old.Err
-	case replace:
-		return encodeChecked(t, t.Codec, patch, allow)
-	case !old.Exists():
-		return nil, console.AnswerError("the record does not exist; to create it, use --replace")
+	}
+	form := t.Form()
+	text := patch
+	codec := form.Codec
+	if !allow.Replace {
+		var err error
+		if text, codec, err = applyPatch(form, old, patch); err != nil {
+			return nil, err
+		}
 	}
 
-	current, codec := t.Codec.AppendJSON(nil, old.Value)
-	if tagged.Fields(current) != nil && !bytes.HasPrefix(bytes.TrimSpace(patch), []byte("{")) {
-		return nil, console.UsageError("the value is not a JSON object; to replace the whole record, use --replace")
-	}
-	merged, err := tagged.Merge(current, patch)
+	value, err := form.Encode(codec, text)
 	if err != nil {
 		return nil, console.Usagef("invalid value: %v", err)
 	}
-	return encodeChecked(t, codec, merged, allow)
-}
-
-func encodeChecked(t *untyped.Table, codec tagged.Codec, text []byte, allow Allow) ([]byte, error) {
-	value, err := codec.Encode(text)
-	if err == nil {
-		err = allow.checkType(t, codec, value)
-	}
-	if err != nil {
+	if err := allow.check(t, old, untyped.Record{Key: old.Key, Value: value}, nil); err != nil {
 		return nil, console.Usagef("invalid value: %v", err)
 	}
 	return value, nil
+}
+
+// applyPatch returns the text of old with the members of patch, and the codec of that text.
+func applyPatch(form tagged.Form, old untyped.Record, patch []byte) ([]byte, tagged.Codec, error) {
+	if !old.Exists() {
+		return nil, "", console.AnswerError("the record does not exist; to create it, use --replace")
+	}
+	current, codec := form.Append(nil, old.Value)
+	if tagged.Fields(current) != nil && !bytes.HasPrefix(bytes.TrimSpace(patch), []byte("{")) {
+		return nil, "", console.UsageError("the value is not a JSON object; to replace the whole record, use --replace")
+	}
+	merged, err := tagged.Merge(current, patch)
+	if err != nil {
+		return nil, "", console.Usagef("invalid value: %v", err)
+	}
+	return merged, codec, nil
 }
 
 // Remove removes a record, and prints it.

@@ -1,9 +1,11 @@
 package layout
 
 import (
+	"encoding/json"
 	"fmt"
 	"hash/crc32"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"unicode"
@@ -21,9 +23,19 @@ type Description struct {
 	Fields map[string]string `json:"fields"`
 	// Aliases has the earlier name of each renamed field, by its path.
 	Aliases map[string]string `json:"aliases,omitempty"`
+	// Notes refines some of the kinds in JSON, with words that are separated by "|", by the path of their part. They are
+	// not kinds, because release e8c63f24 would take them for a changed type.
+	Notes map[string]string `json:"notes,omitempty"`
 	// Checked has the fingerprints of the latest types that matched the table when they were opened, oldest first.
 	Checked []string `json:"checked,omitempty"`
 }
+
+// The notes. They are stored.
+const (
+	noteNumber = "number" // the string is a json.Number
+	noteString = "string" // it has also been a plain string
+	noteOpen   = "open"   // the struct takes any name
+)
 
 // Limits for the size of a description. Each call on a server compares the schema.
 const (
@@ -84,7 +96,7 @@ func unescape(step string) []byte {
 	return name
 }
 
-// flatten sets l.kinds and l.aliases. It visits the outer fields first, and does not enter a type within itself.
+// flatten sets l.kinds, l.aliases and l.notes. It visits the outer fields first, and does not enter a type within itself.
 func (l *Layout) flatten() {
 	type visit struct {
 		path  string
@@ -93,9 +105,16 @@ func (l *Layout) flatten() {
 	}
 	l.kinds = map[string]string{}
 	l.aliases = map[string]string{}
+	l.notes = map[string]string{}
 	for queue := []visit{{"", l.root, nil}}; len(queue) > 0 && len(l.kinds) < maxPaths; queue = queue[1:] {
 		v := queue[0]
 		l.kinds[v.path] = v.node.kind
+		if v.node.isOpen {
+			l.notes[v.path] = noteOpen
+		}
+		if l.codec == codecJSON && v.node.typ == reflect.TypeFor[json.Number]() {
+			l.notes[v.path] = noteNumber
+		}
 		if slices.Contains(v.outer, v.node) {
 			continue
 		}
@@ -165,14 +184,38 @@ func (d *Description) Add(l *Layout, key []string) *Description {
 	}
 
 	for path, kind := range l.kinds {
-		stored, ok := sum.Fields[path]
-		if !ok {
-			sum.Fields[path] = kind
-		} else if !slices.Contains(strings.Split(stored, "|"), kind) {
-			sum.Fields[path] = stored + "|" + kind
+		addWord(sum.Fields, path, kind)
+	}
+	return sum.WithAliases(l).WithNotes(l)
+}
+
+// addWord adds word to those that m has for path.
+func addWord(m map[string]string, path, word string) {
+	stored, ok := m[path]
+	if !ok {
+		m[path] = word
+	} else if !slices.Contains(strings.Split(stored, "|"), word) {
+		m[path] = stored + "|" + word
+	}
+}
+
+// WithNotes returns d with the notes of l.
+func (d *Description) WithNotes(l *Layout) *Description {
+	if len(l.notes) == 0 && len(d.Notes) == 0 {
+		return d
+	}
+	changed := *d
+	changed.Notes = map[string]string{}
+	maps.Copy(changed.Notes, d.Notes)
+	for path := range d.Notes {
+		if l.kinds[path] == kindString && l.notes[path] == "" {
+			addWord(changed.Notes, path, noteString)
 		}
 	}
-	return sum.WithAliases(l)
+	for path, note := range l.notes {
+		addWord(changed.Notes, path, note)
+	}
+	return &changed
 }
 
 // WithAliases returns d with the aliases of l.

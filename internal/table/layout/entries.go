@@ -31,17 +31,21 @@ func (l *Layout) open(n *node, value []byte) (c cursor, ok bool) {
 	if !wantsMap && n.elem == nil {
 		return c, false
 	}
-	if l.codec != codecJSON {
-		c.left, c.isMap, c.rest, ok = msgpack.CutHeader(value)
-		return c, ok && c.isMap == wantsMap
-	}
+	c, ok = openValue(l.codec, value)
+	return c, ok && c.isMap == wantsMap
+}
 
-	start := "["
-	if wantsMap {
-		start = "{"
+// openValue returns a cursor for a value in MessagePack or JSON. ok is false unless that is a map or an array.
+func openValue(codec string, value []byte) (c cursor, ok bool) {
+	if codec != codecJSON {
+		c.left, c.isMap, c.rest, ok = msgpack.CutHeader(value)
+		return c, ok
 	}
-	rest, ok := bytes.CutPrefix(bytes.TrimLeft(value, " \t\r\n"), []byte(start))
-	return cursor{rest: rest, isMap: wantsMap, isJSON: true}, ok
+	value = bytes.TrimLeft(value, " \t\r\n")
+	if len(value) == 0 || (value[0] != '[' && value[0] != '{') {
+		return c, false
+	}
+	return cursor{rest: value[1:], isMap: value[0] == '{', isJSON: true}, true
 }
 
 // next returns the next entry. ok is false at the end.

@@ -48,6 +48,7 @@ type Layout struct {
 
 	kinds   map[string]string // by path; see Description.Fields
 	aliases map[string]string // see Description.Aliases
+	notes   map[string]string // see Description.Notes
 }
 
 // A node describes a type, or the type that a pointer refers to. Recursive types form cycles.

@@ -200,7 +200,7 @@ func TestJSONOfVersion2FitsItsDescription(t *testing.T) {
 
 	l := jsonLayout[record]()
 	require.Empty(t, l.Unknown(encoded))
-	require.NoError(t, (*layout.Description)(nil).Add(l, nil).Check("json", encoded))
+	require.NoError(t, (*layout.Description)(nil).Add(l, nil).Checker().Check(nil, encoded, nil))
 }
 
 func TestJSONFallbackHoldsUnknownFields(t *testing.T) {
@@ -236,8 +236,8 @@ func TestCheckRejectsBinaryForText(t *testing.T) {
 	d := (*layout.Description)(nil).Add(defaultLayout[of[uuid.UUID]](), nil)
 	id := uuid.Max()
 	record := func(value string) []byte { return msgpack.AppendString([]byte("\x81\xa1F"), value) }
-	require.NoError(t, d.Check("msgpack", record(id.String())))
-	require.ErrorContains(t, d.Check("msgpack", record(string(id[:]))), "text:UUID")
+	require.NoError(t, d.Checker().Check(nil, record(id.String()), nil))
+	require.ErrorContains(t, d.Checker().Check(nil, record(string(id[:])), nil), "text:UUID")
 }
 
 func TestDescriptionIsBounded(t *testing.T) {
@@ -278,8 +278,15 @@ func FuzzRecord(f *testing.F) {
 		for l, codec := range codecs {
 			unknown := l.Unknown(stored)
 			l.Rename(stored)
+			checker := (*layout.Description)(nil).Add(l, nil).Checker()
+			mismatches := checker.Mismatches(stored)
+			for _, other := range [][]byte{packed, indented} {
+				_ = checker.CheckOmitted(stored, other)
+				_ = checker.CheckOmitted(other, stored)
+			}
 			value, err := codec.Decode(stored)
 			if err != nil {
+				require.NotEmpty(t, mismatches, "the check must reject a record that cannot be decoded: %v", err)
 				continue
 			}
 			encoded, err := codec.Append(nil, value)

@@ -149,8 +149,15 @@ func Fields(value []byte) []Member {
 func Merge(value, patch []byte) ([]byte, error) { return merge(value, bytes.TrimSpace(patch), 0) }
 
 func merge(value, patch []byte, depth int) ([]byte, error) {
+	if _, _, isTagged := cutTag(patch); isTagged || patch[0] != '{' {
+		return patch, nil
+	}
+	tag, content, _ := cutTag(value)
+	if tag == tagMap || (tag == tagJSON && bytes.HasPrefix(content, []byte(`"{`))) { // its other entries would be lost
+		return nil, fmt.Errorf("the stored value has the tag %q; give all of it, with that tag", tag)
+	}
 	members := Fields(value)
-	if _, _, isTagged := cutTag(patch); members == nil || isTagged || patch[0] != '{' {
+	if members == nil {
 		return patch, nil
 	}
 	if depth == maxDepth {
@@ -166,8 +173,9 @@ func merge(value, patch []byte, depth int) ([]byte, error) {
 			members = append(members, change)
 			continue
 		}
-		if members[i].Value, err = merge(members[i].Value, change.Value, depth+1); err != nil {
-			return nil, err
+		members[i].Value, err = merge(members[i].Value, change.Value, depth+1)
+		if err != nil {
+			return nil, inMember(change.Name, err)
 		}
 	}
 

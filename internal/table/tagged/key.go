@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/residedb/reside/internal/table/tuple"
 )
@@ -70,6 +71,9 @@ type Prefix struct {
 	Bytes          []byte
 	IsWhole        bool // it has all fields
 	EndsWithString bool
+
+	// Last is like Bytes, but if the last field is a date, it has the end of that day.
+	Last []byte
 }
 
 // EncodeKey is the inverse of AppendKey. value must be valid JSON.
@@ -107,14 +111,38 @@ func ParsePrefix(shape, text string) (Prefix, error) {
 		}
 		return encodePrefix(shape, value)
 	}
-	b, err := tuple.AppendText(nil, names[0], text)
-	return Prefix{b, len(names) == 1, names[0] == tuple.String}, err
+	p := Prefix{IsWhole: len(names) == 1}
+	err := p.add(names[0], text)
+	return p, err
+}
+
+// add appends a field with the named encoding to p.
+func (p *Prefix) add(name, text string) (err error) {
+	start := len(p.Bytes)
+	p.EndsWithString = name == tuple.String
+	day, isDate := parseDate(text)
+	if name == tuple.Time {
+		t, err := parseTime(text)
+		if err != nil {
+			return err
+		}
+		text = t.Format(time.RFC3339Nano)
+	}
+	p.Bytes, err = tuple.AppendText(p.Bytes, name, text)
+	p.Last = p.Bytes
+	if err != nil || name != tuple.Time || !isDate {
+		return err
+	}
+	end := day.AddDate(0, 0, 1).Add(-time.Nanosecond)
+	p.Last, err = tuple.AppendText(p.Bytes[:start:start], name, end.Format(time.RFC3339Nano))
+	return err
 }
 
 func encodePrefix(shape string, value []byte) (p Prefix, err error) {
 	if tag, content, ok := cutTag(value); ok && tag == tagKey {
 		p.IsWhole = true
 		p.Bytes, err = decodeBase64(content)
+		p.Last = p.Bytes
 		return p, err
 	}
 	names := tuple.Fields(shape)
@@ -127,22 +155,22 @@ func encodePrefix(shape string, value []byte) (p Prefix, err error) {
 	}
 
 	for i, field := range fields {
-		p.Bytes, err = encodeKeyField(p.Bytes, names[i], field)
+		err := p.addJSON(names[i], field)
 		if err != nil && len(names) > 1 {
 			return p, fmt.Errorf("field %d: %w", i+1, err)
 		}
 		if err != nil {
 			return p, err
 		}
-		p.EndsWithString = names[i] == tuple.String
 	}
 	p.IsWhole = len(fields) == len(names)
 	return p, nil
 }
 
-func encodeKeyField(dst []byte, name string, value []byte) ([]byte, error) {
+// addJSON is like add for the JSON form of a field.
+func (p *Prefix) addJSON(name string, value []byte) error {
 	if name != tuple.String {
-		return tuple.AppendText(dst, name, string(Plain(value)))
+		return p.add(name, string(Plain(value)))
 	}
 
 	var text []byte
@@ -156,7 +184,7 @@ func encodeKeyField(dst []byte, name string, value []byte) ([]byte, error) {
 		text, err = Unquote(value)
 	}
 	if err != nil {
-		return dst, err
+		return err
 	}
-	return tuple.AppendText(dst, name, string(text))
+	return p.add(name, string(text))
 }

@@ -7,7 +7,10 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
+	"time"
 
+	"github.com/residedb/reside/internal/base/timetext"
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/internal/table/tuple"
 )
@@ -60,14 +63,19 @@ func encodeObject(dst, object []byte, depth int) ([]byte, error) {
 	dst = msgpack.AppendHeader(dst, len(members), true)
 	for _, m := range members {
 		dst, err = encodeValue(msgpack.AppendString(dst, m.Name), m.Value, depth)
-		if err == errTooDeep { // its path would be long
-			return dst, err
-		}
 		if err != nil {
-			return dst, fmt.Errorf("%.100q: %w", m.Name, err)
+			return dst, inMember(m.Name, err)
 		}
 	}
 	return dst, nil
+}
+
+// inMember adds the name of a member to an error about its value.
+func inMember(name string, err error) error {
+	if err == errTooDeep { // its path would be long
+		return err
+	}
+	return fmt.Errorf("%.100q: %w", name, err)
 }
 
 // encodePairs appends the map for the content of the tag $map.
@@ -148,7 +156,7 @@ func encodeTagged(dst []byte, tag string, content []byte) ([]byte, error) {
 	it := msgpack.Item{Kind: msgpack.Bytes}
 	switch tag {
 	case tagTime:
-		t, err := tuple.ParseTime(text)
+		t, err := parseTime(text)
 		return msgpack.AppendTime(dst, t), err
 	case tagBytes:
 		it.Data = []byte(text)
@@ -204,4 +212,21 @@ func decodeBase64(value []byte) ([]byte, error) {
 		return nil, errors.New("want base64")
 	}
 	return data, nil
+}
+
+// parseTime parses a time with its zone, or a date, which stands for midnight in UTC. Its error has no value.
+func parseTime(text string) (time.Time, error) {
+	if t, ok := parseDate(text); ok {
+		return t, nil
+	}
+	t, err := timetext.Parse(text)
+	if err != nil {
+		return t, errors.New("want a date, or a time with its zone, such as 2026-11-29T12:00:00Z")
+	}
+	return t, nil
+}
+
+func parseDate(text string) (_ time.Time, ok bool) {
+	t, err := time.Parse(time.DateOnly, strings.TrimSpace(text))
+	return t, err == nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 	"unicode"
@@ -58,15 +59,20 @@ func appendArray(dst, b []byte, n, depth int) (_, rest []byte, ok bool) {
 
 // hasPlainNames reports whether the n entries at the start of b can be the members of a JSON object.
 func hasPlainNames(b []byte, n int) bool {
+	names := make([][]byte, 0, 16) // a small slice stays on the stack
 	for range n {
 		name, rest, _ := msgpack.CutItem(b)
 		isLikeTag := n == 1 && bytes.HasPrefix(name.Data, []byte("$"))
 		if name.Kind != msgpack.String || isLikeTag || !utf8.Valid(name.Data) {
 			return false
 		}
+		names = append(names, name.Data)
 		_, b = msgpack.CutValue(rest)
 	}
-	return true
+
+	// A marshal method can write a name twice.
+	slices.SortFunc(names, bytes.Compare)
+	return len(slices.CompactFunc(names, bytes.Equal)) == n
 }
 
 // appendObject is like appendValue for the n entries at the start of b, which have plain names.

@@ -8,11 +8,15 @@
 //	{"$base64":"AAE="}             any other bytes
 //	{"$string":"/w=="}             a string that is not UTF-8, in base64
 //	{"$int":"9007199254740993"}    an integer that a float64 cannot hold, and that jq would round
-//	{"$float":"NaN"}               NaN, +Inf or -Inf
+//	{"$float":"NaN"}               NaN, +Inf or -Inf, or a whole number that an editor would turn into an integer
 //	{"$float32":"0.1"}
 //	{"$map":[[1,"one"]]}           a map with a key that is not a string, or one that looks like a tag
 //	{"$ext":[5,"AAE="]}            a MessagePack extension: its type, and its data in base64
 //	{"$key":"gQc="}                a whole key that has no other form, in base64
+//
+// A record in JSON has only one tag, for the text of a value that an editor would change:
+//
+//	{"$json":"9007199254740993"}
 //
 // Exports contain this form, so later versions must read it.
 package tagged
@@ -39,10 +43,17 @@ const (
 	tagMap     = "$map"
 	tagExt     = "$ext"
 	tagKey     = "$key"
+	tagJSON    = "$json"
 )
 
 // maxDepth is the number of nested arrays and maps that a record may have. Each level scans its values again.
 const maxDepth = 200
+
+// maxText is the length of the longest text of a record. It has room for the largest record in base64.
+const maxText = 350 << 20
+
+// MaxLine is the length of the longest line of an export. It has room for the other members of a line.
+const MaxLine = maxText + 2<<20
 
 // A Codec is the encoding of a stored record.
 type Codec string
@@ -50,7 +61,7 @@ type Codec string
 // The codecs. Exports contain their names.
 const (
 	Msgpack Codec = "msgpack"
-	JSON    Codec = "json" // the record is its own JSON form, without tags
+	JSON    Codec = "json" // the record is its own JSON form
 	Raw     Codec = "raw"  // any other: the JSON form is a string, or has the tag $base64
 )
 

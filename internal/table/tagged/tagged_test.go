@@ -99,7 +99,7 @@ func TestEncodeAcceptsOtherSpellings(t *testing.T) {
 func TestEncodeErrors(t *testing.T) {
 	deep := strings.Repeat(`{"a":`, maxDepth+1) + "1" + strings.Repeat("}", maxDepth+1)
 	for text, want := range map[string]string{
-		`{"A":{"B":{"$time":"noon"}}}`: `"A": "B": "$time": want a time such as 2026-11-29T12:00:00Z`,
+		`{"A":{"B":{"$time":"noon"}}}`: `"A": "B": "$time": want a date, or a time with its zone, such as 2026-11-29T12:00:00Z`,
 		`{"$date":"x"}`:                `"$date": unknown tag`,
 		`{"a":1,"a":2}`:                `"a" occurs twice`,
 		`"\ud83d"`:                     "invalid surrogate pair",
@@ -228,17 +228,23 @@ func FuzzRecord(f *testing.F) {
 		f.Add(pack(f, form.value))
 		f.Add([]byte(form.json))
 	}
+	f.Add([]byte("\x82\xa1a\x01\xa1a\x02"))
+	f.Add([]byte(`[{"a":1,"a":2},{"$json":"1"},"\ud800",1.50]`))
 	f.Fuzz(func(t *testing.T, record []byte) {
 		for _, codec := range []Codec{Msgpack, JSON, Raw} {
 			text, used := codec.AppendJSON(nil, record)
 			require.True(t, json.Valid(text), "%s", text)
 			encoded, err := used.Encode(text)
-			if err != nil { // no Go map or struct has a key twice
-				require.ErrorContains(t, err, "occurs twice")
-				continue
-			}
+			require.NoError(t, err)
 			again, _ := used.AppendJSON(nil, encoded)
 			require.Equal(t, string(text), string(again))
+
+			form := Form{Codec: codec}
+			text, used = form.Append(nil, record)
+			require.True(t, json.Valid(text), "%s", text)
+			encoded, err = form.Encode(used, text)
+			require.NoError(t, err)
+			require.True(t, form.Equal(record, encoded), "%s", text)
 		}
 		for _, shape := range []string{"int", "float,bool", "string,time", "[16]byte", "[-1]byte", ""} {
 			key, err := EncodeKey(shape, AppendKey(nil, shape, record))
@@ -261,7 +267,10 @@ func FuzzText(f *testing.F) {
 		if merged, err := Merge([]byte(`{"a":{"b":1}}`), []byte(text)); err == nil {
 			require.True(t, json.Valid(merged), "%s", merged)
 		}
-		if encoded, err := Msgpack.Encode([]byte(text)); err == nil {
+		if encoded, err := (Form{}).Encode(JSON, []byte(text)); err == nil {
+			require.True(t, json.Valid(encoded), "%s", encoded)
+		}
+		if encoded, err := (Form{}).Encode(Msgpack, []byte(text)); err == nil {
 			value, _ := msgpack.CutValue(encoded)
 			require.Equal(t, encoded, value)
 		}

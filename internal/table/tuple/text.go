@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -85,7 +86,7 @@ func ParseHex(text string, n int) ([]byte, error) {
 	return b, nil
 }
 
-// AppendText is the inverse of CutText. It also accepts a date, for midnight in UTC.
+// AppendText is the inverse of CutText.
 func AppendText(dst []byte, name, text string) ([]byte, error) {
 	if name == String {
 		return appendString(dst, text), nil
@@ -116,7 +117,7 @@ func AppendText(dst []byte, name, text string) ([]byte, error) {
 		}
 		return dst, errors.New("want true or false")
 	case Time:
-		t, err := ParseTime(text)
+		t, err := time.Parse(time.RFC3339, text)
 		return appendTime(dst, &t), err
 	}
 	n := arrayLen(name)
@@ -127,12 +128,25 @@ func AppendText(dst []byte, name, text string) ([]byte, error) {
 	return append(dst, b...), err
 }
 
-// ParseTime parses a time in RFC 3339, or a date, which stands for midnight in UTC.
-func ParseTime(text string) (time.Time, error) {
-	for _, layout := range []string{time.RFC3339, time.DateOnly} {
-		if t, err := time.Parse(layout, text); err == nil {
-			return t, nil
+// IsKey reports whether b is an encoding with the given shape.
+func IsKey(shape string, b []byte) (ok bool) {
+	for _, name := range Fields(shape) {
+		if name == Time { // it need not have a text
+			b, ok = decodeTime(b, new(time.Time))
+		} else {
+			_, b, ok = CutText(name, b)
+		}
+		if !ok {
+			return false
 		}
 	}
-	return time.Time{}, errors.New("want a time such as 2026-11-29T12:00:00Z")
+	return len(b) == 0
+}
+
+// IsShape reports whether shape consists of the names of encodings.
+func IsShape(shape string) bool {
+	return !slices.ContainsFunc(Fields(shape), func(name string) bool {
+		isArray := name == fmt.Sprintf("[%d]byte", arrayLen(name))
+		return !isArray && !slices.Contains([]string{String, Int, Float, Bool, Time}, name)
+	})
 }

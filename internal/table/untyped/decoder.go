@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/table/layout"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/tagged"
 	"github.com/residedb/reside/internal/table/tuple"
@@ -15,6 +17,8 @@ import (
 type Decoder struct {
 	Schema *storage.Schema // may be nil
 	Codec  tagged.Codec    // may be empty
+
+	checker layout.Checker // for the types that Schema had at first
 }
 
 // NewDecoder returns the decoder for a stored schema, which may be missing or malformed.
@@ -23,8 +27,13 @@ func NewDecoder(schema []byte) Decoder {
 	if err != nil {
 		return Decoder{}
 	}
-	return Decoder{s, codecOf(s)}
+	return decoderFor(s)
 }
+
+func decoderFor(s *storage.Schema) Decoder { return Decoder{s, codecOf(s), s.Types.Checker()} }
+
+// Form returns the form in which people edit the records.
+func (d Decoder) Form() tagged.Form { return tagged.Form{Codec: d.Codec, Root: d.checker.Root()} }
 
 // codecOf returns the codec of the latest type in s, or "" if s has none.
 func codecOf(s *storage.Schema) tagged.Codec {
@@ -54,14 +63,14 @@ func (d Decoder) AppendKey(dst, key []byte) []byte {
 	return tagged.AppendKey(dst, d.Schema.Key, key)
 }
 
-// AppendRecord appends r as in an export:
+// AppendRecord appends r as a JSON object:
 //
 //	{"key":7,"value":{"Name":"Ada"},"expires":"2026-11-29T12:00:00Z"}
 //
 // It adds the member "codec" if that differs from the table's.
 func (d Decoder) AppendRecord(dst []byte, r Record) []byte {
 	dst = d.AppendKey(append(dst, `{"key":`...), r.Key)
-	dst, codec := d.Codec.AppendJSON(append(dst, `,"value":`...), r.Value)
+	dst, codec := d.Form().Append(append(dst, `,"value":`...), r.Value)
 	if d.Codec != "" && codec != d.Codec {
 		dst = append(dst, `,"codec":"`+codec+`"`...)
 	}
@@ -69,6 +78,21 @@ func (d Decoder) AppendRecord(dst []byte, r Record) []byte {
 		dst = appendExpires(dst, r.Deadline)
 	}
 	return append(dst, '}')
+}
+
+// AppendLine appends r as a line of an export. If r does not fit the stored types, the line lists the tokens of its
+// mismatches, so that an import can tell them from mistakes.
+func (d Decoder) AppendLine(dst []byte, r Record) []byte {
+	dst = d.AppendRecord(dst, r)
+	var tokens []string
+	for _, m := range d.checker.Mismatches(r.Value) {
+		tokens = append(tokens, m.Token)
+	}
+	if tokens == nil {
+		return dst
+	}
+	dst = append(dst[:len(dst)-len("}")], `,"mismatch":`...)
+	return append(tagged.AppendString(dst, []byte(strings.Join(tokens, " "))), '}')
 }
 
 func appendExpires(dst []byte, deadline int64) []byte {

@@ -81,6 +81,12 @@ func (t *Table) ByKey() Query { return Query{section: storage.Keys, shape: t.Sch
 // All returns the query for all entries of x. It does not select pending records.
 func (x Index) All() Query { return Query{section: x.Section, shape: x.Type} }
 
+// PendingRecords returns the query for the records that are pending for x.
+func (x Index) PendingRecords() Query {
+	from, to := storage.PendingRange(x.Section)
+	return Query{section: storage.Pending, low: from, high: to}
+}
+
 // From omits the values before the one in text, which has the form of [tagged.ParsePrefix].
 func (q *Query) From(text string) error {
 	p, err := tagged.ParsePrefix(q.shape, text)
@@ -88,10 +94,10 @@ func (q *Query) From(text string) error {
 	return err
 }
 
-// To omits the values after the one in text, except those whose first fields it has.
+// To omits the values after the one in text, except those whose first fields it has. A date includes its whole day.
 func (q *Query) To(text string) error {
 	p, err := tagged.ParsePrefix(q.shape, text)
-	q.endAfter(p.Bytes)
+	q.endAfter(p.Last)
 	return err
 }
 
@@ -241,7 +247,7 @@ func (t *Table) readBatch(ctx context.Context, q Query, s storage.Span) (b batch
 			return err
 		}
 		b = batch{}
-		if q.section != storage.Keys && t.index(q.section) == nil {
+		if q.section >= storage.FirstIndex && t.index(q.section) == nil {
 			return errors.New("the index has been dropped")
 		}
 		b.last = eachMember(tx, s, func(_ []byte, r Record) {

@@ -121,7 +121,8 @@ func Open(ctx context.Context, s bridge.Store, name engine.TableName) (*Table, e
 	if err != nil {
 		return nil, err
 	}
-	if t.Codec = codecOf(t.Schema); t.Codec == "" {
+	t.Decoder = decoderFor(t.Schema)
+	if t.Codec == "" {
 		return t, t.guessCodec(ctx)
 	}
 	return t, nil
@@ -147,7 +148,8 @@ func (t *Table) guessCodec(ctx context.Context) error {
 // of an exported table.
 func New(s bridge.Store, name engine.TableName, schema *storage.Schema, codec tagged.Codec) *Table {
 	t := newTable(s, name)
-	t.Decoder = Decoder{schema.Clone(), codec}
+	t.Decoder = decoderFor(schema.Clone())
+	t.Codec = codec
 	t.Schema.Dropped = nil
 	t.Schema.Copy = storage.Copy{}
 	for i := range t.Schema.Indexes {
@@ -213,9 +215,9 @@ func (t *Table) CodecName() string {
 }
 
 // KeyType returns the names and the encodings of the fields of a key, as in "Owner string, ID int".
-func (t *Table) KeyType() string {
-	fields := strings.Split(t.Schema.Key, ",")
-	if types := t.Schema.Types; types != nil && len(types.Key) == len(fields) {
+func KeyType(s *storage.Schema) string {
+	fields := strings.Split(s.Key, ",")
+	if types := s.Types; types != nil && len(types.Key) == len(fields) {
 		for i, name := range types.Key {
 			fields[i] = name + " " + fields[i]
 		}

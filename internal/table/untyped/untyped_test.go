@@ -345,7 +345,7 @@ func TestCheckTypeAgreesWithDecoding(t *testing.T) {
 			value := must(name.Encode([]byte(text)))
 			require.NoError(t, u.Put(f.ctx, []Record{{Key: keyOf(1), Record: storage.Record{Value: value}}}, 0))
 			_, _, decoded = typed.Get(f.ctx, 1)
-			return u.CheckType(name, value), decoded
+			return u.Check(Record{}, Record{Key: keyOf(1), Value: value}, nil), decoded
 		}
 		for _, text := range accepted {
 			checked, decoded := try(text)
@@ -363,12 +363,12 @@ func TestCheckTypeAgreesWithDecoding(t *testing.T) {
 			require.Equal(t, [2]bool{isValid, isValid}, [2]bool{checked == nil, decoded == nil}, "%s: %s", name, text)
 		}
 		checked, _ := try(`{"Pair":[1,2,3]}`)
-		require.ErrorContains(t, checked, "too many elements")
+		require.ErrorContains(t, checked, "the field Pair has the type array2, which the given value (an array of 3)")
 		checked, _ = try(`{"Old":1}`)
 		require.Equal(t, name == tagged.Msgpack, checked == nil, "only MessagePack has aliases")
 		checked, _ = try(`null`)
 		require.ErrorContains(t, checked, "the record is null")
-		require.ErrorContains(t, u.CheckType(tagged.Raw, nil), "the record has the codec raw")
+		require.ErrorContains(t, u.Check(Record{}, Record{Key: keyOf(1)}, nil), "the record is not in the table's codec")
 	}
 }
 
@@ -376,9 +376,9 @@ func TestCheckTypeOfPlainNumbers(t *testing.T) {
 	f := newFixture(t, 0)
 	require.NoError(t, must(table.Open[int, int8](f.ctx, f.store, "counts")).Set(f.ctx, 1, 1))
 	u := must(Open(f.ctx, f.store, engine.TableName{Name: "counts"}))
-	require.NoError(t, u.CheckType(tagged.Raw, []byte("-128")))
+	require.NoError(t, u.Check(Record{}, Record{Key: keyOf(1), Value: []byte("-128")}, nil))
 	for _, text := range []string{"128", "1.5", "nan", "x", ""} {
-		require.ErrorContains(t, u.CheckType(tagged.Raw, []byte(text)), "the record has the type int8", text)
+		require.ErrorContains(t, u.Check(Record{}, Record{Key: keyOf(1), Value: []byte(text)}, nil), "the record has the type int8", text)
 	}
 }
 

@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/table/storage"
-	"github.com/residedb/reside/internal/table/tagged"
+	"github.com/residedb/reside/internal/table/tuple"
 )
 
 // maxRecordLen is the size of the largest encoded record, as in package table.
@@ -25,18 +24,17 @@ func CheckSize(r Record) error {
 	return nil
 }
 
-// CheckType returns an error if the schema shows that the programs which use t cannot read an encoded record, or would
-// ignore a part of it.
-func (t *Table) CheckType(codec tagged.Codec, value []byte) error {
-	types := t.Schema.Types
-	if types == nil || len(types.Codecs) == 0 {
-		return nil
+// Check returns an error if the schema shows that the programs which use t cannot read r, or would ignore a part of it.
+// See [layout.Checker.Check] for old, which may not exist, and for isKnown.
+func (t *Table) Check(old, r Record, isKnown func(token string) bool) error {
+	if !tuple.IsKey(t.Schema.Key, r.Key) {
+		return fmt.Errorf("the key is not one of (%s)", KeyType(t.Schema))
 	}
-	if !slices.ContainsFunc(types.Codecs, func(name string) bool { return tagged.CodecNamed(name) == codec }) {
-		return fmt.Errorf("the record has the codec %s, but the table has %s", codec, t.Codec)
-	}
-	return types.Check(string(codec), value)
+	return t.checker.Check(old.Value, r.Value, isKnown)
 }
+
+// CheckOmitted returns an error if r lacks a field of old, which may not exist.
+func (t *Table) CheckOmitted(old, r Record) error { return t.checker.CheckOmitted(old.Value, r.Value) }
 
 // prepareWrite begins a step that changes records. It calls checkWhole, creates a new table, and records the change in
 // the mark of a migration.

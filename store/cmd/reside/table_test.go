@@ -168,7 +168,7 @@ func TestTableImportOfAnExportGivesEqualValues(t *testing.T) {
 	require.NotRegexp(t, "[\x1b\u202e]", sh.ok("table export copy rich"))
 	sh.requireOutput(0, "table import data rich rich.jsonl.gz", "0 records written, 1 unchanged")
 	sh.requireOutput(0, "verify copy", "table rich: 1 record, 1 pending; records and indexes agree")
-	sh.requireOutput(1, "table find copy rich --index text", "the search omits 1 pending record")
+	sh.requireOutput(3, "table find copy rich --index text", "it omits 1 pending record")
 
 	sh.inStore("copy", store.Durability{}, func(s *store.Store) {
 		riches, inJSON, custom := open(s)
@@ -228,14 +228,14 @@ func TestTableImportNamesABadLineAndChangesNothing(t *testing.T) {
 	for line, want := range map[string]string{
 		`{"key":3,"value":{"Name":"x"}`:                    "line 2: the record is invalid: line 3:",
 		`{"key":3,"value":{"Name":x}}`:                     "line 2: invalid character 'x'",
-		`7`:                                                "line 2: the record is invalid: expected a JSON object",
+		`7`:                                                "line 2: expected a JSON object, got number",
 		`{"key":3}`:                                        `line 2: a line needs "key" and "value"`,
 		`{"key":"x","value":{}}`:                           `line 2: "key": want an integer`,
 		`{"key":2,"value":{}}`:                             "line 2: line 1 has the same key",
 		`{"key":3,"value":{},"ttl":5}`:                     `line 2: "ttl": a line has only`,
 		`{"key":3,"value":{},"expires":5}`:                 `line 2: "expires": invalid time`,
 		`{"key":3,"value":{"Nick":"x"}}`:                   `line 2: the record has no field "Nick"; it has Address, Email, Name`,
-		`{"key":3,"value":"x","codec":"raw"}`:              "line 2: the record has the codec raw",
+		`{"key":3,"value":"x","codec":"raw"}`:              "line 2: the record has the type struct",
 		`{"key":3,"value":"x","codec":"gob"}`:              `line 2: "value": the codec must be`,
 		"{\"key\":3,\"value\":{\"Name\":\"caf\xe9\"}}":     "line 2: invalid UTF-8; save the file as UTF-8",
 		`{"schema":{"version":1,"key":"string","next":4}}`: "line 2: the exported table has keys of (string), but this one has (int)",

@@ -1,4 +1,5 @@
-package console
+// Package timetext parses times as people type them and other programs print them.
+package timetext
 
 import (
 	"fmt"
@@ -19,8 +20,8 @@ var (
 	zoneName = regexp.MustCompile(`(Z|[+-]\d\d:?\d\d)( [A-Z]+| [+-]\d+|\[[^]]+\])$`)
 )
 
-// ParseTime parses a time in RFC 3339, or in another common form that has a date, a time of day and an offset from UTC.
-func ParseTime(s string) (time.Time, error) {
+// Parse parses a time in RFC 3339, or in another common form that has a date, a time of day and an offset from UTC.
+func Parse(s string) (time.Time, error) {
 	if t, err := time.Parse(time.RFC3339, s); err == nil { // fast path
 		return t, nil
 	}

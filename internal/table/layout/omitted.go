@@ -1,0 +1,173 @@
+package layout
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/residedb/reside/internal/msgpack"
+)
+
+// This file finds the fields that a person has left out of a new version of a record.
+
+// maxFailedPairs limits the elements that are compared in vain, because each attempt scans an element again.
+const maxFailedPairs = 100
+
+// CheckOmitted returns an error if changed lacks a struct's field that has data in the encoded record old, so that it
+// would be read as zero. The entries of maps and the elements of lists may be removed. old is nil for a new record.
+func (c Checker) CheckOmitted(old, changed []byte) error {
+	for _, codec := range c.codecs {
+		w := walker{codec: codec}
+		isSelfDescribing := codec == codecMsgpack || codec == codecJSON
+		if old == nil || !isSelfDescribing || !w.isOneValue(old) || !w.isOneValue(changed) {
+			continue
+		}
+		if path := w.omitted(c.root, old, changed, 0); path != "" {
+			return fmt.Errorf("the text lacks the field %s; to clear it, set it to null", strings.TrimPrefix(path, "."))
+		}
+	}
+	return nil
+}
+
+// omitted returns the path of such a field within two values of p, which begins with a dot or a bracket, or "".
+func (w *walker) omitted(p *Part, old, changed []byte, depth int) string {
+	if p == nil || depth > maxCheckedDepth || bytes.Equal(old, changed) {
+		return ""
+	}
+	before := w.entries(old)
+	if len(before) == 0 {
+		return ""
+	}
+	it := w.item(changed)
+	if it.Kind != w.item(old).Kind { // such as null, with which the person has named the whole part
+		return ""
+	}
+	after := w.entries(changed)
+	kind, _ := w.kindOf(p, it, changed, after)
+
+	switch name, _, fields := splitKind(kind); {
+	case name == kindStruct && fields != "" && len(before) == len(after):
+		nameByPosition(kind, before)
+		nameByPosition(kind, after)
+		return w.omittedField(p.describingPart(kind, before), before, after, depth+1)
+	case name == kindStruct && fields == "":
+		return w.omittedField(p.describingPart(kind, before), before, after, depth+1)
+	case name == kindMap:
+		return w.omittedInMap(p.elemPart(kind), before, after, depth+1)
+	case name == kindList, name == "array":
+		return w.omittedInList(p.elemPart(kind), before, after, depth+1)
+	case p.fields != nil && it.Kind == msgpack.Map: // a record with marshal methods, whose names are unknown
+		return w.omittedField(nil, before, after, depth+1)
+	}
+	return ""
+}
+
+// omittedField compares the entries of two structs whose fields p has. If p is nil, each name counts as a field.
+func (w *walker) omittedField(p *Part, before, after []entry, depth int) string {
+	if p == nil {
+		p = &Part{mayLackFields: true}
+	}
+	nameOf := func(e entry) string { return cmp.Or(p.newNames[string(e.name)], string(e.name)) }
+	values := make(map[string][]byte, len(after))
+	for _, e := range after {
+		values[nameOf(e)] = e.value
+	}
+
+	for _, e := range before {
+		field := p.fields[string(e.name)]
+		value, ok := values[nameOf(e)]
+		if ok {
+			if path := w.omitted(field, e.value, value, depth); path != "" {
+				return "." + escape(string(e.name)) + path
+			}
+			continue
+		}
+
+		// A false or a 0 counts as data, because it may belong to a pointer.
+		if (field != nil || p.mayLackFields) && w.item(e.value).Kind != msgpack.Nil {
+			return "." + escape(string(e.name))
+		}
+	}
+	return ""
+}
+
+// omittedInMap compares the values that have the same key in two maps.
+func (w *walker) omittedInMap(elem *Part, before, after []entry, depth int) string {
+	values := make(map[string][]byte, len(after))
+	for _, e := range after {
+		values[w.normalize(e.key)] = e.value
+	}
+	for _, e := range before {
+		value, ok := values[w.normalize(e.key)]
+		if !ok {
+			continue
+		}
+		if path := w.omitted(elem, e.value, value, depth); path != "" {
+			return elemStep + path
+		}
+	}
+	return ""
+}
+
+// omittedInList compares the elements of two lists. An element has no identity, so it sets aside those that are in both
+// lists. Each remaining element of the shorter list must then be a version of one in the longer list, in their order.
+func (w *walker) omittedInList(elem *Part, before, after []entry, depth int) string {
+	if elem == nil || (elem.Class() != Other && elem.fields == nil) {
+		return ""
+	}
+	removed := w.onlyIn(before, after)
+	added := w.onlyIn(after, before)
+	for len(removed) > 0 && len(added) > 0 {
+		path := w.omitted(elem, before[removed[0]].value, after[added[0]].value, depth)
+		if path == "" {
+			removed = removed[1:]
+			added = added[1:]
+			continue
+		}
+
+		w.failures++
+		switch {
+		case len(removed) == len(added) || w.failures > maxFailedPairs:
+			return "[" + strconv.Itoa(added[0]) + "]" + path
+		case len(removed) > len(added):
+			removed = removed[1:]
+		default:
+			added = added[1:]
+		}
+	}
+	return ""
+}
+
+// onlyIn returns the indexes of the elements of a that have no equal partner in b.
+func (w *walker) onlyIn(a, b []entry) (indexes []int) {
+	partners := make(map[string]int, len(b))
+	for _, e := range b {
+		partners[w.normalize(e.value)]++
+	}
+	for i, e := range a {
+		value := w.normalize(e.value)
+		if partners[value] == 0 {
+			indexes = append(indexes, i)
+			continue
+		}
+		partners[value]--
+	}
+	return indexes
+}
+
+// normalize returns a text that is the same for two encodings of value, unless they order its entries differently.
+func (w *walker) normalize(value []byte) string {
+	if w.codec == codecJSON {
+		var b bytes.Buffer
+		_ = json.Compact(&b, value) // it is valid
+		return b.String()
+	}
+	var b []byte
+	for it, rest, ok := msgpack.CutItem(value); ok; it, rest, ok = msgpack.CutItem(rest) {
+		b = msgpack.AppendItem(b, it)
+	}
+	return string(b)
+}

@@ -1,0 +1,225 @@
+//go:build unix
+
+package main
+
+import (
+	"encoding/json"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/table"
+)
+
+// This file tests that the commands change only what the user has named.
+
+type (
+	payment struct {
+		Amount json.Number
+		Nanos  int64
+		Raw    map[string]string
+	}
+	comment struct {
+		Text    string
+		Votes   int
+		Replies []comment
+	}
+	product struct {
+		Price      float64
+		Attributes map[string]any
+		At         time.Time
+	}
+)
+
+// inTable calls use with a table in the directory "data".
+func inTable[K, V any](sh *shell, name string, codec types.Codec[V], use func(*table.Table[K, V]), indexes ...table.Indexer[V]) {
+	sh.inStore("data", store.Durability{}, func(s *store.Store) {
+		use(must(table.OpenWith[K](sh.Context(), s, name, table.Options[V]{Codec: codec}, indexes...)))
+	})
+}
+
+// setRecord stores v in such a table, with the key 1.
+func setRecord[V any](sh *shell, name string, codec types.Codec[V], v V) {
+	inTable(sh, name, codec, func(t *table.Table[int, V]) { require.NoError(sh, t.Set(sh.Context(), 1, v)) })
+}
+
+func requireRecord[V any](sh *shell, name string, codec types.Codec[V], want V) {
+	inTable(sh, name, codec, func(t *table.Table[int, V]) {
+		require.Equal(sh, []V{want}, must(t.Values(sh.Context(), t.ByKey().Equal(1))))
+	})
+}
+
+func longThread() (c comment) {
+	for range 101 {
+		c = comment{Replies: []comment{c}}
+	}
+	return c
+}
+
+func TestTableImportsExportsOfTheRelease(t *testing.T) {
+	sh := newShell(t)
+	require.NoError(t, os.Mkdir(sh.path("data"), 0o700))
+	for _, name := range []string{"payments", "comments", "products"} {
+		sh.stdin = string(must(os.ReadFile("testdata/e8c63f24/" + name + ".jsonl")))
+		sh.requireOutput(0, "table import data "+name+" -", "1 record written")
+		sh.requireOutput(0, "table import data "+name+" -", "1 unchanged")
+		sh.stdin = sh.ok("table export data " + name)
+		sh.requireOutput(0, "table import data copy-of-"+name+" -", "1 record written")
+	}
+	require.Contains(t, sh.ok("table export data payments"), `"counter":{"$int":"1152921504606847076"}`)
+
+	for _, prefix := range []string{"", "copy-of-"} {
+		requireRecord(sh, prefix+"payments", types.JSON[payment]{},
+			payment{"1.50", 1793000000123456789, map[string]string{"$json": "5"}})
+		requireRecord(sh, prefix+"comments", nil, longThread())
+		requireRecord(sh, prefix+"products", nil,
+			product{1.2345678901234567e18, map[string]any{"price": 20.0, "n": int64(20)}, time.Unix(5, 0).UTC()})
+	}
+
+	// The program has now stored which of its strings is a number.
+	sh.ok(`table set data payments 1 '{"Amount":2.50}'`)
+	sh.requireOutput(2, `table set data payments 1 '{"Amount":"free"}'`, "the field Amount has the type json.Number")
+	require.Contains(t, sh.ok("table get data payments 1"), `{"Amount":{"$json":"2.50"},"Nanos":{"$json":"1793000000123456789"}`)
+}
+
+func TestTableImportRefusesAnExportThatIsCutShort(t *testing.T) {
+	sh := newCustomerShell(t, 3)
+	export := strings.ReplaceAll(sh.ok("table export data customers"), "Main", "Side")
+	lines := strings.SplitAfter(export, "\n")
+	const command = "table import data customers - --allow-duplicates"
+	for n := 1; n <= 4; n++ {
+		for _, next := range []string{"", export} {
+			sh.stdin = strings.Join(lines[:n], "") + next
+			sh.requireOutput(3, command, "line 1: the export is cut short")
+		}
+	}
+	require.Equal(t, lineOf(1), sh.ok("table get data customers 1"))
+
+	sh.stdin = lines[0] + lines[1] + lines[4]
+	sh.requireOutput(0, command, "1 record written")
+	sh.stdin = lines[2] + lines[4] + lines[3]
+	sh.requireOutput(0, command, "2 records written")
+}
+
+func TestTableImportRefusesOtherKeys(t *testing.T) {
+	sh := newShell(t)
+	type userFirst struct{ User, Team int }
+	type teamFirst struct{ Team, User int }
+	inTable(sh, "a", nil, func(a *table.Table[userFirst, string]) {
+		require.NoError(t, a.Set(t.Context(), userFirst{1, 2}, "owner"))
+	})
+	inTable(sh, "b", nil, func(b *table.Table[teamFirst, string]) {
+		require.NoError(t, b.Set(t.Context(), teamFirst{3, 4}, "owner"))
+	})
+	sh.stdin = sh.ok("table export data a")
+	sh.requireOutput(3, "table import data b -", "has keys of (User int, Team int), but this one has (Team int, User int)")
+	sh.requireOutput(0, "table import data b - --allow-mismatch", "1 record written")
+
+	sh.stdin = `{"key":{"$key":"/w=="},"value":"x"}`
+	sh.requireOutput(3, "table import data b -", "the key is not one of (Team int, User int)")
+}
+
+func TestTableImportRefusesOtherInput(t *testing.T) {
+	sh := newCustomerShell(t, 1)
+	export := sh.ok("table export data customers")
+	for input, want := range map[string]string{
+		"name,price\nlamp,30\n": "got what looks like CSV; import reads JSON Lines",
+		strings.ReplaceAll(export, `"key":"int"`, `"key":"int\nx"`):       "its schema is malformed",
+		strings.ReplaceAll(export, `"type":"string"`, `"type":"a\nb"`):    "its schema is malformed",
+		strings.ReplaceAll(export, `["msgpack"]`, `["msgpack\nforged:"]`): "its schema is malformed",
+	} {
+		sh.stdin = input
+		sh.requireOutput(3, "table import data new - --allow-duplicates", want)
+	}
+}
+
+func TestTableImportNeedsAFlagToClearWhatItLacks(t *testing.T) {
+	sh := newCustomerShell(t, 2)
+	sh.inStore("data", store.Durability{}, func(s *store.Store) { must(sh.customers(s).Expire(t.Context(), 2, time.Hour)) })
+	const command = "table import data customers - --allow-duplicates"
+	for line, want := range map[string]string{
+		`{"key":1,"value":{"Name":"Ada"}}`: "the text lacks the field Email; to clear it, set it to null",
+		lineOf(2):                          `the record has a TTL, but the line lacks "expires"`,
+	} {
+		sh.stdin = line
+		sh.requireOutput(3, command, want)
+		sh.requireOutput(0, command+" --replace", "1 record written")
+	}
+}
+
+func TestTableKeepsAMismatchThatARecordHas(t *testing.T) {
+	sh := newShell(t)
+	setRecord(sh, "comments", nil, comment{Text: "first"})
+	sh.ok(`table set data comments 1 '{"Fax":"1"}' --allow-mismatch`)
+	line := sh.ok(`table set data comments 1 '{"Votes":3}'`)
+	require.Equal(t, `{"key":1,"value":{"Text":"first","Votes":3,"Replies":null,"Fax":"1"},"mismatch":"Fax"}`+"\n", line)
+
+	sh.ok("table remove data comments 1")
+	sh.stdin = strings.Replace(line, "3", `"3"`, 1)
+	sh.requireOutput(3, "table import data comments -", "the field Votes has the type int64")
+	sh.stdin = line
+	sh.requireOutput(0, "table import data comments -", "1 record written")
+}
+
+func TestTableSetLeavesAReadableRecord(t *testing.T) {
+	type user struct {
+		_msgpack    struct{} `msgpack:",as_array"` //nolint:unused // it holds the tag
+		Name, Email string
+	}
+	type record struct {
+		Thread comment
+		IP     [4]byte
+		Owner  user
+		ByID   map[int]string
+		At     time.Time
+	}
+	sh := newShell(t)
+	want := record{Thread: comment{Replies: []comment{{Text: "a", Votes: 1}}}, ByID: map[int]string{1: "a"}}
+	setRecord(sh, "items", nil, want)
+	for patch, cause := range map[string]string{
+		`{"Thread":{"Replies":[{"Text":"a","Votes":"3"}]}}`: "Votes has the type int64",
+		`{"Thread":{"Replies":[{"Votes":2}]}}`:              "the text lacks the field Thread.Replies[0].Text",
+		`{"IP":[192,0,2,1]}`:                                "the field IP has the type bytes4",
+		`{"IP":"abc"}`:                                      "(a string of length 3) does not fit",
+		`{"Owner":{"Name":"Ada"}}`:                          "[Name, Email], a struct that is stored as an array",
+		`{"Owner":["Ada",7]}`:                               "the field Owner.Email has the type string",
+		`{"ByID":{"2":"b"}}`:                                `"ByID": the stored value has the tag "$map"`,
+		`{"At":"2026-11-29 12:00:00"}`:                      "a time with its zone",
+	} {
+		sh.requireOutput(2, "table set data items 1 '"+patch+"'", cause)
+	}
+
+	sh.ok(`table set data items 1 '{"Owner":["Ada","ada@x"],"At":"2026-11-29 13:00:00+01:00"}'`)
+	want.Owner = user{Name: "Ada", Email: "ada@x"}
+	want.At = time.Date(2026, 11, 29, 12, 0, 0, 0, time.UTC)
+	requireRecord(sh, "items", nil, want)
+}
+
+func TestTableFindDoesNotDenyAPendingRecord(t *testing.T) {
+	sh := newCustomerShell(t, 3)
+	sh.ok(`table set data customers 1 '{"Name":"Ada"}' --allow-duplicates`)
+	const incomplete = `it omits 1 pending record, which only a program can add to the index`
+	sh.requireOutput(3, "table find data customers --index email c1@x", incomplete+` "email"; keys: 1`)
+	out, _ := sh.exits(3, "table find data customers --index city C1")
+	require.Equal(t, lineOf(3), out)
+	require.Equal(t, lineOf(2), sh.ok("table find data customers --index email c2@x"), "no other record has that value")
+}
+
+func TestTableFindTakesADateForItsWholeDay(t *testing.T) {
+	sh := newShell(t)
+	inTable(sh, "events", nil, func(events *table.Table[time.Time, int]) {
+		for i := range 4 { // from noon on the 2nd to midnight on the 4th
+			require.NoError(t, events.Set(t.Context(), time.Date(2026, 12, 2, 12+12*i, 0, 0, 0, time.UTC), i))
+		}
+	})
+	for args, want := range map[string]int{
+		"--to 2026-12-03": 3, "2026-12-03": 2, "--from 2026-12-03": 3, `--to "2026-12-03 00:00:00 UTC"`: 2,
+	} {
+		require.Equal(t, want, strings.Count(sh.ok("table find data events "+args), "\n"), args)
+	}
+}
