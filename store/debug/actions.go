@@ -3,6 +3,7 @@ package debug
 import (
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/subtle"
 	"errors"
 	"log/slog"
@@ -10,13 +11,9 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/store"
 )
 
 // This file handles what the forms of queues and of records have in common.
@@ -24,7 +21,6 @@ import (
 const (
 	maxFormBytes  = 4 << 10
 	actionTimeout = 10 * time.Second
-	maxOutcomes   = 64 // that are retained for the pages after the redirects
 
 	// The log limits the rate of each topic, and the number of topics. Actions take turns among several topics, so
 	// that a person cannot reach the first limit and a script cannot reach the second.
@@ -40,13 +36,33 @@ type form struct {
 
 var errInvalidForm = message(http.StatusBadRequest, "The form is invalid", "")
 
+// newToken returns the token for the forms of one page: the handler's secret, followed by a random ID of the page.
+func (h *Handler) newToken() string { return h.token + rand.Text() }
+
+// A requestIdentity is equal for two requests if the user has sent the same form of the same page twice.
+type requestIdentity struct {
+	target [sha256.Size]byte // the queue, job or record that the action changes
+	input  [sha256.Size]byte // the query and the form, whose token has the ID of the page
+}
+
+// identityOf returns the identity of r, whose form has been parsed.
+func identityOf(r *http.Request) requestIdentity {
+	query := r.URL.Query()
+	query.Del("outcome")
+	target := url.Values{"db": query["db"], "id": query["id"], "key": query["key"], "job": r.PostForm["job"]}
+	return requestIdentity{
+		target: sha256.Sum256([]byte(target.Encode())),
+		input:  sha256.Sum256([]byte(query.Encode() + "?" + r.PostForm.Encode())),
+	}
+}
+
 // serveAction performs the action that r requests, and redirects to the page that had the form.
 func (h *Handler) serveAction(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	if query.Get("page") != "record" {
 		query.Set("page", "queue")
 	}
-	var result outcome
+	var result *attempt
 	err := h.eng.Contain("debug page", func() (err error) {
 		result, err = h.perform(w, r, query.Get("page") == "record")
 		return err
@@ -59,7 +75,7 @@ func (h *Handler) serveAction(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, rejection(m, r.PostForm.Get("value"), isRejected), m.status)
 		return
 	}
-	query.Set("outcome", h.outcomes.add(result))
+	query.Set("outcome", result.id)
 	// http.Redirect would add the request's path, which is not the browser's behind http.StripPrefix or a proxy.
 	w.Header().Set("Location", "?"+query.Encode())
 	w.WriteHeader(http.StatusSeeOther)
@@ -78,8 +94,9 @@ func rejection(m *messageError, userText string, isRejected bool) string {
 	return text
 }
 
-// perform runs and logs the action that r requests. It returns an error only if it has not tried the action.
-func (h *Handler) perform(w http.ResponseWriter, r *http.Request, forRecord bool) (outcome, error) {
+// perform runs and logs the action that r requests, unless an identical request has done so. It returns an error only
+// if it has not tried the action.
+func (h *Handler) perform(w http.ResponseWriter, r *http.Request, forRecord bool) (*attempt, error) {
 	isAllowed := h.opts.ManageQueues
 	limit := int64(maxFormBytes)
 	change := h.changeQueue
@@ -89,21 +106,54 @@ func (h *Handler) perform(w http.ResponseWriter, r *http.Request, forRecord bool
 		change = h.changeRecord
 	}
 	if !isAllowed {
-		return outcome{}, message(http.StatusForbidden, "The page's options do not allow this action", "")
+		return nil, message(http.StatusForbidden, "The page's options do not allow this action", "")
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, limit)
 	f, err := h.readForm(r)
 	if err != nil {
-		return outcome{}, err
+		return nil, err
 	}
 	if m := h.unavailable(); m != nil {
-		return outcome{}, m
+		return nil, m
 	}
 
-	// A user who leaves the page must not interrupt a write, which would make its outcome unknown.
-	ctx, cancel := limitCalls(context.WithoutCancel(r.Context()), actionTimeout)
+	// A user who leaves the page must not interrupt a write, which would make its outcome unknown. A second click
+	// cancels the request too, and then waits for its result.
+	r = r.WithContext(context.WithoutCancel(r.Context()))
+	ctx, cancel := limitCalls(r.Context(), actionTimeout)
 	defer cancel()
-	return change(ctx, r, f)
+
+	identity := identityOf(r)
+	for {
+		a, isNew := h.outcomes.begin(identity)
+		if isNew {
+			a.err = h.eng.Contain("debug page", func() (err error) {
+				a.outcome, err = change(ctx, r, f)
+				return err
+			})
+			h.outcomes.finish(a)
+			return a, a.err
+		}
+		<-a.done
+		if !a.outcome.Done || !h.isPauseReverted(ctx, r.URL.Query(), f) {
+			return a, a.err
+		}
+		h.outcomes.supersede(a)
+	}
+}
+
+// isPauseReverted reports whether f pauses or resumes a queue that is in the opposite state. A program may have changed
+// that state since the form was first sent. Unlike other actions, these two are idempotent, so they can run again.
+func (h *Handler) isPauseReverted(ctx context.Context, q url.Values, f form) bool {
+	if f.Action != "pause" && f.Action != "resume" {
+		return false
+	}
+	state, err := h.selectedQueue(q)
+	if err != nil {
+		return false
+	}
+	stats, err := h.queues.open(state.name).Stats(ctx)
+	return err == nil && stats.Paused != (f.Action == "pause")
 }
 
 // readForm returns the form in r if it comes from a page of h. The password does not prove that, because a browser also
@@ -118,7 +168,8 @@ func (h *Handler) readForm(r *http.Request) (form, error) {
 	}
 	field := r.PostForm.Get
 	f := form{Token: field("token"), Action: field("action"), Job: field("job"), Digest: field("digest"), Value: field("value")}
-	if subtle.ConstantTimeCompare([]byte(f.Token), []byte(h.token)) != 1 {
+	secret := f.Token[:min(len(f.Token), len(h.token))]
+	if subtle.ConstantTimeCompare([]byte(secret), []byte(h.token)) != 1 {
 		return form{}, message(http.StatusForbidden, "The form has expired",
 			"The program has restarted, or another process served the form. Go back and open its tab again.")
 	}
@@ -154,63 +205,4 @@ func checkOrigin(r *http.Request) error {
 func (h *Handler) logAction(level slog.Level, message string, args ...any) {
 	topic := "debug page action " + strconv.FormatUint(h.actionCount.Add(1)%actionTopics, 10)
 	h.eng.Log().Emit(topic, level, message, args...)
-}
-
-// An outcome tells the user the result of an action.
-type outcome struct {
-	Done             bool
-	Title, Text, Job string
-	Cause            text
-	summary          string // for the log
-	id               string
-	record           recordState
-}
-
-// failureOf returns the outcome of an action for which the store has returned err.
-func (h *Handler) failureOf(err error) outcome {
-	var reply arg.Error
-	switch {
-	case errors.Is(err, engine.ErrUnknown):
-		return outcome{summary: "unknown", Title: "The store has not confirmed the action",
-			Text: "It may have taken effect.", Cause: h.storeErrorText(err)}
-	case errors.Is(err, store.ErrReplica), errors.Is(err, store.ErrReadOnly),
-		errors.As(err, &reply) && reply.Code == "READONLY":
-		return outcome{summary: "read-only", Title: "Nothing was changed",
-			Text: "The store is a replica, or was opened read-only. Use the page of the primary."}
-	case errors.Is(err, store.ErrNoMemory):
-		return outcome{summary: "failed", Title: "Nothing was changed", Text: "The store's memory is full."}
-	}
-	return outcome{summary: "failed", Title: "The action has failed",
-		Text: "The store is unavailable or has returned an error.", Cause: h.storeErrorText(err)}
-}
-
-// recentOutcomes carries outcomes across redirects. An address has only a random ID, so a link cannot make the page
-// report an action that never happened. It is safe for concurrent use.
-type recentOutcomes struct {
-	mu   sync.Mutex
-	list []outcome // oldest first
-}
-
-// add retains o, and returns its ID.
-func (r *recentOutcomes) add(o outcome) string {
-	o.id = rand.Text()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.list) == maxOutcomes {
-		r.list = r.list[1:]
-	}
-	r.list = append(r.list, o)
-	return o.id
-}
-
-// selected returns the outcome that the query q selects, or nil.
-func (r *recentOutcomes) selected(q url.Values) *outcome {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, o := range r.list {
-		if o.id == q.Get("outcome") {
-			return &o
-		}
-	}
-	return nil
 }

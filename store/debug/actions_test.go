@@ -43,6 +43,13 @@ func formOf(t *testing.T, page, button string) string {
 	return fields.Encode()
 }
 
+// fromOtherPage returns the body that another rendering of the same page would post.
+func fromOtherPage(body string) string {
+	fields := must(url.ParseQuery(body))
+	fields.Set("token", fields.Get("token")+"2")
+	return fields.Encode()
+}
+
 // post sends a form with the given header lines.
 func post(h http.Handler, query, body string, headers ...string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(http.MethodPost, "/"+query, strings.NewReader(body))
@@ -89,7 +96,7 @@ func TestActions(t *testing.T) {
 		require.Regexp(t, "The job was canceled. Job: "+duplicate+" .* Show all ready jobs",
 			press(t, h, link+"&state=ready&q="+duplicate, "Cancel"))
 		require.Contains(t, submit(t, h, link, retry), "The job will run again. Job: "+id)
-		require.Contains(t, submit(t, h, link, retry), "The job was not found")
+		require.Contains(t, submit(t, h, link, fromOtherPage(retry)), "The job was not found")
 
 		cause := make(chan error, 1)
 		stop := work(t, q, func(ctx context.Context, _ queue.Job[string]) error {

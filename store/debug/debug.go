@@ -101,7 +101,7 @@ type Handler struct {
 	queues    *queueMonitor
 	tables    tableFinder
 
-	token       string // a secret in every form, which other sites cannot read
+	token       string // a secret in every form, which other sites cannot read; see newToken
 	outcomes    recentOutcomes
 	actionCount atomic.Uint64
 

@@ -148,7 +148,7 @@ func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
 func (h *Handler) newJobsView(state *queueState, q url.Values) *jobsView {
 	v := &jobsView{
 		queueRow: h.queueRowOf(state), ID: strconv.FormatUint(state.id(), 16), Search: q.Get("q"),
-		ShowValues: h.opts.ShowValues, ReadOnly: h.readOnlyReason(), token: h.token,
+		ShowValues: h.opts.ShowValues, ReadOnly: h.readOnlyReason(), token: h.newToken(),
 	}
 	link := v.Link + "&state="
 	v.States = []stateChoice{

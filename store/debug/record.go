@@ -88,7 +88,7 @@ func (h *Handler) record(ctx context.Context, t *untyped.Table, q url.Values, la
 		return v, nil
 	}
 
-	v.Token = h.token
+	v.Token = h.newToken()
 	v.Digest = digestOf(r)
 	v.CanUndo = len(r.Value) <= maxRecord
 	state := last.about(t, r)

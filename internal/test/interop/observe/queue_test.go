@@ -108,6 +108,7 @@ func openForm(t *testing.T, s *store.Store) (submit func(fields string) string) 
 	link := "?page=queue&" + regexp.MustCompile(`id=[0-9a-f]+`).FindString(get("?page=queues"))
 	token := regexp.MustCompile(`name="token" value="(\w+)"`).FindStringSubmatch(get(link))[1]
 	return func(fields string) string {
+		token += "0" // each rendering of a page has its own token
 		w := send(http.MethodPost, link, fields+"&token="+token)
 		require.Equal(t, http.StatusSeeOther, w.Code)
 		return get(w.Header().Get("Location"))
