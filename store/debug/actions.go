@@ -72,7 +72,7 @@ func (h *Handler) serveAction(w http.ResponseWriter, r *http.Request) {
 		isRejected := errors.As(err, &m)
 		h.eng.Log().Emit("debug page form", asynclog.Routine, "debug page: form rejected",
 			"reason", m.Title, "client", r.RemoteAddr)
-		http.Error(w, rejection(m, r.PostForm.Get("value"), isRejected), m.status)
+		http.Error(w, rejection(m, r.PostForm, isRejected), m.status)
 		return
 	}
 	query.Set("outcome", result.id)
@@ -81,15 +81,19 @@ func (h *Handler) serveAction(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusSeeOther)
 }
 
-// rejection returns the plain text for a form that has failed. It includes the user's text, which the browser does not
-// keep. isRejected reports that the action has not been tried.
-func rejection(m *messageError, userText string, isRejected bool) string {
+// rejection returns the plain text for a form that has failed. It includes the record in the form, which the browser
+// does not keep. isRejected reports that the action has not been tried.
+func rejection(m *messageError, fields url.Values, isRejected bool) string {
 	text := strings.TrimSpace(m.Title + ". " + m.Text + m.Cause.String())
 	if isRejected {
 		text += "\nNothing was changed."
 	}
-	if userText != "" {
-		text += "\n\nYour text:\n\n" + userText
+	label := "Your text"
+	if fields.Get("action") == "restore" {
+		label = "The removed record"
+	}
+	if value := fields.Get("value"); value != "" {
+		text += "\n\n" + label + ":\n\n" + value
 	}
 	return text
 }

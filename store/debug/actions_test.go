@@ -3,6 +3,7 @@ package debug
 import (
 	"context"
 	"errors"
+	"html"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -29,7 +30,7 @@ func loggedIn(h http.Handler) http.Handler {
 	})
 }
 
-var hiddenField = regexp.MustCompile(`type="hidden" name="(\w+)" value="(\w*)"`)
+var hiddenField = regexp.MustCompile(`type="hidden" name="(\w+)" value="([^"]*)"`)
 
 // formOf returns the body that the first form with the given button posts.
 func formOf(t *testing.T, page, button string) string {
@@ -38,7 +39,7 @@ func formOf(t *testing.T, page, button string) string {
 	require.True(t, found, "expected the button %s in: %s", button, plain(page))
 	fields := url.Values{}
 	for _, m := range hiddenField.FindAllStringSubmatch(before[strings.LastIndex(before, "<form"):], -1) {
-		fields.Set(m[1], m[2])
+		fields.Set(m[1], html.UnescapeString(m[2]))
 	}
 	return fields.Encode()
 }

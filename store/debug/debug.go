@@ -58,7 +58,8 @@ type Options struct {
 	ManageQueues bool
 	// ManageTables adds forms that correct, remove or add one record of a table that is open in this process. A change
 	// goes through the table's Go type and indexes, keeps the TTL, fails if the record has changed since the form was
-	// loaded, and is logged as a warning. It requires ShowValues, and Password or Unprotected. The default is false.
+	// loaded, and is logged as a warning. The handler retains up to 16 MiB of removed records for an hour, so that a
+	// removal can be undone. It requires ShowValues, and Password or Unprotected. The default is false.
 	ManageTables bool
 }
 
@@ -103,6 +104,7 @@ type Handler struct {
 
 	token       string // a secret in every form, which other sites cannot read; see newToken
 	outcomes    recentOutcomes
+	removals    removals
 	actionCount atomic.Uint64
 
 	closeOnce  sync.Once
@@ -142,12 +144,13 @@ func NewHandler(s *store.Store, o Options) *Handler {
 	return h
 }
 
-// Close stops collecting statistics. Later requests get status 503. It does not close the store, always returns nil,
-// and may be called more than once.
+// Close stops collecting statistics, and drops the removed records that the page could restore. Later requests get
+// status 503. It does not close the store, always returns nil, and may be called more than once.
 func (h *Handler) Close() error {
 	h.closeOnce.Do(func() { close(h.closed) })
 	h.stopQueues()
 	h.collector.Wait()
+	h.removals.clear()
 	return nil
 }
 

@@ -27,11 +27,12 @@ type recordView struct {
 
 	ReadOnly   string // why there is no form, or ""
 	Token      string
-	Digest     string // of the record that the form changes; "" if it adds one
-	Draft      string // the text in the form
-	CanRestore bool   // the record in Value has just been removed
-	CanUndo    bool   // the record is small enough to be retained after a removal
-	Rejected   text   // the user's text after a conflict
+	Digest     string       // of the record that the form changes; "" if it adds one
+	Draft      string       // the text in the form
+	UndoTerms  string       // for a removal of the record
+	Removal    *removalView // an earlier record with the key, or nil
+	Rejected   text         // the user's text after a conflict
+	MaybeSaved bool         // the store has not confirmed the saving of Rejected
 }
 
 // Lines returns the height of the form's text area.
@@ -59,7 +60,8 @@ func digestOf(r untyped.Record) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// record returns the page of one record. last is the outcome of the form that has led to it, or nil.
+// record returns the page of one record. last is the outcome of the form that has led to it, or nil. If that outcome no
+// longer holds, record amends it.
 func (h *Handler) record(ctx context.Context, t *untyped.Table, q url.Values, last *outcome) (*recordView, error) {
 	r, err := selectedRecord(ctx, t, q)
 	if err != nil {
@@ -90,16 +92,38 @@ func (h *Handler) record(ctx context.Context, t *untyped.Table, q url.Values, la
 
 	v.Token = h.newToken()
 	v.Digest = digestOf(r)
-	v.CanUndo = len(r.Value) <= maxRecord
+	typed := h.typed(t)
+	if r.Exists() {
+		v.UndoTerms = undoTerms(typed, r, fmt.Sprintf("for %.0f minutes", undoPeriod.Minutes()))
+	}
 	state := last.about(t, r)
+	if state.result != nil && *state.result != v.Digest {
+		last.Done = false
+		switch {
+		case !r.Exists():
+			last.Title += ", but has since expired or been removed"
+		case state.action == "remove":
+			last.Title += ", but has since been added again"
+		default:
+			last.Title += ", but has since been changed"
+		}
+	}
+	v.Removal = h.removalView(t, typed, r, state.digest)
+	if state.action == "restore" {
+		// The form of an undo carries the removed record, which the handler may have dropped.
+		isShown := v.Removal != nil && v.Removal.Digest == state.digest
+		if state.draft != "" && !isShown && v.Digest != state.digest {
+			v.Removal = &removalView{Note: "To store it again, copy it into the form below."}
+			v.Removal.Value = text{Spans: spans([]byte(state.draft), true)}
+		}
+		state.draft = ""
+	}
 	switch {
-	case state.removed.Exists() && !r.Exists():
-		v.CanRestore = true
-		v.Value = text{Spans: spans([]byte(textOf(t, state.removed)), true)}
 	case state.draft != "" && state.digest == v.Digest:
 		v.Draft = state.draft
 	case state.draft != "": // it must not replace a record that the user has not seen
 		v.Rejected = text{Spans: spans([]byte(state.draft), true)}
+		v.MaybeSaved = !last.isRetryable()
 	case !r.Exists():
 		v.Draft = h.zeroText(t, r)
 	}

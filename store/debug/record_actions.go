@@ -57,34 +57,35 @@ func (h *Handler) changeRecord(ctx context.Context, r *http.Request, f form) (ou
 		return outcome{}, h.explainTable(err)
 	}
 
-	last := h.outcomes.selected(r.URL.Query()).about(t, old)
 	switch {
+	case f.Action == "restore":
+		err = h.restore(ctx, t, typed, old, f.Digest)
 	case digestOf(old) != f.Digest:
 		err = store.ErrChanged
 	case f.Action == "save":
 		err = save(ctx, t, typed, old, []byte(f.Value))
-	case f.Action == "remove":
-		err = typed.Replace(ctx, old.Key, old.Value, nil, 0)
-	case !last.removed.Exists():
-		return outcome{}, message(http.StatusGone, "The removal can no longer be undone", "")
 	default:
-		err = typed.Replace(ctx, old.Key, nil, last.removed.Value, last.removed.Deadline)
+		err = h.remove(ctx, t, typed, old)
 	}
 
 	o := h.recordOutcome(f, err)
-	o.record = recordState{link: recordLink(t, old.Key), digest: f.Digest}
+	o.record = recordState{link: recordLink(t, old.Key), action: f.Action, digest: f.Digest}
 	switch {
-	case f.Action == "save" && err != nil:
+	case err != nil:
 		o.record.draft = strings.ReplaceAll(f.Value, "\r\n", "\n")
-	case f.Action == "remove" && err == nil && len(old.Value) <= maxRecord:
-		o.record.removed = old
-	case f.Action == "restore" && err != nil: // the user may try again
-		o.record.removed = last.removed
+	case f.Action == "restore":
+		o.record.result = &f.Digest
+	case f.Action == "remove":
+		o.record.result = new("")
+	default:
+		if saved, err := selectedRecord(ctx, t, r.URL.Query()); err == nil {
+			o.record.result = new(digestOf(saved))
+		}
 	}
 
 	// An error may name a part of the record, so only its kind is logged.
 	level := slog.LevelWarn
-	if err != nil && !errors.Is(err, engine.ErrUnknown) {
+	if err != nil && !isUnknown(err) {
 		level = asynclog.Routine
 	}
 	h.logAction(level, "debug page: record action",
@@ -94,10 +95,11 @@ func (h *Handler) changeRecord(ctx context.Context, r *http.Request, f form) (ou
 
 // A recordState is what an action leaves for the next page of its record.
 type recordState struct {
-	link    string         // of the record
-	draft   string         // the user's text, if it was not saved
-	digest  string         // of the record that draft was written for
-	removed untyped.Record // for an undo
+	link   string  // of the record
+	action string  // of the form
+	digest string  // of the record that the form has shown
+	draft  string  // the text of the form, if the action has failed
+	result *string // the digest of the record after a successful action; nil if it is unknown
 }
 
 // about returns the state that o, which may be nil, has for r.
@@ -114,6 +116,10 @@ func (h *Handler) recordOutcome(f form, err error) outcome {
 	case err == nil:
 		done := map[string]string{"save": "saved", "remove": "removed", "restore": "restored"}
 		return outcome{summary: "done", Title: "The record was " + done[f.Action], Done: true}
+	case err == errExpired:
+		return outcome{summary: "expired", Title: unchanged, Text: undoRefusal(err)}
+	case undoRefusal(err) != "":
+		return outcome{summary: "conflict", Title: unchanged, Text: undoRefusal(err)}
 	case errors.Is(err, store.ErrChanged):
 		return outcome{summary: "conflict", Title: unchanged,
 			Text: "The record has changed, expired or been removed since the form was loaded."}

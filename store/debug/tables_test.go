@@ -170,7 +170,7 @@ func TestWideLargeAndCorruptRecords(t *testing.T) {
 	require.Contains(t, draftIn(get(t, h, customerLink(t, h, "0"))), `"f99": "xxx`)
 	large := get(t, h, customerLink(t, h, "1"))
 	require.NotContains(t, large, "<textarea")
-	require.Contains(t, large, "This cannot be undone.")
+	require.Contains(t, large, "This cannot be undone, because the record is larger than 256 KiB.")
 
 	must(s.Delete(ctx, records.Keys()[0]))
 	require.Contains(t, plain(get(t, h, "?page=tables")), "It is corrupt: the key with its records was evicted or deleted")
@@ -226,7 +226,6 @@ func TestCorrectRecord(t *testing.T) {
 		removal := post(h, link, formOf(t, get(t, h, link), "Remove this")).Header().Get("Location")
 		require.Equal(t, before[1:], stored())
 		undo := formOf(t, get(t, h, removal), "Undo")
-		require.Equal(t, http.StatusGone, post(h, link, undo).Code)
 		require.Contains(t, follow(t, h, removal, undo), "The record was restored")
 		require.Equal(t, "new@x", stored()[1].Email)
 		ttl, _, _ = customers.TTL(ctx, 1)

@@ -142,7 +142,7 @@ func layers() []row {
 		{"types/table", []string{"internal/ds/short", "internal/table/layout", "internal/table/storage", "internal/table/tuple", "internal/bridge", "internal/marshal",
 			"internal/bridge/evictable", "internal/bridge/scripterr", "internal/command", "internal/engine", "internal/msgpack",
 			"internal/base/buildid", "internal/base/registry", "internal/sharding", "types", "store"}},
-		{"store/debug", []string{"internal/base/deadorder", "internal/msgpack", "internal/sharding", "internal/bridge", "store", "replicate/psync", "internal/server", "internal/engine", "internal/engine/protected",
+		{"store/debug", []string{"internal/base/deadorder", "internal/base/overcommit", "internal/msgpack", "internal/sharding", "internal/bridge", "store", "replicate/psync", "internal/server", "internal/engine", "internal/engine/protected",
 			"internal/base/glob", "internal/ds/...", "internal/command", "internal/command/arg", "internal/table/tagged", "internal/table/untyped",
 			"types", "types/queue"}},
 		{"store/remote/internal/txn", []string{"internal/ds/...", "internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/event",
