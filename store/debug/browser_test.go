@@ -1,9 +1,7 @@
 package debug
 
 import (
-	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"image/color"
 	"image/png"
@@ -12,7 +10,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -22,30 +19,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/chromium"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types/queue"
 )
 
-var chromium = flag.String("chromium", "", "the Chromium `program` with which to run TestBrowser")
-
-// browserCommand returns a command for headless Chromium. The browser can reach only the loopback address, which also
-// has all names that end in .test.
-func browserCommand(t *testing.T, args ...string) *exec.Cmd {
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	t.Cleanup(cancel)
-	profile := must(os.MkdirTemp("", "reside-chromium")) //nolint:usetesting // child processes may still write to it
-	t.Cleanup(func() { _ = os.RemoveAll(profile) })
-	return exec.CommandContext(ctx, *chromium, append([]string{
-		"--headless", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars", "--user-data-dir=" + profile,
-		"--no-sandbox", // the sandbox refuses to run as root, as in a container
-		"--disable-background-networking", "--disable-component-update", "--no-first-run", "--no-proxy-server",
-		"--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--enable-logging=stderr",
-	}, args...)...)
-}
-
 // browse runs Chromium with args, and returns its output.
 func browse(t *testing.T, args ...string) string {
-	cmd := browserCommand(t, args...)
+	cmd := chromium.Command(t, args...)
 	var log strings.Builder
 	cmd.Stderr, cmd.WaitDelay = &log, time.Minute
 	out, err := cmd.Output()
@@ -64,9 +45,7 @@ const (
 )
 
 func TestBrowser(t *testing.T) {
-	if *chromium == "" {
-		t.Skip("needs the flag -chromium; see .ci/run -full browser")
-	}
+	chromium.Require(t)
 	h, queries := hostileStore(t)
 	var canaries atomic.Int64
 	mux := http.NewServeMux()
@@ -140,23 +119,23 @@ func testBrowserForms(t *testing.T) {
 			require.NoError(t, s.FlushAll(t.Context()))
 			must(q.Add(t.Context(), "failure"))
 			bury(t, q, errors.New)
-			b := startBrowser(t)
-			b.resize(360, 800)
-			b.open(strings.Replace(base, "://", "://user:"+manage.Password+"@", 1))
+			b := chromium.Start(t)
+			b.Resize(360, 800)
+			b.Open(strings.Replace(base, "://", "://user:"+manage.Password+"@", 1))
 			page := base + queueLink("q")
-			b.open(page)
-			require.Equal(t, true, b.eval("document.documentElement.scrollWidth <= innerWidth"))
-			require.Contains(t, b.submit("Retry"), "The job will run again")
-			require.Contains(t, b.eval("location.href"), base+"?")
-			b.open(page + "&state=ready")
-			b.click("Cancel")
-			require.Contains(t, b.submit("Cancel and delete this job"), "The job was canceled")
-			require.Contains(t, b.submit("Pause queue"), "The queue was paused")
-			require.Contains(t, b.submit("Resume queue"), "The queue was resumed")
+			b.Open(page)
+			require.Equal(t, true, b.Eval("document.documentElement.scrollWidth <= innerWidth"))
+			require.Contains(t, b.Submit("Retry"), "The job will run again")
+			require.Contains(t, b.Eval("location.href"), base+"?")
+			b.Open(page + "&state=ready")
+			b.Click("Cancel")
+			require.Contains(t, b.Submit("Cancel and delete this job"), "The job was canceled")
+			require.Contains(t, b.Submit("Pause queue"), "The queue was paused")
+			require.Contains(t, b.Submit("Resume queue"), "The queue was resumed")
 
 			for _, host := range []string{"127.0.0.1", "reside.test", "other.test"} {
-				b.open(named(other.URL, host) + "/?to=" + url.QueryEscape(page))
-				require.Contains(t, b.submit("Send"), "The form was sent from another origin", host)
+				b.Open(named(other.URL, host) + "/?to=" + url.QueryEscape(page))
+				require.Contains(t, b.Submit("Send"), "The form was sent from another origin", host)
 			}
 			require.Zero(t, must(q.Stats(t.Context())))
 		})
@@ -171,22 +150,22 @@ func testBrowserRecords(t *testing.T) {
 	srv := httptest.NewServer(newHandler(t, s, manageTables))
 	t.Cleanup(srv.Close)
 
-	b := startBrowser(t)
-	b.resize(360, 800)
-	b.open(strings.Replace(srv.URL, "://", "://user:"+manage.Password+"@", 1))
+	b := chromium.Start(t)
+	b.Resize(360, 800)
+	b.Open(strings.Replace(srv.URL, "://", "://user:"+manage.Password+"@", 1))
 	const fits = "document.documentElement.scrollWidth <= innerWidth"
-	b.open(srv.URL + "/" + customersLink)
-	require.Equal(t, true, b.eval(fits))
-	b.eval(`document.forms[0].index.value = "4"; document.forms[0].q.value = "ada@x"`)
-	require.Contains(t, b.submit("Search"), "Records 1 to 1 of 1.")
-	b.navigate(func() { b.eval(`document.querySelector(".records a").click()`) })
-	require.Equal(t, true, b.eval(fits))
+	b.Open(srv.URL + "/" + customersLink)
+	require.Equal(t, true, b.Eval(fits))
+	b.Eval(`document.forms[0].index.value = "4"; document.forms[0].q.value = "ada@x"`)
+	require.Contains(t, b.Submit("Search"), "Records 1 to 1 of 1.")
+	b.Navigate(func() { b.Eval(`document.querySelector(".records a").click()`) })
+	require.Equal(t, true, b.Eval(fits))
 
-	b.eval(`const area = document.querySelector("textarea"); area.value = area.value.replace('"Age": 0', '"Age": 36')`)
-	require.Contains(t, b.submit("Save record"), "The record was saved")
-	b.click("Remove")
-	require.Contains(t, b.submit("Remove this record"), "The record was removed")
-	require.Contains(t, b.submit("Undo the removal"), "The record was restored")
+	b.Eval(`const area = document.querySelector("textarea"); area.value = area.value.replace('"Age": 0', '"Age": 36')`)
+	require.Contains(t, b.Submit("Save record"), "The record was saved")
+	b.Click("Remove")
+	require.Contains(t, b.Submit("Remove this record"), "The record was removed")
+	require.Contains(t, b.Submit("Undo the removal"), "The record was restored")
 	want.Age = 36
 	require.Equal(t, []customer{want}, must(customers.Values(t.Context(), byEmail.Equal("ada@x"))))
 }
