@@ -3,6 +3,7 @@ package debug
 import (
 	"context"
 	"errors"
+	"html"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -29,7 +30,7 @@ func loggedIn(h http.Handler) http.Handler {
 	})
 }
 
-var hiddenField = regexp.MustCompile(`type="hidden" name="(\w+)" value="(\w*)"`)
+var hiddenField = regexp.MustCompile(`type="hidden" name="(\w+)" value="([^"]*)"`)
 
 // formOf returns the body that the first form with the given button posts.
 func formOf(t *testing.T, page, button string) string {
@@ -38,8 +39,15 @@ func formOf(t *testing.T, page, button string) string {
 	require.True(t, found, "expected the button %s in: %s", button, plain(page))
 	fields := url.Values{}
 	for _, m := range hiddenField.FindAllStringSubmatch(before[strings.LastIndex(before, "<form"):], -1) {
-		fields.Set(m[1], m[2])
+		fields.Set(m[1], html.UnescapeString(m[2]))
 	}
+	return fields.Encode()
+}
+
+// fromOtherPage returns the body that another rendering of the same page would post.
+func fromOtherPage(body string) string {
+	fields := must(url.ParseQuery(body))
+	fields.Set("token", fields.Get("token")+"2")
 	return fields.Encode()
 }
 
@@ -89,7 +97,7 @@ func TestActions(t *testing.T) {
 		require.Regexp(t, "The job was canceled. Job: "+duplicate+" .* Show all ready jobs",
 			press(t, h, link+"&state=ready&q="+duplicate, "Cancel"))
 		require.Contains(t, submit(t, h, link, retry), "The job will run again. Job: "+id)
-		require.Contains(t, submit(t, h, link, retry), "The job was not found")
+		require.Contains(t, submit(t, h, link, fromOtherPage(retry)), "The job was not found")
 
 		cause := make(chan error, 1)
 		stop := work(t, q, func(ctx context.Context, _ queue.Job[string]) error {
