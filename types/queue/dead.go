@@ -115,7 +115,7 @@ func (q *queue) requeue(ctx context.Context, id string) (found bool, err error) 
 		return true, q.wrap("requeue", errCorrupt)
 	}
 	n, duplicates, err := q.revive(ctx, []*letter{l})
-	if duplicates {
+	if duplicates > 0 {
 		return true, q.wrap("requeue", ErrDuplicate)
 	}
 	return n > 0, q.wrap("requeue", err)
@@ -127,22 +127,37 @@ func (q *queue) requeue(ctx context.Context, id string) (found bool, err error) 
 // It skips a dead letter that cannot be decoded or whose unique ID is in use. The error then describes one of them, and
 // matches types.ErrDecode or [ErrDuplicate].
 func (q *Queue[T]) RequeueAll(ctx context.Context, match func(DeadLetter[T]) bool) (n int, err error) {
-	return q.untyped.requeueAll(ctx, func(l *letter) (bool, error) {
+	n, duplicates, err := q.untyped.requeueAll(ctx, func(l *letter) (bool, error) {
 		if match == nil && !l.corrupt {
 			return true, nil
 		}
 		d, err := decodeLetter(q, l)
 		return err == nil && match(d), err
 	})
+	if duplicates > 0 {
+		err = duplicatesError{err, duplicates}
+	}
+	return n, err
 }
 
-func (q *queue) requeueAll(ctx context.Context, match func(*letter) (bool, error)) (n int, err error) {
+// A duplicatesError is the error of a RequeueAll that has skipped duplicates, even if it then failed for another reason.
+type duplicatesError struct {
+	error
+	n int
+}
+
+func (e duplicatesError) Unwrap() error { return e.error }
+
+// Duplicates returns the number of dead letters whose unique IDs were in use. The debug page calls it.
+func (e duplicatesError) Duplicates() int { return e.n }
+
+func (q *queue) requeueAll(ctx context.Context, match func(*letter) (bool, error)) (n, duplicates int, err error) {
 	var skipped error
 	from := "-"
 	for {
 		rows, err := q.walk(ctx, readDeadScript.runRepeatable, "page", from)
 		if err != nil || len(rows) == 0 {
-			return n, cmp.Or(q.wrap("requeue", err), skipped)
+			return n, duplicates, cmp.Or(q.wrap("requeue", err), skipped)
 		}
 		var letters []*letter
 		for _, r := range rows {
@@ -154,28 +169,29 @@ func (q *queue) requeueAll(ctx context.Context, match func(*letter) (bool, error
 			}
 			from = rangeAfter(l.id)
 		}
-		requeued, duplicates, err := q.revive(ctx, letters)
+		requeued, inUse, err := q.revive(ctx, letters)
 		n += requeued
+		duplicates += inUse
 		if err != nil {
-			return n, q.wrap("requeue", err)
+			return n, duplicates, q.wrap("requeue", err)
 		}
-		if duplicates {
+		if inUse > 0 {
 			skipped = cmp.Or(skipped, q.wrap("requeue", ErrDuplicate))
 		}
 	}
 }
 
-// revive requeues dead letters in one call. It returns their number, and whether it has skipped any as duplicates.
-func (q *queue) revive(ctx context.Context, letters []*letter) (n int, duplicates bool, err error) {
+// revive requeues dead letters in one call. It returns their number, and the number that it has skipped as duplicates.
+func (q *queue) revive(ctx context.Context, letters []*letter) (n, duplicates int, err error) {
 	if len(letters) == 0 {
-		return 0, false, nil
+		return 0, 0, nil
 	}
 	args := []any{"requeue"}
 	for _, l := range letters {
 		args = append(args, l.id, truncate(l.lastError, maxWaitingText))
 	}
 	r, err := onlyRow(writeDeadScript.run(ctx, q.store, q.keys, args...))
-	return int(r.number("requeued")), r.number("duplicates") > 0, err
+	return int(r.number("requeued")), int(r.number("duplicates")), err
 }
 
 // DeleteDead deletes the dead letter with the given ID, and reports whether it existed. O(log n).
