@@ -5,77 +5,125 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-
-	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/types"
-	"github.com/residedb/reside/types/queue"
 )
 
-// publicCause returns a fixed description of a job's last error, for a page that hides values. It recognizes the
-// errors that package queue itself records.
-func publicCause(lastError string) string {
-	if lastError == "" {
-		return ""
-	}
-	for _, c := range [][2]string{
-		{"lease expired", "The lease expired: the worker died or stalled."},
-		{queue.ErrTimeout.Error(), "The attempt timed out."},
-		{queue.ErrLeaseLost.Error(), "The worker could not renew its lease."},
-		{"panic: ", "The handler panicked."},
-		{types.ErrDecode.Error(), "The worker could not decode the job's value."},
-	} {
-		if strings.HasPrefix(lastError, c[0]) {
-			return c[1]
-		}
-	}
-	return "The handler returned an error."
+// This file groups dead letters by the causes of their errors.
+
+const maxCauses = 10
+
+// A causesView lists the most frequent causes.
+type causesView struct {
+	Rows           []causeRow
+	Others, Unread int64 // dead letters that Rows omits
 }
 
-// numbers matches the words that have a digit, such as counts, IDs and addresses.
-var numbers = regexp.MustCompile(`\w*\d\w*`)
-
-// httpStatus matches the status code of a failed request, which tells one cause from another.
-var httpStatus = regexp.MustCompile(`(?i:status|code|http)\W+[345]\d\d\b`)
-
-// causeID returns a nonzero number that is the same for errors whose first lines differ only in numbers other
-// than an HTTP status.
-func causeID(lastError string) uint64 {
-	line, _, _ := strings.Cut(lastError[:min(len(lastError), maxText)], "\n")
-	return engine.HashString(numbers.ReplaceAllString(line, "0")+httpStatus.FindString(line)) | 1
-}
-
-// A causeRow is a group of dead letters with similar errors.
 type causeRow struct {
 	Example text
 	Jobs    int64
 	Link    string
-	order   int // of its first dead letter
+	Retry   *retryForm // or nil
 }
 
-// causeCounts groups errors by causeID.
-type causeCounts map[uint64]causeRow
-
-func (c causeCounts) add(lastError string) {
-	id := causeID(lastError)
-	row, ok := c[id]
-	if !ok {
-		line, _, _ := strings.Cut(lastError, "\n")
-		row = causeRow{Example: lineOf(line), Link: "&cause=" + strconv.FormatUint(id, 16), order: len(c)}
+// causesView returns the most frequent of the causes that were counted for v, or nil if there are none.
+func (h *Handler) causesView(v *jobsView, counts causeCounts) *causesView {
+	if len(counts) == 0 {
+		return nil
 	}
-	row.Jobs++
-	c[id] = row
+	causes := &causesView{Others: v.Examined}
+	if v.Partial {
+		causes.Unread = max(v.Dead-v.Examined, 0)
+	}
+	for _, c := range counts.top() {
+		filter := jobFilter{cause: c.id}
+		example, _, _ := strings.Cut(h.redact(job{lastError: c.members[0].example}).lastError, "\n")
+		causes.Rows = append(causes.Rows, causeRow{
+			Example: errorLines(example), Jobs: c.jobs, Link: v.All + filter.query(), Retry: v.retryForm(filter, c.jobs),
+		})
+		causes.Others -= c.jobs
+	}
+	return causes
 }
 
-// top returns the most frequent causes. link is the address of the list of all dead letters.
-func (c causeCounts) top(link string) []causeRow {
-	rows := slices.SortedFunc(maps.Values(c), func(a, b causeRow) int {
-		return cmp.Or(cmp.Compare(b.Jobs, a.Jobs), cmp.Compare(a.order, b.order))
+// causeCounts counts errors by their patterns.
+type causeCounts map[causeID]*patternCount
+
+type patternCount struct {
+	errorPattern
+	example string
+	jobs    int64
+	order   int // of its first error
+}
+
+func (c causeCounts) add(message string) {
+	p := patternOf(message)
+	id := p.id(0)
+	if c[id] == nil {
+		c[id] = &patternCount{errorPattern: p, example: message, order: len(c)}
+	}
+	c[id].jobs++
+}
+
+// A cause is all patterns that match an ID.
+type cause struct {
+	id      causeID
+	members []*patternCount // by their order
+	jobs    int64
+}
+
+// top returns the most frequent causes. They share no pattern, so each has exactly the errors that its ID matches.
+func (c causeCounts) top() (top []cause) {
+	candidates := c.candidates()
+	slices.SortStableFunc(candidates, func(a, b cause) int {
+		return cmp.Or(cmp.Compare(b.jobs, a.jobs), cmp.Compare(a.members[0].order, b.members[0].order))
 	})
-	rows = rows[:min(len(rows), maxCauses)]
-	for i := range rows {
-		rows[i].Link = link + rows[i].Link
+	taken := map[*patternCount]bool{}
+	for _, candidate := range candidates {
+		if len(top) == maxCauses {
+			break
+		}
+		if slices.ContainsFunc(candidate.members, func(p *patternCount) bool { return taken[p] }) {
+			continue
+		}
+		for _, p := range candidate.members {
+			taken[p] = true
+		}
+		top = append(top, candidate)
 	}
-	return rows
+	return top
+}
+
+// candidates returns a cause for each pattern, and one for each set of patterns that differ only in a name.
+func (c causeCounts) candidates() (all []cause) {
+	patterns := slices.SortedFunc(maps.Values(c), func(a, b *patternCount) int { return cmp.Compare(a.order, b.order) })
+	for position := 0; position <= maxPosition && len(patterns) > 0; position++ {
+		groups := map[causeID]cause{}
+		for _, p := range patterns {
+			id := p.id(position)
+			groups[id] = cause{id: id, members: append(groups[id].members, p), jobs: groups[id].jobs + p.jobs}
+		}
+		for _, g := range groups {
+			if position == 0 || g.members[0].hasName(position, len(g.members)) {
+				all = append(all, g)
+			}
+		}
+		patterns = slices.DeleteFunc(patterns, func(p *patternCount) bool { return len(p.words) == position })
+	}
+	return all
+}
+
+// beforeVerb matches the words that introduce an operation or a state, which is never a name.
+var beforeVerb = regexp.MustCompile(`(?i)\b(failed to|unable to|cannot|can't|not|is|was)$`)
+
+// hasName reports whether the word at a position of p is a name, given the number of different words that errors have
+// there. Only that variety tells "user alice not found" from "connection refused". A word at either end, or in a short
+// message, needs more of it, because it is more often the cause itself.
+func (p errorPattern) hasName(position, variants int) bool {
+	const minInSentence, minElsewhere = 3, 5
+	needed := minElsewhere
+	if 1 < position && position < len(p.words) && len(p.words) > 3 {
+		needed = minInSentence
+	}
+	return variants >= needed && p.fixedWords() >= minCauseWords &&
+		!beforeVerb.MatchString(strings.Join(p.words[:position-1], " "))
 }

@@ -1,7 +1,6 @@
 package debug
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -26,9 +25,8 @@ const (
 	maxJobBytes  = 64 << 20
 	jobsTimeout  = 5 * time.Second
 	sortTimeout  = 2 * time.Second // the part of jobsTimeout for ordering the dead letters
-	causesSample = 5000            // dead letters whose errors are summarized
-	maxCauses    = 10
-	maxHeaders   = 16 // of one job
+	countTimeout = 4 * time.Second // the part of jobsTimeout after which a full page counts no more dead letters
+	maxHeaders   = 16              // of one job
 )
 
 // A job is a job in any state.
@@ -47,16 +45,19 @@ type jobsView struct {
 	ShowValues        bool
 	Schedules         *schedulesView // or nil
 	Unsorted          bool           // the dead letters are in the order in which they were added
-	Causes            []causeRow
-	Summarized        int64 // dead letters that Causes covers
+	Causes            *causesView    // or nil
 	Jobs              []jobRow
 	Examined          int64
+	Retryable         int64      // the examined dead letters that match the filter; 0 on later pages
+	Partial           bool       // there may be more of them
+	RetryAll          *retryForm // or nil
 	Filtered          bool
 	Exhausted         bool  // a limit has ended the reading
 	ReadErr           *text // or nil
 	All, First, Next  string
 	ReadOnly          string // why the page has no forms, or ""
 	token             string
+	lastFailure       int64 // of the dead letters in Retryable, in Unix milliseconds by the store's clock
 }
 
 // Form returns the fields of a form. The template calls it.
@@ -100,12 +101,9 @@ func (h *Handler) selectedQueue(q url.Values) (*queueState, error) {
 // jobs returns one page of the jobs that a queue has in one state.
 func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
 	from, err1 := number(q, "from", 10)
-	cause, err2 := number(q, "cause", 16)
+	filter, err2 := parseJobFilter(q)
 	if err := cmp.Or(err1, err2); err != nil {
 		return nil, err
-	}
-	if len(q.Get("q")) > maxPattern {
-		return nil, badParameter("q")
 	}
 	state, err := h.selectedQueue(q)
 	if err != nil {
@@ -122,15 +120,10 @@ func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
 	defer cancel()
 	view.Schedules = h.schedules(ctx, state)
 	view.Unsorted = view.State == "dead" && q.Has("unsorted")
-	more := h.readJobs(view, jobsOf(ctx, h.queues.open(state.name), view), from, cause)
+	more := h.readJobs(view, jobsOf(ctx, h.queues.open(state.name), view), filter, from)
 
-	first := view.All
-	if view.Search != "" {
-		first += "&q=" + url.QueryEscape(view.Search)
-	}
-	if cause != 0 {
-		first += "&cause=" + strconv.FormatUint(cause, 16)
-	}
+	first := view.All + filter.query()
+	view.RetryAll = view.retryForm(filter, view.Retryable)
 	view.Filtered = first != view.All
 	if from > 0 {
 		view.First = first
@@ -222,69 +215,69 @@ func (v *jobsView) deadLetters(ctx context.Context, q deadLister) iter.Seq2[queu
 	}
 }
 
-// readJobs fills view with a page of the jobs that match view.Search and, unless it is 0, the ID of a cause. It skips
-// the first skip of them, and reports whether more follow.
-func (h *Handler) readJobs(view *jobsView, jobs iter.Seq2[job, error], skip, cause uint64) (more bool) {
-	summarize := view.State == "dead" && view.Search == "" && skip == 0 && cause == 0
+// readJobs fills view with a page of the jobs that match filter, after the first skip of them, and reports whether more
+// follow. For the first page of dead letters it reads on for countTimeout, to count and to group them.
+func (h *Handler) readJobs(view *jobsView, jobs iter.Seq2[job, error], filter jobFilter, skip uint64) (more bool) {
+	count := view.State == "dead" && skip == 0
+	countUntil := time.Now().Add(countTimeout)
 	causes := causeCounts{}
 	size := 0
 	for j, err := range jobs {
 		if err != nil {
 			why := h.storeErrorText(err)
 			view.ReadErr = &why
+			view.Partial = true
 			break
 		}
 		view.Exhausted = view.Examined == maxJobsRead || size > maxJobBytes
-		if view.Exhausted {
+		isLate := more && time.Now().After(countUntil)
+		if view.Exhausted || isLate {
+			view.Partial = true
 			break
 		}
 		view.Examined++
 		size += j.Value.size + len(j.lastError)
-		j = h.redact(j)
-		if summarize {
-			causes.add(j.lastError)
+		if !h.matches(j, filter) {
+			continue
+		}
+		if count && !j.corrupt {
+			view.Retryable++
+			view.lastFailure = max(view.lastFailure, j.at.UnixMilli())
+			if filter == (jobFilter{}) {
+				causes.add(j.lastError)
+			}
 		}
 		switch {
-		case !j.contains(view.Search):
-		case cause != 0 && causeID(j.lastError) != cause:
 		case skip > 0:
 			skip--
 		case len(view.Jobs) < jobsPerPage:
-			view.Jobs = append(view.Jobs, h.jobRowOf(j))
+			view.Jobs = append(view.Jobs, h.jobRowOf(h.redact(j)))
 		default:
 			more = true
 		}
-		if more && (!summarize || view.Examined >= causesSample) {
+		if more && !count {
 			break
 		}
 	}
 	view.Exhausted = view.Exhausted && !more
-	if summarize {
-		view.Causes = causes.top(view.All)
-		view.Summarized = view.Examined
-	}
+	view.Causes = h.causesView(view, causes)
 	return more
 }
 
-// redact returns j without the parts that the options hide, so that a search cannot reveal them either. It does not
-// remove the headers, which are not searched.
+// redact returns j without the parts that the options hide, so that a search cannot reveal them either.
 func (h *Handler) redact(j job) job {
 	if !h.opts.ShowKeys {
 		j.UniqueID = ""
 	}
 	if !h.opts.ShowValues {
-		j.Value = clipped{}
+		// The field for the headers is not exported.
+		j.Job = queue.Job[clipped]{ID: j.ID, Attempt: j.Attempt, Added: j.Added, UniqueID: j.UniqueID, Scheduled: j.Scheduled}
 		j.lastError = publicCause(j.lastError)
 		if j.corrupt || strings.Trim(j.ID, "0123456789abcdef") != "" { // the start of a record that is not a job's
 			j.ID = ""
 		}
 	}
 	return j
-}
-
-func (j job) contains(s string) bool {
-	return strings.Contains(j.ID, s) || strings.Contains(j.UniqueID, s) || strings.Contains(j.lastError, s) ||
-		bytes.Contains(j.Value.head, []byte(s))
 }
 
 func (h *Handler) jobRowOf(j job) jobRow {

@@ -59,6 +59,7 @@ func isJobID(id string) bool {
 // changeQueue runs and logs the action of f. It returns an error only if it has not tried the action.
 func (h *Handler) changeQueue(ctx context.Context, r *http.Request, f form) (outcome, error) {
 	a, known := actions[f.Action]
+	known = known || f.Action == retryAllAction
 	validJob := f.Job == ""
 	if a.needsJob {
 		validJob = isJobID(f.Job)
@@ -70,19 +71,35 @@ func (h *Handler) changeQueue(ctx context.Context, r *http.Request, f form) (out
 	if err != nil {
 		return outcome{}, err
 	}
-	found, err := a.run(h.queues.open(state.name), ctx, f.Job)
-	result := h.outcomeOf(f, found, err)
+	q := h.queues.open(state.name)
+	var result outcome
+	var details []any // for the log
+	var failure error
+	if f.Action == retryAllAction {
+		request, err := parseRetryRequest(r.URL.Query())
+		if err != nil {
+			return outcome{}, err
+		}
+		var counts retryCounts
+		counts, failure = h.retryAll(ctx, q, request)
+		result = h.retryOutcome(counts, failure)
+		details = []any{"retried", counts.retried, "duplicates", counts.duplicates, "left", counts.left}
+	} else {
+		var found bool
+		found, failure = a.run(q, ctx, f.Job)
+		result = h.outcomeOf(f, found, failure)
+		if f.Job != "" {
+			details = []any{"job", f.Job}
+		}
+	}
 
 	level := slog.LevelInfo
-	args := []any{"action", f.Action, "queue", h.queueName(state), "outcome", result.summary, "client", r.RemoteAddr}
-	if f.Job != "" {
-		args = append(args, "job", f.Job)
-	}
-	if err != nil && !errors.Is(err, queue.ErrDuplicate) {
+	if failure != nil && !errors.Is(failure, queue.ErrDuplicate) {
 		level = asynclog.Routine // the page shows the failure
-		args = append(args, "error", err)
+		details = append(details, "error", failure)
 	}
-	h.logAction(level, "debug page: queue action", args...)
+	args := []any{"action", f.Action, "queue", h.queueName(state), "outcome", result.summary, "client", r.RemoteAddr}
+	h.logAction(level, "debug page: queue action", append(args, details...)...)
 
 	// The next page would otherwise share an update that has read the queue before the action.
 	h.queues.awaitUpdate(r.Context())

@@ -227,20 +227,26 @@ func TestRunningJobShowsLastError(t *testing.T) {
 func TestReadingJobsIsBounded(t *testing.T) {
 	h := newHandler(t, newStore(t, store.Options{}), showAll)
 	for _, c := range []struct {
-		view       jobsView
-		size, want int64
+		state, search string
+		size, want    int64
+		delay         time.Duration
 	}{
-		{jobsView{State: "ready"}, 1, jobsPerPage + 1},
-		{jobsView{State: "dead"}, 1, causesSample},
-		{jobsView{State: "dead", Search: "none"}, 1, maxJobsRead},
-		{jobsView{State: "dead", Search: "none"}, maxJobBytes / 4, 5},
+		{state: "ready", want: jobsPerPage + 1},
+		{state: "dead", delay: countTimeout / 100, want: 100},
+		{state: "dead", search: "none", want: maxJobsRead},
+		{state: "dead", search: "none", size: maxJobBytes / 4, want: 5},
 	} {
-		h.readJobs(&c.view, func(yield func(job, error) bool) {
-			for yield(job{Job: queue.Job[clipped]{Value: clipped{size: int(c.size)}}}, nil) {
-			}
-		}, 0, 0)
-		require.Equal(t, c.want, c.view.Examined)
-		require.Equal(t, c.view.Search != "", c.view.Exhausted)
+		synctest.Test(t, func(t *testing.T) {
+			view := jobsView{State: c.state}
+			h.readJobs(&view, func(yield func(job, error) bool) {
+				time.Sleep(c.delay)
+				for yield(job{Job: queue.Job[clipped]{Value: clipped{size: int(c.size)}}}, nil) {
+					time.Sleep(c.delay)
+				}
+			}, jobFilter{search: c.search}, 0)
+			require.Equal(t, c.want, view.Examined)
+			require.Equal(t, c.search != "", view.Exhausted)
+		})
 	}
 }
 
@@ -424,9 +430,4 @@ func TestFailingJobsAreAProblem(t *testing.T) {
 		time.Sleep(time.Hour)
 		require.NotContains(t, get(t, h, ""), "Most attempts")
 	})
-}
-
-func TestCausesDifferByHTTPStatus(t *testing.T) {
-	require.Equal(t, causeID("post order 404: status 500"), causeID("post order 7: status 500"))
-	require.NotEqual(t, causeID("post order 7: status 404"), causeID("post order 7: status 500"))
 }
