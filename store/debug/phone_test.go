@@ -1,0 +1,99 @@
+package debug
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/sharding"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/queue"
+)
+
+// outOfView is an expression for the text of the cells that are not wholly in view, and of the boxes that scroll.
+const outOfView = `[...document.querySelectorAll("html, .scroll, td:not(:empty, .share)")].filter(e =>
+	!e.checkVisibility() || e.getBoundingClientRect().right > innerWidth || e.scrollWidth > e.clientWidth + 1
+).map(e => e.tagName + " " + e.innerText.slice(0, 80))`
+
+// unlabeled is an expression for the numbers that have neither a label nor a visible heading.
+const unlabeled = `[...document.querySelectorAll("td.n:not([data-label])")].filter(e =>
+	/\d/.test(e.innerText) && !e.closest("table").rows[0].checkVisibility()
+).map(e => e.outerHTML)`
+
+const longName = "notifications.transactional-email.europe-west-production"
+
+// busyPages serves pages on which every table has rows with long names. It returns their addresses.
+func busyPages(t *testing.T) (urls []string, q *queue.Queue[string]) {
+	ctx := t.Context()
+	s := newStore(t, store.Options{})
+	h := newHandler(t, s, Options{
+		ShowKeys: true, ShowValues: true, ManageQueues: true, ManageTables: true, Unprotected: true,
+		SlowThreshold: time.Nanosecond,
+	})
+	send := connect(t, s)
+	send("CONFIG", "SET", "slowlog-log-slower-than", "0")
+	send("CLIENT", "SETNAME", longName)
+	send("SET", "session:"+longName, strings.Repeat("\xc1\x00", 100), "EX", "3600")
+	send("HSET", "hash", longName, strings.Repeat("\xc1\x00", 20), "profile", `{"name":"Ada","roles":["admin"]}`)
+	send("ZADD", "scores", "1234567.5", longName)
+	cache := must(types.NewCache(s, types.CacheOptions[string, []time.Duration]{Name: longName}))
+	t.Cleanup(func() { _ = cache.Close() })
+	customers := addCustomers(t, s, 3)
+	require.NoError(t, customers.Set(ctx, 4, customer{Email: longName + "@example.com", Tags: []string{longName}}))
+
+	q = queue.New[string](s, longName, queue.Options{OnError: func(error) {}})
+	addDeadLetters(t, q, 100, "send to NAME.NUM@example.com: connection refused")
+	addDeadLetters(t, q, 2, distinctCauses[8:24]...)
+	must(q.AddWith(ctx, longName, queue.JobOptions{
+		Delay: time.Hour, UniqueID: longName, Headers: map[string]string{"traceparent": strings.Repeat("4bf92f35", 7)},
+	}))
+	addForeignSchedule(t, s, "queue:{"+longName+"}:state", longName)
+	addForeign(t, s, "queue:{reports}:ready", fmt.Sprintf("ab 0 %d 1", time.Now().UnixMilli()))
+
+	const node = "reside-0.reside-headless.production.svc.cluster.local:7000"
+	mux := http.NewServeMux()
+	mux.Handle("/", h)
+	mux.Handle("/cluster", clusterHandler(t, sharding.Status{
+		Self: "a", Cluster: longName, Nodes: []sharding.NodeStatus{{ID: "a", Addr: node, State: "up", Version: "v1.2.3"}},
+		Shards: []sharding.ShardStatus{{LastSlot: 16383, Leader: "a", Members: []sharding.MemberStatus{{Node: "a", Lag: 9}}}},
+	}))
+	srv := httptest.NewServer(mux)
+	t.Cleanup(srv.Close)
+	paths := []string{
+		queueLink(longName), queueLink(longName) + "&state=delayed", "cluster", customersLink, customerLink(t, h, "4"),
+		linkTo("session:" + longName), linkTo("hash"), linkTo("scores"),
+	}
+	for _, tab := range tabs {
+		paths = append(paths, "?page="+tab.Name)
+	}
+	for _, path := range paths {
+		urls = append(urls, srv.URL+"/"+path)
+	}
+	return urls, q
+}
+
+func TestBrowserPhone(t *testing.T) {
+	if *chromium == "" {
+		t.Skip("needs the flag -chromium; see .ci/run -full browser")
+	}
+	urls, q := busyPages(t)
+	b := startBrowser(t)
+	b.resize(360, 800)
+	for _, url := range urls {
+		b.open(url)
+		require.Empty(t, b.eval(outOfView), url)
+		require.Empty(t, b.eval(unlabeled), url)
+	}
+
+	b.open(urls[0])
+	require.Contains(t, b.eval(`document.querySelector("tr:has(form)").innerText`), "connection refused")
+	b.click("Retry all 100 with this error")
+	require.Contains(t, b.submit("Retry 100 dead letters"), "Dead letters retried: 100.")
+	require.Equal(t, int64(32), must(q.Stats(t.Context())).Dead)
+}
