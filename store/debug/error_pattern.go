@@ -131,11 +131,12 @@ func statusCodes(s string) (codes string) {
 	return codes
 }
 
-// A causeID identifies the errors that have one pattern, or whose patterns differ only in one word. Its lowest byte is
-// the position of that word, from 1, or 0 if there is none. The rest is a hash that is valid only in this process.
+// A causeID identifies the errors that have one pattern, or whose patterns differ only in one word. Its low four bits
+// are the position of that word, from 1, or 0 if there is none. The rest is a hash that is valid only in this process.
 type causeID uint64
 
-const maxPosition = 0xff
+// maxPosition is the last position at which a name is recognized. Each position takes a pass over all patterns.
+const maxPosition = 1<<4 - 1
 
 // causeSeed keeps the user of a page that hides values from testing a guess against an ID.
 var causeSeed = maphash.MakeSeed()
@@ -151,7 +152,7 @@ func (p errorPattern) id(position int) causeID {
 			h.WriteString(word)
 		}
 	}
-	return causeID(h.Sum64()|1)<<8 | causeID(position)
+	return causeID(h.Sum64()|1)<<4 | causeID(position)
 }
 
 // matches reports whether an error has the cause id.

@@ -38,7 +38,8 @@ func (h *Handler) causesView(v *jobsView, counts causeCounts) *causesView {
 		filter := jobFilter{cause: c.id}
 		example, _, _ := strings.Cut(h.redact(job{lastError: c.members[0].example}).lastError, "\n")
 		causes.Rows = append(causes.Rows, causeRow{
-			Example: errorLines(example), Jobs: c.jobs, Link: v.All + filter.query(), Retry: v.retryForm(filter, c.jobs),
+			Example: errorLines(example), Jobs: c.jobs, Link: v.All + filter.query(),
+			Retry: v.retryForm(filter, c.jobs),
 		})
 		causes.Others -= c.jobs
 	}
@@ -96,7 +97,7 @@ func (c causeCounts) top() (top []cause) {
 // candidates returns a cause for each pattern, and one for each set of patterns that differ only in a name.
 func (c causeCounts) candidates() (all []cause) {
 	patterns := slices.SortedFunc(maps.Values(c), func(a, b *patternCount) int { return cmp.Compare(a.order, b.order) })
-	for position := 0; position <= maxPosition && len(patterns) > 0; position++ {
+	for position := 0; position <= maxPosition; position++ {
 		groups := map[causeID]cause{}
 		for _, p := range patterns {
 			id := p.id(position)

@@ -118,13 +118,14 @@ func TestHiddenErrorsAreGroupedByCause(t *testing.T) {
 	s := newStore(t, store.Options{})
 	h := loggedIn(newHandler(t, s, manage))
 	q := queue.New[string](s, "q", queue.Options{})
-	for i, message := range []string{"secret", "secret: status 503", "user NAME secret it", "secret: connection refused"} {
+	messages := []string{"secret", "secret: status 503", "user NAME secret it", "secret: connection refused"}
+	for i, message := range messages {
 		addDeadLetters(t, q, 3+i, message)
 	}
 	page := get(t, h, queueLink("q"))
 	const class = "The handler returned an error."
-	require.Regexp(t, fmt.Sprintf("6 %s Cause: connection refused. .* 5 %[1]s Retry .* 4 %[1]s Cause: status 503. .* 3 %[1]s", class),
-		plain(page))
+	const want = "6 %s Cause: connection refused. .* 5 %[1]s Retry .* 4 %[1]s Cause: status 503. .* 3 %[1]s"
+	require.Regexp(t, fmt.Sprintf(want, class), plain(page))
 	require.NotRegexp(t, "secret|alice", page)
 	require.Contains(t, retryAllOf(t, h, page, "Retry all 5 with this error"), "Dead letters retried: 5.")
 }

@@ -271,7 +271,9 @@ func (h *Handler) redact(j job) job {
 	}
 	if !h.opts.ShowValues {
 		// The field for the headers is not exported.
-		j.Job = queue.Job[clipped]{ID: j.ID, Attempt: j.Attempt, Added: j.Added, UniqueID: j.UniqueID, Scheduled: j.Scheduled}
+		j.Job = queue.Job[clipped]{
+			ID: j.ID, Attempt: j.Attempt, Added: j.Added, UniqueID: j.UniqueID, Scheduled: j.Scheduled,
+		}
 		j.lastError = publicCause(j.lastError)
 		if j.corrupt || strings.Trim(j.ID, "0123456789abcdef") != "" { // the start of a record that is not a job's
 			j.ID = ""

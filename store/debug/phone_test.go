@@ -28,7 +28,7 @@ const unlabeled = `[...document.querySelectorAll("td.n:not([data-label])")].filt
 
 const longName = "notifications.transactional-email.europe-west-production"
 
-// busyPages serves pages on which every table has rows with long names. It returns their addresses.
+// busyPages serves pages whose tables have rows with long names. It returns their addresses and their queue.
 func busyPages(t *testing.T) (urls []string, q *queue.Queue[string]) {
 	ctx := t.Context()
 	s := newStore(t, store.Options{})
@@ -60,8 +60,9 @@ func busyPages(t *testing.T) (urls []string, q *queue.Queue[string]) {
 	mux := http.NewServeMux()
 	mux.Handle("/", h)
 	mux.Handle("/cluster", clusterHandler(t, sharding.Status{
-		Self: "a", Cluster: longName, Nodes: []sharding.NodeStatus{{ID: "a", Addr: node, State: "up", Version: "v1.2.3"}},
-		Shards: []sharding.ShardStatus{{LastSlot: 16383, Leader: "a", Members: []sharding.MemberStatus{{Node: "a", Lag: 9}}}},
+		Self: "a", Cluster: longName,
+		Nodes:  []sharding.NodeStatus{{ID: "a", Addr: node, State: "up", Version: "v1.2.3"}},
+		Shards: []sharding.ShardStatus{{Leader: "a", Members: []sharding.MemberStatus{{Node: "a", Lag: 9}}}},
 	}))
 	srv := httptest.NewServer(mux)
 	t.Cleanup(srv.Close)

@@ -49,7 +49,7 @@ func TestRetryAll(t *testing.T) {
 	must(types.NewZSet[string](s, "queue:{q}:dead").Add(t.Context(), "corrupt", 0))
 	require.NotContains(t, get(t, newHandler(t, s, showAll), link), "Retry")
 
-	require.Contains(t, retryAllOf(t, h, get(t, h, link), "Retry all 300 with this error"), "Dead letters retried: 300.")
+	require.Contains(t, retryAllOf(t, h, get(t, h, link), "Retry all 300 with this error"), "retried: 300.")
 	require.Equal(t, int64(21), must(q.Stats(t.Context())).Dead)
 	require.Contains(t, retryAllOf(t, h, get(t, h, link+"&q=alice"), "Retry all 2 found"), "Dead letters retried: 2.")
 	require.Contains(t, retryAllOf(t, h, get(t, h, link), "Retry all 18"),

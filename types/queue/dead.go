@@ -140,7 +140,7 @@ func (q *Queue[T]) RequeueAll(ctx context.Context, match func(DeadLetter[T]) boo
 	return n, err
 }
 
-// A duplicatesError is the error of a RequeueAll that has skipped duplicates, even if it then failed for another reason.
+// A duplicatesError is the error of a RequeueAll that has skipped duplicates, even if it has then failed.
 type duplicatesError struct {
 	error
 	n int

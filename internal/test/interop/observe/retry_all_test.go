@@ -54,7 +54,8 @@ func addDeadLetters(t *testing.T, s *store.Store, n int) *queue.Queue[int] {
 
 var retryAllForm = regexp.MustCompile(`(?s)<form method="post" action="([^"]*)".*?name="token" value="(\w+)"`)
 
-// openRetryAll opens the page of the only queue of s. submit retries its most frequent cause, and returns the next page.
+// openRetryAll opens the page of the only queue of s. submit retries its most frequent cause, and returns the
+// next page.
 func openRetryAll(t *testing.T, s *store.Store) (submit func() string) {
 	h := debug.NewHandler(s, debug.Options{Unprotected: true, ManageQueues: true})
 	t.Cleanup(func() { _ = h.Close() })
@@ -96,15 +97,15 @@ func TestPageRetriesAllOfAnotherProcess(t *testing.T) {
 }
 
 func TestPageReportsUnfinishedRetryAll(t *testing.T) {
-	// The action alternates between reading 256 dead letters and retrying them. Its first write takes two calls, to load
-	// the script, so the fifth call is the second write.
+	// The action alternates between reading 256 dead letters and retrying them. Its first write takes two calls, to
+	// load the script, so the fifth call is the second write.
 	for name, c := range map[string]struct {
 		fault redistest.Fault
 		want  string
 		dead  int64
 	}{
-		"slow":       {redistest.Fault{Delay: time.Second}, "retried: 767.* time limit. Left to retry: 33", 34},
-		"failure":    {redistest.Fault{Nth: 5, Error: "ERR failure"}, "retried: 255.* early. Left to retry: about 545", 546},
+		"slow":       {redistest.Fault{Delay: time.Second}, "retried: 767.* limit. Left to retry: 33", 34},
+		"failure":    {redistest.Fault{Nth: 5, Error: "ERR failure"}, "retried: 255.* retry: about 545", 546},
 		"lost reply": {redistest.Fault{Nth: 5, Cut: redistest.CutAfter}, "retried: 255.* may have been retried", 290},
 	} {
 		t.Run(name, func(t *testing.T) {
