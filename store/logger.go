@@ -10,6 +10,7 @@ import (
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/persist/rdbfile"
+	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/aof"
@@ -29,7 +30,11 @@ var publicErrors = []error{
 	aof.ErrUnknown, rdb.ErrUnsupported, rdb.ErrPayload, rdbfile.ErrNoLibrary, rdb.ErrTooOld, rdb.ErrInvalid,
 	persist.ErrLocked, persist.ErrCorrupt, persist.ErrGap, persist.ErrHistory, persist.ErrTooLong, persist.ErrVersion,
 	replicate.ErrGap, replicate.ErrNotFollower, replicate.ErrSuperseded, replicate.ErrTooSlow,
+	ErrInTx, ErrTooLong, ErrChanged, ErrRemote, engine.ErrUnknown, engine.ErrNotLeader, engine.ErrLeased, persist.ErrNoSnapshot,
+	sharding.ErrUnavailable,
 }
+
+func init() { asynclog.Register(publicErrors...) }
 
 // log returns the asynchronous log that writes to o.Logger, or to slog.Default if there is no Logger.
 func (o *Options) log() *asynclog.Log {
@@ -37,7 +42,7 @@ func (o *Options) log() *asynclog.Log {
 	if o.Logger == nil {
 		slow = -1
 	}
-	l := asynclog.New(o.Logger, cmp.Or(o.SlowTransaction, slow), publicErrors...)
+	l := asynclog.New(o.Logger, cmp.Or(o.SlowTransaction, slow))
 	if l != nil {
 		l.Scripts = o.LogScripts
 	}

@@ -319,7 +319,7 @@ func (e *dirError) Unwrap() error  { return e.err }
 type opaqueError struct{ err error }
 
 func (e opaqueError) Error() string  { return e.err.Error() }
-func (e opaqueError) Public() string { return new(asynclog.Log).Cause(e.err) }
+func (e opaqueError) Public() string { return asynclog.Cause(e.err) }
 
 // A contextReader fails once its context is done.
 type contextReader struct {

@@ -52,7 +52,7 @@ func requireFailure(t *testing.T, err error, text string) {
 	require.ErrorContains(t, err, text)
 	require.NotErrorIs(t, err, fs.ErrExist)
 	require.NotErrorIs(t, err, fs.ErrNotExist)
-	logged := new(asynclog.Log).Cause(err)
+	logged := asynclog.Cause(err)
 	require.Contains(t, logged, text)
 	require.NotContains(t, logged, "withheld")
 }
@@ -141,7 +141,7 @@ func TestDirExplainsFailedLink(t *testing.T) {
 		err := createText(t, b, "log/1")
 		require.ErrorContains(t, err, want)
 		require.NotErrorIs(t, err, fs.ErrNotExist)
-		require.Contains(t, new(asynclog.Log).Cause(err), want)
+		require.Contains(t, asynclog.Cause(err), want)
 		require.Empty(t, filesIn(t, root, tempFolder))
 	}
 }

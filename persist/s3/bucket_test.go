@@ -91,7 +91,7 @@ func requireFailure(t *testing.T, err error, text string) {
 	require.Error(t, err)
 	require.NotErrorIs(t, err, fs.ErrExist)
 	require.NotErrorIs(t, err, fs.ErrNotExist)
-	for _, shown := range []string{err.Error(), new(asynclog.Log).Cause(err)} {
+	for _, shown := range []string{err.Error(), asynclog.Cause(err)} {
 		require.Contains(t, shown, text)
 		require.NotRegexp(t, "made-up|Signature=|withheld", shown)
 	}

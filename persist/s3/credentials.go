@@ -153,5 +153,5 @@ func sourceFailure(err error) string {
 	case strings.HasPrefix(err.Error(), `section "`):
 		return "the shared files have no such profile"
 	}
-	return cmp.Or(causeOf(err), safeText.FindString(err.Error()), new(asynclog.Log).Cause(err))
+	return cmp.Or(causeOf(err), safeText.FindString(err.Error()), asynclog.Cause(err))
 }

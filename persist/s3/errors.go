@@ -58,7 +58,7 @@ func (e *bucketError) Error() string {
 // Public returns the text for the store's log.
 func (e *bucketError) Public() string {
 	if e.cause == "" {
-		return e.op + ": " + new(asynclog.Log).Cause(e.err)
+		return e.op + ": " + asynclog.Cause(e.err)
 	}
 	return e.Error()
 }

@@ -176,8 +176,6 @@ func TestRemoteStore(t *testing.T) {
 	require.Regexp(t, "This is a remote store .* Calls 1,234", plain(get(t, h, "?page=keys")))
 	require.NoError(t, s.Close())
 	require.Contains(t, request(h, http.MethodGet, "/").Body.String(), "The store is closed")
-	down := store.Stats{Remote: store.RemoteStats{DialFailures: 1}}
-	require.Contains(t, remoteMessage(down).Title, "cannot be reached")
 }
 
 // failingSnapshots is a snapshot backend whose Create returns err.

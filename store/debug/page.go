@@ -167,7 +167,7 @@ func (h *Handler) fill(ctx context.Context, page *page, query url.Values) (err e
 // fillRemote is like fill for a remote store or a cluster node, which have only an overview, tables and queues.
 func (h *Handler) fillRemote(ctx context.Context, p *page, q url.Values, forQueues bool) error {
 	p.Tabs = []tab{tabs[0], tablesTab, queuesTab}
-	p.Problems = h.queueProblems()
+	p.Problems = append(h.remoteProblems(), h.queueProblems()...)
 	var status sharding.Status
 	if h.node != nil {
 		status = h.node.Status()
@@ -222,9 +222,6 @@ func (h *Handler) unavailable() *messageError {
 func remoteMessage(s store.Stats) *messageError {
 	m := message(http.StatusOK, "This is a remote store",
 		"Its keys, memory and slow calls are on another server. These are the counters of this program's client.")
-	if s.Remote.Connections == 0 && s.Remote.DialFailures > 0 {
-		m.Title = "The server of this remote store cannot be reached"
-	}
 	m.Facts = append(clientFacts(s.Remote),
 		fact{"Near cache hit ratio", formatRatio(s.Hits, s.Misses)},
 		fact{"Near cache memory", formatBytes(s.Memory)})

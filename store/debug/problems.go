@@ -2,15 +2,16 @@ package debug
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
-	"syscall"
+	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/bridge/scripterr"
+	"github.com/residedb/reside/internal/repl/replica"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 )
@@ -42,6 +43,18 @@ func (h *Handler) problems(s *status) []problem {
 	}
 	severe := slices.DeleteFunc(slices.Clone(all), func(p problem) bool { return !p.Severe })
 	return append(severe, slices.DeleteFunc(all, func(p problem) bool { return p.Severe })...)
+}
+
+// remoteProblems returns the problems of the client of a remote store or a cluster node.
+func (h *Handler) remoteProblems() (all []problem) {
+	target := bridge.Target(h.store)
+	// A cluster node reports its peers itself.
+	if client, ok := target.Remote.(interface{ Outage() error }); ok && h.node == nil {
+		if err := client.Outage(); err != nil {
+			all = append(all, failure("The store cannot connect to its server", h.errorText(err)))
+		}
+	}
+	return all
 }
 
 func warning(title, detail string) problem { return problem{Title: title, Detail: lineOf(detail)} }
@@ -90,7 +103,7 @@ func (h *Handler) replicationProblems(status psync.Status) (all []problem) {
 	case status.Phase == psync.Loading:
 		all = append(all, warning("A full sync from the primary is in progress", formatBytes(status.Loaded)+" received."))
 	case status.Phase != psync.Following && status.Err != nil:
-		all = append(all, failure("The link to the primary is down", h.errorText(status.Err)))
+		all = append(all, failure("The link to the primary is down", h.linkErrorText(status.Err)))
 	case status.Phase != psync.Following:
 		all = append(all, warning("The store is not connected to its primary", "Last caught up: "+caughtUp(status.Lag)+"."))
 	case status.Lag > maxLinkLag:
@@ -153,20 +166,28 @@ func usageProblems(s *status) (all []problem) {
 	return all
 }
 
-// errorText returns the message of err if values may be shown. Otherwise it returns only a well-known cause, because
+// errorText returns the message of err if values may be shown. Otherwise it returns what the log would have, because
 // the error of a storage backend or of another server can quote keys and values.
 func (h *Handler) errorText(err error) text {
+	return h.causeText(err, asynclog.Cause(scripterr.ForLog(err)))
+}
+
+// linkErrorText is like errorText for the error of the link to the primary.
+func (h *Handler) linkErrorText(err error) text {
+	if command, ok := errors.AsType[*psync.CommandError](err); ok {
+		return h.causeText(err, replica.Cause((*replica.CommandError)(command)))
+	}
+	return h.causeText(err, replica.Cause(err))
+}
+
+// causeText returns the message of err if values may be shown, and otherwise a sentence with its public cause.
+func (h *Handler) causeText(err error, public string) text {
 	if h.opts.ShowValues {
 		return lineOf(err.Error())
 	}
-	const hidden = "The message is hidden, because it could contain keys or values."
-	if errno := syscall.Errno(0); errors.As(err, &errno) {
-		return lineOf("Cause: " + errno.Error() + ".")
+	sentence := "Cause: " + strings.ReplaceAll(public, "reside: ", "") + "."
+	if strings.Contains(public, asynclog.Withheld) {
+		sentence += " The message is hidden, because it could contain keys or values."
 	}
-	for _, known := range []error{os.ErrDeadlineExceeded, context.DeadlineExceeded, io.ErrUnexpectedEOF, io.EOF} {
-		if errors.Is(err, known) {
-			return lineOf("Cause: " + known.Error() + ".")
-		}
-	}
-	return lineOf(hidden)
+	return lineOf(sentence)
 }

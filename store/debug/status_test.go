@@ -76,7 +76,7 @@ func TestFailingBackupIsAProblem(t *testing.T) {
 		set(t, s, "k", "v")
 		time.Sleep(maxBackupLag / 2)
 		page := plain(get(t, h, ""))
-		require.Contains(t, page, "Error: The continuous backup has failed. The message is hidden")
+		require.Contains(t, page, "Error: The continuous backup has failed. Cause: ")
 		require.NotContains(t, page, "is behind")
 		time.Sleep(maxBackupLag)
 		require.Contains(t, plain(get(t, h, "")), "Error: The continuous backup is behind")

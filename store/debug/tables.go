@@ -130,7 +130,7 @@ func (h *Handler) tableErrorText(err error) text {
 	case errors.Is(err, context.DeadlineExceeded):
 		return lineOf("The store has not answered in time. A running transaction may have locked the table.")
 	}
-	return h.storeErrorText(err)
+	return h.errorText(err)
 }
 
 // tablesView lists the tables that this program has opened. If keys may be shown, it also searches for others.
@@ -147,7 +147,7 @@ func (h *Handler) tablesView(ctx context.Context) (*tablesView, error) {
 	if v.ShowKeys {
 		f.step(ctx)
 		if f.scan.err != nil {
-			v.ScanErr = h.storeErrorText(f.scan.err)
+			v.ScanErr = h.errorText(f.scan.err)
 		} else {
 			v.ScanStatus = f.scan.status()
 		}

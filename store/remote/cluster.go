@@ -2,7 +2,6 @@ package remote
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -37,7 +36,7 @@ func (s *servers) queryNode(ctx context.Context, addr string) (*layout, error) {
 		return nil, err
 	}
 	if c.mode == "sentinel" {
-		return nil, fmt.Errorf("remote: %s is a sentinel: set Options.Sentinel to the name of the primary", addr)
+		return nil, asynclog.Errorf("remote: %s is a sentinel: set Options.Sentinel to the name of the primary", addr)
 	}
 	if c.mode != "standalone" {
 		v, err := attemptConn{conn: c}.doStrings(ctx, "CLUSTER", "SLOTS")
@@ -53,7 +52,7 @@ func (s *servers) queryNode(ctx context.Context, addr string) (*layout, error) {
 	known := s.layout.Load()
 	wasCluster := known != nil && known.cluster
 	if len(appendNew(nil, s.opts.Addresses...)) > 1 || wasCluster {
-		return nil, fmt.Errorf("remote: %s is a standalone server, so Options.Addresses must not list any other address", addr)
+		return nil, asynclog.Errorf("remote: %s is a standalone server, so Options.Addresses must not list any other address", addr)
 	}
 	if s.opts.ReadFromReplicas {
 		return nil, optionsError{fmt.Errorf("remote: %s is a standalone server: remove Options.ReadFromReplicas, "+
@@ -92,7 +91,7 @@ func (c *conn) layoutOf(v reply.Value) (*layout, error) {
 		}
 	}
 	if len(l.groups) == 0 {
-		return nil, unavailable(errors.New("remote: the cluster has no slots assigned"))
+		return nil, unavailable(asynclog.Errorf("remote: the cluster has no slots assigned"))
 	}
 	return l, nil
 }
@@ -156,7 +155,7 @@ func (s *servers) surveyOnce(ctx context.Context) (v survey, err error) {
 	}
 	v.layout, err = s.refresh(ctx)
 	if err == nil && !slices.Equal(v.primaries(), before.primaries()) {
-		err = unavailable(errors.New("remote: cannot list the cluster's primaries: the topology keeps changing"))
+		err = unavailable(asynclog.Errorf("remote: cannot list the cluster's primaries: the topology keeps changing"))
 	}
 	return v, err
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
@@ -46,7 +47,7 @@ func (d *dedicated) confirm(ctx context.Context, keys []engine.Key, sync bool) e
 	}
 	n, err := d.replicated(ctx, keys)
 	if err == nil && n < d.servers.opts.Wait {
-		err = fmt.Errorf("only %d of the %d required replicas confirmed the write", n, d.servers.opts.Wait)
+		err = asynclog.Errorf("only %d of the %d required replicas confirmed the write", n, d.servers.opts.Wait)
 	}
 	if err != nil {
 		return &command.UnconfirmedError{Cause: failureOf(err).err}

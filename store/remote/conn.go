@@ -86,10 +86,10 @@ type conn struct {
 }
 
 var (
-	errRetired    = errors.New("remote: connection is no longer usable: this client has closed it")
-	errSilent     = errors.New("remote: connection closed after a timeout or an invalid reply")
+	errRetired    = asynclog.Errorf("remote: connection is no longer usable: this client has closed it")
+	errSilent     = asynclog.Errorf("remote: connection closed after a timeout or an invalid reply")
 	errTimeout    = fmt.Errorf("no reply within Options.Timeout: %w", os.ErrDeadlineExceeded)
-	errNotPrimary = errors.New("remote: the server that the sentinels report as primary is not a primary")
+	errNotPrimary = asynclog.Errorf("remote: the server that the sentinels report as primary is not a primary")
 )
 
 // connect opens a connection and logs in. The optional callback invalidate is called with the keys in each CLIENT
@@ -112,6 +112,7 @@ func (s *servers) connectAs(ctx context.Context, e endpoint, l *login, invalidat
 	if err == nil {
 		c.loggedIn().Store(true)
 		s.count.dials.Add(1)
+		s.dialErr.Store(nil)
 		s.log.Resolved(cannotConnect + e.addr)
 		s.logEvent(slog.LevelDebug, "connected", e.addr)
 		return c, nil
@@ -122,6 +123,7 @@ func (s *servers) connectAs(ctx context.Context, e endpoint, l *login, invalidat
 	f := c.dialFailure(err, limited.Err() != nil) // which is not the caller's deadline
 	f.beforeLogin = c.lifetime == nil || strings.Contains(f.err.Error(), tooManyClients)
 	s.count.dialFailures.Add(1)
+	s.dialErr.Store(f)
 	level := asynclog.Retrying
 	if err == errNoRESP3 || errors.Is(err, errNoTracking) {
 		level = asynclog.Routine // the server is reachable, and the near cache or Copy reports this

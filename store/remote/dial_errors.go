@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/command"
 )
@@ -99,7 +100,8 @@ func (c *conn) cannotConnect(err error, remedy string) error {
 	if remedy != "" {
 		remedy = " (" + remedy + ")"
 	}
-	return fmt.Errorf("remote: cannot connect to %s: %w%s", server, err, remedy)
+	what := "remote: cannot connect to " + server + ": "
+	return asynclog.Describe(fmt.Errorf("%s%w%s", what, err, remedy), what+asynclog.Cause(loggable(err))+remedy)
 }
 
 // loggedIn returns the flag that records whether the credentials for this kind of connection have ever been accepted.

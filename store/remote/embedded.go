@@ -2,7 +2,6 @@ package remote
 
 import (
 	"context"
-	"errors"
 	"net"
 	"slices"
 	"strconv"
@@ -10,13 +9,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 )
 
-var errUnreachable = errors.New("the node is unreachable")
+var errUnreachable = asynclog.Errorf("the node is unreachable")
 
 // embedded is the topology of a store that belongs to a node of package store/cluster. It follows the node's views.
 type embedded struct {

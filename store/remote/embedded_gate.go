@@ -2,12 +2,12 @@ package remote
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/store"
 )
 
@@ -18,7 +18,7 @@ const (
 	probeDelay = 50 * time.Millisecond
 )
 
-var errOverdue = errors.New("the write was not sent, because the node has not answered earlier calls")
+var errOverdue = asynclog.Errorf("the write was not sent, because the node has not answered earlier calls")
 
 // A gate holds back the writes to one node of an embedded store's cluster while a reply from that node is overdue.
 // If the node has failed, they can then go to the next leader, instead of failing with ErrUnknown.

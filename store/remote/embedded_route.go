@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
@@ -68,7 +69,7 @@ func (e *embedded) self() route {
 
 func (v *view) noLeader(shard int) error {
 	why := cmp.Or(v.Shards[shard].Down, "waiting for an election")
-	return fmt.Errorf("%w: shard %d has no leader: %s", sharding.ErrUnavailable, shard, why)
+	return fmt.Errorf("%w: %w", sharding.ErrUnavailable, asynclog.Errorf("shard %d has no leader: %s", shard, why))
 }
 
 // explain adds the state of a shard to err, the error of an attempt, if the attempt may have failed because the shard

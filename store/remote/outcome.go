@@ -75,7 +75,7 @@ func unsent(err error) *failure {
 	return &f
 }
 
-var errLeaderLost = errors.New("the shard lost its leader before the command was committed")
+var errLeaderLost = asynclog.Errorf("the shard lost its leader before the command was committed")
 
 // leaderLost returns the failure for the reply UNKNOWN, which only Reside's cluster sends.
 func leaderLost() *failure { return &failure{outcome: uncertain, err: errLeaderLost, transient: true} }

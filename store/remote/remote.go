@@ -29,6 +29,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
@@ -141,17 +142,17 @@ func Open(ctx context.Context, o Options) (*store.Store, error) {
 func (o *Options) check() error {
 	switch {
 	case len(o.Addresses) == 0:
-		return errors.New("remote: Options.Addresses is empty")
+		return asynclog.Errorf("remote: Options.Addresses is empty")
 	case o.Database < 0 || o.Timeout < 0 || o.Wait < 0 || o.MaxTxKeySize < 0 || o.Near.MaxMemory < 0 || o.Near.MaxStale < 0:
-		return errors.New("remote: invalid Options: Database, Timeout, Wait, MaxTxKeySize, Near.MaxMemory and Near.MaxStale must not be negative")
+		return asynclog.Errorf("remote: invalid Options: Database, Timeout, Wait, MaxTxKeySize, Near.MaxMemory and Near.MaxStale must not be negative")
 	case o.Sentinel == "" && o.SentinelUsername+o.SentinelPassword != "":
-		return errors.New("remote: Options.SentinelUsername and SentinelPassword need Options.Sentinel: set it, or remove them")
+		return asynclog.Errorf("remote: Options.SentinelUsername and SentinelPassword need Options.Sentinel: set it, or remove them")
 	case o.Credentials != nil && o.Username+o.Password != "":
-		return errors.New("remote: Options.Credentials replaces Username and Password: remove them, also from a URL")
+		return asynclog.Errorf("remote: Options.Credentials replaces Username and Password: remove them, also from a URL")
 	case o.Credentials == nil && o.CredentialsInterval != 0:
-		return errors.New("remote: Options.CredentialsInterval needs Options.Credentials: set it, or remove the interval")
+		return asynclog.Errorf("remote: Options.CredentialsInterval needs Options.Credentials: set it, or remove the interval")
 	case len(o.Near.Patterns) == 0 && (o.Near.MaxMemory != 0 || o.Near.MaxStale != 0):
-		return errors.New("remote: Options.Near.MaxMemory and MaxStale need Near.Patterns: set it, or remove them")
+		return asynclog.Errorf("remote: Options.Near.MaxMemory and MaxStale need Near.Patterns: set it, or remove them")
 	}
 	for i, a := range o.Addresses {
 		switch {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
@@ -16,9 +17,9 @@ import (
 
 var (
 	errNoRESP3     = fmt.Errorf("the near cache and Copy need RESP3, which the server lacks: %w", errors.ErrUnsupported)
-	errNoTracking  = errors.New("the near cache and Copy need CLIENT TRACKING, which the server refuses")
-	errNoReadOnly  = errors.New("Options.ReadFromReplicas needs READONLY, which the server refuses")
-	errReplicaTime = errors.New("remote: the replica refuses TIME")
+	errNoTracking  = asynclog.Errorf("the near cache and Copy need CLIENT TRACKING, which the server refuses")
+	errNoReadOnly  = asynclog.Errorf("Options.ReadFromReplicas needs READONLY, which the server refuses")
+	errReplicaTime = asynclog.Errorf("remote: the replica refuses TIME")
 )
 
 // isDisabled reports whether v says that the server lacks a command, or denies it to the user.

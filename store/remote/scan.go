@@ -2,10 +2,10 @@ package remote
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"slices"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
@@ -15,7 +15,7 @@ import (
 // maxRestarts is how often a scan begins again before it fails.
 const maxRestarts = 8
 
-var errScanRestarts = errors.New("remote: scan abandoned: it had to restart too often after lost connections or failovers")
+var errScanRestarts = asynclog.Errorf("remote: scan abandoned: it had to restart too often after lost connections or failovers")
 
 // scan fetches a page of SCAN, HSCAN, SSCAN or ZSCAN. A cursor is valid only in the server process that produced
 // it, and a new connection may reach a different process. The scan therefore restarts from the beginning whenever
@@ -58,7 +58,7 @@ func (s *servers) Shards(ctx context.Context) iter.Seq2[command.Remote, error] {
 		nodes := before.nodes()
 		for pass := 0; len(nodes) > 0; pass++ {
 			if pass > maxRestarts {
-				yield(nil, errors.New("remote: scan abandoned: the cluster's slots keep moving"))
+				yield(nil, asynclog.Errorf("remote: scan abandoned: the cluster's slots keep moving"))
 				return
 			}
 			for _, node := range nodes {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/pubsub"
 )
@@ -42,7 +43,7 @@ func (s *servers) querySentinel(ctx context.Context, addr string) (*layout, erro
 		return nil, err
 	}
 	if !replies[0].NotNull() {
-		return nil, unavailable(fmt.Errorf("remote: the sentinel %s knows no primary named %q", addr, s.opts.Sentinel))
+		return nil, unavailable(asynclog.Errorf("remote: the sentinel %s knows no primary named %q", addr, s.opts.Sentinel))
 	}
 	g := group{primary: net.JoinHostPort(string(replies[0].At(0).Text), string(replies[0].At(1).Text))}
 	for _, r := range replies[1].Elems {

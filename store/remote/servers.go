@@ -3,7 +3,6 @@ package remote
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
@@ -20,6 +19,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/wire/bufconn"
+	"github.com/residedb/reside/internal/wire/transport"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote/internal/turn"
 	"github.com/residedb/reside/store/remote/internal/txn"
@@ -57,7 +57,8 @@ type servers struct {
 	reads      replicaReads
 	confirming chan struct{} // a semaphore for writes with Wait or WithSync
 	count      counters
-	lastID     atomic.Uint64 // the last connection ID assigned
+	dialErr    atomic.Pointer[failure] // of the last attempt to connect; nil if it succeeded
+	lastID     atomic.Uint64           // the last connection ID assigned
 
 	serverLogin, sentinelLogin atomic.Bool // a login has succeeded
 
@@ -89,7 +90,7 @@ func newServers(o Options, clock engine.Clock) *servers {
 	if o.Dial == nil {
 		s.location = strings.Join(s.opts.Addresses, ",") + " " + o.Sentinel
 	}
-	s.log = asynclog.New(o.Logger, -1, errSilent, errNotPrimary, errRetired, errUnreachable, net.ErrClosed, ErrUnknown)
+	s.log = asynclog.New(o.Logger, -1)
 	s.lifetime, s.cancel = context.WithCancel(context.Background())
 	s.local = engine.New(engine.Options{Replica: true, Databases: max(o.Database+1, 16), Log: s.log, Clock: clock})
 	s.local.SetKeyFilter(func(db int, key []byte) bool { return s.near != nil && s.near.knownMissing(db, key) })
@@ -204,8 +205,6 @@ func (s *servers) logEvent(level slog.Level, message, addr string, args ...any) 
 // loggable reduces a server's error to its code, such as WRONGPASS, and a network error to its cause.
 func loggable(err error) error {
 	var replyErr arg.Error
-	var dns *net.DNSError
-	var untrusted *tls.CertificateVerificationError
 	switch {
 	case errors.Is(err, errNoRESP3):
 		return asynclog.Errorf("%s", errNoRESP3.Error())
@@ -215,12 +214,12 @@ func loggable(err error) error {
 		return asynclog.Errorf("the replica has not received its primary's data yet")
 	case errors.Is(err, store.ErrNoMemory):
 		return asynclog.Errorf("OOM")
+	case errors.As(err, &replyErr) && strings.Contains(replyErr.Text, tooManyClients):
+		return asynclog.Errorf("the server has reached its limit of clients")
+	case errors.As(err, &replyErr) && strings.Trim(replyErr.Code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "":
+		return asynclog.Errorf("ERR")
 	case errors.As(err, &replyErr):
 		return asynclog.Errorf("%s", replyErr.Code)
-	case errors.As(err, &dns):
-		return asynclog.Errorf("%v", dns)
-	case errors.As(err, &untrusted):
-		return asynclog.Errorf("%v", untrusted)
 	}
-	return err
+	return transport.ForLog(err)
 }

@@ -37,3 +37,13 @@ func (s *servers) Stats() command.RemoteStats {
 		DialFailures: c.dialFailures.Load(),
 	}
 }
+
+// Outage returns why the last attempt to connect has failed, if no connection is open. Otherwise it returns nil. The
+// debug page calls it.
+func (s *servers) Outage() error {
+	f := s.dialErr.Load()
+	if f == nil || s.count.connections.Load() > 0 {
+		return nil
+	}
+	return f.err
+}

@@ -2,13 +2,13 @@ package remote
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
@@ -92,7 +92,7 @@ func (d *dedicated) awaitSync(ctx context.Context) error {
 	l.blockTimeout = d.servers.opts.Timeout + time.Second
 	v, err := l.do(ctx, stringArgs("WAITAOF", "1", "0", strconv.FormatInt(l.blockTimeout.Milliseconds(), 10)))
 	if err == nil && v.At(0).N == 0 {
-		err = errors.New("the server has not synced it in time; check its disk, and that appendfsync is not no")
+		err = asynclog.Errorf("the server has not synced it in time; check its disk, and that appendfsync is not no")
 	}
 	if err != nil {
 		return &command.UnconfirmedError{Cause: fmt.Errorf("%w: %w", store.ErrNotDurable, failureOf(err).err)}

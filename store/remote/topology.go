@@ -77,7 +77,7 @@ func (s *servers) route(ctx context.Context, db int, keys []engine.Key, prev *fa
 		slot := cluster.KeySlot(keys[0].B)
 		if l.slots[slot] == 0 {
 			s.refreshSoon()
-			return route{}, unavailable(fmt.Errorf("remote: no node of the cluster serves slot %d", slot))
+			return route{}, unavailable(asynclog.Errorf("remote: no node of the cluster serves slot %d", slot))
 		}
 		g = &l.groups[l.slots[slot]-1]
 	}

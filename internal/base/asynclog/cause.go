@@ -27,44 +27,61 @@ type plain struct{ text string }
 func (e *plain) Error() string  { return e.text }
 func (e *plain) Public() string { return e.text }
 
-var standard = []error{
+// Describe returns an error that has the text of err and wraps it, but whose [Cause] is public, which must be safe to
+// log.
+func Describe(err error, public string) error { return &Described{err, public} }
+
+// Described is the result of [Describe].
+type Described struct {
+	error
+	public string
+}
+
+// Unwrap returns the error that was described.
+func (e *Described) Unwrap() error { return e.error }
+
+// known holds the errors whose texts are safe to log.
+var known = []error{
 	context.Canceled, context.DeadlineExceeded, os.ErrDeadlineExceeded, io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, io.ErrShortWrite,
-	fs.ErrClosed, fs.ErrExist, fs.ErrNotExist, fs.ErrPermission,
+	fs.ErrClosed, fs.ErrExist, fs.ErrNotExist, fs.ErrPermission, fs.ErrInvalid, errors.ErrUnsupported,
 }
 
-// Cause returns the text of err in a form that is safe to log. An error may quote keys, data from a server, or any
-// text from the program's storage backends and followers. Cause therefore includes the text of an error in err's
-// chain only if it is known to be safe. Other errors are shown by their type.
-func (l *Log) Cause(err error) string {
-	if l == nil {
-		return ""
-	}
-	return strings.Join(slices.Compact(l.parts(nil, err)), ": ")
-}
+// Register declares that the texts of errs are safe to log. It must be called only by init functions.
+func Register(errs ...error) { known = append(known, errs...) }
 
-func (l *Log) parts(list []string, err error) []string {
+// Withheld follows the type of an error, or the code of a reply, whose text is omitted.
+const Withheld = "(text withheld)"
+
+// Cause returns the text of err in a form that is safe to log, and to show on the debug page. An error may quote keys,
+// data from a server, or any text from the program's storage backends and followers. Cause therefore includes the text
+// of an error in err's chain only if it is known to be safe. Other errors are shown by their type.
+func Cause(err error) string { return strings.Join(slices.Compact(parts(nil, err)), ": ") }
+
+func parts(list []string, err error) []string {
 	switch e := err.(type) { //nolint:errorlint // each part of the chain by itself
 	case nil:
 		return list
 	case syscall.Errno:
 		return append(list, e.Error())
+	case *Described:
+		return append(list, e.public)
 	case Public:
-		return l.parts(append(list, e.Public()), errors.Unwrap(e))
+		return parts(append(list, e.Public()), errors.Unwrap(e))
 	case *fs.PathError:
-		return l.parts(append(list, e.Op), e.Err)
+		return parts(append(list, e.Op), e.Err)
 	case interface{ Unwrap() []error }:
 		for _, inner := range e.Unwrap() {
-			list = l.parts(list, inner)
+			list = parts(list, inner)
 		}
 		return list
 	}
 	if inner := errors.Unwrap(err); inner != nil {
-		return l.parts(list, inner)
+		return parts(list, inner)
 	}
-	for _, known := range slices.Concat(l.known, standard) {
-		if errors.Is(err, known) {
-			return append(list, known.Error())
+	for _, safe := range known {
+		if errors.Is(err, safe) {
+			return append(list, safe.Error())
 		}
 	}
-	return append(list, fmt.Sprintf("%T (text withheld)", err))
+	return append(list, fmt.Sprintf("%T %s", err, Withheld))
 }

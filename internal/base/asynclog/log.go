@@ -29,7 +29,6 @@ type Log struct {
 
 	handler slog.Handler // nil in default mode
 	slow    time.Duration
-	known   []error
 
 	mu      sync.Mutex // leaf lock
 	closed  bool
@@ -56,13 +55,12 @@ type topic struct {
 }
 
 // New returns a Log that writes to logger, or a Log in default mode if logger is nil. The parameter slow is the
-// duration from which a transaction is logged as slow; a negative value disables timing. The parameter known lists
-// errors whose texts are safe to log.
-func New(logger *slog.Logger, slow time.Duration, known ...error) *Log {
+// duration from which a transaction is logged as slow; a negative value disables timing.
+func New(logger *slog.Logger, slow time.Duration) *Log {
 	if logger == PanicsOnly {
 		return nil
 	}
-	l := &Log{slow: slow, known: known}
+	l := &Log{slow: slow}
 	if logger != nil {
 		l.handler = logger.Handler()
 	}
@@ -70,7 +68,7 @@ func New(logger *slog.Logger, slow time.Duration, known ...error) *Log {
 }
 
 // Emit logs a message. Messages with the same topicName share a rate limit. The args are as for slog.Logger.Log,
-// except that errors are formatted by l.Cause, which omits text that may contain stored data.
+// except that errors are formatted by Cause, which omits text that may contain stored data.
 func (l *Log) Emit(topicName string, level slog.Level, message string, args ...any) {
 	if !l.Enabled(level) {
 		return
@@ -99,7 +97,7 @@ func (l *Log) emit(topicName string, level slog.Level, message string, args ...a
 	args = slices.Clone(args)
 	for i, arg := range args {
 		if err, ok := arg.(error); ok {
-			args[i] = l.Cause(err)
+			args[i] = Cause(err)
 		}
 	}
 	r := l.newRecord(level, message)

@@ -55,13 +55,14 @@ func TestBlockedHandlerDoesNotBlockEmit(t *testing.T) {
 
 func TestCauseWithholdsUnknownErrors(t *testing.T) {
 	known := errors.New("known")
-	l := New(slog.Default(), 0, known)
+	Register(known)
 	for want, err := range map[string]error{
 		"known":                         fmt.Errorf("secret: %w", known),
+		"described":                     Describe(errors.New("secret"), "described"),
 		"public 1: EOF":                 fmt.Errorf("%w secret %w", Errorf("public %d", 1), io.EOF),
 		"write: " + syscall.EIO.Error(): &fs.PathError{Op: "write", Path: "secret", Err: syscall.EIO},
 		"EOF: *errors.errorString (text withheld)": errors.Join(io.EOF, errors.New("secret")),
 	} {
-		require.Equal(t, want, l.Cause(err))
+		require.Equal(t, want, Cause(err))
 	}
 }

@@ -72,23 +72,33 @@ func Reword(err error, keys string) error {
 // ForLog returns an error that describes the failure err of a call to a store, and that a store's log prints in full.
 // The log withholds the text of a server's reply, which may contain keys. ForLog returns err if it cannot describe it.
 func ForLog(err error) error {
+	var raised *Error
+	var reply arg.Error
+	var code, text string
+	switch {
+	case errors.As(err, new(*asynclog.Described)):
+		return err
+	case errors.As(err, &raised):
+		code, text = raised.Code, raised.Text
+	case errors.As(err, &reply):
+		code, text = reply.Code, reply.Text
+	default:
+		return err
+	}
+
+	// The error of an in-process store says why its disk has failed. That of a server is only a reply.
+	if errors.Is(err, durable.ErrDisk) && !errors.As(err, &reply) {
+		return err
+	}
 	for _, known := range []error{
 		engine.ErrWrongType, engine.ErrNoMemory, engine.ErrReplica, engine.ErrNoReplicas, durable.ErrDisk, engine.ErrClosed,
-		engine.ErrInTx, engine.ErrTooLong, sharding.ErrUnavailable, engine.ErrFrozen,
+		engine.ErrInTx, engine.ErrTooLong, sharding.ErrUnavailable, engine.ErrFrozen, engine.ErrBehind,
 	} {
 		if errors.Is(err, known) {
 			return asynclog.Errorf("%v", known)
 		}
 	}
-	var raised *Error
-	var reply arg.Error
-	switch {
-	case errors.As(err, &raised):
-		return describeReply(raised.Code, raised.Text)
-	case errors.As(err, &reply):
-		return describeReply(reply.Code, reply.Text)
-	}
-	return err
+	return describeReply(code, text)
 }
 
 // IsDenial reports whether an error reply says that the ACL user lacks a permission, outside or inside a script.
@@ -115,7 +125,7 @@ func describeReply(code, text string) error {
 	if strings.Trim(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "" {
 		code = "ERR"
 	}
-	return asynclog.Errorf("error reply %s (text withheld)", code)
+	return asynclog.Errorf("error reply %s %s", code, asynclog.Withheld)
 }
 
 type rewordedError struct {

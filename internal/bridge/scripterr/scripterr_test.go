@@ -1,7 +1,6 @@
 package scripterr_test
 
 import (
-	"log/slog"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -33,7 +32,6 @@ func TestOnlyTheScriptPositionIsRemoved(t *testing.T) {
 
 func TestForLogDescribesWithoutData(t *testing.T) {
 	const denied = "the server's ACL denies a command, a key or a channel; see ACL LOG"
-	log := asynclog.New(slog.Default(), -1)
 	for _, c := range []struct {
 		err  error
 		want string
@@ -45,6 +43,6 @@ func TestForLogDescribesWithoutData(t *testing.T) {
 		{&scripterr.Error{Code: "secret"}, "error reply ERR (text withheld)"},
 		{scripterr.Reword(store.ErrWrongType, "secret"), store.ErrWrongType.Error()},
 	} {
-		require.Equal(t, c.want, log.Cause(scripterr.ForLog(c.err)))
+		require.Equal(t, c.want, asynclog.Cause(scripterr.ForLog(c.err)))
 	}
 }

@@ -1,11 +1,9 @@
 package replica
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +12,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/repl"
+	"github.com/residedb/reside/internal/wire/transport"
 	"github.com/residedb/reside/persist/rdb"
 )
 
@@ -28,7 +27,7 @@ func (c *follower) logUp() {
 // only once. The default log needs every attempt, to tell an outage from a restart.
 func (c *follower) logDown(err error, wait time.Duration) {
 	log := c.eng.Log()
-	cause := c.causeOf(err)
+	cause := Cause(err)
 	repeated := cause == c.cause && !log.IsDefault()
 	if repeated || errors.Is(err, errCaughtUp) {
 		return
@@ -46,7 +45,7 @@ func (c *follower) logDown(err error, wait time.Duration) {
 // logEnd logs that the link has ended permanently because of err.
 func (c *follower) logEnd(err error) {
 	if !errors.Is(err, engine.ErrClosed) {
-		c.eng.Log().Emit("primary", slog.LevelError, "link to primary given up", "primary", c.address, "error", c.causeOf(err))
+		c.eng.Log().Emit("primary", slog.LevelError, "link to primary given up", "primary", c.address, "error", Cause(err))
 	}
 }
 
@@ -71,37 +70,29 @@ func describe(s rdb.Skipped) string {
 	return s.What + " (" + s.Module + ")"
 }
 
-// causeOf returns a description of err that is safe to log. It extends asynclog.Log.Cause with command, RDB, DNS and
-// TLS errors.
-func (c *follower) causeOf(err error) string {
+// Cause returns a description of err, the error of a link, that is safe to log. It extends asynclog.Cause with command,
+// RDB, DNS and TLS errors.
+func Cause(err error) string {
 	var command *CommandError
 	var unsupported *rdb.UnsupportedError
-	var name *net.DNSError
-	var certificate *tls.CertificateVerificationError
 	switch {
 	case errors.As(err, &command):
 		return fmt.Sprintf("cannot apply command %.40q at offset %d: %s",
-			command.Name, command.Offset, c.commandCause(command.Err))
+			command.Name, command.Offset, commandCause(command.Err))
 	case errors.As(err, &unsupported):
 		return "the primary has " + describe(unsupported.Skipped) + ", which is not supported; " +
 			"to omit it, set skip-unsupported or psync.Options.Skip"
-	case errors.As(err, &name) && name.IsNotFound:
-		return "no such host"
-	case errors.As(err, &certificate):
-		return certificate.Error()
-	case errors.Is(err, net.ErrClosed):
-		return net.ErrClosed.Error()
 	}
-	return c.eng.Log().Cause(err)
+	return asynclog.Cause(transport.ForLog(err))
 }
 
 // commandCause returns a description of err, the error of a command, that is safe to log.
-func (c *follower) commandCause(err error) string {
+func commandCause(err error) string {
 	var reply arg.Error
 	if errors.As(err, &reply) && reply.SafeText() != "" {
 		return reply.SafeText()
 	}
-	return c.eng.Log().Cause(err)
+	return asynclog.Cause(err)
 }
 
 // Public implements asynclog.Public. It returns only the error code, because a server's message may echo the

@@ -82,7 +82,7 @@ func (t *Transport) maintain(ctx context.Context, peer *peer) {
 			return
 		}
 
-		if cause := t.config.Log.Cause(err); cause != logged {
+		if cause := asynclog.Cause(err); cause != logged {
 			logged = cause
 			t.config.Log.Emit("peer unreachable", asynclog.WarnIf(isMisconfigured(err)), "peer is unreachable",
 				"addr", peer.addr, "error", err)

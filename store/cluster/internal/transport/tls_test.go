@@ -3,7 +3,6 @@ package transport
 import (
 	"crypto/tls"
 	"errors"
-	"log/slog"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -54,7 +53,6 @@ func TestLogNamesRejectedCertificate(t *testing.T) {
 	theirs := mutualTLS(t)
 	simulate(t, func(t *testing.T, n *network) {
 		a, _ := n.pair(Config{ServerTLS: ours}, Config{ServerTLS: theirs})
-		log := asynclog.New(slog.Default(), -1)
-		require.Contains(t, log.Cause(a.Probe("b:1").Err), "unknown certificate authority")
+		require.Contains(t, asynclog.Cause(a.Probe("b:1").Err), "unknown certificate authority")
 	})
 }
