@@ -299,9 +299,8 @@ func (c *Cache[K, V]) complete(load *load[K, V]) write[K, V] {
 		load.span.End(load.err)
 	}
 	c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(load.began), 0)))
-	c.loads.Add(1)
+	c.countLoad(load.err != nil)
 	if load.err != nil {
-		c.loadErrors.Add(1)
 		c.logFailure(load)
 	}
 	if load.err != nil && c.opts.OnRemove != nil {

@@ -25,6 +25,26 @@ type totals struct {
 	entries                     atomic.Int64
 	extra                       atomic.Int64 // total weight minus the number of entries
 	loads, loadErrors, loadTime atomic.Int64
+	recentErrors                atomic.Uint32 // a bit for each of the last engine.RecentLoads loads, which is set if it failed
+	lastError                   atomic.Int64  // the time of the last failed load, in Unix ms by the system clock
+}
+
+// countLoad counts a load that has ended.
+func (t *totals) countLoad(failed bool) {
+	t.loads.Add(1)
+	var bit uint32
+	if failed {
+		bit = 1
+		t.loadErrors.Add(1)
+		t.lastError.Store(time.Now().UnixMilli())
+	}
+	for {
+		old := t.recentErrors.Load()
+		next := (old<<1 | bit) & (1<<engine.RecentLoads - 1)
+		if next == old || t.recentErrors.CompareAndSwap(old, next) {
+			return
+		}
+	}
 }
 
 // lookups is one stripe of the lookup counters, indexed by Origin. It fills a cache line.
@@ -67,6 +87,8 @@ func (c *Cache[K, V]) Stats() Stats {
 func (c *Cache[K, V]) Summary() engine.CacheSummary {
 	s := summarize(c.Stats(), reflect.TypeFor[K](), reflect.TypeFor[V](), c.maxEntries.Load(), c.maxWeight.Load())
 	s.Name = c.opts.Name
+	s.RecentLoadErrors = bits.OnesCount32(c.recentErrors.Load())
+	s.LastLoadError = time.UnixMilli(c.lastError.Load())
 	return s
 }
 

@@ -96,6 +96,7 @@ func (m *Manager) checkFiles() error {
 		m.health.record(err)
 		m.withStatus(func(s *status) {
 			s.save.Err = err
+			s.rewroteLast = false
 			s.lost = true
 		})
 		if !known && m.Persists() {

@@ -61,6 +61,17 @@ func (m *Manager) StatusAt(position int64) Status {
 	return m.describe(position)
 }
 
+// LastSnapshot returns the error of the last snapshot, and reports whether that was for a log rewrite. Either kind of
+// snapshot does the work of the other, so it supersedes an earlier failure that Status still reports.
+func (m *Manager) LastSnapshot() (isRewrite bool, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.status.rewroteLast {
+		return true, m.status.rewrite.Err
+	}
+	return false, m.status.save.Err
+}
+
 // hasUnsavedRecords reports whether the journal has received a record since the last snapshot.
 func (m *Manager) hasUnsavedRecords() (has bool) {
 	m.journal.mu.Lock()
@@ -120,6 +131,7 @@ type status struct {
 	began      int64 // Unix ms
 
 	save, rewrite Outcome
+	rewroteLast   bool // rewrite is newer than save
 
 	counts counts // progress of the current or last snapshot
 }
@@ -167,7 +179,8 @@ func (s *status) end(position, now int64, err error) {
 	s.observeClock(now)
 
 	outcome := &s.save
-	if s.why == rewriting {
+	s.rewroteLast = s.why == rewriting
+	if s.rewroteLast {
 		outcome = &s.rewrite
 	}
 	outcome.Err = err

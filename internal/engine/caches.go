@@ -22,7 +22,13 @@ type CacheSummary struct {
 	Loads, LoadErrors      int64
 	LoadTime               time.Duration
 	Evictions, Expirations int64
+
+	RecentLoadErrors int       // the failures among the last RecentLoads loads
+	LastLoadError    time.Time // by the system clock
 }
+
+// RecentLoads is the number of loads whose results a cache retains.
+const RecentLoads = 20
 
 // caches is the set of an engine's open caches.
 type caches struct {

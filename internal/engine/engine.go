@@ -139,6 +139,8 @@ type Engine struct {
 
 	warnedFull atomic.Int64 // when warnFull last logged, in Unix nanoseconds
 	histories  historyBudget
+
+	lastPanic atomic.Int64 // in Unix ms; see LastPanic
 }
 
 // New returns an empty engine. It starts no goroutine and no timer.

@@ -1,5 +1,7 @@
 package engine
 
+import "time"
+
 // This file keeps the engine safe when code panics.
 //
 // Code that holds stripes releases them on the way up: see Tx.Guard, Tx.End and WriteGuard.Guard. If the panic
@@ -31,12 +33,16 @@ func (e *Engine) Contained(task string, f func()) func() {
 // Recovered logs and counts a panic, and returns an *asynclog.PanicError. It must be called by the deferred
 // function that recovered the value.
 func (e *Engine) Recovered(task string, value any) error {
+	e.lastPanic.Store(time.Now().UnixMilli())
 	defer e.panics.Add(1)
 	return e.log.Panic(task, value)
 }
 
 // Panics returns the number of contained panics.
 func (e *Engine) Panics() int64 { return e.panics.Load() }
+
+// LastPanic returns the time of the last contained panic by the system clock, or the Unix epoch if there was none.
+func (e *Engine) LastPanic() time.Time { return time.UnixMilli(e.lastPanic.Load()) }
 
 // Err returns ErrInconsistent if a panic interrupted a change, ErrClosed if the engine is closed, and
 // otherwise nil.

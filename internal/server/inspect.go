@@ -34,19 +34,21 @@ func (s *Server) Calls() int64 {
 type Summary struct {
 	Addrs               []string // of the listeners, sorted
 	Clients, MaxClients int
-	Accepted, Rejected  int64 // connections
-	Calls, Errors       int64 // commands and error replies
-	Received, Sent      int64 // bytes
+	Accepted, Rejected  int64     // connections
+	Calls, Errors       int64     // commands and error replies
+	Received, Sent      int64     // bytes
+	LastFull            time.Time // when MaxClients last made the server reject a client
 }
 
 // Summary returns the server's current addresses and counters.
 func (s *Server) Summary() Summary {
 	s.mu.Lock()
 	clients := len(s.conns)
+	lastFull := s.lastFull
 	listeners := slices.Collect(maps.Keys(s.listeners))
 	s.mu.Unlock()
 	sum := Summary{
-		Clients: clients, MaxClients: s.MaxClients(),
+		Clients: clients, MaxClients: s.MaxClients(), LastFull: lastFull,
 		Accepted: s.stats.connections.Load(), Rejected: s.stats.rejected.Load(),
 		Calls: s.Calls(), Errors: s.stats.errorReplies(),
 		Received: s.stats.received.Load(), Sent: s.stats.sent.Load(),

@@ -8,6 +8,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/base/redisconf"
@@ -75,7 +76,8 @@ type Server struct {
 
 	mu        sync.Mutex
 	conns     map[int64]*conn
-	peers     int // the number of conns from ServePeer
+	peers     int       // the number of conns from ServePeer
+	lastFull  time.Time // see Summary.LastFull
 	listeners map[net.Listener]struct{}
 	lastID    atomic.Int64
 	closing   bool

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/residedb/reside/internal/wire/transport"
 )
@@ -70,6 +71,7 @@ func (s *Server) register(c *conn) (refusal string) {
 	}
 	if !c.trusted && int64(len(s.conns)-s.peers) >= s.settings.Load().maxClients {
 		s.stats.rejected.Add(1)
+		s.lastFull = time.Now()
 		s.eng.Log().Emit("maxclients", slog.LevelWarn, "client refused: maxclients is reached", "clients", len(s.conns)-s.peers)
 		return "-ERR max number of clients reached\r\n"
 	}

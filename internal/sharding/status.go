@@ -9,6 +9,7 @@ type Status struct {
 	Nodes    []NodeStatus
 	Shards   []ShardStatus
 	Problems []string
+	Stopped  error `json:"-"` // why the node has stopped, or nil
 
 	LeaderChanges     int64
 	SnapshotsSent     int64

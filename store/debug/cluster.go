@@ -79,7 +79,11 @@ func (h *Handler) fillCluster(page *page, status sharding.Status) {
 	page.Cluster = view
 }
 
-func clusterProblems(s sharding.Status) (all []problem) {
+func (h *Handler) clusterProblems(s sharding.Status) (all []problem) {
+	// s.Problems has the whole text of this error, which can quote a key.
+	if s.Stopped != nil {
+		return []problem{failure("This node has stopped", h.errorText(s.Stopped))}
+	}
 	if slices.ContainsFunc(s.Shards, func(s sharding.ShardStatus) bool { return s.Leader == "" }) {
 		all = append(all, failure("A shard has no leader", lineOf("Its calls wait until one is elected.")))
 	}

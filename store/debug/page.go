@@ -11,6 +11,7 @@ import (
 	"html/template"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -138,7 +139,7 @@ func (h *Handler) fill(ctx context.Context, page *page, query url.Values) (err e
 		return h.fillRemote(ctx, page, query, forQueues)
 	}
 	s := h.readStatus()
-	page.Problems = append(h.problems(s), h.queueProblems()...)
+	page.Problems = slices.Concat(h.problems(s), h.programProblems(), h.queueProblems())
 	switch page.Name {
 	case "overview":
 		page.Overview = h.overview(s)
@@ -167,13 +168,15 @@ func (h *Handler) fill(ctx context.Context, page *page, query url.Values) (err e
 // fillRemote is like fill for a remote store or a cluster node, which have only an overview, tables and queues.
 func (h *Handler) fillRemote(ctx context.Context, p *page, q url.Values, forQueues bool) error {
 	p.Tabs = []tab{tabs[0], tablesTab, queuesTab}
-	p.Problems = append(h.remoteProblems(), h.queueProblems()...)
 	var status sharding.Status
 	if h.node != nil {
 		status = h.node.Status()
 		p.Tabs[0].Title = "Cluster"
-		p.Problems = append(clusterProblems(status), p.Problems...)
+		p.Problems = h.clusterProblems(status)
+	} else {
+		p.Problems = h.remoteProblems()
 	}
+	p.Problems = slices.Concat(p.Problems, h.programProblems(), h.queueProblems())
 	if forQueues {
 		return h.fillQueues(ctx, p, q)
 	}

@@ -11,7 +11,9 @@ import (
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/scripterr"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/repl/replica"
+	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 )
@@ -23,8 +25,13 @@ const (
 	maxReplicaSilent = 10 * time.Second // a replica acknowledges every second
 	maxReplicaBehind = 16 << 20         // bytes
 	maxBackupLag     = time.Minute
-	maxLoadErrors    = 0.1 // of a cache's loads
+	maxLoadErrors    = 0.1 // of a cache's recent loads
 )
+
+// eventLifetime is how long an event, such as a panic, is reported as a problem.
+const eventLifetime = 5 * time.Minute
+
+func isRecent(event time.Time) bool { return time.Since(event) < eventLifetime }
 
 // A problem is a state of the store that needs attention.
 type problem struct {
@@ -37,7 +44,7 @@ type problem struct {
 // problems returns the problems in s, the severe ones first.
 func (h *Handler) problems(s *status) []problem {
 	all := slices.Concat(h.diskProblems(s), h.backupProblems(s), h.replicationProblems(s.link),
-		memoryProblems(s), usageProblems(s))
+		memoryProblems(s), serverProblems(s.servers))
 	if s.notSynced {
 		all = append(all, failure("The store has no data yet", lineOf("Reads fail until its first sync from the primary.")))
 	}
@@ -45,16 +52,16 @@ func (h *Handler) problems(s *status) []problem {
 	return append(severe, slices.DeleteFunc(all, func(p problem) bool { return p.Severe })...)
 }
 
-// remoteProblems returns the problems of the client of a remote store or a cluster node.
-func (h *Handler) remoteProblems() (all []problem) {
-	target := bridge.Target(h.store)
-	// A cluster node reports its peers itself.
-	if client, ok := target.Remote.(interface{ Outage() error }); ok && h.node == nil {
-		if err := client.Outage(); err != nil {
-			all = append(all, failure("The store cannot connect to its server", h.errorText(err)))
-		}
+// remoteProblems returns the problems of the client of a remote store.
+func (h *Handler) remoteProblems() []problem {
+	client, ok := bridge.Target(h.store).Remote.(interface{ Outage() error })
+	if !ok {
+		return nil
 	}
-	return all
+	if err := client.Outage(); err != nil {
+		return []problem{failure("The store cannot connect to its server", h.errorText(err))}
+	}
+	return nil
 }
 
 func warning(title, detail string) problem { return problem{Title: title, Detail: lineOf(detail)} }
@@ -64,14 +71,17 @@ func failure(title string, detail text) problem {
 }
 
 func (h *Handler) diskProblems(s *status) (all []problem) {
+	snapshot := "save"
+	if s.isRewrite {
+		snapshot = "log rewrite"
+	}
 	for _, x := range []struct {
 		title string
 		err   error
 	}{
 		{"Writes are rejected because of a disk error", s.diskErr},
 		{"The append log has failed", s.persistence.LogErr},
-		{"The last save failed", s.persistence.Save.Err},
-		{"The last log rewrite failed", s.persistence.Rewrite.Err},
+		{"The last " + snapshot + " failed", s.snapshotErr},
 	} {
 		if x.err != nil {
 			all = append(all, failure(x.title, h.errorText(x.err)))
@@ -146,24 +156,39 @@ func memoryProblems(s *status) []problem {
 	return []problem{failure("Memory is full", lineOf(used+"Writes that add data fail, because eviction is off."))}
 }
 
-func usageProblems(s *status) (all []problem) {
-	if n := s.stats.Panics; n > 0 {
-		all = append(all, warning("Panics were contained", "The program's log has the details of "+formatCount(n)+"."))
-	}
-	for _, srv := range s.servers {
-		if float64(srv.Clients) >= nearLimit*float64(srv.MaxClients) {
-			all = append(all, warning("A server is near its limit of clients", fmt.Sprintf(
-				"Connected: %d of %d. Rejected so far: %d.", srv.Clients, srv.MaxClients, srv.Rejected)))
-		}
-	}
-	for _, c := range s.caches.Rows {
-		if float64(c.LoadErrors) > maxLoadErrors*float64(c.Loads) {
-			all = append(all, warning("A cache's loader is failing",
-				fmt.Sprintf("%s: %s of %s loads failed.", cmp.Or(c.Name, "Cache["+c.KeyType+", "+c.ValueType+"]"),
-					formatCount(c.LoadErrors), formatCount(c.Loads))))
+func serverProblems(servers []server.Summary) (all []problem) {
+	for _, srv := range servers {
+		detail := fmt.Sprintf("Connected: %d of %d.", srv.Clients, srv.MaxClients)
+		if isRecent(srv.LastFull) {
+			all = append(all, warning("A server has rejected clients at its limit",
+				detail+" The last was rejected "+ago(srv.LastFull)+"."))
+		} else if float64(srv.Clients) >= nearLimit*float64(srv.MaxClients) {
+			all = append(all, warning("A server is near its limit of clients", detail))
 		}
 	}
 	return all
+}
+
+// programProblems returns the problems of the code that runs in this process, which every kind of store can have.
+func (h *Handler) programProblems() (all []problem) {
+	// The client of a remote store has an engine of its own.
+	last := slices.MaxFunc([]time.Time{h.eng.LastPanic(), bridge.Target(h.store).Engine.LastPanic()}, time.Time.Compare)
+	if isRecent(last) {
+		all = append(all, warning("A panic was contained", "It occurred "+ago(last)+". The program's log has the details."))
+	}
+	for _, c := range h.caches().Rows {
+		loads := min(c.Loads, engine.RecentLoads)
+		if isRecent(c.LastLoadError) && float64(c.RecentLoadErrors) > maxLoadErrors*float64(loads) {
+			name := cmp.Or(c.Name, "Cache["+c.KeyType+", "+c.ValueType+"]")
+			all = append(all, warning("A cache's loader is failing",
+				fmt.Sprintf("%s: %d of the last %d loads failed.", name, c.RecentLoadErrors, loads)))
+		}
+	}
+	return all
+}
+
+func ago(event time.Time) string {
+	return formatDuration(time.Since(event).Round(time.Second)) + " ago"
 }
 
 // errorText returns the message of err if values may be shown. Otherwise it returns what the log would have, because
@@ -172,7 +197,7 @@ func (h *Handler) errorText(err error) text {
 	return h.causeText(err, asynclog.Cause(scripterr.ForLog(err)))
 }
 
-// linkErrorText is like errorText for the error of the link to the primary.
+// linkErrorText is like errorText for the error of a link to the primary or to a replica.
 func (h *Handler) linkErrorText(err error) text {
 	if command, ok := errors.AsType[*psync.CommandError](err); ok {
 		return h.causeText(err, replica.Cause((*replica.CommandError)(command)))

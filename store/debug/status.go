@@ -25,6 +25,8 @@ type status struct {
 	notSynced   bool // the store awaits its first sync
 	persistence store.PersistenceStatus
 	diskErr     error
+	snapshotErr error // of the last snapshot
+	isRewrite   bool  // that snapshot was for a log rewrite
 	feed        store.ReplicationStatus
 	link        psync.Status
 	servers     []server.Summary
@@ -40,6 +42,9 @@ func (h *Handler) readStatus() *status {
 		persistent: bridge.Persistence(h.store) != nil, persistence: h.store.PersistenceStatus(),
 		diskErr: h.eng.DiskError(), feed: h.store.ReplicationStatus(), link: psync.StatusOf(h.store),
 		caches: *h.caches(),
+	}
+	if s.persistent {
+		s.isRewrite, s.snapshotErr = bridge.Persistence(h.store).LastSnapshot()
 	}
 	for db := range h.eng.Databases() {
 		s.keys += h.eng.Len(db)
@@ -108,12 +113,15 @@ func (h *Handler) overview(status *status) *overview {
 		Replication: replicationFacts(status),
 		Caches:      &status.caches,
 	}
+	if n := status.stats.Panics; n > 0 {
+		overview.Tiles = append(overview.Tiles, fact{"Contained panics", formatCount(n)})
+	}
 	if status.link.Address != "" {
 		primary := lineOf(status.link.Address)
 		overview.Primary = &primary
 	}
 	if status.link.Dropped != nil {
-		dropped := h.errorText(status.link.Dropped)
+		dropped := h.linkErrorText(status.link.Dropped)
 		overview.Dropped = &dropped
 	}
 	for _, r := range status.link.Replicas[:min(len(status.link.Replicas), maxRows)] {

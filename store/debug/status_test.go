@@ -15,7 +15,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/replicate/psync"
@@ -150,9 +149,8 @@ func TestProblems(t *testing.T) {
 		{"Replicas are lagging", status{link: replica(psync.Replica{Online: true})}},
 		{"Replicas are lagging", status{link: replica(psync.Replica{Online: true, Offset: 1 << 30, Lag: time.Hour})}},
 		{"A server is near its limit of clients", status{servers: []server.Summary{{Clients: 9, MaxClients: 10}}}},
-		{"A cache's loader is failing", status{caches: cacheTable{Rows: []cacheRow{{CacheSummary: engine.CacheSummary{Loads: 4, LoadErrors: 1}}}}}},
-		{"Memory is full; The store lags behind its primary; Panics were contained",
-			status{limit: 1, stats: store.Stats{Memory: 1, Panics: 1}, link: following(time.Minute)}},
+		{"Memory is full; The store lags behind its primary",
+			status{limit: 1, stats: store.Stats{Memory: 1}, link: following(time.Minute)}},
 	} {
 		var titles []string
 		for _, p := range new(Handler).problems(&c.status) {

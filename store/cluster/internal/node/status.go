@@ -16,6 +16,7 @@ func (n *Node) Status() sharding.Status {
 		Self:              n.id.String(),
 		Ready:             t.Ready(),
 		Problems:          t.problems(),
+		Stopped:           t.stopped,
 		LeaderChanges:     t.counters.leaderChanges,
 		SnapshotsSent:     t.counters.snapshotsSent,
 		SnapshotsReceived: t.counters.snapshotsReceived,
