@@ -93,6 +93,9 @@ func (h *Handler) keys(ctx context.Context, q url.Values) (*keysView, error) {
 	if err != nil {
 		return nil, err
 	}
+	if q.Has("process") && q.Get("process") != processID() {
+		return nil, errOtherProcess // the cursor would skip some keys and repeat others
+	}
 	view := &keysView{Search: q.Get("q"), DB: db, Kind: q.Get("type"), Kinds: engine.KindNames()}
 	if len(view.Search) > maxShownKey {
 		return nil, badParameter("q")
@@ -122,7 +125,7 @@ func (h *Handler) keys(ctx context.Context, q url.Values) (*keysView, error) {
 		view.First = first
 	}
 	if next != 0 {
-		view.Next = first + "&cursor=" + strconv.FormatUint(next, 10)
+		view.Next = first + "&cursor=" + strconv.FormatUint(next, 10) + "&process=" + processID()
 	}
 	return view, nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	_ "embed" // for the template and the style sheet
 	"encoding/base64"
@@ -275,10 +276,17 @@ func (h *Handler) database(q url.Values) (int, error) {
 	return int(db), nil
 }
 
+// processID marks the addresses that hold the hash of a key or a scan cursor, because hashes are seeded per process.
+var processID = sync.OnceValue(func() string { return rand.Text()[:8] })
+
+// errOtherProcess is the page for an address with another processID.
+var errOtherProcess = message(http.StatusNotFound, "The link has expired",
+	"The program has restarted, or another process served the link. Search for the key again in the tab Keys.")
+
 // keyLink returns the address of a key's page. It identifies the key by its hash, which works for keys of any length
 // and keeps their names out of access logs.
 func keyLink(db int, hash uint64) string {
-	return "?page=key&db=" + strconv.Itoa(db) + "&id=" + strconv.FormatUint(hash, 16)
+	return "?page=key&db=" + strconv.Itoa(db) + "&id=" + strconv.FormatUint(hash, 16) + "&process=" + processID()
 }
 
 // length returns the number of elements in e, or of bytes if it is a string.

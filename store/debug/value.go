@@ -88,6 +88,8 @@ func (h *Handler) key(query url.Values) (*keyView, error) {
 			"A running transaction or script may be changing it. Reload the page to try again.")
 	case err != nil:
 		return nil, err
+	case view == nil && query.Get("process") != processID():
+		return nil, errOtherProcess
 	case view == nil:
 		return nil, message(http.StatusNotFound, "The key does not exist",
 			"It has expired, or was deleted or evicted.")
