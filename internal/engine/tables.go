@@ -26,6 +26,9 @@ var ErrDuplicate = errors.New("table: duplicate key or value of a unique index")
 // A Table is a table that is open in this process, with its Go types. Its methods take encoded keys and records, of
 // which nil is a missing one. They run user code.
 type Table interface {
+	// Schema returns the encoded schema with which the first write creates the table.
+	Schema() []byte
+
 	// Normalize returns value, a new version of the record old, as the table's codec encodes it. It fails if the type
 	// cannot read value exactly, if it lacks one of its fields that old does not have, or if value lacks a field of old.
 	Normalize(key, old, value []byte) ([]byte, error)

@@ -104,8 +104,20 @@ func (h *Handler) selectedTable(ctx context.Context, q url.Values) (*untyped.Tab
 	if err != nil || !ok {
 		return nil, badParameter("id")
 	}
-	t, err := untyped.Open(ctx, h.store, name)
+	t, err := h.openTable(ctx, name)
 	return t, h.explainTable(err)
+}
+
+// openTable is like untyped.Open, but also returns a table that is open in this process and has had no record yet.
+func (h *Handler) openTable(ctx context.Context, name engine.TableName) (*untyped.Table, error) {
+	t, err := untyped.Open(ctx, h.store, name)
+	client, _ := bridge.Target(h.store).Client()
+	typed := client.Table(name)
+	if err != untyped.ErrNoTable || typed == nil {
+		return t, err
+	}
+	d := untyped.NewDecoder(typed.Schema())
+	return untyped.New(h.store, name, d.Schema, d.Codec), nil
 }
 
 // explainTable returns the page for the failure of a call on a table, or nil if err is nil.
@@ -191,7 +203,7 @@ func (h *Handler) readTableRow(ctx context.Context, name engine.TableName) (tabl
 	// One locked table must not use the time of the others.
 	ctx, cancel := context.WithTimeout(ctx, tableTimeout/5)
 	defer cancel()
-	t, err := untyped.Open(ctx, h.store, name)
+	t, err := h.openTable(ctx, name)
 	if err != nil {
 		return h.namedRow(name), err
 	}

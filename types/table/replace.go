@@ -32,6 +32,9 @@ type replacer struct{ table *table }
 
 var errRecordChanged = errorf(store.ErrChanged, "the record has changed")
 
+// Schema implements [engine.Table].
+func (r replacer) Schema() []byte { return r.table.afterWrite(&r.table.initial.Schema).Encode() }
+
 // Replace implements [engine.Table].
 func (r replacer) Replace(ctx context.Context, key, old, value []byte, deadline int64) error {
 	c := handle{r.table, r.table.home, nil}.begin()
