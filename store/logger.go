@@ -31,7 +31,7 @@ var publicErrors = []error{
 	persist.ErrLocked, persist.ErrCorrupt, persist.ErrGap, persist.ErrHistory, persist.ErrTooLong, persist.ErrVersion,
 	replicate.ErrGap, replicate.ErrNotFollower, replicate.ErrSuperseded, replicate.ErrTooSlow,
 	ErrInTx, ErrTooLong, ErrChanged, ErrRemote, engine.ErrUnknown, engine.ErrNotLeader, engine.ErrLeased, persist.ErrNoSnapshot,
-	sharding.ErrUnavailable,
+	ErrReadOnly, ErrInconsistent, sharding.ErrUnavailable,
 }
 
 func init() { asynclog.Register(publicErrors...) }

@@ -75,6 +75,9 @@ func parts(list []string, err error) []string {
 		}
 		return list
 	}
+	if slices.Contains(known, err) { // it says more than the error that it wraps
+		return append(list, err.Error())
+	}
 	if inner := errors.Unwrap(err); inner != nil {
 		return parts(list, inner)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -41,6 +42,7 @@ func TestForLogDescribesWithoutData(t *testing.T) {
 		{command.ParseError("NOPERM no permissions to access the 'secret' key"), denied},
 		{command.ParseError("LOADING secret"), "error reply LOADING (text withheld)"},
 		{&scripterr.Error{Code: "secret"}, "error reply ERR (text withheld)"},
+		{scripterr.Reword(engine.ErrFrozen, "secret"), engine.ErrFrozen.Error()},
 		{scripterr.Reword(store.ErrWrongType, "secret"), store.ErrWrongType.Error()},
 	} {
 		require.Equal(t, c.want, asynclog.Cause(scripterr.ForLog(c.err)))
