@@ -231,6 +231,7 @@ func (w *Writer) checkHead(ctx context.Context) error {
 		return err
 	}
 
+	w.noteLoss()
 	w.log.Emit("backup gone", slog.LevelError,
 		"the last upload is gone from the bucket: check that its volume is mounted, and that nothing deletes its objects")
 	w.dropClaim()

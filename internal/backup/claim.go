@@ -123,6 +123,7 @@ func (w *Writer) resume(ctx context.Context, v *watch) error {
 	}
 
 	if slices.ContainsFunc(w.marker.marks, func(k mark) bool { return k.history != noHistory }) {
+		w.noteLoss()
 		w.logNew(slog.LevelWarn, "new backup: the bucket was empty, although this directory had a backup")
 	} else {
 		w.logNew(slog.LevelInfo, "new backup: the bucket was empty")

@@ -190,6 +190,7 @@ func (w *Writer) findMissing(ctx context.Context, head *Entry) error {
 func (w *Writer) noteMissing(err error) bool {
 	isMissing := errors.Is(err, errMissing)
 	if isMissing && !w.maintenance.isCorrupt {
+		w.noteLoss()
 		w.log.Emit("backup missing", slog.LevelError, "objects of the backup are missing: uploading a new snapshot",
 			"error", err)
 		w.maintenance.isCorrupt = true

@@ -84,6 +84,7 @@ type Writer struct {
 	dir      vfs.FS
 	source   Source
 	log      *asynclog.Log
+	lastLoss atomic.Int64 // in Unix ms; see LastLoss
 	progress progress
 
 	wakeup  chan struct{} // has an element when the next round may be due
@@ -195,6 +196,12 @@ func signal(c chan<- struct{}) {
 
 // Status returns the state of the backup.
 func (w *Writer) Status() Status { return w.progress.status() }
+
+// LastLoss returns when w last found that the bucket had lost objects, or the Unix epoch. Status does not report that,
+// because w uploads the current data again.
+func (w *Writer) LastLoss() time.Time { return time.UnixMilli(w.lastLoss.Load()) }
+
+func (w *Writer) noteLoss() { w.lastLoss.Store(time.Now().UnixMilli()) }
 
 // Sync waits until the bucket has all writes so far, or ctx is done.
 func (w *Writer) Sync(ctx context.Context) error { return w.progress.await(ctx, w.wake) }

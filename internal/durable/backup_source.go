@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/base/asynclog"
@@ -33,6 +34,14 @@ type backupSource struct {
 	writer  *backup.Writer
 	saving  atomic.Bool                  // OpenSnapshot holds the save lock, or waits for it
 	upload  atomic.Pointer[uploadedFile] // the last result of OpenSnapshot
+}
+
+// LastBackupLoss returns when the continuous backup last found that its bucket had lost objects, or a time long ago.
+func (m *Manager) LastBackupLoss() time.Time {
+	if m.backup == nil {
+		return time.Time{}
+	}
+	return m.backup.writer.LastLoss()
 }
 
 // SyncBackup waits until the backup has all earlier writes. It returns ErrNoBackup if there is none.

@@ -98,6 +98,11 @@ func (h *Handler) backupProblems(s *status) (all []problem) {
 	if b.Err != nil {
 		all = append(all, failure("The continuous backup has failed", h.errorText(b.Err)))
 	}
+	if isRecent(s.backupLoss) {
+		all = append(all, warning("The backup's bucket has lost objects", "This was noticed "+ago(s.backupLoss)+
+			". The store uploads its data again, but earlier moments may be lost. Check that the bucket's volume is "+
+			"mounted, and that nothing deletes its objects."))
+	}
 	if b.Lag > maxBackupLag {
 		all = append(all, failure("The continuous backup is behind",
 			lineOf("It may lack the writes of the last "+formatDuration(b.Lag)+".")))
@@ -109,7 +114,7 @@ func (h *Handler) replicationProblems(status psync.Status) (all []problem) {
 	switch {
 	case errors.Is(status.Err, store.ErrBehind):
 		all = append(all, failure("The store has lost data that a replica has", lineOf(store.ErrBehind.Error())))
-	case status.Address == "":
+	case status.Address == "" && status.Err == nil: // a link through sentinels can fail before it has an address
 	case status.Phase == psync.Loading:
 		all = append(all, warning("A full sync from the primary is in progress", formatBytes(status.Loaded)+" received."))
 	case status.Phase != psync.Following && status.Err != nil:
@@ -188,7 +193,7 @@ func (h *Handler) programProblems() (all []problem) {
 }
 
 func ago(event time.Time) string {
-	return formatDuration(time.Since(event).Round(time.Second)) + " ago"
+	return formatDuration(max(time.Since(event).Round(time.Second), time.Second)) + " ago"
 }
 
 // errorText returns the message of err if values may be shown. Otherwise it returns what the log would have, because

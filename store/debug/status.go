@@ -25,8 +25,9 @@ type status struct {
 	notSynced   bool // the store awaits its first sync
 	persistence store.PersistenceStatus
 	diskErr     error
-	snapshotErr error // of the last snapshot
-	isRewrite   bool  // that snapshot was for a log rewrite
+	snapshotErr error     // of the last snapshot
+	isRewrite   bool      // that snapshot was for a log rewrite
+	backupLoss  time.Time // when the bucket was last found to have lost objects
 	feed        store.ReplicationStatus
 	link        psync.Status
 	servers     []server.Summary
@@ -45,6 +46,7 @@ func (h *Handler) readStatus() *status {
 	}
 	if s.persistent {
 		s.isRewrite, s.snapshotErr = bridge.Persistence(h.store).LastSnapshot()
+		s.backupLoss = bridge.Persistence(h.store).LastBackupLoss()
 	}
 	for db := range h.eng.Databases() {
 		s.keys += h.eng.Len(db)
