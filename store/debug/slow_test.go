@@ -3,6 +3,7 @@ package debug
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -17,6 +18,8 @@ import (
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/lock"
+	"github.com/residedb/reside/types/queue"
 )
 
 // typedCalls returns functions that make one typed call each. They cover every fast path, if run in order.
@@ -196,4 +199,33 @@ func TestSlowLogOfServers(t *testing.T) {
 	page := plain(get(t, newHandler(t, s, showAll), "?page=slow"))
 	require.Contains(t, page, "SET first v")
 	require.Contains(t, page, "SET second v")
+}
+
+func TestCallsOfThePageAreNotListed(t *testing.T) {
+	s := newStore(t, store.Options{})
+	addCustomers(t, s, 1)
+	must(queue.New[int](s, "q", queue.Options{}).Add(t.Context(), 1))
+	h := newHandler(t, s, Options{ShowKeys: true, ShowValues: true, SlowThreshold: time.Nanosecond})
+	for _, query := range []string{"", "?page=tables", customersLink, customerLink(t, h, "1"), queueLink("q")} {
+		get(t, h, query)
+	}
+	require.NotZero(t, h.observer.Calls())
+	require.Contains(t, plain(get(t, h, "?page=slow")), "or longer: 0.")
+}
+
+func TestBackgroundCallHasNoCaller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(t, store.Options{})
+		lease := must(lock.New(s, "l", lock.Options{}).Wait(t.Context()))
+		defer func() { require.NoError(t, lease.Release(t.Context())) }()
+		keys := must(s.Keys(t.Context(), "*"))
+		h := newHandler(t, s, Options{})
+		hold := func(context.Context, *store.Tx) error { time.Sleep(15 * time.Second); return nil }
+		require.NoError(t, s.Update(t.Context(), hold, keys...))
+		synctest.Wait()
+
+		page := plain(get(t, h, "?page=slow"))
+		require.Regexp(t, `s lock\.\S+ `, page, "expected the renewal of the lease")
+		require.Equal(t, []string{"slow_test.go"}, regexp.MustCompile(`\w+\.go`).FindAllString(page, -1))
+	})
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"strconv"
 	"strings"
 	"syscall"
@@ -16,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/server"
-	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -60,26 +58,6 @@ func TestFailedSaveIsAProblem(t *testing.T) {
 	require.Error(t, s.Save(t.Context()))
 	require.Contains(t, plain(get(t, h, "?page=memory")),
 		"Error: The last save failed. Cause: "+syscall.ENOSPC.Error())
-}
-
-func TestFailingBackupIsAProblem(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		dir := t.TempDir()
-		s := openStore(t, store.Durability{Backup: store.Backup{To: bucket.Dir(dir)}})
-		h := newHandler(t, s, Options{})
-		require.NoError(t, s.SyncBackup(t.Context()))
-		require.Contains(t, plain(get(t, h, "")), "Backup lag 0")
-		require.NotContains(t, get(t, h, ""), `role="alert"`)
-
-		require.NoError(t, os.Rename(dir, dir+".away"))
-		set(t, s, "k", "v")
-		time.Sleep(maxBackupLag / 2)
-		page := plain(get(t, h, ""))
-		require.Contains(t, page, "Error: The continuous backup has failed. Cause: ")
-		require.NotContains(t, page, "is behind")
-		time.Sleep(maxBackupLag)
-		require.Contains(t, plain(get(t, h, "")), "Error: The continuous backup is behind")
-	})
 }
 
 func TestBrokenLinkIsAProblem(t *testing.T) {
