@@ -37,7 +37,7 @@ func TestPageNamesFailureOfRemoteStore(t *testing.T) {
 		options remote.Options
 	}{
 		"cannot connect to its server.*refused":                  {fault: redistest.Fault{Refuse: true}},
-		"cannot connect to its server.*timeout":                  {fault: redistest.Fault{Delay: time.Minute}},
+		"cannot connect to its server.*(timeout|deadline)":       {fault: redistest.Fault{Delay: time.Minute}},
 		"cannot connect to its server.*WRONGPASS .check Options": {fault: redistest.Fault{Error: "WRONGPASS secret"}},
 		"cannot connect to its server.*limit of clients":         {fault: redistest.Fault{Error: "ERR max number of clients reached"}},
 		"cannot connect to its server.*for a port without TLS":   {options: remote.Options{TLS: new(tls.Config)}},
