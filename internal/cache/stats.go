@@ -25,7 +25,7 @@ type totals struct {
 	entries                     atomic.Int64
 	extra                       atomic.Int64 // total weight minus the number of entries
 	loads, loadErrors, loadTime atomic.Int64
-	recentErrors                atomic.Uint32 // a bit for each of the last engine.RecentLoads loads, which is set if it failed
+	recentErrors                atomic.Uint32 // a set bit for each failure among the last engine.RecentLoads loads
 	lastError                   atomic.Int64  // the time of the last failed load, in Unix ms by the system clock
 }
 

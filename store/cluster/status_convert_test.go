@@ -33,6 +33,7 @@ func setAll(v reflect.Value) {
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 		setAll(v.Index(0))
+	case reflect.Interface: // Stopped, which Node.Err returns instead
 	case reflect.Bool:
 		v.SetBool(true)
 	case reflect.String:
