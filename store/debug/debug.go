@@ -52,7 +52,7 @@ type Options struct {
 	// servers have their own threshold, slowlog-log-slower-than. A remote store or a cluster node has no such list, so
 	// the value must not be positive there. The default is 10 ms.
 	SlowThreshold time.Duration
-	// ManageQueues adds buttons that retry a dead letter, cancel a waiting or running job, and pause or resume a queue.
+	// ManageQueues adds buttons that retry dead letters, cancel a waiting or running job, and pause or resume a queue.
 	// The handler rejects forms from other origins, and logs each action if the store has a Logger. It requires Password
 	// or Unprotected. The default is false.
 	ManageQueues bool

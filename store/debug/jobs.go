@@ -224,7 +224,7 @@ func (h *Handler) readJobs(view *jobsView, jobs iter.Seq2[job, error], filter jo
 	size := 0
 	for j, err := range jobs {
 		if err != nil {
-			why := h.storeErrorText(err)
+			why := h.errorText(err)
 			view.ReadErr = &why
 			view.Partial = true
 			break

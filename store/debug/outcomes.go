@@ -46,7 +46,7 @@ func (h *Handler) failureOf(err error) outcome {
 	switch {
 	case isUnknown(err):
 		return outcome{summary: "unknown", Title: "The store has not confirmed the action",
-			Text: "It may have taken effect.", Cause: h.storeErrorText(err)}
+			Text: "It may have taken effect.", Cause: h.errorText(err)}
 	case errors.Is(err, store.ErrReplica), errors.Is(err, store.ErrReadOnly),
 		errors.As(err, &reply) && reply.Code == "READONLY":
 		return outcome{summary: "read-only", Title: "Nothing was changed",
@@ -55,7 +55,7 @@ func (h *Handler) failureOf(err error) outcome {
 		return outcome{summary: "failed", Title: "Nothing was changed", Text: "The store's memory is full."}
 	}
 	return outcome{summary: "failed", Title: "The action has failed",
-		Text: "The store is unavailable or has returned an error.", Cause: h.storeErrorText(err)}
+		Text: "The store is unavailable or has returned an error.", Cause: h.errorText(err)}
 }
 
 // An attempt is one run of an action. All requests with its identity share it.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	_ "embed" // for the template and the style sheet
 	"encoding/base64"
@@ -11,6 +12,7 @@ import (
 	"html/template"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -138,7 +140,7 @@ func (h *Handler) fill(ctx context.Context, page *page, query url.Values) (err e
 		return h.fillRemote(ctx, page, query, forQueues)
 	}
 	s := h.readStatus()
-	page.Problems = append(h.problems(s), h.queueProblems()...)
+	page.Problems = slices.Concat(h.problems(s), h.programProblems(), h.queueProblems())
 	switch page.Name {
 	case "overview":
 		page.Overview = h.overview(s)
@@ -167,13 +169,15 @@ func (h *Handler) fill(ctx context.Context, page *page, query url.Values) (err e
 // fillRemote is like fill for a remote store or a cluster node, which have only an overview, tables and queues.
 func (h *Handler) fillRemote(ctx context.Context, p *page, q url.Values, forQueues bool) error {
 	p.Tabs = []tab{tabs[0], tablesTab, queuesTab}
-	p.Problems = h.queueProblems()
 	var status sharding.Status
 	if h.node != nil {
 		status = h.node.Status()
 		p.Tabs[0].Title = "Cluster"
-		p.Problems = append(clusterProblems(status), p.Problems...)
+		p.Problems = h.clusterProblems(status)
+	} else {
+		p.Problems = h.remoteProblems()
 	}
+	p.Problems = slices.Concat(p.Problems, h.programProblems(), h.queueProblems())
 	if forQueues {
 		return h.fillQueues(ctx, p, q)
 	}
@@ -222,9 +226,6 @@ func (h *Handler) unavailable() *messageError {
 func remoteMessage(s store.Stats) *messageError {
 	m := message(http.StatusOK, "This is a remote store",
 		"Its keys, memory and slow calls are on another server. These are the counters of this program's client.")
-	if s.Remote.Connections == 0 && s.Remote.DialFailures > 0 {
-		m.Title = "The server of this remote store cannot be reached"
-	}
 	m.Facts = append(clientFacts(s.Remote),
 		fact{"Near cache hit ratio", formatRatio(s.Hits, s.Misses)},
 		fact{"Near cache memory", formatBytes(s.Memory)})
@@ -275,10 +276,17 @@ func (h *Handler) database(q url.Values) (int, error) {
 	return int(db), nil
 }
 
+// processID marks the addresses that hold the hash of a key or a scan cursor, because hashes are seeded per process.
+var processID = sync.OnceValue(func() string { return rand.Text()[:8] })
+
+// errOtherProcess is the page for an address with another processID.
+var errOtherProcess = message(http.StatusNotFound, "The link has expired",
+	"The program has restarted, or another process served the link. Search for the key again in the tab Keys.")
+
 // keyLink returns the address of a key's page. It identifies the key by its hash, which works for keys of any length
 // and keeps their names out of access logs.
 func keyLink(db int, hash uint64) string {
-	return "?page=key&db=" + strconv.Itoa(db) + "&id=" + strconv.FormatUint(hash, 16)
+	return "?page=key&db=" + strconv.Itoa(db) + "&id=" + strconv.FormatUint(hash, 16) + "&process=" + processID()
 }
 
 // length returns the number of elements in e, or of bytes if it is a string.

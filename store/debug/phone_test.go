@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/sharding"
+	"github.com/residedb/reside/internal/test/chromium"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/queue"
@@ -80,21 +81,19 @@ func busyPages(t *testing.T) (urls []string, q *queue.Queue[string]) {
 }
 
 func TestBrowserPhone(t *testing.T) {
-	if *chromium == "" {
-		t.Skip("needs the flag -chromium; see .ci/run -full browser")
-	}
+	chromium.Require(t)
 	urls, q := busyPages(t)
-	b := startBrowser(t)
-	b.resize(360, 800)
+	b := chromium.Start(t)
+	b.Resize(360, 800)
 	for _, url := range urls {
-		b.open(url)
-		require.Empty(t, b.eval(outOfView), url)
-		require.Empty(t, b.eval(unlabeled), url)
+		b.Open(url)
+		require.Empty(t, b.Eval(outOfView), url)
+		require.Empty(t, b.Eval(unlabeled), url)
 	}
 
-	b.open(urls[0])
-	require.Contains(t, b.eval(`document.querySelector("tr:has(form)").innerText`), "connection refused")
-	b.click("Retry all 100 with this error")
-	require.Contains(t, b.submit("Retry 100 dead letters"), "Dead letters retried: 100.")
+	b.Open(urls[0])
+	require.Contains(t, b.Eval(`document.querySelector("tr:has(form)").innerText`), "connection refused")
+	b.Click("Retry all 100 with this error")
+	require.Contains(t, b.Submit("Retry 100 dead letters"), "Dead letters retried: 100.")
 	require.Equal(t, int64(32), must(q.Stats(t.Context())).Dead)
 }

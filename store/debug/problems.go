@@ -2,15 +2,18 @@ package debug
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
-	"syscall"
+	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/bridge/scripterr"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/repl/replica"
+	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 )
@@ -22,8 +25,13 @@ const (
 	maxReplicaSilent = 10 * time.Second // a replica acknowledges every second
 	maxReplicaBehind = 16 << 20         // bytes
 	maxBackupLag     = time.Minute
-	maxLoadErrors    = 0.1 // of a cache's loads
+	maxLoadErrors    = 0.1 // of a cache's recent loads
 )
+
+// eventLifetime is how long an event, such as a panic, is reported as a problem.
+const eventLifetime = 5 * time.Minute
+
+func isRecent(event time.Time) bool { return time.Since(event) < eventLifetime }
 
 // A problem is a state of the store that needs attention.
 type problem struct {
@@ -36,12 +44,24 @@ type problem struct {
 // problems returns the problems in s, the severe ones first.
 func (h *Handler) problems(s *status) []problem {
 	all := slices.Concat(h.diskProblems(s), h.backupProblems(s), h.replicationProblems(s.link),
-		memoryProblems(s), usageProblems(s))
+		memoryProblems(s), serverProblems(s.servers))
 	if s.notSynced {
 		all = append(all, failure("The store has no data yet", lineOf("Reads fail until its first sync from the primary.")))
 	}
 	severe := slices.DeleteFunc(slices.Clone(all), func(p problem) bool { return !p.Severe })
 	return append(severe, slices.DeleteFunc(all, func(p problem) bool { return p.Severe })...)
+}
+
+// remoteProblems returns the problems of the client of a remote store.
+func (h *Handler) remoteProblems() []problem {
+	client, ok := bridge.Target(h.store).Remote.(interface{ Outage() error })
+	if !ok {
+		return nil
+	}
+	if err := client.Outage(); err != nil {
+		return []problem{failure("The store cannot connect to its server", h.errorText(err))}
+	}
+	return nil
 }
 
 func warning(title, detail string) problem { return problem{Title: title, Detail: lineOf(detail)} }
@@ -51,14 +71,17 @@ func failure(title string, detail text) problem {
 }
 
 func (h *Handler) diskProblems(s *status) (all []problem) {
+	snapshot := "save"
+	if s.isRewrite {
+		snapshot = "log rewrite"
+	}
 	for _, x := range []struct {
 		title string
 		err   error
 	}{
 		{"Writes are rejected because of a disk error", s.diskErr},
 		{"The append log has failed", s.persistence.LogErr},
-		{"The last save failed", s.persistence.Save.Err},
-		{"The last log rewrite failed", s.persistence.Rewrite.Err},
+		{"The last " + snapshot + " failed", s.snapshotErr},
 	} {
 		if x.err != nil {
 			all = append(all, failure(x.title, h.errorText(x.err)))
@@ -75,6 +98,11 @@ func (h *Handler) backupProblems(s *status) (all []problem) {
 	if b.Err != nil {
 		all = append(all, failure("The continuous backup has failed", h.errorText(b.Err)))
 	}
+	if isRecent(s.backupLoss) {
+		all = append(all, warning("The backup's bucket has lost objects", "This was noticed "+ago(s.backupLoss)+
+			". The store uploads its data again, but earlier moments may be lost. Check that the bucket's volume is "+
+			"mounted, and that nothing deletes its objects."))
+	}
 	if b.Lag > maxBackupLag {
 		all = append(all, failure("The continuous backup is behind",
 			lineOf("It may lack the writes of the last "+formatDuration(b.Lag)+".")))
@@ -86,11 +114,11 @@ func (h *Handler) replicationProblems(status psync.Status) (all []problem) {
 	switch {
 	case errors.Is(status.Err, store.ErrBehind):
 		all = append(all, failure("The store has lost data that a replica has", lineOf(store.ErrBehind.Error())))
-	case status.Address == "":
+	case status.Address == "" && status.Err == nil: // a link through sentinels can fail before it has an address
 	case status.Phase == psync.Loading:
 		all = append(all, warning("A full sync from the primary is in progress", formatBytes(status.Loaded)+" received."))
 	case status.Phase != psync.Following && status.Err != nil:
-		all = append(all, failure("The link to the primary is down", h.errorText(status.Err)))
+		all = append(all, failure("The link to the primary is down", h.linkErrorText(status.Err)))
 	case status.Phase != psync.Following:
 		all = append(all, warning("The store is not connected to its primary", "Last caught up: "+caughtUp(status.Lag)+"."))
 	case status.Lag > maxLinkLag:
@@ -133,40 +161,63 @@ func memoryProblems(s *status) []problem {
 	return []problem{failure("Memory is full", lineOf(used+"Writes that add data fail, because eviction is off."))}
 }
 
-func usageProblems(s *status) (all []problem) {
-	if n := s.stats.Panics; n > 0 {
-		all = append(all, warning("Panics were contained", "The program's log has the details of "+formatCount(n)+"."))
-	}
-	for _, srv := range s.servers {
-		if float64(srv.Clients) >= nearLimit*float64(srv.MaxClients) {
-			all = append(all, warning("A server is near its limit of clients", fmt.Sprintf(
-				"Connected: %d of %d. Rejected so far: %d.", srv.Clients, srv.MaxClients, srv.Rejected)))
-		}
-	}
-	for _, c := range s.caches.Rows {
-		if float64(c.LoadErrors) > maxLoadErrors*float64(c.Loads) {
-			all = append(all, warning("A cache's loader is failing",
-				fmt.Sprintf("%s: %s of %s loads failed.", cmp.Or(c.Name, "Cache["+c.KeyType+", "+c.ValueType+"]"),
-					formatCount(c.LoadErrors), formatCount(c.Loads))))
+func serverProblems(servers []server.Summary) (all []problem) {
+	for _, srv := range servers {
+		detail := fmt.Sprintf("Connected: %d of %d.", srv.Clients, srv.MaxClients)
+		if isRecent(srv.LastFull) {
+			all = append(all, warning("A server has rejected clients at its limit",
+				detail+" The last was rejected "+ago(srv.LastFull)+"."))
+		} else if float64(srv.Clients) >= nearLimit*float64(srv.MaxClients) {
+			all = append(all, warning("A server is near its limit of clients", detail))
 		}
 	}
 	return all
 }
 
-// errorText returns the message of err if values may be shown. Otherwise it returns only a well-known cause, because
+// programProblems returns the problems of the code that runs in this process, which every kind of store can have.
+func (h *Handler) programProblems() (all []problem) {
+	// The client of a remote store has an engine of its own.
+	last := slices.MaxFunc([]time.Time{h.eng.LastPanic(), bridge.Target(h.store).Engine.LastPanic()}, time.Time.Compare)
+	if isRecent(last) {
+		all = append(all, warning("A panic was contained", "It occurred "+ago(last)+". The program's log has the details."))
+	}
+	for _, c := range h.caches().Rows {
+		loads := min(c.Loads, engine.RecentLoads)
+		if isRecent(c.LastLoadError) && float64(c.RecentLoadErrors) > maxLoadErrors*float64(loads) {
+			name := cmp.Or(c.Name, "Cache["+c.KeyType+", "+c.ValueType+"]")
+			all = append(all, warning("A cache's loader is failing",
+				fmt.Sprintf("%s: %d of the last %d loads failed.", name, c.RecentLoadErrors, loads)))
+		}
+	}
+	return all
+}
+
+func ago(event time.Time) string {
+	return formatDuration(max(time.Since(event).Round(time.Second), time.Second)) + " ago"
+}
+
+// errorText returns the message of err if values may be shown. Otherwise it returns what the log would have, because
 // the error of a storage backend or of another server can quote keys and values.
 func (h *Handler) errorText(err error) text {
+	return h.causeText(err, asynclog.Cause(scripterr.ForLog(err)))
+}
+
+// linkErrorText is like errorText for the error of a link to the primary or to a replica.
+func (h *Handler) linkErrorText(err error) text {
+	if command, ok := errors.AsType[*psync.CommandError](err); ok {
+		return h.causeText(err, replica.Cause((*replica.CommandError)(command)))
+	}
+	return h.causeText(err, replica.Cause(err))
+}
+
+// causeText returns the message of err if values may be shown, and otherwise a sentence with its public cause.
+func (h *Handler) causeText(err error, public string) text {
 	if h.opts.ShowValues {
 		return lineOf(err.Error())
 	}
-	const hidden = "The message is hidden, because it could contain keys or values."
-	if errno := syscall.Errno(0); errors.As(err, &errno) {
-		return lineOf("Cause: " + errno.Error() + ".")
+	sentence := "Cause: " + strings.ReplaceAll(public, "reside: ", "") + "."
+	if strings.Contains(public, asynclog.Withheld) {
+		sentence += " The message is hidden, because it could contain keys or values."
 	}
-	for _, known := range []error{os.ErrDeadlineExceeded, context.DeadlineExceeded, io.ErrUnexpectedEOF, io.EOF} {
-		if errors.Is(err, known) {
-			return lineOf("Cause: " + known.Error() + ".")
-		}
-	}
-	return lineOf(hidden)
+	return lineOf(sentence)
 }

@@ -1,15 +1,13 @@
 package debug
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"time"
 
-	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/store"
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/residedb/reside/types/queue"
 )
 
@@ -41,7 +39,7 @@ type queueRow struct {
 
 // id identifies the queue in addresses, which keeps its name out of access logs.
 func (q *queueState) id() uint64 {
-	return engine.HashString(fmt.Sprintf("%d %q %q", q.name.DB, q.name.Prefix, q.name.Name))
+	return xxhash.Sum64String(fmt.Sprintf("%d %q %q", q.name.DB, q.name.Prefix, q.name.Name))
 }
 
 func (q *queueState) link() string { return "?page=queue&id=" + strconv.FormatUint(q.id(), 16) }
@@ -79,25 +77,12 @@ func (h *Handler) queueRowOf(q *queueState) queueRow {
 		row.Growth = sign + formatCount(jobs) + " in " + formatDuration(period)
 	}
 	if q.err != nil {
-		why := h.storeErrorText(q.err)
+		why := h.errorText(q.err)
 		row.Stats = queue.Stats{}
 		row.Growth = ""
 		row.Err = &why
 	}
 	return row
-}
-
-// storeErrorText is like errorText for the error of a call to the store.
-func (h *Handler) storeErrorText(err error) text {
-	var reply arg.Error
-	switch {
-	case h.opts.ShowValues:
-	case errors.Is(err, store.ErrWrongType):
-		return lineOf("Cause: a key holds a value of another type.")
-	case errors.As(err, &reply) && slices.Contains([]string{"NOPERM", "NOAUTH", "WRONGPASS"}, reply.Code):
-		return lineOf("Cause: the server denies access.")
-	}
-	return h.errorText(err)
 }
 
 func (h *Handler) queuesView(r queueReport) *queuesView {
@@ -107,7 +92,7 @@ func (h *Handler) queuesView(r queueReport) *queuesView {
 		v.HasHidden = v.HasHidden || !h.showsName(&r.queues[i])
 	}
 	if r.scan.err != nil {
-		v.ScanErr = h.storeErrorText(r.scan.err)
+		v.ScanErr = h.errorText(r.scan.err)
 	} else {
 		v.ScanStatus = r.scan.status()
 	}
@@ -174,7 +159,7 @@ func (h *Handler) queueProblems() (all []problem) {
 	// Keys that only look like those of a queue must not cause a permanent warning.
 	failed := func(q queueState) bool { return q.err != nil && (q.used || !q.read.IsZero()) }
 	if i := slices.IndexFunc(queues, failed); i >= 0 {
-		why := h.storeErrorText(queues[i].err)
+		why := h.errorText(queues[i].err)
 		all = append(all, problem{Title: "A queue cannot be read", Detail: why, Link: "?page=queues"})
 	}
 	for _, check := range queueChecks {

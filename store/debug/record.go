@@ -125,19 +125,15 @@ func (h *Handler) record(ctx context.Context, t *untyped.Table, q url.Values, la
 		v.Rejected = text{Spans: spans([]byte(state.draft), true)}
 		v.MaybeSaved = !last.isRetryable()
 	case !r.Exists():
-		v.Draft = h.zeroText(t, r)
+		v.Draft = h.zeroText(t)
 	}
 	return v, nil
 }
 
 // zeroText returns the text of a record with the zero value of each field, or "" if the type has no fields.
-func (h *Handler) zeroText(t *untyped.Table, r untyped.Record) string {
-	empty, err := t.Codec.Encode([]byte("{}"))
-	if err != nil {
-		return ""
-	}
-	zero, err := h.typed(t).Normalize(r.Key, nil, empty)
-	if err != nil {
+func (h *Handler) zeroText(t *untyped.Table) string {
+	zero := h.typed(t).Zero()
+	if zero == nil {
 		return ""
 	}
 	return indentedValue(t, zero)
@@ -155,7 +151,7 @@ func indentedValue(t *untyped.Table, encoded []byte) string {
 	if len(encoded) > maxRecord {
 		return ""
 	}
-	value, _ := t.Codec.AppendJSON(nil, encoded)
+	value, _ := t.Form().Append(nil, encoded)
 	indented, ok := indentRecord(value)
 	if !ok {
 		return ""

@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/queue"
 )
@@ -105,7 +104,7 @@ func (h *Handler) retryOutcome(c retryCounts, err error) outcome {
 	}
 	o := outcome{summary: "done", Title: "Dead letters retried: " + formatCount(c.retried)}
 	if c.duplicates > 0 {
-		o.summary = "duplicate"
+		o.summary = "partial"
 		o.Text = "Not retried, because another job with the same unique ID is waiting or running: " +
 			formatCount(c.duplicates) + ". "
 	}
@@ -113,10 +112,10 @@ func (h *Handler) retryOutcome(c retryCounts, err error) outcome {
 	case err != nil:
 		o.summary = "stopped"
 		o.Text += "The action has stopped early. Left to retry: about " + formatCount(c.left) + "."
-		if errors.Is(err, engine.ErrUnknown) {
+		if isUnknown(err) {
 			o.Text += " The store has not confirmed the last batch, so some of those may have been retried."
 		}
-		o.Cause = h.storeErrorText(err)
+		o.Cause = h.errorText(err)
 	case c.left > 0:
 		o.summary = "stopped"
 		o.Text += "The action has reached its time limit. Left to retry: " + formatCount(c.left) + "."

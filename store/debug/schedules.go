@@ -30,7 +30,7 @@ func (h *Handler) schedules(ctx context.Context, q *queueState) *schedulesView {
 	defer cancel()
 	all, err := h.queues.open(q.name).Schedules(ctx)
 	if err != nil {
-		why := h.storeErrorText(err)
+		why := h.errorText(err)
 		return &schedulesView{Err: &why}
 	}
 	if len(all) == 0 {

@@ -25,6 +25,9 @@ type status struct {
 	notSynced   bool // the store awaits its first sync
 	persistence store.PersistenceStatus
 	diskErr     error
+	snapshotErr error     // of the last snapshot
+	isRewrite   bool      // that snapshot was for a log rewrite
+	backupLoss  time.Time // when the bucket was last found to have lost objects
 	feed        store.ReplicationStatus
 	link        psync.Status
 	servers     []server.Summary
@@ -40,6 +43,10 @@ func (h *Handler) readStatus() *status {
 		persistent: bridge.Persistence(h.store) != nil, persistence: h.store.PersistenceStatus(),
 		diskErr: h.eng.DiskError(), feed: h.store.ReplicationStatus(), link: psync.StatusOf(h.store),
 		caches: *h.caches(),
+	}
+	if s.persistent {
+		s.isRewrite, s.snapshotErr = bridge.Persistence(h.store).LastSnapshot()
+		s.backupLoss = bridge.Persistence(h.store).LastBackupLoss()
 	}
 	for db := range h.eng.Databases() {
 		s.keys += h.eng.Len(db)
@@ -108,12 +115,15 @@ func (h *Handler) overview(status *status) *overview {
 		Replication: replicationFacts(status),
 		Caches:      &status.caches,
 	}
+	if n := status.stats.Panics; n > 0 {
+		overview.Tiles = append(overview.Tiles, fact{"Contained panics", formatCount(n)})
+	}
 	if status.link.Address != "" {
 		primary := lineOf(status.link.Address)
 		overview.Primary = &primary
 	}
 	if status.link.Dropped != nil {
-		dropped := h.errorText(status.link.Dropped)
+		dropped := h.linkErrorText(status.link.Dropped)
 		overview.Dropped = &dropped
 	}
 	for _, r := range status.link.Replicas[:min(len(status.link.Replicas), maxRows)] {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"strconv"
 	"strings"
 	"syscall"
@@ -15,9 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/server"
-	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -61,26 +58,6 @@ func TestFailedSaveIsAProblem(t *testing.T) {
 	require.Error(t, s.Save(t.Context()))
 	require.Contains(t, plain(get(t, h, "?page=memory")),
 		"Error: The last save failed. Cause: "+syscall.ENOSPC.Error())
-}
-
-func TestFailingBackupIsAProblem(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		dir := t.TempDir()
-		s := openStore(t, store.Durability{Backup: store.Backup{To: bucket.Dir(dir)}})
-		h := newHandler(t, s, Options{})
-		require.NoError(t, s.SyncBackup(t.Context()))
-		require.Contains(t, plain(get(t, h, "")), "Backup lag 0")
-		require.NotContains(t, get(t, h, ""), `role="alert"`)
-
-		require.NoError(t, os.Rename(dir, dir+".away"))
-		set(t, s, "k", "v")
-		time.Sleep(maxBackupLag / 2)
-		page := plain(get(t, h, ""))
-		require.Contains(t, page, "Error: The continuous backup has failed. The message is hidden")
-		require.NotContains(t, page, "is behind")
-		time.Sleep(maxBackupLag)
-		require.Contains(t, plain(get(t, h, "")), "Error: The continuous backup is behind")
-	})
 }
 
 func TestBrokenLinkIsAProblem(t *testing.T) {
@@ -150,9 +127,8 @@ func TestProblems(t *testing.T) {
 		{"Replicas are lagging", status{link: replica(psync.Replica{Online: true})}},
 		{"Replicas are lagging", status{link: replica(psync.Replica{Online: true, Offset: 1 << 30, Lag: time.Hour})}},
 		{"A server is near its limit of clients", status{servers: []server.Summary{{Clients: 9, MaxClients: 10}}}},
-		{"A cache's loader is failing", status{caches: cacheTable{Rows: []cacheRow{{CacheSummary: engine.CacheSummary{Loads: 4, LoadErrors: 1}}}}}},
-		{"Memory is full; The store lags behind its primary; Panics were contained",
-			status{limit: 1, stats: store.Stats{Memory: 1, Panics: 1}, link: following(time.Minute)}},
+		{"Memory is full; The store lags behind its primary",
+			status{limit: 1, stats: store.Stats{Memory: 1}, link: following(time.Minute)}},
 	} {
 		var titles []string
 		for _, p := range new(Handler).problems(&c.status) {

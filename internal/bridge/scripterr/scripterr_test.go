@@ -1,7 +1,6 @@
 package scripterr_test
 
 import (
-	"log/slog"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -9,6 +8,7 @@ import (
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -33,7 +33,6 @@ func TestOnlyTheScriptPositionIsRemoved(t *testing.T) {
 
 func TestForLogDescribesWithoutData(t *testing.T) {
 	const denied = "the server's ACL denies a command, a key or a channel; see ACL LOG"
-	log := asynclog.New(slog.Default(), -1)
 	for _, c := range []struct {
 		err  error
 		want string
@@ -43,8 +42,9 @@ func TestForLogDescribesWithoutData(t *testing.T) {
 		{command.ParseError("NOPERM no permissions to access the 'secret' key"), denied},
 		{command.ParseError("LOADING secret"), "error reply LOADING (text withheld)"},
 		{&scripterr.Error{Code: "secret"}, "error reply ERR (text withheld)"},
+		{scripterr.Reword(engine.ErrFrozen, "secret"), engine.ErrFrozen.Error()},
 		{scripterr.Reword(store.ErrWrongType, "secret"), store.ErrWrongType.Error()},
 	} {
-		require.Equal(t, c.want, log.Cause(scripterr.ForLog(c.err)))
+		require.Equal(t, c.want, asynclog.Cause(scripterr.ForLog(c.err)))
 	}
 }

@@ -43,6 +43,7 @@ func (o *Options) read(ctx context.Context, place string, use func(source) error
 	if isServer(place) {
 		return o.onServer(place, use)
 	}
+	defer limitGarbage()()
 	s, err := o.Load(ctx, place)
 	if err != nil {
 		return err

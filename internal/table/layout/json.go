@@ -154,11 +154,7 @@ func CutJSON(b []byte) (value, rest []byte) {
 	for i := 0; i < len(b); i++ {
 		switch b[i] {
 		case '"':
-			for i++; i < len(b) && b[i] != '"'; i++ {
-				if b[i] == '\\' {
-					i++
-				}
-			}
+			i += closingQuote(b[i:])
 		case '{', '[':
 			depth++
 		case '}', ']':
@@ -173,6 +169,21 @@ func CutJSON(b []byte) (value, rest []byte) {
 		}
 	}
 	return nonEmpty(b), nil
+}
+
+// closingQuote returns the index of the quote that ends the JSON string at the start of b, or len(b) if there is none.
+func closingQuote(b []byte) int {
+	for end := 0; ; {
+		n := bytes.IndexByte(b[end+1:], '"')
+		if n < 0 {
+			return len(b)
+		}
+		end += 1 + n
+		backslashes := end - len(bytes.TrimRight(b[:end], `\`))
+		if backslashes%2 == 0 {
+			return end
+		}
+	}
 }
 
 func nonEmpty(b []byte) []byte {

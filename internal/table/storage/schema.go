@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/table/layout"
 )
 
@@ -45,7 +45,7 @@ func ParseSchema(raw []byte) (*Schema, error) {
 	s := new(Schema)
 	err := json.Unmarshal(raw, s)
 	if s.Version > FormatVersion {
-		return nil, fmt.Errorf("it has the format version %d, which needs a later version of Reside", s.Version)
+		return nil, asynclog.Errorf("it has the format version %d, which needs a later version of Reside", s.Version)
 	}
 	if err != nil || s.Version != FormatVersion || !s.valid() {
 		return nil, ErrBadSchema

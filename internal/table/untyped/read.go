@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/tagged"
 )
@@ -248,7 +249,7 @@ func (t *Table) readBatch(ctx context.Context, q Query, s storage.Span) (b batch
 		}
 		b = batch{}
 		if q.section >= storage.FirstIndex && t.index(q.section) == nil {
-			return errors.New("the index has been dropped")
+			return asynclog.Errorf("the index has been dropped")
 		}
 		b.last = eachMember(tx, s, func(_ []byte, r Record) {
 			b.examined++

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/table/storage"
 )
@@ -82,7 +83,7 @@ func (t *Table) setSchema(raw []byte) error {
 		return err
 	}
 	if t.Schema != nil && s.Key != t.Schema.Key {
-		return errors.New("the table has been replaced by one with other keys")
+		return asynclog.Errorf("the table has been replaced by one with other keys")
 	}
 	t.Schema = s
 	t.raw = bytes.Clone(raw)
