@@ -2,12 +2,12 @@ package debug
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"io"
 	"log"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -72,9 +72,10 @@ func TestFullDiskIsNamed(t *testing.T) {
 		t.Cleanup(func() { _ = s.Close() })
 		h := newHandler(t, s, Options{})
 		value := make([]byte, 8<<10)
+		noise := rand.NewChaCha8([32]byte{}) // it cannot be compressed
 		var err error
 		for i := 0; err == nil; i++ {
-			must(rand.Read(value))
+			must(noise.Read(value))
 			err = types.NewString[[]byte](s, "secret"+strconv.Itoa(i)).Set(t.Context(), value)
 		}
 		require.ErrorIs(t, err, store.ErrDisk)

@@ -372,7 +372,7 @@ func TestFindsQueuesOfOtherProcesses(t *testing.T) {
 	set(t, s, "queue:{lookalike}:dead", "v")
 	page := plain(get(t, newHandler(t, s, Options{ShowKeys: true}), "?page=queues"))
 	require.Contains(t, page, "app: a} 3 1")
-	require.Contains(t, page, "lookalike 0 The queue cannot be read. Cause: a key holds a value of another type.")
+	require.Contains(t, page, "lookalike 0 The queue cannot be read. Cause: key holds a value of another type.")
 	require.NotContains(t, page, "Warning")
 	require.Empty(t, bridge.Engine(s).Queues())
 }

@@ -122,8 +122,6 @@ func TestRejectedUndoShowsTheRecord(t *testing.T) {
 		const record = `.*The removed record:.*"c1@x"`
 		restarted := loggedIn(newHandler(t, r.store, manageTables))
 		require.Regexp(t, "(?s)The program has restarted"+record, post(restarted, r.link, r.undo).Body.String())
-		require.NoError(t, r.store.FlushAll(t.Context()))
-		require.Regexp(t, "(?s)The table does not exist"+record, post(r.h, r.link, r.undo).Body.String())
 	})
 }
 

@@ -58,6 +58,7 @@ func (p *Parser) next() (l record, at int, err error) {
 // A NotObjectError describes the text that is in the place of an object.
 type NotObjectError string
 
+// Error implements the error interface.
 func (e NotObjectError) Error() string { return "expected a JSON object, got " + string(e) }
 
 // NextObject returns the next JSON object, which is valid until the next call. It also returns the number of the line

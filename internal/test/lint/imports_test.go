@@ -163,7 +163,7 @@ func layers() []row {
 			"internal/base/redisconf", "internal/base/splitargs", "internal/vfs/...", "internal/wire", "internal/wire/client",
 			"internal/durable", "internal/durable/decompress", "internal/base/glob", "internal/engine", "internal/engine/protected", "internal/base/textfile", "github.com/klauspost/compress/...", "golang.org/x/term",
 			"internal/command", "internal/command/reply", "internal/effect", "internal/pubsub", "internal/table/storage", "internal/table/tagged", "internal/table/untyped",
-			"internal/table/layout", "internal/base/timetext", "github.com/urfave/cli/v3"}},
+			"internal/table/layout", "internal/table/tuple", "internal/base/timetext", "github.com/urfave/cli/v3"}},
 		{"persist/s3/cmd/reside-s3", []string{"internal/cli/...", "persist/..."}},
 		{"store/cmd/reside", []string{"internal/cli/..."}},
 		{"store/cluster/...", []string{xxhash, "internal/...", "persist/...", "replicate/...", "store", "store/debug", "store/remote", "store/resp",

@@ -189,7 +189,7 @@ func TestPageWithoutPermissionToScan(t *testing.T) {
 	require.NoError(t, err)
 	page := newPage(t, s, debug.Options{})("?page=queues")
 	require.Contains(t, page, "emails")
-	require.Contains(t, page, "the server denies access")
+	require.Contains(t, page, "ACL denies a command")
 }
 
 func TestOutageDoesNotBlockScrapeOrPage(t *testing.T) {
