@@ -29,16 +29,16 @@ func (e *plain) Public() string { return e.text }
 
 // Describe returns an error that has the text of err and wraps it, but whose [Cause] is public, which must be safe to
 // log.
-func Describe(err error, public string) error { return &Described{err, public} }
+func Describe(err error, public string) error { return &DescribedError{err, public} }
 
-// Described is the result of [Describe].
-type Described struct {
+// DescribedError is the result of [Describe].
+type DescribedError struct {
 	error
 	public string
 }
 
 // Unwrap returns the error that was described.
-func (e *Described) Unwrap() error { return e.error }
+func (e *DescribedError) Unwrap() error { return e.error }
 
 // known holds the errors whose texts are safe to log.
 var known = []error{
@@ -63,7 +63,7 @@ func parts(list []string, err error) []string {
 		return list
 	case syscall.Errno:
 		return append(list, e.Error())
-	case *Described:
+	case *DescribedError:
 		return append(list, e.public)
 	case Public:
 		return parts(append(list, e.Public()), errors.Unwrap(e))

@@ -76,7 +76,7 @@ func ForLog(err error) error {
 	var reply arg.Error
 	var code, text string
 	switch {
-	case errors.As(err, new(*asynclog.Described)):
+	case errors.As(err, new(*asynclog.DescribedError)):
 		return err
 	case errors.As(err, &raised):
 		code, text = raised.Code, raised.Text

@@ -120,7 +120,7 @@ func TestUndoInFullRemoteStore(t *testing.T) {
 	t.Run("redis", func(t *testing.T) {
 		b := backend.Redis(t)
 		client := redis.NewClient(&redis.Options{Addr: b.Addrs[0]})
-		defer client.Close()
+		defer func() { _ = client.Close() }()
 		require.NoError(t, client.ConfigSet(t.Context(), "maxmemory", fmt.Sprint(limit)).Err())
 		check(t, b.Open(t))
 	})
