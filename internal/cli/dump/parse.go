@@ -72,7 +72,7 @@ func (p *Parser) NextObject() (object []byte, at int, err error) {
 	if first == ',' || first == ']' {
 		return nil, 0, fmt.Errorf("line %d: invalid character %q", at, first)
 	}
-	if first != '{' {
+	if start, _ := p.in.Peek(2); first != '{' || string(start) == "{\x00" {
 		return nil, at, p.describeLine()
 	}
 

@@ -207,3 +207,24 @@ func checkEdit(t *testing.T, s sample, edit editor) {
 		s.requireEdited(t, place)
 	}
 }
+
+func TestImportAllocatesLittleForEachElement(t *testing.T) {
+	type record struct {
+		List []int
+		Any  any
+	}
+	const n = 200_000
+	list := "[" + strings.Repeat("0,", n-1) + "0]"
+	l := layout.For(reflect.TypeFor[record](), nil)
+	checker := (*layout.Description)(nil).Add(l, nil).Checker()
+	form := tagged.Form{Codec: tagged.Msgpack, Root: checker.Root()}
+	old := must(form.Encode(form.Codec, []byte(`{"List":[1],"Any":[1]}`)))
+	text := []byte(`{"List":` + list + `,"Any":` + list + `}`)
+
+	allocated := testenv.Allocated(func() {
+		value := must(form.Encode(form.Codec, text))
+		require.NoError(t, checker.Check(old, value, nil))
+		require.NoError(t, checker.CheckOmitted(old, value))
+	})
+	require.Less(t, allocated, int64(20*len(text)))
+}

@@ -40,6 +40,9 @@ func (o *Options) Import(ctx context.Context, place, table, inFile string, allow
 	if err != nil {
 		return err
 	}
+	if m.isNew { // its name or its prefix may be a mistake
+		o.Notef("the table %s is new", describe(m.name))
+	}
 	return o.Print(m.result)
 }
 

@@ -105,6 +105,10 @@ func explainSyntax(line int, err error) error {
 		return fmt.Errorf(`line %d: %w; import reads JSON Lines such as {"key":7,"value":{"Name":"Ada"}}`, line, err)
 	}
 
+	if errors.Is(err, io.ErrUnexpectedEOF) && line > 0 {
+		return fmt.Errorf("line %d: the input is cut short, or a record lacks its end", line)
+	}
+
 	// A missing brace is noticed in a later line.
 	at := fmt.Sprintf("line %d: ", line)
 	if line > 0 && !strings.HasPrefix(err.Error(), at) {

@@ -35,7 +35,7 @@ type rowParser struct {
 	shape string      // of the keys
 	form  tagged.Form // in which the lines were written
 
-	// isUntagged reports that release e8c63f24 has written the lines. It has no tags in JSON records, and lists no
+	// isUntagged reports that release e8c63f24 has written the lines. It has other rules for tags, and lists no
 	// mismatches.
 	isUntagged bool
 }
@@ -46,6 +46,9 @@ func (p rowParser) parse(members []tagged.Member) (r row, err error) {
 	for _, member := range members {
 		switch member.Name {
 		case "key":
+			if string(member.Value) == "null" {
+				return r, errors.New(`"key" is null; a filter must keep or drop the lines that have "schema"`)
+			}
 			r.Key, err = tagged.EncodeKey(p.shape, member.Value)
 		case "value":
 			value = member.Value
@@ -67,7 +70,7 @@ func (p rowParser) parse(members []tagged.Member) (r row, err error) {
 		return r, errors.New(`a line needs "key" and "value"`)
 	}
 
-	if p.isUntagged && codec == tagged.JSON {
+	if p.isUntagged {
 		r.Value, err = codec.Encode(value)
 	} else {
 		r.Value, err = p.form.Encode(codec, value)

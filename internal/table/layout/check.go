@@ -1,18 +1,12 @@
 package layout
 
 import (
-	"bytes"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
-	"unicode/utf8"
 
 	"github.com/residedb/reside/internal/msgpack"
 )
@@ -43,11 +37,7 @@ func (d *Description) Checker() Checker {
 	if d == nil {
 		return Checker{}
 	}
-	c := Checker{codecs: d.Codecs, root: d.root()}
-	for _, kinds := range d.Fields {
-		c.hasMethods = c.hasMethods || strings.Contains(kinds, codecMsgpack)
-	}
-	return c
+	return Checker{d.Codecs, d.root(), d.HasKind(codecMsgpack)}
 }
 
 // Root returns the part for the whole record.
@@ -89,13 +79,6 @@ func (c Checker) Mismatches(record []byte) (fewest []Problem) {
 	return fewest
 }
 
-// A walker examines the values of one codec.
-type walker struct {
-	codec      string
-	mismatches []Problem
-	failures   int // see maxFailedPairs
-}
-
 // report adds a mismatch, unless there is one with that token.
 func (w *walker) report(token, format string, args ...any) {
 	isReported := slices.ContainsFunc(w.mismatches, func(p Problem) bool { return p.Token == token })
@@ -124,30 +107,6 @@ func (w *walker) checkRecord(c Checker, record []byte) {
 	}
 }
 
-// fitsPlain reports whether text is a value of the given kind in the default encoding of scalars.
-func fitsPlain(kind, text string) bool {
-	var err error
-	switch name, size, _ := splitKind(kind); name {
-	case "bool":
-		_, err = strconv.ParseBool(text)
-	case "int":
-		_, err = strconv.ParseInt(text, 10, size)
-	case "uint":
-		_, err = strconv.ParseUint(text, 10, size)
-	case "float":
-		_, err = strconv.ParseFloat(text, size)
-	}
-	return err == nil
-}
-
-func (w *walker) isOneValue(record []byte) bool {
-	if w.codec == codecJSON {
-		return json.Valid(record)
-	}
-	value, rest := msgpack.CutValue(record)
-	return value != nil && len(rest) == 0
-}
-
 // isSequence reports whether b consists of MessagePack values.
 func isSequence(b []byte) bool {
 	for {
@@ -170,34 +129,51 @@ func (w *walker) check(p *Part, value []byte, depth int) {
 	if it.Kind == msgpack.Nil {
 		return
 	}
-	var entries []entry
-	if it.Kind == msgpack.Array || it.Kind == msgpack.Map {
-		entries = w.entries(value)
-	}
-	kind, ok := w.kindOf(p, it, value, entries)
+	kind, ok := w.kindOf(p, it, value)
 	if !ok {
-		w.reportKind(p, it, len(entries))
+		w.reportKind(p, it, value)
 		return
 	}
 
 	switch name, _, _ := splitKind(kind); name {
 	case kindStruct:
-		w.checkFields(p.describingPart(kind, entries), kind, entries, depth+1)
+		entries := w.fields(kind, value)
+		fields := p.describingPart(kind, entries)
+		wasNested := w.isNested
+		w.isNested = wasNested || fields != p
+		w.checkFields(fields, entries, depth+1)
+		w.isNested = wasNested
 	case kindMap, kindList, "array":
-		for _, e := range entries {
+		elem := p.elemPart(kind)
+		for e := range w.entries(value) {
 			w.checkKey(p.key, e, depth+1)
-			w.check(p.elemPart(kind), e.value, depth+1)
+			w.check(elem, e.value, depth+1)
+		}
+	case kindAny:
+		for e := range w.entries(value) {
+			if _, isContainer := openValue(w.codec, e.key); isContainer {
+				w.report(tokenOf(p.path), "%s has a map whose key is a list or a map", w.subject(p))
+			}
+			w.check(p, e.value, depth+1)
 		}
 	}
 }
 
-// reportKind reports a value that has none of the kinds of p. n is the number of its entries.
-func (w *walker) reportKind(p *Part, it msgpack.Item, n int) {
+// subject names p in a message.
+func (w *walker) subject(p *Part) string {
+	if w.isNested { // p describes the outermost value of its type
+		return subject(p.path) + " of a nested value"
+	}
+	return subject(p.path)
+}
+
+// reportKind reports a value that has none of the kinds of p. it is its first item.
+func (w *walker) reportKind(p *Part, it msgpack.Item, value []byte) {
 	token := tokenOf(p.path)
 	given := it.Kind.String()
 	switch it.Kind {
 	case msgpack.Array:
-		given += fmt.Sprintf(" of %d", n)
+		given += fmt.Sprintf(" of %d", w.length(value))
 	case msgpack.String, msgpack.Bytes:
 		given += fmt.Sprintf(" of length %d", len(it.Data))
 	case msgpack.Int, msgpack.Uint, msgpack.Float64:
@@ -209,41 +185,52 @@ func (w *walker) reportKind(p *Part, it msgpack.Item, n int) {
 	if slices.Equal(p.notes, []string{noteNumber}) {
 		kinds = "json.Number"
 	}
+	if slices.Equal(p.notes, []string{noteQuoted}) {
+		kinds = "number or bool in a string"
+	}
 	if name, _, fields := splitKind(kinds); name == kindStruct && fields != "" {
 		kinds = "[" + strings.ReplaceAll(fields, "+", ", ") + "], a struct that is stored as an array"
 	}
-	w.report(token, "%s has the type %s, which the given value (%s) does not fit", subject(p.path), kinds, given)
+	w.report(token, "%s has the type %s, which the given value (%s) does not fit", w.subject(p), kinds, given)
 }
 
-// checkFields checks the entries of a struct of the given kind, whose fields p has.
-func (w *walker) checkFields(p *Part, kind string, entries []entry, depth int) {
+// checkFields checks the entries of a struct whose fields p has.
+func (w *walker) checkFields(p *Part, entries iter.Seq[entry], depth int) {
 	if p == nil {
 		return
 	}
-	nameByPosition(kind, entries)
-	for _, e := range entries {
+	var usedNames map[string]string // of the renamed fields, by their new names
+	if len(p.newNames) > 0 {
+		usedNames = map[string]string{}
+	}
+	for e := range entries {
 		field := p.fields[string(e.name)]
-		if field != nil || p.mayLackFields || p.hasNote(noteOpen) {
-			w.check(field, e.value, depth)
+		if field == nil && !p.mayLackFields && !p.hasNote(noteOpen) {
+			w.reportUnknown(p, e.name)
+		}
+		w.check(field, e.value, depth)
+
+		if usedNames == nil || field == nil {
 			continue
 		}
-		name := e.name[:min(len(e.name), maxNameLen)]
-		isAlias := func(name string) bool { return p.newNames[name] != "" }
-		names := slices.DeleteFunc(slices.Sorted(maps.Keys(p.fields)), isAlias)
-		w.report(join(p.path, string(name)), "%s has no field %q; it has %.500s", subject(p.path), name,
-			strings.Join(names, ", "))
+		name := p.newName(e.name)
+		if first, ok := usedNames[name]; ok {
+			w.report(join(p.path, name)+"=twice", "%s has both %s and %s, which are one field; change the name that it had",
+				w.subject(p), escape(first), escape(string(e.name)))
+		}
+		usedNames[name] = string(e.name)
 	}
 }
 
-// nameByPosition sets the names of entries if kind is that of a struct which is stored as an array.
-func nameByPosition(kind string, entries []entry) {
-	_, _, fields := splitKind(kind)
-	if fields == "" {
+// reportUnknown reports a name that the struct p lacks.
+func (w *walker) reportUnknown(p *Part, name []byte) {
+	if len(w.mismatches) == maxMismatches {
 		return
 	}
-	for i, name := range strings.Split(fields, "+") { // fits has compared the lengths
-		entries[i].name = unescape(name)
-	}
+	name = name[:min(len(name), maxNameLen)]
+	isAlias := func(name string) bool { return p.newNames[name] != "" }
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(p.fields)), isAlias)
+	w.report(join(p.path, string(name)), "%s has no field %q; it has %.500s", w.subject(p), name, strings.Join(names, ", "))
 }
 
 // checkKey checks the key of an entry, if it has one.
@@ -255,129 +242,4 @@ func (w *walker) checkKey(p *Part, e entry, depth int) {
 	if key != nil {
 		w.check(p, key, depth)
 	}
-}
-
-// isNumber reports whether text is a JSON number.
-func isNumber(text []byte) bool {
-	return len(bytes.Trim(text, "+-.0123456789eE")) == 0 && json.Valid(text)
-}
-
-// kindOf returns the latest kind of p that value has, without regard to the values in its entries. it is its first item.
-func (w *walker) kindOf(p *Part, it msgpack.Item, value []byte, entries []entry) (kind string, ok bool) {
-	for _, kind := range slices.Backward(p.kinds) {
-		if w.fits(p, kind, it, value, entries) {
-			return kind, true
-		}
-	}
-	return "", false
-}
-
-func (w *walker) fits(p *Part, kind string, it msgpack.Item, value []byte, entries []entry) bool {
-	isText := it.Kind == msgpack.String || it.Kind == msgpack.Bytes
-	name, size, detail := splitKind(kind)
-	switch name {
-	case kindStruct:
-		if detail != "" {
-			return it.Kind == msgpack.Array && len(entries) == strings.Count(detail, "+")+1
-		}
-		return it.Kind == msgpack.Map || strings.HasSuffix(kind, ":") // an array without fields
-	case kindMap:
-		return it.Kind == msgpack.Map
-	case kindList:
-		return it.Kind == msgpack.Array
-	case "array":
-		return it.Kind == msgpack.Array && len(entries) == size
-	case "bool":
-		return it.Kind == msgpack.Bool
-	case "int":
-		limit := uint64(math.MaxInt64) >> max(64-size, 0)
-		return (it.Kind == msgpack.Uint && it.Bits <= limit) || (it.Kind == msgpack.Int && ^it.Bits <= limit)
-	case "uint":
-		return fitsUint(it, size)
-	case "float":
-		return w.fitsFloat(it, value, size)
-	case kindString:
-		if p.hasNote(noteNumber) && (isNumber(value) || isNumber(it.Data)) {
-			return true
-		}
-		return isText && (!p.hasNote(noteNumber) || p.hasNote(noteString))
-	case "text": // only the type can parse the text, but the 16 bytes of a UUID are none
-		return isText && utf8.Valid(it.Data)
-	case codecBinary:
-		return isText
-	case kindBytes:
-		return w.fitsBytes(it, entries, size)
-	case kindTime:
-		_, isTime := it.Time()
-		return isTime || (it.Kind == msgpack.String && new(time.Time).UnmarshalText(it.Data) == nil)
-	case kindAny: // a number can be out of range
-		return w.codec != codecJSON || json.Unmarshal(value, new(any)) == nil
-	}
-	return true
-}
-
-func fitsUint(it msgpack.Item, size int) bool {
-	return it.Kind == msgpack.Uint && it.Bits <= uint64(math.MaxUint64)>>max(64-size, 0)
-}
-
-func (w *walker) fitsFloat(it msgpack.Item, value []byte, size int) bool {
-	if w.codec == codecJSON {
-		_, err := strconv.ParseFloat(string(value), size)
-		return err == nil
-	}
-	// The decoder also takes a number of another kind, unless it would be rounded.
-	if size == 32 {
-		return it.Kind == msgpack.Float32 || msgpack.Decode(value, new(float32)) == nil
-	}
-	return it.Kind == msgpack.Float64 || msgpack.Decode(value, new(float64)) == nil
-}
-
-// fitsBytes reports whether a value is read as size bytes or, if size is 0, as any number of them.
-func (w *walker) fitsBytes(it msgpack.Item, entries []entry, size int) bool {
-	if w.codec == codecMsgpack {
-		return (it.Kind == msgpack.String || it.Kind == msgpack.Bytes) && (size == 0 || len(it.Data) == size)
-	}
-	if it.Kind == msgpack.String {
-		_, err := base64.StdEncoding.AppendDecode(nil, it.Data)
-		return size == 0 && err == nil
-	}
-	isNoByte := func(e entry) bool { return !fitsUint(w.item(e.value), 8) }
-	return it.Kind == msgpack.Array && (size == 0 || len(entries) == size) && !slices.ContainsFunc(entries, isNoByte)
-}
-
-// item returns the first item of value.
-func (w *walker) item(value []byte) msgpack.Item {
-	if w.codec == codecMsgpack {
-		it, _, _ := msgpack.CutItem(value)
-		return it
-	}
-	value = bytes.TrimSpace(value)
-	switch value[0] {
-	case 'n':
-		return msgpack.Item{Kind: msgpack.Nil}
-	case 't', 'f':
-		return msgpack.Item{Kind: msgpack.Bool}
-	case '"':
-		return msgpack.Item{Kind: msgpack.String, Data: unquoteJSON(value)}
-	case '[':
-		return msgpack.Item{Kind: msgpack.Array}
-	case '{':
-		return msgpack.Item{Kind: msgpack.Map}
-	}
-	if n, err := strconv.ParseUint(string(value), 10, 64); err == nil {
-		return msgpack.Item{Kind: msgpack.Uint, Bits: n}
-	}
-	if n, err := strconv.ParseInt(string(value), 10, 64); err == nil {
-		return msgpack.Item{Kind: msgpack.Int, Bits: uint64(n)}
-	}
-	return msgpack.Item{Kind: msgpack.Float64}
-}
-
-// entries returns the entries of value, or nil unless it is a map or an array.
-func (w *walker) entries(value []byte) []entry {
-	c, ok := openValue(w.codec, value)
-	if !ok {
-		return nil
-	}
-	return c.all()
 }

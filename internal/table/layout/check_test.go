@@ -91,10 +91,13 @@ func TestCheckFollowsRecursiveTypes(t *testing.T) {
 	}
 }
 
-func TestCheckReadsTheNotes(t *testing.T) {
+func TestCheckOfKindsThatNeedMoreThanTheirName(t *testing.T) {
 	type open struct {
 		F    int
 		Rest map[string]int `json:",embed"`
+	}
+	type quoted struct {
+		F int `json:",string"`
 	}
 	number := jsonLayout[of[json.Number]]()
 	for i, c := range []struct {
@@ -107,6 +110,10 @@ func TestCheckReadsTheNotes(t *testing.T) {
 		{checkerOf(number), `{"F":"free"}`, false},
 		{checkerOf(number, jsonLayout[of[string]]()), `{"F":"free"}`, true},
 		{checkerOf(jsonLayout[of[string]]()), `{"F":1.50}`, false},
+		{checkerOf(jsonLayout[quoted]()), `{"F":"12"}`, true},
+		{checkerOf(jsonLayout[quoted]()), `{"F":"abc"}`, false},
+		{checkerOf(jsonLayout[of[any]]()), `{"F":[{"a":1e999}]}`, false},
+		{checkerOf(defaultLayout[of[any]]()), "\x81\xa1F\x81\x90\x01", false}, // a list is no key
 		{checkerOf(jsonLayout[open]()), `{"Other":1}`, true},
 		{checkerOf(jsonLayout[open]()), `{"F":"1"}`, false},
 	} {

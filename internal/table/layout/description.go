@@ -33,6 +33,7 @@ type Description struct {
 // The notes. They are stored.
 const (
 	noteNumber = "number" // the string is a json.Number
+	noteQuoted = "quoted" // the string holds a number or a bool
 	noteString = "string" // it has also been a plain string
 	noteOpen   = "open"   // the struct takes any name
 )
@@ -115,6 +116,9 @@ func (l *Layout) flatten() {
 		if l.codec == codecJSON && v.node.typ == reflect.TypeFor[json.Number]() {
 			l.notes[v.path] = noteNumber
 		}
+		if v.node.typ == reflect.TypeFor[quoted]() {
+			l.notes[v.path] = noteQuoted
+		}
 		if slices.Contains(v.outer, v.node) {
 			continue
 		}
@@ -142,6 +146,19 @@ func (l *Layout) flatten() {
 func (l *Layout) Fingerprint(key []string) string {
 	text := fmt.Sprint(l.codec, indirect(l.typ).Name(), key, l.kinds) // fmt sorts the map
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text)))
+}
+
+// HasKind reports whether a part has the given kind, or one whose name begins with it. d may be nil.
+func (d *Description) HasKind(kind string) bool {
+	if d == nil {
+		return false
+	}
+	for _, kinds := range d.Fields {
+		if strings.Contains("|"+kinds, "|"+kind) {
+			return true
+		}
+	}
+	return false
 }
 
 // HasChecked reports whether the types with the given fingerprint have matched the table before. d may be nil.

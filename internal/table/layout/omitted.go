@@ -2,9 +2,10 @@ package layout
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
+	"iter"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -37,48 +38,56 @@ func (w *walker) omitted(p *Part, old, changed []byte, depth int) string {
 	if p == nil || depth > maxCheckedDepth || bytes.Equal(old, changed) {
 		return ""
 	}
-	before := w.entries(old)
-	if len(before) == 0 {
-		return ""
-	}
 	it := w.item(changed)
 	if it.Kind != w.item(old).Kind { // such as null, with which the person has named the whole part
 		return ""
 	}
-	after := w.entries(changed)
-	kind, _ := w.kindOf(p, it, changed, after)
+	kind, _ := w.kindOf(p, it, changed)
 
-	switch name, _, fields := splitKind(kind); {
-	case name == kindStruct && fields != "" && len(before) == len(after):
-		nameByPosition(kind, before)
-		nameByPosition(kind, after)
-		return w.omittedField(p.describingPart(kind, before), before, after, depth+1)
-	case name == kindStruct && fields == "":
-		return w.omittedField(p.describingPart(kind, before), before, after, depth+1)
-	case name == kindMap:
-		return w.omittedInMap(p.elemPart(kind), before, after, depth+1)
-	case name == kindList, name == "array":
-		return w.omittedInList(p.elemPart(kind), before, after, depth+1)
+	switch name, _, _ := splitKind(kind); {
+	case name == kindStruct:
+		before := w.fields(kind, old)
+		return w.omittedField(p.describingPart(kind, before), before, w.fields(kind, changed), depth+1)
+	case name == kindMap && p.elemPart(kind).mayHaveFields():
+		return w.omittedInMap(p.elemPart(kind), w.entries(old), w.entries(changed), depth+1)
+	case (name == kindList || name == "array") && p.elemPart(kind).mayHaveFields():
+		return w.omittedInList(p.elemPart(kind), w.values(old), w.values(changed), depth+1)
 	case p.fields != nil && it.Kind == msgpack.Map: // a record with marshal methods, whose names are unknown
-		return w.omittedField(nil, before, after, depth+1)
+		return w.omittedField(nil, w.entries(old), w.entries(changed), depth+1)
 	}
 	return ""
 }
 
+// mayHaveFields reports whether p, which may be nil, is a struct or a collection.
+func (p *Part) mayHaveFields() bool {
+	return p != nil && slices.ContainsFunc(p.kinds, func(kind string) bool {
+		name, _, _ := splitKind(kind)
+		return name == kindStruct || name == kindMap || name == kindList || name == "array"
+	})
+}
+
+// values returns the elements of a list.
+func (w *walker) values(list []byte) [][]byte {
+	values := make([][]byte, 0, w.length(list))
+	for e := range w.entries(list) {
+		values = append(values, e.value)
+	}
+	return values
+}
+
 // omittedField compares the entries of two structs whose fields p has. If p is nil, each name counts as a field.
-func (w *walker) omittedField(p *Part, before, after []entry, depth int) string {
+func (w *walker) omittedField(p *Part, before, after iter.Seq[entry], depth int) string {
 	if p == nil {
 		p = &Part{mayLackFields: true}
 	}
-	nameOf := func(e entry) string { return cmp.Or(p.newNames[string(e.name)], string(e.name)) }
-	values := make(map[string][]byte, len(after))
-	for _, e := range after {
-		values[nameOf(e)] = e.value
+	values := map[string][]byte{}
+	for e := range after {
+		values[p.newName(e.name)] = e.value
 	}
 
-	for _, e := range before {
+	for e := range before {
 		field := p.fields[string(e.name)]
-		value, ok := values[nameOf(e)]
+		value, ok := values[p.newName(e.name)]
 		if ok {
 			if path := w.omitted(field, e.value, value, depth); path != "" {
 				return "." + escape(string(e.name)) + path
@@ -95,12 +104,12 @@ func (w *walker) omittedField(p *Part, before, after []entry, depth int) string 
 }
 
 // omittedInMap compares the values that have the same key in two maps.
-func (w *walker) omittedInMap(elem *Part, before, after []entry, depth int) string {
-	values := make(map[string][]byte, len(after))
-	for _, e := range after {
+func (w *walker) omittedInMap(elem *Part, before, after iter.Seq[entry], depth int) string {
+	values := map[string][]byte{}
+	for e := range after {
 		values[w.normalize(e.key)] = e.value
 	}
-	for _, e := range before {
+	for e := range before {
 		value, ok := values[w.normalize(e.key)]
 		if !ok {
 			continue
@@ -114,14 +123,11 @@ func (w *walker) omittedInMap(elem *Part, before, after []entry, depth int) stri
 
 // omittedInList compares the elements of two lists. An element has no identity, so it sets aside those that are in both
 // lists. Each remaining element of the shorter list must then be a version of one in the longer list, in their order.
-func (w *walker) omittedInList(elem *Part, before, after []entry, depth int) string {
-	if elem == nil || (elem.Class() != Other && elem.fields == nil) {
-		return ""
-	}
+func (w *walker) omittedInList(elem *Part, before, after [][]byte, depth int) string {
 	removed := w.onlyIn(before, after)
 	added := w.onlyIn(after, before)
 	for len(removed) > 0 && len(added) > 0 {
-		path := w.omitted(elem, before[removed[0]].value, after[added[0]].value, depth)
+		path := w.omitted(elem, before[removed[0]], after[added[0]], depth)
 		if path == "" {
 			removed = removed[1:]
 			added = added[1:]
@@ -142,13 +148,13 @@ func (w *walker) omittedInList(elem *Part, before, after []entry, depth int) str
 }
 
 // onlyIn returns the indexes of the elements of a that have no equal partner in b.
-func (w *walker) onlyIn(a, b []entry) (indexes []int) {
-	partners := make(map[string]int, len(b))
-	for _, e := range b {
-		partners[w.normalize(e.value)]++
+func (w *walker) onlyIn(a, b [][]byte) (indexes []int) {
+	partners := map[string]int{}
+	for _, value := range b {
+		partners[w.normalize(value)]++
 	}
-	for i, e := range a {
-		value := w.normalize(e.value)
+	for i := range a {
+		value := w.normalize(a[i])
 		if partners[value] == 0 {
 			indexes = append(indexes, i)
 			continue

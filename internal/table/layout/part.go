@@ -1,6 +1,8 @@
 package layout
 
 import (
+	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -149,20 +151,18 @@ func (p *Part) Elem() *Part {
 // describingPart returns the part that has the fields of the struct p, whose value has the given entries. That is p,
 // unless its type occurs within itself, where it is not described again. The result is then the nearest outer struct
 // that has all those names, or else the nearest one. It is nil if the fields are unknown.
-func (p *Part) describingPart(kind string, entries []entry) *Part {
+func (p *Part) describingPart(kind string, entries iter.Seq[entry]) (nearest *Part) {
 	if p.fields != nil {
 		return p
 	}
-	if p.mayLackFields || len(entries) == 0 { // the type may also be struct{}
+	if p.mayLackFields {
 		return nil
 	}
-	var nearest *Part
 	for outer := p.outer; outer != nil; outer = outer.outer {
 		if outer.fields == nil || !slices.Contains(outer.kinds, kind) {
 			continue
 		}
-		isUnknown := func(e entry) bool { return e.key != nil && outer.fields[string(e.name)] == nil }
-		if !slices.ContainsFunc(entries, isUnknown) {
+		if outer.hasFields(entries) {
 			return outer
 		}
 		if nearest == nil {
@@ -171,6 +171,19 @@ func (p *Part) describingPart(kind string, entries []entry) *Part {
 	}
 	return nearest
 }
+
+// hasFields reports whether the struct p has the names of all entries.
+func (p *Part) hasFields(entries iter.Seq[entry]) bool {
+	for e := range entries {
+		if p.fields[string(e.name)] == nil {
+			return false
+		}
+	}
+	return true
+}
+
+// newName returns the latest name of the field of the struct p that has the given name.
+func (p *Part) newName(name []byte) string { return cmp.Or(p.newNames[string(name)], string(name)) }
 
 // elemPart returns the part for the elements of the list or map p. If its type occurs within itself, that is the
 // element of the nearest outer part of the same kind.

@@ -47,9 +47,9 @@ func (f Form) Encode(codec Codec, text []byte) (_ []byte, err error) {
 	text = bytes.TrimSpace(text)
 	switch codec {
 	case JSON:
-		text, err = rewrite(nil, text, f.rootFor(codec), restoreJSON, 0)
+		text, err = rewrite(make([]byte, 0, len(text)+1), text, f.rootFor(codec), restoreJSON, 0)
 	case Msgpack:
-		text, err = rewrite(nil, text, f.rootFor(codec), restoreMsgpack, 0)
+		text, err = rewrite(make([]byte, 0, len(text)+1), text, f.rootFor(codec), restoreMsgpack, 0)
 	}
 	if err != nil {
 		return nil, err
@@ -94,15 +94,14 @@ func rewrite(dst, value []byte, p *layout.Part, replace replacer, depth int) ([]
 	}
 
 	dst = append(dst, '[')
-	for i, element := range elements(value) {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		if dst, err = rewrite(dst, element, p.Elem(), replace, depth+1); err != nil {
+	elem := p.Elem()
+	for element := range parts(value) {
+		if dst, err = rewrite(dst, element, elem, replace, depth+1); err != nil {
 			return dst, err
 		}
+		dst = append(dst, ',')
 	}
-	return append(dst, ']'), nil
+	return append(bytes.TrimSuffix(dst, []byte(",")), ']'), nil
 }
 
 func rewriteMembers(dst, object []byte, p *layout.Part, replace replacer, depth int) ([]byte, error) {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -26,10 +27,10 @@ func Members(object []byte) (members []Member, _ error) {
 	if object[0] != '{' {
 		return nil, errors.New("want a JSON object")
 	}
-	parts := split(object)
-	members = make([]Member, 0, len(parts)/2)
+	all := split(object)
+	members = make([]Member, 0, len(all)/2)
 	seen := make(map[string]bool, 8) // a small map stays on the stack
-	for pair := range slices.Chunk(parts, 2) {
+	for pair := range slices.Chunk(all, 2) {
 		text, err := Unquote(pair[0])
 		if err != nil {
 			return nil, err
@@ -52,13 +53,20 @@ func elements(array []byte) [][]byte {
 	return split(array)
 }
 
-// split returns the names and values in an object, or the elements of an array.
-func split(container []byte) [][]byte {
-	parts := make([][]byte, 0, 8)
-	for part, rest := layout.CutJSON(container[1:]); part != nil; part, rest = layout.CutJSON(rest) {
-		parts = append(parts, part)
+// parts returns an iterator over the names and values in an object, or the elements of an array.
+func parts(container []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for part, rest := layout.CutJSON(container[1:]); part != nil; part, rest = layout.CutJSON(rest) {
+			if !yield(part) {
+				return
+			}
+		}
 	}
-	return parts
+}
+
+// split returns the results of parts.
+func split(container []byte) [][]byte {
+	return slices.AppendSeq(make([][]byte, 0, 16), parts(container))
 }
 
 // cutTag returns the tag and the content of value. ok is false unless value has the form of a tagged value.

@@ -1,13 +1,16 @@
 package tagged
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/internal/table/tuple"
 )
 
@@ -74,6 +77,10 @@ type Prefix struct {
 
 	// Last is like Bytes, but if the last field is a date, it has the end of that day.
 	Last []byte
+	// Single is like Bytes, but if a float32 is printed as the last field is, it has that float32.
+	Single []byte
+	// HasInnerDate reports that a field before the last is a date. It stands for midnight.
+	HasInnerDate bool
 }
 
 // EncodeKey is the inverse of AppendKey. value must be valid JSON.
@@ -118,24 +125,42 @@ func ParsePrefix(shape, text string) (Prefix, error) {
 
 // add appends a field with the named encoding to p.
 func (p *Prefix) add(name, text string) (err error) {
-	start := len(p.Bytes)
+	start := slices.Clip(p.Bytes) // each of the appends below copies it
+	p.HasInnerDate = p.HasInnerDate || !bytes.Equal(p.Bytes, p.Last)
 	p.EndsWithString = name == tuple.String
-	day, isDate := parseDate(text)
-	if name == tuple.Time {
+	last := text
+	single := text
+	switch name {
+	case tuple.Time:
 		t, err := parseTime(text)
 		if err != nil {
 			return err
 		}
+		end := t
+		if _, isDate := parseDate(text); isDate {
+			end = t.AddDate(0, 0, 1).Add(-time.Nanosecond)
+		}
 		text = t.Format(time.RFC3339Nano)
+		single = text
+		last = end.Format(time.RFC3339Nano)
+	case tuple.Float:
+		single = asFloat32(text)
 	}
-	p.Bytes, err = tuple.AppendText(p.Bytes, name, text)
-	p.Last = p.Bytes
-	if err != nil || name != tuple.Time || !isDate {
-		return err
-	}
-	end := day.AddDate(0, 0, 1).Add(-time.Nanosecond)
-	p.Last, err = tuple.AppendText(p.Bytes[:start:start], name, end.Format(time.RFC3339Nano))
+
+	// The other two texts are valid if this one is.
+	p.Bytes, err = tuple.AppendText(start, name, text)
+	p.Last, _ = tuple.AppendText(start, name, last)
+	p.Single, _ = tuple.AppendText(start, name, single)
 	return err
+}
+
+// asFloat32 returns the exact text of the float32 that is printed as the given number, or else that number.
+func asFloat32(number string) string {
+	x, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
+	if err != nil || !msgpack.FitsSingle(x) {
+		return number
+	}
+	return strconv.FormatFloat(float64(float32(x)), 'g', -1, 64)
 }
 
 func encodePrefix(shape string, value []byte) (p Prefix, err error) {
@@ -143,6 +168,7 @@ func encodePrefix(shape string, value []byte) (p Prefix, err error) {
 		p.IsWhole = true
 		p.Bytes, err = decodeBase64(content)
 		p.Last = p.Bytes
+		p.Single = p.Bytes
 		return p, err
 	}
 	names := tuple.Fields(shape)
@@ -169,6 +195,9 @@ func encodePrefix(shape string, value []byte) (p Prefix, err error) {
 
 // addJSON is like add for the JSON form of a field.
 func (p *Prefix) addJSON(name string, value []byte) error {
+	if tag, _, _ := cutTag(value); tag == tagFloat32 && name == tuple.Float {
+		return p.add(name, asFloat32(string(Plain(value))))
+	}
 	if name != tuple.String {
 		return p.add(name, string(Plain(value)))
 	}

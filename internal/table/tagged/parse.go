@@ -42,12 +42,16 @@ func encodeValue(dst, value []byte, depth int) ([]byte, error) {
 	case value[0] == '{':
 		return encodeObject(dst, value, depth+1)
 	}
-	all := elements(value)
-	return encodeAll(msgpack.AppendHeader(dst, len(all), false), all, depth+1)
+	n := 0
+	for range parts(value) {
+		n++
+	}
+	return encodeAll(msgpack.AppendHeader(dst, n, false), value, depth+1)
 }
 
-func encodeAll(dst []byte, values [][]byte, depth int) (_ []byte, err error) {
-	for _, value := range values {
+// encodeAll appends the elements of array.
+func encodeAll(dst, array []byte, depth int) (_ []byte, err error) {
+	for value := range parts(array) {
 		if dst, err = encodeValue(dst, value, depth); err != nil {
 			return dst, err
 		}
@@ -87,11 +91,10 @@ func encodePairs(dst, content []byte, depth int) (_ []byte, err error) {
 	pairs := elements(content)
 	dst = msgpack.AppendHeader(dst, len(pairs), true)
 	for _, pair := range pairs {
-		keyAndValue := elements(pair)
-		if len(keyAndValue) != 2 {
+		if len(elements(pair)) != 2 {
 			return dst, errPairs
 		}
-		if dst, err = encodeAll(dst, keyAndValue, depth); err != nil {
+		if dst, err = encodeAll(dst, pair, depth); err != nil {
 			return dst, err
 		}
 	}
@@ -181,15 +184,15 @@ func encodeTagged(dst []byte, tag string, content []byte) ([]byte, error) {
 
 func parseExtension(content []byte) (msgpack.Item, error) {
 	errExtension := errors.New("want a type from -128 to 127, and data in base64")
-	parts := elements(content)
-	if len(parts) != 2 {
+	typeAndData := elements(content)
+	if len(typeAndData) != 2 {
 		return msgpack.Item{}, errExtension
 	}
-	id, err := strconv.ParseInt(string(parts[0]), 10, 8)
+	id, err := strconv.ParseInt(string(typeAndData[0]), 10, 8)
 	if err != nil {
 		return msgpack.Item{}, errExtension
 	}
-	data, err := decodeBase64(parts[1])
+	data, err := decodeBase64(typeAndData[1])
 	return msgpack.Item{Kind: msgpack.Extension, Type: int8(id), Data: data}, err
 }
 

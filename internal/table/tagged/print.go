@@ -62,7 +62,7 @@ func hasPlainNames(b []byte, n int) bool {
 	names := make([][]byte, 0, 16) // a small slice stays on the stack
 	for range n {
 		name, rest, _ := msgpack.CutItem(b)
-		isLikeTag := n == 1 && bytes.HasPrefix(name.Data, []byte("$"))
+		isLikeTag := bytes.HasPrefix(name.Data, []byte("$")) && (n == 1 || isMsgpackTag(string(name.Data)))
 		if name.Kind != msgpack.String || isLikeTag || !utf8.Valid(name.Data) {
 			return false
 		}

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -39,11 +41,32 @@ func restoreMsgpack(value []byte, p *layout.Part, depth int) ([]byte, error) {
 		return append(bytes.Clone(value), ".0"...), nil
 	case class == layout.Integer && isNumber(value):
 		return asInteger(value), nil
+	case value[0] == '{':
+		if err := checkTagIsAlone(value, isMsgpackTag); err != nil {
+			return nil, err
+		}
 	case class == layout.Time && value[0] == '"':
 		return append(append([]byte(`{"`+tagTime+`":`), value...), '}'), nil
 	}
 	return rewriteTagged(value, p, restoreMsgpack, depth)
 }
+
+// checkTagIsAlone returns an error if object has a tag and other members. An editor has then set a field of the value
+// that the tag stands for, and the tag would be stored as a name.
+func checkTagIsAlone(object []byte, isTag func(name string) bool) error {
+	if !bytes.Contains(object, []byte(`"$`)) {
+		return nil
+	}
+	members, _ := Members(object) // rewrite reports an error
+	for _, m := range members {
+		if isTag(m.Name) && len(members) > 1 {
+			return fmt.Errorf("the tag %q has other members beside it; change the value within the tag", m.Name)
+		}
+	}
+	return nil
+}
+
+func isJSONTag(name string) bool { return name == tagJSON }
 
 // rewriteTagged is a replacer for the tagged values of MessagePack, whose content rewrite must not take for a member. It
 // applies replace to the entries of a $map.
@@ -126,20 +149,20 @@ func isSafeString(value []byte, isOpaque bool) bool {
 	return err == nil && (!isOpaque || bytes.Equal(AppendString(nil, text), value))
 }
 
-// isSafeObject reports whether object keeps its names, and is no tagged value.
+// isSafeObject reports whether object keeps its names, none of which is a tag.
 func isSafeObject(object []byte, isOpaque bool) bool {
 	members, err := Members(object)
-	if err != nil || (len(members) == 1 && members[0].Name == tagJSON) {
+	if err != nil || slices.ContainsFunc(members, func(m Member) bool { return isJSONTag(m.Name) }) {
 		return false
 	}
 	if !isOpaque {
 		return true
 	}
-	parts := split(object)
+	spellings := split(object)
 	for i, m := range members {
 		_, err := strconv.ParseUint(m.Name, 10, 32)
 		isMoved := err == nil && len(members) > 1 // JavaScript puts such names first, and sorts them
-		if isMoved || !isSafeString(parts[2*i], true) {
+		if isMoved || !isSafeString(spellings[2*i], true) {
 			return false
 		}
 	}
@@ -156,6 +179,9 @@ func restoreJSON(value []byte, p *layout.Part, _ int) ([]byte, error) {
 			return nil, errNotJSON
 		}
 		return text, nil
+	}
+	if value[0] == '{' {
+		return nil, checkTagIsAlone(value, isJSONTag)
 	}
 	if isNumber(value) && p.Class() == layout.Integer {
 		return asInteger(value), nil

@@ -46,6 +46,15 @@ const (
 	tagJSON    = "$json"
 )
 
+// isMsgpackTag reports whether name is one of the tags in the records of that codec.
+func isMsgpackTag(name string) bool {
+	switch name {
+	case tagTime, tagBytes, tagUUID, tagBase64, tagString, tagInt, tagFloat, tagFloat32, tagMap, tagExt:
+		return true
+	}
+	return false
+}
+
 // maxDepth is the number of nested arrays and maps that a record may have. Each level scans its values again.
 const maxDepth = 200
 

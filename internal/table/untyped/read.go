@@ -2,6 +2,7 @@ package untyped
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -74,13 +75,17 @@ type Query struct {
 	section   storage.Section
 	shape     string
 	low, high string // as for storage.Tx.Bounds
+	equal     []byte // the fields that Equal has selected
+
+	// hasFloat32 reports that the records have such a field. A shape does not tell the size of a float.
+	hasFloat32 bool
 }
 
 // ByKey returns the query for all records, in the order of their keys.
 func (t *Table) ByKey() Query { return Query{section: storage.Keys, shape: t.Schema.Key} }
 
 // All returns the query for all entries of x. It does not select pending records.
-func (x Index) All() Query { return Query{section: x.Section, shape: x.Type} }
+func (x Index) All() Query { return Query{section: x.Section, shape: x.Type, hasFloat32: x.hasFloat32} }
 
 // PendingRecords returns the query for the records that are pending for x.
 func (x Index) PendingRecords() Query {
@@ -88,31 +93,51 @@ func (x Index) PendingRecords() Query {
 	return Query{section: storage.Pending, low: from, high: to}
 }
 
-// From omits the values before the one in text, which has the form of [tagged.ParsePrefix].
-func (q *Query) From(text string) error {
+// parse encodes a condition of q, which has the form of [tagged.ParsePrefix].
+func (q *Query) parse(text string) (tagged.Prefix, error) {
 	p, err := tagged.ParsePrefix(q.shape, text)
-	q.low = max(q.low, string(p.Bytes))
+	switch {
+	case err != nil:
+		return p, err
+	case p.HasInnerDate:
+		return p, errors.New("only the last field can be a date; give the others a time, such as 2026-11-29T00:00:00Z")
+	case !bytes.HasPrefix(p.Bytes, q.equal):
+		return p, errors.New("it must begin with the fields of the value, in a JSON array")
+	case !q.hasFloat32:
+		p.Single = p.Bytes
+	}
+	return p, nil
+}
+
+// From omits the values before the one in text.
+func (q *Query) From(text string) error {
+	p, err := q.parse(text)
+	q.low = max(q.low, min(string(p.Bytes), string(p.Single)))
 	return err
 }
 
 // To omits the values after the one in text, except those whose first fields it has. A date includes its whole day.
 func (q *Query) To(text string) error {
-	p, err := tagged.ParsePrefix(q.shape, text)
-	q.endAfter(p.Last)
+	p, err := q.parse(text)
+	q.endAfter([]byte(max(string(p.Last), string(p.Single))))
 	return err
 }
 
 // Equal selects the value in text, or the values whose first fields it has.
 func (q *Query) Equal(text string) error {
-	if err := q.From(text); err != nil {
+	p, err := q.parse(text)
+	if err := cmp.Or(err, q.From(text), q.To(text)); err != nil {
 		return err
 	}
-	return q.To(text)
+	if !p.IsWhole && bytes.Equal(p.Bytes, p.Last) { // a further condition could be meant for the next field
+		q.equal = p.Bytes
+	}
+	return nil
 }
 
 // StartsWith is like Equal, but the last field in text need only be the start of a string.
 func (q *Query) StartsWith(text string) error {
-	p, err := tagged.ParsePrefix(q.shape, text)
+	p, err := q.parse(text)
 	if err != nil {
 		return err
 	}

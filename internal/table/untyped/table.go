@@ -86,6 +86,8 @@ type Index struct {
 	storage.Index
 	Entries int64
 	Pending int64 // the number of records whose entries are unknown
+
+	hasFloat32 bool // see Query
 }
 
 func newTable(s bridge.Store, name engine.TableName) *Table {
@@ -163,7 +165,7 @@ func New(s bridge.Store, name engine.TableName, schema *storage.Schema, codec ta
 // indexesOf returns the indexes in s, without their counts.
 func indexesOf(s *storage.Schema) (all []Index) {
 	for _, x := range s.Indexes {
-		all = append(all, Index{Index: x})
+		all = append(all, Index{Index: x, hasFloat32: s.Types.HasKind("float32")})
 	}
 	return all
 }

@@ -67,5 +67,5 @@ func TestTableProgress(t *testing.T) {
 	require.Regexp(t, `\rwriting \[ +\] +0%`, sh.onTerminal("table export data customers out.jsonl"))
 	require.Regexp(t, `\rchecking \[ +\] +0%`, sh.onTerminal("table verify data"))
 	shown := sh.onTerminal("table import data copy out.jsonl --allow-duplicates --allow-pending")
-	require.Regexp(t, `\rchecking \[.*\rwriting \[.*\r +\r300 records written`, shown)
+	require.Regexp(t, `\rchecking \[.*\rwriting \[.*\r +\r.*is new\s+300 records written`, shown)
 }

@@ -69,7 +69,7 @@ func TestTableImportsExportsOfTheRelease(t *testing.T) {
 		sh.requireOutput(0, "table import data "+name+" -", "1 record written")
 		sh.requireOutput(0, "table import data "+name+" -", "1 unchanged")
 		sh.stdin = sh.ok("table export data " + name)
-		sh.requireOutput(0, "table import data copy-of-"+name+" -", "1 record written")
+		sh.requireOutput(0, "table import data copy-of-"+name+" -", "the table copy-of-"+name+" is new")
 	}
 	require.Contains(t, sh.ok("table export data payments"), `"counter":{"$int":"1152921504606847076"}`)
 
@@ -128,13 +128,16 @@ func TestTableImportRefusesOtherInput(t *testing.T) {
 	sh := newCustomerShell(t, 1)
 	export := sh.ok("table export data customers")
 	for input, want := range map[string]string{
-		"name,price\nlamp,30\n": "got what looks like CSV; import reads JSON Lines",
+		`{"key":null,"value":null}`: `a filter must keep or drop the lines that have "schema"`,
+		"{\x00\"\x00":               "UTF-16 without a byte order mark",
+		export[:len(export)-5]:      "line 3: the input is cut short",
+		"name,price\nlamp,30\n":     "got what looks like CSV; import reads JSON Lines",
 		strings.ReplaceAll(export, `"key":"int"`, `"key":"int\nx"`):       "its schema is malformed",
 		strings.ReplaceAll(export, `"type":"string"`, `"type":"a\nb"`):    "its schema is malformed",
 		strings.ReplaceAll(export, `["msgpack"]`, `["msgpack\nforged:"]`): "its schema is malformed",
 	} {
 		sh.stdin = input
-		sh.requireOutput(3, "table import data new - --allow-duplicates", want)
+		sh.requireOutput(3, "table import data customers - --allow-duplicates", want)
 	}
 }
 
@@ -182,7 +185,7 @@ func TestTableSetLeavesAReadableRecord(t *testing.T) {
 	want := record{Thread: comment{Replies: []comment{{Text: "a", Votes: 1}}}, ByID: map[int]string{1: "a"}}
 	setRecord(sh, "items", nil, want)
 	for patch, cause := range map[string]string{
-		`{"Thread":{"Replies":[{"Text":"a","Votes":"3"}]}}`: "Votes has the type int64",
+		`{"Thread":{"Replies":[{"Text":"a","Votes":"3"}]}}`: "the field Thread.Votes of a nested value has the type int64",
 		`{"Thread":{"Replies":[{"Votes":2}]}}`:              "the text lacks the field Thread.Replies[0].Text",
 		`{"IP":[192,0,2,1]}`:                                "the field IP has the type bytes4",
 		`{"IP":"abc"}`:                                      "(a string of length 3) does not fit",
@@ -222,4 +225,61 @@ func TestTableFindTakesADateForItsWholeDay(t *testing.T) {
 	} {
 		require.Equal(t, want, strings.Count(sh.ok("table find data events "+args), "\n"), args)
 	}
+}
+
+func TestTableRefusesBothNamesOfAField(t *testing.T) {
+	type before struct{ Name string }
+	type after struct {
+		FullName string `msgpack:",alias:Name"`
+	}
+	sh := newShell(t)
+	setRecord(sh, "users", nil, before{"Ada"})
+	inTable(sh, "users", nil, func(users *table.Table[int, after]) { require.NoError(t, users.Set(t.Context(), 2, after{"Bo"})) })
+	sh.requireOutput(2, `table set data users 1 '{"FullName":"New"}'`, "has both Name and FullName")
+	sh.requireOutput(2, `table set data users 2 '{"Name":"New"}'`, "has both FullName and Name")
+	sh.stdin = `{"key":1,"value":{"FullName":"New"}}`
+	sh.ok("table import data users -")
+	requireRecord(sh, "users", nil, after{"New"})
+}
+
+func TestTableRefusesAnEditWithinATag(t *testing.T) {
+	type record struct{ Extra any }
+	sh := newShell(t)
+	likeTags := record{map[string]any{"$json": "1", "$map": "2"}}
+	for name, codec := range map[string]types.Codec[record]{"$map": nil, "$json": types.JSON[record]{}} {
+		setRecord(sh, name, codec, likeTags)
+		line := sh.ok("table get data " + name + " 1")
+		sh.stdin = strings.Replace(line, `{"Extra":{`, `{"Extra":{"new":1,`, 1)
+		sh.requireOutput(3, "table import data "+name+" -", `"Extra": the tag "`+name+`" has other members beside it`)
+		sh.stdin = line
+		sh.requireOutput(0, "table import data "+name+" -", "1 unchanged")
+	}
+}
+
+func TestTableFindRefusesOrFindsAmbiguousValues(t *testing.T) {
+	type event struct {
+		At    time.Time
+		Kind  string
+		Ratio float32
+	}
+	type kindAt struct {
+		Kind string
+		At   time.Time
+	}
+	sh := newShell(t)
+	inTable(sh, "events", nil, func(events *table.Table[int, event]) {
+		for i, ratio := range []float32{0.1, 0.3, 0.7} {
+			require.NoError(t, events.Set(t.Context(), i, event{time.Unix(5, 0), "k", ratio}))
+		}
+	}, table.NewIndex("all", func(e event) event { return e }), table.NewIndex("ratio", func(e event) float32 { return e.Ratio }),
+		table.NewIndex("kind", func(e event) kindAt { return kindAt{e.Kind, e.At} }))
+
+	const find = "table find data events --index "
+	for args, want := range map[string]int{
+		"ratio 0.1": 1, "ratio 0.7": 1, "ratio --from 0.1 --to 0.3": 2, `ratio '{"$float32":"0.3"}'`: 1,
+	} {
+		require.Equal(t, want, strings.Count(sh.ok(find+args), "\n"), args)
+	}
+	sh.requireOutput(2, find+`all '["1970-01-01","k"]'`, "only the last field can be a date")
+	sh.requireOutput(2, find+"kind k --from 1970-01-01", "it must begin with the fields of the value")
 }
