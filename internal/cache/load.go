@@ -299,7 +299,7 @@ func (c *Cache[K, V]) complete(load *load[K, V]) write[K, V] {
 		load.span.End(load.err)
 	}
 	c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(load.began), 0)))
-	c.countLoad(load.err != nil)
+	c.countLoad(load.err)
 	if load.err != nil {
 		c.logFailure(load)
 	}

@@ -26,17 +26,17 @@ type totals struct {
 	extra                       atomic.Int64 // total weight minus the number of entries
 	loads, loadErrors, loadTime atomic.Int64
 	recentErrors                atomic.Uint32 // a set bit for each failure among the last engine.RecentLoads loads
-	lastError                   atomic.Int64  // the time of the last failed load, in Unix ms by the system clock
+	lastFailure                 atomic.Pointer[engine.LoadFailure]
 }
 
 // countLoad counts a load that has ended.
-func (t *totals) countLoad(failed bool) {
+func (t *totals) countLoad(err error) {
 	t.loads.Add(1)
 	var bit uint32
-	if failed {
+	if err != nil {
 		bit = 1
 		t.loadErrors.Add(1)
-		t.lastError.Store(time.Now().UnixMilli())
+		t.lastFailure.Store(&engine.LoadFailure{Err: err, Time: time.Now()})
 	}
 	for {
 		old := t.recentErrors.Load()
@@ -88,7 +88,7 @@ func (c *Cache[K, V]) Summary() engine.CacheSummary {
 	s := summarize(c.Stats(), reflect.TypeFor[K](), reflect.TypeFor[V](), c.maxEntries.Load(), c.maxWeight.Load())
 	s.Name = c.opts.Name
 	s.RecentLoadErrors = bits.OnesCount32(c.recentErrors.Load())
-	s.LastLoadError = time.UnixMilli(c.lastError.Load())
+	s.LastLoadFailure = c.lastFailure.Load()
 	return s
 }
 

@@ -23,8 +23,14 @@ type CacheSummary struct {
 	LoadTime               time.Duration
 	Evictions, Expirations int64
 
-	RecentLoadErrors int       // the failures among the last RecentLoads loads
-	LastLoadError    time.Time // by the system clock
+	RecentLoadErrors int          // the failures among the last RecentLoads loads
+	LastLoadFailure  *LoadFailure // or nil
+}
+
+// A LoadFailure is a load of a cache that has failed. It is immutable.
+type LoadFailure struct {
+	Err  error
+	Time time.Time // by the system clock
 }
 
 // RecentLoads is the number of loads whose results a cache retains.

@@ -58,13 +58,9 @@ func identityOf(r *http.Request) requestIdentity {
 
 // serveAction performs the action that r requests, and redirects to the page that had the form.
 func (h *Handler) serveAction(w http.ResponseWriter, r *http.Request) {
-	query := r.URL.Query()
-	if query.Get("page") != "record" {
-		query.Set("page", "queue")
-	}
 	var result *attempt
 	err := h.eng.Contain("debug page", func() (err error) {
-		result, err = h.perform(w, r, query.Get("page") == "record")
+		result, err = h.perform(w, r, r.URL.Query().Get("page") == "record")
 		return err
 	})
 	if err != nil {
@@ -72,30 +68,51 @@ func (h *Handler) serveAction(w http.ResponseWriter, r *http.Request) {
 		isRejected := errors.As(err, &m)
 		h.eng.Log().Emit("debug page form", asynclog.Routine, "debug page: form rejected",
 			"reason", m.Title, "client", r.RemoteAddr)
-		http.Error(w, rejection(m, r.PostForm, isRejected), m.status)
+		h.serveRejection(w, r, *m, isRejected)
 		return
 	}
+	query := nextQuery(r)
 	query.Set("outcome", result.id)
 	// http.Redirect would add the request's path, which is not the browser's behind http.StripPrefix or a proxy.
 	w.Header().Set("Location", "?"+query.Encode())
 	w.WriteHeader(http.StatusSeeOther)
 }
 
-// rejection returns the plain text for a form that has failed. It includes the record in the form, which the browser
-// does not keep. isRejected reports that the action has not been tried.
-func rejection(m *messageError, fields url.Values, isRejected bool) string {
-	text := strings.TrimSpace(m.Title + ". " + m.Text + m.Cause.String())
+// A rejectedForm is the part of a form that the browser does not keep.
+type rejectedForm struct {
+	Link  string // to the page that had the form
+	Label string
+	Value text
+}
+
+// serveRejection writes the page for a form that has failed. isRejected reports that the action has not been tried.
+func (h *Handler) serveRejection(w http.ResponseWriter, r *http.Request, m messageError, isRejected bool) {
 	if isRejected {
-		text += "\nNothing was changed."
+		m.Title += ". Nothing was changed"
 	}
-	label := "Your text"
-	if fields.Get("action") == "restore" {
-		label = "The removed record"
+	f := rejectedForm{Link: "?" + nextQuery(r).Encode(), Label: "Your text"}
+	if r.PostForm.Get("action") == "restore" {
+		f.Label = "The removed record"
 	}
-	if value := fields.Get("value"); value != "" {
-		text += "\n\n" + label + ":\n\n" + value
+	f.Value.Spans = spans([]byte(strings.ReplaceAll(r.PostForm.Get("value"), "\r\n", "\n")), true)
+
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.WriteHeader(m.status)
+	_ = assets().template.Execute(w, &page{Message: &m, Rejected: &f}) // fails only if the client has left
+}
+
+// nextQuery returns the query of the page that follows the form r.
+func nextQuery(r *http.Request) url.Values {
+	query := r.URL.Query()
+	if query.Get("page") != "record" {
+		query.Set("page", "queue")
 	}
-	return text
+	if r.PostForm.Get("action") == retryAllAction { // no dead letter would match its filter
+		for _, name := range []string{"q", "cause", "process", "until", "shown"} {
+			query.Del(name)
+		}
+	}
+	return query
 }
 
 // perform runs and logs the action that r requests, unless an identical request has done so. It returns an error only
@@ -175,7 +192,7 @@ func (h *Handler) readForm(r *http.Request) (form, error) {
 	secret := f.Token[:min(len(f.Token), len(h.token))]
 	if subtle.ConstantTimeCompare([]byte(secret), []byte(h.token)) != 1 {
 		return form{}, message(http.StatusForbidden, "The form has expired",
-			"The program has restarted, or another process served the form. Go back and open its tab again.")
+			"The program has restarted, or another process served the form.")
 	}
 	if err != nil {
 		return form{}, errInvalidForm

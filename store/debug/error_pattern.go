@@ -79,7 +79,7 @@ func causeWords(s string) (words []string) {
 	previous := ""
 	for _, word := range splitWords(s) {
 		word = strings.Trim(word, ":.")
-		if word != "i/o" && strings.ContainsAny(word, `0123456789@./\:*`) {
+		if isVariable(word) {
 			word = placeholder
 		}
 		switch {
@@ -93,6 +93,14 @@ func causeWords(s string) (words []string) {
 		previous = word
 	}
 	return words
+}
+
+// isVariable reports whether word looks like a number, an address, a path or an ID.
+func isVariable(word string) bool {
+	// A random ID such as cus_NffrFeUfNVdHib need not have a digit.
+	_, suffix, _ := strings.Cut(word, "_")
+	isMixedCase := suffix != strings.ToLower(suffix) && suffix != strings.ToUpper(suffix)
+	return isMixedCase || (word != "i/o" && strings.ContainsAny(word, `0123456789@./\:*`))
 }
 
 func isCapitalized(word string) bool {

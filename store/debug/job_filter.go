@@ -20,7 +20,10 @@ func parseJobFilter(q url.Values) (jobFilter, error) {
 		return jobFilter{}, badParameter("q")
 	}
 	cause, err := number(q, "cause", 16)
-	return jobFilter{search: q.Get("q"), cause: causeID(cause)}, err
+	if err == nil && cause != 0 && q.Get("process") != processID() {
+		return jobFilter{}, errOtherProcess
+	}
+	return jobFilter{search: strings.TrimSpace(q.Get("q")), cause: causeID(cause)}, err
 }
 
 // query returns the parameters that add f to an address.
@@ -29,7 +32,7 @@ func (f jobFilter) query() (s string) {
 		s += "&q=" + url.QueryEscape(f.search)
 	}
 	if f.cause != 0 {
-		s += "&cause=" + strconv.FormatUint(uint64(f.cause), 16)
+		s += "&cause=" + strconv.FormatUint(uint64(f.cause), 16) + "&process=" + processID()
 	}
 	return s
 }

@@ -59,7 +59,8 @@ type page struct {
 	Tabs     []tab
 	Refresh  bool
 	Problems []problem
-	Outcome  *outcome // of the action that has redirected to the page, or nil
+	Outcome  *outcome      // of the action that has redirected to the page, or nil
+	Rejected *rejectedForm // follows the Message of a form that has failed, or is nil
 
 	Message  *messageError
 	Cluster  *clusterView
@@ -276,12 +277,12 @@ func (h *Handler) database(q url.Values) (int, error) {
 	return int(db), nil
 }
 
-// processID marks the addresses that hold the hash of a key or a scan cursor, because hashes are seeded per process.
+// processID marks the addresses that hold the hash of a key or an error, or a scan cursor, because hashes are seeded per process.
 var processID = sync.OnceValue(func() string { return rand.Text()[:8] })
 
 // errOtherProcess is the page for an address with another processID.
 var errOtherProcess = message(http.StatusNotFound, "The link has expired",
-	"The program has restarted, or another process served the link. Search for the key again in the tab Keys.")
+	"The program has restarted, or another process served the link. Open its tab again.")
 
 // keyLink returns the address of a key's page. It identifies the key by its hash, which works for keys of any length
 // and keeps their names out of access logs.

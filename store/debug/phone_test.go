@@ -97,3 +97,24 @@ func TestBrowserPhone(t *testing.T) {
 	require.Contains(t, b.Submit("Retry 100 dead letters"), "Dead letters retried: 100.")
 	require.Equal(t, int64(32), must(q.Stats(t.Context())).Dead)
 }
+
+// halfwayClick is an expression for the element that a click on the first button would reach 300 ms after the page has
+// loaded. It restarts the animation, which may have ended on a busy machine.
+const halfwayClick = `{
+	const main = document.querySelector("main"), button = main.querySelector("button"), classes = main.className
+	main.className = ""
+	const box = button.getBoundingClientRect()
+	main.className = classes
+	button.getAnimations().forEach(a => { a.pause(); a.currentTime = 300 })
+	document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2).tagName
+}`
+
+func TestBrowserIgnoresASecondClickOnTheNextPage(t *testing.T) {
+	chromium.Require(t)
+	urls, _ := busyPages(t)
+	b := chromium.Start(t)
+	b.Open(urls[0])
+	require.Equal(t, "BUTTON", b.Eval(halfwayClick))
+	require.Contains(t, b.Submit("Pause queue"), "The queue was paused")
+	require.Equal(t, "FORM", b.Eval(halfwayClick))
+}

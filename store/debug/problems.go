@@ -183,11 +183,13 @@ func (h *Handler) programProblems() (all []problem) {
 	}
 	for _, c := range h.caches().Rows {
 		loads := min(c.Loads, engine.RecentLoads)
-		if isRecent(c.LastLoadError) && float64(c.RecentLoadErrors) > maxLoadErrors*float64(loads) {
-			name := cmp.Or(c.Name, "Cache["+c.KeyType+", "+c.ValueType+"]")
-			all = append(all, warning("A cache's loader is failing",
-				fmt.Sprintf("%s: %d of the last %d loads failed.", name, c.RecentLoadErrors, loads)))
+		last := c.LastLoadFailure
+		if last == nil || !isRecent(last.Time) || float64(c.RecentLoadErrors) <= maxLoadErrors*float64(loads) {
+			continue
 		}
+		name := cmp.Or(c.Name, "Cache["+c.KeyType+", "+c.ValueType+"]")
+		all = append(all, warning("A cache's loader is failing",
+			fmt.Sprintf("%s: %d of the last %d loads failed. %s", name, c.RecentLoadErrors, loads, h.errorText(last.Err))))
 	}
 	return all
 }

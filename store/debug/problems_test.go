@@ -253,7 +253,7 @@ func TestLoaderIsJudgedByRecentLoads(t *testing.T) {
 			}
 			require.Empty(t, after(1000, nil))
 			require.Empty(t, after(2, io.EOF))
-			require.Equal(t, "Warning: A cache's loader is failing. users: 3 of the last 20 loads failed.", after(1, io.EOF))
+			require.Equal(t, "Warning: A cache's loader is failing. users: 3 of the last 20 loads failed. Cause: EOF.", after(1, io.EOF))
 			require.Contains(t, after(500, io.EOF), "20 of the last 20")
 			require.Empty(t, after(engine.RecentLoads, nil))
 

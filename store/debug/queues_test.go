@@ -96,7 +96,8 @@ func TestQueuePagesShowEachState(t *testing.T) {
 		}
 		for query, want := range map[string]int{
 			queueLink("none"): 404, queueLink("emails") + "&state=x": 400, queueLink("emails") + "&from=-1": 400,
-			queueLink("emails") + "&cause=x": 400, queueLink("emails") + "&from=18446744073709551615": 200,
+			queueLink("emails") + "&cause=x": 400, queueLink("emails") + "&cause=10&process=x": 404,
+			queueLink("emails") + "&from=18446744073709551615": 200,
 		} {
 			require.Equal(t, want, request(h, http.MethodGet, "/"+query).Code, query)
 		}

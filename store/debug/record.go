@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"unicode/utf16"
 
@@ -27,16 +28,22 @@ type recordView struct {
 
 	ReadOnly   string // why there is no form, or ""
 	Token      string
-	Digest     string       // of the record that the form changes; "" if it adds one
-	Draft      string       // the text in the form
-	UndoTerms  string       // for a removal of the record
-	Removal    *removalView // an earlier record with the key, or nil
-	Rejected   text         // the user's text after a conflict
-	MaybeSaved bool         // the store has not confirmed the saving of Rejected
+	Digest     string        // of the record that the form changes; "" if it adds one
+	Draft      string        // the text in the form
+	HasDraft   bool          // Draft is the user's
+	UndoTerms  string        // for a removal of the record
+	Removals   []removalView // earlier records with the key
+	Rejected   text          // the user's text after a conflict
+	MaybeSaved bool          // the store has not confirmed the saving of Rejected
 }
 
 // Lines returns the height of the form's text area.
 func (v *recordView) Lines() int { return min(max(strings.Count(v.Draft, "\n")+2, 6), 30) }
+
+// HidesForm reports whether the form that adds a record is collapsed, so that it is not mistaken for the undo.
+func (v *recordView) HidesForm() bool {
+	return !v.HasDraft && slices.ContainsFunc(v.Removals, func(r removalView) bool { return r.CanUndo })
+}
 
 // selectedRecord reads the record of t that q selects. It may not exist.
 func selectedRecord(ctx context.Context, t *untyped.Table, q url.Values) (untyped.Record, error) {
@@ -108,19 +115,20 @@ func (h *Handler) record(ctx context.Context, t *untyped.Table, q url.Values, la
 			last.Title += ", but has since been changed"
 		}
 	}
-	v.Removal = h.removalView(t, typed, r, state.digest)
+	v.Removals = h.removalViews(t, typed, r)
 	if state.action == "restore" {
 		// The form of an undo carries the removed record, which the handler may have dropped.
-		isShown := v.Removal != nil && v.Removal.Digest == state.digest
+		isShown := slices.ContainsFunc(v.Removals, func(r removalView) bool { return r.Digest == state.digest })
 		if state.draft != "" && !isShown && v.Digest != state.digest {
-			v.Removal = &removalView{Note: "To store it again, copy it into the form below."}
-			v.Removal.Value = text{Spans: spans([]byte(state.draft), true)}
+			value := text{Spans: spans([]byte(state.draft), true)}
+			v.Removals = append(v.Removals, removalView{Value: value, Note: "To store it again, copy it into the form below."})
 		}
 		state.draft = ""
 	}
 	switch {
 	case state.draft != "" && state.digest == v.Digest:
 		v.Draft = state.draft
+		v.HasDraft = true
 	case state.draft != "": // it must not replace a record that the user has not seen
 		v.Rejected = text{Spans: spans([]byte(state.draft), true)}
 		v.MaybeSaved = !last.isRetryable()

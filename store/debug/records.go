@@ -44,6 +44,7 @@ type recordsView struct {
 
 	First, Previous, Next, Last string // links to other pages, or ""
 	Add                         string // link to the page of a key that was not found, or ""
+	WasRemoved                  bool   // this page has removed a record with that key
 }
 
 type recordRow struct {
@@ -107,6 +108,7 @@ func (h *Handler) records(ctx context.Context, t *untyped.Table, q url.Values) (
 	if len(v.Rows) == 0 && v.looksUpKey() && h.editError(t) == "" {
 		if key, err := tagged.ParseKey(t.Schema.Key, v.Search); err == nil {
 			v.Add = recordLink(t, key)
+			v.WasRemoved = h.removals.of(v.Add) != nil
 		}
 	}
 	return v, nil

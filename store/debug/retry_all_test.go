@@ -80,3 +80,9 @@ func TestRetryAllSkipsLaterFailures(t *testing.T) {
 		require.Contains(t, retryAllOf(t, h, page, "Retry all 3"), "Dead letters retried: 2.")
 	})
 }
+
+func TestRandomIDNeedsNoDigit(t *testing.T) {
+	id := patternOf("card declined for cus_N4frFeUfNVdH (request req_a1)").id(0)
+	require.True(t, id.matches("card declined for cus_NffrFeUfNVdH (request req_aB)"))
+	require.False(t, id.matches("card declined for insufficient_funds (request req_a1)"))
+}

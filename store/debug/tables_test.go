@@ -207,7 +207,7 @@ func TestCorrectRecord(t *testing.T) {
 		}
 		require.Contains(t, follow(t, h, link, edited(t, page, "Save", "c1@x", strings.Repeat("x", maxRecord))), "larger than 256 KiB")
 		expired := post(h, link, "token=old&"+edited(t, page, "Save", "c1@x", "kept@x")).Body.String()
-		require.Regexp(t, `(?s)^The form has expired.*Nothing was changed.*"kept@x"`, expired)
+		require.Regexp(t, `(?s)The form has expired. Nothing was changed.*Load the page again.*"kept@x"`, plain(expired))
 		require.Equal(t, before, stored())
 
 		require.Contains(t, follow(t, h, link, edited(t, page, "Save", "c1@x", "new@x")), "The record was saved")

@@ -19,6 +19,8 @@ const (
 	undoPeriod      = time.Hour
 	maxRemovedBytes = 16 << 20
 	removalOverhead = 512 // about the bytes of a removal besides its key, value and link
+
+	maxShownRemovals = 5 // of one key
 )
 
 var (
@@ -78,17 +80,26 @@ func (rs *removals) add(link string, record untyped.Record, unconfirmed bool) {
 	}
 }
 
-// find returns the removal of the record with the given link and digest, or nil. If digest is "", it returns the latest
-// removal for the link.
+// find returns the removal of the record with the given link and digest, or nil.
 func (rs *removals) find(link, digest string) *removal {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	for _, r := range slices.Backward(rs.list) {
-		if r.link == link && (digest == "" || r.digest == digest) {
+	for _, r := range rs.of(link) {
+		if r.digest == digest {
 			return r
 		}
 	}
 	return nil
+}
+
+// of returns the removals of the records with the given link, the latest first.
+func (rs *removals) of(link string) (all []*removal) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	for _, r := range slices.Backward(rs.list) {
+		if r.link == link {
+			all = append(all, r)
+		}
+	}
+	return all
 }
 
 func (rs *removals) drop(r *removal) {
@@ -189,27 +200,21 @@ type removalView struct {
 	Note        string // the limits of the undo, or why there is none
 }
 
-// removalView returns the removal to show beside the record current, or nil. It prefers the one with the given digest.
-func (h *Handler) removalView(t *untyped.Table, typed engine.Table, current untyped.Record, digest string) *removalView {
-	link := recordLink(t, current.Key)
-	r := h.removals.find(link, digest)
-	if r == nil {
-		r = h.removals.find(link, "")
+// removalViews returns the latest removals of records that had the key of current.
+func (h *Handler) removalViews(t *untyped.Table, typed engine.Table, current untyped.Record) (views []removalView) {
+	for _, r := range h.removals.of(recordLink(t, current.Key)) {
+		err := r.obstacle(t, current)
+		if err == errRestored || len(views) == maxShownRemovals {
+			continue
+		}
+		v := removalView{
+			Digest: r.digest, JSON: textOf(t, r.record), Unconfirmed: r.unconfirmed, CanUndo: err == nil, Note: undoRefusal(err),
+		}
+		v.Value = text{Spans: spans([]byte(v.JSON), true)}
+		if v.CanUndo {
+			v.Note = undoTerms(typed, r.record, "until "+formatClock(r.end)+" UTC")
+		}
+		views = append(views, v)
 	}
-	if r == nil {
-		return nil
-	}
-	err := r.obstacle(t, current)
-	if err == errRestored {
-		return nil
-	}
-
-	v := &removalView{
-		Digest: r.digest, JSON: textOf(t, r.record), Unconfirmed: r.unconfirmed, CanUndo: err == nil, Note: undoRefusal(err),
-	}
-	v.Value = text{Spans: spans([]byte(v.JSON), true)}
-	if v.CanUndo {
-		v.Note = undoTerms(typed, r.record, "until "+formatClock(r.end)+" UTC")
-	}
-	return v
+	return views
 }

@@ -25,7 +25,7 @@ type removalTest struct {
 	undo      string // the body of the form
 }
 
-const removedJSON = `The removed record { "Email": "c1@x", "Age": 1001, "Tags": [ "a" ] }`
+const removedJSON = `{ "Email": "c1@x", "Age": 1001, "Tags": [ "a" ] }`
 
 func runRemovalTest(t *testing.T, ttl time.Duration, test func(t *testing.T, r removalTest)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -68,7 +68,7 @@ func TestUndoSurvivesOtherActions(t *testing.T) {
 			press(t, r.h, other, "Undo")
 		}
 		time.Sleep(undoPeriod - time.Second)
-		require.Contains(t, plain(get(t, r.h, r.link)), removedJSON+" This page can undo the removal until Jan 1 01:00:00 UTC")
+		require.Contains(t, plain(get(t, r.h, r.link)), "This page can undo the removal until Jan 1 01:00:00 UTC")
 		r.requireRestores(t)
 		require.Contains(t, submit(t, r.h, r.link, fromOtherPage(r.undo)), "The record is already stored.")
 	})
@@ -111,7 +111,7 @@ func TestUndoWithKeyInUse(t *testing.T) {
 	runRemovalTest(t, 0, func(t *testing.T, r removalTest) {
 		require.NoError(t, r.customers.Set(t.Context(), 1, customer{Email: "new@x"}))
 		require.NotContains(t, r.requireRefuses(t, "another record has the key"), "Undo the removal")
-		require.Contains(t, press(t, r.h, r.link, "Remove this"), `The removed record { "Email": "new@x"`)
+		require.Contains(t, press(t, r.h, r.link, "Remove this"), `{ "Email": "new@x"`)
 		require.Contains(t, submit(t, r.h, r.link, r.undo), "The record was restored.")
 		require.Len(t, must(r.customers.Values(t.Context(), byEmail.Equal("c1@x"))), 1)
 	})
@@ -119,9 +119,9 @@ func TestUndoWithKeyInUse(t *testing.T) {
 
 func TestRejectedUndoShowsTheRecord(t *testing.T) {
 	runRemovalTest(t, 0, func(t *testing.T, r removalTest) {
-		const record = `.*The removed record:.*"c1@x"`
+		const record = `.*The removed record.*"c1@x"`
 		restarted := loggedIn(newHandler(t, r.store, manageTables))
-		require.Regexp(t, "(?s)The program has restarted"+record, post(restarted, r.link, r.undo).Body.String())
+		require.Regexp(t, "(?s)The program has restarted"+record, plain(post(restarted, r.link, r.undo).Body.String()))
 	})
 }
 
@@ -168,4 +168,14 @@ func TestRemovalsAreBounded(t *testing.T) {
 	require.Nil(t, rs.find("0", ""))
 	rs.clear()
 	require.Zero(t, rs.bytes)
+}
+
+func TestPageShowsEachRemovalOfAKey(t *testing.T) {
+	runRemovalTest(t, 0, func(t *testing.T, r removalTest) {
+		require.Contains(t, get(t, r.h, customersLink+"&q=1"), "undo its removal")
+		require.Regexp(t, `(?s)Undo the removal.*<details><summary>Add another record.*Add record.*</details>`, get(t, r.h, r.link))
+
+		require.NoError(t, r.customers.Set(t.Context(), 1, customer{Email: "new@x"}))
+		require.Regexp(t, `Undo the removal.*"new@x".*Undo the removal.*"c1@x"`, press(t, r.h, r.link, "Remove this"))
+	})
 }

@@ -79,7 +79,7 @@ func decode[V any](c recordCodec[V], b []byte, skipped *bool) (v V, err error) {
 	}
 	if err != nil {
 		var zero V
-		return zero, valueError(types.ErrDecode, "decode a stored record as", reflect.TypeFor[V](), err)
+		return zero, valueError(types.ErrDecode, "decode the record as", reflect.TypeFor[V](), err)
 	}
 	return v, nil
 }

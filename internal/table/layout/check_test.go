@@ -48,9 +48,11 @@ func TestCheckOmitted(t *testing.T) {
 		{`{"Main":null,"Gone":1}`, `{}`, ""},
 
 		{items, `{}`, "Items"},
+		{items, `{"Items":[{"ID":1}]}`, "Items[0].Note"}, // it would pass for a version of b
+		{items, `{"Items":[{"ID":3},{"ID":2}]}`, "Items[0].Note"},
 		{items, `{"Items":[` + a + "," + b + `,{"ID":3}]}`, "Items[2].Note"},
 		{items, `{"Items":[{"Note":"x"}]}`, "Items[0].ID"},
-		{items, `{"Items":[` + a + "," + b + `,{"ID":3},{"ID":4}]}`, "Items[3].Note"},
+		{items, `{"Items":[` + a + "," + b + `,{"ID":3},{"ID":4}]}`, "Items[2].Note"},
 		{`{"ByKey":{"x":` + a + `}}`, `{"ByKey":{"x":` + b + `}}`, "ByKey[].Note"},
 		{`{"Main":` + a + `}`, `{"Main":` + b + `}`, "Main.Note"},
 		{`{"Tree":{"Children":[{"Name":"x"}]}}`, `{"Tree":{"Children":[{}]}}`, "Tree.Children[0].Name"},

@@ -2,6 +2,7 @@ package layout
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"iter"
@@ -122,10 +123,21 @@ func (w *walker) omittedInMap(elem *Part, before, after iter.Seq[entry], depth i
 }
 
 // omittedInList compares the elements of two lists. An element has no identity, so it sets aside those that are in both
-// lists. Each remaining element of the shorter list must then be a version of one in the longer list, in their order.
+// lists, and pairs those that share a field's value. Each remaining element of the shorter list must then be a version
+// of one in the longer list, in their order.
 func (w *walker) omittedInList(elem *Part, before, after [][]byte, depth int) string {
 	removed := w.onlyIn(before, after)
 	added := w.onlyIn(after, before)
+	for _, p := range w.similarPairs(before, after, removed, added) {
+		if path := w.omitted(elem, before[p.before], after[p.after], depth); path != "" {
+			return "[" + strconv.Itoa(p.after) + "]" + path
+		}
+		before[p.before] = nil
+		after[p.after] = nil
+	}
+	removed = slices.DeleteFunc(removed, func(i int) bool { return before[i] == nil })
+	added = slices.DeleteFunc(added, func(i int) bool { return after[i] == nil })
+
 	for len(removed) > 0 && len(added) > 0 {
 		path := w.omitted(elem, before[removed[0]], after[added[0]], depth)
 		if path == "" {
@@ -145,6 +157,54 @@ func (w *walker) omittedInList(elem *Part, before, after [][]byte, depth int) st
 		}
 	}
 	return ""
+}
+
+// A pair has the indexes of an element in two lists, and the number of entries that identify it in both.
+type pair struct{ before, after, shared int }
+
+// similarPairs pairs elements of before and after, with the indexes removed and added, that share an entry which no other
+// removed element has, such as an ID. It prefers those that share more, and returns them in the order of after.
+func (w *walker) similarPairs(before, after [][]byte, removed, added []int) (pairs []pair) {
+	const several = -1
+	owners := map[string]int{}
+	for _, i := range removed {
+		for e := range w.entries(before[i]) {
+			text := w.normalize(e.key) + w.normalize(e.value)
+			if _, ok := owners[text]; ok {
+				owners[text] = several
+			} else {
+				owners[text] = i
+			}
+		}
+	}
+
+	var candidates []pair
+	for _, j := range added {
+		shared := map[int]int{}
+		for e := range w.entries(after[j]) {
+			if i, ok := owners[w.normalize(e.key)+w.normalize(e.value)]; ok && i != several {
+				shared[i]++
+			}
+		}
+		for i, n := range shared {
+			candidates = append(candidates, pair{i, j, n})
+		}
+	}
+	slices.SortFunc(candidates, func(a, b pair) int {
+		return cmp.Or(b.shared-a.shared, a.after-b.after, a.before-b.before)
+	})
+
+	isPairedBefore := make([]bool, len(before))
+	isPairedAfter := make([]bool, len(after))
+	for _, p := range candidates {
+		if !isPairedBefore[p.before] && !isPairedAfter[p.after] {
+			isPairedBefore[p.before] = true
+			isPairedAfter[p.after] = true
+			pairs = append(pairs, p)
+		}
+	}
+	slices.SortFunc(pairs, func(a, b pair) int { return a.after - b.after })
+	return pairs
 }
 
 // onlyIn returns the indexes of the elements of a that have no equal partner in b.
@@ -168,7 +228,7 @@ func (w *walker) onlyIn(a, b [][]byte) (indexes []int) {
 func (w *walker) normalize(value []byte) string {
 	if w.codec == codecJSON {
 		var b bytes.Buffer
-		_ = json.Compact(&b, value) // it is valid
+		_ = json.Compact(&b, value) // it is valid, or nil for the key of an element
 		return b.String()
 	}
 	var b []byte

@@ -7,10 +7,12 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/tagged"
+	"github.com/residedb/reside/internal/table/tuple"
 )
 
 // BatchSize is the number of records in one step.
@@ -138,7 +140,7 @@ func (q *Query) Equal(text string) error {
 // StartsWith is like Equal, but the last field in text need only be the start of a string.
 func (q *Query) StartsWith(text string) error {
 	p, err := q.parse(text)
-	if err != nil {
+	if err != nil && strings.Contains(q.shape, tuple.String) {
 		return err
 	}
 	if !p.EndsWithString {

@@ -114,7 +114,7 @@ var browserForms = []browserForm{
 	{summary: "Remove", button: "Remove this record", want: "The record was removed.", check: accountIs()},
 	{button: "Undo the removal", want: "The record was restored.", check: accountIs(account{"new@x"})},
 	{summary: "Remove", button: "Remove this record", want: "The record was removed.", check: accountIs()},
-	{button: "Add record", want: "The record was saved.", check: accountIs(account{})},
+	{summary: "Add another record with this key", button: "Add record", want: "The record was saved.", check: accountIs(account{})},
 	{isQueue: true, page: "&state=dead", button: "Retry", want: "The job will run again.",
 		check: queueIs(queue.Stats{Ready: 1, Dead: deadLetters - 1})},
 	{isQueue: true, page: "&state=ready", summary: "Cancel", button: "Cancel and delete this job",
