@@ -99,7 +99,7 @@ func (f *fixture) submit(t *testing.T, fields url.Values) string {
 	w := httptest.NewRecorder()
 	f.handler.ServeHTTP(w, r)
 	require.Equal(t, http.StatusSeeOther, w.Code, w.Body.String())
-	_, page, _ := strings.Cut(f.get(w.Header().Get("Location")), "<main>")
+	_, page, _ := strings.Cut(f.get(w.Header().Get("Location")), "<main")
 	return page
 }
 
