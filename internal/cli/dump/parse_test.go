@@ -1,11 +1,13 @@
 package dump
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
 	"strings"
 	"testing"
 	"testing/iotest"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 
@@ -104,4 +106,18 @@ func TestParserReadsLongObject(t *testing.T) {
 	got, _, err := NewParser(strings.NewReader(want + "{}")).NextObject()
 	require.NoError(t, err)
 	require.Equal(t, want, string(got))
+}
+
+// FuzzParser checks that the parser finds the end of each valid object, and stops on any other input.
+func FuzzParser(f *testing.F) {
+	f.Add(`{"a":[{"b":"}\"{"},{}],"c":{"d":1}}`)
+	f.Add("name,price\n{")
+	f.Fuzz(func(t *testing.T, text string) {
+		got, _, err := NewParser(strings.NewReader(text + "{}")).NextObject()
+		want := strings.TrimSpace(text)
+		if strings.HasPrefix(want, "{") && json.Valid([]byte(text)) && utf8.ValidString(text) {
+			require.NoError(t, err)
+			require.Equal(t, want, string(got))
+		}
+	})
 }

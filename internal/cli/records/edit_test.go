@@ -228,3 +228,31 @@ func TestImportAllocatesLittleForEachElement(t *testing.T) {
 	})
 	require.Less(t, allocated, int64(20*len(text)))
 }
+
+// FuzzTypes checks that the types in a header, which the user can edit, make no record panic.
+func FuzzTypes(f *testing.F) {
+	f.Add(`{"codecs":["msgpack","json"],"aliases":{"L":"Old"},"notes":{"S":"number"},"fields":{"":"struct","L":"list",
+		"L[]":"struct","P":"struct:A+B","P.A":"float32|int8","M":"map","M[key]":"int64","M[]":"any","S":"string"}}`,
+		`{"L":[{"S":1},{"L":[]}],"P":[1,2],"M":{"$map":[[1,2.0]]}}`, `{"Old":[{}],"P":[],"M":{"1":[]}}`)
+	f.Fuzz(func(t *testing.T, description, first, second string) {
+		var d layout.Description
+		if json.Unmarshal([]byte(description), &d) != nil || !json.Valid([]byte(first)) || !json.Valid([]byte(second)) {
+			return
+		}
+		checker := d.Checker()
+		for _, codec := range []tagged.Codec{tagged.Msgpack, tagged.JSON} {
+			form := tagged.Form{Codec: codec, Root: checker.Root()}
+			old, err1 := form.Encode(codec, []byte(first))
+			changed, err2 := form.Encode(codec, []byte(second))
+			if err1 != nil || err2 != nil {
+				continue
+			}
+			_ = checker.Check(old, changed, nil)
+			_ = checker.CheckOmitted(old, changed)
+			require.NoError(t, checker.Check(old, old, nil))
+			require.NoError(t, checker.CheckOmitted(old, old))
+			text, _ := form.Append(nil, changed)
+			require.True(t, json.Valid(text), "%s", text)
+		}
+	})
+}
