@@ -141,6 +141,7 @@ func TestEmptiedBucketIsAProblemForAWhile(t *testing.T) {
 		s := openStore(t, store.Durability{Backup: store.Backup{To: bucket.Dir(dir)}})
 		h := newHandler(t, s, Options{})
 		require.NoError(t, s.SyncBackup(t.Context()))
+		synctest.Wait() // for the first snapshot
 		require.NoError(t, errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)))
 		set(t, s, "secret", "secret")
 		require.NoError(t, s.SyncBackup(t.Context()))
