@@ -2,7 +2,7 @@ module github.com/residedb/reside/store/miniredis
 
 go 1.27.0
 
-require github.com/residedb/reside v0.0.0-20270107235854-57d4de9ae033
+require github.com/residedb/reside v0.0.0-20270108081457-7e5dcb4c761d
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
