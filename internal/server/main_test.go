@@ -138,6 +138,7 @@ func (s *Server) connected() int { return len(s.clients()) }
 // heap runs the garbage collector and returns the bytes of heap and stack in use.
 func heap() int64 {
 	runtime.GC()
+	runtime.GC() // a sync.Pool keeps its buffers for one collection
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc) + int64(m.StackInuse)
