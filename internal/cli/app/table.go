@@ -64,7 +64,7 @@ func allowFlags(to *records.Allow) []cli.Flag {
 		boolFlag(&to.Duplicates, "allow-duplicates", "write although a unique index cannot be checked"),
 		boolFlag(&to.Pending, "allow-pending", "leave more than 256 records for the program to index"),
 		boolFlag(&to.Mismatch, "allow-mismatch", "write records that do not fit the table's stored types"),
-		boolFlag(&to.Replace, "replace", "replace a whole record, and clear the fields that are not given; or create it"),
+		boolFlag(&to.Replace, "replace", "replace or create a whole record, even if that clears fields or reverts a later change"),
 	}
 }
 

@@ -58,7 +58,7 @@ for line in sys.stdin.buffer:
 func program(name string, args ...string) editor {
 	return func(t *testing.T, export string) string {
 		if _, err := exec.LookPath(name); err != nil && os.Getenv("CI") == "" {
-			t.Skip(err)
+			t.Skipf("%s is not installed; .ci/run requires it", name)
 		}
 		var notes strings.Builder
 		cmd := exec.CommandContext(t.Context(), name, args...)

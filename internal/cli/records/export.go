@@ -20,7 +20,7 @@ import (
 )
 
 // A header is the first and the last line of an export. The lines between them are records; see
-// [untyped.Table.AppendLine]. Both have the same members, so a filter that keeps the first line keeps the last one too.
+// [untyped.Decoder.AppendExported]. Both have the same members, so a filter that keeps one keeps the other.
 type header struct {
 	Table   console.Text    `json:"table"` // for the reader; an import ignores it
 	Last    *bool           `json:"last"`  // nil in an export of release e8c63f24, which has no last line
@@ -45,7 +45,7 @@ func (o *Options) Export(ctx context.Context, place, table, outFile string) erro
 			if err := h.write(w, false); err != nil {
 				return err
 			}
-			if result, err = o.printRange(ctx, w, t, t.ByKey(), 0); err != nil {
+			if result, err = o.printRange(ctx, w, t.AppendExported, t, t.ByKey(), 0); err != nil {
 				return err
 			}
 			return h.write(w, true)

@@ -270,6 +270,9 @@ func (m *importer) compare(ctx context.Context, batch []row) error {
 			m.result.Unchanged++
 			continue
 		}
+		if m.allow.Replace {
+			r.Checksum = ""
+		}
 		if err := m.check(old, r); err != nil {
 			return m.lineError(r.line, err)
 		}
@@ -283,6 +286,10 @@ func (m *importer) compare(ctx context.Context, batch []row) error {
 
 // check returns an error if r needs a flag to replace old, which may not exist.
 func (m *importer) check(old untyped.Record, r row) error {
+	if err := m.table.CheckUnchanged(old, r.record()); err != nil {
+		return fmt.Errorf("%w; import only the lines that you have edited, or export again (to revert the change, use "+
+			"--replace)", err)
+	}
 	isKnown := func(token string) bool {
 		// Such an export does not show whether a string is a json.Number, nor does a table that it has created.
 		mayBeNumber := r.isUntagged && m.isNew && strings.HasSuffix(token, layout.NumberInString)

@@ -25,13 +25,15 @@ func (o *Options) Get(ctx context.Context, place, table, keyText string) error {
 		if r := found[0]; !r.Exists() {
 			return cmp.Or(r.Err, untyped.ErrNoRecord)
 		}
-		return printRecord(o.Console, t, found[0])
+		return printRecord(o.Console, t.AppendLine, found[0])
 	}))
 }
 
-// printRecord writes r to w as a line of an export.
-func printRecord(w io.Writer, t *untyped.Table, r untyped.Record) error {
-	_, err := console.Escaping(w).Write(append(t.AppendLine(make([]byte, 0, 256), r), '\n'))
+// A lineFormat appends a record as a line, without the newline.
+type lineFormat func(dst []byte, r untyped.Record) []byte
+
+func printRecord(w io.Writer, format lineFormat, r untyped.Record) error {
+	_, err := console.Escaping(w).Write(append(format(make([]byte, 0, 256), r), '\n'))
 	return err
 }
 
@@ -51,7 +53,7 @@ func (o *Options) Find(ctx context.Context, place, table string, search Search) 
 		if err != nil {
 			return err
 		}
-		result, err := o.printRange(ctx, o.Console, t, q, search.Limit)
+		result, err := o.printRange(ctx, o.Console, t.AppendLine, t, q, search.Limit)
 		if err := cmp.Or(err, result.err()); err != nil {
 			return err
 		}
@@ -150,7 +152,7 @@ func (p printed) err() error {
 
 // printRange writes up to limit records of q to w. It reports the corrupt ones, and continues.
 func (o *Options) printRange(
-	ctx context.Context, w io.Writer, t *untyped.Table, q untyped.Query, limit int,
+	ctx context.Context, w io.Writer, format lineFormat, t *untyped.Table, q untyped.Query, limit int,
 ) (p printed, _ error) {
 	total, err := t.Count(ctx, q)
 	if err != nil {
@@ -172,7 +174,7 @@ func (o *Options) printRange(
 			p.corrupt++
 			continue
 		}
-		if err := printRecord(w, t, r); err != nil {
+		if err := printRecord(w, format, r); err != nil {
 			return p, err
 		}
 		p.records++

@@ -19,6 +19,7 @@ import (
 type row struct {
 	Key, Value []byte
 	Deadline   int64
+	Checksum   string
 
 	line       int
 	hasExpires bool     // the line has the member, which may be null
@@ -27,7 +28,7 @@ type row struct {
 }
 
 func (r row) record() untyped.Record {
-	return untyped.Record{Key: r.Key, Deadline: r.Deadline, Value: r.Value}
+	return untyped.Record{Key: r.Key, Deadline: r.Deadline, Value: r.Value, Checksum: r.Checksum}
 }
 
 // A rowParser encodes the lines of one export, or lines without a header.
@@ -57,10 +58,12 @@ func (p rowParser) parse(members []tagged.Member) (r row, err error) {
 		case "expires":
 			r.hasExpires = true
 			r.Deadline, err = parseDeadline(member.Value)
+		case "checksum":
+			r.Checksum = string(tagged.Plain(member.Value))
 		case "mismatch":
 			r.known = strings.Fields(string(tagged.Plain(member.Value)))
 		default:
-			err = errors.New(`a line has only "key", "value", "expires", "codec" and "mismatch"`)
+			err = errors.New(`a line has only "key", "value", "expires", "codec", "checksum" and "mismatch"`)
 		}
 		if err != nil {
 			return r, fmt.Errorf("%.100q: %w", member.Name, err)

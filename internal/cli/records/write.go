@@ -17,7 +17,7 @@ type Allow struct {
 	Duplicates bool // a unique index cannot be enforced
 	Pending    bool // more than maxPending records may be pending
 	Mismatch   bool // a record need not fit the stored types
-	Replace    bool // a record replaces the stored one as a whole, also the fields that it lacks
+	Replace    bool // a record replaces the stored one as a whole, also the fields that it lacks, and later changes
 }
 
 // maxPending is the number of pending records up to which a query of package table needs no write.
@@ -166,7 +166,7 @@ func (o *Options) writeOne(
 			return err
 		}
 		r, err := change(t, key)
-		show = func() error { return printRecord(o.Console, t, r) }
+		show = func() error { return printRecord(o.Console, t.AppendLine, r) }
 		return err
 	}))
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/residedb/reside/internal/table/layout"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/tagged"
@@ -80,10 +82,30 @@ func (d Decoder) AppendRecord(dst []byte, r Record) []byte {
 	return append(dst, '}')
 }
 
-// AppendLine appends r as a line of an export. If r does not fit the stored types, the line lists the tokens of its
-// mismatches, so that an import can tell them from mistakes.
+// AppendLine appends r as a line that an import reads. If r does not fit the stored types, the line lists the tokens of
+// its mismatches, so that an import can tell them from mistakes.
 func (d Decoder) AppendLine(dst []byte, r Record) []byte {
+	return d.addMismatches(d.AppendRecord(dst, r), r)
+}
+
+// AppendExported is like AppendLine, but adds a checksum of r, with which an import notices a later change.
+func (d Decoder) AppendExported(dst []byte, r Record) []byte {
+	start := len(dst)
 	dst = d.AppendRecord(dst, r)
+	return d.addMismatches(addMember(dst, "checksum", checksum(dst[start:])), r)
+}
+
+// checksum returns the checksum for the result of AppendRecord. That text is the same in a copy of the table, whose
+// encoding may differ.
+func checksum(text []byte) string { return strconv.FormatUint(xxhash.Sum64(text), 36) }
+
+// addMember adds a string to the JSON object at the end of dst.
+func addMember(dst []byte, name, value string) []byte {
+	dst = append(dst[:len(dst)-len("}")], `,"`+name+`":`...)
+	return append(tagged.AppendString(dst, []byte(value)), '}')
+}
+
+func (d Decoder) addMismatches(dst []byte, r Record) []byte {
 	var tokens []string
 	for _, m := range d.checker.Mismatches(r.Value) {
 		tokens = append(tokens, m.Token)
@@ -91,8 +113,7 @@ func (d Decoder) AppendLine(dst []byte, r Record) []byte {
 	if tokens == nil {
 		return dst
 	}
-	dst = append(dst[:len(dst)-len("}")], `,"mismatch":`...)
-	return append(tagged.AppendString(dst, []byte(strings.Join(tokens, " "))), '}')
+	return addMember(dst, "mismatch", strings.Join(tokens, " "))
 }
 
 func appendExpires(dst []byte, deadline int64) []byte {

@@ -23,6 +23,9 @@ type Record struct {
 	Key []byte
 	storage.Record
 	Err error // a CorruptionError if the record is malformed, or is missing although an index refers to it
+
+	// Checksum is that of the exported record of which this one is a new version, or "". See Table.CheckUnchanged.
+	Checksum string
 }
 
 // readRecord returns the record with the given key, even if it has expired. It is valid until the step returns.

@@ -36,6 +36,15 @@ func (t *Table) Check(old, r Record, isKnown func(token string) bool) error {
 // CheckOmitted returns an error if r lacks a field of old, which may not exist.
 func (t *Table) CheckOmitted(old, r Record) error { return t.checker.CheckOmitted(old.Value, r.Value) }
 
+// CheckUnchanged returns an error if r comes from an export, and the stored record old exists and differs from the
+// exported one. Writing r would then revert a change.
+func (t *Table) CheckUnchanged(old, r Record) error {
+	if r.Checksum == "" || !old.Exists() || checksum(t.AppendRecord(nil, old)) == r.Checksum {
+		return nil
+	}
+	return errors.New("the record has changed since the export")
+}
+
 // prepareWrite begins a step that changes records. It calls checkWhole, creates a new table, and records the change in
 // the mark of a migration.
 func (t *Table) prepareWrite(tx *storage.Tx) error {
@@ -73,7 +82,7 @@ func (t *Table) put(tx *storage.Tx, old, r Record) error {
 }
 
 // Put stores records, whose keys must differ, and raises the counter of generated keys to counter. On a server it may
-// take several steps, so an error can leave the first records stored.
+// take several steps, so an error can leave the first records stored. Each step calls CheckUnchanged.
 func (t *Table) Put(ctx context.Context, records []Record, counter int64) error {
 	for {
 		var n int
@@ -84,6 +93,9 @@ func (t *Table) Put(ctx context.Context, records []Record, counter int64) error 
 			tx.RaiseCounter(counter)
 			n = tx.Fit(len(records))
 			for _, r := range records[:n] {
+				if err := t.CheckUnchanged(liveRecord(tx, r.Key), r); err != nil {
+					return fmt.Errorf("key %s: %w", t.AppendKey(nil, r.Key), err)
+				}
 				if err := t.put(tx, readRecord(tx, r.Key), r); err != nil {
 					return err
 				}

@@ -139,7 +139,7 @@ func layers() []row {
 		{"internal/table/storage", []string{"internal/table/layout", "internal/table/tuple", "internal/command", "internal/command/arg", "internal/command/reply",
 			"internal/ds/...", "internal/engine", "internal/engine/protected", "internal/engine/runner"}},
 		{"internal/table/tagged", []string{"internal/base/timetext", "internal/msgpack", "internal/table/layout", "internal/table/tuple"}},
-		{"internal/table/untyped", []string{"internal/table/layout", "internal/table/storage", "internal/table/tagged", "internal/table/tuple", "internal/bridge",
+		{"internal/table/untyped", []string{xxhash, "internal/table/layout", "internal/table/storage", "internal/table/tagged", "internal/table/tuple", "internal/bridge",
 			"internal/command", "internal/engine", "internal/engine/protected"}},
 		{"types/table", []string{"internal/ds/short", "internal/table/layout", "internal/table/storage", "internal/table/tuple", "internal/bridge", "internal/marshal",
 			"internal/bridge/evictable", "internal/bridge/scripterr", "internal/command", "internal/engine", "internal/msgpack",

@@ -4,14 +4,19 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
+	"net"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
 )
@@ -282,4 +287,60 @@ func TestTableFindRefusesOrFindsAmbiguousValues(t *testing.T) {
 	}
 	sh.requireOutput(2, find+`all '["1970-01-01","k"]'`, "only the last field can be a date")
 	sh.requireOutput(2, find+"kind k --from 1970-01-01", "it must begin with the fields of the value")
+}
+
+func TestTableImportDoesNotRevertLaterChanges(t *testing.T) {
+	sh := newCustomerShell(t, 3)
+	edited := strings.Replace(sh.ok("table export data customers"), `"N1"`, `"Ada"`, 1)
+	sh.inStore("data", store.Durability{}, func(s *store.Store) {
+		require.NoError(t, sh.customers(s).Set(t.Context(), 2, customer{Name: "later"}))
+	})
+	const command = "table import data customers - --allow-duplicates"
+	sh.stdin = edited
+	sh.requireOutput(3, command, "line 3: the record has changed since the export")
+	require.Equal(t, lineOf(1), sh.ok("table get data customers 1"))
+
+	sh.stdin = strings.SplitAfter(edited, "\n")[1]
+	sh.requireOutput(0, command, "1 record written")
+	require.Contains(t, sh.ok("table get data customers 2"), "later")
+
+	sh.stdin = edited
+	sh.requireOutput(0, command+" --replace", "1 record written, 2 unchanged")
+	require.Equal(t, lineOf(2), sh.ok("table get data customers 2"))
+}
+
+func TestTableImportStopsAtARecordThatChangesMeanwhile(t *testing.T) {
+	sh := newShell(t)
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	sh.addCustomers(s, 1)
+	customers := sh.customers(s)
+
+	// Only the step that writes the record has its new name among its arguments.
+	hook := &writeHook{before: "Ada", change: sync.OnceFunc(func() {
+		assert.NoError(t, customers.Set(t.Context(), 1, customer{Name: "later"}))
+	})}
+	srv := resp.NewServer(s, resp.Options{Hook: hook})
+	defer func() { _ = srv.Close() }()
+	l := must(resp.Listen("127.0.0.1:0"))
+	go func() { _ = srv.Serve(l) }()
+
+	sh.stdin = strings.Replace(sh.ok("table export "+l.Addr().String()+" customers"), `"N1"`, `"Ada"`, 1)
+	sh.requireOutput(3, "table import "+l.Addr().String()+" customers - --allow-duplicates", "has changed since the export")
+	require.Equal(t, []customer{{Name: "later"}}, must(customers.Values(t.Context(), customers.ByKey())))
+}
+
+// A writeHook calls change before each command that contains a text.
+type writeHook struct {
+	before string
+	change func()
+}
+
+func (*writeHook) Connect(net.Addr) bool { return true }
+
+func (h *writeHook) Command(c resp.Call) (v resp.Verdict) {
+	if strings.Contains(fmt.Sprintf("%s", c.Args), h.before) {
+		h.change()
+	}
+	return v
 }
