@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/minio/minio-go/v7 v7.4.1
-	github.com/residedb/reside v0.0.0-20270108081457-7e5dcb4c761d
+	github.com/residedb/reside v0.0.0-20270108103640-3ace84bc4b84
 	github.com/stretchr/testify v1.12.1
 	gopkg.in/ini.v1 v1.68.0
 )

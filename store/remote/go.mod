@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/redis/rueidis v1.0.80
-	github.com/residedb/reside v0.0.0-20270108081457-7e5dcb4c761d
+	github.com/residedb/reside v0.0.0-20270108103640-3ace84bc4b84
 	github.com/stretchr/testify v1.12.1
 )
 
