@@ -7,12 +7,16 @@ require (
 	github.com/alicebob/miniredis/v2 v2.41.0
 	github.com/bits-and-blooms/bloom/v3 v3.7.3
 	github.com/cockroachdb/pebble/v2 v2.1.7
+	github.com/fxamacker/cbor/v2 v2.10.0
+	github.com/goccy/go-json v0.12.0
 	github.com/google/btree v1.1.3
 	github.com/hashicorp/go-memdb v1.3.5
 	github.com/maypok86/otter/v2 v2.4.0
 	github.com/puzpuzpuz/xsync/v4 v4.6.0
+	github.com/redis/go-redis/v9 v9.24.1
 	github.com/residedb/reside v0.1.0
 	github.com/residedb/reside/store/miniredis v0.0.0
+	github.com/shamaton/msgpack/v3 v3.3.1
 	github.com/stretchr/testify v1.12.1
 	github.com/tidwall/btree/v2 v2.0.0
 	github.com/tidwall/buntdb v1.4.0
@@ -62,7 +66,9 @@ require (
 	github.com/tidwall/tinyqueue v0.1.1 // indirect
 	github.com/vmihailenco/msgpack/v5 v5.4.1 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
+	github.com/x448/float16 v0.8.4 // indirect
 	github.com/yuin/gopher-lua v1.1.2 // indirect
+	go.uber.org/atomic v1.12.0 // indirect
 	go.yaml.in/yaml/v3 v3.0.6 // indirect
 	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f // indirect
 	golang.org/x/sys v0.51.0 // indirect

@@ -20,6 +20,7 @@ func (p page) memoryHeadlines() []tableRow {
 	return []tableRow{
 		{"Read a string among 200,000", p.handles(strs, "get, hit", 1)},
 		{"Overwrite a string, 4 goroutines", p.handles(strs, "set existing", 4)},
+		{"Read a struct of 300 bytes (CPU)", operationOf(p[ofStructs], opGetStruct, cpuUnit)},
 		{"Add to a full `types.Cache`", p.handles(cache, "set and evict", 1)},
 		{"Add 200 bytes with a TTL to a full LRU store (CPU)", operationOf(p[ofEveryday], opEvictingSet, cpuUnit)},
 		{"Insert a record with two indexes (CPU)", operationOf(records, opInsertRecord, cpuUnit)},
@@ -35,6 +36,7 @@ func (p page) memoryHeadlines() []tableRow {
 func (p page) directoryHeadlines() []tableRow {
 	records := p[ofDurableRecords]
 	return []tableRow{
+		{"GET through go-redis, 16 goroutines", operationOf(p[ofDial], opClientGet, wallUnit)},
 		{"Insert a record with two indexes (CPU)", operationOf(records, opInsertRecord, cpuUnit)},
 		{"Get a record by key (CPU)", operationOf(records, opGetRecord, cpuUnit)},
 		{"Read ten records by an index (CPU)", operationOf(records, opPageRecords, cpuUnit)},
@@ -49,7 +51,9 @@ func (p page) directoryHeadlines() []tableRow {
 
 // bestPeer returns the best of the peers that were measured for the row, or "" if there is none.
 func (h tableRow) bestPeer() string {
-	others := []string{fastcachePeer, memdbPeer, pebblePeer, redisPeer, boltPeer, sqliteCgo, sqlitePureGo}
+	others := []string{
+		fastcachePeer, memdbPeer, pebblePeer, redisPeer, boltPeer, sqliteCgo, sqlitePureGo, msgpackPeer, cborPeer, jsonPeer,
+	}
 	return h.best(slices.Concat(handlePeers(), noCopyPeers(), others))
 }
 

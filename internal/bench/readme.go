@@ -26,6 +26,9 @@ const (
 	ofEveryday = "everyday"
 	ofPauses   = "pauses"  // calls beside slow calls
 	ofRecords  = "records" // package types/table, in memory
+	ofStructs  = "structs"
+	ofDial     = "dial" // go-redis in the process
+	ofFake     = "fake"
 
 	ofDurableRecords = "sqlite" // package types/table, in a directory
 )
@@ -42,7 +45,10 @@ type page map[string]results
 // readStored reads the results files in dir.
 func readStored(dir string) (page, error) {
 	p := page{}
-	names := []string{ofHandles, ofServers, ofMemory, ofGC, ofDurables, ofEveryday, ofPauses, ofRecords, ofDurableRecords}
+	names := []string{
+		ofHandles, ofServers, ofMemory, ofGC, ofDurables, ofEveryday, ofPauses, ofRecords, ofDurableRecords,
+		ofStructs, ofDial, ofFake,
+	}
 	for _, name := range names {
 		r, err := readResults(filepath.Join(dir, name+".txt"))
 		if err != nil {
@@ -101,6 +107,12 @@ func part(name string, r results) string {
 		body = recordsTable(r)
 	case ofDurableRecords:
 		body = durableRecordsTable(r)
+	case ofStructs:
+		body = structSuite().table(r)
+	case ofDial:
+		body = dialSuite().table(r)
+	case ofFake:
+		body = fakeSuite().table(r)
 	}
 	return r.caption(name) + body
 }

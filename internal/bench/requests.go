@@ -48,6 +48,15 @@ const (
 	geoMembers = 100_000
 )
 
+// Names of the requests with large replies.
+const (
+	listRange   = "LRANGE of 100"
+	wholeHash   = "HGETALL of 100"
+	sortedRange = "ZRANGE of 100 with scores"
+	manyStrings = "MGET of 100"
+	largeString = "GET of 10 KB"
+)
+
 // requests returns all request kinds. The order matters: RPOP consumes the elements of LPUSH, XREADGROUP reads the
 // entries of XADD, and XACK acknowledges them.
 func requests() []request {
@@ -57,7 +66,11 @@ func requests() []request {
 	}
 	return slices.Concat(builtIn, withHotKey(builtIn), []request{
 		{name: "MSET"},
-		{name: "LRANGE_100", command: "LRANGE mylist 0 99", before: fillList},
+		{name: listRange, command: "LRANGE mylist 0 99", before: fillList, divisor: 5},
+		{name: wholeHash, command: "HGETALL fields", before: fillHundreds, divisor: 10},
+		{name: sortedRange, command: "ZRANGE scores 0 99 WITHSCORES", before: fillHundreds, divisor: 10},
+		{name: manyStrings, command: "MGET " + strings.Join(hundredNames(), " "), before: fillHundreds, divisor: 10},
+		{name: largeString, command: "GET large", before: fillLarge, divisor: 5},
 		{name: "XADD", command: "XADD stream 0-* temperature " + random},
 		{name: "XREADGROUP", command: "XREADGROUP GROUP group worker COUNT 1 STREAMS stream >", needs: "XADD",
 			before: func() [][]string { return [][]string{strings.Fields("XGROUP CREATE stream group 0")} }},
@@ -141,7 +154,7 @@ func scripted(name string, share int, source string) request {
 	}
 }
 
-// fillList returns the commands that create the list for LRANGE_100. By default redis-benchmark would push one
+// fillList returns the commands that create the list for LRANGE. By default redis-benchmark would push one
 // element per request, which takes longer than the test itself.
 func fillList() [][]string {
 	push := []string{"RPUSH", "mylist"}
@@ -150,6 +163,29 @@ func fillList() [][]string {
 	}
 	return [][]string{{"DEL", "mylist"}, push}
 }
+
+// hundredNames returns the keys, fields and members of fillHundreds.
+func hundredNames() (names []string) {
+	for i := range replyElements {
+		names = append(names, fmt.Sprintf("member:%09d", i))
+	}
+	return names
+}
+
+// fillHundreds returns the commands that create 100 strings, and a hash and a sorted set of that size.
+func fillHundreds() (all [][]string) {
+	const value = "0123456789abcdef"
+	for i, name := range hundredNames() {
+		score := strconv.FormatFloat(1.5*float64(i), 'f', -1, 64)
+		all = append(all, []string{"SET", name, value})
+		all = append(all, []string{"HSET", "fields", name, value})
+		all = append(all, []string{"ZADD", "scores", score, name})
+	}
+	return all
+}
+
+// fillLarge returns the command that creates a string of 10 KB.
+func fillLarge() [][]string { return [][]string{{"SET", "large", strings.Repeat("x", 10_000)}} }
 
 // fillGeo returns GEOADD commands that scatter members over 1100 by 800 km, so that a 5 km radius contains about
 // ten.

@@ -215,7 +215,8 @@ func TestServerTable(t *testing.T) {
 		t.Skip("measures for minutes; run with -table")
 	}
 	list := startServers(t)
-	only := selectedRows("SET", "GET", "ZADD", "XADD", lockScript, slidingWindowScript)
+	only := selectedRows("SET", "GET", "ZADD", "XADD", lockScript, slidingWindowScript,
+		listRange, wholeHash, sortedRange, manyStrings, largeString)
 	var duels []serverComparison
 	var r results
 	for _, pipeline := range selectedDepths(t) {
