@@ -59,7 +59,7 @@ func (w *Writer) Connect(ctx context.Context, position int64) error {
 	case m.displaced:
 		return fmt.Errorf("%w when this one last looked, and cannot be checked now: %w", ErrConflict, err)
 	case !isOwner:
-		return fmt.Errorf("the directory is a copy, or another store has opened its backup, so it must reach that: %w", err)
+		return fmt.Errorf("the directory may be a copy, or another store has opened its backup, so it must reach that: %w", err)
 	}
 	w.progress.setUploadErr(err)
 	w.log.Emit("backup open", slog.LevelError, "cannot reach the backup: the store opens, and keeps trying", "error", err)
@@ -116,7 +116,7 @@ func (w *Writer) resume(ctx context.Context, v *watch) error {
 		return claim, nil
 	})
 	if errors.As(err, new(*InUseError)) && ctx.Err() == nil {
-		return fmt.Errorf("%w, or this one is a copy: %w", ErrConflict, err)
+		return fmt.Errorf("%w, or this one may be a copy: %w", ErrConflict, err)
 	}
 	if err != nil || w.head.Sequence > 1 {
 		return err

@@ -36,7 +36,7 @@ var (
 func mismatch(head *Entry, position int64) error {
 	return fmt.Errorf("%w, or this one has lost writes or its file %s: the backup ends at position %d and %s, and the "+
 		"directory was opened at position %d; to keep the directory's data, choose an empty bucket or prefix; to "+
-		"restore the backup's data instead, move the directory away",
+		"restore the backup's data instead, without the writes that only the directory has, move the directory away",
 		ErrConflict, MarkerName, head.Position, formatTime(head.Clock), position)
 }
 

@@ -79,7 +79,7 @@ func readMarker(dir vfs.FS) (marker, error) {
 	}
 
 	var m marker
-	closest := sameVolume // for a file without a fingerprint
+	closest := unrelated // a file without a fingerprint may be the copy of a running store's
 	for line := range strings.Lines(string(text)) {
 		var k mark
 		n, _ := fmt.Sscan(line, &k.sequence, &k.id, &k.writer, &k.position, &k.history, &k.relation)

@@ -85,7 +85,7 @@
 // share their first half, which identifies the claims that the file no longer lists.
 //
 // The first line is "reside backup 1", and unknown lines are ignored. The line "file" has the inode number and the
-// creation time of the file itself, and numbers for the boot and the device, which reveal a copy. The line "displaced"
-// records a conflict. Each other line has an entry's sequence number, ID, writer, position and history ID, and then 0,
-// or 1 if the volume has moved since, or 2 if the files have been copied.
+// creation time of the file itself, and numbers for the boot and the device, which reveal a copy. A file without that
+// line counts as a copy. The line "displaced" records a conflict. Each other line has an entry's sequence number, ID,
+// writer, position and history ID, and then 0, or 1 if the volume has moved since, or 2 if the files have been copied.
 package bucket

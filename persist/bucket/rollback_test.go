@@ -39,9 +39,10 @@ func TestUpgradeAndRollback(t *testing.T) {
 	run("go", "build", "-trimpath", "-o", filepath.Join(root, "new"), "./testdata/counter")
 
 	for i, step := range []string{
-		"old a", "new a -offset 25h", "old a -offset 50h -crash", "new a -offset 50h -crash", "old a -offset 50h",
-		"new b -offset 8760h", "new b -offset 75h -takeover -crash", "old c -offset 100h -takeover -crash",
-		"new d -offset 125h -takeover", "old e -offset 400h", "new e -offset 425h", "new e -offset 700h", "old f -offset 700h",
+		"old a", "new a -offset 25h", "old a -offset 50h -crash", "new a -offset 50h -takeover -crash",
+		"old a -offset 50h", "new b -offset 8760h", "new b -offset 75h -takeover -crash",
+		"old c -offset 100h -takeover -crash", "new d -offset 125h -takeover", "old e -offset 400h",
+		"new e -offset 425h", "new e -offset 700h", "old f -offset 700h",
 	} {
 		words := strings.Fields(step)
 		args := []string{filepath.Join(root, words[0]), "-dir", filepath.Join(root, words[1]), "-bucket", to}

@@ -36,7 +36,7 @@ func TestCopyNeedsTakeOver(t *testing.T) {
 
 		conn.always(refused)
 		_, err := openIn(t.Context(), copyFiles(t, disk), withTakeOver(options(conn)))
-		require.ErrorContains(t, err, "the directory is a copy")
+		require.ErrorContains(t, err, "the directory may be a copy")
 
 		successor := open(t, copied, withTakeOver(options(conn.cloud)))
 		upload(t, successor, "a", "2")
@@ -66,24 +66,66 @@ func TestCrashedDirectoryNeedsNoTakeOver(t *testing.T) {
 	})
 }
 
-func TestMarkerWithoutFingerprintIsContinued(t *testing.T) {
+// withoutFingerprint returns a copy of disk whose marker has the format of release e8c63f24.
+func withoutFingerprint(t *testing.T, disk *vfs.Mem) *vfs.Mem {
+	copied := copyFiles(t, disk)
+	f, err := copied.Open(backup.MarkerName)
+	require.NoError(t, err)
+	text, err := io.ReadAll(f)
+	require.NoError(t, err)
+	require.NoError(t, f.Truncate(0))
+	_, err = f.Write(regexp.MustCompile(`(?m)^file .*\n| 0$`).ReplaceAll(text, nil))
+	require.NoError(t, err)
+	require.NoError(t, f.Close())
+	return copied
+}
+
+func TestMarkerWithoutFingerprintDoesNotDisplaceIdleStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, disk := newCloud(), vfs.NewMem()
+		original := open(t, disk, options(c))
+		upload(t, original, "a", "1")
+
+		_, err := openIn(t.Context(), withoutFingerprint(t, disk), options(c))
+		require.ErrorIs(t, err, persist.ErrLocked)
+		require.ErrorContains(t, err, "TakeOver")
+
+		upload(t, original, "a", "2")
+		requireBackup(t, c, original)
+	})
+}
+
+func TestMarkerWithoutFingerprintContinuesClosedBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, disk := newCloud(), vfs.NewMem()
+		original := open(t, disk, options(c))
+		upload(t, original, "a", "1")
+		require.NoError(t, original.Close())
+
+		s := open(t, withoutFingerprint(t, disk), options(c))
+		upload(t, s, "a", "2")
+		requireBackup(t, c, s)
+	})
+}
+
+func TestMarkerWithoutFingerprintKeepsWritesInTakeOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn, disk := newCloud().connect(), vfs.NewMem()
-		upload(t, open(t, disk, options(conn)), "a", "1")
+		original := open(t, disk, options(conn))
+		upload(t, original, "a", "1")
 		conn.always(refused)
-		disk = disk.Kill()
+		set(t, original, "not uploaded", "1")
+		disk = withoutFingerprint(t, disk.Kill())
 
-		f, err := disk.Open(backup.MarkerName)
-		require.NoError(t, err)
-		text, err := io.ReadAll(f)
-		require.NoError(t, err)
-		require.NoError(t, f.Truncate(0))
-		_, err = f.Write(regexp.MustCompile(`(?m)^file .*\n| 0$`).ReplaceAll(text, nil))
-		require.NoError(t, err)
-		require.NoError(t, f.Close())
+		// The operator learns from this failure that the option is needed.
+		_, err := openIn(t.Context(), disk, options(conn.cloud))
+		require.ErrorIs(t, err, persist.ErrLocked)
 
-		s := open(t, disk, options(conn.cloud))
-		upload(t, s, "a", "2")
+		s := open(t, disk, withTakeOver(options(conn.cloud)))
+		found, err := s.Exists(t.Context(), "not uploaded")
+		require.NoError(t, err)
+		require.EqualValues(t, 1, found)
+		require.NoError(t, s.SyncBackup(t.Context()))
 		requireBackup(t, conn.cloud, s)
 	})
 }
