@@ -178,8 +178,8 @@ func (d serverComparison) slow() (broken []string) {
 // in parentheses, and the CPU time of Reside and redis-server.
 func serverTable(duels []serverComparison) string {
 	var b strings.Builder
-	b.WriteString("| Command | Pipeline depth | Reside | redis-server | Valkey 8.1 | No-op server | Reside CPU | redis-server CPU |\n" +
-		"|---|---|---|---|---|---|---|---|\n")
+	b.WriteString("| Command | Pipeline depth | Reside | redis-server | Valkey 8.1 | Reside CPU | redis-server CPU |\n" +
+		"|---|---|---|---|---|---|---|\n")
 	for _, d := range duels {
 		for _, test := range d.tests {
 			if len(d.speed[resideServer][test]) == 0 { // added after the results were stored
@@ -188,9 +188,8 @@ func serverTable(duels []serverComparison) string {
 			speed := func(i int) string { return inThousands(median(d.speed[i][test])) }
 			cpu := func(i int) string { return figure("%.2f", median(d.spent[i][test])*1e6) }
 			beside := func(i int) string { return speed(i) + figure(" (%.2f)", d.ratio(test, i)) }
-			fmt.Fprintf(&b, "| %s | %d | %s | %s | %s | %s | %s | %s |\n", label(test), d.pipeline, speed(resideServer),
-				beside(redisServer), beside(valkeyServer), beside(bareServer),
-				cpu(resideServer), cpu(redisServer))
+			fmt.Fprintf(&b, "| %s | %d | %s | %s | %s | %s | %s |\n", label(test), d.pipeline, speed(resideServer),
+				beside(redisServer), beside(valkeyServer), cpu(resideServer), cpu(redisServer))
 		}
 	}
 	return b.String()

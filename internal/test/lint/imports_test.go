@@ -172,7 +172,7 @@ func layers() []row {
 			"store/remote", "store/cluster/...", "store/debug", "persist/...", "replicate/...", "*"}},
 		{"internal/test/interop/peer", []string{"types", "types/limiter", "types/lock", "types/queue", "store", "store/remote"}},
 		{"internal/test/interop/...", []string{"types", "types/table", "store", "store/resp", "store/redistest", "store/remote", "internal/test/oracle", "*"}},
-		{"internal/bench/...", []string{"types", "types/limiter", "types/table", "store", "store/resp", "store/redistest", "store/miniredis", "persist/...", "internal/...", "*"}}, // a separate module; imports the peers and the measured packages
+		{"internal/bench/...", []string{"types", "types/limiter", "types/table", "store", "store/resp", "store/redistest", "store/miniredis/...", "persist/...", "internal/...", "*"}}, // a separate module; imports the peers and the measured packages
 	}
 }
 
