@@ -36,12 +36,12 @@ func install(t *testing.T, plane *controlPlane, name string, w workload, workers
 	n := &namespace{t: t, plane: plane, name: name, workload: w, zones: map[string]string{}}
 	n.openLog()
 	n.provision(workers)
-	n.apply(manualBlock(t, "yaml", 0))
+	n.apply(readManifest(t, "service"))
 	n.kubelet = startKubelet(t, plane, name, n.log)
 	if w == cache {
 		n.touch(cacheFile)
 	}
-	n.apply(manualBlock(t, "yaml", w.manifest))
+	n.apply(readManifest(t, w.kind))
 	await(t, "the first install to finish", n.checkRollout)
 	n.client = startClient(t, n.kubelet)
 	n.settle()

@@ -168,7 +168,7 @@ func crashEverywhere(n *namespace, image string) {
 // rollBack runs the manual's commands. After the first, it waits until a node logs advice, which may be empty.
 func rollBack(n *namespace, advice string) {
 	offset := len(n.readLog())
-	for i, command := range strings.Split(manualBlock(n.t, "sh", n.workload.rollback), "\n") {
+	for i, command := range strings.Split(manualCommands(n.t, n.workload.rollback), "\n") {
 		n.kubectl("%s", strings.TrimPrefix(command, "kubectl "))
 		if i == 0 {
 			n.awaitLog(offset, advice)
