@@ -27,14 +27,26 @@
 // nothing, and the caller must run the op instead. Its accessTime parameter is the Unix time in seconds to record
 // as the key's last access; 0 leaves that time unchanged.
 //
+// To add one, put it next to its op, as HSetFast is in hash.go:
+//
+//  1. Lock the collection with Engine.Acquire or Engine.AcquireWrite, which decline if a fast path is not allowed.
+//     Strings have their own methods, such as Engine.SetFast. Leave every error to the op.
+//  2. In a write, defer the returned guard's Guard method, so that a panic releases the lock, and call Record with each
+//     effect. Copy any result, call Release, and pass the position that it returns to Engine.AwaitCommit.
+//  3. Attach the fast path to the definition with withFastPath. If the result aliases the engine's memory, use
+//     withFastReply, which only the server calls; the handle must then try the fast path itself, as in
+//     types/hash_fastpath.go.
+//  4. Run the tests of internal/test/commands and types, which compare fast paths with ops, and measure the speedup.
+//
 // # Remote forms
 //
 // If a [Target] has a [Remote], the same definition encodes the arguments, sends the command to a server, and
 // decodes the reply with its codec. Where the typed API needs more than one Redis command provides, the argument
 // struct has a remote method, which sends several commands or a Lua script instead.
 //
-// # Adding a command
+// A codec without Get makes the call fail with store.ErrRemote, so write it for every new codec. Inside a remote
+// Update, the op runs on a downloaded copy of the whole key, unless store/remote/internal/txn handles the command. That
+// package matches command names and argument positions, so update it when you change a remote method.
 //
-// Write its test script in testdata. Then write the argument struct with its walk method, the op and the
-// definition, and add the definition to its family's list, such as stringDefs.
+// CONTRIBUTING.md has the steps for adding a command.
 package command

@@ -74,12 +74,55 @@
 // A mutator that returns an error has changed nothing. An op that calls several mutators must either make every
 // check before the first change, or begin the transaction with undo.
 //
+// # Adding a mutator
+//
+// Put the mutator in its type's file, such as type_hash.go. Between its two halves, it logs the inverse of its change
+// if needsUndo reports true. The inverse of a frequent change is an undoRecord without a closure, which does not
+// allocate. If tables use the mutator, it must also describe its change to the key's history; see history.go.
+//
+// An effect must be small and deterministic: it holds absolute expiration times instead of TTLs, the members that a
+// random command picked, and final values instead of increments. If no existing effect describes the change, add one:
+//
+//  1. Declare it in internal/effect/op.go, with a number that no effect has ever had, a name, and a description of its
+//     operands.
+//  2. Add it to the operations in the type's file, with its operand counts, how it is applied, and its keyspace event.
+//  3. Translate it to Redis commands for replicas, in the type's file in internal/repl/propagate.
+//  4. Test the change, its rollback and its replay.
+//  5. Give it a feature level in internal/effect/level.go, so that a cluster does not use it while it has older nodes.
+//     Raise MaxLevel if that level has been released, list the effect in opLevels (or a type in kindLevels), and update
+//     TestNewEffectsAndKindsHaveNewLevel. Call RequireFeatureLevel before the first change: in the mutator, as
+//     listInsert does, and in an op that calls several mutators. A fast path must not record an effect above the level
+//     of its value. New state in an existing type needs a new effect in snapshots too.
+//  6. Say in CHANGELOG.md that older versions cannot read a log that contains the effect.
+//
 // # Data types
 //
 // A data type is one value in the table in type.go, and one file. The file defines how a value is built, read,
 // copied and shared, its lookups and mutators, and how its effects are applied. Everything else (snapshots,
 // recovery, forks, digests, COPY, rollback, events) goes through that table. The data structures themselves know
 // nothing of the engine, and live in packages below internal/ds.
+//
+// # Adding a data type
+//
+// The file type_example_test.go defines a complete type for tests. For a real one:
+//
+//  1. Write the container below internal/ds: single-threaded, with no lock, clock or log. It must keep track of its
+//     size in bytes. If a change converts it to another encoding, a rollback must be able to convert it back. A scan
+//     must return every element that exists throughout the scan exactly once, even if the encoding changes. Test it
+//     against a simple model with random operations.
+//  2. Number the type in internal/effect/op.go; its 16 effect numbers start at 16 times its own. Implement
+//     collectionType and the mutators in a new type_ file, give the type a feature level, and list it in type.go.
+//  3. Add its commands, a Type constant in store/keyspace_scan.go, and a handle like the others in package types. Its
+//     iterators must hold no lock while the loop body runs.
+//  4. Run the short tests of this package, persist/persisttest and internal/test/interop/datatypes. TestEveryType takes
+//     the type through files, replication, dumps, the debug page, the fakes and remote transactions. Each failure names
+//     the code to extend.
+//  5. Compare it with Redis: its RDB encoding in internal/persist/rdbfile/golden_test.go and
+//     internal/test/exchange/both_ways_test.go, and its DEBUG DIGEST. Add cases to internal/test/interop,
+//     internal/bench and internal/test/commands/metamorphic_test.go.
+//
+// If Redis has the type in a module, also list it in Kind.IsModule, and remove its commands from
+// internal/command/replay/omit/commands.go.
 //
 // # Memory layout
 //

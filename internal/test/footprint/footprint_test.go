@@ -36,7 +36,7 @@ func functions(t *testing.T, archive string) []string {
 }
 
 // TestFunctionsInUserPackages limits the code that is compiled again after each edit of a user's package. A function
-// costs about a millisecond. CONTRIBUTING.md explains how to avoid them.
+// costs about a millisecond. The package comment explains how to avoid them.
 func TestFunctionsInUserPackages(t *testing.T) {
 	commandLayer := regexp.MustCompile(`internal/command\.(Do|Value)\w*\[`)
 	for name, limit := range map[string]int{
