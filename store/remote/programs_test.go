@@ -32,8 +32,8 @@ func TestExamplesRunWithRemoteConstructor(t *testing.T) {
 	text := regexp.MustCompile("(?s)```go\n(.*?)```").FindSubmatch(must(os.ReadFile("../../README.md")))[1]
 	require.NoError(t, os.WriteFile(first, text, 0o600))
 	program := build(t, first, remoteOverlay(t, first, addr))
-	require.Equal(t, "[{1 {ada tea}}] <nil>\n", output(program))
-	require.Equal(t, "[{2 {ada tea}} {1 {ada tea}}] <nil>\n", output(program))
+	require.Equal(t, "<nil>\n2 <nil>\n1 <nil>\n10 <nil>\ntrue <nil>\n{Ada} true <nil>\n", output(program))
+	require.Equal(t, "<nil>\n4 <nil>\n0 <nil>\n20 <nil>\nfalse <nil>\n{Ada} true <nil>\n", output(program))
 
 	const quickstart, cache = "../../examples/quickstart", "../../examples/cache"
 	require.Equal(t, output(build(t, quickstart, "-overlay=")), output(build(t, quickstart, remoteOverlay(t, quickstart+"/main.go", addr))))
@@ -52,7 +52,7 @@ func TestExamplesRunWithRemoteConstructor(t *testing.T) {
 		require.Equal(t, http.StatusOK, answer.StatusCode)
 		require.Equal(t, missed, answer.Header.Get("X-Cache") == "miss")
 	}
-	require.Subset(t, must(s.Keys(t.Context(), "*")), []string{"{shop}:queue:{shipping}:ready", "busiest"})
+	require.Subset(t, must(s.Keys(t.Context(), "*")), []string{"scores", "busiest"})
 }
 
 // remoteOverlay returns a go build -overlay flag that makes file import package remote and call its constructors

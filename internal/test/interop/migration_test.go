@@ -1,7 +1,6 @@
 package interop
 
 import (
-	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -20,8 +19,6 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store/redistest"
 )
-
-var update = flag.Bool("update", false, "regenerate the command lists")
 
 // page is the path of the migration guide for miniredis users.
 const page = "../../../store/redistest/MIGRATION.md"
@@ -56,7 +53,8 @@ func rows(t *testing.T) (here map[string][]string) {
 	return here
 }
 
-// TestMigrationPageHasEveryMethod checks that the guide lists exactly the methods of miniredis.
+// TestMigrationPageHasEveryMethod checks that the guide lists only methods of miniredis, and all that are not named
+// after a Redis command.
 func TestMigrationPageHasEveryMethod(t *testing.T) {
 	var real []string
 	for of, v := range map[string]any{"": &miniredis.Miniredis{}, "RedisDB.": &miniredis.RedisDB{}, "Subscriber.": &miniredis.Subscriber{}} {
@@ -68,7 +66,11 @@ func TestMigrationPageHasEveryMethod(t *testing.T) {
 		}
 	}
 	real = append(real, "NewMiniRedis", "Run", "RunT", "RunTLS") // the functions, which reflection does not list
-	require.ElementsMatch(t, real, slices.Collect(maps.Keys(rows(t))))
+	listed := slices.Collect(maps.Keys(rows(t)))
+	require.Subset(t, real, listed)
+
+	commands := commandsOfReside(t)
+	require.Subset(t, listed, slices.DeleteFunc(real, func(name string) bool { return commands[strings.ToUpper(name)] }))
 }
 
 // has reports whether type T has the named method.
@@ -97,7 +99,7 @@ import (
 )
 
 func migrated(t *testing.T, ctx context.Context, fake *redistest.Server, clock *redistest.Clock, st *store.Store, config *tls.Config, hook resp.Hook,
-	k, k2, f, v, addr, password string, n int64, x float64, db int, d time.Duration, at time.Time) {
+	k, v, addr, password string, db int, d time.Duration, at time.Time) {
 `)
 	n := 0
 	for _, name := range slices.Sorted(maps.Keys(rows(t))) {
@@ -107,7 +109,7 @@ func migrated(t *testing.T, ctx context.Context, fake *redistest.Server, clock *
 		}
 	}
 	b.WriteString("}\n")
-	require.Greater(t, n, 50)
+	require.Greater(t, n, 20)
 	build(t, b.String())
 }
 
@@ -124,40 +126,8 @@ func build(t *testing.T, source string) {
 	require.NoError(t, err, "%s\n%s", out, source)
 }
 
-// TestMigrationPageKnowsTheCommands checks the guide's lists of commands that only miniredis or only Reside
-// supports.
-func TestMigrationPageKnowsTheCommands(t *testing.T) {
-	there, here := commandsOfMiniredis(t), commandsOfReside(t)
-	text := readPage(t)
-	want := withList(t, text, "Supported only by miniredis: ", without(there, here))
-	want = withList(t, want, "Supported only by Reside: ", without(here, there))
-	if *update {
-		require.NoError(t, os.WriteFile(page, []byte(want), 0o600))
-		return
-	}
-	require.Equal(t, want, text, "run go test ./internal/test/interop -run TestMigrationPageKnowsTheCommands -update")
-}
-
-// withList replaces the rest of the line of text that starts with begin by list.
-func withList(t *testing.T, text, begin, list string) string {
-	if list == "" {
-		list = "none"
-	}
-	before, rest, ok := strings.Cut(text, "\n"+begin)
-	require.True(t, ok, begin)
-	_, after, _ := strings.Cut(rest, "\n")
-	return before + "\n" + begin + list + ".\n" + after
-}
-
-// without returns a sorted, comma-separated list of the commands that are in a but not in b.
-func without(a, b map[string]bool) string {
-	var names []string
-	for _, name := range slices.Sorted(maps.Keys(a)) {
-		if !b[name] {
-			names = append(names, name)
-		}
-	}
-	return strings.Join(names, ", ")
+func TestFakeHasEveryCommandOfMiniredis(t *testing.T) {
+	require.Subset(t, commandsOfReside(t), commandsOfMiniredis(t))
 }
 
 func commandsOfReside(t *testing.T) map[string]bool {

@@ -17,15 +17,16 @@ import (
 
 var update = flag.Bool("update", false, "regenerate the command lists and the tutorial's program")
 
-// commandPage is the document that lists the supported commands.
+// commandPage is the document that lists the newer commands.
 const commandPage = "store/resp/README.md"
 
-// TestCommandPage checks the list against COMMAND DOCS of Reside and redis-server.
+// TestCommandPage checks that the page lists the commands that Reside has and redis-server 7.0 lacks.
 func TestCommandPage(t *testing.T) {
 	here := commandGroups(t, redistest.New(t, redistest.Options{}).Addr())
-	missing := commandGroups(t, oracle.StartRedis(t))
-	maps.DeleteFunc(missing, func(name, _ string) bool { return here[name] != "" })
-	require.Empty(t, missing, "the page says that every command of Redis is supported")
+	for name := range commandGroups(t, oracle.StartRedis(t)) {
+		require.Contains(t, here, name, "the page says that every command of Redis is supported")
+		delete(here, name)
+	}
 	text := readFile(t, commandPage)
 	want := replaceSection(t, text, "commands", commandTable(here))
 	if *update {

@@ -22,34 +22,25 @@ func TestFirstProgram(t *testing.T) {
 	text := readFile(t, "README.md")
 	run := userDirectory(t, "main.go", goCode.FindStringSubmatch(text)[1])
 	_, installation, _ := strings.Cut(text, "\n## Installation\n")
-	require.Equal(t, "[{1 {ada tea}}] <nil>\n", run(shellCode.FindStringSubmatch(installation)[1]))
-	require.Equal(t, "[{2 {ada tea}} {1 {ada tea}}] <nil>\n", run("go run ."), "expected the first run's order to persist")
+	require.Contains(t, run(shellCode.FindStringSubmatch(installation)[1]), "\n2 <nil>\n1 <nil>\n10 <nil>\n")
+	require.Contains(t, run("go run ."), "\n4 <nil>\n0 <nil>\n20 <nil>\n", "expected the first run's data to persist")
 }
 
-// TestBasicTypes runs the README's first lines of code, which are not a complete program.
-func TestBasicTypes(t *testing.T) {
-	lines := regexp.MustCompile(`(?m)(^    .*\n)+`).FindString(readFile(t, "README.md"))
+// TestFirstProgramContinued adds the README's indented lines of code to its first program, and runs that.
+func TestFirstProgramContinued(t *testing.T) {
 	testenv.SkipShort(t, "runs the go command")
-	runProgram(t, `package main
+	text := readFile(t, "README.md")
+	lines := regexp.MustCompile(`(?m)^    .*\n`).FindAllString(text, -1)
+	require.NotEmpty(t, lines)
 
-import (
-	"context"
-	"fmt"
-	"time"
-
-	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types"
-)
-
-type User struct{ Name string }
-
-func main() {
-	ctx := context.Background()
-	ada := User{"Ada"}
-`+lines+`
-	fmt.Println(s.Len(ctx)) // 5 <nil>
-}
-`)
+	first := goCode.FindStringSubmatch(text)[1]
+	first = strings.Replace(first, "import (\n", `import (
+	"github.com/redis/go-redis/v9"
+	"github.com/residedb/reside/store/resp"
+	"github.com/residedb/reside/types/queue"
+	"github.com/residedb/reside/types/table"
+`, 1)
+	runProgram(t, strings.TrimSuffix(first, "}\n")+strings.Join(lines, "")+"}\n")
 }
 
 // TestReplaceMiniredis follows the instructions of store/miniredis in a module that requires the original. The

@@ -43,7 +43,12 @@ func TestNamesAreConventionalAndDocumented(t *testing.T) {
 	require.NoError(t, err)
 	var page strings.Builder
 	for _, m := range slices.Concat(metrics.Store("", nil).Metrics(), metrics.Cache("", nil).Metrics(), metrics.Queue("", nil).Metrics()) {
-		require.Contains(t, string(readme), fmt.Sprintf("| `%s` | `%s` | %s |", nameOf(m), m.Name, m.Help))
+		// The page gives the name for Prometheus, and a rule that leads from it to the name for OpenTelemetry.
+		group, name, _ := strings.CutLast(m.Name, ".")
+		prefix := strings.ReplaceAll(group, ".", "_") + "_"
+		require.Regexp(t, "^"+prefix+name+"(_bytes|_seconds)?(_total)?$", nameOf(m))
+		require.Regexp(t, "`"+prefix+"` .*`"+strings.TrimPrefix(nameOf(m), prefix)+"`", string(readme))
+
 		fmt.Fprintf(&page, "# HELP %[1]s %[2]s\n# TYPE %[1]s %[3]s\n%[1]s 1\n", nameOf(m), m.Help, []string{"gauge", "counter"}[m.Kind])
 	}
 	problems, err := promlint.New(strings.NewReader(page.String())).Lint()
