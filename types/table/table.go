@@ -299,8 +299,8 @@ func (t *Table[K, V]) ReserveIDs(ctx context.Context, last K) error {
 // should have no other effects. After 30 seconds of such conflicts, Update returns store.ErrChanged.
 //
 // With MessagePack or JSON, Update keeps the stored fields that V lacks, such as those of a later release of the
-// program, also in nested structs. An element of a slice keeps them only if it is unchanged. Update erases a field that
-// V omits with the tag "-".
+// program, also in nested structs. An element of a slice keeps them only if it is unchanged, and no equal element was
+// changed or removed. Update erases a field that V omits with the tag "-".
 func (t *Table[K, V]) Update(ctx context.Context, key K, change func(record *V) error) error {
 	return updateRecord(ctx, t, key, update{}, func(record *V, _ bool) error { return change(record) })
 }

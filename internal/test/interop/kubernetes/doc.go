@@ -1,5 +1,5 @@
-// Package kubernetes tests the manifests and commands in store/cluster/OPERATIONS.md on a real Kubernetes control
-// plane. It has only tests, which need Linux.
+// Package kubernetes tests the manifests in examples/cluster/kubernetes and the commands in store/cluster/OPERATIONS.md
+// on a real Kubernetes control plane. It has only tests, which need Linux.
 //
 // They are skipped unless the flag -kubernetes names a directory with etcd, kube-apiserver, kube-controller-manager,
 // kube-scheduler and kubectl. ".ci/run -full kubernetes" installs these programs and runs all scenarios. A pattern
