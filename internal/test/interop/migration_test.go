@@ -99,7 +99,7 @@ import (
 )
 
 func migrated(t *testing.T, ctx context.Context, fake *redistest.Server, clock *redistest.Clock, st *store.Store, config *tls.Config, hook resp.Hook,
-	k, v, addr, password string, db int, d time.Duration, at time.Time) {
+	k, dst, v, addr, password string, db int, d time.Duration, at time.Time) {
 `)
 	n := 0
 	for _, name := range slices.Sorted(maps.Keys(rows(t))) {
