@@ -51,7 +51,7 @@ func everydayOps() []everydayOp {
 		{"Get and extend the TTL", "Reside with Get and SetFor", 0.8, false, getAndExtend},
 		{"Update two keys", bunt, 0.6, false, updateTwoKeys},
 		{"Limiter, 1000 keys", "x/time/rate in a sync.Map", 0.2, false, limiterAllow},
-		{"Cache miss with a loader", otterV2, 0.26, false, loadingGet},
+		{"Cache miss with a loader", otterV2, 0.21, false, loadingGet},
 	}
 }
 

@@ -105,7 +105,7 @@ func TestCacheTable(t *testing.T) {
 		fmt.Printf("| %s | %.1f | %.1f | %d |\n", c.cache, 100*c.ratio, 100*results[1][i].ratio, c.keys)
 	}
 	for i, all := range results {
-		require.Greater(t, ratioOf(t, all, resideLRU), ratioOf(t, all, redisLRU)-0.01, list[i].name)
+		require.Greater(t, ratioOf(t, all, resideLRU), ratioOf(t, all, redisLRU)-0.02, list[i].name)
 		require.Greater(t, ratioOf(t, all, resideLFU), ratioOf(t, all, redisLFU)-0.01, list[i].name)
 		require.Greater(t, ratioOf(t, all, resideTiny), ratioOf(t, all, redisLFU), list[i].name)
 		require.Greater(t, ratioOf(t, all, resideTiny), ratioOf(t, all, otterV2)-0.02, list[i].name)

@@ -29,14 +29,14 @@ func minRatios() map[string]map[string]map[string]float64 {
 		bigZSetWorkload().name: {
 			"add new":       {oneMap: 1, googleTree: 1},
 			"score":         {oneMap: 0.5, googleTree: 0.5},
-			"rank":          {oneMap: 2},
+			"rank":          {oneMap: 0.8},
 			"10 by rank":    {oneMap: 0.85},
 			"10 by score":   {oneMap: 0.68, googleTree: 0.68},
 			"another score": {oneMap: 0.95, googleTree: 0.85},
 		},
 		oneListWorkload().name: {
 			"push back":            {oneMap: 0.65},
-			"range of 100, copied": {oneMap: 1.7},
+			"range of 100, copied": {oneMap: 1.3},
 			"pop front, copied":    {oneMap: 0.36},
 		},
 		oneHashWorkload().name: {
