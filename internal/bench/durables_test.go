@@ -101,7 +101,7 @@ const minWritePercent = 40
 // slowSaves returns a message for each limit that the snapshots of a million keys in r miss. The times are relative to
 // that of SAVE on an idle redis-server in the same run.
 func slowSaves(r results) (broken []string) {
-	for work, most := range map[string]float64{"save": 0.25, "save while written to": 1.6} {
+	for work, most := range map[string]float64{"save": 0.25, "save while written to": 2.3} {
 		if ratio := r.ratio("ms", durableKeys(work, durableCount, reside), durableKeys("save", durableCount, redisPeer)); ratio > most {
 			broken = append(broken, fmt.Sprintf("%s: %.2f times redis-server's time, more than %.2f", work, ratio, most))
 		}

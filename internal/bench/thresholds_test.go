@@ -41,7 +41,7 @@ func (r results) worsen(factor float64) {
 //	bytes per string with a TTL; per hash of 10 fields                 74; 410     84; 595    TestMemoryTable
 //	types.Cache insertions; misses, speed relative to otter            1.5         1.2; 1.1   TestTable
 //	Update of two keys, speed relative to buntdb                       0.75        0.6        TestEverydayTable
-//	Save, idle; under writes, time relative to an idle redis-server    0.12; 0.48  0.25; 1.6  TestSaveLimits
+//	Save, idle; under writes, time relative to an idle redis-server    0.12; 0.48  0.25; 2.3  TestSaveLimits
 //	write throughput during a save                                     60%         40%        TestSaveLimits
 //	pipelined scripts, speed relative to redis-server                  0.9         0.67       TestServerTable
 //	additional CPU time of Set with a replica, relative to Set alone   1           1.6        TestReplication

@@ -59,7 +59,7 @@ func testClients(t *testing.T, shards int, stop func(*process)) {
 }
 
 func goRedisIncr(t *testing.T, addrs []string) incrFunc {
-	// go-redis does not reload the slots when it cannot connect to a node, and by default keeps them for a minute.
+	// go-redis does not always reload the slots for an unreachable node, and by default keeps them for a minute.
 	c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: addrs, ClusterStateReloadInterval: time.Second})
 	t.Cleanup(func() { _ = c.Close() })
 	return func(key string) (int64, error) { return c.Incr(t.Context(), key).Result() }

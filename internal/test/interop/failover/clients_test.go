@@ -24,7 +24,7 @@ var (
 	python      = testenv.ToolPath("python/bin/python")
 	nodeModules = testenv.ToolPath("clients/node_modules")
 
-	// reloadInterval is how often go-redis reloads the slots. It does not reload them when a node is unreachable.
+	// reloadInterval is how often go-redis reloads the slots. An unreachable node does not always cause that.
 	reloadInterval = time.Second
 )
 
