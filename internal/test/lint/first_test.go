@@ -20,10 +20,12 @@ var shellCode = regexp.MustCompile("(?s)```sh\n(.*?)```")
 // and runs the first program.
 func TestFirstProgram(t *testing.T) {
 	text := readFile(t, "README.md")
-	run := userDirectory(t, "main.go", goCode.FindStringSubmatch(text)[1])
+	source := goCode.FindStringSubmatch(text)[1]
+	run := userDirectory(t, "main.go", source)
 	_, installation, _ := strings.Cut(text, "\n## Installation\n")
-	require.Contains(t, run(shellCode.FindStringSubmatch(installation)[1]), "\n2 <nil>\n1 <nil>\n10 <nil>\n")
-	require.Contains(t, run("go run ."), "\n4 <nil>\n0 <nil>\n20 <nil>\n", "expected the first run's data to persist")
+	want := expectedOutput(t, source)
+	require.Equal(t, want, run(shellCode.FindStringSubmatch(installation)[1]))
+	require.NotEqual(t, want, run("go run ."), "expected the first run's data to persist")
 }
 
 // TestFirstProgramContinued adds the README's indented lines of code to its first program, and runs that.

@@ -66,12 +66,17 @@ func TestPrograms(t *testing.T) {
 	require.Greater(t, programs, 4)
 }
 
-func runProgram(t *testing.T, source string) {
-	var want string
+// expectedOutput returns the text in the comments after the program's Print calls.
+func expectedOutput(t *testing.T, source string) (want string) {
 	for _, line := range printed.FindAllStringSubmatch(source, -1) {
 		want += line[1] + "\n"
 	}
 	require.NotEmpty(t, want)
+	return want
+}
+
+func runProgram(t *testing.T, source string) {
+	want := expectedOutput(t, source)
 	// The program runs in an empty directory, and its environment names an empty server.
 	addr := startServer(t)
 	wrapper := fmt.Sprintf(`env REDIS_ADDR=%s REDIS_URL=redis://%[1]s sh -c 'cd "$0" && exec "$@"' %q`, addr, t.TempDir())
