@@ -129,17 +129,17 @@ func TestFloors(t *testing.T) {
 	require.Empty(t, floors([]measurement{m}))
 
 	z := measurement{workload: bigZSetWorkload(), workers: 1, steps: []string{"add new", "rank"},
-		runs: [][]result{turn(100, 100), turn(101, 201), turn(101, math.NaN())}}
+		runs: [][]result{turn(100, 100), turn(101, 81), turn(101, math.NaN())}}
 	require.Empty(t, floors([]measurement{z}))
 	z.runs[2] = turn(64, math.NaN())
 	require.Len(t, floors([]measurement{z}), 1, "expected a violation when adds are too slow relative to google/btree")
-	z.runs[1] = turn(64, 199)
+	z.runs[1] = turn(64, 79)
 	require.Len(t, floors([]measurement{z}), 3, "expected two more violations for adds and ranks relative to tidwall/btree")
 
 	l := measurement{workload: oneListWorkload(), workers: 1, steps: []string{"push back", "range of 100, copied"},
-		runs: [][]result{turn(100, 100), turn(66, 171)}}
+		runs: [][]result{turn(100, 100), turn(66, 131)}}
 	require.Empty(t, floors([]measurement{l}))
-	l.runs[1] = turn(64, 169)
+	l.runs[1] = turn(64, 129)
 	require.Len(t, floors([]measurement{l}), 2,
 		"expected violations when pushes and ranges are too slow relative to a slice")
 }
