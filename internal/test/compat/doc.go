@@ -14,6 +14,9 @@
 //	migrations.backup  a finished and an interrupted migration, with type descriptions, since e8c63f24
 //	backed-up          a data directory and the bucket of its continuous backup, since e8c63f24
 //	archived           a data directory, the archive of its log and a base backup, only in e8c63f24
+//	values.backup      times, floats and JSON as members, a Document, a Struct and limiters' buckets, since b35beeff
+//	imported           a data directory that ImportFrom has taken over, with Redis's file, since b35beeff
+//	abandoned          like backed-up, but not closed, and with a heartbeat, since b35beeff
 //
 // The module store/cluster has samples and tests of its own, in the files named released_test.go.
 package compat

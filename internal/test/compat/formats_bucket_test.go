@@ -4,10 +4,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
@@ -80,14 +82,75 @@ func bucketSample(t *testing.T, root string) {
 	}
 }
 
-// openBackedUp opens the directory dir of root at the given hour, with a backup to the bucket in root.
-func openBackedUp(t *testing.T, root, dir string, hour int) *store.Store {
-	s, err := store.Open(filepath.Join(root, dir), store.Options{
-		Clock:      redistest.NewClock(sampleTime.Add(time.Duration(hour) * time.Hour)),
-		Durability: store.Durability{Backup: store.Backup{To: bucket.Dir(filepath.Join(root, "bucket"))}},
+// TestAbandonedBuckets takes over the backup that each released version has left without closing it. Its bucket has a
+// heartbeat, and its directory has a marker, whose fingerprint shows that the sample is a copy.
+func TestAbandonedBuckets(t *testing.T) {
+	for _, sample := range samplePaths(t, "abandoned", abandonedSample) {
+		for _, dir := range []string{"data", "empty"} {
+			t.Run(releaseOf(sample)+"/"+dir, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					root := copyOf(t, sample)
+					require.FileExists(t, filepath.Join(root, "data", "BACKUP"))
+					stored := heartbeats(t, root)
+					require.NotEmpty(t, stored)
+
+					_, err := store.Open(filepath.Join(root, dir), backedUp(root, 1))
+					require.ErrorIs(t, err, persist.ErrLocked)
+
+					s := takeOver(t, root, dir, 1)
+					appendHour(t, s, 1)
+					time.Sleep(time.Minute)
+					require.NotContains(t, heartbeats(t, root), stored[0], "expected the stored heartbeat to be replaced")
+					requireHoursAndClose(t, s, 1)
+					requireMoments(t, root, 1)
+				})
+			})
+		}
+	}
+}
+
+// abandonedSample copies the directories data and bucket of an idle store into root.
+func abandonedSample(t *testing.T, root string) {
+	synctest.Test(t, func(t *testing.T) {
+		live := t.TempDir()
+		require.NoError(t, os.Mkdir(filepath.Join(live, "bucket"), 0o755))
+		s := takeOver(t, live, "data", 0)
+		appendHour(t, s, 0)
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		require.NoError(t, os.CopyFS(root, os.DirFS(live)))
+		require.NoError(t, s.Close())
 	})
+}
+
+func heartbeats(t *testing.T, root string) []string {
+	synctest.Wait()
+	paths, err := filepath.Glob(filepath.Join(root, "bucket", "heartbeats", "*"))
+	require.NoError(t, err)
+	return paths
+}
+
+// takeOver is like openBackedUp, with the option TakeOver.
+func takeOver(t *testing.T, root, dir string, hour int) *store.Store {
+	o := backedUp(root, hour)
+	o.Durability.Backup.TakeOver = true
+	s, err := store.Open(filepath.Join(root, dir), o)
 	require.NoError(t, err)
 	return s
+}
+
+// openBackedUp opens the directory dir of root at the given hour, with a backup to the bucket in root.
+func openBackedUp(t *testing.T, root, dir string, hour int) *store.Store {
+	s, err := store.Open(filepath.Join(root, dir), backedUp(root, hour))
+	require.NoError(t, err)
+	return s
+}
+
+func backedUp(root string, hour int) store.Options {
+	return store.Options{
+		Clock:      redistest.NewClock(sampleTime.Add(time.Duration(hour) * time.Hour)),
+		Durability: store.Durability{Backup: store.Backup{To: bucket.Dir(filepath.Join(root, "bucket"))}},
+	}
 }
 
 // requireMoments checks that the bucket in root is intact, and has the state after each hour up to last.
