@@ -27,16 +27,6 @@ func JSONArgsOf(c Call) *JSONArgs {
 // SetDialect sets the dialect in which the call runs. Decoding resets it to jsonpath.Standard.
 func (a *JSONArgs) SetDialect(d jsonpath.Dialect) { a.dialect = d }
 
-// HasLeadingSpace reports whether jsonpath.HasLeadingSpace is true for a path of a, the arguments of a write.
-func (a *JSONArgs) HasLeadingSpace() bool {
-	for i := 0; len(a.Keys) > 0 && i < len(a.Values); i += 2 { // JSON.MSET
-		if jsonpath.HasLeadingSpace(a.Values[i]) {
-			return true
-		}
-	}
-	return jsonpath.HasLeadingSpace(a.Path)
-}
-
 // order returns the indexes of matches in the order in which the command changes them, or nil for their own order.
 // Redis starts with the deepest if the command moves elements, so that no match moves before it is changed.
 func (p *jsonPlan) order(matches []jsonpath.Match) []int {

@@ -130,7 +130,7 @@ func (n *Node) canResume(p *Replica) bool {
 	if !p.hasModules() && p.Offset < n.moduleBarrier {
 		return false
 	}
-	if (p.Name == "" && p.Offset < n.depthBarrier) || p.Offset < n.ambiguityBarrier {
+	if p.Name == "" && p.Offset < n.depthBarrier {
 		return false
 	}
 	bars := func(b barrier) bool { return p.version() < b.version && p.Offset < b.offset }

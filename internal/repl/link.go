@@ -22,14 +22,13 @@ type Link struct {
 	cancel context.CancelCauseFunc
 
 	// Guarded by Node.mu.
-	state     LinkState
-	detached  bool         // the store no longer follows another store; see changefeed.Sink.Detach
-	pending   *pendingSync // the full sync that is about to replace the store's data
-	applying  []byte       // raw commands of the transaction in progress
-	db        int          // database selected after those commands
-	ambiguous bool         // see MarkAmbiguous
-	unsynced  mark
-	synced    int64
+	state    LinkState
+	detached bool         // the store no longer follows another store; see changefeed.Sink.Detach
+	pending  *pendingSync // the full sync that is about to replace the store's data
+	applying []byte       // raw commands of the transaction in progress
+	db       int          // database selected after those commands
+	unsynced mark
+	synced   int64
 	claimState
 }
 
@@ -273,23 +272,10 @@ func (l *Link) EndApply(ok bool) {
 		l.node.schedulePersist()
 	}
 	l.applying = nil
-	l.ambiguous = false
-}
-
-// MarkAmbiguous records that the commands in progress have a JSON path that a replica of release e8c63f24 would read
-// differently if it came from Reside. The store's own replicas therefore get the result with a full sync.
-func (l *Link) MarkAmbiguous() {
-	l.node.mu.Lock()
-	defer l.node.mu.Unlock()
-	l.ambiguous = true
 }
 
 // forward adds the commands declared by BeginApply to the store's stream. Node.mu must be held.
 func (l *Link) forward() {
-	if l.ambiguous {
-		l.node.ambiguityBarrier = l.node.log.end + 1
-		l.node.dropWhere(errAmbiguous, (*Replica).attached)
-	}
 	l.node.add(l.applying)
 
 	// Clearing applying keeps EndApply from adding the same bytes again.

@@ -52,8 +52,8 @@ type Node struct {
 	barriers []barrier
 	// moduleBarrier is like a barrier for the replicas that lack the JSON and Bloom types.
 	moduleBarrier int64
-	// depthBarrier is one for the replicas that are not Reside, and ambiguityBarrier is one for all replicas.
-	depthBarrier, ambiguityBarrier int64
+	// depthBarrier is one for the replicas that are not Reside.
+	depthBarrier int64
 	persistState
 
 	replicas  []*Replica

@@ -20,7 +20,6 @@ const (
 var (
 	errVersionChanged = asynclog.Errorf("full sync required: repl-replica-version, repl-replica-modules or repl-leave-out-newer has changed")
 	errReplaced       = asynclog.Errorf("full sync required: the store's data was replaced")
-	errAmbiguous      = asynclog.Errorf("full sync required: a JSON path from the primary has a quoted string that starts with a space")
 	errTooDeep        = asynclog.Errorf("full sync required: a JSON document is nested more deeply than Redis accepts")
 	errRenamed        = asynclog.Errorf("replica must reconnect: the replication ID or the primary has changed")
 )
@@ -60,7 +59,6 @@ func (n *Node) startStream(tx *engine.Tx, ids replIDs, offset int64, db int) {
 	n.barriers = nil
 	n.moduleBarrier = 0
 	n.depthBarrier = 0
-	n.ambiguityBarrier = 0
 	n.writer.ResetDB()
 	n.eng.SetKeyFilter(ids.Part.filter())
 	n.scheduleTick()

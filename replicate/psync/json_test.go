@@ -35,7 +35,7 @@ func TestReplicasDropLeadingSpaceAsRedisDoes(t *testing.T) {
 		n.Until("the member exists", func() bool { return n.Ask("JSON.OBJLEN k") == ":1" })
 		require.Equal(t, `{"a":1}`, n.Must("JSON.GET k"))
 	}
-	middle.Await("repl_last_dropped", "starts with a space")
+	require.Equal(t, "1 full, 0 partial", syncs(middle.Node))
 }
 
 func TestPrimaryWritesNoPathWithLeadingSpace(t *testing.T) {
@@ -51,10 +51,6 @@ func TestPrimaryWritesNoPathWithLeadingSpace(t *testing.T) {
 		p.Must("JSON." + line)
 		requireSame(t, p.Node, middle.Node, last.Node)
 	}
-
-	// Such a path would have caused a full sync of the last replica.
-	require.Equal(t, "1 full, 0 partial", syncs(p.Node))
-	require.Equal(t, "1 full, 0 partial", syncs(middle.Node))
 }
 
 func TestRedisReplicaIsDroppedForDeepDocument(t *testing.T) {

@@ -23,9 +23,6 @@ type Runner struct {
 	// Before, if not nil, is called in each transaction that the Runner begins for a data command. If it returns an
 	// error, the command does not run.
 	Before func() error
-	// LeadingSpace, if not nil, is called for a JSON command whose path has a quoted string that starts with a space.
-	// The Runner drops that space, as Redis does.
-	LeadingSpace func()
 	// Bloom, if not nil, makes BF commands follow RedisBloom, and supplies the parameters of the filters they create.
 	Bloom command.BloomSource
 
@@ -75,9 +72,6 @@ func (r *Runner) Do(ctx context.Context, tx *engine.Tx, argv [][]byte) error {
 	}
 	if json := command.JSONArgsOf(call); json != nil {
 		json.SetDialect(jsonpath.Replay)
-		if r.LeadingSpace != nil && json.HasLeadingSpace() {
-			r.LeadingSpace()
-		}
 	}
 	now := NoExpiry
 	// Stream commands need the real time, or delivery times would appear to be in the future. Only scripts call TTL.

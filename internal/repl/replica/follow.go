@@ -153,7 +153,6 @@ func (c *follower) end(err error, unapplied *CommandError) {
 func newFollower(l *repl.Link, o Options) *follower {
 	c := &follower{Options: o, link: l, address: l.Address, eng: l.Engine(), run: replay.New(l.Engine())}
 	c.run.Before = c.beginApply
-	c.run.LeadingSpace = c.link.MarkAmbiguous
 	c.run.Bloom = c.filterParams
 	c.scripts = eval.New(c.run)
 	c.omitted.AddAll() // unknown until the next full sync

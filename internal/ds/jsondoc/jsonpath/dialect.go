@@ -1,7 +1,6 @@
 package jsonpath
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"strings"
@@ -26,16 +25,6 @@ const (
 
 // ErrPattern is returned in the dialect Replay for a regular expression that may have another meaning in Redis.
 var ErrPattern = errors.New("the regular expression in its path may have another meaning in Redis")
-
-// HasLeadingSpace reports whether text is a valid path with a quoted string that starts with a space. Redis drops
-// such spaces.
-func HasLeadingSpace(text []byte) bool {
-	if bytes.IndexByte(text, ' ') < 0 {
-		return false
-	}
-	p, _ := Parse(text, Redis)
-	return p.leadingSpace
-}
 
 // notInRedis records that the preceding syntax exists only in the dialect Standard.
 func (p *parser) notInRedis(expected string) {

@@ -61,11 +61,10 @@ func Parse(text []byte, d Dialect) (Path, error) {
 		return Path{}, p.err
 	}
 	return Path{
-		Legacy:       IsLegacy(text),
-		Portable:     p.portable && portable(segments, false),
-		leadingSpace: p.leadingSpace,
-		dialect:      d,
-		segments:     segments,
+		Legacy:   IsLegacy(text),
+		Portable: p.portable && portable(segments, false),
+		dialect:  d,
+		segments: segments,
 	}, nil
 }
 
@@ -75,9 +74,8 @@ type parser struct {
 	nesting int
 	err     *SyntaxError
 
-	dialect      Dialect
-	portable     bool // Redis reads the text so far in the same way
-	leadingSpace bool
+	dialect  Dialect
+	portable bool // Redis reads the text so far in the same way
 }
 
 // fail records the first error, and skips the rest of the text so that all loops end.
@@ -269,7 +267,6 @@ func (p *parser) quoted() string {
 	quote := p.peek()
 	p.pos++
 	if p.peek() == ' ' {
-		p.leadingSpace = true
 		p.portable = false
 		if p.dialect != Standard {
 			p.take(func(c byte) bool { return c == ' ' })

@@ -42,9 +42,8 @@ type Path struct {
 	// Portable is true if Redis accepts the path, and selects the same values as the RFC in every document.
 	Portable bool
 
-	leadingSpace bool // a quoted string starts with a space
-	dialect      Dialect
-	segments     []segment
+	dialect  Dialect
+	segments []segment
 }
 
 type segment struct {
