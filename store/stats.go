@@ -42,7 +42,7 @@ func (s *Store) Stats() Stats {
 	stats := Stats{
 		Hits:    t.Hits,
 		Misses:  t.Misses,
-		Expired: t.Expired,
+		Expired: t.Expired + t.ExpiredFields,
 		Evicted: t.Evicted,
 		Waiting: t.Waiting,
 		Memory:  s.target().Engine.Memory(),

@@ -138,7 +138,7 @@ func (h Hash[F, V]) Values(ctx context.Context) ([]V, error) {
 	return d.finish(readAll(ctx, &h.raw, command.HVals, d.take))
 }
 
-// Len returns the number of fields. O(1).
+// Len returns the number of fields. O(1), or O(log n) if fields have TTLs.
 //
 // Redis: HLEN
 func (h Hash[F, V]) Len(ctx context.Context) (int64, error) {

@@ -6,7 +6,8 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// Random returns a uniformly random field and its value. ok is false if the hash is empty. O(1).
+// Random returns a uniformly random field and its value. ok is false if the hash is empty. O(1), but O(n) while
+// nearly all fields have expired and have not been deleted yet.
 //
 // Redis: HRANDFIELD
 func (h Hash[F, V]) Random(ctx context.Context) (p Pair[F, V], ok bool, err error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -166,4 +167,126 @@ func TestHashInvalidExpiry(t *testing.T) {
 		require.Len(t, entries(t, h), 3, name)
 		require.Equal(t, time.Duration(-1), ttl(t, h, "a"), name)
 	}
+}
+
+// manyExpired is a number of fields that is too large for one call to delete.
+const manyExpired = 1000
+
+// withExpiredFields returns a hash whose fields 0 to manyExpired-1 have expired, and have not been deleted yet. Its key
+// has a TTL, and the given lasting fields have none.
+func withExpiredFields(t *testing.T, lasting ...int) (*store.Store, types.Hash[int, int]) {
+	c := newClock()
+	s, ctx := openStore(t, store.Options{Clock: c}), t.Context()
+	h := types.NewHash[int, int](s, "h")
+	for _, field := range append(upTo(manyExpired), lasting...) {
+		_, err := h.Set(ctx, field, field)
+		require.NoError(t, err)
+	}
+	_, err := h.ExpireFields(ctx, time.Second, store.Always, upTo(manyExpired)...)
+	require.NoError(t, err)
+	_, err = h.Expire(ctx, time.Hour)
+	require.NoError(t, err)
+	c.advance(time.Minute)
+	return s, h
+}
+
+// is returns a function that requires the results of a call to be want and no error.
+func is[T any](t *testing.T, want T) func(T, error) {
+	return func(have T, err error) {
+		t.Helper()
+		require.NoError(t, err)
+		require.Equal(t, want, have)
+	}
+}
+
+func TestReadsHideManyExpiredFields(t *testing.T) {
+	s, h := withExpiredFields(t, -1)
+	ctx := t.Context()
+	only := types.Pair[int, int]{Key: -1, Value: -1}
+
+	is(t, int64(1))(h.Len(ctx))
+	is(t, false)(h.Has(ctx, 5))
+	is(t, []int{-1})(h.Fields(ctx))
+	is(t, []types.Pair[int, int]{only})(collect(h.All(ctx)))
+	is(t, []types.Pair[int, int]{only})(h.Sample(ctx, 5))
+	is(t, []types.Pair[int, int]{only, only, only})(h.SampleRepeating(ctx, 3))
+	require.Equal(t, only, must(h.Random(ctx)))
+	require.Zero(t, s.Stats().Expired, "reads must leave the fields to active expiration")
+
+	bridge.Engine(s).ExpireDue()
+	require.EqualValues(t, manyExpired, s.Stats().Expired)
+	is(t, int64(1))(h.Len(ctx))
+}
+
+func TestWritesDeleteOnlyTheExpiredFieldsThatTheyName(t *testing.T) {
+	s, h := withExpiredFields(t, -1)
+	ctx := t.Context()
+
+	is(t, true)(h.Set(ctx, 1, 10))
+	is(t, int64(7))(h.Add(ctx, 2, 7))
+	is(t, int64(0))(h.Remove(ctx, 3, 3))
+	is(t, []types.Maybe[time.Duration]{{}, {}})(h.FieldTTLs(ctx, 1, 2))
+	is(t, int64(3))(h.Len(ctx))
+	require.EqualValues(t, 3, s.Stats().Expired)
+
+	require.ErrorIs(t, s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
+		is(t, true)(h.In(tx).Set(ctx, 4, 10))
+		is(t, int64(4))(h.In(tx).Remove(ctx, -1, 1, 2, 4))
+		is(t, false)(h.In(tx).Exists(ctx))
+		return errNo
+	}), errNo)
+	is(t, int64(3))(h.Len(ctx))
+	require.EqualValues(t, 3, s.Stats().Expired)
+
+	is(t, int64(3))(h.Remove(ctx, -1, 1, 2))
+	is(t, false)(h.Exists(ctx))
+	require.EqualValues(t, manyExpired, s.Stats().Expired)
+}
+
+func TestWriteReplacesHashWhoseFieldsHaveAllExpired(t *testing.T) {
+	s, h := withExpiredFields(t)
+	ctx := t.Context()
+	events, err := s.Events(ctx, "h")
+	require.NoError(t, err)
+	defer events.Close()
+
+	is(t, true)(h.Set(ctx, 1, 10))
+	is(t, int64(1))(h.Len(ctx))
+	_, hasTTL, err := h.TTL(ctx)
+	require.NoError(t, err)
+	require.False(t, hasTTL, "the new hash must not inherit the TTL of the key")
+	require.EqualValues(t, manyExpired, s.Stats().Expired)
+	for _, want := range []store.EventName{store.EventHExpired, store.EventDel, store.EventHSet} {
+		e, err := events.Next(ctx)
+		require.NoError(t, err)
+		require.Equal(t, want, e.Name)
+	}
+}
+
+// Replay expires nothing by itself, so the log must have the deletions on which later writes depend.
+func TestReplayOfWritesBesideExpiredFields(t *testing.T) {
+	c, dir, ctx := newClock(), t.TempDir(), t.Context()
+	s, err := store.Open(dir, store.Options{Clock: c})
+	require.NoError(t, err)
+	for _, key := range []string{"partly", "wholly"} {
+		h := types.NewHash[int, int](s, key)
+		for field := range manyExpired {
+			is(t, true)(h.Set(ctx, field, field))
+		}
+		_, err := h.ExpireFields(ctx, time.Second, store.Always, upTo(manyExpired)...)
+		require.NoError(t, err)
+	}
+	is(t, true)(types.NewHash[int, int](s, "partly").Set(ctx, -1, 1))
+	c.advance(time.Minute)
+	for _, key := range []string{"partly", "wholly"} {
+		is(t, int64(1))(types.NewHash[int, int](s, key).Add(ctx, 5, 1))
+	}
+	require.NoError(t, s.Sync(ctx))
+
+	replayed, err := store.OpenReadOnly(ctx, dir, store.Options{Clock: c})
+	require.NoError(t, err)
+	is(t, []int{1, 1})(types.NewHash[int, int](replayed, "partly").Values(ctx))
+	is(t, []int{1})(types.NewHash[int, int](replayed, "wholly").Values(ctx))
+	require.NoError(t, replayed.Close())
+	require.NoError(t, s.Close())
 }

@@ -26,12 +26,11 @@ func sampleReply(a *SampleArgs) *reply.Codec[[][]byte] {
 }
 
 func hrandField(tx *engine.Tx, a SampleArgs) ([][]byte, error) {
-	live, err := findHash(tx, a.Key)
-	h := live.Pruned()
-	if h == nil {
+	h, err := findHash(tx, a.Key)
+	if !h.Exists() {
 		return [][]byte{}, err
 	}
-	picks, err := a.picks(tx, h)
+	picks, err := a.picks(tx, slotsOf(h))
 	list := make([][]byte, 0, 2)
 	for _, i := range picks {
 		f, v := h.At(i)

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/ds/hash"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/wire"
 )
@@ -102,7 +103,7 @@ func (a *SampleArgs) putPicks(tx *engine.Tx, out *wire.Writer, c slotted, put pu
 		return
 	}
 
-	p := newPicker(tx, c)
+	p := newPicker(tx, c, n)
 	for ; n > 0 && !out.Overflowed(); n-- {
 		if nested {
 			out.Array(2)
@@ -121,18 +122,25 @@ func openSet(tx *engine.Tx, k engine.Key) (slotted, putFunc, error) {
 }
 
 func openHash(tx *engine.Tx, k engine.Key) (slotted, putFunc, error) {
-	live, err := findHash(tx, k)
-	h := live.Pruned()
-	if h == nil {
+	h, err := findHash(tx, k)
+	if !h.Exists() {
 		return nil, nil, err
 	}
-	return h, func(out *wire.Writer, i int, with bool) {
+	return slotsOf(h), func(out *wire.Writer, i int, with bool) {
 		f, v := h.At(i)
 		out.Bulk(f)
 		if with {
 			out.Bulk(v)
 		}
 	}, nil
+}
+
+// slotsOf returns the slots of the fields in h, which must exist.
+func slotsOf(h hash.Live) slotted {
+	if h.Len() == h.Hash().Len() {
+		return h.Hash() // a pointer needs no allocation
+	}
+	return h
 }
 
 func openZSet(tx *engine.Tx, k engine.Key) (slotted, putFunc, error) {
@@ -173,13 +181,19 @@ func pick(tx *engine.Tx, c slotted) int {
 type picker struct {
 	tx    *engine.Tx
 	c     slotted
-	slots []int // the occupied slots, if the choices must be repeatable
+	slots []int // the occupied slots, if the choices must be repeatable or probing would take longer
 }
 
-func newPicker(tx *engine.Tx, c slotted) picker {
+// newPicker returns a picker for n choices among the elements of c.
+func newPicker(tx *engine.Tx, c slotted, n int) picker {
+	// Only a hash that has many expired fields is so sparse.
+	const sparse = 32
+
 	p := picker{tx: tx, c: c}
 	if needsRanks(tx, c) {
 		p.slots = shuffled(tx, c)
+	} else if n > c.Len() && c.Span()/sparse > c.Len() {
+		p.slots = occupied(c)
 	}
 	return p
 }
@@ -204,7 +218,7 @@ func (a *SampleArgs) picks(tx *engine.Tx, c slotted) ([]int, error) {
 		return nil, errRange
 	case a.Count < 0:
 		list := make([]int, -a.Count)
-		p := newPicker(tx, c)
+		p := newPicker(tx, c, len(list))
 		for i := range list {
 			list[i] = p.next()
 		}
@@ -223,12 +237,7 @@ func sampleDistinct(tx *engine.Tx, c slotted, k int) []int {
 	if k <= n/3 {
 		return rejectionSample(tx, c, k)
 	}
-	list := make([]int, 0, n)
-	for i := range c.Span() {
-		if c.Has(i) {
-			list = append(list, i)
-		}
-	}
+	list := occupied(c)
 	if k == n {
 		return list
 	}
@@ -237,6 +246,17 @@ func sampleDistinct(tx *engine.Tx, c slotted, k int) []int {
 		list[i], list[j] = list[j], list[i]
 	}
 	return list[:k]
+}
+
+// occupied returns the slots of all elements of c.
+func occupied(c slotted) []int {
+	slots := make([]int, 0, c.Len())
+	for i := range c.Span() {
+		if c.Has(i) {
+			slots = append(slots, i)
+		}
+	}
+	return slots
 }
 
 // rejectionSample returns the slots (indexes in c's storage) of k distinct random elements of c, chosen by

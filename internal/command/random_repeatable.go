@@ -14,7 +14,7 @@ import (
 
 // needsRanks reports whether a choice among the elements of c must use shuffled or firstRanked.
 func needsRanks(tx *engine.Tx, c slotted) bool {
-	// Only a hash table has empty slots.
+	// Only a hash table, or a hash with expired fields, has empty slots.
 	return tx.Repeatable(c.Len()) && c.Span() > c.Len()
 }
 
@@ -56,6 +56,8 @@ func nameAt(c slotted, i int) (name []byte) {
 	case *set.Set:
 		name = c.At(i, nil)
 	case *hash.Hash:
+		name, _ = c.At(i)
+	case hash.Live:
 		name, _ = c.At(i)
 	case *zset.ZSet:
 		name = c.At(i).Member

@@ -209,6 +209,9 @@
 // million keys that expire together therefore block no caller for long. A deleted entry may leave a hole in the heap,
 // which a new entry fills without reordering it.
 //
+// A command deletes the expired fields of its hash only if they fit in one such batch, or if it can delete the whole
+// key. Otherwise it deletes only those that it writes, and does not see the others ([Tx.LiveHash]).
+//
 // # Snapshots and recovery
 //
 // A [Snapshot] is a copy-on-write, point-in-time view. Creating it locks all stripes for a moment.

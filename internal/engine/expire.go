@@ -149,7 +149,12 @@ func (tx *Tx) expireEntry(s *stripe, sp *space, e *Entry) int {
 		return 1
 	}
 	if at := e.Deadline(); at == 0 || tx.expiryCutoff() <= at {
-		return tx.expireFields(s, e)
+		// A batch of large fields is shorter, but uses up the lock acquisition too.
+		n := tx.expireFields(s, e)
+		if e.linked() && tx.hasExpiredFields(e) {
+			return expiryBatch
+		}
+		return n
 	}
 
 	// The key of a packed string points into the block that the deletion frees.

@@ -4,6 +4,7 @@ package engine
 type Stats struct {
 	Hits, Misses     int64 // key lookups by read commands
 	Expired, Evicted int64 // keys deleted by expiration and by eviction
+	ExpiredFields    int64 // hash fields deleted by expiration
 	Waiting          int64 // callers parked in blocking operations
 	LazyFreed        int64 // see Tx.CountLazyFreed
 }
@@ -11,7 +12,7 @@ type Stats struct {
 // Stats returns the sum of the counters of all stripes, which it reads one at a time. It does not wait for scripts or
 // user transactions.
 func (e *Engine) Stats() Stats {
-	t := Stats{Waiting: e.waiting.Load(), LazyFreed: e.freed.Load()}
+	t := Stats{Waiting: e.waiting.Load(), LazyFreed: e.freed.Load(), ExpiredFields: e.expiredFields.Load()}
 	t.addOptimisticReads(e)
 	for _, s := range e.all {
 		s.lock()
@@ -23,7 +24,7 @@ func (e *Engine) Stats() Stats {
 
 // Stats returns the sum of the counters of all stripes, which the transaction must hold.
 func (tx *Tx) Stats() Stats {
-	t := Stats{Waiting: tx.eng.waiting.Load(), LazyFreed: tx.eng.freed.Load()}
+	t := Stats{Waiting: tx.eng.waiting.Load(), LazyFreed: tx.eng.freed.Load(), ExpiredFields: tx.eng.expiredFields.Load()}
 	t.addOptimisticReads(tx.eng)
 	for _, s := range tx.held {
 		t.add(&s.stats)
@@ -55,6 +56,7 @@ func (tx *Tx) ResetStats() {
 		tx.eng.readStats[i].misses().Store(0)
 	}
 	tx.eng.freed.Store(0)
+	tx.eng.expiredFields.Store(0)
 }
 
 // ttlSamples is the number of keys sampled to estimate the average TTL.

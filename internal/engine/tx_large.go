@@ -11,6 +11,18 @@ const (
 	largeReadBytes    = 1 << 20
 )
 
+// ElementBytes is the size that a batch allows for each of its elements. A batch of n elements ends early once it has
+// n*ElementBytes bytes, but has at least one element.
+const ElementBytes = 8 << 10
+
+// BatchLen returns the length of a batch of up to n elements, given a sample of count elements with size bytes in total.
+func BatchLen(n int64, count int, size int64) int64 {
+	if size <= int64(count)*ElementBytes || count == 0 {
+		return n
+	}
+	return max(n/(1+size/int64(count)/ElementBytes), 1)
+}
+
 // IsLargeRead reports whether reading n elements of coll would lock its stripe for too long. A fast path must then
 // decline.
 func IsLargeRead(coll Collection, n int) bool {

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"encoding/binary"
 	"slices"
 
@@ -103,8 +104,9 @@ func (tx *Tx) HashUpdate(k Key, pairs ...[]byte) (int, error) {
 	return tx.hashPut(k, effect.HashUpdate, pairs)
 }
 
-// editHash prepares the hash at k for a change, as Tx.edit does, but first deletes its expired fields.
-func (tx *Tx) editHash(k Key) (*stripe, *Entry, error) {
+// editHash prepares the hash at k for a change, as Tx.edit does. The fields to change are names[0], names[stride] and so
+// on. editHash first deletes those of them that have expired, and the others in the cases in which LiveHash does.
+func (tx *Tx) editHash(k Key, names [][]byte, stride int) (*stripe, *Entry, error) {
 	eventName := tx.nextEvent
 	s, e, err := tx.edit(k, Hash)
 	if e == nil || tx.replaying {
@@ -114,7 +116,11 @@ func (tx *Tx) editHash(k Key) (*stripe, *Entry, error) {
 		return s, e, nil
 	}
 
-	tx.expireAllFields(s, e)
+	if tx.canExpireAll(e) {
+		tx.expireAllFields(s, e)
+	} else {
+		tx.expireNamedFields(s, e, names, stride)
+	}
 	tx.nextEvent = eventName
 	if tx.mode == writing {
 		tx.mode = writingFound // edit has already recorded the access
@@ -123,7 +129,7 @@ func (tx *Tx) editHash(k Key) (*stripe, *Entry, error) {
 }
 
 func (tx *Tx) hashPut(key Key, op effect.Op, pairs [][]byte) (int, error) {
-	s, entry, err := tx.editHash(key)
+	s, entry, err := tx.editHash(key, pairs, 2)
 	if err != nil {
 		return 0, err
 	}
@@ -216,7 +222,7 @@ func (tx *Tx) undoField(e *Entry, field []byte) {
 
 // HashDelete removes fields and returns the number that existed. (HDEL)
 func (tx *Tx) HashDelete(k Key, fields ...[]byte) (int, error) {
-	s, e, err := tx.editHash(k)
+	s, e, err := tx.editHash(k, fields, 1)
 	if err != nil || e == nil {
 		return 0, err
 	}
@@ -235,6 +241,11 @@ func (tx *Tx) HashDelete(k Key, fields ...[]byte) (int, error) {
 			tx.changes--
 			tx.removals++
 		}
+	}
+
+	// The key must not outlive its last unexpired field.
+	if e.linked() && !tx.replaying && tx.hasExpiredFields(e) && !tx.liveFields(e).Exists() {
+		tx.expireAllFields(s, e)
 	}
 	return removed, nil
 }
@@ -281,31 +292,68 @@ func (tx *Tx) HashDeadline(k Key, at int64, fields ...[]byte) error {
 	return nil
 }
 
-// expireFields deletes up to expiryBatch expired fields of the hash e, and returns their number.
+// eachInExpiryBatch calls fn with the expired fields of the hash e that one lock acquisition may delete.
+func (tx *Tx) eachInExpiryBatch(e *Entry, fn func(field []byte)) {
+	obj := e.asObject()
+	n := 0
+	size := 0
+	e.Hash().Expired(tx.keyCutoff(obj.hash, obj.space.db), func(field []byte) bool {
+		fn(field)
+		value, _ := e.Hash().Get(field)
+		n++
+		size += len(field) + len(value)
+		return n < expiryBatch && size < expiryBatch*ElementBytes
+	})
+}
+
+// expireFields deletes a batch of the expired fields of the hash e, and returns their number.
 func (tx *Tx) expireFields(s *stripe, e *Entry) int {
+	var expired [][]byte
+	tx.eachInExpiryBatch(e, func(field []byte) { expired = append(expired, bytes.Clone(field)) })
+	return tx.deleteExpiredFields(s, e, expired)
+}
+
+// expireNamedFields deletes those of names[0], names[stride] and so on that are expired fields of the hash e.
+func (tx *Tx) expireNamedFields(s *stripe, e *Entry, names [][]byte, stride int) {
+	var expired [][]byte
+	live := tx.liveFields(e)
+	for i := 0; i < len(names); i += stride {
+		if _, ok := live.Get(names[i]); !ok {
+			expired = append(expired, names[i])
+		}
+	}
+	tx.deleteExpiredFields(s, e, existingFields(e.Hash(), expired))
+}
+
+// deleteExpiredFields deletes fields of the hash e that exist and have expired, and returns their number.
+func (tx *Tx) deleteExpiredFields(s *stripe, e *Entry, fields [][]byte) int {
+	if len(fields) == 0 {
+		return 0
+	}
 	tx.phase |= editing
 	s.savePreimage(e.asObject())
 	if e.shared() {
 		s.unshare(e.asObject())
 	}
-
 	k := e.asObject().asKey()
-	var gone [][]byte
-	e.Hash().Expired(tx.keyCutoff(k.Hash, k.DB), func(f string) bool {
-		gone = append(gone, []byte(f))
-		return len(gone) < expiryBatch
-	})
-	if tx.deleteFields(s, e, gone) == 0 {
-		return 0
-	}
+	tx.deleteFields(s, e, fields)
+	tx.countExpiredFields(len(fields))
 
 	// Both fields are normally set by edit.
 	tx.event = event.HExpired
 	tx.isNew = false
-	tx.recordChange(s, k, e, effect.HashDelete, nil, gone...)
+	tx.recordChange(s, k, e, effect.HashDelete, nil, fields...)
 	tx.changes--
 	tx.removals++
-	return len(gone)
+	return len(fields)
+}
+
+func (tx *Tx) countExpiredFields(n int) {
+	count := &tx.eng.expiredFields
+	count.Add(int64(n))
+	if tx.keepUndo {
+		tx.onUndo(func() { count.Add(-int64(n)) })
+	}
 }
 
 // hasExpiredFields reports whether the hash e has a field that has expired.
@@ -320,32 +368,66 @@ func (tx *Tx) hasExpiredFields(e *Entry) bool {
 // hasFieldTTLs reports whether e is a hash that has a field with a TTL.
 func (e *Entry) hasFieldTTLs() bool { return !e.packed() && e.asObject().fieldTTL }
 
+// liveFields returns a view of the unexpired fields of the hash e.
+func (tx *Tx) liveFields(e *Entry) hash.Live {
+	obj := e.asObject()
+	return e.Hash().Live(tx.keyCutoff(obj.hash, obj.space.db))
+}
+
 // hidesHash reports whether e, a hash with field TTLs, counts as missing: all of its fields have expired, and the
 // transaction must not delete them. edited is as for mayExpire.
 func (tx *Tx) hidesHash(e *Entry, edited bool) bool {
 	obj := e.asObject()
-	live := e.Hash().Live(tx.keyCutoff(obj.hash, obj.space.db))
-	return !live.Exists() && !tx.mayExpire(tx.eng.stripe(obj.hash), obj.hash, edited)
+	return !tx.liveFields(e).Exists() && !tx.mayExpire(tx.eng.stripe(obj.hash), obj.hash, edited)
 }
 
-// expireAllFields deletes the expired fields of the hash e, and its key if no field remains.
-func (tx *Tx) expireAllFields(s *stripe, e *Entry) {
-	for e.linked() && tx.hasExpiredFields(e) {
-		tx.expireFields(s, e)
+// canExpireAll reports whether deleting all expired fields of the hash e takes bounded time: either they fit in one
+// batch, or no other field remains, so that the key can be deleted instead.
+func (tx *Tx) canExpireAll(e *Entry) bool { return !tx.liveFields(e).Exists() || tx.fitsExpiryBatch(e) }
+
+// fitsExpiryBatch reports whether the expired fields of the hash e fit in one batch.
+func (tx *Tx) fitsExpiryBatch(e *Entry) bool {
+	left := e.Hash().Len() - tx.liveFields(e).Len()
+	if left > expiryBatch {
+		return false
 	}
+	tx.eachInExpiryBatch(e, func([]byte) { left-- })
+	return left == 0
 }
 
-// LiveHash returns the unexpired fields of the hash e. It deletes the others, or hides them, in the cases in which a
-// lookup deletes or hides an expired key. It may return ErrRestart.
+// expireAllFields deletes the expired fields of the hash e, and its key if no field remains. canExpireAll must be true.
+func (tx *Tx) expireAllFields(s *stripe, e *Entry) {
+	if tx.fitsExpiryBatch(e) {
+		tx.expireFields(s, e)
+		return
+	}
+
+	// Listeners get the same events as for the deletion of the fields.
+	tx.phase |= editing
+	k := e.asObject().asKey()
+	if ev := tx.notify(event.HExpired, Hash, k); ev != nil && tx.notifiesFields() {
+		e.Hash().Each(func(field, _ []byte) bool {
+			tx.addFields(ev, effect.HashDelete, [][]byte{field})
+			return true
+		})
+	}
+	tx.countExpiredFields(e.Hash().Len())
+	tx.removals++
+	tx.remove(s, k, e, event.Del)
+}
+
+// LiveHash returns the unexpired fields of the hash e. It deletes the others if a lookup would delete an expired key, and
+// if that takes bounded time. Otherwise it hides them, and leaves them to active expiration. It deletes either all or
+// none, so a second call does not invalidate the result of the first. It may return ErrRestart.
 func (tx *Tx) LiveHash(e *Entry) (hash.Live, error) {
 	if tx.replaying || !tx.hasExpiredFields(e) {
 		return e.Hash().Live(0), nil
 	}
 
-	k := e.asObject().asKey()
-	s := tx.eng.stripe(k.Hash)
-	if !tx.mayExpire(s, k.Hash, false) {
-		return e.Hash().Live(tx.keyCutoff(k.Hash, k.DB)), nil
+	obj := e.asObject()
+	s := tx.eng.stripe(obj.hash)
+	if !tx.mayExpire(s, obj.hash, false) || !tx.canExpireAll(e) {
+		return tx.liveFields(e), nil
 	}
 	if err := tx.needExclusive(); err != nil {
 		return hash.Live{}, err

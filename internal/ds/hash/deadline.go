@@ -1,112 +1,79 @@
 package hash
 
 import (
-	"maps"
-	"math/bits"
-	"strings"
+	"math"
+	"unsafe"
 
-	"github.com/google/btree"
-
-	"github.com/residedb/reside/internal/ds/btreeref"
+	"github.com/residedb/reside/internal/ds/zset"
 )
 
-// deadlines holds the expiration times of fields, indexed by field in a map and by time in a B-tree. It is nil for
-// a hash without field TTLs.
+// deadlines holds the expiration times of fields. It is nil for a hash without field TTLs. A sorted set finds them by
+// field and by time, and also counts the expired fields in O(log n).
 type deadlines struct {
-	byField map[string]int64
-	peak    int // high-water mark of len(byField)
-	order   btreeref.Ref[deadline]
-	size    int64
-	visit   *Visit // the open visit to notify of changes, or nil
+	times zset.ZSet // the scores come from scoreOf
+	visit *Visit    // the open visit to notify of changes, or nil
 }
 
-type deadline struct {
-	at    int64 // Unix milliseconds
-	field string
-}
+// timeLimits keeps the linear search of a small set as short as a lookup in a hash table.
+var timeLimits = zset.Limits{Packed: 16, MaxSize: 64}
 
-func deadlineLess(a, b deadline) bool {
-	if a.at != b.at {
-		return a.at < b.at
+// scoreOrigin is the time whose score is 0.
+const scoreOrigin = 1 << 62
+
+// scoreOf returns the score for a time. A conversion would round large times, and RDB files may have any. So the bits of
+// the score are the distance from scoreOrigin, which preserves the order and is never a NaN.
+func scoreOf(at int64) float64 {
+	if at < scoreOrigin {
+		return -math.Float64frombits(uint64(scoreOrigin - max(at, 0)))
 	}
-	return strings.Compare(a.field, b.field) < 0
+	return math.Float64frombits(uint64(at - scoreOrigin))
 }
 
-// Estimates of the memory of deadlines, in bytes.
-const (
-	deadlinesOverhead = 320 // the struct, and the headers of the map and the tree
-	deadlineOverhead  = 56  // an item of the tree, whose nodes are about half full
-	slotSize          = 27  // a slot of the map
-)
-
-// deadlineSize estimates the memory used by the expiration time of field, excluding its slot in the map.
-func deadlineSize(field []byte) int64 { return int64(len(field)+7)&^7 + deadlineOverhead }
-
-// mapSize estimates the memory of a map that has held n entries. The number of slots of a Go map is a power of two,
-// and doubles when seven eighths are in use.
-func mapSize(n int) int64 {
-	const minSlots = 8
-	if n <= minSlots {
-		return minSlots * slotSize
+// timeOf is the inverse of scoreOf.
+func timeOf(score float64) int64 {
+	if math.Signbit(score) {
+		return scoreOrigin - int64(math.Float64bits(-score))
 	}
-	return slotSize << bits.Len(uint((n-1)*8/7))
+	return scoreOrigin + int64(math.Float64bits(score))
+}
+
+// get returns the expiration time of field, or 0 if it has none.
+func (d *deadlines) get(field []byte) int64 {
+	score, ok := d.times.Score(field)
+	if !ok {
+		return 0
+	}
+	return timeOf(score)
 }
 
 func (d *deadlines) set(field []byte, at int64) {
 	if d == nil {
 		return
 	}
-	old, ok := d.byField[string(field)]
-	if d.visit != nil && old != at {
-		d.visit.saveDeadline(field, old)
-	}
-	if ok {
-		btreeref.Get(d.order).Delete(deadline{old, string(field)})
-		delete(d.byField, string(field))
-		d.size -= deadlineSize(field)
-		d.shrinkMap()
+	if d.visit != nil {
+		if old := d.get(field); old != at {
+			d.visit.saveDeadline(field, old)
+		}
 	}
 	if at != 0 {
-		f := string(field)
-		d.byField[f] = at
-		d.peak = max(d.peak, len(d.byField))
-		btreeref.Get(d.order).ReplaceOrInsert(deadline{at, f})
-		d.size += deadlineSize(field)
+		d.times.Put(field, scoreOf(at), timeLimits)
+	} else {
+		d.times.Remove(field)
 	}
-}
-
-// shrinkMap rebuilds byField when it is mostly empty, because Go maps never release memory.
-func (d *deadlines) shrinkMap() {
-	if d.peak < 64 || len(d.byField) > d.peak/4 {
-		return
-	}
-	d.peak = len(d.byField)
-	few := make(map[string]int64, d.peak)
-	maps.Copy(few, d.byField)
-	d.byField = few
 }
 
 func (d *deadlines) bytes() int64 {
 	if d == nil {
 		return 0
 	}
-	return deadlinesOverhead + mapSize(d.peak) + d.size
+	return int64(unsafe.Sizeof(d.visit)) + d.times.Bytes()
 }
 
 func (d *deadlines) clone() *deadlines {
 	if d == nil {
 		return nil
 	}
-	c := newDeadlines()
-	for f, at := range d.byField {
-		c.set([]byte(f), at)
-	}
-	return c
-}
-
-func newDeadlines() *deadlines {
-	free := btree.NewFreeListG[deadline](0)
-	return &deadlines{byField: map[string]int64{}, order: btreeref.To(btree.NewWithFreeListG(16, deadlineLess, free))}
+	return &deadlines{times: *d.times.Clone()}
 }
 
 // Deadline returns the expiration time of field in Unix milliseconds, or 0 if it has none.
@@ -114,7 +81,7 @@ func (h *Hash) Deadline(field []byte) int64 {
 	if h.expiries == nil {
 		return 0
 	}
-	return h.expiries.byField[string(field)]
+	return h.expiries.get(field)
 }
 
 // SetDeadline sets the expiration time of field, which must exist, in Unix milliseconds. A time of 0 removes the
@@ -124,31 +91,36 @@ func (h *Hash) SetDeadline(field []byte, at int64) {
 		if at == 0 {
 			return
 		}
-		h.expiries = newDeadlines()
+		h.expiries = new(deadlines)
 	}
 	h.expiries.set(field, at)
 }
 
 // NextDeadline returns the earliest expiration time of any field, or 0 if no field has a TTL.
 func (h *Hash) NextDeadline() int64 {
-	if h.expiries == nil {
+	if !h.HasDeadlines() {
 		return 0
 	}
-	first, ok := btreeref.Get(h.expiries.order).Min()
-	if !ok {
-		return 0
-	}
-	return first.at
+	return timeOf(h.expiries.times.ByRank(0).Score)
 }
 
 // HasDeadlines reports whether any field has a TTL.
-func (h *Hash) HasDeadlines() bool { return h.expiries != nil && len(h.expiries.byField) > 0 }
+func (h *Hash) HasDeadlines() bool { return h.expiries != nil && h.expiries.times.Len() > 0 }
 
-// Expired calls fn with each field whose expiration time is before now, until fn returns false. fn must not modify
-// the hash.
-func (h *Hash) Expired(now int64, fn func(field string) bool) {
+// CountExpired returns the number of fields whose expiration time is before now. O(log n).
+func (h *Hash) CountExpired(now int64) int {
+	if h.expiries == nil {
+		return 0
+	}
+	return h.expiries.times.CountBelow(scoreOf(now), false)
+}
+
+// Expired calls fn with each field whose expiration time is before now, earliest first, until fn returns false. The field
+// is valid until the hash is modified, which fn must not do.
+func (h *Hash) Expired(now int64, fn func(field []byte) bool) {
 	if h.expiries == nil {
 		return
 	}
-	btreeref.Get(h.expiries.order).Ascend(func(d deadline) bool { return d.at < now && fn(d.field) })
+	limit := scoreOf(now)
+	h.expiries.times.Each(0, true, func(e zset.Entry) bool { return e.Score < limit && fn(e.Member) })
 }

@@ -42,8 +42,13 @@ func (h *Hash) Bytes() int64 {
 	return int64(unsafe.Sizeof(*h)) + h.small.Bytes() + h.table.Bytes() + h.expiries.bytes()
 }
 
-// CompactEagerly calls [dict.Dict.CompactEagerly] if the hash is a hash table.
-func (h *Hash) CompactEagerly() { h.table.CompactEagerly() }
+// CompactEagerly calls [dict.Dict.CompactEagerly] for the hash tables of the hash.
+func (h *Hash) CompactEagerly() {
+	h.table.CompactEagerly()
+	if h.expiries != nil {
+		h.expiries.times.CompactEagerly()
+	}
+}
 
 // Buckets returns the number of slots in the hash table, or 0 for the packed encoding.
 func (h *Hash) Buckets() int { return h.table.Buckets() }

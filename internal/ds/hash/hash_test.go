@@ -2,6 +2,7 @@ package hash
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strconv"
 	"testing"
@@ -9,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/ds/btreeref"
 	"github.com/residedb/reside/internal/ds/dstest"
 )
 
@@ -98,12 +98,14 @@ func check(t *testing.T, h *Hash, twin map[string]timed) {
 func checkExpired(t *testing.T, h *Hash, twin map[string]timed) {
 	const now = 25
 	seen, last := map[string]bool{}, int64(0)
-	h.Expired(now, func(f string) bool {
+	h.Expired(now, func(field []byte) bool {
+		f := string(field)
 		at := twin[f].deadline
 		require.True(t, at != 0 && at < now && at >= last, "field %q", f)
 		seen[f], last = true, at
 		return true
 	})
+	require.Equal(t, len(seen), h.CountExpired(now))
 	some := false
 	for f, v := range twin {
 		require.Equal(t, v.deadline != 0 && v.deadline < now, seen[f], "field %q", f)
@@ -113,16 +115,22 @@ func checkExpired(t *testing.T, h *Hash, twin map[string]timed) {
 }
 
 func checkBytes(t *testing.T, h *Hash) {
-	due := int64(0)
-	if h.expiries != nil {
-		due = deadlinesOverhead + mapSize(h.expiries.peak)
-		for f := range h.expiries.byField {
-			due += deadlineSize([]byte(f))
-		}
-		require.Equal(t, len(h.expiries.byField), btreeref.Get(h.expiries.order).Len())
+	require.Equal(t, int64(unsafe.Sizeof(*h))+h.small.Bytes()+h.table.Bytes()+h.expiries.bytes(), h.Bytes())
+}
+
+func TestDeadlinesAreExact(t *testing.T) {
+	times := []int64{1, 2, 1<<53 - 1, 1 << 53, 1<<53 + 1, scoreOrigin - 1, scoreOrigin, scoreOrigin + 1, math.MaxInt64}
+	h := new(Hash)
+	for i, at := range times {
+		field := []byte{byte(i)}
+		h.Put(field, nil, DefaultLimits())
+		h.SetDeadline(field, at)
 	}
-	require.Equal(t, due, h.expiries.bytes())
-	require.Equal(t, int64(unsafe.Sizeof(*h))+h.small.Bytes()+h.table.Bytes()+due, h.Bytes())
+	for i, at := range times {
+		require.Equal(t, at, h.Deadline([]byte{byte(i)}))
+		require.Equal(t, i, h.CountExpired(at))
+	}
+	require.Zero(t, h.CountExpired(-1))
 }
 
 func TestModel(t *testing.T) {

@@ -1,12 +1,11 @@
 package hash
 
-import "github.com/residedb/reside/internal/ds/btreeref"
-
 // Live is a read-only view of a hash that hides its expired fields. It is valid until the hash is modified. The zero
 // value stands for a missing hash, and has no fields.
 type Live struct {
 	hash   *Hash
 	cutoff int64 // fields whose expiration time is before it are hidden; 0 if there are none
+	hidden int   // their number
 }
 
 // Live returns a view of the fields that have no TTL, or do not expire before cutoff. A cutoff of 0 hides none. If no
@@ -15,14 +14,14 @@ func (h *Hash) Live(cutoff int64) Live {
 	if cutoff == 0 {
 		return Live{hash: h}
 	}
-	if first := h.NextDeadline(); first == 0 || first >= cutoff {
+	switch hidden := h.CountExpired(cutoff); hidden {
+	case 0:
 		return Live{hash: h}
-	}
-	last, _ := btreeref.Get(h.expiries.order).Max()
-	if last.at < cutoff && len(h.expiries.byField) == h.Len() {
+	case h.Len():
 		return Live{}
+	default:
+		return Live{h, cutoff, hidden}
 	}
-	return Live{h, cutoff}
 }
 
 // Exists reports whether the view has any field.
@@ -39,19 +38,12 @@ func (v Live) hides(field []byte) bool {
 	return at != 0 && at < v.cutoff
 }
 
-// Len returns the number of fields. O(hidden fields).
+// Len returns the number of fields.
 func (v Live) Len() int {
 	if v.hash == nil {
 		return 0
 	}
-	n := v.hash.Len()
-	if v.cutoff != 0 {
-		v.hash.Expired(v.cutoff, func(string) bool {
-			n--
-			return true
-		})
-	}
-	return n
+	return v.hash.Len() - v.hidden
 }
 
 // Get is like [Hash.Get].
@@ -80,16 +72,20 @@ func (v Live) Scan(cursor uint64, n int, fn func(field, value []byte, hidden boo
 	return v.hash.Scan(cursor, n, func(field, value []byte) { fn(field, value, v.hides(field)) })
 }
 
-// Pruned returns a hash with exactly the fields of the view, or nil for the zero Live. It is the underlying hash if no
-// field is hidden, and otherwise a copy. The caller must not modify it.
-func (v Live) Pruned() *Hash {
-	if v.cutoff == 0 {
-		return v.hash
+// Span is like [Hash.Span]. The slots of the hidden fields count as empty. The view must exist.
+func (v Live) Span() int { return v.hash.Span() }
+
+// Has is like [Hash.Has].
+func (v Live) Has(i int) bool {
+	if !v.hash.Has(i) {
+		return false
 	}
-	pruned := v.hash.Clone()
-	v.hash.Expired(v.cutoff, func(field string) bool {
-		pruned.Delete([]byte(field))
+	if v.cutoff == 0 {
 		return true
-	})
-	return pruned
+	}
+	field, _ := v.hash.At(i)
+	return !v.hides(field)
 }
+
+// At is like [Hash.At].
+func (v Live) At(i int) (field, value []byte) { return v.hash.At(i) }

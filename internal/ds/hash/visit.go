@@ -73,7 +73,7 @@ func (v *Visit) deadline(field []byte) int64 {
 	if was, ok := v.saved[string(field)]; ok {
 		return was
 	}
-	return v.expiries.byField[string(field)]
+	return v.expiries.get(field)
 }
 
 // Each calls fn with the fields of the batch that Read fetched, in no particular order. They are valid until the

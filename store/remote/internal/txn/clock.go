@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"strings"
@@ -131,8 +132,8 @@ func (t *Tx) queueExpirations(k *key, e *engine.Entry, limit int64) {
 	}
 	if e.Kind() == engine.Hash {
 		h := e.Hash()
-		h.Expired(limit+1, func(name string) bool {
-			field := []byte(name)
+		h.Expired(limit+1, func(name []byte) bool {
+			field := bytes.Clone(name)
 			at := formatInt(h.Deadline(field))
 			t.queue = append(t.queue, cmd("HPEXPIREAT", k.B, at, []byte("FIELDS"), []byte("1"), field))
 			return true
