@@ -13,6 +13,9 @@ import (
 // yielded exactly once, and one that is removed or replaced meanwhile may or may not be. An error ends the iteration.
 // O(n).
 //
+// In this process, the loop keeps reading the same list if its key is deleted, replaced or renamed. Until the loop ends,
+// it retains the removed elements that it has not read, which do not count toward [store.Options.MaxMemory].
+//
 // Elements that are appended before the last batch is read are yielded at the end, unless an element has been inserted
 // or removed, or an unread one replaced. On a remote store, the iterator repeats or skips elements if another writer
 // inserts or removes some before its index.

@@ -1,9 +1,14 @@
 package types_test
 
 import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -78,14 +83,13 @@ func TestListIteratorsEndEarly(t *testing.T) {
 	}
 	seen := 0
 	for _, err := range l.Backward(ctx) {
-		if seen++; seen <= 128 {
-			require.NoError(t, err)
-			require.NoError(t, types.NewString[int](s, "l").Set(ctx, 1))
-		} else {
-			require.ErrorIs(t, err, store.ErrWrongType)
-		}
+		require.NoError(t, err)
+		require.NoError(t, types.NewString[int](s, "l").Set(ctx, 1))
+		seen++
 	}
-	require.Equal(t, 129, seen)
+	require.Equal(t, 300, seen, "the loop must keep reading the list that has been replaced")
+	_, err := collect(l.All(ctx))
+	require.ErrorIs(t, err, store.ErrWrongType)
 }
 
 // TestLoopsDoNotCopyForSmallWrites checks that a loop that ends early stays cheap beside the usual writes of a queue
@@ -117,7 +121,7 @@ func TestLoopsDoNotCopyForSmallWrites(t *testing.T) {
 	}), int64(2*n))
 }
 
-// A cursor that outlived its loop would copy the collection when that is deleted.
+// A cursor that outlived its loop would save the elements that are removed.
 func TestLoopsEndWithoutATrace(t *testing.T) {
 	const n = 100_000
 	ctx := t.Context()
@@ -133,6 +137,118 @@ func TestLoopsEndWithoutATrace(t *testing.T) {
 	} {
 		l := newList(t, newStore(t), "l", upTo(n)...)
 		leave(l.All(ctx))
-		require.Less(t, testenv.Allocated(func() { _, _ = l.Delete(ctx) }), int64(n), name)
+		pop := func() { _, _, _ = l.PopBack(ctx) }
+		require.Zero(t, testing.AllocsPerRun(10, pop), name)
+	}
+}
+
+// openLoops starts n loops that have each yielded one element. The result finishes them, and returns all their elements.
+func openLoops[E any](t *testing.T, n int, all iter.Seq2[E, error]) (finish func() [][]E) {
+	var nexts []func() (E, error, bool)
+	yielded := make([][]E, n)
+	for i := range n {
+		next, stop := iter.Pull2(all)
+		t.Cleanup(stop)
+		first, err, _ := next()
+		require.NoError(t, err)
+		nexts = append(nexts, next)
+		yielded[i] = []E{first}
+	}
+	return func() [][]E {
+		for i, next := range nexts {
+			for e, err, ok := next(); ok; e, err, ok = next() {
+				if err != nil {
+					t.Fatal(err)
+				}
+				yielded[i] = append(yielded[i], e)
+			}
+		}
+		return yielded
+	}
+}
+
+// TestLoopsKeepTheValueThatLeavesItsKey checks that the writer copies nothing, and that the loops do not notice it.
+func TestLoopsKeepTheValueThatLeavesItsKey(t *testing.T) {
+	const n = 10_000
+	ctx := t.Context()
+	ignore := func(_ any, err error) error { return err }
+	for name, write := range map[string]func(s *store.Store, c *clock, key string) error{
+		"delete": func(s *store.Store, _ *clock, key string) error { return ignore(s.Delete(ctx, key)) },
+		"flush":  func(s *store.Store, _ *clock, _ string) error { return s.Flush(ctx) },
+		"swap":   func(s *store.Store, _ *clock, _ string) error { return s.SwapDB(ctx, 0, 1) },
+		"move":   func(s *store.Store, _ *clock, key string) error { return ignore(s.Move(ctx, key, 1)) },
+		"rename": func(s *store.Store, _ *clock, key string) error { return s.Rename(ctx, key, "old") },
+		"rename over": func(s *store.Store, _ *clock, key string) error {
+			return errors.Join(types.NewString[int](s, "new").Set(ctx, 1), s.Rename(ctx, "new", key))
+		},
+		"expire": func(s *store.Store, c *clock, key string) error {
+			defer c.advance(time.Hour)
+			return ignore(s.Expire(ctx, key, time.Second))
+		},
+		"roll back": func(s *store.Store, _ *clock, key string) error {
+			err := s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
+				return cmp.Or(tx.Rename(ctx, key, "old"), ignore(tx.Delete(ctx, "old")), errNo)
+			})
+			require.ErrorIs(t, err, errNo)
+			return nil
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newClock()
+			s := openStore(t, store.Options{Clock: c})
+			l := newList(t, s, "l", upTo(n)...)
+			finishList := openLoops(t, 3, l.All(ctx))
+			require.Less(t, testenv.Allocated(func() { require.NoError(t, write(s, c, "l")) }), int64(3*n))
+
+			// The value may now be at any of these keys, and another one at the others.
+			for _, db := range []*store.Store{s, s.Select(1)} {
+				for _, key := range []string{"l", "old"} {
+					_, _ = types.NewList[int](db, key).PushFront(ctx, -1)
+				}
+			}
+			for _, yielded := range finishList() {
+				require.True(t, slices.Equal(upTo(n), yielded))
+			}
+
+			require.NoError(t, s.FlushAll(ctx))
+			z, members := tied(t, s, n)
+			finishSet := openLoops(t, 3, z.All(ctx))
+			require.Less(t, testenv.Allocated(func() { require.NoError(t, write(s, c, "z")) }), int64(3*n))
+			for _, db := range []*store.Store{s, s.Select(1)} {
+				for _, key := range []string{"z", "old"} {
+					_, _ = types.NewZSet[string](db, key).Add(ctx, "m5000", -1)
+				}
+			}
+			for _, yielded := range finishSet() {
+				require.True(t, slices.Equal(members, yielded))
+			}
+		})
+	}
+}
+
+// TestLoopsShareWhatWritersSave empties a list beside loops, which must still yield it, but not from a copy each.
+func TestLoopsShareWhatWritersSave(t *testing.T) {
+	const n, size, loops = 2000, 500, 16
+	s, ctx := newStore(t), t.Context()
+	elements := make([]string, n)
+	for i := range elements {
+		elements[i] = fmt.Sprintf("%0*d", size, i)
+	}
+	for name, write := range map[string]func(types.List[string]){
+		"set":  func(l types.List[string]) { require.NoError(t, l.Set(ctx, n/2, "")) },
+		"trim": func(l types.List[string]) { require.NoError(t, l.Trim(ctx, 0, 0)) },
+		"pop": func(l types.List[string]) {
+			for range n / 2 {
+				_, _, _ = l.PopFront(ctx)
+				_, _, _ = l.PopBack(ctx)
+			}
+		},
+	} {
+		l := newList(t, s, name, elements...)
+		finish := openLoops(t, loops, l.All(ctx))
+		require.Less(t, testenv.Allocated(func() { write(l) }), int64(loops*n*size/4), name)
+		for _, yielded := range finish() {
+			require.True(t, slices.Equal(elements, yielded), name)
+		}
 	}
 }

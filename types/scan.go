@@ -9,11 +9,15 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/ds/short"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/marshal"
 )
 
-// batch is the approximate number of elements that an iterator reads per lock acquisition.
-const batch = 128
+// An iterator reads about batch elements per lock acquisition, or fewer if they have about batchBytes bytes.
+const (
+	batch      = 128
+	batchBytes = batch * engine.ElementBytes
+)
 
 // scanArgs describe a scan of a collection with HSCAN, SSCAN or ZSCAN.
 type scanArgs struct {

@@ -132,7 +132,7 @@ func (s Stream[T]) Len(ctx context.Context) (int64, error) {
 //
 // Redis: XRANGE
 func (s Stream[T]) Range(ctx context.Context, first, last EntryID, n int64) ([]Entry[T], error) {
-	r, err := xrange(ctx, &s.raw, command.XRange, first, last, n)
+	r, err := xrange(ctx, &s.raw, command.XRange, first, last, n, 0)
 	if err != nil {
 		return nil, err
 	}

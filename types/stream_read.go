@@ -8,12 +8,12 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// xrange runs XRANGE or XREVRANGE.
+// xrange runs XRANGE or XREVRANGE. See [command.XRangeArgs] for maxBytes.
 func xrange(
 	ctx context.Context, h *rawHandle, def *command.Def[command.XRangeArgs, command.Entries],
-	first, last EntryID, n int64,
+	first, last EntryID, n int64, maxBytes int,
 ) (r command.Entries, err error) {
-	a := command.XRangeArgs{Key: h.key()}
+	a := command.XRangeArgs{Key: h.key(), MaxBytes: maxBytes}
 	a.SetRange(command.EntryID(first), command.EntryID(last), n)
 	err = command.Do(ctx, h.tgt, def, h.key(), a, func(all command.Entries) error {
 		r = all.Detach()
@@ -22,9 +22,12 @@ func xrange(
 	return r, err
 }
 
-// xread waits for entries with IDs greater than after, and returns a batch of them.
-func xread(ctx context.Context, h *rawHandle, after EntryID) (r command.Entries, err error) {
-	a := command.XReadArgs{Keys: []engine.Key{h.key()}, IDs: [][]byte{[]byte(after.String())}, Count: batch, HasBlock: true}
+// xread waits for entries with IDs greater than after, and returns a batch of up to n of them.
+func xread(ctx context.Context, h *rawHandle, after EntryID, n int64) (r command.Entries, err error) {
+	a := command.XReadArgs{
+		Keys: []engine.Key{h.key()}, IDs: [][]byte{[]byte(after.String())},
+		Count: n, MaxBytes: batchBytes, HasBlock: true,
+	}
 	err = command.DoWait(ctx, h.tgt, command.XRead, a, func(all []command.StreamRead) error {
 		r = all[0].Entries.Detach()
 		return nil
@@ -38,7 +41,7 @@ func newestID(ctx context.Context, h *rawHandle) (EntryID, error) {
 		id, err := command.NewestRemoteID(ctx, h.tgt, h.key())
 		return EntryID(id), err
 	}
-	r, err := xrange(ctx, h, command.XRevRange, EntryID{}, LastID, 1)
+	r, err := xrange(ctx, h, command.XRevRange, EntryID{}, LastID, 1, 0)
 	if len(r) == 0 {
 		return EntryID{}, err
 	}
@@ -50,7 +53,8 @@ type streamReader struct {
 	raw      rawHandle
 	mode     readMode
 	position EntryID
-	started  bool  // a batch has been read
+	started  bool // a batch has been read
+	pacer    command.Pacer
 	err      error // the reason why the starting position is unknown
 }
 
@@ -81,7 +85,9 @@ func (r *streamReader) next(ctx context.Context) (page command.Entries, more boo
 
 	// A loop often ends after a few entries. On a remote store, a round trip costs more than the others do.
 	size := int64(batch)
-	if !r.started && r.raw.tgt.Remote == nil {
+	if r.raw.tgt.Remote != nil {
+		size = int64(r.pacer.Next(batch))
+	} else if !r.started && r.mode != readFollow {
 		size = firstEntryBatch
 	}
 	r.started = true
@@ -89,12 +95,12 @@ func (r *streamReader) next(ctx context.Context) (page command.Entries, more boo
 	switch r.mode {
 	case readForward:
 		if first, ok := command.EntryID(r.position).Next(); ok {
-			page, err = xrange(ctx, &r.raw, command.XRange, EntryID(first), LastID, size)
+			page, err = xrange(ctx, &r.raw, command.XRange, EntryID(first), LastID, size, batchBytes)
 		}
 	case readFollow:
-		page, err = xread(ctx, &r.raw, r.position)
+		page, err = xread(ctx, &r.raw, r.position, size)
 	case readBackward:
-		page, err = xrange(ctx, &r.raw, command.XRevRange, EntryID{}, r.position, size)
+		page, err = xrange(ctx, &r.raw, command.XRevRange, EntryID{}, r.position, size, batchBytes)
 	}
 	if err != nil || len(page) == 0 {
 		return nil, false, err
@@ -104,7 +110,12 @@ func (r *streamReader) next(ctx context.Context) (page command.Entries, more boo
 		previous, _ := command.EntryID(r.position).Previous() // no entry has the ID 0-0
 		r.position = EntryID(previous)
 	}
-	return page, r.mode == readFollow || int64(len(page)) == size, nil
+
+	// Only the end of the stream can cut a batch short of both limits.
+	pageBytes := page.Size()
+	r.pacer.Record(len(page), pageBytes)
+	atEnd := int64(len(page)) < size && pageBytes < batchBytes
+	return page, r.mode == readFollow || !atEnd, nil
 }
 
 // readEntries returns an iterator over the entries that start reads.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -137,4 +138,33 @@ func TestZSetIterationInATransaction(t *testing.T) {
 		return errNo
 	}), errNo)
 	requireScored(t, z, list...)
+}
+
+// TestZSetLoopForgetsRemovedMembers checks that members that come and go do not make a waiting loop grow.
+func TestZSetLoopForgetsRemovedMembers(t *testing.T) {
+	const visitors, size = 2000, 4 << 10
+	s, ctx := newStore(t), t.Context()
+	z, members := tied(t, s, 300)
+	finish := openLoops(t, 1, z.All(ctx))
+	heapSize := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
+	}
+
+	before := heapSize()
+	for i := range visitors {
+		member := fmt.Sprintf("%0*d", size, i)
+		_, err := z.Add(ctx, member, 9)
+		require.NoError(t, err)
+		if i%2 == 0 {
+			_, err = z.Remove(ctx, member)
+		} else {
+			_, _, err = z.PopMax(ctx)
+		}
+		require.NoError(t, err)
+	}
+	require.Less(t, heapSize()-before, int64(visitors*size/4))
+	require.Equal(t, members, finish()[0])
 }

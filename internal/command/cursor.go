@@ -14,87 +14,134 @@ import (
 // meanwhile, which would make a loop skip or repeat them (the Halloween problem). So while more batches follow, a cursor
 // is notified of writes. It then corrects its position, or saves the unread elements that the write affects.
 //
-// In this process, the engine reports every write exactly, under the key's lock, which also guards the cursor. On a
-// remote store, the cursor is notified before this process sends a write, and reads what it needs from the server.
+// In this process, the cursor keeps reading the value in which it began; see [engine.LoopCursor]. The engine reports
+// every write to that value exactly, under the key's lock, which also guards the cursor. On a remote store, the cursor is
+// notified before this process sends a write, and reads what it needs from the server.
 type cursor struct {
 	ctx    context.Context
 	target *Target
 	key    engine.Key
 	kind   engine.Kind
-	batch  int
+	batch  int      // the largest number of elements in a batch
 	self   adjuster // the ListCursor or ZSetCursor that embeds the cursor
 
 	registered bool
 
-	// detached is true if all unread elements have been saved, so that the key no longer matters.
+	// detached is true if all unread elements have been saved, so that the collection no longer matters.
 	detached bool
 
+	local engine.LoopCursor
+
 	// Only on a remote store.
-	turn chan struct{} // a mutex that is held during round trips, so its waiters honor their contexts
-	err  error         // why the cursor could not prepare for a write
+	turn  chan struct{} // a mutex that is held during round trips, so its waiters honor their contexts
+	err   error         // why the cursor could not prepare for a write
+	pacer Pacer
 }
 
 // An adjuster is the part of a cursor that depends on the type of the collection.
 type adjuster interface {
-	engine.LoopCursor
+	engine.Adjuster
 
 	// beforeRemote prepares the cursor for a write to its key on a server.
 	beforeRemote(ctx context.Context, w *remoteWrite) error
 }
 
-// step calls read to read the next batch, while no write can adjust the cursor. tx is nil on a remote store.
-func (c *cursor) step(read func(tx *engine.Tx) error) error {
-	if c.target.Remote != nil {
-		return c.stepRemotely(read)
-	}
+// step calls read to read the next batch in this process, while no write can adjust the cursor. value is nil if the key
+// does not exist. read must call beginRead before it changes the cursor.
+func (c *cursor) step(read func(tx *engine.Tx, value engine.Collection) error) error {
 	if len(c.key.B) > engine.MaxString {
 		return engine.ErrTooLong
 	}
 
-	needs := ReadOnly.Needs()
-	if c.registered {
-		needs |= runner.SharedRead
-	}
 	call := c.target.Engine.StartCall()
-	err := c.target.runKey(c.ctx, needs, &c.key, func(tx *engine.Tx) error {
-		if err := c.register(tx); err != nil {
+	defer call.Stop(&c.key)
+	for {
+		key := &c.key
+		needs := ReadOnly.Needs()
+		if c.registered {
+			key = c.local.Key()
+			needs |= runner.SharedRead
+		}
+
+		renamed := false
+		err := c.target.runKey(c.ctx, needs, key, func(tx *engine.Tx) error {
+			renamed = c.registered && key != c.local.Key()
+			if renamed {
+				return nil
+			}
+			value, err := c.lookup(tx, key)
+			if err != nil {
+				return err
+			}
+			return read(tx, value)
+		})
+		if err != nil || !renamed {
 			return err
 		}
-		return read(tx)
-	})
-	call.Stop(&c.key)
-	return err
+	}
 }
 
-// register registers c with the engine, unless the collection ends within the first batch.
-func (c *cursor) register(tx *engine.Tx) error {
+// lookup returns the collection of c, which key guards. It returns nil if the key is missing when the loop begins.
+func (c *cursor) lookup(tx *engine.Tx, key *engine.Key) (engine.Collection, error) {
 	if c.registered {
-		return nil
+		_, err := tx.LookupNoEffects(*key) // only to obtain the key
+		return c.local.Value(), err
 	}
-	e, err := tx.LookupNoEffects(c.key)
-	if e != nil && e.Kind() == c.kind && e.Collection().Len() >= c.batch {
-		tx.AddCursor(c.key, c.self)
+	e, err := tx.LookupAs(*key, c.kind)
+	if e == nil {
+		return nil, err
+	}
+	return e.Collection(), nil
+}
+
+// beginRead announces that the batch has n elements of value, and registers c if more batches follow. It may unlock
+// the stripe or return ErrRestart; see [engine.Tx.BeginRead].
+func (c *cursor) beginRead(tx *engine.Tx, value engine.Collection, n int, more bool) error {
+	if more && !c.registered {
+		tx.AddCursor(&c.local, &c.key, value, c.self)
 		c.registered = true
 	}
-	return err
+	return tx.BeginRead(value, n)
 }
+
+// maxBytes returns the size at which a batch ends.
+func (c *cursor) maxBytes() int { return c.batch * engine.ElementBytes }
+
+// A Pacer chooses how many elements to request from a server, whose commands limit only their number. It assumes that
+// they are as large as those of the last reply. The zero value is ready for the first request.
+type Pacer struct{ count, size int }
+
+// firstRemoteBatch is the number of elements that a loop requests while it knows nothing about their size.
+const firstRemoteBatch = 16
+
+// Next returns the length of the next batch, which is at most limit.
+func (p *Pacer) Next(limit int) int {
+	if p.count == 0 {
+		return min(limit, firstRemoteBatch)
+	}
+	return int(engine.BatchLen(int64(limit), p.count, int64(p.size)))
+}
+
+// Record notes that a reply had count elements, with size bytes in total.
+func (p *Pacer) Record(count, size int) { *p = Pacer{count, size} }
 
 // Close ends the notifications of the cursor. It must be called once.
 func (c *cursor) Close() {
 	switch {
 	case !c.registered:
 	case c.target.Remote == nil:
-		c.target.Engine.RemoveCursor(c.key, c.self)
+		c.target.Engine.RemoveCursor(&c.local)
 	default:
 		remoteCursorsOf(c.key).Remove(c)
 	}
 }
 
-func (c *cursor) stepRemotely(read func(*engine.Tx) error) error {
+// stepRemotely is like step for a remote store.
+func (c *cursor) stepRemotely(read func() error) error {
 	if c.turn == nil {
 		// Until the first batch has been read, the loop has no body that could write.
 		c.turn = make(chan struct{}, 1)
-		if err := read(nil); err != nil {
+		if err := read(); err != nil {
 			return err
 		}
 		remoteCursorsOf(c.key).Add(c)
@@ -109,7 +156,7 @@ func (c *cursor) stepRemotely(read func(*engine.Tx) error) error {
 	if err := cmp.Or(c.ctx.Err(), c.err); err != nil {
 		return err
 	}
-	return read(nil)
+	return read()
 }
 
 func (c *cursor) lock(ctx context.Context) error {
@@ -123,15 +170,7 @@ func (c *cursor) lock(ctx context.Context) error {
 
 func (c *cursor) unlock() { <-c.turn }
 
-// readFor runs the read-only command r for c, in tx or, if that is nil, on the remote store.
-func readFor[A, R any](ctx context.Context, c *cursor, tx *engine.Tx, r *Def[A, R], a A, take func(R) error) error {
-	if tx != nil {
-		return runOp(tx, r, a, take)
-	}
-	return Do(ctx, c.target, r, c.key, a, take)
-}
-
-// maxSavedAtOnce is the number of elements that one request reads when a remote cursor saves the unread ones.
+// maxSavedAtOnce is the largest number of elements that one request reads when a remote cursor saves the unread ones.
 const maxSavedAtOnce = 4096
 
 // remoteCursors holds the running cursors on remote stores, by the hashes of their keys.

@@ -6,6 +6,7 @@ import (
 	"container/heap"
 	"context"
 	"slices"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/zset"
@@ -19,15 +20,14 @@ type ZSetCursor struct {
 	cursor
 	last *Entry // the last member that has been read; nil before the first batch
 
-	moved map[string]struct{} // the members to omit
-	saved entryHeap           // those of them that were unread, with their old scores
-	rest  []Entry             // the unread members, which stand for the set while the cursor is detached
+	moved map[string]struct{} // the members to omit; in this process, only those that still exist
+	saved entryHeap           // the members that were unread when they moved, with their old scores
 }
 
-// minMoved is the number of moved members after which a cursor checks whether a copy of the set would be smaller.
+// minMoved is the number of moved members after which a remote cursor checks whether a copy of the set would be smaller.
 const minMoved = 1024
 
-// NewZSetCursor returns a cursor that reads about batch members at a time. The caller must close it.
+// NewZSetCursor returns a cursor that reads up to batch members at a time. The caller must close it.
 func NewZSetCursor(ctx context.Context, t *Target, key engine.Key, batch int, backward bool) *ZSetCursor {
 	c := &ZSetCursor{saved: entryHeap{backward: backward}}
 	c.cursor = cursor{ctx: ctx, target: t, key: key, kind: engine.ZSet, batch: batch, self: c}
@@ -36,25 +36,63 @@ func NewZSetCursor(ctx context.Context, t *Target, key engine.Key, batch int, ba
 
 // Next passes the next batch to take, and reports whether more may follow. take must copy the data that it retains.
 func (c *ZSetCursor) Next(take func(Scores) error) (more bool, err error) {
-	takePage := func(s Scores) error {
-		more = len(s.Entries) == c.batch
-		if more {
-			last := cloneEntry(s.Entries[c.batch-1])
-			c.last = &last
-		} else {
-			c.detached = true
-		}
-		return take(Scores{Entries: c.merge(s.Entries, more)})
+	takePage := func(page []Entry, atEnd bool) error {
+		page, more = c.advance(page, atEnd)
+		return take(Scores{Entries: page})
 	}
-	err = c.step(func(tx *engine.Tx) error {
-		if !c.detached {
-			return readFor(c.ctx, &c.cursor, tx, ZRange, c.rangeAfter(c.last, c.batch), takePage)
+
+	if c.target.Remote != nil {
+		err = c.stepRemotely(func() error {
+			if c.detached {
+				return takePage(nil, true)
+			}
+			n := c.pacer.Next(c.batch)
+			return Do(c.ctx, c.target, ZRange, c.key, c.rangeAfter(c.last, n), func(s Scores) error {
+				c.pacer.Record(len(s.Entries), sizeOf(s.Entries))
+				return takePage(s.Entries, len(s.Entries) < n)
+			})
+		})
+		return more, err
+	}
+
+	err = c.step(func(tx *engine.Tx, value engine.Collection) error {
+		if value == nil || c.detached {
+			return takePage(nil, true)
 		}
-		page := c.rest[:min(len(c.rest), c.batch)]
-		c.rest = c.rest[len(page):]
-		return takePage(Scores{Entries: page})
+		z := value.(*zset.ZSet)
+		a := c.rangeAfter(c.last, z.Len()+1)
+		from, unread := a.window(z)
+		var page []Entry
+		if unread > 0 {
+			page = c.cut(entriesByRank(tx, z, from, min(unread, c.batch), !a.Rev))
+		}
+		atEnd := len(page) >= unread
+		if err := c.beginRead(tx, z, len(page), !atEnd); err != nil {
+			return err
+		}
+		return takePage(page, atEnd)
 	})
 	return more, err
+}
+
+// cut returns the part of page that fits in a batch.
+func (c *ZSetCursor) cut(page []Entry) []Entry {
+	left := c.maxBytes()
+	for i := range page {
+		left -= len(page[i].Member)
+		if left <= 0 {
+			return page[:i+1]
+		}
+	}
+	return page
+}
+
+// sizeOf returns the total length of the members.
+func sizeOf(entries []Entry) (n int) {
+	for i := range entries {
+		n += len(entries[i].Member)
+	}
+	return n
 }
 
 // rangeAfter returns the range of the n members after last, or of the first n if last is nil.
@@ -67,93 +105,92 @@ func (c *ZSetCursor) rangeAfter(last *Entry, n int) ZRangeArgs {
 	return a
 }
 
-// merge returns page without the moved members, and with the saved ones that precede the next page, if one follows.
-func (c *ZSetCursor) merge(page []Entry, more bool) []Entry {
-	if len(c.moved) == 0 {
-		return page
+// advance returns the next batch, moves c past it, and reports whether more may follow. page has the next members of the
+// set. atEnd is true if they are its last ones, and page may be empty only then.
+func (c *ZSetCursor) advance(page []Entry, atEnd bool) (batch []Entry, more bool) {
+	var last Entry
+	var rest []Entry
+	if len(c.moved)+c.saved.Len() > 0 {
+		batch, last, rest = c.merge(page, atEnd)
+	} else if len(page) > 0 {
+		batch = page
+		last = page[len(page)-1]
 	}
-	merged := make([]Entry, 0, len(page))
-	for _, e := range page {
-		if _, moved := c.moved[string(e.Member)]; !moved {
-			merged = append(merged, e)
+
+	c.detached = atEnd && len(rest) == 0
+	if !c.detached {
+		position := cloneEntry(last)
+		c.last = &position
+	}
+	return batch, !c.detached || c.saved.Len() > 0
+}
+
+// merge fills a batch with the members of page that have not moved, and with the saved ones that belong among them. It
+// also returns the last member that it has passed, and the rest of page.
+func (c *ZSetCursor) merge(page []Entry, atEnd bool) (batch []Entry, last Entry, rest []Entry) {
+	batch = make([]Entry, 0, len(page))
+	for size := 0; len(batch) < c.batch && size < c.maxBytes(); size += len(last.Member) {
+		savedIsNext := c.saved.Len() > 0 && atEnd
+		if c.saved.Len() > 0 && len(page) > 0 {
+			savedIsNext = c.saved.compare(c.saved.entries[0], page[0]) < 0
 		}
-	}
-	for c.saved.Len() > 0 {
-		if more && c.isUnread(c.saved.entries[0]) {
+		if savedIsNext {
+			last = heap.Pop(&c.saved).(Entry)
+			batch = append(batch, last)
+			continue
+		}
+		if len(page) == 0 {
 			break
 		}
-		merged = append(merged, heap.Pop(&c.saved).(Entry))
+		last = page[0]
+		page = page[1:]
+		if _, moved := c.moved[string(last.Member)]; !moved {
+			batch = append(batch, last)
+		}
 	}
-	slices.SortFunc(merged, c.saved.compare)
-	return merged
+	return batch, last, page
 }
 
 func (c *ZSetCursor) isUnread(e Entry) bool { return c.last == nil || c.saved.compare(*c.last, e) < 0 }
 
-// noteMoved records that a member, which has not moved before, gets a new score. If it existed, old has its score.
-func (c *ZSetCursor) noteMoved(old Entry, existed bool) {
+// noteMoved records that a member, which has not moved before, gets a new score. If it existed, it had oldScore.
+func (c *ZSetCursor) noteMoved(member string, oldScore float64, existed bool) {
 	if c.moved == nil {
 		c.moved = map[string]struct{}{}
 	}
-	c.moved[string(old.Member)] = struct{}{}
+	c.moved[member] = struct{}{}
+
+	// The entry is only read, so it can share the string.
+	old := Entry{Member: nonNil(unsafe.Slice(unsafe.StringData(member), len(member))), Score: oldScore}
 	if existed && c.isUnread(old) {
-		heap.Push(&c.saved, cloneEntry(old))
+		heap.Push(&c.saved, old)
 	}
 }
 
-// Adjust implements [engine.LoopCursor].
+// Adjust implements [engine.Adjuster].
 func (c *ZSetCursor) Adjust(change *engine.Edit) (undo func()) {
-	z, ok := change.Value.(*zset.ZSet)
-	if !ok || c.detached {
+	if c.detached {
 		return nil
 	}
-	if change.Leaving {
-		c.detach(z)
-		return c.attach
-	}
-	if _, moved := c.moved[string(change.Member)]; moved {
-		return nil
-	}
-	c.noteMoved(Entry{Member: change.Member, Score: change.OldScore}, change.Existed)
+	member := change.Member
+	_, moved := c.moved[member]
 
 	// Members that come and go must not make a slow loop grow without limit.
-	tooMany := len(c.moved) > max(z.Len(), minMoved)
-	if tooMany {
-		c.detach(z)
+	if moved && change.Removed {
+		delete(c.moved, member)
+		return func() { c.moved[member] = struct{}{} }
+	}
+	if moved || change.Removed {
+		return nil
+	}
+
+	c.noteMoved(member, change.OldScore, change.Existed)
+	if change.Existed {
+		return nil
 	}
 
 	// A member that seems new may have been removed by the same transaction, so that a rollback restores it.
-	member := string(change.Member)
-	existed := change.Existed
-	return func() {
-		if !existed {
-			delete(c.moved, member)
-		}
-		if tooMany {
-			c.attach()
-		}
-	}
-}
-
-// detach copies the unread members of z.
-func (c *ZSetCursor) detach(z *zset.ZSet) {
-	c.detached = true
-	a := c.rangeAfter(c.last, z.Len())
-	from, n := a.window(z)
-	if n <= 0 {
-		return
-	}
-	c.rest = make([]Entry, 0, n)
-	z.Each(from, !a.Rev, func(e Entry) bool {
-		c.rest = append(c.rest, cloneEntry(e))
-		return true
-	})
-}
-
-// attach undoes detach.
-func (c *ZSetCursor) attach() {
-	c.detached = false
-	c.rest = nil
+	return func() { delete(c.moved, member) }
 }
 
 func (c *ZSetCursor) beforeRemote(ctx context.Context, w *remoteWrite) error {
@@ -178,7 +215,7 @@ func (c *ZSetCursor) noteRemote(ctx context.Context, members [][]byte) error {
 		err := Do(ctx, c.target, ZMScore, c.key, MembersArgs{Key: c.key, Members: chunk}, func(scores []reply.MaybeDouble) error {
 			for i, score := range scores[:min(len(scores), len(chunk))] {
 				if _, repeated := c.moved[string(chunk[i])]; !repeated {
-					c.noteMoved(Entry{Member: chunk[i], Score: score.F}, score.OK)
+					c.noteMoved(string(chunk[i]), score.F, score.OK)
 				}
 			}
 			return nil
@@ -188,7 +225,7 @@ func (c *ZSetCursor) noteRemote(ctx context.Context, members [][]byte) error {
 		}
 	}
 
-	// The limit is that of Adjust, but checking it takes a round trip.
+	// Members that come and go must not make a slow loop grow without limit. Checking that takes a round trip.
 	if len(c.moved)/minMoved == before/minMoved {
 		return nil
 	}
@@ -199,13 +236,15 @@ func (c *ZSetCursor) noteRemote(ctx context.Context, members [][]byte) error {
 	return c.detachRemote(ctx)
 }
 
-// detachRemote is like detach for a set on a server.
+// detachRemote saves the unread members of a set on a server.
 func (c *ZSetCursor) detachRemote(ctx context.Context) error {
 	var rest []Entry
 	last := c.last
 	for {
 		before := len(rest)
-		err := Do(ctx, c.target, ZRange, c.key, c.rangeAfter(last, maxSavedAtOnce), func(s Scores) error {
+		n := c.pacer.Next(maxSavedAtOnce)
+		err := Do(ctx, c.target, ZRange, c.key, c.rangeAfter(last, n), func(s Scores) error {
+			c.pacer.Record(len(s.Entries), sizeOf(s.Entries))
 			for _, e := range s.Entries {
 				rest = append(rest, cloneEntry(e))
 			}
@@ -214,12 +253,18 @@ func (c *ZSetCursor) detachRemote(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if len(rest)-before < maxSavedAtOnce {
+		if len(rest)-before < n {
 			break
 		}
 		last = &rest[len(rest)-1]
 	}
-	c.rest = rest
+
+	// The cursor changes only now, because a write whose context has ended leaves it in use.
+	for _, e := range rest {
+		if _, moved := c.moved[string(e.Member)]; !moved {
+			heap.Push(&c.saved, e)
+		}
+	}
 	c.detached = true
 	return nil
 }
@@ -246,6 +291,7 @@ func (h *entryHeap) Push(e any)         { h.entries = append(h.entries, e.(Entry
 
 func (h *entryHeap) Pop() any {
 	last := h.entries[len(h.entries)-1]
+	h.entries[len(h.entries)-1] = Entry{}
 	h.entries = h.entries[:len(h.entries)-1]
 	return last
 }

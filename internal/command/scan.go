@@ -143,12 +143,18 @@ func (p *Page) score(f float64) []byte {
 	return strconv.AppendFloat(nil, f, 'g', 17, 64)
 }
 
-// scanSteps calls step until it has seen COUNT elements or made 10*COUNT steps, or the scan is complete. It returns the
+// countFor returns the number of elements of coll that a page examines: COUNT, or fewer if they are large. A scan visits
+// them in the order of their hashes, so their average size predicts the size of the page.
+func (a *ScanArgs) countFor(coll engine.Collection) int64 {
+	return engine.BatchLen(a.count(), coll.Len(), coll.Bytes())
+}
+
+// scanSteps calls step until it has seen count elements or made 10*count steps, or the scan is complete. It returns the
 // next cursor. step visits up to about n elements, and returns the next cursor and the number that it has visited.
-func (a *ScanArgs) scanSteps(step func(cursor uint64, n int) (next uint64, seen int)) uint64 {
+func (a *ScanArgs) scanSteps(count int64, step func(cursor uint64, n int) (next uint64, seen int)) uint64 {
 	cursor := a.Cursor
-	left := a.count()
-	for tries := a.count() * 10; ; tries-- {
+	left := count
+	for tries := count * 10; ; tries-- {
 		next, seen := step(cursor, int(min(left, math.MaxInt32)))
 		cursor = next
 		left -= int64(seen)
@@ -173,10 +179,10 @@ var Scan = define(Info{Name: "scan", Group: "generic", Since: "2.8.0", Flags: Re
 func scan(tx *engine.Tx, a ScanArgs) (Page, error) {
 	keys := sliceArena{list: [][]byte{}}
 	var err error
-	cursor := a.scanSteps(func(cursor uint64, n int) (next uint64, seen int) {
+	cursor := a.scanSteps(a.count(), func(cursor uint64, n int) (next uint64, seen int) {
 		// After an error, next is 0, which ends the scan.
 		next, err = tx.Scan(a.DB, cursor, n, func(key []byte) bool {
-			seen++
+			seen += 1 + len(key)/engine.ElementBytes
 			return a.matches(key)
 		}, func(e *engine.Entry) {
 			if !a.HasTyp || bytes.EqualFold(a.Type, []byte(e.Kind().String())) {
@@ -202,7 +208,7 @@ func hscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 		return Page{}, a.argErr
 	}
 	items := tx.MakeSlices(2 * a.pageSize(h.Hash().Len()))
-	cursor := a.scanSteps(func(cursor uint64, n int) (next uint64, seen int) {
+	cursor := a.scanSteps(a.countFor(h.Hash()), func(cursor uint64, n int) (next uint64, seen int) {
 		next = h.Scan(cursor, n, func(f, v []byte, hidden bool) {
 			seen++
 			if hidden || !a.matches(f) {
@@ -232,7 +238,7 @@ func sscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 		return Page{}, a.argErr
 	}
 	items := newMemberList(tx, a.pageSize(e.Set().Len()), e.Set())
-	cursor := a.scanSteps(func(cursor uint64, n int) (next uint64, seen int) {
+	cursor := a.scanSteps(a.countFor(e.Set()), func(cursor uint64, n int) (next uint64, seen int) {
 		next = e.Set().Scan(cursor, n, func(m []byte) {
 			seen++
 			if a.matches(m) {
@@ -262,7 +268,7 @@ func zscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 	if !a.NoScores {
 		p.Scores = make([]float64, 0, size)
 	}
-	p.Cursor = a.scanSteps(func(cursor uint64, n int) (next uint64, seen int) {
+	p.Cursor = a.scanSteps(a.countFor(e.ZSet()), func(cursor uint64, n int) (next uint64, seen int) {
 		next = e.ZSet().Scan(cursor, n, func(m zset.Entry) {
 			seen++
 			if !a.matches(m.Member) {

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"cmp"
+	"math"
 	"slices"
 
 	"github.com/residedb/reside/internal/command/arg"
@@ -17,6 +19,7 @@ type XRangeArgs struct {
 	End      []byte
 	HasCount bool
 	Count    int64
+	MaxBytes int // if not 0, the result ends once it has this size; typed API only, and ignored by a server
 
 	first, last stream.ID
 }
@@ -73,6 +76,14 @@ func (all Entries) add(e *stream.Entry, s *stream.Stream, limit int64) Entries {
 	return append(all, *e)
 }
 
+// Size returns the number of bytes that the fields of the entries occupy.
+func (all Entries) Size() (n int) {
+	for i := range all {
+		n += all[i].FullSize()
+	}
+	return n
+}
+
 // Detach changes the entries so that they remain valid after the transaction has ended, and returns them.
 func (all Entries) Detach() Entries {
 	stream.Detach(all)
@@ -99,10 +110,12 @@ func xrange(read func(s *stream.Stream, first, last stream.ID, fn func(*stream.E
 			return nil, nil
 		}
 		all := Entries{}
+		left := cmp.Or(a.MaxBytes, math.MaxInt)
 		read(s, a.first, a.last, func(e *stream.Entry) bool {
 			all = all.add(e, s, a.Count)
 			err = tx.BeginRead(s, len(all)) // the size of the range is not known in advance
-			return err == nil && (!a.HasCount || int64(len(all)) < a.Count)
+			left -= e.FullSize()
+			return err == nil && left > 0 && (!a.HasCount || int64(len(all)) < a.Count)
 		})
 		return all, err
 	}

@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"math"
 
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
@@ -14,6 +15,7 @@ import (
 type XReadArgs struct {
 	HasCount bool
 	Count    int64 // maximum entries per stream; 0 or less means no limit
+	MaxBytes int   // per stream; see XRangeArgs
 	HasBlock bool
 	Block    int64 // in milliseconds; 0 blocks indefinitely
 	Keys     []engine.Key
@@ -145,7 +147,7 @@ func xread(tx *engine.Tx, a XReadArgs) (all []StreamRead, err error) {
 		if s == nil || !ok {
 			continue
 		}
-		if found := entriesFrom(s, first, a.limit()); len(found) > 0 {
+		if found := entriesFrom(s, first, a.limit(), a.MaxBytes); len(found) > 0 {
 			all = append(all, StreamRead{Key: k.B, KeyIndex: i, Entries: found})
 		}
 	}
@@ -183,11 +185,14 @@ func (a *XReadArgs) checkRepeats(tx *engine.Tx) error {
 	return nil
 }
 
-// entriesFrom returns up to limit entries of s, starting at ID first. A limit of 0 means no limit.
-func entriesFrom(s *stream.Stream, first stream.ID, limit int64) (all Entries) {
+// entriesFrom returns up to limit entries of s, starting at ID first. It stops once they have maxBytes bytes. A limit or
+// maxBytes of 0 means no limit.
+func entriesFrom(s *stream.Stream, first stream.ID, limit int64, maxBytes int) (all Entries) {
+	left := cmp.Or(maxBytes, math.MaxInt)
 	s.Range(first, stream.Max, func(e *stream.Entry) bool {
 		all = all.add(e, s, limit)
-		return int64(len(all)) != limit
+		left -= e.FullSize()
+		return left > 0 && int64(len(all)) != limit
 	})
 	return all
 }

@@ -200,7 +200,7 @@ func (a *XReadGroupArgs) readNew(tx *engine.Tx, key engine.Key, s *stream.Stream
 	last := g.Last
 	read := g.Read
 	if first, ok := last.Next(); ok {
-		found = entriesFrom(s, first, limit)
+		found = entriesFrom(s, first, limit, 0)
 	}
 	if len(found) == 0 {
 		return nil, pollConsumer(tx, key, a.Group, g, a.Consumer)

@@ -46,7 +46,6 @@ func (tx *Tx) delete(k Key, before func(*Entry)) (bool, error) {
 		return false, err
 	}
 	before(e)
-	tx.beforeLeaving(s, k, e)
 	if tx.appliesExpiration(e.Deadline()) {
 		tx.removals++
 	} else {
@@ -107,9 +106,10 @@ func (tx *Tx) Rename(src, dst Key) (bool, error) {
 		return false, err
 	}
 
-	tx.beforeLeaving(s, src, e)
+	if s.hasCursors() {
+		tx.beforeRename(s, src, e, dst)
+	}
 	if old != nil {
-		tx.beforeLeaving(dstStripe, dst, old)
 		tx.unlink(dstStripe, dst, old)
 	}
 	kind := e.Kind()
@@ -225,7 +225,6 @@ func (tx *Tx) Replace(key Key, kind Kind, coll Collection, deadline int64) error
 	EncodeTable(key, coll)
 	access := tx.accessOf(key, old)
 	if old != nil {
-		tx.beforeLeaving(s, key, old)
 		tx.unlink(s, key, old)
 	}
 	e := tx.createWithAccess(s, key, kind, coll, access)

@@ -98,6 +98,9 @@ func (tx *Tx) Scan(db int, cursor uint64, n int, match func(key []byte) bool, fn
 	if sp == nil {
 		inner = 0
 	} else {
+		// The sizes of the keys are not known in advance, but they are at most those of the entries.
+		n = int(BatchLen(int64(n), sp.keys.len(), sp.mem))
+
 		var expired []Key
 		inner = sp.keys.scan(inner, n, func(e *Entry) {
 			switch {

@@ -10,7 +10,7 @@ type interest struct {
 	tracked  map[string]*trackers // tracked keys, by name without the database
 	prefixes *tracking            // nil unless a tracker has broadcast prefixes
 
-	cursors map[keyID][]LoopCursor
+	cursors map[string][]*LoopCursor // by name without the database
 }
 
 // keyID is a comparable form of Key, for use in maps.
@@ -57,7 +57,7 @@ func (i *interest) observes(k *Key) bool {
 	if len(i.tracked) > 0 && i.tracked[string(k.B)] != nil {
 		return true
 	}
-	if len(i.cursors) > 0 && i.cursors[keyID{k.DB, string(k.B)}] != nil {
+	if len(i.cursors) > 0 && i.cursors[string(k.B)] != nil {
 		return true
 	}
 	return i.prefixes != nil && i.prefixes.matchesPrefix(k.B)

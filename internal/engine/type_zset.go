@@ -149,8 +149,8 @@ func (tx *Tx) ZSetPut(key Key, nextMember func(z *zset.ZSet) (member []byte, sco
 			entry = tx.create(s, key, ZSet, z)
 		}
 		old, existed := z.Put(m, score, lim)
-		if s.hasCursors() {
-			tx.adjustCursors(s, key, entry, Edit{Member: m, OldScore: old, Existed: existed})
+		if s.hasCursors() && s.hasCursorOn(key, entry) {
+			tx.adjustCursors(s, key, entry, Edit{Member: string(m), OldScore: old, Existed: existed})
 		}
 		if history := tx.recorder(s, &key); history != nil {
 			history.recordMember(m, score, old, existed)
@@ -196,6 +196,9 @@ func (tx *Tx) ZSetRemove(k Key, members ...[]byte) (int, error) {
 			continue
 		}
 		removed++
+		if s.hasCursors() && s.hasCursorOn(k, e) {
+			tx.adjustCursors(s, k, e, Edit{Member: string(m), Removed: true})
+		}
 		if history := tx.recorder(s, &k); history != nil {
 			history.record(m, present, nil)
 		}
@@ -217,6 +220,11 @@ func (tx *Tx) ZSetRemoveRange(k Key, first, last int) error {
 	z := e.ZSet()
 	if tx.needsUndo(k) {
 		tx.undoZSetRange(e, first, last)
+	}
+	if s.hasCursors() && s.hasCursorOn(k, e) {
+		for rank := first; rank <= last; rank++ {
+			tx.adjustCursors(s, k, e, Edit{Member: string(z.ByRank(rank).Member), Removed: true})
+		}
 	}
 	z.RemoveRange(first, last)
 	tx.recordChange(s, k, e, effect.ZSetRemoveRange, []int64{int64(first), int64(last)})

@@ -483,6 +483,21 @@ func (l *List) Runs(i, n int, fn func(r packed.Run)) {
 	}
 }
 
+// Share returns a read-only snapshot of the blocks that hold the n elements from index i on, and the index of the first
+// of those elements in it. n must be positive. The blocks are shared by copy-on-write, so Share counts as a write to l,
+// and takes O(1) per block.
+func (l *List) Share(i, n int) (snapshot *List, first int) {
+	snapshot = New()
+	at, first := l.find(i)
+	for ; snapshot.count < first+n; at++ {
+		b := l.blocks.At(at)
+		snapshot.blocks.PushBack(block{b.Share(), b.start})
+		snapshot.count += b.Len()
+		snapshot.bytes += b.Bytes()
+	}
+	return snapshot, first
+}
+
 // Clone returns a deep copy of the list.
 func (l *List) Clone() *List {
 	c := *l

@@ -29,6 +29,9 @@ func (e *Entry) Len() int { return e.fields }
 // Size returns the number of bytes that the entry's fields occupy, without the names that it shares with other entries.
 func (e *Entry) Size() int { return len(e.values) }
 
+// FullSize is like Size, but includes the shared names.
+func (e *Entry) FullSize() int { return len(e.names) + len(e.values) }
+
 // Append appends the entry's alternating field names and values to parts. A name may occur more than once. Integers
 // are appended to scratch, and other elements alias the entry. It returns both extended slices.
 func (e *Entry) Append(parts [][]byte, scratch []byte) ([][]byte, []byte) {
