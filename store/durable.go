@@ -13,8 +13,9 @@ import (
 
 // Persistence errors.
 var (
-	// ErrNotDurable is returned when the disk fails or the context is done while a write waits for the disk. The
-	// write has been applied in memory, but may not survive a restart.
+	// ErrNotDurable is returned when a write has been applied in memory, but may not survive a restart: the disk has
+	// failed, or has not finished a second after the context was done. The call's other results are valid, such as the
+	// element of a pop. It never matches the context's error, which means that an atomic call had no effect.
 	ErrNotDurable = durable.ErrNotDurable
 	// ErrDisk is returned when a write is rejected, without effect, because the disk has failed or is full. Reads
 	// still succeed. The store recovers automatically when the disk works again, or enough keys have been deleted.

@@ -31,7 +31,8 @@ func (f TxFunc) entry() uintptr {
 }
 
 // Update runs fn as an atomic, isolated transaction. Its changes are rolled back if fn returns an error or panics,
-// if ctx is done before fn returns, or if the store is closed; Close does not wait for fn.
+// if ctx is done before fn returns, or if the store is closed; Close does not wait for fn. An error that matches
+// the context's error therefore means that nothing has changed. With [ErrNotDurable], the changes have been applied.
 //
 // List the keys that are known in advance, so that they are reserved at the start. Other keys are reserved on first
 // access, which may require rolling back and running fn again. fn should therefore have no side effects outside the

@@ -96,9 +96,9 @@ func decode[T any](d *decoder, commandErr error) (v T, ok bool, err error) {
 	return v, true, commandErr
 }
 
-// failed reports whether err means that the call has no result. That is true of every error but one: a write on a
-// remote store that too few replicas have confirmed. Such a write still returns its result, because a value that it
-// removed would otherwise be lost.
+// failed reports whether err means that the call has no result. That is true of every error except that of a write
+// which the disk, or the replicas of a remote store, have not confirmed. Such a write still returns its result, because
+// a value that it removed would otherwise be lost.
 func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 
 // joinErrors joins the errors a and b. If one of them is nil, it returns the other without wrapping it.

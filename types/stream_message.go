@@ -103,6 +103,7 @@ func (g *rawGroup) claimArgs(consumer []byte) command.ClaimArgs {
 //
 // An entry that cannot be decoded is yielded with ErrDecode and can be acknowledged; the iteration continues. Any
 // other error ends it: the context's error, ErrClosed, ErrNoGroup, or ErrOptions for the name "reside:released".
+// [store.ErrNotDurable] is an exception too: it is yielded with the message whose delivery the disk has not confirmed.
 //
 // On a remote store the iteration survives lost connections, restarts and failovers. If too few replicas confirm a
 // message's delivery, the message is yielded with remote.ErrUnknown, and the iteration continues.

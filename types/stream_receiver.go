@@ -92,7 +92,7 @@ func (r *receiver) next(ctx context.Context) (delivery, error) {
 		// The entry was deleted, so there is nothing to deliver.
 		r.logDeleted(id)
 		_, err = r.group.ack(ctx, r.claims.Consumer, []EntryID{EntryID(id)})
-		if err != nil && !errors.Is(err, command.ErrUnknown) {
+		if failed(err) && !errors.Is(err, command.ErrUnknown) {
 			return delivery{}, err
 		}
 	}
@@ -187,12 +187,15 @@ func (r *receiver) wait(ctx context.Context, got *delivery) error {
 	defer e.Clock().AfterFunc(command.DurationOf(r.nextClaim-e.Now()), cancel).Stop()
 	err := r.read(short, ">", got)
 	switch {
-	case short.Err() == nil || !errors.Is(err, context.Canceled) || errors.Is(err, command.ErrUnknown):
+	case err == nil || short.Err() == nil || errors.Is(err, command.ErrUnknown):
 		return err
-	case len(got.entries) > 0: // a message arrived before the timeout, and its delivery must still become durable
-		return e.AwaitCommit(ctx, e.Latest())
+	case errors.Is(err, context.Canceled): // the read has had no effect
+		return ctx.Err()
+	case !failed(err) && ctx.Err() == nil:
+		// A message arrived just before the timeout, which must not limit the wait for its delivery to become durable.
+		return e.AwaitCommit(ctx, engine.CommitPoint{Position: e.Latest().Position, Wrote: true})
 	}
-	return ctx.Err()
+	return err
 }
 
 // claim continues the search of the group's pending list for a message that another consumer has abandoned, and

@@ -64,6 +64,7 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 			return err
 		}
 		point = waiter.CommitPoint()
+		point.Wrote = point.Wrote && def.needs.Has(runner.Writes)
 		err = result
 	}
 	return WithKeys(runner.AwaitCommit(ctx, t.Engine, point, err), keys...)

@@ -70,6 +70,7 @@ func (a PublishArgs) Send(ctx context.Context, t *Target) (int64, error) {
 		return Value(ctx, t, Publish, engine.Key{B: a.Channel, DB: t.DB}, a) // the channel selects the shard
 	}
 	if t.Tx != nil {
+		t.Tx.NoteMessage()
 		return ValueKeys(ctx, t, Publish, nil, a) // a channel is no key, so the transaction must not reserve it
 	}
 	if err := runner.Check(ctx, t.Engine); err != nil {

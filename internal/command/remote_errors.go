@@ -22,10 +22,14 @@ func (e *UnconfirmedError) Error() string { return ErrUnknown.Error() + ": " + e
 // Unwrap returns ErrUnknown and the cause.
 func (e *UnconfirmedError) Unwrap() []error { return []error{ErrUnknown, e.Cause} }
 
-// Unconfirmed reports whether err is an *UnconfirmedError, in which case the result returned with it is valid.
+// Unconfirmed reports whether err belongs to a write that has run, but that the replicas or the disk have not confirmed.
+// The result that is returned with such an error is valid.
 func Unconfirmed(err error) bool {
-	_, ok := err.(*UnconfirmedError) //nolint:errorlint // a wrapped one is not about this result
-	return ok
+	switch err.(type) { //nolint:errorlint // a wrapped one is not about this result
+	case *UnconfirmedError, *engine.NotDurableError:
+		return true
+	}
+	return false
 }
 
 // TrimScriptPosition removes the suffix that a server appends to an error that a script has raised, such as

@@ -70,19 +70,39 @@ func TestAdoptSwitchesHistory(t *testing.T) {
 	}
 }
 
+// stallingSnapshots can make a snapshot last until its context is done.
+type stallingSnapshots struct {
+	persist.Snapshotter
+	stallsNext atomic.Bool
+}
+
+func (s *stallingSnapshots) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+	if s.stallsNext.Swap(false) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return s.Snapshotter.Create(ctx, about)
+}
+
 // TestClosePersistsAdoptedHistory checks that Close persists a history whose Adopt was canceled, and the writes
 // that a failed log rejected if the disk works again.
 func TestClosePersistsAdoptedHistory(t *testing.T) {
 	p := new(backends)
-	e := openManaged(t, p.options())
-	require.NoError(t, e.put(t.Context(), "old"))
 	to := Target{replicate.NewHistory(), 10}
-	ctx, cancel := context.WithCancel(t.Context())
-	err := Adopt(ctx, e.Engine, e.k, tempEngine(t, e.Engine, 3), to, func(*engine.Tx) { cancel() })
-	require.ErrorIs(t, err, ErrNotDurable)
-	require.ErrorIs(t, err, context.Canceled)
-	e.close(t)
-	e = openManaged(t, p.options())
+	synctest.Test(t, func(t *testing.T) {
+		o := p.options()
+		snapshots := &stallingSnapshots{Snapshotter: o.Snapshots}
+		o.Snapshots = snapshots
+		e := openManaged(t, o)
+		require.NoError(t, e.put(t.Context(), "old"))
+		ctx, cancel := context.WithCancel(t.Context())
+		snapshots.stallsNext.Store(true)
+		err := Adopt(ctx, e.Engine, e.k, tempEngine(t, e.Engine, 3), to, func(*engine.Tx) { cancel() })
+		require.ErrorIs(t, err, ErrNotDurable)
+		require.NotErrorIs(t, err, context.Canceled)
+		e.close(t)
+	})
+	e := openManaged(t, p.options())
 	e.requireAt(t, to)
 	require.EqualValues(t, 3, e.Len(0))
 

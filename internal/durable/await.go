@@ -1,29 +1,60 @@
 package durable
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 
+	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/engine"
 )
 
 // AwaitCommit waits until the commit point m is on disk or has been passed to the operating system, as the sync
-// policy or WithSync requires.
+// policy or WithSync requires. For a write, it waits until ctx has been done for ctxcall.Grace, and its error is an
+// *engine.NotDurableError.
 func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 	if j.durable.Load() >= m.Position {
 		return nil
 	}
-	err := j.awaitLog(ctx, m)
-
-	// A record that did not fit on the disk can still become durable in a snapshot, and then the write has succeeded.
-	if err != nil && j.savedInstead(ctx, m.Position, err) {
-		return nil
+	if err := j.awaitLog(ctx, m); err != nil {
+		return j.continueWait(ctx, m, err)
 	}
-	return err
+	return nil
 }
 
-// awaitLog implements AwaitCommit for a record that reaches the log.
+// continueWait completes AwaitCommit after awaitLog has failed with err. It is separate so that the usual wait needs
+// neither a timer nor an allocation for the grace period.
+func (j *journal) continueWait(ctx context.Context, m engine.CommitPoint, err error) error {
+	if !m.Wrote {
+		return ctx.Err() // reads succeed even if the log has failed
+	}
+
+	extended, cancel := ctxcall.WithGrace(ctx)
+	defer cancel()
+	if ctx.Err() != nil {
+		err = j.awaitLog(extended, m)
+	}
+
+	// A record that did not fit on the disk can still become durable in a snapshot, and then the write has succeeded.
+	if err == nil || j.savedInstead(extended, m.Position, err) {
+		return nil
+	}
+	return notDurable(ctx, err)
+}
+
+// errSlowDisk is the cause of ErrNotDurable after the grace period.
+var errSlowDisk = asynclog.Errorf("the disk had not finished a second after the context was done")
+
+// notDurable returns the error of a committed write with the context ctx, whose wait for the disk has failed with err.
+func notDurable(ctx context.Context, err error) error {
+	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+		err = errSlowDisk
+	}
+	return &engine.NotDurableError{Cause: ctxcall.Mask(ctx, err)}
+}
+
+// awaitLog waits for a record that reaches the log. It returns the error of ctx or of the log.
 func (j *journal) awaitLog(ctx context.Context, point engine.CommitPoint) error {
 	mode := waitPolicy
 	switch policy := Policy(j.policy.Load()); {
@@ -48,35 +79,31 @@ func (j *journal) awaitLog(ctx context.Context, point engine.CommitPoint) error 
 		// In this mode await also returns nil if the log has failed, so a writer must check that its record was
 		// written.
 		return j.checkLogged(point)
-	case err == nil || err == errFuture: // errFuture: the position belongs to data that has been replaced
+	case err == errFuture: // the position belongs to data that has been replaced
 		return nil
-	case point.Wrote:
-		return fmt.Errorf("%w: %w", engine.ErrNotDurable, err)
 	}
-	return ctx.Err() // reads succeed even if the log has failed
+	return err
 }
 
 // awaitOverdueSync blocks while the log's periodic fsync is running late, which limits the acknowledged writes that
 // a power failure can lose. Admit makes the same check before a write starts. The check is repeated here because
 // the fsync may have become late while the writer was waiting for the log.
 func (j *journal) awaitOverdueSync(ctx context.Context) error {
-	for j.blocked.Load() {
-		j.mu.Lock()
-
-		// Only an overdue sync matters here. The other reasons for blocked apply to writes that have not begun.
-		if j.overdue == 0 {
-			j.mu.Unlock()
-			return nil
-		}
-
-		// The channel is taken under the same lock as the check, so that the end of the sync cannot be missed.
-		change := j.changed()
-		j.mu.Unlock()
-		if err := waitClosed(ctx, change); err != nil {
-			return err
-		}
+	if !j.blocked.Load() {
+		return nil
 	}
-	return nil
+	j.mu.Lock()
+
+	// Only an overdue sync matters here. The other reasons for blocked apply to writes that have not begun.
+	if j.overdue == 0 {
+		j.mu.Unlock()
+		return nil
+	}
+
+	// The channel is taken under the same lock as the check, so that the end of the sync cannot be missed.
+	caughtUp := j.caughtUp.wait()
+	j.mu.Unlock()
+	return waitClosed(ctx, caughtUp)
 }
 
 // MustWait reports whether AwaitCommit may block waiting for the log to reach m. If m is zero, it instead reports
@@ -104,8 +131,8 @@ func (j *journal) MustWait(m engine.CommitPoint) bool {
 	return false
 }
 
-// checkLogged returns ErrNotDurable if m belongs to a write whose record did not reach the log because the log
-// failed. It does not wait.
+// checkLogged returns the log's failure if m belongs to a write whose record did not reach the log because of it. It
+// does not wait.
 func (j *journal) checkLogged(m engine.CommitPoint) error {
 	// Both a failure and an overflow set blocked, so a healthy log needs no lock here.
 	if !m.Wrote || !j.blocked.Load() {
@@ -115,10 +142,13 @@ func (j *journal) checkLogged(m engine.CommitPoint) error {
 	defer j.mu.Unlock()
 	dropping := j.state == broken || j.state == repairing || j.meter.overflowed
 	if dropping && m.Position > j.written.Load() {
-		return fmt.Errorf("%w: %w", engine.ErrNotDurable, j.err)
+		return cmp.Or(j.err, errReplaced)
 	}
 	return nil
 }
+
+// errReplaced is why a record is not logged while the log waits for a snapshot after rebase, which is not a failure.
+var errReplaced = errors.New("the store's data is being replaced")
 
 // errFuture is returned for a position after the last record.
 var errFuture = errors.New("reside: cannot wait for a position that has not been committed yet")
@@ -179,16 +209,25 @@ func (j *journal) await(ctx context.Context, position int64, mode waitMode) erro
 			// callers wait below and share the next flush.
 			j.acquireLocked()
 			j.mu.Unlock()
-			j.flush(mode != waitOS)
+			if err := j.lead(ctx, mode != waitOS); err != nil {
+				return err
+			}
 			continue
+		}
+
+		// The next flush satisfies this caller, whoever starts it. Otherwise flushes without a sync could wake it any
+		// number of times.
+		if mode != waitOS {
+			j.syncWanted = max(j.syncWanted, position)
 		}
 
 		// The channel is taken before j.mu is unlocked, so that no wakeup is lost. The flush in progress may have
 		// taken its batch before this record was added, or may not sync, so the loop checks again.
-		change := j.changed()
+		event := &j.changed
 		if j.state == running && !j.meter.overflowed {
-			change = j.released()
+			event = &j.released
 		}
+		change := event.wait()
 		j.mu.Unlock()
 		if err := waitClosed(ctx, change); err != nil {
 			return err

@@ -17,8 +17,8 @@
 //
 // One goroutine at a time flushes the buffer. With the policies EverySecond and Never, a timer does so 10 ms after
 // the first record, or immediately when 256 KiB are buffered. With Always, or a context from WithSync, the first
-// caller that waits for the disk does so. Callers that arrive during its write and sync share the next sync (group
-// commit).
+// caller that waits for the disk does so, in another goroutine if its context can end. Callers that arrive during its
+// write and sync share the next sync (group commit).
 //
 // With EverySecond, every acknowledged write has been passed to the operating system, so only a machine failure can
 // lose it. A log with a Keep method copies the record into a memory-mapped tail (see package wal), and syncs
@@ -27,6 +27,11 @@
 //
 // Reads call AwaitCommit too, so that no caller sees a change that could still be lost. Each stripe records the
 // position of its last change, and a read waits only for the stripes that it locked.
+//
+// # Contexts
+//
+// Before the commit, and for a read, a wait ends with the context's error. A committed write keeps waiting for a grace
+// period after its context is done, and then returns ErrNotDurable, which never matches the context's error.
 //
 // # Disk failures
 //

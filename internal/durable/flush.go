@@ -2,6 +2,7 @@ package durable
 
 import (
 	"cmp"
+	"context"
 	"runtime"
 
 	"github.com/residedb/reside/persist"
@@ -26,8 +27,47 @@ func (j *journal) flushIf(cond func() bool, sync bool) {
 	j.flush(sync)
 }
 
-// flush writes the buffered records to the log, and syncs the log if sync is true. The caller must hold the flush
-// lock, which flush releases.
+// lead is flush for a caller that gives up when ctx is done. A system call cannot be interrupted, so the flush then
+// continues in the background.
+func (j *journal) lead(ctx context.Context, sync bool) error {
+	if ctx.Done() == nil {
+		j.flush(sync)
+		return nil
+	}
+
+	f := j.idleFlusher.Swap(nil)
+	if f == nil {
+		f = j.newFlusher()
+	}
+	f.sync = sync
+	go f.run()
+	select {
+	case <-f.done:
+		j.idleFlusher.Store(f)
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// A flusher holds the state of a flush in its own goroutine. It is reused, so that starting one does not allocate.
+type flusher struct {
+	sync bool
+	run  func()
+	done chan struct{} // receives a value at the end of each run
+}
+
+func (j *journal) newFlusher() *flusher {
+	f := &flusher{done: make(chan struct{}, 1)}
+	f.run = j.eng.Contained(logTask, func() {
+		defer func() { f.done <- struct{}{} }()
+		j.flush(f.sync)
+	})
+	return f
+}
+
+// flush writes the buffered records to the log. It syncs the log if sync is true, or if a caller of await needs that.
+// The caller must hold the flush lock, which flush releases.
 func (j *journal) flush(sync bool) {
 	if sync {
 		runtime.Gosched() // let runnable writers join this group commit
@@ -41,6 +81,8 @@ func (j *journal) flush(sync bool) {
 	log := j.log
 	history := j.history
 	j.segmentStarts = nil
+	sync = sync || j.syncWanted > j.durable.Load()
+	j.syncWanted = 0
 	j.mu.Unlock()
 
 	// The I/O runs without j.mu, which every committing transaction needs while it holds its keys. The flush lock

@@ -7,21 +7,13 @@ import "github.com/residedb/reside/persist"
 // acquireLocked takes the flush lock, which must be free. j.mu must be held.
 func (j *journal) acquireLocked() { j.busy = true }
 
-// released returns a channel that is closed when the flush lock is next released. j.mu must be held.
-func (j *journal) released() chan struct{} {
-	if j.releaseCh == nil {
-		j.releaseCh = make(chan struct{})
-	}
-	return j.releaseCh
-}
-
 // acquire takes the flush lock, which grants exclusive use of the log. It blocks until the lock is free.
 func (j *journal) acquire() {
 	j.mu.Lock()
 	for j.busy {
 		// The holder needs j.mu to release the flush lock. All waiters wake then, and only one gets the lock, so the
 		// others check again.
-		turn := j.released()
+		turn := j.released.wait()
 		j.mu.Unlock()
 		<-turn
 		j.mu.Lock()
@@ -33,10 +25,7 @@ func (j *journal) acquire() {
 // release releases the flush lock and wakes the goroutines that wait for it. j.mu must be held.
 func (j *journal) release() {
 	j.busy = false
-	if j.releaseCh != nil {
-		close(j.releaseCh)
-		j.releaseCh = nil
-	}
+	j.released.fire()
 	j.broadcast()
 }
 

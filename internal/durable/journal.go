@@ -1,8 +1,7 @@
 package durable
 
 import (
-	"context"
-	"fmt"
+	"container/list"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -68,17 +67,24 @@ type journal struct {
 	mapped        mappedLog // log, if it implements mappedLog
 	history       string
 	spare         batch
-	segmentStarts []int64       // positions after which a new log segment starts
-	now           int64         // time of the buffer's first record, in Unix ms
-	busy          bool          // the flush lock is held
-	releaseCh     chan struct{} // closed when the flush lock is released; nil if there are no waiters
+	segmentStarts []int64 // positions after which a new log segment starts
+	now           int64   // time of the buffer's first record, in Unix ms
+	busy          bool    // the flush lock is held
 	state         state
-	err           error         // the failure, if the state is broken
-	fence         error         // why all writes are rejected, or nil
-	overdue       int64         // position whose sync is overdue, or 0
-	changeCh      chan struct{} // closed when the state that Admit waits for changes; nil if there are no waiters
+	err           error // the failure, if the state is broken
+	fence         error // why all writes are rejected, or nil
+	overdue       int64 // position whose sync is overdue, or 0
 	timersOff     bool
 	rebasing      bool // the state is broken because of rebase, so waiters keep waiting
+
+	// Each kind of waiter has its own event, so that a flush wakes only the callers that it concerns.
+	released   event     // the flush lock is released
+	caughtUp   event     // no sync is overdue any more
+	changed    event     // the state may have changed; for callers that wait for a snapshot
+	heldBack   list.List // of chan struct{}; the callers of Admit, see holdBack
+	syncWanted int64     // last position whose sync a caller awaits, or 0 if the running flush has seen it
+
+	idleFlusher atomic.Pointer[flusher] // see lead
 
 	syncScheduled  bool           // a timer will sync the log
 	writeScheduled bool           // a timer will flush the buffer
@@ -274,82 +280,4 @@ func (j *journal) after(d time.Duration, f func()) {
 			j.eng.Contained(logTask, f)()
 		}
 	})
-}
-
-// Admit is called before a write. It blocks while the buffer is full, a sync is overdue or a rewrite has to free
-// disk space. It returns ErrDisk if the log has failed or the disk is full.
-func (j *journal) Admit(ctx context.Context) error {
-	if !j.blocked.Load() {
-		return nil
-	}
-
-	measured := false
-	for {
-		j.mu.Lock()
-
-		// Space may have been freed since the disk was found full, so it is measured again before the write is
-		// rejected. That happens only once, or the caller would spin on a full disk.
-		remeasure := !measured && j.fullError() != nil
-		if j.exhausted() || remeasure {
-			// The check needs j.mu to set the new budget.
-			j.mu.Unlock()
-			if err := j.space.await(ctx); err != nil {
-				return err
-			}
-			measured = true
-			continue
-		}
-
-		wait, err := j.checkAdmission()
-		j.mu.Unlock()
-		if wait == nil {
-			return err
-		}
-		if err := waitClosed(ctx, wait); err != nil {
-			return err
-		}
-	}
-}
-
-// waitClosed waits until the channel is closed. It returns ctx.Err() if ctx is done first.
-func waitClosed(ctx context.Context, closed <-chan struct{}) error {
-	select {
-	case <-closed:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// checkAdmission decides whether a write may start. It returns a channel to wait on before trying again, an error
-// if the write is rejected, or neither if the write may proceed. j.mu must be held.
-func (j *journal) checkAdmission() (wait <-chan struct{}, err error) {
-	switch {
-	case j.fence != nil:
-		return nil, j.fence
-	case j.state == broken || j.state == repairing:
-		return nil, fmt.Errorf("%w: %w", engine.ErrDisk, j.err)
-	case j.overdue == 0 && len(j.buffer.bytes) < j.maxBuffered:
-		// The flag has several causes, and the end of one does not clear it. Here all are known under j.mu, because
-		// Admit has already checked the budget.
-		j.blocked.Store(j.fullError() != nil)
-		return nil, j.fullError()
-	}
-	return j.changed(), nil
-}
-
-// changed returns a channel that the next broadcast closes. j.mu must be held.
-func (j *journal) changed() chan struct{} {
-	if j.changeCh == nil {
-		j.changeCh = make(chan struct{})
-	}
-	return j.changeCh
-}
-
-// broadcast wakes the goroutines that wait for a change of the journal's state. j.mu must be held.
-func (j *journal) broadcast() {
-	if j.changeCh != nil {
-		close(j.changeCh)
-		j.changeCh = nil
-	}
 }

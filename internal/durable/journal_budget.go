@@ -70,6 +70,7 @@ func (j *journal) suspendIfOverflowed() bool {
 	if j.meter.overflowed && j.state == running && !j.hasPending() {
 		j.state = broken
 		j.overdue = 0
+		j.broadcast()
 	}
 	return j.meter.overflowed
 }

@@ -5,13 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
 
@@ -73,24 +76,123 @@ func TestReadsWaitForDurability(t *testing.T) {
 	})
 }
 
-// TestAwaitCommitHonorsContext also checks that a write whose wait is canceled reports ErrNotDurable.
 func TestAwaitCommitHonorsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, g := newJournaled(t, Always, 0), newGate()
+		defer close(g.open)
 		e.log.fails = g.hold("sync")
-		go func() { _ = e.put(t.Context(), "k") }()
-		synctest.Wait()
+		for _, role := range []string{"leader", "follower"} {
+			began := time.Now()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			err := e.put(ctx, "k")
+			cancel()
+			require.ErrorIs(t, err, engine.ErrNotDurable, role)
+			require.NotErrorIs(t, err, context.DeadlineExceeded, role)
+			require.Equal(t, time.Minute+ctxcall.Grace, time.Since(began), role)
+		}
+
+		began := time.Now()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		err := e.put(ctx, "k")
-		require.ErrorIs(t, err, engine.ErrNotDurable)
-		require.ErrorIs(t, err, context.DeadlineExceeded)
-		ctx, cancel = context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		_, err = e.get(ctx, "k")
+		_, err := e.get(ctx, "k")
 		require.Equal(t, context.DeadlineExceeded, err)
-		close(g.open)
+		require.Equal(t, time.Minute, time.Since(began), "expected a read to have no grace period")
 	})
+}
+
+// TestNotDurableHidesContextErrorOfLog uses a log that fails with a timeout of its own, as one on a network may.
+func TestNotDurableHidesContextErrorOfLog(t *testing.T) {
+	e := newJournaled(t, Always, 0)
+	e.log.fails = func(string) error { return fmt.Errorf("upload: %w", context.DeadlineExceeded) }
+	err := e.put(t.Context(), "k")
+	require.ErrorIs(t, err, engine.ErrNotDurable)
+	require.NotErrorIs(t, err, context.DeadlineExceeded)
+	require.ErrorContains(t, err, "upload")
+}
+
+// A countingContext counts the waits of its callers.
+type countingContext struct {
+	context.Context
+	waits atomic.Int64
+}
+
+func (c *countingContext) Done() <-chan struct{} {
+	c.waits.Add(1)
+	return c.Context.Done()
+}
+
+// TestBacklogIsNotWokenByEachFlush lets the buffer take only a few of the waiting writers at a time.
+func TestBacklogIsNotWokenByEachFlush(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const writers = 1000
+		e := newJournaled(t, Never, 100)
+		ctx := &countingContext{Context: t.Context()}
+		var all sync.WaitGroup
+		for range writers {
+			all.Go(func() { require.NoError(t, e.put(ctx, "k")) })
+		}
+		all.Wait()
+		require.Less(t, ctx.waits.Load(), int64(5*writers))
+	})
+}
+
+// TestOverdueSyncWakesWritersOnce lets the log flush while a sync is overdue, as it does for expirations.
+func TestOverdueSyncWakesWritersOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const writers = 100
+		e := newJournaled(t, Never, 0)
+		require.NoError(t, e.put(t.Context(), "k"))
+		e.j.setOverdue(1)
+		ctx := &countingContext{Context: t.Context()}
+		var all sync.WaitGroup
+		for range writers {
+			all.Go(func() { require.NoError(t, e.j.Admit(ctx)) })
+			all.Go(func() { require.NoError(t, e.j.awaitOverdueSync(ctx)) })
+		}
+		for range 10 {
+			synctest.Wait()
+			e.j.flushIf(func() bool { return true }, false)
+		}
+		e.j.flushIf(func() bool { return true }, true)
+		all.Wait()
+		require.EqualValues(t, 2*writers, ctx.waits.Load())
+	})
+}
+
+// TestRecoversFromDiskPause pauses the disk for two seconds while writes with deadlines arrive at a fixed rate.
+func TestRecoversFromDiskPause(t *testing.T) {
+	for _, policy := range []Policy{EverySecond, Always, Never} {
+		synctest.Test(t, func(t *testing.T) {
+			e := newJournaled(t, policy, 0)
+			resumes := time.Now().Add(2 * time.Second)
+			e.log.fails = func(string) error {
+				time.Sleep(max(time.Until(resumes), time.Millisecond))
+				return nil
+			}
+
+			var applied atomic.Int64
+			write := func() {
+				began := time.Now()
+				ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+				defer cancel()
+				err := e.put(ctx, "k")
+				if !errors.Is(err, context.DeadlineExceeded) {
+					applied.Add(1)
+				}
+				if began.After(resumes) {
+					require.NoError(t, err)
+					require.Less(t, time.Since(began), 10*time.Millisecond)
+				}
+			}
+			var all sync.WaitGroup
+			for time.Since(resumes) < 100*time.Millisecond {
+				all.Go(write)
+				time.Sleep(testenv.Short(100*time.Microsecond, time.Millisecond))
+			}
+			all.Wait()
+			require.Equal(t, applied.Load(), e.Position())
+		})
+	}
 }
 
 // TestEverySecondBoundsUnsyncedWrites checks that no write is acknowledged while another has been unsynced for more

@@ -3,8 +3,8 @@ package durable
 import (
 	"context"
 	"errors"
-	"fmt"
 
+	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/persist"
 )
@@ -100,20 +100,22 @@ func (m *Manager) replaceData(ctx context.Context, other *engine.Engine, check f
 	return m.saveReplaced(ctx)
 }
 
-// saveReplaced takes a snapshot after all data has been replaced. If that fails it returns ErrNotDurable, and the
-// repair of the log continues in the background.
+// saveReplaced takes a snapshot after all data has been replaced. If that fails, or ctx has been done for
+// ctxcall.Grace, it returns ErrNotDurable, and the repair of the log continues in the background.
 func (m *Manager) saveReplaced(ctx context.Context) error {
 	if m.snaps == nil {
 		return nil
 	}
-	err := m.save(ctx, fullSpeed, manual)
+	extended, cancel := ctxcall.WithGrace(ctx)
+	defer cancel()
+	err := m.save(extended, fullSpeed, manual)
 
 	// The log was suspended by rebase and not by a failed flush, so onFlush has not scheduled a repair.
 	if m.journal.failed() {
 		m.scheduleRepair()
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrNotDurable, err)
+		return notDurable(ctx, err)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
@@ -55,11 +56,13 @@ func (m *Manager) onFlushAll(ctx context.Context) error {
 	}
 
 	// A snapshot in progress may have begun before FLUSHALL, so a new one is needed.
-	err := m.SaveWhenIdle(ctx)
+	extended, cancel := ctxcall.WithGrace(ctx)
+	defer cancel()
+	err := m.SaveWhenIdle(extended)
 	if err == nil || err == engine.ErrClosed { // Close saves, too
 		return nil
 	}
-	return fmt.Errorf("%w: %w", ErrNotDurable, err)
+	return notDurable(ctx, err)
 }
 
 // SaveInBackground starts a snapshot and returns immediately. Status reports the result.

@@ -163,3 +163,15 @@ func OnlyGrowth(err error) bool {
 	full, ok := err.(*FullError) //nolint:errorlint // Admit does not wrap it, and errors.As would allocate
 	return ok && full.Logging
 }
+
+// A NotDurableError reports that the caller's own transaction has committed, but may not have been persisted. The
+// result of the transaction is valid. It matches ErrNotDurable.
+type NotDurableError struct {
+	Cause error // must not match a context's error
+}
+
+// Error returns the text of ErrNotDurable and the cause.
+func (e *NotDurableError) Error() string { return ErrNotDurable.Error() + ": " + e.Cause.Error() }
+
+// Unwrap returns ErrNotDurable and the cause.
+func (e *NotDurableError) Unwrap() []error { return []error{ErrNotDurable, e.Cause} }

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"context"
 	"strconv"
 
@@ -21,6 +23,12 @@ func (tx *Tx) Publish(m pubsub.Message) int64 {
 	})
 	tx.onUndo(func() { tx.events = tx.events[:before] }) // also makes Commit publish if nothing changed
 	return tx.eng.Hub().CountReceivers(m)
+}
+
+// HasMessages reports whether the transaction has called Publish. A message cannot be taken back after the commit, so
+// its sender must then wait in AwaitCommit as a writer does.
+func (tx *Tx) HasMessages() bool {
+	return slices.ContainsFunc(tx.events, func(ev Event) bool { return ev.Name == event.Message })
 }
 
 // Publish publishes m immediately, to replicas too, and returns the number of local subscriptions that receive it.

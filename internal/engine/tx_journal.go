@@ -31,7 +31,8 @@ type Journal interface {
 	// Admit is called before a call that may write locks its keys. It may block, and an error rejects the call.
 	Admit(ctx context.Context) error
 	// AwaitCommit waits until the data at m is durable enough to be exposed. No lock is held. If it fails, the
-	// caller must return that error, and not the result or the error of its transaction.
+	// caller must return that error, and not the result or the error of its transaction. Only a [NotDurableError] is
+	// returned together with the result.
 	AwaitCommit(ctx context.Context, m CommitPoint) error
 	// MustWait reports whether AwaitCommit may block for m or, if m is zero, whether Admit may block or fail.
 	// It must not block, and may be called while stripes are held.
@@ -216,8 +217,11 @@ func (e *Engine) admitChange(ctx context.Context) error {
 	return nil
 }
 
-// AwaitCommit waits until the data that a transaction wrote or read is durable enough to be exposed. It returns an
-// error if the transaction made a change that may not be durable. The caller must not hold a transaction.
+// AwaitCommit waits until the data that a transaction wrote or read is durable enough to be exposed. The caller must
+// not hold a transaction.
+//
+// If the transaction only read, AwaitCommit gives up when ctx is done. If it wrote, AwaitCommit waits for the disk until
+// ctx has been done for ctxcall.Grace, and its error is a [NotDurableError] or, on a cluster, matches ErrUnknown.
 func (e *Engine) AwaitCommit(ctx context.Context, point CommitPoint) error {
 	if point.Position == 0 && !point.FlushAll {
 		return nil

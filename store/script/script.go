@@ -91,7 +91,7 @@ func Keys(handles ...Handle) []string {
 //
 // A script failure is returned as an [*Error], which wraps its cause, such as store.ErrWrongType or
 // context.Canceled. If the result cannot be decoded into a T, the error wraps types.ErrDecode, and the script's
-// writes have been applied.
+// writes have been applied. With store.ErrNotDurable, the result is valid.
 //
 // Redis: EVAL, EVALSHA
 func (s *Script[T]) Run(ctx context.Context, db store.DB, keys []string, args ...any) (result T, err error) {

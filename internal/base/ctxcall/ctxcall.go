@@ -15,6 +15,36 @@ import (
 // can reuse their arguments. The others are abandoned.
 const Grace = time.Second
 
+// WithGrace returns a context that has the values of ctx, and is canceled when ctx has been done for Grace. It is for
+// the steps that complete a change which can no longer be undone.
+func WithGrace(ctx context.Context) (context.Context, context.CancelFunc) {
+	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		over := time.NewTimer(Grace)
+		defer over.Stop()
+		select {
+		case <-over.C:
+			cancel()
+		case <-extended.Done():
+		}
+	})
+	return extended, func() {
+		stop()
+		cancel()
+	}
+}
+
+// Mask returns err, or only its text if it matches a context's error or the cause of ctx. It is for the error of a call
+// that has taken effect, because callers take a context's error to mean that they may repeat the call.
+func Mask(ctx context.Context, err error) error {
+	for _, target := range []error{context.Canceled, context.DeadlineExceeded, ctx.Err(), context.Cause(ctx)} {
+		if target != nil && errors.Is(err, target) {
+			return errors.New(err.Error())
+		}
+	}
+	return err
+}
+
 // A Call is a function call that runs in its own goroutine.
 type Call struct {
 	done     chan struct{}

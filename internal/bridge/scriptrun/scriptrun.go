@@ -113,6 +113,9 @@ func RunWith(
 	call := at.Engine.StartCall()
 	b, err := caller.Run(ctx, at, compiled)
 	call.StopKeys(caller.Keys)
+	if command.Unconfirmed(err) {
+		return decodeUnconfirmed(b, decode, err)
+	}
 	if err == nil {
 		err = decode(b)
 	}
@@ -155,11 +158,19 @@ func runRemote(ctx context.Context, at *command.Target, s *Script, c *scripting.
 	}
 	w := wire.Writer{Proto: 2}
 	v.Put(&w)
-	decodeErr := decode(w.Buf)
-	if err == nil {
-		return decodeErr
+	if err != nil {
+		return decodeUnconfirmed(w.Buf, decode, err)
 	}
-	return errors.Join(err, decodeErr)
+	return decode(w.Buf)
+}
+
+// decodeUnconfirmed decodes the reply b of a script whose writes are unconfirmed, as err says. Unless that fails, it
+// returns err unwrapped, so that callers know that the result is valid.
+func decodeUnconfirmed(b []byte, decode func([]byte) error, err error) error {
+	if decodeErr := decode(b); decodeErr != nil {
+		return errors.Join(err, decodeErr)
+	}
+	return err
 }
 
 // wrapError converts an error from a script run to a *scripterr.Error. If the script failed because a command failed,

@@ -87,7 +87,11 @@ func (c *Caller) Run(ctx context.Context, t *command.Target, s *lua.Script) (rep
 		err = t.Tx.Run(ctx, scriptNeeds(s.Flags&lua.NoWrites != 0), c.Keys, func(tx *engine.Tx) error {
 			c.client.WriteErr = cmp.Or(t.Tx.Check(runner.Writes), t.Tx.DiskFull())
 			c.client.OOM = t.Tx.OutOfMemory()
-			return c.runInTx(tx, s)
+			err := c.runInTx(tx, s)
+			if tx.HasMessages() {
+				t.Tx.NoteMessage()
+			}
+			return err
 		})
 	}
 	return c.out.Buf, err
@@ -120,8 +124,10 @@ func (c *Caller) runInNewTx(ctx context.Context, s *lua.Script) (scriptErr error
 		}
 	}
 	var rolledBack engine.CommitPoint
+	published := false
 	m, err := runner.Run(ctx, eng, scriptNeeds(s.Flags&lua.NoWrites != 0), c.Keys, func(tx *engine.Tx) error {
 		err := c.runInTx(tx, s)
+		published = err == nil && tx.HasMessages()
 		if err == nil || err == engine.ErrRestart {
 			return err
 		}
@@ -129,6 +135,7 @@ func (c *Caller) runInNewTx(ctx context.Context, s *lua.Script) (scriptErr error
 		rolledBack = tx.Rollback()
 		return runner.ErrParked
 	})
+	m.Wrote = m.Wrote || published
 	if scriptErr != nil {
 		m = rolledBack
 		err = scriptErr

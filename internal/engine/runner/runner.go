@@ -208,13 +208,23 @@ func run(ctx context.Context, tx *engine.Tx, keys []engine.Key, work Work) (poin
 }
 
 // AwaitCommit waits until the commit at point is durable enough for its results to be exposed. err is the error of the
-// transaction itself. AwaitCommit returns it only if the wait succeeds, because it may reveal uncommitted data.
+// transaction itself. AwaitCommit returns it only if the wait succeeds, because it may reveal uncommitted data, or
+// together with engine.ErrNotDurable.
 func AwaitCommit(ctx context.Context, e *engine.Engine, point engine.CommitPoint, err error) error {
 	if point.Position == 0 && !point.FlushAll {
 		return err
 	}
 	if failed := e.AwaitCommit(ctx, point); failed != nil {
-		return failed
+		return awaitError(failed, err)
 	}
 	return err
+}
+
+// awaitError returns the error of a transaction that has returned err, and whose wait has then failed.
+func awaitError(failed, err error) error {
+	// On its own, a NotDurableError would declare the result of the failed transaction valid.
+	if err != nil && errors.Is(failed, engine.ErrNotDurable) {
+		return errors.Join(err, failed)
+	}
+	return failed
 }

@@ -16,6 +16,7 @@ type Session struct {
 	diskFull    error // the error for calls that add data, if the disk was full at the start
 	mustRestart bool  // the transaction must rerun, even if user code drops ErrRestart
 	wantsSync   bool  // a write has asked for a sync, which the commit must wait for
+	published   bool  // see NoteMessage
 	err         error // the error for all later calls
 
 	// LoopEpoch tells the loops of package table when the transaction first wrote a record. It is 0 until then.
@@ -151,6 +152,9 @@ func (s *Session) NoteSync(ctx context.Context, n Needs) {
 		s.wantsSync = !s.readOnly
 	}
 }
+
+// NoteMessage records that a call has published a message; see [engine.Tx.HasMessages].
+func (s *Session) NoteMessage() { s.published = true }
 
 // CommitContext returns ctx, the context of the transaction, with a request for a sync if one of its calls has made one.
 func (s *Session) CommitContext(ctx context.Context) context.Context {

@@ -130,6 +130,7 @@ func (s *Session) end(ctx context.Context, e *engine.Engine, err error) error {
 		if err != nil {
 			return err
 		}
+		point.Wrote = point.Wrote || s.published
 		return e.AwaitCommit(ctx, point)
 	}
 
