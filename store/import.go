@@ -6,7 +6,9 @@ import (
 	"io"
 
 	"github.com/residedb/reside/internal/base/ctxcall"
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
@@ -34,7 +36,8 @@ type ImportOptions struct {
 // An ImportReport describes the result of Import.
 type ImportReport struct {
 	rdb.Report
-	Kept int64 // keys that were not imported because they already existed
+	Added int64 // keys that were stored, also if Import has then failed
+	Kept  int64 // keys that were not imported because they already existed
 }
 
 // Import reads an RDB file of Redis 2.4 or later, or of Valkey, and adds its keys to the store. A file of a newer
@@ -45,8 +48,8 @@ type ImportReport struct {
 // too long (ErrTooLong), or if ctx is done during reading.
 //
 // The keys are then added in batches while the store remains in use, each with an EventRestore. If ctx is done or the
-// store becomes full during this phase, only some keys are added. With Replace, or if the store is empty and has no
-// persistence, all keys are added atomically and without events.
+// store becomes full during this phase, only some keys are added; see [ImportReport.Added]. With Replace, or if the
+// store is empty and has no persistence, all keys are added atomically and without events.
 //
 // A table or a queue is added in one transaction. A table with its ID counter, a queue's jobs, and its dead letters
 // each count as one value: if the file has that value, it replaces the existing one entirely or, with KeepExisting, is
@@ -79,14 +82,24 @@ func (s *Store) Import(ctx context.Context, r io.Reader, o ImportOptions) (repor
 		o.Progress = func(rdb.Report) {}
 	}
 	from := &drainEvents{Reader: in, progress: o.Progress}
+	var counts engine.MergeCounts
 	if o.Replace {
 		err = durable.Restore(ctx, s.eng, s.persistence.managerOrNil(), from)
+		counts = countReplaced(in.Report().Keys, err)
 	} else {
-		report.Kept, err = durable.Merge(ctx, s.eng, s.persistence.managerOrNil(), from, o.mergeOptions(o.KeepExisting))
+		counts, err = durable.Merge(ctx, s.eng, s.persistence.managerOrNil(), from, o.mergeOptions(o.KeepExisting))
 	}
-	report.Report = in.Report()
+	report = ImportReport{Report: in.Report(), Added: counts.Added, Kept: counts.Skipped}
 	o.Progress(report.Report)
 	return report, errors.Join(err, in.Close())
+}
+
+// countReplaced returns the counts of an import with Replace that has read the given number of keys, and returned err.
+func countReplaced(keys int64, err error) engine.MergeCounts {
+	if err != nil && !command.Unconfirmed(err) {
+		return engine.MergeCounts{}
+	}
+	return engine.MergeCounts{Added: keys}
 }
 
 // A drainEvents is an rdb.Reader that reports its progress periodically.

@@ -47,6 +47,7 @@ type AOFReport struct {
 	Skipped []aof.Skipped
 	Keys    int64 // selected keys that have not expired, including those counted in Kept
 	Left    int64 // keys that Selection excluded
+	Added   int64 // keys that were stored, also if ImportAOF has then failed
 	Kept    int64 // keys that were not imported because they already existed
 	// FailedScripts counts the scripts that raised an error. As in Redis, their earlier writes remain.
 	FailedScripts int64
@@ -95,14 +96,18 @@ func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFRe
 	i := aofImport{ctx: ctx, in: in, opts: o, wanted: wanted}
 	i.omitted.Allow = func(name []byte) bool { return o.Skip || o.excludesUnsupported(name) }
 	err = errors.Join(i.run(s.eng), in.Close())
+	var counts engine.MergeCounts
 	switch {
 	case err == nil && o.Replace:
 		err = durable.Replace(ctx, s.eng, s.persistence.managerOrNil(), i.temp)
+		counts = countReplaced(i.report.Keys, err)
 	case err == nil:
-		i.report.Kept, err = durable.MergeTemp(ctx, s.eng, s.persistence.managerOrNil(), i.temp, o.mergeOptions(o.KeepExisting))
+		counts, err = durable.MergeTemp(ctx, s.eng, s.persistence.managerOrNil(), i.temp, o.mergeOptions(o.KeepExisting))
 	case i.temp != nil:
 		i.temp.Close()
 	}
+	i.report.Added = counts.Added
+	i.report.Kept = counts.Skipped
 	return i.report, err
 }
 

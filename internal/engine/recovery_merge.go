@@ -21,26 +21,29 @@ type MergeOptions struct {
 	Selected func(db int, name []byte, kind Kind) bool
 }
 
+// MergeCounts are the numbers of keys that Merge has added and skipped.
+type MergeCounts struct{ Added, Skipped int64 }
+
 // Merge moves the keys and function libraries of src into e, and closes src. src must come from NewTemp and must
-// not be in use. Merge returns the number of skipped keys.
+// not be in use. The counts are valid after an error too.
 //
 // Keys move in small transactions, so other callers can run meanwhile. Those of one table or queue move in the same
 // transaction, and each [protected.Group] is overwritten or skipped as a whole. On error, the keys merged so far remain.
 // Merge returns ErrIncompatible if the engines differ in stripes or databases. O(keys), regardless of the size of
 // collections.
-func (e *Engine) Merge(ctx context.Context, src *Engine, o MergeOptions) (skipped int64, err error) {
+func (e *Engine) Merge(ctx context.Context, src *Engine, o MergeOptions) (MergeCounts, error) {
 	// With equal numbers of stripes, the keys of one stripe of src also share a stripe in e, so a batch locks only one.
 	if len(e.stripes) != len(src.stripes) || len(e.counts) != len(src.counts) {
-		return 0, ErrIncompatible
+		return MergeCounts{}, ErrIncompatible
 	}
 	defer src.Close()
 
 	// The level is checked first, so that data that is too new is rejected before any of it has been merged.
 	if err := e.checkLevel(src.FeatureLevel()); err != nil {
-		return 0, err
+		return MergeCounts{}, err
 	}
 	if err := e.mergeLibraries(ctx, src.Libraries(), o.KeepExisting); err != nil {
-		return 0, err
+		return MergeCounts{}, err
 	}
 
 	// src is read without locks: the caller does not use it, and its active expiration is off.
@@ -52,7 +55,7 @@ func (e *Engine) Merge(ctx context.Context, src *Engine, o MergeOptions) (skippe
 				continue
 			}
 			if err := m.mergeSpace(ctx, sp); err != nil {
-				return m.skipped, err
+				return m.counts, err
 			}
 		}
 
@@ -63,7 +66,7 @@ func (e *Engine) Merge(ctx context.Context, src *Engine, o MergeOptions) (skippe
 		s.viewStale = true
 		s.seqlock().view.Store(nil)
 	}
-	return m.skipped, nil
+	return m.counts, nil
 }
 
 // A merger holds the state of a call to Merge.
@@ -71,7 +74,7 @@ type merger struct {
 	MergeOptions
 	dst, src *Engine
 	moved    map[*Entry]bool // entries that have moved with their table or queue before their own turn
-	skipped  int64
+	counts   MergeCounts
 }
 
 // A mergeItem is one key of a transaction of Merge.
@@ -208,9 +211,9 @@ func (m *merger) commit(ctx context.Context, groups [][]mergeItem) error {
 
 // store calls storeGroup for each group. It ends the transaction unless it returns ErrRestart.
 func (m *merger) store(tx *Tx, groups [][]mergeItem) error {
-	var skipped int64
+	counts := m.counts
 	for _, group := range groups {
-		n, err := m.storeGroup(tx, group)
+		err := m.storeGroup(tx, group, &counts)
 		if err == ErrRestart {
 			return err
 		}
@@ -218,40 +221,42 @@ func (m *merger) store(tx *Tx, groups [][]mergeItem) error {
 			tx.Rollback()
 			return err
 		}
-		skipped += n
 	}
 	tx.Commit()
-	m.skipped += skipped
+	m.counts = counts
 	return nil
 }
 
-// storeGroup makes the keys of a group equal to those in the source. If one of them exists and must not change, it
-// instead returns the number of the source's keys in the group.
-func (m *merger) storeGroup(tx *Tx, group []mergeItem) (skipped int64, err error) {
+// storeGroup makes the keys of a group equal to those in the source, unless one of them exists and must not change. It
+// adds the source's keys in the group to counts.
+func (m *merger) storeGroup(tx *Tx, group []mergeItem, counts *MergeCounts) error {
+	var keys int64
 	keep := false
 	for _, item := range group {
 		if item.entry != nil {
-			skipped++
+			keys++
 		}
 		if !m.KeepExisting && !item.excluded {
 			continue
 		}
 		old, err := tx.LookupNoEffects(item.key)
 		if err != nil {
-			return 0, err
+			return err
 		}
 		keep = keep || item.replaces(old)
 	}
 	if keep {
-		return skipped, nil
+		counts.Skipped += keys
+		return nil
 	}
 
 	for _, item := range group {
 		if err := item.store(tx); err != nil {
-			return 0, err
+			return err
 		}
 	}
-	return 0, nil
+	counts.Added += keys
+	return nil
 }
 
 // replaces reports whether old, which may be nil, is in the item's way. A key that only has the name of a member of a
