@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/cache"
 	"github.com/residedb/reside/internal/command/arg"
@@ -21,6 +22,8 @@ import (
 
 // ErrInvalidation is returned by a write to a [Cache] that took effect, but has not yet been published on
 // [CacheOptions].InvalidationTopic. The error also wraps the cause.
+//
+// It never matches the error of the call's context.
 var ErrInvalidation = errors.New("reside: the cache was changed, but other caches have not been notified")
 
 // cachePeers exchanges invalidations with the other caches of a topic. A message is the sender's ID, followed either by
@@ -267,15 +270,12 @@ func (p *cachePeers[K]) invalidate(ctx context.Context, key K) error {
 // clear removes all keys from the other caches.
 func (p *cachePeers[K]) clear(ctx context.Context) error { return p.publish(ctx, p.id[:]) }
 
-// publish sends a message, even if ctx is already done, or else leaves it to be retried in the background. While
+// publish sends a message, even if ctx is done, or else leaves it to be retried in the background. While
 // earlier messages are being retried it does not try, so that an outage of the store does not slow down every write.
 func (p *cachePeers[K]) publish(ctx context.Context, message []byte) error {
 	err := errRetrying
 	if p.pending() == nil {
-		if ctx.Err() != nil {
-			ctx = context.WithoutCancel(ctx)
-		}
-		ctx, cancel := context.WithTimeout(p.eng.WithoutTx(ctx), invalidationWait)
+		ctx, cancel := context.WithTimeout(p.eng.WithoutTx(context.WithoutCancel(ctx)), invalidationWait)
 		defer cancel()
 		if _, err = publish(ctx, &p.topic, operand{data: message}); err == nil {
 			return nil
@@ -293,7 +293,7 @@ func (p *cachePeers[K]) publish(ctx context.Context, message []byte) error {
 		p.retried = make(chan struct{})
 		go p.local.Contain(peersTask, p.retry)
 	}
-	return fmt.Errorf("%w: %w", ErrInvalidation, err)
+	return fmt.Errorf("%w: %w", ErrInvalidation, ctxcall.Mask(ctx, err))
 }
 
 var errRetrying = errors.New("earlier messages are still being retried")

@@ -31,7 +31,7 @@ func removeMembers(
 		return 0, err
 	}
 	n, err := command.Value(ctx, h.tgt, def, h.key(), command.MembersArgs{Key: h.keyFor(members), Members: members.parts})
-	return n, h.checkMiss(ctx, kind, members, int(n) < len(members.parts), err)
+	return n, h.checkPartialMiss(ctx, kind, members, len(members.parts)-int(n), err)
 }
 
 // popOne runs LPOP, RPOP or SPOP without a count.

@@ -133,5 +133,5 @@ func hdel(ctx context.Context, h *rawHandle, fields *operands) (removed int64, e
 		return 0, err
 	}
 	removed, err = command.Value(ctx, h.tgt, command.HDel, h.key(), command.FieldsArgs{Key: h.keyFor(fields), Fields: fields.parts})
-	return removed, h.checkMiss(ctx, engine.Hash, fields, int(removed) < len(fields.parts), err)
+	return removed, h.checkPartialMiss(ctx, engine.Hash, fields, len(fields.parts)-int(removed), err)
 }

@@ -64,7 +64,7 @@ func hexpire(
 	}
 	a := command.HExpireArgs{Key: h.keyFor(fields), Time: ms, When: command.When(when), Fields: fields.parts}
 	codes, err := command.Value(ctx, h.tgt, def, h.key(), a)
-	err = h.checkMiss(ctx, engine.Hash, fields, slices.Contains(codes, command.FieldMissing), err)
+	err = h.checkPartialMiss(ctx, engine.Hash, fields, countMissing(codes), err)
 	return convertAll(codes, fieldResult), err
 }
 
@@ -136,5 +136,18 @@ func queryFields(
 		return nil, err
 	}
 	codes, err := command.Value(ctx, h.tgt, def, h.key(), command.HFieldsArgs{Key: h.keyFor(fields), Fields: fields.parts})
+	if def == command.HPersist {
+		return codes, h.checkPartialMiss(ctx, engine.Hash, fields, countMissing(codes), err)
+	}
 	return codes, h.checkMiss(ctx, engine.Hash, fields, slices.Contains(codes, command.FieldMissing), err)
+}
+
+// countMissing returns the number of missing fields in a reply that has one integer per field.
+func countMissing(codes []int64) (n int) {
+	for _, code := range codes {
+		if code == command.FieldMissing {
+			n++
+		}
+	}
+	return n
 }

@@ -67,24 +67,50 @@ func (s search) positions(ctx context.Context, h *rawHandle, o FindOptions) (ind
 // remove continues a call of Remove.
 func (s search) remove(ctx context.Context, h *rawHandle, count int64) (removed int64, err error) {
 	err = s.run(ctx, h, count == 0, func(encodings [][]byte) (bool, error) {
-		counts, err := s.splitCount(ctx, h, encodings, count)
-		if err != nil {
-			return false, err
+		var err error
+		if len(encodings) == 1 {
+			removed, err = s.removeEach(ctx, h, encodings, count)
+		} else {
+			removed, err = s.removeAtomically(ctx, *h, encodings, count)
 		}
-		for i, encoding := range encodings {
-			if counts[i] == 0 && count != 0 {
-				continue
-			}
-			a := command.LRemArgs{Key: s.key(h), Count: counts[i], Element: encoding}
-			n, err := command.Value(ctx, h.tgt, command.LRem, h.key(), a)
-			removed += n
-			if err != nil {
-				return false, err
-			}
-		}
-		return removed > 0, nil
+		return removed > 0, err
 	})
 	return removed, err
+}
+
+// removeAtomically is like removeEach, but in the process an error does not leave the removal half done.
+func (s search) removeAtomically(
+	ctx context.Context, h rawHandle, encodings [][]byte, count int64,
+) (removed int64, err error) {
+	err = h.tgt.Atomically(ctx, h.key(), func(ctx context.Context, at *command.Target) (err error) {
+		in := h.withTarget(at)
+		removed, err = s.removeEach(ctx, &in.raw, encodings, count)
+		return err
+	})
+	if failed(err) && h.tgt.Remote == nil && h.tgt.Tx == nil { // the removals were rolled back
+		return 0, err
+	}
+	return removed, err
+}
+
+// removeEach runs LREM with each of the encodings.
+func (s search) removeEach(ctx context.Context, h *rawHandle, encodings [][]byte, count int64) (removed int64, _ error) {
+	counts, err := s.splitCount(ctx, h, encodings, count)
+	if err != nil {
+		return 0, err
+	}
+	for i, encoding := range encodings {
+		if counts[i] == 0 && count != 0 {
+			continue
+		}
+		a := command.LRemArgs{Key: s.key(h), Count: counts[i], Element: encoding}
+		n, err := command.Value(ctx, h.tgt, command.LRem, h.key(), a)
+		removed += n
+		if err != nil {
+			return removed, err
+		}
+	}
+	return removed, nil
 }
 
 // splitCount returns the share of each encoding in the count of LREM.

@@ -53,6 +53,19 @@ func (h *rawHandle) checkMiss(ctx context.Context, kind engine.Kind, o *operands
 	return checkSample(ctx, h.tgt, h.keyAt(new(engine.Key)), kind, o.member)
 }
 
+// checkPartialMiss is like checkMiss for a write that has missed the given number of the members in o. If it has found
+// others, it has taken effect, so the end of ctx during the sample is not an error.
+func (h *rawHandle) checkPartialMiss(ctx context.Context, kind engine.Kind, o *operands, missed int, err error) error {
+	if missed == 0 || err != nil {
+		return err
+	}
+	err = h.checkMiss(ctx, kind, o, true, nil)
+	if err != nil && missed < len(o.parts) && errors.Is(err, ctx.Err()) {
+		return nil
+	}
+	return err
+}
+
 // addMembers calls run, which runs a command with the key h.keyFor(o), unless checkAdd fails for each step-th of parts.
 // o may be nil. If addMembers calls run twice, the first call has had no effect.
 func (h *rawHandle) addMembers(

@@ -72,10 +72,10 @@ func (c *conversion) run(ctx context.Context, s *store.Store) (converted int64, 
 		}
 		return err
 	}, c.codec.key)
-	if err != nil {
+	if failed(err) {
 		return 0, err
 	}
-	return converted, nil
+	return converted, err
 }
 
 var (

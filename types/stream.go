@@ -110,10 +110,10 @@ func xadd(ctx context.Context, h *rawHandle, a *command.XAddArgs, pairs *operand
 	}
 	a.Pairs = pairs.parts
 	r, err := command.Value(ctx, h.tgt, command.XAdd, h.key(), *a)
-	if err != nil {
+	if failed(err) {
 		return EntryID{}, err
 	}
-	return EntryID(r.ID), nil
+	return EntryID(r.ID), err
 }
 
 // Len returns the number of entries, or 0 if the key does not exist. O(1).

@@ -60,7 +60,7 @@ func (g *rawGroup) create(ctx context.Context, after EntryID) (created bool, err
 	if errors.Is(err, command.ErrBusyGroup) {
 		return false, nil
 	}
-	return err == nil, err
+	return !failed(err), err
 }
 
 // Rewind makes the group receive the entries after the given ID, which has the same meaning as in Create. Pending

@@ -30,6 +30,19 @@ func (t *Target) WithDB(db int) *Target {
 	return &other
 }
 
+// Atomically calls f with a target whose commands form one transaction on key. On a remote store, and inside a
+// transaction, that is t itself.
+func (t *Target) Atomically(ctx context.Context, key engine.Key, f func(context.Context, *Target) error) error {
+	if t.Remote != nil || t.Tx != nil {
+		return f(ctx, t)
+	}
+	return runner.Update(ctx, t.Engine, []engine.Key{key}, runner.Options{}, func(ctx context.Context, s *runner.Session) error {
+		in := *t
+		in.Tx = s
+		return f(ctx, &in)
+	})
+}
+
 // Needs returns what the transaction runner must provide for a command with flags f: permission to write, free
 // memory, or a lock on all keys.
 func (f Flags) Needs() (n runner.Needs) {

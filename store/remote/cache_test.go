@@ -44,6 +44,23 @@ func TestCacheInvalidation(t *testing.T) {
 	require.ErrorIs(t, sender.Close(), types.ErrInvalidation)
 }
 
+// TestLateInvalidationIsNoContextError checks that a write that has changed the cache cannot pass for one without effect.
+func TestLateInvalidationIsNoContextError(t *testing.T) {
+	t.Parallel()
+	addr := oracle.StartRedis(t)
+	o := types.CacheOptions[int, int]{InvalidationTopic: "topic"}
+	c := must(types.NewCache(open(t, remote.Options{}, addr), o))
+	server := oracle.NodeAt(t, addr)
+	server.Must("CLIENT PAUSE 600000 WRITE")
+	defer server.Must("CLIENT UNPAUSE")
+
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	err := c.Set(ctx, 1, 1, 0)
+	require.ErrorIs(t, err, types.ErrInvalidation)
+	require.NotErrorIs(t, err, ctx.Err())
+}
+
 func TestCacheLogsUnpublishedInvalidation(t *testing.T) {
 	t.Parallel()
 	var log oracle.LogBuffer

@@ -49,13 +49,13 @@ func (w waiter) claim(ctx context.Context, r reservation) (reservation, error) {
 	}
 	args := pack(nil, cost.micros, cost.frac, int64(w.interval.denom), latest)
 	reply, err := scriptrun.Run[string](ctx, w.store, claimScript, w.gapKeys(w.key), args)
-	if err != nil || reply == "" {
+	if reply == "" {
 		return reservation{}, err
 	}
-	after, _, err := w.layout.decodeReply(reply, nil)
-	if err != nil {
+	after, _, err := w.layout.decodeReply(reply, err)
+	if failed(err) {
 		return reservation{}, err
 	}
 	before := state{after.at, w.interval.subtract(after.debt, cost)}
-	return reservation{true, before.debt.minus(slack), before, after}, nil
+	return reservation{true, before.debt.minus(slack), before, after}, err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/scripterr"
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -75,18 +76,25 @@ func (l *Limiter) Allow(ctx context.Context, key string) (Result, error) {
 	return l.AllowN(ctx, key, 1)
 }
 
-// AllowN takes n tokens from key's bucket, or none if it has fewer. With n = 0 it only reports the bucket's state.
+// AllowN takes n tokens from key's bucket, or none if it has fewer. With n = 0 it only reports the bucket's state. The
+// result is also valid with store.ErrNotDurable.
 func (l *Limiter) AllowN(ctx context.Context, key string, n int) (Result, error) {
 	r, err := l.reserve(ctx, key, n, 0)
-	if err != nil {
+	if failed(err) {
 		return Result{}, l.wrap(err)
 	}
 	result := Result{Allowed: r.granted, RetryAfter: r.delay, ResetAfter: r.after.debt.minus(span{})}
 	if l.capacity.exceeds(r.after.debt) {
 		result.Remaining = l.burst - l.interval.count(r.after.debt)
 	}
+	if err != nil {
+		return result, l.wrap(err)
+	}
 	return result, nil
 }
+
+// failed reports whether err means that a call to the store has no result. An unconfirmed write has one.
+func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 
 // A reservation is the outcome of a request.
 type reservation struct {
@@ -95,8 +103,8 @@ type reservation struct {
 	before, after state
 }
 
-// reserve takes n tokens if they are available within maxDelay. If a local store has taken them but has not confirmed
-// that the write is durable, reserve returns both the reservation and an error.
+// reserve takes n tokens if they are available within maxDelay. If the store has taken them but has not confirmed
+// the write, reserve returns both the reservation and an error.
 func (l *Limiter) reserve(ctx context.Context, key string, n int, maxDelay time.Duration) (reservation, error) {
 	if n < 0 || n > l.burst {
 		return reservation{}, fmt.Errorf("%w: requested %d, and the burst is %d", ErrTokens, n, l.burst)
@@ -107,7 +115,7 @@ func (l *Limiter) reserve(ctx context.Context, key string, n int, maxDelay time.
 	var r reservation
 	var err error
 	r.after, r.granted, err = l.take(ctx, l.prefix+key, request{cost, maxDebt, int64(l.interval.denom), l.layout})
-	if err != nil && !r.granted {
+	if failed(err) {
 		return reservation{}, err
 	}
 	if r.after.debt.micros < 0 || r.after.debt.frac < 0 {

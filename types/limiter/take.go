@@ -47,7 +47,7 @@ func (l *Limiter) runScript(ctx context.Context, key string, q request) (after s
 
 // decodeReply decodes the results of takeScript or claimScript.
 func (f layout) decodeReply(reply string, err error) (after state, granted bool, _ error) {
-	if err != nil || len(reply) != stateSize {
+	if failed(err) || len(reply) != stateSize {
 		return state{}, false, cmp.Or(err, types.ErrDecode)
 	}
 	b := []byte(reply)
@@ -55,7 +55,7 @@ func (f layout) decodeReply(reply string, err error) (after state, granted bool,
 	if word, interval := lastFields(b); interval >= minInterval {
 		after.debt.frac = int64(word>>1) * f.unit
 	}
-	return after, binary.LittleEndian.Uint16(b) == magic, nil
+	return after, binary.LittleEndian.Uint16(b) == magic, err
 }
 
 // runFast applies q to k on the engine's fast path. If ok is false, nothing has changed.

@@ -149,11 +149,12 @@ func (w waiter) request(ctx context.Context, current *reservation) (reservation,
 }
 
 // send is the part of request that calls the store.
-func (w waiter) send(ctx context.Context, current *reservation) (reservation, error) {
+func (w waiter) send(ctx context.Context, current *reservation) (r reservation, err error) {
 	if current != nil {
-		return w.claim(ctx, *current)
+		r, err = w.claim(ctx, *current)
+	} else {
+		r, err = w.reserve(ctx, w.key, w.tokens, w.maxDelay)
 	}
-	r, err := w.reserve(ctx, w.key, w.tokens, w.maxDelay)
 	if err != nil && r.granted {
 		w.cancel(ctx, r)
 	}

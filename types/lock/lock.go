@@ -77,8 +77,8 @@ func New(s *store.Store, key string, o Options) *Lock {
 // Try acquires the lock if it is free. If it is held, Try returns nil, false and no error. The caller must release the
 // lease. ctx limits only the call: the lease continues after ctx is done. Try does not let waiters go first.
 //
-// After an error the caller does not hold the lock. If the request may have been executed, as with remote.ErrUnknown,
-// the lock is released in the background, or else expires.
+// After an error the caller does not hold the lock. If the request may have been executed, as with store.ErrNotDurable
+// or remote.ErrUnknown, the lock is released in the background, or else expires.
 func (l *Lock) Try(ctx context.Context) (lease *Lease, ok bool, err error) {
 	if err = l.check(ctx); err == nil {
 		lease, err = l.acquireIfFree(ctx, false)
@@ -95,7 +95,8 @@ func (l *Lock) Try(ctx context.Context) (lease *Lease, ok bool, err error) {
 // with the waiters for all other locks.
 //
 // If ctx comes from a lease of the same lock, Wait fails with [ErrNested]. A goroutine that is to take the lock after
-// that lease must detach its context with [context.WithoutCancel].
+// that lease must detach its context with [context.WithoutCancel]. If a context type of the program has a Done channel of
+// its own, Wait cannot tell, and waits.
 func (l *Lock) Wait(ctx context.Context) (lease *Lease, err error) {
 	lease, err = l.wait(ctx)
 	return lease, l.wrap("acquire", err)
@@ -229,13 +230,20 @@ func (l *Lock) release(callerCtx context.Context, value string) error {
 // releaseLocally is release for a store in this process, where a transaction may hold the key. If that lasts for more
 // than ctxcall.Grace after ctx is done, the release continues in the background.
 func (l *Lock) releaseLocally(ctx context.Context, value string) error {
-	// The first attempt needs no goroutine. It has no effect if it gives up, unless it was waiting for the disk.
+	// The first attempt needs no timer. An attempt has no effect if it gives up.
 	err := l.runRelease(ctx, value)
-	gaveUp := ctx.Err() != nil && errors.Is(err, ctx.Err()) && !errors.Is(err, store.ErrNotDurable)
-	if !gaveUp {
+	if err == nil || !errors.Is(err, ctx.Err()) {
 		return err
 	}
-	return ctxcall.Do(ctx, func() error { return l.runRelease(context.WithoutCancel(ctx), value) })
+
+	extended, cancel := ctxcall.WithGrace(ctx)
+	defer cancel()
+	err = l.runRelease(extended, value)
+	if !errors.Is(err, context.Canceled) {
+		return err
+	}
+	go l.eng.Contained("lock release", func() { l.releaseIfHeld(context.WithoutCancel(ctx), value) })()
+	return context.Cause(ctx)
 }
 
 // runRelease runs releaseScript, and repeats it once if its outcome is unknown.

@@ -49,7 +49,7 @@ type JobOptions struct {
 //
 // On a remote store, Add repeats its request once if the reply is lost, so the job may be added twice, with the same
 // ID. If the second request fails too, the job may or may not have been added: Add returns its ID with an error that
-// matches remote.ErrUnknown. With any other error the ID is empty.
+// matches remote.ErrUnknown. It also returns the ID with store.ErrNotDurable. With any other error the ID is empty.
 func (q *Queue[T]) Add(ctx context.Context, v T) (id string, err error) {
 	return q.add(ctx, q.untyped.store, v, JobOptions{})
 }
@@ -205,13 +205,16 @@ func (q *queue) add(ctx context.Context, db store.DB, o JobOptions, encode encod
 	switch {
 	case id != "" && id != j.id:
 		return id, q.annotate("add", ErrDuplicate)
-	case err == nil || errors.Is(err, command.ErrUnknown):
+	case !failed(err) || errors.Is(err, command.ErrUnknown):
 		return j.id, q.wrap("add", err)
 	case errors.Is(err, store.ErrInTx): // its advice to use In applies here
 		return "", q.annotate("add", err)
 	}
 	return "", q.wrap("add", err)
 }
+
+// failed reports whether err means that a call to the store has no result. An unconfirmed write has one.
+func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 
 // addByScript adds a job. If its unique ID is in use, it returns the existing job's ID instead.
 func (q *queue) addByScript(ctx context.Context, db store.DB, j *newJob) (existing string, err error) {

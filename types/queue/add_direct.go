@@ -24,25 +24,26 @@ func (q *queue) addDirectly(ctx context.Context, db store.DB, j *newJob) error {
 	}
 
 	scheduled := types.NewZSet[[]byte](db, q.keys[scheduledKey])
-	if _, err := scheduled.Add(ctx, record, float64(now+j.delay)); err != nil {
+	_, err := scheduled.Add(ctx, record, float64(now+j.delay))
+	if failed(err) {
 		return err
 	}
-	if rank, _, _ := scheduled.Rank(ctx, record); rank == 0 {
+	if rank, _, rankErr := scheduled.Rank(ctx, record); rank == 0 || rankErr != nil {
 		q.wakeWorkers(ctx, db)
 	}
-	return nil
+	return err
 }
 
 // pushReady adds the records of jobs that have no metadata and no delay to an in-process store.
 func (q *queue) pushReady(ctx context.Context, db store.DB, records ...[]byte) error {
 	length, err := types.NewList[[]byte](db, q.keys[readyKey]).PushBack(ctx, records...)
-	if err != nil {
+	if failed(err) {
 		return err
 	}
 	if length == int64(len(records)) {
 		q.wakeWorkers(ctx, db)
 	}
-	return nil
+	return err
 }
 
 // wakeWorkers announces that a new job is the first one. If the message cannot be sent, the next poll finds the job.

@@ -49,7 +49,7 @@ func (q *queue) addMany(ctx context.Context, n int, describe func(i int) (JobOpt
 	for len(ids) < n {
 		batch := q.firstBatch(jobs[len(ids):])
 		duplicates, err := q.addBatch(ctx, batch)
-		if err != nil {
+		if failed(err) {
 			return ids, q.wrap("add", err)
 		}
 		for i := range batch {
@@ -60,6 +60,9 @@ func (q *queue) addMany(ctx context.Context, n int, describe func(i int) (JobOpt
 				duplicate = ErrDuplicate
 			}
 			ids = append(ids, id)
+		}
+		if err != nil {
+			return ids, q.wrap("add", err)
 		}
 	}
 	return ids, q.wrap("add", duplicate)

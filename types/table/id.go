@@ -16,8 +16,10 @@ func (c *call) nextID(ctx context.Context, p unsafe.Pointer, taken bool) error {
 	if err := c.checkIntegerKey(); err != nil {
 		return err
 	}
+
+	// The log and the replicas receive writes in order, so the confirmation of the record covers the counter.
 	id, last, err := c.increment(ctx)
-	if err != nil {
+	if failed(err) {
 		return err
 	}
 
@@ -28,7 +30,7 @@ func (c *call) nextID(ctx context.Context, p unsafe.Pointer, taken bool) error {
 		}
 	}
 	if last >= id {
-		if id, err = c.incrementBeyond(ctx, last); err != nil {
+		if id, err = c.incrementBeyond(ctx, last); failed(err) {
 			return err
 		}
 	}
@@ -55,9 +57,8 @@ func (c *call) writeCounter(ctx context.Context, step func(*storage.Tx)) (counte
 	if failed(err) {
 		return 0, 0, err
 	}
-	// Replicas receive writes in order, so the confirmation of the record covers the counter.
 	counter, last = c.openTx().Counter()
-	return counter, last, nil
+	return counter, last, err
 }
 
 // increment returns the next value of the counter, and the greatest key.
@@ -67,7 +68,7 @@ func (c *call) increment(ctx context.Context) (id, last int64, _ error) {
 
 // incrementBeyond returns a new ID that is greater than last.
 func (c *call) incrementBeyond(ctx context.Context, last int64) (id int64, err error) {
-	if err := c.raiseCounter(ctx, last); err != nil {
+	if err := c.raiseCounter(ctx, last); failed(err) {
 		return 0, err
 	}
 	id, _, err = c.increment(ctx)

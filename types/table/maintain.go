@@ -201,7 +201,9 @@ func (h handle) reclaimPromptly(ctx context.Context) (more bool, err error) {
 		defer cancel()
 	}
 	_, more, err = h.reclaim(ctx)
-	if errors.Is(err, context.DeadlineExceeded) && h.target.Remote == nil {
+	diskIsSlow := ctx.Err() != nil && errors.Is(err, store.ErrNotDurable)
+	timedOut := diskIsSlow || errors.Is(err, context.DeadlineExceeded)
+	if timedOut && h.target.Remote == nil {
 		return false, nil
 	}
 	return more, err

@@ -43,7 +43,7 @@ func (c *call) transact(ctx context.Context, mode storage.Mode, required check, 
 		}
 
 		// The step has also read when the next record expires.
-		mayNotHaveRun := err != nil && ctx.Err() != nil
+		mayNotHaveRun := failed(err) && ctx.Err() != nil
 		if !mayNotHaveRun && !tx.ReadSnapshot() {
 			c.noteExpiry(tx.Expiry())
 		}

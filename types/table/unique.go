@@ -3,7 +3,9 @@ package table
 import (
 	"bytes"
 	"context"
+	"errors"
 
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/table/storage"
 )
 
@@ -48,7 +50,14 @@ func (c *call) catchUpUnique(ctx context.Context, s *schema) error {
 		if !x.unique {
 			continue
 		}
-		if err := h.catchUp(ctx, position, 0); err != nil {
+		err := h.catchUp(ctx, position, 0)
+
+		// ErrNotDurable would claim that the caller's record has been written. The next step reports the cause instead.
+		if errors.As(err, new(*engine.NotDurableError)) {
+			c.unique.caughtUp = false
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -145,7 +145,7 @@ func (c *call) put(tx *storage.Tx, s *schema, key []byte, old, r *storage.Record
 	return c.checkUnique(tx, s, key, nil, r.Entries)
 }
 
-// failed reports whether err means that a call has no result. A write that too few replicas have confirmed has one.
+// failed reports whether err means that a call has no result. An unconfirmed write has one.
 func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 
 // extractAll sets values to those of a newly encoded record for all declared indexes. It fails if the record could not
