@@ -35,13 +35,14 @@ func layers() []row {
 		{"internal/test/instructions", nil}, // tests only
 		{"internal/test/changed", nil},
 		{"internal/test/typecheck", nil},
-		{"internal/test/compat", nil},   // tests only
-		{"internal/test/aoftest", nil},  // for tests
-		{"internal/test/commands", nil}, // tests only
-		{"internal/test/exchange", nil}, // tests only
-		{"internal/test/members", nil},  // tests only
-		{"internal/test/traffic", nil},  // tests only
-		{"internal/test/testenv", nil},  // for tests
+		{"internal/test/compat", nil},    // tests only
+		{"internal/test/aoftest", nil},   // for tests
+		{"internal/test/commands", nil},  // tests only
+		{"internal/test/deadlines", nil}, // tests only
+		{"internal/test/exchange", nil},  // tests only
+		{"internal/test/members", nil},   // tests only
+		{"internal/test/traffic", nil},   // tests only
+		{"internal/test/testenv", nil},   // for tests
 		{"internal/test/chromium", []string{"github.com/stretchr/testify/require"}},
 		{"internal/base/prefetch", nil}, // any package may import it
 		{"internal/base/glob", nil},
