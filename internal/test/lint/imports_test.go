@@ -128,7 +128,7 @@ func layers() []row {
 		{"store/miniredis/...", []string{"store/redistest/standin"}}, // a separate module, which may be used under miniredis's path
 		{"replicate/psync", []string{"internal/bridge", "store", "internal/engine", "internal/repl", "internal/engine/runner", "internal/repl/replica", "replicate/..."}},
 		{"internal/table/layout", []string{"internal/msgpack"}},
-		{"types", []string{"internal/table/layout", "internal/marshal", "internal/bridge", "store", "internal/ds/short", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
+		{"types", []string{"internal/base/ctxcall", "internal/table/layout", "internal/marshal", "internal/bridge", "store", "internal/ds/short", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
 		{"store/script", []string{"internal/bridge/scripterr", "internal/bridge/scriptrun", "store", "internal/server"}},
 		{"internal/bridge/evictable", []string{"internal/bridge", "internal/cluster", "internal/command", "internal/engine", "store"}},
 		{"types/lock", []string{"internal/base/overcommit", "internal/bridge/evictable", "internal/base/ctxcall", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "internal/engine/protected", "types", "store", "internal/bridge/scriptrun", "internal/cluster"}},
