@@ -70,8 +70,24 @@ type Wait struct {
 	Before       func(tx *engine.Tx)    // if not nil, called when the wait begins
 	WakeOnDelete bool                   // rerun the op when a key is deleted or changes type, so that it can return an error
 
-	WakeOnRedelivery bool                      // see engine.Waiter
-	RetryAfter       func(tx *engine.Tx) int64 // see engine.Waiter
+	WakeOnRedelivery bool                                    // see engine.Waiter
+	Condition        engine.WaitCondition                    // see engine.Waiter
+	RetryAfter       func(tx *engine.Tx, k engine.Key) int64 // see engine.Waiter
+}
+
+// Waiter returns the engine's waiter for a command with the given flags that waits as w describes. try retries it.
+func (w *Wait) Waiter(flags Flags, try func(*engine.Tx) error) *engine.Waiter {
+	return &engine.Waiter{
+		Keys:             w.Keys,
+		ExtraKeys:        w.ExtraKeys,
+		Kind:             w.Kind,
+		WakeOnDelete:     w.WakeOnDelete,
+		WakeOnRedelivery: w.WakeOnRedelivery,
+		ReadOnly:         flags.Has(ReadOnly),
+		Condition:        w.Condition,
+		RetryAfter:       w.RetryAfter,
+		Try:              try,
+	}
 }
 
 // A Def is the definition of a command with arguments A and result R.

@@ -72,25 +72,16 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 
 // newWaiter returns the waiter of a blocked command. Each attempt runs work, and stores its error in *result.
 func newWaiter(ctx context.Context, def *Base, spec *Wait, work func(*engine.Tx) error, result *error) *engine.Waiter {
-	return &engine.Waiter{
-		Keys:             spec.Keys,
-		ExtraKeys:        spec.ExtraKeys,
-		Kind:             spec.Kind,
-		WakeOnDelete:     spec.WakeOnDelete,
-		WakeOnRedelivery: spec.WakeOnRedelivery,
-		ReadOnly:         def.Flags.Has(ReadOnly),
-		RetryAfter:       spec.RetryAfter,
-		Try: func(tx *engine.Tx) error {
-			*result = nil
-			if def.Flags.Has(DenyOOM) && tx.Engine().Full() { // memory ran out while the caller waited
-				*result = runner.Overcommit(ctx, tx.Engine(), engine.ErrNoMemory)
-			}
-			if *result == nil {
-				*result = work(tx)
-			}
-			return *result
-		},
-	}
+	return spec.Waiter(def.Flags, func(tx *engine.Tx) error {
+		*result = nil
+		if def.Flags.Has(DenyOOM) && tx.Engine().Full() { // memory ran out while the caller waited
+			*result = runner.Overcommit(ctx, tx.Engine(), engine.ErrNoMemory)
+		}
+		if *result == nil {
+			*result = work(tx)
+		}
+		return *result
+	})
 }
 
 // wait blocks until the blocked command of w has been run, and returns nil. It gives up earlier if ctx is done, the

@@ -55,6 +55,9 @@ var keyAndItem = reply.Codec[Popped]{Get: func(v reply.Value) Popped {
 // none.
 func popFirst(tx *engine.Tx, keys []engine.Key, back bool, n int64) (Popped, error) {
 	for i, k := range keys {
+		if tx.MustSkip(k) {
+			continue
+		}
 		items, err := tx.ListPop(k, back, n)
 		if err != nil || items != nil {
 			return Popped{k.B, i, items}, err

@@ -63,23 +63,36 @@ func (a *XReadArgs) option(w *arg.Walker) {
 // limit returns the maximum number of entries to read from each stream, or 0 for no limit.
 func (a *XReadArgs) limit() int64 { return max(a.Count, 0) }
 
-// waitFor returns the blocking parameters of XREAD. When the wait begins, each "$" is replaced by the stream's last
-// ID.
+// waitFor returns the blocking parameters of XREAD.
 func (a *XReadArgs) waitFor() *Wait {
 	if !a.HasBlock {
 		return nil
 	}
-	return &Wait{Timeout: float64(a.Block) / 1000, Kind: engine.Stream, Keys: a.Keys, Null: (*wire.Writer).NullArray, Before: func(tx *engine.Tx) {
-		for i, id := range a.IDs {
-			if string(id) == "$" {
-				var last stream.ID
-				if e, _ := tx.LookupNoEffects(a.Keys[i]); e != nil { // the op has just looked it up without error
-					last = e.Stream().State().Last
-				}
-				a.IDs[i] = last.Append(nil)
-			}
+	return &Wait{
+		Timeout:   float64(a.Block) / 1000,
+		Kind:      engine.Stream,
+		Keys:      a.Keys,
+		Null:      (*wire.Writer).NullArray,
+		Before:    a.resolveLastIDs,
+		Condition: a,
+	}
+}
+
+// Awaited implements engine.WaitCondition.
+func (a *XReadArgs) Awaited(i int) string { return string(a.IDs[i]) }
+
+// resolveLastIDs replaces each "$" by the stream's last ID, when the wait begins.
+func (a *XReadArgs) resolveLastIDs(tx *engine.Tx) {
+	for i, id := range a.IDs {
+		if string(id) != "$" {
+			continue
 		}
-	}}
+		var last stream.ID
+		if e, _ := tx.LookupNoEffects(a.Keys[i]); e != nil { // the op has just looked it up without error
+			last = e.Stream().State().Last
+		}
+		a.IDs[i] = last.Append(nil)
+	}
 }
 
 // startAfter returns the ID after which to read stream i, resolving "$" to the stream's last ID and "+" to the
@@ -130,7 +143,10 @@ var XRead = withBlocking(define(Info{Name: "xread", Group: "stream", Since: "5.0
 
 func xread(tx *engine.Tx, a XReadArgs) (all []StreamRead, err error) {
 	from := make([]stream.ID, len(a.Keys))
-	for i := range a.Keys {
+	for i, k := range a.Keys {
+		if tx.MustSkip(k) {
+			continue
+		}
 		if from[i], err = a.startAfter(tx, i); err != nil {
 			return nil, err
 		}
@@ -139,6 +155,9 @@ func xread(tx *engine.Tx, a XReadArgs) (all []StreamRead, err error) {
 		return nil, err
 	}
 	for i, k := range a.Keys {
+		if tx.MustSkip(k) {
+			continue
+		}
 		s, err := findStream(tx, k) // a second lookup, so that the hit count matches Redis
 		if err != nil {
 			return nil, err
@@ -169,6 +188,9 @@ func (a *XReadArgs) checkRepeats(tx *engine.Tx) error {
 	seen := map[*engine.Entry]bool{}
 	var repeated int64
 	for _, k := range a.Keys {
+		if tx.MustSkip(k) {
+			continue
+		}
 		e, err := tx.LookupNoEffects(k)
 		if err != nil {
 			return err

@@ -1,8 +1,6 @@
 package command
 
 import (
-	"math"
-
 	"github.com/residedb/reside/internal/ds/stream"
 	"github.com/residedb/reside/internal/engine"
 )
@@ -43,22 +41,18 @@ func (a *XReadGroupArgs) claimIdle(tx *engine.Tx, key engine.Key, s *stream.Stre
 // pending entries.
 const minClaimRetry = 100
 
-// untilIdle returns the milliseconds after which a read that has found nothing can next claim an entry. An entry that
-// is delivered later cannot become idle before a.MinIdle has elapsed.
-func (a *XReadGroupArgs) untilIdle(tx *engine.Tx) int64 {
-	delay := int64(math.MaxInt64)
-	for _, k := range a.Keys {
-		e, _ := tx.LookupNoEffects(k) // the op has just found the stream and indexed its group
-		s := e.Stream()
-		next := max(a.MinIdle, minClaimRetry)
-		s.Group(a.Group).EachIdle(func(p stream.Pending) bool {
-			if !hasEntry(s, p.ID) {
-				return true
-			}
-			next = a.MinIdle - max(tx.Wall()-p.Time, 0)
-			return false
-		})
-		delay = min(delay, next)
-	}
+// untilIdle returns the milliseconds after which a read that has found nothing can next claim an entry of the stream k.
+// An entry that is delivered later cannot become idle before a.MinIdle has elapsed.
+func (a *XReadGroupArgs) untilIdle(tx *engine.Tx, k engine.Key) int64 {
+	e, _ := tx.LookupNoEffects(k) // the op has just found the stream and indexed its group
+	s := e.Stream()
+	delay := max(a.MinIdle, minClaimRetry)
+	s.Group(a.Group).EachIdle(func(p stream.Pending) bool {
+		if !hasEntry(s, p.ID) {
+			return true
+		}
+		delay = a.MinIdle - max(tx.Wall()-p.Time, 0)
+		return false
+	})
 	return delay
 }

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"strconv"
+
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/ds/stream"
 	"github.com/residedb/reside/internal/engine"
@@ -93,11 +95,22 @@ func (a *XReadGroupArgs) waitFor() *Wait {
 		return nil
 	}
 	wait := &Wait{Timeout: float64(a.Block) / 1000, Kind: engine.Stream, Keys: a.Keys, WakeOnDelete: true,
-		WakeOnRedelivery: a.Redeliver || a.HasClaim, Null: (*wire.Writer).NullArray}
+		WakeOnRedelivery: a.Redeliver || a.HasClaim, Condition: a, Null: (*wire.Writer).NullArray}
 	if a.HasClaim {
 		wait.RetryAfter = a.untilIdle
 	}
 	return wait
+}
+
+// Awaited implements engine.WaitCondition. It omits the consumer and the ID, because only a read of ">" blocks.
+func (a *XReadGroupArgs) Awaited(int) string {
+	switch {
+	case a.HasClaim:
+		return "claim " + strconv.FormatInt(a.MinIdle, 10) + " " + string(a.Group)
+	case a.Redeliver:
+		return "redeliver " + string(a.Group)
+	}
+	return "new " + string(a.Group)
 }
 
 // XReadGroup defines XREADGROUP.
@@ -107,7 +120,10 @@ var XReadGroup = withBlocking(define(Info{Name: "xreadgroup", Group: "stream", S
 
 func xreadgroup(tx *engine.Tx, args XReadGroupArgs) (all []StreamRead, err error) {
 	from := make([]stream.ID, len(args.Keys))
-	for i := range args.Keys {
+	for i, k := range args.Keys {
+		if tx.MustSkip(k) {
+			continue
+		}
 		if from[i], err = args.startAfter(tx, i); err != nil {
 			return nil, err
 		}
@@ -116,6 +132,9 @@ func xreadgroup(tx *engine.Tx, args XReadGroupArgs) (all []StreamRead, err error
 		return nil, err
 	}
 	for i, k := range args.Keys {
+		if tx.MustSkip(k) {
+			continue
+		}
 		tx.ForRead()
 		s, err := findStream(tx, k) // a second lookup, so that the hit count matches Redis
 		if err != nil {

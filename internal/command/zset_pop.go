@@ -108,6 +108,9 @@ var keyMemberScore = reply.Codec[ZPopped]{Get: func(v reply.Value) ZPopped {
 // there is none.
 func zpopFirst(tx *engine.Tx, keys []engine.Key, high bool, n int64) (ZPopped, error) {
 	for i, k := range keys {
+		if tx.MustSkip(k) {
+			continue
+		}
 		z, err := findZSet(tx, k)
 		if err != nil {
 			return ZPopped{}, err

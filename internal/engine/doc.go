@@ -56,7 +56,8 @@
 //  2. A read never changes a key that a View holds, or a replica's data. There it hides expired keys and fields, which
 //     it deletes elsewhere. So a read never waits for a View, and a snapshot starts beside Views.
 //  3. No waiter sleeps while it could proceed in its turn. A new View may wait behind a writer, so that writers do not
-//     starve. A call that waits for keys or memory honors its context, and then has no effect.
+//     starve. A call that waits for keys or memory honors its context, and then has no effect. Waiters sleep in heaps,
+//     of which a commit examines only the first elements, so its cost does not depend on the backlog.
 //  4. Only keys conflict. An Update that lists its keys runs once, also if it publishes messages.
 //  5. Memory. An Update is charged its net growth at each write, and other callers get the memory that it frees at its
 //     commit. Replay, replication, rollback and deletions are never refused. A script or EXEC is checked only before
@@ -240,5 +241,5 @@
 //	expire_     the expiry heap and timer
 //	evict_      access tracking, batches, the candidate pool, the memory overdraft and waiting for memory
 //
-// The data layout is in stripe.go, index.go and entry.go.
+// The data layout is in stripe.go, index.go and entry.go, and the stripe lock in stripe_lock.go.
 package engine

@@ -3,13 +3,32 @@ package engine
 import (
 	"cmp"
 	"context"
+	"sync"
 	"time"
 )
 
 // This file lets writers wait for memory that leases keep from being evicted.
 //
 // A waiter does not wait for one particular lease, because the end of any lease, a deletion or a higher limit can let
-// it proceed. All of these wake all waiters.
+// it proceed. Each of these wakes at most two waiters, which pass the wakeup on when they leave: the one that needs the
+// least free memory, and the lease that must fail if all holders of memory wait for each other.
+
+// A memoryQueue has the callers that wait for memory.
+type memoryQueue struct {
+	mu      sync.Mutex
+	all     waitHeap[*memoryWaiter] // by the memory that they have freed, most first, and then oldest first
+	victims waitHeap[*memoryWaiter] // the leases, by the memory that they have added, most first, and then youngest first
+	slow    slowTimers
+}
+
+// A memoryWaiter is a caller in a memoryQueue.
+type memoryWaiter struct {
+	lease  *Lease      // or nil
+	memory leaseMemory // of lease
+	wakeup signal
+
+	turn, victim heapItem[*memoryWaiter]
+}
 
 // AwaitMemory evicts keys until the entries fit in MaxMemory, and returns ErrNoMemory if nothing more can be
 // evicted. The caller must not hold a transaction or a lease.
@@ -21,7 +40,7 @@ func (e *Engine) AwaitMemory(ctx context.Context) error {
 	if reserved, err := e.evict(); !reserved {
 		return err
 	}
-	return e.awaitMemory(ctx, nil, 0)
+	return e.awaitMemory(ctx, nil, leaseMemory{})
 }
 
 // AwaitMemory is like [Engine.AwaitMemory] for the next write of the lease, which must not be entered. The lease may
@@ -34,49 +53,49 @@ func (l *Lease) AwaitMemory(ctx context.Context) error {
 	if !l.running() {
 		return l.stopped()
 	}
-	credit := l.tx.memory.credit()
+	memory := l.tx.memory
 	l.mu.Unlock()
 
 	ctx, cancel := l.waitContext(ctx)
 	defer cancel()
-	defer l.waiting.Store(false)
-	err := l.eng.awaitMemory(ctx, l, credit)
+	err := l.eng.awaitMemory(ctx, l, memory)
 	if err != nil && ctx.Err() != nil {
 		return cmp.Or(l.ctx.Err(), err)
 	}
 	return err
 }
 
-// awaitMemory implements AwaitMemory. l is the caller's lease or nil, and credit is the memory that l has freed.
-func (e *Engine) awaitMemory(ctx context.Context, l *Lease, credit int64) error {
+// deadlockChecks is the number of times in a row that a lease must find a deadlock before it fails. Eviction and the
+// search for a running holder are not atomic, so a holder that ends between them looks like a deadlock.
+const deadlockChecks = 16
+
+// awaitMemory implements AwaitMemory. l is the caller's lease or nil, and memory is the growth under l.
+func (e *Engine) awaitMemory(ctx context.Context, l *Lease, memory leaseMemory) error {
+	if done, err := e.evictFor(memory); done {
+		return err
+	}
+
+	// The loop begins with another check, because a change before the caller has joined the queue wakes no waiter.
+	w := &memoryWaiter{lease: l, memory: memory, wakeup: newSignal()}
+	since := time.Now()
+	timer := e.joinMemoryQueue(w, since)
+	defer e.leaveMemoryQueue(w)
+
 	isOther := func(h *Lease) bool { return h != l }
-	var changed <-chan struct{}
-	var slow <-chan time.Time
 	for {
-		reserved, err := e.evict()
-		if !e.exceedsLimit(credit) {
-			return nil
-		}
-		if !reserved {
+		if done, err := e.checkMemory(w); done {
 			return err
 		}
 
-		// A change is signaled only after the channel exists, so the state must be checked once more.
-		if changed == nil {
-			changed = e.memoryChange()
-			slow = e.slowWaitTimer()
-			continue
-		}
-		if l != nil && !e.evictor.mayWait(l) {
-			return ErrNoMemory
-		}
-
 		select {
-		case <-changed:
-			changed = e.memoryChange()
-		case <-slow:
+		case <-w.wakeup:
+		case <-timer.fired():
+			if slow := timer.restart(since); !slow {
+				break
+			}
 			if h := e.findHolder(isOther); h.lease != nil {
 				e.warnOfSlowLease(h.lease, "eviction")
+				timer = nil
 			}
 		case <-ctx.Done():
 			if h := e.findHolder(isOther); h.lease != nil {
@@ -90,28 +109,106 @@ func (e *Engine) awaitMemory(ctx context.Context, l *Lease, credit int64) error 
 	}
 }
 
-// mayWait reports whether l can wait for memory without a deadlock, and marks l as waiting if so. It can if some
-// evictable key belongs to a lease that is not waiting. If that lease starts to wait later, it wakes l to check again.
-func (v *evictor) mayWait(l *Lease) bool {
-	// Under the mutex only one of several deadlocked leases fails. The others then wait for its rollback.
-	v.mu.Lock()
-	defer v.mu.Unlock()
-
-	e := l.eng
-	ok := e.findHolder(func(h *Lease) bool { return h != l && !h.waiting.Load() }).lease != nil
-	if wasWaiting := l.waiting.Swap(ok); ok && !wasWaiting {
-		e.wakeMemoryWaiters()
+// evictFor evicts keys for a caller with the given growth. It reports false if the caller has to wait for a lease.
+func (e *Engine) evictFor(memory leaseMemory) (done bool, err error) {
+	reserved, err := e.evict()
+	if !e.exceedsLimit(memory.credit()) {
+		return true, nil
 	}
-	return ok
+	return !reserved, err
 }
 
-// findHolder returns the hold of a lease that satisfies match and keeps memory from being freed, or the zero hold. It
-// considers one lease for each stripe.
+// checkMemory is like evictFor for a waiter. It also returns ErrNoMemory if w must fail to resolve a deadlock, in which
+// every lease that keeps memory from being freed is waiting. A lease that starts to wait wakes the victim to check.
+func (e *Engine) checkMemory(w *memoryWaiter) (done bool, err error) {
+	isRunning := func(h *Lease) bool { return !h.waiting.Load() }
+	for range deadlockChecks {
+		if done, err := e.evictFor(w.memory); done {
+			return true, err
+		}
+		if !e.memoryQueue.isVictim(w) || e.findHolder(isRunning).lease != nil {
+			return false, nil
+		}
+	}
+	return true, ErrNoMemory
+}
+
+func (q *memoryQueue) isVictim(w *memoryWaiter) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.victims.first() == w
+}
+
+// joinMemoryQueue adds w to the queue, and returns the timer for its warning.
+func (e *Engine) joinMemoryQueue(w *memoryWaiter, now time.Time) *slowTimer {
+	q := &e.memoryQueue
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	e.memoryWaiters.Add(1)
+
+	ticket := e.newTicket()
+	w.turn = heapItem[*memoryWaiter]{value: w, priority: -w.memory.credit(), ticket: ticket}
+	q.all.add(&w.turn)
+	if w.lease != nil {
+		w.lease.waiting.Store(true)
+		w.victim = heapItem[*memoryWaiter]{value: w, priority: -w.memory.growth, ticket: ^ticket}
+		q.victims.add(&w.victim)
+		if victim := q.victims.first(); victim != w {
+			victim.wakeup.send()
+		}
+	}
+	return q.slow.timerFor(e, "eviction", now)
+}
+
+// leaveMemoryQueue removes w from the queue, and passes on any wakeup that it has received.
+func (e *Engine) leaveMemoryQueue(w *memoryWaiter) {
+	q := &e.memoryQueue
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if w.lease != nil {
+		w.lease.waiting.Store(false)
+	}
+	wasFirst := q.all.first() == w || q.victims.first() == w
+	w.turn.remove()
+	w.victim.remove()
+
+	if left := e.memoryWaiters.Add(-1); left == 0 {
+		q.all = nil
+		q.victims = nil
+		q.slow = nil
+	} else if wasFirst {
+		q.wakeFirst()
+	}
+}
+
+// wakeMemoryWaiters makes the callers that wait for memory check again. It costs one atomic load if there are none.
+func (e *Engine) wakeMemoryWaiters() {
+	if e.memoryWaiters.Load() != 0 {
+		e.memoryQueue.wake()
+	}
+}
+
+func (q *memoryQueue) wake() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.wakeFirst()
+}
+
+// wakeFirst wakes the first waiter in each order. q.mu must be held.
+func (q *memoryQueue) wakeFirst() {
+	for _, w := range [...]*memoryWaiter{q.all.first(), q.victims.first()} {
+		if w != nil {
+			w.wakeup.send()
+		}
+	}
+}
+
+// findHolder returns the hold of a lease that satisfies match and keeps memory from being freed, or the zero hold.
 func (e *Engine) findHolder(match func(*Lease) bool) (found hold) {
 	c := e.config.Load()
 	for _, s := range e.all {
 		s.inspect(func() {
-			if l := cmp.Or(s.wholeHolder(), s.evictionBlocker(c), s.freer()); l != nil && match(l) {
+			if l := s.findHolder(c, match); l != nil {
 				found = newHold(s, l)
 			}
 		})
@@ -122,34 +219,35 @@ func (e *Engine) findHolder(match func(*Lease) bool) (found hold) {
 	return found
 }
 
+// findHolder is like [Engine.findHolder] for the locked stripe s. It returns nil if there is no such lease.
+func (s *stripe) findHolder(c *Config, match func(*Lease) bool) (found *Lease) {
+	if s.reserved == nil {
+		return nil
+	}
+	for _, l := range [...]*Lease{s.wholeHolder(), s.freer(), s.evictionBlocker(c)} {
+		if l != nil && match(l) {
+			return l
+		}
+	}
+	if s.candidates(c) == 0 {
+		return nil
+	}
+
+	// Eviction is not blocked by a stripe that has an unreserved key, so the search ends at the first one.
+	s.allCandidates(c, func(sp *space, ent *Entry) (more bool) {
+		l := s.reserved.find(sp.keyOf(ent).Hash).conflict(nil, false)
+		if l != nil && match(l) {
+			found = l
+		}
+		return l != nil && found == nil
+	})
+	return found
+}
+
 // freer returns a lease that has freed memory in s without committing, or nil.
 func (s *stripe) freer() *Lease {
 	if s.reserved == nil {
 		return nil
 	}
 	return s.reserved.freer
-}
-
-// memoryChange returns a channel that the next call of wakeMemoryWaiters closes.
-func (e *Engine) memoryChange() <-chan struct{} {
-	for {
-		if c := e.memoryWaiters.Load(); c != nil {
-			return *c
-		}
-		c := make(chan struct{})
-		e.memoryWaiters.CompareAndSwap(nil, &c)
-	}
-}
-
-// wakeMemoryWaiters makes the callers that wait for memory check again. It costs one atomic load if there are none.
-func (e *Engine) wakeMemoryWaiters() {
-	if e.memoryWaiters.Load() != nil {
-		e.closeMemoryChange()
-	}
-}
-
-func (e *Engine) closeMemoryChange() {
-	if c := e.memoryWaiters.Swap(nil); c != nil {
-		close(*c)
-	}
 }

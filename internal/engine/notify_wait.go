@@ -4,15 +4,14 @@ import (
 	"context"
 	"math"
 	"slices"
-	"sync/atomic"
 )
 
 // Waiter is a caller that is blocked on keys that have no data for it yet, as in Redis's blocking commands. The
 // transaction that modifies a key serves the key's waiters in FIFO order, before any other caller can see the key.
-// The exception is a waiter that also needs a key that a lease has reserved. It is served when that lease ends.
+// The exception is a waiter whose extra key a lease has reserved. It is served when that lease ends.
 type Waiter struct {
 	Keys         []Key // keys to wait for; the waiter owns their bytes
-	ExtraKeys    []Key // other keys that Try touches, such as BLMOVE's destination
+	ExtraKeys    []Key // at most one other key that Try touches, such as BLMOVE's destination
 	Kind         Kind  // the data type that can serve the waiter
 	WakeOnDelete bool  // also call Try when a key is deleted or changes type; Try must then change no other key
 
@@ -22,22 +21,31 @@ type Waiter struct {
 	// clients for that.
 	WakeOnRedelivery bool
 
-	// RetryAfter, if not nil, is called whenever the command has found nothing. It returns the milliseconds after
-	// which Try is called even if no key changes.
-	RetryAfter func(tx *Tx) int64
+	// Condition is nil if any value of the right Kind can serve the waiter.
+	Condition WaitCondition
+
+	// RetryAfter, if not nil, is called when the command has found nothing in k. It returns the milliseconds after which
+	// Try is called even if the key does not change. The result must be the same for equal conditions.
+	RetryAfter func(tx *Tx, k Key) int64
 
 	// Try attempts the command as a separate transaction, and stores the result for the blocked caller. ErrEmpty
-	// leaves the waiter parked; any other outcome ends the wait. Try runs in the goroutine that modified the key.
+	// leaves the waiter parked; any other outcome ends the wait. Try runs in the goroutine that modified the key. It must
+	// ignore those of Keys for which [Tx.MustSkip] reports true.
 	Try func(tx *Tx) error
 
 	stripes []*stripe  // stripes of Keys and ExtraKeys, in lock order
-	nodes   []waitNode // one for each distinct key
+	nodes   []waitNode // one for each distinct key and condition
 
 	done        chan struct{}
 	commitPoint CommitPoint
-	finished    bool        // served or canceled; guarded by the stripe of Keys[0]
-	retry       Timer       // calls Try after RetryAfter; guarded by the stripe of Keys[0]
-	deferred    atomic.Bool // serveDeferred has yet to call Try
+	finished    bool // served or canceled; guarded by the stripe of Keys[0]
+}
+
+// A WaitCondition tells apart the waiters of a key.
+type WaitCondition interface {
+	// Awaited describes what the waiter needs from Keys[i], such as new entries for a certain consumer group. If Try finds
+	// nothing for one waiter, it must find nothing in that key for any other with an equal description.
+	Awaited(i int) string
 }
 
 // Park registers the blocked command w as waiting on its keys, and commits the transaction, which must hold all
@@ -47,7 +55,7 @@ func (tx *Tx) Park(w *Waiter) {
 	w.stripes = tx.eng.appendStripes(nil, tx.eng.stripesOf(w.Keys)|tx.eng.stripesOf(w.ExtraKeys))
 
 	w.nodes = make([]waitNode, 0, len(w.Keys))
-	for _, k := range w.Keys {
+	for i, k := range w.Keys {
 		s := tx.eng.stripe(k.Hash)
 		id := idOf(k)
 		q := s.queue(id)
@@ -55,43 +63,41 @@ func (tx *Tx) Park(w *Waiter) {
 			q = new(waitQueue)
 			s.ensureInterest().waiters[id] = q
 			*s.interest.count(k.Hash)++
-		} else if q.last.waiter == w { // duplicate key
+		}
+
+		c := q.class(classOf(w, i))
+		if c.last != nil && c.last.waiter == w { // duplicate key
 			continue
 		}
-		w.nodes = append(w.nodes, waitNode{waiter: w, stripe: s, id: id})
-		q.push(&w.nodes[len(w.nodes)-1])
+		w.nodes = append(w.nodes, waitNode{waiter: w, key: &w.Keys[i], stripe: s, id: id})
+		q.push(c, &w.nodes[len(w.nodes)-1])
+		if c.retry == nil {
+			tx.scheduleRetry(c)
+		}
 	}
 
 	tx.eng.waiting.Add(1)
-	tx.scheduleRetry(w)
 	tx.Commit()
 }
 
-// scheduleRetry starts the timer of a waiter that has RetryAfter, replacing any earlier one.
-func (tx *Tx) scheduleRetry(w *Waiter) {
+// scheduleRetry starts the timer of a class whose waiters have RetryAfter, replacing any earlier one.
+func (tx *Tx) scheduleRetry(c *waitClass) {
+	w := c.first.waiter
 	if w.RetryAfter == nil {
 		return
 	}
-	w.stopRetry()
+	c.stopRetry()
 	e := tx.eng
-	at := e.Now() + min(w.RetryAfter(tx), math.MaxInt32)
-	w.retry = e.At(at, e.Contained("blocking command", func() {
-		if wasDeferred := w.deferred.Swap(true); !wasDeferred {
-			e.serveDeferred(w)
-		}
-	}))
+	k := *c.first.key
+	extra := w.ExtraKeys
+	at := e.Now() + min(w.RetryAfter(tx, k), math.MaxInt32)
+	c.retry = e.At(at, e.Contained("blocking command", func() { e.serveDeferred(c, k, extra) }))
 }
 
-func (w *Waiter) stopRetry() {
-	if w.retry != nil {
-		w.retry.Stop()
+func (c *waitClass) stopRetry() {
+	if c.retry != nil {
+		c.retry.Stop()
 	}
-}
-
-// finish marks w as served or canceled. The caller must hold the stripe of Keys[0].
-func (w *Waiter) finish() {
-	w.finished = true
-	w.stopRetry()
 }
 
 // Done returns a channel that is closed when the blocked command has been served, that is, run to completion.
@@ -108,17 +114,20 @@ func (e *Engine) Cancel(w *Waiter) bool {
 	s := e.stripe(w.Keys[0].Hash) // a transaction that serves w holds this stripe too
 	s.lock()
 	first := !w.finished
-	w.finish()
+	w.finished = true
 	s.unlock()
-
-	if first {
-		w.retire(e, func(s *stripe, dequeue func()) {
-			s.lock()
-			dequeue()
-			s.unlock()
-		})
+	if !first {
+		return false
 	}
-	return first
+
+	for i := range w.nodes {
+		n := &w.nodes[i]
+		n.stripe.lock()
+		n.dequeue()
+		n.stripe.unlock()
+	}
+	e.waiting.Add(-1)
+	return true
 }
 
 // HasWaiters reports whether any caller is blocked on a key.
@@ -136,26 +145,11 @@ func (tx *Tx) Cancel(w *Waiter) bool {
 
 // retire marks w as finished and removes it from its queues. The transaction must hold the waiter's keys.
 func (tx *Tx) retire(w *Waiter) {
-	w.finish()
-	w.retire(tx.eng, func(_ *stripe, dequeue func()) { dequeue() })
-}
-
-// retire removes the blocked command w from the wait queue of each of its keys. The caller supplies the locking:
-// retire calls withLock once per key, and withLock must call dequeue while the stripe s is locked.
-func (w *Waiter) retire(e *Engine, withLock func(s *stripe, dequeue func())) {
+	w.finished = true
 	for i := range w.nodes {
-		n := &w.nodes[i]
-		withLock(n.stripe, func() {
-			q := n.stripe.queue(n.id)
-			q.remove(n)
-			if q.len == 0 {
-				delete(n.stripe.interest.waiters, n.id)
-				*n.stripe.interest.count(HashString(n.id.key))--
-				n.stripe.dropIdleInterest()
-			}
-		})
+		w.nodes[i].dequeue()
 	}
-	e.waiting.Add(-1)
+	tx.eng.waiting.Add(-1)
 }
 
 // serve notifies clients of the keys that the transaction has modified. For each key it sends client tracking
@@ -180,49 +174,73 @@ func (tx *Tx) serve(self *Tracker) {
 	}
 }
 
+// serveKey serves the waiters in q, the queue of the modified key t, in the order of their arrival.
 func (tx *Tx) serveKey(t touch, q *waitQueue) {
 	tx.serving = true
 	k := Key{B: []byte(t.id.key), Hash: t.hash, DB: t.id.db}
-	for n := q.first; n != nil; n = n.next {
-		w := n.waiter
+
+	// A class that cannot be served leaves the heap until the end, so that it is examined only once.
+	skipped := make([]*waitClass, 0, shortQueue)
+	for c := q.classes.first(); c != nil; c = q.classes.first() {
 		e := t.stripe.lookup(k)
-		switch {
-		case e == nil && q.wakeOnDelete == 0:
-			return
-		case w.finished: // Cancel leaves the queues one at a time
-		case !w.WakeOnDelete && (e == nil || e.Kind() != w.Kind):
-		case t.redelivery && !w.WakeOnRedelivery:
-		case t.deferredOnly && !w.deferred.Load():
-		case tx.canServe(w):
-			tx.attempt(w)
-		default:
-			if wasDeferred := w.deferred.Swap(true); !wasDeferred {
-				eng := tx.eng
-				go eng.Contained("blocking command", func() { eng.serveDeferred(w) })()
-			}
+		if e == nil && q.wakeOnDelete == 0 {
+			break
+		}
+		wanted := c.id.wakeOnDelete || (e != nil && e.Kind() == c.id.kind)
+		notified := c.id.wakeOnRedelivery || !t.redelivery
+		if wanted && notified && tx.serveFirst(c) {
+			continue
+		}
+		c.remove()
+		skipped = append(skipped, c)
+	}
+
+	for _, c := range skipped {
+		if c.first != nil { // its last waiter may have been served through another class
+			q.classes.add(&c.heapItem)
 		}
 	}
 }
 
+// serveFirst tries to serve the first waiter of c, and reports whether that has left the queue.
+func (tx *Tx) serveFirst(c *waitClass) bool {
+	n := c.first
+	w := n.waiter
+	switch {
+	case !tx.canServe(n):
+		if !c.deferred {
+			c.deferred = true
+			e := tx.eng
+			go e.Contained("blocking command", func() { e.serveDeferred(c, *n.key, w.ExtraKeys) })()
+		}
+		return false
+	case w.finished: // Cancel leaves the queues one at a time
+		n.dequeue()
+		return true
+	case tx.attempt(w):
+		return true
+	}
+	tx.scheduleRetry(c)
+	return false
+}
+
 // attempt retries the blocked command w, such as a BLPOP, by calling w.Try. The retry runs under the locks of tx,
 // but is logged as a separate transaction with its own sequence number. If Try returns ErrEmpty, there is still no
-// data, and w stays blocked. Otherwise attempt dequeues and wakes w.
-func (tx *Tx) attempt(w *Waiter) {
-	w.deferred.Store(false)
+// data, and w stays blocked. Otherwise attempt dequeues and wakes w, and reports true.
+func (tx *Tx) attempt(w *Waiter) (served bool) {
 	tx.reset()
 	tx.tracker = nil
 	tx.now = 0 // use the current time, however long this transaction took
 
 	reader := tx.reader
 	tx.reader = w.ReadOnly
+	tx.attempting = true
 	err := w.Try(tx)
+	tx.attempting = false
 	tx.reader = reader
-	if err == ErrEmpty {
-		tx.scheduleRetry(w)
-	}
 	tx.seal() // even after ErrEmpty, because Try may have deleted expired keys
 	if err == ErrEmpty {
-		return
+		return false
 	}
 
 	if tx.logging {
@@ -230,26 +248,38 @@ func (tx *Tx) attempt(w *Waiter) {
 	}
 	tx.retire(w)
 	close(w.done)
+	return true
 }
 
-// canServe reports whether the transaction has locked all keys that the blocked command w can touch, and no lease has
-// reserved them in a conflicting mode.
-func (tx *Tx) canServe(w *Waiter) bool {
-	unavailable := func(k Key) bool {
-		s := tx.eng.stripe(k.Hash)
-		return !tx.holds(s) || s.isReserved(k.Hash, w.ReadOnly)
+// MustSkip reports whether the transaction retries a blocked command, and a lease has reserved k, one of the command's
+// keys. The committed value of k has nothing for the command, or it would not be blocked. If the lease changes that, its
+// commit retries the command.
+func (tx *Tx) MustSkip(k Key) bool {
+	return tx.attempting && tx.eng.stripe(k.Hash).isReserved(k.Hash, tx.reader)
+}
+
+// canServe reports whether the transaction has locked the stripes of the waiter of n, and no lease has reserved the key
+// of n or the waiter's extra key in a conflicting mode.
+func (tx *Tx) canServe(n *waitNode) bool {
+	w := n.waiter
+	for _, s := range w.stripes {
+		if !tx.holds(s) {
+			return false
+		}
 	}
-	return !slices.ContainsFunc(w.Keys, unavailable) && !slices.ContainsFunc(w.ExtraKeys, unavailable)
+	reserved := func(k Key) bool { return tx.eng.stripe(k.Hash).isReserved(k.Hash, w.ReadOnly) }
+	return !reserved(*n.key) && !slices.ContainsFunc(w.ExtraKeys, reserved)
 }
 
-// serveDeferred retries the blocked command w, which the transaction that changed one of its keys could not do: another
-// key of w was reserved, or the change was an expiration or eviction, which locks only one stripe. serveDeferred runs
-// in its own goroutine. It serves earlier deferred waiters of the same keys first, because goroutines run in any order.
-func (e *Engine) serveDeferred(w *Waiter) {
-	keys := slices.Concat(w.Keys, w.ExtraKeys)
-	tx, err := e.beginChecked(context.Background(), &plan{keys: keys, reader: w.ReadOnly})
+// serveDeferred retries the waiters of k on behalf of c, one of their classes, whose waiters also need the keys in
+// extra. It runs in its own goroutine: after RetryAfter, or if the transaction that changed k could not serve c. A key
+// was then reserved, or the change was an expiration or eviction, which locks only one stripe.
+func (e *Engine) serveDeferred(c *waitClass, k Key, extra []Key) {
+	keys := append([]Key{k}, extra...)
+	s := e.stripe(k.Hash)
+	tx, err := e.beginChecked(context.Background(), &plan{keys: keys, reader: c.id.readOnly})
 	for err == nil {
-		if err := tx.lockQueuesOf(w); err == nil {
+		if err := tx.lockWaiterKeys(s, k); err == nil {
 			break
 		}
 		tx, err = tx.RestartCtx(context.Background(), keys...)
@@ -259,25 +289,7 @@ func (e *Engine) serveDeferred(w *Waiter) {
 	}
 	defer tx.End()
 
-	for _, k := range w.Keys {
-		tx.modified = append(tx.modified, touch{
-			stripe:       e.stripe(k.Hash),
-			hash:         k.Hash,
-			id:           idOf(k),
-			waitersOnly:  true,
-			deferredOnly: true,
-		})
-	}
+	c.deferred = false
+	tx.modified = append(tx.modified, touch{stripe: s, hash: k.Hash, id: idOf(k), waitersOnly: true})
 	tx.publish()
-	w.deferred.Store(false)
-}
-
-// lockQueuesOf calls lockWaiterKeys for each key that w waits for. It may return ErrRestart.
-func (tx *Tx) lockQueuesOf(w *Waiter) error {
-	for _, k := range w.Keys {
-		if err := tx.lockWaiterKeys(tx.eng.stripe(k.Hash), k); err != nil {
-			return err
-		}
-	}
-	return nil
 }

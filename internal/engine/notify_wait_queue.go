@@ -1,22 +1,63 @@
 package engine
 
-import "sync/atomic"
+import (
+	"iter"
+	"sync/atomic"
+)
 
-// waitQueue is the waiters for one key, in the order of their arrival. Adding, removing and serving a waiter cost
-// the same however long the queue is.
+// waitQueue is the waiters for one key. Adding, removing and serving a waiter cost the same however long the queue is.
 type waitQueue struct {
-	first, last  *waitNode
+	classes      waitHeap[*waitClass] // by the arrival of their first waiters
 	len          int
-	wakeOnDelete int        // waiters with WakeOnDelete set
-	needs        *waitNeeds // nil until the queue is longer than shortQueue
+	arrivals     uint64
+	wakeOnDelete int // waiters with WakeOnDelete set
+
+	// These fields are nil until the queue is longer than shortQueue.
+	needs *waitNeeds
+	byID  map[classID]*waitClass
+}
+
+// A waitClass lists the waiters of a queue that wait for the same thing, such as the consumers of one group, in the
+// order of their arrival. If the first one cannot be served, none can, so a commit skips the others.
+type waitClass struct {
+	heapItem[*waitClass]
+	id          classID
+	first, last *waitNode
+
+	retry    Timer // calls serveDeferred after Waiter.RetryAfter, or nil
+	deferred bool  // a goroutine is about to run serveDeferred
+}
+
+// A classID has everything that decides whether a waiter can be served from a key.
+type classID struct {
+	condition string // see WaitCondition
+	extra     keyID  // see Waiter.ExtraKeys
+	kind      Kind
+
+	readOnly, wakeOnDelete, wakeOnRedelivery bool
+}
+
+// classOf returns the class of w in the queue of w.Keys[i].
+func classOf(w *Waiter, i int) classID {
+	id := classID{kind: w.Kind, readOnly: w.ReadOnly, wakeOnDelete: w.WakeOnDelete, wakeOnRedelivery: w.WakeOnRedelivery}
+	if w.Condition != nil {
+		id.condition = w.Condition.Awaited(i)
+	}
+	if len(w.ExtraKeys) > 0 {
+		id.extra = idOf(w.ExtraKeys[0])
+	}
+	return id
 }
 
 // waitNode is a waiter in the queue of one of its keys.
 type waitNode struct {
 	waiter     *Waiter
+	key        *Key
 	stripe     *stripe
 	id         keyID
-	prev, next *waitNode // next stays valid after removal, for a loop that is at this node
+	arrival    uint64
+	class      *waitClass // nil once the node has left the queue
+	prev, next *waitNode
 }
 
 // shortQueue is the length up to which a writer visits each waiter to find the keys that it needs.
@@ -47,37 +88,104 @@ func (n *waitNeeds) count(e *Engine, w *Waiter, delta int) {
 	}
 }
 
-func (q *waitQueue) push(n *waitNode) {
-	n.prev = q.last
-	if q.last == nil {
-		q.first = n
-	} else {
-		q.last.next = n
+// class returns the class with the given ID, which is new and empty if the queue has none.
+func (q *waitQueue) class(id classID) *waitClass {
+	if c := q.byID[id]; c != nil {
+		return c
 	}
-	q.last = n
+	if q.byID == nil {
+		for _, item := range q.classes {
+			if item.value.id == id {
+				return item.value
+			}
+		}
+	}
+	c := &waitClass{id: id}
+	c.value = c
+	return c
+}
+
+// push appends n to c, which is a result of q.class.
+func (q *waitQueue) push(c *waitClass, n *waitNode) {
+	q.arrivals++
+	n.arrival = q.arrivals
+	n.class = c
+	n.prev = c.last
+	if c.last != nil {
+		c.last.next = n
+	} else {
+		c.first = n
+		c.ticket = n.arrival
+		q.classes.add(&c.heapItem)
+	}
+	c.last = n
 	q.count(n, 1)
 
-	e := n.stripe.eng
-	if q.needs == nil && q.len > shortQueue {
-		q.needs = &waitNeeds{make([]int32, len(e.stripes)), make([]map[keyID]int, len(e.stripes))}
-		for n := q.first; n != nil; n = n.next {
-			q.needs.count(e, n.waiter, 1)
+	if q.byID != nil {
+		q.byID[c.id] = c
+	} else if q.len > shortQueue {
+		q.index(n.stripe.eng)
+	}
+}
+
+// index fills the fields that a long queue needs.
+func (q *waitQueue) index(e *Engine) {
+	q.needs = &waitNeeds{make([]int32, len(e.stripes)), make([]map[keyID]int, len(e.stripes))}
+	q.byID = map[classID]*waitClass{}
+	for n := range q.nodes() {
+		q.needs.count(e, n.waiter, 1)
+		q.byID[n.class.id] = n.class
+	}
+}
+
+// nodes returns an iterator over the nodes of q, in no particular order.
+func (q *waitQueue) nodes() iter.Seq[*waitNode] {
+	return func(yield func(*waitNode) bool) {
+		for _, item := range q.classes {
+			for n := item.value.first; n != nil; n = n.next {
+				if !yield(n) {
+					return
+				}
+			}
 		}
 	}
 }
 
-func (q *waitQueue) remove(n *waitNode) {
+// dequeue removes n from its queue, unless it has left already. The stripe of n must be locked.
+func (n *waitNode) dequeue() {
+	c := n.class
+	if c == nil {
+		return
+	}
+	s := n.stripe
+	q := s.queue(n.id)
 	if n.prev == nil {
-		q.first = n.next
+		c.first = n.next
 	} else {
 		n.prev.next = n.next
 	}
 	if n.next == nil {
-		q.last = n.prev
+		c.last = n.prev
 	} else {
 		n.next.prev = n.prev
 	}
+	n.class = nil
+	n.prev = nil
+	n.next = nil
 	q.count(n, -1)
+
+	if c.first != nil {
+		c.setTicket(c.first.arrival)
+		return
+	}
+	c.remove()
+	c.stopRetry()
+	delete(q.byID, c.id)
+	if q.len == 0 {
+		delete(s.interest.waiters, n.id)
+		*s.interest.count(n.key.Hash)--
+		s.dropIdleInterest()
+	}
 }
 
 func (q *waitQueue) count(n *waitNode, by int) {
@@ -108,7 +216,7 @@ func (e *Engine) BlockingKeys() (all, wakeOnDelete int64) {
 
 // lockWaiterKeys locks every key that the commands blocked on k can touch, so that they can run at commit. It must
 // be called before k is changed, because locking may require the transaction to restart. It does not wait for
-// reserved keys; a command that needs one of those runs later, in serveDeferred. A lease calls lockServedKeys instead.
+// reserved keys; see canServe. A lease calls lockServedKeys instead.
 func (tx *Tx) lockWaiterKeys(s *stripe, k Key) error {
 	if !s.interest.hasWaiters() || tx.serving || tx.lease() != nil {
 		return nil
@@ -143,7 +251,7 @@ func (tx *Tx) lockQueueKeys(q *waitQueue, seen map[*waitQueue]bool) error {
 		return tx.lockNeeds(q.needs, seen)
 	}
 
-	for n := q.first; n != nil; n = n.next {
+	for n := range q.nodes() {
 		for _, s := range n.waiter.stripes {
 			if err := tx.lock(s); err != nil {
 				return err

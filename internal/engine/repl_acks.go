@@ -8,9 +8,11 @@ import (
 // Acks tracks the position that each follower has acknowledged, and wakes callers that wait for acknowledgments.
 // The zero value is ready to use.
 type Acks struct {
-	mu      sync.Mutex // a leaf lock
-	acks    []ack      // in order of joining
-	waiting []*ackWaiter
+	mu   sync.Mutex // a leaf lock
+	acks []ack      // in order of joining
+
+	// The calls of Await, by the number of followers that they need, and then by their position.
+	waiting map[int64]*waitHeap[*ackWaiter]
 }
 
 // ack is the position up to which a follower has all records.
@@ -21,9 +23,8 @@ type ack struct {
 
 // ackWaiter is a pending call to Await.
 type ackWaiter struct {
-	needed   int64
-	position int64
-	ready    chan struct{}
+	heapItem[*ackWaiter] // its priority is the position
+	ready                chan struct{}
 }
 
 // NoPosition is the position of a follower that is still receiving its first snapshot.
@@ -92,30 +93,37 @@ func (a *Acks) count(position int64) (n int64) {
 // Await returns a channel that is closed once n followers have acknowledged position. A caller that gives up must
 // call stop.
 func (a *Acks) Await(n, position int64) (ready <-chan struct{}, stop func()) {
-	w := &ackWaiter{n, position, make(chan struct{})}
+	w := &ackWaiter{priority: position, ready: make(chan struct{})}
+	w.value = w
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.waiting = append(a.waiting, w)
+	if a.waiting == nil {
+		a.waiting = map[int64]*waitHeap[*ackWaiter]{}
+	}
+	if a.waiting[n] == nil {
+		a.waiting[n] = new(waitHeap[*ackWaiter])
+	}
+	a.waiting[n].add(&w.heapItem)
 
 	// The followers may have acknowledged the position already, in which case no Update would wake the waiter.
 	a.wake()
 	return w.ready, func() {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		if i := slices.Index(a.waiting, w); i >= 0 {
-			a.waiting = slices.Delete(a.waiting, i, i+1)
-		}
+		w.remove()
 	}
 }
 
 // wake wakes and removes the waiters that have enough acknowledgments. a.mu must be held.
 func (a *Acks) wake() {
-	// A waiter is removed as it is woken, because closing its channel again would panic.
-	a.waiting = slices.DeleteFunc(a.waiting, func(w *ackWaiter) bool {
-		ready := a.count(w.position) >= w.needed
-		if ready {
+	for needed, waiters := range a.waiting {
+		for w := waiters.first(); w != nil && a.count(w.priority) >= needed; w = waiters.first() {
+			w.remove()
 			close(w.ready)
 		}
-		return ready
-	})
+		if len(*waiters) == 0 {
+			delete(a.waiting, needed)
+		}
+	}
 }

@@ -38,6 +38,7 @@ type Tx struct {
 	addedKeys  bool       // added has changed
 	recorded   bool       // histories must be ended
 	skipStats  bool       // lookups count as neither hits nor misses
+	attempting bool       // a blocked command is being retried; see MustSkip
 	oldKind    Kind       // the type that the current mutator found; set only if there are listeners and isNew is false
 	tracker    *Tracker   // the client's tracker, or nil
 

@@ -9,16 +9,15 @@ import (
 
 // touch records a modified key that has watchers, waiters or trackers.
 type touch struct {
-	stripe       *stripe
-	hash         uint64
-	id           keyID
-	by           *Tracker  // the tracker that made the change, or nil
-	trackers     *trackers // the clients that tracked the key, or nil
-	broadcast    bool      // the key matches a broadcast prefix
-	expired      bool      // the key was missing, and its new entry has already expired
-	waitersOnly  bool      // notify waiters but not watchers
-	redelivery   bool      // notify only waiters with WakeOnRedelivery
-	deferredOnly bool      // notify only deferred waiters
+	stripe      *stripe
+	hash        uint64
+	id          keyID
+	by          *Tracker  // the tracker that made the change, or nil
+	trackers    *trackers // the clients that tracked the key, or nil
+	broadcast   bool      // the key matches a broadcast prefix
+	expired     bool      // the key was missing, and its new entry has already expired
+	waitersOnly bool      // notify waiters but not watchers
+	redelivery  bool      // notify only waiters with WakeOnRedelivery
 }
 
 // recordChange completes a change to k; every mutator calls it last. It updates the memory accounting, buffers the

@@ -123,26 +123,17 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	}
 	parked := &parking{eng: c.eng, woken: make(chan struct{}), argv: argv, slot: c.routing.slot, demoted: c.eng.Demotion()}
 	parked.out.Proto = c.out.Proto
-	parked.waiter = &engine.Waiter{
-		Keys:         how.Keys,
-		ExtraKeys:    how.ExtraKeys,
-		Kind:         how.Kind,
-		WakeOnDelete: how.WakeOnDelete,
-		ReadOnly:     cmd.Meta().Flags.Has(command.ReadOnly),
-		Try: func(tx *engine.Tx) error {
-			tx.SetTracker(c.tracker)
-			parked.err = c.serveParked(tx, cmd, argv, call, &parked.out)
-			if parked.err != engine.ErrEmpty {
-				parked.served.Store(true)
-				if c.tracker != nil {
-					c.pushes.held.Store(heldByServer)
-				}
+	parked.waiter = how.Waiter(cmd.Meta().Flags, func(tx *engine.Tx) error {
+		tx.SetTracker(c.tracker)
+		parked.err = c.serveParked(tx, cmd, argv, call, &parked.out)
+		if parked.err != engine.ErrEmpty {
+			parked.served.Store(true)
+			if c.tracker != nil {
+				c.pushes.held.Store(heldByServer)
 			}
-			return parked.err
-		},
-	}
-	parked.waiter.WakeOnRedelivery = how.WakeOnRedelivery
-	parked.waiter.RetryAfter = how.RetryAfter
+		}
+		return parked.err
+	})
 	c.blocking.parked.Store(parked)
 	// Start the timeout before other goroutines can see that the client is blocked.
 	parked.stop = c.endAfter(parked, how.Timeout)
