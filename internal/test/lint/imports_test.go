@@ -43,6 +43,7 @@ func layers() []row {
 		{"internal/test/members", nil},   // tests only
 		{"internal/test/traffic", nil},   // tests only
 		{"internal/test/testenv", nil},   // for tests
+		{"internal/test/openloop", nil},  // tests only
 		{"internal/test/chromium", []string{"github.com/stretchr/testify/require"}},
 		{"internal/base/prefetch", nil}, // any package may import it
 		{"internal/base/glob", nil},
