@@ -36,7 +36,8 @@ func (t *Target) Atomically(ctx context.Context, key engine.Key, f func(context.
 	if t.Remote != nil || t.Tx != nil {
 		return f(ctx, t)
 	}
-	return runner.Update(ctx, t.Engine, []engine.Key{key}, runner.Options{}, func(ctx context.Context, s *runner.Session) error {
+	keys := []engine.Key{key}
+	return runner.Update(ctx, t.Engine, keys, runner.Options{}, func(ctx context.Context, s *runner.Session) error {
 		in := *t
 		in.Tx = s
 		return f(ctx, &in)

@@ -63,9 +63,11 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 		if err != nil {
 			return err
 		}
-		point = waiter.CommitPoint()
-		point.Wrote = point.Wrote && def.needs.Has(runner.Writes)
 		err = result
+
+		// The commit that has served a read, or a command that has failed, is another caller's write.
+		point = waiter.CommitPoint()
+		point.Wrote = point.Wrote && err == nil && def.needs.Has(runner.Writes)
 	}
 	return WithKeys(runner.AwaitCommit(ctx, t.Engine, point, err), keys...)
 }
