@@ -37,12 +37,14 @@ type prepareFunc func(t *testing.T, s *store.Store) call
 
 // A call is a call of the public API with its arguments.
 type call struct {
-	run  func(ctx context.Context) (result any, err error)
+	run  runFunc
 	data func() any // describes what the call changes; the default is the store's digest
 	kind kind
 
 	saves bool // the call writes a snapshot itself, and so cannot give up during a system call
 }
+
+type runFunc func(ctx context.Context) (result any, err error)
 
 // A kind is what a call promises about its effect.
 type kind int

@@ -33,7 +33,8 @@ var exempt = map[string]string{
 		store.Store.Frequency store.Verify`,
 	"changes no data": `store.WithSync store.Store.Backup store.Store.Export store.Store.Save store.Store.Sync
 		store.Store.SyncBackup store.Store.WaitDurable store.Store.Replicate store.Store.Promote`,
-	"returns a new store":                             `store.OpenBackend store.OpenBackup store.OpenContext store.OpenPast store.OpenReadOnly`,
+	"returns a new store": `store.OpenBackend store.OpenBackup store.OpenContext store.OpenPast
+		store.OpenReadOnly`,
 	"its load is shared, and outlasts the context":    `types.Cache.GetOrLoad types.Cache.Refresh`,
 	"the end of its context is how it is stopped":     `queue.Queue.Repeat queue.Queue.Run`,
 	"runs in a transaction, as in store.Store.Update": `queue.Tx.AddAfter queue.Tx.AddWith`,
@@ -110,17 +111,17 @@ func typesCalls() map[string]prepareFunc {
 			must(records.PushBack(t.Context(), record{Name: "a"}))
 			return call{run: func(ctx context.Context) (any, error) { return records.Remove(ctx, 0, record{Name: "a"}) }}
 		},
-		"types.Set.Remove with a sample": afterMiss(func(ctx context.Context, s *store.Store, records ...record) (any, error) {
-			return types.NewSet[record](s, "set").Remove(ctx, records...)
+		"types.Set.Remove with a sample": afterMiss(func(ctx context.Context, s *store.Store) (any, error) {
+			return types.NewSet[record](s, "set").Remove(ctx, partlyStored...)
 		}),
-		"types.Hash.Remove with a sample": afterMiss(func(ctx context.Context, s *store.Store, records ...record) (any, error) {
-			return types.NewHash[record, int](s, "hash").Remove(ctx, records...)
+		"types.Hash.Remove with a sample": afterMiss(func(ctx context.Context, s *store.Store) (any, error) {
+			return types.NewHash[record, int](s, "hash").Remove(ctx, partlyStored...)
 		}),
-		"types.Hash.ExpireFields with a sample": afterMiss(func(ctx context.Context, s *store.Store, records ...record) (any, error) {
-			return types.NewHash[record, int](s, "hash").ExpireFields(ctx, time.Hour, 0, records...)
+		"types.Hash.ExpireFields with a sample": afterMiss(func(ctx context.Context, s *store.Store) (any, error) {
+			return types.NewHash[record, int](s, "hash").ExpireFields(ctx, time.Hour, 0, partlyStored...)
 		}),
-		"types.Hash.PersistFields with a sample": afterMiss(func(ctx context.Context, s *store.Store, records ...record) (any, error) {
-			return types.NewHash[record, int](s, "hash").PersistFields(ctx, records...)
+		"types.Hash.PersistFields with a sample": afterMiss(func(ctx context.Context, s *store.Store) (any, error) {
+			return types.NewHash[record, int](s, "hash").PersistFields(ctx, partlyStored...)
 		}),
 		"types.Topic.Publish": func(t *testing.T, s *store.Store) call {
 			run := func(ctx context.Context) (any, error) { return types.NewTopic[string](s, "topic").Publish(ctx, "a") }
@@ -138,9 +139,11 @@ func typesCalls() map[string]prepareFunc {
 	}
 }
 
-// afterMiss returns a call that finds one of its two records in the set "set" or the hash "hash". Another type has
-// written them, so the call checks a sample of the collection after its command.
-func afterMiss(run func(ctx context.Context, s *store.Store, records ...record) (any, error)) prepareFunc {
+var partlyStored = []record{record1, {Name: "missing"}}
+
+// afterMiss returns a call that finds one of partlyStored in the set "set" or the hash "hash". Another type has written
+// them, so the call checks a sample of the collection after its command.
+func afterMiss(run func(ctx context.Context, s *store.Store) (any, error)) prepareFunc {
 	type other record
 	return func(t *testing.T, s *store.Store) call {
 		hash := types.NewHash[other, int](s, "hash")
@@ -149,7 +152,7 @@ func afterMiss(run func(ctx context.Context, s *store.Store, records ...record) 
 			must(hash.Set(t.Context(), r, 1))
 			must(hash.ExpireFields(t.Context(), 24*time.Hour, 0, r))
 		}
-		return call{run: func(ctx context.Context) (any, error) { return run(ctx, s, record1, record{Name: "missing"}) }}
+		return call{run: func(ctx context.Context) (any, error) { return run(ctx, s) }}
 	}
 }
 
@@ -495,7 +498,7 @@ func queueCalls() map[string]prepareFunc {
 
 // lockCalls returns the calls of locks and the waits of limiters.
 func lockCalls() map[string]prepareFunc {
-	onLock := func(k kind, create func(t *testing.T, l *lock.Lock) func(context.Context) (any, error)) prepareFunc {
+	onLock := func(k kind, create func(t *testing.T, l *lock.Lock) runFunc) prepareFunc {
 		return func(t *testing.T, s *store.Store) call {
 			run := create(t, lock.New(s, "lock", lock.Options{TTL: time.Hour}))
 			return call{run: run, data: func() any { return must(s.Exists(t.Context(), "lock")) }, kind: k}
@@ -509,24 +512,24 @@ func lockCalls() map[string]prepareFunc {
 		}
 	}
 	return map[string]prepareFunc{
-		"lock.Lock.Try": onLock(undoing, func(_ *testing.T, l *lock.Lock) func(context.Context) (any, error) {
+		"lock.Lock.Try": onLock(undoing, func(_ *testing.T, l *lock.Lock) runFunc {
 			return func(ctx context.Context) (any, error) { return results(l.Try(ctx)) }
 		}),
-		"lock.Lock.Wait": onLock(undoing, func(t *testing.T, l *lock.Lock) func(context.Context) (any, error) {
+		"lock.Lock.Wait": onLock(undoing, func(t *testing.T, l *lock.Lock) runFunc {
 			holder := must(l.Wait(t.Context()))
 			time.AfterFunc(time.Millisecond, func() { _ = holder.Release(t.Context()) })
 			return func(ctx context.Context) (any, error) { return l.Wait(ctx) }
 		}),
-		"lock.Lock.Do": onLock(undoing, func(_ *testing.T, l *lock.Lock) func(context.Context) (any, error) {
+		"lock.Lock.Do": onLock(undoing, func(_ *testing.T, l *lock.Lock) runFunc {
 			return func(ctx context.Context) (any, error) {
 				return nil, l.Do(ctx, func(ctx context.Context, _ int64) error { return ctx.Err() })
 			}
 		}),
-		"lock.Lease.Release": onLock(insisting, func(t *testing.T, l *lock.Lock) func(context.Context) (any, error) {
+		"lock.Lease.Release": onLock(insisting, func(t *testing.T, l *lock.Lock) runFunc {
 			lease := must(l.Wait(t.Context()))
 			return func(ctx context.Context) (any, error) { return nil, lease.Release(ctx) }
 		}),
-		"lock.Lease.Release after the context has ended": onLock(insisting, func(t *testing.T, l *lock.Lock) func(context.Context) (any, error) {
+		"lock.Lease.Release after the context has ended": onLock(insisting, func(t *testing.T, l *lock.Lock) runFunc {
 			lease := must(l.Wait(t.Context()))
 			return func(ctx context.Context) (any, error) {
 				ctx, cancel := context.WithCancel(ctx)
