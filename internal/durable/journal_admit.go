@@ -24,10 +24,14 @@ func (j *journal) Admit(ctx context.Context) error {
 		// Space may have been freed since the disk was found full, so it is measured again before the write is
 		// rejected. That happens only once, or the caller would spin on a full disk.
 		remeasure := !measured && j.fullError() != nil
-		if j.exhausted() || remeasure {
+		if exhausted := j.exhausted(); exhausted || remeasure {
 			// The check needs j.mu to set the new budget.
 			j.mu.Unlock()
-			if err := j.space.await(ctx); err != nil {
+			await := j.space.await
+			if exhausted {
+				await = j.awaitBudget
+			}
+			if err := await(ctx); err != nil {
 				return err
 			}
 			measured = true
@@ -45,6 +49,29 @@ func (j *journal) Admit(ctx context.Context) error {
 			return err
 		}
 		waited = true
+	}
+}
+
+// awaitBudget waits until the budget of disk space is no longer exhausted, which can take many checks. Only the first
+// caller waits for those. The others queue behind it, so that a check does not wake them all.
+func (j *journal) awaitBudget(ctx context.Context) error {
+	select {
+	case j.space.turn <- struct{}{}:
+		defer func() { <-j.space.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+
+	for {
+		j.mu.Lock()
+		exhausted := j.exhausted()
+		j.mu.Unlock()
+		if !exhausted {
+			return nil
+		}
+		if err := j.space.await(ctx); err != nil {
+			return err
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -84,4 +85,40 @@ func TestWritesDuringOverflowSnapshot(t *testing.T) {
 			e.reopen(t, options()).close(t)
 		})
 	}
+}
+
+// TestBacklogIsNotWokenByEachSpaceCheck takes the place of the monitor, and ends checks that find no room, as they do
+// while a file system frees blocks late.
+func TestBacklogIsNotWokenByEachSpaceCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const writers, checks = 100, 20
+		_, options := smallDisk()
+		e := openManaged(t, options())
+		defer e.close(t)
+		synctest.Wait()
+		monitor := e.k.space
+		endCheck := func() {
+			synctest.Wait()
+			monitor.mu.Lock()
+			defer monitor.mu.Unlock()
+			close(monitor.next)
+			monitor.next = nil
+		}
+		monitor.running = true
+		e.k.journal.setBudget(0, budget{})
+
+		ctx := &countingContext{Context: t.Context()}
+		var all sync.WaitGroup
+		for range writers {
+			all.Go(func() { require.NoError(t, e.Admit(ctx)) })
+		}
+		for range checks {
+			endCheck()
+		}
+		synctest.Wait()
+		e.k.journal.setBudget(0, unlimited)
+		endCheck()
+		all.Wait()
+		require.Less(t, ctx.waits.Load(), int64(2*writers))
+	})
 }

@@ -27,6 +27,7 @@ type spaceMonitor struct {
 	snaps   *snapdir.Directory
 	keep    int // see Options.KeepSnapshots
 	health  health
+	turn    chan struct{} // full while a writer waits for a check; see journal.awaitBudget
 
 	checked   atomic.Int64 // time of the last check, in Unix ms
 	polling   atomic.Bool  // a timer will request a check
@@ -45,7 +46,7 @@ type spaceMonitor struct {
 }
 
 func newSpaceMonitor(m *Manager, snaps *snapdir.Directory, keep int) *spaceMonitor {
-	s := &spaceMonitor{manager: m, snaps: snaps, keep: keep, saving: make(chan struct{})}
+	s := &spaceMonitor{manager: m, snaps: snaps, keep: keep, saving: make(chan struct{}), turn: make(chan struct{}, 1)}
 	s.health = health{log: m.eng.Log(), failed: "disk is full", recovered: "disk has room again"}
 
 	// No snapshot is in progress, so the first measurement must not wait.
