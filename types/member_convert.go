@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"math"
 	"reflect"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
@@ -17,15 +19,19 @@ import (
 
 // ConvertMembers stores the members of a set or a sorted set, or the fields of a hash, in the default encoding of T, so
 // that they can be found after T has changed. It keeps scores, values and TTLs. It returns the number of members that
-// it has converted, which is 0 if the key does not exist. O(n).
+// it has converted, also with an error. That is 0 if the key does not exist. O(n).
 //
-// It changes nothing and returns a [DecodeError] with the member if that cannot be decoded, has a field that T does not
-// name, would be rounded, or would equal another that has a different score or value. To discard a struct's field,
-// name it with a tag such as msgpack:"-,alias:Fax". Members that differed only in that field become one.
+// It first checks all members. It changes nothing and returns a [DecodeError] with the member if that cannot be decoded,
+// has a field that T does not name, would be rounded, or would equal another that has a different score or value. To
+// discard a struct's field, name it with a tag such as msgpack:"-,alias:Fax". Members that differed only in that field
+// become one, with the longer TTL. For a sorted set or a hash, the check needs about 40 bytes of memory per member.
 //
-// It runs a transaction, so it cannot be called in one. Stop the key's other writers first: on a server, each of their
-// writes restarts the conversion. A large collection blocks the server for seconds, and with a million members the call
-// can fail with BUSY.
+// It then converts a few hundred members per transaction, so it cannot be called in one. After an error, each member
+// has either its old or its new encoding, and another call converts the rest. Until a call has succeeded, a handle can
+// miss the members that have not been converted, and add them a second time.
+//
+// No concurrent write is lost, but stop the key's other writers first. A member that they add may not be converted, or
+// may fail the call after it has converted others. On a server, each of their writes restarts a transaction.
 func ConvertMembers[T any](ctx context.Context, s *store.Store, key string) (converted int64, err error) {
 	c := conversion{codec: codec{descriptor: describe[T]().asElement(), key: key}, typ: reflect.TypeFor[T]()}
 	c.reencode = func(b []byte) ([]byte, error) {
@@ -43,37 +49,69 @@ type conversion struct {
 	codec    codec
 	typ      reflect.Type
 	reencode func([]byte) ([]byte, error) // for formats other than MessagePack
+	kind     store.Type
+
+	// All batches reuse this memory.
+	members map[string]storedMember // by name
+	names   [][]byte
+	added   []storedMember
 }
+
+// A transaction converts members until it has reached one of these limits.
+const (
+	conversionBatchLen  = 256
+	conversionBatchSize = 256 << 10 // bytes of names and values
+)
 
 // A storedMember is a member with its score, or a field with its value.
 type storedMember struct {
 	name, value []byte
 	score       float64
-	oldName     []byte // set if the member has been converted
+	expires     time.Time // zero if there is no TTL
 }
 
+// A renaming has the stored and the converted encoding of a member.
+type renaming struct{ from, to []byte }
+
 func (c *conversion) run(ctx context.Context, s *store.Store) (converted int64, err error) {
-	err = s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
-		kind, err := tx.Type(ctx, c.codec.key)
-		if err != nil {
-			return err
-		}
-		switch kind {
-		case store.NoType:
-			converted = 0
-		case store.SetType:
-			converted, err = c.convertSet(ctx, NewSet[[]byte](tx, c.codec.key))
-		case store.ZSetType:
-			converted, err = c.convertZSet(ctx, NewZSet[[]byte](tx, c.codec.key))
-		case store.HashType:
-			converted, err = c.convertHash(ctx, NewHash[[]byte, []byte](tx, c.codec.key))
-		default:
-			err = fmt.Errorf("%w: key %q is a %s, not a set, a sorted set or a hash", store.ErrWrongType, truncateKey(c.codec.key), kind)
-		}
-		return err
-	}, c.codec.key)
-	if failed(err) {
+	c.kind, err = s.Type(ctx, c.codec.key)
+	if err != nil || c.kind == store.NoType {
 		return 0, err
+	}
+	isNeeded, err := c.check(ctx, s)
+	if err != nil || !isNeeded {
+		return 0, err
+	}
+
+	c.members = make(map[string]storedMember)
+	var batch []renaming
+	size := 0
+	commit := func() error {
+		var n int64
+		err := s.Update(ctx, func(ctx context.Context, tx *store.Tx) (err error) {
+			n, err = c.rename(ctx, tx, batch)
+			return err
+		}, c.codec.key)
+		if !failed(err) {
+			converted += n
+		}
+		batch = batch[:0]
+		size = 0
+		return err
+	}
+	err = c.scan(ctx, s, func(m storedMember, name []byte) error {
+		if bytes.Equal(name, m.name) {
+			return nil
+		}
+		batch = append(batch, renaming{m.name, name})
+		size += len(m.name) + len(name) + len(m.value)
+		if len(batch) < conversionBatchLen && size < conversionBatchSize {
+			return nil
+		}
+		return commit()
+	})
+	if err == nil && len(batch) > 0 {
+		err = commit()
 	}
 	return converted, err
 }
@@ -86,32 +124,71 @@ var (
 		"read it with the type that has stored it", nil)
 )
 
-// plan returns the members to add, and the names to remove afterward. In that order the key, and so its TTL, stays.
-func (c *conversion) plan(members []storedMember) (add []storedMember, remove [][]byte, _ error) {
-	byName := make(map[string]storedMember, len(members))
-	for _, m := range members {
-		byName[string(m.name)] = m
-	}
-	for _, m := range members {
+// check returns an error if a member cannot be converted, and reports whether any member needs to be.
+func (c *conversion) check(ctx context.Context, s *store.Store) (isNeeded bool, err error) {
+	// Hashes take the place of a copy of the collection. If they conceal a conflict, rename still finds it.
+	type origin struct{ name, content uint32 }
+	origins := make(map[uint64]origin)
+	seed := maphash.MakeSeed()
+
+	err = c.scan(ctx, s, func(m storedMember, name []byte) error {
+		isNeeded = isNeeded || !bytes.Equal(name, m.name)
+		if c.kind == store.SetType {
+			return nil
+		}
+		id := maphash.Bytes(seed, name)
+		this := origin{
+			name:    uint32(maphash.Bytes(seed, m.name)),
+			content: uint32(maphash.Bytes(seed, m.value) ^ maphash.Comparable(seed, m.score)),
+		}
+
+		// A scan can return a member twice, and a writer can have changed it in between.
+		if other, ok := origins[id]; ok && other.name != this.name && other.content != this.content {
+			return c.codec.decodeError(c.typ, errMembersDiffer, m.name)
+		}
+		origins[id] = this
+		return nil
+	})
+	return isNeeded, err
+}
+
+// scan calls visit with each member, without its TTL, and with the member's converted name.
+func (c *conversion) scan(ctx context.Context, s *store.Store, visit func(m storedMember, name []byte) error) error {
+	next := func(m storedMember, err error) error {
+		if err != nil {
+			return err
+		}
 		name, err := c.convert(m.name)
 		if err != nil {
-			return nil, nil, err
+			return err
 		}
-		if bytes.Equal(name, m.name) {
-			continue
-		}
-		remove = append(remove, m.name)
-		other, exists := byName[string(name)]
-		if !exists {
-			m.oldName = m.name
-			m.name = name
-			byName[string(name)] = m
-			add = append(add, m)
-		} else if other.score != m.score || !bytes.Equal(other.value, m.value) {
-			return nil, nil, c.codec.decodeError(c.typ, errMembersDiffer, m.name)
-		}
+		return visit(m, name)
 	}
-	return add, remove, nil
+
+	key := c.codec.key
+	switch c.kind {
+	case store.SetType:
+		for name, err := range NewSet[[]byte](s, key).Scan(ctx, "") {
+			if err := next(storedMember{name: name}, err); err != nil {
+				return err
+			}
+		}
+	case store.ZSetType:
+		for m, err := range NewZSet[[]byte](s, key).Scan(ctx, "") {
+			if err := next(storedMember{name: m.Member, score: m.Score}, err); err != nil {
+				return err
+			}
+		}
+	case store.HashType:
+		for p, err := range NewHash[[]byte, []byte](s, key).Scan(ctx, "") {
+			if err := next(storedMember{name: p.Key, value: p.Value}, err); err != nil {
+				return err
+			}
+		}
+	default:
+		return fmt.Errorf("%w: key %q is a %s, not a set, a sorted set or a hash", store.ErrWrongType, truncateKey(key), c.kind)
+	}
+	return nil
 }
 
 func (c *conversion) convert(name []byte) ([]byte, error) {
@@ -147,66 +224,133 @@ func wouldRound(text string, width int) bool {
 	return isInteger && strconv.FormatFloat(math.Abs(x), 'f', 0, 64) != digits
 }
 
-func (c *conversion) convertSet(ctx context.Context, set Set[[]byte]) (int64, error) {
-	names, err := set.Members(ctx)
-	if err != nil {
-		return 0, err
+// rename applies batch, and returns the number of members that it has renamed. It reads them again, because they may
+// have been changed or removed since the scan.
+func (c *conversion) rename(ctx context.Context, tx *store.Tx, batch []renaming) (renamed int64, err error) {
+	c.names = c.names[:0]
+	for _, r := range batch {
+		c.names = append(c.names, r.from, r.to)
 	}
-	add, remove, err := c.plan(convertAll(names, func(name []byte) storedMember { return storedMember{name: name} }))
-	if err != nil {
-		return 0, err
-	}
-	if _, err := set.Add(ctx, convertAll(add, func(m storedMember) []byte { return m.name })...); err != nil {
-		return 0, err
-	}
-	return set.Remove(ctx, remove...)
-}
-
-func (c *conversion) convertZSet(ctx context.Context, zset ZSet[[]byte]) (int64, error) {
-	all, err := zset.Range(ctx, ByRank(0, -1))
-	if err != nil {
-		return 0, err
-	}
-	add, remove, err := c.plan(convertAll(all, func(m Scored[[]byte]) storedMember {
-		return storedMember{name: m.Member, score: m.Score}
-	}))
-	if err != nil {
-		return 0, err
-	}
-	scored := convertAll(add, func(m storedMember) Scored[[]byte] { return Scored[[]byte]{m.name, m.score} })
-	if _, err := zset.AddMany(ctx, scored...); err != nil {
-		return 0, err
-	}
-	return zset.Remove(ctx, remove...)
-}
-
-func (c *conversion) convertHash(ctx context.Context, hash Hash[[]byte, []byte]) (int64, error) {
-	all, err := hash.Entries(ctx)
-	if err != nil {
-		return 0, err
-	}
-	add, remove, err := c.plan(convertAll(all, func(p Pair[[]byte, []byte]) storedMember {
-		return storedMember{name: p.Key, value: p.Value}
-	}))
-	if err != nil {
-		return 0, err
-	}
-	deadlines, err := hash.FieldExpireTimes(ctx, convertAll(add, func(m storedMember) []byte { return m.oldName })...)
-	if err != nil && !errors.Is(err, errors.ErrUnsupported) { // an older server has no field TTLs
+	if err := c.load(ctx, tx, c.names); err != nil {
 		return 0, err
 	}
 
-	pairs := convertAll(add, func(m storedMember) Pair[[]byte, []byte] { return Pair[[]byte, []byte]{m.name, m.value} })
-	if _, err := hash.SetMany(ctx, pairs...); err != nil {
-		return 0, err
-	}
-	for i, deadline := range deadlines {
-		if !deadline.OK {
+	for _, r := range batch {
+		m, exists := c.members[string(r.from)]
+		if !exists {
 			continue
 		}
-		if _, err := hash.ExpireFieldsAt(ctx, deadline.V, 0, add[i].name); err != nil {
-			return 0, err
+		if other, isTaken := c.members[string(r.to)]; isTaken {
+			if other.score != m.score || !bytes.Equal(other.value, m.value) {
+				return 0, c.codec.decodeError(c.typ, errMembersDiffer, r.from)
+			}
+			m.expires = laterExpiration(m.expires, other.expires)
+		}
+		m.name = r.to
+		c.members[unsafeString(r.to)] = m
+		delete(c.members, string(r.from))
+		renamed++
+	}
+
+	add := c.added[:0]
+	remove := c.names[:0]
+	for _, r := range batch {
+		if m, exists := c.members[string(r.to)]; exists {
+			add = append(add, m)
+		}
+		if _, exists := c.members[string(r.from)]; !exists {
+			remove = append(remove, r.from)
 		}
 	}
-	return hash.Remove(ctx, remove...)
+	c.added = add
+	return renamed, c.replace(ctx, tx, add, remove)
+}
+
+// laterExpiration returns the later of two expiration times, where the zero time means never.
+func laterExpiration(a, b time.Time) time.Time {
+	switch {
+	case a.IsZero() || b.IsZero():
+		return time.Time{}
+	case a.After(b):
+		return a
+	}
+	return b
+}
+
+// load sets c.members to those of the named members that exist.
+func (c *conversion) load(ctx context.Context, tx *store.Tx, names [][]byte) error {
+	clear(c.members)
+	switch c.kind {
+	case store.SetType:
+		exist, err := NewSet[[]byte](tx, c.codec.key).ContainsEach(ctx, names...)
+		for i, exists := range exist {
+			if exists {
+				c.members[unsafeString(names[i])] = storedMember{name: names[i]}
+			}
+		}
+		return err
+	case store.ZSetType:
+		scores, err := NewZSet[[]byte](tx, c.codec.key).Scores(ctx, names...)
+		for i, score := range scores {
+			if score.OK {
+				c.members[unsafeString(names[i])] = storedMember{name: names[i], score: score.V}
+			}
+		}
+		return err
+	}
+
+	hash := NewHash[[]byte, []byte](tx, c.codec.key)
+	values, err := hash.GetMany(ctx, names...)
+	if err != nil {
+		return err
+	}
+	times, err := hash.FieldExpireTimes(ctx, names...)
+	if errors.Is(err, errors.ErrUnsupported) { // an older server has no field TTLs
+		times = make([]Maybe[time.Time], len(names))
+	} else if err != nil {
+		return err
+	}
+	for i, value := range values {
+		if value.OK {
+			c.members[unsafeString(names[i])] = storedMember{name: names[i], value: value.V, expires: times[i].V}
+		}
+	}
+	return nil
+}
+
+// replace adds members, and then removes others. In that order the key, and so its TTL, stays.
+func (c *conversion) replace(ctx context.Context, tx *store.Tx, add []storedMember, remove [][]byte) error {
+	switch c.kind {
+	case store.SetType:
+		set := NewSet[[]byte](tx, c.codec.key)
+		if _, err := set.Add(ctx, convertAll(add, func(m storedMember) []byte { return m.name })...); err != nil {
+			return err
+		}
+		_, err := set.Remove(ctx, remove...)
+		return err
+	case store.ZSetType:
+		zset := NewZSet[[]byte](tx, c.codec.key)
+		scored := convertAll(add, func(m storedMember) Scored[[]byte] { return Scored[[]byte]{m.name, m.score} })
+		if _, err := zset.AddMany(ctx, scored...); err != nil {
+			return err
+		}
+		_, err := zset.Remove(ctx, remove...)
+		return err
+	}
+
+	hash := NewHash[[]byte, []byte](tx, c.codec.key)
+	pairs := convertAll(add, func(m storedMember) Pair[[]byte, []byte] { return Pair[[]byte, []byte]{m.name, m.value} })
+	if _, err := hash.SetMany(ctx, pairs...); err != nil {
+		return err
+	}
+	for _, m := range add {
+		if m.expires.IsZero() {
+			continue
+		}
+		if _, err := hash.ExpireFieldsAt(ctx, m.expires, 0, m.name); err != nil {
+			return err
+		}
+	}
+	_, err := hash.Remove(ctx, remove...)
+	return err
 }
