@@ -31,6 +31,7 @@ type progress struct {
 	current  int64  // a time at which the store had no later write than the bucket, in Unix ms, or 0
 
 	uploadErr, maintenanceErr error
+	failed                    time.Time     // of the first failed upload since the last success, or zero
 	stopped                   error         // why no more rounds will follow
 	advanced                  chan struct{} // closed when finished or stopped changes; nil if there are no waiters
 }
@@ -105,6 +106,7 @@ func (p *progress) onEntry(e *Entry, now int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.position = e.Position
+	p.failed = time.Time{}
 
 	// A long round reduces the lag with each entry. After the clock was set back, the entry's age is unknown.
 	hasData := e.Kind == KindRecords || e.Kind == KindReset
@@ -142,7 +144,19 @@ func (p *progress) setUploadErr(err error) (wasFailing bool) {
 	defer p.mu.Unlock()
 	wasFailing = p.uploadErr != nil
 	p.uploadErr = err
+	if err == nil {
+		p.failed = time.Time{}
+	} else if p.failed.IsZero() {
+		p.failed = time.Now()
+	}
 	return wasFailing
+}
+
+// hasFailedFor reports whether all uploads of the last d have failed.
+func (p *progress) hasFailedFor(d time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.failed.IsZero() && time.Since(p.failed) >= d
 }
 
 func (p *progress) setMaintenanceErr(err error) {

@@ -71,6 +71,8 @@ const (
 	// An upload that is late by stallTimeout is logged, and again after each stallRepeat.
 	stallTimeout = 30 * time.Second
 	stallRepeat  = time.Minute
+	// outageTimeout is how long uploads must fail before the bucket counts as broken.
+	outageTimeout = 30 * time.Second
 )
 
 // logTopic is the topic of the messages about failed uploads.
@@ -196,6 +198,9 @@ func signal(c chan<- struct{}) {
 
 // Status returns the state of the backup.
 func (w *Writer) Status() Status { return w.progress.status() }
+
+// IsBroken reports whether the uploads keep failing. A slow bucket is not broken, and one that hangs is after a timeout.
+func (w *Writer) IsBroken() bool { return w.progress.hasFailedFor(outageTimeout) }
 
 // LastLoss returns when w last found that the bucket had lost objects, or the Unix epoch. Status does not report that,
 // because w uploads the current data again.

@@ -18,8 +18,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// minRetainedLog is the size up to which old log segments are retained for a backup that is behind. The limit is the
-// size of the snapshot if that is larger, because uploading a new snapshot then takes longer than uploading the log.
+// minRetainedLog is the least size up to which old log segments are retained for a backup that is behind.
 const minRetainedLog = 256 << 20
 
 var (
@@ -141,14 +140,26 @@ func (b *backupSource) onTrim() {
 		return
 	}
 
+	if retained > b.retentionLimit() {
+		b.releaseLog()
+	}
+	b.writer.Hurry()
+}
+
+// retentionLimit returns how many bytes of old log segments may wait for their upload.
+func (b *backupSource) retentionLimit() int64 {
+	// A log that is smaller than the snapshot is also uploaded sooner.
 	limit := int64(minRetainedLog)
 	if files := completeSnapshots(b.manager.space.snaps); len(files) > 0 {
 		limit = max(limit, files[len(files)-1].Size)
 	}
-	if retained > limit {
-		b.releaseLog()
+
+	// A busy store writes that much while a healthy bucket pauses for a few seconds, so such a backup may use half of
+	// the available space. A broken one may not, because it would also get there, and a quota may be far lower.
+	if free, ok := vfs.Free(b.manager.files.fs); ok && !b.writer.IsBroken() {
+		limit = max(limit, free)
 	}
-	b.writer.Hurry()
+	return limit
 }
 
 // releaseFiles frees the disk space that only the backup uses, and reports whether there was any.

@@ -273,23 +273,60 @@ func TestOutageNeverFillsSmallDisk(t *testing.T) {
 	})
 }
 
-func TestOutageRetainsLimitedLog(t *testing.T) {
-	testenv.SkipShort(t, "it writes 400 MiB")
+// TestRetainedLog writes 330 MiB at 25 MiB a second, while the bucket receives nothing.
+func TestRetainedLog(t *testing.T) {
+	testenv.SkipShort(t, "it writes more than a GiB")
 	testenv.Sequential(t)
-	synctest.Test(t, func(t *testing.T) {
-		conn := newCloud().connect()
-		disk := vfs.NewMem()
-		o := options(conn)
-		o.Durability.GrowthBytes = 8 << 20
-		s := open(t, disk, o)
-		conn.always(refused)
-		var most int64
-		for range 50 {
-			fill(t, s, 8<<20, 256<<10)
-			most = max(most, diskBytes(t, disk))
-		}
-		require.InDelta(t, 256<<20, most, 24<<20)
-	})
+	for name, test := range map[string]struct {
+		capacity int64 // of the disk, or 0 if the free space is unknown
+		isBroken bool
+		limit    int64 // of the files, or 0 if the backup must have no gap
+	}{
+		"slow bucket":               {capacity: 80 << 30},
+		"slow bucket, small disk":   {capacity: 600 << 20, limit: 300 << 20},
+		"slow bucket, unknown disk": {limit: 256 << 20},
+		"broken bucket":             {capacity: 80 << 30, isBroken: true, limit: 256 << 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				conn := newCloud().connect()
+				disk := vfs.NewMem()
+				disk.SetLimit(test.capacity)
+				o := options(conn)
+				o.Durability.GrowthBytes = 8 << 20
+				s := open(t, disk, o)
+
+				// An outage that has ended does not count.
+				conn.always(refused)
+				set(t, s, "a", "1")
+				sleep(time.Minute)
+				if !test.isBroken {
+					conn.always(served)
+					require.NoError(t, s.SyncBackup(t.Context()))
+					conn.always(ignored)
+				}
+
+				value := strings.Repeat("v", 256<<10)
+				var most int64
+				for range 330 * 4 {
+					set(t, s, "a", value)
+					sleep(10 * time.Millisecond)
+					most = max(most, diskBytes(t, disk))
+				}
+				conn.always(served)
+				require.NoError(t, s.SyncBackup(t.Context()))
+				requireBackup(t, conn.cloud, s)
+
+				report, err := bucket.Verify(t.Context(), conn.cloud)
+				require.NoError(t, err)
+				if test.limit == 0 {
+					require.Equal(t, s.Position(), report.Records, "expected no gap")
+				} else {
+					require.InDelta(t, test.limit, most, 24<<20)
+				}
+			})
+		})
+	}
 }
 
 // TestSlowSnapshotUploadReleasesItsFile checks a snapshot that occupies the disk only because it is being uploaded.
