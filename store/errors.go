@@ -105,7 +105,8 @@ var (
 	ErrExpiry error = command.ErrExpiry
 	// ErrOptions is returned for options that are invalid, that conflict, or whose number does not match the keys.
 	ErrOptions = errors.New("reside: invalid or conflicting options")
-	// ErrCount is returned for a negative count, and for a count of 0 in a pop that waits or uses several keys.
+	// ErrCount is returned for a negative count, for a count of 0 in a pop that waits or uses several keys, and for one
+	// above 16,777,216 in SampleRepeating.
 	ErrCount = errors.New("reside: count must not be negative, and must be positive when popping from several keys or waiting")
 	// ErrInvalidLocation is returned when coordinates are out of range, or the size of an area is negative or NaN.
 	ErrInvalidLocation = errors.New("reside: invalid location: longitude must be within ±180, latitude within ±85.05, and a search radius, width or height must not be negative or NaN")

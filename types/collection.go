@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
@@ -68,14 +69,21 @@ const (
 	repeating sampling = true
 )
 
-// args returns the arguments for a sample of n elements. ok is false if n is zero or out of range.
-func (s sampling) args(h *rawHandle, n int64) (a command.SampleArgs, ok bool) {
-	a = command.SampleArgs{Key: h.key(), HasCount: true, Count: n}
-	if s == repeating {
-		a.Count = -n
-		return a, 0 < n && n <= command.MaxPicks
+var errTooManyPicks = error(arg.Error{Kind: store.ErrCount,
+	Message: "count of a sample with repetition must not exceed 16,777,216"})
+
+// args returns the arguments for a sample of n elements. ok is false if n is zero or out of range, and err is then the
+// result of the call.
+func (s sampling) args(ctx context.Context, h *rawHandle, n int64) (a command.SampleArgs, ok bool, err error) {
+	switch {
+	case n <= 0:
+		return a, false, countError(ctx, n)
+	case s == repeating && n > command.MaxPicks:
+		return a, false, errTooManyPicks
+	case s == repeating:
+		n = -n
 	}
-	return a, n > 0
+	return command.SampleArgs{Key: h.key(), HasCount: true, Count: n}, true, nil
 }
 
 // sources are the keys of a call that combines sets or sorted sets.

@@ -33,9 +33,9 @@ func (h Hash[F, V]) SampleRepeating(ctx context.Context, n int64) ([]Pair[F, V],
 }
 
 func hrandfield(ctx context.Context, h *rawHandle, n int64, s sampling, take func([][]byte) error) error {
-	a, ok := s.args(h, n)
+	a, ok, err := s.args(ctx, h, n)
 	if !ok {
-		return countError(ctx, n)
+		return err
 	}
 	a.With = true
 	return command.Do(ctx, h.tgt, command.HRandField, h.key(), a, take)

@@ -54,9 +54,9 @@ func (s Set[T]) SampleRepeating(ctx context.Context, n int64) ([]T, error) {
 }
 
 func srandmember(ctx context.Context, h *rawHandle, n int64, s sampling, take func([][]byte) error) error {
-	a, ok := s.args(h, n)
+	a, ok, err := s.args(ctx, h, n)
 	if !ok {
-		return countError(ctx, n)
+		return err
 	}
 	return command.Do(ctx, h.tgt, command.SRandMember, h.key(), a, take)
 }

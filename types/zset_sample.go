@@ -32,9 +32,9 @@ func (z ZSet[T]) SampleRepeating(ctx context.Context, n int64) ([]Scored[T], err
 }
 
 func zrandmember(ctx context.Context, h *rawHandle, n int64, s sampling, take func(command.Scores) error) error {
-	a, ok := s.args(h, n)
+	a, ok, err := s.args(ctx, h, n)
 	if !ok {
-		return countError(ctx, n)
+		return err
 	}
 	a.With = true
 	return command.Do(ctx, h.tgt, command.ZRandMember, h.key(), a, take)
