@@ -122,7 +122,11 @@ func define[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A)
 		if codec == nil {
 			codec = r.replyBy(a)
 		}
+		out.BeginReply()
 		codec.Put(out, res)
+		if again := out.EndReply(); again {
+			codec.Put(out, res)
+		}
 		return nil
 	})
 	return r

@@ -62,6 +62,8 @@ var errRange = arg.Error{Code: "ERR", Text: "value is out of range",
 // MaxPicks is the largest number of picks with repetition that one command can ask for. Redis has no limit.
 const MaxPicks = 1 << 24
 
+var errTooManyPicks = arg.Errf("value is out of range, count must not be less than -%d", MaxPicks)
+
 // maxRepeated is the largest number of items that an op collects where its arguments repeat the same data.
 const maxRepeated = 1 << 20
 
@@ -79,10 +81,15 @@ func streamingPicks[R any](r *Def[SampleArgs, R], open func(*engine.Tx, engine.K
 			return collect(tx, args, out)
 		}
 		c, put, err := open(tx, a.Key)
-		if err == nil {
-			a.putPicks(tx, out, c, put)
+		if err != nil {
+			return err
 		}
-		return err
+		out.BeginReply()
+		a.putPicks(tx, out, c, put)
+		if again := out.EndReply(); again {
+			a.putPicks(tx, out, c, put) // other picks, of about the same size
+		}
+		return nil
 	}
 	return r
 }
@@ -215,7 +222,7 @@ func (a *SampleArgs) picks(tx *engine.Tx, c slotted) ([]int, error) {
 	case !a.HasCount:
 		return []int{pick(tx, c)}, nil
 	case a.Count < -MaxPicks:
-		return nil, errRange
+		return nil, errTooManyPicks
 	case a.Count < 0:
 		list := make([]int, -a.Count)
 		p := newPicker(tx, c, len(list))

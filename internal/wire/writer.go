@@ -23,6 +23,11 @@ type Writer struct {
 
 	overflowed bool
 	loan       *loan // nil until the first long reply
+
+	// See BeginReply.
+	isRepeatable bool
+	replyStart   int // offset in Buf
+	measured     int // bytes of the reply that have been counted and dropped
 }
 
 // A loan records the buffers that a Writer has borrowed since its last Release. Outgrown buffers are not returned
@@ -63,6 +68,46 @@ func (w *Writer) Reset() { w.Truncate(0) }
 func (w *Writer) Truncate(n int) {
 	w.Buf = w.Buf[:n]
 	w.overflowed = false
+	w.isRepeatable = false
+	w.measured = 0
+}
+
+// BeginReply starts a reply that the caller can write twice, and must end with EndReply. If the reply outgrows the
+// pooled buffers, the writer only measures it, so that one that exceeds the limit is never built.
+func (w *Writer) BeginReply() {
+	w.isRepeatable = true
+	w.replyStart = len(w.Buf)
+}
+
+// EndReply reports whether the caller must write the reply again, because it has only been measured and fits.
+func (w *Writer) EndReply() (again bool) {
+	w.isRepeatable = false
+	return w.measured > 0 && w.reserveMeasured()
+}
+
+func (w *Writer) reserveMeasured() bool {
+	size := w.measured + len(w.Buf) - w.replyStart
+	w.measured = 0
+	w.Buf = w.Buf[:w.replyStart]
+	return !w.overflowed && w.Reserve(size)
+}
+
+// measure counts and drops the reply so far. It reports whether that has made room for a string of n bytes, and
+// otherwise counts the string too.
+func (w *Writer) measure(n int) (fits bool) {
+	w.measured += len(w.Buf) - w.replyStart
+	w.Buf = w.Buf[:w.replyStart]
+	if w.overflowed || n > w.Limit()-len(w.Buf)-w.measured {
+		w.overflowed = true
+		w.measured = 1 // the sum could overflow an int
+		return false
+	}
+	if n <= cap(w.Buf)-len(w.Buf)-framing {
+		return true
+	}
+	var digits [20]byte
+	w.measured += n + len(strconv.AppendInt(digits[:0], int64(n), 10)) + len("$\r\n\r\n")
+	return false
 }
 
 // Overflowed reports whether a string was dropped for exceeding the writer's size limit since the last Reset or
@@ -84,10 +129,14 @@ const smallBuffer = 16 << 10
 const batchBuffer = 128 << 10
 
 // grow grows the buffer for a string of n bytes. It reports false, and marks the writer as overflowed, if that
-// would exceed the limit.
+// would exceed the limit. It also reports false for a string that is only measured.
 func (w *Writer) grow(n int) bool {
 	if w.Limit == nil || n <= smallBuffer-len(w.Buf) {
 		return true
+	}
+	isLong := n > bufpool.MaxSize/2-(len(w.Buf)-w.replyStart) // doubling would exceed MaxSize
+	if w.isRepeatable && (isLong || w.measured > 0 || w.overflowed) {
+		return w.measure(n)
 	}
 	if w.overflowed {
 		return false

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"strconv"
@@ -50,6 +51,38 @@ func TestBorrowedBufferRespectsLimit(t *testing.T) {
 				w.Bulk(value)
 			}
 			require.InDelta(t, limit, w.Len()+size/2, float64(size/2+2*framing), "limit %d, size %d", limit, size)
+		}
+	}
+}
+
+func TestLongReplyIsMeasuredFirst(t *testing.T) {
+	for _, size := range []int{3, 5000, 5 << 20} {
+		value := []byte(strings.Repeat("v", size))
+		put := func(w *Writer) {
+			n := 2 + (6<<20)/(size+10)
+			w.Array(n)
+			for i := range n {
+				w.Array(2)
+				w.Int(int64(i))
+				w.Bulk(value)
+			}
+		}
+		want := Writer{Buf: []byte("+earlier\r\n")}
+		put(&want)
+
+		for limit, fits := range map[int]bool{want.Len(): true, 4 * want.Len(): true, want.Len() - 2*framing: false} {
+			w := Writer{Buf: []byte("+earlier\r\n"), Limit: func() int { return limit }}
+			w.BeginReply()
+			put(&w)
+			require.LessOrEqual(t, cap(w.Buf), 4<<20)
+			require.Equal(t, fits, w.EndReply())
+			require.Equal(t, !fits, w.Overflowed())
+			if fits {
+				reserved := cap(w.Buf)
+				put(&w)
+				require.Equal(t, reserved, cap(w.Buf))
+				require.True(t, bytes.Equal(want.Buf, w.Buf))
+			}
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 // A Codec converts between results of type R and replies.
 type Codec[R any] struct {
+	// Put writes the reply. It must not change r, because it is called twice for a long reply.
 	Put func(w *wire.Writer, r R)
 	// Get decodes the reply of a remote server. It is nil if no typed handle needs it.
 	Get func(v Value) R
