@@ -2,7 +2,6 @@ package types
 
 import (
 	"context"
-	"encoding/json"
 	"math"
 	"reflect"
 	"strconv"
@@ -17,7 +16,7 @@ import (
 // A Document is a handle for a JSON document, or for the values at a path in one. Unlike a [String] with the [JSON]
 // codec, it reads and changes a part of a document without encoding or logging the rest.
 //
-// T is the type of the values at the path, which are converted as by the JSON codec. Use [json.RawMessage] for their
+// T is the type of the values at the path, which are converted as by the JSON codec. Use [encoding/json.RawMessage] for their
 // text. If the path has several matches, a write changes all of them. The methods for TTLs apply to the whole key.
 // A number is stored as a 64-bit integer or a float64. A write returns [ErrEncode] if that would round an integer.
 //
@@ -199,20 +198,24 @@ func (p *documentPath) first(
 }
 
 func (p *documentPath) append(ctx context.Context, h *rawHandle, more any) (length int64, err error) {
-	var elements []json.RawMessage
 	text, err := marshal.EncodeDocument(more)
-	if err == nil && json.Unmarshal(text, &elements) != nil {
-		err = msgpack.Explain("Append needs a value whose JSON is an array", nil)
-	}
 	if err != nil {
 		return 0, errUnencodable(h, more, err)
 	}
-	c := command.JSONArrLen
-	a := command.JSONArgs{HasPath: true}
-	for _, e := range elements {
-		c = command.JSONArrAppend
-		a.Values = append(a.Values, e)
+
+	// The list of the elements can be much larger than the text.
+	if err := command.CheckJSON(text); err != nil {
+		return 0, command.WithKeys(err, h.key())
 	}
+	elements, ok := marshal.SplitArray(text)
+	if !ok {
+		return 0, errUnencodable(h, more, msgpack.Explain("Append needs a value whose JSON is an array", nil))
+	}
+	c := command.JSONArrAppend
+	if len(elements) == 0 {
+		c = command.JSONArrLen
+	}
+	a := command.JSONArgs{HasPath: true, Values: elements}
 	n, err := p.first(ctx, h, c, a, "array")
 	return n.Int(), err
 }

@@ -41,7 +41,8 @@ type JSONArgs struct {
 	HasStart, HasStop bool
 	Start, Stop       int64
 
-	options *jsonOptions // nil if none is given
+	options     *jsonOptions     // nil if none is given
+	measurement *jsonMeasurement // nil if the JSON texts are short
 }
 
 // JSONResult is the result of a JSON command. It is valid until the transaction ends.
@@ -132,6 +133,9 @@ func maxJSONDepth(tx *engine.Tx, d jsonpath.Dialect) int {
 
 // parse parses text, which is one of the arguments.
 func (a *JSONArgs) parse(tx *engine.Tx, text []byte) (jsondoc.Value, error) {
+	if a.isMeasured(tx) && a.measurement.err != nil {
+		return jsondoc.Value{}, a.measurement.err
+	}
 	v, err := jsondoc.Parse(text, maxJSONDepth(tx, a.dialect))
 	return v, jsonError(err)
 }
@@ -183,6 +187,7 @@ func (a *JSONArgs) optionalPath(w *arg.Walker) {
 func (a *JSONArgs) pathAndValue(w *arg.Walker) {
 	a.path(w)
 	w.Bytes("value", &a.Value)
+	a.measureDecoded(w)
 }
 
 // itemsReply returns a codec that writes each item that is OK with put.
@@ -207,8 +212,13 @@ func (r *JSONResult) putItems(w *wire.Writer, put func(w *wire.Writer, v jsondoc
 	}
 }
 
-func putJSONInt(w *wire.Writer, v jsondoc.Value)  { w.Int(v.Int()) }
-func putJSONText(w *wire.Writer, v jsondoc.Value) { w.Bulk(v.Append(nil)) }
+func putJSONInt(w *wire.Writer, v jsondoc.Value) { w.Int(v.Int()) }
+
+func putJSONText(w *wire.Writer, v jsondoc.Value) {
+	if !w.Overflowed() {
+		w.Bulk(v.Append(nil))
+	}
+}
 
 var (
 	jsonInts = reply.Codec[JSONResult]{Put: func(w *wire.Writer, r JSONResult) { r.putItems(w, putJSONInt) },

@@ -47,7 +47,7 @@ func defineArithmetic(command, summary string, name event.Name) *Def[JSONArgs, J
 		if malformed == nil && !operand.Kind().IsNumber() {
 			malformed = errJSONOperand
 		}
-		return a.change(tx, jsonChange{name, jsondoc.Kind.IsNumber, "does not contains a number",
+		return a.change(tx, jsonChange{name, jsondoc.Kind.IsNumber, "does not contains a number", 0,
 			func(p *jsonPlan, m jsonpath.Match) (item JSONItem, err error) {
 				if malformed != nil {
 					return item, malformed
@@ -125,7 +125,7 @@ var jsonNumbers = reply.Codec[JSONResult]{Put: func(w *wire.Writer, r JSONResult
 }}
 
 func jsonToggle(tx *engine.Tx, a JSONArgs) (JSONResult, error) {
-	return a.change(tx, jsonChange{event.JSONToggle, isKind(jsondoc.Bool), "not a bool",
+	return a.change(tx, jsonChange{event.JSONToggle, isKind(jsondoc.Bool), "not a bool", 0,
 		func(p *jsonPlan, m jsonpath.Match) (JSONItem, error) {
 			v := jsondoc.BoolValue(!m.Bool())
 			return JSONItem{v, true}, p.put(m.At, v)
@@ -151,6 +151,7 @@ func (a *JSONArgs) strAppend(w *arg.Walker) {
 		a.Path = legacyRoot
 	}
 	w.Bytes("value", &a.Value)
+	a.measureDecoded(w)
 }
 
 func jsonStrAppend(tx *engine.Tx, a JSONArgs) (JSONResult, error) {
@@ -158,7 +159,11 @@ func jsonStrAppend(tx *engine.Tx, a JSONArgs) (JSONResult, error) {
 	if malformed == nil && more.Kind() != jsondoc.String {
 		malformed = errJSONType("string", string(arg.CString(a.Value, 512)))
 	}
-	return a.change(tx, jsonChange{event.JSONStrAppend, isKind(jsondoc.String), "not a string",
+	var growth int64
+	if malformed == nil {
+		growth = int64(len(more.Str()))
+	}
+	return a.change(tx, jsonChange{event.JSONStrAppend, isKind(jsondoc.String), "not a string", growth,
 		func(p *jsonPlan, m jsonpath.Match) (item JSONItem, err error) {
 			if malformed != nil {
 				return item, malformed
@@ -174,18 +179,20 @@ func jsonStrAppend(tx *engine.Tx, a JSONArgs) (JSONResult, error) {
 
 // changeArrays runs a command that changes each array that a.Path matches.
 func (a *JSONArgs) changeArrays(tx *engine.Tx, name event.Name, plan func(*jsonPlan, jsonpath.Match) (JSONItem, error)) (JSONResult, error) {
-	return a.change(tx, jsonChange{name, isKind(jsondoc.Array), "not an array", plan})
+	return a.change(tx, jsonChange{name, isKind(jsondoc.Array), "not an array", 0, plan})
 }
 
 func (a *JSONArgs) arrAppend(w *arg.Walker) {
 	a.path(w)
 	w.List("value", &a.Values)
+	a.measureDecoded(w)
 }
 
 func (a *JSONArgs) arrInsert(w *arg.Walker) {
 	a.path(w)
 	w.Int("index", &a.Start)
 	w.List("value", &a.Values)
+	a.measureDecoded(w)
 }
 
 func jsonArrAppend(tx *engine.Tx, a JSONArgs) (JSONResult, error) {
@@ -197,6 +204,11 @@ func jsonArrInsert(tx *engine.Tx, a JSONArgs) (JSONResult, error) {
 
 // insert implements JSON.ARRAPPEND or JSON.ARRINSERT, according to the event name.
 func (a *JSONArgs) insert(tx *engine.Tx, name event.Name) (r JSONResult, err error) {
+	if a.isMeasured(tx) {
+		if err := a.checkInsert(tx); err != nil {
+			return r, err
+		}
+	}
 	values := make([]jsondoc.Value, len(a.Values))
 	var size int64
 	for i, text := range a.Values {
@@ -208,7 +220,7 @@ func (a *JSONArgs) insert(tx *engine.Tx, name event.Name) (r JSONResult, err err
 			return r, errJSONSize
 		}
 	}
-	return a.changeArrays(tx, name, func(p *jsonPlan, m jsonpath.Match) (item JSONItem, err error) {
+	insert := func(p *jsonPlan, m jsonpath.Match) (item JSONItem, err error) {
 		at := a.Start
 		n := int64(m.Len())
 		if name == event.JSONArrAppend || at < 0 {
@@ -219,7 +231,8 @@ func (a *JSONArgs) insert(tx *engine.Tx, name event.Name) (r JSONResult, err err
 		}
 		p.logged += n - at // the later elements are moved
 		return intItem(int(n) + len(values)), p.add(jsondoc.Edit{Op: jsondoc.Insert, At: m.At, Index: int(at), Values: values})
-	})
+	}
+	return a.change(tx, jsonChange{name, isKind(jsondoc.Array), "not an array", size, insert})
 }
 
 func (a *JSONArgs) arrPop(w *arg.Walker) {

@@ -49,7 +49,7 @@ func (p *jsonPlan) order(matches []jsonpath.Match) []int {
 func (a *JSONArgs) setAsRedis(plans []*jsonPlan) (err error) {
 	all := make([]assignment, len(plans))
 	for i, p := range plans {
-		if all[i], err = a.resolve(p, a.Values[2*i], a.Values[2*i+1]); err != nil {
+		if all[i], err = a.resolve(p, i, a.Values[2*i], a.Values[2*i+1]); err != nil {
 			return err
 		}
 	}

@@ -67,6 +67,11 @@ func (p *jsonPlan) checkLimits(e *jsondoc.Edit) error {
 		}
 	}
 	growth, _ := e.Growth(p.root)
+	return p.checkGrowth(growth)
+}
+
+// checkGrowth returns an error unless the document may grow by the given number of bytes.
+func (p *jsonPlan) checkGrowth(growth int64) error {
 	size := p.root.Size() + growth
 	switch {
 	case growth <= 0:
@@ -75,6 +80,19 @@ func (p *jsonPlan) checkLimits(e *jsondoc.Edit) error {
 		return errJSONSize
 	}
 	return checkFits(p.tx, &p.key, engine.JSON, size)
+}
+
+// checkTotalGrowth returns an error unless the matches may grow, one after another, by the results of growth. A short
+// command can add to many matches, so making the edits until one fails could take as much memory as the limit allows.
+func (p *jsonPlan) checkTotalGrowth(matches []jsonpath.Match, growth func(jsondoc.Value) int64) error {
+	var total int64
+	for _, m := range matches {
+		total += growth(m.Value)
+		if err := p.checkGrowth(total); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // apply makes an edit that is within the limits.
@@ -112,6 +130,8 @@ type jsonChange struct {
 	suitable func(jsondoc.Kind) bool
 	// unsuitable completes the error for a legacy path without a suitable match.
 	unsuitable string
+	// growth is the least number of bytes that the change adds to each suitable match.
+	growth int64
 	// plan adds the edits for the match m to p, and returns its result.
 	plan func(p *jsonPlan, m jsonpath.Match) (JSONItem, error)
 }
@@ -136,6 +156,17 @@ func (a *JSONArgs) change(tx *engine.Tx, change jsonChange) (result JSONResult, 
 	matches, err := plan.locate(&path)
 	if err != nil {
 		return result, err
+	}
+	if change.growth > 0 && len(matches) > 1 {
+		err := plan.checkTotalGrowth(matches, func(v jsondoc.Value) int64 {
+			if change.suitable(v.Kind()) {
+				return change.growth
+			}
+			return 0
+		})
+		if err != nil {
+			return result, err
+		}
 	}
 
 	result = JSONResult{Exists: true, legacy: path.Legacy, Items: make([]JSONItem, len(matches))}

@@ -79,7 +79,7 @@ func (a *JSONArgs) store(tx *engine.Tx, name event.Name) (r JSONResult, err erro
 	if err != nil {
 		return r, err
 	}
-	assignment, err := a.resolve(&p, a.Path, a.Value)
+	assignment, err := a.resolve(&p, 0, a.Path, a.Value)
 	if err == nil {
 		r.Exists, err = p.assign(assignment)
 	}
@@ -97,14 +97,43 @@ type assignment struct {
 // rootMatch holds the only match of the path $.
 var rootMatch = []jsonpath.Match{{}}
 
-// resolve parses a path and a value, and finds the places for the value in the current document of p.
-func (a *JSONArgs) resolve(p *jsonPlan, pathText, text []byte) (result assignment, err error) {
+// resolve parses the command's i'th path and value, and finds the places for the value in the current document of p.
+func (a *JSONArgs) resolve(p *jsonPlan, i int, pathText, text []byte) (result assignment, err error) {
+	if a.isMeasured(p.tx) {
+		return a.resolveMeasured(p, i, pathText, text)
+	}
+	value, err := a.parse(p.tx, text)
+	if err != nil {
+		return result, err
+	}
+	if err := a.checkPrecision(value); err != nil {
+		return result, err
+	}
+	result, err = a.findPlaces(p, pathText)
+	result.value = value
+	return result, err
+}
+
+// resolveMeasured is like resolve, but parses the value last, and only if it has a place and fits there.
+func (a *JSONArgs) resolveMeasured(p *jsonPlan, i int, pathText, text []byte) (result assignment, err error) {
+	if err := a.measurement.err; err != nil {
+		return result, err
+	}
+	result, err = a.findPlaces(p, pathText)
+	if err != nil || (result.member == nil && len(result.matches) == 0) {
+		return result, err
+	}
+	if err := p.checkAssignment(&result, a.measurement.extents[i]); err != nil {
+		return result, err
+	}
 	if result.value, err = a.parse(p.tx, text); err != nil {
 		return result, err
 	}
-	if err := a.checkPrecision(result.value); err != nil {
-		return result, err
-	}
+	return result, a.checkPrecision(result.value)
+}
+
+// findPlaces returns an assignment to the given path, without its value.
+func (a *JSONArgs) findPlaces(p *jsonPlan, pathText []byte) (result assignment, err error) {
 	path, err := parseJSONPath(pathText, a.dialect)
 	switch {
 	case err != nil, !p.exists && a.Condition == JSONIfExists:
@@ -173,6 +202,12 @@ func (p *jsonPlan) merge(matches []jsonpath.Match, patch jsondoc.Value) error {
 	if int64(len(matches))*patch.Size() > 2*jsondoc.MaxSize {
 		return errJSONWork
 	}
+	if len(matches) > 1 {
+		err := p.checkTotalGrowth(matches, func(target jsondoc.Value) int64 { return jsondoc.MergeGrowth(target, patch) })
+		if err != nil {
+			return err
+		}
+	}
 	for _, m := range matches {
 		if target, exists := p.root.Get(m.At); exists {
 			if err := p.add(jsondoc.AppendMerge(nil, m.At, target, patch)...); err != nil {
@@ -203,6 +238,7 @@ func (p *jsonPlan) outermost(matches []jsonpath.Match) ([]jsonpath.Match, error)
 
 func (a *JSONArgs) mset(w *arg.Walker) {
 	w.KeyTuples(&a.Keys, arg.RW|arg.Access|arg.Update, []string{"path", "value"}, &a.Values, errMSetArity)
+	a.measureDecoded(w)
 }
 
 func jsonMSet(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
@@ -237,7 +273,7 @@ func jsonMSet(tx *engine.Tx, a JSONArgs) (r JSONResult, err error) {
 func (a *JSONArgs) setInTurn(plans []*jsonPlan) (all bool, err error) {
 	all = true
 	for i, p := range plans {
-		assignment, err := a.resolve(p, a.Values[2*i], a.Values[2*i+1])
+		assignment, err := a.resolve(p, i, a.Values[2*i], a.Values[2*i+1])
 		if err != nil {
 			return false, err
 		}

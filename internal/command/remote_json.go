@@ -51,6 +51,8 @@ func (p *JSONPath) Run(ctx context.Context, t *Target, c *Def[JSONArgs, JSONResu
 	}
 	if c == JSONGet {
 		a.Values = [][]byte{a.Path}
+	} else {
+		a.measure()
 	}
 	return Value(ctx, t, c, a.Key, a)
 }

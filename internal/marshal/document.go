@@ -32,6 +32,38 @@ func EncodeDocument(p any) ([]byte, error) {
 	}
 }
 
+// SplitArray returns the elements of a result of EncodeDocument, which alias it. ok is false unless text is an array or
+// null.
+func SplitArray(text []byte) (elements [][]byte, ok bool) {
+	if !bytes.HasPrefix(text, []byte("[")) {
+		return nil, string(text) == "null"
+	}
+	each := func(visit func(element []byte)) error {
+		d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+		if _, err := d.ReadToken(); err != nil {
+			return err
+		}
+		for d.PeekKind() != ']' {
+			element, err := d.ReadValue()
+			if err != nil {
+				return err
+			}
+			end := int(d.InputOffset())
+			visit(text[end-len(element) : end])
+		}
+		return nil
+	}
+
+	// The elements are counted first, because growing the list would allocate five times its size.
+	n := 0
+	if err := each(func([]byte) { n++ }); err != nil {
+		return nil, false
+	}
+	elements = make([][]byte, 0, n)
+	err := each(func(element []byte) { elements = append(elements, element) })
+	return elements, err == nil
+}
+
 // hasLongDigits reports whether text has a run of digits that may overflow an int64.
 func hasLongDigits(text []byte) bool {
 	const safeDigits = 18

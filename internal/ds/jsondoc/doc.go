@@ -244,6 +244,35 @@ func AppendMerge(edits []Edit, l Location, target, patch Value) []Edit {
 	return edits
 }
 
+// MergeGrowth returns the number of bytes by which merging patch into target changes its size. It allocates nothing.
+func MergeGrowth(target, patch Value) (n int64) {
+	if patch.kind != Object {
+		return patch.Size() - target.Size()
+	}
+	members := 0
+	if target.kind == Object {
+		members = target.Len()
+		n = -sizeOfIndex(members)
+	} else {
+		n = valueSize + nodeSize - target.Size()
+	}
+	for i := range patch.Len() {
+		name := patch.Name(i)
+		v := patch.At(i)
+		switch at := target.Find(name); {
+		case v.kind != Null && at >= 0:
+			n += MergeGrowth(target.At(at), v)
+		case v.kind != Null:
+			members++
+			n += sizeOfName(name) + valueSize + MergeGrowth(Value{}, v)
+		case at >= 0:
+			members--
+			n -= sizeOfName(name) + target.At(at).Size()
+		}
+	}
+	return n + sizeOfIndex(members)
+}
+
 // RemoveMember returns the edit that removes the named member of the object at l. If it is the only member, the edit
 // replaces the object instead, because removing the last member of its root would make a Redis replica delete the key.
 func RemoveMember(l Location, name string, only bool) Edit {

@@ -77,6 +77,7 @@ func TestStyle(t *testing.T) {
 
 // TestMerge runs the examples of RFC 7396.
 func TestMerge(t *testing.T) {
+	const unindexed = `"a":0,"b":0,"c":0,"d":0,"e":0,"f":0,"g":0,"h":0,"i":0,"j":0,"k":0,"l":0,"m":0,"n":0,"o":0,"p":0`
 	for _, c := range [][3]string{
 		{`{"a":"b"}`, `{"a":"c"}`, `{"a":"c"}`},
 		{`{"a":"b"}`, `{"b":"c"}`, `{"a":"b","b":"c"}`},
@@ -89,8 +90,11 @@ func TestMerge(t *testing.T) {
 		{`{"e":null}`, `{"a":1}`, `{"e":null,"a":1}`},
 		{`[1,2]`, `{"a":"b","c":null}`, `{"a":"b"}`},
 		{`{}`, `{"a":{"bb":{"ccc":null}}}`, `{"a":{"bb":{}}}`},
+		{"{" + unindexed + "}", `{"q":0}`, "{" + unindexed + `,"q":0}`},
+		{"{" + unindexed + `,"q":0}`, `{"q":null}`, "{" + unindexed + "}"},
 	} {
 		d := New(parse(t, c[0]))
+		require.Equal(t, parse(t, c[2]).Size()-d.Root().Size(), MergeGrowth(d.Root(), parse(t, c[1])), c[1])
 		for _, e := range AppendMerge(nil, nil, d.Root(), parse(t, c[1])) {
 			d.Apply(e)
 		}
@@ -204,8 +208,11 @@ func FuzzParse(f *testing.F) {
 	for _, text := range []string{`{"a":[1,2.5e3,"\u00e9\n"],"a":null}`, `[[[]],{"":-0}]`, `["\"[["]`, `"\ud83d\ude00"`, `18446744073709551615`} {
 		f.Add([]byte(text))
 	}
+	f.Add([]byte(`{"\u0000\"":"\/\t","b":0,"c":0,"d":0,"e":0,"f":0,"g":0,"h":0,"i":0,"j":0,"k":0,"l":0,"m":0,"n":0,"o":0,"p":0,"q":0}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		v, err := Parse(text, MaxDepth)
+		extent, measureErr := Measure(text, MaxDepth)
+		require.Equal(t, err, measureErr)
 		if err != nil {
 			stricter := []string{"recursion limit exceeded", "number out of range", "invalid escape", "invalid unicode code point"}
 			if json.Valid(text) {
@@ -221,6 +228,13 @@ func FuzzParse(f *testing.F) {
 		require.JSONEq(t, string(text), string(formatted))
 		require.LessOrEqual(t, int64(len(formatted)), v.Size())
 		require.True(t, Equal(v, parse(t, string(formatted)), true))
+
+		// Only repeated members, which formatted lacks, make a measurement too large.
+		require.GreaterOrEqual(t, extent.Size, v.Size())
+		require.LessOrEqual(t, extent.Size, int64(len(text)*MaxSizePerByte))
+		extent, err = Measure(formatted, MaxDepth)
+		require.NoError(t, err)
+		require.Equal(t, Extent{v.Size(), v.Depth()}, extent)
 	})
 }
 

@@ -38,14 +38,30 @@ func Parse(text []byte, maxDepth int) (Value, error) {
 		p.names = s.names[:0]
 	}
 	v := p.value()
-	p.skipSpace()
-	if p.err == nil && p.pos < len(text) {
-		p.fail("trailing characters")
-	}
+	p.end()
 	if p.err != nil {
 		return Value{}, p.err
 	}
 	return v, nil
+}
+
+// An Extent describes the value of a JSON text.
+type Extent struct {
+	Size  int64 // see Value.Size
+	Depth int   // see Value.Depth
+}
+
+// MaxSizePerByte bounds the size of a value by the length of its text. Nested arrays are the worst case.
+const MaxSizePerByte = (valueSize + nodeSize) / len("[]")
+
+// Measure returns the extent of the value that Parse would return, or its error, without allocating the value. A
+// repeated member counts each time.
+func Measure(text []byte, maxDepth int) (Extent, error) {
+	p := parser{text: text, depth: maxDepth, leastDepth: maxDepth, onlyMeasures: true}
+	p.value()
+	p.checkSize(p.size)
+	p.end()
+	return Extent{p.size, maxDepth - p.leastDepth}, p.err
 }
 
 // NestedDeeper reports whether the valid JSON text has more than limit nested arrays and objects.
@@ -75,8 +91,11 @@ type parser struct {
 	text  []byte
 	pos   int
 	depth int   // further levels allowed
-	size  int64 // lower bound of the size of all values so far
+	size  int64 // of all values so far; a lower bound unless onlyMeasures is set
 	err   error
+
+	onlyMeasures bool // the values have no contents
+	leastDepth   int  // of depth, if onlyMeasures is set
 
 	// The members and elements of the open containers, so that each container is allocated once.
 	values []Value
@@ -103,6 +122,14 @@ func (p *parser) fail(reason string) {
 	}
 	read := p.text[:min(p.pos+1, len(p.text))]
 	p.err = &SyntaxError{reason, 1 + bytes.Count(read, []byte("\n")), len(read) - 1 - bytes.LastIndexByte(read, '\n')}
+}
+
+// end records an error unless the rest of the text is white space.
+func (p *parser) end() {
+	p.skipSpace()
+	if p.pos < len(p.text) {
+		p.fail("trailing characters")
+	}
 }
 
 // expect records an error with the given reason, or one that says that the text ends inside construct.
@@ -181,20 +208,29 @@ func (p *parser) container(open byte) Value {
 	p.pos++
 	values := len(p.values)
 	names := len(p.names)
+	count := 0
 	for c := p.skipSpace(); c != end && p.err == nil; c = p.skipSpace() {
 		switch {
-		case p.pos >= len(p.text), len(p.values) > values && c != ',':
+		case p.pos >= len(p.text), count > 0 && c != ',':
 			p.expect("expected `,` or `"+string(end)+"`", construct)
-		case len(p.values) > values:
+		case count > 0:
 			p.pos++
 			if p.skipSpace() == end {
 				p.fail("trailing comma")
 			}
 		}
 		p.member(kind)
+		count++
 	}
 	p.pos++
 	p.depth++
+	if p.onlyMeasures {
+		p.leastDepth = min(p.leastDepth, p.depth-1)
+		if kind == Object {
+			p.size += sizeOfIndex(count)
+		}
+		return Value{}
+	}
 	v := Value{kind: kind, ptr: unsafe.Pointer(newNode(p.names[names:], p.values[values:]))}
 	p.values = p.values[:values]
 	p.names = p.names[:names]
@@ -210,27 +246,30 @@ func (p *parser) checkSize(size int64) {
 
 // member parses an element of an array or a member of an object, and appends it to p.values and p.names.
 func (p *parser) member(kind Kind) {
-	var name string
+	var name Value
 	if kind == Object && p.err == nil {
 		if p.skipSpace() != '"' {
 			p.expect("key must be a string", "a value")
 			return
 		}
-		name = p.str().Str()
+		name = p.str()
 		if p.skipSpace() != ':' {
 			p.expect("expected `:`", "an object")
 		}
 		p.pos++
-		p.size += nameSize + int64(len(name))
+		p.size += nameSize + int64(name.bits) + int64(name.escapes)
 	}
 	p.checkSize(p.size)
 	if p.err != nil {
 		return
 	}
 	v := p.value()
+	if p.onlyMeasures {
+		return
+	}
 	p.values = append(p.values, v)
 	if kind == Object {
-		p.names = append(p.names, name)
+		p.names = append(p.names, name.Str())
 	}
 }
 
@@ -322,6 +361,7 @@ func numberOf(text string, integer bool) (v Value, ok bool) {
 // str parses a string, starting at its opening quote.
 func (p *parser) str() Value {
 	var unescaped []byte
+	var measured uint64 // the size of what unescaped would hold
 	p.pos++
 	for p.err == nil {
 		plain, isASCII := plainPrefix(p.text[p.pos:])
@@ -331,11 +371,17 @@ func (p *parser) str() Value {
 			p.fail("invalid unicode code point")
 		case c == '"':
 			p.pos++
+			if p.onlyMeasures {
+				return Value{kind: String, bits: measured + uint64(len(plain))}
+			}
 			p.checkSize(valueSize + int64(len(unescaped)+len(plain)))
 			if unescaped == nil {
 				return stringValue(string(plain), 0)
 			}
 			return StringValue(string(append(unescaped, plain...)))
+		case c == '\\' && p.onlyMeasures:
+			char := string(p.escape())
+			measured += uint64(len(plain) + len(char) + escapesIn(char))
 		case c == '\\':
 			unescaped = utf8.AppendRune(append(unescaped, plain...), p.escape())
 		default:

@@ -182,6 +182,14 @@ func (v Value) Size() int64 {
 
 func sizeOfName(name string) int64 { return nameSize + int64(len(name)+escapesIn(name)) }
 
+// sizeOfIndex returns the size of the index of an object with the given number of members.
+func sizeOfIndex(members int) int64 {
+	if members <= maxScanned {
+		return 0
+	}
+	return indexSize * int64(members)
+}
+
 // Depth returns the number of nested arrays and objects in v. O(n).
 func (v Value) Depth() (depth int) {
 	if v.kind < Array {

@@ -43,6 +43,11 @@ func (l jsonLayout) check(b []byte) (text []byte, err error) {
 			return nil, err
 		}
 	}
+	if len(text) > jsondoc.MaxSize/jsondoc.MaxSizePerByte {
+		if _, err := jsondoc.Measure(text, jsondoc.MaxStoredDepth); err != nil {
+			return nil, err
+		}
+	}
 	root, err := jsondoc.Parse(text, jsondoc.MaxStoredDepth)
 	return root.Append(make([]byte, 0, len(text))), err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/residedb/reside/internal/ds/bloom"
 	"github.com/residedb/reside/internal/ds/jsondoc"
 	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
 
@@ -163,4 +164,12 @@ func TestFilterSpansChunks(t *testing.T) {
 	v.Elements = v.Elements[:2]
 	_, err = AppendPayload(nil, v)
 	require.ErrorIs(t, err, ErrInvalid)
+}
+
+func TestOversizedDocumentIsNotBuilt(t *testing.T) {
+	text := []byte("[" + strings.Repeat("[[[[[[[[[[]]]]]]]]]],", 520_000) + "0]")
+	var err error
+	allocated := testenv.Allocated(func() { _, err = jsonLayout{}.check(text) })
+	require.ErrorIs(t, err, jsondoc.ErrTooLarge)
+	require.Less(t, allocated, int64(len(text)))
 }

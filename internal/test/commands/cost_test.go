@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire"
@@ -31,10 +32,13 @@ func newCostStore(t *testing.T) *costStore {
 
 // do runs a command and returns the number of bytes it allocated. The reply goes to the preallocated s.out.
 func (s *costStore) do(line string) (allocated uint64, err error) {
-	words := strings.Fields(line)
+	return s.doWords(strings.Fields(line))
+}
+
+func (s *costStore) doWords(words []string) (allocated uint64, err error) {
 	row, _ := s.table.FindCalled(bytesOf(words))
 	p, ok := s.prepare(row, words)
-	require.True(s.t, ok, "%.60s", line)
+	require.True(s.t, ok, "%.60s", words[0])
 	s.out.Reset()
 	tx := s.eng.Begin(nil, true, false)
 	defer tx.Commit()
@@ -142,4 +146,52 @@ func TestPicksStopAtTheReplyLimit(t *testing.T) {
 	s.out = wire.Writer{Proto: 3, Limit: func() int { return 100_000 }}
 	require.Less(t, len(s.must("HRANDFIELD hash -1000000 WITHVALUES")), 200_000)
 	require.True(t, s.out.Overflowed())
+}
+
+func TestLongRepliesAreComplete(t *testing.T) {
+	s := newCostStore(t)
+	value := strings.Repeat("v", 1<<20)
+	for _, line := range []string{"SET k " + value, "SADD set " + value, "RPUSH list" + strings.Repeat(" "+value, 6)} {
+		s.must(line)
+	}
+	want := "*6\r\n" + strings.Repeat("$1048576\r\n"+value+"\r\n", 6)
+	for _, line := range []string{"MGET k k k k k k", "SRANDMEMBER set -6", "LRANGE list 0 -1", "LPOP list 6"} {
+		s.out = wire.Writer{Proto: 2, Limit: func() int { return 1 << 30 }}
+		require.True(t, want == s.must(line), line)
+	}
+}
+
+// The op runs under a lock, so it must refuse a long text without reading it.
+func TestLongJSONIsMeasuredBeforeTheOp(t *testing.T) {
+	s := newCostStore(t)
+	text := []byte(strings.Repeat(" ", 100_000) + strings.Repeat("[", 129))
+	call := command.JSONSet.Base().NewCall().(command.Keyed)
+	require.NoError(t, call.Decode(new(arg.Walker), [][]byte{[]byte("k"), []byte("$"), text}, 0))
+	clear(text)
+
+	tx := s.eng.Begin(nil, true, false)
+	defer tx.Commit()
+	require.ErrorIs(t, call.Run(tx, &s.out), engine.ErrTooLong)
+}
+
+// TestLongJSONTextsHaveTheSameResults pads the texts, so that they are measured before they are parsed.
+func TestLongJSONTextsHaveTheSameResults(t *testing.T) {
+	short, long := newCostStore(t), newCostStore(t)
+	for _, line := range []string{
+		`JSON.SET k $.a 1_`, `JSON.SET k $ 1_ XX`, `JSON.SET k $ {"a":[1],"b":{"c":"s"},"n":1}_`, `JSON.SET k $ 2_ NX`,
+		`JSON.SET k $.d [[]]_`, `JSON.SET k $.n.x 1_`, `JSON.SET k $.x.y 1_`, `JSON.SET k $..c "t"_`, `JSON.SET k $[ 1_`,
+		`JSON.SET k $ [1,]_`, `JSON.MERGE k $.* {"m":null}_`, `JSON.MERGE k $ {"a":[2],"b":"s","n":1,"d":null}_`,
+		`JSON.MSET k $.e 1 new $ {}_ new $.a 2`, `JSON.MSET k $.f 1 new $ }_`, `JSON.ARRAPPEND k $.* 3 [4]_`,
+		`JSON.ARRAPPEND k .b 3_`, `JSON.ARRAPPEND none $ 3_`, `JSON.ARRINSERT k $.a 9 0_`, `JSON.ARRINSERT k $.a 0 0_`,
+		`JSON.ARRINDEX k $.a [4]_`, `JSON.STRAPPEND k $.* "u"_`, `JSON.NUMINCRBY k $.n 2_`, `JSON.MGET k new $`,
+	} {
+		_, want := short.do(strings.ReplaceAll(line, "_", ""))
+		words := strings.Fields(line)
+		for i := range words {
+			words[i] = strings.ReplaceAll(words[i], "_", strings.Repeat(" ", 100_000))
+		}
+		_, got := long.doWords(words)
+		require.Equal(t, want, got, line)
+		require.Equal(t, string(short.out.Buf), string(long.out.Buf), line)
+	}
 }
