@@ -104,6 +104,7 @@ func tableConcat(in *Interp, args []value) []value {
 	}
 	from := in.optInt(args, 3, 1)
 	to := in.optEnd(args, 4, t)
+	in.checkStringSize(leastConcatSize(in, t, from, to, len(separator)))
 	b := in.newBuffer()
 	for i := from; i <= to; i++ {
 		if !b.writeValue(t.getInt(i)) {
@@ -116,6 +117,25 @@ func tableConcat(in *Interp, args []value) []value {
 		in.spend(1)
 	}
 	return return1(args, b.finish())
+}
+
+// leastConcatSize returns a lower bound of the length of the result of table.concat, up to its first invalid element.
+// A small table can refer to one long string many times.
+func leastConcatSize(in *Interp, t *table, from, to, separatorLen int) (size int64) {
+	for i := from; i <= to; i++ {
+		v := t.getInt(i)
+		if v.bits == kindString {
+			size += int64(len(v.str().text))
+		} else if !v.isNumber() {
+			break
+		}
+		if i == to {
+			break
+		}
+		size += int64(separatorLen)
+		in.spend(1)
+	}
+	return size
 }
 
 // A sorter sorts elements 1 to n of a table with C Lua's exact quicksort. The script's comparison function

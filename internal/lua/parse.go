@@ -32,6 +32,15 @@ func (c *compiler) parse(src string) (tree *funcTree, err error) {
 			panic(e)
 		}
 	}()
+
+	// The tree takes a hundred times the memory of its source, and only an interpreter has a limit for that.
+	if c.in == nil && len(src) > maxTokens {
+		counter := lexer{compiler: c, src: src, line: 1}
+		for counter.next().tok != tokEOF {
+		}
+		c.tokens = 0
+	}
+
 	p := &parser{lexer: lexer{compiler: c, src: src, line: 1}, strings: map[string]*str{}}
 	p.lastLine = 1
 	p.advance()

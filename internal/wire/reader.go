@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/residedb/reside/internal/base/invariants"
@@ -313,6 +314,7 @@ func (r *Reader) multibulk() error {
 			return err
 		}
 	}
+	r.args = slices.Grow(r.args, len(r.spans))
 	for _, s := range r.spans {
 		at := r.start + s.at
 		r.args = append(r.args, r.buf[at:at+s.length:at+s.length])

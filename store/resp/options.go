@@ -27,7 +27,7 @@ type Options struct {
 	// Timeout is how long a client may be idle before it is disconnected (timeout, in whole seconds). A client
 	// waiting in a blocking command is not idle, and one from Server.Dial is exempt. The default is no timeout.
 	Timeout time.Duration
-	// MaxQuery limits the size in bytes of one command plus the commands queued by MULTI
+	// MaxQuery limits the size in bytes of an incomplete argument plus the commands queued by MULTI
 	// (client-query-buffer-limit). A client that exceeds it is disconnected without a reply. The default is 1 GiB.
 	MaxQuery int64
 	// MaxBulk limits the size in bytes of one argument (proto-max-bulk-len). A client that announces a longer one

@@ -140,6 +140,15 @@ type encodeFunc func() ([]byte, error)
 
 // newJob checks o, and returns a job without an ID and a value.
 func (o *JobOptions) newJob() (newJob, error) {
+	// Encoding makes several copies, and only adds to the size.
+	size := len(o.UniqueID)
+	for name, value := range o.Headers {
+		size += len(name) + len(value)
+	}
+	if size > maxMetadata {
+		return newJob{}, errMetadataSize(size)
+	}
+
 	limit, err := o.Limit.encode()
 	m := metadata{uniqueID: o.UniqueID, timeout: o.Timeout, limit: limit, headers: encodeHeaders(o.Headers)}
 	j := newJob{delay: millis(o.Delay), metadata: m.encode(), uniqueID: o.UniqueID, rerun: o.Rerun}
@@ -152,10 +161,13 @@ func (o *JobOptions) newJob() (newJob, error) {
 	case o.Rerun && o.UniqueID == "":
 		return j, fmt.Errorf("%w: Rerun needs a UniqueID", store.ErrOptions)
 	case len(j.metadata) > maxMetadata:
-		return j, fmt.Errorf("%w: UniqueID and Headers have %d bytes, but the limit is %d",
-			store.ErrOptions, len(j.metadata), maxMetadata)
+		return j, errMetadataSize(len(j.metadata))
 	}
 	return j, nil
+}
+
+func errMetadataSize(size int) error {
+	return fmt.Errorf("%w: UniqueID and Headers have at least %d bytes, but the limit is %d", store.ErrOptions, size, maxMetadata)
 }
 
 // prepare checks and encodes a job.

@@ -3,6 +3,7 @@ package arg
 import (
 	"errors"
 	"math"
+	"slices"
 	"strconv"
 	"unsafe"
 
@@ -222,6 +223,7 @@ func (w *Walker) KeyList(keys *[]engine.Key, f KeyFlags, trailing int) {
 // takeKeys decodes n keys and returns them as a subslice of w.Keys.
 func (w *Walker) takeKeys(n int) []engine.Key {
 	at := len(w.Keys)
+	w.Keys = slices.Grow(w.Keys, max(min(n, w.Rest()), 0))
 	for range n {
 		if b, ok := w.next(); ok {
 			w.addKey(new(engine.Key), b)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"math/bits"
+	"slices"
 	"time"
 	"unsafe"
 )
@@ -61,6 +62,9 @@ func appendString(dst []byte, s string) []byte {
 	start := 0
 	for i := range len(s) {
 		if s[i] <= escape {
+			if i-start+2 > cap(dst)-len(dst) {
+				dst = slices.Grow(dst, 2*(len(s)-start)+1) // once, because a long key is refused only afterward
+			}
 			dst = append(dst, s[start:i]...)
 			dst = append(dst, escape, s[i]+1)
 			start = i + 1

@@ -41,6 +41,7 @@ func layers() []row {
 		{"internal/test/deadlines", nil}, // tests only
 		{"internal/test/exchange", nil},  // tests only
 		{"internal/test/members", nil},   // tests only
+		{"internal/test/refusal", nil},   // tests only
 		{"internal/test/traffic", nil},   // tests only
 		{"internal/test/testenv", nil},   // for tests
 		{"internal/test/openloop", nil},  // tests only
