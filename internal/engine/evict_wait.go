@@ -16,8 +16,8 @@ import (
 // A memoryQueue has the callers that wait for memory.
 type memoryQueue struct {
 	mu      sync.Mutex
-	all     waitHeap[*memoryWaiter] // by the memory that they have freed, most first, and then oldest first
-	victims waitHeap[*memoryWaiter] // the leases, by the memory that they have added, most first, and then youngest first
+	all     waitHeap // of *memoryWaiter, by the memory that they have freed, most first, and then oldest first
+	victims waitHeap // the leases, by the memory that they have added, most first, and then youngest first
 	slow    slowTimers
 }
 
@@ -27,7 +27,7 @@ type memoryWaiter struct {
 	memory leaseMemory // of lease
 	wakeup signal
 
-	turn, victim heapItem[*memoryWaiter]
+	turn, victim heapItem
 }
 
 // AwaitMemory evicts keys until the entries fit in MaxMemory, and returns ErrNoMemory if nothing more can be
@@ -136,7 +136,7 @@ func (e *Engine) checkMemory(w *memoryWaiter) (done bool, err error) {
 func (q *memoryQueue) isVictim(w *memoryWaiter) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.victims.first() == w
+	return firstIn[memoryWaiter](q.victims) == w
 }
 
 // joinMemoryQueue adds w to the queue, and returns the timer for its warning.
@@ -147,13 +147,13 @@ func (e *Engine) joinMemoryQueue(w *memoryWaiter, now time.Time) *slowTimer {
 	e.memoryWaiters.Add(1)
 
 	ticket := e.newTicket()
-	w.turn = heapItem[*memoryWaiter]{value: w, priority: -w.memory.credit(), ticket: ticket}
+	w.turn = heapItem{value: w, priority: -w.memory.credit(), ticket: ticket}
 	q.all.add(&w.turn)
 	if w.lease != nil {
 		w.lease.waiting.Store(true)
-		w.victim = heapItem[*memoryWaiter]{value: w, priority: -w.memory.growth, ticket: ^ticket}
+		w.victim = heapItem{value: w, priority: -w.memory.growth, ticket: ^ticket}
 		q.victims.add(&w.victim)
-		if victim := q.victims.first(); victim != w {
+		if victim := firstIn[memoryWaiter](q.victims); victim != w {
 			victim.wakeup.send()
 		}
 	}
@@ -168,7 +168,7 @@ func (e *Engine) leaveMemoryQueue(w *memoryWaiter) {
 	if w.lease != nil {
 		w.lease.waiting.Store(false)
 	}
-	wasFirst := q.all.first() == w || q.victims.first() == w
+	wasFirst := firstIn[memoryWaiter](q.all) == w || firstIn[memoryWaiter](q.victims) == w
 	w.turn.remove()
 	w.victim.remove()
 
@@ -196,7 +196,7 @@ func (q *memoryQueue) wake() {
 
 // wakeFirst wakes the first waiter in each order. q.mu must be held.
 func (q *memoryQueue) wakeFirst() {
-	for _, w := range [...]*memoryWaiter{q.all.first(), q.victims.first()} {
+	for _, w := range [...]*memoryWaiter{firstIn[memoryWaiter](q.all), firstIn[memoryWaiter](q.victims)} {
 		if w != nil {
 			w.wakeup.send()
 		}

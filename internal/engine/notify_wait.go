@@ -181,7 +181,7 @@ func (tx *Tx) serveKey(t touch, q *waitQueue) {
 
 	// A class that cannot be served leaves the heap until the end, so that it is examined only once.
 	skipped := make([]*waitClass, 0, shortQueue)
-	for c := q.classes.first(); c != nil; c = q.classes.first() {
+	for c := firstIn[waitClass](q.classes); c != nil; c = firstIn[waitClass](q.classes) {
 		e := t.stripe.lookup(k)
 		if e == nil && q.wakeOnDelete == 0 {
 			break

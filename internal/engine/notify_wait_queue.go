@@ -7,7 +7,7 @@ import (
 
 // waitQueue is the waiters for one key. Adding, removing and serving a waiter cost the same however long the queue is.
 type waitQueue struct {
-	classes      waitHeap[*waitClass] // by the arrival of their first waiters
+	classes      waitHeap // of *waitClass, by the arrival of their first waiters
 	len          int
 	arrivals     uint64
 	wakeOnDelete int // waiters with WakeOnDelete set
@@ -20,7 +20,7 @@ type waitQueue struct {
 // A waitClass lists the waiters of a queue that wait for the same thing, such as the consumers of one group, in the
 // order of their arrival. If the first one cannot be served, none can, so a commit skips the others.
 type waitClass struct {
-	heapItem[*waitClass]
+	heapItem
 	id          classID
 	first, last *waitNode
 
@@ -95,8 +95,8 @@ func (q *waitQueue) class(id classID) *waitClass {
 	}
 	if q.byID == nil {
 		for _, item := range q.classes {
-			if item.value.id == id {
-				return item.value
+			if c := item.value.(*waitClass); c.id == id {
+				return c
 			}
 		}
 	}
@@ -142,7 +142,7 @@ func (q *waitQueue) index(e *Engine) {
 func (q *waitQueue) nodes() iter.Seq[*waitNode] {
 	return func(yield func(*waitNode) bool) {
 		for _, item := range q.classes {
-			for n := item.value.first; n != nil; n = n.next {
+			for n := item.value.(*waitClass).first; n != nil; n = n.next {
 				if !yield(n) {
 					return
 				}

@@ -12,7 +12,7 @@ type Acks struct {
 	acks []ack      // in order of joining
 
 	// The calls of Await, by the number of followers that they need, and then by their position.
-	waiting map[int64]*waitHeap[*ackWaiter]
+	waiting map[int64]*waitHeap
 }
 
 // ack is the position up to which a follower has all records.
@@ -23,8 +23,8 @@ type ack struct {
 
 // ackWaiter is a pending call to Await.
 type ackWaiter struct {
-	heapItem[*ackWaiter] // its priority is the position
-	ready                chan struct{}
+	heapItem // its priority is the position
+	ready    chan struct{}
 }
 
 // NoPosition is the position of a follower that is still receiving its first snapshot.
@@ -99,10 +99,10 @@ func (a *Acks) Await(n, position int64) (ready <-chan struct{}, stop func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.waiting == nil {
-		a.waiting = map[int64]*waitHeap[*ackWaiter]{}
+		a.waiting = map[int64]*waitHeap{}
 	}
 	if a.waiting[n] == nil {
-		a.waiting[n] = new(waitHeap[*ackWaiter])
+		a.waiting[n] = new(waitHeap)
 	}
 	a.waiting[n].add(&w.heapItem)
 
@@ -118,7 +118,7 @@ func (a *Acks) Await(n, position int64) (ready <-chan struct{}, stop func()) {
 // wake wakes and removes the waiters that have enough acknowledgments. a.mu must be held.
 func (a *Acks) wake() {
 	for needed, waiters := range a.waiting {
-		for w := waiters.first(); w != nil && a.count(w.priority) >= needed; w = waiters.first() {
+		for w := firstIn[ackWaiter](*waiters); w != nil && a.count(w.priority) >= needed; w = firstIn[ackWaiter](*waiters) {
 			w.remove()
 			close(w.ready)
 		}

@@ -4,37 +4,39 @@ import "container/heap"
 
 // A waitHeap orders waiting callers by priority, and then by ticket. The lowest values come first. Adding and removing
 // an item take O(log n) time.
-type waitHeap[T any] []*heapItem[T]
+//
+// It is not generic, because each package that imports the engine would compile its methods for every type argument.
+type waitHeap []*heapItem
 
 // A heapItem is an element of at most one waitHeap at a time.
-type heapItem[T any] struct {
-	value    T
+type heapItem struct {
+	value    any // a pointer of the same type for all items of a heap
 	priority int64
 	ticket   uint64
 
-	in    *waitHeap[T] // nil unless the item is in a heap
+	in    *waitHeap // nil unless the item is in a heap
 	index int
 }
 
-func (h *waitHeap[T]) add(item *heapItem[T]) { heap.Push(h, item) }
+func (h *waitHeap) add(item *heapItem) { heap.Push(h, item) }
 
-// first returns the value of the first item, or the zero value if h is empty.
-func (h *waitHeap[T]) first() (value T) {
-	if len(*h) == 0 {
-		return value
+// firstIn returns the value of the first item of h, or nil if h is empty.
+func firstIn[T any](h waitHeap) *T {
+	if len(h) == 0 {
+		return nil
 	}
-	return (*h)[0].value
+	return h[0].value.(*T)
 }
 
 // remove removes the item from its heap, if it is in one.
-func (item *heapItem[T]) remove() {
+func (item *heapItem) remove() {
 	if item.in != nil {
 		heap.Remove(item.in, item.index)
 	}
 }
 
 // setTicket changes the item's ticket, and its position if it is in a heap.
-func (item *heapItem[T]) setTicket(ticket uint64) {
+func (item *heapItem) setTicket(ticket uint64) {
 	item.ticket = ticket
 	if item.in != nil {
 		heap.Fix(item.in, item.index)
@@ -42,10 +44,10 @@ func (item *heapItem[T]) setTicket(ticket uint64) {
 }
 
 // Len implements heap.Interface.
-func (h *waitHeap[T]) Len() int { return len(*h) }
+func (h *waitHeap) Len() int { return len(*h) }
 
 // Less implements heap.Interface.
-func (h *waitHeap[T]) Less(i, j int) bool {
+func (h *waitHeap) Less(i, j int) bool {
 	a, b := (*h)[i], (*h)[j]
 	if a.priority != b.priority {
 		return a.priority < b.priority
@@ -54,7 +56,7 @@ func (h *waitHeap[T]) Less(i, j int) bool {
 }
 
 // Swap implements heap.Interface.
-func (h *waitHeap[T]) Swap(i, j int) {
+func (h *waitHeap) Swap(i, j int) {
 	items := *h
 	items[i], items[j] = items[j], items[i]
 	items[i].index = i
@@ -62,15 +64,15 @@ func (h *waitHeap[T]) Swap(i, j int) {
 }
 
 // Push implements heap.Interface.
-func (h *waitHeap[T]) Push(x any) {
-	item := x.(*heapItem[T])
+func (h *waitHeap) Push(x any) {
+	item := x.(*heapItem)
 	item.in = h
 	item.index = len(*h)
 	*h = append(*h, item)
 }
 
 // Pop implements heap.Interface.
-func (h *waitHeap[T]) Pop() any {
+func (h *waitHeap) Pop() any {
 	items := *h
 	last := len(items) - 1
 	item := items[last]
