@@ -82,10 +82,12 @@ func (s *Seq) Insert(i int, b []byte) {
 
 // Set replaces element i by a copy of b.
 func (s *Seq) Set(i int, b []byte) {
-	if s.shared {
-		*s = s.with(i, b)
+	if s.shared && s.Len() == 1 { // the element may be long, and needs no copy
+		*s = Seq{}
+		s.PushBack(b)
 		return
 	}
+	s.unshare()
 	at := s.offset(i)
 	old := s.length(i)
 	if old != len(b) {
@@ -101,21 +103,6 @@ func (s *Seq) Set(i int, b []byte) {
 	}
 	copy(s.mem()[at:], b)
 	s.Shrink()
-}
-
-// with returns a newly allocated copy of the sequence in which element i is replaced by b.
-func (s *Seq) with(i int, b []byte) (c Seq) {
-	c.Resize(true, s.SizeWith(len(b))-s.length(i), len(b))
-	at := 0
-	s.Each(0, true, func(old []byte) bool {
-		if at == i {
-			old = b
-		}
-		c.PushBack(old)
-		at++
-		return true
-	})
-	return c
 }
 
 // Delete removes n elements starting at index i.
