@@ -37,10 +37,12 @@ func (s *Store) DeleteMatching(ctx context.Context, pattern string) (deleted int
 	at.Engine, at.Remote = at.Client()
 
 	var batch []engine.Key
+	size := 0 // of the names in batch
 	flush := func() error {
 		n, err := command.UnlinkUnprotected(ctx, &at, batch)
 		deleted += n
 		batch = batch[:0]
+		size = 0
 		return err
 	}
 
@@ -53,7 +55,8 @@ func (s *Store) DeleteMatching(ctx context.Context, pattern string) (deleted int
 			return deleted, err
 		}
 		batch = append(batch, s.key(name))
-		if len(batch) < deleteBatch {
+		size += len(name)
+		if len(batch) < deleteBatch && size < deleteBatch*engine.ElementBytes {
 			continue
 		}
 		if err := flush(); err != nil {

@@ -126,7 +126,8 @@ func (s search) isMixed(ctx context.Context, h *rawHandle, wantsAll bool) (isMix
 
 func (s search) hasOtherEncodingAtEnds(ctx context.Context, h *rawHandle) (bool, error) {
 	for _, first := range []int64{0, -sampledAtEnd} {
-		elements, n, err := s.candidates(ctx, h, first, first+sampledAtEnd-1, nil)
+		r := searchRange{first, sampledAtEnd}
+		elements, err := s.candidates(ctx, h, &r, nil)
 		if err != nil {
 			return false, err
 		}
@@ -135,7 +136,7 @@ func (s search) hasOtherEncodingAtEnds(ctx context.Context, h *rawHandle) (bool,
 				return true, nil
 			}
 		}
-		if n < sampledAtEnd {
+		if r.count == 0 {
 			break
 		}
 	}
@@ -146,7 +147,7 @@ func (s search) fail(h *rawHandle, cause error) error {
 	return &valueError{kind: ErrDecode, key: h.name(), typ: s.typ(), cause: cause}
 }
 
-// searchBatch is the number of elements that a search reads at a time.
+// searchBatch is the largest number of elements that a search reads at a time.
 const searchBatch = 4096
 
 // others returns the encodings, other than the element's own, under which the list has the value. It fails if there are
@@ -168,8 +169,9 @@ func (s search) scan(ctx context.Context, h *rawHandle) (others [][]byte, isUnif
 
 	isUniform = true
 	var undecodable error
-	for at := int64(0); ; at += searchBatch {
-		elements, n, err := s.candidates(ctx, h, at, at+searchBatch-1, want)
+	r := searchRange{count: searchBatch}
+	for r.count > 0 {
+		elements, err := s.candidates(ctx, h, &r, want)
 		if err != nil {
 			return nil, false, err
 		}
@@ -186,9 +188,6 @@ func (s search) scan(ctx context.Context, h *rawHandle) (others [][]byte, isUnif
 				others = append(others, b)
 			}
 		}
-		if n < searchBatch {
-			break
-		}
 	}
 	if others == nil && undecodable != nil {
 		return nil, false, s.fail(h, undecodable)
@@ -196,23 +195,37 @@ func (s search) scan(ctx context.Context, h *rawHandle) (others [][]byte, isUnif
 	return others, isUniform, nil
 }
 
-// candidates returns copies of the elements in a range that have the encoding want, or may decode to a value with
-// another encoding than their own. n is the length of the range.
-func (s search) candidates(
-	ctx context.Context, h *rawHandle, first, last int64, want []byte,
-) (elements [][]byte, n int, err error) {
-	err = lrange(ctx, h, first, last, func(span command.Span) {
-		n = span.Len()
+// A searchRange is the part of a list that a search reads next. Its count is 0 at the end of the list.
+type searchRange struct{ first, count int64 }
+
+// candidates returns copies of the elements in r that have the encoding want, or may decode to a value with another
+// encoding than their own. It stops once they have batchBytes bytes, and moves r past the elements that it has examined.
+func (s search) candidates(ctx context.Context, h *rawHandle, r *searchRange, want []byte) (elements [][]byte, err error) {
+	err = lrange(ctx, h, r.first, r.first+r.count-1, func(span command.Span) {
+		examined := 0
+		copied := 0
 		span.Runs(func(run command.Run) {
+			if copied >= batchBytes {
+				return
+			}
 			data := run.Data
+			examined += run.Len()
 			for i := range run.Len() {
 				b := data[:run.Length(i)]
 				data = data[len(b):]
 				if bytes.Equal(b, want) || !msgpack.IsRegular(b, s.typ()) {
 					elements = append(elements, cloneBytes(b))
+					copied += len(b)
 				}
 			}
 		})
+
+		if examined == span.Len() && int64(examined) < r.count {
+			r.count = 0
+			return
+		}
+		r.first += int64(examined)
+		r.count = min(2*int64(examined), searchBatch) // a server would send the unexamined elements again
 	})
-	return elements, n, err
+	return elements, err
 }

@@ -64,7 +64,8 @@ func (c *ZSetCursor) Next(take func(Scores) error) (more bool, err error) {
 		from, unread := a.window(z)
 		var page []Entry
 		if unread > 0 {
-			page = c.cut(entriesByRank(tx, z, from, min(unread, c.batch), !a.Rev))
+			n := min(unread, int(engine.BatchLen(int64(c.batch), z.Len(), z.Bytes())))
+			page = c.cut(entriesByRank(tx, z, from, n, !a.Rev))
 		}
 		atEnd := len(page) >= unread
 		if err := c.beginRead(tx, z, len(page), !atEnd); err != nil {
