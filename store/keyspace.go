@@ -119,14 +119,14 @@ func (k keyspace) Len(ctx context.Context) (int64, error) {
 	return command.ValueKeys(ctx, k.target(), command.DBSize, nil, command.DBArgs{DB: k.target().DB})
 }
 
-// Flush deletes every key of the database. It briefly locks the whole store.
+// Flush deletes every key of the database. It briefly locks the whole store. O(1).
 //
 // Redis: FLUSHDB
 func (k keyspace) Flush(ctx context.Context) error {
 	return k.flush(ctx, command.FlushDB, command.FlushArgs{DB: k.target().DB})
 }
 
-// FlushAll deletes every key of every database. It briefly locks the whole store.
+// FlushAll deletes every key of every database. It briefly locks the whole store. O(1).
 //
 // Redis: FLUSHALL
 func (k keyspace) FlushAll(ctx context.Context) error {

@@ -66,7 +66,7 @@ func copyKeys(keys [][]byte) []string {
 type ScanOptions struct {
 	Match string // a glob pattern, as for Keys; the default is all keys
 	Type  Type   // the type of the values; the default is all types
-	Batch int    // roughly how many keys are examined per lock acquisition; the default is 64
+	Batch int    // roughly how many keys are examined per lock acquisition, unless they are long; the default is 64
 
 	// Prefix selects the keys that begin with it. It is literal: *, ?, [ and \ are ordinary bytes. Match still applies
 	// to the whole key. A scan with a prefix examines every key of the database, so it is O(n) and unordered too;
@@ -140,7 +140,7 @@ func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, filter
 }
 
 // RandomKey returns a uniformly random key. ok is false if the database is empty. It briefly locks the whole store.
-// O(1).
+// O(1), plus O(1) for each expired key that it finds and deletes, as in Redis.
 //
 // Redis: RANDOMKEY
 func (k keyspace) RandomKey(ctx context.Context) (key string, ok bool, err error) {

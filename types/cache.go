@@ -147,7 +147,7 @@ func (c *Cache[K, V]) Resize(maxEntries int, maxWeight int64) error {
 // its own options or values, it is retained until it or the store is closed.
 //
 // If invalidations have not been published yet, Close waits for up to two seconds, and then drops them and returns
-// [ErrInvalidation].
+// [ErrInvalidation]. O(n).
 func (c *Cache[K, V]) Close() (err error) {
 	if c.peers != nil {
 		err = c.peers.flush()

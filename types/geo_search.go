@@ -153,6 +153,7 @@ func geosearchFromMember(
 
 // StoreSearch searches src as Search does and stores the locations found at the receiver's key, overwriting any
 // value there. It returns their number. If there are none, the key is deleted. The errors are those of Search.
+// O(log n + m), plus O(log m) for each of the m locations stored.
 //
 // Redis: GEOSEARCHSTORE
 func (g Geo[T]) StoreSearch(ctx context.Context, src Geo[T], center Point, in Area) (int64, error) {

@@ -15,7 +15,7 @@ func (h Hash[F, V]) Random(ctx context.Context) (p Pair[F, V], ok bool, err erro
 }
 
 // Sample returns n distinct random fields and their values, or all fields if there are fewer, in unspecified order.
-// It returns ErrCount if n is negative. O(n).
+// It returns ErrCount if n is negative. O(n), with the same exception as Random.
 //
 // Redis: HRANDFIELD with a positive count
 func (h Hash[F, V]) Sample(ctx context.Context, n int64) ([]Pair[F, V], error) {
