@@ -158,6 +158,7 @@ func layers() []row {
 		{"store/metrics/...", []string{"internal/sharding", "internal/base/ctxcall", "internal/bridge", "internal/command", "internal/command/arg",
 			"types", "types/queue", "store", "replicate/psync", "*"}}, // in its own module
 		{"internal/test/storetest", []string{"types", "types/table", "store", "store/script", "internal/test/testenv", "github.com/stretchr/testify/require"}},
+		{"internal/test/growth", []string{"types", "store", "internal/bridge", "internal/engine", "internal/test/testenv"}},
 		{"internal/test/history", []string{"types", "store", "store/script", "github.com/anishathalye/porcupine"}},
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
 		{"persist/bucket/testdata/...", []string{"persist/bucket", "store", "types"}},
