@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -249,6 +251,89 @@ func TestLoopsShareWhatWritersSave(t *testing.T) {
 		require.Less(t, testenv.Allocated(func() { write(l) }), int64(loops*n*size/4), name)
 		for _, yielded := range finish() {
 			require.True(t, slices.Equal(elements, yielded), name)
+		}
+	}
+}
+
+// TestListLoopsOverManyBlocks edits a list at random, in transactions that may roll back. A loop saves whole blocks, so
+// it needs elements that are long enough to have many.
+func TestListLoopsOverManyBlocks(t *testing.T) {
+	const n, added = 400, "added"
+	s, ctx, r := newStore(t), t.Context(), testenv.Rand(t, 0)
+	elements := make([]string, n)
+	for i := range elements {
+		elements[i] = fmt.Sprintf("%0*d", 1+r.IntN(1000), i)
+	}
+	edit := func(l types.List[string]) {
+		switch r.IntN(8) {
+		case 0:
+			_, _ = l.PopFrontN(ctx, r.Int64N(40))
+		case 1:
+			_, _ = l.PopBackN(ctx, r.Int64N(40))
+		case 2:
+			_, _ = l.PushFront(ctx, added)
+		case 3:
+			_, _ = l.PushBack(ctx, added)
+		case 4:
+			_ = l.Set(ctx, r.Int64N(n), added)
+		case 5:
+			_, _, _ = l.InsertAfter(ctx, elements[r.IntN(n)], added)
+		case 6:
+			_, _ = l.Remove(ctx, 0, added)
+		case 7:
+			_ = l.Trim(ctx, r.Int64N(20), -1-r.Int64N(20))
+		}
+	}
+
+	for round := range testenv.Short(200, 40) {
+		l := newList(t, s, strconv.Itoa(round), elements...)
+		backward := round%2 == 1
+		all := l.All(ctx)
+		if backward {
+			all = l.Backward(ctx)
+		}
+		var yielded []string
+		for v, err := range all {
+			if err != nil {
+				t.Fatal(err)
+			}
+			if v != added {
+				yielded = append(yielded, v)
+			}
+			if r.IntN(20) == 0 {
+				_ = s.Update(ctx, func(_ context.Context, tx *store.Tx) error {
+					edit(l.In(tx))
+					edit(l.In(tx))
+					return []error{nil, errNo}[r.IntN(2)]
+				})
+			}
+		}
+		if backward {
+			slices.Reverse(yielded)
+		}
+		require.True(t, slices.Equal(elements, yielded), "round %d", round)
+	}
+}
+
+// TestLoopsFollowConcurrentRenames checks that a loop always holds the lock of the key that has its value.
+func TestLoopsFollowConcurrentRenames(t *testing.T) {
+	const n = 2000
+	s, ctx := newStore(t), t.Context()
+	for range 20 {
+		require.NoError(t, s.Flush(ctx))
+		finish := openLoops(t, 2, newList(t, s, "0", upTo(n)...).All(ctx))
+		var writer sync.WaitGroup
+		writer.Go(func() {
+			for i := range 50 {
+				next := types.NewList[int](s, strconv.Itoa(i+1))
+				_ = s.Rename(ctx, strconv.Itoa(i), next.Key())
+				_, _, _ = next.Move(ctx, next, types.Back, types.Front)
+			}
+		})
+		loops := finish()
+		writer.Wait()
+		for _, yielded := range loops {
+			require.True(t, slices.Equal(upTo(n), yielded))
 		}
 	}
 }
