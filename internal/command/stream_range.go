@@ -101,6 +101,7 @@ var (
 )
 
 func xrange(read func(s *stream.Stream, first, last stream.ID, fn func(*stream.Entry) bool)) func(*engine.Tx, XRangeArgs) (Entries, error) {
+	const checkEvery = 64 // entries
 	return func(tx *engine.Tx, a XRangeArgs) (Entries, error) {
 		s, err := findStream(tx, a.Key)
 		if s == nil {
@@ -113,11 +114,16 @@ func xrange(read func(s *stream.Stream, first, last stream.ID, fn func(*stream.E
 		left := cmp.Or(a.MaxBytes, math.MaxInt)
 		read(s, a.first, a.last, func(e *stream.Entry) bool {
 			all = all.add(e, s, a.Count)
-			err = tx.BeginRead(s, len(all)) // the size of the range is not known in advance
+			if len(all)%checkEvery == 0 { // the size of the range is not known in advance
+				err = tx.BeginRead(s, len(all))
+			}
 			left -= e.FullSize()
 			return err == nil && left > 0 && (!a.HasCount || int64(len(all)) < a.Count)
 		})
-		return all, err
+		if err != nil {
+			return nil, err
+		}
+		return all, tx.BeginRead(s, len(all))
 	}
 }
 

@@ -69,6 +69,9 @@ func (v Live) Each(fn func(field, value []byte) bool) {
 // Scan is like [Hash.Scan], but also calls fn with the hidden fields, so that the caller can limit its work. The view
 // must exist.
 func (v Live) Scan(cursor uint64, n int, fn func(field, value []byte, hidden bool)) uint64 {
+	if v.cutoff == 0 {
+		return v.hash.Scan(cursor, n, func(field, value []byte) { fn(field, value, false) })
+	}
 	return v.hash.Scan(cursor, n, func(field, value []byte) { fn(field, value, v.hides(field)) })
 }
 
