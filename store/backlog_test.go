@@ -92,8 +92,8 @@ var backlogs = map[string]backlog{
 			last = must(stream.Add(t.Context(), i))
 		}
 		waitAll(n, func(int) {
-			for range stream.Follow(t.Context(), last) {
-				return
+			for _, err := range stream.Follow(t.Context(), last) {
+				assert.ErrorIs(t, err, store.ErrClosed)
 			}
 		})
 		return func() { require.EqualValues(t, 1, must(stream.Trim(t.Context(), must(stream.Len(t.Context()))-1))) }

@@ -58,7 +58,7 @@ func MergeTemp(
 // countKeys returns the number of keys in all databases of e.
 func countKeys(e *engine.Engine) (n int64) {
 	for db := range e.Databases() {
-		n += int64(e.Len(db))
+		n += e.Len(db)
 	}
 	return n
 }

@@ -202,7 +202,7 @@ func splitResults(results []reflect.Value) (values []any, err error) {
 	for _, r := range results[:len(results)-1] {
 		values = append(values, r.Interface())
 	}
-	err, _ = last.Interface().(error)
+	err, _ = reflect.TypeAssert[error](last)
 	return values, err
 }
 

@@ -125,7 +125,7 @@ func checkEveryPoint(t *testing.T, prepare prepareFunc, st storage) {
 	want := runCall(t, prepare, setup{storage: st})
 	require.NoError(t, want.err)
 	if want.call.kind != undoing {
-		require.NotEqual(t, before.data, want.data, "expected the call to have an effect")
+		require.NotEqual(t, want.data, before.data, "expected the call to have an effect")
 	}
 
 	for _, f := range []fault{contextEnds, diskHangs, diskFails} {
