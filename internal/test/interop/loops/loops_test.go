@@ -1,6 +1,7 @@
-package main
+package loops
 
 import (
+	"context"
 	"fmt"
 	"iter"
 	"strconv"
@@ -29,6 +30,16 @@ func stringsOf[E any](all iter.Seq2[E, error], text func(E) string) iter.Seq2[st
 	return func(yield func(string, error) bool) {
 		all(func(e E, err error) bool { return yield(text(e), err) })
 	}
+}
+
+var ctx = context.Background()
+
+// must returns v, and panics if err is not nil.
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
 }
 
 func errorOf[T any](_ T, err error) error { return err }
