@@ -85,6 +85,33 @@ var backlogs = map[string]backlog{
 		})
 		return func() { must(stream.Add(t.Context(), 1)) }
 	},
+	"a message is released": func(t *testing.T, s *store.Store, n int) func() {
+		stream := types.NewStream[int](s, "jobs")
+		group := stream.Group("workers")
+		must(group.Create(t.Context(), types.EntryID{}))
+		waitAll(n, func(i int) {
+			for m, err := range group.Messages(t.Context(), fmt.Sprint(i)) {
+				switch {
+				case err != nil:
+				case m.Tries == 1:
+					_, _ = m.Release(t.Context())
+				default:
+					_, _ = m.Ack(t.Context())
+				}
+			}
+		})
+		return func() { must(stream.Add(t.Context(), 1)) }
+	},
+	"time passes for consumers that retry": func(t *testing.T, s *store.Store, n int) func() {
+		group := types.NewStream[int](s, "jobs").Group("workers").Retry(time.Second, 0)
+		must(group.Create(t.Context(), types.EntryID{}))
+		waitAll(n, func(i int) {
+			for _, err := range group.Messages(t.Context(), fmt.Sprint(i)) {
+				assert.ErrorIs(t, err, store.ErrClosed)
+			}
+		})
+		return func() { time.Sleep(time.Second) }
+	},
 	"a followed stream is trimmed": func(t *testing.T, s *store.Store, n int) func() {
 		stream := types.NewStream[int](s, "log")
 		var last types.EntryID
@@ -221,5 +248,37 @@ func TestBlockedMovesAreServedInOrder(t *testing.T) {
 		must(jobs.PushBack(t.Context(), 3, 4, 5, 6, 7))
 		synctest.Wait()
 		require.Equal(t, []int{3, 1, 4, 2, 5, 6, 7, 0}, got[:8])
+	})
+}
+
+// TestIdleConsumersClaimAbandonedMessages has consumers that each stay busy with the first message that they claim.
+func TestIdleConsumersClaimAbandonedMessages(t *testing.T) {
+	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		const messages = 10
+		stream := types.NewStream[int](s, "jobs")
+		group := stream.Group("workers")
+		must(group.Create(t.Context(), types.EntryID{}))
+		for i := range messages {
+			must(stream.Add(t.Context(), i))
+		}
+		for m, err := range group.Messages(t.Context(), "crashed") {
+			require.NoError(t, err)
+			if m.V == messages-1 {
+				break
+			}
+		}
+
+		claimed := make(chan int, messages)
+		waitAll(2*messages, func(i int) {
+			for m, err := range group.Retry(time.Minute, 0).Messages(t.Context(), fmt.Sprint(i)) {
+				if err == nil {
+					claimed <- m.V
+					time.Sleep(time.Hour)
+				}
+				return
+			}
+		})
+		time.Sleep(time.Minute + time.Second)
+		require.Len(t, claimed, messages)
 	})
 }

@@ -175,7 +175,7 @@ func (r *receiver) read(ctx context.Context, after string, got *delivery) error 
 	})
 }
 
-// wait waits for a new message. If Group.Retry is in effect, it returns without a message when it is time to search
+// wait waits for a new message. If Group.Retry is in effect, it returns without a message when it is r's turn to search
 // for messages that other consumers have abandoned.
 func (r *receiver) wait(ctx context.Context, got *delivery) error {
 	if r.group.retryAfter == 0 {
@@ -184,8 +184,13 @@ func (r *receiver) wait(ctx context.Context, got *delivery) error {
 	e := r.group.stream.tgt.Engine
 	short, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer e.Clock().AfterFunc(command.DurationOf(r.nextClaim-e.Now()), cancel).Stop()
+	leave := joinIdleQueue(r.group.idleKey(), command.DurationOf(r.nextClaim-e.Now()), cancel)
+	defer leave()
+
 	err := r.read(short, ">", got)
+	if short.Err() != nil {
+		r.nextClaim = 0
+	}
 	switch {
 	case err == nil || short.Err() == nil || errors.Is(err, command.ErrUnknown):
 		return err
@@ -218,6 +223,9 @@ func (r *receiver) claim(ctx context.Context, got *delivery) error {
 	})
 	if r.claimCursor == (command.EntryID{}) {
 		r.nextClaim = r.group.stream.tgt.Engine.Now() + a.MinIdle
+	}
+	if len(got.entries) > 0 { // there may be more, and r is now busy
+		wakeIdleConsumer(r.group.idleKey())
 	}
 	return err
 }

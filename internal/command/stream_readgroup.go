@@ -22,8 +22,8 @@ type XReadGroupArgs struct {
 
 	// These fields are set only by the typed API.
 	MaxDeliveries int64 // skip entries delivered at least this many times; 0 means no limit
-	// Redeliver makes a read of new entries wake when the group is rewound, and return no entries if the caller should
-	// look for entries of ReleasedConsumer first. A remote server cannot tell, so there it returns after each timeout.
+	// Redeliver makes a read of new entries wake when the group is rewound, and prefer an entry of ReleasedConsumer. It
+	// returns no entries if the caller should look for those itself, as on a remote server after each timeout.
 	Redeliver bool
 }
 
@@ -213,7 +213,7 @@ func (a *XReadGroupArgs) readNew(tx *engine.Tx, key engine.Key, s *stream.Stream
 	g := s.Group(a.Group)
 	if a.Redeliver {
 		if c := g.Consumer([]byte(ReleasedConsumer)); c != nil && c.Pending() > 0 {
-			return Entries{}, nil
+			return a.claimReleased(tx, key, s, c)
 		}
 	}
 	last := g.Last
@@ -243,6 +243,30 @@ func (a *XReadGroupArgs) readNew(tx *engine.Tx, key engine.Key, s *stream.Stream
 		Time:    tx.Wall(),
 		Entries: ids,
 	})
+}
+
+// claimReleased delivers the first pending entry of released, which is the group's ReleasedConsumer. If the blocked
+// consumers claimed it themselves, all of them would wake. It returns no entry if that one has been deleted.
+func (a *XReadGroupArgs) claimReleased(
+	tx *engine.Tx, key engine.Key, s *stream.Stream, released *stream.Consumer,
+) (Entries, error) {
+	g := s.Group(a.Group)
+	var first stream.Pending
+	g.EachOf(released, stream.ID{}, func(p stream.Pending) bool {
+		first = p
+		return false
+	})
+	entry, ok := s.Find(first.ID)
+	if !ok {
+		return Entries{}, nil
+	}
+
+	first.Time = tx.Wall()
+	countDelivery(&first)
+	if err := touchConsumer(tx, key, a.Group, g, a.Consumer, true); err != nil {
+		return nil, err
+	}
+	return Entries{entry}, tx.StreamDeliver(key, a.Group, a.Consumer, first)
 }
 
 // readPending redelivers the consumer's pending entries with IDs greater than the given one, and returns them.
