@@ -29,7 +29,8 @@ func (q *queue) cancel(ctx context.Context, id string) (found bool, err error) {
 }
 
 // CancelAll cancels the waiting and running jobs for which match returns true, as [Queue.Cancel] does, and returns
-// their number. If match is nil, it cancels all jobs. It is O(n), and takes two round trips for every 1,000 jobs.
+// their number. If match is nil, it cancels all jobs. It is O(n), and takes two round trips for every 1,000 jobs,
+// and ten more for the first 1,000.
 //
 // match may be called more than once for a job. A job that cannot be decoded is skipped, and the error then matches
 // types.ErrDecode. CancelAll is not atomic: workers continue to start jobs, and it can miss a job that is added
@@ -46,9 +47,10 @@ func (q *Queue[T]) CancelAll(ctx context.Context, match func(Entry[T]) bool) (n 
 
 func (q *queue) cancelAll(ctx context.Context, match func(*item) (bool, error)) (n int, err error) {
 	// A job leaves the ready list for good, but then moves between the leases and the scheduled jobs. The second
-	// listing finds a job that has moved between two pages of the first.
+	// listing finds a job that has moved between two pages of the first. The first pages are small, so that calls with
+	// a short deadline make progress.
 	listings := []listing{
-		{size: maxPageSize, sources: []string{"ready", "unleased", "leased", "scheduled"}},
+		{size: firstPageSize, sources: []string{"ready", "unleased", "leased", "scheduled"}},
 		{size: maxPageSize, sources: []string{"leased", "scheduled"}},
 	}
 	var skipped error
