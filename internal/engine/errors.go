@@ -25,7 +25,7 @@ var (
 	// ErrNoMemory is returned when MaxMemory is reached and no key can be evicted.
 	ErrNoMemory = errors.New("reside: write rejected: the memory limit (MaxMemory, or a server's maxmemory) is reached and no key can be evicted; raise the limit, choose an eviction policy, split a large Update, or drain the queues and tables, which are never evicted")
 	// ErrOversized is the kind of ErrNoMemory that freeing memory does not cure: one value or script exceeds a limit.
-	ErrOversized = fmt.Errorf("%w", ErrNoMemory)
+	ErrOversized error = oversizedError{}
 	// ErrTxDone is returned when a transaction is used after it has ended.
 	ErrTxDone = errors.New("reside: transaction or watch has already ended")
 	// ErrReadOnly is returned for a write in a read-only transaction.
@@ -175,3 +175,9 @@ func (e *NotDurableError) Error() string { return ErrNotDurable.Error() + ": " +
 
 // Unwrap returns ErrNotDurable and the cause.
 func (e *NotDurableError) Unwrap() []error { return []error{ErrNotDurable, e.Cause} }
+
+// An oversizedError matches ErrNoMemory without its text, whose remedies would not help.
+type oversizedError struct{}
+
+func (oversizedError) Error() string { return "reside: write rejected: it exceeds a memory limit on its own" }
+func (oversizedError) Unwrap() error { return ErrNoMemory }

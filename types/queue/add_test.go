@@ -144,6 +144,7 @@ func TestLargestJob(t *testing.T) {
 		_, err := q.Add(t.Context(), make([]byte, largest+1))
 		require.ErrorIs(t, err, store.ErrNoMemory)
 		require.ErrorContains(t, err, "MaxScriptMemory")
+		require.NotContains(t, err.Error(), "evict", "expected no remedy for a full store")
 		for _, size := range []int{largest, maxBytes - 100, largest, largest, 1} {
 			addWith(t, q, make([]byte, size), JobOptions{Timeout: time.Hour})
 		}
