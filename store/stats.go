@@ -11,7 +11,7 @@ type Stats struct {
 	Misses  int64 // lookups by reads that did not find the key
 	Expired int64 // keys and hash fields deleted because they expired
 	Evicted int64 // keys evicted to stay within MaxMemory
-	Waiting int64 // calls that are currently blocked
+	Waiting int64 // blocking calls, such as WaitPopFront, that wait for data
 	Memory  int64 // accounted size of all keys and values, in bytes
 	Panics  int64 // panics that were contained; see Options.Logger
 
