@@ -179,5 +179,7 @@ func (e *NotDurableError) Unwrap() []error { return []error{ErrNotDurable, e.Cau
 // An oversizedError matches ErrNoMemory without its text, whose remedies would not help.
 type oversizedError struct{}
 
-func (oversizedError) Error() string { return "reside: write rejected: it exceeds a memory limit on its own" }
+func (oversizedError) Error() string {
+	return "reside: write rejected: it exceeds a memory limit on its own"
+}
 func (oversizedError) Unwrap() error { return ErrNoMemory }
