@@ -109,9 +109,27 @@ func TestIdleConsumersWriteNothing(t *testing.T) {
 		require.NoError(t, errorOf(x.Add(t.Context(), 1)))
 		time.Sleep(time.Minute + time.Millisecond)
 		require.Equal(t, before+2, s.Position(), "expected two commits: the entry and its delivery")
-		returns(t, []types.Consumer{
-			{Name: "0", Pending: 1, Idle: time.Millisecond}, {Name: "1", Idle: time.Millisecond}, {Name: "2", Idle: time.Millisecond},
-		})(g.Consumers(t.Context()))
+		consumers, err := g.Consumers(t.Context())
+		require.NoError(t, err)
+		require.Len(t, consumers, 3)
+		for _, c := range consumers {
+			require.Less(t, c.Idle, 3*time.Second, "expected the consumers to search in turn")
+		}
+	})
+}
+
+// TestDeliveryKeepsIdleTimeOfOtherConsumers names a deviation. Redis retries every blocked consumer for each entry, which
+// resets their idle times. That would make the cost of an entry grow with the number of consumers.
+func TestDeliveryKeepsIdleTimeOfOtherConsumers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x, g := groupOf(t, newStore(t), 0)
+		for i := range 3 {
+			consume(t, g, fmt.Sprint(i))
+		}
+		time.Sleep(time.Minute)
+		require.NoError(t, errorOf(x.Add(t.Context(), 1)))
+		synctest.Wait()
+		returns(t, []types.Consumer{{Name: "0", Pending: 1}, {Name: "1"}, {Name: "2", Idle: time.Minute}})(g.Consumers(t.Context()))
 	})
 }
 
