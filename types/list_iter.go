@@ -14,7 +14,8 @@ import (
 // O(n).
 //
 // In this process, the loop keeps reading the same list if its key is deleted, replaced or renamed. Until the loop ends,
-// it retains the removed elements that it has not read, which do not count toward [store.Options.MaxMemory].
+// it retains the removed elements that it has not read, which do not count toward [store.Options.MaxMemory]. A write to the
+// list takes a few more steps for each open loop, to adjust its position.
 //
 // Elements that are appended before the last batch is read are yielded at the end, unless an element has been inserted
 // or removed, or an unread one replaced. On a remote store, the iterator repeats or skips elements if another writer

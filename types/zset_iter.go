@@ -12,8 +12,9 @@ import (
 // exactly once, with the score that it had at the start. A member that is added or removed meanwhile may or may not be
 // yielded. An error ends the iteration. O(n) in total, plus O(log n) per batch.
 //
-// In this process, the loop keeps reading the same set if its key is deleted, replaced or renamed. A set that it retains
-// in this way does not count toward [store.Options.MaxMemory].
+// In this process, the loop keeps reading the same set if its key is deleted, replaced or renamed. A write takes O(log n)
+// however many loops are open: it saves the old score once for all of them, and each loop skips the scores that were
+// saved for others. Neither those scores nor a set that only loops retain count toward [store.Options.MaxMemory].
 //
 // On a remote store, a member that another writer rescores is yielded whenever the iterator reaches its position.
 //

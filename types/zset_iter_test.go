@@ -1,15 +1,20 @@
 package types_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
+	"maps"
 	"runtime"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -146,14 +151,8 @@ func TestZSetLoopForgetsRemovedMembers(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	z, members := tied(t, s, 300)
 	finish := openLoops(t, 1, z.All(ctx))
-	heapSize := func() int64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return int64(m.HeapAlloc)
-	}
 
-	before := heapSize()
+	before := liveHeap()
 	for i := range visitors {
 		member := fmt.Sprintf("%0*d", size, i)
 		_, err := z.Add(ctx, member, 9)
@@ -165,6 +164,318 @@ func TestZSetLoopForgetsRemovedMembers(t *testing.T) {
 		}
 		require.NoError(t, err)
 	}
-	require.Less(t, heapSize()-before, int64(visitors*size/4))
+	require.Less(t, liveHeap()-before, int64(visitors*size/4))
 	require.Equal(t, members, finish()[0])
+}
+
+// liveHeap returns the size of the reachable heap.
+func liveHeap() int64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}
+
+// beginLoop reads the first member of all, and returns a function that ends the loop.
+func beginLoop(t *testing.T, all iter.Seq2[scored, error]) (stop func()) {
+	next, stop := iter.Pull2(all)
+	_, err, _ := next()
+	require.NoError(t, err)
+	return stop
+}
+
+// incrAll adds by to the scores of members.
+func incrAll(t *testing.T, z types.ZSet[string], members []scored, by float64) {
+	for _, m := range members {
+		if _, err := z.Incr(t.Context(), m.Member, by); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestZSetWriteCostIsIndependentOfLoops(t *testing.T) {
+	cost := func(loops int, staggered bool) int64 {
+		z, members := tied(t, newStore(t), 2000)
+		for i := range loops {
+			defer beginLoop(t, z.All(t.Context()))()
+			if staggered && i < loops-1 {
+				incrAll(t, z, members[i:i+10], 1)
+			}
+		}
+		return testenv.Allocated(func() {
+			incrAll(t, z, members, 1)
+			for i := range 500 {
+				_, err := z.Add(t.Context(), fmt.Sprint("new", i), 0)
+				require.NoError(t, err)
+			}
+		})
+	}
+	limit := cost(1, false) * 3 / 2
+	require.Less(t, cost(400, false), limit)
+	require.Less(t, cost(400, true), limit)
+}
+
+// TestZSetLoopsRetainBoundedMemory rescores the same members again and again beside a stalled loop.
+func TestZSetLoopsRetainBoundedMemory(t *testing.T) {
+	const n, rounds, perMember = 500, 100, 1000
+	for _, overlapping := range []int{0, 1, 3} { // the number of other loops, of which each round replaces the oldest
+		z, members := tied(t, newStore(t), n)
+		finish := openLoops(t, 1, z.All(t.Context()))
+		before := liveHeap()
+		var stops []func()
+		for range rounds {
+			stops = append(stops, beginLoop(t, z.Backward(t.Context())))
+			if len(stops) > overlapping {
+				stops[0]()
+				stops = stops[1:]
+			}
+			incrAll(t, z, members, 1)
+		}
+		require.Less(t, liveHeap()-before, int64(n*perMember), "beside %d other loops", overlapping)
+		require.Equal(t, members, finish()[0])
+		for _, stop := range stops {
+			stop()
+		}
+	}
+}
+
+func TestZSetLoopsFreeSavedScores(t *testing.T) {
+	const n = 10_000
+	for _, overlap := range []bool{false, true} {
+		z, members := tied(t, newStore(t), n)
+		incrAll(t, z, members, 1)
+		before := liveHeap()
+		stop := beginLoop(t, z.All(t.Context()))
+		incrAll(t, z, members, 1)
+		saved := liveHeap() - before
+
+		// While a later loop is open, it takes writes to free the scores that only the first one needed.
+		stopLater := func() {}
+		if overlap {
+			stopLater = beginLoop(t, z.All(t.Context()))
+		}
+		stop()
+		for range n {
+			incrAll(t, z, members[:1], 1)
+		}
+		require.Less(t, liveHeap()-before, saved/2)
+		stopLater()
+		runtime.KeepAlive(members)
+	}
+}
+
+// TestZSetLoopsAmongEqualVersions gives one member more versions with the same score than a batch can examine.
+func TestZSetLoopsAmongEqualVersions(t *testing.T) {
+	ctx := t.Context()
+	z, members := tied(t, newStore(t), 400)
+	var finishes []func() [][]scored
+	for range 150 {
+		finishes = append(finishes, openLoops(t, 1, z.All(ctx)), openLoops(t, 1, z.Backward(ctx)))
+		incrAll(t, z, members[200:201], 1)
+		incrAll(t, z, members[200:201], -1)
+	}
+
+	// This loop reads the member from the set, and ends that batch among the versions. The write then adds another.
+	var yielded []scored
+	for m, err := range z.All(ctx) {
+		require.NoError(t, err)
+		yielded = append(yielded, m)
+		if m == members[200] {
+			incrAll(t, z, members[200:201], 1)
+		}
+	}
+	require.Equal(t, members, yielded)
+
+	for i, finish := range finishes {
+		yielded := finish()[0]
+		if i%2 == 1 {
+			slices.Reverse(yielded)
+		}
+		require.True(t, slices.Equal(members, yielded), "loop %d", i)
+	}
+}
+
+// A modelLoop is an open loop with the results that it may have.
+type modelLoop struct {
+	next    func() (scored, error, bool)
+	stop    func()
+	unread  []scored        // the set at the loop's start, in the loop's order
+	removed map[string]bool // the members that it may omit
+}
+
+// read checks up to n members, and reports whether the loop is still open.
+func (l *modelLoop) read(t *testing.T, n int) bool {
+	for range n {
+		m, err, ok := l.next()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for len(l.unread) > 0 && l.unread[0] != m && l.removed[l.unread[0].Member] {
+			l.unread = l.unread[1:]
+		}
+		if !ok {
+			require.Empty(t, l.unread)
+			return false
+		}
+		if len(l.unread) == 0 || l.unread[0] != m {
+			t.Fatalf("got %v, want %v", m, l.unread[:min(1, len(l.unread))])
+		}
+		l.unread = l.unread[1:]
+	}
+	return true
+}
+
+// TestZSetLoopsMatchModel runs loops that begin at different moments beside random writes and rollbacks.
+func TestZSetLoopsMatchModel(t *testing.T) {
+	const n, steps, maxLoops = 500, 6000, 8
+	s, ctx, r := newStore(t), t.Context(), testenv.Rand(t, 0)
+	keys := []string{"z", "other"} // the first one has the set
+	_, members := tied(t, s, n)
+	scores := map[string]float64{}
+	for _, m := range members {
+		scores[m.Member] = m.Score
+	}
+
+	begin := func(db store.DB) *modelLoop {
+		l := &modelLoop{removed: map[string]bool{}}
+		for member, score := range scores {
+			l.unread = append(l.unread, scored{member, score})
+		}
+		slices.SortFunc(l.unread, func(a, b scored) int {
+			return cmp.Or(cmp.Compare(a.Score, b.Score), strings.Compare(a.Member, b.Member))
+		})
+		z := types.NewZSet[string](db, keys[0])
+		all := z.All(ctx)
+		if r.IntN(2) == 0 {
+			all = z.Backward(ctx)
+			slices.Reverse(l.unread)
+		}
+		l.next, l.stop = iter.Pull2(all)
+		t.Cleanup(l.stop)
+		l.read(t, 1)
+		return l
+	}
+
+	// Few names and scores make writes meet the same members, and give a member equal versions.
+	write := func(tx *store.Tx) (removed string) {
+		z := types.NewZSet[string](tx, keys[0])
+		member := fmt.Sprintf("m%04d", r.IntN([]int{4, n, n + 100}[r.IntN(3)]))
+		var err error
+		switch choice := r.IntN(20); {
+		case choice == 0:
+			err = tx.Rename(ctx, keys[0], keys[1])
+			slices.Reverse(keys)
+		case choice == 1:
+			var popped scored
+			popped, _, err = z.PopMin(ctx)
+			removed = popped.Member
+		case choice < 5:
+			_, err = z.Remove(ctx, member)
+			removed = member
+		case choice < 7:
+			_, err = z.Remove(ctx, member)
+			require.NoError(t, err)
+			scores[member] = float64(r.IntN(4))
+			_, err = z.Add(ctx, member, scores[member])
+			require.NoError(t, err)
+			return member
+		default:
+			scores[member] = float64(r.IntN(4))
+			_, err = z.Add(ctx, member, scores[member])
+		}
+		require.NoError(t, err)
+		delete(scores, removed)
+		return removed
+	}
+
+	var loops []*modelLoop
+	transact := func(outcome error) {
+		oldKeys := slices.Clone(keys)
+		var oldScores map[string]float64
+		if outcome != nil {
+			oldScores = maps.Clone(scores)
+		}
+		var removed []string
+		require.Equal(t, outcome, s.Update(ctx, func(_ context.Context, tx *store.Tx) error {
+			var inner *modelLoop
+			for range 1 + r.IntN(8) {
+				if inner == nil && r.IntN(100) == 0 {
+					inner = begin(tx)
+				}
+				member := write(tx)
+				removed = append(removed, member)
+				if inner != nil {
+					inner.removed[member] = true
+				}
+			}
+			if inner != nil {
+				require.False(t, inner.read(t, 2*n))
+			}
+			return outcome
+		}, oldKeys...))
+
+		if outcome != nil {
+			keys = oldKeys
+			scores = oldScores
+			return
+		}
+		for _, l := range loops {
+			for _, member := range removed {
+				l.removed[member] = true
+			}
+		}
+	}
+
+	for range steps {
+		transact([]error{nil, nil, errNo}[r.IntN(3)])
+		if len(loops) < maxLoops && r.IntN(10) == 0 {
+			loops = append(loops, begin(s))
+		}
+		if len(loops) == 0 {
+			continue
+		}
+		i := r.IntN(len(loops))
+		if r.IntN(100) == 0 || !loops[i].read(t, r.IntN(1+20*i)) {
+			loops[i].stop()
+			loops = slices.Delete(loops, i, i+1)
+		}
+	}
+	for _, l := range loops {
+		require.False(t, l.read(t, 2*n))
+	}
+}
+
+// TestZSetLoopsRunConcurrently begins and ends loops beside a writer, and beside batches that are large enough to be read
+// without the stripe's lock.
+func TestZSetLoopsRunConcurrently(t *testing.T) {
+	const n, size, readers, rounds = 200, 20 << 10, 4, 12
+	s, ctx := newStore(t), t.Context()
+	members := make([]scored, n)
+	for i := range members {
+		members[i] = scored{fmt.Sprintf("%04d%s", i, strings.Repeat(" ", size)), float64(i)}
+	}
+	z := newZSet(t, s, "z", members...)
+
+	var wg sync.WaitGroup
+	for reader := range readers {
+		wg.Go(func() {
+			for round := range rounds {
+				seen := map[string]bool{}
+				for m, err := range z.All(ctx) {
+					if err == nil {
+						_, err = z.Incr(ctx, members[(7*len(seen)+reader)%n].Member, float64(round-rounds/2))
+					}
+					if err != nil || seen[m.Member[:4]] {
+						t.Errorf("got the error %v or a repeated member", err)
+						return
+					}
+					seen[m.Member[:4]] = true
+				}
+				if len(seen) != n {
+					t.Errorf("got %d members, want %d", len(seen), n)
+				}
+			}
+		})
+	}
+	wg.Wait()
 }

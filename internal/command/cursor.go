@@ -15,8 +15,9 @@ import (
 // is notified of writes. It then corrects its position, or saves the unread elements that the write affects.
 //
 // In this process, the cursor keeps reading the value in which it began; see [engine.LoopCursor]. The engine reports
-// every write to that value exactly, under the key's lock, which also guards the cursor. On a remote store, the cursor is
-// notified before this process sends a write, and reads what it needs from the server.
+// every write to that value exactly, under the key's lock, which also guards the cursor. The cursors of a sorted set share
+// these reports; see zsetVersions. On a remote store, the cursor is notified before this process sends a write, and reads
+// what it needs from the server.
 type cursor struct {
 	ctx    context.Context
 	target *Target
@@ -30,7 +31,7 @@ type cursor struct {
 	// detached is true if all unread elements have been saved, so that the collection no longer matters.
 	detached bool
 
-	local engine.LoopCursor
+	local *engine.LoopCursor // nil unless the cursor is registered in this process
 
 	// Only on a remote store.
 	turn  chan struct{} // a mutex that is held during round trips, so its waiters honor their contexts
@@ -40,7 +41,11 @@ type cursor struct {
 
 // An adjuster is the part of a cursor that depends on the type of the collection.
 type adjuster interface {
-	engine.Adjuster
+	// register subscribes to the writes to value, which is in this process.
+	register(tx *engine.Tx, value engine.Collection) *engine.LoopCursor
+
+	// unregister reverts register.
+	unregister()
 
 	// beforeRemote prepares the cursor for a write to its key on a server.
 	beforeRemote(ctx context.Context, w *remoteWrite) error
@@ -98,7 +103,7 @@ func (c *cursor) lookup(tx *engine.Tx, key *engine.Key) (engine.Collection, erro
 // the stripe or return ErrRestart; see [engine.Tx.BeginRead].
 func (c *cursor) beginRead(tx *engine.Tx, value engine.Collection, n int, more bool) error {
 	if more && !c.registered {
-		tx.AddCursor(&c.local, &c.key, value, c.self)
+		c.local = c.self.register(tx, value)
 		c.registered = true
 	}
 	return tx.BeginRead(value, n)
@@ -125,15 +130,16 @@ func (p *Pacer) Next(limit int) int {
 // Record notes that a reply had count elements, with size bytes in total.
 func (p *Pacer) Record(count, size int) { *p = Pacer{count, size} }
 
-// Close ends the notifications of the cursor. It must be called once.
+// Close ends the notifications of the cursor. Further calls do nothing.
 func (c *cursor) Close() {
 	switch {
 	case !c.registered:
 	case c.target.Remote == nil:
-		c.target.Engine.RemoveCursor(&c.local)
+		c.self.unregister()
 	default:
 		remoteCursorsOf(c.key).Remove(c)
 	}
+	c.registered = false
 }
 
 // stepRemotely is like step for a remote store.

@@ -73,6 +73,14 @@ func (c *ListCursor) Next(take func(Span)) (more bool, err error) {
 	return more, err
 }
 
+func (c *ListCursor) register(tx *engine.Tx, value engine.Collection) *engine.LoopCursor {
+	local := new(engine.LoopCursor)
+	tx.AddCursor(local, &c.key, value, c)
+	return local
+}
+
+func (c *ListCursor) unregister() { c.target.Engine.RemoveCursor(c.local) }
+
 // nextRemote implements Next on a remote store.
 func (c *ListCursor) nextRemote(take func(Span), more *bool) error {
 	if c.readsSaved() {

@@ -6,7 +6,6 @@ import (
 	"container/heap"
 	"context"
 	"slices"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/zset"
@@ -20,7 +19,13 @@ type ZSetCursor struct {
 	cursor
 	last *Entry // the last member that has been read; nil before the first batch
 
-	moved map[string]struct{} // the members to omit; in this process, only those that still exist
+	// Only while the cursor is registered in this process.
+	versions *zsetVersions
+	epoch    uint64
+	resumeID uint64 // if not 0, the versions that equal last are unread from the one with this id on
+
+	// Only on a remote store, except for the direction in saved.
+	moved map[string]struct{} // the members to omit
 	saved entryHeap           // the members that were unread when they moved, with their old scores
 }
 
@@ -34,44 +39,134 @@ func NewZSetCursor(ctx context.Context, t *Target, key engine.Key, batch int, ba
 	return c
 }
 
-// Next passes the next batch to take, and reports whether more may follow. take must copy the data that it retains.
+// Next passes the next batch to take, and reports whether more may follow. The batch may be empty even then. take must
+// copy the data that it retains. Next must not be called after the last batch.
 func (c *ZSetCursor) Next(take func(Scores) error) (more bool, err error) {
+	if c.target.Remote != nil {
+		return c.nextRemote(take)
+	}
+
+	err = c.step(func(tx *engine.Tx, value engine.Collection) error {
+		if value == nil {
+			return take(Scores{})
+		}
+
+		// The versions need the stripe's lock, which beginRead may release.
+		z := value.(*zset.ZSet)
+		b := c.readSet(tx, z)
+		if c.registered && c.versions.len() > 0 {
+			b = c.mergeVersions(tx, b)
+		}
+		if err := c.beginRead(tx, z, len(b.entries), b.more); err != nil {
+			return err
+		}
+
+		more = b.more
+		if more {
+			c.last = new(cloneEntry(b.last))
+			c.resumeID = b.resumeID
+		}
+		return take(Scores{Entries: b.entries})
+	})
+	if !more {
+		c.Close() // so that writers save nothing for the loop while it yields its last batch
+	}
+	return more, err
+}
+
+func (c *ZSetCursor) register(tx *engine.Tx, value engine.Collection) *engine.LoopCursor {
+	c.versions, c.epoch = joinVersions(tx, c.key, value)
+	return &c.versions.cursor
+}
+
+func (c *ZSetCursor) unregister() {
+	c.target.Engine.ReleaseCursor(c.local, func() bool { return c.versions.leave(c.epoch) })
+	c.versions = nil
+	c.local = nil
+}
+
+// A zsetBatch is a batch in this process. If more may follow, it has the cursor's next position.
+type zsetBatch struct {
+	entries  []Entry
+	more     bool
+	last     Entry
+	resumeID uint64
+}
+
+// readSet returns the members that follow the position of c in z as it is now.
+func (c *ZSetCursor) readSet(tx *engine.Tx, z *zset.ZSet) zsetBatch {
+	a := c.rangeAfter(c.last, z.Len()+1)
+	from, unread := a.window(z)
+	if unread <= 0 {
+		return zsetBatch{}
+	}
+	n := min(unread, int(engine.BatchLen(int64(c.batch), z.Len(), z.Bytes())))
+	page := c.cut(entriesByRank(tx, z, from, n, !a.Rev))
+	return zsetBatch{entries: page, more: len(page) < unread, last: page[len(page)-1]}
+}
+
+// mergeVersions merges current, a result of readSet, with the saved versions, and keeps the entries of the cursor's
+// epoch. The entries that it skips count toward the limits of the batch, which bounds its work.
+func (c *ZSetCursor) mergeVersions(tx *engine.Tx, current zsetBatch) zsetBatch {
+	page := current.entries
+
+	// The extra version cannot be consumed, so the slice becomes empty only at the end of the versions.
+	saved := c.versions.after(c.last, c.resumeID, c.batch+1, c.saved.backward)
+	b := zsetBatch{entries: tx.MakeEntries(min(c.batch, len(page)+len(saved)))}
+	size := 0
+	for examined := 0; examined < c.batch && size < c.maxBytes(); examined++ {
+		// A version cannot be placed while the set's next member is unknown.
+		canTakeSaved := len(saved) > 0 && !current.more
+		if len(page) == 0 && !canTakeSaved {
+			break
+		}
+
+		// The set's entry precedes the versions that equal it, because the next readSet begins after b.last.
+		pageIsNext := len(page) > 0
+		if pageIsNext && len(saved) > 0 {
+			pageIsNext = c.saved.compare(page[0], saved[0].entry()) <= 0
+		}
+		var visible bool
+		if pageIsNext {
+			b.last = page[0]
+			visible = !c.versions.hides(b.last.Member, c.epoch)
+			page = page[1:]
+		} else {
+			b.last = saved[0].entry()
+			visible = saved[0].appliesTo(c.epoch)
+			saved = saved[1:]
+		}
+		size += len(b.last.Member)
+		if visible {
+			b.entries = append(b.entries, b.last)
+		}
+	}
+	b.more = current.more || len(page)+len(saved) > 0
+
+	// The batch may end among versions that equal b.last. If it has that entry, the next batch must skip them all: a
+	// write could add one for this epoch, which would repeat the member.
+	hasLast := len(b.entries) > 0 && c.saved.compare(b.entries[len(b.entries)-1], b.last) == 0
+	if !hasLast && len(saved) > 0 && c.saved.compare(saved[0].entry(), b.last) == 0 {
+		b.resumeID = saved[0].id
+	}
+	return b
+}
+
+// nextRemote implements Next on a remote store.
+func (c *ZSetCursor) nextRemote(take func(Scores) error) (more bool, err error) {
 	takePage := func(page []Entry, atEnd bool) error {
 		page, more = c.advance(page, atEnd)
 		return take(Scores{Entries: page})
 	}
-
-	if c.target.Remote != nil {
-		err = c.stepRemotely(func() error {
-			if c.detached {
-				return takePage(nil, true)
-			}
-			n := c.pacer.Next(c.batch)
-			return Do(c.ctx, c.target, ZRange, c.key, c.rangeAfter(c.last, n), func(s Scores) error {
-				c.pacer.Record(len(s.Entries), sizeOf(s.Entries))
-				return takePage(s.Entries, len(s.Entries) < n)
-			})
-		})
-		return more, err
-	}
-
-	err = c.step(func(tx *engine.Tx, value engine.Collection) error {
-		if value == nil || c.detached {
+	err = c.stepRemotely(func() error {
+		if c.detached {
 			return takePage(nil, true)
 		}
-		z := value.(*zset.ZSet)
-		a := c.rangeAfter(c.last, z.Len()+1)
-		from, unread := a.window(z)
-		var page []Entry
-		if unread > 0 {
-			n := min(unread, int(engine.BatchLen(int64(c.batch), z.Len(), z.Bytes())))
-			page = c.cut(entriesByRank(tx, z, from, n, !a.Rev))
-		}
-		atEnd := len(page) >= unread
-		if err := c.beginRead(tx, z, len(page), !atEnd); err != nil {
-			return err
-		}
-		return takePage(page, atEnd)
+		n := c.pacer.Next(c.batch)
+		return Do(c.ctx, c.target, ZRange, c.key, c.rangeAfter(c.last, n), func(s Scores) error {
+			c.pacer.Record(len(s.Entries), sizeOf(s.Entries))
+			return takePage(s.Entries, len(s.Entries) < n)
+		})
 	})
 	return more, err
 }
@@ -106,8 +201,8 @@ func (c *ZSetCursor) rangeAfter(last *Entry, n int) ZRangeArgs {
 	return a
 }
 
-// advance returns the next batch, moves c past it, and reports whether more may follow. page has the next members of the
-// set. atEnd is true if they are its last ones, and page may be empty only then.
+// advance returns the next batch of a remote cursor, moves c past it, and reports whether more may follow. page has the
+// next members of the set. atEnd is true if they are its last ones, and page may be empty only then.
 func (c *ZSetCursor) advance(page []Entry, atEnd bool) (batch []Entry, more bool) {
 	var last Entry
 	var rest []Entry
@@ -154,44 +249,18 @@ func (c *ZSetCursor) merge(page []Entry, atEnd bool) (batch []Entry, last Entry,
 
 func (c *ZSetCursor) isUnread(e Entry) bool { return c.last == nil || c.saved.compare(*c.last, e) < 0 }
 
-// noteMoved records that a member, which has not moved before, gets a new score. If it existed, it had oldScore.
-func (c *ZSetCursor) noteMoved(member string, oldScore float64, existed bool) {
+// noteMoved records that a member, which has not moved before, gets a new score. If it existed, it had oldScore. It
+// retains member.
+func (c *ZSetCursor) noteMoved(member []byte, oldScore float64, existed bool) {
 	if c.moved == nil {
 		c.moved = map[string]struct{}{}
 	}
-	c.moved[member] = struct{}{}
+	c.moved[string(member)] = struct{}{}
 
-	// The entry is only read, so it can share the string.
-	old := Entry{Member: nonNil(unsafe.Slice(unsafe.StringData(member), len(member))), Score: oldScore}
+	old := Entry{Member: nonNil(member), Score: oldScore}
 	if existed && c.isUnread(old) {
 		heap.Push(&c.saved, old)
 	}
-}
-
-// Adjust implements [engine.Adjuster].
-func (c *ZSetCursor) Adjust(change *engine.Edit) (undo func()) {
-	if c.detached {
-		return nil
-	}
-	member := change.Member
-	_, moved := c.moved[member]
-
-	// Members that come and go must not make a slow loop grow without limit.
-	if moved && change.Removed {
-		delete(c.moved, member)
-		return func() { c.moved[member] = struct{}{} }
-	}
-	if moved || change.Removed {
-		return nil
-	}
-
-	c.noteMoved(member, change.OldScore, change.Existed)
-	if change.Existed {
-		return nil
-	}
-
-	// A member that seems new may have been removed by the same transaction, so that a rollback restores it.
-	return func() { delete(c.moved, member) }
 }
 
 func (c *ZSetCursor) beforeRemote(ctx context.Context, w *remoteWrite) error {
@@ -216,7 +285,7 @@ func (c *ZSetCursor) noteRemote(ctx context.Context, members [][]byte) error {
 		err := Do(ctx, c.target, ZMScore, c.key, MembersArgs{Key: c.key, Members: chunk}, func(scores []reply.MaybeDouble) error {
 			for i, score := range scores[:min(len(scores), len(chunk))] {
 				if _, repeated := c.moved[string(chunk[i])]; !repeated {
-					c.noteMoved(string(chunk[i]), score.F, score.OK)
+					c.noteMoved(chunk[i], score.F, score.OK)
 				}
 			}
 			return nil

@@ -12,6 +12,8 @@ import (
 //
 // The value and the loop's position are guarded by the lock and the reservation of [LoopCursor.Key]. Neither depends on
 // the database, so only a rename has to move the cursor.
+//
+// Several loops over one value can share a cursor; see [Tx.FindAdjuster] and [Engine.ReleaseCursor].
 type LoopCursor struct {
 	value    Collection
 	adjuster Adjuster
@@ -30,8 +32,7 @@ type Edit struct {
 	// Splices are about to be applied to a list. They do not overlap, and their indexes refer to the list as it is.
 	Splices []Splice
 
-	// Member has been put in a sorted set, or is being Removed from it. If it Existed before a put, it had OldScore. All
-	// loops share the string.
+	// Member has been put in a sorted set, or is being Removed from it. If it Existed before a put, it had OldScore.
 	Member   string
 	OldScore float64
 	Existed  bool
@@ -56,42 +57,73 @@ func (tx *Tx) AddCursor(c *LoopCursor, k *Key, value Collection, a Adjuster) {
 	tx.eng.stripe(k.Hash).addCursor(c, k)
 }
 
+// FindAdjuster returns the adjuster of a cursor of value, the collection at k, or nil if it has none. The transaction must
+// have looked k up.
+func (tx *Tx) FindAdjuster(k Key, value Collection) Adjuster {
+	s := tx.eng.stripe(k.Hash)
+	if !s.hasCursors() {
+		return nil
+	}
+	if cursors := s.cursorsOf(k.B, value); len(cursors) > 0 {
+		return cursors[0].adjuster
+	}
+	return nil
+}
+
 func (s *stripe) addCursor(c *LoopCursor, k *Key) {
 	in := s.ensureInterest()
 	if in.cursors == nil {
-		in.cursors = map[string][]*LoopCursor{}
+		in.cursors = map[string]map[Collection][]*LoopCursor{}
 	}
-	name := string(k.B)
-	in.cursors[name] = append(in.cursors[name], c)
+	byValue := in.cursors[string(k.B)]
+	if byValue == nil {
+		byValue = map[Collection][]*LoopCursor{}
+		in.cursors[string(k.B)] = byValue
+	}
+	byValue[c.value] = append(byValue[c.value], c)
 	c.key.Store(k)
 }
 
 // RemoveCursor ends the notifications of c, which must have been added.
-func (e *Engine) RemoveCursor(c *LoopCursor) {
-	for {
-		k := c.Key()
-		s := e.stripe(k.Hash)
-		s.lock()
-		renamed := k != c.Key()
-		if !renamed {
-			s.removeCursors(k.B, func(other *LoopCursor) bool { return other == c })
-		}
+func (e *Engine) RemoveCursor(c *LoopCursor) { e.ReleaseCursor(c, func() bool { return true }) }
+
+// ReleaseCursor calls release with the stripe of c locked, and then removes c if release reports that it is unused. It
+// does not wait for a reservation of the key. release must not use the value or the engine.
+func (e *Engine) ReleaseCursor(c *LoopCursor, release func() (unused bool)) {
+	k := c.Key()
+	s := e.stripe(k.Hash)
+	s.lock()
+	for k != c.Key() { // the value has been renamed
 		s.unlock()
-		if !renamed {
-			return
-		}
+		k = c.Key()
+		s = e.stripe(k.Hash)
+		s.lock()
+	}
+	defer s.unlock()
+
+	if release() {
+		rest := slices.DeleteFunc(s.cursorsOf(k.B, c.value), func(other *LoopCursor) bool { return other == c })
+		s.retainCursors(k.B, c.value, rest)
 	}
 }
 
-// removeCursors removes the selected cursors of the named key. The stripe must have cursors.
-func (s *stripe) removeCursors(name []byte, selected func(*LoopCursor) bool) {
-	cursors := s.interest.cursors
-	if rest := slices.DeleteFunc(cursors[string(name)], selected); len(rest) > 0 {
-		cursors[string(name)] = rest
+// cursorsOf returns the cursors of value at the named key. The stripe must have cursors.
+func (s *stripe) cursorsOf(name []byte, value Collection) []*LoopCursor {
+	return s.interest.cursors[string(name)][value]
+}
+
+// retainCursors removes the cursors of value at the named key, except for rest. The stripe must have cursors.
+func (s *stripe) retainCursors(name []byte, value Collection, rest []*LoopCursor) {
+	byValue := s.interest.cursors[string(name)]
+	if len(rest) > 0 {
+		byValue[value] = rest
 		return
 	}
-	delete(cursors, string(name))
-	s.dropIdleInterest()
+	delete(byValue, value)
+	if len(byValue) == 0 {
+		delete(s.interest.cursors, string(name))
+		s.dropIdleInterest()
+	}
 }
 
 // hasCursors reports whether any key of the stripe has a cursor.
@@ -99,14 +131,13 @@ func (s *stripe) hasCursors() bool { return s.interest != nil && len(s.interest.
 
 // hasCursorOn reports whether a loop reads the value of e, the entry of k. The stripe must have cursors.
 func (s *stripe) hasCursorOn(k Key, e *Entry) bool {
-	return slices.ContainsFunc(s.interest.cursors[string(k.B)], func(c *LoopCursor) bool {
-		return c.value == e.Collection()
-	})
+	byValue := s.interest.cursors[string(k.B)]
+	return byValue != nil && len(byValue[e.Collection()]) > 0
 }
 
 // adjustCursors reports a change of e, the entry of k, to the cursors of its value. The stripe must have cursors.
 func (tx *Tx) adjustCursors(s *stripe, k Key, e *Entry, change Edit) {
-	cursors := s.interest.cursors[string(k.B)]
+	cursors := s.cursorsOf(k.B, e.Collection())
 	if len(cursors) == 0 {
 		return
 	}
@@ -115,9 +146,6 @@ func (tx *Tx) adjustCursors(s *stripe, k Key, e *Entry, change Edit) {
 	edit := new(Edit)
 	*edit = change
 	for _, c := range cursors {
-		if c.value != e.Collection() {
-			continue
-		}
 		if undo := c.adjuster.Adjust(edit); undo != nil && tx.keepUndo {
 			tx.onUndo(undo)
 		}
@@ -150,10 +178,8 @@ func (e *Engine) moveCursors(value Collection, from, to *Key) {
 	if !s.hasCursors() { // the loops have ended before a rollback
 		return
 	}
-	for _, c := range s.interest.cursors[string(from.B)] {
-		if c.value == value {
-			e.stripe(to.Hash).addCursor(c, to)
-		}
+	for _, c := range s.cursorsOf(from.B, value) {
+		e.stripe(to.Hash).addCursor(c, to)
 	}
-	s.removeCursors(from.B, func(c *LoopCursor) bool { return c.value == value })
+	s.retainCursors(from.B, value, nil)
 }

@@ -10,7 +10,7 @@ type interest struct {
 	tracked  map[string]*trackers // tracked keys, by name without the database
 	prefixes *tracking            // nil unless a tracker has broadcast prefixes
 
-	cursors map[string][]*LoopCursor // by name without the database
+	cursors map[string]map[Collection][]*LoopCursor // by name without the database, and then by value
 }
 
 // keyID is a comparable form of Key, for use in maps.

@@ -29,6 +29,16 @@ func (c cost) isWithin(base cost, factor int, in *scenario) bool {
 	return c.bytes <= scale*base.bytes+extraBytes+in.extraBytes && c.blocks <= scale*base.blocks+extraBlocks
 }
 
+// isCloseTo reports whether c is at most slightly above base, the cost of the same call on the same data. The tolerance
+// is below the cost of an allocation or a few steps for each of manyLoops.
+func (c cost) isCloseTo(base cost) bool {
+	const (
+		extraBytes  = 2 << 10
+		extraBlocks = 200
+	)
+	return c.bytes <= base.bytes+base.bytes/4+extraBytes && c.blocks <= base.blocks+base.blocks/4+extraBlocks
+}
+
 // costOf returns the cost of f.
 func (c *checker) costOf(f func()) cost {
 	if !c.countBlocks {

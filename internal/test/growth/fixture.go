@@ -32,6 +32,9 @@ const (
 	largeSize = 12 * smallSize
 )
 
+// manyLoops replaces scenario.loops to check that the cost of a call does not depend on it.
+const manyLoops = 24
+
 var (
 	plain         = &scenario{name: "alone", small: smallSize, large: largeSize}
 	inTransaction = &scenario{name: "in a transaction", small: smallSize, large: largeSize, inTx: true}
@@ -68,6 +71,7 @@ type dataset struct {
 	name        string
 	fill        func(f *fixture, key string) // may be nil
 	loops       func(f *fixture, key string) // opens a loop in each direction; may be nil
+	loopsShare  bool                         // the loops share what a write saves, so their number does not affect its cost
 	hasElements bool                         // they come from fixture.element
 	expires     bool                         // fill honors scenario.live
 	withKeys    bool                         // the store also has as many other keys as the value has elements
@@ -216,7 +220,7 @@ var (
 				must(types.NewZSet[string](f.store, key).Add(ctx, f.element(i), float64(i)))
 			}
 		},
-		loops: zsetLoops,
+		loops: zsetLoops, loopsShare: true,
 	}
 
 	geo = &dataset{
@@ -226,7 +230,7 @@ var (
 				must(types.NewGeo[string](f.store, key).Add(ctx, types.Location[string]{Member: f.element(i), At: point(i)}))
 			}
 		},
-		loops: zsetLoops,
+		loops: zsetLoops, loopsShare: true,
 	}
 
 	hash = &dataset{

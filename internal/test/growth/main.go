@@ -12,7 +12,7 @@
 //   - A call whose complexity is constant or logarithmic, or depends only on its request, costs about the same at both
 //     sizes. Any other call costs at most about linearly more.
 //   - The first element of a loop costs about the same at both sizes, because its batch is bounded.
-//   - Open loops add little to the cost of a call.
+//   - Open loops add little to the cost of a call. On a sorted set, many loops add no more than a few do.
 //
 // TestGrowth builds and runs the program. With -short, it checks only allocations, which needs no build, and only in
 // two scenarios. To print the costs of some calls, run this command in the repository's root:
@@ -138,6 +138,24 @@ func (c *checker) compare(call *call, in *scenario, n int) (err error) {
 
 	if in.loops > 0 && !large.total.isWithin(alone.total, 1, in) {
 		return fmt.Errorf("it costs %v, but only %v without the loops", large.total, alone.total)
+	}
+	if in.loops > 0 && call.subject.data.loopsShare {
+		return c.compareLoops(call, in, n, large.total)
+	}
+	return nil
+}
+
+// compareLoops returns an error if call costs more beside many loops than few, its cost beside those of the scenario.
+func (c *checker) compareLoops(call *call, in *scenario, n int, few cost) error {
+	crowded := *in
+	crowded.loops = manyLoops
+	many, err := c.measure(call, &crowded, n)
+	if err != nil {
+		return err
+	}
+	if !many.total.isCloseTo(few) {
+		return fmt.Errorf("it costs %v beside %d loops in each direction, but only %v beside %d",
+			many.total, crowded.loops, few, in.loops)
 	}
 	return nil
 }
