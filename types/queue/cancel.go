@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/hex"
 	"strconv"
+
+	"github.com/residedb/reside/internal/bridge"
 )
 
 // Cancel deletes the waiting or running job with the given [Job.ID] or [JobOptions.UniqueID], and reports whether
@@ -29,8 +31,7 @@ func (q *queue) cancel(ctx context.Context, id string) (found bool, err error) {
 }
 
 // CancelAll cancels the waiting and running jobs for which match returns true, as [Queue.Cancel] does, and returns
-// their number. If match is nil, it cancels all jobs. It is O(n), and takes two round trips for every 1,000 jobs,
-// and ten more for the first 1,000.
+// their number. If match is nil, it cancels all jobs. It is O(n), and takes two round trips for every 1,000 jobs.
 //
 // match may be called more than once for a job. A job that cannot be decoded is skipped, and the error then matches
 // types.ErrDecode. CancelAll is not atomic: workers continue to start jobs, and it can miss a job that is added
@@ -47,12 +48,17 @@ func (q *Queue[T]) CancelAll(ctx context.Context, match func(Entry[T]) bool) (n 
 
 func (q *queue) cancelAll(ctx context.Context, match func(*item) (bool, error)) (n int, err error) {
 	// A job leaves the ready list for good, but then moves between the leases and the scheduled jobs. The second
-	// listing finds a job that has moved between two pages of the first. The first pages are small, so that calls with
-	// a short deadline make progress.
+	// listing finds a job that has moved between two pages of the first.
 	listings := []listing{
-		{size: firstPageSize, sources: []string{"ready", "unleased", "leased", "scheduled"}},
+		{size: maxPageSize, sources: []string{"ready", "unleased", "leased", "scheduled"}},
 		{size: maxPageSize, sources: []string{"leased", "scheduled"}},
 	}
+
+	// In the process, the context's end rolls a page back. Small pages let calls with a short deadline make progress.
+	if bridge.Target(q.store).Remote == nil {
+		listings[0].size = firstPageSize
+	}
+
 	var skipped error
 	for _, l := range listings {
 		for len(l.sources) > 0 {

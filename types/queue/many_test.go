@@ -184,3 +184,22 @@ func TestRequeueAll(t *testing.T) {
 		require.Equal(t, 600, n)
 	})
 }
+
+func TestCancelAllMakesProgressBeforeItsContextEnds(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		const jobs = 200
+		addRange(t, q, jobs, JobOptions{})
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		n, err := q.CancelAll(ctx, func(e Entry[int]) bool {
+			if e.Value == 50 {
+				cancel()
+			}
+			return true
+		})
+		require.ErrorIs(t, err, context.Canceled)
+		require.Positive(t, n)
+		require.Len(t, entries(t, q, Ready), jobs-n)
+	})
+}
