@@ -120,7 +120,7 @@ func TestLoopsDoNotCopyForSmallWrites(t *testing.T) {
 				break
 			}
 		}
-	}), int64(2*n))
+	}), testenv.Race[int64](5*n, 2*n)) // the race detector makes pools drop their buffers
 }
 
 // A cursor that outlived its loop would save the elements that are removed.
