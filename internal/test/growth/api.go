@@ -132,7 +132,8 @@ type call struct {
 // isLinear reports whether the cost of c may be proportional to the size of its data.
 func (c *call) isLinear() bool {
 	isSmallRequest := c.complexity == "O(n)" && c.countsRequest()
-	return c.loop || !(isSmallRequest || sublinear.MatchString(c.complexity))
+	isSublinear := isSmallRequest || sublinear.MatchString(c.complexity)
+	return c.loop || !isSublinear
 }
 
 // runsIn reports whether c is checked in a scenario.

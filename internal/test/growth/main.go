@@ -197,7 +197,7 @@ func (c *checker) measureOn(call *call, f *fixture) (r result, err error) {
 	var out []reflect.Value
 	r.total = c.costOf(func() { out = fn.Call(args) })
 	if len(out) > 0 {
-		err, _ = out[len(out)-1].Interface().(error)
+		err, _ = reflect.TypeAssert[error](out[len(out)-1])
 	}
 	if len(out) == 1 && out[0].Kind() == reflect.Func && out[0].Type().CanSeq2() {
 		r.first = c.costOf(func() { err = pull(out[0], 1) })
@@ -214,7 +214,7 @@ func (c *checker) measureOn(call *call, f *fixture) (r result, err error) {
 // pull reads up to n elements from the iterator seq, and returns the first error among them.
 func pull(seq reflect.Value, n int) error {
 	for _, second := range seq.Seq2() {
-		if err, failed := second.Interface().(error); failed {
+		if err, failed := reflect.TypeAssert[error](second); failed {
 			return err
 		}
 		n--

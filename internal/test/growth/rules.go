@@ -58,7 +58,7 @@ func filledCache(f *fixture, _ string) *types.Cache[string, int] {
 	c := must(types.NewCache(f.store, types.CacheOptions[string, int]{
 		Load: func(context.Context, string) (int, bool, error) { return 0, true, nil },
 	}))
-	f.cleanups = append(f.cleanups, func() { c.Close() })
+	f.cleanups = append(f.cleanups, func() { _ = c.Close() })
 	for i := range f.n {
 		check(c.Set(ctx, f.element(i), i, 0))
 	}

@@ -132,7 +132,7 @@ func TestLoopsOverLongElements(t *testing.T) {
 	for name, open := range longLoops {
 		t.Run(name, func(t *testing.T) {
 			s := store.New(store.Options{})
-			defer s.Close()
+			defer func() { require.NoError(t, s.Close()) }()
 			checkLongLoop(t, open(s), 100, 1<<20, 16<<20)
 		})
 	}
@@ -144,7 +144,7 @@ func TestRemoteLoopsOverLongElements(t *testing.T) {
 	for _, name := range []string{"list", "sorted set", "hash", "stream"} {
 		t.Run(name, func(t *testing.T) {
 			s := remote.New(remote.Options{Addresses: []string{redistest.New(t, redistest.Options{}).Addr()}})
-			defer s.Close()
+			defer func() { require.NoError(t, s.Close()) }()
 			checkLongLoop(t, longLoops[name](s), 200, 64<<10, 12<<20)
 		})
 	}
