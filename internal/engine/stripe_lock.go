@@ -2,6 +2,8 @@ package engine
 
 import (
 	"runtime"
+	"sync"
+	"sync/atomic"
 
 	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/engine/bravo"
@@ -20,12 +22,9 @@ func (s *stripe) lock() {
 // leaseSpins is the number of times that spinLock tries the lock, which takes a few microseconds.
 const leaseSpins = 2000
 
-// lockSpinning is like lock for a lease. sync.Mutex does not spin while other goroutines are runnable. A lease that
-// parked behind them would keep its keys meanwhile, and make the next transactions wait in turn.
-func (s *stripe) lockSpinning() { s.spinLock(true) }
-
-// spinLock spins for the stripe's lock, and then parks if park is set. It reports whether it has locked the stripe.
-func (s *stripe) spinLock(park bool) bool {
+// spinLock spins for the stripe's lock, and reports whether it has locked it. It is for leases. sync.Mutex does not spin
+// while other goroutines are runnable, and a lease that parked behind them would keep its keys meanwhile.
+func (s *stripe) spinLock() bool {
 	for range leaseSpins {
 		if s.gate.TryLockRaw() {
 			// The mutex alone does not exclude shared readers.
@@ -35,10 +34,7 @@ func (s *stripe) spinLock(park bool) bool {
 			return true
 		}
 	}
-	if park {
-		s.lock()
-	}
-	return park
+	return false
 }
 
 // tryLock tries to lock the stripe exclusively, and reports whether it succeeded. The caller may hold other
@@ -88,7 +84,7 @@ func unlockStripes(set []*stripe) {
 // spinLockStripes locks all stripes in set and returns nil, or locks none and returns one that has stayed locked.
 func spinLockStripes(set []*stripe) (busy *stripe) {
 	for i, s := range set {
-		if !s.spinLock(false) {
+		if !s.spinLock() {
 			unlockStripes(set[:i])
 			return s
 		}
@@ -106,17 +102,56 @@ func lockYielding(set []*stripe) {
 		if busy == nil {
 			return
 		}
+		if busy.parkingTurn().callers.Load() > 0 { // yielding would only add work to a backlog
+			break
+		}
 		runtime.Gosched()
 	}
 	lockInTurn(set, busy)
 }
 
-// lockInTurn is like lockStripes for a lease that has found the stripe busy locked, and for which no caller is known to
-// wait. Of all such leases, only one at a time parks on the stripes. If thousands did, each command of the lease that
-// holds their key would have to queue behind them, and they would keep their other stripes locked meanwhile.
+// lockInTurn is like lockStripes for a lease that has found the stripe busy locked, and has no key there. Of all such
+// leases, only one at a time parks on the stripes. If thousands did, each command of the lease that holds the key which
+// they need would have to queue behind them, and they would keep their other stripes locked meanwhile.
 func lockInTurn(set []*stripe, busy *stripe) {
-	turn := &busy.eng.parkingTurns[busy.index]
-	turn.Lock()
-	defer turn.Unlock()
+	turn := busy.parkingTurn()
+	turn.take()
+	defer turn.pass()
 	lockStripes(set)
+}
+
+// A parkingTurn is a mutex for lockInTurn. A sync.Mutex would not do: if its waiters starve, Unlock yields the
+// processor, and the caller would wait for its next time slice with the stripes locked.
+type parkingTurn struct {
+	mu      sync.Mutex
+	passed  sync.Cond
+	taken   bool
+	callers atomic.Int32 // those that have the turn or wait for it
+}
+
+func (s *stripe) parkingTurn() *parkingTurn {
+	e := s.eng
+	e.parkingOnce.Do(func() { e.parkingTurns = make([]parkingTurn, len(e.all)) })
+	return &e.parkingTurns[s.index]
+}
+
+func (t *parkingTurn) take() {
+	t.callers.Add(1)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.passed.L == nil {
+		t.passed.L = &t.mu
+	}
+	for t.taken {
+		t.passed.Wait()
+	}
+	t.taken = true
+}
+
+func (t *parkingTurn) pass() {
+	t.mu.Lock()
+	t.taken = false
+	t.mu.Unlock()
+	t.passed.Signal()
+	t.callers.Add(-1)
 }
