@@ -100,7 +100,7 @@ func layers() []row {
 		{"internal/command/arg", []string{"internal/engine"}},
 		{"internal/command/reply", []string{"internal/wire"}},
 		{"internal/sharding", []string{"internal/cluster", "internal/engine"}},
-		{"internal/command", []string{"internal/engine/protected", "internal/base/registry", "internal/persist/...", "internal/backup", "internal/cluster", "internal/sharding", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/runner", "internal/engine/event", "internal/ds/...", "internal/wire", "internal/ds/geohash", "internal/base/glob", "internal/base/libm", "internal/base/xxh3", "internal/pubsub", "persist/..."}},
+		{"internal/command", []string{btree, "internal/engine/protected", "internal/base/registry", "internal/persist/...", "internal/backup", "internal/cluster", "internal/sharding", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/runner", "internal/engine/event", "internal/ds/...", "internal/wire", "internal/ds/geohash", "internal/base/glob", "internal/base/libm", "internal/base/xxh3", "internal/pubsub", "persist/..."}},
 		{"internal/command/replay", []string{"internal/persist/...", "internal/ds/...", "internal/command", "internal/command/arg", "internal/engine", "internal/engine/runner", "internal/lua/shebang", "internal/cluster", "internal/wire", "persist/..."}},
 		{"internal/command/replay/omit", []string{"internal/persist/...", "internal/command", "internal/command/replay", "internal/engine", "persist/..."}},
 		{"internal/command/replay/eval", []string{"internal/command", "internal/command/arg",
