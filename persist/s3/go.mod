@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/minio/minio-go/v7 v7.4.1
-	github.com/residedb/reside v0.0.0-20270108131549-a3d155c386f2
+	github.com/residedb/reside v0.0.0-20270108191517-eff565770c47
 	github.com/stretchr/testify v1.12.1
 	gopkg.in/ini.v1 v1.68.0
 )
