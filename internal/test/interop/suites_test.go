@@ -38,6 +38,9 @@ func TestSuitesOfLibraries(t *testing.T) {
 			source = strings.Replace(source, suite.address, suite.start(t), 1)
 			if strings.HasSuffix(suite.module, "/redislock") { // its shortest TTL is 5 ms, and also limits the request
 				source = strings.ReplaceAll(source, "time.Millisecond", "time.Second/5")
+
+				// One deadline coincides with the fourth retry, and that test fails if the retry comes first.
+				source = strings.ReplaceAll(source, "WithTimeout(t.Context(), 20*", "WithTimeout(t.Context(), 22*")
 			}
 			runSuite(t, map[string]string{"suite_test.go": source})
 		})
