@@ -61,10 +61,10 @@ type conn struct {
 	mute          replyMode
 	quit          bool
 	redirectable  bool  // CLIENT CAPA redirect
-	lastPublished int64 // sequence number of the client's last unsent published message, or 0
-
 	unchanged     bool  // the command whose reply overflowed has changed nothing
 	dispatching   bool  // a command is running
+	lastPublished int64 // sequence number of the client's last unsent published message, or 0
+
 	memoryAtBegin int64 // the store's memory use when the running script or EXEC began
 	aborting      error // why the running script or EXEC has to be rolled back, or nil
 	state         clientState
@@ -387,23 +387,22 @@ type profile struct {
 	libName string
 	libVer  string
 	user    *acl.User
-	authed  bool // authenticated, or connected when no password was needed
 	db      int
 	proto   int
 	queued  int // number of commands queued by MULTI, or -1 outside MULTI
-	aborted bool
 
 	queuedBytes  int64
+	replica      *repl.Replica // nil until SYNC or PSYNC
+	authed       bool          // authenticated, or connected when no password was needed
+	aborted      bool
 	readsReplica bool // READONLY
-
-	replica   *repl.Replica // nil until SYNC or PSYNC
-	isMonitor bool
-	watching  bool
-	noEvict   bool
-	noTouch   bool
-	tracking  tracking
-	counts    [pubsub.Kinds]int // subscriptions
-	broken    atomic.Bool       // the REDIRECT target has disconnected
+	isMonitor    bool
+	watching     bool
+	noEvict      bool
+	noTouch      bool
+	tracking     tracking
+	counts       [pubsub.Kinds]int // subscriptions
+	broken       atomic.Bool       // the REDIRECT target has disconnected
 
 	seen   atomic.Int64 // unix ms of the last batch of commands
 	cmd    atomic.Int32 // ID of the last command, plus 1

@@ -21,8 +21,8 @@ type Writer struct {
 	// A writer with a limit borrows the memory for long replies from package bufpool, until Release.
 	Limit func() int
 
-	overflowed bool
 	loan       *loan // nil until the first long reply
+	overflowed bool
 
 	// See BeginReply.
 	isRepeatable bool
