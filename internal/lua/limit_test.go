@@ -199,11 +199,12 @@ func TestCompileLargeSource(t *testing.T) {
 	testenv.SkipShort(t, "compiles a million tokens")
 	var err error
 	source := []byte("return {" + strings.Repeat("1,", 10<<20) + "}")
-	require.Less(t, allocated(func() { _, err = lua.Compile(source) }), uint64(200<<20))
+	require.Less(t, allocated(func() { _, err = lua.Compile(source) }), uint64(2*len(source)))
 	require.ErrorContains(t, err, "user_script:1: chunk has more than 1000000 tokens")
 
+	// The source is copied, and its string is unescaped once to count the tokens and once to compile it.
 	source = []byte("return '" + strings.Repeat("x", 8<<20) + "\\n'")
-	require.Less(t, allocated(func() { _, err = lua.Compile(source) }), uint64(3*len(source)))
+	require.Less(t, allocated(func() { _, err = lua.Compile(source) }), uint64(4*len(source)))
 	require.NoError(t, err)
 }
 
