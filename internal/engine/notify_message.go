@@ -1,9 +1,8 @@
 package engine
 
 import (
-	"slices"
-
 	"context"
+	"slices"
 	"strconv"
 
 	"github.com/residedb/reside/internal/engine/event"

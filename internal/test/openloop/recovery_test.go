@@ -35,7 +35,7 @@ const (
 // TestRecoversFromPauses pauses a transaction on the hot key, the disk and the whole process, under a constant load.
 func TestRecoversFromPauses(t *testing.T) {
 	if *rate == 0 {
-		t.Skip("needs -rate")
+		t.Skip("measures wall time, so it needs an idle machine and the flag -rate; .ci/run -full soak runs it")
 	}
 	for name, policy := range map[string]store.Sync{"SyncEverySecond": store.SyncEverySecond, "SyncAlways": store.SyncAlways} {
 		t.Run(name, func(t *testing.T) { testRecovery(t, policy) })
