@@ -7,9 +7,9 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/residedb/reside/internal/backup"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/persist/backup"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/persist"
 )
 

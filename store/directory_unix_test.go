@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/test/oracle"
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store"
 )
 

@@ -3,7 +3,7 @@ package store
 import (
 	"time"
 
-	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/persist"
 )

@@ -6,9 +6,9 @@ import (
 	"io"
 	"sync"
 
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/persist/durable"
 )
 
 // Persistence errors.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/residedb/reside/internal/command/replay"
 	"github.com/residedb/reside/internal/command/replay/omit"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/persist/aof"
 	"github.com/residedb/reside/persist/rdb"

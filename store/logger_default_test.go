@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/snapdir"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/test/oracle"
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/snapdir"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/repl/changefeed"
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
 

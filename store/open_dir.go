@@ -6,8 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/residedb/reside/internal/vfs"
-	"github.com/residedb/reside/internal/vfs/dirview"
+	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/dirview"
 )
 
 // resolveDir returns the absolute path of dir, or the reason why dir cannot be the directory of a store.

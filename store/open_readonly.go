@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/filetype"
 	"github.com/residedb/reside/internal/persist/snapdir"
+	"github.com/residedb/reside/internal/persist/vfs/dirview"
 	"github.com/residedb/reside/internal/persist/wal"
-	"github.com/residedb/reside/internal/vfs/dirview"
 )
 
 // OpenReadOnly returns a point-in-time copy, in memory, of the persistent store in dir. It takes no lock and creates or

@@ -12,7 +12,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/persist/filetype"
-	"github.com/residedb/reside/internal/vfs/dirview"
+	"github.com/residedb/reside/internal/persist/vfs/dirview"
 )
 
 // This file keeps a new store from starting empty beside the data files of a Redis server.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/ctxcall"
-	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/persist"

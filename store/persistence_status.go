@@ -3,8 +3,8 @@ package store
 import (
 	"time"
 
-	"github.com/residedb/reside/internal/backup"
-	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/backup"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/persist"
 )
 

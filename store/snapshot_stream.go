@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"github.com/residedb/reside/internal/base/ctxcall"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
 )

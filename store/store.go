@@ -7,8 +7,8 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/repl/changefeed"
 	"github.com/residedb/reside/replicate"

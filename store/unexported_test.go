@@ -5,7 +5,7 @@ import (
 	_ "unsafe" // for go:linkname
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/store"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/residedb/reside/internal/persist/snapdir"
-	"github.com/residedb/reside/internal/vfs/dirview"
+	"github.com/residedb/reside/internal/persist/vfs/dirview"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"

@@ -17,9 +17,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/store/script"

@@ -6,8 +6,8 @@ package bridge
 
 import (
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/sharding"
 )

@@ -3,9 +3,9 @@ package command
 import (
 	"errors"
 
-	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/backup"
 )
 
 // Errors of ops, with Redis's texts.

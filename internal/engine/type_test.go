@@ -11,12 +11,12 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/snapdir"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/persist/wal"
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/internal/wire"
 )
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable"
 )
 
 // A Link is a replica's handle for applying its primary's snapshot and commands to the store. A store has at most

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/redisver"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/repl/changefeed"
 	"github.com/residedb/reside/internal/repl/propagate"
 )

@@ -6,9 +6,9 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable"
 )
 
 // persistState tracks which replication state has yet to be persisted.

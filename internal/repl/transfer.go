@@ -9,9 +9,9 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/base/redisver"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/internal/repl/propagate"
 	"github.com/residedb/reside/persist"

@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/base/splitargs"
 	"github.com/residedb/reside/internal/base/textfile"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 )
 
 // ACL configures the users of a server and the names of its commands. The fields are documented at the ACL type of

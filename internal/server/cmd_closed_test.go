@@ -15,8 +15,8 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/persist"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/durable"
 )
 
 // Persistence and shutdown errors, with Redis's texts where it has them.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist"
 )

@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/internal/base/redisconf"
 	"github.com/residedb/reside/internal/base/textfile"
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/durable"
 )
 
 // This file detects the conflicts between an embedding program's options and its configuration and ACL files.

@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 )
 
 // configRewrite implements CONFIG REWRITE.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/residedb/reside/internal/backup"
-	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/backup"
+	"github.com/residedb/reside/internal/persist/durable"
 )
 
 // persistenceConfig holds the configuration of snapshots and the log.

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/persist/backup"
 	"github.com/residedb/reside/internal/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable"
 )
 
 // A keyWaitTest is a server with a list "k" of one element, a client that will wait for it, and an administrator.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 

@@ -3,7 +3,7 @@ package server
 import (
 	"time"
 
-	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/durable"
 )
 
 // infoPersistence writes the Persistence section of INFO. The rdb fields describe snapshots and the aof fields

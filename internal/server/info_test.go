@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/test/oracle"
 )
 

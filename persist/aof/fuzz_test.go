@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/test/aoftest"
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/aof"
 	"github.com/residedb/reside/persist/rdb"

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/residedb/reside/internal/base/splitargs"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/persist"
 )
 

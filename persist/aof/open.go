@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/persist"
 )
 

@@ -17,9 +17,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/backup"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/internal/objectname"
 )

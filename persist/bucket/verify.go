@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/residedb/reside/internal/backup"
+	"github.com/residedb/reside/internal/persist/backup"
 	"github.com/residedb/reside/persist"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/internal/persist/snapio"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/persist"
 )
 

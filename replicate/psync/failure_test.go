@@ -18,11 +18,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/snapdir"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/repl/propagate"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/replicate/psync"

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/persist/filetype"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/store/cluster/internal/disk"
 	"github.com/residedb/reside/store/cluster/internal/rpc"
 )

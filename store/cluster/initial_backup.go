@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/ctxcall"
-	"github.com/residedb/reside/internal/durable/decompress"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable/decompress"
 	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store/cluster/internal/backup"
 )

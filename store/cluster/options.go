@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/cluster/internal/node"
 	"github.com/residedb/reside/store/cluster/internal/protocol"

@@ -13,8 +13,8 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/sharding"
 )
 

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/records"
+	"github.com/residedb/reside/internal/persist/backup"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/store"

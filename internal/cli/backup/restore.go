@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/file"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store"
 )

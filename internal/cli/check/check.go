@@ -12,7 +12,7 @@ import (
 
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 )
 
 // Result is the outcome of Check or Fix.

@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/file"
-	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/cli/console"
-	"github.com/residedb/reside/internal/vfs/dirview"
+	"github.com/residedb/reside/internal/persist/vfs/dirview"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/bucket"
 )

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 )

@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"github.com/residedb/reside/internal/cli/console"
-	"github.com/residedb/reside/internal/vfs"
-	"github.com/residedb/reside/internal/vfs/dirview"
+	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/dirview"
 )
 
 // Glob patterns for the files of a store. The names sort by age.

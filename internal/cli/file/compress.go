@@ -10,8 +10,8 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/residedb/reside/internal/durable/decompress"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/durable/decompress"
+	"github.com/residedb/reside/internal/persist/vfs"
 )
 
 // compressors maps the extension of a compressed file to the constructor of its writer.

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/residedb/reside/internal/backup"
 	"github.com/residedb/reside/internal/cli/datadir"
+	"github.com/residedb/reside/internal/persist/backup"
 	"github.com/residedb/reside/persist"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/backup"
+	"github.com/residedb/reside/internal/persist/backup"
 	"github.com/residedb/reside/persist"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/dump"
 	"github.com/residedb/reside/internal/cli/file"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/filetype"
 	"github.com/residedb/reside/store"
 )

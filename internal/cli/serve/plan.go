@@ -19,8 +19,8 @@ import (
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/server"
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )

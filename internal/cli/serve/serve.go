@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/internal/server/respaccess"
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )

@@ -14,7 +14,7 @@ import (
 
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/persist/snapdir"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
 )

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/persist/snapio"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
 )

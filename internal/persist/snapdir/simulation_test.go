@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/test/testenv"
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
 

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 )
 
 // file is a segment opened for reading.

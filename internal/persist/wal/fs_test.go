@@ -4,7 +4,7 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 )
 
 // asFS returns d as a read-only fs.FS for use with Verify, Dump and ReplayRange. Its files report only their name and

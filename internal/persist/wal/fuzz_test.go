@@ -9,8 +9,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/test/testenv"
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
 

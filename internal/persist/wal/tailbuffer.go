@@ -6,7 +6,7 @@ import (
 	"io"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/persist"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/base/ctxcall"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/replicate"
 )

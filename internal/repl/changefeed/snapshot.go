@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/replicate"
 )

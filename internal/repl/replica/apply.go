@@ -8,9 +8,9 @@ import (
 	"github.com/residedb/reside/internal/command/replay"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/repl/propagate"
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist/aof"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/command/replay/omit"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/persist/rdb"

@@ -9,7 +9,7 @@ import (
 // runnerExceptions returns the path prefixes that may begin transactions directly: the engine, the runner, and code
 // that replaces or replicates a whole store.
 func runnerExceptions() []string {
-	return []string{"internal/engine", "internal/engine/runner", "internal/repl/changefeed", "internal/durable",
+	return []string{"internal/engine", "internal/engine/runner", "internal/repl/changefeed", "internal/persist/durable",
 		"internal/repl/replinfo.go", // its last record is written after the engine is closed
 		"store/import_aof.go",       // uses a private engine
 		"store/redistest/dump.go",   // must read a fake in any state

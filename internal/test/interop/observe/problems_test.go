@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/store/cluster"
 	"github.com/residedb/reside/store/cluster/clustertest"
 	"github.com/residedb/reside/store/debug"

@@ -8,8 +8,8 @@ import (
 	"io/fs"
 	"sync/atomic"
 
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/persist/wal"
-	"github.com/residedb/reside/internal/vfs"
 )
 
 // A Dir is an open node directory. Write and SetIdentity must be called by one goroutine at a time, and Close after

@@ -6,7 +6,7 @@ import (
 	"io"
 	"io/fs"
 
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 )
 
 const (

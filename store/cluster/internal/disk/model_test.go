@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/test/testenv"
-	"github.com/residedb/reside/internal/vfs"
 )
 
 // model is the expected state of all shards.

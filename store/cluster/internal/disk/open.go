@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/persist/snapdir"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/persist"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/persist/wal"
-	"github.com/residedb/reside/internal/vfs"
 )
 
 // history is the history ID of every node's log.

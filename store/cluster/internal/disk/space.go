@@ -3,7 +3,7 @@ package disk
 import (
 	"math"
 
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/persist/vfs"
 )
 
 // MaxFragments is the number of fragments above which the log should be compacted, however small it is.

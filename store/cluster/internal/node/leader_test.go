@@ -13,10 +13,10 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/internal/test/history"
 	"github.com/residedb/reside/internal/test/testenv"
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types"

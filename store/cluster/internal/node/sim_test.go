@@ -19,8 +19,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/test/history"
-	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store/cluster/internal/disk"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 	"github.com/residedb/reside/store/cluster/internal/transport"

@@ -9,8 +9,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store/cluster/internal/disk"
