@@ -5,9 +5,9 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/sharding"
 )
 
@@ -110,7 +110,7 @@ func (c *Copies) engineOf(keys []engine.Key) *engine.Engine {
 		return nil
 	}
 	for _, k := range keys[1:] {
-		if cluster.KeySlot(k.B) != cluster.KeySlot(keys[0].B) {
+		if hashslot.KeySlot(k.B) != hashslot.KeySlot(keys[0].B) {
 			return nil
 		}
 	}

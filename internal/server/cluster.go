@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 // Cluster describes a static cluster topology and identifies this server in it. The exported fields are documented at
@@ -31,11 +31,11 @@ type ClusterNode struct {
 }
 
 // A SlotRange is an inclusive range of hash slots.
-type SlotRange = cluster.Range
+type SlotRange = hashslot.Range
 
 // layout validates c.Nodes and returns their slot map.
-func (c *Cluster) layout() (*cluster.Map, error) {
-	nodes := make([]cluster.Node, len(c.Nodes))
+func (c *Cluster) layout() (*hashslot.Map, error) {
+	nodes := make([]hashslot.Node, len(c.Nodes))
 	for i, n := range c.Nodes {
 		host, port := hostAndPort(n.Addr)
 		primary := slices.IndexFunc(c.Nodes, func(p ClusterNode) bool { return p.ID == n.ReplicaOf && p.ReplicaOf == "" })
@@ -46,28 +46,28 @@ func (c *Cluster) layout() (*cluster.Map, error) {
 			return nil, fmt.Errorf("node %s: invalid address %q: want host:port", n.ID, n.Addr)
 		case slices.ContainsFunc(c.Nodes[:i], func(o ClusterNode) bool { return o.ID == n.ID || o.Addr == n.Addr }):
 			return nil, fmt.Errorf("node %s: duplicate ID or address: each node must have its own", n.ID)
-		case n.ReplicaOf != "" && primary == cluster.None:
+		case n.ReplicaOf != "" && primary == hashslot.None:
 			return nil, fmt.Errorf("node %s: ReplicaOf %q is not the ID of a primary", n.ID, n.ReplicaOf)
 		case n.ReplicaOf != "" && len(n.Slots) > 0:
 			return nil, fmt.Errorf("node %s: a replica cannot own slots", n.ID)
 		}
-		nodes[i] = cluster.Node{ID: n.ID, Host: host, Port: int(port), Primary: primary}
+		nodes[i] = hashslot.Node{ID: n.ID, Host: host, Port: int(port), Primary: primary}
 	}
-	return c.assign(cluster.New(nodes))
+	return c.assign(hashslot.NewMap(nodes))
 }
 
 func isNodeID(id string) bool {
 	return strings.Trim(id, "-") != "" && strings.Trim(strings.ToLower(id), "abcdefghijklmnopqrstuvwxyz0123456789-_") == ""
 }
 
-func (c *Cluster) assign(m *cluster.Map) (*cluster.Map, error) {
+func (c *Cluster) assign(m *hashslot.Map) (*hashslot.Map, error) {
 	for i, n := range c.Nodes {
 		for _, r := range n.Slots {
-			if r.First < 0 || r.First > r.Last || r.Last >= cluster.Count {
+			if r.First < 0 || r.First > r.Last || r.Last >= hashslot.Count {
 				return nil, fmt.Errorf("node %s: invalid slot range %d-%d: want 0 <= First <= Last <= 16383", n.ID, r.First, r.Last)
 			}
 			for slot := r.First; slot <= r.Last; slot++ {
-				if other := m.Owner(slot); other != cluster.None {
+				if other := m.Owner(slot); other != hashslot.None {
 					return nil, fmt.Errorf("nodes %s and %s both own slot %d", m.Node(other).ID, n.ID, slot)
 				}
 			}
@@ -101,7 +101,7 @@ func (o *Options) member() (*member, error) {
 		g.current.Store(m)
 	}
 	self := g.Map().Find(c.Self)
-	if self == cluster.None {
+	if self == hashslot.None {
 		return nil, fmt.Errorf("resp: Options.Cluster: Self %q is not the ID of any node", c.Self)
 	}
 	return &member{Group: g, self: self}, nil
@@ -163,7 +163,7 @@ func (n *member) checkKeys(tx *engine.Tx) error {
 			if db != 0 {
 				return fmt.Errorf("resp: cannot join the cluster: the store has keys in database %d, but a cluster has only database 0", db)
 			}
-			if slot := cluster.KeySlot(e.Key()); m.Owner(slot) != m.PrimaryOf(n.self) {
+			if slot := hashslot.KeySlot(e.Key()); m.Owner(slot) != m.PrimaryOf(n.self) {
 				return fmt.Errorf("resp: cannot join the cluster: the store has keys of slot %d, which node %s does not serve", slot, m.Node(n.self).ID)
 			}
 			return nil

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/wire"
@@ -17,7 +17,7 @@ import (
 // A Group is the state shared by the nodes of a cluster. A Group from NewGroup is a simulated cluster: all servers
 // run in this process, the servers of a shard share one engine, and the slot map may change.
 type Group struct {
-	current atomic.Pointer[cluster.Map]
+	current atomic.Pointer[hashslot.Map]
 	partial bool
 	servers []*Server    // indexed by node; nil unless simulated
 	turn    sync.RWMutex // prevents map changes between the routing of a command and its end
@@ -28,7 +28,7 @@ type Group struct {
 // NewGroup returns a simulated cluster with the slot map m, whose nodes are servers in this process. Before it is
 // used, a server must be started for each node, with Options.Cluster set to the result of Group.Member and with
 // Options.Hook set.
-func NewGroup(m *cluster.Map, partialCoverage bool) *Group {
+func NewGroup(m *hashslot.Map, partialCoverage bool) *Group {
 	g := &Group{partial: partialCoverage, servers: make([]*Server, m.Len())}
 	g.current.Store(m)
 	return g
@@ -38,7 +38,7 @@ func NewGroup(m *cluster.Map, partialCoverage bool) *Group {
 func (g *Group) Member(node int) *Cluster { return &Cluster{Self: g.Map().Node(node).ID, group: g} }
 
 // Map returns the current slot map.
-func (g *Group) Map() *cluster.Map { return g.current.Load() }
+func (g *Group) Map() *hashslot.Map { return g.current.Load() }
 
 // Hold calls f while no command with keys is running on any node of the simulated cluster.
 func (g *Group) Hold(f func()) {
@@ -50,7 +50,7 @@ func (g *Group) Hold(f func()) {
 // Set replaces the cluster's slot map. It must be called from the function passed to g.Hold. It disconnects the
 // clients of failed nodes, redirects clients that are blocked on keys that have moved, and ends subscriptions to
 // shard channels that have moved.
-func (g *Group) Set(m *cluster.Map) {
+func (g *Group) Set(m *hashslot.Map) {
 	g.current.Store(m)
 	for _, s := range g.servers {
 		for _, c := range s.clients() {
@@ -66,7 +66,7 @@ func (g *Group) Set(m *cluster.Map) {
 }
 
 // down reports whether the cluster is down under the map m, so that it serves no keys.
-func (g *Group) down(m *cluster.Map) bool { return !g.partial && m.Served() < cluster.Count }
+func (g *Group) down(m *hashslot.Map) bool { return !g.partial && m.Served() < hashslot.Count }
 
 func (n *member) simulated() bool { return n.servers != nil }
 
@@ -89,7 +89,7 @@ func (sr *slotRouter) pin(cmd *command.Named, argv [][]byte) error {
 	if r.slot != noSlot || cmd.Meta().Flags.Has(command.Write|command.RunsScript|command.RunsQueue) {
 		sr.pinShared()
 	}
-	if r.slot != noSlot && n.Map().Target(r.slot) != cluster.None { // routing depends on which keys exist, so exclude other clients
+	if r.slot != noSlot && n.Map().Target(r.slot) != hashslot.None { // routing depends on which keys exist, so exclude other clients
 		sr.unpin()
 		c.sock.HandOver()
 		n.turn.Lock()
@@ -124,7 +124,7 @@ func (sr *slotRouter) unpin() {
 
 // redirectParked unblocks the client with a cluster error if it is blocked on keys that this node no longer serves
 // under m.
-func (sr *slotRouter) redirectParked(m *cluster.Map) {
+func (sr *slotRouter) redirectParked(m *hashslot.Map) {
 	n := sr.node
 	p := sr.conn.blocking.parked.Load()
 	if p == nil || p.waiter == nil || p.slot == noSlot {
@@ -134,7 +134,7 @@ func (sr *slotRouter) redirectParked(m *cluster.Map) {
 	switch owner := m.Owner(p.slot); {
 	case n.down(m):
 		err = errClusterDown
-	case owner == cluster.None:
+	case owner == hashslot.None:
 		err = errNotServed
 	case owner == m.PrimaryOf(n.self) || m.Target(p.slot) == n.self:
 		return
@@ -147,7 +147,7 @@ func (sr *slotRouter) redirectParked(m *cluster.Map) {
 
 // dropChannels unsubscribes the client from shard channels that belong to other shards under m. The client's own
 // goroutine updates its subscription counts later.
-func (sr *slotRouter) dropChannels(m *cluster.Map) {
+func (sr *slotRouter) dropChannels(m *hashslot.Map) {
 	c := sr.conn
 	c.subsMu.Lock()
 	defer c.subsMu.Unlock()
@@ -156,7 +156,7 @@ func (sr *slotRouter) dropChannels(m *cluster.Map) {
 	}
 	channels := c.subs[pubsub.Shard]
 	for name, s := range channels {
-		if m.Owner(cluster.KeySlot([]byte(name))) == m.PrimaryOf(sr.node.self) {
+		if m.Owner(hashslot.KeySlot([]byte(name))) == m.PrimaryOf(sr.node.self) {
 			continue
 		}
 		s.End()
@@ -185,7 +185,7 @@ func (sr *slotRouter) recordPublish(cmd *command.Named, args [][]byte) {
 // broadcast publishes message in all other shards of a simulated cluster.
 func (n *member) broadcast(message pubsub.Message) {
 	m := n.Map()
-	for _, primary := range m.Replicas(cluster.None) {
+	for _, primary := range m.Replicas(hashslot.None) {
 		if primary != m.PrimaryOf(n.self) {
 			n.servers[primary].eng.Publish(message)
 		}
@@ -193,7 +193,7 @@ func (n *member) broadcast(message pubsub.Message) {
 }
 
 // liveReplicas returns the replicas of primary that have not failed.
-func liveReplicas(m *cluster.Map, primary int) []int {
+func liveReplicas(m *hashslot.Map, primary int) []int {
 	return slices.DeleteFunc(m.Replicas(primary), func(i int) bool { return m.Node(i).Failed })
 }
 
@@ -220,11 +220,11 @@ func (n *member) addLinks(st *repl.Status) {
 	}
 }
 
-func setPrimaryLink(st *repl.Status, primary cluster.Node) {
+func setPrimaryLink(st *repl.Status, primary hashslot.Node) {
 	st.Link = &repl.LinkState{Address: primary.DialAddr(), Phase: repl.Following, LastRead: time.Now()}
 }
 
-func addReplicaLink(st *repl.Status, replica cluster.Node) {
+func addReplicaLink(st *repl.Status, replica hashslot.Node) {
 	r := repl.ReplicaStatus{State: repl.Online, Offset: st.Offset}
 	r.Host = replica.Host
 	r.Port = replica.Port

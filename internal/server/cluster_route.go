@@ -8,11 +8,11 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/pubsub"
 )
@@ -30,7 +30,7 @@ var (
 	errCalledSlots    = arg.Errf("Script attempted to access keys that do not hash to the same slot")
 )
 
-func redirection(code string, slot int, to cluster.Node) error {
+func redirection(code string, slot int, to hashslot.Node) error {
 	return arg.Error{Code: code, Text: strconv.Itoa(slot) + " " + to.Addr()}
 }
 
@@ -140,16 +140,16 @@ func (sr *slotRouter) locate(cmd *command.Named, flags command.Flags, keys [][]b
 	}
 	n := sr.node
 	slots := sr.node.Map()
-	slot = cluster.KeySlot(keys[0])
+	slot = hashslot.KeySlot(keys[0])
 	owner := slots.Owner(slot)
 	target := slots.Target(slot)
 	channels := flags.Has(command.PubSub)
-	leaves := owner == n.self && target != cluster.None
+	leaves := owner == n.self && target != hashslot.None
 	comes := target == n.self
 	switch {
-	case owner == cluster.None:
+	case owner == hashslot.None:
 		return slot, errNotServed
-	case slices.ContainsFunc(keys[1:], func(k []byte) bool { return cluster.KeySlot(k) != slot }):
+	case slices.ContainsFunc(keys[1:], func(k []byte) bool { return hashslot.KeySlot(k) != slot }):
 		return slot, errCrossSlot
 	case n.down(slots) && !channels:
 		return slot, errClusterDown

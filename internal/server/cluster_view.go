@@ -5,18 +5,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/wire"
 )
 
 // view is a snapshot of the cluster as one node reports it.
 type view struct {
-	*cluster.Map
+	*hashslot.Map
 	self   int
 	down   bool
-	offset int64                   // replication offset of this node; those of other nodes are unknown
-	ranges map[int][]cluster.Range // by owner
+	offset int64                    // replication offset of this node; those of other nodes are unknown
+	ranges map[int][]hashslot.Range // by owner
 }
 
 func (n *member) view(*conn) view {
@@ -24,8 +24,8 @@ func (n *member) view(*conn) view {
 	return newView(m, n.self, n.down(m), n.srv.repl.Status().Offset)
 }
 
-func newView(m *cluster.Map, self int, down bool, offset int64) view {
-	v := view{m, self, down, offset, map[int][]cluster.Range{}}
+func newView(m *hashslot.Map, self int, down bool, offset int64) view {
+	v := view{m, self, down, offset, map[int][]hashslot.Range{}}
 	for r, owner := range m.Ranges() {
 		v.ranges[owner] = append(v.ranges[owner], r)
 	}
@@ -36,14 +36,14 @@ func newView(m *cluster.Map, self int, down bool, offset int64) view {
 // to.
 func (*standalone) view(c *conn) view {
 	host, port := hostAndPort(addrString(c.net.LocalAddr()))
-	all := cluster.Range{Last: cluster.Count - 1}
-	m := cluster.New([]cluster.Node{{ID: c.srv.runID, Host: host, Port: int(port), Primary: cluster.None}})
-	return view{Map: m.Assign(0, all), ranges: map[int][]cluster.Range{0: {all}}}
+	all := hashslot.Range{Last: hashslot.Count - 1}
+	m := hashslot.NewMap([]hashslot.Node{{ID: c.srv.runID, Host: host, Port: int(port), Primary: hashslot.None}})
+	return view{Map: m.Assign(0, all), ranges: map[int][]hashslot.Range{0: {all}}}
 }
 
 func (v view) named(id []byte) (int, error) {
 	node := v.Find(string(id))
-	if node == cluster.None {
+	if node == hashslot.None {
 		return node, arg.Errf("Unknown node %s", arg.CString(id, 128))
 	}
 	return node, nil
@@ -84,7 +84,7 @@ func (v view) putSlots(w *wire.Writer) {
 }
 
 func (v view) putShards(w *wire.Writer) {
-	primaries := v.Replicas(cluster.None)
+	primaries := v.Replicas(hashslot.None)
 	w.Array(len(primaries))
 	for _, p := range primaries {
 		w.Map(2)
@@ -118,7 +118,7 @@ func (v view) putNode(w *wire.Writer, i int) {
 	number("port", int64(n.Port))
 	text("ip", n.Host)
 	text("endpoint", n.Host)
-	text("role", orElse(n.Primary == cluster.None, "master", "replica"))
+	text("role", orElse(n.Primary == hashslot.None, "master", "replica"))
 	number("replication-offset", orElse(i == v.self, v.offset, 0))
 	text("health", orElse(n.Failed, "fail", "online"))
 }
@@ -136,7 +136,7 @@ func (v view) line(i int) string {
 	n := v.Node(i)
 	role := "master"
 	primary := "-"
-	if n.Primary != cluster.None {
+	if n.Primary != hashslot.None {
 		role = "slave"
 		primary = v.Node(n.Primary).ID
 	}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 // BenchmarkRouting measures the cost of each kind of routing, per command in pipelines of 64.
@@ -18,7 +18,7 @@ func BenchmarkRouting(b *testing.B) {
 		benchmarkPipeline(b, dial(b, addr))
 	})
 	b.Run("static", func(b *testing.B) {
-		node := ClusterNode{ID: "a", Addr: "127.0.0.1:1", Slots: []SlotRange{{Last: cluster.Count - 1}}}
+		node := ClusterNode{ID: "a", Addr: "127.0.0.1:1", Slots: []SlotRange{{Last: hashslot.Count - 1}}}
 		e := engine.New(engine.Options{})
 		b.Cleanup(e.Close)
 		s := New(e, nil, Options{Cluster: &Cluster{Self: node.ID, Nodes: []ClusterNode{node}}})

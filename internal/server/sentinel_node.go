@@ -5,11 +5,11 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/pubsub"
 )
 
@@ -78,7 +78,7 @@ func (s *Sentinel) Notify() {
 }
 
 // hostPort returns the address of n as Sentinel's events have it.
-func hostPort(n cluster.Node) string { return fmt.Sprint(n.Host, " ", n.Port) }
+func hostPort(n hashslot.Node) string { return fmt.Sprint(n.Host, " ", n.Port) }
 
 // publish publishes a message, and retains it for the clients that are connected but have not subscribed yet. rueidis
 // subscribes in the background. That suffices for a real failover, which takes seconds, but not for an instantaneous one.

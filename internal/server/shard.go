@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/sharding"
 )
 
@@ -48,7 +48,7 @@ type routes struct {
 	led       []*fork            // the forks that are not nil
 	deadlines []func() time.Time // by shard; returns the time at which commands stop waiting for a leader
 
-	primary int              // Self if the node leads a shard, otherwise the node's primary or cluster.None
+	primary int              // Self if the node leads a shard, otherwise the node's primary or hashslot.None
 	covered []*fork          // the node's shards as clients see them: led, or the copies of the primary's shards
 	engines []*engine.Engine // those of covered
 }
@@ -120,7 +120,7 @@ func (s *shards) refresh() *routes {
 	copy(r.deadlines, old.deadlines)
 	var added []*fork
 	for i, route := range v.Shards {
-		if route.Leader != cluster.None || r.deadlines[i] == nil {
+		if route.Leader != hashslot.None || r.deadlines[i] == nil {
 			r.deadlines[i] = sync.OnceValue(func() time.Time { return time.Now().Add(maxLeaderWait) })
 		}
 		if route.Fork == nil {

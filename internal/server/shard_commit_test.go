@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 const testLibrary = "#!lua name=lib\nredis.register_function('f', function(k) return redis.call('incr', k[1]) end)"
@@ -54,7 +54,7 @@ func TestShardedFindsTheKeysOfEveryCommand(t *testing.T) {
 			got := keySlots{slot: noSlot, shards: 2}
 			c.router.(*shardRouter).addKeySlots(&got, n.srv.table.Find(name), argvOf(call.words))
 			for _, k := range call.keys {
-				require.True(t, got.mixed || got.slot == cluster.KeySlot(k.B), call.words)
+				require.True(t, got.mixed || got.slot == hashslot.KeySlot(k.B), call.words)
 			}
 		}
 	}

@@ -13,9 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/internal/sharding"
 )
@@ -32,7 +32,7 @@ var (
 	crossSlotReply = encodedError(errCrossSlot)
 
 	elsewhere = sharding.Route{Leader: 1}
-	electing  = sharding.Route{Leader: cluster.None}
+	electing  = sharding.Route{Leader: hashslot.None}
 )
 
 func encodedError(err error) string { return "-" + command.ErrorText(err) + "\r\n" }
@@ -119,9 +119,9 @@ func (n *fakeNode) Status() sharding.Status {
 // newFakeNode returns a node that leads all shards. Its server does not listen.
 func newFakeNode(t testing.TB, shards int, o Options) *fakeNode {
 	n := &fakeNode{t: t, front: engine.New(engine.Options{Databases: 1}), forks: make([]*fakeFork, shards), changed: make(chan struct{})}
-	n.view.Store(&sharding.View{Shards: make([]sharding.Route, shards), Nodes: []cluster.Node{
-		{ID: strings.Repeat("a", 40), Host: "127.0.0.1", Port: 2, Primary: cluster.None},
-		{ID: strings.Repeat("b", 40), Host: "127.0.0.1", Port: 1, Primary: cluster.None},
+	n.view.Store(&sharding.View{Shards: make([]sharding.Route, shards), Nodes: []hashslot.Node{
+		{ID: strings.Repeat("a", 40), Host: "127.0.0.1", Port: 2, Primary: hashslot.None},
+		{ID: strings.Repeat("b", 40), Host: "127.0.0.1", Port: 1, Primary: hashslot.None},
 	}})
 	for shard := range shards {
 		n.lead(shard)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/internal/test/oracle"
 )
@@ -84,6 +84,6 @@ func TestShardedClusterCommandsShowLeaders(t *testing.T) {
 	require.Contains(t, c.ask("CLUSTER INFO"), "cluster_state:ok")
 	n.route(1, electing)
 	require.Contains(t, c.ask("CLUSTER NODES"), " 0-16383")
-	n.route(1, sharding.Route{Leader: cluster.None, Down: "no majority"})
+	n.route(1, sharding.Route{Leader: hashslot.None, Down: "no majority"})
 	require.Contains(t, c.ask("CLUSTER INFO"), `cluster_state:fail\r\ncluster_slots_assigned:8192`)
 }

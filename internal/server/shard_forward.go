@@ -9,9 +9,9 @@ import (
 	"net"
 	"strings"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/repl/replica"
 	"github.com/residedb/reside/internal/wire"
 )
@@ -118,7 +118,7 @@ type upstream struct {
 }
 
 type upstreamOptions struct {
-	primary cluster.Node
+	primary hashslot.Node
 	proto   int
 	noTouch bool
 }

@@ -3,9 +3,9 @@ package server
 import (
 	"slices"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/sharding"
 )
@@ -20,18 +20,18 @@ func (s *shards) view(*conn) view {
 	v := s.node.View()
 	nodes := slices.Clone(v.Nodes)
 	for i, primary := range v.Primaries() {
-		if primary == cluster.None {
+		if primary == hashslot.None {
 			primary = v.Self
 		}
-		nodes[i].Primary = orElse(primary == i, cluster.None, primary)
+		nodes[i].Primary = orElse(primary == i, hashslot.None, primary)
 	}
-	m := cluster.New(nodes)
-	owned := map[int][]cluster.Range{}
+	m := hashslot.NewMap(nodes)
+	owned := map[int][]hashslot.Range{}
 	down := false
 	for shard, route := range v.Shards {
 		owner := route.Leader
-		if owner == cluster.None {
-			owner = orElse(route.Down == "", m.PrimaryOf(v.Self), cluster.None)
+		if owner == hashslot.None {
+			owner = orElse(route.Down == "", m.PrimaryOf(v.Self), hashslot.None)
 			down = true
 		}
 		owned[owner] = append(owned[owner], sharding.Slots(shard, len(v.Shards)))
@@ -81,7 +81,7 @@ func (s *shards) addLinks(st *repl.Status) {
 	v := s.node.View()
 	primaries := v.Primaries()
 	switch primary := primaries[v.Self]; primary {
-	case cluster.None:
+	case hashslot.None:
 		st.Link = new(repl.LinkState)
 	case v.Self:
 		for i, n := range v.Nodes {

@@ -3,9 +3,9 @@ package server
 import (
 	"slices"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/sharding"
 )
 
@@ -31,7 +31,7 @@ func (s *shards) assignRole(r *routes) {
 }
 
 // isReplica reports whether another node is this node's primary.
-func (r *routes) isReplica() bool { return r.primary != cluster.None && r.primary != r.Self }
+func (r *routes) isReplica() bool { return r.primary != hashslot.None && r.primary != r.Self }
 
 // copyOf returns the copy of a shard, which may lack its data. It returns nil unless the node is a replica of the
 // shard's leader.
@@ -47,7 +47,7 @@ func (r *routes) copyOf(shard int) *fork {
 func (sr *shardRouter) awaitRole() (*routes, error) {
 	for {
 		r := sr.shards.routes()
-		electing := slices.IndexFunc(r.Shards, func(s sharding.Route) bool { return s.Leader == cluster.None && s.Down == "" })
+		electing := slices.IndexFunc(r.Shards, func(s sharding.Route) bool { return s.Leader == hashslot.None && s.Down == "" })
 		switch {
 		case electing >= 0:
 			if err := sr.awaitView(r, electing); err != nil {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/internal/test/oracle"
 )
@@ -97,7 +97,7 @@ func TestShardedNodeCommandsNeedALeader(t *testing.T) {
 	n, c := startSharded(t, 2, Options{})
 	c.do("SET a 1", "+OK\r\n")
 	for shard := range 2 {
-		n.route(shard, sharding.Route{Leader: cluster.None, Down: "no majority"})
+		n.route(shard, sharding.Route{Leader: hashslot.None, Down: "no majority"})
 	}
 	for _, line := range append([]string{"FLUSHALL"}, coveringReads...) {
 		require.Contains(t, c.ask(line), "CLUSTERDOWN", line)

@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/sharding"
 )
 
@@ -84,8 +84,8 @@ type keySlots struct {
 
 func (k *keySlots) add(key []byte) {
 	if k.slot == noSlot {
-		k.slot = cluster.KeySlot(key)
-	} else if k.shards > 1 && k.slot != cluster.KeySlot(key) {
+		k.slot = hashslot.KeySlot(key)
+	} else if k.shards > 1 && k.slot != hashslot.KeySlot(key) {
 		k.mixed = true
 	}
 }
@@ -199,9 +199,9 @@ func (r *routes) keylessShard(s command.Scope, argv [][]byte) int {
 	case command.ScopeCursor:
 		return r.cursorShard(argv[1])
 	case command.ScopeSlot:
-		if slot, ok := arg.ParseInt(argv[2]); ok && 0 <= slot && slot < cluster.Count {
+		if slot, ok := arg.ParseInt(argv[2]); ok && 0 <= slot && slot < hashslot.Count {
 			shard := sharding.OfSlot(int(slot), len(r.Shards))
-			return orElse(r.nextShard(shard) == shard || r.Shards[shard].Leader == cluster.None, shard, noShard)
+			return orElse(r.nextShard(shard) == shard || r.Shards[shard].Leader == hashslot.None, shard, noShard)
 		}
 	}
 	return noShard
@@ -220,7 +220,7 @@ func (r *routes) nextShard(from int) int {
 // moved returns the redirection to the leader of a shard, or nil unless that is another node. slot may be noSlot.
 func (r *routes) moved(shard, slot int) error {
 	leader := r.Shards[shard].Leader
-	if leader == cluster.None || leader == r.Self {
+	if leader == hashslot.None || leader == r.Self {
 		return nil
 	}
 	if slot == noSlot {

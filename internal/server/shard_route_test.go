@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/sharding"
 )
 
@@ -23,7 +23,7 @@ func TestShardedRoutesBySlot(t *testing.T) {
 	c.do("GEORADIUS b 0 0 1 m STORE {b}x STORE a\r\nSORT b STORE a", crossSlotReply+crossSlotReply)
 	n.route(1, elsewhere)
 	c.do("GET a\r\nSPUBLISH a m\r\nSSUBSCRIBE a\r\nINCR b\r\nPUBLISH a m", movedA+movedA+movedA+":3\r\n:0\r\n")
-	n.route(1, sharding.Route{Leader: cluster.None, Down: "no majority"})
+	n.route(1, sharding.Route{Leader: hashslot.None, Down: "no majority"})
 	c.do("GET a\r\nINCR b", "-CLUSTERDOWN Shard 1 has no leader: no majority\r\n:4\r\n")
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store/resp"
@@ -94,7 +94,7 @@ func TestFollowsAClusterThatIsResharded(t *testing.T) {
 				require.Equal(t, []string{sourceKeys, sourceKeys, targetKeys}, []string{source.Must("DBSIZE"), part.Must("DBSIZE"), target.Must("DBSIZE")})
 				require.Equal(t, before, syncs(from)+syncs(to))
 			}
-			slot := func(tag string) int { return cluster.KeySlot([]byte(tag)) }
+			slot := func(tag string) int { return hashslot.KeySlot([]byte(tag)) }
 			mustAll(from, "SET in:{b} 1; RPUSH in:{c} 1 2; HSET in:{c}h f v; SET in:{f} 1 EX 1000; SET in:{g} 1")
 
 			mover := c.From(0)

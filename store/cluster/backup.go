@@ -14,8 +14,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/store/cluster/internal/backup"
 	"github.com/residedb/reside/store/cluster/internal/rpc"
 	"github.com/residedb/reside/store/cluster/internal/transport"
@@ -147,7 +147,7 @@ func (n *Node) openLeader(ctx context.Context, shard int, deadline time.Time, ti
 		switch route := v.Shards[shard]; {
 		case route.Down != "":
 			return nil, cmp.Or(n.Err(), fmt.Errorf("%w: %s", ErrUnavailable, route.Down))
-		case route.Leader != cluster.None:
+		case route.Leader != hashslot.None:
 			leader := v.Nodes[route.Leader]
 			addr := net.JoinHostPort(leader.Host, strconv.Itoa(leader.Port))
 			var r io.Reader

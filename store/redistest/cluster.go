@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/residedb/reside/internal/base/neterr"
-	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/internal/server/respaccess"
 	"github.com/residedb/reside/store/resp"
@@ -98,11 +98,11 @@ func newCluster(t testing.TB, o ClusterOptions, prepare func(*server.Group)) *Cl
 // set, it also opens and returns a TCP listener for each node. Otherwise the nodes get the made-up addresses
 // 127.0.0.1:1, 127.0.0.1:2 and so on. A numeric host needs no DNS lookup, and with such low ports a client that
 // lacks the fake's dialer does not reach a real Redis by mistake.
-func (c *Cluster) buildMap(o ClusterOptions) (m *cluster.Map, listeners []net.Listener) {
+func (c *Cluster) buildMap(o ClusterOptions) (m *hashslot.Map, listeners []net.Listener) {
 	c.t.Helper()
-	nodes := make([]cluster.Node, c.shards*(1+o.Replicas))
+	nodes := make([]hashslot.Node, c.shards*(1+o.Replicas))
 	for i := range nodes {
-		nodes[i] = cluster.Node{ID: fmt.Sprintf("%040x", i+1), Host: "127.0.0.1", Port: i + 1, Primary: cluster.None}
+		nodes[i] = hashslot.Node{ID: fmt.Sprintf("%040x", i+1), Host: "127.0.0.1", Port: i + 1, Primary: hashslot.None}
 		if i >= c.shards {
 			nodes[i].Primary = i % c.shards
 		}
@@ -114,9 +114,9 @@ func (c *Cluster) buildMap(o ClusterOptions) (m *cluster.Map, listeners []net.Li
 		}
 		c.addrs = append(c.addrs, nodes[i].Addr())
 	}
-	m = cluster.New(nodes)
+	m = hashslot.NewMap(nodes)
 	for i := range c.shards {
-		m = m.Assign(i, cluster.EvenRange(i, c.shards))
+		m = m.Assign(i, hashslot.EvenRange(i, c.shards))
 	}
 	return m, listeners
 }
@@ -146,7 +146,7 @@ func (c *Cluster) primaryIndex(shard int) int {
 
 // ShardOf returns the shard that owns the slot of key, or -1 if the slot is unassigned.
 func (c *Cluster) ShardOf(key string) int {
-	if owner := c.group.Map().Owner(Slot(key)); owner != cluster.None {
+	if owner := c.group.Map().Owner(Slot(key)); owner != hashslot.None {
 		return owner % c.shards
 	}
 	return -1

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 // BeginMove starts migrating slot to shard, without moving any keys. The current owner still serves the keys that
@@ -14,9 +14,9 @@ import (
 // Redis: CLUSTER SETSLOT IMPORTING, CLUSTER SETSLOT MIGRATING
 func (c *Cluster) BeginMove(slot, shard int) {
 	c.t.Helper()
-	c.change(slot, func(m *cluster.Map) error {
+	c.change(slot, func(m *hashslot.Map) error {
 		to := c.primaryIndex(shard)
-		if owner := m.Owner(slot); owner == to || owner == cluster.None || m.Target(slot) != cluster.None {
+		if owner := m.Owner(slot); owner == to || owner == hashslot.None || m.Target(slot) != hashslot.None {
 			return fmt.Errorf("cannot start moving slot %d to shard %d: the slot is already on that shard, already moving, or unassigned", slot, shard)
 		}
 		c.group.Set(m.Move(slot, to))
@@ -30,8 +30,8 @@ func (c *Cluster) BeginMove(slot, shard int) {
 func (c *Cluster) MoveKey(key string) {
 	c.t.Helper()
 	slot := Slot(key)
-	c.change(slot, func(m *cluster.Map) error {
-		if m.Target(slot) == cluster.None {
+	c.change(slot, func(m *hashslot.Map) error {
+		if m.Target(slot) == hashslot.None {
 			return fmt.Errorf("cannot move key %q: its slot is not moving; call BeginMove first", key)
 		}
 		return c.migrateKeys(m.Target(slot), func(k string) bool { return k == key })
@@ -45,9 +45,9 @@ func (c *Cluster) MoveKey(key string) {
 // Redis: MIGRATE, CLUSTER SETSLOT NODE
 func (c *Cluster) MoveSlot(slot, shard int) {
 	c.t.Helper()
-	c.change(slot, func(m *cluster.Map) error {
+	c.change(slot, func(m *hashslot.Map) error {
 		to := c.primaryIndex(shard)
-		c.group.Set(m.Assign(to, cluster.Range{First: slot, Last: slot}))
+		c.group.Set(m.Assign(to, hashslot.Range{First: slot, Last: slot}))
 		return c.migrateKeys(to, func(k string) bool { return Slot(k) == slot })
 	})
 }
@@ -58,8 +58,8 @@ func (c *Cluster) MoveSlot(slot, shard int) {
 // Redis: CLUSTER DELSLOTS
 func (c *Cluster) DropSlot(slot int) {
 	c.t.Helper()
-	c.change(slot, func(m *cluster.Map) error {
-		c.group.Set(m.Assign(cluster.None, cluster.Range{First: slot, Last: slot}))
+	c.change(slot, func(m *hashslot.Map) error {
+		c.group.Set(m.Assign(hashslot.None, hashslot.Range{First: slot, Last: slot}))
 		return nil
 	})
 }
@@ -68,7 +68,7 @@ func (c *Cluster) DropSlot(slot int) {
 // back as a replica.
 func (c *Cluster) LosePrimary(shard int) {
 	c.t.Helper()
-	c.change(0, func(m *cluster.Map) error {
+	c.change(0, func(m *hashslot.Map) error {
 		old := c.primaryIndex(shard)
 		for _, i := range m.Replicas(old) {
 			if !m.Node(i).Failed {
@@ -96,7 +96,7 @@ func (c *Cluster) Up(shard int) {
 
 func (c *Cluster) fail(shard int, failed bool) {
 	c.t.Helper()
-	c.change(0, func(m *cluster.Map) error {
+	c.change(0, func(m *hashslot.Map) error {
 		head := c.primaryIndex(shard)
 		for _, i := range append(m.Replicas(head), head) {
 			m = m.Fail(i, failed)
@@ -108,9 +108,9 @@ func (c *Cluster) fail(shard int, failed bool) {
 
 // change validates slot and calls f with the slot map while no client command is running. An error from f is a
 // fatal test error.
-func (c *Cluster) change(slot int, f func(*cluster.Map) error) {
+func (c *Cluster) change(slot int, f func(*hashslot.Map) error) {
 	c.t.Helper()
-	if slot < 0 || slot >= cluster.Count {
+	if slot < 0 || slot >= hashslot.Count {
 		c.t.Fatalf("redistest: slot %d is out of range 0 to 16383", slot)
 	}
 	var err error

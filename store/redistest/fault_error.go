@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 // Errors that Redis returns because of its state, for use as Fault.Error. Client libraries recognize them by their
@@ -56,7 +56,7 @@ func Ask(key, addr string) string { return fmt.Sprintf("ASK %d %s", Slot(key), a
 // the tag is hashed.
 //
 // Redis: CLUSTER KEYSLOT
-func Slot(key string) int { return cluster.KeySlot([]byte(key)) }
+func Slot(key string) int { return hashslot.KeySlot([]byte(key)) }
 
 // checkError returns an error if text is neither empty nor a valid error reply: a single line that begins with an
 // upper-case code.

@@ -13,10 +13,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 // This file reads the clock of a server that refuses TIME.
@@ -149,11 +149,11 @@ var clockSuffix = sync.OnceValue(func() string { return ":reside-clock:" + rand.
 
 // clockKey returns the name of an unused key in the slot of key. It begins like key, so that the same ACL rule applies.
 func clockKey(key []byte) []byte {
-	slot := cluster.KeySlot(key)
+	slot := hashslot.KeySlot(key)
 	name := append(slices.Clip(key), clockSuffix()...)
-	if cluster.KeySlot(name) == slot {
+	if hashslot.KeySlot(name) == slot {
 		return name
 	}
 	prefix, _, _ := bytes.Cut(key, []byte("{")) // a stray brace would disable the hash tag
-	return fmt.Appendf(nil, "%s%s{%d}", prefix, clockSuffix(), cluster.Tag(slot))
+	return fmt.Appendf(nil, "%s%s{%d}", prefix, clockSuffix(), hashslot.Tag(slot))
 }

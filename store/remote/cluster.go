@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 // nodeAddresses returns the addresses to ask for the cluster topology, in order: the primaries in old (shuffled),
@@ -70,7 +70,7 @@ func (c *conn) layoutOf(v reply.Value) (*layout, error) {
 	address := func(node reply.Value) string {
 		return c.addressOf(string(node.At(0).Text), strconv.FormatInt(node.At(1).N, 10))
 	}
-	l := &layout{cluster: true, slots: make([]int32, cluster.Count)}
+	l := &layout{cluster: true, slots: make([]int32, hashslot.Count)}
 	index := map[string]int32{}
 	for _, r := range v.Elems {
 		if len(r.Elems) < 3 {
@@ -86,7 +86,7 @@ func (c *conn) layoutOf(v reply.Value) (*layout, error) {
 			index[primary] = int32(len(l.groups))
 		}
 		number := index[primary]
-		for slot := max(r.At(0).N, 0); slot <= min(r.At(1).N, cluster.Count-1); slot++ {
+		for slot := max(r.At(0).N, 0); slot <= min(r.At(1).N, hashslot.Count-1); slot++ {
 			l.slots[slot] = number
 		}
 	}

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 // This file implements Options.Wait.
@@ -128,7 +128,7 @@ func (d *dedicated) requestAcks() {
 // sets and deletes a temporary key in the slot of k.
 func (d *dedicated) replicatedMarker(ctx context.Context, k engine.Key, waitCommand [][]byte) (int, error) {
 	marker := string(k.B) + ":reside-wait"
-	if d.cluster && cluster.KeySlot([]byte(marker)) != cluster.KeySlot(k.B) {
+	if d.cluster && hashslot.KeySlot([]byte(marker)) != hashslot.KeySlot(k.B) {
 		marker = "{" + string(k.B) + "}:reside-wait"
 	}
 	replies, err := d.roundTrip(ctx, stringArgs("SET", marker, "", "PX", "1000"), stringArgs("DEL", marker), waitCommand)

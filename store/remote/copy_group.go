@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/store"
 )
 
@@ -55,7 +55,7 @@ func (c *copier) groupOf(ctx context.Context, name string) (copyGroup, error) {
 	return g, nil
 }
 
-func sameSlot(a, b string) bool { return cluster.KeySlot([]byte(a)) == cluster.KeySlot([]byte(b)) }
+func sameSlot(a, b string) bool { return hashslot.KeySlot([]byte(a)) == hashslot.KeySlot([]byte(b)) }
 
 // sourceOf returns the name in the source for the given name of a table's or a queue's key in the destination. ok is
 // false if there can be no such key. It fails if two tables or queues of the source would get the same keys.

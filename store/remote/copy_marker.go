@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/store"
 )
 
@@ -46,7 +46,7 @@ func (c *copier) checkSource(ctx context.Context) error {
 		example = c.prefixes.Rename(name)
 		break
 	}
-	c.probe = cluster.Sibling(example, protected.StagedMarker+rand.Text())
+	c.probe = hashslot.Sibling(example, protected.StagedMarker+rand.Text())
 	_, err = c.to.write(engine.WithoutSync(ctx), c.probe, stringArgs("SET", c.probe, ""), stringArgs("UNLINK", c.probe))
 	if isRefusedCommand(err) {
 		return nil

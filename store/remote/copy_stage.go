@@ -10,11 +10,11 @@ import (
 	"strconv"
 
 	"github.com/residedb/reside/internal/bridge/scripterr"
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/store"
 )
 
@@ -102,7 +102,7 @@ func (c *copier) stageAndPublish(ctx context.Context, g copyGroup) (err error) {
 	suffix := protected.StagedMarker + rand.Text()
 	var keys []*stagedKey
 	for _, k := range g {
-		keys = append(keys, &stagedKey{copyKey: k, name: cluster.Sibling(k.to, suffix)})
+		keys = append(keys, &stagedKey{copyKey: k, name: hashslot.Sibling(k.to, suffix)})
 	}
 	defer func() {
 		if err != nil {

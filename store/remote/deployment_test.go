@@ -24,7 +24,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store/remote"
 )
@@ -160,7 +160,7 @@ func (d *deployment) withSentinel() *deployment {
 // tag is the hash tag of keys that belong to the primary of a deployment.
 const tag = "{b}"
 
-var tagSlot = strconv.Itoa(cluster.KeySlot([]byte(tag)))
+var tagSlot = strconv.Itoa(hashslot.KeySlot([]byte(tag)))
 
 // cluster starts two shards. The primary owns the first half of the slots and has the given number of replicas. The
 // other shard has one replica.

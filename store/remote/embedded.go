@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 )
@@ -180,7 +180,7 @@ func (v *view) peer(addr string) *peer {
 
 // leader returns the address of a shard's leader, or "" if it has none.
 func (v *view) leader(shard int) string {
-	if i := v.Shards[shard].Leader; i != cluster.None {
+	if i := v.Shards[shard].Leader; i != hashslot.None {
 		return v.peers[i].addr
 	}
 	return ""

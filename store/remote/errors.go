@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 // ErrUnknown is returned when a write may or may not have run, or may be lost in a failover: the connection was
@@ -41,7 +41,7 @@ func inOneSlot(keys []engine.Key) error {
 	const maxKeys = 8
 	var others []string
 	for i := 1; i < len(keys) && len(others) < maxKeys; i++ {
-		if cluster.KeySlot(keys[i].B) != cluster.KeySlot(keys[0].B) {
+		if hashslot.KeySlot(keys[i].B) != hashslot.KeySlot(keys[0].B) {
 			others = append(others, string(keys[i].B))
 		}
 	}

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 // needsFanOut reports whether q cannot go to a single cluster slot, because it has no keys or keys in several
@@ -130,7 +130,7 @@ func (s *servers) countBySlot(ctx context.Context, q *command.Request) (reply.Va
 func indexesBySlot(q *command.Request) [][]int {
 	indexes := map[int][]int{}
 	for i, k := range q.Keys {
-		slot := cluster.KeySlot(k.B)
+		slot := hashslot.KeySlot(k.B)
 		indexes[slot] = append(indexes[slot], i)
 	}
 	return slices.Collect(maps.Values(indexes))

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/store"
 )
 
@@ -84,7 +84,7 @@ func (s *servers) Shards(ctx context.Context) iter.Seq2[command.Remote, error] {
 // long migration does not make the scan repeat forever, each one counts only once: receivers records it in the set
 // covered, and skips migrations that are already in that set.
 func receivers(before, after survey, scanned []string, covered map[migration]bool) (nodes []string) {
-	for slot := range cluster.Count {
+	for slot := range hashslot.Count {
 		from := before.owner(slot)
 		to := after.owner(slot)
 		if to != from && to != "" && (from == "" || slices.Contains(scanned, from)) {

@@ -14,10 +14,10 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/wire/bufconn"
 	"github.com/residedb/reside/internal/wire/transport"
 	"github.com/residedb/reside/store"
@@ -157,7 +157,7 @@ func (s *servers) SameServers(client command.Remote) bool {
 	if s.embedded != nil && other.embedded != nil {
 		view := s.Node().View()
 		self := view.Nodes[view.Self].ID
-		return slices.ContainsFunc(other.Node().View().Nodes, func(n cluster.Node) bool { return n.ID == self })
+		return slices.ContainsFunc(other.Node().View().Nodes, func(n hashslot.Node) bool { return n.ID == self })
 	}
 	return s.location != "" && s.location == other.location
 }

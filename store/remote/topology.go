@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/store"
 )
 
@@ -74,7 +74,7 @@ func (s *servers) route(ctx context.Context, db int, keys []engine.Key, prev *fa
 	}
 	g := &l.groups[0]
 	if l.cluster && len(keys) > 0 {
-		slot := cluster.KeySlot(keys[0].B)
+		slot := hashslot.KeySlot(keys[0].B)
 		if l.slots[slot] == 0 {
 			s.refreshSoon()
 			return route{}, unavailable(asynclog.Errorf("remote: no node of the cluster serves slot %d", slot))

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/storetest"
 	"github.com/residedb/reside/store"
@@ -273,7 +273,7 @@ func TestUpdateOnCluster(t *testing.T) {
 
 	// While the slot migrates, a key that the new owner has not received yet must not be treated as missing.
 	require.NoError(t, s.Update(t.Context(), both("{b}moved", "{b}left")))
-	mover, slot := c.From(0), cluster.KeySlot([]byte("b"))
+	mover, slot := c.From(0), hashslot.KeySlot([]byte("b"))
 	mover.BeginMove(slot, 1)
 	mover.MoveKey("{b}moved")
 	require.NoError(t, s.Update(t.Context(), both("{b}moved", "{b}moved")))

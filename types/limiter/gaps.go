@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/residedb/reside/internal/bridge/scriptrun"
-	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 // Each grant of tokens occupies a range of time, from the moment at which the bucket would have been full without it to
@@ -20,7 +20,7 @@ import (
 
 // gapKeys returns the KEYS of refundScript and claimScript.
 func (l *Limiter) gapKeys(key string) []string {
-	return []string{l.prefix + key, cluster.Sibling(l.prefix+key, ":canceled")}
+	return []string{l.prefix + key, hashslot.Sibling(l.prefix+key, ":canceled")}
 }
 
 // full returns the time at which the bucket is full, in Unix microseconds without the fraction.

@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 // channel receives the key of each released lock that has waiters. release.lua has it as a literal.
@@ -27,9 +27,9 @@ type names struct{ prefix, key, counter, floor, waiting, queue string }
 // hash tag, because it may be empty or contain braces.
 func newNames(prefix, key string) names {
 	n := names{prefix: prefix, key: prefix + key}
-	slot := cluster.KeySlot([]byte(n.key))
+	slot := hashslot.KeySlot([]byte(n.key))
 	var buf [10]byte
-	tag := string(strconv.AppendInt(buf[:0], int64(cluster.Tag(slot)), 10))
+	tag := string(strconv.AppendInt(buf[:0], int64(hashslot.Tag(slot)), 10))
 	floor := strconv.Itoa(slot % floors)
 
 	// The names share one allocation.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 func TestSlotKeysAreInTheKeysSlot(t *testing.T) {
@@ -20,7 +20,7 @@ func TestSlotKeysAreInTheKeysSlot(t *testing.T) {
 	for _, key := range keys {
 		counters[inOneSlot(t, "", key).counter] = true
 	}
-	require.Len(t, counters, cluster.Count)
+	require.Len(t, counters, hashslot.Count)
 	for _, prefix := range []string{"shop:", "}", "{shop}:", "{{a}"} {
 		for _, key := range keys[:100] {
 			inOneSlot(t, prefix, key)
@@ -32,7 +32,7 @@ func TestSlotKeysAreInTheKeysSlot(t *testing.T) {
 func inOneSlot(t *testing.T, prefix, key string) names {
 	n := newNames(prefix, key)
 	for _, name := range []string{n.counter, n.waiting, n.queue, n.turn()} {
-		if cluster.KeySlot([]byte(name)) != cluster.KeySlot([]byte(prefix+key)) {
+		if hashslot.KeySlot([]byte(name)) != hashslot.KeySlot([]byte(prefix+key)) {
 			t.Fatalf("%q is not in the slot of %q", name, prefix+key)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/types"
@@ -152,7 +152,7 @@ func TestKeysAreInOneSlot(t *testing.T) {
 		for _, name := range []string{"", "%", "}", "%7D", "{}", "{a}b", "}a", "a"} {
 			keys := New[int](s, name, Options{}).untyped.keys
 			for _, key := range keys {
-				require.Equal(t, cluster.KeySlot([]byte(keys[0])), cluster.KeySlot([]byte(key)), key)
+				require.Equal(t, hashslot.KeySlot([]byte(keys[0])), hashslot.KeySlot([]byte(key)), key)
 				require.False(t, seen[key], key)
 				seen[key] = true
 			}

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/store"
 )
 
@@ -106,7 +106,7 @@ func (a *answers) slotOf(key string) int {
 	if !a.isCluster {
 		return -1
 	}
-	return cluster.KeySlot([]byte(key))
+	return hashslot.KeySlot([]byte(key))
 }
 
 // Check returns an error if the store of t can evict key, which belongs to a queue. It asks a server again after

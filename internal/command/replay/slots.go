@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"context"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 // trimSlots replays TRIMSLOTS RANGES n first last [first last ...], with which a Redis cluster node deletes the keys
@@ -16,14 +16,14 @@ func (r *Runner) trimSlots(ctx context.Context, tx *engine.Tx, argv [][]byte) er
 	if len(argv) < 5 || len(argv)%2 == 0 {
 		return arg.ErrArity("trimslots")
 	}
-	if n, _ := arg.ParseInt(argv[2]); !Is(argv[1], "ranges") || n != int64(len(argv)-3)/2 || n > cluster.Count {
+	if n, _ := arg.ParseInt(argv[2]); !Is(argv[1], "ranges") || n != int64(len(argv)-3)/2 || n > hashslot.Count {
 		return arg.ErrSyntax
 	}
-	var trimmed [cluster.Count]bool
+	var trimmed [hashslot.Count]bool
 	for i := 3; i < len(argv); i += 2 {
 		first, ok1 := arg.ParseInt(argv[i])
 		last, ok2 := arg.ParseInt(argv[i+1])
-		if !ok1 || !ok2 || first < 0 || last >= cluster.Count {
+		if !ok1 || !ok2 || first < 0 || last >= hashslot.Count {
 			return arg.ErrNotInt
 		}
 		for slot := first; slot <= last; slot++ {
@@ -46,7 +46,7 @@ func (r *Runner) flushSlots(ctx context.Context, tx *engine.Tx, selected func(sl
 	var keys []engine.Key
 	for db := range tx.Engine().Databases() {
 		err := tx.EachEntry(db, func(e *engine.Entry) error {
-			if selected(cluster.KeySlot(e.Key())) {
+			if selected(hashslot.KeySlot(e.Key())) {
 				keys = append(keys, engine.KeyOf(bytes.Clone(e.Key())).In(db))
 			}
 			return nil

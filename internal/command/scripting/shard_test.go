@@ -13,11 +13,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/internal/test/testenv"
@@ -42,7 +42,7 @@ func startLeader(t *testing.T) *leader {
 	l.fork = front.Fork(&l.clock)
 	l.Journal = l.fork.Tap(func(engine.Record) { l.records.Add(1) })
 	l.fork.Lead(l, nil, nil)
-	l.view = sharding.View{Shards: []sharding.Route{{Fork: l.fork}}, Nodes: []cluster.Node{{Primary: cluster.None}}}
+	l.view = sharding.View{Shards: []sharding.Route{{Fork: l.fork}}, Nodes: []hashslot.Node{{Primary: hashslot.None}}}
 	srv := server.NewSharded(front, l, server.Options{})
 	require.NoError(t, srv.Start(nil))
 	client, peer := net.Pipe()

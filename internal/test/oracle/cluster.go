@@ -13,13 +13,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 // Cluster is a Redis Cluster of real servers on the loopback interface. Its methods must be called from the test's
 // goroutine.
 type Cluster struct {
-	// Addrs lists the node addresses, primaries first. Slots are assigned by cluster.EvenRange, and node i starts
+	// Addrs lists the node addresses, primaries first. Slots are assigned by hashslot.EvenRange, and node i starts
 	// in shard i % primaries.
 	Addrs []string
 
@@ -114,7 +114,7 @@ func freeClusterPort(t testing.TB) int {
 func (c *Cluster) join(primaries int) {
 	for i := range primaries {
 		add := []string{"CLUSTER", "ADDSLOTS"}
-		slots := cluster.EvenRange(i, primaries)
+		slots := hashslot.EvenRange(i, primaries)
 		for slot := slots.First; slot <= slots.Last; slot++ {
 			add = append(add, strconv.Itoa(slot))
 		}

@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/internal/sharding"
@@ -24,8 +24,8 @@ import (
 
 // The routes of a shard that a fakeNode does not lead.
 var (
-	electing = sharding.Route{Leader: cluster.None}
-	down     = sharding.Route{Leader: cluster.None, Down: "no majority"}
+	electing = sharding.Route{Leader: hashslot.None}
+	down     = sharding.Route{Leader: hashslot.None, Down: "no majority"}
 	silent   = sharding.Route{Leader: 1}
 	dead     = sharding.Route{Leader: 2}
 )
@@ -50,11 +50,11 @@ func (n *fakeNode) Status() sharding.Status       { return sharding.Status{} }
 // newNode returns a node that leads all shards. Of two shards, the first has the key b and the second the key a.
 func newNode(t testing.TB, shards int, retryTimeout time.Duration) *fakeNode {
 	n := &fakeNode{front: engine.New(engine.Options{Databases: 1}), forks: make([]*fakeFork, shards), changed: make(chan struct{})}
-	n.view.Store(&sharding.View{Shards: make([]sharding.Route, shards), Nodes: []cluster.Node{
-		{ID: strings.Repeat("a", 40), Host: "self", Port: 1, Primary: cluster.None},
-		{ID: strings.Repeat("b", 40), Host: "silent", Port: 1, Primary: cluster.None},
-		{ID: strings.Repeat("c", 40), Host: "dead", Port: 1, Primary: cluster.None},
-		{ID: strings.Repeat("d", 40), Host: "linked", Port: 1, Primary: cluster.None},
+	n.view.Store(&sharding.View{Shards: make([]sharding.Route, shards), Nodes: []hashslot.Node{
+		{ID: strings.Repeat("a", 40), Host: "self", Port: 1, Primary: hashslot.None},
+		{ID: strings.Repeat("b", 40), Host: "silent", Port: 1, Primary: hashslot.None},
+		{ID: strings.Repeat("c", 40), Host: "dead", Port: 1, Primary: hashslot.None},
+		{ID: strings.Repeat("d", 40), Host: "linked", Port: 1, Primary: hashslot.None},
 	}})
 	for shard := range shards {
 		n.copies = append(n.copies, engine.New(engine.Options{Databases: 1, Stripes: 4, Replica: true}))

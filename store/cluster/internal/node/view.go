@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
@@ -31,7 +31,7 @@ func (n *Node) updateView(t *Topology) {
 
 	for shard := range view.Shards {
 		r := &view.Shards[shard]
-		r.Leader = cluster.None
+		r.Leader = hashslot.None
 		if shard >= len(t.shards) || t.shards[shard].leader == nil {
 			r.Down = t.Outage(shard)
 			continue
@@ -71,10 +71,10 @@ func (n *Node) superseded(t *Topology, node *nodeInfo) bool {
 }
 
 // redisNode describes a node to Redis clients, which expect an ID of 40 hexadecimal digits.
-func redisNode(r *protocol.Report) cluster.Node {
+func redisNode(r *protocol.Report) hashslot.Node {
 	host, service, _ := net.SplitHostPort(r.Addr)
 	port, _ := strconv.Atoi(service)
-	return cluster.Node{ID: fmt.Sprintf("%s%029x", r.Node, r.Cluster.ID), Host: host, Port: port, Primary: cluster.None}
+	return hashslot.Node{ID: fmt.Sprintf("%s%029x", r.Node, r.Cluster.ID), Host: host, Port: port, Primary: hashslot.None}
 }
 
 // withdraw removes the fork of a shard from the view, so that it can be closed.
@@ -82,7 +82,7 @@ func (n *Node) withdraw(shard int) {
 	// Other goroutines read the published view without a lock, so the change is made in a copy.
 	if v := *n.View(); v.Shards[shard].Fork != nil {
 		v.Shards = slices.Clone(v.Shards)
-		v.Shards[shard] = sharding.Route{Leader: cluster.None}
+		v.Shards[shard] = sharding.Route{Leader: hashslot.None}
 		n.setView(&v)
 	}
 }
@@ -103,7 +103,7 @@ func (n *Node) setView(v *sharding.View) {
 func (n *Node) logRoutes(old, v *sharding.View) {
 	for shard, r := range v.Shards {
 		switch was := old.Shards[shard]; {
-		case r.Leader != cluster.None && (was.Leader == cluster.None || old.Nodes[was.Leader] != v.Nodes[r.Leader]):
+		case r.Leader != hashslot.None && (was.Leader == hashslot.None || old.Nodes[was.Leader] != v.Nodes[r.Leader]):
 			n.counters.leaderChanges++
 			n.log(slog.LevelInfo, "shard has a new leader", "shard", shard, "address", v.Nodes[r.Leader].DialAddr())
 		case r.Down != "" && r.Down != was.Down && n.state == protocol.Up && !n.cfg.Front.Log().IsDefault():

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/hashslot"
 )
 
 // This file accesses the lists of stores on the server. Different versions of Reside may share them.
@@ -69,7 +69,7 @@ type list struct {
 func (qs *Queues) listOf(item command.Item) list {
 	name := namespace(item.Key)
 	if name == plainNamespace {
-		name += fmt.Sprintf("{%d}:", cluster.Tag(cluster.KeySlot([]byte(item.Key))))
+		name += fmt.Sprintf("{%d}:", hashslot.Tag(hashslot.KeySlot([]byte(item.Key))))
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", item.Key, item.Low, item.High))
 	name += fmt.Sprintf("%x", sum[:8])

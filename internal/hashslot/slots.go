@@ -1,5 +1,5 @@
-// Package cluster maps keys to hash slots and hash slots to nodes, as Redis Cluster does.
-package cluster
+// Package hashslot maps keys to hash slots and hash slots to nodes, as Redis Cluster does.
+package hashslot
 
 import "bytes"
 

@@ -1,4 +1,4 @@
-package cluster
+package hashslot
 
 import (
 	"maps"
@@ -15,7 +15,7 @@ func TestKeySlot(t *testing.T) {
 }
 
 func TestMapIsImmutable(t *testing.T) {
-	old := New([]Node{{Primary: None}, {Primary: None}, {Primary: 0}}).Assign(0, EvenRange(0, 3)).Assign(1, EvenRange(2, 3)).Move(16000, 0).Fail(0, true)
+	old := NewMap([]Node{{Primary: None}, {Primary: None}, {Primary: 0}}).Assign(0, EvenRange(0, 3)).Assign(1, EvenRange(2, 3)).Move(16000, 0).Fail(0, true)
 	next := old.Promote(2)
 	require.Equal(t, map[Range]int{{0, 5460}: 0, {10923, 16383}: 1}, maps.Collect(old.Ranges()))
 	require.Equal(t, []int{0, 0, 5461}, []int{old.PrimaryOf(2), old.Target(16000), old.Served()})

@@ -1,4 +1,4 @@
-package cluster
+package hashslot
 
 import (
 	"iter"
@@ -41,8 +41,8 @@ type Map struct {
 	served int
 }
 
-// New returns a map of the given nodes in which no slot has an owner.
-func New(nodes []Node) *Map {
+// NewMap returns a map of the given nodes in which no slot has an owner.
+func NewMap(nodes []Node) *Map {
 	m := &Map{nodes: slices.Clone(nodes), moving: map[int]int{}}
 	for slot := range m.owners {
 		m.owners[slot] = None
