@@ -11,7 +11,8 @@ import (
 )
 
 // row lists the project packages and external modules that a package may import. A name that ends in "..." covers a
-// directory tree, and the longest matching row applies. Packages in the same row may import each other.
+// directory tree, and the longest matching row applies. Packages in the same row may import each other. The name
+// "internal/persist/..." covers only the file formats, which have no rows of their own.
 type row struct {
 	pkg     string
 	allowed []string
@@ -248,5 +249,11 @@ func tableName(quoted string) (pkg string, ok bool) {
 func (r row) allows(pkg string) bool {
 	universal := []string{"internal/base/invariants", "internal/base/asynclog", "internal/base/neterr", "internal/base/fpmath", "internal/base/prefetch",
 		"internal/base/redisver", "internal/base/tracing"}
-	return slices.Contains(universal, pkg) || matches(r.pkg, pkg) || slices.ContainsFunc(r.allowed, func(may string) bool { return matches(may, pkg) })
+	covers := func(name string) bool {
+		if name == "internal/persist/..." {
+			return rowOf(pkg).pkg == name
+		}
+		return matches(name, pkg)
+	}
+	return slices.Contains(universal, pkg) || covers(r.pkg) || slices.ContainsFunc(r.allowed, covers)
 }
