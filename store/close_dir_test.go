@@ -19,16 +19,17 @@ import (
 
 	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 )
 
 // onDisk opens the store in dir on a file system that counts calls and can inject faults.
-func onDisk(t *testing.T, dir string, d store.Durability) (*store.Store, *vfs.Faults) {
+func onDisk(t *testing.T, dir string, d store.Durability) (*store.Store, *vfstest.Faults) {
 	files, err := vfs.OS(dir)
 	require.NoError(t, err)
-	disk := vfs.NewFaults(files)
+	disk := vfstest.NewFaults(files)
 	d.Snapshots, d.Log = snapdir.New(disk, snapdir.Options{}), wal.Open(disk, wal.Options{})
 	s, err := store.Open(dir, store.Options{Durability: d})
 	require.NoError(t, err)
@@ -37,7 +38,7 @@ func onDisk(t *testing.T, dir string, d store.Durability) (*store.Store, *vfs.Fa
 
 // requireDirectoryReleased opens and writes to a new store in dir. It checks that the closed store makes no call to
 // disk for an hour, and that keys and the new writes survive.
-func requireDirectoryReleased(t *testing.T, dir string, disk *vfs.Faults, d store.Durability, keys ...string) {
+func requireDirectoryReleased(t *testing.T, dir string, disk *vfstest.Faults, d store.Durability, keys ...string) {
 	s, err := store.Open(dir, store.Options{Durability: d})
 	require.NoError(t, err)
 	for _, k := range []string{"next1", "next2"} {
@@ -77,14 +78,14 @@ func TestCloseWaitsForSnapshots(t *testing.T) {
 		"RewriteLog":         {call: func(s *store.Store) error { return s.RewriteLog() }, left: "before"},
 		"restore":            {call: func(s *store.Store) error { return s.Restore(ctx, bytes.NewReader(other.Bytes())) }, left: "restored"},
 	} {
-		for _, op := range []vfs.Op{vfs.OpCreate, vfs.OpWrite, vfs.OpSync, vfs.OpRename} {
+		for _, op := range []vfstest.Op{vfstest.OpCreate, vfstest.OpWrite, vfstest.OpSync, vfstest.OpRename} {
 			synctest.Test(t, func(t *testing.T) {
 				t.Log(name, op)
 				dir, d := t.TempDir(), store.Durability{NoLog: c.noLog}
 				s, disk := onDisk(t, dir, d)
 				put(t, s, "before")
-				gate := vfs.NewGate(op)
-				disk.Inject(func(c vfs.Call) error {
+				gate := vfstest.NewGate(op)
+				disk.Inject(func(c vfstest.Call) error {
 					if strings.HasPrefix(c.Name, "snapshot") {
 						return gate.Fault(c)
 					}

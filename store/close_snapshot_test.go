@@ -15,6 +15,7 @@ import (
 
 	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
@@ -44,7 +45,7 @@ func filesIn(t *testing.T, d vfs.FS, pattern string) []string {
 func snapshotsOf(t *testing.T, d vfs.FS) []string { return filesIn(t, d, snapdir.Pattern) }
 
 func TestCloseSnapshotSparesReplay(t *testing.T) {
-	d := vfs.NewFaults(vfs.NewMem())
+	d := vfstest.NewFaults(vfstest.NewMem())
 	logged := oracle.DefaultLog(t)
 	s := openOn(t, d, store.Options{})
 	writeLongLog(t, s, 0)
@@ -52,8 +53,8 @@ func TestCloseSnapshotSparesReplay(t *testing.T) {
 	require.NoError(t, s.Close())
 
 	segment := filesIn(t, d, "*.rlog")[0]
-	d.Inject(func(c vfs.Call) error {
-		if c.Name == segment && (c.Op == vfs.OpRead || c.Op == vfs.OpReadAt) {
+	d.Inject(func(c vfstest.Call) error {
+		if c.Name == segment && (c.Op == vfstest.OpRead || c.Op == vfstest.OpReadAt) {
 			return errors.New("Open has read the log before the snapshot")
 		}
 		return nil
@@ -89,7 +90,7 @@ func TestCloseSnapshotNeedsLongLog(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := vfs.NewMem()
+			d := vfstest.NewMem()
 			s := openOn(t, d, store.Options{Durability: c.durability})
 			writeLongLog(t, s, 0)
 			if c.use != nil {
@@ -103,7 +104,7 @@ func TestCloseSnapshotNeedsLongLog(t *testing.T) {
 
 // TestCloseSnapshotCountsReplayedLog checks that a program that only reads pays for a long log only once.
 func TestCloseSnapshotCountsReplayedLog(t *testing.T) {
-	d := vfs.NewMem()
+	d := vfstest.NewMem()
 	s := openOn(t, d, store.Options{Durability: store.Durability{NoCloseSnapshot: true}})
 	writeLongLog(t, s, 0)
 	s = reopenOn(t, reopenOn(t, s, d), d)
@@ -166,9 +167,9 @@ func TestCloseSnapshotDeletesNoHistory(t *testing.T) {
 // TestCloseSnapshotKeepsOrdinarySnapshot has a log that reaches back before a snapshot, because its segments cannot be
 // deleted.
 func TestCloseSnapshotKeepsOrdinarySnapshot(t *testing.T) {
-	d := vfs.NewFaults(vfs.NewMem())
-	d.Inject(func(c vfs.Call) error {
-		if c.Op == vfs.OpRemove && strings.HasSuffix(c.Name, ".rlog") {
+	d := vfstest.NewFaults(vfstest.NewMem())
+	d.Inject(func(c vfstest.Call) error {
+		if c.Op == vfstest.OpRemove && strings.HasSuffix(c.Name, ".rlog") {
 			return os.ErrPermission
 		}
 		return nil
@@ -183,7 +184,7 @@ func TestCloseSnapshotKeepsOrdinarySnapshot(t *testing.T) {
 
 // TestCloseSnapshotsDoNotLetSegmentsPileUp runs a program whose every run ends with a snapshot.
 func TestCloseSnapshotsDoNotLetSegmentsPileUp(t *testing.T) {
-	d := vfs.NewMem()
+	d := vfstest.NewMem()
 	for run := range 40 {
 		s := openOn(t, d, store.Options{})
 		writeLongLog(t, s, run)
@@ -194,7 +195,7 @@ func TestCloseSnapshotsDoNotLetSegmentsPileUp(t *testing.T) {
 
 // TestCloseSnapshotSurvivesFaults fails each call of Close to the file system in turn, and cuts the power there.
 func TestCloseSnapshotSurvivesFaults(t *testing.T) {
-	prepared := vfs.NewMem()
+	prepared := vfstest.NewMem()
 	s := openOn(t, prepared, store.Options{})
 	writeLongLog(t, s, 0)
 	require.NoError(t, s.Close())
@@ -206,12 +207,12 @@ func TestCloseSnapshotSurvivesFaults(t *testing.T) {
 	warnings := 0
 	for n, failed := 1, true; failed; n++ {
 		mem := prepared.Clone()
-		d := vfs.NewFaults(mem)
+		d := vfstest.NewFaults(mem)
 		logged := new(oracle.LogBuffer)
 		s := openOn(t, d, store.Options{Logger: logged.Logger()})
-		var crashed *vfs.Mem
-		var call vfs.Call
-		d.Inject(func(c vfs.Call) error {
+		var crashed *vfstest.Mem
+		var call vfstest.Call
+		d.Inject(func(c vfstest.Call) error {
 			if c.N != n {
 				return nil
 			}
@@ -226,7 +227,7 @@ func TestCloseSnapshotSurvivesFaults(t *testing.T) {
 		warnings += logged.Count("snapshot at Close failed")
 
 		if failed = crashed != nil; failed {
-			for _, after := range []*vfs.Mem{crashed, mem.Kill()} {
+			for _, after := range []*vfstest.Mem{crashed, mem.Kill()} {
 				s := openOn(t, after, store.Options{Durability: store.Durability{NoCloseSnapshot: true}})
 				require.Equal(t, want, digest(t, s), "%v", call)
 				require.NoError(t, s.Close())
@@ -238,8 +239,8 @@ func TestCloseSnapshotSurvivesFaults(t *testing.T) {
 
 func TestCloseSnapshotFollowsSyncAndTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		mem := vfs.NewMem()
-		d := vfs.NewFaults(mem)
+		mem := vfstest.NewMem()
+		d := vfstest.NewFaults(mem)
 		s := openOn(t, d, store.Options{Durability: store.Durability{Sync: store.SyncNever}})
 		for i := range 200 {
 			require.NoError(t, setNoise(t.Context(), s, i, 0, 100_000))
@@ -247,12 +248,12 @@ func TestCloseSnapshotFollowsSyncAndTimesOut(t *testing.T) {
 		want := digest(t, s)
 
 		// The disk is too slow for the snapshot. The power fails when it begins.
-		var crashed *vfs.Mem
-		d.Inject(func(c vfs.Call) error {
+		var crashed *vfstest.Mem
+		d.Inject(func(c vfstest.Call) error {
 			if !strings.HasPrefix(c.Name, "snapshot") {
 				return nil
 			}
-			if c.Op == vfs.OpCreate {
+			if c.Op == vfstest.OpCreate {
 				crashed = mem.Clone().Crash(rand.New(rand.NewPCG(1, 2)))
 				time.Sleep(6 * time.Second)
 			}
@@ -265,7 +266,7 @@ func TestCloseSnapshotFollowsSyncAndTimesOut(t *testing.T) {
 }
 
 func TestCloseSnapshotNeedsRoom(t *testing.T) {
-	mem := vfs.NewMem()
+	mem := vfstest.NewMem()
 	s := openOn(t, mem, store.Options{})
 	writeLongLog(t, s, 0)
 	mem.SetLimit(4 << 20)
@@ -297,10 +298,10 @@ func TestHistoryBeforeCloseSnapshotGivesWayOnFullDisk(t *testing.T) {
 }
 
 func TestReplicaResumesAfterCloseSnapshot(t *testing.T) {
-	primary := openOn(t, vfs.NewMem(), store.Options{})
+	primary := openOn(t, vfstest.NewMem(), store.Options{})
 	p := serveNode(t, primary)
 	p.Must("CONFIG SET repl-backlog-size 8mb")
-	d := vfs.NewMem()
+	d := vfstest.NewMem()
 	for run := range 2 {
 		replica := openOn(t, d, store.Options{Follower: true})
 		require.Zero(t, replica.Recovered().Log.Records)
@@ -317,7 +318,7 @@ func TestReplicaResumesAfterCloseSnapshot(t *testing.T) {
 }
 
 func TestCloseTakesNoSnapshotWithCustomBackend(t *testing.T) {
-	d := vfs.NewMem()
+	d := vfstest.NewMem()
 	backends := store.Durability{Snapshots: snapdir.New(d, snapdir.Options{}), Log: new(persist.MemoryLog)}
 	s, err := store.OpenBackend(t.Context(), store.Options{Durability: backends})
 	require.NoError(t, err)

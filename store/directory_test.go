@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -70,7 +70,7 @@ func TestOpenAcceptsUnusualPaths(t *testing.T) {
 }
 
 func TestShortRunsLeaveFewFiles(t *testing.T) {
-	d := vfs.NewMem()
+	d := vfstest.NewMem()
 	for run := range int64(100) {
 		s := openOn(t, d, store.Options{})
 		n, err := types.NewCounter(s, "runs").Incr(t.Context())

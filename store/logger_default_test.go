@@ -13,6 +13,7 @@ import (
 
 	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist"
@@ -57,12 +58,12 @@ func TestDefaultLogHasFullDisk(t *testing.T) {
 	withDefaultLog(t, func(t *testing.T, h *oracle.LogBuffer) {
 		files, err := vfs.OS(t.TempDir())
 		require.NoError(t, err)
-		disk := vfs.NewFaults(files)
+		disk := vfstest.NewFaults(files)
 		s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{
 			Sync: store.SyncAlways, Snapshots: snapdir.New(disk, snapdir.Options{}), Log: wal.Open(disk, wal.Options{}),
 		}})
 		require.NoError(t, err)
-		disk.Inject(func(vfs.Call) error { return errFull })
+		disk.Inject(func(vfstest.Call) error { return errFull })
 		require.Error(t, types.NewString[string](s, secret).Set(t.Context(), secret))
 		requireLogged(t, h, 1, `ERROR msg="reside: append-only log failed"`)
 		disk.Inject(nil)

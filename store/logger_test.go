@@ -17,6 +17,7 @@ import (
 
 	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist"
@@ -79,12 +80,12 @@ func TestLogsDiskFailureOnce(t *testing.T) {
 	withLogger(t, func(t *testing.T, h *oracle.LogBuffer) {
 		files, err := vfs.OS(t.TempDir())
 		require.NoError(t, err)
-		disk := vfs.NewFaults(files)
+		disk := vfstest.NewFaults(files)
 		s, err := store.OpenBackend(t.Context(), store.Options{Logger: h.Logger(), Durability: store.Durability{
 			Sync: store.SyncAlways, Snapshots: snapdir.New(disk, snapdir.Options{}), Log: wal.Open(disk, wal.Options{})}})
 		require.NoError(t, err)
 		for round := range 2 {
-			disk.Inject(func(vfs.Call) error { return errFull })
+			disk.Inject(func(vfstest.Call) error { return errFull })
 			for range 100 {
 				require.Error(t, types.NewString[string](s, secret).Set(t.Context(), secret))
 				time.Sleep(time.Second)

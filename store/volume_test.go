@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
@@ -29,9 +30,9 @@ import (
 // volumes has functions that create a disk of the given size.
 var volumes = map[string]func(t *testing.T, size int64) vfs.FS{
 	"simulated": func(_ *testing.T, size int64) vfs.FS {
-		m := vfs.NewMem()
+		m := vfstest.NewMem()
 		m.SetLimit(size)
-		return vfs.NewFaults(m)
+		return vfstest.NewFaults(m)
 	},
 }
 
@@ -148,14 +149,14 @@ func TestSmallVolumeAcceptsAllWrites(t *testing.T) {
 // TestSmallVolumeLosesNoAcknowledgedWrite cuts the power before each disk operation. Some of the transactions are too
 // large for the log.
 func TestSmallVolumeLosesNoAcknowledgedWrite(t *testing.T) {
-	ctx, m := t.Context(), vfs.NewMem()
+	ctx, m := t.Context(), vfstest.NewMem()
 	m.SetLimit(256 << 10)
-	d := vfs.NewFaults(m)
+	d := vfstest.NewFaults(m)
 	s := openOn(t, d, store.Options{Durability: store.Durability{Sync: store.SyncAlways}})
 	var mu sync.Mutex
 	var acknowledged int64
-	images := map[*vfs.Mem]int64{}
-	d.Inject(func(vfs.Call) error {
+	images := map[*vfstest.Mem]int64{}
+	d.Inject(func(vfstest.Call) error {
 		mu.Lock()
 		defer mu.Unlock()
 		images[m.Clone()] = acknowledged
@@ -241,7 +242,7 @@ func TestDeletingKeysFreesFullReplica(t *testing.T) {
 	for name, initial := range map[string]int{"stream": 0, "full sync": 300} {
 		t.Run(name, func(t *testing.T) {
 			onVolumes(t, 2<<20, func(t *testing.T, d vfs.FS) {
-				ctx, primary := t.Context(), openOn(t, vfs.NewMem(), store.Options{})
+				ctx, primary := t.Context(), openOn(t, vfstest.NewMem(), store.Options{})
 				grow := func(keys int) {
 					for i := range keys {
 						require.NoError(t, setNoise(ctx, primary, i, 0, 10_000))
@@ -280,7 +281,7 @@ func serveNode(t *testing.T, s *store.Store) *oracle.Node {
 }
 
 func TestFullVolumeAcceptsOnlyRemovals(t *testing.T) {
-	ctx, m := t.Context(), vfs.NewMem()
+	ctx, m := t.Context(), vfstest.NewMem()
 	m.SetLimit(2 << 20)
 	s := openOn(t, m, store.Options{})
 	list := types.NewList[string](s, "list")
@@ -373,13 +374,13 @@ func TestVolumeFillsWhileOpen(t *testing.T) {
 
 // TestKilledRewriteLeavesNoGarbage restarts a store that died before it deleted the files that a rewrite had replaced.
 func TestKilledRewriteLeavesNoGarbage(t *testing.T) {
-	ctx, m := t.Context(), vfs.NewMem()
-	d := vfs.NewFaults(m)
+	ctx, m := t.Context(), vfstest.NewMem()
+	d := vfstest.NewFaults(m)
 	s := openOn(t, d, store.Options{})
 	for version := range 2 {
 		require.NoError(t, setNoise(ctx, s, 0, version, 300_000))
 		require.NoError(t, s.Save(ctx))
-		d.Inject(vfs.Fail(syscall.EIO, vfs.OpRemove))
+		d.Inject(vfstest.Fail(syscall.EIO, vfstest.OpRemove))
 	}
 	m = m.Kill()
 	m.SetLimit(920_000)

@@ -16,6 +16,7 @@ import (
 	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/wire"
 )
@@ -114,7 +115,7 @@ func (r *durableStore) digest() engine.Digest {
 // TestCustomDataType checks that a data type defined in one file works with commands, the log, snapshots, generic
 // key commands, rollback and forks.
 func TestCustomDataType(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := vfstest.NewMem()
 	r := open(t, disk)
 	r.run("note.add k monday")
 	r.run("note.add k tuesday " + strings.Repeat("line ", 300))

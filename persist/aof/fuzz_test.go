@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/aoftest"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/aof"
@@ -17,7 +18,7 @@ import (
 
 // inMemory returns an in-memory file system that contains files.
 func inMemory(t testing.TB, files map[string]string) vfs.FS {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	for name, text := range files {
 		f, err := m.Create(name)
 		require.NoError(t, err)

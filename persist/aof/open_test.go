@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/aoftest"
 	"github.com/residedb/reside/persist/aof"
 )
@@ -18,8 +19,8 @@ import (
 func TestManifestRereadError(t *testing.T) {
 	broken, looked := errors.New("the disk is broken"), false
 	d := inMemory(t, map[string]string{"m.manifest": "file y seq 1 type i\n"})
-	faults := vfs.NewFaults(d)
-	faults.Inject(func(c vfs.Call) error {
+	faults := vfstest.NewFaults(d)
+	faults.Inject(func(c vfstest.Call) error {
 		if looked {
 			return broken
 		}

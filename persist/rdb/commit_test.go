@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 )
 
@@ -34,10 +34,10 @@ func openedPosition(t *testing.T, d *Directory) int64 {
 // the next open the previous file, even if the cleanup fails too.
 func TestFailedCommitKeepsPreviousFile(t *testing.T) {
 	for _, before := range []int64{0, 10} {
-		for _, fault := range []func(int, error) vfs.Fault{vfs.FailAt, vfs.FailFrom} {
+		for _, fault := range []func(int, error) vfstest.Fault{vfstest.FailAt, vfstest.FailFrom} {
 			for n := 1; ; n++ {
-				m := vfs.NewMem()
-				faults := vfs.NewFaults(m)
+				m := vfstest.NewMem()
+				faults := vfstest.NewFaults(m)
 				d := newDirectory(faults, Options{})
 				if before > 0 {
 					require.NoError(t, trySave(t, d, before))
@@ -46,7 +46,7 @@ func TestFailedCommitKeepsPreviousFile(t *testing.T) {
 				err := trySave(t, d, 20)
 				calls := faults.Calls()
 				if err != nil {
-					faults.Inject(vfs.Fail(syscall.EIO, vfs.OpRename, vfs.OpRemove, vfs.OpSyncDir))
+					faults.Inject(vfstest.Fail(syscall.EIO, vfstest.OpRename, vfstest.OpRemove, vfstest.OpSyncDir))
 					require.Equal(t, before, openedPosition(t, d), "call %d", n)
 					faults.Inject(nil)
 					require.Equal(t, before, openedPosition(t, d), "call %d", n)

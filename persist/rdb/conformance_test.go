@@ -3,7 +3,7 @@ package rdb
 import (
 	"testing"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/persisttest"
@@ -13,7 +13,7 @@ func TestSnapshotter(t *testing.T) {
 	testenv.Slow(t)
 	for name, o := range map[string]Options{"plain": {}, "compressed": {Compress: true}, "version 12": {Version: 12}} {
 		t.Run(name, func(t *testing.T) {
-			m := vfs.NewMem()
+			m := vfstest.NewMem()
 			persisttest.TestSnapshotter(t, func() persist.Snapshotter { return newDirectory(m, o) })
 		})
 	}

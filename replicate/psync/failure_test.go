@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/snapdir"
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/repl/propagate"
 	"github.com/residedb/reside/internal/test/oracle"
@@ -282,7 +282,7 @@ func TestReplicationCycleIsRejected(t *testing.T) {
 // space is available.
 func TestFullDiskDuringAFirstSync(t *testing.T) {
 	t.Parallel()
-	p, disk := inMemory(t), vfs.NewFaults(vfs.NewMem())
+	p, disk := inMemory(t), vfstest.NewFaults(vfstest.NewMem())
 	open := func() *node {
 		d := store.Durability{Snapshots: snapdir.New(disk, snapdir.Options{}), Log: wal.Open(disk, wal.Options{})}
 		s, err := store.OpenBackend(t.Context(), store.Options{Follower: true, Durability: d})
@@ -291,7 +291,7 @@ func TestFullDiskDuringAFirstSync(t *testing.T) {
 	}
 	r := open()
 	p.Must("SET k 1")
-	disk.Inject(vfs.Fail(syscall.ENOSPC, vfs.OpWrite))
+	disk.Inject(vfstest.Fail(syscall.ENOSPC, vfstest.OpWrite))
 	r.Follow(p.Addr)
 	r.Await("master_link_error", "no space")
 	p.Must("SET l 2")

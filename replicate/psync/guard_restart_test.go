@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
@@ -92,14 +92,14 @@ func TestReplicaThatRestartedEmptyHasPriorityZero(t *testing.T) {
 // TestAnnouncedIDSurvivesPowerFailure cuts the power of a primary that has just given a replica a new replication ID,
 // first in a full sync and then in a partial one.
 func TestAnnouncedIDSurvivesPowerFailure(t *testing.T) {
-	open := func(disk *vfs.Mem) *node {
+	open := func(disk *vfstest.Mem) *node {
 		d := store.Durability{Sync: store.SyncAlways, Log: wal.Open(disk, wal.Options{})}
 		s, err := store.OpenBackend(t.Context(), store.Options{Durability: d, Logger: slog.New(slog.DiscardHandler)})
 		require.NoError(t, err)
 		return serve(t, s, resp.Options{})
 	}
 	for seed := range uint64(8) {
-		disk := vfs.NewMem()
+		disk := vfstest.NewMem()
 		p := open(disk)
 		p.Must("SET precious 1")
 		r := inMemory(t)

@@ -30,6 +30,7 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/bucket"
@@ -66,7 +67,7 @@ func requireCause(t *testing.T, h http.Handler, pattern string) {
 
 func TestFullDiskIsNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := vfs.NewMem()
+		disk := vfstest.NewMem()
 		disk.SetLimit(1 << 20)
 		s := must(openIn(t.Context(), disk, store.Options{Logger: asynclog.PanicsOnly}))
 		t.Cleanup(func() { _ = s.Close() })

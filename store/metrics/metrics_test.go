@@ -17,6 +17,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist/bucket"
@@ -85,7 +86,7 @@ func TestDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		files, err := vfs.OS(t.TempDir())
 		require.NoError(t, err)
-		disk := vfs.NewFaults(files)
+		disk := vfstest.NewFaults(files)
 		s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{
 			Snapshots: snapdir.New(disk, snapdir.Options{}), Log: wal.Open(disk, wal.Options{})}})
 		require.NoError(t, err)
@@ -97,7 +98,7 @@ func TestDisk(t *testing.T) {
 				"snapshot.last_success_timestamp": float64(time.Now().Unix())})
 			return nil
 		}, "k"))
-		disk.Inject(func(vfs.Call) error { return syscall.ENOSPC })
+		disk.Inject(func(vfstest.Call) error { return syscall.ENOSPC })
 		time.Sleep(time.Minute)
 		require.Subset(t, read(source), values{"log.failed": 1, "snapshot.failed": 1})
 		disk.Inject(nil)

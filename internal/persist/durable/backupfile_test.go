@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist/snapshot"
 )
 
@@ -42,9 +42,9 @@ func TestBackupFileIsDurable(t *testing.T) {
 		require.NoError(t, e.put(t.Context(), fmt.Sprint(i)))
 	}
 	for n, done := 1, false; !done; n++ {
-		disk := vfs.NewMem()
-		faults := vfs.NewFaults(disk)
-		faults.Inject(vfs.FailAt(n, syscall.ENOSPC))
+		disk := vfstest.NewMem()
+		faults := vfstest.NewFaults(disk)
+		faults.Inject(vfstest.FailAt(n, syscall.ENOSPC))
 		name, err := e.k.saveBackupIn(t.Context(), faults)
 		if done = faults.Calls() < n; err != nil {
 			require.False(t, done)

@@ -11,16 +11,16 @@ import (
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/persist/snapdir"
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // smallDisk returns a disk of 1000 KiB, and a function that returns the options for a store on it.
-func smallDisk() (*vfs.Faults, func() Options) {
-	m := vfs.NewMem()
+func smallDisk() (*vfstest.Faults, func() Options) {
+	m := vfstest.NewMem()
 	m.SetLimit(1000 << 10)
-	d := vfs.NewFaults(m)
+	d := vfstest.NewFaults(m)
 	return d, func() Options {
 		return Options{
 			Snapshots: snapdir.New(d, snapdir.Options{}), Log: wal.Open(d, wal.Options{NoMappedTail: true}),
@@ -66,8 +66,8 @@ func TestWritesDuringOverflowSnapshot(t *testing.T) {
 			ctx, e := t.Context(), openManaged(t, options())
 			written, resume := make(chan struct{}), make(chan struct{})
 			pause := sync.OnceFunc(func() { close(written); <-resume })
-			d.Inject(func(call vfs.Call) error {
-				if call.Op == vfs.OpRename {
+			d.Inject(func(call vfstest.Call) error {
+				if call.Op == vfstest.OpRename {
 					pause()
 				}
 				return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 )
 
@@ -26,10 +27,10 @@ func writeLarge(t *testing.T, d *Directory) (persist.SnapshotWriter, error) {
 }
 
 // failNthSync returns a fault that fails the nth file Sync with err, and a counter of Sync calls.
-func failNthSync(n int, err error) (vfs.Fault, *int) {
+func failNthSync(n int, err error) (vfstest.Fault, *int) {
 	calls := new(int)
-	return func(c vfs.Call) error {
-		if c.Op == vfs.OpSync {
+	return func(c vfstest.Call) error {
+		if c.Op == vfstest.OpSync {
 			if *calls++; *calls == n {
 				return err
 			}
@@ -75,10 +76,10 @@ func TestWritesContinueDuringSync(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				_, faults := withOld(t)
-				gate := vfs.NewGate(vfs.OpSync)
+				gate := vfstest.NewGate(vfstest.OpSync)
 				var begun atomic.Bool
-				faults.Inject(func(c vfs.Call) error {
-					if c.Op == vfs.OpSync && begun.CompareAndSwap(false, true) {
+				faults.Inject(func(c vfstest.Call) error {
+					if c.Op == vfstest.OpSync && begun.CompareAndSwap(false, true) {
 						return gate.Fault(c)
 					}
 					return nil

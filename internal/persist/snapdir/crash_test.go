@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -19,7 +19,7 @@ const outcomes = 20
 
 // powerCuts calls check on states that m could be in after a power cut, and on its state after the process is
 // killed.
-func powerCuts(t *testing.T, m *vfs.Mem, seed uint64, check func(*Directory)) {
+func powerCuts(t *testing.T, m *vfstest.Mem, seed uint64, check func(*Directory)) {
 	t.Helper()
 	for i := range uint64(outcomes) {
 		t.Log("seed", seed, i) // shown on failure
@@ -29,10 +29,10 @@ func powerCuts(t *testing.T, m *vfs.Mem, seed uint64, check func(*Directory)) {
 }
 
 // withOld returns a file system with one durable snapshot at position 10, and a fault injector for it.
-func withOld(t *testing.T) (*vfs.Mem, *vfs.Faults) {
-	m := vfs.NewMem()
+func withOld(t *testing.T) (*vfstest.Mem, *vfstest.Faults) {
+	m := vfstest.NewMem()
 	save(t, New(m, Options{}), 10)
-	return m, vfs.NewFaults(m)
+	return m, vfstest.NewFaults(m)
 }
 
 // TestPowerCutDuringSave checks that a power cut at any call leaves the old or the new snapshot intact, and the new
@@ -42,8 +42,8 @@ func TestPowerCutDuringSave(t *testing.T) {
 	var calls int
 	for n := 1; n == 1 || n <= calls; n++ {
 		m, faults := withOld(t)
-		var at *vfs.Mem
-		faults.Inject(func(c vfs.Call) error {
+		var at *vfstest.Mem
+		faults.Inject(func(c vfstest.Call) error {
 			if c.N == n {
 				at = m.Clone()
 			}
@@ -66,10 +66,12 @@ func TestPowerCutDuringSave(t *testing.T) {
 // but only intact.
 func TestSaveWithFaultAtEveryCall(t *testing.T) {
 	seed := testenv.Seed(t)
-	for name, fault := range map[string]func(n int) vfs.Fault{
-		"once":    func(n int) vfs.Fault { return vfs.FailAt(n, syscall.EIO) },
-		"forever": func(n int) vfs.Fault { return vfs.FailFrom(n, syscall.EIO) },
-		"short":   func(n int) vfs.Fault { return vfs.FailAt(n, &vfs.ShortError{Bytes: 5, Err: syscall.ENOSPC}) },
+	for name, fault := range map[string]func(n int) vfstest.Fault{
+		"once":    func(n int) vfstest.Fault { return vfstest.FailAt(n, syscall.EIO) },
+		"forever": func(n int) vfstest.Fault { return vfstest.FailFrom(n, syscall.EIO) },
+		"short": func(n int) vfstest.Fault {
+			return vfstest.FailAt(n, &vfstest.ShortError{Bytes: 5, Err: syscall.ENOSPC})
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for n, more := 1, true; more; n++ {
@@ -122,7 +124,7 @@ func TestFullDiskKeepsOldSnapshot(t *testing.T) {
 func TestReadReturnsIOErrors(t *testing.T) {
 	_, faults := withOld(t)
 	for n := 1; ; n++ {
-		faults.Inject(vfs.FailAt(n, syscall.EIO))
+		faults.Inject(vfstest.FailAt(n, syscall.EIO))
 		err := read(t, New(faults, Options{}))
 		if faults.Calls() < n {
 			require.NoError(t, err)
@@ -149,7 +151,7 @@ func read(t *testing.T, d *Directory) error {
 func TestRemoveErrorsDoNotBlockSave(t *testing.T) {
 	m, faults := withOld(t)
 	put(t, m, fileName{5, 5, true}.String(), nil)
-	faults.Inject(vfs.Fail(syscall.EROFS, vfs.OpRemove))
+	faults.Inject(vfstest.Fail(syscall.EROFS, vfstest.OpRemove))
 	d := New(faults, Options{})
 	require.EqualValues(t, 10, find(t, d))
 	save(t, d, 20)
@@ -164,7 +166,7 @@ func TestRemoveErrorsDoNotBlockSave(t *testing.T) {
 // must ignore the file and remove it later.
 func TestFailedSnapshotIsHidden(t *testing.T) {
 	m, faults := withOld(t)
-	faults.Inject(vfs.Fail(syscall.EIO, vfs.OpSyncDir, vfs.OpRemove))
+	faults.Inject(vfstest.Fail(syscall.EIO, vfstest.OpSyncDir, vfstest.OpRemove))
 	d := New(faults, Options{})
 	require.ErrorIs(t, trySave(d, 20), syscall.EIO)
 	require.Len(t, names(t, m), 2)
@@ -181,7 +183,7 @@ func TestFailedSnapshotIsHidden(t *testing.T) {
 // synced.
 func TestFailedSnapshotNumberIsNotReused(t *testing.T) {
 	m, faults := withOld(t)
-	faults.Inject(vfs.Fail(syscall.EIO, vfs.OpSyncDir))
+	faults.Inject(vfstest.Fail(syscall.EIO, vfstest.OpSyncDir))
 	d := New(faults, Options{})
 	require.ErrorIs(t, trySave(d, 20), syscall.EIO)
 	require.ErrorIs(t, trySave(d, 20), syscall.EIO)

@@ -8,13 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/persisttest"
 	"github.com/residedb/reside/persist/snapshot"
 )
 
 func TestDirectoryInMemory(t *testing.T) {
-	d := vfs.NewMem()
+	d := vfstest.NewMem()
 	persisttest.TestSnapshotter(t, func() persist.Snapshotter { return New(d, Options{}) })
 }
 
@@ -109,7 +110,7 @@ func TestOlderSnapshotsAreRemoved(t *testing.T) {
 		1: {"snapshot-0000000004-00000000000000000040.rsnap"},
 		3: {"snapshot-0000000002-00000000000000000020.rsnap", "snapshot-0000000003-00000000000000000030.rsnap", "snapshot-0000000004-00000000000000000040.rsnap"},
 	} {
-		m := vfs.NewMem()
+		m := vfstest.NewMem()
 		put(t, m, "another's", nil)
 		for i := range 4 {
 			save(t, New(m, Options{Keep: keep}), int64(10*i+10))
@@ -136,7 +137,7 @@ func TestLeftoversAreRemoved(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := vfs.NewMem()
+			m := vfstest.NewMem()
 			save(t, New(m, Options{}), 10)
 			had := names(t, m)
 			about, _ := sample()
@@ -156,7 +157,7 @@ func TestLeftoversAreRemoved(t *testing.T) {
 }
 
 func TestAbortRemovesTheFile(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	d := New(m, Options{})
 	about, chunks := sample()
 	w, err := d.Create(t.Context(), about)
@@ -173,7 +174,7 @@ func TestAbortRemovesTheFile(t *testing.T) {
 }
 
 func TestList(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	d := New(m, Options{Keep: 2})
 	files, err := d.List()
 	require.NoError(t, err)
@@ -205,7 +206,7 @@ func TestList(t *testing.T) {
 
 // TestCorruptNewestSnapshotIsAnError checks that Open does not fall back to an older snapshot.
 func TestCorruptNewestSnapshotIsAnError(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	d := New(m, Options{Keep: 2})
 	save(t, d, 10)
 	save(t, d, 20)
@@ -229,7 +230,7 @@ func TestCorruptNewestSnapshotIsAnError(t *testing.T) {
 }
 
 func TestMismatchedFileNameIsCorruption(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	d := New(m, Options{})
 	save(t, d, 10)
 	require.NoError(t, m.Rename(names(t, m)[0], fileName{2, 20, false}.String()))
@@ -241,7 +242,7 @@ func TestMismatchedFileNameIsCorruption(t *testing.T) {
 
 // TestReaderSurvivesReplacement checks that an open snapshot stays readable after its file is removed.
 func TestReaderSurvivesReplacement(t *testing.T) {
-	for name, d := range map[string]*Directory{"memory": New(vfs.NewMem(), Options{}), "disk": New(onDisk(t, t.TempDir()), Options{})} {
+	for name, d := range map[string]*Directory{"memory": New(vfstest.NewMem(), Options{}), "disk": New(onDisk(t, t.TempDir()), Options{})} {
 		t.Run(name, func(t *testing.T) {
 			save(t, d, 10)
 			r, err := d.Open(t.Context())
@@ -262,7 +263,7 @@ func onDisk(t testing.TB, dir string) vfs.FS {
 
 // TestLastCommittedSnapshotWins checks that commit order, not creation order, determines the newest snapshot.
 func TestLastCommittedSnapshotWins(t *testing.T) {
-	d := New(vfs.NewMem(), Options{})
+	d := New(vfstest.NewMem(), Options{})
 	first, err := d.Create(t.Context(), persist.Snapshot{Position: 10})
 	require.NoError(t, err)
 	second, err := d.Create(t.Context(), persist.Snapshot{Position: 20})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
@@ -19,8 +19,8 @@ import (
 // find.
 type simulation struct {
 	r         *rand.Rand
-	m         *vfs.Mem
-	faults    *vfs.Faults
+	m         *vfstest.Mem
+	faults    *vfstest.Faults
 	d         *Directory
 	durable   int64   // position of the last durable snapshot, or 0
 	uncertain []int64 // later snapshots whose Commit failed; they may reappear
@@ -29,13 +29,13 @@ type simulation struct {
 
 func newSimulation(seed uint64) *simulation {
 	l := &simulation{r: rand.New(rand.NewPCG(seed, 0))}
-	l.begin(vfs.NewMem())
+	l.begin(vfstest.NewMem())
 	return l
 }
 
 // begin simulates the start of a new process on m.
-func (l *simulation) begin(m *vfs.Mem) {
-	l.m, l.faults = m, vfs.NewFaults(m)
+func (l *simulation) begin(m *vfstest.Mem) {
+	l.m, l.faults = m, vfstest.NewFaults(m)
 	l.d = New(l.faults, Options{Keep: 1 + l.r.IntN(2)})
 }
 
@@ -43,9 +43,9 @@ func (l *simulation) begin(m *vfs.Mem) {
 func (l *simulation) save(t *testing.T, position int64) {
 	switch l.r.IntN(3) {
 	case 0:
-		l.faults.Inject(vfs.FailAt(1+l.r.IntN(9), syscall.EIO))
+		l.faults.Inject(vfstest.FailAt(1+l.r.IntN(9), syscall.EIO))
 	case 1:
-		l.faults.Inject(vfs.FailFrom(1+l.r.IntN(9), syscall.EIO))
+		l.faults.Inject(vfstest.FailFrom(1+l.r.IntN(9), syscall.EIO))
 	}
 	err := trySave(l.d, position)
 	l.faults.Inject(nil)

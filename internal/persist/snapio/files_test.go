@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 )
 
@@ -47,7 +48,7 @@ func isNew(name string) bool { return strings.HasPrefix(name, "new ") }
 // TestSweepRemovesAbandonedFiles checks that files being written survive the sweeps of their own Files, but not
 // those of another process.
 func TestSweepRemovesAbandonedFiles(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	f := NewFiles(m, isNew)
 	a, b, c := begin(t, f, "a", func() {}), begin(t, f, "b", func() {}), begin(t, f, "c", func() {})
 	require.NoError(t, b.Commit())
@@ -65,10 +66,10 @@ func TestSweepRemovesAbandonedFiles(t *testing.T) {
 
 // TestLateSyncErrorFailsCommit covers a background sync that fails after the last write.
 func TestLateSyncErrorFailsCommit(t *testing.T) {
-	m := vfs.NewMem()
-	faults, ended, first := vfs.NewFaults(m), make(chan struct{}), true
-	faults.Inject(func(c vfs.Call) error {
-		if c.Op != vfs.OpSync || !first {
+	m := vfstest.NewMem()
+	faults, ended, first := vfstest.NewFaults(m), make(chan struct{}), true
+	faults.Inject(func(c vfstest.Call) error {
+		if c.Op != vfstest.OpSync || !first {
 			return nil
 		}
 		first = false

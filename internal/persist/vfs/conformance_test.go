@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 )
 
 // everyFS runs test on the OS and the in-memory implementations.
@@ -20,7 +21,7 @@ func everyFS(t *testing.T, test func(*testing.T, vfs.FS)) {
 		require.NoError(t, err)
 		test(t, d)
 	})
-	t.Run("mem", func(t *testing.T) { test(t, vfs.NewMem()) })
+	t.Run("mem", func(t *testing.T) { test(t, vfstest.NewMem()) })
 }
 
 // put creates, writes, syncs and closes a file.

@@ -12,13 +12,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 )
 
 // seeds is the number of random power cuts that a test simulates.
 const seeds = 400
 
 // crashes returns the set of states, formatted by dump, that random power cuts leave m in.
-func crashes(t *testing.T, m *vfs.Mem) map[string]bool {
+func crashes(t *testing.T, m *vfstest.Mem) map[string]bool {
 	t.Helper()
 	found := map[string]bool{}
 	for seed := range uint64(seeds) {
@@ -46,7 +47,7 @@ func set(all ...string) map[string]bool {
 }
 
 func TestSyncedSurvives(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	put(t, m, "a", "hello")
 	put(t, m, "b", "")
 	require.NoError(t, m.Sync())
@@ -61,7 +62,7 @@ func TestSyncedSurvives(t *testing.T) {
 
 // TestEntriesAreIndependent checks that each unsynced directory change survives or is lost independently.
 func TestEntriesAreIndependent(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	put(t, m, "a", "1")
 	put(t, m, "b", "2")
 	require.Equal(t, set("", "a=1", "b=2", "a=1 b=2"), crashes(t, m),
@@ -76,7 +77,7 @@ func TestEntriesAreIndependent(t *testing.T) {
 
 // TestRename checks that after a crash the target name refers to the old or the new file, and is never missing.
 func TestRename(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	put(t, m, "a", "old")
 	put(t, m, "b", "new")
 	require.NoError(t, m.Sync())
@@ -88,7 +89,7 @@ func TestRename(t *testing.T) {
 
 // TestUnsyncedTailOutcomes checks that power cuts produce every kind of tail that kindOf distinguishes.
 func TestUnsyncedTailOutcomes(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	synced, more := strings.Repeat("s", 700), strings.Repeat("m", 9000)
 	put(t, m, "a", synced)
 	require.NoError(t, m.Sync())
@@ -126,7 +127,7 @@ func kindOf(tail, meant string) string {
 }
 
 func TestWriteTearsAtAnyByte(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	put(t, m, "a", "")
 	require.NoError(t, m.Sync())
 	write(t, open(t, m, "a"), "12345")
@@ -138,7 +139,7 @@ func TestWriteTearsAtAnyByte(t *testing.T) {
 
 // TestUnsyncedTruncate checks that truncated bytes may reappear after a crash until the file is synced.
 func TestUnsyncedTruncate(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	put(t, m, "a", "0123456789")
 	require.NoError(t, m.Sync())
 	f := open(t, m, "a")
@@ -160,7 +161,7 @@ func TestUnsyncedTruncate(t *testing.T) {
 
 // TestSyncAffectsOneFile checks that syncing a file does not make other files durable.
 func TestSyncAffectsOneFile(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	for _, name := range []string{"a", "b"} {
 		_, err := m.Create(name)
 		require.NoError(t, err)
@@ -180,7 +181,7 @@ func TestSyncAffectsOneFile(t *testing.T) {
 
 // TestAfterACrash checks that the surviving data is durable and that the file system is usable.
 func TestAfterACrash(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	put(t, m, "a", "hello")
 	require.NoError(t, m.Sync())
 	write(t, open(t, m, "a"), " world")
@@ -206,7 +207,7 @@ func TestAfterACrash(t *testing.T) {
 }
 
 func TestKill(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	put(t, m, "a", "hello")
 	require.NoError(t, m.Sync())
 	f := open(t, m, "a")
@@ -224,13 +225,13 @@ func TestKill(t *testing.T) {
 
 // TestCallsFailAfterCrash checks that a killed or crashed process cannot modify the disk.
 func TestCallsFailAfterCrash(t *testing.T) {
-	ends := map[string]func(*vfs.Mem) *vfs.Mem{
-		"kill":  (*vfs.Mem).Kill,
-		"crash": func(m *vfs.Mem) *vfs.Mem { return m.Crash(rand.New(rand.NewPCG(1, 0))) },
+	ends := map[string]func(*vfstest.Mem) *vfstest.Mem{
+		"kill":  (*vfstest.Mem).Kill,
+		"crash": func(m *vfstest.Mem) *vfstest.Mem { return m.Crash(rand.New(rand.NewPCG(1, 0))) },
 	}
 	for name, end := range ends {
 		t.Run(name, func(t *testing.T) {
-			m := vfs.NewMem()
+			m := vfstest.NewMem()
 			put(t, m, "a", "hello")
 			require.NoError(t, m.Sync())
 			f := open(t, m, "a")
@@ -256,7 +257,7 @@ func TestCallsFailAfterCrash(t *testing.T) {
 				"fsync":    f.Sync,
 				"close":    f.Close,
 			} {
-				require.ErrorIs(t, call(), vfs.ErrCrashed, op)
+				require.ErrorIs(t, call(), vfstest.ErrCrashed, op)
 			}
 			require.Equal(t, "a=hello", dump(t, after))
 		})
@@ -265,7 +266,7 @@ func TestCallsFailAfterCrash(t *testing.T) {
 
 // TestClone checks that a clone and its original are independent, even within one file.
 func TestClone(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	put(t, m, "a", "hello")
 	require.NoError(t, m.Sync())
 	f := open(t, m, "a")
@@ -288,7 +289,7 @@ func TestClone(t *testing.T) {
 }
 
 func TestLimit(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	put(t, m, "a", "12345")
 	m.SetLimit(8)
 	f, err := m.Create("b")

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 )
 
 // callAll calls the methods of d and of its files in a fixed order, and returns the error of each call.
@@ -53,11 +54,11 @@ func callAllOps() []string {
 
 func TestFaultsCount(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
-		faults := vfs.NewFaults(d)
+		faults := vfstest.NewFaults(d)
 		require.Len(t, callAll(faults), 16)
 		require.Equal(t, 16, faults.Calls())
 		var seen []string
-		faults.Inject(func(c vfs.Call) error {
+		faults.Inject(func(c vfstest.Call) error {
 			seen = append(seen, c.String())
 			return nil
 		})
@@ -72,9 +73,9 @@ func TestFaultsCount(t *testing.T) {
 // TestFailAt checks that FailAt injects its error into exactly the nth call.
 func TestFailAt(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
-		faults := vfs.NewFaults(d)
+		faults := vfstest.NewFaults(d)
 		for n := 1; ; n++ {
-			faults.Inject(vfs.FailAt(n, syscall.EIO))
+			faults.Inject(vfstest.FailAt(n, syscall.EIO))
 			errs := callAll(faults)
 			if faults.Calls() < n {
 				break
@@ -99,8 +100,8 @@ func TestFailAt(t *testing.T) {
 }
 
 func TestFailFrom(t *testing.T) {
-	faults := vfs.NewFaults(vfs.NewMem())
-	faults.Inject(vfs.FailFrom(4, syscall.EIO))
+	faults := vfstest.NewFaults(vfstest.NewMem())
+	faults.Inject(vfstest.FailFrom(4, syscall.EIO))
 	for i, err := range callAll(faults) {
 		require.Equal(t, i >= 3, err != nil, "%d: %v", i+1, err)
 	}
@@ -110,8 +111,8 @@ func TestFailFrom(t *testing.T) {
 }
 
 func TestFailOps(t *testing.T) {
-	faults := vfs.NewFaults(vfs.NewMem())
-	faults.Inject(vfs.Fail(syscall.EROFS, vfs.OpWrite, vfs.OpTruncate))
+	faults := vfstest.NewFaults(vfstest.NewMem())
+	faults.Inject(vfstest.Fail(syscall.EROFS, vfstest.OpWrite, vfstest.OpTruncate))
 	for i, err := range callAll(faults) {
 		call := callAllOps()[i]
 		if strings.Contains(call, "write") || strings.Contains(call, "truncate") {
@@ -124,18 +125,18 @@ func TestFailOps(t *testing.T) {
 
 func TestShortWrite(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
-		faults := vfs.NewFaults(d)
+		faults := vfstest.NewFaults(d)
 		f, err := faults.Create("a")
 		require.NoError(t, err)
 		for part, want := range map[int]int{0: 0, 2: 2, 5: 5, 1 << 30: 5} {
-			faults.Inject(vfs.FailAt(1, &vfs.ShortError{Bytes: part, Err: syscall.ENOSPC}))
+			faults.Inject(vfstest.FailAt(1, &vfstest.ShortError{Bytes: part, Err: syscall.ENOSPC}))
 			before := content(t, d, "a")
 			n, err := f.Write([]byte("hello"))
 			require.ErrorIs(t, err, syscall.ENOSPC)
 			require.Equal(t, want, n)
 			require.Equal(t, before+"hello"[:want], content(t, d, "a"))
 		}
-		faults.Inject(vfs.Fail(&vfs.ShortError{Bytes: 1, Err: syscall.EIO}, vfs.OpSync))
+		faults.Inject(vfstest.Fail(&vfstest.ShortError{Bytes: 1, Err: syscall.EIO}, vfstest.OpSync))
 		require.EqualError(t, f.Sync(), "sync a: "+syscall.EIO.Error(),
 			"a ShortError must act as a plain error for calls other than Write")
 		require.NoError(t, f.Close())
@@ -145,10 +146,10 @@ func TestShortWrite(t *testing.T) {
 // TestFailedClose checks that the file is closed even if Close fails.
 func TestFailedClose(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
-		faults := vfs.NewFaults(d)
+		faults := vfstest.NewFaults(d)
 		f, err := faults.Create("a")
 		require.NoError(t, err)
-		faults.Inject(vfs.FailAt(1, syscall.EIO))
+		faults.Inject(vfstest.FailAt(1, syscall.EIO))
 		require.ErrorIs(t, f.Close(), syscall.EIO)
 		require.ErrorIs(t, f.Close(), fs.ErrClosed)
 	})
@@ -157,13 +158,13 @@ func TestFailedClose(t *testing.T) {
 // TestFailedSync checks that data written before a failed Sync may be lost in a crash, even if a later Sync
 // succeeds.
 func TestFailedSync(t *testing.T) {
-	m := vfs.NewMem()
-	faults := vfs.NewFaults(m)
+	m := vfstest.NewMem()
+	faults := vfstest.NewFaults(m)
 	put(t, faults, "a", "111")
 	require.NoError(t, faults.Sync())
 	f := open(t, faults, "a")
 	write(t, f, "222")
-	faults.Inject(vfs.Fail(syscall.EIO, vfs.OpSync))
+	faults.Inject(vfstest.Fail(syscall.EIO, vfstest.OpSync))
 	require.ErrorIs(t, f.Sync(), syscall.EIO)
 	write(t, f, "333")
 	require.ErrorIs(t, f.Sync(), syscall.EIO)
@@ -200,12 +201,12 @@ func TestFailedSync(t *testing.T) {
 
 // TestFailedDirectorySync is like TestFailedSync for directory entries.
 func TestFailedDirectorySync(t *testing.T) {
-	m := vfs.NewMem()
-	faults := vfs.NewFaults(m)
+	m := vfstest.NewMem()
+	faults := vfstest.NewFaults(m)
 	put(t, faults, "old", "1")
 	require.NoError(t, faults.Sync())
 	put(t, faults, "a", "2")
-	faults.Inject(vfs.Fail(syscall.EIO, vfs.OpSyncDir))
+	faults.Inject(vfstest.Fail(syscall.EIO, vfstest.OpSyncDir))
 	require.ErrorIs(t, faults.Sync(), syscall.EIO)
 	faults.Inject(nil)
 	put(t, faults, "b", "3")
@@ -215,7 +216,7 @@ func TestFailedDirectorySync(t *testing.T) {
 	require.NoError(t, faults.Sync())
 	require.Equal(t, set("b=3 c=2 old=1"), crashes(t, m), "an entry must be durable after it is renamed and synced")
 
-	faults.Inject(vfs.FailAt(1, syscall.EIO))
+	faults.Inject(vfstest.FailAt(1, syscall.EIO))
 	require.ErrorIs(t, faults.Sync(), syscall.EIO)
 	require.NoError(t, faults.Sync())
 	require.Equal(t, set("b=3 c=2 old=1"), crashes(t, m), "a failed Sync must not affect entries that are already durable")
@@ -223,10 +224,10 @@ func TestFailedDirectorySync(t *testing.T) {
 
 // TestCrashAtEveryCall checks that a fault function can clone the file system during a call.
 func TestCrashAtEveryCall(t *testing.T) {
-	m := vfs.NewMem()
-	faults := vfs.NewFaults(m)
-	var copies []*vfs.Mem
-	faults.Inject(func(vfs.Call) error {
+	m := vfstest.NewMem()
+	faults := vfstest.NewFaults(m)
+	var copies []*vfstest.Mem
+	faults.Inject(func(vfstest.Call) error {
 		copies = append(copies, m.Clone())
 		return nil
 	})

@@ -34,7 +34,7 @@ func TestFingerprintSurvivesRenameButNotCopy(t *testing.T) {
 }
 
 func TestSameFile(t *testing.T) {
-	p := Fingerprint{inode: 1, birth: 2, boot: 3, device: 4}
+	p := Fingerprint{Inode: 1, Birth: 2, Boot: 3, Device: 4}
 	for q, want := range map[Fingerprint]bool{
 		{1, 2, 9, 9}: true,  // on another machine
 		{1, 0, 9, 9}: true,  // which cannot read creation times

@@ -8,22 +8,22 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 )
 
 // TestGate checks that a Gate blocks a Sync while other calls proceed.
 func TestGate(t *testing.T) {
-	m := vfs.NewMem()
-	faults := vfs.NewFaults(m)
+	m := vfstest.NewMem()
+	faults := vfstest.NewFaults(m)
 	f, err := faults.Create("a")
 	require.NoError(t, err)
-	gate := vfs.NewGate(vfs.OpSync, vfs.OpSyncDir)
+	gate := vfstest.NewGate(vfstest.OpSync, vfstest.OpSyncDir)
 	faults.Inject(gate.Fault)
 
 	done := make(chan error)
 	go func() { done <- f.Sync() }()
 	held := gate.Next()
-	require.Equal(t, vfs.Call{N: 1, Op: vfs.OpSync, Name: "a"}, held.Call)
+	require.Equal(t, vfstest.Call{N: 1, Op: vfstest.OpSync, Name: "a"}, held.Call)
 	require.Equal(t, []string{"a"}, names(t, faults))
 	select {
 	case err := <-done:
@@ -49,8 +49,8 @@ func TestGate(t *testing.T) {
 func TestGateReleaseWinsOverOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for range 100 {
-			faults := vfs.NewFaults(vfs.NewMem())
-			gate := vfs.NewGate(vfs.OpSyncDir)
+			faults := vfstest.NewFaults(vfstest.NewMem())
+			gate := vfstest.NewGate(vfstest.OpSyncDir)
 			faults.Inject(gate.Fault)
 			done := make(chan error)
 			go func() { done <- faults.Sync() }()
@@ -67,8 +67,8 @@ func TestGateReleaseWinsOverOpen(t *testing.T) {
 // TestGateWithSynctest checks that calls held at a gate are durably blocked, so that virtual time advances.
 func TestGateWithSynctest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		faults := vfs.NewFaults(vfs.NewMem())
-		gate := vfs.NewGate(vfs.OpSyncDir)
+		faults := vfstest.NewFaults(vfstest.NewMem())
+		gate := vfstest.NewGate(vfstest.OpSyncDir)
 		faults.Inject(gate.Fault)
 		start := time.Now()
 		var took [2]time.Duration

@@ -84,11 +84,8 @@ func (l *lockedDir) checkLock() error {
 
 // lockedDirOf returns the state of d's lock, or nil unless d is a locked directory of the operating system.
 func lockedDirOf(d FS) *lockedDir {
-	switch d := d.(type) {
-	case *osFS:
+	if d, ok := unwrap(d).(*osFS); ok {
 		return d.locked.Load()
-	case *Faults:
-		return lockedDirOf(d.fs)
 	}
 	return nil
 }

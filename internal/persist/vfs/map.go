@@ -5,7 +5,7 @@ import (
 	"runtime/debug"
 )
 
-// A Mapper is a directory that can memory-map files. OS returns one on systems that support it. Mem and Faults are
+// A Mapper is a directory that can memory-map files. OS returns one on systems that support it. Those of vfstest are
 // not Mappers, because they could not observe writes to the memory.
 type Mapper interface {
 	// Map appends size zero bytes to the named file, whose size must equal from, and maps them into memory. If from

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 )
 
 // A saver replaces the file "now". The zero value does so correctly. Each field enables a well-known mistake that
@@ -80,12 +81,12 @@ func losses(t *testing.T, s saver) (lost []string) {
 	t.Helper()
 	const was, will = "old text", "the new text"
 	for n, calls := 1, 1; n <= calls; n++ {
-		for _, failure := range []error{nil, syscall.EIO, &vfs.ShortError{Bytes: 2, Err: syscall.ENOSPC}} {
-			m := vfs.NewMem()
+		for _, failure := range []error{nil, syscall.EIO, &vfstest.ShortError{Bytes: 2, Err: syscall.ENOSPC}} {
+			m := vfstest.NewMem()
 			put(t, m, "now", was)
 			require.NoError(t, m.Sync())
-			faults, atCall := vfs.NewFaults(m), m
-			faults.Inject(func(c vfs.Call) error {
+			faults, atCall := vfstest.NewFaults(m), m
+			faults.Inject(func(c vfstest.Call) error {
 				if c.N == n {
 					atCall = m.Clone()
 					return failure

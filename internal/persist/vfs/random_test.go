@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -140,8 +141,8 @@ func TestRandomHistories(t *testing.T) {
 		seed := first + i
 		d, err := vfs.OS(t.TempDir())
 		require.NoError(t, err)
-		m := vfs.NewMem()
-		actors := []*actor{{d: d}, {d: m}, {d: vfs.NewFaults(vfs.NewMem())}}
+		m := vfstest.NewMem()
+		actors := []*actor{{d: d}, {d: m}, {d: vfstest.NewFaults(vfstest.NewMem())}}
 		for _, a := range actors {
 			a.rng = rand.New(rand.NewPCG(seed, 0))
 			held, err := a.d.Lock("HELD") // as in a store, files are used only under one lock

@@ -7,20 +7,15 @@ import (
 )
 
 // Free returns the number of bytes available on the volume of d, as df reports it. ok is false if it is unknown.
-// Faults neither counts this operation nor makes it fail.
 func Free(d FS) (bytes int64, ok bool) {
-	switch d := d.(type) {
-	case *osFS:
-		return freeSpace(d.dir)
-	case *Faults:
-		return Free(d.fs)
-	case *Mem:
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		return d.unused(), d.limit != 0
+	if d, ok := unwrap(d).(interface{ Free() (int64, bool) }); ok {
+		return d.Free()
 	}
 	return 0, false
 }
+
+// Free implements the function Free.
+func (d *osFS) Free() (bytes int64, ok bool) { return freeSpace(d.dir) }
 
 // IsFull reports whether err means that the disk is full or a quota is exhausted.
 func IsFull(err error) bool {

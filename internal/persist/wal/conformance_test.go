@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/persisttest"
 )
@@ -14,7 +15,7 @@ import (
 func TestLogOfFiles(t *testing.T) {
 	for name, o := range map[string]Options{"small": {SegmentSize: 1 << 10}, "large": {}} {
 		t.Run(name, func(t *testing.T) {
-			m := vfs.NewMem()
+			m := vfstest.NewMem()
 			persisttest.TestLog(t, func() persist.Log { return Open(m, o) })
 		})
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
@@ -97,7 +98,7 @@ func TestEveryTruncation(t *testing.T) {
 // TestClosedLogHasNoTornRecord checks that after Sync and Close, corruption of the last record is not mistaken for
 // a torn tail.
 func TestClosedLogHasNoTornRecord(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	l := begin(t, m, Options{}, 0)
 	require.NoError(t, l.Append(records(1, 10)))
 	require.NoError(t, l.Sync())
@@ -124,7 +125,7 @@ func TestClosedLogHasNoTornRecord(t *testing.T) {
 
 // TestTornTails checks which data after the last valid record counts as a torn tail and which as corruption.
 func TestTornTails(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	l := begin(t, m, Options{}, 0)
 	require.NoError(t, l.Append(records(1, 10)))
 	require.NoError(t, l.Sync())
@@ -173,7 +174,7 @@ func TestTornTails(t *testing.T) {
 
 // TestRecordsOfAnotherFile checks that stale disk blocks from another segment are not accepted as records.
 func TestRecordsOfAnotherFile(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	for _, h := range []string{history, other} {
 		l := Open(m, Options{})
 		require.NoError(t, l.Begin(h, 0))
@@ -192,7 +193,7 @@ func TestRecordsOfAnotherFile(t *testing.T) {
 
 // TestMissingSegments checks that a missing segment is an error if its records are needed.
 func TestMissingSegments(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	l := begin(t, m, Options{}, 0)
 	for at := int64(0); at < 30; at += 10 {
 		require.NoError(t, l.Append(records(at+1, at+10)))
@@ -245,7 +246,7 @@ func TestNewerVersionIsNotCorruption(t *testing.T) {
 // TestTornTailBeforeSnapshotIsIgnored covers a disk failure, after which the old segment ends at an arbitrary byte
 // and the next begins at a snapshot's position.
 func TestTornTailBeforeSnapshotIsIgnored(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	l := begin(t, m, Options{}, 0)
 	appendSynced(t, l, records(1, 10))
 	require.NoError(t, l.Begin(history, 20))

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -22,7 +22,7 @@ func TestPowerCutAtEveryCall(t *testing.T) {
 	testenv.Sequential(t)
 	seeds(t, *rounds, func(t *testing.T, rng *rand.Rand) {
 		w := newSimulation(t, rng)
-		w.onCall = func(_ int, c vfs.Call) error {
+		w.onCall = func(_ int, c vfstest.Call) error {
 			if changes(c.Op) {
 				w.checkPowerCut(rng.IntN(4) == 0)
 			}
@@ -41,7 +41,7 @@ func TestPowerCutAfterErrors(t *testing.T) {
 	testenv.Sequential(t)
 	seeds(t, *rounds, func(t *testing.T, rng *rand.Rand) {
 		w := newSimulation(t, rng)
-		w.onCall = func(_ int, c vfs.Call) error {
+		w.onCall = func(_ int, c vfstest.Call) error {
 			if changes(c.Op) {
 				w.checkPowerCut(rng.IntN(8) == 0)
 			}
@@ -60,9 +60,9 @@ func TestPowerCutAfterErrors(t *testing.T) {
 }
 
 // failure returns an error to inject into c, sometimes a short write.
-func failure(rng *rand.Rand, c vfs.Call) error {
-	if c.Op == vfs.OpWrite && rng.IntN(2) == 0 {
-		return &vfs.ShortError{Bytes: rng.IntN(c.Bytes + 1), Err: errDisk}
+func failure(rng *rand.Rand, c vfstest.Call) error {
+	if c.Op == vfstest.OpWrite && rng.IntN(2) == 0 {
+		return &vfstest.ShortError{Bytes: rng.IntN(c.Bytes + 1), Err: errDisk}
 	}
 	return errDisk
 }
@@ -77,7 +77,7 @@ func TestFaultAtEveryCall(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 0))
 			w := newSimulation(t, rng)
 			first, failed := w.calls, 0
-			w.onCall = func(n int, c vfs.Call) error {
+			w.onCall = func(n int, c vfstest.Call) error {
 				if n -= first; n < at || n >= at+1+at%3*4 {
 					return nil
 				}
@@ -114,23 +114,23 @@ func (w *simulation) heal() {
 // TestFailedSegmentIsAbandoned checks that after a write or fsync error, Append fails until Begin, and the file is
 // never written or synced again.
 func TestFailedSegmentIsAbandoned(t *testing.T) {
-	for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpSync} {
-		m := vfs.NewMem()
-		d := vfs.NewFaults(m)
+	for _, op := range []vfstest.Op{vfstest.OpWrite, vfstest.OpSync} {
+		m := vfstest.NewMem()
+		d := vfstest.NewFaults(m)
 		l := begin(t, d, Options{}, 0)
 		require.NoError(t, l.Append(records(1, 3)))
 		require.NoError(t, l.Sync())
 		require.NoError(t, l.Append(records(4, 5)))
-		d.Inject(vfs.Fail(errDisk, op))
+		d.Inject(vfstest.Fail(errDisk, op))
 		err := l.Append(records(6, 6))
-		if op == vfs.OpSync {
+		if op == vfstest.OpSync {
 			require.NoError(t, err)
 			err = l.Sync()
 		}
 		require.ErrorIs(t, err, errDisk)
 		name := logs(t, m)[0]
-		d.Inject(func(c vfs.Call) error {
-			if c.Name == name && c.Op != vfs.OpClose && c.Op != vfs.OpRemove {
+		d.Inject(func(c vfstest.Call) error {
+			if c.Name == name && c.Op != vfstest.OpClose && c.Op != vfstest.OpRemove {
 				return fmt.Errorf("%v", c)
 			}
 			return nil
@@ -149,7 +149,7 @@ func TestFailedSegmentIsAbandoned(t *testing.T) {
 // continues once space is available.
 func TestFullDisk(t *testing.T) {
 	for room := int64(headerSize); room < 2000; room += 7 {
-		m := vfs.NewMem()
+		m := vfstest.NewMem()
 		l := begin(t, m, Options{SegmentSize: 300}, 0)
 		m.SetLimit(room)
 		last := int64(0)

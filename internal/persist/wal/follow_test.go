@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 )
 
@@ -25,7 +25,7 @@ func readRange(l *Log, history string, after, upTo int64) (got []persist.Record,
 }
 
 func TestReadYieldsEveryRange(t *testing.T) {
-	l := begin(t, vfs.NewMem(), Options{SegmentSize: 500}, 0)
+	l := begin(t, vfstest.NewMem(), Options{SegmentSize: 500}, 0)
 	for last := int64(3); last <= 30; last += 3 {
 		appendSynced(t, l, records(last-2, last))
 	}
@@ -44,7 +44,7 @@ func TestReadYieldsEveryRange(t *testing.T) {
 }
 
 func TestReadContinuesWithoutScanning(t *testing.T) {
-	faults := vfs.NewFaults(vfs.NewMem())
+	faults := vfstest.NewFaults(vfstest.NewMem())
 	l := begin(t, faults, Options{}, 0)
 	appendSynced(t, l, records(1, 1000))
 	_, err := readRange(l, history, 0, 1000)
@@ -52,7 +52,7 @@ func TestReadContinuesWithoutScanning(t *testing.T) {
 
 	appendSynced(t, l, records(1001, 1001))
 	read := 0
-	faults.Inject(func(c vfs.Call) error {
+	faults.Inject(func(c vfstest.Call) error {
 		read += c.Bytes
 		return nil
 	})
@@ -64,7 +64,7 @@ func TestReadContinuesWithoutScanning(t *testing.T) {
 }
 
 func TestReadStopsAtGap(t *testing.T) {
-	l := begin(t, vfs.NewMem(), Options{}, 0)
+	l := begin(t, vfstest.NewMem(), Options{}, 0)
 	appendSynced(t, l, records(1, 5))
 	require.NoError(t, l.Begin(history, 7))
 	appendSynced(t, l, records(8, 9))
@@ -83,7 +83,7 @@ func TestReadStopsAtGap(t *testing.T) {
 }
 
 func TestRetainDelaysTrim(t *testing.T) {
-	d := vfs.NewMem()
+	d := vfstest.NewMem()
 	l := begin(t, d, Options{}, 0)
 	for last := int64(10); last <= 30; last += 10 {
 		appendSynced(t, l, records(last-9, last))

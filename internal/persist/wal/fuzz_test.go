@@ -9,7 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
@@ -54,7 +54,7 @@ func FuzzReplay(f *testing.F) {
 		if checksums {
 			b = fixChecksums(b)
 		}
-		m, name := vfs.NewMem(), fileName{history, 10, 11}
+		m, name := vfstest.NewMem(), fileName{history, 10, 11}
 		if h, _, why, err := parseHeader(b); why == "" && err == nil {
 			name = h.name()
 		}
@@ -127,7 +127,7 @@ func TestInvalidRecordsWithValidChecksums(t *testing.T) {
 		"a mark with a clock":         {{1, 1, 0}, {1, 0, 2}},
 	} {
 		t.Run(what, func(t *testing.T) {
-			m, name := vfs.NewMem(), fileName{history, 10, 11}.String()
+			m, name := vfstest.NewMem(), fileName{history, 10, 11}.String()
 			put(t, m, name, forged(bodies...))
 			got, found, err := replay(t, m, 10)
 			require.Len(t, got, len(bodies)-1)
@@ -138,7 +138,7 @@ func TestInvalidRecordsWithValidChecksums(t *testing.T) {
 			require.Positive(t, found.Torn)
 		})
 	}
-	m, name := vfs.NewMem(), fileName{history, 10, 11}.String()
+	m, name := vfstest.NewMem(), fileName{history, 10, 11}.String()
 	put(t, m, name, forged([]byte{1, 1, 0}, []byte{1, 0, 0}, []byte{2, 1, 3, 'x'}))
 	got, _, err := replay(t, m, 10)
 	require.NoError(t, err)
@@ -151,7 +151,7 @@ func TestDeclaredLengthsDoNotAllocate(t *testing.T) {
 	body := append([]byte{1, 1, 0}, make([]byte, 64<<20)...)
 	b := forged(body)
 	b[len(b)-1] ^= 1 // an invalid 64 MiB record
-	m, name := vfs.NewMem(), fileName{history, 10, 11}.String()
+	m, name := vfstest.NewMem(), fileName{history, 10, 11}.String()
 	put(t, m, name, b)
 	before := allocated()
 	got, found, err := replay(t, m, 10)
@@ -171,7 +171,7 @@ func TestRecordSearchIsBounded(t *testing.T) {
 	binary.LittleEndian.PutUint32(head[8:], size/2)
 	binary.LittleEndian.PutUint16(head[12:], check(size/2, h.salt()))
 	b = append(b, bytes.Repeat(head, size/headSize)...)
-	m, name := vfs.NewMem(), fileName{history, 10, 11}.String()
+	m, name := vfstest.NewMem(), fileName{history, 10, 11}.String()
 	put(t, m, name, b)
 	_, _, err := replay(t, m, 10)
 	require.ErrorContains(t, asCorruption(t, err), "resembles records")

@@ -6,13 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 )
 
 // sample writes a segment of version 1, with ten records and a mark.
 func sample(t *testing.T) (name string, content []byte) {
 	t.Helper()
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	l := begin(t, m, Options{}, 1700)
 	for at := int64(1701); at <= 1710; at += 5 {
 		require.NoError(t, l.Append(records(at, at+4)))
@@ -28,7 +28,7 @@ func TestFilesOfVersion1StayReadable(t *testing.T) {
 	name, _ := sample(t)
 	b, err := os.ReadFile("testdata/version1.rlog")
 	require.NoError(t, err)
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	put(t, m, name, b)
 	got, found, err := replay(t, m, 1700)
 	require.NoError(t, err)

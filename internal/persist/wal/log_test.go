@@ -10,12 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 )
 
 // TestReplayRoundTrip checks that appended records are replayed across segments and reopenings.
 func TestReplayRoundTrip(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	for i := range int64(3) {
 		l := begin(t, m, Options{SegmentSize: 2000}, i*200)
 		for at := i * 200; at < i*200+200; at += 10 {
@@ -38,7 +39,7 @@ func TestReplayRoundTrip(t *testing.T) {
 }
 
 func TestAnEmptyDirectory(t *testing.T) {
-	got, found, err := replay(t, vfs.NewMem(), 7)
+	got, found, err := replay(t, vfstest.NewMem(), 7)
 	require.NoError(t, err)
 	require.Empty(t, got)
 	require.Equal(t, persist.Recovery{Position: 7}, found)
@@ -46,7 +47,7 @@ func TestAnEmptyDirectory(t *testing.T) {
 
 // TestExtremeRecordValues covers the limits of positions and clocks, and empty and very long effects.
 func TestExtremeRecordValues(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	const most int64 = 1<<63 - 1
 	want := []persist.Record{
 		{Position: most - 4, Clock: 1<<63 - 1, Effects: []byte{}},
@@ -66,31 +67,31 @@ func TestExtremeRecordValues(t *testing.T) {
 
 // TestOneWriteForABatch counts the calls to the file system.
 func TestOneWriteForABatch(t *testing.T) {
-	d := vfs.NewFaults(vfs.NewMem())
+	d := vfstest.NewFaults(vfstest.NewMem())
 	l := begin(t, d, Options{SegmentSize: 1 << 10}, 0)
-	var calls []vfs.Op
-	d.Inject(func(c vfs.Call) error {
+	var calls []vfstest.Op
+	d.Inject(func(c vfstest.Call) error {
 		calls = append(calls, c.Op)
 		return nil
 	})
 	require.NoError(t, l.Append(records(1, 100)))
-	require.Equal(t, []vfs.Op{vfs.OpWrite}, calls)
+	require.Equal(t, []vfstest.Op{vfstest.OpWrite}, calls)
 	require.NoError(t, l.Sync())
 	require.NoError(t, l.Sync())
-	require.Equal(t, []vfs.Op{vfs.OpWrite, vfs.OpSync}, calls, "a second Sync without new records must do no I/O")
+	require.Equal(t, []vfstest.Op{vfstest.OpWrite, vfstest.OpSync}, calls, "a second Sync without new records must do no I/O")
 
 	calls = nil
 	require.NoError(t, l.Append(records(101, 101)))
-	require.Equal(t, []vfs.Op{vfs.OpClose, vfs.OpCreate, vfs.OpWrite, vfs.OpSync, vfs.OpClose, vfs.OpRename, vfs.OpSyncDir, vfs.OpOpen, vfs.OpWrite}, calls,
+	require.Equal(t, []vfstest.Op{vfstest.OpClose, vfstest.OpCreate, vfstest.OpWrite, vfstest.OpSync, vfstest.OpClose, vfstest.OpRename, vfstest.OpSyncDir, vfstest.OpOpen, vfstest.OpWrite}, calls,
 		"a new segment must be durable before a record is written to it")
 	calls = nil
 	require.NoError(t, l.Begin(history, 101))
-	require.Equal(t, []vfs.Op{vfs.OpSync, vfs.OpClose}, calls[:2],
+	require.Equal(t, []vfstest.Op{vfstest.OpSync, vfstest.OpClose}, calls[:2],
 		"the old segment must be synced before the new one is created")
 }
 
 func TestRepeatedBeginReusesEmptySegment(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	for range 3 {
 		l := Open(m, Options{})
 		_, err := l.Replay(t.Context(), "", 5, func(persist.Record) error { return nil })
@@ -105,7 +106,7 @@ func TestRepeatedBeginReusesEmptySegment(t *testing.T) {
 
 // TestReopenLeavesNoEmptySegments also checks that reopening loses no records.
 func TestReopenLeavesNoEmptySegments(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	for i := range int64(5) {
 		for range 3 {
 			var got []persist.Record
@@ -148,7 +149,7 @@ func TestLeftovers(t *testing.T) {
 }
 
 func TestCallsInTheWrongOrder(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	l := Open(m, Options{})
 	require.ErrorIs(t, l.Append(records(1, 1)), errNotBegun)
 	require.ErrorIs(t, l.Sync(), errNotBegun)
@@ -180,7 +181,7 @@ func TestCallsInTheWrongOrder(t *testing.T) {
 }
 
 func TestTrim(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	l := begin(t, m, Options{}, 0)
 	for at := int64(0); at < 50; at += 10 {
 		require.NoError(t, l.Append(records(at+1, at+10)))
@@ -209,7 +210,7 @@ func TestTrim(t *testing.T) {
 
 // TestAnotherHistory checks that the log can switch to another history at any position.
 func TestAnotherHistory(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	l := begin(t, m, Options{}, 0)
 	require.NoError(t, l.Append(records(1, 10)))
 	require.NoError(t, l.Begin(other, 5))
@@ -232,7 +233,7 @@ func TestAnotherHistory(t *testing.T) {
 // TestLaterSegmentSupersedesOverlap checks that a new segment that begins at an earlier position overrides the
 // older records after that position.
 func TestLaterSegmentSupersedesOverlap(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	for _, at := range []int64{0, 10, 5} { // the last log is opened without a replay
 		l := begin(t, m, Options{}, at)
 		require.NoError(t, l.Append(records(at+1, at+10)))
@@ -251,7 +252,7 @@ func TestLaterSegmentSupersedesOverlap(t *testing.T) {
 }
 
 func TestApplyEndsReplay(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	l := begin(t, m, Options{}, 0)
 	for at := int64(0); at < 40_000; at += 1000 {
 		require.NoError(t, l.Append(records(at+1, at+1000)))

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
@@ -88,9 +89,9 @@ func appendSynced(t testing.TB, l *Log, list []persist.Record) {
 
 // twoSegments returns a log directory, as left by a killed process, with records 1 to 20 in two segments. Each
 // record was synced.
-func twoSegments(t testing.TB) *vfs.Mem {
+func twoSegments(t testing.TB) *vfstest.Mem {
 	t.Helper()
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	l := begin(t, m, Options{}, 0)
 	appendSynced(t, l, records(1, 10))
 	require.NoError(t, l.Begin(history, 10))

@@ -11,14 +11,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
 
 // threeSegments returns a log directory with records 1 to 30, ten per segment.
-func threeSegments(t testing.TB) *vfs.Mem {
+func threeSegments(t testing.TB) *vfstest.Mem {
 	t.Helper()
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	l := begin(t, m, Options{}, 0)
 	for at := int64(0); at < 30; at += 10 {
 		require.NoError(t, l.Begin(history, at))
@@ -95,7 +96,7 @@ func checkDropped(t *testing.T, list []*persist.CorruptionError, names []string,
 }
 
 // requireUsable checks that the log in d replays cleanly up to position last and accepts more records.
-func requireUsable(t *testing.T, d *vfs.Mem, last int64) {
+func requireUsable(t *testing.T, d *vfstest.Mem, last int64) {
 	t.Helper()
 	l := Open(d, Options{})
 	var got []persist.Record
@@ -163,8 +164,8 @@ func TestPowerCutWhileRepairing(t *testing.T) {
 		require.NoError(t, err)
 		last := int64(len(want))
 
-		d := vfs.NewFaults(m)
-		d.Inject(func(vfs.Call) error {
+		d := vfstest.NewFaults(m)
+		d.Inject(func(vfstest.Call) error {
 			got, _, err := replayWith(t, m.Clone().Crash(rng), 0, Options{Repair: true})
 			require.NoError(t, err)
 			require.Equal(t, want, got)
@@ -174,7 +175,7 @@ func TestPowerCutWhileRepairing(t *testing.T) {
 		require.NoError(t, err)
 
 		failAt := 1 + rng.IntN(25)
-		d.Inject(vfs.FailAt(failAt, errDisk)) // if this hits a sync, durability stays unknown
+		d.Inject(vfstest.FailAt(failAt, errDisk)) // if this hits a sync, durability stays unknown
 		l := Open(d, Options{Repair: true})
 		if _, err = l.Replay(t.Context(), "", 0, func(persist.Record) error { return nil }); err == nil {
 			err = l.Begin(history, last)

@@ -5,13 +5,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 )
 
 // archived returns an archive with records 1 to 80 and a log directory with records 61 to 100.
-func archived(t *testing.T) (*vfs.Mem, *vfs.Mem) {
-	m, shelf := vfs.NewMem(), vfs.NewMem()
+func archived(t *testing.T) (*vfstest.Mem, *vfstest.Mem) {
+	m, shelf := vfstest.NewMem(), vfstest.NewMem()
 	l := Open(m, Options{})
 	for at := int64(0); at < 100; at += 20 {
 		require.NoError(t, l.Begin(history, at))
@@ -89,7 +89,7 @@ func TestReplayRangeWithCorruption(t *testing.T) {
 
 // TestReplayRangeOfSeveralHistories checks that Range.History is required if the log has more than one.
 func TestReplayRangeOfSeveralHistories(t *testing.T) {
-	m := vfs.NewMem()
+	m := vfstest.NewMem()
 	l := begin(t, m, Options{}, 0)
 	require.NoError(t, l.Append(records(1, 10)))
 	require.NoError(t, l.Begin(other, 4))

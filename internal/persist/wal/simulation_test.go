@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 )
 
@@ -18,8 +18,8 @@ type simulation struct {
 	t        *testing.T
 	rng      *rand.Rand
 	o        Options
-	disk     *vfs.Mem
-	faults   *vfs.Faults
+	disk     *vfstest.Mem
+	faults   *vfstest.Faults
 	log      *Log
 	truth    []persist.Record // all records from position 1, including failed appends
 	written  int64            // last position for which Append succeeded
@@ -30,7 +30,7 @@ type simulation struct {
 	healthy  bool // no error since the last Begin
 	synced   bool // each Append is followed by Sync
 	calls    int  // file system calls, across all opens
-	onCall   func(n int, c vfs.Call) error
+	onCall   func(n int, c vfstest.Call) error
 }
 
 // errDisk is the error that tests inject.
@@ -38,15 +38,15 @@ var errDisk = syscall.EIO
 
 func newSimulation(t *testing.T, rng *rand.Rand) *simulation {
 	w := &simulation{t: t, rng: rng, truth: []persist.Record{}, o: Options{SegmentSize: 200 + rng.Int64N(800)}, synced: rng.IntN(3) == 0}
-	w.use(vfs.NewMem())
+	w.use(vfstest.NewMem())
 	w.open()
 	return w
 }
 
 // use switches the simulation to the disk m.
-func (w *simulation) use(m *vfs.Mem) {
-	w.disk, w.faults, w.opened = m, vfs.NewFaults(m), false
-	w.faults.Inject(func(c vfs.Call) error {
+func (w *simulation) use(m *vfstest.Mem) {
+	w.disk, w.faults, w.opened = m, vfstest.NewFaults(m), false
+	w.faults.Inject(func(c vfstest.Call) error {
 		if w.calls++; w.onCall != nil {
 			return w.onCall(w.calls, c)
 		}
@@ -55,7 +55,7 @@ func (w *simulation) use(m *vfs.Mem) {
 }
 
 // copy returns an independent copy of the simulation that uses the disk m.
-func (w *simulation) copy(m *vfs.Mem) *simulation {
+func (w *simulation) copy(m *vfstest.Mem) *simulation {
 	c := *w
 	c.truth, c.onCall = append([]persist.Record{}, w.truth...), nil
 	c.use(m)
@@ -217,7 +217,7 @@ func (w *simulation) kill() {
 func (w *simulation) checkPowerCut(deep bool) {
 	c := w.copy(w.disk.Clone().Crash(w.rng))
 	if deep {
-		c.onCall = func(_ int, call vfs.Call) error {
+		c.onCall = func(_ int, call vfstest.Call) error {
 			if changes(call.Op) {
 				c.checkPowerCut(false)
 			}
@@ -237,6 +237,6 @@ func (w *simulation) checkPowerCut(deep bool) {
 }
 
 // changes reports whether op affects the state of the disk after a power cut.
-func changes(op vfs.Op) bool {
-	return op != vfs.OpReadAt && op != vfs.OpRead && op != vfs.OpOpen && op != vfs.OpSize && op != vfs.OpList && op != vfs.OpClose
+func changes(op vfstest.Op) bool {
+	return op != vfstest.OpReadAt && op != vfstest.OpRead && op != vfstest.OpOpen && op != vfstest.OpSize && op != vfstest.OpList && op != vfstest.OpClose
 }

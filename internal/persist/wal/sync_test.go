@@ -9,18 +9,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 )
 
 // logWithBlockedSync returns a log with five records and a sync in progress. The sync blocks until held is
 // released, and sends its result on done.
-func logWithBlockedSync(t *testing.T) (l *Log, held *vfs.Held, done chan error) {
+func logWithBlockedSync(t *testing.T) (l *Log, held *vfstest.Held, done chan error) {
 	t.Helper()
-	d := vfs.NewFaults(vfs.NewMem())
+	d := vfstest.NewFaults(vfstest.NewMem())
 	l = begin(t, d, Options{}, 0)
 	require.NoError(t, l.Append(records(1, 5)))
-	gate := vfs.NewGate(vfs.OpSync)
+	gate := vfstest.NewGate(vfstest.OpSync)
 	d.Inject(gate.Fault)
 	finish, err := l.StartSync()
 	require.NoError(t, err)
@@ -58,7 +58,7 @@ func TestConcurrentSyncErrorFailsNextCall(t *testing.T) {
 			l, held, done := logWithBlockedSync(t)
 			held.Release(errDisk)
 			require.ErrorIs(t, <-done, errDisk)
-			l.fs.(*vfs.Faults).Inject(nil)
+			l.fs.(*vfstest.Faults).Inject(nil)
 			require.ErrorIs(t, next(l), errDisk)
 			later := l.Append(records(6, 6))
 			require.ErrorIs(t, later, errNotBegun)
@@ -85,7 +85,7 @@ func TestSegmentCloseWaitsForSync(t *testing.T) {
 			later, err := l.StartSync()
 			require.NoError(t, err)
 			ended := make(chan error, 1)
-			l.fs.(*vfs.Faults).Inject(nil)
+			l.fs.(*vfstest.Faults).Inject(nil)
 			go func() { ended <- c.end(l) }()
 			synctest.Wait()
 			require.Empty(t, ended)
@@ -105,12 +105,12 @@ func TestSyncQueuedAfterFailedSyncFails(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				dir := vfs.NewFaults(vfs.NewMem())
+				dir := vfstest.NewFaults(vfstest.NewMem())
 				l := Open(dir, Options{})
 				require.NoError(t, l.Begin(history, 0))
 				require.NoError(t, l.Append([]persist.Record{{Position: 1, Effects: []byte("x")}}))
 
-				gate := vfs.NewGate(vfs.OpSync)
+				gate := vfstest.NewGate(vfstest.OpSync)
 				dir.Inject(gate.Fault)
 				finish, err := l.StartSync()
 				require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
@@ -135,8 +136,8 @@ func (k *tailFixture) files() map[string][]byte {
 }
 
 // disk returns an in-memory file system that contains files.
-func disk(t *testing.T, files map[string][]byte) *vfs.Mem {
-	m := vfs.NewMem()
+func disk(t *testing.T, files map[string][]byte) *vfstest.Mem {
+	m := vfstest.NewMem()
 	for name, b := range files {
 		put(t, m, name, b)
 	}

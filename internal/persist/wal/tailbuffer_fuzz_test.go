@@ -8,11 +8,11 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 )
 
 // tailBufferFor returns a tail buffer for the twoSegments log m, with the records from through to.
-func tailBufferFor(t testing.TB, m *vfs.Mem, from, to int64) []byte {
+func tailBufferFor(t testing.TB, m *vfstest.Mem, from, to int64) []byte {
 	name := segments(logs(t, m))[1]
 	h, err := readHeader(bytes.NewReader(read(t, m, name.String())), name)
 	require.NoError(t, err)

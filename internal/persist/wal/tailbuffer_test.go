@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 )
 
@@ -25,13 +26,13 @@ func TestStaleTailBufferIsIgnored(t *testing.T) {
 	k.keep(10, 0)
 	files := k.files()
 	margin := files[tailBufferName(history)]
-	for name, goOn := range map[string]func(t *testing.T, l *Log, m *vfs.Mem){
-		"in a segment of its own": func(t *testing.T, l *Log, m *vfs.Mem) {
+	for name, goOn := range map[string]func(t *testing.T, l *Log, m *vfstest.Mem){
+		"in a segment of its own": func(t *testing.T, l *Log, m *vfstest.Mem) {
 			require.NoError(t, l.Begin(history, 10))
 			require.NoError(t, l.Append([]persist.Record{{Position: 11}, {Position: 12}}))
 		},
-		"without a record": func(t *testing.T, l *Log, m *vfs.Mem) { require.NoError(t, l.Begin(history, 10)) },
-		"in the same segment": func(t *testing.T, l *Log, m *vfs.Mem) {
+		"without a record": func(t *testing.T, l *Log, m *vfstest.Mem) { require.NoError(t, l.Begin(history, 10)) },
+		"in the same segment": func(t *testing.T, l *Log, m *vfstest.Mem) {
 			name, b := lastSegment(t, files)
 			h, _, _, _ := parseHeader(b)
 			c := newCoder(h)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 )
 
@@ -42,29 +43,29 @@ func TestVerify(t *testing.T) {
 func TestVerifyMatchesReplay(t *testing.T) {
 	for _, c := range []struct {
 		what  string
-		spoil func(m *vfs.Mem, names []string)
+		spoil func(m *vfstest.Mem, names []string)
 	}{
-		{"nothing", func(*vfs.Mem, []string) {}},
-		{"a flipped bit", func(m *vfs.Mem, names []string) {
+		{"nothing", func(*vfstest.Mem, []string) {}},
+		{"a flipped bit", func(m *vfstest.Mem, names []string) {
 			b := read(t, m, names[1])
 			b[200] ^= 1
 			put(t, m, names[1], b)
 		}},
-		{"a corrupt header", func(m *vfs.Mem, names []string) {
+		{"a corrupt header", func(m *vfstest.Mem, names []string) {
 			b := read(t, m, names[1])
 			b[20] ^= 1
 			put(t, m, names[1], b)
 		}},
-		{"a torn tail", func(m *vfs.Mem, names []string) {
+		{"a torn tail", func(m *vfstest.Mem, names []string) {
 			b := read(t, m, names[2])
 			put(t, m, names[2], b[:len(b)-3])
 		}},
-		{"no first segment", func(m *vfs.Mem, names []string) { require.NoError(t, m.Remove(names[0])) }},
-		{"no second segment", func(m *vfs.Mem, names []string) { require.NoError(t, m.Remove(names[1])) }},
-		{"a first segment that ends early", func(m *vfs.Mem, names []string) {
+		{"no first segment", func(m *vfstest.Mem, names []string) { require.NoError(t, m.Remove(names[0])) }},
+		{"no second segment", func(m *vfstest.Mem, names []string) { require.NoError(t, m.Remove(names[1])) }},
+		{"a first segment that ends early", func(m *vfstest.Mem, names []string) {
 			put(t, m, names[0], read(t, m, names[0])[:offsets(t, m, names[0])[5]])
 		}},
-		{"nothing at all", func(m *vfs.Mem, names []string) {
+		{"nothing at all", func(m *vfstest.Mem, names []string) {
 			for _, s := range names {
 				require.NoError(t, m.Remove(s))
 			}

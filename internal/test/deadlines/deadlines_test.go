@@ -25,6 +25,7 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
@@ -222,12 +223,12 @@ func TestWorkerLosesNoJob(t *testing.T) {
 // does not end the wait for a slow disk.
 func TestRetryIntervalDoesNotLimitDelivery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := vfs.NewFaults(vfs.NewMem())
+		disk := vfstest.NewFaults(vfstest.NewMem())
 		stream := types.NewStream[string](openStore(t, storages[0], disk), "stream")
 		group := stream.Group("group").Retry(time.Second, 0)
 		must(group.Create(t.Context(), types.EntryID{}))
 
-		gate := vfs.NewGate(vfs.OpSync)
+		gate := vfstest.NewGate(vfstest.OpSync)
 		time.AfterFunc(time.Millisecond, func() {
 			disk.Inject(gate.Fault)
 			time.AfterFunc(time.Minute, gate.Open)
@@ -246,7 +247,7 @@ func TestRetryIntervalDoesNotLimitDelivery(t *testing.T) {
 // runCall makes a call on a new store.
 func runCall(t *testing.T, prepare prepareFunc, su setup) (o outcome) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := vfs.NewFaults(vfs.NewMem())
+		disk := vfstest.NewFaults(vfstest.NewMem())
 		s := openStore(t, su.storage, disk)
 		c := prepare(t, s)
 		if su.durability != nil {
@@ -362,14 +363,14 @@ func (c *faultyContext) pass() {
 	}
 }
 
-// useDisk is the [vfs.Fault] of the store's disk.
-func (c *faultyContext) useDisk(op vfs.Call) error {
+// useDisk is the [vfstest.Fault] of the store's disk.
+func (c *faultyContext) useDisk(op vfstest.Call) error {
 	select {
 	case <-c.ended:
 		return nil
 	default:
 	}
-	if op.Op != vfs.OpWrite && op.Op != vfs.OpSync {
+	if op.Op != vfstest.OpWrite && op.Op != vfstest.OpSync {
 		return nil
 	}
 

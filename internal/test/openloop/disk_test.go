@@ -12,13 +12,14 @@ import (
 
 	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/store"
 )
 
 // A disk is a real directory whose operations can be paused. It maps files, so that the log has its mapped tail.
 type disk struct {
-	*vfs.Faults
+	*vfstest.Faults
 	mapper vfs.Mapper
 	paused sync.RWMutex
 }
@@ -27,8 +28,8 @@ type disk struct {
 func openOnDisk(t *testing.T, policy store.Sync) (*store.Store, *disk) {
 	dir, err := vfs.OS(t.TempDir())
 	require.NoError(t, err)
-	d := &disk{Faults: vfs.NewFaults(dir), mapper: dir.(vfs.Mapper)}
-	d.Inject(func(vfs.Call) error {
+	d := &disk{Faults: vfstest.NewFaults(dir), mapper: dir.(vfs.Mapper)}
+	d.Inject(func(vfstest.Call) error {
 		d.await()
 		return nil
 	})

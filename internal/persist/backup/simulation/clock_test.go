@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/store"
@@ -32,7 +33,7 @@ func TestBrieflyWrongClockDeletesNothing(t *testing.T) {
 			clock := new(wrongClock)
 			o, log := withLog(options(conn))
 			o.Clock = clock
-			s := open(t, vfs.NewMem(), o)
+			s := open(t, vfstest.NewMem(), o)
 			write := func(n int, pause time.Duration) {
 				for range n {
 					upload(t, s, "a", fmt.Sprint(s.Position()+1))
@@ -67,7 +68,7 @@ func TestTimeThatTheClockShowedTwiceIsRefused(t *testing.T) {
 		clock := new(wrongClock)
 		o := options(c)
 		o.Clock = clock
-		s := open(t, vfs.NewMem(), o)
+		s := open(t, vfstest.NewMem(), o)
 		upload(t, s, "a", "good")
 		at := time.Now().Add(time.Minute)
 		sleep(2 * time.Minute)
@@ -95,7 +96,7 @@ func TestTimesAndRetentionWorkAfterClockIsCorrected(t *testing.T) {
 					clock := new(wrongClock)
 					o := options(c)
 					o.Clock = clock
-					s := open(t, vfs.NewMem(), o)
+					s := open(t, vfstest.NewMem(), o)
 					began := time.Now()
 					for i := range 20 {
 						if i == 1 || everyDay {
@@ -129,7 +130,7 @@ func TestClockThatStaysAheadKeepsWindow(t *testing.T) {
 		clock := new(wrongClock)
 		o := options(c)
 		o.Clock = clock
-		s := open(t, vfs.NewMem(), o)
+		s := open(t, vfstest.NewMem(), o)
 		for i := range 12 {
 			if i == 9 {
 				clock.setOffset(30 * day)
@@ -159,7 +160,7 @@ func TestClockThatIsBehindNeverSelectsLaterWrite(t *testing.T) {
 			clock := new(wrongClock)
 			o := options(c)
 			o.Clock = clock
-			s := open(t, vfs.NewMem(), o)
+			s := open(t, vfstest.NewMem(), o)
 			var before time.Time
 			for _, value := range []string{"good", "bad"} {
 				sleep(time.Hour)
@@ -194,7 +195,7 @@ func runWith(t *testing.T, c *cloud, disk vfs.FS, opening, writing time.Duration
 
 func TestRepeatedJumpsKeepWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, disk := newCloud(), vfs.NewMem()
+		c, disk := newCloud(), vfstest.NewMem()
 		for range 6 {
 			runWith(t, c, disk, 0, 0)
 			sleep(day + time.Minute)
@@ -210,7 +211,7 @@ func TestRepeatedJumpsKeepWindow(t *testing.T) {
 func TestRetentionWorksIfEachRunStartsWithoutTime(t *testing.T) {
 	for _, pause := range []time.Duration{day, 30 * day} {
 		synctest.Test(t, func(t *testing.T) {
-			c, disk := newCloud(), vfs.NewMem()
+			c, disk := newCloud(), vfstest.NewMem()
 			epoch := time.Now().Add(-3650 * day)
 			for range 30 {
 				runWith(t, c, disk, time.Until(epoch), 0)
@@ -228,7 +229,7 @@ func TestWriteAfterExpirationHasItsOwnTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
 		o, log := withLog(options(c))
-		s := open(t, vfs.NewMem(), o)
+		s := open(t, vfstest.NewMem(), o)
 		set(t, s, "session", "1")
 		_, err := s.Expire(t.Context(), "session", time.Hour)
 		require.NoError(t, err)
@@ -245,7 +246,7 @@ func TestWriteAfterExpirationHasItsOwnTime(t *testing.T) {
 
 func TestFullBucketKeepsWindowAfterClockWasBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, disk := newCloud(), vfs.NewMem()
+		c, disk := newCloud(), vfstest.NewMem()
 		for _, offset := range []time.Duration{0, -30 * day, 0} {
 			sleep(time.Hour)
 			runWith(t, c, disk, offset, offset)

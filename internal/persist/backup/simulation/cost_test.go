@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/store"
@@ -24,7 +24,7 @@ func TestTinyWritesKeepBucketSmall(t *testing.T) {
 	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
-		s := open(t, vfs.NewMem(), options(c))
+		s := open(t, vfstest.NewMem(), options(c))
 		set(t, s, "data", noise(1, 20<<20))
 
 		// The last write is the last before a snapshot, which is the worst case for a restore.
@@ -51,7 +51,7 @@ func TestTinyWritesKeepBucketSmall(t *testing.T) {
 		require.Len(t, c.names("snapshots/"), testenv.Long(11, 3), "all but the daily ones should be thinned out")
 
 		restoring := time.Now()
-		restored := open(t, vfs.NewMem(), options(c.connect()))
+		restored := open(t, vfstest.NewMem(), options(c.connect()))
 		t.Logf("peak: %d MiB; restore: %v", peak>>20, time.Since(restoring))
 		require.Less(t, time.Since(restoring), 10*time.Second)
 		require.Equal(t, "1", contents(t, restored)["last"])
@@ -72,16 +72,16 @@ func TestTinyWritesKeepBucketSmall(t *testing.T) {
 func TestFullBucketFreesWhatHasLeftTheWindow(t *testing.T) {
 	for name, test := range map[string]struct {
 		full    error
-		restart func(*vfs.Mem) *vfs.Mem // nil if the store keeps running
+		restart func(*vfstest.Mem) *vfstest.Mem // nil if the store keeps running
 	}{
 		"running":          {syscall.ENOSPC, nil},
 		"unexplained":      {errors.New("quota"), nil},
-		"restarted":        {syscall.ENOSPC, func(disk *vfs.Mem) *vfs.Mem { return disk }},
-		"on a new machine": {syscall.ENOSPC, func(*vfs.Mem) *vfs.Mem { return vfs.NewMem() }},
+		"restarted":        {syscall.ENOSPC, func(disk *vfstest.Mem) *vfstest.Mem { return disk }},
+		"on a new machine": {syscall.ENOSPC, func(*vfstest.Mem) *vfstest.Mem { return vfstest.NewMem() }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, disk := newCloud(), vfs.NewMem()
+				c, disk := newCloud(), vfstest.NewMem()
 				s := open(t, disk, options(c))
 				set(t, s, "data", noise(1, 100<<10))
 				var kept time.Time
@@ -119,7 +119,7 @@ func TestFullBucketFreesWhatHasLeftTheWindow(t *testing.T) {
 func TestUploadReadsOnlyOneHeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := newCloud().connect()
-		s := open(t, vfs.NewMem(), options(conn))
+		s := open(t, vfstest.NewMem(), options(conn))
 		upload(t, s, "a", "1")
 		sleep(time.Second)
 		var requests []string

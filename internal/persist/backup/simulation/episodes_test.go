@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 )
@@ -78,7 +78,7 @@ func (w *world) intrude(m *machine) {
 	mayDisplace := o.Durability.Backup.TakeOver
 	switch w.rng.IntN(3) {
 	case 0:
-		rival.disk = vfs.NewMem()
+		rival.disk = vfstest.NewMem()
 	case 1:
 		rival.disk = copyFiles(w.t, m.disk)
 	default:
@@ -114,7 +114,7 @@ func (w *world) intrude(m *machine) {
 
 // deploy starts the successor of m on an empty disk before m closes. No acknowledged write may be lost.
 func (w *world) deploy(m *machine) {
-	next := &machine{disk: vfs.NewMem(), conn: w.cloud.connect(), takesOver: m.takesOver}
+	next := &machine{disk: vfstest.NewMem(), conn: w.cloud.connect(), takesOver: m.takesOver}
 	o := w.options(next)
 	o.Durability.Backup.TakeOver = m.takesOver
 	o.Durability.LockTimeout = time.Hour
@@ -137,7 +137,7 @@ func (w *world) deploy(m *machine) {
 func (w *world) visit(m *machine) {
 	w.requireClose(m)
 	for range 1 + w.rng.IntN(3) {
-		visitor := &machine{disk: vfs.NewMem(), conn: w.cloud.connect()}
+		visitor := &machine{disk: vfstest.NewMem(), conn: w.cloud.connect()}
 		if w.rng.IntN(2) == 0 {
 			visitor.disk = copyFiles(w.t, m.disk)
 		}
@@ -156,7 +156,7 @@ func (w *world) crash(m *machine) {
 	if w.rng.IntN(2) == 0 {
 		w.kill(m, m.disk.Kill)
 	} else {
-		w.kill(m, func() *vfs.Mem { return m.disk.Crash(w.rng) })
+		w.kill(m, func() *vfstest.Mem { return m.disk.Crash(w.rng) })
 	}
 	m.conn = w.cloud.connect()
 	w.reopen(m)

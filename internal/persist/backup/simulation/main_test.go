@@ -28,6 +28,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -122,12 +123,12 @@ func noise(seed uint64, n int) string {
 }
 
 // copyFiles returns a copy of disk that was made file by file.
-func copyFiles(t *testing.T, disk *vfs.Mem) *vfs.Mem {
+func copyFiles(t *testing.T, disk *vfstest.Mem) *vfstest.Mem {
 	t.Helper()
 	disk = disk.Clone()
 	names, err := disk.List()
 	require.NoError(t, err)
-	copied := vfs.NewMem()
+	copied := vfstest.NewMem()
 	for _, name := range names {
 		from, err := disk.Open(name)
 		require.NoError(t, err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/bucket"
@@ -23,9 +24,9 @@ import (
 )
 
 // closedBackup returns a backup with the key "a", and the disk of the store that has closed it.
-func closedBackup(t *testing.T) (*cloud, *vfs.Mem) {
+func closedBackup(t *testing.T) (*cloud, *vfstest.Mem) {
 	c := newCloud()
-	disk := vfs.NewMem()
+	disk := vfstest.NewMem()
 	s := open(t, disk, options(c))
 	set(t, s, "a", "1")
 	require.NoError(t, s.Close())
@@ -35,7 +36,7 @@ func closedBackup(t *testing.T) (*cloud, *vfs.Mem) {
 func TestEmptyDirectoryIsRestored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
-		s := open(t, vfs.NewMem(), options(c))
+		s := open(t, vfstest.NewMem(), options(c))
 		_, err := types.NewHash[string, int](s.Select(3), "hash").Set(t.Context(), "field", 7)
 		require.NoError(t, err)
 		require.NoError(t, types.NewString[string](s, "short").SetFor(t.Context(), "x", time.Minute))
@@ -46,7 +47,7 @@ func TestEmptyDirectoryIsRestored(t *testing.T) {
 
 		// The key expires while no store is running, so the new one must log that like any other change.
 		sleep(time.Hour)
-		restored := open(t, vfs.NewMem(), options(c))
+		restored := open(t, vfstest.NewMem(), options(c))
 		require.Equal(t, map[string]string{"long": "x", "large": noise(1, 1<<20)}, contents(t, restored))
 		value, _, err := types.NewHash[string, int](restored.Select(3), "hash").Get(t.Context(), "field")
 		require.NoError(t, err)
@@ -61,7 +62,7 @@ func TestEmptyDirectoryIsRestored(t *testing.T) {
 
 func TestExistingDataStartsNewBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := vfs.NewMem()
+		disk := vfstest.NewMem()
 		s := open(t, disk, options(nil))
 		set(t, s, "a", "1")
 		require.ErrorIs(t, s.SyncBackup(t.Context()), store.ErrNoBackend)
@@ -78,7 +79,7 @@ func TestExistingDataStartsNewBackup(t *testing.T) {
 		})
 		s = open(t, disk, options(conn))
 		sleep(time.Minute)
-		_, err := openIn(t.Context(), vfs.NewMem(), withTakeOver(options(conn.cloud.clone())))
+		_, err := openIn(t.Context(), vfstest.NewMem(), withTakeOver(options(conn.cloud.clone())))
 		require.ErrorIs(t, err, store.ErrBackupIncomplete)
 		_, err = contentsAt(t, conn.cloud, store.Point{})
 		require.ErrorIs(t, err, store.ErrBackupIncomplete)
@@ -125,7 +126,7 @@ func TestUnreachableBucketNeverStartsEmpty(t *testing.T) {
 			c, _ := closedBackup(t)
 			conn := c.connect()
 			conn.always(f)
-			disk := vfs.NewMem()
+			disk := vfstest.NewMem()
 			_, err := openIn(t.Context(), disk, withTakeOver(options(conn)))
 			require.ErrorContains(t, err, "the directory is empty, and cannot be restored")
 			require.False(t, hasData(t, disk))
@@ -158,17 +159,17 @@ func TestDirectoryWithDataOpensDuringOutage(t *testing.T) {
 func TestUnclosedBackupNeedsTakeOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
-		production := open(t, vfs.NewMem(), options(c))
+		production := open(t, vfstest.NewMem(), options(c))
 		upload(t, production, "a", "1")
 		before := c.names("")
 
-		_, err := openIn(t.Context(), vfs.NewMem(), options(c))
+		_, err := openIn(t.Context(), vfstest.NewMem(), options(c))
 		require.ErrorIs(t, err, persist.ErrLocked)
 		require.ErrorContains(t, err, "Durability.Backup.TakeOver")
 		require.Equal(t, before, c.names(""))
 
 		// An idle store cannot be told from a lost one. It learns of its successor at its next upload.
-		successor := open(t, vfs.NewMem(), withTakeOver(options(c)))
+		successor := open(t, vfstest.NewMem(), withTakeOver(options(c)))
 		set(t, production, "a", "lost")
 		require.ErrorIs(t, production.SyncBackup(t.Context()), store.ErrBackupConflict)
 		err = types.NewString[string](production, "a").Set(t.Context(), "rejected")
@@ -198,18 +199,18 @@ func keepWriting(s *store.Store, d time.Duration) error {
 func TestTakeOverSparesActiveWriter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
-		old := open(t, vfs.NewMem(), options(c))
+		old := open(t, vfstest.NewMem(), options(c))
 		done := make(chan error)
 		go func() { done <- errors.Join(keepWriting(old, 20*time.Second), old.Close()) }()
 
-		_, err := openIn(t.Context(), vfs.NewMem(), withTakeOver(options(c)))
+		_, err := openIn(t.Context(), vfstest.NewMem(), withTakeOver(options(c)))
 		require.ErrorIs(t, err, persist.ErrLocked)
 		require.ErrorContains(t, err, "another store is writing to it")
 
 		// As in a rolling deployment, the new store waits for the old one to close.
 		o := options(c)
 		o.Durability.LockTimeout = time.Minute
-		next := open(t, vfs.NewMem(), o)
+		next := open(t, vfstest.NewMem(), o)
 		require.NoError(t, <-done)
 		require.Equal(t, map[string]string{"a": "199"}, contents(t, next))
 	})
@@ -222,11 +223,11 @@ func TestClaimDoesNotReuseDeletedName(t *testing.T) {
 		c := newCloud()
 		o := options(c)
 		o.Durability.Backup.Retention = time.Second
-		s := open(t, vfs.NewMem(), o)
+		s := open(t, vfstest.NewMem(), o)
 		upload(t, s, "a", "1")
 
 		slow := beforeCreate{c, func() { require.NoError(t, keepWriting(s, 10*time.Second)) }}
-		_, err := openIn(t.Context(), vfs.NewMem(), withTakeOver(options(slow)))
+		_, err := openIn(t.Context(), vfstest.NewMem(), withTakeOver(options(slow)))
 		require.ErrorIs(t, err, persist.ErrLocked)
 		require.NoError(t, s.SyncBackup(t.Context()))
 		requireBackup(t, c, s)
@@ -236,10 +237,10 @@ func TestClaimDoesNotReuseDeletedName(t *testing.T) {
 func TestClaimsOutliveRetention(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
-		idle := open(t, vfs.NewMem(), options(c))
+		idle := open(t, vfstest.NewMem(), options(c))
 		upload(t, idle, "a", "1")
-		require.NoError(t, open(t, vfs.NewMem(), withTakeOver(options(c))).Close())
-		successor := open(t, vfs.NewMem(), options(c))
+		require.NoError(t, open(t, vfstest.NewMem(), withTakeOver(options(c))).Close())
+		successor := open(t, vfstest.NewMem(), options(c))
 		for i := range 20 {
 			upload(t, successor, "a", fmt.Sprint(i))
 			sleep(day)
@@ -341,7 +342,7 @@ func TestBucketThatOverwritesIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := newCloud().connect()
 		conn.always(overwrites)
-		_, err := openIn(t.Context(), vfs.NewMem(), options(conn))
+		_, err := openIn(t.Context(), vfstest.NewMem(), options(conn))
 		require.ErrorContains(t, err, "overwrites existing objects")
 
 		_, disk := closedBackup(t)
@@ -378,10 +379,10 @@ func TestFailedRestoreNeedsNoTakeOver(t *testing.T) {
 					}
 					return served
 				})
-				if s, err := openIn(t.Context(), vfs.NewMem(), options(conn)); err == nil {
+				if s, err := openIn(t.Context(), vfstest.NewMem(), options(conn)); err == nil {
 					require.NoError(t, s.Close())
 				}
-				require.Equal(t, map[string]string{"a": "1"}, contents(t, open(t, vfs.NewMem(), options(conn.cloud))))
+				require.Equal(t, map[string]string{"a": "1"}, contents(t, open(t, vfstest.NewMem(), options(conn.cloud))))
 			}
 		})
 	}
@@ -397,7 +398,7 @@ func TestRestoreRecognizesItsLateClaim(t *testing.T) {
 			}
 			return served
 		})
-		disk := vfs.NewMem()
+		disk := vfstest.NewMem()
 		_, err := openIn(t.Context(), disk, options(conn))
 		require.ErrorIs(t, err, errNetwork)
 
@@ -413,9 +414,9 @@ func TestRestoreIsAtomic(t *testing.T) {
 		original, _ := closedBackup(t)
 		for n := 1; ; n++ {
 			c := original.clone()
-			disk := vfs.NewMem()
-			faults := vfs.NewFaults(disk)
-			faults.Inject(vfs.FailFrom(n, syscall.EIO))
+			disk := vfstest.NewMem()
+			faults := vfstest.NewFaults(disk)
+			faults.Inject(vfstest.FailFrom(n, syscall.EIO))
 			s, err := openIn(t.Context(), faults, options(c))
 			if err == nil {
 				_ = s.Close() // the disk may have failed by now
@@ -437,11 +438,11 @@ func TestRestoreOntoSmallDiskLeavesBackupClosed(t *testing.T) {
 		set(t, s, "large", noise(1, 1<<20))
 		require.NoError(t, s.Close())
 
-		small := vfs.NewMem()
+		small := vfstest.NewMem()
 		small.SetLimit(1 << 19)
 		_, err := openIn(t.Context(), small, options(c))
 		require.ErrorIs(t, err, syscall.ENOSPC)
-		require.Len(t, contents(t, open(t, vfs.NewMem(), options(c))), 2)
+		require.Len(t, contents(t, open(t, vfstest.NewMem(), options(c))), 2)
 	})
 }
 
@@ -450,7 +451,7 @@ func TestFollowerKeepsItsBackupThroughPromotion(t *testing.T) {
 		c := newCloud()
 		o := options(c)
 		o.Follower = true
-		follower := open(t, vfs.NewMem(), o)
+		follower := open(t, vfstest.NewMem(), o)
 		follow := func(writes int) {
 			primary := store.New(options(nil))
 			defer func() { require.NoError(t, primary.Close()) }()
@@ -499,7 +500,7 @@ func TestOptionsThatConflictWithBackup(t *testing.T) {
 	}
 	require.Empty(t, c.names(""))
 
-	s := open(t, vfs.NewMem(), options(c))
+	s := open(t, vfstest.NewMem(), options(c))
 	require.ErrorContains(t, bridge.Persistence(s).SetLog(t.Context(), false), "continuous backup")
 	require.True(t, s.PersistenceStatus().LogOn)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/backup"
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -21,7 +21,7 @@ import (
 
 func TestCopyNeedsTakeOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn, disk := newCloud().connect(), vfs.NewMem()
+		conn, disk := newCloud().connect(), vfstest.NewMem()
 		original := open(t, disk, options(conn))
 		upload(t, original, "a", "1")
 		copied := copyFiles(t, disk)
@@ -46,8 +46,8 @@ func TestCopyNeedsTakeOver(t *testing.T) {
 
 func TestCrashedDirectoryNeedsNoTakeOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, disk := newCloud(), vfs.NewMem()
-		restart := func(after func() *vfs.Mem) time.Duration {
+		c, disk := newCloud(), vfstest.NewMem()
+		restart := func(after func() *vfstest.Mem) time.Duration {
 			conn := c.connect()
 			began := time.Now()
 			s := open(t, disk, options(conn))
@@ -58,8 +58,8 @@ func TestCrashedDirectoryNeedsNoTakeOver(t *testing.T) {
 			disk = after()
 			return took
 		}
-		kill := func() *vfs.Mem { return disk.Kill() }
-		move := func() *vfs.Mem { return disk.Kill().Clone() }
+		kill := func() *vfstest.Mem { return disk.Kill() }
+		move := func() *vfstest.Mem { return disk.Kill().Clone() }
 		restart(kill)
 		require.Less(t, restart(move), time.Second, "on the same machine, the lock shows that the writer has ended")
 		require.InDelta(t, 11, restart(kill).Seconds(), 1, "on another machine, the directory may be a clone")
@@ -67,7 +67,7 @@ func TestCrashedDirectoryNeedsNoTakeOver(t *testing.T) {
 }
 
 // withoutFingerprint returns a copy of disk whose marker has the format of release e8c63f24.
-func withoutFingerprint(t *testing.T, disk *vfs.Mem) *vfs.Mem {
+func withoutFingerprint(t *testing.T, disk *vfstest.Mem) *vfstest.Mem {
 	copied := copyFiles(t, disk)
 	f, err := copied.Open(backup.MarkerName)
 	require.NoError(t, err)
@@ -82,7 +82,7 @@ func withoutFingerprint(t *testing.T, disk *vfs.Mem) *vfs.Mem {
 
 func TestMarkerWithoutFingerprintDoesNotDisplaceIdleStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, disk := newCloud(), vfs.NewMem()
+		c, disk := newCloud(), vfstest.NewMem()
 		original := open(t, disk, options(c))
 		upload(t, original, "a", "1")
 
@@ -97,7 +97,7 @@ func TestMarkerWithoutFingerprintDoesNotDisplaceIdleStore(t *testing.T) {
 
 func TestMarkerWithoutFingerprintContinuesClosedBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, disk := newCloud(), vfs.NewMem()
+		c, disk := newCloud(), vfstest.NewMem()
 		original := open(t, disk, options(c))
 		upload(t, original, "a", "1")
 		require.NoError(t, original.Close())
@@ -110,7 +110,7 @@ func TestMarkerWithoutFingerprintContinuesClosedBackup(t *testing.T) {
 
 func TestMarkerWithoutFingerprintKeepsWritesInTakeOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn, disk := newCloud().connect(), vfs.NewMem()
+		conn, disk := newCloud().connect(), vfstest.NewMem()
 		original := open(t, disk, options(conn))
 		upload(t, original, "a", "1")
 		conn.always(refused)
@@ -135,7 +135,7 @@ func TestStoreThatIsSlowToUploadIsNotDisplaced(t *testing.T) {
 		"long interval": func(t *testing.T, conn *conn) *store.Store {
 			o := options(conn)
 			o.Durability.Backup.Interval = time.Hour
-			s := open(t, vfs.NewMem(), o)
+			s := open(t, vfstest.NewMem(), o)
 			sleep(time.Second)
 			set(t, s, "a", "1")
 			return s
@@ -150,7 +150,7 @@ func TestStoreThatIsSlowToUploadIsNotDisplaced(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				conn := newCloud().connect()
 				s := stall(t, conn)
-				_, err := openIn(t.Context(), vfs.NewMem(), withTakeOver(options(conn.cloud)))
+				_, err := openIn(t.Context(), vfstest.NewMem(), withTakeOver(options(conn.cloud)))
 				require.ErrorIs(t, err, persist.ErrLocked)
 				conn.always(served)
 				upload(t, s, "a", "2")
@@ -163,7 +163,7 @@ func TestHeartbeatsLeaveNothingBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
 		c.put("heartbeats/00000000000000000007-"+strings.Repeat("0", 32), nil)
-		s := open(t, vfs.NewMem(), withTakeOver(options(c)))
+		s := open(t, vfstest.NewMem(), withTakeOver(options(c)))
 		sleep(time.Hour)
 		require.Len(t, c.names("heartbeats/"), 1)
 		require.Len(t, c.names("log/"), 1)
@@ -175,12 +175,12 @@ func TestHeartbeatsLeaveNothingBehind(t *testing.T) {
 func TestOutageOfBothStoresIsNoSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := newCloud().connect()
-		s := open(t, vfs.NewMem(), withTakeOver(options(conn)))
+		s := open(t, vfstest.NewMem(), withTakeOver(options(conn)))
 		o := withTakeOver(options(conn))
 		o.Durability.LockTimeout = 2 * time.Minute
 		time.AfterFunc(2*time.Second, func() { conn.always(ignored) })
 		time.AfterFunc(31*time.Second, func() { conn.always(served) })
-		_, err := openIn(t.Context(), vfs.NewMem(), o)
+		_, err := openIn(t.Context(), vfstest.NewMem(), o)
 		require.ErrorIs(t, err, persist.ErrLocked)
 		upload(t, s, "a", "1")
 	})
@@ -189,7 +189,7 @@ func TestOutageOfBothStoresIsNoSilence(t *testing.T) {
 func TestWriterThatReturnsDuringRestoreIsNotDisplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := newCloud().connect()
-		s := open(t, vfs.NewMem(), withTakeOver(options(conn)))
+		s := open(t, vfstest.NewMem(), withTakeOver(options(conn)))
 		upload(t, s, "a", "1")
 		conn.always(refused)
 		o := withTakeOver(options(conn.cloud))
@@ -197,7 +197,7 @@ func TestWriterThatReturnsDuringRestoreIsNotDisplaced(t *testing.T) {
 			conn.always(served)
 			time.Sleep(time.Minute)
 		}
-		_, err := openIn(t.Context(), vfs.NewMem(), o)
+		_, err := openIn(t.Context(), vfstest.NewMem(), o)
 		require.ErrorIs(t, err, persist.ErrLocked)
 		upload(t, s, "a", "2")
 	})
@@ -205,11 +205,11 @@ func TestWriterThatReturnsDuringRestoreIsNotDisplaced(t *testing.T) {
 
 func TestDisplacedStoreStaysDisplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn, disk := newCloud().connect(), vfs.NewMem()
+		conn, disk := newCloud().connect(), vfstest.NewMem()
 		s := open(t, disk, withTakeOver(options(conn)))
 		upload(t, s, "a", "1")
 		conn.always(refused)
-		upload(t, open(t, vfs.NewMem(), withTakeOver(options(conn.cloud))), "a", "2")
+		upload(t, open(t, vfstest.NewMem(), withTakeOver(options(conn.cloud))), "a", "2")
 
 		// Its heartbeats tell it before it has accepted a write.
 		conn.always(served)
@@ -233,7 +233,7 @@ func TestDisplacedStoreStaysDisplaced(t *testing.T) {
 
 func TestMistypedPrefixIsForgiven(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn, disk := newCloud().connect(), vfs.NewMem()
+		conn, disk := newCloud().connect(), vfstest.NewMem()
 		upload(t, open(t, disk, options(conn)), "a", "1")
 		conn.always(refused)
 		disk = disk.Kill()
@@ -247,14 +247,14 @@ func TestMistypedPrefixIsForgiven(t *testing.T) {
 
 func TestVisitorLocksNobodyOut(t *testing.T) {
 	visit := func(t *testing.T, o store.Options) {
-		s := open(t, vfs.NewMem(), o)
+		s := open(t, vfstest.NewMem(), o)
 		sleep(2 * time.Minute)
 		require.NoError(t, s.SyncBackup(t.Context()))
 		require.NoError(t, s.Close())
 	}
 	for name, run := range map[string]func(*testing.T, *cloud) *store.Store{
 		"keys expire": func(t *testing.T, c *cloud) *store.Store {
-			disk := vfs.NewMem()
+			disk := vfstest.NewMem()
 			s := open(t, disk, options(c))
 			set(t, s, "session", "1")
 			_, err := s.Expire(t.Context(), "session", time.Minute)
@@ -264,7 +264,7 @@ func TestVisitorLocksNobodyOut(t *testing.T) {
 			return open(t, disk, options(c))
 		},
 		"owner is running": func(t *testing.T, c *cloud) *store.Store {
-			s := open(t, vfs.NewMem(), options(c))
+			s := open(t, vfstest.NewMem(), options(c))
 			upload(t, s, "a", "1")
 			visit(t, withTakeOver(options(c)))
 			return s
@@ -275,11 +275,11 @@ func TestVisitorLocksNobodyOut(t *testing.T) {
 			return open(t, disk, options(c))
 		},
 		"visitor is killed": func(t *testing.T, c *cloud) *store.Store {
-			disk := vfs.NewMem()
+			disk := vfstest.NewMem()
 			s := open(t, disk, options(c))
 			set(t, s, "a", "1")
 			require.NoError(t, s.Close())
-			open(t, vfs.NewMem(), options(c))
+			open(t, vfstest.NewMem(), options(c))
 
 			// It looks like an idle successor.
 			_, err := openIn(t.Context(), disk, options(c))
@@ -300,7 +300,7 @@ func TestVisitorLocksNobodyOut(t *testing.T) {
 
 func TestBucketFromManyRestartsAgoIsContinued(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, disk := newCloud(), vfs.NewMem()
+		c, disk := newCloud(), vfstest.NewMem()
 		s := open(t, disk, options(c))
 		upload(t, s, "a", "first")
 		earlier := c.clone()
@@ -321,11 +321,11 @@ func TestBucketFromManyRestartsAgoIsContinued(t *testing.T) {
 func TestTakeOverEndsOnSlowLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := newCloud().connect()
-		upload(t, open(t, vfs.NewMem(), options(conn.cloud)), "a", "1")
+		upload(t, open(t, vfstest.NewMem(), options(conn.cloud)), "a", "1")
 		conn.always(slow)
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 		defer cancel()
-		s, err := openIn(ctx, vfs.NewMem(), withTakeOver(options(conn)))
+		s, err := openIn(ctx, vfstest.NewMem(), withTakeOver(options(conn)))
 		require.NoError(t, err)
 		conn.always(served)
 		require.NoError(t, s.Close())
@@ -335,7 +335,7 @@ func TestTakeOverEndsOnSlowLink(t *testing.T) {
 func TestStoreThatHasSeenAnotherWriterDoesNotOpenDuringOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, disk := closedBackup(t)
-		successor := open(t, vfs.NewMem(), options(c))
+		successor := open(t, vfstest.NewMem(), options(c))
 		claim := c.newest("log/")
 		upload(t, successor, "a", "2")
 

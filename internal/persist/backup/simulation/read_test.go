@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/store"
@@ -71,7 +71,7 @@ func TestEveryMomentCanBeOpened(t *testing.T) {
 func TestMomentBeforeRestoreCanBeOpened(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
-		s := open(t, vfs.NewMem(), options(c))
+		s := open(t, vfstest.NewMem(), options(c))
 		var empty bytes.Buffer
 		_, err := s.Backup(t.Context(), &empty)
 		require.NoError(t, err)
@@ -128,7 +128,7 @@ func TestCorruptionIsNeverRestored(t *testing.T) {
 			if name == reset {
 				continue
 			}
-			disk := vfs.NewMem()
+			disk := vfstest.NewMem()
 			_, err := openIn(t.Context(), disk, options(c))
 			require.ErrorIs(t, err, persist.ErrCorrupt)
 			require.False(t, hasData(t, disk))
@@ -173,7 +173,7 @@ func TestMomentsBeforeCorruptionCanBeOpened(t *testing.T) {
 func TestMomentsAfterCorruptionCanBeOpenedFromLaterSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
-		s := open(t, vfs.NewMem(), options(c))
+		s := open(t, vfstest.NewMem(), options(c))
 		for position := 1; position <= 24; position++ {
 			if position == 21 {
 				sleep(day) // the next write causes a snapshot
@@ -226,7 +226,7 @@ func TestVerifyWhileWriterDeletes(t *testing.T) {
 		c := newCloud()
 		o := options(c)
 		o.Durability.Backup.Retention = 2 * time.Second
-		s := open(t, vfs.NewMem(), o)
+		s := open(t, vfstest.NewMem(), o)
 		require.NoError(t, keepWriting(s, 10*time.Second))
 
 		// Everything that the first head refers to is deleted just after it has been read.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/store"
@@ -22,7 +22,7 @@ import (
 
 // daily returns a running store whose backup has three snapshots, and a write after the last.
 func daily(t *testing.T, c persist.Bucket) *store.Store {
-	s := open(t, vfs.NewMem(), options(c))
+	s := open(t, vfstest.NewMem(), options(c))
 	set(t, s, "data", noise(1, 1<<20))
 	for i := range 3 {
 		sleep(day)
@@ -45,7 +45,7 @@ func TestRestoreUsesEarlierSnapshot(t *testing.T) {
 		require.ErrorContains(t, err, "can still be restored")
 
 		o, log := withLog(options(c))
-		s := open(t, vfs.NewMem(), o)
+		s := open(t, vfstest.NewMem(), o)
 		require.Equal(t, "last", contents(t, s)["day"])
 		require.Regexp(t, "WARN.*is unusable.*"+snapshots[2], log.String())
 		sleep(time.Second)
@@ -122,7 +122,7 @@ func TestRestoreResumesDownload(t *testing.T) {
 		c := newCloud()
 		require.NoError(t, daily(t, c).Close())
 		o, log := withLog(options(cutting{c}))
-		require.Equal(t, noise(1, 1<<20), contents(t, open(t, vfs.NewMem(), o))["data"])
+		require.Equal(t, noise(1, 1<<20), contents(t, open(t, vfstest.NewMem(), o))["data"])
 		require.NotContains(t, log.String(), "WARN")
 	})
 }
@@ -145,7 +145,7 @@ func TestRestoreOutlastsFailuresOfEachRequest(t *testing.T) {
 				}
 				return served
 			})
-			s := open(t, vfs.NewMem(), options(conn))
+			s := open(t, vfstest.NewMem(), options(conn))
 			require.Equal(t, "last", contents(t, s)["day"])
 		}
 	})
@@ -162,7 +162,7 @@ func TestRestoreReportsProgress(t *testing.T) {
 			reports = append(reports, p)
 			time.Sleep(4 * time.Second)
 		}
-		open(t, vfs.NewMem(), o)
+		open(t, vfstest.NewMem(), o)
 		want := []store.Progress{{Phase: "snapshot", Done: 1, Total: 1}}
 		for done := range int64(3) {
 			want = append(want, store.Progress{Phase: "log", Done: done + 1, Total: 3})

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/bucket"
@@ -91,7 +92,7 @@ func (s *state) includes(other *state) bool {
 
 // A machine is a disk and the process that may be running on it.
 type machine struct {
-	disk  *vfs.Mem
+	disk  *vfstest.Mem
 	conn  *conn
 	store *store.Store // nil if no process is running
 	state *state       // of the store
@@ -106,7 +107,7 @@ type world struct {
 
 	cloud    *cloud
 	machines []*machine
-	stale    *vfs.Mem // an earlier copy of a disk, or nil
+	stale    *vfstest.Mem // an earlier copy of a disk, or nil
 	states   []*state
 	newest   *state // the state that the backup was last seen with
 	dying    sync.WaitGroup
@@ -157,11 +158,11 @@ func (w *world) run(steps int) {
 		{"rewrite", 4, func(m *machine) { _ = m.store.RewriteLog() }}, // one may be running
 		{"close", 5, w.close},
 		{"kill", 4, func(m *machine) { w.kill(m, m.disk.Kill) }},
-		{"power", 4, func(m *machine) { w.kill(m, func() *vfs.Mem { return m.disk.Crash(w.rng) }) }},
+		{"power", 4, func(m *machine) { w.kill(m, func() *vfstest.Mem { return m.disk.Crash(w.rng) }) }},
 		{"lose", 3, w.lose},
 		{"copy", 2, func(m *machine) { w.stale = m.disk.Clone().Kill() }},
 		{"stale", 2, w.addStale},
-		{"rival", 3, func(*machine) { w.start(w.add(vfs.NewMem())) }},
+		{"rival", 3, func(*machine) { w.start(w.add(vfstest.NewMem())) }},
 		{"replace", 2, w.replace},
 		{"past", 6, func(*machine) { w.checkPast() }},
 		{"intrude", 5, w.asWriter(w.intrude)},
@@ -199,12 +200,12 @@ func (w *world) note(format string, args ...any) {
 
 func (w *world) pick() *machine {
 	if len(w.machines) == 0 {
-		w.add(vfs.NewMem())
+		w.add(vfstest.NewMem())
 	}
 	return w.machines[w.rng.IntN(len(w.machines))]
 }
 
-func (w *world) add(disk *vfs.Mem) *machine {
+func (w *world) add(disk *vfstest.Mem) *machine {
 	if len(w.machines) == 3 {
 		w.discard(w.machines[0])
 	}
@@ -225,7 +226,7 @@ func (w *world) discard(m *machine) {
 }
 
 // kill ends the process on m without letting it finish anything. after returns the disk as the next process finds it.
-func (w *world) kill(m *machine, after func() *vfs.Mem) {
+func (w *world) kill(m *machine, after func() *vfstest.Mem) {
 	if m.conn != nil {
 		m.conn.always(refused)
 	}
@@ -581,7 +582,7 @@ func (w *world) checkRetention() {
 		w.discard(w.machines[0])
 	}
 	sleep(lateness)
-	m := w.add(vfs.NewMem())
+	m := w.add(vfstest.NewMem())
 	m.conn = w.cloud.connect()
 	require.NoError(w.t, open(w.t, m.disk, withTakeOver(w.options(m))).Close())
 	w.reopen(m)

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/bucket"
@@ -27,7 +27,7 @@ import (
 func TestOneUploadEachInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := newCloud().connect()
-		s := open(t, vfs.NewMem(), options(conn))
+		s := open(t, vfstest.NewMem(), options(conn))
 		sleep(time.Second)
 		before := conn.count()
 		require.NoError(t, keepWriting(s, 30*time.Second))
@@ -48,7 +48,7 @@ func TestOneUploadEachInterval(t *testing.T) {
 func TestConcurrentSyncsShareUploads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := newCloud().connect()
-		s := open(t, vfs.NewMem(), options(conn))
+		s := open(t, vfstest.NewMem(), options(conn))
 		sleep(time.Second)
 		before := conn.count()
 		began := time.Now()
@@ -73,7 +73,7 @@ func TestOutageIsReported(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			conn := newCloud().connect()
 			o, log := withLog(options(conn))
-			s := open(t, vfs.NewMem(), o)
+			s := open(t, vfstest.NewMem(), o)
 			upload(t, s, "a", "1")
 
 			conn.always(f)
@@ -105,7 +105,7 @@ func TestLostRepliesCauseNoConflict(t *testing.T) {
 	for _, f := range []fate{replyLost, arrivesLate} {
 		synctest.Test(t, func(t *testing.T) {
 			conn := newCloud().connect()
-			disk := vfs.NewMem()
+			disk := vfstest.NewMem()
 			s := open(t, disk, options(conn))
 			conn.inject(func(op, _ string) fate {
 				if op == "create" {
@@ -134,7 +134,7 @@ func TestPowerFailureCannotTakeBackUpload(t *testing.T) {
 		rng := testenv.Rand(t, stream)
 		synctest.Test(t, func(t *testing.T) {
 			c := newCloud()
-			disk := vfs.NewMem()
+			disk := vfstest.NewMem()
 			o := options(c)
 			o.Durability.Sync = store.SyncNever
 			upload(t, open(t, disk, o), "a", "1")
@@ -146,9 +146,9 @@ func TestPowerFailureCannotTakeBackUpload(t *testing.T) {
 func TestSaveWaitsForSnapshotOfBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, disk := closedBackup(t)
-		faults := vfs.NewFaults(disk)
-		faults.Inject(func(c vfs.Call) error {
-			if c.Op == vfs.OpWrite && strings.HasPrefix(c.Name, "snapshot-") {
+		faults := vfstest.NewFaults(disk)
+		faults.Inject(func(c vfstest.Call) error {
+			if c.Op == vfstest.OpWrite && strings.HasPrefix(c.Name, "snapshot-") {
 				time.Sleep(time.Second)
 			}
 			return nil
@@ -164,7 +164,7 @@ func TestCloseDuringOutage(t *testing.T) {
 	for _, f := range []fate{refused, ignored} {
 		synctest.Test(t, func(t *testing.T) {
 			conn := newCloud().connect()
-			disk := vfs.NewMem()
+			disk := vfstest.NewMem()
 			s := open(t, disk, options(conn))
 			conn.always(f)
 			set(t, s, "a", "1")
@@ -178,7 +178,7 @@ func TestCloseDuringOutage(t *testing.T) {
 			require.ErrorIs(t, <-waiting, store.ErrClosed)
 
 			require.NoError(t, open(t, disk, options(conn.cloud)).Close())
-			require.Equal(t, map[string]string{"a": "1"}, contents(t, open(t, vfs.NewMem(), options(conn.cloud))))
+			require.Equal(t, map[string]string{"a": "1"}, contents(t, open(t, vfstest.NewMem(), options(conn.cloud))))
 		})
 	}
 }
@@ -190,7 +190,7 @@ func TestBucketThatPanicsOrIgnoresItsContext(t *testing.T) {
 		inject := func(f func()) { fault.Store(&f) }
 		inject(func() {})
 		c := newCloud()
-		s := open(t, vfs.NewMem(), options(beforeCreate{c, func() { (*fault.Load())() }}))
+		s := open(t, vfstest.NewMem(), options(beforeCreate{c, func() { (*fault.Load())() }}))
 
 		inject(func() { panic("bug") })
 		set(t, s, "a", "1")
@@ -224,7 +224,7 @@ func fill(t *testing.T, s *store.Store, bytes, valueSize int) {
 func TestOutageLeavesNoGapWhileLogFits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := newCloud().connect()
-		disk := vfs.NewMem()
+		disk := vfstest.NewMem()
 		o := options(conn)
 		o.Durability.GrowthBytes = 64 << 10
 		s := open(t, disk, o)
@@ -249,7 +249,7 @@ func TestOutageLeavesNoGapWhileLogFits(t *testing.T) {
 func TestOutageNeverFillsSmallDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := newCloud().connect()
-		disk := vfs.NewMem()
+		disk := vfstest.NewMem()
 		disk.SetLimit(2 << 20)
 		o, log := withLog(options(conn))
 		s := open(t, disk, o)
@@ -290,7 +290,7 @@ func TestRetainedLog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				conn := newCloud().connect()
-				disk := vfs.NewMem()
+				disk := vfstest.NewMem()
 				disk.SetLimit(test.capacity)
 				o := options(conn)
 				o.Durability.GrowthBytes = 8 << 20
@@ -332,7 +332,7 @@ func TestRetainedLog(t *testing.T) {
 // TestSlowSnapshotUploadReleasesItsFile checks a snapshot that occupies the disk only because it is being uploaded.
 func TestSlowSnapshotUploadReleasesItsFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := vfs.NewMem()
+		disk := vfstest.NewMem()
 		disk.SetLimit(4 << 20)
 		s := open(t, disk, options(nil))
 		for i := range 16 {
@@ -370,13 +370,13 @@ func (b *slowSnapshots) Create(ctx context.Context, name string, content io.Read
 func TestDiskFailureContinuesFromSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
-		faults := vfs.NewFaults(vfs.NewMem())
+		faults := vfstest.NewFaults(vfstest.NewMem())
 		o := options(c)
 		o.Durability.Sync = store.SyncAlways
 		s := open(t, faults, o)
 		upload(t, s, "a", "1")
 
-		faults.Inject(vfs.Fail(syscall.EIO, vfs.OpWrite))
+		faults.Inject(vfstest.Fail(syscall.EIO, vfstest.OpWrite))
 		require.ErrorIs(t, types.NewString[string](s, "a").Set(t.Context(), "2"), store.ErrNotDurable)
 		sleep(time.Minute)
 		got, err := contentsAt(t, c, store.Point{})
@@ -434,14 +434,14 @@ func TestLostEndOfChainIsUploadedAgain(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCloud()
 			o, log := withLog(options(c))
-			s := open(t, vfs.NewMem(), o)
+			s := open(t, vfstest.NewMem(), o)
 			require.NoError(t, keepWriting(s, 5*time.Second))
 			require.NoError(t, s.SyncBackup(t.Context()))
 			c.remove(c.names("")[kept:]...)
 
 			require.NoError(t, s.Close())
 			require.Contains(t, log.String(), "the last upload is gone")
-			require.Equal(t, map[string]string{"a": "49"}, contents(t, open(t, vfs.NewMem(), options(c))))
+			require.Equal(t, map[string]string{"a": "49"}, contents(t, open(t, vfstest.NewMem(), options(c))))
 		})
 	}
 }
@@ -450,7 +450,7 @@ func TestSnapshotAheadOfChainHarmsNothing(t *testing.T) {
 	for _, kept := range []int{0, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCloud()
-			s := open(t, vfs.NewMem(), options(c))
+			s := open(t, vfstest.NewMem(), options(c))
 			require.NoError(t, keepWriting(s, 5*time.Second))
 			sleep(day)
 			upload(t, s, "b", "1")
@@ -473,7 +473,7 @@ func TestSnapshotAheadOfChainHarmsNothing(t *testing.T) {
 func TestCorruptEndOfChainIsReportedUntilDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
-		s := open(t, vfs.NewMem(), options(c))
+		s := open(t, vfstest.NewMem(), options(c))
 		upload(t, s, "a", "1")
 		last := c.names("log/")[1]
 		c.put(last, []byte("garbage"))
@@ -494,7 +494,7 @@ func TestVolumeIsUnmountedAndReturns(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			path := newCloud()
-			disk := vfs.NewMem()
+			disk := vfstest.NewMem()
 			o, log := withLog(options(path))
 			s := open(t, disk, o)
 			require.NoError(t, keepWriting(s, 3*time.Second))
@@ -532,7 +532,7 @@ func TestFailureToDeleteIsReportedAndStopsNothing(t *testing.T) {
 			}
 			return served
 		})
-		s := open(t, vfs.NewMem(), options(conn))
+		s := open(t, vfstest.NewMem(), options(conn))
 		write := func(days int) {
 			for i := range 4 * days {
 				upload(t, s, "a", fmt.Sprint(i))
@@ -552,7 +552,7 @@ func TestFailureToDeleteIsReportedAndStopsNothing(t *testing.T) {
 
 func TestBackupStartsOnFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := vfs.NewMem()
+		disk := vfstest.NewMem()
 		s := open(t, disk, options(nil))
 		set(t, s, "large", noise(1, 1<<20))
 		require.NoError(t, s.Save(t.Context()))

@@ -11,7 +11,7 @@ import (
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/persist/durable"
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 )
 
 // jumpingClock is a clock whose wall time can be shifted. Its timers are unaffected.
@@ -44,7 +44,7 @@ func TestLossWindowWithClockJumps(t *testing.T) {
 			for !closed(stop) {
 				clock.jump(looks)
 				sleep(time.Duration(looks.IntN(300)) * time.Millisecond)
-				w.capture(vfs.Call{})
+				w.capture(vfstest.Call{})
 			}
 		})
 		pause := func(rng *rand.Rand) time.Duration { return time.Duration(rng.IntN(100)) * time.Millisecond }
@@ -75,7 +75,7 @@ func TestSaveRulesWithClockJumps(t *testing.T) {
 			sleep(2 * time.Minute)
 			require.Zero(t, w.store.manager.Status().Changes, "all changes must be saved although the clock jumped back")
 		}
-		w.on(vfs.Fail(errDisk, vfs.OpCreate))
+		w.on(vfstest.Fail(errDisk, vfstest.OpCreate))
 		require.NoError(t, w.write(t.Context(), change(rng.Uint64())))
 		sleep(2 * time.Minute)
 		require.ErrorIs(t, w.write(t.Context(), change(rng.Uint64())), engine.ErrSnapshotFailed)
@@ -91,7 +91,7 @@ func TestSaveRulesWithClockJumps(t *testing.T) {
 // clock.
 func TestExpiryWithClockJumps(t *testing.T) {
 	seeds(t, 1, func(t *testing.T, _ *rand.Rand) {
-		clock, d := new(jumpingClock), vfs.NewMem()
+		clock, d := new(jumpingClock), vfstest.NewMem()
 		for _, name := range []string{"a", "b"} {
 			s, err := open(t.Context(), d, durable.Options{}, clock)
 			require.NoError(t, err)

@@ -8,13 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/durable"
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 )
 
 // A crashPoint is a copy of the disk at a file system call, with the writes acknowledged by then.
 type crashPoint struct {
-	call  vfs.Call
-	disk  *vfs.Mem
+	call  vfstest.Call
+	disk  *vfstest.Mem
 	acks  []ack
 	floor int64
 	now   time.Time
@@ -29,7 +29,7 @@ type crashPoints struct {
 
 // capture records a crash point for the call c. It reads the acknowledgments before it copies the disk, so the copy
 // may hold more durable data than required but never less.
-func (w *simulation) capture(c vfs.Call) {
+func (w *simulation) capture(c vfstest.Call) {
 	acks, floor := w.past.acknowledged()
 	m := crashPoint{call: c, acks: acks, floor: floor, now: time.Now(), disk: w.disk.Clone()}
 	w.points.mu.Lock()
@@ -49,9 +49,9 @@ func (m *crashPoints) take(over bool) []crashPoint {
 }
 
 // changes reports whether op affects the state of the disk after a power cut.
-func changes(op vfs.Op) bool {
+func changes(op vfstest.Op) bool {
 	switch op {
-	case vfs.OpReadAt, vfs.OpRead, vfs.OpOpen, vfs.OpSize, vfs.OpList, vfs.OpClose, vfs.OpLock, vfs.OpUnlock:
+	case vfstest.OpReadAt, vfstest.OpRead, vfstest.OpOpen, vfstest.OpSize, vfstest.OpList, vfstest.OpClose, vfstest.OpLock, vfstest.OpUnlock:
 		return false
 	}
 	return true
@@ -82,13 +82,13 @@ func (w *simulation) killed(m crashPoint) crashPoint {
 
 // checkRecovery opens the disk left, which remains from a crash at m, and checks its contents. If deep is set, it
 // continues to use the store and checks a power cut at each call during and after the recovery.
-func (w *simulation) checkRecovery(m crashPoint, left *vfs.Mem, deep bool, rng *rand.Rand) {
+func (w *simulation) checkRecovery(m crashPoint, left *vfstest.Mem, deep bool, rng *rand.Rand) {
 	w.t.Helper()
 	w.t.Logf("at call %v, with %d writes acknowledged, %d of them durable", m.call, len(m.acks), m.floor) // shown on failure
 	c := &simulation{t: w.t, o: w.o, lockAll: w.lockAll, past: w.past.withFloor(m.floor), points: new(crashPoints)}
 	c.use(left)
 	if deep {
-		c.on(func(call vfs.Call) error {
+		c.on(func(call vfstest.Call) error {
 			if changes(call.Op) {
 				c.capture(call)
 			}

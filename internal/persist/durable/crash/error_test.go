@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/durable"
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -43,7 +43,7 @@ func TestFaultAtEveryCall(t *testing.T) {
 func failOnce(t *testing.T, rng *rand.Rand, policy durable.Policy, at, failing int) bool {
 	w := newSimulation(t, durable.Options{Policy: policy, Config: durable.Config{GrowthPercent: 100, GrowthMinSize: 8_000}})
 	looks, begun := rand.New(rand.NewPCG(uint64(at), 0)), false
-	w.faults.Inject(func(c vfs.Call) error {
+	w.faults.Inject(func(c vfstest.Call) error {
 		if c.N >= at {
 			begun = true
 		}
@@ -68,10 +68,10 @@ func failOnce(t *testing.T, rng *rand.Rand, policy durable.Policy, at, failing i
 }
 
 // failure returns a random error to inject into c, sometimes a short write.
-func failure(rng *rand.Rand, c vfs.Call) error {
+func failure(rng *rand.Rand, c vfstest.Call) error {
 	switch {
-	case c.Op == vfs.OpWrite && rng.IntN(2) == 0:
-		return &vfs.ShortError{Bytes: rng.IntN(c.Bytes + 1), Err: syscall.ENOSPC}
+	case c.Op == vfstest.OpWrite && rng.IntN(2) == 0:
+		return &vfstest.ShortError{Bytes: rng.IntN(c.Bytes + 1), Err: syscall.ENOSPC}
 	case rng.IntN(3) == 0:
 		return syscall.ENOSPC
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/durable"
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -45,9 +45,9 @@ func TestEverySecondLossWindow(t *testing.T) {
 }
 
 // slowCalls returns a fault that captures random crash points and, if slow is set, delays random calls.
-func (w *simulation) slowCalls(slow bool, rng *rand.Rand) vfs.Fault {
+func (w *simulation) slowCalls(slow bool, rng *rand.Rand) vfstest.Fault {
 	var mu sync.Mutex
-	return func(c vfs.Call) error {
+	return func(c vfstest.Call) error {
 		mu.Lock()
 		look, takes := rng.IntN(8) == 0 && changes(c.Op), time.Duration(0)
 		if slow && changes(c.Op) && rng.IntN(3) == 0 {
@@ -70,7 +70,7 @@ func (w *simulation) watch(stop <-chan struct{}, rng *rand.Rand) {
 			return
 		case <-time.After(time.Duration(rng.IntN(400)) * time.Millisecond):
 		}
-		if w.capture(vfs.Call{}); rng.IntN(10) == 0 {
+		if w.capture(vfstest.Call{}); rng.IntN(10) == 0 {
 			if err := w.store.manager.Save(w.t.Context()); err != nil {
 				w.t.Error(err)
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 )
 
@@ -46,7 +47,7 @@ func TestEveryFlippedBit(t *testing.T) {
 
 // flip opens the store in d with one bit of the file name flipped. It returns 1 if the flip was treated as a torn
 // tail, and 0 otherwise.
-func (w *simulation) flip(d *vfs.Mem, name string, content []byte, bit int, last int64) (torn int) {
+func (w *simulation) flip(d *vfstest.Mem, name string, content []byte, bit int, last int64) (torn int) {
 	w.t.Helper()
 	content[bit/8] ^= 1 << (bit % 8)
 	replaceFile(w.t, d, name, content)

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/durable"
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -19,7 +19,7 @@ import (
 func TestPowerCutAtEveryCall(t *testing.T) {
 	seeds(t, 2, func(t *testing.T, rng *rand.Rand) {
 		w := newSimulation(t, durable.Options{Policy: durable.Always})
-		w.on(func(c vfs.Call) error {
+		w.on(func(c vfstest.Call) error {
 			if changes(c.Op) {
 				w.capture(c)
 			}
@@ -81,7 +81,7 @@ func (w *simulation) load(rng *rand.Rand) {
 	all.Wait()
 	_ = w.store.close() // fails after the crash
 	for _, err := range failed {
-		require.ErrorIs(w.t, err, vfs.ErrCrashed)
+		require.ErrorIs(w.t, err, vfstest.ErrCrashed)
 	}
 	w.checkCrashPoints(rng, false)
 	w.use(left())
@@ -89,11 +89,11 @@ func (w *simulation) load(rng *rand.Rand) {
 
 // cutPower schedules a power cut or a kill at a random call. The returned function returns the disk as the crash
 // left it.
-func (w *simulation) cutPower(rng *rand.Rand) (left func() *vfs.Mem) {
+func (w *simulation) cutPower(rng *rand.Rand) (left func() *vfstest.Mem) {
 	var mu sync.Mutex
-	var after *vfs.Mem
+	var after *vfstest.Mem
 	n := 5 + rng.IntN(250)
-	w.on(func(c vfs.Call) error {
+	w.on(func(c vfstest.Call) error {
 		mu.Lock()
 		takes := w.pause(rng)
 		mu.Unlock()
@@ -111,7 +111,7 @@ func (w *simulation) cutPower(rng *rand.Rand) (left func() *vfs.Mem) {
 		}
 		return nil
 	})
-	return func() *vfs.Mem { return after }
+	return func() *vfstest.Mem { return after }
 }
 
 // pause returns how long a writer sleeps between writes. With Always, writers already block on the disk. With other
@@ -128,7 +128,7 @@ func (w *simulation) saver() {
 	rng := rand.New(rand.NewPCG(0, 0))
 	for w.store.manager.Status().LogErr == nil {
 		err := w.store.manager.Save(w.t.Context())
-		if err != nil && !errors.Is(err, durable.ErrSaving) && !errors.Is(err, vfs.ErrCrashed) {
+		if err != nil && !errors.Is(err, durable.ErrSaving) && !errors.Is(err, vfstest.ErrCrashed) {
 			w.t.Error(err)
 		}
 		sleep(w.pause(rng))

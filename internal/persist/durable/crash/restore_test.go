@@ -13,6 +13,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 )
 
@@ -53,7 +54,7 @@ func TestPowerCutsWhileRestoring(t *testing.T) {
 	seeds(t, 3, func(t *testing.T, rng *rand.Rand) {
 		backup, after := backupOf(t, change(rng.Uint64()))
 		w, before := restoring(t, rng)
-		w.on(func(c vfs.Call) error {
+		w.on(func(c vfstest.Call) error {
 			if changes(c.Op) {
 				w.capture(c)
 			}
@@ -95,7 +96,7 @@ func TestRestoreWithDiskErrors(t *testing.T) {
 		backup, after := backupOf(t, change(rng.Uint64()))
 		for at, more := 1, true; more; at++ {
 			w, before := restoring(t, rng)
-			w.faults.Inject(vfs.FailFrom(at, errDisk))
+			w.faults.Inject(vfstest.FailFrom(at, errDisk))
 			err := w.restore(backup)
 			more = w.faults.Calls() >= at
 			want := after
@@ -132,7 +133,7 @@ func TestKillDuringRestoreWithTailBuffer(t *testing.T) {
 				require.NoError(t, w.write(t.Context(), change(rng.Uint64())))
 			}
 			before := digestOf(t, w.store.Engine)
-			w.faults.Inject(vfs.FailFrom(at, errDisk))
+			w.faults.Inject(vfstest.FailFrom(at, errDisk))
 			err := w.restore(backup)
 			more = w.faults.Calls() >= at
 			left := w.recoveredDigest(copyOf(t, dir))
@@ -168,7 +169,7 @@ func newTailBufferSimulation(t *testing.T) (w *simulation, dir string) {
 		t.Skip("this system does not support memory-mapped files")
 	}
 	w = newSimulation(t, durable.Options{Policy: durable.EverySecond})
-	w.faults = vfs.NewFaults(d)
+	w.faults = vfstest.NewFaults(d)
 	w.store, err = open(t.Context(), struct {
 		vfs.FS
 		vfs.Mapper

@@ -15,6 +15,7 @@ import (
 	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/snapdir"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/persist/wal"
 )
 
@@ -60,26 +61,26 @@ type simulation struct {
 	someSync bool // some writes use WithSync, regardless of the policy
 	fastDisk bool // the disk is fast and never fails
 	lockAll  bool // transactions lock the whole store, so positions are known without a log
-	disk     *vfs.Mem
-	faults   *vfs.Faults
+	disk     *vfstest.Mem
+	faults   *vfstest.Faults
 	store    *managedStore
 	past     *history
 	points   *crashPoints
 	mayFail  func() bool
-	epoch    atomic.Int64              // an even number while the log is on
-	onCall   atomic.Pointer[vfs.Fault] // called on every file system call, concurrently
+	epoch    atomic.Int64                  // an even number while the log is on
+	onCall   atomic.Pointer[vfstest.Fault] // called on every file system call, concurrently
 }
 
 func newSimulation(t testing.TB, o durable.Options) *simulation {
 	w := &simulation{t: t, o: o, past: newHistory(), points: new(crashPoints)}
-	w.use(vfs.NewMem())
+	w.use(vfstest.NewMem())
 	return w
 }
 
 // use switches the simulation to the disk m, on which no store is open yet.
-func (w *simulation) use(m *vfs.Mem) {
-	w.disk, w.faults = m, vfs.NewFaults(m)
-	w.faults.Inject(func(c vfs.Call) error {
+func (w *simulation) use(m *vfstest.Mem) {
+	w.disk, w.faults = m, vfstest.NewFaults(m)
+	w.faults.Inject(func(c vfstest.Call) error {
 		if f := w.onCall.Load(); f != nil && *f != nil {
 			return (*f)(c)
 		}
@@ -88,7 +89,7 @@ func (w *simulation) use(m *vfs.Mem) {
 }
 
 // on sets the fault function for all later file system calls. A nil f removes it.
-func (w *simulation) on(f vfs.Fault) { w.onCall.Store(&f) }
+func (w *simulation) on(f vfstest.Fault) { w.onCall.Store(&f) }
 
 // open opens the store and checks the recovered contents against the history.
 func (w *simulation) open() {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/durable"
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 )
 
 // switchLog disables the log, calls off, and enables the log again, which makes all acknowledged writes durable.
@@ -49,7 +49,7 @@ func TestPowerCutsWhileTheLogIsSwitched(t *testing.T) {
 		w.open()
 		looks := rand.New(rand.NewPCG(rng.Uint64(), 0))
 		var mu sync.Mutex
-		w.on(func(c vfs.Call) error {
+		w.on(func(c vfstest.Call) error {
 			mu.Lock()
 			defer mu.Unlock()
 			if changes(c.Op) && rng.IntN(8) == 0 {
@@ -97,14 +97,14 @@ func closed(c <-chan struct{}) bool {
 
 // whileOff captures crash points, and sometimes saves, while the log is disabled.
 func (w *simulation) whileOff(rng *rand.Rand) {
-	w.capture(vfs.Call{})
+	w.capture(vfstest.Call{})
 	sleep(time.Duration(rng.IntN(20)) * time.Millisecond)
 	if rng.IntN(3) == 0 {
 		if err := w.store.manager.Save(w.t.Context()); err != nil {
 			w.t.Error(err)
 		}
 	}
-	w.capture(vfs.Call{})
+	w.capture(vfstest.Call{})
 }
 
 // TestWritesDuringSetLogBecomeDurable checks that such writes do not block, and are durable when SetLog returns
@@ -116,7 +116,7 @@ func TestWritesDuringSetLogBecomeDurable(t *testing.T) {
 			w.lockAll = true
 			w.open()
 			opening, wrote := false, 0
-			w.on(func(c vfs.Call) error {
+			w.on(func(c vfstest.Call) error {
 				if opening && wrote < 3 && strings.HasPrefix(c.Name, "log-") && changes(c.Op) {
 					wrote++
 					require.NoError(t, w.write(t.Context(), change(wrote)))
@@ -130,7 +130,7 @@ func TestWritesDuringSetLogBecomeDurable(t *testing.T) {
 			opening = false
 			require.Positive(t, wrote)
 			for range 10 {
-				w.capture(vfs.Call{})
+				w.capture(vfstest.Call{})
 			}
 			w.checkCrashPoints(rng, false)
 			w.end()
@@ -146,8 +146,8 @@ func TestWaitDurableDuringSetLog(t *testing.T) {
 		w.open()
 		var all sync.WaitGroup
 		opening := false
-		w.on(func(c vfs.Call) error {
-			if opening && strings.HasPrefix(c.Name, "snapshot-") && c.Op == vfs.OpCreate {
+		w.on(func(c vfstest.Call) error {
+			if opening && strings.HasPrefix(c.Name, "snapshot-") && c.Op == vfstest.OpCreate {
 				opening = false
 				all.Go(func() {
 					p := w.store.Position()
@@ -158,7 +158,7 @@ func TestWaitDurableDuringSetLog(t *testing.T) {
 					w.past.floor = max(w.past.floor, p)
 					w.past.mu.Unlock()
 					for range 10 {
-						w.capture(vfs.Call{})
+						w.capture(vfstest.Call{})
 					}
 				})
 				sleep(time.Second)
@@ -197,7 +197,7 @@ func switchAndFail(t *testing.T, rng *rand.Rand, at, failing int) bool {
 	w.open()
 	begun := false
 	w.mayFail = func() bool { return begun }
-	w.faults.Inject(func(c vfs.Call) error {
+	w.faults.Inject(func(c vfstest.Call) error {
 		if begun = begun || c.N >= at; c.N >= at && c.N-at < failing {
 			return failure(rng, c)
 		}

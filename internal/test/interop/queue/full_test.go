@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/interop/backend"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
@@ -59,7 +60,7 @@ func fullRaft(t *testing.T) fullStore {
 }
 
 func fullDisk(t *testing.T) fullStore {
-	disk := vfs.NewMem()
+	disk := vfstest.NewMem()
 	disk.SetLimit(16 << 20)
 	s, err := openIn(t.Context(), disk, store.Options{})
 	require.NoError(t, err)

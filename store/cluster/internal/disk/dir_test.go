@@ -13,6 +13,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 )
 
 var small = Options{SegmentSize: 512}
@@ -78,7 +79,7 @@ func readFiles(t *testing.T, dir vfs.FS) map[string]string {
 }
 
 func TestIdleShardsDoNotPinSegments(t *testing.T) {
-	mem := vfs.NewMem()
+	mem := vfstest.NewMem()
 	d := create(t, mem)
 	voted := Update{Shard: 1, Reset: true, Member: 8, Snapshot: mustSave(t, d, 3), State: State{Term: 4, Vote: 9}}
 	uncommitted := Update{Shard: -1, Reset: true, Entries: entry(1, 10)}
@@ -97,7 +98,7 @@ func TestIdleShardsDoNotPinSegments(t *testing.T) {
 }
 
 func TestUnusedSnapshotsAreRemoved(t *testing.T) {
-	mem := vfs.NewMem()
+	mem := vfstest.NewMem()
 	d := create(t, mem)
 	current := mustSave(t, d, 5)
 	batch := []Update{{Reset: true, Snapshot: mustSave(t, d, 2)}, {Snapshot: current}, {Snapshot: mustSave(t, d, 4)}}
@@ -120,7 +121,7 @@ func TestUnusedSnapshotsAreRemoved(t *testing.T) {
 
 func TestFullDisk(t *testing.T) {
 	for limit := int64(1); limit < 2000; limit += 37 {
-		mem := vfs.NewMem()
+		mem := vfstest.NewMem()
 		write(t, create(t, mem), Update{Entries: entry(1, 10)})
 		mem = mem.Kill()
 		mem.SetLimit(limit)
@@ -138,11 +139,11 @@ func TestFullDisk(t *testing.T) {
 }
 
 func TestLargeBatchIsAtomic(t *testing.T) {
-	mem := vfs.NewMem()
-	faults := vfs.NewFaults(mem)
+	mem := vfstest.NewMem()
+	faults := vfstest.NewFaults(mem)
 	d := create(t, faults)
-	var partial *vfs.Mem
-	faults.Inject(func(c vfs.Call) error {
+	var partial *vfstest.Mem
+	faults.Inject(func(c vfstest.Call) error {
 		if c.N == 3 {
 			partial = mem.Clone()
 		}
@@ -160,9 +161,9 @@ func TestLargeBatchIsAtomic(t *testing.T) {
 }
 
 func TestWriteRejectsInvalidUpdates(t *testing.T) {
-	d, _ := open(t, vfs.NewMem())
+	d, _ := open(t, vfstest.NewMem())
 	require.ErrorIs(t, d.Write([]Update{{Reset: true}}), fs.ErrInvalid)
-	d = create(t, vfs.NewMem())
+	d = create(t, vfstest.NewMem())
 	for _, u := range []Update{
 		{Shard: 1},
 		{Entries: entry(2, 1)},
@@ -176,7 +177,7 @@ func TestWriteRejectsInvalidUpdates(t *testing.T) {
 }
 
 func TestWriteCost(t *testing.T) {
-	faults := vfs.NewFaults(vfs.NewMem())
+	faults := vfstest.NewFaults(vfstest.NewMem())
 	d := create(t, faults)
 	d.segmentSize = defaultSegmentSize
 	batch := []Update{{Entries: entry(1, 100)}, {Entries: entry(2, 100)}}
@@ -187,7 +188,7 @@ func TestWriteCost(t *testing.T) {
 }
 
 func TestRestartsLeaveFewSegments(t *testing.T) {
-	mem := vfs.NewMem()
+	mem := vfstest.NewMem()
 	create(t, mem)
 	for i := range uint64(5 * MaxFragments) {
 		mem = mem.Kill()
@@ -200,10 +201,10 @@ func TestRestartsLeaveFewSegments(t *testing.T) {
 }
 
 func TestOtherBatchSupersedesFailedOne(t *testing.T) {
-	mem := vfs.NewMem()
-	faults := vfs.NewFaults(mem)
+	mem := vfstest.NewMem()
+	faults := vfstest.NewFaults(mem)
 	d := create(t, faults)
-	faults.Inject(vfs.FailFrom(2, syscall.EIO)) // the batch is written, but neither synced nor truncated
+	faults.Inject(vfstest.FailFrom(2, syscall.EIO)) // the batch is written, but neither synced nor truncated
 	require.Error(t, d.Write([]Update{{Entries: entry(1, 10)}}))
 	faults.Inject(nil)
 	write(t, d, Update{State: sampleState})

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -75,9 +75,9 @@ func (m model) with(u Update) model {
 type simulation struct {
 	t     *testing.T
 	rng   *rand.Rand
-	fault vfs.Fault
+	fault vfstest.Fault
 	calls []string // all operations so far
-	mem   *vfs.Mem
+	mem   *vfstest.Mem
 	dir   *Dir
 
 	pending []Update
@@ -86,7 +86,7 @@ type simulation struct {
 }
 
 func newSimulation(t *testing.T, seed uint64) *simulation {
-	return &simulation{t: t, rng: rand.New(rand.NewPCG(seed, 0)), mem: vfs.NewMem(), allowed: []model{{}}}
+	return &simulation{t: t, rng: rand.New(rand.NewPCG(seed, 0)), mem: vfstest.NewMem(), allowed: []model{{}}}
 }
 
 func (s *simulation) run(steps int) {
@@ -107,7 +107,7 @@ func (s *simulation) run(steps int) {
 		s.open()
 	}
 	s.checkCrash()
-	s.fault = vfs.Fail(nil)
+	s.fault = vfstest.Fail(nil)
 	require.NoError(s.t, s.dir.Write(s.pending))
 	s.allowed = []model{s.next}
 	s.checkCrash()
@@ -115,8 +115,8 @@ func (s *simulation) run(steps int) {
 
 func (s *simulation) open() {
 	for {
-		faults := vfs.NewFaults(s.mem)
-		faults.Inject(func(c vfs.Call) error {
+		faults := vfstest.NewFaults(s.mem)
+		faults.Inject(func(c vfstest.Call) error {
 			s.calls = append(s.calls, c.String())
 			c.N = len(s.calls)
 			return s.fault(c)
@@ -204,13 +204,13 @@ func TestCrashAtAnyPointAmidFailures(t *testing.T) {
 	seed := testenv.Seed(t)
 	for i := range testenv.Short(testenv.Long[uint64](64, 8), 4) {
 		s := newSimulation(t, seed+i)
-		s.fault = func(c vfs.Call) error {
+		s.fault = func(c vfstest.Call) error {
 			switch c.Op {
-			case vfs.OpOpen, vfs.OpSize, vfs.OpRead, vfs.OpReadAt, vfs.OpClose:
+			case vfstest.OpOpen, vfstest.OpSize, vfstest.OpRead, vfstest.OpReadAt, vfstest.OpClose:
 				return nil // replay calls these in its own goroutine
 			}
 			if s.checkCrash(); s.rng.Uint64N(20) < i%4 {
-				return &vfs.ShortError{Bytes: c.Bytes / 2, Err: syscall.EIO}
+				return &vfstest.ShortError{Bytes: c.Bytes / 2, Err: syscall.EIO}
 			}
 			return nil
 		}
@@ -223,7 +223,7 @@ func TestFailureOfEachOperation(t *testing.T) {
 	seed := testenv.Seed(t)
 	for n := 1; ; n++ {
 		s := newSimulation(t, seed)
-		s.fault = vfs.FailAt(n, syscall.EIO)
+		s.fault = vfstest.FailAt(n, syscall.EIO)
 		if s.run(testenv.Short(30, 10)); len(s.calls) < n {
 			break
 		}
@@ -236,7 +236,7 @@ func TestOperationsAreDeterministic(t *testing.T) {
 	for i := range calls {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSimulation(t, 1)
-			s.fault = vfs.Fail(nil)
+			s.fault = vfstest.Fail(nil)
 			s.run(300)
 			calls[i], manifests[i] = s.calls, readFiles(t, s.mem)[manifestName]
 		})

@@ -14,6 +14,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 )
@@ -63,7 +64,7 @@ func TestVersion1StaysReadable(t *testing.T) {
 }
 
 func TestOpenRefusesCorruptDirectory(t *testing.T) {
-	sample := vfs.NewMem()
+	sample := vfstest.NewMem()
 	writeSample(t, sample)
 	intact, segments := readFiles(t, sample), list(t, sample, isSegment)
 	require.Len(t, segments, 3)
@@ -71,7 +72,7 @@ func TestOpenRefusesCorruptDirectory(t *testing.T) {
 	intact[snapshotName(9)+tempSuffix] = "unfinished"
 	// refuses checks the error when a file has the given contents, or is missing if they are empty.
 	refuses := func(want error, file, contents string) {
-		files, mem := maps.Clone(intact), vfs.NewMem()
+		files, mem := maps.Clone(intact), vfstest.NewMem()
 		if files[file] = contents; contents == "" {
 			delete(files, file)
 		}
@@ -102,7 +103,7 @@ func TestOpenRefusesCorruptDirectory(t *testing.T) {
 }
 
 func TestOpenLocksDirectory(t *testing.T) {
-	mem := vfs.NewMem()
+	mem := vfstest.NewMem()
 	d := create(t, mem)
 	_, _, err := Open(t.Context(), mem, small)
 	require.ErrorIs(t, err, persist.ErrLocked)

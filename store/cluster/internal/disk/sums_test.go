@@ -6,11 +6,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 )
 
 func TestSumsLiveAsLongAsTheirSnapshot(t *testing.T) {
-	mem := vfs.NewMem()
+	mem := vfstest.NewMem()
 	d := create(t, mem)
 	var snapshots []*Snapshot
 	for index := range uint64(4) {
@@ -39,7 +39,7 @@ func TestSumsLiveAsLongAsTheirSnapshot(t *testing.T) {
 }
 
 func TestQuarantineLivesAsLongAsItsMember(t *testing.T) {
-	mem := vfs.NewMem()
+	mem := vfstest.NewMem()
 	d := create(t, mem)
 	reopen := func() Quarantine {
 		require.NoError(t, d.Close())

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 	"github.com/residedb/reside/types"
 )
@@ -30,7 +30,7 @@ func (s *sim) ignoreDigests() {
 // others go back to their disks from before that term, use it again, and add 100 the given number of times.
 func (s *sim) reuseTerm(lost int, pause time.Duration, writes int) (a *machine) {
 	s.each((*machine).crash)
-	images := map[*machine]*vfs.Mem{}
+	images := map[*machine]*vfstest.Mem{}
 	s.each(func(m *machine) { images[m] = m.mem.Clone().Kill() })
 
 	// With only one candidate, no split vote skips a term.
@@ -223,7 +223,7 @@ func TestQuarantineSurvivesRestart(t *testing.T) {
 		scenario(t, simOptions{durable: true}, func(t *testing.T, s *sim) {
 			roles := s.byRole()
 			good := roles[0]
-			images := []*vfs.Mem{roles[1].mem.Clone().Kill(), roles[2].mem.Clone().Kill()}
+			images := []*vfstest.Mem{roles[1].mem.Clone().Kill(), roles[2].mem.Clone().Kill()}
 			s.do(incr)
 			s.run(2 * time.Second)
 			for i, m := range roles[1:] {
@@ -231,7 +231,7 @@ func TestQuarantineSurvivesRestart(t *testing.T) {
 				m.mem = images[i]
 				m.start()
 				if full {
-					m.faults.Inject(vfs.Fail(syscall.ENOSPC, vfs.OpCreate))
+					m.faults.Inject(vfstest.Fail(syscall.ENOSPC, vfstest.OpCreate))
 				}
 			}
 			s.run(2 * time.Second)

@@ -10,12 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
 
-func noRoomForSnapshots(c vfs.Call) error {
-	if c.Op == vfs.OpWrite && strings.Contains(c.Name, "snapshot") {
+func noRoomForSnapshots(c vfstest.Call) error {
+	if c.Op == vfstest.OpWrite && strings.Contains(c.Name, "snapshot") {
 		return syscall.ENOSPC
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/internal/test/history"
 	"github.com/residedb/reside/internal/test/testenv"
@@ -183,7 +183,7 @@ func TestFailoverTime(t *testing.T) {
 
 func TestFullDisks(t *testing.T) {
 	scenario(t, simOptions{durable: true}, func(t *testing.T, s *sim) {
-		full, first := vfs.Fail(syscall.ENOSPC, vfs.OpWrite), s.leader(0)
+		full, first := vfstest.Fail(syscall.ENOSPC, vfstest.OpWrite), s.leader(0)
 		first.faults.Inject(full)
 		require.Equal(t, "1", s.do(incr))
 		require.Equal(t, "2", s.do(incr, first), "another node must take over when the leader's disk is full")

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
@@ -139,7 +139,7 @@ func (f *faults) inject() {
 	f.after(f.upTo(maxFault), end)
 }
 
-func (f *faults) injectDurable(m *machine, disk *vfs.Faults) (end func()) {
+func (f *faults) injectDurable(m *machine, disk *vfstest.Faults) (end func()) {
 	switch f.rng.IntN(6) {
 	case 0:
 		f.each((*machine).crash)
@@ -148,7 +148,7 @@ func (f *faults) injectDurable(m *machine, disk *vfs.Faults) (end func()) {
 		m.crash()
 		return m.start
 	case 2: // loses power in the middle of an operation
-		disk.Inject(vfs.FailFrom(disk.Calls()+1+f.rng.IntN(20), syscall.EIO))
+		disk.Inject(vfstest.FailFrom(disk.Calls()+1+f.rng.IntN(20), syscall.EIO))
 		return func() { m.crash(); m.start() }
 	case 3:
 		m.setFull(true)
@@ -161,7 +161,7 @@ func (f *faults) injectDurable(m *machine, disk *vfs.Faults) (end func()) {
 		}
 		return func() { f.each(func(m *machine) { m.setFull(false); m.start() }) }
 	}
-	disk.Inject(vfs.Fail(syscall.ENOSPC, vfs.OpWrite, vfs.OpCreate))
+	disk.Inject(vfstest.Fail(syscall.ENOSPC, vfstest.OpWrite, vfstest.OpCreate))
 	return func() { disk.Inject(nil); m.start() }
 }
 

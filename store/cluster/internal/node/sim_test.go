@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/history"
 	"github.com/residedb/reside/store/cluster/internal/disk"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
@@ -73,8 +73,8 @@ type machine struct {
 	sim     *sim
 	addr    string
 	seeds   []string // nil for all machines
-	mem     *vfs.Mem
-	faults  *vfs.Faults
+	mem     *vfstest.Mem
+	faults  *vfstest.Faults
 	skew    time.Duration
 	paused  bool
 	full    bool
@@ -111,7 +111,7 @@ func simulate(t *testing.T, seed uint64, o simOptions, test func(*sim)) (trace u
 }
 
 func (s *sim) addMachine() *machine {
-	m := &machine{sim: s, addr: fmt.Sprintf("node%d:1", s.added), mem: vfs.NewMem(), durable: s.durable, maxLevel: 1}
+	m := &machine{sim: s, addr: fmt.Sprintf("node%d:1", s.added), mem: vfstest.NewMem(), durable: s.durable, maxLevel: 1}
 	s.machines, s.added = append(s.machines, m), s.added+1
 	return m
 }
@@ -227,7 +227,7 @@ func (m *machine) start() {
 	var stored disk.Contents
 	var err error
 	m.setFull(m.full)
-	if m.faults = vfs.NewFaults(m.mem); m.durable {
+	if m.faults = vfstest.NewFaults(m.mem); m.durable {
 		cfg.Dir, stored, err = disk.Open(s.t.Context(), m.faults, disk.Options{SegmentSize: cfg.CheckpointBytes / 2})
 		require.NoError(s.t, err)
 	}
@@ -258,7 +258,7 @@ func (m *machine) crash() {
 // wipe crashes the machine and loses its disk.
 func (m *machine) wipe() {
 	m.crash()
-	m.mem, m.full = vfs.NewMem(), false
+	m.mem, m.full = vfstest.NewMem(), false
 }
 
 // beginClose stops the node as the Close method of package cluster does, and passes the result to done. If the node

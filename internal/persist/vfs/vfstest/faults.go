@@ -1,22 +1,27 @@
-package vfs
+package vfstest
 
 import (
 	"errors"
 	"io"
 	"sync"
+
+	"github.com/residedb/reside/internal/persist/vfs"
 )
 
 // Faults wraps an FS for fault injection. It counts the operations on the directory and its files, and consults a
 // Fault before each.
 type Faults struct {
-	fs    FS
+	fs    vfs.FS
 	mu    sync.Mutex
 	fault Fault
 	calls int
 }
 
 // NewFaults returns a Faults that forwards to fs. Nothing fails until Inject is called.
-func NewFaults(fs FS) *Faults { return &Faults{fs: fs} }
+func NewFaults(fs vfs.FS) *Faults { return &Faults{fs: fs} }
+
+// Unwrap returns the directory that d forwards to. Through it, vfs.Free and vfs.Replaced bypass the faults.
+func (d *Faults) Unwrap() vfs.FS { return d.fs }
 
 // Inject sets the Fault for all later operations and resets the call counter. A nil fault disables injection.
 func (d *Faults) Inject(fault Fault) {
@@ -54,8 +59,8 @@ func (d *Faults) check(op Op, name string, bytes int) error {
 	return nil
 }
 
-// Create implements FS.
-func (d *Faults) Create(name string) (File, error) {
+// Create implements vfs.FS.
+func (d *Faults) Create(name string) (vfs.File, error) {
 	if err := d.check(OpCreate, name, 0); err != nil {
 		return nil, err
 	}
@@ -63,8 +68,8 @@ func (d *Faults) Create(name string) (File, error) {
 	return d.file(f, name, err)
 }
 
-// Open implements FS.
-func (d *Faults) Open(name string) (File, error) {
+// Open implements vfs.FS.
+func (d *Faults) Open(name string) (vfs.File, error) {
 	if err := d.check(OpOpen, name, 0); err != nil {
 		return nil, err
 	}
@@ -73,14 +78,14 @@ func (d *Faults) Open(name string) (File, error) {
 }
 
 // file wraps the result of Create or Open so that faults apply to the file too.
-func (d *Faults) file(f File, name string, err error) (File, error) {
+func (d *Faults) file(f vfs.File, name string, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
 	return &faultyFile{d, f, name}, nil
 }
 
-// Remove implements FS.
+// Remove implements vfs.FS.
 func (d *Faults) Remove(name string) error {
 	if err := d.check(OpRemove, name, 0); err != nil {
 		return err
@@ -88,7 +93,7 @@ func (d *Faults) Remove(name string) error {
 	return d.fs.Remove(name)
 }
 
-// Rename implements FS.
+// Rename implements vfs.FS.
 func (d *Faults) Rename(from, to string) error {
 	if err := d.check(OpRename, from, 0); err != nil {
 		return err
@@ -96,7 +101,7 @@ func (d *Faults) Rename(from, to string) error {
 	return d.fs.Rename(from, to)
 }
 
-// Link implements FS.
+// Link implements vfs.FS.
 func (d *Faults) Link(from, to string) error {
 	if err := d.check(OpLink, from, 0); err != nil {
 		return err
@@ -104,7 +109,7 @@ func (d *Faults) Link(from, to string) error {
 	return d.fs.Link(from, to)
 }
 
-// List implements FS.
+// List implements vfs.FS.
 func (d *Faults) List() ([]string, error) {
 	if err := d.check(OpList, ".", 0); err != nil {
 		return nil, err
@@ -112,7 +117,7 @@ func (d *Faults) List() ([]string, error) {
 	return d.fs.List()
 }
 
-// Sync implements FS.
+// Sync implements vfs.FS.
 func (d *Faults) Sync() error {
 	if err := d.check(OpSyncDir, ".", 0); err != nil {
 		markSyncFailed(d.fs)
@@ -121,7 +126,7 @@ func (d *Faults) Sync() error {
 	return d.fs.Sync()
 }
 
-// Lock implements FS.
+// Lock implements vfs.FS.
 func (d *Faults) Lock(name string) (io.Closer, error) {
 	if err := d.check(OpLock, name, 0); err != nil {
 		return nil, err

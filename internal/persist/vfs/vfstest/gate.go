@@ -1,11 +1,11 @@
-package vfs
+package vfstest
 
 import "slices"
 
 // A Gate blocks operations until a test releases them, which simulates a slow disk without a clock. Inject its
 // Fault method:
 //
-//	gate := vfs.NewGate(vfs.OpSync)
+//	gate := vfstest.NewGate(vfstest.OpSync)
 //	faults.Inject(gate.Fault)
 //	go store.Set(...)
 //	held := gate.Next() // Sync was called and has not returned

@@ -1,11 +1,15 @@
-package vfs
+package vfstest
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/residedb/reside/internal/persist/vfs"
+)
 
 // faultyFile is a file opened through Faults.
 type faultyFile struct {
 	faults *Faults
-	file   File
+	file   vfs.File
 	name   string // name at the time of opening
 }
 
@@ -69,3 +73,6 @@ func (f *faultyFile) Close() error {
 	}
 	return f.file.Close()
 }
+
+// Fingerprint implements vfs.FingerprintOf. It is not counted, and no fault applies to it.
+func (f *faultyFile) Fingerprint() (vfs.Fingerprint, error) { return vfs.FingerprintOf(f.file) }

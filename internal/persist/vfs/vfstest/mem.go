@@ -1,4 +1,4 @@
-package vfs
+package vfstest
 
 import (
 	"io"
@@ -6,7 +6,10 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
+
+	"github.com/residedb/reside/internal/persist/vfs"
 )
 
 // Mem is an in-memory FS that tracks which data is durable, so that it can simulate crashes. As on Unix, an open
@@ -17,9 +20,12 @@ type Mem struct {
 	entries entries          // entries as they are on disk
 	locks   map[string]bool
 	limit   int64
-	boot    uint64 // see Fingerprint
+	boot    uint64 // see vfs.Fingerprint
 	down    bool
 }
+
+// memIDs numbers the files and the boots of all Mems.
+var memIDs atomic.Uint64
 
 // NewMem returns an empty in-memory directory.
 func NewMem() *Mem {
@@ -37,6 +43,13 @@ func (m *Mem) SetLimit(bytes int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.limit = bytes
+}
+
+// Free implements vfs.Free. The space is unknown without a limit.
+func (m *Mem) Free() (bytes int64, ok bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.unused(), m.limit != 0
 }
 
 // begin locks m for the operation op. If m has crashed, it returns ErrCrashed without holding the lock.
@@ -64,8 +77,8 @@ func (m *Mem) find(op, name string) (*node, error) {
 	return nil, pathError(op, name, fs.ErrNotExist)
 }
 
-// Create implements FS.
-func (m *Mem) Create(name string) (File, error) {
+// Create implements vfs.FS.
+func (m *Mem) Create(name string) (vfs.File, error) {
 	if err := checkName("create", name); err != nil {
 		return nil, err
 	}
@@ -91,8 +104,8 @@ func (m *Mem) change(c change) {
 	m.entries.pending = append(m.entries.pending, c)
 }
 
-// Open implements FS.
-func (m *Mem) Open(name string) (File, error) {
+// Open implements vfs.FS.
+func (m *Mem) Open(name string) (vfs.File, error) {
 	n, err := m.find("open", name)
 	if err != nil {
 		return nil, err
@@ -101,7 +114,7 @@ func (m *Mem) Open(name string) (File, error) {
 	return &memFile{mem: m, node: n, name: name}, nil
 }
 
-// Remove implements FS.
+// Remove implements vfs.FS.
 func (m *Mem) Remove(name string) error {
 	n, err := m.find("remove", name)
 	if err != nil {
@@ -112,7 +125,7 @@ func (m *Mem) Remove(name string) error {
 	return nil
 }
 
-// Rename implements FS.
+// Rename implements vfs.FS.
 func (m *Mem) Rename(from, to string) error {
 	if err := checkName("rename", to); err != nil {
 		return err
@@ -128,7 +141,7 @@ func (m *Mem) Rename(from, to string) error {
 	return nil
 }
 
-// Link implements FS.
+// Link implements vfs.FS.
 func (m *Mem) Link(from, to string) error {
 	if err := checkName("link", to); err != nil {
 		return err
@@ -145,7 +158,7 @@ func (m *Mem) Link(from, to string) error {
 	return nil
 }
 
-// List implements FS.
+// List implements vfs.FS.
 func (m *Mem) List() ([]string, error) {
 	if err := m.begin("list", "."); err != nil {
 		return nil, err
@@ -154,7 +167,7 @@ func (m *Mem) List() ([]string, error) {
 	return slices.Sorted(maps.Keys(m.files)), nil
 }
 
-// Sync implements FS.
+// Sync implements vfs.FS.
 func (m *Mem) Sync() error {
 	if err := m.begin("sync", "."); err != nil {
 		return err
@@ -164,7 +177,7 @@ func (m *Mem) Sync() error {
 	return nil
 }
 
-// Lock implements FS.
+// Lock implements vfs.FS.
 func (m *Mem) Lock(name string) (io.Closer, error) {
 	if err := checkName("lock", name); err != nil {
 		return nil, err
@@ -177,7 +190,7 @@ func (m *Mem) Lock(name string) (io.Closer, error) {
 		m.create(name)
 	}
 	if m.locks[name] {
-		return nil, pathError("lock", name, ErrLocked)
+		return nil, pathError("lock", name, vfs.ErrLocked)
 	}
 	m.locks[name] = true
 	return &memLock{mem: m, name: name}, nil
@@ -223,4 +236,15 @@ func (l *memLock) Close() error {
 	l.closed = true
 	delete(l.mem.locks, l.name)
 	return nil
+}
+
+func checkName(op, name string) error {
+	if !vfs.IsName(name) {
+		return pathError(op, name, fs.ErrInvalid)
+	}
+	return nil
+}
+
+func pathError(op, name string, err error) error {
+	return &fs.PathError{Op: op, Path: name, Err: err}
 }

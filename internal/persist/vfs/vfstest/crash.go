@@ -1,6 +1,7 @@
-package vfs
+package vfstest
 
 import (
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -79,3 +80,6 @@ func (f *memFile) syncFailed() {
 	defer f.mem.mu.Unlock()
 	f.node.syncFailed()
 }
+
+// ErrCrashed is returned by a Mem and its files after Crash or Kill.
+var ErrCrashed = errors.New("vfstest: file system is unavailable after a simulated crash")

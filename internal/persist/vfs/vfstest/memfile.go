@@ -1,8 +1,10 @@
-package vfs
+package vfstest
 
 import (
 	"io"
 	"io/fs"
+
+	"github.com/residedb/reside/internal/persist/vfs"
 )
 
 // memFile is an open file of a Mem. It is guarded by the Mem's mutex.
@@ -107,4 +109,9 @@ func (f *memFile) Close() error {
 	defer f.mem.mu.Unlock()
 	f.closed = true
 	return nil
+}
+
+// Fingerprint implements vfs.FingerprintOf.
+func (f *memFile) Fingerprint() (vfs.Fingerprint, error) {
+	return vfs.Fingerprint{Inode: f.node.inode, Boot: f.mem.boot}, nil
 }
