@@ -37,7 +37,7 @@ type documentPath struct {
 	err  error
 }
 
-var documentRoot = newDocumentPath("$")
+var documentRoot = &documentPath{path: command.JSONRoot}
 
 // NewDocument returns a handle for the whole document at the given key in db, which is a store or a transaction.
 func NewDocument[T any](db store.DB, key string) Document[T] {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -43,3 +44,6 @@ type ContainerArgs struct{ args [][]byte }
 
 // Walk decodes or encodes the subcommand and its arguments.
 func (a *ContainerArgs) Walk(w *arg.Walker) { w.List("subcommand", &a.args) }
+
+// container is the op of a container command.
+func container(*engine.Tx, ContainerArgs) (reply.None, error) { return reply.None{}, arg.ErrSyntax }

@@ -17,6 +17,9 @@ type JSONPath struct {
 	selectsElements bool
 }
 
+// JSONRoot is the path "$". Unlike a call of ParseJSONPath, it does not link the parser.
+var JSONRoot = JSONPath{text: []byte("$"), portable: true}
+
 // ParseJSONPath parses path, which may be a legacy path. The error matches ErrJSONPath.
 func ParseJSONPath(path string) (JSONPath, error) {
 	p, err := parseJSONPath([]byte(path), jsonpath.Standard)

@@ -85,13 +85,13 @@ func (a *ZRangeArgs) remote(c *remoteCall) (Scores, error) {
 // remote implements GEOPOS on a remote server with ZMSCORE.
 func (a *MembersArgs) remote(c *remoteCall) ([]MaybePoint, error) {
 	v, err := c.add("zmscore", append([][]byte{a.Key.B}, a.Members...)...).do()
-	return reply.Each(func(score reply.Value) (p MaybePoint) {
+	return reply.Each(v, func(score reply.Value) (p MaybePoint) {
 		p.OK = score.NotNull()
 		if p.OK {
 			p.At = geohash.At(score.Float())
 		}
 		return p
-	})(v), err
+	}), err
 }
 
 func (a *GeoDistArgs) remote(c *remoteCall) (r reply.MaybeDouble, err error) {
@@ -114,13 +114,13 @@ func (a *GeoSearchArgs) remote(c *remoteCall) (r GeoResult, err error) {
 		a.Center = geohash.At(v.At(1).Float())
 		v = v.At(0)
 	}
-	r.Matches = reply.Each(func(v reply.Value) GeoMatch {
+	r.Matches = reply.Each(v, func(v reply.Value) GeoMatch {
 		at := geohash.At(float64(v.At(1).N))
 		return GeoMatch{
 			Entry:  Entry{Member: v.At(0).Text, Score: float64(v.At(1).N)},
 			At:     at,
 			Meters: geohash.Distance(a.Center, at),
 		}
-	})(v)
+	})
 	return r, err
 }

@@ -29,7 +29,7 @@ func DefineSession[S, A, R any](i Info, walk func(*A, *arg.Walker), op func(S, A
 
 //go:noinline
 func newSessionDef[S any](i *Info, t argsType, serve func(S, anyArgs, *wire.Writer) error) Command {
-	return &Base{Info: *i, NewCall: func() Call { return &sessionCall[S]{call{&t, t.alloc()}, &serve} }}
+	return Command{Info: *i, NewCall: func() Call { return &sessionCall[S]{call{&t, t.alloc()}, &serve} }}
 }
 
 // sessionCall implements SessionCall.

@@ -26,16 +26,16 @@ type Named struct {
 	Scope Scope // Info.Scope, or its default
 	Spec  *arg.Spec
 	Subs  map[string]*Named // subcommands by name; nil unless this is a container command
-	base  *Base
+	cmd   *Command
 
 	Categories []string // ACL categories
 }
 
 // Meta returns the command's metadata.
-func (n *Named) Meta() *Info { return &n.base.Info }
+func (n *Named) Meta() *Info { return &n.cmd.Info }
 
 // NewCall allocates a Call that holds one client's arguments for the command.
-func (n *Named) NewCall() Call { return n.base.NewCall() }
+func (n *Named) NewCall() Call { return n.cmd.NewCall() }
 
 // Defs returns the definitions of all data commands. A server adds its own connection commands.
 func Defs() []Command {
@@ -49,18 +49,17 @@ func Defs() []Command {
 // NewTable returns a table of defs. A container command must precede its subcommands.
 func NewTable(defs []Command) *Table {
 	t := &Table{names: make(map[string]*Named, len(defs))}
-	for _, r := range defs {
-		b := r.Base()
+	for _, cmd := range defs {
 		n := &Named{
 			ID:         len(t.list),
-			Needs:      b.Flags.Needs(),
-			Spec:       arg.Describe(b.NameLen(), b.NewCall().Walk),
-			base:       b,
-			Categories: b.Categories(),
+			Needs:      cmd.Flags.Needs(),
+			Spec:       arg.Describe(cmd.NameLen(), cmd.NewCall().Walk),
+			cmd:        &cmd,
+			Categories: cmd.Categories(),
 		}
-		n.Scope = cmp.Or(b.Scope, n.defaultScope())
+		n.Scope = cmp.Or(cmd.Scope, n.defaultScope())
 		t.list = append(t.list, n)
-		parent, sub, ok := strings.Cut(b.Name, "|")
+		parent, sub, ok := strings.Cut(cmd.Name, "|")
 		if !ok {
 			t.names[parent] = n
 			continue
@@ -133,8 +132,8 @@ func (t *Table) Enabled(n *Named) bool {
 	if n == nil {
 		return false
 	}
-	parent, _, _ := strings.Cut(n.base.Name, "|")
-	return !t.disabled[parent] && !t.disabled[n.base.Name]
+	parent, _, _ := strings.Cut(n.cmd.Name, "|")
+	return !t.disabled[parent] && !t.disabled[n.cmd.Name]
 }
 
 // Subcommands returns the subcommands of n, sorted by name.
@@ -167,7 +166,7 @@ func (t *Table) FindCalled(argv [][]byte) (n *Named, nameLen int) {
 
 // Is reports whether token equals the command's full name, ignoring case.
 func (n *Named) Is(token []byte) bool {
-	name := n.base.Name
+	name := n.cmd.Name
 	if len(token) != len(name) {
 		return false
 	}

@@ -25,9 +25,9 @@ func (t *Table) Subset(keep func(*Named) bool) *Table {
 		if old.Subs != nil {
 			n.Subs = map[string]*Named{}
 		}
-		switch parent, sub, isSub := strings.Cut(n.base.Name, "|"); {
-		case t.Find(n.base.Name) != old || !keep(&n):
-			subset.disabled[n.base.Name] = true
+		switch parent, sub, isSub := strings.Cut(n.cmd.Name, "|"); {
+		case t.Find(n.cmd.Name) != old || !keep(&n):
+			subset.disabled[n.cmd.Name] = true
 		case !isSub:
 			subset.names[parent] = &n
 		case subset.names[parent] != nil:
@@ -35,7 +35,7 @@ func (t *Table) Subset(keep func(*Named) bool) *Table {
 		}
 	}
 	for name, old := range t.called {
-		if n := subset.names[old.base.Name]; n != nil {
+		if n := subset.names[old.cmd.Name]; n != nil {
 			subset.called[name] = n
 		}
 	}

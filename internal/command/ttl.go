@@ -146,6 +146,16 @@ func formatDeadline(tx *engine.Tx, at int64, convert func(at, now int64) int64) 
 	return convert(at+min(skew, math.MaxInt64-at), tx.Now()+skew)
 }
 
+// These functions are the conversions for formatDeadline. Redis rounds the times of a key to the nearest second, and
+// those of a hash field up.
+
+func ttlMillis(at, now int64) int64    { return max(at-now, 0) }
+func ttlSeconds(at, now int64) int64   { return (ttlMillis(at, now) + 500) / 1000 }
+func ttlSecondsUp(at, now int64) int64 { return (ttlMillis(at, now) + 999) / 1000 }
+func unixMillis(at, _ int64) int64     { return at }
+func unixSeconds(at, _ int64) int64    { return at/1000 + (at%1000+500)/1000 }
+func unixSecondsUp(at, _ int64) int64  { return (at + 999) / 1000 }
+
 // keyDeadline returns the expiration time for a key that is being written, or 0 if t holds no time. t.Value must be
 // positive.
 func (t TTL) keyDeadline(tx *engine.Tx, name string) (int64, error) {

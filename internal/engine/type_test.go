@@ -24,8 +24,8 @@ import (
 // notesDefs returns the command definitions of NOTE.ADD key title [line ...] and NOTE.ALL key.
 func notesDefs() []command.Command {
 	return []command.Command{
-		&command.Base{Info: command.Info{Name: "note.add", Flags: command.Write | command.DenyOOM}, NewCall: func() command.Call { return &notesCall{adds: true} }},
-		&command.Base{Info: command.Info{Name: "note.all", Flags: command.ReadOnly}, NewCall: func() command.Call { return new(notesCall) }},
+		{Info: command.Info{Name: "note.add", Flags: command.Write | command.DenyOOM}, NewCall: func() command.Call { return &notesCall{adds: true} }},
+		{Info: command.Info{Name: "note.all", Flags: command.ReadOnly}, NewCall: func() command.Call { return new(notesCall) }},
 	}
 }
 

@@ -24,7 +24,7 @@ var (
 var sentinelTable = sync.OnceValue(func() *command.Table {
 	inherited := strings.Fields("acl auth client command hello ping psubscribe punsubscribe quit subscribe unsubscribe")
 	defs := slices.DeleteFunc(sessionDefs(), func(c command.Command) bool {
-		parent, _, _ := strings.Cut(c.Base().Name, "|")
+		parent, _, _ := strings.Cut(c.Name, "|")
 		return !slices.Contains(inherited, parent)
 	})
 	return command.NewTable(append(defs, sentinelDefs()...))

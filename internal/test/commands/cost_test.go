@@ -165,7 +165,7 @@ func TestLongRepliesAreComplete(t *testing.T) {
 func TestLongJSONIsMeasuredBeforeTheOp(t *testing.T) {
 	s := newCostStore(t)
 	text := []byte(strings.Repeat(" ", 100_000) + strings.Repeat("[", 129))
-	call := command.JSONSet.Base().NewCall().(command.Keyed)
+	call := command.Bind(command.JSONSet).NewCall().(command.Keyed)
 	require.NoError(t, call.Decode(new(arg.Walker), [][]byte{[]byte("k"), []byte("$"), text}, 0))
 	clear(text)
 
