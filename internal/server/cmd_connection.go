@@ -27,9 +27,9 @@ const connectionFlags = command.NoScript | command.Loading | command.Stale
 func connectionDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "ping", Group: "connection", Since: "1.0.0", Flags: command.Fast | command.AllowSubscribed, ACL: "connection",
-			Summary: "Checks that the server responds."}, (*pingArgs).walk, (*conn).ping, &pong),
+			Cost: command.CostArgs, Summary: "Checks that the server responds."}, (*pingArgs).walk, (*conn).ping, &pong),
 		command.DefineSession(command.Info{Name: "echo", Group: "connection", Since: "1.0.0", Flags: command.Loading | command.Stale | command.Fast, ACL: "connection",
-			Summary: "Returns its argument."}, (*echoArgs).walk, func(_ *conn, a echoArgs) ([]byte, error) { return a.text, nil }, &reply.Bulk),
+			Cost: command.CostArgs, Summary: "Returns its argument."}, (*echoArgs).walk, func(_ *conn, a echoArgs) ([]byte, error) { return a.text, nil }, &reply.Bulk),
 		command.DefineSession(command.Info{Name: "select", Group: "connection", Since: "1.0.0", Flags: command.Loading | command.Stale | command.Fast, ACL: "connection",
 			Summary: "Changes the connection's database."}, (*selectArgs).walk, (*conn).selectDB, &reply.OK),
 		command.DefineSession(command.Info{Name: "quit", Group: "connection", Since: "1.0.0", ACL: "connection",

@@ -3,8 +3,6 @@ package server
 import (
 	"context"
 	"errors"
-	"strings"
-	"sync"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -26,41 +24,6 @@ var moveContext = func() context.Context {
 	cancel(errMove)
 	return ctx
 }()
-
-// An inlineRule tells which calls of a command take a bounded time.
-type inlineRule uint8
-
-const (
-	inlineNever   inlineRule = iota
-	inlineAlways             // the time depends only on the arguments, and on the length of a string
-	inlineIfSmall            // it also depends on the size of the collection at the first argument
-	inlineIfOne              // as inlineAlways without a count, and as inlineIfSmall with one
-)
-
-// inlineRules returns the rule of each command, by command ID.
-var inlineRules = sync.OnceValue(func() []inlineRule {
-	names := [...]string{
-		inlineAlways: `ping echo del unlink exists type touch renamenx persist ttl pttl expiretime pexpiretime
-			expire pexpire expireat pexpireat
-			get getex getdel getset getrange getbit strlen mget set setex psetex setnx mset delex
-			incr incrby incrbyfloat decr decrby pfadd bf.exists
-			hget hmget hexists hlen hstrlen hset hmset hsetnx hdel hincrby hincrbyfloat hgetdel hgetex hsetex
-			hexpire hpexpire hexpireat hpexpireat hpersist httl hpttl
-			llen lpush lpushx rpush rpushx xlen
-			sadd srem scard sismember smismember smove
-			zadd zincrby zrem zcard zcount zlexcount zscore zmscore zrank zrevrank`,
-		inlineIfSmall: `hgetall hkeys hvals smembers lindex lrange lrem lset ltrim xadd xrange xrevrange
-			zrange zrevrange zrangebyscore zrevrangebyscore zremrangebyrank zremrangebyscore`,
-		inlineIfOne: `lpop rpop spop zpopmin zpopmax`,
-	}
-	rules := make([]inlineRule, commandTable().Len())
-	for rule, list := range names {
-		for name := range strings.FieldsSeq(list) {
-			rules[commandTable().Find(name).ID] = inlineRule(rule)
-		}
-	}
-	return rules
-})
 
 // serveInline serves the connection until it is idle or must move.
 func (c *conn) serveInline() {
@@ -102,12 +65,12 @@ func (c *conn) beginInMemory(cmd *command.Named, argv [][]byte, err error) bool 
 
 // canRunInline reports whether the call of cmd in argv takes a bounded time, unless it finds its keys reserved.
 func (c *conn) canRunInline(cmd *command.Named, argv [][]byte) bool {
-	switch c.srv.inline[cmd.ID] {
-	case inlineAlways:
+	switch cmd.Meta().Cost {
+	case command.CostArgs:
 		return true
-	case inlineIfOne:
+	case command.CostCollectionIfCount:
 		return len(argv) == 2 || c.isSmall(argv[1])
-	case inlineIfSmall:
+	case command.CostCollection:
 		return c.isSmall(argv[1])
 	default:
 		return false

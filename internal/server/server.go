@@ -41,9 +41,8 @@ type Server struct {
 	*pushQueues      // shared by all servers of the engine
 	selectID     int // command ID of SELECT
 	pingID       int
-	quick        []bool       // see quickCommands
-	inline       []inlineRule // see inlineRules
-	started      int64        // unix ms
+	quick        []bool // see quickCommands
+	started      int64  // unix ms
 	runID        string
 
 	wrapCall func(*command.Named, command.Call) command.Call // nil unless there is a VersionLimit
@@ -123,11 +122,9 @@ func New(eng *engine.Engine, k *durable.Manager, o Options) *Server {
 	srv.config = srv
 	srv.cluster = &standalone{srv, [1]*engine.Engine{eng}}
 	srv.quick = quickCommands()
-	srv.inline = inlineRules()
 	if srv.sentinel() != nil {
 		srv.table = sentinelTable()
 		srv.quick = make([]bool, sentinelTable().Len())
-		srv.inline = make([]inlineRule, sentinelTable().Len())
 	}
 	srv.initAccess()
 	srv.pause.eng = eng
