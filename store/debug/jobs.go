@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/residedb/reside/internal/base/deadorder"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/queue"
 )
@@ -184,6 +183,7 @@ func jobsOf(ctx context.Context, q *queue.Queue[clipped], view *jobsView) iter.S
 // A deadLister lists the dead letters of a queue.
 type deadLister interface {
 	Dead(ctx context.Context) iter.Seq2[queue.DeadLetter[clipped], error]
+	DeadNewestFirst(ctx context.Context) iter.Seq2[queue.DeadLetter[clipped], error]
 }
 
 // deadLetters returns the dead letters of q, the latest failure first unless v.Unsorted is set. It sets v.Unsorted if
@@ -199,7 +199,7 @@ func (v *jobsView) deadLetters(ctx context.Context, q deadLister) iter.Seq2[queu
 		timer := time.AfterFunc(sortTimeout, cancel)
 		defer timer.Stop()
 		first := true
-		for d, err := range q.Dead(deadorder.NewestFirst(sortCtx)) {
+		for d, err := range q.DeadNewestFirst(sortCtx) {
 			if first && !timer.Stop() {
 				v.Unsorted = true
 				break

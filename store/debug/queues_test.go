@@ -15,7 +15,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/base/deadorder"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
@@ -160,10 +159,12 @@ type slowLister time.Duration
 
 func (l slowLister) Dead(ctx context.Context) iter.Seq2[queue.DeadLetter[clipped], error] {
 	return func(yield func(queue.DeadLetter[clipped], error) bool) {
-		if !deadorder.IsNewestFirst(ctx) {
-			yield(queue.DeadLetter[clipped]{LastError: "old"}, ctx.Err())
-			return
-		}
+		yield(queue.DeadLetter[clipped]{LastError: "old"}, ctx.Err())
+	}
+}
+
+func (l slowLister) DeadNewestFirst(ctx context.Context) iter.Seq2[queue.DeadLetter[clipped], error] {
+	return func(yield func(queue.DeadLetter[clipped], error) bool) {
 		for range 2 {
 			select {
 			case <-time.After(time.Duration(l)):

@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/residedb/reside/internal/base/deadorder"
 )
 
 // ErrDead is passed to [Options.OnError] when a job becomes a dead letter. The error names the job's ID, and also
@@ -30,8 +28,21 @@ type DeadLetter[T any] struct {
 // If a value cannot be decoded, the iterator yields the dead letter without its value, together with an error that
 // matches types.ErrDecode, and continues. Any other error ends the iteration.
 func (q *Queue[T]) Dead(ctx context.Context) iter.Seq2[DeadLetter[T], error] {
+	return decodeLetters(ctx, q, (*queue).eachDead)
+}
+
+// DeadNewestFirst is like [Queue.Dead], but begins with the latest failure. The store has no index by that time, so it
+// scans all dead letters before it yields the first, and again after every 32,768.
+func (q *Queue[T]) DeadNewestFirst(ctx context.Context) iter.Seq2[DeadLetter[T], error] {
+	return decodeLetters(ctx, q, (*queue).eachDeadNewestFirst)
+}
+
+// decodeLetters returns an iterator over the dead letters that each visits.
+func decodeLetters[T any](
+	ctx context.Context, q *Queue[T], each func(*queue, context.Context, func(*letter) bool) error,
+) iter.Seq2[DeadLetter[T], error] {
 	return func(yield func(DeadLetter[T], error) bool) {
-		err := q.untyped.eachDead(ctx, func(l *letter) bool { return yield(decodeLetter(q, l)) })
+		err := each(&q.untyped, ctx, func(l *letter) bool { return yield(decodeLetter(q, l)) })
 		if err != nil {
 			yield(DeadLetter[T]{}, q.untyped.wrap("list dead letters", err))
 		}
@@ -52,10 +63,6 @@ func decodeLetter[T any](q *Queue[T], l *letter) (DeadLetter[T], error) {
 
 // eachDead calls visit for each dead letter, until visit returns false.
 func (q *queue) eachDead(ctx context.Context, visit func(*letter) bool) error {
-	if deadorder.IsNewestFirst(ctx) {
-		return q.eachRecentDead(ctx, maxSorted, visit)
-	}
-
 	from := "-"
 	for {
 		rows, err := q.walk(ctx, readDeadScript.runRepeatable, "page", from)

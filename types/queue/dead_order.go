@@ -48,8 +48,12 @@ func (q *queue) sortDead(ctx context.Context, order func(a, b failure) int, afte
 	}
 }
 
-// eachRecentDead calls visit for each dead letter, latest failure first, until visit returns false. Each scan selects
-// perScan of them.
+// eachDeadNewestFirst calls visit for each dead letter, latest failure first, until visit returns false.
+func (q *queue) eachDeadNewestFirst(ctx context.Context, visit func(*letter) bool) error {
+	return q.eachRecentDead(ctx, maxSorted, visit)
+}
+
+// eachRecentDead is eachDeadNewestFirst with scans that each select perScan dead letters.
 func (q *queue) eachRecentDead(ctx context.Context, perScan int, visit func(*letter) bool) error {
 	var after *failure
 	for {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/base/deadorder"
 	"github.com/residedb/reside/store"
 )
 
@@ -124,7 +123,7 @@ func TestDeadCanBeginWithLatestFailure(t *testing.T) {
 		require.Equal(t, want, got)
 
 		got = nil
-		for d, err := range q.Dead(deadorder.NewestFirst(t.Context())) {
+		for d, err := range q.DeadNewestFirst(t.Context()) {
 			require.NoError(t, err)
 			got = append(got, d.ID)
 			_, err = q.DeleteDead(t.Context(), want[300])
