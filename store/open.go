@@ -40,6 +40,9 @@ func Open(dir string, o Options) (*Store, error) { return OpenContext(context.Ba
 
 // OpenContext is like Open, but gives up when ctx is done, also while it waits for the directory's lock.
 func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
+	if fs := bridge.OptionsOf(&o).FS; fs != nil {
+		return openIn(ctx, fs, o)
+	}
 	if err := o.checkForDir(); err != nil {
 		return nil, err
 	}
@@ -101,7 +104,7 @@ func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 	return s, nil
 }
 
-// openIn locks the directory fs and opens the store in it. Tests call it through go:linkname.
+// openIn locks the directory fs and opens the store in it.
 func openIn(ctx context.Context, fs vfs.FS, opts Options) (*Store, error) {
 	lock, err := lockDir(ctx, fs, opts.Durability.LockTimeout)
 	if err != nil {

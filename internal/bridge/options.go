@@ -3,6 +3,7 @@ package bridge
 import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/vfs"
 )
 
 // Options holds the options of a store that only Reside's own packages can set.
@@ -12,6 +13,9 @@ type Options struct {
 	Stripes int
 	// Engine is the engine that the store takes over. The default is a new one that the public options configure.
 	Engine *engine.Engine
+	// FS is a directory that store.Open uses in place of the named one. Open then skips the checks that need a path. The
+	// default is nil.
+	FS vfs.FS
 	// IgnoreRedisFiles lets store.Open create a store beside the data files of Redis, for a caller that has dealt with
 	// them. The default is false.
 	IgnoreRedisFiles bool
@@ -39,5 +43,11 @@ func OptionsOf(o interface{ options() *Options }) *Options { return o.options() 
 // WithRemote returns o, a store.Options, with [Options.Remote] set. The store has database db selected.
 func WithRemote[O any, P storeOptions[O]](o O, remote command.Remote, nearCache *engine.Engine, db int) O {
 	OptionsOf(P(&o)).Remote = &command.Target{Engine: nearCache, DB: db, Remote: remote}
+	return o
+}
+
+// WithFS returns o, a store.Options, with [Options.FS] set.
+func WithFS[O any, P storeOptions[O]](o O, fs vfs.FS) O {
+	OptionsOf(P(&o)).FS = fs
 	return o
 }

@@ -2,19 +2,17 @@ package engine
 
 import (
 	"testing"
-	_ "unsafe" // for go:linkname
 
 	"github.com/stretchr/testify/require"
-)
 
-//go:linkname slabMaxUnit github.com/residedb/reside/internal/ds/slab.maxUnit
-var slabMaxUnit int
+	"github.com/residedb/reside/internal/ds/slab"
+)
 
 // TestSnapshotOfOverflowBlocks overwrites short strings that did not fit in their stripe's chunks. A snapshot shares
 // such blocks instead of copying them.
 func TestSnapshotOfOverflowBlocks(t *testing.T) {
-	defer func(old int) { slabMaxUnit = old }(slabMaxUnit)
-	slabMaxUnit = 1 // one chunk
+	defer func(old int) { slab.MaxUnit = old }(slab.MaxUnit)
+	slab.MaxUnit = 1 // one chunk
 
 	e := newEngine(t, Options{Stripes: 1})
 	setAll := func(value string) {

@@ -22,7 +22,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-	_ "unsafe" // for go:linkname
 
 	"github.com/stretchr/testify/require"
 
@@ -40,10 +39,10 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// openIn opens a store on the file system fs. Its signature must match the one in package store.
-//
-//go:linkname openIn github.com/residedb/reside/store.openIn
-func openIn(ctx context.Context, fs vfs.FS, o store.Options) (*store.Store, error)
+// openIn opens a store on the file system fs.
+func openIn(ctx context.Context, fs vfs.FS, o store.Options) (*store.Store, error) {
+	return store.OpenContext(ctx, "", bridge.WithFS(o, fs))
+}
 
 var alerts = regexp.MustCompile(`(?s)role="alert">(.*?)</div>`)
 

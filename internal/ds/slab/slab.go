@@ -57,8 +57,8 @@ const (
 	eraBit   Ref = 1 << 30
 )
 
-// maxUnit is the number of units that a Ref can address. Beyond it, every new block is a large one. Tests lower it.
-var maxUnit = 1 << 30
+// MaxUnit is the number of units that a Ref can address. Beyond it, every new block is a large one. Tests lower it.
+var MaxUnit = 1 << 30
 
 // Free is the first byte of a free block. An allocated block must never begin with it.
 const Free = 0xff
@@ -169,7 +169,7 @@ func (h *Heap) reserve(units int) bool {
 		h.resize(n-1, max((h.end+units)*unit, last+h.step()))
 		return true
 	}
-	if n<<chunkBits >= maxUnit {
+	if n<<chunkBits >= MaxUnit {
 		return false
 	}
 	h.freeTail()

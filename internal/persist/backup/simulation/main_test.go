@@ -21,7 +21,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-	_ "unsafe" // for go:linkname
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
@@ -36,10 +35,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// openIn opens a store on the file system fs. Its signature must match the one in store/open.go.
-//
-//go:linkname openIn github.com/residedb/reside/store.openIn
-func openIn(ctx context.Context, fs vfs.FS, o store.Options) (*store.Store, error)
+// openIn opens a store on the file system fs.
+func openIn(ctx context.Context, fs vfs.FS, o store.Options) (*store.Store, error) {
+	return store.OpenContext(ctx, "", bridge.WithFS(o, fs))
+}
 
 const day = 24 * time.Hour
 

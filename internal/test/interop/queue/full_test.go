@@ -11,10 +11,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-	_ "unsafe" // for go:linkname
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/interop/backend"
@@ -29,8 +29,10 @@ import (
 	"github.com/residedb/reside/types/queue"
 )
 
-//go:linkname openIn github.com/residedb/reside/store.openIn
-func openIn(ctx context.Context, fs vfs.FS, o store.Options) (*store.Store, error)
+// openIn opens a store on the file system fs.
+func openIn(ctx context.Context, fs vfs.FS, o store.Options) (*store.Store, error) {
+	return store.OpenContext(ctx, "", bridge.WithFS(o, fs))
+}
 
 // A fullStore is a store that a test can fill.
 type fullStore struct {
