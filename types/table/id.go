@@ -100,7 +100,7 @@ func (c *call) reserveIDs(ctx context.Context, p unsafe.Pointer) error {
 		return errorf(store.ErrOverflow, "there is no ID after the given one")
 	}
 
-	// Release e8c63f24 continues after the greatest key only in a table without a counter.
+	// The counter must also cover the greatest key, whose record may be removed before the next Add.
 	last, err := c.lastID(ctx)
 	if err != nil {
 		return err

@@ -314,7 +314,7 @@ func (m *migration) copyRest(ctx context.Context, state *migrationState, source 
 			// Another process has been faster. Following it costs less than a new round, which would scan the source.
 			current, err = m.loadCheckpoint(ctx)
 		}
-		if err != nil || !current.InProgress() || !current.hasDigest {
+		if err != nil || !current.InProgress() {
 			return nil, err
 		}
 	}

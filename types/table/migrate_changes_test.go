@@ -153,17 +153,15 @@ func TestUnfinishedCopyCannotBeUsed(t *testing.T) {
 	requireCopy(t, c, u)
 }
 
-// Release e8c63f24 starts a migration without replacing the table's keys.
-func TestReadersNoticeAMigrationThatStartsInPlace(t *testing.T) {
+// The new table has no keys that the migration could replace, so only its schema tells the loop.
+func TestChangesEndsWhenAMigrationStarts(t *testing.T) {
 	ctx := t.Context()
-	s, _, c := migrated(t, 3)
-	get(t, c)
-	changes := c.Changes(ctx, func(*contacts) error {
-		editSchema(t, s, c.Keys(), func(s *storage.Schema, _ types.Hash[string, []byte]) { s.Migration.Finished = false })
-		return errorOf(types.NewHash[string, string](s, c.Keys()[0]).Remove(ctx, "\x03\x81\x02"))
-	})
+	s := newStore(t, store.Options{})
+	u := open(t, s)
+	fill(t, u, 3)
+	c := openContacts(t, s)
+	changes := c.Changes(ctx, func(*contacts) error { return table.Migrate(ctx, c, u, toContact) })
 	require.ErrorIs(t, firstError(changes), table.ErrSchema)
-	require.ErrorIs(t, errorOf2(c.Get(ctx, 1)), table.ErrSchema)
 }
 
 func TestMigrateCopiesWritesDuringTheCopy(t *testing.T) {
@@ -429,7 +427,7 @@ func TestMigrationFinishedByAnEarlierRelease(t *testing.T) {
 		snapshot  bool
 		isChanged bool
 	}{
-		"unchanged":             {mark: storage.Copy{Started: true, Finished: true, Name: "contacts"}},
+		"unchanged":             {mark: storage.Copy{Started: true, Name: "contacts"}},
 		"written to":            {mark: storage.Copy{Started: true, Outdated: true, Name: "contacts"}, isChanged: true},
 		"created later":         {isChanged: true},
 		"migrated into later":   {mark: storage.NewCopy(1), isChanged: true},

@@ -17,8 +17,7 @@ import (
 // Each batch rewrites the field, so until the end the expiring records are in the sorted set, in one member for each
 // batch.
 //
-// Release e8c63f24 stores only the position, and deletes the field at the end. It can continue from the longer form,
-// which sorts before the next position. It tolerates no other field in the hash.
+// In data of release e8c63f24, the field has only the position, and a finished migration has no field.
 
 // A checkpoint is the part of a migration's state that each batch advances.
 type checkpoint struct {

@@ -23,8 +23,7 @@ type Description struct {
 	Fields map[string]string `json:"fields"`
 	// Aliases has the earlier name of each renamed field, by its path.
 	Aliases map[string]string `json:"aliases,omitempty"`
-	// Notes refines some of the kinds in JSON, with words that are separated by "|", by the path of their part. They are
-	// not kinds, because release e8c63f24 would take them for a changed type.
+	// Notes refines some of the kinds in JSON, with words that are separated by "|", by the path of their part.
 	Notes map[string]string `json:"notes,omitempty"`
 	// Checked has the fingerprints of the latest types that matched the table when they were opened, oldest first.
 	Checked []string `json:"checked,omitempty"`

@@ -16,7 +16,7 @@ type IndexCheck struct {
 // IndexChecks are the latest checks of a table, oldest first.
 //
 // They are stored in one member of the sorted set, which only the checks read. In the schema, their progress would
-// conflict with every transaction on a server, and release e8c63f24 tolerates no new field in the hash.
+// conflict with every transaction on a server.
 type IndexChecks []IndexCheck
 
 // checkSection has the member with the checks. It follows every range that any release reads for another purpose.

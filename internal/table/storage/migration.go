@@ -34,14 +34,10 @@ func (m Migration) InProgress() bool { return m.Started() && !m.Finished }
 
 // A Copy is the mark that a migration leaves in both its tables. It gives a table an ID, which a table that is dropped
 // and created again lacks, and has the next write recorded.
-//
-// Release e8c63f24 preserves the mark, and records its writes there. But its own migrations replace the mark of their
-// source by one without an ID.
 type Copy struct {
 	Started  bool   `json:"started,omitempty"`  // the table has a mark
-	Finished bool   `json:"finished,omitempty"` // only e8c63f24 uses it
 	Outdated bool   `json:"outdated,omitempty"` // the table has been written to since it was marked
-	Name     string `json:"name,omitempty"`     // the ID and the hold or, from e8c63f24, the name of the new table
+	Name     string `json:"name,omitempty"`     // the ID and the hold; data of release e8c63f24 has the new table's name
 }
 
 // idPrefix precedes the ID in Copy.Name, and the hold if there is one.
