@@ -20,6 +20,7 @@ import (
 	"github.com/residedb/reside/store/cluster/internal/node"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 	"github.com/residedb/reside/store/cluster/internal/transport"
+	"github.com/residedb/reside/store/resp"
 )
 
 // Open starts a node, and waits until it has bootstrapped or joined a cluster. The first Size nodes must therefore be
@@ -134,9 +135,17 @@ func (n *Node) load(ctx context.Context) (err error) {
 // connect starts accepting peers and clients.
 func (n *Node) connect(ctx context.Context) error {
 	opts := &n.opts
-	n.server = server.NewSharded(n.front, n.core, respaccess.Options(&opts.Server))
+	serverOptions := opts.Server
+	respaccess.SetCustom(&serverOptions, respaccess.Custom{
+		New: func(o server.Options) *server.Server {
+			n.server = server.NewSharded(n.front, n.core, o)
+			return n.server
+		},
+		Dial: n.network.dialCommands,
+	})
+	srv := resp.NewServer(nil, serverOptions)
 	n.onClose(func() { _ = n.server.Close() })
-	if err := n.server.Start(n.network.dialCommands); err != nil {
+	if err := srv.Err(); err != nil {
 		return err
 	}
 

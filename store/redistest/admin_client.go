@@ -9,7 +9,6 @@ import (
 	"net"
 	"strings"
 
-	"github.com/residedb/reside/internal/server/respaccess"
 	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/internal/wire/bufconn"
 )
@@ -25,7 +24,7 @@ type adminClient struct {
 // newAdminClient returns an in-memory connection that bypasses faults, recording and authentication. The connection
 // is closed when ctx is done.
 func (s *Server) newAdminClient(ctx context.Context) *adminClient {
-	srv := respaccess.Server(s.resp).AdminServer()
+	srv := s.server.AdminServer()
 	client, serverConn := bufconn.New(bufconn.Options{Client: addr("redistest"), Server: serverAddr})
 	s.runLabeled(func() { srv.ServeConn(serverConn) })
 	stop := context.AfterFunc(ctx, func() { _ = client.Close() })

@@ -13,8 +13,6 @@ import (
 	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/server"
-	"github.com/residedb/reside/internal/server/respaccess"
-	"github.com/residedb/reside/store/resp"
 )
 
 // ClusterOptions configures a fake cluster. The zero value gives three shards without replicas, reachable only in
@@ -79,7 +77,7 @@ func newCluster(t testing.TB, o ClusterOptions, prepare func(*server.Group)) *Cl
 	fake.group = server.NewGroup(m, o.PartialCoverage)
 	prepare(fake.group)
 	for i := range m.Len() {
-		o.Node.Server.Cluster = simulated(fake.group.Member(i))
+		o.Node.member = fake.group.Member(i)
 		if i < fake.shards {
 			fake.nodes = append(fake.nodes, newServer(t, o.Node))
 		} else {
@@ -180,11 +178,4 @@ func (c *Cluster) Close() {
 	for _, n := range c.nodes {
 		n.Close()
 	}
-}
-
-// simulated returns the value of resp.Options.Cluster for a node or the sentinel of a simulated cluster.
-func simulated(member *server.Cluster) *resp.Cluster {
-	c := new(resp.Cluster)
-	respaccess.Simulate(c, member)
-	return c
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/server/respaccess"
 	"github.com/residedb/reside/internal/wire/bufconn"
 	"github.com/residedb/reside/store/resp"
 )
@@ -35,7 +34,7 @@ func (a addr) String() string { return string(a) }
 // fake is closed or a Fault refuses the connection.
 func (s *Server) Dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	return s.connect(ctx, func(from net.Addr) (net.Conn, error) {
-		return respaccess.Server(s.resp).Dial(ctx, from, serverAddr)
+		return s.server.Dial(ctx, from, serverAddr)
 	})
 }
 
@@ -68,7 +67,7 @@ func (s *Server) connect(ctx context.Context, open func(from net.Addr) (net.Conn
 	}
 	noteClient()
 	from := &sender{addr: addr(fmt.Sprintf("client:%d", s.dialed.Add(1)))}
-	if s.closed.Load() || respaccess.Server(s.resp).Closing() || s.faults.refuses() {
+	if s.closed.Load() || s.server.Closing() || s.faults.refuses() {
 		return nil, &net.OpError{Op: "dial", Net: memory, Addr: serverAddr, Err: neterr.Simulate(syscall.ECONNREFUSED)}
 	}
 	s.runLabeled(func() { nc, err = open(from) })

@@ -112,6 +112,8 @@ type Options struct {
 	// specifies. Load and Store are not restricted. By default the fake accepts all commands of Reside, and reports
 	// Server.RedisVersion.
 	Version string
+
+	member *server.Cluster // replaces Server.Cluster for a node or the sentinel of a simulated cluster
 }
 
 // A Server is a fake Redis server. It is safe for concurrent use.
@@ -120,8 +122,9 @@ type Server struct {
 	opt         Options
 	store       *store.Store
 	resp        *resp.Server
-	label       string // pprof label of the fake's goroutines
-	sharedStore bool   // the store belongs to another cluster node, which closes it
+	server      *server.Server // the implementation of resp
+	label       string         // pprof label of the fake's goroutines
+	sharedStore bool           // the store belongs to another cluster node, which closes it
 	dialed      atomic.Int64
 	started     atomic.Bool // runLabeled was called, so goroutines may exist
 	closed      atomic.Bool
@@ -213,6 +216,7 @@ func (s *Server) Fork(t testing.TB) *Server {
 	o := s.opt
 	var behind int64
 	o.Server.Cluster = nil
+	o.member = nil
 	if c := s.Clock(); c != nil {
 		o.Store.Clock, behind = c.fork()
 	}
@@ -234,7 +238,13 @@ func serve(t testing.TB, o Options, st *store.Store) *Server {
 	s := &Server{t: t, opt: o, store: st, log: log{limit: cmp.Or(o.Commands, defaultCommands)}}
 	options := s.withHook(o.Server)
 	inlineHook := o.Server.Hook == nil && o.Lint.off() // lint rules wait for keys, and call t
-	s.resp = respaccess.NewFake(st, &options, inlineHook).(*resp.Server)
+	respaccess.SetCustom(&options, respaccess.Custom{New: func(converted server.Options) *server.Server {
+		converted.Cluster = cmp.Or(o.member, converted.Cluster)
+		s.server = server.New(bridge.Engine(st), bridge.Persistence(st), converted)
+		s.server.Fake(inlineHook)
+		return s.server
+	}})
+	s.resp = resp.NewServer(st, options)
 	s.label = labelOf(s)
 	if c := s.Clock(); c != nil {
 		c.register(s)

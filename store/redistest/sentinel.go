@@ -67,7 +67,7 @@ func NewSentinel(t testing.TB, o SentinelOptions) *Sentinel {
 	own.Store.Clock = s.nodes.nodes[0].opt.Store.Clock
 	own.Server.Password = o.Password
 	own.Server.TLS = o.Node.Server.TLS
-	own.Server.Cluster = simulated(s.monitor.Member())
+	own.member = s.monitor.Member()
 	s.server = newServer(t, own)
 	s.addr = fmt.Sprint("127.0.0.1:", len(s.nodes.addrs)+1) // see buildMap
 	if o.Ports {

@@ -12,8 +12,6 @@ type Cluster struct {
 	// PartialCoverage makes the node serve keys even if some slots are unassigned (cluster-require-full-coverage no).
 	// The default is false.
 	PartialCoverage bool
-
-	simulated *server.Cluster // replaces the other fields in a fake of package redistest
 }
 
 // A ClusterNode describes one server of a [Cluster].
@@ -34,9 +32,6 @@ type SlotRange struct {
 func (c *Cluster) internal() *server.Cluster {
 	if c == nil {
 		return nil
-	}
-	if c.simulated != nil {
-		return c.simulated
 	}
 	converted := &server.Cluster{Self: c.Self, PartialCoverage: c.PartialCoverage}
 	for _, n := range c.Nodes {

@@ -2,13 +2,12 @@ package resp
 
 import (
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"time"
 
 	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/server/respaccess"
 	"github.com/residedb/reside/store"
 )
 
@@ -98,7 +97,11 @@ type Options struct {
 	// in other nodes' slots or outside database 0. Such a cluster has no failover; package store/cluster has. The
 	// default is a standalone server.
 	Cluster *Cluster
+
+	optionsRef //nolint:unused // only package respaccess calls its method
 }
+
+type optionsRef = respaccess.OptionsRef
 
 // internal converts o for package server.
 func (o *Options) internal() server.Options {
@@ -128,19 +131,12 @@ func (o *Options) internal() server.Options {
 	}
 }
 
-// primary returns the address of the primary that a server with these options replicates at first, or "".
-func (o *Options) primary() (string, error) {
-	plain := *o
-	plain.Hook = nil // its adapter would be allocated in vain
-	converted := plain.internal()
-	return converted.Primary()
-}
-
 // Follows reports whether a server with these options starts as a replica, because of ReplicaOf, Cluster or
 // ConfigFile. If so, open its store with store.Options.Follower. Otherwise keys may expire in the store before
 // NewServer is called, which forces a full sync.
 func (o *Options) Follows() bool {
-	address, _ := o.primary() // Check reports the error
+	converted := o.internal()
+	address, _ := converted.Primary() // Check reports the error
 	return address != ""
 }
 
@@ -161,7 +157,8 @@ func (o Options) LogValue() slog.Value { return slog.StringValue(fmt.Sprintf("%+
 // Check returns an error if the options are invalid. Serve and ListenAndServe return the same error; ServeConn,
 // which has no error result, closes the connection. Of ConfigFile it checks only the syntax; see [Server.Err].
 func (o *Options) Check() error {
-	if err := o.checkValues(); err != nil {
+	converted := o.internal()
+	if err := converted.Check(); err != nil {
 		return err
 	}
 	if o.ConfigFile != "" { // it may define the default user, so NewServer checks that
@@ -171,45 +168,6 @@ func (o *Options) Check() error {
 		return fmt.Errorf("resp: %w", err)
 	}
 	return nil
-}
-
-// checkValues returns an error if the options are invalid even for a server that behaves as Redis does.
-func (o *Options) checkValues() error {
-	numbers := []struct {
-		name  string
-		value int64
-	}{
-		{"MaxClients", int64(o.MaxClients)}, {"Timeout", int64(o.Timeout)}, {"MaxQuery", o.MaxQuery}, {"MaxBulk", o.MaxBulk},
-		{"MaxReply", o.MaxReply}, {"MaxClientState", o.MaxClientState},
-		{"OutputHard", o.OutputHard}, {"OutputSoft", o.OutputSoft}, {"OutputTime", int64(o.OutputTime)},
-	}
-	for _, n := range numbers {
-		if n.value < 0 {
-			return fmt.Errorf("resp: Options.%s is negative: %d", n.name, n.value)
-		}
-	}
-	if o.OutputTime > 0 && o.OutputSoft == 0 {
-		return errors.New("resp: Options.OutputTime requires Options.OutputSoft")
-	}
-	if o.PrimaryUser != "" && o.PrimaryPassword == "" && o.ConfigFile == "" {
-		return errors.New("resp: Options.PrimaryUser requires Options.PrimaryPassword")
-	}
-	if c := o.TLS; c != nil && len(c.Certificates) == 0 && c.GetCertificate == nil && c.GetConfigForClient == nil {
-		return errors.New("resp: Options.TLS has no certificate")
-	}
-	if o.ReplicaOf != "" {
-		if _, _, err := net.SplitHostPort(o.ReplicaOf); err != nil {
-			return fmt.Errorf("resp: Options.ReplicaOf: %w", err)
-		}
-	}
-	if _, err := server.ParseVersion(o.RedisVersion); err != nil {
-		return fmt.Errorf("resp: Options.RedisVersion %q %w", o.RedisVersion, err)
-	}
-	if err := server.CheckACL((*server.ACL)(o.ACL)); err != nil {
-		return fmt.Errorf("resp: Options.ACL: %w", err)
-	}
-	_, err := o.primary()
-	return err
 }
 
 // ParseMemory parses a number of bytes in the syntax of redis.conf, such as "1048576" or "100mb". The units kb, mb

@@ -28,14 +28,15 @@
 package resp
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/repl/replica"
 	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/server/respaccess"
 	"github.com/residedb/reside/store"
 )
 
@@ -52,27 +53,28 @@ var ErrServerClosed = server.ErrClosed
 // NewServer returns a server for s, which must not be a remote store or that of a cluster node. It does not listen yet
 // and starts no goroutine. Invalid options are reported by Err, Serve, ListenAndServe and Dial.
 func NewServer(s *store.Store, o Options) *Server {
-	srv := newServer(s, &o)
-	srv.srv.Embed()
-	srv.start(o.Check())
-	return srv
-}
-
-// newServer returns a server that has not been started.
-func newServer(s *store.Store, o *Options) *Server {
-	srv := &Server{srv: server.New(bridge.Engine(s), bridge.Persistence(s), o.internal())}
+	converted := o.internal()
+	if custom := respaccess.CustomOf(&o); custom != nil {
+		return startServer(custom.New(converted), custom.Dial, converted.Check())
+	}
+	srv := server.New(bridge.Engine(s), bridge.Persistence(s), converted)
+	srv.Embed()
 	if bridge.Target(s).Remote != nil {
-		srv.err = fmt.Errorf("resp: cannot serve this store; connect the clients to its servers: %w", store.ErrRemote)
+		err := fmt.Errorf("resp: cannot serve this store; connect the clients to its servers: %w", store.ErrRemote)
+		return &Server{srv: srv, err: err}
 	}
-	return srv
+	return startServer(srv, nil, o.Check())
 }
 
-// start starts the server, unless it or its options have an error.
-func (s *Server) start(optionsErr error) {
-	s.err = cmp.Or(s.err, optionsErr)
-	if s.err == nil {
-		s.err = s.srv.Start(new(net.Dialer).DialContext)
+// startServer starts srv, unless its options have an error. dial may be nil.
+func startServer(srv *server.Server, dial replica.Dial, optionsErr error) *Server {
+	if optionsErr != nil {
+		return &Server{srv: srv, err: optionsErr}
 	}
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	return &Server{srv: srv, err: srv.Start(dial)}
 }
 
 // ListenAndServe listens on addr as [Listen] does and serves clients. After Shutdown or Close it returns

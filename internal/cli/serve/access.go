@@ -18,7 +18,7 @@ func (p *Plan) planAccess() (err error) {
 	if a.File != "" && len(a.Users) > 0 {
 		return p.last["aclfile"].Invalid("cannot be combined with user directives: move these users to the ACL file")
 	}
-	if p.requiresAuth, err = server.RequiresAuth(server.ACL(*a), p.Resp.Password); err != nil {
+	if p.requiresAuth, err = server.RequiresAuth(*a, p.Resp.Password); err != nil {
 		return p.last["aclfile"].Invalid(err)
 	}
 	return nil
@@ -48,7 +48,7 @@ func (p *Plan) inheritedUsers() map[string]string {
 
 // warnOfAccess prints a warning if the configuration may not admit the clients that its author expects.
 func (p *Plan) warnOfAccess() {
-	if server.OverridesPassword(server.ACL(*p.Resp.ACL), p.Resp.Password) {
+	if server.OverridesPassword(*p.Resp.ACL, p.Resp.Password) {
 		p.console.Notef("warning: requirepass has no effect, because the user default is defined with nopass, " +
 			"as disabled, or with other passwords")
 	}

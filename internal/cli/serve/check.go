@@ -14,13 +14,12 @@ import (
 
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
-	"github.com/residedb/reside/internal/server/respaccess"
 )
 
 // Check returns an error that names each path and address that Run could not use. It changes no file, and does not
 // decode the data. It accepts ports and directories that are in use, as by the server that is about to be restarted.
 func (p *Plan) Check(ctx context.Context) error {
-	errs := []error{respaccess.Check(&p.Resp)}
+	errs := []error{p.Resp.Check()}
 	blame := func(directive string, why error) {
 		if l, ok := p.last[directive]; why != nil && ok {
 			errs = append(errs, l.Invalid(why))

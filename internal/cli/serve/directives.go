@@ -82,7 +82,7 @@ var (
 
 // Names returns the sorted names of the directives that have an effect.
 func Names() []string {
-	p := Plan{Options: Options{Resp: resp.Options{ACL: new(resp.ACL)}}}
+	p := Plan{Options: Options{Resp: server.Options{ACL: new(server.ACL)}}}
 	all := slices.AppendSeq([]string{"dir", "include", "user", "rename-command"}, maps.Keys(p.directives()))
 	all = slices.AppendSeq(all, maps.Values(server.Settable()))
 	all = slices.DeleteFunc(all, func(name string) bool { return redisconf.IgnoreReason(name) != "" })

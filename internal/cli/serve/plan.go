@@ -64,7 +64,7 @@ func NewPlan(c *console.Console, args []string, openURL datadir.URLOpener) (*Pla
 		return nil, err
 	}
 	p := &Plan{
-		Options: Options{Resp: resp.Options{ACL: new(resp.ACL)}},
+		Options: Options{Resp: server.Options{ACL: new(server.ACL)}},
 		console: c, config: config, settable: server.Settable(),
 		last:          map[string]redisconf.Line{},
 		network:       network{hosts: []string{"localhost"}, port: 6379, files: TLSFiles{Auth: "yes"}},
@@ -98,14 +98,14 @@ func NewPlan(c *console.Console, args []string, openURL datadir.URLOpener) (*Pla
 // applyLines applies all lines of the configuration. It validates the server's parameters on a temporary server.
 func (p *Plan) applyLines() error {
 	s := store.New(store.Options{Logger: asynclog.PanicsOnly})
-	trial := newServer(s, resp.Options{})
+	trial := newServer(s, server.Options{})
 	err := p.config.Apply(func(l redisconf.Line) error {
 		p.last[l.Name] = l
 		switch l.Name {
 		case "user":
-			return p.users.Add((*server.ACL)(p.Resp.ACL), l)
+			return p.users.Add(p.Resp.ACL, l)
 		case "rename-command":
-			return server.AddRename((*server.ACL)(p.Resp.ACL), &p.config.Config, l)
+			return server.AddRename(p.Resp.ACL, &p.config.Config, l)
 		}
 		return p.applyValue(l, trial)
 	})

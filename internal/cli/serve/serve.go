@@ -14,7 +14,6 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/server"
-	"github.com/residedb/reside/internal/server/respaccess"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -23,7 +22,7 @@ import (
 type Options struct {
 	Dir   string // empty for an in-memory store
 	Store store.Options
-	Resp  resp.Options
+	Resp  server.Options
 	Out   io.Writer // receives human-readable status messages
 }
 
@@ -41,10 +40,11 @@ func (p *Plan) Run(ctx context.Context, stop <-chan os.Signal) error {
 	p.Store.Logger = slog.New(handler)
 	p.Out = slog.NewLogLogger(handler, slog.LevelInfo).Writer()
 	fmt.Fprintln(p.Out, p.Outline())
-	if err := respaccess.Check(&p.Resp); err != nil {
+	if err := p.Resp.Check(); err != nil {
 		return err
 	}
-	p.Store.Follower = p.Resp.Follows()
+	primary, _ := p.Resp.Primary() // Check has reported any error
+	p.Store.Follower = primary != ""
 	p.listeners.out = p.Out
 	p.listeners.served = make(chan error, 1)
 	// Listen first, so that clients which connect during recovery wait.
@@ -91,8 +91,8 @@ func (p *Plan) Run(ctx context.Context, stop <-chan os.Signal) error {
 	return err
 }
 
-func newServer(s *store.Store, o resp.Options) *server.Server {
-	return server.New(bridge.Engine(s), bridge.Persistence(s), respaccess.Options(&o))
+func newServer(s *store.Store, o server.Options) *server.Server {
+	return server.New(bridge.Engine(s), bridge.Persistence(s), o)
 }
 
 func (p *Plan) serve(srv *server.Server, stop <-chan os.Signal) error {

@@ -1,22 +1,31 @@
-// Package respaccess gives Reside's other packages access to the unexported parts of package store/resp, which sets
-// these variables when it is initialized. That package imports this one, so its types appear here as any.
-// It is not part of package bridge, because every store would then link the server.
+// Package respaccess gives Reside's other packages access to the unexported parts of package store/resp, in the way
+// that package bridge does for a store. It is not part of that package, because every store would then link the server.
 package respaccess
 
-import "github.com/residedb/reside/internal/server"
+import (
+	"github.com/residedb/reside/internal/repl/replica"
+	"github.com/residedb/reside/internal/server"
+)
 
-// Options converts o, a *resp.Options, for package server.
-var Options func(o any) server.Options
+// A Custom makes resp.NewServer wrap another kind of server than the embedded one of a store.
+type Custom struct {
+	// New creates the server from the converted options. resp.NewServer ignores its store, and accepts all users that
+	// Redis accepts.
+	New func(server.Options) *server.Server
+	// Dial connects the server to other servers. The default is that of package net.
+	Dial replica.Dial
+}
 
-// Simulate makes c, a *resp.Cluster, stand for member, a node or the sentinel of a simulated cluster.
-var Simulate func(c any, member *server.Cluster)
+// An OptionsRef holds the Custom of a resp.Options.
+type OptionsRef struct{ value *Custom }
 
-// Check is like the method Check of o, a *resp.Options, but accepts all users that Redis accepts.
-var Check func(o any) error
+func (r *OptionsRef) ref() *OptionsRef { return r }
 
-// NewFake is like resp.NewServer for a *store.Store and a *resp.Options. Its result, a *resp.Server, behaves as Redis
-// does where [server.Server.Embed] would differ. See [server.Server.Fake] for inlineHook.
-var NewFake func(s, o any, inlineHook bool) any
+// options is a *resp.Options.
+type options interface{ ref() *OptionsRef }
 
-// Server returns the implementation of s, a *resp.Server.
-var Server func(s any) *server.Server
+// SetCustom makes resp.NewServer use c for o, a *resp.Options.
+func SetCustom(o options, c Custom) { o.ref().value = &c }
+
+// CustomOf returns the value that SetCustom has set for o, or nil.
+func CustomOf(o options) *Custom { return o.ref().value }
