@@ -47,11 +47,10 @@ type Durability struct {
 	LockTimeout time.Duration
 	// Progress is called periodically while the store is being opened. The default is nil.
 	Progress func(Progress)
-	// ImportFrom names data of a stopped Redis server: an RDB file such as "dump.rdb", or an AOF such as "appendonlydir".
-	// A relative path starts at the store's directory. Open imports the data atomically if the store has never been
-	// written and no Backup has restored it, so the option can stay set. It then waits until a Backup has the data.
-	// Redis's files are not changed. The default is no import.
-	ImportFrom string
+	// ImportFrom names data of a stopped Redis server, as in RedisData("dump.rdb"). Open imports the data atomically if
+	// the store has never been written and no Backup has restored it, so the option can stay set. It then waits until a
+	// Backup has the data. Redis's files are not changed. The default is no import.
+	ImportFrom ImportSource
 	// Backup copies the store continuously to a bucket, and makes Open restore an empty directory from it. The default
 	// is no backup.
 	Backup Backup

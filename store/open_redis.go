@@ -15,7 +15,21 @@ import (
 	"github.com/residedb/reside/internal/persist/vfs/dirview"
 )
 
-// This file keeps a new store from starting empty beside the data files of a Redis server.
+// This file imports the data files of a Redis server into a new store, and keeps one from starting empty beside them.
+
+// An ImportSource names the data that [Open] imports into a new store; see Durability.ImportFrom. The zero value names
+// none.
+type ImportSource struct {
+	path string
+	// The importer needs all commands. As a field, it is linked only into programs that call RedisData.
+	load func(s *Store, ctx context.Context, path string, progress func(Progress)) error
+}
+
+// RedisData returns the source for the data of a stopped Redis server: an RDB file such as "dump.rdb", or an AOF such
+// as "appendonlydir". A relative path starts at the store's directory. An empty path imports nothing.
+func RedisData(path string) ImportSource { return ImportSource{path, (*Store).replaceWithFile} }
+
+func (src ImportSource) isSet() bool { return src.path != "" }
 
 // usesRedisFiles reports whether Open must look for Redis's files. A custom backend may use them itself.
 func (o *Options) usesRedisFiles() bool {
@@ -29,14 +43,14 @@ func checkBeforeCreate(dir string, o *Options) error {
 		return nil
 	}
 	d := &o.Durability
-	if d.ImportFrom == "" {
+	if !d.ImportFrom.isSet() {
 		return rejectRedisFiles(dir)
 	}
 	if d.Backup.To != nil {
 		return nil // the file is not needed if the backup has data
 	}
-	_, err := os.Stat(d.importPath(dir))
-	return d.explainImport(err)
+	_, err := os.Stat(d.ImportFrom.pathIn(dir))
+	return d.ImportFrom.explain(err)
 }
 
 // takeOverRedisFiles imports Durability.ImportFrom into a store that has never been written. Without that option, it
@@ -48,11 +62,11 @@ func (s *Store) takeOverRedisFiles(ctx context.Context, dir string, o *Options) 
 		return nil
 	}
 	d := &o.Durability
-	if d.ImportFrom == "" {
+	if !d.ImportFrom.isSet() {
 		return rejectRedisFiles(dir)
 	}
-	if err := s.replaceWithFile(ctx, d.importPath(dir), d.Progress); err != nil {
-		return d.explainImport(err)
+	if err := d.ImportFrom.load(s, ctx, d.ImportFrom.pathIn(dir), d.Progress); err != nil {
+		return d.ImportFrom.explain(err)
 	}
 	if d.Backup.To == nil {
 		return nil
@@ -62,19 +76,20 @@ func (s *Store) takeOverRedisFiles(ctx context.Context, dir string, o *Options) 
 	return s.SyncBackup(ctx)
 }
 
-func (d *Durability) importPath(dir string) string {
-	if filepath.IsAbs(d.ImportFrom) {
-		return d.ImportFrom
+// pathIn returns the path of the data for a store in dir.
+func (src ImportSource) pathIn(dir string) string {
+	if filepath.IsAbs(src.path) {
+		return src.path
 	}
-	return filepath.Join(dir, d.ImportFrom)
+	return filepath.Join(dir, src.path)
 }
 
-// explainImport names the option in err, which may be nil.
-func (d *Durability) explainImport(err error) error {
+// explain names the option in err, which may be nil.
+func (src ImportSource) explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("cannot import Durability.ImportFrom %q: %w", d.ImportFrom, err)
+	return fmt.Errorf("cannot import Durability.ImportFrom %q: %w", src.path, err)
 }
 
 // replaceWithFile atomically replaces the store's data with that of the RDB file or the AOF at path.
@@ -109,9 +124,9 @@ func rejectRedisFiles(dir string) error {
 	for i, name := range names {
 		names[i] = strconv.Quote(name)
 	}
-	choice := names[0]
+	choice := "store.RedisData(" + names[0] + ")"
 	if len(names) > 1 {
-		choice = `the one that Redis would load, which with "appendonly yes" is the AOF`
+		choice = `store.RedisData(name), with the one that Redis would load, which with "appendonly yes" is the AOF`
 	}
 	return fmt.Errorf("%w: a new store would start empty beside Redis's data in %s; to import it once, set "+
 		"Durability.ImportFrom to %s; to start empty, use another directory", os.ErrExist, strings.Join(names, ", "), choice)

@@ -54,10 +54,10 @@ func TestOpenImportsRedisFilesOnce(t *testing.T) {
 		dir := dirWith(t, files)
 		_, err := store.Open(dir, store.Options{})
 		require.ErrorIs(t, err, fs.ErrExist, name)
-		require.ErrorContains(t, err, `set Durability.ImportFrom to "`+name+`"`)
+		require.ErrorContains(t, err, `set Durability.ImportFrom to store.RedisData("`+name+`")`)
 		require.NoFileExists(t, filepath.Join(dir, "LOCK"))
 
-		d := store.Durability{ImportFrom: name}
+		d := store.Durability{ImportFrom: store.RedisData(name)}
 		require.Equal(t, []string{"k"}, keysIn(t, dir, d), name)
 		s := open(t, dir, store.Durability{})
 		deleted, err := s.Delete(t.Context(), "k")
@@ -77,9 +77,9 @@ func TestOpenImportsRedisFilesOnce(t *testing.T) {
 func TestFailedImportDoesNotStartEmpty(t *testing.T) {
 	dump := redisDirs(t)["dump.rdb"]["dump.rdb"].Data
 	dir := dirWith(t, fstest.MapFS{"dump.rdb": {Data: dump[:len(dump)-3]}})
-	_, err := store.Open(dir, store.Options{Durability: store.Durability{ImportFrom: "dump.rbd"}})
+	_, err := store.Open(dir, store.Options{Durability: store.Durability{ImportFrom: store.RedisData("dump.rbd")}})
 	require.ErrorIs(t, err, fs.ErrNotExist)
-	d := store.Durability{ImportFrom: "dump.rdb"}
+	d := store.Durability{ImportFrom: store.RedisData("dump.rdb")}
 	_, err = store.Open(dir, store.Options{Durability: d})
 	require.ErrorIs(t, err, persist.ErrCorrupt)
 	_, err = store.Open(dir, store.Options{})
@@ -96,7 +96,7 @@ func TestImportRejectsPartOfAOF(t *testing.T) {
 	files := dirs["aofs"]
 	files["aofs/a.aof.1.base.rdb"] = dirs["dump.rdb"]["dump.rdb"]
 	for _, part := range []string{"aofs/a.aof.1.incr.aof", "aofs/a.aof.1.base.rdb"} {
-		_, err := store.Open(dirWith(t, files), store.Options{Durability: store.Durability{ImportFrom: part}})
+		_, err := store.Open(dirWith(t, files), store.Options{Durability: store.Durability{ImportFrom: store.RedisData(part)}})
 		require.ErrorContains(t, err, "only a part of an AOF")
 	}
 }
@@ -108,7 +108,7 @@ func TestImportRejectsDumpOlderThanAOF(t *testing.T) {
 		files["dump.rdb"] = dirs["dump.rdb"]["dump.rdb"]
 		dir := dirWith(t, files)
 		dump := filepath.Join(dir, "dump.rdb")
-		d := store.Durability{ImportFrom: "dump.rdb"}
+		d := store.Durability{ImportFrom: store.RedisData("dump.rdb")}
 		require.NoError(t, os.Chtimes(dump, time.Time{}, time.Now().Add(-time.Hour)))
 		_, err := store.Open(dir, store.Options{Durability: d})
 		require.ErrorContains(t, err, `the AOF "`+aof+`" beside it is newer`)
@@ -120,7 +120,7 @@ func TestImportRejectsDumpOlderThanAOF(t *testing.T) {
 
 func TestBackupTakesPrecedenceOverImport(t *testing.T) {
 	files := redisDirs(t)["dump.rdb"]
-	d := store.Durability{ImportFrom: "dump.rdb", Backup: store.Backup{To: bucket.Dir(t.TempDir())}}
+	d := store.Durability{ImportFrom: store.RedisData("dump.rdb"), Backup: store.Backup{To: bucket.Dir(t.TempDir())}}
 	s := open(t, dirWith(t, files), d)
 	uploaded, err := store.OpenBackup(t.Context(), d.Backup.To, store.Point{}, store.Options{})
 	require.NoError(t, err)

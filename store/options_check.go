@@ -46,9 +46,9 @@ func (o *Options) checkForDir() error {
 	d := &o.Durability
 	hasCustomBackend := d.Snapshots != nil || d.Log != nil
 	switch {
-	case d.ImportFrom != "" && o.Follower:
+	case d.ImportFrom.isSet() && o.Follower:
 		return errOptions("Durability.ImportFrom cannot be used with Follower, whose data comes from its primary")
-	case d.ImportFrom != "" && hasCustomBackend:
+	case d.ImportFrom.isSet() && hasCustomBackend:
 		return errOptions("Durability.ImportFrom needs the files of a directory; with custom backends, use Store.Import")
 	}
 	if err := d.check(); err != nil {

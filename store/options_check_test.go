@@ -52,7 +52,7 @@ func TestOpenRejectsDurabilityThatItCannotGive(t *testing.T) {
 		"no bucket":     {Backup: store.Backup{Retention: time.Hour}},
 		"KeepSnapshots": {Snapshots: snapshots, KeepSnapshots: 2},
 		"Repair":        {Log: log, Repair: true},
-		"ImportFrom":    {Log: log, ImportFrom: "dump.rdb"},
+		"ImportFrom":    {Log: log, ImportFrom: store.RedisData("dump.rdb")},
 	} {
 		dir := filepath.Join(t.TempDir(), "data")
 		_, err := store.Open(dir, store.Options{Durability: d})

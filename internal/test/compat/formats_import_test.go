@@ -28,7 +28,7 @@ func importSample(t *testing.T, dir string) { require.EqualValues(t, 42, visit(t
 
 // visit opens the store in dir, increments its counter, and closes it.
 func visit(t *testing.T, dir string) int64 {
-	s, err := store.Open(dir, store.Options{Durability: store.Durability{ImportFrom: "dump.rdb"}})
+	s, err := store.Open(dir, store.Options{Durability: store.Durability{ImportFrom: store.RedisData("dump.rdb")}})
 	require.NoError(t, err)
 	visits, err := types.NewCounter(s, "visits").Add(t.Context(), 1)
 	require.NoError(t, err)
