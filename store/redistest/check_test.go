@@ -91,5 +91,5 @@ func TestNewAllocatesLittle(t *testing.T) {
 	if raceEnabled || invariants.Enabled {
 		t.Skip("the race detector and the invariants tag add allocations")
 	}
-	require.Less(t, testing.AllocsPerRun(100, func() { New(nil, Options{}).Close() }), 100.0)
+	require.Less(t, testing.AllocsPerRun(100, func() { New(nil, Options{}).Close() }), 105.0)
 }

@@ -24,8 +24,9 @@ func TestEveryOptionReachesServer(t *testing.T) {
 		Unprotected: true, RedisVersion: "7.0", ReplicaOf: "a:1", PrimaryUser: "u", PrimaryPassword: "p",
 		PrimaryTLS: new(tls.Config), ConfigFile: "f", Cluster: new(Cluster),
 	})
-	require.Equal(t, all.NumField(), reflect.TypeFor[server.Options]().NumField())
-	for i := range all.NumField() {
+	exported := all.NumField() - 1 // the last field is optionsRef
+	require.Equal(t, exported, reflect.TypeFor[server.Options]().NumField())
+	for i := range exported {
 		name := all.Type().Field(i).Name
 		var o Options
 		require.Zero(t, reflect.ValueOf(o.internal()).FieldByName(name).Interface(), "%s must be unset", name)
