@@ -12,7 +12,7 @@
 //	examples   every public package has an Example with an Output comment
 //	modules    the root module has few requirements, and all modules are in one workspace
 //	tree       the top level has only the expected entries, and no file refers to a developer's environment
-//	documents  their programs run, their links and paths resolve, their lists are current, and they stay short
+//	documents  their programs run, their links and paths resolve, and their lists are current
 //
 // A rule is a function from parsed files to findings. TestRulesFind gives each rule code that violates it.
 package lint
