@@ -32,6 +32,30 @@ packages_except() {
 	go list work | grep -Ev "^$module/($*)(/|\$)"
 }
 
+# changed_packages prints the packages whose files differ from those of origin/main, committed or not. A file belongs to
+# the nearest package above it, and a change of the requirements affects all packages.
+changed_packages() {
+	local base all file
+	base=$(git merge-base HEAD origin/main 2>/dev/null || echo HEAD)
+	all=$(go list -e work)
+	{ git diff --name-only --no-renames "$base" && git ls-files -o --exclude-standard; } | while read -r file; do
+		case ${file##*/} in go.mod | go.sum | go.work) echo "$all" ;; esac
+		while [[ $file == */* ]]; do
+			file=${file%/*}
+			if grep -xF "$module/$file" <<<"$all"; then break; fi
+		done
+	done | sort -u
+}
+
+# affected_packages prints the packages that are changed, or that depend on a changed one in their code or their tests.
+# It always includes the lint tests, which read all files.
+affected_packages() {
+	local changed
+	changed=$(changed_packages && echo "$module/internal/test/lint")
+	go list -e -test -f '{{if not .ForTest}}{{.ImportPath}} {{join .Deps " "}}{{end}}' work |
+		grep -E "(^| )(${changed//$'\n'/|})( |\$)" | sed -E 's/(\.test)? .*//' | sort -u
+}
+
 # The tests of these read source, measure, or run programs that they build themselves. Another build shows nothing new.
 build_independent=(internal/test/{footprint,instructions,lint} internal/bench store/cmd/reside examples/{server,cluster})
 

@@ -28,7 +28,7 @@ func TestGrowth(t *testing.T) {
 	if invariants.Enabled || testenv.Race(true, false) {
 		t.Skip("this build allocates for its checks")
 	}
-	if testing.Short() {
+	if testing.Short() && os.Getenv("RESIDE_SLOW") != "1" {
 		c := checker{selected: regexp.MustCompile(""), scenarios: []*scenario{allExpired, besideLoops}, log: io.Discard}
 		require.Empty(t, c.run(root))
 		return

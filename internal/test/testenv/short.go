@@ -1,6 +1,7 @@
 // Package testenv provides tests with their random seed and selects how much work they do. A test has three forms:
 //
-//   - The short form, with go test -short, is the README's. It is also for emulators and the race detector.
+//   - The short form, with go test -short, is the README's. It is also for emulators and the race detector. It skips
+//     the slow tests unless RESIDE_SLOW is 1, as it is before a change lands.
 //   - The usual form is that of a plain go test.
 //   - The long form, with RESIDE_LONG=1, runs every night. It adds rounds, larger inputs and more server versions.
 //
@@ -9,14 +10,12 @@ package testenv
 
 import (
 	"os"
-	"runtime/debug"
-	"slices"
 	"testing"
 )
 
 // Short returns short if the tests run with -short, and full otherwise.
 func Short[T any](full, short T) T {
-	if isShort() {
+	if testing.Short() {
 		return short
 	}
 	return full
@@ -38,10 +37,11 @@ func Race[T any](race, usual T) T {
 	return usual
 }
 
-// SkipShort skips the test under -short. The skip message is "not with -short: it " followed by reason.
+// SkipShort skips the test under -short, unless the environment variable RESIDE_SLOW is 1. The skip message is
+// "not with -short: it " followed by reason.
 func SkipShort(t testing.TB, reason string) {
 	t.Helper()
-	if isShort() {
+	if testing.Short() && os.Getenv("RESIDE_SLOW") != "1" {
 		t.Skip("not with -short: it " + reason)
 	}
 }
@@ -55,8 +55,7 @@ func Sequential(t testing.TB) {
 	}
 }
 
-// Slow marks a test that takes seconds of CPU time. It is skipped under -short, except with the race detector, which
-// runs only the short form before a change lands.
+// Slow marks a test that takes seconds of CPU time. It is skipped as by SkipShort, except with the race detector.
 func Slow(t testing.TB) {
 	t.Helper()
 	if !raceEnabled {
@@ -67,14 +66,6 @@ func Slow(t testing.TB) {
 // GoArgs returns the arguments for a go command, such as build or run, on a program that a test uses once.
 // The named packages are not optimized and the binary has no debug information, which halves the time.
 func GoArgs(command string, args ...string) []string {
-	flags := []string{command}
-	// With the flags of the test, the go command finds the program's dependencies in the build cache.
-	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, noDebugInfo) {
-		flags = append(flags, noDebugInfo.Key+"="+noDebugInfo.Value)
-	}
-	flags = append(flags, "-gcflags=-N -l -dwarf=false", "-ldflags=-s -w")
+	flags := []string{command, "-gcflags=-N -l -dwarf=false", "-ldflags=-s -w"}
 	return append(flags, args...)
 }
-
-// noDebugInfo is the compiler flag of the README's test command.
-var noDebugInfo = debug.BuildSetting{Key: "-gcflags", Value: "all=-dwarf=false"}
