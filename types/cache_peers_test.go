@@ -83,12 +83,12 @@ func TestCacheClearsItselfAfterOverflow(t *testing.T) {
 }
 
 // requireInvalidated checks the number of entries that a peer with the keys a and b has after a is deleted.
-func requireInvalidated[K comparable](t *testing.T, a, b K, left int) {
+func requireInvalidated[K comparable, V any](t *testing.T, a, b K, left int) {
 	synctest.Test(t, func(t *testing.T) {
-		s, o := newStore(t), types.CacheOptions[K, int]{InvalidationTopic: "t"}
+		s, o := newStore(t), types.CacheOptions[K, V]{InvalidationTopic: "t"}
 		sender, peer := cacheOn(t, s, o), cacheOn(t, s, o)
-		_, _, _ = peer.SetIfAbsent(t.Context(), a, 1, 0)
-		_, _, _ = peer.SetIfAbsent(t.Context(), b, 2, 0)
+		_, _, _ = peer.SetIfAbsent(t.Context(), a, *new(V), 0)
+		_, _, _ = peer.SetIfAbsent(t.Context(), b, *new(V), 0)
 		_, err := sender.Delete(t.Context(), a)
 		require.NoError(t, err)
 		synctest.Wait()
@@ -99,19 +99,16 @@ func requireInvalidated[K comparable](t *testing.T, a, b K, left int) {
 }
 
 func TestCacheInvalidationKeys(t *testing.T) {
-	type key struct {
-		tenant, name string
-		id           [2]int8
-		netip.Addr
-		weight float32
-		admin  bool
-	}
-	addr := netip.MustParseAddr("::1")
-	requireInvalidated(t, "", "a", 1)
-	requireInvalidated(t, key{"a", "bc", [2]int8{-1, 2}, addr, 0.1, true}, key{"ab", "c", [2]int8{-1, 2}, addr, 0.1, true}, 1)
-	requireInvalidated(t, time.Now(), time.Time{}, 0) // the monotonic reading cannot be sent
+	requireInvalidated[string, int](t, "", "a", 1)
 
-	_, err := types.NewCache(newStore(t), types.CacheOptions[struct{ p *int }, int]{InvalidationTopic: "t"})
+	a := compositeKey{"a", "bc", [2]int8{-1, 2}, netip.MustParseAddr("::1"), 0.1, true, time.Time{}}
+	b := a
+	b.tenant, b.name = "ab", "c"
+	requireInvalidated[compositeKey, *employee](t, a, b, 1)
+	a.since = time.Now() // the monotonic reading cannot be sent
+	requireInvalidated[compositeKey, *employee](t, a, b, 0)
+
+	_, err := types.NewCache(newStore(t), types.CacheOptions[pointerKey, int]{InvalidationTopic: "t"})
 	require.ErrorIs(t, err, store.ErrOptions)
 	require.ErrorContains(t, err, "*int has no encoding")
 }

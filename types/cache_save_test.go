@@ -45,21 +45,12 @@ func restoreInto[K comparable, V any](t *testing.T, c *types.Cache[K, V], file [
 func cachedKeys(c *intCache) int { return len(maps.Collect(c.All())) }
 
 func TestCacheRestoresValues(t *testing.T) {
-	type key struct {
-		shop string
-		id   int
-	}
-	type user struct {
-		Name  string
-		Since time.Time
-		Boss  *user
-	}
-	s, o := newStore(t), types.CacheOptions[key, *user]{}
+	s, o := newStore(t), compositeOptions{}
 	old, c := cacheOn(t, s, o), cacheOn(t, s, o)
 	for i := range 3000 { // several blocks
-		require.NoError(t, old.Set(t.Context(), key{"a", i}, &user{"Ada", time.Unix(int64(i), 0).UTC(), &user{}}, 0))
+		require.NoError(t, old.Set(t.Context(), compositeKey{tenant: "a", weight: float32(i)}, &employee{"Ada", time.Unix(int64(i), 0).UTC(), &employee{}}, 0))
 	}
-	require.NoError(t, old.Set(t.Context(), key{}, nil, 0))
+	require.NoError(t, old.Set(t.Context(), compositeKey{}, nil, 0))
 	r := bytes.NewReader(append(saveCache(t, old), "next"...))
 	n, err := c.Restore(t.Context(), r, 0)
 	require.NoError(t, err)
@@ -219,13 +210,8 @@ func TestCacheRestoreRejectsBadInput(t *testing.T) {
 }
 
 func TestCacheRestoreRejectsChangedType(t *testing.T) {
-	s := newStore(t)
-	file := func() []byte {
-		type user struct{ Name string }
-		return saveCache(t, cacheOn(t, s, types.CacheOptions[int, []user]{}))
-	}()
-	type user struct{ Name, Mail string }
-	_, err := cacheOn(t, s, types.CacheOptions[int, []user]{}).Restore(t.Context(), bytes.NewReader(file), 0)
+	file := savedInts(t, intOptions{}, 1)
+	_, err := cacheOn(t, newStore(t), types.CacheOptions[int, string]{}).Restore(t.Context(), bytes.NewReader(file), 0)
 	require.ErrorIs(t, err, types.ErrDecode)
 	require.ErrorContains(t, err, "type has changed")
 }
@@ -265,11 +251,11 @@ func (hiddenTextCodec) Decode(b []byte) (hiddenText, error) { return hiddenText{
 
 func TestCacheSaveNeedsCodecForLossyTypes(t *testing.T) {
 	ctx, s := t.Context(), newStore(t)
-	_, err := cacheOn(t, s, types.CacheOptions[int, map[int]*hiddenText]{}).Save(ctx, io.Discard)
+	_, err := cacheOn(t, s, types.CacheOptions[int, hiddenText]{}).Save(ctx, io.Discard)
 	require.ErrorContains(t, err, "the field text would be lost")
 	_, err = cacheOn(t, s, types.CacheOptions[string, any]{}).Save(ctx, io.Discard)
 	require.ErrorIs(t, err, store.ErrOptions)
-	_, err = cacheOn(t, s, types.CacheOptions[*int, int]{}).Save(ctx, io.Discard)
+	_, err = cacheOn(t, s, types.CacheOptions[pointerKey, int]{}).Save(ctx, io.Discard)
 	require.ErrorIs(t, err, store.ErrOptions)
 
 	o := types.CacheOptions[int, hiddenText]{Codec: hiddenTextCodec{}}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"net/netip"
 	"runtime"
 	"strconv"
 	"sync"
@@ -48,6 +49,27 @@ func cacheHas(t *testing.T, c *intCache, key int) bool {
 	assert.NoError(t, err)
 	return ok
 }
+
+type (
+	// A compositeKey has a part of each kind that a cache can send to another process.
+	compositeKey struct {
+		tenant, name string
+		id           [2]int8
+		netip.Addr
+		weight float32
+		admin  bool
+		since  time.Time
+	}
+	employee struct {
+		Name  string
+		Since time.Time
+		Boss  *employee
+	}
+	compositeOptions = types.CacheOptions[compositeKey, *employee]
+
+	// A pointerKey has no meaning in another process.
+	pointerKey struct{ _ *int }
+)
 
 func weighValue(_, v int) int64 { return int64(v) }
 
@@ -120,7 +142,7 @@ func TestCacheRejectsInvalidInput(t *testing.T) {
 		_, err := types.NewCache(s, o)
 		require.ErrorIs(t, err, store.ErrOptions)
 	}
-	require.ErrorContains(t, cacheOn(t, s, types.CacheOptions[float64, int]{}).Set(ctx, math.NaN(), 1, 0), "NaN")
+	require.ErrorContains(t, cacheOn(t, s, compositeOptions{}).Set(ctx, compositeKey{weight: float32(math.NaN())}, nil, 0), "NaN")
 
 	c := cacheOn(t, s, intOptions{MaxWeight: 10, Weigh: weighValue})
 	require.NoError(t, c.Set(ctx, 1, 1, math.MaxInt64))

@@ -22,26 +22,9 @@ func requireReadAllocs[T any](t *testing.T, limit float64, v T) {
 	require.Equal(t, v, have)
 }
 
-// tag implements its own binary encoding, as a UUID type does.
-type tag [4]byte
-
-func (g tag) MarshalBinary() ([]byte, error)  { return g[:], nil }
-func (g *tag) UnmarshalBinary(b []byte) error { copy(g[:], b); return nil }
-
 func TestDecodingAllocatesTheValueAlone(t *testing.T) {
-	type flat struct {
-		ID   int64
-		At   time.Time
-		Tag  tag
-		Spot struct{ X, Y float64 }
-	}
-	one := flat{ID: 7, At: time.Unix(1, 2).UTC(), Tag: tag{1}}
-	requireReadAllocs(t, 0, one)
-	requireReadAllocs(t, 1, &one)
-	requireReadAllocs(t, 1, []flat{one, one, one})
-	requireReadAllocs(t, 0, struct{ Empty []flat }{[]flat{}})
+	requireReadAllocs(t, 0, profile{ID: 7, Seen: time.Unix(1, 2).UTC()})
 	requireReadAllocs(t, 2, profile{Name: "Ada", Email: strings.Repeat("a", 20_000)})
-	requireReadAllocs(t, 3, struct{ Tags []string }{[]string{"one", "two"}})
 	requireReadAllocs(t, 6, anOrder()) // three strings, a slice, and two for a map
 
 	hash, ctx := types.NewHash[string, job](newStore(t), "hash"), t.Context()

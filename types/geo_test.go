@@ -2,14 +2,16 @@ package types_test
 
 import (
 	"context"
-	"maps"
 	"math"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/marshal"
+	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -231,19 +233,15 @@ func BenchmarkGeoSearch(b *testing.B) {
 
 // TestStoredFormOfNearby fixes the fields of stream entries, which name the embedded struct in the default encoding.
 func TestStoredFormOfNearby(t *testing.T) {
-	ctx, s := t.Context(), newStore(t)
 	near := types.Nearby[string]{Location: types.Location[string]{Member: "cafe"}, Distance: 4}
-	for key, c := range map[string]struct {
-		codec  types.Codec[types.Nearby[string]]
-		fields []string
-	}{
-		"default": {nil, []string{"Distance", "Place"}},
-		"text":    {types.Text[types.Nearby[string]]{}, []string{"At", "Distance", "Member"}},
-	} {
-		id, err := types.NewStreamCodec(s, key, c.codec).Add(ctx, near)
-		require.NoError(t, err)
-		entries, err := types.NewStream[map[string]string](s, key).Range(ctx, id, id, 1)
-		require.NoError(t, err)
-		require.Equal(t, c.fields, slices.Sorted(maps.Keys(entries[0].V)), key)
+	for isText, want := range map[bool][]string{false: {"Distance", "Place"}, true: {"At", "Distance", "Member"}} {
+		var entry marshal.Entry
+		v := reflect.ValueOf(&near).Elem()
+		require.NoError(t, marshal.LayoutOf(v.Type(), isText).Encode(&entry, v, msgpack.Store))
+		var names []string
+		for pair := range slices.Chunk(entry.Pairs, 2) {
+			names = append(names, string(pair[0]))
+		}
+		require.ElementsMatch(t, want, names)
 	}
 }

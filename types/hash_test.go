@@ -159,13 +159,11 @@ func TestHashAdd(t *testing.T) {
 }
 
 func TestHashOfManyTypes(t *testing.T) {
-	type id uint16
-	type point struct{ X, Y int }
 	s := newStore(t)
-	hashRoundTrip(t, s, id(65535), point{1, 2})
-	hashRoundTrip(t, s, point{3, 4}, -1)
-	hashRoundTrip(t, s, 7, []byte("bytes"))
-	hashRoundTrip(t, s, true, 0.25)
+	hashRoundTrip(t, s, job{3}, job{4})
+	hashRoundTrip(t, s, 7, -1)
+	hashRoundTrip(t, s, 0.25, []byte("bytes"))
+	hashRoundTrip(t, s, true, shortID(65535))
 }
 
 func hashRoundTrip[F, V any](t *testing.T, s *store.Store, f F, v V) {

@@ -198,17 +198,13 @@ func TestListPositions(t *testing.T) {
 }
 
 func TestListOfManyTypes(t *testing.T) {
-	type id uint16
-	type point struct{ X, Y int }
 	s := newStore(t)
-	listRoundTrip(t, s, id(65535), id(0))
+	listRoundTrip(t, s, shortID(65535), shortID(0))
 	listRoundTrip(t, s, -1, 1)
-	listRoundTrip(t, s, 0.25, 1e300)
-	listRoundTrip(t, s, true, false)
 	listRoundTrip(t, s, "", "text")
 	listRoundTrip(t, s, []byte{}, []byte{0, 255})
-	listRoundTrip(t, s, point{1, 2}, point{})
-	listRoundTrip(t, s, map[string]string{"a": "1", "b": "2", "c": "3", "d": "4", "e": "5"}, map[string]string{})
+	listRoundTrip(t, s, job{1}, job{})
+	listRoundTrip[any](t, s, map[string]any{"a": "1", "b": "2", "c": "3", "d": "4", "e": "5"}, map[string]any{})
 }
 
 func listRoundTrip[T any](t *testing.T, s *store.Store, a, b T) {

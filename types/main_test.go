@@ -14,6 +14,10 @@ import (
 	"github.com/residedb/reside/store"
 )
 
+// Each new type argument of a handle adds a quarter of a second to the compilation of these tests, and one of a cache
+// more than twice that. Reuse the existing types, or use putValue and getValue. Test a matrix of types in package
+// marshal, which uses reflection.
+
 // TestMain fails the run if a test leaks a goroutine.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 

@@ -59,12 +59,11 @@ func TestBatchesDoNotRetainArguments(t *testing.T) {
 
 // TestLongRangeOfStructs reads more encoded values than one pooled buffer holds.
 func TestLongRangeOfStructs(t *testing.T) {
-	type note struct{ Text string }
-	var want []note
+	var want []member
 	for i := range 300 {
-		want = append(want, note{fmt.Sprintf("%0*d", 100+i%100/99*10_000+i*3, i)})
+		want = append(want, member{Name: fmt.Sprintf("%0*d", 100+i%100/99*10_000+i*3, i)})
 	}
-	list := types.NewList[note](newStore(t), "list")
+	list := types.NewList[member](newStore(t), "list")
 	okValue(list.PushBack(t.Context(), want...))
 	require.Equal(t, want, okValue(list.Range(t.Context(), 0, -1)))
 }

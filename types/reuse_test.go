@@ -12,13 +12,9 @@ import (
 )
 
 func TestSetOfStructDoesNotAllocate(t *testing.T) {
-	type user struct {
-		Name string
-		Tags []string
-	}
 	ctx, s := t.Context(), store.New(store.Options{})
 	defer func() { require.NoError(t, s.Close()) }()
-	h, v := types.NewString[user](s, "k"), user{"Ada", []string{"a"}}
+	h, v := types.NewString[order](s, "k"), order{Name: "Ada", Lines: []orderLine{{Article: "tea"}}}
 	requireMaxAllocs(t, 0, func() { _ = h.SetFor(ctx, v, time.Hour) })
 }
 

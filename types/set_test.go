@@ -218,16 +218,12 @@ func TestSetDrawsAreUniform(t *testing.T) {
 }
 
 func TestSetOfManyTypes(t *testing.T) {
-	type id uint16
-	type point struct{ X, Y int }
 	s := newStore(t)
-	setRoundTrip(t, s, id(65535), id(0))
 	setRoundTrip(t, s, -1, 1)
 	setRoundTrip(t, s, 0.25, 1e300)
-	setRoundTrip(t, s, true, false)
 	setRoundTrip(t, s, "", "text")
 	setRoundTrip(t, s, []byte{}, []byte{0, 255})
-	setRoundTrip(t, s, point{1, 2}, point{})
+	setRoundTrip(t, s, job{1}, job{})
 }
 
 func setRoundTrip[T any](t *testing.T, s *store.Store, in, out T) {

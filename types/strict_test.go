@@ -1,8 +1,6 @@
 package types_test
 
 import (
-	"math"
-	"math/big"
 	"testing"
 	"time"
 
@@ -11,57 +9,40 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// strictCase returns a test that stores v with Strict in a string and in a stream. The error must contain wantErr or,
-// if that is empty, the stored bytes must be those of the default encoding.
-func strictCase[T any](v T, wantErr string) func(*testing.T) {
-	return func(t *testing.T) {
-		s, ctx := newStore(t), t.Context()
-		strict := types.Strict[T]{}
-		require.NoError(t, putValue(t, s, nil, "default", v))
-		for _, err := range []error{putValue(t, s, strict, "strict", v), errorOf(types.NewStreamCodec(s, "x", strict).Add(ctx, v))} {
-			if wantErr == "" {
-				require.NoError(t, err)
-				continue
-			}
+// TestStrict checks that strings and streams apply the codec. Package marshal tests which values it rejects.
+func TestStrict(t *testing.T) {
+	t.Run("string", func(t *testing.T) { requireStrictAccepts(t, "a") })
+	t.Run("time", func(t *testing.T) { requireStrictAccepts(t, time.Now()) })
+	t.Run("int64 in an interface", func(t *testing.T) { requireStrictAccepts[any](t, int64(1)) })
+	t.Run("int in an interface", func(t *testing.T) {
+		s := newStore(t)
+		strict := types.Strict[any]{}
+		v := []any{"secret", 1}
+		require.NoError(t, putValue[any](t, s, nil, "default", v))
+		for _, err := range []error{
+			putValue[any](t, s, strict, "strict", v), errorOf(types.NewStreamCodec(s, "x", strict).Add(t.Context(), v)),
+		} {
 			require.ErrorIs(t, err, types.ErrEncode)
-			require.ErrorContains(t, err, wantErr)
+			require.ErrorContains(t, err, "int in an interface would be decoded as int64")
 			require.NotContains(t, err.Error(), "secret")
 		}
-		stored, err := types.GetMany[string](ctx, s, "default", "strict")
+		n, err := s.Len(t.Context())
 		require.NoError(t, err)
-		require.Equal(t, wantErr == "", stored[0] == stored[1])
-		_, ok, err := getValue(t, s, strict, "strict")
-		require.NoError(t, err)
-		require.Equal(t, wantErr == "", ok)
-	}
+		require.EqualValues(t, 1, n)
+	})
 }
 
-func TestStrict(t *testing.T) {
-	type login struct {
-		Password string `json:"-"`
-	}
-	type tagged struct {
-		Kept    string `json:"-" msgpack:"kept"`
-		Omitted string `json:"-" msgpack:"-"`
-		cached  int    `msgpack:"-"`
-	}
-	type common struct {
-		placed
-		At    time.Time
-		Big   *big.Int
-		NaN   float64
-		Bytes []byte
-		Any   any
-	}
-	for name, test := range map[string]func(*testing.T){
-		"string":                  strictCase("a", ""),
-		"time":                    strictCase(time.Now(), ""),
-		"msgpack tags":            strictCase(tagged{"a", "b", 1}, ""),
-		"common types":            strictCase(common{placed{envelope{"north"}, 7}, time.Now(), big.NewInt(7), math.NaN(), nil, []any{int64(1), "a"}}, ""),
-		"hidden from JSON":        strictCase(login{"secret"}, `the field Password has the tag json:"-"`),
-		"int in an interface":     strictCase(common{Any: 1}, "Any: int in an interface would be decoded as int64"),
-		"map key in an interface": strictCase(map[any]bool{1: true}, "int in an interface"),
-	} {
-		t.Run(name, test)
-	}
+// requireStrictAccepts checks that Strict stores v in a stream, and in a string with the bytes of the default encoding.
+func requireStrictAccepts[T any](t *testing.T, v T) {
+	s, ctx := newStore(t), t.Context()
+	strict := types.Strict[T]{}
+	require.NoError(t, putValue(t, s, nil, "default", v))
+	require.NoError(t, putValue(t, s, strict, "strict", v))
+	require.NoError(t, errorOf(types.NewStreamCodec(s, "x", strict).Add(ctx, v)))
+	stored, err := types.GetMany[string](ctx, s, "default", "strict")
+	require.NoError(t, err)
+	require.Equal(t, stored[0], stored[1])
+	_, ok, err := getValue(t, s, strict, "strict")
+	require.NoError(t, err)
+	require.True(t, ok)
 }

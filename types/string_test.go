@@ -16,18 +16,16 @@ import (
 )
 
 func TestStringOfManyTypes(t *testing.T) {
-	type id uint16
-	type point struct{ X, Y int }
 	s := store.New(store.Options{})
 	roundTrip(t, s, "text")
 	roundTrip(t, s, []byte("bytes"))
 	roundTrip(t, s, -42)
-	roundTrip(t, s, id(65535))
+	roundTrip(t, s, shortID(65535))
 	roundTrip(t, s, 1.5)
 	roundTrip(t, s, float32(0.1))
 	roundTrip(t, s, true)
-	roundTrip(t, s, point{1, 2})
-	raw, _, err := types.NewString[string](s, "types_test.id").Get(t.Context())
+	roundTrip(t, s, job{1})
+	raw, _, err := types.NewString[string](s, "types_test.shortID").Get(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, "65535", raw)
 }
@@ -186,11 +184,10 @@ func TestCompareAcceptsTheValueFromGet(t *testing.T) {
 	old, _, err := dynamic.Get(ctx)
 	require.NoError(t, err)
 	returns(t, false)(dynamic.CompareAndSwap(ctx, map[string]any{"n": 2}, old))
-	returns(t, true)(dynamic.CompareAndSwap(ctx, old, map[string]any{"N": 2}))
+	returns(t, true)(dynamic.CompareAndSwap(ctx, old, map[string]any{"Name": "Ada"}))
 
-	type newer struct{ N, Added int }
-	returns(t, false)(types.NewString[newer](s, "k").CompareAndDelete(ctx, newer{N: 2, Added: 1}))
-	returns(t, true)(types.NewString[newer](s, "k").CompareAndDelete(ctx, newer{N: 2}))
+	returns(t, false)(types.NewString[member](s, "k").CompareAndDelete(ctx, member{Name: "Ada", Age: 1}))
+	returns(t, true)(types.NewString[member](s, "k").CompareAndDelete(ctx, member{Name: "Ada"}))
 
 	text, number := types.NewString[string](s, "k"), types.NewString[float64](s, "k")
 	require.NoError(t, text.Set(ctx, "1.50"))
@@ -201,8 +198,8 @@ func TestCompareAcceptsTheValueFromGet(t *testing.T) {
 
 func TestCompareAndSwap(t *testing.T) {
 	ctx, s := t.Context(), openStore(t, store.Options{})
-	h := types.NewString[map[string]int](s, "k")
-	one, two := map[string]int{"a": 1, "b": 1, "c": 1}, map[string]int{"a": 2}
+	h := types.NewString[map[string]any](s, "k")
+	one, two := map[string]any{"a": 1, "b": 1, "c": 1}, map[string]any{"a": 2}
 	expires := func() bool {
 		_, ok, err := h.TTL(ctx)
 		require.NoError(t, err)

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"math"
 	"net"
-	"net/url"
 	"sync"
 	"testing"
 	"time"
@@ -43,40 +42,11 @@ func requireStructRejected[T any](t *testing.T, s *store.Store, message string) 
 	}
 }
 
-type writeOnly struct{}
-
-func (writeOnly) MarshalBinary() ([]byte, error) { return nil, nil }
-
+// Package marshal tests the other reasons for rejecting a type.
 func TestStructRejectsTypes(t *testing.T) {
 	s := newStore(t)
-	type intPointer *int
 	requireStructRejected[int](t, s, "not a struct")
-	requireStructRejected[any](t, s, "not a struct")
-	requireStructRejected[*visitor](t, s, "not a struct")
 	requireStructRejected[struct{}](t, s, "no field")
-	requireStructRejected[struct{ Age int }](t, s,
-		`the field Age has no name in a redis tag, so go-redis would skip it; add one, or omit it with the tag redis:"-"`)
-	requireStructRejected[struct {
-		Age int `redis:",omitempty"`
-	}](t, s, "Age has no name")
-	requireStructRejected[struct {
-		age int `redis:"age"`
-	}](t, s, "age is unexported")
-	requireStructRejected[struct{ visitor }](t, s, "visitor is embedded")
-	requireStructRejected[struct {
-		A int `redis:"f"`
-		B int `redis:"f,omitempty"`
-	}](t, s, `A and B are both named "f"`)
-	requireStructRejected[hashOf[writeOnly]](t, s, "cannot read")
-	requireStructRejected[hashOf[interface{ MarshalBinary() ([]byte, error) }]](t, s, "cannot read")
-	for _, reject := range []func(*testing.T, *store.Store, string){
-		requireStructRejected[hashOf[[]string]], requireStructRejected[hashOf[any]],
-		requireStructRejected[hashOf[visitor]], requireStructRejected[hashOf[**int]], requireStructRejected[hashOf[*[]byte]],
-		requireStructRejected[hashOf[*net.IP]], requireStructRejected[hashOf[url.URL]], requireStructRejected[hashOf[uintptr]],
-		requireStructRejected[hashOf[intPointer]],
-	} {
-		reject(t, s, "which go-redis cannot write")
-	}
 	exists, err := types.NewStruct[visitor](s, "k").Exists(t.Context())
 	require.NoError(t, err)
 	require.False(t, exists)

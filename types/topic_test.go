@@ -166,7 +166,7 @@ func TestMessageOfAnotherType(t *testing.T) {
 	require.Len(t, errs, 1)
 	require.ErrorIs(t, errs[0], types.ErrDecode)
 	require.ErrorContains(t, errs[0], `topic "n": cannot decode the message as int`)
-	_, err := types.NewTopic[**int](s, "n").Publish(t.Context(), new(*int))
+	_, err := types.NewTopic[purse](s, "n").Publish(t.Context(), purse{})
 	require.ErrorIs(t, err, types.ErrEncode)
 	require.ErrorContains(t, err, `topic "n": cannot encode`)
 }

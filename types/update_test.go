@@ -123,7 +123,6 @@ func TestUpdateDoesNotMixUpEqualElements(t *testing.T) {
 		Size  string
 	}
 	s, ctx := newStore(t), t.Context()
-	later := types.NewString[[]newLine](s, "cart")
 	for _, c := range []struct {
 		stored, want []newLine
 		change       func(lines []line) []line
@@ -133,12 +132,12 @@ func TestUpdateDoesNotMixUpEqualElements(t *testing.T) {
 		{[]newLine{{1, "S"}, {1, "S"}}, []newLine{{1, "S"}}, func(lines []line) []line { return lines[1:] }},
 		{[]newLine{{1, "S"}, {1, "XL"}}, []newLine{{3, ""}, {1, "S"}, {1, "XL"}}, func(lines []line) []line { return append([]line{{3}}, lines...) }},
 	} {
-		require.NoError(t, later.Set(ctx, c.stored))
+		require.NoError(t, putValue(t, s, nil, "cart", c.stored))
 		require.NoError(t, types.NewString[[]line](s, "cart").Update(ctx, func(lines *[]line) error {
 			*lines = c.change(*lines)
 			return nil
 		}))
-		got, _, err := later.Get(ctx)
+		got, _, err := getValue[[]newLine](t, s, nil, "cart")
 		require.NoError(t, err)
 		require.Equal(t, c.want, got)
 	}

@@ -3,9 +3,7 @@ package types_test
 import (
 	"fmt"
 	"math"
-	"math/big"
 	"net/netip"
-	"net/url"
 	"reflect"
 	"runtime"
 	"strings"
@@ -23,6 +21,7 @@ const unreadable = "hunter2"
 
 type (
 	job            struct{ ID int }
+	shortID        uint16
 	point          struct{ x, y int }
 	secret         struct{ Text string }
 	panickingCodec struct{}
@@ -44,14 +43,13 @@ func getValue[T any](t *testing.T, s *store.Store, c types.Codec[T], key string)
 	return values[0].V, values[0].OK, err
 }
 
-// TestErrorsShowNoValue checks that encoding and decoding errors for many types do not contain the value.
+// TestErrorsShowNoValue checks that encoding and decoding errors in each format do not contain the value.
 func TestErrorsShowNoValue(t *testing.T) {
 	s := newStore(t)
 	require.NoError(t, types.NewString[string](s, "token").Set(t.Context(), unreadable+"\x00"))
 	for _, get := range []func(*testing.T, *store.Store){
-		hidesValue[bool], hidesValue[int], hidesValue[uint8], hidesValue[float32], hidesValue[float64], hidesValue[time.Time], hidesValue[*time.Time],
-		hidesValue[netip.Addr], hidesValue[url.URL], hidesValue[big.Int], hidesValue[secret], hidesValue[job], hidesValue[any], hidesValue[[]int],
-		hidesValue[map[string]string], hidesValue[point], hidesValue[error],
+		hidesValue[bool], hidesValue[int], hidesValue[uint8], hidesValue[float32], hidesValue[float64], hidesValue[time.Time],
+		hidesValue[netip.Addr], hidesValue[secret], hidesValue[job], hidesValue[any], hidesValue[point],
 	} {
 		get(t, s)
 	}
@@ -60,8 +58,8 @@ func TestErrorsShowNoValue(t *testing.T) {
 	_, _, err = types.NewCounter(s, "token").GetFloat(t.Context())
 	requireRedacted(t, err, types.ErrDecode)
 	requireRedacted(t, types.NewStringCodec(s, "token", panickingCodec{}).Set(t.Context(), unreadable), types.ErrEncode)
-	requireRedacted(t, types.NewString[secret](s, "token").Set(t.Context(), secret{unreadable}), types.ErrEncode)
-	requireRedacted(t, putValue(t, s, nil, "token", []secret{{unreadable}}), types.ErrEncode)
+	requireRedacted(t, putValue(t, s, nil, "token", secret{unreadable}), types.ErrEncode)
+	requireRedacted(t, putValue[any](t, s, nil, "token", []secret{{unreadable}}), types.ErrEncode)
 }
 
 func hidesValue[T any](t *testing.T, s *store.Store) {
@@ -87,7 +85,7 @@ func TestUnencodableValueIsNotStored(t *testing.T) {
 	require.ErrorContains(t, err, `reside: key "seen": cannot encode the types_test.point value: the field x would be lost`)
 	_, err = seen.Contains(ctx, point{})
 	require.ErrorIs(t, err, types.ErrEncode)
-	_, err = types.NewHash[point, string](s, "board").Set(ctx, point{1, 1}, "white")
+	_, err = types.NewHash[purse, int](s, "board").Set(ctx, purse{}, 1)
 	require.ErrorIs(t, err, types.ErrEncode)
 	_, err = types.NewHash[string, any](s, "board").Set(ctx, "f", point{1, 1})
 	require.ErrorIs(t, err, types.ErrEncode)
@@ -104,15 +102,15 @@ func TestUnencodableValueIsNotStored(t *testing.T) {
 func TestTimesAreInUTC(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	at := time.Date(2026, 1, 1, 12, 0, 0, 5, time.FixedZone("there", 3600))
-	alone, in := types.NewString[time.Time](s, "alone"), types.NewString[struct{ At time.Time }](s, "in")
+	alone, in := types.NewString[time.Time](s, "alone"), types.NewString[profile](s, "in")
 	require.NoError(t, alone.Set(ctx, at))
-	require.NoError(t, in.Set(ctx, struct{ At time.Time }{at}))
+	require.NoError(t, in.Set(ctx, profile{Seen: at}))
 	a, _, err := alone.Get(ctx)
 	require.NoError(t, err)
 	b, _, err := in.Get(ctx)
 	require.NoError(t, err)
 	require.Equal(t, at.UTC(), a)
-	require.Equal(t, at.UTC(), b.At)
+	require.Equal(t, at.UTC(), b.Seen)
 }
 
 // TestNumbersInAny checks that integers of any size decode into an interface as int64.
@@ -135,7 +133,8 @@ func TestStructAllocs(t *testing.T) {
 	requireMaxAllocs(t, 11, func() { _, _, _ = h.Get(ctx) })
 }
 
-// FuzzGet decodes arbitrary stored bytes as many types, and checks that memory use is bounded by their length.
+// FuzzGet decodes arbitrary stored bytes as several types, and checks that memory use is bounded by their length.
+// Package marshal has a target for unusual types.
 func FuzzGet(f *testing.F) {
 	f.Add([]byte("\xdc\x10\x00" + strings.Repeat("\xc0", 4096))) // a nil can decode to a large array
 	f.Add([]byte("\xdd\xff\xff\xff\xff"))
@@ -147,11 +146,6 @@ func FuzzGet(f *testing.F) {
 		limit := uint64(40<<20 + 200*len(b)) // see package msgpack: large types can have short encodings
 		reads[any](t, s, limit)
 		reads[order](t, s, limit)
-		reads[[]storedPairs](t, s, limit)
-		reads[storedNode](t, s, limit)
-		reads[storedMarshalers](t, s, limit)
-		reads[map[storedText]*storedOuter](t, s, limit)
-		reads[[][4096]int64](t, s, limit)
 		reads[time.Time](t, s, limit)
 		reads[float32](t, s, limit)
 	})

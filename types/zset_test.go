@@ -166,13 +166,10 @@ func TestZSetRemove(t *testing.T) {
 }
 
 func TestZSetOfManyTypes(t *testing.T) {
-	type id uint16
-	type point struct{ X, Y int }
 	s := newStore(t)
-	scoredRoundTrip(t, s, id(65535))
+	scoredRoundTrip(t, s, shortID(65535))
 	scoredRoundTrip(t, s, -1)
-	scoredRoundTrip(t, s, 0.25)
-	scoredRoundTrip(t, s, point{1, 2})
+	scoredRoundTrip(t, s, job{1})
 }
 
 func scoredRoundTrip[T any](t *testing.T, s *store.Store, m T) {

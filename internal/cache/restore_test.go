@@ -44,6 +44,16 @@ func TestDescriptionOfReleaseUnderGo127Matches(t *testing.T) {
 	require.True(t, describesTypes(saved, reflect.TypeFor[int](), reflect.TypeFor[struct{ Bodies []json.RawMessage }]()))
 }
 
+func TestDescriptionDependsOnFields(t *testing.T) {
+	key := reflect.TypeFor[int]()
+	saved := func() string {
+		type user struct{ Name string }
+		return describeTypes(key, reflect.TypeFor[[]user]())
+	}()
+	type user struct{ Name, Mail string }
+	require.False(t, describesTypes(saved, key, reflect.TypeFor[[]user]()))
+}
+
 // framed returns a saved cache of strings with the given block of entries.
 func framed(block []byte) []byte {
 	var file bytes.Buffer

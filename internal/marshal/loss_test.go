@@ -33,10 +33,8 @@ type message struct {
 }
 
 func encodeEntry(v any) ([][]byte, error) {
-	p := reflect.New(reflect.TypeOf(v))
-	p.Elem().Set(reflect.ValueOf(v))
 	var e Entry
-	err := LayoutOf(p.Type().Elem(), false).Encode(&e, p.Elem(), msgpack.Store)
+	err := LayoutOf(reflect.TypeOf(v), false).Encode(&e, addressable(v), msgpack.Store)
 	return e.Pairs, err
 }
 
