@@ -119,7 +119,7 @@
 //     the type through files, replication, dumps, the debug page, the fakes and remote transactions. Each failure names
 //     the code to extend.
 //  5. Compare it with Redis: its RDB encoding in internal/persist/rdbfile/golden_test.go and
-//     internal/test/exchange/both_ways_test.go, and its DEBUG DIGEST. Add cases to internal/test/interop,
+//     internal/test/exchange/rdb_both_ways_test.go, and its DEBUG DIGEST. Add cases to internal/test/interop,
 //     internal/bench and internal/test/commands/metamorphic_test.go.
 //
 // If Redis has the type in a module, also list it in Kind.IsModule, and remove its commands from

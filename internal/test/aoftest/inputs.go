@@ -1,5 +1,4 @@
-// Package aoftest tests importing Redis's append-only files into a store. It shares its inputs with the fuzz tests of
-// package aof.
+// Package aoftest provides append-only files of Redis, valid and corrupt, to the tests of packages aof and exchange.
 package aoftest
 
 import (

@@ -7,12 +7,16 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
 
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
+
+// TestMain fails the run if a test leaks a goroutine.
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // realFiles returns the directory of RDB files written by real servers: $RESIDE_RDB_FILES, or shared/rdb next to
 // the repository. It skips the test if the directory does not exist.

@@ -49,9 +49,9 @@ func clockExceptions() map[string]string {
 		"internal/engine/evict.go":                "random start of the eviction search; evictions are logged",
 		"internal/engine/evict_access.go":         "the LFU counter is probabilistic by design and is not replicated",
 
-		"internal/test/openloop/load_test.go":                 "requests arrive in real time",
-		"internal/test/openloop/disk_test.go":                 "a pause lasts for a real time",
-		"internal/test/openloop/recovery_test.go":             "a pause lasts for a real time",
+		"internal/test/traffic/openloop_load_test.go":         "requests arrive in real time",
+		"internal/test/traffic/openloop_disk_test.go":         "a pause lasts for a real time",
+		"internal/test/traffic/openloop_recovery_test.go":     "a pause lasts for a real time",
 		"persist/s3/deployment_test.go":                       "real processes overlap for a real time",
 		"internal/test/interop/queue/deployment_test.go":      "retries requests to real processes",
 		"internal/test/interop/queue/service_test.go":         "a child process exits if its parent has died",

@@ -24,28 +24,24 @@ func layers() []row {
 	const btree, xxhash, msgpack = "github.com/google/btree", "github.com/cespare/xxhash/v2", "github.com/vmihailenco/msgpack/v5"
 	const s2 = "github.com/klauspost/compress/s2"
 	return []row{
-		{"internal/base/invariants", nil},  // any package may import it
-		{"internal/base/asynclog", nil},    // any package may import it
-		{"internal/base/neterr", nil},      // any package may import it
-		{"internal/base/fpmath", nil},      // any package may import it
-		{"internal/base/redisver", nil},    // any package may import it
-		{"internal/base/tracing", nil},     // any package may import it
-		{"internal/test/propagation", nil}, // tests only
+		{"internal/base/invariants", nil}, // any package may import it
+		{"internal/base/asynclog", nil},   // any package may import it
+		{"internal/base/neterr", nil},     // any package may import it
+		{"internal/base/fpmath", nil},     // any package may import it
+		{"internal/base/redisver", nil},   // any package may import it
+		{"internal/base/tracing", nil},    // any package may import it
 		{"internal/test/lint", nil},
 		{"internal/test/footprint", nil},
 		{"internal/test/instructions", nil}, // tests only
 		{"internal/test/changed", nil},
 		{"internal/test/typecheck", nil},
-		{"internal/test/compat", nil},    // tests only
-		{"internal/test/aoftest", nil},   // for tests
-		{"internal/test/commands", nil},  // tests only
-		{"internal/test/deadlines", nil}, // tests only
-		{"internal/test/exchange", nil},  // tests only
-		{"internal/test/members", nil},   // tests only
-		{"internal/test/refusal", nil},   // tests only
-		{"internal/test/traffic", nil},   // tests only
-		{"internal/test/testenv", nil},   // for tests
-		{"internal/test/openloop", nil},  // tests only
+		{"internal/test/compat", nil},   // tests only
+		{"internal/test/aoftest", nil},  // for tests
+		{"internal/test/commands", nil}, // tests only
+		{"internal/test/handles", nil},  // tests only
+		{"internal/test/exchange", nil}, // tests only
+		{"internal/test/traffic", nil},  // tests only
+		{"internal/test/testenv", nil},  // for tests
 		{"internal/test/chromium", []string{"github.com/stretchr/testify/require"}},
 		{"internal/base/prefetch", nil}, // any package may import it
 		{"internal/base/glob", nil},
