@@ -6,11 +6,10 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/persist/durable"
@@ -18,66 +17,15 @@ import (
 	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/persist/wal"
-	"github.com/residedb/reside/internal/wire"
 )
 
-// notesDefs returns the command definitions of NOTE.ADD key title [line ...] and NOTE.ALL key.
-func notesDefs() []command.Command {
-	return []command.Command{
-		{Info: command.Info{Name: "note.add", Flags: command.Write | command.DenyOOM}, NewCall: func() command.Call { return &notesCall{adds: true} }},
-		{Info: command.Info{Name: "note.all", Flags: command.ReadOnly}, NewCall: func() command.Call { return new(notesCall) }},
-	}
-}
+// These tests must not import package command, which go test would then compile a second time.
 
-type notesCall struct {
-	adds  bool
-	key   engine.Key
-	words [][]byte
-}
-
-func (c *notesCall) Walk(w *arg.Walker) {
-	w.Key(&c.key, arg.KeyFlags(0))
-	if w.Describing() || w.Rest() > 0 {
-		w.List("word", &c.words)
-	}
-}
-
-func (c *notesCall) Decode(w *arg.Walker, argv [][]byte, db int) error {
-	w.Decode(argv, db)
-	c.Walk(w)
-	return w.Err()
-}
-
-func (c *notesCall) Wait() *command.Wait { return nil }
-
-func (c *notesCall) RunFast(context.Context, *engine.Engine, uint32, *wire.Writer) (m engine.CommitPoint, ok bool) {
-	return m, false
-}
-
-func (c *notesCall) Run(tx *engine.Tx, out *wire.Writer) error {
-	if c.adds {
-		if err := tx.AddNote(c.key, c.words[0], c.words[1:]...); err != nil {
-			return err
-		}
-		out.SimpleString("OK")
-		return nil
-	}
-	e, err := tx.LookupAs(c.key, engine.Notes)
-	if err != nil || e == nil {
-		return err
-	}
-	for _, n := range e.Notes() {
-		out.BulkString(string(n.Title) + ":" + string(bytes.Join(n.Lines, []byte(","))))
-	}
-	return nil
-}
-
-// durableStore is a persistent store that runs commands as a client would.
+// durableStore is an engine with a log and snapshots.
 type durableStore struct {
-	t     *testing.T
-	eng   *engine.Engine
-	keep  *durable.Manager
-	table *command.Table
+	t    *testing.T
+	eng  *engine.Engine
+	keep *durable.Manager
 }
 
 func open(t *testing.T, disk vfs.FS) *durableStore {
@@ -86,7 +34,7 @@ func open(t *testing.T, disk vfs.FS) *durableStore {
 		Snapshots: snapdir.New(disk, snapdir.Options{}), Log: wal.Open(disk, wal.Options{}), Policy: durable.Always,
 	})
 	require.NoError(t, err)
-	return &durableStore{t, e, k, command.NewTable(append(command.Defs(), notesDefs()...))}
+	return &durableStore{t, e, k}
 }
 
 func (r *durableStore) close() {
@@ -94,16 +42,32 @@ func (r *durableStore) close() {
 	require.NoError(r.t, r.keep.Close())
 }
 
-func (r *durableStore) run(line string) string {
-	words := bytes.Fields([]byte(line))
-	row, name := r.table.FindCalled(words)
-	call := row.NewCall().(command.Keyed)
-	var w arg.Walker
-	require.NoError(r.t, call.Decode(&w, words[name:], 0), line)
-	out := wire.Writer{Proto: 2}
-	m, err := runner.Run(r.t.Context(), r.eng, row.Needs, w.Keys, func(tx *engine.Tx) error { return call.Run(tx, &out) })
-	require.NoError(r.t, runner.AwaitCommit(r.t.Context(), r.eng, m, err), line)
-	return strings.TrimSuffix(strings.ReplaceAll(string(out.Buf), "\r\n", " "), " ")
+// run runs work as the op of a command on keys, and waits until its changes are durable.
+func (r *durableStore) run(work runner.Work, keys ...engine.Key) {
+	r.t.Helper()
+	m, err := runner.Run(r.t.Context(), r.eng, runner.Writes, keys, work)
+	require.NoError(r.t, runner.AwaitCommit(r.t.Context(), r.eng, m, err))
+}
+
+// addNote adds a note to k. The first word of text is its title, and each other word is a line.
+func (r *durableStore) addNote(k engine.Key, text string) {
+	words := bytes.Fields([]byte(text))
+	r.run(func(tx *engine.Tx) error { return tx.AddNote(k, words[0], words[1:]...) }, k)
+}
+
+// notes returns the notes of k in the form that addNote takes.
+func (r *durableStore) notes(k engine.Key) (all []string) {
+	r.run(func(tx *engine.Tx) error {
+		e, err := tx.LookupAs(k, engine.Notes)
+		if err != nil || e == nil {
+			return err
+		}
+		for _, n := range e.Notes() {
+			all = append(all, string(bytes.Join(append([][]byte{n.Title}, n.Lines...), []byte(" "))))
+		}
+		return nil
+	}, k)
+	return all
 }
 
 func (r *durableStore) digest() engine.Digest {
@@ -112,31 +76,40 @@ func (r *durableStore) digest() engine.Digest {
 	return d
 }
 
-// TestCustomDataType checks that a data type defined in one file works with commands, the log, snapshots, generic
-// key commands, rollback and forks.
+// TestCustomDataType checks that a data type defined in one file works with the log, snapshots, the mutators of the
+// generic key commands, rollback and forks.
 func TestCustomDataType(t *testing.T) {
+	first, copied, renamed := engine.StringKey("first"), engine.StringKey("copied"), engine.StringKey("renamed")
+	existed := func(ok bool, err error) error {
+		require.True(t, ok, "expected the key to exist")
+		return err
+	}
 	disk := vfstest.NewMem()
 	r := open(t, disk)
-	r.run("note.add k monday")
-	r.run("note.add k tuesday " + strings.Repeat("line ", 300))
-	r.run("note.add k wednesday a b c")
-	all := r.run("note.all k")
-	require.Equal(t, "$7 monday: ", all[:11])
-	require.True(t, strings.HasSuffix(all, "wednesday:a,b,c"), all)
+	all := []string{"monday", "tuesday" + strings.Repeat(" line", 300), "wednesday a b c"}
+	for _, note := range all {
+		r.addNote(first, note)
+	}
+	require.Equal(t, all, r.notes(first))
 
-	require.Equal(t, "+notes", r.run("type k"))
-	require.Equal(t, "$5 notes", r.run("object encoding k"))
-	require.Equal(t, ":1", r.run("copy k l"))
-	require.Equal(t, "+OK", r.run("rename k m"))
-	r.run("note.add m thursday")
-	require.Equal(t, all, r.run("note.all l"), "a write to the original must not change the copy")
-	require.Equal(t, ":1", r.run("pexpire l 100000"))
+	r.run(func(tx *engine.Tx) error {
+		e, err := tx.Lookup(first)
+		require.NoError(t, err)
+		require.Equal(t, "notes", e.Kind().String())
+		require.Equal(t, "notes", e.Encoding())
+		return tx.CopyKey(first, e, copied)
+	}, first, copied)
+	r.run(func(tx *engine.Tx) error { return existed(tx.Rename(first, renamed)) }, first, renamed)
+	r.addNote(renamed, "thursday")
+	require.Equal(t, all, r.notes(copied), "a write to the original must not change the copy")
+	inAnHour := time.Now().Add(time.Hour).UnixMilli()
+	r.run(func(tx *engine.Tx) error { return existed(tx.SetDeadline(copied, inAnHour)) }, copied)
 
 	digest, left := r.digest(), errors.New("left")
 	fork := r.eng.Fork(nil)
 	defer fork.Close()
 	err := runner.Update(t.Context(), r.eng, nil, runner.Options{}, func(ctx context.Context, s *runner.Session) error {
-		add := func(tx *engine.Tx) error { return tx.AddNote(engine.KeyOf([]byte("m")), []byte("friday")) }
+		add := func(tx *engine.Tx) error { return tx.AddNote(renamed, []byte("friday")) }
 		require.NoError(t, s.Run(ctx, runner.Writes, nil, add))
 		return left
 	})
@@ -151,11 +124,14 @@ func TestCustomDataType(t *testing.T) {
 	r = open(t, disk) // from the snapshot
 	require.EqualValues(t, 2, r.keep.Found().Snapshot.Keys)
 	require.Equal(t, digest, r.digest())
-	require.Equal(t, all, r.run("note.all l"))
-	r.run("note.add l thursday")
-	r.run("persist l")
-	r.run("del l m")
-	require.Equal(t, ":0", r.run("exists l"))
+	require.Equal(t, all, r.notes(copied))
+
+	r.addNote(copied, "thursday")
+	r.run(func(tx *engine.Tx) error { return existed(tx.SetDeadline(copied, 0)) }, copied)
+	for _, k := range []engine.Key{copied, renamed} {
+		r.run(func(tx *engine.Tx) error { return existed(tx.Delete(k)) }, k)
+		require.Empty(t, r.notes(k))
+	}
 	r.close()
 	forked, err := fork.Digest(t.Context())
 	require.NoError(t, err)
