@@ -27,6 +27,9 @@ var sentinelTable = sync.OnceValue(func() *command.Table {
 		parent, _, _ := strings.Cut(c.Name, "|")
 		return !slices.Contains(inherited, parent)
 	})
+	for i := range defs {
+		defs[i].Cost = command.CostUnbounded // a sentinel runs no command inline
+	}
 	return command.NewTable(append(defs, sentinelDefs()...))
 })
 
