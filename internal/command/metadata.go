@@ -100,16 +100,24 @@ var tips = map[string]string{
 
 const latencyReports = "latency|doctor latency|graph latency|histogram latency|history latency|latest"
 
-// tipsByCommand returns the sorted tips of each command that has any. Most programs never need them.
-var tipsByCommand = sync.OnceValue(func() map[string][]string {
-	byCommand := map[string][]string{}
+// tipIndex has the sorted tips of each command that has any. It is not a sync.OnceValue, whose initializer would link
+// the tips into every program.
+var tipIndex struct {
+	once      sync.Once
+	byCommand map[string][]string
+}
+
+func buildTipIndex() {
+	tipIndex.byCommand = map[string][]string{}
 	for _, tip := range slices.Sorted(maps.Keys(tips)) {
 		for name := range strings.FieldsSeq(tips[tip]) {
-			byCommand[name] = append(byCommand[name], tip)
+			tipIndex.byCommand[name] = append(tipIndex.byCommand[name], tip)
 		}
 	}
-	return byCommand
-})
+}
 
 // Tips returns the command's tips for COMMAND INFO, sorted. The caller must not modify them.
-func (i *Info) Tips() []string { return tipsByCommand()[i.Name] }
+func (i *Info) Tips() []string {
+	tipIndex.once.Do(buildTipIndex)
+	return tipIndex.byCommand[i.Name]
+}

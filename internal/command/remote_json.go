@@ -127,7 +127,7 @@ func (q *Request) AsScript() *Request {
 		return nil
 	}
 	script := *q
-	script.Script = addToElement
-	script.Commands = [][][]byte{{[]byte("evalsha"), []byte(addToElement.SHA), []byte("1"), args[1], path, args[3]}}
+	script.Script = addToElementScript.Lua()
+	script.Commands = [][][]byte{{[]byte("evalsha"), []byte(script.Script.SHA), []byte("1"), args[1], path, args[3]}}
 	return &script
 }

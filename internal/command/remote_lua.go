@@ -3,34 +3,52 @@ package command
 import (
 	_ "embed" // for the scripts
 	"fmt"
+	"sync"
 
 	"github.com/residedb/reside/internal/engine/protected"
 )
 
+// A BuiltinLua is one of this package's scripts. It is assembled and hashed on first use, because doing that at startup
+// would link every script into every program.
+type BuiltinLua struct {
+	source func() string
+
+	once sync.Once
+	lua  *Lua
+}
+
+// Lua returns the script. Every call returns the same pointer.
+func (b *BuiltinLua) Lua() *Lua {
+	b.once.Do(func() { b.lua = NewLua(b.source()) })
+	return b.lua
+}
+
 // The scripts that stand in for commands which a remote server lacks. Each file describes its arguments and its reply.
 var (
-	ifEqualScript          = NewLua(ifEqualSource)
-	addWithinScript        = NewLua(addWithinSource)
-	lexRangeScript         = NewLua(lexRangeSource)
-	rangeAfterScript       = NewLua(countBeforeSource + rangeAfterSource)
-	readPendingScript      = NewLua(readPendingSource)
-	ackOwnedScript         = NewLua(ackOwnedSource)
-	claimOwnedScript       = NewLua(claimOwnedSource)
-	autoClaimScript        = NewLua(autoClaimSource)
-	countPageScript        = NewLua(streamSource + countPageSource)
-	lagScript              = NewLua(streamSource + lagSource)
-	trimAcknowledgedScript = NewLua(streamSource + trimAcknowledgedSource)
-	addToElement           = NewLua(addToElementSource)
+	ifEqualScript          = &BuiltinLua{source: func() string { return ifEqualSource }}
+	addWithinScript        = &BuiltinLua{source: func() string { return addWithinSource }}
+	lexRangeScript         = &BuiltinLua{source: func() string { return lexRangeSource }}
+	rangeAfterScript       = &BuiltinLua{source: func() string { return countBeforeSource + rangeAfterSource }}
+	readPendingScript      = &BuiltinLua{source: func() string { return readPendingSource }}
+	ackOwnedScript         = &BuiltinLua{source: func() string { return ackOwnedSource }}
+	claimOwnedScript       = &BuiltinLua{source: func() string { return claimOwnedSource }}
+	autoClaimScript        = &BuiltinLua{source: func() string { return autoClaimSource }}
+	countPageScript        = &BuiltinLua{source: func() string { return streamSource + countPageSource }}
+	lagScript              = &BuiltinLua{source: func() string { return streamSource + lagSource }}
+	trimAcknowledgedScript = &BuiltinLua{source: func() string { return streamSource + trimAcknowledgedSource }}
+	addToElementScript     = &BuiltinLua{source: func() string { return addToElementSource }}
 )
 
 // RankScript returns the number of members of a sorted set that sort before the score ARGV[1] and the member ARGV[2].
-var RankScript = NewLua(countBeforeSource + rankSource)
+var RankScript = &BuiltinLua{source: func() string { return countBeforeSource + rankSource }}
 
-var unlinkUnprotectedScript = NewLua(fmt.Sprintf("local lockPrefix, lockSize = %q, %d\n%s",
-	protected.LockValuePrefix, protected.LockValueSize, unlinkUnprotectedSource))
+var unlinkUnprotectedScript = &BuiltinLua{source: func() string {
+	return fmt.Sprintf("local lockPrefix, lockSize = %q, %d\n%s",
+		protected.LockValuePrefix, protected.LockValueSize, unlinkUnprotectedSource)
+}}
 
 // HSetIfEqualScript is the remote form of [HSetIfEqual].
-var HSetIfEqualScript = NewLua(hsetIfEqualSource)
+var HSetIfEqualScript = &BuiltinLua{source: func() string { return hsetIfEqualSource }}
 
 // The files are embedded as strings, because an embed.FS would add its code to every program.
 var (

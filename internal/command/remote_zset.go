@@ -70,10 +70,10 @@ func (a *ZRangeArgs) remote(c *remoteCall) (Scores, error) {
 		if a.Rev {
 			way = "backward"
 		}
-		v, err = c.eval(rangeAfterScript, wire.AppendDouble(nil, a.bounds.cursor.Score), a.bounds.cursor.Member, formatInt(a.Count), bytesOf(way))
+		v, err = c.eval(rangeAfterScript.Lua(), wire.AppendDouble(nil, a.bounds.cursor.Score), a.bounds.cursor.Member, formatInt(a.Count), bytesOf(way))
 	case ByLex:
 		a.WithScores = false
-		v, err = c.eval(lexRangeScript, c.encode(a)[1:]...)
+		v, err = c.eval(lexRangeScript.Lua(), c.encode(a)[1:]...)
 	default:
 		v, err = c.addSelf(a).do()
 	}

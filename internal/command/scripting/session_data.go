@@ -18,16 +18,23 @@ func DataCaller(e *engine.Engine) *Caller {
 	if idle, ok := state.dataCallers.Get().(*Caller); ok {
 		return idle
 	}
-	table := dataTable()
-	state.dataOnce.Do(func() { state.dataRuntime.Init(context.Background(), e, table, &state.Memory) })
-	s := &dataSession{eng: e, calls: make([]command.Call, table.Len())}
+	dataTableOnce.Do(buildDataTable)
+	state.dataOnce.Do(func() { state.dataRuntime.Init(context.Background(), e, dataTable, &state.Memory) })
+	s := &dataSession{eng: e, calls: make([]command.Call, dataTable.Len())}
 	return state.dataRuntime.NewCaller(new(Client), s, &wire.Writer{Proto: 2}, &state.dataCallers)
 }
 
-var dataTable = sync.OnceValue(func() *command.Table {
+// dataTable is not a sync.OnceValue, whose initializer would link all commands into every program that imports this
+// package.
+var (
+	dataTable     *command.Table
+	dataTableOnce sync.Once
+)
+
+func buildDataTable() {
 	timeDef := command.DefineSession(TimeInfo, (*command.NoArgs).Walk, (*dataSession).time, &reply.Bulks)
-	return command.NewTable(append(command.Defs(), timeDef))
-})
+	dataTable = command.NewTable(append(command.Defs(), timeDef))
+}
 
 // A dataSession is the LocalSession of DataCaller. It does not decide whether a script may write or use more memory:
 // the Caller and the Evaluator do that, as they do for a server's LocalSession.

@@ -12,5 +12,7 @@
 //   - Do not embed a type that has hundreds of methods, such as the server's conn or engine.Tx.
 //   - Run Reside's own Lua scripts with internal/bridge/scriptrun, because store/script links the server. They can call
 //     the data commands and TIME.
+//   - Initialize the package-level variables of internal/command without calls, except for errors. The linker keeps all
+//     code that an initializer refers to.
 //   - Do not import net below store and types. It brings cgo and dynamic linking.
 package footprint

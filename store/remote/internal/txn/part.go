@@ -60,7 +60,7 @@ func (t *Tx) doPartial(ctx context.Context, req *command.Request, keys []*key) (
 	if isLexRangeScript(req) {
 		return t.doLexRangeScript(ctx, req, keys[0])
 	}
-	if req.Script == command.HSetIfEqualScript {
+	if req.Script == command.HSetIfEqualScript.Lua() {
 		args := req.Commands[0][4:] // after EVALSHA, the SHA1, the number of keys and the key
 		return t.setFieldIfEqual(ctx, keys[0], args[0], args[1], args[2])
 	}

@@ -38,7 +38,7 @@ var (
 
 var scripts = []*command.Lua{
 	commitScript, commitWhenFullScript, validateScript,
-	describeScript, fieldsScript, keyDigestsScript, observeScript, command.RankScript,
+	describeScript, fieldsScript, keyDigestsScript, observeScript, command.RankScript.Lua(),
 }
 
 // sourceOf returns the source of s as an argument, which must not be modified.

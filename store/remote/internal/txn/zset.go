@@ -162,7 +162,7 @@ func (p *zsetPart) rank(ctx context.Context, t *Tx, k *key, member []byte, rever
 	if err != nil || !score.NotNull() {
 		return score, err
 	}
-	stored, err := t.readOne(ctx, eval(command.RankScript, k.origin, score.Text, member))
+	stored, err := t.readOne(ctx, eval(command.RankScript.Lua(), k.origin, score.Text, member))
 	if err != nil {
 		return reply.Value{}, err
 	}
