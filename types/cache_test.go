@@ -304,8 +304,8 @@ func TestCacheReleasesValues(t *testing.T) {
 }
 
 func TestCacheAllocations(t *testing.T) {
-	ctx, c := t.Context(), cacheOn(t, newStore(t), types.CacheOptions[string, [20]int]{MaxEntries: 10})
-	require.EqualValues(t, 1, testing.AllocsPerRun(100, func() { _ = c.Set(ctx, "k", [20]int{}, time.Hour) }))
+	ctx, c := t.Context(), cacheOn(t, newStore(t), types.CacheOptions[string, int]{MaxEntries: 10})
+	require.EqualValues(t, 1, testing.AllocsPerRun(100, func() { _ = c.Set(ctx, "k", 1000, time.Hour) }))
 	require.Zero(t, testing.AllocsPerRun(100, func() { _, _, _ = c.Get(ctx, "k") }))
 	require.Zero(t, testing.AllocsPerRun(100, func() { _, _, _ = c.Get(ctx, "other") }))
 }

@@ -20,7 +20,7 @@ func TestConvertedHandles(t *testing.T) {
 	requireConverts(t, types.String[string](types.NewString[int](s, "k")), "text")
 	requireConverts(t, types.String[job](types.NewString[string](s, "k")), job{7})
 
-	hash := types.Hash[string, int](types.NewHash[float64, string](s, "hash"))
+	hash := types.Hash[string, int](types.NewHash[bool, shortID](s, "hash"))
 	require.NoError(t, errorOf(hash.Set(ctx, "f", 7)))
 	n, _, err := hash.Get(ctx, "f")
 	require.NoError(t, err)

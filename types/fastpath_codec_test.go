@@ -83,7 +83,10 @@ func codecWrites[T any](c types.Codec[T], v T) map[string]keyCall {
 			return resultsOf(types.NewListCodec(db, "k", c).PushFront(ctx, v, *new(T)))
 		},
 		"Hash.Set": func(ctx context.Context, db store.DB) string {
-			return resultsOf(types.NewHashCodec[float64](db, "k", nil, c).Set(ctx, 1.5, v))
+			return resultsOf(types.NewHashCodec[string](db, "k", nil, c).Set(ctx, "f", v))
+		},
+		"Hash.Set of another field": func(ctx context.Context, db store.DB) string {
+			return resultsOf(types.NewHashCodec(db, "k", c, c).Set(ctx, v, v))
 		},
 		"ZSet.Add": func(ctx context.Context, db store.DB) string {
 			return resultsOf(types.NewZSetCodec(db, "k", c).Add(ctx, v, 1))
@@ -107,7 +110,7 @@ func codecReads[T any](c types.Codec[T], field T) map[string]keyCall {
 			return resultsOf(types.NewListCodec(db, "k", c).PopBack(ctx))
 		},
 		"Hash.Get": func(ctx context.Context, db store.DB) string {
-			return resultsOf(types.NewHashCodec[float64](db, "k", nil, c).Get(ctx, 1.5))
+			return resultsOf(types.NewHashCodec[string](db, "k", nil, c).Get(ctx, "f"))
 		},
 		"Hash.Get of another field": func(ctx context.Context, db store.DB) string {
 			return resultsOf(types.NewHashCodec(db, "k", c, c).Get(ctx, field))

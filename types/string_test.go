@@ -179,7 +179,7 @@ func TestCounterOfFloats(t *testing.T) {
 // TestCompareAcceptsTheValueFromGet checks values whose stored bytes differ from their encoding after Get.
 func TestCompareAcceptsTheValueFromGet(t *testing.T) {
 	ctx, s := t.Context(), openStore(t, store.Options{})
-	dynamic := types.NewString[map[string]any](s, "k")
+	dynamic := types.NewString[any](s, "k")
 	require.NoError(t, dynamic.Set(ctx, map[string]any{"n": 1}))
 	old, _, err := dynamic.Get(ctx)
 	require.NoError(t, err)
@@ -198,7 +198,7 @@ func TestCompareAcceptsTheValueFromGet(t *testing.T) {
 
 func TestCompareAndSwap(t *testing.T) {
 	ctx, s := t.Context(), openStore(t, store.Options{})
-	h := types.NewString[map[string]any](s, "k")
+	h := types.NewString[any](s, "k")
 	one, two := map[string]any{"a": 1, "b": 1, "c": 1}, map[string]any{"a": 2}
 	expires := func() bool {
 		_, ok, err := h.TTL(ctx)

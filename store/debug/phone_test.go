@@ -43,7 +43,7 @@ func busyPages(t *testing.T) (urls []string, q *queue.Queue[string]) {
 	send("SET", "session:"+longName, strings.Repeat("\xc1\x00", 100), "EX", "3600")
 	send("HSET", "hash", longName, strings.Repeat("\xc1\x00", 20), "profile", `{"name":"Ada","roles":["admin"]}`)
 	send("ZADD", "scores", "1234567.5", longName)
-	cache := must(types.NewCache(s, types.CacheOptions[string, []time.Duration]{Name: longName}))
+	cache := must(types.NewCache(s, types.CacheOptions[int, time.Time]{Name: longName}))
 	t.Cleanup(func() { _ = cache.Close() })
 	customers := addCustomers(t, s, 3)
 	require.NoError(t, customers.Set(ctx, 4, customer{Email: longName + "@example.com", Tags: []string{longName}}))
