@@ -78,12 +78,14 @@ func (n *Node) Number(name string) int {
 // Until polls cond until it returns true. On timeout it fails the test with a message that includes description.
 func (n *Node) Until(description string, cond func() bool) {
 	n.t.Helper()
-	end := time.Now().Add(replyTimeout)
+	start := time.Now()
 	for !cond() {
-		if time.Now().After(end) {
+		elapsed := time.Since(start)
+		if elapsed > replyTimeout {
 			n.t.Fatalf("oracle: timed out waiting for condition: %s\n%s", description, n.Must("INFO replication"))
 		}
-		time.Sleep(5 * time.Millisecond)
+		// Each poll sends commands, and many conditions take a second, the period of Redis's replication cron.
+		time.Sleep(min(5*time.Millisecond+elapsed/4, 50*time.Millisecond))
 	}
 }
 
