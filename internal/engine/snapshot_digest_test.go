@@ -98,7 +98,8 @@ func TestDigestDependsOnlyOnContent(t *testing.T) {
 		}
 		same := map[string]Digest{}
 		for d, all := range seen {
-			require.NotContains(t, same, all, "seed %d: equal content must have equal digests", seed)
+			_, repeated := same[all]
+			require.False(t, repeated, "seed %d: equal content must have equal digests", seed)
 			same[all] = d
 		}
 		twin := rebuilt(t, s.e)

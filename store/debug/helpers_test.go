@@ -74,12 +74,17 @@ func get(t testing.TB, h http.Handler, query string) string {
 
 var (
 	inlineTags = regexp.MustCompile(`</?(bdi|mark)[^>]*>`)
-	otherTags  = regexp.MustCompile(`(?s)<style>.*</style>|<[^>]*>`)
+	otherTags  = regexp.MustCompile(`<[^>]*>`)
 	nextLink   = regexp.MustCompile(`rel="next" href="([^"]*)"`)
 )
 
 // plain returns the text of a page, with single spaces between its words.
 func plain(page string) string {
+	// The style sheet is most of a page, and a regular expression would take long to match it.
+	if head, rest, ok := strings.Cut(page, "<style>"); ok {
+		_, body, _ := strings.Cut(rest, "</style>")
+		page = head + " " + body
+	}
 	page = otherTags.ReplaceAllString(inlineTags.ReplaceAllString(page, ""), " ")
 	return strings.Join(strings.Fields(html.UnescapeString(page)), " ")
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -146,12 +145,11 @@ func TestOldWorkerLeavesNewJobs(t *testing.T) {
 }
 
 func TestDecodeErrorNamesJobAndField(t *testing.T) {
-	testenv.Sequential(t)
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		id := add(t, New[struct{ To []int }](s, "q", Options{}), struct{ To []int }{[]int{1}})
-		q := New[struct{ To string }](s, "q", Options{})
+		q := New[struct{ To string }](s, "q", Options{MaxAttempts: 2})
 		start(t, q, 1, recordValues(new(recorder[struct{ To string }])))
-		pass(24 * time.Hour)
+		pass(decodeGrace + 10*time.Minute)
 		requireStats(t, q, Stats{Dead: 1})
 		for d, err := range q.Dead(t.Context()) {
 			require.ErrorContains(t, err, id)
