@@ -263,7 +263,7 @@ func TestDeadlinesAtRandom(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock})
-	for range 3000 {
+	for range testenv.Short(3000, 1000) {
 		k := key("k%d", r.IntN(40))
 		at := clock.ms() + r.Int64N(300) - 20
 		change(t, e, func(tx *Tx) (err error) {

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/stream"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // testTracker is a Tracker that records its invalidation messages.
@@ -122,7 +123,7 @@ func TestTrackersMissNoChange(t *testing.T) {
 	e.Configure(func(c *Config) { c.Limits = smallLimits })
 	reader, caster := listen(t, e, TrackMode{}), listen(t, e, TrackMode{Broadcast: true, Prefixes: []string{"key1"}})
 	read := map[string]bool{}
-	for range 4000 {
+	for range testenv.Short(4000, 1500) {
 		for range 3 {
 			k := writer{r, 0}.key()
 			reader.read(e, k)

@@ -157,7 +157,8 @@ func TestNoMessageAfterUnsubscribe(t *testing.T) {
 // same order.
 func TestSubscribersReceiveSameOrder(t *testing.T) {
 	_, addr := start(t, Options{})
-	const each, publishers = 2000, 3
+	const publishers = 3
+	each := testenv.Short(2000, 500)
 	heard := make([][]string, 4)
 	var all sync.WaitGroup
 	for i := range heard {

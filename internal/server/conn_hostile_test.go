@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // set returns an encoded SET of the key k. The value may be binary.
@@ -251,8 +252,8 @@ func TestIdleConnectionReleasesBuffers(t *testing.T) {
 func TestConnectStorm(t *testing.T) {
 	s, addr := start(t, Options{MaxClients: 300})
 	startBystander(t, addr)
-	const waves, clients = 10, 400
-	for wave := range waves {
+	const clients = 400
+	for wave := range testenv.Short(10, 4) {
 		rejected := s.stats.rejected.Load()
 		var wg sync.WaitGroup
 		leave := make(chan struct{})

@@ -36,7 +36,7 @@ func TestKilledScriptsAreAtomic(t *testing.T) {
 	defer killer.Wait()
 	defer over.Store(true)
 	killed, done := 0, 0
-	for i := 0; i < 300 || min(killed, done) == 0 && i < 100000; i++ { // on a busy machine the killer may start late
+	for i := 0; i < testenv.Short(300, 100) || min(killed, done) == 0 && i < 100000; i++ { // on a busy machine the killer may start late
 		reply := c.ask(`EVAL "for i = 1, 9000 do end redis.call('INCR', 'a') for i = 1, 11000 do end return redis.call('INCR', 'b')" 0`)
 		if strings.Contains(reply, "killed by user") {
 			killed++

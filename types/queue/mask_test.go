@@ -94,7 +94,7 @@ func TestMaskHidesTruncatedStrings(t *testing.T) {
 	for _, secret := range maskedSecrets {
 		job := packedJob(t, []string{secret})
 		for _, form := range printedForms(secret) {
-			for kept := 1; kept < len(form); kept += 1 + kept/8 {
+			for kept := 1; kept < len(form); kept += 1 + kept/testenv.Short(8, 2) {
 				got := job.mask(truncate(strings.Repeat(" ", maxErrorText-kept)+form, maxErrorText))
 				if got = strings.TrimSpace(got); unmaskedData(got) != "" {
 					t.Errorf("%q is masked as %q", form[:kept], got)

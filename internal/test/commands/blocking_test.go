@@ -220,7 +220,8 @@ func (s *stress) taken() int {
 // TestBLMoveRing moves elements around a ring of lists with blocked BLMOVEs that serve each other, while other
 // clients pop them. It checks that no element is lost or duplicated.
 func TestBLMoveRing(t *testing.T) {
-	const ring, total = 5, 1000
+	const ring = 5
+	total := testenv.Short(1000, 300)
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	s := &stress{eng: e, seen: map[string]int{}, last: map[[2]string]int{}}
