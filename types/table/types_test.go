@@ -87,6 +87,14 @@ func forgetTypes(t *testing.T, s *store.Store, keys []string) {
 	require.NoError(t, errorOf(hash.Set(t.Context(), "\x00schema", raw)))
 }
 
+// Each record type adds a third of a second to the compilation, so the tests share these where they can.
+type (
+	nameOnly     struct{ Name string }
+	mailOnly     struct{ Mail string }
+	nameAndEmail struct{ Name, Email string }
+	nameAndFax   struct{ Name, Fax string }
+)
+
 // A status is an enum that has gained text methods.
 type status int
 
@@ -146,17 +154,17 @@ func TestCompatibleChangesAreSilent(t *testing.T) {
 
 func TestTypeOfAnEmptyTableCanChange(t *testing.T) {
 	s, warnings := newLoggedStore(t)
-	put(t, s, struct{ Old string }{"a"})
-	require.NoError(t, errorOf(release(t, s, table.Options[struct{ Old string }]{}).Remove(t.Context(), 1)))
-	put(t, s, struct{ New int }{1})
-	require.NoError(t, openError[struct{ New, Newer int }](t, s, ""))
+	put(t, s, mailOnly{"a"})
+	require.NoError(t, errorOf(release(t, s, table.Options[mailOnly]{}).Remove(t.Context(), 1)))
+	put(t, s, nameOnly{"ada"})
+	require.NoError(t, openError[nameAndEmail](t, s, ""))
 	require.Empty(t, warnings())
 }
 
 func TestRollbackOpens(t *testing.T) {
-	type first struct{ Name string }
-	type second struct{ Name, Email string }
-	type third struct{ Name, Email, Phone string }
+	type first = nameOnly
+	type second = nameAndEmail
+	type third struct{ Name, Email, Fax string }
 	s, warnings := newLoggedStore(t)
 	put(t, s, first{"ada"})
 	require.NoError(t, openError[second](t, s, "")) // it never writes
@@ -164,7 +172,7 @@ func TestRollbackOpens(t *testing.T) {
 
 	require.NoError(t, openError[first](t, s, ""))
 	require.NoError(t, openError[second](t, s, ""))
-	require.ErrorContains(t, openError[struct{ Name, Phone string }](t, s, ""), "the field Email")
+	require.ErrorContains(t, openError[nameAndFax](t, s, ""), "the field Email")
 	require.Empty(t, warnings())
 }
 
@@ -179,8 +187,8 @@ func TestRollbackOpensBesideUnreadableRecords(t *testing.T) {
 }
 
 func TestReplacedFieldNeedsOneWord(t *testing.T) {
-	type first struct{ Name, Fax string }
-	type second struct{ Name, Email string }
+	type first = nameAndFax
+	type second = nameAndEmail
 	ctx := t.Context()
 	s, warnings := newLoggedStore(t)
 	put(t, s, first{"ada", "1815"})
@@ -209,7 +217,7 @@ func TestReplacedFieldNeedsOneWord(t *testing.T) {
 }
 
 func TestRunningReleaseIndexesRenamedFields(t *testing.T) {
-	type first struct{ Mail string }
+	type first = mailOnly
 	type second struct {
 		Email string `msgpack:",alias:Mail"`
 	}
@@ -281,20 +289,20 @@ func TestDroppedAliasIsNoRollback(t *testing.T) {
 
 func TestFieldThatWasNeverWrittenCanBeRemoved(t *testing.T) {
 	s := newStore(t, store.Options{})
-	put(t, s, struct{ Name string }{"ada"})
-	require.NoError(t, openError[struct{ Name, Fax string }](t, s, ""))
-	require.NoError(t, openError[struct{ Name, Email string }](t, s, ""))
+	put(t, s, nameOnly{"ada"})
+	require.NoError(t, openError[nameAndFax](t, s, ""))
+	require.NoError(t, openError[nameAndEmail](t, s, ""))
 }
 
 func TestWriterAddsItsTypeToATableThatAnotherHasCreated(t *testing.T) {
 	s := newStore(t, store.Options{Logger: discardLogger})
-	wide := release(t, s, table.Options[struct{ Name, Email string }]{})
-	narrow := release(t, s, table.Options[struct{ Name string }]{})
+	wide := release(t, s, table.Options[nameAndEmail]{})
+	narrow := release(t, s, table.Options[nameOnly]{})
 	for key := range int64(100) {
-		require.NoError(t, narrow.Set(t.Context(), key, struct{ Name string }{}))
+		require.NoError(t, narrow.Set(t.Context(), key, nameOnly{}))
 	}
-	require.NoError(t, wide.Set(t.Context(), 50, struct{ Name, Email string }{})) // outside the sample
-	require.ErrorContains(t, openError[struct{ Name, Phone string }](t, s, ""), "the field Email")
+	require.NoError(t, wide.Set(t.Context(), 50, nameAndEmail{})) // outside the sample
+	require.ErrorContains(t, openError[nameAndFax](t, s, ""), "the field Email")
 }
 
 func TestSampleStandsInForMissingTypes(t *testing.T) {
@@ -382,8 +390,8 @@ func TestChangedCodecIsNamed(t *testing.T) {
 }
 
 func TestFieldsOfAnUnknownCodecAreCompared(t *testing.T) {
-	type before struct{ Name string }
-	type after struct{ Title string }
+	type before = nameOnly
+	type after = mailOnly
 	s := newStore(t, store.Options{})
 	require.NoError(t, release(t, s, table.Options[before]{Codec: gobCodec[before]{}}).Set(t.Context(), 1, before{"a"}))
 	_, err := table.OpenWith[int64](t.Context(), s, "t", table.Options[after]{Codec: gobCodec[after]{}})

@@ -100,9 +100,9 @@ func TestAddGeneratesUnusedKeys(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, small.Set(t.Context(), 127, true))
 	require.ErrorIs(t, errorOf(small.Add(t.Context(), func(int8) bool { return true })), store.ErrOverflow)
-	named, err := table.Open[string, bool](t.Context(), s, "named")
+	named, err := table.Open[string, int](t.Context(), s, "named")
 	require.NoError(t, err)
-	require.ErrorIs(t, errorOf(named.Add(t.Context(), func(string) bool { return true })), store.ErrOptions)
+	require.ErrorIs(t, errorOf(named.Add(t.Context(), func(string) int { return 1 })), store.ErrOptions)
 }
 
 func TestConcurrentUpdatesLoseNothing(t *testing.T) {
@@ -302,10 +302,10 @@ func TestAddDoesNotReuseTheKeyOfAnExpiredRecord(t *testing.T) {
 
 func TestRemovalOfOtherKeysLeavesNoCounter(t *testing.T) {
 	s := newStore(t, store.Options{})
-	pairs, err := table.Open[[2]byte, string](t.Context(), s, "t")
+	pairs, err := table.Open[[2]byte, int](t.Context(), s, "t")
 	require.NoError(t, err)
 	key := [2]byte{0x81, 7} // the encoding of the integer 7
-	require.NoError(t, pairs.Set(t.Context(), key, "a"))
+	require.NoError(t, pairs.Set(t.Context(), key, 1))
 	require.NoError(t, errorOf(pairs.Remove(t.Context(), key)))
 	fields, err := types.NewHash[string, string](s, recordsKey).Len(t.Context())
 	require.NoError(t, err)
