@@ -3,6 +3,7 @@ package store
 import (
 	"slices"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 )
@@ -16,7 +17,7 @@ func newEngine(o Options) *engine.Engine {
 	e := engine.New(engine.Options{
 		Stripes:     internal.Stripes,
 		Databases:   o.Databases,
-		Clock:       engine.AdaptClock(o.Clock),
+		Clock:       clocks.Adapt(o.Clock),
 		Seed:        o.Seed,
 		Repeatable:  o.Seed != 0,
 		Replica:     o.Follower,

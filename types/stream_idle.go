@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -25,7 +26,7 @@ type idleKey struct {
 type idleQueue struct {
 	key     idleKey
 	waiters list.List // of context.CancelFunc
-	timer   engine.Timer
+	timer   clocks.Timer
 }
 
 var idleQueues struct {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"runtime"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/base/clocks"
 )
 
 // An owner stands for an iterator whose subscription starts before its loop, and that therefore cannot rely on the loop
@@ -18,7 +18,7 @@ func newOwner(ctx context.Context) (*owner, context.Context) {
 	o := &owner{cancel}
 
 	// Cleanups run outside any testing/synctest bubble, where using the bubble's channels is a fatal error.
-	if !engine.InSynctest() {
+	if !clocks.InSynctest() {
 		runtime.AddCleanup(o, func(cancel context.CancelFunc) { cancel() }, cancel)
 	}
 	return o, ctx

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"weak"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -58,7 +59,7 @@ func (l *lifetime) start(life context.Context, eng *engine.Engine, c Untyped) {
 	// Cleanups and finalizers run outside any testing/synctest bubble, where using the bubble's channels and timers is
 	// a fatal error. In a bubble, the remains of a collected cache stay until the engine is closed.
 	ref := l.weak
-	inBubble := engine.InSynctest()
+	inBubble := clocks.InSynctest()
 	switch {
 	case l.onRemove && inBubble:
 		ref = func() Untyped { return c }
@@ -110,7 +111,7 @@ func (l *lifetime) sweepFunc(c Untyped) func() {
 // been collected.
 type sweepTimer struct {
 	sync.Mutex
-	timer engine.Timer
+	timer clocks.Timer
 }
 
 func (s *sweepTimer) stop() {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/ds/dstest"
 	"github.com/residedb/reside/internal/test/testenv"
 )
@@ -60,7 +61,7 @@ func TestActiveExpiry(t *testing.T) {
 
 // setClock is the system clock plus an adjustable offset.
 type setClock struct {
-	SystemClock
+	clocks.System
 	ahead atomic.Int64
 }
 
@@ -68,9 +69,9 @@ func (c *setClock) Now() time.Time { return time.Now().Add(time.Duration(c.ahead
 
 // TestExpiryAfterClockJump checks that active expiry follows the system clock when it jumps forward or backward.
 func TestExpiryAfterClockJump(t *testing.T) {
-	require.EqualValues(t, 1000, maxTimerDelay(SystemClock{}))
+	require.EqualValues(t, 1000, clocks.MaxTimerDelay(clocks.System{}))
 	synctest.Test(t, func(t *testing.T) {
-		require.Greater(t, maxTimerDelay(SystemClock{}), int64(time.Hour),
+		require.Greater(t, clocks.MaxTimerDelay(clocks.System{}), int64(time.Hour),
 			"the timer delay must not be capped in a synctest bubble, whose clock cannot jump")
 		clock := &setClock{}
 		e := newEngine(t, Options{Clock: clock})

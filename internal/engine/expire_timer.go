@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/residedb/reside/internal/base/clocks"
 )
 
 // expiryGap is the minimum interval between two runs of active expiration, in milliseconds, so that keys which
@@ -16,11 +18,11 @@ type expiryTimer struct {
 	eng      *Engine
 	at       atomic.Int64 // the expiration time for which the timer is armed
 	off      atomic.Bool  // active expiration is off, or the engine is closed
-	maxDelay int64        // see maxTimerDelay
+	maxDelay int64        // see clocks.MaxTimerDelay
 
 	mu         sync.Mutex // a leaf lock, except for calls to the clock
 	idle       sync.Cond  // signaled when a run ends
-	timer      Timer
+	timer      clocks.Timer
 	generation int   // incremented by set, to detect a replaced timer that fires anyway
 	last       int64 // start of the last run, in Unix ms
 	running    int
@@ -32,7 +34,7 @@ func (t *expiryTimer) init(e *Engine) {
 	t.eng = e
 	t.idle.L = &t.mu
 	t.at.Store(never)
-	t.maxDelay = maxTimerDelay(e.clock)
+	t.maxDelay = clocks.MaxTimerDelay(e.clock)
 }
 
 // arm ensures that active expiration runs for a key that expires at the given Unix millisecond, by moving the timer

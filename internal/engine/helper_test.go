@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/ds/zset"
 )
 
@@ -39,7 +40,7 @@ func (c *fakeClock) Now() time.Time {
 
 func (c *fakeClock) ms() int64 { return c.Now().UnixMilli() }
 
-func (c *fakeClock) AfterFunc(d time.Duration, f func()) Timer {
+func (c *fakeClock) AfterFunc(d time.Duration, f func()) clocks.Timer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t := &fakeTimer{c, c.now.Add(d), f}

@@ -3,6 +3,8 @@ package engine
 import (
 	"iter"
 	"sync/atomic"
+
+	"github.com/residedb/reside/internal/base/clocks"
 )
 
 // waitQueue is the waiters for one key. Adding, removing and serving a waiter cost the same however long the queue is.
@@ -24,8 +26,8 @@ type waitClass struct {
 	id          classID
 	first, last *waitNode
 
-	retry    Timer // calls serveDeferred after Waiter.RetryAfter, or nil
-	deferred bool  // a goroutine is about to run serveDeferred
+	retry    clocks.Timer // calls serveDeferred after Waiter.RetryAfter, or nil
+	deferred bool         // a goroutine is about to run serveDeferred
 }
 
 // A classID has everything that decides whether a waiter can be served from a key.

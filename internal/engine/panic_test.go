@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine/event"
 )
 
@@ -36,7 +37,7 @@ func TestPanicInCommitReleasesLocks(t *testing.T) {
 
 // brokenClock panics in the nth call of Now after it was armed.
 type brokenClock struct {
-	SystemClock
+	clocks.System
 	left atomic.Int64
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/residedb/reside/internal/base/clocks"
 )
 
 // This file schedules the search for expired data that the engine cannot see, because its TTLs are part of a value.
@@ -17,7 +19,7 @@ const (
 
 type reclaimer struct {
 	search func(db int) (freed bool) // nil for none
-	clock  SystemClock               // not the engine's, which may stand still or jump, and must not be called under a lock
+	clock  clocks.System             // not the engine's, which may stand still or jump, and must not be called under a lock
 
 	mu        sync.Mutex
 	done      chan struct{} // nil unless a search is running

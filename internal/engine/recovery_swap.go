@@ -1,6 +1,10 @@
 package engine
 
-import "context"
+import (
+	"context"
+
+	"github.com/residedb/reside/internal/base/clocks"
+)
 
 // NewTemp returns an empty engine with the same options and configuration as e, in which to load data for SwapData
 // or Merge. Its active expiration is off.
@@ -15,7 +19,7 @@ func (e *Engine) NewTemp() *Engine {
 }
 
 // newEmpty returns an empty engine with the given clock, and otherwise with the options of e, except for its log.
-func (e *Engine) newEmpty(clock Clock) *Engine {
+func (e *Engine) newEmpty(clock clocks.Clock) *Engine {
 	return New(Options{
 		Stripes:     len(e.stripes),
 		Databases:   len(e.counts),

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -71,7 +72,7 @@ func heapNow() int64 {
 func TestForkDoesNotRetainDeletedObject(t *testing.T) {
 	e, k := newEngine(t, Options{Stripes: 1}), key("k")
 	fill(t, e, 0, k, 1)
-	f := e.Fork(SystemClock{})
+	f := e.Fork(clocks.System{})
 	t.Cleanup(f.Close)
 	was := heapNow()
 	fill(t, e, 0, k, 200_000)

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"unsafe"
+
+	"github.com/residedb/reside/internal/base/clocks"
 )
 
 // A fork copies the packed strings of its parent engine, and shares the values of objects copy-on-write. Both
@@ -20,7 +22,7 @@ import (
 
 // Fork returns an independent engine with the given clock and the same configuration, seed and data. The fork has
 // no watchers or waiters, and its counters are 0. Fork holds all stripes. O(keys).
-func (e *Engine) Fork(clock Clock) *Engine {
+func (e *Engine) Fork(clock clocks.Clock) *Engine {
 	forked := e.newEmpty(clock)
 	tx := e.beginAll(false)
 	defer tx.End()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -19,12 +20,12 @@ import (
 func TestForksAreIndependent(t *testing.T) {
 	testenv.Sequential(t)
 	r := rand.New(rand.NewPCG(13, 13))
-	clocks := []*fakeClock{newFakeClock()}
-	engines := []*Engine{newEngine(t, Options{Clock: clocks[0], Stripes: 8})}
+	fakes := []*fakeClock{newFakeClock()}
+	engines := []*Engine{newEngine(t, Options{Clock: fakes[0], Stripes: 8})}
 	engines[0].Configure(func(c *Config) { c.Limits = smallLimits })
 	for range testenv.Long(1200, testenv.Short(400, 100)) {
 		i := r.IntN(len(engines))
-		e, clock := engines[i], clocks[i]
+		e, clock := engines[i], fakes[i]
 		before := snapshots(engines)
 		switch r.IntN(20) {
 		case 0:
@@ -37,10 +38,10 @@ func TestForksAreIndependent(t *testing.T) {
 			if len(engines) > 5 { // replace one of the engines
 				j := r.IntN(len(engines))
 				engines[j].Close()
-				engines[j], clocks[j], before[j] = f, c, f.Dump()
+				engines[j], fakes[j], before[j] = f, c, f.Dump()
 			} else {
 				t.Cleanup(f.Close)
-				engines, clocks, before = append(engines, f), append(clocks, c), append(before, f.Dump())
+				engines, fakes, before = append(engines, f), append(fakes, c), append(before, f.Dump())
 			}
 			i = -1
 		case 1:
@@ -95,7 +96,7 @@ func TestSharedMemoryIsNotWritten(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			e := newEngine(t, Options{})
 			change(t, e, c.fill)
-			f, g, before := e.Fork(SystemClock{}), e.Fork(SystemClock{}), e.Dump()
+			f, g, before := e.Fork(clocks.System{}), e.Fork(clocks.System{}), e.Dump()
 			defer f.Close()
 			defer g.Close()
 			tx := f.Begin(nil, true, true)
@@ -128,7 +129,7 @@ func TestForksInParallel(t *testing.T) {
 	}
 	var wg sync.WaitGroup
 	for i := range 4 {
-		f := e.Fork(SystemClock{})
+		f := e.Fork(clocks.System{})
 		defer f.Close()
 		wg.Go(func() {
 			w := writer{rand.New(rand.NewPCG(6, uint64(i))), w.now}
@@ -168,7 +169,7 @@ func TestForkDoesNotInheritWaiters(t *testing.T) {
 	e.BeginKey(k).Park(w)
 	var watch Watch
 	require.NoError(t, e.Watch(t.Context(), &watch, k))
-	f := e.Fork(SystemClock{})
+	f := e.Fork(clocks.System{})
 	defer f.Close()
 	change(t, f, func(tx *Tx) error { _, err := tx.ListPush(k, true, []byte("v")); return err })
 	require.False(t, watch.Dirty())
@@ -204,7 +205,7 @@ func TestForkSharesValues(t *testing.T) {
 	testenv.Sequential(t)
 	allocated := func(n int) float64 {
 		e := huge(t, n)
-		return testing.AllocsPerRun(10, func() { e.Fork(SystemClock{}).Close() })
+		return testing.AllocsPerRun(10, func() { e.Fork(clocks.System{}).Close() })
 	}
 	require.Equal(t, allocated(200), allocated(50_000))
 	const forks = 10
@@ -212,7 +213,7 @@ func TestForkSharesValues(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for range forks {
-		e.Fork(SystemClock{}).Close()
+		e.Fork(clocks.System{}).Close()
 	}
 	runtime.ReadMemStats(&after)
 	require.Less(t, (after.TotalAlloc-before.TotalAlloc)/forks, uint64(64<<10),
@@ -237,12 +238,12 @@ func TestForkOfManyKeys(t *testing.T) {
 	testenv.Sequential(t)
 	const n = 40_000 // enough for several goroutines
 	e := smallHashes(t, n)
-	f := e.Fork(SystemClock{})
+	f := e.Fork(clocks.System{})
 	defer f.Close()
 	require.Equal(t, e.Dump(), f.Dump())
 	require.Equal(t, e.Memory(), f.Memory())
 	require.EqualValues(t, n, f.Len(0))
-	require.Less(t, testing.AllocsPerRun(1, func() { e.Fork(SystemClock{}).Close() }), 1.1*n)
+	require.Less(t, testing.AllocsPerRun(1, func() { e.Fork(clocks.System{}).Close() }), 1.1*n)
 }
 
 func TestForkWorkerPanicsInCaller(t *testing.T) {
@@ -266,7 +267,7 @@ func BenchmarkFork(b *testing.B) {
 			b.StopTimer()
 			runtime.GC() // of the previous fork
 			b.StartTimer()
-			e.Fork(SystemClock{}).Close()
+			e.Fork(clocks.System{}).Close()
 		}
 	})
 	for _, n := range []int{100, 1_000_000} {
@@ -277,6 +278,6 @@ func BenchmarkFork(b *testing.B) {
 func forkAgain(b *testing.B, e *Engine) {
 	b.ReportAllocs()
 	for b.Loop() {
-		e.Fork(SystemClock{}).Close()
+		e.Fork(clocks.System{}).Close()
 	}
 }

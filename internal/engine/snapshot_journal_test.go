@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -43,7 +44,7 @@ func churn(t *testing.T, e *Engine, seed uint64, over *atomic.Bool, forks *sync.
 			e.evictor.mu.Unlock()
 		}
 		if w.IntN(300) == 0 {
-			f := e.Fork(SystemClock{})
+			f := e.Fork(clocks.System{})
 			forks.Go(func() { scribble(t, f, seed) })
 		}
 	}

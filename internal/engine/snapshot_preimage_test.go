@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/ds/zset"
 	"github.com/residedb/reside/internal/test/testenv"
 )
@@ -337,7 +338,7 @@ func TestForkDuringSnapshot(t *testing.T) {
 	require.NoError(t, err)
 	defer c.Close()
 	change(t, e, func(tx *Tx) error { return bigKinds[0].write(tx, k, 1) }) // starts the visit of the hash
-	f := e.Fork(SystemClock{})
+	f := e.Fork(clocks.System{})
 	t.Cleanup(f.Close)
 	now, fork := f.dumpAll(), new(content)
 	var wg sync.WaitGroup

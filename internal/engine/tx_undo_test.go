@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/ds/dstest"
 	"github.com/residedb/reside/internal/ds/hash"
 	"github.com/residedb/reside/internal/ds/list"
@@ -258,7 +259,7 @@ func TestRollback(t *testing.T) {
 	checkReplay(t, e, log, clock)
 }
 
-func checkReplay(t *testing.T, e *Engine, log *recorder, clock Clock) {
+func checkReplay(t *testing.T, e *Engine, log *recorder, clock clocks.Clock) {
 	for i, r := range log.records {
 		require.EqualValues(t, i+1, r.Seq, "sequence numbers must be consecutive")
 	}

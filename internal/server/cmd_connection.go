@@ -3,6 +3,7 @@ package server
 import (
 	"time"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
@@ -151,9 +152,9 @@ func (c *conn) bind(tx *engine.Tx) {
 // afterWait schedules f, the timeout of a waiting client, to run after d on the clock c. It uses the clock's
 // AfterWait method if there is one, and c.AfterFunc otherwise. AfterWait lets a test clock time out clients even if
 // the test never advances it.
-func afterWait(c engine.Clock, d time.Duration, f func()) engine.Timer {
+func afterWait(c clocks.Clock, d time.Duration, f func()) clocks.Timer {
 	if own, ok := c.(interface {
-		AfterWait(d time.Duration, f func()) engine.Timer
+		AfterWait(d time.Duration, f func()) clocks.Timer
 	}); ok {
 		return own.AfterWait(d, f)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/engine"
 )
@@ -152,13 +153,13 @@ func TestCloseEndsADelay(t *testing.T) {
 
 // manualClock is a clock with a single timer that the test fires.
 type manualClock struct {
-	engine.SystemClock
+	clocks.System
 	mu    sync.Mutex
 	f     func()
 	armed chan time.Duration
 }
 
-func (c *manualClock) AfterFunc(d time.Duration, f func()) engine.Timer {
+func (c *manualClock) AfterFunc(d time.Duration, f func()) clocks.Timer {
 	c.mu.Lock()
 	c.f = f
 	c.mu.Unlock()

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	storelog "github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
@@ -144,7 +145,7 @@ func (p *peer) query(line string) string {
 
 // panickingClock panics the first time that it is read during the replay of a primary's command.
 type panickingClock struct {
-	engine.SystemClock
+	clocks.System
 	sprung atomic.Bool
 }
 

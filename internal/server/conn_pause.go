@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/lua"
@@ -20,7 +21,7 @@ type pause struct {
 	all          bool          // pause all commands, not only writes
 	until        time.Time     // end of the pause
 	over         chan struct{} // closed when the pause ends
-	timer        engine.Timer
+	timer        clocks.Timer
 	resumeExpiry func()
 	held         []chan struct{} // see hold
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/base/clocks"
 )
 
 const noPortInBubble = `cannot open a TCP port inside a testing/synctest bubble, because waiting on a socket stops the bubble's clock: ` +
@@ -37,7 +37,7 @@ var usedOutsideBubble atomic.Bool
 // noteClient records that a client is connecting to a fake, or can do so from now on.
 func noteClient() {
 	dials.Add(1)
-	if !engine.InSynctest() {
+	if !clocks.InSynctest() {
 		usedOutsideBubble.Store(true)
 	}
 }
@@ -53,7 +53,7 @@ const clientLinger = 10 * time.Second
 // callers that wait for a connection in a global sync.Pool, but a timer works only on the side of the bubble's
 // boundary where it was created.
 func settleBubble(t testing.TB) {
-	if !engine.InSynctest() {
+	if !clocks.InSynctest() {
 		return
 	}
 	if usedOutsideBubble.Load() {
@@ -74,7 +74,7 @@ func settleBubble(t testing.TB) {
 // go-redis's NewFailoverClusterClient leaves its subscription open after Close, and would reconnect until the bubble
 // panics. It ends the subscription only when a query to the sentinel fails, and it sends a query after each message.
 func (s *Sentinel) releaseSubscribers() {
-	if !engine.InSynctest() || s.server.closed.Load() {
+	if !clocks.InSynctest() || s.server.closed.Load() {
 		return
 	}
 	// Virtual time passes only when all goroutines are blocked. The first sleep therefore waits for subscriptions that

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -70,7 +70,7 @@ func NewClock(start time.Time) *Clock {
 func (c *Clock) fork() (f *Clock, behind int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.runs && engine.InSynctest() {
+	if c.runs && clocks.InSynctest() {
 		behind = max(c.latest-time.Now().UnixMilli(), 0)
 	}
 	if c.offset != 0 {

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/base/neterr"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/wire/bufconn"
 	"github.com/residedb/reside/store/resp"
 )
@@ -92,7 +92,7 @@ func (s *Server) Addr() string {
 
 func listen(t testing.TB) net.Listener {
 	t.Helper()
-	if engine.InSynctest() {
+	if clocks.InSynctest() {
 		t.Fatalf("redistest: %s", noPortInBubble)
 	}
 	noteClient()

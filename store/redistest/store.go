@@ -5,8 +5,8 @@ import (
 	"context"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 )
@@ -23,7 +23,7 @@ func openStore(ctx context.Context, o store.Options) (*store.Store, error) {
 // d must be a result of withMemoryBackends. O(keys).
 func forkStore(s *store.Store, clock store.Clock, d store.Durability) (*store.Store, error) {
 	o := store.Options{Durability: d}
-	bridge.OptionsOf(&o).Engine = bridge.Engine(s).Fork(engine.AdaptClock(clock))
+	bridge.OptionsOf(&o).Engine = bridge.Engine(s).Fork(clocks.Adapt(clock))
 	return store.OpenBackend(context.Background(), o)
 }
 

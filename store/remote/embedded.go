@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
@@ -54,7 +54,7 @@ func (s *servers) Embed(n sharding.Node, electionTimeout time.Duration) {
 
 // WithClock returns a store with the same options as the unused store of s, whose handles use clock. Network timeouts and
 // retries still use the system clock. Package cluster calls it.
-func (s *servers) WithClock(clock engine.Clock) *store.Store { return newStore(s.opts, clock) }
+func (s *servers) WithClock(clock clocks.Clock) *store.Store { return newStore(s.opts, clock) }
 
 // Node implements [sharding.Client].
 func (s *servers) Node() sharding.Node {

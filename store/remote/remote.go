@@ -30,8 +30,8 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -117,7 +117,7 @@ type Near struct {
 // sent.
 func New(o Options) *store.Store { return newStore(o, nil) }
 
-func newStore(o Options, clock engine.Clock) *store.Store {
+func newStore(o Options, clock clocks.Clock) *store.Store {
 	s := newServers(o, clock)
 	return store.New(bridge.WithRemote(store.Options{}, s, s.local, max(s.opts.Database, 0)))
 }

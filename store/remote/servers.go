@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
@@ -75,7 +76,7 @@ type servers struct {
 }
 
 // newServers returns a client whose handles use clock, or the system clock if it is nil.
-func newServers(o Options, clock engine.Clock) *servers {
+func newServers(o Options, clock clocks.Clock) *servers {
 	o, bad := o.withURLs()
 	s := &servers{
 		opts: o.withDefaults(), confirming: make(chan struct{}, maxConfirming),

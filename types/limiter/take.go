@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/engine"
@@ -60,7 +61,7 @@ func (f layout) decodeReply(reply string, err error) (after state, granted bool,
 
 // runFast applies q to k on the engine's fast path. If ok is false, nothing has changed.
 func (q request) runFast(ctx context.Context, e *engine.Engine, k *engine.Key) (d decision, m engine.CommitPoint, ok bool) {
-	if _, ok := e.Clock().(engine.SystemClock); !ok { // another clock could panic under the lock
+	if _, ok := e.Clock().(clocks.System); !ok { // another clock could panic under the lock
 		return d, m, false
 	}
 	const someTTL = 1

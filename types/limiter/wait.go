@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
@@ -30,7 +31,7 @@ func (l *Limiter) Wait(ctx context.Context, key string) error { return l.WaitN(c
 // such tokens at once. Other waiters look for them after 1, 3, 7 seconds and so on, so the order can change.
 func (l *Limiter) WaitN(ctx context.Context, key string, n int) error {
 	w := waiter{l, bridge.Engine(l.store), key, n, maxSpan}
-	if deadline, ok := ctx.Deadline(); ok && w.eng.Clock() == (engine.SystemClock{}) {
+	if deadline, ok := ctx.Deadline(); ok && w.eng.Clock() == (clocks.System{}) {
 		w.maxDelay = min(max(timeUntil(deadline), 0), maxSpan)
 	}
 	r, err := w.request(ctx, nil)
@@ -44,7 +45,7 @@ func (l *Limiter) WaitN(ctx context.Context, key string, n int) error {
 }
 
 // timeUntil returns the real time that is left until a context's deadline.
-func timeUntil(deadline time.Time) time.Duration { return deadline.Sub(engine.SystemClock{}.Now()) }
+func timeUntil(deadline time.Time) time.Duration { return deadline.Sub(clocks.System{}.Now()) }
 
 // A waiter holds the arguments of a call of WaitN.
 type waiter struct {

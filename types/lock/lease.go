@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/base/tracing"
-	"github.com/residedb/reside/internal/engine"
 )
 
 // The log message for a lost lease, and its causes without the lock's key.
@@ -31,8 +31,8 @@ type Lease struct {
 
 	mu       sync.Mutex
 	deadline time.Time               // the end of the lease, unless it is renewed
-	renewal  engine.Timer            // starts the next renewal
-	expiry   engine.Timer            // fires at the deadline; nil unless a renewal is in progress or has failed
+	renewal  clocks.Timer            // starts the next renewal
+	expiry   clocks.Timer            // fires at the deadline; nil unless a renewal is in progress or has failed
 	renewErr error                   // the error of the last renewal
 	cause    error                   // the reason why the lease has ended, or nil
 	ctx      *leaseContext           // nil until it is needed

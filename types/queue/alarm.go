@@ -3,15 +3,15 @@ package queue
 import (
 	"time"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/base/clocks"
 )
 
 // An alarm signals a channel at a time on the store's clock. The signal may be spurious, so the receiver must check
 // the time.
 type alarm struct {
-	clock engine.Clock
+	clock clocks.Clock
 	rang  chan struct{}
-	timer engine.Timer // nil if the alarm is not set
+	timer clocks.Timer // nil if the alarm is not set
 }
 
 // set replaces the alarm's time.

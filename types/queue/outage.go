@@ -4,9 +4,9 @@ import (
 	"errors"
 	"time"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/scripterr"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 )
@@ -20,7 +20,7 @@ const maxReconnectGrace = 30 * time.Second
 // startGrace returns how long a new pool leaves expired leases alone. Its process may have started because a server
 // has just come back, before the other pools have noticed.
 func (q *queue) startGrace() time.Duration {
-	if bridge.Target(q.store).Remote == nil || q.eng.Clock() != (engine.SystemClock{}) {
+	if bridge.Target(q.store).Remote == nil || q.eng.Clock() != (clocks.System{}) {
 		return 0
 	}
 	return min(q.opts.Lease/6, pollInterval)
@@ -44,7 +44,7 @@ func (q *queue) awaitStore(l *lease, err error) result {
 // isSlow reports whether a call that was sent at the given time has taken so long that leases may have expired. It is
 // false under a test clock, which has probably been advanced.
 func (p *pool) isSlow(sent time.Time) bool {
-	return p.clock == (engine.SystemClock{}) && p.clock.Now().Sub(sent) > p.queue.opts.Lease/2
+	return p.clock == (clocks.System{}) && p.clock.Now().Sub(sent) > p.queue.opts.Lease/2
 }
 
 // noteOutage records that the pool could not reach the store. It excuses the attempts that are running, and those

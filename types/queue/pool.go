@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -29,7 +29,7 @@ type lease struct {
 	stored
 	name      string
 	cancel    context.CancelCauseFunc // cancels the handler
-	timer     engine.Timer            // cancels the handler when the lease expires; nil if the lease is lost
+	timer     clocks.Timer            // cancels the handler when the lease expires; nil if the lease is lost
 	lost      atomic.Bool             // the lease could not be renewed
 	abandoned atomic.Bool             // the attempt has timed out, and has ended without its handler
 	returned  atomic.Bool             // that handler has returned since
@@ -48,7 +48,7 @@ type lease struct {
 // without that goroutine.
 type pool struct {
 	queue   *queue
-	clock   engine.Clock
+	clock   clocks.Clock
 	workers int
 	attempt attemptFunc
 
@@ -175,7 +175,7 @@ func (p *pool) cancelAfter(ctx context.Context, d time.Duration, cancel context.
 	go p.queue.eng.Contained("queue shutdown", func() {
 		select {
 		case <-ctx.Done():
-			timer := engine.SystemClock{}.AfterFunc(d, func() { cancel(ErrShutdownTimeout) })
+			timer := clocks.System{}.AfterFunc(d, func() { cancel(ErrShutdownTimeout) })
 			<-p.callCtx.Done()
 			timer.Stop()
 		case <-p.callCtx.Done():

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/base/clocks"
 )
 
 // This file runs one attempt of a job.
@@ -115,7 +115,7 @@ func (q *queue) timeout(l *lease) time.Duration {
 // time.
 func (p *pool) limit(ctx context.Context, l *lease, timeout time.Duration) (_ context.Context, inTime func() bool) {
 	var stop func()
-	if p.clock == (engine.SystemClock{}) { // a deadline also reaches the servers that the handler calls
+	if p.clock == (clocks.System{}) { // a deadline also reaches the servers that the handler calls
 		ctx, stop = context.WithTimeoutCause(ctx, timeout, ErrTimeout)
 	} else {
 		timer := p.clock.AfterFunc(timeout, func() { l.cancel(ErrTimeout) })

@@ -9,8 +9,8 @@ import (
 	"time"
 	"weak"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/bridge/scripterr"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
 )
@@ -33,7 +33,7 @@ type maintenance struct {
 	notBefore atomic.Pointer[time.Time] // for calls, in real time because a test's clock may stand still; may be nil
 
 	mu     sync.Mutex
-	timer  engine.Timer // nil if none is set
+	timer  clocks.Timer // nil if none is set
 	skew   int64        // how far the clock of the TTLs is ahead of the client's, in milliseconds
 	failed bool         // the last run has failed, as it does on a replica, so only a call starts the next
 }
@@ -97,7 +97,7 @@ func (m *maintenance) anyBehind() bool {
 // setTimer has the maintenance run at the given time of the client's clock. The caller must hold the mutex.
 func (t *table) setTimer(at int64) {
 	ref := weak.Make(t)
-	var timer engine.Timer
+	var timer clocks.Timer
 	timer = t.client.At(at, t.client.Contained("maintaining a table", func() {
 		t := ref.Value()
 		if t == nil || t.client.Err() != nil {

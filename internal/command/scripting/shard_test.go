@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/effect"
@@ -97,7 +98,7 @@ func (l *leader) do(commands string) string {
 
 // A hookClock calls a function when it is next read.
 type hookClock struct {
-	engine.SystemClock
+	clocks.System
 	hook atomic.Pointer[func()]
 }
 

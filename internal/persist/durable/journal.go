@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/persist"
 )
@@ -41,7 +42,7 @@ const (
 type journal struct {
 	eng *engine.Engine // contains panics
 
-	clock       engine.Clock
+	clock       clocks.Clock
 	policy      atomic.Uint32
 	maxBuffered int // buffer size in bytes at which writers block
 

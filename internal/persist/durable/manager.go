@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/persist/backup"
@@ -116,7 +117,7 @@ type Manager struct {
 	mu              sync.Mutex
 	closed          bool
 	resumeWrites    func() // resumes the writes that Finish paused, or nil
-	timers          map[engine.Timer]struct{}
+	timers          map[clocks.Timer]struct{}
 	status          status
 	ruleTimer       ruleTimer
 	repairScheduled bool // a repair of the failed log is scheduled
@@ -136,7 +137,7 @@ func newManager(e *engine.Engine, o Options) *Manager {
 		log:     o.Log,
 		journal: newJournal(e, o.MaxBuffered),
 		saveSem: make(chan struct{}, 1),
-		timers:  map[engine.Timer]struct{}{},
+		timers:  map[clocks.Timer]struct{}{},
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.closeOnce = sync.OnceValue(m.close)
@@ -416,7 +417,7 @@ func (m *Manager) later(d time.Duration, f func(ctx context.Context)) {
 	}
 
 	// The callback takes m.mu before it reads t, so it cannot overtake the assignment and the insertion.
-	var t engine.Timer
+	var t clocks.Timer
 	t = m.eng.Clock().AfterFunc(d, func() {
 		m.mu.Lock()
 		delete(m.timers, t)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
@@ -366,7 +367,7 @@ func TestExplicitSaveErrorDoesNotRejectWrites(t *testing.T) {
 
 // hookClock calls a function in the next call of Now.
 type hookClock struct {
-	engine.SystemClock
+	clocks.System
 	hook atomic.Pointer[func()]
 }
 

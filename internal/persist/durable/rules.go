@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
 )
 
 // ruleTimer holds the scheduling state of the save rules.
 type ruleTimer struct {
-	timer engine.Timer // nil if no check is scheduled
+	timer clocks.Timer // nil if no check is scheduled
 	last  int64        // position at the last check
 }
 

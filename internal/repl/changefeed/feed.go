@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/replicate"
 )
@@ -19,7 +20,7 @@ type Feed struct {
 	usersMu  sync.Mutex // guards users, closed and timer; acquired after the store's locks
 	users    int
 	closed   bool
-	timer    engine.Timer   // frees the unused backlog; may be nil
+	timer    clocks.Timer   // frees the unused backlog; may be nil
 	stopping sync.WaitGroup // running calls of stopIfUnused
 
 	mu          sync.Mutex // leaf lock

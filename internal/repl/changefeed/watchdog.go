@@ -4,12 +4,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/base/clocks"
 )
 
 // A watchdog limits the duration of calls, which may be concurrent. It can be suspended.
 type watchdog struct {
-	clock   engine.Clock
+	clock   clocks.Clock
 	timeout time.Duration
 	expire  func() // called when a call exceeds the timeout
 
@@ -20,7 +20,7 @@ type watchdog struct {
 
 // A watchedCall is a call in progress.
 type watchedCall struct {
-	timer engine.Timer // nil while the watchdog is suspended
+	timer clocks.Timer // nil while the watchdog is suspended
 }
 
 func (c *watchedCall) stopTimer() {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/table/storage"
@@ -137,7 +138,7 @@ func TestPagesAndRangesHaveEachLiveRecordOnce(t *testing.T) {
 	const n = 2*BatchSize + 1
 	f := newFixture(t, n)
 	var fork store.Options // without the typed table, which would reclaim
-	bridge.OptionsOf(&fork).Engine = bridge.Engine(f.store).Fork(engine.AdaptClock(f.clock))
+	bridge.OptionsOf(&fork).Engine = bridge.Engine(f.store).Fork(clocks.Adapt(f.clock))
 	f.store = store.New(fork)
 	defer func() { _ = f.store.Close() }()
 	u := f.open()

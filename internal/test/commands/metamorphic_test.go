@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/test/testenv"
@@ -163,7 +164,7 @@ func (c *leapClock) Now() time.Time {
 	return time.Now().Add(c.ahead)
 }
 
-func (c *leapClock) AfterFunc(d time.Duration, f func()) engine.Timer {
+func (c *leapClock) AfterFunc(d time.Duration, f func()) clocks.Timer {
 	t := &leapTimer{c, c.Now().Add(d), f}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -139,7 +139,7 @@ func (all templates) get(f fixture) *store.Store {
 func newFixture(all templates, data *dataset, in *scenario, n int) *fixture {
 	f := &fixture{scenario: in, data: data, n: n}
 	var o store.Options
-	bridge.OptionsOf(&o).Engine = bridge.Engine(all.get(*f)).Fork(engine.AdaptClock(stoppedClock(start.Add(time.Minute))))
+	bridge.OptionsOf(&o).Engine = bridge.Engine(all.get(*f)).Fork(clocks.Adapt(stoppedClock(start.Add(time.Minute))))
 	f.store = store.New(o)
 	f.db = f.store
 

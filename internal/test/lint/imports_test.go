@@ -26,6 +26,7 @@ func layers() []row {
 	return []row{
 		{"internal/base/invariants", nil}, // any package may import it
 		{"internal/base/asynclog", nil},   // any package may import it
+		{"internal/base/clocks", nil},     // any package may import it
 		{"internal/base/neterr", nil},     // any package may import it
 		{"internal/base/fpmath", nil},     // any package may import it
 		{"internal/base/redisver", nil},   // any package may import it
@@ -243,7 +244,7 @@ func tableName(quoted string) (pkg string, ok bool) {
 
 func (r row) allows(pkg string) bool {
 	universal := []string{"internal/base/invariants", "internal/base/asynclog", "internal/base/neterr", "internal/base/fpmath", "internal/base/prefetch",
-		"internal/base/redisver", "internal/base/tracing"}
+		"internal/base/clocks", "internal/base/redisver", "internal/base/tracing"}
 	covers := func(name string) bool {
 		if name == "internal/persist/..." {
 			return rowOf(pkg).pkg == name

@@ -159,7 +159,7 @@ func brokenRules() []brokenRule {
 		{"time in an op", clockRule, one("internal/command/x.go", "package command\nimport \"time\"\nvar f = time.Now\n"), "time.Now"},
 		{"time by another name", clockRule, one("internal/engine/x.go", "package engine\nimport clock \"time\"\nfunc f() { clock.Sleep(1) }\n"), "time.Sleep"},
 		{"chance in a container", clockRule, one("internal/ds/x/x.go", "package x\nimport \"math/rand/v2\"\nfunc f() int { return rand.IntN(3) }\n"), "rand.IntN"},
-		{"the clock itself", clockRule, one("internal/engine/clock.go", "package engine\nimport \"time\"\nvar f = time.Now\n"), ""},
+		{"the clock itself", clockRule, one("internal/base/clocks/clocks.go", "package clocks\nimport \"time\"\nvar f = time.Now\n"), ""},
 		{"a seed that is drawn", seedRule, one("store/x_test.go", "package store\nvar first = rand.Uint64()\n"), "x_test.go:2: a seed"},
 		{"a seed from the clock", seedRule, one("store/x_test.go", "package store\nvar seed = time.Now().UnixNano()\n"), "testenv.Seed"},
 		{"a number from a seed", seedRule, one("store/x_test.go", "package store\nvar n = rand.New(rand.NewPCG(seed, 0)).Uint64()\n"), ""},

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/server"
@@ -40,7 +41,7 @@ type Backend struct {
 // NewBackend returns an empty Backend. The lock gate lets the caller pause the Backend: while it is held, no client
 // command and no call of [Backend.Direct] can start.
 func NewBackend(gate sync.Locker) *Backend {
-	c := &clock{now: engine.SystemClock{}.Now().Truncate(time.Millisecond)}
+	c := &clock{now: clocks.System{}.Now().Truncate(time.Millisecond)}
 	// With a single stripe a script never restarts, which would call a test's handlers twice.
 	e := engine.New(engine.Options{Stripes: 1, Databases: Databases, Clock: c, ExactExpiry: true})
 	return &Backend{eng: e, clock: c, gate: gate}

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/base/clocks"
 )
 
 // A clock tracks three separate times: the TTL clock, which is frozen by default; the wall clock, which a test may
@@ -36,7 +36,7 @@ func (c *clock) Wall() time.Time {
 
 func (c *clock) wall() time.Time {
 	if c.fixed.IsZero() {
-		return engine.SystemClock{}.Now()
+		return clocks.System{}.Now()
 	}
 	return c.fixed
 }
@@ -69,7 +69,7 @@ func (c *clock) change(f func(*clock)) {
 
 // AfterFunc calls f after d on the TTL clock, but only while that clock advances in real time. A Backend deletes the
 // expired keys itself when a test moves the clock.
-func (c *clock) AfterFunc(d time.Duration, f func()) engine.Timer {
+func (c *clock) AfterFunc(d time.Duration, f func()) clocks.Timer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.catchUp()
@@ -80,8 +80,8 @@ func (c *clock) AfterFunc(d time.Duration, f func()) engine.Timer {
 }
 
 // AfterWait calls f after d on the system clock. It implements the timeouts of blocked clients.
-func (*clock) AfterWait(d time.Duration, f func()) engine.Timer {
-	return engine.SystemClock{}.AfterFunc(d, f)
+func (*clock) AfterWait(d time.Duration, f func()) clocks.Timer {
+	return clocks.System{}.AfterFunc(d, f)
 }
 
 // A timer is a call that is scheduled on the TTL clock.
@@ -89,14 +89,14 @@ type timer struct {
 	clock  *clock
 	at     time.Time
 	call   func()
-	system engine.Timer // nil unless the TTL clock advances in real time
+	system clocks.Timer // nil unless the TTL clock advances in real time
 }
 
 // schedule starts, restarts or stops the system timer to match the clock. The caller must hold t.clock.mu.
 func (t *timer) schedule() {
 	t.stopSystem()
 	if c := t.clock; c.follows && c.fixed.IsZero() {
-		t.system = engine.SystemClock{}.AfterFunc(t.at.Sub(c.now), func() {
+		t.system = clocks.System{}.AfterFunc(t.at.Sub(c.now), func() {
 			if t.Stop() {
 				t.call()
 			}

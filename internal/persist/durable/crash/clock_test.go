@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/vfs/vfstest"
@@ -21,7 +22,7 @@ type jumpingClock struct{ by atomic.Int64 }
 func (c *jumpingClock) Now() time.Time { return time.Now().Add(time.Duration(c.by.Load())) }
 
 // AfterFunc calls f after d, regardless of jumps.
-func (c *jumpingClock) AfterFunc(d time.Duration, f func()) engine.Timer { return time.AfterFunc(d, f) }
+func (c *jumpingClock) AfterFunc(d time.Duration, f func()) clocks.Timer { return time.AfterFunc(d, f) }
 
 // jump sets the clock back or forward, by up to a year.
 func (c *jumpingClock) jump(rng *rand.Rand) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/snapdir"
@@ -26,7 +27,7 @@ type managedStore struct {
 }
 
 // open opens the store in d. A nil clock means the system clock.
-func open(ctx context.Context, d vfs.FS, o durable.Options, clock engine.Clock) (*managedStore, error) {
+func open(ctx context.Context, d vfs.FS, o durable.Options, clock clocks.Clock) (*managedStore, error) {
 	log := wal.Open(d, wal.Options{SegmentSize: segmentOf(o.Policy)})
 	o.Snapshots, o.Log = snapdir.New(d, snapdir.Options{}), log
 	e := engine.New(engine.Options{Seed: 1, Clock: clock})
@@ -57,7 +58,7 @@ func (s *managedStore) close() error {
 type simulation struct {
 	t        testing.TB
 	o        durable.Options
-	clock    engine.Clock
+	clock    clocks.Clock
 	someSync bool // some writes use WithSync, regardless of the policy
 	fastDisk bool // the disk is fast and never fails
 	lockAll  bool // transactions lock the whole store, so positions are known without a log

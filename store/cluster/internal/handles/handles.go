@@ -11,9 +11,9 @@ import (
 	"net"
 	"time"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
@@ -69,10 +69,10 @@ func newClient(c Config) *store.Store {
 	})
 	if c.Clock != nil {
 		type client interface {
-			WithClock(engine.Clock) *store.Store
+			WithClock(clocks.Clock) *store.Store
 		}
 		_ = s.Close() // it is unused
-		s = bridge.Target(s).Remote.(client).WithClock(engine.AdaptClock(c.Clock))
+		s = bridge.Target(s).Remote.(client).WithClock(clocks.Adapt(c.Clock))
 	}
 	bridge.Target(s).Remote.(sharding.Client).Embed(c.Node, election)
 	return s

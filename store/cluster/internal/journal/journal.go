@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
@@ -28,7 +29,7 @@ const (
 // A Journal is the [engine.Journal] and the [engine.Broker] of one fork. Take, Commit, Seal and Abort must be called
 // by one goroutine.
 type Journal struct {
-	clock  engine.Clock
+	clock  clocks.Clock
 	broker engine.Broker
 	wake   func()
 	wanted atomic.Bool // a caller waits for the next round
@@ -58,7 +59,7 @@ type heldMessage struct {
 
 // New returns a journal that passes the messages of committed rounds to broker. It calls wake, which must not block,
 // when Wanted becomes true.
-func New(clock engine.Clock, broker engine.Broker, wake func()) *Journal {
+func New(clock clocks.Clock, broker engine.Broker, wake func()) *Journal {
 	return &Journal{clock: clock, broker: broker, wake: wake, next: newRound(), position: engine.LeadPosition}
 }
 

@@ -7,10 +7,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
 )
 
-func newJournal() *Journal { return New(engine.SystemClock{}, nil, func() {}) }
+func newJournal() *Journal { return New(clocks.System{}, nil, func() {}) }
 
 func write(j *Journal, size int) engine.CommitPoint {
 	j.Lock()

@@ -18,6 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/history"
@@ -393,7 +394,7 @@ func (t *simTimer) Stop() (stopped bool) {
 	return stopped
 }
 
-func (p *process) AfterFunc(d time.Duration, f func()) engine.Timer {
+func (p *process) AfterFunc(d time.Duration, f func()) clocks.Timer {
 	t := new(simTimer)
 	p.schedule(max(d, 0), func() {
 		if t.Stop() {

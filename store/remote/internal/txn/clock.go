@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
@@ -25,7 +26,7 @@ type serverClock struct {
 }
 
 func (c *serverClock) Now() time.Time                               { return c.now }
-func (c *serverClock) AfterFunc(time.Duration, func()) engine.Timer { return c }
+func (c *serverClock) AfterFunc(time.Duration, func()) clocks.Timer { return c }
 func (c *serverClock) Stop() bool                                   { return true }
 
 // roundTripWithTime is like roundTrip, but also sets the local engine's clock.

@@ -1,4 +1,4 @@
-package engine
+package clocks
 
 import "time"
 
@@ -8,9 +8,9 @@ type publicClock[T Timer] interface {
 	AfterFunc(d time.Duration, f func()) T
 }
 
-// AdaptClock returns c, a store.Clock, as a Clock. It preserves the optional methods Wall and AfterWait. If c is nil,
-// so is the result, and an engine then reads the system clock directly.
-func AdaptClock[T Timer](c publicClock[T]) Clock {
+// Adapt returns c, a store.Clock, as a Clock. It preserves the optional methods Wall and AfterWait. If c is nil,
+// so is the result, which selects the system clock.
+func Adapt[T Timer](c publicClock[T]) Clock {
 	if c == nil {
 		return nil
 	}
@@ -20,7 +20,7 @@ func AdaptClock[T Timer](c publicClock[T]) Clock {
 	return &adaptedClock[T]{c}
 }
 
-// An adaptedClock is the Clock that AdaptClock returns.
+// An adaptedClock is the Clock that Adapt returns.
 type adaptedClock[T Timer] struct{ publicClock[T] }
 
 func (c *adaptedClock[T]) AfterFunc(d time.Duration, f func()) Timer {

@@ -1,4 +1,4 @@
-package engine
+package clocks
 
 import (
 	"testing"
@@ -25,17 +25,17 @@ type extendedClock struct{ userClock }
 func (extendedClock) Wall() time.Time                           { return time.Unix(2, 0) }
 func (extendedClock) AfterWait(time.Duration, func()) userTimer { return namedTimer("wait") }
 
-func TestAdaptClockPreservesOptionalMethods(t *testing.T) {
+func TestAdaptPreservesOptionalMethods(t *testing.T) {
 	type waiter interface {
 		AfterWait(time.Duration, func()) Timer
 	}
-	require.Nil(t, AdaptClock[userTimer](nil))
+	require.Nil(t, Adapt[userTimer](nil))
 
-	plain := AdaptClock(userClock{})
+	plain := Adapt(userClock{})
 	require.NotImplements(t, (*WallClock)(nil), plain)
 	require.Equal(t, namedTimer("func"), plain.(waiter).AfterWait(0, nil))
 
-	extended := AdaptClock(extendedClock{})
+	extended := Adapt(extendedClock{})
 	require.Equal(t, time.Unix(1, 0), extended.Now())
 	require.Equal(t, time.Unix(2, 0), extended.(WallClock).Wall())
 	require.Equal(t, namedTimer("func"), extended.AfterFunc(0, nil))
