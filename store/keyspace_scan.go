@@ -107,7 +107,7 @@ func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, err
 				return
 			}
 			a := a
-			a.Remote = &command.RemoteScan{Tracer: k.target().Tracer()}
+			a.Remote = &command.RemoteScan{Tracer: k.target().Handles.Tracer()}
 			if !scanOne(ctx, &command.Target{DB: k.target().DB, Remote: shard}, a, filter, yield) {
 				return
 			}

@@ -14,8 +14,19 @@ import (
 
 // enableReclaim makes the engine of k call reclaim when the store is full.
 func (k keyspace) enableReclaim() {
-	if command.ReclaimTable != nil {
-		k.target().Engine.SetReclaimer(k.reclaim)
+	if command.ReclaimTable == nil {
+		return
+	}
+	e := k.target().Engine
+	reclaimer := &k.target().Handles.Reclaimer
+	search := func(db int) (freed bool) {
+		e.Contained("reclaiming expired records", func() { freed = k.reclaim(db) })()
+		return freed
+	}
+
+	// Remote stores can share an engine, which is in use by the time that the second one is created.
+	if reclaimer.SetSearch(search) {
+		e.OnFull(func() { reclaimer.Start(0) })
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/repl/changefeed"
@@ -155,7 +156,8 @@ type Store struct {
 // newStore returns a Store for the engine e. k is nil for a store without persistence. b configures the replication
 // backlog.
 func newStore(e *engine.Engine, k *persistence, b replicate.Backlog) *Store {
-	s := &Store{keyspace: keyspaceOf(&command.Target{Engine: e}), eng: e, persistence: k}
+	target := &command.Target{Engine: e, Handles: new(handles.Registry)}
+	s := &Store{keyspace: keyspaceOf(target), eng: e, persistence: k}
 	history := replicate.NewHistory()
 	known := false
 	if k != nil && replicate.IsHistory(k.manager.History()) {

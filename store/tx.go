@@ -55,7 +55,7 @@ func (f TxFunc) entry() uintptr {
 // Redis: MULTI, EXEC, DISCARD
 func (s *Store) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 	p := runner.Options{Func: fn.entry()}
-	if t := s.target().Engine.Tracer(); t != nil {
+	if t := s.target().Handles.Tracer(); t != nil {
 		return s.traceTx(ctx, t, "Update", fn, func(ctx context.Context, fn TxFunc) error {
 			return s.transact(ctx, fn, keys, p)
 		})
@@ -68,7 +68,7 @@ func (s *Store) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 // replication.
 func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
 	p := runner.Options{ReadOnly: true, Func: fn.entry()}
-	if t := s.target().Engine.Tracer(); t != nil {
+	if t := s.target().Handles.Tracer(); t != nil {
 		return s.traceTx(ctx, t, "View", fn, func(ctx context.Context, fn TxFunc) error {
 			return s.transact(ctx, fn, keys, p)
 		})
@@ -105,6 +105,7 @@ func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runne
 			run = new(txRun)
 		}
 		run.tgt.Engine = s.eng
+		run.tgt.Handles = s.target().Handles
 		run.tgt.Tx = in
 		run.tgt.DB = s.target().DB
 		run.tx.keyspace = keyspaceOf(&run.tgt)

@@ -19,7 +19,7 @@ func (s *Store) traceTx(ctx context.Context, t tracing.Tracer, method string, fn
 	err = transact(ctx, func(ctx context.Context, tx *Tx) error {
 		runs++
 		if s.target().Remote != nil {
-			tx.target().Engine.SetTracer(t) // each run of a remote transaction has its own engine
+			tx.target().Handles.SetTracer(t) // each run of a remote transaction has its own registry
 		}
 		return fn(ctx, tx)
 	})

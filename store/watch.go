@@ -63,7 +63,7 @@ func (w *Watch) Changed() bool { return w.watch.Dirty() || (w.remote != nil && w
 // Redis: MULTI, EXEC after WATCH
 func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 	p := runner.Options{Watch: &w.watch, Func: fn.entry()}
-	if t := w.store.target().Engine.Tracer(); t != nil {
+	if t := w.store.target().Handles.Tracer(); t != nil {
 		return w.store.traceTx(ctx, t, "Watch.Update", fn, func(ctx context.Context, fn TxFunc) error {
 			return w.update(ctx, fn, keys, p)
 		})

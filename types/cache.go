@@ -6,8 +6,10 @@ import (
 	"iter"
 	"time"
 
+	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/cache"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -29,6 +31,23 @@ type Cache[K comparable, V any] struct {
 	peers    *cachePeers[K] // nil without CacheOptions.InvalidationTopic
 }
 
+// cacheHost returns the parts of s that its caches use.
+func cacheHost(s *store.Store) cache.Host {
+	e := bridge.Target(s).Engine
+	return cache.Host{
+		Closed:       e.ClosedFlag(),
+		Clock:        clocks.NewMillis(e.Clock()),
+		Context:      e.Context(),
+		Handles:      bridge.Handles(s),
+		Log:          e.Log(),
+		Recovered:    e.Recovered,
+		InTx:         e.InTx,
+		WithoutTx:    e.WithoutTx,
+		ErrClosed:    engine.ErrClosed,
+		ErrOversized: engine.ErrOversized,
+	}
+}
+
 // NewCache returns an empty cache. Unlike a handle, a Cache holds its own entries, so create it once and reuse it.
 // Invalid options cause [store.ErrOptions]. With an InvalidationTopic, NewCache returns once it has subscribed, or
 // with the reason why it could not; a remote store tries for remote.Options.RetryTimeout. See also
@@ -37,7 +56,7 @@ func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache
 	if fault := o.invalid(); fault != "" {
 		return nil, fmt.Errorf("%w: CacheOptions: %s", store.ErrOptions, fault)
 	}
-	c := &Cache[K, V]{cache: cache.New(bridge.Target(s).Engine, o.internal()), weighted: o.Weigh != nil, codec: o.Codec}
+	c := &Cache[K, V]{cache: cache.New(cacheHost(s), o.internal()), weighted: o.Weigh != nil, codec: o.Codec}
 	if o.InvalidationTopic != "" {
 		var err error
 		c.peers, err = joinPeers[K](s, o.InvalidationTopic, o.SubscribeInBackground, c.cache, cache.Weak(c.cache))

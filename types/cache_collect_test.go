@@ -60,7 +60,7 @@ func TestDroppedCacheIsCollected(t *testing.T) {
 			s := newStore(t)
 			v := dropCache(t, s, c.options, c.ttl)
 			collectUntil(t, "the value must be collected", func() bool { return v.Value() == nil })
-			require.Empty(t, bridge.Target(s).Engine.Caches())
+			require.Empty(t, bridge.Handles(s).Caches.All())
 			collectUntil(t, "the subscription must end", func() bool {
 				n, err := types.NewTopic[string](s, "users").Subscribers(t.Context())
 				return err == nil && n == 0
@@ -80,7 +80,7 @@ func TestDroppedCacheCallsOnRemove(t *testing.T) {
 		onRemove := func(_ int, _ *blob, reason types.CacheEventKind) { reasons.Add(int64(reason)) }
 		v := dropCache(t, s, blobOptions{OnRemove: onRemove}, ttl)
 		collectUntil(t, "the value and the cache must be collected", func() bool {
-			return v.Value() == nil && len(bridge.Target(s).Engine.Caches()) == 0
+			return v.Value() == nil && len(bridge.Handles(s).Caches.All()) == 0
 		})
 		require.EqualValues(t, want, reasons.Load())
 	}

@@ -118,7 +118,7 @@ func TestCacheLoadsAgainAfterPanicOutsideLoader(t *testing.T) {
 			loggedBy(t, func(t *testing.T, s *store.Store) {
 				tracer := &panickingTracer{atStart: atStart}
 				tracer.armed.Store(true)
-				bridge.Target(s).Engine.SetTracer(tracer)
+				bridge.Handles(s).SetTracer(tracer)
 				load := func(context.Context, int) (int, bool, error) { return 7, true, nil }
 				c := cacheOn(t, s, intOptions{Load: load, Stale: time.Hour, MaxRefreshes: 1})
 				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)

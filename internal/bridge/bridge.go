@@ -7,6 +7,7 @@ package bridge
 import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/sharding"
@@ -56,6 +57,9 @@ func NewStoreRef(e *engine.Engine, manager *durable.Manager, replication *repl.N
 }
 
 func (r *StoreRef) parts() *StoreRef { return r } //nolint:unused // it makes store.Store implement Store
+
+// Handles returns the state that the store's handles share.
+func Handles(s Store) *handles.Registry { return Target(s).Handles }
 
 // Engine returns the store's engine.
 func Engine(s Store) *engine.Engine { return s.parts().engine }

@@ -3,6 +3,7 @@ package bridge
 import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/persist/vfs"
 )
 
@@ -40,9 +41,13 @@ type storeOptions[O any] interface {
 // OptionsOf returns the internal options in o, a *store.Options, for reading or changing.
 func OptionsOf(o interface{ options() *Options }) *Options { return o.options() }
 
-// WithRemote returns o, a store.Options, with [Options.Remote] set. The store has database db selected.
-func WithRemote[O any, P storeOptions[O]](o O, remote command.Remote, nearCache *engine.Engine, db int) O {
-	OptionsOf(P(&o)).Remote = &command.Target{Engine: nearCache, DB: db, Remote: remote}
+// WithRemote returns o, a store.Options, with [Options.Remote] set to t. If t.Handles is nil, the store gets a new
+// registry. Stores that share t.Engine must share t.Handles too.
+func WithRemote[O any, P storeOptions[O]](o O, t command.Target) O {
+	if t.Handles == nil {
+		t.Handles = new(handles.Registry)
+	}
+	OptionsOf(P(&o)).Remote = &t
 	return o
 }
 

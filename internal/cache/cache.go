@@ -1,6 +1,6 @@
 // Package cache implements types.Cache, a concurrent cache of live Go values. The documentation of that type states
-// the guarantees. A cache stores nothing in the keyspace, but uses the clock of an engine and closes when the
-// engine closes.
+// the guarantees. A cache stores nothing in the keyspace, but uses the clock of its [Host] and closes when the
+// host closes.
 //
 // Keys are divided among shards. Each shard is a Swiss-style open-addressing hash table with a lock for writers.
 // Reads take no lock and record the access in the entry. The eviction policy is a variant of W-TinyLFU with an
@@ -11,8 +11,8 @@
 // Options.LRU replaces the policy's decisions with those of one lruList. Its lock comes last in the lock order, and a
 // hit takes it.
 //
-// The package does not wrap a library such as otter, because expiration must follow the engine's clock and timers,
-// which tests replace, and loads and events must end with the engine. It also shares package tinylfu with the
+// The package does not wrap a library such as otter, because expiration must follow the host's clock and timers,
+// which tests replace, and loads and events must end with the host. It also shares package tinylfu with the
 // keyspace's eviction, and its adaptive window gives a better hit ratio on workloads that favor recent keys. See
 // internal/bench/README.md for the comparison.
 package cache
@@ -26,8 +26,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/residedb/reside/internal/engine"
 )
 
 // Options configures a Cache. The fields are documented on types.CacheOptions.
@@ -52,7 +50,7 @@ type Options[K comparable, V any] struct {
 
 // Cache is a concurrent cache with size limits, TTLs and read-through loading.
 type Cache[K comparable, V any] struct {
-	eng        *engine.Engine
+	host       Host
 	seed       maphash.Seed
 	shards     []shard[K, V] // the length is a power of two
 	policies   []policy      // the length is a power of two, and at most that of shards
@@ -101,7 +99,7 @@ const (
 )
 
 // New returns an empty cache. It starts no goroutines.
-func New[K comparable, V any](eng *engine.Engine, opts Options[K, V]) *Cache[K, V] {
+func New[K comparable, V any](host Host, opts Options[K, V]) *Cache[K, V] {
 	shards := maxShards
 	policies := 1
 	if opts.MaxEntries > 0 {
@@ -114,7 +112,7 @@ func New[K comparable, V any](eng *engine.Engine, opts Options[K, V]) *Cache[K, 
 		policies = parts(opts.MaxEntries, minPolicySize)
 	}
 
-	c := &Cache[K, V]{eng: eng, seed: maphash.MakeSeed(), lookups: newLookups(), opts: opts}
+	c := &Cache[K, V]{host: host, seed: maphash.MakeSeed(), lookups: newLookups(), opts: opts}
 	c.shards = make([]shard[K, V], shards)
 	c.policies = make([]policy, policies)
 	for i := range c.policies {
@@ -135,8 +133,8 @@ func New[K comparable, V any](eng *engine.Engine, opts Options[K, V]) *Cache[K, 
 	c.sweeper.due.Store(never)
 	c.sweeper.sweepTimer = new(sweepTimer)
 	c.lifetime = &lifetime{weak: Weak(c), timer: c.sweeper.sweepTimer, onRemove: opts.OnRemove != nil}
-	c.life, c.lifetime.cancel = context.WithCancel(eng.Context())
-	c.lifetime.start(c.life, eng, c)
+	c.life, c.lifetime.cancel = context.WithCancel(host.Context)
+	c.lifetime.start(c.life, &host, c)
 	return c
 }
 
@@ -146,28 +144,28 @@ func parts(entries, minSize int) int { return 1 << bits.Len(uint(min(entries/min
 // Context returns a context that is canceled when the cache is closed.
 func (c *Cache[K, V]) Context() context.Context { return c.life }
 
-// Err returns an error that matches engine.ErrClosed if the cache or its engine is closed, and nil otherwise.
+// Err returns an error that matches Host.ErrClosed if the cache or its host is closed, and nil otherwise.
 func (c *Cache[K, V]) Err() error {
-	if c.closed.Load() || c.eng.Closed() {
+	if c.closed.Load() || c.host.Closed.Load() {
 		return c.closedError()
 	}
 	return nil
 }
 
-// closedError returns the error of a closed cache, which says whether the engine is closed too.
+// closedError returns the error of a closed cache, which says whether the host is closed too.
 func (c *Cache[K, V]) closedError() error {
-	if c.eng.Closed() {
-		return engine.ErrClosed
+	if c.host.Closed.Load() {
+		return c.host.ErrClosed
 	}
-	return cacheClosedError{}
+	return cacheClosedError{c.host.ErrClosed}
 }
 
-type cacheClosedError struct{}
+type cacheClosedError struct{ cause error }
 
-func (cacheClosedError) Error() string { return "reside: the cache is closed" }
-func (cacheClosedError) Unwrap() error { return engine.ErrClosed }
+func (cacheClosedError) Error() string   { return "reside: the cache is closed" }
+func (e cacheClosedError) Unwrap() error { return e.cause }
 
-// Check returns c.Err() if the cache or its engine is closed, and ctx.Err() otherwise.
+// Check returns c.Err() if the cache or its host is closed, and ctx.Err() otherwise.
 func (c *Cache[K, V]) Check(ctx context.Context) error {
 	if err := c.Err(); err != nil {
 		return err
@@ -198,7 +196,7 @@ const (
 // Get returns the entry for key, or nil if there is none. If there is a loader, a miss waits for the key to be
 // loaded, and a stale hit starts a refresh in the background. If load is nil, the loaders of the options are used.
 func (c *Cache[K, V]) Get(ctx context.Context, key K, load Loader[K, V]) (*Entry[K, V], Origin, error) {
-	if c.closed.Load() || c.eng.Closed() || ctx.Err() != nil {
+	if c.closed.Load() || c.host.Closed.Load() || ctx.Err() != nil {
 		return nil, Miss, c.Check(ctx)
 	}
 

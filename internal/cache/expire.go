@@ -16,7 +16,7 @@ func (c *Cache[K, V]) expiryFor(ttl time.Duration) int64 {
 	if ttl == 0 {
 		return never
 	}
-	return c.eng.Now() + shorten(millis(ttl), c.opts.Jitter)
+	return c.host.Clock.Now() + shorten(millis(ttl), c.opts.Jitter)
 }
 
 // shorten returns the duration ms, reduced by a random fraction of up to jitter. A positive duration stays positive.
@@ -61,11 +61,11 @@ func (c *Cache[K, V]) limitExpiry(e *Entry[K, V], freshUntil, limit int64) {
 // freshness returns Fresh within e's TTL, Stale during the stale period that follows, and Miss once e has expired.
 func (c *Cache[K, V]) freshness(e *Entry[K, V]) Origin {
 	switch {
-	case c.opts.IdleTTL > 0 && c.eng.Reached(e.idleUntil.Load()):
+	case c.opts.IdleTTL > 0 && c.host.Clock.Reached(e.idleUntil.Load()):
 		return Miss
-	case e.freshUntil == never || !c.eng.Reached(e.freshUntil):
+	case e.freshUntil == never || !c.host.Clock.Reached(e.freshUntil):
 		return Fresh
-	case c.opts.Stale == 0 || c.eng.Reached(c.expiresAt(e)):
+	case c.opts.Stale == 0 || c.host.Clock.Reached(c.expiresAt(e)):
 		return Miss
 	}
 	return Stale
@@ -75,7 +75,7 @@ func (c *Cache[K, V]) freshness(e *Entry[K, V]) Origin {
 func (c *Cache[K, V]) use(e *Entry[K, V]) Origin {
 	from := c.freshness(e)
 	if c.opts.IdleTTL > 0 && from != Miss {
-		if until := c.eng.Now() + millis(c.opts.IdleTTL); until > e.idleUntil.Load() {
+		if until := c.host.Clock.Now() + millis(c.opts.IdleTTL); until > e.idleUntil.Load() {
 			e.idleUntil.Store(until)
 		}
 	}
@@ -88,7 +88,7 @@ func (c *Cache[K, V]) TTL(e *Entry[K, V]) (d time.Duration, ok bool) {
 	if at == never {
 		return 0, false
 	}
-	return time.Duration(min(max(at-c.eng.Now(), 0), never/int64(time.Millisecond))) * time.Millisecond, true
+	return time.Duration(min(max(at-c.host.Clock.Now(), 0), never/int64(time.Millisecond))) * time.Millisecond, true
 }
 
 // Expire gives the value of key a new TTL, which is Options.TTL if ttl is 0, and reports whether c has such a value.
@@ -156,14 +156,14 @@ func (c *Cache[K, V]) sweepAt(at int64) {
 	}
 	s.stopLocked()
 	s.soonest.Store(at)
-	start := max(at, min(s.last, c.eng.Now())+sweepGap)
-	s.timer = c.eng.At(start, c.lifetime.sweepFunc(c))
+	start := max(at, min(s.last, c.host.Clock.Now())+sweepGap)
+	s.timer = c.host.Clock.At(start, c.lifetime.sweepFunc(c))
 }
 
 // onTimer sweeps all shards if a sweep is due, and schedules the next sweep.
 func (c *Cache[K, V]) onTimer() {
 	s := &c.sweeper
-	now := c.eng.Now()
+	now := c.host.Clock.Now()
 	s.Lock()
 	s.stopLocked()
 	next := s.soonest.Swap(never)
@@ -187,11 +187,11 @@ func (c *Cache[K, V]) onTimer() {
 // their place. The caller must not hold a lock.
 func (c *Cache[K, V]) removeExpired(w *write[K, V]) {
 	due := &c.sweeper.due
-	if at := due.Load(); at == never || !c.overLimit(w) || !c.eng.Reached(at) {
+	if at := due.Load(); at == never || !c.overLimit(w) || !c.host.Clock.Reached(at) {
 		return
 	}
 
-	now := c.eng.Now()
+	now := c.host.Clock.Now()
 	first := rand.IntN(len(c.shards)) // concurrent writers start at different shards
 	for i := range c.shards {
 		if shard := &c.shards[(first+i)%len(c.shards)]; shard.table.Load().soonest.Load() <= now {

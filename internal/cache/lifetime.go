@@ -8,22 +8,22 @@ import (
 	"weak"
 
 	"github.com/residedb/reside/internal/base/clocks"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 )
 
 // This file lets the garbage collector reclaim a cache that the program has dropped without closing it.
 //
 // A loader often refers to its own cache, so a cleanup on an outer handle would never run. Instead, everything that
-// outlives the program's references points to the cache weakly: the engine's list of caches, the engine's context, the
+// outlives the program's references points to the cache weakly: the host's list of caches, the host's context, the
 // expiration timer and the subscription to invalidations.
 //
 // Options.OnRemove must still be called for each value, and with the reason that it would have had. A cache with that
 // option is therefore retained by its expiration timer, and closed by a finalizer. If the cache's options or values
-// refer to the cache, the finalizer never runs, and the cache lives until it or its engine is closed.
+// refer to the cache, the finalizer never runs, and the cache lives until it or its host is closed.
 
 // Untyped has the methods of a Cache that do not depend on its type parameters. Code that uses it is compiled once.
 type Untyped interface {
-	engine.Cache
+	handles.Cache
 	Clear()
 	Close()
 	Context() context.Context
@@ -44,20 +44,20 @@ func Weak[K comparable, V any](c *Cache[K, V]) func() Untyped {
 	}
 }
 
-// A lifetime ties a cache to its engine. Only the cache refers to it, so both are collected together.
+// A lifetime ties a cache to its host. Only the cache refers to it, so both are collected together.
 type lifetime struct {
 	weak       func() Untyped // the result of Weak
 	cancel     context.CancelFunc
-	unregister func() // removes the cache from the engine's list
+	unregister func() // removes the cache from the host's list
 	timer      *sweepTimer
 	onRemove   bool // the cache has Options.OnRemove
 }
 
-// start registers the new cache with eng, and arranges for it to end when eng is closed or the cache is collected. The
-// parameter life is the context that l.cancel cancels.
-func (l *lifetime) start(life context.Context, eng *engine.Engine, c Untyped) {
+// start registers the new cache with host, and arranges for it to end when host is closed or the cache is collected.
+// The parameter life is the context that l.cancel cancels.
+func (l *lifetime) start(life context.Context, host *Host, c Untyped) {
 	// Cleanups and finalizers run outside any testing/synctest bubble, where using the bubble's channels and timers is
-	// a fatal error. In a bubble, the remains of a collected cache stay until the engine is closed.
+	// a fatal error. In a bubble, the remains of a collected cache stay until the host is closed.
 	ref := l.weak
 	inBubble := clocks.InSynctest()
 	switch {
@@ -69,18 +69,20 @@ func (l *lifetime) start(life context.Context, eng *engine.Engine, c Untyped) {
 		runtime.AddCleanup(l, func(cancel context.CancelFunc) { cancel() }, l.cancel)
 	}
 
-	// The engine retains the functions below, so they must not refer to l.
-	unregister := eng.AddCache(func() engine.Cache { return ref() })
+	// The host retains the functions below, so they must not refer to l.
+	unregister := host.Handles.Caches.Add(func() handles.Cache { return ref() })
 	l.unregister = unregister
 	timer := l.timer
-	context.AfterFunc(life, eng.Contained(closeTask, func() {
+	end := func() {
 		if c := ref(); c != nil {
 			c.Contain(closeTask, c.Close)
 			return
 		}
 		unregister()
 		timer.stop()
-	}))
+	}
+	recovered := host.Recovered
+	context.AfterFunc(life, func() { contain(recovered, closeTask, end) })
 }
 
 const closeTask = "closing a cache"

@@ -62,7 +62,7 @@ const uncached = -never
 func (c *Cache[K, V]) HasLoader() bool { return c.opts.Load != nil || c.opts.LoadMany != nil }
 
 func (c *Cache[K, V]) newLoad(ctx context.Context, loader Loader[K, V]) *load[K, V] {
-	l := &load[K, V]{loader: loader, inTx: c.eng.InTx(ctx), done: make(chan struct{})}
+	l := &load[K, V]{loader: loader, inTx: c.host.InTx(ctx), done: make(chan struct{})}
 	l.keys = l.oneKey[:0]
 	return l
 }
@@ -108,7 +108,7 @@ func (c *Cache[K, V]) loadKey(ctx context.Context, key K, loader Loader[K, V], f
 // adds key to l, which the caller must then run. If a fresh entry was stored since the caller's miss, claim returns
 // that entry instead. With force, claim accepts neither such an entry nor a running load.
 //
-// A caller in a transaction shares no load with others. A loader that uses the store fails with engine.ErrInTx for
+// A caller in a transaction shares no load with others. A loader that uses the store fails with store.ErrInTx for
 // that caller, which must not affect the others, and another caller's loader may be waiting for the transaction.
 func (c *Cache[K, V]) claim(ctx context.Context, l *load[K, V], key K, force bool) (loadRef[K, V], *Entry[K, V]) {
 	hash := maphash.Comparable(c.seed, key)
@@ -235,11 +235,11 @@ func (c *Cache[K, V]) loadTimeout() time.Duration { return cmp.Or(c.opts.LoadTim
 // waiting for it.
 func (c *Cache[K, V]) begin(ctx context.Context, l *load[K, V]) {
 	defer c.abortUnlessBegun(l) // the tracer and the clock are user code
-	if t := c.eng.Tracer(); t != nil {
+	if t := c.host.Handles.Tracer(); t != nil {
 		ctx, l.span = t.StartLoad(ctx, tracing.Load{Cache: c.opts.Name, Keys: len(l.keys), Refresh: l.refresh})
 	}
 	l.ctx, l.cancel = context.WithTimeout(l.context(context.WithoutCancel(ctx)), c.loadTimeout())
-	l.began = c.eng.Clock().Now()
+	l.began = c.host.Clock.Clock().Now()
 	l.entries = slices.Grow(l.oneEntry[:0], len(l.keys))[:len(l.keys)]
 	l.call = ctxcall.Go(func() error {
 		defer c.logPanic()
@@ -298,7 +298,7 @@ func (c *Cache[K, V]) complete(load *load[K, V]) write[K, V] {
 	if load.span != nil {
 		load.span.End(load.err)
 	}
-	c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(load.began), 0)))
+	c.loadTime.Add(int64(max(c.host.Clock.Clock().Now().Sub(load.began), 0)))
 	c.countLoad(load.err)
 	if load.err != nil {
 		c.logFailure(load)
@@ -325,7 +325,7 @@ func (c *Cache[K, V]) complete(load *load[K, V]) write[K, V] {
 func (c *Cache[K, V]) logPanic() {
 	if v := recover(); v != nil {
 		thrown := ctxcall.Recovered(v)
-		c.eng.Log().EmitPanic(c.taskName("cache loader"), thrown)
+		c.host.Log.EmitPanic(c.taskName("cache loader"), thrown)
 		panic(thrown)
 	}
 }

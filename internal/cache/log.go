@@ -19,7 +19,7 @@ func (c *Cache[K, V]) Name() string {
 
 // Log logs a failure that no caller may learn of. Each message of each cache has its own rate limit.
 func (c *Cache[K, V]) Log(level slog.Level, message string, args ...any) {
-	if log := c.eng.Log(); log.Enabled(level) {
+	if log := c.host.Log; log.Enabled(level) {
 		name := c.Name()
 		args = append([]any{"cache", name}, args...)
 		log.Emit("cache "+name+": "+message, level, "cache: "+message, args...)
@@ -27,11 +27,11 @@ func (c *Cache[K, V]) Log(level slog.Level, message string, args ...any) {
 }
 
 // Contain calls f, and reports whether it returned. It logs a panic with the name of the cache; see
-// engine.Engine.Contain.
+// Host.Recovered.
 func (c *Cache[K, V]) Contain(task string, f func()) (returned bool) {
 	defer func() {
 		if v := recover(); v != nil {
-			_ = c.eng.Recovered(c.taskName(task), v)
+			_ = c.host.Recovered(c.taskName(task), v)
 		}
 	}()
 	f()

@@ -46,7 +46,7 @@ func (c *Cache[K, V]) queueRefresh(ctx context.Context, stale []*Entry[K, V], lo
 		return
 	}
 
-	job := refresh[K, V]{ctx: c.eng.WithoutTx(ctx), loader: loader, entries: slices.Clip(due)}
+	job := refresh[K, V]{ctx: c.host.WithoutTx(ctx), loader: loader, entries: slices.Clip(due)}
 	if queued := c.enqueue(job); !queued {
 		c.dequeued(due, nil)
 		c.Log(slog.LevelWarn, "background refresh skipped: too many are waiting; raise MaxRefreshes")
@@ -58,7 +58,7 @@ func (c *Cache[K, V]) needsRefresh(shard *shard[K, V], e *Entry[K, V]) bool {
 	if _, loading := shard.loads[e.Key]; loading {
 		return false
 	}
-	if e.failures > 0 && c.eng.Now() < shard.retryAt[e] {
+	if e.failures > 0 && c.host.Clock.Now() < shard.retryAt[e] {
 		return false
 	}
 	current, _ := shard.table.Load().find(e.hash, &e.Key)
@@ -143,5 +143,5 @@ func (c *Cache[K, V]) backOff(shard *shard[K, V], hash uint64, key K) {
 	}
 	e.failures = min(e.failures+1, maxBackoffDoublings+1)
 	delay := millis(cmp.Or(c.opts.RefreshBackoff, time.Second)) << (e.failures - 1)
-	shard.retryAt[e] = c.eng.Now() + shorten(delay, c.opts.Jitter)
+	shard.retryAt[e] = c.host.Clock.Now() + shorten(delay, c.opts.Jitter)
 }

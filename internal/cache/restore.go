@@ -108,7 +108,7 @@ func (s *restore[K, V]) readHeader(in *blockReader, maxStale time.Duration) erro
 		return FormatError(fmt.Sprintf("a key or value type has changed: saved as %.200q, now %q", saved, now))
 	}
 
-	s.savedAt = min(savedAt, s.cache.eng.Now()) // a clock that is behind must not extend TTLs
+	s.savedAt = min(savedAt, s.cache.host.Clock.Now()) // a clock that is behind must not extend TTLs
 	s.ahead = savedAt - s.savedAt
 	if maxStale > 0 {
 		s.limit = s.savedAt + maxStale.Milliseconds()
@@ -136,7 +136,7 @@ func (s *restore[K, V]) add(rec *record) error {
 	if staleUntil > s.limit {
 		// All entries share the limit, so it needs jitter of its own. Only the remaining time is shortened, because
 		// otherwise many entries would have expired at once after a long downtime.
-		now := cache.eng.Now()
+		now := cache.host.Clock.Now()
 		staleUntil = now + shorten(s.limit-now, cache.opts.Jitter)
 	}
 	entry := new(Entry[K, V])

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/residedb/reside/internal/engine"
 )
 
 // FuzzRestore restores its input as a whole file, and as a block of entries with valid checksums.
@@ -23,10 +21,8 @@ func FuzzRestore(f *testing.F) {
 	f.Add((&record{-1, never - 1, -never, 0, []byte{0}, nil}).append(nil))
 	enc := Encoding[string, string]{Decode: func(b []byte) (string, error) { return string(b), nil }}
 	f.Fuzz(func(t *testing.T, input []byte) {
-		e := engine.New(engine.Options{Stripes: 1})
-		defer e.Close()
 		for _, file := range [][]byte{input, framed(input)} {
-			c := New(e, Options[string, string]{MaxEntries: 3, Stale: time.Hour})
+			c := New(newHost(t), Options[string, string]{MaxEntries: 3, Stale: time.Hour})
 			n, err := c.Restore(t.Context(), bytes.NewReader(file), enc, 0)
 			require.LessOrEqual(t, n, 3)
 			if err != nil {
@@ -66,13 +62,11 @@ func framed(block []byte) []byte {
 
 func TestRestoreRacesWithDeletesAndSaves(t *testing.T) {
 	const n = 2000
-	e := engine.New(engine.Options{Stripes: 1})
-	defer e.Close()
 	enc := Encoding[int, string]{
 		Append: func(b []byte, v string) ([]byte, error) { return append(b, v...), nil },
 		Decode: func(b []byte) (string, error) { return string(b), nil },
 	}
-	old, c := New(e, Options[int, string]{TTL: time.Hour}), New(e, Options[int, string]{MaxEntries: n})
+	old, c := New(newHost(t), Options[int, string]{TTL: time.Hour}), New(newHost(t), Options[int, string]{MaxEntries: n})
 	for i := range n {
 		require.NoError(t, old.Set(i, "old", 0))
 	}

@@ -25,7 +25,7 @@ type ranked[K comparable, V any] struct {
 
 // Save writes the unexpired values to w, and returns their number. It skips keys that do not survive their encoding.
 func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer, enc Encoding[K, V]) (saved int, err error) {
-	header := binary.AppendUvarint(nil, uint64(c.eng.Now())) // no entry was read earlier
+	header := binary.AppendUvarint(nil, uint64(c.host.Clock.Now())) // no entry was read earlier
 	header = appendField(header, []byte(describeTypes(reflect.TypeFor[K](), reflect.TypeFor[V]())))
 	entries := c.rank()
 	out := newBlockWriter(w)

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 )
 
 // Stats holds the counters of a cache. The fields are documented on types.CacheStats.
@@ -25,8 +25,8 @@ type totals struct {
 	entries                     atomic.Int64
 	extra                       atomic.Int64 // total weight minus the number of entries
 	loads, loadErrors, loadTime atomic.Int64
-	recentErrors                atomic.Uint32 // a set bit for each failure among the last engine.RecentLoads loads
-	lastFailure                 atomic.Pointer[engine.LoadFailure]
+	recentErrors                atomic.Uint32 // a set bit for each failure among the last handles.RecentLoads loads
+	lastFailure                 atomic.Pointer[handles.LoadFailure]
 }
 
 // countLoad counts a load that has ended.
@@ -36,11 +36,11 @@ func (t *totals) countLoad(err error) {
 	if err != nil {
 		bit = 1
 		t.loadErrors.Add(1)
-		t.lastFailure.Store(&engine.LoadFailure{Err: err, Time: time.Now()})
+		t.lastFailure.Store(&handles.LoadFailure{Err: err, Time: time.Now()})
 	}
 	for {
 		old := t.recentErrors.Load()
-		next := (old<<1 | bit) & (1<<engine.RecentLoads - 1)
+		next := (old<<1 | bit) & (1<<handles.RecentLoads - 1)
 		if next == old || t.recentErrors.CompareAndSwap(old, next) {
 			return
 		}
@@ -83,8 +83,8 @@ func (c *Cache[K, V]) Stats() Stats {
 	return s
 }
 
-// Summary implements engine.Cache.
-func (c *Cache[K, V]) Summary() engine.CacheSummary {
+// Summary implements handles.Cache.
+func (c *Cache[K, V]) Summary() handles.CacheSummary {
 	s := summarize(c.Stats(), reflect.TypeFor[K](), reflect.TypeFor[V](), c.maxEntries.Load(), c.maxWeight.Load())
 	s.Name = c.opts.Name
 	s.RecentLoadErrors = bits.OnesCount32(c.recentErrors.Load())
@@ -92,14 +92,14 @@ func (c *Cache[K, V]) Summary() engine.CacheSummary {
 	return s
 }
 
-func summarize(s Stats, key, value reflect.Type, maxEntries, maxWeight int64) engine.CacheSummary {
+func summarize(s Stats, key, value reflect.Type, maxEntries, maxWeight int64) handles.CacheSummary {
 	limit := func(n int64) int64 {
 		if n == never {
 			return 0
 		}
 		return n
 	}
-	return engine.CacheSummary{
+	return handles.CacheSummary{
 		KeyType: key.String(), ValueType: value.String(),
 		Entries: s.Entries, MaxEntries: limit(maxEntries), Weight: s.Weight, MaxWeight: limit(maxWeight),
 		Hits: s.Hits, Misses: s.Misses, Loads: s.Loads, LoadErrors: s.LoadErrors, LoadTime: s.LoadTime,

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/residedb/reside/internal/engine"
 )
 
 // TestHashCollisions inserts enough keys with one hash to saturate a group's overflow count and wrap around the
@@ -28,9 +26,7 @@ func TestHashCollisions(t *testing.T) {
 }
 
 func TestTablesShrink(t *testing.T) {
-	e := engine.New(engine.Options{})
-	defer e.Close()
-	c := New(e, Options[int, int]{})
+	c := New(newHost(t), Options[int, int]{})
 	for k := range 10_000 {
 		require.NoError(t, c.Set(k, k, time.Hour))
 	}
@@ -44,9 +40,7 @@ func TestTablesShrink(t *testing.T) {
 
 // TestReadsNeedNoLock calls Get while holding the policy and shard locks. It deadlocks if Get takes either.
 func TestReadsNeedNoLock(t *testing.T) {
-	e := engine.New(engine.Options{})
-	defer e.Close()
-	c := New(e, Options[int, int]{MaxEntries: 1})
+	c := New(newHost(t), Options[int, int]{MaxEntries: 1})
 	require.NoError(t, c.Set(2, 7, time.Hour))
 	require.NoError(t, c.Set(1, 7, time.Hour))
 	c.policies[0].Lock()

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/ds/tinylfu"
-	"github.com/residedb/reside/internal/engine"
 )
 
 // errNaN is returned for a key that contains a NaN, because no lookup could ever find it.
@@ -91,10 +90,10 @@ func (c *Cache[K, V]) put(write *write[K, V], shard *shard[K, V], entry *Entry[K
 	}
 	if limit := c.maxWeight.Load(); entry.weight > limit {
 		c.drop(write, shard, entry.hash, &entry.Key, Deleted)
-		return &weightError{entry.weight, limit}
+		return &weightError{entry.weight, limit, c.host.ErrOversized}
 	}
 	if c.opts.IdleTTL > 0 && entry.idleUntil.Load() == 0 { // a restored entry has its own time
-		entry.idleUntil.Store(c.eng.Now() + millis(c.opts.IdleTTL))
+		entry.idleUntil.Store(c.host.Clock.Now() + millis(c.opts.IdleTTL))
 	}
 
 	t := shard.table.Load()
@@ -283,11 +282,14 @@ func (c *Cache[K, V]) rehash(shard *shard[K, V]) {
 	shard.table.Store(t)
 }
 
-// A weightError reports an entry that is heavier than the whole cache may be. It matches engine.ErrNoMemory.
-type weightError struct{ weight, limit int64 }
+// A weightError reports an entry that is heavier than the whole cache may be.
+type weightError struct {
+	weight, limit int64
+	cause         error // Host.ErrOversized
+}
 
 func (e *weightError) Error() string {
 	return fmt.Sprintf("reside: cache entry weight %d exceeds MaxWeight %d", e.weight, e.limit)
 }
 
-func (e *weightError) Unwrap() error { return engine.ErrOversized }
+func (e *weightError) Unwrap() error { return e.cause }

@@ -26,9 +26,9 @@ func NewCopies(client *Target, n sharding.Node) *Copies {
 	c := &Copies{Remote: client.Remote, client: client.Engine}
 	for leader := range client.Remote.Shards(context.Background()) { //nolint:errcheck // a node knows its shards
 		e := n.Copy(len(c.handles))
-		c.handles = append(c.handles, Target{Engine: e, Remote: c})
+		c.handles = append(c.handles, Target{Engine: e, Handles: client.Handles, Remote: c})
 		one := &Copies{Remote: leader, client: c.client, handles: []Target{{Engine: e}}}
-		c.shards = append(c.shards, &Target{Engine: c.client, Remote: one})
+		c.shards = append(c.shards, &Target{Engine: c.client, Handles: client.Handles, Remote: one})
 	}
 	if len(c.shards) == 1 {
 		c.shards = nil

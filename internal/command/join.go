@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 )
 
 // This file decides where a call runs if it involves two targets. A call must never run on other data than its handles
@@ -82,5 +83,5 @@ func (t *Target) SameData(other *Target) bool {
 func failingTarget(err error) *Target {
 	e := engine.New(engine.Options{Stripes: 1, Databases: 1})
 	e.Disable(err)
-	return &Target{Engine: e}
+	return &Target{Engine: e, Handles: new(handles.Registry)}
 }

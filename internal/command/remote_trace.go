@@ -11,12 +11,6 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// Tracer returns the tracer of t's store, or nil.
-func (t *Target) Tracer() tracing.Tracer {
-	client, _ := t.Client()
-	return client.Tracer()
-}
-
 // doTraced is like do for a store that has a tracer.
 func (c *remoteCall) doTraced() (reply.Value, error) {
 	c.Span = tracing.StartCall(c.ctx, c.tracer, c.Info.Name, c.DB)

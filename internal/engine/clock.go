@@ -60,9 +60,6 @@ func (e *Engine) liveAt(deadline, now int64) bool {
 // the time.
 func (e *Engine) At(at int64, f func()) clocks.Timer { return e.millis.At(at, f) }
 
-// Reached reports whether the engine's clock has reached the given time, in Unix milliseconds.
-func (e *Engine) Reached(at int64) bool { return e.millis.Reached(at) }
-
 const coarseClockMs = 100
 
 // PauseExpiry suspends expiration and eviction until resume is called, which must happen exactly once. Meanwhile

@@ -341,3 +341,14 @@ func (c *Config) evictionScore(s *stripe, e *Entry, now int64) int64 {
 	}
 	return 0
 }
+
+// OnFull sets the function that NotifyFull calls. It lets the engine's owner delete data that the engine cannot tell is
+// obsolete. f may be called under any lock, and must not block. OnFull must precede the first write.
+func (e *Engine) OnFull(f func()) { e.onFull = f }
+
+// NotifyFull reports that a write has found the engine out of memory or disk space.
+func (e *Engine) NotifyFull() {
+	if e.onFull != nil {
+		e.onFull()
+	}
+}

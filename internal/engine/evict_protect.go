@@ -2,7 +2,6 @@ package engine
 
 import (
 	"slices"
-	"sync/atomic"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/base/glob"
@@ -24,9 +23,6 @@ import (
 func (c *Config) Evicts(hasTTL bool) bool {
 	return c.MaxMemory != 0 && c.Policy != NoEviction && (hasTTL || !c.Policy.volatile())
 }
-
-// EvictionChecks returns the variable in which package evictable keeps its state for this engine.
-func (e *Engine) EvictionChecks() *atomic.Value { return &e.evictionChecks }
 
 // mayEvict reports whether e is unprotected and the policy applies to it.
 func (c *Config) mayEvict(e *Entry) bool { return c.Policy.mayEvict(e) && !c.protectsEntry(e) }

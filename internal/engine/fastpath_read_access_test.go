@@ -138,7 +138,7 @@ func TestExpiredAfterFreeze(t *testing.T) {
 	l, value, _ = e.AcquireString(ctx, &k, 0, true)
 	l.Cancel()
 	require.Nil(t, value)
-	require.True(t, e.Reached(deadline))
+	require.True(t, e.millis.Reached(deadline))
 }
 
 // TestLockedReadRecordsAccess checks that AcquireString counts hits and updates a key's access stamp as a transaction does.

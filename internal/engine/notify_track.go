@@ -30,17 +30,6 @@ type TrackMode struct {
 	Prefixes  []string // key prefixes for broadcast mode
 }
 
-// Shared returns an engine-wide value in which the scripts and servers of this engine keep their common state.
-// The first call obtains the value from create.
-func (e *Engine) Shared(create func() any) any {
-	e.configMu.Lock()
-	defer e.configMu.Unlock()
-	if e.shared == nil {
-		e.shared = create()
-	}
-	return e.shared
-}
-
 // tracking is the engine-wide state of client tracking.
 type tracking struct {
 	known    map[*Tracker]struct{} // trackers that are or were on; written under all stripes, read under any

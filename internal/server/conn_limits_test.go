@@ -201,7 +201,7 @@ func TestRunningScriptsShareOneLimit(t *testing.T) {
 	p.do("CONFIG SET script-memory-limit 200mb busy-reply-threshold 3600000", "+OK\r\n")
 	second := fmt.Sprintf(hold, "return #t", "b", 180)
 	first.send(fmt.Sprintf(hold, "while true do local garbage = t[1] .. 1 end", "a", 120) + "\r\n")
-	until(t, func() bool { return engineStateOf(s.eng).scriptMemory.Load() > 120e6 })
+	until(t, func() bool { return engineStateOf(s.eng, s.opt.Handles).scriptMemory.Load() > 120e6 })
 	require.Contains(t, p.query(second), "not enough memory")
 	p.do("SCRIPT KILL", "+OK\r\n")
 	first.want("-ERR Script killed")

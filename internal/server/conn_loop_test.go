@@ -58,7 +58,7 @@ func TestLoopIsHandedOverBeforeDebugSleep(t *testing.T) {
 func TestReaderDoesNotWaitForWriterSync(t *testing.T) {
 	d, h := newFaultyDisk(), echoBlockingHook{make(chan struct{}), make(chan struct{})}
 	kept, _ := startDurable(t, d.options(durable.Always))
-	s := New(kept.eng, kept.persist, Options{Hook: h})
+	s := New(kept.eng, kept.persist, Options{Handles: kept.opt.Handles, Hook: h})
 	s.loops.MaxLoops, s.loops.MaxStep = 1, time.Hour
 	addr := serve(t, s)
 	blocker, writer, reader := dial(t, addr), dial(t, addr), dial(t, addr)

@@ -61,7 +61,7 @@ func startFaulty(t *testing.T) (s *Server, addr string, log func() *oracle.LogBu
 	s = New(e, nil, Options{})
 	s.loops.MaxLoops = 1
 	s.table = command.NewTable(append(append(command.Defs(), sessionDefs()...), faultyDefs()...))
-	s.scripts.Init(s.ctx, e, s.table, engineStateOf(e).scriptMemory)
+	s.scripts.Init(s.ctx, e, s.table, engineStateOf(e, s.opt.Handles).scriptMemory)
 	s.stats.commands = make([]commandStats, s.table.Len())
 	s.selectID, s.pingID = s.table.Find("select").ID, s.table.Find("ping").ID
 	return s, serve(t, s), func() *oracle.LogBuffer { e.Log().Flush(); return heard }

@@ -3,8 +3,8 @@ package server
 import (
 	"sync"
 
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/scripting"
-	"github.com/residedb/reside/internal/engine"
 )
 
 // localScripts runs the scripts of store/script. They need a server, which has no listener, because they may call
@@ -15,11 +15,11 @@ type localScripts struct {
 	idle sync.Pool // of *scripting.Caller
 }
 
-// ScriptCaller returns a Caller that runs one script on e. The caller must release it.
-func ScriptCaller(e *engine.Engine) *scripting.Caller {
-	l := &engineStateOf(e).localScripts
+// ScriptCaller returns a Caller that runs one script on t's engine. The caller must release it.
+func ScriptCaller(t *command.Target) *scripting.Caller {
+	l := &engineStateOf(t.Engine, t.Handles).localScripts
 	l.once.Do(func() {
-		l.srv = New(e, nil, Options{})
+		l.srv = New(t.Engine, nil, Options{Handles: t.Handles})
 		l.srv.configure(func(s *settings) { s.monitoringSettings = monitoringSettings{slowMicros: -1} })
 	})
 	if idle, ok := l.idle.Get().(*scripting.Caller); ok {

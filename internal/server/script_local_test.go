@@ -9,6 +9,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/lua"
 )
 
@@ -19,20 +20,21 @@ func TestLocalScriptsCanCallEveryCommand(t *testing.T) {
 	defer e.Close()
 	s, err := lua.Compile([]byte("return redis.call(unpack(ARGV))"))
 	require.NoError(t, err)
+	target := &command.Target{Engine: e, Handles: new(handles.Registry)}
 	called := 0
 	for _, cmd := range commandTable().All() {
 		if cmd.Meta().Flags.Has(command.NoScript) || cmd.Subs != nil {
 			continue
 		}
 		for extra := range 6 {
-			c := ScriptCaller(e)
+			c := ScriptCaller(target)
 			for word := range strings.SplitSeq(cmd.Meta().Name, "|") {
 				c.Args = append(c.Args, []byte(word))
 			}
 			for i := range extra {
 				c.Args = append(c.Args, strconv.AppendInt(nil, int64(i), 10))
 			}
-			reply, err := c.Run(t.Context(), &command.Target{Engine: e}, s)
+			reply, err := c.Run(t.Context(), target, s)
 			if err == nil {
 				called++
 				require.NotEmpty(t, reply, cmd.Meta().Name)

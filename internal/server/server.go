@@ -15,6 +15,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/repl"
@@ -94,18 +95,22 @@ type engineState struct {
 	scriptMemory *atomic.Int64 // see scripting.EngineState
 }
 
-func engineStateOf(e *engine.Engine) *engineState {
-	shared := scripting.StateOf(e)
-	return shared.Servers(func() any {
+// engineStateOf returns the state of e, whose users share r.
+func engineStateOf(e *engine.Engine, r *handles.Registry) *engineState {
+	return handles.Load(&r.Servers, func() *engineState {
 		return &engineState{
 			pushQueues:   pushQueues{&pushQueue{eng: e}, &pushQueue{eng: e}},
-			scriptMemory: &shared.Memory,
+			scriptMemory: &scripting.StateOf(r).Memory,
 		}
-	}).(*engineState)
+	})
 }
 
 // New returns a server for eng. k manages the engine's persistence, and is nil for an in-memory store.
 func New(eng *engine.Engine, k *durable.Manager, o Options) *Server {
+	if o.Handles == nil {
+		o.Handles = new(handles.Registry)
+	}
+	shared := engineStateOf(eng, o.Handles)
 	srv := &Server{
 		eng:       eng,
 		persist:   k,
@@ -128,7 +133,7 @@ func New(eng *engine.Engine, k *durable.Manager, o Options) *Server {
 	}
 	srv.initAccess()
 	srv.pause.eng = eng
-	srv.pushQueues = &engineStateOf(eng).pushQueues
+	srv.pushQueues = &shared.pushQueues
 	srv.settings.Store(o.settings())
 	srv.stats.commands = make([]commandStats, srv.table.Len())
 	srv.stats.rates.at = srv.started
@@ -136,7 +141,7 @@ func New(eng *engine.Engine, k *durable.Manager, o Options) *Server {
 	srv.pingID = srv.table.Find("ping").ID
 	srv.updateMonitoring()
 	srv.ctx, srv.cancel = context.WithCancel(context.Background())
-	srv.scripts.Init(srv.ctx, eng, srv.table, engineStateOf(eng).scriptMemory)
+	srv.scripts.Init(srv.ctx, eng, srv.table, shared.scriptMemory)
 	srv.scripts.SetRedisVersion(srv.settings.Load().version)
 	srv.following, srv.unfollow = context.WithCancel(srv.ctx)
 	return srv
@@ -145,7 +150,7 @@ func New(eng *engine.Engine, k *durable.Manager, o Options) *Server {
 // AdminServer returns a second server of the same engine, for use by the embedding program. It has default options,
 // so no password and no hook, and its CONFIG commands apply to s.
 func (s *Server) AdminServer() *Server {
-	aside := New(s.eng, s.persist, Options{})
+	aside := New(s.eng, s.persist, Options{Handles: s.opt.Handles})
 	aside.config = s
 	return aside
 }

@@ -6,10 +6,16 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"github.com/residedb/reside/internal/handles"
 )
 
 // Options configures a Server. The fields are documented at the Options type of package store/resp.
 type Options struct {
+	// Handles is the registry of the store that owns the engine. All servers and scripts of an engine must use the same
+	// one. The default is a new one, for an engine without a store.
+	Handles *handles.Registry
+
 	Password       string
 	MaxClients     int
 	Timeout        time.Duration

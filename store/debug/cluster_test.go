@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
@@ -27,7 +28,7 @@ type nodeClient struct {
 func (c nodeClient) Node() sharding.Node { return c.node }
 
 func clusterHandler(t *testing.T, status sharding.Status) *Handler {
-	s := store.New(bridge.WithRemote(store.Options{}, nodeClient{node: fixedNode{status: status}}, engine.New(engine.Options{}), 0))
+	s := store.New(bridge.WithRemote(store.Options{}, command.Target{Engine: engine.New(engine.Options{}), Remote: nodeClient{node: fixedNode{status: status}}}))
 	return newHandler(t, s, Options{})
 }
 

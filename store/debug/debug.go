@@ -24,6 +24,7 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 )
@@ -127,12 +128,11 @@ func NewHandler(s *store.Store, o Options) *Handler {
 		renders: make(chan struct{}, maxRenders), closed: make(chan struct{}), queues: newQueueMonitor(s),
 	}
 	h.tables = tableFinder{
-		searching: make(chan struct{}, 1), found: map[engine.TableName]bool{},
+		searching: make(chan struct{}, 1), found: map[handles.TableName]bool{},
 		scan: keyScan{target: bridge.Target(s), family: protected.Table},
 	}
 	if h.opts.ManageTables {
-		client, _ := bridge.Target(s).Client()
-		client.RetainTables()
+		bridge.Handles(s).Tables.Retain()
 	}
 	ctx, stop := context.WithCancel(h.eng.Context())
 	h.stopQueues = stop

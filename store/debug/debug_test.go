@@ -160,7 +160,7 @@ func (idleRemote) Shards(context.Context) iter.Seq2[command.Remote, error] {
 func (idleRemote) Close() {}
 
 func TestCachesAreListedByName(t *testing.T) {
-	remote := store.New(bridge.WithRemote(store.Options{}, idleRemote{}, engine.New(engine.Options{}), 0))
+	remote := store.New(bridge.WithRemote(store.Options{}, command.Target{Engine: engine.New(engine.Options{}), Remote: idleRemote{}}))
 	for _, s := range []*store.Store{store.New(store.Options{}), remote} {
 		c, err := types.NewCache(s, types.CacheOptions[int, int]{Name: "users<b>"})
 		require.NoError(t, err)
@@ -171,7 +171,7 @@ func TestCachesAreListedByName(t *testing.T) {
 }
 
 func TestRemoteStore(t *testing.T) {
-	s := store.New(bridge.WithRemote(store.Options{}, idleRemote{}, engine.New(engine.Options{}), 0))
+	s := store.New(bridge.WithRemote(store.Options{}, command.Target{Engine: engine.New(engine.Options{}), Remote: idleRemote{}}))
 	h := newHandler(t, s, showAll)
 	require.Regexp(t, "This is a remote store .* Calls 1,234", plain(get(t, h, "?page=keys")))
 	require.NoError(t, s.Close())

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -242,7 +242,7 @@ func hostileStore(t *testing.T) (h *Handler, queries []string) {
 	}
 	rows := tableLink(0, []byte(records.Keys()[0]))
 	record := html.UnescapeString(regexp.MustCompile(`\?page=record[^"]*`).FindString(get(t, h, rows)))
-	jobs := (&queueState{name: engine.QueueName{Prefix: hostile[1], Name: hostile[0]}}).link()
+	jobs := (&queueState{name: handles.QueueName{Prefix: hostile[1], Name: hostile[0]}}).link()
 	return h, []string{
 		"?page=queues", jobs, jobs + "&state=ready", jobs + "&q=" + url.QueryEscape(hostile[1]),
 		"?page=overview", "?page=memory", "?page=slow", "?page=clients", "?page=keys", linkTo("hash"),

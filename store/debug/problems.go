@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/scripterr"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/repl/replica"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/replicate/psync"
@@ -182,7 +182,7 @@ func (h *Handler) programProblems() (all []problem) {
 		all = append(all, warning("A panic was contained", "It occurred "+ago(last)+". The program's log has the details."))
 	}
 	for _, c := range h.caches().Rows {
-		loads := min(c.Loads, engine.RecentLoads)
+		loads := min(c.Loads, handles.RecentLoads)
 		last := c.LastLoadFailure
 		if last == nil || !isRecent(last.Time) || float64(c.RecentLoadErrors) <= maxLoadErrors*float64(loads) {
 			continue

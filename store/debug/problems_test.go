@@ -27,7 +27,9 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/testenv"
@@ -236,7 +238,7 @@ func TestOnlyTheLastSnapshotCanBeAProblem(t *testing.T) {
 
 func TestLoaderIsJudgedByRecentLoads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		remote := store.New(bridge.WithRemote(store.Options{}, idleRemote{}, engine.New(engine.Options{}), 0))
+		remote := store.New(bridge.WithRemote(store.Options{}, command.Target{Engine: engine.New(engine.Options{}), Remote: idleRemote{}}))
 		t.Cleanup(func() { _ = remote.Close() })
 		for _, s := range []*store.Store{newStore(t, store.Options{}), remote} {
 			var result error
@@ -256,7 +258,7 @@ func TestLoaderIsJudgedByRecentLoads(t *testing.T) {
 			require.Empty(t, after(2, io.EOF))
 			require.Equal(t, "Warning: A cache's loader is failing. users: 3 of the last 20 loads failed. Cause: EOF.", after(1, io.EOF))
 			require.Contains(t, after(500, io.EOF), "20 of the last 20")
-			require.Empty(t, after(engine.RecentLoads, nil))
+			require.Empty(t, after(handles.RecentLoads, nil))
 
 			require.NotEmpty(t, after(5, io.EOF))
 			time.Sleep(eventLifetime)

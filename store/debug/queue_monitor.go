@@ -10,8 +10,8 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types/queue"
 )
@@ -31,13 +31,13 @@ type queueMonitor struct {
 
 	updating chan struct{} // a mutex whose waiters can give up; it guards the following
 	scan     keyScan
-	queues   map[engine.QueueName]*queueState // at most maxRows
-	overflow bool                             // a queue did not fit
+	queues   map[handles.QueueName]*queueState // at most maxRows
+	overflow bool                              // a queue did not fit
 }
 
 // queueState is the known state of one queue.
 type queueState struct {
-	name    engine.QueueName
+	name    handles.QueueName
 	used    bool         // by this process
 	stats   queue.Stats  // the last that could be read
 	counts  queue.Counts // of this process
@@ -68,7 +68,7 @@ type lockedReport struct {
 func newQueueMonitor(s *store.Store) *queueMonitor {
 	return &queueMonitor{
 		store: s, updating: make(chan struct{}, 1), scan: keyScan{target: bridge.Target(s), family: protected.Queue},
-		queues: map[engine.QueueName]*queueState{},
+		queues: map[handles.QueueName]*queueState{},
 	}
 }
 
@@ -104,8 +104,7 @@ func (m *queueMonitor) update(ctx context.Context, scan bool) {
 		m.awaitUpdate(ctx)
 		return
 	}
-	client, _ := bridge.Target(m.store).Client()
-	for _, name := range client.Queues() {
+	for _, name := range bridge.Handles(m.store).Queues.Names() {
 		m.add(name, true)
 	}
 	if scan {
@@ -152,7 +151,7 @@ func (m *queueMonitor) addFound(db int, name []byte) {
 }
 
 // add begins to monitor a queue, if the list has room.
-func (m *queueMonitor) add(name engine.QueueName, used bool) {
+func (m *queueMonitor) add(name handles.QueueName, used bool) {
 	if q := m.queues[name]; q != nil {
 		q.used = q.used || used
 		return
@@ -202,7 +201,7 @@ func (q *queueState) record(stats queue.Stats, err error) {
 }
 
 // open returns a handle that reads the jobs of a queue without decoding them.
-func (m *queueMonitor) open(name engine.QueueName) *queue.Queue[clipped] {
+func (m *queueMonitor) open(name handles.QueueName) *queue.Queue[clipped] {
 	o := queue.Options{Prefix: name.Prefix, Accept: "new-prefix"} // the page shows each queue as it is
 	return queue.NewCodec[clipped](m.store.Select(name.DB), name.Name, clipCodec{}, o)
 }
@@ -224,7 +223,7 @@ const stateSuffix = "state"
 
 // A queueKey is the parsed name of a queue's key.
 type queueKey struct {
-	queue  engine.QueueName
+	queue  handles.QueueName
 	suffix string
 }
 
@@ -236,7 +235,7 @@ func parseQueueKey(db int, key []byte) (name queueKey, ok bool) {
 	default:
 		return name, false
 	}
-	name = queueKey{engine.QueueName{DB: db, Prefix: string(parsed.Prefix)}, parsed.Suffix}
+	name = queueKey{handles.QueueName{DB: db, Prefix: string(parsed.Prefix)}, parsed.Suffix}
 	name.queue.Name, ok = protected.ParseTag(string(parsed.Tag))
 	return name, ok
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -31,7 +31,7 @@ type email struct {
 
 // queueLink returns the query of the page of a queue in database 0.
 func queueLink(name string) string {
-	return (&queueState{name: engine.QueueName{Name: name}}).link()
+	return (&queueState{name: handles.QueueName{Name: name}}).link()
 }
 
 // work runs handler on q until the test ends or stop is called.
@@ -260,7 +260,7 @@ func TestOptionsHideJobs(t *testing.T) {
 		must(q.AddWith(t.Context(), value, queue.JobOptions{UniqueID: key, Headers: map[string]string{value: value}}))
 		bury(t, q, errors.New)
 		addForeign(t, s, "queue:{"+key+"}:ready", value+" is not a record")
-		own := (&queueState{name: engine.QueueName{Prefix: key + ":", Name: "own"}}).link()
+		own := (&queueState{name: handles.QueueName{Prefix: key + ":", Name: "own"}}).link()
 		for _, query := range []string{"", "?page=queues", own, queueLink(key)} {
 			page := get(t, h, query)
 			require.Contains(t, plain(page), "Queue own.")
@@ -348,7 +348,7 @@ func TestLockedQueueDoesNotBlockPage(t *testing.T) {
 }
 
 func TestParseQueueKey(t *testing.T) {
-	for _, want := range []engine.QueueName{
+	for _, want := range []handles.QueueName{
 		{}, {Name: "a"}, {Name: "%"}, {Name: "%7D}{%25"}, {Name: "queue:{x}:ready"}, {Prefix: "app:", Name: "\xff"},
 		{Prefix: "{tag}:queue:{a}:", Name: "b"},
 	} {
@@ -376,7 +376,7 @@ func TestFindsQueuesOfOtherProcesses(t *testing.T) {
 	require.Contains(t, page, "app: a} 3 1")
 	require.Contains(t, page, "lookalike 0 The queue cannot be read. Cause: key holds a value of another type.")
 	require.NotContains(t, page, "Warning")
-	require.Empty(t, bridge.Engine(s).Queues())
+	require.Empty(t, bridge.Handles(s).Queues.Names())
 }
 
 func TestListOfQueuesIsBounded(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/untyped"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -21,9 +21,8 @@ import (
 const maxRecordFormBytes = 4 * maxRecord
 
 // typed returns t with its Go types, or nil if it is not open in this process.
-func (h *Handler) typed(t *untyped.Table) engine.Table {
-	client, _ := bridge.Target(h.store).Client()
-	return client.Table(t.Name)
+func (h *Handler) typed(t *untyped.Table) handles.Table {
+	return bridge.Handles(h.store).Tables.Find(t.Name)
 }
 
 // editError explains why the records of t cannot be changed. It returns "" if they can.
@@ -125,7 +124,7 @@ func (h *Handler) recordOutcome(f form, err error) outcome {
 			Text: "The record has changed, expired or been removed since the form was loaded."}
 	case errors.As(err, new(textError)), errors.Is(err, types.ErrDecode), errors.Is(err, types.ErrEncode):
 		return outcome{summary: "invalid", Title: unchanged, Text: "The record is invalid:", Cause: lineOf(err.Error())}
-	case errors.Is(err, engine.ErrDuplicate):
+	case errors.Is(err, handles.ErrDuplicate):
 		return outcome{summary: "duplicate", Title: unchanged, Text: "With this change,", Cause: lineOf(err.Error())}
 	}
 	return h.failureOf(err)

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/untyped"
 )
 
@@ -20,7 +20,7 @@ type textError string
 func (e textError) Error() string { return string(e) }
 
 // save replaces the record old by the one in source, provided that old is still stored.
-func save(ctx context.Context, t *untyped.Table, typed engine.Table, old untyped.Record, source []byte) error {
+func save(ctx context.Context, t *untyped.Table, typed handles.Table, old untyped.Record, source []byte) error {
 	if err := checkSyntax(source); err != nil {
 		return err
 	}

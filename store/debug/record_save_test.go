@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/tuple"
 	"github.com/residedb/reside/internal/table/untyped"
 	"github.com/residedb/reside/store"
@@ -32,7 +32,7 @@ func TestSaveRejectsWhatDecodingWouldChange(t *testing.T) {
 		h := newHandler(t, s, manageTables)
 		orders := must(table.OpenWith[int](ctx, s, "orders", table.Options[order]{Codec: codec}))
 		require.NoError(t, orders.Set(ctx, 1, want))
-		u := must(untyped.Open(ctx, s, engine.TableName{Name: "orders"}))
+		u := must(untyped.Open(ctx, s, handles.TableName{Name: "orders"}))
 		old := must(u.Get(ctx, tuple.AppendInt(nil, 1)))[0]
 
 		for text, cause := range map[string]string{

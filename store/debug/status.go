@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
@@ -81,7 +81,7 @@ type cacheTable struct {
 
 // caches lists the store's caches. Those of a remote store belong to the engine of its client.
 func (h *Handler) caches() *cacheTable {
-	all := bridge.Target(h.store).Engine.Caches()
+	all := bridge.Handles(h.store).Caches.All()
 	t := &cacheTable{More: max(len(all)-maxRows, 0)}
 	for _, c := range all[:len(all)-t.More] {
 		s := c.Summary()
@@ -91,7 +91,7 @@ func (h *Handler) caches() *cacheTable {
 }
 
 type cacheRow struct {
-	engine.CacheSummary
+	handles.CacheSummary
 	MeanLoad time.Duration
 }
 

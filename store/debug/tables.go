@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/untyped"
 )
 
@@ -25,7 +25,7 @@ const (
 type tableFinder struct {
 	searching chan struct{} // a mutex whose waiters can give up; it guards the following
 	scan      keyScan
-	found     map[engine.TableName]bool // at most maxRows+1, which shows that not all fit
+	found     map[handles.TableName]bool // at most maxRows+1, which shows that not all fit
 }
 
 type tablesView struct {
@@ -109,10 +109,9 @@ func (h *Handler) selectedTable(ctx context.Context, q url.Values) (*untyped.Tab
 }
 
 // openTable is like untyped.Open, but also returns a table that is open in this process and has had no record yet.
-func (h *Handler) openTable(ctx context.Context, name engine.TableName) (*untyped.Table, error) {
+func (h *Handler) openTable(ctx context.Context, name handles.TableName) (*untyped.Table, error) {
 	t, err := untyped.Open(ctx, h.store, name)
-	client, _ := bridge.Target(h.store).Client()
-	typed := client.Table(name)
+	typed := bridge.Handles(h.store).Tables.Find(name)
 	if err != untyped.ErrNoTable || typed == nil {
 		return t, err
 	}
@@ -164,9 +163,8 @@ func (h *Handler) tablesView(ctx context.Context) (*tablesView, error) {
 			v.ScanStatus = f.scan.status()
 		}
 	}
-	client, _ := bridge.Target(h.store).Client()
-	names := slices.AppendSeq(client.Tables(), maps.Keys(f.found))
-	slices.SortFunc(names, engine.TableName.Compare)
+	names := slices.AppendSeq(bridge.Handles(h.store).Tables.Names(), maps.Keys(f.found))
+	slices.SortFunc(names, handles.TableName.Compare)
 	names = slices.Compact(names)
 	v.Overflow = len(names) > maxRows
 
@@ -199,7 +197,7 @@ func (f *tableFinder) step(ctx context.Context) {
 }
 
 // readTableRow returns the row of a table, which has its name even with an error.
-func (h *Handler) readTableRow(ctx context.Context, name engine.TableName) (tableRow, error) {
+func (h *Handler) readTableRow(ctx context.Context, name handles.TableName) (tableRow, error) {
 	// One locked table must not use the time of the others.
 	ctx, cancel := context.WithTimeout(ctx, tableTimeout/5)
 	defer cancel()
@@ -210,7 +208,7 @@ func (h *Handler) readTableRow(ctx context.Context, name engine.TableName) (tabl
 	return h.tableRowOf(ctx, t), t.Problem
 }
 
-func (h *Handler) namedRow(name engine.TableName) tableRow {
+func (h *Handler) namedRow(name handles.TableName) tableRow {
 	row := tableRow{Name: lineOf(name.Name), DB: name.DB}
 	if h.opts.ShowKeys {
 		row.Prefix = lineOf(name.Prefix)

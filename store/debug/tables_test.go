@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/table/tagged"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -246,7 +247,8 @@ func TestReplaceFailsIfTheRecordHasChanged(t *testing.T) {
 	s := newStore(t, store.Options{})
 	defer runtime.KeepAlive(addCustomers(t, s, 1))
 	h := newHandler(t, s, manageTables)
-	typed := h.eng.Table(h.eng.Tables()[0])
+	open := &bridge.Handles(h.store).Tables
+	typed := open.Find(open.Names()[0])
 	key := must(tagged.ParseKey("int", "1"))
 	other := must(tagged.Msgpack.Encode([]byte(`{"Age":1}`)))
 	require.ErrorIs(t, typed.Replace(t.Context(), key, other, other, 0), store.ErrChanged)

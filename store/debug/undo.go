@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/overcommit"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/untyped"
 )
 
@@ -127,7 +127,7 @@ func (rs *removals) dropAt(i int) {
 }
 
 // remove removes the record old, and retains it unless it is too large.
-func (h *Handler) remove(ctx context.Context, t *untyped.Table, typed engine.Table, old untyped.Record) error {
+func (h *Handler) remove(ctx context.Context, t *untyped.Table, typed handles.Table, old untyped.Record) error {
 	err := typed.Replace(ctx, old.Key, old.Value, nil, 0)
 	mayBeRemoved := err == nil || isUnknown(err)
 	if mayBeRemoved && old.Exists() && len(old.Value) <= maxRecord {
@@ -137,7 +137,7 @@ func (h *Handler) remove(ctx context.Context, t *untyped.Table, typed engine.Tab
 }
 
 // restore undoes the removal of the record with the given digest. Its key now has the record current.
-func (h *Handler) restore(ctx context.Context, t *untyped.Table, typed engine.Table, current untyped.Record, digest string) error {
+func (h *Handler) restore(ctx context.Context, t *untyped.Table, typed handles.Table, current untyped.Record, digest string) error {
 	r := h.removals.find(recordLink(t, current.Key), digest)
 	if r == nil && current.Exists() && digestOf(current) == digest {
 		return errRestored
@@ -175,7 +175,7 @@ func undoRefusal(err error) string {
 }
 
 // undoTerms tells the user whether a removal of record can be undone. period says for how long it is retained.
-func undoTerms(typed engine.Table, record untyped.Record, period string) string {
+func undoTerms(typed handles.Table, record untyped.Record, period string) string {
 	if len(record.Value) > maxRecord {
 		return "This cannot be undone, because the record is larger than " + formatBytes(maxRecord) + "."
 	}
@@ -201,7 +201,7 @@ type removalView struct {
 }
 
 // removalViews returns the latest removals of records that had the key of current.
-func (h *Handler) removalViews(t *untyped.Table, typed engine.Table, current untyped.Record) (views []removalView) {
+func (h *Handler) removalViews(t *untyped.Table, typed handles.Table, current untyped.Record) (views []removalView) {
 	for _, r := range h.removals.of(recordLink(t, current.Key)) {
 		err := r.obstacle(t, current)
 		if err == errRestored || len(views) == maxShownRemovals {

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
@@ -44,7 +45,7 @@ func TestCluster(t *testing.T) {
 	data, single := newStore(t, store.Options{})
 	require.NoError(t, types.NewString[int](data, "k").Set(t.Context(), 1))
 	require.NotContains(t, read(single), "cluster.ready")
-	s := store.New(bridge.WithRemote(store.Options{}, fixedNode{data: bridge.Engine(data)}, engine.New(engine.Options{}), 0))
+	s := store.New(bridge.WithRemote(store.Options{}, command.Target{Engine: engine.New(engine.Options{}), Remote: fixedNode{data: bridge.Engine(data)}}))
 	source := metrics.Store("s", s)
 	require.Subset(t, read(source), values{
 		"keyspace.keys": 3, "remote.calls": 1, "cluster.ready": 1, "cluster.problems": 2, "cluster.nodes": 3,

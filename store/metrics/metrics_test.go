@@ -76,7 +76,7 @@ func (fixedStats) Stats() command.RemoteStats {
 
 func TestRemote(t *testing.T) {
 	near, _ := newStore(t, store.Options{})
-	s := store.New(bridge.WithRemote(store.Options{}, fixedStats{}, bridge.Engine(near), 0))
+	s := store.New(bridge.WithRemote(store.Options{}, command.Target{Engine: bridge.Engine(near), Remote: fixedStats{}}))
 	require.Subset(t, read(metrics.Store("s", s)), values{"remote.calls": 1, "remote.errors": 2, "remote.unknown_outcomes": 3,
 		"remote.retries": 4, "remote.redirects": 5, "remote.connections": 6, "remote.dials": 7, "remote.dial_failures": 8})
 	require.NoError(t, s.Close())

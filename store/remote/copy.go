@@ -90,8 +90,7 @@ func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
 	c.logMissingLibraries(ctx)
 
 	// Cutover cannot stop this writer, because a table has no Close method.
-	client, _ := bridge.Target(src).Client()
-	resume := client.PauseReclaim()
+	resume := bridge.Handles(src).Reclaimer.Pause()
 	defer resume()
 
 	// A cluster's restore verifies its result itself, because it shares the destination with clients.

@@ -106,7 +106,9 @@ func (s *copySide) scanKeys(
 func current(s *store.Store) *store.Store {
 	t := bridge.Target(s)
 	if c, ok := t.Remote.(*command.Copies); ok {
-		return store.New(bridge.WithRemote(store.Options{}, c.Remote, t.Engine, t.DB))
+		leaders := *t
+		leaders.Remote = c.Remote
+		return store.New(bridge.WithRemote(store.Options{}, leaders))
 	}
 	return s
 }

@@ -71,7 +71,7 @@ func (l attemptConn) run(ctx context.Context, q *command.Request) (reply.Value, 
 	if !unchanged || !isFull(err) {
 		return v, err
 	}
-	l.servers.local.StartReclaim(q.DB)
+	l.servers.handles.Reclaimer.Start(q.DB)
 	if !l.mayOvercommit(ctx) || !fitsScript(q) {
 		return v, err
 	}
@@ -102,7 +102,7 @@ func (l attemptConn) evalOnce(ctx context.Context, q *command.Request) (reply.Va
 	if !isFull(refusal) {
 		return l.eval(ctx, q)
 	}
-	l.servers.local.StartReclaim(q.DB)
+	l.servers.handles.Reclaimer.Start(q.DB)
 	done, ok := l.overcommit(ctx, refusal, q.Commands)
 	defer done()
 	if !ok {

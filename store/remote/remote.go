@@ -32,6 +32,7 @@ import (
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
 )
 
@@ -119,7 +120,8 @@ func New(o Options) *store.Store { return newStore(o, nil) }
 
 func newStore(o Options, clock clocks.Clock) *store.Store {
 	s := newServers(o, clock)
-	return store.New(bridge.WithRemote(store.Options{}, s, s.local, max(s.opts.Database, 0)))
+	target := command.Target{Engine: s.local, Handles: &s.handles, DB: max(s.opts.Database, 0), Remote: s}
+	return store.New(bridge.WithRemote(store.Options{}, target))
 }
 
 // Open is like [New], but connects immediately. It returns an error, without retrying, if it cannot connect. It

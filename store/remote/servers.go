@@ -18,6 +18,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/wire/bufconn"
 	"github.com/residedb/reside/internal/wire/transport"
@@ -40,9 +41,10 @@ type servers struct {
 	optionsErr error  // the error in the options
 	location   string // identifies the servers; "" if Options.Dial decides where the addresses lead
 	local      *engine.Engine
-	near       *near           // nil for none
-	log        *asynclog.Log   // nil for none
-	lifetime   context.Context // canceled when Close has drained the calls in flight, after the local engine is closed
+	handles    handles.Registry // of the store that local belongs to
+	near       *near            // nil for none
+	log        *asynclog.Log    // nil for none
+	lifetime   context.Context  // canceled when Close has drained the calls in flight, after the local engine is closed
 	cancel     context.CancelFunc
 	private    *resp.Server // serves an in-process store; nil for a remote store
 	inMemory   bool         // that store has no persistence

@@ -45,7 +45,8 @@ func Shadow(s, shadow *store.Store, report func(Difference)) *store.Store {
 	p := &mirror{report: report, empty: newServers(o, nil)}
 	p.servers, p.release[0] = connectTo(s)
 	p.shadow, p.release[1] = connectTo(shadow)
-	return store.New(bridge.WithRemote(store.Options{}, p, p.empty.local, bridge.Target(s).DB))
+	target := command.Target{Engine: p.empty.local, Handles: &p.empty.handles, DB: bridge.Target(s).DB, Remote: p}
+	return store.New(bridge.WithRemote(store.Options{}, target))
 }
 
 // mirror is the command.Remote of a store returned by Shadow.

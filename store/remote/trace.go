@@ -10,7 +10,7 @@ import (
 // startCall starts the span of a command that is not sent for a command.Request, which has its own span. It returns
 // nil if the call is not traced.
 func (s *servers) startCall(ctx context.Context, name string, db int) tracing.Span {
-	if t := s.local.Tracer(); t != nil {
+	if t := s.handles.Tracer(); t != nil {
 		return tracing.StartCall(ctx, t, name, db)
 	}
 	return nil

@@ -84,7 +84,7 @@ func (s *servers) transact(
 			return s.explain(err, last.keys)
 		})
 		if err != nil && full == nil && isFull(err) {
-			s.local.StartReclaim(p.DB)
+			s.handles.Reclaimer.Start(p.DB)
 			if overcommit.Enabled(ctx) { // the refused commit has ended the watch, so the function must run again
 				full = err
 				continue

@@ -54,6 +54,9 @@ var ErrServerClosed = server.ErrClosed
 // and starts no goroutine. Invalid options are reported by Err, Serve, ListenAndServe and Dial.
 func NewServer(s *store.Store, o Options) *Server {
 	converted := o.internal()
+	if bridge.Target(s).Remote == nil { // otherwise the registry belongs to the near cache's engine
+		converted.Handles = bridge.Handles(s)
+	}
 	if custom := respaccess.CustomOf(&o); custom != nil {
 		return startServer(custom.New(converted), custom.Dial, converted.Check())
 	}

@@ -87,13 +87,13 @@ func (q *queue) checkData(ctx context.Context, db store.DB) error {
 // checkWhole returns an error if the database is half copied. One answer serves all queues, because a program may
 // create a queue for each request.
 func (q *queue) checkWhole(ctx context.Context, at *command.Target) error {
-	if q.client.IsWhole(at.DB) {
+	if q.handles.CopyChecks.Passed(at.DB) {
 		return nil
 	}
 	if err := bridge.CheckWhole(tracing.Background(ctx), at, q.keys[readyKey]); err != nil {
 		return err
 	}
-	q.client.MarkWhole(at.DB)
+	q.handles.CopyChecks.Pass(at.DB)
 	return nil
 }
 

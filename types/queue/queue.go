@@ -12,6 +12,7 @@ import (
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -96,16 +97,17 @@ type Queue[T any] struct {
 // A queue implements a Queue for encoded values. Go compiles the methods of a generic type again in each package that
 // can reach the type, so those of Queue only convert values and call the methods of queue.
 type queue struct {
-	store  *store.Store
-	eng    *engine.Engine
-	client *engine.Engine // has the tracer and the list of queues; both stores of a cluster node share it
-	db     int
-	name   string
-	keys   []string // the KEYS of the scripts
-	opts   Options
+	store   *store.Store
+	eng     *engine.Engine
+	client  *engine.Engine // tracks the transactions of store
+	handles *handles.Registry
+	db      int
+	name    string
+	keys    []string // the KEYS of the scripts
+	opts    Options
 
 	accepted accepted
-	shared   *atomic.Value // holds a *engine.QueueCounts once the queue has been used
+	shared   *atomic.Value // holds a *handles.QueueCounts once the queue has been used
 	checked  atomic.Bool   // checkData has succeeded
 }
 
@@ -135,7 +137,7 @@ func newQueue(s *store.Store, name string, o Options) queue {
 	client, _ := bridge.Target(s).Client()
 	return queue{
 		store: s, eng: bridge.Engine(s), db: bridge.Target(s).DB, name: name, keys: keys, opts: o,
-		client: client, accepted: parseAccept(o.Accept), shared: new(atomic.Value),
+		client: client, handles: bridge.Handles(s), accepted: parseAccept(o.Accept), shared: new(atomic.Value),
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge/scripterr"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 )
 
 // This file counts and logs the failures from which a queue recovers.
@@ -32,10 +32,10 @@ func (q *queue) loadCounts() Counts {
 	return Counts{c.Succeeded.Load(), c.Failed.Load(), c.TimedOut.Load(), c.Dead.Load(), c.StoreErrors.Load()}
 }
 
-func (q *queue) counts() *engine.QueueCounts {
-	c, ok := q.shared.Load().(*engine.QueueCounts)
+func (q *queue) counts() *handles.QueueCounts {
+	c, ok := q.shared.Load().(*handles.QueueCounts)
 	if !ok {
-		c = q.client.AddQueue(engine.QueueName{DB: q.db, Prefix: q.opts.Prefix, Name: q.name})
+		c = q.handles.Queues.Add(handles.QueueName{DB: q.db, Prefix: q.opts.Prefix, Name: q.name})
 		q.shared.Store(c)
 	}
 	return c

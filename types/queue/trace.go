@@ -11,7 +11,7 @@ import (
 
 // prepareTraced is like prepare, but adds the trace context of ctx to the job's headers if it fits.
 func (q *queue) prepareTraced(ctx context.Context, o JobOptions, encode encodeFunc) (newJob, error) {
-	if t := q.client.Tracer(); t != nil {
+	if t := q.handles.Tracer(); t != nil {
 		traced := o
 		traced.Headers = t.Inject(ctx, o.Headers)
 		if j, err := q.prepare(traced, encode); !errors.Is(err, store.ErrOptions) {
@@ -23,7 +23,7 @@ func (q *queue) prepareTraced(ctx context.Context, o JobOptions, encode encodeFu
 
 // startSpan starts the span of an attempt if the store has a tracer, and returns the handler's context.
 func (q *queue) startSpan(ctx context.Context, l *lease) context.Context {
-	if t := q.client.Tracer(); t != nil {
+	if t := q.handles.Tracer(); t != nil {
 		j := tracing.Job{Queue: q.name, Attempt: l.failures + 1, Headers: decodeHeaders(l.headers)}
 		if !l.corrupt { // otherwise the ID may be any part of a value
 			j.ID = l.id

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
 )
@@ -14,7 +14,7 @@ import (
 // types.ErrEncode and types.ErrDecode.
 var (
 	// ErrDuplicate is matched by a [*DuplicateError].
-	ErrDuplicate = engine.ErrDuplicate
+	ErrDuplicate = handles.ErrDuplicate
 	// ErrCursor is returned for a cursor that [Table.Page] has not returned for the same index.
 	ErrCursor = errors.New("table: invalid cursor")
 	// ErrSchema is returned if the stored table has another key type, or an index with the same name but another

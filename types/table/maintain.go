@@ -192,7 +192,7 @@ func (h handle) maintain(ctx context.Context) error {
 // reclaimPromptly is like reclaim, but gives up instead of waiting long for a transaction in this process. New Views
 // would have to wait behind it, although the program itself may never write.
 func (h handle) reclaimPromptly(ctx context.Context) (more bool, err error) {
-	if h.client.ReclaimPaused() {
+	if h.home.Handles.Reclaimer.Paused() {
 		return false, nil
 	}
 	if h.target.Remote == nil {

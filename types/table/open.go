@@ -133,7 +133,7 @@ func (t *table) open(ctx context.Context, s *store.Store, prefix string, key ref
 	}
 	if t.home.Remote == nil && t.client.Config().Evicts(true) {
 		// This store would evict live keys for the expired records of other tables, long before it rejected a write.
-		t.client.StartReclaim(t.home.DB)
+		t.home.Handles.Reclaimer.Start(t.home.DB)
 	}
 
 	h = handle{t, t.home, nil}

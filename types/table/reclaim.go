@@ -80,7 +80,7 @@ func (h handle) awaitReclaim(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, reclaimTimeout)
 	defer cancel()
-	return h.client.AwaitReclaim(ctx)
+	return h.home.Handles.Reclaimer.Await(ctx)
 }
 
 // reclaim deletes one batch of expired records, and returns their number. more reports whether the batch was full.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"weak"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/internal/table/layout"
 	"github.com/residedb/reside/internal/table/storage"
@@ -19,7 +19,7 @@ import (
 // register lists t among the open tables of its store, without keeping it alive.
 func (t *table) register(prefix string) {
 	ref := weak.Make(t)
-	t.client.AddTable(engine.TableName{DB: t.home.DB, Prefix: prefix, Name: t.name}, func() engine.Table {
+	t.home.Handles.Tables.Add(handles.TableName{DB: t.home.DB, Prefix: prefix, Name: t.name}, func() handles.Table {
 		if t := ref.Value(); t != nil {
 			return replacer{t}
 		}
@@ -27,15 +27,15 @@ func (t *table) register(prefix string) {
 	})
 }
 
-// A replacer implements [engine.Table].
+// A replacer implements [handles.Table].
 type replacer struct{ table *table }
 
 var errRecordChanged = errorf(store.ErrChanged, "the record has changed")
 
-// Schema implements [engine.Table].
+// Schema implements [handles.Table].
 func (r replacer) Schema() []byte { return r.table.afterWrite(&r.table.initial.Schema).Encode() }
 
-// Replace implements [engine.Table].
+// Replace implements [handles.Table].
 func (r replacer) Replace(ctx context.Context, key, old, value []byte, deadline int64) error {
 	c := handle{r.table, r.table.home, nil}.begin()
 	defer c.end()
@@ -77,7 +77,7 @@ func (r replacer) Replace(ctx context.Context, key, old, value []byte, deadline 
 	return err
 }
 
-// Normalize implements [engine.Table].
+// Normalize implements [handles.Table].
 func (r replacer) Normalize(key, old, value []byte) ([]byte, error) {
 	t := r.table
 	if err := t.checkEdit(old, value); err != nil {
@@ -120,7 +120,7 @@ func (t *table) checkEdit(old, value []byte) error {
 	return checker.CheckOmitted(old, value)
 }
 
-// Zero implements [engine.Table].
+// Zero implements [handles.Table].
 func (r replacer) Zero() []byte {
 	empty := []byte("{}")
 	if r.table.types.layout.IsMsgpack() {

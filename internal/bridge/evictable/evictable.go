@@ -8,14 +8,11 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/store"
 )
 
@@ -84,44 +81,14 @@ func Ask(ctx context.Context, t *command.Target, eval, key string) (Server, erro
 // maxAge is how long Check trusts a server that cannot evict. Its policy can change, and so can the server of a key.
 const maxAge = 10 * time.Second
 
-// answers records when the servers of one store have last passed Check.
-type answers struct {
-	mu        sync.Mutex
-	isCluster bool              // each node has its own policy
-	passed    map[int]time.Time // by the result of slotOf
-
-	askedForLocks atomic.Bool // see WarnOfLocks
-}
-
-func answersOf(client *engine.Engine) *answers {
-	state := client.EvictionChecks()
-	if state.Load() == nil {
-		state.CompareAndSwap(nil, &answers{passed: map[int]time.Time{}})
-	}
-	return state.Load().(*answers)
-}
-
-// slotOf returns the hash slot of key in a cluster, and otherwise -1. The caller must hold a.mu.
-func (a *answers) slotOf(key string) int {
-	if !a.isCluster {
-		return -1
-	}
-	return hashslot.KeySlot([]byte(key))
-}
-
 // Check returns an error if the store of t can evict key, which belongs to a queue. It asks a server again after
 // maxAge, or at once if that server has not passed, so that a corrected policy applies to the next call.
 func Check(ctx context.Context, t *command.Target, key string) error {
-	client, remote := t.Client()
-	if remote == nil {
+	if t.Remote == nil {
 		return nil
 	}
-	a := answersOf(client)
-
-	a.mu.Lock()
-	passed := a.passed[a.slotOf(key)]
-	a.mu.Unlock()
-	if time.Since(passed) < maxAge {
+	checks := &t.Handles.EvictionChecks
+	if time.Since(checks.LastPassed(key)) < maxAge {
 		return nil
 	}
 
@@ -132,9 +99,6 @@ func Check(ctx context.Context, t *command.Target, key string) error {
 	if err := server.Err(); err != nil {
 		return err
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.isCluster = a.isCluster || server.isCluster
-	a.passed[a.slotOf(key)] = time.Now()
+	checks.Pass(key, server.isCluster)
 	return nil
 }

@@ -32,7 +32,7 @@ func (s *servers) Do(_ context.Context, q *command.Request) (reply.Value, error)
 func checker(t *testing.T, remote *servers) func(key string) error {
 	client := store.New(store.Options{})
 	t.Cleanup(func() { _ = client.Close() })
-	target := &command.Target{Engine: bridge.Engine(client), Remote: remote}
+	target := &command.Target{Engine: bridge.Engine(client), Handles: bridge.Handles(client), Remote: remote}
 	return func(key string) error { return Check(t.Context(), target, key) }
 }
 

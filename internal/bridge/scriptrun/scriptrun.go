@@ -89,7 +89,7 @@ func RunRows[Row ~[]string](
 // RunWith is like Run, but obtains its Caller from callerFor, and passes the script's reply in RESP2 to decode, which
 // must not retain it.
 func RunWith(
-	ctx context.Context, callerFor func(*engine.Engine) *scripting.Caller,
+	ctx context.Context, callerFor func(*command.Target) *scripting.Caller,
 	db bridge.DB, s *Script, keys []string, args []any, decode func([]byte) error,
 ) error {
 	compiled, err := s.compiled()
@@ -97,7 +97,7 @@ func RunWith(
 		return scripterr.New(err.Error(), nil)
 	}
 	at := bridge.Target(db)
-	caller := callerFor(at.Engine)
+	caller := callerFor(at)
 	defer caller.Release()
 	if err := encode(caller, at.DB, keys, args); err != nil {
 		return err

@@ -8,8 +8,8 @@ import (
 
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/untyped"
@@ -20,10 +20,10 @@ import (
 // This file finds tables in snapshots and logs, without loading the data.
 
 // A tableSet has a decoder for each table that effects have referred to. It has no schema until one of them stores it.
-type tableSet map[engine.TableName]untyped.Decoder
+type tableSet map[handles.TableName]untyped.Decoder
 
 // add adds the table of e, if there is one, and returns the results of [untyped.ParseKey].
-func (s tableSet) add(e *effect.Effect) (name engine.TableName, isRecords, ok bool) {
+func (s tableSet) add(e *effect.Effect) (name handles.TableName, isRecords, ok bool) {
 	if !protected.MayBeTable(e.Key) {
 		return name, false, false
 	}
@@ -134,7 +134,7 @@ func (d *describer) describe(effects []byte) (lines []string, _ error) {
 }
 
 // decoder returns the decoder for a table. It guesses the types if neither the log nor the snapshot has the schema.
-func (d *describer) decoder(name engine.TableName) untyped.Decoder {
+func (d *describer) decoder(name handles.TableName) untyped.Decoder {
 	if known := d.inLog[name]; known.Schema != nil {
 		return known
 	}

@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/cli/console"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/untyped"
 	"github.com/residedb/reside/store"
@@ -95,7 +95,7 @@ type side struct {
 }
 
 // openSide returns a side that is before the first record of a table. The caller must call stop.
-func openSide(ctx context.Context, in *store.Store, name engine.TableName) (_ *side, stop func(), _ error) {
+func openSide(ctx context.Context, in *store.Store, name handles.TableName) (_ *side, stop func(), _ error) {
 	t, err := untyped.Open(ctx, in, name)
 	if err != nil {
 		return nil, nil, err
@@ -115,7 +115,7 @@ func (s *side) take() ([]byte, error) {
 	return line, s.advance()
 }
 
-func (o *Options) diffTable(ctx context.Context, name engine.TableName, first, second *store.Store) error {
+func (o *Options) diffTable(ctx context.Context, name handles.TableName, first, second *store.Store) error {
 	a, stopFirst, err := openSide(ctx, first, name)
 	if err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/cli/console"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/internal/table/layout"
@@ -109,7 +109,7 @@ const (
 	sampleCounter = 1<<60 + 100
 )
 
-var sampleName = engine.TableName{Name: "items"}
+var sampleName = handles.TableName{Name: "items"}
 
 func newSample(g generator) sample {
 	s := sample{typ: g.recordType(), codec: tagged.Msgpack}

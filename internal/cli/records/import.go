@@ -12,7 +12,7 @@ import (
 
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/file"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/layout"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/tagged"
@@ -49,7 +49,7 @@ func (o *Options) Import(ctx context.Context, place, table, inFile string, allow
 // An importer holds the state of an import.
 type importer struct {
 	source
-	name  engine.TableName
+	name  handles.TableName
 	allow Allow
 	input input
 

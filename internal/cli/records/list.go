@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/cli/console"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/untyped"
 )
 
@@ -64,7 +64,7 @@ type indexSummary struct {
 	Pending  int64  `json:"pending"`
 }
 
-func (s source) summarize(ctx context.Context, name engine.TableName) (summary, error) {
+func (s source) summarize(ctx context.Context, name handles.TableName) (summary, error) {
 	sum := summary{Table: console.Text(name.Name), Prefix: console.Text(name.Prefix), DB: name.DB, Indexes: []indexSummary{}}
 	t, err := s.open(ctx, name)
 	if err != nil {
@@ -82,7 +82,7 @@ func (s source) summarize(ctx context.Context, name engine.TableName) (summary, 
 
 // String returns a line for the table, and one for each index.
 func (s summary) String() string {
-	name := describe(engine.TableName{DB: s.DB, Prefix: string(s.Prefix), Name: string(s.Table)})
+	name := describe(handles.TableName{DB: s.DB, Prefix: string(s.Prefix), Name: string(s.Table)})
 	if s.Migrating {
 		return name + ": " + s.Problem
 	}

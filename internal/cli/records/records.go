@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/dump"
 	"github.com/residedb/reside/internal/cli/file"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/tagged"
 	"github.com/residedb/reside/internal/table/untyped"
 	"github.com/residedb/reside/persist"
@@ -114,12 +114,12 @@ func (o *Options) openDir(ctx context.Context, dir string, mayCreate bool) (*sto
 }
 
 // name returns the full name of a table that the command line names.
-func (s source) name(table string) engine.TableName {
-	return engine.TableName{DB: s.DB, Prefix: s.Prefix, Name: table}
+func (s source) name(table string) handles.TableName {
+	return handles.TableName{DB: s.DB, Prefix: s.Prefix, Name: table}
 }
 
 // open opens the named table.
-func (s source) open(ctx context.Context, name engine.TableName) (*untyped.Table, error) {
+func (s source) open(ctx context.Context, name handles.TableName) (*untyped.Table, error) {
 	if name.DB >= file.NumDatabases(s.store) {
 		return nil, untyped.ErrNoTable
 	}
@@ -138,7 +138,7 @@ func with(ctx context.Context, table string, use func(*untyped.Table) error) fun
 }
 
 // explain adds the name of a table to err, which may be nil.
-func explain(name engine.TableName, err error) error {
+func explain(name handles.TableName, err error) error {
 	switch {
 	case err == nil:
 		return nil
@@ -153,7 +153,7 @@ func explain(name engine.TableName, err error) error {
 }
 
 // describe returns the name of a table, with the flags that select it.
-func describe(name engine.TableName) string {
+func describe(name handles.TableName) string {
 	text := console.Text(name.Name).String()
 	if name.Prefix != "" {
 		text += fmt.Sprintf(" --prefix %q", name.Prefix)
@@ -165,7 +165,7 @@ func describe(name engine.TableName) string {
 }
 
 // tables returns the names of the tables in all databases of a file, or in the selected one of a server.
-func (s source) tables(ctx context.Context) (names []engine.TableName, _ error) {
+func (s source) tables(ctx context.Context) (names []handles.TableName, _ error) {
 	databases := []int{s.DB}
 	if !s.isServer {
 		databases = file.InUse(s.store)
@@ -180,7 +180,7 @@ func (s source) tables(ctx context.Context) (names []engine.TableName, _ error) 
 			}
 		}
 	}
-	slices.SortFunc(names, engine.TableName.Compare)
+	slices.SortFunc(names, handles.TableName.Compare)
 	return slices.Compact(names), nil
 }
 

@@ -48,7 +48,8 @@ func (o *Options) onServer(address string, use func(source) error) error {
 	o.DB = a.DB
 
 	remote := &server{address: a, options: o.Server, conns: map[string]*client.Conn{}}
-	s := store.New(bridge.WithRemote(store.Options{}, remote, engine.New(engine.Options{Stripes: 1, Databases: a.DB + 1}), a.DB))
+	nearCache := engine.New(engine.Options{Stripes: 1, Databases: a.DB + 1})
+	s := store.New(bridge.WithRemote(store.Options{}, command.Target{Engine: nearCache, DB: a.DB, Remote: remote}))
 	defer func() { _ = s.Close() }()
 	return use(source{o, s, true})
 }

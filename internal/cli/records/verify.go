@@ -8,7 +8,7 @@ import (
 
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/dump"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/untyped"
 	"github.com/residedb/reside/store"
 )
@@ -30,7 +30,7 @@ type Report struct {
 
 // String returns a line for the table, and one for each problem and warning.
 func (r Report) String() string {
-	text := "table " + describe(engine.TableName{DB: r.DB, Prefix: string(r.Prefix), Name: string(r.Table)}) + ": "
+	text := "table " + describe(handles.TableName{DB: r.DB, Prefix: string(r.Prefix), Name: string(r.Table)}) + ": "
 	switch {
 	case len(r.Problems) > 0:
 		text += "corrupt"
@@ -105,7 +105,7 @@ func (s source) verifyAll(ctx context.Context) (reports []Report, _ error) {
 	return reports, nil
 }
 
-func (s source) verify(ctx context.Context, name engine.TableName, r *Report) error {
+func (s source) verify(ctx context.Context, name handles.TableName, r *Report) error {
 	t, err := s.open(ctx, name)
 	if err != nil {
 		return err

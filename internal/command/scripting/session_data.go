@@ -11,13 +11,14 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// DataCaller returns a Caller that runs one script on e without a server. The script can call TIME and the data
-// commands, which include PUBLISH. The Caller must be released.
-func DataCaller(e *engine.Engine) *Caller {
-	state := StateOf(e)
+// DataCaller returns a Caller that runs one script on t's engine without a server. The script can call TIME and the
+// data commands, which include PUBLISH. The Caller must be released.
+func DataCaller(t *command.Target) *Caller {
+	state := StateOf(t.Handles)
 	if idle, ok := state.dataCallers.Get().(*Caller); ok {
 		return idle
 	}
+	e := t.Engine
 	dataTableOnce.Do(buildDataTable)
 	state.dataOnce.Do(func() { state.dataRuntime.Init(context.Background(), e, dataTable, &state.Memory) })
 	s := &dataSession{eng: e, calls: make([]command.Call, dataTable.Len())}

@@ -8,13 +8,13 @@ import (
 )
 
 // Overcommit returns nil if err says that e is out of memory or disk space, and the allowance of ctx lets the caller
-// add data all the same; see package overcommit. Otherwise it returns err. A full engine also starts to reclaim expired
-// records.
+// add data all the same; see package overcommit. Otherwise it returns err. It also notifies the owner of a full engine;
+// see [engine.Engine.OnFull].
 func Overcommit(ctx context.Context, e *engine.Engine, err error) error {
 	if err != engine.ErrNoMemory && !engine.OnlyGrowth(err) {
 		return err
 	}
-	e.StartReclaim(0)
+	e.NotifyFull()
 
 	usage := overcommit.Usage{Size: e.Memory()}
 	if err == engine.ErrNoMemory {

@@ -16,6 +16,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/protected"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/tagged"
 )
@@ -54,12 +55,12 @@ const KeyPattern = "*" + string(protected.Table) + "*}:*"
 
 // ParseKey returns the table that a key of database db belongs to, and reports whether the key holds its records. ok is
 // false if key is not named like that of a table.
-func ParseKey(db int, key []byte) (name engine.TableName, isRecords, ok bool) {
+func ParseKey(db int, key []byte) (name handles.TableName, isRecords, ok bool) {
 	parsed, ok := protected.Table.Parse(key)
 	if !ok {
 		return name, false, false
 	}
-	name = engine.TableName{DB: db, Prefix: string(parsed.Prefix)}
+	name = handles.TableName{DB: db, Prefix: string(parsed.Prefix)}
 	name.Name, ok = protected.ParseTag(string(parsed.Tag))
 	return name, parsed.Suffix == protected.Records, ok
 }
@@ -67,7 +68,7 @@ func ParseKey(db int, key []byte) (name engine.TableName, isRecords, ok bool) {
 // A Table is a stored table. Its exported fields describe it at the time of Open. It is not safe for concurrent use.
 type Table struct {
 	Decoder
-	Name    engine.TableName
+	Name    handles.TableName
 	Len     int64 // the number of unexpired records
 	Counter int64 // the greatest key that was generated, reserved or deleted, or 0
 	Indexes []Index
@@ -90,12 +91,12 @@ type Index struct {
 	hasFloat32 bool // see Query
 }
 
-func newTable(s bridge.Store, name engine.TableName) *Table {
+func newTable(s bridge.Store, name handles.TableName) *Table {
 	return &Table{Name: name, target: bridge.Target(s).WithDB(name.DB), storage: storage.NewTable(name.Prefix, name.Name)}
 }
 
 // Open returns the table with the given name, in O(log n) for each index.
-func Open(ctx context.Context, s bridge.Store, name engine.TableName) (*Table, error) {
+func Open(ctx context.Context, s bridge.Store, name handles.TableName) (*Table, error) {
 	t := newTable(s, name)
 	err := t.transact(ctx, 0, func(tx *storage.Tx) error {
 		orderLost, err := t.readSchema(tx)
@@ -148,7 +149,7 @@ func (t *Table) guessCodec(ctx context.Context) error {
 
 // New returns a table that does not exist yet. Its first write creates it with the definition in schema, which is that
 // of an exported table.
-func New(s bridge.Store, name engine.TableName, schema *storage.Schema, codec tagged.Codec) *Table {
+func New(s bridge.Store, name handles.TableName, schema *storage.Schema, codec tagged.Codec) *Table {
 	t := newTable(s, name)
 	t.Decoder = decoderFor(schema.Clone())
 	t.Codec = codec
@@ -183,7 +184,7 @@ func (t *Table) Index(name string) (Index, error) {
 }
 
 // KeysOf returns the names of the store's keys that hold a table: that of its records, and that of its sorted set.
-func KeysOf(name engine.TableName) []string { return storage.NewTable(name.Prefix, name.Name).Keys() }
+func KeysOf(name handles.TableName) []string { return storage.NewTable(name.Prefix, name.Name).Keys() }
 
 // MemoryUsage returns the bytes that t takes. A Redis server estimates them. The result is 0 if a server denies the
 // command.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/tagged"
 	"github.com/residedb/reside/internal/test/testenv"
@@ -64,7 +64,7 @@ func newFixture(t testing.TB, n int) *fixture {
 	return f
 }
 
-func (f *fixture) open() *Table { return must(Open(f.ctx, f.store, engine.TableName{Name: "users"})) }
+func (f *fixture) open() *Table { return must(Open(f.ctx, f.store, handles.TableName{Name: "users"})) }
 
 func keyOf(id int) []byte { return must(tagged.ParseKey("int", fmt.Sprint(id))) }
 
@@ -197,7 +197,7 @@ func TestMigrations(t *testing.T) {
 		return table.Migrate(f.ctx, to, f.typed, func(id int, u user) (int, user, error) { return id, u, err })
 	}
 	require.ErrorIs(t, migrate(stop), stop)
-	copied := must(Open(f.ctx, f.store, engine.TableName{Name: "copy"}))
+	copied := must(Open(f.ctx, f.store, handles.TableName{Name: "copy"}))
 	require.Empty(t, copied.Indexes)
 	require.ErrorContains(t, copied.Put(f.ctx, []Record{recordOf(1, `{}`)}, 0), "a migration into the table has not finished")
 	require.Equal(t, ErrMigrating, copied.Problem)
@@ -341,7 +341,7 @@ func TestCheckTypeAgreesWithDecoding(t *testing.T) {
 	for name, codec := range map[tagged.Codec]types.Codec[record]{tagged.Msgpack: nil, tagged.JSON: types.JSON[record]{}} {
 		typed := must(table.OpenWith[int](f.ctx, f.store, string(name), table.Options[record]{Codec: codec}))
 		require.NoError(t, typed.Set(f.ctx, 1, record{}))
-		u := must(Open(f.ctx, f.store, engine.TableName{Name: string(name)}))
+		u := must(Open(f.ctx, f.store, handles.TableName{Name: string(name)}))
 		try := func(text string) (checked, decoded error) {
 			value := must(name.Encode([]byte(text)))
 			require.NoError(t, u.Put(f.ctx, []Record{{Key: keyOf(1), Record: storage.Record{Value: value}}}, 0))
@@ -376,7 +376,7 @@ func TestCheckTypeAgreesWithDecoding(t *testing.T) {
 func TestCheckTypeOfPlainNumbers(t *testing.T) {
 	f := newFixture(t, 0)
 	require.NoError(t, must(table.Open[int, int8](f.ctx, f.store, "counts")).Set(f.ctx, 1, 1))
-	u := must(Open(f.ctx, f.store, engine.TableName{Name: "counts"}))
+	u := must(Open(f.ctx, f.store, handles.TableName{Name: "counts"}))
 	require.NoError(t, u.Check(Record{}, Record{Key: keyOf(1), Value: []byte("-128")}, nil))
 	for _, text := range []string{"128", "1.5", "nan", "x", ""} {
 		require.ErrorContains(t, u.Check(Record{}, Record{Key: keyOf(1), Value: []byte(text)}, nil), "the record has the type int8", text)

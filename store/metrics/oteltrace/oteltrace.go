@@ -58,15 +58,14 @@ func Instrument(s *store.Store, o Options) {
 		global := otel.GetTextMapPropagator()
 		o.Propagator = propagation.NewCompositeTextMapPropagator(propagation.TraceContext{}, global)
 	}
-	client, remote := bridge.Target(s).Client()
 	t := &tracer{spans: o.TracerProvider.Tracer(scopeName), propagator: o.Propagator}
 	t.system = "reside"
 	t.txKind = trace.SpanKindInternal
-	if remote != nil {
+	if bridge.Target(s).Remote != nil {
 		t.system = "redis" // the conventions name the protocol that a client speaks
 		t.txKind = trace.SpanKindClient
 	}
-	client.SetTracer(t)
+	bridge.Handles(s).SetTracer(t)
 }
 
 // tracer implements [tracing.Tracer].

@@ -18,6 +18,7 @@ import (
 	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/server"
 )
 
@@ -27,10 +28,11 @@ const Databases = 256
 // A Backend holds the state of a fake that survives server restarts: keys, scripts, users and the clock. It has no
 // goroutines and does not need to be closed. It is safe for concurrent use.
 type Backend struct {
-	eng   *engine.Engine
-	clock *clock
-	gate  sync.Locker
-	local server.Local // guarded by gate
+	eng     *engine.Engine
+	handles handles.Registry // shared by the successive servers of eng
+	clock   *clock
+	gate    sync.Locker
+	local   server.Local // guarded by gate
 
 	mu          sync.Mutex
 	redis       *server.Server
@@ -53,7 +55,7 @@ func (b *Backend) core() *server.Server {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.redis == nil || b.redis.Closing() {
-		b.redis = server.New(b.eng, nil, server.Options{Unprotected: true})
+		b.redis = server.New(b.eng, nil, server.Options{Unprotected: true, Handles: &b.handles})
 		for name, password := range b.users {
 			b.redis.SetHostUser(name, password)
 		}

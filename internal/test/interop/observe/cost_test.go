@@ -35,7 +35,7 @@ var operations = []struct {
 	prepare func(testing.TB) (*store.Store, func(context.Context))
 }{
 	{"call", 0, func(testing.TB) (*store.Store, func(context.Context)) {
-		s := store.New(bridge.WithRemote(store.Options{}, instant{}, engine.New(engine.Options{}), 0))
+		s := store.New(bridge.WithRemote(store.Options{}, command.Target{Engine: engine.New(engine.Options{}), Remote: instant{}}))
 		l := types.NewList[int](s, "k")
 		return s, func(ctx context.Context) { _, _ = l.Len(ctx) }
 	}},

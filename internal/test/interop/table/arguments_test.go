@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/tuple"
 	"github.com/residedb/reside/internal/table/untyped"
 	"github.com/residedb/reside/store"
@@ -165,7 +165,7 @@ func TestOpenWithManyIndexesLimitsArguments(t *testing.T) {
 func TestImportLimitsArguments(t *testing.T) {
 	fake, s := newServerless(t)
 	require.NoError(t, openUsers(t, fake.Store(), byLabel).InsertMany(t.Context(), newUsers(1, batchSize)...))
-	users := must(untyped.Open(t.Context(), s, engine.TableName{Name: "users"}))
+	users := must(untyped.Open(t.Context(), s, handles.TableName{Name: "users"}))
 	keys := make([][]byte, batchSize)
 	for i := range keys {
 		keys[i] = tuple.AppendInt(nil, int64(i+1))

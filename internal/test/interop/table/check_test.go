@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/untyped"
 	"github.com/residedb/reside/internal/test/interop/backend"
 	"github.com/residedb/reside/store"
@@ -93,7 +93,7 @@ func TestBackgroundCheckBesideWriters(t *testing.T) {
 		stop()
 		require.NoError(t, group.Wait())
 		require.EqualValues(t, n+100, must(same.Count(ctx, byTeam)))
-		stored := must(untyped.Open(ctx, s, engine.TableName{Name: "users"}))
+		stored := must(untyped.Open(ctx, s, handles.TableName{Name: "users"}))
 		require.NoError(t, stored.Verify(ctx, func(f untyped.Finding) { t.Error(f.Text) }, func(int) {}))
 
 		changed := openUsers(t, s, byEmail, lowerTeam)

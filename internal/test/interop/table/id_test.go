@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/table/tuple"
 	"github.com/residedb/reside/internal/table/untyped"
 	"github.com/residedb/reside/internal/test/interop/backend"
@@ -32,7 +32,7 @@ func TestAddDoesNotReuseRemovedKeys(t *testing.T) {
 				return inTx(func(ctx context.Context, users *userTable) error { return errOf(users.Remove(ctx, id)) })
 			},
 			"tool": func() error {
-				tool := must(untyped.Open(ctx, s, engine.TableName{Name: "users"}))
+				tool := must(untyped.Open(ctx, s, handles.TableName{Name: "users"}))
 				return errOf(tool.Remove(ctx, tuple.AppendInt(nil, id)))
 			},
 		} {

@@ -42,7 +42,8 @@ type Config struct {
 func New(c Config) (linearizable, local *store.Store) {
 	linearizable = newClient(c)
 	client := bridge.Target(linearizable)
-	local = store.New(bridge.WithRemote(store.Options{}, command.NewCopies(client, c.Node), client.Engine, 0))
+	copies := command.Target{Engine: client.Engine, Handles: client.Handles, Remote: command.NewCopies(client, c.Node)}
+	local = store.New(bridge.WithRemote(store.Options{}, copies))
 	bridge.Engine(linearizable).Disable(unsupportedError{})
 	bridge.Engine(local).Disable(unsupportedError{})
 	return linearizable, local

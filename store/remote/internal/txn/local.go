@@ -9,12 +9,14 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/wire"
 )
 
 // local is the engine that holds a transaction's copies and stubs.
 type local struct {
 	eng     *engine.Engine
+	handles handles.Registry // for the scripts that run on eng, and the tracer
 	db      int
 	scratch int // a database that handles cannot select
 	clock   serverClock

@@ -74,7 +74,7 @@ func New(config Config, conn Conn, db int, readOnly bool) *Tx {
 
 // Target returns the command.Target that routes the calls of typed handles into this transaction.
 func (t *Tx) Target() *command.Target {
-	return &command.Target{Engine: t.local.eng, Tx: t.session, DB: t.local.db, Remote: t}
+	return &command.Target{Engine: t.local.eng, Handles: &t.local.handles, Tx: t.session, DB: t.local.db, Remote: t}
 }
 
 // Err returns the error that ended this attempt of the transaction, or nil. It does so even if the user's

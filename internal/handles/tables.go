@@ -1,4 +1,4 @@
-package engine
+package handles
 
 import (
 	"cmp"
@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// A TableName identifies a table of package types/table. The engine only lists the open tables, for the debug page.
+// A TableName identifies a table of package types/table.
 type TableName struct {
 	DB           int
 	Prefix, Name string
@@ -20,7 +20,8 @@ func (a TableName) Compare(b TableName) int {
 	return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(a.Prefix, b.Prefix), cmp.Compare(a.Name, b.Name))
 }
 
-// ErrDuplicate is table.ErrDuplicate. It is declared here, so that the debug page need not import that package.
+// ErrDuplicate is table.ErrDuplicate. The debug page receives it from [Table.Replace], and does not import that
+// package.
 var ErrDuplicate = errors.New("table: duplicate key or value of a unique index")
 
 // A Table is a table that is open in this process, with its Go types. Its methods take encoded keys and records, of
@@ -47,16 +48,16 @@ const (
 	maxTableRefs = 8
 )
 
-type tables struct {
+// Tables lists the open tables of a store, for the debug page.
+type Tables struct {
 	mu       sync.Mutex
 	refs     map[TableName][]func() Table // oldest first
-	retained map[TableName]Table          // nil until RetainTables is called
+	retained map[TableName]Table          // nil until Retain is called
 }
 
-// AddTable registers an open table, unless maxTables others are registered. The function ref returns the table, or nil
+// Add registers an open table, unless maxTables others are registered. The function ref returns the table, or nil
 // if it has been garbage collected.
-func (e *Engine) AddTable(name TableName, ref func() Table) {
-	t := &e.tables
+func (t *Tables) Add(name TableName, ref func() Table) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.refs == nil {
@@ -75,9 +76,8 @@ func (e *Engine) AddTable(name TableName, ref func() Table) {
 	}
 }
 
-// RetainTables keeps one of each open table alive from now on, even if the program does not.
-func (e *Engine) RetainTables() {
-	t := &e.tables
+// Retain keeps one of each open table alive from now on, even if the program does not.
+func (t *Tables) Retain() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	retained := map[TableName]Table{}
@@ -87,21 +87,21 @@ func (e *Engine) RetainTables() {
 	t.retained = retained
 }
 
-// Tables returns the names of the tables that have been opened, in no order.
-func (e *Engine) Tables() []TableName {
-	e.tables.mu.Lock()
-	defer e.tables.mu.Unlock()
-	return slices.Collect(maps.Keys(e.tables.refs))
+// Names returns the names of the tables that have been opened, in no order.
+func (t *Tables) Names() []TableName {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Collect(maps.Keys(t.refs))
 }
 
-// Table returns the open table with the given name that was opened first, or nil.
-func (e *Engine) Table(name TableName) Table {
-	e.tables.mu.Lock()
-	defer e.tables.mu.Unlock()
-	return e.tables.find(name)
+// Find returns the open table with the given name that was opened first, or nil.
+func (t *Tables) Find(name TableName) Table {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.find(name)
 }
 
-func (t *tables) find(name TableName) Table {
+func (t *Tables) find(name TableName) Table {
 	for _, ref := range t.refs[name] {
 		if table := ref(); table != nil {
 			return table

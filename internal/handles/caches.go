@@ -1,4 +1,4 @@
-package engine
+package handles
 
 import (
 	"maps"
@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A Cache is a cache of Go values that closes with the engine. The engine only lists its caches, for diagnostics.
+// A Cache is a cache of Go values that closes with its store.
 type Cache interface {
 	Summary() CacheSummary
 }
@@ -36,39 +36,39 @@ type LoadFailure struct {
 // RecentLoads is the number of loads whose results a cache retains.
 const RecentLoads = 20
 
-// caches is the set of an engine's open caches.
-type caches struct {
+// Caches lists the open caches of a store, for diagnostics.
+type Caches struct {
 	mu    sync.Mutex
 	added int64
 	refs  map[int64]func() Cache // by the value of added
 }
 
-// AddCache registers a cache until remove is called. The function ref returns the cache, or nil if it has been garbage
-// collected. The engine holds no other reference to the cache.
-func (e *Engine) AddCache(ref func() Cache) (remove func()) {
-	e.caches.mu.Lock()
-	defer e.caches.mu.Unlock()
-	if e.caches.refs == nil {
-		e.caches.refs = map[int64]func() Cache{}
+// Add registers a cache until remove is called. The function ref returns the cache, or nil if it has been garbage
+// collected. The list holds no other reference to the cache.
+func (c *Caches) Add(ref func() Cache) (remove func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.refs == nil {
+		c.refs = map[int64]func() Cache{}
 	}
-	e.caches.added++
-	id := e.caches.added
-	e.caches.refs[id] = ref
+	c.added++
+	id := c.added
+	c.refs[id] = ref
 	return func() {
-		e.caches.mu.Lock()
-		defer e.caches.mu.Unlock()
-		delete(e.caches.refs, id)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.refs, id)
 	}
 }
 
-// Caches returns the registered caches, oldest first.
-func (e *Engine) Caches() []Cache {
-	e.caches.mu.Lock()
-	defer e.caches.mu.Unlock()
+// All returns the registered caches, oldest first.
+func (c *Caches) All() []Cache {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	var all []Cache
-	for _, id := range slices.Sorted(maps.Keys(e.caches.refs)) {
-		if c := e.caches.refs[id](); c != nil {
-			all = append(all, c)
+	for _, id := range slices.Sorted(maps.Keys(c.refs)) {
+		if cache := c.refs[id](); cache != nil {
+			all = append(all, cache)
 		}
 	}
 	return all
