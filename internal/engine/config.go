@@ -22,7 +22,7 @@ import (
 type Config struct {
 	MaxMemory    int64 // limit for all entries in bytes; 0 means no limit
 	ScriptMemory int64 // limit for one script in bytes; 0 means DefaultBudget
-	MaxHistory   int64 // limit for the histories of all tables in bytes
+	MaxHistory   int64 // limit for the histories of all keys in bytes
 	Policy       Policy
 	NoEvict      []string // glob patterns of keys that are never evicted; see also package protected
 	Samples      int      // entries sampled for each eviction

@@ -6,6 +6,10 @@
 // replicas. The most common reads and writes bypass transactions on fast paths, and snapshots are copy-on-write, so
 // they do not stop writers.
 //
+// The engine knows keys, but not the packages that use them. Some keys have special rules: they are never evicted, have
+// a history, or are merged together. The file rules.go of package protected says which keys each rule applies to. State
+// that the engine's users share with each other belongs in package handles.
+//
 // # Transactions
 //
 // A caller begins a transaction with the keys it knows, calls lookups and mutators on the [Tx], and commits:
@@ -79,7 +83,7 @@
 //
 // Put the mutator in its type's file, such as type_hash.go. Between its two halves, it logs the inverse of its change
 // if needsUndo reports true. The inverse of a frequent change is an undoRecord without a closure, which does not
-// allocate. If tables use the mutator, it must also describe its change to the key's history; see history.go.
+// allocate. If the mutator is used on keys with a history, it must also describe its change there; see history.go.
 //
 // An effect must be small and deterministic: it holds absolute expiration times instead of TTLs, the members that a
 // random command picked, and final values instead of increments. If no existing effect describes the change, add one:
@@ -165,7 +169,7 @@
 // A write also declines if:
 //
 //   - the key is reserved or has a watcher, waiter, tracker or cursor, or a listener wants the write's event for it;
-//   - the key belongs to a table, and may need a history;
+//   - the key may need a history;
 //   - the store is over MaxMemory, writes are paused or rejected, or the journal applies backpressure;
 //   - a snapshot has yet to finish the stripe, or the stripe is in shared mode or has no table for the database;
 //   - the value is shared with a fork, or is a hash with field TTLs;
@@ -224,9 +228,9 @@
 //
 // # Histories
 //
-// The keys of a table can be read as they were at an earlier moment ([Engine.Pin]), without waiting for leases, and
-// their later commits can be followed ([Version.Follow]). The comment of the type history has the design and its
-// invariants.
+// Some keys, such as those of tables, can be read as they were at an earlier moment ([Engine.Pin]), without waiting for
+// leases, and their later commits can be followed ([Version.Follow]). The comment of the type history has the design and
+// its invariants.
 //
 // # Files
 //
@@ -234,7 +238,7 @@
 //	type_       the data types and their mutators
 //	fastpath_   reads and writes without a Tx
 //	snapshot_   copy-on-write snapshots, digests, forks
-//	history_    earlier versions of a table's keys
+//	history_    earlier versions of keys
 //	recovery_   loading chunks, replaying records, merging and swapping data
 //	notify_     events, WATCH, blocked callers, client tracking, the cursors of loops
 //	repl_       hooks for replication, the replica role, and the leader of a shard

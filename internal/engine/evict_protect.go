@@ -14,10 +14,10 @@ import (
 // Eviction checks the keys that it samples, so protection costs a write nothing. Sampling becomes slow where nearly all
 // keys are protected. Such a space gets an evictableSet, which eviction samples instead.
 //
-// The name and the data type of a key do not change while its entry is in a space. A held lock is recognized by its
-// value, which a client can overwrite in place. Such writes do not update the set, because that would slow down SET. The
-// set can therefore contain a lock, so each sample is still checked. It can also lack a string that has replaced a lock,
-// which then remains until it expires.
+// The name and the data type of a key do not change while its entry is in a space. A string can also be protected
+// by its value, which a client can overwrite in place. Such writes do not update the set, because that would slow down
+// SET. The set can therefore contain a protected string, so each sample is still checked. It can also lack a string that
+// has lost its protection, which then remains until it expires.
 
 // Evicts reports whether a full store evicts keys that have a TTL, or that have none, unless they are protected.
 func (c *Config) Evicts(hasTTL bool) bool {
@@ -33,16 +33,18 @@ func (c *Config) AlwaysEvictable(key []byte, kind Kind) bool {
 }
 
 // protectsEntry reports whether e is never evicted.
-func (c *Config) protectsEntry(e *Entry) bool { return e.IsHeldLock() || c.Protects(e.Key(), e.Kind()) }
+func (c *Config) protectsEntry(e *Entry) bool {
+	return e.HasProtectedValue() || c.Protects(e.Key(), e.Kind())
+}
 
-// IsHeldLock reports whether e is the key of a lock of package lock.
-func (e *Entry) IsHeldLock() bool {
-	return e.Kind() == String && e.Deadline() != 0 && protected.IsLockValue(e.Bytes())
+// HasProtectedValue reports whether e is a string with a TTL whose value exempts it from eviction.
+func (e *Entry) HasProtectedValue() bool {
+	return e.Kind() == String && e.Deadline() != 0 && protected.NeverEvictedValue(e.Bytes())
 }
 
 // Protects reports whether key is never evicted while it holds a value of the given kind.
 func (c *Config) Protects(key []byte, kind Kind) bool {
-	if protected.Match(key, uint8(kind)) || string(key) == protected.UnfinishedCopy {
+	if protected.NeverEvicted(key, uint8(kind)) {
 		return true
 	}
 	for _, pattern := range c.NoEvict {
@@ -142,7 +144,7 @@ func (set *evictableSet) remove(hash uint64) {
 	delete(set.index, hash)
 }
 
-// evictableAt returns member i of the evictableSet of sp, which may have become a lock, and its item in the hash table.
+// evictableAt returns member i of the evictableSet of sp, which may have become protected, and its item in the hash table.
 func (sp *space) evictableAt(i int) (*Entry, dict.Item) {
 	set := sp.evictable
 	words := &sp.keys.words

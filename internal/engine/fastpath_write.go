@@ -247,7 +247,7 @@ func (s *stripe) fastSpace(db int) *space {
 func (s *stripe) observed(k *Key) bool { return (s.interest != nil || s.recording) && s.hasObserver(k) }
 
 func (s *stripe) hasObserver(k *Key) bool {
-	if s.recording && protected.MayBeTable(k.B) {
+	if s.recording && protected.MayHaveHistory(k.B) {
 		return true
 	}
 	return s.interest != nil && s.interest.observes(k)

@@ -10,7 +10,8 @@ import (
 	"github.com/residedb/reside/internal/engine/protected"
 )
 
-// A history records the changes to one key of a table, so that readers can see an earlier state of it.
+// A history records the changes to one key, so that readers can see an earlier state of it. The key is a hash, or a
+// sorted set whose scores are all 0, and [protected.MayHaveHistory] is true for it.
 //
 // Writers change the key in place, and append each changed element with its old value to a log. A reader pins an offset
 // of that log. It reads the current data, and then undoes the changes after its offset (history_read.go):
@@ -69,8 +70,8 @@ type stripeHistories struct {
 	list  []*history
 	spare *history // has had no reader, so the next transaction can reuse it
 
-	// If keepsUnsynced is set, each commit to a table's key is in a history until it is durable, unless its position is at
-	// most unrecorded.
+	// If keepsUnsynced is set, each commit to a key that may have a history is in one until it is durable, unless its
+	// position is at most unrecorded.
 	keepsUnsynced bool
 	unrecorded    int64
 
@@ -136,7 +137,7 @@ func (tx *Tx) recorder(s *stripe, k *Key) *history {
 }
 
 func (tx *Tx) findRecorder(s *stripe, k *Key) *history {
-	if !protected.MayBeTable(k.B) {
+	if !protected.MayHaveHistory(k.B) {
 		return nil
 	}
 	h := s.findHistory(k)
@@ -228,7 +229,7 @@ func (h *history) recordOmitted() {
 // recordMember logs that a member has been given a score. If it existed, old is its previous one.
 func (h *history) recordMember(member []byte, score, old float64, existed bool) {
 	switch {
-	case score != 0 || old != 0: // a table has no other scores, so the log does not store them
+	case score != 0 || old != 0: // the log does not store scores
 		h.opaque = true
 	case !existed:
 		h.record(member, nil, present)
@@ -396,7 +397,7 @@ func (h *history) trim() {
 	h.discardBefore(needed)
 }
 
-// trimDelay is the time for which an idle table may retain a history that nothing needs.
+// trimDelay is the time for which an idle key may retain a history that nothing needs.
 const trimDelay = time.Second
 
 // trimHistoriesLater has all histories trimmed after trimDelay. That covers the events that do not hold the stripe of
@@ -405,7 +406,7 @@ func (e *Engine) trimHistoriesLater() {
 	if e.histories.trimming.Load() || e.Closed() || e.histories.trimming.Swap(true) {
 		return
 	}
-	time.AfterFunc(trimDelay, e.Contained("trimming the history of tables", func() {
+	time.AfterFunc(trimDelay, e.Contained("trimming the histories of keys", func() {
 		e.histories.trimming.Store(false)
 		for _, s := range e.all {
 			s.inspect(func() {

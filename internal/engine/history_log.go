@@ -22,7 +22,7 @@ type historyBudget struct {
 	chunks int64                // the number of chunks that have been sealed
 }
 
-// HistoryMemory returns the number of bytes that the histories of tables use. They do not count toward Memory. O(1).
+// HistoryMemory returns the number of bytes that the histories of keys use. They do not count toward Memory. O(1).
 func (e *Engine) HistoryMemory() int64 { return e.histories.bytes.Load() }
 
 // A historyLog is a sequence of entries, which are addressed by their byte offsets:

@@ -17,7 +17,7 @@ var (
 	ErrHistoryReplaced = errors.New("reside: the key has been deleted or replaced since the reader began")
 )
 
-// A Version is the state of a table's hash or sorted set at one moment. Its methods fail with ErrTxDone after Close.
+// A Version is the state of a hash or sorted set at one moment. Its methods fail with ErrTxDone after Close.
 // They are safe for concurrent use.
 type Version struct {
 	history *history
@@ -44,8 +44,7 @@ func (e *Engine) TryRead(keys []Key) (*Tx, error) {
 	return tx.unlessClosed(nil)
 }
 
-// KeepUnsynced prepares keys, which belong to tables, for Pin. Otherwise its first call may have to wait for
-// durability.
+// KeepUnsynced prepares keys for Pin. Otherwise its first call may have to wait for durability.
 func (e *Engine) KeepUnsynced(keys []Key) {
 	if !e.Logging() {
 		return
@@ -70,9 +69,9 @@ type PinOptions struct {
 	Follow bool
 }
 
-// Pin returns the committed versions of keys, which belong to tables, at the moment before their first commit that is
-// not durable. It waits only for a lease that has made an opaque change, and for the durability of a commit that it
-// cannot omit. The caller must close each version. O(1) per key.
+// Pin returns the committed versions of keys at the moment before their first commit that is not durable.
+// [protected.MayHaveHistory] must be true for each key. Pin waits only for a lease that has made an opaque change, and for
+// the durability of a commit that it cannot omit. The caller must close each version. O(1) per key.
 func (e *Engine) Pin(ctx context.Context, keys []Key, o PinOptions) ([]Version, error) {
 	var local [8]*stripe
 	set := e.appendStripes(local[:0], e.stripesOf(keys))

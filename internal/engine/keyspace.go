@@ -222,7 +222,7 @@ func (tx *Tx) Replace(key Key, kind Kind, coll Collection, deadline int64) error
 		return err
 	}
 
-	EncodeTable(key, coll)
+	ChooseEncoding(key, coll)
 	access := tx.accessOf(key, old)
 	if old != nil {
 		tx.unlink(s, key, old)

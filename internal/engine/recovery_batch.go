@@ -8,15 +8,15 @@ import (
 	"github.com/residedb/reside/internal/engine/protected"
 )
 
-// This file speeds up the replay of writes to tables. Most of its time would go to random insertions into their sorted
-// sets. Nothing reads those during a recovery, so their changes are collected, and applied in batches.
+// This file speeds up the replay of writes to sorted sets in the lexicographic encoding. Most of its time would go to
+// random insertions. Nothing reads the sets during a recovery, so their changes are collected, and applied in batches.
 
 // maxBatchedBytes limits the total size of the collected changes.
 const maxBatchedBytes = 32 << 20
 
-// batches holds the changes of tables' sorted sets that a recovery has not applied yet.
+// batches holds the changes of sorted sets that a recovery has not applied yet.
 type batches struct {
-	byKey map[batchKey]*tableBatch
+	byKey map[batchKey]*zsetBatch
 	bytes int
 }
 
@@ -25,8 +25,8 @@ type batchKey struct {
 	name string
 }
 
-// A tableBatch holds the changes of one sorted set.
-type tableBatch struct {
+// A zsetBatch holds the changes of one sorted set.
+type zsetBatch struct {
 	*zset.Batch
 	stripe *stripe
 	obj    *object
@@ -67,8 +67,8 @@ func addsZeroScores(ef *effect.Effect) bool {
 }
 
 // begin returns a new batch for the key of ef, or nil if that is not a sorted set in the lexicographic encoding.
-func (b *batches) begin(tx *Tx, ef *effect.Effect) *tableBatch {
-	if !protected.Match(ef.Key, effect.ZSet) || ef.DB >= tx.eng.Databases() {
+func (b *batches) begin(tx *Tx, ef *effect.Effect) *zsetBatch {
+	if !protected.ReplayedInBatches(ef.Key) || ef.DB >= tx.eng.Databases() {
 		return nil
 	}
 	k := KeyOf(ef.Key).In(ef.DB)
@@ -83,15 +83,15 @@ func (b *batches) begin(tx *Tx, ef *effect.Effect) *tableBatch {
 	}
 
 	if b.byKey == nil {
-		b.byKey = map[batchKey]*tableBatch{}
+		b.byKey = map[batchKey]*zsetBatch{}
 	}
-	pending := &tableBatch{changes, s, e.asObject()}
+	pending := &zsetBatch{changes, s, e.asObject()}
 	b.byKey[batchKey{ef.DB, string(ef.Key)}] = pending
 	return pending
 }
 
 // add adds ef to the batch, and reports whether it did. A removal that might delete the key is declined.
-func (b *tableBatch) add(ef *effect.Effect) bool {
+func (b *zsetBatch) add(ef *effect.Effect) bool {
 	if ef.Op == effect.ZSetRemove {
 		return b.Remove(ef.Blobs)
 	}
@@ -99,7 +99,7 @@ func (b *tableBatch) add(ef *effect.Effect) bool {
 	return true
 }
 
-func (b *tableBatch) apply() {
+func (b *zsetBatch) apply() {
 	b.Apply()
 	b.stripe.account(b.obj, b.obj.size())
 }

@@ -222,7 +222,7 @@ func (l *loader) extend(key Key, e *Entry, parts [][]byte) (err error) {
 		form := typ.form(obj.coll)
 		left, err = addElements(typ, obj.coll, parts, left, l.limits)
 		if typ.form(obj.coll) != form { // an RDB file does not say in advance that a sorted set is large
-			EncodeTable(key, obj.coll)
+			ChooseEncoding(key, obj.coll)
 		}
 	}
 	if err != nil {
@@ -245,7 +245,7 @@ func assemble(
 	if coll, err = typ.build(parts, form, lim); err != nil {
 		return nil, 0, err
 	}
-	EncodeTable(key, coll)
+	ChooseEncoding(key, coll)
 	left, err = addElements(typ, coll, parts, n, lim)
 	return coll, left, err
 }

@@ -27,8 +27,10 @@ type MergeCounts struct{ Added, Skipped int64 }
 // Merge moves the keys and function libraries of src into e, and closes src. src must come from NewTemp and must
 // not be in use. The counts are valid after an error too.
 //
-// Keys move in small transactions, so other callers can run meanwhile. Those of one table or queue move in the same
-// transaction, and each [protected.Group] is overwritten or skipped as a whole. On error, the keys merged so far remain.
+// Keys move in small transactions, so other callers can run meanwhile. Related keys ([protected.MergedWith]) move in
+// the same transaction, and each group of them is overwritten or skipped as a whole. On error, the keys merged so far
+// remain.
+//
 // Merge returns ErrIncompatible if the engines differ in stripes or databases. O(keys), regardless of the size of
 // collections.
 func (e *Engine) Merge(ctx context.Context, src *Engine, o MergeOptions) (MergeCounts, error) {
@@ -73,7 +75,7 @@ func (e *Engine) Merge(ctx context.Context, src *Engine, o MergeOptions) (MergeC
 type merger struct {
 	MergeOptions
 	dst, src *Engine
-	moved    map[*Entry]bool // entries that have moved with their table or queue before their own turn
+	moved    map[*Entry]bool // entries that have moved with related keys before their own turn
 	counts   MergeCounts
 }
 
@@ -94,14 +96,12 @@ func (m *merger) mergeSpace(ctx context.Context, sp *space) error {
 		}
 
 		key := sp.keyOf(entry)
-		if protected.Match(key.B, uint8(entry.Kind())) {
-			if groups := protected.Groups(key.B); groups != nil {
-				if err := m.mergeGroups(ctx, key.DB, groups); err != nil {
-					return err
-				}
-				delete(m.moved, entry)
-				continue
+		if groups := protected.MergedWith(key.B, uint8(entry.Kind())); groups != nil {
+			if err := m.mergeGroups(ctx, key.DB, groups); err != nil {
+				return err
 			}
+			delete(m.moved, entry)
+			continue
 		}
 
 		batch = append(batch, mergeItem{key: key, entry: entry})
@@ -127,7 +127,7 @@ func (m *merger) mergeBatch(ctx context.Context, batch []mergeItem) error {
 	return m.commit(ctx, groups)
 }
 
-// mergeGroups moves a table or a queue in one transaction. It is called for the first of its keys that Merge finds, so
+// mergeGroups moves related keys in one transaction. It is called for the first of them that Merge finds, so
 // the stripes of the others have not been released.
 func (m *merger) mergeGroups(ctx context.Context, db int, groups []protected.Group) error {
 	var present [][]mergeItem
@@ -280,8 +280,7 @@ func (item mergeItem) store(tx *Tx) error {
 		return tx.As(event.Restore).Replace(k, e.Kind(), e.Collection(), e.Deadline())
 	}
 
-	// With a lower counter, a lock could issue a fencing token again.
-	if _, isCounter := protected.Lock.Parse(k.B); isCounter {
+	if protected.MergedByMaximum(k.B) {
 		old, err := tx.LookupNoEffects(k)
 		if err != nil || counterValue(old) > counterValue(e) {
 			return err

@@ -28,7 +28,7 @@ type stripe struct {
 	index    int32
 
 	sawProtected bool // the last batch of eviction found a protected key
-	recording    bool // the keys of tables may need a history; see history.go
+	recording    bool // some keys may need a history; see history.go
 
 	tx         Tx // used by the exclusive holder that began here; starts a cache line
 	rng        *rand.Rand

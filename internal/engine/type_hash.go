@@ -145,8 +145,7 @@ func (tx *Tx) hashPut(key Key, op effect.Op, pairs [][]byte) (int, error) {
 	}
 	fields.Fit(lim, pairs...)
 
-	// A new index makes every record of a table longer, so no block that it frees would be used again.
-	if fields.Fragmented() && isTable(key) {
+	if fields.Fragmented() && protected.CompactedOnWrite(key.B) {
 		fields.StartCompaction()
 	}
 	history := tx.recorder(s, &key)
@@ -182,11 +181,6 @@ func fieldValue(h *hash.Hash, field []byte) []byte {
 		return nil
 	}
 	return orPresent(value)
-}
-
-func isTable(k Key) bool {
-	_, ok := protected.Table.Parse(k.B)
-	return ok
 }
 
 // recordDeadlines logs a HashDeadline effect for each field in pairs that still has a TTL after its value was set.

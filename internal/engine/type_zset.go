@@ -82,19 +82,14 @@ func hasZeroScores(parts [][]byte) bool {
 	return true
 }
 
-// EncodeTable converts coll, the value of key, to the lexicographic encoding if it is the large sorted set of a table.
-// It must be called when such a value is new or has just become large. Other sorted sets do not get that encoding,
-// because their users expect ZSCORE, and the first score other than 0, to take constant or logarithmic time.
-func EncodeTable(key Key, coll Collection) {
-	if z, ok := coll.(*zset.ZSet); ok && z.Large() && (isTable(key) || stagesTable(key)) {
+// ChooseEncoding converts coll, the value of key, to the lexicographic encoding if it is a large sorted set for which
+// [protected.LexEncoded] is true. It must be called when such a value is new or has just become large. Other sorted sets
+// do not get that encoding, because their users expect ZSCORE, and the first score other than 0, to take constant or
+// logarithmic time.
+func ChooseEncoding(key Key, coll Collection) {
+	if z, ok := coll.(*zset.ZSet); ok && z.Large() && protected.LexEncoded(key.B) {
 		z.UseLex()
 	}
-}
-
-// stagesTable reports whether k will be renamed to a table's key. Converting its value only then would take O(n).
-func stagesTable(k Key) bool {
-	name, ok := protected.CutStaged(string(k.B))
-	return ok && isTable(StringKey(name))
 }
 
 func (zsetKind) each(coll Collection, emit func(parts ...[]byte)) {
@@ -167,7 +162,7 @@ func (tx *Tx) ZSetPut(key Key, nextMember func(z *zset.ZSet) (member []byte, sco
 	}
 
 	if !wasLarge {
-		EncodeTable(key, z)
+		ChooseEncoding(key, z)
 	}
 	if len(members) > 0 {
 		tx.recordChange(s, key, entry, effect.ZSetPut, scores, members...)

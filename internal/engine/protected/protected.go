@@ -1,4 +1,5 @@
 // Package protected declares the keys that are never evicted, because Reside's own packages store their state in them.
+// The file rules.go lists all rules that the engine applies to these keys.
 //
 // The name of such a key has this form, as in "shop:queue:{mail}:ready":
 //
